@@ -300,6 +300,7 @@ static void close_handles(struct agent *a)
     uv_close((uv_handle_t *)&a->interval_timer, NULL);
     a->drift = drift_free(a->drift);
     v3_client_free(a->client);
+    credentials_renewer_free(a->renewer);
     (void)uv_run(&a->loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&a->loop);
 }
@@ -323,6 +324,8 @@ int agent_run(const struct agent_options *o)
         run(&a);
     }
     close_handles(&a);
+    credentials_deinit(&a.credentials);
+    free(a.endpoints);
     mirror_free(a.mirror);
     service_faults_free(a.faults, a.n_faults);
     cleanup_close_(&a.output_fd);

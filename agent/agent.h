@@ -3,6 +3,7 @@
 #define DECREE_AGENT_AGENT_H
 
 #include "address.h"
+#include "joining.h"
 
 enum {
     AGENT_STOP_MS = 6 * 1000,  /* a stop waits so long for a running reload, and then leaves it
@@ -21,8 +22,12 @@ enum agent_preview {
 struct agent_options {
     const char *name; /* of this agent in the store; no slash */
     const char *endpoints;
-    struct tls_files tls; /* for https:// endpoints */
-    const char *values;   /* NULL: of the store; else as in local_values.h */
+    struct tls_files tls;           /* for https:// endpoints */
+    const struct join_token *token; /* joins with it, unless it has done so; may be NULL */
+    /* A host that has joined uses its own credentials, unless `tls` names files. It uses the
+     * endpoints of its cluster too, if this is set. */
+    bool endpoints_are_default;
+    const char *values; /* NULL: of the store; else as in local_values.h */
     const char *conf_dir;
     const char *state_dir; /* absolute; made if missing, 0700 */
     const char *prefix;    /* confd's -prefix, or "" */

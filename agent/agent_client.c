@@ -1,6 +1,7 @@
-/* The client of the store, and the file STATEDIR/members. It has two lines: --endpoints, and the
- * client URLs of the members. With them, the agent finds the store again if all members have been
- * replaced since --endpoints was written. If another store is named there, the file has no meaning.
+/* The client of the store, the host's credentials, and the file STATEDIR/members. It has two lines:
+ * --endpoints, and the client URLs of the members. With them, the agent finds the store again if
+ * all members have been replaced since --endpoints was written. If another store is named there,
+ * the file has no meaning.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -15,7 +16,7 @@ enum { FILE_BYTES_MAX = 64 * 1024 };
 static void on_members(void *data, const char *members)
 {
     const struct agent *a = data;
-    _cleanup_free_ char *text = xasprintf("%s\n%s\n", a->o->endpoints, members);
+    _cleanup_free_ char *text = xasprintf("%s\n%s\n", a->endpoints, members);
     /* Not synced: the next agent can learn the members again. */
     _cleanup_close_ int fd =
         openat(a->state_fd, file_name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -26,6 +27,44 @@ static void on_members(void *data, const char *members)
     }
 }
 
+/* Returns whether the host has credentials, or an error. A host with credentials starts also if a
+ * new token fails: the token may come from a unit file that is the same on all hosts. */
+static int join(struct agent *a, struct err *reterr)
+{
+    const struct credentials_request request = {.token = a->o->token, .name = a->o->name};
+    bool has_joined = credentials_init(&a->credentials, a->o->state_dir);
+    _cleanup_err_ struct err e = {0};
+
+    if (request.token == NULL || a->o->preview != PREVIEW_NONE ||
+        (has_joined && credentials_are_from(&a->credentials, request.token))) {
+        return has_joined;
+    }
+    if (credentials_join(&a->credentials, &request, &e) == 0) {
+        return true;
+    }
+    if (!has_joined) {
+        return err_set(reterr, -EHOSTUNREACH, "this host has not joined: %s", e.text);
+    }
+    log_warn("cannot use the new token, and goes on with its certificate: %s", e.text);
+    return true;
+}
+
+static int use_credentials(struct agent *a, struct v3_options *options, struct err *reterr)
+{
+    struct credentials *c = &a->credentials;
+    int rc = a->o->tls.ca == NULL && a->o->tls.cert == NULL ? join(a, reterr) : 0;
+
+    if (rc <= 0) {
+        return rc;
+    }
+    if (a->o->endpoints_are_default && c->endpoints != NULL) {
+        options->endpoints = c->endpoints;
+    }
+    options->tls = credentials_files(c);
+    a->renewer = a->o->preview == PREVIEW_NONE ? credentials_renewer_new(&a->loop, c) : NULL;
+    return 0;
+}
+
 int agent_make_client(struct agent *a, struct err *reterr)
 {
     _cleanup_strbuf_ struct strbuf text = {0};
@@ -33,10 +72,15 @@ int agent_make_client(struct agent *a, struct err *reterr)
         .tls = a->o->tls,
         .on_members = a->o->values == NULL ? on_members : NULL,
         .data = a};
-    size_t len = strlen(a->o->endpoints);
+    int rc = use_credentials(a, &options, reterr);
+    size_t len = strlen(options.endpoints);
 
+    if (rc < 0) {
+        return rc;
+    }
+    a->endpoints = xstrdup(options.endpoints);
     if (file_read_at(a->state_fd, file_name, FILE_BYTES_MAX, &text, NULL) == 0 &&
-        strncmp(strbuf_cstr(&text), a->o->endpoints, len) == 0 && text.data[len] == '\n') {
+        strncmp(strbuf_cstr(&text), a->endpoints, len) == 0 && text.data[len] == '\n') {
         char *members = (char *)text.data + len + 1;
 
         members[strcspn(members, "\n")] = '\0';

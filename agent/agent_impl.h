@@ -5,6 +5,7 @@
 #define DECREE_AGENT_AGENT_IMPL_H
 
 #include "agent.h"
+#include "credentials.h"
 #include "drift.h"
 #include "list.h"
 #include "reconciler.h"
@@ -42,6 +43,9 @@ struct agent {
     int state_fd;                            /* owned; STATEDIR */
     int lock_fd;                             /* owned; STATEDIR/LOCK, locked while the agent runs */
     int services_fd, replaced_fd, output_fd; /* owned; directories in STATEDIR */
+    struct credentials credentials;
+    struct credentials_renewer *renewer; /* NULL: this host has not joined */
+    char *endpoints;                     /* owned; at the start */
     struct v3_client *client;
     struct mirror *mirror;
     struct sync *sync;

@@ -85,8 +85,7 @@ int address_parse(const char *text, enum address_use use, struct address *ret, s
     *ret = (struct address){0};
     if (skip(&rest, "https://")) {
         ret->is_tls = true;
-        wrong = use == ADDRESS_PEER_URL ? "members have no TLS among themselves yet"
-                                        : read_host_and_port(rest, true, ret);
+        wrong = read_host_and_port(rest, use != ADDRESS_PEER_URL, ret);
     } else if (use != ADDRESS_PEER_URL && skip(&rest, "unix://")) {
         wrong = read_path(rest, ret);
     } else if (skip(&rest, "http://") || (use == ADDRESS_ENDPOINT && strstr(text, ":/") == NULL)) {
@@ -111,6 +110,11 @@ void address_drop_slash(char *url)
         host[len - 1] == '/') {
         url[strlen(url) - 1] = '\0';
     }
+}
+
+bool address_is_tls(const char *url)
+{
+    return skip(&url, "https://");
 }
 
 bool address_is_any(const struct address *a)

@@ -1,7 +1,7 @@
 /* Addresses of servers, as people write them:
  *
  *     http://HOST:PORT    HOST is a name, an IPv4 address, or an IPv6 address in brackets
- *     https://HOST:PORT   the same with TLS, wherever clients connect
+ *     https://HOST:PORT   the same with TLS
  *     HOST:PORT           http://HOST:PORT, only where a client is told which server to use
  *     unix:///PATH        a unix socket, wherever clients connect */
 #ifndef DECREE_BASE_ADDRESS_H
@@ -32,6 +32,9 @@ struct address {
 struct tls_files {
     const char *ca;         /* the CAs of the servers; NULL: the CAs of this host */
     const char *cert, *key; /* for servers that accept only known clients; NULL: none */
+    /* For a joining host, which has no files yet: the text of the CA. "" accepts any server, so
+     * nothing secret may be sent, and no answer believed. NULL: `ca` counts. */
+    const char *ca_text;
 };
 
 /* Empty strings count as NULL. */
@@ -45,6 +48,8 @@ int address_parse(const char *text, enum address_use use, struct address *ret, s
 /* Removes one slash at the end of an "http://" or "https://" URL. etcd's clients append paths to
  * the URL. */
 void address_drop_slash(char *url);
+/* Does the URL begin with https://? */
+bool address_is_tls(const char *url);
 /* Is it 0.0.0.0 or ::? A server listens there on all addresses of its host; nobody can be reached
  * there from another host. */
 bool address_is_any(const struct address *a);

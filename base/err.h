@@ -77,7 +77,15 @@
     X(CORRUPT, "data on disk is damaged", DATA_LOSS)                                               \
     X(INVALID_CONFIG, "invalid configuration", INVALID_ARGUMENT)                                   \
     X(REPLY_DROPPED, "etcdserver: no room for the reply, the request may have been applied",       \
-        UNAVAILABLE)
+        UNAVAILABLE)                                                                               \
+    X(NO_CA, "this cluster has no CA of its own: it was not started with --secure",                \
+        FAILED_PRECONDITION)                                                                       \
+    X(JOIN_TOKEN, "the cluster knows no such token: it has expired, or is revoked or used up",     \
+        UNAUTHENTICATED)                                                                           \
+    X(CERT_REVOKED,                                                                                \
+        "the certificate is revoked: get a new token (decree token create), and join again",       \
+        UNAUTHENTICATED)                                                                           \
+    X(ALWAYS_SECURE, "authentication stays on in a cluster with its own CA", FAILED_PRECONDITION)
 
 /* Greater than any errno. */
 enum decree_error {

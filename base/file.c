@@ -159,6 +159,42 @@ int file_replace_at(int dir_fd, const char *name, struct bytes contents,
     return rc;
 }
 
+char *file_load(const char *dir, const char *name)
+{
+    enum { BYTES_MAX = 1 << 20 };
+    _cleanup_free_ char *path = xasprintf("%s/%s", dir, name);
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    return file_read(path, BYTES_MAX, &text, NULL) == 0 ? strbuf_take_cstr(&text) : NULL;
+}
+
+int file_save(const char *dir, const char *name, struct bytes contents, struct err *reterr)
+{
+    _cleanup_close_ int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    _cleanup_strbuf_ struct strbuf present = {0};
+    int rc;
+
+    if (fd < 0) {
+        return err_because(reterr, -errno, "cannot open %s", dir);
+    }
+    if (file_read_at(fd, name, contents.len, &present, NULL) == 0 &&
+        bytes_eq(strbuf_bytes(&present), contents)) {
+        return 0;
+    }
+    rc = file_replace_at(fd, name, contents, &file_attrs_private, reterr);
+    if (rc < 0) {
+        err_prefix(reterr, "%s", dir);
+    }
+    return rc;
+}
+
+bool file_exists(const char *dir, const char *name)
+{
+    _cleanup_free_ char *path = xasprintf("%s/%s", dir, name);
+
+    return access(path, F_OK) == 0;
+}
+
 int dir_sync_fd(int dir_fd)
 {
     return fsync(dir_fd) < 0 ? -errno : 0;

@@ -14,8 +14,6 @@ int file_read_fd(int fd, size_t size_max, struct strbuf *ret);
 int file_read(const char *path, size_t size_max, struct strbuf *ret, struct err *reterr);
 int file_read_at(
     int dir_fd, const char *name, size_t size_max, struct strbuf *ret, struct err *reterr);
-/* Reads fd to its end. Returns 0 or -errno. */
-int file_read_fd(int fd, size_t size_max, struct strbuf *ret);
 
 /* Writes all of b, also after short writes. Returns 0 or -errno. */
 int file_write_all(int fd, struct bytes b);
@@ -40,6 +38,12 @@ int file_replace_at(int dir_fd, const char *name, struct bytes contents,
 int file_stage_at(int dir_fd, const char *name, struct bytes contents,
     const struct file_attrs *attrs, char **ret_stage, struct stat *ret_st, struct err *reterr);
 int file_commit_at(int dir_fd, const char *stage, const char *name, struct err *reterr);
+
+/* For small private files, such as certificates. file_load returns the text of dir/name, the
+ * caller's, or NULL if it cannot be read. file_save replaces the file unless it has these bytes. */
+char *file_load(const char *dir, const char *name);
+int file_save(const char *dir, const char *name, struct bytes contents, struct err *reterr);
+bool file_exists(const char *dir, const char *name);
 
 /* Syncs a directory: created, renamed and removed names in it survive a power cut after this. */
 int dir_sync_fd(int dir_fd);

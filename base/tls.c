@@ -9,6 +9,7 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
+#include "cert.h"
 #include "log.h"
 
 enum { CERT, KEY, CA, CRL, FILES, CHUNK = 16 * 1024 };
@@ -25,7 +26,7 @@ struct tls_context {
     struct source files[FILES];
     char *client_names, *ciphers; /* owned, or NULL */
     enum tls_version version_min;
-    bool is_server;
+    bool is_server, is_proof_optional;
 };
 
 struct tls_session {
@@ -86,10 +87,13 @@ static int load_trust(struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
     STACK_OF(X509_NAME) * names;
 
     if (ca == NULL) {
-        if (!c->is_server && SSL_CTX_set_default_verify_paths(ssl) != 1) {
+        if (c->is_server || c->is_proof_optional) {
+            return 0;
+        }
+        if (SSL_CTX_set_default_verify_paths(ssl) != 1) {
             return fail(reterr, "cannot read the CAs of this host", NULL);
         }
-        SSL_CTX_set_verify(ssl, c->is_server ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, NULL);
+        SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER, NULL);
         return 0;
     }
     if (SSL_CTX_load_verify_file(ssl, ca) != 1) {
@@ -97,7 +101,8 @@ static int load_trust(struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
     }
     names = SSL_load_client_CA_file(ca);
     SSL_CTX_set_client_CA_list(ssl, names);
-    SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+    SSL_CTX_set_verify(
+        ssl, SSL_VERIFY_PEER | (c->is_proof_optional ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT), NULL);
     if (crl != NULL) {
         if (X509_load_crl_file(
                 X509_STORE_add_lookup(store, X509_LOOKUP_file()), crl, X509_FILETYPE_PEM) <= 0) {
@@ -224,6 +229,7 @@ static int context_new(
     int rc;
 
     c->is_server = is_server;
+    c->is_proof_optional = o->is_proof_optional;
     c->version_min = o->version_min;
     c->ciphers = o->ciphers != NULL ? xstrdup(o->ciphers) : NULL;
     c->client_names = o->client_names != NULL ? xstrdup(o->client_names) : NULL;
@@ -355,7 +361,7 @@ static void expect_name(SSL *ssl, const char *name)
 
     if (inet_pton(AF_INET, name, address) == 1 || inet_pton(AF_INET6, name, address) == 1) {
         (void)X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name);
-    } else {
+    } else if (name[0] != '\0') {
         SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
         (void)SSL_set1_host(ssl, name);
         (void)SSL_set_tlsext_host_name(ssl, name);
@@ -504,21 +510,22 @@ static X509 *peer_certificate(const struct tls_session *s)
 char *tls_session_peer_name(const struct tls_session *s)
 {
     X509 *x = peer_certificate(s);
-    X509_NAME *subject = x != NULL ? X509_get_subject_name(x) : NULL;
-    int i = subject != NULL ? X509_NAME_get_index_by_NID(subject, NID_commonName, -1) : -1;
-    unsigned char *text = NULL;
-    char *ret = NULL;
-    int len;
 
-    if (i < 0) {
-        return NULL;
-    }
-    len = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, i)));
-    if (len > 0 && memchr(text, 0, (size_t)len) == NULL) { /* "root\0.example" is not root */
-        ret = xstrndup((const char *)text, (size_t)len);
-    }
-    OPENSSL_free(text);
-    return ret;
+    return x != NULL ? cert_x509_name(x) : NULL;
+}
+
+struct digest tls_session_peer_key(const struct tls_session *s)
+{
+    decree_assert(peer_certificate(s) != NULL);
+    return cert_x509_key(peer_certificate(s));
+}
+
+struct digest tls_session_ca_key(const struct tls_session *s)
+{
+    STACK_OF(X509) *chain = SSL_get0_verified_chain(s->ssl);
+
+    decree_assert(peer_certificate(s) != NULL);
+    return cert_x509_key(sk_X509_value(chain, sk_X509_num(chain) - 1));
 }
 
 bool tls_session_peer_is(const struct tls_session *s, const char *host)
@@ -526,7 +533,9 @@ bool tls_session_peer_is(const struct tls_session *s, const char *host)
     X509 *x = peer_certificate(s);
 
     return x != NULL &&
-        (X509_check_host(x, host, 0, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, NULL) == 1 ||
+        (X509_check_host(x, host, 0,
+             X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT,
+             NULL) == 1 ||
             X509_check_ip_asc(x, host, 0) == 1);
 }
 

@@ -8,10 +8,13 @@
 #define DECREE_BASE_TLS_H
 
 #include "buf.h"
+#include "digest.h"
 #include "err.h"
 
 struct tls_context;
 struct tls_session;
+
+enum { TLS_FIRST_BYTE = 22 /* of a TLS client, and never of an HTTP client */ };
 
 enum tls_version { TLS_1_2, TLS_1_3 };
 
@@ -29,6 +32,9 @@ struct tls_options {
     const char *client_names;
     const char *ciphers; /* OpenSSL's names for TLS 1.2, separated by colons; NULL: its defaults */
     enum tls_version version_min;
+    /* A server also accepts clients without a certificate. A client without ca_file accepts any
+     * server: the connection is encrypted, and proves nothing. */
+    bool is_proof_optional;
 };
 
 /* Reads all files. Returns 0, or a negative code with a text that names the file. The strings are
@@ -50,7 +56,7 @@ int tls_context_reload(struct tls_context *c, struct err *reterr);
 uint64_t tls_context_expires_s(const struct tls_context *c);
 
 /* A client's session checks that the certificate of the server is valid for `name`, a host name or
- * an IP address. name is NULL for a server's session. */
+ * an IP address; "" leaves the check to the caller. name is NULL for a server's session. */
 struct tls_session *tls_session_new(const struct tls_context *c, const char *name);
 /* NULL is accepted; returns NULL. */
 struct tls_session *tls_session_free(struct tls_session *s);
@@ -79,6 +85,10 @@ bool tls_session_is_h2(const struct tls_session *s);
 char *tls_session_peer_name(const struct tls_session *s);
 /* Whether the other side's verified certificate is valid for this host name. */
 bool tls_session_peer_is(const struct tls_session *s, const char *host);
+/* The digests of two keys: in the other side's verified certificate, and of the CA at the end of
+ * its chain. Only if there is a certificate. */
+struct digest tls_session_peer_key(const struct tls_session *s);
+struct digest tls_session_ca_key(const struct tls_session *s);
 /* Seconds until the other side's certificate expires. UINT64_MAX without a certificate. */
 uint64_t tls_session_expires_s(const struct tls_session *s);
 /* Whether the other side's certificate is still valid: not expired, not revoked in the present

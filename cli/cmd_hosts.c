@@ -290,20 +290,58 @@ static int run_hosts(struct cli *cli, const struct args *args)
 
 /* ---- hosts forget ---- */
 
+/* Deletes the user and the role of a host that has joined with a token; its certificate ends with
+ * the user. Returns whether there was anything to delete. */
+static bool revoke_host(struct cli *cli, const char *name, struct err *reterr)
+{
+    static const struct {
+        const char *path, *field;
+        int absent;
+    } calls[] = {{"/auth/user/delete", "name", DECREE_EUSER_NOT_FOUND},
+        {"/auth/role/delete", "role", DECREE_EROLE_NOT_FOUND}};
+    _cleanup_free_ char *user = xasprintf(JOIN_HOST_PREFIX "%s", name);
+    bool found = false;
+
+    if (rpc_call(cli->rpc, V3_READ, "/auth/ca", json_object(), NULL, NULL) == V3_REFUSED) {
+        return false;
+    }
+    for (size_t i = 0; reterr->text == NULL && i < ARRAY_SIZE(calls); i++) {
+        if (rpc_call(cli->rpc, V3_WRITE, calls[i].path, json_pack("{s:s}", calls[i].field, user),
+                NULL, reterr) == 0) {
+            found = true;
+        } else if (strstr(reterr->text, err_text(calls[i].absent)) != NULL) {
+            err_clear(reterr);
+        }
+    }
+    return found;
+}
+
+static json_t *delete_op(const char *key)
+{
+    return json_pack("{s:{s:o}}", "request_delete_range", "key", v3_from_bytes(bytes_str(key)));
+}
+
 static int run_forget(struct cli *cli, const struct args *args)
 {
     const char *name = args->words[0];
     _cleanup_free_ char *alive = xasprintf(FLEET_ALIVE "%s", name);
     _cleanup_free_ char *host = xasprintf(FLEET_HOSTS "%s", name);
-    json_t *is_dead = json_pack("{s:s, s:s, s:o, s:s}", "target", "MOD", "result", "EQUAL", "key",
-        v3_from_bytes(bytes_str(alive)), "mod_revision", "0");
-    json_t *forget =
-        json_pack("{s:{s:o}}", "request_delete_range", "key", v3_from_bytes(bytes_str(host)));
+    _cleanup_err_ struct err e = {0};
+    bool is_revoked = revoke_host(cli, name, &e); /* then even a living agent reports no more */
+    json_auto_t *is_dead = json_pack("[{s:s, s:s, s:o, s:s}]", "target", "MOD", "result", "EQUAL",
+        "key", v3_from_bytes(bytes_str(alive)), "mod_revision", "0");
     json_auto_t *reply = NULL;
     const json_t *deleted;
-    int r = cmd_call(cli, V3_WRITE, "/kv/txn",
-        json_pack("{s:[o], s:[o]}", "compare", is_dead, "success", forget), &reply);
+    int r = e.text != NULL
+        ? cmd_fail(e.code, &e)
+        : cmd_call(cli, V3_WRITE, "/kv/txn",
+              json_pack("{s:O*, s:[o, o]}", "compare", is_revoked ? NULL : is_dead, "success",
+                  delete_op(host), delete_op(alive)),
+              &reply);
 
+    if (is_revoked) {
+        (void)fprintf(stderr, "The certificate of %s is revoked.\n", name);
+    }
     if (r != 0) {
         return r;
     }
@@ -312,7 +350,7 @@ static int run_forget(struct cli *cli, const struct args *args)
     if (!json_is_true(json_object_get(reply, "succeeded"))) {
         (void)fprintf(
             stderr, "decree: the agent of %s lives and would report again; stop it first\n", name);
-    } else if (v3_int(deleted, "deleted") == 0) {
+    } else if (v3_int(deleted, "deleted") == 0 && !is_revoked) {
         (void)fprintf(stderr, "decree: there is no host %s; see decree hosts\n", name);
     } else {
         return EXIT_DONE;
@@ -343,7 +381,7 @@ const struct command cmd_hosts = {
 const struct command cmd_hosts_forget = {
     .name = "hosts forget",
     .usage = "NAME",
-    .summary = "remove a host that is gone for good from the list",
+    .summary = "remove a host from the list, and revoke the certificate from its token",
     .words_min = 1,
     .words_max = 1,
     .run = run_forget,

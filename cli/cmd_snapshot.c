@@ -23,7 +23,6 @@
 #include "table.h"
 
 enum {
-    DIGEST_BYTES = 32,
     STALL_MS = 30000,  /* without any bytes; longer than an election and a slow disk */
     PROGRESS_MS = 100, /* between two redraws of the bar */
     BAR_COLUMNS = 30,

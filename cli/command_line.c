@@ -84,6 +84,9 @@ static int flag_set(struct args *a, int id, const char *value, struct err *reter
 {
     const struct flag_def *def = &flag_defs[id];
 
+    if (id == FLAG_READ && args_has(a, FLAG_READ)) {
+        return err_set(reterr, -EINVAL, "--read is given twice: write all prefixes with commas");
+    }
     if (def->value != NULL) {
         a->values[id] = value;
     } else if (value != NULL && strcmp(value, "false") == 0) {

@@ -7,7 +7,7 @@
 #ifndef DECREE_CLI_COMMAND_LINE_H
 #define DECREE_CLI_COMMAND_LINE_H
 
-#include "address.h"
+#include "credentials.h"
 
 /* How decree ends; --help prints the same list. */
 enum exit_code {
@@ -60,6 +60,10 @@ enum exit_code {
     X(NAME, "name", 0, "NAME", "name of the new member [the name of OLD]")                         \
     X(STATE, "state", 0, "STATES", "only hosts in these states: refused,silent")                   \
     X(NO_PASSWORD, "no-password", 0, NULL, "the user logs in by certificate only")                 \
+    X(AGENT, "agent", 0, NULL, "for hosts that run only the agent [for members]")                  \
+    X(READ, "read", 0, "PREFIXES", "with --agent: the hosts may read these keys, as in /web,/lb")  \
+    X(FOR, "for", 0, "USER", "for a person or a program: a certificate of this user")              \
+    X(TTL, "ttl", 0, "DURATION", "how long the token is valid [1h]")                               \
     X(WAIT, "wait", 0, "DURATION", "how long to wait for the new member [10m]")
 
 enum flag_id {
@@ -97,7 +101,8 @@ struct cli {
     const char *endpoints; /* as given, or the default */
     bool endpoints_given;
     struct tls_files tls;
-    char *token;         /* owned; of the login, or NULL */
+    struct credentials credentials; /* of a login or of this host's member; `tls` may point here */
+    char *token;                    /* owned; of the login, or NULL */
     uint64_t timeout_ms; /* of --timeout; 0 = not given, each command has a default of its own */
     enum output_format format;
     bool terminal; /* standard output is one */

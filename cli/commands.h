@@ -67,4 +67,11 @@ void kv_print_put(const struct cli *cli, const json_t *reply);
 void kv_print_range(const struct cli *cli, const struct args *args, const json_t *reply);
 void kv_print_del(const struct cli *cli, const json_t *reply);
 
+extern const struct command cmd_token_create, cmd_token_list, cmd_token_revoke, cmd_ca_show,
+    cmd_ca_rotate;
+/* Makes a token for joining. The request is a JoinToken of trust.proto without kind and digest.
+ * *ret is the caller's, also after a failure. Outcomes as rpc_call. */
+int token_create(struct rpc *rpc, enum join_kind kind, json_t *request_consume,
+    struct join_token *ret, struct err *reterr);
+
 #endif

@@ -45,6 +45,7 @@ static int cli_prepare(struct cli *cli, const struct args *args, struct err *ret
     cli->endpoints = cli->endpoints_given ? endpoints : "http://127.0.0.1:2379";
     cli->tls = tls_files_of(read_setting(args, FLAG_CACERT, "DECREE_CACERT"),
         read_setting(args, FLAG_CERT, "DECREE_CERT"), read_setting(args, FLAG_KEY, "DECREE_KEY"));
+    login_find_credentials(cli, args);
     r = read_format(args, &cli->format, reterr);
     r = r < 0 ? r : args_duration(args, FLAG_TIMEOUT, &cli->timeout_ms, reterr);
     if (r < 0) {
@@ -80,12 +81,14 @@ int main(int argc, char **argv)
         return EXIT_DONE;
     }
     if (cli_prepare(&cli, &args, &e) < 0) {
+        credentials_deinit(&cli.credentials);
         return cmd_fail(-EINVAL, &e);
     }
     exit_code = login_begin(&cli, &args, &e);
     exit_code = exit_code != 0 ? cmd_fail(exit_code, &e) : command->run(&cli, &args);
     rpc_free(cli.rpc);
     free(cli.token);
+    credentials_deinit(&cli.credentials);
     if (fflush(stdout) != 0 || ferror(stdout)) {
         (void)fprintf(stderr, "decree: standard output: %s\n", strerror(errno));
         return exit_code != EXIT_DONE ? exit_code : EXIT_INTERNAL;

@@ -2,7 +2,8 @@
  *
  *     {"endpoints": "http://…", "token": "…"}
  *
- * Only these endpoints get the token: another cluster must not see it. */
+ * Only these endpoints get the token: another cluster must not see it. A login with a token for
+ * joining keeps a certificate beside this file (client/credentials.h). */
 #include "login.h"
 
 #include <errno.h>
@@ -13,8 +14,11 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "cert.h"
 #include "commands.h"
 #include "file.h"
+
+#define NO_HOME "HOME is not set, so the login cannot be kept"
 
 enum { PASSWORD_LINE_MAX = 1024, LOGIN_FILE_MAX = 64 * 1024 };
 
@@ -131,7 +135,7 @@ static int keep(const struct cli *cli, const char *token, struct err *reterr)
     int r;
 
     if (directory == NULL) {
-        return err_set(reterr, -EINVAL, "HOME is not set, so the login cannot be kept");
+        return err_set(reterr, -EINVAL, NO_HOME);
     }
     r = dir_make(directory, reterr);
     if (r < 0) {
@@ -143,6 +147,88 @@ static int keep(const struct cli *cli, const char *token, struct err *reterr)
     }
     return file_replace_at(fd, "login", bytes_str(text), &file_attrs_private, reterr);
 }
+
+/* ---- certificates ---- */
+
+static bool find_in(struct cli *cli, const char *parent)
+{
+    credentials_deinit(&cli->credentials);
+    return parent != NULL && credentials_init(&cli->credentials, parent);
+}
+
+/* The kept certificate is for its own cluster only. */
+static bool is_kept_cluster(const struct cli *cli)
+{
+    _cleanup_free_ char *first = xstrndup(cli->endpoints, strcspn(cli->endpoints, ","));
+
+    return cli->credentials.endpoints != NULL &&
+        (!cli->endpoints_given || strstr(cli->credentials.endpoints, first) != NULL);
+}
+
+/* Commands such as `status` call all members, so a user of the socket needs the certificate too. */
+static char *member_directory(const struct cli *cli)
+{
+    static const char scheme[] = "unix:///";
+    const char *path = cli->endpoints + strnlen(cli->endpoints, strlen(scheme) - 1);
+
+    return strncmp(cli->endpoints, scheme, strlen(scheme)) == 0
+        ? xstrndup(path, (size_t)(strrchr(path, '/') - path))
+        : xstrdup(DATA_DIR_DEFAULT);
+}
+
+void login_find_credentials(struct cli *cli, const struct args *args)
+{
+    _cleanup_free_ char *home = login_directory(), *data_dir = member_directory(cli);
+    const char *endpoints;
+
+    if (cli->tls.ca != NULL || cli->tls.cert != NULL) {
+        return;
+    }
+    if (find_in(cli, home) && is_kept_cluster(cli)) {
+        (void)credentials_refresh(&cli->credentials, NULL); /* the command reports failures */
+        endpoints = cli->credentials.endpoints;
+    } else if (find_in(cli, data_dir)) {
+        endpoints = "unix://" DATA_DIR_DEFAULT "/agent.sock";
+    } else {
+        return;
+    }
+    cli->tls = args_has(args, FLAG_USER) ? tls_files_of(cli->credentials.ca, NULL, NULL)
+                                         : credentials_files(&cli->credentials);
+    cli->endpoints = cli->endpoints_given ? cli->endpoints : endpoints;
+}
+
+static int login_with_token(const char *text)
+{
+    _cleanup_free_ char *home = login_directory(), *cert = NULL, *kept = NULL;
+    _cleanup_join_token_ struct join_token token = {0};
+    _cleanup_credentials_ struct credentials c = {0};
+    _cleanup_err_ struct err e = {0};
+    struct cert_facts facts = {0};
+    int r = join_token_parse(text, &token, &e);
+
+    if (r == 0 && (home == NULL || token.kind != JOIN_USER)) {
+        r = err_set(&e, -EINVAL,
+            home == NULL ? NO_HOME
+                         : "this token is for decreed --join: decree token create --for USER makes "
+                           "a token for a login");
+    }
+    if (r == 0) {
+        (void)credentials_init(&c, home);
+        r = credentials_join(&c, &(struct credentials_request){.token = &token, .name = ""}, &e);
+    }
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    kept = xasprintf("%s/login", home);
+    (void)unlink(kept); /* its token would win over the certificate */
+    cert = file_load(c.dir, CREDENTIALS_CERT);
+    (void)cert_read(cert, &facts);
+    (void)printf("Logged in as %s at %s\nOther programs need: --cacert %s --cert %s --key %s\n",
+        facts.name, c.endpoints, c.ca, c.cert, c.key);
+    return EXIT_DONE;
+}
+
+/* ---- commands ---- */
 
 int login_begin(struct cli *cli, const struct args *args, struct err *reterr)
 {
@@ -165,7 +251,7 @@ int login_begin(struct cli *cli, const struct args *args, struct err *reterr)
     return r;
 }
 
-static int run_login(struct cli *cli, const struct args *args)
+static int login_with_password(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
     _cleanup_free_ char *name = NULL, *token = NULL;
@@ -181,13 +267,27 @@ static int run_login(struct cli *cli, const struct args *args)
     return EXIT_DONE;
 }
 
+static int run_login(struct cli *cli, const struct args *args)
+{
+    enum { NAME_BYTES_MAX = 64 }; /* a cut token should not be taken for a name */
+    const char *word = args->words[0];
+
+    return strncmp(word, "decree-", 7) == 0 && strcspn(word, ":") > NAME_BYTES_MAX
+        ? login_with_token(word)
+        : login_with_password(cli, args);
+}
+
 const struct command cmd_login = {
     .name = "login",
-    .usage = "NAME",
+    .usage = "NAME|TOKEN",
     .summary = "log in, for this and later commands with the same endpoints",
     .details = "Asks for the password. Keeps a token in ~/.config/decree/login, but not the\n"
                "password. The token ends by itself after a day without use, and when the\n"
-               "password changes.\n",
+               "password changes.\n"
+               "\n"
+               "With a TOKEN of decree token create --for USER, it keeps a certificate and the\n"
+               "endpoints in ~/.config/decree/credentials. Later commands need no flags, and\n"
+               "renew the certificate. Remove ~/.config/decree to log out.\n",
     .words_min = 1,
     .words_max = 1,
     .run = run_login,

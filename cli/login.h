@@ -5,6 +5,11 @@
 #include "command_line.h"
 #include "err.h"
 
+/* Completes cli->endpoints and cli->tls for a cluster with its own CA: from the certificate of
+ * `decree login TOKEN`, or from the data directory of this host's member. Flags and variables win.
+ */
+void login_find_credentials(struct cli *cli, const struct args *args);
+
 /* Logs in if the arguments or a kept login say so, and gives cli->rpc the token. A store without
  * authentication needs none. Outcomes as rpc_call. */
 int login_begin(struct cli *cli, const struct args *args, struct err *reterr);

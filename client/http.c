@@ -96,7 +96,8 @@ struct tls_error {
 static const struct tls_error tls_errors[] = {
     {"alert certificate required",
         "the server accepts only clients with a certificate: give --cert and --key"},
-    {"alert certificate expired", "the certificate of --cert has expired, or the server's list of revoked certificates"},
+    {"alert certificate expired",
+        "the certificate of --cert has expired, or the server's list of revoked certificates"},
     {"alert certificate revoked", "the certificate of --cert is revoked"},
     {"alert unknown ca", "the server does not trust the CA that signed the certificate of --cert"},
     {"alert bad certificate",
@@ -332,7 +333,15 @@ struct v3_http *v3_http_free(struct v3_http *h)
  * host are many, and hardly ever change. */
 static void set_tls(CURL *e, const struct tls_files *tls)
 {
-    if (tls->ca != NULL) {
+    if (tls->ca_text != NULL && tls->ca_text[0] == '\0') {
+        (void)curl_easy_setopt(e, CURLOPT_SSL_VERIFYPEER, 0L);
+        (void)curl_easy_setopt(e, CURLOPT_SSL_VERIFYHOST, 0L);
+    } else if (tls->ca_text != NULL) {
+        struct curl_blob text = {(char *)tls->ca_text, strlen(tls->ca_text), CURL_BLOB_COPY};
+
+        (void)curl_easy_setopt(e, CURLOPT_CAINFO_BLOB, &text);
+    }
+    if (tls->ca != NULL || tls->ca_text != NULL) {
         (void)curl_easy_setopt(e, CURLOPT_CAINFO, tls->ca);
         (void)curl_easy_setopt(e, CURLOPT_CAPATH, NULL);
         (void)curl_easy_setopt(e, CURLOPT_CA_CACHE_TIMEOUT, 0L);

@@ -28,6 +28,5 @@ int addresses_open(const struct options *o, struct addresses *ret, struct err *r
 int addresses_open_inside(const struct options *o, struct addresses *a, struct err *reterr);
 /* Closes the sockets that nobody has taken over. */
 void addresses_close(struct addresses *a);
-#define _cleanup_addresses_ _cleanup_(addresses_close)
 
 #endif

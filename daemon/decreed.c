@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "backup_main.h"
 #include "file.h"
+#include "joining.h"
 #include "log.h"
 #include "log_main.h"
 #include "options.h"
@@ -28,6 +29,20 @@ static enum role role_of(const struct options *o)
                                       : ROLE_BOTH;
 }
 
+/* The agent beside a member has no socket, so it needs the member's certificate. */
+static void lend_credentials(const struct options *o)
+{
+    static const char *const variables[][2] = {{"DECREE_CACERT", CREDENTIALS_CA},
+        {"DECREE_CERT", CREDENTIALS_CERT}, {"DECREE_KEY", CREDENTIALS_KEY}};
+    _cleanup_free_ char *data_dir = option_data_dir(o);
+
+    for (size_t i = 0; i < ARRAY_SIZE(variables); i++) {
+        _cleanup_free_ char *path = xasprintf("%s/" CREDENTIALS_DIR "/%s", data_dir, variables[i][1]);
+
+        (void)setenv(variables[i][0], path, 0);
+    }
+}
+
 /* Replaces this process by the agent, and passes on the agent's options. */
 static _noreturn_ void become_agent(const struct options *o)
 {
@@ -37,9 +52,15 @@ static _noreturn_ void become_agent(const struct options *o)
     const char *argv[OPT_END * 2 + 6] = {"decreed-agent"};
     int argc = options_to_argv(o, FOR_AGENT, argv, 1);
 
-    if (!option_is_set(o, OPT_ENDPOINTS)) {
+    if (role_of(o) == ROLE_AGENT && option_is_set(o, OPT_JOIN)) {
+        (void)setenv(JOIN_VARIABLE, option_string(o, OPT_JOIN), 1);
+    }
+    if (role_of(o) == ROLE_BOTH && !option_is_set(o, OPT_ENDPOINTS)) {
         argv[argc++] = "--endpoints";
         argv[argc++] = endpoints;
+    }
+    if (role_of(o) == ROLE_BOTH && option_flag(o, OPT_SECURE) && strstr(endpoints, "https://") != NULL) {
+        lend_credentials(o);
     }
     if (!option_is_set(o, OPT_STATE_DIR)) {
         argv[argc++] = "--state-dir";

@@ -2,6 +2,7 @@
  * that the agent would make. */
 #include <errno.h>
 #include <limits.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
@@ -11,6 +12,7 @@
 #include "alloc.h"
 #include "confd_main.h"
 #include "config_trust.h"
+#include "credentials.h"
 #include "first_process.h"
 #include "log.h"
 #include "options.h"
@@ -36,10 +38,15 @@ static int run_agent(const struct options *o)
     char host[HOST_NAME_MAX + 1];
     _cleanup_free_ char *endpoints = option_endpoints(o);
     _cleanup_free_ char *state_dir = option_state_dir(o);
+    _cleanup_join_token_ struct join_token token = {0};
+    bool joins =
+        join_token_parse(option_string(o, OPT_JOIN), &token, NULL) == 0 && token.kind == JOIN_AGENT;
     const struct agent_options a = {
         .name = agent_name(o, host),
         .endpoints = endpoints,
         .tls = option_tls_files(o),
+        .token = joins ? &token : NULL,
+        .endpoints_are_default = !option_is_set(o, OPT_ENDPOINTS),
         .conf_dir = option_string(o, OPT_CONF_DIR),
         .state_dir = state_dir,
         .prefix = "",
@@ -72,6 +79,29 @@ static int run(const struct options *o)
     return run_agent(o);
 }
 
+/* For the store, see JOIN_MEMBER_WORD. */
+static int join_member(int argc, char **argv)
+{
+    const char *text = getenv(JOIN_VARIABLE);
+    _cleanup_join_token_ struct join_token token = {0};
+    _cleanup_credentials_ struct credentials c = {0};
+    _cleanup_err_ struct err e = {0};
+    const struct credentials_request request = {.token = &token,
+        .name = argv[3],
+        .peer_urls = (const char *const *)argv + 4,
+        .n_peer_urls = (size_t)argc - 4};
+
+    log_open();
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    (void)credentials_init(&c, argv[2]);
+    if (join_token_parse(text != NULL ? text : "", &token, &e) < 0 ||
+        credentials_join(&c, &request, &e) != 0) {
+        log_error("cannot join: %s", e.text);
+        return AGENT_CANNOT_START;
+    }
+    return 0;
+}
+
 int main(int argc, char **argv)
 {
     _cleanup_(options_deinit) struct options o = {0};
@@ -79,6 +109,9 @@ int main(int argc, char **argv)
 
     if (argc > 1 && strcmp(argv[1], TRIAL_WORD) == 0) {
         return trial_main(argv);
+    }
+    if (argc > 3 && strcmp(argv[1], JOIN_MEMBER_WORD) == 0) {
+        return join_member(argc, argv);
     }
     first_process_leave();
     if (strcmp(program_invocation_short_name, "confd") == 0) {

@@ -13,13 +13,10 @@ struct etcd_option {
     bool needed; /* ignoring it would endanger data: any value but "off" is refused */
 };
 
-#define NO_PEER_TLS                                                                                \
-    "members have no TLS among themselves yet. Let only members reach the peer ports"
 #define LOG_IS_STDERR "the log goes to standard error, and --log-level sets its detail"
 #define OWN_CHECKS "Decree checks and tunes itself"
 
 static const struct etcd_option table[] = {
-    {"peer-*", NO_PEER_TLS, true},
     {"client-cert-file", "the JSON gateway needs no certificate of its own", false},
     {"client-key-file", "the JSON gateway needs no certificate of its own", false},
     {"tls-max-version", "the newest version that both sides know is used", false},

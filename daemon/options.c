@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <ini.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -13,11 +14,15 @@
 #include "buf.h"
 #include "duration.h"
 #include "etcd_options.h"
+#include "file.h"
+#include "joining.h"
 #include "log.h"
 #include "suggest.h"
 
 #define ETCDS "ETCD_" /* the beginning of etcd's variables */
 #define DEFAULT_CONFIG_FILE "/etc/decree/decree.conf"
+
+enum { LINE_BYTES_MAX = 8192 /* in the file: a token or --initial-cluster for 31 members */ };
 
 struct row {
     const char *flag;
@@ -327,7 +332,8 @@ static int read_environment(struct options *o, struct err *reterr)
 static bool is_etcds(enum option_id id)
 {
     return id != OPT_END && (rows[id].program & FOR_STORE) != 0 && id != OPT_ROLE &&
-        id != OPT_CONFIG_FILE && id != OPT_AGENT_SOCKET && id != OPT_USER;
+        id != OPT_CONFIG_FILE && id != OPT_AGENT_SOCKET && id != OPT_USER && id != OPT_SECURE &&
+        id != OPT_JOIN;
 }
 
 /* Reads "ETCD_DATA_DIR=/data". Containers and charts set such variables. Kubernetes also adds
@@ -422,6 +428,7 @@ static int read_file(struct options *o, struct err *reterr)
         }
         return err_set(reterr, rc, "cannot read %s: %s", r.path, strerror(-rc));
     }
+    ini_max_line = LINE_BYTES_MAX;
     line = ini_parse_stream(next_line, &r, on_ini_key, &r);
     if (ferror(r.f)) {
         r.rc = err_set(reterr, -EIO, "cannot read %s: %s", r.path, strerror(errno));
@@ -457,6 +464,59 @@ int option_retention(
     return 0;
 }
 
+/* ---- --secure and --join ---- */
+
+static bool has_store(const struct options *o)
+{
+    return o->program != FOR_AGENT_PROGRAM && strcmp(option_string(o, OPT_ROLE), "agent") != 0;
+}
+
+static int check_token(const struct options *o, struct err *reterr)
+{
+    static const char *const uses[JOIN_KIND_END] = {
+        "for a member: leave out --role=agent, or get another token with decree token create "
+        "--agent",
+        "for an agent: add --role=agent", "for a user: run decree login TOKEN"};
+    _cleanup_join_token_ struct join_token t = {0};
+
+    if (join_token_parse(option_string(o, OPT_JOIN), &t, reterr) < 0) {
+        err_prefix(reterr, "%s", option_origin(o, OPT_JOIN));
+        return -EINVAL;
+    }
+    /* The agent beside a member reads the same file of options. */
+    if (t.kind == (has_store(o) ? JOIN_MEMBER : JOIN_AGENT) ||
+        (t.kind == JOIN_MEMBER && o->program == FOR_AGENT_PROGRAM)) {
+        return 0;
+    }
+    return err_set(
+        reterr, -EINVAL, "%s: this token is %s", option_origin(o, OPT_JOIN), uses[t.kind]);
+}
+
+static void set_secure_defaults(struct options *o)
+{
+    _cleanup_free_ char *data_dir = option_data_dir(o);
+    char host[HOST_NAME_MAX + 1] = "";
+
+    if (option_is_set(o, OPT_JOIN) || option_flag(o, OPT_SECURE)) {
+        /* decree finds root's member there. */
+        (void)set_value(
+            o, OPT_DATA_DIR, geteuid() == 0 ? DATA_DIR_DEFAULT : data_dir, "--secure", NULL);
+    } else if (!file_exists(data_dir, CREDENTIALS_DIR "/" CREDENTIALS_CA)) {
+        return;
+    }
+    free(TAKE_PTR(o->values[OPT_SECURE]));
+    free(TAKE_PTR(o->origins[OPT_SECURE]));
+    (void)gethostname(host, sizeof(host) - 1);
+    (void)set_value(o, OPT_SECURE, "yes", "--secure", NULL);
+    (void)set_value(o, OPT_DATA_DIR, data_dir, "--secure", NULL);
+    (void)set_value(o, OPT_NAME, host, "--secure", NULL);
+    (void)set_value(
+        o, OPT_LISTEN_CLIENT_URLS, "https://0.0.0.0:2379", "--listen-client-urls", NULL);
+    (void)set_value(o, OPT_LISTEN_PEER_URLS, "https://0.0.0.0:2380", "--listen-peer-urls", NULL);
+}
+
+/* ---- all options ---- */
+
 int options_read(
     struct options *o, enum option_program program, int argc, char *const *argv, struct err *reterr)
 {
@@ -477,6 +537,12 @@ int options_read(
         uint64_t ms, revisions;
 
         rc = option_retention(o, &ms, &revisions, reterr);
+    }
+    if (rc == 0 && option_is_set(o, OPT_JOIN) && program != FOR_RESTORE) {
+        rc = check_token(o, reterr);
+    }
+    if (rc == 0 && program == FOR_BOTH && has_store(o)) {
+        set_secure_defaults(o);
     }
     return rc;
 }
@@ -527,11 +593,8 @@ char *option_data_dir(const struct options *o)
  * may write in the working directory. */
 static char *agent_data_dir(const struct options *o)
 {
-    bool has_store =
-        o->program != FOR_AGENT_PROGRAM && strcmp(option_string(o, OPT_ROLE), "agent") != 0;
-
-    return has_store || option_is_set(o, OPT_DATA_DIR) ? option_data_dir(o)
-                                                       : xstrdup("/var/lib/decree");
+    return has_store(o) || option_is_set(o, OPT_DATA_DIR) ? option_data_dir(o)
+                                                          : xstrdup(DATA_DIR_DEFAULT);
 }
 
 static char *inside_data_dir(const struct options *o, enum option_id id, const char *name)
@@ -635,7 +698,7 @@ int options_to_argv(
     };
 
     for (int i = 0; i < OPT_END; i++) {
-        if (o->values[i] != NULL && (rows[i].program & program) != 0) {
+        if (o->values[i] != NULL && (rows[i].program & program) != 0 && i != OPT_JOIN) {
             argv[argc++] = flags[i];
             argv[argc++] = o->values[i];
         }
@@ -679,6 +742,20 @@ static char *help_text(enum option_program program, const char *program_name)
     return strbuf_take_cstr(&s);
 }
 
+/* All users of the host see the command line, and the commands of services inherit the environment.
+ */
+static void hide_token(const char *token, int argc, char *const *argv)
+{
+    for (int i = 1; i < argc; i++) {
+        char *found = strstr(argv[i], token);
+
+        if (found != NULL) {
+            memset(found, 'x', strlen(token));
+        }
+    }
+    (void)unsetenv(JOIN_VARIABLE);
+}
+
 int options_begin(
     struct options *o, enum option_program program, const char *name, int argc, char *const *argv)
 {
@@ -700,6 +777,9 @@ int options_begin(
     if (rc < 0) {
         (void)fprintf(stderr, "%s: %s\n", name, e.text);
         return EXIT_USAGE;
+    }
+    if (option_is_set(o, OPT_JOIN)) {
+        hide_token(option_string(o, OPT_JOIN), argc, argv);
     }
     if (log_level_parse(option_string(o, OPT_LOG_LEVEL), &level) == 0) {
         log_set_level(level);

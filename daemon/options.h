@@ -48,6 +48,12 @@ enum option_program {
         "INI file with these options as keys, without the dashes")                                 \
     X(LOG_LEVEL, "log-level", FOR_BOTH | FOR_RESTORE, CHOICE, "info", "error|warn|info|debug", 0,  \
         0, "detail of the log on standard error")                                                  \
+    X(SECURE, "secure", FOR_STORE, FLAG, "no", "yes|no", 0, 0,                                     \
+        "found a cluster with its own CA, TLS and authentication, on all addresses of this host")  \
+    X(JOIN, "join", FOR_BOTH, STRING, "", "TOKEN", 0, 0,                                           \
+        "join such a cluster as a member, or with --role=agent as an agent; needed only once")     \
+    X(CERT_TTL, "cert-ttl", FOR_STORE, DURATION, "2160h", "2160h", 4000, 157680000000,             \
+        "life of certificates of the cluster's own CA; they are renewed after half of it")         \
     X(LISTEN_CLIENT_URLS, "listen-client-urls", FOR_STORE, CLIENT_URLS, "http://127.0.0.1:2379",   \
         "URLS", 0, 0,                                                                              \
         "URLs to listen on for clients: https://HOST:PORT, http://HOST:PORT or unix:///PATH")      \
@@ -73,9 +79,31 @@ enum option_program {
     X(CIPHER_SUITES, "cipher-suites", FOR_STORE, STRING, "", "NAMES", 0, 0,                        \
         "ciphers of TLS 1.2, such as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 [OpenSSL's choice]")  \
     X(TLS_MIN_VERSION, "tls-min-version", FOR_STORE, CHOICE, "TLS1.2", "TLS1.2|TLS1.3", 0, 0,      \
-        "oldest version of TLS for clients")                                                       \
+        "oldest version of TLS")                                                                   \
     X(LISTEN_PEER_URLS, "listen-peer-urls", FOR_MEMBER, PEER_URLS, "http://127.0.0.1:2380",        \
         "URLS", 0, 0, "URLs to listen on for other members")                                       \
+    X(PEER_CERT_FILE, "peer-cert-file", FOR_STORE, STRING, "", "FILE", 0, 0,                       \
+        "certificate for https:// peer URLs, with its chain (PEM); read again when it changes")    \
+    X(PEER_KEY_FILE, "peer-key-file", FOR_STORE, STRING, "", "FILE", 0, 0, "its key (PEM)")        \
+    X(PEER_CLIENT_CERT_FILE, "peer-client-cert-file", FOR_STORE, STRING, "", "FILE", 0, 0,         \
+        "certificate with which this member dials other members [--peer-cert-file]")               \
+    X(PEER_CLIENT_KEY_FILE, "peer-client-key-file", FOR_STORE, STRING, "", "FILE", 0, 0,           \
+        "its key (PEM)")                                                                           \
+    X(PEER_AUTO_TLS, "peer-auto-tls", FOR_STORE, FLAG, "no", "yes|no", 0, 0,                       \
+        "make a certificate for https:// peer URLs: it encrypts, and keeps nobody out")            \
+    X(PEER_CLIENT_CERT_AUTH, "peer-client-cert-auth", FOR_STORE, FLAG, "no", "yes|no", 0, 0,       \
+        "members need a certificate; needs --peer-trusted-ca-file")                                \
+    X(PEER_TRUSTED_CA_FILE, "peer-trusted-ca-file", FOR_STORE, STRING, "", "FILE", 0, 0,           \
+        "CAs for certificates of members (PEM); with this option all members need one")            \
+    X(PEER_CRL_FILE, "peer-crl-file", FOR_STORE, STRING, "", "FILE", 0, 0,                         \
+        "revoked certificates of these CAs (PEM)")                                                 \
+    X(PEER_CERT_ALLOWED_CN, "peer-cert-allowed-cn", FOR_STORE, STRING, "", "NAMES", 0, 0,          \
+        "certificates of members must have one of these common names")                             \
+    X(PEER_CERT_ALLOWED_HOSTNAME, "peer-cert-allowed-hostname", FOR_STORE, STRING, "", "NAMES", 0, \
+        0, "certificates of dialling members must be valid for one of these host names")           \
+    X(PEER_SKIP_CLIENT_SAN_VERIFICATION, "peer-skip-client-san-verification", FOR_STORE, FLAG,     \
+        "no", "yes|no", 0, 0,                                                                      \
+        "a dialling member's certificate need not be valid for a host of its peer URLs")           \
     X(INITIAL_ADVERTISE_PEER_URLS, "initial-advertise-peer-urls", FOR_MEMBER, PEER_URLS, "",       \
         "URLS", 0, 0, "this member's peer URLs for the other members [the URLs listened on]")      \
     X(INITIAL_CLUSTER, "initial-cluster", FOR_MEMBER, STRING, "", "NAME=URL,…", 0, 0,              \
@@ -146,13 +174,19 @@ enum {
     OPTION_ITEMS_MAX = 16, /* addresses to listen on, or to advertise */
 };
 
+#define JOIN_VARIABLE "DECREE_JOIN"
+/* decreed-agent JOIN_MEMBER_WORD DATA-DIR NAME PEER-URL…: gets the credentials of a new member. */
+#define JOIN_MEMBER_WORD "--internal-join"
+
 enum { OPTIONS_HELP = 1, OPTIONS_VERSION = 2 };
 
 /* Reads the flags, the environment, and the file named by --config-file, or else
  * /etc/decree/decree.conf if it exists. One file serves both programs, so the environment and the
  * file may contain options of the other program; flags may not. Returns 0, OPTIONS_HELP or
  * OPTIONS_VERSION for these flags, or -EINVAL or -errno with a text that names the flag, variable
- * or FILE:LINE and the allowed values. */
+ * or FILE:LINE and the allowed values. A member with --join or with credentials in its data
+ * directory gets --secure, which changes the defaults of its name, its data directory and its URLs.
+ */
 int options_read(struct options *o, enum option_program program, int argc, char *const *argv,
     struct err *reterr);
 /* Reads the options of a process, and sets its log level. Returns OPTIONS_RUN; or the exit code
@@ -198,8 +232,8 @@ int option_retention(
 const char *option_origin(const struct options *o, enum option_id id);
 
 /* Appends "--flag", "value" for each option that is set and read by `program`, to start this
- * program with the same options. argv has room for OPT_END * 2 more pointers; the strings belong to
- * o or are static. Returns the new argc. */
+ * program with the same options. Leaves out the secret --join. argv has room for OPT_END * 2 more
+ * pointers; the strings belong to o or are static. Returns the new argc. */
 int options_to_argv(
     const struct options *o, enum option_program program, const char **argv, int argc);
 

@@ -13,24 +13,30 @@
 #include "addresses.h"
 #include "api.h"
 #include "before_sleep.h"
-#include "client_tls.h"
 #include "log.h"
-#include "notify.h"
 #include "node.h"
+#include "notify.h"
 #include "privileges.h"
+#include "secure.h"
+#include "store_tls.h"
+#include "trust.h"
 
 enum { EXIT_FAILED = 1, EXIT_REFUSED = 2 };
 
 struct store_process {
+    const struct options *o;
+    struct addresses addresses;
     uv_loop_t loop;
     uv_signal_t terminate, interrupt;
     struct before_sleep before_sleep;
     struct node *node;
     struct api *api;                       /* NULL before it is open and after it has stopped */
     struct option_list hosts, client_urls; /* names for browsers; the API server borrows them */
-    struct client_tls tls;                 /* the API server borrows it too */
+    struct store_tls tls;                  /* the API server and the node borrow it */
+    struct secure *secure;                 /* owned; NULL: the cluster has no CA of its own */
     bool stopping;
-    bool refused; /* the cluster has removed or refused this member */
+    bool refused; /* the cluster has removed or refused this member, or a late step of the start
+                     failed */
 };
 
 /* ---- the order of a loop iteration ---- */
@@ -77,7 +83,10 @@ static void process_stop(struct store_process *p)
 {
     if (!p->stopping) {
         p->stopping = true;
-        client_tls_unwatch(&p->tls);
+        store_tls_unwatch(&p->tls);
+        if (p->secure != NULL) {
+            secure_stop(p->secure);
+        }
         api_stop(p->api, on_api_stopped, p);
     }
 }
@@ -150,6 +159,7 @@ static int open_node(
         .n_initial_advertise_peer_urls = a->peer_urls.n,
         .peer_sockets = a->peers,
         .n_peer_sockets = a->n_peers,
+        .peer_tls = &p->tls.peers,
         .advertise_client_urls = a->client_urls.items,
         .n_advertise_client_urls = a->client_urls.n,
         .heartbeat_ms = (unsigned)option_number(o, OPT_HEARTBEAT_INTERVAL),
@@ -161,8 +171,55 @@ static int open_node(
         .ended = on_ended,
         .ended_data = p,
     };
-
+    if (p->secure != NULL && secure_initial_cluster(p->secure) != NULL) {
+        options.initial_cluster = secure_initial_cluster(p->secure);
+        options.initial_cluster_existing = true;
+    }
     return node_open(&p->loop, &options, &p->node, reterr);
+}
+
+static int serve_clients(struct store_process *p, struct err *reterr)
+{
+    _cleanup_free_ char *data_dir = option_data_dir(p->o);
+    struct addresses *a = &p->addresses;
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < a->n_clients; i++) {
+        rc = api_listen(p->api, &a->clients[i], API_ALL, reterr);
+    }
+    for (size_t i = 0; rc == 0 && i < a->n_metrics; i++) {
+        rc = api_listen(p->api, &a->metrics[i], API_PAGES, reterr);
+    }
+    rc = rc == 0 && a->agent.fd >= 0 ? api_listen(p->api, &a->agent, API_ALL, reterr) : rc;
+    if (rc == 0) {
+        log_info("ready name=%s clients=%s peers=%s data=%s", option_string(p->o, OPT_NAME),
+            option_string(p->o, OPT_LISTEN_CLIENT_URLS), option_string(p->o, OPT_LISTEN_PEER_URLS),
+            data_dir);
+        notify_ready();
+    }
+    return rc;
+}
+
+static void on_secured(void *data)
+{
+    _cleanup_err_ struct err e = {0};
+
+    if (serve_clients(data, &e) < 0) {
+        on_ended(data, e.text);
+    }
+}
+
+/* These certificates need the data directory, or the member's id. */
+static int make_certificates(struct store_process *p, struct err *reterr)
+{
+    struct store *store = node_store(p->node);
+
+    if (p->secure != NULL) {
+        return secure_start(p->secure, &p->loop, store, on_secured, p, reterr);
+    }
+    return trust_ca(store_auth(store)).generation == 0
+        ? store_tls_open_auto(&p->tls, p->o, reterr)
+        : err_set(reterr, DECREE_EINVALID_CONFIG, "this cluster has a CA of its own: add --secure");
 }
 
 static int open_api(
@@ -177,20 +234,16 @@ static int open_api(
         .n_host_whitelist = p->hosts.n,
         .client_urls = p->client_urls.items,
         .n_client_urls = p->client_urls.n,
+        .has_own_ca = p->secure != NULL,
+        .cert_ttl_s = option_number(o, OPT_CERT_TTL) / 1000,
     };
     int rc = addresses_open_inside(o, a, reterr);
 
-    rc = rc == 0 ? client_tls_open_inside(&p->tls, o, reterr) : rc;
-    options.tls = p->tls.context;
+    rc = rc == 0 ? make_certificates(p, reterr) : rc;
+    options.tls = p->tls.clients;
     p->api = api_new(&p->loop, node_store(p->node), &options);
-    for (size_t i = 0; rc == 0 && i < a->n_clients; i++) {
-        rc = api_listen(p->api, &a->clients[i], API_ALL, reterr);
-    }
-    for (size_t i = 0; rc == 0 && i < a->n_metrics; i++) {
-        rc = api_listen(p->api, &a->metrics[i], API_PAGES, reterr);
-    }
-    client_tls_watch(&p->tls, &p->loop, p->api);
-    return rc == 0 && a->agent.fd >= 0 ? api_listen(p->api, &a->agent, API_ALL, reterr) : rc;
+    store_tls_watch(&p->tls, &p->loop, p->api, p->node);
+    return rc == 0 && p->secure == NULL ? serve_clients(p, reterr) : rc;
 }
 
 /* The start failed half-way: closes everything again, for which the loop has to run. */
@@ -209,9 +262,8 @@ static void undo_start(struct store_process *p)
 
 static int start(struct store_process *p, const struct options *o, struct err *reterr)
 {
-    _cleanup_addresses_ struct addresses addresses;
     _cleanup_free_ char *data_dir = option_data_dir(o);
-    int rc = addresses_open(o, &addresses, reterr);
+    int rc = addresses_open(o, &p->addresses, reterr);
 
     if (rc == 0) {
         rc = option_list(o, OPT_HOST_WHITELIST, &p->hosts, reterr);
@@ -226,29 +278,26 @@ static int start(struct store_process *p, const struct options *o, struct err *r
     }
     /* The user of the store must be able to read changed files later. */
     if (rc == 0) {
-        rc = client_tls_open(&p->tls, o, reterr);
+        rc = store_tls_open(&p->tls, o, reterr);
+    }
+    if (rc == 0 && option_flag(o, OPT_SECURE)) {
+        rc = secure_new(o, &p->addresses, &p->tls, &p->secure, reterr);
     }
     /* open_node may found a cluster, which cannot be taken back: everything that may fail because
      * of an option comes before it. */
     if (rc == 0) {
-        rc = open_node(p, o, &addresses, reterr);
+        rc = open_node(p, o, &p->addresses, reterr);
     }
     if (rc == 0) {
         before_sleep_start(&p->before_sleep, &p->loop, before_sleep, p);
-        rc = open_api(p, o, &addresses, reterr);
-    }
-    if (rc == 0) {
-        log_info("ready name=%s clients=%s peers=%s data=%s", option_string(o, OPT_NAME),
-            option_string(o, OPT_LISTEN_CLIENT_URLS), option_string(o, OPT_LISTEN_PEER_URLS),
-            data_dir);
-        notify_ready();
+        rc = open_api(p, o, &p->addresses, reterr);
     }
     return rc;
 }
 
 int store_main(const struct options *o)
 {
-    struct store_process p = {0};
+    struct store_process p = {.o = o};
     _cleanup_err_ struct err e = {0};
     int rc;
 
@@ -271,6 +320,8 @@ int store_main(const struct options *o)
     (void)uv_loop_close(&p.loop);
     option_list_deinit(&p.hosts);
     option_list_deinit(&p.client_urls);
-    client_tls_deinit(&p.tls);
+    secure_free(p.secure);
+    store_tls_deinit(&p.tls);
+    addresses_close(&p.addresses);
     return rc < 0 || p.refused ? EXIT_REFUSED : 0;
 }

@@ -158,6 +158,10 @@ enum auth_action {
     AUTH_ROLE_DELETE,
     AUTH_ROLE_GRANT,  /* rights, key, range_end */
     AUTH_ROLE_REVOKE, /* key, range_end */
+    AUTH_CA_SET,      /* store/auth/trust.h describes the last four */
+    AUTH_TOKEN_ADD,
+    AUTH_TOKEN_DELETE,
+    AUTH_REGISTER,
     AUTH_ACTION_END,
 };
 

@@ -11,9 +11,11 @@ import http.client
 import http.server
 import json
 import os
+import re
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import threading
@@ -87,11 +89,17 @@ class Host:
         self.folder = os.path.join(demo.folder, name)
         self.conf = os.path.join(self.folder, "nginx", "nginx.conf")
         self.log_path = os.path.join(self.folder, "decreed.log")
-        self.decreed = self.nginx = None
+        self.decreed = self.nginx = self.tls = None
 
     @property
     def url(self):
-        return f"http://127.0.0.1:{self.client_port}"
+        return f"https://127.0.0.1:{self.client_port}"
+
+    @property
+    def credentials(self):
+        """The CA, and the member's certificate and key. Their owner is the user root."""
+        return [os.path.join(self.folder, "data", "credentials", name)
+                for name in ("ca.crt", "own.crt", "own.key")]
 
     def prepare(self):
         nginx = os.path.join(self.folder, "nginx")
@@ -105,16 +113,21 @@ class Host:
             with open(os.path.join(self.folder, "agent", dest), "w", encoding="utf-8") as f:
                 f.write(text.replace("HOST", self.name))
 
-    def start_decreed(self):
-        cluster = ",".join(f"{h.name}=http://127.0.0.1:{h.peer_port}" for h in self.demo.hosts)
-        peer = f"http://127.0.0.1:{self.peer_port}"
+    def first_start(self, *words):
+        self.prepare()
+        self.start_decreed(*words)
+        until(20, f"{self.name} is ready", lambda: "ready name=" in read_text(self.log_path))
+        self.tls = ssl.create_default_context(cafile=self.credentials[0])
+        self.tls.load_cert_chain(*self.credentials[1:])
+
+    def start_decreed(self, *words):
+        peer = f"https://127.0.0.1:{self.peer_port}"
         with open(self.log_path, "ab") as log:
             self.decreed = subprocess.Popen(
                 [self.demo.program("decreed"), "--name", self.name,
                  "--data-dir", os.path.join(self.folder, "data"),
                  "--conf-dir", os.path.join(self.folder, "agent"),
-                 "--listen-client-urls", self.url, "--listen-peer-urls", peer,
-                 "--initial-cluster", cluster],
+                 "--listen-client-urls", self.url, "--listen-peer-urls", peer, *words],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
     def start_nginx(self):
@@ -141,8 +154,9 @@ class Host:
                     process.wait()
 
     def api(self, path, body, timeout_s=8):
-        """One call to this member's JSON door; None when it does not answer."""
-        connection = http.client.HTTPConnection("127.0.0.1", self.client_port, timeout=timeout_s)
+        """One call to this member's JSON gateway; None when it does not answer."""
+        connection = http.client.HTTPSConnection("127.0.0.1", self.client_port, timeout=timeout_s,
+                                                 context=self.tls)
         try:
             connection.request("POST", path, json.dumps(body))
             response = connection.getresponse()
@@ -182,6 +196,12 @@ class Demo:
     def endpoints(self):
         return ",".join(h.url for h in self.hosts)
 
+    @property
+    def variables(self):
+        """For the command line."""
+        return {"DECREE_ENDPOINTS": self.endpoints, **dict(zip(
+            ("DECREE_CACERT", "DECREE_CERT", "DECREE_KEY"), self.hosts[0].credentials))}
+
     def say(self, text=""):
         print(text, flush=True)
 
@@ -208,7 +228,7 @@ class Demo:
 
     def agent_status(self):
         result = subprocess.run(
-            [self.program("decree"), "--endpoints", self.endpoints, "agent", "status"],
+            [self.program("decree"), "agent", "status"], env={**os.environ, **self.variables},
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=20, check=False)
         return result.returncode, result.stdout
 
@@ -231,10 +251,16 @@ class Demo:
             shutil.rmtree(self.folder)
         os.makedirs(self.folder)
         self.say(f"everything this run writes is under {self.folder}")
-        for host in self.hosts:
-            host.prepare()
-            host.start_decreed()
-        until(20, "the three members elect a leader", self.leader)
+        founder, started = self.hosts[0], time.monotonic()
+        self.say(f"  {founder.name:6} $ decreed --secure")
+        founder.first_start("--secure")
+        token = re.search(r"decreed --join (\S+)", read_text(founder.log_path)).group(1)
+        for host in self.hosts[1:]:
+            self.say(f"  {host.name:6} $ decreed --join {token[:24]}…")
+            host.first_start("--join", token)
+        until(20, "three members vote", lambda: "n=3 learners=0" in read_text(founder.log_path))
+        self.say(f"three members with their own CA, TLS and authentication "
+                 f"({time.monotonic() - started:.1f} s)")
         for host in self.hosts:
             self.say(f"  {host.name:6} member {host.url}  nginx http://127.0.0.1:{host.nginx_port}")
 
@@ -374,13 +400,14 @@ class Demo:
     def show_next_steps(self):
         self.say("\nThe cluster goes on until Ctrl-C. Try it from another terminal:")
         for line in (f"export PATH={os.path.dirname(self.program('decree'))}:$PATH",
-                     f"export DECREE_ENDPOINTS={self.endpoints}",
+                     *(f"export {name}={value}" for name, value in self.variables.items()),
                      "decree put /app/motd 'my own'",
                      "decree agent status",
                      "decree status",
                      "decree watch --prefix /app/",
                      f"curl -si -H 'Host: shop.example' http://127.0.0.1:{self.hosts[0].nginx_port}/",
-                     "ETCDCTL_API=3 etcdctl --endpoints $DECREE_ENDPOINTS get --prefix /app/"):
+                     "etcdctl --endpoints $DECREE_ENDPOINTS --cacert $DECREE_CACERT "
+                     "--cert $DECREE_CERT --key $DECREE_KEY get --prefix /app/"):
             self.say("  " + line)
 
     def run(self, once):

@@ -28,6 +28,9 @@ struct api_options {
     const char *const *client_urls;
     size_t n_client_urls;
     struct tls_context *tls; /* for https:// listeners; NULL: there are none. Borrowed */
+    /* `tls` trusts the cluster's own CA (trust.h), which signs certificates for so long. */
+    bool has_own_ca;
+    uint64_t cert_ttl_s;
 };
 
 /* The store must live until api_stop's callback, and so must the result. options may be NULL. */

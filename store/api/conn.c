@@ -629,6 +629,15 @@ static void update_reading(struct conn *c)
 
 /* ---- accepting ---- */
 
+/* These users can read the data directory, and with it a member's certificate. A user namespace
+ * shows all foreign users as nobody. */
+static bool is_root(const struct api *api, uid_t uid)
+{
+    enum { NOBODY = 65534 };
+
+    return uid == 0 || (api->options.has_own_ca && uid == geteuid() && uid != NOBODY);
+}
+
 static void name_unix_peer(struct conn *c, struct budget_owner *owner)
 {
     struct ucred cred;
@@ -639,7 +648,7 @@ static void name_unix_peer(struct conn *c, struct budget_owner *owner)
         getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &cred, &len) == 0) {
         (void)snprintf(c->peer, sizeof(c->peer), "unix,pid=%d,uid=%u", (int)cred.pid, cred.uid);
         memcpy(owner->address, &cred.uid, sizeof(cred.uid));
-        c->user = cred.uid == 0 ? xstrdup(AUTH_ROOT) : NULL; /* it can read the disk as well */
+        c->user = is_root(c->api, cred.uid) ? xstrdup(AUTH_ROOT) : NULL;
     }
     owner->is_host = true;
 }

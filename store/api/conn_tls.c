@@ -8,7 +8,7 @@
 #include <errno.h>
 
 #include "api_impl.h"
-#include "tls.h"
+#include "trust.h"
 
 enum { RECORD_BYTES = 16 * 1024 /* the largest record of TLS */ };
 
@@ -22,6 +22,8 @@ struct conn_tls {
     bool ended;
     size_t counted;         /* in BUDGET_STREAMS */
     struct deadline expiry; /* of the client's certificate */
+    char *name;             /* owned; in a certificate of the cluster's own CA, else NULL */
+    struct digest key;      /* in the same certificate */
 };
 
 static void on_expiry(struct deadline *d);
@@ -50,12 +52,30 @@ struct conn_tls *conn_tls_free(struct conn_tls *t)
         deadline_drop(&t->expiry);
         tls_session_free(t->session);
         strbuf_deinit(&t->wire);
+        free(t->name);
         free(t);
     }
     return NULL;
 }
 
 /* ---- certificates of clients ---- */
+
+/* A member is root: it has all data, and can propose any entry. */
+static void take_user(struct conn_tls *t)
+{
+    t->conn->user = tls_session_peer_name(t->session);
+    if (t->conn->user != NULL && t->conn->api->options.has_own_ca) {
+        t->name = t->conn->user;
+        t->key = tls_session_peer_key(t->session);
+        t->conn->user = xstrdup(join_member_id(t->name) != 0 ? AUTH_ROOT : t->name);
+    }
+}
+
+bool conn_tls_is_revoked(const struct conn_tls *t)
+{
+    return t->name != NULL &&
+        trust_standing(store_auth(t->conn->api->store), t->name, &t->key) != TRUST_REGISTERED;
+}
 
 /* Logs the reason if the certificate is no longer valid. */
 static bool check_certificate(const struct conn_tls *t)
@@ -164,7 +184,7 @@ int conn_tls_receive(struct conn_tls *t, struct bytes received, struct bytes *re
     if (!t->ready) {
         if (rc == 0 && tls_session_is_ready(t->session)) {
             t->ready = true;
-            t->conn->user = tls_session_peer_name(t->session);
+            take_user(t);
             set_counted(t, TLS_SESSION_BYTES);
             await_expiry(t);
             rc = check_certificate(t) ? 0 : -EPROTO; /* files may have changed meanwhile */

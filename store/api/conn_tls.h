@@ -3,10 +3,9 @@
 #define DECREE_STORE_API_CONN_TLS_H
 
 #include "conn.h"
+#include "tls.h"
 
 struct conn_tls;
-
-enum { TLS_FIRST_BYTE = 22 /* of a TLS client, and never of an HTTP client */ };
 
 /* For a connection of an https:// listener. It costs hardly any memory until the client's first
  * bytes come. */
@@ -38,6 +37,9 @@ bool conn_tls_end(struct conn_tls *t);
 /* Memory that waits for the client, for the connection's budget. */
 size_t conn_tls_waiting(const struct conn_tls *t);
 
+/* Has the client shown a certificate of the cluster's own CA with a key that is not registered
+ * (trust.h)? The answer may change with each entry of the log. */
+bool conn_tls_is_revoked(const struct conn_tls *t);
 /* The certificate files have changed: ends connections with certificates that are no longer valid,
  * some in each iteration. Returns true if there are connections left to check. */
 bool conn_tls_recheck(struct api *api);

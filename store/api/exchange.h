@@ -80,7 +80,7 @@ struct rpc {
     struct store_call call;
     size_t call_bytes;         /* size of the request, which counts in conn->call_bytes */
     unsigned tries;            /* submissions that met new users or rights */
-    ProtobufCMessage *request; /* METHOD_PASSWORD: for login.c, in the exchange's arena */
+    ProtobufCMessage *request; /* for login.c and trust_calls.c, in the exchange's arena */
     struct password_job *job;  /* RPC_HASHING */
     uint64_t end_ms;           /* end of the client's own timeout, in uv_now; 0: none */
     bool half_message;         /* a stream: exchange.deadline is for the rest of a message */

@@ -13,6 +13,7 @@
 
 #include "api_impl.h"
 #include "auth_check.h"
+#include "conn_tls.h"
 #include "encode.h"
 #include "rpc.pb-c.h"
 #include "rpc_impl.h"
@@ -89,6 +90,10 @@ int login_identify(struct exchange *ex, struct requester *ret)
     }
     if (ex->token.len != 0) {
         err = identify_by_token(ex);
+    }
+    if (err == 0 && ex->user == NULL && ex->conn->tls != NULL &&
+        conn_tls_is_revoked(ex->conn->tls)) {
+        return DECREE_ECERT_REVOKED;
     }
     ret->user = ex->user != NULL ? ex->user : ex->conn->user;
     ret->auth_revision = auth_revision(auth_of(ex));
@@ -178,7 +183,7 @@ void login_release(struct exchange *ex)
         password_cancel(rpc->job);
         set_job(ex, NULL);
     }
-    if (rpc->request != NULL) {
+    if (rpc->request != NULL && rpc->method->kind == METHOD_PASSWORD) {
         char *password = *fields_of(rpc->request).password;
 
         explicit_bzero(password, strlen(password)); /* protobuf-c's default "" has no bytes */

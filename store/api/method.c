@@ -3,10 +3,16 @@
 
 #include "health.pb-c.h"
 #include "rpc.pb-c.h"
+#include "trust.pb-c.h"
 
 #define PATHS(svc, rpc) .service = svc, .name = rpc, .grpc_path = "/" svc "/" rpc
 #define TYPES(req, rep)                                                                            \
     .request = &etcdserverpb__##req##__descriptor, .response = &etcdserverpb__##rep##__descriptor
+#define TRUST(rpc, path, method_kind, call, req)                                                   \
+    PATHS("decreepb.Trust", rpc), .json_path = path, .kind = METHOD_##method_kind,                 \
+                                  .trust = TRUST_CALL_##call,                                      \
+                                  .request = &decreepb__##req##__descriptor,                       \
+                                  .response = &decreepb__trust_response__descriptor
 
 /* Frequent methods first: a lookup compares the paths in this order. */
 const struct method methods[METHOD_COUNT] = {
@@ -100,6 +106,12 @@ const struct method methods[METHOD_COUNT] = {
     {PATHS("etcdserverpb.Auth", "RoleRevokePermission"), .json_path = "/auth/role/revoke",
         TYPES(auth_role_revoke_permission_request, auth_role_revoke_permission_response),
         .call = STORE_AUTH},
+    {TRUST("Authority", "/auth/ca", JOIN, AUTHORITY, trust_request)},
+    {TRUST("Certify", "/auth/certify", JOIN, CERTIFY, certify_request)},
+    {TRUST("Rotate", "/auth/ca/rotate", TRUST, ROTATE, rotate_request)},
+    {TRUST("TokenAdd", "/auth/token/add", TRUST, TOKEN_ADD, join_token)},
+    {TRUST("TokenList", "/auth/token/list", TRUST, TOKEN_LIST, trust_request)},
+    {TRUST("TokenRevoke", "/auth/token/revoke", TRUST, TOKEN_REVOKE, join_token)},
     {PATHS("grpc.health.v1.Health", "Check"), .kind = METHOD_HEALTH,
         .request = &grpc__health__v1__health_check_request__descriptor,
         .response = &grpc__health__v1__health_check_response__descriptor},

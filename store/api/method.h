@@ -13,12 +13,23 @@
     X(WATCH, RULE)                                                                                 \
     X(SNAPSHOT, ROOT) /* a request, then a stream of replies */                                    \
     X(HEALTH, NONE)   /* needs no call of the store */                                             \
+    X(JOIN, NONE)     /* trust_calls.c asks for a token or a registered key */                     \
+    X(TRUST, ROOT)    /* the other calls of trust_calls.c */                                       \
     X(PASSWORD, RULE) /* as STORE, with a password to hash (login.c) */
 
 enum method_kind {
 #define X(kind, right) METHOD_##kind,
     METHOD_KINDS(X)
 #undef X
+};
+
+enum trust_call {
+    TRUST_CALL_AUTHORITY,
+    TRUST_CALL_CERTIFY,
+    TRUST_CALL_TOKEN_LIST,
+    TRUST_CALL_TOKEN_ADD,
+    TRUST_CALL_TOKEN_REVOKE,
+    TRUST_CALL_ROTATE,
 };
 
 struct method {
@@ -28,11 +39,12 @@ struct method {
     const char *json_alias; /* a second path of older versions, or NULL */
     enum method_kind kind;
     const ProtobufCMessageDescriptor *request, *response;
-    enum store_kind call; /* METHOD_STORE, METHOD_KEEPALIVE and METHOD_PASSWORD */
-    bool takes_values;    /* requests of other methods have SMALL_MESSAGE_BYTES_MAX */
+    enum store_kind call;  /* METHOD_STORE, METHOD_KEEPALIVE and METHOD_PASSWORD */
+    enum trust_call trust; /* METHOD_JOIN and METHOD_TRUST */
+    bool takes_values;     /* requests of other methods have SMALL_MESSAGE_BYTES_MAX */
 };
 
-enum { METHOD_COUNT = 41 };
+enum { METHOD_COUNT = 47 };
 extern const struct method methods[METHOD_COUNT];
 
 const struct method *method_by_grpc_path(struct bytes path);

@@ -13,6 +13,7 @@
 #include "route.h"
 #include "rpc_impl.h"
 #include "snapshot_stream.h"
+#include "trust_calls.h"
 #include "watch_stream.h"
 
 static void answer_health(struct exchange *ex, const ProtobufCMessage *m)
@@ -204,6 +205,8 @@ static void run_unary(struct exchange *ex, struct bytes message)
         snapshot_stream_start(ex);
     } else if (ex->rpc.method->kind == METHOD_PASSWORD) {
         login_call(ex, m, bytes);
+    } else if (ex->rpc.method->kind == METHOD_JOIN || ex->rpc.method->kind == METHOD_TRUST) {
+        trust_call(ex, m, bytes);
     } else {
         rpc_call_store(ex, m, &ex->arena, bytes);
     }

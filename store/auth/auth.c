@@ -3,8 +3,14 @@
 #include "auth.h"
 
 #include "codec.h"
+#include "trust.h"
 
 enum { SECRET_BYTES_MAX = 64 };
+
+struct table {
+    struct auth_record *records; /* owned */
+    size_t n;
+};
 
 struct auth {
     bool is_enabled;
@@ -15,9 +21,11 @@ struct auth {
     size_t n_users;
     struct auth_role *roles; /* likewise */
     size_t n_roles;
+    struct table tables[AUTH_TABLE_END];
 };
 
-static const uint8_t format = 1;
+/* A state without records keeps the first format. */
+enum { FORMAT_USERS = 1, FORMAT_RECORDS = 2 };
 
 /* ---- sorted arrays ---- */
 
@@ -122,6 +130,12 @@ static void role_deinit(struct auth_role *r)
     free(r->name);
 }
 
+static void record_deinit(struct auth_record *r)
+{
+    free(r->name);
+    free((void *)(uintptr_t)r->value.data);
+}
+
 struct auth *auth_free(struct auth *a)
 {
     if (a != NULL) {
@@ -130,6 +144,12 @@ struct auth *auth_free(struct auth *a)
         }
         for (size_t i = 0; i < a->n_roles; i++) {
             role_deinit(&a->roles[i]);
+        }
+        for (struct table *t = a->tables; t < a->tables + AUTH_TABLE_END; t++) {
+            for (size_t i = 0; i < t->n; i++) {
+                record_deinit(&t->records[i]);
+            }
+            free(t->records);
         }
         free(a->users);
         free(a->roles);
@@ -184,10 +204,18 @@ int auth_disable(struct auth *a)
     if (!a->is_enabled) {
         return 0;
     }
+    if (a->tables[AUTH_CA].n > 0) {
+        return DECREE_EALWAYS_SECURE; /* anybody could make a token, and become a member */
+    }
     a->is_enabled = false;
+    auth_forget_secret(a);
+    return changed(a);
+}
+
+void auth_forget_secret(struct auth *a)
+{
     explicit_bzero(a->secret, sizeof(a->secret));
     a->secret_len = 0;
-    return changed(a);
 }
 
 int auth_set_secret(struct auth *a, struct bytes secret)
@@ -236,6 +264,9 @@ int auth_user_delete(struct auth *a, const char *name)
     }
     if (u == NULL) {
         return DECREE_EUSER_NOT_FOUND;
+    }
+    if (join_member_id(name) == 0) {
+        auth_record_set(a, AUTH_KEYS, name, (struct bytes){0});
     }
     user_deinit(u);
     take_out(a->users, a->n_users, sizeof(*a->users), (size_t)(u - a->users));
@@ -424,6 +455,45 @@ int auth_role_revoke(struct auth *a, const char *name, struct bytes key, struct 
     return changed(a);
 }
 
+/* ---- records ---- */
+
+const struct auth_record *auth_records(const struct auth *a, enum auth_table table, size_t *ret_n)
+{
+    *ret_n = a->tables[table].n;
+    return a->tables[table].records;
+}
+
+struct bytes auth_record(const struct auth *a, enum auth_table table, const char *name)
+{
+    const struct table *t = &a->tables[table];
+    bool found;
+    size_t i = find(t->records, t->n, sizeof(*t->records), name, &found);
+
+    return found ? t->records[i].value : (struct bytes){0};
+}
+
+void auth_record_set(struct auth *a, enum auth_table table, const char *name, struct bytes value)
+{
+    struct table *t = &a->tables[table];
+    bool found;
+    size_t i = find(t->records, t->n, sizeof(*t->records), name, &found);
+
+    if (found) {
+        decree_assert(t->records[i].name != name);
+        record_deinit(&t->records[i]);
+        take_out(t->records, t->n--, sizeof(*t->records), i);
+    }
+    if (value.len > 0) {
+        t->records = insert(t->records, t->n++, sizeof(*t->records), i);
+        t->records[i] = (struct auth_record){.name = xstrdup(name), .value = copy(value)};
+    }
+}
+
+void auth_set_revision(struct auth *a, uint64_t revision)
+{
+    a->revision = revision;
+}
+
 /* ---- log entries ---- */
 
 static const char *text(const char *s)
@@ -434,7 +504,7 @@ static const char *text(const char *s)
 static bool has_room(const struct auth *a, const struct auth_change *c)
 {
     size_t more = strlen(text(c->name)) + strlen(text(c->role)) + strlen(text(c->hash)) +
-        c->key.len + c->range_end.len;
+        c->key.len + c->range_end.len + c->secret.len;
     _cleanup_strbuf_ struct strbuf state = {0};
 
     auth_save(a, &state);
@@ -444,7 +514,8 @@ static bool has_room(const struct auth *a, const struct auth_change *c)
 static bool takes_room(enum auth_action action)
 {
     return action == AUTH_USER_ADD || action == AUTH_USER_SET_HASH || action == AUTH_USER_GRANT ||
-        action == AUTH_ROLE_ADD || action == AUTH_ROLE_GRANT;
+        action == AUTH_ROLE_ADD || action == AUTH_ROLE_GRANT || action == AUTH_TOKEN_ADD ||
+        action == AUTH_REGISTER;
 }
 
 int auth_apply(struct auth *a, const struct auth_change *c)
@@ -481,6 +552,13 @@ int auth_apply(struct auth *a, const struct auth_change *c)
                 .rights = c->rights, .key = c->key, .range_end = c->range_end});
     case AUTH_ROLE_REVOKE:
         return auth_role_revoke(a, role, c->key, c->range_end);
+    case AUTH_CA_SET:
+    case AUTH_TOKEN_ADD:
+    case AUTH_TOKEN_DELETE:
+    case AUTH_REGISTER:
+        return trust_apply(a,
+            &(struct auth_change){
+                .action = c->action, .name = name, .hash = text(c->hash), .secret = c->secret});
     case AUTH_ACTION_END:
         break;
     }
@@ -565,15 +643,29 @@ static bool is_new(const struct auth *a)
     return a->revision == 1 && !a->is_enabled && a->secret_len == 0;
 }
 
-static void save(const struct auth *a, struct bytes secret, struct strbuf *out)
+static void save_table(const struct table *t, struct strbuf *out)
+{
+    enc_varint(out, t->n);
+    for (size_t i = 0; i < t->n; i++) {
+        enc_bytes(out, bytes_str(t->records[i].name));
+        enc_bytes(out, t->records[i].value);
+    }
+}
+
+static bool has_records(const struct auth *a)
+{
+    return a->tables[AUTH_KEYS].n + a->tables[AUTH_TOKENS].n + a->tables[AUTH_CA].n > 0;
+}
+
+void auth_save(const struct auth *a, struct strbuf *out)
 {
     if (is_new(a)) {
         return;
     }
-    enc_u8(out, format);
+    enc_u8(out, has_records(a) ? FORMAT_RECORDS : FORMAT_USERS);
     enc_u8(out, a->is_enabled);
     enc_u64(out, a->revision);
-    enc_bytes(out, secret);
+    enc_bytes(out, auth_secret(a));
     enc_varint(out, a->n_users);
     for (size_t i = 0; i < a->n_users; i++) {
         const struct auth_user *u = &a->users[i];
@@ -597,16 +689,18 @@ static void save(const struct auth *a, struct bytes secret, struct strbuf *out)
             enc_bytes(out, r->permissions[j].range_end);
         }
     }
-}
-
-void auth_save(const struct auth *a, struct strbuf *out)
-{
-    save(a, auth_secret(a), out);
+    for (size_t i = 0; has_records(a) && i < AUTH_TABLE_END; i++) {
+        save_table(&a->tables[i], out);
+    }
 }
 
 void auth_save_backup(const struct auth *a, struct strbuf *out)
 {
-    save(a, (struct bytes){0}, out);
+    struct auth harmless = *a;
+
+    auth_forget_secret(&harmless);
+    harmless.tables[AUTH_TOKENS].n = harmless.tables[AUTH_CA].n = 0;
+    auth_save(&harmless, out);
 }
 
 /* Yields a new string. NUL bytes are corrupt, and so is a name out of order. */
@@ -657,17 +751,32 @@ static void load_role(struct dec *d, struct auth *a)
     a->roles[a->n_roles++] = r;
 }
 
+static void load_table(struct dec *d, struct auth *a, enum auth_table table)
+{
+    const struct table *t = &a->tables[table];
+    uint64_t n = dec_varint(d);
+
+    while (t->n < n && !d->bad) {
+        _cleanup_free_ char *name = load_name(d, t->n > 0 ? t->records[t->n - 1].name : NULL);
+        struct bytes value = dec_bytes(d);
+
+        d->bad = d->bad || value.len == 0;
+        auth_record_set(a, table, name, value);
+    }
+}
+
 struct auth *auth_load(struct bytes saved)
 {
     struct auth *a = auth_new();
     struct dec d = dec_make(saved);
+    uint8_t format = dec_u8(&d);
     struct bytes secret;
     uint64_t n;
 
     if (saved.len == 0) {
         return a;
     }
-    d.bad = dec_u8(&d) != format;
+    d.bad = format != FORMAT_USERS && format != FORMAT_RECORDS;
     a->is_enabled = dec_u8(&d) != 0;
     a->revision = dec_u64(&d);
     secret = dec_bytes(&d);
@@ -679,6 +788,9 @@ struct auth *auth_load(struct bytes saved)
     n = dec_varint(&d);
     while (a->n_roles < n && !d.bad) {
         load_role(&d, a);
+    }
+    for (int i = 0; format == FORMAT_RECORDS && i < AUTH_TABLE_END; i++) {
+        load_table(&d, a, (enum auth_table)i);
     }
     return dec_done(&d) && a->revision > 0 && is_manageable(a) ? a : auth_free(a);
 }

@@ -97,11 +97,34 @@ struct auth_rights {
 /* Valid until the next change. NULL for an unknown user. */
 const struct auth_rights *auth_rights(struct auth *a, const char *user);
 
+/* ---- for trust.h, which keeps its state here ---- */
+
+enum auth_table {
+    AUTH_KEYS, /* by common name; a user's record is deleted with the user */
+    AUTH_TOKENS,
+    AUTH_CA, /* while it has a record, authentication stays on */
+    AUTH_TABLE_END,
+};
+
+struct auth_record {
+    char *name;
+    struct bytes value; /* never empty */
+};
+
+/* Ascending by name. Valid until the next change. */
+const struct auth_record *auth_records(const struct auth *a, enum auth_table table, size_t *ret_n);
+/* Empty if there is none. */
+struct bytes auth_record(const struct auth *a, enum auth_table table, const char *name);
+/* An empty value deletes the record. Neither function changes the revision. */
+void auth_record_set(struct auth *a, enum auth_table table, const char *name, struct bytes value);
+void auth_forget_secret(struct auth *a);
+void auth_set_revision(struct auth *a, uint64_t revision);
+
 /* ---- state ---- */
 
 /* Appends the complete state. Equal states have equal bytes, and the state of auth_new has none. */
 void auth_save(const struct auth *a, struct strbuf *out);
-/* The same without the secret. */
+/* The same without the secret, the tokens for joining and the CA. */
 void auth_save_backup(const struct auth *a, struct strbuf *out);
 /* Returns the state, or NULL if the bytes are corrupt. */
 struct auth *auth_load(struct bytes saved);

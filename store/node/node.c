@@ -215,10 +215,12 @@ void node_after_turn(struct node *n)
 
 /* ---- opening ---- */
 
-static int on_join(void *data _unused_, const struct members *founders,
-    const struct store_member *self, struct members_answer *ret, struct err *reterr)
+static int on_join(void *data, const struct members *founders, const struct store_member *self,
+    struct members_answer *ret, struct err *reterr)
 {
-    return node_join_ask(founders, self, ret, reterr);
+    const struct node *n = data;
+
+    return node_join_ask(founders, self, n->peer_tls, ret, reterr);
 }
 
 static int open_replica(struct node *n, const struct node_options *o, struct err *reterr)
@@ -293,6 +295,7 @@ int node_open(
     n->data_dir = xstrdup(o.data_dir);
     n->name = xstrdup(o.name);
     n->advertised_urls = join_urls(&o);
+    n->peer_tls = o.peer_tls;
     n->ended = o.ended;
     n->ended_data = o.ended_data;
     n->env = make_env(n);

@@ -9,6 +9,8 @@
 #include "bound_socket.h"
 #include "store.h"
 
+struct peer_tls;
+
 /* Strings and arrays are borrowed during node_open only. 0 stands for the default, which is in
  * brackets. */
 struct node_options {
@@ -31,6 +33,7 @@ struct node_options {
      * node_open takes them over. May be empty: a lone member needs no network. */
     struct bound_socket *peer_sockets;
     size_t n_peer_sockets;
+    const struct peer_tls *peer_tls; /* borrowed until node_stop's callback; NULL: no TLS */
     const char *const *advertise_client_urls; /* published in the list of members */
     size_t n_advertise_client_urls;
     /* ---- figures ---- */
@@ -64,6 +67,9 @@ int node_open(
 void node_turn(struct node *n);
 /* True if there is work for another turn: the loop must not sleep before it. */
 bool node_turn_is_due(const struct node *n);
+
+/* Ends the links to members with certificates that are no longer valid. Not after node_stop. */
+void node_recheck_certificates(struct node *n);
 
 /* The store, for the API server and other callers in this process. Valid until node_stop's
  * callback. */

@@ -25,6 +25,7 @@ struct node {
     uv_loop_t *loop;
     struct store *replica;
     struct peers *peers; /* NULL until the replica is open, and after the links are closed */
+    const struct peer_tls *peer_tls;
     struct replica_env env;
     struct node_joiners joiners;
     struct node_round_trips round_trips[PEER_MEMBERS_MAX]; /* of the linked members, then zeros */

@@ -13,6 +13,7 @@
 enum { ASK_MS = 5000 /* a person waits at the terminal and can start the member again */ };
 
 struct asking {
+    const struct peer_tls *tls;
     struct members_answer best; /* members.n is 0 until a member has answered */
     struct strbuf why;          /* why the other members did not answer, for the error text */
 };
@@ -22,14 +23,16 @@ static void note(struct asking *a, const char *url, const char *why)
     strbuf_printf(&a->why, "%s%s: %s", a->why.len != 0 ? "; " : "", url, why);
 }
 
-static int fetch(const char *url, struct members_answer *ret, struct err *reterr)
+static int fetch(
+    const char *url, const struct peer_tls *tls, struct members_answer *ret, struct err *reterr)
 {
     _cleanup_address_ struct address a = {0};
     _cleanup_strbuf_ struct strbuf body = {0};
     int err = address_parse(url, ADDRESS_PEER_URL, &a, reterr);
 
     if (err == 0) {
-        err = peer_fetch_members(a.host, a.port, ASK_MS, &body, reterr);
+        err = peer_fetch_members(
+            (struct peer_host){a.host, a.port, a.is_tls}, tls, ASK_MS, &body, reterr);
     }
     if (err == 0 && members_answer_decode(strbuf_bytes(&body), ret) < 0) {
         err = err_set(reterr, DECREE_EBAD_REQUEST,
@@ -57,7 +60,7 @@ static bool ask_member(struct asking *a, const struct store_member *member)
         _cleanup_err_ struct err err = {0};
         struct members_answer answer = {0};
 
-        if (fetch(member->peer_urls[i], &answer, &err) == 0) {
+        if (fetch(member->peer_urls[i], a->tls, &answer, &err) == 0) {
             return take(a, &answer);
         }
         note(a, member->peer_urls[i], err.text != NULL ? err.text : "failed");
@@ -66,9 +69,9 @@ static bool ask_member(struct asking *a, const struct store_member *member)
 }
 
 int node_join_ask(const struct members *founders, const struct store_member *self,
-    struct members_answer *ret, struct err *reterr)
+    const struct peer_tls *tls, struct members_answer *ret, struct err *reterr)
 {
-    struct asking a = {0};
+    struct asking a = {.tls = tls};
     int err = 0;
 
     for (size_t i = 0; i < founders->n; i++) {

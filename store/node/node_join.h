@@ -2,6 +2,7 @@
 #ifndef DECREE_STORE_NODE_NODE_JOIN_H
 #define DECREE_STORE_NODE_NODE_JOIN_H
 
+#include "peer.h"
 #include "replica.h"
 
 /* Implements replica_options.join. Asks the members in `founders`, at their peer URLs, until an
@@ -9,6 +10,6 @@
  * 5 s for each silent URL. -EHOSTUNREACH if nobody answers, DECREE_EINVALID_CONFIG if `founders`
  * lists only `self`. */
 int node_join_ask(const struct members *founders, const struct store_member *self,
-    struct members_answer *ret, struct err *reterr);
+    const struct peer_tls *tls, struct members_answer *ret, struct err *reterr);
 
 #endif

@@ -49,8 +49,11 @@ void node_joiners_add(struct node_joiners *j, uint64_t question)
     x->all = j;
     x->question = question;
     x->ticks_left = j->patience_ticks;
-    x->call = (struct store_call){
-        .kind = STORE_MEMBER_LIST, .member_list = {.linearizable = true}, .cb = on_read, .data = x};
+    x->call = (struct store_call){.kind = STORE_MEMBER_LIST,
+        .member_list = {.linearizable = true},
+        .by.is_member = true,
+        .cb = on_read,
+        .data = x};
     list_add_tail(&j->waiting, &x->link);
     if (++j->n_waiting > WAITING_MAX) {
         answer(x, false);

@@ -181,6 +181,7 @@ static void add_url(struct peer_address *a, const char *url, struct arena *arena
 
     if (a->n < ARRAY_SIZE(a->at) && address_parse(url, ADDRESS_PEER_URL, &address, NULL) == 0) {
         a->at[a->n].port = address.port;
+        a->at[a->n].is_tls = address.is_tls;
         a->at[a->n++].host = (const char *)arena_copy(arena, bytes_str(address.host)).data;
     }
 }
@@ -415,6 +416,11 @@ static const struct peers_ops peers_ops = {.frame = on_frame,
     .members = on_question,
     .refused = on_refused};
 
+void node_recheck_certificates(struct node *n)
+{
+    peers_recheck(peers_of(n));
+}
+
 int node_links_open(
     struct node *n, const struct node_options *o, uint64_t incarnation, struct err *reterr)
 {
@@ -422,6 +428,7 @@ int node_links_open(
         .cluster_id = replica_cluster_id(n->replica),
         .incarnation = incarnation,
         .version = DECREE_VERSION,
+        .tls = o->peer_tls,
         .hello_ms = MAX(2 * o->election_ms, HELLO_MS_MIN)};
 
     n->peers = peers_new(n->loop, &options, &peers_ops, n);

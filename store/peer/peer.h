@@ -1,6 +1,6 @@
-/* Links between members: TCP on libuv. An HTTP/1.1 upgrade proves to both ends which member they
- * talk to (peer_hello.h). Then frames follow, each with a length and a checksum; the node gives
- * them a meaning.
+/* Links between members: TCP on libuv, with TLS for https:// URLs. An HTTP/1.1 upgrade proves to
+ * both ends which member they talk to (peer_hello.h). Then frames follow, each with a length and a
+ * checksum; the node gives them a meaning.
  *
  * Every member dials every other member, and speaks on the connection that it dialled. A snapshot
  * gets a second connection, the stream, so that it never delays a heartbeat. Messages are dropped
@@ -14,6 +14,7 @@
 
 #include "bound_socket.h"
 #include "buf.h"
+#include "tls.h"
 
 enum {
     /* the largest message: an entry of 1.5 MiB, or several entries of 1 MiB, with a header */
@@ -29,11 +30,25 @@ enum {
 
 struct peers;
 
+/* TLS between members. Everything is borrowed. The owner may fill it in until the loop runs. */
+struct peer_tls {
+    struct tls_context *server, *client; /* NULL: https:// URLs do not work */
+    bool has_ca;      /* both ends show certificates, which bind them to members (peer_tls.c) */
+    bool skips_hosts; /* a certificate need not be valid for a host of its member */
+    const char *const *common_names; /* the only accepted names, if there are any */
+    size_t n_common_names;
+    /* Set for a cluster with its own CA: is the key of this session the member's key? All links use
+     * TLS then, whatever their URLs say. */
+    bool (*has_key)(void *data, uint64_t id, const struct tls_session *session);
+    void *data;
+};
+
 struct peers_options {
     uint64_t id, cluster_id, incarnation; /* incarnation: of the data directory, not 0 */
     const char *version;                  /* of this program; borrowed until peers_close */
     /* Time limit for connection and upgrade together. After it the member is dialled again. */
     unsigned hello_ms;
+    const struct peer_tls *tls; /* borrowed until peers_close; NULL: no TLS */
 };
 
 /* HTTP statuses of the refusals with a proof, which may be final. UNKNOWN: no member has this id.
@@ -94,6 +109,8 @@ struct peers *peers_new(
 /* Accepts connections on a TCP socket of bound_socket_open, and takes it over also after an error.
  */
 int peers_listen(struct peers *p, struct bound_socket *socket_consume, struct err *reterr);
+/* Ends, soon, the links with certificates that are no longer valid. Only with options.tls. */
+void peers_recheck(struct peers *p);
 /* Returns the port of the last listener. For tests, which listen on port 0. */
 uint16_t peers_port(const struct peers *p);
 /* Ends all links and listeners. cb runs once, later, and p is gone then. */
@@ -102,6 +119,7 @@ void peers_close(struct peers *p, void (*cb)(void *data), void *data);
 struct peer_host {
     const char *host;
     uint16_t port;
+    bool is_tls;
 };
 
 struct peer_address {
@@ -136,8 +154,8 @@ bool peers_moved_to(
 void peers_tell_members(struct peers *p, uint64_t question, struct bytes table);
 /* Asks the member at this address for the table of members, before this machine is a member. Blocks
  * for timeout_ms, or until a name lookup in progress ends. The answer is untrusted. */
-int peer_fetch_members(
-    const char *host, uint16_t port, unsigned timeout_ms, struct strbuf *ret, struct err *reterr);
+int peer_fetch_members(struct peer_host at, const struct peer_tls *tls, unsigned timeout_ms,
+    struct strbuf *ret, struct err *reterr);
 /* Takes the table out of an HTTP answer. Returns 0 or DECREE_EBAD_REQUEST with a text. For tests
  * and fuzzing. */
 int peer_fetch_parse(struct bytes answer, struct strbuf *ret, struct err *reterr);

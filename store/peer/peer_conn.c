@@ -3,13 +3,16 @@
  *     RESOLVING --address--> CONNECTING --connected--> OPEN --> CLOSING --handles closed--> freed
  *
  * Every end leads through CLOSING, once. A lookup or a write in progress keeps the object until its
- * callback has run. */
+ * callback has run. With TLS, OPEN begins with the handshake, and the queue is encrypted as a whole
+ * when it is flushed. */
 #include "peer_conn.h"
 
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
+
+#include "log.h"
 
 enum {
     READ_BYTES = 64 << 10,
@@ -18,6 +21,8 @@ enum {
        timeouts. */
     USER_TIMEOUT_MS = 5000,
     FINISH_MS = 1000,
+    /* Strangers can ask for signatures. They get so much of a loop iteration. */
+    HANDSHAKES_NS = 1000 * 1000,
 };
 
 enum conn_state { CONN_RESOLVING, CONN_CONNECTING, CONN_OPEN, CONN_CLOSING };
@@ -31,9 +36,13 @@ struct peer_conn {
     const char *timeout_text;
     uv_getaddrinfo_t lookup;
     uv_connect_t connect;
-    uint16_t port;
-    unsigned holds; /* two handles, and a lookup in progress */
-    bool paused, finishing, detached;
+    char *host; /* owned; dialled, or the source of an accepted connection */
+    bool is_dialled, is_tls;
+    const struct peer_tls *tls;  /* of a dialled connection */
+    struct tls_session *session; /* owned; NULL: plain TCP */
+    struct strbuf plain;         /* decrypted bytes, during a read */
+    unsigned holds;              /* two handles, and a lookup in progress */
+    bool paused, finishing, detached, aborted;
     struct buf **queue; /* owned references; not written yet */
     size_t n_queue, queue_cap;
     size_t queued_bytes;
@@ -57,6 +66,9 @@ static void release(struct peer_conn *c)
     }
     free(c->queue);
     free(c->read_buf);
+    free(c->host);
+    tls_session_free(c->session);
+    strbuf_deinit(&c->plain);
     free(c);
     if (count != NULL && --count->n == 0 && count->on_zero != NULL) {
         count->on_zero(count->data);
@@ -107,7 +119,7 @@ static void conn_on_timeout(uv_timer_t *timer)
 
 void peer_conn_deadline(struct peer_conn *c, unsigned ms, const char *why)
 {
-    if (c->state == CONN_CLOSING) {
+    if (c->state == CONN_CLOSING || c->aborted) {
         return;
     }
     if (ms == 0) {
@@ -116,6 +128,13 @@ void peer_conn_deadline(struct peer_conn *c, unsigned ms, const char *why)
         c->timeout_text = why;
         (void)uv_timer_start(&c->timer, conn_on_timeout, ms, 0);
     }
+}
+
+void peer_conn_abort(struct peer_conn *c, const char *why)
+{
+    peer_conn_pause(c);
+    peer_conn_deadline(c, 1, why);
+    c->aborted = true;
 }
 
 void peer_conn_finish(struct peer_conn *c)
@@ -133,10 +152,58 @@ void peer_conn_finish(struct peer_conn *c)
 
 /* ---- reading ---- */
 
+/* Returns the shared time of handshakes in this iteration, if the next read counts in it. */
+static uint64_t *handshakes_ns(const struct peer_conn *c)
+{
+    if (c->session == NULL || c->is_dialled || c->count == NULL ||
+        tls_session_is_ready(c->session)) {
+        return NULL;
+    }
+    if (c->count->iteration_ms != uv_now(c->tcp.loop)) {
+        c->count->iteration_ms = uv_now(c->tcp.loop);
+        c->count->handshakes_ns = 0;
+    }
+    return &c->count->handshakes_ns;
+}
+
+static void decrypt(struct peer_conn *c, struct bytes received)
+{
+    bool was_ready = tls_session_is_ready(c->session);
+    uint64_t *spent_ns = handshakes_ns(c), begin_ns = spent_ns != NULL ? uv_hrtime() : 0;
+    _cleanup_err_ struct err e = {0};
+    int rc;
+
+    strbuf_clear(&c->plain);
+    rc = tls_session_feed(c->session, received, &c->plain, &e);
+    if (spent_ns != NULL) {
+        *spent_ns += uv_hrtime() - begin_ns;
+    }
+    if (!was_ready) {
+        peer_conn_flush(c); /* the next message of the handshake, or an alert */
+    }
+    if (rc == 0 && !was_ready && c->is_dialled && tls_session_is_ready(c->session)) {
+        c->ops->open(c->data);
+    }
+    if (rc == 0 && c->plain.len > 0 && !c->detached) {
+        c->ops->bytes(c->data, strbuf_bytes(&c->plain));
+    }
+    if (rc == -EPROTO && !c->is_dialled) {
+        log_warn("refuses a connection on the peer port: %s from=%s", e.text, c->host);
+    }
+    if (rc < 0) {
+        fail(c, rc == -EPROTO ? e.text : "the other side closed the connection");
+    }
+}
+
 static void conn_on_alloc(uv_handle_t *h, size_t suggested _unused_, uv_buf_t *ret)
 {
     struct peer_conn *c = h->data;
+    const uint64_t *spent_ns = handshakes_ns(c);
 
+    if (spent_ns != NULL && *spent_ns >= HANDSHAKES_NS) {
+        *ret = uv_buf_init(NULL, 0); /* UV_ENOBUFS: libuv asks again in the next iteration */
+        return;
+    }
     if (c->read_buf == NULL) {
         c->read_buf = xmalloc(READ_BYTES);
     }
@@ -149,8 +216,10 @@ static void conn_on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 
     if (n == UV_EOF) {
         fail(c, "the other side closed the connection");
-    } else if (n < 0) {
+    } else if (n < 0 && n != UV_ENOBUFS) {
         fail(c, uv_strerror((int)n));
+    } else if (n > 0 && !c->detached && c->session != NULL) {
+        decrypt(c, bytes_make(buf->base, (size_t)n));
     } else if (n > 0 && !c->detached) {
         c->ops->bytes(c->data, bytes_make(buf->base, (size_t)n));
     }
@@ -217,12 +286,37 @@ void peer_conn_write(struct peer_conn *c, struct buf *b)
     c->queued_bytes += b->len;
 }
 
+/* Replaces the queue by the output of TLS. Small parts share a record. */
+static void encrypt_queue(struct peer_conn *c)
+{
+    _cleanup_strbuf_ struct strbuf plain = {0}, wire = {0};
+
+    for (size_t i = 0; i < c->n_queue; i++) {
+        strbuf_append_bytes(&plain, buf_bytes(c->queue[i]));
+        buf_unref(c->queue[i]);
+    }
+    c->n_queue = 0;
+    c->queued_bytes -= plain.len;
+    if (plain.len > 0) {
+        tls_session_write(c->session, strbuf_bytes(&plain));
+    }
+    tls_session_take(c->session, &wire);
+    if (wire.len > 0) {
+        _cleanup_buf_ struct buf *b = buf_copy(strbuf_bytes(&wire));
+
+        peer_conn_write(c, b);
+    }
+}
+
 void peer_conn_flush(struct peer_conn *c)
 {
     _cleanup_free_ uv_buf_t *vec = NULL;
     struct write *w;
     int err;
 
+    if (c->state == CONN_OPEN && c->session != NULL) {
+        encrypt_queue(c);
+    }
     if (c->state != CONN_OPEN || c->n_queue == 0) {
         return;
     }
@@ -257,6 +351,16 @@ void peer_conn_write_bytes(struct peer_conn *c, struct bytes b)
 size_t peer_conn_queued(const struct peer_conn *c)
 {
     return c->queued_bytes;
+}
+
+const struct tls_session *peer_conn_session(const struct peer_conn *c)
+{
+    return c->session;
+}
+
+const char *peer_conn_source(const struct peer_conn *c)
+{
+    return c->host;
 }
 
 uint64_t peer_conn_sent(const struct peer_conn *c)
@@ -324,7 +428,17 @@ static void conn_on_connected(uv_connect_t *req, int status)
         return;
     }
     set_open(c);
-    c->ops->open(c->data);
+    if (!c->is_tls) {
+        c->ops->open(c->data);
+    } else if (c->tls == NULL || c->tls->client == NULL) {
+        fail(c,
+            "its URL begins with https://, and this member has no certificate for other members: "
+            "give it --peer-cert-file and --peer-key-file");
+    } else {
+        /* A cluster's own CA binds certificates to ids, and members may move. */
+        c->session = tls_session_new(c->tls->client, c->tls->has_key != NULL ? "" : c->host);
+        peer_conn_flush(c);
+    }
 }
 
 static int connect_to(struct peer_conn *c, const struct sockaddr *address)
@@ -358,8 +472,8 @@ static void conn_on_stillborn(uv_timer_t *timer)
     fail(timer->data, "cannot start a connection");
 }
 
-struct peer_conn *peer_conn_dial(
-    uv_loop_t *loop, const char *host, uint16_t port, const struct peer_conn_ops *ops, void *data)
+struct peer_conn *peer_conn_dial(uv_loop_t *loop, struct peer_host at, const struct peer_tls *tls,
+    const struct peer_conn_ops *ops, void *data)
 {
     struct peer_conn *c = conn_new(loop, ops, data);
     struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
@@ -368,13 +482,17 @@ struct peer_conn *peer_conn_dial(
     int err;
 
     c->state = CONN_CONNECTING;
-    if (uv_ip4_addr(host, port, (struct sockaddr_in *)&address) == 0 ||
-        uv_ip6_addr(host, port, (struct sockaddr_in6 *)&address) == 0) {
+    c->host = xstrdup(at.host);
+    c->is_dialled = true;
+    c->is_tls = at.is_tls || (tls != NULL && tls->has_key != NULL);
+    c->tls = tls;
+    if (uv_ip4_addr(at.host, at.port, (struct sockaddr_in *)&address) == 0 ||
+        uv_ip6_addr(at.host, at.port, (struct sockaddr_in6 *)&address) == 0) {
         err = connect_to(c, (struct sockaddr *)&address);
     } else {
-        (void)snprintf(service, sizeof(service), "%u", port);
+        (void)snprintf(service, sizeof(service), "%u", at.port);
         c->state = CONN_RESOLVING;
-        err = uv_getaddrinfo(loop, &c->lookup, conn_on_resolved, host, service, &hints);
+        err = uv_getaddrinfo(loop, &c->lookup, conn_on_resolved, at.host, service, &hints);
         c->holds += err == 0;
         if (err < 0) {
             c->state = CONN_CONNECTING;
@@ -386,15 +504,23 @@ struct peer_conn *peer_conn_dial(
     return c;
 }
 
-struct peer_conn *peer_conn_accept(
-    uv_stream_t *listener, const struct peer_conn_ops *ops, void *data)
+struct peer_conn *peer_conn_accept(uv_stream_t *listener, const struct tls_context *tls,
+    const struct peer_conn_ops *ops, void *data)
 {
     struct peer_conn *c = conn_new(listener->loop, ops, data);
+    struct sockaddr_storage address;
+    int len = sizeof(address);
+    char source[INET6_ADDRSTRLEN] = "";
 
     if (uv_accept(listener, (uv_stream_t *)&c->tcp) < 0) {
         peer_conn_close(c);
         return NULL;
     }
+    if (uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&address, &len) == 0) {
+        (void)uv_ip_name((struct sockaddr *)&address, source, sizeof(source));
+    }
+    c->host = xstrdup(source);
+    c->session = tls != NULL ? tls_session_new(tls, NULL) : NULL;
     set_open(c);
     return c;
 }

@@ -1,11 +1,11 @@
-/* A TCP connection: bytes come in, buffers go out, and it ends once. TLS will go in here. */
+/* A TCP connection: bytes come in, buffers go out, and it ends once. Its owner sees plain bytes,
+ * also with TLS. */
 #ifndef DECREE_STORE_PEER_PEER_CONN_H
 #define DECREE_STORE_PEER_PEER_CONN_H
 
 #include <uv.h>
 
-#include "buf.h"
-#include "err.h"
+#include "peer.h"
 
 struct peer_conn;
 
@@ -14,16 +14,21 @@ struct peer_conn_ops {
     void (*open)(void *data);                  /* a dialled connection is ready for writes */
     void (*bytes)(void *data, struct bytes b); /* valid during the call */
     void (*drained)(void *data);               /* the queue is empty again; may be NULL */
-    /* The connection has ended and closes itself. The owner must forget it. `why` is a literal. */
+    /* The connection has ended and closes itself. The owner must forget it. `why` is valid during
+     * the call. */
     void (*down)(void *data, const char *why);
 };
 
-/* Looks the name up in the background, and connects to its first address. */
-struct peer_conn *peer_conn_dial(
-    uv_loop_t *loop, const char *host, uint16_t port, const struct peer_conn_ops *ops, void *data);
-/* Takes the next connection of a listener. Returns NULL on failure. */
-struct peer_conn *peer_conn_accept(
-    uv_stream_t *listener, const struct peer_conn_ops *ops, void *data);
+/* Looks the name up in the background, and connects to its first address. tls may be NULL. */
+struct peer_conn *peer_conn_dial(uv_loop_t *loop, struct peer_host at, const struct peer_tls *tls,
+    const struct peer_conn_ops *ops, void *data);
+/* Takes the next connection of a listener. tls is NULL for plain TCP. Returns NULL on failure. */
+struct peer_conn *peer_conn_accept(uv_stream_t *listener, const struct tls_context *tls,
+    const struct peer_conn_ops *ops, void *data);
+/* NULL for plain TCP. The handshake is complete before `open` or `bytes` runs. */
+const struct tls_session *peer_conn_session(const struct peer_conn *c);
+/* The IP address of the other end of an accepted connection. */
+const char *peer_conn_source(const struct peer_conn *c);
 
 /* Queues b and takes a reference. peer_conn_flush sends the complete queue in a single write. */
 void peer_conn_write(struct peer_conn *c, struct buf *b);
@@ -44,6 +49,9 @@ void peer_conn_resume(struct peer_conn *c);
 /* Calls `down` with this reason after ms, unless the deadline is set again; 0 cancels it. */
 void peer_conn_deadline(struct peer_conn *c, unsigned ms, const char *why);
 
+/* Reads nothing more, and calls `down` with this literal from the loop. */
+void peer_conn_abort(struct peer_conn *c, const char *why);
+
 /* Closes the connection. No callback runs after this, and c is freed later. */
 void peer_conn_close(struct peer_conn *c);
 /* As above, but writes the queue first, for a second at most. */
@@ -55,6 +63,7 @@ struct peer_conn_count {
     size_t n;
     void (*on_zero)(void *data);
     void *data;
+    uint64_t iteration_ms, handshakes_ns; /* the time of accepted handshakes at this uv_now */
 };
 void peer_conn_counted(struct peer_conn *c, struct peer_conn_count *count);
 

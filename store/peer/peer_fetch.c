@@ -56,6 +56,11 @@ int peer_fetch_parse(struct bytes b, struct strbuf *ret, struct err *reterr)
     if (parser.status_code == PEER_STATUS_JOINING) {
         return err_set(reterr, DECREE_EBAD_REQUEST, "it has not joined the cluster itself yet");
     }
+    if (parser.status_code == 401) {
+        return err_set(reterr, DECREE_EBAD_REQUEST,
+            "it knows no member with this certificate: add this member first (decree member add), "
+            "at a host for which the certificate is valid");
+    }
     if (parser.status_code != 200) {
         return err_set(reterr, DECREE_EBAD_REQUEST,
             "it answered with HTTP status %u: is this the port for other members?",
@@ -69,7 +74,7 @@ int peer_fetch_parse(struct bytes b, struct strbuf *ret, struct err *reterr)
 struct fetch {
     struct peer_conn *conn;
     struct strbuf request, answer;
-    const char *why; /* reason for the end of the connection */
+    char *why; /* owned; reason for the end of the connection */
 };
 
 static void fetch_on_open(void *data)
@@ -91,11 +96,11 @@ static void fetch_on_bytes(void *data, struct bytes b)
 
 static void fetch_on_down(void *data, const char *why)
 {
-    ((struct fetch *)data)->why = why;
+    ((struct fetch *)data)->why = xstrdup(why);
 }
 
-int peer_fetch_members(
-    const char *host, uint16_t port, unsigned timeout_ms, struct strbuf *ret, struct err *reterr)
+int peer_fetch_members(struct peer_host at, const struct peer_tls *tls, unsigned timeout_ms,
+    struct strbuf *ret, struct err *reterr)
 {
     static const struct peer_conn_ops ops = {
         .open = fetch_on_open, .bytes = fetch_on_bytes, .down = fetch_on_down};
@@ -106,14 +111,15 @@ int peer_fetch_members(
     if (err < 0) {
         return err_set(reterr, err, "%s", uv_strerror(err));
     }
-    peer_hello_ask_members(host, port, &f.request);
-    f.conn = peer_conn_dial(&loop, host, port, &ops, &f);
+    peer_hello_ask_members(at.host, at.port, &f.request);
+    f.conn = peer_conn_dial(&loop, at, tls, &ops, &f);
     peer_conn_deadline(f.conn, timeout_ms, PEER_SILENT_TEXT);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     err = uv_loop_close(&loop);
     decree_assert(err == 0);
     err = f.answer.len == 0 ? err_set(reterr, -ENOTCONN, "%s", f.why)
                             : peer_fetch_parse(strbuf_bytes(&f.answer), ret, reterr);
+    free(f.why);
     strbuf_deinit(&f.request);
     strbuf_deinit(&f.answer);
     return err;

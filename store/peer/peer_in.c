@@ -202,6 +202,25 @@ static void note_urls(struct peers *p, const struct peer_hello *h)
     }
 }
 
+static void refuse_certificate(struct peer_in *in, const char *why)
+{
+    log_warn("refuses a connection on the peer port: %s from=%s member=%016" PRIx64, why,
+        peer_conn_source(in->conn), in->hello.hello.from);
+    refuse(in, 401, why);
+}
+
+static void take_question(struct peer_in *in)
+{
+    struct peers *p = in->peers;
+
+    if (!peer_tls_is_member(p, in->conn)) {
+        refuse_certificate(in, "the certificate belongs to no member");
+        return;
+    }
+    in->question = ++p->questions;
+    p->ops->members(p->data, in->question);
+}
+
 /* Accepts the connection (true), refuses it, or passes a question on. */
 static bool judge(struct peer_in *in)
 {
@@ -215,13 +234,14 @@ static bool judge(struct peer_in *in)
     int status;
 
     if (p->ops->members != NULL && peer_hello_is_question(&in->hello)) {
-        in->question = ++p->questions;
-        p->ops->members(p->data, in->question);
+        take_question(in);
         return false;
     }
     status = peer_hello_check(&in->hello, &text);
     if (status != 0) {
         refuse(in, status, text);
+    } else if ((text = peer_tls_check(p, in->conn, h->from)) != NULL) {
+        refuse_certificate(in, text);
     } else if (h->cluster_id != self->cluster_id) {
         refuse(in, 412,
             "this member belongs to another cluster: founding members need the same "
@@ -235,6 +255,8 @@ static bool judge(struct peer_in *in)
     } else if ((from = find_from(p, h)) == NULL) {
         why = xasprintf("member %016" PRIx64 " is unknown here", h->from);
         refuse_with_proof(in, PEER_REFUSED_UNKNOWN, why);
+    } else if (from->stranger && (text = peer_tls_check(p, in->conn, h->from)) != NULL) {
+        refuse_certificate(in, text);
     } else if (peer_is_replaced(from, h->incarnation)) {
         refuse_with_proof(in, PEER_REFUSED_REPLACED, PEER_REPLACED_TEXT);
     } else if ((older = peer_in_find(p, h->from, h->channel)) != NULL) {
@@ -338,19 +360,39 @@ static const struct peer_conn_ops in_ops = {.bytes = in_on_bytes, .down = in_on_
 
 /* ---- listening ---- */
 
-/* Ends the oldest connection that has not said anything yet. Returns false if there is none. */
-static bool make_room(struct peers *p)
+static bool is_unproven(const struct peer_in *in)
 {
+    return in->from == NULL && in->question == 0 && !in->waits;
+}
+
+/* Ends a connection that has not said anything yet: the oldest from the newcomer's address, or else
+ * the oldest of all. So a flood ends its own connections, and a member has time for its handshake.
+ * Returns false if there is none. */
+static bool make_room(struct peers *p, const char *source)
+{
+    struct peer_in *loser = NULL;
+    size_t n_same = 0;
+
+    list_for_each (it, &p->incoming) {
+        const struct peer_in *in = list_entry(it, struct peer_in, link);
+
+        n_same += is_unproven(in) && strcmp(peer_conn_source(in->conn), source) == 0;
+    }
     list_for_each (it, &p->incoming) {
         struct peer_in *in = list_entry(it, struct peer_in, link);
 
-        if (in->from == NULL && in->question == 0 && !in->waits) {
-            peer_conn_close(in->conn);
-            in_gone(in, false);
-            return true;
+        /* A member dials for each channel. */
+        if (loser == NULL && is_unproven(in) &&
+            (n_same < PEER_CHANNEL_END || strcmp(peer_conn_source(in->conn), source) == 0)) {
+            loser = in;
         }
     }
-    return false;
+    if (loser == NULL) {
+        return false;
+    }
+    peer_conn_close(loser->conn);
+    in_gone(loser, false);
+    return true;
 }
 
 static void in_on_connection(uv_stream_t *stream, int status)
@@ -365,13 +407,16 @@ static void in_on_connection(uv_stream_t *stream, int status)
     }
     in = xcalloc(1, sizeof(*in));
     in->peers = p;
-    in->conn = peer_conn_accept(stream, &in_ops, in);
+    in->conn =
+        peer_conn_accept(stream, listener->is_tls ? p->options.tls->server : NULL, &in_ops, in);
     if (in->conn == NULL) {
         free(in);
         return;
     }
     peer_conn_counted(in->conn, &p->conns);
-    if (p->n_incoming >= INCOMING_MAX && !make_room(p)) {
+    /* A failed start may leave an https:// listener without its certificate. */
+    if ((listener->is_tls && peer_conn_session(in->conn) == NULL) ||
+        (p->n_incoming >= INCOMING_MAX && !make_room(p, peer_conn_source(in->conn)))) {
         peer_conn_close(in->conn);
         free(in);
         return;
@@ -417,6 +462,8 @@ int peers_listen(struct peers *p, struct bound_socket *socket_consume, struct er
 
     decree_assert(socket_consume->path == NULL); /* members use TCP */
     listener->peers = p;
+    listener->is_tls = address_is_tls(socket_consume->url);
+    decree_assert(!listener->is_tls || p->options.tls != NULL);
     (void)uv_tcp_init(p->loop, &listener->tcp);
     listener->tcp.data = listener;
     list_add_tail(&p->listeners, &listener->link);

@@ -33,6 +33,7 @@ struct peer_link {
     unsigned next;     /* address of the next attempt, see peer_link_start */
     char *host;        /* owned; of the last attempt */
     uint16_t port;
+    bool is_tls;
     char *last_reason; /* owned; logged only when it changes */
     bool full;         /* stream: peers_stream_send has returned false */
 };
@@ -71,6 +72,7 @@ struct peer_listener {
     struct list link;
     struct peers *peers;
     uv_tcp_t tcp;
+    bool is_tls;
 };
 
 struct peers {
@@ -115,6 +117,14 @@ bool peer_is_listed_there(const struct peer *peer);
 void peer_forget_stated(struct peer *peer);
 /* Call this after a part of p was freed: finishes peers_close if it was the last part. */
 void peers_check_closed(struct peers *p);
+
+/* ---- peer_tls.c ---- */
+
+/* Returns NULL if the connection may speak as this member, or else the reason, a literal. An
+ * unknown member has no hosts yet: ask again after peers_meet. */
+const char *peer_tls_check(const struct peers *p, const struct peer_conn *c, uint64_t id);
+/* May the connection speak as any other member? */
+bool peer_tls_is_member(const struct peers *p, const struct peer_conn *c);
 
 /* ---- peer_link.c ---- */
 

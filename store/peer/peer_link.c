@@ -163,8 +163,14 @@ static void link_on_open(void *data)
         .channel = l->channel,
         .urls = p->own_urls,
         .to_incarnation = l->peer->address.incarnation};
+    const char *wrong = peer_tls_check(p, l->conn, l->peer->id);
     _cleanup_strbuf_ struct strbuf text = {0};
 
+    if (wrong != NULL) {
+        peer_conn_close(l->conn);
+        link_down(l, wrong);
+        return;
+    }
     peer_hello_request(&hello, l->host, l->port, p->options.version, &text);
     peer_conn_write_bytes(l->conn, strbuf_bytes(&text));
 }
@@ -185,7 +191,8 @@ static struct peer_host next_host(struct peer_link *l)
 
     decree_assert(a->n > 0);
     if (l->channel == PEER_SNAPSHOT && messages->state == LINK_UP) {
-        return (struct peer_host){.host = messages->host, .port = messages->port};
+        return (struct peer_host){
+            .host = messages->host, .port = messages->port, .is_tls = messages->is_tls};
     }
     return i < a->n ? a->at[i] : stated->at[i - a->n];
 }
@@ -199,9 +206,10 @@ void peer_link_start(struct peer_link *l)
     free(l->host);
     l->host = xstrdup(at.host);
     l->port = at.port;
+    l->is_tls = at.is_tls;
     l->state = LINK_DIALING;
     peer_hello_reader_init(&l->hello, false);
-    l->conn = peer_conn_dial(p->loop, l->host, l->port, &link_ops, l);
+    l->conn = peer_conn_dial(p->loop, at, p->options.tls, &link_ops, l);
     peer_conn_counted(l->conn, &p->conns);
     peer_conn_deadline(l->conn, p->options.hello_ms, PEER_SILENT_TEXT);
 }

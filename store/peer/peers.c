@@ -162,7 +162,7 @@ static void add(struct peers *p, const struct peer_address *a)
 
 static bool same_host(const struct peer_host *a, const struct peer_host *b)
 {
-    return a->port == b->port && strcmp(a->host, b->host) == 0;
+    return a->port == b->port && a->is_tls == b->is_tls && strcmp(a->host, b->host) == 0;
 }
 
 static bool same_address(const struct peer_address *a, const struct peer_address *b)
@@ -177,7 +177,8 @@ static bool same_address(const struct peer_address *a, const struct peer_address
 
 bool peer_is_listed_there(const struct peer *peer)
 {
-    const struct peer_host at = {.host = peer->messages.host, .port = peer->messages.port};
+    const struct peer_host at = {
+        .host = peer->messages.host, .port = peer->messages.port, .is_tls = peer->messages.is_tls};
 
     for (size_t i = 0; at.host != NULL && i < peer->address.n - peer->address.n_guessed; i++) {
         if (same_host(&peer->address.at[i], &at)) {

@@ -8,6 +8,7 @@
 
 #include "auth_check.h"
 #include "crc32c.h"
+#include "joining.h"
 
 /* ---- rules ---- */
 
@@ -191,9 +192,14 @@ int access_check_entry(struct store *s, const struct entry *e)
 int access_apply(struct store *s, const struct entry *e)
 {
     bool was_enabled = auth_is_enabled(s->auth);
-    int err = auth_apply(s->auth, &e->auth);
+    int err;
 
     decree_assert(e->type == ENTRY_AUTH);
+    if (e->auth.action == AUTH_CA_SET &&
+        members_find(&s->members, join_member_id(e->auth.name)) != NULL) {
+        return DECREE_EBAD_REQUEST; /* another key could take the place of this member's key */
+    }
+    err = auth_apply(s->auth, &e->auth);
     if (auth_is_enabled(s->auth) != was_enabled) {
         log_info("authentication is %s", was_enabled ? "off" : "on");
     }

@@ -131,6 +131,7 @@ static void tick(struct store *s)
         x->asked = true;
         x->last = x->call.member.id;
         x->call.kind = STORE_MEMBER_UPDATE;
+        x->call.by.is_member = true;
         x->call.cb = on_answer;
         x->call.data = s;
         store_submit(s, &x->call);

@@ -63,8 +63,12 @@ struct wal_disk_ops {
     uint64_t (*now_ns)(struct wal_disk *d);
 };
 
-/* Makes the data directory if it is missing. If only root can write to it, gives it and the files of the
- * store to this user. Refuses a directory with files of others. Only for root. */
+/* Looks at a data directory, which may be missing, and changes nothing. Returns 0,
+ * WAL_DISK_HAS_LOG, or a code with a text if it holds foreign files. */
+enum { WAL_DISK_HAS_LOG = 1 };
+int wal_disk_check(const char *dir, struct err *reterr);
+/* Makes the data directory if it is missing. If only root can write to it, gives it and the files
+ * of the store to this user. Refuses a directory with files of others. Only for root. */
 int wal_disk_give(const char *dir, uid_t uid, gid_t gid, struct err *reterr);
 /* The real disk. wal_disk_posix_free accepts NULL and returns NULL. */
 struct wal_disk *wal_disk_posix_new(void);

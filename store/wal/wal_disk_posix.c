@@ -12,6 +12,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "file.h"
+#include "joining.h"
 #include "log.h"
 
 struct posix_disk {
@@ -87,7 +88,7 @@ static char *find_foreign(int dir_fd)
             foreign = NULL;
             break;
         }
-        if (foreign == NULL && !is_harmless(e->d_name)) {
+        if (foreign == NULL && !is_harmless(e->d_name) && strcmp(e->d_name, CREDENTIALS_DIR) != 0) {
             foreign = xstrdup(e->d_name);
         }
     }
@@ -115,6 +116,16 @@ static int check_content(int dir_fd, const char *dir, struct err *reterr)
         "the data directory %s holds files that are not Decree's, such as %s: choose an empty or a "
         "new directory, for example %s/decree",
         dir, foreign, dir);
+}
+
+int wal_disk_check(const char *dir, struct err *reterr)
+{
+    _cleanup_close_ int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    _cleanup_close_ int wal_fd = openat(fd, "wal", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = fd >= 0 ? check_content(fd, dir, reterr) : 0;
+    _cleanup_free_ char *segment = wal_fd >= 0 ? find_foreign(wal_fd) : NULL;
+
+    return rc == 0 && segment != NULL ? WAL_DISK_HAS_LOG : rc;
 }
 
 static int refuse_owner(const struct stat *st, const char *dir, struct err *reterr)
@@ -169,7 +180,8 @@ static int give_files(int dir_fd, uid_t uid, gid_t gid)
         return -errno;
     }
     while (rc == 0 && (e = readdir(dir)) != NULL) {
-        if (strcmp(e->d_name, "wal") == 0 || strcmp(e->d_name, "snap") == 0) {
+        if (strcmp(e->d_name, "wal") == 0 || strcmp(e->d_name, "snap") == 0 ||
+            strcmp(e->d_name, CREDENTIALS_DIR) == 0) {
             _cleanup_close_ int fd =
                 openat(dir_fd, e->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 

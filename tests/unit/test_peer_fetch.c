@@ -15,7 +15,8 @@ static void ask_in_thread(void *data)
 {
     struct question *q = data;
 
-    q->status = peer_fetch_members("127.0.0.1", q->port, END_LIMIT_MS, &q->answer, NULL);
+    q->status = peer_fetch_members((struct peer_host){.host = "127.0.0.1", .port = q->port}, NULL,
+        END_LIMIT_MS, &q->answer, NULL);
     (void)uv_async_send(&q->wake);
 }
 

@@ -1,0 +1,230 @@
+/* token and ca: the commands for a cluster with its own CA. A token's secret is made here, and only
+ * its digest goes to the store. All calls may be repeated, so they count as reads. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cert.h"
+#include "commands.h"
+#include "duration.h"
+#include "joining.h"
+#include "member.h"
+#include "table.h"
+
+/* ---- tokens ---- */
+
+int token_create(struct rpc *rpc, enum join_kind kind, json_t *request_consume,
+    struct join_token *ret, struct err *reterr)
+{
+    json_auto_t *reply = NULL;
+    struct cert_facts ca;
+    struct digest digest;
+    int r;
+
+    join_token_init(ret, kind);
+    digest = cert_token_digest(ret);
+    (void)json_object_set_new(request_consume, "digest", v3_from_bytes(digest_bytes(&digest)));
+    (void)json_object_set_new(request_consume, "kind", json_string(join_kind_names[kind]));
+    r = rpc_call(rpc, V3_READ, "/auth/token/add", request_consume, &reply, reterr);
+    if (r != 0) {
+        return r;
+    }
+    if (!cert_read(v3_text(reply, "cas"), &ca) || v3_text(reply, "endpoints")[0] == '\0') {
+        return err_set(reterr, V3_REFUSED,
+            "no member advertises an https:// client URL yet: see decree member list");
+    }
+    ret->ca = ca.key;
+    ret->endpoints = xstrdup(v3_text(reply, "endpoints"));
+    return 0;
+}
+
+static int check_flags(const struct args *args, uint64_t *ret_ttl_ms, struct err *reterr)
+{
+    static const struct duration_rule rule = {
+        .min_ms = 1000, .max_ms = UINT64_C(10) * 365 * 24 * 60 * 60 * 1000};
+
+    if (args_has(args, FLAG_AGENT) && args_has(args, FLAG_FOR)) {
+        return err_set(
+            reterr, -EINVAL, "a token is for agents or for a user: choose --agent or --for");
+    }
+    if (args_has(args, FLAG_READ) && !args_has(args, FLAG_AGENT)) {
+        return err_set(reterr, -EINVAL,
+            "--read needs --agent: a member reads everything, and a user has its roles");
+    }
+    if (args_has(args, FLAG_FOR) && !join_name_is_valid(args->values[FLAG_FOR])) {
+        return err_set(reterr, -EINVAL, "--for: the name in a certificate has " JOIN_NAME_RULE);
+    }
+    if (args_has(args, FLAG_TTL) &&
+        duration_parse(args->values[FLAG_TTL], &rule, ret_ttl_ms, reterr) < 0) {
+        err_prefix(reterr, "--ttl");
+        return -EINVAL;
+    }
+    return 0;
+}
+
+/* Only the command goes to standard output, so that a script can run it. */
+static void print_token(const struct cli *cli, const struct join_token *t, uint64_t ttl_ms)
+{
+    static const char *const advice[JOIN_KIND_END] = {
+        "Run this on each new member. Keep it secret: a member may do everything.",
+        "Run this on each new host.",
+        "The user runs this once. It ends the user's previous certificate."};
+    _cleanup_free_ char *text = join_token_format(t), *command = join_token_command(t);
+    _cleanup_free_ char *age = text_age((int64_t)ttl_ms);
+    json_auto_t *object = json_pack("{s:s, s:s}", "token", text, "command", command);
+
+    if (cli->format == OUTPUT_JSON) {
+        cmd_print_json(object);
+    } else {
+        (void)fprintf(stderr, "%s The token is valid for %s.\n", advice[t->kind], age);
+        (void)puts(command);
+    }
+}
+
+static int run_create(struct cli *cli, const struct args *args)
+{
+    enum join_kind kind = args_has(args, FLAG_AGENT) ? JOIN_AGENT
+        : args_has(args, FLAG_FOR)                   ? JOIN_USER
+                                                     : JOIN_MEMBER;
+    uint64_t ttl_ms = JOIN_TOKEN_TTL_S * UINT64_C(1000);
+    _cleanup_join_token_ struct join_token token = {0};
+    _cleanup_err_ struct err e = {0};
+    int r = check_flags(args, &ttl_ms, &e);
+
+    if (r == 0) {
+        r = token_create(cli->rpc, kind,
+            json_pack("{s:o, s:s, s:o}", "ttl", v3_from_uint(ttl_ms / 1000), "user",
+                kind == JOIN_USER ? args->values[FLAG_FOR] : "", "read",
+                cmd_split(args_has(args, FLAG_READ) ? args->values[FLAG_READ] : "")),
+            &token, &e);
+    }
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    if (kind == JOIN_AGENT && !args_has(args, FLAG_READ)) {
+        (void)fprintf(stderr,
+            "Without --read PREFIX a host may read no keys, until you give it a role: decree user "
+            "grant-role " JOIN_HOST_PREFIX "NAME ROLE\n");
+    }
+    print_token(cli, &token, ttl_ms);
+    return EXIT_DONE;
+}
+
+static void print_tokens(const struct cli *cli _unused_, const json_t *reply)
+{
+    static const char *const titles[] = {"ID", "KIND", "ENDS IN", "USER OR PREFIXES"};
+    struct table *table = table_new(titles, ARRAY_SIZE(titles));
+    const json_t *token;
+    size_t i;
+
+    json_array_foreach(json_object_get(reply, "tokens"), i, token)
+    {
+        _cleanup_free_ char *age = text_age((int64_t)(v3_uint(token, "ttl") * 1000));
+        _cleanup_strbuf_ struct strbuf prefixes = {0};
+
+        member_join_urls(&prefixes, json_object_get(token, "read"));
+        table_addf(table, "%s", v3_text(token, "id"));
+        table_addf(table, "%s", v3_text(token, "kind"));
+        table_addf(table, "%s", age);
+        table_addf(table, "%s%s", v3_text(token, "user"), strbuf_cstr(&prefixes));
+    }
+    table_print(table, stdout);
+    table_free(table);
+}
+
+static int run_list(struct cli *cli, const struct args *args _unused_)
+{
+    return cmd_call_print(cli, V3_READ, "/auth/token/list", json_object(), print_tokens);
+}
+
+static void print_revoked(const struct cli *cli _unused_, const json_t *reply _unused_)
+{
+    (void)puts("The token is revoked. Hosts that have joined with it stay.");
+}
+
+static int run_revoke(struct cli *cli, const struct args *args)
+{
+    _cleanup_join_token_ struct join_token token = {0};
+    bool is_token = join_token_parse(args->words[0], &token, NULL) == 0;
+    struct digest digest = cert_token_digest(&token);
+
+    return cmd_call_print(cli, V3_WRITE, "/auth/token/revoke",
+        json_pack("{s:s}", "id", is_token ? digest_id(&digest).text : args->words[0]),
+        print_revoked);
+}
+
+/* ---- the CA ---- */
+
+static void print_ca(const struct cli *cli _unused_, const json_t *reply)
+{
+    _cleanup_free_ char *ca = cert_first(v3_text(reply, "cas"), 1);
+
+    (void)fputs(ca, stdout);
+}
+
+static int run_show(struct cli *cli, const struct args *args _unused_)
+{
+    return cmd_call_print(cli, V3_READ, "/auth/ca", json_object(), print_ca);
+}
+
+static void print_rotated(const struct cli *cli _unused_, const json_t *reply)
+{
+    (void)printf(
+        "The cluster has CA %" PRIu64 " now. Members use it at once, and agents within five "
+        "minutes.\nOther clients go on working; decree ca show prints the new CA for them.\n",
+        v3_uint(reply, "generation"));
+}
+
+static int run_rotate(struct cli *cli, const struct args *args _unused_)
+{
+    _cleanup_err_ struct err e = {0};
+    json_auto_t *present = NULL;
+    int r = rpc_call(cli->rpc, V3_READ, "/auth/ca", json_object(), &present, &e);
+
+    return r != 0
+        ? cmd_fail(r, &e)
+        : cmd_call_print(cli, V3_READ, "/auth/ca/rotate",
+              json_pack("{s:o}", "generation", v3_from_uint(v3_uint(present, "generation"))),
+              print_rotated);
+}
+
+const struct command cmd_token_create = {
+    .name = "token create",
+    .usage = "",
+    .summary = "print the command with which a member, an agent or a user joins",
+    .details = "For a cluster that was started with decreed --secure. Any number of hosts can\n"
+               "join with a token until it ends; a user's token works once. With -o json the\n"
+               "token stands alone, for DECREE_JOIN or decree.conf.\n",
+    .flags = FLAG(AGENT) | FLAG(READ) | FLAG(FOR) | FLAG(TTL),
+    .run = run_create,
+};
+
+const struct command cmd_token_list = {
+    .name = "token list",
+    .usage = "",
+    .summary = "list the valid tokens for joining, without their secrets",
+    .run = run_list,
+};
+
+const struct command cmd_token_revoke = {
+    .name = "token revoke",
+    .usage = "ID|TOKEN",
+    .summary = "end a token for joining now",
+    .words_min = 1,
+    .words_max = 1,
+    .run = run_revoke,
+};
+
+const struct command cmd_ca_show = {
+    .name = "ca show",
+    .usage = "",
+    .summary = "print the certificate of the cluster's own CA, for --cacert",
+    .run = run_show,
+};
+
+const struct command cmd_ca_rotate = {
+    .name = "ca rotate",
+    .usage = "",
+    .summary = "replace the cluster's own CA, while everything goes on",
+    .run = run_rotate,
+};

@@ -1,0 +1,337 @@
+/* Joining and renewal are the same errand (store/api/proto/trust.proto):
+ *
+ *     with a token:  ask any server for its CAs, and pick the CA with the token's digest
+ *     always:        ask for a certificate, trusting only the known CA --> write the files
+ *
+ * Each request has a client of its own, without a certificate: an expired certificate must not stop
+ * its own renewal. A timer starts each request, since a client cannot be freed in its callback. */
+#include "credentials.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <time.h>
+
+#include "backoff.h"
+#include "cert.h"
+#include "file.h"
+#include "log.h"
+
+#define ENDPOINTS_FILE "endpoints" /* its time of change is the time of the last question */
+#define TOKEN_FILE "token-digest"
+
+/* A removed member can pose as a member until the host has learnt the next CA. */
+enum { ASK_EVERY_S = 5 * 60 };
+enum { PATIENCE_MS = 10 * 1000 /* of a joining host: longer than an election */ };
+
+static const struct backoff again = {.min_ms = 100, .max_ms = 2000};
+static const struct backoff after_failure = {.min_ms = 1000, .max_ms = ASK_EVERY_S * 1000};
+
+struct credentials_renewer {
+    struct credentials *c;
+    const struct credentials_request *request; /* NULL: a renewal */
+    bool repeats;
+    uv_timer_t timer;
+    struct v3_client *client; /* owned; of the last request */
+    char *ca;                 /* owned; the token's CA, NULL until a server has shown it */
+    char *key;                /* owned */
+    uint64_t give_up_ms;
+    unsigned failures;
+    struct err error; /* of the last request */
+};
+
+/* ---- files ---- */
+
+bool credentials_init(struct credentials *c, const char *parent)
+{
+    c->dir = xasprintf("%s/" CREDENTIALS_DIR, parent);
+    c->ca = xasprintf("%s/" CREDENTIALS_CA, c->dir);
+    c->cert = xasprintf("%s/" CREDENTIALS_CERT, c->dir);
+    c->key = xasprintf("%s/" CREDENTIALS_KEY, c->dir);
+    c->endpoints = file_load(c->dir, ENDPOINTS_FILE);
+    if (c->endpoints != NULL) {
+        c->endpoints[strcspn(c->endpoints, "\n")] = '\0';
+    }
+    return access(c->ca, R_OK) == 0;
+}
+
+void credentials_deinit(struct credentials *c)
+{
+    free(c->dir);
+    free(c->ca);
+    free(c->cert);
+    free(c->key);
+    free(c->endpoints);
+    *c = (struct credentials){0};
+}
+
+struct tls_files credentials_files(const struct credentials *c)
+{
+    return tls_files_of(c->ca, c->cert, c->key);
+}
+
+bool credentials_are_from(const struct credentials *c, const struct join_token *token)
+{
+    _cleanup_free_ char *path = xasprintf("%s/" TOKEN_FILE, c->dir);
+    _cleanup_strbuf_ struct strbuf used = {0};
+    struct digest digest = cert_token_digest(token);
+
+    return file_read(path, DIGEST_BYTES, &used, NULL) == 0 &&
+        bytes_eq(strbuf_bytes(&used), digest_bytes(&digest));
+}
+
+/* Seconds until the certificate should be renewed. */
+static uint64_t fresh_s(const struct credentials *c, struct cert_facts *ret)
+{
+    _cleanup_free_ char *cert = file_load(c->dir, CREDENTIALS_CERT);
+    uint64_t now = (uint64_t)time(NULL);
+
+    *ret = (struct cert_facts){0};
+    return cert_read(cert, ret) && ret->renew_s > now ? ret->renew_s - now : 0;
+}
+
+static int save(struct credentials_renewer *r, const json_t *body)
+{
+    _cleanup_free_ char *ca = cert_first(v3_text(body, "cas"), 1);
+    _cleanup_free_ char *stamp = xasprintf("%s/" ENDPOINTS_FILE, r->c->dir);
+    const char *cert = v3_text(body, "certificate");
+    const char *cluster = v3_text(body, "initial_cluster");
+    /* An address that no member advertises is a proxy or NAT, and may be the only way. */
+    bool is_direct = strstr(v3_text(body, "endpoints"), v3_client_endpoint(r->client)) != NULL;
+    const char *endpoints = is_direct ? v3_text(body, "endpoints")
+        : r->request != NULL          ? r->request->token->endpoints
+                                      : "";
+    const char *const files[][2] = {{CREDENTIALS_KEY, r->key}, {CREDENTIALS_CERT, cert},
+        {ENDPOINTS_FILE, endpoints}, {CREDENTIALS_CLUSTER, cluster},
+        {CREDENTIALS_ALL_CAS, cluster[0] != '\0' ? v3_text(body, "cas") : ""},
+        {CREDENTIALS_CA, ca}};
+    struct cert_facts facts;
+    int rc = 0;
+
+    if (!cert_read(ca, &facts) ||
+        ((cert[0] != '\0' || r->request != NULL) && !cert_read(cert, &facts))) {
+        return err_set(&r->error, V3_REFUSED, "the member's answer contains no certificate");
+    }
+    for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(files); i++) {
+        if (files[i][1][0] != '\0') {
+            rc = file_save(r->c->dir, files[i][0], bytes_str(files[i][1]), &r->error);
+        }
+    }
+    if (endpoints[0] != '\0') {
+        free(r->c->endpoints);
+        r->c->endpoints = xstrdup(endpoints);
+    }
+    if (rc == 0 && cert[0] != '\0') {
+        log_info("has a new certificate name=%s dir=%s", facts.name, r->c->dir);
+    }
+    (void)utimensat(AT_FDCWD, stamp, NULL, 0);
+    return rc;
+}
+
+/* ---- the errand ---- */
+
+static void ask(uv_timer_t *timer);
+
+/* Without a next request the loop of a blocking call ends. */
+static void plan_next(struct credentials_renewer *r, bool may_pass)
+{
+    struct cert_facts facts;
+    uint64_t wait_ms;
+
+    r->failures = r->error.text != NULL ? r->failures + 1 : 0;
+    if (r->repeats && r->failures > 0) {
+        log_at(fresh_s(r->c, &facts) > 0 && may_pass ? LOG_LEVEL_DEBUG : LOG_LEVEL_WARN,
+            "cannot renew the certificate, and tries again: %s", r->error.text);
+        wait_ms = backoff_ms(&after_failure, r->failures);
+    } else if (r->repeats) {
+        wait_ms = fresh_s(r->c, &facts) * 1000;
+        /* A new certificate looks old if this host's clock is wrong. */
+        wait_ms = wait_ms != 0 && wait_ms < after_failure.max_ms ? wait_ms : after_failure.max_ms;
+    } else if (may_pass && uv_now(r->timer.loop) < r->give_up_ms) {
+        wait_ms = backoff_ms(&again, r->failures);
+    } else {
+        uv_stop(r->timer.loop);
+        return;
+    }
+    (void)uv_timer_start(&r->timer, ask, wait_ms, 0);
+}
+
+static void fail(struct credentials_renewer *r, const struct v3_reply *reply)
+{
+    bool is_busy = strstr(reply->error, err_text(DECREE_ETOO_MANY_REQUESTS)) != NULL;
+
+    (void)err_set(&r->error, (int)reply->outcome, "%s", reply->error);
+    if (is_busy && r->request != NULL) {
+        r->give_up_ms = uv_now(r->timer.loop) + PATIENCE_MS; /* many hosts join at once */
+    }
+    plan_next(r, reply->outcome == V3_UNREACHABLE || is_busy);
+}
+
+static void on_cas(void *data, const struct v3_reply *reply)
+{
+    struct credentials_renewer *r = data;
+
+    if (reply->outcome != V3_OK) {
+        fail(r, reply);
+        return;
+    }
+    r->ca = cert_find(v3_text(reply->body, "cas"), &r->request->token->ca);
+    if (r->ca != NULL) {
+        (void)uv_timer_start(&r->timer, ask, 0, 0);
+        return;
+    }
+    (void)err_set(&r->error, V3_REFUSED,
+        "%s does not have the CA of this token, and has not got the token's secret: the token is "
+        "of another cluster, or somebody poses as a member",
+        v3_client_endpoint(r->client));
+    plan_next(r, false);
+}
+
+static void on_certificate(void *data, const struct v3_reply *reply)
+{
+    struct credentials_renewer *r = data;
+
+    if (reply->outcome != V3_OK) {
+        fail(r, reply);
+        return;
+    }
+    if (save(r, reply->body) == 0 && r->request != NULL) {
+        struct digest digest = cert_token_digest(r->request->token);
+
+        (void)file_save(r->c->dir, TOKEN_FILE, digest_bytes(&digest), &r->error);
+    }
+    plan_next(r, false);
+}
+
+static json_t *certify_request(const struct credentials_renewer *r)
+{
+    const struct credentials_request *q = r->request;
+    _cleanup_strbuf_ struct strbuf key = {0};
+    json_t *body = json_object();
+
+    (void)cert_key_public(r->key, &key);
+    (void)json_object_set_new(body, "public_key", v3_from_bytes(strbuf_bytes(&key)));
+    if (q == NULL) {
+        struct cert_facts facts;
+        _cleanup_free_ char *ca =
+            fresh_s(r->c, &facts) > 0 ? file_load(r->c->dir, CREDENTIALS_CA) : NULL;
+
+        (void)json_object_set_new(body, "name", json_string(facts.name));
+        (void)json_object_set_new(body, "unless_ca", json_string(ca != NULL ? ca : ""));
+        return body;
+    }
+    (void)json_object_set_new(body, "name", json_string(q->name));
+    (void)json_object_set_new(
+        body, "secret", v3_from_bytes(bytes_make(q->token->secret, sizeof(q->token->secret))));
+    (void)json_object_set_new(body, "peer_urls", json_array());
+    for (size_t i = 0; i < q->n_peer_urls; i++) {
+        (void)json_array_append_new(
+            json_object_get(body, "peer_urls"), json_string(q->peer_urls[i]));
+    }
+    return body;
+}
+
+static void ask(uv_timer_t *timer)
+{
+    struct credentials_renewer *r = timer->data;
+    struct v3_options options = {.endpoints = r->c->endpoints, .tls.ca = r->c->ca};
+
+    if (r->request != NULL) {
+        options = (struct v3_options){
+            .endpoints = r->request->token->endpoints, .tls.ca_text = r->ca != NULL ? r->ca : ""};
+    }
+    r->client = v3_client_free(r->client);
+    err_clear(&r->error);
+    if (r->key == NULL || options.endpoints == NULL) {
+        (void)err_set(
+            &r->error, -ENOENT, "files are missing in %s: remove it, and join again", r->c->dir);
+        plan_next(r, false);
+    } else if (v3_client_new(timer->loop, &options, &r->client, &r->error) < 0) {
+        plan_next(r, false);
+    } else if (r->request != NULL && r->ca == NULL) {
+        (void)v3_post(r->client, V3_READ, "/auth/ca", json_object(), on_cas, r);
+    } else {
+        (void)v3_post(r->client, V3_READ, "/auth/certify", certify_request(r), on_certificate, r);
+    }
+}
+
+struct credentials_renewer *credentials_renewer_new(uv_loop_t *loop, struct credentials *c)
+{
+    struct credentials_renewer *r = xcalloc(1, sizeof(*r));
+
+    r->c = c;
+    r->repeats = true;
+    r->key = file_load(c->dir, CREDENTIALS_KEY);
+    (void)uv_timer_init(loop, &r->timer);
+    r->timer.data = r;
+    (void)uv_timer_start(&r->timer, ask, 0, 0);
+    return r;
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+    free(timer->data);
+}
+
+struct credentials_renewer *credentials_renewer_free(struct credentials_renewer *r)
+{
+    if (r != NULL) {
+        v3_client_free(r->client);
+        free(r->ca);
+        free(r->key);
+        err_clear(&r->error);
+        uv_close((uv_handle_t *)&r->timer, on_closed);
+    }
+    return NULL;
+}
+
+static int run_once(
+    struct credentials *c, const struct credentials_request *request, struct err *reterr)
+{
+    struct credentials_renewer *r;
+    uv_loop_t loop;
+    int rc;
+
+    if (uv_loop_init(&loop) < 0) {
+        decree_fatal("no event loop can be made");
+    }
+    r = credentials_renewer_new(&loop, c);
+    r->repeats = false;
+    r->request = request;
+    r->give_up_ms = uv_now(&loop) + (request != NULL ? PATIENCE_MS : 0);
+    /* A person's new key ends the copies of the previous key. */
+    if (request != NULL && request->token->kind == JOIN_USER) {
+        free(r->key);
+        r->key = cert_key_new();
+    }
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    rc = r->error.text != NULL ? err_set(reterr, r->error.code, "%s", r->error.text) : 0;
+    credentials_renewer_free(r);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&loop);
+    return rc;
+}
+
+int credentials_join(
+    struct credentials *c, const struct credentials_request *request, struct err *reterr)
+{
+    /* The key is on disk before the cluster registers it: the name belongs to this key from then
+     * on.
+     */
+    int rc = dir_make(c->dir, reterr);
+
+    rc = rc == 0 ? cert_key_keep(c->dir, CREDENTIALS_KEY, NULL, reterr) : rc;
+    return rc == 0 ? run_once(c, request, reterr) : rc;
+}
+
+int credentials_refresh(struct credentials *c, struct err *reterr)
+{
+    _cleanup_free_ char *stamp = xasprintf("%s/" ENDPOINTS_FILE, c->dir);
+    struct cert_facts facts;
+    struct stat st;
+
+    if (stat(stamp, &st) == 0 && time(NULL) < st.st_mtime + ASK_EVERY_S && fresh_s(c, &facts) > 0) {
+        return 0;
+    }
+    (void)utimensat(AT_FDCWD, stamp, NULL, 0); /* without a leader, not each command waits for it */
+    return run_once(c, NULL, reterr);
+}

@@ -1,0 +1,506 @@
+/* A timer compares the replicated state with the files and with the list of members, and mends the
+ * first difference. So founding, a crash, a restored backup and a long absence need no code of
+ * their own.
+ *
+ *     each member   copies a newer CA into its files, and signs its own certificate
+ *                   gives its CA to a cluster without a CA, and registers its own key
+ *     the leader    replaces the CA when it is half over, or when a removed member knows its key
+ *                   deletes expired tokens
+ *
+ * The file of the CA lets a member start with an expired certificate, and before it has applied its
+ * log. */
+#include "secure.h"
+
+#include <errno.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <time.h>
+
+#include "authority.h"
+#include "file.h"
+#include "host_names.h"
+#include "log.h"
+#include "replica.h"
+#include "wal_disk.h"
+
+#define AUTHORITY_FILE "authority" /* the encoded CA, with its key */
+
+enum {
+    STARTING_MS = 10,
+    LOOK_MS = 200,
+    RETRY_S = 5, /* after a file could not be written */
+    HINT_S = 10, /* between two messages of a member that waits for the cluster */
+    AUTHORITY_BYTES_MAX = 1 << 20,
+};
+
+struct secure {
+    const struct options *o;
+    const struct addresses *addresses;
+    struct store_tls *tls;
+    struct store *store;     /* NULL before secure_start */
+    char *dir;               /* owned */
+    char *initial_cluster;   /* owned */
+    struct strbuf key;       /* the own public key */
+    struct strbuf authority; /* the newest known CA, encoded; empty while the member joins */
+    struct cert_facts ca;    /* of this CA; a joining member knows them too */
+    uint64_t files_due_s;    /* when the files need work */
+    uint64_t hint_s;
+    bool has_files; /* with a certificate that this member has signed itself */
+    /* A founder's token for more members. Its endpoints are NULL unless it has to be printed. */
+    struct join_token invitation;
+    uv_timer_t timer;
+    bool is_running, is_calling;
+    struct store_call call;
+    struct arena call_memory;
+    void (*ready)(void *data); /* NULL after the call */
+    void *ready_data;
+};
+
+static uint64_t now_s(void)
+{
+    return (uint64_t)time(NULL);
+}
+
+static struct trust_ca own_ca(const struct secure *s)
+{
+    return trust_ca_decode(strbuf_bytes(&s->authority));
+}
+
+/* ---- other members ---- */
+
+/* A registered key decides. A member that this member has not heard of needs the newest CA: removed
+ * members have the keys of all earlier CAs. */
+static bool has_key(void *data, uint64_t id, const struct tls_session *session)
+{
+    const struct secure *s = data;
+    struct digest key = tls_session_peer_key(session), ca = tls_session_ca_key(session);
+    enum trust_standing standing =
+        trust_standing(store_auth(s->store), join_member_name(id).text, &key);
+
+    return standing == TRUST_REGISTERED ||
+        (standing == TRUST_UNKNOWN && digest_eq(&ca, &s->ca.key));
+}
+
+/* ---- files ---- */
+
+/* Returns the certificate from the file if it is still good, or else a new certificate. */
+static int own_certificate(const struct secure *s, char **ret, struct err *reterr)
+{
+    const struct trust_ca ca = own_ca(s);
+    const struct join_member_name name = join_member_name(replica_id(s->store));
+    _cleanup_host_names_ struct host_names hosts = host_names_of(s->o);
+    _cleanup_free_ char *present = file_load(s->dir, CREDENTIALS_CERT);
+    const struct cert_spec spec = {.use = CERT_SERVER,
+        .name = name.text,
+        .hosts = hosts.items,
+        .n_hosts = hosts.n,
+        .public_key = strbuf_bytes(&s->key),
+        .valid_s = option_number(s->o, OPT_CERT_TTL) / 1000,
+        .issuer = ca.roots};
+    struct cert_facts facts;
+
+    if (cert_fits(present, &spec) && cert_read(present, &facts) && now_s() < facts.renew_s) {
+        *ret = TAKE_PTR(present);
+        return 0;
+    }
+    log_info("signs its own certificate name=%s ca=%" PRIu64, name.text, ca.generation);
+    *ret = authority_issue(&ca, &spec);
+    return *ret != NULL ? 0
+                        : err_set(reterr, DECREE_ECORRUPT,
+                              "the CA cannot sign a certificate: remove %s/" AUTHORITY_FILE
+                              ", and the member takes the CA from its log",
+                              s->dir);
+}
+
+static int write_files(struct secure *s, struct err *reterr)
+{
+    const struct trust_ca ca = own_ca(s);
+    _cleanup_free_ char *cert = NULL, *root = cert_first(ca.roots, 1);
+    struct cert_facts facts;
+    int rc = own_certificate(s, &cert, reterr);
+
+    s->files_due_s = now_s() + RETRY_S;
+    rc = rc == 0 ? file_save(s->dir, AUTHORITY_FILE, strbuf_bytes(&s->authority), reterr) : rc;
+    rc = rc == 0 ? file_save(s->dir, CREDENTIALS_ALL_CAS, bytes_str(ca.roots), reterr) : rc;
+    rc = rc == 0 ? file_save(s->dir, CREDENTIALS_CERT, bytes_str(cert), reterr) : rc;
+    rc = rc == 0 ? file_save(s->dir, CREDENTIALS_CA, bytes_str(root), reterr) : rc;
+    if (rc == 0 && cert_read(root, &s->ca) && cert_read(cert, &facts)) {
+        s->files_due_s = facts.renew_s;
+        s->has_files = true;
+    }
+    return rc;
+}
+
+/* A member that reads its log again passes through older CAs. */
+static void take_newer_ca(struct secure *s)
+{
+    struct bytes agreed = auth_record(store_auth(s->store), AUTH_CA, "");
+
+    if (agreed.len > 0 && trust_ca_decode(agreed).generation >= own_ca(s).generation &&
+        !bytes_eq(agreed, strbuf_bytes(&s->authority))) {
+        strbuf_clear(&s->authority);
+        strbuf_append_bytes(&s->authority, agreed);
+        s->files_due_s = 0;
+    }
+}
+
+static void keep_files(struct secure *s)
+{
+    _cleanup_err_ struct err e = {0};
+
+    take_newer_ca(s);
+    if (own_ca(s).generation == 0 || now_s() < s->files_due_s) {
+        return;
+    }
+    if (write_files(s, &e) < 0) {
+        log_error("cannot renew its certificate, and tries again: %s", e.text);
+    } else {
+        store_tls_reload(s->tls);
+    }
+}
+
+/* ---- the replicated state ---- */
+
+static void on_changed(
+    struct store_call *call, int status, const struct store_reply *reply _unused_)
+{
+    struct secure *s = container_of(call, struct secure, call);
+
+    s->is_calling = false;
+    arena_reset(&s->call_memory);
+    if (status < 0 && status != DECREE_EAUTH_OLD_REVISION) {
+        log_warn("cannot store its key, the CA or a token, and tries again: %s", err_text(status));
+    }
+}
+
+static void submit(struct secure *s, const struct store_call *call)
+{
+    decree_assert(!s->is_calling);
+    s->call = *call;
+    s->call.by = authority_requester(store_auth(s->store));
+    s->call.cb = on_changed;
+    s->is_calling = true;
+    store_submit(s->store, &s->call);
+}
+
+static void change(struct secure *s, enum auth_action action, const char *name, struct bytes value)
+{
+    submit(s,
+        &(struct store_call){.kind = STORE_AUTH,
+            .auth = {.action = action,
+                .name = (const char *)arena_copy(&s->call_memory, bytes_str(name)).data,
+                .secret = arena_copy(&s->call_memory, value)}});
+}
+
+static const char *removed_member(const struct secure *s)
+{
+    size_t n;
+    const struct auth_record *keys = auth_records(store_auth(s->store), AUTH_KEYS, &n);
+
+    for (size_t i = 0; i < n; i++) {
+        uint64_t id = join_member_id(keys[i].name);
+
+        if (id != 0 && members_find(replica_members(s->store), id) == NULL) {
+            return keys[i].name;
+        }
+    }
+    return NULL;
+}
+
+static const char *expired_token(const struct secure *s)
+{
+    size_t n;
+    const struct auth_record *tokens = auth_records(store_auth(s->store), AUTH_TOKENS, &n);
+    struct trust_token t;
+
+    for (size_t i = 0; i < n; i++) {
+        if (trust_token_decode(tokens[i].value, &t) && t.end_s <= now_s()) {
+            return tokens[i].name;
+        }
+    }
+    return NULL;
+}
+
+static void invite(struct secure *s)
+{
+    struct trust_token known,
+        t = {.secret = cert_token_digest(&s->invitation),
+            .kind = JOIN_MEMBER,
+            .end_s = now_s() + JOIN_TOKEN_TTL_S,
+            .user = ""};
+    _cleanup_strbuf_ struct strbuf encoded = {0};
+    _cleanup_free_ char *command = NULL;
+
+    if (!trust_token_find(store_auth(s->store), &t.secret, &known)) {
+        trust_token_encode(&t, &encoded);
+        change(s, AUTH_TOKEN_ADD, digest_id(&t.secret).text, strbuf_bytes(&encoded));
+        return;
+    }
+    s->invitation.ca = s->ca.key;
+    command = join_token_command(&s->invitation);
+    (void)printf(
+        "\nThe cluster has a CA of its own, and authentication is on. To add a member, run "
+        "this on\nanother host within an hour, and keep it secret:\n\n    %s\n\n"
+        "decree token create prints more such commands, also for agents and users.\n\n",
+        command);
+    (void)fflush(stdout);
+    join_token_deinit(&s->invitation);
+}
+
+static void lead(struct secure *s, const struct store_member *self)
+{
+    const struct url_list *urls = &s->addresses->peer_urls;
+    const struct trust_ca ca = trust_ca(store_auth(s->store));
+    const char *removed = removed_member(s), *expired = expired_token(s);
+    _cleanup_strbuf_ struct strbuf next = {0};
+
+    /* renew_s is 0 if this host's clock is behind the clock that made the CA. */
+    if (removed != NULL || (s->ca.renew_s != 0 && now_s() >= s->ca.renew_s)) {
+        log_info("replaces the CA, since %s",
+            removed != NULL ? "a removed member knows its key" : "half of its time is over");
+        authority_next(&ca, &next);
+        change(s, AUTH_CA_SET, removed != NULL ? removed : "", strbuf_bytes(&next));
+    } else if (replica_members(s->store)->n == 1 && urls->n > 0 &&
+        !members_same_urls(self, urls->items, urls->n)) {
+        /* New members get this URL. It may be from a time without TLS. */
+        submit(s,
+            &(struct store_call){.kind = STORE_MEMBER_UPDATE,
+                .member = {.id = self->id, .peer_urls = urls->items, .n_peer_urls = urls->n}});
+    } else if (s->invitation.endpoints != NULL) {
+        invite(s);
+    } else if (expired != NULL) {
+        change(s, AUTH_TOKEN_DELETE, expired, (struct bytes){0});
+    }
+}
+
+static void keep_state(struct secure *s)
+{
+    const struct store_member *self = members_find(replica_members(s->store), replica_id(s->store));
+    const struct auth *a = store_auth(s->store);
+    const struct join_member_name name = join_member_name(replica_id(s->store));
+    struct digest key;
+
+    /* A joining member has nothing to add. A removed leader must not make the next CA. */
+    if (s->is_calling || s->initial_cluster != NULL || !s->has_files || self == NULL ||
+        !store_has_leader(s->store)) {
+        return;
+    }
+    if (trust_ca(a).generation == 0) {
+        change(s, AUTH_CA_SET, "", strbuf_bytes(&s->authority));
+    } else if (auth_record(a, AUTH_KEYS, name.text).len == 0) {
+        key = cert_digest(strbuf_bytes(&s->key));
+        change(s, AUTH_REGISTER, name.text, digest_bytes(&key));
+    } else if (replica_leads_now(s->store)) {
+        lead(s, self);
+    }
+}
+
+/* ---- the timer ---- */
+
+/* The registration of the own key comes after the CA, and after the addition of a new member. */
+static bool is_registered(const struct secure *s)
+{
+    const struct auth *a = store_auth(s->store);
+
+    return auth_record(a, AUTH_KEYS, join_member_name(replica_id(s->store)).text).len != 0;
+}
+
+static void await_start(struct secure *s)
+{
+    _cleanup_free_ char *joining = xasprintf("%s/" CREDENTIALS_CLUSTER, s->dir);
+    void (*ready)(void *data) = s->ready;
+
+    if (s->has_files && is_registered(s) && s->invitation.endpoints == NULL) {
+        (void)unlink(joining);
+        free(TAKE_PTR(s->initial_cluster));
+        s->ready = NULL;
+        uv_timer_set_repeat(&s->timer, LOOK_MS);
+        ready(s->ready_data);
+    } else if (now_s() >= s->hint_s) {
+        s->hint_s = now_s() + HINT_S;
+        log_warn("serves no clients before it has the cluster's data: a majority must run, and "
+                 "reach this member's peer port url=%s",
+            s->addresses->peer_urls.n > 0 ? s->addresses->peer_urls.items[0] : "");
+    }
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct secure *s = timer->data;
+
+    /* Until then a joining member's log shows CAs that are older than its certificate. */
+    if (s->initial_cluster == NULL || is_registered(s)) {
+        keep_files(s);
+    }
+    keep_state(s);
+    if (s->ready != NULL) {
+        await_start(s);
+    }
+}
+
+/* ---- joining ---- */
+
+/* The agent's program has the client for this, which the store does without. The token goes through
+ * the environment, since all users of the host see a command line. */
+static int run_join(const struct secure *s, const char *data_dir, struct err *reterr)
+{
+    _cleanup_free_ char *program = program_path("decreed-agent");
+    const char *argv[OPTION_ITEMS_MAX + 5] = {
+        "decreed-agent", JOIN_MEMBER_WORD, data_dir, option_string(s->o, OPT_NAME)};
+    int status, rc;
+    pid_t pid;
+
+    memcpy(argv + 4, s->addresses->peer_urls.items, s->addresses->peer_urls.n * sizeof(*argv));
+    (void)setenv(JOIN_VARIABLE, option_string(s->o, OPT_JOIN), 1);
+    rc = posix_spawnp(&pid, program, NULL, NULL, (char *const *)argv, environ);
+    (void)unsetenv(JOIN_VARIABLE);
+    if (rc != 0) {
+        return err_because(reterr, -rc, "cannot run %s", program);
+    }
+    return waitpid(pid, &status, 0) == pid && status == 0
+        ? 0
+        : err_set(reterr, -EHOSTUNREACH, "this host has not joined. The command may be repeated");
+}
+
+/* The option may stay in a unit file. But a token of another cluster is a mistake. */
+static int check_own_token(const struct secure *s, const char *data_dir, struct err *reterr)
+{
+    _cleanup_free_ char *cas = file_load(s->dir, CREDENTIALS_ALL_CAS), *found = NULL;
+    _cleanup_join_token_ struct join_token token = {0};
+
+    (void)join_token_parse(option_string(s->o, OPT_JOIN), &token, NULL);
+    found = cert_find(cas != NULL ? cas : "", &token.ca);
+    return found != NULL || own_ca(s).generation > AUTHORITY_GENERATIONS
+        ? 0
+        : err_set(reterr, DECREE_EINVALID_CONFIG,
+              "%s holds another cluster than the token's, and nothing was changed. To join, move "
+              "the directory away or name another --data-dir. To keep this cluster, leave out %s",
+              data_dir, option_origin(s->o, OPT_JOIN));
+}
+
+static int join(const struct secure *s, const char *data_dir, struct err *reterr)
+{
+    int rc = wal_disk_check(data_dir, reterr);
+
+    return rc < 0                ? rc
+        : rc == WAL_DISK_HAS_LOG ? check_own_token(s, data_dir, reterr)
+                                 : run_join(s, data_dir, reterr);
+}
+
+/* ---- life ---- */
+
+int secure_new(const struct options *o, const struct addresses *a, struct store_tls *tls,
+    struct secure **ret, struct err *reterr)
+{
+    struct secure *s = *ret = xcalloc(1, sizeof(*s));
+    _cleanup_free_ char *data_dir = option_data_dir(o), *path = NULL, *root = NULL;
+    int rc;
+
+    s->o = o;
+    s->addresses = a;
+    s->tls = tls;
+    s->dir = xasprintf("%s/" CREDENTIALS_DIR, data_dir);
+    tls->peers.has_key = has_key;
+    tls->peers.data = s;
+    path = xasprintf("%s/" AUTHORITY_FILE, s->dir);
+    (void)file_read(path, AUTHORITY_BYTES_MAX, &s->authority, NULL);
+    rc = option_is_set(o, OPT_JOIN) ? join(s, data_dir, reterr) : 0;
+    s->initial_cluster = file_load(s->dir, CREDENTIALS_CLUSTER);
+    root = file_load(s->dir, CREDENTIALS_CA);
+    (void)cert_read(root, &s->ca);
+    return rc == 0 && s->initial_cluster != NULL ? store_tls_open_own(tls, o, s->dir, reterr) : rc;
+}
+
+const char *secure_initial_cluster(const struct secure *s)
+{
+    return s->initial_cluster;
+}
+
+static int found(struct secure *s, struct err *reterr)
+{
+    const struct url_list *urls = &s->addresses->client_urls;
+    const struct trust_ca none = trust_ca_decode((struct bytes){0});
+    struct strbuf endpoints = {0};
+
+    if (replica_links(s->store)->n > 1) {
+        return err_set(reterr, DECREE_EINVALID_CONFIG,
+            "--secure: this cluster has several members and no CA. A single member makes the CA, "
+            "and the other hosts join it: see \"Securing an existing cluster\" in "
+            "docs/SECURITY.md");
+    }
+    strbuf_clear(&s->authority);
+    authority_next(&none, &s->authority);
+    authority_endpoints(
+        &(struct store_member){.client_urls = urls->items, .n_client_urls = urls->n}, 1,
+        &endpoints);
+    join_token_init(&s->invitation, JOIN_MEMBER);
+    s->invitation.endpoints = strbuf_take_cstr(&endpoints);
+    return 0;
+}
+
+static int load_key(struct secure *s, struct err *reterr)
+{
+    int rc = dir_make(s->dir, reterr);
+    struct digest key;
+
+    rc = rc == 0 ? cert_key_keep(s->dir, CREDENTIALS_KEY, &s->key, reterr) : rc;
+    key = cert_digest(strbuf_bytes(&s->key));
+    if (rc == 0 &&
+        trust_standing(store_auth(s->store), join_member_name(replica_id(s->store)).text, &key) ==
+            TRUST_OTHER_KEY) {
+        log_error("the cluster knows this member by another key, and refuses it: put back "
+                  "%s/" CREDENTIALS_KEY ", or replace the member (decree member replace)",
+            s->dir);
+    }
+    return rc;
+}
+
+int secure_start(struct secure *s, uv_loop_t *loop, struct store *store, void (*ready)(void *data),
+    void *data, struct err *reterr)
+{
+    int rc = 0;
+
+    s->store = store;
+    s->ready = ready;
+    s->ready_data = data;
+    s->hint_s = now_s() + HINT_S;
+    if (s->initial_cluster == NULL) {
+        take_newer_ca(s);
+        rc = own_ca(s).generation == 0 && s->ca.end_s == 0 ? found(s, reterr) : 0;
+    }
+    rc = rc == 0 ? load_key(s, reterr) : rc;
+    rc = rc == 0 && own_ca(s).generation != 0 ? write_files(s, reterr) : rc;
+    rc = rc == 0 ? store_tls_open_own(s->tls, s->o, s->dir, reterr) : rc;
+    if (rc == 0) {
+        s->is_running = true;
+        (void)uv_timer_init(loop, &s->timer);
+        s->timer.data = s;
+        (void)uv_timer_start(&s->timer, on_timer, 0, STARTING_MS);
+    }
+    return rc;
+}
+
+void secure_stop(struct secure *s)
+{
+    if (s->is_calling) {
+        store_cancel(s->store, &s->call);
+    }
+    if (s->is_running) {
+        uv_close((uv_handle_t *)&s->timer, NULL);
+    }
+    s->is_calling = s->is_running = false;
+}
+
+struct secure *secure_free(struct secure *s)
+{
+    if (s != NULL) {
+        free(s->dir);
+        free(s->initial_cluster);
+        strbuf_deinit(&s->key);
+        strbuf_deinit(&s->authority);
+        arena_deinit(&s->call_memory);
+        join_token_deinit(&s->invitation);
+        free(s);
+    }
+    return NULL;
+}

@@ -1,0 +1,461 @@
+/* Each call goes around until the state is as requested:
+ *
+ *     linearizable read of the members --> decide --nothing is missing--> reply
+ *                  ^                          `--> a single change --.
+ *                  `-------------------------------------------------'
+ *
+ * So a call remembers no progress, and a client may repeat it at any member after any failure. A
+ * new member takes two changes: its addition, then the registration of its key.
+ *
+ * A renewal needs no login. A certificate is of use only with the private key, so anybody may have
+ * it, and a host comes back even after its certificate has expired. */
+#include "trust_calls.h"
+
+#include <inttypes.h>
+#include <time.h>
+
+#include "authority.h"
+#include "login.h"
+#include "rpc_impl.h"
+#include "trust.pb-c.h"
+
+enum {
+    CHANGES_MAX = 8, /* of a call, with changes that met new users or rights */
+    /* A certificate takes a millisecond or two of the loop. Clients beyond the limit try again. */
+    SIGNING_PERIOD_MS = 50,
+    SIGNINGS_MAX = 4,
+};
+
+#define TTL_S_MAX (UINT64_C(10) * 365 * 24 * 60 * 60)
+
+/* The state for a decision. Valid during the callback of the read. */
+struct view {
+    struct exchange *ex;
+    const struct auth *auth;
+    struct trust_ca ca;
+    const struct store_members_reply *members;
+    uint64_t now_s;
+};
+
+static void look(struct exchange *ex);
+
+static struct bytes bytes_of(ProtobufCBinaryData b)
+{
+    return bytes_make(b.data, b.len);
+}
+
+_printf_(3, 4) static void refuse(const struct view *v, int grpc_status, const char *fmt, ...)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+    va_list ap;
+
+    va_start(ap, fmt);
+    strbuf_vprintf(&text, fmt, ap);
+    va_end(ap);
+    rpc_end(v->ex, grpc_status, strbuf_cstr(&text));
+}
+
+/* ---- changes ---- */
+
+static void on_changed(struct store_call *call, int status, const struct store_reply *reply)
+{
+    struct exchange *ex = container_of(call, struct exchange, rpc.call);
+
+    rpc_set_state(ex, RPC_REPLYING);
+    if (status == DECREE_EUNHEALTHY && reply != NULL && reply->silent.len != 0) {
+        rpc_fail_silent(ex, reply->silent);
+    } else if (status < 0 && status != DECREE_EAUTH_OLD_REVISION) {
+        rpc_fail(ex, status);
+    } else {
+        look(ex);
+    }
+}
+
+/* Root's calls are checked again when they are applied. For a joining host, this member vouches. */
+static void submit(const struct view *v, const struct store_call *call)
+{
+    struct exchange *ex = v->ex;
+    int err = ++ex->rpc.tries <= CHANGES_MAX ? 0 : DECREE_ETOO_MANY_REQUESTS;
+
+    ex->rpc.call = *call;
+    ex->rpc.call.cb = on_changed;
+    ex->rpc.call.by = authority_requester(v->auth);
+    if (err == 0 && ex->rpc.method->kind == METHOD_TRUST) {
+        err = login_identify(ex, &ex->rpc.call.by);
+    }
+    if (err < 0) {
+        rpc_fail(ex, err);
+        return;
+    }
+    rpc_set_state(ex, RPC_CALLING);
+    store_submit(ex->api->store, &ex->rpc.call);
+}
+
+static void change(const struct view *v, enum auth_action action, const char *name,
+    const char *token_id, struct bytes value)
+{
+    struct arena *arena = &v->ex->arena;
+    const struct auth_change c = {.action = action,
+        .name = (const char *)arena_copy(arena, bytes_str(name)).data,
+        .hash = (const char *)arena_copy(arena, bytes_str(token_id)).data,
+        .secret = arena_copy(arena, value)};
+
+    if (c.name == NULL || c.hash == NULL || c.secret.data == NULL) {
+        rpc_fail(v->ex, DECREE_ETOO_LARGE);
+    } else {
+        submit(v, &(struct store_call){.kind = STORE_AUTH, .auth = c});
+    }
+}
+
+/* ---- replies ---- */
+
+/* Adds the first fields of a TrustResponse to w. Strangers learn no addresses. */
+static void send_reply(const struct view *v, struct pbw *w, bool is_known)
+{
+    _cleanup_strbuf_ struct strbuf endpoints = {0};
+
+    authority_endpoints(v->members->list, is_known ? v->members->n : 0, &endpoints);
+    pbw_bytes(w, 4, strbuf_bytes(&endpoints));
+    pbw_bytes(w, 3, bytes_str(v->ca.roots));
+    pbw_u64(w, 2, v->ca.generation);
+    rpc_send(v->ex, w);
+}
+
+static void send_cas(const struct view *v, bool is_known)
+{
+    struct pbw w;
+
+    pbw_init(&w, 0);
+    send_reply(v, &w, is_known);
+}
+
+static void send_tokens(const struct view *v)
+{
+    size_t n;
+    const struct auth_record *records = auth_records(v->auth, AUTH_TOKENS, &n);
+    struct pbw w;
+
+    pbw_init(&w, 0);
+    while (n-- > 0) {
+        size_t mark = pbw_size(&w);
+        struct trust_token t;
+
+        if (trust_token_decode(records[n].value, &t) && t.end_s > v->now_s) {
+            while (t.n_prefixes > 0) {
+                pbw_bytes_item(&w, 6, bytes_str(t.prefixes[--t.n_prefixes]));
+            }
+            pbw_bytes(&w, 5, bytes_str(t.user));
+            pbw_u64(&w, 4, t.end_s - v->now_s);
+            pbw_bytes(&w, 3, bytes_str(join_kind_names[t.kind]));
+            pbw_bytes(&w, 1, bytes_str(records[n].name));
+            pbw_message(&w, 7, mark);
+        }
+    }
+    send_reply(v, &w, true);
+}
+
+/* Ends the call if OpenSSL has had its share of the loop. */
+static bool may_sign(const struct view *v)
+{
+    struct api *api = v->ex->api;
+    uint64_t period = uv_now(api->loop) / SIGNING_PERIOD_MS;
+
+    api->n_signings = period == api->signing_period ? api->n_signings + 1 : 1;
+    api->signing_period = period;
+    if (api->n_signings > SIGNINGS_MAX) {
+        rpc_fail(v->ex, DECREE_ETOO_MANY_REQUESTS);
+    }
+    return api->n_signings <= SIGNINGS_MAX;
+}
+
+/* Other members stand in the list by their ids, since their names may be missing or equal. */
+static void write_initial_cluster(
+    const struct view *v, uint64_t id, const char *name, struct pbw *w)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    for (size_t i = 0; i < v->members->n; i++) {
+        const struct store_member *m = &v->members->list[i];
+
+        for (size_t k = 0; (m->id == id || m->name[0] != '\0') && k < m->n_peer_urls; k++) {
+            strbuf_printf(&text, "%s%s=%s", text.len > 0 ? "," : "",
+                m->id == id ? name : join_member_name(m->id).text, m->peer_urls[k]);
+        }
+    }
+    pbw_bytes(w, 6, strbuf_bytes(&text));
+}
+
+/* A new member's certificate names no hosts. It makes its own as soon as it has the CA. */
+static void send_certificate(
+    const struct view *v, const Decreepb__CertifyRequest *r, const char *common_name)
+{
+    uint64_t id = join_member_id(common_name);
+    _cleanup_free_ char *cert = NULL;
+    struct pbw w;
+
+    if (!may_sign(v)) {
+        return;
+    }
+    cert = authority_issue(&v->ca,
+        &(struct cert_spec){.use = id != 0 ? CERT_SERVER : CERT_CLIENT,
+            .name = common_name,
+            .public_key = bytes_of(r->public_key),
+            .valid_s = v->ex->api->options.cert_ttl_s});
+    if (cert == NULL) {
+        refuse(v, GRPC_INTERNAL, "the CA cannot sign: replace it with decree ca rotate");
+        return;
+    }
+    log_info("signs a certificate name=%s peer=%s", common_name, v->ex->conn->peer);
+    pbw_init(&w, 0);
+    if (id != 0) {
+        write_initial_cluster(v, id, r->name, &w);
+    }
+    pbw_bytes(&w, 5, bytes_str(cert));
+    send_reply(v, &w, true);
+}
+
+/* ---- Certify ---- */
+
+static void renew(const struct view *v, const Decreepb__CertifyRequest *r, const struct digest *key)
+{
+    _cleanup_free_ char *ca = cert_first(v->ca.roots, 1);
+
+    /* Everybody knows the public key of a member, which signs its own certificates. */
+    if (join_member_id(r->name) != 0 || trust_standing(v->auth, r->name, key) != TRUST_REGISTERED) {
+        rpc_fail(v->ex, DECREE_ECERT_REVOKED);
+    } else if (strcmp(r->unless_ca, ca) == 0) {
+        send_cas(v, true);
+    } else {
+        send_certificate(v, r, r->name);
+    }
+}
+
+static void register_key(const struct view *v, const struct trust_token *t, const char *common_name,
+    const struct digest *key)
+{
+    change(v, AUTH_REGISTER, common_name, digest_id(&t->secret).text, digest_bytes(key));
+}
+
+static const struct store_member *member_at(const struct view *v, const char *url)
+{
+    for (size_t i = 0; i < v->members->n; i++) {
+        for (size_t k = 0; k < v->members->list[i].n_peer_urls; k++) {
+            if (strcmp(v->members->list[i].peer_urls[k], url) == 0) {
+                return &v->members->list[i];
+            }
+        }
+    }
+    return NULL;
+}
+
+static void add_member(const struct view *v, const Decreepb__CertifyRequest *r)
+{
+    for (size_t i = 0; i < v->members->n; i++) {
+        if (strcmp(v->members->list[i].name, r->name) == 0) {
+            refuse(v, GRPC_FAILED_PRECONDITION,
+                "the cluster has a member %s: choose another --name, or remove the member first "
+                "(decree member remove %s)",
+                r->name, r->name);
+            return;
+        }
+    }
+    submit(v,
+        &(struct store_call){.kind = STORE_MEMBER_ADD,
+            .member = {
+                .peer_urls = (const char *const *)r->peer_urls, .n_peer_urls = r->n_peer_urls}});
+}
+
+/* The member may have been added before: by an earlier try, or by `decree member replace`. */
+static void admit_member(const struct view *v, const Decreepb__CertifyRequest *r,
+    const struct trust_token *t, const struct digest *key)
+{
+    const struct store_member *m = r->n_peer_urls > 0 ? member_at(v, r->peer_urls[0]) : NULL;
+    struct join_member_name name = join_member_name(m != NULL ? m->id : 0);
+    enum trust_standing standing = trust_standing(v->auth, name.text, key);
+
+    if (m == NULL) {
+        add_member(v, r);
+    } else if (m->name[0] != '\0' || standing == TRUST_OTHER_KEY) {
+        refuse(v, GRPC_FAILED_PRECONDITION,
+            "the cluster has a member at %s. If this host has lost its data, remove the member "
+            "first (decree member remove %" PRIx64 ")",
+            r->peer_urls[0], m->id);
+    } else if (standing == TRUST_UNKNOWN) {
+        register_key(v, t, name.text, key);
+    } else {
+        send_certificate(v, r, name.text);
+    }
+}
+
+static void admit_agent(const struct view *v, const Decreepb__CertifyRequest *r,
+    const struct trust_token *t, const struct digest *key)
+{
+    _cleanup_free_ char *name = xasprintf(JOIN_HOST_PREFIX "%s", r->name);
+
+    if (trust_standing(v->auth, name, key) == TRUST_REGISTERED) {
+        send_certificate(v, r, name);
+    } else if (trust_is_taken(v->auth, name)) {
+        refuse(v, GRPC_FAILED_PRECONDITION,
+            "another host has joined as %s: choose another --name, or remove the other host first "
+            "(decree hosts forget %s)",
+            r->name, r->name);
+    } else {
+        register_key(v, t, name, key);
+    }
+}
+
+/* A user's token is used up with the registration. The key then tells the user. */
+static const char *user_with_key(const struct view *v, const struct digest *key)
+{
+    size_t n;
+    const struct auth_record *records = auth_records(v->auth, AUTH_KEYS, &n);
+
+    for (size_t i = 0; i < n; i++) {
+        if (bytes_eq(records[i].value, digest_bytes(key)) && join_name_is_valid(records[i].name)) {
+            return records[i].name;
+        }
+    }
+    return NULL;
+}
+
+static void certify(const struct view *v, const Decreepb__CertifyRequest *r)
+{
+    struct digest key = cert_digest(bytes_of(r->public_key));
+    struct digest secret = cert_digest(bytes_of(r->secret));
+    struct trust_token t;
+    bool has_token = trust_token_find(v->auth, &secret, &t) && v->now_s < t.end_s;
+    const char *user;
+
+    if (r->secret.len == 0) {
+        renew(v, r, &key);
+    } else if (!has_token && (user = user_with_key(v, &key)) != NULL) {
+        send_certificate(v, r, user);
+    } else if (!has_token) {
+        log_info("refuses a host without a valid token peer=%s", v->ex->conn->peer);
+        rpc_fail(v->ex, DECREE_EJOIN_TOKEN);
+    } else if (v->ex->rpc.tries == 0 && !may_sign(v)) {
+        return; /* the check of the key costs almost as much as a signature */
+    } else if (v->ex->rpc.tries == 0 && !cert_key_is_public(bytes_of(r->public_key))) {
+        refuse(v, GRPC_INVALID_ARGUMENT, "public_key is no P-256 key in DER");
+    } else if (t.kind == JOIN_USER) {
+        register_key(v, &t, t.user, &key);
+    } else if (!join_name_is_valid(r->name)) {
+        refuse(v, GRPC_INVALID_ARGUMENT, "choose another --name: a name has " JOIN_NAME_RULE);
+    } else if (t.kind == JOIN_AGENT) {
+        admit_agent(v, r, &t, &key);
+    } else {
+        admit_member(v, r, &t, &key);
+    }
+}
+
+/* ---- root's calls ---- */
+
+static void add_token(const struct view *v, const Decreepb__JoinToken *r)
+{
+    struct trust_token t = {.end_s = v->now_s + r->ttl, .user = r->user}, known;
+    _cleanup_strbuf_ struct strbuf encoded = {0};
+
+    while (t.kind < JOIN_KIND_END && strcmp(join_kind_names[t.kind], r->kind) != 0) {
+        t.kind++;
+    }
+    if (t.kind == JOIN_KIND_END || r->digest.len != DIGEST_BYTES || r->ttl == 0 ||
+        r->ttl > TTL_S_MAX || r->n_read > TRUST_PREFIXES_MAX) {
+        refuse(v, GRPC_INVALID_ARGUMENT,
+            "a token needs a kind, a digest, a ttl of up to ten years, and at most %d prefixes",
+            TRUST_PREFIXES_MAX);
+        return;
+    }
+    memcpy(t.secret.data, r->digest.data, DIGEST_BYTES);
+    if (trust_token_find(v->auth, &t.secret, &known)) {
+        send_cas(v, true);
+        return;
+    }
+    for (; t.n_prefixes < r->n_read; t.n_prefixes++) {
+        t.prefixes[t.n_prefixes] = r->read[t.n_prefixes];
+    }
+    trust_token_encode(&t, &encoded);
+    change(v, AUTH_TOKEN_ADD, digest_id(&t.secret).text, "", strbuf_bytes(&encoded));
+}
+
+static void revoke_token(const struct view *v, const Decreepb__JoinToken *r)
+{
+    if (v->ex->rpc.tries > 0 && auth_record(v->auth, AUTH_TOKENS, r->id).len == 0) {
+        send_cas(v, true);
+    } else {
+        change(v, AUTH_TOKEN_DELETE, r->id, "", (struct bytes){0});
+    }
+}
+
+static void rotate(const struct view *v, const Decreepb__RotateRequest *r)
+{
+    _cleanup_strbuf_ struct strbuf next = {0};
+
+    if (r->generation != v->ca.generation) {
+        send_cas(v, true);
+    } else {
+        authority_next(&v->ca, &next);
+        change(v, AUTH_CA_SET, "", "", strbuf_bytes(&next));
+    }
+}
+
+/* ---- the round ---- */
+
+static void decide(const struct view *v)
+{
+    const void *request = v->ex->rpc.request;
+
+    switch (v->ex->rpc.method->trust) {
+    case TRUST_CALL_AUTHORITY:
+        send_cas(v, false);
+        break;
+    case TRUST_CALL_CERTIFY:
+        certify(v, request);
+        break;
+    case TRUST_CALL_TOKEN_LIST:
+        send_tokens(v);
+        break;
+    case TRUST_CALL_TOKEN_ADD:
+        add_token(v, request);
+        break;
+    case TRUST_CALL_TOKEN_REVOKE:
+        revoke_token(v, request);
+        break;
+    case TRUST_CALL_ROTATE:
+        rotate(v, request);
+        break;
+    }
+}
+
+static void on_members(struct store_call *call, int status, const struct store_reply *reply)
+{
+    struct exchange *ex = container_of(call, struct exchange, rpc.call);
+    const struct auth *a = store_auth(ex->api->store);
+    struct view v = {.ex = ex, .auth = a, .ca = trust_ca(a), .now_s = (uint64_t)time(NULL)};
+
+    rpc_set_state(ex, RPC_REPLYING);
+    status = status < 0 ? status : login_check(ex, method_right(ex->rpc.method));
+    if (status < 0 || v.ca.generation == 0) {
+        rpc_fail(ex, status < 0 ? status : DECREE_ENO_CA);
+        return;
+    }
+    v.members = &reply->members;
+    decide(&v);
+}
+
+static void look(struct exchange *ex)
+{
+    ex->rpc.call = (struct store_call){.kind = STORE_MEMBER_LIST,
+        .member_list.linearizable = true,
+        .by.is_member = true,
+        .cb = on_members};
+    rpc_set_state(ex, RPC_CALLING);
+    store_submit(ex->api->store, &ex->rpc.call);
+}
+
+void trust_call(struct exchange *ex, ProtobufCMessage *m, size_t bytes)
+{
+    ex->rpc.request = m;
+    ex->rpc.call_bytes = bytes;
+    ex->rpc.tries = 0;
+    look(ex);
+}

@@ -1,0 +1,255 @@
+/* The state is three tables of records in struct auth, which saves and loads them. This file gives
+ * the records their meaning.
+ *
+ * A change that only adds keeps the revision of users and rights. A new revision makes each write
+ * under way start again, and a thousand hosts may join within seconds. */
+#include "trust.h"
+
+#include "codec.h"
+#include "fleet_keys.h"
+
+enum {
+    FORMAT = 1,
+    PREFIX_BYTES_MAX = 1024,
+    CA_BYTES_MAX = 64 * 1024, /* beside AUTH_BYTES_MAX: a full state must not stop a rotation */
+};
+
+/* ---- encoded forms ---- */
+
+/* With the final NUL, so that a decoded text needs no copy. */
+static void enc_text(struct strbuf *out, const char *text)
+{
+    enc_bytes(out, bytes_make(text, strlen(text) + 1));
+}
+
+static const char *dec_text(struct dec *d)
+{
+    struct bytes b = dec_bytes(d);
+
+    d->bad = d->bad || b.len == 0 || b.data[b.len - 1] != 0;
+    return d->bad ? "" : (const char *)b.data;
+}
+
+void trust_ca_encode(const struct trust_ca *ca, struct strbuf *out)
+{
+    decree_assert(ca->generation > 0);
+    enc_u8(out, FORMAT);
+    enc_u64(out, ca->generation);
+    enc_text(out, ca->key);
+    enc_text(out, ca->roots);
+    enc_text(out, ca->chain);
+}
+
+struct trust_ca trust_ca_decode(struct bytes b)
+{
+    struct dec d = dec_make(b);
+    uint8_t format = dec_u8(&d);
+    struct trust_ca ret = {.generation = dec_u64(&d)};
+
+    ret.key = dec_text(&d);
+    ret.roots = dec_text(&d);
+    ret.chain = dec_text(&d);
+    return format == FORMAT && dec_done(&d) && ret.generation <= UINT32_MAX
+        ? ret
+        : (struct trust_ca){.key = "", .roots = "", .chain = ""};
+}
+
+void trust_token_encode(const struct trust_token *t, struct strbuf *out)
+{
+    decree_assert(t->kind < JOIN_KIND_END && t->n_prefixes <= TRUST_PREFIXES_MAX);
+    enc_u8(out, FORMAT);
+    strbuf_append_bytes(out, digest_bytes(&t->secret));
+    enc_u8(out, (uint8_t)t->kind);
+    enc_u64(out, t->end_s);
+    enc_text(out, t->user);
+    for (size_t i = 0; i < t->n_prefixes; i++) {
+        enc_text(out, t->prefixes[i]);
+    }
+}
+
+/* UTF-8 has no byte 0xff, so the end of a prefix's range is its last byte plus 1. */
+static bool is_prefix(const char *text)
+{
+    return text[0] != '\0' && strlen(text) <= PREFIX_BYTES_MAX && strchr(text, 0xff) == NULL;
+}
+
+bool trust_token_decode(struct bytes b, struct trust_token *ret)
+{
+    struct dec d = dec_make(b);
+    uint8_t format = dec_u8(&d);
+    struct bytes secret = dec_raw(&d, DIGEST_BYTES);
+    uint8_t kind = dec_u8(&d);
+
+    if (d.bad || format != FORMAT || kind >= JOIN_KIND_END) {
+        return false;
+    }
+    *ret = (struct trust_token){.kind = (enum join_kind)kind, .end_s = dec_u64(&d)};
+    memcpy(ret->secret.data, secret.data, DIGEST_BYTES);
+    ret->user = dec_text(&d);
+    while (!d.bad && dec_left(&d) > 0 && ret->n_prefixes < TRUST_PREFIXES_MAX) {
+        ret->prefixes[ret->n_prefixes] = dec_text(&d);
+        d.bad = !is_prefix(ret->prefixes[ret->n_prefixes++]);
+    }
+    return dec_done(&d) && (kind == JOIN_USER ? join_name_is_valid(ret->user) : ret->user[0] == 0);
+}
+
+/* ---- questions ---- */
+
+struct trust_ca trust_ca(const struct auth *a)
+{
+    return trust_ca_decode(auth_record(a, AUTH_CA, ""));
+}
+
+/* The time of the comparison tells only about a digest, not about the secret. */
+bool trust_token_find(const struct auth *a, const struct digest *secret, struct trust_token *ret)
+{
+    return trust_token_decode(auth_record(a, AUTH_TOKENS, digest_id(secret).text), ret) &&
+        digest_eq(&ret->secret, secret);
+}
+
+enum trust_standing trust_standing(const struct auth *a, const char *name, const struct digest *key)
+{
+    struct bytes known = auth_record(a, AUTH_KEYS, name);
+
+    return known.len == 0                    ? TRUST_UNKNOWN
+        : bytes_eq(known, digest_bytes(key)) ? TRUST_REGISTERED
+                                             : TRUST_OTHER_KEY;
+}
+
+/* ---- changes ---- */
+
+/* Makes a user with the role of the same name. Root may exist already. */
+static void add_user_with_role(struct auth *a, const char *name)
+{
+    int err;
+
+    (void)auth_user_add(a, name, "");
+    (void)auth_role_add(a, name);
+    err = auth_user_grant(a, name, name);
+    decree_assert(err == 0);
+}
+
+static int set_ca(struct auth *a, const struct auth_change *c)
+{
+    uint64_t present = trust_ca(a).generation, next = trust_ca_decode(c->secret).generation;
+
+    if (next == 0 || c->secret.len > CA_BYTES_MAX ||
+        (c->name[0] != '\0' && join_member_id(c->name) == 0)) {
+        return DECREE_EBAD_REQUEST;
+    }
+    if (present != 0 && next != present + 1) {
+        return DECREE_EAUTH_OLD_REVISION;
+    }
+    auth_record_set(a, AUTH_CA, "", c->secret);
+    add_user_with_role(a, AUTH_ROOT);
+    if (c->name[0] != '\0') {
+        auth_record_set(a, AUTH_KEYS, c->name, (struct bytes){0});
+        auth_forget_secret(a);
+    }
+    auth_set_revision(a, auth_revision(a) + 1);
+    return auth_enable(a);
+}
+
+static void add_agent(struct auth *a, const char *name, const struct trust_token *t)
+{
+    static const char *const records[] = {FLEET_HOSTS, FLEET_ALIVE};
+    uint64_t revision = auth_revision(a);
+
+    decree_assert(t->kind == JOIN_AGENT);
+    add_user_with_role(a, name);
+    for (size_t i = 0; i < ARRAY_SIZE(records); i++) {
+        _cleanup_free_ char *key = xasprintf("%s%s", records[i], name + strlen(JOIN_HOST_PREFIX));
+
+        (void)auth_role_grant(a, name,
+            &(struct auth_permission){.rights = AUTH_READ | AUTH_WRITE, .key = bytes_str(key)});
+    }
+    for (size_t i = 0; i < t->n_prefixes; i++) {
+        _cleanup_free_ char *end = xstrdup(t->prefixes[i]);
+
+        ((uint8_t *)end)[strlen(end) - 1]++;
+        (void)auth_role_grant(a, name,
+            &(struct auth_permission){.rights = AUTH_READ,
+                .key = bytes_str(t->prefixes[i]),
+                .range_end = bytes_str(end)});
+    }
+    auth_set_revision(a, revision);
+}
+
+static bool is_for(const struct trust_token *t, const char *name)
+{
+    const size_t n = strlen(JOIN_HOST_PREFIX);
+
+    decree_assert(t->kind < JOIN_KIND_END);
+    return t->kind == JOIN_MEMBER ? join_member_id(name) != 0
+        : t->kind == JOIN_USER
+        ? strcmp(name, t->user) == 0
+        : strncmp(name, JOIN_HOST_PREFIX, n) == 0 && join_name_is_valid(name + n);
+}
+
+bool trust_is_taken(const struct auth *a, const char *name)
+{
+    return auth_record(a, AUTH_KEYS, name).len != 0 || auth_find_user(a, name) != NULL ||
+        auth_find_role(a, name) != NULL;
+}
+
+static int register_key(struct auth *a, const struct auth_change *c)
+{
+    struct trust_token t = {.kind = JOIN_MEMBER};
+
+    if (c->hash[0] != '\0' && !trust_token_decode(auth_record(a, AUTH_TOKENS, c->hash), &t)) {
+        return DECREE_EJOIN_TOKEN;
+    }
+    if (c->secret.len != DIGEST_BYTES || !is_for(&t, c->name)) {
+        return DECREE_EBAD_REQUEST;
+    }
+    if (t.kind == JOIN_USER) {
+        if (auth_find_user(a, c->name) == NULL) {
+            return DECREE_EUSER_NOT_FOUND;
+        }
+        auth_record_set(a, AUTH_TOKENS, c->hash, (struct bytes){0});
+        auth_set_revision(a, auth_revision(a) + 1);
+    } else if (trust_is_taken(a, c->name)) {
+        return bytes_eq(auth_record(a, AUTH_KEYS, c->name), c->secret) ? 0 : DECREE_EUSER_EXISTS;
+    } else if (t.kind == JOIN_AGENT) {
+        add_agent(a, c->name, &t);
+    }
+    auth_record_set(a, AUTH_KEYS, c->name, c->secret);
+    return 0;
+}
+
+static int add_token(struct auth *a, struct bytes encoded)
+{
+    struct trust_token t;
+
+    if (!trust_token_decode(encoded, &t)) {
+        return DECREE_EBAD_REQUEST;
+    }
+    if (t.kind == JOIN_USER && auth_find_user(a, t.user) == NULL) {
+        return DECREE_EUSER_NOT_FOUND;
+    }
+    auth_record_set(a, AUTH_TOKENS, digest_id(&t.secret).text, encoded);
+    return 0;
+}
+
+int trust_apply(struct auth *a, const struct auth_change *c)
+{
+    decree_assert(c->name != NULL && c->hash != NULL);
+    if (c->action == AUTH_CA_SET) {
+        return set_ca(a, c);
+    }
+    if (trust_ca(a).generation == 0) {
+        return DECREE_ENO_CA;
+    }
+    if (c->action == AUTH_REGISTER) {
+        return register_key(a, c);
+    }
+    if (c->action == AUTH_TOKEN_ADD) {
+        return add_token(a, c->secret);
+    }
+    decree_assert(c->action == AUTH_TOKEN_DELETE);
+    if (auth_record(a, AUTH_TOKENS, c->name).len == 0) {
+        return DECREE_EJOIN_TOKEN;
+    }
+    auth_record_set(a, AUTH_TOKENS, c->name, (struct bytes){0});
+    return 0;
+}

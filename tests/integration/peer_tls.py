@@ -1,0 +1,170 @@
+"""TLS between members with etcd's flags: which certificates open the peer port, and for which
+member."""
+
+import contextlib
+import os
+import signal
+import socket
+import ssl
+import unittest
+
+from certificates import Authority
+from cluster import Cluster, Member, decree, free_ports, until
+
+QUESTION = "GET /members HTTP/1.1\r\n\r\n"
+
+
+def hello(to, claimed, channel="messages", incarnation="1"):
+    """The upgrade of a link. to: a header of the dialled member's replies."""
+    return ("GET /raft/decree HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: decree\r\n"
+            "Decree-Protocol: 1\r\nDecree-Version: 0.1.0\r\n"
+            f"Decree-Cluster: {int(to['cluster_id']):016x}\r\nDecree-From: {claimed:016x}\r\n"
+            f"Decree-To: {int(to['member_id']):016x}\r\nDecree-Incarnation: {incarnation:0>16}\r\n"
+            f"Decree-Channel: {channel}\r\n\r\n")
+
+
+def context_of(certificate):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    if certificate:
+        context.load_cert_chain(f"{certificate}.crt", f"{certificate}.key")
+    return context
+
+
+def peer_status(member, certificate, request):
+    """The HTTP status of the peer port, or None if TLS refuses. certificate: without .crt."""
+    context = context_of(certificate)
+    with socket.create_connection((member.host, member.peer_port), 20) as plain:
+        with contextlib.suppress(ssl.SSLError, ConnectionError), context.wrap_socket(plain) as s:
+            s.sendall(request.encode())
+            return int(s.recv(100)[9:12] or 0) or None
+    return None
+
+
+class TlsMember(Member):
+    """Each member has an address of its own: m2 is 127.0.0.12."""
+
+    def __init__(self, *words):
+        super().__init__(*words)
+        self.host, self.scheme, self.more = f"127.0.0.1{self.name[1]}", "https", []
+
+    @property
+    def peer_url(self):
+        return f"{self.scheme}://{self.host}:{self.peer_port}"
+
+    def arguments(self):
+        return [*super().arguments(), *self.more]
+
+    def certify(self, ca):
+        path = ca.issue(self.name, f"IP:{self.host}")
+        self.more = ["--peer-cert-file", f"{path}.crt", "--peer-key-file", f"{path}.key",
+                     "--peer-client-cert-auth", "--peer-trusted-ca-file", f"{ca.path}.crt",
+                     "--peer-crl-file", f"{ca.path}.crl"]
+
+    def header(self):
+        return self.call("/v3/maintenance/status", {})["header"]
+
+
+@contextlib.contextmanager
+def lab(n=3, options=()):
+    with Cluster(n, options, member=TlsMember) as cluster:
+        ca = Authority(cluster.folder, "ca")
+        for m in cluster.members:
+            m.certify(ca)
+        yield cluster, ca
+
+
+class Certificates(unittest.TestCase):
+    def test_only_the_certificate_of_a_member_speaks_as_this_member(self):
+        with lab(3, ["--peer-cert-allowed-cn", "m1,m2,m3,expired,revoked,client"]) as (cluster, ca):
+            m1, _, m3 = cluster.members
+            there = f"IP:{m3.host}"
+            Authority(cluster.folder, "other").issue("foreign", there)
+            ca.issue("expired", there, -7200, -3600)
+            ca.issue("revoked", there)
+            ca.revoke("revoked")
+            ca.issue("misnamed", there)
+            ca.issue("client", "DNS:client.lab")
+            cluster.start()
+            cluster.wait_published()
+            to, id3 = m1.header(), int(m3.header()["member_id"])
+            m3.stop()
+            with open(os.path.join(m3.data_dir, "incarnation"), encoding="ascii") as f:
+                incarnation = f.read().strip()
+            requests = [QUESTION, *(hello(to, id3, c, incarnation) for c in ("messages", "snapshot"))]
+            expected = {None: [None] * 3, "foreign": [None] * 3, "expired": [None] * 3,
+                        "revoked": [None] * 3, "misnamed": [401] * 3, "client": [401] * 3,
+                        "m2": [200, 401, 401], "m3": [200, 101, 101]}
+
+            def matrix():
+                return {name: [peer_status(m1, name and os.path.join(cluster.folder, name), r)
+                               for r in requests] for name in expected}
+            self.assertEqual(matrix(), expected)
+            ca.revoke("m3")
+            m1.process.send_signal(signal.SIGHUP)
+            until(20, "the reload", lambda: "has read the changed" in m1.log())
+            self.assertEqual(matrix(), {**expected, "m3": [None] * 3})
+
+    def test_no_session_is_resumed(self):
+        with lab(1) as (cluster, _):
+            m1, session = cluster.start(), None
+            context = context_of(os.path.join(cluster.folder, "m1"))
+            for _ in range(2):
+                with context.wrap_socket(socket.create_connection((m1.host, m1.peer_port), 20),
+                                         session=session) as s:
+                    s.sendall(QUESTION.encode())
+                    self.assertTrue(s.recv(100).startswith(b"HTTP"))
+                    self.assertFalse(s.session_reused)
+                    session = s.session
+
+    def test_a_revoked_member_loses_its_links_until_it_has_a_new_certificate(self):
+        with lab() as (cluster, ca):
+            leader = cluster.start()
+            cluster.wait_published()
+            victim = next(m for m in cluster.members if m is not leader)
+            ca.revoke(victim.name)
+            until(20, "its links end", lambda: "expired or is revoked" in leader.log())
+            until(20, "it is alone", lambda: not victim.serves())
+            victim.certify(ca)
+            until(30, "it is back", victim.serves)
+
+    def test_a_member_joins_beside_strangers_who_begin_handshakes(self):
+        with lab(1) as (cluster, ca), contextlib.ExitStack() as strangers:
+            m1, m2 = cluster.start(), TlsMember(cluster, "m2")
+            for _ in range(200):
+                s = strangers.enter_context(socket.create_connection((m1.host, m1.peer_port), 20))
+                s.sendall(b"\x16\x03\x01")
+            m2.certify(ca)
+            cluster.members.append(m2)
+            done = decree("member", "add", "m2", "--peer-urls", m2.peer_url, endpoints=m1.url)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            m2.start("--initial-cluster-state=existing")
+            until(30, "it serves", m2.serves)
+
+    def test_automatic_certificates_encrypt_and_warn(self):
+        with Cluster(2, ["--peer-auto-tls"], member=TlsMember) as cluster:
+            self.assertIn("can pose as a member", cluster.start().log())
+            cluster.check_equal()
+
+    def test_a_cluster_moves_from_http_to_https_one_member_at_a_time(self):
+        with Cluster(3, member=TlsMember) as cluster:
+            ca, ports = Authority(cluster.folder, "ca"), dict(zip(cluster.members, free_ports(3)))
+            for m in cluster.members:
+                m.scheme = "http"
+            cluster.start()
+            cluster.wait_published()
+            for m, port in ports.items():
+                m.stop()
+                m.certify(ca)
+                words = m.arguments()
+                words[words.index("--listen-peer-urls") + 1] += f",https://{m.host}:{port}"
+                m.start(arguments=words)
+                until(30, "it serves with both URLs", m.serves)
+            for m, port in ports.items():
+                m.scheme, m.peer_port = "https", port
+                done = decree("member", "update", m.name, "--peer-urls", m.peer_url, endpoints=m.url)
+                self.assertEqual(done.returncode, 0, done.stderr)
+            for m in cluster.members:
+                m.stop()
+                m.start()
+                until(30, "it serves with TLS alone", m.serves)

@@ -1,0 +1,359 @@
+"""A cluster with its own CA: founding, joining, renewal, rotation, and what a removed member or host
+can still do."""
+
+import contextlib
+import json
+import os
+import re
+import shutil
+import subprocess
+import unittest
+
+from certificates import openssl
+from cluster import (Cluster, Member, decree, end_process, environment, etcdctl, free_ports,
+                     program, until)
+from peer_tls import QUESTION, hello, peer_status
+
+LIMIT_S = 30
+
+
+def read(*path):
+    with contextlib.suppress(FileNotFoundError), open(os.path.join(*path), "rb") as f:
+        return f.read().decode("latin-1")
+    return ""
+
+
+class SecureMember(Member):
+    @property
+    def url(self):
+        return f"https://{self.host}:{self.client_port}"
+
+    @property
+    def peer_url(self):
+        return f"https://{self.host}:{self.peer_port}"
+
+    def arguments(self):
+        return [*self.command(), "--name", self.name, "--data-dir", self.data_dir,
+                "--listen-client-urls", self.url, "--listen-peer-urls", self.peer_url,
+                *self.cluster.options]
+
+    def file(self, name):
+        return os.path.join(self.data_dir, "credentials", name)
+
+    def up(self, *words):
+        before = read(self.log_path).count("ready name=")
+        self.start(*words)
+        until(LIMIT_S, f"{self.name} is ready", lambda: self.log().count("ready name=") > before)
+
+    def refusal(self, *words):
+        """Starts it in vain. Returns its log."""
+        before = len(read(self.log_path))
+        self.start(*words)
+        assert self.wait_end(LIMIT_S) == 2, self.log()
+        return self.log()[before:]
+
+    def attempt(self, *words, **more):
+        return decree(*words, endpoints=f"unix://{self.data_dir}/agent.sock", **more)
+
+    def root(self, *words):
+        done = self.attempt(*words)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    def token(self, *words):
+        return self.root("token", "create", *words).split()[-1]
+
+    def header(self):
+        return json.loads(self.root("member", "list", "-o", "json"))["header"]
+
+
+class Agent:
+    """Renders /web/a into its file."""
+
+    def __init__(self, lab, name, directory=None):
+        self.name, self.process = name, None
+        self.dir = os.path.join(lab.folder, directory or name)
+        self.credentials = os.path.join(self.dir, "state", "credentials")
+        for path, text in (("conf.d/a.conf", f"[file a]\nsrc = a\ndest = {self.dir}/a\nkeys = /web/\n"),
+                           ("templates/a", '{{getv "/web/a"}}')):
+            os.makedirs(os.path.dirname(os.path.join(self.dir, path)))
+            with open(os.path.join(self.dir, path), "w", encoding="ascii") as f:
+                f.write(text)
+        lab.agents.append(self)
+
+    def start(self, *words):
+        with open(os.path.join(self.dir, "log"), "ab") as log:
+            self.process = subprocess.Popen(
+                [program("decreed"), "--role=agent", "--name", self.name, "--conf-dir", self.dir,
+                 "--state-dir", os.path.join(self.dir, "state"), *words],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment())
+        return self
+
+    def stop(self):
+        return end_process(self.process)
+
+    def log(self):
+        return read(self.dir, "log")
+
+    def follows(self, member, value):
+        member.root("put", "/web/a", value)
+        until(LIMIT_S, f"{self.name} renders {value}", lambda: read(self.dir, "a") == value)
+
+
+def flags(credentials):
+    return ["--cacert", f"{credentials}/ca.crt", "--cert", f"{credentials}/own.crt",
+            "--key", f"{credentials}/own.key"]
+
+
+class Lab(Cluster):
+    def __init__(self, n=1, options=()):
+        super().__init__(n, options, member=SecureMember)
+        self.agents = []
+
+    def __exit__(self, failure, *rest):
+        for agent in self.agents:
+            agent.stop()
+            if failure is not None:
+                print(f"--- {agent.name}\n" + agent.log()[-4000:])
+        super().__exit__(failure, *rest)
+
+    def found(self):
+        """The first member founds, then all others join at once with the printed command."""
+        first, *rest = self.members
+        first.up("--secure")
+        token = re.search(r"decreed --join (\S+)", first.log()).group(1)
+        for m in rest:
+            m.start("--join", token)
+        for m in rest:
+            until(LIMIT_S, f"{m.name} votes", lambda m=m: "ready name=" in m.log() and
+                  f"n={len(self.members)} learners=0" in m.log())
+        return self.members
+
+    def newcomer(self, name):
+        self.members.append(SecureMember(self, name))
+        return self.members[-1]
+
+    def forge(self, member, name):
+        """Signs a certificate for a new key with the CA on a member's disk. Returns a directory."""
+        path = os.path.join(self.folder, f"forged-{name}")
+        os.mkdir(path)
+        shutil.copy(member.file("ca.crt"), path)
+        with open(f"{path}/ca.key", "w", encoding="ascii") as f:
+            f.write(re.search(r"-----BEGIN PRIVATE[^\0]*", read(member.file("authority"))).group())
+        openssl("req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
+                f"/CN={name}", "-CA", f"{path}/ca.crt", "-CAkey", f"{path}/ca.key", "-keyout",
+                f"{path}/own.key", "-out", f"{path}/own.crt")
+        return path
+
+
+class Joining(unittest.TestCase):
+    def test_three_commands_make_a_cluster_that_outlives_its_founder(self):
+        with Lab(3) as lab:
+            m1, m2, m3 = lab.found()
+            self.assertNotIn("decree-member-", read(f"/proc/{m2.pid}/cmdline"))
+            m3.root("put", "a", "1")
+            until(LIMIT_S, "status reaches all", lambda: m2.attempt("status").returncode == 0)
+            stranger = decree("get", "a", "--cacert", m1.file("ca.crt"), endpoints=m2.url)
+            self.assertIn("user name is empty", stranger.stderr)
+            self.assertIn("stays on", m1.attempt("auth", "disable").stderr)
+            token = m1.token()
+            for m in lab.members:
+                m.kill9()
+            m2.start("--join", token)  # as from a unit file
+            m3.start()
+            until(LIMIT_S, "two members serve", lambda: m3.attempt("get", "a").stdout == "a\n1\n")
+            Agent(lab, "web1").start("--join", m2.token("--agent", "--read", "/web/")).follows(m3, "x")
+
+    def test_a_member_joins_by_a_snapshot_after_rotations(self):
+        with Lab(1, ["--snapshot-count=10", "--quota-backend-bytes=64M"]) as lab:
+            m1, = lab.found()
+            token = m1.token()
+            for i in range(12):
+                m1.root("ca", "rotate") if i % 4 == 0 else m1.root("put", f"k{i}", "v" * 100000)
+            m1.stop()
+            m1.up()
+            m2 = lab.newcomer("m2")
+            m2.up("--join", token)
+            self.assertIn("channel=snapshot", m1.log())
+            self.assertEqual(m2.root("get", "k", "--prefix"), m1.root("get", "k", "--prefix"))
+
+    def test_wrong_tokens_are_explained_and_add_no_member(self):
+        with Lab() as lab, Lab() as other:
+            (m1,), (foreign,) = lab.found(), other.found()
+            good, revoked, expired = m1.token(), m1.token(), m1.token("--ttl", "1s")
+            m1.root("token", "revoke", revoked)
+            until(LIMIT_S, "a token expires", lambda: m1.root("token", "list").count("member") == 2)
+            m2 = lab.newcomer("m2")
+            for token, reason in (
+                    (good[:30] + good[31:], "incomplete or mistyped"),
+                    (revoked, "knows no such token"),
+                    (expired, "knows no such token"),
+                    (m1.token("--agent"), "add --role=agent"),
+                    (f"{good.split('@')[0]}@127.0.0.1:{foreign.client_port}", "does not have the CA")):
+                log = m2.refusal("--join", token)
+                self.assertIn(reason, log)
+                self.assertNotIn(token[60:90], log + m1.log())
+            self.assertEqual(len(m1.root("member", "list").splitlines()), 1)
+            foreign.stop()
+            self.assertIn("holds another cluster", foreign.refusal("--join", good))
+            m2.up("--join", good)
+
+    def test_a_moved_member_is_found_again(self):
+        with Lab(3) as lab:
+            m1, _, m3 = lab.found()
+            m3.stop()
+            m3.host, (m3.peer_port,) = "127.0.0.9", free_ports(1)
+            m3.up()
+            until(LIMIT_S, "the new URL", lambda: m3.peer_url in m1.attempt("member", "list").stdout)
+            until(LIMIT_S, "status reaches all", lambda: m1.attempt("status").returncode == 0)
+
+    def test_a_plain_member_becomes_the_founder(self):
+        with Lab() as lab:
+            m1 = lab.members[0]
+            m1.start(arguments=[word.replace("https:", "http:") for word in m1.arguments()])
+            until(LIMIT_S, "a plain put", lambda: m1.attempt("put", "a", "1").returncode == 0)
+            m1.stop()
+            m2 = lab.newcomer("m2")
+            lab.found()
+            self.assertEqual(m2.root("get", "a"), "a\n1\n")
+
+
+class Hosts(unittest.TestCase):
+    def test_an_agent_has_the_least_right_until_it_is_forgotten(self):
+        with Lab() as lab:
+            m1, = lab.found()
+            token = m1.token("--agent", "--read", "/web/")
+            agent = Agent(lab, "web1").start("--join", token)
+            agent.follows(m1, "one")
+            until(LIMIT_S, "its report", lambda: re.search(r"web1\W+ok", m1.attempt("hosts").stdout))
+
+            def as_agent(*words):
+                return decree(*words, *flags(agent.credentials), endpoints=m1.url).stderr
+            for words in (("get", "/db"), ("get", "/web-secrets"), ("put", "/web/a", "x"),
+                          ("put", "_decree/hosts/web2", "x"), ("put", "_decree/hosts/web10", "x"),
+                          ("token", "create"), ("token", "list"), ("ca", "rotate")):
+                self.assertIn("permission denied", as_agent(*words))
+            twin = Agent(lab, "web1", "twin").start("--join", token)
+            self.assertEqual(twin.process.wait(LIMIT_S), 2)
+            self.assertIn("decree hosts forget web1", twin.log())
+
+            m1.root("hosts", "forget", "web1")
+            twin.start("--join", token).follows(m1, "two")
+            self.assertIn("revoked", as_agent("get", "/web/a"))
+            until(LIMIT_S, "the old agent is told", lambda: "revoked" in agent.log())
+            self.assertEqual(read(agent.dir, "a"), "one")
+
+    def test_many_agents_join_at_once(self):
+        with Lab() as lab:
+            m1, = lab.found()
+            token = m1.token("--agent", "--read", "/web/")
+            for agent in [Agent(lab, f"web{i}").start("--join", token) for i in range(12)]:
+                agent.follows(m1, "all")
+
+    def test_people_log_in_with_a_token_or_a_password(self):
+        with Lab() as lab:
+            m1, = lab.found()
+            m1.root("user", "add", "ann:her password")
+            m1.root("user", "grant-role", "ann", "root")
+
+            def at(home, *words):
+                return decree(*words, env=environment(HOME=os.path.join(lab.folder, home)))
+            token = m1.token("--for", "ann")
+            self.assertIn("Logged in as ann", at("laptop", "login", token).stdout)
+            self.assertIn("knows no such token", at("thief", "login", token).stderr)
+            self.assertEqual(at("laptop", "put", "a", "1").returncode, 0)
+            kept = flags(f"{lab.folder}/laptop/.config/decree/credentials")
+            for _ in range(2):  # the files know only the first CA
+                self.assertEqual(etcdctl(m1.url, *kept, "get", "a").stdout, "a\n1\n")
+                self.assertEqual(etcdctl(m1.url, *kept[:2], "--user", "ann:her password", "get",
+                                         "a").stdout, "a\n1\n")
+                old = read(m1.file("ca.crt"))
+                m1.root("ca", "rotate")
+                until(LIMIT_S, "the new CA", lambda old=old: read(m1.file("ca.crt")) != old)
+            at("next", "login", m1.token("--for", "ann"))
+            self.assertEqual(at("next", "get", "a").stdout, "a\n1\n")
+            self.assertIn("revoked", at("laptop", "get", "a").stderr)
+
+
+class Time(unittest.TestCase):
+    def test_certificates_are_renewed_and_sleepers_come_back(self):
+        """A member and an agent are away while their certificates expire and the CA changes twice."""
+        with Lab(3, ["--cert-ttl=6s"]) as lab:
+            m1, m2, m3 = lab.found()
+            token = m1.token("--agent", "--read", "/web/")
+            awake, sleeper = (Agent(lab, name).start("--join", token) for name in ("awake", "sleeper"))
+            sleeper.follows(m1, "one")
+            self.assertEqual((sleeper.stop(), m3.stop()), (0, 0))
+            for _ in range(2):
+                m2.root("ca", "rotate")
+            ca = m2.root("ca", "show")
+            until(LIMIT_S, "the agent has only the new CA",
+                  lambda: read(awake.credentials, "ca.crt") == ca)
+            for cert in m3.file("own.crt"), f"{sleeper.credentials}/own.crt":
+                until(LIMIT_S, "it expires", lambda cert=cert: subprocess.run(
+                    ["openssl", "x509", "-checkend", "0", "-in", cert], check=False,
+                    stdout=subprocess.DEVNULL).returncode != 0, 0.3)
+            awake.follows(m1, "two")
+            self.assertNotIn("expired or is revoked\n", m1.log())  # no link has ended
+            m3.up()
+            until(LIMIT_S, "the member has the new CA", lambda: read(m3.file("ca.crt")) == ca)
+            sleeper.start().follows(m3, "three")
+
+
+class Thieves(unittest.TestCase):
+    def test_the_key_of_the_ca_makes_nobody_root_or_another_member(self):
+        with Lab(3) as lab:
+            m1, m2, m3 = lab.found()
+            agent = Agent(lab, "web1").start("--join", m1.token("--agent", "--read", "/web/"))
+            agent.follows(m1, "one")
+            target, id2, id3 = m1.header(), *(int(m.header()["member_id"]) for m in (m2, m3))
+            own = os.path.dirname(m3.file("own.crt"))
+
+            def status(credentials, request):
+                return peer_status(m1, credentials and f"{credentials}/own", request)
+
+            def is_revoked(credentials):
+                return "revoked" in decree("get", "a", *flags(credentials), endpoints=m1.url).stderr
+            self.assertEqual(status(own, QUESTION), 200)
+            self.assertIsNone(status(None, QUESTION))
+            self.assertEqual(status(agent.credentials, QUESTION), 401)
+            for credentials in own, agent.credentials, lab.forge(m3, f"member:{id2:016x}"):
+                for channel in "messages", "snapshot":
+                    self.assertEqual(status(credentials, hello(target, id2, channel)), 401)
+            self.assertTrue(is_revoked(lab.forge(m3, "root")))
+            self.assertFalse(is_revoked(own))
+
+            m1.root("member", "remove", "m3")
+            self.assertEqual(m3.wait_end(LIMIT_S), 2)
+            until(LIMIT_S, "a new CA", lambda: read(m1.file("ca.crt")) != read(own, "ca.crt"))
+            self.assertTrue(is_revoked(own))
+            self.assertEqual(status(own, QUESTION), 401)
+            self.assertEqual(status(own, hello(target, id3)), 410)
+            self.assertEqual(status(lab.forge(m3, f"member:{7:016x}"), hello(target, 7)), 401)
+            agent.follows(m2, "two")
+
+    def test_a_backup_has_no_key_and_is_restored_with_or_without_it(self):
+        with Lab() as lab:
+            m1, = lab.found()
+            agent = Agent(lab, "web1").start("--join", m1.token("--agent", "--read", "/web/"))
+            agent.follows(m1, "one")
+            backup, kept = (os.path.join(lab.folder, name) for name in ("backup", "authority"))
+            m1.root("snapshot", "save", backup)
+            self.assertNotIn("PRIVATE KEY", read(backup))
+            shutil.copy(m1.file("authority"), kept)
+
+            def restore():
+                m1.stop()
+                shutil.rmtree(m1.data_dir)
+                done = decree("snapshot", "restore", backup, "--name", "m1", "--data-dir",
+                              m1.data_dir, "--initial-advertise-peer-urls", m1.peer_url)
+                self.assertEqual(done.returncode, 0, done.stderr)
+            restore()
+            os.mkdir(m1.file(""))
+            shutil.copy(kept, m1.file(""))
+            m1.up("--secure")
+            agent.follows(m1, "with the old CA")
+            restore()
+            m1.up("--secure")
+            agent.stop()
+            agent.start("--join", m1.token("--agent")).follows(m1, "with a new CA")
