@@ -487,7 +487,7 @@ class Configuration(unittest.TestCase):
             self.assertEqual(h.read("out/extra"), "one\n")
 
     def removed_service_returns(self, remove):
-        """Removes a service, edits its file, and adds the service again with a value that
+        """Removes a service, edits its file, and adds the service again with a template that
         it refuses. Afterwards the edited file must be in place."""
         with Host() as h:
             h.begin(reload=f"sh -c '! grep -q poison {h.dest()}'")
@@ -497,7 +497,8 @@ class Configuration(unittest.TestCase):
             until(5, "the record is removed",
                   lambda: not os.listdir(os.path.join(h.state, "services")))
             h.write("out/app", "edited by hand\n")
-            h.put("/app/v", "poison")
+            # Not by a put: its event could reach the agent after the signal.
+            h.write("conf/templates/app.tmpl", "poison\n")
             os.rename(conf + ".away", conf)
             h.hup()
             h.wait_status("reload-failed")
