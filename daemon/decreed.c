@@ -37,7 +37,8 @@ static void lend_credentials(const struct options *o)
     _cleanup_free_ char *data_dir = option_data_dir(o);
 
     for (size_t i = 0; i < ARRAY_SIZE(variables); i++) {
-        _cleanup_free_ char *path = xasprintf("%s/" CREDENTIALS_DIR "/%s", data_dir, variables[i][1]);
+        _cleanup_free_ char *path =
+            xasprintf("%s/" CREDENTIALS_DIR "/%s", data_dir, variables[i][1]);
 
         (void)setenv(variables[i][0], path, 0);
     }
@@ -59,7 +60,8 @@ static _noreturn_ void become_agent(const struct options *o)
         argv[argc++] = "--endpoints";
         argv[argc++] = endpoints;
     }
-    if (role_of(o) == ROLE_BOTH && option_flag(o, OPT_SECURE) && strstr(endpoints, "https://") != NULL) {
+    if (role_of(o) == ROLE_BOTH && option_flag(o, OPT_SECURE) &&
+        strstr(endpoints, "https://") != NULL) {
         lend_credentials(o);
     }
     if (!option_is_set(o, OPT_STATE_DIR)) {

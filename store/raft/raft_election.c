@@ -19,6 +19,9 @@
 
 /* After their leader's death, followers start elections at one of these ticks, not all at once. */
 enum { LINK_LOST_TICKS = 3 };
+/* Before a second try within an election timeout. Followers notice a silent leader up to two ticks
+ * apart: by a missed heartbeat, and by the phases of their clocks. */
+enum { RETRY_TICKS = 3 };
 
 static void set_term(struct raft *r, uint64_t term, uint64_t vote)
 {
@@ -77,13 +80,15 @@ bool raft_has_lease(const struct raft *r)
         (r->leader != RAFT_NONE && r->election_elapsed < r->options.election_ticks);
 }
 
+/* Asks the voters that have not answered yet. */
 static void ask_voters(struct raft *r, enum raft_msg_type type, uint64_t term)
 {
     decree_assert(r->role == RAFT_PRECANDIDATE || r->role == RAFT_CANDIDATE);
     for (size_t i = 0; i < r->n_peers; i++) {
         struct raft_msg m = raft_msg_make(r, type, r->peers[i].id);
 
-        if (&r->peers[i] != r->self && !r->peers[i].learner) {
+        if (&r->peers[i] != r->self && !r->peers[i].learner &&
+            r->peers[i].ballot == RAFT_BALLOT_NONE) {
             m.term = term;
             m.prev = raft_log_last_id(&r->log);
             m.transfer = r->by_transfer;
@@ -186,6 +191,11 @@ void raft_election_tick(struct raft *r)
     decree_assert(r->role != RAFT_LEADER);
     r->election_elapsed++;
     if (!raft_is_lone_voter(r) && r->election_elapsed < r->election_timeout) {
+        /* A voter may have heard the leader a moment later than this member, and have ignored the
+         * request. If the voter's log is shorter, no other member can win (F22). */
+        if (r->role == RAFT_PRECANDIDATE && r->election_elapsed == RETRY_TICKS) {
+            ask_voters(r, RAFT_MSG_PREVOTE, r->term + 1);
+        }
         return;
     }
     /* While its disk hangs, this member can neither vote for itself durably nor lead (F12). */
@@ -233,6 +243,9 @@ void raft_on_vote(struct raft *r, const struct raft_msg *m)
         r->stable.hard_dirty |= r->vote != m->from;
         r->vote = m->from;
         r->election_elapsed = 0;
+    } else if (!pre && r->role == RAFT_CANDIDATE && m->from < r->options.id) {
+        /* Two candidates may have split the vote. The higher id tries again early (F22). */
+        r->election_timeout = MIN(r->election_timeout, r->election_elapsed + RETRY_TICKS);
     }
     reply.reject = !grant;
     raft_msg_push(r, &reply);
