@@ -81,27 +81,6 @@ static int check_name(struct cli *cli, const char *name, struct err *reterr)
     return r;
 }
 
-/* etcd lets a lone member add a voter, although this costs the majority until the new voter runs.
- * There is no other way to grow. */
-static void warn_if_waiting(const json_t *members)
-{
-    const json_t *member;
-    size_t i, voters = 0, started = 0;
-
-    json_array_foreach(members, i, member)
-    {
-        if (!member_is_learner(member)) {
-            voters++;
-            started += member_is_started(member);
-        }
-    }
-    if (started <= voters / 2) {
-        (void)fprintf(stderr,
-            "decree: until it runs there is no majority, and the store refuses writes and member "
-            "changes. If it can never run, restart this member once with --force-new-cluster\n");
-    }
-}
-
 static int run_add(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
@@ -127,7 +106,6 @@ static int run_add(struct cli *cli, const struct args *args)
             v3_uint(json_object_get(reply, "member"), "ID"), cluster_of(reply));
         member_print_start(args->words[0], urls, json_object_get(reply, "members"), stdout);
     }
-    warn_if_waiting(json_object_get(reply, "members"));
     return EXIT_DONE;
 }
 
@@ -289,9 +267,8 @@ const struct command cmd_member_add = {
     .name = "member add",
     .usage = "NAME --peer-urls URLS",
     .summary = "add a member, and show how to start it",
-    .details = "A voter counts at once, started or not: it is safer to add a learner and to\n"
-               "promote it when it is in sync. To replace a member, see decree help member\n"
-               "replace.\n",
+    .details = "The new member gets its vote when it runs and is in sync; a learner only by\n"
+               "decree member promote. To replace a member, see decree help member replace.\n",
     .flags = FLAG(PEER_URLS) | FLAG(LEARNER),
     .words_min = 1,
     .words_max = 1,

@@ -109,7 +109,8 @@ struct store_member {
     size_t n_peer_urls;
     const char *const *client_urls;
     size_t n_client_urls;
-    bool learner;
+    bool learner;         /* as clients see it */
+    bool joining;         /* a voter for clients, a learner for raft until the leader promotes it */
     uint64_t incarnation; /* of its data directory (store/node/node_notes.h); 0: not started yet */
 };
 

@@ -180,28 +180,10 @@ void node_removed(struct node *n, uint64_t by)
             replica_id(n->replica), n->name, source, n->data_dir, n->name));
 }
 
-/* The cluster does not know this member. If its own table lists it, it was a member once, and was
- * removed so long ago that the cluster has forgotten the removal. */
-static void denied(struct node *n, uint64_t by)
-{
-    if (members_find(replica_members(n->replica), replica_id(n->replica)) != NULL) {
-        node_removed(n, by);
-        return;
-    }
-    node_end_for_good(n,
-        xasprintf("member %016" PRIx64 " \"%s\" was never added to the cluster, says member "
-                  "%016" PRIx64 ": the leader was lost while it added this member. Remove %s, run "
-                  "again: decree member add %s --peer-urls URL, and start the member as that "
-                  "command says",
-            replica_id(n->replica), n->name, by, n->data_dir, n->name));
-}
-
 void node_after_turn(struct node *n)
 {
     if (n->ended_why == NULL && replica_was_removed(n->replica)) {
         node_removed(n, 0);
-    } else if (n->ended_why == NULL && replica_is_unknown_to(n->replica) != 0) {
-        denied(n, replica_is_unknown_to(n->replica));
     }
     if (n->state == NODE_LEAVING && !replica_leads_now(n->replica)) {
         begin_stop(n);

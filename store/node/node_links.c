@@ -324,12 +324,10 @@ static bool is_removed(void *data, uint64_t id)
     return members_is_removed(replica_links(n->replica), id);
 }
 
-static void on_position(
-    void *data, enum peer_refusal refusal, uint64_t to, struct peer_position *ret)
+static void on_position(void *data, struct peer_position *ret)
 {
     struct node *n = data;
-    struct raft_entry_id at = refusal == PEER_REFUSED_UNKNOWN ? replica_denial(n->replica, to)
-                                                              : replica_position(n->replica);
+    struct raft_entry_id at = replica_position(n->replica);
 
     *ret = (struct peer_position){.term = at.term, .index = at.index};
 }
@@ -384,10 +382,6 @@ static void on_refused(
     struct node *n = data;
     struct raft_entry_id position = {.term = at.term, .index = at.index};
 
-    if (refusal == PEER_REFUSED_UNKNOWN) {
-        replica_refused_as_unknown(n->replica, by, position);
-        return;
-    }
     if (!replica_is_behind(n->replica, position)) {
         return; /* that member will know more when it refuses again */
     }

@@ -51,10 +51,8 @@ struct peers_options {
     const struct peer_tls *tls; /* borrowed until peers_close; NULL: no TLS */
 };
 
-/* HTTP statuses of the refusals with a proof, which may be final. UNKNOWN: no member has this id.
- */
+/* HTTP statuses of the refusals with a proof, which may be final. */
 enum peer_refusal {
-    PEER_REFUSED_UNKNOWN = 403,
     PEER_REFUSED_REPLACED = 409,
     PEER_REFUSED_REMOVED = 410,
 };
@@ -85,9 +83,8 @@ struct peers_ops {
     /* ---- admission; all of these may be NULL ---- */
     /* Was this member removed from the cluster? Then it is refused for good. */
     bool (*is_removed)(void *data, uint64_t id);
-    /* The position of this member, as the proof in its refusal of member `to`: the last applied
-     * entry for UNKNOWN, else the last entry in the log. All zero: there is no proof. */
-    void (*position)(void *data, enum peer_refusal refusal, uint64_t to, struct peer_position *ret);
+    /* The last entry in the log, as the proof in a refusal. All zero: there is no proof. */
+    void (*position)(void *data, struct peer_position *ret);
     /* An unknown member connects and gives its URLs. peers_meet accepts it. This member may be far
      * behind, and the unknown member may be its leader. Then it knows this member's incarnation,
      * which only members learn; 0 = it does not. */

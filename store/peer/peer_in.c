@@ -94,7 +94,7 @@ static void refuse_with_proof(struct peer_in *in, enum peer_refusal refusal, con
     struct peer_position at = {0};
 
     if (p->ops->position != NULL) {
-        p->ops->position(p->data, refusal, proof.to, &at);
+        p->ops->position(p->data, &at);
     }
     proof.log_term = at.term;
     proof.log_index = at.index;
@@ -254,7 +254,7 @@ static bool judge(struct peer_in *in)
         refuse_with_proof(in, PEER_REFUSED_REMOVED, PEER_REMOVED_TEXT);
     } else if ((from = find_from(p, h)) == NULL) {
         why = xasprintf("member %016" PRIx64 " is unknown here", h->from);
-        refuse_with_proof(in, PEER_REFUSED_UNKNOWN, why);
+        refuse(in, 403, why);
     } else if (from->stranger && (text = peer_tls_check(p, in->conn, h->from)) != NULL) {
         refuse_certificate(in, text);
     } else if (peer_is_replaced(from, h->incarnation)) {

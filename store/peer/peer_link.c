@@ -115,8 +115,7 @@ static void on_hello_bytes(struct peer_link *l, struct bytes b)
         }
         return;
     }
-    final = status == PEER_REFUSED_UNKNOWN || status == PEER_REFUSED_REMOVED ||
-        status == PEER_REFUSED_REPLACED;
+    final = status == PEER_REFUSED_REMOVED || status == PEER_REFUSED_REPLACED;
     proven = final && !l->peer->stranger &&
         peer_hello_is_proven(&l->hello, p->options.cluster_id, by, p->options.id);
     at = (struct peer_position){l->hello.hello.log_term, l->hello.hello.log_index};

@@ -119,8 +119,6 @@ const struct raft_conf_at *raft_confs_last(const struct raft_confs *c);
 const struct raft_conf *raft_confs_at(const struct raft_confs *c, uint64_t index);
 /* The number of voters in exactly one of the two configurations. */
 size_t raft_conf_voters_changed(const struct raft_conf *a, const struct raft_conf *b);
-/* Does b have all voters of a, and a single additional voter? */
-bool raft_conf_grew(const struct raft_conf *a, const struct raft_conf *b);
 
 /* The highest value reached by a majority of the n values; 0 when n is 0. Reorders values. */
 uint64_t raft_quorum_value(uint64_t *values, size_t n);

@@ -137,42 +137,20 @@ bool raft_peers_quorum_recent(const struct raft *r)
     return raft_quorum_vote(raft_voters(r), recent, 0) == RAFT_VOTE_WON;
 }
 
-/* The highest index durable on a majority of conf's voters, all of which are peers. */
-static uint64_t conf_match(struct raft *r, const struct raft_conf *conf)
+uint64_t raft_peers_quorum_match(struct raft *r)
 {
     uint64_t match[RAFT_MEMBERS_MAX];
     size_t n = 0;
 
-    for (size_t i = 0; i < conf->n; i++) {
-        if (!conf->members[i].learner) {
-            const struct raft_peer *p = raft_peer_find(r, conf->members[i].id);
+    decree_assert(r->role == RAFT_LEADER);
+    for (size_t i = 0; i < r->n_peers; i++) {
+        const struct raft_peer *p = &r->peers[i];
 
-            decree_assert(p != NULL);
+        if (!p->learner) {
             match[n++] = p == r->self ? r->stable.index : p->repair == 0 ? p->match : 0;
         }
     }
     return raft_quorum_value(match, n);
-}
-
-/* The entry that adds a voter also commits if a majority of the previous configuration has it. The
- * new voter may not run yet: the second member of a cluster can only start once the first has added
- * it. This is as safe, because a majority of one configuration and a majority of the other always
- * share a member. Later entries need the new voter's configuration. */
-uint64_t raft_peers_quorum_match(struct raft *r)
-{
-    const struct raft_conf_at *now = raft_confs_last(&r->confs);
-    uint64_t match = conf_match(r, &now->conf);
-    const struct raft_conf *before;
-
-    decree_assert(r->role == RAFT_LEADER);
-    if (now->index <= r->commit) {
-        return match;
-    }
-    before = raft_confs_at(&r->confs, now->index - 1);
-    if (!raft_conf_grew(before, &now->conf)) {
-        return match;
-    }
-    return MAX(match, MIN(conf_match(r, before), now->index));
 }
 
 static void enter(struct raft_peer *p, uint8_t state, uint64_t next)

@@ -299,7 +299,7 @@ static size_t learners(const struct members *m)
     size_t n = 0;
 
     for (size_t i = 0; i < m->n; i++) {
-        n += m->list[i].learner;
+        n += !members_has_vote(&m->list[i]);
     }
     return n;
 }

@@ -109,7 +109,7 @@ static void say_too_many(const struct store *s, const struct raft_status *now)
         "stop all members. Choose an intact one: decree status did not say \"this member's disk "
         "lost data\" about it; of several take the one with the highest last_term, then "
         "last_index, in its log line \"recovered\". Start it once with --force-new-cluster. Then "
-        "remove %s and add this member again (decree member add %s --learner --peer-urls URL). %s",
+        "remove %s and add this member again (decree member add %s --peer-urls URL). %s",
         now->repair.damaged, now->repair.voters, s->o.data_dir, s->o.name,
         all_is_there ? "This loses no acknowledged write"
                      : "This loses writes that only damaged members had: a backup may have more");
@@ -126,7 +126,7 @@ static void say_who_is_silent(const struct store *s, const struct raft_status *n
     log_warn("under repair: waiting for the answer of member=%016" PRIx64
              " \"%s\", and for a leader: start that member. If it is lost for good and the others "
              "elect no leader, start an intact member once with --force-new-cluster. Then remove "
-             "%s and add this member again (decree member add %s --learner --peer-urls URL)",
+             "%s and add this member again (decree member add %s --peer-urls URL)",
         now->repair.silent, name_of(s, now->repair.silent), s->o.data_dir, s->o.name);
 }
 

@@ -36,7 +36,7 @@ static int append(struct store *s, struct wal_recovery *rec, const struct member
     uint64_t last = rec->n_entries != 0 ? rec->entries[rec->n_entries - 1].index : s->applied;
     int err;
 
-    decree_assert(lone->n == 1 && lone->list[0].id == s->id && !lone->list[0].learner);
+    decree_assert(lone->n == 1 && lone->list[0].id == s->id && members_has_vote(&lone->list[0]));
     rec->term++;
     rec->vote = s->id;
     *ret = (struct raft_entry){.id = {.term = rec->term, .index = last + 1},

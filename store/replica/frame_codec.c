@@ -327,7 +327,7 @@ struct buf *place_encode(enum frame_kind kind, struct raft_entry_id at, uint64_t
 {
     _cleanup_strbuf_ struct strbuf s = {0};
 
-    decree_assert(kind >= FRAME_HASH_ASK && kind <= FRAME_PLACE_DENIED);
+    decree_assert(kind == FRAME_HASH_ASK || kind == FRAME_HASH_ANSWER);
     enc_u8(&s, (uint8_t)kind);
     enc_varint(&s, at.term);
     enc_varint(&s, at.index);

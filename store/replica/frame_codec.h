@@ -16,8 +16,7 @@ enum frame_kind {
     FRAME_ANSWER = 3,   /* the leader's answer to a call or a forwarded write */
     FRAME_HASH_ASK = 8, /* the leader asks for the hash of the data at an index */
     FRAME_HASH_ANSWER = 9,
-    FRAME_PLACE_ASK = 10, /* a member without a leader: is it a member, at this entry or later? */
-    FRAME_PLACE_DENIED = 11, /* no, and it never will be */
+    /* Older versions send 10 and 11. */
     /* on a snapshot stream */
     FRAME_SNAP_BEGIN = 16,
     FRAME_SNAP_PIECE = 17,
@@ -78,9 +77,8 @@ int lease_reply_decode(struct bytes b, struct arena *arena, struct lease_reply *
 
 /* ---- questions about a position in the log ---- */
 
-/* kind is FRAME_HASH_ASK or _ANSWER, with a leader's term and an index in `at`; or FRAME_PLACE_ASK
- * or _DENIED, with an entry. Neither term nor index is 0. hash is 0 in all but
- * FRAME_HASH_ANSWER. */
+/* kind is FRAME_HASH_ASK or _ANSWER, with a leader's term and an index in `at`. Neither is 0.
+ * hash is 0 in FRAME_HASH_ASK. */
 struct buf *place_encode(enum frame_kind kind, struct raft_entry_id at, uint64_t hash);
 int place_decode(
     struct bytes body, enum frame_kind kind, struct raft_entry_id *ret, uint64_t *ret_hash);

@@ -77,8 +77,8 @@ static size_t list_unreachable(const struct store *s, struct strbuf *out)
     for (size_t i = 0; i < s->links.n; i++) {
         const struct store_member *m = &s->links.list[i];
 
-        voters += !m->learner;
-        if (!m->learner && m->id != s->id &&
+        voters += members_has_vote(m);
+        if (members_has_vote(m) && m->id != s->id &&
             !s->env->connected_since(s->env->data, m->id, replica_now(s))) {
             strbuf_printf(out, "%s%s(%016" PRIx64 ")", out->len != 0 ? "," : "", m->name, m->id);
         }

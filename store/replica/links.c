@@ -58,6 +58,7 @@ static void add_link(struct members *links, const struct store_member *m)
     if (members_find(links, m->id) == NULL && links->n < RAFT_MEMBERS_MAX) {
         members_add(links, m->id, m->peer_urls, m->n_peer_urls, m->learner);
         members_find(links, m->id)->incarnation = m->incarnation;
+        members_find(links, m->id)->joining = m->joining;
     }
 }
 

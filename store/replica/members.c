@@ -131,6 +131,11 @@ uint64_t members_fresh_id(
     return id;
 }
 
+bool members_has_vote(const struct store_member *member)
+{
+    return !member->learner && !member->joining;
+}
+
 struct raft_conf members_conf(const struct members *m)
 {
     struct raft_conf conf = {0};
@@ -138,7 +143,7 @@ struct raft_conf members_conf(const struct members *m)
     decree_assert(m->n <= RAFT_MEMBERS_MAX);
     for (size_t i = 0; i < m->n; i++) {
         conf.members[conf.n++] =
-            (struct raft_member){.id = m->list[i].id, .learner = m->list[i].learner};
+            (struct raft_member){.id = m->list[i].id, .learner = !members_has_vote(&m->list[i])};
     }
     return conf;
 }
@@ -261,6 +266,8 @@ int members_parse(
 
 /* ---- codec ---- */
 
+enum { ROLE_VOTER, ROLE_LEARNER, ROLE_JOINING, ROLE_END };
+
 void members_encode_urls(const char *const *urls, size_t n, struct strbuf *out)
 {
     enc_varint(out, n);
@@ -280,7 +287,7 @@ void members_encode(const struct members *m, struct strbuf *out)
         decree_assert(member->id > (i > 0 ? m->list[i - 1].id : 0)); /* else nobody can decode it */
         enc_u64(out, member->id);
         enc_u64(out, member->incarnation);
-        enc_u8(out, member->learner);
+        enc_u8(out, member->joining ? ROLE_JOINING : member->learner ? ROLE_LEARNER : ROLE_VOTER);
         enc_bytes(out, bytes_str(member->name));
         members_encode_urls(member->peer_urls, member->n_peer_urls, out);
         members_encode_urls(member->client_urls, member->n_client_urls, out);
@@ -352,14 +359,17 @@ int members_decode(struct bytes b, struct members *ret)
     ret->list = arena_calloc(&ret->arena, (size_t)n + 1, sizeof(*ret->list));
     for (size_t i = 0; i < n; i++) {
         struct store_member *member = &ret->list[i];
+        uint8_t role;
 
         member->id = dec_u64(&d);
         member->incarnation = dec_u64(&d);
-        member->learner = dec_u8(&d) != 0;
+        role = dec_u8(&d);
+        member->learner = role == ROLE_LEARNER;
+        member->joining = role == ROLE_JOINING;
         member->name = decode_str(&d, &ret->arena);
         member->peer_urls = members_decode_urls(&d, &ret->arena, &member->n_peer_urls);
         member->client_urls = members_decode_urls(&d, &ret->arena, &member->n_client_urls);
-        if (member->id == 0 || (i > 0 && member->id <= ret->list[i - 1].id)) {
+        if (role >= ROLE_END || member->id == 0 || (i > 0 && member->id <= ret->list[i - 1].id)) {
             d.bad = true;
         }
     }
@@ -394,8 +404,8 @@ int members_answer_decode(struct bytes b, struct members_answer *ret)
     *ret = (struct members_answer){.cluster_id = dec_u64(&d)};
     ret->term = dec_varint(&d);
     ret->index = dec_varint(&d);
-    if (d.bad || version != ANSWER_VERSION || standing >= MEMBERS_STANDING_END ||
-        ret->cluster_id == 0) {
+    if (d.bad || version != ANSWER_VERSION || standing < MEMBERS_APPLIED ||
+        standing >= MEMBERS_STANDING_END || ret->cluster_id == 0) {
         return DECREE_EBAD_REQUEST;
     }
     ret->standing = (enum members_standing)standing;

@@ -18,7 +18,7 @@ struct members {
 };
 
 enum {
-    MEMBERS_LEARNERS_MAX = 1, /* as in etcd: a learner costs the leader as much as a voter */
+    MEMBERS_LEARNERS_MAX = 1, /* as in etcd; joining voters do not count */
     /* Removed ids that are remembered, to tell a removed member why it is refused. No id is ever
      * given again, so a forgotten one can do no harm. They take 8 KiB in each change. */
     MEMBERS_REMOVED_MAX = 1024,
@@ -30,6 +30,8 @@ void members_deinit(struct members *m);
 struct store_member *members_find(const struct members *m, uint64_t id);
 struct store_member *members_find_name(const struct members *m, const char *name);
 bool members_is_removed(const struct members *m, uint64_t id);
+/* Does the member count for the majority? */
+bool members_has_vote(const struct store_member *member);
 /* The list in raft's form. */
 struct raft_conf;
 struct raft_conf members_conf(const struct members *m);
@@ -81,9 +83,8 @@ int members_decode(struct bytes b, struct members *ret);
 
 /* How certain the answer to a new member is. */
 enum members_standing {
-    MEMBERS_HEARD,   /* from the newest entry of the log; it may never be committed */
-    MEMBERS_APPLIED, /* committed, but there may be a newer list */
-    MEMBERS_AGREED,  /* confirmed by a linearizable read */
+    MEMBERS_APPLIED = 1, /* committed, but there may be a newer list */
+    MEMBERS_AGREED,      /* confirmed by a linearizable read */
     MEMBERS_STANDING_END,
 };
 
@@ -92,7 +93,7 @@ enum members_standing {
 struct members_answer {
     enum members_standing standing;
     uint64_t cluster_id;
-    uint64_t term, index;   /* of the list's entry, or of the last applied entry */
+    uint64_t term, index;   /* of the last applied entry */
     struct members members; /* incarnation: 1 = was started, since anybody may ask */
 };
 void members_answer_encode(const struct members_answer *a, struct strbuf *out);

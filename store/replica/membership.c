@@ -8,10 +8,12 @@
  * entry contains the complete list. Names and client URLs that are published meanwhile are kept
  * when it is applied (members_take).
  *
- * Like etcd with its strict check, the leader refuses a change that could cost the majority. It
- * refuses to add a voter while too few members were started or a voter is silent, and to remove a
- * voter unless the rest that answers is a majority. It refuses to promote a learner that was never
- * started, is silent, or is behind.
+ * An added voter is "joining": clients see a voter, but raft sees a learner. So an addition never
+ * changes the majority. The mark is in the list, and any leader promotes such a member by itself.
+ *
+ * The leader refuses a change that could cost the majority. It refuses to remove a voter unless the
+ * rest that answers is a majority. It promotes no member that was never started, is silent, or is
+ * behind.
  *
  * A member that has just died must count as silent: its death and the change together could cost
  * the majority. So the leader asks all members when a change begins, and counts only answers to
@@ -28,6 +30,7 @@ struct membership {
     struct list waiting;        /* until the last change is applied */
     struct list asking;         /* the next change, until enough members have answered */
     unsigned ticks;             /* since they were asked */
+    bool asked_for_joiners;     /* they were asked for the next promotion of a joining voter */
     struct list flying;         /* the call of the entry below; empty if cancelled */
     struct raft_entry_id entry; /* the proposed change; {0, 0}: none */
     uint64_t added;             /* the member that the entry adds */
@@ -77,7 +80,7 @@ static void ask_all(struct store *s)
 /* The outcome of a check that misses answers. */
 static int silence(const struct store *s, int err)
 {
-    decree_assert(err < 0 && !list_empty(&s->membership->asking));
+    decree_assert(err < 0);
     return s->membership->ticks <= s->o.election_ticks / 2 ? STILL_ASKING : err;
 }
 
@@ -114,7 +117,7 @@ static struct census take_census(const struct store *s, uint64_t without)
     for (size_t i = 0; i < s->members.n; i++) {
         const struct store_member *m = &s->members.list[i];
 
-        if (!m->learner && m->id != without) {
+        if (members_has_vote(m) && m->id != without) {
             ret.voters++;
             ret.started += is_started(m);
             ret.active += answers(s, m->id);
@@ -146,23 +149,15 @@ static int check_urls_free(const struct store *s, const struct store_member_requ
 
 static int check_add(const struct store *s, const struct store_member_request *r)
 {
-    struct census c = take_census(s, RAFT_NONE);
-    size_t learners = s->members.n - c.voters;
-    int err;
+    size_t learners = 0;
+    int err = check_urls_free(s, r, RAFT_NONE);
 
     decree_assert(r->n_peer_urls > 0);
-    /* A lone member may add a second voter, although there is no majority until the second is
-     * started. There is no other way to a cluster of two voters. */
-    if (!r->learner && !(c.voters == 1 && c.started == 1) &&
-        !is_majority(c.started, c.voters + 1)) {
-        return DECREE_ENOT_ENOUGH_STARTED;
-    }
-    if (!r->learner && c.active < c.voters) {
-        return silence(s, DECREE_EUNHEALTHY);
-    }
-    err = check_urls_free(s, r, RAFT_NONE);
     if (err < 0) {
         return err;
+    }
+    for (size_t i = 0; i < s->members.n; i++) {
+        learners += s->members.list[i].learner;
     }
     if (r->learner && learners >= MEMBERS_LEARNERS_MAX) {
         return DECREE_ETOO_MANY_LEARNERS;
@@ -178,7 +173,7 @@ static int check_remove(const struct store *s, const struct store_member_request
     if (m == NULL) {
         return DECREE_EMEMBER_NOT_FOUND;
     }
-    if (m->learner) {
+    if (!members_has_vote(m)) {
         return 0;
     }
     if (c.voters == 0 || !is_majority(c.started, c.voters)) {
@@ -203,24 +198,17 @@ static bool is_in_sync(const struct store *s, uint64_t id)
     return p.state == RAFT_REPLICATE && p.next > replica_raft_now(s).last_index;
 }
 
-static int check_promote(const struct store *s, const struct store_member_request *r)
+static int check_ready_to_vote(const struct store *s, const struct store_member *m)
 {
-    const struct store_member *m = members_find(&s->members, r->id);
     struct census c = take_census(s, RAFT_NONE);
 
-    if (m == NULL) {
-        return DECREE_EMEMBER_NOT_FOUND;
-    }
-    if (!m->learner) {
-        return DECREE_ENOT_LEARNER;
-    }
     if (!is_started(m)) {
         return DECREE_ELEARNER_NOT_READY;
     }
-    if (!answers(s, r->id)) {
+    if (!answers(s, m->id)) {
         return silence(s, DECREE_ELEARNER_NOT_READY);
     }
-    if (!is_in_sync(s, r->id)) {
+    if (!is_in_sync(s, m->id)) {
         return DECREE_ELEARNER_NOT_READY;
     }
     if (!is_majority(c.started + 1, c.voters + 1)) {
@@ -228,6 +216,16 @@ static int check_promote(const struct store *s, const struct store_member_reques
     }
     decree_assert(c.voters < s->members.n); /* the learner is not among them */
     return is_majority(c.active + 1, c.voters + 1) ? 0 : silence(s, DECREE_EUNHEALTHY);
+}
+
+static int check_promote(const struct store *s, const struct store_member_request *r)
+{
+    const struct store_member *m = members_find(&s->members, r->id);
+
+    if (m == NULL) {
+        return DECREE_EMEMBER_NOT_FOUND;
+    }
+    return m->learner ? check_ready_to_vote(s, m) : DECREE_ENOT_LEARNER;
 }
 
 /* Returns 0, an error, or STILL_ASKING. */
@@ -258,6 +256,7 @@ static uint64_t change_table(struct store *s, const struct store_call *c, struct
     case STORE_MEMBER_ADD:
         id = members_fresh_id(m, r->peer_urls, r->n_peer_urls, replica_random(s));
         members_add(m, id, r->peer_urls, r->n_peer_urls, r->learner);
+        members_find(m, id)->joining = !r->learner;
         break;
     case STORE_MEMBER_REMOVE:
         members_remove(m, r->id);
@@ -268,6 +267,7 @@ static uint64_t change_table(struct store *s, const struct store_call *c, struct
     default:
         decree_assert(c->kind == STORE_MEMBER_PROMOTE);
         members_find(m, r->id)->learner = false;
+        members_find(m, r->id)->joining = false;
         break;
     }
     return id;
@@ -297,7 +297,7 @@ static bool may_begin(const struct store *s)
 }
 
 /* Returns 0, an error, or a positive result of raft: then the change is tried again. */
-static int propose(struct store *s, struct store_call *c)
+static int propose(struct store *s, const struct store_call *c)
 {
     struct raft_entry proposal = {.type = RAFT_ENTRY_CONF};
     struct raft_event event = {.type = RAFT_EV_PROPOSE, .propose = {.list = &proposal, .n = 1}};
@@ -335,7 +335,7 @@ static void refuse_for_silence(struct store *s, struct store_call *c)
     for (size_t i = 0; i < s->members.n; i++) {
         const struct store_member *m = &s->members.list[i];
 
-        if (!m->learner && !answers(s, m->id)) {
+        if (members_has_vote(m) && !answers(s, m->id)) {
             strbuf_printf(&silent, "%s%s (%016" PRIx64 "%s)", silent.len != 0 ? ", " : "",
                 is_started(m) ? m->name : "a member never started", m->id,
                 progress_of(s, m->id).repairing ? ", under repair" : "");
@@ -353,6 +353,7 @@ static void refuse_for_silence(struct store *s, struct store_call *c)
  * too old when it can go on. */
 static void ask_later(struct membership *x)
 {
+    x->asked_for_joiners = false;
     list_splice_tail(&x->asking, &x->waiting);
     list_splice_tail(&x->waiting, &x->asking);
 }
@@ -370,12 +371,41 @@ static struct store_call *next_change(struct store *s)
     return call_first(&x->asking);
 }
 
+/* Promotes a joining voter that is ready. No call waits for this, so a silent one holds up neither
+ * other joining voters nor the changes of clients. Such a change shares its answers. */
+static void promote_joiner(struct store *s)
+{
+    struct membership *x = s->membership;
+
+    for (size_t i = 0; i < s->members.n; i++) {
+        const struct store_member *m = &s->members.list[i];
+
+        if (!m->joining || !is_started(m) || !is_in_sync(s, m->id)) {
+            continue;
+        }
+        if (!x->asked_for_joiners && list_empty(&x->asking)) {
+            x->asked_for_joiners = true;
+            ask_all(s);
+        }
+        if (check_ready_to_vote(s, m) == 0) {
+            MARK("joiner_promoted");
+            /* After a failure the next turn tries again. */
+            (void)propose(
+                s, &(struct store_call){.kind = STORE_MEMBER_PROMOTE, .member = {.id = m->id}});
+            return;
+        }
+    }
+}
+
 static void begin_next(struct store *s)
 {
     struct membership *x = s->membership;
     struct store_call *c;
 
     decree_assert(replica_leads(s));
+    if (may_begin(s)) {
+        promote_joiner(s);
+    }
     while (may_begin(s) && (c = next_change(s)) != NULL) {
         int rc = check(s, c);
 
@@ -390,7 +420,9 @@ static void begin_next(struct store *s)
             return;
         }
     }
-    ask_later(x);
+    if (!may_begin(s)) {
+        ask_later(x);
+    }
 }
 
 static void answer(struct store *s, struct store_call *c, const struct members *m, uint64_t added)
@@ -441,7 +473,11 @@ void membership_new_term(struct store *s, uint64_t term)
 
 static void tick(struct store *s)
 {
-    s->membership->ticks++;
+    struct membership *x = s->membership;
+
+    if (++x->ticks > s->o.election_ticks / 2) {
+        x->asked_for_joiners = false; /* the answers are too old */
+    }
 }
 
 void membership_step(struct store *s)

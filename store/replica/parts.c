@@ -15,7 +15,6 @@
 #include "hand_over.h"
 #include "heartbeat_stats.h"
 #include "incarnations.h"
-#include "join.h"
 #include "large_read.h"
 #include "leadership.h"
 #include "lease_clock.h"
@@ -48,7 +47,6 @@ const struct replica_part *const replica_parts[] = {
     &incarnations_part,
     &forwarded_once_part,
     &founding_part,
-    &join_part,
     &publication_part,
     &moved_members_part,
     &disk_repair_part,

@@ -7,7 +7,7 @@ struct publication {
     unsigned ticks; /* until the next attempt; 0 = now */
     bool done;
     bool ready;     /* for good: a member that joins later makes no other member unready */
-    unsigned waits; /* ticks spent on waiting for the other members */
+    unsigned waits; /* ticks spent on waiting for the other members, or for the promotion */
 };
 
 /* A member which has not started yet has no link, and nobody waits for it. */
@@ -44,7 +44,10 @@ static bool turn(struct store *s)
     }
     x->done = x->done || members_is_published(&s->members, &e.publish);
     if (x->done) {
-        x->ready = x->ready || others_are_published(s);
+        const struct store_member *self = members_find(&s->members, s->id);
+
+        /* An operator who sees a healthy new voter may stop another one. */
+        x->ready = x->ready || (others_are_published(s) && (self == NULL || !self->joining));
     } else if (x->ticks == 0) {
         x->ticks = s->o.election_ticks;
         proposals_add_own(s, &e);

@@ -153,15 +153,6 @@ const struct members *replica_members(const struct store *s);
 const struct members *replica_links(const struct store *s);
 /* Has this member applied its own removal? Then it must stop, and never start again. */
 bool replica_was_removed(const struct store *s);
-/* Returns the member which says that this member was never added, or 0. The addition was lost
- * together with its leader, and the cluster went on without it. */
-uint64_t replica_is_unknown_to(const struct store *s);
-/* Returns the last applied entry, at which there is no member with this id. {0, 0}: it may be a
- * member. */
-struct raft_entry_id replica_denial(const struct store *s, uint64_t id);
-/* Member `by` refuses a connection: it does not know this member, and its replica_denial is `at`.
- * If this proves that the addition was lost, replica_is_unknown_to returns `by` from now on. */
-void replica_refused_as_unknown(struct store *s, uint64_t by, struct raft_entry_id at);
 /* The last entry in the log. */
 struct raft_entry_id replica_position(const struct store *s);
 /* Does a log which ends at this position contain all that is applied here? Only then can its member

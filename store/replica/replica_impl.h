@@ -93,9 +93,8 @@ struct store {
     bool members_assumed; /* no applied entry has named the members yet */
     bool members_moved;   /* `links` must be updated */
 
-    struct members links;           /* the members to connect with, see links.h */
-    struct members joined;          /* the cluster's answer to this joining member */
-    struct raft_entry_id joined_at; /* the log entry behind this answer */
+    struct members links;  /* the members to connect with, see links.h */
+    struct members joined; /* the cluster's answer to this joining member */
 
     /* The state of each part, known to its file only. */
     struct alarm_rules *alarm_rules;
@@ -113,7 +112,6 @@ struct store {
     struct txn_cost *txn_cost;
     struct heartbeat_stats *heartbeat_stats;
     struct incarnations *incarnations;
-    struct join *join;
     struct large_read *large_read;
     struct leadership *leadership;
     struct lease_clock *lease_clock;

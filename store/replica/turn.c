@@ -17,7 +17,6 @@
 #include "consistency_check.h"
 #include "forwarded_calls.h"
 #include "frame_codec.h"
-#include "join.h"
 #include "lease_clock.h"
 #include "links.h"
 #include "log_writes.h"
@@ -188,12 +187,6 @@ void replica_frame(struct store *s, uint64_t from, struct bytes body)
         break;
     case FRAME_HASH_ANSWER:
         consistency_check_on_answer(s, from, body);
-        break;
-    case FRAME_PLACE_ASK:
-        join_on_ask(s, from, body);
-        break;
-    case FRAME_PLACE_DENIED:
-        join_on_denied(s, from, body);
         break;
     default:
         log_debug("frame of an unknown kind dropped from=%016" PRIx64, from);

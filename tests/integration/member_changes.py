@@ -47,6 +47,11 @@ def decree(c, *words, endpoints=None):
     return cluster.decree(*words, endpoints=endpoints or c.endpoints())
 
 
+def wait_voters(member, n):
+    """Clients cannot see whether an added voter has its vote yet, but the log shows it."""
+    until(60, f"{n} members vote", lambda: f"has changed n={n} learners=0" in member.log())
+
+
 def start_replace(c, *words):
     """Starts decree member replace. Returns it and its output, as soon as it waits for the new
     member."""
@@ -93,7 +98,7 @@ class MemberChanges(unittest.TestCase):
             c.start()
             self.ok(c, "put", "/a", "1")
             second = c.newcomer("m2")
-            self.add(c, second)  # a voter at once, as in the tutorials of etcd
+            self.add(c, second)  # a voter, as in the tutorials of etcd
             until(20, "both members serve", lambda: decree(c, "put", "/a", "2").returncode == 0)
             for name in ("m3", "m4", "m5"):
                 m = c.newcomer(name)
@@ -312,22 +317,26 @@ class MemberChanges(unittest.TestCase):
             slip(4, "decree member replace", "add", "m9", "--peer-urls", other.peer_url)
             slip(4, "this member is a voter already", "promote", old.name)
             other.kill9()
-            new = ("add", "m9", "--peer-urls", "http://127.0.0.1:1")
-            slip(4, f"start the silent voters, or replace them: {other.name} (", *new)
-            slip(4, "nothing was done: a voter does not answer", *new)
+            risky = ("remove", old.name)
+            slip(4, f"start the silent voters, or replace them: {other.name} (", *risky)
+            slip(4, "nothing was done: a voter does not answer", *risky)
             self.assertEqual(len(self.rows(c)), 3)
 
-    def test_adding_a_second_voter_prints_a_warning(self):
+    def test_a_lone_member_serves_while_two_voters_join(self):
         with Growing(1) as c:
-            c.start()
-            until(10, "the table has its name", lambda: all(r.get("name") for r in self.rows(c)))
-            done = decree(c, "member", "add", "m2", "--peer-urls", "http://127.0.0.1:1")
-            self.assertEqual(done.returncode, 0, done.stderr)
-            self.assertIn("until it runs there is no majority", done.stderr)
-            self.assertIn("--force-new-cluster", done.stderr)
-            done = decree(c, "alarm", "list", "--timeout", "300ms")
-            self.assertEqual(done.returncode, 3)
-            self.assertIn("no answer in time; decree status shows", done.stderr)
+            first = c.start()
+            new = [c.newcomer("m2"), c.newcomer("m3")]
+            for m in new:
+                self.ok(c, "member", "add", m.name, "--peer-urls", m.peer_url, endpoints=first.url)
+            self.ok(c, "put", "/a", "1", endpoints=first.url)
+            self.assertFalse(any(r.get("isLearner") for r in self.rows(c, endpoints=first.url)))
+            with Load([first], 2, timeout_s=10, roams=False):
+                for m in new:
+                    m.start()
+                for m in new:
+                    wait_voters(m, 3)
+            first.kill9()
+            until(60, "the new voters serve", lambda: decree(c, "put", "/a", "2").returncode == 0)
 
     @unittest.skipUnless(shutil.which("etcdctl"), "etcdctl is not installed")
     def test_etcdctl_does_the_same(self):

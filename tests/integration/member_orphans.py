@@ -10,14 +10,14 @@ import member_changes
 from cluster import until
 from disk_faults import (HANG, PAGE, PWRITE, begun_segments, flip_bit, is_repairing,
                          start_with_shims, used_bytes)
-from member_changes import Growing, Joiner, decree
+from member_changes import Growing, Joiner, decree, wait_voters
 
 
-def add_uncommitted(leader, joiner, learner):
+def add_uncommitted(leader, joiner):
     """Adds a member while the followers answer, but write nothing: the entry is in the leader's log
     only. Returns the waiting thread."""
     asking = threading.Thread(daemon=True, target=leader.ask, args=(
-        "/v3/cluster/member/add", {"peerURLs": [joiner.peer_url], "isLearner": learner}, 10))
+        "/v3/cluster/member/add", {"peerURLs": [joiner.peer_url]}, 10))
     asking.start()
     until(5, "the addition is in the log", lambda: "adding a member" in leader.log())
     return asking
@@ -26,62 +26,30 @@ def add_uncommitted(leader, joiner, learner):
 class Orphans(unittest.TestCase):
     ok = member_changes.MemberChanges.ok
     rows = member_changes.MemberChanges.rows
-    promote = member_changes.MemberChanges.promote
 
-    def lose_an_addition(self, cluster, learner, while_lost):
-        """Starts a member whose addition will be lost. Calls while_lost(member) before the leader
-        dies."""
-        leader, shims = start_with_shims(cluster)
-        cluster.wait_published()
-        others = [m for m in cluster.members if m is not leader]
-        joiner = cluster.newcomer("m4")
-        for m in others:
-            shims[m.name].set(HANG, PWRITE)
-        asking = add_uncommitted(leader, joiner, learner)
-        for m in others:
-            m.kill9()
-        joiner.start()
-        while_lost(joiner)
-        leader.kill9()
-        asking.join()
-        for m in others:
-            m.start()
-        cluster.wait_leader()
-        return leader, joiner
-
-    def add_again(self, cluster, leader, joiner):
-        """Follows the advice in the member's message."""
-        shutil.rmtree(joiner.data_dir, ignore_errors=True)
-        leader.start()
-        self.ok(cluster, "member", "add", "m4", "--learner", "--peer-urls", joiner.peer_url,
-                endpoints=cluster.endpoints(joiner))
-        joiner.start()
-        self.promote(cluster, joiner)
-        self.assertEqual(sorted(r["name"] for r in self.rows(cluster)), ["m1", "m2", "m3", "m4"])
-
-    def test_a_voter_learns_that_its_addition_was_lost(self):
-        def joined(joiner):
-            until(60, "it has joined before its addition is committed", lambda: re.search(
-                r"joining cluster=.* agreed=0", joiner.log()))
-
+    def test_a_member_cannot_join_before_its_addition_is_committed(self):
         with Growing(3) as c:
-            leader, joiner = self.lose_an_addition(c, False, joined)
+            leader, shims = start_with_shims(c)
+            c.wait_published()
+            others = [m for m in c.members if m is not leader]
+            joiner = c.newcomer("m4")
+            for m in others:
+                shims[m.name].set(HANG, PWRITE)
+            asking = add_uncommitted(leader, joiner)
+            for m in others:
+                m.kill9()
+            joiner.start()
             self.assertEqual(joiner.wait_end(60), 2)
-            self.assertIn("was never added to the cluster, says member", joiner.log())
-            self.assertIn("decree member add m4 --peer-urls", joiner.log())
-            joiner.start()  # another start gives the same result
-            self.assertEqual(joiner.wait_end(60), 2)
-            self.assertIn("has removed it or never added it", joiner.log())
-            self.add_again(c, leader, joiner)
-
-    def test_a_learner_cannot_join_without_a_leader(self):
-        def refused(joiner):
-            self.assertEqual(joiner.wait_end(60), 2)
-            self.assertIn("has not agreed yet on the learner at", joiner.log())
-
-        with Growing(3) as c:
-            leader, joiner = self.lose_an_addition(c, True, refused)
-            self.add_again(c, leader, joiner)
+            self.assertIn("the members that answer know no member at", joiner.log())
+            leader.kill9()
+            asking.join()
+            for m in others:
+                m.start()
+            c.wait_leader()
+            self.ok(c, "member", "add", "m4", "--peer-urls", joiner.peer_url,
+                    endpoints=c.endpoints(joiner, leader))
+            joiner.start()
+            wait_voters(joiner, 4)
 
     def test_a_cluster_of_two_survives_a_damaged_member(self):
         with Growing(2) as c:
@@ -117,14 +85,14 @@ class Orphans(unittest.TestCase):
             self.assertEqual(damaged.wait_end(60), 2)
             self.assertIn("has been removed from the cluster", damaged.log())
             self.assertIn(f"remove {damaged.data_dir} and add this member again "
-                          f"(decree member add {damaged.name} --learner --peer-urls URL)", said)
+                          f"(decree member add {damaged.name} --peer-urls URL)", said)
             shutil.rmtree(damaged.data_dir)
-            self.ok(c, "member", "add", damaged.name, "--learner", "--peer-urls",
+            self.ok(c, "member", "add", damaged.name, "--peer-urls",
                     damaged.peer_url, endpoints=c.endpoints(damaged))
             again = Joiner(c, damaged.name, damaged.client_port, damaged.peer_port)
             c.members[0] = again
             again.start()
-            self.promote(c, again)
+            until(60, "it is promoted", lambda: "promoting a learner" in intact.log())
             self.ok(c, "put", "/k/0", "w")
 
     def test_an_interrupted_replacement_can_be_continued(self):

@@ -295,20 +295,6 @@ static bool has_quorum(const struct world *w, const struct raft_conf *conf, uint
     return *ret_have * 2 > *ret_voters;
 }
 
-/* May m commit this entry with configuration [i] of its list? A configuration which adds a voter
- * may be committed by a majority of the previous configuration too. */
-static bool may_commit(const struct member *m, size_t i, uint64_t index, uint64_t term,
-    size_t *ret_have, size_t *ret_of)
-{
-    const struct world *w = m->w;
-    const struct raft_conf_at *now = &m->replica->raft->confs.list[i];
-
-    return has_quorum(w, &now->conf, index, term, ret_have, ret_of) ||
-        (i > 0 && now->index > m->checked_commit && index <= now->index &&
-            raft_conf_grew(&now[-1].conf, &now->conf) &&
-            has_quorum(w, &now[-1].conf, index, term, ret_have, ret_of));
-}
-
 /* A committed entry is durable on a majority of the leader's newest configuration. If the newest
  * configuration was proposed since the last check, the previous configuration is good enough: one
  * turn may commit entries before and after the proposal. */
@@ -318,8 +304,8 @@ static void check_quorum(struct member *m, uint64_t index, uint64_t term)
     size_t last = confs->n - 1, voters = 0, have = 0;
     bool is_new = last > 0 && confs->list[last].index > m->checked_conf;
 
-    if (!may_commit(m, last, index, term, &have, &voters) &&
-        !(is_new && may_commit(m, last - 1, index, term, &have, &voters))) {
+    if (!has_quorum(m->w, &confs->list[last].conf, index, term, &have, &voters) &&
+        !(is_new && has_quorum(m->w, &confs->list[last - 1].conf, index, term, &have, &voters))) {
         world_fail(m->w,
             "quorum: %s commits entry %" PRIu64 " of term %" PRIu64
             ", durable on %zu of %zu voters",

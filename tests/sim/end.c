@@ -205,26 +205,27 @@ static bool is_settled(struct world *w)
     return clients_are_idle(w) && operator_is_idle(w);
 }
 
-/* Does i run with an id never committed, and know a member able to tell it so? */
-static bool is_orphan(struct world *w, size_t i)
-{
-    const struct member *m = &w->members[i];
-
-    if (in_core(w, i) || !member_is_up(m) || operator_is_gone(w, m->id)) {
-        return false;
-    }
-    for (size_t k = 0; k < w->n; k++) {
-        if (in_core(w, k) && members_find(replica_links(m->replica), w->members[k].id) != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool has_no_orphan(struct world *w)
+static void check_ids_committed(struct world *w)
 {
     for (size_t i = 0; i < w->n; i++) {
-        if (is_orphan(w, i)) {
+        const struct member *m = &w->members[i];
+
+        if (member_is_up(m) && raft_conf_find(&w->conf, m->id) == NULL &&
+            !operator_is_gone(w, m->id)) {
+            world_fail(w, "membership: %s runs with an id that was never committed", m->name);
+        }
+    }
+}
+
+static bool has_no_joiner(struct world *w)
+{
+    for (size_t i = 0; i < w->n; i++) {
+        const struct member *m = &w->members[i];
+        const struct store_member *self = in_core(w, i) && member_is_up(m)
+            ? members_find(replica_members(m->replica), m->id)
+            : NULL;
+
+        if (self != NULL && self->joining) {
             return false;
         }
     }
@@ -377,8 +378,8 @@ void end_run(struct world *w)
 
     heal(w);
     settle(w, is_settled, "the members do not agree");
-    settle(w, has_no_orphan,
-        "a machine waits for the cluster, but no member tells it that it was never added");
+    settle(w, has_no_joiner, "an added voter runs, but is not promoted");
+    check_ids_committed(w);
     end_removed(w);
     w->counts.converged_ms = (w->now_us - begun) / SIM_MS;
     settle(w, has_no_lease, "leases or watches are left over");

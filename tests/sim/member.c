@@ -171,9 +171,6 @@ static void perform(struct member *m, struct input *in)
             .user = auth_is_enabled(replica->auth) ? AUTH_ROOT : NULL};
         store_submit(replica, in->call);
         break;
-    case INPUT_UNKNOWN:
-        replica_refused_as_unknown(replica, in->from, in->denial);
-        break;
     case INPUT_OPEN:
         in->rc = replica_open(in->options, &m->env, &m->replica, in->err);
         break;
@@ -257,10 +254,6 @@ bool member_input(struct member *m, struct input *in)
     }
     if (in->kind == EVENT_TURN && replica_was_removed(m->replica)) {
         operator_removed(m);
-        return false;
-    }
-    if (in->kind == EVENT_TURN && replica_is_unknown_to(m->replica) != 0) {
-        operator_denied(m);
         return false;
     }
     return true;

@@ -485,13 +485,6 @@ void net_dial(struct world *w, struct member *m)
             push_signal(w, EVENT_REFUSED, k, m->i, latency(w, link_of(w, k, m->i)) - w->now_us);
             return;
         }
-        if (members_find(replica_links(by->replica), m->id) == NULL && !proves(m, by)) {
-            struct input in = {.kind = INPUT_UNKNOWN,
-                .from = by->id,
-                .denial = replica_denial(by->replica, m->id)};
-
-            (void)member_input(m, &in);
-        }
     }
 }
 

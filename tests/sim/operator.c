@@ -215,25 +215,7 @@ void operator_removed(struct member *m)
     w->counts.stopped_removed++;
 }
 
-/* From now on its id counts as removed: no committed configuration may contain it. */
-void operator_denied(struct member *m)
-{
-    struct world *w = m->w;
-
-    if (is_in_conf(w, m->id)) {
-        world_fail(
-            w, "membership: %s stops because it never was a member, but it is a member", m->name);
-    }
-    world_trace(w, "%s stops: it never was a member", m->name);
-    if (!operator_is_gone(w, m->id)) {
-        decree_assert(w->n_gone < SIM_GONE_MAX);
-        w->gone[w->n_gone++] = m->id;
-    }
-    end_for_good(m);
-    w->counts.stopped_never_added++;
-}
-
-/* May the machine get a new member? Yes if its member was removed, or was never added. */
+/* May the machine get a new member? Yes if it has none, or a removed one. */
 static bool is_free(const struct member *m)
 {
     return m->id == 0 || operator_is_gone(m->w, m->id);

@@ -282,10 +282,10 @@ static void ask_forgetful(struct draw *d)
     each(d, back_at + 4 * timeout, way[1], 2, half);
 }
 
-/* A voter joins, although the leader alone has the entry that adds it. The followers answer the
+/* A voter tries to join while the leader alone has the entry that adds it. The followers answer the
  * leader's heartbeats, so it accepts the addition, but they get no entries. Then they die, and the
  * voter starts: nobody knows whether its addition will be committed. At last the leader dies, and
- * the followers come back without the entry. The voter has to learn that it is no member (R8). */
+ * the followers come back without the entry. The voter must not have got an id (R8). */
 static void lose_addition(struct draw *d)
 {
     uint64_t timeout = election_ms(d), n = d->set->members + d->set->spares;

@@ -73,7 +73,6 @@ enum event_kind {
     /* no events, but inputs for a member (struct input) like those above */
     INPUT_HAND_OVER = EVENT_KIND_END,
     INPUT_SUBMIT,
-    INPUT_UNKNOWN, /* `from` refuses a connection, since it does not list this member */
     INPUT_OPEN,
     INPUT_CLOSE,
 };
@@ -300,7 +299,6 @@ struct truth {
     X(parts)                                                                                       \
     X(joined)                                                                                      \
     X(stopped_removed)                                                                             \
-    X(stopped_never_added)                                                                         \
     X(came_back_removed)
 
 struct counts {
@@ -401,7 +399,6 @@ struct input {
     uint64_t from;
     struct bytes body;
     struct store_call *call;
-    struct raft_entry_id denial;
     const struct replica_options *options;
     struct err *err;
     int rc;
@@ -446,9 +443,7 @@ void operator_removed(struct member *m);
 void operator_start_listed(struct world *w);
 /* The machine of a member; w->n when there is none. */
 size_t operator_slot(const struct world *w, uint64_t id);
-/* m has learned: it never was a member and never will be. It stops. */
-void operator_denied(struct member *m);
-/* Was this member removed, or never added? */
+/* Was this member removed? */
 bool operator_is_gone(const struct world *w, uint64_t id);
 
 /* ---- fault.c, damage.c, client.c, watch.c ---- */

@@ -79,12 +79,9 @@ static bool end_is_removed(void *data, uint64_t id)
     return ((struct end *)data)->removed == id;
 }
 
-static void on_position(
-    void *data, enum peer_refusal refusal, uint64_t to, struct peer_position *ret)
+static void on_position(void *data, struct peer_position *ret)
 {
     (void)data;
-    (void)refusal;
-    (void)to;
     *ret = (struct peer_position){.term = 3, .index = 4};
 }
 

@@ -109,25 +109,11 @@ static bool sim_stands_on(struct sim *s, const struct raft_conf *conf, struct ra
     return durable > voters / 2;
 }
 
-/* A commit needs a majority of the configuration in force. The entry that adds a voter, and the
- * entries before it, may have a majority of the previous configuration instead. */
+/* A commit needs a majority of the configuration in force. */
 static void sim_check_quorum(struct sim *s, const struct raft *r, struct raft_entry_id id)
 {
-    const struct raft_conf *now = raft_conf(r);
-    const struct raft_conf *before = raft_conf_at(r, id.index != 0 ? id.index - 1 : 0);
-    bool grew = raft_conf_at(r, id.index) != before || now != raft_conf_at(r, id.index);
-    size_t more = 0, less = 0;
-
-    for (size_t i = 0; i < now->n; i++) {
-        more += !now->members[i].learner;
-    }
-    for (size_t i = 0; i < before->n; i++) {
-        less += !before->members[i].learner;
-    }
-    SIM_CHECK(s,
-        sim_stands_on(s, now, id) || (grew && more == less + 1 && sim_stands_on(s, before, id)),
-        "commit %llu/%llu stands on no majority of %zu", (unsigned long long)id.term,
-        (unsigned long long)id.index, more);
+    SIM_CHECK(s, sim_stands_on(s, raft_conf(r), id), "commit %llu/%llu stands on no majority",
+        (unsigned long long)id.term, (unsigned long long)id.index);
 }
 
 static void sim_check_leader(struct sim *s, struct sim_node *n, const struct raft_status *st)

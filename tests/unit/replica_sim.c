@@ -233,9 +233,6 @@ bool sim_round(struct sim *s)
             if (replica_was_removed(replica)) {
                 s->members[i].removed = true;
                 sim_stop(s, i);
-            } else if (replica_is_unknown_to(replica) != 0) {
-                s->members[i].denied = true;
-                sim_stop(s, i);
             }
         }
     }

@@ -22,7 +22,6 @@ struct sim_member {
     char stated[32];       /* the URL in its options */
     bool joins;            /* was added later; false: a founder */
     bool removed;          /* stopped, since it has applied its own removal */
-    bool denied;           /* stopped, since the others do not know it */
     unsigned lost;         /* number of wiped disks */
     struct list unsent;    /* frames that wait for env->flush */
     uint64_t chance;

@@ -68,19 +68,6 @@ TEST(peer, a_removed_member_learns_the_reason)
     ends_close(&a, &b);
 }
 
-/* Its addition may have been lost. */
-TEST(peer, an_unknown_member_learns_the_reason)
-{
-    struct end a, b;
-
-    ends_open(&a, &b);
-    end_knows(&b, &a, 1);
-    UNTIL(b.refused > 0);
-    assert_int_equal(b.refusal, PEER_REFUSED_UNKNOWN);
-    assert_non_null(strstr(b.why, "is unknown here"));
-    ends_close(&a, &b);
-}
-
 TEST(peer, a_member_without_its_data_learns_the_reason)
 {
     struct end a, b;
@@ -119,6 +106,6 @@ TEST(peer, a_stranger_with_urls_can_become_a_member)
 TEST_MAIN(UNIT(peer, another_cluster_is_refused_without_the_id_of_this_one),
     UNIT(peer, a_wrong_address_is_refused), UNIT(peer, a_stranger_is_refused),
     UNIT(peer, a_member_without_its_data_is_refused_by_both_ends),
-    UNIT(peer, a_removed_member_learns_the_reason), UNIT(peer, an_unknown_member_learns_the_reason),
+    UNIT(peer, a_removed_member_learns_the_reason),
     UNIT(peer, a_member_without_its_data_learns_the_reason),
     UNIT(peer, a_stranger_with_urls_can_become_a_member))

@@ -148,7 +148,6 @@ static void check_match(unsigned before, unsigned now, unsigned in, const uint64
     enum { CHANGED_AT = 2 };
     struct raft r = {.options.id = 1, .role = RAFT_LEADER, .stable.index = match[0]};
     struct raft_conf old = conf_of_bits(in, before), new = conf_of_bits(in, now);
-    uint64_t want = naive_match(now, match), alone = naive_match(before, match);
 
     raft_confs_init(&r.confs, 0, &old);
     raft_confs_push(&r.confs, CHANGED_AT, &new);
@@ -156,19 +155,13 @@ static void check_match(unsigned before, unsigned now, unsigned in, const uint64
     for (size_t i = 0; i < r.n_peers; i++) {
         r.peers[i].match = match[r.peers[i].id - 1];
     }
-    if ((before & ~now) == 0 && bits(now) == bits(before) + 1) {
-        alone = alone < CHANGED_AT ? alone : CHANGED_AT;
-        want = want > alone ? want : alone;
-    }
-    assert_int_equal(raft_peers_quorum_match(&r), want);
-    r.commit = CHANGED_AT; /* committed: now only the new configuration counts */
     assert_int_equal(raft_peers_quorum_match(&r), naive_match(now, match));
     raft_peers_deinit(&r);
     raft_confs_deinit(&r.confs);
 }
 
 /* Four members, every set of voters before and after a change of at most one voter, every match
- * from 0 to 3. Learners never count, and the entry that adds a voter does not need that voter. */
+ * from 0 to 3. Learners never count, nor does the earlier configuration. */
 TEST(quorum, commit_index_equals_naive_counting_for_all_changes_among_four)
 {
     for (unsigned all = 0; all < 256; all++) {

@@ -86,7 +86,7 @@ TEST(join, a_new_member_killed_before_its_first_entry_joins_again)
 static struct sim_call lost;
 static const char *const lost_urls[] = {"http://h3:2380"};
 
-static size_t start_losing_an_addition(struct sim *s, size_t *ret_m, bool learner)
+static size_t start_losing_an_addition(struct sim *s, size_t *ret_m)
 {
     size_t l;
 
@@ -95,7 +95,6 @@ static size_t start_losing_an_addition(struct sim *s, size_t *ret_m, bool learne
     *ret_m = sim_grow(s);
     lost = (struct sim_call){
         .call = {.kind = STORE_MEMBER_ADD, .member = {.peer_urls = lost_urls, .n_peer_urls = 1}}};
-    lost.call.member.learner = learner;
     sim_submit(s, l, &lost);
     while (replica_links(s->members[l].replica)->n == 3) {
         assert_true(sim_round(s));
@@ -116,12 +115,12 @@ static void lose_the_addition(struct sim *s, size_t l)
     (void)sim_elect(s);
 }
 
-TEST(join, a_learner_starts_only_when_its_addition_is_committed)
+TEST(join, a_member_starts_only_when_its_addition_is_committed)
 {
     struct sim s;
-    size_t m, l = start_losing_an_addition(&s, &m, true);
+    size_t m, l = start_losing_an_addition(&s, &m);
 
-    expect_refusal(&s, m, "m3", "has not agreed yet on the learner at http://h3:2380");
+    expect_refusal(&s, m, "m3", "know no member at http://h3:2380");
     lose_the_addition(&s, l);
     expect_refusal(&s, m, "m3", "decree member add m3 --peer-urls http://h3:2380");
     assert_int_equal(sim_add(&s, (l + 1) % 3, m, true), 0);
@@ -129,54 +128,6 @@ TEST(join, a_learner_starts_only_when_its_addition_is_committed)
     s.members[l].cut = false;
     sim_run(&s, 6000);
     sim_assert_equal(&s);
-    sim_deinit(&s);
-}
-
-/* The majority may need the new voter, so it starts although its addition is not committed. */
-TEST(join, a_voter_learns_that_its_addition_was_lost_and_can_be_added_again)
-{
-    struct sim s;
-    size_t m, l = start_losing_an_addition(&s, &m, false);
-    uint64_t id;
-
-    sim_start(&s, m);
-    id = s.members[m].id;
-    sim_run(&s, 5000);
-    assert_false(s.members[m].denied); /* the addition may still be committed */
-    lose_the_addition(&s, l);
-    sim_run(&s, 3000);
-    assert_true(s.members[m].denied);
-    expect_refusal(&s, m, "m3", "has removed it or never added it");
-    sim_wipe(&s, m);
-    assert_int_equal(sim_add(&s, (l + 1) % 3, m, true), 0);
-    sim_start(&s, m);
-    assert_int_not_equal(s.members[m].id, id);
-    s.members[l].cut = false;
-    sim_run(&s, 6000);
-    sim_assert_equal(&s);
-    sim_deinit(&s);
-}
-
-/* The voter knows no incarnation, so the other members refuse its connections. */
-TEST(join, a_refused_voter_believes_only_a_log_as_new_as_its_addition)
-{
-    struct sim s;
-    size_t m, l = start_losing_an_addition(&s, &m, false), other = (l + 1) % 3;
-    struct raft_entry_id denial;
-    struct store *joiner;
-
-    sim_start(&s, m);
-    joiner = s.members[m].replica;
-    s.members[m].cut = true;
-    lose_the_addition(&s, l);
-    assert_int_equal(replica_denial(s.members[other].replica, s.members[other].id).index, 0);
-    denial = replica_denial(s.members[other].replica, s.members[m].id);
-    assert_true(denial.index != 0);
-    replica_refused_as_unknown(joiner, s.members[other].id, (struct raft_entry_id){0});
-    replica_refused_as_unknown(joiner, s.members[other].id, (struct raft_entry_id){1, 1});
-    assert_int_equal(replica_is_unknown_to(joiner), 0);
-    replica_refused_as_unknown(joiner, s.members[other].id, denial);
-    assert_int_equal(replica_is_unknown_to(joiner), s.members[other].id);
     sim_deinit(&s);
 }
 
@@ -201,52 +152,44 @@ TEST(join, without_a_leader_no_member_is_called_unknown)
     sim_deinit(&s);
 }
 
-/* The member has not applied the addition yet. Its list proves nothing. */
-TEST(join, a_member_far_behind_denies_no_newer_member)
+static bool votes(struct sim *s, size_t at, size_t m)
+{
+    return members_has_vote(
+        members_find(replica_members(s->members[at].replica), s->members[m].id));
+}
+
+TEST(join, added_voters_get_their_votes_when_they_run)
 {
     struct sim s;
-    size_t m, l;
 
-    l = scene_cluster(&s, 3);
-    s.members[(l + 1) % 3].cut = true;
-    m = sim_grow(&s);
-    assert_int_equal(sim_add(&s, l, m, true), 0);
-    sim_start(&s, m);
-    sim_run(&s, 2000);
-    s.members[(l + 1) % 3].cut = false;
-    s.members[l].cut = s.members[(l + 2) % 3].cut = true;
-    sim_run(&s, 10000);
-    assert_false(s.members[m].denied);
-    s.members[l].cut = s.members[(l + 2) % 3].cut = false;
-    sim_run(&s, 3000);
-    sim_assert_equal(&s);
+    (void)scene_cluster(&s, 1);
+    for (size_t m = 1; m <= 4; m++) {
+        assert_int_equal(sim_add(&s, 0, sim_grow(&s), m == 4), 0);
+    }
+    assert_int_equal(sim_put(&s, 0, "/a", "1"), 0);
+    assert_int_equal(sim_change(&s, 0, STORE_MEMBER_PROMOTE, s.members[1].id), DECREE_ENOT_LEARNER);
+    for (size_t m = 2; m <= 4; m++) {
+        sim_start(&s, m);
+        assert_int_equal(store_is_learner(s.members[m].replica), m == 4);
+    }
+    sim_run(&s, 300);
+    assert_true(votes(&s, 0, 2) && votes(&s, 0, 3));
+    assert_false(votes(&s, 0, 1) || votes(&s, 0, 4));
     sim_deinit(&s);
 }
 
-/* The member is removed while it is cut off. Later removals push its id out of the list of removed
- * ids. */
-TEST(join, a_removed_member_learns_it_even_when_its_id_is_forgotten)
+TEST(join, the_next_leader_promotes_an_added_voter)
 {
     struct sim s;
-    size_t m, l;
+    size_t l = scene_three_at_rest(&s), m = sim_grow(&s);
 
-    l = scene_cluster(&s, 3);
-    m = scene_grow(&s, l);
-    sim_run(&s, 1000);
-    s.members[m].cut = true;
-    assert_int_equal(sim_change(&s, l, STORE_MEMBER_REMOVE, s.members[m].id), 0);
-    for (size_t i = 0; i < MEMBERS_REMOVED_MAX; i++) {
-        const char *const urls[] = {"http://h9:2380"};
-        struct sim_call c = {.call = {.kind = STORE_MEMBER_ADD,
-                                 .member = {.peer_urls = urls, .n_peer_urls = 1, .learner = true}}};
-
-        assert_int_equal(sim_call(&s, l, &c), 0);
-        assert_int_equal(sim_change(&s, l, STORE_MEMBER_REMOVE, c.added), 0);
-    }
-    sim_run(&s, 1000);
-    s.members[m].cut = false;
-    sim_run(&s, 4000);
-    assert_true(s.members[m].denied);
+    assert_int_equal(sim_add(&s, l, m, false), 0);
+    sim_kill(&s, l);
+    sim_run(&s, 5000);
+    sim_start(&s, m);
+    assert_int_equal(sim_put(&s, m, "/a", "1"), 0);
+    sim_run(&s, 300);
+    assert_true(votes(&s, m, m));
     sim_deinit(&s);
 }
 
@@ -260,7 +203,6 @@ TEST(join, an_agreed_answer_wins_then_the_newer_one)
                               .members = {.list = &one, .n = 1}},
                           newer = old, agreed = old;
 
-    newer.standing = MEMBERS_HEARD;
     newer.term = 3;
     newer.index = 4;
     agreed.standing = MEMBERS_AGREED;
@@ -320,12 +262,10 @@ TEST_MAIN(UNIT(join, a_member_that_was_not_added_learns_the_command),
     UNIT(join, a_member_with_an_empty_disk_learns_how_to_be_replaced),
     UNIT(join, a_learner_with_an_empty_disk_learns_how_to_be_added_again),
     UNIT(join, a_new_member_killed_before_its_first_entry_joins_again),
-    UNIT(join, a_learner_starts_only_when_its_addition_is_committed),
-    UNIT(join, a_voter_learns_that_its_addition_was_lost_and_can_be_added_again),
-    UNIT(join, a_refused_voter_believes_only_a_log_as_new_as_its_addition),
+    UNIT(join, a_member_starts_only_when_its_addition_is_committed),
     UNIT(join, without_a_leader_no_member_is_called_unknown),
-    UNIT(join, a_member_far_behind_denies_no_newer_member),
-    UNIT(join, a_removed_member_learns_it_even_when_its_id_is_forgotten),
+    UNIT(join, added_voters_get_their_votes_when_they_run),
+    UNIT(join, the_next_leader_promotes_an_added_voter),
     UNIT(join, an_agreed_answer_wins_then_the_newer_one),
     UNIT(join, incarnations_are_known_before_an_entry_is_applied),
     UNIT(join, the_answer_to_strangers_holds_no_incarnation))

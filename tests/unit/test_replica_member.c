@@ -48,9 +48,8 @@ TEST(member, a_second_voter_may_be_added_before_it_is_started)
     sim_deinit(&s);
 }
 
-/* The first member restarts before the second has ever been started. There is no leader, and the
- * second one still learns its id. */
-TEST(member, the_second_of_two_joins_without_a_leader)
+/* The first member restarts before the second has ever been started. */
+TEST(member, the_second_of_two_joins_after_a_restart_of_the_first)
 {
     struct sim s;
     size_t m;
@@ -147,6 +146,6 @@ TEST(member, a_new_member_starts_from_a_snapshot)
 
 TEST_MAIN(UNIT(member, a_lone_member_grows_to_five_equal_members),
     UNIT(member, a_second_voter_may_be_added_before_it_is_started),
-    UNIT(member, the_second_of_two_joins_without_a_leader),
+    UNIT(member, the_second_of_two_joins_after_a_restart_of_the_first),
     UNIT(member, a_restart_at_any_step_does_not_stop_an_addition),
     UNIT(member, a_new_member_starts_from_a_snapshot))

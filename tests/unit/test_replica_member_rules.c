@@ -74,7 +74,6 @@ TEST(member, a_change_that_could_cost_the_majority_is_refused)
     m = sim_grow(&s);
     s.members[down].cut = true;
     sim_run(&s, 2000);
-    assert_int_equal(sim_add(&s, l, m, false), DECREE_EUNHEALTHY); /* two of four would answer */
     assert_int_equal(
         sim_change(&s, l, STORE_MEMBER_REMOVE, s.members[other].id), DECREE_EUNHEALTHY);
     assert_int_equal(sim_change(&s, l, STORE_MEMBER_REMOVE, s.members[l].id), DECREE_EUNHEALTHY);
@@ -99,10 +98,6 @@ TEST(member, a_member_that_has_just_died_does_not_count)
     c.call.member.id = s.members[other].id;
     assert_int_equal(sim_call(&s, other, &c), DECREE_EUNHEALTHY); /* passed on to the leader */
     assert_memory_equal(c.value, named, sizeof(named));
-    sim_start(&s, dead);
-    sim_run(&s, 1000);
-    sim_kill(&s, dead);
-    assert_int_equal(sim_add(&s, l, m, false), DECREE_EUNHEALTHY);
 
     assert_int_equal(sim_add(&s, l, m, true), 0);
     sim_start(&s, m);
