@@ -240,8 +240,8 @@ static void tell_how(struct replace *x)
     if (!x->told_how) {
         x->told_how = true;
         say(x, "\n");
-        member_print_start(
-            x->name, x->urls, x->members, x->cli->format == OUTPUT_JSON ? stderr : stdout);
+        member_print_start(x->cli->rpc, x->name, x->urls, x->members,
+            x->cli->format == OUTPUT_JSON ? stderr : stdout);
         say(x,
             "\n"
             "Waiting until the new member is started and in sync. This command can be interrupted "

@@ -152,7 +152,26 @@ static void add_pairs(struct strbuf *out, const char *name, const json_t *urls)
     }
 }
 
-void member_print_start(const char *name, const json_t *urls, const json_t *members, FILE *out)
+/* Returns false unless the cluster has its own CA. */
+static bool print_join(struct rpc *rpc, const char *name, const char *urls, FILE *out)
+{
+    _cleanup_join_token_ struct join_token token = {0};
+    _cleanup_free_ char *command = NULL;
+
+    if (token_create(rpc, JOIN_MEMBER, json_pack("{s:i}", "ttl", JOIN_TOKEN_TTL_S), &token, NULL) !=
+        0) {
+        return false;
+    }
+    command = join_token_command(&token);
+    (void)fprintf(out,
+        "Start it on its host within an hour, with an empty data directory:\n\n"
+        "    %s \\\n        --name %s --listen-peer-urls %s\n",
+        command, name, urls);
+    return true;
+}
+
+void member_print_start(
+    struct rpc *rpc, const char *name, const json_t *urls, const json_t *members, FILE *out)
 {
     _cleanup_strbuf_ struct strbuf cluster = {0}, own = {0};
     const json_t *member;
@@ -172,6 +191,9 @@ void member_print_start(const char *name, const json_t *urls, const json_t *memb
     }
     member_join_urls(&own, urls);
     first = json_string_value(json_array_get(urls, 0));
+    if (print_join(rpc, name, strbuf_cstr(&own), out)) {
+        return;
+    }
     host_len = (int)(strrchr(first, ':') - first); /* "http://HOST" */
     (void)fprintf(out,
         "DECREE_NAME=\"%s\"\nDECREE_INITIAL_CLUSTER=\"%s\"\n"
@@ -199,7 +221,8 @@ static const char *advice(const char *text)
         {DECREE_EPEER_URL_EXISTS,
             "a member has this URL already (decree member list): remove it first, or replace it "
             "with decree member replace"},
-        {DECREE_EBAD_PEER_URLS, "each URL must be http://HOST:PORT"},
+        {DECREE_EBAD_PEER_URLS,
+            "each URL must be http://HOST:PORT or https://HOST:PORT; with --secure only https://"},
         {DECREE_ENOT_ENOUGH_STARTED,
             "the started members would no longer be a majority: first start or remove the "
             "unstarted members (decree member list). The last member cannot be removed"},

@@ -4,3 +4,5 @@ decree_library(auth
 
 decree_unit_test(auth LIBS decree_auth)
 decree_fuzzer(auth LIBS decree_auth)
+decree_unit_test(trust LIBS decree_auth)
+decree_fuzzer(joining LIBS decree_auth decree_cert PkgConfig::CRYPTO)

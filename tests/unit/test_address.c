@@ -79,9 +79,6 @@ TEST(address, message_says_what_is_wrong_and_what_is_right)
         enum address_use use;
         const char *message;
     } cases[] = {
-        {"https://h:1", ADDRESS_PEER_URL,
-            "\"https://h:1\" cannot be used: members have no TLS among themselves yet; write for "
-            "example http://10.0.0.1:2380"},
         {"h:1", ADDRESS_CLIENT_URL,
             "\"h:1\" cannot be used: it must begin with http://; write for example "
             "http://127.0.0.1:2379 or unix:///run/decree/client.sock"},

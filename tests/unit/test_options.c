@@ -127,11 +127,9 @@ TEST(options, etcds_variables_count_after_our_own)
     assert_string_equal(option_string(&o, OPT_DATA_DIR), "/decree");
     assert_string_equal(option_string(&o, OPT_ROLE), "both"); /* etcd has no such option */
     assert_int_equal(option_number(&o, OPT_WATCH_PROGRESS_NOTIFY_INTERVAL), 300000);
-    assert_int_equal(setenv("ETCD_PEER_CLIENT_CERT_AUTH", "true", 1), 0);
-    assert_refused("ETCD_PEER_CLIENT_CERT_AUTH: members have no TLS among themselves yet. Let only "
-                   "members reach the peer ports",
-        ARGS("--name=a"));
-    assert_int_equal(unsetenv("ETCD_PEER_CLIENT_CERT_AUTH"), 0);
+    assert_int_equal(setenv("ETCD_DISCOVERY_SRV", "lab", 1), 0);
+    assert_refused("ETCD_DISCOVERY_SRV: list the members with --initial-cluster instead", ARGS("--name=a"));
+    assert_int_equal(unsetenv("ETCD_DISCOVERY_SRV"), 0);
     for (size_t i = 0; i < ARRAY_SIZE(variables); i++) {
         assert_int_equal(unsetenv(variables[i][0]), 0);
     }
@@ -147,9 +145,6 @@ TEST(options, unneeded_options_of_etcd_are_passed_over)
         0);
     assert_string_equal(option_string(&o, OPT_NAME), "n1");
     assert_false(option_flag(&o, OPT_FORCE_NEW_CLUSTER));
-    assert_refused("--peer-cert-file: members have no TLS among themselves yet. Let only members "
-                   "reach the peer ports",
-        ARGS("--peer-cert-file", "x"));
     assert_refused("--discovery: list the members with --initial-cluster instead",
         ARGS("--discovery=https://discovery.etcd.io/x"));
 }
