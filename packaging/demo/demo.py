@@ -316,7 +316,7 @@ class Demo:
 
         def refused_everywhere():
             code, text = self.agent_status()
-            return code == 1 and text.count("check-failed") >= len(self.hosts)
+            return code == 1 and text.count("): check-failed") >= len(self.hosts)
         until(10, "decree agent status reports check-failed on every host", refused_everywhere, 0.1)
         self.show_status()
         for host in self.hosts:

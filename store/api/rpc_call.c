@@ -16,6 +16,7 @@
 #include "encode.h"
 #include "login.h"
 #include "rpc_impl.h"
+#include "trust_calls.h"
 
 enum { TRIES_MAX = 5 /* a script that makes users changes them so often during a call */ };
 
@@ -189,6 +190,7 @@ void rpc_call_store(
 
     rpc->call = (struct store_call){.cb = on_reply, .part = on_part, .owner = ex->conn};
     r = decode_request(rpc->method->call, m, arena, &rpc->call);
+    r = r < 0 ? r : trust_check_urls(ex->api, &rpc->call);
     if (r < 0) {
         rpc_fail(ex, r);
         return;

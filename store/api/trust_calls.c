@@ -57,6 +57,18 @@ _printf_(3, 4) static void refuse(const struct view *v, int grpc_status, const c
 
 /* ---- changes ---- */
 
+int trust_check_urls(const struct api *api, const struct store_call *call)
+{
+    bool has_urls = call->kind == STORE_MEMBER_ADD || call->kind == STORE_MEMBER_UPDATE;
+
+    for (size_t i = 0; has_urls && api->options.has_own_ca && i < call->member.n_peer_urls; i++) {
+        if (!address_is_tls(call->member.peer_urls[i])) {
+            return DECREE_EBAD_PEER_URLS;
+        }
+    }
+    return 0;
+}
+
 static void on_changed(struct store_call *call, int status, const struct store_reply *reply)
 {
     struct exchange *ex = container_of(call, struct exchange, rpc.call);
@@ -75,7 +87,8 @@ static void on_changed(struct store_call *call, int status, const struct store_r
 static void submit(const struct view *v, const struct store_call *call)
 {
     struct exchange *ex = v->ex;
-    int err = ++ex->rpc.tries <= CHANGES_MAX ? 0 : DECREE_ETOO_MANY_REQUESTS;
+    int err = ++ex->rpc.tries <= CHANGES_MAX ? trust_check_urls(ex->api, call)
+                                             : DECREE_ETOO_MANY_REQUESTS;
 
     ex->rpc.call = *call;
     ex->rpc.call.cb = on_changed;

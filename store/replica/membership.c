@@ -21,12 +21,10 @@
  * half an election timeout. */
 #include "membership.h"
 
-#include "address.h"
 #include "calls.h"
 #include "forwarded_calls.h"
 #include "links.h"
 #include "log_writes.h"
-#include "trust.h"
 
 struct membership {
     struct list waiting;        /* until the last change is applied */
@@ -57,9 +55,6 @@ int membership_admit(struct store *s, struct store_call *c)
     if (c->kind == STORE_MEMBER_ADD || c->kind == STORE_MEMBER_UPDATE) {
         int err = members_check_urls(r->peer_urls, r->n_peer_urls);
 
-        for (size_t i = 0; trust_ca(s->auth).generation != 0 && i < r->n_peer_urls; i++) {
-            err = address_is_tls(r->peer_urls[i]) ? err : DECREE_EBAD_PEER_URLS;
-        }
         if (err < 0) {
             return err;
         }

@@ -7,6 +7,7 @@
  *
  * Machine number n ("slot") is found by its first peer address, which never changes. The item
  * `update` adds or removes a second address. */
+#include "trust.h"
 #include "world.h"
 
 #include <errno.h>
@@ -350,6 +351,28 @@ static uint64_t whom(struct world *w, const struct member *via, uint64_t slot)
     return m != NULL ? m->id : w->members[slot % w->n].id;
 }
 
+/* Two CAs, a token for agents, and two hosts, in the encoded forms of trust.c. */
+static void set_trust(struct auth_change *change, size_t which)
+{
+    static const uint8_t cas[][15] = {
+        {1, 1, [9] = 1, [11] = 1, [13] = 1}, {1, 2, [9] = 1, [11] = 1, [13] = 1}};
+    static const uint8_t token[47] = {1, [33] = JOIN_AGENT, [42] = 1, [44] = 2, 'k'};
+    static const char *const hosts[] = {"host:a", "host:b"};
+    struct trust_token decoded;
+
+    change->name = change->hash = "0000000000000000";
+    change->secret = bytes_make(token, sizeof(token));
+    decree_assert(trust_token_decode(change->secret, &decoded));
+    if (change->action == AUTH_CA_SET) {
+        change->name = "";
+        change->secret = bytes_make(cas[which], sizeof(cas[which]));
+        decree_assert(trust_ca_decode(change->secret).generation == which + 1);
+    } else if (change->action == AUTH_REGISTER) {
+        change->name = hosts[which];
+        change->secret.len = DIGEST_BYTES;
+    }
+}
+
 /* The number `what` stands for an action, and for two users and two roles. The members must agree
  * on the result, whether the change is possible or not. */
 static void set_users(struct change *c, uint64_t what)
@@ -364,6 +387,9 @@ static void set_users(struct change *c, uint64_t what)
         .secret = BYTES_LITERAL("s"),
         .rights = 1 + (unsigned)(what % 3),
         .key = BYTES_LITERAL("k")};
+    if (c->call.auth.action >= AUTH_CA_SET) {
+        set_trust(&c->call.auth, what / AUTH_ACTION_END % 2);
+    }
 }
 
 /* Fills in the request. False when the item names no member. */

@@ -93,7 +93,8 @@ TEST(options, bad_flags_say_what_is_allowed)
         ARGS("--data-dri", "x"));
     assert_refused("unknown option --zzz (--help lists all)", ARGS("--zzz"));
     assert_refused("--name needs a value: NAME", ARGS("--name"));
-    assert_refused("--name: \"a=b\" cannot be used: --initial-cluster separates names with = and ,", ARGS("--name", "a=b"));
+    assert_refused("--name: \"a=b\" cannot be used: --initial-cluster separates names with = and ,",
+        ARGS("--name", "a=b"));
     assert_refused("--name is given twice", ARGS("--name", "a", "--name", "b"));
     assert_refused(
         "\"serve\" is not an option (--help lists all); the program decree has the commands",
@@ -128,7 +129,8 @@ TEST(options, etcds_variables_count_after_our_own)
     assert_string_equal(option_string(&o, OPT_ROLE), "both"); /* etcd has no such option */
     assert_int_equal(option_number(&o, OPT_WATCH_PROGRESS_NOTIFY_INTERVAL), 300000);
     assert_int_equal(setenv("ETCD_DISCOVERY_SRV", "lab", 1), 0);
-    assert_refused("ETCD_DISCOVERY_SRV: list the members with --initial-cluster instead", ARGS("--name=a"));
+    assert_refused(
+        "ETCD_DISCOVERY_SRV: list the members with --initial-cluster instead", ARGS("--name=a"));
     assert_int_equal(unsetenv("ETCD_DISCOVERY_SRV"), 0);
     for (size_t i = 0; i < ARRAY_SIZE(variables); i++) {
         assert_int_equal(unsetenv(variables[i][0]), 0);
