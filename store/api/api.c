@@ -220,6 +220,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     api->turn_share = REQUESTS_TURN_MAX;
     api->budgets = budgets();
     deadlines_init(&api->deadlines, loop);
+    deadline_init(&api->pool_end, exchange_free_pool);
     deadline_init(&api->leader_check, rpc_check_leader);
     deadline_init(&api->grace, on_grace_over);
     deadline_init(&api->room, on_room_wait);
@@ -273,9 +274,10 @@ static void close_all(struct api *api)
     api->state = API_CLOSING;
     decree_assert(api->n_exchanges == 0 && api->n_large == 0);
     deadline_drop(&api->leader_check);
+    deadline_drop(&api->pool_end);
     deadline_drop(&api->grace);
     deadline_drop(&api->room);
-    exchange_free_pool(api);
+    exchange_free_pool(&api->pool_end);
     if (api->passwords.running > 0) { /* cancelled jobs, which cannot be interrupted */
         api->handles++;
         api->passwords.idle = on_passwords_idle;

@@ -51,6 +51,7 @@ struct api {
     struct list leader_streams;   /* streams with `hasleader`: struct exchange.rpc.queue_link */
     struct deadline grace;        /* API_DRAINING: closes the last connections */
     struct list pool;             /* free exchanges for reuse */
+    struct deadline pool_end;     /* frees them */
     size_t n_pool, n_exchanges;
     size_t held;                 /* memory of all requests and replies, without `oversized` */
     struct exchange *oversized;  /* its reply may exceed WAITING_BYTES_MAX; NULL: none */

@@ -89,7 +89,10 @@ enum {
     HEADERS_MAX = 100,
 
     /* ---- requests ---- */
-    REQUESTS_POOLED_MAX = 64, /* kept for reuse, about 6 KiB each: idle memory should be small */
+    /* Kept for reuse, about 6 KiB each: as many as a busy store answers in a turn. They are freed
+     * from time to time, since idle memory should be small. */
+    REQUESTS_POOLED_MAX = 1024,
+    REQUESTS_POOLED_MS = 1000,
     /* As etcd's gRPC layer: the largest entry and some room for its envelope. */
     MESSAGE_BYTES_MAX = REQUEST_BYTES_MAX + 512 * 1024,
     JSON_BODY_BYTES_MAX = MESSAGE_BYTES_MAX / 3 * 4, /* base64 */

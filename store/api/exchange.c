@@ -98,8 +98,11 @@ static void destroy(struct exchange *ex)
     free(ex);
 }
 
-void exchange_free_pool(struct api *api)
+void exchange_free_pool(struct deadline *pool_end)
 {
+    struct api *api = container_of(pool_end, struct api, pool_end);
+
+    api->n_pool = 0;
     while (!list_empty(&api->pool)) {
         struct exchange *ex = list_entry(api->pool.next, struct exchange, link);
 
@@ -139,6 +142,9 @@ void exchange_free(struct exchange *ex)
     exchange_reset(ex);
     list_add_head(&api->pool, &ex->link);
     api->n_pool++;
+    if (list_empty(&api->pool_end.link)) {
+        deadline_set(&api->deadlines, &api->pool_end, REQUESTS_POOLED_MS);
+    }
 }
 
 /* ---- when a budget is short ----

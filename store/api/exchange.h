@@ -157,7 +157,7 @@ struct exchange *exchange_newest(struct conn *c, enum budget kind);
 /* Ends the exchange, because a budget is short. Gives back what it holds. */
 void exchange_lose(struct exchange *ex);
 /* Frees the exchanges kept for reuse. */
-void exchange_free_pool(struct api *api);
+void exchange_free_pool(struct deadline *pool_end);
 
 /* A header of the request, with its name in lower case, or HTTP/2's :method and :authority. Copies
  * what it needs. */
