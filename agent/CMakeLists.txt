@@ -2,11 +2,12 @@
 decree_library(trial SOURCES path_follow.c place.c service_record.c trial.c LIBS decree_base)
 # The agent knows the store only through the v3 protocol: nothing of store/ is linked here.
 decree_library(agent
-    SOURCES agent.c agent_client.c agent_config.c agent_services.c change.c claims.c confd_tree.c
-        config_trust.c drift.c host_record.c local_values.c lookups.c mirror.c mirror_entries.c
-        mirror_plan.c mirror_saved.c preview.c readset.c reconciler.c reconciler_cycle.c
-        reconciler_step.c reconciler_verdict.c reporter.c saver.c service.c service_command.c
-        service_ini.c service_render.c services_config.c sync.c sync_probe.c sync_read.c toml.c
+    SOURCES agent.c agent_client.c agent_config.c agent_rights.c agent_services.c change.c claims.c
+        confd_tree.c config_trust.c drift.c host_record.c local_values.c lookups.c mirror.c
+        mirror_entries.c mirror_plan.c mirror_saved.c preview.c readset.c reconciler.c
+        reconciler_cycle.c reconciler_step.c reconciler_verdict.c reporter.c saver.c service.c
+        service_command.c service_ini.c service_render.c services_config.c sync.c sync_probe.c
+        sync_read.c toml.c
     LIBS decree_client decree_hooks decree_templates decree_trial
     PRIVATE_LIBS PkgConfig::YAML resolv)
 

@@ -52,6 +52,7 @@ static void agent_stop(struct agent *a)
     (void)uv_timer_start(&a->timer, on_stop_limit, AGENT_STOP_MS, 0);
     (void)uv_timer_stop(&a->interval_timer);
     a->sync = sync_free(a->sync);
+    a->rights = agent_rights_free(a->rights);
     a->drift = drift_free(a->drift);
     list_for_each_safe (it, &a->services) {
         reconciler_stop(list_entry(it, struct agent_service, link)->reconciler);
@@ -109,7 +110,7 @@ static void on_once_limit(uv_timer_t *timer)
     list_for_each (it, &a->services) {
         if (is_waiting(list_entry(it, struct agent_service, link))) {
             log_error(
-                "the store did not answer within %d ms, the files stay as they are", AGENT_ONCE_MS);
+                "the store gave no values within %d ms, the files stay as they are", AGENT_ONCE_MS);
             a->exit_code = 1;
             agent_stop(a);
             return;

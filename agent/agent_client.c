@@ -60,6 +60,7 @@ static int use_credentials(struct agent *a, struct v3_options *options, struct e
     if (a->o->endpoints_are_default && c->endpoints != NULL) {
         options->endpoints = c->endpoints;
     }
+    a->has_joined = true;
     options->tls = credentials_files(c);
     a->renewer = a->o->preview == PREVIEW_NONE ? credentials_renewer_new(&a->loop, c) : NULL;
     return 0;

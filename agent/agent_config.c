@@ -134,22 +134,13 @@ bool agent_reload(struct agent *a, void (*wake)(struct reconciler *r))
 {
     struct services_config c = {0};
     _cleanup_err_ struct err e = {0};
-    struct mirror *m;
 
     if (services_config_load(a->o->conf_dir, a->o->prefix, &c, &e) < 0) {
         log_error("cannot read the configuration again, the previous one stays in use: %s", e.text);
         return false;
     }
     agent_take_config(a, &c);
-    m = agent_plan(a);
-    if (a->o->values == NULL && mirror_same_plan(a->mirror, m)) {
-        mirror_free(m);
-    } else {
-        a->sync = sync_free(a->sync);
-        mirror_free(a->mirror);
-        a->mirror = m;
-        agent_follow(a);
-    }
+    (void)agent_plan_again(a);
     agent_wake_all(a, wake);
     return true;
 }

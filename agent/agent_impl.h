@@ -1,5 +1,6 @@
 /* The common parts of the agent: its life (agent.c), its client of the store (agent_client.c),
- * its services and the events for them (agent_services.c), and its configuration (agent_config.c).
+ * its services and the events for them (agent_services.c), its rights (agent_rights.c), and its
+ * configuration (agent_config.c).
  */
 #ifndef DECREE_AGENT_AGENT_IMPL_H
 #define DECREE_AGENT_AGENT_IMPL_H
@@ -16,6 +17,8 @@
 
 /* STARTING -> RUNNING -> STOPPING (services end, the reporter takes its leave) -> STOPPED */
 enum agent_state { AGENT_STARTING, AGENT_RUNNING, AGENT_STOPPING, AGENT_STOPPED };
+
+#define AGENT_NO_GROUP SIZE_MAX /* of a service whose keys may not be read */
 
 struct agent_service {
     struct list link;
@@ -49,15 +52,17 @@ struct agent {
     struct v3_client *client;
     struct mirror *mirror;
     struct sync *sync;
-    struct reporter *reporter; /* NULL with --once */
-    struct saver *saver;       /* NULL with --once */
-    struct drift *drift;       /* NULL with --once */
+    struct agent_rights *rights; /* NULL until the store denies a request */
+    struct reporter *reporter;   /* NULL with --once */
+    struct saver *saver;         /* NULL with --once */
+    struct drift *drift;         /* NULL with --once */
     struct list services;
     size_t n_leaving;             /* of these */
     struct service_fault *faults; /* owned; wrong files of the configuration */
     size_t n_faults;
     uint64_t faults_since_ms; /* wall time */
     bool stale_allowed;       /* the store did not answer: the remembered values have to do */
+    bool has_joined;          /* it uses `credentials` */
     bool has_followed;        /* the store has answered since the start of this process */
     int64_t local_revision;   /* counts the times that local values were read */
     int exit_code;
@@ -93,6 +98,21 @@ extern const struct drift_handler agent_drift_handler;
 struct mirror *agent_plan(struct agent *a);
 /* Follows the store for a->mirror. */
 void agent_follow(struct agent *a);
+/* Services or rights may have changed: follows a new mirror if needed. Returns whether there is
+ * news for any service. */
+bool agent_plan_again(struct agent *a);
+void agent_log_contact(const struct agent *a, enum sync_contact contact, const char *error);
+
+/* ---- agent_rights.c ---- */
+
+/* For sync.h: finds out what may be read, and then calls agent_plan_again. */
+void agent_on_denied(void *agent);
+/* For mirror.h. */
+enum mirror_reach agent_reach(const void *agent, const char *scope);
+/* Returns the missing right of a service with its remedy, the caller's; or NULL. */
+char *agent_denial(const struct agent *a, const struct service *s);
+/* The loop must run once more. NULL is accepted; returns NULL. */
+struct agent_rights *agent_rights_free(struct agent_rights *r);
 
 /* ---- agent_config.c ---- */
 

@@ -11,6 +11,12 @@
 
 /* ---- status ---- */
 
+/* 0 while the mirror has no values for the service. */
+static int64_t group_revision(const struct agent_service *as)
+{
+    return as->group != AGENT_NO_GROUP ? mirror_revision(as->agent->mirror, as->group) : 0;
+}
+
 char *agent_describe(void *data, const char *host)
 {
     struct agent *a = data;
@@ -38,8 +44,7 @@ char *agent_describe(void *data, const char *host)
                     .keys = s->scopes,
                     .n_keys = s->n_scopes,
                     .status = reconciler_status(as->reconciler),
-                    .revision =
-                        as->revision != 0 ? as->revision : mirror_revision(a->mirror, as->group),
+                    .revision = as->revision != 0 ? as->revision : group_revision(as),
                     .success_ms = as->success_ms});
         }
     }
@@ -90,7 +95,7 @@ static bool service_source(
     const struct agent *a = as->agent;
 
     *ret_mirror = a->mirror;
-    *ret_revision = mirror_revision(a->mirror, as->group);
+    *ret_revision = group_revision(as);
     *ret_is_stale = a->o->values == NULL && (a->sync == NULL || !sync_current(a->sync));
     return *ret_revision != 0 && (!*ret_is_stale || a->stale_allowed) && a->n_leaving == 0;
 }
@@ -250,7 +255,7 @@ static void on_loaded(void *data)
     list_for_each (it, &a->services) {
         struct agent_service *as = list_entry(it, struct agent_service, link);
 
-        as->has_news = as->is_dirty = true;
+        as->has_news = as->is_dirty = as->group != AGENT_NO_GROUP;
     }
 }
 
@@ -265,7 +270,7 @@ static void on_settled(void *data)
         if (as->has_news) {
             has_news = true;
             as->has_news = false;
-            as->revision = mirror_revision(a->mirror, as->group);
+            as->revision = group_revision(as);
         }
         if (as->is_dirty) {
             as->is_dirty = false;
@@ -282,12 +287,16 @@ static void on_settled(void *data)
     }
 }
 
-static void log_online(struct agent *a, bool online, const char *error)
+void agent_log_contact(const struct agent *a, enum sync_contact contact, const char *error)
 {
     const char *endpoint = v3_client_endpoint(a->client);
 
-    if (online) {
+    if (contact == SYNC_ONLINE) {
         log_info("following the store endpoint=%s", endpoint);
+    } else if (contact == SYNC_REFUSED) {
+        log_error("the store refuses this host, files stay as they are: %s%s", error,
+            a->has_joined ? ""
+                          : ". Start the agent with --join TOKEN (decree token create --agent)");
     } else if (!a->has_followed && strncmp(endpoint, "unix:", strlen("unix:")) == 0) {
         /* The store on this host starts together with the agent. */
         log_info("waiting for the store on this host, files stay as they are until it answers: %s",
@@ -297,11 +306,12 @@ static void log_online(struct agent *a, bool online, const char *error)
     }
 }
 
-static void on_online(void *data, bool online, const char *error)
+static void on_contact(void *data, enum sync_contact contact, const char *error)
 {
     struct agent *a = data;
+    bool online = contact == SYNC_ONLINE;
 
-    log_online(a, online, error);
+    agent_log_contact(a, contact, error);
     a->has_followed = a->has_followed || online;
     if (!online && !a->stale_allowed) {
         a->stale_allowed = true;
@@ -318,19 +328,47 @@ static void on_online(void *data, bool online, const char *error)
 struct mirror *agent_plan(struct agent *a)
 {
     struct mirror *m = mirror_new(on_changed, a);
-    size_t n = 0;
 
     list_for_each (it, &a->services) {
-        const struct service *s =
-            reconciler_service(list_entry(it, struct agent_service, link)->reconciler);
+        struct agent_service *as = list_entry(it, struct agent_service, link);
+        const struct service *s = reconciler_service(as->reconciler);
+        _cleanup_free_ char *denial = agent_denial(a, s);
 
-        (void)mirror_add_service(m, s->n_scopes, s->scopes);
+        /* Until the build, this is the number of the service. */
+        as->group = denial == NULL ? mirror_add_service(m, s->n_scopes, s->scopes) : AGENT_NO_GROUP;
     }
+    mirror_set_reach(m, agent_reach);
     mirror_build(m);
     list_for_each (it, &a->services) {
-        list_entry(it, struct agent_service, link)->group = mirror_group_of(m, n++);
+        struct agent_service *as = list_entry(it, struct agent_service, link);
+
+        if (as->group != AGENT_NO_GROUP) {
+            as->group = mirror_group_of(m, as->group);
+        }
     }
     return m;
+}
+
+bool agent_plan_again(struct agent *a)
+{
+    struct mirror *m = agent_plan(a);
+    bool has_news = a->o->values != NULL || !mirror_same_plan(a->mirror, m);
+
+    if (has_news) {
+        a->sync = sync_free(a->sync);
+        mirror_free(a->mirror);
+        a->mirror = m;
+        agent_follow(a);
+    } else {
+        mirror_free(m);
+    }
+    list_for_each (it, &a->services) {
+        struct reconciler *r = list_entry(it, struct agent_service, link)->reconciler;
+        _cleanup_free_ char *denial = agent_denial(a, reconciler_service(r));
+
+        has_news = reconciler_set_denial(r, denial) || has_news;
+    }
+    return has_news;
 }
 
 /* Values of the environment or of a file: there is nothing to follow. */
@@ -347,8 +385,10 @@ static void load_local(struct agent *a)
 
 void agent_follow(struct agent *a)
 {
-    static const struct sync_handler sync_handler = {
-        .on_settled = on_settled, .on_loaded = on_loaded, .on_online = on_online};
+    static const struct sync_handler sync_handler = {.on_settled = on_settled,
+        .on_loaded = on_loaded,
+        .on_contact = on_contact,
+        .on_denied = agent_on_denied};
 
     if (a->o->values != NULL) {
         load_local(a);

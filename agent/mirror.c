@@ -208,16 +208,19 @@ const struct mirror_entry *mirror_get(const struct mirror *m, struct bytes key)
 void mirror_walk(const struct mirror *m, struct bytes from, struct bytes end,
     bool (*visit)(void *arg, const struct mirror_entry *e), void *arg)
 {
-    const struct mirror_region *r = mirror_region_of(m, from);
-    const struct mirror_entries *es;
+    for (size_t i = mirror_region_from(m, from);
+         i < m->n_regions && bytes_cmp(m->regions[i].start, end) < 0; i++) {
+        const struct mirror_region *r = &m->regions[i];
+        const struct mirror_entries *es = visible(r);
+        /* The clean form of a key may lie outside of its region. */
+        size_t first =
+            mirror_entries_lower_bound(es, bytes_cmp(from, r->start) > 0 ? from : r->start);
+        size_t last = mirror_entries_lower_bound(es, bytes_cmp(end, r->end) < 0 ? end : r->end);
 
-    if (r == NULL) {
-        return;
-    }
-    es = visible(r);
-    for (size_t i = mirror_entries_lower_bound(es, from); i < es->n; i++) {
-        if (bytes_cmp(mirror_key(es->at[i]), end) >= 0 || !visit(arg, es->at[i])) {
-            return;
+        for (size_t j = first; j < last; j++) {
+            if (!visit(arg, es->at[j])) {
+                return;
+            }
         }
     }
 }

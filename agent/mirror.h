@@ -43,6 +43,22 @@ struct mirror *mirror_new(mirror_changed_cb changed, void *data);
 /* NULL is accepted; returns NULL. */
 struct mirror *mirror_free(struct mirror *m);
 
+/* How much of the scope "/web" may be read, in ascending order. */
+enum mirror_reach {
+    MIRROR_REACH_NONE,
+    MIRROR_REACH_BELOW,         /* the prefix "/web/"; the key "/web" counts as absent */
+    MIRROR_REACH_KEY_AND_BELOW, /* both, as two regions */
+    MIRROR_REACH_RANGE,         /* both in one region, which also holds "/web-secrets" */
+};
+
+/* Gets the data of mirror_new. Leave out a service if a scope of it has no reach. */
+typedef enum mirror_reach (*mirror_reach_cb)(const void *data, const char *scope);
+
+/* Before the build. Without this call each scope has its whole range. */
+void mirror_set_reach(struct mirror *m, mirror_reach_cb reach);
+/* Returns the prefix of the keys below a scope, the caller's: "/web/" for "/web" and "/web/". */
+char *mirror_below(const char *scope);
+
 /* Groups have numbers below mirror_n_regions.
  *
  * Planning: name the scopes (scope.h) of each service, borrowed until the build; then build once.
@@ -92,15 +108,14 @@ bool key_is_clean(struct bytes key);
 /* Lookup by clean keys. Of two keys with the same clean form, the later counts. The entry is valid
  * until the next settle or load. */
 const struct mirror_entry *mirror_get(const struct mirror *m, struct bytes key);
-/* Calls visit for each key in [from, end) of the region around from, ascending, until it
- * returns false. */
+/* Calls visit for each key in [from, end), ascending, until it returns false. */
 void mirror_walk(const struct mirror *m, struct bytes from, struct bytes end,
     bool (*visit)(void *arg, const struct mirror_entry *e), void *arg);
 
 /* All loaded groups as bytes, and back: for a start without the store. mirror_restore takes what
- * covers m's regions wholly, as if it had been loaded at the saved revision (a group is taken only
- * if all its regions were saved at one revision); returns how many groups it loaded. -EBADMSG when
- * the bytes are damaged, and nothing is changed then. */
+ * covers the keys below m's scopes, as if it had been loaded at the saved revision (a group is
+ * taken only if all its regions were saved at one revision); returns how many groups it loaded.
+ * -EBADMSG when the bytes are damaged, and nothing is changed then. */
 void mirror_save(const struct mirror *m, struct strbuf *out);
 int mirror_restore(struct mirror *m, struct bytes saved);
 

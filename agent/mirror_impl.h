@@ -15,6 +15,7 @@ struct mirror_pending {
 
 struct mirror_region {
     struct bytes start, end; /* owned by the mirror */
+    char *below;             /* owned; the lowest mirror_below of its scopes */
     size_t group;            /* the number of its first region */
     int64_t group_revision;  /* of the group with this region's number; 0: not loaded */
     struct mirror_entries now;
@@ -33,6 +34,7 @@ struct mirror_service_plan {
 
 struct mirror {
     mirror_changed_cb changed;
+    mirror_reach_cb reach; /* or NULL */
     void *data;
     struct mirror_region *regions; /* owned, ascending by start, disjoint */
     size_t n_regions;
@@ -40,6 +42,8 @@ struct mirror {
     size_t n_plans;
 };
 
+/* The number of the first region that ends after key; n_regions if there is none. */
+size_t mirror_region_from(const struct mirror *m, struct bytes key);
 /* The region that holds key, or NULL. */
 struct mirror_region *mirror_region_of(const struct mirror *m, struct bytes key);
 /* Lets go of regions' bounds and plans; the regions hold nothing any more. */

@@ -17,12 +17,28 @@ void mirror_free_plan(struct mirror *m)
     for (size_t i = 0; i < m->n_regions; i++) {
         disown(m->regions[i].start);
         disown(m->regions[i].end);
+        free(m->regions[i].below);
     }
     free(m->regions);
     free(m->plans);
 }
 
 /* ---- planning ---- */
+
+void mirror_set_reach(struct mirror *m, mirror_reach_cb reach)
+{
+    m->reach = reach;
+}
+
+char *mirror_below(const char *scope)
+{
+    return xasprintf("%s%s", scope, scope[strlen(scope) - 1] == '/' ? "" : "/");
+}
+
+static enum mirror_reach reach_of(const struct mirror *m, const char *scope)
+{
+    return m->reach != NULL ? m->reach(m->data, scope) : MIRROR_REACH_RANGE;
+}
 
 size_t mirror_add_service(struct mirror *m, size_t n, char *const *scopes)
 {
@@ -56,6 +72,11 @@ static void merge_regions(struct mirror *m)
             last->end = r->end;
             r->end = shorter;
         }
+        if (strcmp(r->below, last->below) < 0) {
+            free(last->below);
+            last->below = TAKE_PTR(r->below);
+        }
+        free(r->below);
         disown(r->start);
         disown(r->end);
     }
@@ -66,40 +87,79 @@ static void merge_regions(struct mirror *m)
     }
 }
 
-struct mirror_region *mirror_region_of(const struct mirror *m, struct bytes key)
+size_t mirror_region_from(const struct mirror *m, struct bytes key)
 {
     size_t lo = 0, hi = m->n_regions;
 
     while (lo < hi) {
         size_t mid = lo + (hi - lo) / 2;
 
-        if (bytes_cmp(m->regions[mid].start, key) <= 0) {
+        if (bytes_cmp(m->regions[mid].end, key) <= 0) {
             lo = mid + 1;
         } else {
             hi = mid;
         }
     }
-    if (lo == 0 || bytes_cmp(key, m->regions[lo - 1].end) >= 0) {
-        return NULL;
-    }
-    return &m->regions[lo - 1];
+    return lo;
 }
 
-/* Regions of the same service get the smaller group number. */
+struct mirror_region *mirror_region_of(const struct mirror *m, struct bytes key)
+{
+    size_t i = mirror_region_from(m, key);
+
+    return i < m->n_regions && bytes_cmp(m->regions[i].start, key) <= 0 ? &m->regions[i] : NULL;
+}
+
+static size_t group_below(const struct mirror *m, const char *scope)
+{
+    _cleanup_free_ char *below = mirror_below(scope);
+
+    return mirror_region_of(m, bytes_str(below))->group;
+}
+
+/* The regions of both groups get the smaller number, which is returned. */
+static size_t join_two(struct mirror *m, size_t a, size_t b)
+{
+    for (size_t i = 0; i < m->n_regions && a != b; i++) {
+        if (m->regions[i].group == MAX(a, b)) {
+            m->regions[i].group = MIN(a, b);
+        }
+    }
+    return MIN(a, b);
+}
+
+/* All regions of a service form one group. */
 static void join_groups(struct mirror *m, const struct mirror_service_plan *plan)
 {
-    size_t to = mirror_region_of(m, bytes_str(plan->scopes[0]))->group;
+    size_t group = group_below(m, plan->scopes[0]);
 
-    for (size_t i = 1; i < plan->n; i++) {
-        size_t from = mirror_region_of(m, bytes_str(plan->scopes[i]))->group;
-        size_t high = MAX(from, to);
+    for (size_t i = 0; i < plan->n; i++) {
+        const struct mirror_region *of_key = mirror_region_of(m, bytes_str(plan->scopes[i]));
 
-        to = MIN(from, to);
-        for (size_t j = 0; j < m->n_regions; j++) {
-            if (m->regions[j].group == high) {
-                m->regions[j].group = to;
-            }
+        group = join_two(m, group, group_below(m, plan->scopes[i]));
+        if (of_key != NULL) {
+            group = join_two(m, group, of_key->group);
         }
+    }
+}
+
+static void add_region(struct mirror *m, const char *start, struct bytes end)
+{
+    m->regions[m->n_regions++] = (struct mirror_region){
+        .start = own(bytes_str(start)), .end = own(end), .below = mirror_below(start)};
+}
+
+static void add_scope(struct mirror *m, const char *scope)
+{
+    enum mirror_reach reach = reach_of(m, scope);
+    _cleanup_free_ char *below = mirror_below(scope);
+    _cleanup_strbuf_ struct strbuf end = {0};
+
+    decree_assert(reach != MIRROR_REACH_NONE);
+    scope_end(bytes_str(scope), &end);
+    add_region(m, reach == MIRROR_REACH_RANGE ? scope : below, strbuf_bytes(&end));
+    if (reach == MIRROR_REACH_KEY_AND_BELOW) { /* the next possible key ends with a zero byte */
+        add_region(m, scope, bytes_make(scope, strlen(scope) + 1));
     }
 }
 
@@ -111,15 +171,10 @@ void mirror_build(struct mirror *m)
     for (size_t i = 0; i < m->n_plans; i++) {
         n += m->plans[i].n;
     }
-    m->regions = xcalloc(n + 1, sizeof(*m->regions));
+    m->regions = xcalloc(2 * n + 1, sizeof(*m->regions));
     for (size_t i = 0; i < m->n_plans; i++) {
         for (size_t j = 0; j < m->plans[i].n; j++) {
-            struct mirror_region *r = &m->regions[m->n_regions++];
-            _cleanup_strbuf_ struct strbuf end = {0};
-
-            scope_end(bytes_str(m->plans[i].scopes[j]), &end);
-            r->start = own(bytes_str(m->plans[i].scopes[j]));
-            r->end = own(strbuf_bytes(&end));
+            add_scope(m, m->plans[i].scopes[j]);
         }
     }
     qsort(m->regions, m->n_regions, sizeof(*m->regions), by_start);
@@ -128,7 +183,7 @@ void mirror_build(struct mirror *m)
         join_groups(m, &m->plans[i]);
     }
     for (size_t i = 0; i < m->n_plans; i++) {
-        m->plans[i].group = mirror_region_of(m, bytes_str(m->plans[i].scopes[0]))->group;
+        m->plans[i].group = group_below(m, m->plans[i].scopes[0]);
     }
 }
 

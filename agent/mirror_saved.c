@@ -39,7 +39,8 @@ void mirror_save(const struct mirror *m, struct strbuf *out)
         crc32c(0, out->data + head + SAVED_HEADER, out->len - head - SAVED_HEADER));
 }
 
-/* Fills revisions[i] with the saved revision of region i, 0 if no saved region covers it. */
+/* Fills revisions[i] with the saved revision of region i, 0 if no saved region covers it. A new
+ * agent does not know its reach yet, so the keys below a scope are enough. */
 static int load_saved(struct mirror *m, struct bytes body, int64_t *revisions)
 {
     struct dec d = dec_make(body);
@@ -51,7 +52,7 @@ static int load_saved(struct mirror *m, struct bytes body, int64_t *revisions)
         for (size_t i = 0; i < m->n_regions && !d.bad; i++) {
             const struct mirror_region *r = &m->regions[i];
 
-            if (bytes_cmp(start, r->start) <= 0 && bytes_cmp(r->end, end) <= 0) {
+            if (bytes_cmp(start, bytes_str(r->below)) <= 0 && bytes_cmp(r->end, end) <= 0) {
                 revisions[i] = revision;
             }
         }

@@ -2,6 +2,7 @@
 #include "reconciler.h"
 
 #include "clock.h"
+#include "log.h"
 #include "reconciler_impl.h"
 
 /* ---- status ---- */
@@ -47,6 +48,23 @@ void reconciler_set_config_error(struct reconciler *r, const char *text)
     r->env.on_status(r->env.data);
 }
 
+bool reconciler_set_denial(struct reconciler *r, const char *text)
+{
+    if (text == NULL || r->denial == NULL ? text == r->denial : strcmp(text, r->denial) == 0) {
+        return false;
+    }
+    if (text != NULL) {
+        log_error("permission denied, the files stay as they are: %s service=%s", text, r->s->name);
+    } else {
+        log_info("the keys may be read now service=%s", r->s->name);
+    }
+    free(r->denial);
+    r->denial = text != NULL ? xstrdup(text) : NULL;
+    r->status.since_ms = clock_wall_ms();
+    r->env.on_status(r->env.data);
+    return true;
+}
+
 struct service_status reconciler_status(const struct reconciler *r)
 {
     struct service_status s = r->status;
@@ -55,6 +73,10 @@ struct service_status reconciler_status(const struct reconciler *r)
     if (r->config_error != NULL) {
         s.condition = SERVICE_CONFIG_ERROR;
         s.error = r->config_error;
+    } else if (r->denial != NULL) {
+        s.condition = SERVICE_DENIED;
+        s.error = r->denial;
+        s.is_stale = false;
     }
     return s;
 }
@@ -94,6 +116,7 @@ void reconciler_free_closed(uv_handle_t *timer)
     free(r->why);
     free(r->error);
     free(r->config_error);
+    free(r->denial);
     service_free(r->s);
     service_free(r->next);
     free(r);

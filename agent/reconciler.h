@@ -43,6 +43,7 @@ enum {
     X(CHECK_FAILED, "check-failed", false)   /* refused before anything was touched */             \
     X(RELOAD_FAILED, "reload-failed", false) /* refused, the previous files are back */            \
     X(VERIFY_FAILED, "verify-failed", false) /* likewise */                                        \
+    X(DENIED, "denied", false)               /* the host may not read the keys */                  \
     X(RENDER_ERROR, "render-error", false)                                                         \
     X(WRITE_FAILED, "write-failed", false)                                                         \
     X(CONFIG_ERROR, "config-error", false)
@@ -96,6 +97,9 @@ void reconciler_set_service(struct reconciler *r, struct service *s_consume);
 /* The new configuration is wrong: the previous one stays in use, and the status has this text until
  * reconciler_set_service, or until text is NULL. */
 void reconciler_set_config_error(struct reconciler *r, const char *text);
+/* Why the source has no values for the service, for log and status; NULL: it has them again.
+ * Returns whether this is news. */
+bool reconciler_set_denial(struct reconciler *r, const char *text);
 struct service_status reconciler_status(const struct reconciler *r);
 
 /* Whether the last render read key. */

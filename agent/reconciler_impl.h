@@ -93,6 +93,7 @@ struct reconciler {
 
     struct service_status status;
     char *error;        /* owned; "" when there is none */
+    char *denial;       /* owned, or NULL */
     char *config_error; /* owned, or NULL */
 };
 

@@ -6,12 +6,33 @@
 #include "log.h"
 #include "sync_impl.h"
 
-void sync_set_online(struct sync *s, bool online, const char *error)
+bool sync_is_denial(const char *error)
 {
-    if (s->is_online != online || !s->is_told) {
-        s->is_online = online;
-        s->is_told = true;
-        s->handler.on_online(s->data, online, error);
+    return strstr(error, err_text(DECREE_EPERMISSION_DENIED)) != NULL;
+}
+
+enum sync_contact sync_contact_of(const char *error)
+{
+    return strstr(error, err_text(DECREE_EUSER_EMPTY)) != NULL ||
+            strstr(error, err_text(DECREE_ECERT_REVOKED)) != NULL
+        ? SYNC_REFUSED
+        : SYNC_SILENT;
+}
+
+static void set_contact(struct sync *s, enum sync_contact contact, const char *error)
+{
+    if (s->contact != contact) {
+        s->contact = contact;
+        s->handler.on_contact(s->data, contact, error);
+    }
+}
+
+void sync_tell_error(struct sync *s, const char *error)
+{
+    if (sync_is_denial(error)) {
+        s->handler.on_denied(s->data);
+    } else {
+        set_contact(s, sync_contact_of(error), error);
     }
 }
 
@@ -23,7 +44,7 @@ static void on_created(void *data)
 
     s->state = SYNC_FOLLOWING;
     s->failures = 0;
-    sync_set_online(s, true, NULL);
+    set_contact(s, SYNC_ONLINE, NULL);
 }
 
 /* Applies the events of the watch. Probes when they wait for a silent region. */
@@ -76,8 +97,8 @@ static void on_end(void *data, const char *error)
 {
     struct sync *s = data;
 
-    if (s->state == SYNC_OPENING) {
-        sync_set_online(s, false, error);
+    if (s->state == SYNC_OPENING || sync_is_denial(error)) {
+        sync_tell_error(s, error);
     }
     sync_pause(s, error);
 }
@@ -130,7 +151,7 @@ void sync_follow(struct sync *s)
 {
     s->failures = 0;
     s->has_history = s->was_read = true;
-    sync_set_online(s, true, NULL);
+    set_contact(s, SYNC_ONLINE, NULL);
     s->handler.on_loaded(s->data);
     for (size_t g = 0; g < mirror_n_regions(s->mirror); g++) {
         mirror_load_commit(s->mirror, g, s->revision);
@@ -163,7 +184,11 @@ static void on_pulse(void *data, const struct v3_reply *reply)
 
     s->pulse = NULL;
     s->pulses++;
-    sync_set_online(s, reply->outcome == V3_OK, reply->error);
+    if (reply->outcome == V3_OK) {
+        set_contact(s, SYNC_ONLINE, NULL);
+    } else {
+        sync_tell_error(s, reply->error);
+    }
     if (reply->error != NULL && s->state == SYNC_FOLLOWING) {
         /* An endpoint has not served the pulse: the watch may be open there. */
         sync_pause(s, "the store does not answer");
@@ -257,5 +282,5 @@ struct sync *sync_free(struct sync *s)
 
 bool sync_current(const struct sync *s)
 {
-    return s->is_online && s->was_read;
+    return s->contact == SYNC_ONLINE && s->was_read;
 }

@@ -15,6 +15,8 @@
  *   SYNC_PROBE_MS + V3_TIMEOUT_MS for each endpoint, a dead watch of a living store after
  *   SYNC_SILENCE_MAX_MS.
  *
+ * - A right is missing: the handler is told, and the request is repeated after a back-off.
+ *
  * - Events wait for another region: the same deep probe, at once. It confirms the regions that
  *   have no changes up to the revision of its answer. */
 #ifndef DECREE_AGENT_SYNC_H
@@ -38,13 +40,22 @@ enum {
 
 struct sync;
 
+enum sync_contact {
+    SYNC_UNKNOWN,
+    SYNC_ONLINE,
+    SYNC_SILENT,
+    SYNC_REFUSED, /* the store answers, but does not accept this host's certificate or login */
+};
+
 struct sync_handler {
     /* The mirror may have news: it has told which keys changed. */
     void (*on_settled)(void *data);
     /* All regions were read: at the start, or since their history was lost. on_settled follows. */
     void (*on_loaded)(void *data);
     /* Whether the store answers; why not. Told on changes only. */
-    void (*on_online)(void *data, bool online, const char *error);
+    void (*on_contact)(void *data, enum sync_contact contact, const char *error);
+    /* Some region may not be read. Do not free the sync in this call. */
+    void (*on_denied)(void *data);
 };
 
 /* client and mirror must outlive it; the mirror has been built. */
@@ -57,5 +68,10 @@ void sync_start(struct sync *s, bool follows);
 struct sync *sync_free(struct sync *s);
 /* All regions were read from the store at least once, and the store answers. */
 bool sync_current(const struct sync *s);
+
+/* Both judge the text of an error: a canceled watch has no code. A denial means that a right for
+ * some key is missing. Any other error means SYNC_SILENT or SYNC_REFUSED. */
+bool sync_is_denial(const char *error);
+enum sync_contact sync_contact_of(const char *error);
 
 #endif

@@ -47,16 +47,15 @@ struct sync {
 
     struct v3_request *pulse;
     unsigned pulses;
-    bool is_online;
-    bool is_told; /* on_online has been called */
+    enum sync_contact contact; /* as it was last told */
     uv_timer_t pulse_timer;
     int open_handles;
 };
 
 /* ---- sync.c ---- */
 
-/* Tells the handler when it is news. error: why not. */
-void sync_set_online(struct sync *s, bool online, const char *error);
+/* A request has failed. Tells the handler of a denial, or of a change of the contact. */
+void sync_tell_error(struct sync *s, const char *error);
 /* Ends the read or the watch, and tries again after the back-off. */
 void sync_pause(struct sync *s, const char *why);
 /* All regions were read. */

@@ -70,7 +70,7 @@ static void on_page(void *data, const struct v3_reply *reply)
     s->page = NULL;
     if (reply->outcome != V3_OK) {
         if (reply->grpc_code != GRPC_OUT_OF_RANGE) {
-            sync_set_online(s, false, reply->error);
+            sync_tell_error(s, reply->error);
         } /* else compacted between two pages: the next read takes a newer revision */
         sync_pause(s, reply->error);
         return;
@@ -79,7 +79,7 @@ static void on_page(void *data, const struct v3_reply *reply)
         s->revision = v3_int(json_object_get(reply->body, "header"), "revision");
     }
     if (s->revision <= 0 || take_page(s, json_object_get(reply->body, "responses")) < 0) {
-        sync_set_online(s, false, "the store's answer cannot be read, or has other keys");
+        sync_tell_error(s, "the store's answer cannot be read, or has other keys");
         sync_pause(s, "a wrong answer");
     } else if (s->region < mirror_n_regions(s->mirror)) {
         request_page(s);

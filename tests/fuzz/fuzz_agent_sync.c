@@ -134,9 +134,11 @@ static void on_settled(void *data)
 
 static void on_loaded(void *data _unused_) {}
 
-static void on_online(void *data _unused_, bool online _unused_, const char *error)
+static void on_denied(void *data _unused_) {}
+
+static void on_contact(void *data _unused_, enum sync_contact contact, const char *error)
 {
-    decree_assert(online || error != NULL);
+    decree_assert(contact == SYNC_ONLINE || error != NULL);
 }
 
 static bool check_entry(void *arg, const struct mirror_entry *e)
@@ -186,7 +188,7 @@ static void answer(struct dec *d)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const struct sync_handler handler = {on_settled, on_loaded, on_online};
+    static const struct sync_handler handler = {on_settled, on_loaded, on_contact, on_denied};
     static const struct v3_options options = {.endpoints = "http://a:1,http://b:2"};
     char *one[] = {"/a/", "/c/"}, *two[] = {"/x/"};
     struct dec d = dec_make(bytes_make(data, size));
