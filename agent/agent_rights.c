@@ -6,15 +6,13 @@
  *              │ no                             │ yes                    │ yes       │ no
  *             NONE                            RANGE                KEY_AND_BELOW   BELOW
  *
- * The store announces no grants, so the survey is repeated for scopes with missing keys. */
+ * The store announces no grants, so the survey is repeated for denied scopes. BELOW is the usual
+ * state of a whole fleet, and is not asked again: each denial is a line in the audit log. */
 #include "agent_impl.h"
 #include "log.h"
 #include "scope.h"
 
-enum {
-    SURVEY_DENIED_MS = 2000,     /* an operator waits for the effect of a grant */
-    SURVEY_BELOW_MS = 60 * 1000, /* the usual state of a whole fleet: it must cost little */
-};
+enum { SURVEY_DENIED_MS = 2000 /* an operator waits for the effect of a grant */ };
 
 struct right {
     char *scope; /* owned */
@@ -149,9 +147,8 @@ static void finish(struct agent_rights *r)
     for (size_t i = 0; i < r->known.n; i++) {
         least = MIN(least, r->known.at[i].reach);
     }
-    if (least <= MIRROR_REACH_BELOW && !r->agent->o->once) {
-        (void)uv_timer_start(&r->timer, on_timer,
-            least == MIRROR_REACH_NONE ? SURVEY_DENIED_MS : SURVEY_BELOW_MS, 0);
+    if (least == MIRROR_REACH_NONE && !r->agent->o->once) {
+        (void)uv_timer_start(&r->timer, on_timer, SURVEY_DENIED_MS, 0);
     }
     if (agent_plan_again(r->agent)) {
         agent_wake_all(r->agent, reconciler_wake);
@@ -166,7 +163,7 @@ static void survey_from(struct agent_rights *r, size_t index)
     for (r->index = index; r->index < r->found.n; r->index++) {
         struct right *right = &r->found.at[r->index];
 
-        if (r->doubts_all || right->reach <= MIRROR_REACH_BELOW) {
+        if (r->doubts_all || right->reach == MIRROR_REACH_NONE) {
             right->reach = MIRROR_REACH_NONE;
             ask(r, MIRROR_REACH_BELOW);
             return;

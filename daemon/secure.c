@@ -305,12 +305,20 @@ static bool is_registered(const struct secure *s)
     return auth_record(a, AUTH_KEYS, join_member_name(replica_id(s->store)).text).len != 0;
 }
 
+/* A new member is ready when it has its vote: an operator may stop another member then. */
+static bool awaits_vote(const struct secure *s)
+{
+    const struct store_member *self = members_find(replica_members(s->store), replica_id(s->store));
+
+    return s->initial_cluster != NULL && self != NULL && self->joining;
+}
+
 static void await_start(struct secure *s)
 {
     _cleanup_free_ char *joining = xasprintf("%s/" CREDENTIALS_CLUSTER, s->dir);
     void (*ready)(void *data) = s->ready;
 
-    if (s->has_files && is_registered(s) && s->invitation.endpoints == NULL) {
+    if (s->has_files && is_registered(s) && !awaits_vote(s) && s->invitation.endpoints == NULL) {
         (void)unlink(joining);
         free(TAKE_PTR(s->initial_cluster));
         s->ready = NULL;

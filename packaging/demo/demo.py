@@ -258,7 +258,6 @@ class Demo:
         for host in self.hosts[1:]:
             self.say(f"  {host.name:6} $ decreed --join {token[:24]}…")
             host.first_start("--join", token)
-        until(20, "three members vote", lambda: "n=3 learners=0" in read_text(founder.log_path))
         self.say(f"three members with their own CA, TLS and authentication "
                  f"({time.monotonic() - started:.1f} s)")
         for host in self.hosts:

@@ -125,8 +125,7 @@ class Lab(Cluster):
         for m in rest:
             m.start("--join", token)
         for m in rest:
-            until(LIMIT_S, f"{m.name} votes", lambda m=m: "ready name=" in m.log() and
-                  f"n={len(self.members)} learners=0" in m.log())
+            until(LIMIT_S, f"{m.name} votes", lambda m=m: "ready name=" in m.log())
         return self.members
 
     def newcomer(self, name):
