@@ -23,6 +23,8 @@ struct mvcc {
     struct list readers; /* struct mvcc_reader: versions in use by them are not freed */
     struct lease_table leases;
     struct watch_hub hub;
+    void (*changed)(void *data, const struct mvcc_change *c); /* mvcc_observe */
+    void *changed_data;
     bool delivering; /* inside mvcc_watch_deliver: callbacks may not write */
     bool working;    /* a mvcc_work is under way: the keyspace is between two states */
 };

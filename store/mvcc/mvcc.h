@@ -33,6 +33,17 @@ struct mvcc_counts {
 };
 struct mvcc_counts mvcc_counts(const struct mvcc *m);
 
+/* A change of a key, at the moment of the write. */
+struct mvcc_change {
+    int64_t revision;
+    bool existed, exists; /* the key, before and after */
+    struct bytes key, old_value, value;
+};
+/* Reports each later change to `changed`, which must not use the keyspace. NULL ends the reports.
+ */
+void mvcc_observe(
+    struct mvcc *m, void (*changed)(void *data, const struct mvcc_change *c), void *data);
+
 /* ---- small reads and writes ----
  * Requests must have passed their *_request_check. Arrays of a reply come from `arena`; keys and
  * values in it point into the keyspace and stay valid until the next mvcc_compact_step.
@@ -104,8 +115,8 @@ int mvcc_compact(struct mvcc *m, int64_t revision);
 bool mvcc_compact_step(struct mvcc *m, size_t records);
 /* The revision up to which memory has been freed. */
 int64_t mvcc_compact_done(const struct mvcc *m);
-/* The revision at which a compaction gives up about `bytes` of history, and at least one revision; 0
- * if the current revision is compacted. Takes all changes as equally large. */
+/* The revision at which a compaction gives up about `bytes` of history, and at least one revision;
+ * 0 if the current revision is compacted. Takes all changes as equally large. */
 int64_t mvcc_compact_goal(const struct mvcc *m, uint64_t bytes);
 
 /* ---- leases ----
@@ -130,8 +141,8 @@ int mvcc_lease_info(const struct mvcc *m, int64_t id, uint64_t now_ms, bool keys
  * the shortest TTL. 0 or DECREE_ETOO_LARGE. */
 int mvcc_lease_list(const struct mvcc *m, struct arena *arena, struct lease_list_reply *ret);
 uint64_t mvcc_lease_count(const struct mvcc *m);
-/* Calls visit for each key of the lease, in no order, until visit returns false. An unknown lease has
- * no keys. */
+/* Calls visit for each key of the lease, in no order, until visit returns false. An unknown lease
+ * has no keys. */
 void mvcc_lease_each_key(
     const struct mvcc *m, int64_t id, bool (*visit)(void *arg, struct bytes key), void *arg);
 

@@ -31,6 +31,13 @@ int write_check_ignored(const struct mvcc *m, const struct put_request *r)
     return !needs_key || find_live(m, r->key) != NULL ? 0 : DECREE_EKEY_NOT_FOUND;
 }
 
+void mvcc_observe(
+    struct mvcc *m, void (*changed)(void *data, const struct mvcc_change *c), void *data)
+{
+    m->changed = changed;
+    m->changed_data = data;
+}
+
 /* Makes v the newest version of its key, as the next change of this write. */
 static void apply(struct write *w, struct version *v)
 {
@@ -58,6 +65,15 @@ static void apply(struct write *w, struct version *v)
     }
     m->bytes += version_cost(v);
     history_push(&m->history, v);
+    if (m->changed != NULL) {
+        m->changed(m->changed_data,
+            &(struct mvcc_change){.revision = v->mod,
+                .existed = was_live,
+                .exists = !version_is_tombstone(v),
+                .key = version_key(v),
+                .old_value = was_live ? version_value(old) : (struct bytes){0},
+                .value = version_value(v)});
+    }
 }
 
 void write_put(struct write *w, const struct put_request *r, struct put_reply *ret)

@@ -166,6 +166,7 @@ static bool call_of_entry(const struct entry *e, struct store_call *ret)
     case ENTRY_LEASE_EXPIRE:
     case ENTRY_PUBLISH:
     case ENTRY_BY_USER:
+    case ENTRY_STAMPED:
     case ENTRY_TYPE_END:
         break;
     }

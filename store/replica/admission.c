@@ -68,9 +68,11 @@ static int64_t pick_lease_id(const struct store *s)
 static void entry_of_call(struct store *s, struct store_call *c, struct entry *ret)
 {
     decree_assert(c->id_ != 0);
-    *ret = (struct entry){.id = {.origin = s->id, .sequence = c->id_}};
+    *ret = (struct entry){.id = {.origin = s->id, .sequence = c->id_}, .time_ms = replica_stamp(s)};
     if (auth_is_enabled(s->auth)) {
         ret->by = c->by;
+    } else if (c->by.user != NULL) {
+        ret->author = bytes_str(c->by.user);
     }
     switch (c->kind) {
     case STORE_PUT:

@@ -100,6 +100,7 @@ bool alarm_rules_stop(const struct store *s, enum entry_type type)
     case ENTRY_ALARM:
     case ENTRY_AUTH: /* an operator must be able to shut somebody out */
     case ENTRY_BY_USER:
+    case ENTRY_STAMPED:
     case ENTRY_TYPE_END:
         break;
     }

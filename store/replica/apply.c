@@ -58,6 +58,15 @@ static void reply_to(struct store *s, const struct entry *e, int status, struct 
     call_answer(s, c, status, status < 0 ? NULL : reply);
 }
 
+/* ---- the observer ---- */
+
+static void on_change(void *data, const struct mvcc_change *c)
+{
+    struct store *s = data;
+
+    s->env->observer->key(s->env->data, s->applied + 1, &s->apply->entry, c);
+}
+
 /* ---- entries ---- */
 
 static int apply_lease_grant(struct store *s, const struct entry *e, struct store_reply *reply)
@@ -222,8 +231,13 @@ static int apply_decoded(
     case ENTRY_ALARM:
         return alarm_rules_apply(s, e, &reply->alarms);
     case ENTRY_AUTH:
-        return access_apply(s, e);
+        err = access_apply(s, e);
+        if (err == 0 && s->env->observer != NULL) {
+            s->env->observer->auth(s->env->data, s->applied + 1, e);
+        }
+        return err;
     case ENTRY_BY_USER:
+    case ENTRY_STAMPED:
     case ENTRY_TYPE_END:
         break;
     }
@@ -322,6 +336,9 @@ static void apply_conf(struct store *s, const struct raft_entry *re)
     s->members_moved = true;
     log_info("the list of members has changed n=%zu learners=%zu removed=%zu index=%" PRIu64,
         s->members.n, learners(&s->members), s->members.n_removed, re->id.index);
+    if (s->env->observer != NULL) {
+        s->env->observer->members(s->env->data, re->id.index, &s->members);
+    }
     membership_applied(s, re->id);
     alarm_rules_members_changed(s);
 }
@@ -351,6 +368,9 @@ static bool apply_entry(struct store *s, const struct raft_entry *re)
     } else if (!apply_normal(s, re)) {
         return false;
     }
+    if (s->env->observer != NULL) {
+        s->env->observer->applied(s->env->data, s->applied);
+    }
     consistency_check_applied(s);
     return true;
 }
@@ -377,6 +397,7 @@ void apply_committed(struct store *s)
     if (s->commit <= s->applied || (s->closed && x->work == NULL)) {
         return;
     }
+    mvcc_observe(s->mvcc, s->env->observer != NULL ? on_change : NULL, s); /* it may be new */
     entries = raft_entries(s->raft, first, to);
     x->steps = replica_work_steps();
     if (x->work == NULL) {

@@ -171,9 +171,16 @@ static void out_auth(struct out *o, const struct auth_change *c)
 
 static void out_entry(struct out *o, const struct entry *e)
 {
-    out_u8(o, (uint8_t)(e->by.user != NULL ? ENTRY_BY_USER : e->type));
+    enum entry_type inner = e->by.user != NULL ? ENTRY_BY_USER : e->type;
+
+    out_u8(o, (uint8_t)(e->time_ms != 0 ? ENTRY_STAMPED : inner));
     out_u64(o, e->id.origin);
     out_u64(o, e->id.sequence);
+    if (e->time_ms != 0) {
+        out_varint(o, e->time_ms);
+        out_bytes(o, e->author);
+        out_u8(o, (uint8_t)inner);
+    }
     if (e->by.user != NULL) {
         out_text(o, e->by.user);
         out_varint(o, e->by.auth_revision);
@@ -223,6 +230,7 @@ static void out_entry(struct out *o, const struct entry *e)
         out_auth(o, &e->auth);
         break;
     case ENTRY_BY_USER:
+    case ENTRY_STAMPED:
     case ENTRY_TYPE_END:
         decree_assert(e->type < ENTRY_BY_USER);
     }
@@ -493,6 +501,7 @@ static void in_body(struct in *in, struct entry *e)
         in_auth(in, &e->auth);
         break;
     case ENTRY_BY_USER:
+    case ENTRY_STAMPED:
     case ENTRY_TYPE_END:
         in->d.bad = true;
         break;
@@ -515,6 +524,11 @@ int entry_decode(struct bytes b, struct arena *arena, struct entry *ret)
     ret->type = (enum entry_type)type;
     ret->id.origin = dec_u64(&in.d);
     ret->id.sequence = dec_u64(&in.d);
+    if (ret->type == ENTRY_STAMPED) {
+        ret->time_ms = dec_varint(&in.d);
+        ret->author = dec_bytes(&in.d);
+        ret->type = (enum entry_type)in_below(&in, ENTRY_TYPE_END);
+    }
     if (ret->type == ENTRY_BY_USER) {
         ret->by.user = in_text(&in);
         ret->by.auth_revision = dec_varint(&in.d);

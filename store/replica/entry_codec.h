@@ -28,6 +28,8 @@ enum entry_type {
     /* Text user | varint auth_revision | u8 type | body of this type. Only entries of clients have
      * this form, while authentication is on. struct entry has the inner type. */
     ENTRY_BY_USER = 11,
+    /* Varint time_ms | bytes author | u8 type | body of this type, which may be ENTRY_BY_USER. */
+    ENTRY_STAMPED = 12,
     ENTRY_TYPE_END,
 };
 
@@ -40,6 +42,9 @@ struct entry {
     enum entry_type type;
     struct entry_id id;
     struct requester by; /* user and auth_revision; NULL: authentication was off, or a member */
+    /* For the journal alone. They never decide the effect of an entry. */
+    uint64_t time_ms;    /* since 1970, on the proposing member; 0: unknown, and no author */
+    struct bytes author; /* the name of the client's connection, while authentication is off */
     union {
         struct put_request put;
         struct delete_request del;

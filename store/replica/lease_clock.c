@@ -129,6 +129,7 @@ static struct buf *encode_expire(struct store *s, int64_t id, uint64_t term)
 {
     struct entry e = {.type = ENTRY_LEASE_EXPIRE,
         .id = {.origin = s->id, .sequence = calls_next_id(s)},
+        .time_ms = replica_stamp(s),
         .lease_expire = {.id = id, .term = term}};
     struct buf *b = NULL;
     int err = entry_encode(&e, &b);

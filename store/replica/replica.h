@@ -19,6 +19,8 @@
 #include "retention.h"
 #include "store.h"
 
+struct entry;
+struct mvcc_change;
 struct wal_disk;
 
 /* The new address of a member. Valid during the tick or the turn. */
@@ -26,6 +28,19 @@ struct replica_place {
     const char *host;
     uint16_t port;
     const char *urls; /* untrusted: the URLs that the member wants in the list, comma-separated */
+};
+
+/* Sees the effects of entries, for the journal, and must not change the replica. After a start it
+ * sees all entries behind the snapshot again. It never sees the entries inside a snapshot. */
+struct replica_observer {
+    /* Milliseconds since 1970. New entries carry this time to all members. */
+    uint64_t (*wall_ms)(void *data);
+    /* The entry at this index changes a key, or has changed users and rights, or the members. */
+    void (*key)(void *data, uint64_t index, const struct entry *e, const struct mvcc_change *c);
+    void (*auth)(void *data, uint64_t index, const struct entry *e);
+    void (*members)(void *data, uint64_t index, const struct members *now);
+    /* Ends each entry, with or without an effect. */
+    void (*applied)(void *data, uint64_t index);
 };
 
 /* The replica's environment. Each function gets `data`. */
@@ -64,6 +79,7 @@ struct replica_env {
     void (*members_changed)(void *data);
     /* Much memory was freed. Later is a good time to return it to the system. */
     void (*memory_freed)(void *data);
+    const struct replica_observer *observer; /* NULL: none, and entries carry no time */
 };
 
 struct replica_options {

@@ -149,6 +149,12 @@ static inline uint64_t replica_now(const struct store *s)
     return s->env->now_ms(s->env->data);
 }
 
+/* The time for a new entry. */
+static inline uint64_t replica_stamp(const struct store *s)
+{
+    return s->env->observer != NULL ? s->env->observer->wall_ms(s->env->data) : 0;
+}
+
 static inline uint64_t replica_random(const struct store *s)
 {
     return s->env->random(s->env->data);

@@ -239,7 +239,27 @@ TEST(entry, an_unknown_type_has_a_result_of_its_own)
     }
 }
 
-TEST_MAIN(UNIT(entry, each_flag_of_a_put_is_its_own),
+TEST(entry, time_and_author_travel_with_and_without_a_user)
+{
+    for (int has_user = 0; has_user < 2; has_user++) {
+        struct entry d,
+            e = {.type = ENTRY_COMPACT,
+                .by.user = has_user ? "u" : NULL,
+                .time_ms = 1700000000000,
+                .author = BYTES_LITERAL("web1"),
+                .compact = {5, true}};
+        _cleanup_buf_ struct buf *b = encode(&e);
+        _cleanup_arena_ struct arena arena = {0};
+
+        assert_int_equal(entry_decode(buf_bytes(b), &arena, &d), 0);
+        assert_true(d.type == ENTRY_COMPACT && d.compact.revision == 5);
+        assert_true(d.time_ms == e.time_ms && bytes_eq(d.author, e.author));
+        assert_int_equal(d.by.user != NULL, has_user); /* an author has no rights */
+    }
+}
+
+TEST_MAIN(UNIT(entry, time_and_author_travel_with_and_without_a_user),
+    UNIT(entry, each_flag_of_a_put_is_its_own),
     UNIT(entry, a_txn_keeps_every_kind_of_operation_and_each_flag),
     UNIT(entry, an_operation_without_a_request_is_refused),
     UNIT(entry, a_change_of_rights_keeps_all_fields),
