@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "codec.h"
+#include "thread.h"
 #include "wal_internal.h"
 
 enum { WRITE_CHUNK = 1 << 20, SYNC_EVERY = 8 << 20 };
@@ -246,7 +247,7 @@ int snap_writer_open(struct wal *w, struct wal_snapshot_id id, struct bytes head
     strbuf_append_bytes(&s->out, header);
     w->snap = s;
     if (w->wake != NULL) {
-        wal_thread_run(&s->thread, snap_main, s);
+        thread_start(&s->thread, snap_main, s);
     }
     *ret = s;
     return 0;

@@ -26,7 +26,6 @@ enum {
     WAL_RETRY_MS = 1000,           /* time between two attempts to reserve room on a full disk */
     WAL_SPARES_MAX = 2,            /* enough for the next two segments */
     WAL_DAMAGED_FILES_MAX = 4,     /* kept in each directory after repairs */
-    WAL_THREAD_STACK_BYTES = 256 * 1024,
 };
 #define WAL_DAMAGED_SUFFIX ".damaged"
 
@@ -138,7 +137,6 @@ void wal_threads_stop(struct wal *w);
 int wal_await_next(struct wal *w);
 /* Without threads: writes the queue. */
 void wal_write_queued(struct wal *w);
-void wal_thread_run(pthread_t *ret, void *(*run)(void *), void *data);
 
 /* snap_writer.c */
 /* Does steps, callbacks and joins that are due. In the loop's thread, lock not held. */

@@ -6,31 +6,12 @@
  * arrive while the disk works go into the next write. If the disk becomes full in the middle,
  * finished batches complete, and the writer tries again with the others. */
 #include <errno.h>
-#include <signal.h>
 #include <string.h>
 #include <time.h>
 
 #include "buggify.h"
+#include "thread.h"
 #include "wal_internal.h"
-
-/* Blocks all signals, which are the loop's. This includes SIGXFSZ: writes then fail with EFBIG. */
-void wal_thread_run(pthread_t *ret, void *(*run)(void *), void *data)
-{
-    pthread_attr_t attr;
-    sigset_t all, before;
-    int rc;
-
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    (void)pthread_attr_init(&attr);
-    (void)pthread_attr_setstacksize(&attr, WAL_THREAD_STACK_BYTES);
-    rc = pthread_create(ret, &attr, run, data);
-    (void)pthread_attr_destroy(&attr);
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (rc != 0) {
-        decree_fatal("cannot start a thread of the log: %s", strerror(rc));
-    }
-}
 
 static void wait_ms(struct wal *w, unsigned ms)
 {
@@ -174,8 +155,8 @@ void wal_threads_start(struct wal *w)
     wal_keep_ask(w);
     (void)pthread_mutex_unlock(&w->lock);
     if (w->wake != NULL) {
-        wal_thread_run(&w->writer, writer_main, w);
-        wal_thread_run(&w->keeper, keeper_main, w);
+        thread_start(&w->writer, writer_main, w);
+        thread_start(&w->keeper, keeper_main, w);
     }
 }
 
