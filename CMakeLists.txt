@@ -118,7 +118,7 @@ function(decree_fuzzer name)
 endfunction()
 
 foreach(folder base store/raft store/mvcc store/auth store/wal store/peer store store/replica store/node store/api
-        templates hooks client agent cli daemon tests)
+        store/journal templates hooks client agent cli daemon tests)
     if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)
         add_subdirectory(${folder})
     endif()

@@ -43,6 +43,9 @@ enum exit_code {
     X(IGNORE_VALUE, "ignore-value", 0, NULL, "keep the value, change the lease only")              \
     X(IGNORE_LEASE, "ignore-lease", 0, NULL, "keep the lease, change the value only")              \
     X(LIMIT, "limit", 0, "N", "at most N keys")                                                    \
+    X(RECORDS, "limit", 0, "N", "at most N records, 0 for all [50]")                               \
+    X(AUDIT, "audit", 0, NULL,                                                                     \
+        "instead of keys: changes of users, roles and members, and refusals")                      \
     X(REV, "rev", 0, "REVISION", "the keys as they were at this revision")                         \
     X(SORT_BY, "sort-by", 0, "WHAT", "key, version, create, modify or value")                      \
     X(ORDER, "order", 0, "ORDER", "ascend or descend")                                             \

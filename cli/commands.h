@@ -7,7 +7,7 @@
 #include "command_line.h"
 #include "rpc.h"
 
-extern const struct command cmd_put, cmd_get, cmd_del, cmd_watch, cmd_txn;
+extern const struct command cmd_put, cmd_get, cmd_del, cmd_watch, cmd_txn, cmd_log;
 extern const struct command cmd_lease_grant, cmd_lease_revoke, cmd_lease_keep_alive,
     cmd_lease_timetolive, cmd_lease_list;
 extern const struct command cmd_member_list, cmd_status;

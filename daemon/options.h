@@ -129,6 +129,8 @@ enum option_program {
     X(AUTO_COMPACTION_RETENTION, "auto-compaction-retention", FOR_STORE, STRING, "",               \
         "HOURS|30m|N", 0, 0,                                                                       \
         "history to keep, at most 1/16 of the free quota; 0 for no other limit [1 hour]")          \
+    X(JOURNAL_BYTES, "journal-bytes", FOR_STORE, BYTES, "64M", "BYTES", 0, 1 << 30,                \
+        "disk space for the journal of decree log, raised to 1M; 0 for no journal")                \
     X(WATCH_PROGRESS_NOTIFY_INTERVAL, "watch-progress-notify-interval", FOR_STORE, DURATION,       \
         "10m", "10m", 100, 86400000, "time between two progress messages of a quiet watch")        \
     X(AUTH_TOKEN_TTL, "auth-token-ttl", FOR_STORE, NUMBER, "86400", "SECONDS", 1, 315360000,       \

@@ -60,6 +60,7 @@ decree_integration_test(auth)
 decree_integration_test(snapshot_restore)
 decree_integration_test(watch_memory)
 decree_integration_test(history_bounded)
+decree_integration_test(journal)
 decree_integration_test(log_cut)
 
 # Short runs of the programs in tests/chaos. They are skipped without root, network namespaces or loop

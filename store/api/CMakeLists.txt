@@ -4,7 +4,7 @@ find_library(HTTP_PARSER http_parser REQUIRED)
 
 set(proto_dir ${CMAKE_CURRENT_BINARY_DIR}/proto)
 set(proto_sources)
-foreach(name auth kv rpc health trust)
+foreach(name auth kv rpc health trust journal)
     add_custom_command(
         OUTPUT ${proto_dir}/${name}.pb-c.c ${proto_dir}/${name}.pb-c.h
         COMMAND ${CMAKE_COMMAND} -E make_directory ${proto_dir}
@@ -28,7 +28,8 @@ decree_library(api
     SOURCES api.c authority.c budget.c conn.c conn_tls.c deadline.c exchange.c fleet_metrics.c h1.c h1_body.c h2.c
             listener.c login.c metrics.c pages.c password.c reply_parts.c route.c rpc.c rpc_call.c
             rpc_reply.c segq.c snapshot_stream.c trust_calls.c watch_stream.c websocket.c
-    LIBS decree_api_codec PkgConfig::UV
+            audit.c journal_call.c
+    LIBS decree_api_codec decree_journal PkgConfig::UV
     PRIVATE_LIBS decree_tls PkgConfig::CRYPT PkgConfig::CRYPTO PkgConfig::JANSSON PkgConfig::NGHTTP2
         ${HTTP_PARSER})
 

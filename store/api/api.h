@@ -10,6 +10,7 @@
 #include "store.h"
 
 struct api;
+struct journal;
 struct tls_context;
 
 struct api_options {
@@ -20,6 +21,7 @@ struct api_options {
         progress_interval_ms; /* between progress messages of watches; 0: 10 minutes, as in etcd */
     uint64_t token_ttl_s;     /* how long a login is valid without use; 0: a day */
     unsigned bcrypt_cost;     /* of new passwords; 0: 10 */
+    struct journal *journal;  /* NULL: off. Borrowed */
     /* Host names which browsers may use in addition to IP addresses and localhost. "*" allows all
      * names. Borrowed until api_stop's callback. */
     const char *const *host_whitelist;

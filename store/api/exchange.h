@@ -22,6 +22,7 @@
 struct api;
 struct conn;
 struct exchange;
+struct journal_query;
 struct password_job;
 struct watch_stream;
 struct snapshot_stream;
@@ -90,6 +91,7 @@ struct rpc {
     size_t scanned;                   /* bytes of `in` which scan has seen */
     struct watch_stream *watch;       /* owned; METHOD_WATCH */
     struct snapshot_stream *snapshot; /* owned; METHOD_SNAPSHOT */
+    struct journal_query *query;      /* owned; METHOD_JOURNAL and METHOD_AUDIT */
     struct arena message;             /* streams: memory of the current message */
     bool large;                       /* the reply comes in `parts` */
     struct reply_parts parts;

@@ -84,7 +84,7 @@ int login_identify(struct exchange *ex, struct requester *ret)
 {
     int err = 0;
 
-    *ret = (struct requester){0};
+    *ret = (struct requester){.user = ex->conn->user}; /* the journal always wants a name */
     if (!auth_is_enabled(auth_of(ex))) {
         return 0;
     }

@@ -2,6 +2,7 @@
 #include "method.h"
 
 #include "health.pb-c.h"
+#include "journal.pb-c.h"
 #include "rpc.pb-c.h"
 #include "trust.pb-c.h"
 
@@ -112,6 +113,12 @@ const struct method methods[METHOD_COUNT] = {
     {TRUST("TokenAdd", "/auth/token/add", TRUST, TOKEN_ADD, join_token)},
     {TRUST("TokenList", "/auth/token/list", TRUST, TOKEN_LIST, trust_request)},
     {TRUST("TokenRevoke", "/auth/token/revoke", TRUST, TOKEN_REVOKE, join_token)},
+    {PATHS("decreepb.Journal", "Log"), .json_path = "/journal/log", .kind = METHOD_JOURNAL,
+        .request = &decreepb__log_request__descriptor,
+        .response = &decreepb__journal_response__descriptor},
+    {PATHS("decreepb.Journal", "Audit"), .json_path = "/journal/audit", .kind = METHOD_AUDIT,
+        .request = &decreepb__audit_request__descriptor,
+        .response = &decreepb__journal_response__descriptor},
     {PATHS("grpc.health.v1.Health", "Check"), .kind = METHOD_HEALTH,
         .request = &grpc__health__v1__health_check_request__descriptor,
         .response = &grpc__health__v1__health_check_response__descriptor},

@@ -11,6 +11,8 @@
     X(STORE, RULE)     /* a request, a call of the store, a reply */                               \
     X(KEEPALIVE, RULE) /* a stream of such requests */                                             \
     X(WATCH, RULE)                                                                                 \
+    X(JOURNAL, RULE) /* the right to read the keys (journal_call.c) */                             \
+    X(AUDIT, ROOT)                                                                                 \
     X(SNAPSHOT, ROOT) /* a request, then a stream of replies */                                    \
     X(HEALTH, NONE)   /* needs no call of the store */                                             \
     X(JOIN, NONE)     /* trust_calls.c asks for a token or a registered key */                     \
@@ -44,7 +46,7 @@ struct method {
     bool takes_values;     /* requests of other methods have SMALL_MESSAGE_BYTES_MAX */
 };
 
-enum { METHOD_COUNT = 47 };
+enum { METHOD_COUNT = 49 };
 extern const struct method methods[METHOD_COUNT];
 
 const struct method *method_by_grpc_path(struct bytes path);

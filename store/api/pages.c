@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "api_impl.h"
+#include "audit.h"
 #include "clock.h"
 #include "fleet_metrics.h"
 #include "login.h"
@@ -262,6 +263,7 @@ static void make(struct exchange *ex)
     if ((p == NULL || !p->any_host) && route_browser_check(ex) != 0) {
         refusal(ex);
     } else if (p != NULL && login_check(ex, p->right) < 0) {
+        audit_refusal(ex, DECREE_EPERMISSION_DENIED, ex->path, (struct bytes){0});
         page(ex, 403, text_type, "This page needs a login with more rights.\n");
     } else if (p != NULL && (p->any_verb || ex->verb == VERB_GET)) {
         p->make(ex);

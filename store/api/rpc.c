@@ -7,6 +7,7 @@
 
 #include "grpc_text.h"
 #include "health.pb-c.h"
+#include "journal_call.h"
 #include "json_proto.h"
 #include "login.h"
 #include "proto_guard.h"
@@ -200,6 +201,8 @@ static void run_unary(struct exchange *ex, struct bytes message)
     } else if (ex->rpc.method->kind == METHOD_HEALTH) {
         rpc_set_state(ex, RPC_REPLYING);
         answer_health(ex, m);
+    } else if (ex->rpc.method->kind == METHOD_JOURNAL || ex->rpc.method->kind == METHOD_AUDIT) {
+        journal_call(ex, m);
     } else if (ex->rpc.method->kind == METHOD_SNAPSHOT) {
         rpc_set_state(ex, RPC_REPLYING);
         snapshot_stream_start(ex);

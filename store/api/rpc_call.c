@@ -12,6 +12,7 @@
  * A large reply comes in parts (reply_parts.h). A connection gets the large replies to its reads
  * one at a time, and so does the process if they need too much memory together. Large replies to
  * writes do not wait. */
+#include "audit.h"
 #include "decode.h"
 #include "encode.h"
 #include "login.h"
@@ -154,6 +155,7 @@ static void on_reply(struct store_call *call, int status, const struct store_rep
         rpc_fail(ex, status);
         return;
     }
+    audit_reply(ex, reply);
     expected = encode_reply_estimate(call->kind, reply);
     if (postpone_if_full(ex, expected)) {
         return;

@@ -2,8 +2,10 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "audit.h"
 #include "encode.h"
 #include "grpc_text.h"
+#include "journal.h"
 #include "json_proto.h"
 #include "login.h"
 #include "rpc_impl.h"
@@ -118,6 +120,7 @@ void rpc_release(struct exchange *ex)
         rpc->watch = watch_stream_free(rpc->watch);
     }
     rpc->snapshot = snapshot_stream_free(rpc->snapshot);
+    rpc->query = journal_cancel(rpc->query);
     login_release(ex);
     list_del(&rpc->queue_link);
     arena_deinit(&rpc->message);
@@ -146,6 +149,7 @@ void rpc_fail(struct exchange *ex, int code)
 {
     char advice[96] = "";
 
+    audit_failed_call(ex, code);
     if (code == DECREE_ECOMPACTED) {
         (void)snprintf(advice, sizeof(advice), "; the oldest revision left is %" PRId64,
             store_compacted_revision(ex->api->store));

@@ -14,6 +14,7 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include "audit.h"
 #include "authority.h"
 #include "login.h"
 #include "rpc_impl.h"
@@ -79,6 +80,9 @@ static void on_changed(struct store_call *call, int status, const struct store_r
     } else if (status < 0 && status != DECREE_EAUTH_OLD_REVISION) {
         rpc_fail(ex, status);
     } else {
+        if (status == 0) {
+            audit_reply(ex, reply);
+        }
         look(ex);
     }
 }

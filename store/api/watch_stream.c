@@ -2,6 +2,7 @@
 #include "watch_stream.h"
 
 #include "api_impl.h"
+#include "audit.h"
 #include "encode.h"
 #include "hmap.h"
 #include "json_proto.h"
@@ -416,6 +417,7 @@ static void create(struct watch_stream *s, const Etcdserverpb__WatchCreateReques
     if (err < 0) {
         _cleanup_free_ char *text = reason_text(err);
 
+        audit_refusal(s->ex, err, w->watcher.key, w->watcher.range_end);
         free(w);
         refuse(s, text);
         return;

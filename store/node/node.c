@@ -12,6 +12,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "journal.h"
 #include "log.h"
 #include "node_impl.h"
 #include "node_join.h"
@@ -116,6 +117,8 @@ static void on_peers_closed(void *data)
     struct node *n = data;
 
     n->peers = NULL;
+    n->env.observer = NULL;
+    n->journal = journal_close(n->journal); /* while the data directory is locked */
     n->replica = replica_close(n->replica);
     node_loop_close(n);
 }
@@ -182,6 +185,9 @@ void node_removed(struct node *n, uint64_t by)
 
 void node_after_turn(struct node *n)
 {
+    if (n->journal != NULL) { /* a snapshot may have come */
+        journal_expect(n->journal, replica_applied(n->replica) + 1);
+    }
     if (n->ended_why == NULL && replica_was_removed(n->replica)) {
         node_removed(n, 0);
     }
@@ -298,6 +304,9 @@ int node_open(
     if (err < 0) {
         node_stop(n, NULL, NULL);
         return err;
+    }
+    if (o.journal_bytes != 0) {
+        node_journal_open(n, o.journal_bytes);
     }
     /* Before the first member connects, since unknown members are refused. */
     env_members_changed(n);

@@ -44,6 +44,7 @@ struct node_options {
     uint64_t quota_bytes;    /* [2 GiB] */
     /* History to keep, by age or by number of revisions; at most one is set, 0 = no such limit. */
     uint64_t history_ms, history_revisions;
+    uint64_t journal_bytes; /* 0: no journal */
     /* ---- the end of a membership ---- */
     /* The cluster has removed or refused this member: stop it with node_stop and do not start it
      * again. `why` is a text for the operator and names the commands to run. Called at most once,
@@ -74,6 +75,8 @@ void node_recheck_certificates(struct node *n);
 /* The store, for the API server and other callers in this process. Valid until node_stop's
  * callback. */
 struct store *node_store(struct node *n);
+/* The journal, or NULL if it is off. Valid until node_stop. */
+struct journal *node_journal(struct node *n);
 
 /* Stops the node. A leader first hands leadership over, which takes up to half a second; the store
  * answers calls meanwhile. Then all calls end with DECREE_ESTOPPED, and the node closes after the

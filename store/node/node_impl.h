@@ -27,6 +27,7 @@ struct node {
     struct peers *peers; /* NULL until the replica is open, and after the links are closed */
     const struct peer_tls *peer_tls;
     struct replica_env env;
+    struct journal *journal; /* owned; NULL: off */
     struct node_joiners joiners;
     struct node_round_trips round_trips[PEER_MEMBERS_MAX]; /* of the linked members, then zeros */
     uint64_t measured_ms;                                  /* when they were measured last */
@@ -88,6 +89,11 @@ int node_links_open(
 void node_links_tick(struct node *n);
 /* Makes the links match the replica's table of members. */
 void node_links_update(struct node *n);
+
+/* ---- node_journal.c ---- */
+
+/* Opens the journal and lets it observe the replica. Call it before the first turn. */
+void node_journal_open(struct node *n, uint64_t bytes);
 
 /* ---- node_options.c ---- */
 

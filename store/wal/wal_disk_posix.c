@@ -181,7 +181,7 @@ static int give_files(int dir_fd, uid_t uid, gid_t gid)
     }
     while (rc == 0 && (e = readdir(dir)) != NULL) {
         if (strcmp(e->d_name, "wal") == 0 || strcmp(e->d_name, "snap") == 0 ||
-            strcmp(e->d_name, CREDENTIALS_DIR) == 0) {
+            strcmp(e->d_name, "journal") == 0 || strcmp(e->d_name, CREDENTIALS_DIR) == 0) {
             _cleanup_close_ int fd =
                 openat(dir_fd, e->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 

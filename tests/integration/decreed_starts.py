@@ -73,7 +73,7 @@ class DecreedStarts(unittest.TestCase):
             os.chmod(member.data_dir, 0o2775)  # what Kubernetes makes of fsGroup
             member.prefix = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
             self.alone(cluster)
-            for name in "wal", "snap":
+            for name in "wal", "snap", "journal":
                 status = os.stat(os.path.join(member.data_dir, name))
                 self.assertEqual((status.st_uid, status.st_mode & 0o777), (NOBODY, 0o700))
 
@@ -95,6 +95,7 @@ class DecreedStarts(unittest.TestCase):
             self.assertEqual((store["NoNewPrivs"], store["Groups"]), ("1", str(NOBODY)))
             self.assertEqual(agent["Uid"].split(), ["0"] * 4)
             self.assertEqual(os.stat(member.data_dir).st_uid, NOBODY)
+            self.assertEqual(os.stat(member.data_dir + "/journal/keys").st_uid, NOBODY)
             until(10, "the agent starts", lambda: "agent starts" in member.log())
             self.assertEqual(os.stat(member.data_dir + "-agent").st_uid, 0)
             by_hand = subprocess.run([program("decreed-agent"), "--data-dir", member.data_dir,

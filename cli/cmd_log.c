@@ -1,0 +1,231 @@
+/* decree log: reads the journal of a member, the newest records first. The member answers in
+ * pieces, each with a cursor for the next piece. */
+#include "commands.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <time.h>
+
+#include "table.h"
+
+enum { LIMIT_DEFAULT = 50, VALUE_COLUMNS = 40 };
+
+/* Users and details are text for people, but strangers may choose their bytes. */
+static void make_readable(json_t *record, const char *field)
+{
+    _cleanup_free_ char *memory = NULL;
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    text_escape(&text, v3_bytes(record, field, &memory));
+    if (text.len != 0) {
+        json_object_set_new(record, field, json_string(strbuf_cstr(&text)));
+    }
+}
+
+/* Sets result[name] to a list of records, and result.more if the limit has cut the list. */
+static int fetch(struct cli *cli, const char *path, json_t *request, int64_t limit, json_t *result,
+    const char *name, struct err *reterr)
+{
+    json_t *records = json_array();
+    uint64_t cursor = 0;
+
+    json_object_set_new(result, name, records);
+    do {
+        json_auto_t *reply = NULL;
+        json_t *record;
+        size_t i;
+        int r;
+
+        json_object_set_new(request, "cursor", v3_from_uint(cursor));
+        json_object_set_new(request, "limit", v3_from_int(limit));
+        r = rpc_call(cli->rpc, V3_READ, path, json_incref(request), &reply, reterr);
+        if (r != 0) {
+            return r;
+        }
+        if (cursor != 0 && v3_uint(reply, "member_id") != v3_uint(result, "member_id")) {
+            (void)err_set(reterr, -EIO,
+                "another member has answered in the middle of the journal: "
+                "try again, with a single member in --endpoints");
+            return V3_UNREACHABLE;
+        }
+        json_object_set(result, "member_id", json_object_get(reply, "member_id"));
+        json_array_foreach(json_object_get(reply, "records"), i, record)
+        {
+            make_readable(record, "user");
+            make_readable(record, "detail");
+            json_array_append(records, record);
+            limit--;
+        }
+        cursor = v3_uint(reply, "cursor");
+    } while (cursor != 0 && limit > 0);
+    if (cursor != 0) {
+        json_object_set_new(result, "more", json_true());
+    }
+    return 0;
+}
+
+/* ---- cells ---- */
+
+static void add_text(struct table *t, const json_t *record, const char *field)
+{
+    const char *text = v3_text(record, field);
+
+    table_add(t, bytes_str(*text != '\0' ? text : "-"), 0);
+}
+
+static void add_time(struct table *t, const json_t *record)
+{
+    time_t seconds = (time_t)(v3_uint(record, "time_ms") / 1000);
+    char text[40] = "-";
+    struct tm tm;
+
+    if (seconds != 0 && gmtime_r(&seconds, &tm) != NULL) {
+        (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &tm);
+    }
+    table_add(t, bytes_str(text), 0);
+}
+
+static void add_keys(struct table *t, const json_t *record)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    (void)v3_append_bytes(record, "key", &text);
+    if (v3_uint(record, "key_size") != 0) {
+        strbuf_printf(&text, "… (%" PRIu64 " bytes)", v3_uint(record, "key_size"));
+    }
+    if (json_object_get(record, "range_end") != NULL) {
+        strbuf_append_str(&text, " up to ");
+        (void)v3_append_bytes(record, "range_end", &text);
+    }
+    table_add(t, text.len != 0 ? strbuf_bytes(&text) : BYTES_LITERAL("-"), 0);
+}
+
+static void add_value(struct table *t, const json_t *value, size_t width_max)
+{
+    _cleanup_free_ char *memory = NULL;
+    _cleanup_strbuf_ struct strbuf text = {0};
+    struct bytes data = v3_bytes(value, "data", &memory);
+    bool is_cut = v3_uint(value, "size") > data.len;
+
+    if (is_cut) {
+        strbuf_printf(&text, "(%" PRIu64 " bytes) ", v3_uint(value, "size"));
+    }
+    strbuf_append_char(&text, '"');
+    strbuf_append_bytes(&text, data);
+    strbuf_append_str(&text, is_cut ? "…" : "\"");
+    table_add(t, value != NULL ? strbuf_bytes(&text) : BYTES_LITERAL("-"), width_max);
+}
+
+/* ---- tables ---- */
+
+static void print_keys(const json_t *records, size_t value_width)
+{
+    static const char *const titles[] = {"REVISION", "TIME", "USER", "ACTION", "KEY", "OLD", "NEW"};
+    struct table *t = table_new(titles, ARRAY_SIZE(titles));
+    const json_t *record;
+    size_t i;
+
+    json_array_foreach(records, i, record)
+    {
+        add_text(t, record, "revision");
+        add_time(t, record);
+        add_text(t, record, "user");
+        add_text(t, record, "action");
+        add_keys(t, record);
+        add_value(t, json_object_get(record, "old_value"), value_width);
+        if (json_object_get(record, "detail") != NULL) { /* a gap */
+            add_text(t, record, "detail");
+        } else {
+            add_value(t, json_object_get(record, "value"), value_width);
+        }
+    }
+    table_print(t, stdout);
+    table_free(t);
+}
+
+static void print_audit(const json_t *records, const char *action_title)
+{
+    const char *const titles[] = {"TIME", "USER", "ADDRESS", action_title, "KEY", "DETAIL"};
+    struct table *t = table_new(titles, ARRAY_SIZE(titles));
+    const json_t *record;
+    size_t i;
+
+    json_array_foreach(records, i, record)
+    {
+        add_time(t, record);
+        add_text(t, record, "user");
+        add_text(t, record, "address");
+        add_text(t, record, "action");
+        add_keys(t, record);
+        add_text(t, record, "detail");
+    }
+    table_print(t, stdout);
+    table_free(t);
+}
+
+/* ---- the command ---- */
+
+static int read_journal(
+    struct cli *cli, const struct args *args, json_t *result, struct err *reterr)
+{
+    json_auto_t *request = json_object();
+    int64_t limit = LIMIT_DEFAULT;
+    int r = args_int64(args, FLAG_RECORDS, &limit, reterr);
+
+    if (r < 0) {
+        return r;
+    }
+    limit = limit > 0 ? limit : INT64_MAX;
+    if (!args_has(args, FLAG_AUDIT)) {
+        r = kv_set_range(request, args, reterr);
+        return r < 0 ? r : fetch(cli, "/journal/log", request, limit, result, "changes", reterr);
+    }
+    if (args->n_words > 0 || args_has(args, FLAG_PREFIX)) {
+        return err_set(reterr, -EINVAL, "--audit takes no key");
+    }
+    r = fetch(cli, "/journal/audit", request, limit, result, "changes", reterr);
+    json_object_set_new(request, "refusals", json_true());
+    return r != 0 ? r : fetch(cli, "/journal/audit", request, limit, result, "refusals", reterr);
+}
+
+static int run_log(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    json_auto_t *result = json_object();
+    int r = read_journal(cli, args, result, &e);
+
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    if (cli->format == OUTPUT_JSON) {
+        cmd_print_json(result);
+        return EXIT_DONE;
+    }
+    if (args_has(args, FLAG_AUDIT)) {
+        print_audit(json_object_get(result, "changes"), "CHANGE");
+        (void)printf("\nRefused by member %016" PRIx64 ":\n", v3_uint(result, "member_id"));
+        print_audit(json_object_get(result, "refusals"), "METHOD");
+    } else {
+        print_keys(json_object_get(result, "changes"), cmd_wants_table(cli) ? VALUE_COLUMNS : 0);
+    }
+    if (json_object_get(result, "more") != NULL) {
+        (void)fflush(stdout);
+        (void)fprintf(stderr, "decree: there may be older records; --limit 0 shows all\n");
+    }
+    return EXIT_DONE;
+}
+
+const struct command cmd_log = {
+    .name = "log",
+    .usage = "KEY [RANGE_END]",
+    .summary = "show who changed a key, and when",
+    .details =
+        "Reads the journal of a member, the newest records first. \"gap\" says that records\n"
+        "may be missing; another member may have them. Keys below _decree/ appear only if\n"
+        "KEY begins with _decree/. -o simple shows more of long values. With -o json, keys\n"
+        "and values are in base64.\n",
+    .flags = FLAG(PREFIX) | FLAG(RECORDS) | FLAG(AUDIT),
+    .words_min = 0,
+    .words_max = 2,
+    .run = run_log,
+};

@@ -1,0 +1,141 @@
+/* A record gets user, address, method and keys. It never gets a header or a value, where tokens and
+ * passwords are. */
+#include "audit.h"
+
+#include "api_impl.h"
+#include "auth_check.h"
+#include "clock.h"
+#include "journal.h"
+#include "rpc.pb-c.h"
+
+/* For a login, the name that the client claims. "": nobody. */
+static const char *user_of(const struct exchange *ex)
+{
+    const ProtobufCMessage *m = ex->rpc.request;
+
+    if (m != NULL && m->descriptor == &etcdserverpb__authenticate_request__descriptor) {
+        return ((const Etcdserverpb__AuthenticateRequest *)m)->name;
+    }
+    return ex->user != NULL ? ex->user : ex->conn->user != NULL ? ex->conn->user : "";
+}
+
+static struct journal_record record_of(const struct exchange *ex, const char *detail)
+{
+    struct journal_record r = {.time_ms = clock_wall_ms()};
+
+    journal_record_set(
+        &r, JOURNAL_ACTION, bytes_str(ex->rpc.method != NULL ? ex->rpc.method->name : "HTTP"));
+    journal_record_set(&r, JOURNAL_USER, bytes_str(user_of(ex)));
+    journal_record_set(&r, JOURNAL_ADDRESS, bytes_str(ex->conn->peer));
+    journal_record_set(&r, JOURNAL_DETAIL, bytes_str(detail));
+    return r;
+}
+
+/* NULL if the failure gets no record. */
+static const char *reason_of(const struct exchange *ex, int code)
+{
+    if (ex->api->options.journal == NULL || !auth_is_enabled(store_auth(ex->api->store))) {
+        return NULL;
+    }
+    switch (code) {
+    case DECREE_EPERMISSION_DENIED:
+        return "permission denied";
+    case DECREE_EAUTH_FAILED:
+        return "wrong user or password";
+    case DECREE_EINVALID_TOKEN:
+        return "invalid token";
+    case DECREE_EJOIN_TOKEN:
+        return "invalid join token";
+    case DECREE_ECERT_REVOKED:
+        return "revoked certificate";
+    case DECREE_EUSER_EMPTY:
+        return "not logged in";
+    default:
+        return NULL;
+    }
+}
+
+void audit_refusal(struct exchange *ex, int code, struct bytes key, struct bytes range_end)
+{
+    const char *reason = reason_of(ex, code);
+
+    if (reason != NULL) {
+        struct journal_record r = record_of(ex, reason);
+
+        journal_record_set(&r, JOURNAL_KEY, key);
+        journal_record_set(&r, JOURNAL_RANGE_END, range_end);
+        journal_add(ex->api->options.journal, JOURNAL_REFUSALS, 0, &r);
+    }
+}
+
+/* The permission that a step of a txn needs. Counts compares first, then both lists. */
+static struct auth_permission need_of(const struct txn_request *t, size_t i)
+{
+    const struct txn_op *op;
+
+    if (i < t->n_compares) {
+        return (struct auth_permission){AUTH_READ, t->compares[i].key, t->compares[i].range_end};
+    }
+    i -= t->n_compares;
+    op = i < t->n_success ? &t->success[i] : &t->failure[i - t->n_success];
+    switch (op->kind) {
+    case OP_RANGE:
+        return (struct auth_permission){AUTH_READ, op->range.key, op->range.range_end};
+    case OP_PUT:
+        return (struct auth_permission){.rights = AUTH_WRITE, .key = op->put.key};
+    case OP_DELETE:
+        return (struct auth_permission){AUTH_WRITE, op->del.key, op->del.range_end};
+    default:
+        return (struct auth_permission){0};
+    }
+}
+
+/* The first forbidden keys of a txn. Empty if the cause is a nested txn, a lease or prev_kv. */
+static struct auth_permission forbidden_in(const struct exchange *ex, const struct txn_request *t)
+{
+    for (size_t i = 0; i < t->n_compares + t->n_success + t->n_failure; i++) {
+        struct auth_permission p = need_of(t, i);
+
+        if (p.key.len != 0 &&
+            auth_check_keys(store_auth(ex->api->store), user_of(ex), p.rights, p.key, p.range_end) <
+                0) {
+            return p;
+        }
+    }
+    return (struct auth_permission){0};
+}
+
+void audit_failed_call(struct exchange *ex, int code)
+{
+    const struct store_call *c = &ex->rpc.call;
+    struct auth_permission p = {0};
+
+    if (reason_of(ex, code) == NULL) {
+        return;
+    }
+    if (c->kind == STORE_RANGE) {
+        p = (struct auth_permission){.key = c->range.key, .range_end = c->range.range_end};
+    } else if (c->kind == STORE_PUT) {
+        p.key = c->put.key;
+    } else if (c->kind == STORE_DELETE) {
+        p = (struct auth_permission){.key = c->del.key, .range_end = c->del.range_end};
+    } else if (c->kind == STORE_TXN) {
+        p = forbidden_in(ex, &c->txn);
+    }
+    audit_refusal(ex, code, p.key, p.range_end);
+}
+
+void audit_reply(struct exchange *ex, const struct store_reply *reply)
+{
+    const struct store_call *c = &ex->rpc.call;
+
+    if ((c->kind == STORE_MEMBER_ADD || c->kind == STORE_MEMBER_REMOVE ||
+            c->kind == STORE_MEMBER_UPDATE || c->kind == STORE_MEMBER_PROMOTE) &&
+        ex->api->options.journal != NULL) {
+        _cleanup_free_ char *detail = xasprintf("member=%016" PRIx64,
+            reply->members.added != NULL ? reply->members.added->id : c->member.id);
+        struct journal_record r = record_of(ex, detail);
+
+        journal_add(ex->api->options.journal, JOURNAL_ADMIN, 0, &r);
+    }
+}
