@@ -44,7 +44,6 @@ static const struct etcd_option table[] = {
     {"pre-vote", "it is always on", false},
     {"strict-reconfig-check", "it is always on", false},
     {"cors", "pages of other sites are always refused", false},
-    {"auth-token", "Decree signs its own tokens, which all members accept", false},
     {"grpc-keepalive-*", "the time limits of connections are fixed", false},
     {"socket-reuse-*", "ports can be used again at once", false},
     {"unsafe-no-fsync", "every write is synced", false},

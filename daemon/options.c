@@ -464,6 +464,32 @@ int option_retention(
     return 0;
 }
 
+int option_token_ttl(const struct options *o, uint64_t *ret_s, struct err *reterr)
+{
+    const struct duration_rule rule = {
+        .min_ms = 1000, .max_ms = (uint64_t)rows[OPT_AUTH_TOKEN_TTL].max * 1000};
+    const char *origin = option_origin(o, OPT_AUTH_TOKEN);
+    _cleanup_option_list_ struct option_list l = {0};
+    uint64_t ms = option_number(o, OPT_AUTH_TOKEN_TTL) * 1000;
+
+    if (option_list(o, OPT_AUTH_TOKEN, &l, reterr) < 0) {
+        return -EINVAL;
+    }
+    if (l.n != 0 && strcmp(l.items[0], "simple") != 0 && strcmp(l.items[0], "jwt") != 0) {
+        return err_set(reterr, -EINVAL, "%s: \"%s\" is no kind of token: choose simple or jwt",
+            origin, l.items[0]);
+    }
+    for (size_t i = 1; i < l.n; i++) {
+        if (strncmp(l.items[i], "ttl=", 4) == 0 &&
+            duration_parse(l.items[i] + 4, &rule, &ms, reterr) < 0) {
+            (void)err_prefix(reterr, "%s: ttl", origin);
+            return -EINVAL;
+        }
+    }
+    *ret_s = ms / 1000;
+    return 0;
+}
+
 /* ---- --secure and --join ---- */
 
 static bool has_store(const struct options *o)
@@ -534,9 +560,10 @@ int options_read(
         rc = read_file(o, reterr);
     }
     if (rc == 0 && (program & FOR_STORE) != 0) {
-        uint64_t ms, revisions;
+        uint64_t ms, revisions, ttl_s;
 
         rc = option_retention(o, &ms, &revisions, reterr);
+        rc = rc == 0 ? option_token_ttl(o, &ttl_s, reterr) : rc;
     }
     if (rc == 0 && option_is_set(o, OPT_JOIN) && program != FOR_RESTORE) {
         rc = check_token(o, reterr);

@@ -133,10 +133,14 @@ enum option_program {
         "disk space for the journal of decree log, raised to 1M; 0 for no journal")                \
     X(WATCH_PROGRESS_NOTIFY_INTERVAL, "watch-progress-notify-interval", FOR_STORE, DURATION,       \
         "10m", "10m", 100, 86400000, "time between two progress messages of a quiet watch")        \
+    X(AUTH_TOKEN, "auth-token", FOR_STORE, STRING, "simple", "simple|jwt,ttl=10m", 0, 0,           \
+        "as in etcd, but only ttl counts: tokens are always signed with the cluster's own key")    \
     X(AUTH_TOKEN_TTL, "auth-token-ttl", FOR_STORE, NUMBER, "86400", "SECONDS", 1, 315360000,       \
         "how long a login is valid; on a connection, each use makes it last longer")               \
     X(BCRYPT_COST, "bcrypt-cost", FOR_STORE, NUMBER, "10", "N", 4, 31,                             \
         "work to hash a new password, and to check it: one more doubles the time")                 \
+    X(PASSWORD_MIN_LENGTH, "password-min-length", FOR_STORE, NUMBER, "1", "BYTES", 1, 72,          \
+        "shortest new password that this member accepts")                                          \
     X(USER, "user", FOR_STORE, STRING, "", "NAME", 0, 0,                                           \
         "user that the store becomes after a start as root; the agent stays root")                 \
     X(AGENT_SOCKET, "agent-socket", FOR_BOTH, STRING, "DATA-DIR/agent.sock", "PATH", 0, 0,         \
@@ -230,6 +234,9 @@ void option_list_deinit(struct option_list *l);
  * auto-compaction-retention does not fit auto-compaction-mode; options_read has checked this. */
 int option_retention(
     const struct options *o, uint64_t *ret_ms, uint64_t *ret_revisions, struct err *reterr);
+/* How long a login is valid: the ttl in auth-token, or else auth-token-ttl. -EINVAL if auth-token
+ * has none of etcd's forms; options_read has checked this. */
+int option_token_ttl(const struct options *o, uint64_t *ret_s, struct err *reterr);
 /* The source of the value for messages: "--data-dir", "DECREE_DATA_DIR" or "FILE:7". */
 const char *option_origin(const struct options *o, enum option_id id);
 

@@ -229,7 +229,7 @@ static int open_api(
     struct api_options options = {
         .leaderless_ms = 3 * (unsigned)option_number(o, OPT_ELECTION_TIMEOUT),
         .progress_interval_ms = (unsigned)option_number(o, OPT_WATCH_PROGRESS_NOTIFY_INTERVAL),
-        .token_ttl_s = option_number(o, OPT_AUTH_TOKEN_TTL),
+        .password_bytes_min = option_number(o, OPT_PASSWORD_MIN_LENGTH),
         .bcrypt_cost = (unsigned)option_number(o, OPT_BCRYPT_COST),
         .journal = node_journal(p->node),
         .host_whitelist = p->hosts.items,
@@ -243,6 +243,13 @@ static int open_api(
 
     rc = rc == 0 ? make_certificates(p, reterr) : rc;
     options.tls = p->tls.clients;
+    (void)option_token_ttl(o, &options.token_ttl_s, NULL);
+    if (strncmp(option_string(o, OPT_AUTH_TOKEN), "jwt", 3) == 0) {
+        log_warn(
+            "%s: only ttl has an effect. Logins work, but Decree signs tokens with its own key: "
+            "they are no JWTs, and JWTs of other issuers are refused",
+            option_origin(o, OPT_AUTH_TOKEN));
+    }
     p->api = api_new(&p->loop, node_store(p->node), &options);
     store_tls_watch(&p->tls, &p->loop, p->api, p->node);
     return rc == 0 && p->secure == NULL ? serve_clients(p, reterr) : rc;

@@ -19,8 +19,8 @@ target_link_libraries(decree_proto PUBLIC PkgConfig::PROTOBUFC)
 
 # From bytes to requests, and from replies to bytes: no sockets, no loop.
 decree_library(api_codec
-    SOURCES decode.c encode.c grpc_text.c json_proto.c json_scan.c method.c proto_guard.c
-            proto_write.c token.c ws_frame.c
+    SOURCES decode.c encode.c grpc_text.c guesses.c json_proto.c json_scan.c method.c
+            proto_guard.c proto_write.c token.c ws_frame.c
     LIBS decree_request decree_auth decree_proto
     PRIVATE_LIBS PkgConfig::JANSSON PkgConfig::CRYPTO ${HTTP_PARSER})
 
@@ -54,6 +54,7 @@ decree_unit_test(api_large
     LIBS decree_api decree_fake_store decree_before_sleep PkgConfig::NGHTTP2)
 decree_unit_test(fleet_metrics LIBS decree_api decree_fake_store)
 decree_unit_test(api_reply_parts LIBS decree_api decree_fake_store)
+decree_unit_test(guesses LIBS decree_api_codec)
 decree_unit_test(token LIBS decree_api_codec)
 decree_unit_test(ws_frame LIBS decree_api_codec)
 decree_fuzzer(api_request LIBS decree_api_codec)

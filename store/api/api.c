@@ -8,6 +8,7 @@
 #include "conn_tls.h"
 #include "h2.h"
 #include "listener.h"
+#include "login.h"
 #include "rpc.h"
 
 enum {
@@ -222,6 +223,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     deadlines_init(&api->deadlines, loop);
     deadline_init(&api->pool_end, exchange_free_pool);
     deadline_init(&api->leader_check, rpc_check_leader);
+    deadline_init(&api->slow_login, login_resume_slow);
     deadline_init(&api->grace, on_grace_over);
     deadline_init(&api->room, on_room_wait);
     h2_global_init(api);
@@ -275,6 +277,7 @@ static void close_all(struct api *api)
     decree_assert(api->n_exchanges == 0 && api->n_large == 0);
     deadline_drop(&api->leader_check);
     deadline_drop(&api->pool_end);
+    deadline_drop(&api->slow_login);
     deadline_drop(&api->grace);
     deadline_drop(&api->room);
     exchange_free_pool(&api->pool_end);

@@ -18,10 +18,11 @@ struct api_options {
      * three election timeouts. 0: three default election timeouts. */
     unsigned leaderless_ms;
     unsigned
-        progress_interval_ms; /* between progress messages of watches; 0: 10 minutes, as in etcd */
-    uint64_t token_ttl_s;     /* how long a login is valid without use; 0: a day */
-    unsigned bcrypt_cost;     /* of new passwords; 0: 10 */
-    struct journal *journal;  /* NULL: off. Borrowed */
+        progress_interval_ms;  /* between progress messages of watches; 0: 10 minutes, as in etcd */
+    uint64_t token_ttl_s;      /* how long a login is valid without use; 0: a day */
+    unsigned bcrypt_cost;      /* of new passwords; 0: 10 */
+    size_t password_bytes_min; /* of new passwords */
+    struct journal *journal;   /* NULL: off. Borrowed */
     /* Host names which browsers may use in addition to IP addresses and localhost. "*" allows all
      * names. Borrowed until api_stop's callback. */
     const char *const *host_whitelist;

@@ -10,6 +10,7 @@
 #include "conn.h"
 #include "exchange.h"
 #include "grpc.h"
+#include "guesses.h"
 #include "log.h"
 #include "password.h"
 
@@ -60,7 +61,9 @@ struct api {
     size_t n_large, large_bytes; /* replies in parts under way, and their expected size */
     struct budgets *budgets;     /* owned */
     struct passwords passwords;
-    uint64_t signing_period; /* trust_calls.c limits its work in each period */
+    struct guesses guesses;
+    struct deadline slow_login; /* for passwords.held */
+    uint64_t signing_period;    /* trust_calls.c limits its work in each period */
     unsigned n_signings;
     uint64_t auth_seen; /* users and rights for which all watches were checked */
     nghttp2_session_callbacks *h2_callbacks;

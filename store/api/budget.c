@@ -129,6 +129,11 @@ void budget_leave(struct budgets *b, unsigned id)
     }
 }
 
+const struct budget_owner *budget_owner(const struct budgets *b, unsigned id)
+{
+    return &b->of[b->owner[id]];
+}
+
 void budget_resize(struct budgets *b, unsigned id, enum budget kind, size_t from, size_t to)
 {
     decree_assert(id < b->conns.n && b->conns.held[kind][id] >= from);

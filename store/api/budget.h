@@ -48,6 +48,7 @@ struct budgets *budgets_free(struct budgets *b);
 unsigned budget_join(struct budgets *b, const struct budget_owner *owner, void *conn);
 /* The connection must hold nothing else any more. */
 void budget_leave(struct budgets *b, unsigned id);
+const struct budget_owner *budget_owner(const struct budgets *b, unsigned id);
 
 /* Something that the connection holds changes its size. */
 void budget_resize(struct budgets *b, unsigned id, enum budget kind, size_t from, size_t to);

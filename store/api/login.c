@@ -227,6 +227,12 @@ static void set_password(struct exchange *ex)
     } else if (strlen(*f.password) > PASSWORD_BYTES_MAX) {
         rpc_end(ex, GRPC_INVALID_ARGUMENT,
             "a password has at most 72 bytes: bcrypt ignores everything behind");
+    } else if (strlen(*f.password) < ex->api->options.password_bytes_min) {
+        _cleanup_free_ char *text = xasprintf(
+            "the password is too short: choose at least %zu bytes (--password-min-length)",
+            ex->api->options.password_bytes_min);
+
+        rpc_end(ex, GRPC_INVALID_ARGUMENT, text);
     } else {
         rpc_set_state(ex, RPC_HASHING);
         set_job(ex, password_hash(&ex->api->passwords, *f.password, on_hashed, ex));
@@ -280,6 +286,22 @@ static void make_secret(struct exchange *ex)
     store_submit(ex->api->store, &ex->rpc.call);
 }
 
+static struct guess guess_of(const struct exchange *ex)
+{
+    return (struct guess){.address = budget_owner(ex->api->budgets, ex->conn->budget_id),
+        .user = fields_of(ex->rpc.request).name,
+        .now_s = (uint32_t)(uv_now(ex->api->loop) / 1000)};
+}
+
+void login_resume_slow(struct deadline *d)
+{
+    struct api *api = container_of(d, struct api, slow_login);
+
+    if (passwords_release(&api->passwords)) {
+        deadline_set(&api->deadlines, d, GUESS_PAUSE_MS);
+    }
+}
+
 /* hash: what the password was compared with, if it is right. */
 static void on_compared(void *data, const char *hash)
 {
@@ -288,6 +310,7 @@ static void on_compared(void *data, const char *hash)
 
     set_job(ex, NULL);
     if (hash == NULL) {
+        guesses_add(&ex->api->guesses, guess_of(ex));
         log_info("refuses a login: wrong user or password peer=%s", ex->conn->peer);
         rpc_fail(ex, DECREE_EAUTH_FAILED);
     } else if (u == NULL || strcmp(u->hash, hash) != 0) {
@@ -304,15 +327,22 @@ static void compare(struct exchange *ex)
 {
     struct fields f = fields_of(ex->rpc.request);
     const struct auth_user *u = auth_find_user(auth_of(ex), f.name);
+    bool is_slow = guesses_are_many(&ex->api->guesses, guess_of(ex));
 
     if (!auth_is_enabled(auth_of(ex))) {
         rpc_fail(ex, DECREE_EAUTH_NOT_ENABLED);
         return;
     }
+    if (is_slow && list_empty(&ex->api->slow_login.link)) {
+        log_warn(
+            "slows down logins after many wrong passwords: correct or block the client peer=%s",
+            ex->conn->peer);
+        deadline_set(&ex->api->deadlines, &ex->api->slow_login, GUESS_PAUSE_MS);
+    }
     rpc_set_state(ex, RPC_HASHING);
     set_job(ex,
         password_compare(
-            &ex->api->passwords, *f.password, u != NULL ? u->hash : "", on_compared, ex));
+            &ex->api->passwords, *f.password, u != NULL ? u->hash : "", is_slow, on_compared, ex));
 }
 
 static void on_ready(struct store_call *call, int status, const struct store_reply *reply _unused_)

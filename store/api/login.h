@@ -25,6 +25,8 @@ int login_check(struct exchange *ex, enum store_right right);
 
 /* Executes Authenticate, UserAdd and UserChangePassword. The request lies in ex->arena. */
 void login_call(struct exchange *ex, ProtobufCMessage *m, size_t bytes);
+/* The callback of api->slow_login: lets the next slow login compare its password. */
+void login_resume_slow(struct deadline *d);
 /* Ends what works for such a call, and wipes its password. */
 void login_release(struct exchange *ex);
 

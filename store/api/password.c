@@ -1,4 +1,4 @@
-/*     waiting --a thread is free--> running --> cb
+/*     held --passwords_release--> waiting --a thread is free--> running --> cb
  *
  * A cancelled job that is running goes on without a callback: crypt(3) cannot be interrupted. */
 #include "password.h"
@@ -19,7 +19,7 @@ enum {
 
 struct password_job {
     uv_work_t work;
-    struct list link; /* in passwords->waiting */
+    struct list link; /* in passwords->held or ->waiting */
     struct passwords *p;
     char *password;                  /* owned, wiped at the end */
     char setting[CRYPT_OUTPUT_SIZE]; /* of crypt(3): the hash to compare with, or method and salt */
@@ -32,6 +32,7 @@ struct password_job {
 void passwords_init(struct passwords *p, uv_loop_t *loop, unsigned cost)
 {
     *p = (struct passwords){.loop = loop, .cost = cost};
+    list_init(&p->held);
     list_init(&p->waiting);
 }
 
@@ -104,7 +105,7 @@ static void start_next(struct passwords *p)
 }
 
 static struct password_job *start(
-    struct passwords *p, const char *password, password_cb cb, void *data)
+    struct passwords *p, struct list *queue, const char *password, password_cb cb, void *data)
 {
     struct password_job *job = xcalloc(1, sizeof(*job));
 
@@ -112,7 +113,7 @@ static struct password_job *start(
     job->password = xstrdup(password);
     job->cb = cb;
     job->data = data;
-    list_add_tail(&p->waiting, &job->link);
+    list_add_tail(queue, &job->link);
     return job;
 }
 
@@ -130,17 +131,17 @@ static void set_new_salt(struct password_job *job)
 struct password_job *password_hash(
     struct passwords *p, const char *password, password_cb cb, void *data)
 {
-    struct password_job *job = start(p, password, cb, data);
+    struct password_job *job = start(p, &p->waiting, password, cb, data);
 
     set_new_salt(job);
     start_next(p);
     return job;
 }
 
-struct password_job *password_compare(
-    struct passwords *p, const char *password, const char *hash, password_cb cb, void *data)
+struct password_job *password_compare(struct passwords *p, const char *password, const char *hash,
+    bool is_held, password_cb cb, void *data)
 {
-    struct password_job *job = start(p, password, cb, data);
+    struct password_job *job = start(p, is_held ? &p->held : &p->waiting, password, cb, data);
 
     job->compares = true;
     job->is_dummy = hash[0] == '\0' || password[0] == '\0' || strlen(hash) >= sizeof(job->setting);
@@ -151,6 +152,18 @@ struct password_job *password_compare(
     }
     start_next(p);
     return job;
+}
+
+bool passwords_release(struct passwords *p)
+{
+    if (!list_empty(&p->held)) {
+        struct list *oldest = p->held.next;
+
+        list_del(oldest);
+        list_add_tail(&p->waiting, oldest);
+        start_next(p);
+    }
+    return !list_empty(&p->held);
 }
 
 struct password_job *password_cancel(struct password_job *job)

@@ -19,7 +19,7 @@ enum {
 struct passwords {
     uv_loop_t *loop;
     unsigned cost;
-    struct list waiting;
+    struct list held, waiting;
     unsigned running;
     /* The last job has ended, and no other waits. */
     void (*idle)(struct passwords *p);
@@ -34,11 +34,14 @@ typedef void (*password_cb)(void *data, const char *hash);
 void passwords_init(struct passwords *p, uv_loop_t *loop, unsigned cost);
 
 /* Hashes the password, or compares it with a hash. Copies both. hash "": a user without a password
- * or no user; the comparison fails, after the same time. cb runs once, later. */
+ * or no user; the comparison fails, after the same time. cb runs once, later. A job with is_held
+ * waits for passwords_release. */
 struct password_job *password_hash(
     struct passwords *p, const char *password, password_cb cb, void *data);
-struct password_job *password_compare(
-    struct passwords *p, const char *password, const char *hash, password_cb cb, void *data);
+struct password_job *password_compare(struct passwords *p, const char *password, const char *hash,
+    bool is_held, password_cb cb, void *data);
+/* Lets the oldest held job go on, if there is any. Returns whether more jobs are held. */
+bool passwords_release(struct passwords *p);
 /* cb will not run. NULL is accepted. Returns NULL. */
 struct password_job *password_cancel(struct password_job *job);
 

@@ -198,6 +198,25 @@ TEST(options, agent_refuses_the_stores_flags)
     assert_false(option_flag(&o, OPT_ONCE));
 }
 
+TEST(options, auth_token_has_the_forms_of_etcd)
+{
+    _cleanup_(options_deinit) struct options o = {0};
+    uint64_t ttl_s;
+
+    assert_int_equal(
+        read_args(&o, NULL, FOR_BOTH, ARGS("--auth-token=simple", "--auth-token-ttl=7")), 0);
+    assert_int_equal(option_token_ttl(&o, &ttl_s, NULL), 0);
+    assert_int_equal(ttl_s, 7);
+    options_deinit(&o);
+    assert_int_equal(read_args(&o, NULL, FOR_BOTH, ARGS("--auth-token=jwt,priv-key=k,ttl=10m")), 0);
+    assert_int_equal(option_token_ttl(&o, &ttl_s, NULL), 0);
+    assert_int_equal(ttl_s, 600);
+    options_deinit(&o);
+    assert_int_equal(read_args(&o, NULL, FOR_BOTH, ARGS("--auth-token=jwt,ttl=soon")), -EINVAL);
+    assert_refused("--auth-token: \"jws\" is no kind of token: choose simple or jwt",
+        ARGS("--auth-token=jws"));
+}
+
 TEST(options, are_handed_on_to_the_agent)
 {
     _cleanup_(options_deinit) struct options o = {0};
@@ -214,7 +233,7 @@ TEST(options, are_handed_on_to_the_agent)
 
 TEST_MAIN(UNIT(options, defaults_are_made_of_the_name), UNIT(options, etcds_spellings_are_known),
     UNIT(options, history_is_kept_for_hours_or_a_number_of_revisions),
-    UNIT(options, bad_flags_say_what_is_allowed),
+    UNIT(options, auth_token_has_the_forms_of_etcd), UNIT(options, bad_flags_say_what_is_allowed),
     UNIT(options, etcds_variables_count_after_our_own),
     UNIT(options, unneeded_options_of_etcd_are_passed_over),
     UNIT(options, flag_wins_over_environment_over_file),
