@@ -3,6 +3,7 @@ decree_library(auth
     LIBS decree_base decree_request)
 
 decree_unit_test(auth LIBS decree_auth)
+decree_unit_test(auth_model LIBS decree_auth)
 decree_fuzzer(auth LIBS decree_auth)
 decree_unit_test(trust LIBS decree_auth)
 decree_fuzzer(joining LIBS decree_auth decree_cert PkgConfig::CRYPTO)

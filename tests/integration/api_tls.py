@@ -12,9 +12,11 @@ import ssl
 import subprocess
 import time
 import unittest
+from pathlib import Path
 
+import api_server
 from api_websocket import CREATE, WebSocket, text
-from certificates import Authority
+from certificates import Authority, moment
 from cluster import Cluster, Member, b64, decree, environment, etcdctl, free_ports, program, until
 
 HERE = "DNS:localhost,IP:127.0.0.1"
@@ -138,6 +140,42 @@ class Matrix(unittest.TestCase):
                     self.assertIn(reason or "", done.stderr)
                     self.assertNotIn("may have been done", done.stderr)
 
+    def test_a_certificate_for_servers_and_an_expired_crl_open_nothing(self):
+        with Lab() as lab:
+            for usage in "serverAuth", "clientAuth":
+                lab.ca.issue(usage, "DNS:client.lab", usage=usage)
+            lab.cluster.start()
+            self.assertFalse(self.json(lab, "serverAuth"))
+            self.assertTrue(self.json(lab, "clientAuth"))
+            lab.ca.list_revoked("-crl_lastupdate", moment(-7200), "-crl_nextupdate", moment(-3600))
+            lab.member.process.send_signal(signal.SIGHUP)
+            until(20, "the client is refused", lambda: not self.json(lab, "clientAuth"))
+
+    def test_the_ca_is_rotated_without_a_restart(self):
+        with Lab() as lab:
+            def trust(*names):
+                for suffix in "crt", "crl":
+                    Path(lab.path(f"all.{suffix}")).write_bytes(
+                        b"".join(Path(lab.path(f"{name}.{suffix}")).read_bytes() for name in names))
+
+            Authority(lab.cluster.folder, "next").issue("new", "DNS:client.lab")
+            lab.cluster.options = [word.replace("/ca.", "/all.") for word in lab.cluster.options]
+            trust("ca")
+            lab.cluster.start()
+            for names in ["ca"], ["ca", "next"], ["next"]:
+                trust(*names)
+                lab.member.process.send_signal(signal.SIGHUP)
+                until(20, f"only {names} count", lambda: self.json(lab, "client") == ("ca" in names)
+                      and self.json(lab, "new") == ("next" in names))
+
+    def test_monitors_need_no_certificate_on_their_own_listener(self):
+        with Lab() as lab:
+            port = lab.member.metrics_port
+            lab.member.start(arguments=[*lab.member.arguments()[:-1], f"http://127.0.0.1:{port}"])
+            lab.cluster.wait_leader()
+            for page in "/health", "/metrics":
+                until(20, page, lambda: api_server.call(port, "GET", page)[0] == 200)
+            self.assertGreater(api_server.call(port, "POST", "/v3/kv/range", '{"key": "YQ=="}')[0], 400)
 
     def test_no_session_is_resumed(self):
         """A resumed session would escape the list of revoked certificates."""

@@ -2,17 +2,20 @@
 rights and requests beside Debian's etcd."""
 
 import contextlib
+import http.client
 import json
 import os
 import random
+import re
 import socket
+import subprocess
 import tempfile
 import time
 import unittest
 
 import api_server
 from api_tls import Lab
-from cluster import NO_ANSWER, Cluster, EtcdMember, b64, decree, environment, etcdctl, until
+from cluster import NO_ANSWER, TOP, Cluster, EtcdMember, b64, decree, environment, etcdctl, until
 
 CHEAP = "--bcrypt-cost=4"
 
@@ -54,17 +57,17 @@ def secure(member):
 class Watch(api_server.Stream):
     """A JSON watch with a token."""
 
-    def __init__(self, member, key, token):
+    def __init__(self, member, key, token, **more):
         super().__init__(member.client_port, "/v3/watch", "", timeout=10)
         self.connection.close()
         self.connection.request("POST", "/v3/watch", json.dumps(
-            {"create_request": {"key": b64(key)}}), {"Authorization": token})
+            {"create_request": {"key": b64(key), **more}}), {"Authorization": token})
 
 
 class Secured(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(3, [CHEAP]))
+        cls.cluster = cls.enterClassContext(Cluster(3, [CHEAP, "--log-level=debug"]))
         cls.cluster.start()
         cls.members = cls.cluster.members
         secure(cls.members[0])
@@ -105,6 +108,39 @@ class Secured(unittest.TestCase):
             {"name": "u", "password": "wrong"}, {"name": "nobody", "password": "pw"},
             {"name": "u"}, {})}
         self.assertEqual(len(answers), 1)
+
+    def test_each_call_without_fields_and_login_is_refused(self):
+        with open(os.path.join(TOP, "store/api/method.c"), encoding="utf-8") as f:
+            paths = set(re.findall(r'json_(?:path|alias) = "(.*?)"', f.read()))
+        self.assertGreater(len(paths), 40)
+        for m in self.members:
+            for path in paths - {"/auth/status", "/watch"}:
+                self.assertIn("error", call(m, path, {})[1], path)
+            for token, reason in ("", "user name is empty"), ("x", "invalid auth token"):
+                with contextlib.closing(Watch(m, "", token)) as watch:
+                    self.assertIn(reason, watch.line()["result"]["cancel_reason"])
+
+    def test_only_root_changes_alarms_and_makes_backups(self):
+        m, token = self.members[0], login(self.members[0], "u", "pw")
+        for action in "GET", "ACTIVATE", "DEACTIVATE":
+            answer = call(m, "/maintenance/alarm", {"action": action, "alarm": "NOSPACE"}, token)
+            self.assertEqual(error(answer), "" if action == "GET" else "permission denied")
+        self.assertIn("permission denied", str(call(m, "/maintenance/snapshot", {}, token)))
+
+    def test_a_watch_needs_its_whole_range(self):
+        m, token = self.members[0], login(self.members[0], "u", "pw")
+        for key, end, allowed in (("u", "v", True), ("u", "u\0", True), ("u", "\0", False),
+                                  ("u", "v\0", False), ("", "v", False), ("x", "v", False)):
+            with contextlib.closing(Watch(m, key, token, range_end=b64(end))) as watch:
+                self.assertEqual("canceled" not in watch.line()["result"], allowed, (key, end))
+
+    def test_a_user_without_a_password_cannot_log_in(self):
+        m, root = self.members[0], login(self.members[0], "root", "top")
+        for body in ({"name": "empty", "password": ""},
+                     {"name": "none", "password": "pw", "options": {"no_password": True}}):
+            self.assertEqual(error(call(m, "/auth/user/add", body, root)), "")
+            for password in "", "pw":
+                self.assertIsNone(login(m, body["name"], password))
 
     def test_a_new_password_ends_all_tokens(self):
         root = login(self.members[0], "root", "top")
@@ -253,17 +289,34 @@ class Secured(unittest.TestCase):
         self.assertEqual(decree("put", "x", "1", endpoints=socket_path).returncode, 0)
         self.assertNotEqual(decree("put", "x", "1", endpoints=self.members[0].url).returncode, 0)
 
-    def test_passwords_are_in_no_file(self):
+    @unittest.skipUnless(os.getuid() == 0, "needs root")
+    def test_the_overflow_uid_has_no_right_on_a_socket(self):
+        """In a user namespace each foreign user appears as 65534."""
+        with Cluster(1, [CHEAP]) as cluster:
+            path = os.path.join(cluster.folder, "open.sock")
+            cluster.options.append(f"--agent-socket={path}")
+            secure(cluster.start())
+            os.chmod(cluster.folder, 0o711)
+            os.chmod(path, 0o666)
+            answer = subprocess.check_output(
+                ["curl", "-sS", "--unix-socket", "open.sock", "-d", "{}", "http://x/v3/auth/user/list"],
+                cwd=cluster.folder, user=65534, timeout=60)
+            self.assertIn(b"user name is empty", answer)
+
+    def test_passwords_and_tokens_are_in_no_file(self):
         root = login(self.members[0], "root", "top")
         secret = "correct-horse-battery"
         call(self.members[0], "/auth/user/add", {"name": "s", "password": secret}, root)
         self.assertIsNotNone(login(self.members[1], "s", secret))
+        self.assertIsNone(login(self.members[1], "u", secret))
+        call(self.members[1], "/auth/authenticate", {"password": [secret]})
+        self.assertEqual(self.put(self.members[1], "x", "?" + root), "invalid auth token")
         for folder, _, names in os.walk(self.cluster.folder):
             for name in names:
                 path = os.path.join(folder, name)
                 if os.path.isfile(path):
                     with open(path, "rb") as f:
-                        self.assertNotIn(secret.encode(), f.read(), path)
+                        self.assertIsNone(re.search(f"{secret}|{root[-64:]}".encode(), f.read()), path)
 
     def test_many_logins_do_not_stop_the_member(self):
         """Each connection logs in again and again with a dear hash; writes go on meanwhile."""
@@ -289,7 +342,108 @@ class Secured(unittest.TestCase):
             self.assertGreater(refused, 0)  # the queue is bounded
 
 
+class Passwords(unittest.TestCase):
+    def send_login(self, m, name, password, source="127.0.0.1"):
+        """Returns the connection, without waiting for the answer."""
+        connection = http.client.HTTPConnection(m.host, m.client_port, 60, (source, 0))
+        self.addCleanup(connection.close)
+        connection.request("POST", "/v3/auth/authenticate",
+                           json.dumps({"name": name, "password": password}))
+        return connection
+
+    def test_guessing_is_slow_and_locks_nobody_out(self):
+        with Cluster(1, [CHEAP]) as cluster:
+            m = cluster.start()
+            secure(m)
+            for i in range(100):
+                self.assertIsNone(login(m, "root", str(i)))
+            self.assertNotIn("slows down logins", m.log())
+            until(60, "logins are slow",
+                  lambda: not login(m, "root", "no") and "slows down logins" in m.log())
+            begun = time.monotonic()
+            for guess in [self.send_login(m, "root", "no") for _ in range(6)]:
+                self.assertEqual(guess.getresponse().status, 400)
+            self.assertGreater(time.monotonic() - begun, 1)
+            self.assertIsNotNone(login(m, "root", "top"))
+            for _ in range(50):  # more than may wait; some still wait when the member stops
+                self.send_login(m, "root", "no")
+            self.assertEqual(self.send_login(m, "root", "top", "127.0.0.2").getresponse().status, 200)
+
+    def test_a_new_password_has_a_minimum_length(self):
+        with Cluster(1, [CHEAP, "--password-min-length=8"]) as cluster:
+            m = cluster.start()
+            for path in "/auth/user/add", "/auth/user/changepw":
+                self.assertIn("at least 8", error(call(m, path, {"name": "u", "password": "1234567"})))
+                self.assertEqual(error(call(m, path, {"name": "u", "password": "12345678"})), "")
+
+    def test_a_login_does_not_outlive_a_password_that_changes_meanwhile(self):
+        with Cluster(1, ["--bcrypt-cost=11"]) as cluster:
+            m = cluster.start()
+            secure(m)
+            root = login(m, "root", "top")
+            logins = [self.send_login(m, "u", "pw") for _ in range(4)]
+            self.assertEqual(error(call(m, "/auth/user/changepw", {"name": "u"}, root)), "")
+            for connection in logins:
+                token = json.load(connection.getresponse()).get("token", "refused")
+                self.assertEqual(error(call(m, "/kv/range", {"key": b64("u")}, token)),
+                                 "invalid auth token")
+
+    def test_an_unknown_user_costs_a_hash(self):
+        with Cluster(1, ["--bcrypt-cost=11"]) as cluster:
+            m = cluster.start()
+            secure(m)
+            begun = time.monotonic()
+            self.assertIsNone(login(m, "nobody", "pw"))
+            self.assertGreater(time.monotonic() - begun, 0.02)
+
+
+PYTHON_ETCD3 = """
+import os, sys, etcd3, grpc
+port, ca, cert, key = sys.argv[1:]
+def connect(password):
+    return etcd3.client("localhost", port, ca, key, cert, 30, "u", password)
+client = connect("pw")
+events, cancel = client.watch_prefix("u")
+lease = client.lease(600)
+client.put("u1", "one", lease)
+print(next(events).value, lease.refresh()[0].TTL, list(lease.keys), client.replace("u1", "one", "two"))
+cancel()
+for refused in lambda: client.get("x"), lambda: connect("wrong"):
+    try:
+        refused()
+    except grpc.RpcError as e:
+        print(e.code().name)
+os._exit(0)  # the client cannot end its watch thread
+"""
+
+
 class Certificates(unittest.TestCase):
+    def test_python_etcd3_logs_in(self):
+        with Lab() as lab:
+            secure(lab.cluster.start())
+            out = subprocess.check_output(  # only Debian's interpreter sees Debian's packages
+                ["/usr/bin/python3", "-uc", PYTHON_ETCD3, str(lab.member.tls_port),
+                 *lab.files("client")[1::2]], text=True, timeout=90, env={})
+            self.assertEqual(out, "b'one' 600 [b'u1'] True\nPERMISSION_DENIED\nINVALID_ARGUMENT\n")
+
+    def test_neither_a_foreign_page_nor_a_header_borrows_a_certificate(self):
+        with Lab() as lab:
+            secure(lab.cluster.start())
+            lab.ca.issue("u", "DNS:client.lab")
+            host, browser = f"127.0.0.1:{lab.member.tls_port}", {"User-Agent": "Mozilla/5.0"}
+            for cert, headers, status in (
+                    ("u", {"Origin": f"https://{host}"}, 200),
+                    ("u", {"Origin": f"http://{host}"}, 403),
+                    ("u", {"Origin": "https://evil.example"}, 403),
+                    ("u", {**browser, "Content-Type": "text/plain"}, 403),
+                    ("u", {**browser, "Content-Type": "application/json"}, 200),
+                    ("u", {"Authorization": "wrong"}, 401),
+                    ("client", {"X-Forwarded-Client-Cert": "Subject=CN=u", "X-Remote-User": "u"}, 403)):
+                with contextlib.closing(http.client.HTTPSConnection(
+                        host, timeout=20, context=lab.context(cert))) as tls:
+                    tls.request("POST", "/v3/kv/put", json.dumps({"key": b64("u")}), headers)
+                    self.assertEqual(tls.getresponse().status, status, headers)
+
     def test_the_common_name_is_the_user_for_grpc_and_json(self):
         with Lab() as lab:
             lab.member.start()
@@ -311,6 +465,20 @@ class Certificates(unittest.TestCase):
 
 
 class ShortLogins(unittest.TestCase):
+    def test_a_watch_outlives_its_token_and_authentication(self):
+        with Cluster(1, [CHEAP, "--auth-token=jwt,pub-key=a,priv-key=b,ttl=4s"]) as cluster:
+            m = cluster.start()
+            self.assertIn("they are no JWTs", m.log())
+            secure(m)
+            token, key = login(m, "u", "pw"), {"key": b64("u")}
+            watch = self.enterContext(contextlib.closing(Watch(m, "u", token)))
+            self.assertNotIn("canceled", watch.line()["result"])
+            until(20, "the token has expired", lambda: error(call(m, "/kv/range", key, token)))
+            for path, body in ("/auth/role/add", {"name": "new"}), ("/auth/disable", {}):
+                until(20, path, lambda: not error(call(m, path, body, login(m, "root", "top"))))
+            self.assertEqual(error(call(m, "/kv/put", key, token)), "")
+            self.assertIn("events", watch.line()["result"])
+
     def test_a_token_expires_unless_its_connection_uses_it(self):
         with Cluster(1, [CHEAP, "--auth-token-ttl=2"]) as cluster:
             m = cluster.start()
@@ -333,9 +501,11 @@ class ShortLogins(unittest.TestCase):
 
 
 class Oracle(unittest.TestCase):
-    """Random rights and requests get the same answers as from Debian's etcd. Known differences are
-    etcd's faults: version 3.4 does not check nested txns, the previous values of deletes, leases and
-    previous values of puts in a txn, nor who asks for the keys of a lease."""
+    """Random rights and requests get the same answers as from Debian's etcd.
+
+    Its version 3.4 does not check nested txns (CVE-2026-33343), nor previous values and leases in a
+    txn (CVE-2026-44283). So etcd judges a flat txn that needs the same rights. It also tells everybody
+    the keys of a lease (CVE-2023-32082), which is left out here."""
 
     KEYS = "abcdef"
     count = int(os.environ.get("DECREE_ORACLE_REQUESTS", "1500"))
@@ -355,15 +525,35 @@ class Oracle(unittest.TestCase):
         return {"key": self.range()["key"], "value": b64("v"), "prev_kv": self.random.random() < 0.3,
                 "lease": str(self.random.choice((0, 0, 1, 2)))}
 
-    def op(self):
-        return self.random.choice((
-            lambda: {"request_range": self.range()}, lambda: {"request_put": {**self.put(), "lease": "0", "prev_kv": False}},
-            lambda: {"request_delete_range": self.range()}))()
+    def delete(self):
+        return {**self.range(), "prev_kv": self.random.random() < 0.3}
 
-    def txn(self):
-        compare = [{**self.range(), "target": "VERSION", "result": "GREATER", "version": "-1"}
+    def op(self, depth):
+        kind, make = self.random.choice((
+            ("range", self.range), ("put", self.put), ("delete_range", self.delete),
+            ("txn", lambda: self.txn(depth + 1)))[:4 if depth < 2 else 3])
+        return {f"request_{kind}": make()}
+
+    def txn(self, depth=0):
+        compare = [{**self.range(), "target": "VERSION", "result": "GREATER", "version": "1"}
                    for _ in range(self.random.randrange(2))]
-        return {"compare": compare, "success": [self.op()], "failure": [self.op()]}
+        return {"compare": compare, "success": [self.op(depth)], "failure": [self.op(depth)]}
+
+    def flat(self, txn, root):
+        """Plain reads and deletes that need the same rights as the txn."""
+        for op in [{"request_range": c} for c in txn["compare"]] + txn["success"] + txn["failure"]:
+            (kind, body), = op.items()
+            if kind == "request_txn":
+                yield from self.flat(body, root)
+                continue
+            keys = {k: v for k, v in body.items() if k in ("key", "range_end")}
+            if kind == "request_range" or body["prev_kv"]:
+                yield {"request_range": keys}
+            if kind != "request_range":
+                yield {"request_delete_range": keys}
+            if body.get("lease", "0") != "0":
+                lease = call(self.theirs, "/lease/timetolive", {"ID": body["lease"], "keys": True}, root)
+                yield from ({"request_delete_range": {"key": k}} for k in lease[1].get("keys", []))
 
     def change(self):
         user, role = f"u{self.random.randrange(3)}", f"r{self.random.randrange(3)}"
@@ -381,7 +571,7 @@ class Oracle(unittest.TestCase):
     def request(self):
         return self.random.choice((
             lambda: ("/kv/range", self.range()), lambda: ("/kv/put", self.put()),
-            lambda: ("/kv/deleterange", self.range()), lambda: ("/kv/txn", self.txn())))()
+            lambda: ("/kv/deleterange", self.delete()), lambda: ("/kv/txn", self.txn())))()
 
     def test_random_rights(self):
         servers, tokens, denied = (self.theirs, self.ours), {}, 0
@@ -400,10 +590,18 @@ class Oracle(unittest.TestCase):
                 user, (path, body) = "root", self.change()
             else:
                 user, (path, body) = f"u{self.random.randrange(3)}", self.request()
-            a, b = [error(call(s, path, body, tokens[s, user])) for s in servers]
-            self.assertEqual(a, b, (user, path, body))
+            a = ""
+            if path == "/kv/txn":  # without compares, `failure` is checked but never runs
+                flat = {"failure": list(self.flat(body, tokens[self.theirs, "root"]))}
+                a = error(call(self.theirs, path, flat, tokens[self.theirs, user]))
+            a = a or error(call(self.theirs, path, body, tokens[self.theirs, user]))
+            self.assertEqual(a, error(call(self.ours, path, body, tokens[self.ours, user])),
+                             (user, path, body))
             denied += a == "permission denied"
-        self.assertGreater(denied, self.count // 10)
+        self.assertTrue(self.count // 10 < denied < self.count * 7 // 10, denied)
+        everything = {"key": b64("\0"), "range_end": b64("\0")}
+        self.assertEqual(*[call(s, "/kv/range", everything, tokens[s, "root"])[1].get("kvs")
+                           for s in servers])
 
 
 if __name__ == "__main__":

@@ -49,7 +49,7 @@ class Authority:
                 f.write(text)
         self.list_revoked()
 
-    def issue(self, name, names, begin_s=-3600, end_s=86400):
+    def issue(self, name, names, begin_s=-3600, end_s=86400, usage=None):
         """names: as in subjectAltName; begin and end: seconds from now. An earlier certificate of
         this name is replaced."""
         path = os.path.join(self.folder, name)
@@ -57,6 +57,7 @@ class Authority:
                 "-keyout", f"{path}.new", "-out", f"{path}.csr")
         with open(f"{path}.ext", "w", encoding="ascii") as f:
             f.write(f"subjectAltName = {names}\n")
+            f.write(f"extendedKeyUsage = {usage}\n" if usage else "")
         openssl("ca", "-batch", "-notext", "-config", f"{self.path}.cnf", "-in", f"{path}.csr",
                 "-out", f"{path}.crt", "-extfile", f"{path}.ext",
                 "-startdate", moment(begin_s), "-enddate", moment(end_s))
@@ -68,5 +69,5 @@ class Authority:
                 os.path.join(self.folder, f"{name}.crt"))
         self.list_revoked()
 
-    def list_revoked(self):
-        openssl("ca", "-config", f"{self.path}.cnf", "-gencrl", "-out", f"{self.path}.crl")
+    def list_revoked(self, *words):
+        openssl("ca", "-config", f"{self.path}.cnf", "-gencrl", "-out", f"{self.path}.crl", *words)

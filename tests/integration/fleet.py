@@ -114,6 +114,17 @@ class Fleet(unittest.TestCase):
         self.store.put("/app", "three")
         self.wait_hosts(h1="ok", h2="ok", h3="ok")
 
+    def test_the_output_of_a_command_stays_on_the_host(self):
+        h1 = Agent(self.cluster, "h1")
+        self.addCleanup(h1.stop)
+        h1.write("conf.d/app.conf", h1.read("conf.d/app.conf").replace("grep -qv", "cat"))
+        self.store.put("/app", "top-secret")
+        h1.start()
+        self.wait_hosts(h1="refused")
+        self.assertIn("top-secret", h1.read("state/output/app"))
+        for kv in self.store.range("_decree/", "_decree0")["kvs"]:
+            self.assertNotIn(b"top-secret", unb64(kv.get("value", "")))
+
     def test_quick_changes_cause_few_reports(self):
         self.agent("h1")
         self.wait_hosts(h1="ok")

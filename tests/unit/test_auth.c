@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "auth_check.h"
-#include "splitmix.h"
 
 #define KEY(s) BYTES_LITERAL(s)
 static const struct bytes no_end = {NULL, 0};
@@ -168,98 +167,6 @@ TEST(auth, each_part_of_a_txn_is_checked)
     auth_free(a);
 }
 
-/* ---- ranges against a naive model ---- */
-
-/* All keys of up to four bytes out of 0, a and b. Range ends have up to two, so the gaps between
- * the keys cannot hide a difference. */
-enum { UNIVERSE = 3 + 9 + 27 + 81, GRANTS = 6 };
-
-static struct bytes universe_key(size_t i, uint8_t out[4])
-{
-    static const uint8_t letters[] = {0, 'a', 'b'};
-    size_t len = 1, count = 3;
-
-    while (i >= count) {
-        i -= count;
-        count *= 3;
-        len++;
-    }
-    for (size_t j = len; j > 0; j--) {
-        out[j - 1] = letters[i % 3];
-        i /= 3;
-    }
-    return bytes_make(out, len);
-}
-
-struct random_range {
-    uint8_t key[4], end[4];
-    struct bytes k, e;
-};
-
-static void pick_range(uint64_t *seed, struct random_range *r)
-{
-    r->k = universe_key(splitmix_next(seed) % 12, r->key);
-    r->e = splitmix_next(seed) % 3 == 0 ? no_end : universe_key(splitmix_next(seed) % 12, r->end);
-}
-
-static bool model_allows(
-    const struct random_range *grants, size_t n, const struct random_range *want)
-{
-    struct key_range w = key_range_parse(want->k, want->e);
-
-    for (size_t i = 0; i < UNIVERSE; i++) {
-        uint8_t buffer[4];
-        struct bytes key = universe_key(i, buffer);
-        bool is_allowed = false;
-
-        for (size_t j = 0; j < n; j++) {
-            struct key_range g = key_range_parse(grants[j].k, grants[j].e);
-
-            is_allowed = is_allowed || key_range_contains(&g, key);
-        }
-        if (key_range_contains(&w, key) && !is_allowed) {
-            return false;
-        }
-    }
-    return true;
-}
-
-TEST(auth, ranges_are_allowed_as_a_naive_model_says)
-{
-    uint64_t seed = 7;
-
-    for (size_t round = 0; round < 3000; round++) {
-        struct auth *a = make_auth();
-        struct random_range grants[GRANTS];
-        size_t n = 0;
-
-        while (n < GRANTS && splitmix_next(&seed) % 5 != 0) {
-            struct key_range r;
-
-            pick_range(&seed, &grants[n]);
-            r = key_range_parse(grants[n].k, grants[n].e);
-            if (!key_range_is_empty(&r)) {
-                assert_int_equal(grant(a, "r", AUTH_READ, grants[n].k, grants[n].e), 0);
-                n++;
-            }
-        }
-        for (size_t i = 0; i < 30; i++) {
-            struct random_range want;
-            struct key_range w;
-            bool is_allowed;
-
-            pick_range(&seed, &want);
-            w = key_range_parse(want.k, want.e);
-            is_allowed = auth_check_keys(a, "u", AUTH_READ, want.k, want.e) == 0;
-            if (key_range_is_empty(&w)) {
-                want.e = no_end; /* asks for its start */
-            }
-            assert_int_equal(is_allowed, model_allows(grants, n, &want));
-        }
-        auth_free(a);
-    }
-}
-
 TEST(auth, saved_state_is_complete_and_corrupt_bytes_are_refused)
 {
     struct auth *a = make_auth(), *b;
@@ -319,6 +226,5 @@ TEST_MAIN(UNIT(auth, users_and_roles_together_have_a_limit),
     UNIT(auth, changes_return_the_errors_of_etcd),
     UNIT(auth, downgrade_of_a_permission_takes_effect), UNIT(auth, deleted_role_allows_nothing),
     UNIT(auth, lease_with_a_foreign_key_is_out_of_reach), UNIT(auth, each_part_of_a_txn_is_checked),
-    UNIT(auth, ranges_are_allowed_as_a_naive_model_says),
     UNIT(auth, saved_state_is_complete_and_corrupt_bytes_are_refused),
     UNIT(auth, a_saved_state_that_is_on_without_root_is_refused))

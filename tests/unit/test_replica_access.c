@@ -114,7 +114,7 @@ TEST(access, without_users_a_snapshot_keeps_its_old_format)
 /* ---- rights ---- */
 
 /* Switches authentication on, with root, and the user u who may read and write "/u…". */
-static size_t secured(struct sim *s)
+static void secure(struct sim *s, size_t leader)
 {
     static const struct auth_change changes[] = {
         {.action = AUTH_USER_ADD, .name = "root", .hash = "h"},
@@ -129,12 +129,18 @@ static size_t secured(struct sim *s)
             .range_end = BYTES_LITERAL("/v")},
         {.action = AUTH_ENABLE},
     };
-    size_t leader = scene_three_at_rest(s);
 
     for (size_t i = 0; i < ARRAY_SIZE(changes); i++) {
         assert_int_equal(change(s, leader, changes[i]), 0);
     }
     sim_run(s, 200);
+}
+
+static size_t secured(struct sim *s)
+{
+    size_t leader = scene_three_at_rest(s);
+
+    secure(s, leader);
     return leader;
 }
 
@@ -299,6 +305,55 @@ TEST(access, nor_does_it_under_an_alarm_and_after_a_restart)
     sim_deinit(&s);
 }
 
+TEST(access, nor_does_it_at_a_learner)
+{
+    struct sim s;
+    size_t leader = secured(&s), m = sim_grow(&s);
+    struct sim_call off = {.call = {.kind = STORE_AUTH, .auth = {.action = AUTH_DISABLE}}};
+
+    assert_int_equal(call_as(&s, leader, "root", &off), 0);
+    assert_int_equal(sim_add(&s, leader, m, true), 0);
+    assert_int_equal(change(&s, leader, (struct auth_change){.action = AUTH_ENABLE}), 0);
+    sim_start(&s, m);
+    sim_run(&s, 3000);
+    assert_int_equal(get_as(&s, m, "u", "/u1", true), 0);
+    assert_int_equal(get_as(&s, m, "u", "/x", true), DECREE_EPERMISSION_DENIED);
+    assert_int_equal(get_as(&s, m, NULL, "/x", true), DECREE_EUSER_EMPTY);
+    assert_true(put_as(&s, m, "u", "/x") < 0);
+    sim_deinit(&s);
+}
+
+TEST(access, nor_does_it_after_a_snapshot_from_the_leader)
+{
+    struct sim s;
+    size_t behind, leader = scene_leave_behind(&s, 200, 10, &behind);
+
+    secure(&s, leader);
+    for (int i = 0; i < 200; i++) {
+        assert_int_equal(put_as(&s, leader, "root", "/x"), 0);
+    }
+    sim_start(&s, behind);
+    sim_run(&s, 3000);
+    try_all_kinds(&s, behind);
+    sim_deinit(&s);
+}
+
+TEST(access, a_read_at_a_late_member_sees_the_revoked_right)
+{
+    struct sim s;
+    size_t leader = secured(&s), late = (leader + 1) % 3;
+    struct sim_call revoke = {.call = {.kind = STORE_AUTH,
+                                  .auth = {.action = AUTH_USER_REVOKE, .name = "u", .role = "r"}}};
+
+    sim_kill(&s, late);
+    assert_int_equal(call_as(&s, leader, "root", &revoke), 0);
+    sim_start(&s, late);
+    assert_true(auth_revision(users_of(&s, late)) < auth_revision(users_of(&s, leader)));
+    assert_int_equal(get_as(&s, late, "u", "/u1", false), DECREE_EAUTH_OLD_REVISION);
+    assert_int_equal(get_as(&s, late, "u", "/u1", true), DECREE_EPERMISSION_DENIED);
+    sim_deinit(&s);
+}
+
 TEST(access, a_lease_with_a_foreign_key_is_out_of_reach_at_each_member)
 {
     struct sim s;
@@ -348,5 +403,8 @@ TEST_MAIN(UNIT(access, a_user_reaches_all_members_and_survives_restarts_and_snap
     UNIT(access, an_entry_of_an_older_revision_is_refused_on_all_members),
     UNIT(access, no_call_of_any_kind_gets_past_the_check),
     UNIT(access, nor_does_it_under_an_alarm_and_after_a_restart),
+    UNIT(access, nor_does_it_at_a_learner),
+    UNIT(access, nor_does_it_after_a_snapshot_from_the_leader),
+    UNIT(access, a_read_at_a_late_member_sees_the_revoked_right),
     UNIT(access, a_lease_with_a_foreign_key_is_out_of_reach_at_each_member),
     UNIT(access, leases_expire_without_a_login))
