@@ -257,7 +257,8 @@ static void warn_locked_out(struct cli *cli)
         {
             json_auto_t *user = NULL;
 
-            if (rpc_call(cli->rpc, V3_READ, "/auth/user/get", json_pack("{s:O}", "name", entry),
+            if (json_is_string(entry) && strcmp(json_string_value(entry), "root") != 0 &&
+                rpc_call(cli->rpc, V3_READ, "/auth/user/get", json_pack("{s:O}", "name", entry),
                     &user, NULL) == 0 &&
                 json_array_size(json_object_get(user, "roles")) == 0) {
                 (void)fprintf(stderr, "  user %s, who has no role\n", json_string_value(entry));
@@ -273,35 +274,51 @@ static void warn_locked_out(struct cli *cli)
                 v3_text(entry, "host"));
         }
     }
-    (void)fprintf(stderr, "  all other clients without a login, also open watches\n");
+    (void)fprintf(stderr,
+        "  monitoring that asks for more than /health and /metrics\n"
+        "  jobs that compact or save backups, unless they are root\n"
+        "  all other clients without a login, also open watches\n");
 }
 
-/* Creates what root needs to exist. Errors such as "exists already" do not matter: the last call
- * checks everything. */
-static int make_root(struct cli *cli, const char *password, struct err *reterr)
+/* A root that exists keeps its password, unless a new password is given. */
+static int make_root(struct cli *cli, struct err *reterr)
 {
-    (void)rpc_call(cli->rpc, V3_WRITE, "/auth/user/add",
-        json_pack("{s:s, s:s}", "name", "root", "password", password), NULL, NULL);
-    (void)rpc_call(
-        cli->rpc, V3_WRITE, "/auth/role/add", json_pack("{s:s}", "name", "root"), NULL, NULL);
-    (void)rpc_call(cli->rpc, V3_WRITE, "/auth/user/grant",
-        json_pack("{s:s, s:s}", "user", "root", "role", "root"), NULL, NULL);
-    return rpc_call(cli->rpc, V3_WRITE, "/auth/user/changepw",
-        json_pack("{s:s, s:s}", "name", "root", "password", password), NULL, reterr);
+    _cleanup_free_ char *name = NULL;
+    _cleanup_password_ char *password = NULL;
+    bool exists = rpc_call(cli->rpc, V3_READ, "/auth/user/get", json_pack("{s:s}", "name", "root"),
+                      NULL, NULL) == 0;
+    int r;
+
+    if (exists) {
+        (void)fprintf(
+            stderr, "The user root exists. Without a new password it keeps its password.\n");
+    }
+    r = login_read("root", true, &name, &password, reterr);
+    if (exists && password[0] == '\0') {
+        return 0;
+    }
+    return r < 0 ? r
+                 : rpc_call(cli->rpc, V3_WRITE, exists ? "/auth/user/changepw" : "/auth/user/add",
+                       json_pack("{s:s, s:s}", "name", "root", "password", password), NULL, reterr);
 }
 
 static int run_enable(struct cli *cli, const struct args *args _unused_)
 {
     _cleanup_err_ struct err e = {0};
-    _cleanup_free_ char *name = NULL;
-    _cleanup_password_ char *password = NULL;
     int r;
 
     warn_locked_out(cli);
-    r = login_read("root", true, &name, &password, &e);
-    r = r < 0 ? r : make_root(cli, password, &e);
-    return r != 0 ? cmd_fail(r, &e)
-                  : change(cli, "/auth/enable", json_object(), "Authentication Enabled\n");
+    r = make_root(cli, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    /* Errors such as "exists already" do not matter: the last call checks everything. */
+    (void)rpc_call(
+        cli->rpc, V3_WRITE, "/auth/role/add", json_pack("{s:s}", "name", "root"), NULL, NULL);
+    (void)rpc_call(cli->rpc, V3_WRITE, "/auth/user/grant",
+        json_pack("{s:s, s:s}", "user", "root", "role", "root"), NULL, NULL);
+    return change(cli, "/auth/enable", json_pack("{s:b}", "needs_root_password", true),
+        "Authentication Enabled\n");
 }
 
 static int run_disable(struct cli *cli, const struct args *args _unused_)
@@ -351,7 +368,7 @@ const struct command cmd_auth_enable = {
     .summary = "let in only users, each with the rights of its roles",
     .details = "Says who will be locked out. Then it asks for a password of the user root, who\n"
                "may do everything, and makes this user if necessary: so somebody can log in\n"
-               "afterwards.\n",
+               "afterwards. If you give no password, root must have a password already.\n",
     .run = run_enable,
 };
 

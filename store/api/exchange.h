@@ -79,6 +79,8 @@ struct rpc {
     const struct method *method; /* NULL: unknown, the call is refused */
     bool json;                   /* false: gRPC */
     struct store_call call;
+    /* The client's call while this member catches up with its token; in the exchange's arena. */
+    struct store_call *put_aside;
     size_t call_bytes;         /* size of the request, which counts in conn->call_bytes */
     unsigned tries;            /* submissions that met new users or rights */
     ProtobufCMessage *request; /* for login.c and trust_calls.c, in the exchange's arena */

@@ -136,6 +136,19 @@ int login_check(struct exchange *ex, enum store_right right)
                                                                      : DECREE_EPERMISSION_DENIED;
 }
 
+bool login_would_lock_root_out(const struct exchange *ex, const ProtobufCMessage *m)
+{
+    const struct auth_user *root;
+
+    if (m->descriptor != &etcdserverpb__auth_enable_request__descriptor ||
+        !((const Etcdserverpb__AuthEnableRequest *)m)->needs_root_password ||
+        auth_is_enabled(auth_of(ex))) {
+        return false;
+    }
+    root = auth_find_user(auth_of(ex), AUTH_ROOT);
+    return root == NULL || root->hash[0] == '\0';
+}
+
 /* ---- new passwords ---- */
 
 /* The fields of a request with a password. */

@@ -22,6 +22,8 @@ void login_keep(struct exchange *ex);
 int login_may_read(struct exchange *ex, struct bytes key, struct bytes range_end);
 /* Whether the user has this right. For RIGHT_RULE the answer is 0, since another check follows. */
 int login_check(struct exchange *ex, enum store_right right);
+/* True for an AuthEnable with needs_root_password, if root has no password. */
+bool login_would_lock_root_out(const struct exchange *ex, const ProtobufCMessage *m);
 
 /* Executes Authenticate, UserAdd and UserChangePassword. The request lies in ex->arena. */
 void login_call(struct exchange *ex, ProtobufCMessage *m, size_t bytes);

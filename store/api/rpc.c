@@ -210,6 +210,9 @@ static void run_unary(struct exchange *ex, struct bytes message)
         login_call(ex, m, bytes);
     } else if (ex->rpc.method->kind == METHOD_JOIN || ex->rpc.method->kind == METHOD_TRUST) {
         trust_call(ex, m, bytes);
+    } else if (login_would_lock_root_out(ex, m)) {
+        rpc_end(ex, GRPC_FAILED_PRECONDITION,
+            "root has no password, and could not log in: run decree user passwd root");
     } else {
         rpc_call_store(ex, m, &ex->arena, bytes);
     }

@@ -7,7 +7,8 @@
  * happened.
  *
  * The store refuses a call if users or rights have changed since its user was recognized. The call
- * is then submitted again, a few times.
+ * is then submitted again, a few times. A token that looks wrong may be newer than this member's
+ * users: it is checked once more after a linearizable read.
  *
  * A large reply comes in parts (reply_parts.h). A connection gets the large replies to its reads
  * one at a time, and so does the process if they need too much memory together. Large replies to
@@ -172,11 +173,41 @@ static void on_reply(struct store_call *call, int status, const struct store_rep
     rpc_send(ex, &w);
 }
 
+static void on_caught_up(
+    struct store_call *call, int status _unused_, const struct store_reply *reply _unused_)
+{
+    struct exchange *ex = container_of(call, struct exchange, rpc.call);
+
+    rpc_set_state(ex, RPC_REPLYING);
+    *call = *ex->rpc.put_aside;
+    rpc_submit(ex);
+}
+
+/* Replaces the call by a linearizable read, once. Returns false if the call cannot wait: a stream
+ * has forgotten its token, and reads such as Status must answer at once without a leader. */
+static bool put_aside(struct exchange *ex)
+{
+    struct rpc *rpc = &ex->rpc;
+
+    if (rpc->put_aside != NULL || ex->token.len == 0 ||
+        (rpc_call_is_read(&rpc->call) && !store_has_leader(ex->api->store))) {
+        return false;
+    }
+    rpc->put_aside = arena_alloc(&ex->arena, sizeof(*rpc->put_aside));
+    if (rpc->put_aside == NULL) {
+        return false;
+    }
+    *rpc->put_aside = rpc->call;
+    rpc->call =
+        (struct store_call){.kind = STORE_AUTH_STATUS, .cb = on_caught_up, .owner = ex->conn};
+    return true;
+}
+
 void rpc_submit(struct exchange *ex)
 {
     int err = login_identify(ex, &ex->rpc.call.by);
 
-    if (err < 0) {
+    if (err < 0 && !(err == DECREE_EINVALID_TOKEN && put_aside(ex))) {
         rpc_fail(ex, err);
         return;
     }

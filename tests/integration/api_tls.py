@@ -386,6 +386,13 @@ class ChangedFiles(unittest.TestCase):
             stays.close()
             ends.close()
 
+    def test_a_member_warns_of_a_key_that_everybody_may_read(self):
+        with Lab() as lab:
+            for mode in 0o640, 0o644:
+                os.chmod(lab.path("server.key"), mode)
+                lab.cluster.start().stop()
+                self.assertEqual("chmod o-r" in lab.member.log(), mode == 0o644)
+
     def test_a_member_warns_before_its_certificate_expires(self):
         with Lab() as lab:
             lab.ca.issue("server", HERE, end_s=5 * 3600 + 600)

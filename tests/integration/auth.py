@@ -7,6 +7,7 @@ import json
 import os
 import random
 import re
+import signal
 import socket
 import subprocess
 import tempfile
@@ -90,6 +91,25 @@ class Secured(unittest.TestCase):
             self.assertEqual(self.put(m, "u1", None), "user name is empty")
             for wrong in ("x", token[:-1] + ("0" if token[-1] != "0" else "1"), token + "0"):
                 self.assertEqual(self.put(m, "u1", wrong), "invalid auth token")
+
+    def test_a_token_is_valid_on_a_member_that_is_behind(self):
+        with Cluster(3, [CHEAP]) as cluster:
+            leader = cluster.start()
+            late = next(m for m in cluster.members if m is not leader)
+            secure(late)
+            connection = http.client.HTTPConnection(late.host, late.client_port, 60)
+            self.addCleanup(connection.close)
+            late.process.send_signal(signal.SIGSTOP)
+            try:
+                for _ in range(3):  # the entry with the new password lies behind these
+                    root = login(leader, "root", "top")
+                    call(leader, "/kv/put", {"key": b64("x"), "value": b64("v" * 500_000)}, root)
+                call(leader, "/auth/user/changepw", {"name": "u", "password": "new"}, root)
+                connection.request("POST", "/v3/kv/put", json.dumps({"key": b64("u")}),
+                                   {"Authorization": login(leader, "u", "new")})
+            finally:
+                late.process.send_signal(signal.SIGCONT)
+            self.assertIsNone(json.load(connection.getresponse()).get("error"))
 
     def test_all_forms_of_a_token(self):
         token, m = login(self.members[0], "u", "pw"), self.members[0]
@@ -270,6 +290,15 @@ class Secured(unittest.TestCase):
                           ["--user=root:top", "auth", "disable"]):
                 done = etcdctl(url, *words)
                 self.assertEqual(done.returncode, 0, (words, done.stderr))
+
+    def test_a_script_enables_only_if_root_has_a_password(self):
+        with Cluster(1, [CHEAP]) as cluster:
+            m = cluster.start()
+            decree("user", "add", "root", "--no-password", endpoints=m.url)
+            self.assertIn("root has no password", decree("auth", "enable", endpoints=m.url).stderr)
+            m.call("/v3/auth/user/changepw", {"name": "root", "password": "top"})
+            self.assertIn("monitoring", decree("auth", "enable", endpoints=m.url).stderr)
+            self.assertIsNotNone(login(m, "root", "top"))
 
     def test_enabling_makes_a_root_who_can_log_in(self):
         with Cluster(1, [CHEAP]) as cluster:
