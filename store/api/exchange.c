@@ -238,6 +238,7 @@ void exchange_header(struct exchange *ex, struct bytes name, struct bytes value)
         ex->is_browser = true;
     } else if (bytes_eq(name, BYTES_LITERAL("user-agent"))) {
         ex->is_browser = ex->is_browser || bytes_starts_with(value, BYTES_LITERAL("Mozilla/"));
+        ex->is_patroni = bytes_starts_with(value, BYTES_LITERAL("Patroni/"));
     } else if (bytes_eq(name, BYTES_LITERAL("grpc-timeout"))) {
         slot = &ex->grpc_timeout;
     } else if (bytes_eq(name, BYTES_LITERAL("grpc-encoding"))) {

@@ -124,6 +124,7 @@ struct exchange {
     bool is_grpc, expects_continue;
     bool has_leader; /* metadata `hasleader: true` */
     bool is_browser; /* a header says so; a page cannot remove them all */
+    bool is_patroni; /* by its User-Agent, which gives no right */
     struct bytes path, query, host, content_type, origin, fetch_site, grpc_timeout, grpc_encoding;
     struct bytes token; /* login.h */
     char *user;         /* of the token; owned; NULL: none, or authentication is off */

@@ -5,6 +5,8 @@
  * Errors in the headers are answered after the request's end (RPC_REFUSED). */
 #include <stdio.h>
 
+#include "auth.h"
+#include "encode.h"
 #include "grpc_text.h"
 #include "health.pb-c.h"
 #include "journal_call.h"
@@ -32,6 +34,33 @@ static void answer_health(struct exchange *ex, const ProtobufCMessage *m)
         store_has_leader(ex->api->store)
             ? GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVING
             : GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__NOT_SERVING);
+    rpc_send(ex, &w);
+}
+
+/* Patroni 3 lists the members before it logs in, and never logs in if this fails. But strangers
+ * must not learn the members (CVE-2026-33413). So it gets a list with nothing but the URL it has
+ * called. */
+static bool is_patroni_before_login(struct exchange *ex)
+{
+    const struct auth *auth = store_auth(ex->api->store);
+    struct requester by;
+
+    return ex->is_patroni && ex->rpc.method->call == STORE_MEMBER_LIST && ex->host.len != 0 &&
+        auth_is_enabled(auth) &&
+        (login_identify(ex, &by) < 0 || by.user == NULL || auth_find_user(auth, by.user) == NULL);
+}
+
+static void answer_called_url(struct exchange *ex)
+{
+    _cleanup_free_ char *url = xasprintf("%s://%.*s", ex->conn->tls != NULL ? "https" : "http",
+        (int)ex->host.len, (const char *)ex->host.data);
+    const char *urls[] = {url};
+    struct store_member member = {.name = "", .client_urls = urls, .n_client_urls = 1};
+    struct store_reply reply = {.members = {.list = &member, .n = 1}};
+    struct pbw w;
+
+    pbw_init(&w, 0);
+    encode_reply(&w, STORE_MEMBER_LIST, &reply);
     rpc_send(ex, &w);
 }
 
@@ -210,6 +239,9 @@ static void run_unary(struct exchange *ex, struct bytes message)
         login_call(ex, m, bytes);
     } else if (ex->rpc.method->kind == METHOD_JOIN || ex->rpc.method->kind == METHOD_TRUST) {
         trust_call(ex, m, bytes);
+    } else if (is_patroni_before_login(ex)) {
+        rpc_set_state(ex, RPC_REPLYING);
+        answer_called_url(ex);
     } else if (login_would_lock_root_out(ex, m)) {
         rpc_end(ex, GRPC_FAILED_PRECONDITION,
             "root has no password, and could not log in: run decree user passwd root");

@@ -140,6 +140,17 @@ class Secured(unittest.TestCase):
                 with contextlib.closing(Watch(m, "", token)) as watch:
                     self.assertIn(reason, watch.line()["result"]["cancel_reason"])
 
+    def test_patroni_gets_its_own_url_until_it_logs_in(self):
+        m = self.members[0]
+
+        def members(**headers):
+            return json.loads(api_server.call(m.client_port, "POST", "/v3/cluster/member/list", "{}",
+                                              {"User-Agent": "Patroni/3.0.2", **headers})[2])["members"]
+
+        self.assertEqual(members(), [{"clientURLs": [m.url]}])
+        self.assertEqual(members(Token="old", Host='a"b'), [{"clientURLs": ['http://a"b']}])
+        self.assertEqual(len(members(Token=login(m, "u", "pw"))), 3)
+
     def test_only_root_changes_alarms_and_makes_backups(self):
         m, token = self.members[0], login(self.members[0], "u", "pw")
         for action in "GET", "ACTIVATE", "DEACTIVATE":
