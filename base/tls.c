@@ -74,8 +74,8 @@ static int load_own(struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
         return err_set(reterr, -EINVAL, "the key %s does not belong to the certificate %s",
             key->path, cert->path);
     }
-    if ((key->st.st_mode & 077) != 0) {
-        log_warn("others than its owner can read the key %s: run chmod 600 on it", key->path);
+    if ((key->st.st_mode & S_IROTH) != 0) {
+        log_warn("every user of this host may read the key %s: run chmod o-r on it", key->path);
     }
     return 0;
 }

@@ -237,22 +237,6 @@ static int open_peers(struct store_tls *t, const struct options *o, struct err *
     return rc == 0 && !is_auto ? make(&t->peers.server, SERVER, o, server, reterr) : rc;
 }
 
-static void warn_of_open_keys(const struct options *o)
-{
-    static const enum option_id keys[] = {
-        OPT_KEY_FILE, OPT_PEER_KEY_FILE, OPT_PEER_CLIENT_KEY_FILE};
-
-    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
-        const char *path = given(o, keys[i]);
-        struct stat st;
-
-        if (path != NULL && stat(path, &st) == 0 && (st.st_mode & S_IROTH) != 0) {
-            log_warn("every user of this host may read the key of %s: run chmod o-r %s",
-                option_origin(o, keys[i]), path);
-        }
-    }
-}
-
 int store_tls_open(struct store_tls *t, const struct options *o, struct err *reterr)
 {
     _cleanup_free_ char *client_url = first_tls_url(o, OPT_LISTEN_CLIENT_URLS);
@@ -260,7 +244,6 @@ int store_tls_open(struct store_tls *t, const struct options *o, struct err *ret
     _cleanup_free_ char *ciphers = NULL;
     int rc;
 
-    warn_of_open_keys(o);
     if (option_flag(o, OPT_SECURE)) {
         rc = check_secure(o, reterr);
         return rc == 0 ? read_ciphers(o, &ciphers, reterr) : rc;

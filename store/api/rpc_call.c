@@ -7,8 +7,8 @@
  * happened.
  *
  * The store refuses a call if users or rights have changed since its user was recognized. The call
- * is then submitted again, a few times. A token that looks wrong may be newer than this member's
- * users: it is checked once more after a linearizable read.
+ * is then submitted again, a few times. A token or a certificate that looks wrong may be newer than
+ * this member's users: it is checked once more after a linearizable read.
  *
  * A large reply comes in parts (reply_parts.h). A connection gets the large replies to its reads
  * one at a time, and so does the process if they need too much memory together. Large replies to
@@ -189,7 +189,7 @@ static bool put_aside(struct exchange *ex)
 {
     struct rpc *rpc = &ex->rpc;
 
-    if (rpc->put_aside != NULL || ex->token.len == 0 ||
+    if (rpc->put_aside != NULL || method_is_stream(rpc->method) ||
         (rpc_call_is_read(&rpc->call) && !store_has_leader(ex->api->store))) {
         return false;
     }
@@ -207,7 +207,7 @@ void rpc_submit(struct exchange *ex)
 {
     int err = login_identify(ex, &ex->rpc.call.by);
 
-    if (err < 0 && !(err == DECREE_EINVALID_TOKEN && put_aside(ex))) {
+    if (err < 0 && !put_aside(ex)) {
         rpc_fail(ex, err);
         return;
     }

@@ -23,7 +23,7 @@ TEST(address, each_use_takes_its_forms)
         {"http://[::1]:65535", "::1", NULL, 65535, {true, true, true}},
         {"http://[fe80::1%eth0]:1", "fe80::1%eth0", NULL, 1, {true, true, true}},
         {"http://h:1/", "h", NULL, 1, {true, true, false}},
-        {"https://h:1", "h", NULL, 1, {true, true, false}},
+        {"https://h:1", "h", NULL, 1, {true, true, true}},
         {"https://[::1]:1/", "::1", NULL, 1, {true, true, false}},
         {"unix:///run/a.sock", NULL, "/run/a.sock", 0, {true, true, false}},
         {"127.0.0.1:2379", "127.0.0.1", NULL, 2379, {true, false, false}},
