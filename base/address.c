@@ -3,6 +3,9 @@
 #include "address.h"
 
 #include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <netdb.h>
 #include <string.h>
 #include <sys/un.h>
 
@@ -141,6 +144,29 @@ struct tls_files tls_files_of(const char *ca, const char *cert, const char *key)
     return (struct tls_files){.ca = ca != NULL && ca[0] != '\0' ? ca : NULL,
         .cert = cert != NULL && cert[0] != '\0' ? cert : NULL,
         .key = key != NULL && key[0] != '\0' ? key : NULL};
+}
+
+size_t address_count_own(int family, char **ret_first)
+{
+    socklen_t len = family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
+    struct ifaddrs *all = NULL;
+    char text[NI_MAXHOST];
+    size_t n = 0;
+
+    (void)getifaddrs(&all);
+    for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
+        bool counts = i->ifa_addr != NULL && i->ifa_addr->sa_family == family &&
+            (i->ifa_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP &&
+            getnameinfo(i->ifa_addr, len, text, sizeof(text), NULL, 0, NI_NUMERICHOST) == 0 &&
+            strchr(text, '%') == NULL;
+
+        if (counts && n == 0 && ret_first != NULL) {
+            *ret_first = xstrdup(text);
+        }
+        n += counts;
+    }
+    freeifaddrs(all);
+    return n;
 }
 
 void address_deinit(struct address *a)

@@ -56,6 +56,9 @@ bool address_is_any(const struct address *a);
 /* "http://HOST:PORT" or "https://HOST:PORT" for libcurl; "http://localhost" for a unix socket. The
  * caller's. */
 char *address_url(const struct address *a);
+/* Counts this host's addresses of a family, without loopback and link-local IPv6 addresses. If
+ * there are any and ret_first is not NULL, it gets the first, the caller's. */
+size_t address_count_own(int family, char **ret_first);
 void address_deinit(struct address *a);
 #define _cleanup_address_ _cleanup_(address_deinit)
 

@@ -178,20 +178,31 @@ static bool add_extensions(X509 *x, X509 *issuer, const struct cert_spec *spec)
         (hosts.len == 0 || add_extension(x, issuer, NID_subject_alt_name, strbuf_cstr(&hosts)));
 }
 
+/* A CA from a host with a wrong clock would lock out all hosts, and so would an expired CA. A CA
+ * ends by rotation instead. The last date means "no end" (RFC 5280 section 4.1.2.5). */
+static bool set_times(X509 *x, const struct cert_spec *spec)
+{
+    time_t now = time(NULL);
+
+    if (spec->use == CERT_CA) {
+        return ASN1_TIME_set(X509_getm_notBefore(x), 0) != NULL &&
+            ASN1_TIME_set_string(X509_getm_notAfter(x), "99991231235959Z") == 1;
+    }
+    return X509_time_adj(X509_getm_notBefore(x), -SKEW_S, &now) != NULL &&
+        X509_time_adj(X509_getm_notAfter(x), (long)spec->valid_s, &now) != NULL;
+}
+
 char *cert_issue(const struct cert_spec *spec)
 {
     _cleanup_key_ EVP_PKEY *key = read_public_key(spec->public_key);
     _cleanup_key_ EVP_PKEY *signer = read_key(spec->issuer_key);
     _cleanup_x509_ X509 *x = X509_new(), *ca = read_x509(spec->issuer);
     X509 *issuer = spec->issuer != NULL ? ca : x;
-    time_t now = time(NULL);
     uint64_t serial;
     bool ok = key != NULL && signer != NULL && x != NULL && issuer != NULL &&
         RAND_bytes((unsigned char *)&serial, sizeof(serial)) == 1 &&
         ASN1_INTEGER_set_uint64(X509_get_serialNumber(x), serial) == 1 &&
-        X509_set_version(x, X509_VERSION_3) == 1 &&
-        X509_time_adj(X509_getm_notBefore(x), -SKEW_S, &now) != NULL &&
-        X509_time_adj(X509_getm_notAfter(x), (long)spec->valid_s, &now) != NULL &&
+        X509_set_version(x, X509_VERSION_3) == 1 && set_times(x, spec) &&
         X509_NAME_add_entry_by_NID(X509_get_subject_name(x), NID_commonName, V_ASN1_UTF8STRING,
             (const unsigned char *)spec->name, -1, -1, 0) == 1 &&
         X509_set_issuer_name(x, X509_get_subject_name(issuer)) == 1 &&

@@ -38,7 +38,7 @@ struct cert_spec {
     const char *const *hosts; /* host names and IP addresses of a server */
     size_t n_hosts;
     struct bytes public_key;
-    uint64_t valid_s;
+    uint64_t valid_s;       /* not for a CA, which is valid at all times */
     const char *issuer;     /* the CA's certificate; NULL: the certificate signs itself */
     const char *issuer_key; /* the signing key */
 };

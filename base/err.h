@@ -80,7 +80,9 @@
         UNAVAILABLE)                                                                               \
     X(NO_CA, "this cluster has no CA of its own: it was not started with --secure",                \
         FAILED_PRECONDITION)                                                                       \
-    X(JOIN_TOKEN, "the cluster knows no such token: it has expired, or is revoked or used up",     \
+    X(JOIN_TOKEN,                                                                                  \
+        "the cluster knows no such token: it has expired, is revoked or used up, or has ended "    \
+        "with the removal of a member. Get a new one: decree token create",                        \
         UNAUTHENTICATED)                                                                           \
     X(CERT_REVOKED,                                                                                \
         "the certificate is revoked: get a new token (decree token create), and join again",       \

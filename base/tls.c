@@ -80,6 +80,24 @@ static int load_own(struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
     return 0;
 }
 
+/* Many CAs publish only a list of revoked end certificates, and none for intermediate CAs. */
+static int on_verified(int ok, X509_STORE_CTX *check)
+{
+    if (X509_STORE_CTX_get_error(check) == X509_V_ERR_UNABLE_TO_GET_CRL &&
+        X509_STORE_CTX_get_error_depth(check) > 0) {
+        X509_STORE_CTX_set_error(check, X509_V_OK);
+        return 1;
+    }
+    return ok;
+}
+
+/* An expired list refuses new connections. It ends no open link: a cluster would lose its leader.
+ */
+static int on_verified_again(int ok, X509_STORE_CTX *check)
+{
+    return X509_STORE_CTX_get_error(check) == X509_V_ERR_CRL_HAS_EXPIRED || on_verified(ok, check);
+}
+
 static int load_trust(struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
 {
     const char *ca = c->files[CA].path, *crl = c->files[CRL].path;
@@ -99,13 +117,17 @@ static int load_trust(struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
     if (SSL_CTX_load_verify_file(ssl, ca) != 1) {
         return fail(reterr, "cannot use the CA file", ca);
     }
+    (void)X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN); /* an intermediate CA will do */
+    X509_STORE_set_verify_cb(store, on_verified);
     names = SSL_load_client_CA_file(ca);
     SSL_CTX_set_client_CA_list(ssl, names);
     SSL_CTX_set_verify(
         ssl, SSL_VERIFY_PEER | (c->is_proof_optional ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT), NULL);
     if (crl != NULL) {
-        if (X509_load_crl_file(
-                X509_STORE_add_lookup(store, X509_LOOKUP_file()), crl, X509_FILETYPE_PEM) <= 0) {
+        X509_LOOKUP *lookup = X509_STORE_add_lookup(store, X509_LOOKUP_file());
+
+        if (X509_load_crl_file(lookup, crl, X509_FILETYPE_PEM) <= 0 &&
+            X509_load_crl_file(lookup, crl, X509_FILETYPE_ASN1) <= 0) {
             return fail(reterr, "cannot use the list of revoked certificates", crl);
         }
         (void)X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
@@ -560,8 +582,9 @@ bool tls_session_recheck(const struct tls_session *s, const struct tls_context *
     }
     ret = X509_STORE_CTX_init(
               check, SSL_CTX_get_cert_store(c->ssl), x, SSL_get_peer_cert_chain(s->ssl)) == 1 &&
-        X509_STORE_CTX_set_default(check, c->is_server ? "ssl_client" : "ssl_server") == 1 &&
-        X509_verify_cert(check) == 1;
+        X509_STORE_CTX_set_default(check, c->is_server ? "ssl_client" : "ssl_server") == 1;
+    X509_STORE_CTX_set_verify_cb(check, on_verified_again);
+    ret = ret && X509_verify_cert(check) == 1;
     X509_STORE_CTX_free(check);
     ERR_clear_error();
     return ret;

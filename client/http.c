@@ -109,6 +109,8 @@ static const struct tls_error tls_errors[] = {
     {"unable to get local issuer",
         "the server's certificate is not signed by a known CA: name the CA with --cacert"},
     {"certificate has expired", "the server's certificate has expired"},
+    {"certificate is not yet valid",
+        "the server's certificate is not valid yet: compare the clocks of both hosts"},
     {"subject name", "the server's certificate is not valid for this host name or address"},
 };
 

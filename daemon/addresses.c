@@ -2,9 +2,6 @@
  * directory. All other sockets come first: if one of them fails, nothing was written. */
 #include "addresses.h"
 
-#include <arpa/inet.h>
-#include <ifaddrs.h>
-#include <net/if.h>
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
@@ -46,33 +43,15 @@ static char *routed_address(void)
     return host;
 }
 
-/* Returns the IPv4 address of a host with exactly one beside loopback, or NULL. */
-static char *only_address(void)
-{
-    char text[INET_ADDRSTRLEN] = "";
-    struct ifaddrs *all = NULL;
-    size_t n = 0;
-
-    (void)getifaddrs(&all);
-    for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
-        if (i->ifa_addr != NULL && i->ifa_addr->sa_family == AF_INET &&
-            (i->ifa_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP) {
-            (void)getnameinfo(i->ifa_addr, sizeof(struct sockaddr_in), text, sizeof(text), NULL, 0,
-                NI_NUMERICHOST);
-            n++;
-        }
-    }
-    freeifaddrs(all);
-    return n == 1 ? xstrdup(text) : NULL;
-}
-
 /* Makes the advertised URL from a URL with the address 0.0.0.0 or ::. */
 static int replace_any(
     struct address *a, const char *url, const char *option, char **ret, struct err *reterr)
 {
     char *host = routed_address();
 
-    host = host != NULL ? host : only_address();
+    if (host == NULL && address_count_own(AF_INET, NULL) == 1) {
+        (void)address_count_own(AF_INET, &host);
+    }
     if (host == NULL) {
         return err_set(reterr, DECREE_EINVALID_CONFIG,
             "%s stands for all addresses of this host, so others cannot use it, and no default "

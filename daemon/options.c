@@ -8,6 +8,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 
@@ -522,6 +523,7 @@ static void set_secure_defaults(struct options *o)
 {
     _cleanup_free_ char *data_dir = option_data_dir(o);
     char host[HOST_NAME_MAX + 1] = "";
+    bool is_ipv6;
 
     if (option_is_set(o, OPT_JOIN) || option_flag(o, OPT_SECURE)) {
         /* decree finds root's member there. */
@@ -532,13 +534,15 @@ static void set_secure_defaults(struct options *o)
     }
     free(TAKE_PTR(o->values[OPT_SECURE]));
     free(TAKE_PTR(o->origins[OPT_SECURE]));
+    is_ipv6 = address_count_own(AF_INET, NULL) == 0 && address_count_own(AF_INET6, NULL) > 0;
     (void)gethostname(host, sizeof(host) - 1);
     (void)set_value(o, OPT_SECURE, "yes", "--secure", NULL);
     (void)set_value(o, OPT_DATA_DIR, data_dir, "--secure", NULL);
     (void)set_value(o, OPT_NAME, host, "--secure", NULL);
-    (void)set_value(
-        o, OPT_LISTEN_CLIENT_URLS, "https://0.0.0.0:2379", "--listen-client-urls", NULL);
-    (void)set_value(o, OPT_LISTEN_PEER_URLS, "https://0.0.0.0:2380", "--listen-peer-urls", NULL);
+    (void)set_value(o, OPT_LISTEN_CLIENT_URLS,
+        is_ipv6 ? "https://[::]:2379" : "https://0.0.0.0:2379", "--listen-client-urls", NULL);
+    (void)set_value(o, OPT_LISTEN_PEER_URLS, is_ipv6 ? "https://[::]:2380" : "https://0.0.0.0:2380",
+        "--listen-peer-urls", NULL);
 }
 
 /* ---- all options ---- */

@@ -4,7 +4,7 @@
  *
  *     each member   copies a newer CA into its files, and signs its own certificate
  *                   gives its CA to a cluster without a CA, and registers its own key
- *     the leader    replaces the CA when it is half over, or when a removed member knows its key
+ *     the leader    replaces the CA when a removed member knows its key
  *                   deletes expired tokens
  *
  * The file of the CA lets a member start with an expired certificate, and before it has applied its
@@ -17,6 +17,7 @@
 #include <time.h>
 
 #include "authority.h"
+#include "clock.h"
 #include "file.h"
 #include "host_names.h"
 #include "log.h"
@@ -28,7 +29,8 @@
 enum {
     STARTING_MS = 10,
     LOOK_MS = 200,
-    RETRY_S = 5, /* after a file could not be written */
+    /* The host may have got another address, its clock may have been set, or a write has failed. */
+    FILES_S = 15,
     HINT_S = 10, /* between two messages of a member that waits for the cluster */
     AUTHORITY_BYTES_MAX = 1 << 20,
 };
@@ -43,7 +45,7 @@ struct secure {
     struct strbuf key;       /* the own public key */
     struct strbuf authority; /* the newest known CA, encoded; empty while the member joins */
     struct cert_facts ca;    /* of this CA; a joining member knows them too */
-    uint64_t files_due_s;    /* when the files need work */
+    uint64_t files_due_s;    /* when to look at the files, in uptime_s */
     uint64_t hint_s;
     bool has_files; /* with a certificate that this member has signed itself */
     /* A founder's token for more members. Its endpoints are NULL unless it has to be printed. */
@@ -59,6 +61,11 @@ struct secure {
 static uint64_t now_s(void)
 {
     return (uint64_t)time(NULL);
+}
+
+static uint64_t uptime_s(void)
+{
+    return clock_boot_ms() / 1000;
 }
 
 static struct trust_ca own_ca(const struct secure *s)
@@ -117,15 +124,17 @@ static int write_files(struct secure *s, struct err *reterr)
     const struct trust_ca ca = own_ca(s);
     _cleanup_free_ char *cert = NULL, *root = cert_first(ca.roots, 1);
     struct cert_facts facts;
+    uint64_t now = now_s();
     int rc = own_certificate(s, &cert, reterr);
 
-    s->files_due_s = now_s() + RETRY_S;
+    s->files_due_s = uptime_s() + FILES_S;
     rc = rc == 0 ? file_save(s->dir, AUTHORITY_FILE, strbuf_bytes(&s->authority), reterr) : rc;
     rc = rc == 0 ? file_save(s->dir, CREDENTIALS_ALL_CAS, bytes_str(ca.roots), reterr) : rc;
     rc = rc == 0 ? file_save(s->dir, CREDENTIALS_CERT, bytes_str(cert), reterr) : rc;
     rc = rc == 0 ? file_save(s->dir, CREDENTIALS_CA, bytes_str(root), reterr) : rc;
     if (rc == 0 && cert_read(root, &s->ca) && cert_read(cert, &facts)) {
-        s->files_due_s = facts.renew_s;
+        s->files_due_s =
+            MIN(s->files_due_s, uptime_s() + (facts.renew_s > now ? facts.renew_s - now : 1));
         s->has_files = true;
     }
     return rc;
@@ -149,7 +158,7 @@ static void keep_files(struct secure *s)
     _cleanup_err_ struct err e = {0};
 
     take_newer_ca(s);
-    if (own_ca(s).generation == 0 || now_s() < s->files_due_s) {
+    if (own_ca(s).generation == 0 || uptime_s() < s->files_due_s) {
         return;
     }
     if (write_files(s, &e) < 0) {
@@ -190,21 +199,6 @@ static void change(struct secure *s, enum auth_action action, const char *name, 
             .auth = {.action = action,
                 .name = (const char *)arena_copy(&s->call_memory, bytes_str(name)).data,
                 .secret = arena_copy(&s->call_memory, value)}});
-}
-
-static const char *removed_member(const struct secure *s)
-{
-    size_t n;
-    const struct auth_record *keys = auth_records(store_auth(s->store), AUTH_KEYS, &n);
-
-    for (size_t i = 0; i < n; i++) {
-        uint64_t id = join_member_id(keys[i].name);
-
-        if (id != 0 && members_find(replica_members(s->store), id) == NULL) {
-            return keys[i].name;
-        }
-    }
-    return NULL;
 }
 
 static const char *expired_token(const struct secure *s)
@@ -251,17 +245,17 @@ static void lead(struct secure *s, const struct store_member *self)
 {
     const struct url_list *urls = &s->addresses->peer_urls;
     const struct trust_ca ca = trust_ca(store_auth(s->store));
-    const char *removed = removed_member(s), *expired = expired_token(s);
+    const struct members *members = replica_members(s->store);
+    const char *removed =
+        authority_removed_member(store_auth(s->store), self->id, members->list, members->n);
+    const char *expired = expired_token(s);
     _cleanup_strbuf_ struct strbuf next = {0};
 
-    /* renew_s is 0 if this host's clock is behind the clock that made the CA. */
-    if (removed != NULL || (s->ca.renew_s != 0 && now_s() >= s->ca.renew_s)) {
-        log_info("replaces the CA, since %s",
-            removed != NULL ? "a removed member knows its key" : "half of its time is over");
+    if (removed != NULL) {
+        log_info("replaces the CA, since a removed member knows its key");
         authority_next(&ca, &next);
-        change(s, AUTH_CA_SET, removed != NULL ? removed : "", strbuf_bytes(&next));
-    } else if (replica_members(s->store)->n == 1 && urls->n > 0 &&
-        !members_same_urls(self, urls->items, urls->n)) {
+        change(s, AUTH_CA_SET, removed, strbuf_bytes(&next));
+    } else if (members->n == 1 && urls->n > 0 && !members_same_urls(self, urls->items, urls->n)) {
         /* New members get this URL. It may be from a time without TLS. */
         submit(s,
             &(struct store_call){.kind = STORE_MEMBER_UPDATE,
@@ -395,6 +389,23 @@ static int join(const struct secure *s, const char *data_dir, struct err *reterr
                                  : run_join(s, data_dir, reterr);
 }
 
+/* The first start of a joining member may have named an address that no member can reach. */
+static int check_same_place(const struct secure *s, const char *data_dir, struct err *reterr)
+{
+    const struct url_list *urls = &s->addresses->peer_urls;
+    _cleanup_free_ char *place = xasprintf("%s=%s", option_string(s->o, OPT_NAME), urls->items[0]);
+    _cleanup_free_ char *cert = file_load(s->dir, CREDENTIALS_CERT);
+    struct cert_facts facts = {0};
+
+    (void)cert_read(cert, &facts);
+    return strstr(s->initial_cluster, place) != NULL
+        ? 0
+        : err_set(reterr, DECREE_EINVALID_CONFIG,
+              "this host began to join under another name or peer URL. To begin again, remove %s, "
+              "run decree member remove %" PRIx64 " on a member, and get a new token there",
+              data_dir, join_member_id(facts.name));
+}
+
 /* ---- life ---- */
 
 int secure_new(const struct options *o, const struct addresses *a, struct store_tls *tls,
@@ -416,6 +427,7 @@ int secure_new(const struct options *o, const struct addresses *a, struct store_
     s->initial_cluster = file_load(s->dir, CREDENTIALS_CLUSTER);
     root = file_load(s->dir, CREDENTIALS_CA);
     (void)cert_read(root, &s->ca);
+    rc = rc == 0 && s->initial_cluster != NULL ? check_same_place(s, data_dir, reterr) : rc;
     return rc == 0 && s->initial_cluster != NULL ? store_tls_open_own(tls, o, s->dir, reterr) : rc;
 }
 

@@ -7,8 +7,6 @@
 
 #include "address.h"
 
-#define CA_VALID_S (UINT64_C(10) * 365 * 24 * 60 * 60)
-
 static char *put_in_front(const char *cert, const char *certs, size_t n_max)
 {
     _cleanup_free_ char *kept = cert_first(certs, n_max - 1);
@@ -21,7 +19,7 @@ void authority_next(const struct trust_ca *present, struct strbuf *out)
     _cleanup_free_ char *key = cert_key_new(), *name = NULL, *root = NULL, *link = NULL;
     _cleanup_free_ char *roots = NULL, *chain = NULL;
     _cleanup_strbuf_ struct strbuf public_key = {0};
-    struct cert_spec spec = {.use = CERT_CA, .valid_s = CA_VALID_S, .issuer_key = key};
+    struct cert_spec spec = {.use = CERT_CA, .issuer_key = key};
     struct digest digest;
 
     (void)cert_key_public(key, &public_key);
@@ -58,6 +56,30 @@ void authority_endpoints(const struct store_member *members, size_t n, struct st
             }
         }
     }
+}
+
+static bool is_listed(uint64_t id, const struct store_member *members, size_t n)
+{
+    while (n > 0 && members[n - 1].id != id) {
+        n--;
+    }
+    return n > 0;
+}
+
+const char *authority_removed_member(
+    const struct auth *a, uint64_t self, const struct store_member *members, size_t n)
+{
+    size_t n_keys;
+    const struct auth_record *keys = auth_records(a, AUTH_KEYS, &n_keys);
+
+    for (size_t i = 0; i < n_keys; i++) {
+        uint64_t id = join_member_id(keys[i].name);
+
+        if (id != 0 && !is_listed(id, members, n)) {
+            return is_listed(self, members, n) ? keys[i].name : NULL;
+        }
+    }
+    return NULL;
 }
 
 struct requester authority_requester(const struct auth *a)

@@ -403,15 +403,20 @@ static void revoke_token(const struct view *v, const Decreepb__JoinToken *r)
     }
 }
 
-static void rotate(const struct view *v, const Decreepb__RotateRequest *r)
+static void replace_ca(const struct view *v, const char *removed)
 {
     _cleanup_strbuf_ struct strbuf next = {0};
 
+    authority_next(&v->ca, &next);
+    change(v, AUTH_CA_SET, removed, "", strbuf_bytes(&next));
+}
+
+static void rotate(const struct view *v, const Decreepb__RotateRequest *r)
+{
     if (r->generation != v->ca.generation) {
         send_cas(v, true);
     } else {
-        authority_next(&v->ca, &next);
-        change(v, AUTH_CA_SET, "", "", strbuf_bytes(&next));
+        replace_ca(v, "");
     }
 }
 
@@ -420,19 +425,30 @@ static void rotate(const struct view *v, const Decreepb__RotateRequest *r)
 static void decide(const struct view *v)
 {
     const void *request = v->ex->rpc.request;
+    /* The removal of a member ends CA and tokens a moment later. Neither is used in between. */
+    const char *removed = authority_removed_member(
+        v->auth, store_header(v->ex->api->store).member_id, v->members->list, v->members->n);
 
     switch (v->ex->rpc.method->trust) {
     case TRUST_CALL_AUTHORITY:
         send_cas(v, false);
         break;
     case TRUST_CALL_CERTIFY:
-        certify(v, request);
+        if (removed != NULL) {
+            rpc_fail(v->ex, DECREE_ETOO_MANY_REQUESTS);
+        } else {
+            certify(v, request);
+        }
         break;
     case TRUST_CALL_TOKEN_LIST:
         send_tokens(v);
         break;
     case TRUST_CALL_TOKEN_ADD:
-        add_token(v, request);
+        if (removed != NULL) {
+            replace_ca(v, removed);
+        } else {
+            add_token(v, request);
+        }
         break;
     case TRUST_CALL_TOKEN_REVOKE:
         revoke_token(v, request);

@@ -129,6 +129,19 @@ static void add_user_with_role(struct auth *a, const char *name)
     decree_assert(err == 0);
 }
 
+static void delete_member_tokens(struct auth *a)
+{
+    size_t n;
+    const struct auth_record *tokens = auth_records(a, AUTH_TOKENS, &n);
+    struct trust_token t;
+
+    while (n-- > 0) { /* a deletion moves only later records */
+        if (trust_token_decode(tokens[n].value, &t) && t.kind == JOIN_MEMBER) {
+            auth_record_set(a, AUTH_TOKENS, digest_id(&t.secret).text, (struct bytes){0});
+        }
+    }
+}
+
 static int set_ca(struct auth *a, const struct auth_change *c)
 {
     uint64_t present = trust_ca(a).generation, next = trust_ca_decode(c->secret).generation;
@@ -145,6 +158,7 @@ static int set_ca(struct auth *a, const struct auth_change *c)
     if (c->name[0] != '\0') {
         auth_record_set(a, AUTH_KEYS, c->name, (struct bytes){0});
         auth_forget_secret(a);
+        delete_member_tokens(a);
     }
     auth_set_revision(a, auth_revision(a) + 1);
     return auth_enable(a);

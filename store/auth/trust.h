@@ -15,14 +15,17 @@
 /* Applies a change with one of the actions below, for auth_apply. Nothing is changed after an
  * error.
  *
- * AUTH_CA_SET        secret: an encoded CA, the first or the next generation. name: a removed
- * member, or "". The first CA switches authentication on for good. The removed member loses its
- * key, and all logins end, since it knows their secret. AUTH_TOKEN_ADD     secret: an encoded
- * token. AUTH_TOKEN_DELETE  name: the token's id, which is the digest_id of its secret.
- * AUTH_REGISTER      name: the common name. secret: the digest of its key. hash: the id of a token;
- *                    "" for a member that registers itself. An agent gets a user and a role. A
- *                    user's key replaces the previous key and uses the token up. Keys of members
- *                    and agents are never replaced: DECREE_EUSER_EXISTS. */
+ * AUTH_CA_SET. secret: an encoded CA, the first or the next generation. name: a removed member, or
+ * "". The first CA switches authentication on for good. A removed member loses its key. All logins
+ * and all tokens for members end, since it may know their secrets.
+ *
+ * AUTH_TOKEN_ADD. secret: an encoded token.
+ *
+ * AUTH_TOKEN_DELETE. name: the token's id, which is the digest_id of its secret.
+ *
+ * AUTH_REGISTER. name: the common name. secret: the digest of its key. hash: the id of a token, or
+ * "" for a member that registers itself. An agent gets a user and a role. A user's key replaces the
+ * previous key and uses the token up. Keys of members and agents stay: DECREE_EUSER_EXISTS. */
 int trust_apply(struct auth *a, const struct auth_change *c);
 
 /* ---- the CA ---- */

@@ -37,12 +37,13 @@ def moment(from_now_s):
 
 
 class Authority:
-    def __init__(self, folder, name, key="EC"):
+    def __init__(self, folder, name, key="EC", parent=None):
         self.folder, self.path = folder, os.path.join(folder, name)
         self.key = (["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"] if key == "EC"
                     else ["-newkey", key])
         openssl("req", "-x509", *self.key, "-nodes", "-days", "30", "-subj", f"/CN={name}",
-                "-keyout", f"{self.path}.key", "-out", f"{self.path}.crt")
+                "-keyout", f"{self.path}.key", "-out", f"{self.path}.crt",
+                *(["-CA", f"{parent.path}.crt", "-CAkey", f"{parent.path}.key"] if parent else []))
         for suffix, text in (("cnf", CONFIG.format(folder=folder, path=self.path)), ("index", ""),
                              ("serial", "1000")):
             with open(f"{self.path}.{suffix}", "w", encoding="ascii") as f:

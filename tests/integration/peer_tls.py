@@ -8,7 +8,7 @@ import socket
 import ssl
 import unittest
 
-from certificates import Authority
+from certificates import Authority, openssl
 from cluster import Cluster, Member, decree, free_ports, until
 
 QUESTION = "GET /members HTTP/1.1\r\n\r\n"
@@ -104,6 +104,22 @@ class Certificates(unittest.TestCase):
             m1.process.send_signal(signal.SIGHUP)
             until(20, "the reload", lambda: "has read the changed" in m1.log())
             self.assertEqual(matrix(), {**expected, "m3": [None] * 3})
+
+    def test_an_intermediate_ca_needs_neither_its_root_nor_a_list_from_it(self):
+        with Cluster(2, member=TlsMember) as cluster:
+            root = Authority(cluster.folder, "root")
+            ca = Authority(cluster.folder, "ca", parent=root)
+            m1, m2 = cluster.members
+            for m in m1, m2:
+                m.certify(ca)
+            revoked = ca.issue("revoked", f"IP:{m2.host}")
+            ca.revoke("revoked")
+            openssl("crl", "-in", f"{ca.path}.crl", "-outform", "der", "-out", f"{ca.path}.der")
+            m1.more[-1] = f"{ca.path}.der"
+            cluster.start()
+            self.assertEqual(peer_status(m1, os.path.join(cluster.folder, "m2"), QUESTION), 200)
+            self.assertIsNone(peer_status(m1, revoked, QUESTION))
+            self.assertIsNone(peer_status(m1, root.issue("sibling", f"IP:{m2.host}"), QUESTION))
 
     def test_no_session_is_resumed(self):
         with lab(1) as (cluster, _):

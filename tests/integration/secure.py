@@ -286,6 +286,8 @@ class Time(unittest.TestCase):
             for _ in range(2):
                 m2.root("ca", "rotate")
             ca = m2.root("ca", "show")
+            self.assertRegex(subprocess.check_output(  # no wrong clock can spoil a CA
+                ["openssl", "x509", "-noout", "-dates"], input=ca, text=True), "(?s)1970.*9999")
             until(LIMIT_S, "the agent has only the new CA",
                   lambda: read(awake.credentials, "ca.crt") == ca)
             for cert in m3.file("own.crt"), f"{sleeper.credentials}/own.crt":
@@ -322,7 +324,11 @@ class Thieves(unittest.TestCase):
             self.assertTrue(is_revoked(lab.forge(m3, "root")))
             self.assertFalse(is_revoked(own))
 
+            stolen = m3.token()
             m1.root("member", "remove", "m3")
+            token, m4 = m2.token(), lab.newcomer("m4")
+            self.assertIn("knows no such token", m4.refusal("--join", stolen))
+            m4.up("--join", token)
             self.assertEqual(m3.wait_end(LIMIT_S), 2)
             until(LIMIT_S, "a new CA", lambda: read(m1.file("ca.crt")) != read(own, "ca.crt"))
             self.assertTrue(is_revoked(own))
