@@ -120,6 +120,13 @@ bool address_is_tls(const char *url)
     return skip(&url, "https://");
 }
 
+bool address_is_loopback(const struct address *a)
+{
+    return a->host != NULL &&
+        (strncmp(a->host, "127.", 4) == 0 || strcmp(a->host, "::1") == 0 ||
+            strcmp(a->host, "localhost") == 0);
+}
+
 bool address_is_any(const struct address *a)
 {
     static const struct in6_addr any = {0};

@@ -50,6 +50,8 @@ int address_parse(const char *text, enum address_use use, struct address *ret, s
 void address_drop_slash(char *url);
 /* Does the URL begin with https://? */
 bool address_is_tls(const char *url);
+/* Does it lead to the asking host itself, as 127.0.0.1 does? */
+bool address_is_loopback(const struct address *a);
 /* Is it 0.0.0.0 or ::? A server listens there on all addresses of its host; nobody can be reached
  * there from another host. */
 bool address_is_any(const struct address *a);

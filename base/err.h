@@ -81,8 +81,8 @@
     X(NO_CA, "this cluster has no CA of its own: it was not started with --secure",                \
         FAILED_PRECONDITION)                                                                       \
     X(JOIN_TOKEN,                                                                                  \
-        "the cluster knows no such token: it has expired, is revoked or used up, or has ended "    \
-        "with the removal of a member. Get a new one: decree token create",                        \
+        "the cluster knows no such token: it has expired, is revoked or used up, or is older "     \
+        "than the last rotation or removal of a member. Run decree token create",                  \
         UNAUTHENTICATED)                                                                           \
     X(CERT_REVOKED,                                                                                \
         "the certificate is revoked: get a new token (decree token create), and join again",       \

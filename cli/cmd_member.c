@@ -150,7 +150,12 @@ static int run_by_id(struct cli *cli, const struct args *args, const char *path,
 
 static int run_remove(struct cli *cli, const struct args *args)
 {
-    return run_by_id(cli, args, "/cluster/member/remove", "removed from");
+    int code = run_by_id(cli, args, "/cluster/member/remove", "removed from");
+
+    if (code == EXIT_DONE) {
+        ca_explain_removal(cli);
+    }
+    return code;
 }
 
 static int run_promote(struct cli *cli, const struct args *args)

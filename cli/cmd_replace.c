@@ -217,6 +217,7 @@ static int remove_old(struct replace *x)
 
     if (r == 0) {
         say(x, "removed %s (%" PRIx64 ")\n", x->old_word, x->old_id);
+        ca_explain_removal(x->cli);
     }
     return r;
 }

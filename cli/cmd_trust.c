@@ -98,6 +98,10 @@ static int run_create(struct cli *cli, const struct args *args)
                 cmd_split(args_has(args, FLAG_READ) ? args->values[FLAG_READ] : "")),
             &token, &e);
     }
+    if (r != 0 && strstr(e.text, err_text(DECREE_EUSER_NOT_FOUND)) != NULL) {
+        err_prefix(
+            &e, "add the user first (decree user add %s --no-password)", args->values[FLAG_FOR]);
+    }
     if (r != 0) {
         return cmd_fail(r, &e);
     }
@@ -155,6 +159,10 @@ static int run_revoke(struct cli *cli, const struct args *args)
 
 /* ---- the CA ---- */
 
+#define AFTER_ROTATION                                                                             \
+    "All tokens for joining end with the old CA. For a restore, keep a new copy "                  \
+    "of\nDATA-DIR/" CREDENTIALS_DIR "/authority.\n"
+
 static void print_ca(const struct cli *cli _unused_, const json_t *reply)
 {
     _cleanup_free_ char *ca = cert_first(v3_text(reply, "cas"), 1);
@@ -173,6 +181,16 @@ static void print_rotated(const struct cli *cli _unused_, const json_t *reply)
         "The cluster has CA %" PRIu64 " now. Members use it at once, and agents within five "
         "minutes.\nOther clients go on working; decree ca show prints the new CA for them.\n",
         v3_uint(reply, "generation"));
+    (void)fputs(AFTER_ROTATION, stdout);
+}
+
+void ca_explain_removal(struct cli *cli)
+{
+    if (cli->tls.ca != NULL &&
+        rpc_call(cli->rpc, V3_READ, "/auth/ca", json_object(), NULL, NULL) == 0) {
+        (void)fputs(
+            "The cluster replaces its CA if the member had the key.\n" AFTER_ROTATION, stderr);
+    }
 }
 
 static int run_rotate(struct cli *cli, const struct args *args _unused_)
@@ -193,8 +211,8 @@ const struct command cmd_token_create = {
     .usage = "",
     .summary = "print the command with which a member, an agent or a user joins",
     .details = "For a cluster that was started with decreed --secure. Any number of hosts can\n"
-               "join with a token until it ends; a user's token works once. With -o json the\n"
-               "token stands alone, for DECREE_JOIN or decree.conf.\n",
+               "join with a token until it ends; a user's token works once. The token is the\n"
+               "last word of the command, and the field \"token\" of -o json.\n",
     .flags = FLAG(AGENT) | FLAG(READ) | FLAG(FOR) | FLAG(TTL),
     .run = run_create,
 };

@@ -69,6 +69,8 @@ void kv_print_del(const struct cli *cli, const json_t *reply);
 
 extern const struct command cmd_token_create, cmd_token_list, cmd_token_revoke, cmd_ca_show,
     cmd_ca_rotate;
+/* Tells the user what the removal of a member means, if the cluster has its own CA. */
+void ca_explain_removal(struct cli *cli);
 /* Makes a token for joining. The request is a JoinToken of trust.proto without kind and digest.
  * *ret is the caller's, also after a failure. Outcomes as rpc_call. */
 int token_create(struct rpc *rpc, enum join_kind kind, json_t *request_consume,

@@ -358,7 +358,11 @@ static void on_done(void *data, const struct v3_http_result *result)
     }
     /* "/lease/keepalive" answers with a stream; its first line is enough. */
     answer = json_loadb((const char *)b.data, b.len, JSON_ALLOW_NUL | JSON_DISABLE_EOF_CHECK, NULL);
-    if (!json_is_object(answer)) {
+    if (bytes_starts_with(b, BYTES_LITERAL("This port speaks TLS"))) {
+        take_error(r, NOT_HERE, 0,
+            "this port speaks TLS: write https://. For a cluster with its own CA, be root on a "
+            "member's host, or use decree login TOKEN");
+    } else if (!json_is_object(answer)) {
         text = xasprintf("it answers HTTP %ld instead of v3 JSON; is that a decreed or etcd client "
                          "address?",
             result->status);

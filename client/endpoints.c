@@ -38,9 +38,7 @@ static int add(struct endpoints *e, const char *text, struct err *reterr)
         .url = address_url(&a),
         .is_name = a.host != NULL && uv_inet_pton(AF_INET, a.host, &ip) != 0 &&
             uv_inet_pton(AF_INET6, a.host, &ip) != 0,
-        .is_loopback = a.host != NULL &&
-            (strncmp(a.host, "127.", 4) == 0 || strcmp(a.host, "::1") == 0 ||
-                strcmp(a.host, "localhost") == 0),
+        .is_loopback = address_is_loopback(&a),
         .is_tls = a.is_tls,
         .unix_socket = TAKE_PTR(a.path)};
     e->list[e->n++] = endpoint;

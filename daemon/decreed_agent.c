@@ -59,7 +59,13 @@ static int run_agent(const struct options *o)
     if (is_preview && !option_is_set(o, OPT_LOG_LEVEL)) {
         log_set_level(LOG_LEVEL_WARN); /* a person wants to see the files, not the log */
     }
+    if (joins && !is_preview && !option_is_set(o, OPT_CONF_DIR)) {
+        _cleanup_free_ char *services = xasprintf("%s/conf.d", a.conf_dir);
 
+        /* A new host joins before it has services. The agent reports a failure. */
+        (void)mkdir(a.conf_dir, 0755);
+        (void)mkdir(services, 0755);
+    }
     return agent_run(&a);
 }
 

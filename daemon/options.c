@@ -519,13 +519,21 @@ static int check_token(const struct options *o, struct err *reterr)
         reterr, -EINVAL, "%s: this token is %s", option_origin(o, OPT_JOIN), uses[t.kind]);
 }
 
+/* A bare `decreed` must not found an open cluster on the host of a secured member. */
+static bool means_usual_member(const struct options *o)
+{
+    return geteuid() == 0 && !option_is_set(o, OPT_DATA_DIR) &&
+        !option_is_set(o, OPT_LISTEN_CLIENT_URLS) &&
+        file_exists(DATA_DIR_DEFAULT, CREDENTIALS_DIR "/" CREDENTIALS_CA);
+}
+
 static void set_secure_defaults(struct options *o)
 {
     _cleanup_free_ char *data_dir = option_data_dir(o);
     char host[HOST_NAME_MAX + 1] = "";
     bool is_ipv6;
 
-    if (option_is_set(o, OPT_JOIN) || option_flag(o, OPT_SECURE)) {
+    if (option_is_set(o, OPT_JOIN) || option_flag(o, OPT_SECURE) || means_usual_member(o)) {
         /* decree finds root's member there. */
         (void)set_value(
             o, OPT_DATA_DIR, geteuid() == 0 ? DATA_DIR_DEFAULT : data_dir, "--secure", NULL);
@@ -642,7 +650,7 @@ static bool is_given_away(const struct options *o, const char *data_dir)
 {
     struct stat st;
 
-    return option_is_set(o, OPT_USER) ||
+    return (option_is_set(o, OPT_USER) && has_store(o)) ||
         (geteuid() == 0 && stat(data_dir, &st) == 0 && st.st_uid != 0);
 }
 

@@ -361,7 +361,7 @@ static int run_join(const struct secure *s, const char *data_dir, struct err *re
     }
     return waitpid(pid, &status, 0) == pid && status == 0
         ? 0
-        : err_set(reterr, -EHOSTUNREACH, "this host has not joined. The command may be repeated");
+        : err_set(reterr, -EHOSTUNREACH, "this host has not joined");
 }
 
 /* The option may stay in a unit file. But a token of another cluster is a mistake. */
@@ -441,12 +441,20 @@ static int found(struct secure *s, struct err *reterr)
     const struct url_list *urls = &s->addresses->client_urls;
     const struct trust_ca none = trust_ca_decode((struct bytes){0});
     struct strbuf endpoints = {0};
+    size_t n_keys;
 
-    if (replica_links(s->store)->n > 1) {
+    if (!replica_is_alone(s->store)) {
         return err_set(reterr, DECREE_EINVALID_CONFIG,
             "--secure: this cluster has several members and no CA. A single member makes the CA, "
             "and the other hosts join it: see \"Securing an existing cluster\" in "
             "docs/SECURITY.md");
+    }
+    (void)auth_records(store_auth(s->store), AUTH_KEYS, &n_keys);
+    if (n_keys > 0) {
+        log_warn("makes a new CA for a restored cluster, so each agent and user needs a new token. "
+                 "To avoid this, restore again, and copy the old %s/" AUTHORITY_FILE
+                 " before the start",
+            s->dir);
     }
     strbuf_clear(&s->authority);
     authority_next(&none, &s->authority);

@@ -115,13 +115,6 @@ static void on_ended(void *data, const char *why)
 
 /* ---- starting ---- */
 
-static void catch_signal(struct store_process *p, uv_signal_t *handle, int signal_number)
-{
-    (void)uv_signal_init(&p->loop, handle);
-    handle->data = p;
-    (void)uv_signal_start(handle, on_signal, signal_number);
-}
-
 /* Each client connection needs a descriptor: raise the limit to the system's maximum. */
 static void raise_file_limit(void)
 {
@@ -292,6 +285,9 @@ static int start(struct store_process *p, const struct options *o, struct err *r
     if (rc == 0 && option_flag(o, OPT_SECURE)) {
         rc = secure_new(o, &p->addresses, &p->tls, &p->secure, reterr);
     }
+    /* Until here a signal ends the process at once, also while it tries to join. */
+    (void)uv_signal_start(&p->terminate, on_signal, SIGTERM);
+    (void)uv_signal_start(&p->interrupt, on_signal, SIGINT);
     /* open_node may found a cluster, which cannot be taken back: everything that may fail because
      * of an option comes before it. */
     if (rc == 0) {
@@ -317,8 +313,9 @@ int store_main(const struct options *o)
         log_error("cannot make an event loop");
         return EXIT_FAILED;
     }
-    catch_signal(&p, &p.terminate, SIGTERM);
-    catch_signal(&p, &p.interrupt, SIGINT);
+    (void)uv_signal_init(&p.loop, &p.terminate);
+    (void)uv_signal_init(&p.loop, &p.interrupt);
+    p.terminate.data = p.interrupt.data = &p;
     rc = start(&p, o, &e);
     if (rc < 0) {
         log_error("cannot start: %s", e.text != NULL ? e.text : err_text(rc));

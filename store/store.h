@@ -35,7 +35,7 @@ enum store_right {
     X(DELETE, RULE)                                                                                \
     X(TXN, RULE)                                                                                   \
     X(COMPACT, ROOT)                                                                               \
-    X(LEASE_GRANT, USER)                                                                           \
+    X(LEASE_GRANT, RULE)                                                                           \
     X(LEASE_REVOKE, RULE)                                                                          \
     X(LEASE_KEEPALIVE, USER)                                                                       \
     X(LEASE_TTL, RULE)                                                                             \

@@ -65,7 +65,8 @@ struct api {
     struct deadline slow_login; /* for passwords.held */
     uint64_t signing_period;    /* trust_calls.c limits its work in each period */
     unsigned n_signings;
-    uint64_t auth_seen; /* users and rights for which all watches were checked */
+    uint64_t next_signing_ms[256]; /* for each key, by a hash */
+    uint64_t auth_seen;            /* users and rights for which all watches were checked */
     nghttp2_session_callbacks *h2_callbacks;
     nghttp2_option *h2_option;
     struct api_counters counters;

@@ -25,8 +25,10 @@ enum {
     /* A certificate takes a millisecond or two of the loop. Clients beyond the limit try again. */
     SIGNING_PERIOD_MS = 50,
     SIGNINGS_MAX = 4,
+    SAME_KEY_MS = 1000, /* so a single host cannot use up the limit */
 };
 
+#define NAME_OF_A_MEMBER "the cluster has a member %s: choose another --name"
 #define TTL_S_MAX (UINT64_C(10) * 365 * 24 * 60 * 60)
 
 /* The state for a decision. Valid during the callback of the read. */
@@ -208,16 +210,24 @@ static void send_certificate(
 {
     uint64_t id = join_member_id(common_name);
     _cleanup_free_ char *cert = NULL;
+    struct api *api = v->ex->api;
+    uint64_t *next_ms = &api->next_signing_ms[bytes_hash(bytes_of(r->public_key)) %
+        ARRAY_SIZE(api->next_signing_ms)];
     struct pbw w;
 
+    if (uv_now(api->loop) < *next_ms) {
+        rpc_fail(v->ex, DECREE_ETOO_MANY_REQUESTS);
+        return;
+    }
     if (!may_sign(v)) {
         return;
     }
+    *next_ms = uv_now(api->loop) + SAME_KEY_MS;
     cert = authority_issue(&v->ca,
         &(struct cert_spec){.use = id != 0 ? CERT_SERVER : CERT_CLIENT,
             .name = common_name,
             .public_key = bytes_of(r->public_key),
-            .valid_s = v->ex->api->options.cert_ttl_s});
+            .valid_s = api->options.cert_ttl_s});
     if (cert == NULL) {
         refuse(v, GRPC_INTERNAL, "the CA cannot sign: replace it with decree ca rotate");
         return;
@@ -265,16 +275,36 @@ static const struct store_member *member_at(const struct view *v, const char *ur
     return NULL;
 }
 
+static bool is_member_name(const struct view *v, const char *name)
+{
+    size_t n = v->members->n;
+
+    while (n > 0 && strcmp(v->members->list[n - 1].name, name) != 0) {
+        n--;
+    }
+    return n > 0;
+}
+
+static bool is_loopback(const char *url)
+{
+    _cleanup_address_ struct address a = {0};
+
+    return address_parse(url, ADDRESS_PEER_URL, &a, NULL) == 0 && address_is_loopback(&a);
+}
+
 static void add_member(const struct view *v, const Decreepb__CertifyRequest *r)
 {
-    for (size_t i = 0; i < v->members->n; i++) {
-        if (strcmp(v->members->list[i].name, r->name) == 0) {
-            refuse(v, GRPC_FAILED_PRECONDITION,
-                "the cluster has a member %s: choose another --name, or remove the member first "
-                "(decree member remove %s)",
-                r->name, r->name);
-            return;
-        }
+    const struct store_member *first = &v->members->list[0];
+
+    if (is_member_name(v, r->name)) {
+        refuse(v, GRPC_FAILED_PRECONDITION, NAME_OF_A_MEMBER, r->name);
+        return;
+    }
+    if (r->n_peer_urls > 0 && first->n_peer_urls > 0 && is_loopback(r->peer_urls[0]) &&
+        !is_loopback(first->peer_urls[0])) {
+        refuse(v, GRPC_INVALID_ARGUMENT,
+            "no member on another host can reach %s: correct --listen-peer-urls", r->peer_urls[0]);
+        return;
     }
     submit(v,
         &(struct store_call){.kind = STORE_MEMBER_ADD,
@@ -311,6 +341,8 @@ static void admit_agent(const struct view *v, const Decreepb__CertifyRequest *r,
 
     if (trust_standing(v->auth, name, key) == TRUST_REGISTERED) {
         send_certificate(v, r, name);
+    } else if (is_member_name(v, r->name)) {
+        refuse(v, GRPC_FAILED_PRECONDITION, NAME_OF_A_MEMBER, r->name);
     } else if (trust_is_taken(v->auth, name)) {
         refuse(v, GRPC_FAILED_PRECONDITION,
             "another host has joined as %s: choose another --name, or remove the other host first "

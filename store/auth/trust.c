@@ -129,15 +129,16 @@ static void add_user_with_role(struct auth *a, const char *name)
     decree_assert(err == 0);
 }
 
-static void delete_member_tokens(struct auth *a)
+static void delete_records(struct auth *a, enum auth_table table, const char *prefix)
 {
     size_t n;
-    const struct auth_record *tokens = auth_records(a, AUTH_TOKENS, &n);
-    struct trust_token t;
+    const struct auth_record *records = auth_records(a, table, &n);
 
     while (n-- > 0) { /* a deletion moves only later records */
-        if (trust_token_decode(tokens[n].value, &t) && t.kind == JOIN_MEMBER) {
-            auth_record_set(a, AUTH_TOKENS, digest_id(&t.secret).text, (struct bytes){0});
+        _cleanup_free_ char *name = xstrdup(records[n].name);
+
+        if (strncmp(name, prefix, strlen(prefix)) == 0) {
+            auth_record_set(a, table, name, (struct bytes){0});
         }
     }
 }
@@ -155,10 +156,13 @@ static int set_ca(struct auth *a, const struct auth_change *c)
     }
     auth_record_set(a, AUTH_CA, "", c->secret);
     add_user_with_role(a, AUTH_ROOT);
+    delete_records(a, AUTH_TOKENS, "");
+    if (present == 0) {
+        delete_records(a, AUTH_KEYS, JOIN_MEMBER_PREFIX); /* from a backup: the ids are gone */
+    }
     if (c->name[0] != '\0') {
         auth_record_set(a, AUTH_KEYS, c->name, (struct bytes){0});
         auth_forget_secret(a);
-        delete_member_tokens(a);
     }
     auth_set_revision(a, auth_revision(a) + 1);
     return auth_enable(a);

@@ -16,8 +16,8 @@
  * error.
  *
  * AUTH_CA_SET. secret: an encoded CA, the first or the next generation. name: a removed member, or
- * "". The first CA switches authentication on for good. A removed member loses its key. All logins
- * and all tokens for members end, since it may know their secrets.
+ * "". The first CA switches authentication on for good. All tokens end, since they name the old CA.
+ * A removed member loses its key, and all logins end, since it knows their secret.
  *
  * AUTH_TOKEN_ADD. secret: an encoded token.
  *

@@ -56,7 +56,7 @@ int peer_fetch_parse(struct bytes b, struct strbuf *ret, struct err *reterr)
     if (parser.status_code == PEER_STATUS_JOINING) {
         return err_set(reterr, DECREE_EBAD_REQUEST, "it has not joined the cluster itself yet");
     }
-    if (parser.status_code == 401) {
+    if (parser.status_code == PEER_STATUS_CERTIFICATE) {
         return err_set(reterr, DECREE_EBAD_REQUEST,
             "it knows no member with this certificate: add this member first (decree member add), "
             "at a host for which the certificate is valid");

@@ -206,7 +206,7 @@ static void refuse_certificate(struct peer_in *in, const char *why)
 {
     log_warn("refuses a connection on the peer port: %s from=%s member=%016" PRIx64, why,
         peer_conn_source(in->conn), in->hello.hello.from);
-    refuse(in, 401, why);
+    refuse(in, PEER_STATUS_CERTIFICATE, why);
 }
 
 static void take_question(struct peer_in *in)

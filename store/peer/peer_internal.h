@@ -103,6 +103,7 @@ struct peers {
     "another program than a member of this cluster answers there: correct the URL"
 /* HTTP status of the refusal "not yet, ask another member". */
 enum { PEER_STATUS_JOINING = 503 };
+enum { PEER_STATUS_CERTIFICATE = 401 /* see peer_tls_check */ };
 static inline bool peer_is_replaced(const struct peer *peer, uint64_t incarnation)
 {
     return peer->address.incarnation != 0 && peer->address.incarnation != incarnation;

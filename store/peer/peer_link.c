@@ -108,6 +108,10 @@ static void on_hello_bytes(struct peer_link *l, struct bytes b)
     } else if ((status = peer_hello_status(&l->hello, &text)) == 101 &&
         peer_is_replaced(l->peer, l->hello.hello.incarnation)) {
         text = xstrdup(PEER_REPLACED_TEXT);
+    } else if (status == PEER_STATUS_CERTIFICATE) {
+        _cleanup_free_ char *reason = text;
+
+        text = xasprintf("it refuses the certificate of this member: %s", reason);
     } else if (text == NULL) {
         on_hello_taken(l);
         if (l->state == LINK_UP && b.len > used) {

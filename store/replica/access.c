@@ -10,6 +10,9 @@
 #include "crc32c.h"
 #include "joining.h"
 
+/* Leases count in the quota. The leases of a stolen host must end soon after its certificate. */
+enum { HOST_TTL_S_MAX = 10 * 60 };
+
 /* ---- rules ---- */
 
 static void each_lease_key(
@@ -51,6 +54,11 @@ static int check_rule(struct store *s, const struct store_call *c)
         return auth_check_delete(a, user, &c->del);
     case STORE_TXN:
         return auth_check_txn(a, user, &c->txn, &keyspace);
+    case STORE_LEASE_GRANT:
+        return c->lease_grant.ttl > HOST_TTL_S_MAX &&
+                bytes_starts_with(bytes_str(user), BYTES_LITERAL(JOIN_HOST_PREFIX))
+            ? need_root(a, user)
+            : 0;
     case STORE_LEASE_REVOKE:
         return auth_check_lease(a, user, AUTH_WRITE, c->lease_id.id, &keyspace);
     case STORE_LEASE_TTL:
@@ -145,6 +153,7 @@ static bool call_of_entry(const struct entry *e, struct store_call *ret)
         return true;
     case ENTRY_LEASE_GRANT:
         ret->kind = STORE_LEASE_GRANT;
+        ret->lease_grant = e->lease_grant;
         return true;
     case ENTRY_LEASE_REVOKE:
         ret->kind = STORE_LEASE_REVOKE;

@@ -21,6 +21,11 @@ void founding_campaign_if_alone(struct store *s)
     }
 }
 
+bool replica_is_alone(const struct store *s)
+{
+    return raft_conf(s->raft)->n == 1;
+}
+
 static void on_done(struct wal_append_req *req, int status)
 {
     struct store *s = req->data;

@@ -167,6 +167,8 @@ const struct members *replica_members(const struct store *s);
  * change in the log, and members named by others when this member joined. env->members_changed
  * reports changes. */
 const struct members *replica_links(const struct store *s);
+/* Does the newest configuration in the log have a single member? It need not be applied yet. */
+bool replica_is_alone(const struct store *s);
 /* Has this member applied its own removal? Then it must stop, and never start again. */
 bool replica_was_removed(const struct store *s);
 /* The last entry in the log. */

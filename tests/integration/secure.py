@@ -166,13 +166,12 @@ class Joining(unittest.TestCase):
     def test_a_member_joins_by_a_snapshot_after_rotations(self):
         with Lab(1, ["--snapshot-count=10", "--quota-backend-bytes=64M"]) as lab:
             m1, = lab.found()
-            token = m1.token()
             for i in range(12):
                 m1.root("ca", "rotate") if i % 4 == 0 else m1.root("put", f"k{i}", "v" * 100000)
             m1.stop()
             m1.up()
             m2 = lab.newcomer("m2")
-            m2.up("--join", token)
+            m2.up("--join", m1.token())
             self.assertIn("channel=snapshot", m1.log())
             self.assertEqual(m2.root("get", "k", "--prefix"), m1.root("get", "k", "--prefix"))
 
@@ -209,8 +208,15 @@ class Joining(unittest.TestCase):
     def test_a_plain_member_becomes_the_founder(self):
         with Lab() as lab:
             m1 = lab.members[0]
-            m1.start(arguments=[word.replace("https:", "http:") for word in m1.arguments()])
+            plain = [word.replace("https:", "http:") for word in m1.arguments()]
+            m1.start(arguments=plain)
             until(LIMIT_S, "a plain put", lambda: m1.attempt("put", "a", "1").returncode == 0)
+            added = m1.root("member", "add", "gone", "--peer-urls", "http://127.0.0.1:1")
+            m1.stop()
+            self.assertIn("several members and no CA", m1.refusal("--secure"))
+            m1.start(arguments=plain)
+            until(LIMIT_S, "it serves", lambda: m1.attempt("get", "a").returncode == 0)
+            m1.root("member", "remove", added.split()[1])
             m1.stop()
             m2 = lab.newcomer("m2")
             lab.found()
@@ -230,8 +236,11 @@ class Hosts(unittest.TestCase):
                 return decree(*words, *flags(agent.credentials), endpoints=m1.url).stderr
             for words in (("get", "/db"), ("get", "/web-secrets"), ("put", "/web/a", "x"),
                           ("put", "_decree/hosts/web2", "x"), ("put", "_decree/hosts/web10", "x"),
-                          ("token", "create"), ("token", "list"), ("ca", "rotate")):
+                          ("token", "create"), ("token", "list"), ("ca", "rotate"),
+                          ("lease", "grant", "601")):
                 self.assertIn("permission denied", as_agent(*words))
+            namesake = Agent(lab, "m1", "namesake").start("--join", token)
+            self.assertEqual(namesake.process.wait(LIMIT_S), 2)
             twin = Agent(lab, "web1", "twin").start("--join", token)
             self.assertEqual(twin.process.wait(LIMIT_S), 2)
             self.assertIn("decree hosts forget web1", twin.log())
@@ -358,7 +367,9 @@ class Thieves(unittest.TestCase):
             shutil.copy(kept, m1.file(""))
             m1.up("--secure")
             agent.follows(m1, "with the old CA")
+            self.assertEqual(read(m1.file("authority")), read(kept))  # for the next restore
             restore()
             m1.up("--secure")
             agent.stop()
             agent.start("--join", m1.token("--agent")).follows(m1, "with a new CA")
+            self.assertIn("needs a new token", m1.log())

@@ -123,6 +123,7 @@ TEST(trust, the_key_of_a_member_ends_only_with_the_ca)
     assert_int_equal(set_ca(a, 2, MEMBER), 0);
     assert_int_equal(trust_standing(a, MEMBER, &key1), TRUST_UNKNOWN);
     assert_int_equal(auth_secret(a).len, 0);
+    assert_int_equal(join(a, JOIN_USER, "ann", &key2), DECREE_EJOIN_TOKEN);
     auth_free(a);
 }
 
