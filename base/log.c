@@ -28,7 +28,7 @@ enum {
 
 static log_sink current_sink;
 static const char *current_tag;
-static enum log_level current_level = LOG_LEVEL_INFO;
+static _Atomic enum log_level current_level = LOG_LEVEL_INFO;
 static unsigned limit = LOG_LINES_PER_MINUTE;
 
 void log_set_sink(log_sink sink)

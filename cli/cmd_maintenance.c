@@ -1,4 +1,4 @@
-/* alarm list, alarm disarm, compact, defrag. */
+/* alarm list, alarm disarm, compact, defrag, log-level. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -154,6 +154,17 @@ static int run_defrag(struct cli *cli, const struct args *args _unused_)
     return cmd_call_print(cli, V3_READ, "/maintenance/defragment", json_object(), print_defrag);
 }
 
+static void print_log_level(const struct cli *cli _unused_, const json_t *reply _unused_)
+{
+    (void)printf("the member logs at this level until it starts again\n");
+}
+
+static int run_log_level(struct cli *cli, const struct args *args)
+{
+    return cmd_call_print(cli, V3_WRITE, "/maintenance/log-level",
+        json_pack("{s:o?}", "level", json_string(args->words[0])), print_log_level);
+}
+
 const struct command cmd_alarm_list = {
     .name = "alarm list",
     .usage = "",
@@ -191,4 +202,15 @@ const struct command cmd_defrag = {
     .details = "The store keeps the keys in memory, gives memory back at each compaction, and\n"
                "reuses its log files. It answers this call without any work.\n",
     .run = run_defrag,
+};
+
+const struct command cmd_log_level = {
+    .name = "log-level",
+    .usage = "error|warn|info|debug",
+    .summary = "change how much a running member logs",
+    .details = "Only the store of the first endpoint that answers is changed, until it starts\n"
+               "again. Choose the member with --endpoints.\n",
+    .words_min = 1,
+    .words_max = 1,
+    .run = run_log_level,
 };

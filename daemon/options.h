@@ -61,6 +61,8 @@ enum option_program {
         "client URLs that the cluster announces [the URLs listened on]")                           \
     X(LISTEN_METRICS_URLS, "listen-metrics-urls", FOR_STORE, CLIENT_URLS, "", "URLS", 0, 0,        \
         "more URLs to listen on, for /metrics and /health only")                                   \
+    X(ENABLE_V2, "enable-v2", FOR_STORE, FLAG, "no", "yes|no", 0, 0,                               \
+        "also serve etcd's v2 API, on the same keys")                                              \
     X(HOST_WHITELIST, "host-whitelist", FOR_STORE, STRING, "", "NAMES", 0, 0,                      \
         "names for browsers, besides addresses, localhost and advertised names; * for any")        \
     X(CERT_FILE, "cert-file", FOR_STORE, STRING, "", "FILE", 0, 0,                                 \

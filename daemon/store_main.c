@@ -225,6 +225,7 @@ static int open_api(
         .password_bytes_min = option_number(o, OPT_PASSWORD_MIN_LENGTH),
         .bcrypt_cost = (unsigned)option_number(o, OPT_BCRYPT_COST),
         .journal = node_journal(p->node),
+        .enable_v2 = option_flag(o, OPT_ENABLE_V2),
         .host_whitelist = p->hosts.items,
         .n_host_whitelist = p->hosts.n,
         .client_urls = p->client_urls.items,

@@ -179,7 +179,14 @@ struct requester {
     const char *user;       /* NULL or "": nobody has logged in */
     uint64_t auth_revision; /* of the users and rights when the user was recognized */
     bool is_member;         /* the member asks for itself, and may do everything */
+    /* The v2 API has checked the rights, under auth_revision. The store only compares the revision.
+     */
+    bool is_checked;
 };
+
+/* The keys in which the v2 API keeps its state (store/api/v2/v2_node.h). */
+#define V2_MARKERS "_decree/v2/"
+#define V2_MARKERS_END "_decree/v20"
 
 struct auth_permission {
     unsigned rights;             /* of enum auth_right; 0 in no permission */

@@ -156,6 +156,7 @@ struct store_header {
     uint64_t cluster_id, member_id;
     int64_t revision; /* current revision, or the revision of the write */
     uint64_t raft_term;
+    uint64_t raft_index, leader; /* only the v2 API shows them; leader 0: none */
 };
 
 struct store_reply {

@@ -13,8 +13,9 @@ enum { WATCH_ENCODINGS = 4 /* gRPC and JSON, each with and without prev_kv */ };
 /* A change of a key. All its watchers share the event, during a delivery. */
 struct watch_event {
     bool is_delete;
-    struct kv kv;  /* of a delete: only key and mod_revision */
-    bool has_prev; /* false for a new key, and if compaction has removed the previous version */
+    bool is_expiry; /* a delete, because the time of the key's lease is over */
+    struct kv kv;   /* of a delete: only key and mod_revision */
+    bool has_prev;  /* false for a new key, and if compaction has removed the previous version */
     struct kv prev;
     /* Encoded forms, NULL until a watcher needs them. The first watcher sets a form and all others
      * use it. Freed after the delivery. */

@@ -10,6 +10,7 @@
 #include "listener.h"
 #include "login.h"
 #include "rpc.h"
+#include "v2.h"
 
 enum {
     LEADERLESS_MS = 3000, /* three times etcd's default */
@@ -132,7 +133,11 @@ static void check_watches(struct api *api)
     api->auth_seen = seen;
     list_for_each (c, &api->conns) {
         list_for_each_safe (it, &list_entry(c, struct conn, link)->exchanges) {
-            rpc_check_watches(list_entry(it, struct exchange, link));
+            struct exchange *ex = list_entry(it, struct exchange, link);
+
+            if (ex->service != NULL && ex->service->rights_changed != NULL) {
+                ex->service->rights_changed(ex);
+            }
         }
     }
 }
@@ -228,6 +233,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     deadline_init(&api->room, on_room_wait);
     h2_global_init(api);
     api->read_buffer = xmalloc(READ_BUFFER_BYTES);
+    api->v2 = api->options.enable_v2 ? v2_new(api) : NULL;
     return api;
 }
 
@@ -281,6 +287,7 @@ static void close_all(struct api *api)
     deadline_drop(&api->grace);
     deadline_drop(&api->room);
     exchange_free_pool(&api->pool_end);
+    api->v2 = v2_free(api->v2);
     if (api->passwords.running > 0) { /* cancelled jobs, which cannot be interrupted */
         api->handles++;
         api->passwords.idle = on_passwords_idle;

@@ -14,6 +14,7 @@ struct journal;
 struct tls_context;
 
 struct api_options {
+    bool enable_v2;
     /* Streams with the metadata `hasleader` end after this time without a leader. etcd waits for
      * three election timeouts. 0: three default election timeouts. */
     unsigned leaderless_ms;

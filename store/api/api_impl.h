@@ -60,6 +60,7 @@ struct api {
     struct deadline room;        /* for room_waiting */
     size_t n_large, large_bytes; /* replies in parts under way, and their expected size */
     struct budgets *budgets;     /* owned */
+    struct v2 *v2;               /* owned; NULL: the v2 API is off */
     struct passwords passwords;
     struct guesses guesses;
     struct deadline slow_login; /* for passwords.held */

@@ -170,7 +170,11 @@ void conn_finish(struct conn *c)
 void conn_drain(struct conn *c)
 {
     list_for_each (it, &c->exchanges) {
-        rpc_stop_stream(list_entry(it, struct exchange, link));
+        struct exchange *ex = list_entry(it, struct exchange, link);
+
+        if (ex->service != NULL && ex->service->stop != NULL) {
+            ex->service->stop(ex);
+        }
     }
     if (c->state == CONN_H2) {
         h2_drain(c->h2);
@@ -353,6 +357,13 @@ void conn_call_ends(struct conn *c, size_t bytes)
     }
 }
 
+static void resume_first(struct list *queue)
+{
+    struct exchange *ex = list_entry(queue->next, struct exchange, rpc.queue_link);
+
+    ex->service->resume(ex);
+}
+
 /* Submits up to half of the connection's calls in an iteration, and the other half in the next.
  * Then the disk writes one half while the processor answers the other. If all calls went at once,
  * disk and processor would wait for each other. */
@@ -365,7 +376,7 @@ static void serve_queued(struct conn *c)
             conn_mark_dirty(c);
             break;
         }
-        rpc_resume(list_entry(c->queued.next, struct exchange, rpc.queue_link));
+        resume_first(&c->queued);
     }
 }
 
@@ -377,7 +388,7 @@ static void serve_waiting(struct conn *c)
 
     while (c->large == NULL && list_empty(&c->room) && !list_empty(&c->waiting) &&
         expected <= api_conn_high(c->api) && c->call_bytes <= CALL_BYTES_CONN_MAX) {
-        rpc_resume(list_entry(c->waiting.next, struct exchange, rpc.queue_link));
+        resume_first(&c->waiting);
         expected += MAX(c->postponed_bytes, (size_t)READ_BUFFER_BYTES);
     }
     serve_queued(c);

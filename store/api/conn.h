@@ -7,6 +7,7 @@
 #include "api_limits.h"
 #include "budget.h"
 #include "exchange.h"
+#include "password.h"
 
 struct conn_tls;
 struct h1;
@@ -74,6 +75,7 @@ struct conn {
     char *token; /* owned; the last valid token, used at this time */
     uint64_t token_used_s;
     bool has_password; /* a request with a password has come: what was read is wiped */
+    uint8_t password_proof[PASSWORD_PROOF_BYTES]; /* of Basic authentication (v2_login.c) */
 };
 
 /* Accepts a connection from the listener, which serves this part, with TLS or without. Closes it at

@@ -48,18 +48,23 @@ struct exchange *exchange_new(struct conn *conn, const struct transport *transpo
     ex->conn = conn;
     ex->api = api;
     ex->transport = transport;
-    ex->own_bytes = STREAM_OWN_BYTES;
-    budget_resize(api->budgets, conn->budget_id, BUDGET_STREAMS, 0, ex->own_bytes);
+    exchange_own(ex, STREAM_OWN_BYTES);
     api->n_exchanges++;
     conn->turn_requests++;
     list_add_tail(&conn->exchanges, &ex->link);
     return ex;
 }
 
+void exchange_own(struct exchange *ex, size_t bytes)
+{
+    budget_resize(ex->api->budgets, ex->conn->budget_id, BUDGET_STREAMS, 0, bytes);
+    ex->own_bytes += bytes;
+}
+
 void exchange_count(struct exchange *ex)
 {
     struct conn *c = ex->conn;
-    size_t in = ex->in.len, out = ex->out.held + ex->rpc.parts.elements.held;
+    size_t in = ex->in.len, out = ex->out.held + ex->rpc.parts.elements.held + ex->service_bytes;
 
     conn_hold(c, &c->bodies, ex->in_counted, in);
     ex->in_counted = in;
@@ -209,12 +214,16 @@ void exchange_lose(struct exchange *ex)
 
 /* ---- request ---- */
 
+const char *const http_verb_names[VERB_OTHER] = {"GET", "POST", "HEAD", "PUT", "DELETE"};
+
 static enum http_verb verb_of(struct bytes method)
 {
-    return bytes_eq(method, BYTES_LITERAL("POST")) ? VERB_POST
-        : bytes_eq(method, BYTES_LITERAL("GET"))   ? VERB_GET
-        : bytes_eq(method, BYTES_LITERAL("HEAD"))  ? VERB_HEAD
-                                                   : VERB_OTHER;
+    enum http_verb verb = 0;
+
+    while (verb < VERB_OTHER && !bytes_eq(method, bytes_str(http_verb_names[verb]))) {
+        verb++;
+    }
+    return verb;
 }
 
 void exchange_header(struct exchange *ex, struct bytes name, struct bytes value)

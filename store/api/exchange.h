@@ -26,8 +26,15 @@ struct journal_query;
 struct password_job;
 struct watch_stream;
 struct snapshot_stream;
+struct v2_request;
 
-enum http_verb { VERB_GET, VERB_POST, VERB_HEAD, VERB_OTHER };
+enum http_verb { VERB_GET, VERB_POST, VERB_HEAD, VERB_PUT, VERB_DELETE, VERB_OTHER };
+extern const char *const http_verb_names[VERB_OTHER];
+
+struct header {
+    const char *name, *value;
+};
+enum { EXTRA_HEADERS_MAX = 4 };
 
 /* What an exchange asks of HTTP. */
 struct transport {
@@ -54,6 +61,13 @@ struct service {
     /* Optional: ends a request whose connection holds more than all others. Without it the exchange
      * is aborted. */
     void (*overloaded)(struct exchange *ex);
+    /* Optional: goes on with a request that the service has put into conn->queued or conn->waiting.
+     */
+    void (*resume)(struct exchange *ex);
+    /* Optional: the process stops. Ends a stream, which has no end of its own. */
+    void (*stop)(struct exchange *ex);
+    /* Optional: users or rights have changed. Ends watches that are not allowed any more. */
+    void (*rights_changed)(struct exchange *ex);
     /* The response is sent or the client is gone. Frees everything that works for the request. */
     void (*gone)(struct exchange *ex);
 };
@@ -140,15 +154,19 @@ struct exchange {
     int status;
     const char *content_type_out; /* static */
     const char *allow;            /* static; NULL: no such header */
-    int grpc_status;              /* gRPC: for the trailers */
-    const char *grpc_message;     /* percent-encoded, in the arena or static; NULL: none */
+    const struct header *headers; /* up to EXTRA_HEADERS_MAX more; the service owns them */
+    size_t n_headers;
+    int grpc_status;          /* gRPC: for the trailers */
+    const char *grpc_message; /* percent-encoded, in the arena or static; NULL: none */
     struct segq out;
     bool is_watch;                  /* `out` counts in conn->events, not in conn->replies */
     size_t in_counted, out_counted; /* memory of the request, and of the reply with rpc.parts */
+    size_t service_bytes;           /* memory in which the service prepares the reply */
     size_t own_bytes;               /* counts in BUDGET_STREAMS */
     bool has_lost;                  /* a budget was short: counts in conn->n_lost */
 
     struct rpc rpc;
+    struct v2_request *v2; /* owned by v2_service */
 };
 
 /* ---- for transports ---- */
@@ -179,6 +197,8 @@ void exchange_pulled(struct exchange *ex);
 
 /* ---- for services ---- */
 
+/* The request holds so much more until its end. It counts in BUDGET_STREAMS. */
+void exchange_own(struct exchange *ex, size_t bytes);
 /* Removes the first n bytes of `in`. */
 void exchange_take(struct exchange *ex, size_t n);
 /* Sends a complete response: `out`, followed by body. */

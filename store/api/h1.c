@@ -134,6 +134,12 @@ static void respond(struct exchange *ex)
             ex->content_type_out);
         segq_append(&c->out, text, (size_t)n);
     }
+    for (size_t i = 0; i < ex->n_headers; i++) {
+        segq_append_str(&c->out, ex->headers[i].name);
+        segq_append_str(&c->out, ": ");
+        segq_append_str(&c->out, ex->headers[i].value);
+        segq_append_str(&c->out, "\r\n");
+    }
     if (ex->allow != NULL) {
         n = snprintf(text, sizeof(text), "Allow: %s\r\n", ex->allow);
         segq_append(&c->out, text, (size_t)n);

@@ -93,7 +93,7 @@ static void respond(struct exchange *ex)
     nghttp2_data_provider provider = {.source.ptr = ex, .read_callback = on_data_source};
     bool trailers_only = ex->is_grpc && ex->grpc_status != 0;
     char status[4], length[24];
-    nghttp2_nv list[NV_MAX + 1];
+    nghttp2_nv list[NV_MAX + 1 + EXTRA_HEADERS_MAX];
     size_t n = 0;
 
     (void)snprintf(status, sizeof(status), "%03d", ex->status);
@@ -101,6 +101,10 @@ static void respond(struct exchange *ex)
     if (ex->content_type_out != NULL) {
         list[n] = nv("content-type", ex->content_type_out);
         list[n++].flags |= NGHTTP2_NV_FLAG_NO_COPY_VALUE;
+    }
+    for (size_t i = 0; i < ex->n_headers; i++) {
+        list[n] = nv(ex->headers[i].name, ex->headers[i].value);
+        list[n++].flags = NGHTTP2_NV_FLAG_NONE; /* the copy of the name is in lower case */
     }
     if (trailers_only) {
         n = add_trailers(ex, list, n);

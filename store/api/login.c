@@ -180,8 +180,7 @@ static struct fields fields_of(ProtobufCMessage *m)
         .name = ((Etcdserverpb__AuthenticateRequest *)m)->name};
 }
 
-/* A worker has begun or ended: the budget bounds their number. */
-static void set_job(struct exchange *ex, struct password_job *job)
+void login_set_job(struct exchange *ex, struct password_job *job)
 {
     budget_resize(
         ex->api->budgets, ex->conn->budget_id, BUDGET_PASSWORDS, ex->rpc.job != NULL, job != NULL);
@@ -194,7 +193,7 @@ void login_release(struct exchange *ex)
 
     if (rpc->job != NULL) {
         password_cancel(rpc->job);
-        set_job(ex, NULL);
+        login_set_job(ex, NULL);
     }
     if (rpc->request != NULL && rpc->method->kind == METHOD_PASSWORD) {
         char *password = *fields_of(rpc->request).password;
@@ -210,7 +209,7 @@ static void on_hashed(void *data, const char *hash)
     struct fields f = fields_of(ex->rpc.request);
     struct bytes copy;
 
-    set_job(ex, NULL);
+    login_set_job(ex, NULL);
     if (hash == NULL) {
         rpc_end(ex, GRPC_INTERNAL, "the password could not be hashed");
         return;
@@ -248,7 +247,7 @@ static void set_password(struct exchange *ex)
         rpc_end(ex, GRPC_INVALID_ARGUMENT, text);
     } else {
         rpc_set_state(ex, RPC_HASHING);
-        set_job(ex, password_hash(&ex->api->passwords, *f.password, on_hashed, ex));
+        login_set_job(ex, password_hash(&ex->api->passwords, *f.password, on_hashed, ex));
     }
 }
 
@@ -299,10 +298,10 @@ static void make_secret(struct exchange *ex)
     store_submit(ex->api->store, &ex->rpc.call);
 }
 
-static struct guess guess_of(const struct exchange *ex)
+static struct guess guess_of(const struct exchange *ex, const char *name)
 {
     return (struct guess){.address = budget_owner(ex->api->budgets, ex->conn->budget_id),
-        .user = fields_of(ex->rpc.request).name,
+        .user = name,
         .now_s = (uint32_t)(uv_now(ex->api->loop) / 1000)};
 }
 
@@ -321,10 +320,8 @@ static void on_compared(void *data, const char *hash)
     struct exchange *ex = data;
     const struct auth_user *u = auth_find_user(auth_of(ex), fields_of(ex->rpc.request).name);
 
-    set_job(ex, NULL);
+    login_compared(ex, fields_of(ex->rpc.request).name, hash != NULL);
     if (hash == NULL) {
-        guesses_add(&ex->api->guesses, guess_of(ex));
-        log_info("refuses a login: wrong user or password peer=%s", ex->conn->peer);
         rpc_fail(ex, DECREE_EAUTH_FAILED);
     } else if (u == NULL || strcmp(u->hash, hash) != 0) {
         rpc_set_state(ex, RPC_REPLYING);
@@ -336,16 +333,11 @@ static void on_compared(void *data, const char *hash)
     }
 }
 
-static void compare(struct exchange *ex)
+void login_compare(struct exchange *ex, const char *name, const char *password, password_cb cb)
 {
-    struct fields f = fields_of(ex->rpc.request);
-    const struct auth_user *u = auth_find_user(auth_of(ex), f.name);
-    bool is_slow = guesses_are_many(&ex->api->guesses, guess_of(ex));
+    const struct auth_user *u = auth_find_user(auth_of(ex), name);
+    bool is_slow = guesses_are_many(&ex->api->guesses, guess_of(ex, name));
 
-    if (!auth_is_enabled(auth_of(ex))) {
-        rpc_fail(ex, DECREE_EAUTH_NOT_ENABLED);
-        return;
-    }
     if (is_slow && list_empty(&ex->api->slow_login.link)) {
         log_warn(
             "slows down logins after many wrong passwords: correct or block the client peer=%s",
@@ -353,9 +345,28 @@ static void compare(struct exchange *ex)
         deadline_set(&ex->api->deadlines, &ex->api->slow_login, GUESS_PAUSE_MS);
     }
     rpc_set_state(ex, RPC_HASHING);
-    set_job(ex,
-        password_compare(
-            &ex->api->passwords, *f.password, u != NULL ? u->hash : "", is_slow, on_compared, ex));
+    login_set_job(ex,
+        password_compare(&ex->api->passwords, password, u != NULL ? u->hash : "", is_slow, cb, ex));
+}
+
+void login_compared(struct exchange *ex, const char *name, bool is_right)
+{
+    login_set_job(ex, NULL);
+    if (!is_right) {
+        guesses_add(&ex->api->guesses, guess_of(ex, name));
+        log_info("refuses a login: wrong user or password peer=%s", ex->conn->peer);
+    }
+}
+
+static void compare(struct exchange *ex)
+{
+    struct fields f = fields_of(ex->rpc.request);
+
+    if (!auth_is_enabled(auth_of(ex))) {
+        rpc_fail(ex, DECREE_EAUTH_NOT_ENABLED);
+        return;
+    }
+    login_compare(ex, f.name, *f.password, on_compared);
 }
 
 static void on_ready(struct store_call *call, int status, const struct store_reply *reply _unused_)

@@ -10,6 +10,7 @@
 #define DECREE_STORE_API_LOGIN_H
 
 #include "exchange.h"
+#include "password.h"
 
 /* Takes a token from a header. Calls without a use for it ignore it. */
 void login_take_token(struct exchange *ex, struct bytes value);
@@ -31,5 +32,11 @@ void login_call(struct exchange *ex, ProtobufCMessage *m, size_t bytes);
 void login_resume_slow(struct deadline *d);
 /* Ends what works for such a call, and wipes its password. */
 void login_release(struct exchange *ex);
+
+/* Has a worker compare a password. cb gets ex, and must call login_compared first. */
+void login_compare(struct exchange *ex, const char *name, const char *password, password_cb cb);
+void login_compared(struct exchange *ex, const char *name, bool is_right);
+/* A worker has begun, or has ended (NULL): the budget bounds their number. */
+void login_set_job(struct exchange *ex, struct password_job *job);
 
 #endif

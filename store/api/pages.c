@@ -11,6 +11,7 @@
 #include "login.h"
 #include "metrics.h"
 #include "route.h"
+#include "v2.h"
 
 static const char text_type[] = "text/plain; charset=utf-8";
 static const char json_type[] = "application/json";
@@ -34,6 +35,10 @@ static void submit(struct exchange *ex, const struct store_call *call)
 
 static void not_found(struct exchange *ex)
 {
+    if (ex->api->v2 == NULL && v2_has_path(ex->path)) {
+        page(ex, 404, text_type, "The v2 API is off. Start decreed with --enable-v2.\n");
+        return;
+    }
     page(ex, 404, text_type,
         route_json_path(ex->path).len != 0 ? "Not Found\n" : "404 page not found\n");
 }

@@ -9,7 +9,8 @@
 #include "macros.h"
 
 enum {
-    PASSWORD_BYTES_MAX = 72, /* bcrypt ignores everything behind */
+    PASSWORD_BYTES_MAX = 72,   /* bcrypt ignores everything behind */
+    PASSWORD_PROOF_BYTES = 32, /* SHA-256 */
     BCRYPT_COST_MIN = 4,
     BCRYPT_COST_MAX = 31,
     BCRYPT_COST = 10, /* as in etcd */

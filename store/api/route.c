@@ -5,6 +5,7 @@
 #include "api_impl.h"
 #include "pages.h"
 #include "rpc.h"
+#include "v2.h"
 
 static bool equals(struct bytes b, const char *s)
 {
@@ -138,6 +139,10 @@ const struct service *route(const struct exchange *ex)
     }
     if (route_browser_check(ex) != 0) {
         return &page_service;
+    }
+    if (!ex->is_websocket &&
+        (ex->api->v2 != NULL ? v2_has_path(ex->path) : equals(ex->path, LOG_LEVEL_PATH))) {
+        return &v2_service;
     }
     if ((ex->verb == VERB_POST || ex->is_websocket) &&
         (method_by_json_path(json_path) != NULL || method_absent(json_path) != NULL)) {

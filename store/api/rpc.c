@@ -550,13 +550,15 @@ const struct service rpc_service = {
     .drained = rpc_drained,
     .expired = rpc_expired,
     .overloaded = rpc_overloaded,
+    .resume = rpc_resume,
+    .stop = rpc_stop_stream,
+    .rights_changed = rpc_check_watches,
     .gone = rpc_gone,
 };
 
 void rpc_stop_stream(struct exchange *ex)
 {
-    if (ex->service == &rpc_service && !ex->done && ex->rpc.method != NULL &&
-        method_is_stream(ex->rpc.method)) {
+    if (!ex->done && ex->rpc.method != NULL && method_is_stream(ex->rpc.method)) {
         rpc_fail(ex, DECREE_ESTOPPED);
     }
 }

@@ -56,8 +56,7 @@ static bool can_postpone(const struct store_call *call)
     return (call->kind == STORE_RANGE || call->kind == STORE_TXN) && rpc_call_is_read(call);
 }
 
-/* Call it when the store has ended or cancelled the call. */
-static void postpone(struct exchange *ex, size_t bytes, bool conn_is_full)
+void rpc_postpone(struct exchange *ex, size_t bytes, bool conn_is_full)
 {
     struct conn *c = ex->conn;
 
@@ -95,7 +94,7 @@ static bool postpone_if_full(struct exchange *ex, size_t bytes)
     if (ex->rpc.large || ((!is_full || !may_wait) && take_room(ex, bytes)) || !may_wait) {
         return false;
     }
-    postpone(ex, bytes, is_full);
+    rpc_postpone(ex, bytes, is_full);
     return true;
 }
 
@@ -120,7 +119,7 @@ static bool begin_parts(struct exchange *ex, const struct store_part *first)
         return true;
     }
     store_cancel(ex->api->store, &ex->rpc.call);
-    postpone(ex, expected, !is_next);
+    rpc_postpone(ex, expected, !is_next);
     return false;
 }
 

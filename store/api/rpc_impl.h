@@ -14,6 +14,9 @@ void rpc_call_store(
     struct exchange *ex, const ProtobufCMessage *m, struct arena *arena, size_t bytes);
 /* Submits ex->rpc.call on behalf of its user. */
 void rpc_submit(struct exchange *ex);
+/* The reply found no room: the service resumes the request later. The store must have ended or
+ * cancelled the call. */
+void rpc_postpone(struct exchange *ex, size_t bytes, bool conn_is_full);
 /* True for a call without effect, which may be repeated or refused at any time. */
 bool rpc_call_is_read(const struct store_call *call);
 

@@ -589,15 +589,21 @@ const struct auth_role *auth_find_role(const struct auth *a, const char *name)
     return role_named(a, name);
 }
 
+bool auth_has_role(const struct auth *a, const char *user, const char *role)
+{
+    const struct auth_user *u = auth_find_user(a, user);
+
+    for (size_t i = 0; u != NULL && i < u->n_roles; i++) {
+        if (strcmp(u->roles[i], role) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool auth_is_root(const struct auth *a, const char *user)
 {
-    const struct auth_user *u = user_named(a, user);
-    bool found = false;
-
-    if (u != NULL) {
-        (void)find(u->roles, u->n_roles, sizeof(*u->roles), AUTH_ROOT, &found);
-    }
-    return found;
+    return auth_has_role(a, user, AUTH_ROOT);
 }
 
 static struct span span_of_permission(const struct auth_permission *p)

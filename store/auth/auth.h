@@ -87,6 +87,7 @@ const struct auth_role *auth_roles(const struct auth *a, size_t *ret_n);
 /* NULL if there is none. */
 const struct auth_user *auth_find_user(const struct auth *a, const char *name);
 const struct auth_role *auth_find_role(const struct auth *a, const char *name);
+bool auth_has_role(const struct auth *a, const char *user, const char *role);
 /* Whether the user has the role `root`. */
 bool auth_is_root(const struct auth *a, const char *user);
 

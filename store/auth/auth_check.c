@@ -27,6 +27,12 @@ static int end(const struct check *c)
 
 /* ---- the visitor ---- */
 
+static bool touches_markers(const struct span *span)
+{
+    return bytes_cmp(span->start, BYTES_LITERAL(V2_MARKERS_END)) < 0 &&
+        (span->is_open || bytes_cmp(span->end, BYTES_LITERAL(V2_MARKERS)) > 0);
+}
+
 static void need_range(struct check *c, unsigned rights, struct bytes key, struct bytes range_end)
 {
     _cleanup_strbuf_ struct strbuf scratch = {0};
@@ -41,6 +47,10 @@ static void need_range(struct check *c, unsigned rights, struct bytes key, struc
     span = span_of(&range, &scratch);
     c->is_denied = ((rights & AUTH_READ) != 0 && !spans_cover(&c->rights->read, &span)) ||
         ((rights & AUTH_WRITE) != 0 && !spans_cover(&c->rights->write, &span));
+    if ((rights & AUTH_WRITE) != 0 && touches_markers(&span)) {
+        /* A marker can give any directory a TTL, and so delete its keys. */
+        need_range(c, AUTH_WRITE, BYTES_LITERAL("/"), BYTES_LITERAL("0"));
+    }
 }
 
 static void need_key(struct check *c, unsigned rights, struct bytes key)
@@ -57,7 +67,10 @@ static bool visit_lease_key(void *arg, struct bytes key)
 {
     struct lease_check *l = arg;
 
-    need_key(l->c, l->rights, key);
+    /* The marker of a file shares the file's lease, and may end with it. */
+    if (l->rights != AUTH_WRITE || !bytes_starts_with(key, BYTES_LITERAL(V2_MARKERS))) {
+        need_key(l->c, l->rights, key);
+    }
     return !l->c->is_denied;
 }
 
@@ -125,6 +138,25 @@ int auth_check_keys(
 
     need_range(&c, rights, key, range_end);
     return end(&c);
+}
+
+int auth_check_role(const struct auth *a, const char *role, unsigned rights, struct bytes key,
+    struct bytes range_end)
+{
+    const struct auth_role *r = auth_find_role(a, role);
+    struct key_range wanted = key_range_parse(key, range_end);
+
+    for (size_t i = 0; r != NULL && i < r->n_permissions; i++) {
+        struct key_range has = key_range_parse(r->permissions[i].key, r->permissions[i].range_end);
+        bool has_end = wanted.kind == KEY_SINGLE || has.kind == KEY_FROM ||
+            (wanted.kind == has.kind && bytes_cmp(wanted.end, has.end) <= 0);
+
+        if ((r->permissions[i].rights & rights) == rights && key_range_contains(&has, key) &&
+            has_end) {
+            return 0;
+        }
+    }
+    return DECREE_EPERMISSION_DENIED;
 }
 
 int auth_check_put(struct auth *a, const char *user, const struct put_request *r,

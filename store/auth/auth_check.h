@@ -21,6 +21,10 @@ struct auth_keyspace {
 /* For reads and watches. rights: of enum auth_right, all of which are needed for all keys. */
 int auth_check_keys(
     struct auth *a, const char *user, unsigned rights, struct bytes key, struct bytes range_end);
+/* For the guests of the v2 API, who have a role but are no user. A single permission must cover all
+ * keys, also while authentication is off. */
+int auth_check_role(const struct auth *a, const char *role, unsigned rights, struct bytes key,
+    struct bytes range_end);
 /* A previous value needs the right to read. A lease needs the right to write all its keys: whoever
  * ends the lease deletes this key too. */
 int auth_check_put(struct auth *a, const char *user, const struct put_request *r,

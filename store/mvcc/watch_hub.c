@@ -144,7 +144,9 @@ static uint32_t add_event(struct mvcc *m, const struct version *v)
     decree_assert(v->mod <= m->revision); /* no watcher sees a write under way */
     hub->events = xgrow(hub->events, hub->n_events, &hub->cap_events, sizeof(*hub->events));
     e = &hub->events[hub->n_events];
-    *e = (struct watch_event){.is_delete = version_is_tombstone(v), .kv = version_kv(v)};
+    *e = (struct watch_event){.is_delete = version_is_tombstone(v),
+        .is_expiry = v->action == MVCC_ACTION_EXPIRE,
+        .kv = version_kv(v)};
     if (prev != NULL) {
         e->has_prev = true;
         e->prev = version_kv(prev);

@@ -26,18 +26,6 @@ static int need_root(const struct auth *a, const char *user)
     return auth_is_root(a, user) ? 0 : DECREE_EPERMISSION_DENIED;
 }
 
-static bool has_role(const struct auth *a, const char *user, const char *role)
-{
-    const struct auth_user *u = auth_find_user(a, user);
-
-    for (size_t i = 0; u != NULL && i < u->n_roles; i++) {
-        if (strcmp(u->roles[i], role) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* The rules for each kind with RIGHT_RULE. */
 static int check_rule(struct store *s, const struct store_call *c)
 {
@@ -71,7 +59,7 @@ static int check_rule(struct store *s, const struct store_call *c)
     case STORE_USER_GET:
         return strcmp(c->auth.name, user) == 0 ? 0 : need_root(a, user);
     case STORE_ROLE_GET:
-        return has_role(a, user, c->auth.role) ? 0 : need_root(a, user);
+        return auth_has_role(a, user, c->auth.role) ? 0 : need_root(a, user);
     default:
         return DECREE_EPERMISSION_DENIED;
     }
@@ -102,7 +90,7 @@ static int check_user(const struct auth *a, const struct requester *by)
     if (by->auth_revision != auth_revision(a)) {
         return DECREE_EAUTH_OLD_REVISION;
     }
-    return auth_find_user(a, by->user) != NULL ? 0 : DECREE_EPERMISSION_DENIED;
+    return by->is_checked || auth_find_user(a, by->user) != NULL ? 0 : DECREE_EPERMISSION_DENIED;
 }
 
 static int check(struct store *s, const struct store_call *c)
@@ -110,7 +98,7 @@ static int check(struct store *s, const struct store_call *c)
     enum store_right right = right_of(c->kind);
     int err = check_user(s->auth, &c->by);
 
-    if (err < 0 || right == RIGHT_USER) {
+    if (err < 0 || right == RIGHT_USER || (right == RIGHT_RULE && c->by.is_checked)) {
         return err;
     }
     return right == RIGHT_ROOT ? need_root(s->auth, c->by.user) : check_rule(s, c);

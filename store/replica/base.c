@@ -48,5 +48,7 @@ struct store_header store_header(struct store *s)
     return (struct store_header){.cluster_id = s->cluster_id,
         .member_id = s->id,
         .revision = mvcc_revision(s->mvcc),
-        .raft_term = s->status.term};
+        .raft_term = s->status.term,
+        .raft_index = s->commit,
+        .leader = s->status.leader};
 }

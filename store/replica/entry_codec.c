@@ -184,7 +184,7 @@ static void out_entry(struct out *o, const struct entry *e)
     if (e->by.user != NULL) {
         out_text(o, e->by.user);
         out_varint(o, e->by.auth_revision);
-        out_u8(o, (uint8_t)e->type);
+        out_u8(o, (uint8_t)(e->type | (e->by.is_checked ? ENTRY_CHECKED : 0u)));
     }
     switch (e->type) {
     case ENTRY_PUT:
@@ -532,7 +532,10 @@ int entry_decode(struct bytes b, struct arena *arena, struct entry *ret)
     if (ret->type == ENTRY_BY_USER) {
         ret->by.user = in_text(&in);
         ret->by.auth_revision = dec_varint(&in.d);
-        ret->type = (enum entry_type)in_below(&in, ENTRY_BY_USER);
+        type = dec_u8(&in.d);
+        ret->by.is_checked = (type & ENTRY_CHECKED) != 0;
+        ret->type = (enum entry_type)(type & ~ENTRY_CHECKED);
+        in.d.bad = in.d.bad || ret->type == 0 || ret->type >= ENTRY_BY_USER;
     }
     in_body(&in, ret);
     return dec_done(&in.d) ? 0 : DECREE_EBAD_REQUEST;

@@ -33,6 +33,8 @@ enum entry_type {
     ENTRY_TYPE_END,
 };
 
+enum { ENTRY_CHECKED = 0x80 /* in the inner type of ENTRY_BY_USER: requester.is_checked */ };
+
 struct entry_id {
     uint64_t origin;   /* the proposing member */
     uint64_t sequence; /* the member's number, from a random start in each run */

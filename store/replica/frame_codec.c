@@ -217,6 +217,9 @@ struct buf *call_encode(const struct store_call *c, uint64_t term, uint64_t sequ
         NULL) { /* while authentication is off, members of the release before read it */
         enc_bytes(&s, bytes_str(c->by.user));
         enc_varint(&s, c->by.auth_revision);
+        if (c->by.is_checked) {
+            enc_u8(&s, 1);
+        }
     }
     return to_buf(&s);
 }
@@ -257,6 +260,10 @@ int call_decode(struct bytes body, struct arena *arena, struct forwarded_call *r
     if (dec_left(&d) != 0) {
         c->by.user = decode_user(&d, arena);
         c->by.auth_revision = dec_varint(&d);
+        if (dec_left(&d) != 0) {
+            c->by.is_checked = dec_u8(&d) == 1;
+            d.bad = d.bad || !c->by.is_checked;
+        }
     }
     return dec_done(&d) ? 0 : DECREE_EBAD_REQUEST;
 }

@@ -142,8 +142,8 @@ TEST(options, unneeded_options_of_etcd_are_passed_over)
     _cleanup_(options_deinit) struct options o = {0};
 
     assert_int_equal(read_args(&o, NULL, FOR_BOTH,
-                         ARGS("--max-txn-ops=128", "--max-wals", "5", "--enable-v2", "--pre-vote",
-                             "--force-new-cluster=false", "--name", "n1")),
+                         ARGS("--max-txn-ops=128", "--max-wals", "5", "--enable-pprof",
+                             "--pre-vote", "--force-new-cluster=false", "--name", "n1")),
         0);
     assert_string_equal(option_string(&o, OPT_NAME), "n1");
     assert_false(option_flag(&o, OPT_FORCE_NEW_CLUSTER));

@@ -1,0 +1,156 @@
+/* Shared by the files of the v2 API. */
+#ifndef DECREE_STORE_API_V2_IMPL_H
+#define DECREE_STORE_API_V2_IMPL_H
+
+#include "api_impl.h"
+#include "auth.h"
+#include "v2.h"
+#include "v2_form.h"
+
+#define V2_GUEST "guest" /* the role of requests without a user */
+
+struct v2 {
+    struct api *api;
+    struct v2_waits *waits;   /* owned */
+    struct v2_expiry *expiry; /* owned */
+    uint64_t last_number;     /* of the in-order keys under way */
+    size_t n_numbered;        /* requests with such a key */
+    /* for /v2/stats */
+    uint64_t started_ms, succeeded[V2_ACTIONS], failed[V2_ACTIONS];
+    size_t n_waits;
+};
+
+struct v2_request;
+
+/* The next step of a request, after a call of the store. */
+typedef void (*v2_step)(struct v2_request *r, const struct store_reply *reply);
+
+enum { V2_ATTEMPTS_MS = 7000 /* etcd's time for a request */ };
+
+struct v2_request {
+    struct exchange *ex; /* its owner */
+    struct v2 *v2;       /* may be NULL for LOG_LEVEL_PATH */
+    const struct v2_path *path;
+    struct bytes rest;    /* of the URL's path, behind the path in the table */
+    struct arena arena;   /* without a limit; counts in BUDGET_WAITING */
+    struct arena attempt; /* the same, until v2_begin runs again */
+    uint64_t give_up_ms;  /* no attempt begins later; uv_now */
+    v2_step next;
+    /* Optional, for the next call: handles its error. By default a change of rights begins another
+     * attempt, and other errors end the request. */
+    void (*refused)(struct v2_request *r, int code);
+    void *work;       /* state of the steps, in `attempt` */
+    bool has_written; /* a write went to the store, and may have happened */
+    int64_t index;    /* for X-Etcd-Index */
+    struct header headers[EXTRA_HEADERS_MAX];
+    char header_texts[EXTRA_HEADERS_MAX][V2_DIGITS + 1];
+
+    /* v2_login.c */
+    uint8_t proof[PASSWORD_PROOF_BYTES]; /* of its password */
+    struct requester by;
+    bool is_guest, has_caught_up;
+
+    /* /v2/keys */
+    struct v2_form form;
+    enum v2_action action;
+    bool is_parsed, is_numbered;
+    bool needs_quorum;          /* for the next look */
+    unsigned on_key, on_tree;   /* enum auth_right: for the path, and for all keys below it */
+    int64_t lease, lease_ttl_s; /* granted for this request */
+    struct v2_wait *wait;       /* owned */
+};
+
+/* ---- v2.c ---- */
+
+/* Begins an attempt: finds the user, checks the right of the path, and runs its handler. */
+void v2_begin(struct v2_request *r);
+/* Submits the call for the user. With is_checked the caller has checked the rights itself. */
+void v2_call(struct v2_request *r, const struct store_call *call, bool is_checked, v2_step next);
+/* Counts the request's memory. False: it was too much, and the request has ended. */
+bool v2_count(struct v2_request *r);
+/* Makes the reply the one that may exceed the budget. False: another reply has this place. */
+bool v2_take_oversized(struct v2_request *r);
+void v2_set_headers(struct v2_request *r, int status);
+/* Each of the following ends the request. v2_reply sends ex->out and then the JSON. */
+void v2_reply(struct v2_request *r, int status, struct bytes json);
+void v2_error(struct v2_request *r, enum v2_error error, struct bytes cause);
+_printf_(3, 4) void v2_message(struct v2_request *r, int status, const char *fmt, ...);
+void v2_not_allowed(struct v2_request *r, const char *verbs);
+void v2_fail(struct v2_request *r, int code); /* of err.h */
+
+/* ---- v2_login.c ---- */
+
+enum { V2_LOGIN_NEEDED = 1 };
+/* Sets r->by. Returns 0, a code, or V2_LOGIN_NEEDED if a password has not been compared yet. */
+int v2_identify(struct v2_request *r);
+/* Compares the password. Then begins another attempt, or ends the request. */
+void v2_login(struct v2_request *r);
+/* Ends the request with the code. The first time it begins another attempt instead, after a
+ * linearizable read: this member may not know a new token or right yet. */
+void v2_deny(struct v2_request *r, int code);
+bool v2_has_right(const struct v2_request *r, enum store_right right);
+/* Sets r->on_key and r->on_tree. */
+void v2_find_rights(struct v2_request *r, struct bytes path);
+
+/* ---- /v2/keys ---- */
+
+/* A path in the keyspace, at the revision r->index. Valid as long as the store's reply. */
+struct v2_look {
+    struct v2_node node;
+    int64_t dir_revision; /* of the directory's marker; 0: none */
+    bool is_empty;
+    struct bytes missing;    /* the first level that does not exist */
+    struct bytes file_above; /* a parent that is a file; empty: none */
+    uint64_t marked_parents; /* bit 0: the nearest parent has a marker */
+    uint64_t last_number;    /* POST: of the in-order keys that are ahead of the revision */
+};
+
+/* In-order keys are ahead of the revision by less than this number of requests under way. */
+enum { V2_NUMBERS_AHEAD_MAX = 1 << 16 };
+
+void v2_keys(struct v2_request *r);
+struct bytes v2_numbered(struct v2_request *r, const char *space, uint64_t number);
+/* The error for a node that does not exist. */
+enum v2_error v2_look_error(const struct v2_look *look, struct bytes *ret_cause);
+void v2_write(struct v2_request *r, const struct v2_look *look);
+void v2_list(struct v2_request *r, const struct v2_node *top);
+
+enum { V2_DELETE_OPS_MAX = 4 };
+/* Appends the operations that delete the node to txn->success. */
+void v2_add_delete(struct store *store, struct arena *arena, struct txn_request *txn,
+    const struct v2_node *node, enum v2_action action);
+
+struct v2_waits *v2_waits_new(struct v2 *v2);
+struct v2_waits *v2_waits_free(struct v2_waits *all);
+void v2_wait_start(struct v2_request *r);
+struct v2_wait *v2_wait_free(struct v2_wait *w);
+void v2_wait_drained(struct v2_wait *w);
+/* Whether the user still has the rights with which the wait began. */
+bool v2_wait_is_allowed(struct v2_wait *w);
+
+struct v2_expiry *v2_expiry_new(struct v2 *v2);
+struct v2_expiry *v2_expiry_free(struct v2_expiry *x);
+
+/* The key that operation i of a txn has found, or NULL. */
+static inline const struct kv *v2_found(const struct store_reply *reply, size_t i)
+{
+    return reply->txn.ops[i].range.n_kvs != 0 ? reply->txn.ops[i].range.kvs : NULL;
+}
+
+/* ---- other paths ---- */
+
+struct json_t;
+/* The body as a JSON object, which the caller owns. NULL: it is none, and the request has ended. */
+struct json_t *v2_body(struct v2_request *r);
+
+void v2_auth_enable(struct v2_request *r);
+void v2_auth_users(struct v2_request *r);
+void v2_auth_roles(struct v2_request *r);
+void v2_members(struct v2_request *r);
+void v2_machines(struct v2_request *r);
+void v2_stats_self(struct v2_request *r);
+void v2_stats_leader(struct v2_request *r);
+void v2_stats_store(struct v2_request *r);
+void v2_log_level(struct v2_request *r);
+
+#endif

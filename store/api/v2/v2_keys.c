@@ -1,0 +1,240 @@
+/* Each request to /v2/keys, except a wait, begins with a look: one txn reads the path, its markers
+ * and its parents. A GET of a file is complete then. v2_list.c and v2_write.c go on with the rest.
+ *
+ * Most requests are for a file that exists. So a glance at the file and its marker comes first. */
+#include <stdio.h>
+
+#include "clock.h"
+#include "rpc_impl.h"
+#include "v2_impl.h"
+
+/* The operations of a look: these for the path, then those for each parent, the nearest first. */
+enum { AT_KEY, AT_FILE, AT_DIRS, AT_BELOW, AT_PARENTS };
+enum { PARENT_KEY, PARENT_DIR, PARENT_BELOW, PARENT_OPS };
+/* A POST also reads the last in-order file and directory. */
+static const char *const numbered_spaces[] = {"", V2_DIRS};
+
+struct bytes v2_numbered(struct v2_request *r, const char *space, uint64_t number)
+{
+    char name[V2_DIGITS + 2];
+
+    (void)snprintf(name, sizeof(name), "/%0*" PRIu64, V2_DIGITS, number);
+    return v2_key(&r->attempt, space, r->form.path, name);
+}
+
+enum v2_error v2_look_error(const struct v2_look *look, struct bytes *ret_cause)
+{
+    *ret_cause = look->file_above.len != 0 ? look->file_above : look->missing;
+    return look->file_above.len != 0 ? V2_NOT_DIR : V2_NOT_FOUND;
+}
+
+static struct v2_look read_look(struct bytes path, const struct store_reply *reply)
+{
+    const struct txn_op_reply *ops = reply->txn.ops;
+    const struct kv *dir = v2_found(reply, AT_DIRS);
+    struct v2_look look = {.missing = path};
+    size_t at = AT_PARENTS;
+
+    if (dir != NULL && dir->key.len != strlen(V2_DIRS "/") + path.len) {
+        dir = NULL; /* the marker of a child */
+    }
+    look.dir_revision = dir != NULL ? dir->mod_revision : 0;
+    look.is_empty = ops[AT_BELOW].range.count == 0 && ops[AT_DIRS].range.count == (dir != NULL);
+    if (path.len != 0 && v2_found(reply, AT_KEY) != NULL) {
+        look.node = v2_file(v2_found(reply, AT_KEY), v2_found(reply, AT_FILE));
+    } else if (path.len == 0 || dir != NULL || !look.is_empty) {
+        look.node = v2_dir(path, dir);
+    }
+    look.node.path = path;
+    for (struct bytes p = v2_parent(path); p.len != 0; p = v2_parent(p), at += PARENT_OPS) {
+        if (ops[at + PARENT_DIR].range.count != 0) {
+            look.marked_parents |= UINT64_C(1) << (at - AT_PARENTS) / PARENT_OPS;
+        } else if (ops[at + PARENT_BELOW].range.count == 0) {
+            look.missing = p;
+        }
+        if (ops[at + PARENT_KEY].range.count != 0) {
+            look.file_above = p;
+        }
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(numbered_spaces) && at < reply->txn.n_ops; i++, at++) {
+        const struct kv *last = v2_found(reply, at);
+        size_t name = strlen(numbered_spaces[i]) + path.len + 1;
+        uint64_t number;
+
+        if (last != NULL && last->key.len >= name + V2_DIGITS &&
+            v2_number(bytes_make(last->key.data + name, V2_DIGITS), &number)) {
+            look.last_number = MAX(look.last_number, number);
+        }
+    }
+    return look;
+}
+
+static void answer_get(struct v2_request *r, const struct v2_look *look)
+{
+    const struct v2_node *node = &look->node;
+    _cleanup_strbuf_ struct strbuf body = {0};
+    uint64_t now_ms = clock_wall_ms();
+
+    if (node->kind == V2_ABSENT) {
+        struct bytes cause;
+        enum v2_error error = v2_look_error(look, &cause);
+
+        v2_error(r, error, cause);
+    } else if (((node->kind == V2_DIR ? r->on_tree : r->on_key) & AUTH_READ) == 0) {
+        v2_deny(r, DECREE_EPERMISSION_DENIED);
+    } else if (node->kind == V2_DIR || (node->lease != 0 && node->end_ms <= now_ms)) {
+        v2_list(r, node);
+    } else {
+        (void)strbuf_reserve(&body, node->value.len + 256);
+        v2_json_event(&body, &(struct v2_event){.action = V2_GET, .node = *node}, now_ms);
+        v2_reply(r, 200, strbuf_bytes(&body));
+    }
+}
+
+static void use_look(struct v2_request *r, const struct v2_look *look, int64_t revision)
+{
+    r->index = revision;
+    if (!api_has_room(r->ex->api, look->node.value.len) && !v2_take_oversized(r)) {
+        rpc_postpone(r->ex, look->node.value.len, false);
+    } else if (r->action == V2_GET) {
+        answer_get(r, look);
+    } else {
+        v2_write(r, look);
+    }
+}
+
+static void on_look(struct v2_request *r, const struct store_reply *reply)
+{
+    struct v2_look look = read_look(r->form.path, reply);
+
+    use_look(r, &look, reply->header.revision);
+}
+
+static struct range_request *add_read(
+    const struct v2_request *r, struct txn_request *txn, struct range_request range)
+{
+    struct txn_op *op = &txn->success[txn->n_success++];
+
+    *op = (struct txn_op){.kind = OP_RANGE, .range = range};
+    op->range.serializable = !r->needs_quorum;
+    return &op->range;
+}
+
+static void start_look(struct v2_request *r)
+{
+    struct store_call call = {.kind = STORE_TXN};
+    struct txn_request *txn = &call.txn;
+    struct arena *arena = &r->attempt;
+    struct bytes path = r->form.path;
+    size_t n = AT_PARENTS + ARRAY_SIZE(numbered_spaces);
+
+    for (struct bytes p = v2_parent(path); p.len != 0; p = v2_parent(p)) {
+        n += PARENT_OPS;
+    }
+    txn->success = arena_alloc(arena, n * sizeof(*txn->success));
+    add_read(r, txn, (struct range_request){.key = path.len != 0 ? path : BYTES_LITERAL("/")});
+    add_read(r, txn, (struct range_request){.key = v2_key(arena, V2_FILES, path, "")});
+    add_read(r, txn, v2_below(arena, V2_DIRS, path))->limit = 1;
+    add_read(r, txn, v2_below(arena, "", path))->count_only = true;
+    for (struct bytes p = v2_parent(path); p.len != 0; p = v2_parent(p)) {
+        add_read(r, txn, (struct range_request){.key = p});
+        add_read(r, txn, (struct range_request){.key = v2_key(arena, V2_DIRS, p, "/")});
+        add_read(r, txn, v2_below(arena, "", p))->count_only = true;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(numbered_spaces) && r->ex->verb == VERB_POST; i++) {
+        uint64_t revision = (uint64_t)store_header(r->ex->api->store).revision;
+
+        add_read(r, txn,
+            (struct range_request){.key = v2_numbered(r, numbered_spaces[i], revision),
+                .range_end = v2_numbered(
+                    r, numbered_spaces[i], revision + 2 * (uint64_t)V2_NUMBERS_AHEAD_MAX),
+                .sort_order = SORT_DESCEND,
+                .limit = 1});
+    }
+    v2_call(r, &call, true, on_look);
+}
+
+static void on_glance(struct v2_request *r, const struct store_reply *reply)
+{
+    struct v2_look look = {.node = v2_file(v2_found(reply, AT_KEY), v2_found(reply, AT_FILE))};
+
+    look.node.path = r->form.path;
+    if (look.node.kind == V2_FILE) {
+        use_look(r, &look, reply->header.revision);
+    } else {
+        start_look(r);
+    }
+}
+
+static void start_glance(struct v2_request *r)
+{
+    struct store_call call = {.kind = STORE_TXN};
+
+    call.txn.success = arena_alloc(&r->attempt, AT_DIRS * sizeof(struct txn_op));
+    add_read(r, &call.txn, (struct range_request){.key = r->form.path});
+    add_read(r, &call.txn,
+        (struct range_request){.key = v2_key(&r->attempt, V2_FILES, r->form.path, "")});
+    v2_call(r, &call, true, on_glance);
+}
+
+static enum v2_action action_of(enum http_verb verb, const struct v2_form *f)
+{
+    bool compares = f->prev_index != 0 || f->prev_value.len != 0;
+
+    switch (verb) {
+    case VERB_POST:
+        return V2_CREATE;
+    case VERB_DELETE:
+        return compares ? V2_COMPARE_DELETE : V2_DELETE;
+    case VERB_PUT:
+        if (f->has_prev_exist && !f->prev_exist) {
+            return V2_CREATE;
+        }
+        return compares ? V2_SWAP : f->prev_exist ? V2_UPDATE : V2_SET;
+    default:
+        return V2_GET;
+    }
+}
+
+/* False: the request is wrong, and has ended. */
+static bool parse(struct v2_request *r)
+{
+    struct exchange *ex = r->ex;
+    struct v2_form_text text = {
+        .path = r->rest, .query = ex->query, .is_get = ex->verb == VERB_GET};
+    const char *cause;
+    enum v2_error error;
+
+    if ((ex->verb == VERB_PUT || ex->verb == VERB_POST) &&
+        bytes_starts_with(ex->content_type, BYTES_LITERAL("application/x-www-form-urlencoded"))) {
+        text.body = strbuf_bytes(&ex->in);
+    }
+    error = v2_form_read(&text, &r->arena, &r->form, &cause);
+    if (error != V2_OK) {
+        v2_error(r, error, bytes_str(cause));
+        return false;
+    }
+    exchange_take(ex, ex->in.len);
+    r->is_parsed = true;
+    r->action = action_of(ex->verb, &r->form);
+    r->needs_quorum = r->form.quorum;
+    return true;
+}
+
+void v2_keys(struct v2_request *r)
+{
+    if (!r->is_parsed && !parse(r)) {
+        return;
+    }
+    /* Only the look tells whether the path is a file or a directory. The exact check follows it. */
+    v2_find_rights(r, r->form.path);
+    if (((r->on_key | r->on_tree) & (r->action == V2_GET ? AUTH_READ : AUTH_WRITE)) == 0) {
+        v2_deny(r, DECREE_EPERMISSION_DENIED);
+    } else if (r->form.wait) {
+        v2_wait_start(r);
+    } else if (r->form.path.len != 0 && r->action != V2_CREATE && !r->needs_quorum) {
+        start_glance(r);
+    } else {
+        start_look(r);
+    }
+}

@@ -1,0 +1,223 @@
+/* A GET that takes several calls: of a directory, or of a file with a lease of v3.
+ *
+ * Three ranges at the revision of the look build a tree: the keys, the markers of directories, the
+ * markers of files. Keys cannot be written as they come, since v2 has another order: the directory
+ * /a comes before /a-b, but the key /a/x after it. Reading and writing both go in slices. */
+#include "clock.h"
+#include "v2_impl.h"
+
+enum {
+    SLICE_BYTES = 128 * 1024, /* of JSON in a turn */
+    LEASES_MAX = 1000,        /* each costs a question to the leader; further files show no TTL */
+};
+
+enum pass { PASS_KEYS, PASS_DIRS, PASS_FILES, PASSES };
+static const char *const spaces[PASSES] = {"", V2_DIRS, V2_FILES};
+
+struct entry {
+    struct v2_node node;
+    struct entry *parent;
+    struct list link, children; /* sorted */
+    struct list *cursor;        /* the child that was found last; the next search begins there */
+};
+
+struct listing {
+    struct entry top;
+    enum pass pass;
+    struct entry *next; /* to write */
+    int64_t lease;      /* the last that was asked for */
+    uint64_t lease_end_ms;
+    size_t n_leases;
+};
+
+static struct entry *entry_of(struct list *link)
+{
+    return list_entry(link, struct entry, link);
+}
+
+static void entry_init(
+    struct entry *e, struct entry *parent, const struct v2_node *node, struct arena *arena)
+{
+    *e = (struct entry){.node = *node, .parent = parent, .cursor = &e->children};
+    e->node.path = arena_copy(arena, node->path);
+    e->node.value = arena_copy(arena, node->value);
+    list_init(&e->children);
+}
+
+static int order(struct list *link, const struct v2_node *b)
+{
+    const struct v2_node *a = &entry_of(link)->node;
+    int c = bytes_cmp(a->path, b->path);
+
+    return c != 0 ? c : (int)a->kind - (int)b->kind;
+}
+
+/* Finds the child, or adds a copy if there is an arena. Keys come nearly in order, so the way from
+ * the cursor is short. */
+static struct entry *child(struct entry *dir, const struct v2_node *node, struct arena *arena)
+{
+    struct list *head = &dir->children, *at = dir->cursor;
+    struct entry *e;
+
+    while (at != head && order(at, node) > 0) {
+        at = at->prev;
+    }
+    while (at->next != head && order(at->next, node) <= 0) {
+        at = at->next;
+    }
+    dir->cursor = at;
+    if (at != head && order(at, node) == 0) {
+        return entry_of(at);
+    }
+    if (arena == NULL) {
+        return NULL;
+    }
+    e = arena_alloc(arena, sizeof(*e));
+    entry_init(e, dir, node, arena);
+    list_add_head(at, &e->link);
+    return e;
+}
+
+static void add(struct v2_request *r, const struct kv *kv)
+{
+    struct listing *l = r->work;
+    struct arena *arena = l->pass != PASS_FILES ? &r->attempt : NULL;
+    struct bytes path = v2_skip(kv->key, strlen(spaces[l->pass]));
+    struct entry *e = &l->top;
+
+    path.len -= l->pass == PASS_DIRS;
+    if (!v2_is_path(path)) {
+        return;
+    }
+    while (e->node.path.len < path.len) {
+        struct bytes rest = v2_skip(path, e->node.path.len + 1), name = v2_cut(&rest, '/');
+        struct v2_node node =
+            rest.len == 0 && l->pass != PASS_DIRS ? v2_file(kv, NULL) : v2_dir(path, NULL);
+
+        if (name.data[0] == '_' || (e != &l->top && !r->form.recursive)) {
+            return;
+        }
+        node.path = bytes_make(path.data, e->node.path.len + 1 + name.len);
+        e = child(e, &node, arena);
+        if (e == NULL) {
+            return;
+        }
+    }
+    if (l->pass == PASS_DIRS) {
+        e->node = v2_dir(e->node.path, kv);
+    } else if (l->pass == PASS_FILES) {
+        v2_file_mark(&e->node, kv);
+    }
+}
+
+/* ---- writing ---- */
+
+/* Writes the entry up to its first child, or else to its end. Returns the next entry. */
+static struct entry *write_entry(struct strbuf *out, struct entry *e, uint64_t now_ms)
+{
+    v2_json_open(out, &e->node, true, now_ms);
+    if (!list_empty(&e->children)) {
+        strbuf_append_str(out, ",\"nodes\":[");
+        return entry_of(e->children.next);
+    }
+    for (;; e = e->parent) {
+        v2_json_close(out, &e->node);
+        if (e->parent == NULL) {
+            return NULL;
+        }
+        if (e->link.next != &e->parent->children) {
+            strbuf_append_char(out, ',');
+            return entry_of(e->link.next);
+        }
+        strbuf_append_char(out, ']');
+    }
+}
+
+static void write_slice(struct v2_request *r, const struct store_reply *reply);
+
+static void on_lease(struct v2_request *r, const struct store_reply *reply)
+{
+    struct listing *l = r->work;
+    int64_t ttl_s = MIN(reply->lease.ttl + 1, reply->lease.granted); /* v2 rounds up */
+
+    l->lease_end_ms = clock_wall_ms() + (uint64_t)MAX(ttl_s, (int64_t)0) * 1000;
+    write_slice(r, NULL);
+}
+
+static void write_slice(struct v2_request *r, const struct store_reply *reply _unused_)
+{
+    /* Any read comes back in a later turn. */
+    struct store_call call = {
+        .kind = STORE_RANGE, .range = {.key = BYTES_LITERAL("/"), .serializable = true}};
+    struct listing *l = r->work;
+    _cleanup_strbuf_ struct strbuf out = {0};
+    uint64_t now_ms = clock_wall_ms();
+
+    while (l->next != NULL && out.len < SLICE_BYTES) {
+        struct v2_node *n = &l->next->node;
+        bool needs_lease = n->lease != 0 && n->end_ms <= now_ms;
+
+        if (needs_lease && n->lease == l->lease) {
+            n->end_ms = l->lease_end_ms;
+        } else if (needs_lease && l->n_leases++ < LEASES_MAX &&
+            store_has_leader(r->ex->api->store)) {
+            l->lease = n->lease;
+            call = (struct store_call){.kind = STORE_LEASE_TTL, .lease_ttl = {.id = n->lease}};
+            break;
+        }
+        l->next = write_entry(&out, l->next, now_ms);
+    }
+    segq_append(&r->ex->out, out.data, out.len);
+    if (l->next == NULL) {
+        v2_reply(r, 200, BYTES_LITERAL("}\n"));
+    } else {
+        v2_call(r, &call, true, call.kind == STORE_LEASE_TTL ? on_lease : write_slice);
+    }
+}
+
+/* ---- reading ---- */
+
+static void read_pass(struct v2_request *r);
+
+static bool on_part(struct store_call *call, const struct store_part *part)
+{
+    for (size_t i = 0; i < part->n; i++) {
+        add(call->data, &part->kvs[i]);
+    }
+    return v2_count(call->data);
+}
+
+static void on_pass(struct v2_request *r, const struct store_reply *reply)
+{
+    for (size_t i = 0; i < reply->range.n_kvs; i++) {
+        add(r, &reply->range.kvs[i]);
+    }
+    ((struct listing *)r->work)->pass++;
+    read_pass(r);
+}
+
+static void read_pass(struct v2_request *r)
+{
+    const struct listing *l = r->work;
+    struct store_call call = {.kind = STORE_RANGE, .part = on_part};
+
+    if (l->pass == PASSES || l->top.node.kind == V2_FILE) {
+        segq_append_str(&r->ex->out, "{\"action\":\"get\",\"node\":");
+        write_slice(r, NULL);
+        return;
+    }
+    call.range = v2_below(&r->attempt, spaces[l->pass], r->form.path);
+    call.range.revision = r->index;
+    call.range.serializable = true;
+    v2_call(r, &call, true, on_pass);
+}
+
+void v2_list(struct v2_request *r, const struct v2_node *top)
+{
+    struct listing *l = arena_calloc(&r->attempt, 1, sizeof(*l));
+
+    entry_init(&l->top, NULL, top, &r->attempt);
+    l->next = &l->top;
+    r->work = l;
+    read_pass(r);
+}

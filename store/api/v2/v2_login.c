@@ -1,0 +1,190 @@
+/* The user of a v2 request is that of its Basic authentication, or else that of v3 (login.h). A
+ * request without a user has the rights of the role `guest`.
+ *
+ * The txn of a request touches markers and parents, on which its user has no rights. So the rights
+ * on the path are checked here, and the store only makes sure that they have not changed since
+ * (requester.is_checked).
+ *
+ * Basic authentication sends the password with each request. bcrypt runs once for a connection,
+ * which then keeps a proof: a digest of the header and the user's hash. A new password voids it. */
+#include <openssl/crypto.h>
+#include <openssl/sha.h>
+
+#include "auth_check.h"
+#include "base64.h"
+#include "login.h"
+#include "rpc_impl.h"
+#include "v2_impl.h"
+
+#define BASIC "Basic "
+
+static struct auth *auth_of(const struct v2_request *r)
+{
+    return store_auth(r->ex->api->store);
+}
+
+/* Sets ex->user, and returns the password, which lies in `plain`. NULL: the header is wrong. */
+static const char *read_basic(struct exchange *ex, struct strbuf *plain)
+{
+    const char *text, *colon;
+
+    if (base64_decode(plain, v2_skip(ex->token, strlen(BASIC))) < 0) {
+        return NULL;
+    }
+    text = strbuf_cstr(plain);
+    colon = strchr(text, ':');
+    if (colon == NULL || strlen(text) != plain->len) {
+        return NULL;
+    }
+    if (ex->user == NULL) {
+        ex->user = xstrndup(text, (size_t)(colon - text));
+    }
+    return colon + 1;
+}
+
+static void make_proof(
+    const struct exchange *ex, const char *hash, uint8_t ret[PASSWORD_PROOF_BYTES])
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    strbuf_append(&text, hash, strlen(hash) + 1);
+    strbuf_append_bytes(&text, ex->token);
+    (void)SHA256(text.data, text.len, ret);
+    strbuf_wipe(&text);
+}
+
+static int identify_basic(struct v2_request *r)
+{
+    _cleanup_strbuf_ struct strbuf plain = {0};
+    bool is_wrong = read_basic(r->ex, &plain) == NULL;
+    uint8_t proof[PASSWORD_PROOF_BYTES];
+    const struct auth_user *u;
+
+    strbuf_wipe(&plain);
+    if (is_wrong) {
+        return DECREE_EAUTH_FAILED;
+    }
+    u = auth_find_user(auth_of(r), r->ex->user);
+    make_proof(r->ex, u != NULL ? u->hash : "", proof);
+    if (CRYPTO_memcmp(proof, r->proof, sizeof(proof)) != 0 &&
+        CRYPTO_memcmp(proof, r->ex->conn->password_proof, sizeof(proof)) != 0) {
+        return V2_LOGIN_NEEDED;
+    }
+    memcpy(r->proof, proof, sizeof(proof)); /* other users may share the connection */
+    r->by = (struct requester){.user = r->ex->user, .auth_revision = auth_revision(auth_of(r))};
+    return 0;
+}
+
+int v2_identify(struct v2_request *r)
+{
+    struct bytes token = r->ex->token;
+    bool is_enabled = auth_is_enabled(auth_of(r));
+    int err;
+
+    if (is_enabled && token.len >= strlen(BASIC) &&
+        strncasecmp((const char *)token.data, BASIC, strlen(BASIC)) == 0) {
+        return identify_basic(r);
+    }
+    err = login_identify(r->ex, &r->by);
+    r->is_guest = is_enabled && r->by.user == NULL;
+    if (r->is_guest) {
+        r->by.user = "(" V2_GUEST ")";
+    }
+    return err;
+}
+
+static void on_compared(void *data, const char *hash)
+{
+    struct exchange *ex = data;
+
+    login_compared(ex, ex->user, hash != NULL);
+    rpc_set_state(ex, RPC_REPLYING);
+    if (hash == NULL) {
+        v2_fail(ex->v2, DECREE_EAUTH_FAILED);
+        return;
+    }
+    make_proof(ex, hash, ex->conn->password_proof);
+    ex->v2->give_up_ms = uv_now(ex->api->loop) + V2_ATTEMPTS_MS; /* a login may be slowed down */
+    v2_begin(ex->v2);
+}
+
+static void compare(struct v2_request *r, const struct store_reply *reply _unused_)
+{
+    _cleanup_strbuf_ struct strbuf plain = {0};
+    const char *password = read_basic(r->ex, &plain);
+
+    login_compare(r->ex, r->ex->user, password, on_compared);
+    strbuf_wipe(&plain);
+}
+
+/* Runs `next` after a linearizable read. False: that is done already, or impossible. */
+static bool catch_up(struct v2_request *r, v2_step next)
+{
+    struct store *store = r->ex->api->store;
+
+    if (r->has_caught_up || !store_has_leader(store) || store_is_learner(store)) {
+        return false;
+    }
+    r->has_caught_up = true;
+    r->by = (struct requester){0};
+    v2_call(r, &(struct store_call){.kind = STORE_AUTH_STATUS}, false, next);
+    return true;
+}
+
+void v2_login(struct v2_request *r)
+{
+    if (!catch_up(r, compare)) {
+        compare(r, NULL);
+    }
+}
+
+static void on_caught_up(struct v2_request *r, const struct store_reply *reply _unused_)
+{
+    v2_begin(r);
+}
+
+void v2_deny(struct v2_request *r, int code)
+{
+    if (!catch_up(r, on_caught_up)) {
+        v2_fail(r, code);
+    }
+}
+
+bool v2_has_right(const struct v2_request *r, enum store_right right)
+{
+    const struct auth *a = auth_of(r);
+
+    if (!auth_is_enabled(a) || right == RIGHT_NONE || right == RIGHT_RULE) {
+        return true;
+    }
+    if (r->is_guest) {
+        return right == RIGHT_USER && auth_find_role(a, V2_GUEST) != NULL;
+    }
+    return right == RIGHT_USER ? auth_find_user(a, r->by.user) != NULL
+                               : auth_is_root(a, r->by.user);
+}
+
+static unsigned rights_on(const struct v2_request *r, struct bytes key, struct bytes range_end)
+{
+    unsigned rights = 0;
+
+    for (unsigned right = AUTH_READ; right <= AUTH_WRITE; right <<= 1) {
+        int err = r->is_guest ? auth_check_role(auth_of(r), V2_GUEST, right, key, range_end)
+                              : auth_check_keys(auth_of(r), r->by.user, right, key, range_end);
+
+        rights |= err == 0 ? right : 0;
+    }
+    return rights;
+}
+
+void v2_find_rights(struct v2_request *r, struct bytes path)
+{
+    r->on_key = r->on_tree = AUTH_READ | AUTH_WRITE;
+    if (auth_is_enabled(auth_of(r))) {
+        _cleanup_arena_ struct arena arena = {0};
+        struct range_request below = v2_below(&arena, "", path);
+
+        r->on_key = rights_on(r, path.len != 0 ? path : below.key, (struct bytes){0});
+        r->on_tree = rights_on(r, below.key, below.range_end);
+    }
+}

@@ -1,0 +1,279 @@
+"""The v2 API where etcd is no model: together with v3, with its rights, and in a cluster."""
+
+import concurrent.futures
+import contextlib
+import http.client
+import itertools
+import json
+import random
+import re
+import socket
+import subprocess
+import unittest
+
+from cluster import Cluster, b64, decree, environment, unb64, until
+from v2_client import V2
+
+OPTIONS = ["--enable-v2", "--bcrypt-cost=4"]
+PASSWORD = "long enough for all"
+
+
+def at_once(n, work):
+    with concurrent.futures.ThreadPoolExecutor(n) as pool:
+        return list(itertools.chain(*pool.map(work, range(n))))
+
+
+def brief(event):
+    return event["action"], event["node"]["key"]
+
+
+class OneMember(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(Cluster(1, OPTIONS))
+        self.member = self.cluster.start()
+        self.v2, self.v3 = V2(self.member), self.enterContext(self.member.client(60))
+
+
+class BothWays(OneMember):
+    def test_values_indexes_and_leases_are_the_same(self):
+        node = self.v2.key("PUT", "/a/b", value="x", ttl=900)["node"]
+        kv, = self.v3.range("/", "0")["kvs"]
+        self.assertEqual((unb64(kv["value"]), int(kv["mod_revision"])),
+                         (b"x", node["modifiedIndex"]))
+        self.v3.put("/a/c", "y", lease=kv["lease"])
+        for _ in range(3):
+            self.v2.key("PUT", "/a/b", refresh=True, ttl=500)
+        self.assertEqual(len(self.v3.call("/v3/lease/leases", {})["leases"]), 2)
+        self.assertIn(self.v2.key("GET", "/a/c")["node"]["ttl"], range(800, 901))
+        self.v3.put("/a/b", "z")
+        self.assertEqual(["ttl" in n for n in self.v2.key("GET", "/a")["node"]["nodes"]],
+                         [False, True])
+
+    def test_keys_without_a_v2_form(self):
+        for key in "/p", "/p/q", "plain", "/", "/t/", "/u//v", "/w/../x", b"/\xff":
+            self.v3.put(key, b"\xff")
+        self.assertEqual([(n["key"], n.get("value")) for n in self.v2.key("GET", "/")["node"]["nodes"]],
+                         [("/p", "\ufffd"), ("/p", None)])
+        self.assertEqual([self.v2.code("PUT", k) for k in ("/p", "/p/q", "/p/r")], [0, 0, 104])
+        self.assertEqual([self.v2.code("PUT", "/d" * n) for n in (40, 41)], [0, 209])
+        self.assertEqual(self.v2.key("PUT", "/../_decree/x")["node"]["key"], "/_decree/x")
+
+    def test_history_lasts_until_compaction_and_lists_may_be_large(self):
+        slow = self.v2.wait("/l", recursive=True, stream=True)
+        keys = [f"/l/{i:04}" for i in range(3000)]
+        for at in range(0, len(keys), 100):
+            self.v3.call("/v3/kv/txn", {"success": [
+                {"request_put": {"key": b64(k), "value": b64("v" * 5000)}} for k in keys[at:][:100]]})
+        self.assertEqual([n["key"] for n in self.v2.key("GET", "/l")["node"]["nodes"]], keys)
+        for wait in slow, self.v2.wait("/l", recursive=True, stream=True, waitIndex=1):
+            self.assertEqual([next(wait)["node"]["key"] for _ in keys], keys)
+        self.v3.call("/v3/kv/compaction", {"revision": 9})
+        self.assertEqual(self.v2.code("GET", "/l", wait=True, waitIndex=8), 401)
+
+    def test_a_directory_expires_after_a_crash_and_wakes_waits_inside(self):
+        self.v3.put("/d/_e/f", "x")
+        index = self.v2.key("PUT", "/d", prevExist=True, ttl=1)["node"]["modifiedIndex"]
+        self.member.kill9()
+        self.cluster.start()
+        self.assertEqual(brief(next(self.v2.wait("/d/_e/f", waitIndex=index))), ("expire", "/d"))
+        self.assertEqual([unb64(kv["key"]) for kv in self.member.contents()["kvs"]],
+                         [b"_decree/v2/cause"])
+
+    def test_clients_that_do_not_read_lose_and_others_are_served(self):
+        for i in range(8):
+            self.v2.key("PUT", f"/big/{i}", value="v" * 1000000)
+        self.assertEqual(self.v2.code("PUT", "/big/x", value="v" * 2000000), 300)
+        for i, path in enumerate(["big", "big/1", "big?wait=1&recursive=1&stream=1&waitIndex=1"] * 12):
+            s = self.enterContext(socket.create_connection(
+                (self.member.host, self.member.client_port), source_address=("127.0.0.2", 0)))
+            s.sendall(f"GET /v2/keys/{path} HTTP/1.1\r\nHost: x\r\n\r\n".encode() * 4)
+            if i % 5 == 0:
+                s.close()
+        until(60, "requests lose", lambda: any(
+            n for name, n in self.member.metrics().items() if "refused" in name))
+        until(60, "a large read", lambda: self.v2.code("GET", "/big/1") == 0)
+
+    def test_a_stop_ends_waits_with_an_empty_answer(self):
+        wait = self.v2.wait("/a")
+        self.assertEqual((self.member.stop(), list(wait)), (0, []))
+
+    def test_it_is_off_by_default_and_closed_to_other_sites(self):
+        self.assertEqual(V2(self.member, Origin="http://evil").call("POST", "/v2/keys/a")[0], 403)
+        with Cluster() as plain:
+            member = plain.start()
+            self.assertEqual(V2(member).call("GET", "/v2/keys")[0], 404)
+            self.assertIn("Invalid log level", decree("log-level", "x", endpoints=member.url).stderr)
+
+    def test_the_log_level_changes(self):
+        self.assertEqual(self.v2.call("PUT", "/config/local/log", level="LOUD")[0], 400)
+        self.assertEqual(self.v2.call("PUT", "/config/local/log", level="ERROR")[0], 204)
+        self.assertNotIn("call is calling", self.member.log())
+        self.assertEqual(decree("log-level", "debug", endpoints=self.member.url).returncode, 0)
+        self.v2.key("GET", "/")
+        until(20, "a debug line", lambda: "call is calling" in self.member.log())
+
+
+class Rights(OneMember):
+    def setUp(self):
+        super().setUp()
+        self.v2.key("PUT", "/drop", value="secret")
+        self.v2.call("PUT", "/v2/auth/roles/r", role="r", permissions={"kv": {
+            "read": ["/app/a/*", "/one"], "write": ["/app/a/*", "/one", "/drop", "_decree/*"]}})
+        self.v2.call("PUT", "/v2/auth/users/u", user="u", password=PASSWORD, roles=["r"])
+        self.v2.call("PUT", "/v2/auth/users/root", user="root", password=PASSWORD)
+        self.assertEqual(self.v2.call("PUT", "/v2/auth/enable")[0], 200)
+        self.root, self.user = (V2(self.member, f"{name}:{PASSWORD}") for name in ("root", "u"))
+
+    def test_guests_have_their_role_and_no_more(self):
+        self.assertEqual(self.v2.code("PUT", "/g", ttl=100), 0)
+        self.assertIsNone(self.member.ask("/v3/kv/range", {"key": b64("/g")}))
+        for client, request in itertools.product((self.v2, self.user), (
+                "GET /v2/auth/users", "PUT /v2/auth/roles/r", "DELETE /v2/auth/enable",
+                "DELETE /v2/members/1", "PUT /config/local/log")):
+            self.assertEqual(client.call(*request.split())[0], 401, request)
+        for login in "u:wrong", "nobody:", "u", f"u:{PASSWORD}\0":
+            self.assertEqual(V2(self.member, login).code("GET", "/one"), 110)
+        self.root.call("DELETE", "/v2/auth/roles/guest")
+        for path in "keys/g", "members", "machines", "stats/self", "stats/leader", "stats/store":
+            self.assertEqual([c.call("GET", "/v2/" + path)[0] for c in (self.v2, self.root)],
+                             [401, 200])
+
+    def test_a_user_reaches_no_other_keys(self):
+        self.assertEqual(self.user.code("PUT", "/app/a/x", ttl=100), 0)
+        self.assertEqual(self.user.code("PUT", "/one", dir=True, ttl=1), 110)
+        self.root.key("PUT", "/one/secret")
+        for verb, key, fields in [
+                ("GET", "/app", {}), ("GET", "/app/a/../../drop", {}), ("GET", "/one", {}),
+                ("GET", "/one", {"wait": 1, "recursive": 1}), ("POST", "/one", {}),
+                ("DELETE", "/one", {"recursive": 1}), ("PUT", "/one", {"prevExist": 1, "ttl": 1}),
+                ("PUT", "/drop", {"prevValue": "x"}), ("PUT", "/drop", {"refresh": 1, "ttl": 9})]:
+            self.assertEqual(self.user.code(verb, key, **fields), 110, (verb, key, fields))
+        self.assertEqual(list(self.user.key("PUT", "/drop")), ["action", "node"])
+
+    def test_v3_has_the_same_users_and_cannot_forge_markers(self):
+        token = self.v3.call("/v3/auth/authenticate", {"name": "u", "password": PASSWORD})["token"]
+        user = V2(self.member, Authorization=token)
+        self.assertEqual([user.call("POST", "/v3/kv/put", key=b64(key))[0] for key in
+                          ("/app/a/x", "/app/b", "_decree/x", "_decree/v2/dir/app/")],
+                         [200, 403, 200, 403])
+        self.assertEqual([user.code("PUT", key, ttl=100) for key in ("/one", "/two")], [0, 110])
+        lease = user.call("POST", "/v3/kv/range", key=b64("/one"))[1]["kvs"][0]["lease"]
+        self.assertEqual(user.call("POST", "/v3/lease/revoke", ID=lease)[0], 200)
+
+    def test_refusals_are_in_the_journal_and_guesses_are_slowed_down(self):
+        self.assertEqual([self.user.code("PUT", key) for key in ("/one", "/two")], [0, 110])
+        for words, line in (["/one"], r"\bu\b"), (["--audit"], r"\bu\b.*/two"):
+            until(20, line, lambda: re.search(line, decree(
+                "--user", "root:" + PASSWORD, "log", *words, endpoints=self.member.url).stdout))
+        guesser = V2(self.member, "u:wrong")
+        until(60, "slow logins", lambda: guesser.code("GET", "/one") == 110 and
+              "slows down logins" in self.member.log(), 0)
+
+    def test_a_wait_ends_with_its_right_and_a_login_with_its_password(self):
+        lost, kept = self.user.wait("/one"), self.user.wait("/app/a/x")
+        self.root.call("PUT", "/v2/auth/roles/r", role="r", revoke={"kv": {"read": ["/one"]}})
+        self.assertEqual([self.user.code("PUT", key) for key in ("/one", "/app/a/x")], [0, 0])
+        with contextlib.suppress(http.client.IncompleteRead, ConnectionError):
+            self.assertEqual(list(lost), [])
+        self.assertEqual(brief(next(kept)), ("set", "/app/a/x"))
+        self.root.call("PUT", "/v2/auth/users/u", user="u", password=PASSWORD + "!")
+        self.assertEqual(self.user.code("PUT", "/one"), 110)
+
+
+PYTHON_ETCD = """
+import etcd, sys
+c = etcd.Client(port=int(sys.argv[1]), allow_reconnect=True)
+first = c.write("/p/a", "1", ttl=100)
+c.test_and_set("/p/a", "2", "1")
+assert c.watch("/p", first.modifiedIndex + 1, recursive=True).action == "compareAndSwap"
+assert c.refresh("/p/a", 50).value == "2" and "/p/b" not in c
+a, b = etcd.Lock(c, "l"), etcd.Lock(c, "l")
+assert a.acquire() and not b.acquire(blocking=False)
+a.release()
+assert b.acquire() and c.pop("/p/a").value == "2"
+assert c.leader["name"] == "m1" and len(c.machines) == 1 and c.store_stats["setsSuccess"] > 0
+"""
+
+
+class Clients(OneMember):
+    def run_client(self, *words):
+        return subprocess.run(words, check=True, timeout=60, stdout=subprocess.PIPE, text=True,
+                              env=environment(ETCDCTL_API="2")).stdout
+
+    def test_python_etcd_etcdctl_and_http2(self):
+        self.cluster.wait_published()
+        self.run_client("/usr/bin/python3", "-c", PYTHON_ETCD, str(self.member.client_port))
+        for command, output in [("mk /e/a 1", "1"), ("update /e/a 2", "2"), ("ls -r", "/e/a"),
+                                ("member list", "isLeader=true"), ("cluster-health", "is healthy")]:
+            self.assertIn(output, self.run_client("etcdctl", "-C", self.member.url, *command.split()))
+        self.assertRegex(self.run_client("curl", "-si", "--noproxy", "*", "--http2-prior-knowledge",
+                                         self.member.url + "/v2/keys/e/a"),
+                         '(?s)x-etcd-index: [1-9].*"value":"2"')
+
+
+class ThreeMembers(unittest.TestCase):
+    def test_clients_of_both_apis_at_once(self):
+        cluster = self.enterContext(Cluster(3, [*OPTIONS, "--election-timeout=3000"]))
+        leader = cluster.start(60)
+        for m in cluster.members:
+            m.contents()
+        first = V2(leader).key("PUT", "/n", value=0)["node"]["modifiedIndex"] + 1
+        waits = [V2(m).wait("/", recursive=1, stream=1, waitIndex=first) for m in cluster.members]
+
+        def work(i):
+            """Returns the acknowledged writes as (index, key, value)."""
+            rng, member, done = random.Random(i), cluster.members[i % 3], []
+            v2 = V2(member)
+            for j in range(15):
+                key, value = f"/k/{rng.randrange(3)}", f"{i}.{j}"
+                n = v2.key("GET", "/n", quorum=True)["node"]["value"]
+                for answer in (v2.key("PUT", "/n", value=int(n) + 1, prevValue=n),
+                               v2.key("POST", "/q", value=value),
+                               v2.key(rng.choice(["PUT", "DELETE"]), key, value=value, ttl=900)):
+                    self.assertIn(answer.get("errorCode"), (None, 100, 101))
+                    if node := answer.get("node"):
+                        done.append((node["modifiedIndex"], node["key"], node.get("value")))
+                put = member.call("/v3/kv/put", {"key": b64(key), "value": b64(value)})
+                done.append((int(put["header"]["revision"]), key, value))
+            return done
+
+        writes = sorted(at_once(6, work))
+        counts = [int(value) for _, key, value in writes if key == "/n"]
+        self.assertEqual(counts, list(range(1, len(counts) + 1)))
+        queue = [key for _, key, _ in writes if key.startswith("/q/")]
+        self.assertEqual(queue, sorted(set(queue)))
+        for wait in waits:
+            nodes = [next(wait)["node"] for _ in writes]
+            self.assertEqual([(n["modifiedIndex"], n["key"], n.get("value")) for n in nodes], writes)
+        watcher, seen = V2(leader), []
+        lines = watcher.send("POST", "/v3/watch", json.dumps({"create_request": {
+            "key": b64("/"), "range_end": b64("0"), "start_revision": first}}))
+        while len(seen) < len(writes):
+            seen += [(int(e["kv"]["mod_revision"]), unb64(e["kv"]["key"]).decode())
+                     for e in json.loads(next(lines))["result"].get("events", [])]
+        self.assertEqual(seen, [write[:2] for write in writes])
+
+    def test_members_change_and_lose_their_leader(self):
+        cluster = self.enterContext(Cluster(3, OPTIONS))
+        leader = cluster.start(60)
+        cluster.wait_published()
+        follower, other = (m for m in cluster.members if m is not leader)
+        v2 = V2(follower)
+        v2.call("PUT", "/v2/auth/users/root", user="root", password=PASSWORD)
+        self.assertEqual(v2.call("PUT", "/v2/auth/enable")[0], 200)
+        for ttl in 900, "":  # a guest's question about the old lease goes to the leader
+            self.assertEqual(v2.code("PUT", "/a", ttl=ttl), 0)
+        token = follower.call("/v3/auth/authenticate", {"name": "root", "password": PASSWORD})
+        v2 = V2(follower, Authorization=token["token"])
+        self.assertEqual(list(v2.call("POST", "/v3/lease/leases")[1]), ["header"])
+        v2.key("PUT", "/d", dir=True, ttl=0)
+        until(30, "the directory expires", lambda: v2.code("GET", "/d") == 100)
+        self.assertEqual(v2.call("POST", "/v2/members", peerURLs=[other.peer_url])[0], 409)
+        path = "/v2/members/" + v2.call("POST", "/v2/members", peerURLs=["http://[::1]:1"])[1]["id"]
+        self.assertEqual(v2.call("PUT", path, peerURLs=["http://[::1]:2"])[0], 204)
+        until(30, "the member is removed", lambda: v2.call("DELETE", path)[0] == 204)
+        other.kill9()
+        leader.kill9()
+        until(30, "no leader", lambda: v2.call("GET", "/v2/members/leader")[0] == 503)
+        self.assertEqual(v2.call("GET", "/v2/stats/leader")[0], 403)
+        self.assertEqual([v2.code("GET", "/a"), v2.code("PUT", "/a")], [0, 300])
