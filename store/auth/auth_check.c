@@ -27,12 +27,6 @@ static int end(const struct check *c)
 
 /* ---- the visitor ---- */
 
-static bool touches_markers(const struct span *span)
-{
-    return bytes_cmp(span->start, BYTES_LITERAL(V2_MARKERS_END)) < 0 &&
-        (span->is_open || bytes_cmp(span->end, BYTES_LITERAL(V2_MARKERS)) > 0);
-}
-
 static void need_range(struct check *c, unsigned rights, struct bytes key, struct bytes range_end)
 {
     _cleanup_strbuf_ struct strbuf scratch = {0};
@@ -47,8 +41,9 @@ static void need_range(struct check *c, unsigned rights, struct bytes key, struc
     span = span_of(&range, &scratch);
     c->is_denied = ((rights & AUTH_READ) != 0 && !spans_cover(&c->rights->read, &span)) ||
         ((rights & AUTH_WRITE) != 0 && !spans_cover(&c->rights->write, &span));
-    if ((rights & AUTH_WRITE) != 0 && touches_markers(&span)) {
-        /* A marker can give any directory a TTL, and so delete its keys. */
+    if ((rights & AUTH_WRITE) != 0 && bytes_starts_with(span.start, BYTES_LITERAL(V2_MARKERS))) {
+        /* A marker can give any directory a TTL, and so delete its keys. A wider range can only
+         * be deleted, which gives no TTL. */
         need_range(c, AUTH_WRITE, BYTES_LITERAL("/"), BYTES_LITERAL("0"));
     }
 }
