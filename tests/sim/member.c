@@ -200,6 +200,7 @@ static void died(struct member *m)
     struct world *w = m->w;
 
     if (strstr(w->fatal, " failed: ") == NULL) {
+        w->inside = m; /* world_run must not close it: the assertion could fail again, for ever */
         world_fail(w, "assertion: %s: %s", m->name, w->fatal);
     }
     world_trace(w, "%s died: %s", m->name, w->fatal);
