@@ -12,6 +12,7 @@ import subprocess
 import unittest
 
 from cluster import Cluster, b64, decree, environment, unb64, until
+from secure import Lab, flags
 from v2_client import V2
 
 OPTIONS = ["--enable-v2", "--bcrypt-cost=4"]
@@ -160,6 +161,35 @@ class Rights(OneMember):
         lease = user.call("POST", "/v3/kv/range", key=b64("/one"))[1]["kvs"][0]["lease"]
         self.assertEqual(user.call("POST", "/v3/lease/revoke", ID=lease)[0], 200)
 
+    def test_a_forged_marker_shows_no_value_of_another_key(self):
+        waits = [self.user.wait(key, stream=True) for key in ("/one", "/app/a/x")]
+        token = self.v3.call("/v3/auth/authenticate", {"name": "root", "password": PASSWORD})["token"]
+        for directory, action, key in ("/one", 1, "/one-more"), ("/app", 5, "/app"):  # set, delete
+            self.root.key("PUT", key, value="secret")
+            self.assertEqual(V2(self.member, Authorization=token).call("POST", "/v3/kv/txn", success=[
+                {"request_put": {"key": b64(f"_decree/v2/dir{directory}/"),
+                                 "value": b64(bytes([action, 0, 0, 0, 0]))}},
+                {"request_delete_range": {"key": b64(key)}}])[0], 200)
+        self.assertEqual([next(wait).get("prevNode") for wait in waits], [None, None])
+
+    def test_a_host_gets_no_long_lease(self):
+        self.root.call("PUT", "/v2/auth/users/host:h", user="host:h", password=PASSWORD, roles=["r"])
+        login = self.v3.call("/v3/auth/authenticate", {"name": "host:h", "password": PASSWORD})
+        host = V2(self.member, Authorization=login["token"])
+        self.assertEqual([host.code("PUT", "/one", ttl=ttl) for ttl in (600, 601)], [0, 110])
+
+    def test_a_write_ends_no_lease_that_another_key_has_just_got(self):
+        token = self.v3.call("/v3/auth/authenticate", {"name": "root", "password": PASSWORD})["token"]
+        root = V2(self.member, Authorization=token)
+        for _ in range(20):
+            self.user.key("PUT", "/one", ttl=900)
+            lease = root.call("POST", "/v3/kv/range", key=b64("/one"))[1]["kvs"][0]["lease"]
+            self.user.connection.request("PUT", "/v2/keys/one", headers=self.user.headers)
+            root.call("GET", "/version")  # the put below shall come just behind the write
+            status, _ = root.call("POST", "/v3/kv/put", key=b64("/other"), lease=lease)
+            self.user.connection.getresponse().read()
+            self.assertIn((status, root.code("DELETE", "/other")), [(200, 0), (404, 100)])
+
     def test_refusals_are_in_the_journal_and_guesses_are_slowed_down(self):
         self.assertEqual([self.user.code("PUT", key) for key in ("/one", "/two")], [0, 110])
         for words, line in (["/one"], r"\bu\b"), (["--audit"], r"\bu\b.*/two"):
@@ -178,6 +208,18 @@ class Rights(OneMember):
         self.assertEqual(brief(next(kept)), ("set", "/app/a/x"))
         self.root.call("PUT", "/v2/auth/users/u", user="u", password=PASSWORD + "!")
         self.assertEqual(self.user.code("PUT", "/one"), 110)
+
+
+class OwnAuthority(unittest.TestCase):
+    def test_not_even_root_opens_the_cluster(self):
+        member, = self.enterContext(Lab(1, OPTIONS)).found()
+        own, plain = int(member.header()["member_id"]), '{"peerURLs": ["http://127.0.0.1:1"]}'
+        for verb, path, status in (("DELETE", "auth/enable", "403"), ("PUT", "auth/enable", "409"),
+                                   ("PUT", f"members/{own:x}", "400"), ("POST", "members", "400")):
+            self.assertEqual(subprocess.check_output(
+                ["curl", "-so", "/dev/null", "-w", "%{http_code}", "--noproxy", "*", "-X", verb,
+                 *flags(member.file("")), "-H", "Content-Type: application/json", "-d", plain,
+                 f"{member.url}/v2/{path}"], text=True, timeout=60), status, (verb, path))
 
 
 PYTHON_ETCD = """

@@ -2,6 +2,7 @@
  * they also work without a leader. Figures that Decree does not measure are left out. */
 #include <jansson.h>
 
+#include "trust_calls.h"
 #include "v2_impl.h"
 
 static void reply_line(struct v2_request *r, int status, struct strbuf *body)
@@ -97,7 +98,7 @@ static void on_refused(struct v2_request *r, int code)
     }
 }
 
-/* False: the request has ended. The store checks the URLs. */
+/* False: the request has ended. */
 static bool read_urls(struct v2_request *r, struct store_member_request *ret)
 {
     json_auto_t *body = NULL;
@@ -137,6 +138,12 @@ static void change_member(struct v2_request *r, const char *id)
     } else if (id[strspn(id, "0123456789abcdefABCDEF")] != '\0') {
         on_refused(r, DECREE_EMEMBER_NOT_FOUND);
     } else if (verb == VERB_DELETE || read_urls(r, &call.member)) {
+        int err = trust_check_urls(r->ex->api, &call);
+
+        if (err < 0) {
+            on_refused(r, err);
+            return;
+        }
         r->refused = on_refused;
         v2_call(r, &call, false, on_changed);
     }

@@ -227,10 +227,14 @@ static void tell_revision(struct delivery *d, struct watch_event *const *changes
 
     if (puts_dir) {
         struct bytes path = v2_parent(v2_skip(first->kv.key, strlen(V2_DIRS)));
+        const struct kv *replaced = before(find(changes, n, path));
 
+        /* A forged marker must not show a value to the waits of other paths. */
+        if (replaced != NULL && (!bytes_eq(replaced->key, path) || m.action != V2_SET)) {
+            replaced = NULL;
+        }
         d->event = (struct v2_event){m.action, v2_dir(path, &first->kv),
-            m.action == V2_UPDATE ? v2_dir(path, before(first))
-                                  : v2_file(before(find(changes, n, path)), before(file))};
+            m.action == V2_UPDATE ? v2_dir(path, before(first)) : v2_file(replaced, before(file))};
         if (!m.is_silent) {
             deliver(d, first->kv.mod_revision);
         }

@@ -227,6 +227,13 @@ static void look_at_next_child(struct write *w, struct v2_request *r, struct v2_
 
 /* ---- the steps, from the last to the first ---- */
 
+/* The store has rules for leases: a host gets no long one, and a revoke needs the right on each key
+ * that has the lease by then. It can apply them only to users. */
+static void change_lease(struct v2_request *r, const struct store_call *call, v2_step next)
+{
+    v2_call(r, call, r->is_guest, next);
+}
+
 /* The write is done, whatever has become of the old lease. */
 static void finish(struct v2_request *r, int code _unused_)
 {
@@ -247,7 +254,7 @@ static void on_old_lease(struct v2_request *r, const struct store_reply *reply)
         return;
     }
     r->refused = finish;
-    v2_call(r, &(struct store_call){.kind = STORE_LEASE_REVOKE, .lease_id = {w->old_lease}}, true,
+    change_lease(r, &(struct store_call){.kind = STORE_LEASE_REVOKE, .lease_id = {w->old_lease}},
         on_revoked);
 }
 
@@ -375,10 +382,10 @@ void v2_write(struct v2_request *r, const struct v2_look *look)
         v2_error(r, V2_INVALID_FIELD, BYTES_LITERAL(V2_PATH_RULE));
     } else if (kind == V2_FILE && r->form.has_ttl && r->lease == 0 &&
         !v2_action_deletes(r->action)) {
-        v2_call(r,
+        change_lease(r,
             &(struct store_call){
                 .kind = STORE_LEASE_GRANT, .lease_grant = {.ttl = (int64_t)r->form.ttl_s}},
-            true, on_granted);
+            on_granted);
     } else {
         submit(w, r, &target);
     }
