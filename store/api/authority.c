@@ -26,8 +26,8 @@ void authority_next(const struct trust_ca *present, struct strbuf *out)
     spec.public_key = strbuf_bytes(&public_key);
     digest = cert_digest(spec.public_key);
     /* Verifiers find a CA by its name, and may know the CAs of several clusters. */
-    spec.name = name =
-        xasprintf("Decree CA %" PRIu64 " %s", present->generation + 1, digest_id(&digest).text);
+    name = xasprintf("Decree CA %" PRIu64 " %s", present->generation + 1, digest_id(&digest).text);
+    spec.name = name;
     root = cert_issue(&spec);
     decree_assert(root != NULL);
     link = authority_issue(present, &spec);
