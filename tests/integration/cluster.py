@@ -18,8 +18,10 @@ A test waits for events with until(), never for time.
 import base64
 import contextlib
 import http.client
+import itertools
 import json
 import os
+import random
 import shutil
 import signal
 import socket
@@ -44,12 +46,22 @@ def environment(**more):
     return {**kept, **more}
 
 
+# Below the ports that the kernel gives to outgoing connections: such a connection could take the
+# port of a member that is not running yet. Each process begins at another place.
+PORTS = range(10000, 20000)
+PORT_COUNTER = itertools.count(random.SystemRandom().randrange(len(PORTS)))
+
+
 def free_ports(n):
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(n)]
-    ports = [s.getsockname()[1] for s in sockets]
-    for s in sockets:
-        s.close()
-    return ports
+    ports = []
+    for _ in PORTS:
+        if len(ports) == n:
+            return ports
+        port = PORTS[next(PORT_COUNTER) % len(PORTS)]
+        with socket.socket() as s, contextlib.suppress(OSError):
+            s.bind(("", port))
+            ports.append(port)
+    raise OSError(f"fewer than {n} ports are free in {PORTS}")
 
 
 def until(limit_s, what, probe, every_s=0.02):
