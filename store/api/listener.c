@@ -61,7 +61,7 @@ int listener_open(
 
     l->api = api;
     l->part = part;
-    l->is_tls = strncmp(socket_consume->url, "https://", 8) == 0;
+    l->is_tls = address_is_tls(socket_consume->url);
     decree_assert(!l->is_tls || api->options.tls != NULL);
     l->path = TAKE_PTR(socket_consume->path);
     list_add_tail(&api->listeners, &l->link);

@@ -8,7 +8,7 @@ import socket
 import ssl
 import unittest
 
-from certificates import Authority, openssl
+from certificates import Authority, moment, openssl
 from cluster import Cluster, Member, decree, free_ports, until
 
 QUESTION = "GET /members HTTP/1.1\r\n\r\n"
@@ -143,6 +143,19 @@ class Certificates(unittest.TestCase):
             until(20, "it is alone", lambda: not victim.serves())
             victim.certify(ca)
             until(30, "it is back", victim.serves)
+
+    def test_an_expired_list_refuses_new_links_and_ends_no_open_link(self):
+        with lab(2) as (cluster, ca):
+            m1, m2 = cluster.members
+            cluster.start()
+            cluster.wait_published()
+            ca.list_revoked("-crl_lastupdate", moment(-7200), "-crl_nextupdate", moment(-3600))
+            for m, other in (m1, m2), (m2, m1):
+                certificate = os.path.join(cluster.folder, other.name)
+                until(20, "it refuses new links",
+                      lambda m=m, c=certificate: peer_status(m, c, QUESTION) is None, 0.2)
+            for m in m1, m2:
+                until(20, "it serves", m.serves)
 
     def test_a_member_joins_beside_strangers_who_begin_handshakes(self):
         with lab(1) as (cluster, ca), contextlib.ExitStack() as strangers:
