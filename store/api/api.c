@@ -57,35 +57,60 @@ void api_make_room(struct api *api)
 /* ---- reads whose replies found no room ----
  *
  * Room goes to the owner that holds least, so nobody waits behind the many reads of a client that
- * does not take its replies. */
-
-void api_wait_for_room(struct conn *c, size_t bytes)
-{
-    struct api *api = c->api;
-
-    c->room_bytes = MAX(list_empty(&c->room) ? 0 : c->room_bytes, bytes);
-    if (list_empty(&c->room)) {
-        list_add_tail(&api->room_waiting, &c->room);
-    }
-    if (list_empty(&api->room.link)) {
-        deadline_set(&api->deadlines, &api->room, ROOM_WAIT_MS);
-    }
-}
+ * does not take its replies. Such a client gets room in the second half of the budget only once in
+ * ROOM_WAIT_MS. Otherwise the loop would spend its time on making megabytes, dropping them, and
+ * making more. */
 
 static size_t owner_holds(const struct conn *c)
 {
     return budget_held_by_owner(c->api->budgets, c->budget_id, BUDGET_WAITING);
 }
 
-/* The next connection whose reply fits into `bytes`, or NULL. */
-static struct conn *next_waiting(const struct api *api, size_t bytes)
+static size_t room_limit(const struct conn *c)
+{
+    return c->has_waited || owner_holds(c) <= CONN_BYTES_LOW ? WAITING_BYTES_MAX
+                                                             : WAITING_BYTES_MAX / 2;
+}
+
+bool api_has_room(const struct conn *c, size_t bytes)
+{
+    return bytes <= CONN_BYTES_LOW || c->api->held + c->api->large_bytes + bytes <= room_limit(c);
+}
+
+void api_wait_for_room(struct conn *c, size_t bytes)
+{
+    struct api *api = c->api;
+
+    c->has_waited = false;
+    c->room_bytes = MAX(list_empty(&c->room) ? 0 : c->room_bytes, bytes);
+    if (list_empty(&c->room)) {
+        list_add_tail(&api->room_waiting, &c->room);
+    }
+    api->held_without_room = SIZE_MAX;
+    if (list_empty(&api->room.link)) {
+        deadline_set(&api->deadlines, &api->room, ROOM_WAIT_MS);
+    }
+}
+
+static bool fits_now(const struct conn *c)
+{
+    return c->api->oversized == NULL || api_has_room(c, c->room_bytes);
+}
+
+static bool fits_after_losses(const struct conn *c)
+{
+    return c->room_bytes <= WAITING_BYTES_MAX;
+}
+
+/* The next connection with a reply that fits, or NULL. */
+static struct conn *next_waiting(const struct api *api, bool (*fits)(const struct conn *c))
 {
     struct conn *found = NULL;
 
     list_for_each (it, &api->room_waiting) {
         struct conn *c = list_entry(it, struct conn, room);
 
-        if (c->room_bytes <= bytes && (found == NULL || owner_holds(c) < owner_holds(found))) {
+        if (fits(c) && (found == NULL || owner_holds(c) < owner_holds(found))) {
             found = c;
         }
     }
@@ -96,12 +121,16 @@ static struct conn *next_waiting(const struct api *api, size_t bytes)
 static void on_room_wait(struct deadline *room)
 {
     struct api *api = container_of(room, struct api, room);
-    struct conn *c = next_waiting(api, WAITING_BYTES_MAX), *loser;
+    struct conn *c = next_waiting(api, fits_after_losses), *loser;
 
     while (c != NULL &&
         (loser = budget_loser(api->budgets, BUDGET_WAITING, c->room_bytes)) != NULL &&
         owner_holds(loser) > owner_holds(c)) {
         conn_lose(loser, BUDGET_WAITING);
+    }
+    if (c != NULL) {
+        c->has_waited = true;
+        api->held_without_room = SIZE_MAX;
     }
     if (!list_empty(&api->room_waiting)) {
         deadline_set(&api->deadlines, room, ROOM_WAIT_MS);
@@ -111,9 +140,14 @@ static void on_room_wait(struct deadline *room)
 static void resume_waiting(struct api *api)
 {
     size_t held = api->held + api->large_bytes;
-    size_t room = (size_t)WAITING_BYTES_MAX - MIN(held, (size_t)WAITING_BYTES_MAX);
-    struct conn *c = next_waiting(api, api->oversized == NULL ? SIZE_MAX : room);
+    struct conn *c;
 
+    if (api->oversized != NULL && held >= api->held_without_room) {
+        api->held_without_room = held;
+        return; /* thousands may wait: search only after memory was freed */
+    }
+    c = next_waiting(api, fits_now);
+    api->held_without_room = c != NULL ? SIZE_MAX : held;
     if (c != NULL) {
         list_del(&c->room);
         conn_mark_dirty(c); /* conn_flush submits its reads */

@@ -58,6 +58,7 @@ struct api {
     struct exchange *oversized;  /* its reply may exceed WAITING_BYTES_MAX; NULL: none */
     struct list room_waiting;    /* connections with reads whose replies found no room: conn.room */
     struct deadline room;        /* for room_waiting */
+    size_t held_without_room;    /* no waiting reply fits beside so many bytes; SIZE_MAX: unknown */
     size_t n_large, large_bytes; /* replies in parts under way, and their expected size */
     struct budgets *budgets;     /* owned */
     struct v2 *v2;               /* owned; NULL: the v2 API is off */
@@ -101,12 +102,6 @@ static inline size_t api_conn_high(const struct api *api)
     return api->held > WAITING_BYTES_MAX / 2 ? CONN_BYTES_LOW : CONN_BYTES_HIGH;
 }
 
-/* True if a reply of this size fits beside all others. Small replies always do. */
-static inline bool api_has_room(const struct api *api, size_t bytes)
-{
-    return bytes <= CONN_BYTES_LOW || api->held + api->large_bytes + bytes <= WAITING_BYTES_MAX;
-}
-
 /* Memory of all requests and replies. */
 static inline size_t api_held(const struct api *api)
 {
@@ -116,6 +111,8 @@ static inline size_t api_held(const struct api *api)
 /* Ends what the largest holders of short budgets hold. Must not run in a callback of a connection's
  * protocol or of the store, since it may close any connection. */
 void api_make_room(struct api *api);
+/* True if a reply of this size to c fits beside all other replies. Small replies always fit. */
+bool api_has_room(const struct conn *c, size_t bytes);
 /* The reads in c->waiting wait until there is room for a reply of `bytes`. */
 void api_wait_for_room(struct conn *c, size_t bytes);
 /* Called when a connection is freed. */

@@ -57,6 +57,9 @@ enum {
     CLOSE_LINGER_BYTES = 16 * 1024 * 1024,
     STOP_GRACE_MS = 5 * 1000, /* for calls under way when the process stops */
     TCP_KEEPALIVE_S = 60,     /* finds clients which have disappeared */
+    /* Bytes that wait in the kernel for a client's window. Without a limit the kernel takes 4 MiB
+       for each connection, which no budget counts. Bytes in flight have no limit. */
+    TCP_UNSENT_BYTES = 64 * 1024,
 
     /* ---- TLS ---- */
     /* For handshakes in an iteration, and for checks after a reload. An RSA signature takes a

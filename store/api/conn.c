@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include "api_impl.h"
@@ -664,14 +665,24 @@ static void name_unix_peer(struct conn *c, struct budget_owner *owner)
     owner->is_host = true;
 }
 
+static void set_tcp_options(struct conn *c)
+{
+    int unsent = TCP_UNSENT_BYTES;
+    uv_os_fd_t fd;
+
+    (void)uv_tcp_nodelay(&c->tcp, 1);
+    (void)uv_tcp_keepalive(&c->tcp, 1, TCP_KEEPALIVE_S);
+    if (uv_fileno(&c->handle, &fd) == 0) {
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof(unsent));
+    }
+}
+
 static void name_tcp_peer(struct conn *c, struct budget_owner *owner)
 {
     struct sockaddr_storage address;
     int len = sizeof(address), port;
     char name[48] = "?";
 
-    (void)uv_tcp_nodelay(&c->tcp, 1);
-    (void)uv_tcp_keepalive(&c->tcp, 1, TCP_KEEPALIVE_S);
     if (uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&address, &len) < 0) {
         return;
     }
@@ -721,6 +732,7 @@ void conn_accept(struct api *api, uv_stream_t *listener, enum api_part part, boo
     if (listener->type == UV_NAMED_PIPE) {
         name_unix_peer(c, &owner);
     } else {
+        set_tcp_options(c);
         name_tcp_peer(c, &owner);
     }
     c->budget_id = budget_join(api->budgets, &owner, c);

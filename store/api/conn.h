@@ -68,6 +68,7 @@ struct conn {
     size_t postponed_bytes; /* the largest reply without room so far */
     struct list room;       /* in api->room_waiting */
     size_t room_bytes;      /* the size of the reply that waits there */
+    bool has_waited;        /* for ROOM_WAIT_MS: its replies may use the whole budget */
     char peer[64];          /* address or process, for the log */
     /* The user that the connection itself proves: root on a unix socket, or the common name of the
      * client's certificate. Owned; NULL: none. */

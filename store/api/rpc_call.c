@@ -76,7 +76,7 @@ static bool take_room(struct exchange *ex, size_t bytes)
 {
     struct api *api = ex->api;
 
-    if (api_has_room(api, bytes)) {
+    if (api_has_room(ex->conn, bytes)) {
         return true;
     }
     if (api->oversized == NULL && ex->out_counted == 0) {
