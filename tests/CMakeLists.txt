@@ -109,3 +109,9 @@ add_test(NAME quickstart COMMAND sh -c
         --bin \"\${DECREE_RELEASE_BIN:-${CMAKE_BINARY_DIR}/bin}\" \
         --folder ${CMAKE_BINARY_DIR}/quickstart")
 set_tests_properties(quickstart PROPERTIES TIMEOUT 120 LABELS integration)
+
+# tests/run runs several tests at once, since most of them wait. These measure time, and run alone.
+set(alone api_fair disk_faults watch_memory leader_kills broken_links paused_follower hostile_clients
+    rewriting)
+list(TRANSFORM alone PREPEND integration/)
+set_tests_properties(${alone} PROPERTIES RUN_SERIAL TRUE)

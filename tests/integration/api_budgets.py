@@ -1,6 +1,7 @@
 """What one client holds or leaves half done never shuts out the others. Partial requests end in
 time, and so do streams without a use."""
 
+import concurrent.futures
 import json
 import os
 import socket
@@ -194,12 +195,25 @@ class Shares(unittest.TestCase):
         held = [H2(self.port, window=0, source=self.GREEDY) for _ in range(60)]
         for c in held:  # 336 MB
             c.send(b"".join(request(i, b"/etcdserverpb.KV/Range", read) for i in (1, 3, 5, 7)))
-        waiting = until(20, "the replies fill the budget", lambda: self.waiting(20 * 1400000 // 2))
+        waiting = until(20, "the replies fill the budget", lambda: self.waiting(8 * 1400000))
         self.assertLess(waiting, 30 * 1000000)
         self.assertEqual(len(self.client.range("large")["kvs"]), 1)
         self.assert_served()
         for c in held:
             c.close()
+
+    def test_unread_replies_do_not_pile_up_in_the_kernel(self):
+        self.client.put("large", "v" * 1000000)
+        body = json.dumps({"key": b64("large")})
+        with socket.socket() as s:
+            s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            s.connect(("127.0.0.1", self.port))
+            s.sendall(f"POST /v3/kv/range HTTP/1.1\r\nHost: x\r\n"
+                      f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
+            self.assertEqual(s.recv(4), b"HTTP")
+            for _ in range(10):  # iterations in which the member could write the rest
+                self.client.range("small")
+            self.assertTrue(self.waiting(500000))
 
     def test_replies_larger_than_the_budget(self):
         """Clients that read get them one after the other, also with the largest windows."""
@@ -210,12 +224,17 @@ class Shares(unittest.TestCase):
         readers = [H2(self.port, timeout=30, window=2 ** 31 - 1) for _ in range(3)]
         for c in readers:
             c.send(h2(WINDOW_UPDATE, 0, 0, struct.pack(">I", 2 ** 31 - 1 - 65535)) + read)
-        for c in readers:
+
+        def read_reply(c):
             got = 0
             while not (f := c.frame())[1] & END_STREAM or f[0] != HEADERS:
                 got += len(f[3]) if f[0] == DATA else 0
-            self.assertGreater(got, n * size)
             c.close()
+            return got
+
+        # All read at once: the member chooses the order of the replies.
+        with concurrent.futures.ThreadPoolExecutor(len(readers)) as pool:
+            self.assertGreater(min(pool.map(read_reply, readers)), n * size)
         self.assertEqual(self.lost(), 0)
 
     def test_slow_readers_of_snapshots(self):

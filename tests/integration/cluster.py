@@ -27,6 +27,7 @@ import signal
 import socket
 import subprocess
 import tempfile
+import threading
 import time
 
 
@@ -47,9 +48,26 @@ def environment(**more):
 
 
 # Below the ports that the kernel gives to outgoing connections: such a connection could take the
-# port of a member that is not running yet. Each process begins at another place.
-PORTS = range(10000, 20000)
-PORT_COUNTER = itertools.count(random.SystemRandom().randrange(len(PORTS)))
+# port of a member that is not running yet.
+PORTS, PORT_BLOCK = range(10000, 30000), 100
+
+
+def own_ports():
+    """Yields ports that no other test uses, not even while their member is down. An abstract socket
+    reserves each block of ports until this process ends."""
+    blocks = PORTS[::PORT_BLOCK]
+    with contextlib.ExitStack() as claims:
+        own = []
+        for first in random.SystemRandom().sample(blocks, len(blocks)):
+            claim = claims.enter_context(socket.socket(socket.AF_UNIX))
+            with contextlib.suppress(OSError):
+                claim.bind(f"\0decree-test-ports-{first}")
+                own += range(first, first + PORT_BLOCK)
+                yield from own[-PORT_BLOCK:]
+        yield from itertools.cycle(own)
+
+
+OWN_PORTS, OWN_PORTS_LOCK = own_ports(), threading.Lock()
 
 
 def free_ports(n):
@@ -57,9 +75,8 @@ def free_ports(n):
     for _ in PORTS:
         if len(ports) == n:
             return ports
-        port = PORTS[next(PORT_COUNTER) % len(PORTS)]
-        with socket.socket() as s, contextlib.suppress(OSError):
-            s.bind(("", port))
+        with OWN_PORTS_LOCK, socket.socket() as s, contextlib.suppress(OSError):
+            s.bind(("", port := next(OWN_PORTS)))
             ports.append(port)
     raise OSError(f"fewer than {n} ports are free in {PORTS}")
 
