@@ -108,7 +108,7 @@ add_test(NAME quickstart COMMAND sh -c
     "exec ${Python3_EXECUTABLE} -B ${CMAKE_SOURCE_DIR}/packaging/demo/demo.py --once \
         --bin \"\${DECREE_RELEASE_BIN:-${CMAKE_BINARY_DIR}/bin}\" \
         --folder ${CMAKE_BINARY_DIR}/quickstart")
-set_tests_properties(quickstart PROPERTIES TIMEOUT 120 LABELS integration)
+set_tests_properties(quickstart PROPERTIES TIMEOUT 120 LABELS integration RUN_SERIAL TRUE)
 
 # tests/run runs several tests at once, since most of them wait. These measure time, and run alone.
 set(alone api_fair disk_faults watch_memory leader_kills broken_links paused_follower hostile_clients

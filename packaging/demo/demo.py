@@ -362,10 +362,10 @@ class Demo:
                     if host.api("/v3/kv/put", {"key": b64(key), "value": b64(value)}, 2):
                         self.acknowledged[key] = value
                         break
-        writer = threading.Thread(target=write_load)
+        writer = threading.Thread(target=write_load, daemon=True)  # a failure must not wait for it
         writer.start()
         before = len(self.acknowledged)
-        until(10, "300 writes are acknowledged", lambda: len(self.acknowledged) - before > 300)
+        until(60, "300 writes are acknowledged", lambda: len(self.acknowledged) - before > 300)
         for host in self.hosts:
             host.kill9()
         stop.set()

@@ -283,10 +283,10 @@ class Clients(unittest.TestCase):
         """Their first messages arrive together, so most handshakes have to wait for their turn."""
         with Lab() as lab, contextlib.ExitStack() as stack:
             lab.cluster.start()
-            clients = []
+            clients, context = [], lab.context()
             for _ in range(200):
                 plain = socket.create_connection(("127.0.0.1", lab.member.tls_port), 20)
-                clients.append(stack.enter_context(lab.context().wrap_socket(
+                clients.append(stack.enter_context(context.wrap_socket(
                     plain, server_hostname="127.0.0.1", do_handshake_on_connect=False)))
             lab.member.process.send_signal(signal.SIGSTOP)
             for client in clients:
