@@ -9,7 +9,7 @@ decree_library(agent
         service_command.c service_ini.c service_render.c services_config.c sync.c sync_probe.c
         sync_read.c toml.c
     LIBS decree_client decree_hooks decree_templates decree_trial
-    PRIVATE_LIBS PkgConfig::YAML resolv)
+    PRIVATE_LIBS decree_tree resolv)
 
 decree_unit_test(agent_mirror LIBS decree_agent)
 decree_unit_test(change LIBS decree_agent)

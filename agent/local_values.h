@@ -9,10 +9,7 @@
 #include "err.h"
 #include "mirror.h"
 
-enum {
-    LOCAL_VALUES_FILE_MAX = 64 * 1024 * 1024,
-    LOCAL_VALUES_MAX = 1000 * 1000, /* aliases can multiply the values of a small file */
-};
+enum { LOCAL_VALUES_FILE_MAX = 64 * 1024 * 1024 };
 
 /* Loads all groups of m at this revision. path: of the file; "": the environment. -errno with a
  * text when the file cannot be read; m is as before then. */

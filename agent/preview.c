@@ -1,11 +1,9 @@
 #include "preview.h"
 
 #include <errno.h>
-#include <spawn.h>
 #include <stdio.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
 
+#include "diff.h"
 #include "place.h"
 
 /* A file as it is and as it would be. */
@@ -25,49 +23,15 @@ static void print_attrs(const struct comparison *c)
         st->st_mode & 07777, st->st_uid, st->st_gid, want.mode, want.uid, want.gid);
 }
 
-/* Returns a descriptor from which a child process reads b. Configuration may hold secrets, so
- * the bytes stay in memory. */
-static int inherited_fd(struct bytes b)
-{
-    int fd = memfd_create("decree-diff", 0);
-
-    if (fd >= 0 && (file_write_all(fd, b) < 0 || lseek(fd, 0, SEEK_SET) < 0)) {
-        (void)close(fd);
-        return -1;
-    }
-    return fd;
-}
-
-/* Runs `diff -u` on a file and its new contents; diff writes to standard output. */
 static int print_diff(const struct comparison *c, struct err *reterr)
 {
-    _cleanup_close_ int old_fd = inherited_fd(strbuf_bytes(&c->bytes));
-    _cleanup_close_ int new_fd = inherited_fd(strbuf_bytes(&c->f->contents));
-    _cleanup_free_ char *old_path = xasprintf("/dev/fd/%d", old_fd);
-    _cleanup_free_ char *new_path = xasprintf("/dev/fd/%d", new_fd);
-    const char *dest = c->f->dest;
-    const char *argv[] = {"diff", "-u", "--text", "--label", c->now.exists ? dest : "/dev/null",
-        "--label", dest, old_path, new_path, NULL};
-    int rc, status = 0;
-    pid_t pid;
+    struct diff_side before = {c->now.exists ? c->f->dest : "/dev/null", strbuf_bytes(&c->bytes)};
+    struct diff_side after = {c->f->dest, strbuf_bytes(&c->f->contents)};
+    _cleanup_strbuf_ struct strbuf out = {0};
+    int rc = diff_unified(before, after, &out, reterr);
 
-    if (old_fd < 0 || new_fd < 0) {
-        return err_set(reterr, -EIO, "cannot hand the two texts to diff: %s", strerror(errno));
-    }
-    (void)fflush(stdout);
-    /* posix_spawn promises not to change the strings; its prototype predates const. */
-    rc = -posix_spawnp(&pid, argv[0], NULL, NULL, (char *const *)(uintptr_t)argv, environ);
-    if (rc < 0) {
-        return err_set(reterr, rc,
-            "cannot run the program diff: %s. Install the package diffutils, or leave out --diff "
-            "to see the whole file.",
-            strerror(-rc));
-    }
-    while (waitpid(pid, &status, 0) < 0 && errno == EINTR) {}
-    if (!WIFEXITED(status) || WEXITSTATUS(status) > 1) {
-        return err_set(reterr, -EIO, "the program diff failed, its output is not complete");
-    }
-    return 0;
+    (void)fwrite(strbuf_cstr(&out), 1, out.len, stdout);
+    return rc;
 }
 
 static int look(struct comparison *c, struct err *reterr)

@@ -1,10 +1,11 @@
 decree_library(base
     SOURCES address.c alloc.c arena.c backoff.c base64.c bound_socket.c buf.c buggify.c bytes.c codec.c crc32c.c
-        duration.c err.c file.c grpc.c hmap.c joining.c log.c notify.c scope.c suggest.c thread.c
+        diff.c duration.c err.c file.c grpc.c hmap.c joining.c log.c notify.c scope.c suggest.c thread.c
     PRIVATE_LIBS Threads::Threads)
 # TLS apart from the rest of base: most programs do without OpenSSL.
 decree_library(cert SOURCES cert.c LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO)
 decree_library(tls SOURCES tls.c LIBS decree_cert PRIVATE_LIBS PkgConfig::SSL PkgConfig::CRYPTO)
+decree_library(tree SOURCES tree.c tree_yaml.c LIBS decree_base PRIVATE_LIBS PkgConfig::YAML)
 
 decree_unit_test(address LIBS decree_base)
 decree_unit_test(base LIBS decree_base)

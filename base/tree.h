@@ -1,0 +1,41 @@
+/* Keys with their values in memory, from a file, a directory or a store. Begin with {0}, add
+ * entries in any order, sort, and then read. */
+#ifndef DECREE_BASE_TREE_H
+#define DECREE_BASE_TREE_H
+
+#include "arena.h"
+
+enum { TREE_DEPTH_MAX = 64 }; /* of nested maps and directories, since their readers recurse */
+
+struct tree_entry {
+    struct bytes key, value; /* in a tree, a NUL follows each */
+    int64_t revision;        /* of the last change; 0: not from a store */
+    bool is_leased;
+    bool is_deleted; /* cancels earlier entries with this key */
+    size_t order;    /* for tree_sort, since qsort is not stable */
+};
+
+struct tree {
+    struct tree_entry *entries; /* owned */
+    size_t n, cap;
+    int64_t revision;    /* at which the store was read; 0: not from a store */
+    struct arena memory; /* of keys and values */
+};
+
+void tree_deinit(struct tree *t);
+#define _cleanup_tree_ _cleanup_(tree_deinit)
+
+/* Copies key and value. */
+void tree_add(struct tree *t, struct tree_entry e);
+/* Sorts by key. Of entries with equal keys the last added entry stays, unless it is deleted.
+ * Returns a key that was added twice, or bytes without data. */
+struct bytes tree_sort(struct tree *t);
+/* Searches a sorted tree. NULL if the key is absent. */
+const struct tree_entry *tree_find(const struct tree *t, struct bytes key);
+
+/* Removes the entries with a lease. Returns their number. */
+size_t tree_drop_leased(struct tree *t);
+/* Makes them ordinary entries instead. */
+void tree_forget_leases(struct tree *t);
+
+#endif

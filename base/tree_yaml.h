@@ -1,0 +1,26 @@
+/* Reads YAML as a tree. Maps and lists become directories: "app: {ports: [80]}" is the key
+ * app/ports/0. A name may contain slashes. null and ~ make no key. !!binary marks base64. */
+#ifndef DECREE_BASE_TREE_YAML_H
+#define DECREE_BASE_TREE_YAML_H
+
+#include "err.h"
+#include "tree.h"
+
+#define TREE_YAML_BINARY "tag:yaml.org,2002:binary"
+
+enum tree_yaml_dialect {
+    /* Values stay as they are written. Refuses YAML with a meaning that a tree would lose: several
+     * documents, merges with <<, tags of applications, a lone value. */
+    TREE_YAML_EXACT,
+    /* As confd's file backend: keys begin with a slash, "yes" and "on" become "true". */
+    TREE_YAML_CONFD,
+};
+
+/* Adds the values to t, unsorted. -EINVAL with "NAME:LINE: reason", which never quotes the text. */
+int tree_yaml_read(struct tree *t, struct bytes text, const char *name,
+    enum tree_yaml_dialect dialect, struct err *reterr);
+
+/* The meaning of a word without quotes in YAML 1.1: "true", "false", NULL for null, or the word. */
+const char *tree_yaml_meaning(const char *word);
+
+#endif
