@@ -66,6 +66,9 @@ static const char *read_host_and_port(const char *host, bool slash_allowed, stru
     if (port == 0 || port > UINT16_MAX || strcmp(p, slash_allowed && *p == '/' ? "/" : "") != 0) {
         return "it must end with a port from 1 to 65535";
     }
+    if (strchr(host, '@') != NULL) {
+        return "a user or a password cannot be a part of it";
+    }
     if (*host == '[' && end[-1] == ']') {
         host++;
         end--;
@@ -97,9 +100,12 @@ int address_parse(const char *text, enum address_use use, struct address *ret, s
         wrong = "it must begin with http://";
     }
     if (wrong != NULL) {
+        const char *at = strrchr(text, '@'); /* a password may stand before it */
+
         address_deinit(ret);
         return err_set(reterr, DECREE_EINVALID_CONFIG,
-            "\"%s\" cannot be used: %s; write for example %s", text, wrong, examples[use]);
+            "\"%s%s\" cannot be used: %s; write for example %s", at != NULL ? "…" : "",
+            at != NULL ? at : text, wrong, examples[use]);
     }
     return 0;
 }

@@ -9,11 +9,8 @@
 
 #include "alloc.h"
 #include "buf.h"
-#include "file.h"
+#include "selection.h"
 #include "table.h"
-
-/* The limit for standard input, above the request limit of any server. */
-enum { STDIN_BYTES_MAX = 64 << 20 };
 
 /* One zero byte. As range_end it means "to the end", as key with this range_end "everything". */
 static const struct bytes nul_byte = {(const uint8_t *)"", 1};
@@ -23,23 +20,6 @@ static void set_flag(json_t *request, const char *field, const struct args *args
     if (args_has(args, id)) {
         json_object_set_new(request, field, json_true());
     }
-}
-
-/* The first key after all keys with this prefix: the prefix with its last byte below 0xff
- * increased. */
-static json_t *prefix_end(struct bytes prefix)
-{
-    _cleanup_free_ uint8_t *end = xmemdup(prefix.data, prefix.len);
-    size_t len = prefix.len;
-
-    while (len > 0 && end[len - 1] == 0xff) {
-        len--;
-    }
-    if (len == 0) {
-        return v3_from_bytes(nul_byte);
-    }
-    end[len - 1]++;
-    return v3_from_bytes(bytes_make(end, len));
 }
 
 int kv_set_range(json_t *request, const struct args *args, struct err *reterr)
@@ -54,7 +34,10 @@ int kv_set_range(json_t *request, const struct args *args, struct err *reterr)
         return err_set(reterr, -EINVAL, "the key is empty; for all keys write --prefix \"\"");
     }
     if (args_has(args, FLAG_PREFIX)) {
-        json_object_set_new(request, "range_end", prefix_end(key));
+        _cleanup_strbuf_ struct strbuf end = {0};
+        struct selection s = {args->n_words > 0 ? args->words[0] : "", true};
+
+        json_object_set_new(request, "range_end", v3_from_bytes(selection_end(s, &end)));
     } else if (args_has(args, FLAG_FROM_KEY)) {
         json_object_set_new(request, "range_end", v3_from_bytes(nul_byte));
     } else if (args->n_words > 1) {
@@ -64,40 +47,29 @@ int kv_set_range(json_t *request, const struct args *args, struct err *reterr)
     return 0;
 }
 
-static int read_stdin(struct strbuf *ret, struct err *reterr)
-{
-    int r;
-
-    if (isatty(STDIN_FILENO) == 1) {
-        (void)fprintf(stderr, "decree: type the value, and end it with Ctrl-D in a new line\n");
-    }
-    r = file_read_fd(STDIN_FILENO, STDIN_BYTES_MAX, ret);
-    return r == -EFBIG
-        ? err_set(reterr, r, "standard input is longer than %d MiB", STDIN_BYTES_MAX >> 20)
-        : r < 0 ? err_set(reterr, r, "cannot read standard input: %s", strerror(-r))
-                : 0;
-}
-
-/* Sets the value of a put: the second word, or standard input when there is none or it is "-". */
+/* Sets the value of a put: the second word or --file, or standard input without them or for "-". */
 static int put_value(
     json_t *request, const struct args *args, bool may_read_stdin, struct err *reterr)
 {
     _cleanup_strbuf_ struct strbuf in = {0};
-    bool from_stdin = args->n_words < 2 || strcmp(args->words[1], "-") == 0;
+    const char *path = args_has(args, FLAG_VALUE_FILE) ? args->values[FLAG_VALUE_FILE] : "-";
+    int r, given = (args->n_words > 1) + args_has(args, FLAG_VALUE_FILE);
 
     if (args_has(args, FLAG_IGNORE_VALUE)) {
-        return args->n_words > 1
-            ? err_set(reterr, -EINVAL, "--ignore-value keeps the value: give none")
-            : 0;
+        return given > 0 ? err_set(reterr, -EINVAL, "--ignore-value keeps the value: give none")
+                         : 0;
     }
-    if (!from_stdin || !may_read_stdin) {
-        if (args->n_words < 2) {
-            return err_set(reterr, -EINVAL, "put needs a value");
-        }
+    if (given > 1) {
+        return err_set(reterr, -EINVAL, "choose one of VALUE and --file");
+    }
+    if (args->n_words > 1 && (!may_read_stdin || strcmp(args->words[1], "-") != 0)) {
         json_object_set_new(request, "value", v3_from_bytes(bytes_str(args->words[1])));
         return 0;
     }
-    int r = read_stdin(&in, reterr);
+    if (!may_read_stdin && strcmp(path, "-") == 0) {
+        return err_set(reterr, -EINVAL, "put needs a value");
+    }
+    r = cmd_read_input(path, &in, reterr);
     if (r == 0) {
         json_object_set_new(request, "value", v3_from_bytes(strbuf_bytes(&in)));
     }
@@ -259,6 +231,12 @@ void kv_print_range(const struct cli *cli, const struct args *args, const json_t
     const json_t *kv;
     size_t i;
 
+    if (args_has(args, FLAG_RAW)) {
+        _cleanup_free_ char *memory = NULL;
+
+        text_print(v3_bytes(json_array_get(kvs, 0), "value", &memory), false);
+        return;
+    }
     if (args_has(args, FLAG_COUNT_ONLY)) {
         (void)printf("%" PRId64 "\n", v3_int(reply, "count"));
         return;
@@ -306,13 +284,26 @@ static int run_put(struct cli *cli, const struct args *args)
                   : cmd_call_print(cli, V3_WRITE, "/kv/put", request, kv_print_put);
 }
 
+static int check_raw(const struct cli *cli, const struct args *args, struct err *reterr)
+{
+    uint64_t others = FLAG(PREFIX) | FLAG(FROM_KEY) | FLAG(KEYS_ONLY) | FLAG(COUNT_ONLY);
+
+    if (args_has(args, FLAG_RAW) &&
+        ((args->flags & others) != 0 || args->n_words > 1 || cli->format == OUTPUT_JSON)) {
+        return err_set(reterr, -EINVAL,
+            "--raw prints the value of one key and nothing else; decree export writes many keys");
+    }
+    return 0;
+}
+
 static int run_get(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
     json_auto_t *reply = NULL;
-    json_t *request;
-    int r = kv_get_request(args, &request, &e);
+    json_t *request = NULL;
+    int r = check_raw(cli, args, &e);
 
+    r = r != 0 ? r : kv_get_request(args, &request, &e);
     r = r != 0 ? cmd_fail(r, &e) : cmd_call(cli, V3_READ, "/kv/range", request, &reply);
     if (r != 0) {
         return r;
@@ -344,7 +335,8 @@ const struct command cmd_put = {
     .summary = "set a key",
     .details = "Without VALUE, or when it is \"-\", the value is read from standard input, byte\n"
                "for byte. To put a value that begins with a dash, write -- in front of the key.\n",
-    .flags = FLAG(LEASE) | FLAG(PREV_KV) | FLAG(IGNORE_VALUE) | FLAG(IGNORE_LEASE),
+    .flags =
+        FLAG(LEASE) | FLAG(PREV_KV) | FLAG(IGNORE_VALUE) | FLAG(IGNORE_LEASE) | FLAG(VALUE_FILE),
     .words_min = 1,
     .words_max = 2,
     .run = run_put,
@@ -357,7 +349,8 @@ const struct command cmd_get = {
     .details = "RANGE_END is the first key not shown. Ends with 1 when there is no such key.\n"
                "-o json prints the reply as the v3 gateway sends it: keys and values in base64.\n",
     .flags = FLAG(PREFIX) | FLAG(FROM_KEY) | FLAG(LIMIT) | FLAG(REV) | FLAG(SORT_BY) | FLAG(ORDER) |
-        FLAG(KEYS_ONLY) | FLAG(COUNT_ONLY) | FLAG(PRINT_VALUE_ONLY) | FLAG(SERIALIZABLE),
+        FLAG(KEYS_ONLY) | FLAG(COUNT_ONLY) | FLAG(PRINT_VALUE_ONLY) | FLAG(SERIALIZABLE) |
+        FLAG(RAW),
     .words_min = 0,
     .words_max = 2,
     .run = run_get,

@@ -22,46 +22,59 @@ static void make_readable(json_t *record, const char *field)
     }
 }
 
-/* Sets result[name] to a list of records, and result.more if the limit has cut the list. */
-static int fetch(struct cli *cli, const char *path, json_t *request, int64_t limit, json_t *result,
-    const char *name, struct err *reterr)
+int log_walk(struct rpc *rpc, json_t *request, struct log_walk *w, struct err *reterr)
 {
-    json_t *records = json_array();
-    uint64_t cursor = 0;
-
-    json_object_set_new(result, name, records);
     do {
         json_auto_t *reply = NULL;
         json_t *record;
         size_t i;
         int r;
 
-        json_object_set_new(request, "cursor", v3_from_uint(cursor));
-        json_object_set_new(request, "limit", v3_from_int(limit));
-        r = rpc_call(cli->rpc, V3_READ, path, json_incref(request), &reply, reterr);
+        json_object_set_new(request, "cursor", v3_from_uint(w->cursor));
+        json_object_set_new(request, "limit", v3_from_int(w->limit));
+        r = rpc_call(rpc, V3_READ, w->path, json_incref(request), &reply, reterr);
         if (r != 0) {
             return r;
         }
-        if (cursor != 0 && v3_uint(reply, "member_id") != v3_uint(result, "member_id")) {
+        if (w->cursor != 0 && v3_uint(reply, "member_id") != w->member_id) {
             (void)err_set(reterr, -EIO,
                 "another member has answered in the middle of the journal: "
                 "try again, with a single member in --endpoints");
             return V3_UNREACHABLE;
         }
-        json_object_set(result, "member_id", json_object_get(reply, "member_id"));
+        w->member_id = v3_uint(reply, "member_id");
+        w->cursor = v3_uint(reply, "cursor");
         json_array_foreach(json_object_get(reply, "records"), i, record)
         {
             make_readable(record, "user");
             make_readable(record, "detail");
-            json_array_append(records, record);
-            limit--;
+            if (!w->visit(w->data, record)) {
+                return 0;
+            }
+            w->limit--;
         }
-        cursor = v3_uint(reply, "cursor");
-    } while (cursor != 0 && limit > 0);
-    if (cursor != 0) {
+    } while (w->cursor != 0 && w->limit > 0);
+    return 0;
+}
+
+static bool collect(void *data, json_t *record)
+{
+    return json_array_append(data, record) == 0;
+}
+
+/* Sets result[name] to a list of records, and result.more if the limit has cut the list. */
+static int fetch(struct cli *cli, const char *path, json_t *request, int64_t limit, json_t *result,
+    const char *name, struct err *reterr)
+{
+    struct log_walk w = {.path = path, .limit = limit, .visit = collect, .data = json_array()};
+    int r = log_walk(cli->rpc, request, &w, reterr);
+
+    json_object_set_new(result, name, w.data);
+    json_object_set_new(result, "member_id", v3_from_uint(w.member_id));
+    if (w.cursor != 0) {
         json_object_set_new(result, "more", json_true());
     }
-    return 0;
+    return r;
 }
 
 /* ---- cells ---- */

@@ -52,11 +52,22 @@ static int flag_find_letter(uint64_t allowed, char letter)
     return -1;
 }
 
+/* Names an unknown flag without its value, which may be a secret. In a put the whole word may be a
+ * secret. The caller's. */
+static char *flag_shown(const struct command *command, const char *word, const char *name)
+{
+    if (command == &cmd_put && flag_find(UINT64_MAX, name, strlen(name)) < 0) {
+        return xstrdup("one of these flags");
+    }
+    return xstrndup(word, word[1] == '-' ? strcspn(word, "= ") : strnlen(word, 2));
+}
+
 static int flag_unknown(
     const struct command *command, uint64_t allowed, const char *word, struct err *reterr)
 {
     const char *start = word + (word[1] == '-' ? 2 : 1);
     _cleanup_free_ char *name = xstrndup(start, strcspn(start, "="));
+    _cleanup_free_ char *shown = flag_shown(command, word, name);
     struct suggestion s = {0};
     const char *of = command != NULL ? command->name : "decree";
 
@@ -70,13 +81,13 @@ static int flag_unknown(
     }
     if (s.best != NULL) {
         return err_set(
-            reterr, -EINVAL, "%s does not know %s; did you mean --%s?", of, word, s.best);
+            reterr, -EINVAL, "%s does not know %s; did you mean --%s?", of, shown, s.best);
     }
-    if (word[1] != '-') {
+    if (word[1] != '-' || command == &cmd_put) {
         return err_set(reterr, -EINVAL,
-            "%s does not know %s; put -- in front of words that begin with a dash", of, word);
+            "%s does not know %s; put -- in front of words that begin with a dash", of, shown);
     }
-    return err_set(reterr, -EINVAL, "%s does not know %s; see decree help%s%s", of, word,
+    return err_set(reterr, -EINVAL, "%s does not know %s; see decree help%s%s", of, shown,
         command != NULL ? " " : "", command != NULL ? command->name : "");
 }
 
@@ -183,8 +194,9 @@ static int words_check(const struct command *command, const struct args *a, stru
             reterr, -EINVAL, "not enough arguments: decree %s %s", command->name, command->usage);
     }
     if (a->n_words > command->words_max) {
-        return err_set(reterr, -EINVAL, "\"%s\" is one argument too many: decree %s %s",
-            a->words[command->words_max], command->name, command->usage);
+        /* Quotes no word: it may be a password, or a part of a value with blanks. */
+        return err_set(
+            reterr, -EINVAL, "too many arguments: decree %s %s", command->name, command->usage);
     }
     return 0;
 }

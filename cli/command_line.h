@@ -54,6 +54,23 @@ enum exit_code {
     X(PRINT_VALUE_ONLY, "print-value-only", 0, NULL, "without the keys")                           \
     X(SERIALIZABLE, "serializable", 's', NULL,                                                     \
         "let the member answer alone: works without a leader, may be a little old")                \
+    X(RAW, "raw", 0, NULL, "exactly the bytes of one value, without a newline")                    \
+    X(VALUE_FILE, "file", 0, "FILE", "take the value from this file")                              \
+    X(FORMAT, "format", 0, "FORMAT",                                                               \
+        "yaml, json or dir [json for NAME.json, dir for NAME/, else yaml]")                        \
+    X(LEASED, "leased", 0, NULL, "copy keys with a lease too; the copies are permanent")           \
+    X(PRUNE, "prune", 0, NULL, "delete the keys that the source lacks, unless they have a lease")  \
+    X(DRY_RUN, "dry-run", 0, NULL, "list the changes, and write nothing")                          \
+    X(IN_PARTS, "in-parts", 0, NULL,                                                               \
+        "allow several transactions if the changes do not fit into one")                           \
+    X(FROM_ETCD, "from-etcd", 0, "URL|FILE", "read a running etcd, or a snapshot of etcd")         \
+    X(ETCD_CACERT, "etcd-cacert", 0, "FILE", "CAs of etcd [the CAs of this host]")                 \
+    X(ETCD_CERT, "etcd-cert", 0, "FILE", "your certificate for etcd")                              \
+    X(ETCD_KEY, "etcd-key", 0, "FILE", "its key")                                                  \
+    X(ETCD_USER, "etcd-user", 0, "NAME:PASSWORD",                                                  \
+        "your user in etcd; without a password decree asks")                                       \
+    X(TO_REV, "to-rev", 0, "REVISION", "the revision of the new side [now]")                       \
+    X(TO_FILE, "file", 0, "PATH", "the new side: a value, or with --prefix a tree as for import")  \
     X(START_REV, "rev", 0, "REVISION", "begin with the changes at this revision")                  \
     X(KEYS, "keys", 0, NULL, "list the keys bound to the lease")                                   \
     X(ONCE, "once", 0, NULL, "renew once instead of going on until Ctrl-C")                        \

@@ -9,17 +9,17 @@
 #include "file.h"
 
 const struct command *const commands[] = {&cmd_put, &cmd_get, &cmd_del, &cmd_watch, &cmd_txn,
-    &cmd_log, &cmd_lease_grant, &cmd_lease_revoke, &cmd_lease_keep_alive, &cmd_lease_timetolive,
-    &cmd_lease_list, &cmd_member_list, &cmd_member_add, &cmd_member_remove, &cmd_member_update,
-    &cmd_member_promote, &cmd_member_replace, &cmd_move_leader, &cmd_status, &cmd_alarm_list,
-    &cmd_alarm_disarm, &cmd_compact, &cmd_defrag, &cmd_log_level, &cmd_snapshot_save,
-    &cmd_snapshot_status, &cmd_snapshot_restore, &cmd_hosts_forget, &cmd_hosts, &cmd_agent_status,
-    &cmd_agent_render, &cmd_token_create, &cmd_token_list, &cmd_token_revoke, &cmd_ca_show,
-    &cmd_ca_rotate, &cmd_login, &cmd_auth_enable, &cmd_auth_disable, &cmd_auth_status,
-    &cmd_auth_explain, &cmd_user_add, &cmd_user_delete, &cmd_user_get, &cmd_user_list,
-    &cmd_user_passwd, &cmd_user_grant_role, &cmd_user_revoke_role, &cmd_role_add, &cmd_role_delete,
-    &cmd_role_get, &cmd_role_list, &cmd_role_grant_permission, &cmd_role_revoke_permission,
-    &cmd_version, &cmd_help, NULL};
+    &cmd_log, &cmd_edit, &cmd_diff, &cmd_revert, &cmd_export, &cmd_import, &cmd_lease_grant,
+    &cmd_lease_revoke, &cmd_lease_keep_alive, &cmd_lease_timetolive, &cmd_lease_list,
+    &cmd_member_list, &cmd_member_add, &cmd_member_remove, &cmd_member_update, &cmd_member_promote,
+    &cmd_member_replace, &cmd_move_leader, &cmd_status, &cmd_alarm_list, &cmd_alarm_disarm,
+    &cmd_compact, &cmd_defrag, &cmd_log_level, &cmd_snapshot_save, &cmd_snapshot_status,
+    &cmd_snapshot_restore, &cmd_hosts_forget, &cmd_hosts, &cmd_agent_status, &cmd_agent_render,
+    &cmd_token_create, &cmd_token_list, &cmd_token_revoke, &cmd_ca_show, &cmd_ca_rotate, &cmd_login,
+    &cmd_auth_enable, &cmd_auth_disable, &cmd_auth_status, &cmd_auth_explain, &cmd_user_add,
+    &cmd_user_delete, &cmd_user_get, &cmd_user_list, &cmd_user_passwd, &cmd_user_grant_role,
+    &cmd_user_revoke_role, &cmd_role_add, &cmd_role_delete, &cmd_role_get, &cmd_role_list,
+    &cmd_role_grant_permission, &cmd_role_revoke_permission, &cmd_version, &cmd_help, NULL};
 
 /* What to do when the store asks for a user. */
 static const char *login_advice(const char *text)
@@ -37,6 +37,8 @@ int cmd_fail(int outcome, const struct err *e)
     (void)fflush(stdout);
     (void)fprintf(stderr, "decree: %s%s\n", text, login_advice(text));
     switch (outcome) {
+    case CMD_SAID_NO:
+        return EXIT_SAID_NO;
     case V3_UNREACHABLE:
     case V3_ENDED:
         return EXIT_UNREACHABLE;
@@ -49,6 +51,30 @@ int cmd_fail(int outcome, const struct err *e)
     default:
         return EXIT_INTERNAL;
     }
+}
+
+int cmd_read_input(const char *path, struct strbuf *ret, struct err *reterr)
+{
+    if (strcmp(path, "-") != 0) {
+        return file_read(path, INPUT_BYTES_MAX, ret, reterr) < 0 ? -EINVAL : 0;
+    }
+    if (isatty(STDIN_FILENO) == 1) {
+        (void)fprintf(stderr, "decree: type the value, and end it with Ctrl-D in a new line\n");
+    }
+    /* Through stdio: after a line with a password, its buffer holds the next bytes. */
+    while (feof(stdin) == 0) {
+        uint8_t *room = strbuf_reserve(ret, BUFSIZ);
+
+        ret->len += fread(room, 1, BUFSIZ, stdin);
+        if (ferror(stdin) != 0) {
+            return err_set(reterr, -EINVAL, "cannot read standard input: %s", strerror(errno));
+        }
+        if (ret->len > INPUT_BYTES_MAX) {
+            return err_set(
+                reterr, -EINVAL, "standard input is longer than %d MiB", INPUT_BYTES_MAX >> 20);
+        }
+    }
+    return 0;
 }
 
 int cmd_call(

@@ -8,6 +8,7 @@
 #include "rpc.h"
 
 extern const struct command cmd_put, cmd_get, cmd_del, cmd_watch, cmd_txn, cmd_log;
+extern const struct command cmd_export, cmd_import, cmd_edit, cmd_diff, cmd_revert;
 extern const struct command cmd_lease_grant, cmd_lease_revoke, cmd_lease_keep_alive,
     cmd_lease_timetolive, cmd_lease_list;
 extern const struct command cmd_member_list, cmd_status;
@@ -29,6 +30,15 @@ extern const struct command cmd_version, cmd_help;
 /* Time limit for the status of one member. A healthy member answers at once, a dead member never
  * does, and a person waits. */
 enum { STATUS_TIMEOUT_MS = 2000 };
+
+/* Beside the outcomes of rpc_call: keys are missing, or somebody else has changed them. */
+enum { CMD_SAID_NO = RPC_INTERRUPTED + 1 };
+
+/* Of a file or standard input. The tree in such a text needs several times as much memory. */
+enum { INPUT_BYTES_MAX = 1 << 30 };
+
+/* Appends a file, or standard input for "-". Returns 0, or -EINVAL with a text. */
+int cmd_read_input(const char *path, struct strbuf *ret, struct err *reterr);
 
 /* Prints the error on standard error and returns the exit code for it. The outcome is negative for
  * usage errors, positive (enum v3_outcome) for answers of the store. */
@@ -67,6 +77,18 @@ void kv_print_pair(const struct cli *cli, const json_t *kv);
 void kv_print_put(const struct cli *cli, const json_t *reply);
 void kv_print_range(const struct cli *cli, const struct args *args, const json_t *reply);
 void kv_print_del(const struct cli *cli, const json_t *reply);
+
+/* A walk through the journal of a member, from the newest record on. */
+struct log_walk {
+    const char *path;
+    int64_t limit; /* of records */
+    /* Gets a Record of journal.proto, with user and detail as text. False ends the walk. */
+    bool (*visit)(void *data, json_t *record);
+    void *data;
+    uint64_t member_id, cursor; /* of the last reply; begin with 0 */
+};
+/* Outcomes as rpc_call. */
+int log_walk(struct rpc *rpc, json_t *request, struct log_walk *w, struct err *reterr);
 
 extern const struct command cmd_token_create, cmd_token_list, cmd_token_revoke, cmd_ca_show,
     cmd_ca_rotate;

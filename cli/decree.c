@@ -24,8 +24,7 @@ static int read_format(const struct args *args, enum output_format *ret, struct 
             return 0;
         }
     }
-    return err_set(
-        reterr, -EINVAL, "--output %s: choose simple, table or json", args->values[FLAG_OUTPUT]);
+    return err_set(reterr, -EINVAL, "--output: choose simple, table or json");
 }
 
 /* The value of a flag, or else of its variable, or NULL. */

@@ -18,6 +18,7 @@ struct rpc {
     struct v3_options options; /* of all clients, without endpoints */
     int signal_fd;             /* owned; -1 = signals end the process */
     struct v3_client *client;
+    bool is_foreign;
 };
 
 struct rpc_stream {
@@ -83,6 +84,11 @@ void rpc_set_token(struct rpc *c, const char *token)
     v3_client_set_token(c->client, token);
 }
 
+void rpc_set_foreign(struct rpc *c)
+{
+    c->is_foreign = true;
+}
+
 /* ---- waiting ---- */
 
 void rpc_catch_interrupts(struct rpc *c)
@@ -132,13 +138,13 @@ static int wait_event(struct rpc *c, bool may_interrupt, int wait_ms)
 /* ---- the end of a request ---- */
 
 /* Says what happened and what to do now. */
-static void explain(const struct v3_reply *reply, enum v3_kind kind, struct err *ret)
+static void explain(const struct v3_reply *reply, struct rpc_answer *a)
 {
     const char *before = "", *after = "";
 
-    if (reply->outcome != V3_UNREACHABLE) {
+    if (reply->outcome != V3_UNREACHABLE || a->is_foreign) {
         /* the server's own words */
-    } else if (reply->maybe_done && kind == V3_WRITE) {
+    } else if (reply->maybe_done && a->kind == V3_WRITE) {
         after =
             " (the write may have been done all the same: look before you repeat it; decree status "
             "shows whether there is a leader)";
@@ -150,7 +156,7 @@ static void explain(const struct v3_reply *reply, enum v3_kind kind, struct err 
         before = "no decreed answers at ";
         after = "; is it running? Start decreed, or name it with --endpoints";
     }
-    err_set(ret, (int)reply->outcome, "%s%s%s", before, reply->error, after);
+    err_set(&a->error, (int)reply->outcome, "%s%s%s", before, reply->error, after);
 }
 
 static void on_reply(void *data, const struct v3_reply *reply)
@@ -161,7 +167,7 @@ static void on_reply(void *data, const struct v3_reply *reply)
     a->outcome = reply->outcome;
     a->reply = json_incref(reply->body);
     if (reply->outcome != V3_OK) {
-        explain(reply, a->kind, &a->error);
+        explain(reply, a);
         a->reason = xstrdup(reply->reason);
     }
 }
@@ -188,7 +194,7 @@ static int hand_over_error(struct rpc_answer *a, struct err *reterr)
 int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume,
     json_t **ret, struct err *reterr)
 {
-    _cleanup_(rpc_answer_deinit) struct rpc_answer a = {.kind = kind};
+    _cleanup_(rpc_answer_deinit) struct rpc_answer a = {.kind = kind, .is_foreign = c->is_foreign};
     struct v3_request *request = v3_post(c->client, kind, path, request_consume, on_reply, &a);
 
     while (!a.done) {

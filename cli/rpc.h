@@ -19,6 +19,8 @@ struct rpc *rpc_free(struct rpc *c);
 
 /* All later requests carry this token, which must outlive c. NULL: none. */
 void rpc_set_token(struct rpc *c, const char *token);
+/* The endpoints are not Decree's: errors of rpc_call give no advice about decreed. */
+void rpc_set_foreign(struct rpc *c);
 
 /* From now on SIGINT, SIGTERM and SIGHUP do not end the process. They end all waiting in the
  * functions below, except for writes, since the user has to know whether a write was done. Signals
@@ -43,6 +45,7 @@ struct rpc_answer {
     char *reason;     /* owned; the same in short, without the endpoint */
     double took_ms;
     enum v3_kind kind; /* of the request */
+    bool is_foreign;   /* see rpc_set_foreign */
     bool done;
 };
 void rpc_answer_deinit(struct rpc_answer *a);

@@ -2,6 +2,7 @@
  * when it is printed. */
 #include "table.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <string.h>
@@ -84,6 +85,14 @@ void text_escape(struct strbuf *out, struct bytes b)
 
         b = bytes_make(b.data + used, b.len - used);
     }
+}
+
+int text_refuse_key(struct err *reterr, struct bytes key, const char *why)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    text_escape(&text, key);
+    return err_set(reterr, -EINVAL, "\"%s\": %s", strbuf_cstr(&text), why);
 }
 
 void text_print(struct bytes b, bool terminal)

@@ -168,8 +168,7 @@ static json_t *operand(const struct target *t, const char *text, struct err *ret
         return lease_id_parse(text, &v, reterr) == 0 ? v3_from_int(v) : NULL;
     }
     if (number_parse(text, 10, &v) < 0) {
-        (void)err_set(
-            reterr, -EINVAL, "%s is compared with a number, not with \"%s\"", t->name, text);
+        (void)err_set(reterr, -EINVAL, "%s is compared with a number", t->name);
         return NULL;
     }
     return v3_from_int(v);
@@ -208,8 +207,8 @@ int txn_parse_compare(const char *line, json_t **ret, struct err *reterr)
         return r;
     }
     if (*skip_blanks(p) != 0) {
-        return err_set(
-            reterr, -EINVAL, "unexpected text after the compare: \"%s\"", skip_blanks(p));
+        return err_set(reterr, -EINVAL,
+            "unexpected text after the compare; put quotes around a value with blanks");
     }
     value = operand(t, text, reterr);
     if (value == NULL) {

@@ -90,9 +90,8 @@ static int check_digest(
     }
     if (err == 0 && is_etcds(f)) {
         return err_set(reterr, DECREE_EINVALID_CONFIG,
-            "%s is a snapshot of etcd, which only etcd can restore: run etcdctl snapshot restore "
-            "%s --data-dir DIR, start etcd with DIR, and copy its keys into a running Decree: "
-            "etcdctl --endpoints http://ETCD:2379 make-mirror http://DECREE:2379",
+            "%s is a snapshot of etcd. Copy its keys into a running Decree: "
+            "decree import --from-etcd %s",
             path, path);
     }
     if (err == 0 && info->bytes % BACKUP_BLOCK != sizeof(stored)) {

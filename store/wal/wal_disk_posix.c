@@ -109,7 +109,7 @@ static int check_content(int dir_fd, const char *dir, struct err *reterr)
         return err_set(reterr, DECREE_EINVALID_CONFIG,
             "the data directory %s belongs to etcd, and Decree has changed nothing in it. To move "
             "the keys, start etcd there, start decreed with another --data-dir and other ports, "
-            "and run: etcdctl --endpoints http://ETCD:2379 make-mirror http://DECREE:2379",
+            "and run: decree import --from-etcd http://ETCD:2379",
             dir);
     }
     return err_set(reterr, DECREE_EINVALID_CONFIG,

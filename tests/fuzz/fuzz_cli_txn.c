@@ -46,6 +46,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     _cleanup_free_ char *line = xstrndup((const char *)data, size);
 
-    try_line(line);
+    if (strstr(line, "--file") == NULL) { /* it would read the files of this host */
+        try_line(line);
+    }
     return 0;
 }

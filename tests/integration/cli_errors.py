@@ -39,7 +39,7 @@ class WrongArguments(unittest.TestCase):
         self.refused("--prefix is a switch", "get", "/a", "--prefix=maybe")
         self.refused('"size" is none of key, version, create, modify, value', "get", "/a",
                      "--sort-by", "size")
-        self.refused("--output yaml: choose simple, table or json", "get", "/a", "-o", "yaml")
+        self.refused("--output: choose simple, table or json", "get", "/a", "-o", "yaml")
         self.refused('--timeout: "soon" is not a duration; write for example 500ms', "get", "/a",
                      "--timeout", "soon")
         self.refused('--timeout: "0" is outside 1ms to 24h', "get", "/a", "--timeout", "0")
@@ -47,13 +47,29 @@ class WrongArguments(unittest.TestCase):
 
     def test_arguments(self):
         self.refused("not enough arguments: decree put KEY [VALUE]", "put")
-        self.refused('"c" is one argument too many: decree get KEY [RANGE_END]', "get", "a", "b",
-                     "c")
+        self.refused("too many arguments: decree get KEY [RANGE_END]", "get", "a", "b", "c")
         self.refused("choose one of RANGE_END, --prefix and --from-key", "get", "a", "b",
                      "--prefix")
         self.refused("the key is empty", "get", "")
         self.refused("the key is empty", "put", "", "1")
         self.refused("there is no command behind --", "watch", "/a", "--")
+
+    def test_no_error_quotes_a_secret(self):
+        lines = [(words, "") for words in (
+            "put /a my s3cret", "put /a -s3cret", "put /a --s3cret", "put /a -os3cret",
+            "user add bob s3cret", "login bob s3cret", "get /a --password=s3cret",
+            "get /a -ubob:s3cret", "--usr=bob:s3cret get /a",
+            "get /a --endpoints https://bob:s3cret@host:1",
+            "import --from-etcd https://bob:s3cret@host:1", "import --from-etcd bob:s3cret@host:1")]
+        lines += [("txn", text) for text in (
+            'value("/a") = my s3cret', 'ver("/a") = s3cret', "\nput /a my s3cret")]
+        lines += [("import /a/ -", text) for text in (
+            '{"a": "s3cret', "a: *s3cret", "a: !s3cret", "s3cret", "a: !!binary s3cret")]
+        for words, text in lines:
+            with self.subTest(words + text):
+                done = decree(*words.split(), stdin=None, input=text)
+                self.assertEqual(done.returncode, 2, done.stderr)
+                self.assertNotIn("3cret", done.stdout + done.stderr)
 
     def test_endpoints(self):
         self.refused("it must begin with http://", "get", "/a", "--endpoints", "ftp://127.0.0.1:1")

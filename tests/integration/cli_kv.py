@@ -166,11 +166,11 @@ class Transactions(CliTest):
         for text, wanted in (
                 ('mud("/a") = "0"\n', "line 1: a compare looks like"),
                 ('mod("/a") ~ "0"\n', "line 1: after mod"),
-                ('mod("/a") = "x"\n', 'line 1: mod is compared with a number, not with "x"'),
+                ('mod("/a") = "x"\n', 'line 1: mod is compared with a number'),
                 ('mod("/a") = "0"\n\nput "/a\n', 'line 3: the quote " is not closed'),
                 ('\nwatch /a\n', "line 2: a request is a put, a get or a del"),
                 ('\nput /a\n', "line 2: put needs a value"),
-                ('\nput /a 1 --levels 3\n', "line 2: put does not know --levels"),
+                ('\nput /a 1 --levels 3\n', "line 2: put does not know one of these flags"),
                 ('', "nothing to do")):
             with self.subTest(text):
                 done = self.txn(text)

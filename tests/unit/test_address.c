@@ -54,9 +54,9 @@ TEST(address, anything_else_is_refused_for_every_use)
     static const char *const bad[] = {"", "h", ":1", "h:", "h:x", "http://", "http://h",
         "http://h:", "http://:1", "http://h:0", "http://h:65536", "http://h:99999999999",
         "http://h:1//", "http://h:1/v3", "http://h:1?x", "http://h:+1", "http://::1:1",
-        "http://[::1]", "http://[]:1", "http://[[]]:1", "http://u@h:1", "http://a b:1",
-        "http://a,b:1", "http://a=b:1", "http://a\r\nX: y:1", "http://\xc3\xa4:1", "https://h",
-        "ftp://h:1", "HTTP://h:1", "unix://run/x", "unix://"};
+        "http://[::1]", "http://[]:1", "http://[[]]:1", "http://a b:1", "http://a,b:1",
+        "http://a=b:1", "http://a\r\nX: y:1", "http://\xc3\xa4:1", "https://h", "ftp://h:1",
+        "HTTP://h:1", "unix://run/x", "unix://"};
 
     for (size_t i = 0; i < ARRAY_SIZE(bad) * 3; i++) {
         _cleanup_err_ struct err e = {0};
@@ -82,6 +82,9 @@ TEST(address, message_says_what_is_wrong_and_what_is_right)
         {"h:1", ADDRESS_CLIENT_URL,
             "\"h:1\" cannot be used: it must begin with http://; write for example "
             "http://127.0.0.1:2379 or unix:///run/decree/client.sock"},
+        {"http://user:secret@h:1", ADDRESS_CLIENT_URL,
+            "\"…@h:1\" cannot be used: a user or a password cannot be a part of it; write for "
+            "example http://127.0.0.1:2379 or unix:///run/decree/client.sock"},
         {"http://h", ADDRESS_PEER_URL,
             "\"http://h\" cannot be used: it must end with a port from 1 to 65535; write for "
             "example http://10.0.0.1:2380"},

@@ -116,7 +116,7 @@ TEST(disk, a_directory_of_etcd_is_refused_with_the_way_to_move_over)
 
     init(&f);
     touch(&f, "member");
-    assert_refused(&f, DECREE_EINVALID_CONFIG, "make-mirror");
+    assert_refused(&f, DECREE_EINVALID_CONFIG, "--from-etcd");
     deinit(&f);
 }
 

@@ -1,0 +1,286 @@
+/* export, import, diff and revert. Each reads trees from their sources, and then writes a tree, or
+ * prints or commits the changes between two trees. */
+#include "commands.h"
+
+#include <errno.h>
+
+#include "changes.h"
+#include "tree_etcd.h"
+#include "tree_files.h"
+#include "tree_store.h"
+
+/* Leaves *ret alone without the flag. */
+static int read_revision(const struct args *args, enum flag_id id, int64_t *ret, struct err *reterr)
+{
+    return args_has(args, id) ? revision_parse(args->values[id], ret, reterr) : 0;
+}
+
+/* A copy of a key with a lease would outlive the program that the key stands for. */
+static void settle_leases(struct tree *t, const struct args *args)
+{
+    size_t dropped;
+
+    if (args_has(args, FLAG_LEASED)) {
+        tree_forget_leases(t);
+    }
+    dropped = tree_drop_leased(t);
+    if (dropped != 0) {
+        (void)fprintf(stderr,
+            "decree: left out %zu key%s with a lease; --leased makes permanent copies\n", dropped,
+            dropped == 1 ? "" : "s");
+    }
+}
+
+/* A mistyped key must not look like "no difference". */
+static int check_found(struct selection s, size_t keys, struct err *reterr)
+{
+    return keys != 0 ? 0
+        : s.is_prefix
+        ? err_set(reterr, CMD_SAID_NO, "there are no keys with the prefix \"%s\"", s.key)
+        : err_set(reterr, CMD_SAID_NO, "there is no key \"%s\"; for the keys below it add --prefix",
+              s.key);
+}
+
+/* ---- export ---- */
+
+static int read_format(const struct cli *cli, const struct args *args, const char *path,
+    enum tree_format *ret, struct err *reterr)
+{
+    static const char *const names[] = {
+        [TREE_FORMAT_YAML] = "yaml", [TREE_FORMAT_JSON] = "json", [TREE_FORMAT_DIR] = "dir"};
+    const char *dot = strrchr(path, '.'), *slash = strrchr(path, '/');
+
+    if (!args_has(args, FLAG_FORMAT)) {
+        bool is_json = cli->format == OUTPUT_JSON || (dot != NULL && strcmp(dot, ".json") == 0);
+
+        *ret = slash != NULL && slash[1] == '\0' ? TREE_FORMAT_DIR
+            : is_json                            ? TREE_FORMAT_JSON
+                                                 : TREE_FORMAT_YAML;
+        return 0;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        if (strcmp(args->values[FLAG_FORMAT], names[i]) == 0) {
+            *ret = (enum tree_format)i;
+            return 0;
+        }
+    }
+    return err_set(reterr, -EINVAL, "--format: choose yaml, json or dir");
+}
+
+static int run_export(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    _cleanup_tree_ struct tree t = {0};
+    struct selection s = {args->words[0], true};
+    const char *path = args->n_words > 1 ? args->words[1] : "-";
+    enum tree_format format = TREE_FORMAT_YAML;
+    int64_t revision = 0;
+    int r = selection_check_directory(s, &e);
+
+    r = r != 0 ? r : read_format(cli, args, path, &format, &e);
+    r = r != 0 ? r : read_revision(args, FLAG_REV, &revision, &e);
+    r = r != 0 ? r : tree_store_read(&t, cli->rpc, s, revision, &e);
+    r = r != 0 ? r : check_found(s, t.n, &e);
+    if (r == 0) {
+        settle_leases(&t, args);
+        r = tree_files_write(&t, path, format, &e);
+    }
+    return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
+}
+
+/* ---- import ---- */
+
+static int read_source(
+    struct tree *ret, const struct args *args, struct selection s, struct err *reterr)
+{
+    int r;
+
+    if (args_has(args, FLAG_FROM_ETCD)) {
+        if (args->n_words > 1) {
+            return err_set(reterr, -EINVAL, "choose one of PATH and --from-etcd");
+        }
+        if (args->n_words == 0 && args_has(args, FLAG_PRUNE)) {
+            return err_set(reterr, -EINVAL, "--prune needs a prefix; for all keys write \"\"");
+        }
+        return tree_etcd_read(ret, args, s, reterr);
+    }
+    if ((args->flags & (ETCD_LOGIN_FLAGS | FLAG(LEASED))) != 0) {
+        return err_set(reterr, -EINVAL, "--leased and the flags --etcd-… need --from-etcd");
+    }
+    if (args->n_words < 2) {
+        return err_set(reterr, -EINVAL,
+            "not enough arguments: decree import PREFIX PATH; the path - is standard input");
+    }
+    r = selection_check_directory(s, reterr);
+    return r != 0 ? r : tree_files_read(ret, args->words[1], reterr);
+}
+
+static int run_import(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    _cleanup_tree_ struct tree now = {0}, wanted = {0};
+    struct selection s = {args->n_words > 0 ? args->words[0] : "", true};
+    int r = read_source(&wanted, args, s, &e);
+
+    if (r == 0) {
+        settle_leases(&wanted, args);
+    }
+    if (r == 0 && wanted.n == 0) { /* as after a failed command in a pipe */
+        r = err_set(&e, -EINVAL,
+            "the source has no keys, so nothing is changed; decree del --prefix deletes a tree");
+    }
+    r = r != 0 ? r : tree_store_read(&now, cli->rpc, s, 0, &e);
+    if (r == 0) {
+        _cleanup_changes_ struct changes c =
+            changes_between(s, &now, &wanted, args_has(args, FLAG_PRUNE));
+
+        r = changes_apply(&c, cli, args, &e);
+    }
+    return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
+}
+
+/* ---- diff ---- */
+
+/* Reads a tree for a prefix, and a value for a single key. */
+static int read_compared_file(
+    struct tree *ret, struct selection s, const char *path, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf value = {0};
+    int r;
+
+    if (s.is_prefix) {
+        r = selection_check_directory(s, reterr);
+        return r != 0 ? r : tree_files_read(ret, path, reterr);
+    }
+    r = cmd_read_input(path, &value, reterr);
+    tree_add(ret, (struct tree_entry){.value = strbuf_bytes(&value)});
+    return r;
+}
+
+static int check_sides(const struct args *args, struct err *reterr)
+{
+    bool has_other = args->n_words > 1 || args_has(args, FLAG_TO_REV);
+
+    if (args_has(args, FLAG_TO_FILE) && has_other) {
+        return err_set(reterr, -EINVAL, "--file is the new side: leave out OTHER and --to-rev");
+    }
+    return has_other || args_has(args, FLAG_TO_FILE) || args_has(args, FLAG_REV)
+        ? 0
+        : err_set(reterr, -EINVAL, "nothing to compare with: add --rev, --file or a second key");
+}
+
+static int run_diff(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    _cleanup_tree_ struct tree before = {0}, after = {0};
+    _cleanup_changes_ struct changes c = {0};
+    struct selection s = {args->words[0], args_has(args, FLAG_PREFIX)};
+    struct selection other = {args->words[args->n_words - 1], s.is_prefix};
+    int64_t from = 0, to = 0;
+    int r = check_sides(args, &e);
+
+    r = r != 0 ? r : read_revision(args, FLAG_REV, &from, &e);
+    r = r != 0 ? r : read_revision(args, FLAG_TO_REV, &to, &e);
+    r = r != 0 ? r : tree_store_read(&before, cli->rpc, s, from, &e);
+    if (r == 0 && args_has(args, FLAG_TO_FILE)) {
+        r = read_compared_file(&after, s, args->values[FLAG_TO_FILE], &e);
+    } else if (r == 0) {
+        r = tree_store_read(
+            &after, cli->rpc, other, from == 0 && to == 0 ? before.revision : to, &e);
+        tree_forget_leases(&before);
+        tree_forget_leases(&after);
+    }
+    r = r != 0 ? r : check_found(s, before.n + after.n, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    c = changes_between(s, &before, &after, true);
+    if (args_has(args, FLAG_KEYS_ONLY) || cli->format == OUTPUT_JSON) {
+        changes_print(&c, cli, 0);
+    } else {
+        r = changes_print_diff(&c, cli, other, &e);
+    }
+    return r != 0 ? cmd_fail(r, &e) : c.n != 0 ? EXIT_SAID_NO : EXIT_DONE;
+}
+
+/* ---- revert ---- */
+
+static int run_revert(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    _cleanup_tree_ struct tree now = {0}, then = {0};
+    struct selection s = {args->words[0], args_has(args, FLAG_PREFIX)};
+    int64_t revision = 0;
+    int r = read_revision(args, FLAG_REV, &revision, &e);
+
+    if (r == 0 && revision == 0) {
+        r = err_set(&e, -EINVAL, "revert needs --rev REVISION; decree log shows the revisions");
+    }
+    r = r != 0 ? r : tree_store_read(&then, cli->rpc, s, revision, &e);
+    r = r != 0 ? r : tree_store_read(&now, cli->rpc, s, 0, &e);
+    r = r != 0 ? r : check_found(s, now.n + then.n, &e);
+    if (r == 0) {
+        _cleanup_changes_ struct changes c = changes_between(s, &now, &then, true);
+
+        r = changes_apply(&c, cli, args, &e);
+    }
+    if (r == 0 && tree_drop_leased(&now) + tree_drop_leased(&then) != 0) {
+        (void)fprintf(stderr, "decree: keys with a lease are neither brought back nor deleted\n");
+    }
+    return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
+}
+
+const struct command cmd_export = {
+    .name = "export",
+    .usage = "PREFIX [PATH]",
+    .summary = "write a tree of keys as YAML, as JSON or as a directory",
+    .details =
+        "Reads all keys at one revision, and names them without PREFIX, which ends with a\n"
+        "slash or is \"\". Without PATH it writes to standard output. Keys with a lease and\n"
+        "keys below _decree/ are left out. YAML can hold any key and value.\n",
+    .flags = FLAG(FORMAT) | FLAG(REV) | FLAG(LEASED),
+    .words_min = 1,
+    .words_max = 2,
+    .run = run_export,
+};
+
+const struct command cmd_import = {
+    .name = "import",
+    .usage = "[PREFIX] [PATH]",
+    .summary = "set a tree of keys from a file, a directory or etcd",
+    .details = "Puts the tree in PATH below PREFIX. PATH is YAML, JSON, a directory, or - for\n"
+               "standard input. With --from-etcd it copies all keys, or the keys with PREFIX.\n"
+               "Only differences are written, in one transaction. Ends with 1 if somebody else\n"
+               "writes below PREFIX at the same time.\n",
+    .flags = FLAG(PRUNE) | FLAG(DRY_RUN) | FLAG(IN_PARTS) | FLAG(LEASED) | FLAG(FROM_ETCD) |
+        ETCD_LOGIN_FLAGS,
+    .words_max = 2,
+    .run = run_import,
+};
+
+const struct command cmd_diff = {
+    .name = "diff",
+    .usage = "KEY [OTHER]",
+    .summary = "compare two revisions, two keys or trees, or the store and a file",
+    .details =
+        "The old side is KEY, now or at --rev. The new side is OTHER or again KEY, now or at\n"
+        "--to-rev; or it is --file. Ends with 1 if the sides differ.\n",
+    .flags = FLAG(PREFIX) | FLAG(REV) | FLAG(TO_REV) | FLAG(TO_FILE) | FLAG(KEYS_ONLY),
+    .words_min = 1,
+    .words_max = 2,
+    .run = run_diff,
+};
+
+const struct command cmd_revert = {
+    .name = "revert",
+    .usage = "KEY --rev REVISION",
+    .summary = "bring back a key or a tree as it was at a revision",
+    .details =
+        "Writes the old values and deletes newer keys, in one transaction. To undo a change,\n"
+        "name the revision before it. A compacted revision comes from the journal, unless\n"
+        "the journal has a gap or has cut a needed value.\n",
+    .flags = FLAG(PREFIX) | FLAG(REV) | FLAG(DRY_RUN) | FLAG(IN_PARTS),
+    .words_min = 1,
+    .words_max = 1,
+    .run = run_revert,
+};

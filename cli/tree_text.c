@@ -1,0 +1,258 @@
+/* Keys are split at their slashes into nested maps. A name cannot have both a value and a map, so
+ * below such a key the slash stays in the name:
+ *
+ *     db: main
+ *     db/port: 5432
+ *
+ * jansson reads JSON, since libyaml refuses long names and surrogate pairs. */
+#include "tree_text.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <jansson.h>
+#include <yaml.h>
+
+#include "base64.h"
+#include "table.h"
+#include "tree_yaml.h"
+
+#define DIGITS "0123456789"
+
+/* ---- nesting ---- */
+
+/* The entries of a map. Their keys have the first `shared` bytes in common. */
+struct map {
+    const struct tree *tree;
+    size_t next, end, shared;
+    int depth;
+};
+
+struct item {
+    struct bytes name;
+    const struct tree_entry *entry; /* with the value, or the first entry of the map */
+    bool is_map;
+    struct map map;
+};
+
+static bool map_next(struct map *m, struct item *ret)
+{
+    const struct tree_entry *all = m->tree->entries;
+    size_t first = m->next, at = m->shared;
+    bool may_nest = m->depth < TREE_DEPTH_MAX / 2;
+    struct bytes key;
+
+    if (first == m->end) {
+        return false;
+    }
+    key = all[m->next++].key;
+    while (at < key.len &&
+        !(may_nest && key.data[at] == '/' &&
+            tree_find(m->tree, bytes_make(key.data, at)) == NULL)) {
+        at++;
+    }
+    while (at < key.len && m->next < m->end &&
+        bytes_starts_with(all[m->next].key, bytes_make(key.data, at + 1))) {
+        m->next++;
+    }
+    *ret = (struct item){.name = bytes_make(key.data + m->shared, at - m->shared),
+        .entry = &all[first],
+        .is_map = at < key.len,
+        .map = {m->tree, first, m->next, at + 1, m->depth + 1}};
+    return true;
+}
+
+/* Is it UTF-8 without a zero byte? */
+static bool is_text(struct bytes b)
+{
+    json_auto_t *checked = json_stringn((const char *)b.data, b.len);
+
+    return checked != NULL && memchr(b.data, 0, b.len) == NULL;
+}
+
+/* ---- writing YAML ---- */
+
+/* Quotes keep other programs from reading "no" as false, or "1.10" as 1.1. libyaml adds quotes
+ * where the syntax needs them. */
+static yaml_scalar_style_t style_of(const char *text)
+{
+    const char *meaning = tree_yaml_meaning(text);
+    size_t digits = strspn(text, DIGITS);
+    bool is_number =
+        digits > 0 && digits < 16 && text[digits] == '\0' && (text[0] != '0' || digits == 1);
+    bool is_word = (isalpha((unsigned char)text[0]) != 0 || text[0] == '/') && meaning != NULL &&
+        strcmp(meaning, text) == 0;
+
+    if (strchr(text, '\n') != NULL) {
+        return YAML_LITERAL_SCALAR_STYLE;
+    }
+    return is_number || is_word ? YAML_PLAIN_SCALAR_STYLE : YAML_DOUBLE_QUOTED_SCALAR_STYLE;
+}
+
+/* With valid text, libyaml fails only for lack of memory. */
+static int must(int result)
+{
+    if (result == 0) {
+        decree_fatal("out of memory");
+    }
+    return result;
+}
+
+static int add_scalar(yaml_document_t *doc, struct bytes b)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+    const char *tag = is_text(b) ? NULL : TREE_YAML_BINARY;
+    yaml_scalar_style_t style;
+
+    if (tag != NULL) {
+        base64_encode(&text, b);
+    } else {
+        strbuf_append_bytes(&text, b);
+    }
+    style = style_of(strbuf_cstr(&text));
+    return must(
+        yaml_document_add_scalar(doc, (const yaml_char_t *)tag, text.data, (int)text.len, style));
+}
+
+static int add_map(yaml_document_t *doc, struct map m)
+{
+    int node = must(yaml_document_add_mapping(doc, NULL, YAML_BLOCK_MAPPING_STYLE));
+
+    for (struct item i; map_next(&m, &i);) {
+        int name = add_scalar(doc, i.name);
+        int value = i.is_map ? add_map(doc, i.map) : add_scalar(doc, i.entry->value);
+
+        must(yaml_document_append_mapping_pair(doc, node, name, value));
+    }
+    return node;
+}
+
+static int on_output(void *data, unsigned char *bytes, size_t size)
+{
+    strbuf_append(data, bytes, size);
+    return 1;
+}
+
+void tree_text_yaml(const struct tree *t, struct strbuf *out)
+{
+    yaml_emitter_t emitter;
+    yaml_document_t doc;
+
+    must(yaml_document_initialize(&doc, NULL, NULL, NULL, 1, 1));
+    (void)add_map(&doc, (struct map){.tree = t, .end = t->n});
+    must(yaml_emitter_initialize(&emitter));
+    yaml_emitter_set_output(&emitter, on_output, out);
+    yaml_emitter_set_unicode(&emitter, 1);
+    yaml_emitter_set_width(&emitter, -1);
+    must(yaml_emitter_dump(&emitter, &doc)); /* frees doc */
+    must(yaml_emitter_flush(&emitter));
+    yaml_emitter_delete(&emitter);
+}
+
+/* ---- writing JSON ---- */
+
+static json_t *object_of(struct map m)
+{
+    json_t *object = json_object();
+
+    for (struct item i; map_next(&m, &i);) {
+        json_object_setn_new(object, (const char *)i.name.data, i.name.len,
+            i.is_map ? object_of(i.map) : json_string((const char *)i.entry->value.data));
+    }
+    return object;
+}
+
+int tree_text_json(const struct tree *t, struct strbuf *out, struct err *reterr)
+{
+    json_auto_t *object = NULL;
+    _cleanup_free_ char *text = NULL;
+
+    for (size_t i = 0; i < t->n; i++) {
+        if (!is_text(t->entries[i].key) || !is_text(t->entries[i].value)) {
+            return text_refuse_key(reterr, t->entries[i].key,
+                "JSON cannot hold a binary key or value; use --format yaml");
+        }
+    }
+    object = object_of((struct map){.tree = t, .end = t->n});
+    text = json_dumps(object, JSON_INDENT(2));
+    must(text != NULL);
+    strbuf_printf(out, "%s\n", text);
+    return 0;
+}
+
+/* ---- reading ---- */
+
+/* Puts quotes around the numbers in JSON, so that 1.10 keeps its digits. */
+static void quote_numbers(struct bytes text, struct strbuf *out)
+{
+    bool in_string = false, in_number = false, is_escaped = false;
+
+    for (size_t i = 0; i < text.len; i++) {
+        char c = (char)text.data[i];
+        bool is_number =
+            !in_string && c != '\0' && strchr(in_number ? DIGITS "-+.eE" : DIGITS "-", c) != NULL;
+
+        if (is_number != in_number) {
+            strbuf_append_char(out, '"');
+        }
+        strbuf_append_char(out, c);
+        in_number = is_number;
+        in_string = in_string != (c == '"' && !is_escaped);
+        is_escaped = c == '\\' && !is_escaped;
+    }
+}
+
+/* key has a slash before each name. jansson has limited the depth. */
+static void add_json(struct tree *t, json_t *node, struct strbuf *key)
+{
+    size_t key_len = key->len, i;
+    const char *name;
+    json_t *child;
+
+    if (json_is_string(node) || json_is_boolean(node)) {
+        struct bytes value = json_is_string(node)
+            ? bytes_make(json_string_value(node), json_string_length(node))
+            : bytes_str(json_is_true(node) ? "true" : "false");
+
+        tree_add(
+            t, (struct tree_entry){.key = bytes_make(key->data + 1, key_len - 1), .value = value});
+    }
+    json_array_foreach(node, i, child)
+    {
+        key->len = key_len;
+        strbuf_printf(key, "/%zu", i);
+        add_json(t, child, key);
+    }
+    json_object_foreach(node, name, child)
+    {
+        key->len = key_len;
+        strbuf_printf(key, "/%s", name);
+        add_json(t, child, key);
+    }
+}
+
+/* Leaves the errors to the reader of YAML: jansson's messages quote the text. */
+static bool read_json(struct tree *t, struct bytes text)
+{
+    _cleanup_strbuf_ struct strbuf quoted = {0}, key = {0};
+    json_auto_t *root = NULL;
+
+    quote_numbers(text, &quoted);
+    root =
+        json_loadb(strbuf_cstr(&quoted), quoted.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL);
+    if (root != NULL) {
+        add_json(t, root, &key);
+    }
+    return root != NULL;
+}
+
+int tree_text_read(struct tree *ret, struct bytes text, const char *name, struct err *reterr)
+{
+    int r = read_json(ret, text) ? 0 : tree_yaml_read(ret, text, name, TREE_YAML_EXACT, reterr);
+    struct bytes twice = tree_sort(ret);
+
+    if (r == 0 && twice.data != NULL) {
+        r = text_refuse_key(reterr, twice, "the key appears twice");
+        err_prefix(reterr, "%s", name);
+    }
+    return r;
+}

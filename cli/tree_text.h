@@ -1,0 +1,18 @@
+/* A tree as YAML or JSON. Reading a written text gives the same tree, byte for byte. Errors are
+ * -EINVAL with a text, which may name a key but never quotes a value. */
+#ifndef DECREE_CLI_TREE_TEXT_H
+#define DECREE_CLI_TREE_TEXT_H
+
+#include "buf.h"
+#include "err.h"
+#include "tree.h"
+
+/* Reads either format into a sorted tree, by the rules of tree_yaml.h. Refuses a key that appears
+ * twice. name: of the text, for errors. */
+int tree_text_read(struct tree *ret, struct bytes text, const char *name, struct err *reterr);
+
+/* Each appends a sorted tree. YAML can hold any bytes; JSON refuses binary keys and values. */
+void tree_text_yaml(const struct tree *t, struct strbuf *out);
+int tree_text_json(const struct tree *t, struct strbuf *out, struct err *reterr);
+
+#endif
