@@ -306,15 +306,25 @@ bool store_urls_are_known(struct store *s);
 
 /* ---- figures for /metrics ---- */
 
+struct store_vitals { /* a member's report about itself, for the status page */
+    uint64_t commit;
+    uint64_t lag; /* entries which are committed on any member, and not applied on this member */
+    uint64_t db_bytes, quota_bytes;
+    uint64_t disk_bytes, disk_free_bytes; /* of the data directory's file system; both 0: unknown */
+    bool repairing, disk_full;
+};
+
 struct store_peer_metrics { /* the link to another member */
     uint64_t id;
     uint64_t sent_bytes, received_bytes, sent_failures;
     struct store_histogram round_trips; /* a value in each second */
     bool active;
+    bool has_vitals; /* a report came in the last seconds */
+    struct store_vitals vitals;
 };
 
 struct store_metrics {
-    bool has_leader, is_leader, is_learner, repairing;
+    bool has_leader, is_leader, is_learner, repairing, disk_full;
     uint64_t leader_changes, proposals_committed, proposals_applied, proposals_pending,
         proposals_failed;
     uint64_t db_bytes, db_live_bytes, quota_bytes, keys, leases, watchers, slow_watchers;
@@ -329,6 +339,7 @@ struct store_metrics {
     uint64_t heartbeats_late;               /* more than two intervals after the last */
     struct store_histogram heartbeat_gaps;  /* between two messages from the leader */
     struct store_histogram loop_iterations; /* without sleep; bounds_us is NULL without a loop */
+    struct store_vitals vitals;
     size_t n_peers;
     struct store_peer_metrics peers[32];
 };

@@ -7,6 +7,7 @@
 #include "node.h"
 #include "node_joiners.h"
 #include "node_trim.h"
+#include "node_vitals.h"
 #include "peer.h"
 #include "replica.h"
 
@@ -29,6 +30,7 @@ struct node {
     struct replica_env env;
     struct journal *journal; /* owned; NULL: off */
     struct node_joiners joiners;
+    struct node_vitals vitals;
     struct node_round_trips round_trips[PEER_MEMBERS_MAX]; /* of the linked members, then zeros */
     uint64_t measured_ms;                                  /* when they were measured last */
     uint64_t random;                                       /* state of splitmix */

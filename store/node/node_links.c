@@ -6,6 +6,7 @@
 #include "address.h"
 #include "alloc.h"
 #include "clock.h"
+#include "frame_codec.h"
 #include "log.h"
 #include "node_impl.h"
 
@@ -156,6 +157,7 @@ static void env_metrics(void *data, struct store_metrics *ret)
             ret->peers[i].round_trips = *round_trips_of(n, stats[i].id);
         }
     }
+    node_vitals_fill(n, ret);
 }
 
 void node_links_env(struct replica_env *env)
@@ -265,7 +267,11 @@ static void on_frame(void *data, uint64_t from, struct bytes body)
 {
     struct node *n = data;
 
-    replica_frame(n->replica, from, body);
+    if (frame_kind(body) == FRAME_VITALS) {
+        node_vitals_take(n, from, body);
+    } else {
+        replica_frame(n->replica, from, body);
+    }
 }
 
 static void on_unreachable(void *data, uint64_t peer)

@@ -64,6 +64,7 @@ static void on_tick(uv_timer_t *timer)
     replica_tick(n->replica);
     node_joiners_tick(&n->joiners);
     node_links_tick(n);
+    node_vitals_tick(n);
 }
 
 /* ---- handles ---- */

@@ -354,6 +354,40 @@ int place_decode(
     return dec_done(&d) && ret->term != 0 && ret->index != 0 ? 0 : DECREE_EBAD_REQUEST;
 }
 
+/* ---- a member's report about itself ---- */
+
+struct buf *vitals_encode(const struct store_vitals *v)
+{
+    _cleanup_strbuf_ struct strbuf s = {0};
+
+    enc_u8(&s, FRAME_VITALS);
+    enc_varint(&s, v->commit);
+    enc_varint(&s, v->lag);
+    enc_varint(&s, v->db_bytes);
+    enc_varint(&s, v->quota_bytes);
+    enc_varint(&s, v->disk_bytes);
+    enc_varint(&s, v->disk_free_bytes);
+    enc_u8(&s, v->repairing);
+    enc_u8(&s, v->disk_full);
+    return to_buf(&s);
+}
+
+int vitals_decode(struct bytes body, struct store_vitals *ret)
+{
+    struct dec d;
+
+    open_body(&d, body, FRAME_VITALS);
+    ret->commit = dec_varint(&d);
+    ret->lag = dec_varint(&d);
+    ret->db_bytes = dec_varint(&d);
+    ret->quota_bytes = dec_varint(&d);
+    ret->disk_bytes = dec_varint(&d);
+    ret->disk_free_bytes = dec_varint(&d);
+    ret->repairing = dec_u8(&d) != 0;
+    ret->disk_full = dec_u8(&d) != 0;
+    return d.bad ? DECREE_EBAD_REQUEST : 0;
+}
+
 /* ---- snapshot streams ---- */
 
 struct buf *snap_begin_encode(const struct snap_begin *b)

@@ -17,6 +17,7 @@ enum frame_kind {
     FRAME_HASH_ASK = 8, /* the leader asks for the hash of the data at an index */
     FRAME_HASH_ANSWER = 9,
     /* Older versions send 10 and 11. */
+    FRAME_VITALS = 12, /* for the node; older versions drop it */
     /* on a snapshot stream */
     FRAME_SNAP_BEGIN = 16,
     FRAME_SNAP_PIECE = 17,
@@ -82,6 +83,12 @@ int lease_reply_decode(struct bytes b, struct arena *arena, struct lease_reply *
 struct buf *place_encode(enum frame_kind kind, struct raft_entry_id at, uint64_t hash);
 int place_decode(
     struct bytes body, enum frame_kind kind, struct raft_entry_id *ret, uint64_t *ret_hash);
+
+/* ---- a member's report about itself ---- */
+
+struct buf *vitals_encode(const struct store_vitals *v);
+/* Ignores bytes at the end, where a newer version may add figures. */
+int vitals_decode(struct bytes body, struct store_vitals *ret);
 
 /* ---- snapshot streams ---- */
 

@@ -73,7 +73,7 @@ struct replica_env {
     void (*stream_answer)(void *data, uint64_t from, struct buf *frame_consume);
     void (*stream_resume)(void *data, uint64_t from);
 
-    /* Fills in the figures of the node: peers and loop_iterations. */
+    /* Fills in the figures of the node: peers, vitals and loop_iterations. */
     void (*metrics)(void *data, struct store_metrics *ret);
     /* replica_links has changed. */
     void (*members_changed)(void *data);

@@ -82,6 +82,7 @@ static void try_others(struct bytes b)
     (void)snap_begin_decode(b, &begin);
     (void)snap_status_decode(b, &status);
     (void)snap_end_decode(b, &pieces);
+    (void)vitals_decode(b, &(struct store_vitals){0});
     (void)place_decode(b, FRAME_HASH_ASK, &place, &hash);
     if (members_answer_decode(b, &told) == 0) {
         members_deinit(&told.members);
