@@ -36,6 +36,15 @@ decree_library(api
     PRIVATE_LIBS decree_tls PkgConfig::CRYPT PkgConfig::CRYPTO PkgConfig::JANSSON PkgConfig::NGHTTP2
         ${HTTP_PARSER})
 
+# The status page is part of the program: its bytes as a list of numbers.
+add_custom_command(OUTPUT status_page.inc
+    COMMAND od -An -v -tu1 ${CMAKE_CURRENT_SOURCE_DIR}/status_page.html
+        | sed -E "s/[0-9]+/&,/g" > status_page.inc
+    DEPENDS status_page.html
+    VERBATIM)
+target_sources(decree_api PRIVATE status_page.c status_page.inc)
+set_source_files_properties(status_page.c PROPERTIES INCLUDE_DIRECTORIES ${CMAKE_CURRENT_BINARY_DIR})
+
 # A store in memory, to test the API server alone, and a server with it.
 add_library(decree_fake_store STATIC
     ${CMAKE_SOURCE_DIR}/tests/unit/fake_store.c ${CMAKE_SOURCE_DIR}/tests/unit/fake_parts.c)

@@ -11,6 +11,7 @@
 #include "login.h"
 #include "metrics.h"
 #include "route.h"
+#include "status_page.h"
 #include "v2.h"
 
 static const char text_type[] = "text/plain; charset=utf-8";
@@ -75,6 +76,18 @@ static void version(struct exchange *ex)
         "{\"etcdserver\":\"%s\",\"etcdcluster\":\"%.*s.0\",\"decree\":\"%s\"}", v, minor, v,
         DECREE_VERSION);
     page(ex, 200, json_type, body);
+}
+
+/* A port for monitors has no JSON gateway, so the status page would not work there. */
+static void status_page(struct exchange *ex)
+{
+    if (ex->conn->part == API_PAGES) {
+        not_found(ex);
+    } else if (bytes_eq(ex->path, BYTES_LITERAL("/"))) {
+        status_page_send(ex);
+    } else {
+        status_page_overview(ex);
+    }
 }
 
 /* ---- metrics ---- */
@@ -248,6 +261,8 @@ static const struct page {
     PAGE("/livez", livez, RIGHT_NONE, false, true),
     PAGE("/readyz", readyz, RIGHT_NONE, false, true),
     PAGE("/metrics", metrics, RIGHT_NONE, true, false),
+    PAGE("/", status_page, RIGHT_NONE, false, true), /* other sites may link to it */
+    PAGE("/overview", status_page, RIGHT_RULE, false, false),
 #undef PAGE
 };
 

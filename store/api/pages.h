@@ -1,5 +1,5 @@
-/* The HTTP pages /version, /health, /livez, /readyz and /metrics, and the errors for all other
- * requests. */
+/* The HTTP pages /version, /health, /livez, /readyz and /metrics, the status page, and the errors
+ * for all other requests. */
 #ifndef DECREE_STORE_API_PAGES_H
 #define DECREE_STORE_API_PAGES_H
 

@@ -324,7 +324,7 @@ class ApiDiff(api_server.SideBySide):
     def test_13_pages(self):
         for method, path in (("GET", "/nothing"), ("POST", "/v3/nothing"), ("GET", "/v3/kv/range"),
                              ("PUT", "/v3/kv/range"), ("POST", "/version"), ("DELETE", "/health"),
-                             ("GET", "/v3/"), ("GET", "/"), ("POST", "/v3/kv/range/")):
+                             ("GET", "/v3/"), ("POST", "/v3/kv/range/")):
             theirs = api_server.call(self.theirs.client_port, method, path, "")
             ours = api_server.call(self.ours.client_port, method, path, "")
             self.assertEqual((theirs[0], theirs[2]), (ours[0], ours[2]), f"{method} {path}")

@@ -1,0 +1,13 @@
+/* The status page for browsers (docs/PAGE.md). Both functions answer at once. */
+#ifndef DECREE_STORE_API_STATUS_PAGE_H
+#define DECREE_STORE_API_STATUS_PAGE_H
+
+#include "exchange.h"
+
+/* GET /: status_page.html, the same bytes for everybody. */
+void status_page_send(struct exchange *ex);
+/* GET /overview: the facts for the page which etcd's protocol lacks, as JSON: the caller's name and
+ * rights, and the vitals of all members. A stranger learns only how to log in. */
+void status_page_overview(struct exchange *ex);
+
+#endif
