@@ -8,7 +8,7 @@ decree_library(agent
         reconciler_cycle.c reconciler_step.c reconciler_verdict.c reporter.c saver.c service.c
         service_command.c service_ini.c service_render.c services_config.c sync.c sync_probe.c
         sync_read.c toml.c
-    LIBS decree_client decree_hooks decree_templates decree_trial
+    LIBS decree_client decree_hooks decree_notify decree_templates decree_trial
     PRIVATE_LIBS decree_tree resolv)
 
 decree_unit_test(agent_mirror LIBS decree_agent)

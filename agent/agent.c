@@ -49,6 +49,7 @@ static void on_stop_limit(uv_timer_t *timer)
 static void agent_stop(struct agent *a)
 {
     a->state = AGENT_STOPPING;
+    notifier_stop(&a->notifier);
     (void)uv_timer_start(&a->timer, on_stop_limit, AGENT_STOP_MS, 0);
     (void)uv_timer_stop(&a->interval_timer);
     a->sync = sync_free(a->sync);
@@ -275,8 +276,26 @@ static int start(struct agent *a, struct err *reterr)
     return 0;
 }
 
+/* For `systemctl status`. */
+static char *describe(void *data)
+{
+    struct agent *a = data;
+    size_t n = 0, n_ok = 0;
+
+    list_for_each (it, &a->services) {
+        const struct agent_service *as = list_entry(it, struct agent_service, link);
+
+        n++;
+        n_ok += reconciler_status(as->reconciler).condition == SERVICE_OK;
+    }
+    return xasprintf("%zu of %zu services ok%s%s", n_ok, n,
+        a->n_faults > 0 ? "; conf.d has a mistake" : "",
+        n > 0 && !a->is_online && a->o->values == NULL ? "; waits for the store" : "");
+}
+
 static void run(struct agent *a)
 {
+    notifier_start(&a->notifier, &a->loop, describe, a);
     a->state = AGENT_RUNNING;
     agent_follow(a);
     if (a->o->once) {
@@ -315,12 +334,14 @@ int agent_run(const struct agent_options *o)
         .replaced_fd = -1,
         .output_fd = -1};
     _cleanup_err_ struct err e = {0};
+    int rc;
 
     list_init(&a.services);
     init_handles(&a);
-    if (start(&a, &e) < 0) {
+    rc = start(&a, &e);
+    if (rc < 0) {
         log_error("cannot start: %s", e.text);
-        a.exit_code = AGENT_CANNOT_START;
+        a.exit_code = notify_failure(rc, e.text, AGENT_CANNOT_START);
     } else {
         run(&a);
     }

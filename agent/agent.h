@@ -7,7 +7,7 @@
 
 enum {
     AGENT_STOP_MS = 6 * 1000,  /* a stop waits so long for a running reload, and then leaves it
-                                  alone;  below the 10 s of the supervisor */
+                                  alone; containers are killed after 10 s */
     AGENT_ONCE_MS = 15 * 1000, /* --once waits so long for the store */
     AGENT_CANNOT_START =
         2, /* exit code: options, configuration or state directory are not usable */
@@ -34,6 +34,7 @@ struct agent_options {
     uint64_t interval_ms;  /* confd's -interval: reads the configuration again, and writes edited
                               files  again; 0: never */
     bool sync_only;        /* confd's -sync-only: runs no commands */
+    bool is_sandboxed; /* by systemd: commands run outside (outside.h) */
     bool once;
     enum agent_preview preview; /* with `once` */
 };

@@ -34,16 +34,18 @@ static int join(struct agent *a, struct err *reterr)
     const struct credentials_request request = {.token = a->o->token, .name = a->o->name};
     bool has_joined = credentials_init(&a->credentials, a->o->state_dir);
     _cleanup_err_ struct err e = {0};
+    int rc;
 
     if (request.token == NULL || a->o->preview != PREVIEW_NONE ||
         (has_joined && credentials_are_from(&a->credentials, request.token))) {
         return has_joined;
     }
-    if (credentials_join(&a->credentials, &request, &e) == 0) {
+    rc = credentials_join(&a->credentials, &request, &e);
+    if (rc == 0) {
         return true;
     }
     if (!has_joined) {
-        return err_set(reterr, -EHOSTUNREACH, "this host has not joined: %s", e.text);
+        return err_set(reterr, rc == V3_UNREACHABLE ? -EHOSTUNREACH : -EACCES, "this host has not joined: %s", e.text);
     }
     log_warn("cannot use the new token, and goes on with its certificate: %s", e.text);
     return true;

@@ -9,6 +9,7 @@
 #include "credentials.h"
 #include "drift.h"
 #include "list.h"
+#include "notify.h"
 #include "reconciler.h"
 #include "reporter.h"
 #include "saver.h"
@@ -43,6 +44,7 @@ struct agent {
     uv_timer_t timer;      /* the time limit of a stop, or of --once */
     uv_timer_t look_timer; /* --once: are all at rest? */
     uv_timer_t interval_timer;
+    struct notifier notifier;
     int state_fd;                            /* owned; STATEDIR */
     int lock_fd;                             /* owned; STATEDIR/LOCK, locked while the agent runs */
     int services_fd, replaced_fd, output_fd; /* owned; directories in STATEDIR */
@@ -63,6 +65,7 @@ struct agent {
     uint64_t faults_since_ms; /* wall time */
     bool stale_allowed;       /* the store did not answer: the remembered values have to do */
     bool has_joined;          /* it uses `credentials` */
+    bool is_online; /* the store answers */
     bool has_followed;        /* the store has answered since the start of this process */
     int64_t local_revision;   /* counts the times that local values were read */
     int exit_code;

@@ -164,6 +164,7 @@ void agent_add_service(struct agent *a, struct service *s_consume)
         .services_fd = a->services_fd,
         .replaced_fd = a->replaced_fd,
         .output_fd = a->output_fd,
+.is_sandboxed = a->o->is_sandboxed,
         .state_dir = a->o->state_dir,
         .repairs_drift = a->o->once || a->o->interval_ms != 0,
         .is_once = a->o->once,
@@ -312,6 +313,7 @@ static void on_contact(void *data, enum sync_contact contact, const char *error)
     bool online = contact == SYNC_ONLINE;
 
     agent_log_contact(a, contact, error);
+    a->is_online = online;
     a->has_followed = a->has_followed || online;
     if (!online && !a->stale_allowed) {
         a->stale_allowed = true;

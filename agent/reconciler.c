@@ -98,6 +98,7 @@ struct reconciler *reconciler_new(const struct reconciler_env *env, struct servi
     r->status.since_ms = clock_wall_ms();
     r->command.loop = env->loop;
     r->command.output_fd = env->output_fd;
+    r->command.is_sandboxed = env->is_sandboxed;
     r->command.state_dir = env->state_dir;
     r->lookups = lookups_new(env->loop, on_lookups, r);
     (void)uv_timer_init(env->loop, &r->timer);

@@ -5,6 +5,7 @@
 #include "clock.h"
 #include "log.h"
 #include "reconciler_impl.h"
+#include "unit_job.h"
 
 static const struct backoff retry = {RECONCILER_RETRY_MIN_MS, RECONCILER_RETRY_MAX_MS};
 
@@ -16,6 +17,9 @@ static bool restarts(const struct command *c)
 {
     static const char word[] = "restart", either[] = "reload-or-";
 
+    if (c->argv != NULL && unit_job_is_named(c->argv[0])) {
+        return false; /* a job follows the real limit of its unit */
+    }
     for (size_t i = 0; c->argv != NULL && c->argv[i] != NULL; i++) {
         for (const char *at = c->argv[i]; (at = strstr(at, word)) != NULL; at += strlen(word)) {
             size_t before = (size_t)(at - c->argv[i]);

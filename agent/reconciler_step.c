@@ -24,6 +24,7 @@
 #include "clock.h"
 #include "log.h"
 #include "reconciler_impl.h"
+#include "unit_job.h"
 
 enum { RELOAD_LONG_MS = 10 * 1000 }; /* a longer reload shows in the status */
 
@@ -205,7 +206,7 @@ static void conclude(struct reconciler *r, bool works)
     bool can_go_back = r->is_swapped && (!r->change.is_first || r->failure == SERVICE_CHECK_FAILED);
 
     /* A reload that did not end by itself says nothing about the files. */
-    if (!works && r->failure == SERVICE_RELOAD_FAILED && r->command.timed_out) {
+    if (!works && r->failure == SERVICE_RELOAD_FAILED && (r->command.timed_out || r->command.has_no_result)) {
         can_go_back = false;
     }
 
@@ -425,6 +426,14 @@ static void after_reload(struct reconciler *r)
     conclude(r, false);
 }
 
+/* systemd ends a job when the unit is ready. If the unit is not active afterwards, further tries
+ * would only keep it down for longer. */
+static bool has_unit_failed(const struct reconciler *r)
+{
+    return r->s->reload.argv != NULL && unit_job_is_named(r->s->reload.argv[0]) &&
+        unit_job_only_asks(r->s->verify.argv) && !r->command.has_no_result;
+}
+
 static void after_verify(struct reconciler *r)
 {
     static const struct backoff again = {RECONCILER_VERIFY_MIN_MS, RECONCILER_VERIFY_MAX_MS};
@@ -434,8 +443,8 @@ static void after_verify(struct reconciler *r)
     if (!r->command.ok && !r->is_back && (r->n_verifies == 0 || !r->command.timed_out)) {
         keep_why(r, SERVICE_VERIFY_FAILED);
     }
-    if (r->command.ok) {
-        conclude(r, true);
+    if (r->command.ok || (!r->is_stopping && has_unit_failed(r))) {
+        conclude(r, r->command.ok);
     } else if (r->is_stopping) {
         reconciler_end(r);
     } else if (r->reload_again_ms != 0 && clock_boot_ms() >= r->reload_again_ms) {

@@ -6,7 +6,10 @@
 #include "argv.h"
 #include "file.h"
 #include "log.h"
+#include "manager.h"
+#include "outside.h"
 #include "service_impl.h"
+#include "unit_job.h"
 
 /* ---- the result ---- */
 
@@ -28,8 +31,9 @@ static char *describe(const struct service_command *c, const struct hook_result 
     while (output.len > 0 && strchr(" \t\r\n", output.data[output.len - 1]) != NULL) {
         output.len--;
     }
-    if (c->is_impossible && r->outcome == HOOK_EXITED) { /* our own words: no secrets */
-        size_t skip = strlen(TRIAL_IMPOSSIBLE_TEXT);
+    /* Our own words contain no secrets. */
+    if ((c->is_impossible || c->has_no_result || c->is_job) && r->outcome == HOOK_EXITED) {
+        size_t skip = c->is_impossible ? strlen(TRIAL_IMPOSSIBLE_TEXT) : 0;
 
         strbuf_append(&text, output.data + skip, output.len - skip);
         return strbuf_take_cstr(&text);
@@ -70,6 +74,8 @@ static void on_hook(void *data, const struct hook_result *r)
     c->ok = hook_ok(r);
     c->timed_out = r->outcome == HOOK_TIMED_OUT;
     c->is_impossible = is_impossible(c, r);
+    c->has_no_result = r->outcome == HOOK_EXITED && r->code == MANAGER_NO_RESULT &&
+        bytes_starts_with(r->output, bytes_str(MANAGER_NO_RESULT_TEXT));
     c->took_ms = r->took_ms;
     free(c->error);
     c->error = c->ok ? NULL : describe(c, r);
@@ -78,18 +84,32 @@ static void on_hook(void *data, const struct hook_result *r)
 
 /* ---- the command line ---- */
 
-/* The words of the command. In a trial, they follow the words for the trial. */
-static char **make_argv(
-    char *const *words, const char *src, const char *dest, const struct trial *trial)
+static char *agent_program(void)
+{
+    _cleanup_free_ char *path = program_path("decreed-agent");
+
+    return path[0] == '/' ? TAKE_PTR(path) : xstrdup("/proc/self/exe");
+}
+
+/* The words of the command, after the words of the helpers that it needs. */
+static char **make_argv(const struct service_command *c, const struct command *command, const char *src, const char *dest)
 {
     char **argv = NULL;
     size_t n = 0;
 
-    if (trial != NULL) {
+    /* A job too: it may still wait for a start limit when the agent stops. */
+    if (c->is_sandboxed && !unit_job_only_asks(command->argv)) {
+        LIST_ADD(argv, n) = agent_program();
+        LIST_ADD(argv, n) = xstrdup(OUTSIDE_PROXY_WORD);
+        LIST_ADD(argv, n) = xasprintf("%" PRIu64, command->timeout_ms);
+    }
+    if (c->is_job) {
+        LIST_ADD(argv, n) = agent_program();
+    } else if (c->trial != NULL) {
         LIST_ADD(argv, n) = trial_program();
         LIST_ADD(argv, n) = xstrdup(TRIAL_WORD);
     }
-    for (; *words != NULL; words++) {
+    for (char *const *words = command->argv; *words != NULL; words++) {
         struct strbuf word = {0};
 
         if (src == NULL || strstr(*words, "{{") == NULL) {
@@ -111,18 +131,21 @@ void service_command_start(struct service_command *c, const struct service *s,
     _cleanup_free_ char *src_var = xasprintf("DECREE_SRC=%s", src != NULL ? src : "");
     _cleanup_free_ char *dest_var = xasprintf("DECREE_DEST=%s", dest != NULL ? dest : "");
     const char *const env[] = {name_var, src != NULL ? src_var : NULL, dest_var, NULL};
-    char **argv = make_argv(command->argv, src, dest, trial);
     _cleanup_close_ int list = trial != NULL ? trial_list(trial) : -1;
-    const struct hook_spec spec = {.argv = (const char *const *)argv,
-        .env = env,
+    struct hook_spec spec = {.env = env,
         .inherits = s->is_confd,
         .in_fd = MAX(list, 0), /* without a list the trial says so, and fails */
-        .timeout_ms = command->timeout_ms};
+        .timeout_ms = command->timeout_ms,
+.grace_ms = c->is_sandboxed ? OUTSIDE_GRACE_MS : HOOK_GRACE_MS};
+    char **argv;
 
     decree_assert(c->running == NULL && command->argv != NULL);
     c->s = s;
     c->trial = trial;
     c->done = done;
+    c->is_job = unit_job_is_named(command->argv[0]);
+    argv = make_argv(c, command, src, dest);
+    spec.argv = (const char *const *)argv;
     c->running = hook_start(c->loop, &spec, on_hook, c);
     argv_free(argv);
 }

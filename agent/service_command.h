@@ -20,10 +20,12 @@ struct service_command {
     uv_loop_t *loop;
     int output_fd;         /* STATEDIR/output */
     const char *state_dir; /* for messages */
+    bool is_sandboxed; /* commands run outside the agent's unit (outside.h) */
 
     /* Found, until the next start. */
     bool ok;
     bool timed_out;     /* the command took longer than its limit, and was ended */
+    bool has_no_result; /* systemd did not run the command or the job to its end */
     bool is_impossible; /* the trial's mounts could not be made; the command did not run */
     char *error;        /* owned; "exited with status 1"; NULL when ok */
     uint64_t took_ms;
@@ -31,6 +33,7 @@ struct service_command {
     /* Private. */
     const struct service *s;
     const struct trial *trial;
+    bool is_job; /* of systemd (unit_job.h) */
     struct hook *running;
     void (*done)(struct service_command *c);
 };

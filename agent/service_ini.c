@@ -12,6 +12,7 @@
 #include "duration.h"
 #include "service_impl.h"
 #include "suggest.h"
+#include "unit_job.h"
 
 enum section { IN_NOTHING, IN_SERVICE, IN_FILE, IN_FILES, SECTIONS };
 
@@ -521,12 +522,19 @@ static int split(struct parser *p, const struct command_line *from, struct comma
         return 0;
     }
     p->line = from->line;
-    if (p->is_shell) {
+    if (p->is_shell && !unit_job_is_named(from->text)) {
         command_set_shell(to, from->text);
     } else if (argv_split(from->text, &to->argv, &e) < 0) {
         return fail(p, "the command cannot be split into words: %s", e.text);
     }
-    return 0;
+    if (!unit_job_is_named(to->argv[0])) {
+        return 0;
+    }
+    if (unit_job_check(to->argv, &e) < 0) {
+        return fail(p, "%s", e.text);
+    }
+    return to == (unit_job_only_asks(to->argv) ? &p->s.verify : &p->s.reload) ? 0
+        : fail(p, "%s belongs to %s", to->argv[0], unit_job_only_asks(to->argv) ? "verify" : "reload");
 }
 
 /* A check with {{.src}} tests a single file. With several files, it could not say which. */
@@ -568,6 +576,9 @@ static int complete(struct parser *p)
     if (split(p, &p->check, &s->check) < 0 || split(p, &p->reload, &s->reload) < 0 ||
         split(p, &p->verify, &s->verify) < 0) {
         return -EINVAL;
+    }
+    if (s->verify.argv == NULL && s->reload.argv != NULL && unit_job_is_named(s->reload.argv[0])) {
+        s->verify.argv = unit_job_verification(s->reload.argv);
     }
     service_set_scopes(s);
     return place_check(p);

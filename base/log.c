@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "buf.h"
+#include "log_journal.h"
 
 static const char *const level_names[] = {"error", "warn", "info", "debug"};
 _Static_assert(ARRAY_SIZE(level_names) == LOG_LEVEL_DEBUG + 1, "every level has a name");
@@ -71,6 +72,7 @@ int log_level_parse(const char *text, enum log_level *ret_level)
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* for all variables below */
 static int out_fd = STDERR_FILENO;
+static bool is_journal; /* standard error leads to the journal of systemd */
 static unsigned lost;         /* lines which standard error did not take */
 static bool torn;             /* the last line has no end */
 static struct log_site *full; /* sites with left_out > 0 */
@@ -95,6 +97,7 @@ void log_open(void)
         out_fd = fd >= 0 ? fd : STDERR_FILENO;
         (void)fcntl(out_fd, F_SETPIPE_SZ, PIPE_BYTES);
     }
+    is_journal = log_journal_open();
 }
 
 /* Writes if there is room within patience_ms. poll promises room for PIPE_BUF bytes, also if out_fd
@@ -123,6 +126,10 @@ static void stamp(struct strbuf *to, enum log_level level)
     struct tm tm;
     char text[32];
 
+    if (is_journal) {
+        strbuf_printf(to, "<%d>", log_journal_priority(level));
+        return;
+    }
     (void)clock_gettime(CLOCK_REALTIME, &now);
     (void)gmtime_r(&now.tv_sec, &tm);
     (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &tm);
@@ -132,11 +139,17 @@ static void stamp(struct strbuf *to, enum log_level level)
     }
 }
 
-static void stderr_sink(enum log_level level, const char *line)
+/* fmt: the format that has made the line. */
+static void write_line(enum log_level level, const char *fmt, const char *line)
 {
     _cleanup_strbuf_ struct strbuf text = {0};
 
     (void)pthread_mutex_lock(&lock);
+    /* The journal queues few entries. In a burst, standard error takes more, without fields. */
+    if (is_journal && lost == 0 && log_journal_send(level, fmt, line)) {
+        (void)pthread_mutex_unlock(&lock);
+        return;
+    }
     if (torn) {
         strbuf_append_char(&text, '\n');
     }
@@ -211,7 +224,7 @@ void log_catch_up(void)
         _cleanup_free_ char *line =
             xasprintf("more lines like this were left out: \"%s\" lines=%u", site->fmt, n);
 
-        stderr_sink(LOG_LEVEL_WARN, line);
+        write_line(LOG_LEVEL_WARN, "", line);
     }
 }
 
@@ -262,7 +275,11 @@ void log_line(struct log_site *site, enum log_level level, const char *fmt, ...)
     va_end(ap);
     shorten(text);
     escape_controls(&line, text);
-    (current_sink != NULL ? current_sink : stderr_sink)(level, strbuf_cstr(&line));
+    if (current_sink != NULL) {
+        current_sink(level, strbuf_cstr(&line));
+    } else {
+        write_line(level, fmt, strbuf_cstr(&line));
+    }
 }
 
 static void (*fatal_hook)(const char *line);
@@ -289,6 +306,9 @@ void decree_fatal(const char *fmt, ...)
     }
     len = strlen(line);
     line[len] = '\n';
+    if (is_journal) {
+        (void)put("<2>", 3, FATAL_PATIENCE_MS); /* LOG_CRIT */
+    }
     (void)put(line, len + 1, FATAL_PATIENCE_MS);
     abort();
 }

@@ -6,8 +6,9 @@ decree_fuzzer(options LIBS decree_options)
 # The supervisor, the store process, and the offline work on backups and logs.
 decree_executable(decreed
     SOURCES addresses.c backup_main.c decreed.c host_names.c log_main.c offline.c privileges.c secure.c
-        store_main.c store_tls.c supervisor.c
-    LIBS decree_options decree_node decree_peer decree_replica decree_api decree_before_sleep decree_tls PkgConfig::SSL)
+        kept_sockets.c store_main.c store_tls.c supervisor.c
+    LIBS decree_options decree_node decree_peer decree_replica decree_api decree_before_sleep decree_tls
+        decree_notify PkgConfig::SSL)
 # A program of its own: the process that runs hooks maps no code of the store.
 decree_executable(decreed-agent
     SOURCES confd_main.c decreed_agent.c first_process.c

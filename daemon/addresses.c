@@ -2,6 +2,7 @@
  * directory. All other sockets come first: if one of them fails, nothing was written. */
 #include "addresses.h"
 
+#include <errno.h>
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "kept_sockets.h"
 #include "log.h"
 
 /* ---- what others are told ---- */
@@ -53,7 +55,7 @@ static int replace_any(
         (void)address_count_own(AF_INET, &host);
     }
     if (host == NULL) {
-        return err_set(reterr, DECREE_EINVALID_CONFIG,
+        return err_set(reterr, -EADDRNOTAVAIL,
             "%s stands for all addresses of this host, so others cannot use it, and no default "
             "route shows which address to advertise: add --%s %s://HOST:%u",
             url, option, a->is_tls ? "https" : "http", a->port);
@@ -115,7 +117,7 @@ static int bind_one(const struct options *o, const char *url, enum address_use u
     int rc = address_parse(url, use, &a, reterr);
 
     if (rc == 0 && inside == (a.path != NULL && is_in_data_dir(o, a.path))) {
-        rc = bound_socket_open(url, use, ret, reterr);
+        rc = kept_sockets_take(url, ret) ? 0 : bound_socket_open(url, use, ret, reterr);
     }
     return rc;
 }
@@ -183,7 +185,7 @@ static int bind_agent(const char *path, struct addresses *a, struct err *reterr)
 {
     _cleanup_free_ char *url = xasprintf("unix://%s", path);
 
-    return bound_socket_open(url, ADDRESS_CLIENT_URL, &a->agent, reterr);
+    return kept_sockets_take(url, &a->agent) ? 0 : bound_socket_open(url, ADDRESS_CLIENT_URL, &a->agent, reterr);
 }
 
 static int bind_for_clients(

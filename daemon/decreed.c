@@ -20,13 +20,35 @@ enum { EXIT_USAGE = 2 };
 
 enum role { ROLE_BOTH, ROLE_STORE, ROLE_AGENT };
 
-static enum role role_of(const struct options *o)
+static enum role role_named(const char *role)
 {
-    const char *role = option_string(o, OPT_ROLE);
-
     return strcmp(role, "store") == 0 ? ROLE_STORE
         : strcmp(role, "agent") == 0  ? ROLE_AGENT
                                       : ROLE_BOTH;
+}
+
+static enum role role_of(const struct options *o)
+{
+    return role_named(option_string(o, OPT_ROLE));
+}
+
+static enum role role_of_process(const struct options *o)
+{
+    const char *unit = getenv(UNIT_VARIABLE);
+
+    return unit != NULL ? role_named(unit) : role_of(o);
+}
+
+/* For ExecCondition=: 1 leaves the unit inactive. After a mistake in the options the unit starts,
+ * so that it fails with the reason. */
+static int unit_condition(char **argv)
+{
+    _cleanup_(options_deinit) struct options o = {0};
+    _cleanup_err_ struct err e = {0};
+
+    log_set_level(LOG_LEVEL_ERROR);
+    return options_read(&o, FOR_BOTH, 1, argv, &e) == 0 && role_of(&o) != ROLE_BOTH &&
+        role_of(&o) != role_of_process(&o);
 }
 
 /* The agent beside a member has no socket, so it needs the member's certificate. */
@@ -121,7 +143,7 @@ static int run_both(struct options *o)
 
 static int run(struct options *o)
 {
-    switch (role_of(o)) {
+    switch (role_of_process(o)) {
     case ROLE_STORE:
         return store_main(o);
     case ROLE_AGENT:
@@ -143,6 +165,9 @@ int main(int argc, char **argv)
     }
     if (argc > 1 && strcmp(argv[1], "log") == 0) {
         return log_main(argc - 1, argv + 1);
+    }
+    if (argc > 1 && strcmp(argv[1], "unit-condition") == 0) {
+        return unit_condition(argv);
     }
     /* A closed terminal and log rotation send SIGHUP. It ends neither this process nor its
      * children, at no moment of their start. The agent reads its configuration again, the store its

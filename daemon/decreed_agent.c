@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include "agent.h"
@@ -16,7 +17,9 @@
 #include "first_process.h"
 #include "log.h"
 #include "options.h"
+#include "outside.h"
 #include "trial.h"
+#include "unit_job.h"
 
 enum { LOG_LINES = 10000 /* in a minute: a thousand files change at once */ };
 
@@ -50,6 +53,7 @@ static int run_agent(const struct options *o)
         .conf_dir = option_string(o, OPT_CONF_DIR),
         .state_dir = state_dir,
         .prefix = "",
+        .is_sandboxed = getenv(UNIT_VARIABLE) != NULL && geteuid() == 0,
         .once = is_preview || option_flag(o, OPT_ONCE),
         .preview = has_diff ? PREVIEW_DIFFS
             : is_preview    ? PREVIEW_FILES
@@ -96,14 +100,16 @@ static int join_member(int argc, char **argv)
         .name = argv[3],
         .peer_urls = (const char *const *)argv + 4,
         .n_peer_urls = (size_t)argc - 4};
+    int rc;
 
     log_open();
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void)credentials_init(&c, argv[2]);
-    if (join_token_parse(text != NULL ? text : "", &token, &e) < 0 ||
-        credentials_join(&c, &request, &e) != 0) {
+    rc = join_token_parse(text != NULL ? text : "", &token, &e);
+    rc = rc < 0 ? rc : credentials_join(&c, &request, &e);
+    if (rc != 0) {
         log_error("cannot join: %s", e.text);
-        return AGENT_CANNOT_START;
+        return rc == V3_UNREACHABLE ? EX_TEMPFAIL : AGENT_CANNOT_START;
     }
     return 0;
 }
@@ -115,6 +121,15 @@ int main(int argc, char **argv)
 
     if (argc > 1 && strcmp(argv[1], TRIAL_WORD) == 0) {
         return trial_main(argv);
+    }
+    if (argc > 3 && strcmp(argv[1], OUTSIDE_PROXY_WORD) == 0) {
+        outside_proxy_main(argv);
+    }
+    if (argc > 2 && strcmp(argv[1], OUTSIDE_RUNNER_WORD) == 0) {
+        outside_runner_main(argv);
+    }
+    if (argc > 1 && unit_job_is_named(argv[1])) {
+        unit_job_main(argv + 1);
     }
     if (argc > 3 && strcmp(argv[1], JOIN_MEMBER_WORD) == 0) {
         return join_member(argc, argv);

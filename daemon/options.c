@@ -571,6 +571,10 @@ int options_read(
     if (rc == 0) {
         rc = read_file(o, reterr);
     }
+    if (rc == 0 && getenv(UNIT_VARIABLE) != NULL) {
+        (void)set_value(o, OPT_DATA_DIR, DATA_DIR_DEFAULT, UNIT_VARIABLE, NULL);
+        (void)set_value(o, OPT_STATE_DIR, DATA_DIR_DEFAULT "-agent", UNIT_VARIABLE, NULL);
+    }
     if (rc == 0 && (program & FOR_STORE) != 0) {
         uint64_t ms, revisions, ttl_s;
 

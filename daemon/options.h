@@ -182,6 +182,9 @@ enum {
     OPTION_ITEMS_MAX = 16, /* addresses to listen on, or to advertise */
 };
 
+/* The units of systemd set this variable to "store" or "agent": the half of the host's role that
+ * the process takes. The directories are then below /var/lib, unless options name others. */
+#define UNIT_VARIABLE "DECREE_UNIT"
 #define JOIN_VARIABLE "DECREE_JOIN"
 /* decreed-agent JOIN_MEMBER_WORD DATA-DIR NAME PEER-URL…: gets the credentials of a new member. */
 #define JOIN_MEMBER_WORD "--internal-join"

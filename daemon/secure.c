@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <spawn.h>
 #include <sys/wait.h>
+#include <sysexits.h>
 #include <time.h>
 
 #include "authority.h"
@@ -349,7 +350,7 @@ static int run_join(const struct secure *s, const char *data_dir, struct err *re
     _cleanup_free_ char *program = program_path("decreed-agent");
     const char *argv[OPTION_ITEMS_MAX + 5] = {
         "decreed-agent", JOIN_MEMBER_WORD, data_dir, option_string(s->o, OPT_NAME)};
-    int status, rc;
+    int status = 0, rc;
     pid_t pid;
 
     memcpy(argv + 4, s->addresses->peer_urls.items, s->addresses->peer_urls.n * sizeof(*argv));
@@ -361,7 +362,7 @@ static int run_join(const struct secure *s, const char *data_dir, struct err *re
     }
     return waitpid(pid, &status, 0) == pid && status == 0
         ? 0
-        : err_set(reterr, -EHOSTUNREACH, "this host has not joined");
+        : err_set(reterr, WEXITSTATUS(status) == EX_TEMPFAIL ? -EHOSTUNREACH : -EACCES, "this host has not joined");
 }
 
 /* The option may stay in a unit file. But a token of another cluster is a mistake. */

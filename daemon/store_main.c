@@ -13,7 +13,9 @@
 #include "addresses.h"
 #include "api.h"
 #include "before_sleep.h"
+#include "kept_sockets.h"
 #include "log.h"
+#include "replica.h"
 #include "node.h"
 #include "notify.h"
 #include "privileges.h"
@@ -22,6 +24,10 @@
 #include "trust.h"
 
 enum { EXIT_FAILED = 1, EXIT_REFUSED = 2 };
+
+/* A joining member serves clients only when a majority has answered. `systemctl start` waits so
+ * long for this, and must then let the boot or an installation go on. */
+enum { READY_WAIT_MS = 5000 };
 
 struct store_process {
     const struct options *o;
@@ -34,7 +40,9 @@ struct store_process {
     struct option_list hosts, client_urls; /* names for browsers; the API server borrows them */
     struct store_tls tls;                  /* the API server and the node borrow it */
     struct secure *secure;                 /* owned; NULL: the cluster has no CA of its own */
-    bool stopping;
+    struct notifier notifier;
+    uint64_t ready_by_ms; /* in the loop's time; 0: systemd has been told */
+    bool serves, stopping;
     bool refused; /* the cluster has removed or refused this member, or a late step of the start
                      failed */
 };
@@ -57,6 +65,24 @@ static bool before_sleep(void *data)
     api_has_more = p->api != NULL && api_flush(p->api);
     /* They need another turn: the loop looks for new input without waiting, and comes back. */
     return api_has_more || node_turn_is_due(p->node);
+}
+
+/* ---- the status for systemd ---- */
+
+static char *describe(void *data)
+{
+    struct store_process *p = data;
+    struct store *s = node_store(p->node);
+    const char *state = !p->serves ? "waits for the cluster's data"
+        : !store_has_leader(s)     ? "waits for a majority"
+        : replica_leads_now(s)     ? "leader"
+                                   : "follower";
+
+    if (p->ready_by_ms != 0 && uv_now(&p->loop) >= p->ready_by_ms) {
+        p->ready_by_ms = 0;
+        notify_ready();
+    }
+    return xasprintf("%s; members: %zu", state, replica_members(s)->n);
 }
 
 /* ---- stopping ---- */
@@ -83,6 +109,7 @@ static void process_stop(struct store_process *p)
 {
     if (!p->stopping) {
         p->stopping = true;
+        notifier_stop(&p->notifier);
         store_tls_unwatch(&p->tls);
         if (p->secure != NULL) {
             secure_stop(p->secure);
@@ -111,6 +138,7 @@ static void on_ended(void *data, const char *why)
     log_error("stopping for good: %s", why);
     p->refused = true;
     process_stop(p);
+    notify_status(why);
 }
 
 /* ---- starting ---- */
@@ -172,6 +200,13 @@ static int open_node(
     return node_open(&p->loop, &options, &p->node, reterr);
 }
 
+static int listen_on(
+    struct store_process *p, struct bound_socket *s, enum api_part part, struct err *reterr)
+{
+    kept_sockets_add(s);
+    return api_listen(p->api, s, part, reterr);
+}
+
 static int serve_clients(struct store_process *p, struct err *reterr)
 {
     _cleanup_free_ char *data_dir = option_data_dir(p->o);
@@ -179,16 +214,18 @@ static int serve_clients(struct store_process *p, struct err *reterr)
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < a->n_clients; i++) {
-        rc = api_listen(p->api, &a->clients[i], API_ALL, reterr);
+        rc = listen_on(p, &a->clients[i], API_ALL, reterr);
     }
     for (size_t i = 0; rc == 0 && i < a->n_metrics; i++) {
-        rc = api_listen(p->api, &a->metrics[i], API_PAGES, reterr);
+        rc = listen_on(p, &a->metrics[i], API_PAGES, reterr);
     }
-    rc = rc == 0 && a->agent.fd >= 0 ? api_listen(p->api, &a->agent, API_ALL, reterr) : rc;
+    rc = rc == 0 && a->agent.fd >= 0 ? listen_on(p, &a->agent, API_ALL, reterr) : rc;
     if (rc == 0) {
         log_info("ready name=%s clients=%s peers=%s data=%s", option_string(p->o, OPT_NAME),
             option_string(p->o, OPT_LISTEN_CLIENT_URLS), option_string(p->o, OPT_LISTEN_PEER_URLS),
             data_dir);
+        p->serves = true;
+        p->ready_by_ms = 0;
         notify_ready();
     }
     return rc;
@@ -266,8 +303,11 @@ static void undo_start(struct store_process *p)
 static int start(struct store_process *p, const struct options *o, struct err *reterr)
 {
     _cleanup_free_ char *data_dir = option_data_dir(o);
-    int rc = addresses_open(o, &p->addresses, reterr);
+    int rc = kept_sockets_receive(o, reterr);
 
+    if (rc == 0) {
+        rc = addresses_open(o, &p->addresses, reterr);
+    }
     if (rc == 0) {
         rc = option_list(o, OPT_HOST_WHITELIST, &p->hosts, reterr);
     }
@@ -292,10 +332,14 @@ static int start(struct store_process *p, const struct options *o, struct err *r
     /* open_node may found a cluster, which cannot be taken back: everything that may fail because
      * of an option comes before it. */
     if (rc == 0) {
+        notify_status("reads its data");
         rc = open_node(p, o, &p->addresses, reterr);
     }
     if (rc == 0) {
         before_sleep_start(&p->before_sleep, &p->loop, before_sleep, p);
+        uv_update_time(&p->loop);
+        p->ready_by_ms = uv_now(&p->loop) + READY_WAIT_MS;
+        notifier_start(&p->notifier, &p->loop, describe, p);
         rc = open_api(p, o, &p->addresses, reterr);
     }
     return rc;
@@ -330,5 +374,9 @@ int store_main(const struct options *o)
     secure_free(p.secure);
     store_tls_deinit(&p.tls);
     addresses_close(&p.addresses);
-    return rc < 0 || p.refused ? EXIT_REFUSED : 0;
+    if (rc < 0) {
+        kept_sockets_release();
+        return notify_failure(rc, e.text != NULL ? e.text : err_text(rc), EXIT_REFUSED);
+    }
+    return p.refused ? EXIT_REFUSED : 0;
 }

@@ -1,6 +1,6 @@
 /* Runs the store and the agent as two processes under a parent with no other task. The store faces
  * the network, the agent runs commands, often as root. Neither has the memory or the descriptors of
- * the other. */
+ * the other. This is for containers and terminals: systemd runs each process in its own unit. */
 #ifndef DECREE_DAEMON_SUPERVISOR_H
 #define DECREE_DAEMON_SUPERVISOR_H
 
@@ -20,9 +20,9 @@ struct child_spec {
 
 /* Starts the children and waits until the store exits or a signal comes:
  *
- *   SIGTERM, SIGINT   stops the agent, then the store, and kills both after 10 s
- *   SIGHUP            goes to the agent, which reads its configuration again, or starts it
- *   a child killed by a signal starts again, after a pause that doubles up to 30 s
+ *   SIGTERM, SIGINT   stops the agent, then the store
+ *   SIGHUP            goes to both children, and starts an agent that is wanted now
+ *   a child killed by a signal starts again, after a second
  *   an agent that exits has logged its reason, and starts again likewise: a mistake in the
  *   configuration of services must not take a member from the cluster
  *   a store that exits has logged its reason: the agent is stopped too

@@ -319,6 +319,20 @@ static size_t count(const char *const *list)
     return n;
 }
 
+/* These variables are for the main process of a unit alone. */
+static bool is_of_unit(const char *variable)
+{
+    static const char *const names[] = {
+        "NOTIFY_SOCKET=", "WATCHDOG_PID=", "WATCHDOG_USEC=", "DECREE_UNIT="};
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        if (strncmp(variable, names[i], strlen(names[i])) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int spawn(struct hook *h, const struct hook_spec *spec, int out_write)
 {
     static const char *const clean_env[] = {"PATH=" HOOK_PATH, "LANG=C.UTF-8", "HOME=/", NULL};
@@ -330,8 +344,12 @@ static int spawn(struct hook *h, const struct hook_spec *spec, int out_write)
     int rc;
 
     /* The first value of a name counts. */
-    for (size_t i = 0; i < n + n_base; i++) {
-        env[i] = i < n ? spec->env[i] : base[i - n];
+    for (size_t i = 0, kept = 0; i < n + n_base; i++) {
+        const char *variable = i < n ? spec->env[i] : base[i - n];
+
+        if (!is_of_unit(variable)) {
+            env[kept++] = variable;
+        }
     }
     (void)posix_spawn_file_actions_init(&actions);
     (void)posix_spawnattr_init(&attr);

@@ -210,7 +210,7 @@ void api_recheck_certificates(struct api *api)
 
 /* ---- start ---- */
 
-static void on_grace_over(struct deadline *grace);
+static void on_grace(struct deadline *grace);
 
 /* A quarter of the open files is for the log, for other members and for snapshots. */
 static size_t connections_max(void)
@@ -263,7 +263,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     deadline_init(&api->pool_end, exchange_free_pool);
     deadline_init(&api->leader_check, rpc_check_leader);
     deadline_init(&api->slow_login, login_resume_slow);
-    deadline_init(&api->grace, on_grace_over);
+    deadline_init(&api->grace, on_grace);
     deadline_init(&api->room, on_room_wait);
     h2_global_init(api);
     api->read_buffer = xmalloc(READ_BUFFER_BYTES);
@@ -279,7 +279,7 @@ int api_listen(
 
 /* ---- stop ----
  *
- * Listeners and idle connections close at once, other connections when their calls have ended or
+ * Listeners and quiet connections close at once, other connections when their calls have ended or
  * STOP_GRACE_MS is over. The timer closes last. */
 
 void api_handle_closed(struct api *api)
@@ -337,10 +337,17 @@ void api_conn_gone(struct api *api)
     }
 }
 
-static void on_grace_over(struct deadline *grace)
+static void on_grace(struct deadline *grace)
 {
     struct api *api = container_of(grace, struct api, grace);
 
+    if (uv_now(api->loop) < api->grace_end_ms) {
+        deadline_set(&api->deadlines, grace, DEADLINE_SLACK_MS);
+        list_for_each_safe (it, &api->conns) {
+            conn_drain(list_entry(it, struct conn, link));
+        }
+        return;
+    }
     if (api->n_conns > 0) {
         log_info("closes connections with calls under way, since the process stops connections=%zu",
             api->n_conns);
@@ -356,13 +363,11 @@ void api_stop(struct api *api, void (*cb)(void *data), void *data)
     api->state = API_DRAINING;
     api->stop_cb = cb;
     api->stop_data = data;
+    api->grace_end_ms = uv_now(api->loop) + STOP_GRACE_MS;
     listeners_close(api);
-    list_for_each_safe (it, &api->conns) {
-        conn_drain(list_entry(it, struct conn, link));
-    }
     if (api->n_conns == 0) {
         close_all(api);
     } else {
-        deadline_set(&api->deadlines, &api->grace, STOP_GRACE_MS);
+        on_grace(&api->grace);
     }
 }

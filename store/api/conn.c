@@ -168,18 +168,33 @@ void conn_finish(struct conn *c)
     }
 }
 
+/* A client that has just connected, or has just had a reply, may have sent a request. Only HTTP/2
+ * can tell it that the request had no effect. */
+static bool expects_request(const struct conn *c)
+{
+    uint64_t quiet_since_ms = c->deadline.at_ms - c->limit_ms;
+
+    return (c->state == CONN_SNIFFING || c->state == CONN_H1 || c->state == CONN_LINGERING) && list_empty(&c->exchanges) &&
+        uv_now(c->api->loop) < quiet_since_ms + STOP_QUIET_MS;
+}
+
 void conn_drain(struct conn *c)
 {
+    if (expects_request(c)) {
+        return;
+    }
     list_for_each (it, &c->exchanges) {
         struct exchange *ex = list_entry(it, struct exchange, link);
 
-        if (ex->service != NULL && ex->service->stop != NULL) {
+        if (!ex->done && ex->service != NULL && ex->service->stop != NULL) {
             ex->service->stop(ex);
         }
     }
-    if (c->state == CONN_H2) {
+    if (c->state == CONN_H2 && !c->is_draining) {
+        c->is_draining = true;
         h2_drain(c->h2);
-    } else if (c->state == CONN_H1) {
+    } else if (c->state == CONN_H1 && !c->is_draining) {
+        c->is_draining = true;
         h1_drain(c->h1);
     } else if (c->state == CONN_SNIFFING || c->state == CONN_LINGERING) {
         conn_close(c);

@@ -46,6 +46,7 @@ struct conn {
     size_t discarded; /* bytes thrown away in CONN_LINGERING */
     bool reading;
     bool accepted;                /* budget_id is valid */
+    bool is_draining;
     bool has_lost;                /* has lost something in a budget, which is logged once */
     bool busy;                    /* the last read brought many requests */
     size_t turn_requests;         /* requests begun in this iteration */
@@ -104,7 +105,8 @@ void conn_call_ends(struct conn *c, size_t bytes);
 void conn_finish(struct conn *c);
 /* Closes the connection now and ends its exchanges. c is freed later. */
 void conn_close(struct conn *c);
-/* The process stops: accepts no new requests, and closes when the current requests have ended. */
+/* The process stops: accepts no new requests, and closes when the current requests have ended.
+ * Has no effect yet while a request may be on its way: the caller repeats it. */
 void conn_drain(struct conn *c);
 /* Sets the deadline for the current phase of the connection. */
 void conn_update_deadline(struct conn *c);

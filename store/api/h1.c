@@ -121,7 +121,7 @@ static void respond(struct exchange *ex)
         conn_mark_dirty(c);
         return;
     }
-    h->keep_alive = h->keep_alive && !h->draining && h->state == H1_ANSWER;
+    h->keep_alive = h->keep_alive && c->api->state == API_RUNNING && h->state == H1_ANSWER;
     h->chunked = !ex->done && h->parser.http_minor >= 1;
     if (!ex->done && !h->chunked) {
         h->keep_alive = false; /* HTTP/1.0: the response ends with the connection */

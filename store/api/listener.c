@@ -14,7 +14,7 @@ struct listener {
     };
     enum api_part part;
     bool is_tls;
-    char *path; /* of the socket file; NULL: TCP. Owned */
+    char *path; /* of a socket file to remove at the end, or NULL. Owned */
 };
 
 static void on_connection(uv_stream_t *stream, int status)
@@ -43,7 +43,7 @@ static int take_socket(struct listener *l, int fd)
 {
     int r;
 
-    if (l->path == NULL) {
+    if (uv_guess_handle(fd) == UV_TCP) {
         r = uv_tcp_init(l->api->loop, &l->tcp);
         decree_assert(r == 0);
         return uv_tcp_open(&l->tcp, fd);

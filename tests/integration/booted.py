@@ -63,7 +63,7 @@ ln -s ../systemd-journald.service ../dbus.socket /lib/systemd/system/sysinit.tar
 for unit in journald-audit.socket remount-fs.service tmpfiles-setup.service udevd.service; do
     ln -s /dev/null /etc/systemd/system/systemd-$unit
 done
-printf '[Journal]\\nReadKMsg=no\\nRuntimeMaxUse=32M\\n' >/etc/systemd/journald.conf
+printf '[Journal]\\nReadKMsg=no\\nRateLimitBurst=0\\nRuntimeMaxUse=32M\\n' >/etc/systemd/journald.conf
 tr -d - </proc/sys/kernel/random/uuid >/etc/machine-id
 echo "$1" >/etc/hostname
 printf '127.0.0.1 localhost\\n%s %s\\n' "$2" "$1" >/etc/hosts

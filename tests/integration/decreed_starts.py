@@ -4,6 +4,7 @@ import os
 import signal
 import socket
 import subprocess
+import time
 import unittest
 import urllib.request
 
@@ -222,12 +223,28 @@ class DecreedStarts(unittest.TestCase):
             systemd.settimeout(10)
             member = self.alone(cluster, "--role=both", f"--conf-dir={self.empty_conf(cluster)}",
                                 NOTIFY_SOCKET=path)
-            self.assertEqual(systemd.recv(100), b"READY=1")
+            until(10, "the store is ready", lambda: systemd.recv(100) == b"READY=1")
             until(10, "the agent starts", lambda: "agent starts" in member.log())
             self.assertEqual(member.stop(), 0)
             systemd.settimeout(0)
             with self.assertRaises(BlockingIOError, msg="the agent speaks for the store"):
-                systemd.recv(100)
+                while systemd.recv(100) != b"READY=1":
+                    pass
+
+    def test_a_stop_answers_a_request_that_is_on_its_way(self):
+        with Cluster(1) as cluster:
+            member = self.alone(cluster)
+            with member.client() as client:
+                began = time.monotonic()
+                client.status()
+                member.process.terminate()
+                until(10, "it stops", lambda: "stopping on" in member.log(), 0.002)
+                try:
+                    client.status()
+                    self.assertIsNone(client.connection.sock, "the reply ends the connection")
+                except OSError:  # a slow client: the member waits for 250 ms
+                    self.assertGreater(time.monotonic() - began, 0.2)
+            self.assertEqual(member.wait_end(), 0)
 
     def test_an_agent_that_cannot_start_takes_no_member_away(self):
         with Cluster(1) as cluster:

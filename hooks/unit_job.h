@@ -1,0 +1,22 @@
+/* Commands such as `systemd:reload nginx.service`. A helper process gives systemd the job, waits
+ * for its result, and prints why it has failed. The helper prints no output of the unit, and so no
+ * secret. The end of the helper does not end the job. */
+#ifndef DECREE_HOOKS_UNIT_JOB_H
+#define DECREE_HOOKS_UNIT_JOB_H
+
+#include <stdbool.h>
+
+#include "err.h"
+
+/* Does this command line, or first word, begin with "systemd:"? */
+bool unit_job_is_named(const char *text);
+/* Returns 0 if the words are a known verb and a unit, or -EINVAL with a text. */
+int unit_job_check(char *const *words, struct err *reterr);
+/* Returns the command that verifies such a job, the caller's (argv_free). */
+char **unit_job_verification(char *const *words);
+/* Is this such a verification, which only asks? */
+bool unit_job_only_asks(char *const *words);
+/* The helper. Ends with 0, with 1 if the unit has failed, or with MANAGER_NO_RESULT. */
+_noreturn_ void unit_job_main(char *const *words);
+
+#endif

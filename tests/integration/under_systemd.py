@@ -1,0 +1,251 @@
+"""The units as they are shipped, under a real systemd, with a real nginx."""
+
+import glob
+import json
+import re
+import subprocess
+import unittest
+
+from booted import ENVIRONMENT, Host, connect
+from cluster import TOP, program, until
+
+CONF = "/etc/decree/decree.conf"
+SOCKET = "/var/lib/decree/agent.sock"
+WAIT_S = 20
+
+
+def install(host, options="secure = yes\n"):
+    for name in "decree", "decreed", "decreed-agent", "decreed-trial":
+        host.copy(program(name), "/usr/bin/" if name == "decree" else "/usr/sbin/")
+    for unit in glob.glob(f"{TOP}/packaging/systemd/decreed*"):
+        host.copy(unit, "/lib/systemd/system/")
+    for unit in "decreed", "decreed-agent":  # the search for leaks needs ptrace
+        host.write(f"/etc/systemd/system/{unit}.service.d/test.conf",
+                   "[Service]\nEnvironment=ASAN_OPTIONS=detect_leaks=0\nRestartSec=200ms\n"
+                   "EnvironmentFile=-/etc/decree/environment\n")
+    host.write(CONF, options)
+    host.run("useradd --system decree; systemctl daemon-reload")
+
+
+def wait(host, script):
+    until(WAIT_S, script, lambda: host.run(script, check=False).returncode == 0, 0.1)
+
+
+def wait_show(host, unit, name, text):
+    until(WAIT_S, f"{name} of {unit} has '{text}'", lambda: text in host.show(unit, name), 0.1)
+
+
+def ports(host):
+    return sorted(line.split()[3] for line in host.run("ss -Hltn").stdout.splitlines())
+
+
+class Store(unittest.TestCase):
+    def test_the_life_of_a_single_member(self):
+        with Host() as h:
+            install(h)
+            h.run("systemctl start decreed decreed-agent; decree put /a 1")
+            wait_show(h, "decreed", "StatusText", "leader; members: 1")
+            self.it_has_no_privilege(h)
+            self.a_stranger_on_the_socket_has_no_right(h)
+            self.clients_wait_through_a_restart(h)
+            self.it_listens_only_where_the_options_say(h)
+            self.only_a_passing_failure_is_tried_again(h)
+            self.the_socket_unit_must_agree_with_the_options(h)
+            self.a_hanging_journal_stops_nothing(h)
+            self.the_watchdog_ends_a_hanging_loop(h)
+
+    def it_has_no_privilege(self, h):
+        pid = h.show("decreed", "MainPID")
+        self.assertRegex(h.run(f"cat /proc/{pid}/status").stdout, r"(?s)Uid:\t[1-9].*CapBnd:\t0+\n")
+        for unit, most in ("decreed", 1.3), ("decreed-agent", 2.5):
+            said = h.run(f"systemd-analyze security {unit}").stdout
+            self.assertLessEqual(float(re.search(r"level for \S+ ([\d.]+)", said)[1]), most)
+        h.run("systemctl reload decreed; decree get /a")
+        self.assertEqual(h.show("decreed", "MainPID"), pid)
+
+    def a_stranger_on_the_socket_has_no_right(self, h):
+        """With PrivateUsers= the store sees all other users as 65534 (A58)."""
+        h.run(f"chmod 711 /var/lib/decree; chmod 666 {SOCKET}")
+        for user in "root", "decree", "www-data", "nobody":
+            said = h.run(f"setpriv --reuid={user} curl -sS --unix-socket {SOCKET} "
+                         """http://localhost/v3/kv/range -d '{"key": "L2E="}'""").stdout
+            self.assertIn("kvs" if user in ("root", "decree") else "error", json.loads(said), user)
+
+    def clients_wait_through_a_restart(self, h):
+        gate = "/etc/systemd/system/decreed.service.d/gate.conf"
+        h.write(gate, "[Service]\nExecStartPre=+/bin/cat /run/gate\n")
+        h.run("mkfifo /run/gate; systemctl daemon-reload")
+        for end in "restart --no-block", "kill -s KILL":
+            h.run(f"systemctl {end} decreed")
+            wait_show(h, "decreed", "SubState", "start-pre")
+            clients = [subprocess.Popen([*h.prefix, "curl", "-fsSk", *words], env=ENVIRONMENT,
+                                        stdout=subprocess.DEVNULL)
+                       for words in (["--unix-socket", SOCKET, "http://localhost/version"],
+                                     ["https://127.0.0.1:2379/version"])]
+            wait(h, "ss -Htn dport = 2379 | grep ESTAB")
+            h.run("echo >/run/gate")
+            self.assertEqual([c.wait(WAIT_S) for c in clients], [0, 0])
+        h.run(f"rm {gate}; systemctl daemon-reload")
+
+    def it_listens_only_where_the_options_say(self, h):
+        self.assertEqual(ports(h), ["0.0.0.0:2379", "0.0.0.0:2380"])
+        h.write(CONF, "role = store\nlisten-client-urls = https://127.0.0.1:2379\n")
+        h.run("systemctl restart decreed decreed-agent")
+        self.assertEqual(ports(h), ["0.0.0.0:2380", "127.0.0.1:2379"])
+        self.assertEqual(h.show("decreed-agent", "ActiveState"), "inactive")
+        h.write(CONF, "role = agent\n")
+        h.run("systemctl restart decreed")
+        self.assertEqual(h.show("decreed", "ActiveState"), "inactive")
+        until(WAIT_S, "no port is held", lambda: not ports(h))
+
+    def only_a_passing_failure_is_tried_again(self, h):
+        h.write(CONF, "listen-client-urls = https://10.98.0.1:2379\n")
+        h.run("systemctl start --no-block decreed")
+        wait(h, "journalctl -u decreed -p err | grep 'no such address'")
+        h.run("ip address add 10.98.0.1/32 dev lo")
+        wait(h, "systemctl is-active decreed")
+        h.write(CONF, "colour = red\n")
+        for unit in "decreed", "decreed-agent":
+            h.run(f"! systemctl restart {unit}")
+            self.assertEqual(h.show(unit, "SubState"), "failed")
+        wait(h, "journalctl -p err | grep 'decree.conf:1: unknown key'")
+        until(WAIT_S, "no port is held", lambda: not ports(h))
+
+    def the_socket_unit_must_agree_with_the_options(self, h):
+        h.write(CONF, "listen-client-urls = https://127.0.0.1:2379\n")
+        h.run("systemctl start decreed.socket; ! systemctl start decreed")
+        wait(h, "journalctl -p err | grep 'decreed.socket listens on an address that is not in'")
+        h.write(CONF, "log-level = debug\n")
+        h.run("curl -fsSk https://127.0.0.1:2379/version")
+
+    def a_hanging_journal_stops_nothing(self, h):
+        h.run("systemctl kill -s STOP systemd-journald")
+        try:
+            h.run(f"curl -fsS -m {WAIT_S} --fail-early -H 'Connection: close' "
+                  f"--unix-socket {SOCKET} 'http://localhost/version?[1-2500]'")
+        finally:
+            h.run("systemctl kill -s CONT systemd-journald")
+        wait(h, "decree get /a; journalctl -p warning | grep 'log lines were lost'")
+
+    def the_watchdog_ends_a_hanging_loop(self, h):
+        h.write("/etc/systemd/system/decreed.service.d/dog.conf",
+                "[Service]\nWatchdogSec=2\nWatchdogSignal=KILL\n")
+        h.run("systemctl daemon-reload; systemctl restart decreed")
+        fed = set()
+        until(WAIT_S, "one process feeds the watchdog repeatedly", lambda: fed.add(
+            (pid := h.show("decreed", "MainPID"), h.show("decreed", "WatchdogTimestampMonotonic")))
+            or sum(p == pid and at != "0" for p, at in fed) >= 3, 0.2)
+        h.run("systemctl kill -s STOP decreed")
+        wait(h, "journalctl -u decreed | grep 'Watchdog timeout'")
+        wait(h, "decree get /a")
+
+    def test_hosts_join_and_start_without_a_majority(self):
+        with Host("a") as a, Host("b") as b:
+            def token(kind):
+                return re.search(r"--join[ =](\S+)", a.run(f"decree token create {kind}").stdout)[1]
+
+            connect(a, b)
+            install(a)
+            a.run("systemctl start decreed")
+            install(b, f"role = agent\njoin = {token('--agent')}\n")
+            b.run("systemctl start decreed decreed-agent; test -d /var/lib/decree-agent/credentials")
+            self.assertEqual(ports(b), [])
+            b.write(CONF, f"join = {token('')}\n")
+            b.run("ip rule add dport 2380 blackhole; ip rule add sport 2380 blackhole;"
+                  "systemctl stop decreed-agent; systemctl start decreed")
+            wait_show(b, "decreed", "StatusText", "waits for the cluster's data")
+            b.run("ip rule del dport 2380 blackhole; ip rule del sport 2380 blackhole")
+            wait(b, "decree put /a 1")
+            a.run("systemctl stop decreed")
+            b.run("systemctl restart decreed")
+            wait_show(b, "decreed", "StatusText", "waits for")
+
+
+class Agent(unittest.TestCase):
+    def start(self, h):
+        install(h)
+        h.write("/etc/decree/templates/value", '{{getv "/value"}}\n')
+        h.run("(umask 077; echo SECRET=hush-hush >/etc/decree/environment);"
+              "systemctl mask --now dbus.socket dbus.service;"
+              "systemctl start decreed decreed-agent")
+
+    def put(self, h, name, value):
+        h.run(f"decree put /{name}/value", input=value)
+
+    def add(self, h, name, value, commands, file):
+        self.put(h, name, value)
+        h.write(f"/etc/decree/conf.d/{name}.conf",
+                f"[service]\n{commands}\n[file f]\nsrc = value\nprefix = /{name}\n{file}\n")
+        h.run("systemctl reload decreed-agent")
+
+    def hear(self, h, name, text):
+        until(WAIT_S, f"{name}: {text}",
+              lambda: re.search(text, h.journal(f"-o cat DECREE_SERVICE={name}")), 0.2)
+
+    def test_nginx_takes_good_files_and_never_sees_bad_files(self):
+        site, dest = "server { listen 81; return 200 %s; }", "/etc/nginx/conf.d/web.conf"
+        with Host() as h:
+            self.start(h)
+            h.run("rm -f /etc/nginx/sites-enabled/*")
+            self.add(h, "web", site % "one", "check = nginx -t\nreload = systemd:reload nginx",
+                     f"dest = {dest}\nowner = www-data\ngroup = adm\nmode = 0640")
+            self.hear(h, "web", "they stay.*nginx.service is not active")
+            h.run("systemctl start nginx")
+            self.put(h, "web", site % "two")
+            wait(h, "curl -s 127.0.0.1:81 | grep two")
+            wait_show(h, "decreed-agent", "StatusText", "1 of 1 services ok")
+            self.assertEqual(h.run(f"stat -c '%U %G %a' {dest}").stdout, "www-data adm 640\n")
+            self.put(h, "web", "nonsense;")
+            self.hear(h, "web", "the check refused the new files, kept the previous")
+            h.run(f"grep nonsense /var/lib/decree-agent/output/web; grep two {dest}")
+            self.add(h, "web", "nonsense;", "reload = systemd:reload nginx.service",
+                     f"dest = {dest}")
+            self.hear(h, "web", "(?s)ended as 'failed'; the unit is running, result exit-code"
+                                ".*works with its previous files again")
+
+    def test_a_unit_that_crashes_into_its_start_limit_gets_its_previous_files(self):
+        with Host() as h:
+            self.start(h)
+            h.write("/etc/systemd/system/app.service",
+                    "[Unit]\nStartLimitIntervalSec=4\nStartLimitBurst=5\n"
+                    "[Service]\nExecStart=/bin/sh /etc/app\nRestart=always\nRestartSec=10ms\n")
+            self.add(h, "app", "exec sleep 1000",
+                     "reload = systemd:try-restart app", "dest = /etc/app")
+            wait_show(h, "decreed-agent", "StatusText", "1 of 1 services ok")
+            self.assertEqual(h.show("app", "ActiveState"), "inactive")
+            h.run("systemctl start app")
+            self.put(h, "app", "exit 3")
+            self.hear(h, "app", "(?s)app.service: does not stay active.*"
+                                "works with its previous files again")
+            h.run("systemctl is-active app; grep sleep /etc/app")
+
+    def test_commands_run_outside_the_sandbox(self):
+        with Host() as h:
+            self.start(h)
+            self.add(h, "slow", "1", "shell = yes\ncheck = sleep 987 | cat\ncheck_timeout = 1s",
+                     "dest = /etc/slow")
+            self.add(h, "shot", "1", "shell = yes\nreload = echo 100%n; kill -USR1 $$\n"
+                                     "report_output = yes", "dest = /root/shot")
+            self.hear(h, "shot", r"killed by signal 10 .*: 100%n")
+            self.hear(h, "slow", "did not end within 1000 ms")
+            h.run("rm /etc/decree/conf.d/*; mkfifo /run/gate")
+            h.write("/etc/decree/conf.d/old.toml",
+                    '[template]\nsrc = "value"\ndest = "/etc/old"\nprefix = "/slow"\nkeys = ["/"]\n'
+                    'reload_cmd = "env >/usr/began; cat /run/gate && touch /usr/ended"\n')
+            h.run("systemctl reload decreed-agent")
+            wait(h, "! cat /proc/[0-9]*/cmdline | grep -zx '98[7]'")
+            wait(h, "grep SECRET=hush-hush /usr/began")
+            h.run("! grep NOTIFY_SOCKET /usr/began")
+            public = h.run("systemctl show 'decree*'; cat /run/systemd/transient/* "
+                           "/proc/[0-9]*/cmdline; journalctl", check=False).stdout
+            self.assertIn("Decree command for old", public)
+            self.assertNotIn("hush-hush", public)
+            # The reload outlives all processes of the agent's unit, and may still print.
+            h.run("rm /etc/decree/conf.d/*; systemctl kill -s KILL decreed-agent;"
+                  "systemctl stop decreed-agent; echo go >/run/gate")
+            wait(h, "test -e /usr/ended")
+            wait(h, "! systemctl list-units --all | grep decree-command")
+
+
+if __name__ == "__main__":
+    unittest.main()
