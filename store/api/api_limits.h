@@ -56,6 +56,7 @@ enum {
     CLOSE_LINGER_MS = 5 * 1000,
     CLOSE_LINGER_BYTES = 16 * 1024 * 1024,
     STOP_QUIET_MS = 250, /* a stop closes a connection without calls after this silence */
+    STOP_HANDSHAKE_MS = 1000, /* the same for a new connection: TLS needs round trips */
     STOP_GRACE_MS = 5 * 1000, /* for calls under way when the process stops */
     TCP_KEEPALIVE_S = 60,     /* finds clients which have disappeared */
     /* Bytes that wait in the kernel for a client's window. Without a limit the kernel takes 4 MiB

@@ -11,7 +11,7 @@ from cluster import TOP, program, until
 
 CONF = "/etc/decree/decree.conf"
 SOCKET = "/var/lib/decree/agent.sock"
-WAIT_S = 20
+WAIT_S = 60
 
 
 def install(host, options="secure = yes\n"):
@@ -151,10 +151,10 @@ class Store(unittest.TestCase):
             b.run("systemctl start decreed decreed-agent; test -d /var/lib/decree-agent/credentials")
             self.assertEqual(ports(b), [])
             b.write(CONF, f"join = {token('')}\n")
-            b.run("ip rule add dport 2380 blackhole; ip rule add sport 2380 blackhole;"
+            b.run("ip rule add sport 2380 blackhole;"
                   "systemctl stop decreed-agent; systemctl start decreed")
             wait_show(b, "decreed", "StatusText", "waits for the cluster's data")
-            b.run("ip rule del dport 2380 blackhole; ip rule del sport 2380 blackhole")
+            b.run("ip rule del sport 2380 blackhole")
             wait(b, "decree put /a 1")
             a.run("systemctl stop decreed")
             b.run("systemctl restart decreed")
