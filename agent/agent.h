@@ -34,7 +34,7 @@ struct agent_options {
     uint64_t interval_ms;  /* confd's -interval: reads the configuration again, and writes edited
                               files  again; 0: never */
     bool sync_only;        /* confd's -sync-only: runs no commands */
-    bool is_sandboxed; /* by systemd: commands run outside (outside.h) */
+    bool is_sandboxed;     /* by systemd: commands run outside (outside.h) */
     bool once;
     enum agent_preview preview; /* with `once` */
 };

@@ -45,7 +45,8 @@ static int join(struct agent *a, struct err *reterr)
         return true;
     }
     if (!has_joined) {
-        return err_set(reterr, rc == V3_UNREACHABLE ? -EHOSTUNREACH : -EACCES, "this host has not joined: %s", e.text);
+        return err_set(reterr, rc == V3_UNREACHABLE ? -EHOSTUNREACH : -EACCES,
+            "this host has not joined: %s", e.text);
     }
     log_warn("cannot use the new token, and goes on with its certificate: %s", e.text);
     return true;

@@ -65,7 +65,7 @@ struct agent {
     uint64_t faults_since_ms; /* wall time */
     bool stale_allowed;       /* the store did not answer: the remembered values have to do */
     bool has_joined;          /* it uses `credentials` */
-    bool is_online; /* the store answers */
+    bool is_online;           /* the store answers */
     bool has_followed;        /* the store has answered since the start of this process */
     int64_t local_revision;   /* counts the times that local values were read */
     int exit_code;

@@ -164,7 +164,7 @@ void agent_add_service(struct agent *a, struct service *s_consume)
         .services_fd = a->services_fd,
         .replaced_fd = a->replaced_fd,
         .output_fd = a->output_fd,
-.is_sandboxed = a->o->is_sandboxed,
+        .is_sandboxed = a->o->is_sandboxed,
         .state_dir = a->o->state_dir,
         .repairs_drift = a->o->once || a->o->interval_ms != 0,
         .is_once = a->o->once,

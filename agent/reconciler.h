@@ -75,7 +75,7 @@ struct reconciler_env {
     int services_fd, replaced_fd, output_fd; /* STATEDIR/services, .../replaced, .../output */
     const char *state_dir;                   /* for messages */
     bool repairs_drift;                      /* of all services */
-    bool is_sandboxed; /* see service_command.h */
+    bool is_sandboxed;                       /* see service_command.h */
     bool is_once; /* values do not change during this run: no wait for quiet */
     /* The values to render from. Returns false while there are none. */
     bool (*source)(

@@ -206,7 +206,8 @@ static void conclude(struct reconciler *r, bool works)
     bool can_go_back = r->is_swapped && (!r->change.is_first || r->failure == SERVICE_CHECK_FAILED);
 
     /* A reload that did not end by itself says nothing about the files. */
-    if (!works && r->failure == SERVICE_RELOAD_FAILED && (r->command.timed_out || r->command.has_no_result)) {
+    if (!works && r->failure == SERVICE_RELOAD_FAILED &&
+        (r->command.timed_out || r->command.has_no_result)) {
         can_go_back = false;
     }
 

@@ -92,7 +92,8 @@ static char *agent_program(void)
 }
 
 /* The words of the command, after the words of the helpers that it needs. */
-static char **make_argv(const struct service_command *c, const struct command *command, const char *src, const char *dest)
+static char **make_argv(const struct service_command *c, const struct command *command,
+    const char *src, const char *dest)
 {
     char **argv = NULL;
     size_t n = 0;
@@ -136,7 +137,7 @@ void service_command_start(struct service_command *c, const struct service *s,
         .inherits = s->is_confd,
         .in_fd = MAX(list, 0), /* without a list the trial says so, and fails */
         .timeout_ms = command->timeout_ms,
-.grace_ms = c->is_sandboxed ? OUTSIDE_GRACE_MS : HOOK_GRACE_MS};
+        .grace_ms = c->is_sandboxed ? OUTSIDE_GRACE_MS : HOOK_GRACE_MS};
     char **argv;
 
     decree_assert(c->running == NULL && command->argv != NULL);

@@ -20,7 +20,7 @@ struct service_command {
     uv_loop_t *loop;
     int output_fd;         /* STATEDIR/output */
     const char *state_dir; /* for messages */
-    bool is_sandboxed; /* commands run outside the agent's unit (outside.h) */
+    bool is_sandboxed;     /* commands run outside the agent's unit (outside.h) */
 
     /* Found, until the next start. */
     bool ok;

@@ -533,8 +533,10 @@ static int split(struct parser *p, const struct command_line *from, struct comma
     if (unit_job_check(to->argv, &e) < 0) {
         return fail(p, "%s", e.text);
     }
-    return to == (unit_job_only_asks(to->argv) ? &p->s.verify : &p->s.reload) ? 0
-        : fail(p, "%s belongs to %s", to->argv[0], unit_job_only_asks(to->argv) ? "verify" : "reload");
+    return to == (unit_job_only_asks(to->argv) ? &p->s.verify : &p->s.reload)
+        ? 0
+        : fail(p, "%s belongs to %s", to->argv[0],
+              unit_job_only_asks(to->argv) ? "verify" : "reload");
 }
 
 /* A check with {{.src}} tests a single file. With several files, it could not say which. */

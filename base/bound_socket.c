@@ -42,8 +42,8 @@ static int bind_tcp(const char *url, const struct address *a, int *ret_fd, struc
     int rc = getaddrinfo(a->host, port, &hints, &found);
 
     if (rc != 0) {
-        return err_set(reterr, -EADDRNOTAVAIL, "cannot listen on %s: %s: %s", url, a->host,
-            gai_strerror(rc));
+        return err_set(
+            reterr, -EADDRNOTAVAIL, "cannot listen on %s: %s: %s", url, a->host, gai_strerror(rc));
     }
     rc = fd = new_socket(found->ai_family);
     if (rc >= 0) {

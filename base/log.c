@@ -72,7 +72,7 @@ int log_level_parse(const char *text, enum log_level *ret_level)
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* for all variables below */
 static int out_fd = STDERR_FILENO;
-static bool is_journal; /* standard error leads to the journal of systemd */
+static bool is_journal;       /* standard error leads to the journal of systemd */
 static unsigned lost;         /* lines which standard error did not take */
 static bool torn;             /* the last line has no end */
 static struct log_site *full; /* sites with left_out > 0 */

@@ -81,5 +81,6 @@ bool log_journal_send(enum log_level level, const char *fmt, const char *line)
     strbuf_printf(&entry, "PRIORITY=%d\nSYSLOG_FACILITY=%d\nSYSLOG_IDENTIFIER=%s\nMESSAGE=%s\n",
         log_journal_priority(level), LOG_FAC(LOG_DAEMON), program_invocation_short_name, line);
     append_fields(&entry, fmt, line);
-    return sendto(journal_fd, entry.data, entry.len, 0, (const struct sockaddr *)&to, sizeof(to)) > 0;
+    return sendto(journal_fd, entry.data, entry.len, 0, (const struct sockaddr *)&to, sizeof(to)) >
+        0;
 }

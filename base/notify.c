@@ -1,9 +1,9 @@
 #include "notify.h"
 
 #include <errno.h>
-#include <sysexits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sysexits.h>
 #include <systemd/sd-daemon.h>
 
 #include "alloc.h"
@@ -28,8 +28,8 @@ void notify_ready(void)
 
 int notify_failure(int error, const char *text, int final_code)
 {
-    static const int passing[] = {
-        EADDRINUSE, EADDRNOTAVAIL, EHOSTUNREACH, EBUSY, ENOSPC, EDQUOT, ENOMEM, ENFILE, EAGAIN, EIO};
+    static const int passing[] = {EADDRINUSE, EADDRNOTAVAIL, EHOSTUNREACH, EBUSY, ENOSPC, EDQUOT,
+        ENOMEM, ENFILE, EAGAIN, EIO};
 
     notify_status(text);
     for (size_t i = 0; is_wanted() && i < ARRAY_SIZE(passing); i++) {

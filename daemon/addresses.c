@@ -185,7 +185,9 @@ static int bind_agent(const char *path, struct addresses *a, struct err *reterr)
 {
     _cleanup_free_ char *url = xasprintf("unix://%s", path);
 
-    return kept_sockets_take(url, &a->agent) ? 0 : bound_socket_open(url, ADDRESS_CLIENT_URL, &a->agent, reterr);
+    return kept_sockets_take(url, &a->agent)
+        ? 0
+        : bound_socket_open(url, ADDRESS_CLIENT_URL, &a->agent, reterr);
 }
 
 static int bind_for_clients(

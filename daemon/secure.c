@@ -362,7 +362,8 @@ static int run_join(const struct secure *s, const char *data_dir, struct err *re
     }
     return waitpid(pid, &status, 0) == pid && status == 0
         ? 0
-        : err_set(reterr, WEXITSTATUS(status) == EX_TEMPFAIL ? -EHOSTUNREACH : -EACCES, "this host has not joined");
+        : err_set(reterr, WEXITSTATUS(status) == EX_TEMPFAIL ? -EHOSTUNREACH : -EACCES,
+              "this host has not joined");
 }
 
 /* The option may stay in a unit file. But a token of another cluster is a mistake. */

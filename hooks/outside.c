@@ -135,7 +135,8 @@ void outside_proxy_main(char **argv)
         (void)signal(text.data[0], SIG_DFL);
         (void)raise(text.data[0]);
     }
-    manager_give_up("the unit of the command has ended early: see journalctl -u 'decree-command-*'");
+    manager_give_up(
+        "the unit of the command has ended early: see journalctl -u 'decree-command-*'");
 }
 
 /* ---- the runner ---- */

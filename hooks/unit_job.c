@@ -110,8 +110,8 @@ struct job {
     sd_bus *bus;
     const struct verb *verb;
     char *unit, *unit_path; /* owned */
-    const char *path; /* of the job, while it runs */
-    char *result; /* owned; NULL while the job runs */
+    const char *path;       /* of the job, while it runs */
+    char *result;           /* owned; NULL while the job runs */
 };
 
 /* The caller's. Empty if the unit has no such property: it need not be a service. */

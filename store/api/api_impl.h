@@ -51,9 +51,9 @@ struct api {
     struct deadline leader_check; /* for leader_streams */
     struct list leader_streams;   /* streams with `hasleader`: struct exchange.rpc.queue_link */
     uint64_t grace_end_ms;
-    struct deadline grace;        /* API_DRAINING: closes the last connections */
-    struct list pool;             /* free exchanges for reuse */
-    struct deadline pool_end;     /* frees them */
+    struct deadline grace;    /* API_DRAINING: closes the last connections */
+    struct list pool;         /* free exchanges for reuse */
+    struct deadline pool_end; /* frees them */
     size_t n_pool, n_exchanges;
     size_t held;                 /* memory of all requests and replies, without `oversized` */
     struct exchange *oversized;  /* its reply may exceed WAITING_BYTES_MAX; NULL: none */

@@ -55,7 +55,7 @@ enum {
     /* How long a client may go on sending after the last response: 6 MB at 10 Mbit/s. */
     CLOSE_LINGER_MS = 5 * 1000,
     CLOSE_LINGER_BYTES = 16 * 1024 * 1024,
-    STOP_QUIET_MS = 250, /* a stop closes a connection without calls after this silence */
+    STOP_QUIET_MS = 250,      /* a stop closes a connection without calls after this silence */
     STOP_HANDSHAKE_MS = 1000, /* the same for a new connection: TLS needs round trips */
     STOP_GRACE_MS = 5 * 1000, /* for calls under way when the process stops */
     TCP_KEEPALIVE_S = 60,     /* finds clients which have disappeared */

@@ -175,8 +175,8 @@ static bool expects_request(const struct conn *c)
     uint64_t quiet_since_ms = c->deadline.at_ms - c->limit_ms;
     uint64_t patience_ms = c->state == CONN_SNIFFING ? STOP_HANDSHAKE_MS : STOP_QUIET_MS;
 
-    return (c->state == CONN_SNIFFING || c->state == CONN_H1 || c->state == CONN_LINGERING) && list_empty(&c->exchanges) &&
-        uv_now(c->api->loop) < quiet_since_ms + patience_ms;
+    return (c->state == CONN_SNIFFING || c->state == CONN_H1 || c->state == CONN_LINGERING) &&
+        list_empty(&c->exchanges) && uv_now(c->api->loop) < quiet_since_ms + patience_ms;
 }
 
 void conn_drain(struct conn *c)

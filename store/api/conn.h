@@ -45,7 +45,7 @@ struct conn {
     size_t writing;   /* bytes in `write`; 0: no write is under way */
     size_t discarded; /* bytes thrown away in CONN_LINGERING */
     bool reading;
-    bool accepted;                /* budget_id is valid */
+    bool accepted; /* budget_id is valid */
     bool is_draining;
     bool has_lost;                /* has lost something in a budget, which is logged once */
     bool busy;                    /* the last read brought many requests */

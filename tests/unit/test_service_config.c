@@ -203,9 +203,12 @@ TEST(service, wrong_values_are_refused)
     assert_refused(FILE_A "keys = [/a]\n", "a.conf:5: the value of 'keys' has neither quotes nor");
     assert_refused("[service]\ncheck = a 'b\n" FILE_A,
         "a.conf:2: the command cannot be split into words: column 3");
-    assert_refused("[service]\nreload = systemd:stop a\n" FILE_A, "a.conf:2: unknown command 'systemd:stop'");
-    assert_refused("[service]\nshell = yes\nreload = systemd:reload a b\n" FILE_A, "a.conf:3: systemd:reload takes the name of one unit");
-    assert_refused("[service]\ncheck = systemd:restart a\n" FILE_A, "a.conf:2: systemd:restart belongs to reload");
+    assert_refused(
+        "[service]\nreload = systemd:stop a\n" FILE_A, "a.conf:2: unknown command 'systemd:stop'");
+    assert_refused("[service]\nshell = yes\nreload = systemd:reload a b\n" FILE_A,
+        "a.conf:3: systemd:reload takes the name of one unit");
+    assert_refused("[service]\ncheck = systemd:restart a\n" FILE_A,
+        "a.conf:2: systemd:restart belongs to reload");
     assert_refused("[service]\nshell = true\n", "a.conf:2: shell is yes or no; this is 'true'");
     assert_refused(
         "[service]\ndrift = fix\n", "a.conf:2: drift is repair or report; this is 'fix'");
