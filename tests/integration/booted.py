@@ -57,7 +57,7 @@ umount -l /run/old
 mount --make-rshared /
 
 rm -rf /etc/systemd/system/* /lib/systemd/system/*.target.wants /lib/systemd/system-generators \\
-    /etc/fstab /etc/machine-id /var/log/journal /usr/sbin/policy-rc.d
+    /etc/fstab /etc/machine-id /var/log/journal /usr/sbin/policy-rc.d /etc/decree /var/lib/decree*
 mkdir /lib/systemd/system/sysinit.target.wants
 ln -s ../systemd-journald.service ../dbus.socket /lib/systemd/system/sysinit.target.wants
 for unit in journald-audit.socket remount-fs.service tmpfiles-setup.service udevd.service; do
