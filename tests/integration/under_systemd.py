@@ -135,7 +135,7 @@ class Store(unittest.TestCase):
         until(WAIT_S, "one process feeds the watchdog repeatedly", lambda: fed.add(
             (pid := h.show("decreed", "MainPID"), h.show("decreed", "WatchdogTimestampMonotonic")))
             or sum(p == pid and at != "0" for p, at in fed) >= 3, 0.2)
-        h.run("systemctl kill -s STOP decreed")
+        wait(h, "systemctl kill -s STOP decreed")
         wait(h, "journalctl -u decreed | grep 'Watchdog timeout'")
         wait(h, "decree get /a")
 
@@ -197,7 +197,7 @@ class Agent(unittest.TestCase):
             self.assertEqual(h.run(f"stat -c '%U %G %a' {dest}").stdout, "www-data adm 640\n")
             self.put(h, "web", "nonsense;")
             self.hear(h, "web", "the check refused the new files, kept the previous")
-            h.run(f"grep nonsense /var/lib/decree-agent/output/web; grep two {dest}")
+            wait(h, f"grep nonsense /var/lib/decree-agent/output/web; grep two {dest}")
             self.add(h, "web", "nonsense;", "reload = systemd:reload nginx.service",
                      f"dest = {dest}")
             self.hear(h, "web", "(?s)ended as 'failed'; the unit is running, result exit-code"
