@@ -253,7 +253,7 @@ static int find_values(const struct confd *c, const char **ret)
  * which only /dev/shm can be written. The agent checks the owner. */
 static char *find_state_dir(void)
 {
-    static const char *const parents[] = {"/var/lib/decree/confd", "/tmp", "/dev/shm"};
+    static const char *const parents[] = {"/var/lib/decree-confd", "/tmp", "/dev/shm"};
     char *dir = xstrdup(parents[0]);
 
     for (size_t i = 1;
