@@ -1,0 +1,26 @@
+/* Shared by the values of options (options.c) and their sources (options_read.c). */
+#ifndef DECREE_DAEMON_OPTIONS_IMPL_H
+#define DECREE_DAEMON_OPTIONS_IMPL_H
+
+#include "options.h"
+
+struct option_row {
+    const char *flag;
+    enum option_program program;
+    enum option_kind kind;
+    const char *fallback;
+    const char *hint;
+    int64_t min, max;
+    const char *help;
+};
+
+extern const struct option_row option_rows[OPT_END];
+
+/* Checks a value, and keeps a copy unless the option has a value already. Returns 0, or -EINVAL
+ * with a text that names the origin. */
+int option_set(struct options *o, enum option_id id, const char *value, const char *origin,
+    struct err *reterr);
+/* Does this process run a store, or supervise a store? */
+bool options_have_store(const struct options *o);
+
+#endif

@@ -1,0 +1,458 @@
+/* Reads the options of a process from its flags, its environment and its file, in this order, and
+ * adds the defaults of --secure. options.c checks and keeps the values. */
+#include <ctype.h>
+#include <errno.h>
+#include <ini.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "buf.h"
+#include "etcd_options.h"
+#include "file.h"
+#include "joining.h"
+#include "log.h"
+#include "options_impl.h"
+#include "suggest.h"
+
+#define ETCDS "ETCD_" /* the beginning of etcd's variables */
+
+enum { LINE_BYTES_MAX = 8192 /* in the file: a token or --initial-cluster for 31 members */ };
+
+/* Finds an option also by its name in etcd 3.5, which calls some options experimental. */
+static enum option_id find_option(const char *name, size_t len)
+{
+    static const char experimental[] = "experimental-";
+    const size_t prefix = sizeof(experimental) - 1;
+
+    if (len > prefix && strncmp(name, experimental, prefix) == 0) {
+        name += prefix;
+        len -= prefix;
+    }
+    for (int i = 0; i < OPT_END; i++) {
+        if (strlen(option_rows[i].flag) == len && strncmp(option_rows[i].flag, name, len) == 0) {
+            return (enum option_id)i;
+        }
+    }
+    return OPT_END;
+}
+
+/* ---- flags ---- */
+
+static int unknown_flag(
+    enum option_program program, const char *arg, const char *name, struct err *reterr)
+{
+    _cleanup_free_ char *typed = xstrndup(name, strcspn(name, "="));
+    struct suggestion s = {0};
+
+    suggestion_offer(&s, typed, "version");
+    for (int i = 0; i < OPT_END; i++) {
+        if ((option_rows[i].program & program) != 0) {
+            suggestion_offer(&s, typed, option_rows[i].flag);
+        }
+    }
+    return err_set(reterr, -EINVAL, "unknown option %s%s%s%s (--help lists all)", arg,
+        s.best != NULL ? "; did you mean --" : "", s.best != NULL ? s.best : "",
+        s.best != NULL ? "?" : "");
+}
+
+static int other_programs_flag(const struct option_row *row, struct err *reterr)
+{
+    const char *program = (row->program & FOR_STORE) != 0 ? "decreed"
+        : (row->program & FOR_AGENT) != 0                 ? "decreed and decreed-agent"
+        : (row->program & FOR_AGENT_TOOL) != 0            ? "decreed-agent"
+                                                          : "decree snapshot restore";
+
+    return err_set(reterr, -EINVAL, "--%s is an option of %s, not of this program: %s", row->flag,
+        program, row->help);
+}
+
+/* Passes over an option that only etcd has, and over its value in the next argument. Returns as
+ * etcd_option_check does. */
+static int read_etcds_flag(
+    const char *name, size_t len, char *const *argv, int *i, struct err *reterr)
+{
+    _cleanup_free_ char *flag = xstrndup(name, len);
+    _cleanup_free_ char *origin = xasprintf("--%s", flag);
+    const char *next = argv[*i + 1];
+    bool has_next = name[len] == '\0' && next != NULL && next[0] != '-';
+    int rc = etcd_option_check(flag,
+        name[len] == '=' ? name + len + 1
+            : has_next   ? next
+                         : "true",
+        origin, reterr);
+
+    *i += rc > 0 && has_next;
+    return rc;
+}
+
+static int read_flags(struct options *o, int argc, char *const *argv, struct err *reterr)
+{
+    for (int i = 1; i < argc; i++) {
+        _cleanup_free_ char *origin = NULL;
+        const char *name = argv[i];
+        const char *value;
+        enum option_id id;
+        size_t len;
+        int rc;
+
+        if (strcmp(name, "--help") == 0 || strcmp(name, "-h") == 0) {
+            return OPTIONS_HELP;
+        }
+        if (strcmp(name, "--version") == 0) {
+            return OPTIONS_VERSION;
+        }
+        if (name[0] != '-') {
+            return err_set(reterr, -EINVAL,
+                "\"%s\" is not an option (--help lists all); the program decree has the commands",
+                name);
+        }
+        name += name[1] == '-' ? 2 : 1; /* etcd accepts its flags with one dash, too */
+        value = strchr(name, '=');
+        len = value != NULL ? (size_t)(value - name) : strlen(name);
+        id = find_option(name, len);
+        if (id == OPT_END) {
+            rc = read_etcds_flag(name, len, argv, &i, reterr);
+            if (rc < 0) {
+                return rc;
+            }
+            if (rc > 0) {
+                continue;
+            }
+        }
+        if (id == OPT_END) {
+            return unknown_flag(o->program, argv[i], name, reterr);
+        }
+        if ((option_rows[id].program & o->program) == 0) {
+            return other_programs_flag(&option_rows[id], reterr);
+        }
+        origin = xasprintf("--%s", option_rows[id].flag);
+        if (value != NULL) {
+            value++;
+        } else if (option_rows[id].kind == OPTION_FLAG) {
+            value = "yes";
+        } else if (i + 1 < argc) {
+            value = argv[++i];
+        } else {
+            return err_set(reterr, -EINVAL, "%s needs a value: %s", origin, option_rows[id].hint);
+        }
+        if (o->values[id] != NULL) {
+            return err_set(reterr, -EINVAL, "%s is given twice", origin);
+        }
+        rc = option_set(o, id, value, origin, reterr);
+        if (rc < 0) {
+            return rc;
+        }
+    }
+    return 0;
+}
+
+/* ---- environment and file ---- */
+
+static char *env_name(const char *flag)
+{
+    char *name = xasprintf("DECREE_%s", flag);
+
+    for (char *p = name; *p != '\0'; p++) {
+        *p = *p == '-' ? '_' : (char)toupper((unsigned char)*p);
+    }
+    return name;
+}
+
+static int read_environment(struct options *o, struct err *reterr)
+{
+    for (int i = 0; i < OPT_END; i++) {
+        _cleanup_free_ char *name = env_name(option_rows[i].flag);
+        const char *value = getenv(name);
+
+        if (value != NULL && *value != '\0') {
+            int rc = option_set(o, (enum option_id)i, value, name, reterr);
+
+            if (rc < 0) {
+                return rc;
+            }
+        }
+    }
+    return 0;
+}
+
+/* Does etcd have this option, with the same meaning? */
+static bool is_etcds(enum option_id id)
+{
+    return id != OPT_END && (option_rows[id].program & FOR_STORE) != 0 && id != OPT_ROLE &&
+        id != OPT_CONFIG_FILE && id != OPT_AGENT_SOCKET && id != OPT_USER && id != OPT_SECURE &&
+        id != OPT_JOIN;
+}
+
+/* Reads "ETCD_DATA_DIR=/data". Containers and charts set such variables. Kubernetes also adds
+ * variables such as ETCD_PORT for a service named etcd: unknown names are no error. */
+static int read_etcds_variable(struct options *o, const char *variable, struct err *reterr)
+{
+    const char *value = strchr(variable, '=');
+    _cleanup_free_ char *origin = NULL, *flag = NULL;
+    enum option_id id;
+
+    if (value == NULL || value[1] == '\0') {
+        return 0;
+    }
+    origin = xstrndup(variable, (size_t)(value - variable));
+    flag = xstrdup(origin + strlen(ETCDS));
+    for (char *p = flag; *p != '\0'; p++) {
+        *p = *p == '_' ? '-' : (char)tolower((unsigned char)*p);
+    }
+    id = find_option(flag, strlen(flag));
+    if (is_etcds(id)) {
+        return option_set(o, id, value + 1, origin, reterr);
+    }
+    return (o->program & FOR_STORE) != 0 ? etcd_option_check(flag, value + 1, origin, reterr) : 0;
+}
+
+static int read_etcds_environment(struct options *o, struct err *reterr)
+{
+    int rc = 0;
+
+    for (char **v = environ; rc >= 0 && v != NULL && *v != NULL; v++) {
+        if (strncmp(*v, ETCDS, strlen(ETCDS)) == 0) {
+            rc = read_etcds_variable(o, *v, reterr);
+        }
+    }
+    return MIN(rc, 0);
+}
+
+struct file_reader {
+    struct options *o;
+    FILE *f;
+    const char *path;
+    int line; /* line number of the present key; inih asks for a single line */
+    struct err *reterr;
+    int rc;
+};
+
+static char *next_line(char *line, int size, void *data)
+{
+    struct file_reader *r = data;
+
+    r->line++;
+    return fgets(line, size, r->f);
+}
+
+/* inih calls this for each key; 0 stops it. */
+static int on_ini_key(void *data, const char *section, const char *key, const char *value)
+{
+    struct file_reader *r = data;
+    _cleanup_free_ char *origin = xasprintf("%s:%d", r->path, r->line);
+    enum option_id id = find_option(key, strlen(key));
+
+    if (section[0] != '\0') {
+        r->rc = err_set(
+            r->reterr, -EINVAL, "%s: sections are not used here, found [%s]", origin, section);
+    } else if (id == OPT_END || id == OPT_CONFIG_FILE) {
+        r->rc = err_set(
+            r->reterr, -EINVAL, "%s: unknown key \"%s\" (decreed --help lists all)", origin, key);
+    } else {
+        r->rc = option_set(r->o, id, value, origin, r->reterr);
+    }
+    return r->rc == 0;
+}
+
+static int read_file(struct options *o, struct err *reterr)
+{
+    bool named = o->values[OPT_CONFIG_FILE] != NULL;
+    struct file_reader r = {.o = o, .reterr = reterr};
+    int line;
+
+    r.path = option_config_file(o);
+    r.f = fopen(r.path, "re");
+    if (r.f == NULL) {
+        int rc = -errno;
+
+        if (rc == -ENOENT && !named) {
+            return 0;
+        }
+        return err_set(reterr, rc, "cannot read %s: %s", r.path, strerror(-rc));
+    }
+    ini_max_line = LINE_BYTES_MAX;
+    line = ini_parse_stream(next_line, &r, on_ini_key, &r);
+    if (ferror(r.f)) {
+        r.rc = err_set(reterr, -EIO, "cannot read %s: %s", r.path, strerror(errno));
+    }
+    (void)fclose(r.f);
+    if (r.rc != 0) {
+        return r.rc;
+    }
+    if (line != 0) {
+        return err_set(reterr, -EINVAL, "%s:%d: not a \"key = value\" line", r.path, line);
+    }
+    return 0;
+}
+
+/* ---- --secure and --join ---- */
+
+static int check_token(const struct options *o, struct err *reterr)
+{
+    static const char *const uses[JOIN_KIND_END] = {
+        "for a member: leave out --role=agent, or get another token with decree token create "
+        "--agent",
+        "for an agent: add --role=agent", "for a user: run decree login TOKEN"};
+    _cleanup_join_token_ struct join_token t = {0};
+
+    if (join_token_parse(option_string(o, OPT_JOIN), &t, reterr) < 0) {
+        err_prefix(reterr, "%s", option_origin(o, OPT_JOIN));
+        return -EINVAL;
+    }
+    /* The agent beside a member reads the same file of options. */
+    if (t.kind == (options_have_store(o) ? JOIN_MEMBER : JOIN_AGENT) ||
+        (t.kind == JOIN_MEMBER && o->program == FOR_AGENT_PROGRAM)) {
+        return 0;
+    }
+    return err_set(
+        reterr, -EINVAL, "%s: this token is %s", option_origin(o, OPT_JOIN), uses[t.kind]);
+}
+
+/* A bare `decreed` must not found an open cluster on the host of a secured member. */
+static bool means_usual_member(const struct options *o)
+{
+    return geteuid() == 0 && !option_is_set(o, OPT_DATA_DIR) &&
+        !option_is_set(o, OPT_LISTEN_CLIENT_URLS) &&
+        file_exists(DATA_DIR_DEFAULT, CREDENTIALS_DIR "/" CREDENTIALS_CA);
+}
+
+static void set_secure_defaults(struct options *o)
+{
+    _cleanup_free_ char *data_dir = option_data_dir(o);
+    char host[HOST_NAME_MAX + 1] = "";
+    bool is_ipv6;
+
+    if (option_is_set(o, OPT_JOIN) || option_flag(o, OPT_SECURE) || means_usual_member(o)) {
+        /* decree finds root's member there. */
+        (void)option_set(
+            o, OPT_DATA_DIR, geteuid() == 0 ? DATA_DIR_DEFAULT : data_dir, "--secure", NULL);
+    } else if (!file_exists(data_dir, CREDENTIALS_DIR "/" CREDENTIALS_CA)) {
+        return;
+    }
+    free(TAKE_PTR(o->values[OPT_SECURE]));
+    free(TAKE_PTR(o->origins[OPT_SECURE]));
+    is_ipv6 = address_count_own(AF_INET, NULL) == 0 && address_count_own(AF_INET6, NULL) > 0;
+    (void)gethostname(host, sizeof(host) - 1);
+    (void)option_set(o, OPT_SECURE, "yes", "--secure", NULL);
+    (void)option_set(o, OPT_DATA_DIR, data_dir, "--secure", NULL);
+    (void)option_set(o, OPT_NAME, host, "--secure", NULL);
+    (void)option_set(o, OPT_LISTEN_CLIENT_URLS,
+        is_ipv6 ? "https://[::]:2379" : "https://0.0.0.0:2379", "--listen-client-urls", NULL);
+    (void)option_set(o, OPT_LISTEN_PEER_URLS,
+        is_ipv6 ? "https://[::]:2380" : "https://0.0.0.0:2380", "--listen-peer-urls", NULL);
+}
+
+/* ---- all options ---- */
+
+int options_read(
+    struct options *o, enum option_program program, int argc, char *const *argv, struct err *reterr)
+{
+    int rc;
+
+    *o = (struct options){.program = program};
+    rc = read_flags(o, argc, argv, reterr);
+    if (rc == 0) {
+        rc = read_environment(o, reterr);
+    }
+    if (rc == 0) {
+        rc = read_etcds_environment(o, reterr);
+    }
+    if (rc == 0) {
+        rc = read_file(o, reterr);
+    }
+    if (rc == 0 && getenv(UNIT_VARIABLE) != NULL) {
+        (void)option_set(o, OPT_DATA_DIR, DATA_DIR_DEFAULT, UNIT_VARIABLE, NULL);
+        (void)option_set(o, OPT_STATE_DIR, DATA_DIR_DEFAULT "-agent", UNIT_VARIABLE, NULL);
+    }
+    if (rc == 0 && (program & FOR_STORE) != 0) {
+        uint64_t ms, revisions, ttl_s;
+
+        rc = option_retention(o, &ms, &revisions, reterr);
+        rc = rc == 0 ? option_token_ttl(o, &ttl_s, reterr) : rc;
+    }
+    if (rc == 0 && option_is_set(o, OPT_JOIN) && program != FOR_RESTORE) {
+        rc = check_token(o, reterr);
+    }
+    if (rc == 0 && program == FOR_BOTH && options_have_store(o)) {
+        set_secure_defaults(o);
+    }
+    return rc;
+}
+
+/* ---- the start of a program ---- */
+
+static char *help_text(enum option_program program, const char *program_name)
+{
+    struct strbuf s = {0};
+
+    strbuf_printf(&s, "usage: %s [--option VALUE]…\n\n", program_name);
+    for (int i = 0; i < OPT_END; i++) {
+        const struct option_row *row = &option_rows[i];
+
+        if ((row->program & program) == 0) {
+            continue;
+        }
+        strbuf_printf(&s, "  --%s%s%s\n        %s", row->flag, row->kind == OPTION_FLAG ? "" : " ",
+            row->kind == OPTION_FLAG ? "" : row->hint, row->help);
+        if (row->kind != OPTION_FLAG && row->fallback[0] != '\0') {
+            strbuf_printf(&s, " [%s]", row->fallback);
+        }
+        strbuf_append_str(&s, "\n");
+    }
+    strbuf_append_str(&s,
+        "  --version\n        print the version and exit\n"
+        "\nEach option may also stand in the environment (DECREE_DATA_DIR for --data-dir, or "
+        "etcd's\n"
+        "ETCD_DATA_DIR) or in the configuration file (data-dir = …). A flag wins over DECREE_*, "
+        "that\n"
+        "over ETCD_*, and that over the file. Options that only etcd needs are accepted with a "
+        "warning.\n");
+    return strbuf_take_cstr(&s);
+}
+
+/* All users of the host see the command line, and the commands of services inherit the environment.
+ */
+static void hide_token(const char *token, int argc, char *const *argv)
+{
+    for (int i = 1; i < argc; i++) {
+        char *found = strstr(argv[i], token);
+
+        if (found != NULL) {
+            memset(found, 'x', strlen(token));
+        }
+    }
+    (void)unsetenv(JOIN_VARIABLE);
+}
+
+int options_begin(
+    struct options *o, enum option_program program, const char *name, int argc, char *const *argv)
+{
+    enum { EXIT_USAGE = 2 };
+    _cleanup_err_ struct err e = {0};
+    _cleanup_free_ char *help = NULL;
+    enum log_level level;
+    int rc = options_read(o, program, argc, argv, &e);
+
+    if (rc == OPTIONS_HELP) {
+        help = help_text(program, name);
+        (void)fputs(help, stdout);
+        return 0;
+    }
+    if (rc == OPTIONS_VERSION) {
+        (void)printf("%s " DECREE_VERSION "\n", name);
+        return 0;
+    }
+    if (rc < 0) {
+        (void)fprintf(stderr, "%s: %s\n", name, e.text);
+        return EXIT_USAGE;
+    }
+    if (option_is_set(o, OPT_JOIN)) {
+        hide_token(option_string(o, OPT_JOIN), argc, argv);
+    }
+    if (log_level_parse(option_string(o, OPT_LOG_LEVEL), &level) == 0) {
+        log_set_level(level);
+    }
+    return OPTIONS_RUN;
+}
