@@ -7,7 +7,7 @@ decree_library(cli
         tree_store.c tree_text.c
     LIBS decree_client decree_tree
     PRIVATE_LIBS decree_cert PkgConfig::CRYPTO PkgConfig::YAML)
-decree_executable(decree SOURCES decree.c LIBS decree_cli)
+decree_executable(decree SOURCES complete.c decree.c LIBS decree_cli)
 
 decree_unit_test(cli LIBS decree_cli)
 decree_fuzzer(cli_txn LIBS decree_cli)

@@ -15,21 +15,14 @@
 #include "duration.h"
 #include "suggest.h"
 
-struct flag_def {
-    const char *name;
-    char letter;
-    const char *value;
-    const char *help;
-};
-
-static const struct flag_def flag_defs[FLAG_END_] = {
+const struct flag_def flag_defs[FLAG_END_] = {
 #define X(id, name, letter, value, help) {name, letter, value, help},
     FLAGS(X)
 #undef X
 };
 
-static const uint64_t global_flags = FLAG(ENDPOINTS) | FLAG(USER) | FLAG(CACERT) | FLAG(CERT) |
-    FLAG(KEY) | FLAG(OUTPUT) | FLAG(TIMEOUT) | FLAG(DEBUG) | FLAG(HELP);
+const uint64_t global_flags = FLAG(ENDPOINTS) | FLAG(USER) | FLAG(CACERT) | FLAG(CERT) | FLAG(KEY) |
+    FLAG(OUTPUT) | FLAG(TIMEOUT) | FLAG(DEBUG) | FLAG(HELP);
 
 static int flag_find(uint64_t allowed, const char *name, size_t len)
 {
@@ -111,8 +104,7 @@ static int flag_set(struct args *a, int id, const char *value, struct err *reter
     return 0;
 }
 
-/* Takes the flag words[*i], with its value if it has one. *i stays at the last word taken. */
-static int flag_take(const struct command *command, uint64_t allowed, int n, char **words, int *i,
+int flag_take(const struct command *command, uint64_t allowed, int n, char **words, int *i,
     struct args *a, struct err *reterr)
 {
     char *word = words[*i];
@@ -423,7 +415,7 @@ static void flags_help(uint64_t flags)
                 def->letter != 0 ? def->letter : ' ', def->letter != 0 ? ", " : "  ", def->name,
                 def->value != NULL ? " " : "", def->value != NULL ? def->value : "");
 
-            (void)printf("  %-26s %s\n", left, def->help);
+            (void)printf("  %-25s  %s\n", left, def->help);
         }
     }
 }
@@ -438,7 +430,7 @@ bool command_group_help(const char *group)
         group, group);
     for (int i = 0; commands[i] != NULL; i++) {
         if (name_in_group(commands[i]->name, group)) {
-            (void)printf("  %-20s %s\n", commands[i]->name, commands[i]->summary);
+            (void)printf("  %-22s  %s\n", commands[i]->name, commands[i]->summary);
         }
     }
     (void)printf("\n\"decree help %s COMMAND\" explains a command.\n", group);
@@ -450,7 +442,7 @@ static void program_help(void)
     (void)printf("decree: keys, watches and status of a Decree or etcd cluster\n\n"
                  "Usage: decree COMMAND [flags] [arguments]\n\nCommands:\n");
     for (int i = 0; commands[i] != NULL; i++) {
-        (void)printf("  %-20s %s\n", commands[i]->name, commands[i]->summary);
+        (void)printf("  %-22s  %s\n", commands[i]->name, commands[i]->summary);
     }
     (void)printf("\nFlags of every command:\n");
     flags_help(global_flags);

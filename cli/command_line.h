@@ -1,5 +1,5 @@
 /* The command line. Each flag has one row in a table, and each command names its flags. The parser,
- * --help and the suggestion for a misspelt word all use this table.
+ * --help, the man page, completion and the suggestion for a misspelt word all use this table.
  *
  *     decree [flags] COMMAND [flags] [arguments] [-- …]
  *
@@ -96,6 +96,15 @@ _Static_assert(FLAG_END_ <= 64, "a command's flags are a 64-bit mask");
 
 #define FLAG(id) (UINT64_C(1) << FLAG_##id)
 
+struct flag_def {
+    const char *name;
+    char letter;
+    const char *value;
+    const char *help;
+};
+extern const struct flag_def flag_defs[FLAG_END_];
+extern const uint64_t global_flags; /* of every command */
+
 enum output_format { OUTPUT_AUTO, OUTPUT_SIMPLE, OUTPUT_TABLE, OUTPUT_JSON };
 
 /* A parsed command line. All pointers are into argv or static. */
@@ -157,6 +166,9 @@ int command_line_parse(int argc, char **argv, const struct command **ret_command
 /* Reads words as flags and arguments of a command: for the lines of a txn. */
 int command_args_parse(
     const struct command *command, int n, char **words, struct args *ret, struct err *reterr);
+/* Takes the flag words[*i], with its value if it has one. *i stays at the last word taken. */
+int flag_take(const struct command *command, uint64_t allowed, int n, char **words, int *i,
+    struct args *a, struct err *reterr);
 
 /* Reads a whole number and nothing else. Returns 0 or -EINVAL. */
 int number_parse(const char *text, int base, int64_t *ret);

@@ -7,6 +7,7 @@
 
 #include "alloc.h"
 #include "commands.h"
+#include "complete.h"
 #include "log.h"
 #include "login.h"
 
@@ -72,7 +73,12 @@ int main(int argc, char **argv)
         command_help(NULL);
         return EXIT_USAGE;
     }
-    if (command_line_parse(argc, argv, &command, &args, &e) < 0) {
+    if (argc > 2 && strcmp(argv[1], COMPLETE_WORD) == 0) {
+        exit_code = complete(argc - 2, argv + 2, &command, &args);
+        if (command == NULL) {
+            return exit_code;
+        }
+    } else if (command_line_parse(argc, argv, &command, &args, &e) < 0) {
         return cmd_fail(-EINVAL, &e);
     }
     if (command == NULL || args_has(&args, FLAG_HELP)) {

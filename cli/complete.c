@@ -1,0 +1,234 @@
+/* Reads the words as the command line does, to learn the role of the last word: a part of a
+ * command's name, a flag, or a value. The value's name in the help (KEY, FILE, read|write) chooses
+ * the offers, so a new command needs nothing here. */
+#include "complete.h"
+
+#include <ctype.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "commands.h"
+#include "table.h"
+
+enum {
+    EXIT_OFFER_FILES = 1,
+    WAIT_S = 1,       /* for the login and all requests together: the shell is frozen meanwhile */
+    PAGE_KEYS = 100,  /* a large directory wastes at most a page */
+    OFFERS_MAX = 500, /* more keys than a person reads */
+};
+
+/* The word at the cursor. */
+struct typed {
+    const char *word;
+    const char *value; /* the same, or the part behind "--flag=" */
+};
+
+static void offer(struct typed t, const char *value, const char *description)
+{
+    if (strncmp(value, t.value, strlen(t.value)) == 0) {
+        (void)printf("%.*s%s%s%s\n", (int)(t.value - t.word), t.word, value,
+            description[0] != '\0' ? "\t" : "", description);
+    }
+}
+
+/* ---- keys ---- */
+
+/* Leaves out keys that could control the terminal, or pass for a flag or a home directory. */
+static void offer_key(struct typed t, struct bytes key)
+{
+    _cleanup_strbuf_ struct strbuf shown = {0};
+
+    text_escape(&shown, key);
+    if (key.len > 0 && bytes_eq(strbuf_bytes(&shown), key) && strchr("-~", key.data[0]) == NULL) {
+        offer(t, strbuf_cstr(&shown), "");
+    }
+}
+
+/* Offers the keys up to their next slash, as shells do with directories. Moves `next` behind the
+ * last offer and its whole directory. Returns the number of offers. */
+static size_t offer_page(struct typed t, const json_t *kvs, struct strbuf *next)
+{
+    size_t n = 0, known = strlen(t.value);
+
+    for (size_t i = 0; i < json_array_size(kvs); i++) {
+        _cleanup_free_ char *memory = NULL;
+        struct bytes key = v3_bytes(json_array_get(kvs, i), "key", &memory);
+        const uint8_t *slash =
+            key.len > known ? memchr(key.data + known, '/', key.len - known) : NULL;
+        size_t len = slash != NULL ? (size_t)(slash - key.data) : key.len;
+
+        if (bytes_cmp(key, strbuf_bytes(next)) >= 0) {
+            offer_key(t, bytes_make(key.data, len + (slash != NULL)));
+            strbuf_clear(next);
+            strbuf_append(next, key.data, len);
+            strbuf_append_char(next, slash != NULL ? '/' + 1 : '\0');
+            n++;
+        }
+    }
+    return n;
+}
+
+static int run_keys(struct cli *cli, const struct args *args)
+{
+    const struct typed t = {args->words[0], args->values[FLAG_PREFIX]};
+    _cleanup_free_ char *prefix = xstrdup(t.value);
+    const struct args range = {.flags = FLAG(PREFIX), .words = &prefix, .n_words = 1};
+    json_auto_t *request =
+        json_pack("{s:b, s:b, s:i}", "keys_only", true, "serializable", true, "limit", PAGE_KEYS);
+    _cleanup_strbuf_ struct strbuf next = {0};
+
+    (void)kv_set_range(request, &range, NULL);
+    for (size_t n = 0; n < OFFERS_MAX;) {
+        json_auto_t *reply = NULL;
+        int r = cmd_call(cli, V3_READ, "/kv/range", json_incref(request), &reply);
+
+        if (r != 0) {
+            return r;
+        }
+        n += offer_page(t, json_object_get(reply, "kvs"), &next);
+        if (!json_is_true(json_object_get(reply, "more"))) {
+            return EXIT_DONE;
+        }
+        json_object_set_new(request, "key", v3_from_bytes(strbuf_bytes(&next)));
+    }
+    offer(t, t.value, ""); /* the shell must not insert the common beginning of a partial list */
+    return EXIT_DONE;
+}
+
+static void on_alarm(int number _unused_)
+{
+    _exit(EXIT_UNREACHABLE);
+}
+
+static const struct command *begin_keys(char **word, const char *value, struct args *args)
+{
+    static const struct command keys = {.name = COMPLETE_WORD, .run = run_keys};
+    static char output[1 << 20]; /* the alarm drops a partial list with this buffer */
+
+    args->flags &= global_flags & ~(FLAG(HELP) | FLAG(OUTPUT));
+    args->words = word;
+    args->values[FLAG_PREFIX] = value;
+    (void)setvbuf(stdout, output, _IOFBF, sizeof(output));
+    (void)signal(SIGALRM, on_alarm);
+    (void)alarm(WAIT_S);
+    return &keys;
+}
+
+/* ---- the tables ---- */
+
+static uint64_t flags_of(const struct command *command)
+{
+    return command == NULL                     ? global_flags
+        : (command->traits & COMMAND_RAW) != 0 ? FLAG(HELP)
+                                               : global_flags | command->flags;
+}
+
+static void offer_flags(struct typed t, uint64_t flags)
+{
+    for (int i = 0; i < FLAG_END_; i++) {
+        _cleanup_free_ char *flag = xasprintf("--%s", flag_defs[i].name);
+
+        if ((flags >> i & 1) != 0) {
+            offer(t, flag, flag_defs[i].help);
+        }
+    }
+}
+
+/* Offers the next word of all names that begin with the n words. Shells drop repeated offers. */
+static void offer_commands(struct typed t, int n, char *const *words)
+{
+    for (int i = 0; commands[i] != NULL; i++) {
+        _cleanup_free_ char *name = xstrdup(commands[i]->name);
+        char *second = name;
+        const char *first = strsep(&second, " ");
+        int used;
+
+        if (n == 0 && second == NULL) {
+            offer(t, first, commands[i]->summary);
+        } else if (n == 0 && command_find(1, &name, &used) == NULL) {
+            offer(t, first, "");
+        } else if (n == 1 && second != NULL && strcmp(first, words[0]) == 0) {
+            offer(t, second, commands[i]->summary);
+        }
+    }
+}
+
+/* The name of an argument in the usage, the caller's. "" behind the last argument. */
+static char *argument_name(const char *usage, int position)
+{
+    for (; position > 0; position--) {
+        usage += strcspn(usage, " ");
+        usage += strspn(usage, " ");
+    }
+    return xstrndup(usage, strcspn(usage, " "));
+}
+
+/* The name of a flag's value, or its choices if the help begins with "a, b or c". The caller's. */
+static char *value_name(const struct flag_def *def)
+{
+    bool lists = def->help[strcspn(def->help, ", ")] == ',' ||
+        strstr(def->help, " or ") == strchr(def->help, ' ');
+
+    return lists ? xstrndup(def->help, strcspn(def->help, "[:;")) : xstrdup(def->value);
+}
+
+/* Takes the flags out of the n words, and leaves the other words in `args`. Returns the flag whose
+ * value is in the last word, or FLAG_END_. */
+static int sift(int n, char **words, struct args *args)
+{
+    *args = (struct args){.words = words};
+    for (int i = 0, used; i < n; i++) {
+        const struct command *command = command_find(args->n_words, words, &used);
+        const struct args before = *args;
+
+        if (words[i][0] == '-' && words[i][1] != '\0') {
+            (void)flag_take(command, flags_of(command), n, words, &i, args, NULL);
+        } else if (i < n - 1) {
+            words[args->n_words++] = words[i];
+        }
+        for (int id = 0; i == n - 1 && id < FLAG_END_; id++) {
+            if (args->values[id] != before.values[id]) {
+                return id;
+            }
+        }
+    }
+    return FLAG_END_;
+}
+
+int complete(int n, char **words, const struct command **ret_command, struct args *ret)
+{
+    struct typed t = {words[n - 1], words[n - 1]};
+    int flag = sift(n, words, ret), used = 0;
+    const struct command *command = command_find(ret->n_words, words, &used);
+    _cleanup_free_ char *names = NULL;
+    const char *name;
+
+    *ret_command = NULL;
+    if (flag != FLAG_END_) {
+        t.value = ret->values[flag];
+        names = flag != FLAG_ENDPOINTS ? value_name(&flag_defs[flag]) : NULL;
+    } else if (t.word[0] == '-') {
+        offer_flags(t, flags_of(command));
+    } else if (command == &cmd_help) {
+        offer_commands(t, ret->n_words - 1, words + 1);
+    } else {
+        offer_commands(t, ret->n_words, words);
+        names = command != NULL ? argument_name(command->usage, ret->n_words - used) : NULL;
+    }
+    for (char *rest = names; (name = strsep(&rest, "[]|, ")) != NULL;) {
+        if (strcmp(name, "KEY") == 0 || strcmp(name, "RANGE_END") == 0 ||
+            strstr(name, "PREFIX") != NULL) {
+            *ret_command = begin_keys(&words[n - 1], t.value, ret);
+            break;
+        }
+        if (strcmp(name, "FILE") == 0 || strcmp(name, "DIR") == 0 || strcmp(name, "PATH") == 0) {
+            return EXIT_OFFER_FILES;
+        }
+        if (islower((unsigned char)name[0]) && strcmp(name, "or") != 0) {
+            offer(t, name, "");
+        }
+    }
+    return EXIT_DONE;
+}
