@@ -104,6 +104,7 @@ static void disk(const struct store_metrics *m, struct strbuf *out)
     fsyncs(m, out, "etcd_disk_backend_commit_duration_seconds",
         "The same: the log is what makes the keyspace durable.");
     counter(out, "etcd_disk_wal_write_bytes_total", m->wal_bytes, "Bytes written to the log.");
+    gauge(out, "decree_disk_full", m->disk_full, "Whether the disk has no room for the log.");
 }
 
 /* The lines of a histogram, without its head. labels: a="b",c="d", or "". Prometheus wants seconds,
@@ -247,7 +248,8 @@ static void calls(struct api *api, struct strbuf *out)
         for (size_t code = 0; code < GRPC_CODES; code++) {
             uint64_t n = api->counters.methods[i].handled[code];
 
-            if (n != 0 || code == 0) {
+            /* Without any series of a failure, a graph of failures is empty instead of 0. */
+            if (n != 0 || code == GRPC_OK || code == GRPC_UNAVAILABLE) {
                 strbuf_printf(out, "%s{", handled);
                 method_labels(out, &methods[i]);
                 strbuf_printf(out, ",grpc_code=\"%s\"} %" PRIu64 "\n", grpc_statuses[code].name, n);

@@ -213,6 +213,7 @@ static void metrics(const struct store *s, struct store_metrics *ret)
     ret->wal_fsyncs = wal.fsyncs;
     ret->wal_fsync_ns = wal.fsync_ns_total;
     ret->wal_bytes = wal.bytes;
+    ret->disk_full = log_writes_are_refused(s);
     _Static_assert(sizeof(ret->wal_fsync_bucket) == sizeof(wal.fsync_bucket), "same buckets");
     memcpy(ret->wal_fsync_bucket, wal.fsync_bucket, sizeof(wal.fsync_bucket));
 }

@@ -59,6 +59,7 @@ class FullDisk(unittest.TestCase):
                 self.assertEqual(answer.status, 429)
                 self.assertIn("space exceeded", answer.body)
                 self.assertIn("no room for the log", str(member.call("/v3/maintenance/status", {})))
+                self.assertEqual(member.metrics()["decree_disk_full"], 1)
                 until(10, "its log names the directory",
                       lambda: f"no room for the log in {member.data_dir}" in member.log())
                 self.assertIn("no snapshot was written, the older one and the log stay",
@@ -71,6 +72,7 @@ class FullDisk(unittest.TestCase):
                 os.unlink(filler)
                 until(20, "writes succeed again",
                       lambda: isinstance(put(member, "/after", "1"), dict))
+                self.assertEqual(member.metrics()["decree_disk_full"], 0)
                 member.stop()
                 member.start()
                 until(20, "a snapshot is written", lambda: "snapshot written" in member.log())

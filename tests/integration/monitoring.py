@@ -1,0 +1,94 @@
+"""packaging/monitoring under promtool, and in a real Prometheus that scrapes a secured cluster with
+the configuration of docs/MONITORING.md."""
+
+import contextlib
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import textwrap
+import unittest
+import urllib.error
+import urllib.parse
+import urllib.request
+
+from cluster import TOP, end_process, free_ports, until
+from secure import Agent, Lab, read
+
+LIMIT_S = 60
+FILES = f"{TOP}/packaging/monitoring"
+
+
+class Prometheus(contextlib.AbstractContextManager):
+    def __init__(self, lab):
+        directory = pathlib.Path(lab.folder)
+        config = re.search(r"(^    .*\n)+", read(TOP, "docs/MONITORING.md"), re.M).group()
+        for i, member in enumerate(lab.members, 1):
+            config = config.replace(f"10.0.0.{i}:2379", f"{member.host}:{member.client_port}")
+        (directory / "prometheus.yml").write_text(textwrap.dedent(config).replace("15s", "2s"))
+        (directory / "decree-ca.crt").write_text(lab.members[0].root("ca", "show"))
+        shutil.copy(f"{FILES}/rules.yml", directory)
+        self.address = f"127.0.0.1:{free_ports(1)[0]}"
+        self.process = subprocess.Popen(
+            ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=series",
+             f"--web.listen-address={self.address}", "--log.level=error"], cwd=directory)
+
+    def __exit__(self, *_):
+        end_process(self.process)
+
+    def ask(self, path, **parameters):
+        """Returns {} while Prometheus starts."""
+        url = f"http://{self.address}/api/v1/{path}?{urllib.parse.urlencode(parameters)}"
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        try:
+            with direct.open(url, timeout=LIMIT_S) as reply:
+                return json.load(reply)["data"]
+        except urllib.error.HTTPError as e:
+            with e:
+                assert e.code == 503, f"{parameters}: {e.read()}"
+        except OSError:
+            assert self.process.poll() is None, "Prometheus has ended"
+        return {}
+
+    def wait_for(self, query):
+        until(LIMIT_S, f"{query} has a result",
+              lambda: self.ask("query", query=query).get("result"), 0.2)
+
+
+def dashboard_queries():
+    return [target["expr"].replace("$job", "decree").replace("$__rate_interval", "1m")
+            for panel in json.loads(read(FILES, "dashboard.json"))["panels"]
+            for target in panel.get("targets", [])]
+
+
+def selectors(query):
+    """The metrics of a query, each with the labels that it asks for."""
+    query = re.sub(r"\b(by|without|on) \(.*?\)|\[\w+\]|\w+\(|\b(and|or)\b", " ", query)
+    return re.findall(r"[a-z]\w*(?:\{.*?\})?", query)
+
+
+class Monitoring(unittest.TestCase):
+    def test_each_alert_fires_for_trouble_only(self):
+        for words in (["check", "rules", "--lint-fatal", "rules.yml"],
+                      ["test", "rules", "rules_test.yml"]):
+            subprocess.run(["promtool", *words], cwd=FILES, check=True)
+        self.assertCountEqual(re.findall(r"alert: (\w+)", read(FILES, "rules.yml")),
+                              re.findall(r'alertname="(\w+)', read(FILES, "rules_test.yml")))
+
+    def test_a_secured_cluster_has_the_series_of_all_rules_and_panels(self):
+        with Lab(3) as lab:
+            member = lab.found()[0]
+            with Prometheus(lab) as prometheus:
+                token = member.token("--agent", "--read", "/web/")
+                Agent(lab, "web1").start("--join", token).follows(member, "x")
+                member.root("del", "/web/a")  # some series exist only for a service in trouble
+                prometheus.wait_for("sum(up) == 3")
+                prometheus.wait_for('decree_service_last_success_seconds{host="web1",service="a"}')
+                rules = [rule for group in prometheus.ask("rules")["groups"] for rule in group["rules"]]
+                self.assertTrue(rules)
+                for query in dashboard_queries():
+                    prometheus.wait_for(query)
+                for query in dashboard_queries() + [rule["query"] for rule in rules]:
+                    for selector in selectors(query):
+                        prometheus.wait_for(selector)
