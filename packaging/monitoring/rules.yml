@@ -46,7 +46,7 @@ groups:
 
       - alert: DecreeLeaderChangesOften
         expr: |
-          max without (instance) (increase(etcd_server_leader_changes_seen_total{job=~"decree.*"}[15m])) > 7
+          max without (instance) (increase(etcd_server_leader_changes_seen_total{job=~"decree.*"}[15m])) > 5
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -51,7 +51,7 @@ tests:
   - interval: 1m
     input_series:
       - series: etcd_server_leader_changes_seen_total{job="decree",instance="a"}
-        values: 1x15 2+1x4 6x8 7+1x30
+        values: 0x15 1+1x2 3x10 4+1x30
     alert_rule_test: [{alertname: DecreeLeaderChangesOften, eval_time: 29m, exp_alerts: []}]
     promql_expr_test:
       - expr: count(ALERTS{alertname="DecreeLeaderChangesOften",alertstate="firing"})

@@ -226,7 +226,8 @@ static void handling(struct api *api, struct strbuf *out)
         const struct store_histogram *t = &api->counters.methods[i].handling;
         _cleanup_strbuf_ struct strbuf of = {0};
 
-        if (t->n != 0) {
+        /* Hashing a password is slow on purpose, and would raise etcd's alert for slow calls. */
+        if (t->n != 0 && methods[i].kind != METHOD_PASSWORD) {
             method_labels(&of, &methods[i]);
             histogram_of(out, name, strbuf_cstr(&of), t);
         }

@@ -107,7 +107,8 @@ static void tick(struct store *s)
 
 static void metrics(const struct store *s, struct store_metrics *ret)
 {
-    ret->leader_changes = s->leadership->changes;
+    /* The first leader after a start is no change: a rolling restart must not look like unrest. */
+    ret->leader_changes = s->leadership->changes > 0 ? s->leadership->changes - 1 : 0;
 }
 
 const struct replica_part leadership_part = {

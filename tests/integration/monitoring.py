@@ -13,7 +13,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-from cluster import TOP, end_process, free_ports, until
+from cluster import TOP, Cluster, end_process, free_ports, until
 from secure import Agent, Lab, read
 
 LIMIT_S = 60
@@ -92,3 +92,11 @@ class Monitoring(unittest.TestCase):
                 for query in dashboard_queries() + [rule["query"] for rule in rules]:
                     for selector in selectors(query):
                         prometheus.wait_for(selector)
+
+    def test_a_start_and_a_password_do_not_look_like_trouble(self):
+        with Cluster() as cluster:
+            member = cluster.start()
+            member.call("/v3/auth/user/add", {"name": "ann", "password": "secret"})
+            metrics = member.metrics()
+        self.assertEqual(metrics["etcd_server_leader_changes_seen_total"], 0)
+        self.assertEqual([name for name in metrics if re.search("seconds.*UserAdd", name)], [])
