@@ -35,7 +35,7 @@ enum exit_code {
         "simple, table or json [table on a terminal where it helps, else simple]")                 \
     X(TIMEOUT, "timeout", 0, "DURATION", "how long one request may take, like 500ms or 5s [5s]")   \
     X(DEBUG, "debug", 0, NULL, "show the requests and replies on standard error")                  \
-    X(HELP, "help", 'h', NULL, "this text")                                                        \
+    X(HELP, "help", 'h', NULL, "show the help")                                                    \
     X(PREFIX, "prefix", 0, NULL, "all keys that begin with KEY")                                   \
     X(FROM_KEY, "from-key", 0, NULL, "all keys from KEY on")                                       \
     X(PREV_KV, "prev-kv", 0, NULL, "show the previous key and value too")                          \

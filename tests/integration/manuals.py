@@ -47,8 +47,7 @@ class Pages(unittest.TestCase):
                 # The meanings of these names come from the tables of docs/SERVICES.md.
                 ("decree-service.5", "{}", r'{"(\w+)", \w+, set_', "agent/service_ini.c")):
             missing = [name for name in in_sources(pattern, files)
-                       if not re.search(rf"\n\n +{form.format(name)}\s|[A-Z]\n +{form.format(name)}\s",
-                                        pages[page])]
+                       if not re.search(rf"[\nA-Z]\n +{form.format(name)}\s", pages[page])]
             self.assertEqual(missing, [], page)
 
 
@@ -72,7 +71,7 @@ class Shell:
 
     def enter(self, keys):
         """Types a line, and returns its output."""
-        os.write(self.terminal, f"{keys}; printf 'end%s\\n' ed\n".encode())
+        os.write(self.terminal, f"{keys}\nprintf 'end%s\\n' ed\n".encode())
         shown = b""
         while b"ended" not in shown:
             assert select.select([self.terminal], [], [], LIMIT_S)[0], shown
@@ -131,18 +130,20 @@ class Completion(unittest.TestCase):
                            ("get --output=j\t", "--output=json"), ("get /w\ta\t2\t", "/web/a/2"),
                            ("snapshot status ba\t", "backup.snap"),
                            ("get --cacert=ba\t", "--cacert=backup.snap"),
-                           (f"--endpoints={self.url} get '/w'e\tb", "/web/b"),
+                           (f"--endpoints={self.url} 'get' /w\tb", "/web/b"),
                            ("get /x/7a:b=c\\ \t", "/x/7" + HOSTILE[7]),
                            *((f"get /x/{i}\t", f"/x/{i}{name}") for i, name in enumerate(HOSTILE))):
             until(LIMIT_S, f"{keys!r} becomes {word}",
                   lambda keys=keys, word=word: shell.last_word(keys) == word)
+        for quote, i in (('"', 0), ('"', 1), ("'", 3), ('"', 4)):
+            shell.last_word(f"get {quote}/x/{i}\t #{quote}")  # closes the quote, or is a comment
         self.assertFalse((shell.home / "ran").exists())
 
     def test_bash(self):
         self.try_shell(["bash", "--norc"], f". {SCRIPTS}/decree.bash")
 
     def test_zsh(self):
-        self.try_shell(["zsh", "-f"],
+        self.try_shell(["zsh", "-f", "--interactive-comments"],
                        f"bindkey -e; fpath=({SCRIPTS} $fpath); autoload compinit; compinit -u -D")
 
     def test_fish(self):
