@@ -219,7 +219,7 @@ int complete(int n, char **words, const struct command **ret_command, struct arg
     }
     for (char *rest = names; (name = strsep(&rest, "[]|, ")) != NULL;) {
         if (strcmp(name, "KEY") == 0 || strcmp(name, "RANGE_END") == 0 ||
-            strstr(name, "PREFIX") != NULL) {
+            strcmp(name, "OTHER") == 0 || strstr(name, "PREFIX") != NULL) {
             *ret_command = begin_keys(&words[n - 1], t.value, ret);
             break;
         }

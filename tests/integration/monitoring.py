@@ -64,7 +64,7 @@ def dashboard_queries():
 
 def selectors(query):
     """The metrics of a query, each with the labels that it asks for."""
-    query = re.sub(r"\b(by|without|on) \(.*?\)|\[\w+\]|\w+\(|\b(and|or)\b", " ", query)
+    query = re.sub(r"\w+ (by|without|on) \(.*?\)|\[\w+\]|\w+\(|\b(and|or)\b", " ", query)
     return re.findall(r"[a-z]\w*(?:\{.*?\})?", query)
 
 
