@@ -139,8 +139,8 @@ class MemberChanges(unittest.TestCase):
                 self.assertNotIn("as a learner", text)  # done before the interruption
                 self.assertIn("promoted m4", text)
                 self.assertIn(f"removed {dead.name}", text)
+                until(30, "the load runs", lambda: load.count() > 100)
             self.assertEqual(load.failures(), [])
-            self.assertGreater(load.count(), 100)
             again = self.ok(c, "member", "replace", dead.name, "--peer-urls", new.peer_url)
             self.assertIn("nothing is left to do", again)
             told = json.loads(self.ok(c, "member", "replace", dead.name, "--peer-urls",
