@@ -286,7 +286,7 @@ static int run_put(struct cli *cli, const struct args *args)
 
 static int check_raw(const struct cli *cli, const struct args *args, struct err *reterr)
 {
-    uint64_t others = FLAG(PREFIX) | FLAG(FROM_KEY) | FLAG(KEYS_ONLY) | FLAG(COUNT_ONLY);
+    flag_set others = FLAG(PREFIX) | FLAG(FROM_KEY) | FLAG(KEYS_ONLY) | FLAG(COUNT_ONLY);
 
     if (args_has(args, FLAG_RAW) &&
         ((args->flags & others) != 0 || args->n_words > 1 || cli->format == OUTPUT_JSON)) {

@@ -21,10 +21,10 @@ const struct flag_def flag_defs[FLAG_END_] = {
 #undef X
 };
 
-const uint64_t global_flags = FLAG(ENDPOINTS) | FLAG(USER) | FLAG(CACERT) | FLAG(CERT) | FLAG(KEY) |
+const flag_set global_flags = FLAG(ENDPOINTS) | FLAG(USER) | FLAG(CACERT) | FLAG(CERT) | FLAG(KEY) |
     FLAG(OUTPUT) | FLAG(TIMEOUT) | FLAG(DEBUG) | FLAG(HELP);
 
-static int flag_find(uint64_t allowed, const char *name, size_t len)
+static int flag_find(flag_set allowed, const char *name, size_t len)
 {
     for (int i = 0; i < FLAG_END_; i++) {
         if ((allowed >> i & 1) != 0 && strlen(flag_defs[i].name) == len &&
@@ -35,7 +35,7 @@ static int flag_find(uint64_t allowed, const char *name, size_t len)
     return -1;
 }
 
-static int flag_find_letter(uint64_t allowed, char letter)
+static int flag_find_letter(flag_set allowed, char letter)
 {
     for (int i = 0; i < FLAG_END_; i++) {
         if ((allowed >> i & 1) != 0 && letter != 0 && flag_defs[i].letter == letter) {
@@ -56,7 +56,7 @@ static char *flag_shown(const struct command *command, const char *word, const c
 }
 
 static int flag_unknown(
-    const struct command *command, uint64_t allowed, const char *word, struct err *reterr)
+    const struct command *command, flag_set allowed, const char *word, struct err *reterr)
 {
     const char *start = word + (word[1] == '-' ? 2 : 1);
     _cleanup_free_ char *name = xstrndup(start, strcspn(start, "="));
@@ -94,17 +94,17 @@ static int flag_set(struct args *a, int id, const char *value, struct err *reter
     if (def->value != NULL) {
         a->values[id] = value;
     } else if (value != NULL && strcmp(value, "false") == 0) {
-        a->flags &= ~(UINT64_C(1) << id);
+        a->flags &= ~((flag_set)1 << id);
         return 0;
     } else if (value != NULL && strcmp(value, "true") != 0) {
         return err_set(
             reterr, -EINVAL, "--%s is a switch: it takes no value but true or false", def->name);
     }
-    a->flags |= UINT64_C(1) << id;
+    a->flags |= (flag_set)1 << id;
     return 0;
 }
 
-int flag_take(const struct command *command, uint64_t allowed, int n, char **words, int *i,
+int flag_take(const struct command *command, flag_set allowed, int n, char **words, int *i,
     struct args *a, struct err *reterr)
 {
     char *word = words[*i];
@@ -142,7 +142,7 @@ static bool is_flag(const char *word)
 }
 
 /* Reads the flags in words, and moves the remaining words to the front, in their order. */
-static int words_sift(const struct command *command, uint64_t allowed, int n, char **words,
+static int words_sift(const struct command *command, flag_set allowed, int n, char **words,
     struct args *a, struct err *reterr)
 {
     bool takes_rest = command != NULL && (command->traits & COMMAND_TAKES_REST) != 0;
@@ -405,7 +405,7 @@ int args_duration(const struct args *a, enum flag_id id, uint64_t *ret_ms, struc
     return 0;
 }
 
-static void flags_help(uint64_t flags)
+static void flags_help(flag_set flags)
 {
     for (int i = 0; i < FLAG_END_; i++) {
         const struct flag_def *def = &flag_defs[i];

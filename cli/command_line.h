@@ -92,9 +92,10 @@ enum flag_id {
 #undef X
         FLAG_END_,
 };
-_Static_assert(FLAG_END_ <= 64, "a command's flags are a 64-bit mask");
+typedef __uint128_t flag_set;
+_Static_assert(FLAG_END_ <= 128, "a bit for each flag");
 
-#define FLAG(id) (UINT64_C(1) << FLAG_##id)
+#define FLAG(id) ((flag_set)1 << FLAG_##id)
 
 struct flag_def {
     const char *name;
@@ -103,13 +104,13 @@ struct flag_def {
     const char *help;
 };
 extern const struct flag_def flag_defs[FLAG_END_];
-extern const uint64_t global_flags; /* of every command */
+extern const flag_set global_flags; /* of every command */
 
 enum output_format { OUTPUT_AUTO, OUTPUT_SIMPLE, OUTPUT_TABLE, OUTPUT_JSON };
 
 /* A parsed command line. All pointers are into argv or static. */
 struct args {
-    uint64_t flags;                /* which were given */
+    flag_set flags;                /* which were given */
     const char *values[FLAG_END_]; /* of those that take a value */
     char **words; /* words without flags, and without the words of the command's name */
     int n_words;
@@ -148,7 +149,7 @@ struct command {
     const char *usage;   /* "KEY [RANGE_END]" */
     const char *summary; /* one line, for the list of commands */
     const char *details; /* more for its own help, each line ended by a newline; or NULL */
-    uint64_t flags;
+    flag_set flags;
     int words_min, words_max;
     int traits; /* COMMAND_… */
     /* Returns the exit code, after it has printed all output and errors. */
@@ -167,7 +168,7 @@ int command_line_parse(int argc, char **argv, const struct command **ret_command
 int command_args_parse(
     const struct command *command, int n, char **words, struct args *ret, struct err *reterr);
 /* Takes the flag words[*i], with its value if it has one. *i stays at the last word taken. */
-int flag_take(const struct command *command, uint64_t allowed, int n, char **words, int *i,
+int flag_take(const struct command *command, flag_set allowed, int n, char **words, int *i,
     struct args *a, struct err *reterr);
 
 /* Reads a whole number and nothing else. Returns 0 or -EINVAL. */

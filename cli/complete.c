@@ -118,14 +118,14 @@ static const struct command *begin_keys(char **word, const char *value, struct a
 
 /* ---- the tables ---- */
 
-static uint64_t flags_of(const struct command *command)
+static flag_set flags_of(const struct command *command)
 {
     return command == NULL                     ? global_flags
         : (command->traits & COMMAND_RAW) != 0 ? FLAG(HELP)
                                                : global_flags | command->flags;
 }
 
-static void offer_flags(struct typed t, uint64_t flags)
+static void offer_flags(struct typed t, flag_set flags)
 {
     for (int i = 0; i < FLAG_END_; i++) {
         _cleanup_free_ char *flag = xasprintf("--%s", flag_defs[i].name);
