@@ -84,7 +84,7 @@ static int flag_unknown(
         command != NULL ? " " : "", command != NULL ? command->name : "");
 }
 
-static int flag_set(struct args *a, int id, const char *value, struct err *reterr)
+static int flag_store(struct args *a, int id, const char *value, struct err *reterr)
 {
     const struct flag_def *def = &flag_defs[id];
 
@@ -131,7 +131,7 @@ int flag_take(const struct command *command, flag_set allowed, int n, char **wor
         }
         value = words[++*i];
     }
-    return flag_set(a, id, value, reterr);
+    return flag_store(a, id, value, reterr);
 }
 
 /* Flags begin with a letter. A lone dash is standard input; -1 and "-----BEGIN CERTIFICATE-----"
