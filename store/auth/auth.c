@@ -2,30 +2,8 @@
  * rarely. */
 #include "auth.h"
 
-#include "codec.h"
+#include "auth_internal.h"
 #include "trust.h"
-
-enum { SECRET_BYTES_MAX = 64 };
-
-struct table {
-    struct auth_record *records; /* owned */
-    size_t n;
-};
-
-struct auth {
-    bool is_enabled;
-    uint64_t revision;
-    uint8_t secret[SECRET_BYTES_MAX];
-    size_t secret_len;       /* 0: none */
-    struct auth_user *users; /* owned, with all that they contain */
-    size_t n_users;
-    struct auth_role *roles; /* likewise */
-    size_t n_roles;
-    struct table tables[AUTH_TABLE_END];
-};
-
-/* A state without records keeps the first format. */
-enum { FORMAT_USERS = 1, FORMAT_RECORDS = 2 };
 
 /* ---- sorted arrays ---- */
 
@@ -169,15 +147,14 @@ uint64_t auth_revision(const struct auth *a)
     return a->revision;
 }
 
-/* While authentication is on, the user root keeps its role: nobody else could switch it off. */
-static bool is_manageable(const struct auth *a)
+bool auth_is_manageable(const struct auth *a)
 {
     return !a->is_enabled || auth_is_root(a, AUTH_ROOT);
 }
 
 static int changed(struct auth *a)
 {
-    decree_assert(is_manageable(a));
+    decree_assert(auth_is_manageable(a));
     for (size_t i = 0; i < a->n_users; i++) {
         forget_rights(&a->users[i]);
     }
@@ -372,8 +349,7 @@ int auth_role_delete(struct auth *a, const char *name)
     return changed(a);
 }
 
-/* Returns the index of the permission for exactly this key and range_end, or where it belongs. */
-static size_t find_permission(
+size_t auth_permission_find(
     const struct auth_role *r, struct bytes key, struct bytes range_end, bool *ret_found)
 {
     size_t i = 0;
@@ -391,9 +367,7 @@ static size_t find_permission(
     return i;
 }
 
-/* Copies b, and adds a zero byte which its length does not count: a single key with this byte is
- * the end of its span. */
-static struct bytes copy(struct bytes b)
+struct bytes auth_bytes_copy(struct bytes b)
 {
     uint8_t *data = xmalloc(b.len + 1);
 
@@ -404,7 +378,7 @@ static struct bytes copy(struct bytes b)
     return bytes_make(data, b.len);
 }
 
-static bool is_empty(const struct auth_permission *p)
+bool auth_permission_is_empty(const struct auth_permission *p)
 {
     struct key_range range = key_range_parse(p->key, p->range_end);
 
@@ -420,17 +394,17 @@ int auth_role_grant(struct auth *a, const char *name, const struct auth_permissi
     if (p->rights == 0) {
         return DECREE_EPERMISSION_NOT_GIVEN;
     }
-    if (p->key.len == 0 || is_empty(p)) {
+    if (p->key.len == 0 || auth_permission_is_empty(p)) {
         return DECREE_EINVALID_AUTH_MANAGEMENT;
     }
     if (r == NULL) {
         return DECREE_EROLE_NOT_FOUND;
     }
-    i = find_permission(r, p->key, p->range_end, &found);
+    i = auth_permission_find(r, p->key, p->range_end, &found);
     if (!found) {
         r->permissions = insert(r->permissions, r->n_permissions++, sizeof(*r->permissions), i);
-        r->permissions[i] =
-            (struct auth_permission){.key = copy(p->key), .range_end = copy(p->range_end)};
+        r->permissions[i] = (struct auth_permission){
+            .key = auth_bytes_copy(p->key), .range_end = auth_bytes_copy(p->range_end)};
     }
     r->permissions[i].rights = p->rights;
     return changed(a);
@@ -445,7 +419,7 @@ int auth_role_revoke(struct auth *a, const char *name, struct bytes key, struct 
     if (r == NULL) {
         return DECREE_EROLE_NOT_FOUND;
     }
-    i = find_permission(r, key, range_end, &found);
+    i = auth_permission_find(r, key, range_end, &found);
     if (!found) {
         return DECREE_EPERMISSION_NOT_GRANTED;
     }
@@ -485,7 +459,8 @@ void auth_record_set(struct auth *a, enum auth_table table, const char *name, st
     }
     if (value.len > 0) {
         t->records = insert(t->records, t->n++, sizeof(*t->records), i);
-        t->records[i] = (struct auth_record){.name = xstrdup(name), .value = copy(value)};
+        t->records[i] =
+            (struct auth_record){.name = xstrdup(name), .value = auth_bytes_copy(value)};
     }
 }
 
@@ -640,163 +615,4 @@ const struct auth_rights *auth_rights(struct auth *a, const char *user)
     spans_merge(&u->rights_->read);
     spans_merge(&u->rights_->write);
     return u->rights_;
-}
-
-/* ---- state ---- */
-
-static bool is_new(const struct auth *a)
-{
-    return a->revision == 1 && !a->is_enabled && a->secret_len == 0;
-}
-
-static void save_table(const struct table *t, struct strbuf *out)
-{
-    enc_varint(out, t->n);
-    for (size_t i = 0; i < t->n; i++) {
-        enc_bytes(out, bytes_str(t->records[i].name));
-        enc_bytes(out, t->records[i].value);
-    }
-}
-
-static bool has_records(const struct auth *a)
-{
-    return a->tables[AUTH_KEYS].n + a->tables[AUTH_TOKENS].n + a->tables[AUTH_CA].n > 0;
-}
-
-void auth_save(const struct auth *a, struct strbuf *out)
-{
-    if (is_new(a)) {
-        return;
-    }
-    enc_u8(out, has_records(a) ? FORMAT_RECORDS : FORMAT_USERS);
-    enc_u8(out, a->is_enabled);
-    enc_u64(out, a->revision);
-    enc_bytes(out, auth_secret(a));
-    enc_varint(out, a->n_users);
-    for (size_t i = 0; i < a->n_users; i++) {
-        const struct auth_user *u = &a->users[i];
-
-        enc_bytes(out, bytes_str(u->name));
-        enc_bytes(out, bytes_str(u->hash));
-        enc_varint(out, u->n_roles);
-        for (size_t j = 0; j < u->n_roles; j++) {
-            enc_bytes(out, bytes_str(u->roles[j]));
-        }
-    }
-    enc_varint(out, a->n_roles);
-    for (size_t i = 0; i < a->n_roles; i++) {
-        const struct auth_role *r = &a->roles[i];
-
-        enc_bytes(out, bytes_str(r->name));
-        enc_varint(out, r->n_permissions);
-        for (size_t j = 0; j < r->n_permissions; j++) {
-            enc_u8(out, (uint8_t)r->permissions[j].rights);
-            enc_bytes(out, r->permissions[j].key);
-            enc_bytes(out, r->permissions[j].range_end);
-        }
-    }
-    for (size_t i = 0; has_records(a) && i < AUTH_TABLE_END; i++) {
-        save_table(&a->tables[i], out);
-    }
-}
-
-void auth_save_backup(const struct auth *a, struct strbuf *out)
-{
-    struct auth harmless = *a;
-
-    auth_forget_secret(&harmless);
-    harmless.tables[AUTH_TOKENS].n = harmless.tables[AUTH_CA].n = 0;
-    auth_save(&harmless, out);
-}
-
-/* Yields a new string. NUL bytes are corrupt, and so is a name out of order. */
-static char *load_name(struct dec *d, const char *last)
-{
-    struct bytes b = dec_bytes(d);
-    char *name = xstrndup(b.len > 0 ? (const char *)b.data : "", b.len);
-
-    d->bad = d->bad || strlen(name) != b.len || (last != NULL && strcmp(last, name) >= 0);
-    return name;
-}
-
-static void load_user(struct dec *d, struct auth *a)
-{
-    const char *last = a->n_users > 0 ? a->users[a->n_users - 1].name : NULL;
-    struct auth_user u = {.name = load_name(d, last), .hash = load_name(d, NULL)};
-    uint64_t n = dec_varint(d);
-
-    while (u.n_roles < n && !d->bad) {
-        u.roles = xreallocarray(u.roles, u.n_roles + 1, sizeof(*u.roles));
-        u.roles[u.n_roles] = load_name(d, u.n_roles > 0 ? u.roles[u.n_roles - 1] : NULL);
-        u.n_roles++;
-    }
-    a->users = xreallocarray(a->users, a->n_users + 1, sizeof(*a->users));
-    a->users[a->n_users++] = u;
-}
-
-static void load_role(struct dec *d, struct auth *a)
-{
-    const char *last = a->n_roles > 0 ? a->roles[a->n_roles - 1].name : NULL;
-    struct auth_role r = {.name = load_name(d, last)};
-    uint64_t n = dec_varint(d);
-
-    while (r.n_permissions < n && !d->bad) {
-        struct auth_permission p = {.rights = dec_u8(d)};
-        bool found;
-
-        p.key = dec_bytes(d);
-        p.range_end = dec_bytes(d);
-        d->bad = d->bad || p.rights == 0 || p.rights > (AUTH_READ | AUTH_WRITE) || p.key.len == 0 ||
-            is_empty(&p) || find_permission(&r, p.key, p.range_end, &found) != r.n_permissions ||
-            found;
-        r.permissions = xreallocarray(r.permissions, r.n_permissions + 1, sizeof(*r.permissions));
-        r.permissions[r.n_permissions++] = (struct auth_permission){
-            .rights = p.rights, .key = copy(p.key), .range_end = copy(p.range_end)};
-    }
-    a->roles = xreallocarray(a->roles, a->n_roles + 1, sizeof(*a->roles));
-    a->roles[a->n_roles++] = r;
-}
-
-static void load_table(struct dec *d, struct auth *a, enum auth_table table)
-{
-    const struct table *t = &a->tables[table];
-    uint64_t n = dec_varint(d);
-
-    while (t->n < n && !d->bad) {
-        _cleanup_free_ char *name = load_name(d, t->n > 0 ? t->records[t->n - 1].name : NULL);
-        struct bytes value = dec_bytes(d);
-
-        d->bad = d->bad || value.len == 0;
-        auth_record_set(a, table, name, value);
-    }
-}
-
-struct auth *auth_load(struct bytes saved)
-{
-    struct auth *a = auth_new();
-    struct dec d = dec_make(saved);
-    uint8_t format = dec_u8(&d);
-    struct bytes secret;
-    uint64_t n;
-
-    if (saved.len == 0) {
-        return a;
-    }
-    d.bad = format != FORMAT_USERS && format != FORMAT_RECORDS;
-    a->is_enabled = dec_u8(&d) != 0;
-    a->revision = dec_u64(&d);
-    secret = dec_bytes(&d);
-    d.bad = d.bad || (secret.len != 0 && auth_set_secret(a, secret) < 0);
-    n = dec_varint(&d);
-    while (a->n_users < n && !d.bad) {
-        load_user(&d, a);
-    }
-    n = dec_varint(&d);
-    while (a->n_roles < n && !d.bad) {
-        load_role(&d, a);
-    }
-    for (int i = 0; format == FORMAT_RECORDS && i < AUTH_TABLE_END; i++) {
-        load_table(&d, a, (enum auth_table)i);
-    }
-    return dec_done(&d) && a->revision > 0 && is_manageable(a) ? a : auth_free(a);
 }

@@ -1,0 +1,173 @@
+/* The state as bytes, for snapshots, backups and the comparison of members:
+ *
+ *     u8 format | u8 enabled | u64 revision | secret | users | roles | tables of records
+ *
+ * Each list begins with its length and ascends, so equal states have equal bytes. Loaded bytes are
+ * untrusted: a list out of order is corrupt. */
+#include "auth_internal.h"
+#include "codec.h"
+
+/* A state without records keeps the first format. */
+enum { FORMAT_USERS = 1, FORMAT_RECORDS = 2 };
+
+/* ---- saving ---- */
+
+static bool is_new(const struct auth *a)
+{
+    return a->revision == 1 && !a->is_enabled && a->secret_len == 0;
+}
+
+static void save_table(const struct table *t, struct strbuf *out)
+{
+    enc_varint(out, t->n);
+    for (size_t i = 0; i < t->n; i++) {
+        enc_bytes(out, bytes_str(t->records[i].name));
+        enc_bytes(out, t->records[i].value);
+    }
+}
+
+static bool has_records(const struct auth *a)
+{
+    return a->tables[AUTH_KEYS].n + a->tables[AUTH_TOKENS].n + a->tables[AUTH_CA].n > 0;
+}
+
+void auth_save(const struct auth *a, struct strbuf *out)
+{
+    if (is_new(a)) {
+        return;
+    }
+    enc_u8(out, has_records(a) ? FORMAT_RECORDS : FORMAT_USERS);
+    enc_u8(out, a->is_enabled);
+    enc_u64(out, a->revision);
+    enc_bytes(out, auth_secret(a));
+    enc_varint(out, a->n_users);
+    for (size_t i = 0; i < a->n_users; i++) {
+        const struct auth_user *u = &a->users[i];
+
+        enc_bytes(out, bytes_str(u->name));
+        enc_bytes(out, bytes_str(u->hash));
+        enc_varint(out, u->n_roles);
+        for (size_t j = 0; j < u->n_roles; j++) {
+            enc_bytes(out, bytes_str(u->roles[j]));
+        }
+    }
+    enc_varint(out, a->n_roles);
+    for (size_t i = 0; i < a->n_roles; i++) {
+        const struct auth_role *r = &a->roles[i];
+
+        enc_bytes(out, bytes_str(r->name));
+        enc_varint(out, r->n_permissions);
+        for (size_t j = 0; j < r->n_permissions; j++) {
+            enc_u8(out, (uint8_t)r->permissions[j].rights);
+            enc_bytes(out, r->permissions[j].key);
+            enc_bytes(out, r->permissions[j].range_end);
+        }
+    }
+    for (size_t i = 0; has_records(a) && i < AUTH_TABLE_END; i++) {
+        save_table(&a->tables[i], out);
+    }
+}
+
+void auth_save_backup(const struct auth *a, struct strbuf *out)
+{
+    struct auth harmless = *a;
+
+    auth_forget_secret(&harmless);
+    harmless.tables[AUTH_TOKENS].n = harmless.tables[AUTH_CA].n = 0;
+    auth_save(&harmless, out);
+}
+
+/* ---- loading ---- */
+
+/* Yields a new string. NUL bytes are corrupt, and so is a name out of order. */
+static char *load_name(struct dec *d, const char *last)
+{
+    struct bytes b = dec_bytes(d);
+    char *name = xstrndup(b.len > 0 ? (const char *)b.data : "", b.len);
+
+    d->bad = d->bad || strlen(name) != b.len || (last != NULL && strcmp(last, name) >= 0);
+    return name;
+}
+
+static void load_user(struct dec *d, struct auth *a)
+{
+    const char *last = a->n_users > 0 ? a->users[a->n_users - 1].name : NULL;
+    struct auth_user u = {.name = load_name(d, last), .hash = load_name(d, NULL)};
+    uint64_t n = dec_varint(d);
+
+    while (u.n_roles < n && !d->bad) {
+        u.roles = xreallocarray(u.roles, u.n_roles + 1, sizeof(*u.roles));
+        u.roles[u.n_roles] = load_name(d, u.n_roles > 0 ? u.roles[u.n_roles - 1] : NULL);
+        u.n_roles++;
+    }
+    a->users = xreallocarray(a->users, a->n_users + 1, sizeof(*a->users));
+    a->users[a->n_users++] = u;
+}
+
+static void load_role(struct dec *d, struct auth *a)
+{
+    const char *last = a->n_roles > 0 ? a->roles[a->n_roles - 1].name : NULL;
+    struct auth_role r = {.name = load_name(d, last)};
+    uint64_t n = dec_varint(d);
+
+    while (r.n_permissions < n && !d->bad) {
+        struct auth_permission p = {.rights = dec_u8(d)};
+        bool found;
+
+        p.key = dec_bytes(d);
+        p.range_end = dec_bytes(d);
+        d->bad = d->bad || p.rights == 0 || p.rights > (AUTH_READ | AUTH_WRITE) || p.key.len == 0 ||
+            auth_permission_is_empty(&p) ||
+            auth_permission_find(&r, p.key, p.range_end, &found) != r.n_permissions || found;
+        r.permissions = xreallocarray(r.permissions, r.n_permissions + 1, sizeof(*r.permissions));
+        r.permissions[r.n_permissions++] = (struct auth_permission){.rights = p.rights,
+            .key = auth_bytes_copy(p.key),
+            .range_end = auth_bytes_copy(p.range_end)};
+    }
+    a->roles = xreallocarray(a->roles, a->n_roles + 1, sizeof(*a->roles));
+    a->roles[a->n_roles++] = r;
+}
+
+static void load_table(struct dec *d, struct auth *a, enum auth_table table)
+{
+    const struct table *t = &a->tables[table];
+    uint64_t n = dec_varint(d);
+
+    while (t->n < n && !d->bad) {
+        _cleanup_free_ char *name = load_name(d, t->n > 0 ? t->records[t->n - 1].name : NULL);
+        struct bytes value = dec_bytes(d);
+
+        d->bad = d->bad || value.len == 0;
+        auth_record_set(a, table, name, value);
+    }
+}
+
+struct auth *auth_load(struct bytes saved)
+{
+    struct auth *a = auth_new();
+    struct dec d = dec_make(saved);
+    uint8_t format = dec_u8(&d);
+    struct bytes secret;
+    uint64_t n;
+
+    if (saved.len == 0) {
+        return a;
+    }
+    d.bad = format != FORMAT_USERS && format != FORMAT_RECORDS;
+    a->is_enabled = dec_u8(&d) != 0;
+    a->revision = dec_u64(&d);
+    secret = dec_bytes(&d);
+    d.bad = d.bad || (secret.len != 0 && auth_set_secret(a, secret) < 0);
+    n = dec_varint(&d);
+    while (a->n_users < n && !d.bad) {
+        load_user(&d, a);
+    }
+    n = dec_varint(&d);
+    while (a->n_roles < n && !d.bad) {
+        load_role(&d, a);
+    }
+    for (int i = 0; format == FORMAT_RECORDS && i < AUTH_TABLE_END; i++) {
+        load_table(&d, a, (enum auth_table)i);
+    }
+    return dec_done(&d) && a->revision > 0 && auth_is_manageable(a) ? a : auth_free(a);
+}

@@ -1,0 +1,36 @@
+/* The state behind auth.h. auth.c changes it; auth_codec.c saves and loads it. */
+#ifndef DECREE_STORE_AUTH_INTERNAL_H
+#define DECREE_STORE_AUTH_INTERNAL_H
+
+#include "auth.h"
+
+enum { SECRET_BYTES_MAX = 64 };
+
+struct table {
+    struct auth_record *records; /* owned */
+    size_t n;
+};
+
+struct auth {
+    bool is_enabled;
+    uint64_t revision;
+    uint8_t secret[SECRET_BYTES_MAX];
+    size_t secret_len;       /* 0: none */
+    struct auth_user *users; /* owned, with all that they contain */
+    size_t n_users;
+    struct auth_role *roles; /* likewise */
+    size_t n_roles;
+    struct table tables[AUTH_TABLE_END];
+};
+
+/* While authentication is on, the user root keeps its role: nobody else could switch it off. */
+bool auth_is_manageable(const struct auth *a);
+/* Returns the index of the permission for exactly this key and range_end, or where it belongs. */
+size_t auth_permission_find(
+    const struct auth_role *r, struct bytes key, struct bytes range_end, bool *ret_found);
+bool auth_permission_is_empty(const struct auth_permission *p);
+/* Copies b, and adds a zero byte which its length does not count: a single key with this byte is
+ * the end of its span. */
+struct bytes auth_bytes_copy(struct bytes b);
+
+#endif
