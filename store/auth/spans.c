@@ -29,10 +29,7 @@ static bool ends_after(const struct span *a, const struct span *b)
 void spans_add(struct spans *s, const struct span *span)
 {
     decree_assert(span->is_open || bytes_cmp(span->start, span->end) < 0);
-    if (s->n == s->cap) {
-        s->cap = s->cap > 0 ? 2 * s->cap : 8;
-        s->list = xreallocarray(s->list, s->cap, sizeof(*s->list));
-    }
+    s->list = xgrow(s->list, s->n, &s->cap, sizeof(*s->list));
     s->list[s->n++] = *span;
 }
 

@@ -359,10 +359,8 @@ static int cmp_deadline(const void *a, const void *b)
 {
     const struct lease *x = *(struct lease *const *)a, *y = *(struct lease *const *)b;
 
-    if (x->deadline_ms != y->deadline_ms) {
-        return x->deadline_ms < y->deadline_ms ? -1 : 1;
-    }
-    return (x->id > y->id) - (x->id < y->id);
+    return cmp_end(&(struct lease_end_at){x->deadline_ms, x->id},
+        &(struct lease_end_at){y->deadline_ms, y->id});
 }
 
 void mvcc_lease_promote(struct mvcc *m, uint64_t now_ms, uint64_t extend_ms)

@@ -64,6 +64,12 @@ struct raft_entry {
     struct buf *payload; /* never NULL; each holder of the entry owns a reference */
 };
 
+/* The memory for an entry, as the limits count it: an empty entry is not free. */
+static inline size_t raft_entry_bytes(const struct raft_entry *e)
+{
+    return e->payload->len + sizeof(*e);
+}
+
 /* ---- configuration ---- */
 
 enum { RAFT_MEMBERS_MAX = 31 /* voters and learners; each voter more slows down every write */ };

@@ -53,12 +53,6 @@ void raft_log_reset(struct raft_log *l, struct raft_entry_id before);
  * with the entry id can match this log up to there and no further. */
 struct raft_entry_id raft_log_find(const struct raft_log *l, struct raft_entry_id id);
 
-/* The memory for an entry, as the limits count it: an empty entry is not free. */
-static inline size_t raft_entry_bytes(const struct raft_entry *e)
-{
-    return e->payload->len + sizeof(*e);
-}
-
 /* ---- raft_stable.c: the durable part of the log, durable term and vote ---- */
 
 struct raft_stable {

@@ -274,7 +274,7 @@ static void decode(struct store *s, const struct raft_entry *re)
 static void move_applied(struct store *s, const struct raft_entry *re)
 {
     s->applied = re->id.index;
-    s->applied_bytes += replica_entry_bytes(re);
+    s->applied_bytes += raft_entry_bytes(re);
 }
 
 /* Returns false if the work on the entry goes on in the next turn. */

@@ -106,7 +106,7 @@ static int check_digest(
         err = wal_file_pread(f, info->bytes - sizeof(stored), stored, sizeof(stored), &n);
     }
     if (err < 0) {
-        return err_set(reterr, err, "%s cannot be read: %s", path, err_text(err));
+        return err_because(reterr, err, "%s cannot be read", path);
     }
     if (n != sizeof(stored) || memcmp(computed, stored, sizeof(stored)) != 0) {
         return err_set(reterr, DECREE_ECORRUPT,

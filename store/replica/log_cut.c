@@ -14,13 +14,6 @@
 #include "entry_codec.h"
 #include "snapshot_header.h"
 
-static struct raft_entry raft_entry_of(const struct wal_entry *e)
-{
-    return (struct raft_entry){.id = {.term = e->term, .index = e->index},
-        .type = (enum raft_entry_type)e->type,
-        .payload = e->payload};
-}
-
 /* Returns the place of the first entry that cannot be read, or n_entries. */
 static size_t find_unreadable(const struct wal_recovery *rec, int *ret_err)
 {
@@ -28,7 +21,7 @@ static size_t find_unreadable(const struct wal_recovery *rec, int *ret_err)
     size_t i = 0;
 
     for (*ret_err = 0; i < rec->n_entries; i++) {
-        struct raft_entry e = raft_entry_of(&rec->entries[i]);
+        struct raft_entry e = replica_entry_of(&rec->entries[i]);
         struct entry ignored;
 
         if (e.type == RAFT_ENTRY_NORMAL && e.payload->len == 0) {

@@ -33,7 +33,7 @@ static bool turn(struct store *s)
     end = MIN(end, keep + SLICE_ENTRIES - 1);
     while (keep <= end &&
         (s->applied - keep >= entries_max(s) || s->applied_bytes - x->gone_bytes > BYTES_MAX)) {
-        x->gone_bytes += replica_entry_bytes(raft_entries(s->raft, keep, keep));
+        x->gone_bytes += raft_entry_bytes(raft_entries(s->raft, keep, keep));
         keep++;
     }
     if (keep > now.first_index) {

@@ -298,12 +298,17 @@ void members_encode(const struct members *m, struct strbuf *out)
     }
 }
 
+static bool has_nul(struct bytes b)
+{
+    return b.len != 0 && memchr(b.data, 0, b.len) != NULL;
+}
+
 /* Reads a text for a C string, which must not contain a NUL. */
 static const char *decode_str(struct dec *d, struct arena *a)
 {
     struct bytes b = dec_bytes(d);
 
-    if (b.len > MEMBERS_URL_BYTES_MAX || (b.len != 0 && memchr(b.data, 0, b.len) != NULL)) {
+    if (b.len > MEMBERS_URL_BYTES_MAX || has_nul(b)) {
         d->bad = true;
         b.len = 0;
     }
@@ -554,11 +559,6 @@ static bool same_urls(const struct store_member *member, const struct bytes *url
         }
     }
     return true;
-}
-
-static bool has_nul(struct bytes b)
-{
-    return b.len != 0 && memchr(b.data, 0, b.len) != NULL;
 }
 
 bool members_is_published(const struct members *m, const struct members_publication *p)

@@ -77,7 +77,7 @@ struct store {
     struct raft_status status; /* as of raft's last update; all parts know it */
 
     uint64_t commit, applied, applied_term;
-    uint64_t applied_bytes; /* replica_entry_bytes of all entries applied since the start */
+    uint64_t applied_bytes; /* raft_entry_bytes of all entries applied since the start */
     uint64_t snap_index;    /* of the newest durable snapshot */
     uint64_t recovered;     /* the last entry in the log at the start, committed or not */
     /* A large entry or txn is at work, over several turns. The keyspace is between two states, or
@@ -174,10 +174,12 @@ static inline struct raft_status replica_raft_now(const struct store *s)
     return now;
 }
 
-/* An entry in memory, without the cost of its allocation. */
-static inline uint64_t replica_entry_bytes(const struct raft_entry *e)
+/* Borrows the payload. */
+static inline struct raft_entry replica_entry_of(const struct wal_entry *e)
 {
-    return e->payload->len + sizeof(*e);
+    return (struct raft_entry){.id = {.term = e->term, .index = e->index},
+        .type = (enum raft_entry_type)e->type,
+        .payload = e->payload};
 }
 
 static inline size_t replica_work_steps(void)

@@ -195,11 +195,7 @@ static int restore(
         err = err < 0 ? err : founding_begin(s, o, &entries[0], reterr);
     }
     for (size_t i = 0; i < rec->n_entries; i++) {
-        const struct wal_entry *e = &rec->entries[i];
-
-        entries[i] = (struct raft_entry){.id = {.term = e->term, .index = e->index},
-            .type = (enum raft_entry_type)e->type,
-            .payload = e->payload};
+        entries[i] = replica_entry_of(&rec->entries[i]);
     }
     if (err == 0 && !rec->has_snapshot && n != 0) {
         err = members_from_entry(s, &entries[0], reterr);
