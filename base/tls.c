@@ -507,15 +507,6 @@ bool tls_session_is_ready(const struct tls_session *s)
     return SSL_is_init_finished(s->ssl);
 }
 
-bool tls_session_is_h2(const struct tls_session *s)
-{
-    const unsigned char *name;
-    unsigned len;
-
-    SSL_get0_alpn_selected(s->ssl, &name, &len);
-    return len == 2 && memcmp(name, "h2", 2) == 0;
-}
-
 /* ---- the certificate of the other side ---- */
 
 /* Borrowed; NULL if there is none, or nobody has verified it. */

@@ -79,8 +79,6 @@ void tls_session_end(struct tls_session *s);
 size_t tls_session_records(const struct tls_session *s);
 /* The handshake is complete. */
 bool tls_session_is_ready(const struct tls_session *s);
-/* HTTP/2 was agreed upon (ALPN, RFC 7301). */
-bool tls_session_is_h2(const struct tls_session *s);
 /* The common name of the other side's verified certificate. The caller's; NULL: no certificate. */
 char *tls_session_peer_name(const struct tls_session *s);
 /* Whether the other side's verified certificate is valid for this host name. */

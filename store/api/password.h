@@ -11,9 +11,7 @@
 enum {
     PASSWORD_BYTES_MAX = 72,   /* bcrypt ignores everything behind */
     PASSWORD_PROOF_BYTES = 32, /* SHA-256 */
-    BCRYPT_COST_MIN = 4,
-    BCRYPT_COST_MAX = 31,
-    BCRYPT_COST = 10, /* as in etcd */
+    BCRYPT_COST = 10,          /* as in etcd */
 };
 
 /* All jobs of an API server. They wait in the order of their arrival. */

@@ -221,7 +221,6 @@ TEST(tls, bytes_arrive_in_both_directions)
     set_up(&l);
     assert_int_equal(make_context(&l, "server", NULL, NULL, true, &l.server, NULL), 0);
     assert_true(connects(&l, NULL, "ca", "store.lab"));
-    assert_true(tls_session_is_h2(l.s) && tls_session_is_h2(l.c));
     assert_null(tls_session_peer_name(l.s));
     tls_session_write(l.c, BYTES_LITERAL("hello"));
     assert_int_equal(move(l.c, l.s, &plain, NULL), 0);
