@@ -122,11 +122,11 @@ uint64_t members_fresh_id(
     _cleanup_free_ char *salted = NULL;
     uint64_t id;
 
-    decree_assert(m->token != NULL);
+    decree_assert(m->token != NULL && n > 0);
     do {
         free(salted);
         salted = xasprintf("%s%" PRIu64, m->token, nonce++);
-        id = id_of(peer_urls, n, salted);
+        id = id_of(peer_urls, 1, salted); /* a client lists its URLs in any order */
     } while (id == 0 || members_find(m, id) != NULL || members_is_removed(m, id));
     return id;
 }

@@ -124,7 +124,21 @@ TEST(members, a_change_keeps_what_members_have_published)
     members_deinit(&m);
 }
 
-TEST_MAIN(UNIT(members, ids_are_equal_to_those_of_etcd),
+TEST(members, urls_of_a_new_member_may_come_in_any_order)
+{
+    static const char *const urls[] = {"http://b:2", "http://b:1"};
+    struct members m;
+    uint64_t id;
+
+    assert_int_equal(members_parse("x=http://x:1", "t", &m, NULL), 0);
+    id = members_fresh_id(&m, urls, 2, 7);
+    members_add(&m, id, urls, 2, true);
+    assert_string_equal(members_find(&m, id)->peer_urls[0], "http://b:1");
+    members_deinit(&m);
+}
+
+TEST_MAIN(UNIT(members, urls_of_a_new_member_may_come_in_any_order),
+    UNIT(members, ids_are_equal_to_those_of_etcd),
     UNIT(members, the_order_of_the_initial_cluster_does_not_matter),
 
     UNIT(members, long_names_and_urls_are_refused), UNIT(members, an_id_is_never_given_twice),
