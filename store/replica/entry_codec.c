@@ -305,6 +305,15 @@ static void *in_array(struct in *in, size_t n, size_t size)
     return p;
 }
 
+/* No member proposes an empty key, and the keyspace relies on this. */
+static struct bytes in_key(struct in *in)
+{
+    struct bytes key = dec_bytes(&in->d);
+
+    in->d.bad = in->d.bad || key.len == 0;
+    return key;
+}
+
 static void in_put(struct in *in, struct put_request *r)
 {
     uint8_t flags = in_below(in, PUT_FLAGS_END);
@@ -312,7 +321,7 @@ static void in_put(struct in *in, struct put_request *r)
     r->prev_kv = (flags & PUT_PREV_KV) != 0;
     r->ignore_value = (flags & PUT_IGNORE_VALUE) != 0;
     r->ignore_lease = (flags & PUT_IGNORE_LEASE) != 0;
-    r->key = dec_bytes(&in->d);
+    r->key = in_key(in);
     r->value = dec_bytes(&in->d);
     r->lease = in_int(in);
 }
@@ -320,7 +329,7 @@ static void in_put(struct in *in, struct put_request *r)
 static void in_delete(struct in *in, struct delete_request *r)
 {
     r->prev_kv = in_below(in, 2) != 0;
-    r->key = dec_bytes(&in->d);
+    r->key = in_key(in);
     r->range_end = dec_bytes(&in->d);
 }
 
@@ -331,7 +340,7 @@ static void in_range(struct in *in, struct range_request *r)
     r->serializable = (flags & RANGE_SERIALIZABLE) != 0;
     r->keys_only = (flags & RANGE_KEYS_ONLY) != 0;
     r->count_only = (flags & RANGE_COUNT_ONLY) != 0;
-    r->key = dec_bytes(&in->d);
+    r->key = in_key(in);
     r->range_end = dec_bytes(&in->d);
     r->limit = in_int(in);
     r->revision = in_int(in);
@@ -347,7 +356,7 @@ static void in_compare(struct in *in, struct compare *c)
 {
     c->result = (enum compare_result)in_below(in, COMPARE_NOT_EQUAL + 1);
     c->target = (enum compare_target)in_below(in, COMPARE_LEASE + 1);
-    c->key = dec_bytes(&in->d);
+    c->key = in_key(in);
     c->range_end = dec_bytes(&in->d);
     if (c->target == COMPARE_VALUE) {
         c->value = dec_bytes(&in->d);

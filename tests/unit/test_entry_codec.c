@@ -52,8 +52,9 @@ TEST(entry, a_txn_keeps_every_kind_of_operation_and_each_flag)
 {
     struct txn_op inner[] = {{.kind = OP_DELETE, .del = {.key = BYTES_LITERAL("d")}}};
     struct txn_request nested = {.failure = inner, .n_failure = 1};
-    struct compare compares[] = {{.target = COMPARE_VALUE, .value = BYTES_LITERAL("v")},
-        {.target = COMPARE_LEASE, .result = COMPARE_LESS, .number = -5}};
+    struct compare compares[] = {
+        {.key = BYTES_LITERAL("c"), .target = COMPARE_VALUE, .value = BYTES_LITERAL("v")},
+        {.key = BYTES_LITERAL("c"), .target = COMPARE_LEASE, .result = COMPARE_LESS, .number = -5}};
     struct txn_op ops[] = {
         {.kind = OP_RANGE, .range = {.key = BYTES_LITERAL("r"), .keys_only = true, .limit = 7}},
         {.kind = OP_RANGE, .range = {.key = BYTES_LITERAL("r"), .count_only = true}},
@@ -258,7 +259,25 @@ TEST(entry, time_and_author_travel_with_and_without_a_user)
     }
 }
 
-TEST_MAIN(UNIT(entry, time_and_author_travel_with_and_without_a_user),
+TEST(entry, an_empty_key_is_refused)
+{
+    struct compare compare = {0};
+    struct txn_op range = {.kind = OP_RANGE};
+    const struct entry all[] = {{.type = ENTRY_PUT}, {.type = ENTRY_DELETE},
+        {.type = ENTRY_TXN, .txn = {.compares = &compare, .n_compares = 1}},
+        {.type = ENTRY_TXN, .txn = {.success = &range, .n_success = 1}}};
+
+    for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
+        _cleanup_arena_ struct arena arena = {0};
+        _cleanup_buf_ struct buf *b = encode(&all[i]);
+        struct entry d;
+
+        assert_int_equal(entry_decode(buf_bytes(b), &arena, &d), DECREE_EBAD_REQUEST);
+    }
+}
+
+TEST_MAIN(UNIT(entry, an_empty_key_is_refused),
+    UNIT(entry, time_and_author_travel_with_and_without_a_user),
     UNIT(entry, each_flag_of_a_put_is_its_own),
     UNIT(entry, a_txn_keeps_every_kind_of_operation_and_each_flag),
     UNIT(entry, an_operation_without_a_request_is_refused),
