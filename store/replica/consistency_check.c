@@ -171,12 +171,13 @@ static void accuse(struct store *s, const struct check_answer *best, size_t memb
 static void judge(struct store *s)
 {
     struct consistency_check *k = s->consistency_check;
-    const struct check_answer *best = most_common(k);
 
     decree_assert(k->round != 0);
     if (k->n_answers < 2) {
         log_debug("nobody answered in time, nothing was compared index=%" PRIu64, k->round);
     } else {
+        const struct check_answer *best = most_common(k);
+
         MARK("members_compared");
         k->rounds++;
         if (votes_for(k, best->hash) != k->n_answers) {

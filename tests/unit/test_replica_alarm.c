@@ -431,7 +431,22 @@ TEST(check, frames_come_back_as_they_were_and_no_part_of_one_is_taken)
     }
 }
 
-TEST_MAIN(UNIT(check, frames_come_back_as_they_were_and_no_part_of_one_is_taken),
+TEST(check, a_leader_may_stand_still_before_the_first_answer)
+{
+    struct sim s;
+    size_t leader = scene_cluster(&s, 3);
+    uint64_t before = checks(&s);
+
+    for (int i = 0; i < 2; i++) { /* the first tick asks, the second gives up */
+        s.now_ms += CONSISTENCY_CHECK_MS;
+        replica_tick(s.members[leader].replica);
+    }
+    assert_int_equal(checks(&s), before);
+    sim_deinit(&s);
+}
+
+TEST_MAIN(UNIT(check, a_leader_may_stand_still_before_the_first_answer),
+    UNIT(check, frames_come_back_as_they_were_and_no_part_of_one_is_taken),
     UNIT(alarm, an_alarm_reaches_all_members_and_survives_restarts_and_snapshots),
     UNIT(alarm, a_full_member_raises_nospace_and_clears_it_after_a_delete),
     UNIT(alarm, a_dead_member_does_not_keep_nospace),
