@@ -32,7 +32,8 @@ static void survey(struct bytes s, size_t *ret_depth, size_t *ret_values)
         } else if (c == '"') {
             in_string = true;
         } else if (c == '[' || c == '{') {
-            *ret_depth = MAX(*ret_depth, ++depth);
+            depth++;
+            *ret_depth = MAX(*ret_depth, depth);
             ++*ret_values;
         } else if (c == ']' || c == '}') {
             depth -= depth > 0;
@@ -121,7 +122,6 @@ static void repair_utf8(struct bytes s, struct strbuf *out)
     }
 }
 
-/* Decodes s, which must be an object (VALUE_MAP) or an array (VALUE_ANYS). null counts as empty. */
 /* Leaves out what jansson quotes from the value, which may be a secret. */
 static bool fail_syntax(struct render *r, const json_error_t *error)
 {
@@ -132,6 +132,7 @@ static bool fail_syntax(struct render *r, const json_error_t *error)
         (int)len, error->text);
 }
 
+/* Decodes s, which must be an object (VALUE_MAP) or an array (VALUE_ANYS). null counts as empty. */
 static bool decode(struct render *r, struct bytes s, enum value_type wanted, struct value *ret)
 {
     bool want_map = wanted == VALUE_MAP, ok;

@@ -136,7 +136,18 @@ TEST(template_limits, source_of_many_megabytes_is_refused)
     expect_failure(source, NULL, "larger than 8388608 bytes");
 }
 
-TEST_MAIN(UNIT(template_limits, output_stops_at_its_limit),
+TEST(template_limits, long_array_of_objects_is_not_nested)
+{
+    _cleanup_free_ char *source = repeated("{{len (jsonArray `[", "{},", 999, "{}]`)}}", "");
+    _cleanup_strbuf_ struct strbuf out = {0};
+    _cleanup_err_ struct err err = {0};
+
+    assert_string_equal(template_test_render(source, NULL, &out, &err), "");
+    assert_string_equal(strbuf_cstr(&out), "1000");
+}
+
+TEST_MAIN(UNIT(template_limits, long_array_of_objects_is_not_nested),
+    UNIT(template_limits, output_stops_at_its_limit),
     UNIT(template_limits, endless_loop_ends_at_its_number_of_steps),
     UNIT(template_limits, growing_values_end_at_the_limit_of_memory),
     UNIT(template_limits, endless_recursion_ends),
