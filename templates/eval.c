@@ -103,6 +103,7 @@ static enum flow walk_element(struct render *r, const struct node *n, const stru
 /* Returns how many elements v has; -1: it is no list, map or int. */
 static int64_t count_elements(const struct value *v)
 {
+    decree_assert(v->type != VALUE_NIL); /* a pipeline yields VALUE_NONE instead */
     switch (value_kind(v)) {
     case KIND_NONE:
         return 0;

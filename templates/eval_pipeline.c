@@ -60,6 +60,7 @@ bool eval_assign(struct render *r, struct bytes name, const struct value *v)
 {
     struct variable *var = find_variable(r, name);
 
+    decree_assert(name.len > 0 && name.data[0] == '$');
     if (var != NULL) {
         var->value = *v;
     }
@@ -84,6 +85,7 @@ static bool convert_arg(struct render *r, char param, struct value *v)
 {
     static struct value_list empty;
 
+    decree_assert(param != 0 && param != '.');
     if (param_accepts(param, v->type)) {
         return true;
     }
@@ -151,6 +153,7 @@ static uint64_t call_steps(const struct call *call)
     enum { BYTES_PER_STEP = 256 };
     uint64_t steps = 0;
 
+    decree_assert(call->args != NULL);
     for (size_t i = 0; i < call->n; i++) {
         steps += call->args[i].type == VALUE_STRING ? call->args[i].u.s.len / BYTES_PER_STEP : 0;
     }
@@ -214,6 +217,7 @@ static bool eval_field(struct render *r, const struct value *dot, const struct v
     const struct function *method = v->type == VALUE_TIME ? function_find_method(name) : NULL;
     const struct value *found;
 
+    decree_assert(name.len > 0 && v != ret);
     if (method != NULL) {
         return eval_call(r, dot, method, v, n, ops, ret);
     }
@@ -345,6 +349,7 @@ static bool eval_arg(
         r->at = n;
         ok = ok && convert_arg(r, param, ret);
     }
+    decree_assert(r->depth > 0);
     r->depth--;
     return ok;
 }

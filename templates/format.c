@@ -89,6 +89,7 @@ static void put_number(struct formatter *f, bool negative, struct bytes digits, 
 /* "%!d(string=x)" */
 static void complain(struct formatter *f, const struct value *v, char verb)
 {
+    decree_assert(verb != 'v'); /* %v fits each value, so the recursion ends */
     put_str(f, "%!");
     put(f, bytes_make(&verb, 1));
     put_str(f, "(");
@@ -219,6 +220,7 @@ static void write_element(struct formatter *f, const struct value *v, char verb)
 
 static void write_list(struct formatter *f, const struct value *v, char verb)
 {
+    decree_assert(value_kind(v) == KIND_LIST);
     put_str(f, "[");
     for (size_t i = 0; i < v->u.list->len && !f->failed; i++) {
         put_str(f, i > 0 ? " " : "");
@@ -229,6 +231,7 @@ static void write_list(struct formatter *f, const struct value *v, char verb)
 
 static void write_map(struct formatter *f, const struct value *v, char verb)
 {
+    decree_assert(v->type == VALUE_MAP);
     put_str(f, "map[");
     for (size_t i = 0; i < v->u.map->len && !f->failed; i++) {
         const struct value key = value_string(v->u.map->entries[i].key);
@@ -245,6 +248,7 @@ static void write_pair(struct formatter *f, const struct value *v, char verb)
 {
     const struct value key = value_string(v->u.pair->key), value = value_string(v->u.pair->value);
 
+    decree_assert(v->type == VALUE_PAIR);
     put_str(f, "{");
     write_element(f, &key, verb);
     put_str(f, " ");
@@ -257,6 +261,7 @@ static bool write_named(struct formatter *f, const struct value *v, char verb)
 {
     _cleanup_strbuf_ struct strbuf text = {0};
 
+    decree_assert(verb != 0); /* strchr would find it */
     if (v->type == VALUE_TIME) {
         gotime_string(&text, v->u.time);
     } else if (v->type == VALUE_MONTH && strchr("vsqx", verb) != NULL) {
@@ -332,6 +337,7 @@ static bool read_count(struct bytes s, size_t *at, int *ret)
 
 static size_t read_flags(struct formatter *f, struct bytes s, size_t at)
 {
+    decree_assert(at > 0 && s.data[at - 1] == '%');
     f->minus = f->plus = f->zero = false;
     for (; at < s.len; at++) {
         switch (s.data[at]) {
@@ -443,5 +449,6 @@ bool format_values(struct strbuf *out, size_t size_max, enum format_style style,
         put_str(&f, "\n");
     }
     strbuf_deinit(&f.scratch);
+    decree_assert(f.depth == 0);
     return !f.failed;
 }

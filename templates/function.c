@@ -6,6 +6,7 @@ static const struct function *find_in(const struct function *table, struct bytes
 {
     for (const struct function *f = table; f->name != NULL; f++) {
         if (bytes_eq(name, bytes_str(f->name))) {
+            decree_assert((f->run != NULL) == (f->special == FUNCTION_PLAIN));
             return f;
         }
     }

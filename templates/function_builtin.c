@@ -47,6 +47,7 @@ static bool function_len(struct render *r, const struct call *c, struct value *r
 {
     const struct value *v = &c->args[0];
 
+    decree_assert(c->n == 1);
     switch (value_kind(v)) {
     case KIND_STRING:
         *ret = value_int((int64_t)v->u.s.len);
@@ -70,6 +71,7 @@ static bool index_value(
     const struct value *found;
     size_t len;
 
+    decree_assert(v != ret);
     if (!is_map && !is_string && value_kind(v) != KIND_LIST) {
         return call_fail(r, "expected a list or a map, got %s", value_type_name(v->type));
     }
@@ -134,6 +136,7 @@ static void append_html(struct strbuf *out, uint8_t c)
 {
     const char *entity = html_entity(c);
 
+    decree_assert(entity != NULL || (c != '<' && c != '&'));
     if (entity != NULL) {
         strbuf_append_str(out, entity);
     } else {
@@ -143,6 +146,7 @@ static void append_html(struct strbuf *out, uint8_t c)
 
 static void append_urlquery(struct strbuf *out, uint8_t c)
 {
+    decree_assert(out->len <= out->cap);
     if (c == ' ') {
         strbuf_append_char(out, '+');
     } else if (c < 0x80 &&

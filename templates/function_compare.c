@@ -7,6 +7,7 @@ static bool fail_kinds(struct render *r, const struct value *a, const struct val
     bool number = (value_kind(a) == KIND_INT && value_kind(b) == KIND_FLOAT) ||
         (value_kind(a) == KIND_FLOAT && value_kind(b) == KIND_INT);
 
+    decree_assert(value_kind(a) != value_kind(b));
     return call_fail(r, "cannot compare %s with %s%s", value_type_name(a->type),
         value_type_name(b->type),
         number ? "; numbers from JSON are float64, so write 80.0 for 80" : "");
@@ -23,6 +24,7 @@ static bool equal(struct render *r, const struct value *a, const struct value *b
     if (kind != value_kind(b)) {
         return fail_kinds(r, a, b);
     }
+    decree_assert(kind != KIND_NONE);
     switch (kind) {
     case KIND_BOOL:
         *ret = a->u.b == b->u.b;
@@ -51,6 +53,7 @@ static bool equal(struct render *r, const struct value *a, const struct value *b
 
 static bool less(struct render *r, const struct value *a, const struct value *b, bool *ret)
 {
+    decree_assert(ret != NULL);
     if (value_kind(a) != value_kind(b)) {
         return fail_kinds(r, a, b);
     }
@@ -74,6 +77,7 @@ bool function_eq(struct render *r, const struct call *c, struct value *ret)
 {
     bool is_equal = false;
 
+    decree_assert(c->n >= 1);
     if (c->n < 2) {
         return call_fail(r, "expected two values or more");
     }

@@ -117,6 +117,7 @@ static size_t next_match(struct bytes s, struct bytes old, size_t at, bool first
 {
     size_t width;
 
+    decree_assert(at <= s.len);
     if (old.len > 0) {
         return bytes_find(s, old, at);
     }
@@ -155,6 +156,7 @@ static bool function_trim_suffix(struct render *r _unused_, const struct call *c
 {
     struct bytes s = c->args[0].u.s, suffix = c->args[1].u.s;
 
+    decree_assert(c->n == 2 && c->args[0].type == VALUE_STRING && c->args[1].type == VALUE_STRING);
     *ret = c->args[0];
     if (s.len >= suffix.len &&
         bytes_eq(bytes_make(s.data + s.len - suffix.len, suffix.len), suffix)) {
@@ -168,6 +170,7 @@ static bool function_parse_bool(struct render *r, const struct call *c, struct v
     static const char *const words[] = {
         "1", "t", "T", "TRUE", "true", "True", "0", "f", "F", "FALSE", "false", "False"};
 
+    decree_assert(c->n == 1 && c->args[0].type == VALUE_STRING);
     for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
         if (bytes_eq(c->args[0].u.s, bytes_str(words[i]))) {
             *ret = value_bool(i < ARRAY_SIZE(words) / 2);
@@ -185,6 +188,7 @@ static bool function_atoi(struct render *r, const struct call *c, struct value *
     bool range = false;
     int64_t i;
 
+    decree_assert(c->n == 1 && c->args[0].type == VALUE_STRING);
     if (!num_parse_int(c->args[0].u.s, &i, &range)) {
         return call_fail(
             r, "the text %s", range ? "does not fit an int of 64 bits" : "is no decimal integer");
@@ -216,6 +220,7 @@ static bool function_div(struct render *r, const struct call *c, struct value *r
 {
     int64_t a = c->args[0].u.i, b = c->args[1].u.i;
 
+    decree_assert(c->n == 2 && c->args[0].type == VALUE_INT && c->args[1].type == VALUE_INT);
     if (b == 0) {
         return call_fail(r, "division by zero");
     }
@@ -227,6 +232,7 @@ static bool function_mod(struct render *r, const struct call *c, struct value *r
 {
     int64_t a = c->args[0].u.i, b = c->args[1].u.i;
 
+    decree_assert(c->n == 2 && c->args[0].type == VALUE_INT && c->args[1].type == VALUE_INT);
     if (b == 0) {
         return call_fail(r, "division by zero");
     }
@@ -278,6 +284,7 @@ static bool function_map(struct render *r, const struct call *c, struct value *r
         entries[i] = (struct value_map_entry){c->args[2 * i].u.s, c->args[2 * i + 1], i};
     }
     *ret = (struct value){.type = VALUE_MAP, .u.map = value_map_new(&r->arena, entries, n)};
+    decree_assert(ret->u.map == NULL || ret->u.map->len <= n);
     return ret->u.map != NULL || call_fail_memory(r);
 }
 
@@ -361,6 +368,7 @@ static bool function_base64_decode(struct render *r, const struct call *c, struc
     _cleanup_strbuf_ struct strbuf text = {0};
     struct bytes s = c->args[0].u.s;
 
+    decree_assert(c->args[0].type == VALUE_STRING && r->scratch.len == 0);
     for (size_t i = 0; i < s.len; i++) {
         if (s.data[i] != '\n' && s.data[i] != '\r') { /* programs such as base64 wrap their lines */
             strbuf_append_char(&text, (char)s.data[i]);
@@ -378,6 +386,7 @@ static bool function_getenv(struct render *r, const struct call *c, struct value
     char *name = arena_calloc(&r->arena, c->args[0].u.s.len + 1, 1);
     const char *value;
 
+    decree_assert(c->n >= 1 && c->args[0].type == VALUE_STRING);
     if (name == NULL) {
         return call_fail_memory(r);
     }
@@ -407,6 +416,7 @@ static bool function_datetime(struct render *r, const struct call *c _unused_, s
         t->nsec += NS_PER_S;
         t->unix_s--;
     }
+    decree_assert(t->nsec >= 0 && t->nsec < NS_PER_S);
     if (env->local_zone != NULL) {
         env->local_zone(env->data, t->unix_s, &t->offset_s, t->zone_name);
         t->zone_name[ZONE_NAME_MAX - 1] = 0;
@@ -421,6 +431,7 @@ static bool function_file_exists(struct render *r, const struct call *c, struct 
 {
     struct bytes path = arena_copy(&r->arena, c->args[0].u.s);
 
+    decree_assert(c->n == 1 && c->args[0].type == VALUE_STRING);
     if (path.data == NULL) {
         return call_fail_memory(r);
     }
@@ -485,6 +496,7 @@ static bool srv_value(struct render *r, const struct template_record *record, st
     }
     ret->type = VALUE_MAP;
     ret->u.map = entries != NULL ? value_map_new(&r->arena, entries, ARRAY_SIZE(names)) : NULL;
+    decree_assert(ret->u.map == NULL || ret->u.map->len == ARRAY_SIZE(names));
     return ret->u.map != NULL || call_fail_memory(r);
 }
 

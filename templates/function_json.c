@@ -41,6 +41,7 @@ static void survey(struct bytes s, size_t *ret_depth, size_t *ret_values)
             ++*ret_values;
         }
     }
+    decree_assert(*ret_depth < *ret_values); /* each level is a value */
 }
 
 static bool convert_object(struct render *r, json_t *j, struct value *ret)
@@ -70,6 +71,7 @@ static bool convert_array(struct render *r, const json_t *j, struct value *ret)
 {
     size_t n = json_array_size(j);
 
+    decree_assert(json_typeof(j) == JSON_ARRAY);
     if (!return_list(r, VALUE_ANYS, n, ret)) {
         return false;
     }
@@ -83,6 +85,7 @@ static bool convert_array(struct render *r, const json_t *j, struct value *ret)
 
 static bool convert(struct render *r, const json_t *j, struct value *ret)
 {
+    decree_assert(j != NULL);
     switch (json_typeof(j)) {
     case JSON_OBJECT:
         return convert_object(r, (json_t *)(uintptr_t)j, ret);
@@ -120,6 +123,7 @@ static void repair_utf8(struct bytes s, struct strbuf *out)
             strbuf_append(out, s.data + i, width);
         }
     }
+    decree_assert(out->len >= s.len);
 }
 
 /* Leaves out what jansson quotes from the value, which may be a secret. */

@@ -22,6 +22,7 @@ static bool fail_missing(struct render *r, struct bytes key)
     enum { SHOWN_BYTES_MAX = 1024 };
     const struct template_env *env = r->env;
 
+    decree_assert(key.data != NULL || key.len == 0);
     return call_fail(r, "key does not exist: %.*s%s", (int)MIN(key.len, (size_t)SHOWN_BYTES_MAX),
         (const char *)key.data,
         !bytes_starts_with(key, BYTES_LITERAL("/")) ? " (keys begin with a slash)"
@@ -42,6 +43,7 @@ static bool function_get(struct render *r, const struct call *c, struct value *r
 {
     struct value_pair *pair = arena_alloc(&r->arena, sizeof(*pair));
 
+    decree_assert(c->n == 1 && c->args[0].type == VALUE_STRING);
     if (pair == NULL) {
         return call_fail_memory(r);
     }
@@ -58,6 +60,7 @@ static bool function_getv(struct render *r, const struct call *c, struct value *
 {
     struct bytes value;
 
+    decree_assert(c->n >= 1 && c->args[0].type == VALUE_STRING);
     if (lookup(r, c->args[0].u.s, &value)) {
         *ret = value_string(value);
         return true;
@@ -83,6 +86,7 @@ static bool glob_add(struct glob_walk *w, struct bytes key, struct bytes value)
 {
     struct value_pair *pair = arena_alloc(&w->r->arena, sizeof(*pair));
 
+    decree_assert(!w->failed && key.len >= w->prefix.len);
     if (pair == NULL) {
         return call_fail_memory(w->r);
     }
@@ -129,6 +133,7 @@ static bool function_gets(struct render *r, const struct call *c, struct value *
     struct glob_walk w = {.r = r, .pattern = c->args[0].u.s};
     bool ok = glob_run(&w) && return_list(r, VALUE_PAIRS, w.n, ret);
 
+    decree_assert(!ok || ret->u.list->len == w.n);
     if (ok && w.n > 0) {
         memcpy(ret->u.list->items, w.found, w.n * sizeof(*w.found));
     }
@@ -147,6 +152,7 @@ static bool function_getvs(struct render *r, const struct call *c, struct value 
     struct glob_walk w = {.r = r, .pattern = c->args[0].u.s};
     bool ok = glob_run(&w) && return_list(r, VALUE_STRINGS, w.n, ret);
 
+    decree_assert(!ok || ret->u.list->len == w.n);
     if (ok && w.n > 0) {
         for (size_t i = 0; i < w.n; i++) {
             ret->u.list->items[i] = value_string(w.found[i].u.pair->value);
@@ -180,6 +186,7 @@ static struct bytes until_slash(struct bytes s)
 
 static bool list_add(struct list_walk *w, struct bytes name)
 {
+    decree_assert(!w->failed && w->n <= w->cap);
     if (w->n > 0 && bytes_eq(w->names[w->n - 1].u.s, name)) {
         return true;
     }
@@ -195,6 +202,7 @@ static struct bytes listed_name(const struct list_walk *w, struct bytes key)
 {
     struct bytes name = key;
 
+    decree_assert(!w->dirs_only && key.len >= w->dir.len);
     if (bytes_starts_with(name, w->path)) {
         name = bytes_make(name.data + w->path.len, name.len - w->path.len);
     }
@@ -254,6 +262,7 @@ static bool list_result(struct list_walk *w, struct value *ret)
 {
     size_t kept = 0;
 
+    decree_assert(!w->failed && !w->skip);
     if (w->n > 1) {
         qsort(w->names, w->n, sizeof(*w->names), compare_strings);
     }

@@ -12,6 +12,7 @@ bool num_parse_int(struct bytes s, int64_t *ret, bool *ret_range)
     size_t first = negative || (s.len > 0 && s.data[0] == '+') ? 1 : 0;
     int64_t v = 0;
 
+    decree_assert(first <= s.len);
     *ret_range = false;
     for (size_t i = first; i < s.len; i++) {
         int digit = s.data[i] - '0';

@@ -83,6 +83,7 @@ static bool class_rune(struct bytes p, size_t *at, uint32_t *ret)
     }
     *ret = text_decode(bytes_from(p, *at), &width);
     *at += width;
+    decree_assert(*at <= p.len);
     return width > 0 && !(*ret == RUNE_ERROR && width == 1) && *at < p.len;
 }
 
@@ -92,6 +93,7 @@ static bool match_class(struct bytes p, size_t *at, uint32_t rune, bool *ret_mat
     bool negated = *at < p.len && p.data[*at] == '^';
     bool match = false;
 
+    decree_assert(*at > 0 && p.data[*at - 1] == '[');
     *at += negated;
     for (size_t n = 0;; n++) {
         uint32_t low, high;

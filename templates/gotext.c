@@ -61,6 +61,7 @@ uint32_t text_decode(struct bytes s, size_t *ret_width)
     if (n == 0 || n > s.len) {
         return RUNE_ERROR;
     }
+    decree_assert(n >= 2 && n < ARRAY_SIZE(min));
     rune = s.data[0] & (0x7fu >> n);
     for (size_t i = 1; i < n; i++) {
         if ((s.data[i] & 0xc0) != 0x80) {
@@ -146,6 +147,7 @@ uint32_t rune_to_lower(uint32_t rune)
 
 static void append_escaped(struct strbuf *out, uint32_t rune)
 {
+    decree_assert(rune <= RUNE_MAX && !is_surrogate(rune));
     if (rune == '"' || rune == '\\') {
         strbuf_append_char(out, '\\');
         strbuf_append_char(out, (char)rune);
@@ -171,6 +173,7 @@ void text_quote(struct strbuf *out, struct bytes s)
     for (size_t i = 0; i < s.len; i += width) {
         uint32_t rune = text_decode(bytes_from(s, i), &width);
 
+        decree_assert(width > 0 && width <= s.len - i);
         if (rune == RUNE_ERROR && width == 1) {
             strbuf_printf(out, "\\x%02x", s.data[i]);
         } else {
@@ -206,6 +209,7 @@ static bool append_escape(struct strbuf *out, struct bytes s, size_t *at, uint8_
     const char *letter = c != 0 ? strchr(short_escapes, c) : NULL;
     uint32_t rune;
 
+    decree_assert(*at > 0 && s.data[*at - 1] == '\\');
     if (c >= '0' && c <= '7') {
         if (!read_digits(s, at, 3, 8, &rune) || rune > 255) {
             return false;

@@ -198,6 +198,7 @@ static void append_zone_name(struct strbuf *out, const struct gotime *t)
 {
     bool whole_hours = t->offset_s % 3600 == 0;
 
+    decree_assert(memchr(t->zone_name, 0, sizeof(t->zone_name)) != NULL);
     if (t->zone_name[0] != 0) {
         strbuf_append_str(out, t->zone_name);
     } else {

@@ -34,6 +34,7 @@ static bool skip_spaces(struct lexer *l)
 {
     size_t n = 0;
 
+    decree_assert(l->pos <= l->input.len);
     while (is_space(peek(l, n))) {
         n++;
     }
@@ -70,6 +71,7 @@ static bool skip_comment(struct lexer *l, size_t mark)
     size_t end = bytes_find(l->input, BYTES_LITERAL("*/"), l->pos + mark + 2) + 2;
     bool trim = false;
 
+    decree_assert(peek(l, mark) == '/' && peek(l, mark + 1) == '*');
     if (end <= l->input.len) {
         struct bytes s = bytes_from(l->input, end);
 
@@ -145,6 +147,7 @@ static size_t word_len(const struct lexer *l, size_t i)
 {
     size_t n = i, width;
 
+    decree_assert(l->pos + i <= l->input.len);
     for (;; n += width) {
         uint32_t rune = text_decode(bytes_from(l->input, MIN(l->pos + n, l->input.len)), &width);
 
@@ -183,6 +186,7 @@ static struct token lex_number(struct lexer *l)
 {
     size_t n = 1;
 
+    decree_assert(l->in_action && l->pos < l->input.len);
     for (;; n++) {
         uint8_t c = peek(l, n);
         bool sign = (c == '+' || c == '-') && strchr("eEpP", peek(l, n - 1)) != NULL;
@@ -200,6 +204,7 @@ static struct token lex_quoted(struct lexer *l, uint8_t quote)
 {
     size_t n = 1;
 
+    decree_assert(peek(l, 0) == quote);
     for (; peek(l, n) != quote; n++) {
         n += peek(l, n) == '\\';
         if (l->pos + n >= l->input.len || peek(l, n) == '\n') {

@@ -19,6 +19,7 @@ _printf_(3, 4) static void warn(const struct lint *l, const struct node *n, cons
     _cleanup_strbuf_ struct strbuf text = {0};
     va_list ap;
 
+    decree_assert(n->line > 0);
     strbuf_printf(&text, "%s:%u: ", l->t->name, n->line);
     va_start(ap, fmt);
     strbuf_vprintf(&text, fmt, ap);
@@ -107,6 +108,7 @@ static void lint_branch(const struct lint *l, const struct node *n)
 
 static void lint_list(const struct lint *l, const struct node_list *list)
 {
+    decree_assert((list->first == NULL) == (list->n == 0));
     for (const struct node *n = list->first; n != NULL; n = n->next) {
         switch (n->kind) {
         case NODE_ACTION:

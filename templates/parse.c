@@ -16,6 +16,7 @@ static bool parse_list(struct parser *p, struct node_list *list);
 /* Consumes the {{end}} that belongs to the word `opener`. */
 static bool parse_end(struct parser *p, const struct token *opener)
 {
+    decree_assert(p->depth > 0);
     if (p->token.kind == TOKEN_EOF) {
         (void)parser_fail(p, opener->line, "{{%.*s}} has no {{end}}", TEXT_ARG(opener->text));
         return false;
@@ -29,6 +30,7 @@ static bool parse_end(struct parser *p, const struct token *opener)
 /* A body of white space alone is empty: it may be defined again, and replaces no other body. */
 static bool list_is_empty(const struct node_list *list)
 {
+    decree_assert((list->first == NULL) == (list->n == 0));
     for (const struct node *n = list->first; n != NULL; n = n->next) {
         for (size_t i = 0; n->kind == NODE_TEXT && i < n->u.text.len; i++) {
             if (strchr(" \t\r\n\v\f", n->u.text.data[i]) == NULL) {

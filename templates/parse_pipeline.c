@@ -12,6 +12,7 @@ static struct node *parse_number(struct parser *p, const struct token *t)
     struct node *n = parser_node(p, NODE_NUMBER, t);
     bool range;
 
+    decree_assert(t->kind == TOKEN_NUMBER);
     if (num_parse_literal(t->text, &n->u.number, &range)) {
         return n;
     }
@@ -25,6 +26,7 @@ static struct node *parse_char(struct parser *p, const struct token *t)
     struct bytes text;
     size_t width;
 
+    decree_assert(t->kind == TOKEN_CHAR);
     if (!parser_unquote(p, t, &text)) {
         return NULL;
     }
@@ -65,6 +67,7 @@ static struct node *parse_function(struct parser *p, const struct token *t)
     const char *substitute = function_substitute(t->text);
     struct node *n = parser_node(p, NODE_IDENTIFIER, t);
 
+    decree_assert(t->kind == TOKEN_IDENTIFIER);
     n->u.ident.name = t->text;
     n->u.ident.function = p->find(t->text);
     if (n->u.ident.function != NULL) {
@@ -88,6 +91,7 @@ static struct node *parse_word(struct parser *p, const struct token *t)
 {
     struct node *n;
 
+    decree_assert(t->pos == p->token.pos && t->kind != TOKEN_LEFT_PAREN);
     switch (t->kind) {
     case TOKEN_VARIABLE:
         return parse_variable(p, t);
@@ -121,6 +125,7 @@ static struct node *parse_term(struct parser *p)
     bool parentheses = t.kind == TOKEN_LEFT_PAREN;
     struct node *n = parentheses ? NULL : parse_word(p, &t);
 
+    decree_assert(p->depth > 0); /* inside an action */
     if (!parentheses && n == NULL) {
         return NULL;
     }

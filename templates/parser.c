@@ -14,6 +14,7 @@ struct node *parser_fail(struct parser *p, uint32_t line, const char *fmt, ...)
     _cleanup_free_ char *text = NULL;
     va_list ap;
 
+    decree_assert(line > 0);
     va_start(ap, fmt);
     text = xvasprintf(fmt, ap);
     va_end(ap);
@@ -25,6 +26,7 @@ struct node *parser_fail_expected(struct parser *p, const char *expected)
 {
     const struct token *t = &p->token;
 
+    decree_assert((t->kind == TOKEN_ERROR) == (t->error != NULL));
     if (t->kind == TOKEN_ERROR) {
         return parser_fail(p, t->line, "%s: %.*s", t->error, TEXT_ARG(t->text));
     }
@@ -47,6 +49,7 @@ struct token parser_next(struct parser *p)
 
 bool parser_expect(struct parser *p, enum token_kind kind, const char *expected)
 {
+    decree_assert(kind != TOKEN_ERROR && kind != TOKEN_EOF);
     if (p->token.kind != kind) {
         (void)parser_fail_expected(p, expected);
         return false;

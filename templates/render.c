@@ -58,6 +58,7 @@ bool call_fail(struct render *r, const char *fmt, ...)
     va_start(ap, fmt);
     strbuf_vprintf(&r->call_error, fmt, ap);
     va_end(ap);
+    decree_assert(r->call_error.len > 0);
     return false;
 }
 
@@ -86,6 +87,7 @@ bool return_copy(struct render *r, struct bytes s, struct value *ret)
     if (copy.data == NULL) {
         return call_fail_memory(r);
     }
+    decree_assert(copy.len == s.len);
     *ret = value_string(copy);
     return true;
 }

@@ -61,6 +61,7 @@ struct definition *template_lookup(const struct template *t, struct bytes name)
 {
     struct hmap_node *n = hmap_first(&t->definitions, bytes_hash(name));
 
+    decree_assert(n == NULL || t->first != NULL);
     for (; n != NULL; n = hmap_next_same(n)) {
         struct definition *d = container_of(n, struct definition, by_name);
 
@@ -78,6 +79,7 @@ static struct template_limits full_limits(const struct template_limits *given)
     l.output_bytes_max = l.output_bytes_max != 0 ? l.output_bytes_max : OUTPUT_BYTES_MAX;
     l.steps_max = l.steps_max != 0 ? l.steps_max : STEPS_MAX;
     l.memory_bytes_max = l.memory_bytes_max != 0 ? l.memory_bytes_max : MEMORY_BYTES_MAX;
+    decree_assert(l.memory_bytes_max != 0); /* an arena takes 0 as no limit */
     return l;
 }
 
@@ -122,6 +124,7 @@ int template_render(const struct template *t, const struct template_env *env,
         ? make_fields(&arena, env->n_fields, env->field_names, env->field_values)
         : value_none();
 
+    decree_assert(t->root != NULL);
     return render_with(t, env, limits, &dot, out, reterr);
 }
 
@@ -134,6 +137,7 @@ int template_expand(const char *name, struct bytes source, size_t n, const char 
     struct template *t;
     int rc;
 
+    decree_assert(dot.u.map != NULL); /* the arena has no ceiling */
     rc = parse(name, source, function_find_builtin, &t, reterr);
     if (rc < 0) {
         return rc;

@@ -24,6 +24,7 @@ const char *value_type_name(enum value_type type)
 
 bool value_truth(const struct value *v)
 {
+    decree_assert(v->type < ARRAY_SIZE(types));
     switch (value_kind(v)) {
     case KIND_NONE:
         return false;
@@ -49,6 +50,7 @@ struct value_list *value_list_new(struct arena *a, size_t n)
 {
     struct value_list *list = arena_alloc(a, sizeof(*list));
 
+    decree_assert(a->limit != 0); /* a template chooses n */
     if (list == NULL) {
         return NULL;
     }
@@ -90,6 +92,7 @@ const struct value *value_map_get(const struct value_map *m, struct bytes key)
 {
     size_t low = 0, high = m->len;
 
+    decree_assert(m->entries != NULL);
     while (low < high) {
         size_t mid = low + (high - low) / 2;
         int c = bytes_cmp(m->entries[mid].key, key);

@@ -13,6 +13,7 @@ static size_t find(const void *items, size_t n, size_t size, const char *name, b
 {
     size_t low = 0, high = n;
 
+    decree_assert(size >= sizeof(char *) && (items != NULL || n == 0));
     *ret_found = false;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
@@ -74,6 +75,7 @@ struct auth *auth_new(void)
 
 static void forget_rights(struct auth_user *u)
 {
+    decree_assert(u->name != NULL);
     if (u->rights_ != NULL) {
         spans_deinit(&u->rights_->read);
         spans_deinit(&u->rights_->write);
@@ -84,6 +86,7 @@ static void forget_rights(struct auth_user *u)
 
 static void user_deinit(struct auth_user *u)
 {
+    decree_assert(u->roles != NULL || u->n_roles == 0);
     forget_rights(u);
     for (size_t i = 0; i < u->n_roles; i++) {
         free(u->roles[i]);
@@ -116,6 +119,7 @@ static void record_deinit(struct auth_record *r)
 
 struct auth *auth_free(struct auth *a)
 {
+    decree_assert(a == NULL || a->secret_len <= sizeof(a->secret));
     if (a != NULL) {
         for (size_t i = 0; i < a->n_users; i++) {
             user_deinit(&a->users[i]);
@@ -173,11 +177,13 @@ int auth_enable(struct auth *a)
         return DECREE_EROOT_ROLE_MISSING;
     }
     a->is_enabled = true; /* etcd keeps the revision here */
+    decree_assert(auth_is_manageable(a));
     return 0;
 }
 
 int auth_disable(struct auth *a)
 {
+    decree_assert(auth_is_manageable(a));
     if (!a->is_enabled) {
         return 0;
     }
@@ -245,6 +251,7 @@ int auth_user_delete(struct auth *a, const char *name)
     if (join_member_id(name) == 0) {
         auth_record_set(a, AUTH_KEYS, name, (struct bytes){0});
     }
+    decree_assert(a->n_users > (a->is_enabled ? 1u : 0u)); /* root stays */
     user_deinit(u);
     take_out(a->users, a->n_users, sizeof(*a->users), (size_t)(u - a->users));
     a->n_users--;
@@ -258,6 +265,7 @@ int auth_user_set_hash(struct auth *a, const char *name, const char *hash)
     if (u == NULL) {
         return DECREE_EUSER_NOT_FOUND;
     }
+    decree_assert(hash != u->hash);
     free(u->hash);
     u->hash = xstrdup(hash);
     return changed(a);
@@ -290,6 +298,7 @@ static bool drop_role(struct auth_user *u, const char *role)
     bool found;
     size_t i = find(u->roles, u->n_roles, sizeof(*u->roles), role, &found);
 
+    decree_assert(found ? i < u->n_roles : i <= u->n_roles);
     if (found) {
         free(u->roles[i]);
         take_out(u->roles, u->n_roles, sizeof(*u->roles), i);
@@ -302,6 +311,7 @@ int auth_user_revoke(struct auth *a, const char *name, const char *role)
 {
     struct auth_user *u = user_named(a, name);
 
+    decree_assert(auth_is_manageable(a));
     if (a->is_enabled && strcmp(name, AUTH_ROOT) == 0 && strcmp(role, AUTH_ROOT) == 0) {
         return DECREE_EINVALID_AUTH_MANAGEMENT;
     }
@@ -334,6 +344,7 @@ int auth_role_delete(struct auth *a, const char *name)
 {
     struct auth_role *r = role_named(a, name);
 
+    decree_assert(auth_is_manageable(a));
     if (a->is_enabled && strcmp(name, AUTH_ROOT) == 0) {
         return DECREE_EINVALID_AUTH_MANAGEMENT;
     }
@@ -391,6 +402,7 @@ int auth_role_grant(struct auth *a, const char *name, const struct auth_permissi
     bool found;
     size_t i;
 
+    decree_assert(p->rights <= (AUTH_READ | AUTH_WRITE)); /* auth_load refuses more */
     if (p->rights == 0) {
         return DECREE_EPERMISSION_NOT_GIVEN;
     }
@@ -423,6 +435,7 @@ int auth_role_revoke(struct auth *a, const char *name, struct bytes key, struct 
     if (!found) {
         return DECREE_EPERMISSION_NOT_GRANTED;
     }
+    decree_assert(bytes_eq(r->permissions[i].key, key));
     permission_deinit(&r->permissions[i]);
     take_out(r->permissions, r->n_permissions, sizeof(*r->permissions), i);
     r->n_permissions--;
@@ -482,6 +495,7 @@ static bool has_room(const struct auth *a, const struct auth_change *c)
         c->key.len + c->range_end.len + c->secret.len;
     _cleanup_strbuf_ struct strbuf state = {0};
 
+    decree_assert(c->action != AUTH_CA_SET); /* a full state must not stop a rotation */
     auth_save(a, &state);
     return state.len + more <= AUTH_BYTES_MAX;
 }
@@ -497,6 +511,7 @@ int auth_apply(struct auth *a, const struct auth_change *c)
 {
     const char *name = text(c->name), *role = text(c->role);
 
+    decree_assert(auth_is_manageable(a));
     if (takes_room(c->action) && !has_room(a, c)) {
         return DECREE_ENO_SPACE;
     }
@@ -568,6 +583,7 @@ bool auth_has_role(const struct auth *a, const char *user, const char *role)
 {
     const struct auth_user *u = auth_find_user(a, user);
 
+    decree_assert(u == NULL || u->roles != NULL || u->n_roles == 0);
     for (size_t i = 0; u != NULL && i < u->n_roles; i++) {
         if (strcmp(u->roles[i], role) == 0) {
             return true;
@@ -604,6 +620,7 @@ const struct auth_rights *auth_rights(struct auth *a, const char *user)
         for (size_t j = 0; r != NULL && j < r->n_permissions; j++) {
             struct span span = span_of_permission(&r->permissions[j]);
 
+            decree_assert(span.start.data[span.start.len] == 0); /* see auth_bytes_copy */
             if ((r->permissions[j].rights & AUTH_READ) != 0) {
                 spans_add(&u->rights_->read, &span);
             }

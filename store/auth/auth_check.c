@@ -12,6 +12,7 @@ static struct check begin(struct auth *a, const char *user, const struct auth_ke
 {
     const struct auth_rights *rights = &no_rights;
 
+    decree_assert(user != NULL || !auth_is_enabled(a));
     if (!auth_is_enabled(a) || auth_is_root(a, user)) {
         rights = NULL;
     } else if (auth_rights(a, user) != NULL) {
@@ -62,6 +63,7 @@ static bool visit_lease_key(void *arg, struct bytes key)
 {
     struct lease_check *l = arg;
 
+    decree_assert(l->c->rights != NULL && !l->c->is_denied);
     /* The marker of a file shares the file's lease, and may end with it. */
     if (l->rights != AUTH_WRITE || !bytes_starts_with(key, BYTES_LITERAL(V2_MARKERS))) {
         need_key(l->c, l->rights, key);
@@ -94,6 +96,7 @@ static void need_txn(struct check *c, const struct txn_request *r);
 
 static void need_ops(struct check *c, const struct txn_op *ops, size_t n)
 {
+    decree_assert(ops != NULL || n == 0);
     for (size_t i = 0; i < n && !c->is_denied; i++) {
         switch (ops[i].kind) {
         case OP_NONE:
@@ -141,6 +144,7 @@ int auth_check_role(const struct auth *a, const char *role, unsigned rights, str
     const struct auth_role *r = auth_find_role(a, role);
     struct key_range wanted = key_range_parse(key, range_end);
 
+    decree_assert(rights != 0); /* else every permission would do */
     for (size_t i = 0; r != NULL && i < r->n_permissions; i++) {
         struct key_range has = key_range_parse(r->permissions[i].key, r->permissions[i].range_end);
         bool has_end = wanted.kind == KEY_SINGLE || has.kind == KEY_FROM ||

@@ -33,6 +33,7 @@ static bool has_records(const struct auth *a)
 
 void auth_save(const struct auth *a, struct strbuf *out)
 {
+    decree_assert(auth_is_manageable(a)); /* else auth_load refuses the bytes */
     if (is_new(a)) {
         return;
     }
@@ -100,6 +101,7 @@ static void load_user(struct dec *d, struct auth *a)
         u.roles[u.n_roles] = load_name(d, u.n_roles > 0 ? u.roles[u.n_roles - 1] : NULL);
         u.n_roles++;
     }
+    decree_assert(d->bad || u.n_roles == n);
     a->users = xreallocarray(a->users, a->n_users + 1, sizeof(*a->users));
     a->users[a->n_users++] = u;
 }
@@ -124,6 +126,7 @@ static void load_role(struct dec *d, struct auth *a)
             .key = auth_bytes_copy(p.key),
             .range_end = auth_bytes_copy(p.range_end)};
     }
+    decree_assert(d->bad || r.n_permissions == n);
     a->roles = xreallocarray(a->roles, a->n_roles + 1, sizeof(*a->roles));
     a->roles[a->n_roles++] = r;
 }
@@ -133,6 +136,7 @@ static void load_table(struct dec *d, struct auth *a, enum auth_table table)
     const struct table *t = &a->tables[table];
     uint64_t n = dec_varint(d);
 
+    decree_assert(t->n == 0);
     while (t->n < n && !d->bad) {
         _cleanup_free_ char *name = load_name(d, t->n > 0 ? t->records[t->n - 1].name : NULL);
         struct bytes value = dec_bytes(d);
@@ -158,6 +162,7 @@ struct auth *auth_load(struct bytes saved)
     a->revision = dec_u64(&d);
     secret = dec_bytes(&d);
     d.bad = d.bad || (secret.len != 0 && auth_set_secret(a, secret) < 0);
+    decree_assert(d.bad || a->secret_len == secret.len);
     n = dec_varint(&d);
     while (a->n_users < n && !d.bad) {
         load_user(&d, a);

@@ -55,6 +55,7 @@ void spans_merge(struct spans *s)
             last->is_open = s->list[i].is_open;
         }
     }
+    decree_assert(n <= s->n && (n == 0) == (s->n == 0));
     s->n = n;
 }
 

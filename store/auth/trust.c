@@ -84,6 +84,7 @@ bool trust_token_decode(struct bytes b, struct trust_token *ret)
         return false;
     }
     *ret = (struct trust_token){.kind = (enum join_kind)kind, .end_s = dec_u64(&d)};
+    decree_assert(secret.len == DIGEST_BYTES);
     memcpy(ret->secret.data, secret.data, DIGEST_BYTES);
     ret->user = dec_text(&d);
     while (!d.bad && dec_left(&d) > 0 && ret->n_prefixes < TRUST_PREFIXES_MAX) {
@@ -134,7 +135,8 @@ static void delete_records(struct auth *a, enum auth_table table, const char *pr
     size_t n;
     const struct auth_record *records = auth_records(a, table, &n);
 
-    while (n-- > 0) { /* a deletion moves only later records */
+    decree_assert(table != AUTH_CA); /* a CA is replaced, never deleted */
+    while (n-- > 0) {                /* a deletion moves only later records */
         _cleanup_free_ char *name = xstrdup(records[n].name);
 
         if (strncmp(name, prefix, strlen(prefix)) == 0) {
@@ -147,6 +149,7 @@ static int set_ca(struct auth *a, const struct auth_change *c)
 {
     uint64_t present = trust_ca(a).generation, next = trust_ca_decode(c->secret).generation;
 
+    decree_assert(c->action == AUTH_CA_SET);
     if (next == 0 || c->secret.len > CA_BYTES_MAX ||
         (c->name[0] != '\0' && join_member_id(c->name) == 0)) {
         return DECREE_EBAD_REQUEST;
@@ -165,6 +168,7 @@ static int set_ca(struct auth *a, const struct auth_change *c)
         auth_forget_secret(a);
     }
     auth_set_revision(a, auth_revision(a) + 1);
+    decree_assert(auth_is_root(a, AUTH_ROOT)); /* so nothing fails after the changes */
     return auth_enable(a);
 }
 
@@ -214,6 +218,7 @@ static int register_key(struct auth *a, const struct auth_change *c)
 {
     struct trust_token t = {.kind = JOIN_MEMBER};
 
+    decree_assert(c->action == AUTH_REGISTER);
     if (c->hash[0] != '\0' && !trust_token_decode(auth_record(a, AUTH_TOKENS, c->hash), &t)) {
         return DECREE_EJOIN_TOKEN;
     }
@@ -239,6 +244,7 @@ static int add_token(struct auth *a, struct bytes encoded)
 {
     struct trust_token t;
 
+    decree_assert(trust_ca(a).generation != 0);
     if (!trust_token_decode(encoded, &t)) {
         return DECREE_EBAD_REQUEST;
     }

@@ -28,6 +28,7 @@ static uint64_t mix_bytes(uint64_t h, struct bytes b)
 
 static uint64_t mix_version(uint64_t h, const struct version *v)
 {
+    decree_assert(version_is_tombstone(v) == (v->version == 0));
     h = mix(h, (uint64_t)v->mod);
     h = mix(h, (uint64_t)v->sub << 32 | v->action);
     h = mix(h, (uint64_t)v->create);
@@ -43,6 +44,7 @@ static uint64_t mix_leases(uint64_t h, const struct lease_table *t)
 
     lease_ids_sorted(t, ids);
     for (size_t i = 0; i < n; i++) {
+        decree_assert(i == 0 || ids[i - 1] < ids[i]); /* the same order on all members */
         h = mix(h, (uint64_t)ids[i]);
         h = mix(h, (uint64_t)lease_find(t, ids[i])->ttl_s);
     }
@@ -59,6 +61,7 @@ int mvcc_hasher_open(
 {
     struct mvcc_hasher *h;
 
+    decree_assert(of == MVCC_HASH_KEYS || of == MVCC_HASH_ALL);
     if (of == MVCC_HASH_ALL || revision == 0) {
         revision = m->revision;
     }

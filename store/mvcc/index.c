@@ -25,6 +25,7 @@ struct path {
 
 static void free_below(struct index_node *n)
 {
+    decree_assert(n->n <= NODE_KEYS);
     if (!n->is_leaf) {
         struct index_inner *inner = index_as_inner(n);
 
@@ -62,6 +63,7 @@ static const struct index_leaf *find_leaf(const struct index *x, struct bytes ke
 {
     const struct index_node *n = x->root;
 
+    decree_assert(n != NULL || x->keys == 0);
     while (n != NULL && !n->is_leaf) {
         const struct index_inner *inner = index_const_inner(n);
 
@@ -77,6 +79,7 @@ static size_t leaf_find(const struct index_leaf *l, struct bytes key, bool *ret_
 {
     size_t i = index_heads_lower(&l->node, index_key_head(key, l->node.skip));
 
+    decree_assert(l->node.is_leaf && i <= l->node.n);
     if (i < l->node.n && bytes_eq(version_key(l->v[i]), key)) {
         *ret_equal = true;
         return i;
@@ -101,6 +104,7 @@ struct index_cursor index_seek(const struct index *x, struct bytes key)
     if (c.leaf != NULL) {
         c.i = index_node_lower(&c.leaf->node, key, &equal);
     }
+    decree_assert(c.leaf == NULL || c.i <= c.leaf->node.n);
     return c;
 }
 

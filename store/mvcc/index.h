@@ -68,6 +68,7 @@ static inline struct version *index_cursor_next(struct index_cursor *c)
 /* The same for live keys: skips tombstones without reading them. */
 static inline struct version *index_cursor_next_live(struct index_cursor *c)
 {
+    decree_assert(c->i <= NODE_KEYS);
     while (c->leaf != NULL) {
         uint64_t live = c->i < c->leaf->node.n ? ~c->leaf->dead >> c->i : 0;
 

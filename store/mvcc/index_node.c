@@ -141,6 +141,7 @@ uint64_t index_node_live(const struct index_node *n)
 {
     uint64_t live = 0;
 
+    decree_assert(n->n <= NODE_KEYS);
     if (n->is_leaf) {
         return n->n - (uint64_t)__builtin_popcountll(index_const_leaf(n)->dead);
     }

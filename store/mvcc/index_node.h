@@ -58,6 +58,7 @@ static inline size_t index_heads_lower(const struct index_node *n, uint32_t head
     const uint32_t *base = n->heads;
     size_t len = n->n;
 
+    decree_assert(len <= NODE_KEYS);
     while (len > 1) {
         size_t half = len / 2;
 

@@ -16,6 +16,7 @@ void lease_table_deinit(struct lease_table *t)
 {
     struct hmap_node *node;
 
+    decree_assert(t->n_heap <= t->by_id.count);
     while ((node = hmap_pop(&t->by_id)) != NULL) {
         free(container_of(node, struct lease, node));
     }
@@ -28,6 +29,7 @@ struct lease *lease_find(const struct lease_table *t, int64_t id)
 {
     struct hmap_node *node = hmap_first(&t->by_id, hmap_hash_u64((uint64_t)id));
 
+    decree_assert(t->n_heap <= t->by_id.count);
     while (node != NULL && container_of(node, struct lease, node)->id != id) {
         node = hmap_next_same(node);
     }
@@ -289,6 +291,7 @@ static int cmp_end(const void *a, const void *b)
 {
     const struct lease_end_at *x = a, *y = b;
 
+    decree_assert(x->id != 0 && y->id != 0);
     if (x->ms != y->ms) {
         return x->ms < y->ms ? -1 : 1;
     }

@@ -39,6 +39,7 @@ struct mvcc_loader *mvcc_loader_new(void)
 
 struct mvcc_loader *mvcc_loader_free(struct mvcc_loader *l)
 {
+    decree_assert(l == NULL || l->m != NULL || l->builder.n == 0); /* or its versions would leak */
     if (l != NULL) {
         if (l->m != NULL) {
             l->m->index = index_builder_finish(&l->builder);
@@ -119,6 +120,7 @@ static struct record read_version(struct dec *d)
         r.lease = (r.flags & SNAPSHOT_LEASED) != 0 ? (int64_t)dec_u64(d) : 0;
         r.value = dec_bytes(d);
     }
+    decree_assert(d->p <= d->end);
     return r;
 }
 
@@ -129,6 +131,7 @@ static const char *check_record(const struct mvcc_loader *l, const struct record
     bool leased = (r->flags & SNAPSHOT_LEASED) != 0;
     bool is_delete = action_is_delete((enum mvcc_action)action);
 
+    decree_assert(l->stage == STAGE_LEASES || l->stage == STAGE_KEYS);
     if (action < MVCC_ACTION_PUT || action > MVCC_ACTION_REVOKE ||
         (r->flags & ~(SNAPSHOT_ACTION | SNAPSHOT_LEASED)) != 0 || (is_delete && leased)) {
         return "a change is of an unknown kind";
@@ -153,6 +156,7 @@ static const char *check_succession(
     bool is_delete = version_is_tombstone(v);
     bool follows_put = older != NULL && !version_is_tombstone(older);
 
+    decree_assert(v != older && v->mod <= l->m->revision);
     if (older != NULL && (older->mod > v->mod || (older->mod == v->mod && older->sub >= v->sub))) {
         return "versions of a key are out of order";
     }
@@ -313,6 +317,7 @@ static int64_t read_all(struct mvcc_loader *l, struct bytes b, struct err *reter
         if (r == 0) {
             break;
         }
+        decree_assert(dec_left(&d) < b.len - at); /* so the loop ends */
         at = b.len - dec_left(&d);
     }
     return (int64_t)at;

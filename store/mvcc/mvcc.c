@@ -20,6 +20,7 @@ static void free_chain(struct version *v)
     while (v != NULL) {
         struct version *prev = v->prev;
 
+        decree_assert(prev == NULL || prev->superseded);
         lease_detach(v);
         version_free(v);
         v = prev;

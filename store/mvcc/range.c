@@ -376,6 +376,7 @@ bool mvcc_reader_next(
 
 struct mvcc_reader *mvcc_reader_close(struct mvcc_reader *x)
 {
+    decree_assert(x == NULL || x->sent <= x->limit);
     if (x != NULL) {
         list_del(&x->link);
         reader_deinit(x);
@@ -489,6 +490,7 @@ uint64_t range_visits(const struct mvcc *m, const struct range_request *r)
     bool sorts = r->sort_target != SORT_KEY || r->sort_order == SORT_DESCEND;
     uint64_t n = index_count(&m->index, &range);
 
+    decree_assert(n <= m->index.live && m->index.live <= m->index.keys);
     if (r->revision > 0 && r->revision < m->revision) { /* tombstones and newer versions too */
         n += m->index.keys - m->index.live;
         n += m->history.end - history_find(&m->history, r->revision + 1);

@@ -30,6 +30,7 @@ struct mvcc_snapshot *mvcc_snapshot_open(struct mvcc *m)
     s->ttls = xreallocarray(NULL, s->n_leases, sizeof(*s->ttls));
     lease_ids_sorted(&m->leases, s->ids);
     for (size_t i = 0; i < s->n_leases; i++) {
+        decree_assert(i == 0 || s->ids[i - 1] < s->ids[i]); /* the loader needs the order */
         s->ttls[i] = lease_find(&m->leases, s->ids[i])->ttl_s;
     }
     return s;
@@ -37,6 +38,7 @@ struct mvcc_snapshot *mvcc_snapshot_open(struct mvcc *m)
 
 struct mvcc_snapshot *mvcc_snapshot_close(struct mvcc_snapshot *s)
 {
+    decree_assert(s == NULL || s->next_lease <= s->n_leases);
     if (s != NULL) {
         scan_close(&s->scan);
         free(s->ids);
@@ -127,6 +129,7 @@ bool mvcc_snapshot_next(struct mvcc_snapshot *s, size_t bytes, struct strbuf *ou
 {
     size_t until = out->len + MAX(bytes, (size_t)1);
 
+    decree_assert(s->scan.m->scans > 0); /* so no version is freed */
     if (s->stage == STAGE_DONE) {
         return false;
     }

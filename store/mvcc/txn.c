@@ -50,6 +50,7 @@ static bool compare_holds(const struct compare *c, const struct kv *kv)
 {
     int64_t n = 0;
 
+    decree_assert(kv->create_revision <= kv->mod_revision);
     switch (c->target) {
     case COMPARE_VALUE:
         return result_holds(c->result, bytes_cmp(kv->value, c->value));
@@ -199,6 +200,7 @@ static uint64_t ops_visits(const struct mvcc *m, const struct txn_op *ops, size_
 {
     uint64_t sum = n;
 
+    decree_assert(ops != NULL || n == 0);
     for (size_t i = 0; i < n; i++) {
         if (ops[i].kind == OP_RANGE) {
             sum += range_visits(m, &ops[i].range);
@@ -213,6 +215,7 @@ uint64_t mvcc_txn_visits(const struct mvcc *m, const struct txn_request *t)
 {
     uint64_t sum = t->n_compares;
 
+    decree_assert(t->compares != NULL || t->n_compares == 0);
     for (size_t i = 0; i < t->n_compares; i++) {
         struct key_range range = key_range_parse(t->compares[i].key, t->compares[i].range_end);
 

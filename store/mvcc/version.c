@@ -58,6 +58,7 @@ size_t version_size(const struct version *v)
 
 struct kv version_kv(const struct version *v)
 {
+    decree_assert(v->create <= v->mod);
     return (struct kv){
         .key = version_key(v),
         .value = version_value(v),

@@ -23,6 +23,7 @@ static int compare(const struct version_sort *s, const struct version *a, const 
 {
     int c = 0;
 
+    decree_assert(!s->reverse);
     switch (s->target) {
     case SORT_VERSION:
         c = cmp_i64(a->version, b->version);

@@ -45,6 +45,7 @@ static void update_farthest(struct watch_group *g)
 static void split(struct watch_group *root, const struct key_range *at,
     struct watch_group **ret_below, struct watch_group **ret_above)
 {
+    decree_assert(at->kind != KEY_SINGLE && ret_below != ret_above);
     if (root == NULL) {
         *ret_below = *ret_above = NULL;
         return;
@@ -109,6 +110,7 @@ static void treap_match(struct watch_group *g, struct bytes key,
     void (*found)(struct watch_group *g, void *arg), void *arg)
 {
     while (g != NULL && end_is_beyond(&g->farthest->range, key)) {
+        decree_assert(g->range.kind != KEY_SINGLE);
         treap_match(g->left, key, found, arg);
         if (bytes_cmp(g->range.start, key) > 0) {
             return;
@@ -137,6 +139,7 @@ static struct watch_group *find(
 
         if (g->range.kind == r->kind && bytes_eq(g->range.start, r->start) &&
             bytes_eq(g->range.end, r->end)) {
+            decree_assert(!list_empty(&g->members)); /* a group ends with its last watcher */
             return g;
         }
     }
@@ -171,6 +174,7 @@ void watch_index_deinit(struct watch_index *x)
 {
     struct hmap_node *n;
 
+    decree_assert(x->n_points <= x->groups.count);
     while ((n = hmap_pop(&x->groups)) != NULL) {
         free(container_of(n, struct watch_group, node));
     }
@@ -215,6 +219,7 @@ void watch_index_match(const struct watch_index *x, struct bytes key,
     struct key_range point = {.kind = KEY_SINGLE, .start = key};
     struct watch_group *g = x->n_points != 0 ? find(x, &point, range_hash(&point)) : NULL;
 
+    decree_assert((x->root == NULL) == (x->n_points == x->groups.count));
     if (g != NULL) {
         found(g, arg);
     }

@@ -33,6 +33,7 @@ struct mvcc_work *mvcc_work_delete(struct mvcc *m, const struct delete_request *
 {
     struct mvcc_work *w = work_new(m, step_delete, false);
 
+    decree_assert(r->key.len != 0);
     set_answer(w, answer, arena);
     w->del.request = r;
     w->del.reply = ret;
@@ -54,6 +55,7 @@ struct mvcc_work *mvcc_work_revoke(struct mvcc *m, int64_t id, bool expired)
     struct mvcc_work *w = work_new(m, work_revoke, false);
     struct lease *l = lease_find(&m->leases, id);
 
+    decree_assert(l == NULL || l->id == id);
     w->revoke = (struct lease_end){
         .lease = l,
         .expired = expired,
@@ -81,6 +83,7 @@ int mvcc_work_step(struct mvcc_work *w, size_t *steps)
 
 struct mvcc_work *mvcc_work_close(struct mvcc_work *w)
 {
+    decree_assert(w == NULL || w->own_left <= w->answer.own);
     if (w != NULL) {
         /* Given up after its first change, the keyspace stays between two states. */
         w->m->working = w->m->working && w->write.changes != 0;

@@ -64,6 +64,7 @@ int raft_new(
 
 struct raft *raft_free(struct raft *r)
 {
+    decree_assert(r == NULL || r->confs.n > 0);
     if (r != NULL) {
         raft_outbox_deinit(&r->out);
         raft_reads_deinit(&r->reads);
@@ -423,6 +424,7 @@ void raft_take_update(struct raft *r, struct raft_update *ret)
     r->seen.repairing = raft_is_repairing(r);
     r->taken = true;
     raft_check(r);
+    decree_assert(r->stable.handed == raft_log_last(&r->log) && !r->stable.hard_dirty);
 }
 
 /* ---- looking in ---- */

@@ -50,6 +50,7 @@ int raft_conf_decode(struct bytes b, struct raft_conf *ret, struct bytes *ret_co
     if (d.bad || voters == 0) {
         return DECREE_EBAD_REQUEST;
     }
+    decree_assert(conf.n == n && voters <= conf.n);
     *ret = conf;
     if (ret_context != NULL) {
         *ret_context = dec_raw(&d, dec_left(&d));

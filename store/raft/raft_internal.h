@@ -377,6 +377,7 @@ static inline size_t raft_voters(const struct raft *r)
 {
     size_t n = 0;
 
+    decree_assert(r->n_peers <= RAFT_MEMBERS_MAX);
     for (size_t i = 0; i < r->n_peers; i++) {
         n += !r->peers[i].learner;
     }

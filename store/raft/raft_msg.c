@@ -65,6 +65,7 @@ static bool payload_is_sane(const struct raft_entry *e)
     if (e->payload == NULL) {
         return false;
     }
+    decree_assert(e->payload->refs > 0);
     return e->type == RAFT_ENTRY_NORMAL ||
         (e->type == RAFT_ENTRY_CONF && raft_conf_decode(buf_bytes(e->payload), &conf, NULL) == 0);
 }
@@ -87,6 +88,7 @@ bool raft_entries_are_sane(
 
 bool raft_msg_is_sane(const struct raft *r, const struct raft_msg *m)
 {
+    decree_assert(r->options.id != RAFT_NONE);
     if (m->type < RAFT_MSG_VOTE || m->type >= RAFT_MSG_TYPE_END || m->to != r->options.id ||
         m->from == RAFT_NONE || m->from == r->options.id || m->term == 0 || m->term > COUNT_MAX) {
         return false;

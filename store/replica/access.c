@@ -33,6 +33,7 @@ static int check_rule(struct store *s, const struct store_call *c)
     const char *user = c->by.user;
     struct auth *a = s->auth;
 
+    decree_assert(user != NULL && !c->by.is_checked);
     switch (c->kind) {
     case STORE_RANGE:
         return auth_check_keys(a, user, AUTH_READ, c->range.key, c->range.range_end);
@@ -84,6 +85,7 @@ static bool is_free(const struct store *s, const struct store_call *c)
 
 static int check_user(const struct auth *a, const struct requester *by)
 {
+    decree_assert(auth_is_enabled(a));
     if (by->user == NULL || by->user[0] == '\0') {
         return DECREE_EUSER_EMPTY;
     }
@@ -98,6 +100,7 @@ static int check(struct store *s, const struct store_call *c)
     enum store_right right = right_of(c->kind);
     int err = check_user(s->auth, &c->by);
 
+    decree_assert(right != RIGHT_NONE);
     if (err < 0 || right == RIGHT_USER || (right == RIGHT_RULE && c->by.is_checked)) {
         return err;
     }
@@ -125,6 +128,7 @@ int access_check_read(struct store *s, const struct store_call *c)
 /* The call behind an entry. False for an entry that a member makes for itself. */
 static bool call_of_entry(const struct entry *e, struct store_call *ret)
 {
+    decree_assert(e->type >= ENTRY_PUT && e->type < ENTRY_TYPE_END);
     *ret = (struct store_call){.by = e->by};
     switch (e->type) {
     case ENTRY_PUT:
@@ -217,6 +221,7 @@ static int list_names(
 {
     const char **names = arena_calloc(arena, n + 1, sizeof(*names));
 
+    decree_assert(size >= sizeof(char *) && (items != NULL || n == 0));
     if (names == NULL) {
         return DECREE_ETOO_LARGE;
     }
@@ -272,6 +277,7 @@ uint64_t access_hash(const struct store *s)
     uint32_t low;
 
     auth_save(s->auth, &state);
+    decree_assert(state.len != 0 || !auth_is_enabled(s->auth));
     if (state.len == 0) {
         return 0;
     }

@@ -34,6 +34,7 @@ static bool txn_takes_space(const struct txn_request *t);
 
 static bool ops_take_space(const struct txn_op *ops, size_t n)
 {
+    decree_assert(n <= TXN_OPS_MAX); /* check_write comes first */
     for (size_t i = 0; i < n; i++) {
         if (ops[i].kind == OP_PUT || (ops[i].kind == OP_TXN && txn_takes_space(ops[i].txn))) {
             return true;
@@ -62,6 +63,7 @@ static int64_t pick_lease_id(const struct store *s)
     do {
         id = (int64_t)(replica_random(s) & INT64_MAX);
     } while (id == 0);
+    decree_assert(id > 0);
     return id;
 }
 
@@ -115,6 +117,7 @@ static void entry_of_call(struct store *s, struct store_call *c, struct entry *r
 
 static int check_write(const struct store_call *c)
 {
+    decree_assert(c->kind != STORE_ALARM || c->alarm.action != STORE_ALARM_GET);
     switch (c->kind) {
     case STORE_PUT:
         return put_request_check(&c->put);

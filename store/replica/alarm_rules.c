@@ -75,6 +75,7 @@ int alarm_rules_apply(struct store *s, const struct entry *e, struct store_alarm
 
 void alarm_rules_members_changed(struct store *s)
 {
+    decree_assert(!s->members_assumed);
     for (size_t i = s->alarms.n; i > 0; i--) {
         struct store_alarm alarm = s->alarms.list[i - 1];
 
@@ -87,6 +88,7 @@ void alarm_rules_members_changed(struct store *s)
 
 bool alarm_rules_stop(const struct store *s, enum entry_type type)
 {
+    decree_assert(type >= ENTRY_PUT && type < ENTRY_TYPE_END);
     switch (type) {
     case ENTRY_PUT:
     case ENTRY_DELETE:
@@ -127,6 +129,7 @@ static void note_space(struct store *s)
 {
     struct alarm_rules *x = s->alarm_rules;
 
+    decree_assert(x->ticks <= s->o.election_ticks);
     if (x->full && used_bytes(s) + x->wanted <= s->o.quota_bytes) {
         x->full = false;
         x->ticks = 0;
@@ -212,6 +215,7 @@ static void clear_for_dead(struct store *s)
 
 static void tick(struct store *s)
 {
+    decree_assert(s->state == REPLICA_RUNNING);
     if (s->status.leader != RAFT_NONE) {
         space_tick(s);
     }

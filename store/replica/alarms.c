@@ -58,6 +58,7 @@ bool alarms_clear(struct alarms *a, uint64_t member, enum store_alarm_type type)
     if (alarms_find(a, member, type) == NULL) {
         return false;
     }
+    decree_assert(i < a->n);
     a->n--;
     memmove(&a->list[i], &a->list[i + 1], (a->n - i) * sizeof(a->list[0]));
     return true;
@@ -117,5 +118,6 @@ int alarms_decode(struct bytes b, struct alarms *ret)
         alarm.own = own;
         (void)alarms_raise(ret, alarm);
     }
+    decree_assert(ret->n <= n);
     return dec_done(&d) && ret->n == n ? 0 : DECREE_EBAD_REQUEST;
 }

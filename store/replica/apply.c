@@ -246,6 +246,7 @@ static int apply_decoded(
 
 static _noreturn_ void stop_at(const struct store *s, const struct raft_entry *re)
 {
+    decree_assert(re->id.index <= s->commit);
     decree_fatal(
         "log entry %" PRIu64 " of term %" PRIu64
         " cannot be read although its checksums are right. If this version (%s) is new "
@@ -312,6 +313,7 @@ static size_t learners(const struct members *m)
 {
     size_t n = 0;
 
+    decree_assert(m->n <= RAFT_MEMBERS_MAX);
     for (size_t i = 0; i < m->n; i++) {
         n += !members_has_vote(&m->list[i]);
     }

@@ -38,6 +38,7 @@ static bool may_compact(const struct store *s)
     const struct auto_compaction *x = s->auto_compaction;
     int64_t compacted = mvcc_compacted(s->mvcc);
 
+    decree_assert(x->ticks <= s->o.election_ticks);
     return s->state == REPLICA_RUNNING && replica_leads(s) && !s->closed &&
         !alarm_rules_stop(s, ENTRY_COMPACT) && (x->asked <= compacted || x->ticks == 0) &&
         mvcc_compact_done(s->mvcc) == compacted;
@@ -58,6 +59,7 @@ static void compact(struct store *s, int64_t revision)
  * there is room. */
 static bool member_is_full(const struct store *s)
 {
+    decree_assert(replica_leads(s));
     for (size_t i = 0; i < s->alarms.n; i++) {
         if (s->alarms.list[i].type == STORE_ALARM_NOSPACE && s->alarms.list[i].own) {
             return true;
@@ -97,6 +99,7 @@ static bool turn(struct store *s)
     uint64_t history = history_bytes(s);
     uint64_t max = retention_bytes_max(s->o.quota_bytes, mvcc_live_bytes(s->mvcc));
 
+    decree_assert(history <= mvcc_bytes(s->mvcc));
     if (history <= max || !may_compact(s)) {
         return false;
     }

@@ -40,6 +40,7 @@ static int hash_file(struct wal_file *f, uint64_t bytes, EVP_MD_CTX *sha)
         if (err < 0) {
             return err;
         }
+        decree_assert(got <= n);
         if (got != n || EVP_DigestUpdate(sha, chunk, n) != 1) {
             return -EIO;
         }
@@ -54,6 +55,7 @@ static int compute_digest(struct wal_file *f, uint64_t bytes, uint8_t *ret)
     unsigned n = 0;
     int err;
 
+    decree_assert(bytes % BACKUP_BLOCK == 0);
     if (sha == NULL || EVP_DigestInit_ex(sha, EVP_sha256(), NULL) != 1) {
         decree_fatal("libcrypto has no SHA-256");
     }
@@ -72,6 +74,7 @@ static bool is_etcds(struct wal_file *f)
     uint8_t found[sizeof(magic)];
     size_t n = 0;
 
+    decree_assert(f != NULL);
     return wal_file_pread(f, 16, found, sizeof(found), &n) == 0 && n == sizeof(found) &&
         memcmp(found, magic, n) == 0;
 }
@@ -166,6 +169,7 @@ int backup_read(struct wal_disk *d, const char *path, struct backup_info *ret, s
     *ret = (struct backup_info){0};
     err = load(d != NULL ? d : wal_disk_plain(), path, ret, &h, &m, reterr);
     if (err == 0) {
+        decree_assert(mvcc_revision(m) == ret->revision);
         ret->hash = mvcc_hash_short(mvcc_hash(m, MVCC_HASH_KEYS));
         ret->members = h.members;
         h.members = (struct members){0};
@@ -300,6 +304,7 @@ static int write_term(struct wal *w, struct err *reterr)
     while (!o.done) {
         wal_poll(w);
     }
+    decree_assert(o.text == NULL); /* nothing to free */
     return o.status;
 }
 
@@ -340,6 +345,7 @@ static int make_dir(const char *data_dir, const struct snap_header *h, uint64_t 
     _cleanup_free_ char *stage = xasprintf("%s.restoring", data_dir);
     int err;
 
+    decree_assert(members_find(&h->members, member) != NULL);
     if (mkdir(stage, 0700) < 0) {
         return err_set(reterr, -errno, "%s: %s%s", stage, err_text(-errno),
             errno == EEXIST ? " (left by a restore that was interrupted: remove it)" : "");
@@ -360,6 +366,7 @@ static int check_free(const char *data_dir, struct err *reterr)
 {
     struct stat st;
 
+    decree_assert(data_dir != NULL);
     if (lstat(data_dir, &st) == 0) {
         return err_set(reterr, -EEXIST,
             "%s exists already: a restore overwrites nothing, name another --data-dir", data_dir);

@@ -45,6 +45,7 @@ uint64_t replica_election_ms(const struct store *s)
 
 struct store_header store_header(struct store *s)
 {
+    decree_assert(s->applied <= s->commit);
     return (struct store_header){.cluster_id = s->cluster_id,
         .member_id = s->id,
         .revision = mvcc_revision(s->mvcc),

@@ -27,6 +27,7 @@ static void init(struct store *s)
 {
     struct calls *k = s->calls;
 
+    decree_assert(k->n == 0 && k->payload_bytes == 0);
     list_init(&k->incoming);
     list_init(&k->refused);
     list_init(&k->ages);
@@ -98,6 +99,7 @@ struct store_call *call_find(struct store *s, uint64_t id)
         struct store_call *c = container_of(n, struct store_call, node_);
 
         if (c->id_ == id) {
+            decree_assert(!list_empty(&c->link_)); /* an answered call has no id */
             return c;
         }
     }
@@ -260,6 +262,7 @@ void calls_expire(struct store *s)
     while (!list_empty(&s->calls->ages)) {
         struct store_call *c = list_entry(s->calls->ages.next, struct store_call, age_);
 
+        decree_assert(!list_empty(&c->link_)); /* an answered call has no deadline */
         if (c->deadline_ms_ > now) {
             break;
         }

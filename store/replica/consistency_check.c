@@ -47,6 +47,7 @@ static void close_hasher(struct store *s)
 {
     struct consistency_check *k = s->consistency_check;
 
+    decree_assert(k->hasher != NULL || k->index == 0);
     if (k->hasher != NULL) {
         k->hasher = mvcc_hasher_close(k->hasher);
         compaction_go_on(s);
@@ -102,6 +103,7 @@ void consistency_check_on_ask(struct store *s, uint64_t from, struct bytes body)
     struct raft_entry_id ask;
     uint64_t hash;
 
+    decree_assert(frame_kind(body) == FRAME_HASH_ASK);
     if (place_decode(body, FRAME_HASH_ASK, &ask, &hash) < 0 || from != s->status.leader ||
         ask.term != s->status.term) {
         return;
@@ -216,6 +218,7 @@ void consistency_check_on_answer(struct store *s, uint64_t from, struct bytes bo
     struct raft_entry_id asked;
     uint64_t hash;
 
+    decree_assert(frame_kind(body) == FRAME_HASH_ANSWER);
     if (place_decode(body, FRAME_HASH_ANSWER, &asked, &hash) == 0 && replica_leads(s) &&
         asked.term == s->status.term) {
         take_answer(s, from, asked.index, hash);

@@ -75,6 +75,7 @@ static void status(struct store *s, const struct raft_status *before)
     struct disk_repair *x = s->disk_repair;
     uint64_t now = replica_now(s);
 
+    decree_assert(!s->status.repairing || s->status.role == RAFT_FOLLOWER);
     if (s->status.repairing && !before->repairing) {
         MARK("old_disk_noticed");
         x->begun_ms = x->said_ms = now;
@@ -117,6 +118,7 @@ static void say_too_many(const struct store *s, const struct raft_status *now)
 
 static void say_who_is_silent(const struct store *s, const struct raft_status *now)
 {
+    decree_assert(now->repair.silent != RAFT_NONE && now->repair.silent != s->id);
     if (now->leader != RAFT_NONE) {
         log_warn("under repair: waiting for the answer of member=%016" PRIx64
                  ": start that member. If it is lost for good, remove it (decree member remove %s)",
@@ -185,6 +187,7 @@ static void tick(struct store *s)
     uint64_t now = replica_now(s);
     struct raft_status raft = replica_raft_now(s);
 
+    decree_assert(s->disk_repair->said_ms <= now);
     watch_others(s);
     if (s->status.repairing && now - s->disk_repair->said_ms >= SAY_MS) {
         s->disk_repair->said_ms = now;

@@ -56,6 +56,7 @@ enum put_flag { PUT_PREV_KV = 1, PUT_IGNORE_VALUE = 2, PUT_IGNORE_LEASE = 4, PUT
 
 static void out_put(struct out *o, const struct put_request *r)
 {
+    decree_assert(r->value.data != NULL || r->value.len == 0);
     out_u8(o,
         (uint8_t)((r->prev_kv ? PUT_PREV_KV : 0) | (r->ignore_value ? PUT_IGNORE_VALUE : 0) |
             (r->ignore_lease ? PUT_IGNORE_LEASE : 0)));
@@ -80,6 +81,7 @@ enum range_flag {
 
 static void out_range(struct out *o, const struct range_request *r)
 {
+    decree_assert(r->sort_order < SORT_ORDER_END && r->sort_target < SORT_TARGET_END);
     out_u8(o,
         (uint8_t)((r->serializable ? RANGE_SERIALIZABLE : 0) |
             (r->keys_only ? RANGE_KEYS_ONLY : 0) | (r->count_only ? RANGE_COUNT_ONLY : 0)));
@@ -97,6 +99,7 @@ static void out_range(struct out *o, const struct range_request *r)
 
 static void out_compare(struct out *o, const struct compare *c)
 {
+    decree_assert(c->key.data != NULL || c->key.len == 0);
     out_u8(o, (uint8_t)c->result);
     out_u8(o, (uint8_t)c->target);
     out_bytes(o, c->key);
@@ -275,6 +278,7 @@ static uint8_t in_below(struct in *in, unsigned end)
 {
     uint8_t v = dec_u8(&in->d);
 
+    decree_assert(end > 0 && end <= UINT8_MAX);
     if (v >= end) {
         in->d.bad = true;
         return 0;
@@ -288,6 +292,7 @@ static size_t in_count(struct in *in, size_t max)
 {
     uint64_t n = dec_varint(&in->d);
 
+    decree_assert(max > 0);
     if (n > max || n > dec_left(&in->d)) {
         in->d.bad = true;
         return 0;
@@ -299,6 +304,7 @@ static void *in_array(struct in *in, size_t n, size_t size)
 {
     void *p = n != 0 ? arena_calloc(in->arena, n, size) : NULL;
 
+    decree_assert(size > 0);
     if (n != 0 && p == NULL) {
         in->d.bad = true;
     }
@@ -324,6 +330,7 @@ static void in_put(struct in *in, struct put_request *r)
     r->key = in_key(in);
     r->value = dec_bytes(&in->d);
     r->lease = in_int(in);
+    decree_assert(in->d.bad || r->key.len != 0);
 }
 
 static void in_delete(struct in *in, struct delete_request *r)
@@ -350,10 +357,12 @@ static void in_range(struct in *in, struct range_request *r)
     r->max_mod_revision = in_int(in);
     r->min_create_revision = in_int(in);
     r->max_create_revision = in_int(in);
+    decree_assert(r->sort_order < SORT_ORDER_END && r->sort_target < SORT_TARGET_END);
 }
 
 static void in_compare(struct in *in, struct compare *c)
 {
+    decree_assert(!in->d.bad);
     c->result = (enum compare_result)in_below(in, COMPARE_NOT_EQUAL + 1);
     c->target = (enum compare_target)in_below(in, COMPARE_LEASE + 1);
     c->key = in_key(in);
@@ -372,6 +381,7 @@ static struct txn_op *in_ops(struct in *in, size_t *ret_n, unsigned depth)
     size_t n = in_count(in, TXN_OPS_MAX);
     struct txn_op *ops = in_array(in, n, sizeof(*ops));
 
+    decree_assert(depth <= TXN_DEPTH_MAX && (ops != NULL || n == 0 || in->d.bad));
     for (size_t i = 0; i < n && !in->d.bad; i++) {
         ops[i].kind = (enum txn_op_kind)in_below(in, OP_TXN + 1);
         switch (ops[i].kind) {
@@ -401,6 +411,7 @@ static struct txn_op *in_ops(struct in *in, size_t *ret_n, unsigned depth)
 
 static void in_txn(struct in *in, struct txn_request *t, unsigned depth)
 {
+    decree_assert(depth > 0 && depth <= TXN_DEPTH_MAX + 1);
     if (depth > TXN_DEPTH_MAX) {
         in->d.bad = true;
         return;
@@ -428,6 +439,7 @@ static void in_publish(struct in *in, struct members_publication *p)
         in->d.bad = in->d.bad || urls[i].len > MEMBERS_URL_BYTES_MAX;
     }
     in->d.bad = in->d.bad || p->name.len > MEMBERS_URL_BYTES_MAX;
+    decree_assert(p->n_urls <= MEMBERS_URLS_MAX);
 }
 
 static void in_alarm(struct in *in, struct store_alarm_request *r)
@@ -439,6 +451,7 @@ static void in_alarm(struct in *in, struct store_alarm_request *r)
     if (r->action == STORE_ALARM_GET || r->alarm.type == STORE_ALARM_NONE) {
         in->d.bad = true; /* such calls are never proposed */
     }
+    decree_assert(r->action < STORE_ALARM_ACTION_END && r->alarm.type < STORE_ALARM_TYPE_END);
 }
 
 /* Copies a string into the arena. NUL bytes inside are an error. */
@@ -453,6 +466,7 @@ static const char *in_text(struct in *in)
     if (b.len != 0) {
         memcpy(s, b.data, b.len);
     }
+    decree_assert(s[b.len] == 0);
     in->d.bad = in->d.bad || strlen(s) != b.len;
     return s;
 }
@@ -467,10 +481,12 @@ static void in_auth(struct in *in, struct auth_change *c)
     c->rights = in_below(in, 4);
     c->key = dec_bytes(&in->d);
     c->range_end = dec_bytes(&in->d);
+    decree_assert(c->action < AUTH_ACTION_END);
 }
 
 static void in_body(struct in *in, struct entry *e)
 {
+    decree_assert(e->type < ENTRY_TYPE_END || in->d.bad);
     in->d.bad = in->d.bad || e->type == 0;
     switch (e->type) {
     case ENTRY_PUT:
@@ -557,6 +573,7 @@ int entry_read(const struct raft_entry *e, struct arena *arena, struct entry *re
     struct raft_conf conf;
     bool ok;
 
+    decree_assert(e->payload->refs > 0);
     if (e->type == RAFT_ENTRY_NORMAL) {
         return entry_decode(payload, arena, ret);
     }

@@ -8,6 +8,7 @@ void store_metrics(struct store *s, struct store_metrics *ret)
 {
     struct mvcc_counts counts = mvcc_counts(s->mvcc);
 
+    decree_assert(s->applied <= s->commit);
     *ret = (struct store_metrics){
         .has_leader = store_has_leader(s),
         .is_leader = replica_leads(s),

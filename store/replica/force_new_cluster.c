@@ -52,6 +52,7 @@ static int append(struct store *s, struct wal_recovery *rec, const struct member
 int force_new_cluster_check(
     const struct store *s, const struct wal_recovery *rec, struct err *reterr)
 {
+    decree_assert(s->o.force_new_cluster && (rec->repairing || rec->damage == NULL));
     if (!rec->repairing) {
         return 0;
     }

@@ -68,6 +68,7 @@ static void look_through(struct store *s)
     list_for_each_safe (it, &s->forwarded_calls->asked) {
         struct store_call *c = list_entry(it, struct store_call, link_);
 
+        decree_assert(c->state_ == &asked && c->term_ <= s->status.term);
         if (is_change(c) && c->term_ != 0) {
             if (c->term_ != s->status.term) {
                 call_refuse(s, c, DECREE_ELEADER_CHANGED); /* the outcome is unknown */
@@ -85,6 +86,7 @@ bool forwarded_calls_have_change(const struct store *s)
     list_for_each (it, &s->forwarded_calls->asked) {
         const struct store_call *c = list_entry(it, struct store_call, link_);
 
+        decree_assert(c->state_ == &asked);
         if (is_change(c) && c->term_ == 0) {
             return true;
         }
@@ -135,6 +137,7 @@ void forwarded_calls_on_answer(struct store *s, uint64_t from, struct bytes body
     struct forwarded_answer a;
     struct store_call *c;
 
+    decree_assert(frame_kind(body) == FRAME_ANSWER);
     if (answer_decode(body, &a) < 0) {
         log_debug("answer dropped: malformed from=%016" PRIx64, from);
         return;
@@ -201,6 +204,7 @@ static void on_reply(struct store_call *call, int status, const struct store_rep
 /* Is this a repetition of a call under way? The answer goes to the newest repetition. */
 static bool is_served(const struct store *s, uint64_t from, const struct forwarded_call *f)
 {
+    decree_assert(replica_leads(s) && f->term == s->status.term);
     for (struct hmap_node *n = hmap_first(&s->forwarded_calls->served, hmap_hash_u64(f->sequence));
          n != NULL; n = hmap_next_same(n)) {
         struct served *x = container_of(n, struct served, node);
@@ -240,6 +244,7 @@ void forwarded_calls_on_call(struct store *s, uint64_t from, struct bytes body)
     _cleanup_arena_ struct arena arena = {0};
     struct forwarded_call f;
 
+    decree_assert(frame_kind(body) == FRAME_CALL);
     if (call_decode(body, &arena, &f) < 0) {
         log_debug("forwarded call dropped: malformed from=%016" PRIx64, from);
     } else if (!replica_leads(s) || f.term != s->status.term) {

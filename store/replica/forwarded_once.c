@@ -25,6 +25,7 @@ static uint64_t hash_id(struct entry_id id)
 
 static bool has_seen(const struct forwarded_once *r, struct entry_id id)
 {
+    decree_assert(r->by_id.count <= SEEN_MAX);
     for (struct hmap_node *n = hmap_first(&r->by_id, hash_id(id)); n != NULL;
          n = hmap_next_same(n)) {
         const struct seen *s = container_of(n, struct seen, node);

@@ -15,6 +15,7 @@ void founding_campaign_if_alone(struct store *s)
 {
     const struct raft_conf *conf = raft_conf(s->raft);
 
+    decree_assert(s->state == REPLICA_RUNNING); /* the founding entry is durable */
     if (conf->n == 1 && conf->members[0].id == s->id && !conf->members[0].learner) {
         (void)replica_step(s, &(struct raft_event){.type = RAFT_EV_CAMPAIGN});
         replica_mark(s);

@@ -101,6 +101,7 @@ static void decode_head(struct dec *d, struct raft_msg *m)
     uint8_t type = dec_u8(d);
     uint8_t flags = dec_u8(d);
 
+    decree_assert(m->type == 0); /* and it stays 0 after an error */
     if (type == 0 || type >= RAFT_MSG_TYPE_END || flags >= MSG_FLAGS_END) {
         d->bad = true;
         return;
@@ -128,6 +129,7 @@ static void decode_entries(struct dec *d, struct msg_decoded *ret)
     uint64_t n = dec_varint(d);
     struct dec heads;
 
+    decree_assert(ret->entries == NULL && ret->msg.n_entries == 0);
     if (d->bad || n > dec_left(d) / ENTRY_HEAD_MIN) {
         d->bad = true;
         return;
@@ -171,6 +173,7 @@ int msg_decode(struct bytes body, struct msg_decoded *ret)
     open_body(&d, body, FRAME_RAFT);
     decode_head(&d, &ret->msg);
     decode_entries(&d, ret);
+    decree_assert(ret->entries != NULL || ret->msg.n_entries == 0);
     return dec_done(&d) ? 0 : DECREE_EBAD_REQUEST;
 }
 
@@ -238,6 +241,7 @@ int call_decode(struct bytes body, struct arena *arena, struct forwarded_call *r
     uint8_t kind;
     struct dec d;
 
+    decree_assert(body.data != NULL || body.len == 0);
     *ret = (struct forwarded_call){0};
     open_body(&d, body, FRAME_CALL);
     ret->term = dec_varint(&d);
@@ -294,6 +298,7 @@ int answer_decode(struct bytes body, struct forwarded_answer *ret)
     ret->status = code < DECREE_E_END_ ? -(int32_t)code : DECREE_EBAD_REQUEST;
     ret->revision = (int64_t)dec_varint(&d);
     ret->reply = dec_bytes(&d);
+    decree_assert(ret->status <= 0);
     return dec_done(&d) && code < DECREE_E_END_ ? 0 : DECREE_EBAD_REQUEST;
 }
 
@@ -314,6 +319,7 @@ int lease_reply_decode(struct bytes b, struct arena *arena, struct lease_reply *
     struct dec d = dec_make(b);
     uint64_t n;
 
+    decree_assert(b.data != NULL || b.len == 0);
     *ret = (struct lease_reply){.id = (int64_t)dec_u64(&d)};
     ret->ttl = (int64_t)dec_u64(&d);
     ret->granted = (int64_t)dec_u64(&d);
@@ -347,6 +353,7 @@ int place_decode(
 {
     struct dec d;
 
+    decree_assert(kind == FRAME_HASH_ASK || kind == FRAME_HASH_ANSWER);
     open_body(&d, body, kind);
     ret->term = dec_varint(&d);
     ret->index = dec_varint(&d);
@@ -360,6 +367,7 @@ struct buf *vitals_encode(const struct store_vitals *v)
 {
     _cleanup_strbuf_ struct strbuf s = {0};
 
+    decree_assert(v != NULL);
     enc_u8(&s, FRAME_VITALS);
     enc_varint(&s, v->commit);
     enc_varint(&s, v->lag);
@@ -376,6 +384,7 @@ int vitals_decode(struct bytes body, struct store_vitals *ret)
 {
     struct dec d;
 
+    decree_assert(body.data != NULL || body.len == 0);
     open_body(&d, body, FRAME_VITALS);
     ret->commit = dec_varint(&d);
     ret->lag = dec_varint(&d);
@@ -394,6 +403,7 @@ struct buf *snap_begin_encode(const struct snap_begin *b)
 {
     _cleanup_strbuf_ struct strbuf s = {0};
 
+    decree_assert(b->header.data != NULL || b->header.len == 0);
     enc_u8(&s, FRAME_SNAP_BEGIN);
     enc_varint(&s, b->term);
     enc_varint(&s, b->id.term);
@@ -411,6 +421,7 @@ int snap_begin_decode(struct bytes body, struct snap_begin *ret)
     ret->id.term = dec_varint(&d);
     ret->id.index = dec_varint(&d);
     ret->header = dec_bytes(&d);
+    decree_assert(ret->header.len <= body.len);
     return dec_done(&d) ? 0 : DECREE_EBAD_REQUEST;
 }
 
@@ -436,6 +447,7 @@ struct buf *snap_status_encode(const struct snap_status *st)
 {
     _cleanup_strbuf_ struct strbuf s = {0};
 
+    decree_assert(st->text.data != NULL || st->text.len == 0);
     enc_u8(&s, FRAME_SNAP_STATUS);
     enc_u8(&s, st->ok);
     enc_bytes(&s, st->text);
@@ -451,5 +463,6 @@ int snap_status_decode(struct bytes body, struct snap_status *ret)
     ok = dec_u8(&d);
     ret->ok = ok == 1;
     ret->text = dec_bytes(&d);
+    decree_assert(ret->text.len <= body.len);
     return dec_done(&d) && ok <= 1 ? 0 : DECREE_EBAD_REQUEST;
 }

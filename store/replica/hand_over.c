@@ -88,6 +88,7 @@ static void tick(struct store *s)
     while ((c = call_first(&now)) != NULL) {
         struct store_reply reply = {0};
 
+        decree_assert(c->state_ == &moving && c->kind == STORE_MOVE_LEADER);
         if (s->status.leader == c->member.id) {
             call_answer(s, c, 0, &reply);
         } else if (call_age_ms(s, c) > 2 * replica_election_ms(s)) {

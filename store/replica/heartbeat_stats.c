@@ -65,6 +65,7 @@ void heartbeat_stats_heard(struct store *s, const struct raft_msg *m)
     struct heartbeat_stats *x = s->heartbeat_stats;
     uint64_t now;
 
+    decree_assert(m->to == s->id);
     if (!is_word_of_leader(s, m)) {
         return;
     }
@@ -81,6 +82,7 @@ static void status(struct store *s, const struct raft_status *before _unused_)
 {
     struct heartbeat_stats *x = s->heartbeat_stats;
 
+    decree_assert(x->sent_ms <= replica_now(s));
     if (x->heard_from != RAFT_NONE && x->heard_from != s->status.leader) {
         end_gap(s, replica_now(s));
         x->heard_from = RAFT_NONE;

@@ -31,6 +31,7 @@ int identity_check_force(const struct replica_options *o, struct err *reterr)
 
 int identity_check_founding(const struct replica_options *o, struct err *reterr)
 {
+    decree_assert(o->name != NULL);
     if (o->founders == NULL || members_find_name(o->founders, o->name) == NULL) {
         return err_set(reterr, DECREE_EINVALID_CONFIG,
             "the initial cluster has no member named %s: it must list all members, including this "
@@ -65,6 +66,7 @@ static int check_other_founders(
         return 0; /* no list, or only this member */
     }
     for (size_t i = 0; i < o->founders->n; i++) {
+        decree_assert(o->founders->list[i].n_peer_urls > 0);
         known += members_find_url(&s->links, o->founders->list[i].peer_urls[0]) != NULL;
     }
     if (s->links.n == 1 && s->links.n_removed == 0) {

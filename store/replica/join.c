@@ -62,6 +62,7 @@ static int refuse_place(const struct replica_options *o, const struct store_memb
 {
     _cleanup_free_ char *how = NULL;
 
+    decree_assert(place == NULL || place->incarnation != 0 || place->name[0] != 0);
     if (place == NULL) {
         return err_set(reterr, DECREE_EINVALID_CONFIG,
             "the cluster has no member at %s: add it first (decree member add %s --peer-urls %s), "
@@ -146,6 +147,7 @@ int join_find_identity(
 static int check_still_there(const struct store *s, const struct replica_options *o,
     const struct members_answer *a, struct err *reterr)
 {
+    decree_assert(s->joined.n == 0 && s->raft == NULL);
     if (a->cluster_id == s->cluster_id && members_find(&a->members, s->id) != NULL) {
         return 0;
     }
@@ -171,6 +173,7 @@ static int join_again(struct store *s, const struct replica_options *o, struct e
     struct members_answer a = {0};
     int err = ask_cluster(o, &a, reterr);
 
+    decree_assert(s->joined.n == 0);
     if (err == 0) {
         err = check_still_there(s, o, &a, reterr);
     }

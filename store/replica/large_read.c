@@ -5,8 +5,9 @@
  *                 `--too many--> waiting for a place
  *
  * All open ranges together get one slice in each turn: neither the number of keys nor of readers
- * delays other work. Their owners take turns, so a client with many ranges does not delay others. The owner gets each slice at once; only the reader's position stays
- * here. There is no deadline: the call makes progress until its owner cancels it. */
+ * delays other work. Their owners take turns, so a client with many ranges does not delay others.
+ * The owner gets each slice at once; only the reader's position stays here. There is no deadline:
+ * the call makes progress until its owner cancels it. */
 #include "large_read.h"
 
 #include "access.h"
@@ -80,6 +81,7 @@ static bool give_part(struct store_call *c, const struct store_reply *reply)
 
 static bool may_open(const struct large_read *x, const struct store_call *c)
 {
+    decree_assert(x->n_slicing <= OPEN_FIRST_MAX);
     if (x->n_slicing < OPEN_MAX || x->n_slicing == OPEN_FIRST_MAX) {
         return x->n_slicing < OPEN_MAX;
     }
@@ -97,6 +99,7 @@ static struct store_call *next_waiting(const struct large_read *x)
     list_for_each (it, &x->waiting) {
         struct store_call *c = list_entry(it, struct store_call, link_);
 
+        decree_assert(c->state_ == &waiting && c->reader_ == NULL);
         if (may_open(x, c)) {
             return c;
         }
@@ -110,6 +113,7 @@ static void end_owners_turn(struct store *s, struct store_call *c)
     struct large_read *x = s->large_read;
     struct list *it = x->slicing.next, *last = x->slicing.prev;
 
+    decree_assert(c->state_ == &slicing && x->n_slicing > 0);
     for (bool more = true; more;) {
         struct store_call *other = list_entry(it, struct store_call, link_);
 

@@ -55,6 +55,7 @@ static struct expiring *find_expiring(struct store *s, int64_t id)
 {
     uint64_t hash = hmap_hash_u64((uint64_t)id);
 
+    decree_assert(s->lease_clock->runs || s->lease_clock->expiring.count == 0);
     for (struct hmap_node *n = hmap_first(&s->lease_clock->expiring, hash); n != NULL;
          n = hmap_next_same(n)) {
         struct expiring *x = container_of(n, struct expiring, node);
@@ -78,6 +79,7 @@ static void ask_late_again(struct store *s)
     struct store_call *c;
 
     while ((c = call_first(&s->lease_clock->late)) != NULL) {
+        decree_assert(c->state_ == &late && c->kind == STORE_LEASE_KEEPALIVE);
         read_rounds_want(s, c);
         replica_mark(s);
     }
@@ -91,6 +93,7 @@ void lease_clock_revoked(struct store *s, int64_t id)
         drop_expiring(s, x);
     }
     ask_late_again(s);
+    decree_assert(list_empty(&s->lease_clock->late));
 }
 
 /* Has the lease expired without being revoked, or is a revoke under way? Then it is neither renewed
@@ -196,6 +199,7 @@ static void forget_stale(struct store *s)
          n = hmap_iter(&s->lease_clock->expiring, n)) {
         struct expiring *x = container_of(n, struct expiring, node);
 
+        decree_assert(x->term != 0 && x->id != 0);
         if (x->term != s->status.term) {
             drop_expiring(s, x);
             return;
@@ -229,6 +233,7 @@ void lease_clock_extend(struct store *s)
 
 static void tick(struct store *s)
 {
+    decree_assert(s->lease_clock->runs == replica_leads(s));
     forget_stale(s);
     ask_late_again(s);
     if (replica_leads(s) && s->lease_clock->runs && !alarm_rules_stop(s, ENTRY_LEASE_EXPIRE) &&

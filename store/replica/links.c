@@ -34,6 +34,7 @@ bool links_pending(const struct store *s, struct members *ret)
     struct bytes context;
     struct raft_conf conf;
 
+    decree_assert(ret->n == 0); /* or its list would leak */
     return index > s->applied && index >= replica_raft_now(s).first_index &&
         raft_conf_decode(
             buf_bytes(raft_entries(s->raft, index, index)->payload), &conf, &context) == 0 &&
@@ -44,6 +45,7 @@ bool links_is_learner(const struct store *s)
 {
     const struct store_member *self = members_find(&s->members, s->id);
 
+    decree_assert(s->id != RAFT_NONE);
     if (self == NULL) {
         self = members_find(&s->links, s->id); /* its addition is not applied here yet */
     }

@@ -33,6 +33,7 @@ static size_t find_unreadable(const struct wal_recovery *rec, int *ret_err)
         }
         arena_reset(&arena);
     }
+    decree_assert((*ret_err == 0) == (i == rec->n_entries));
     return i;
 }
 
@@ -43,6 +44,7 @@ static int check(const char *dir, const struct wal_recovery *rec, const struct w
     /* The founding entry is committed from the beginning, and damaged snapshots count, too. */
     uint64_t applied = MAX(MAX(rec->applied, rec->passed_over_id.index), UINT64_C(1));
 
+    decree_assert(read_err != 0 && (read_err != ENTRY_UNKNOWN_TYPE || e->payload->len > 0));
     if (read_err == ENTRY_UNKNOWN_TYPE) {
         return err_set(reterr, DECREE_EINVALID_CONFIG,
             "%s: entry %" PRIu64 " has type %u, which this version (" DECREE_VERSION
@@ -68,6 +70,7 @@ static int conf_of_snapshot(
     struct bytes header;
     int err = snap_reader_open(w, rec->snapshot, &reader, &header, reterr);
 
+    decree_assert(rec->has_snapshot);
     if (err == 0) {
         err = snapshot_header_read(header, &h, reterr);
     }
@@ -96,6 +99,7 @@ static int conf_before(struct wal *w, const struct wal_recovery *rec, size_t n,
 
 static bool has_other_voters(const struct raft_conf *conf, uint64_t self)
 {
+    decree_assert(conf->n <= RAFT_MEMBERS_MAX);
     for (size_t i = 0; i < conf->n; i++) {
         if (conf->members[i].id != self && !conf->members[i].learner) {
             return true;
@@ -131,6 +135,7 @@ static int examine(struct wal *w, const char *dir, const struct wal_recovery *re
             .repairs = rec->repairing ||
                 (!all_members && has_other_voters(&conf, rec->identity.member_id))};
     }
+    decree_assert(ret->from <= ret->to);
     return err;
 }
 

@@ -59,6 +59,7 @@ static void note_room(struct store *s, bool room)
 {
     struct log_writes *w = s->log_writes;
 
+    decree_assert(w->full || !w->hand_over_due);
     if (room == !w->full) {
         return;
     }
@@ -106,6 +107,7 @@ static void give(struct store *s)
     while (!list_empty(&w->waiting)) {
         struct persist *p = list_entry(w->waiting.next, struct persist, link);
 
+        decree_assert(p->seq != 0 && p->req.n_entries <= p->n);
         if (wal_append(s->wal, &p->req) != 0) {
             MARK("persist_waits_for_room");
             note_room(s, false);
@@ -151,6 +153,7 @@ void log_writes_forget_entries(struct store *s)
     list_for_each (it, &s->log_writes->waiting) {
         struct wal_append_req *req = &list_entry(it, struct persist, link)->req;
 
+        decree_assert(req->has_hard || req->n_entries > 0);
         req->n_entries = 0;
         req->has_hard = true;
     }
@@ -187,6 +190,7 @@ static void tick(struct store *s)
 {
     struct log_writes *w = s->log_writes;
 
+    decree_assert(w->full || list_empty(&w->waiting));
     note_hang(s);
     if (w->full) {
         (void)wal_has_room_for(s->wal, 1, w->refused_bytes); /* makes the log look for room again */
@@ -210,6 +214,7 @@ static void metrics(const struct store *s, struct store_metrics *ret)
     struct wal_stats wal;
 
     wal_stats(s->wal, &wal);
+    decree_assert(wal.fsync_bucket[ARRAY_SIZE(wal.fsync_bucket) - 1] <= wal.fsyncs);
     ret->wal_fsyncs = wal.fsyncs;
     ret->wal_fsync_ns = wal.fsync_ns_total;
     ret->wal_bytes = wal.bytes;
@@ -220,6 +225,7 @@ static void metrics(const struct store *s, struct store_metrics *ret)
 
 static void deinit(struct store *s)
 {
+    decree_assert(s->state == REPLICA_STOPPED);
     while (!list_empty(&s->log_writes->waiting)) {
         struct persist *p = list_entry(s->log_writes->waiting.next, struct persist, link);
 

@@ -26,6 +26,7 @@ struct store_member *members_find(const struct members *m, uint64_t id)
 
 struct store_member *members_find_name(const struct members *m, const char *name)
 {
+    decree_assert(m->n <= RAFT_MEMBERS_MAX);
     for (size_t i = 0; i < m->n; i++) {
         if (strcmp(m->list[i].name, name) == 0) {
             return &m->list[i];
@@ -36,6 +37,7 @@ struct store_member *members_find_name(const struct members *m, const char *name
 
 bool members_is_removed(const struct members *m, uint64_t id)
 {
+    decree_assert(m->n_removed <= MEMBERS_REMOVED_MAX);
     for (size_t i = 0; i < m->n_removed; i++) {
         if (m->removed[i] == id) {
             return true;
@@ -46,6 +48,7 @@ bool members_is_removed(const struct members *m, uint64_t id)
 
 static bool has_peer_url(const struct store_member *member, const char *url)
 {
+    decree_assert(member->n_peer_urls <= MEMBERS_URLS_MAX);
     for (size_t i = 0; i < member->n_peer_urls; i++) {
         if (strcmp(member->peer_urls[i], url) == 0) {
             return true;
@@ -56,6 +59,7 @@ static bool has_peer_url(const struct store_member *member, const char *url)
 
 const struct store_member *members_find_url(const struct members *m, const char *url)
 {
+    decree_assert(m->n <= RAFT_MEMBERS_MAX);
     for (size_t i = 0; i < m->n; i++) {
         if (has_peer_url(&m->list[i], url)) {
             return &m->list[i];
@@ -66,6 +70,7 @@ const struct store_member *members_find_url(const struct members *m, const char 
 
 bool members_same_urls(const struct store_member *member, const char *const *urls, size_t n)
 {
+    decree_assert(urls != NULL || n == 0);
     for (size_t i = 0; i < n; i++) {
         if (!has_peer_url(member, urls[i])) {
             return false;
@@ -81,6 +86,7 @@ static uint64_t sha1_head(const void *data, size_t len)
     uint8_t digest[EVP_MAX_MD_SIZE];
     uint64_t head = 0;
 
+    decree_assert(data != NULL || len == 0);
     if (EVP_Digest(data, len, digest, NULL, EVP_sha1(), NULL) != 1) {
         decree_fatal("libcrypto has no SHA-1: member ids cannot be computed");
     }
@@ -192,6 +198,7 @@ static int add_pair(struct members *m, struct bytes pair, struct err *reterr)
     struct store_member *member;
     int err;
 
+    decree_assert(m->n <= RAFT_MEMBERS_MAX);
     if (eq == NULL || eq == pair.data) {
         return err_set(reterr, DECREE_EINVALID_CONFIG, "\"%.*s\" must be NAME=URL", (int)pair.len,
             (const char *)pair.data);
@@ -308,6 +315,7 @@ static const char *decode_str(struct dec *d, struct arena *a)
 {
     struct bytes b = dec_bytes(d);
 
+    decree_assert(b.data != NULL || b.len == 0);
     if (b.len > MEMBERS_URL_BYTES_MAX || has_nul(b)) {
         d->bad = true;
         b.len = 0;
@@ -325,6 +333,7 @@ const char *const *members_decode_urls(struct dec *d, struct arena *a, size_t *r
         n = 0;
     }
     urls = arena_calloc(a, (size_t)n + 1, sizeof(*urls));
+    decree_assert(urls != NULL); /* the arena has no limit */
     for (size_t i = 0; i < n; i++) {
         urls[i] = decode_str(d, a);
     }
@@ -337,6 +346,7 @@ static void decode_removed(struct dec *d, struct members *ret)
     uint64_t n = dec_varint(d);
     uint64_t *list;
 
+    decree_assert(ret->n_removed == 0);
     if (n > MEMBERS_REMOVED_MAX || n > dec_left(d) / sizeof(*list)) {
         d->bad = true;
         return;
@@ -384,6 +394,7 @@ int members_decode(struct bytes b, struct members *ret)
         members_deinit(ret);
         return DECREE_EBAD_REQUEST;
     }
+    decree_assert(ret->token != NULL && ret->n_removed <= MEMBERS_REMOVED_MAX);
     return 0;
 }
 
@@ -406,6 +417,7 @@ int members_answer_decode(struct bytes b, struct members_answer *ret)
     uint8_t version = dec_u8(&d);
     uint8_t standing = dec_u8(&d);
 
+    decree_assert(b.data != NULL || b.len == 0);
     *ret = (struct members_answer){.cluster_id = dec_u64(&d)};
     ret->term = dec_varint(&d);
     ret->index = dec_varint(&d);
@@ -421,6 +433,7 @@ bool members_answer_is_better(const struct members_answer *a, const struct membe
 {
     bool agreed = a->standing == MEMBERS_AGREED, best_agreed = best->standing == MEMBERS_AGREED;
 
+    decree_assert(a != best && a->standing < MEMBERS_STANDING_END);
     if (best->members.n == 0 || agreed != best_agreed) {
         return best->members.n == 0 || agreed;
     }
@@ -458,6 +471,7 @@ bool members_url_is_any(const char *url)
 
 int members_check_urls(const char *const *urls, size_t n)
 {
+    decree_assert(urls != NULL || n == 0);
     if (n == 0 || n > MEMBERS_URLS_MAX) {
         return DECREE_EBAD_PEER_URLS;
     }
@@ -550,6 +564,7 @@ void members_take(struct members *m, struct members *from_consume)
 
 static bool same_urls(const struct store_member *member, const struct bytes *urls, size_t n)
 {
+    decree_assert(member->n_client_urls <= MEMBERS_URLS_MAX);
     if (member->n_client_urls != n) {
         return false;
     }
@@ -572,6 +587,7 @@ bool members_is_published(const struct members *m, const struct members_publicat
 /* Can name and URLs become C strings? */
 static bool can_be_kept(const struct members_publication *p)
 {
+    decree_assert(p->n_urls <= MEMBERS_URLS_MAX); /* entry_decode refuses more */
     for (size_t i = 0; i < p->n_urls; i++) {
         if (has_nul(p->urls[i])) {
             return false;

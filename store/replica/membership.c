@@ -137,6 +137,7 @@ static bool is_majority(size_t n, size_t of)
 
 static int check_urls_free(const struct store *s, const struct store_member_request *r, uint64_t id)
 {
+    decree_assert(r->n_peer_urls > 0 && r->n_peer_urls <= MEMBERS_URLS_MAX);
     for (size_t i = 0; i < r->n_peer_urls; i++) {
         const struct store_member *owner = members_find_url(&s->members, r->peer_urls[i]);
 
@@ -176,6 +177,7 @@ static int check_remove(const struct store *s, const struct store_member_request
     if (!members_has_vote(m)) {
         return 0;
     }
+    decree_assert(c.voters < s->members.n); /* m is not among them */
     if (c.voters == 0 || !is_majority(c.started, c.voters)) {
         return DECREE_ENOT_ENOUGH_STARTED;
     }
@@ -225,6 +227,7 @@ static int check_promote(const struct store *s, const struct store_member_reques
     if (m == NULL) {
         return DECREE_EMEMBER_NOT_FOUND;
     }
+    decree_assert(!m->learner || !m->joining);
     return m->learner ? check_ready_to_vote(s, m) : DECREE_ENOT_LEARNER;
 }
 
@@ -377,6 +380,7 @@ static void promote_joiner(struct store *s)
 {
     struct membership *x = s->membership;
 
+    decree_assert(replica_leads(s) && x->entry.index == 0);
     for (size_t i = 0; i < s->members.n; i++) {
         const struct store_member *m = &s->members.list[i];
 
@@ -484,6 +488,7 @@ void membership_step(struct store *s)
 {
     struct store_call *c;
 
+    decree_assert(s->membership->entry.index != 0 || list_empty(&s->membership->flying));
     if (replica_leads(s)) {
         begin_next(s);
         return;

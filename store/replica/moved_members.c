@@ -37,6 +37,7 @@ static bool is_at(const char *url, const struct replica_place *at)
 
 static bool any_is_at(const char *const *urls, size_t n, const struct replica_place *at)
 {
+    decree_assert(n <= MEMBERS_URLS_MAX);
     for (size_t i = 0; i < n; i++) {
         if (is_at(urls[i], at)) {
             return true;
@@ -51,6 +52,7 @@ static const char *const *split(const char *urls, struct arena *arena, size_t *r
     const char **list = arena_calloc(arena, MEMBERS_URLS_MAX, sizeof(*list));
     size_t n = 0;
 
+    decree_assert(list != NULL); /* the arena has no limit */
     while (*urls != 0 && n < MEMBERS_URLS_MAX) {
         size_t len = strcspn(urls, ",");
 
@@ -83,6 +85,7 @@ static bool find_moved(struct store *s)
 {
     size_t first = 0;
 
+    decree_assert(!s->moved_members->asked && s->status.leader != RAFT_NONE);
     while (first < s->links.n && s->links.list[first].id <= s->moved_members->last) {
         first++;
     }
@@ -116,6 +119,7 @@ static void tick(struct store *s)
 {
     struct moved_members *x = s->moved_members;
 
+    decree_assert(s->state == REPLICA_RUNNING);
     if (x->asked) {
         return;
     }

@@ -210,6 +210,7 @@ void proposals_doubt(struct store *s)
 {
     struct proposals *p = s->proposals;
 
+    decree_assert(list_empty(&p->proposed) == (p->proposed_bytes == 0));
     if (replica_leads(s) || p->doubt_ticks != 0 || list_empty(&p->proposed)) {
         return;
     }

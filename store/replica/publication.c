@@ -13,6 +13,7 @@ struct publication {
 /* A member which has not started yet has no link, and nobody waits for it. */
 static bool others_are_published(const struct store *s)
 {
+    decree_assert(s->publication->done && !s->publication->ready);
     for (size_t i = 0; i < s->members.n; i++) {
         const struct store_member *m = &s->members.list[i];
 
@@ -59,6 +60,7 @@ static void tick(struct store *s)
 {
     struct publication *x = s->publication;
 
+    decree_assert(x->ticks <= s->o.election_ticks && x->waits <= s->o.election_ticks);
     x->ticks -= x->ticks > 0;
     if (x->done && !x->ready) {
         x->ready = ++x->waits >= s->o.election_ticks;

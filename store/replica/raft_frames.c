@@ -30,6 +30,7 @@ static size_t entries_bytes(const struct raft_msg *m)
 {
     size_t n = 0;
 
+    decree_assert(m->entries != NULL || m->n_entries == 0);
     for (size_t i = 0; i < m->n_entries; i++) {
         n += m->entries[i].payload->len;
     }
@@ -43,6 +44,7 @@ static bool entries_are_sane(struct store *s, const struct raft_msg *m)
     bool proposed = m->type == RAFT_MSG_PROPOSE;
     _cleanup_arena_ struct arena arena = {0};
 
+    decree_assert(m->to == s->id);
     for (size_t i = 0; i < m->n_entries; i++) {
         const struct raft_entry *entry = &m->entries[i];
         struct entry e = {0};
@@ -93,6 +95,7 @@ void raft_frames_take(struct store *s, uint64_t from, struct bytes body)
 {
     struct msg_decoded m;
 
+    decree_assert(s->state == REPLICA_RUNNING && frame_kind(body) == FRAME_RAFT);
     if (msg_decode(body, &m) < 0 || m.msg.from != from || m.msg.to != s->id) {
         log_debug("message dropped: malformed or not this link's from=%016" PRIx64, from);
     } else if (entries_are_sane(s, &m.msg)) {

@@ -37,6 +37,7 @@ static void init(struct store *s)
 {
     struct read_rounds *r = s->read_rounds;
 
+    decree_assert(r->n_flying == 0);
     list_init(&r->wanted);
     list_init(&r->flying);
     list_init(&r->known);
@@ -147,6 +148,7 @@ static void status(struct store *s, const struct raft_status *before)
     while (!list_empty(&r->flying)) {
         ask_again(r, list_entry(r->flying.prev, struct read_round, link));
     }
+    decree_assert(r->n_flying == 0);
     r->hold = false;
 }
 
@@ -178,6 +180,7 @@ static void refuse_beyond_reach(struct store *s)
     uint64_t last_index = replica_raft_now(s).last_index;
     struct store_call *c;
 
+    decree_assert(log_writes_are_refused(s));
     list_for_each_safe (it, &s->read_rounds->known) {
         struct read_round *round = list_entry(it, struct read_round, link);
 

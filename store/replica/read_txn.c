@@ -86,6 +86,7 @@ static void give_up(struct store *s, int status)
 {
     struct read_txn *x = s->read_txn;
 
+    decree_assert(status < 0 && (x->work != NULL || list_empty(&x->call)));
     if (x->work == NULL) {
         return;
     }

@@ -55,6 +55,7 @@ static int answer_alarms(const struct store *s, const struct store_call *c, stru
 {
     struct store_alarm *list = arena_calloc(arena, ALARMS_MAX, sizeof(*list));
 
+    decree_assert(c->kind == STORE_ALARM && c->alarm.action == STORE_ALARM_GET);
     if (list == NULL) {
         return DECREE_ETOO_LARGE;
     }
@@ -146,6 +147,7 @@ void reads_release(struct store *s)
         while ((c = call_first(&calls)) != NULL) {
             reads_serve(s, c);
         }
+        decree_assert(proven <= s->status.term);
         if (proven != 0) {
             lease_clock_expire(s, proven);
         }
@@ -157,6 +159,7 @@ static bool turn(struct store *s)
     struct reads *r = s->reads;
 
     while (!s->closed && s->read_keys_left > 0 && !list_empty(&r->ready)) {
+        decree_assert(call_first(&r->ready)->state_ == &ready);
         serve(s, call_first(&r->ready));
         s->read_keys_left -= MIN(s->read_keys_left, (size_t)COST_KEYS);
     }

@@ -132,6 +132,7 @@ int store_snapshot_open(
     list_for_each (it, &s->snapshot_export->open) {
         n++;
     }
+    decree_assert(n <= STORE_SNAPSHOTS_MAX);
     if (s->state != REPLICA_RUNNING) {
         return DECREE_ESTOPPED;
     }
@@ -211,6 +212,7 @@ void store_snapshot_digest(struct store_snapshot *x, uint8_t ret[STORE_SNAPSHOT_
 
 struct store_snapshot *store_snapshot_close(struct store_snapshot *x)
 {
+    decree_assert(x == NULL || (x->stage == EXPORT_PIECES) == (x->reader != NULL));
     if (x != NULL) {
         close_reader(x);
         list_del(&x->link);
@@ -244,6 +246,7 @@ static bool turn(struct store *s)
 {
     uint64_t live = mvcc_live_bytes(s->mvcc), history = mvcc_bytes(s->mvcc) - live;
 
+    decree_assert(live <= mvcc_bytes(s->mvcc));
     if (!list_empty(&s->snapshot_export->open) &&
         history > RETENTION_SHARE / 2 * retention_bytes_max(s->o.quota_bytes, live) &&
         mvcc_compact_done(s->mvcc) < mvcc_compacted(s->mvcc)) {

@@ -85,6 +85,7 @@ int snapshot_header_read(struct bytes b, struct snap_header *ret, struct err *re
         members_decode(context, &ret->members) < 0) {
         return err_set(reterr, DECREE_ECORRUPT, "the snapshot's header cannot be read");
     }
+    decree_assert(ret->conf.n > 0);
     return 0;
 }
 
@@ -104,6 +105,7 @@ int snapshot_load(struct snap_reader *reader, struct mvcc **ret, struct err *ret
         err = mvcc_loader_finish(loader, ret, reterr);
     }
     mvcc_loader_free(loader);
+    decree_assert(err < 0 || *ret != NULL);
     return err;
 }
 

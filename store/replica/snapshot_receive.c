@@ -42,6 +42,7 @@ static void clear(struct store *s)
 {
     struct snapshot_receive *r = s->snapshot_receive;
 
+    decree_assert(r->writer == NULL || r->state == RECV_READING);
     if (r->writer != NULL) {
         snap_writer_abort(r->writer);
     }
@@ -127,6 +128,7 @@ static int check_header(struct store *s, struct bytes header, struct err *reterr
     struct snap_header h;
     int err = snapshot_header_read(header, &h, reterr);
 
+    decree_assert(s->snapshot_receive->state == RECV_IDLE);
     if (err == 0 && h.cluster_id != s->cluster_id) {
         err = err_set(reterr, DECREE_EBAD_REQUEST,
             "it is of cluster %016" PRIx64 ", this member of %016" PRIx64, h.cluster_id,
@@ -308,6 +310,7 @@ int replica_stream_frame(struct store *s, uint64_t from, struct bytes body)
 {
     struct snapshot_receive *r = s->snapshot_receive;
 
+    decree_assert((r->state == RECV_READING) == (r->loader != NULL));
     if (s->state != REPLICA_RUNNING) {
         return REPLICA_STREAM_CUT;
     }
@@ -340,6 +343,7 @@ void replica_stream_cut(struct store *s, uint64_t from)
         MARK("received_snapshot_cut");
         (void)refuse(s, "the stream was cut");
     }
+    decree_assert(r->state == RECV_IDLE || r->state == RECV_FINISHING);
 }
 
 static void tick(struct store *s)

@@ -83,6 +83,7 @@ static bool is_due(const struct store *s)
 {
     const struct snapshot_save *x = s->snapshot_save;
 
+    decree_assert(s->snap_index <= s->applied && x->applied_bytes <= s->applied_bytes);
     return s->state == REPLICA_RUNNING && x->state == SAVE_IDLE && snapshot_receive_is_idle(s) &&
         !compaction_is_due(s) && s->applied > s->snap_index &&
         (s->applied - s->snap_index >= s->o.snapshot_count ||

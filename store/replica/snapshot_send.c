@@ -42,6 +42,7 @@ static struct snap_send *find(const struct store *s, uint64_t to)
     list_for_each (it, &s->snapshot_send->list) {
         struct snap_send *x = list_entry(it, struct snap_send, link);
 
+        decree_assert(x->to != RAFT_NONE && x->to != s->id);
         if (x->to == to) {
             return x;
         }
@@ -129,6 +130,7 @@ void replica_stream_ready(struct store *s, uint64_t to)
     if (x == NULL) {
         return;
     }
+    decree_assert((x->state == SEND_OPENING) == (x->id.index == 0));
     x->progress_ms = replica_now(s);
     x->full = false;
     if (x->state == SEND_OPENING) {
@@ -209,6 +211,7 @@ void replica_stream_reply(struct store *s, uint64_t to, struct bytes body)
 
         finish(s, x, status.ok, text);
     }
+    decree_assert(find(s, to) == NULL); /* each answer ends the stream */
 }
 
 void replica_stream_down(struct store *s, uint64_t to, const char *why)
@@ -219,6 +222,7 @@ void replica_stream_down(struct store *s, uint64_t to, const char *why)
         MARK("stream_went_down");
         finish(s, x, false, why);
     }
+    decree_assert(find(s, to) == NULL);
 }
 
 /* Returns the reason to give up a stream, or NULL. */
@@ -252,6 +256,7 @@ static void tick(struct store *s)
         struct snap_send *x = list_entry(it, struct snap_send, link);
         const char *why = is_hopeless(s, x);
 
+        decree_assert((x->state == SEND_SENDING) == (x->reader != NULL));
         if (why != NULL) {
             MARK("stream_stalled");
             finish(s, x, false, why);

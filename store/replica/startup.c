@@ -32,6 +32,7 @@ static void copy_options(struct store *s, const struct replica_options *o)
 {
     const char **urls = arena_calloc(&s->options_arena, o->n_client_urls + 1, sizeof(*urls));
 
+    decree_assert(urls != NULL && o != &s->o);
     s->o = *o;
     s->o.founders = NULL;
     s->o.token = NULL;
@@ -219,6 +220,7 @@ static int restore(
 
 static void log_found(const struct store *s, const struct wal_recovery *rec, uint64_t begun_ms)
 {
+    decree_assert(!rec->is_new && s->raft != NULL);
     if (rec->torn_bytes != 0) {
         MARK("torn_tail_cut");
         log_warn("the end of the log was torn by a crash and is cut off. No acknowledged write was "
@@ -249,6 +251,7 @@ static int check_publication(const struct replica_options *o, struct err *reterr
 {
     size_t longest = strlen(o->name);
 
+    decree_assert(o->client_urls != NULL || o->n_client_urls == 0);
     for (size_t i = 0; i < o->n_client_urls; i++) {
         longest = MAX(longest, strlen(o->client_urls[i]));
     }
@@ -277,6 +280,7 @@ static int open_disk(
         s->cluster_id = rec->identity.cluster_id;
         s->id = rec->identity.member_id;
     }
+    decree_assert(err < 0 || s->wal != NULL);
     return err;
 }
 
@@ -293,6 +297,7 @@ static void store_init(
     s->parts = replica_parts;
     s->auth = auth_new();
     for (const struct replica_part *const *p = s->parts; *p != NULL; p++) {
+        decree_assert(*state_of(s, *p) == NULL); /* parts.c lists each part once */
         *state_of(s, *p) = xcalloc(1, (*p)->state_bytes);
     }
     replica_each(s, init, s);

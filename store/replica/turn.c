@@ -150,6 +150,7 @@ static void make_up_for_standstill(struct store *s)
 
 void replica_tick(struct store *s)
 {
+    decree_assert(s->snap_index <= s->applied && s->applied <= s->commit);
     calls_expire(s);
     if (s->state != REPLICA_RUNNING) {
         return;
@@ -169,6 +170,7 @@ void replica_disk(struct store *s)
 
 void replica_frame(struct store *s, uint64_t from, struct bytes body)
 {
+    decree_assert(body.data != NULL || body.len == 0);
     if (s->state != REPLICA_RUNNING) {
         return;
     }
@@ -196,6 +198,7 @@ void replica_frame(struct store *s, uint64_t from, struct bytes body)
 
 void replica_unreachable(struct store *s, uint64_t peer)
 {
+    decree_assert(s->raft != NULL);
     if (s->state == REPLICA_RUNNING) {
         (void)replica_step(s, &(struct raft_event){.type = RAFT_EV_UNREACHABLE, .peer = peer});
         if (peer == s->status.leader) {

@@ -51,6 +51,7 @@ static bool turn(struct store *s)
 {
     struct watches *x = s->watches;
 
+    decree_assert(mvcc_watch_slow_count(s->mvcc) <= mvcc_watch_count(s->mvcc));
     if (x->due && !s->closed) {
         x->due = false;
         x->due =

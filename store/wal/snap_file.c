@@ -20,6 +20,7 @@ uint32_t snap_header_encode(
 {
     uint32_t crc;
 
+    decree_assert(out != NULL);
     memset(out, 0, SNAP_FILE_HEADER_BYTES);
     memcpy(out, "DECREESN", 8);
     put_u32(out + AT_VERSION, SNAP_FORMAT_VERSION);
@@ -45,6 +46,7 @@ static bool parse_name(const char *name, struct wal_snapshot_id *ret)
 {
     char again[SNAP_NAME_MAX];
 
+    decree_assert(strchr(name, '/') == NULL);
     if (sscanf(name, "%16" SCNx64 "-%16" SCNx64 ".snap", &ret->term, &ret->index) != 2) {
         return false;
     }
@@ -68,6 +70,7 @@ static void on_snap(void *data, const char *name, uint64_t bytes _unused_)
     struct list *files = data;
     struct wal_snapshot_id id;
 
+    decree_assert(strchr(name, '/') == NULL);
     if (parse_name(name, &id)) {
         snap_files_add(files, id);
     }
@@ -175,6 +178,7 @@ uint64_t snap_files_oldest(struct list *files)
     list_for_each (l, files) {
         const struct snap_file *f = list_entry(l, struct snap_file, link);
 
+        decree_assert(f->id.index != 0); /* 0 means none */
         if (!f->damaged) {
             return f->id.index;
         }

@@ -212,6 +212,7 @@ int snap_reader_open_file(struct wal_disk *d, const char *name, struct wal_snaps
         (void)snap_reader_close(s);
         return rc;
     }
+    decree_assert(s->header != NULL && s->pieces == 0 && !s->ended);
     *ret = s;
     *ret_header = buf_bytes(s->header);
     return 0;
@@ -235,6 +236,7 @@ struct wal_snapshot_id snap_reader_id(const struct snap_reader *s)
 
 struct snap_reader *snap_reader_close(struct snap_reader *s)
 {
+    decree_assert(s == NULL || s->from <= s->len);
     if (s != NULL) {
         (void)wal_file_close(s->file);
         buf_unref(s->header);

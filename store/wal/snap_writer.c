@@ -278,6 +278,7 @@ size_t snap_writer_queued(const struct snap_writer *s)
     size_t n;
 
     (void)pthread_mutex_lock(&w->lock);
+    decree_assert(s->queued > 0 || list_empty(&s->pieces));
     n = s->queued;
     (void)pthread_mutex_unlock(&w->lock);
     return n;
@@ -321,6 +322,7 @@ static void release(struct list *pieces)
     list_for_each_safe (l, pieces) {
         struct snap_piece *p = list_entry(l, struct snap_piece, link);
 
+        decree_assert(p->buf->refs > 0);
         list_del(l);
         buf_unref(p->buf);
         free(p);

@@ -11,6 +11,7 @@
 
 void wal_recovery_deinit(struct wal_recovery *r)
 {
+    decree_assert(r->entries != NULL || r->n_entries == 0);
     for (size_t i = 0; i < r->n_entries; i++) {
         buf_unref(r->entries[i].payload);
     }
@@ -50,6 +51,7 @@ static struct wal *wal_new(const struct wal_options *o)
     list_init(&w->snaps_aborting);
     list_init(&w->salvage.segments);
     w->salvage.cut_from = o->cut_from;
+    decree_assert(w->segment_bytes % WAL_PAGE_BYTES == 0);
     return w;
 }
 
@@ -287,6 +289,7 @@ void wal_poll(struct wal *w)
     }
     list_init(&done);
     (void)pthread_mutex_lock(&w->lock);
+    decree_assert(w->queued_bytes > 0 || list_empty(&w->queue));
     list_splice_tail(&done, &w->done);
     (void)pthread_mutex_unlock(&w->lock);
     list_for_each_safe (l, &done) {

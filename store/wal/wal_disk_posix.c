@@ -48,6 +48,7 @@ static bool is_harmless(const char *name)
 {
     static const char *const names[] = {".", "..", "lost+found", "agent", "agent.sock"};
 
+    decree_assert(strchr(name, '/') == NULL);
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         if (strcmp(name, names[i]) == 0) {
             return true;
@@ -79,6 +80,7 @@ static char *find_foreign(int dir_fd)
     char *foreign = NULL;
     struct dirent *e;
 
+    decree_assert(dir_fd >= 0);
     if (dir == NULL) {
         return NULL; /* check_access says why */
     }
@@ -102,6 +104,7 @@ static int check_content(int dir_fd, const char *dir, struct err *reterr)
 {
     _cleanup_free_ char *foreign = find_foreign(dir_fd);
 
+    decree_assert(dir_fd >= 0);
     if (foreign == NULL) {
         return 0;
     }
@@ -125,11 +128,13 @@ int wal_disk_check(const char *dir, struct err *reterr)
     int rc = fd >= 0 ? check_content(fd, dir, reterr) : 0;
     _cleanup_free_ char *segment = wal_fd >= 0 ? find_foreign(wal_fd) : NULL;
 
+    decree_assert(fd >= 0 || wal_fd < 0);
     return rc == 0 && segment != NULL ? WAL_DISK_HAS_LOG : rc;
 }
 
 static int refuse_owner(const struct stat *st, const char *dir, struct err *reterr)
 {
+    decree_assert(dir != NULL);
     if (geteuid() == 0) {
         return err_set(reterr, -EACCES,
             "the data directory %s belongs to uid %ju: add --user with the name of this user, and "
@@ -150,6 +155,7 @@ static int check_access(int dir_fd, const char *dir, struct err *reterr)
 {
     struct stat st;
 
+    decree_assert(dir_fd >= 0);
     if (fstat(dir_fd, &st) < 0) {
         return err_because(reterr, -errno, "cannot examine %s", dir);
     }
@@ -176,6 +182,7 @@ static int give_files(int dir_fd, uid_t uid, gid_t gid)
     struct dirent *e;
     int rc = 0;
 
+    decree_assert(dir_fd >= 0);
     if (dir == NULL) {
         return -errno;
     }
@@ -219,6 +226,7 @@ int wal_disk_give(const char *dir, uid_t uid, gid_t gid, struct err *reterr)
             err_because(reterr, rc, "cannot give %s to uid %ju", dir, (uintmax_t)uid);
         }
     }
+    decree_assert(rc <= 0);
     return rc;
 }
 
@@ -286,6 +294,7 @@ static void posix_detach(struct wal_disk *base)
 {
     struct posix_disk *d = disk_of(base);
 
+    decree_assert(d->lock_fd < 0 || d->data_fd >= 0);
     for (int i = 0; i < WAL_DIR_END_; i++) {
         cleanup_close_(&d->dir_fds[i]);
         d->dir_fds[i] = -1;
@@ -338,6 +347,7 @@ static int posix_attach(struct wal_disk *base, const char *dir, struct err *rete
     if (rc < 0) {
         posix_detach(base);
     }
+    decree_assert((rc == 0) == (disk_of(base)->lock_fd >= 0));
     return rc;
 }
 
@@ -349,6 +359,7 @@ static int posix_list(struct wal_disk *base, enum wal_dir dir, wal_disk_each eac
     DIR *stream = dir_stream(fd);
     struct dirent *e;
 
+    decree_assert(fd >= 0);
     if (stream == NULL) {
         return -errno;
     }
@@ -368,6 +379,7 @@ static int file_new(struct wal_disk *base, int fd, struct wal_file **ret)
 {
     struct posix_file *f;
 
+    decree_assert(base->ops != NULL);
     if (fd < 0) {
         return -errno;
     }
@@ -423,6 +435,7 @@ static int posix_size(struct wal_file *f, uint64_t *ret)
 {
     struct stat st;
 
+    decree_assert(fd_of(f) >= 0);
     if (fstat(fd_of(f), &st) < 0) {
         return -errno;
     }
@@ -451,6 +464,7 @@ static int posix_pread(struct wal_file *f, uint64_t offset, void *p, size_t n, s
         }
         done += (size_t)got;
     }
+    decree_assert(done <= n);
     *ret_n = done;
     return 0;
 }
@@ -466,6 +480,7 @@ static int posix_pwrite(struct wal_file *f, uint64_t offset, struct bytes b)
             }
             return -errno;
         }
+        decree_assert((size_t)n <= b.len);
         b.data += n;
         b.len -= (size_t)n;
         offset += (uint64_t)n;
@@ -483,6 +498,7 @@ static int posix_allocate(struct wal_file *f, uint64_t size)
     uint64_t now;
     int rc = posix_size(f, &now);
 
+    decree_assert(size > 0);
     if (rc < 0 || now >= size) {
         return rc;
     }
@@ -505,6 +521,7 @@ static uint64_t posix_random(struct wal_disk *d _unused_)
 {
     uint64_t v;
 
+    decree_assert(d != NULL);
     if (getrandom(&v, sizeof(v), 0) != (ssize_t)sizeof(v)) {
         decree_fatal("the kernel gives no random bytes: %s", strerror(errno));
     }

@@ -43,6 +43,7 @@ static size_t count(const struct list *head)
     size_t n = 0;
 
     list_for_each (l, head) {
+        decree_assert(l->next->prev == l);
         n++;
     }
     return n;
@@ -205,6 +206,7 @@ static void on_name(void *data, const char *name, uint64_t bytes _unused_)
     struct names *names = data;
     size_t len = strlen(name), suffix = strlen(names->suffix);
 
+    decree_assert(suffix > 0 && names->n <= names->cap);
     if (len > suffix && strcmp(name + len - suffix, names->suffix) == 0) {
         names->list = xgrow(names->list, names->n, &names->cap, sizeof(*names->list));
         names->list[names->n++] = xstrdup(name);
@@ -240,6 +242,7 @@ static void on_spare(void *data, const char *name, uint64_t bytes)
     struct list *spares = data;
     uint64_t seq;
 
+    decree_assert(strchr(name, '/') == NULL);
     if (wal_segment_parse(name, &seq) == WAL_NAME_SPARE) {
         list_add_tail(spares, &wal_segment_new(seq, bytes)->link);
     }

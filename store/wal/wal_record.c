@@ -91,6 +91,7 @@ bool wal_record_check_body(const uint8_t *p, size_t size, uint64_t salt, uint64_
 
 void wal_head_encode(const struct wal_head *h, uint8_t out[WAL_HEAD_BYTES])
 {
+    decree_assert(h->prev_end % WAL_RECORD_ALIGN == 0);
     put_u64(out, h->cluster_id);
     put_u64(out + 8, h->member_id);
     put_u64(out + 16, h->prev_seq);
@@ -101,6 +102,7 @@ void wal_head_encode(const struct wal_head *h, uint8_t out[WAL_HEAD_BYTES])
 
 bool wal_head_decode(struct bytes b, struct wal_head *ret)
 {
+    decree_assert(b.data != NULL || b.len == 0);
     if (b.len != WAL_HEAD_BYTES) {
         return false;
     }

@@ -48,6 +48,7 @@ static void on_name(void *data, const char *name, uint64_t bytes _unused_)
     struct listing *l = data;
     uint64_t seq;
 
+    decree_assert(l->n <= l->cap);
     if (wal_segment_parse(name, &seq) != WAL_NAME_SEGMENT) {
         return;
     }

@@ -39,6 +39,7 @@ struct wal_segment *wal_segment_new(uint64_t seq, uint64_t bytes)
 
 struct wal_segment *wal_segment_free(struct wal_segment *s)
 {
+    decree_assert(s == NULL || s->link.next->prev == &s->link);
     if (s != NULL) {
         list_del(&s->link);
         (void)wal_file_close(s->file);
@@ -64,6 +65,7 @@ void wal_segment_name(char name[WAL_SEGMENT_NAME_MAX], enum wal_name_kind kind, 
 
 enum wal_name_kind wal_segment_parse(const char *name, uint64_t *ret_seq)
 {
+    decree_assert(ret_seq != NULL);
     if (strspn(name, "0123456789abcdef") != SEQ_DIGITS) {
         return WAL_NAME_OTHER;
     }
@@ -108,6 +110,7 @@ static uint32_t label_crc(const uint8_t *p, size_t n)
 
 static void encode_label(uint8_t *p, const struct wal_segment *s)
 {
+    decree_assert(get_u64(p) == 0); /* the copies do not overlap */
     memcpy(p, magic, sizeof(magic));
     put_u32(p + AT_VERSION, WAL_FORMAT_VERSION);
     put_u64(p + AT_SEQ, s->seq);
@@ -122,6 +125,7 @@ static int write_head(struct wal_file *f, const struct wal_segment *s, struct by
     uint8_t page[WAL_PAGE_BYTES] = {0};
     int rc;
 
+    decree_assert(records.len == 0 || WAL_RECORDS_START + records.len <= s->bytes);
     encode_label(page + AT_COPY_1, s);
     encode_label(page + AT_COPY_2, s);
     encode_label(page, s);
@@ -184,6 +188,7 @@ static int open_prep(struct wal_disk *d, const char *name, struct wal_file **ret
         rc = d->ops->unlink(d, WAL_DIR_LOG, name);
         rc = rc == 0 ? d->ops->open(d, WAL_DIR_LOG, name, true, ret) : rc;
     }
+    decree_assert(rc < 0 || *ret != NULL);
     return rc;
 }
 
@@ -244,6 +249,7 @@ static const uint8_t *intact_label(const uint8_t page[WAL_PAGE_BYTES], bool *ret
     for (size_t i = 0; i < ARRAY_SIZE(copies); i++) {
         const uint8_t *p = page + copies[i].at;
 
+        decree_assert(copies[i].at + copies[i].n <= WAL_PAGE_BYTES);
         if (memcmp(p, magic, sizeof(magic)) == 0 &&
             get_u32(p + AT_CRC) == label_crc(p, copies[i].n)) {
             *ret_damaged = i > 0;
@@ -258,6 +264,7 @@ bool wal_segment_salt(struct bytes head, uint64_t *ret)
     bool damaged;
     const uint8_t *p = head.len >= WAL_PAGE_BYTES ? intact_label(head.data, &damaged) : NULL;
 
+    decree_assert(head.data != NULL || head.len == 0);
     if (p != NULL) {
         *ret = get_u64(p + AT_SALT);
     }
@@ -269,6 +276,7 @@ static int read_label(
 {
     const uint8_t *p = intact_label(page, &s->header_damaged);
 
+    decree_assert(s->file != NULL && s->salt == 0);
     if (p == NULL) {
         return err_set(reterr, DECREE_ECORRUPT, "wal/%s: no intact header at offset 0", name);
     }
@@ -298,6 +306,7 @@ static int read_page(struct wal_file *f, uint8_t page[WAL_PAGE_BYTES])
     for (int i = 0; i < READ_TRIES && rc < 0; i++) {
         rc = wal_file_pread(f, 0, page, WAL_PAGE_BYTES, &n);
     }
+    decree_assert(n <= WAL_PAGE_BYTES);
     return rc;
 }
 
@@ -322,6 +331,7 @@ int wal_segment_open(struct wal_disk *d, uint64_t seq, struct wal_segment **ret,
     } else {
         rc = read_label(page, s, name, reterr);
     }
+    decree_assert(rc < 0 || s->file != NULL);
     *ret = rc < 0 ? wal_segment_free(s) : s;
     return rc;
 }

@@ -17,6 +17,7 @@ static void wait_ms(struct wal *w, unsigned ms)
 {
     struct timespec t;
 
+    decree_assert(w->wake != NULL && ms > 0);
     (void)clock_gettime(CLOCK_MONOTONIC, &t);
     t.tv_nsec += (long)(ms % 1000) * 1000000;
     t.tv_sec += (time_t)(ms / 1000) + t.tv_nsec / 1000000000;
@@ -50,6 +51,7 @@ static size_t bytes_of(const struct list *reqs)
     list_for_each (l, reqs) {
         bytes += wal_req_bytes(list_entry(l, struct wal_append_req, queue_));
     }
+    decree_assert((bytes == 0) == list_empty(reqs));
     return bytes;
 }
 
