@@ -2,7 +2,6 @@
  * figures for /metrics. */
 #include "access.h"
 #include "links.h"
-#include "log_writes.h"
 
 void store_metrics(struct store *s, struct store_metrics *ret)
 {
@@ -14,7 +13,6 @@ void store_metrics(struct store *s, struct store_metrics *ret)
         .is_leader = replica_leads(s),
         .is_learner = links_is_learner(s),
         .repairing = s->status.repairing,
-        .disk_full = log_writes_are_refused(s),
         .proposals_committed = s->commit,
         .proposals_applied = s->applied,
         .db_bytes = mvcc_bytes(s->mvcc),
