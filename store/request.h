@@ -136,6 +136,7 @@ struct lease_grant_request {
 
 struct lease_id_request { /* revoke and keepalive */
     int64_t id;
+    bool if_empty; /* revoke: a lease with keys stays, which is no error */
 };
 
 struct lease_ttl_request {

@@ -148,6 +148,7 @@ static bool call_of_entry(const struct entry *e, struct store_call *ret)
         ret->lease_grant = e->lease_grant;
         return true;
     case ENTRY_LEASE_REVOKE:
+    case ENTRY_LEASE_DROP:
         ret->kind = STORE_LEASE_REVOKE;
         ret->lease_id = e->lease_revoke;
         return true;

@@ -109,7 +109,7 @@ static void entry_of_call(struct store *s, struct store_call *c, struct entry *r
         break;
     default:
         decree_assert(c->kind == STORE_LEASE_REVOKE);
-        ret->type = ENTRY_LEASE_REVOKE;
+        ret->type = c->lease_id.if_empty ? ENTRY_LEASE_DROP : ENTRY_LEASE_REVOKE;
         ret->lease_revoke = c->lease_id;
         break;
     }

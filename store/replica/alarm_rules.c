@@ -96,6 +96,7 @@ bool alarm_rules_stop(const struct store *s, enum entry_type type)
     case ENTRY_COMPACT:
     case ENTRY_LEASE_GRANT:
     case ENTRY_LEASE_REVOKE:
+    case ENTRY_LEASE_DROP:
     case ENTRY_LEASE_EXPIRE:
         return alarms_count(&s->alarms, STORE_ALARM_CORRUPT) != 0;
     case ENTRY_PUBLISH:

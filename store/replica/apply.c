@@ -164,6 +164,20 @@ static int begin_revoke(struct store *s, int64_t id, bool expired)
     return begin_work(s, mvcc_work_revoke(s->mvcc, id, expired));
 }
 
+static bool note_key(void *has_keys, struct bytes key _unused_)
+{
+    *(bool *)has_keys = true;
+    return false;
+}
+
+static int begin_drop(struct store *s, int64_t id)
+{
+    bool has_keys = false;
+
+    mvcc_lease_each_key(s->mvcc, id, note_key, &has_keys);
+    return has_keys ? 0 : begin_revoke(s, id, false);
+}
+
 /* ---- other entries ---- */
 
 static void apply_publish(struct store *s, const struct entry *e)
@@ -221,6 +235,8 @@ static int apply_decoded(
         return apply_lease_grant(s, e, reply);
     case ENTRY_LEASE_REVOKE:
         return begin_revoke(s, e->lease_revoke.id, false);
+    case ENTRY_LEASE_DROP:
+        return begin_drop(s, e->lease_revoke.id);
     case ENTRY_LEASE_EXPIRE:
         /* A leader may have slept while another member took over and renewed the lease. Its entry
          * counts only in the term in which it proved its leadership (R22). */

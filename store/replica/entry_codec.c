@@ -208,6 +208,7 @@ static void out_entry(struct out *o, const struct entry *e)
         out_int(o, e->lease_grant.ttl);
         break;
     case ENTRY_LEASE_REVOKE:
+    case ENTRY_LEASE_DROP:
         out_int(o, e->lease_revoke.id);
         break;
     case ENTRY_LEASE_EXPIRE:
@@ -510,6 +511,7 @@ static void in_body(struct in *in, struct entry *e)
         }
         break;
     case ENTRY_LEASE_REVOKE:
+    case ENTRY_LEASE_DROP:
         e->lease_revoke.id = in_int(in);
         break;
     case ENTRY_LEASE_EXPIRE:
@@ -560,7 +562,7 @@ int entry_decode(struct bytes b, struct arena *arena, struct entry *ret)
         type = dec_u8(&in.d);
         ret->by.is_checked = (type & ENTRY_CHECKED) != 0;
         ret->type = (enum entry_type)(type & ~ENTRY_CHECKED);
-        in.d.bad = in.d.bad || ret->type == 0 || ret->type >= ENTRY_BY_USER;
+        in.d.bad = in.d.bad || ret->type == 0 || ret->type >= ENTRY_TYPE_END;
     }
     in_body(&in, ret);
     return dec_done(&in.d) ? 0 : DECREE_EBAD_REQUEST;

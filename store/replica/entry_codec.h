@@ -30,6 +30,7 @@ enum entry_type {
     ENTRY_BY_USER = 11,
     /* Varint time_ms | bytes author | u8 type | body of this type, which may be ENTRY_BY_USER. */
     ENTRY_STAMPED = 12,
+    ENTRY_LEASE_DROP = 13, /* a revoke that spares a lease with keys */
     ENTRY_TYPE_END,
 };
 
@@ -53,7 +54,7 @@ struct entry {
         struct txn_request txn;
         struct compact_request compact;
         struct lease_grant_request lease_grant; /* final id and ttl */
-        struct lease_id_request lease_revoke;
+        struct lease_id_request lease_revoke;   /* also for ENTRY_LEASE_DROP */
         struct {
             int64_t id;
             uint64_t term;

@@ -181,13 +181,13 @@ class Rights(OneMember):
     def test_a_write_ends_no_lease_that_another_key_has_just_got(self):
         token = self.v3.call("/v3/auth/authenticate", {"name": "root", "password": PASSWORD})["token"]
         root = V2(self.member, Authorization=token)
-        for _ in range(20):
-            self.user.key("PUT", "/one", ttl=900)
+        for writer in [self.user, self.root, self.v2] * 15:
+            writer.key("PUT", "/one", ttl=900)
             lease = root.call("POST", "/v3/kv/range", key=b64("/one"))[1]["kvs"][0]["lease"]
-            self.user.connection.request("PUT", "/v2/keys/one", headers=self.user.headers)
+            writer.connection.request("PUT", "/v2/keys/one", headers=writer.headers)
             root.call("GET", "/version")  # the put below shall come just behind the write
             status, _ = root.call("POST", "/v3/kv/put", key=b64("/other"), lease=lease)
-            self.user.connection.getresponse().read()
+            writer.connection.getresponse().read()
             self.assertIn((status, root.code("DELETE", "/other")), [(200, 0), (404, 100)])
 
     def test_refusals_are_in_the_journal_and_guesses_are_slowed_down(self):
@@ -303,7 +303,7 @@ class ThreeMembers(unittest.TestCase):
         v2 = V2(follower)
         v2.call("PUT", "/v2/auth/users/root", user="root", password=PASSWORD)
         self.assertEqual(v2.call("PUT", "/v2/auth/enable")[0], 200)
-        for ttl in 900, "":  # a guest's question about the old lease goes to the leader
+        for ttl in 900, "":  # a guest's revoke of the old lease goes to the leader
             self.assertEqual(v2.code("PUT", "/a", ttl=ttl), 0)
         token = follower.call("/v3/auth/authenticate", {"name": "root", "password": PASSWORD})
         v2 = V2(follower, Authorization=token["token"])

@@ -141,6 +141,30 @@ TEST(lease, a_revoked_lease_is_gone_with_its_keys)
     sim_deinit(&s);
 }
 
+TEST(lease, a_revoke_if_empty_spares_a_lease_with_keys)
+{
+    const struct store_call drop = {
+        .kind = STORE_LEASE_REVOKE, .lease_id = {.id = 7, .if_empty = true}};
+    struct sim_call c = {.call = {.kind = STORE_LEASE_GRANT, .lease_grant = {.id = 7, .ttl = 60}}};
+    struct sim s;
+
+    sim_init(&s, 1);
+    sim_start(&s, 0);
+    assert_int_equal(sim_call(&s, 0, &c), 0);
+    for (int i = 0; i < 2; i++) {
+        c = (struct sim_call){.call = {.kind = STORE_PUT,
+                                  .put = {.key = BYTES_LITERAL("/l"), .lease = i == 0 ? 7 : 0}}};
+        assert_int_equal(sim_call(&s, 0, &c), 0);
+        c = (struct sim_call){.call = drop};
+        assert_int_equal(sim_call(&s, 0, &c), 0);
+        assert_int_equal(sim_get(&s, 0, "/l", &c), 0);
+        assert_int_equal(c.count, 1);
+    }
+    c = (struct sim_call){.call = drop};
+    assert_int_equal(sim_call(&s, 0, &c), DECREE_ELEASE_NOT_FOUND);
+    sim_deinit(&s);
+}
+
 /* ---- followers ask the leader ---- */
 
 TEST(lease, a_follower_asks_the_leader_about_leases)
@@ -266,6 +290,7 @@ TEST_MAIN(UNIT(lease, a_short_ttl_is_raised_to_the_minimum),
     UNIT(lease, a_leader_that_stood_still_expires_no_lease),
     UNIT(lease, a_new_leader_gives_each_lease_its_full_time),
     UNIT(lease, a_revoked_lease_is_gone_with_its_keys),
+    UNIT(lease, a_revoke_if_empty_spares_a_lease_with_keys),
     UNIT(lease, a_follower_asks_the_leader_about_leases),
     UNIT(lease, a_question_is_answered_by_the_next_leader),
     UNIT(lease, a_follower_refuses_to_list_more_keys_than_fit_into_a_frame),

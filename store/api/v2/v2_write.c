@@ -3,7 +3,7 @@
  *
  *     look --TTL--> grant a lease, look again
  *       |--refused--> look again with a quorum, since this member may be behind --> error
- *       `--> txn --done--> revoke the old lease --> reply
+ *       `--> txn --done--> revoke the old lease, unless keys of v3 use it --> reply
  *
  * A set does not depend on the old value, so clients that set the same file never repeat. */
 #include "clock.h"
@@ -16,7 +16,6 @@ struct write {
     struct arena *arena;
     struct txn_request txn;
     struct v2_event event;
-    int64_t old_lease;
     int status;
 };
 
@@ -227,13 +226,6 @@ static void look_at_next_child(struct write *w, struct v2_request *r, struct v2_
 
 /* ---- the steps, from the last to the first ---- */
 
-/* The store has rules for leases: a host gets no long one, and a revoke needs the right on each key
- * that has the lease by then. It can apply them only to users. */
-static void change_lease(struct v2_request *r, const struct store_call *call, v2_step next)
-{
-    v2_call(r, call, r->is_guest, next);
-}
-
 /* The write is done, whatever has become of the old lease. */
 static void finish(struct v2_request *r, int code _unused_)
 {
@@ -243,19 +235,6 @@ static void finish(struct v2_request *r, int code _unused_)
 static void on_revoked(struct v2_request *r, const struct store_reply *reply _unused_)
 {
     finish(r, 0);
-}
-
-static void on_old_lease(struct v2_request *r, const struct store_reply *reply)
-{
-    const struct write *w = r->work;
-
-    if (reply->lease.n_keys != 0) { /* a client of v3 uses it too */
-        finish(r, 0);
-        return;
-    }
-    r->refused = finish;
-    change_lease(r, &(struct store_call){.kind = STORE_LEASE_REVOKE, .lease_id = {w->old_lease}},
-        on_revoked);
 }
 
 static void look_again(struct v2_request *r)
@@ -270,6 +249,7 @@ static void on_written(struct v2_request *r, const struct store_reply *reply)
     struct v2_event *e = &w->event;
     _cleanup_strbuf_ struct strbuf body = {0};
     uint64_t now_ms = clock_wall_ms();
+    int64_t old_lease = 0;
 
     if (!reply->txn.succeeded) {
         look_again(r);
@@ -278,7 +258,7 @@ static void on_written(struct v2_request *r, const struct store_reply *reply)
     e->node.modified = r->index = reply->header.revision;
     if (e->prev.kind == V2_FILE) {
         e->prev = v2_file(v2_found(reply, 0), v2_found(reply, 1));
-        w->old_lease = e->prev.end_ms > now_ms + LEASE_LEFT_MS ? e->prev.lease : 0;
+        old_lease = e->prev.end_ms > now_ms + LEASE_LEFT_MS ? e->prev.lease : 0;
     }
     w->status = e->prev.kind == V2_ABSENT ? 201 : 200;
     if (v2_action_deletes(e->action)) {
@@ -294,15 +274,15 @@ static void on_written(struct v2_request *r, const struct store_reply *reply)
     (void)strbuf_reserve(&body, e->node.value.len + e->prev.value.len + 512);
     v2_json_event(&body, e, now_ms);
     segq_append(&r->ex->out, body.data, body.len);
-    if (w->old_lease == 0) {
+    if (old_lease == 0) {
         finish(r, 0);
         return;
     }
     r->refused = finish;
     v2_call(r,
         &(struct store_call){
-            .kind = STORE_LEASE_TTL, .lease_ttl = {.id = w->old_lease, .keys = true}},
-        true, on_old_lease);
+            .kind = STORE_LEASE_REVOKE, .lease_id = {.id = old_lease, .if_empty = true}},
+        true, on_revoked);
 }
 
 static void submit(struct write *w, struct v2_request *r, const struct v2_look *look)
@@ -382,10 +362,11 @@ void v2_write(struct v2_request *r, const struct v2_look *look)
         v2_error(r, V2_INVALID_FIELD, BYTES_LITERAL(V2_PATH_RULE));
     } else if (kind == V2_FILE && r->form.has_ttl && r->lease == 0 &&
         !v2_action_deletes(r->action)) {
-        change_lease(r,
+        /* The store gives a host no long lease. It can apply its rules only to users. */
+        v2_call(r,
             &(struct store_call){
                 .kind = STORE_LEASE_GRANT, .lease_grant = {.ttl = (int64_t)r->form.ttl_s}},
-            on_granted);
+            r->is_guest, on_granted);
     } else {
         submit(w, r, &target);
     }
