@@ -12,6 +12,7 @@
 #include <http_parser.h>
 
 #include "api_impl.h"
+#include "digits.h"
 #include "grpc_text.h"
 #include "h1_body.h"
 #include "login.h"
@@ -74,48 +75,46 @@ static size_t head_length(const struct strbuf *raw)
     return end != NULL ? (size_t)(end - raw->data) + 4 : 0;
 }
 
-/* A space between a header's name and its colon: some servers ignore it, others do not. */
-static bool names_are_strict(struct bytes head)
+/* Each line ends with CR LF and has no other CR, LF or NUL. A colon follows the name of a header at
+ * once: some servers ignore a space there, others do not. */
+bool h1_head_is_strict(struct bytes head)
 {
-    bool in_name = false, first_line = true;
+    const char *first = (const char *)head.data, *end;
 
-    for (size_t i = 0; i + 2 < head.len; i++) {
-        uint8_t c = head.data[i];
+    if (head.len < 4 || memcmp(first + head.len - 4, "\r\n\r\n", 4) != 0 ||
+        memchr(first, '\0', head.len) != NULL) {
+        return false;
+    }
+    end = first + head.len - 2;
+    for (const char *line = first, *feed; line < end; line = feed + 1) {
+        const char *cr = memchr(line, '\r', (size_t)(end - line)), *at = line;
 
-        if (c == '\n') {
-            in_name = true;
-            first_line = false;
-        } else if (in_name && (c == ' ' || c == '\t' || c == '\r')) {
+        feed = memchr(line, '\n', (size_t)(end - line));
+        while (*at != ':' && *at != ' ' && *at != '\t' && *at != '\r') {
+            at++;
+        }
+        if (cr + 1 != feed || (line != first && *at != ':')) {
             return false;
-        } else if (c == ':' && !first_line) {
-            in_name = false;
         }
     }
     return true;
 }
 
-bool h1_head_is_strict(struct bytes head)
-{
-    for (size_t i = 0; i < head.len; i++) {
-        uint8_t c = head.data[i], next = i + 1 < head.len ? head.data[i + 1] : 0;
-
-        if (c == '\0' || (c == '\n' && (i == 0 || head.data[i - 1] != '\r')) ||
-            (c == '\r' && next != '\n') || (c == '\n' && (next == ' ' || next == '\t'))) {
-            return false;
-        }
-    }
-    return head.len >= 4 && memcmp(head.data + head.len - 4, "\r\n\r\n", 4) == 0 &&
-        names_are_strict(head);
-}
-
 /* ---- responses ---- */
+
+static void append_header(struct segq *out, const char *name, const char *value)
+{
+    segq_append_str(out, name);
+    segq_append_str(out, ": ");
+    segq_append_str(out, value);
+    segq_append_str(out, "\r\n");
+}
 
 static void respond(struct exchange *ex)
 {
     struct conn *c = ex->conn;
     struct h1 *h = c->h1;
-    char text[512];
-    int n;
+    struct digits room;
 
     if (h->websocket != NULL) { /* its headers are sent */
         conn_mark_dirty(c);
@@ -126,27 +125,23 @@ static void respond(struct exchange *ex)
     if (!ex->done && !h->chunked) {
         h->keep_alive = false; /* HTTP/1.0: the response ends with the connection */
     }
-    n = snprintf(text, sizeof(text), "HTTP/1.1 %d %s\r\n", ex->status,
-        http_status_str((enum http_status)ex->status));
-    segq_append(&c->out, text, (size_t)n);
+    segq_append_str(&c->out, "HTTP/1.1 ");
+    segq_append_str(&c->out, digits_of(&room, (uint64_t)ex->status, 10));
+    segq_append_str(&c->out, " ");
+    segq_append_str(&c->out, http_status_str((enum http_status)ex->status));
+    segq_append_str(&c->out, "\r\n");
     if (ex->content_type_out != NULL) {
-        n = snprintf(text, sizeof(text), "Content-Type: %s\r\nX-Content-Type-Options: nosniff\r\n",
-            ex->content_type_out);
-        segq_append(&c->out, text, (size_t)n);
+        append_header(&c->out, "Content-Type", ex->content_type_out);
+        segq_append_str(&c->out, "X-Content-Type-Options: nosniff\r\n");
     }
     for (size_t i = 0; i < ex->n_headers; i++) {
-        segq_append_str(&c->out, ex->headers[i].name);
-        segq_append_str(&c->out, ": ");
-        segq_append_str(&c->out, ex->headers[i].value);
-        segq_append_str(&c->out, "\r\n");
+        append_header(&c->out, ex->headers[i].name, ex->headers[i].value);
     }
     if (ex->allow != NULL) {
-        n = snprintf(text, sizeof(text), "Allow: %s\r\n", ex->allow);
-        segq_append(&c->out, text, (size_t)n);
+        append_header(&c->out, "Allow", ex->allow);
     }
     if (ex->done) {
-        n = snprintf(text, sizeof(text), "Content-Length: %zu\r\n", ex->out.bytes);
-        segq_append(&c->out, text, (size_t)n);
+        append_header(&c->out, "Content-Length", digits_of(&room, ex->out.bytes, 10));
     } else if (h->chunked) {
         segq_append_str(&c->out, "Transfer-Encoding: chunked\r\n");
     }
