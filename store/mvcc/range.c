@@ -488,16 +488,18 @@ uint64_t range_visits(const struct mvcc *m, const struct range_request *r)
 {
     struct key_range range = key_range_parse(r->key, r->range_end);
     bool sorts = r->sort_target != SORT_KEY || r->sort_order == SORT_DESCEND;
-    uint64_t n = index_count(&m->index, &range);
+    bool is_old = r->revision > 0 && r->revision < m->revision;
+    uint64_t n;
 
+    if (!is_old && (r->count_only || range.kind == KEY_SINGLE)) {
+        return 1;
+    }
+    n = index_count(&m->index, &range);
     decree_assert(n <= m->index.live && m->index.live <= m->index.keys);
-    if (r->revision > 0 && r->revision < m->revision) { /* tombstones and newer versions too */
+    if (is_old) { /* tombstones and newer versions too */
         n += m->index.keys - m->index.live;
         n += m->history.end - history_find(&m->history, r->revision + 1);
         return n;
-    }
-    if (r->count_only) {
-        return 1;
     }
     return r->limit > 0 && !sorts && !has_filters(r) ? MIN(n, (uint64_t)r->limit) : n;
 }

@@ -219,7 +219,7 @@ uint64_t mvcc_txn_visits(const struct mvcc *m, const struct txn_request *t)
     for (size_t i = 0; i < t->n_compares; i++) {
         struct key_range range = key_range_parse(t->compares[i].key, t->compares[i].range_end);
 
-        sum += index_count(&m->index, &range);
+        sum += range.kind == KEY_SINGLE ? 1 : index_count(&m->index, &range);
     }
     return sum +
         MAX(ops_visits(m, t->success, t->n_success), ops_visits(m, t->failure, t->n_failure));
