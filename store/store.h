@@ -291,6 +291,10 @@ struct auth;
  * turn. */
 struct auth *store_auth(struct store *s);
 
+/* A serializable read of one key, without a check of rights. *ret is NULL for an absent key, and
+ * valid until the store works again. False: only a call can answer now. */
+bool store_peek(struct store *s, struct bytes key, struct arena *arena, const struct kv **ret);
+
 bool store_alarm_is_active(struct store *s, enum store_alarm_type type);
 /* With the current revision. */
 struct store_header store_header(struct store *s);

@@ -135,6 +135,18 @@ void reads_serve(struct store *s, struct store_call *c)
     }
 }
 
+bool store_peek(struct store *s, struct bytes key, struct arena *arena, const struct kv **ret)
+{
+    struct range_reply reply;
+
+    if (s->closed || s->state != REPLICA_RUNNING || links_is_learner(s) ||
+        mvcc_range(s->mvcc, &(struct range_request){.key = key}, arena, &reply) < 0) {
+        return false;
+    }
+    *ret = reply.n_kvs != 0 ? reply.kvs : NULL;
+    return true;
+}
+
 /* Answers the keepalives of a round before it lets leases expire. */
 void reads_release(struct store *s)
 {

@@ -14,7 +14,8 @@ from v2_client import V2
 
 OPERATIONS = int(os.environ.get("V2_OPERATIONS", 1000))
 NAMES = ["a", "a", "a", "b", "a-b", "_h", "é x"]
-VALUES = ["", "1", "1", "2", 'a&b=<c> "\\\n\x01\u2028é', b"\xff\xe2\x80"]
+VALUES = ["", "1", "1", "2", 'a&b=<c> "\\\n\x01\u2028é', b"\xff\xe2\x80",
+          "a text that is longer than a block".join('"\\<>&\x1f\u2029é')]
 FIELDS = ("prevIndex waitIndex recursive sorted wait dir quorum stream noValueOnSuccess ttl "
           "prevExist refresh").split()
 

@@ -55,6 +55,15 @@ struct auth *store_auth(struct store *s)
     return s->auth;
 }
 
+bool store_peek(struct store *s, struct bytes key, struct arena *arena, const struct kv **ret)
+{
+    struct range_reply reply = {0};
+    int err = mvcc_range(s->mvcc, &(struct range_request){.key = key}, arena, &reply);
+
+    *ret = reply.n_kvs != 0 ? reply.kvs : NULL;
+    return err == 0;
+}
+
 bool store_urls_are_known(struct store *s _unused_)
 {
     return true;

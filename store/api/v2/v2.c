@@ -79,13 +79,8 @@ static void release(struct v2_request *r)
 static void add_header(struct v2_request *r, const char *name, uint64_t value, unsigned base)
 {
     size_t i = r->ex->n_headers++;
-    char *text = &r->header_texts[i][V2_DIGITS];
 
-    do {
-        *--text = "0123456789abcdef"[value % base];
-        value /= base;
-    } while (value != 0);
-    r->headers[i] = (struct header){name, text};
+    r->headers[i] = (struct header){name, digits_of(&r->header_texts[i], value, base)};
 }
 
 void v2_set_headers(struct v2_request *r, int status)
@@ -108,7 +103,9 @@ void v2_reply(struct v2_request *r, int status, struct bytes json)
 {
     struct exchange *ex = r->ex;
 
-    segq_append(&ex->out, json.data, json.len);
+    if (json.len != 0) { /* of its exact size: malloc has small blocks at hand */
+        segq_append_buf(&ex->out, buf_copy(json), 0);
+    }
     release(r);
     if (ex->responded) {
         exchange_done(ex);

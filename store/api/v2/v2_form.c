@@ -57,7 +57,12 @@ bool v2_unescape(struct bytes text, bool is_form, struct arena *arena, struct by
     uint8_t *out = arena_alloc(arena, text.len + 1);
     size_t n = 0;
 
-    for (size_t i = 0; i < text.len; i++) {
+    if (text.len != 0 && memchr(text.data, '%', text.len) == NULL &&
+        memchr(text.data, '+', text.len) == NULL) {
+        n = text.len;
+        memcpy(out, text.data, n);
+    }
+    for (size_t i = n; i < text.len; i++) {
         const uint8_t *p = text.data + i;
 
         if (*p != '%') {

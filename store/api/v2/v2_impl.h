@@ -4,6 +4,7 @@
 
 #include "api_impl.h"
 #include "auth.h"
+#include "digits.h"
 #include "v2.h"
 #include "v2_form.h"
 
@@ -43,7 +44,7 @@ struct v2_request {
     bool has_written; /* a write went to the store, and may have happened */
     int64_t index;    /* for X-Etcd-Index */
     struct header headers[EXTRA_HEADERS_MAX];
-    char header_texts[EXTRA_HEADERS_MAX][V2_DIGITS + 1];
+    struct digits header_texts[EXTRA_HEADERS_MAX];
 
     /* v2_login.c */
     uint8_t proof[PASSWORD_PROOF_BYTES]; /* of its password */

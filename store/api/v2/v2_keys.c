@@ -1,7 +1,8 @@
 /* Each request to /v2/keys, except a wait, begins with a look: one txn reads the path, its markers
  * and its parents. A GET of a file is complete then. v2_list.c and v2_write.c go on with the rest.
  *
- * Most requests are for a file that exists. So a glance at the file and its marker comes first. */
+ * Most requests are for a file that exists. So a glance at the file and its marker comes first,
+ * which needs no call. */
 #include <stdio.h>
 
 #include "clock.h"
@@ -154,27 +155,25 @@ static void start_look(struct v2_request *r)
     v2_call(r, &call, true, on_look);
 }
 
-static void on_glance(struct v2_request *r, const struct store_reply *reply)
+/* False: the request needs a look. */
+static bool glance(struct v2_request *r)
 {
-    struct v2_look look = {.node = v2_file(v2_found(reply, AT_KEY), v2_found(reply, AT_FILE))};
+    struct store *store = r->ex->api->store;
+    struct arena *arena = &r->attempt;
+    struct bytes path = r->form.path;
+    const struct kv *key, *marker;
+    struct v2_look look = {0};
 
-    look.node.path = r->form.path;
-    if (look.node.kind == V2_FILE) {
-        use_look(r, &look, reply->header.revision);
-    } else {
-        start_look(r);
+    if (path.len == 0 || r->action == V2_CREATE || r->needs_quorum ||
+        !store_peek(store, path, arena, &key) || key == NULL ||
+        !api_has_room(r->ex->conn, key->value.len) ||
+        !store_peek(store, v2_key(arena, V2_FILES, path, ""), arena, &marker)) {
+        return false;
     }
-}
-
-static void start_glance(struct v2_request *r)
-{
-    struct store_call call = {.kind = STORE_TXN};
-
-    call.txn.success = arena_alloc(&r->attempt, AT_DIRS * sizeof(struct txn_op));
-    add_read(r, &call.txn, (struct range_request){.key = r->form.path});
-    add_read(r, &call.txn,
-        (struct range_request){.key = v2_key(&r->attempt, V2_FILES, r->form.path, "")});
-    v2_call(r, &call, true, on_glance);
+    look.node = v2_file(key, marker);
+    look.node.path = path;
+    use_look(r, &look, store_header(store).revision);
+    return true;
 }
 
 static enum v2_action action_of(enum http_verb verb, const struct v2_form *f)
@@ -232,9 +231,7 @@ void v2_keys(struct v2_request *r)
         v2_deny(r, DECREE_EPERMISSION_DENIED);
     } else if (r->form.wait) {
         v2_wait_start(r);
-    } else if (r->form.path.len != 0 && r->action != V2_CREATE && !r->needs_quorum) {
-        start_glance(r);
-    } else {
+    } else if (!glance(r)) {
         start_look(r);
     }
 }

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "codec.h"
+#include "digits.h"
 
 /* ---- paths ---- */
 
@@ -172,34 +173,66 @@ static void escape(struct strbuf *out, unsigned c)
     }
 }
 
+/* For a signed byte, or a vector of them. Bytes beyond ASCII are negative. */
+#define IS_SPECIAL(c)                                                                              \
+    (((c) < ' ') | ((c) == '"') | ((c) == '\\') | ((c) == '<') | ((c) == '>') | ((c) == '&'))
+
+static bool is_plain(uint8_t c)
+{
+    return !IS_SPECIAL((int8_t)c);
+}
+
+/* The number of plain bytes at the start. Tests 16 bytes at once. */
+static size_t plain_len(struct bytes text)
+{
+    int8_t block __attribute__((vector_size(16)));
+    uint64_t found[2];
+    size_t n = 0;
+
+    for (; text.len - n >= sizeof(block); n += sizeof(block)) {
+        memcpy(&block, text.data + n, sizeof(block));
+        block = IS_SPECIAL(block);
+        memcpy(found, &block, sizeof(block));
+        if ((found[0] | found[1]) != 0) {
+            break;
+        }
+    }
+    while (n < text.len && is_plain(text.data[n])) {
+        n++;
+    }
+    return n;
+}
+
 void v2_json_string(struct strbuf *out, struct bytes text)
 {
-    static const bool is_special[256] = {
-        ['"'] = true, ['\\'] = true, ['<'] = true, ['>'] = true, ['&'] = true};
-    size_t written = 0;
-
     strbuf_append_char(out, '"');
-    for (size_t at = 0, n; at < text.len; at += n) {
-        const uint8_t *p = text.data + at;
-        unsigned c = *p;
+    for (size_t n; text.len != 0; text = v2_skip(text, n)) {
+        const uint8_t *p = text.data;
 
-        n = c < 0x80 ? 1 : character_len(text, at);
+        n = is_plain(*p) ? plain_len(text) : character_len(text, 0);
         if (n == 0) {
             n = 1;
-            c = 0xfffd;
-        } else if (c == 0xe2 && p[1] == 0x80 && (p[2] | 1) == 0xa9) {
-            c = 0x2028u + (p[2] & 1u); /* line ends in JavaScript */
-        } else if (c >= ' ' && !is_special[c]) {
-            continue;
+            escape(out, 0xfffd);
+        } else if (*p == 0xe2 && p[1] == 0x80 && (p[2] | 1) == 0xa9) {
+            escape(out, 0x2028u + (p[2] & 1u)); /* line ends in JavaScript */
+        } else if (*p < 0x80 && !is_plain(*p)) {
+            escape(out, *p);
+        } else {
+            strbuf_append(out, p, n);
         }
-        strbuf_append(out, text.data + written, at - written);
-        escape(out, c);
-        written = at + n;
-    }
-    if (written < text.len) {
-        strbuf_append_bytes(out, v2_skip(text, written));
     }
     strbuf_append_char(out, '"');
+}
+
+/* Go leaves out a field that is 0. */
+static void append_number(struct strbuf *out, struct bytes field, int64_t number)
+{
+    struct digits room;
+
+    if (number > 0) {
+        strbuf_append_bytes(out, field);
+        strbuf_append_str(out, digits_of(&room, (uint64_t)number, 10));
+    }
 }
 
 void v2_json_comma(struct strbuf *out)
@@ -245,12 +278,8 @@ void v2_json_open(struct strbuf *out, const struct v2_node *n, bool with_value, 
 
 void v2_json_close(struct strbuf *out, const struct v2_node *n)
 {
-    if (n->modified != 0) {
-        strbuf_printf(out, ",\"modifiedIndex\":%" PRId64, n->modified);
-    }
-    if (n->created != 0) {
-        strbuf_printf(out, ",\"createdIndex\":%" PRId64, n->created);
-    }
+    append_number(out, BYTES_LITERAL(",\"modifiedIndex\":"), n->modified);
+    append_number(out, BYTES_LITERAL(",\"createdIndex\":"), n->created);
     strbuf_append_char(out, '}');
 }
 

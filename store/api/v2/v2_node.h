@@ -2,12 +2,12 @@
  *
  * A file is the key with its path. Markers hold the rest, and change in the same revision:
  *
- *     _decree/v2/file/PATH      a struct v2_marker. It counts only while it has the file's
- * revision, so a put of v3 outdates it. A plain set needs none. _decree/v2/dir/PATH/      a struct
- * v2_marker. A directory also exists while keys lie below it. _decree/v2/due/TIME/PATH  the node
- * ends at this time, and no lease can tell (v2_expiry.c) _decree/v2/cause          a struct
- * v2_marker and a path: the reason for the deletes of this revision. A plain delete of a file needs
- * none. */
+ *     _decree/v2/file/PATH      a struct v2_marker. It counts only while it has the revision of the
+ *                               file, so a put of v3 outdates it. A plain set needs none.
+ *     _decree/v2/dir/PATH/      a struct v2_marker. A directory also exists while it has keys.
+ *     _decree/v2/due/TIME/PATH  the node ends at this time, and no lease can tell (v2_expiry.c)
+ *     _decree/v2/cause          a struct v2_marker and a path: the reason for the deletes of this
+ *                               revision. A plain delete of a file needs none. */
 #ifndef DECREE_STORE_API_V2_NODE_H
 #define DECREE_STORE_API_V2_NODE_H
 

@@ -16,6 +16,7 @@ struct write {
     struct arena *arena;
     struct txn_request txn;
     struct v2_event event;
+    size_t file_op; /* changes the key of a file; the operation before it changes the marker */
     int status;
 };
 
@@ -110,6 +111,19 @@ static void add_delete(struct txn_request *txn, struct bytes key)
     txn->success[txn->n_success++] = (struct txn_op){.kind = OP_DELETE, .del = {.key = key}};
 }
 
+static void ask_for_prev(struct txn_op *op)
+{
+    *(op->kind == OP_PUT ? &op->put.prev_kv : &op->del.prev_kv) = true;
+}
+
+static const struct kv *prev_of(const struct txn_op_reply *op)
+{
+    if (op->kind == OP_PUT) {
+        return op->put.has_prev ? &op->put.prev : NULL;
+    }
+    return op->del.n_prevs != 0 ? op->del.prevs : NULL;
+}
+
 void v2_add_delete(struct store *store, struct arena *arena, struct txn_request *txn,
     const struct v2_node *node, enum v2_action action)
 {
@@ -198,8 +212,17 @@ static void add_node(struct write *w, const struct v2_request *r, const struct v
         }
         add_put(&w->txn, n->path, n->value, r->lease);
     }
-    if (f->has_ttl && (n->kind == V2_DIR || (uint64_t)r->lease_ttl_s > f->ttl_s)) {
+}
+
+static void add_due(struct write *w, const struct v2_request *r, const struct v2_node *old)
+{
+    const struct v2_node *n = &w->event.node;
+
+    if (n->end_ms != 0 && (n->kind == V2_DIR || (uint64_t)r->lease_ttl_s > r->form.ttl_s)) {
         add_put(&w->txn, v2_due_key(w->arena, n->end_ms, n->path), (struct bytes){0}, 0);
+    }
+    if (old->end_ms != 0 && old->end_ms != n->end_ms) {
+        add_delete(&w->txn, v2_due_key(w->arena, old->end_ms, old->path));
     }
 }
 
@@ -257,7 +280,8 @@ static void on_written(struct v2_request *r, const struct store_reply *reply)
     }
     e->node.modified = r->index = reply->header.revision;
     if (e->prev.kind == V2_FILE) {
-        e->prev = v2_file(v2_found(reply, 0), v2_found(reply, 1));
+        e->prev =
+            v2_file(prev_of(&reply->txn.ops[w->file_op]), prev_of(&reply->txn.ops[w->file_op - 1]));
         old_lease = e->prev.end_ms > now_ms + LEASE_LEFT_MS ? e->prev.lease : 0;
     }
     w->status = e->prev.kind == V2_ABSENT ? 201 : 200;
@@ -273,7 +297,7 @@ static void on_written(struct v2_request *r, const struct store_reply *reply)
     }
     (void)strbuf_reserve(&body, e->node.value.len + e->prev.value.len + 512);
     v2_json_event(&body, e, now_ms);
-    segq_append(&r->ex->out, body.data, body.len);
+    segq_append_buf(&r->ex->out, buf_copy(strbuf_bytes(&body)), 0);
     if (old_lease == 0) {
         finish(r, 0);
         return;
@@ -291,12 +315,6 @@ static void submit(struct write *w, struct v2_request *r, const struct v2_look *
     struct txn_request *txn = &w->txn;
 
     expect_node(w, r, look);
-    if (old->kind == V2_FILE) { /* for prevNode: the file may have changed since the look */
-        txn->success[txn->n_success++] =
-            (struct txn_op){.kind = OP_RANGE, .range = {.key = old->path}};
-        txn->success[txn->n_success++] = (struct txn_op){
-            .kind = OP_RANGE, .range = {.key = v2_key(w->arena, V2_FILES, old->path, "")}};
-    }
     if (v2_action_deletes(r->action)) {
         v2_add_delete(r->ex->api->store, w->arena, txn, old, r->action);
     } else {
@@ -304,10 +322,12 @@ static void submit(struct write *w, struct v2_request *r, const struct v2_look *
     }
     if (old->kind == V2_ABSENT) {
         add_parents(w, look);
+    } else if (old->kind == V2_FILE) { /* for prevNode: the file may have changed since the look */
+        w->file_op = txn->n_success - 1;
+        ask_for_prev(&txn->success[w->file_op]);
+        ask_for_prev(&txn->success[w->file_op - 1]);
     }
-    if (old->end_ms != 0 && old->end_ms != w->event.node.end_ms) {
-        add_delete(txn, v2_due_key(w->arena, old->end_ms, old->path));
-    }
+    add_due(w, r, old);
     r->work = w;
     v2_call(r, &(struct store_call){.kind = STORE_TXN, .txn = *txn}, true, on_written);
 }
@@ -319,24 +339,26 @@ static void on_granted(struct v2_request *r, const struct store_reply *reply)
     v2_begin(r);
 }
 
-static struct write *write_new(struct v2_request *r)
+static struct write *write_new(struct v2_request *r, const struct v2_node *old)
 {
-    enum { OWN_COMPARES = 6, OWN_OPS = 7 }; /* besides those for the parents */
+    enum { OWN_COMPARES = 6, OWN_OPS = 5 }; /* besides those for the parents */
     struct write *w = arena_calloc(&r->attempt, 1, sizeof(*w));
+    bool changes_file = old->kind == V2_FILE && r->ex->verb != VERB_POST;
     size_t depth = 0;
 
-    for (struct bytes p = r->form.path; p.len != 0; p = v2_parent(p)) {
+    for (struct bytes p = r->form.path; p.len != 0 && !changes_file; p = v2_parent(p)) {
         depth++;
     }
     w->arena = &r->attempt;
-    w->txn.compares = arena_alloc(w->arena, (OWN_COMPARES + 2 * depth) * sizeof(struct compare));
+    w->txn.compares = arena_alloc(
+        w->arena, (changes_file ? 1 : OWN_COMPARES + 2 * depth) * sizeof(struct compare));
     w->txn.success = arena_alloc(w->arena, (OWN_OPS + depth) * sizeof(struct txn_op));
     return w;
 }
 
 void v2_write(struct v2_request *r, const struct v2_look *look)
 {
-    struct write *w = write_new(r);
+    struct write *w = write_new(r, &look->node);
     struct v2_look target = *look;
     enum v2_kind kind = look->node.kind;
     struct bytes cause;
