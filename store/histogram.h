@@ -11,6 +11,8 @@ enum { STORE_HISTOGRAM_BUCKETS = 16 };
 struct store_histogram {
     const uint64_t *bounds_us; /* static, STORE_HISTOGRAM_BUCKETS upper bounds, ascending */
     uint64_t n, sum_us;
+    uint64_t last_us, min_us, max_us;
+    double sum_squares; /* for the standard deviation */
     /* Durations up to the bound and above the previous bound. n also counts longer durations. */
     uint64_t bucket[STORE_HISTOGRAM_BUCKETS];
 };
@@ -22,6 +24,10 @@ static inline void store_histogram_add(struct store_histogram *t, uint64_t us)
     while (i < STORE_HISTOGRAM_BUCKETS && us > t->bounds_us[i]) {
         i++;
     }
+    t->last_us = us;
+    t->min_us = t->n == 0 || us < t->min_us ? us : t->min_us;
+    t->max_us = us > t->max_us ? us : t->max_us;
+    t->sum_squares += (double)us * (double)us;
     t->n++;
     t->sum_us += us;
     if (i < STORE_HISTOGRAM_BUCKETS) {

@@ -298,6 +298,7 @@ bool store_peek(struct store *s, struct bytes key, struct arena *arena, const st
 bool store_alarm_is_active(struct store *s, enum store_alarm_type type);
 /* With the current revision. */
 struct store_header store_header(struct store *s);
+bool store_member_was_removed(struct store *s, uint64_t id);
 bool store_has_leader(struct store *s);
 /* Milliseconds since the last leader was lost, 0 while there is a leader. */
 uint64_t store_leaderless_ms(struct store *s);
@@ -327,6 +328,10 @@ struct store_peer_metrics { /* the link to another member */
     struct store_vitals vitals;
 };
 
+struct store_appends { /* raft's append messages, and the bytes of their entries */
+    uint64_t n, bytes;
+};
+
 struct store_metrics {
     bool has_leader, is_leader, is_learner, repairing, disk_full;
     uint64_t leader_changes, proposals_committed, proposals_applied, proposals_pending,
@@ -344,6 +349,8 @@ struct store_metrics {
     struct store_histogram heartbeat_gaps;  /* between two messages from the leader */
     struct store_histogram loop_iterations; /* without sleep; bounds_us is NULL without a loop */
     struct store_vitals vitals;
+    struct store_appends appends_sent, appends_received;
+    uint64_t leader_age_ms; /* since this member has learned of the present leader */
     size_t n_peers;
     struct store_peer_metrics peers[32];
 };

@@ -165,6 +165,7 @@ static void check_watches(struct api *api)
         return;
     }
     api->auth_seen = seen;
+    v2_check_guests(api->v2);
     list_for_each (c, &api->conns) {
         list_for_each_safe (it, &list_entry(c, struct conn, link)->exchanges) {
             struct exchange *ex = list_entry(it, struct exchange, link);

@@ -161,7 +161,8 @@ static void abort_exchange(struct exchange *ex)
 
 static bool waits_for_body(const struct exchange *ex)
 {
-    return !ex->in_done && !ex->done && ex->rpc.method != NULL && !method_is_stream(ex->rpc.method);
+    return !ex->in_done && !ex->done &&
+        (ex->v2 != NULL || (ex->rpc.method != NULL && !method_is_stream(ex->rpc.method)));
 }
 
 static void grant(struct h2 *h, struct exchange *ex)

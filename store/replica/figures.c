@@ -74,6 +74,11 @@ bool replica_was_removed(const struct store *s)
     return members_is_removed(&s->members, s->id);
 }
 
+bool store_member_was_removed(struct store *s, uint64_t id)
+{
+    return members_is_removed(&s->members, id);
+}
+
 bool store_is_learner(struct store *s)
 {
     return links_is_learner(s);

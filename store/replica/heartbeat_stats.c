@@ -1,5 +1,5 @@
 /* Measures whether this leader sends its heartbeats in time, and how long this follower receives
- * nothing from its leader. These figures decide nothing: raft counts ticks. */
+ * nothing from its leader. Counts appends. These figures decide nothing: raft counts ticks. */
 #include "heartbeat_stats.h"
 
 /* With default timeouts, the bounds are dense around one heartbeat and up to an election
@@ -12,11 +12,22 @@ struct heartbeat_stats {
     uint64_t late;                 /* heartbeats sent too late */
     uint64_t heard_from, heard_ms; /* last message of the leader; RAFT_NONE: none yet */
     struct store_histogram gaps;
+    struct store_appends sent, received;
 };
 
 static void init(struct store *s)
 {
     s->heartbeat_stats->gaps.bounds_us = gap_bounds_us;
+}
+
+static void count_append(struct store_appends *sum, const struct raft_msg *m)
+{
+    if (m->type == RAFT_MSG_APPEND) {
+        sum->n++;
+        for (size_t i = 0; i < m->n_entries; i++) {
+            sum->bytes += m->entries[i].payload->len;
+        }
+    }
 }
 
 /* As in etcd, a heartbeat is late if it leaves more than two intervals after the last one, received
@@ -28,6 +39,7 @@ void heartbeat_stats_sent(struct store *s, const struct raft_update *u)
 
     for (size_t i = 0; i < u->n_msgs; i++) {
         n += u->msgs[i].type == RAFT_MSG_HEARTBEAT;
+        count_append(&x->sent, &u->msgs[i]);
     }
     if (n == 0) {
         if (s->links.n < 2) {
@@ -66,6 +78,7 @@ void heartbeat_stats_heard(struct store *s, const struct raft_msg *m)
     uint64_t now;
 
     decree_assert(m->to == s->id);
+    count_append(&x->received, m);
     if (!is_word_of_leader(s, m)) {
         return;
     }
@@ -96,6 +109,8 @@ static void metrics(const struct store *s, struct store_metrics *ret)
 {
     ret->heartbeats_late = s->heartbeat_stats->late;
     ret->heartbeat_gaps = s->heartbeat_stats->gaps;
+    ret->appends_sent = s->heartbeat_stats->sent;
+    ret->appends_received = s->heartbeat_stats->received;
 }
 
 const struct replica_part heartbeat_stats_part = {

@@ -109,6 +109,7 @@ static void metrics(const struct store *s, struct store_metrics *ret)
 {
     /* The first leader after a start is no change: a rolling restart must not look like unrest. */
     ret->leader_changes = s->leadership->changes > 0 ? s->leadership->changes - 1 : 0;
+    ret->leader_age_ms = ret->has_leader ? replica_now(s) - s->leadership->since_ms : 0;
 }
 
 const struct replica_part leadership_part = {

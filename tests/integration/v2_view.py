@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import itertools
 import json
+import pathlib
 import random
 import re
 import socket
@@ -94,6 +95,13 @@ class BothWays(OneMember):
             n for name, n in self.member.metrics().items() if "refused" in name))
         until(60, "a large read", lambda: self.v2.code("GET", "/big/1") == 0)
 
+    def test_large_uploads_over_http2_wait_for_each_other(self):
+        form = pathlib.Path(self.cluster.folder, "form")
+        form.write_text("unused=" + "v" * 1000000)
+        self.assertIn("60 2xx", subprocess.check_output(
+            ["h2load", "-n60", "-m60", "-d", form, "-H:method:PUT", self.member.url + "/v2/keys/a"],
+            text=True, timeout=120))
+
     def test_a_stop_ends_waits_with_an_empty_answer(self):
         wait = self.v2.wait("/a")
         self.assertEqual((self.member.stop(), list(wait)), (0, []))
@@ -138,6 +146,12 @@ class Rights(OneMember):
         for path in "keys/g", "members", "machines", "stats/self", "stats/leader", "stats/store":
             self.assertEqual([c.call("GET", "/v2/" + path)[0] for c in (self.v2, self.root)],
                              [401, 200])
+
+    def test_each_start_warns_of_guests(self):
+        self.member.stop()
+        before = self.member.log().count("role delete guest")
+        self.member.start()
+        until(60, "a warning", lambda: self.member.log().count("role delete guest") > before)
 
     def test_a_user_reaches_no_other_keys(self):
         self.assertEqual(self.user.code("PUT", "/app/a/x", ttl=100), 0)
@@ -295,6 +309,24 @@ class ThreeMembers(unittest.TestCase):
                      for e in json.loads(next(lines))["result"].get("events", [])]
         self.assertEqual(seen, [write[:2] for write in writes])
 
+    def test_figures_show_the_traffic_between_members(self):
+        cluster = self.enterContext(Cluster(3, OPTIONS))
+        v2 = V2(cluster.start(60))
+
+        def figure(page, name):
+            v2.key("PUT", "/a", value="v" * 1000)
+            pages = (V2(m).call("GET", "/v2/stats/" + page)[1] for m in cluster.members)
+            return next((p[name] for p in pages if p.get(name)), 0)
+
+        for way in "send", "recv":
+            until(60, "a rate", lambda: figure("self", way + "BandwidthRate") > 1000)
+            self.assertGreater(figure("self", way + "AppendRequestCnt"), 0)
+        ms = until(60, "round trips", lambda: [
+            f["latency"] for f in (figure("leader", "followers") or {}).values()
+            if f["counts"]["success"] > 1])[0]
+        self.assertTrue(0 < ms["minimum"] <= ms["current"] <= ms["maximum"], ms)
+        self.assertLessEqual(ms["standardDeviation"], ms["maximum"] - ms["minimum"])
+
     def test_members_change_and_lose_their_leader(self):
         cluster = self.enterContext(Cluster(3, OPTIONS))
         leader = cluster.start(60)
@@ -313,7 +345,8 @@ class ThreeMembers(unittest.TestCase):
         self.assertEqual(v2.call("POST", "/v2/members", peerURLs=[other.peer_url])[0], 409)
         path = "/v2/members/" + v2.call("POST", "/v2/members", peerURLs=["http://[::1]:1"])[1]["id"]
         self.assertEqual(v2.call("PUT", path, peerURLs=["http://[::1]:2"])[0], 204)
-        until(30, "the member is removed", lambda: v2.call("DELETE", path)[0] == 204)
+        until(30, "the member is removed", lambda: v2.call("DELETE", path)[0] in (204, 410))
+        until(30, "it is known as removed", lambda: v2.call("DELETE", path)[0] == 410)
         other.kill9()
         leader.kill9()
         until(30, "no leader", lambda: v2.call("GET", "/v2/members/leader")[0] == 503)

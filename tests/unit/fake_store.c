@@ -64,6 +64,11 @@ bool store_peek(struct store *s, struct bytes key, struct arena *arena, const st
     return err == 0;
 }
 
+bool store_member_was_removed(struct store *s _unused_, uint64_t id _unused_)
+{
+    return false;
+}
+
 bool store_urls_are_known(struct store *s _unused_)
 {
     return true;

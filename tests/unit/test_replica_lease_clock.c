@@ -265,7 +265,7 @@ static void assert_frame_does_nothing(struct sim *s, size_t i, struct bytes fram
 
 TEST(lease, malformed_and_unexpected_lease_frames_change_nothing)
 {
-    struct store_call keepalive = {.kind = STORE_LEASE_KEEPALIVE, .lease_id = {7}};
+    struct store_call keepalive = {.kind = STORE_LEASE_KEEPALIVE, .lease_id = {.id = 7}};
     struct forwarded_answer unasked = {.term = 1, .sequence = 99};
     _cleanup_buf_ struct buf *call = call_encode(&keepalive, 1, 1);
     _cleanup_buf_ struct buf *answer = answer_encode(&unasked);

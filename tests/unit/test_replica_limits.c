@@ -8,7 +8,7 @@ TEST(limits, calls_beyond_the_limit_are_refused)
 {
     enum { CALLS = 100000, MORE = 20 };
     struct sim_call *calls = xcalloc(CALLS + MORE, sizeof(*calls));
-    struct store_call keepalive = {.kind = STORE_LEASE_KEEPALIVE, .lease_id = {7}};
+    struct store_call keepalive = {.kind = STORE_LEASE_KEEPALIVE, .lease_id = {.id = 7}};
     _cleanup_buf_ struct buf *call = NULL;
     size_t leader;
     struct sim s;

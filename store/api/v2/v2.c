@@ -369,12 +369,15 @@ struct v2 *v2_new(struct api *api)
     v2->started_ms = clock_wall_ms();
     v2->waits = v2_waits_new(v2);
     v2->expiry = v2_expiry_new(v2);
+    deadline_init(&v2->sample, v2_stats_sample);
+    v2_stats_sample(&v2->sample);
     return v2;
 }
 
 struct v2 *v2_free(struct v2 *v2)
 {
     if (v2 != NULL) {
+        deadline_drop(&v2->sample);
         v2_waits_free(v2->waits);
         v2_expiry_free(v2->expiry);
         free(v2);

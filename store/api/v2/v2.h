@@ -22,6 +22,9 @@ extern const struct service v2_service;
 struct v2 *v2_new(struct api *api);
 /* All requests must be gone, and api->deadlines still open. Accepts NULL, returns NULL. */
 struct v2 *v2_free(struct v2 *v2);
+/* Call it after each change of rights. Logs when the role `guest` begins or ends to let strangers
+ * in. Accepts NULL. */
+void v2_check_guests(struct v2 *v2);
 bool v2_has_path(struct bytes path);
 
 #endif

@@ -539,8 +539,6 @@ static void on_enable(struct v2_request *r, const struct store_reply *reply)
         v2_message(r, 409, "auth: No root user available, please create one");
     } else {
         if (enables && !role_exists(r, V2_GUEST)) {
-            log_warn("as in etcd, v2 clients without a login may still read and write all keys: "
-                     "end that with `decree role delete guest`");
             (void)plan_add(r, AUTH_ROLE_ADD, V2_GUEST);
             plan_rights(r, V2_GUEST, permission_of(&r->attempt, "*"), AUTH_READ | AUTH_WRITE);
         }

@@ -1,7 +1,8 @@
 /* /v2/members, /v2/machines, /v2/stats and /config/local/log. Reads show this member's own view, so
- * they also work without a leader. Figures that Decree does not measure are left out. */
+ * they also work without a leader. */
 #include <jansson.h>
 
+#include "clock.h"
 #include "trust_calls.h"
 #include "v2_impl.h"
 
@@ -87,7 +88,10 @@ static void on_changed(struct v2_request *r, const struct store_reply *reply)
 
 static void on_refused(struct v2_request *r, int code)
 {
-    if (code == DECREE_EMEMBER_NOT_FOUND) {
+    if (code == DECREE_EMEMBER_NOT_FOUND && r->ex->verb == VERB_DELETE &&
+        store_member_was_removed(r->ex->api->store, strtoull(r->work, NULL, 16))) {
+        v2_message(r, 410, "Member permanently removed: %s", (const char *)r->work);
+    } else if (code == DECREE_EMEMBER_NOT_FOUND) {
         v2_message(r, 404, "No such member: %s", (const char *)r->work);
     } else if (code == DECREE_EPEER_URL_EXISTS || code == DECREE_EBAD_PEER_URLS) {
         v2_message(r, code == DECREE_EBAD_PEER_URLS ? 400 : 409, "%s", err_text(code));
@@ -197,19 +201,82 @@ void v2_machines(struct v2_request *r)
 
 /* ---- figures ---- */
 
+static void update_rate(struct v2_rate *rate, struct store_appends total, uint64_t ms)
+{
+    rate->per_s.n = ((total.n - rate->total.n) * 1000 + ms / 2) / ms;
+    rate->per_s.bytes = (total.bytes - rate->total.bytes) * 1000 / ms;
+    rate->total = total;
+}
+
+void v2_stats_sample(struct deadline *sample)
+{
+    enum { SAMPLE_MS = 1000 };
+    struct v2 *v2 = container_of(sample, struct v2, sample);
+    uint64_t now_ms = uv_now(v2->api->loop), ms = MAX(now_ms - v2->sampled_ms, (uint64_t)SAMPLE_MS);
+    struct store_metrics m;
+
+    store_metrics(v2->api->store, &m);
+    update_rate(&v2->sent, m.appends_sent, ms);
+    update_rate(&v2->received, m.appends_received, ms);
+    v2->sampled_ms = now_ms;
+    deadline_set(&v2->api->deadlines, sample, SAMPLE_MS);
+}
+
+static void write_appends(
+    struct strbuf *out, const char *way, uint64_t n, struct store_appends per_s)
+{
+    strbuf_printf(out, ",\"%sAppendRequestCnt\":%" PRIu64, way, n);
+    if (per_s.n != 0) { /* as etcd */
+        strbuf_printf(out, ",\"%sPkgRate\":%" PRIu64 ",\"%sBandwidthRate\":%" PRIu64, way, per_s.n,
+            way, per_s.bytes);
+    }
+}
+
+/* Newton's method, so that the store needs no libm. */
+static double square_root(double square)
+{
+    double root = square;
+
+    for (int i = 0; i < 64 && root > 0; i++) {
+        root = (root + square / root) / 2;
+    }
+    return MAX(root, 0.0);
+}
+
+static void write_latency(struct strbuf *out, const struct store_histogram *trips)
+{
+    double n = (double)MAX(trips->n, UINT64_C(1)), mean_us = (double)trips->sum_us / n;
+
+    strbuf_printf(out,
+        "{\"current\":%.3f,\"average\":%.3f,\"standardDeviation\":%.3f,\"minimum\":%.3f,"
+        "\"maximum\":%.3f}",
+        (double)trips->last_us / 1000, mean_us / 1000,
+        square_root(trips->sum_squares / n - mean_us * mean_us) / 1000,
+        (double)trips->min_us / 1000, (double)trips->max_us / 1000);
+}
+
 static void on_self(struct v2_request *r, const struct store_reply *reply)
 {
     const struct store_header *h = &reply->header;
     const struct store_member *self = find_member(reply, h->member_id);
     _cleanup_strbuf_ struct strbuf body = {0};
+    struct store_metrics m;
 
+    store_metrics(r->ex->api->store, &m);
     strbuf_append_str(&body, "{\"name\":");
     v2_json_string(&body, bytes_str(self != NULL ? self->name : ""));
     strbuf_printf(&body,
         ",\"id\":\"%" PRIx64 "\",\"state\":\"State%s\",\"startTime\":", h->member_id,
         h->leader == h->member_id ? "Leader" : "Follower");
     v2_json_time(&body, r->v2->started_ms);
-    strbuf_printf(&body, ",\"leaderInfo\":{\"leader\":\"%.0" PRIx64 "\"}}", h->leader);
+    strbuf_printf(&body,
+        ",\"leaderInfo\":{\"leader\":\"%.0" PRIx64 "\",\"uptime\":\"%.3fs\",\"startTime\":",
+        h->leader, (double)m.leader_age_ms / 1000);
+    v2_json_time(&body, clock_wall_ms() - m.leader_age_ms);
+    strbuf_append_char(&body, '}');
+    write_appends(&body, "recv", m.appends_received.n, r->v2->received.per_s);
+    write_appends(&body, "send", m.appends_sent.n, r->v2->sent.per_s);
+    strbuf_append_char(&body, '}');
     reply_line(r, 200, &body);
 }
 
@@ -234,10 +301,9 @@ void v2_stats_leader(struct v2_request *r)
         const struct store_histogram *trips = &m.peers[i].round_trips;
 
         v2_json_comma(&body);
-        strbuf_printf(&body,
-            "\"%" PRIx64 "\":{\"latency\":{\"average\":%.3f},\"counts\":{\"fail\":%" PRIu64
-            ",\"success\":%" PRIu64 "}}",
-            m.peers[i].id, (double)trips->sum_us / 1000 / (double)MAX(trips->n, UINT64_C(1)),
+        strbuf_printf(&body, "\"%" PRIx64 "\":{\"latency\":", m.peers[i].id);
+        write_latency(&body, trips);
+        strbuf_printf(&body, ",\"counts\":{\"fail\":%" PRIu64 ",\"success\":%" PRIu64 "}}",
             m.peers[i].sent_failures, trips->n);
     }
     strbuf_append_str(&body, "}}");

@@ -10,13 +10,21 @@
 
 #define V2_GUEST "guest" /* the role of requests without a user */
 
+struct v2_rate {
+    struct store_appends total, per_s; /* at the last sample, and in the time before it */
+};
+
 struct v2 {
     struct api *api;
     struct v2_waits *waits;   /* owned */
     struct v2_expiry *expiry; /* owned */
     uint64_t last_number;     /* of the in-order keys under way */
     size_t n_numbered;        /* requests with such a key */
+    bool has_guests;          /* as last logged */
     /* for /v2/stats */
+    struct deadline sample;
+    uint64_t sampled_ms;
+    struct v2_rate sent, received;
     uint64_t started_ms, succeeded[V2_ACTIONS], failed[V2_ACTIONS];
     size_t n_waits;
 };
@@ -149,6 +157,8 @@ void v2_auth_users(struct v2_request *r);
 void v2_auth_roles(struct v2_request *r);
 void v2_members(struct v2_request *r);
 void v2_machines(struct v2_request *r);
+/* Measures the rates of v2->sent and v2->received, and sets the deadline again. */
+void v2_stats_sample(struct deadline *sample);
 void v2_stats_self(struct v2_request *r);
 void v2_stats_leader(struct v2_request *r);
 void v2_stats_store(struct v2_request *r);

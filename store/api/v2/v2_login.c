@@ -150,6 +150,23 @@ void v2_deny(struct v2_request *r, int code)
     }
 }
 
+void v2_check_guests(struct v2 *v2)
+{
+    const struct auth *a = v2 != NULL ? store_auth(v2->api->store) : NULL;
+
+    if (a == NULL ||
+        v2->has_guests == (auth_is_enabled(a) && auth_find_role(a, V2_GUEST) != NULL)) {
+        return;
+    }
+    v2->has_guests = !v2->has_guests;
+    if (v2->has_guests) {
+        log_warn("v2 clients without a login have the rights of the role guest, as in etcd: see "
+                 "them with `decree role get guest`, end them with `decree role delete guest`");
+    } else if (auth_is_enabled(a)) {
+        log_info("the role guest is gone: v2 clients need a login");
+    }
+}
+
 bool v2_has_right(const struct v2_request *r, enum store_right right)
 {
     const struct auth *a = auth_of(r);
