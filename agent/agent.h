@@ -23,6 +23,7 @@ struct agent_options {
     const char *name; /* of this agent in the store; no slash */
     const char *endpoints;
     struct tls_files tls;           /* for https:// endpoints */
+    const char *user, *password;    /* confd's login; user NULL: none */
     const struct join_token *token; /* joins with it, unless it has done so; may be NULL */
     /* A host that has joined uses its own credentials, unless `tls` names files. It uses the
      * endpoints of its cluster too, if this is set. */

@@ -19,17 +19,21 @@ struct v3_client {
     struct v3_http *http;
     struct v3_options options;
     char *given; /* owned; the endpoints in the options */
+    char *token; /* owned; of the client's own login */
     struct endpoints endpoints;
     uv_timer_t *members_timer;   /* owned; NULL unless the client follows them */
     uint64_t members_changed_ms; /* or may have */
     struct list requests;
 };
 
+enum login { LOGIN_UNTRIED, LOGIN_ASKING, LOGIN_DONE }; /* a request logs in at most once */
+
 struct v3_request {
     struct v3_client *client;
     struct list link;
     struct v3_http_request *http; /* NULL between two endpoints */
     enum v3_kind kind;
+    enum login login;
     const char *path;          /* the caller's; a literal */
     char *body;                /* owned */
     struct endpoint *endpoint; /* being asked; a reference */
@@ -183,6 +187,7 @@ struct v3_client *v3_client_free(struct v3_client *c)
         uv_close((uv_handle_t *)c->members_timer, on_timer_closed);
     }
     endpoints_deinit(&c->endpoints);
+    free(c->token);
     free(c->given);
     free(c);
     return NULL;
@@ -293,6 +298,17 @@ static enum verdict judge(
     return *ret_code == GRPC_UNAVAILABLE || *ret_code == GRPC_DEADLINE_EXCEEDED ? UNSURE : REFUSED;
 }
 
+/* Sends the request itself. token: NULL while authentication is off. */
+static void end_login(struct v3_request *r, const char *token)
+{
+    struct v3_client *c = r->client;
+
+    free(c->token);
+    c->options.token = c->token = token != NULL ? xstrdup(token) : NULL;
+    r->login = LOGIN_DONE;
+    ask(r);
+}
+
 /* Acts on an error answer. The endpoint's "no" counts as the cluster's when nobody else can be
  * asked. */
 static void take_error(struct v3_request *r, enum verdict verdict, int code, const char *text)
@@ -300,7 +316,13 @@ static void take_error(struct v3_request *r, enum verdict verdict, int code, con
     bool alone = r->untried == 0 && r->why.len == 0;
 
     r->answered = true;
-    if (verdict == REFUSED || (verdict == NOT_HERE && alone)) {
+    if (r->login == LOGIN_ASKING && strcmp(text, err_text(DECREE_EAUTH_NOT_ENABLED)) == 0) {
+        end_login(r, NULL);
+    } else if (r->login == LOGIN_UNTRIED && r->client->options.user != NULL &&
+        code == GRPC_UNAUTHENTICATED) {
+        r->login = LOGIN_ASKING;
+        ask(r);
+    } else if (verdict == REFUSED || (verdict == NOT_HERE && alone)) {
         refuse(r, code, text);
     } else if (r->begun) {
         end_stream(r, text);
@@ -313,7 +335,9 @@ static void take_error(struct v3_request *r, enum verdict verdict, int code, con
 static void show(const struct v3_request *r, const char *before, struct bytes text)
 {
     if (r->client->options.debug && text.len > 0) {
-        text = strncmp(r->path, "/auth/", 6) == 0 ? BYTES_LITERAL("(secret)") : text;
+        text = r->login == LOGIN_ASKING || strncmp(r->path, "/auth/", 6) == 0
+            ? BYTES_LITERAL("(secret)")
+            : text;
         (void)fprintf(
             stderr, "%s %.*s\n", before, (int)MIN(text.len, (size_t)4000), (const char *)text.data);
     }
@@ -364,8 +388,11 @@ static void on_done(void *data, const struct v3_http_result *result)
             "member's host, or use decree login TOKEN");
     } else if (!json_is_object(answer)) {
         text = xasprintf("it answers HTTP %ld instead of v3 JSON; is that a decreed or etcd client "
-                         "address?",
-            result->status);
+                         "address?%s",
+            result->status,
+            result->status == 404
+                ? " A server with only the v2 API is not enough: use Decree, or etcd 3.4 or later"
+                : "");
         take_error(r, may_be_done(result->status, b) ? UNSURE : NOT_HERE, 0, text);
     } else if (result->status != 200) {
         enum verdict verdict = judge(answer, r->kind, &code, &reason);
@@ -376,6 +403,8 @@ static void on_done(void *data, const struct v3_http_result *result)
         take_error(r, verdict, code, reason);
     } else if (endpoint_is_foreign(r->endpoint, answer)) {
         pass_on(r, NOTHING_DONE, foreign);
+    } else if (r->login == LOGIN_ASKING) {
+        end_login(r, v3_text(answer, "token"));
     } else if (r->on_result != NULL) {
         pass_on(r, UNSURE, "the stream ended before it began");
     } else {
@@ -447,21 +476,30 @@ void v3_client_set_token(struct v3_client *c, const char *token)
     c->options.token = token;
 }
 
+static char *write_login(const struct v3_options *o)
+{
+    json_auto_t *body = json_pack("{ssss}", "name", o->user, "password", o->password);
+
+    return body != NULL ? json_dumps(body, JSON_COMPACT) : xstrdup("{}"); /* NULL: not UTF-8 */
+}
+
 static void ask(struct v3_request *r)
 {
     const struct v3_client *c = r->client;
     const struct endpoint *e = r->endpoint;
-    _cleanup_free_ char *url = xasprintf("%s/v3%s", e->url, r->path);
+    _cleanup_free_ char *login = r->login == LOGIN_ASKING ? write_login(&c->options) : NULL;
+    _cleanup_free_ char *url =
+        xasprintf("%s/v3%s", e->url, login != NULL ? "/auth/authenticate" : r->path);
     const struct v3_http_spec spec = {
         .url = url,
         .unix_socket = e->unix_socket,
         .tls = &c->options.tls,
-        .token = c->options.token,
-        .body = r->body,
+        .token = login != NULL ? NULL : c->options.token,
+        .body = login != NULL ? login : r->body,
         .body_max = c->options.reply_bytes_max,
         .timeout_ms = c->options.timeout_ms,
         .once = r->kind == V3_WRITE,
-        .on_data = r->on_result != NULL ? on_stream_data : NULL,
+        .on_data = r->on_result != NULL && login == NULL ? on_stream_data : NULL,
         .on_done = on_done,
         .data = r,
     };
@@ -506,6 +544,9 @@ static struct v3_request *start(struct v3_client *c, enum v3_kind kind, const ch
         .on_reply = on_reply,
         .data = data,
     };
+    if (c->options.user != NULL && (c->token == NULL || on_result != NULL)) {
+        r->login = LOGIN_ASKING;
+    }
     json_decref(body_consume);
     list_add_tail(&c->requests, &r->link);
     ask(r);

@@ -59,6 +59,9 @@ struct v3_options {
                                client keeps the pointer: pass a literal */
     const char *token;      /* of a login, sent with each request. The client keeps the pointer */
     bool debug;             /* print requests and replies on standard error */
+    /* Instead of a token: the client logs in before its first request, before each stream, and when
+     * its login has ended. The client keeps the pointers. */
+    const char *user, *password;
     /* If set, the client begins at a random endpoint, and follows the list of members: their client
      * URLs become the endpoints, followed by the given ones. A cluster may so replace all its
      * members while the client is in use. Endpoints that are no member's client URL, such as a

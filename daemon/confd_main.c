@@ -26,7 +26,6 @@ enum kind {
     KIND_NUMBER,
     KIND_NEEDLESS, /* for other backends, or without a meaning here; takes a value */
     KIND_NEEDLESS_BOOL,
-    KIND_USER, /* the store does not have it yet */
 };
 
 /* id, flag, name in confd.toml, kind, help */
@@ -53,9 +52,9 @@ enum kind {
     X(TABLE, "table", "table", NEEDLESS, "")                                                       \
     X(AUTH_TOKEN, "auth-token", "auth_token", NEEDLESS, "")                                        \
     X(AUTH_TYPE, "auth-type", "auth_type", NEEDLESS, "")                                           \
-    X(BASIC_AUTH, "basic-auth", "basic_auth", USER, "")                                            \
-    X(USERNAME, "username", "username", USER, "")                                                  \
-    X(PASSWORD, "password", "password", USER, "")                                                  \
+    X(BASIC_AUTH, "basic-auth", "basic_auth", BOOL, "log in with -username and -password")         \
+    X(USERNAME, "username", "username", TEXT, "a user of the store")                               \
+    X(PASSWORD, "password", "password", TEXT, "the password; safer in confd.toml")                 \
     X(CLIENT_CA_KEYS, "client-ca-keys", "client_cakeys", TEXT, "CAs of the store (PEM)")           \
     X(CLIENT_CERT, "client-cert", "client_cert", TEXT, "certificate of this client (PEM)")         \
     X(CLIENT_KEY, "client-key", "client_key", TEXT, "its key (PEM)")
@@ -117,12 +116,6 @@ static int set(struct confd *c, enum flag_id id, const char *text, const char *o
     case KIND_NUMBER:
         if (!is_number(text) || strtoul(text, NULL, 10) > INTERVAL_MAX_S) {
             return err_set(c->reterr, -EINVAL, "%s is a number of seconds, not %s", origin, text);
-        }
-        break;
-    case KIND_USER:
-        if (text[0] != '\0') {
-            return err_set(c->reterr, -EINVAL,
-                "%s: this version has no users yet; leave the option out", origin);
         }
         break;
     default:
@@ -300,6 +293,8 @@ static int run(const struct confd *c, const char *values)
     const struct agent_options a = {.name = host,
         .endpoints = endpoints,
         .tls = tls,
+        .user = is_on(c, FLAG_BASIC_AUTH) ? value(c, FLAG_USERNAME, "") : NULL,
+        .password = value(c, FLAG_PASSWORD, ""),
         .values = values,
         .conf_dir = value(c, FLAG_CONFDIR, "/etc/confd"),
         .state_dir = state_dir,
