@@ -73,5 +73,6 @@ decree_fuzzer(api_request LIBS decree_api_codec)
 decree_fuzzer(token LIBS decree_api_codec)
 decree_fuzzer(v2_form LIBS decree_api_codec PkgConfig::JANSSON)
 decree_fuzzer(ws_frame LIBS decree_api_codec)
+decree_fuzzer(v2_request LIBS decree_api decree_fake_store decree_before_sleep PkgConfig::JANSSON)
 decree_fuzzer(api_session
     LIBS decree_api decree_fake_store decree_before_sleep PkgConfig::NGHTTP2)

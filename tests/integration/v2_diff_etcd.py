@@ -7,6 +7,7 @@ import json
 import os
 import random
 import re
+import subprocess
 import unittest
 
 from cluster import Cluster, EtcdMember, until
@@ -18,6 +19,14 @@ VALUES = ["", "1", "1", "2", 'a&b=<c> "\\\n\x01\u2028é', b"\xff\xe2\x80",
           "a text that is longer than a block".join('"\\<>&\x1f\u2029é')]
 FIELDS = ("prevIndex waitIndex recursive sorted wait dir quorum stream noValueOnSuccess ttl "
           "prevExist refresh").split()
+CURL = """m -XPUT -d value=a+b; m; m -XPUT -d value=c; m -XDELETE; m?wait=true&waitIndex=1
+    f -XPUT -d value=a -d ttl=10000; f -XPUT -d value=a -d ttl= -d prevExist=true
+    q -XPOST -d value=1; q -XPOST -d value=2; q?recursive=true&sorted=true
+    d -XPUT -d ttl=10000 -d dir=true; d -XPUT -d ttl=20000 -d dir=true -d prevExist=true
+    f?prevExist=false -XPUT -d value=b; f?prevValue=x -XPUT -d value=b; f?prevValue=a -XPUT -d value=b
+    f?prevValue=x -XDELETE; f?prevIndex=1 -XDELETE; f?prevValue=b -XDELETE
+    _h -XPUT -d value=a; ?sorted=true; d?dir=true -XDELETE; q?recursive=true -XDELETE
+    t -XPUT --data-urlencode value@-; t?quorum=true; t?consistent=true; /t"""
 
 
 def without_times(text):
@@ -87,6 +96,19 @@ class SameAsEtcd(unittest.TestCase):
                         break
         print(dict(seen))
         self.assertGreaterEqual(len(seen), 18)
+
+    def test_curl_as_in_the_documentation_of_etcd_2(self):
+        for line in CURL.replace("\n", ";").split(";"):
+            path, *words = line.split()
+            self.assertEqual(*(without_times(subprocess.check_output(
+                ["curl", "-sL", "--noproxy", "*", "-w", "%{http_code} %{content_type}", *words,
+                 f"{c.member.url}/v2/keys/{path}"], input="two\nlines", text=True, timeout=60))
+                for c in (self.ours, self.etcd)), line)
+
+    def test_figures_have_the_same_fields(self):
+        for page in "self", "leader", "store":
+            self.assertEqual(*(re.findall(r'"(\w+)":', json.dumps(
+                c.call("GET", "/v2/stats/" + page), sort_keys=True)) for c in (self.ours, self.etcd)))
 
     def test_expiry(self):
         for fields in {"value": "v"}, {"dir": True}:

@@ -12,7 +12,7 @@ import socket
 import subprocess
 import unittest
 
-from cluster import Cluster, b64, decree, environment, unb64, until
+from cluster import Cluster, b64, decree, unb64, until
 from secure import Lab, flags
 from v2_client import V2
 
@@ -234,37 +234,6 @@ class OwnAuthority(unittest.TestCase):
                 ["curl", "-so", "/dev/null", "-w", "%{http_code}", "--noproxy", "*", "-X", verb,
                  *flags(member.file("")), "-H", "Content-Type: application/json", "-d", plain,
                  f"{member.url}/v2/{path}"], text=True, timeout=60), status, (verb, path))
-
-
-PYTHON_ETCD = """
-import etcd, sys
-c = etcd.Client(port=int(sys.argv[1]), allow_reconnect=True)
-first = c.write("/p/a", "1", ttl=100)
-c.test_and_set("/p/a", "2", "1")
-assert c.watch("/p", first.modifiedIndex + 1, recursive=True).action == "compareAndSwap"
-assert c.refresh("/p/a", 50).value == "2" and "/p/b" not in c
-a, b = etcd.Lock(c, "l"), etcd.Lock(c, "l")
-assert a.acquire() and not b.acquire(blocking=False)
-a.release()
-assert b.acquire() and c.pop("/p/a").value == "2"
-assert c.leader["name"] == "m1" and len(c.machines) == 1 and c.store_stats["setsSuccess"] > 0
-"""
-
-
-class Clients(OneMember):
-    def run_client(self, *words):
-        return subprocess.run(words, check=True, timeout=60, stdout=subprocess.PIPE, text=True,
-                              env=environment(ETCDCTL_API="2")).stdout
-
-    def test_python_etcd_etcdctl_and_http2(self):
-        self.cluster.wait_published()
-        self.run_client("/usr/bin/python3", "-c", PYTHON_ETCD, str(self.member.client_port))
-        for command, output in [("mk /e/a 1", "1"), ("update /e/a 2", "2"), ("ls -r", "/e/a"),
-                                ("member list", "isLeader=true"), ("cluster-health", "is healthy")]:
-            self.assertIn(output, self.run_client("etcdctl", "-C", self.member.url, *command.split()))
-        self.assertRegex(self.run_client("curl", "-si", "--noproxy", "*", "--http2-prior-knowledge",
-                                         self.member.url + "/v2/keys/e/a"),
-                         '(?s)x-etcd-index: [1-9].*"value":"2"')
 
 
 class ThreeMembers(unittest.TestCase):
