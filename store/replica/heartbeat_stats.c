@@ -22,6 +22,7 @@ static void init(struct store *s)
 
 static void count_append(struct store_appends *sum, const struct raft_msg *m)
 {
+    decree_assert(m->n_entries == 0 || m->entries != NULL);
     if (m->type == RAFT_MSG_APPEND) {
         sum->n++;
         for (size_t i = 0; i < m->n_entries; i++) {

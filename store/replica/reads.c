@@ -143,6 +143,7 @@ bool store_peek(struct store *s, struct bytes key, struct arena *arena, const st
         mvcc_range(s->mvcc, &(struct range_request){.key = key}, arena, &reply) < 0) {
         return false;
     }
+    decree_assert(reply.n_kvs <= 1);
     *ret = reply.n_kvs != 0 ? reply.kvs : NULL;
     return true;
 }
