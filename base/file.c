@@ -240,18 +240,22 @@ int dir_make(const char *path, struct err *reterr)
 
 char *program_path(const char *name)
 {
+    /* An installed decree is in bin. The daemons are in sbin, which only root has in its PATH. */
+    static const char *const places[] = {"", "../sbin/"};
     char self[PATH_MAX];
     ssize_t len = readlink("/proc/self/exe", self, sizeof(self) - 1);
-    char *beside;
 
     if (len <= 0) {
         return xstrdup(name);
     }
     self[len] = '\0';
-    beside = xasprintf("%.*s/%s", (int)(strrchr(self, '/') - self), self, name);
-    if (access(beside, X_OK) != 0) {
-        free(beside);
-        return xstrdup(name);
+    for (size_t i = 0; i < ARRAY_SIZE(places); i++) {
+        _cleanup_free_ char *path =
+            xasprintf("%.*s/%s%s", (int)(strrchr(self, '/') - self), self, places[i], name);
+
+        if (access(path, X_OK) == 0) {
+            return TAKE_PTR(path);
+        }
     }
-    return beside;
+    return xstrdup(name);
 }

@@ -11,6 +11,7 @@
 #include "commands.h"
 #include "fleet.h"
 #include "table.h"
+#include "this_host.h"
 
 /* Longer reasons are printed below the table. */
 enum { REASON_WIDTH_MAX = 60 };
@@ -162,6 +163,10 @@ static int run_render(struct cli *cli, const struct args *args)
 {
     char *endpoints = cli->endpoints_given ? xasprintf("--endpoints=%s", cli->endpoints) : NULL;
 
+    if (cli->endpoints == cli->credentials.endpoints) {
+        pass_on("DECREE_ENDPOINTS", cli->endpoints);
+    }
+    this_host_keep_over_exec(cli->host);
     pass_on("DECREE_CACERT", cli->tls.ca);
     pass_on("DECREE_CERT", cli->tls.cert);
     pass_on("DECREE_KEY", cli->tls.key);

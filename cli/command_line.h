@@ -131,7 +131,9 @@ struct cli {
     const char *endpoints; /* as given, or the default */
     bool endpoints_given;
     struct tls_files tls;
-    struct credentials credentials; /* of a login or of this host's member; `tls` may point here */
+    struct this_host *host;         /* owned; `endpoints` and `tls` may point here */
+    bool is_shut_out;               /* the user has no login, and may not use this host's */
+    struct credentials credentials; /* of a login or of this host's agent; `tls` may point here */
     char *token;                    /* owned; of the login, or NULL */
     uint64_t timeout_ms; /* of --timeout; 0 = not given, each command has a default of its own */
     enum output_format format;

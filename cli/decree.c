@@ -10,6 +10,7 @@
 #include "complete.h"
 #include "log.h"
 #include "login.h"
+#include "this_host.h"
 
 static int read_format(const struct args *args, enum output_format *ret, struct err *reterr)
 {
@@ -40,7 +41,7 @@ static int cli_prepare(struct cli *cli, const struct args *args, struct err *ret
     const char *endpoints = read_setting(args, FLAG_ENDPOINTS, "DECREE_ENDPOINTS");
     int r;
 
-    *cli = (struct cli){.terminal = isatty(STDOUT_FILENO) == 1};
+    *cli = (struct cli){.terminal = isatty(STDOUT_FILENO) == 1, .host = this_host_new()};
     cli->endpoints_given = endpoints != NULL && endpoints[0] != 0;
     cli->endpoints = cli->endpoints_given ? endpoints : "http://127.0.0.1:2379";
     cli->tls = tls_files_of(read_setting(args, FLAG_CACERT, "DECREE_CACERT"),
@@ -87,11 +88,14 @@ int main(int argc, char **argv)
     }
     if (cli_prepare(&cli, &args, &e) < 0) {
         credentials_deinit(&cli.credentials);
+        this_host_free(cli.host);
         return cmd_fail(-EINVAL, &e);
     }
     exit_code = login_begin(&cli, &args, &e);
     exit_code = exit_code != 0 ? cmd_fail(exit_code, &e) : command->run(&cli, &args);
+    login_advise(&cli, exit_code);
     rpc_free(cli.rpc);
+    this_host_free(cli.host);
     free(cli.token);
     credentials_deinit(&cli.credentials);
     if (fflush(stdout) != 0 || ferror(stdout)) {

@@ -17,6 +17,7 @@
 #include "cert.h"
 #include "commands.h"
 #include "file.h"
+#include "this_host.h"
 
 #define NO_HOME "HOME is not set, so the login cannot be kept"
 
@@ -165,21 +166,11 @@ static bool is_kept_cluster(const struct cli *cli)
         (!cli->endpoints_given || strstr(cli->credentials.endpoints, first) != NULL);
 }
 
-/* Commands such as `status` call all members, so a user of the socket needs the certificate too. */
-static char *member_directory(const struct cli *cli)
-{
-    static const char scheme[] = "unix:///";
-    const char *path = cli->endpoints + strnlen(cli->endpoints, strlen(scheme) - 1);
-
-    return strncmp(cli->endpoints, scheme, strlen(scheme)) == 0
-        ? xstrndup(path, (size_t)(strrchr(path, '/') - path))
-        : xstrdup(DATA_DIR_DEFAULT);
-}
-
 void login_find_credentials(struct cli *cli, const struct args *args)
 {
-    _cleanup_free_ char *home = login_directory(), *data_dir = member_directory(cli);
-    const char *endpoints;
+    _cleanup_free_ char *home = login_directory();
+    struct tls_files tls;
+    const char *endpoints = this_host_endpoints(cli->host, &tls);
 
     if (cli->tls.ca != NULL || cli->tls.cert != NULL) {
         return;
@@ -187,14 +178,28 @@ void login_find_credentials(struct cli *cli, const struct args *args)
     if (find_in(cli, home) && is_kept_cluster(cli)) {
         (void)credentials_refresh(&cli->credentials, NULL); /* the command reports failures */
         endpoints = cli->credentials.endpoints;
-    } else if (find_in(cli, data_dir)) {
-        endpoints = "unix://" DATA_DIR_DEFAULT "/agent.sock";
-    } else {
+        tls = credentials_files(&cli->credentials);
+    } else if (this_host_member_files(cli->host, cli->endpoints, &tls)) {
+        /* `status` calls all members, so a user of the socket needs the certificate too. */
+    } else if (find_in(cli, this_host_agent_dir(cli->host)) && is_kept_cluster(cli)) {
+        endpoints = cli->credentials.endpoints;
+        tls = credentials_files(&cli->credentials);
+    } else if (cli->endpoints_given) {
         return;
+    } else {
+        cli->is_shut_out = this_host_is_closed(cli->host);
     }
-    cli->tls = args_has(args, FLAG_USER) ? tls_files_of(cli->credentials.ca, NULL, NULL)
-                                         : credentials_files(&cli->credentials);
-    cli->endpoints = cli->endpoints_given ? cli->endpoints : endpoints;
+    cli->tls = args_has(args, FLAG_USER) ? tls_files_of(tls.ca, NULL, NULL) : tls;
+    cli->endpoints = cli->endpoints_given || endpoints == NULL ? cli->endpoints : endpoints;
+}
+
+void login_advise(const struct cli *cli, int exit_code)
+{
+    if (cli->is_shut_out && exit_code == EXIT_UNREACHABLE) {
+        (void)fputs("decree: only root can use the login of this host. Run the command with sudo, "
+                    "or ask for a login of your own: decree token create --for USER\n",
+            stderr);
+    }
 }
 
 static int login_with_token(const char *text)

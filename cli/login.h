@@ -5,10 +5,11 @@
 #include "command_line.h"
 #include "err.h"
 
-/* Completes cli->endpoints and cli->tls for a cluster with its own CA: from the certificate of
- * `decree login TOKEN`, or from the data directory of this host's member. Flags and variables win.
- */
+/* Completes cli->endpoints and cli->tls: from the certificate of `decree login TOKEN`, or from this
+ * host's member or agent. Flags and variables win. */
 void login_find_credentials(struct cli *cli, const struct args *args);
+/* After a command: tells a user without a login why this host's member did not answer. */
+void login_advise(const struct cli *cli, int exit_code);
 
 /* Logs in if the arguments or a kept login say so, and gives cli->rpc the token. A store without
  * authentication needs none. Outcomes as rpc_call. */

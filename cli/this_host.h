@@ -1,0 +1,28 @@
+/* The member or the agent on the host of the command line, as /etc/decree/decree.conf has them. */
+#ifndef DECREE_CLI_THIS_HOST_H
+#define DECREE_CLI_THIS_HOST_H
+
+#include "address.h"
+
+struct this_host;
+
+/* DECREE_CONFIG_FILE names another file. Never fails: the daemon reports mistakes in the file. */
+struct this_host *this_host_new(void);
+/* NULL is accepted; returns NULL. All strings of the functions below end here. */
+struct this_host *this_host_free(struct this_host *h);
+
+/* The way to the store without a certificate of the cluster's own CA: the agent's `endpoints`, the
+ * member's socket, or the member's client URLs. *ret_tls gets the files of the agent's `endpoints`.
+ * NULL if this user has no way. */
+const char *this_host_endpoints(const struct this_host *h, struct tls_files *ret_tls);
+/* Finds the certificate of a secured member: beside the socket, if `endpoints` names a socket, or
+ * in the host's data directory. Call it once. */
+bool this_host_member_files(struct this_host *h, const char *endpoints, struct tls_files *ret);
+/* The paths of these files stay valid in the next program of this process. */
+void this_host_keep_over_exec(const struct this_host *h);
+/* The state directory of an agent with a certificate, or NULL. */
+const char *this_host_agent_dir(const struct this_host *h);
+/* Has the host a member or an agent, with files closed to this user? */
+bool this_host_is_closed(const struct this_host *h);
+
+#endif
