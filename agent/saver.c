@@ -116,6 +116,6 @@ void saver_restore(int state_fd, struct mirror *m)
     }
     if (rc < 0) {
         log_warn("what was saved of the store cannot be used, waiting for the store itself: %s",
-            e.text != NULL ? e.text : "it is damaged");
+            e.text != NULL ? e.text : "it is damaged, or a newer version of Decree wrote it");
     }
 }

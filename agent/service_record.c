@@ -5,6 +5,7 @@
  * change of several files must survive that, so its record is replaced and synced. */
 #include "service_record.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -74,6 +75,15 @@ static int decode(struct bytes b, struct service_record *r)
     return dec_done(&d) && r->n_files == n_files ? 0 : -EBADMSG;
 }
 
+/* The last two bytes of the magic are the version. */
+static bool is_newer(struct bytes b)
+{
+    enum { AT = sizeof(magic) - 2 };
+
+    return b.len >= sizeof(magic) && memcmp(b.data, magic, AT) == 0 && isdigit(b.data[AT]) &&
+        isdigit(b.data[AT + 1]) && memcmp(b.data, magic, sizeof(magic)) > 0;
+}
+
 int service_record_load(
     int services_fd, const char *service, struct service_record *ret, struct err *reterr)
 {
@@ -84,6 +94,12 @@ int service_record_load(
     *ret = (struct service_record){0};
     if (rc < 0 && rc != -ENOENT) {
         return err_because(reterr, rc, "cannot read the record of the service %s", service);
+    }
+    if (rc == 0 && is_newer(strbuf_bytes(&b))) {
+        return err_set(reterr, -ENOTSUP,
+            "a newer version of Decree wrote the record of this service: start that version, or "
+            "remove services/%s from the agent's state directory",
+            service);
     }
     if (rc == 0 && decode(strbuf_bytes(&b), ret) < 0) {
         service_record_deinit(ret);

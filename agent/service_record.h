@@ -41,7 +41,7 @@ struct service_record {
 uint64_t digest_of(struct bytes b);
 
 /* Reads the record. A missing or corrupt one gives an empty record, since the files themselves are
- * the truth. Returns -errno when the directory cannot be read. */
+ * the truth. Returns -errno when the directory cannot be read, -ENOTSUP for a newer format. */
 int service_record_load(
     int services_fd, const char *service, struct service_record *ret, struct err *reterr);
 /* Replaces the record atomically. With is_synced it survives a power cut. */

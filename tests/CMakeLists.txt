@@ -47,6 +47,7 @@ decree_integration_test(cli_errors)
 decree_integration_test(cli_trees)
 decree_integration_test(cli_watch)
 decree_integration_test(cli_status)
+decree_integration_test(cli_this_host)
 decree_integration_test(fleet)
 decree_integration_test(manuals)
 decree_integration_test(monitoring)
@@ -71,6 +72,14 @@ decree_integration_test(watch_memory)
 decree_integration_test(history_bounded)
 decree_integration_test(journal)
 decree_integration_test(log_cut)
+decree_integration_test(newer_formats)
+
+# The steps of an upgrade, between two builds of this source: the previous release would need a build
+# of its own. DECREE_PREVIOUS_BIN names its programs.
+add_test(NAME integration/upgrade COMMAND sh -c
+    "exec ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade --writes 150 --new ${CMAKE_BINARY_DIR}/bin \
+        \"\${DECREE_PREVIOUS_BIN:-\${DECREE_RELEASE_BIN:-${CMAKE_BINARY_DIR}/bin}}\"")
+set_tests_properties(integration/upgrade PROPERTIES TIMEOUT 300 LABELS integration)
 
 # Short runs of the programs in tests/chaos. They are skipped without root, network namespaces or loop
 # mounts. Those that measure time or memory use the release build, if there is one.

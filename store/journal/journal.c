@@ -12,6 +12,7 @@
 #include <stdatomic.h>
 #include <sys/stat.h>
 
+#include "file.h"
 #include "journal_search.h"
 #include "list.h"
 #include "log.h"
@@ -24,6 +25,7 @@ enum {
     QUERIES_MAX = 64,          /* the last waits for less than a second */
     OWNER_QUERIES_MAX = 4,
     CLOSE_S = 2,
+    FORMAT_VERSION = 1,
 };
 
 static const struct {
@@ -87,12 +89,23 @@ struct journal {
 
 /* ---- the files ---- */
 
+/* The file `format` has the version of all files beside it. Without this file the version is 1. */
+static bool has_newer_format(const struct journal *j)
+{
+    _cleanup_free_ char *version = file_load(j->dir, "format");
+
+    return version != NULL && strtoul(version, NULL, 10) > FORMAT_VERSION;
+}
+
 static int open_file(struct journal *j, enum journal_section section)
 {
     _cleanup_free_ char *path = xasprintf("%s/%s", j->dir, sections[section].name);
     struct journal_ring *ring = &j->files[section].ring;
     int fd, err;
 
+    if (has_newer_format(j)) {
+        return -EPROTO;
+    }
     if (mkdir(j->dir, 0700) < 0 && errno != EEXIST) {
         return -errno;
     }
@@ -140,7 +153,11 @@ static void write_file(struct journal *j, enum journal_section section)
     if (err == 0 && section == JOURNAL_ADMIN && records.len != 0 && fsync(f->ring.fd) < 0) {
         err = -errno;
     }
-    if (err < 0 && f->error == 0) {
+    if (err == -EPROTO && f->error == 0) {
+        log_warn("goes on without the journal, which a newer version of Decree wrote: start that "
+                 "version, or move the directory away file=%s/%s",
+            j->dir, sections[section].name);
+    } else if (err < 0 && f->error == 0) {
         log_warn("cannot write the journal, and goes on without its records: check the disk "
                  "file=%s/%s error=\"%s\"",
             j->dir, sections[section].name, strerror(-err));

@@ -71,7 +71,8 @@ static int read_head(struct mvcc_loader *l, struct dec *d, struct err *reterr)
         return 0;
     }
     if (!bytes_eq(magic, BYTES_LITERAL(SNAPSHOT_MAGIC))) {
-        return corrupt(l, reterr, "it is no snapshot of a keyspace, or its format is unknown");
+        return corrupt(l, reterr,
+            "its format is unknown; if a newer version of Decree wrote it, use that version");
     }
     if (revision < 1 || revision > NUMBER_MAX || compacted > revision) {
         return corrupt(l, reterr, "its revisions are out of range");

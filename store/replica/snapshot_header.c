@@ -71,8 +71,9 @@ int snapshot_header_read(struct bytes b, struct snap_header *ret, struct err *re
     *ret = (struct snap_header){0};
     if (!d.bad && (version == 0 || version > SNAP_HEADER_VERSION)) {
         return err_set(reterr, DECREE_ECORRUPT,
-            "the snapshot has version %u, which this Decree (%s) does not know", version,
-            DECREE_VERSION);
+            "the snapshot has version %u, which this Decree (%s) does not know: a newer version of "
+            "Decree wrote it; use that version",
+            version, DECREE_VERSION);
     }
     ret->cluster_id = dec_u64(&d);
     ret->revision = (int64_t)dec_varint(&d);
@@ -83,7 +84,9 @@ int snapshot_header_read(struct bytes b, struct snap_header *ret, struct err *re
     if (!dec_done(&d) || ret->auth == NULL || alarms_decode(alarms, &ret->alarms) < 0 ||
         raft_conf_decode(conf, &ret->conf, &context) < 0 ||
         members_decode(context, &ret->members) < 0) {
-        return err_set(reterr, DECREE_ECORRUPT, "the snapshot's header cannot be read");
+        return err_set(reterr, DECREE_ECORRUPT,
+            "the snapshot's header cannot be read; if a newer version of Decree wrote it, use that "
+            "version");
     }
     decree_assert(ret->conf.n > 0);
     return 0;

@@ -106,8 +106,9 @@ def flags(credentials):
 
 
 class Lab(Cluster):
-    def __init__(self, n=1, options=()):
-        super().__init__(n, options, member=SecureMember)
+    def __init__(self, n=1, options=(), member=SecureMember):
+        super().__init__(n, options, member=member)
+        self.member = member
         self.agents = []
 
     def __exit__(self, failure, *rest):
@@ -129,7 +130,7 @@ class Lab(Cluster):
         return self.members
 
     def newcomer(self, name):
-        self.members.append(SecureMember(self, name))
+        self.members.append(self.member(self, name))
         return self.members[-1]
 
     def forge(self, member, name):
