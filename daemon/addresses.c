@@ -97,6 +97,16 @@ static int read_advertised(const struct options *o, enum option_id advertised,
     return rc;
 }
 
+int addresses_advertise(const struct options *o, struct addresses *a, struct err *reterr)
+{
+    int rc = read_advertised(
+        o, OPT_ADVERTISE_CLIENT_URLS, OPT_LISTEN_CLIENT_URLS, &a->client_urls, reterr);
+
+    return rc < 0 ? rc
+                  : read_advertised(o, OPT_INITIAL_ADVERTISE_PEER_URLS, OPT_LISTEN_PEER_URLS,
+                        &a->peer_urls, reterr);
+}
+
 /* ---- sockets ---- */
 
 static bool is_in_data_dir(const struct options *o, const char *path)
@@ -213,12 +223,7 @@ int addresses_open(const struct options *o, struct addresses *ret, struct err *r
         rc = check_ports(ret, reterr);
     }
     if (rc == 0) {
-        rc = read_advertised(
-            o, OPT_ADVERTISE_CLIENT_URLS, OPT_LISTEN_CLIENT_URLS, &ret->client_urls, reterr);
-    }
-    if (rc == 0) {
-        rc = read_advertised(
-            o, OPT_INITIAL_ADVERTISE_PEER_URLS, OPT_LISTEN_PEER_URLS, &ret->peer_urls, reterr);
+        rc = addresses_advertise(o, ret, reterr);
     }
     if (rc == 0 && agent != NULL && !is_in_data_dir(o, agent)) {
         rc = bind_agent(agent, ret, reterr);

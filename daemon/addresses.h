@@ -26,6 +26,8 @@ int addresses_open(const struct options *o, struct addresses *ret, struct err *r
 /* Binds the sockets in the data directory, which must exist now. The agent's socket may stay at fd
  * -1: its default path can be too long. */
 int addresses_open_inside(const struct options *o, struct addresses *a, struct err *reterr);
+/* The part of addresses_open which finds the advertised URLs. Binds nothing. */
+int addresses_advertise(const struct options *o, struct addresses *a, struct err *reterr);
 /* Closes the sockets that nobody has taken over. */
 void addresses_close(struct addresses *a);
 

@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "backup_main.h"
 #include "file.h"
+#include "installed_join.h"
 #include "joining.h"
 #include "log.h"
 #include "log_main.h"
@@ -174,5 +175,8 @@ int main(int argc, char **argv)
      * certificates. */
     (void)signal(SIGHUP, SIG_IGN);
     code = options_begin(&o, FOR_BOTH, "decreed", argc, argv);
+    if (code == OPTIONS_RUN && installed_join_is_meant(&o, argv)) {
+        return installed_join_main(&o, argv);
+    }
     return code == OPTIONS_RUN ? run(&o) : code;
 }

@@ -18,6 +18,7 @@
 #include "log.h"
 #include "options.h"
 #include "outside.h"
+#include "store_unused.h"
 #include "trial.h"
 #include "unit_job.h"
 
@@ -133,6 +134,9 @@ int main(int argc, char **argv)
     }
     if (argc > 3 && strcmp(argv[1], JOIN_MEMBER_WORD) == 0) {
         return join_member(argc, argv);
+    }
+    if (argc == 4 && strcmp(argv[1], STORE_UNUSED_WORD) == 0) {
+        return store_unused_main(argv[2], argv[3]);
     }
     first_process_leave();
     if (strcmp(program_invocation_short_name, "confd") == 0) {

@@ -9,5 +9,7 @@ enum { EXIT_SAID_NO = 1, EXIT_USAGE = 2, EXIT_INTERNAL = 5 };
 
 /* Prints the error after the name of the command. Returns its exit code. */
 int offline_fail(const char *command, const struct err *e, int rc);
+/* Runs a program and waits for its end. Returns its exit code, or -errno with a text. */
+int offline_run(const char *const *argv, struct err *reterr);
 
 #endif

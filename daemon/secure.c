@@ -12,8 +12,6 @@
 #include "secure.h"
 
 #include <errno.h>
-#include <spawn.h>
-#include <sys/wait.h>
 #include <sysexits.h>
 #include <time.h>
 
@@ -22,6 +20,7 @@
 #include "file.h"
 #include "host_names.h"
 #include "log.h"
+#include "offline.h"
 #include "replica.h"
 #include "wal_disk.h"
 
@@ -345,25 +344,18 @@ static void on_timer(uv_timer_t *timer)
 
 /* The agent's program has the client for this, which the store does without. The token goes through
  * the environment, since all users of the host see a command line. */
-static int run_join(const struct secure *s, const char *data_dir, struct err *reterr)
+int secure_enrol(const struct options *o, const char *dir, const char *name,
+    const struct url_list *peer_urls, struct err *reterr)
 {
     _cleanup_free_ char *program = program_path("decreed-agent");
-    const char *argv[OPTION_ITEMS_MAX + 5] = {
-        "decreed-agent", JOIN_MEMBER_WORD, data_dir, option_string(s->o, OPT_NAME)};
-    int status = 0, rc;
-    pid_t pid;
+    const char *argv[OPTION_ITEMS_MAX + 5] = {program, JOIN_MEMBER_WORD, dir, name};
+    int rc;
 
-    memcpy(argv + 4, s->addresses->peer_urls.items, s->addresses->peer_urls.n * sizeof(*argv));
-    (void)setenv(JOIN_VARIABLE, option_string(s->o, OPT_JOIN), 1);
-    rc = posix_spawnp(&pid, program, NULL, NULL, (char *const *)argv, environ);
+    memcpy(argv + 4, peer_urls->items, peer_urls->n * sizeof(*argv));
+    (void)setenv(JOIN_VARIABLE, option_string(o, OPT_JOIN), 1);
+    rc = offline_run(argv, reterr);
     (void)unsetenv(JOIN_VARIABLE);
-    if (rc != 0) {
-        return err_because(reterr, -rc, "cannot run %s", program);
-    }
-    return waitpid(pid, &status, 0) == pid && status == 0
-        ? 0
-        : err_set(reterr, WEXITSTATUS(status) == EX_TEMPFAIL ? -EHOSTUNREACH : -EACCES,
-              "this host has not joined");
+    return rc > 0 ? err_set(reterr, rc == EX_TEMPFAIL ? -EHOSTUNREACH : -EACCES, "this host has not joined") : rc;
 }
 
 /* The option may stay in a unit file. But a token of another cluster is a mistake. */
@@ -378,7 +370,8 @@ static int check_own_token(const struct secure *s, const char *data_dir, struct 
         ? 0
         : err_set(reterr, DECREE_EINVALID_CONFIG,
               "%s holds another cluster than the token's, and nothing was changed. To join, move "
-              "the directory away or name another --data-dir. To keep this cluster, leave out %s",
+              "the directory away or name another --data-dir; decree export and decree import move "
+              "keys. To keep this cluster, leave out %s",
               data_dir, option_origin(s->o, OPT_JOIN));
 }
 
@@ -388,7 +381,8 @@ static int join(const struct secure *s, const char *data_dir, struct err *reterr
 
     return rc < 0                ? rc
         : rc == WAL_DISK_HAS_LOG ? check_own_token(s, data_dir, reterr)
-                                 : run_join(s, data_dir, reterr);
+                                 : secure_enrol(s->o, data_dir, option_string(s->o, OPT_NAME),
+                                       &s->addresses->peer_urls, reterr);
 }
 
 /* The first start of a joining member may have named an address that no member can reach. */

@@ -1,0 +1,331 @@
+/* The host changes only after the cluster has accepted the token:
+ *
+ *     is the store unused? --> get credentials, into DIR/next --> stop the units --> keep the flags
+ *       --> move the old files to DIR/replaced-XXXXXX --> take the credentials --> start the units
+ *
+ * Nothing is deleted, since a client may write a key between the question and the stop. The token
+ * is kept nowhere. The store's user controls the data directory, so a child of this user works
+ * there, and root follows none of its links. */
+#include "installed_join.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/wait.h>
+
+#include "cert.h"
+#include "file.h"
+#include "log.h"
+#include "offline.h"
+#include "privileges.h"
+#include "secure.h"
+#include "store_unused.h"
+#include "wal_disk.h"
+
+#define STORE_USER "decree"
+#define STORE_UNIT "decreed.service"
+#define AGENT_UNIT "decreed-agent.service"
+#define SOCKET_UNIT "decreed.socket"
+#define NEXT "next"
+#define PATIENCE_S "120" /* for a job of systemd; the job itself goes on */
+#define SYSTEMCTL(reterr, ...)                                                                     \
+    offline_run((const char *const[]){"timeout", "--foreground", PATIENCE_S, "systemctl",          \
+                    "--quiet", __VA_ARGS__, NULL},                                                 \
+        reterr)
+
+enum { CONF_BYTES_MAX = 1 << 20 };
+
+/* The outcomes of a step of the store's user, and the exit codes of its process. */
+enum { STEP_DONE, STEP_FAILED, STORE_OF_TOKEN, STORE_OF_OTHER_CLUSTER };
+
+struct host {
+    const struct options *o;
+    char *const *argv;
+    struct join_token token;
+    bool is_member; /* afterwards */
+    const char *data_dir, *state_dir;
+};
+
+/* ---- options ---- */
+
+static const char *const flags[OPT_END] = {
+#define X(id, flag, ...) [OPT_##id] = flag,
+    DAEMON_OPTIONS(X)
+#undef X
+};
+
+static bool begins_with_flag(const char *text, enum option_id id)
+{
+    size_t n = strlen(flags[id]);
+
+    return strncmp(text, flags[id], n) == 0 && strcspn(text, " \t=:") == n;
+}
+
+/* Is the option from this command, and so unknown to the units? */
+static bool is_given(const struct options *o, char *const *argv, enum option_id id)
+{
+    const char *origin = option_origin(o, id);
+    /* A shell has these variables for the command line. */
+    bool is_for_cli = id == OPT_ENDPOINTS || id == OPT_CACERT || id == OPT_CERT || id == OPT_KEY;
+
+    for (; *argv != NULL; argv++) {
+        if (**argv == '-' && begins_with_flag(*argv + strspn(*argv, "-"), id)) {
+            return true;
+        }
+    }
+    return !is_for_cli && (strncmp(origin, "DECREE_", 7) == 0 || strncmp(origin, "ETCD_", 5) == 0);
+}
+
+bool installed_join_is_meant(const struct options *o, char *const *argv)
+{
+    _cleanup_free_ char *self = realpath("/proc/self/exe", NULL);
+    const char *unit_pid = getenv("SYSTEMD_EXEC_PID");
+
+    return is_given(o, argv, OPT_JOIN) && !is_given(o, argv, OPT_DATA_DIR) &&
+        !is_given(o, argv, OPT_STATE_DIR) && !is_given(o, argv, OPT_CONFIG_FILE) &&
+        (unit_pid == NULL || strtol(unit_pid, NULL, 10) != getpid()) && self != NULL &&
+        strcmp(self, "/usr/sbin/decreed") == 0 && file_exists("/run/systemd", "system") &&
+        file_exists("/lib/systemd/system", STORE_UNIT);
+}
+
+static bool is_overruled(const struct host *h, const char *line)
+{
+    for (enum option_id id = 0; id < OPT_END; id++) {
+        if (begins_with_flag(line + strspn(line, " \t"), id) && is_given(h->o, h->argv, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Writes flags such as --name into the file of options. The enabled units stand for --role. */
+static int keep_flags(const struct host *h, struct err *reterr)
+{
+    _cleanup_free_ char *real = realpath(option_config_file(h->o), NULL);
+    _cleanup_free_ char *dir = xstrdup(real != NULL ? real : option_config_file(h->o));
+    _cleanup_strbuf_ struct strbuf old = {0}, new = {0};
+    _cleanup_free_ char *text = NULL;
+    _cleanup_close_ int fd = -1;
+    char *slash = strrchr(dir, '/');
+    struct stat st = {.st_mode = 0644};
+    int rc = stat(dir, &st) == 0 ? file_read(dir, CONF_BYTES_MAX, &old, reterr) : 0;
+
+    text = xstrdup(strbuf_cstr(&old));
+    for (char *rest = text; rest != NULL && *rest != '\0';) {
+        const char *line = strsep(&rest, "\n");
+
+        strbuf_printf(&new, "%s%s\n", is_overruled(h, line) ? "# " : "", line);
+    }
+    for (enum option_id id = 0; id < OPT_END; id++) {
+        if (id != OPT_JOIN && id != OPT_ROLE && is_given(h->o, h->argv, id)) {
+            strbuf_printf(&new, "%s = %s\n", flags[id], option_string(h->o, id));
+        }
+    }
+    if (rc < 0 || bytes_eq(strbuf_bytes(&old), strbuf_bytes(&new))) {
+        return rc;
+    }
+    *slash = '\0';
+    fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd < 0 ? err_because(reterr, -errno, "cannot open %s", dir)
+                  : file_replace_at(fd, slash + 1, strbuf_bytes(&new),
+                        &(struct file_attrs){st.st_mode & 0777, st.st_uid, st.st_gid}, reterr);
+}
+
+/* ---- directories ---- */
+
+static int move(const char *from_dir, const char *name, const char *to_dir, struct err *reterr)
+{
+    _cleanup_free_ char *from = xasprintf("%s/%s", from_dir, name);
+    _cleanup_free_ char *to = xasprintf("%s/%s", to_dir, name);
+    int rc = rename(from, to) < 0 ? -errno : dir_sync_parent(to);
+
+    rc = rc == 0 ? dir_sync_parent(from) : rc;
+    return rc < 0 ? err_because(reterr, rc, "cannot move %s to %s", from, to) : 0;
+}
+
+/* Moves the files in `names`, which ends with NULL, out of the way. */
+static int replace_files(
+    const char *dir, const char *const *names, bool has_next, struct err *reterr)
+{
+    _cleanup_free_ char *aside = xasprintf("%s/replaced-XXXXXX", dir);
+    _cleanup_free_ char *next = xasprintf("%s/" NEXT, dir);
+    int rc = dir_make(dir, reterr);
+
+    if (rc == 0 && mkdtemp(aside) == NULL) {
+        return err_because(reterr, -errno, "cannot create a directory in %s", dir);
+    }
+    for (; rc == 0 && *names != NULL; names++) {
+        rc = file_exists(dir, *names) ? move(dir, *names, aside, reterr) : 0;
+    }
+    rc = rc == 0 && has_next ? move(next, CREDENTIALS_DIR, dir, reterr) : rc;
+    (void)rmdir(aside); /* if it is empty */
+    (void)rmdir(next);
+    return rc;
+}
+
+/* ---- the steps of the store's user ---- */
+
+static int examine_store(const struct host *h, struct err *reterr)
+{
+    _cleanup_free_ char *cas = file_load(h->data_dir, CREDENTIALS_DIR "/" CREDENTIALS_ALL_CAS);
+    _cleanup_free_ char *found = cert_find(cas != NULL ? cas : "", &h->token.ca);
+    int rc = wal_disk_check(h->data_dir, reterr);
+
+    /* Without this file the store would take the directories of later steps for foreign data. */
+    if (rc == 0 && !file_exists(h->data_dir, "LOCK")) {
+        rc = file_save(h->data_dir, "LOCK", BYTES_LITERAL(""), reterr);
+    }
+    return rc < 0                ? rc
+        : found != NULL          ? STORE_OF_TOKEN
+        : rc == WAL_DISK_HAS_LOG ? STORE_OF_OTHER_CLUSTER
+                                 : STEP_DONE;
+}
+
+static int enrol_member(const struct host *h, struct err *reterr)
+{
+    _cleanup_free_ char *next = xasprintf("%s/" NEXT, h->data_dir);
+    struct addresses a = {.agent.fd = -1};
+    int rc = addresses_advertise(h->o, &a, reterr);
+
+    rc = rc == 0 ? secure_enrol(h->o, next, option_string(h->o, OPT_NAME), &a.peer_urls, reterr)
+                 : rc;
+    addresses_close(&a);
+    return rc;
+}
+
+/* The log goes first: after a crash, the repeated command then finds no store to ask. */
+static int replace_store(const struct host *h, struct err *reterr)
+{
+    static const char *const names[] = {"wal", "snap", "journal", "incarnation",
+        "forced-new-cluster", "agent.sock", CREDENTIALS_DIR, NULL};
+
+    return replace_files(h->data_dir, names, h->is_member, reterr);
+}
+
+/* Returns the outcome of the step; or -ECANCELED without a text, since the child has printed it. */
+static int as_store_user(
+    const struct host *h, int (*step)(const struct host *h, struct err *reterr), struct err *reterr)
+{
+    pid_t pid = fork();
+    int status;
+
+    if (pid == 0) {
+        int rc = privileges_drop(STORE_USER, h->data_dir, reterr);
+
+        rc = rc == 0 ? step(h, reterr) : rc;
+        if (rc < 0) {
+            (void)offline_fail("decreed", reterr, rc);
+        }
+        _exit(rc < 0 ? STEP_FAILED : rc);
+    }
+    if (pid < 0 || waitpid(pid, &status, 0) != pid || !WIFEXITED(status)) {
+        return err_set(reterr, -ECHILD, "the process of the user " STORE_USER " has failed");
+    }
+    return WEXITSTATUS(status) == STEP_FAILED ? -ECANCELED : WEXITSTATUS(status);
+}
+
+/* ---- the steps of root ---- */
+
+static int check_unused(const struct host *h, struct err *reterr)
+{
+    _cleanup_free_ char *program = program_path("decreed-agent");
+    _cleanup_free_ char *path = option_agent_socket(h->o);
+
+    if (path == NULL || SYSTEMCTL(NULL, "start", STORE_UNIT) < 0) {
+        return err_set(reterr, -EBUSY,
+            "the store of this host may have keys, and does not start: journalctl -u decreed says "
+            "why. Nothing was changed. To give up its data: " STORE_GIVE_UP,
+            h->data_dir, h->data_dir);
+    }
+    return offline_run(
+        (const char *const[]){program, STORE_UNUSED_WORD, path, h->data_dir, NULL}, reterr);
+}
+
+static int enrol_agent(const struct host *h, struct err *reterr)
+{
+    _cleanup_free_ char *next = xasprintf("%s/" NEXT, h->state_dir);
+    _cleanup_free_ char *credentials = xasprintf("%s/" CREDENTIALS_DIR, next);
+    _cleanup_free_ char *key = file_load(h->state_dir, CREDENTIALS_DIR "/" CREDENTIALS_KEY);
+    char host[HOST_NAME_MAX + 1] = "";
+    int rc = dir_make(h->state_dir, reterr);
+
+    (void)gethostname(host, sizeof(host) - 1);
+    rc = rc == 0 ? dir_make(credentials, reterr) : rc;
+    /* If the host has joined this cluster before, its name belongs to this key. */
+    rc = rc == 0 && key != NULL ? file_save(credentials, CREDENTIALS_KEY, bytes_str(key), reterr)
+                                : rc;
+    return rc < 0 ? rc
+                  : secure_enrol(h->o, next,
+                        option_is_set(h->o, OPT_NAME) ? option_string(h->o, OPT_NAME) : host,
+                        &(struct url_list){0}, reterr);
+}
+
+static int change_cluster(const struct host *h, struct err *reterr)
+{
+    static const char *const agent_files[] = {"mirror", "members", CREDENTIALS_DIR, NULL};
+    int rc = h->is_member ? as_store_user(h, enrol_member, reterr) : enrol_agent(h, reterr);
+
+    rc = rc == 0 ? SYSTEMCTL(reterr, "stop", AGENT_UNIT, SOCKET_UNIT, STORE_UNIT) : rc;
+    rc = rc == 0 ? keep_flags(h, reterr) : rc;
+    rc = rc == 0 && !h->is_member ? SYSTEMCTL(reterr, "disable", SOCKET_UNIT, STORE_UNIT) : rc;
+    rc = rc == 0 ? replace_files(h->state_dir, agent_files, !h->is_member, reterr) : rc;
+    return rc == 0 ? as_store_user(h, replace_store, reterr) : rc;
+}
+
+/* The store is ready when it has its vote. */
+static int start_units(const struct host *h, struct err *reterr)
+{
+    if (!h->is_member) {
+        return SYSTEMCTL(reterr, "enable", "--now", AGENT_UNIT);
+    }
+    (void)fputs("The cluster has accepted this host. Waiting for its data...\n", stderr);
+    if (SYSTEMCTL(NULL, "enable", "--now", STORE_UNIT, AGENT_UNIT) < 0 ||
+        file_exists(h->data_dir, CREDENTIALS_DIR "/" CREDENTIALS_CLUSTER)) {
+        return err_set(reterr, -EHOSTUNREACH,
+            "this host is not ready yet: journalctl -u decreed -u decreed-agent says why. Members "
+            "must reach each other's peer port (2380). Repeat this command to go on");
+    }
+    return 0;
+}
+
+static int join(const struct host *h, struct err *reterr)
+{
+    int rc = as_store_user(h, examine_store, reterr);
+
+    if (rc == STORE_OF_TOKEN) {
+        return h->is_member
+            ? start_units(h, reterr)
+            : err_set(reterr, -EEXIST,
+                  "this host is a member of the token's cluster, and has an agent already");
+    }
+    rc = rc == STORE_OF_OTHER_CLUSTER ? check_unused(h, reterr) : rc;
+    rc = rc == 0 ? change_cluster(h, reterr) : rc;
+    return rc == 0 ? start_units(h, reterr) : rc;
+}
+
+int installed_join_main(const struct options *o, char *const *argv)
+{
+    struct host h = {.o = o,
+        .argv = argv,
+        .data_dir =
+            option_is_set(o, OPT_DATA_DIR) ? option_string(o, OPT_DATA_DIR) : DATA_DIR_DEFAULT,
+        .state_dir = option_is_set(o, OPT_STATE_DIR) ? option_string(o, OPT_STATE_DIR)
+                                                     : DATA_DIR_DEFAULT "-agent"};
+    _cleanup_err_ struct err e = {0};
+    int rc;
+
+    log_set_level(LOG_LEVEL_WARN);
+    (void)join_token_parse(option_string(o, OPT_JOIN), &h.token, NULL);
+    h.is_member = h.token.kind == JOIN_MEMBER;
+    rc = geteuid() == 0
+        ? join(&h, &e)
+        : err_set(&e, -EPERM, "only root can let this host join: run the command with sudo");
+    join_token_deinit(&h.token);
+    if (rc == 0) {
+        (void)printf("This host is %s of the cluster, also after a reboot. See: decree status\n",
+            h.is_member ? "a member" : "an agent");
+    } else if (e.text != NULL) {
+        (void)offline_fail("decreed", &e, rc);
+    }
+    return rc == 0 ? 0 : EXIT_USAGE;
+}

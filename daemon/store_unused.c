@@ -1,0 +1,98 @@
+/* Two questions, each on a private loop: the list of members, then a txn which counts all keys and
+ * the reports of agents. A store without an answer counts as used. */
+#include "store_unused.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "fleet_keys.h"
+#include "v3.h"
+
+struct question {
+    uv_loop_t loop;
+    json_t *reply; /* owned; NULL: none */
+};
+
+static void on_reply(void *data, const struct v3_reply *reply)
+{
+    struct question *q = data;
+
+    if (reply->outcome != V3_OK) {
+        (void)fprintf(stderr,
+            "decreed: cannot ask the store of this host for its keys, and "
+            "nothing was changed: %s\n",
+            reply->error);
+    }
+    q->reply = json_incref(reply->body);
+    uv_stop(&q->loop);
+}
+
+static json_t *ask(const char *socket_path, const char *path, json_t *request_consume)
+{
+    _cleanup_free_ char *url = xasprintf("unix://%s", socket_path);
+    struct question q = {0};
+    struct v3_client *client;
+
+    if (uv_loop_init(&q.loop) < 0 ||
+        v3_client_new(&q.loop, &(struct v3_options){.endpoints = url}, &client, NULL) < 0) {
+        decree_fatal("cannot make a client for %s", url);
+    }
+    (void)v3_post(client, V3_READ, path, request_consume, on_reply, &q);
+    (void)uv_run(&q.loop, UV_RUN_DEFAULT);
+    v3_client_free(client);
+    (void)uv_run(&q.loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&q.loop);
+    return q.reply;
+}
+
+static json_t *count_request(struct bytes begin, struct bytes end)
+{
+    return json_pack("{s:{s:o, s:o, s:b}}", "request_range", "key", v3_from_bytes(begin),
+        "range_end", v3_from_bytes(end), "count_only", true);
+}
+
+static uint64_t count_at(const json_t *reply, size_t i)
+{
+    const json_t *response = json_array_get(json_object_get(reply, "responses"), i);
+
+    return v3_uint(json_object_get(response, "response_range"), "count");
+}
+
+static bool has_no_keys(const char *socket_path, const char *data_dir)
+{
+    json_auto_t *reply = ask(socket_path, "/kv/txn",
+        json_pack("{s:[o, o, o]}", "success",
+            count_request(BYTES_LITERAL("\0"), BYTES_LITERAL("\0")),
+            count_request(BYTES_LITERAL(FLEET_HOSTS), BYTES_LITERAL(FLEET_HOSTS_END)),
+            count_request(BYTES_LITERAL(FLEET_ALIVE), BYTES_LITERAL(FLEET_ALIVE_END))));
+    uint64_t n = count_at(reply, 0) - count_at(reply, 1) - count_at(reply, 2);
+
+    if (n > 0) {
+        (void)fprintf(stderr,
+            "decreed: the store of this host has keys (%" PRIu64 "), and nothing was changed. To "
+            "take them along:\n"
+            "    decree export '' >keys.yaml\n"
+            "    " STORE_GIVE_UP "\n"
+            "Then repeat this command, and run on a member:\n"
+            "    decree import '' keys.yaml\n",
+            n, data_dir, data_dir);
+    }
+    return reply != NULL && n == 0;
+}
+
+int store_unused_main(const char *socket_path, const char *data_dir)
+{
+    json_auto_t *reply = ask(socket_path, "/cluster/member/list", json_object());
+    size_t n = json_array_size(json_object_get(reply, "members"));
+
+    if (n > 1) {
+        (void)fprintf(stderr,
+            "decreed: this host is one of %zu members of another cluster, and nothing was changed. "
+            "decree export and decree import move keys. To leave that cluster:\n"
+            "    decree member remove %" PRIx64 "\n"
+            "    " STORE_GIVE_UP "\n"
+            "Then repeat this command.\n",
+            n, v3_uint(json_object_get(reply, "header"), "member_id"), data_dir, data_dir);
+    }
+    return n == 1 && has_no_keys(socket_path, data_dir) ? 0 : 1;
+}

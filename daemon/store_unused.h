@@ -1,0 +1,15 @@
+/* May --join replace the running store of this host? The agent's program has the client to ask:
+ *
+ *     decreed-agent STORE_UNUSED_WORD SOCKET DATA-DIR */
+#ifndef DECREE_DAEMON_STORE_UNUSED_H
+#define DECREE_DAEMON_STORE_UNUSED_H
+
+#define STORE_UNUSED_WORD "--internal-store-unused"
+/* For messages; takes the data directory twice. */
+#define STORE_GIVE_UP "systemctl stop decreed && mv -T %s %s.old"
+
+/* Returns the exit code: 0 for a store without other members and without keys of users. Otherwise
+ * it has printed the reason and the next steps. */
+int store_unused_main(const char *socket_path, const char *data_dir);
+
+#endif
