@@ -46,6 +46,14 @@ struct host {
     const char *data_dir, *state_dir;
 };
 
+/* An error without a text is from a child, which has printed its reason. */
+static void report(const struct err *e)
+{
+    if (e->text != NULL) {
+        (void)fprintf(stderr, "decreed: %s\n", e->text);
+    }
+}
+
 /* ---- options ---- */
 
 static const char *const flags[OPT_END] = {
@@ -214,7 +222,7 @@ static int as_store_user(
 
         rc = rc == 0 ? step(h, reterr) : rc;
         if (rc < 0) {
-            (void)offline_fail("decreed", reterr, rc);
+            report(reterr);
         }
         _exit(rc < 0 ? STEP_FAILED : rc);
     }
@@ -324,8 +332,7 @@ int installed_join_main(const struct options *o, char *const *argv)
     if (rc == 0) {
         (void)printf("This host is %s of the cluster, also after a reboot. See: decree status\n",
             h.is_member ? "a member" : "an agent");
-    } else if (e.text != NULL) {
-        (void)offline_fail("decreed", &e, rc);
     }
+    report(&e);
     return rc == 0 ? 0 : EXIT_USAGE;
 }

@@ -7,3 +7,26 @@ add_custom_target(manuals
     COMMAND ${CMAKE_COMMAND} -E copy_directory
         ${CMAKE_CURRENT_SOURCE_DIR}/completions ${CMAKE_BINARY_DIR}/completions)
 add_dependencies(manuals decree decreed decreed-agent)
+
+# Each component is a package of build-deb. Build the target `manuals` first.
+set(man ${CMAKE_BINARY_DIR}/man)
+set(completions ${CMAKE_BINARY_DIR}/completions)
+
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME decreed)
+install(TARGETS decreed decreed-agent decreed-trial DESTINATION sbin)
+install(DIRECTORY systemd/ DESTINATION lib/systemd/system)
+install(FILES decree.conf DESTINATION share/decree)
+install(FILES ${man}/decree.conf.5 ${man}/decree-service.5 DESTINATION share/man/man5)
+install(FILES ${man}/decreed.8 ${man}/decreed-agent.8 ${man}/decreed-trial.8 DESTINATION share/man/man8)
+
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME decree)
+install(TARGETS decree DESTINATION bin)
+install(FILES ${man}/decree.1 DESTINATION share/man/man1)
+install(FILES ${completions}/decree.bash DESTINATION share/bash-completion/completions RENAME decree)
+install(FILES ${completions}/_decree DESTINATION share/zsh/vendor-completions)
+install(FILES ${completions}/decree.fish DESTINATION share/fish/vendor_completions.d)
+
+# Only on request, since it takes the place of confd. A copy: its package needs no store.
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME decree-confd)
+install(PROGRAMS $<TARGET_FILE:decreed-agent> DESTINATION bin RENAME confd EXCLUDE_FROM_ALL)
+install(FILES ${man}/confd.1 DESTINATION share/man/man1 EXCLUDE_FROM_ALL)

@@ -73,6 +73,7 @@ decree_integration_test(history_bounded)
 decree_integration_test(journal)
 decree_integration_test(log_cut)
 decree_integration_test(newer_formats)
+decree_integration_test(packages TIMEOUT 600)
 
 # The steps of an upgrade, between two builds of this source: the previous release would need a build
 # of its own. DECREE_PREVIOUS_BIN names its programs.

@@ -48,5 +48,5 @@ class ThisHost(unittest.TestCase):
                 os.mkfifo(trap / name)
                 for other in {"ca.crt", "own.crt", "own.key"} - {name}:
                     os.link(m.file(other), trap / other)
-                done = on_host(lab, f"data-dir = {trap.parent}", "--endpoints", m.url, "get", "/a")
+                done = on_host(lab, f"data-dir = {trap.parent}", "--endpoints", m.url, "put", "/a", "1")
                 self.assertEqual(done.returncode == 0, name == "endpoints", done.stderr)

@@ -1,0 +1,140 @@
+"""The Debian packages of the release build (DECREE_RELEASE_BIN), on hosts with a real systemd."""
+
+import os
+import pathlib
+import re
+import subprocess
+import tempfile
+import textwrap
+import unittest
+
+from booted import Host, connect
+from cluster import TOP, until
+
+LIMIT_S = 60
+# Without lists of packages apt is fast, and cannot ask the network.
+APT = "DEBIAN_FRONTEND=noninteractive apt-get -qq -o Dir::Etc::SourceList=/dev/null -o Dir::Etc::SourceParts=/dev/null"
+BOTH = "/tmp/decreed_*.deb /tmp/decree_*.deb"
+UNITS = "decreed decreed-agent"
+
+
+def build(folder, *words):
+    if "DECREE_RELEASE_BIN" not in os.environ:
+        raise unittest.SkipTest("needs a release build in DECREE_RELEASE_BIN")
+    done = subprocess.run(
+        [f"{TOP}/packaging/build-deb", "--from", os.environ["DECREE_RELEASE_BIN"] + "/..", *words, folder],
+        capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return sorted(pathlib.Path(folder).glob("*.deb"))
+
+
+def bring(host, debs):
+    host.run("rm -f /tmp/*.deb /var/lib/man-db/auto-update")  # its index takes seconds
+    for deb in debs:
+        host.copy(deb, "/tmp/")
+
+
+def nginx_commands():
+    """As docs/START.md has them."""
+    text = pathlib.Path(TOP, "docs", "START.md").read_text(encoding="utf-8")
+    block = re.search(r"^    cat >.*?reload decreed-agent\n", text, re.M | re.S).group(0)
+    return "umask 022\n" + textwrap.dedent(block)
+
+
+def await_greeting(host, text):
+    until(LIMIT_S, f"the nginx of {host.name} says {text}",
+          lambda: host.run("curl -s 127.0.0.1:8080", check=False).stdout == text + "\n", 0.1)
+
+
+def join_command(host, flags=""):
+    return re.search(r"decreed .*--join \S+", host.run(f"decree token create {flags}").stdout).group(0)
+
+
+class Packages(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.debs = build(cls.enterClassContext(tempfile.TemporaryDirectory()))
+
+    def refused(self, host, command, text):
+        done = host.run(command, check=False)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn(text, done.stderr)
+        return done.stderr
+
+    def states(self, host):
+        return host.run(f"systemctl is-active {UNITS}", check=False).stdout.split()
+
+    def test_lintian_has_nothing_to_say(self):
+        done = subprocess.run(["lintian", "--allow-root", "--fail-on=error,warning", *self.debs],
+                              capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_data_lives_until_a_person_agrees_to_its_removal(self):
+        with Host() as host:
+            bring(host, self.debs)
+            host.run(f"{APT} install /tmp/decreed_*.deb; dpkg -i /tmp/decree_*.deb")
+            host.run("decree status; decree put /a kept")
+            self.assertIn("true", host.run("decree auth status").stdout)
+            self.refused(host, "runuser -u nobody decree status", "with sudo")
+
+            pids = host.show(UNITS, "MainPID").split()
+            host.run(f"echo '# mine' >>/etc/decree/decree.conf; dpkg -i {BOTH}")
+            self.assertFalse({"0", *pids} & set(host.show(UNITS, "MainPID").split()))
+            host.run("dpkg -r decreed; grep mine /etc/decree/decree.conf")
+            self.assertEqual(self.states(host), ["inactive", "inactive"])
+            host.run("DEBIAN_FRONTEND=noninteractive dpkg -P decreed; test ! -e /etc/decree")
+            host.run(f"dpkg -i {BOTH}; decree get /a | grep kept")
+            host.run("echo decreed decreed/purge-data boolean true | debconf-set-selections;"
+                     "DEBIAN_FRONTEND=noninteractive dpkg -P decreed")
+            self.assertEqual(host.run("find /var/lib /etc /etc/systemd/system/*.wants -maxdepth 1 "
+                                      "-name 'decree*'", check=False).stdout, "")
+
+    def test_an_installation_needs_neither_systemd_nor_the_port(self):
+        with Host() as host:
+            bring(host, self.debs)
+            host.run("dpkg -i /tmp/decree-confd_*.deb; confd -version")
+            said = host.run(f"unshare -m sh -ec 'mount -t tmpfs none /run; dpkg -i {BOTH}'")
+            self.assertIn("was not started", said.stdout + said.stderr)
+            host.run("systemd-run --socket-property=ListenStream=0.0.0.0:2379 true")
+            self.assertIn("not ready", host.run(f"dpkg -i {BOTH}").stderr)
+            host.run("echo listen-client-urls = https://0.0.0.0:3379 >>/etc/decree/decree.conf;"
+                     "systemctl restart decreed; decree status")
+
+    def test_one_command_makes_a_member_or_an_agent(self):
+        with Host("a") as a, Host("b") as b, Host("c") as c:
+            connect(a, b, c)
+            for host in (a, b, c):
+                bring(host, self.debs)
+                host.run(f"dpkg -i {BOTH}")
+                host.run("systemctl start nginx\n" + nginx_commands())
+                await_greeting(host, "hello")
+            a.run("decree put /web/greeting joined")
+            ended = join_command(a)
+            a.run("decree token list -o json | grep -o '\"[iI][dD]\": *\"[^\"]*' | cut -d'\"' -f4 |"
+                  "xargs -n 1 decree token revoke")
+            member, agent = join_command(a), join_command(a, "--agent --read /web/")
+
+            pid = b.show("decreed", "MainPID")
+            self.refused(b, member, "decree export")
+            b.run("decree del /web/greeting")
+            self.refused(b, ended, "has not joined")
+            self.assertEqual(b.show("decreed", "MainPID"), pid)
+            b.run(f"{member} --name second; {member}")
+            self.assertIn("second", a.run("decree status").stdout)
+            self.refused(b, join_command(c), "members of another cluster")
+            self.refused(a, agent, "has an agent already")
+
+            advice = self.refused(c, agent, "decree export")
+            c.run(re.search(r"systemctl stop .*", advice).group(0))
+            c.run(f"{agent}; {agent}; decree status")
+            for host in (b, c):
+                await_greeting(host, "joined")
+                # An upgrade, and then the units that a boot starts.
+                host.run(f"dpkg -i {BOTH}; systemctl stop {UNITS}; systemctl start multi-user.target")
+            self.assertEqual(self.states(b) + self.states(c), ["active", "active", "inactive", "active"])
+            until(LIMIT_S, "a write", lambda: b.run("decree put /web/greeting again", check=False).returncode == 0)
+            await_greeting(c, "again")
+
+            c.run(f"{member}; decree put /web/greeting three")
+            for host in (a, b, c):
+                await_greeting(host, "three")
