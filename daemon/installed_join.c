@@ -1,7 +1,8 @@
 /* The host changes only after the cluster has accepted the token:
  *
- *     is the store unused? --> get credentials, into DIR/next --> stop the units --> keep the flags
- *       --> move the old files to DIR/replaced-XXXXXX --> take the credentials --> start the units
+ *     is the store unused? --> get credentials, into DIR/next --> stop the units
+ *       --> move the old files to DIR/replaced-XXXXXX, take the credentials, keep the flags
+ *       --> start the units
  *
  * Nothing is deleted, since a client may write a key between the question and the stop. The token
  * is kept nowhere. The store's user controls the data directory, so a child of this user works
@@ -10,7 +11,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
+#include <sys/inotify.h>
 #include <sys/wait.h>
 
 #include "cert.h"
@@ -27,13 +30,13 @@
 #define AGENT_UNIT "decreed-agent.service"
 #define SOCKET_UNIT "decreed.socket"
 #define NEXT "next"
-#define PATIENCE_S "120" /* for a job of systemd; the job itself goes on */
 #define SYSTEMCTL(reterr, ...)                                                                     \
-    offline_run((const char *const[]){"timeout", "--foreground", PATIENCE_S, "systemctl",          \
-                    "--quiet", __VA_ARGS__, NULL},                                                 \
-        reterr)
+    offline_run((const char *const[]){"systemctl", "--quiet", __VA_ARGS__, NULL}, reterr)
 
-enum { CONF_BYTES_MAX = 1 << 20 };
+enum {
+    CONF_BYTES_MAX = 1 << 20,
+    PATIENCE_MS = 60 * 1000, /* for the cluster's data; the store itself waits without a limit */
+};
 
 /* The outcomes of a step of the store's user, and the exit codes of its process. */
 enum { STEP_DONE, STEP_FAILED, STORE_OF_TOKEN, STORE_OF_OTHER_CLUSTER };
@@ -106,7 +109,7 @@ static bool is_overruled(const struct host *h, const char *line)
     return false;
 }
 
-/* Writes flags such as --name into the file of options. The enabled units stand for --role. */
+/* Writes flags such as --role and --name into the file of options. */
 static int keep_flags(const struct host *h, struct err *reterr)
 {
     _cleanup_free_ char *real = realpath(option_config_file(h->o), NULL);
@@ -122,10 +125,12 @@ static int keep_flags(const struct host *h, struct err *reterr)
     for (char *rest = text; rest != NULL && *rest != '\0';) {
         const char *line = strsep(&rest, "\n");
 
-        strbuf_printf(&new, "%s%s\n", is_overruled(h, line) ? "# " : "", line);
+        if (!is_overruled(h, line)) {
+            strbuf_printf(&new, "%s\n", line);
+        }
     }
     for (enum option_id id = 0; id < OPT_END; id++) {
-        if (id != OPT_JOIN && id != OPT_ROLE && is_given(h->o, h->argv, id)) {
+        if (id != OPT_JOIN && is_given(h->o, h->argv, id)) {
             strbuf_printf(&new, "%s = %s\n", flags[id], option_string(h->o, id));
         }
     }
@@ -239,7 +244,7 @@ static int check_unused(const struct host *h, struct err *reterr)
     _cleanup_free_ char *program = program_path("decreed-agent");
     _cleanup_free_ char *path = option_agent_socket(h->o);
 
-    if (path == NULL || SYSTEMCTL(NULL, "start", STORE_UNIT) < 0) {
+    if (path == NULL || SYSTEMCTL(NULL, "start", STORE_UNIT) != 0) {
         return err_set(reterr, -EBUSY,
             "the store of this host may have keys, and does not start: journalctl -u decreed says "
             "why. Nothing was changed. To give up its data: " STORE_GIVE_UP,
@@ -274,21 +279,35 @@ static int change_cluster(const struct host *h, struct err *reterr)
     int rc = h->is_member ? as_store_user(h, enrol_member, reterr) : enrol_agent(h, reterr);
 
     rc = rc == 0 ? SYSTEMCTL(reterr, "stop", AGENT_UNIT, SOCKET_UNIT, STORE_UNIT) : rc;
-    rc = rc == 0 ? keep_flags(h, reterr) : rc;
-    rc = rc == 0 && !h->is_member ? SYSTEMCTL(reterr, "disable", SOCKET_UNIT, STORE_UNIT) : rc;
+    /* After a crash, a store in the data directory must find options with which it can start. */
+    rc = rc == 0 && h->is_member ? keep_flags(h, reterr) : rc;
     rc = rc == 0 ? replace_files(h->state_dir, agent_files, !h->is_member, reterr) : rc;
-    return rc == 0 ? as_store_user(h, replace_store, reterr) : rc;
+    rc = rc == 0 ? as_store_user(h, replace_store, reterr) : rc;
+    rc = rc == 0 && !h->is_member ? SYSTEMCTL(reterr, "disable", SOCKET_UNIT) : rc;
+    return rc == 0 && !h->is_member ? keep_flags(h, reterr) : rc;
 }
 
-/* The store is ready when it has its vote. */
+/* The store removes the file CREDENTIALS_CLUSTER when it has its vote. */
+static bool await_vote(const struct host *h)
+{
+    _cleanup_free_ char *dir = xasprintf("%s/" CREDENTIALS_DIR, h->data_dir);
+    _cleanup_close_ int fd = inotify_init1(IN_CLOEXEC);
+    struct pollfd p = {.fd = fd, .events = POLLIN};
+    char events[sizeof(struct inotify_event) + NAME_MAX + 1];
+
+    (void)inotify_add_watch(fd, dir, IN_DELETE);
+    while (file_exists(dir, CREDENTIALS_CLUSTER) && poll(&p, 1, PATIENCE_MS) > 0 &&
+        read(fd, events, sizeof(events)) > 0) {}
+    return !file_exists(dir, CREDENTIALS_CLUSTER);
+}
+
 static int start_units(const struct host *h, struct err *reterr)
 {
     if (!h->is_member) {
         return SYSTEMCTL(reterr, "enable", "--now", AGENT_UNIT);
     }
     (void)fputs("The cluster has accepted this host. Waiting for its data...\n", stderr);
-    if (SYSTEMCTL(NULL, "enable", "--now", STORE_UNIT, AGENT_UNIT) < 0 ||
-        file_exists(h->data_dir, CREDENTIALS_DIR "/" CREDENTIALS_CLUSTER)) {
+    if (SYSTEMCTL(NULL, "enable", "--now", STORE_UNIT, AGENT_UNIT) != 0 || !await_vote(h)) {
         return err_set(reterr, -EHOSTUNREACH,
             "this host is not ready yet: journalctl -u decreed -u decreed-agent says why. Members "
             "must reach each other's peer port (2380). Repeat this command to go on");

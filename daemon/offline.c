@@ -35,5 +35,7 @@ int offline_run(const char *const *argv, struct err *reterr)
     if (rc != 0) {
         return err_because(reterr, -rc, "cannot run %s", argv[0]);
     }
-    return waitpid(pid, &status, 0) == pid && WIFEXITED(status) ? WEXITSTATUS(status) : err_set(reterr, -ECHILD, "%s was killed", argv[0]);
+    return waitpid(pid, &status, 0) == pid && WIFEXITED(status)
+        ? WEXITSTATUS(status)
+        : err_set(reterr, -ECHILD, "%s was killed", argv[0]);
 }

@@ -292,7 +292,8 @@ static int read_file(struct options *o, struct err *reterr)
 static int check_token(const struct options *o, struct err *reterr)
 {
     static const char *const uses[JOIN_KIND_END] = {
-        "for a member: leave out --role=agent, or get another token with decree token create "
+        "for a member: leave out --role=agent (on the host of an agent, add --role=both), or get "
+        "another token with decree token create "
         "--agent",
         "for an agent: add --role=agent", "for a user: run decree login TOKEN"};
     _cleanup_join_token_ struct join_token t = {0};

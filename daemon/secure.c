@@ -355,7 +355,9 @@ int secure_enrol(const struct options *o, const char *dir, const char *name,
     (void)setenv(JOIN_VARIABLE, option_string(o, OPT_JOIN), 1);
     rc = offline_run(argv, reterr);
     (void)unsetenv(JOIN_VARIABLE);
-    return rc > 0 ? err_set(reterr, rc == EX_TEMPFAIL ? -EHOSTUNREACH : -EACCES, "this host has not joined") : rc;
+    return rc > 0
+        ? err_set(reterr, rc == EX_TEMPFAIL ? -EHOSTUNREACH : -EACCES, "this host has not joined")
+        : rc;
 }
 
 /* The option may stay in a unit file. But a token of another cluster is a mistake. */

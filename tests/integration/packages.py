@@ -135,6 +135,6 @@ class Packages(unittest.TestCase):
             until(LIMIT_S, "a write", lambda: b.run("decree put /web/greeting again", check=False).returncode == 0)
             await_greeting(c, "again")
 
-            c.run(f"{member}; decree put /web/greeting three")
+            c.run(f"{member} --role=both; decree put /web/greeting three")
             for host in (a, b, c):
                 await_greeting(host, "three")
