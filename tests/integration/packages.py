@@ -29,7 +29,8 @@ def build(folder, *words):
 
 
 def bring(host, debs):
-    host.run("rm -f /tmp/*.deb /var/lib/man-db/auto-update")  # its index takes seconds
+    host.run("rm -f /tmp/*.deb /var/lib/man-db/auto-update;"  # the index of man takes seconds
+             "test -e /usr/sbin/decreed || rm -rf /etc/decree /var/lib/decree*")  # of this machine
     for deb in debs:
         host.copy(deb, "/tmp/")
 
@@ -92,7 +93,10 @@ class Packages(unittest.TestCase):
     def test_an_installation_needs_neither_systemd_nor_the_port(self):
         with Host() as host:
             bring(host, self.debs)
-            host.run("dpkg -i /tmp/decree-confd_*.deb; confd -version")
+            host.write("/etc/confd/templates/a", """{{getv "/home"}}""")
+            host.write("/etc/confd/conf.d/a.toml",
+                       """[template]\nsrc = "a"\ndest = "/etc/a"\nkeys = ["/home"]\n""")
+            host.run("dpkg -i /tmp/decree-confd_*.deb; confd -onetime -backend env; grep /root /etc/a")
             said = host.run(f"unshare -m sh -ec 'mount -t tmpfs none /run; dpkg -i {BOTH}'")
             self.assertIn("was not started", said.stdout + said.stderr)
             host.run("systemd-run --socket-property=ListenStream=0.0.0.0:2379 true")
