@@ -75,6 +75,8 @@ class Packages(unittest.TestCase):
             bring(host, self.debs)
             host.run(f"{APT} install /tmp/decreed_*.deb; dpkg -i /tmp/decree_*.deb")
             host.run("decree status; decree put /a kept")
+            self.assertEqual(host.run("dpkg-query -W decreed").stdout.split(),
+                             host.run("decreed --version").stdout.split())
             self.assertIn("true", host.run("decree auth status").stdout)
             self.refused(host, "runuser -u nobody decree status", "with sudo")
 
