@@ -306,7 +306,7 @@ static int start_units(const struct host *h, struct err *reterr)
     if (!h->is_member) {
         return SYSTEMCTL(reterr, "enable", "--now", AGENT_UNIT);
     }
-    (void)fputs("The cluster has accepted this host. Waiting for its data...\n", stderr);
+    (void)fputs("Waiting for the cluster's data...\n", stderr);
     if (SYSTEMCTL(NULL, "enable", "--now", STORE_UNIT, AGENT_UNIT) != 0 || !await_vote(h)) {
         return err_set(reterr, -EHOSTUNREACH,
             "this host is not ready yet: journalctl -u decreed -u decreed-agent says why. Members "

@@ -13,7 +13,8 @@ from cluster import TOP, until
 
 LIMIT_S = 60
 # Without lists of packages apt is fast, and cannot ask the network.
-APT = "DEBIAN_FRONTEND=noninteractive apt-get -qq -o Dir::Etc::SourceList=/dev/null -o Dir::Etc::SourceParts=/dev/null"
+APT = "DEBIAN_FRONTEND=noninteractive apt-get -qq " \
+    "-o Dir::Etc::SourceList=/dev/null -o Dir::Etc::SourceParts=/dev/null"
 BOTH = "/tmp/decreed_*.deb /tmp/decree_*.deb"
 UNITS = "decreed decreed-agent"
 
