@@ -238,9 +238,11 @@ static int print_survey(const struct cli *cli, const struct survey *s)
     table_free(t);
     if (!any_up) {
         (void)fflush(stdout);
-        (void)fprintf(stderr,
-            "decree: no decreed answers; is it running? Start decreed, or name it "
-            "with --endpoints\n");
+        if (!cli->is_shut_out) {
+            (void)fputs("decree: no decreed answers; is it running? Start decreed, or name it with "
+                        "--endpoints\n",
+                stderr);
+        }
         return EXIT_UNREACHABLE;
     }
     return all_well ? EXIT_DONE : EXIT_SAID_NO;

@@ -71,7 +71,7 @@ static bool has_no_keys(const char *socket_path, const char *data_dir)
         (void)fprintf(stderr,
             "decreed: the store of this host has keys (%" PRIu64 "), and nothing was changed. To "
             "take them along:\n"
-            "    decree export '' >keys.yaml\n"
+            "    decree export '' keys.yaml\n"
             "    " STORE_GIVE_UP "\n"
             "Then repeat this command, and run on a member:\n"
             "    decree import '' keys.yaml\n",

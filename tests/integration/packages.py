@@ -30,8 +30,7 @@ def build(folder, *words):
 
 
 def bring(host, debs):
-    host.run("rm -f /tmp/*.deb /var/lib/man-db/auto-update;"  # the index of man takes seconds
-             "test -e /usr/sbin/decreed || rm -rf /etc/decree /var/lib/decree*")  # of this machine
+    host.run("rm -f /tmp/*.deb /var/lib/man-db/auto-update")  # the index of man takes seconds
     for deb in debs:
         host.copy(deb, "/tmp/")
 
@@ -131,9 +130,9 @@ class Packages(unittest.TestCase):
             self.refused(b, join_command(c), "members of another cluster")
             self.refused(a, agent, "has an agent already")
 
-            advice = self.refused(c, agent, "decree export")
-            c.run(re.search(r"systemctl stop .*", advice).group(0))
-            c.run(f"{agent}; {agent}; decree status")
+            c.run("decree del /web/greeting; decree put /own moved")
+            *before, after = re.findall(r"^    (.*)", self.refused(c, agent, "has keys"), re.M)
+            c.run("\n".join([*before, agent, agent, "decree status"]))
             for host in (b, c):
                 await_greeting(host, "joined")
                 # An upgrade, and then the units that a boot starts.
@@ -142,6 +141,7 @@ class Packages(unittest.TestCase):
             until(LIMIT_S, "a write", lambda: b.run("decree put /web/greeting again", check=False).returncode == 0)
             await_greeting(c, "again")
 
-            c.run(f"{member} --role=both; decree put /web/greeting three")
+            c.run(f"{member} --role=both; {after}; decree put /web/greeting three")
+            a.run("decree get /own | grep moved")
             for host in (a, b, c):
                 await_greeting(host, "three")
