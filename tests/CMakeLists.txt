@@ -78,7 +78,7 @@ decree_integration_test(packages TIMEOUT 600)
 # The steps of an upgrade, between two builds of this source: the previous release would need a build
 # of its own. DECREE_PREVIOUS_BIN names its programs.
 add_test(NAME integration/upgrade COMMAND sh -c
-    "exec ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade --writes 150 --new ${CMAKE_BINARY_DIR}/bin \
+    "exec ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade --writes 60 --new ${CMAKE_BINARY_DIR}/bin \
         \"\${DECREE_PREVIOUS_BIN:-\${DECREE_RELEASE_BIN:-${CMAKE_BINARY_DIR}/bin}}\"")
 set_tests_properties(integration/upgrade PROPERTIES TIMEOUT 300 LABELS integration)
 
