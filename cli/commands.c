@@ -11,6 +11,7 @@
 const struct command *const commands[] = {&cmd_put, &cmd_get, &cmd_del, &cmd_watch, &cmd_txn,
     &cmd_log, &cmd_edit, &cmd_diff, &cmd_revert, &cmd_export, &cmd_import, &cmd_lease_grant,
     &cmd_lease_revoke, &cmd_lease_keep_alive, &cmd_lease_timetolive, &cmd_lease_list,
+    &cmd_lock, &cmd_elect, &cmd_observe,
     &cmd_member_list, &cmd_member_add, &cmd_member_remove, &cmd_member_update, &cmd_member_promote,
     &cmd_member_replace, &cmd_move_leader, &cmd_status, &cmd_alarm_list, &cmd_alarm_disarm,
     &cmd_compact, &cmd_defrag, &cmd_log_level, &cmd_snapshot_save, &cmd_snapshot_status,

@@ -16,6 +16,7 @@
 struct rpc {
     uv_loop_t loop;
     struct v3_options options; /* of all clients, without endpoints */
+    char *endpoints; /* owned */
     int signal_fd;             /* owned; -1 = signals end the process */
     struct v3_client *client;
     bool is_foreign;
@@ -56,6 +57,7 @@ int rpc_new(const struct v3_options *options, struct rpc **ret, struct err *rete
         .debug = options->debug,
         .token = options->token,
         .tls = options->tls};
+    c->endpoints = xstrdup(options->endpoints);
     c->signal_fd = -1;
     r = new_client(c, options->endpoints, options->timeout_ms, &c->client, reterr);
     if (r < 0) {
@@ -73,6 +75,7 @@ struct rpc *rpc_free(struct rpc *c)
         (void)uv_run(&c->loop, UV_RUN_DEFAULT); /* closes its handles */
         (void)uv_loop_close(&c->loop);
         cleanup_close_(&c->signal_fd);
+        free(c->endpoints);
         free(c);
     }
     return NULL;
@@ -87,6 +90,22 @@ void rpc_set_token(struct rpc *c, const char *token)
 void rpc_set_foreign(struct rpc *c)
 {
     c->is_foreign = true;
+}
+
+uv_loop_t *rpc_loop(struct rpc *c)
+{
+    return &c->loop;
+}
+
+struct v3_client *rpc_new_client(struct rpc *c, uint64_t timeout_ms)
+{
+    _cleanup_err_ struct err e = {0};
+    struct v3_client *client;
+
+    if (new_client(c, c->endpoints, timeout_ms, &client, &e) < 0) {
+        decree_fatal("%s", e.text); /* rpc_new has accepted the same options */
+    }
+    return client;
 }
 
 /* ---- waiting ---- */
@@ -122,17 +141,40 @@ int rpc_pause(const struct rpc *c, int wait_ms)
 }
 
 /* Runs the loop as soon as it has work, and at the latest after wait_ms (-1 = no limit). Returns 0,
- * or RPC_INTERRUPTED if a signal may interrupt and came. */
-static int wait_event(struct rpc *c, bool may_interrupt, int wait_ms)
+ * or RPC_INTERRUPTED if fd is readable. */
+static int wait_loop(struct rpc *c, int fd, int wait_ms)
 {
-    struct pollfd fds[] = {{.fd = may_interrupt ? c->signal_fd : -1, .events = POLLIN},
+    struct pollfd fds[] = {{.fd = fd, .events = POLLIN},
         {.fd = uv_backend_fd(&c->loop), .events = POLLIN}};
+    int due_ms;
 
     uv_update_time(&c->loop);
+    due_ms = uv_loop_alive(&c->loop) ? uv_backend_timeout(&c->loop) : -1;
     /* As an unsigned number, -1 is the longest time. */
-    (void)poll(fds, 2, (int)MIN((unsigned)uv_backend_timeout(&c->loop), (unsigned)wait_ms));
+    (void)poll(fds, 2, (int)MIN((unsigned)due_ms, (unsigned)wait_ms));
     (void)uv_run(&c->loop, UV_RUN_NOWAIT);
     return fds[0].revents != 0 ? RPC_INTERRUPTED : 0;
+}
+
+static int wait_event(struct rpc *c, bool may_interrupt, int wait_ms)
+{
+    return wait_loop(c, may_interrupt ? c->signal_fd : -1, wait_ms);
+}
+
+void rpc_turn(struct rpc *c, int fd)
+{
+    (void)wait_loop(c, fd, -1);
+}
+
+int rpc_idle(struct rpc *c, int wait_ms)
+{
+    uint64_t now_ms = clock_boot_ms(), until_ms = now_ms + (uint64_t)wait_ms;
+    int r = 0;
+
+    for (; r == 0 && now_ms < until_ms; now_ms = clock_boot_ms()) {
+        r = wait_event(c, true, (int)(until_ms - now_ms));
+    }
+    return r;
 }
 
 /* ---- the end of a request ---- */

@@ -29,6 +29,15 @@ void rpc_catch_interrupts(struct rpc *c);
 /* Waits. Returns 0, or RPC_INTERRUPTED after a signal, also an earlier one. */
 int rpc_pause(const struct rpc *c, int wait_ms);
 
+/* For work in the background: the loop, and a further client on it, the caller's. The loop runs
+ * while any function below waits. */
+uv_loop_t *rpc_loop(struct rpc *c);
+struct v3_client *rpc_new_client(struct rpc *c, uint64_t timeout_ms);
+/* As rpc_pause, but the loop runs. */
+int rpc_idle(struct rpc *c, int wait_ms);
+/* Waits until the loop has work or fd is readable, and runs the loop once. */
+void rpc_turn(struct rpc *c, int fd);
+
 /* Posts request to path and waits. Returns V3_OK with the reply, the caller's; or V3_UNREACHABLE or
  * V3_REFUSED, with a text for the person; or RPC_INTERRUPTED. ret may be NULL. */
 int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume,
