@@ -17,7 +17,8 @@ struct wishes {
     uint64_t until_ms;
 };
 
-static int read_flags(const struct args *args, struct lock *l, struct wishes *ret, struct err *reterr)
+static int read_flags(
+    const struct args *args, struct lock *l, struct wishes *ret, struct err *reterr)
 {
     uint64_t wait_ms = 0;
 
@@ -237,7 +238,8 @@ const struct command cmd_elect = {
     .name = "elect",
     .usage = "NAME VALUE [-- COMMAND...]",
     .summary = "become the leader of an election, and publish a value",
-    .details = "Leads while the command runs, or until Ctrl-C. The rules are those of decree lock.\n",
+    .details =
+        "Leads while the command runs, or until Ctrl-C. The rules are those of decree lock.\n",
     .flags = FLAG(LOCK_WAIT) | FLAG(LOCK_TTL),
     .words_min = 2,
     .words_max = 2,

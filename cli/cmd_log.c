@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <time.h>
 
 #include "table.h"
 
@@ -86,18 +85,6 @@ static void add_text(struct table *t, const json_t *record, const char *field)
     table_add(t, bytes_str(*text != '\0' ? text : "-"), 0);
 }
 
-static void add_time(struct table *t, const json_t *record)
-{
-    time_t seconds = (time_t)(v3_uint(record, "time_ms") / 1000);
-    char text[40] = "-";
-    struct tm tm;
-
-    if (seconds != 0 && gmtime_r(&seconds, &tm) != NULL) {
-        (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &tm);
-    }
-    table_add(t, bytes_str(text), 0);
-}
-
 static void add_keys(struct table *t, const json_t *record)
 {
     _cleanup_strbuf_ struct strbuf text = {0};
@@ -141,7 +128,7 @@ static void print_keys(const json_t *records, size_t value_width)
     json_array_foreach(records, i, record)
     {
         add_text(t, record, "revision");
-        add_time(t, record);
+        table_add_time(t, v3_uint(record, "time_ms"));
         add_text(t, record, "user");
         add_text(t, record, "action");
         add_keys(t, record);
@@ -165,7 +152,7 @@ static void print_audit(const json_t *records, const char *action_title)
 
     json_array_foreach(records, i, record)
     {
-        add_time(t, record);
+        table_add_time(t, v3_uint(record, "time_ms"));
         add_text(t, record, "user");
         add_text(t, record, "address");
         add_text(t, record, "action");

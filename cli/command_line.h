@@ -74,11 +74,12 @@ enum exit_code {
     X(START_REV, "rev", 0, "REVISION", "begin with the changes at this revision")                  \
     X(KEYS, "keys", 0, NULL, "list the keys bound to the lease")                                   \
     X(ONCE, "once", 0, NULL, "renew once instead of going on until Ctrl-C")                        \
-    X(HOLDERS, "holders", 'n', "N", "how many may hold the lock at a time [1]") \
-    X(LOCK_WAIT, "wait", 0, "DURATION", "give up after this time; 0 does not wait [no limit]") \
+    X(HOLDERS, "holders", 'n', "N", "how many may hold the lock at a time [1]")                    \
+    X(LOCK_WAIT, "wait", 0, "DURATION", "give up after this time; 0 does not wait [no limit]")     \
     X(LOCK_TTL, "ttl", 0, "DURATION", "how long a dead holder keeps the lock [30s; a group: 10m]") \
-    X(GROUP, "group", 0, "NAME", "a lock of this host, which outlives decree and a reboot") \
-    X(RELEASE, "release", 0, NULL, "give the lock of the group back, if the command succeeds") \
+    X(GROUP, "group", 0, "NAME", "a lock of this host, which outlives decree and a reboot")        \
+    X(RELEASE, "release", 0, NULL, "give the lock of the group back, if the command succeeds")     \
+    X(EVERY, "every", 0, "DURATION", "the length of a slot, like 5m or 24h")                       \
     X(PEER_URLS, "peer-urls", 0, "URLS",                                                           \
         "where the other members reach it: http://HOST:2380, several with commas")                 \
     X(LEARNER, "learner", 0, NULL, "as a learner, without a vote until it is promoted")            \

@@ -1,6 +1,6 @@
-/* The guard is a subreaper: orphans of the command become its children, also after setsid(). So /proc
- * shows all descendants, and none is left when waitpid() finds no child. The guard prints nothing,
- * since a full pipe would block it. */
+/* The guard is a subreaper: orphans of the command become its children, also after setsid(). So
+ * /proc shows all descendants, and none is left when waitpid() finds no child. The guard prints
+ * nothing, since a full pipe would block it. */
 #include "guard.h"
 
 #include <dirent.h>

@@ -43,11 +43,11 @@ json_t *lock_range(const char *name)
         v3_from_bytes(bytes_str(end)));
 }
 
-static int advise(int outcome, const char *name, struct err *reterr)
+int lock_advise(int outcome, const char *name, struct err *reterr)
 {
     const char *denied = err_text(DECREE_EPERMISSION_DENIED);
 
-    if (outcome == V3_REFUSED && strstr(reterr->text, denied) != NULL) {
+    if (outcome == V3_REFUSED && strncmp(reterr->text, denied, strlen(denied)) == 0) {
         err_set(reterr, outcome,
             "%s. Root can allow it: decree role grant-permission ROLE readwrite --prefix %s/ (the "
             "role of an agent is host:NAME)",
@@ -62,7 +62,7 @@ int lock_read_queue(struct rpc *rpc, const char *name, json_t **ret, struct err 
 
     json_object_set_new(request, "sort_target", json_string("CREATE"));
     json_object_set_new(request, "sort_order", json_string("ASCEND"));
-    return advise(rpc_call(rpc, V3_READ, "/kv/range", request, ret, reterr), name, reterr);
+    return lock_advise(rpc_call(rpc, V3_READ, "/kv/range", request, ret, reterr), name, reterr);
 }
 
 int lock_await_change(
@@ -174,7 +174,7 @@ int lock_join(struct lock *l, int64_t lease, const char *value, struct err *rete
             v3_from_bytes(bytes_str(value)), "lease", v3_from_int(lease), "prev_kv", 1),
         &reply, reterr);
     if (r != 0) {
-        return advise(r, l->name, reterr);
+        return lock_advise(r, l->name, reterr);
     }
     l->token = v3_int(json_object_get(reply, "prev_kv"), "create_revision");
     l->token = l->token != 0 ? l->token : v3_int(json_object_get(reply, "header"), "revision");
@@ -210,7 +210,7 @@ int lock_await(struct lock *l, uint64_t until_ms, struct err *reterr)
         } else if (!is_fresh(l->session)) {
             r = err_set(reterr, V3_UNREACHABLE, "%s", session_trouble(l->session));
         } else {
-            return rpc_pause(l->rpc, 0);
+            return 0;
         }
         if (clock_boot_ms() >= until_ms) {
             return r;
@@ -234,6 +234,9 @@ int lock_run(struct lock *l, char *const *argv, struct guard_result *ret, struct
     if (setenv("DECREE_LOCK_KEY", l->key, 1) < 0 || setenv("DECREE_LOCK_TOKEN", token, 1) < 0 ||
         setenv("ETCD_LOCK_KEY", l->key, 1) < 0 || setenv("ETCD_LOCK_REV", token, 1) < 0) {
         decree_fatal("no memory for the environment");
+    }
+    if (rpc_pause(l->rpc, 0) != 0) {
+        return RPC_INTERRUPTED;
     }
     return guard_run(l->rpc, l->session, argv, ret, reterr);
 }

@@ -1,8 +1,8 @@
 /* A place in the queue of a lock, with the keys of etcd's recipe.
  *
  * Each contender puts the key NAME/LEASE, bound to its lease. Create revisions order the queue. The
- * value is JSON with "host", "pid" and "limit": the number of holders that this contender allows. Any
- * other value, such as etcdctl's or a candidate's, has the limit 1.
+ * value is JSON with "host", "pid" and "limit": the number of holders that this contender allows.
+ * Any other value, such as etcdctl's or a candidate's, has the limit 1.
  *
  * A contender holds the lock when the number of keys before it is below its own limit and below the
  * limits of these keys. So the limit of every holder is kept, also if they disagree. */
@@ -21,8 +21,8 @@ struct lock {
     const char *name;
     uint64_t ttl_ms;
     bool is_election; /* values are proposals, and name no limit */
-    bool is_quiet; /* does not say whom it waits for */
-    bool stays;    /* lock_deinit leaves the key until its lease ends */
+    bool is_quiet;    /* does not say whom it waits for */
+    bool stays;       /* lock_deinit leaves the key until its lease ends */
 
     struct session *session; /* owned */
     char *key;               /* owned */
@@ -33,8 +33,8 @@ struct lock {
 
 /* Describes this process, as the value of its key. The caller's. */
 json_t *lock_contender(int64_t limit);
-/* Takes the last place in the queue; or, unless lease is 0, the existing place of this lease. Begins
- * to catch interrupts. */
+/* Takes the last place in the queue; or, unless lease is 0, the existing place of this lease.
+ * Begins to catch interrupts. */
 int lock_join(struct lock *l, int64_t lease, const char *value, struct err *reterr);
 /* Waits for the lock, at most until this time of clock_boot_ms. Outlasts an unreachable store. */
 int lock_await(struct lock *l, uint64_t until_ms, struct err *reterr);
@@ -45,6 +45,8 @@ void lock_deinit(struct lock *l);
 /* The exit code of decree after lock_deinit. Prints the error of an outcome other than 0. */
 int lock_exit_code(int outcome, const struct guard_result *result, const struct err *e);
 
+/* Adds the command that grants NAME/ to a refusal for lack of rights. Returns the outcome. */
+int lock_advise(int outcome, const char *name, struct err *reterr);
 /* A request for all keys below NAME/, the caller's. */
 json_t *lock_range(const char *name);
 /* Reads the queue in its order. *ret is a RangeResponse, the caller's. */

@@ -16,7 +16,7 @@
 struct rpc {
     uv_loop_t loop;
     struct v3_options options; /* of all clients, without endpoints */
-    char *endpoints; /* owned */
+    char *endpoints;           /* owned */
     int signal_fd;             /* owned; -1 = signals end the process */
     struct v3_client *client;
     bool is_foreign;
@@ -144,8 +144,8 @@ int rpc_pause(const struct rpc *c, int wait_ms)
  * or RPC_INTERRUPTED if fd is readable. */
 static int wait_loop(struct rpc *c, int fd, int wait_ms)
 {
-    struct pollfd fds[] = {{.fd = fd, .events = POLLIN},
-        {.fd = uv_backend_fd(&c->loop), .events = POLLIN}};
+    struct pollfd fds[] = {
+        {.fd = fd, .events = POLLIN}, {.fd = uv_backend_fd(&c->loop), .events = POLLIN}};
     int due_ms;
 
     uv_update_time(&c->loop);

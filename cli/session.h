@@ -50,8 +50,8 @@ uint64_t session_grace_ms(const struct session *s);
 
 /* As rpc_call, for a request that may be carried out twice. Repeats it for up to a TTL while the
  * store is unreachable. */
-int session_call(struct session *s, const char *path, json_t *request_consume, json_t **ret,
-    struct err *reterr);
+int session_call(
+    struct session *s, const char *path, json_t *request_consume, json_t **ret, struct err *reterr);
 /* Can this failure of rpc_call pass by itself? */
 bool session_may_retry(int outcome, const struct err *e);
 

@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <time.h>
 
 struct cell {
     char *text; /* owned; escaped */
@@ -173,6 +174,18 @@ void table_add(struct table *t, struct bytes cell, size_t width_max)
     }
     width = text_width(strbuf_bytes(&text));
     t->cells[t->n++] = (struct cell){strbuf_take_cstr(&text), width};
+}
+
+void table_add_time(struct table *t, uint64_t time_ms)
+{
+    time_t seconds = (time_t)(time_ms / 1000);
+    char text[40] = "-";
+    struct tm tm;
+
+    if (seconds != 0 && gmtime_r(&seconds, &tm) != NULL) {
+        (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &tm);
+    }
+    table_add(t, bytes_str(text), 0);
 }
 
 void table_addf(struct table *t, const char *fmt, ...)

@@ -19,6 +19,8 @@ struct table *table_free(struct table *t);
  * of more than width_max columns (0 = no limit) and ends it with "…". */
 void table_add(struct table *t, struct bytes cell, size_t width_max);
 _printf_(2, 3) void table_addf(struct table *t, const char *fmt, ...);
+/* Adds milliseconds since 1970 as a time in UTC, or "-" for 0. */
+void table_add_time(struct table *t, uint64_t time_ms);
 void table_print(const struct table *t, FILE *out);
 
 /* Appends b, with control bytes and broken UTF-8 as \n, \t or \x1b: a stored value must not control

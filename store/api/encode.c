@@ -6,6 +6,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "clock.h"
+
 enum {
     HEADER_FIELD = 1,    /* in each response */
     EVENTS_FIELD = 11,   /* in WatchResponse */
@@ -192,6 +194,7 @@ static void status_errors(struct pbw *w, const struct store_status_reply *s)
 
 static void status_fields(struct pbw *w, const struct store_status_reply *s)
 {
+    pbw_u64(w, 100, clock_wall_ms());
     pbw_bool(w, 10, s->learner);
     pbw_u64(w, 9, s->db_size); /* in use: all of it, as there is nothing to defragment */
     if (s->repairing) {

@@ -343,7 +343,7 @@ class ApiDiff(api_server.SideBySide):
         self.assertEqual(theirs["members"][0].keys(), ours["members"][0].keys())
         theirs = api_server.post(self.theirs.client_port, "/v3/maintenance/status", {})[1]
         ours = api_server.post(self.ours.client_port, "/v3/maintenance/status", {})[1]
-        self.assertEqual(theirs.keys(), ours.keys())
+        self.assertEqual(theirs.keys() | {"time_ms"}, ours.keys())
         self.assertRegex(ours["version"], r"^3\.\d+\.\d+$")
 
     def test_14_hashes_and_defragment(self):
