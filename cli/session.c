@@ -110,8 +110,12 @@ static int insist(struct rpc *rpc, uint64_t limit_ms, const char *path, json_t *
     uint64_t until_ms = clock_boot_ms() + limit_ms;
 
     for (bool is_first = true;; is_first = false) {
-        int r = rpc_call(rpc, V3_WRITE, path, json_incref(request), ret, reterr);
+        int r = rpc_call(rpc, V3_READ, path, json_incref(request), ret, reterr);
 
+        if (r == RPC_INTERRUPTED) {
+            /* A signal must not prevent the release. Only writes wait in spite of it. */
+            r = rpc_call(rpc, V3_WRITE, path, json_incref(request), ret, reterr);
+        }
         /* A single hanging member can use up the whole limit. */
         if (!session_may_retry(r, reterr) || (!is_first && clock_boot_ms() >= until_ms)) {
             return r;

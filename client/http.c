@@ -7,6 +7,7 @@
 #include "http.h"
 
 #include <curl/curl.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <string.h>
@@ -293,6 +294,7 @@ static int on_socket_made(void *data _unused_, curl_socket_t fd, curlsocktype pu
     unsigned ms = V3_HTTP_DEAD_PEER_MS;
 
     (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms));
+    (void)fcntl(fd, F_SETFD, FD_CLOEXEC); /* a command must not inherit the login */
     return CURL_SOCKOPT_OK;
 }
 
@@ -376,8 +378,8 @@ static void set_options(struct v3_http_request *r)
         (void)curl_easy_setopt(e, CURLOPT_TCP_KEEPALIVE, 1L);
         (void)curl_easy_setopt(e, CURLOPT_TCP_KEEPIDLE, V3_HTTP_DEAD_PEER_MS / 2000L);
         (void)curl_easy_setopt(e, CURLOPT_TCP_KEEPINTVL, 1L);
-        (void)curl_easy_setopt(e, CURLOPT_SOCKOPTFUNCTION, on_socket_made);
     }
+    (void)curl_easy_setopt(e, CURLOPT_SOCKOPTFUNCTION, on_socket_made);
     (void)curl_easy_setopt(
         e, CURLOPT_CONNECTTIMEOUT_MS, (long)MIN(spec->timeout_ms, (uint64_t)V3_HTTP_CONNECT_MS));
     (void)curl_easy_setopt(e, CURLOPT_TIMEOUT_MS, (long)timeout_ms);

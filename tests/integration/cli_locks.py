@@ -95,7 +95,8 @@ class Locks(Scene):
 
     def test_exit_code_signals_and_terminal_are_passed_on(self):
         self.decree("lock", "a", "--", "sh", "-c", "sleep 300 & exit 7", code=7)
-        self.assertNotRegex(self.decree("lock", "a", "--", "ls", "-l", "/proc/self/fd"), "socket|anon")
+        self.assertNotIn('"ss"', self.decree("lock", "a", "--", "ss", "-tnp", "dport",
+                                             f":{self.leader.client_port}"))
         self.assertIn("cannot run", self.decree("lock", "a", "--", "/no/such", code=127))
         p = self.start("lock", "a", "--", "sh", "-c",
                        "trap 'exit 9' USR1; sleep 300 & echo up; wait", says="up")
