@@ -133,7 +133,7 @@ static int release_group(
     }
     r = args->n_rest > 0 ? lock_run(l, args->rest, ret, reterr) : 0;
     if (r == 0 && ret->exit_code != 0) {
-        (void)fprintf(stderr, "decree: %s failed, so this host keeps %s\n", args->rest[0], l->name);
+        (void)fprintf(stderr, "decree: the check failed, so this host keeps %s\n", l->name);
         return 0;
     }
     return r != 0 ? r : session_revoke(l->session, reterr);

@@ -159,12 +159,12 @@ class ThreeMembers(Scene):
     def test_an_election_outlives_the_leader_of_the_store(self):
         self.endpoints = f"{self.leader.url},{self.cluster.endpoints(self.leader)}"
         observer = self.start("observe", "e", says="no leader")
-        first = self.start("elect", "e", "one", "--ttl=12s", *HOLD, says="token")
+        first = self.start("elect", "e", "one", "--ttl=9s", *HOLD, says="token")
         second = self.start("elect", "e", "two", says="waiting")
         self.hear(observer, "one\n")
         self.leader.kill9()
         with self.assertRaises(subprocess.TimeoutExpired):
-            first.wait(8)  # beyond the deadline of the last renewal at the old leader
+            first.wait(6)  # beyond the deadline of the last renewal at the old leader
         self.assertNotIn("two", second.said())
         self.finish(first)
         for p in observer, second:

@@ -51,7 +51,7 @@ class Reboots(unittest.TestCase):
                 install_agent(web, token)
                 web.run("base64 -d | tar -C / -x", input=disk)
                 web.run("! systemd-run --wait --unit=broken false; systemctl start multi-user.target")
-                wait(web, "grep -ar 'this host keeps' /run/log/journal")
+                wait(web, "journalctl | grep 'this host keeps'")
                 self.assertIn("taken by web1", store.run(TAKE, check=False).stderr)
                 web.run("systemctl reset-failed")
                 store.run(f"decree lock --group reboot --wait {WAIT_S}s")
