@@ -17,8 +17,9 @@ def install_agent(host, token):
         host.copy(unit, "/lib/systemd/system/")
     host.write("/etc/systemd/system/apt-daily-upgrade.service",
                "[Service]\nType=oneshot\nExecStart=touch /run/reboot-required\n")
-    host.write("/etc/systemd/system/decree-reboot-done.service.d/test.conf",
-               "[Service]\nRestartSec=500ms\n")
+    # For both units. The search for leaks hangs if the SIGCONT of a shutdown hits it.
+    host.write("/etc/systemd/system/decree-.service.d/test.conf",
+               "[Service]\nRestartSec=500ms\nEnvironment=ASAN_OPTIONS=detect_leaks=0\n")
     host.run("systemctl enable decree-reboot")
 
 
