@@ -238,7 +238,7 @@ static int print_survey(const struct cli *cli, const struct survey *s)
     table_free(t);
     if (!any_up) {
         (void)fflush(stdout);
-        if (!cli->is_shut_out) {
+        if (cli->standing == CLI_OTHER) {
             (void)fputs("decree: no decreed answers; is it running? Start decreed, or name it with "
                         "--endpoints\n",
                 stderr);

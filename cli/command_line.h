@@ -131,14 +131,22 @@ static inline bool args_has(const struct args *a, enum flag_id id)
 
 struct rpc;
 
+/* Has the command the login of this host? The advice after a failure depends on it. */
+enum cli_standing {
+    CLI_OTHER,
+    CLI_OF_MEMBER,
+    CLI_OF_AGENT,
+    CLI_SHUT_OUT, /* the host has a login, but this user cannot read it */
+};
+
 /* The context of each command. */
 struct cli {
     struct rpc *rpc;
     const char *endpoints; /* as given, or the default */
     bool endpoints_given;
     struct tls_files tls;
-    struct this_host *host;         /* owned; `endpoints` and `tls` may point here */
-    bool is_shut_out;               /* the user has no login, and may not use this host's */
+    struct this_host *host; /* owned; `endpoints` and `tls` may point here */
+    enum cli_standing standing;
     struct credentials credentials; /* of a login or of this host's agent; `tls` may point here */
     char *token;                    /* owned; of the login, or NULL */
     uint64_t timeout_ms; /* of --timeout; 0 = not given, each command has a default of its own */

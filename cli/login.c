@@ -181,13 +181,15 @@ void login_find_credentials(struct cli *cli, const struct args *args)
         tls = credentials_files(&cli->credentials);
     } else if (this_host_member_files(cli->host, cli->endpoints, &tls)) {
         /* `status` calls all members, so a user of the socket needs the certificate too. */
+        cli->standing = cli->endpoints_given ? CLI_OTHER : CLI_OF_MEMBER;
     } else if (find_in(cli, this_host_agent_dir(cli->host)) && is_kept_cluster(cli)) {
         endpoints = cli->credentials.endpoints;
         tls = credentials_files(&cli->credentials);
+        cli->standing = args_has(args, FLAG_USER) ? CLI_OTHER : CLI_OF_AGENT;
     } else if (cli->endpoints_given) {
         return;
     } else {
-        cli->is_shut_out = this_host_is_closed(cli->host);
+        cli->standing = this_host_is_closed(cli->host) ? CLI_SHUT_OUT : CLI_OTHER;
     }
     cli->tls = args_has(args, FLAG_USER) ? tls_files_of(tls.ca, NULL, NULL) : tls;
     cli->endpoints = cli->endpoints_given || endpoints == NULL ? cli->endpoints : endpoints;
@@ -195,9 +197,18 @@ void login_find_credentials(struct cli *cli, const struct args *args)
 
 void login_advise(const struct cli *cli, int exit_code)
 {
-    if (cli->is_shut_out && exit_code == EXIT_UNREACHABLE) {
+    if (cli->standing == CLI_SHUT_OUT && exit_code == EXIT_UNREACHABLE) {
         (void)fputs("decree: only root can use the login of this host. Run the command with sudo, "
                     "or ask for a login of your own: decree token create --for USER\n",
+            stderr);
+    } else if (cli->standing == CLI_OF_MEMBER && exit_code == EXIT_UNREACHABLE) {
+        (void)fputs(
+            "decree: the member on this host may be stopped, or wait for other members. Its "
+            "log says why; under systemd: systemctl status decreed\n",
+            stderr);
+    } else if (cli->standing == CLI_OF_AGENT && exit_code == EXIT_REFUSED) {
+        (void)fputs(
+            "decree: this host has only the rights of its agent; root on a member has all rights\n",
             stderr);
     }
 }

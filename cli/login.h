@@ -8,7 +8,7 @@
 /* Completes cli->endpoints and cli->tls: from the certificate of `decree login TOKEN`, or from this
  * host's member or agent. Flags and variables win. */
 void login_find_credentials(struct cli *cli, const struct args *args);
-/* After a command: tells a user without a login why this host's member did not answer. */
+/* After a command: explains a failure that may come from this host's member, agent or login. */
 void login_advise(const struct cli *cli, int exit_code);
 
 /* Logs in if the arguments or a kept login say so, and gives cli->rpc the token. A store without
