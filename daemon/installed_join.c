@@ -1,6 +1,6 @@
 /* The host changes only after the cluster has accepted the token:
  *
- *     is the store unused? --> get credentials, into DIR/next --> stop the units
+ *     is the store unused or removed? --> get credentials, into DIR/next --> stop the units
  *       --> move the old files to DIR/replaced-XXXXXX, take the credentials, keep the flags
  *       --> start the units
  *
@@ -19,6 +19,7 @@
 #include "cert.h"
 #include "file.h"
 #include "log.h"
+#include "node_notes.h"
 #include "offline.h"
 #include "privileges.h"
 #include "secure.h"
@@ -134,6 +135,9 @@ static int keep_flags(const struct host *h, struct err *reterr)
             strbuf_printf(&new, "%s = %s\n", flags[id], option_string(h->o, id));
         }
     }
+    if (h->is_member && !option_is_set(h->o, OPT_INITIAL_CLUSTER_STATE)) {
+        strbuf_printf(&new, "%s = existing\n", flags[OPT_INITIAL_CLUSTER_STATE]);
+    }
     if (rc < 0 || bytes_eq(strbuf_bytes(&old), strbuf_bytes(&new))) {
         return rc;
     }
@@ -188,10 +192,11 @@ static int examine_store(const struct host *h, struct err *reterr)
     if (rc == 0 && !file_exists(h->data_dir, "LOCK")) {
         rc = file_save(h->data_dir, "LOCK", BYTES_LITERAL(""), reterr);
     }
-    return rc < 0                ? rc
-        : found != NULL          ? STORE_OF_TOKEN
-        : rc == WAL_DISK_HAS_LOG ? STORE_OF_OTHER_CLUSTER
-                                 : STEP_DONE;
+    return rc < 0                                     ? rc
+        : file_exists(h->data_dir, NODE_REMOVED_FILE) ? STEP_DONE
+        : found != NULL                               ? STORE_OF_TOKEN
+        : rc == WAL_DISK_HAS_LOG                      ? STORE_OF_OTHER_CLUSTER
+                                                      : STEP_DONE;
 }
 
 static int enrol_member(const struct host *h, struct err *reterr)
@@ -210,7 +215,7 @@ static int enrol_member(const struct host *h, struct err *reterr)
 static int replace_store(const struct host *h, struct err *reterr)
 {
     static const char *const names[] = {"wal", "snap", "journal", "incarnation",
-        "forced-new-cluster", "agent.sock", CREDENTIALS_DIR, NULL};
+        "forced-new-cluster", "agent.sock", CREDENTIALS_DIR, NODE_REMOVED_FILE, NULL};
 
     return replace_files(h->data_dir, names, h->is_member, reterr);
 }
@@ -246,7 +251,8 @@ static int check_unused(const struct host *h, struct err *reterr)
 
     if (path == NULL || SYSTEMCTL(NULL, "start", STORE_UNIT) != 0) {
         return err_set(reterr, -EBUSY,
-            "the store of this host may have keys, and does not start: journalctl -u decreed says "
+            "the store of this host may have keys, and does not start: systemctl status decreed "
+            "says "
             "why. Nothing was changed. To give up its data: " STORE_GIVE_UP,
             h->data_dir, h->data_dir);
     }
@@ -306,7 +312,10 @@ static int start_units(const struct host *h, struct err *reterr)
     if (!h->is_member) {
         return SYSTEMCTL(reterr, "enable", "--now", AGENT_UNIT);
     }
-    (void)fputs("Waiting for the cluster's data...\n", stderr);
+    (void)fputs("Waiting for the cluster's data. The members must reach the peer port (2380) of "
+                "this host.\n"
+                "After Ctrl-C the store goes on waiting.\n",
+        stderr);
     if (SYSTEMCTL(NULL, "enable", "--now", STORE_UNIT, AGENT_UNIT) != 0 || !await_vote(h)) {
         return err_set(reterr, -EHOSTUNREACH,
             "this host is not ready yet: journalctl -u decreed -u decreed-agent says why. Members "
@@ -315,19 +324,44 @@ static int start_units(const struct host *h, struct err *reterr)
     return 0;
 }
 
+static int finish(const struct host *h, struct err *reterr)
+{
+    int rc = start_units(h, reterr);
+
+    if (rc == 0) {
+        (void)printf("This host is %s of the cluster, also after a reboot. See: decree status\n",
+            h->is_member ? "a member" : "an agent");
+    }
+    return rc;
+}
+
+/* The same CA does not prove the same cluster: a restored cluster keeps the CA. */
+static int join_again(const struct host *h, struct err *reterr)
+{
+    if (!h->is_member) {
+        return err_set(reterr, -EEXIST,
+            "this host is a member of the token's cluster, and has an agent already");
+    }
+    if (file_exists(h->data_dir, CREDENTIALS_DIR "/" CREDENTIALS_CLUSTER)) {
+        return finish(h, reterr);
+    }
+    (void)printf("This host has joined before, and keeps its data. See: decree status\n"
+                 "If the cluster was restored from a backup since then, run this and join again:\n"
+                 "    " STORE_GIVE_UP "\n",
+        h->data_dir, h->data_dir);
+    return SYSTEMCTL(reterr, "enable", "--now", STORE_UNIT, AGENT_UNIT);
+}
+
 static int join(const struct host *h, struct err *reterr)
 {
     int rc = as_store_user(h, examine_store, reterr);
 
     if (rc == STORE_OF_TOKEN) {
-        return h->is_member
-            ? start_units(h, reterr)
-            : err_set(reterr, -EEXIST,
-                  "this host is a member of the token's cluster, and has an agent already");
+        return join_again(h, reterr);
     }
     rc = rc == STORE_OF_OTHER_CLUSTER ? check_unused(h, reterr) : rc;
     rc = rc == 0 ? change_cluster(h, reterr) : rc;
-    return rc == 0 ? start_units(h, reterr) : rc;
+    return rc == 0 ? finish(h, reterr) : rc;
 }
 
 int installed_join_main(const struct options *o, char *const *argv)
@@ -348,10 +382,6 @@ int installed_join_main(const struct options *o, char *const *argv)
         ? join(&h, &e)
         : err_set(&e, -EPERM, "only root can let this host join: run the command with sudo");
     join_token_deinit(&h.token);
-    if (rc == 0) {
-        (void)printf("This host is %s of the cluster, also after a reboot. See: decree status\n",
-            h.is_member ? "a member" : "an agent");
-    }
     report(&e);
     return rc == 0 ? 0 : EXIT_USAGE;
 }

@@ -363,7 +363,9 @@ int store_main(const struct options *o)
     p.terminate.data = p.interrupt.data = &p;
     rc = start(&p, o, &e);
     if (rc < 0) {
-        log_error("cannot start: %s", e.text != NULL ? e.text : err_text(rc));
+        log_error("cannot start: %s%s", e.text != NULL ? e.text : err_text(rc),
+            rc == -EROFS ? " (under systemd, the directory must exist and be in ReadWritePaths=)"
+                         : "");
         undo_start(&p);
     } else {
         (void)uv_run(&p.loop, UV_RUN_DEFAULT);

@@ -6,7 +6,7 @@
 
 #define STORE_UNUSED_WORD "--internal-store-unused"
 /* For messages; takes the data directory twice. */
-#define STORE_GIVE_UP "systemctl stop decreed && mv -T %s %s.old"
+#define STORE_GIVE_UP "systemctl stop decreed && mv -T --backup=t %s %s.old"
 
 /* Returns the exit code: 0 for a store without other members and without keys of users. Otherwise
  * it has printed the reason and the next steps. */

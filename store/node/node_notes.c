@@ -14,14 +14,12 @@
 #include "log.h"
 
 #define INCARNATION_FILE "incarnation"
-#define REMOVED_FILE "removed"
 #define FORCED_FILE "forced-new-cluster"
 
 enum {
     INCARNATION_TEXT = 17, /* hex digits and a newline */
     REMOVED_BYTES_MAX = 256,
 };
-
 
 static int open_dir(const char *data_dir)
 {
@@ -95,7 +93,9 @@ void node_mark_removed(const char *data_dir, uint64_t id, uint64_t cluster_id)
         xasprintf("member %016" PRIx64 " of cluster %016" PRIx64, id, cluster_id);
     _cleanup_err_ struct err err = {0};
 
-    if (dir_fd < 0 || file_replace_at(dir_fd, REMOVED_FILE, bytes_str(text), &file_attrs_private, &err) < 0) {
+    if (dir_fd < 0 ||
+        file_replace_at(dir_fd, NODE_REMOVED_FILE, bytes_str(text), &file_attrs_private, &err) <
+            0) {
         log_warn("cannot record that this member was removed dir=%s error=%s", data_dir,
             err.text != NULL ? err.text : strerror(errno));
     }
@@ -106,7 +106,7 @@ int node_check_removed(const char *data_dir, const char *name, struct err *reter
     _cleanup_close_ int dir_fd = open_dir(data_dir);
     _cleanup_strbuf_ struct strbuf text = {0};
 
-    if (dir_fd < 0 || file_read_at(dir_fd, REMOVED_FILE, REMOVED_BYTES_MAX, &text, NULL) < 0) {
+    if (dir_fd < 0 || file_read_at(dir_fd, NODE_REMOVED_FILE, REMOVED_BYTES_MAX, &text, NULL) < 0) {
         return 0;
     }
     return err_set(reterr, DECREE_EINVALID_CONFIG,
@@ -137,7 +137,8 @@ void node_force_note(const char *data_dir)
     _cleanup_err_ struct err err = {0};
     _cleanup_close_ int dir_fd = open_dir(data_dir);
 
-    if (dir_fd < 0 || file_replace_at(dir_fd, FORCED_FILE, BYTES_LITERAL(""), &file_attrs_private, &err) < 0) {
+    if (dir_fd < 0 ||
+        file_replace_at(dir_fd, FORCED_FILE, BYTES_LITERAL(""), &file_attrs_private, &err) < 0) {
         log_error(
             "--force-new-cluster is done, but the data directory cannot record it: remove the "
             "option before the next start, which would remove all other members again error=%s",

@@ -9,6 +9,8 @@
 
 #include "err.h"
 
+#define NODE_REMOVED_FILE "removed"
+
 /* Reads the incarnation into *ret: a random number by which the cluster tells this directory from a
  * later directory of the same member (F18). `known` is the number in this directory's log, 0 if the
  * log has none. A file which is missing or differs from `known` is written again. A new directory

@@ -37,9 +37,13 @@ def bring(host, debs):
 
 def nginx_commands():
     """As docs/START.md has them."""
-    text = pathlib.Path(TOP, "docs", "START.md").read_text(encoding="utf-8")
-    block = re.search(r"^    cat >.*?reload decreed-agent\n", text, re.M | re.S).group(0)
-    return "umask 022\n" + textwrap.dedent(block)
+    return "umask 022\n" + commands("START.md", "cat >")
+
+
+def commands(page, first_words):
+    """A block of commands in a document."""
+    text = pathlib.Path(TOP, "docs", page).read_text(encoding="utf-8")
+    return textwrap.dedent(re.search(rf"^    {first_words}.*\n(    .*\n|\n)*", text, re.M).group(0))
 
 
 def await_greeting(host, text):
@@ -65,6 +69,11 @@ class Packages(unittest.TestCase):
     def states(self, host):
         return host.run(f"systemctl is-active {UNITS}", check=False).stdout.split()
 
+    def refuses_to_start_without_data(self, host):
+        host.run("systemctl stop decreed; mv -T /var/lib/decree /var/lib/decree.old")
+        self.refused(host, "systemctl start decreed", "failed")
+        until(LIMIT_S, "the reason", lambda: "data of this member is missing" in host.journal(), 0.1)
+
     def test_lintian_has_nothing_to_say(self):
         done = subprocess.run(["lintian", "--allow-root", "--fail-on=error,warning", *self.debs],
                               capture_output=True, text=True, check=False)
@@ -79,6 +88,13 @@ class Packages(unittest.TestCase):
                              host.run("decreed --version").stdout.split())
             self.assertIn("true", host.run("decree auth status").stdout)
             self.refused(host, "runuser -u nobody decree status", "with sudo")
+
+            self.refuses_to_start_without_data(host)
+            host.run("mv -T /var/lib/decree.old /var/lib/decree")
+            self.refused(host, "decree status", "systemctl status decreed")
+            host.run("systemctl start decreed\n" + commands("OPERATIONS.md", "decree snapshot save /root") +
+                     "decree put /a later\n" + commands("OPERATIONS.md", "systemctl stop decreed &&") +
+                     "decree get /a | grep kept; rm -r /var/lib/decree.old")
 
             pids = host.show(UNITS, "MainPID").split()
             host.run(f"echo '# mine' >>/etc/decree/decree.conf; dpkg -i {BOTH}")
@@ -125,7 +141,8 @@ class Packages(unittest.TestCase):
             b.run("decree del /web/greeting")
             self.refused(b, ended, "has not joined")
             self.assertEqual(b.show("decreed", "MainPID"), pid)
-            b.run(f"{member} --name second; {member}")
+            b.run(f"sed -i /^initial-cluster-state/d /etc/decree/decree.conf; {member} --name second")
+            self.assertIn("restored from a backup", b.run(member).stdout)
             self.assertIn("second", a.run("decree status").stdout)
             self.refused(b, join_command(c), "members of another cluster")
             self.refused(a, agent, "has an agent already")
@@ -133,6 +150,7 @@ class Packages(unittest.TestCase):
             c.run("decree del /web/greeting; decree put /own moved")
             *before, after = re.findall(r"^    (.*)", self.refused(c, agent, "has keys"), re.M)
             c.run("\n".join([*before, agent, agent, "decree status"]))
+            self.refused(c, "decree put /web/a 1", "rights of its agent")
             for host in (b, c):
                 await_greeting(host, "joined")
                 # An upgrade, and then the units that a boot starts.
@@ -145,3 +163,11 @@ class Packages(unittest.TestCase):
             a.run("decree get /own | grep moved")
             for host in (a, b, c):
                 await_greeting(host, "three")
+
+            old_ca = a.run("decree ca show").stdout
+            until(LIMIT_S, "c has left", lambda: "no member" in a.run("decree member remove c", check=False).stderr, 0.1)
+            until(LIMIT_S, "c has stopped", lambda: self.states(c)[0] == "failed", 0.1)
+            until(LIMIT_S, "a new CA", lambda: a.run("decree ca show", check=False).stdout not in ("", old_ca), 0.1)
+            c.run(f"{join_command(a, '--agent --read /web/')} --name former")
+            c.run("decree get /web/greeting; test ! -e /var/lib/decree/removed")
+            self.refuses_to_start_without_data(b)
