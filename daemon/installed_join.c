@@ -199,14 +199,26 @@ static int examine_store(const struct host *h, struct err *reterr)
                                                       : STEP_DONE;
 }
 
+/* The name of the replaced store does not count: all clones of a disk image have it. */
+static int enrol(
+    const struct host *h, const char *dir, const struct url_list *peer_urls, struct err *reterr)
+{
+    bool is_named =
+        option_is_set(h->o, OPT_NAME) && strcmp(option_origin(h->o, OPT_NAME), KEPT_NAME_FILE) != 0;
+    char host[HOST_NAME_MAX + 1] = "";
+
+    (void)gethostname(host, sizeof(host) - 1);
+    return secure_enrol(
+        h->o, dir, is_named ? option_string(h->o, OPT_NAME) : host, peer_urls, reterr);
+}
+
 static int enrol_member(const struct host *h, struct err *reterr)
 {
     _cleanup_free_ char *next = xasprintf("%s/" NEXT, h->data_dir);
     struct addresses a = {.agent.fd = -1};
     int rc = addresses_advertise(h->o, &a, reterr);
 
-    rc = rc == 0 ? secure_enrol(h->o, next, option_string(h->o, OPT_NAME), &a.peer_urls, reterr)
-                 : rc;
+    rc = rc == 0 ? enrol(h, next, &a.peer_urls, reterr) : rc;
     addresses_close(&a);
     return rc;
 }
@@ -265,18 +277,13 @@ static int enrol_agent(const struct host *h, struct err *reterr)
     _cleanup_free_ char *next = xasprintf("%s/" NEXT, h->state_dir);
     _cleanup_free_ char *credentials = xasprintf("%s/" CREDENTIALS_DIR, next);
     _cleanup_free_ char *key = file_load(h->state_dir, CREDENTIALS_DIR "/" CREDENTIALS_KEY);
-    char host[HOST_NAME_MAX + 1] = "";
     int rc = dir_make(h->state_dir, reterr);
 
-    (void)gethostname(host, sizeof(host) - 1);
     rc = rc == 0 ? dir_make(credentials, reterr) : rc;
     /* If the host has joined this cluster before, its name belongs to this key. */
     rc = rc == 0 && key != NULL ? file_save(credentials, CREDENTIALS_KEY, bytes_str(key), reterr)
                                 : rc;
-    return rc < 0 ? rc
-                  : secure_enrol(h->o, next,
-                        option_is_set(h->o, OPT_NAME) ? option_string(h->o, OPT_NAME) : host,
-                        &(struct url_list){0}, reterr);
+    return rc < 0 ? rc : enrol(h, next, &(struct url_list){0}, reterr);
 }
 
 static int change_cluster(const struct host *h, struct err *reterr)

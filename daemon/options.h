@@ -185,6 +185,9 @@ enum {
 /* The units of systemd set this variable to "store" or "agent": the half of the host's role that
  * the process takes. The directories are then below /var/lib, unless options name others. */
 #define UNIT_VARIABLE "DECREE_UNIT"
+/* Among the credentials of a secured member: its name, which outlives a change of the host name.
+ * Also the origin of a name from this file. */
+#define KEPT_NAME_FILE "member-name"
 #define JOIN_VARIABLE "DECREE_JOIN"
 /* decreed-agent JOIN_MEMBER_WORD DATA-DIR NAME PEER-URL…: gets the credentials of a new member. */
 #define JOIN_MEMBER_WORD "--internal-join"

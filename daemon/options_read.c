@@ -2,6 +2,7 @@
  * adds the defaults of --secure. options.c checks and keeps the values. */
 #include <ctype.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <ini.h>
 #include <limits.h>
 #include <stdio.h>
@@ -319,6 +320,19 @@ static bool means_usual_member(const struct options *o)
         file_exists(DATA_DIR_DEFAULT, CREDENTIALS_DIR "/" CREDENTIALS_CA);
 }
 
+/* Root may read here, and the store's user may have put a link or a pipe in the file's place. */
+static void set_kept_name(struct options *o)
+{
+    _cleanup_free_ char *path =
+        xasprintf("%s/" CREDENTIALS_DIR "/" KEPT_NAME_FILE, option_string(o, OPT_DATA_DIR));
+    _cleanup_close_ int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    _cleanup_strbuf_ struct strbuf name = {0};
+
+    if (fd >= 0 && file_read_fd(fd, NAME_MAX, &name) == 0) {
+        (void)option_set(o, OPT_NAME, strbuf_cstr(&name), KEPT_NAME_FILE, NULL);
+    }
+}
+
 static void set_secure_defaults(struct options *o)
 {
     _cleanup_free_ char *data_dir = option_data_dir(o);
@@ -338,6 +352,7 @@ static void set_secure_defaults(struct options *o)
     (void)gethostname(host, sizeof(host) - 1);
     (void)option_set(o, OPT_SECURE, "yes", "--secure", NULL);
     (void)option_set(o, OPT_DATA_DIR, data_dir, "--secure", NULL);
+    set_kept_name(o);
     (void)option_set(o, OPT_NAME, host, "--secure", NULL);
     (void)option_set(o, OPT_LISTEN_CLIENT_URLS,
         is_ipv6 ? "https://[::]:2379" : "https://0.0.0.0:2379", "--listen-client-urls", NULL);

@@ -129,6 +129,9 @@ static int write_files(struct secure *s, struct err *reterr)
 
     s->files_due_s = uptime_s() + FILES_S;
     rc = rc == 0 ? file_save(s->dir, AUTHORITY_FILE, strbuf_bytes(&s->authority), reterr) : rc;
+    rc = rc == 0
+        ? file_save(s->dir, KEPT_NAME_FILE, bytes_str(option_string(s->o, OPT_NAME)), reterr)
+        : rc;
     rc = rc == 0 ? file_save(s->dir, CREDENTIALS_ALL_CAS, bytes_str(ca.roots), reterr) : rc;
     rc = rc == 0 ? file_save(s->dir, CREDENTIALS_CERT, bytes_str(cert), reterr) : rc;
     rc = rc == 0 ? file_save(s->dir, CREDENTIALS_CA, bytes_str(root), reterr) : rc;

@@ -139,6 +139,17 @@ class Store(unittest.TestCase):
         wait(h, "journalctl -u decreed | grep 'Watchdog timeout'")
         wait(h, "decree get /a")
 
+    def test_a_renamed_clone_starts_and_joins_under_its_new_name(self):
+        with Host("a") as a, Host("a") as clone:
+            connect(a, clone)
+            for h in a, clone:
+                install(h)
+                h.run("systemctl start decreed")
+            wait(clone, "decree member list | grep ', a,'")
+            clone.run("hostname b; systemctl restart decreed; decree member list | grep ', a,'")
+            clone.run(re.search(r"decreed --join \S+", a.run("decree token create").stdout)[0])
+            wait(a, "decree member list | grep ', b,'")
+
     def test_hosts_join_and_start_without_a_majority(self):
         with Host("a") as a, Host("b") as b:
             def token(kind):
