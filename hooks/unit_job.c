@@ -299,6 +299,22 @@ static void run(struct job *j)
     }
 }
 
+/* The new files may be the unit or its drop-ins. A job would succeed with their old contents. */
+static void load_changed_unit(const struct job *j)
+{
+    _cleanup_(sd_bus_error_free) sd_bus_error error = SD_BUS_ERROR_NULL;
+
+    if (number_of(j, UNIT, "NeedDaemonReload", 'b') != 0 &&
+        sd_bus_call_method(j->bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE, "Reload", &error,
+            NULL, "") < 0) {
+        manager_give_up(
+            "%s has changed, and needs systemctl daemon-reload: %s", j->unit, error.message);
+    }
+    if (has(j, UNIT, "LoadState", "bad-setting")) {
+        fail(j, "the unit has a bad setting");
+    }
+}
+
 /* php8.2-fpm means php8.2-fpm.service, as for systemctl. */
 static char *full_name(const char *name)
 {
@@ -324,6 +340,9 @@ void unit_job_main(char *const *words)
     }
     j.unit = full_name(words[1]);
     (void)sd_bus_path_encode(MANAGER_PATH "/unit", j.unit, &j.unit_path);
+    if (j.verb->method != NULL) {
+        load_changed_unit(&j);
+    }
     if (has(&j, UNIT, "LoadState", "not-found")) {
         manager_give_up("this host has no unit %s", j.unit);
     }

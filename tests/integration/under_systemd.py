@@ -229,6 +229,17 @@ class Agent(unittest.TestCase):
             self.hear(h, "app", "(?s)app.service: does not stay active.*"
                                 "works with its previous files again")
             h.run("systemctl is-active app; grep sleep /etc/app")
+            self.a_rendered_drop_in_takes_effect(h)
+
+    def a_rendered_drop_in_takes_effect(self, h):
+        h.run("mkdir /etc/systemd/system/app.service.d")
+        self.add(h, "unit", "[Unit]\nStartLimitIntervalSec=0\n[Service]\nEnvironment=COLOUR=red",
+                 "reload = systemd:restart app\nverify = true",
+                 "dest = /etc/systemd/system/app.service.d/a.conf")
+        wait(h, "grep COLOUR=red /proc/$(systemctl show --value -p MainPID app)/environ")
+        wait_show(h, "decreed-agent", "StatusText", "1 of 2 services ok")
+        self.put(h, "unit", "[Service]\nExecStart=")
+        self.hear(h, "unit", "(?s)has a bad setting.*works with its previous files again")
 
     def test_commands_run_outside_the_sandbox(self):
         with Host() as h:
