@@ -126,8 +126,9 @@ static int run_import(struct cli *cli, const struct args *args)
         settle_leases(&wanted, args);
     }
     if (r == 0 && wanted.n == 0) { /* as after a failed command in a pipe */
-        r = err_set(&e, -EINVAL,
-            "the source has no keys, so nothing is changed; decree del --prefix deletes a tree");
+        r = err_set(&e, -EINVAL, "the source has no keys, so nothing is changed; %s",
+            args_has(args, FLAG_FROM_ETCD) ? "for keys of the v2 API see decree import --help"
+                                           : "decree del --prefix deletes a tree");
     }
     r = r != 0 ? r : tree_store_read(&now, cli->rpc, s, 0, &e);
     if (r == 0) {
@@ -251,7 +252,9 @@ const struct command cmd_import = {
     .details = "Puts the tree in PATH below PREFIX. PATH is YAML, JSON, a directory, or - for\n"
                "standard input. With --from-etcd it copies all keys, or the keys with PREFIX.\n"
                "Only differences are written, in one transaction. Ends with 1 if somebody else\n"
-               "writes below PREFIX at the same time.\n",
+               "writes below PREFIX at the same time.\n"
+               "For keys of the v2 API, give --from-etcd a file with etcd's reply to\n"
+               "/v2/keys/?recursive=true.\n",
     .flags = FLAG(PRUNE) | FLAG(DRY_RUN) | FLAG(IN_PARTS) | FLAG(LEASED) | FLAG(FROM_ETCD) |
         ETCD_LOGIN_FLAGS,
     .words_max = 2,

@@ -4,6 +4,8 @@
  *     key     8 bytes revision | '_' | 8 bytes step | 't' for a delete
  *     value   a KeyValue of kv.proto
  *
+ * Keys of the v2 API are in no snapshot. They come from a saved reply to a recursive GET.
+ *
  * A running etcd gets a client of its own, which knows nothing of the login to Decree. */
 #include "tree_etcd.h"
 
@@ -71,7 +73,8 @@ static bool checksum_is_wrong(struct bytes file)
             memcmp(sum, file.data + file.len - sizeof(sum), sizeof(sum)) != 0);
 }
 
-int tree_etcd_snapshot(struct tree *ret, struct bytes file, struct selection s, struct err *reterr)
+static int read_snapshot(
+    struct tree *ret, struct bytes file, struct selection s, struct err *reterr)
 {
     int r = bbolt_each(file, "key", replay_change, &(struct replay){ret, s});
 
@@ -85,6 +88,50 @@ int tree_etcd_snapshot(struct tree *ret, struct bytes file, struct selection s, 
     }
     (void)tree_sort(ret);
     return 0;
+}
+
+/* ---- a list of the v2 API ---- */
+
+/* The JSON parser limits the depth. The TTL of a directory counts for all keys below it. */
+static bool add_node(struct tree *t, struct selection s, const json_t *node, bool has_ttl)
+{
+    const json_t *key = json_object_get(node, "key"), *value = json_object_get(node, "value");
+    const json_t *children = json_object_get(node, "nodes");
+    struct tree_entry e = {.is_leased = has_ttl || json_object_get(node, "expiration") != NULL};
+    bool is_valid = json_is_true(json_object_get(node, "dir"));
+
+    if (json_string_length(key) > 0 && json_is_string(value)) {
+        e.value = bytes_make(json_string_value(value), json_string_length(value));
+        if (selection_has(s, bytes_make(json_string_value(key), json_string_length(key)), &e.key)) {
+            tree_add(t, e);
+        }
+        return true;
+    }
+    for (size_t i = 0; is_valid && i < json_array_size(children); i++) {
+        is_valid = add_node(t, s, json_array_get(children, i), e.is_leased);
+    }
+    return is_valid;
+}
+
+static int read_v2_list(struct tree *ret, struct bytes file, struct selection s, struct err *reterr)
+{
+    json_auto_t *reply = json_loadb((const char *)file.data, file.len, JSON_ALLOW_NUL, NULL);
+
+    if (!add_node(ret, s, json_object_get(reply, "node"), false)) {
+        return err_set(reterr, -EINVAL,
+            "this is not a complete list of v2 keys; curl -f 'URL/v2/keys/?recursive=true' prints "
+            "it");
+    }
+    (void)tree_sort(ret);
+    return 0;
+}
+
+/* ---- a file of either kind ---- */
+
+int tree_etcd_parse(struct tree *ret, struct bytes file, struct selection s, struct err *reterr)
+{
+    return file.len > 0 && file.data[0] == '{' ? read_v2_list(ret, file, s, reterr)
+                                               : read_snapshot(ret, file, s, reterr);
 }
 
 static int read_file(struct tree *ret, const char *path, struct selection s, struct err *reterr)
@@ -105,7 +152,7 @@ static int read_file(struct tree *ret, const char *path, struct selection s, str
     if (bytes == MAP_FAILED) {
         return err_because(reterr, -errno, "cannot read %s", path);
     }
-    r = tree_etcd_snapshot(ret, bytes_make(bytes, (size_t)st.st_size), s, reterr);
+    r = tree_etcd_parse(ret, bytes_make(bytes, (size_t)st.st_size), s, reterr);
     (void)munmap(bytes, (size_t)st.st_size);
     return r;
 }

@@ -1,4 +1,4 @@
-/* Reads a sorted tree from etcd: from a running cluster, or from a snapshot. */
+/* Reads a sorted tree from etcd: from a running cluster, a snapshot, or a list of v2 keys. */
 #ifndef DECREE_CLI_TREE_ETCD_H
 #define DECREE_CLI_TREE_ETCD_H
 
@@ -12,7 +12,8 @@
  * rpc_call, or a negative error; reterr must not be NULL. */
 int tree_etcd_read(
     struct tree *ret, const struct args *args, struct selection s, struct err *reterr);
-/* Reads the untrusted bytes of a snapshot. Returns 0, or -EINVAL with a text. */
-int tree_etcd_snapshot(struct tree *ret, struct bytes file, struct selection s, struct err *reterr);
+/* Reads the untrusted bytes of a snapshot or a list of v2 keys. Returns 0, or -EINVAL with a text.
+ */
+int tree_etcd_parse(struct tree *ret, struct bytes file, struct selection s, struct err *reterr);
 
 #endif

@@ -10,7 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     _cleanup_err_ struct err e = {0};
     size_t bytes = 0;
 
-    if (tree_etcd_snapshot(&t, bytes_make(data, size), (struct selection){"", true}, &e) < 0) {
+    if (tree_etcd_parse(&t, bytes_make(data, size), (struct selection){"", true}, &e) < 0) {
         decree_assert(e.text != NULL);
         return 0;
     }

@@ -291,7 +291,8 @@ class FromEtcd(TreeTest):
         cert, tls = ca.issue("etcd", "IP:127.0.0.1"), f"https://127.0.0.1:{free_ports(1)[0]}"
         etcd = self.enterContext(Cluster(member=EtcdMember)).members[0]
         etcd.start(f"--listen-client-urls={etcd.url},{tls}", f"--cert-file={cert}.crt",
-                   f"--key-file={cert}.key", f"--trusted-ca-file={ca.path}.crt", "--bcrypt-cost=4")
+                   f"--key-file={cert}.key", f"--trusted-ca-file={ca.path}.crt", "--bcrypt-cost=4",
+                   "--enable-v2")
         until(60, "etcd serves", etcd.serves)
         file = self.dir / "snapshot"
 
@@ -299,6 +300,17 @@ class FromEtcd(TreeTest):
             self.ends(0, "left out 1 key", "import", "--from-etcd", *words, **more)
             self.assertEqual(self.tree("/e/"), wanted)
             self.ok("del", "--prefix", "/e/")
+
+        def v2(verb, path):
+            subprocess.run(["curl", "-so", file, "-X", verb, f"{etcd.url}/v2/keys/{path}"], check=True)
+
+        for path in "e/d/a?value=%00x", "e/empty", "e/t?dir=true&ttl=600", "e/t/alive", "f?ttl=600":
+            v2("PUT", path)
+        self.ends(2, "keys of the v2 API", "import", "--from-etcd", etcd.url)
+        v2("GET", "?recursive=true")
+        check({b"d/a": b"\0x", b"empty": b""}, file, "/e/")
+        v2("GET", "absent")
+        self.ends(2, "not a complete list", "import", "--from-etcd", file)
 
         self.put("/e/", {b"v": b"old", b"gone": b""}, etcd)
         self.put("/e/", {b"alive": b""}, etcd, lease=self.lease(etcd))
