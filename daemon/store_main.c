@@ -345,6 +345,16 @@ static int start(struct store_process *p, const struct options *o, struct err *r
     return rc;
 }
 
+/* Root can use the same path in a shell, so the plain error misleads. */
+static const char *sandbox_hint(int rc)
+{
+    return rc == -EROFS && getenv(UNIT_VARIABLE) != NULL
+        ? ". For a directory outside " DATA_DIR_DEFAULT
+          ", create it for the user decree, and add ReadWritePaths=DIRECTORY with systemctl edit "
+          "decreed"
+        : "";
+}
+
 int store_main(const struct options *o)
 {
     struct store_process p = {.o = o};
@@ -363,9 +373,7 @@ int store_main(const struct options *o)
     p.terminate.data = p.interrupt.data = &p;
     rc = start(&p, o, &e);
     if (rc < 0) {
-        log_error("cannot start: %s%s", e.text != NULL ? e.text : err_text(rc),
-            rc == -EROFS ? " (under systemd, the directory must exist and be in ReadWritePaths=)"
-                         : "");
+        log_error("cannot start: %s%s", e.text != NULL ? e.text : err_text(rc), sandbox_hint(rc));
         undo_start(&p);
     } else {
         (void)uv_run(&p.loop, UV_RUN_DEFAULT);

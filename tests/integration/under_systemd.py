@@ -50,6 +50,7 @@ class Store(unittest.TestCase):
             self.clients_wait_through_a_restart(h)
             self.it_listens_only_where_the_options_say(h)
             self.only_a_passing_failure_is_tried_again(h)
+            self.a_wrong_place_for_the_data_is_reported(h)
             self.the_socket_unit_must_agree_with_the_options(h)
             self.a_hanging_journal_stops_nothing(h)
             self.the_watchdog_ends_a_hanging_loop(h)
@@ -110,6 +111,14 @@ class Store(unittest.TestCase):
             self.assertEqual(h.show(unit, "SubState"), "failed")
         wait(h, "journalctl -p err | grep 'decree.conf:1: unknown key'")
         until(WAIT_S, "no port is held", lambda: not ports(h))
+
+    def a_wrong_place_for_the_data_is_reported(self, h):
+        h.write(CONF, "data-dir = /srv/decree\n")
+        h.run("! systemctl start decreed")
+        wait(h, "journalctl -p err | grep ReadWritePaths=")
+        h.write(CONF, "")
+        h.run("cd /var/lib; mv decree moved; ln -s moved decree; ! systemctl start decreed")
+        h.run("cd /var/lib; rm decree; mv moved decree")
 
     def the_socket_unit_must_agree_with_the_options(self, h):
         h.write(CONF, "listen-client-urls = https://127.0.0.1:2379\n")
