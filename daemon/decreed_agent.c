@@ -11,9 +11,11 @@
 
 #include "agent.h"
 #include "alloc.h"
+#include "cert.h"
 #include "confd_main.h"
 #include "config_trust.h"
 #include "credentials.h"
+#include "file.h"
 #include "first_process.h"
 #include "log.h"
 #include "options.h"
@@ -28,25 +30,39 @@ enum { LOG_LINES = 10000 /* in a minute: a thousand files change at once */ };
  * sets the modes of its own files explicitly. */
 enum { UMASK = 022 };
 
-/* The name of the host, unless --name says otherwise. */
-static const char *agent_name(const struct options *o, char host[HOST_NAME_MAX + 1])
+/* A host that has joined may report only under the name in its certificate, also after a change of
+ * the host name. token may be NULL. The result is the caller's. */
+static char *agent_name(
+    const struct options *o, const char *state_dir, const struct join_token *token)
 {
-    bool has_host = gethostname(host, HOST_NAME_MAX + 1) == 0 && host[0] != '\0';
+    _cleanup_credentials_ struct credentials c = {0};
+    bool has_joined =
+        credentials_init(&c, state_dir) && (token == NULL || credentials_are_from(&c, token));
+    _cleanup_free_ char *cert = has_joined ? file_load(c.dir, CREDENTIALS_CERT) : NULL;
+    size_t prefix = strlen(JOIN_HOST_PREFIX);
+    char host[HOST_NAME_MAX + 1] = "";
+    struct cert_facts facts;
+    const char *name = host;
 
-    return has_host && !option_is_set(o, OPT_NAME) ? host : option_string(o, OPT_NAME);
+    (void)gethostname(host, sizeof(host));
+    if (cert_read(cert, &facts) && strncmp(facts.name, JOIN_HOST_PREFIX, prefix) == 0) {
+        name = facts.name + prefix;
+    }
+    return xstrdup(
+        name[0] != '\0' && !option_is_set(o, OPT_NAME) ? name : option_string(o, OPT_NAME));
 }
 
 static int run_agent(const struct options *o)
 {
     bool has_diff = option_flag(o, OPT_DIFF), is_preview = has_diff || option_flag(o, OPT_RENDER);
-    char host[HOST_NAME_MAX + 1];
     _cleanup_free_ char *endpoints = option_endpoints(o);
     _cleanup_free_ char *state_dir = option_state_dir(o);
     _cleanup_join_token_ struct join_token token = {0};
     bool joins =
         join_token_parse(option_string(o, OPT_JOIN), &token, NULL) == 0 && token.kind == JOIN_AGENT;
+    _cleanup_free_ char *name = agent_name(o, state_dir, joins ? &token : NULL);
     const struct agent_options a = {
-        .name = agent_name(o, host),
+        .name = name,
         .endpoints = endpoints,
         .tls = option_tls_files(o),
         .token = joins ? &token : NULL,

@@ -170,6 +170,8 @@ class Store(unittest.TestCase):
             install(b, f"role = agent\njoin = {token('--agent')}\n")
             b.run("systemctl start decreed decreed-agent; test -d /var/lib/decree-agent/credentials")
             self.assertEqual(ports(b), [])
+            b.run("systemctl stop decreed-agent; hostname renamed; systemctl start decreed-agent")
+            wait(b, "test $(journalctl | grep -c 'agent starts name=b ') = 2")
             b.write(CONF, f"join = {token('')}\n")
             b.run("ip rule add sport 2380 blackhole;"
                   "systemctl stop decreed-agent; systemctl start decreed")
