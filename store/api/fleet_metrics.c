@@ -1,5 +1,5 @@
 /* Reads only the first lines of the records: the first one has the numbers, and services in trouble
- * come next. */
+ * come next. A thief of a host may have written its record, and any stranger may ask for it. */
 #include "fleet_metrics.h"
 
 #include <inttypes.h>
@@ -7,6 +7,8 @@
 #include <stdio.h>
 
 #include "fleet_keys.h"
+
+enum { RECORD_BYTES_MAX = 64 * 1024 /* the rest is not parsed */, LABEL_BYTES_MAX = 255 };
 
 struct range_request fleet_metrics_range(void)
 {
@@ -18,15 +20,16 @@ struct range_request fleet_metrics_range(void)
 
 /* ---- services ---- */
 
-/* The last place is for all names that found none. */
+/* The last place is for all names that found none. No name is cut: Prometheus refuses a whole page
+ * with half of a UTF-8 character. */
 static void count_state(struct fleet_metrics *m, const char *name, uint64_t n)
 {
     for (size_t i = 0; n > 0 && i < FLEET_STATES_MAX; i++) {
-        name = i < FLEET_STATES_MAX - 1 ? name : "more";
+        name = i < FLEET_STATES_MAX - 1 && strlen(name) < FLEET_STATE_LEN_MAX ? name : "more";
         if (m->states[i].n == 0) {
             (void)snprintf(m->states[i].name, FLEET_STATE_LEN_MAX, "%s", name);
         }
-        if (strncmp(m->states[i].name, name, FLEET_STATE_LEN_MAX - 1) == 0) {
+        if (strcmp(m->states[i].name, name) == 0) {
             m->states[i].n += n;
             return;
         }
@@ -50,7 +53,7 @@ static const char *text_of(const json_t *object, const char *field)
 {
     const char *text = json_string_value(json_object_get(object, field));
 
-    return text != NULL ? text : "";
+    return text != NULL && strlen(text) <= LABEL_BYTES_MAX ? text : "";
 }
 
 static uint64_t number_of(const json_t *object, const char *field)
@@ -102,9 +105,12 @@ static json_t *next_line(struct bytes *text)
     return line;
 }
 
-static void add_host(struct fleet_metrics *m, struct bytes record, struct strbuf *out)
+static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf *out)
 {
+    struct bytes record = bytes_make(kv->value.data, MIN(kv->value.len, (size_t)RECORD_BYTES_MAX));
     json_t *host = next_line(&record), *n;
+    _cleanup_free_ char *named_key = xasprintf(FLEET_HOSTS "%s", text_of(host, "host"));
+    bool is_own = bytes_eq(kv->key, bytes_str(named_key));
     const char *state;
     uint64_t n_troubles = 0;
 
@@ -117,7 +123,7 @@ static void add_host(struct fleet_metrics *m, struct bytes record, struct strbuf
         count_state(m, state, services);
         n_troubles += is_ok ? 0 : services;
     }
-    for (; n_troubles > 0 && m->n_troubles < FLEET_TROUBLES_MAX; n_troubles--) {
+    for (; is_own && n_troubles > 0 && m->n_troubles < FLEET_TROUBLES_MAX; n_troubles--) {
         json_t *service = next_line(&record);
 
         if (service == NULL) {
@@ -133,7 +139,7 @@ void fleet_metrics_add(struct fleet_metrics *m, const struct kv *kvs, size_t n, 
 {
     for (size_t i = 0; i < n; i++) {
         if (bytes_starts_with(kvs[i].key, BYTES_LITERAL(FLEET_HOSTS))) {
-            add_host(m, kvs[i].value, out);
+            add_host(m, &kvs[i], out);
         } else {
             m->n_alive += bytes_starts_with(kvs[i].key, BYTES_LITERAL(FLEET_ALIVE));
         }

@@ -60,7 +60,7 @@ TEST(fleet_metrics, broken_records_do_no_harm)
     fleet_metrics_add(&m,
         (struct kv[]){pair("_decree/hosts/a", ""), pair("_decree/hosts/b", "[1]\n"),
             pair("_decree/hosts/c", "{\"states\":7}"), pair("_decree/hosts/d", "\n\n\n"),
-            pair("_decree/hosts/e", strbuf_cstr(&many))},
+            pair("_decree/hosts/h", strbuf_cstr(&many))},
         5, &out);
     fleet_metrics_write(&m, &out);
     expect(&out, "\ndecree_hosts 5\n");
@@ -69,5 +69,25 @@ TEST(fleet_metrics, broken_records_do_no_harm)
     assert_int_equal(m.n_troubles, FLEET_TROUBLES_MAX);
 }
 
+TEST(fleet_metrics, a_host_cannot_spoil_the_page)
+{
+    struct fleet_metrics m = {0};
+    _cleanup_strbuf_ struct strbuf out = {0}, large = {0};
+
+    strbuf_printf(&large,
+        "{\"host\":\"b\",\"states\":{\"x\":2}}\n{\"service\":\"%999d\"}\n{\"a\":%99999d}\n", 1, 1);
+    fleet_metrics_add(&m,
+        (struct kv[]){
+            pair("_decree/hosts/a",
+                "{\"host\":\"other\",\"states\":{\"1234567890123456789012\\u00e9\":1}}\n{}"),
+            pair("_decree/hosts/b", strbuf_cstr(&large))},
+        2, &out);
+    fleet_metrics_write(&m, &out);
+    expect(&out, "{host=\"b\",service=\"\",");
+    expect(&out, "{state=\"more\"} 1\n");
+    assert_int_equal(m.n_troubles, 1);
+}
+
 TEST_MAIN(UNIT(fleet_metrics, hosts_and_services_are_counted),
+    UNIT(fleet_metrics, a_host_cannot_spoil_the_page),
     UNIT(fleet_metrics, broken_records_do_no_harm))
