@@ -9,6 +9,7 @@
 #include "h2.h"
 #include "listener.h"
 #include "login.h"
+#include "pages.h"
 #include "rpc.h"
 #include "v2.h"
 
@@ -182,6 +183,7 @@ bool api_flush(struct api *api)
     size_t written = 0;
     struct list now;
     bool unchecked = api->n_unchecked > 0 && conn_tls_recheck(api);
+    bool has_pages = pages_turn(api);
 
     check_watches(api);
     set_shares(api);
@@ -201,7 +203,7 @@ bool api_flush(struct api *api)
         list_splice_tail(&api->dirty, &now);
     }
     resume_waiting(api);
-    return !list_empty(&api->dirty) || unchecked;
+    return !list_empty(&api->dirty) || unchecked || has_pages;
 }
 
 void api_recheck_certificates(struct api *api)
@@ -255,6 +257,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     list_init(&api->conns);
     list_init(&api->dirty);
     list_init(&api->leader_streams);
+    list_init(&api->large_pages);
     list_init(&api->pool);
     list_init(&api->room_waiting);
     list_init(&api->handshakes);

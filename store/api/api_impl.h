@@ -50,6 +50,7 @@ struct api {
     struct deadlines deadlines;
     struct deadline leader_check; /* for leader_streams */
     struct list leader_streams;   /* streams with `hasleader`: struct exchange.rpc.queue_link */
+    struct list large_pages;      /* requests that wait for pages_turn, by the same link */
     uint64_t grace_end_ms;
     struct deadline grace;    /* API_DRAINING: closes the last connections */
     struct list pool;         /* free exchanges for reuse */

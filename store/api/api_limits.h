@@ -109,6 +109,8 @@ enum {
     /* Bytes of a connection's calls in the store: a quarter of what the store accepts. They keep
        the disk busy only as long as other connections can wait. */
     CALL_BYTES_CONN_MAX = 16 * 1024 * 1024,
+    /* Pages which a connection has asked for and not read. They need no login. */
+    PAGES_CONN_MAX = 32,
     PROTO_DEPTH_MAX = 16,     /* nested messages; protobuf-c recurses without a limit */
     PROTO_FIELDS_MAX = 16384, /* far above a txn with 3 x 128 operations and all their fields */
     JSON_DEPTH_MAX = 64,

@@ -60,6 +60,7 @@ struct conn {
     size_t keys;                    /* memory of long keys of its watches */
     size_t counted;                 /* their sum in BUDGET_WAITING, at the last conn_flush */
     size_t n_lost;                  /* requests that have lost in a budget and are not freed yet */
+    size_t n_pages;                 /* exchanges of page_service */
     struct list full_watches;       /* struct watch.full: they resume when fewer events wait */
     size_t n_calls, call_bytes;     /* calls in the store, and the size of their requests */
     /* struct exchange.rpc.queue_link: complete requests which wait for their turn in the store, and

@@ -294,19 +294,50 @@ static void make(struct exchange *ex)
     }
 }
 
-static void start(struct exchange *ex _unused_) {}
+bool pages_turn(struct api *api)
+{
+    struct exchange *ex;
+
+    if (list_empty(&api->large_pages)) {
+        return false;
+    }
+    ex = list_entry(api->large_pages.next, struct exchange, rpc.queue_link);
+    list_del(&ex->rpc.queue_link);
+    if (!ex->done) { /* its deadline or a budget may have ended it */
+        make(ex);
+    }
+    return true;
+}
+
+static void start(struct exchange *ex)
+{
+    ex->conn->n_pages++;
+}
+
+static bool is_large(struct bytes path)
+{
+    return bytes_eq(path, BYTES_LITERAL("/")) || bytes_eq(path, BYTES_LITERAL("/metrics"));
+}
 
 /* The page is made when the request is complete. Its body is ignored. */
 static void input(struct exchange *ex)
 {
     exchange_take(ex, ex->in.len);
-    if (ex->in_done) {
+    if (!ex->in_done) {
+        return;
+    }
+    if (ex->conn->n_pages > PAGES_CONN_MAX) {
+        page(ex, 429, text_type, "Too many pages at once. Read the earlier pages first.\n");
+    } else if (is_large(ex->path)) {
+        list_add_tail(&ex->api->large_pages, &ex->rpc.queue_link);
+    } else {
         make(ex);
     }
 }
 
 static void gone(struct exchange *ex)
 {
+    ex->conn->n_pages--;
     if (ex->rpc.state == RPC_CALLING) {
         ex->rpc.state = RPC_REPLYING;
         store_cancel(ex->api->store, &ex->rpc.call);

@@ -97,6 +97,16 @@ class Budgets(unittest.TestCase):
             f'grpc_server_{what}_total{{grpc_method="{method}"')) for what in ("started", "handled"))
         return started - handled
 
+    def test_a_client_that_reads_no_pages_gets_only_a_few(self):
+        for path in (b"/", b"/metrics", b"/livez"):
+            c = H2(self.port, timeout=30, window=0)
+            get = b"".join(header(n, v) for n, v in (
+                (b":method", b"GET"), (b":scheme", b"http"), (b":path", path), (b":authority", b"x")))
+            c.send(b"".join(h2(HEADERS, END_HEADERS | END_STREAM, 2 * i + 1, get) for i in range(50)))
+            statuses = [c.until(HEADERS)[3][0] for _ in range(50)]
+            self.assertEqual(statuses.count(0x88), 32)  # HPACK's byte for 200; PAGES_CONN_MAX
+            c.close()
+
     def test_thousands_of_watches_leave_room_for_a_read(self):
         c, n = H2(self.port, timeout=20), 3000
         c.send(h2(WINDOW_UPDATE, 0, 0, struct.pack(">I", 2 ** 30)))
