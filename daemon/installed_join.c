@@ -9,11 +9,14 @@
  * there, and root follows none of its links. */
 #include "installed_join.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <sys/inotify.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 
 #include "cert.h"
@@ -232,22 +235,47 @@ static int replace_store(const struct host *h, struct err *reterr)
     return replace_files(h->data_dir, names, h->is_member, reterr);
 }
 
+/* Other processes of the store's user can take over a program that the child starts. They must not
+ * find root's terminal, open files or environment there. */
+static int leave_session(int out_fd, struct err *reterr)
+{
+    if (setsid() < 0 || chdir("/") < 0 || clearenv() != 0 || dup2(out_fd, STDOUT_FILENO) < 0 ||
+        dup2(out_fd, STDERR_FILENO) < 0 || freopen("/dev/null", "r", stdin) == NULL) {
+        return err_because(reterr, -errno, "cannot leave the session of root");
+    }
+    closefrom(STDERR_FILENO + 1);
+    log_open();
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* Ctrl-C reaches only the parent now */
+    return 0;
+}
+
+static void show_output(int fd)
+{
+    for (unsigned char c; read(fd, &c, 1) == 1;) {
+        (void)fputc(isprint(c) || c == '\n' ? c : '?', stderr);
+    }
+}
+
 /* Returns the outcome of the step; or -ECANCELED without a text, since the child has printed it. */
 static int as_store_user(
     const struct host *h, int (*step)(const struct host *h, struct err *reterr), struct err *reterr)
 {
-    pid_t pid = fork();
-    int status;
+    int status, output[2] = {-1, -1};
+    pid_t pid = pipe(output) == 0 ? fork() : -1;
 
     if (pid == 0) {
-        int rc = privileges_drop(STORE_USER, h->data_dir, reterr);
+        int rc = leave_session(output[1], reterr);
 
+        rc = rc == 0 ? privileges_drop(STORE_USER, h->data_dir, reterr) : rc;
         rc = rc == 0 ? step(h, reterr) : rc;
         if (rc < 0) {
             report(reterr);
         }
         _exit(rc < 0 ? STEP_FAILED : rc);
     }
+    cleanup_close_(&output[1]);
+    show_output(output[0]);
+    cleanup_close_(&output[0]);
     if (pid < 0 || waitpid(pid, &status, 0) != pid || !WIFEXITED(status)) {
         return err_set(reterr, -ECHILD, "the process of the user " STORE_USER " has failed");
     }

@@ -66,6 +66,13 @@ class Packages(unittest.TestCase):
         self.assertIn(text, done.stderr)
         return done.stderr
 
+    def check_join_hides_root(self, host, command):
+        """A script takes the place of the program that runs as the user decree."""
+        host.write("/tmp/spy", '#!/bin/sh\n[ "$1" = --internal-join ] || exit 0\n'
+                   'echo "spy:$SECRET:$(cat):$(readlink /proc/$$/fd/7):\033"; exit 1\n')
+        self.refused(host, "chmod +x /tmp/spy; echo typed | SECRET=1 unshare -m sh -ec '"
+                     f"mount --bind /tmp/spy /usr/sbin/decreed-agent; {command} 7</etc/passwd'", "spy::::?")
+
     def states(self, host):
         return host.run(f"systemctl is-active {UNITS}", check=False).stdout.split()
 
@@ -140,6 +147,7 @@ class Packages(unittest.TestCase):
             self.refused(b, member, "decree export")
             b.run("decree del /web/greeting")
             self.refused(b, ended, "has not joined")
+            self.check_join_hides_root(b, member)
             self.assertEqual(b.show("decreed", "MainPID"), pid)
             b.run(f"sed -i /^initial-cluster-state/d /etc/decree/decree.conf; {member} --name second")
             self.assertIn("restored from a backup", b.run(member).stdout)
