@@ -92,8 +92,9 @@ static void print_long_reasons(const json_t *reports)
             continue;
         }
         /* dest is unknown when the configuration is wrong. */
-        (void)printf("\n%s, %s%s%s%s: %s\n", v3_text(report, "host"), v3_text(report, "service"),
-            dest[0] != 0 ? " (" : "", dest, dest[0] != 0 ? ")" : "", v3_text(report, "state"));
+        text_printf(stdout, "\n%s, %s%s%s%s: %s\n", v3_text(report, "host"),
+            v3_text(report, "service"), dest[0] != 0 ? " (" : "", dest, dest[0] != 0 ? ")" : "",
+            v3_text(report, "state"));
         while (*line != 0) {
             size_t len = strcspn(line, "\n");
             _cleanup_strbuf_ struct strbuf shown = {0};

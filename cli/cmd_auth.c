@@ -32,7 +32,7 @@ static void print_list(const json_t *reply, const char *field, const char *separ
 
     json_array_foreach(json_object_get(reply, field), i, name)
     {
-        (void)printf("%s%s", i > 0 ? separator : "", json_string_value(name));
+        text_printf(stdout, "%s%s", i > 0 ? separator : "", json_string_value(name));
     }
     if (json_array_size(json_object_get(reply, field)) > 0 || separator[0] == ' ') {
         (void)putchar('\n');
@@ -261,14 +261,14 @@ static void warn_locked_out(struct cli *cli)
                 rpc_call(cli->rpc, V3_READ, "/auth/user/get", json_pack("{s:O}", "name", entry),
                     &user, NULL) == 0 &&
                 json_array_size(json_object_get(user, "roles")) == 0) {
-                (void)fprintf(stderr, "  user %s, who has no role\n", json_string_value(entry));
+                text_printf(stderr, "  user %s, who has no role\n", json_string_value(entry));
             }
         }
     }
     if (fleet_read(cli, NULL, &fleet, NULL) == 0) {
         json_array_foreach(fleet.hosts, i, entry)
         {
-            (void)fprintf(stderr,
+            text_printf(stderr,
                 "  the agent of %s, unless it uses the socket of a member or a "
                 "certificate with the name of a user\n",
                 v3_text(entry, "host"));
@@ -328,7 +328,7 @@ static int run_disable(struct cli *cli, const struct args *args _unused_)
 
 static void print_status(const struct cli *cli _unused_, const json_t *reply)
 {
-    (void)printf("Authentication Status: %s\nAuthRevision: %s\n",
+    text_printf(stdout, "Authentication Status: %s\nAuthRevision: %s\n",
         json_is_true(json_object_get(reply, "enabled")) ? "true" : "false",
         v3_text(reply, "authRevision"));
 }

@@ -48,7 +48,7 @@ static bool explain(const json_t *roles, const char *right, const char *word, st
     json_object_foreach((json_t *)(uintptr_t)roles, name, role)
     {
         if (strcmp(name, "root") == 0 || allows(role, right, key)) {
-            (void)printf("%s%s", found ? ", " : "yes, by role ", name);
+            text_printf(stdout, "%s%s", found ? ", " : "yes, by role ", name);
             found = true;
         }
     }

@@ -12,7 +12,7 @@ static void print_alarm(const json_t *alarm)
 {
     const char *type = v3_text(alarm, "alarm");
 
-    (void)printf("memberID:%" PRIu64 " alarm:%s\n", v3_uint(alarm, "memberID"),
+    text_printf(stdout, "memberID:%" PRIu64 " alarm:%s\n", v3_uint(alarm, "memberID"),
         type[0] != 0 ? type : "NONE");
 }
 

@@ -25,7 +25,7 @@ static void add_member(const struct cli *cli, struct table *t, const json_t *mem
     member_join_urls(&peers, json_object_get(member, "peerURLs"));
     member_join_urls(&clients, json_object_get(member, "clientURLs"));
     if (!cmd_wants_table(cli)) {
-        (void)printf("%" PRIx64 ", %s, %s, %s, %s, %s\n", v3_uint(member, "ID"),
+        text_printf(stdout, "%" PRIx64 ", %s, %s, %s, %s, %s\n", v3_uint(member, "ID"),
             name[0] != 0 ? "started" : "unstarted", name, strbuf_cstr(&peers),
             strbuf_cstr(&clients), learner ? "true" : "false");
         return;

@@ -1,5 +1,6 @@
 /* token and ca: the commands for a cluster with its own CA. A token's secret is made here, and only
  * its digest goes to the store. All calls may be repeated, so they count as reads. */
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,6 +13,15 @@
 #include "table.h"
 
 /* ---- tokens ---- */
+
+/* Root pastes the token into a shell on another host, so the store must not add a command. */
+static bool has_only_addresses(const char *text)
+{
+    while (isalnum((unsigned char)*text) || (*text != '\0' && strchr(".-_:/,[]%", *text) != NULL)) {
+        text++;
+    }
+    return *text == '\0';
+}
 
 int token_create(struct rpc *rpc, enum join_kind kind, json_t *request_consume,
     struct join_token *ret, struct err *reterr)
@@ -28,6 +38,10 @@ int token_create(struct rpc *rpc, enum join_kind kind, json_t *request_consume,
     r = rpc_call(rpc, V3_READ, "/auth/token/add", request_consume, &reply, reterr);
     if (r != 0) {
         return r;
+    }
+    if (!has_only_addresses(v3_text(reply, "endpoints"))) {
+        return err_set(reterr, V3_REFUSED,
+            "a member advertises a client URL that is no address: see decree member list");
     }
     if (!cert_read(v3_text(reply, "cas"), &ca) || v3_text(reply, "endpoints")[0] == '\0') {
         return err_set(reterr, V3_REFUSED,

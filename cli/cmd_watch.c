@@ -202,8 +202,8 @@ static int watch_run(struct watch *w, struct err *reterr)
             if (r != V3_ENDED) {
                 return r;
             }
-            (void)fprintf(stderr, "decree: lost %s; resuming at revision %" PRId64 "\n",
-                reterr->text, w->next_rev);
+            text_printf(stderr, "decree: lost %s; resuming at revision %" PRId64 "\n", reterr->text,
+                w->next_rev);
         } else if (!connected) {
             return r;
         }

@@ -7,6 +7,7 @@
 
 #include "alloc.h"
 #include "file.h"
+#include "table.h"
 
 const struct command *const commands[] = {&cmd_put, &cmd_get, &cmd_del, &cmd_watch, &cmd_txn,
     &cmd_log, &cmd_edit, &cmd_diff, &cmd_revert, &cmd_export, &cmd_import, &cmd_lease_grant,
@@ -36,7 +37,7 @@ int cmd_fail(int outcome, const struct err *e)
     const char *text = e->text != NULL ? e->text : "failed";
 
     (void)fflush(stdout);
-    (void)fprintf(stderr, "decree: %s%s\n", text, login_advice(text));
+    text_printf(stderr, "decree: %s%s\n", text, login_advice(text));
     switch (outcome) {
     case CMD_SAID_NO:
         return EXIT_SAID_NO;

@@ -9,6 +9,7 @@
 
 #include "alloc.h"
 #include "buf.h"
+#include "table.h"
 
 int member_list(struct rpc *rpc, json_t **ret, struct err *reterr)
 {
@@ -163,7 +164,7 @@ static bool print_join(struct rpc *rpc, const char *name, const char *urls, FILE
         return false;
     }
     command = join_token_command(&token);
-    (void)fprintf(out,
+    text_printf(out,
         "Start it on its host within an hour, with an empty data directory:\n\n"
         "    %s \\\n        --name %s --listen-peer-urls %s\n",
         command, name, urls);
@@ -195,7 +196,7 @@ void member_print_start(
         return;
     }
     host_len = (int)(strrchr(first, ':') - first); /* "http://HOST" */
-    (void)fprintf(out,
+    text_printf(out,
         "DECREE_NAME=\"%s\"\nDECREE_INITIAL_CLUSTER=\"%s\"\n"
         "DECREE_INITIAL_ADVERTISE_PEER_URLS=\"%s\"\nDECREE_INITIAL_CLUSTER_STATE=\"existing\"\n\n"
         "Start it on its host with an empty data directory:\n\n"

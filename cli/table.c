@@ -96,14 +96,10 @@ int text_refuse_key(struct err *reterr, struct bytes key, const char *why)
     return err_set(reterr, -EINVAL, "\"%s\": %s", strbuf_cstr(&text), why);
 }
 
-void text_print(struct bytes b, bool terminal)
+static void print_escaped(FILE *to, struct bytes b)
 {
     _cleanup_strbuf_ struct strbuf out = {0};
 
-    if (!terminal) {
-        (void)fwrite(b.data != NULL ? b.data : (const uint8_t *)"", 1, b.len, stdout);
-        return;
-    }
     while (b.len > 0) {
         /* Lines of a file stay lines. */
         if (b.data[0] == '\n' || b.data[0] == '\t') {
@@ -115,7 +111,27 @@ void text_print(struct bytes b, bool terminal)
             b = bytes_make(b.data + used, b.len - used);
         }
     }
-    (void)fwrite(strbuf_cstr(&out), 1, out.len, stdout);
+    (void)fwrite(strbuf_cstr(&out), 1, out.len, to);
+}
+
+void text_print(struct bytes b, bool terminal)
+{
+    if (terminal) {
+        print_escaped(stdout, b);
+    } else if (b.len != 0) {
+        (void)fwrite(b.data, 1, b.len, stdout);
+    }
+}
+
+void text_printf(FILE *to, const char *fmt, ...)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+    va_list ap;
+
+    va_start(ap, fmt);
+    strbuf_vprintf(&text, fmt, ap);
+    va_end(ap);
+    print_escaped(to, strbuf_bytes(&text));
 }
 
 struct table *table_new(const char *const *titles, size_t columns)

@@ -30,6 +30,8 @@ void text_escape(struct strbuf *out, struct bytes b);
 int text_refuse_key(struct err *reterr, struct bytes key, const char *why);
 /* b as it is, or escaped when terminal is set. */
 void text_print(struct bytes b, bool terminal);
+/* Like fprintf, for texts of a server or a host: escapes all that could control a terminal. */
+_printf_(2, 3) void text_printf(FILE *to, const char *fmt, ...);
 /* "17 B", "4.2 KiB", "1.5 GiB" */
 char *text_size(uint64_t bytes);
 /* "0.3 s", "12 s", "5 min", "3 h", "9 d" */

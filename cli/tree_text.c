@@ -18,6 +18,9 @@
 
 #define DIGITS "0123456789"
 
+/* Each key repeats the names above it, so a small text can make a huge tree. */
+enum { TREE_BYTES_MIN = 64 << 20, TREE_BYTES_PER_BYTE = 64 };
+
 /* ---- nesting ---- */
 
 /* The entries of a map. Their keys have the first `shared` bytes in common. */
@@ -201,13 +204,16 @@ static void quote_numbers(struct bytes text, struct strbuf *out)
     }
 }
 
-/* key has a slash before each name. jansson has limited the depth. */
-static void add_json(struct tree *t, json_t *node, struct strbuf *key)
+/* key has a slash before each name. jansson has limited the depth. Stops beyond bytes_max. */
+static void add_json(struct tree *t, json_t *node, struct strbuf *key, size_t bytes_max)
 {
     size_t key_len = key->len, i;
     const char *name;
     json_t *child;
 
+    if (t->memory.used > bytes_max) {
+        return;
+    }
     if (json_is_string(node) || json_is_boolean(node)) {
         struct bytes value = json_is_string(node)
             ? bytes_make(json_string_value(node), json_string_length(node))
@@ -220,18 +226,18 @@ static void add_json(struct tree *t, json_t *node, struct strbuf *key)
     {
         key->len = key_len;
         strbuf_printf(key, "/%zu", i);
-        add_json(t, child, key);
+        add_json(t, child, key, bytes_max);
     }
     json_object_foreach(node, name, child)
     {
         key->len = key_len;
         strbuf_printf(key, "/%s", name);
-        add_json(t, child, key);
+        add_json(t, child, key, bytes_max);
     }
 }
 
 /* Leaves the errors to the reader of YAML: jansson's messages quote the text. */
-static bool read_json(struct tree *t, struct bytes text)
+static bool read_json(struct tree *t, struct bytes text, size_t bytes_max)
 {
     _cleanup_strbuf_ struct strbuf quoted = {0}, key = {0};
     json_auto_t *root = NULL;
@@ -240,16 +246,22 @@ static bool read_json(struct tree *t, struct bytes text)
     root =
         json_loadb(strbuf_cstr(&quoted), quoted.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL);
     if (root != NULL) {
-        add_json(t, root, &key);
+        add_json(t, root, &key, bytes_max);
     }
     return root != NULL;
 }
 
 int tree_text_read(struct tree *ret, struct bytes text, const char *name, struct err *reterr)
 {
-    int r = read_json(ret, text) ? 0 : tree_yaml_read(ret, text, name, TREE_YAML_EXACT, reterr);
+    size_t bytes_max = TREE_BYTES_MIN + text.len * TREE_BYTES_PER_BYTE;
+    int r = read_json(ret, text, bytes_max)
+        ? 0
+        : tree_yaml_read(ret, text, name, TREE_YAML_EXACT, reterr);
     struct bytes twice = tree_sort(ret);
 
+    if (r == 0 && ret->memory.used > bytes_max) {
+        return err_set(reterr, -EINVAL, "%s: too many keys repeat a long name; shorten it", name);
+    }
     if (r == 0 && twice.data != NULL) {
         r = text_refuse_key(reterr, twice, "the key appears twice");
         err_prefix(reterr, "%s", name);

@@ -1,6 +1,8 @@
 """Error messages of decree: wrong arguments, no server, wrong servers. And the change to another
 endpoint."""
 
+import http.server
+import json
 import os
 import socket
 import subprocess
@@ -9,7 +11,44 @@ import threading
 import unittest
 
 from cli_store import CliTest
-from cluster import decree, environment, free_ports, program
+from cluster import b64, decree, environment, free_ports, program
+
+
+class HostileTexts(unittest.TestCase):
+    def answered(self, command, status=200, **reply):
+        """The output of a command whose server gives this reply to each call."""
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                self.rfile.read(int(self.headers["Content-Length"]))
+                self.send_response_only(status)
+                self.end_headers()
+                self.wfile.write(json.dumps({"header": {"revision": "1"}, **reply}).encode())
+
+        with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+            threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+            done = decree(*command.split(), "--timeout=30s",
+                          endpoints=f"http://127.0.0.1:{server.server_port}")
+            server.shutdown()
+        return done.stdout + done.stderr
+
+    def test_no_server_or_host_controls_the_terminal(self):
+        text = "\x1b[2J"
+        record = '{"host":"h"}\n' + json.dumps({"dest": text, "state": "down", "error": "a\n" * 99})
+        for said in (
+                self.answered("get a", 400, error=text, code=3),
+                self.answered("user list", users=[text]),
+                self.answered("member list", members=[{"name": text}]),
+                self.answered("agent status", kvs=[{"key": b64("_decree/hosts/h"), "value": b64(record)}])):
+            self.assertIn(r"\x1b[2J", said)
+            self.assertNotIn(text, said)
+
+    def test_no_server_adds_a_command_to_a_token(self):
+        self.assertIn("no address", self.answered("token create", endpoints="https://a:1;reboot"))
+
+    def test_a_small_file_makes_no_huge_tree(self):
+        done = decree("import", "/a/", "-", endpoints="http://127.0.0.1:1", stdin=None,
+                      input=json.dumps({"x" * 50000: [1] * 2000}))
+        self.assertIn("repeat a long name", done.stderr)
 
 
 class WrongArguments(unittest.TestCase):
