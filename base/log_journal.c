@@ -40,14 +40,14 @@ int log_journal_priority(enum log_level level)
     return priorities[level];
 }
 
-static const char *find_last(const char *text, size_t len, struct bytes part)
+/* NULL also if the part appears twice: a stranger's text may imitate a field. */
+static const char *find_once(const char *text, size_t len, struct bytes part)
 {
-    for (; len >= part.len; len--) {
-        if (memcmp(text + len - part.len, part.data, part.len) == 0) {
-            return text + len - part.len;
-        }
-    }
-    return NULL;
+    const char *at = memmem(text, len, part.data, part.len);
+
+    return at != NULL && memmem(at + 1, len - (size_t)(at + 1 - text), part.data, part.len) == NULL
+        ? at
+        : NULL;
 }
 
 /* From the end of the line. Names come from the format, so a stranger's text makes no new field. */
@@ -58,7 +58,7 @@ static void append_fields(struct strbuf *entry, const char *fmt, const char *lin
     while ((word = memrchr(fmt, ' ', (size_t)(word - fmt))) != NULL) {
         size_t len = strspn(word + 1, "abcdefghijklmnopqrstuvwxyz_");
         const char *at = len > 0 && word[len + 1] == '='
-            ? find_last(line, (size_t)(end - line), bytes_make(word, len + 2))
+            ? find_once(line, (size_t)(end - line), bytes_make(word, len + 2))
             : NULL;
 
         if (at == NULL) {

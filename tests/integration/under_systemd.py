@@ -47,6 +47,7 @@ class Store(unittest.TestCase):
             wait_show(h, "decreed", "StatusText", "leader; members: 1")
             self.it_has_no_privilege(h)
             self.a_stranger_on_the_socket_has_no_right(h)
+            self.a_stranger_forges_no_field_of_the_journal(h)
             self.clients_wait_through_a_restart(h)
             self.it_listens_only_where_the_options_say(h)
             self.only_a_passing_failure_is_tried_again(h)
@@ -71,6 +72,11 @@ class Store(unittest.TestCase):
             said = h.run(f"setpriv --reuid={user} curl -sS --unix-socket {SOCKET} "
                          """http://localhost/v3/kv/range -d '{"key": "L2E="}'""").stdout
             self.assertIn("kvs" if user in ("root", "decree") else "error", json.loads(said), user)
+
+    def a_stranger_forges_no_field_of_the_journal(self, h):
+        wait(h, "curl -k https://127.0.0.1:2379/version -H 'Origin: a status=200 origin=b';"
+                "journalctl DECREE_HOST=127.0.0.1:2379 | grep 'another site'")
+        self.assertNotIn("another site", h.journal("DECREE_STATUS=200"))
 
     def clients_wait_through_a_restart(self, h):
         gate = "/etc/systemd/system/decreed.service.d/gate.conf"
