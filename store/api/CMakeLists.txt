@@ -4,7 +4,7 @@ find_library(HTTP_PARSER http_parser REQUIRED)
 
 set(proto_dir ${CMAKE_CURRENT_BINARY_DIR}/proto)
 set(proto_sources)
-foreach(name auth kv rpc health trust journal)
+foreach(name auth kv rpc health trust journal lock election)
     add_custom_command(
         OUTPUT ${proto_dir}/${name}.pb-c.c ${proto_dir}/${name}.pb-c.h
         COMMAND ${CMAKE_COMMAND} -E make_directory ${proto_dir}
@@ -21,7 +21,7 @@ target_link_libraries(decree_proto PUBLIC PkgConfig::PROTOBUFC)
 decree_library(api_codec
     SOURCES decode.c encode.c grpc_text.c guesses.c json_proto.c json_scan.c method.c
             proto_guard.c proto_write.c token.c ws_frame.c v2/v2_form.c v2/v2_node.c
-    LIBS decree_request decree_auth decree_proto
+    LIBS decree_request decree_auth decree_lock decree_proto
     PRIVATE_LIBS PkgConfig::JANSSON PkgConfig::CRYPTO ${HTTP_PARSER})
 target_include_directories(decree_api_codec PUBLIC v2)
 
@@ -29,7 +29,7 @@ decree_library(api
     SOURCES api.c authority.c budget.c conn.c conn_tls.c deadline.c exchange.c fleet_metrics.c h1.c h1_body.c h2.c
             listener.c login.c metrics.c pages.c password.c reply_parts.c route.c rpc.c rpc_call.c
             rpc_reply.c segq.c snapshot_stream.c trust_calls.c watch_stream.c websocket.c
-            audit.c journal_call.c
+            audit.c journal_call.c lock_call.c
             v2/v2.c v2/v2_auth.c v2/v2_cluster.c v2/v2_expiry.c v2/v2_keys.c v2/v2_list.c
             v2/v2_login.c v2/v2_wait.c v2/v2_write.c
     LIBS decree_api_codec decree_journal PkgConfig::UV

@@ -263,6 +263,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     list_init(&api->handshakes);
     api->turn_share = REQUESTS_TURN_MAX;
     api->budgets = budgets();
+    api->locks = locks_new(store);
     deadlines_init(&api->deadlines, loop);
     deadline_init(&api->pool_end, exchange_free_pool);
     deadline_init(&api->leader_check, rpc_check_leader);
@@ -284,7 +285,8 @@ int api_listen(
 /* ---- stop ----
  *
  * Listeners and quiet connections close at once, other connections when their calls have ended or
- * STOP_GRACE_MS is over. The timer closes last. */
+ * STOP_GRACE_MS is over. Waiters for locks have the same time to leave their queues. The timer
+ * closes last. */
 
 void api_handle_closed(struct api *api)
 {
@@ -325,6 +327,7 @@ static void close_all(struct api *api)
     deadline_drop(&api->grace);
     deadline_drop(&api->room);
     exchange_free_pool(&api->pool_end);
+    api->locks = locks_free(api->locks);
     api->v2 = v2_free(api->v2);
     if (api->passwords.running > 0) { /* cancelled jobs, which cannot be interrupted */
         api->handles++;
@@ -334,9 +337,15 @@ static void close_all(struct api *api)
     deadlines_close(&api->deadlines, on_timer_closed);
 }
 
+static bool is_drained(const struct api *api)
+{
+    return api->n_conns == 0 &&
+        (!locks_are_leaving(api->locks) || uv_now(api->loop) >= api->grace_end_ms);
+}
+
 void api_conn_gone(struct api *api)
 {
-    if (api->state == API_DRAINING && api->n_conns == 0) {
+    if (api->state == API_DRAINING && is_drained(api)) {
         close_all(api);
     }
 }
@@ -345,6 +354,10 @@ static void on_grace(struct deadline *grace)
 {
     struct api *api = container_of(grace, struct api, grace);
 
+    if (is_drained(api)) {
+        close_all(api);
+        return;
+    }
     if (uv_now(api->loop) < api->grace_end_ms) {
         deadline_set(&api->deadlines, grace, DEADLINE_SLACK_MS);
         list_for_each_safe (it, &api->conns) {
@@ -369,9 +382,5 @@ void api_stop(struct api *api, void (*cb)(void *data), void *data)
     api->stop_data = data;
     api->grace_end_ms = uv_now(api->loop) + STOP_GRACE_MS;
     listeners_close(api);
-    if (api->n_conns == 0) {
-        close_all(api);
-    } else {
-        on_grace(&api->grace);
-    }
+    on_grace(&api->grace);
 }

@@ -63,6 +63,7 @@ struct api {
     size_t held_without_room;    /* no waiting reply fits beside so many bytes; SIZE_MAX: unknown */
     size_t n_large, large_bytes; /* replies in parts under way, and their expected size */
     struct budgets *budgets;     /* owned */
+    struct locks *locks;         /* owned */
     struct v2 *v2;               /* owned; NULL: the v2 API is off */
     struct passwords passwords;
     struct guesses guesses;

@@ -23,7 +23,7 @@ static void header_fields(struct pbw *w, const struct store_header *h)
     pbw_u64(w, 1, h->cluster_id);
 }
 
-static void encode_header(struct pbw *w, const struct store_header *h)
+void encode_header(struct pbw *w, const struct store_header *h)
 {
     size_t mark = pbw_size(w);
 

@@ -12,6 +12,9 @@ void encode_reply(struct pbw *w, enum store_kind kind, const struct store_reply 
 /* Estimated size of that message, never more than a quarter too small. */
 size_t encode_reply_estimate(enum store_kind kind, const struct store_reply *reply);
 
+/* Writes the first field of a response. */
+void encode_header(struct pbw *w, const struct store_header *h);
+
 /* Field numbers of the lists which may come in parts. */
 enum {
     ENCODE_KVS = 2,      /* of RangeResponse */

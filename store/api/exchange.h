@@ -23,6 +23,7 @@ struct api;
 struct conn;
 struct exchange;
 struct journal_query;
+struct lock_call;
 struct password_job;
 struct watch_stream;
 struct snapshot_stream;
@@ -97,7 +98,7 @@ struct rpc {
     struct store_call *put_aside;
     size_t call_bytes;         /* size of the request, which counts in conn->call_bytes */
     unsigned tries;            /* submissions that met new users or rights */
-    ProtobufCMessage *request; /* for login.c and trust_calls.c, in the exchange's arena */
+    ProtobufCMessage *request; /* of a call with several steps, in the exchange's arena */
     struct password_job *job;  /* RPC_HASHING */
     uint64_t end_ms;           /* end of the client's own timeout, in uv_now; 0: none */
     bool half_message;         /* a stream: exchange.deadline is for the rest of a message */
@@ -108,6 +109,7 @@ struct rpc {
     struct watch_stream *watch;       /* owned; METHOD_WATCH */
     struct snapshot_stream *snapshot; /* owned; METHOD_SNAPSHOT */
     struct journal_query *query;      /* owned; METHOD_JOURNAL and METHOD_AUDIT */
+    struct lock_call *lock;           /* owned; METHOD_LOCK */
     struct arena message;             /* streams: memory of the current message */
     bool large;                       /* the reply comes in `parts` */
     struct reply_parts parts;

@@ -1,8 +1,10 @@
 /* The methods, and how a request finds its method. */
 #include "method.h"
 
+#include "election.pb-c.h"
 #include "health.pb-c.h"
 #include "journal.pb-c.h"
+#include "lock.pb-c.h"
 #include "rpc.pb-c.h"
 #include "trust.pb-c.h"
 
@@ -14,6 +16,9 @@
                                   .trust = TRUST_CALL_##call,                                      \
                                   .request = &decreepb__##req##__descriptor,                       \
                                   .response = &decreepb__trust_response__descriptor
+#define LOCK(verb, type)                                                                           \
+    .kind = METHOD_LOCK, .lock = LOCK_##verb, .request = &type##_request__descriptor,              \
+    .response = &type##_response__descriptor
 
 /* Frequent methods first: a lookup compares the paths in this order. */
 const struct method methods[METHOD_COUNT] = {
@@ -122,6 +127,18 @@ const struct method methods[METHOD_COUNT] = {
     {PATHS("grpc.health.v1.Health", "Check"), .kind = METHOD_HEALTH,
         .request = &grpc__health__v1__health_check_request__descriptor,
         .response = &grpc__health__v1__health_check_response__descriptor},
+    {PATHS("v3lockpb.Lock", "Lock"), .json_path = "/lock/lock", LOCK(LOCK, v3lockpb__lock)},
+    {PATHS("v3lockpb.Lock", "Unlock"), .json_path = "/lock/unlock", LOCK(UNLOCK, v3lockpb__unlock)},
+    {PATHS("v3electionpb.Election", "Campaign"), .json_path = "/election/campaign",
+        LOCK(CAMPAIGN, v3electionpb__campaign), .takes_values = true},
+    {PATHS("v3electionpb.Election", "Proclaim"), .json_path = "/election/proclaim",
+        LOCK(PROCLAIM, v3electionpb__proclaim), .takes_values = true},
+    {PATHS("v3electionpb.Election", "Leader"), .json_path = "/election/leader",
+        LOCK(LEADER, v3electionpb__leader)},
+    {PATHS("v3electionpb.Election", "Observe"), .json_path = "/election/observe",
+        LOCK(OBSERVE, v3electionpb__leader)},
+    {PATHS("v3electionpb.Election", "Resign"), .json_path = "/election/resign",
+        LOCK(RESIGN, v3electionpb__resign)},
 };
 
 static bool is(struct bytes b, const char *s)
@@ -172,22 +189,5 @@ enum store_right method_right(const struct method *m)
 
 const char *method_absent(struct bytes path)
 {
-    /* a path with a slash at the end stands for all paths below */
-    static const struct {
-        const char *path, *call;
-    } absent[] = {
-        {"/lock/", "/v3lockpb.Lock/"},
-        {"/election/", "/v3electionpb.Election/"},
-        {"/maintenance/downgrade", "/etcdserverpb.Maintenance/Downgrade"},
-    };
-
-    for (size_t i = 0; i < ARRAY_SIZE(absent); i++) {
-        struct bytes known = bytes_str(absent[i].path);
-
-        if (known.data[known.len - 1] == '/' ? bytes_starts_with(path, known)
-                                             : bytes_eq(path, known)) {
-            return absent[i].call;
-        }
-    }
-    return NULL;
+    return is(path, "/maintenance/downgrade") ? "/etcdserverpb.Maintenance/Downgrade" : NULL;
 }

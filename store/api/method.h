@@ -4,6 +4,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
+#include "lock_op.h"
 #include "store.h"
 
 /* X(kind, right). RIGHT_RULE: the store checks each call, and watch_stream.c each watch. */
@@ -12,6 +13,7 @@
     X(KEEPALIVE, RULE) /* a stream of such requests */                                             \
     X(WATCH, RULE)                                                                                 \
     X(JOURNAL, RULE) /* the right to read the keys (journal_call.c) */                             \
+    X(LOCK, RULE)    /* locks and elections (lock_call.c) */                                       \
     X(AUDIT, ROOT)                                                                                 \
     X(SNAPSHOT, ROOT) /* a request, then a stream of replies */                                    \
     X(HEALTH, NONE)   /* needs no call of the store */                                             \
@@ -43,10 +45,11 @@ struct method {
     const ProtobufCMessageDescriptor *request, *response;
     enum store_kind call;  /* METHOD_STORE, METHOD_KEEPALIVE and METHOD_PASSWORD */
     enum trust_call trust; /* METHOD_JOIN and METHOD_TRUST */
+    enum lock_verb lock;   /* METHOD_LOCK */
     bool takes_values;     /* requests of other methods have SMALL_MESSAGE_BYTES_MAX */
 };
 
-enum { METHOD_COUNT = 49 };
+enum { METHOD_COUNT = 56 };
 extern const struct method methods[METHOD_COUNT];
 
 const struct method *method_by_grpc_path(struct bytes path);
@@ -54,8 +57,7 @@ const struct method *method_by_grpc_path(struct bytes path);
 const struct method *method_by_json_path(struct bytes path);
 bool method_service_exists(struct bytes service);
 /* The name of a method which etcd has at this JSON path and Decree does not serve, as
- * "/service/name" for the error text. "/service/" if Decree serves nothing of the service. NULL if
- * etcd has no such path. */
+ * "/service/name" for the error text. NULL if etcd has no such path. */
 const char *method_absent(struct bytes path);
 /* What the caller needs while authentication is on. */
 enum store_right method_right(const struct method *m);
@@ -67,7 +69,7 @@ static inline bool method_is_stream(const struct method *m)
 /* True if the server sends a stream of messages. */
 static inline bool method_streams_replies(const struct method *m)
 {
-    return method_is_stream(m) || m->kind == METHOD_SNAPSHOT;
+    return method_is_stream(m) || m->kind == METHOD_SNAPSHOT || m->lock == LOCK_OBSERVE;
 }
 
 #endif

@@ -197,9 +197,9 @@ static void method_labels(struct strbuf *out, const struct method *m)
 {
     strbuf_printf(out, "grpc_method=\"%s\",grpc_service=\"%s\",grpc_type=\"%s\"", m->name,
         m->service,
-        method_is_stream(m)              ? "bidi_stream"
-            : m->kind == METHOD_SNAPSHOT ? "server_stream"
-                                         : "unary");
+        method_is_stream(m)             ? "bidi_stream"
+            : method_streams_replies(m) ? "server_stream"
+                                        : "unary");
 }
 
 /* One of the counters in struct method_counters, for each method. */

@@ -11,6 +11,7 @@
 #include "health.pb-c.h"
 #include "journal_call.h"
 #include "json_proto.h"
+#include "lock_call.h"
 #include "login.h"
 #include "proto_guard.h"
 #include "route.h"
@@ -232,6 +233,8 @@ static void run_unary(struct exchange *ex, struct bytes message)
         answer_health(ex, m);
     } else if (ex->rpc.method->kind == METHOD_JOURNAL || ex->rpc.method->kind == METHOD_AUDIT) {
         journal_call(ex, m);
+    } else if (ex->rpc.method->kind == METHOD_LOCK) {
+        lock_call_start(ex, m, bytes);
     } else if (ex->rpc.method->kind == METHOD_SNAPSHOT) {
         rpc_set_state(ex, RPC_REPLYING);
         snapshot_stream_start(ex);
@@ -415,8 +418,7 @@ static bool check_encoding(struct exchange *ex)
     return false;
 }
 
-/* A stream lives long, so this frees the memory of its headers. */
-static void start_stream(struct exchange *ex)
+void rpc_start_stream(struct exchange *ex)
 {
     struct rpc *rpc = &ex->rpc;
 
@@ -472,7 +474,7 @@ static void rpc_start(struct exchange *ex)
         return;
     }
     if (method_is_stream(rpc->method)) {
-        start_stream(ex);
+        rpc_start_stream(ex);
     }
 }
 
@@ -496,6 +498,9 @@ static void rpc_drained(struct exchange *ex)
 {
     if (ex->rpc.watch != NULL) {
         watch_stream_drained(ex->rpc.watch);
+    }
+    if (ex->rpc.lock != NULL) {
+        lock_call_drained(ex->rpc.lock);
     }
     if (ex->rpc.snapshot != NULL) {
         snapshot_stream_drained(ex->rpc.snapshot);
@@ -538,7 +543,8 @@ static void rpc_overloaded(struct exchange *ex)
     } else {
         /* If more bytes arrive behind a write in the store, the write may have happened. */
         rpc_fail(ex,
-            ex->rpc.state == RPC_CALLING && !rpc_call_is_read(&ex->rpc.call)
+            ex->rpc.lock != NULL ||
+                    (ex->rpc.state == RPC_CALLING && !rpc_call_is_read(&ex->rpc.call))
                 ? DECREE_EREPLY_DROPPED
                 : DECREE_ETOO_MANY_REQUESTS);
     }
@@ -558,7 +564,8 @@ const struct service rpc_service = {
 
 void rpc_stop_stream(struct exchange *ex)
 {
-    if (!ex->done && ex->rpc.method != NULL && method_is_stream(ex->rpc.method)) {
+    if (!ex->done && ex->rpc.method != NULL &&
+        (method_is_stream(ex->rpc.method) || lock_call_waits(ex->rpc.lock))) {
         rpc_fail(ex, DECREE_ESTOPPED);
     }
 }
@@ -567,7 +574,13 @@ void rpc_stop_stream(struct exchange *ex)
  * the stream is cut off then, and the client watches again what it still may. */
 void rpc_check_watches(struct exchange *ex)
 {
-    if (ex->done || ex->rpc.watch == NULL || watch_stream_is_allowed(ex->rpc.watch)) {
+    int err = lock_call_waits(ex->rpc.lock) ? lock_call_check_rights(ex->rpc.lock) : 0;
+
+    if (err == 0 && (ex->done || ex->rpc.watch == NULL || watch_stream_is_allowed(ex->rpc.watch))) {
+        return;
+    }
+    if (ex->out.bytes == 0 && err < 0) {
+        rpc_fail(ex, err);
         return;
     }
     if (ex->out.bytes == 0) {

@@ -25,7 +25,7 @@ void rpc_fail(struct exchange *ex, int code);
 /* Ends a change of the members that was refused, because these voters do not answer. */
 void rpc_fail_silent(struct exchange *ex, struct bytes silent);
 
-/* Ends a watch or keepalive stream, which has no end of its own, because the process stops. */
+/* Ends a stream or a waiter for a lock, which has no end of its own, because the process stops. */
 void rpc_stop_stream(struct exchange *ex);
 /* Users or rights have changed: ends the watches of ex that are not allowed any more. */
 void rpc_check_watches(struct exchange *ex);

@@ -6,6 +6,11 @@
 #include "api_impl.h"
 #include "rpc.h"
 
+/* ---- rpc.c ---- */
+
+/* The call may live long: keeps its user, and frees ex->arena with the headers. */
+void rpc_start_stream(struct exchange *ex);
+
 /* ---- rpc_call.c ---- */
 
 /* Submits the request m to the store, and later sends the reply. The call borrows m, and memory

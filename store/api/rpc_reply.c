@@ -7,6 +7,7 @@
 #include "grpc_text.h"
 #include "journal.h"
 #include "json_proto.h"
+#include "lock_call.h"
 #include "login.h"
 #include "rpc_impl.h"
 #include "snapshot_stream.h"
@@ -121,6 +122,7 @@ void rpc_release(struct exchange *ex)
     }
     rpc->snapshot = snapshot_stream_free(rpc->snapshot);
     rpc->query = journal_cancel(rpc->query);
+    rpc->lock = lock_call_free(rpc->lock);
     login_release(ex);
     list_del(&rpc->queue_link);
     arena_deinit(&rpc->message);

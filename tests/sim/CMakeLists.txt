@@ -10,8 +10,8 @@ decree_executable(history_check SOURCES history_check.c LIBS decree_history PkgC
 # The simulator (world.h): the whole cluster in one thread, from a printed seed.
 decree_executable(sim
     SOURCES check.c client.c crew.c damage.c disk_view.c end.c fault.c listing.c main.c member.c net.c operator.c script.c shrink.c swarm.c
-        truth.c watch.c world.c
-    LIBS decree_replica decree_wal_mem decree_history m)
+        locker.c truth.c watch.c world.c
+    LIBS decree_lock decree_replica decree_wal_mem decree_history m)
 
 # In the Sim build a minute of seeds, in the Test build some under the sanitizers.
 if(CMAKE_BUILD_TYPE STREQUAL "Sim")

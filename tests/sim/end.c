@@ -235,7 +235,7 @@ static bool has_no_joiner(struct world *w)
 static bool has_no_lease(struct world *w)
 {
     return is_settled(w) && mvcc_lease_count(leader_of_all(w)->replica->mvcc) == 0 &&
-        watches_behind(w) == 0;
+        watches_behind(w) == 0 && lockers_are_idle(w);
 }
 
 static _noreturn_ void fail_to_settle(struct world *w, const char *what)
@@ -334,6 +334,7 @@ static void judge(struct world *w)
         .ttl_slack_permille = (unsigned)w->set.clock_permille + 10, .all_known = true};
 
     watches_settle(w);
+    lockers_judge(w);
     if (history_check(w->history, &rules, NULL, &err) < 0) {
         world_fail(w, "history: %s", err.text);
     }
@@ -382,7 +383,7 @@ void end_run(struct world *w)
     check_ids_committed(w);
     end_removed(w);
     w->counts.converged_ms = (w->now_us - begun) / SIM_MS;
-    settle(w, has_no_lease, "leases or watches are left over");
+    settle(w, has_no_lease, "leases, watches or waiters for the lock are left over");
     probe(w);
     check_equal(w, w->set.core_mask);
     judge(w);

@@ -42,7 +42,8 @@ struct history_change {
     int64_t revision; /* changes made by the same write have the same revision */
     bool is_delete;
     struct bytes key, value;
-    int64_t lease; /* of a put: the key's lease, 0 = none */
+    int64_t lease;   /* of a put: the key's lease, 0 = none */
+    bool is_foreign; /* its client is not in the history, even with all_known */
 };
 /* Adds the next change. Revisions ascend from 2 on, without a gap. */
 void history_truth(struct history *h, const struct history_change *c);

@@ -234,7 +234,7 @@ static int check_puts(struct history_check *x, const struct writers *w)
         }
         p = find_writer(x, w, change->value);
         if (p == NULL) {
-            if (x->rules->all_known) {
+            if (x->rules->all_known && !change->is_foreign) {
                 return history_blame_revision(
                     x, change->revision, "nobody asked for it: %s", history_show_change(x, change));
             }

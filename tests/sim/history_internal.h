@@ -16,7 +16,7 @@ struct history_change_rec {
     int64_t lease;
     size_t key; /* the key's number */
     struct bytes value;
-    bool is_delete;
+    bool is_delete, is_foreign;
 };
 
 struct history_call_rec {

@@ -305,7 +305,8 @@ static int explain_delete(struct walk *w, int64_t r, size_t first, size_t n)
 
 static int explain(struct walk *w, int64_t r, size_t first, size_t n)
 {
-    if (!w->x->rules->all_known || w->x->writer[r - 2] != HISTORY_NONE) {
+    if (!w->x->rules->all_known || w->x->h->truth.v[first].is_foreign ||
+        w->x->writer[r - 2] != HISTORY_NONE) {
         return 0;
     }
     return explain_delete(w, r, first, n);
@@ -339,7 +340,7 @@ static int attach(struct walk *w, const struct history_change_rec *c)
 static int change_key(struct walk *w, const struct history_change_rec *c)
 {
     detach(w, c->key);
-    return c->is_delete || c->lease == 0 ? 0 : attach(w, c);
+    return c->is_delete || c->is_foreign || c->lease == 0 ? 0 : attach(w, c);
 }
 
 /* Successful revokes up to revision r: their leases have no keys any more. */

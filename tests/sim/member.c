@@ -209,6 +209,7 @@ static void died(struct member *m)
     net_on_gone(w, m->i, false);
     clients_on_gone(w, m);
     watches_on_gone(w, m);
+    lockers_on_gone(w, m);
     operator_on_gone(w, m);
     m->mem = wal_mem_is_dead(m->mem) ? wal_mem_survivor(m->mem)
                                      : wal_mem_power_cut(m->mem, WAL_MEM_KILL);
@@ -330,6 +331,7 @@ static void close_replica(struct member *m)
     struct input in = {.kind = INPUT_CLOSE};
 
     watches_on_gone(m->w, m);
+    lockers_on_gone(m->w, m);
     if (m->observer.ops != NULL) {
         store_watch_remove(m->replica, &m->observer);
     }

@@ -13,6 +13,7 @@
 #include "err.h"
 
 enum { SIM_MEMBERS_MAX = 9, SIM_CLIENTS_MAX = 6, SIM_WATCHES_MAX = 8, SIM_KEYS_MAX = 8 };
+enum { SIM_LOCKERS_MAX = 5 };
 
 #define SIM_QUOTA_BYTES (UINT64_C(1) << 30) /* never reached; a plan may set less */
 /* Enough for the live keys and leases of a run, but not for its history: that must never fill the
@@ -111,7 +112,11 @@ struct settings {
     X(move_client, "client member") /* it sends its next calls to this member */                   \
     X(get_old, "client key behind") /* as of its last revision minus `behind` */                   \
     X(watch, "watch key behind")    /* key 8 = all keys; from `behind` revisions ago */            \
-    X(watch_stall, "watch for_ms")  /* it reads no events meanwhile */
+    X(watch_stall, "watch for_ms")  /* it reads no events meanwhile */                             \
+    X(lock, "locker member ttl_s")  /* with its lease, or with a new lease */                      \
+    X(lock_cancel, "locker call")   /* its first or its second call */                             \
+    X(lock_revoke, "locker member") /* its lease */                                                \
+    X(unlock, "locker member")      /* if it holds the lock */
 
 enum item_kind {
 #define X(name, args) ITEM_##name,

@@ -17,6 +17,7 @@ enum {
     DEPOSED_PERMILLE = 60,   /* chance of the scenario ask_deposed */
     FORGETFUL_PERMILLE = 60, /* and of ask_forgetful */
     ADDITION_PERMILLE = 100, /* and of lose_addition, if there are spare machines */
+    LOCKERS_PERMILLE = 150,  /* chance of clients that compete for a lock */
     CLIENTS_DRAWN_MAX = 4,
     WRITER = CLIENTS_DRAWN_MAX, /* clients of the scenarios; they have no other load */
     READER,
@@ -616,6 +617,21 @@ static void draw_watches(struct draw *d)
     }
 }
 
+static void draw_lockers(struct draw *d)
+{
+    static const enum item_kind kinds[] = {ITEM_lock, ITEM_lock, ITEM_lock, ITEM_lock, ITEM_unlock,
+        ITEM_unlock, ITEM_unlock, ITEM_unlock, ITEM_lock_cancel, ITEM_lock_cancel,
+        ITEM_lock_revoke};
+    uint64_t n = between(d, 2, SIM_LOCKERS_MAX), gap_ms = between(d, 10, 40);
+
+    for (uint64_t at = FIRST_FAULT_MS; at < d->set->run_ms; at += chance_exp(&d->chance, gap_ms)) {
+        enum item_kind kind = kinds[chance_below(&d->chance, ARRAY_SIZE(kinds))];
+        uint64_t locker = chance_below(&d->chance, n), m = member(d);
+
+        add(d, at, kind, locker, m, kind == ITEM_lock ? between(d, 1, 2) : 0);
+    }
+}
+
 /* ---- settings ---- */
 
 static uint64_t draw_members(struct draw *d)
@@ -690,5 +706,9 @@ void plan_draw(uint64_t seed, struct plan *ret)
     draw_changes(&d);
     d.chance = chance_of(seed, 6);
     draw_users(&d);
+    d.chance = chance_of(seed, 7);
+    if (chance_permille(&d.chance, LOCKERS_PERMILLE)) {
+        draw_lockers(&d);
+    }
     plan_sort(ret);
 }

@@ -36,6 +36,7 @@ static void truth_add(struct world *w, const struct history_change *c)
         begin_revision(t, c->revision);
     }
     t->list[t->n++] = copy;
+    copy.is_foreign = lockers_own(c->key);
     history_truth(w->history, &copy);
 }
 
@@ -71,6 +72,7 @@ static bool observer_on_events(
 
         if (c.revision > known) {
             truth_add(w, &c);
+            lockers_on_change(w, events[i]);
             continue;
         }
         at = i > 0 && events[i - 1]->kv.mod_revision == c.revision ? at + 1 : t->at[c.revision];

@@ -144,6 +144,8 @@ static void do_item(struct world *w)
         x->args[1], x->args[2]);
     if (x->kind == ITEM_watch || x->kind == ITEM_watch_stall) {
         watch_do(w, x);
+    } else if (x->kind >= ITEM_lock) {
+        locker_do(w, x);
     } else if (x->kind >= ITEM_FIRST_OP) {
         client_do(w, x);
     } else {
@@ -287,6 +289,7 @@ static struct world *world_new(const struct plan *plan, bool trace)
     w->trace = trace;
     w->net = chance_of(w->set.seed, 1);
     w->disk = chance_of(w->set.seed, 2);
+    w->lockers = lockers_new();
     w->history = history_new();
     log_set_sink(trace ? print_log : no_log);
     log_set_level(trace ? LOG_LEVEL_DEBUG : LOG_LEVEL_ERROR);
@@ -302,6 +305,7 @@ static void world_free(struct world *w)
         member_deinit(&w->members[i]);
     }
     clients_deinit(w);
+    lockers_free(w->lockers);
     members_deinit(&w->founders);
     check_deinit(w);
     truth_deinit(&w->truth);

@@ -12,6 +12,7 @@
  *     fault.c damage.c             faults; damage.c changes durable bytes
  *     operator.c                   membership changes, joining
  *     client.c listing.c watch.c   clients, and the record of the replies they got
+ *     locker.c                     clients of a lock, and its promises
  *     check.c disk_view.c truth.c  promises that hold after every step
  *     end.c                        promises that hold once the faults are over
  *     history.h                    judges the record of all clients
@@ -288,6 +289,8 @@ struct truth {
     X(reads)                                                                                       \
     X(unknown)                                                                                     \
     X(watch_events)                                                                                \
+    X(locks_granted)                                                                               \
+    X(lock_waits)                                                                                  \
     X(elections)                                                                                   \
     X(fatals)                                                                                      \
     X(refusals)                                                                                    \
@@ -330,6 +333,7 @@ struct world {
     size_t n_gone;
     struct client clients[SIM_CLIENTS_MAX];
     struct watch watches[SIM_WATCHES_MAX];
+    struct lockers *lockers; /* owned */
     struct history *history;
     uint64_t values; /* counts the values written: each is unique */
 
@@ -479,6 +483,19 @@ void watches_on_gone(struct world *w, const struct member *m);
 size_t watches_behind(struct world *w);
 /* Tells the verdict: by now every watch must have got all events. */
 void watches_settle(struct world *w);
+
+/* ---- locker.c ---- */
+
+struct lockers *lockers_new(void);
+void lockers_free(struct lockers *l);
+void locker_do(struct world *w, const struct item *item);
+void lockers_on_gone(struct world *w, const struct member *m);
+bool lockers_are_idle(const struct world *w);
+/* Is this a key of the lock's queue? */
+bool lockers_own(struct bytes key);
+/* A new change of the truth. */
+void lockers_on_change(struct world *w, const struct watch_event *e);
+void lockers_judge(struct world *w);
 
 /* ---- check.c ---- */
 

@@ -1,0 +1,224 @@
+/* Translates between the messages and store/lock, and pays for the operation. Until it first waits,
+ * a call counts among its connection's calls in the store. Then it counts like a watch: otherwise
+ * many waiters would keep out the Unlock and the keepalives of their own connection. */
+#include "lock_call.h"
+
+#include "audit.h"
+#include "election.pb-c.h"
+#include "encode.h"
+#include "lock.pb-c.h"
+#include "login.h"
+#include "rpc_impl.h"
+
+enum { USUAL_KEY_BYTES = 4 * WATCH_KEY_BYTES /* an operation has four keys */ };
+
+struct lock_call {
+    struct exchange *ex;
+    struct lock_op *op; /* owned; NULL after its end */
+    bool waits;
+    size_t long_key_bytes; /* counts in conn->keys */
+};
+
+/* ---- messages ---- */
+
+static struct bytes bytes_of(ProtobufCBinaryData b)
+{
+    return bytes_make(b.data, b.len);
+}
+
+static bool decode_leader(const V3electionpb__LeaderKey *leader, struct lock_request *r)
+{
+    if (leader != NULL) {
+        r->key = bytes_of(leader->key);
+        r->revision = leader->rev;
+        r->lease = leader->lease;
+    }
+    return leader != NULL;
+}
+
+/* Fills in the fields for r->verb. False: the field `leader` is missing. */
+static bool decode(const void *m, struct lock_request *r)
+{
+    switch (r->verb) {
+    case LOCK_LOCK:
+        r->name = bytes_of(((const V3lockpb__LockRequest *)m)->name);
+        r->lease = ((const V3lockpb__LockRequest *)m)->lease;
+        break;
+    case LOCK_CAMPAIGN:
+        r->name = bytes_of(((const V3electionpb__CampaignRequest *)m)->name);
+        r->lease = ((const V3electionpb__CampaignRequest *)m)->lease;
+        r->value = bytes_of(((const V3electionpb__CampaignRequest *)m)->value);
+        break;
+    case LOCK_UNLOCK:
+        r->key = bytes_of(((const V3lockpb__UnlockRequest *)m)->key);
+        break;
+    case LOCK_PROCLAIM:
+        r->value = bytes_of(((const V3electionpb__ProclaimRequest *)m)->value);
+        return decode_leader(((const V3electionpb__ProclaimRequest *)m)->leader, r);
+    case LOCK_RESIGN:
+        return decode_leader(((const V3electionpb__ResignRequest *)m)->leader, r);
+    case LOCK_LEADER:
+    case LOCK_OBSERVE:
+        r->name = bytes_of(((const V3electionpb__LeaderRequest *)m)->name);
+        break;
+    }
+    return true;
+}
+
+static void send_reply(void *data, const struct lock_reply *reply)
+{
+    struct exchange *ex = ((struct lock_call *)data)->ex;
+    enum lock_verb verb = ex->rpc.method->lock;
+    struct pbw w;
+
+    pbw_init(&w, 0);
+    if (verb == LOCK_LOCK) {
+        pbw_bytes(&w, 2, reply->kv.key);
+    } else if (verb == LOCK_CAMPAIGN) {
+        pbw_i64(&w, 4, reply->kv.lease);
+        pbw_i64(&w, 3, reply->kv.create_revision);
+        pbw_bytes(&w, 2, reply->kv.key);
+        pbw_bytes(&w, 1, reply->name);
+        pbw_message(&w, 2, 0);
+    } else if (verb == LOCK_LEADER || verb == LOCK_OBSERVE) {
+        encode_kvs(&w, 2, &reply->kv, 1);
+    }
+    encode_header(&w, &reply->header);
+    rpc_send(ex, &w);
+}
+
+/* In etcd these services are clients of the store, and its errors lose their gRPC status. */
+static void fail(struct exchange *ex, int code, struct bytes key)
+{
+    audit_refusal(ex, code, key, (struct bytes){0});
+    rpc_end(ex, GRPC_UNKNOWN, err_text(code));
+}
+
+/* ---- the operation ---- */
+
+static void on_done(void *data, int status, const struct lock_reply *reply)
+{
+    struct lock_call *c = data;
+
+    c->op = NULL;
+    if (status == 0) {
+        send_reply(c, reply);
+    } else if (status < 0) {
+        fail(c->ex, status, reply->kv.key.len != 0 ? reply->kv.key : reply->name);
+    } else if (status == LOCK_QUEUE_EMPTY) {
+        rpc_end(c->ex, GRPC_UNKNOWN, "election: no leader");
+    } else {
+        rpc_end(c->ex, GRPC_UNKNOWN,
+            c->ex->rpc.method->lock == LOCK_LOCK ? "mutex: session is expired"
+                                                 : "election: not leader");
+    }
+}
+
+static void count_as_waiting(void *data, size_t key_bytes)
+{
+    struct lock_call *c = data;
+    struct conn *conn = c->ex->conn;
+    size_t more = key_bytes - MIN(key_bytes, (size_t)USUAL_KEY_BYTES);
+
+    if (!c->waits) {
+        c->waits = true;
+        conn_call_ends(conn, c->ex->rpc.call_bytes);
+    }
+    conn_hold(conn, &conn->keys, c->long_key_bytes, more);
+    c->long_key_bytes = more;
+    conn_mark_dirty(conn); /* conn_flush counts the keys, and submits queued requests */
+}
+
+static bool has_room(void *data)
+{
+    const struct exchange *ex = ((struct lock_call *)data)->ex;
+
+    return ex->out.bytes <= WATCH_OUTPUT_LOW;
+}
+
+static void begin(struct exchange *ex)
+{
+    static const struct lock_callbacks callbacks = {
+        .done = on_done, .waits = count_as_waiting, .leader = send_reply, .has_room = has_room};
+    struct lock_request request = {.verb = ex->rpc.method->lock, .owner = ex->conn};
+    struct requester by;
+    int err = login_identify(ex, &by);
+    struct lock_call *c;
+
+    rpc_set_state(ex, RPC_REPLYING);
+    if (!decode(TAKE_PTR(ex->rpc.request), &request)) {
+        rpc_end(ex, GRPC_UNKNOWN, "\"leader\" field must be provided");
+        return;
+    }
+    if (err < 0) {
+        fail(ex, err, request.name);
+        return;
+    }
+    request.user = by.user;
+    c = ex->rpc.lock = xcalloc(1, sizeof(*c));
+    c->ex = ex;
+    c->op = lock_op_start(ex->api->locks, &request, &callbacks, c);
+    conn_call_begins(ex->conn, ex->rpc.call_bytes);
+    exchange_own(ex, sizeof(*c) + LOCK_OP_BYTES + USUAL_KEY_BYTES);
+    ex->is_watch = request.verb == LOCK_OBSERVE;
+    rpc_start_stream(ex);
+}
+
+static void on_caught_up(
+    struct store_call *call, int status _unused_, const struct store_reply *reply _unused_)
+{
+    begin(container_of(call, struct exchange, rpc.call));
+}
+
+void lock_call_start(struct exchange *ex, ProtobufCMessage *m, size_t bytes)
+{
+    struct requester by;
+
+    ex->rpc.request = m;
+    ex->rpc.call_bytes = bytes;
+    if (store_is_learner(ex->api->store)) {
+        rpc_fail(ex, DECREE_ELEARNER);
+    } else if (login_identify(ex, &by) == 0) {
+        begin(ex);
+    } else { /* the token may be newer than this member's users */
+        ex->rpc.call = (struct store_call){.kind = STORE_AUTH_STATUS, .cb = on_caught_up};
+        rpc_set_state(ex, RPC_CALLING);
+        store_submit(ex->api->store, &ex->rpc.call);
+    }
+}
+
+struct lock_call *lock_call_free(struct lock_call *c)
+{
+    if (c == NULL) {
+        return NULL;
+    }
+    if (c->op != NULL) {
+        (void)lock_op_cancel(c->op);
+    }
+    if (!c->waits) {
+        conn_call_ends(c->ex->conn, c->ex->rpc.call_bytes);
+    }
+    conn_hold(c->ex->conn, &c->ex->conn->keys, c->long_key_bytes, 0);
+    free(c);
+    return NULL;
+}
+
+void lock_call_drained(struct lock_call *c)
+{
+    if (c->op != NULL) {
+        lock_op_resume(c->op);
+    }
+}
+
+bool lock_call_waits(const struct lock_call *c)
+{
+    return c != NULL && c->waits;
+}
+
+int lock_call_check_rights(const struct lock_call *c)
+{
+    struct requester by;
+    int err = login_identify(c->ex, &by); /* the certificate may be revoked */
+
+    return err < 0 ? err : lock_op_check_rights(c->op);
+}
