@@ -139,6 +139,7 @@ groups:
       - alert: DecreeRequestsFail
         expr: |
           sum by (job, instance) (rate(grpc_server_handled_total{job=~"decree.*", grpc_type="unary",
+            grpc_method!~"Lock|Campaign",
             grpc_code=~"Internal|Unavailable|DataLoss|DeadlineExceeded"}[5m]))
           / sum by (job, instance) (rate(grpc_server_handled_total{grpc_type="unary"}[5m])) > 0.05
         for: 10m

@@ -56,7 +56,7 @@ struct lock_callbacks {
     bool (*has_room)(void *data);
 };
 
-enum { LOCK_OP_BYTES = 1024 /* memory of an operation, without keys and value */ };
+enum { LOCK_OP_BYTES = 1536 /* memory of an operation, without keys and value */ };
 
 struct locks; /* all operations of a member */
 struct lock_op;

@@ -106,7 +106,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         drop(fd);
     }
     (void)close(fd);
-    for (int i = 0; i < TURNS_MAX && api->n_conns > 0; i++) {
+    for (int i = 0; i < TURNS_MAX && (api->n_conns > 0 || locks_are_leaving(api->locks)); i++) {
         (void)uv_run(&loop, UV_RUN_NOWAIT);
     }
     decree_assert(api->n_conns == 0 && api->n_exchanges == 0 && api->n_large == 0 &&

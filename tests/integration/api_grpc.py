@@ -149,19 +149,14 @@ class Grpc(api_server.SideBySide):
                  "unknown method RangeStream for service etcdserverpb.KV"),
                 ("/etcdserverpb.Maintenance/Downgrade",
                  "unknown method Downgrade for service etcdserverpb.Maintenance"),
-                ("/v3lockpb.Lock/Lock", "unknown service v3lockpb.Lock")):
+                ("/nopb.Nope/Nope", "unknown service nopb.Nope")):
             answer = self.call(self.ours, path, frame(b""))
             self.assertEqual((answer.status, answer.message), ("12", text))
 
     def test_missing_methods_are_unimplemented_in_json(self):
-        for path, text in (
-                ("/v3/lock/lock", "unknown service v3lockpb.Lock"),
-                ("/v3/lock/unlock", "unknown service v3lockpb.Lock"),
-                ("/v3beta/election/campaign", "unknown service v3electionpb.Election"),
-                ("/v3/maintenance/downgrade",
-                 "unknown method Downgrade for service etcdserverpb.Maintenance")):
-            self.assertEqual(api_server.post(self.ours.client_port, path, {}),
-                             (501, {"error": text, "message": text, "code": 12}), path)
+        text = "unknown method Downgrade for service etcdserverpb.Maintenance"
+        self.assertEqual(api_server.post(self.ours.client_port, "/v3/maintenance/downgrade", {}),
+                         (501, {"error": text, "message": text, "code": 12}))
         for path in ("/v3/nope", "/v3/maintenance/nope", "/v3/lock", "/lock/lock"):
             self.assertEqual(api_server.call(self.ours.client_port, "POST", path, "{}")[0], 404,
                              path)

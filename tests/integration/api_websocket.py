@@ -129,7 +129,7 @@ class Misbehaving(unittest.TestCase):
         self.assertEqual(self.open(path="/health").status, 200)
 
     def test_calls_that_do_not_exist_are_refused(self):
-        for path in ("/v3/election/campaign", "/v3/lock/lock"):
+        for path in ("/v3/maintenance/downgrade", "/v3beta/maintenance/downgrade"):
             w = self.open(path=path)
             w.send(text(b"{}"))
             self.assertEqual(w.message()["code"], 12)

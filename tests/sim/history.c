@@ -61,6 +61,7 @@ static struct history_change_rec change_rec(struct history *h, const struct hist
         .lease = c->is_delete ? 0 : c->lease,
         .key = key_number(h, c->key),
         .value = c->is_delete ? (struct bytes){0} : copy(h, c->value),
+        .is_foreign = c->is_foreign,
         .is_delete = c->is_delete};
 }
 
