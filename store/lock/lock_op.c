@@ -20,7 +20,7 @@
 
 enum {
     LEASE_TTL_S = 60, /* as in etcd */
-    /* One delete may wake thousands of waiters, and one broken connection may cancel thousands.
+    /* A delete may wake thousands of waiters, and a broken connection may cancel thousands.
      * Their calls take turns, or the store would refuse them. */
     PACED_CALLS_MAX = 128,
     /* No client pays for a cancelled waiter. Beyond this sum its key stays until its lease ends. */
@@ -43,7 +43,7 @@ enum engagement { NOTHING, CALL, PACED_CALL, WATCHER };
 
 struct locks {
     struct store *store;
-    struct list due;     /* lock_op.due: calls that wait for their turn */
+    struct list due;     /* lock_op.due: calls waiting for their turn */
     struct list leaving; /* lock_op.leaving; owned */
     size_t n_paced, leaving_bytes;
 };
@@ -124,7 +124,7 @@ static struct range_request end_of_queue(const struct lock_op *op, enum sort_ord
         .sort_target = SORT_CREATE};
 }
 
-/* A key that exists keeps its place. It is written all the same: see ask_to_leave. */
+/* An existing key keeps its place. It is written all the same: see ask_to_leave. */
 static void ask_to_join(struct lock_op *op)
 {
     decree_assert(op->lease != 0);
