@@ -241,6 +241,11 @@ static void init_handles(struct agent *a)
     }
 }
 
+static void on_lease(void *data, int64_t lease)
+{
+    rollouts_set_lease(((struct agent *)data)->rollouts, lease);
+}
+
 static int start(struct agent *a, struct err *reterr)
 {
     struct services_config c = {0};
@@ -261,7 +266,12 @@ static int start(struct agent *a, struct err *reterr)
         return rc;
     }
     if (!a->o->once && a->o->values == NULL) {
-        a->reporter = reporter_new(&a->loop, a->client, a->o->name, agent_describe, a);
+        a->reporter = reporter_new(&a->loop, a->client, a->o->name, agent_describe, on_lease, a);
+        a->rollouts = rollouts_new(&(struct rollouts_env){.loop = &a->loop,
+            .client = a->client,
+            .host = a->o->name,
+            .reach = agent_reach,
+            .data = a});
         a->saver = saver_new(&a->loop, a->state_fd, &a->mirror);
     }
     a->drift = !a->o->once ? drift_new(&a->loop, &agent_drift_handler, a) : NULL;
@@ -319,6 +329,7 @@ static void close_handles(struct agent *a)
     uv_close((uv_handle_t *)&a->look_timer, NULL);
     uv_close((uv_handle_t *)&a->interval_timer, NULL);
     a->drift = drift_free(a->drift);
+    a->rollouts = rollouts_free(a->rollouts);
     v3_client_free(a->client);
     credentials_renewer_free(a->renewer);
     (void)uv_run(&a->loop, UV_RUN_DEFAULT);

@@ -56,6 +56,7 @@ struct agent {
     struct sync *sync;
     struct agent_rights *rights; /* NULL until the store denies a request */
     struct reporter *reporter;   /* NULL with --once */
+    struct rollouts *rollouts;   /* NULL with --once */
     struct saver *saver;         /* NULL with --once */
     struct drift *drift;         /* NULL with --once */
     struct list services;

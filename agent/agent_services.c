@@ -161,6 +161,7 @@ void agent_add_service(struct agent *a, struct service *s_consume)
     struct agent_service *as = xcalloc(1, sizeof(*as));
     const struct reconciler_env env = {
         .loop = &a->loop,
+        .rollouts = a->rollouts,
         .services_fd = a->services_fd,
         .replaced_fd = a->replaced_fd,
         .output_fd = a->output_fd,
@@ -244,7 +245,10 @@ static void on_changed(void *data, size_t group, struct bytes key)
 
         if (as->group == group) {
             as->has_news = true;
-            as->is_dirty = as->is_dirty || reconciler_reads(as->reconciler, key);
+            if (reconciler_reads(as->reconciler, key)) {
+                as->is_dirty = true;
+                reconciler_note_change(as->reconciler, group_revision(as));
+            }
         }
     }
 }
@@ -257,6 +261,7 @@ static void on_loaded(void *data)
         struct agent_service *as = list_entry(it, struct agent_service, link);
 
         as->has_news = as->is_dirty = as->group != AGENT_NO_GROUP;
+        reconciler_note_change(as->reconciler, 0);
     }
 }
 

@@ -298,6 +298,20 @@ static int stage_files(struct change *c, struct err *reterr)
     return rc;
 }
 
+/* Whether the change does more than bring back what the agent has written before. */
+static bool has_new_contents(const struct change *c)
+{
+    for (size_t i = 0; i < c->n; i++) {
+        const struct change_file *f = &c->files[i];
+        const struct record_file *left = service_record_find(&c->record, f->dest);
+
+        if (f->kind != CHANGE_NONE && (left == NULL || f->is_lost || left->digest != f->digest)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int change_stage(struct change *c, struct err *reterr)
 {
     int rc = service_record_load(c->services_fd, c->s->name, &c->record, reterr);
@@ -322,6 +336,9 @@ int change_stage(struct change *c, struct err *reterr)
     if (c->is_stale && !c->is_first &&
         (c->record.revision == 0 || c->record.revision > c->revision)) {
         return CHANGE_KEPT;
+    }
+    if (c->needs_turn && !c->is_refused && !c->only_drift && has_new_contents(c)) {
+        return CHANGE_WAITS;
     }
     if (!c->is_refused && (!c->only_drift || c->repairs_drift)) {
         rc = stage_files(c, reterr);

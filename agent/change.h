@@ -59,6 +59,7 @@ struct change {
     bool is_stale;        /* rendered from what is remembered of the store */
     bool retries_refused; /* an operator asks: is_refused stays false */
     bool repairs_drift;   /* edits by hand are replaced, although no value has changed */
+    bool needs_turn;      /* new contents are only compared, not staged */
     bool is_look; /* no value has changed: each difference is an edit, or comes from a template that
                      shows the time */
     uint64_t taken_ms; /* wall time at which the service took the files that stay */
@@ -83,6 +84,7 @@ enum {
     CHANGE_DIFFERS = 1, /* the new files are staged, unless is_refused, or only_drift without
                            repairs_drift */
     CHANGE_KEPT = 2,    /* a file is newer than the remembered values: nothing was staged */
+    CHANGE_WAITS = 3,   /* needs_turn, and there are new contents */
 };
 
 /* Finishes or undoes a change after a crash, compares each file, and writes new contents beside

@@ -128,6 +128,7 @@ static void apply(struct mirror *m, struct mirror_region *r, struct mirror_pendi
     bool changed = p->deleted ? old != NULL : old == NULL || !mirror_entry_same_value(old, p->e);
 
     if (changed) {
+        m->regions[r->group].group_revision = p->e->mod_revision;
         m->changed(m->data, r->group, mirror_key(p->e));
     }
     if (!p->deleted) {

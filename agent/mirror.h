@@ -79,7 +79,7 @@ size_t mirror_region_count(const struct mirror *m, size_t region);
 bool mirror_region_pending(const struct mirror *m, size_t region);
 /* Everything up to this revision is known for the region; a watch goes on behind it. */
 int64_t mirror_received(const struct mirror *m, size_t region);
-/* 0 until the group was loaded. */
+/* 0 until the group was loaded. In a mirror_changed_cb: the revision of the change. */
 int64_t mirror_revision(const struct mirror *m, size_t group);
 
 /* A consistent read replaces a group's contents: begin, add the keys in ascending order,

@@ -77,6 +77,9 @@ struct service_status reconciler_status(const struct reconciler *r)
         s.condition = SERVICE_DENIED;
         s.error = r->denial;
         s.is_stale = false;
+    } else if (s.condition == SERVICE_OK && r->rollout != NULL &&
+        rollout_denial(r->rollout) != NULL) {
+        s.error = rollout_denial(r->rollout);
     }
     return s;
 }
@@ -103,6 +106,7 @@ struct reconciler *reconciler_new(const struct reconciler_env *env, struct servi
     r->lookups = lookups_new(env->loop, on_lookups, r);
     (void)uv_timer_init(env->loop, &r->timer);
     r->timer.data = r;
+    reconciler_join_rollout(r);
     return r;
 }
 
@@ -181,7 +185,9 @@ void reconciler_look_for_edits(struct reconciler *r)
     bool is_refused =
         c == SERVICE_CHECK_FAILED || c == SERVICE_RELOAD_FAILED || c == SERVICE_VERIFY_FAILED;
 
-    if (r->state == STATE_IDLE && !is_refused) {
+    if (r->state == STATE_ASKING) {
+        reconciler_wake(r);
+    } else if (r->state == STATE_IDLE && !is_refused) {
         r->is_look = c == SERVICE_OK || c == SERVICE_EDITED || c == SERVICE_RENDER_ERROR;
         reconciler_look(r);
     }
@@ -201,11 +207,15 @@ void reconciler_touch(struct reconciler *r)
     if (r->state == STATE_IDLE && !r->is_dirty && r->status.condition == SERVICE_OK &&
         r->env.source(r->env.data, &m, &revision, &r->status.is_stale)) {
         r->status.rendered_revision = revision;
+    } else if ((r->state == STATE_ASKING || (r->state == STATE_STAGING && r->rollout != NULL)) &&
+        r->env.source(r->env.data, &m, &revision, &r->status.is_stale) && revision != r->revision &&
+        !rollout_version_same(r->version, rollout_version_of(r->s, m, revision))) {
+        reconciler_wake(r); /* the canary may have these newer values */
     }
 }
 
 bool reconciler_is_at_rest(const struct reconciler *r)
 {
     return (r->state == STATE_IDLE && !r->is_dirty) || r->state == STATE_BACKOFF ||
-        r->state == STATE_STOPPED;
+        r->state == STATE_ASKING || r->state == STATE_STOPPED;
 }

@@ -14,6 +14,7 @@
 #include <uv.h>
 
 #include "mirror.h"
+#include "rollout.h"
 #include "service.h"
 #include "service_render.h"
 
@@ -38,6 +39,8 @@ enum {
     X(OK, "ok", true)                        /* the service has taken the files */                 \
     X(RELOADING, "reloading", true)          /* a reload takes long and is left to finish */       \
     X(DOWN, "down", true)                    /* unknown: the service fails with all files */       \
+    X(QUEUED, "queued", false)               /* a change waits for its turn, or is in it */        \
+    X(HELD, "held", false)                   /* another host has refused the change */             \
     X(EDITED, "edited", false)               /* somebody has changed a file on the host */         \
     X(SHRUNK, "shrunk", false)               /* a file would lose too many lines */                \
     X(CHECK_FAILED, "check-failed", false)   /* refused before anything was touched */             \
@@ -72,6 +75,7 @@ struct reconciler;
 
 struct reconciler_env {
     uv_loop_t *loop;
+    struct rollouts *rollouts;               /* NULL: no change waits for other hosts */
     int services_fd, replaced_fd, output_fd; /* STATEDIR/services, .../replaced, .../output */
     const char *state_dir;                   /* for messages */
     bool repairs_drift;                      /* of all services */
@@ -105,6 +109,8 @@ struct service_status reconciler_status(const struct reconciler *r);
 
 /* Whether the last render read key. */
 bool reconciler_reads(const struct reconciler *r, struct bytes key);
+/* Such a key changes with this revision. 0: all keys were read anew. reconciler_wake follows. */
+void reconciler_note_change(struct reconciler *r, int64_t revision);
 /* There are new values. All calls during a cycle cause a single further cycle. */
 void reconciler_wake(struct reconciler *r);
 /* Somebody may have changed a file. Does nothing unless the reconciler is idle, or has a new

@@ -71,6 +71,7 @@ void reconciler_begin(struct reconciler *r)
     if (r->next != NULL) {
         service_free(r->s);
         r->s = TAKE_PTR(r->next);
+        reconciler_join_rollout(r);
     }
     lookups_clear(r->lookups);
     reconciler_render(r);
@@ -99,8 +100,7 @@ static void drop_errors(struct reconciler *r)
     all->n = n;
 }
 
-/* Fills r->change with the rendered files. */
-static void prepare_change(struct reconciler *r)
+void reconciler_start_stage(struct reconciler *r, bool needs_turn)
 {
     const struct service *s = r->s;
     struct change *c = &r->change;
@@ -112,6 +112,7 @@ static void prepare_change(struct reconciler *r)
         .revision = r->revision,
         .is_stale = r->status.is_stale,
         .retries_refused = r->retries_refused,
+        .needs_turn = needs_turn,
         .is_look = r->is_look,
         .repairs_drift = s->repairs_drift || r->env.repairs_drift};
     r->retries_refused = r->is_look = false;
@@ -123,22 +124,27 @@ static void prepare_change(struct reconciler *r)
             .contents = strbuf_bytes(&f->contents),
             .attrs = f->file->attrs};
     }
+    reconciler_start_job(r, STATE_STAGING, reconciler_stage);
 }
 
 void reconciler_render(struct reconciler *r)
 {
     _cleanup_err_ struct err e = {0};
-    const struct mirror *m;
+    const struct mirror *m = r->past;
     int rc;
 
-    r->is_dirty = false;
-    if (!r->env.source(r->env.data, &m, &r->revision, &r->status.is_stale)) {
+    r->is_dirty = m != NULL; /* the present values come next */
+    if (m == NULL && !r->env.source(r->env.data, &m, &r->revision, &r->status.is_stale)) {
         /* The next news wake the service. Its condition stays. */
+        reconciler_end_turn(r, SERVICE_WAITING, "");
         reconciler_set_state(r, STATE_IDLE);
         if (r->is_stopping) {
             reconciler_end(r);
         }
         return;
+    }
+    if (r->rollout != NULL) {
+        r->version = rollout_version_of(r->s, m, r->revision);
     }
     rc = service_render(r->s, m, r->lookups, &r->reads, &r->rendered, &e);
     if (rc == SERVICE_RENDER_WAITS) {
@@ -151,14 +157,14 @@ void reconciler_render(struct reconciler *r)
         reconciler_rest(r, SERVICE_OK, "");
     } else {
         drop_errors(r);
-        prepare_change(r);
-        reconciler_start_job(r, STATE_STAGING, reconciler_stage);
+        reconciler_start_stage(r,
+            r->rollout != NULL && r->past == NULL && !rollout_has_applied(r->rollout, r->version));
     }
 }
 
 /* ---- ending ---- */
 
-static void end_cycle(struct reconciler *r)
+void reconciler_end_cycle(struct reconciler *r)
 {
     change_deinit(&r->change);
     r->change = (struct change){0};
@@ -168,13 +174,15 @@ static void end_cycle(struct reconciler *r)
     free(r->render_error);
     r->render_error = NULL;
     r->next_check = 0;
-    r->is_swapped = r->is_told = r->is_back = false;
+    r->is_swapped = r->is_told = r->is_back = r->is_settling = false;
+    r->past = mirror_free(r->past);
 }
 
 void reconciler_end(struct reconciler *r)
 {
-    end_cycle(r);
+    reconciler_end_cycle(r);
     reconciler_set_state(r, STATE_STOPPED);
+    r->rollout = rollout_leave(r->rollout);
     r->lookups = lookups_free(r->lookups);
     uv_close((uv_handle_t *)&r->timer, reconciler_free_closed);
 }
@@ -196,6 +204,7 @@ static bool go_on(struct reconciler *r)
 void reconciler_succeed(struct reconciler *r)
 {
     r->status.rendered_revision = r->revision;
+    reconciler_end_turn(r, SERVICE_OK, "");
     if (r->status.condition != SERVICE_OK) { /* what failed commands said is history */
         (void)unlinkat(r->env.output_fd, r->s->name, 0);
     }
@@ -210,7 +219,7 @@ void reconciler_rest(struct reconciler *r, enum service_condition c, const char 
 {
     r->failures = 0;
     reconciler_set_condition(r, c, error);
-    end_cycle(r);
+    reconciler_end_cycle(r);
     reconciler_set_state(r, STATE_IDLE);
     (void)go_on(r);
 }
@@ -222,8 +231,9 @@ void reconciler_fail(
 
     log_warn("%s: %s service=%s rev=%" PRId64 " retry_ms=%" PRIu64, what, why, r->s->name,
         r->revision, ms);
+    reconciler_end_turn(r, c, why);
     reconciler_set_condition(r, c, why);
-    end_cycle(r);
+    reconciler_end_cycle(r);
     if (!go_on(r)) {
         reconciler_set_state(r, STATE_BACKOFF);
         reconciler_start_timer(r, ms);

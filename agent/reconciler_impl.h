@@ -1,6 +1,6 @@
 /* The common parts of the reconciler: its state machine (reconciler_step.c), the beginning and
  * the ends of a cycle (reconciler_cycle.c), the decision about staged files (reconciler_verdict.c),
- * and its public calls (reconciler.c). */
+ * its turn in a rollout (reconciler_turn.c), and its public calls (reconciler.c). */
 #ifndef DECREE_AGENT_RECONCILER_IMPL_H
 #define DECREE_AGENT_RECONCILER_IMPL_H
 
@@ -14,6 +14,7 @@ enum reconciler_state {
     STATE_QUIET,     /* more changes may follow */
     STATE_RESOLVING, /* templates need host names */
     STATE_STAGING,
+    STATE_ASKING, /* for a turn */
     STATE_CHECKING,
     STATE_SWAPPING,
     STATE_RELOADING,
@@ -40,6 +41,7 @@ enum reconciler_event {
 enum verdict {
     VERDICT_SAME,     /* nothing to write */
     VERDICT_LEFT,     /* the files stay as they are; `failure` and job_err say why */
+    VERDICT_WAITS,    /* for a turn; nothing is staged */
     VERDICT_STAGED,   /* go on: check, then swap */
     VERDICT_SWAPPED,  /* no check: the files are live already */
     VERDICT_ACCEPTED, /* neither check nor reload nor verify: all is done */
@@ -47,8 +49,9 @@ enum verdict {
 
 struct reconciler {
     struct reconciler_env env;
-    struct service *s;    /* owned */
-    struct service *next; /* owned: to use from the next cycle on, or NULL */
+    struct service *s;       /* owned */
+    struct service *next;    /* owned: to use from the next cycle on, or NULL */
+    struct rollout *rollout; /* owned until rollout_leave, or NULL */
     enum reconciler_state state;
     bool is_dirty; /* something has changed since the last render */
     bool is_stopping;
@@ -67,15 +70,18 @@ struct reconciler {
 
     /* of the cycle */
     int64_t revision;
-    struct lookups *lookups; /* owned */
+    struct rollout_version version; /* only with a rollout */
+    struct mirror *past;            /* owned; earlier values that the cycle takes, or NULL */
+    struct lookups *lookups;        /* owned */
     struct readset reads;
     struct rendered rendered; /* the first files of `change`, in the same order */
     char *render_error;       /* owned; confd: why a file was left out, or NULL */
     struct change change;
     enum verdict verdict;
-    bool is_swapped; /* the new files are live */
-    bool is_told;    /* a reload has begun since the swap */
-    bool is_back;    /* the previous files are live again; reload and verify judge them */
+    bool is_swapped;  /* the new files are live */
+    bool is_told;     /* a reload has begun since the swap */
+    bool is_back;     /* the previous files are live again; reload and verify judge them */
+    bool is_settling; /* verify has succeeded, and runs again after `settle` */
     size_t next_check;
     bool has_trials;                /* checks run in a mount namespace; false if its mounts fail */
     bool is_warned;                 /* of that */
@@ -116,6 +122,8 @@ void reconciler_wait_quiet(struct reconciler *r);
 void reconciler_begin(struct reconciler *r);
 /* Renders again after lookups. */
 void reconciler_render(struct reconciler *r);
+/* Stages the rendered files. */
+void reconciler_start_stage(struct reconciler *r, bool needs_turn);
 /* The files have the present values and are in use. */
 void reconciler_succeed(struct reconciler *r);
 /* Ends a cycle with this condition. A change in the meantime starts the next cycle at once. */
@@ -126,6 +134,18 @@ void reconciler_fail(
     struct reconciler *r, enum service_condition c, const char *what, const char *why);
 /* Ends the reconciler, which is freed once the loop has closed its timer. */
 void reconciler_end(struct reconciler *r);
+
+/* Frees the files of the cycle. Leaves the state to the caller. */
+void reconciler_end_cycle(struct reconciler *r);
+
+/* ---- reconciler_turn.c ---- */
+
+/* r->s is new. */
+void reconciler_join_rollout(struct reconciler *r);
+/* After VERDICT_WAITS. The answer stages the files, or begins another cycle. */
+void reconciler_ask_turn(struct reconciler *r);
+/* Tells the rollout that the cycle ends with this condition. */
+void reconciler_end_turn(struct reconciler *r, enum service_condition c, const char *why);
 
 /* ---- reconciler_verdict.c ---- */
 

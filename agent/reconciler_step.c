@@ -12,6 +12,9 @@
  *   refused: IDLE <── REFUSING <──ok── RELOADING, VERIFYING <── RESTORING <─────┘             IDLE
  *   unknown: BACKOFF <── REAPPLYING <──failed──┘
  *
+ * In a rollout, STAGING only compares at first, and ASKING waits for the turn of this host
+ * (reconciler_turn.c). Then STAGING runs again.
+ *
  * Steps without a command are left out. Jobs touch files and run on a worker thread; commands are
  * processes; the loop never waits. Where checks have no mount namespace, a check that does not name
  * {{.src}} follows SWAPPING, and its failure leads to RESTORING and REFUSING without a reload.
@@ -28,9 +31,9 @@
 
 enum { RELOAD_LONG_MS = 10 * 1000 }; /* a longer reload shows in the status */
 
-static const char *const state_names[] = {"idle", "quiet", "resolving", "staging", "checking",
-    "swapping", "reloading", "verifying", "pausing", "accepting", "restoring", "refusing",
-    "reapplying", "backoff", "stopped"};
+static const char *const state_names[] = {"idle", "quiet", "resolving", "staging", "asking",
+    "checking", "swapping", "reloading", "verifying", "pausing", "accepting", "restoring",
+    "refusing", "reapplying", "backoff", "stopped"};
 _Static_assert(ARRAY_SIZE(state_names) == STATE_STOPPED + 1, "every state has a name");
 
 void reconciler_set_state(struct reconciler *r, enum reconciler_state to)
@@ -185,7 +188,7 @@ static void start_verify(struct reconciler *r)
     if (r->verify_deadline_ms == 0) {
         r->verify_deadline_ms = now + c.timeout_ms;
         r->n_verifies = 0;
-        r->reload_again_ms = r->is_told ? now + c.timeout_ms / 2 : 0;
+        r->reload_again_ms = r->is_told && !r->is_settling ? now + c.timeout_ms / 2 : 0;
     }
     c.timeout_ms = r->verify_deadline_ms > now ? r->verify_deadline_ms - now : 1;
     reconciler_set_state(r, STATE_VERIFYING);
@@ -199,12 +202,30 @@ static bool is_proof(const struct reconciler *r)
     return !r->is_told || (!r->change.is_owed && r->change.record.taken_ms != 0);
 }
 
+/* Some mistakes show only after a while. The previous files stay at hand until then. */
+static bool start_settle(struct reconciler *r)
+{
+    if (r->s->settle_ms == 0 || r->is_settling || r->is_back || r->is_stopping ||
+        r->rollout == NULL || !rollout_is_awaited(r->rollout)) {
+        return false;
+    }
+    r->is_settling = true;
+    r->verify_deadline_ms = 0;
+    reconciler_set_state(r, STATE_PAUSING);
+    reconciler_start_timer(r, r->s->settle_ms);
+    reconciler_set_condition(r, SERVICE_RELOADING, "the change settles on this host");
+    return true;
+}
+
 /* The service has judged its live files. */
 static void conclude(struct reconciler *r, bool works)
 {
     /* A service cannot start without its first files, so they stay, unless their check fails. */
     bool can_go_back = r->is_swapped && (!r->change.is_first || r->failure == SERVICE_CHECK_FAILED);
 
+    if (works && start_settle(r)) {
+        return;
+    }
     /* A reload that did not end by itself says nothing about the files. */
     if (!works && r->failure == SERVICE_RELOAD_FAILED &&
         (r->command.timed_out || r->command.has_no_result)) {
@@ -341,7 +362,11 @@ static void after_stage(struct reconciler *r)
             log_warn("left the files as they are: %s service=%s rev=%" PRId64, r->job_err.text,
                 r->s->name, r->revision);
         }
+        reconciler_end_turn(r, r->failure, r->job_err.text);
         reconciler_rest(r, r->failure, r->job_err.text);
+        break;
+    case VERDICT_WAITS:
+        reconciler_ask_turn(r);
         break;
     case VERDICT_STAGED:
         prepare_trial(r);
@@ -463,6 +488,7 @@ static void after_verify(struct reconciler *r)
 static void after_restore(struct reconciler *r)
 {
     r->is_back = true;
+    r->is_settling = false;
     r->status.file_changed_ms = clock_wall_ms();
     if (r->is_told) {
         tell(r);
@@ -489,6 +515,7 @@ static void after_refuse(struct reconciler *r)
         "the service works with its previous files again, and the new ones are not tried again "
         "before something changes service=%s rev=%" PRId64,
         r->s->name, r->revision);
+    reconciler_end_turn(r, r->failure, r->why);
     reconciler_rest(r, r->failure, r->why);
 }
 
@@ -524,7 +551,7 @@ static const struct {
     [STATE_SWAPPING] = {EVENT_JOB, after_swap, "cannot put the new files in place"},
     [STATE_RELOADING] = {EVENT_COMMAND, after_reload},
     [STATE_VERIFYING] = {EVENT_COMMAND, after_verify},
-    [STATE_PAUSING] = {EVENT_TIMER, start_verify},
+    [STATE_PAUSING] = {EVENT_TIMER, verify},
     [STATE_ACCEPTING] = {EVENT_JOB, after_accept},
     [STATE_RESTORING] = {EVENT_JOB, after_restore, "cannot put the previous files back"},
     [STATE_REFUSING] = {EVENT_JOB, after_refuse},
@@ -563,6 +590,13 @@ void reconciler_step(struct reconciler *r, enum reconciler_event event)
     case STATE_QUIET:
     case STATE_BACKOFF:
         step_at_rest(r, event);
+        break;
+    case STATE_ASKING:
+        if (event == EVENT_STOP) {
+            reconciler_end(r);
+        } else {
+            rollout_wake(r->rollout);
+        }
         break;
     case STATE_STOPPED:
         break;

@@ -95,7 +95,10 @@ static enum verdict judge(struct reconciler *r, int staged)
         (void)err_set(&r->job_err, -EINVAL, "%s", c->record.refusal);
         return leave(r, SERVICE_RELOAD_FAILED);
     }
-    return is_shrunk(r) ? leave(r, SERVICE_SHRUNK) : VERDICT_STAGED;
+    if (is_shrunk(r)) {
+        return leave(r, SERVICE_SHRUNK);
+    }
+    return staged == CHANGE_WAITS ? VERDICT_WAITS : VERDICT_STAGED;
 }
 
 static bool has_check(const struct service *s)

@@ -37,6 +37,7 @@ enum name_state {
 struct reporter {
     struct v3_client *client;
     char *(*describe)(void *data, const char *name);
+    void (*on_lease)(void *data, int64_t lease);
     void *data;
     char *name;       /* owned */
     char machine[9];  /* a digest: the id itself is nobody's business */
@@ -88,13 +89,15 @@ static void read_machine(char ret[9])
 }
 
 struct reporter *reporter_new(uv_loop_t *loop, struct v3_client *client, const char *name,
-    char *(*describe)(void *data, const char *name), void *data)
+    char *(*describe)(void *data, const char *name), void (*on_lease)(void *data, int64_t lease),
+    void *data)
 {
     struct reporter *r = xcalloc(1, sizeof(*r));
     uint64_t id = 0;
 
     r->client = client;
     r->describe = describe;
+    r->on_lease = on_lease;
     r->data = data;
     r->name = xstrdup(name);
     r->write_at_ms = UINT64_MAX;
@@ -139,6 +142,7 @@ static void post(struct reporter *r, enum reporter_state state, const char *path
 static void lose_lease(struct reporter *r)
 {
     r->lease = 0;
+    r->on_lease(r->data, 0);
     r->name_state = NAME_UNKNOWN;
     r->write_at_ms = clock_boot_ms();
 }
@@ -186,6 +190,7 @@ static void on_granted(void *data, const struct v3_reply *reply)
 
     if (take_reply(r, reply)) {
         r->lease = v3_int(reply->body, "ID");
+        r->on_lease(r->data, r->lease);
         r->renew_at_ms = next_renewal_ms();
     }
     reporter_step(r);

@@ -25,9 +25,10 @@ enum {
 struct reporter;
 
 /* describe returns the record for a host with this name; the reporter frees it. client must outlive
- * the reporter. */
+ * the reporter. on_lease gets each new lease of the host, and 0 when a lease is lost. */
 struct reporter *reporter_new(uv_loop_t *loop, struct v3_client *client, const char *name,
-    char *(*describe)(void *data, const char *name), void *data);
+    char *(*describe)(void *data, const char *name), void (*on_lease)(void *data, int64_t lease),
+    void *data);
 /* The record may have changed. is_urgent: the state of a service has. */
 void reporter_wake(struct reporter *r, bool is_urgent);
 /* Gives the name back, so that the host counts as silent at once, and calls stopped, later. */

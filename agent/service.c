@@ -184,6 +184,7 @@ struct service *service_free(struct service *s)
         argv_free(s->check.argv);
         argv_free(s->reload.argv);
         argv_free(s->verify.argv);
+        free(s->order);
         free(s->name);
         free(s);
     }

@@ -31,6 +31,7 @@
 #include "command.h"
 #include "err.h"
 #include "file.h"
+#include "rollout_rules.h"
 
 struct template;
 
@@ -77,6 +78,9 @@ struct service {
     struct command verify; /* repeated after the reload until it succeeds or timeout_ms is over */
     uint64_t quiet_min_ms; /* a change waits until keys have been quiet for so long ... */
     uint64_t quiet_max_ms; /* ... but not longer than this */
+    struct rollout_policy rollout;
+    uint64_t settle_ms; /* a host in its turn verifies again after this time */
+    char *order;        /* owned; the label of this host in the order of a rollout, or NULL */
     unsigned shrink_max_percent; /* refuses a file with a larger loss of lines; 100:
                                     never refused */
     bool repairs_drift;          /* files that somebody changed are written again */

@@ -19,7 +19,7 @@ enum section { IN_NOTHING, IN_SERVICE, IN_FILE, IN_FILES, SECTIONS };
 static const char *const section_names[] = {"", "[service]", "[file NAME]", "[files NAME]"};
 _Static_assert(ARRAY_SIZE(section_names) == SECTIONS, "a name for each section");
 
-enum { VERIFY_TIMEOUT_MS = 10 * 1000, SHRINK_MAX_PERCENT = 50 };
+enum { VERIFY_TIMEOUT_MS = 10 * 1000, SHRINK_MAX_PERCENT = 50, LABEL_MAX = 64 };
 
 /* Waits until `shell` is known: it decides how to split the text. */
 struct command_line {
@@ -49,6 +49,7 @@ struct parser {
     const struct row *row; /* whose value is being read */
     uint64_t seen;         /* bit i: row i of the table was given in this section */
     bool has_service;
+    bool has_rollout;
     bool is_shell;
     struct command_line check, reload, verify;
 
@@ -233,6 +234,39 @@ static int set_shrink_max(struct parser *p, const char *value)
     return 0;
 }
 
+static int set_rollout(struct parser *p, const char *value)
+{
+    char *end;
+    unsigned long n = strtoul(value, &end, 10);
+    bool is_percent = strcmp(end, "%") == 0;
+
+    p->has_rollout = true;
+    if (strcmp(value, "all") == 0 || strcmp(value, "canary") == 0) {
+        p->s.rollout.mode = value[0] == 'a' ? ROLLOUT_ALL : ROLLOUT_CANARY;
+    } else if (isdigit((unsigned char)value[0]) && n > 0 &&
+        (is_percent ? n <= 100 : *end == '\0' && n <= INT32_MAX)) {
+        p->s.rollout =
+            (struct rollout_policy){is_percent ? ROLLOUT_PERCENT : ROLLOUT_COUNT, (unsigned)n};
+    } else {
+        return fail(p,
+            "rollout is canary, all, a number of hosts or a share such as 25%%; this is '%s'",
+            value);
+    }
+    return 0;
+}
+
+static int set_order(struct parser *p, const char *value)
+{
+    for (const char *c = value; *c != '\0'; c++) {
+        if ((!isalnum((unsigned char)*c) && strchr("-_.", *c) == NULL) || c - value >= LABEL_MAX) {
+            return fail(p, "order is a label of up to %d letters, digits and -_. ; this is '%s'",
+                LABEL_MAX, value);
+        }
+    }
+    p->s.order = xstrdup(value);
+    return 0;
+}
+
 static int set_choice(struct parser *p, const char *value, const char *no, const char *yes)
 {
     bool is_yes = strcmp(value, yes) == 0;
@@ -273,6 +307,9 @@ static const struct row rows[] = {
     {"shrink_max", SERVICE, set_shrink_max, 0},
     {"drift", SERVICE, set_drift, AT(s.repairs_drift)},
     {"report_output", SERVICE, set_yes, AT(s.reports_output)},
+    {"rollout", SERVICE, set_rollout, 0},
+    {"settle", SERVICE, set_duration, AT(s.settle_ms)},
+    {"order", SERVICE, set_order, 0},
     {"src", ANY_FILE, set_src, 0},
     {"dest", ANY_FILE, set_dest, 0},
     {"each", FILES, set_each, 0},
@@ -581,6 +618,15 @@ static int complete(struct parser *p)
     }
     if (s->verify.argv == NULL && s->reload.argv != NULL && unit_job_is_named(s->reload.argv[0])) {
         s->verify.argv = unit_job_verification(s->reload.argv);
+    }
+    if (!p->has_rollout && s->reload.argv != NULL) {
+        s->rollout.mode = ROLLOUT_CANARY;
+    }
+    if (s->rollout.mode != ROLLOUT_ALL && !service_has_hooks(s)) {
+        return fail(p, "a rollout needs reload or verify, by which a host judges a change");
+    }
+    if (s->rollout.mode == ROLLOUT_ALL && (s->settle_ms != 0 || s->order != NULL)) {
+        return fail(p, "settle and order need a rollout, such as rollout = canary");
     }
     service_set_scopes(s);
     return place_check(p);

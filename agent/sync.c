@@ -255,6 +255,12 @@ void sync_start(struct sync *s, bool follows)
         &s->pulse_timer, on_pulse_timer, SYNC_PROBE_MS / 2 + r % (SYNC_PROBE_MS / 2), 0);
 }
 
+void sync_start_at(struct sync *s, int64_t revision)
+{
+    s->fixed_revision = revision;
+    sync_read(s);
+}
+
 static void on_closed(uv_handle_t *handle)
 {
     struct sync *s = handle->data;

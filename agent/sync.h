@@ -63,6 +63,8 @@ struct sync *sync_new(uv_loop_t *loop, struct v3_client *client, struct mirror *
     const struct sync_handler *handler, void *data);
 /* follows: watches the store after the first read. */
 void sync_start(struct sync *s, bool follows);
+/* Instead of sync_start: only reads, at this revision. on_contact tells if it is compacted. */
+void sync_start_at(struct sync *s, int64_t revision);
 /* Stops without further callbacks; the memory goes when the loop has closed its timers. NULL is
  * accepted; returns NULL. */
 struct sync *sync_free(struct sync *s);

@@ -37,6 +37,7 @@ struct sync {
     size_t region;           /* the first region of that page */
     struct strbuf next_key;  /* where the page begins within a region; "" for its start */
     int64_t revision;        /* of the whole read; 0 = not known before the first page */
+    int64_t fixed_revision;  /* of sync_start_at, else 0 */
 
     struct v3_watch *watch;
 

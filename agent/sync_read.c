@@ -69,7 +69,7 @@ static void on_page(void *data, const struct v3_reply *reply)
 
     s->page = NULL;
     if (reply->outcome != V3_OK) {
-        if (reply->grpc_code != GRPC_OUT_OF_RANGE) {
+        if (reply->grpc_code != GRPC_OUT_OF_RANGE || s->fixed_revision != 0) {
             sync_tell_error(s, reply->error);
         } /* else compacted between two pages: the next read takes a newer revision */
         sync_pause(s, reply->error);
@@ -113,7 +113,7 @@ void sync_read(struct sync *s)
     s->probe = v3_cancel(s->probe);
     s->state = SYNC_READING;
     s->has_history = false;
-    s->revision = 0;
+    s->revision = s->fixed_revision;
     s->region = 0;
     strbuf_clear(&s->next_key);
     memset(s->regions, 0, mirror_n_regions(s->mirror) * sizeof(*s->regions));

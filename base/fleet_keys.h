@@ -6,12 +6,12 @@
  *     _decree/alive/NAME   has a lease, and is there as long as the agent lives. It names the
  *                          machine and the process
  *
- * The first line has "host", "version" and "states": how many services are in each state. The others
- * have "service", "dest", "keys" (the parts of the keyspace that the
- * service follows), "state" (agent/reconciler.h), "revision" (up to which its values are known),
- * "rendered_revision" (of its files), "since_ms", "success_ms" (when it was last ok, unless it is
- * now), "file_changed_ms", "reloaded_ms", "error" and "stale". Times are in milliseconds since
- * 1970. No value of a key is in it. */
+ * The first line has "host", "version" and "states": how many services are in each state. The
+ * others have "service", "dest", "keys" (the parts of the keyspace that the service follows),
+ * "state" (agent/reconciler.h), "revision" (up to which its values are known), "rendered_revision"
+ * (of its files), "since_ms", "success_ms" (when it was last ok, unless it is now),
+ * "file_changed_ms", "reloaded_ms", "error" and "stale". Times are in milliseconds since 1970. No
+ * value of a key is in it. */
 #ifndef DECREE_BASE_FLEET_KEYS_H
 #define DECREE_BASE_FLEET_KEYS_H
 
@@ -20,5 +20,19 @@
 #define FLEET_HOSTS_END "_decree/hosts0"
 #define FLEET_ALIVE "_decree/alive/"
 #define FLEET_ALIVE_END "_decree/alive0"
+
+/* The hosts with the same name and keys for a service share its rollouts. Their GROUP is
+ * "/web/nginx@DIGEST". It begins with the first scope, so that rights can follow the keys.
+ *
+ *     _decree/rollouts GROUP                  the record (agent/rollout_record.h): JSON with
+ * "keep", "service", "state", "change", "base", "host", "reason" _decree/turns GROUP /hosts/LABEL
+ * NAME   the order of the hosts _decree/turns GROUP /queue/LABEL NAME   hosts that wait for a slot
+ *     _decree/turns GROUP /slots/NAME         hosts in their turn
+ *
+ * The last three have the lease of the host, and its name as their value. */
+#define FLEET_ROLLOUTS "_decree/rollouts"
+#define FLEET_TURNS "_decree/turns"
+/* A record begins with this text and a revision, which automatic compaction spares; 0: none. */
+#define FLEET_KEEP "{\"keep\":"
 
 #endif

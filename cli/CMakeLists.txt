@@ -5,7 +5,7 @@ decree_library(cli
         cmd_status.c cmd_trust.c cmd_txn.c cmd_watch.c command_line.c commands.c fleet.c login.c member.c rpc.c table.c this_host.c txn_parse.c
         bbolt.c changes.c changes_commit.c cmd_edit.c cmd_tree.c selection.c tree_etcd.c tree_files.c
         tree_store.c tree_text.c
-        cmd_lock.c cmd_once.c guard.c lock.c session.c slot.c
+        cmd_lock.c cmd_once.c cmd_rollout.c guard.c lock.c session.c slot.c
     LIBS decree_client decree_tree
     PRIVATE_LIBS decree_cert PkgConfig::CRYPTO PkgConfig::INIH PkgConfig::YAML)
 decree_executable(decree SOURCES complete.c decree.c LIBS decree_cli)

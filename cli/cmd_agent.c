@@ -19,7 +19,8 @@ enum { REASON_WIDTH_MAX = 60 };
 /* Healthy states: the files are up to date, or not rendered yet. */
 static bool state_is_well(const char *state)
 {
-    return strcmp(state, "ok") == 0 || strcmp(state, "waiting") == 0;
+    return strcmp(state, "ok") == 0 || strcmp(state, "waiting") == 0 ||
+        strcmp(state, "queued") == 0;
 }
 
 static bool report_is_well(const json_t *report)

@@ -22,9 +22,18 @@ enum {
 };
 
 /* The worst state of a host's services is the state of the host. */
-enum host_state { HOST_OK, HOST_BEHIND, HOST_EDITED, HOST_DOWN, HOST_REFUSED, HOST_SILENT };
+enum host_state {
+    HOST_OK,
+    HOST_BEHIND,
+    HOST_EDITED,
+    HOST_HELD,
+    HOST_DOWN,
+    HOST_REFUSED,
+    HOST_SILENT
+};
 
-static const char *const state_names[] = {"ok", "behind", "edited", "down", "refused", "silent"};
+static const char *const state_names[] = {
+    "ok", "behind", "edited", "held", "down", "refused", "silent"};
 
 /* Returns -1 for an unknown name. */
 static int state_find(const char *name)
@@ -129,11 +138,13 @@ static enum host_state state_of(const json_t *service, const json_t *newest)
     if (strcmp(state, "ok") == 0) {
         return is_behind(service, newest) ? HOST_BEHIND : HOST_OK;
     }
-    if (strcmp(state, "waiting") == 0 || strcmp(state, "reloading") == 0) {
+    if (strcmp(state, "waiting") == 0 || strcmp(state, "reloading") == 0 ||
+        strcmp(state, "queued") == 0) {
         return HOST_BEHIND;
     }
     return strcmp(state, "down") == 0  ? HOST_DOWN
         : strcmp(state, "edited") == 0 ? HOST_EDITED
+        : strcmp(state, "held") == 0   ? HOST_HELD
                                        : HOST_REFUSED;
 }
 
@@ -150,7 +161,7 @@ static void judge(json_t *host, const json_t *newest)
         enum host_state state = state_of(service, newest);
         const char *error = v3_text(service, "error");
 
-        if (state > worst) {
+        if (state > worst || (*reason == '\0' && *error != '\0')) {
             worst = state;
             free(reason);
             reason = state == HOST_BEHIND && *error == '\0'
@@ -231,7 +242,7 @@ static int read_states(const struct args *args, unsigned *ret, struct err *reter
 
         if (state < 0) {
             return err_set(reterr, -EINVAL,
-                "--state %s: choose from ok, behind, edited, down, refused and silent",
+                "--state %s: choose from ok, behind, edited, held, down, refused and silent",
                 json_string_value(name));
         }
         *ret |= 1U << state;
@@ -361,13 +372,14 @@ static int run_forget(struct cli *cli, const struct args *args)
 const struct command cmd_hosts = {
     .name = "hosts",
     .usage = "[PATTERN]",
-    .summary = "show which hosts are ok, behind, edited, down, refused or silent",
+    .summary = "show which hosts are ok, behind, edited, held, down, refused or silent",
     .details = "Ends with 1 unless all hosts in the list are ok. PATTERN selects names, as in\n"
                "'web*'.\n"
                "\n"
                "  ok       all services use the files that the store wants\n"
                "  behind   a newer change is not applied yet\n"
                "  edited   somebody has changed a file on the host\n"
+               "  held     another host has refused the newest change; see decree rollout\n"
                "  down     a service does not run, whatever its files are\n"
                "  refused  a service did not take the newest files, or they could not be made\n"
                "  silent   no agent lives on the host; decree hosts forget NAME removes it\n"

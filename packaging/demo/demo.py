@@ -301,7 +301,7 @@ class Demo:
         return renamed, answered
 
     def step_change(self):
-        self.say("\n2. one value changes: ms after the put's reply")
+        self.say("\n2. one value changes, on a canary first: ms after the put's reply")
         for round_number in range(3):
             motd = f"round {round_number}"
             renamed, answered = self.watch_change(self.hosts, "/app/motd", motd, motd)
@@ -309,14 +309,14 @@ class Demo:
                 f"{h.name}: file {renamed[h]:.1f}, nginx {answered[h]:.1f}" for h in self.hosts))
 
     def step_broken(self):
-        self.say("\n3. a broken value comes: nginx -t refuses the staged file on every host")
+        self.say("\n3. a broken value comes: the canary refuses it, and the other hosts never try it")
         before = {h: (read_text(h.conf), os.stat(h.conf).st_ino) for h in self.hosts}
         self.put("/app/upstreams/web/1", "127.0.0.1:not-a-port")
 
-        def refused_everywhere():
+        def held():
             code, text = self.agent_status()
-            return code == 1 and text.count("): check-failed") >= len(self.hosts)
-        until(10, "decree agent status reports check-failed on every host", refused_everywhere, 0.1)
+            return code == 1 and (text.count("): check-failed"), text.count("): held")) == (1, 2)
+        until(30, "one host has refused the change, and two are held", held, 0.1)
         self.show_status()
         for host in self.hosts:
             if (read_text(host.conf), os.stat(host.conf).st_ino) != before[host]:
@@ -402,6 +402,7 @@ class Demo:
                      *(f"export {name}={value}" for name, value in self.variables.items()),
                      "decree put /app/motd 'my own'",
                      "decree agent status",
+                     "decree rollout",
                      "decree status",
                      "decree watch --prefix /app/",
                      f"curl -si -H 'Host: shop.example' http://127.0.0.1:{self.hosts[0].nginx_port}/",

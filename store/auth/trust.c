@@ -172,6 +172,23 @@ static int set_ca(struct auth *a, const struct auth_change *c)
     return auth_enable(a);
 }
 
+/* A host takes part only in the rollouts of keys that it reads. */
+static void allow_rollouts(struct auth *a, const char *role, const char *prefix, const char *end)
+{
+    static const char *const tops[] = {FLEET_ROLLOUTS, FLEET_TURNS};
+
+    decree_assert(strlen(prefix) >= strlen(end));
+    for (size_t i = 0; i < ARRAY_SIZE(tops) && prefix[0] == '/'; i++) {
+        _cleanup_free_ char *from = xasprintf("%s%s", tops[i], prefix);
+        _cleanup_free_ char *to = xasprintf("%s%s", tops[i], end);
+
+        (void)auth_role_grant(a, role,
+            &(struct auth_permission){.rights = AUTH_READ | AUTH_WRITE,
+                .key = bytes_str(from),
+                .range_end = bytes_str(to)});
+    }
+}
+
 static void add_agent(struct auth *a, const char *name, const struct trust_token *t)
 {
     static const char *const records[] = {FLEET_HOSTS, FLEET_ALIVE};
@@ -189,6 +206,7 @@ static void add_agent(struct auth *a, const char *name, const struct trust_token
         _cleanup_free_ char *end = xstrdup(t->prefixes[i]);
 
         ((uint8_t *)end)[strlen(end) - 1]++;
+        allow_rollouts(a, name, t->prefixes[i], end);
         (void)auth_role_grant(a, name,
             &(struct auth_permission){.rights = AUTH_READ,
                 .key = bytes_str(t->prefixes[i]),

@@ -8,27 +8,38 @@
  * Bytes cannot wait for a tick: a busy store writes some megabytes within that time. Small steps
  * keep the memory of a busy store flat, and leave watchers that are a little behind what they need.
  * The alarm is for members with a smaller quota than the leader's. The options of the present
- * leader count; after a restart, ages are measured anew. */
+ * leader count; after a restart, ages are measured anew.
+ *
+ * Only the first limit spares the last accepted revision of a rollout (fleet_keys.h). Agents write
+ * that number, so the member measures its age by itself. */
 #include "alarm_rules.h"
+#include "fleet_keys.h"
 #include "parts.h"
 #include "proposals.h"
 #include "retention.h"
 
 enum {
-    SAY_MS = 60 * 1000, /* between two lines about bytes: a busy store compacts often */
-    STEP_PARTS = 8,     /* a compaction for bytes leaves this part of the share free */
+    SAY_MS = 60 * 1000,          /* between two lines about bytes: a busy store compacts often */
+    STEP_PARTS = 8,              /* a compaction for bytes leaves this part of the share free */
+    DIGITS_MAX = 18,             /* fit in an int64_t */
+    ROLLOUT_VISITS = 4096,       /* versions of records in one look: less than a millisecond */
+    ROLLOUT_LOOK_MS = 10 * 1000, /* between two looks, while a rollout holds compaction back */
 };
 
 struct auto_compaction {
     struct retention retention;
-    int64_t asked;  /* revision of the last proposal */
-    unsigned ticks; /* until that proposal counts as lost */
+    struct retention keep; /* the limit for rollouts */
+    uint64_t look_ms;      /* of the next look at them */
+    int64_t asked;         /* revision of the last proposal */
+    unsigned ticks;        /* until that proposal counts as lost */
     uint64_t say_ms;
 };
 
 static void init(struct store *s)
 {
     retention_init(&s->auto_compaction->retention, s->o.retention, replica_now(s));
+    retention_init(&s->auto_compaction->keep, (struct retention_rule){.ms = RETENTION_KEEP_MS},
+        replica_now(s));
 }
 
 /* Waits for the last compaction, and until its memory is free: before that the bytes are not
@@ -73,16 +84,72 @@ static uint64_t history_bytes(const struct store *s)
     return mvcc_bytes(s->mvcc) - mvcc_live_bytes(s->mvcc);
 }
 
+/* The revision that the record of a rollout asks for; 0: none. */
+static int64_t kept_by(struct bytes record)
+{
+    int64_t n = 0;
+
+    if (!bytes_starts_with(record, BYTES_LITERAL(FLEET_KEEP))) {
+        return 0;
+    }
+    for (size_t i = strlen(FLEET_KEEP); i < MIN(record.len, strlen(FLEET_KEEP) + DIGITS_MAX) &&
+         record.data[i] >= '0' && record.data[i] <= '9';
+         i++) {
+        n = n * 10 + (record.data[i] - '0');
+    }
+    decree_assert(n >= 0);
+    return n;
+}
+
+/* Lowers the goal to the oldest revision that a rollout needs, from `oldest` on. */
+static int64_t spare_rollouts(struct store *s, int64_t goal, int64_t oldest)
+{
+    const struct range_request all = {
+        .key = BYTES_LITERAL(FLEET_ROLLOUTS "/"), .range_end = BYTES_LITERAL(FLEET_ROLLOUTS "0")};
+    _cleanup_free_ struct kv *kvs = xcalloc(ROLLOUT_VISITS, sizeof(*kvs));
+    size_t visits = ROLLOUT_VISITS;
+    struct mvcc_reader *reader = NULL;
+    struct range_reply found = {0};
+    int err = mvcc_reader_open(s->mvcc, &all, &reader);
+
+    decree_assert(err == 0); /* the present revision is always readable */
+    (void)mvcc_reader_next(reader, &visits, SIZE_MAX, kvs, &found);
+    for (size_t i = 0; i < found.n_kvs; i++) {
+        int64_t kept = kept_by(kvs[i].value);
+
+        goal = kept > 0 && kept >= oldest ? MIN(goal, kept) : goal;
+    }
+    (void)mvcc_reader_close(reader);
+    return goal;
+}
+
+/* Returns the goal that rollouts allow now. */
+static int64_t allowed_goal(struct store *s, int64_t goal, int64_t keep_goal)
+{
+    struct auto_compaction *x = s->auto_compaction;
+    int64_t compacted = mvcc_compacted(s->mvcc), allowed;
+
+    if (goal <= compacted || replica_now(s) < x->look_ms) {
+        return 0;
+    }
+    allowed = spare_rollouts(s, goal, MAX(compacted, keep_goal));
+    decree_assert(allowed <= goal);
+    x->look_ms = allowed < goal ? replica_now(s) + ROLLOUT_LOOK_MS : 0;
+    return allowed;
+}
+
 static void tick(struct store *s)
 {
     struct auto_compaction *x = s->auto_compaction;
     int64_t goal = retention_goal(&x->retention, replica_now(s), mvcc_revision(s->mvcc));
+    int64_t keep_goal = retention_goal(&x->keep, replica_now(s), mvcc_revision(s->mvcc));
 
     decree_assert(goal <= mvcc_revision(s->mvcc));
     x->ticks -= x->ticks > 0;
     if (!may_compact(s)) {
         return;
     }
+    goal = allowed_goal(s, goal, keep_goal);
     if (goal > mvcc_compacted(s->mvcc)) {
         log_info("compacting history beyond the limit of --auto-compaction-retention "
                  "revision=%" PRId64,

@@ -32,9 +32,10 @@ class Host(Agent):
         for name, keys in services.items():
             self.add(name, keys)
 
-    def add(self, name, keys):
+    def add(self, name, keys, more=""):
         for path, text in (
-                (f"conf.d/{name}.conf", f"[file f]\nsrc = all\ndest = {self.dir}/{name}\nkeys = {keys}\n"),
+                (f"conf.d/{name}.conf",
+                 f"{more}[file f]\nsrc = all\ndest = {self.dir}/{name}\nkeys = {keys}\n"),
                 ("templates/all", '{{range gets "/*"}}{{.Value}} {{end}}'
                                   '{{range gets "/*/*"}}{{.Value}} {{end}}')):
             with open(os.path.join(self.dir, path), "w", encoding="ascii") as f:
@@ -73,6 +74,22 @@ class Rights(unittest.TestCase):
             h.follows(h.member, "one")
             h.has("web", "one")
             self.assertNotRegex(h.log(), "permission denied|does not answer")
+
+    def test_a_token_allows_only_the_rollouts_of_its_prefixes(self):
+        with Lab() as lab:
+            h = Host(lab)
+            for name in "web", "db":
+                h.add(name, f"/{name}", "[service]\nreload = true\n")
+            h.join().has("web", "/web/a")
+            grant(h.member, "/db/")
+            h.has("db", "/db/a")
+            for name in "web", "db":
+                h.member.root("put", f"/{name}/a", "new")
+                h.has(name, "new")
+            self.assertIn("_decree/turns/db/", h.log())
+            self.assertNotIn("_decree/turns/web/", h.log())
+            until(LIMIT_S, "decree hosts tells of it",
+                  lambda: "without a canary" in h.member.attempt("hosts").stdout, 0.2)
 
     def test_narrow_regions_are_remembered_for_a_start_without_the_store(self):
         with Lab() as lab:

@@ -118,6 +118,15 @@ class Secured(PageTest):
         browser.click("Log out")
         browser.sees("No login yet?")
 
+    def test_the_overview_shows_a_held_rollout_beside_a_forged_record(self):
+        self.root("user add eve", "user grant-role eve root", "put _decree/rollouts/a null")
+        self.addCleanup(self.root, "del --prefix _decree/rollouts/")
+        self.log_in("eve")
+        self.member.root("put", "_decree/rollouts/web/nginx@0", json.dumps(
+            {"service": "nginx", "state": "held", "change": [7], "host": "web1", "reason": MARKUP}))
+        browser.sees("nginx held Revision 7, refused by web1.")
+        browser.sees(MARKUP, ".host")
+
     def test_users_with_few_rights_see_their_keys_and_cause_no_refusal(self):
         self.root("user add bob", "role add team", "user grant-role bob team",
                   "role grant-permission team readwrite --prefix /team/",

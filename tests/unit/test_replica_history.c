@@ -126,6 +126,48 @@ TEST(history, is_given_up_by_age_also_under_a_new_leader)
     sim_deinit(&s);
 }
 
+/* A single member, whose history ends at revision 3 because of a rollout. */
+static void hold_rollout(struct sim *s)
+{
+    sim_init(s, 1);
+    s->retention.ms = 1000;
+    s->quota_bytes = 300000;
+    sim_start(s, 0);
+    (void)sim_elect(s);
+    assert_int_equal(sim_put(s, 0, "_decree/rollouts/a", "{\"keep\":3,"), 0);
+    assert_int_equal(sim_put(s, 0, "_decree/rollouts/b", "{\"keep\":0,"), 0);
+    assert_int_equal(sim_put(s, 0, "_decree/rollouts/c", "{\"keep\":99999999999999999999999"), 0);
+    sim_run(s, 30000);
+    assert_int_equal(mvcc_compacted(keys_of(s, 0)), 3);
+}
+
+TEST(history, a_rollout_keeps_its_revision_for_a_day)
+{
+    struct sim s;
+
+    hold_rollout(&s);
+    for (int minutes = 5; minutes <= 24 * 60; minutes += 5) {
+        s.now_ms += 5 * 60 * 1000 - 500;
+        sim_run(&s, 500);
+        assert_true(minutes > 22 * 60 || mvcc_compacted(keys_of(&s, 0)) == 3);
+    }
+    assert_int_equal(mvcc_compacted(keys_of(&s, 0)), 4);
+    sim_deinit(&s);
+}
+
+TEST(history, a_rollout_keeps_nothing_beyond_the_share)
+{
+    struct sim s;
+    char value[3001];
+
+    hold_rollout(&s);
+    for (size_t i = 0; i < 20; i++) {
+        assert_int_equal(sim_put(&s, 0, "/k", filled(value, sizeof(value))), 0);
+    }
+    assert_true(mvcc_compacted(keys_of(&s, 0)) > 3);
+    sim_deinit(&s);
+}
+
 TEST(history, a_member_with_a_smaller_quota_keeps_it)
 {
     struct sim s;
@@ -188,4 +230,6 @@ TEST_MAIN(UNIT(history, rewriting_a_key_never_fills_the_quota),
     UNIT(history, takes_a_steady_share_while_keys_are_rewritten),
     UNIT(history, a_slow_backup_ends_before_the_quota_is_full),
     UNIT(history, is_given_up_by_age_also_under_a_new_leader),
+    UNIT(history, a_rollout_keeps_its_revision_for_a_day),
+    UNIT(history, a_rollout_keeps_nothing_beyond_the_share),
     UNIT(history, a_member_with_a_smaller_quota_keeps_it), UNIT(history, leases_fill_the_quota_too))

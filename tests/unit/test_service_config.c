@@ -54,6 +54,7 @@ TEST(service, every_name_is_taken)
         parsed("; comment\n[service] # comment\n  check = nginx -t 'a # b' # comment\n"
                "reload = x \"y z\"\nverify=v --format={{.ID}}\ncheck_timeout = 1m30s\n"
                "reload_timeout=500ms\nverify_timeout = 1h\nquiet_min = 2s\nquiet_max = 3s\n"
+               "rollout = 25%\nsettle = 30s\norder = 1-a\n"
                "shrink_max = 20%\ndrift = repair\nreport_output = yes\nshell = no\r\n"
                "[file main]\nsrc = sub/a.tmpl\ndest=/etc/a.conf\nprefix = prod/\nkeys = /b, a/\n"
                "  keys = //c//d # comment\nowner = root\ngroup = 42\nmode = 640\n"
@@ -71,6 +72,9 @@ TEST(service, every_name_is_taken)
     assert_int_equal(s->quiet_min_ms, 2000);
     assert_int_equal(s->quiet_max_ms, 3000);
     assert_int_equal(s->shrink_max_percent, 20);
+    assert_true(s->rollout.mode == ROLLOUT_PERCENT && s->rollout.width == 25);
+    assert_int_equal(s->settle_ms, 30000);
+    assert_string_equal(s->order, "1-a");
     assert_true(s->repairs_drift && s->reports_output && !s->is_confd);
     assert_string_equal(main->name, "main");
     assert_string_equal(main->src, "/t/sub/a.tmpl");
@@ -215,6 +219,10 @@ TEST(service, wrong_values_are_refused)
     assert_refused(
         "[service]\nshrink_max = 50\n", "a.conf:2: shrink_max is a share from 0% to 100%");
     assert_refused("[service]\nshrink_max = 101%\n", "a.conf:2: shrink_max is a share from 0% to");
+    assert_refused("[service]\nrollout = 0\n", "a.conf:2: rollout is canary, all,");
+    assert_refused("[service]\nrollout = 101%\n", "a.conf:2: rollout is canary, all,");
+    assert_refused("[service]\nrollout = 2x\n", "a.conf:2: rollout is canary, all,");
+    assert_refused("[service]\norder = a/b\n", "a.conf:2: order is a label");
     assert_refused("[service]\ncheck_timeout = 0\n", "a.conf:2: check_timeout is more than 0");
     assert_refused(
         "[service]\nquiet_min = 5\n", "a.conf:2: quiet_min: \"5\" has no unit; write 5ms");
@@ -437,6 +445,7 @@ TEST(confd, every_name_is_taken)
     assert_string_equal(s->reload.argv[2], "r {{.ID}} $X | y");
     assert_int_equal(s->reload.timeout_ms, 0);
     assert_int_equal(s->shrink_max_percent, 100);
+    assert_int_equal(s->rollout.mode, ROLLOUT_ALL);
     assert_true(s->is_confd);
     service_free(s);
 }

@@ -1,0 +1,288 @@
+/* rollout: the record of each rollout (fleet_keys.h), with the hosts in their turn. rollout resume
+ * and abort: give a record another state, and free its slots.
+ *
+ * Agents write the records. So no command changes other keys because of a record: abort leaves the
+ * revert to the operator. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "commands.h"
+#include "fleet_keys.h"
+#include "table.h"
+
+enum { CELL_WIDTH_MAX = 60 };
+
+static json_t *range_of(const char *prefix)
+{
+    _cleanup_free_ char *start = xasprintf("%s/", prefix), *end = xasprintf("%s0", prefix);
+
+    return json_pack("{s:o, s:o}", "key", v3_from_bytes(bytes_str(start)), "range_end",
+        v3_from_bytes(bytes_str(end)));
+}
+
+static json_t *turns_of(const json_t *rollout, const char *list)
+{
+    _cleanup_free_ char *prefix = xasprintf(FLEET_TURNS "%s/%s", v3_text(rollout, "group"), list);
+
+    return range_of(prefix);
+}
+
+static int64_t revision_of(const json_t *rollout, const char *version)
+{
+    return json_integer_value(json_array_get(json_object_get(rollout, version), 0));
+}
+
+static bool has_state(const json_t *rollout, const char *state)
+{
+    return strcmp(v3_text(rollout, "state"), state) == 0;
+}
+
+static bool is_stopped(const json_t *rollout)
+{
+    return has_state(rollout, "held") || has_state(rollout, "aborted");
+}
+
+/* ---- reading ---- */
+
+/* Works without a majority. */
+static int read_range(struct cli *cli, json_t *range_consume, json_t **ret, struct err *reterr)
+{
+    (void)json_object_set_new(range_consume, "serializable", json_true());
+    return rpc_call(cli->rpc, V3_READ, "/kv/range", range_consume, ret, reterr);
+}
+
+/* Adds the names of the hosts in a list to the rollout. */
+static int read_hosts(struct cli *cli, json_t *rollout, const char *list, struct err *reterr)
+{
+    json_auto_t *reply = NULL;
+    json_t *names = json_array();
+    int r = read_range(cli, turns_of(rollout, list), &reply, reterr);
+    const json_t *kv;
+    size_t i;
+
+    json_array_foreach(json_object_get(reply, "kvs"), i, kv)
+    {
+        _cleanup_free_ char *name = NULL;
+
+        (void)v3_bytes(kv, "value", &name);
+        (void)json_array_append_new(names, json_string(name));
+    }
+    (void)json_object_set_new(rollout, list, names);
+    return r;
+}
+
+/* Returns the record with "group" and "mod_revision", the caller's; or NULL. */
+static json_t *parse_rollout(const json_t *kv)
+{
+    _cleanup_free_ char *key = NULL, *value = NULL;
+    struct bytes name = v3_bytes(kv, "key", &key), text = v3_bytes(kv, "value", &value);
+    json_auto_t *rollout = json_loadb(value, text.len, 0, NULL);
+
+    if (name.len <= strlen(FLEET_ROLLOUTS) || name.len != strlen(key) ||
+        json_object_set_new(rollout, "group", json_string(key + strlen(FLEET_ROLLOUTS))) < 0) {
+        return NULL;
+    }
+    (void)json_object_set_new(rollout, "mod_revision", json_integer(v3_int(kv, "mod_revision")));
+    return json_incref(rollout);
+}
+
+/* Appends the rollouts under way; if args has a word, only for this service or group. */
+static int read_rollouts(struct cli *cli, const struct args *args, json_t *all, struct err *reterr)
+{
+    json_auto_t *reply = NULL;
+    int r = read_range(cli, range_of(FLEET_ROLLOUTS), &reply, reterr);
+    const json_t *kvs = json_object_get(reply, "kvs");
+
+    for (size_t i = 0; r == 0 && i < json_array_size(kvs); i++) {
+        json_auto_t *rollout = parse_rollout(json_array_get(kvs, i));
+
+        if (rollout == NULL ||
+            (args->n_words > 0 && strcmp(args->words[0], v3_text(rollout, "service")) != 0 &&
+                strcmp(args->words[0], v3_text(rollout, "group")) != 0)) {
+            continue;
+        }
+        r = read_hosts(cli, rollout, "slots", reterr);
+        r = r == 0 ? read_hosts(cli, rollout, "queue", reterr) : r;
+        if (is_stopped(rollout) || has_state(rollout, "trying") ||
+            json_array_size(json_object_get(rollout, "slots")) > 0 ||
+            json_array_size(json_object_get(rollout, "queue")) > 0) {
+            (void)json_array_append(all, rollout);
+        }
+    }
+    return r;
+}
+
+/* ---- showing ---- */
+
+static char *describe(const json_t *rollout)
+{
+    const json_t *slots = json_object_get(rollout, "slots"), *name;
+    size_t i, n_queued = json_array_size(json_object_get(rollout, "queue"));
+    struct strbuf text = {0};
+
+    if (is_stopped(rollout) && v3_text(rollout, "reason")[0] != '\0') {
+        return xasprintf("%s refused: %s", v3_text(rollout, "host"), v3_text(rollout, "reason"));
+    }
+    if (n_queued > 0) {
+        strbuf_printf(&text, "%zu queued; ", n_queued);
+    }
+    strbuf_append_str(&text, json_array_size(slots) > 0 ? "in turn:" : "no host is in its turn");
+    json_array_foreach(slots, i, name)
+    {
+        strbuf_printf(&text, " %s", json_string_value(name));
+    }
+    return strbuf_take_cstr(&text);
+}
+
+static void print_rollouts(const json_t *all, FILE *out)
+{
+    static const char *const titles[] = {"GROUP", "STATE", "FROM", "TO", "HOSTS"};
+    struct table *t = table_new(titles, ARRAY_SIZE(titles));
+    const json_t *rollout;
+    size_t i;
+
+    json_array_foreach(all, i, rollout)
+    {
+        _cleanup_free_ char *hosts = describe(rollout);
+
+        table_add(t, bytes_str(v3_text(rollout, "group")), 0);
+        table_add(t, bytes_str(v3_text(rollout, "state")), CELL_WIDTH_MAX);
+        table_addf(t, "%" PRId64, revision_of(rollout, "base"));
+        table_addf(t, "%" PRId64, revision_of(rollout, "change"));
+        table_add(t, bytes_str(hosts), CELL_WIDTH_MAX);
+    }
+    table_print(t, out);
+    table_free(t);
+}
+
+static int run_rollout(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    json_auto_t *all = json_array();
+    int r = read_rollouts(cli, args, all, &e);
+
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    if (cli->format == OUTPUT_JSON) {
+        json_auto_t *result = json_pack("{s:O}", "rollouts", all);
+
+        cmd_print_json(result);
+    } else if (json_array_size(all) > 0) {
+        print_rollouts(all, stdout);
+    } else {
+        (void)printf("No rollout is under way.\n");
+    }
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        if (is_stopped(json_array_get(all, i))) {
+            return EXIT_SAID_NO;
+        }
+    }
+    return EXIT_DONE;
+}
+
+/* ---- resume and abort ---- */
+
+static json_t *decision_txn(const json_t *rollout, bool is_abort)
+{
+    _cleanup_free_ char *key = xasprintf(FLEET_ROLLOUTS "%s", v3_text(rollout, "group"));
+    json_auto_t *record = json_pack("{s:I, s:s, s:s, s:O*, s:O*, s:s, s:s}", "keep",
+        (json_int_t)(is_abort ? revision_of(rollout, "base") : 0), "service",
+        v3_text(rollout, "service"), "state", is_abort ? "aborted" : "resumed", "change",
+        json_object_get(rollout, "change"), "base", json_object_get(rollout, "base"), "host",
+        v3_text(rollout, "host"), "reason", v3_text(rollout, "reason"));
+    _cleanup_free_ char *text = json_dumps(record, JSON_COMPACT);
+
+    return json_pack("{s:[{s:s, s:s, s:o, s:o}], s:[{s:{s:o, s:o}}, {s:o}, {s:o}]}", "compare",
+        "target", "MOD", "result", "EQUAL", "key", v3_from_bytes(bytes_str(key)), "mod_revision",
+        v3_from_int(v3_int(rollout, "mod_revision")), "success", "request_put", "key",
+        v3_from_bytes(bytes_str(key)), "value", v3_from_bytes(bytes_str(text)),
+        "request_delete_range", turns_of(rollout, "slots"), "request_delete_range",
+        turns_of(rollout, "queue"));
+}
+
+static void print_decision(const json_t *rollout, bool is_abort)
+{
+    (void)printf(is_abort ? "No further host takes revision %" PRId64 ".\n"
+                          : "The other hosts take revision %" PRId64 " now.\n",
+        revision_of(rollout, "change"));
+    if (is_abort && revision_of(rollout, "base") > 0) {
+        (void)printf("The keys still have the change. To take it back: decree revert --prefix "
+                     "PREFIX --rev %" PRId64 "\n",
+            revision_of(rollout, "base"));
+    }
+}
+
+static int decide(struct cli *cli, const struct args *args, bool is_abort)
+{
+    _cleanup_err_ struct err e = {0};
+    json_auto_t *all = json_array(), *reply = NULL;
+    int r = read_rollouts(cli, args, all, &e);
+
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    if (json_array_size(all) == 0) {
+        (void)fprintf(stderr, "decree: no such rollout is under way; see decree rollout\n");
+        return EXIT_SAID_NO;
+    }
+    if (json_array_size(all) > 1) {
+        (void)fprintf(
+            stderr, "decree: several rollouts are under way; name a service or a group\n");
+        print_rollouts(all, stderr);
+        return EXIT_SAID_NO;
+    }
+    r = cmd_call(cli, V3_WRITE, "/kv/txn", decision_txn(json_array_get(all, 0), is_abort), &reply);
+    if (r == 0 && !json_is_true(json_object_get(reply, "succeeded"))) {
+        (void)fprintf(stderr, "decree: the rollout has just changed; see decree rollout\n");
+        return EXIT_SAID_NO;
+    }
+    if (r == 0 && cli->format != OUTPUT_JSON) {
+        print_decision(json_array_get(all, 0), is_abort);
+    }
+    return r;
+}
+
+static int run_resume(struct cli *cli, const struct args *args)
+{
+    return decide(cli, args, false);
+}
+
+static int run_abort(struct cli *cli, const struct args *args)
+{
+    return decide(cli, args, true);
+}
+
+const struct command cmd_rollout = {
+    .name = "rollout",
+    .usage = "[SERVICE]",
+    .summary = "show the changes that are on their way to the hosts",
+    .details = "Ends with 1 if a change is held or aborted. FROM is the last accepted revision,\n"
+               "and TO is the change. A GROUP of the table may stand for SERVICE.\n"
+               "\n"
+               "  trying    a single host tries the change\n"
+               "  accepted  the other hosts follow\n"
+               "  held      a host has refused it; correct the keys, or resume or abort\n"
+               "  resumed   the other hosts follow in spite of a refusal\n"
+               "  aborted   the hosts wait for a newer change\n",
+    .words_max = 1,
+    .run = run_rollout,
+};
+
+const struct command cmd_rollout_resume = {
+    .name = "rollout resume",
+    .usage = "[SERVICE]",
+    .summary = "count a change as accepted, so that the other hosts take it",
+    .words_max = 1,
+    .run = run_resume,
+};
+
+const struct command cmd_rollout_abort = {
+    .name = "rollout abort",
+    .usage = "[SERVICE]",
+    .summary = "let no further host take a change; the keys stay as they are",
+    .words_max = 1,
+    .run = run_abort,
+};

@@ -1,0 +1,241 @@
+"""Changes on their way to several hosts. On a slow machine any host may become the canary, so the
+tests ask which host it is. DECREE_TEST_STORE=etcd runs them against etcd."""
+
+import itertools
+import json
+import os
+import signal
+import unittest
+
+import fleet
+from agent_host import STORE
+from cluster import Cluster, EtcdMember, Member, decree, unb64, until
+
+LIMIT_S = 60
+RELOAD = """cd "$(dirname "$0")"
+read -r value <app
+echo "$value" >>reloads
+while [ -e pause ]; do sleep 0.05; done
+[ ! -e down ] && [ ! -e "refuses-$value" ] && [ "${value#bad}" = "$value" ]
+"""
+
+
+class Host(fleet.Agent):
+    """Files in its directory steer its reload."""
+
+    def __init__(self, cluster, name, more):
+        super().__init__(cluster, name)
+        self.write("reload", RELOAD)
+        self.write("conf.d/app.conf",
+                   f"[service]\nreload = sh {self.top}/reload\n{more.replace('DIR', self.top)}\n"
+                   f"[file app]\nsrc = app.tmpl\ndest = {self.top}/app\nkeys = /app\n")
+
+    def remove(self, name):
+        os.unlink(os.path.join(self.top, name))
+
+    def has(self, value):
+        until(LIMIT_S, f"{self.name} has {value}", lambda: self.read("app") == value + "\n")
+
+    def set_template(self, text):
+        self.write("templates/app.tmpl", text + "\n")
+        self.process.send_signal(signal.SIGHUP)
+
+
+class Rollout(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(Cluster(1, member=EtcdMember if STORE == "etcd" else Member))
+        self.cluster.start()
+        self.store = self.enterContext(self.cluster.members[0].client())
+        self.store.put("/app", "one")
+        self.hosts = []
+
+    def add(self, more=""):
+        host = Host(self.cluster, f"h{len(self.hosts) + 1}", more)
+        self.hosts.append(host)
+        self.addCleanup(host.stop)
+        host.start()
+        return host
+
+    def begin(self, *configurations):
+        for more in configurations:
+            self.add(more)
+        self.wait_states(*["ok"] * len(self.hosts))
+        self.wait_turns("hosts", len(self.hosts))
+        self.wait_turns("slots", 0)
+        return self.hosts
+
+    def decree(self, *words):
+        return decree(*words, endpoints=self.cluster.endpoints())
+
+    def keys(self, prefix):
+        return self.store.range(f"_decree/{prefix}/", f"_decree/{prefix}0").get("kvs", [])
+
+    def turns(self, kind):
+        return [kv for kv in self.keys("turns") if f"/{kind}/" in unb64(kv["key"]).decode()]
+
+    def wait_turns(self, kind, n):
+        until(LIMIT_S, f"{n} keys in {kind}", lambda: len(self.turns(kind)) == n)
+
+    def services(self):
+        return [json.loads(unb64(kv["value"]).splitlines()[1]) for kv in self.keys("hosts")]
+
+    def wait_states(self, *states):
+        until(LIMIT_S, f"the states are {states}",
+              lambda: sorted(s["state"] for s in self.services()) == sorted(states))
+
+    def wait_reason(self, text, n):
+        until(LIMIT_S, f"{n} hosts say: {text}",
+              lambda: sum(text in s["error"] for s in self.services()) == n)
+
+    def reached(self, value):
+        return [h for h in self.hosts if value in h.read("reloads").splitlines()]
+
+    def wait_reached(self, value, n):
+        until(LIMIT_S, f"{value} has reached {n} hosts", lambda: len(self.reached(value)) == n)
+        return self.reached(value)
+
+    def change(self, value):
+        self.store.put("/app", value)
+        self.wait_reached(value, len(self.hosts))
+
+    def change_slowly(self, value):
+        """Returns the canary, in its reload."""
+        for host in self.hosts:
+            host.write("pause", "")
+        self.store.put("/app", value)
+        return self.wait_reached(value, 1)[0]
+
+    def go_on(self):
+        for host in self.hosts:
+            host.remove("pause")
+
+    def test_a_mistake_reaches_one_host_until_it_is_reverted(self):
+        self.begin("", "", "")
+        self.store.put("/app", "bad")
+        self.wait_states("reload-failed", "held", "held")
+        canary, = self.reached("bad")
+        self.assertRegex(self.decree("hosts").stdout, f"held .* {canary.name} refused: ")
+        shown = self.decree("rollout")
+        self.assertRegex(shown.stdout, f"/app/app@.* held .* {canary.name} refused: ")
+        self.assertEqual(shown.returncode, 1)
+        self.store.put("/app/unread", "x")
+        self.store.put("/app", "bad too")
+        self.assertEqual(self.wait_reached("bad too", 1), [canary])
+        self.store.put("/app", "one")
+        self.wait_states("ok", "ok", "ok")
+        until(LIMIT_S, "the rollout ends", lambda: "No rollout" in self.decree("rollout").stdout, 0.2)
+        self.change("two")
+        self.assertEqual(self.reached("bad") + self.reached("bad too"), [canary, canary])
+
+    def test_a_held_host_renders_the_last_accepted_values(self):
+        self.begin("")
+        revision = self.store.call("/v3/kv/put", {"key": "eA=="})["header"]["revision"]
+        self.store.call("/v3/kv/compaction", {"revision": revision})
+        self.store.put("/app", "bad")
+        self.wait_states("reload-failed")
+        late = self.add()
+        self.wait_states("reload-failed", "held")
+        late.has("one")
+        late.set_template('{{getv "/app"}} and more')
+        late.has("one and more")
+        late.stop()
+        late.remove("app")
+        late.start()
+        late.has("one and more")
+        self.assertNotIn("bad", late.read("reloads"))
+
+    def test_the_operator_aborts_and_resumes(self):
+        self.begin("", "")
+        canary = self.change_slowly("two")
+        canary.write("refuses-two", "")
+        self.go_on()
+        self.wait_states("reload-failed", "held")
+        self.assertIn("decree revert", self.decree("rollout", "abort").stdout)
+        self.wait_reason("was aborted", 1)
+        self.assertEqual(self.decree("rollout", "resume", "other").returncode, 1)
+        self.assertEqual(self.decree("rollout", "resume", "app").returncode, 0)
+        self.wait_states("reload-failed", "ok")
+        self.change("three")
+
+    def test_a_turn_survives_a_restart_and_ends_with_the_lease(self):
+        self.begin("", "")
+        canary = self.change_slowly("two")
+        self.wait_reason(f"waits for {canary.name}", 1)
+        lease = self.turns("slots")[0]["lease"]
+        canary.kill9()
+        canary.start()
+        until(LIMIT_S, "the slot has a new lease", lambda: self.turns("slots")[0]["lease"] != lease)
+        canary.kill9()
+        self.assertEqual(self.reached("two"), [canary])
+        self.store.call("/v3/lease/revoke", {"ID": self.turns("slots")[0]["lease"]})
+        self.wait_reached("two", 2)
+        self.go_on()
+
+    def test_a_host_that_is_down_passes_its_turn(self):
+        self.begin("", "", "")
+        canary = self.change_slowly("bad")
+        canary.write("down", "")
+        self.go_on()
+        self.wait_states("down", "reload-failed", "held")
+        self.change("two")
+
+    def test_a_host_without_a_difference_proves_nothing(self):
+        first = self.begin("", "", "")[0]
+        first.set_template('{{if getv "/app"}}fixed{{end}}')
+        first.has("fixed")
+        self.store.put("/app", "bad")
+        self.wait_states("ok", "reload-failed", "held")
+
+    def test_hosts_follow_two_at_a_time_in_the_order_of_their_labels(self):
+        self.begin(*(f"rollout = 2\norder = {label}" for label in "dcba"))
+        canary = self.change_slowly("two")
+        last, *others = [h for h in self.hosts if h is not canary]
+        self.wait_turns("queue", 3)
+        canary.remove("pause")
+        self.assertNotIn(last, self.wait_reached("two", 3))
+        self.assertIn("1 queued; in turn: ", self.decree("rollout").stdout)
+        others[0].write("refuses-two", "")
+        others[0].remove("pause")
+        self.wait_reason(f"{others[0].name} refused", 1)
+        others[1].remove("pause")
+        last.remove("pause")
+        self.change("three")
+        self.assertNotIn(last, self.reached("two"))
+
+    def test_a_failure_while_the_change_settles_is_a_refusal(self):
+        self.begin(*["settle = 200ms\nshell = yes\nverify_timeout = 3s\n"
+                     "verify = grep -q one DIR/app || mkdir DIR/works-once"] * 2)
+        self.store.put("/app", "two")
+        self.wait_states("verify-failed", "held")
+        self.wait_reached("two", 1)[0].has("one")
+
+    def test_a_stream_of_changes_starves_no_host(self):
+        self.begin(*["settle = 200ms"] * 3)
+        numbers = itertools.count()
+
+        def all_follow():
+            self.store.put("/app", f"v{next(numbers)}")
+            return all(h.read("reloads").count("v") >= 3 for h in self.hosts)
+        until(LIMIT_S, "all hosts take changes", all_follow)
+        self.change("last")
+
+    def test_a_forged_record_is_replaced(self):
+        self.begin("", "")
+        record, = until(LIMIT_S, "a record exists", lambda: self.keys("rollouts"))
+        for i, text in enumerate(("[", '{"state":"held","change":[99999],"host":"\\u001b","reason":"x"}')):
+            self.store.put(unb64(record["key"]).decode(), text)
+            shown = self.decree("rollout")
+            self.assertEqual((shown.stderr, "\x1b" in shown.stdout), ("", False))
+            self.change(f"v{i}")
+
+    def test_with_all_a_host_waits_for_nobody(self):
+        host = self.begin("")[0]
+        self.add("rollout = all").has("one")
+        self.change("bad")
+        host.remove("conf.d/app.conf")
+        host.process.send_signal(signal.SIGHUP)
+        until(LIMIT_S, "the service has given up its keys", lambda: not self.keys("turns"))
+
+
+if __name__ == "__main__":
+    unittest.main()
