@@ -36,6 +36,7 @@ void reconciler_set_condition(struct reconciler *r, enum service_condition c, co
         r->status.since_ms = clock_wall_ms();
     }
     r->status.condition = c;
+    r->status.waits_for = NULL;
     free(r->error);
     r->error = text;
     r->env.on_status(r->env.data);

@@ -68,6 +68,7 @@ struct service_status {
     uint64_t reloaded_ms;      /* wall time of the last successful reload; 0: unknown */
     uint64_t since_ms;         /* wall time since when the condition holds */
     const char *error;         /* the reconciler's; "" when there is none */
+    const char *waits_for;     /* the reconciler's; a host in the rollout, or NULL */
     bool is_stale;             /* rendered from remembered values, not from the store's */
 };
 

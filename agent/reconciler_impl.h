@@ -98,9 +98,10 @@ struct reconciler {
     struct err job_err;
 
     struct service_status status;
-    char *error;        /* owned; "" when there is none */
-    char *denial;       /* owned, or NULL */
-    char *config_error; /* owned, or NULL */
+    struct rollout_text awaited; /* for status.waits_for */
+    char *error;                 /* owned; "" when there is none */
+    char *denial;                /* owned, or NULL */
+    char *config_error;          /* owned, or NULL */
 };
 
 /* ---- reconciler_step.c ---- */

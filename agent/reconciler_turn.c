@@ -37,14 +37,16 @@ static void on_past(void *data, struct mirror *past_consume, int64_t revision)
     reconciler_render(r);
 }
 
-static void on_wait(void *data, bool is_held, const char *why)
+static void on_wait(void *data, const struct rollout_wait *wait)
 {
     struct reconciler *r = data;
 
-    if (why != NULL && strcmp(why, r->error) != 0) {
-        log_info("the change is %s: %s service=%s rev=%" PRId64, is_held ? "held" : "queued", why,
-            r->s->name, r->revision);
-        reconciler_set_condition(r, is_held ? SERVICE_HELD : SERVICE_QUEUED, why);
+    if (wait != NULL && strcmp(wait->why, r->error) != 0) {
+        log_info("the change is %s: %s service=%s rev=%" PRId64, wait->is_held ? "held" : "queued",
+            wait->why, r->s->name, r->revision);
+        reconciler_set_condition(r, wait->is_held ? SERVICE_HELD : SERVICE_QUEUED, wait->why);
+        r->awaited = rollout_text_of(bytes_str(wait->host));
+        r->status.waits_for = r->awaited.text;
     }
     if (r->is_dirty) {
         rollout_withdraw(r->rollout);

@@ -166,41 +166,52 @@ static void answer_go(struct rollout *r)
 }
 
 /* Steps again after at most `ms`. */
-static void answer_wait(struct rollout *r, bool is_held, const char *why, uint64_t ms)
+static void answer_wait(struct rollout *r, struct rollout_wait wait, uint64_t ms)
 {
     uint64_t waited_ms = clock_boot_ms() - r->waits_since_ms;
-    bool is_short = !is_held && waited_ms < REPORT_AFTER_MS;
+    bool is_short = !wait.is_held && waited_ms < REPORT_AFTER_MS;
 
     step_after(r, is_short ? MIN(ms, REPORT_AFTER_MS - waited_ms) : ms);
-    r->handler->on_wait(r->data, is_held, is_short ? NULL : why);
+    r->handler->on_wait(r->data, is_short ? NULL : &wait);
 }
 
-static char *describe_wait(const struct rollout_reading *reading, enum rollout_action wait)
+static const char *awaited_host(const struct rollout_reading *reading, enum rollout_action wait)
 {
-    const struct rollout_record *record = &reading->view.record;
+    switch (wait) {
+    case ROLLOUT_WAIT_SLOT:
+    case ROLLOUT_WAIT_DRAIN:
+        return reading->slot_host.text;
+    case ROLLOUT_WAIT_QUEUE:
+        return reading->previous_host.text;
+    case ROLLOUT_WAIT_FIRST:
+        return reading->first_host.text;
+    default:
+        return reading->view.record.host.text;
+    }
+}
 
+static char *describe_wait(
+    const struct rollout_record *record, enum rollout_action wait, const char *host)
+{
     switch (wait) {
     case ROLLOUT_WAIT_HELD:
         return record->state == ROLLOUT_ABORTED
             ? xasprintf("revision %" PRId64 " was aborted; revert or correct the keys",
                   record->change.revision)
-            : xasprintf("%s refused: %s", record->host.text, record->reason.text);
-    case ROLLOUT_WAIT_SLOT:
-        return xasprintf("waits for %s", reading->slot_host.text);
-    case ROLLOUT_WAIT_QUEUE:
-        return xasprintf("waits for %s", reading->previous_host.text);
-    case ROLLOUT_WAIT_FIRST:
-        return xasprintf("waits for %s", reading->first_host.text);
+            : xasprintf("%s refused: %s", host, record->reason.text);
     case ROLLOUT_WAIT_DRAIN:
         return xasprintf("waits until all hosts have revision %" PRId64, record->change.revision);
+    case ROLLOUT_WAIT_KEYS:
+        return xasprintf("waits for the values that %s has", host);
     default:
-        return xasprintf("waits for the values that %s has", record->host.text);
+        return xasprintf("waits for %s", host);
     }
 }
 
 static void wait_for_hosts(struct rollout *r, const struct rollout_step *s, uint64_t now)
 {
-    _cleanup_free_ char *why = describe_wait(&r->reading, s->action);
+    const char *host = awaited_host(&r->reading, s->action);
+    _cleanup_free_ char *why = describe_wait(&r->reading.view.record, s->action, host);
     uint64_t ms;
 
     watch_open(r, s->action);
@@ -211,7 +222,9 @@ static void wait_for_hosts(struct rollout *r, const struct rollout_step *s, uint
     } else {
         r->free_since_ms = 0;
     }
-    answer_wait(r, s->action == ROLLOUT_WAIT_HELD, why, ms);
+    answer_wait(r,
+        (struct rollout_wait){.is_held = s->action == ROLLOUT_WAIT_HELD, .host = host, .why = why},
+        ms);
 }
 
 static void wait_for_store(struct rollout *r, const char *error, uint64_t ms)
@@ -219,7 +232,7 @@ static void wait_for_store(struct rollout *r, const char *error, uint64_t ms)
     _cleanup_free_ char *why = xasprintf("waits for the store to give it a turn: %s", error);
 
     if (r->has_wish) {
-        answer_wait(r, false, why, ms);
+        answer_wait(r, (struct rollout_wait){.host = "", .why = why}, ms);
     } else {
         step_after(r, ms);
     }
@@ -580,6 +593,9 @@ void rollout_note_change(struct rollout *r, int64_t revision)
 
 bool rollout_is_awaited(const struct rollout *r)
 {
+    if (r->reading.revision == 0) { /* the agent may have been restarted in its turn */
+        return r->denial == NULL;
+    }
     return r->reading.view.own.has_slot && r->reading.view.n_listed > 0;
 }
 

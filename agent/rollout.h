@@ -30,14 +30,20 @@ struct rollouts *rollouts_free(struct rollouts *all);
 
 struct rollout;
 
+struct rollout_wait {
+    bool is_held;
+    const char *host; /* that this host waits for, or "" */
+    const char *why;
+};
+
 /* The answers to rollout_ask. They come later. */
 struct rollout_handler {
     /* The host may take the change. */
     void (*on_go)(void *data);
     /* It takes these values instead, and then asks again. */
     void (*on_past)(void *data, struct mirror *past_consume, int64_t revision);
-    /* Further answers follow. why is NULL while the wait is too short to report it. */
-    void (*on_wait)(void *data, bool is_held, const char *why);
+    /* Further answers follow. wait is NULL while it is too short to report it. */
+    void (*on_wait)(void *data, const struct rollout_wait *wait);
 };
 
 /* Returns the rollout for a new configuration: `old` if it fits, or NULL if the service needs none.

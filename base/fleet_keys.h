@@ -10,8 +10,8 @@
  * others have "service", "dest", "keys" (the parts of the keyspace that the service follows),
  * "state" (agent/reconciler.h), "revision" (up to which its values are known), "rendered_revision"
  * (of its files), "since_ms", "success_ms" (when it was last ok, unless it is now),
- * "file_changed_ms", "reloaded_ms", "error" and "stale". Times are in milliseconds since 1970. No
- * value of a key is in it. */
+ * "file_changed_ms", "reloaded_ms", "error", "stale" and, in a rollout, "waits_for" (a host). Times
+ * are in milliseconds since 1970. No value of a key is in it. */
 #ifndef DECREE_BASE_FLEET_KEYS_H
 #define DECREE_BASE_FLEET_KEYS_H
 

@@ -160,7 +160,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: 'Service {{ $labels.service }} on {{ $labels.host }} has the state {{ $labels.state }}.'
+          summary: 'Service {{ $labels.service }} on {{ $labels.host }} has the state {{ $labels.state }}{{ with $labels.waits_for }} and waits for {{ . }}{{ end }}.'
           description: >-
             "decree agent status" shows the reason, and "journalctl -u decreed-agent" on the host
             the output of commands. If a value is wrong, find its change with "decree log", and

@@ -83,6 +83,10 @@ static void add_trouble(
     add_label(out, "service", text_of(service, "service"));
     strbuf_append_char(out, ',');
     add_label(out, "state", text_of(service, "state"));
+    if (text_of(service, "waits_for")[0] != '\0') {
+        strbuf_append_char(out, ',');
+        add_label(out, "waits_for", text_of(service, "waits_for"));
+    }
     strbuf_printf(
         out, "} %" PRIu64 "\n", m->now_ms > success_ms ? (m->now_ms - success_ms) / 1000 : 0);
 }

@@ -115,6 +115,9 @@ class Rollout(unittest.TestCase):
         self.wait_states("reload-failed", "held", "held")
         canary, = self.reached("bad")
         self.assertRegex(self.decree("hosts").stdout, f"held .* {canary.name} refused: ")
+        if STORE != "etcd":
+            until(LIMIT_S, "the metrics name the canary", lambda: f'waits_for="{canary.name}"'
+                  in str(self.cluster.members[0].metrics()), 0.2)
         shown = self.decree("rollout")
         self.assertRegex(shown.stdout, f"/app/app@.* held .* {canary.name} refused: ")
         self.assertEqual(shown.returncode, 1)

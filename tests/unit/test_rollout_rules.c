@@ -39,7 +39,7 @@ static struct rollout_view view(enum rollout_state state)
 static struct rollout_host host(int64_t wish)
 {
     return (struct rollout_host){.name = {"a"},
-        .policy = {ROLLOUT_CANARY},
+        .policy = {ROLLOUT_CANARY, 0},
         .applied = at(10),
         .wish = {.version = at(wish), .files_revision = 10}};
 }
@@ -286,7 +286,7 @@ static void run_fleet(struct fleet *f, unsigned steps_per_change)
 TEST(rollout, a_bad_change_reaches_one_host_and_no_host_starves)
 {
     static const struct rollout_policy policies[] = {
-        {ROLLOUT_CANARY}, {ROLLOUT_COUNT, 1}, {ROLLOUT_COUNT, 3}, {ROLLOUT_PERCENT, 25}};
+        {ROLLOUT_CANARY, 0}, {ROLLOUT_COUNT, 1}, {ROLLOUT_COUNT, 3}, {ROLLOUT_PERCENT, 25}};
 
     for (unsigned seed = 0; seed < SEEDS; seed++) {
         _cleanup_free_ struct fleet *f = xcalloc(1, sizeof(*f));
