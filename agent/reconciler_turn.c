@@ -105,8 +105,10 @@ void reconciler_end_turn(struct reconciler *r, enum service_condition c, const c
 {
     if (r->rollout != NULL) {
         /* Other hosts read the reason, and must not see the output of commands. */
-        rollout_tell(r->rollout, outcome_of(r, c), r->version,
-            r->s->reports_output ? service_condition_text(c) : why);
+        _cleanup_free_ char *reason = xasprintf("%s: %s", service_condition_text(c),
+            r->s->reports_output ? "see decree agent status" : why);
+
+        rollout_tell(r->rollout, outcome_of(r, c), r->version, reason);
     }
 }
 

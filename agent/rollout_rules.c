@@ -143,8 +143,8 @@ struct rollout_step rollout_decide(const struct rollout_view *v, const struct ro
     if (has_past && accepted.revision > files && !rollout_version_same(h->applied, accepted)) {
         s.action = ROLLOUT_PAST;
         follow(v, h, &s);
-    } else if (has_past && (w->needs_repair || w->is_first)) {
-        s.action = ROLLOUT_PAST;
+    } else if (has_past && (w->is_first || (w->needs_repair && (!h->is_down || is_stopped(r))))) {
+        s.action = ROLLOUT_PAST; /* a service that is down has more hope in a change under way */
     } else if (w->is_first) {
         s.action = ROLLOUT_GO; /* doubtful files are better than no files */
     } else {

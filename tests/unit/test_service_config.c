@@ -335,7 +335,8 @@ static bool takes(bool in_set, const char *name, const char *value)
     strbuf_printf(&text, "%s = %s\n", name, value);
     (void)service_parse_ini("a", "a.conf", strbuf_bytes(&text), "/t", &s, NULL);
     if (s == NULL) { /* "quiet_max" is at least "quiet_min": it stands behind the files */
-        _cleanup_free_ char *whole = xasprintf(FILE_A "[service]\n%s = %s\n", name, value);
+        _cleanup_free_ char *whole = xasprintf(FILE_A "[service]\n%s = %s\n%s", name, value,
+            strcmp(name, "reload") != 0 ? "reload = true\n" : "");
 
         (void)service_parse_ini("a", "a.conf", bytes_str(whole), "/t", &s, NULL);
     }
