@@ -114,8 +114,10 @@ void reconciler_end_turn(struct reconciler *r, enum service_condition c, const c
 
 void reconciler_note_change(struct reconciler *r, int64_t revision)
 {
+    bool is_idle = r->state == STATE_IDLE || (r->state == STATE_STAGING && r->change.is_look);
+
     if (r->rollout != NULL &&
-        (revision == 0 || (r->state == STATE_IDLE && r->status.condition == SERVICE_OK))) {
+        (revision == 0 || (is_idle && !r->is_dirty && r->status.condition == SERVICE_OK))) {
         rollout_note_change(r->rollout, revision);
     }
 }

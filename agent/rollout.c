@@ -572,7 +572,9 @@ void rollout_tell(struct rollout *r, enum rollout_outcome outcome, struct rollou
         h->reason = rollout_text_of(bytes_str(reason));
     }
     h->is_down = outcome == ROLLOUT_DOWN;
-    h->applied_until = 0;
+    if (outcome != ROLLOUT_SAME || version.revision > h->applied_until) {
+        h->applied_until = 0;
+    }
     r->has_outcome = true;
     r->has_new_config = false;
     end_wait(r);
