@@ -4,6 +4,7 @@ tests ask which host it is. DECREE_TEST_STORE=etcd runs them against etcd."""
 import itertools
 import json
 import os
+import shutil
 import signal
 import unittest
 
@@ -221,6 +222,33 @@ class Rollout(unittest.TestCase):
             return all(h.read("reloads").count("v") >= 3 for h in self.hosts)
         until(LIMIT_S, "all hosts take changes", all_follow)
         self.change("last")
+
+    def test_a_hold_lasts_without_the_store_and_ends_with_older_data(self):
+        def start_store():
+            self.cluster.start()
+            self.store.close()
+        self.begin("", "")
+        member = self.cluster.members[0]
+        member.kill9()
+        shutil.copytree(member.data_dir, member.data_dir + ".old", ignore=shutil.ignore_patterns("*.sock"))
+        start_store()
+        for i in range(100):  # reports must not hide that the store goes back in time
+            self.store.put("/other", str(i))
+        self.change("two")
+        self.store.put("/app", "bad")
+        self.wait_states("reload-failed", "held")
+        held, = [h for h in self.hosts if h not in self.reached("bad")]
+        held.stop()
+        member.kill9()
+        held.start()
+        until(LIMIT_S, "the host says why it waits", lambda: "give it a turn" in held.read("log"))
+        shutil.rmtree(member.data_dir)
+        os.rename(member.data_dir + ".old", member.data_dir)
+        start_store()
+        for host in self.hosts:
+            host.has("one")
+        self.change("three")
+        self.assertNotIn(held, self.reached("bad"))
 
     def test_a_forged_record_is_replaced(self):
         self.begin("", "")
