@@ -9,6 +9,7 @@ decree_library(agent
         rollout.c rollout_record.c rollout_rules.c rollout_txn.c saver.c service.c
         service_command.c service_ini.c service_render.c services_config.c sync.c sync_probe.c
         sync_read.c toml.c
+        change_tests.c plan_files.c plan_service.c planner.c
     LIBS decree_client decree_hooks decree_notify decree_templates decree_trial
     PRIVATE_LIBS decree_tree resolv)
 

@@ -53,6 +53,7 @@ static void agent_stop(struct agent *a)
     (void)uv_timer_start(&a->timer, on_stop_limit, AGENT_STOP_MS, 0);
     (void)uv_timer_stop(&a->interval_timer);
     a->sync = sync_free(a->sync);
+    a->planner = planner_free(a->planner);
     a->rights = agent_rights_free(a->rights);
     a->drift = drift_free(a->drift);
     list_for_each_safe (it, &a->services) {

@@ -59,6 +59,7 @@ struct agent {
     struct rollouts *rollouts;   /* NULL with --once */
     struct saver *saver;         /* NULL with --once */
     struct drift *drift;         /* NULL with --once */
+    struct planner *planner;     /* NULL until the store is watched */
     struct list services;
     size_t n_leaving;             /* of these */
     struct service_fault *faults; /* owned; wrong files of the configuration */
@@ -117,6 +118,13 @@ enum mirror_reach agent_reach(const void *agent, const char *scope);
 char *agent_denial(const struct agent *a, const struct service *s);
 /* The loop must run once more. NULL is accepted; returns NULL. */
 struct agent_rights *agent_rights_free(struct agent_rights *r);
+
+/* ---- planner.c ---- */
+
+/* For sync.h: answers the open plan of `decree plan`, if there is any. */
+void agent_on_plan(void *agent);
+/* The loop must run until a check has ended. NULL is accepted; returns NULL. */
+struct planner *planner_free(struct planner *p);
 
 /* ---- agent_config.c ---- */
 

@@ -395,7 +395,8 @@ void agent_follow(struct agent *a)
     static const struct sync_handler sync_handler = {.on_settled = on_settled,
         .on_loaded = on_loaded,
         .on_contact = on_contact,
-        .on_denied = agent_on_denied};
+        .on_denied = agent_on_denied,
+        .on_plan = agent_on_plan};
 
     if (a->o->values != NULL) {
         load_local(a);

@@ -209,6 +209,27 @@ static void sum_up(struct change *c)
         (c->record.is_owed || (c->n_changed == 0 && differs_from_record));
 }
 
+static int compare(struct change *c, struct err *reterr)
+{
+    add_removed(c);
+    for (size_t i = 0; i < c->n; i++) {
+        int rc = look(c, &c->files[i], reterr);
+
+        if (rc < 0) {
+            return rc;
+        }
+    }
+    sum_up(c);
+    return 0;
+}
+
+int change_compare(struct change *c, struct err *reterr)
+{
+    int rc = service_record_load(c->services_fd, c->s->name, &c->record, reterr);
+
+    return rc == 0 ? compare(c, reterr) : rc;
+}
+
 /* ---- staging ---- */
 
 /* Lists the changing files, with the hidden files beside them. */
@@ -319,17 +340,10 @@ int change_stage(struct change *c, struct err *reterr)
     if (rc == 0 && c->record.n_moves > 0) {
         rc = recover(c, reterr);
     }
+    rc = rc == 0 ? compare(c, reterr) : rc;
     if (rc < 0) {
         return rc;
     }
-    add_removed(c);
-    for (size_t i = 0; i < c->n; i++) {
-        rc = look(c, &c->files[i], reterr);
-        if (rc < 0) {
-            return rc;
-        }
-    }
-    sum_up(c);
     if (c->n_changed == 0) {
         return finish_same(c, reterr);
     }

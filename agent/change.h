@@ -92,6 +92,8 @@ enum {
  * CHANGE_REMOVE, if the agent has written it and its set is still configured. Returns an enum
  * above, or -errno with a text that says what to do; nothing is staged then. */
 int change_stage(struct change *c, struct err *reterr);
+/* Finds the same as change_stage, but writes nothing. So it may run beside a real change. */
+int change_compare(struct change *c, struct err *reterr);
 /* Gives the staged files up. Quick enough for the loop. */
 void change_drop(struct change *c);
 /* Puts all new files in place, or none. -ESTALE when a staged file is no longer what change_stage

@@ -1,10 +1,7 @@
 /* A line for each service, in two heaps: services that are ok come last. */
 #include "host_record.h"
 
-#include <jansson.h>
-
-/* A command may print anything; JSON takes UTF-8 only. */
-static json_t *text_json(const char *text)
+json_t *text_json(const char *text)
 {
     json_t *json = json_string(text);
 

@@ -2,6 +2,8 @@
 #ifndef DECREE_AGENT_HOST_RECORD_H
 #define DECREE_AGENT_HOST_RECORD_H
 
+#include <jansson.h>
+
 #include "buf.h"
 #include "reconciler.h"
 
@@ -30,5 +32,8 @@ struct host_record_service {
 void host_record_add(struct host_record *r, const struct host_record_service *s);
 /* Returns the record, the caller's, and frees what r holds. */
 char *host_record_take(struct host_record *r, const char *host);
+
+/* A command may print anything; JSON takes UTF-8 only. The caller's. */
+json_t *text_json(const char *text);
 
 #endif

@@ -4,7 +4,7 @@
 #ifndef DECREE_AGENT_RECONCILER_IMPL_H
 #define DECREE_AGENT_RECONCILER_IMPL_H
 
-#include "change.h"
+#include "change_tests.h"
 #include "reconciler.h"
 #include "service_command.h"
 #include "service_render.h"

@@ -88,44 +88,6 @@ static void on_command(struct service_command *command)
 
 /* ---- checks ---- */
 
-static bool names_src(const struct command *c)
-{
-    for (char **word = c->argv; *word != NULL; word++) {
-        if (strstr(*word, ".src") != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool same_words(char *const *a, char *const *b)
-{
-    while (*a != NULL && *b != NULL && strcmp(*a, *b) == 0) {
-        a++;
-        b++;
-    }
-    return *a == *b;
-}
-
-/* Returns the check of the changed file at this index. Returns NULL if an earlier file has the same
- * check, such as `nginx -t`. */
-static const struct command *check_of(const struct reconciler *r, size_t index)
-{
-    const struct rendered_file *files = r->rendered.files;
-    const struct command *c = &files[index].file->check;
-
-    if (c->argv == NULL || r->change.files[index].kind == CHANGE_NONE) {
-        return NULL;
-    }
-    for (size_t i = 0; i < index && !names_src(c); i++) {
-        if (files[i].file->check.argv != NULL && r->change.files[i].kind != CHANGE_NONE &&
-            same_words(files[i].file->check.argv, c->argv)) {
-            return NULL;
-        }
-    }
-    return c;
-}
-
 /* Lists the changed files for the mount namespace of the checks. */
 static void prepare_trial(struct reconciler *r)
 {
@@ -157,9 +119,11 @@ static bool start_next_check(struct reconciler *r)
 {
     while (r->next_check <= r->rendered.n) {
         size_t i = r->next_check++;
-        const struct command *c = i == 0 ? &r->s->check : check_of(r, i - 1);
+        const struct command *c =
+            i == 0 ? &r->s->check : change_check_of(&r->change, &r->rendered, i - 1);
 
-        if (c != NULL && c->argv != NULL && r->is_swapped != (r->has_trials || names_src(c))) {
+        if (c != NULL && c->argv != NULL &&
+            r->is_swapped != (r->has_trials || command_names_src(c))) {
             start_check(r, c, i == 0 ? NULL : &r->change.files[i - 1]);
             return true;
         }

@@ -211,6 +211,11 @@ static void on_renewed(void *data, const struct v3_reply *reply)
 
 /* ---- the name ---- */
 
+const char *reporter_held_name(const struct reporter *r)
+{
+    return r->name_state == NAME_OURS ? r->name : NULL;
+}
+
 static void say_in_use(const struct reporter *r, bool is_same_machine)
 {
     log_error(
@@ -299,12 +304,6 @@ static void on_written(void *data, const struct v3_reply *reply)
     reporter_step(r);
 }
 
-static json_t *put_operation(const char *key, const char *value, int64_t lease)
-{
-    return json_pack("{s:{s:o, s:o, s:o}}", "request_put", "key", v3_from_bytes(bytes_str(key)),
-        "value", v3_from_bytes(bytes_str(value)), "lease", v3_from_int(lease));
-}
-
 static void write_record(struct reporter *r)
 {
     _cleanup_free_ char *alive = name_key(FLEET_ALIVE, r->name);
@@ -322,12 +321,13 @@ static void write_record(struct reporter *r)
     r->paid_ms = MAX(r->paid_ms, clock_boot_ms()) + REPORTER_PAUSE_MS;
     condition = json_pack("{s:s, s:s, s:o, s:o}", "target", "MOD", "result", "EQUAL", "key",
         v3_from_bytes(bytes_str(alive)), "mod_revision", v3_from_int(r->name_revision));
-    puts = json_pack("[o]", put_operation(host, text, 0));
+    puts = json_pack("[o]", v3_put_operation(bytes_str(host), bytes_str(text), 0));
     if (r->name_state == NAME_FREE) {
         _cleanup_free_ char *owner =
             xasprintf("{\"machine\":\"%s\",\"process\":\"%s\"}", r->machine, r->process);
 
-        (void)json_array_append_new(puts, put_operation(alive, owner, r->lease));
+        (void)json_array_append_new(
+            puts, v3_put_operation(bytes_str(alive), bytes_str(owner), r->lease));
     }
     post(r, STATE_WRITING, "/kv/txn",
         json_pack("{s:[o], s:o}", "compare", condition, "success", puts), on_written);

@@ -31,6 +31,8 @@ struct reporter *reporter_new(uv_loop_t *loop, struct v3_client *client, const c
     void *data);
 /* The record may have changed. is_urgent: the state of a service has. */
 void reporter_wake(struct reporter *r, bool is_urgent);
+/* The name of the record; NULL unless this agent holds the name. */
+const char *reporter_held_name(const struct reporter *r);
 /* Gives the name back, so that the host counts as silent at once, and calls stopped, later. */
 void reporter_stop(struct reporter *r, void (*stopped)(void *data), void *data);
 /* After `stopped`, or without reporter_stop. NULL is accepted; returns NULL. */

@@ -173,9 +173,19 @@ void service_file_deinit(struct service_file *f)
     template_free(f->template);
 }
 
+struct service *service_ref(const struct service *s)
+{
+    struct service *ret = (struct service *)(uintptr_t)s;
+
+    ret->n_refs++;
+    return ret;
+}
+
 struct service *service_free(struct service *s)
 {
-    if (s != NULL) {
+    if (s != NULL && s->n_refs > 0) {
+        s->n_refs--;
+    } else if (s != NULL) {
         for (size_t i = 0; i < s->n_files; i++) {
             service_file_deinit(&s->files[i]);
         }

@@ -88,6 +88,7 @@ struct service {
     bool is_confd; /* commands run as with confd: with the agent's environment and directory. A file
                       with an error does not stop the rest */
     uint64_t digest; /* of the configuration and all templates */
+    unsigned n_refs; /* of service_ref */
 };
 
 /* Each parse function reads one file of CONFDIR/conf.d, called path in messages, and gives the
@@ -103,6 +104,8 @@ int service_parse_confd(const char *name, const char *path, struct bytes text,
  * returns how many are left. */
 size_t service_merge_confd(struct service **services, size_t n);
 
+/* Keeps s until a further service_free. */
+struct service *service_ref(const struct service *s);
 /* NULL is accepted; returns NULL. */
 struct service *service_free(struct service *s);
 /* Whether both come from the same configuration and templates, byte for byte. */

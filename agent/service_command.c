@@ -14,16 +14,17 @@
 /* ---- the result ---- */
 
 /* Replaces the output of the last failed command. It is of use today only, so it is not synced. */
-static int write_output(const struct service_command *c, struct bytes output)
+static int write_output(const struct service_command *c, const char *name, struct bytes output)
 {
-    _cleanup_close_ int fd = openat(
-        c->output_fd, c->s->name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+    _cleanup_close_ int fd =
+        openat(c->output_fd, name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
 
     return fd >= 0 ? file_write_all(fd, output) : -errno;
 }
 
 static char *describe(const struct service_command *c, const struct hook_result *r)
 {
+    _cleanup_free_ char *name = xasprintf("%s%s", c->s->name, c->is_plan ? ".plan" : "");
     struct strbuf text = {0};
     struct bytes output = r->output;
     int rc;
@@ -47,12 +48,12 @@ static char *describe(const struct service_command *c, const struct hook_result 
         strbuf_append(&text, output.data, MIN(output.len, (size_t)SERVICE_COMMAND_TEXT_MAX));
         return strbuf_take_cstr(&text);
     }
-    rc = write_output(c, r->output);
+    rc = write_output(c, name, r->output);
     if (rc == 0) {
-        strbuf_printf(&text, "; see %s/output/%s on this host", c->state_dir, c->s->name);
+        strbuf_printf(&text, "; see %s/output/%s on this host", c->state_dir, name);
     } else {
-        log_warn("cannot write the output of a command to %s/output/%s: %s", c->state_dir,
-            c->s->name, strerror(-rc));
+        log_warn("cannot write the output of a command to %s/output/%s: %s", c->state_dir, name,
+            strerror(-rc));
     }
     return strbuf_take_cstr(&text);
 }

@@ -21,6 +21,7 @@ struct service_command {
     int output_fd;         /* STATEDIR/output */
     const char *state_dir; /* for messages */
     bool is_sandboxed;     /* commands run outside the agent's unit (outside.h) */
+    bool is_plan; /* the output goes to SERVICE.plan: the real status may point to SERVICE */
 
     /* Found, until the next start. */
     bool ok;

@@ -4,6 +4,7 @@
 
 #include "backoff.h"
 #include "log.h"
+#include "plan_keys.h"
 #include "sync_impl.h"
 
 bool sync_is_denial(const char *error)
@@ -38,6 +39,11 @@ void sync_tell_error(struct sync *s, const char *error)
 
 /* ---- the watch ---- */
 
+static bool watches_plans(const struct sync *s)
+{
+    return s->handler.on_plan != NULL && !s->skips_plans;
+}
+
 static void on_created(void *data)
 {
     struct sync *s = data;
@@ -45,6 +51,11 @@ static void on_created(void *data)
     s->state = SYNC_FOLLOWING;
     s->failures = 0;
     set_contact(s, SYNC_ONLINE, NULL);
+    if (watches_plans(s)) {
+        s->handler.on_plan(s->data);
+    } else if (s->skips_plans) {
+        log_info("this host answers no plans, since it may not read " PLAN_OPEN);
+    }
 }
 
 /* Applies the events of the watch. Probes when they wait for a silent region. */
@@ -63,6 +74,10 @@ static void on_events(void *data, size_t region, const struct v3_event *events, 
     struct sync *s = data;
     struct mirror *m = s->mirror;
 
+    if (region == mirror_n_regions(m)) {
+        s->handler.on_plan(s->data);
+        return;
+    }
     for (size_t i = 0; i < n; i++) {
         if (bytes_cmp(events[i].key, mirror_region_start(m, region)) < 0 ||
             bytes_cmp(events[i].key, mirror_region_end(m, region)) >= 0) {
@@ -82,8 +97,10 @@ static void on_progress(void *data, size_t region, int64_t revision)
 {
     struct sync *s = data;
 
-    mirror_confirm(s->mirror, region, revision);
-    settle(s, region);
+    if (region < mirror_n_regions(s->mirror)) {
+        mirror_confirm(s->mirror, region, revision);
+        settle(s, region);
+    }
 }
 
 static void on_compacted(void *data, int64_t compact_revision)
@@ -97,7 +114,9 @@ static void on_end(void *data, const char *error)
 {
     struct sync *s = data;
 
-    if (s->state == SYNC_OPENING || sync_is_denial(error)) {
+    /* A denial names no key. If the next watch is denied too, a region is the reason. */
+    s->skips_plans = watches_plans(s) && sync_is_denial(error);
+    if (!s->skips_plans && (s->state == SYNC_OPENING || sync_is_denial(error))) {
         sync_tell_error(s, error);
     }
     sync_pause(s, error);
@@ -114,12 +133,15 @@ static void open_watch(struct sync *s)
     };
     const struct mirror *m = s->mirror;
     size_t n = mirror_n_regions(m);
-    _cleanup_free_ struct v3_range *ranges = xcalloc(n, sizeof(*ranges));
+    _cleanup_free_ struct v3_range *ranges = xcalloc(n + 1, sizeof(*ranges));
 
     for (size_t i = 0; i < n; i++) {
         ranges[i] = (struct v3_range){.start = mirror_region_start(m, i),
             .end = mirror_region_end(m, i),
             .revision = mirror_received(m, i) + 1};
+    }
+    if (watches_plans(s)) {
+        ranges[n++] = (struct v3_range){.start = BYTES_LITERAL(PLAN_OPEN)};
     }
     s->state = SYNC_OPENING;
     s->watch = v3_watch_open(s->client, ranges, n, &handler, s);

@@ -56,6 +56,9 @@ struct sync_handler {
     void (*on_contact)(void *data, enum sync_contact contact, const char *error);
     /* Some region may not be read. Do not free the sync in this call. */
     void (*on_denied)(void *data);
+    /* PLAN_OPEN may have changed. It shares the watch, since each connection costs the member
+     * memory. May be NULL. */
+    void (*on_plan)(void *data);
 };
 
 /* client and mirror must outlive it; the mirror has been built. */

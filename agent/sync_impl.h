@@ -40,6 +40,7 @@ struct sync {
     int64_t fixed_revision;  /* of sync_start_at, else 0 */
 
     struct v3_watch *watch;
+    bool skips_plans; /* the watch with PLAN_OPEN as its last range was denied */
 
     struct sync_region *regions; /* owned */
     struct v3_request *probe;

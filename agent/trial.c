@@ -23,6 +23,7 @@
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 
+#include "codec.h"
 #include "place.h"
 
 enum { LIST_BYTES_MAX = 64 * 1024 * 1024 }; /* 10,000 files with the longest paths */
@@ -34,9 +35,11 @@ enum { LIST_BYTES_MAX = 64 * 1024 * 1024 }; /* 10,000 files with the longest pat
 #define LAYERS "lowerdir=.,upperdir=" SCRATCH "/upper,workdir=" SCRATCH "/work"
 
 struct place {
-    const char *name;   /* of the file, in its directory */
-    const char *staged; /* name of the new file, in the same directory; NULL: the file is gone */
-    char *directory;    /* owned; the path has no symbolic links */
+    const char *name;      /* of the file, in its directory */
+    const char *staged;    /* name of the new file, in the same directory; NULL: the file is gone */
+    char *directory;       /* owned; the path has no symbolic links */
+    struct bytes contents; /* if `staged` is "": the file comes from memory */
+    struct file_attrs attrs;
 };
 
 struct plan {
@@ -81,6 +84,12 @@ int trial_list(const struct trial *t)
 
         strbuf_append(&list, t->files[i].dest, strlen(t->files[i].dest) + 1);
         strbuf_append(&list, staged, strlen(staged) + 1);
+        if (strcmp(staged, TRIAL_IN_MEMORY) == 0) {
+            enc_u32(&list, t->files[i].attrs.mode);
+            enc_u32(&list, t->files[i].attrs.uid);
+            enc_u32(&list, t->files[i].attrs.gid);
+            enc_bytes(&list, t->files[i].contents);
+        }
     }
     rc = file_write_all(fd, strbuf_bytes(&list));
     if (rc == 0 && lseek(fd, 0, SEEK_SET) == 0) {
@@ -117,6 +126,18 @@ static char *find_directory(const char *dest)
     return xstrndup(path, (size_t)MAX(len, 0));
 }
 
+static int read_contents(struct place *f, const char **at, const char *end)
+{
+    struct dec d = dec_make(bytes_make(*at, (size_t)MAX(end - *at, 0)));
+
+    f->attrs.mode = dec_u32(&d);
+    f->attrs.uid = dec_u32(&d);
+    f->attrs.gid = dec_u32(&d);
+    f->contents = dec_bytes(&d);
+    *at = (const char *)d.p;
+    return d.bad ? -EINVAL : 0;
+}
+
 static int read_list(struct plan *p)
 {
     int rc = file_read_fd(STDIN_FILENO, LIST_BYTES_MAX, &p->list);
@@ -138,6 +159,9 @@ static int read_list(struct plan *p)
             .staged = staged[0] != '\0' ? strrchr(staged, '/') + 1 : NULL,
             .directory = directory};
         at = staged + strlen(staged) + 1;
+        if (strcmp(staged, TRIAL_IN_MEMORY) == 0) {
+            rc = read_contents(&p->places[p->n - 1], &at, end);
+        }
     }
     if (rc < 0) {
         return fail(rc, "the list of files on standard input");
@@ -316,6 +340,29 @@ static int place_file(const struct place *f, int directory, int seen)
     return 0;
 }
 
+/* Stages the file in a tmpfs of its own, which lives as long as the bind mount. */
+static int place_from_memory(const struct place *f, int seen)
+{
+    struct place staged = *f;
+    _cleanup_close_ int fd = -1;
+    int rc;
+
+    if (mount("decree-trial", SCRATCH, "tmpfs", 0, "mode=0700") < 0) {
+        return fail(-errno, "a tmpfs");
+    }
+    staged.staged = SCRATCH "/staged";
+    fd = open(staged.staged, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    rc = fd >= 0 ? file_write_all(fd, f->contents) : -errno;
+    if (rc == 0 &&
+        ((geteuid() == 0 && fchown(fd, f->attrs.uid, f->attrs.gid) < 0) ||
+            fchmod(fd, f->attrs.mode) < 0)) {
+        rc = -errno;
+    }
+    rc = rc == 0 ? place_file(&staged, AT_FDCWD, seen) : fail(rc, "%s/%s", f->directory, f->name);
+    (void)umount2(SCRATCH, MNT_DETACH);
+    return rc;
+}
+
 static bool needs_overlay(int directory, const struct place *f)
 {
     struct stat st;
@@ -339,7 +386,9 @@ static int place_files(const struct plan *p, const struct place *places, size_t 
         rc = MIN(merged, 0);
     }
     for (size_t i = 0; i < n && rc == 0; i++) {
-        if (places[i].staged != NULL) {
+        if (places[i].staged != NULL && places[i].staged[0] == '\0') {
+            rc = place_from_memory(&places[i], is_covered ? merged : directory);
+        } else if (places[i].staged != NULL) {
             rc = place_file(&places[i], directory, is_covered ? merged : directory);
         }
     }

@@ -12,13 +12,18 @@
 
 #include <stddef.h>
 
-#include "err.h"
+#include "file.h"
 
 struct trial_file {
     const char *dest;   /* absolute */
     const char *staged; /* path of the new file, in the same directory; NULL: the file is gone in
                            the trial */
+    /* With TRIAL_IN_MEMORY for `staged`, the new file exists only within the trial. */
+    struct bytes contents;
+    struct file_attrs attrs;
 };
+
+#define TRIAL_IN_MEMORY "/"
 
 struct trial {
     const struct trial_file *files;

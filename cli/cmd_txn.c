@@ -52,7 +52,7 @@ static int read_block(
     return 0;
 }
 
-static int read_txn(json_t *request, struct err *reterr)
+int txn_read(json_t *request, struct err *reterr)
 {
     static const struct {
         const char *field, *title;
@@ -104,7 +104,7 @@ static int run_txn(struct cli *cli, const struct args *args _unused_)
     _cleanup_err_ struct err e = {0};
     bool succeeded;
     size_t i;
-    int r = read_txn(request, &e);
+    int r = txn_read(request, &e);
 
     if (r != 0) {
         return cmd_fail(r, &e);

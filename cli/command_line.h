@@ -61,6 +61,9 @@ enum exit_code {
     X(LEASED, "leased", 0, NULL, "copy keys with a lease too; the copies are permanent")           \
     X(PRUNE, "prune", 0, NULL, "delete the keys that the source lacks, unless they have a lease")  \
     X(DRY_RUN, "dry-run", 0, NULL, "list the changes, and write nothing")                          \
+    X(APPLY, "apply", 0, NULL, "write the change if all hosts agree")                              \
+    X(DIFF, "diff", 0, "HOST", "show the changed lines of this host's files")                      \
+    X(PLAN_WAIT, "wait", 0, "DURATION", "how long to wait for the hosts, up to 5m [40s]")          \
     X(IN_PARTS, "in-parts", 0, NULL,                                                               \
         "allow several transactions if the changes do not fit into one")                           \
     X(FROM_ETCD, "from-etcd", 0, "URL|FILE", "read a running etcd, or a snapshot of etcd")         \

@@ -9,6 +9,7 @@
 
 extern const struct command cmd_put, cmd_get, cmd_del, cmd_watch, cmd_txn, cmd_log;
 extern const struct command cmd_export, cmd_import, cmd_edit, cmd_diff, cmd_revert;
+extern const struct command cmd_plan_put, cmd_plan_del, cmd_plan_import, cmd_plan_txn;
 extern const struct command cmd_lease_grant, cmd_lease_revoke, cmd_lease_keep_alive,
     cmd_lease_timetolive, cmd_lease_list;
 extern const struct command cmd_lock, cmd_elect, cmd_observe, cmd_once, cmd_jobs;
@@ -72,6 +73,8 @@ void cmd_print_json(const json_t *value);
 int kv_put_request(const struct args *args, bool may_read_stdin, json_t **ret, struct err *reterr);
 int kv_get_request(const struct args *args, json_t **ret, struct err *reterr);
 int kv_del_request(const struct args *args, json_t **ret, struct err *reterr);
+/* Reads the three blocks of a txn from standard input into the request. */
+int txn_read(json_t *request, struct err *reterr);
 /* Sets key and range_end from KEY [RANGE_END] --prefix --from-key. */
 int kv_set_range(json_t *request, const struct args *args, struct err *reterr);
 /* Prints the key and the value on a line each, as etcdctl does. */

@@ -65,3 +65,9 @@ json_t *v3_from_uint(uint64_t v)
 {
     return json_sprintf("%" PRIu64, v);
 }
+
+json_t *v3_put_operation(struct bytes key, struct bytes value, int64_t lease)
+{
+    return json_pack("{s:{s:o, s:o, s:o}}", "request_put", "key", v3_from_bytes(key), "value",
+        v3_from_bytes(value), "lease", v3_from_int(lease));
+}

@@ -190,5 +190,7 @@ int v3_append_bytes(const json_t *object, const char *field, struct strbuf *out)
 json_t *v3_from_bytes(struct bytes b);
 json_t *v3_from_int(int64_t v);
 json_t *v3_from_uint(uint64_t v);
+/* A put for a list of a transaction. */
+json_t *v3_put_operation(struct bytes key, struct bytes value, int64_t lease);
 
 #endif

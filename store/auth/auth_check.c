@@ -1,5 +1,8 @@
 #include "auth_check.h"
 
+#include "plan_keys.h"
+#include "scope.h"
+
 struct check {
     const struct auth_rights *rights; /* NULL: everything is allowed */
     const struct auth_keyspace *keyspace;
@@ -26,6 +29,55 @@ static int end(const struct check *c)
     return c->is_denied ? DECREE_EPERMISSION_DENIED : 0;
 }
 
+/* ---- the secrets of plans (plan_keys.h) ---- */
+
+static void need_range(struct check *c, unsigned rights, struct bytes key, struct bytes range_end);
+
+static bool is_proposed(struct bytes key, struct bytes range_end)
+{
+    return bytes_starts_with(key, BYTES_LITERAL(PLAN_VALUES "/")) &&
+        (range_end.len == 0 || bytes_starts_with(range_end, BYTES_LITERAL(PLAN_VALUES "/")) ||
+            bytes_eq(range_end, BYTES_LITERAL(PLAN_VALUES "0")));
+}
+
+static struct bytes real_key(struct bytes proposed)
+{
+    const size_t n = strlen(PLAN_VALUES);
+
+    return proposed.len > n ? bytes_make(proposed.data + n, proposed.len - n) : proposed;
+}
+
+/* The key of a diff names the keys that the diff may show. */
+static void need_sources(struct check *c, struct bytes key)
+{
+    const uint8_t *stop = key.data + key.len, *nul;
+
+    decree_assert(bytes_starts_with(key, BYTES_LITERAL(PLAN_DIFFS)));
+    while (!c->is_denied && (nul = memrchr(key.data, 0, (size_t)(stop - key.data))) != NULL) {
+        struct bytes source = bytes_make(nul + 1, (size_t)(stop - nul - 1));
+        _cleanup_strbuf_ struct strbuf source_end = {0};
+
+        if (stop[-1] == '/') {
+            scope_end(source, &source_end);
+        }
+        c->is_denied = !bytes_starts_with(source, BYTES_LITERAL("/"));
+        need_range(c, AUTH_READ, source, strbuf_bytes(&source_end));
+        stop = nul;
+    }
+}
+
+/* A right for the prefix _decree/ must not show the values of other keys. */
+static void need_secrets(struct check *c, const struct key_range *r, struct bytes key)
+{
+    decree_assert(c->rights != NULL);
+    if (r->kind == KEY_SINGLE && bytes_starts_with(key, BYTES_LITERAL(PLAN_DIFFS))) {
+        need_sources(c, key);
+    } else if (bytes_starts_with(key, BYTES_LITERAL(PLAN_SECRETS)) ||
+        key_range_contains(r, BYTES_LITERAL(PLAN_SECRETS))) {
+        need_range(c, AUTH_READ, BYTES_LITERAL("/"), BYTES_LITERAL("0"));
+    }
+}
+
 /* ---- the visitor ---- */
 
 static void need_range(struct check *c, unsigned rights, struct bytes key, struct bytes range_end)
@@ -38,10 +90,17 @@ static void need_range(struct check *c, unsigned rights, struct bytes key, struc
     if (c->rights == NULL || c->is_denied) {
         return;
     }
+    if (is_proposed(key, range_end)) {
+        key = real_key(key);
+        range_end = real_key(range_end);
+    }
     range = key_range_parse(key, range_end);
     span = span_of(&range, &scratch);
     c->is_denied = ((rights & AUTH_READ) != 0 && !spans_cover(&c->rights->read, &span)) ||
         ((rights & AUTH_WRITE) != 0 && !spans_cover(&c->rights->write, &span));
+    if ((rights & AUTH_READ) != 0) {
+        need_secrets(c, &range, key);
+    }
     if ((rights & AUTH_WRITE) != 0 && bytes_starts_with(span.start, BYTES_LITERAL(V2_MARKERS))) {
         /* A marker can give any directory a TTL, and so delete its keys. A wider range can only
          * be deleted, which gives no TTL. */

@@ -7,6 +7,7 @@
 
 #include "codec.h"
 #include "fleet_keys.h"
+#include "plan_keys.h"
 
 enum {
     FORMAT = 1,
@@ -189,6 +190,22 @@ static void allow_rollouts(struct auth *a, const char *role, const char *prefix,
     }
 }
 
+static void allow_plans(struct auth *a, const char *role)
+{
+    const char *host = role + strlen(JOIN_HOST_PREFIX);
+    _cleanup_free_ char *answer = xasprintf(PLAN_ANSWERS "%s", host);
+    _cleanup_free_ char *diffs = xasprintf(PLAN_DIFFS "%s/", host);
+    _cleanup_free_ char *diffs_end = xasprintf(PLAN_DIFFS "%s0", host);
+    const struct auth_permission all[] = {{.rights = AUTH_READ, .key = bytes_str(PLAN_OPEN)},
+        {.rights = AUTH_WRITE, .key = bytes_str(answer)},
+        {.rights = AUTH_WRITE, .key = bytes_str(diffs), .range_end = bytes_str(diffs_end)}};
+
+    decree_assert(strchr(host, '/') == NULL);
+    for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
+        (void)auth_role_grant(a, role, &all[i]);
+    }
+}
+
 static void add_agent(struct auth *a, const char *name, const struct trust_token *t)
 {
     static const char *const records[] = {FLEET_HOSTS, FLEET_ALIVE};
@@ -212,6 +229,7 @@ static void add_agent(struct auth *a, const char *name, const struct trust_token
                 .key = bytes_str(t->prefixes[i]),
                 .range_end = bytes_str(end)});
     }
+    allow_plans(a, name);
     auth_set_revision(a, revision);
 }
 

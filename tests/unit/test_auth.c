@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "auth_check.h"
+#include "plan_keys.h"
 
 #define KEY(s) BYTES_LITERAL(s)
 static const struct bytes no_end = {NULL, 0};
@@ -220,7 +221,41 @@ TEST(auth, users_and_roles_together_have_a_limit)
     auth_free(a);
 }
 
-TEST_MAIN(UNIT(auth, users_and_roles_together_have_a_limit),
+TEST(auth, secrets_of_a_plan_have_the_rights_of_their_keys)
+{
+    const struct {
+        bool is_readable;
+        struct bytes key, end;
+    } rows[] = {
+        {true, KEY(PLAN_VALUES "/web/a"), no_end},
+        {true, KEY(PLAN_VALUES "/web/"), KEY(PLAN_VALUES "/web0")},
+        {false, KEY(PLAN_VALUES "/db/a"), no_end},
+        {false, KEY(PLAN_VALUES "/web/"), KEY(PLAN_VALUES "0")},
+        {false, KEY(PLAN_VALUES "/web/"), KEY("_decree0")},
+        {false, KEY(PLAN_VALUES "/web/"), KEY("\0")},
+        {false, KEY("_"), KEY("\0")},
+        {true, KEY("_"), KEY(PLAN_SECRETS)},
+        {true, KEY(PLAN_DIFFS "h/s\0/web/"), no_end},
+        {false, KEY(PLAN_DIFFS "h/s\0/web/"), KEY(PLAN_DIFFS "i")},
+        {false, KEY(PLAN_DIFFS "h/s\0/web/\0/web"), no_end},
+        {false, KEY(PLAN_DIFFS "h/s\0/db/\0/web/"), no_end},
+        {false, KEY(PLAN_DIFFS "h/s\0"), no_end},
+    };
+    struct auth *a = make_auth();
+
+    assert_int_equal(grant(a, "r", AUTH_READ, KEY("/web/"), KEY("/web0")), 0);
+    assert_int_equal(grant(a, "r", AUTH_READ | AUTH_WRITE, KEY("_"), KEY("\0")), 0);
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        assert_int_equal(
+            auth_check_keys(a, "u", AUTH_READ, rows[i].key, rows[i].end) == 0, rows[i].is_readable);
+    }
+    assert_int_equal(
+        auth_check_keys(a, "u", AUTH_WRITE, rows[0].key, no_end), DECREE_EPERMISSION_DENIED);
+    auth_free(a);
+}
+
+TEST_MAIN(UNIT(auth, secrets_of_a_plan_have_the_rights_of_their_keys),
+    UNIT(auth, users_and_roles_together_have_a_limit),
     UNIT(auth, everything_is_allowed_until_it_is_enabled),
     UNIT(auth, root_cannot_be_lost_while_it_is_enabled),
     UNIT(auth, changes_return_the_errors_of_etcd),

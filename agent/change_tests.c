@@ -1,0 +1,90 @@
+/* Real changes and plans share these rules, so that a plan foretells the real change. */
+#include "change_tests.h"
+
+#include <errno.h>
+
+enum {
+    SHRINK_LINES_MIN = 10, /* shorter files lose a large share of their lines in normal use */
+    SHRINK_FILES_MIN = 2,  /* a set may lose its only file, but not several at once */
+};
+
+static bool shrinks(size_t before, size_t now, unsigned max_percent)
+{
+    return before >= SHRINK_LINES_MIN && now < before &&
+        (before - now) * 100 > before * max_percent;
+}
+
+static int refuse_shrunk(struct err *reterr, const char *what, size_t before, size_t now)
+{
+    return err_set(reterr, -EINVAL,
+        "%s would go from %zu to %zu. If this is meant, set shrink_max = 100%% for the service",
+        what, before, now);
+}
+
+bool change_is_shrunk(const struct change *c, struct err *reterr)
+{
+    unsigned percent = c->s->shrink_max_percent;
+    size_t removed = 0;
+
+    if (percent >= 100) {
+        return false;
+    }
+    for (size_t i = 0; i < c->n; i++) {
+        const struct change_file *f = &c->files[i];
+        bool is_emptied = f->lines_before > 0 && f->lines == 0;
+        /* The first file of a service often replaces a long example of the distribution. */
+        bool is_ours = service_record_find(&c->record, f->dest) != NULL;
+
+        if (f->kind == CHANGE_REPLACE &&
+            (is_emptied || (is_ours && shrinks(f->lines_before, f->lines, percent)))) {
+            _cleanup_free_ char *what = xasprintf("the lines of %s", f->dest);
+
+            (void)refuse_shrunk(reterr, what, f->lines_before, f->lines);
+            return true;
+        }
+        removed += f->kind == CHANGE_REMOVE;
+    }
+    if ((removed >= SHRINK_FILES_MIN && removed == c->n) ||
+        shrinks(c->n, c->n - removed, percent)) {
+        (void)refuse_shrunk(reterr, "the number of files", c->n, c->n - removed);
+        return true;
+    }
+    return false;
+}
+
+bool command_names_src(const struct command *c)
+{
+    for (char **word = c->argv; *word != NULL; word++) {
+        if (strstr(*word, ".src") != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool same_words(char *const *a, char *const *b)
+{
+    while (*a != NULL && *b != NULL && strcmp(*a, *b) == 0) {
+        a++;
+        b++;
+    }
+    return *a == *b;
+}
+
+const struct command *change_check_of(
+    const struct change *change, const struct rendered *r, size_t index)
+{
+    const struct rendered_file *files = r->files;
+    const struct command *c = &files[index].file->check;
+
+    if (c->argv == NULL || change->files[index].kind == CHANGE_NONE) {
+        return NULL;
+    }
+    for (size_t i = 0; i < index && !command_names_src(c); i++) {
+        if (files[i].file->check.argv != NULL && change->files[i].kind != CHANGE_NONE &&
+            same_words(files[i].file->check.argv, c->argv)) {
+            return NULL;
+        }
+    }
+    return c;
+}

@@ -1,0 +1,17 @@
+/* The tests that a change must pass before its swap. */
+#ifndef DECREE_AGENT_CHANGE_TESTS_H
+#define DECREE_AGENT_CHANGE_TESTS_H
+
+#include "change.h"
+#include "service_render.h"
+
+/* Whether the change takes away more than shrink_max of a file or of a set of files: somebody may
+ * have deleted the keys by mistake. If so, reterr has the figures. */
+bool change_is_shrunk(const struct change *c, struct err *reterr);
+/* Returns the check of the changed file at this index. Returns NULL if an earlier file has the same
+ * check, such as `nginx -t`. */
+const struct command *change_check_of(
+    const struct change *change, const struct rendered *r, size_t index);
+bool command_names_src(const struct command *c);
+
+#endif

@@ -1,0 +1,472 @@
+/* Answers the open plan (plan_keys.h):
+ *
+ *   IDLE ──> READING ──> OVERLAYING ──> TRYING ──> GRANTING ──> ANSWERING ──> IDLE
+ *            the real    the proposed   service    a lease
+ *            values      values         by service
+ *
+ * A plan has a mirror of its own, read anew: the agent's mirror may lag behind the plan, and must
+ * never hold a proposed value. The end of the plan, or of its time, ends each state. A failed
+ * request is repeated until then. */
+#include <inttypes.h>
+
+#include "agent_impl.h"
+#include "log.h"
+#include "plan_keys.h"
+#include "plan_service.h"
+#include "scope.h"
+
+enum {
+    RETRY_MS = 1000,
+    /* With these, an answer fits into a request. */
+    ANSWER_BYTES_MAX = 256 * 1024,
+    DIFFS_MAX = 10,
+};
+
+enum planner_state {
+    PLANNER_IDLE,
+    PLANNER_READING,
+    PLANNER_OVERLAYING,
+    PLANNER_TRYING,
+    PLANNER_GRANTING,
+    PLANNER_ANSWERING
+};
+
+/* All owned. */
+struct round {
+    enum planner_state state;
+    json_t *question;          /* the value of PLAN_OPEN */
+    struct service **services; /* references to the asked services */
+    size_t n_services, n_tried;
+    struct mirror *mirror;
+    struct sync *sync;
+    size_t n_overlaid;   /* regions */
+    struct tree changed; /* keys */
+    json_t *answers;
+    size_t answer_bytes;
+    struct tree diffs;
+    int64_t lease;
+    struct v3_request *request;
+};
+
+struct planner {
+    struct agent *agent;
+    int64_t number; /* of the open plan; 0: there is none */
+    struct round round;
+    struct plan_service *trying; /* may be of an earlier round: one check runs at a time */
+    struct v3_request *look;
+    uv_timer_t look_timer, step_timer, limit_timer;
+    unsigned n_refs; /* timers and `trying` */
+};
+
+static void step(struct planner *p);
+
+static void on_step_timer(uv_timer_t *timer)
+{
+    step(timer->data);
+}
+
+static void step_later(struct planner *p, enum planner_state state, uint64_t ms)
+{
+    p->round.state = state;
+    (void)uv_timer_start(&p->step_timer, on_step_timer, ms, 0);
+}
+
+static void unref(struct planner *p)
+{
+    if (--p->n_refs == 0) {
+        free(p);
+    }
+}
+
+static void end_round(struct planner *p)
+{
+    struct round *r = &p->round;
+
+    if (p->trying != NULL) {
+        plan_service_cancel(p->trying);
+    }
+    (void)uv_timer_stop(&p->step_timer);
+    (void)uv_timer_stop(&p->limit_timer);
+    v3_cancel(r->request);
+    sync_free(r->sync);
+    mirror_free(r->mirror);
+    for (size_t i = 0; i < r->n_services; i++) {
+        service_free(r->services[i]);
+    }
+    free(r->services);
+    json_decref(r->question);
+    json_decref(r->answers);
+    tree_deinit(&r->changed);
+    tree_deinit(&r->diffs);
+    *r = (struct round){0};
+}
+
+/* Returns whether the request has succeeded. If not, the round goes on in the state `again`. */
+static bool take_reply(struct planner *p, const struct v3_reply *reply, enum planner_state again)
+{
+    p->round.request = NULL;
+    if (reply->outcome == V3_OK) {
+        return true;
+    }
+    log_warn("cannot answer a plan: %s plan=%" PRId64, reply->error, p->number);
+    if (sync_is_denial(reply->error)) {
+        end_round(p);
+    } else {
+        step_later(p, again, RETRY_MS);
+    }
+    return false;
+}
+
+/* ---- values ---- */
+
+static void on_changed(void *agent, size_t group _unused_, struct bytes key)
+{
+    tree_add(&((struct agent *)agent)->planner->round.changed, (struct tree_entry){.key = key});
+}
+
+static void on_read(void *data)
+{
+    step_later(data, PLANNER_OVERLAYING, 0);
+}
+
+/* The agent's own sync deals with troubles. */
+static void ignore(void *data _unused_) {}
+static void ignore_contact(
+    void *data _unused_, enum sync_contact contact _unused_, const char *error _unused_)
+{
+}
+
+static void read_values(struct planner *p)
+{
+    static const struct sync_handler handler = {.on_settled = on_read,
+        .on_loaded = ignore,
+        .on_contact = ignore_contact,
+        .on_denied = ignore};
+    struct round *r = &p->round;
+
+    r->mirror = mirror_new(on_changed, p->agent);
+    mirror_set_reach(r->mirror, agent_reach);
+    for (size_t i = 0; i < r->n_services; i++) {
+        (void)mirror_add_service(r->mirror, r->services[i]->n_scopes, r->services[i]->scopes);
+    }
+    mirror_build(r->mirror);
+    r->state = PLANNER_READING;
+    r->sync = sync_new(&p->agent->loop, p->agent->client, r->mirror, &handler, p);
+    sync_start(r->sync, false);
+}
+
+/* To the mirror, the proposed values are the events of the next revision. */
+static void on_proposed(void *data, const struct v3_reply *reply)
+{
+    struct planner *p = data;
+    struct mirror *m = p->round.mirror;
+    const size_t region = p->round.n_overlaid, skip = strlen(PLAN_VALUES);
+    const json_t *kvs = json_object_get(reply->body, "kvs");
+    int64_t next = mirror_received(m, region) + 1;
+
+    if (!take_reply(p, reply, PLANNER_OVERLAYING)) {
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(kvs); i++) {
+        _cleanup_free_ char *key_memory = NULL, *value_memory = NULL;
+        struct bytes key = v3_bytes(json_array_get(kvs, i), "key", &key_memory);
+        struct bytes value = v3_bytes(json_array_get(kvs, i), "value", &value_memory);
+
+        if (key.len > skip && value.len > 0) {
+            mirror_push(m, region, bytes_eq(value, BYTES_LITERAL(PLAN_DELETE)),
+                bytes_make(key.data + skip, key.len - skip),
+                bytes_make(value.data + 1, value.len - 1), next);
+        }
+    }
+    mirror_confirm(m, region, next);
+    (void)mirror_settle(m, mirror_region_group(m, region));
+    step_later(
+        p, ++p->round.n_overlaid < mirror_n_regions(m) ? PLANNER_OVERLAYING : PLANNER_TRYING, 0);
+}
+
+static json_t *proposed_key(struct bytes key)
+{
+    _cleanup_strbuf_ struct strbuf all = {0};
+
+    strbuf_append_str(&all, PLAN_VALUES);
+    strbuf_append_bytes(&all, key);
+    return v3_from_bytes(strbuf_bytes(&all));
+}
+
+/* Only the transaction of the plan counts, so no other user can add to it or alter it. */
+static void read_proposed(struct planner *p)
+{
+    struct round *r = &p->round;
+
+    r->sync = sync_free(r->sync);
+    r->request = v3_post(p->agent->client, V3_READ, "/kv/range",
+        json_pack("{s:o, s:o, s:o, s:o}", "key",
+            proposed_key(mirror_region_start(r->mirror, r->n_overlaid)), "range_end",
+            proposed_key(mirror_region_end(r->mirror, r->n_overlaid)), "revision",
+            v3_from_int(p->number), "min_mod_revision", v3_from_int(p->number)),
+        on_proposed, p);
+}
+
+/* ---- services ---- */
+
+static void add_diff(struct round *r, const struct service *s, json_t *answer, struct bytes diff)
+{
+    _cleanup_strbuf_ struct strbuf key = {0};
+
+    strbuf_printf(&key, PLAN_DIFFS "%s/%s", v3_text(r->question, "diff"), s->name);
+    for (size_t i = 0; i < s->n_scopes; i++) {
+        _cleanup_free_ char *below = mirror_below(s->scopes[i]);
+        struct bytes top = bytes_str(s->scopes[i]);
+
+        strbuf_append_char(&key, '\0');
+        strbuf_append_str(&key, below);
+        if (mirror_get(r->mirror, top) != NULL || tree_find(&r->changed, top) != NULL) {
+            strbuf_append_char(&key, '\0');
+            strbuf_append_bytes(&key, top);
+        }
+    }
+    tree_add(&r->diffs, (struct tree_entry){.key = strbuf_bytes(&key), .value = diff});
+    (void)json_object_set_new(answer, "diff_key", v3_from_bytes(strbuf_bytes(&key)));
+}
+
+static void add_answer(struct round *r, const struct service *s, json_t *answer)
+{
+    if (r->answer_bytes <= ANSWER_BYTES_MAX) {
+        r->answer_bytes += json_dumpb(answer, NULL, 0, JSON_COMPACT);
+        (void)json_array_append_new(r->answers,
+            r->answer_bytes <= ANSWER_BYTES_MAX
+                ? json_incref(answer)
+                : plan_service_untried(s, "the answer is full; further services are left out"));
+    }
+}
+
+static void on_tried(void *data, json_t *answer, struct bytes diff)
+{
+    struct planner *p = data;
+    struct round *r = &p->round;
+
+    p->trying = NULL;
+    if (answer != NULL) {
+        if (diff.len > 0) {
+            add_diff(r, r->services[r->n_tried - 1], answer, diff);
+        }
+        add_answer(r, r->services[r->n_tried - 1], answer);
+    }
+    if (r->state == PLANNER_TRYING) {
+        step_later(p, PLANNER_TRYING, 0);
+    }
+    unref(p);
+}
+
+static bool sees_changes(const struct round *r, const struct service *s)
+{
+    for (size_t i = 0; i < s->n_scopes; i++) {
+        for (size_t j = 0; j < r->changed.n; j++) {
+            if (scope_covers(bytes_str(s->scopes[i]), r->changed.entries[j].key)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static void try_next(struct planner *p, const char *host)
+{
+    struct agent *a = p->agent;
+    struct round *r = &p->round;
+    const struct plan_service_env env = {.command = {.loop = &a->loop,
+                                             .output_fd = a->output_fd,
+                                             .state_dir = a->o->state_dir,
+                                             .is_sandboxed = a->o->is_sandboxed},
+        .services_fd = a->services_fd,
+        .values = r->mirror,
+        .changed = &r->changed,
+        .wants_diff = strcmp(v3_text(r->question, "diff"), host) == 0 && r->diffs.n < DIFFS_MAX,
+        .done = on_tried,
+        .data = p};
+
+    (void)tree_sort(&r->changed);
+    while (r->n_tried < r->n_services) {
+        const struct service *s = r->services[r->n_tried++];
+
+        if (sees_changes(r, s)) {
+            p->n_refs++;
+            p->trying = plan_service_start(&env, s);
+            return;
+        }
+    }
+    step_later(p, PLANNER_GRANTING, 0);
+}
+
+/* ---- the answer ---- */
+
+static void on_granted(void *data, const struct v3_reply *reply)
+{
+    struct planner *p = data;
+
+    if (take_reply(p, reply, PLANNER_GRANTING)) {
+        p->round.lease = v3_int(reply->body, "ID");
+        step_later(p, PLANNER_ANSWERING, 0);
+    }
+}
+
+static void on_answered(void *data, const struct v3_reply *reply)
+{
+    struct planner *p = data;
+
+    if (take_reply(p, reply, PLANNER_GRANTING)) {
+        log_info("answered a plan plan=%" PRId64 " services=%zu diffs=%zu", p->number,
+            json_array_size(p->round.answers), p->round.diffs.n);
+        end_round(p);
+    }
+}
+
+/* Nobody renews the lease: the command watches, so it has the answer at once. */
+static void send_answer(struct planner *p, const char *host)
+{
+    struct round *r = &p->round;
+    json_auto_t *all =
+        json_pack("{s:I, s:O}", "plan", (json_int_t)p->number, "services", r->answers);
+    _cleanup_free_ char *text = json_dumps(all, JSON_COMPACT);
+    _cleanup_free_ char *key = xasprintf(PLAN_ANSWERS "%s", host);
+    json_t *puts = json_pack("[o]", v3_put_operation(bytes_str(key), bytes_str(text), r->lease));
+
+    for (size_t i = 0; i < r->diffs.n; i++) {
+        (void)json_array_append_new(
+            puts, v3_put_operation(r->diffs.entries[i].key, r->diffs.entries[i].value, r->lease));
+    }
+    r->request = v3_post(
+        p->agent->client, V3_READ, "/kv/txn", json_pack("{s:o}", "success", puts), on_answered, p);
+}
+
+static void step(struct planner *p)
+{
+    const char *host = reporter_held_name(p->agent->reporter);
+    struct round *r = &p->round;
+
+    if (host == NULL) {
+        step_later(p, r->state, RETRY_MS);
+    } else if (r->state == PLANNER_OVERLAYING) {
+        read_proposed(p);
+    } else if (r->state == PLANNER_TRYING && p->trying == NULL) {
+        try_next(p, host);
+    } else if (r->state == PLANNER_GRANTING) { /* a lease too many ends by itself */
+        r->request = v3_post(p->agent->client, V3_READ, "/lease/grant",
+            json_pack("{s:i}", "TTL", PLAN_TTL_S), on_granted, p);
+    } else if (r->state == PLANNER_ANSWERING) {
+        send_answer(p, host);
+    }
+}
+
+/* ---- the question ---- */
+
+static bool is_asked(const json_t *scopes, const struct service *s)
+{
+    for (size_t i = 0; i < s->n_scopes; i++) {
+        if (scopes == NULL || json_object_get(scopes, s->scopes[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void on_limit(uv_timer_t *timer)
+{
+    end_round(timer->data);
+}
+
+static void begin_round(struct planner *p, struct bytes question)
+{
+    struct round *r = &p->round;
+
+    r->question = json_loadb((const char *)question.data, question.len, 0, NULL);
+    r->answers = json_array();
+    (void)uv_timer_start(&p->limit_timer, on_limit, PLAN_TIME_MAX_MS, 0);
+    list_for_each (it, &p->agent->services) {
+        const struct agent_service *as = list_entry(it, struct agent_service, link);
+        const struct service *s = reconciler_service(as->reconciler);
+        _cleanup_free_ char *denial = agent_denial(p->agent, s);
+
+        if (as->is_leaving || !is_asked(json_object_get(r->question, "scopes"), s)) {
+            continue;
+        }
+        if (denial != NULL) {
+            json_auto_t *answer = plan_service_untried(s, denial);
+
+            add_answer(r, s, answer);
+        } else {
+            LIST_ADD(r->services, r->n_services) = service_ref(s);
+        }
+    }
+    if (r->n_services > 0) {
+        read_values(p);
+    } else if (r->answer_bytes > 0) {
+        step_later(p, PLANNER_GRANTING, 0);
+    }
+}
+
+static void on_look_timer(uv_timer_t *timer)
+{
+    agent_on_plan(((struct planner *)timer->data)->agent);
+}
+
+static void on_look(void *data, const struct v3_reply *reply)
+{
+    struct planner *p = data;
+    const json_t *kv = json_array_get(json_object_get(reply->body, "kvs"), 0);
+    _cleanup_free_ char *memory = NULL;
+
+    p->look = NULL;
+    if (reply->outcome != V3_OK && !sync_is_denial(reply->error)) {
+        (void)uv_timer_start(&p->look_timer, on_look_timer, SYNC_BACKOFF_MAX_MS, 0);
+    } else if (v3_int(kv, "mod_revision") != p->number) {
+        end_round(p);
+        p->number = v3_int(kv, "mod_revision");
+        if (p->number != 0) {
+            begin_round(p, v3_bytes(kv, "value", &memory));
+        }
+    }
+}
+
+/* ---- life ---- */
+
+static void init_timer(struct planner *p, uv_timer_t *timer)
+{
+    (void)uv_timer_init(&p->agent->loop, timer);
+    timer->data = p;
+    p->n_refs++;
+}
+
+void agent_on_plan(void *agent)
+{
+    struct agent *a = agent;
+    struct planner *p = a->planner;
+
+    if (p == NULL) {
+        p = a->planner = xcalloc(1, sizeof(*p));
+        p->agent = a;
+        init_timer(p, &p->look_timer);
+        init_timer(p, &p->step_timer);
+        init_timer(p, &p->limit_timer);
+    }
+    v3_cancel(p->look);
+    p->look = v3_post(a->client, V3_READ, "/kv/range",
+        json_pack("{s:o}", "key", v3_from_bytes(BYTES_LITERAL(PLAN_OPEN))), on_look, p);
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+    unref(timer->data);
+}
+
+struct planner *planner_free(struct planner *p)
+{
+    if (p != NULL) {
+        end_round(p);
+        v3_cancel(p->look);
+        uv_close((uv_handle_t *)&p->look_timer, on_closed);
+        uv_close((uv_handle_t *)&p->step_timer, on_closed);
+        uv_close((uv_handle_t *)&p->limit_timer, on_closed);
+    }
+    return NULL;
+}

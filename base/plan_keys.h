@@ -1,0 +1,44 @@
+/* The keys through which `decree plan` and the agents talk (docs/PLAN.md). Each has a lease.
+ *
+ * The command writes a plan in a single transaction, whose revision is the plan's number:
+ *
+ *     PLAN_OPEN           JSON. "scopes": the services with a scope in this object are asked; all
+ *                         services without it. "diff": the host that shall send diffs. This key is
+ *                         also the lock that allows one plan at a time
+ *     PLAN_VALUES KEY     PLAN_PUT and the proposed value, or PLAN_DELETE. It has the rights of KEY
+ *
+ * Each asked agent answers in a single transaction:
+ *
+ *     PLAN_ANSWERS HOST   JSON, without values. "plan": its number. "services": the services that
+ *                         would change, with "service", "result", "note", "reload", "n_files",
+ *                         "added", "removed", the first "files", and "diff_key"
+ *     PLAN_DIFFS HOST/SERVICE NUL SOURCE NUL SOURCE…
+ *                         the diff. A reader also needs the right for each SOURCE: a key, or a
+ *                         prefix that ends with a slash
+ *
+ * store/auth/auth_check.c has the rules for the keys below PLAN_SECRETS. */
+#ifndef DECREE_BASE_PLAN_KEYS_H
+#define DECREE_BASE_PLAN_KEYS_H
+
+#define PLAN_OPEN "_decree/plan/open"
+#define PLAN_ANSWERS "_decree/plan/answers/"
+#define PLAN_ANSWERS_END "_decree/plan/answers0"
+#define PLAN_SECRETS "_decree/plan/secret/"
+#define PLAN_DIFFS PLAN_SECRETS "diffs/"
+#define PLAN_VALUES PLAN_SECRETS "values" /* services read only keys that begin with a slash */
+
+#define PLAN_PUT "+"
+#define PLAN_DELETE "-"
+
+/* Results. The first two agree to the plan. */
+#define PLAN_PASSED "passed"
+#define PLAN_NO_CHECK "no check"
+#define PLAN_REFUSED "refused"
+#define PLAN_NOT_CHECKED "not checked"
+
+enum {
+    PLAN_TTL_S = 10,                  /* so long a killed command keeps the next plan waiting */
+    PLAN_TIME_MAX_MS = 5 * 60 * 1000, /* ten checks that use up their time */
+};
+
+#endif

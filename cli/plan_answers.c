@@ -1,0 +1,212 @@
+/* A host may be in wrong hands. Its name comes from its key, never from its answer, and an unknown
+ * result counts against the plan. A host without rows would change nothing. */
+#include "plan_answers.h"
+
+#include "plan_keys.h"
+#include "scope.h"
+#include "v3.h"
+
+enum {
+    CELL_WIDTH_MAX = 60, /* a long cell widens all rows */
+    NOTE_BYTES_MAX = 1024,
+    ROWS_MAX = 5000, /* of a host; more than an agent's answer has room for */
+};
+
+static void set_result(
+    struct plan_answers *a, const char *host, const char *result, const char *note)
+{
+    json_object_set_new(a->hosts, host, json_pack("[{s:s, s:s}]", "result", result, "note", note));
+}
+
+/* ---- the hosts that must agree ---- */
+
+static bool covers_any(const char *scope, const struct tree *proposal)
+{
+    for (size_t i = 0; i < proposal->n && scope != NULL && scope[0] == '/'; i++) {
+        if (scope_covers(bytes_str(scope), proposal->entries[i].key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether the service reads a proposed key. */
+static bool add_scopes(struct plan_answers *a, const json_t *service, const struct tree *proposal)
+{
+    const json_t *scopes = json_object_get(service, "keys");
+    bool ret = false;
+
+    for (size_t i = 0; i < json_array_size(scopes); i++) {
+        const char *scope = json_string_value(json_array_get(scopes, i));
+
+        if (covers_any(scope, proposal)) {
+            json_object_set_new(a->scopes, scope, json_true());
+            ret = true;
+        }
+    }
+    return ret;
+}
+
+/* A record with thousands of services does not list them all. */
+static bool is_cut(const json_t *host)
+{
+    const json_t *count;
+    const char *state;
+    uint64_t n = 0;
+
+    json_object_foreach(json_object_get(host, "states"), state, count)
+    {
+        n += (uint64_t)json_integer_value(count);
+    }
+    return n > json_array_size(json_object_get(host, "services"));
+}
+
+/* Returns whether the host may read a proposed key. *ret_denied: a service that lacks the right. */
+static bool is_concerned(struct plan_answers *a, const json_t *host, const struct tree *proposal,
+    const json_t **ret_denied)
+{
+    const json_t *services = json_object_get(host, "services");
+    bool ret = is_cut(host);
+
+    if (ret) {
+        json_decref(TAKE_PTR(a->scopes));
+    }
+    for (size_t i = 0; i < json_array_size(services); i++) {
+        const json_t *service = json_array_get(services, i);
+
+        if (add_scopes(a, service, proposal)) {
+            ret = true;
+            *ret_denied = strcmp(v3_text(service, "state"), "denied") == 0 ? service : *ret_denied;
+        }
+    }
+    return ret;
+}
+
+struct plan_answers plan_answers_expect(const json_t *hosts, const struct tree *proposal)
+{
+    struct plan_answers a = {json_object(), json_object(), json_object()};
+
+    for (size_t i = 0; i < json_array_size(hosts) && proposal->n > 0; i++) {
+        const json_t *host = json_array_get(hosts, i), *denied = NULL;
+        const char *name = v3_text(host, "host");
+
+        if (!is_concerned(&a, host, proposal, &denied)) {
+            continue;
+        }
+        if (!json_is_true(json_object_get(host, "alive"))) {
+            set_result(&a, name, "silent", "start its agent, or run decree hosts forget");
+        } else if (denied != NULL) { /* an agent without any right has no watch */
+            set_result(&a, name, PLAN_NOT_CHECKED, v3_text(denied, "error"));
+        } else {
+            set_result(&a, name, "no answer", "read the log of its agent, or raise --wait");
+            json_object_set_new(a.awaited, name, json_true());
+        }
+    }
+    return a;
+}
+
+void plan_answers_deinit(struct plan_answers *a)
+{
+    json_decref(a->hosts);
+    json_decref(a->awaited);
+    json_decref(a->scopes);
+}
+
+/* ---- their answers ---- */
+
+bool plan_answers_take(struct plan_answers *a, const char *host, int64_t number, struct bytes text)
+{
+    json_auto_t *answer = json_loadb((const char *)text.data, text.len, 0, NULL);
+    json_t *rows = json_object_get(answer, "services");
+
+    if (v3_int(answer, "plan") != number || json_object_del(a->awaited, host) < 0) {
+        return false;
+    }
+    if (json_is_array(rows) && json_array_size(rows) <= ROWS_MAX) {
+        json_object_set(a->hosts, host, rows);
+    } else {
+        set_result(a, host, PLAN_NOT_CHECKED, "its answer cannot be read");
+    }
+    return true;
+}
+
+static bool agrees(const json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const char *result = v3_text(json_array_get(rows, i), "result");
+
+        if (strcmp(result, PLAN_PASSED) != 0 && strcmp(result, PLAN_NO_CHECK) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+size_t plan_answers_count_against(const struct plan_answers *a)
+{
+    const json_t *rows;
+    const char *host;
+    size_t n = 0;
+
+    json_object_foreach(a->hosts, host, rows)
+    {
+        n += !agrees(rows);
+    }
+    return n;
+}
+
+/* ---- the table ---- */
+
+static void add_cell(struct table *t, const char *text)
+{
+    table_add(t, bytes_str(text != NULL && text[0] != '\0' ? text : "-"), CELL_WIDTH_MAX);
+}
+
+/* row is NULL for a host without rows. */
+static void add_row(struct table *t, const char *host, const json_t *row)
+{
+    const char *file = json_string_value(json_array_get(json_object_get(row, "files"), 0));
+    long long n = v3_int(row, "n_files");
+    _cleanup_free_ char *files = xasprintf("%lld: %s, …", n, file != NULL ? file : "");
+    _cleanup_free_ char *lines = xasprintf(
+        "+%lld -%lld", (long long)v3_int(row, "added"), (long long)v3_int(row, "removed"));
+
+    add_cell(t, host);
+    add_cell(t, v3_text(row, "service"));
+    add_cell(t, row != NULL ? v3_text(row, "result") : "unchanged");
+    add_cell(t, n > 0 ? lines : "");
+    add_cell(t, n > 1 ? files : file);
+    add_cell(t, v3_text(row, "reload"));
+}
+
+static void add_note(struct strbuf *out, const char *host, const json_t *row)
+{
+    const char *service = v3_text(row, "service"), *note = v3_text(row, "note");
+    _cleanup_free_ char *line = xasprintf("%s%s%.*s: %.*s", host, service[0] != '\0' ? ", " : "",
+        CELL_WIDTH_MAX, service, NOTE_BYTES_MAX, note);
+
+    if (note[0] != '\0') {
+        text_escape(out, bytes_str(line));
+        strbuf_append_char(out, '\n');
+    }
+}
+
+void plan_answers_print(const struct plan_answers *a, FILE *out)
+{
+    static const char *const titles[] = {"HOST", "SERVICE", "RESULT", "LINES", "FILES", "RELOAD"};
+    struct table *t = table_new(titles, ARRAY_SIZE(titles));
+    _cleanup_strbuf_ struct strbuf notes = {0};
+    const json_t *rows;
+    const char *host;
+
+    json_object_foreach(a->hosts, host, rows)
+    {
+        for (size_t i = 0; i == 0 || i < json_array_size(rows); i++) {
+            add_row(t, host, json_array_get(rows, i));
+            add_note(&notes, host, json_array_get(rows, i));
+        }
+    }
+    table_print(t, out);
+    table_free(t);
+    (void)fprintf(out, "\n%s", strbuf_cstr(&notes));
+}

@@ -1,0 +1,22 @@
+/* Shows a proposal to the agents, and collects their answers (plan_keys.h). */
+#ifndef DECREE_CLI_PLAN_ASK_H
+#define DECREE_CLI_PLAN_ASK_H
+
+#include "plan_answers.h"
+#include "rpc.h"
+
+/* A proposal fits into a single request, with its longer keys and its lease. */
+enum { PLAN_KEYS_MAX = 500, PLAN_BYTES_MAX = 1024 * 1024 };
+
+struct plan_question {
+    const struct tree *proposal; /* complete keys, not sorted; is_deleted proposes a deletion */
+    const char *diff_host;       /* or NULL */
+    uint64_t wait_ms;            /* for an earlier plan to end, and again for the answers */
+};
+
+/* Waits until all awaited hosts have answered or the time is over, and withdraws the proposal.
+ * Appends the diffs, as the host wrote them. Outcomes as rpc_call, or CMD_SAID_NO. */
+int plan_ask(struct rpc *rpc, const struct plan_question *q, struct plan_answers *answers,
+    struct strbuf *ret_diffs, struct err *reterr);
+
+#endif
