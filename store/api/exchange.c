@@ -80,7 +80,7 @@ static void set_in_len(struct exchange *ex, size_t len)
         return;
     }
     ex->in.len = len;
-    if (len == 0 && ex->in.cap > IN_KEEP_MAX) {
+    if (len == 0 && (ex->is_watch || ex->in.cap > IN_KEEP_MAX)) {
         strbuf_deinit(&ex->in); /* the exchange may live long: a watch */
     }
     exchange_count(ex);

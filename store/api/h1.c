@@ -30,7 +30,7 @@ enum h1_state {
 
 enum {
     RAW_MAX = HEADER_BYTES_MAX, /* bytes of further requests, which wait for the response */
-    RAW_KEEP_MAX = 4 * 1024,    /* memory that an idle connection keeps */
+    RAW_KEEP_MAX = 256,         /* memory that an idle connection keeps */
 };
 
 struct h1 {
