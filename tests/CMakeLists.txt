@@ -125,6 +125,15 @@ add_test(NAME integration/rewriting COMMAND sh -c
 set_tests_properties(integration/rewriting PROPERTIES TIMEOUT 120 LABELS integration
     SKIP_RETURN_CODE 77)
 
+# A small fleet. Times are not judged, and memory needs the release build. A member's own buffers
+# weigh more among so few agents, so the limit is higher than at full size.
+add_test(NAME integration/fleet_size COMMAND sh -c
+    "test -n \"\$DECREE_RELEASE_BIN\" || exit 77
+    DECREE_BIN=\"\$DECREE_RELEASE_BIN\" exec ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench/fleet \
+        --agents 4 --changes 1 --simulated 200 --tls 40 --idle-s 0.5 --write-ms inf --kb 20 --tls-kb inf")
+set_tests_properties(integration/fleet_size PROPERTIES TIMEOUT 300 LABELS integration
+    SKIP_RETURN_CODE 77)
+
 # What packaging/quickstart shows on real nginx, with the release build that tests/run makes
 # (DECREE_RELEASE_BIN), else with this one.
 add_test(NAME quickstart COMMAND sh -c
