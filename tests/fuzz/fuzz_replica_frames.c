@@ -322,7 +322,7 @@ static void step_call(struct member *m, struct dec *d)
     } else if (c->kind == STORE_LEASE_TTL) {
         c->lease_ttl = (struct lease_ttl_request){.id = 1 + (what >> 6), .keys = true};
     } else if (c->kind == STORE_LEASE_KEEPALIVE) {
-        c->lease_id = (struct lease_id_request){1 + (what >> 6)};
+        c->lease_id = (struct lease_id_request){.id = 1 + (what >> 6)};
     } else if (c->kind == STORE_COMPACT) {
         c->compact = (struct compact_request){what >> 3, (what & 1) != 0};
     }
