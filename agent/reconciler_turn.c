@@ -94,6 +94,7 @@ static enum rollout_outcome outcome_of(const struct reconciler *r, enum service_
     case SERVICE_VERIFY_FAILED:
         return ROLLOUT_REFUSED;
     case SERVICE_DOWN:
+        return r->is_swapped && !r->change.is_first ? ROLLOUT_FELL : ROLLOUT_DOWN;
     case SERVICE_WRITE_FAILED:
         return ROLLOUT_DOWN;
     default:

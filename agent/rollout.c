@@ -449,9 +449,10 @@ static void follow_rules(struct rollout *r, uint64_t now)
     const struct rollout_view *v = &r->reading.view;
     struct rollout_step s = next_step(r, now);
     bool is_refusal = r->has_outcome && r->host.outcome == ROLLOUT_REFUSED;
+    bool is_fall = r->has_outcome && r->host.outcome == ROLLOUT_FELL;
     bool has_lease = r->all->lease != 0;
     bool writes = rollout_step_writes(&s, v) || (has_lease && r->keys_lease != r->all->lease);
-    bool needs_read = now >= r->fresh_until_ms && (r->has_wish || is_refusal);
+    bool needs_read = now >= r->fresh_until_ms && (r->has_wish || is_refusal || is_fall);
 
     if (v->revision <= 0 || (needs_read && !(writes && has_lease))) {
         post(r, NULL);
@@ -555,6 +556,13 @@ void rollout_withdraw(struct rollout *r)
     r->has_wish = false;
 }
 
+/* Whether the outcome only repeats an earlier outcome that says more. */
+static bool is_echo(enum rollout_outcome earlier, enum rollout_outcome outcome)
+{
+    return (earlier == ROLLOUT_TAKEN && outcome == ROLLOUT_SAME) ||
+        (earlier == ROLLOUT_FELL && outcome == ROLLOUT_DOWN);
+}
+
 void rollout_tell(struct rollout *r, enum rollout_outcome outcome, struct rollout_version version,
     const char *reason)
 {
@@ -562,16 +570,18 @@ void rollout_tell(struct rollout *r, enum rollout_outcome outcome, struct rollou
 
     if (outcome == ROLLOUT_REFUSED && rollout_has_applied(r, version)) {
         outcome = ROLLOUT_UNTRIED; /* the mistake is on this host */
+    } else if (outcome == ROLLOUT_FELL && (h->is_down || rollout_has_applied(r, version))) {
+        outcome = ROLLOUT_DOWN;
     }
     if (outcome == ROLLOUT_SAME || outcome == ROLLOUT_TAKEN) {
         h->applied = version;
     }
-    if (!r->has_outcome || h->outcome != ROLLOUT_TAKEN || outcome != ROLLOUT_SAME) {
+    if (!r->has_outcome || !is_echo(h->outcome, outcome)) {
         h->outcome = outcome;
         h->judged = version;
         h->reason = rollout_text_of(bytes_str(reason));
     }
-    h->is_down = outcome == ROLLOUT_DOWN;
+    h->is_down = outcome == ROLLOUT_DOWN || outcome == ROLLOUT_FELL;
     if (outcome != ROLLOUT_SAME || version.revision > h->applied_until) {
         h->applied_until = 0;
     }

@@ -34,10 +34,17 @@ static bool is_own(
 static void set_record(struct rollout_step *s, const struct rollout_host *h,
     enum rollout_state state, struct rollout_version change)
 {
+    /* Until a host accepts it, a newer change may still contain the mistake. */
+    bool is_suspect =
+        state == ROLLOUT_HELD || (state == ROLLOUT_TRYING && !is_accepted(&s->record));
+
     decree_assert(state != ROLLOUT_NONE && change.revision > 0);
     s->writes_record = true;
-    s->record = (struct rollout_record){
-        .state = state, .change = change, .base = last_accepted(&s->record), .host = h->name};
+    s->record = (struct rollout_record){.state = state,
+        .change = change,
+        .base = last_accepted(&s->record),
+        .host = h->name,
+        .fallen = is_suspect ? s->record.fallen : (struct rollout_text){""}};
 }
 
 bool rollout_step_writes(const struct rollout_step *s, const struct rollout_view *v)
@@ -161,7 +168,7 @@ static void hold(
 {
     bool is_newer = is_older(r->change, h->judged);
 
-    decree_assert(h->outcome == ROLLOUT_REFUSED);
+    decree_assert(h->outcome == ROLLOUT_REFUSED || h->outcome == ROLLOUT_FELL);
     if ((h->is_repeated && !is_own(r, h, ROLLOUT_TRYING)) ||
         (!is_newer && (is_stopped(r) || is_own(r, h, ROLLOUT_RESUMED)))) {
         return;
@@ -172,6 +179,22 @@ static void hold(
         s->record.base = is_older(r->base, h->judged) ? r->base
             : is_older(h->applied, h->judged)         ? h->applied
                                                       : (struct rollout_version){0};
+    }
+}
+
+/* One service may have been down before, unnoticed. With a second, the change gets the blame. */
+static void count_fall(
+    const struct rollout_record *r, const struct rollout_host *h, struct rollout_step *s)
+{
+    decree_assert(h->outcome == ROLLOUT_FELL);
+    if (r->state == ROLLOUT_NONE || is_stopped(r)) {
+        return;
+    }
+    if (r->fallen.text[0] == '\0') {
+        s->writes_record = true;
+        s->record.fallen = h->name;
+    } else if (strcmp(r->fallen.text, h->name.text) != 0) {
+        hold(r, h, s);
     }
 }
 
@@ -202,6 +225,8 @@ struct rollout_step rollout_conclude(const struct rollout_view *v, const struct 
     }
     if (h->outcome == ROLLOUT_REFUSED) {
         hold(&v->record, h, &s);
+    } else if (h->outcome == ROLLOUT_FELL) {
+        count_fall(&v->record, h, &s);
     } else if (h->outcome == ROLLOUT_TAKEN || h->outcome == ROLLOUT_SAME) {
         approve(v, h, &s);
     }

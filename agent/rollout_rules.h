@@ -46,6 +46,7 @@ enum rollout_outcome {
     ROLLOUT_SAME,    /* they do not differ, which proves nothing */
     ROLLOUT_TAKEN,
     ROLLOUT_REFUSED,
+    ROLLOUT_FELL, /* the service counted as working, and is down after the change */
     ROLLOUT_DOWN, /* the host cannot tell */
 };
 

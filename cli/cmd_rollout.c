@@ -188,11 +188,12 @@ static int run_rollout(struct cli *cli, const struct args *args)
 static json_t *decision_txn(const json_t *rollout, bool is_abort)
 {
     _cleanup_free_ char *key = xasprintf(FLEET_ROLLOUTS "%s", v3_text(rollout, "group"));
-    json_auto_t *record = json_pack("{s:I, s:s, s:s, s:O*, s:O*, s:s, s:s}", "keep",
+    json_auto_t *record = json_pack("{s:I, s:s, s:s, s:O*, s:O*, s:s, s:s, s:s}", "keep",
         (json_int_t)(is_abort ? revision_of(rollout, "base") : 0), "service",
         v3_text(rollout, "service"), "state", is_abort ? "aborted" : "resumed", "change",
         json_object_get(rollout, "change"), "base", json_object_get(rollout, "base"), "host",
-        v3_text(rollout, "host"), "reason", v3_text(rollout, "reason"));
+        v3_text(rollout, "host"), "reason", v3_text(rollout, "reason"), "fallen",
+        is_abort ? v3_text(rollout, "fallen") : "");
     _cleanup_free_ char *text = json_dumps(record, JSON_COMPACT);
 
     return json_pack("{s:[{s:s, s:s, s:o, s:o}], s:[{s:{s:o, s:o}}, {s:o}, {s:o}]}", "compare",

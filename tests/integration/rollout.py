@@ -17,6 +17,7 @@ RELOAD = """cd "$(dirname "$0")"
 read -r value <app
 echo "$value" >>reloads
 while [ -e pause ]; do sleep 0.05; done
+[ "$value" != deadly ] || touch down
 [ ! -e down ] && [ ! -e "refuses-$value" ] && [ "${value#bad}" = "$value" ]
 """
 
@@ -182,6 +183,16 @@ class Rollout(unittest.TestCase):
         self.go_on()
         self.wait_states("down", "reload-failed", "held")
         self.change("two")
+
+    def test_a_change_that_kills_the_service_stops_at_the_second_host(self):
+        self.begin("", "", "")
+        self.store.put("/app", "deadly")
+        until(LIMIT_S, "the change is held", lambda: " held " in self.decree("rollout").stdout, 0.2)
+        self.wait_states("down", "down", "held")
+        self.store.put("/app", "one")
+        for host in self.hosts:
+            host.has("one")
+        self.assertEqual(len(self.reached("deadly")), 2)
 
     def test_a_host_without_a_difference_proves_nothing(self):
         first = self.begin("", "", "")[0]

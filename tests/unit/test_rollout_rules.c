@@ -110,6 +110,26 @@ TEST(rollout, a_record_from_the_future_counts_as_none)
     assert_string_equal(rollout_text_of(bytes_str("a\n\x1b\xff")).text, "a???");
 }
 
+TEST(rollout, the_second_service_that_falls_holds_the_change)
+{
+    struct rollout_view v = view(ROLLOUT_TRYING);
+    struct rollout_host h = host(20);
+
+    h.judged = at(20);
+    h.outcome = ROLLOUT_FELL;
+    assert_int_equal(follow(rollout_conclude, &v, &h).record.state, ROLLOUT_TRYING);
+    h.name.text[0] = 'c';
+    h.judged = h.wish.version = at(30);
+    assert_int_equal(follow(rollout_decide, &v, &h).action, ROLLOUT_GO);
+    h.outcome = ROLLOUT_DOWN;
+    assert_false(rollout_conclude(&v, &h).writes_record);
+    h.outcome = ROLLOUT_FELL;
+    assert_int_equal(follow(rollout_conclude, &v, &h).record.state, ROLLOUT_HELD);
+    h.outcome = ROLLOUT_TAKEN;
+    assert_int_equal(follow(rollout_conclude, &v, &h).record.state, ROLLOUT_ACCEPTED);
+    assert_string_equal(v.record.fallen.text, "");
+}
+
 /* ---- all combinations ---- */
 
 /* Takes the next digit of a number with mixed bases. */
@@ -179,7 +199,7 @@ TEST(rollout, every_small_input_has_a_safe_answer)
         h.wish.is_first = digit(&n, 2);
         h.wish.needs_repair = h.is_repeated = digit(&n, 2);
         h.outcome = (enum rollout_outcome)digit(&n, ROLLOUT_DOWN + 1);
-        h.is_down = h.outcome == ROLLOUT_DOWN;
+        h.is_down = h.outcome == ROLLOUT_DOWN || h.outcome == ROLLOUT_FELL;
         h.tried_past = 10 * (h.outcome % 3);
         h.judged = h.wish.version;
         check_wish(v, &h);
@@ -308,5 +328,6 @@ TEST_MAIN(UNIT(rollout, later_hosts_and_hosts_that_are_down_wait_for_the_first),
     UNIT(rollout, a_late_refusal_takes_the_acceptance_back),
     UNIT(rollout, files_from_before_a_restore_do_not_block_the_host),
     UNIT(rollout, a_record_from_the_future_counts_as_none),
+    UNIT(rollout, the_second_service_that_falls_holds_the_change),
     UNIT(rollout, every_small_input_has_a_safe_answer),
     UNIT(rollout, a_bad_change_reaches_one_host_and_no_host_starves))
