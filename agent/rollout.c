@@ -196,7 +196,7 @@ static char *describe_wait(
     switch (wait) {
     case ROLLOUT_WAIT_HELD:
         return record->state == ROLLOUT_ABORTED
-            ? xasprintf("revision %" PRId64 " was aborted; revert or correct the keys",
+            ? xasprintf("revision %" PRId64 " was aborted; revert the keys, or put correct values",
                   record->change.revision)
             : xasprintf("%s refused: %s", host, record->reason.text);
     case ROLLOUT_WAIT_DRAIN:

@@ -41,7 +41,8 @@ struct rollout_record rollout_record_parse(struct bytes text, int64_t mod_revisi
         .base = version_parse(json_object_get(json, "base")),
         .host = rollout_text_of(bytes_str(v3_text(json, "host"))),
         .reason = rollout_text_of(bytes_str(v3_text(json, "reason"))),
-        .fallen = rollout_text_of(bytes_str(v3_text(json, "fallen")))};
+        .fallen = rollout_text_of(bytes_str(v3_text(json, "fallen"))),
+        .mod_revision = mod_revision};
 
     for (unsigned i = 0; i < ROLLOUT_STATE_END; i++) {
         if (strcmp(v3_text(json, "state"), state_names[i]) == 0) {

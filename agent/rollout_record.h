@@ -42,6 +42,7 @@ struct rollout_record {
     struct rollout_text host;    /* that tries, has accepted or has refused */
     struct rollout_text reason;  /* of a refusal */
     struct rollout_text fallen;  /* the first host with ROLLOUT_FELL, or "" */
+    int64_t mod_revision;        /* of its key */
 };
 
 /* Cuts the text, and replaces all other bytes than printable ASCII. */

@@ -24,6 +24,14 @@ static bool is_older(struct rollout_version a, struct rollout_version b)
     return a.revision < b.revision && !rollout_version_same(a, b);
 }
 
+/* An abort covers all that was put before it. A version does not tell when a key was deleted, so a
+ * deletion ends an abort only if it restores the accepted values. */
+static bool is_aborted(const struct rollout_record *r, struct rollout_version version)
+{
+    return r->state == ROLLOUT_ABORTED && version.newest <= r->mod_revision &&
+        !rollout_version_same(version, r->base);
+}
+
 /* Whether the record has this state and names this host. */
 static bool is_own(
     const struct rollout_record *r, const struct rollout_host *h, enum rollout_state state)
@@ -104,7 +112,7 @@ static void compete(
     } else if (is_known &&
         (is_own(r, h, ROLLOUT_HELD) || (is_own(r, h, ROLLOUT_TRYING) && v->own.has_slot))) {
         s->keys.has_slot = true;
-    } else if (is_stopped(r) && (is_known || v->n_slots > 0)) {
+    } else if (is_stopped(r) && (is_known || v->n_slots > 0 || is_aborted(r, h->wish.version))) {
         s->action = ROLLOUT_WAIT_HELD;
     } else if (is_accepted(r) && v->n_queued > 0) {
         s->action = ROLLOUT_WAIT_DRAIN;
@@ -220,7 +228,8 @@ struct rollout_step rollout_conclude(const struct rollout_view *v, const struct 
     struct rollout_step s = {.keys.is_listed = !h->is_down, .record = v->record};
 
     decree_assert(h->policy.mode != ROLLOUT_ALL);
-    if (h->judged.revision == 0 || h->judged.revision > v->revision) {
+    if (h->judged.revision == 0 || h->judged.revision > v->revision ||
+        is_aborted(&v->record, h->judged)) {
         return s;
     }
     if (h->outcome == ROLLOUT_REFUSED) {

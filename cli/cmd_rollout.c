@@ -206,8 +206,10 @@ static json_t *decision_txn(const json_t *rollout, bool is_abort)
 
 static void print_decision(const json_t *rollout, bool is_abort)
 {
-    (void)printf(is_abort ? "No further host takes revision %" PRId64 ".\n"
-                          : "The other hosts take revision %" PRId64 " now.\n",
+    (void)printf(is_abort
+            ? "No further host takes revision %" PRId64 ", or any change made up to now.\n"
+              "The next put starts a new rollout with all present values, so revert first.\n"
+            : "The other hosts take revision %" PRId64 " now.\n",
         revision_of(rollout, "change"));
     if (is_abort && revision_of(rollout, "base") > 0) {
         (void)printf("The keys still have the change. To take it back: decree revert --prefix "

@@ -194,6 +194,16 @@ class Rollout(unittest.TestCase):
             host.has("one")
         self.assertEqual(len(self.reached("deadly")), 2)
 
+    def test_an_abort_covers_the_changes_that_wait(self):
+        self.begin("", "")
+        self.change_slowly("two")
+        self.store.put("/app", "three")
+        self.assertIn("revert first", self.decree("rollout", "abort").stdout)
+        self.go_on()
+        self.wait_reason("was aborted", 2)
+        self.change("four")
+        self.assertEqual(self.reached("three"), [])
+
     def test_a_host_without_a_difference_proves_nothing(self):
         first = self.begin("", "", "")[0]
         first.set_template('{{if getv "/app"}}fixed{{end}}')

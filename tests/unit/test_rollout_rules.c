@@ -130,6 +130,23 @@ TEST(rollout, the_second_service_that_falls_holds_the_change)
     assert_string_equal(v.record.fallen.text, "");
 }
 
+TEST(rollout, an_abort_covers_all_that_was_put_before_it)
+{
+    struct rollout_view v = view(ROLLOUT_ABORTED);
+    struct rollout_host h = host(30);
+
+    v.record.mod_revision = 40;
+    h.wish.version.revision = 50; /* the host has read the values after the abort */
+    assert_int_equal(rollout_decide(&v, &h).action, ROLLOUT_WAIT_HELD);
+    h.outcome = ROLLOUT_SAME;
+    h.judged = h.wish.version;
+    assert_false(rollout_conclude(&v, &h).writes_record);
+    h.judged.newest = 10; /* the new keys are deleted */
+    assert_int_equal(rollout_conclude(&v, &h).record.state, ROLLOUT_WITHDRAWN);
+    h.wish.version = at(41);
+    assert_int_equal(rollout_decide(&v, &h).action, ROLLOUT_GO);
+}
+
 /* ---- all combinations ---- */
 
 /* Takes the next digit of a number with mixed bases. */
@@ -329,5 +346,6 @@ TEST_MAIN(UNIT(rollout, later_hosts_and_hosts_that_are_down_wait_for_the_first),
     UNIT(rollout, files_from_before_a_restore_do_not_block_the_host),
     UNIT(rollout, a_record_from_the_future_counts_as_none),
     UNIT(rollout, the_second_service_that_falls_holds_the_change),
+    UNIT(rollout, an_abort_covers_all_that_was_put_before_it),
     UNIT(rollout, every_small_input_has_a_safe_answer),
     UNIT(rollout, a_bad_change_reaches_one_host_and_no_host_starves))
