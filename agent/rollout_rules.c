@@ -145,17 +145,22 @@ struct rollout_step rollout_decide(const struct rollout_view *v, const struct ro
             .has_slot = v->own.has_slot && is_own(r, h, ROLLOUT_HELD)},
         .record = *r};
     bool has_past = s.revision > 0 && s.revision != h->tried_past;
+    bool owes_accepted =
+        has_past && accepted.revision > files && !rollout_version_same(h->applied, accepted);
 
     decree_assert(h->policy.mode != ROLLOUT_ALL && w->version.revision > 0);
     if (rollout_version_same(w->version, accepted) || (w->is_first && r->state == ROLLOUT_NONE)) {
         follow(v, h, &s);
         return s;
     }
-    compete(v, h, &s);
-    if (s.action == ROLLOUT_GO) {
-        return s;
+    /* A place in the queue of the accepted change is no claim to be the next canary. */
+    if (!(owes_accepted && is_accepted(r) && (v->own.is_queued || v->own.has_slot))) {
+        compete(v, h, &s);
+        if (s.action == ROLLOUT_GO) {
+            return s;
+        }
     }
-    if (has_past && accepted.revision > files && !rollout_version_same(h->applied, accepted)) {
+    if (owes_accepted) {
         s.action = ROLLOUT_PAST;
         follow(v, h, &s);
     } else if (has_past && (w->is_first || (w->needs_repair && (!h->is_down || is_stopped(r))))) {

@@ -147,6 +147,21 @@ TEST(rollout, an_abort_covers_all_that_was_put_before_it)
     assert_int_equal(rollout_decide(&v, &h).action, ROLLOUT_GO);
 }
 
+TEST(rollout, the_last_host_of_a_queue_does_not_become_the_next_canary)
+{
+    struct rollout_view v = view(ROLLOUT_ACCEPTED);
+    struct rollout_host h = host(30);
+
+    h.policy = (struct rollout_policy){ROLLOUT_COUNT, 1};
+    v.own.is_queued = true;
+    v.n_listed = v.n_listed_before = 2;
+    assert_int_equal(follow(rollout_decide, &v, &h).action, ROLLOUT_PAST);
+    h.outcome = ROLLOUT_TAKEN;
+    h.applied = h.judged = at(20);
+    assert_false(follow(rollout_conclude, &v, &h).keys.has_slot);
+    assert_int_equal(follow(rollout_decide, &v, &h).action, ROLLOUT_WAIT_FIRST);
+}
+
 /* ---- all combinations ---- */
 
 /* Takes the next digit of a number with mixed bases. */
@@ -347,5 +362,6 @@ TEST_MAIN(UNIT(rollout, later_hosts_and_hosts_that_are_down_wait_for_the_first),
     UNIT(rollout, a_record_from_the_future_counts_as_none),
     UNIT(rollout, the_second_service_that_falls_holds_the_change),
     UNIT(rollout, an_abort_covers_all_that_was_put_before_it),
+    UNIT(rollout, the_last_host_of_a_queue_does_not_become_the_next_canary),
     UNIT(rollout, every_small_input_has_a_safe_answer),
     UNIT(rollout, a_bad_change_reaches_one_host_and_no_host_starves))
