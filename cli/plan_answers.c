@@ -61,9 +61,16 @@ static bool is_cut(const json_t *host)
     return n > json_array_size(json_object_get(host, "services"));
 }
 
-/* Returns whether the host may read a proposed key. *ret_denied: a service that lacks the right. */
+/* A service whose file could never be loaded may read any key. */
+static bool has_unknown_keys(const json_t *service)
+{
+    return strcmp(v3_text(service, "state"), "config-error") == 0 &&
+        json_array_size(json_object_get(service, "keys")) == 0;
+}
+
+/* Returns whether the host may read a proposed key. *ret_unable: a service that cannot answer. */
 static bool is_concerned(struct plan_answers *a, const json_t *host, const struct tree *proposal,
-    const json_t **ret_denied)
+    const json_t **ret_unable)
 {
     const json_t *services = json_object_get(host, "services");
     bool ret = is_cut(host);
@@ -76,7 +83,10 @@ static bool is_concerned(struct plan_answers *a, const json_t *host, const struc
 
         if (add_scopes(a, service, proposal)) {
             ret = true;
-            *ret_denied = strcmp(v3_text(service, "state"), "denied") == 0 ? service : *ret_denied;
+            *ret_unable = strcmp(v3_text(service, "state"), "denied") == 0 ? service : *ret_unable;
+        } else if (has_unknown_keys(service)) {
+            ret = true;
+            *ret_unable = service;
         }
     }
     return ret;
@@ -87,16 +97,16 @@ struct plan_answers plan_answers_expect(const json_t *hosts, const struct tree *
     struct plan_answers a = {json_object(), json_object(), json_object()};
 
     for (size_t i = 0; i < json_array_size(hosts) && proposal->n > 0; i++) {
-        const json_t *host = json_array_get(hosts, i), *denied = NULL;
+        const json_t *host = json_array_get(hosts, i), *unable = NULL;
         const char *name = v3_text(host, "host");
 
-        if (!is_concerned(&a, host, proposal, &denied)) {
+        if (!is_concerned(&a, host, proposal, &unable)) {
             continue;
         }
         if (!json_is_true(json_object_get(host, "alive"))) {
             set_result(&a, name, "silent", "start its agent, or run decree hosts forget");
-        } else if (denied != NULL) { /* an agent without any right has no watch */
-            set_result(&a, name, PLAN_NOT_CHECKED, v3_text(denied, "error"));
+        } else if (unable != NULL) { /* an agent without any right has no watch */
+            set_result(&a, name, PLAN_NOT_CHECKED, v3_text(unable, "error"));
         } else {
             set_result(&a, name, "no answer", "read the log of its agent, or raise --wait");
             json_object_set_new(a.awaited, name, json_true());

@@ -85,6 +85,14 @@ class Case(unittest.TestCase):
 
 
 class Plans(Case):
+    def test_a_host_with_a_broken_service_file_does_not_agree(self):
+        with Host() as h:
+            with open(f"{h.conf}/conf.d/broken.conf", "w", encoding="ascii") as f:
+                f.write("[nonsense\n")
+            h.start()
+            until(LIMIT_S, "the host reports", lambda: "config-error" in run(h, "hosts").stdout)
+            self.says(run(h, "plan", "put", "/web/a", "2"), 1, "h1 +- +not checked.*broken.conf")
+
     @needs_trials
     @unittest.skipUnless(NGINX, "nginx is not installed")
     def test_nginx_judges_changed_new_and_removed_files_that_the_host_never_sees(self):
