@@ -1,11 +1,10 @@
 /* Two questions, each on a private loop: the list of members, then a txn which counts all keys and
- * the reports of agents. A store without an answer counts as used. */
+ * Decree's own keys. A store without an answer counts as used. */
 #include "store_unused.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "fleet_keys.h"
 #include "v3.h"
 
 struct question {
@@ -61,11 +60,9 @@ static uint64_t count_at(const json_t *reply, size_t i)
 static bool has_no_keys(const char *socket_path, const char *data_dir)
 {
     json_auto_t *reply = ask(socket_path, "/kv/txn",
-        json_pack("{s:[o, o, o]}", "success",
-            count_request(BYTES_LITERAL("\0"), BYTES_LITERAL("\0")),
-            count_request(BYTES_LITERAL(FLEET_HOSTS), BYTES_LITERAL(FLEET_HOSTS_END)),
-            count_request(BYTES_LITERAL(FLEET_ALIVE), BYTES_LITERAL(FLEET_ALIVE_END))));
-    uint64_t n = count_at(reply, 0) - count_at(reply, 1) - count_at(reply, 2);
+        json_pack("{s:[o, o]}", "success", count_request(BYTES_LITERAL("\0"), BYTES_LITERAL("\0")),
+            count_request(BYTES_LITERAL("_decree/"), BYTES_LITERAL("_decree0"))));
+    uint64_t n = count_at(reply, 0) - count_at(reply, 1);
 
     if (n > 0) {
         (void)fprintf(stderr,
