@@ -2,6 +2,7 @@
 a filler file makes the disk full, and fsfreeze makes it hang."""
 
 import contextlib
+import ctypes
 import errno
 import fcntl
 import os
@@ -14,6 +15,7 @@ import tempfile
 EXT4_IOC_SHUTDOWN = (2 << 30) | (4 << 16) | (ord("X") << 8) | 125  # _IOR('X', 125, u32)
 FLUSH, SYNC_LOG, NO_SYNC = 0, 1, 2
 CUTS = {FLUSH: "all flushed", SYNC_LOG: "metadata without data", NO_SYNC: "synced bytes only"}
+CLONE_NEWNS = 0x20000
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE
 
 
@@ -29,6 +31,13 @@ def run(*words, text=None):
     return done.stdout
 
 
+def hide_mounts():
+    """A new mount namespace of any other process would copy the mounts of this run. Such a copy keeps
+    a file system alive after umount, so a disk would stay dead after its power cut."""
+    if ctypes.CDLL(None).unshare(CLONE_NEWNS) == 0:
+        subprocess.run(["mount", "--make-rprivate", "/"], check=False)
+
+
 def program(main):
     """Runs main() and returns the exit status. Signals end it after a clean-up. Skip: prints the
     reason, and returns 77."""
@@ -36,6 +45,7 @@ def program(main):
         raise KeyboardInterrupt
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, terminated)
+    hide_mounts()
     try:
         return main()
     except Skip as e:
