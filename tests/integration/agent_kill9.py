@@ -34,6 +34,7 @@ class Kill9(unittest.TestCase):
             h.put("/app/v", "0")
             h.start()
             h.wait_file(body(0))
+            h.wait_status("ok")  # until then, a restart undoes the change and removes the file
             last = 0
             for _ in range(ROUNDS):
                 for _ in range(3):
