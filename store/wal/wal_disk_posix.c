@@ -1,3 +1,5 @@
+/* The real disk. Whole pages of the log bypass the page cache where the file system allows it:
+ * nobody reads them before the next start, and the cache would cost memory and processor time. */
 #include "wal_disk.h"
 
 #include <dirent.h>
@@ -9,11 +11,14 @@
 #include <sys/random.h>
 #include <sys/stat.h>
 
-#include "alloc.h"
+#include "buf.h"
 #include "clock.h"
 #include "file.h"
 #include "joining.h"
 #include "log.h"
+
+enum { DIRECT_ALIGN = 4096 /* of address, offset and length, for O_DIRECT */ };
+enum { COPY_KEEP_MAX = 128 * 1024 };
 
 struct posix_disk {
     struct wal_disk base;
@@ -25,6 +30,8 @@ struct posix_disk {
 struct posix_file {
     struct wal_file base;
     int fd;
+    int direct_fd;      /* the same file with O_DIRECT, or -1 */
+    struct strbuf copy; /* room for aligned_copy */
 };
 
 static const char *const dir_names[] = {"wal", "snap"};
@@ -375,7 +382,7 @@ static int posix_list(struct wal_disk *base, enum wal_dir dir, wal_disk_each eac
     return rc;
 }
 
-static int file_new(struct wal_disk *base, int fd, struct wal_file **ret)
+static int file_new(struct wal_disk *base, int fd, int direct_fd, struct wal_file **ret)
 {
     struct posix_file *f;
 
@@ -384,7 +391,7 @@ static int file_new(struct wal_disk *base, int fd, struct wal_file **ret)
         return -errno;
     }
     f = xmalloc(sizeof(*f));
-    *f = (struct posix_file){.base.disk = base, .fd = fd};
+    *f = (struct posix_file){.base.disk = base, .fd = fd, .direct_fd = direct_fd};
     *ret = &f->base;
     return 0;
 }
@@ -392,16 +399,19 @@ static int file_new(struct wal_disk *base, int fd, struct wal_file **ret)
 static int posix_open(
     struct wal_disk *base, enum wal_dir dir, const char *name, bool create, struct wal_file **ret)
 {
-    int flags = O_RDWR | O_CLOEXEC | O_NOFOLLOW | (create ? O_CREAT | O_EXCL : 0);
+    int flags = O_RDWR | O_CLOEXEC | O_NOFOLLOW, dir_fd = disk_of(base)->dir_fds[dir];
+    int fd = openat(dir_fd, name, flags | (create ? O_CREAT | O_EXCL : 0), 0600);
+    int direct_fd = fd >= 0 && dir == WAL_DIR_LOG ? openat(dir_fd, name, flags | O_DIRECT) : -1;
 
-    return file_new(base, openat(disk_of(base)->dir_fds[dir], name, flags, 0600), ret);
+    decree_assert(dir_fd >= 0);
+    return file_new(base, fd, direct_fd, ret);
 }
 
 static int plain_open(struct wal_disk *base, enum wal_dir dir _unused_, const char *path,
     bool create, struct wal_file **ret)
 {
     decree_assert(!create);
-    return file_new(base, open(path, O_RDONLY | O_CLOEXEC), ret);
+    return file_new(base, open(path, O_RDONLY | O_CLOEXEC), -1, ret);
 }
 
 static int posix_rename(struct wal_disk *base, enum wal_dir dir, const char *from, const char *to)
@@ -428,6 +438,8 @@ static void posix_close(struct wal_file *base)
     struct posix_file *f = container_of(base, struct posix_file, base);
 
     cleanup_close_(&f->fd);
+    cleanup_close_(&f->direct_fd);
+    strbuf_deinit(&f->copy);
     free(f);
 }
 
@@ -469,10 +481,10 @@ static int posix_pread(struct wal_file *f, uint64_t offset, void *p, size_t n, s
     return 0;
 }
 
-static int posix_pwrite(struct wal_file *f, uint64_t offset, struct bytes b)
+static int pwrite_all(int fd, uint64_t offset, struct bytes b)
 {
     while (b.len > 0) {
-        ssize_t n = pwrite(fd_of(f), b.data, b.len, (off_t)offset);
+        ssize_t n = pwrite(fd, b.data, b.len, (off_t)offset);
 
         if (n < 0) {
             if (errno == EINTR) {
@@ -486,6 +498,31 @@ static int posix_pwrite(struct wal_file *f, uint64_t offset, struct bytes b)
         offset += (uint64_t)n;
     }
     return 0;
+}
+
+static struct bytes aligned_copy(struct strbuf *room, struct bytes b)
+{
+    uint8_t *p = strbuf_reserve(room, b.len + DIRECT_ALIGN);
+
+    p += DIRECT_ALIGN - (uintptr_t)p % DIRECT_ALIGN;
+    decree_assert(p + b.len <= room->data + room->cap);
+    return bytes_make(memcpy(p, b.data, b.len), b.len);
+}
+
+static int posix_pwrite(struct wal_file *base, uint64_t offset, struct bytes b)
+{
+    struct posix_file *f = container_of(base, struct posix_file, base);
+    int rc = -EINVAL;
+
+    decree_assert(f->fd >= 0);
+    if (f->direct_fd >= 0 && b.len != 0 && (offset | b.len) % DIRECT_ALIGN == 0) {
+        rc = pwrite_all(f->direct_fd, offset, aligned_copy(&f->copy, b));
+        if (f->copy.cap > COPY_KEEP_MAX) {
+            strbuf_deinit(&f->copy);
+        }
+    }
+    /* EINVAL is no failure of the disk: the file system needs a larger alignment. */
+    return rc == -EINVAL ? pwrite_all(f->fd, offset, b) : rc;
 }
 
 static int posix_sync(struct wal_file *f)

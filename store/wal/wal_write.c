@@ -119,10 +119,10 @@ static void flush(struct wal *w)
     if (tail_at(t) == t->durable) {
         return;
     }
+    start = w->disk->ops->now_ns(w->disk); /* a direct write also waits for the disk */
     if (tail_at(t) > t->pos) {
         write_out(w);
     }
-    start = w->disk->ops->now_ns(w->disk);
     rc = wal_file_sync(w->current->file);
     if (rc < 0) {
         wal_fatal(w, w->current->seq, "fdatasync", rc);
