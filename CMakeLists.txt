@@ -42,6 +42,13 @@ foreach(flag IN LISTS hardening)
     endif()
 endforeach()
 
+# Link-time optimization saves decreed about 5 % of its processor time. The other programs link the
+# ordinary code in the same objects, which is much quicker.
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Release")
+    add_compile_options(-flto -ffat-lto-objects -fno-plt)
+    add_link_options($<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,decreed>,-flto=2,-fno-lto>)
+endif()
+
 set(CMAKE_C_FLAGS_RELEASE "-O2 -g -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2")
 set(CMAKE_C_FLAGS_TEST "-O1 -g -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=all -DDECREE_SIM")
 set(CMAKE_C_FLAGS_TSAN "-O1 -g -fno-omit-frame-pointer -fsanitize=thread")
