@@ -71,6 +71,19 @@ void *arena_alloc(struct arena *a, size_t size)
     return p;
 }
 
+void arena_recycle(struct arena *a, size_t bytes_max)
+{
+    size_t used = a->used;
+
+    if (a->blocks != NULL && (a->blocks->next != NULL || a->blocks->size > bytes_max)) {
+        arena_deinit(a);
+        if (used <= bytes_max) {
+            (void)arena_alloc(a, used);
+        }
+    }
+    arena_reset(a);
+}
+
 void *arena_calloc(struct arena *a, size_t n, size_t size)
 {
     size_t total;

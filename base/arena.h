@@ -20,6 +20,8 @@ static inline void arena_init(struct arena *a, size_t limit)
 void arena_deinit(struct arena *a);
 /* Frees all allocations, but keeps a block for the next use. */
 void arena_reset(struct arena *a);
+/* Frees all allocations. If they were at most bytes_max, keeps a block with room for as many. */
+void arena_recycle(struct arena *a, size_t bytes_max);
 #define _cleanup_arena_ _cleanup_(arena_deinit)
 
 /* Returns uninitialised memory, aligned to 16 bytes, or NULL beyond the limit. */

@@ -61,11 +61,6 @@ void strbuf_append(struct strbuf *s, const void *p, size_t n)
     }
 }
 
-void strbuf_append_str(struct strbuf *s, const char *str)
-{
-    strbuf_append(s, str, strlen(str));
-}
-
 void strbuf_append_char(struct strbuf *s, char c)
 {
     *strbuf_reserve(s, 1) = (uint8_t)c;
@@ -109,4 +104,22 @@ char *strbuf_take_cstr(struct strbuf *s)
     str = (char *)s->data;
     *s = (struct strbuf){0};
     return str;
+}
+
+struct strbuf strbuf_begin_buf(size_t expected)
+{
+    size_t cap = sizeof(struct buf) + expected;
+
+    return (struct strbuf){.data = xmalloc(cap), .len = sizeof(struct buf), .cap = cap};
+}
+
+struct buf *strbuf_take_buf(struct strbuf *s)
+{
+    enum { UNUSED_BYTES_MAX = 256 }; /* budgets count only the length of a buf */
+    struct buf *b = s->cap - s->len > UNUSED_BYTES_MAX ? xrealloc(s->data, s->len) : s->data;
+
+    decree_assert(s->len >= sizeof(*b) && s->len < UINT32_MAX);
+    *b = (struct buf){.refs = 1, .len = (uint32_t)(s->len - sizeof(*b))};
+    *s = (struct strbuf){0};
+    return b;
 }

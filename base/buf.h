@@ -61,7 +61,10 @@ static inline void strbuf_append_bytes(struct strbuf *s, struct bytes b)
 {
     strbuf_append(s, b.data, b.len);
 }
-void strbuf_append_str(struct strbuf *s, const char *str);
+static inline void strbuf_append_str(struct strbuf *s, const char *str)
+{
+    strbuf_append(s, str, strlen(str));
+}
 void strbuf_append_char(struct strbuf *s, char c);
 _printf_(2, 3) void strbuf_printf(struct strbuf *s, const char *fmt, ...);
 _printf_(2, 0) void strbuf_vprintf(struct strbuf *s, const char *fmt, va_list ap);
@@ -70,6 +73,11 @@ _printf_(2, 0) void strbuf_vprintf(struct strbuf *s, const char *fmt, va_list ap
 const char *strbuf_cstr(struct strbuf *s);
 /* Returns the contents as a string, which the caller frees, and leaves s empty. */
 char *strbuf_take_cstr(struct strbuf *s);
+/* Builds a `struct buf` in place. The first call returns a strbuf with the buf's header and with
+ * room for `expected` bytes. The second call returns the bytes appended since, and leaves s empty.
+ */
+struct strbuf strbuf_begin_buf(size_t expected);
+struct buf *strbuf_take_buf(struct strbuf *s);
 static inline struct bytes strbuf_bytes(const struct strbuf *s)
 {
     return bytes_make(s->data, s->len);

@@ -185,17 +185,19 @@ static int touch_cmp(const void *a, const void *b)
 
 /* open[0] counts the open deletes of the list itself, open[i + 1] the deletes nested in operation
  * i. A put conflicts with all open deletes below its bound. */
-static int sweep(struct touch *v, size_t n)
+static int sweep(struct touch *v, size_t n, size_t n_ops)
 {
-    uint32_t open[TXN_OPS_MAX + 2] = {0};
+    uint32_t open[TXN_OPS_MAX + 1];
 
+    decree_assert(n_ops < ARRAY_SIZE(open));
+    memset(open, 0, (n_ops + 1) * sizeof(*open));
     qsort(v, n, sizeof(*v), touch_cmp);
     for (size_t i = 0; i < n; i++) {
         const struct touch *t = &v[i];
         size_t slot = t->nested ? t->item + 1u : 0;
-        size_t bound = t->nested ? t->item + 1u : ARRAY_SIZE(open);
+        size_t bound = t->nested ? t->item + 1u : n_ops + 1;
 
-        decree_assert(slot < ARRAY_SIZE(open));
+        decree_assert(slot <= n_ops);
         switch ((enum touch_kind)t->kind) {
         case TOUCH_BEGIN:
             open[slot]++;
@@ -253,7 +255,7 @@ static int check_duplicates(const struct txn_op *ops, size_t n, struct touches *
             r = check_nested(ops[i].txn, i, t);
         }
     }
-    return r < 0 || n < 2 || t->n - from < 2 ? r : sweep(t->v + from, t->n - from);
+    return r < 0 || n < 2 || t->n - from < 2 ? r : sweep(t->v + from, t->n - from, n);
 }
 
 int txn_request_check(const struct txn_request *t)

@@ -318,12 +318,25 @@ static int pull(struct conn *c)
     return r;
 }
 
+/* Returns the bytes written, or -errno. Unlike uv_try_write, send skips the kernel's file layer. */
+static int try_write(struct conn *c, const uv_buf_t *views, unsigned n)
+{
+    uv_os_fd_t fd;
+    ssize_t written;
+
+    if (n > 1 || uv_fileno(&c->handle, &fd) < 0) {
+        return uv_try_write(&c->stream, views, n);
+    }
+    written = send(fd, views->base, views->len, MSG_NOSIGNAL);
+    return written < 0 ? -errno : (int)written;
+}
+
 /* Writes as much as the socket takes now. libuv writes the rest later. 0 or -errno. */
 static int push(struct conn *c)
 {
     uv_buf_t views[VIEWS_MAX];
     unsigned n = output(c, views);
-    int written = uv_try_write(&c->stream, views, n);
+    int written = try_write(c, views, n);
     size_t left = 0;
 
     if (written < 0 && written != UV_EAGAIN) {

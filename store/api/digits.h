@@ -15,8 +15,10 @@ static inline const char *digits_of(struct digits *room, uint64_t number, unsign
 
     *text = '\0';
     do {
-        *--text = "0123456789abcdef"[number % base];
-        number /= base;
+        uint64_t rest = base == 10 ? number / 10 : number / 16; /* constants need no division */
+
+        *--text = "0123456789abcdef"[number - rest * base];
+        number = rest;
     } while (number != 0);
     return text;
 }

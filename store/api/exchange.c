@@ -9,6 +9,7 @@
 #include "api_impl.h"
 #include "login.h"
 #include "route.h"
+#include "v2.h"
 
 enum { ARENA_KEEP_MAX = 8 * 1024, IN_KEEP_MAX = 4 * 1024 };
 
@@ -20,11 +21,13 @@ static void exchange_reset(struct exchange *ex)
     struct arena arena = ex->arena;
     struct strbuf in = ex->in;
     struct segq out = ex->out;
+    struct v2_request *v2 = ex->v2;
 
     memset(ex, 0, sizeof(*ex));
     ex->arena = arena;
     ex->in = in;
     ex->out = out;
+    ex->v2 = v2;
     list_init(&ex->link);
     list_init(&ex->throttled);
     list_init(&ex->rpc.queue_link);
@@ -100,6 +103,7 @@ static void destroy(struct exchange *ex)
     arena_deinit(&ex->arena);
     strbuf_deinit(&ex->in);
     segq_deinit(&ex->out);
+    v2_request_free(ex->v2);
     free(ex);
 }
 
@@ -139,11 +143,7 @@ void exchange_free(struct exchange *ex)
         destroy(ex);
         return;
     }
-    if (ex->arena.used > ARENA_KEEP_MAX) {
-        arena_deinit(&ex->arena);
-    } else {
-        arena_reset(&ex->arena);
-    }
+    arena_recycle(&ex->arena, ARENA_KEEP_MAX);
     exchange_reset(ex);
     list_add_head(&api->pool, &ex->link);
     api->n_pool++;

@@ -168,7 +168,7 @@ struct exchange {
     bool has_lost;                  /* a budget was short: counts in conn->n_lost */
 
     struct rpc rpc;
-    struct v2_request *v2; /* owned by v2_service */
+    struct v2_request *v2; /* owned; in use only with v2_service */
 };
 
 /* ---- for transports ---- */

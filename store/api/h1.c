@@ -31,6 +31,7 @@ enum h1_state {
 enum {
     RAW_MAX = HEADER_BYTES_MAX, /* bytes of further requests, which wait for the response */
     RAW_KEEP_MAX = 256,         /* memory that an idle connection keeps */
+    HEAD_BYTES_USUAL = 256,     /* of a response */
 };
 
 struct h1 {
@@ -46,6 +47,7 @@ struct h1 {
     size_t n_headers;
     size_t chunk_left; /* bytes of the response's current chunk which are still in ex->out */
     bool keep_alive, chunked, has_host, has_encoding, draining, aborted;
+    bool head_is_due; /* of the response */
 };
 
 static const char *const state_names[] = {"head", "body", "answer", "websocket", "closing"};
@@ -102,56 +104,64 @@ bool h1_head_is_strict(struct bytes head)
 
 /* ---- responses ---- */
 
-static void append_header(struct segq *out, const char *name, const char *value)
+static void append_header(struct strbuf *out, const char *name, const char *value)
 {
-    segq_append_str(out, name);
-    segq_append_str(out, ": ");
-    segq_append_str(out, value);
-    segq_append_str(out, "\r\n");
+    size_t n_name = strlen(name), n_value = strlen(value);
+    uint8_t *at = strbuf_reserve(out, n_name + n_value + 4);
+
+    at = mempcpy(mempcpy(at, name, n_name), ": ", 2);
+    at = mempcpy(mempcpy(at, value, n_value), "\r\n", 2);
+    out->len = (size_t)(at - out->data);
+}
+
+/* The head is made just before it is sent, so that all connections use the same warm memory. */
+static void pull_head(struct h1 *h)
+{
+    _cleanup_strbuf_ struct strbuf head = {0};
+    struct exchange *ex = h->ex;
+    struct digits room;
+
+    (void)strbuf_reserve(&head, HEAD_BYTES_USUAL);
+    strbuf_append_str(&head, "HTTP/1.1 ");
+    strbuf_append_str(&head, digits_of(&room, (uint64_t)ex->status, 10));
+    strbuf_append_char(&head, ' ');
+    strbuf_append_str(&head, http_status_str((enum http_status)ex->status));
+    strbuf_append_str(&head, "\r\n");
+    if (ex->content_type_out != NULL) {
+        append_header(&head, "Content-Type", ex->content_type_out);
+        strbuf_append_str(&head, "X-Content-Type-Options: nosniff\r\n");
+    }
+    for (size_t i = 0; i < ex->n_headers; i++) {
+        append_header(&head, ex->headers[i].name, ex->headers[i].value);
+    }
+    if (ex->allow != NULL) {
+        append_header(&head, "Allow", ex->allow);
+    }
+    if (h->chunked) {
+        strbuf_append_str(&head, "Transfer-Encoding: chunked\r\n");
+    } else if (ex->done) {
+        append_header(&head, "Content-Length", digits_of(&room, ex->out.bytes, 10));
+    }
+    strbuf_append_str(&head, h->keep_alive ? "\r\n" : "Connection: close\r\n\r\n");
+    segq_append(&h->conn->out, head.data, head.len);
+    h->head_is_due = false;
+    if (ex->verb == VERB_HEAD) {
+        segq_clear(&ex->out);
+        exchange_pulled(ex);
+    }
 }
 
 static void respond(struct exchange *ex)
 {
     struct conn *c = ex->conn;
     struct h1 *h = c->h1;
-    struct digits room;
 
-    if (h->websocket != NULL) { /* its headers are sent */
-        conn_mark_dirty(c);
-        return;
-    }
-    h->keep_alive = h->keep_alive && c->api->state == API_RUNNING && h->state == H1_ANSWER;
-    h->chunked = !ex->done && h->parser.http_minor >= 1;
-    if (!ex->done && !h->chunked) {
-        h->keep_alive = false; /* HTTP/1.0: the response ends with the connection */
-    }
-    segq_append_str(&c->out, "HTTP/1.1 ");
-    segq_append_str(&c->out, digits_of(&room, (uint64_t)ex->status, 10));
-    segq_append_str(&c->out, " ");
-    segq_append_str(&c->out, http_status_str((enum http_status)ex->status));
-    segq_append_str(&c->out, "\r\n");
-    if (ex->content_type_out != NULL) {
-        append_header(&c->out, "Content-Type", ex->content_type_out);
-        segq_append_str(&c->out, "X-Content-Type-Options: nosniff\r\n");
-    }
-    for (size_t i = 0; i < ex->n_headers; i++) {
-        append_header(&c->out, ex->headers[i].name, ex->headers[i].value);
-    }
-    if (ex->allow != NULL) {
-        append_header(&c->out, "Allow", ex->allow);
-    }
-    if (ex->done) {
-        append_header(&c->out, "Content-Length", digits_of(&room, ex->out.bytes, 10));
-    } else if (h->chunked) {
-        segq_append_str(&c->out, "Transfer-Encoding: chunked\r\n");
-    }
-    if (!h->keep_alive) {
-        segq_append_str(&c->out, "Connection: close\r\n");
-    }
-    segq_append_str(&c->out, "\r\n");
-    if (ex->verb == VERB_HEAD) {
-        segq_clear(&ex->out);
-        exchange_pulled(ex);
+    if (h->websocket == NULL) { /* otherwise the head is sent */
+        h->head_is_due = true;
+        h->chunked = !ex->done && h->parser.http_minor >= 1;
+        /* A stream of HTTP/1.0 ends with the connection. */
+        h->keep_alive = h->keep_alive && c->api->state == API_RUNNING && h->state == H1_ANSWER &&
+            (ex->done || h->chunked);
     }
     conn_mark_dirty(c);
 }
@@ -231,7 +241,9 @@ static void answer_is_out(struct h1 *h)
     set_state(h, again ? H1_HEAD : H1_CLOSING);
     if (again) {
         conn_update_deadline(h->conn);
-        conn_mark_dirty(h->conn); /* the next request may be in raw already */
+    }
+    if (again && h->raw.len != 0) {
+        conn_mark_dirty(h->conn); /* conn_flush serves the next request */
     }
 }
 
@@ -257,6 +269,9 @@ int h1_pull(struct h1 *h)
 
     if (h->aborted) {
         return -ECONNABORTED;
+    }
+    if (h->head_is_due) {
+        pull_head(h);
     }
     if (h->state == H1_WEBSOCKET) {
         pull_messages(h, room);

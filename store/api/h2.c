@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "api_impl.h"
+#include "v2.h"
 
 enum { NV_MAX = 4 };
 
@@ -162,7 +163,8 @@ static void abort_exchange(struct exchange *ex)
 static bool waits_for_body(const struct exchange *ex)
 {
     return !ex->in_done && !ex->done &&
-        (ex->v2 != NULL || (ex->rpc.method != NULL && !method_is_stream(ex->rpc.method)));
+        (ex->service == &v2_service ||
+            (ex->rpc.method != NULL && !method_is_stream(ex->rpc.method)));
 }
 
 static void grant(struct h2 *h, struct exchange *ex)

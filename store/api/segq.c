@@ -4,8 +4,8 @@
 
 enum {
     COPY_MAX = 1024,       /* up to this size a copy is cheaper than a segment */
-    CHUNK_MIN = 2048,      /* size of the first common buffer of an empty queue */
-    CHUNK_MAX = 16 * 1024, /* size of all further buffers */
+    CHUNK_MIN = 1024,      /* the first common buffer of a queue: malloc is quick up to this size */
+    CHUNK_MAX = 16 * 1024, /* further buffers grow with the queue up to this size */
 };
 
 static struct seg *seg_at(const struct segq *q, size_t i)
@@ -58,22 +58,19 @@ void segq_deinit(struct segq *q)
 
 void segq_append(struct segq *q, const void *p, size_t n)
 {
+    struct seg *last;
+
     if (n == 0) {
         return;
     }
-    if (q->open != NULL) {
-        struct seg *last = seg_at(q, q->n - 1);
-
-        if (q->open->len - last->end >= n) {
-            memcpy(q->open->data + last->end, p, n);
-            last->end += n;
-            q->bytes += n;
-            return;
-        }
+    if (q->open == NULL || q->open->len - seg_at(q, q->n - 1)->end < n) {
+        q->open = buf_new(MAX(n, MIN(CHUNK_MIN + 4 * q->bytes, (size_t)CHUNK_MAX)));
+        push(q, (struct seg){q->open, 0, 0, q->open->len});
     }
-    q->open = buf_new(MAX(n, (size_t)(q->bytes == 0 ? CHUNK_MIN : CHUNK_MAX)));
-    memcpy(q->open->data, p, n);
-    push(q, (struct seg){q->open, 0, n, q->open->len});
+    last = seg_at(q, q->n - 1);
+    last->end += n;
+    q->bytes += n;
+    memcpy(q->open->data + last->end - n, p, n);
 }
 
 void segq_append_buf(struct segq *q, struct buf *buf_consume, size_t at)

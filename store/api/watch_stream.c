@@ -63,7 +63,6 @@ static struct buf *encoded(const struct watch_stream *s, struct watch_event *e, 
 {
     bool prev = prev_kv && e->has_prev;
     size_t grpc = prev ? 1 : 0, json = 2 + grpc;
-    _cleanup_strbuf_ struct strbuf text = {0};
 
     if (e->encoded[grpc] == NULL) {
         e->encoded[grpc] = encode_event(e, prev);
@@ -73,6 +72,7 @@ static struct buf *encoded(const struct watch_stream *s, struct watch_event *e, 
     }
     if (e->encoded[json] == NULL) {
         struct bytes element = buf_bytes(e->encoded[grpc]);
+        struct strbuf text = strbuf_begin_buf(element.len / 3 * 4 + 256);
         size_t skip = 2; /* tag, first byte of the length */
 
         while ((element.data[skip - 1] & 0x80) != 0) {
@@ -80,7 +80,7 @@ static struct buf *encoded(const struct watch_stream *s, struct watch_event *e, 
         }
         json_from_proto(
             &mvccpb__event__descriptor, bytes_make(element.data + skip, element.len - skip), &text);
-        e->encoded[json] = buf_copy(strbuf_bytes(&text));
+        e->encoded[json] = strbuf_take_buf(&text);
     }
     return e->encoded[json];
 }

@@ -6,13 +6,11 @@
 
 static struct mvcc_work *work_new(struct mvcc *m, int (*step)(struct mvcc_work *w), bool in_txn)
 {
-    struct mvcc_work *w = xcalloc(1, sizeof(*w));
+    struct mvcc_work *w = xmalloc(sizeof(*w)); /* calloc skips glibc's cache of free blocks */
 
     decree_assert(!m->working);
     m->working = true;
-    w->m = m;
-    w->step = step;
-    w->write = write_begin(m, in_txn);
+    *w = (struct mvcc_work){.m = m, .step = step, .write = write_begin(m, in_txn)};
     return w;
 }
 

@@ -13,6 +13,8 @@
 #include "rpc_impl.h"
 #include "v2_impl.h"
 
+enum { ARENA_KEEP_MAX = 1536 /* for the next request: enough to set a small file */ };
+
 struct v2_path {
     const char *path;
     bool has_children;
@@ -72,8 +74,8 @@ static void release(struct v2_request *r)
         strbuf_wipe(&r->ex->in);
     }
     rpc_release(r->ex);
-    arena_deinit(&r->arena);
-    arena_deinit(&r->attempt);
+    arena_recycle(&r->arena, ARENA_KEEP_MAX);
+    arena_recycle(&r->attempt, ARENA_KEEP_MAX);
 }
 
 static void add_header(struct v2_request *r, const char *name, uint64_t value, unsigned base)
@@ -99,13 +101,20 @@ void v2_set_headers(struct v2_request *r, int status)
     }
 }
 
+void v2_add_event(struct v2_request *r, const struct v2_event *e, uint64_t now_ms)
+{
+    struct strbuf json =
+        strbuf_begin_buf(e->node.value.len + e->prev.value.len + 2 * e->node.path.len + 256);
+
+    v2_json_event(&json, e, now_ms);
+    segq_append_buf(&r->ex->out, strbuf_take_buf(&json), 0);
+}
+
 void v2_reply(struct v2_request *r, int status, struct bytes json)
 {
     struct exchange *ex = r->ex;
 
-    if (json.len != 0) { /* of its exact size: malloc has small blocks at hand */
-        segq_append_buf(&ex->out, buf_copy(json), 0);
-    }
+    segq_append(&ex->out, json.data, json.len);
     release(r);
     if (ex->responded) {
         exchange_done(ex);
@@ -273,9 +282,13 @@ struct json_t *v2_body(struct v2_request *r)
 
 static void start(struct exchange *ex)
 {
-    struct v2_request *r = xmalloc(sizeof(*r));
+    struct v2_request *r = ex->v2 != NULL ? ex->v2 : xcalloc(1, sizeof(*r));
 
-    *r = (struct v2_request){.ex = ex, .v2 = ex->api->v2, .path = find_path(ex->path)};
+    *r = (struct v2_request){.ex = ex,
+        .v2 = ex->api->v2,
+        .path = find_path(ex->path),
+        .arena = r->arena,
+        .attempt = r->attempt};
     r->rest = v2_skip(ex->path, strlen(r->path->path));
     ex->v2 = r;
     exchange_own(ex, sizeof(*r));
@@ -347,7 +360,15 @@ static void gone(struct exchange *ex)
     if (ex->token.len != 0) {
         explicit_bzero((void *)(uintptr_t)ex->token.data, ex->token.len);
     }
-    free(ex->v2);
+}
+
+void v2_request_free(struct v2_request *r)
+{
+    if (r != NULL) {
+        arena_deinit(&r->arena);
+        arena_deinit(&r->attempt);
+        free(r);
+    }
 }
 
 const struct service v2_service = {

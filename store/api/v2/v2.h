@@ -26,5 +26,7 @@ struct v2 *v2_free(struct v2 *v2);
  * in. Accepts NULL. */
 void v2_check_guests(struct v2 *v2);
 bool v2_has_path(struct bytes path);
+/* An exchange in the pool keeps the memory of its last v2 request. Accepts NULL. */
+void v2_request_free(struct v2_request *r);
 
 #endif

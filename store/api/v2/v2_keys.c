@@ -73,7 +73,6 @@ static struct v2_look read_look(struct bytes path, const struct store_reply *rep
 static void answer_get(struct v2_request *r, const struct v2_look *look)
 {
     const struct v2_node *node = &look->node;
-    _cleanup_strbuf_ struct strbuf body = {0};
     uint64_t now_ms = clock_wall_ms();
 
     if (node->kind == V2_ABSENT) {
@@ -86,9 +85,8 @@ static void answer_get(struct v2_request *r, const struct v2_look *look)
     } else if (node->kind == V2_DIR || (node->lease != 0 && node->end_ms <= now_ms)) {
         v2_list(r, node);
     } else {
-        (void)strbuf_reserve(&body, node->value.len + 256);
-        v2_json_event(&body, &(struct v2_event){.action = V2_GET, .node = *node}, now_ms);
-        v2_reply(r, 200, strbuf_bytes(&body));
+        v2_add_event(r, &(struct v2_event){.action = V2_GET, .node = *node}, now_ms);
+        v2_reply(r, 200, (struct bytes){0});
     }
 }
 
@@ -161,12 +159,16 @@ static bool glance(struct v2_request *r)
     struct store *store = r->ex->api->store;
     struct arena *arena = &r->attempt;
     struct bytes path = r->form.path;
-    const struct kv *key, *marker;
+    const struct kv *key, *marker = NULL;
     struct v2_look look = {0};
 
     if (path.len == 0 || r->action == V2_CREATE || r->needs_quorum ||
         !store_peek(store, path, arena, &key) || key == NULL ||
-        !api_has_room(r->ex->conn, key->value.len) ||
+        !api_has_room(r->ex->conn, key->value.len)) {
+        return false;
+    }
+    /* A set needs the marker only for the end of the old TTL. */
+    if ((r->action != V2_SET || key->lease != 0) &&
         !store_peek(store, v2_key(arena, V2_FILES, path, ""), arena, &marker)) {
         return false;
     }

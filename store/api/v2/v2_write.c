@@ -55,8 +55,11 @@ static enum v2_error compare(
         strbuf_printf(&cause, "%s[%" PRIu64 " != %" PRId64 "]", cause.len != 0 ? " " : "",
             f->prev_index, old->modified);
     }
+    if (cause.len == 0) {
+        return V2_OK;
+    }
     *ret_cause = arena_copy(&r->attempt, strbuf_bytes(&cause));
-    return cause.len != 0 ? V2_COMPARE_FAILED : V2_OK;
+    return V2_COMPARE_FAILED;
 }
 
 static enum v2_error judge(
@@ -270,7 +273,6 @@ static void on_written(struct v2_request *r, const struct store_reply *reply)
 {
     struct write *w = r->work;
     struct v2_event *e = &w->event;
-    _cleanup_strbuf_ struct strbuf body = {0};
     uint64_t now_ms = clock_wall_ms();
     int64_t old_lease = 0;
 
@@ -295,9 +297,7 @@ static void on_written(struct v2_request *r, const struct store_reply *reply)
     if (e->prev.kind == V2_FILE && (r->on_key & AUTH_READ) == 0) {
         e->prev.kind = V2_ABSENT;
     }
-    (void)strbuf_reserve(&body, e->node.value.len + e->prev.value.len + 512);
-    v2_json_event(&body, e, now_ms);
-    segq_append_buf(&r->ex->out, buf_copy(strbuf_bytes(&body)), 0);
+    v2_add_event(r, e, now_ms);
     if (old_lease == 0) {
         finish(r, 0);
         return;
