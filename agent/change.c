@@ -505,7 +505,7 @@ int change_refuse(struct change *c, struct err *reterr)
     free(r->refusal);
     r->refusal = xstrdup(c->why != NULL ? c->why : "");
     r->taken_ms = MAX(r->taken_ms, c->taken_ms);
-    r->is_owed = false;
+    r->is_owed = c->stays_down;
     add_moves(c, r);
     r->is_decided = true;
     rc = service_record_save(c->services_fd, c->s->name, r, false, reterr);

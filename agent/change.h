@@ -64,6 +64,7 @@ struct change {
                      shows the time */
     uint64_t taken_ms; /* wall time at which the service took the files that stay */
     const char *why;   /* for change_refuse; borrowed. NULL: the files may be tried again */
+    bool stays_down;   /* for change_refuse: the previous files fail too, so a reload is owed */
 
     /* Found by change_stage. */
     size_t n_changed; /* files that are not CHANGE_NONE */
@@ -103,7 +104,7 @@ int change_swap(struct change *c, struct err *reterr);
 int change_accept(struct change *c, struct err *reterr);
 /* Puts the replaced files back, and keeps the new files at hand. */
 int change_restore(struct change *c, struct err *reterr);
-/* After a restore: the service works with the previous files. Removes the new files, and remembers
+/* After a restore: the previous files stay. Removes the new files, and remembers
  * why they were refused. */
 int change_refuse(struct change *c, struct err *reterr);
 /* The service could not tell, and there are no previous files to try: the new files stay, and a

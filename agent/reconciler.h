@@ -7,7 +7,10 @@
  *   refused   they fail, and succeed with the previous files, which are back. The refused files are
  *             not tried again before values, configuration or an operator ask
  *   unknown   they fail with the previous files too, or there are none. The new files stay, since
- *             their check has passed, and only the reload is repeated */
+ *             their check has passed, and only the reload is repeated
+ *
+ * A host that other hosts wait for also refuses files if its service worked before the swap, and
+ * fails with all files afterwards. */
 #ifndef DECREE_AGENT_RECONCILER_H
 #define DECREE_AGENT_RECONCILER_H
 

@@ -174,6 +174,7 @@ void reconciler_end_cycle(struct reconciler *r)
     free(r->render_error);
     r->render_error = NULL;
     r->next_check = 0;
+    r->health = HEALTH_UNKNOWN;
     r->is_swapped = r->is_told = r->is_back = r->is_settling = false;
     r->past = mirror_free(r->past);
 }

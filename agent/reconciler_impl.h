@@ -16,6 +16,7 @@ enum reconciler_state {
     STATE_STAGING,
     STATE_ASKING, /* for a turn */
     STATE_CHECKING,
+    STATE_PROBING, /* verify runs before the swap */
     STATE_SWAPPING,
     STATE_RELOADING,
     STATE_VERIFYING,
@@ -45,6 +46,14 @@ enum verdict {
     VERDICT_STAGED,   /* go on: check, then swap */
     VERDICT_SWAPPED,  /* no check: the files are live already */
     VERDICT_ACCEPTED, /* neither check nor reload nor verify: all is done */
+};
+
+/* The service before the swap. If it fails with all files afterwards, this decides the outcome. */
+enum health {
+    HEALTH_UNKNOWN, /* no host waits for this host, or the service is down by itself */
+    HEALTH_WANTED,  /* the probe is still to come */
+    HEALTH_UP,
+    HEALTH_FALLEN, /* down since a change that is still held */
 };
 
 struct reconciler {
@@ -78,6 +87,7 @@ struct reconciler {
     char *render_error;       /* owned; confd: why a file was left out, or NULL */
     struct change change;
     enum verdict verdict;
+    enum health health;
     bool is_swapped;  /* the new files are live */
     bool is_told;     /* a reload has begun since the swap */
     bool is_back;     /* the previous files are live again; reload and verify judge them */

@@ -13,14 +13,16 @@
  *   unknown: BACKOFF <── REAPPLYING <──failed──┘
  *
  * In a rollout, STAGING only compares at first, and ASKING waits for the turn of this host
- * (reconciler_turn.c). Then STAGING runs again.
+ * (reconciler_turn.c). Then STAGING runs again. If other hosts wait for the result, PROBING
+ * before SWAPPING finds out whether the service is up.
  *
  * Steps without a command are left out. Jobs touch files and run on a worker thread; commands are
  * processes; the loop never waits. Where checks have no mount namespace, a check that does not name
  * {{.src}} follows SWAPPING, and its failure leads to RESTORING and REFUSING without a reload.
  *
  * The service with the previous files tells a wrong file from a service that is down: only if the
- * previous files work, the new ones are refused. */
+ * previous files work, the new ones are refused. But a service that was up in PROBING has died of
+ * the new files: REFUSING then takes the place of REAPPLYING. */
 #include <inttypes.h>
 
 #include "backoff.h"
@@ -32,8 +34,8 @@
 enum { RELOAD_LONG_MS = 10 * 1000 }; /* a longer reload shows in the status */
 
 static const char *const state_names[] = {"idle", "quiet", "resolving", "staging", "asking",
-    "checking", "swapping", "reloading", "verifying", "pausing", "accepting", "restoring",
-    "refusing", "reapplying", "backoff", "stopped"};
+    "checking", "probing", "swapping", "reloading", "verifying", "pausing", "accepting",
+    "restoring", "refusing", "reapplying", "backoff", "stopped"};
 _Static_assert(ARRAY_SIZE(state_names) == STATE_STOPPED + 1, "every state has a name");
 
 void reconciler_set_state(struct reconciler *r, enum reconciler_state to)
@@ -181,17 +183,33 @@ static bool start_settle(struct reconciler *r)
     return true;
 }
 
+/* The previous files stay, so that the service can be started. A service that was dead already has
+ * not judged the new files, so they are tried again. */
+static void refuse_while_down(struct reconciler *r)
+{
+    _cleanup_free_ char *cause = TAKE_PTR(r->why);
+
+    r->why = xasprintf("the service went down with %s change. Correct or revert the keys, then "
+                       "start it on that host and reload the agent (%s)",
+        r->health == HEALTH_UP ? "this" : "an earlier", cause);
+    r->change.why = r->health == HEALTH_UP ? r->why : NULL;
+    r->change.stays_down = true;
+    reconciler_start_job(r, STATE_REFUSING, change_refuse);
+}
+
 /* The service has judged its live files. */
 static void conclude(struct reconciler *r, bool works)
 {
     /* A service cannot start without its first files, so they stay, unless their check fails. */
     bool can_go_back = r->is_swapped && (!r->change.is_first || r->failure == SERVICE_CHECK_FAILED);
+    bool blames_change = r->health == HEALTH_UP || r->health == HEALTH_FALLEN;
 
     if (works && start_settle(r)) {
         return;
     }
-    /* A reload that did not end by itself says nothing about the files. */
-    if (!works && r->failure == SERVICE_RELOAD_FAILED &&
+    /* A reload that did not end by itself says nothing about the files. But it may hang on the next
+     * host too. */
+    if (!works && !blames_change && r->failure == SERVICE_RELOAD_FAILED &&
         (r->command.timed_out || r->command.has_no_result)) {
         can_go_back = false;
     }
@@ -203,6 +221,8 @@ static void conclude(struct reconciler *r, bool works)
             r->is_back ? change_refuse : change_accept);
     } else if (!can_go_back && !r->is_swapped) {
         reconciler_fail(r, SERVICE_DOWN, "the service has still not taken its files", r->why);
+    } else if (r->is_back && blames_change) {
+        refuse_while_down(r);
     } else if (r->is_back || !can_go_back) {
         reconciler_start_job(r, STATE_REAPPLYING, r->is_back ? change_reapply : change_keep);
     } else {
@@ -252,6 +272,34 @@ static void note_swap(struct reconciler *r)
     r->status.file_changed_ms = clock_wall_ms();
 }
 
+static void swap_with_health(struct reconciler *r, bool is_up)
+{
+    r->health = is_up ? HEALTH_UP : rollout_has_fallen(r->rollout) ? HEALTH_FALLEN : HEALTH_UNKNOWN;
+    reconciler_start_job(r, STATE_SWAPPING, change_swap);
+}
+
+/* Without verify, a service counts as up if it has taken its present files. A wrong guess holds a
+ * good change; the opposite guess would hand a deadly change to the next host. */
+static void probe(struct reconciler *r)
+{
+    if (r->s->verify.argv == NULL) {
+        swap_with_health(r, !r->change.is_owed);
+    } else {
+        reconciler_set_state(r, STATE_PROBING);
+        service_command_start(&r->command, r->s, &r->s->verify, NULL, NULL, NULL, on_command);
+    }
+}
+
+static void after_probe(struct reconciler *r)
+{
+    if (r->is_stopping) {
+        change_drop(&r->change);
+        reconciler_end(r);
+    } else {
+        swap_with_health(r, r->command.ok);
+    }
+}
+
 /* Starts the next check, or the step after all checks. */
 static void check(struct reconciler *r)
 {
@@ -260,6 +308,8 @@ static void check(struct reconciler *r)
     }
     if (r->is_swapped) {
         tell(r);
+    } else if (r->health == HEALTH_WANTED && !r->change.is_first) {
+        probe(r);
     } else {
         reconciler_start_job(r, STATE_SWAPPING, change_swap);
     }
@@ -467,6 +517,11 @@ static void after_refuse(struct reconciler *r)
         log_warn("cannot remember that the service has refused its new files: %s service=%s",
             r->job_err.text, r->s->name);
     }
+    if (r->change.why == NULL && r->change.stays_down) {
+        reconciler_fail(
+            r, SERVICE_DOWN, "cannot judge the new files, kept the previous ones", r->why);
+        return;
+    }
     if (r->change.why == NULL) {
         log_info("the service may only just have started, so the new files are tried once more "
                  "service=%s rev=%" PRId64,
@@ -476,8 +531,10 @@ static void after_refuse(struct reconciler *r)
         return;
     }
     log_warn(
-        "the service works with its previous files again, and the new ones are not tried again "
-        "before something changes service=%s rev=%" PRId64,
+        "%s, and the new ones are not tried again before something changes service=%s rev=%" PRId64,
+        r->change.stays_down
+            ? "the service went down with the change: start it. Its previous files are back"
+            : "the service works with its previous files again",
         r->s->name, r->revision);
     reconciler_end_turn(r, r->failure, r->why);
     reconciler_rest(r, r->failure, r->why);
@@ -512,6 +569,7 @@ static const struct {
     [STATE_STAGING] = {EVENT_JOB, after_stage,
         "cannot write the new files, kept the previous ones"},
     [STATE_CHECKING] = {EVENT_COMMAND, after_check},
+    [STATE_PROBING] = {EVENT_COMMAND, after_probe},
     [STATE_SWAPPING] = {EVENT_JOB, after_swap, "cannot put the new files in place"},
     [STATE_RELOADING] = {EVENT_COMMAND, after_reload},
     [STATE_VERIFYING] = {EVENT_COMMAND, after_verify},
@@ -539,7 +597,8 @@ static void step_stop(struct reconciler *r)
 {
     if (r->state == STATE_PAUSING || r->state == STATE_RESOLVING) {
         reconciler_end(r);
-    } else if (r->state == STATE_CHECKING || r->state == STATE_VERIFYING) {
+    } else if (r->state == STATE_CHECKING || r->state == STATE_PROBING ||
+        r->state == STATE_VERIFYING) {
         service_command_cancel(&r->command);
     } else if (r->state == STATE_RELOADING && r->is_abandoned) {
         service_command_abandon(&r->command);

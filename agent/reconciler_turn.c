@@ -6,6 +6,14 @@
 #include "log.h"
 #include "reconciler_impl.h"
 
+/* Only a host that other hosts wait for pays for a probe. */
+static void begin_turn(struct reconciler *r)
+{
+    if (rollout_is_awaited(r->rollout) || rollout_has_fallen(r->rollout)) {
+        r->health = HEALTH_WANTED;
+    }
+}
+
 static void on_go(void *data)
 {
     struct reconciler *r = data;
@@ -16,6 +24,7 @@ static void on_go(void *data)
     }
     r->retries_refused = r->retries_refused || r->change.retries_refused;
     change_deinit(&r->change);
+    begin_turn(r);
     reconciler_start_stage(r, false);
 }
 
@@ -34,6 +43,7 @@ static void on_past(void *data, struct mirror *past_consume, int64_t revision)
     drop_wish(r);
     r->past = past_consume;
     r->revision = revision;
+    begin_turn(r);
     reconciler_render(r);
 }
 
@@ -84,6 +94,9 @@ void reconciler_ask_turn(struct reconciler *r)
 
 static enum rollout_outcome outcome_of(const struct reconciler *r, enum service_condition c)
 {
+    if (r->change.stays_down) {
+        return ROLLOUT_FELL;
+    }
     switch (c) {
     case SERVICE_OK:
         return r->is_swapped || r->change.is_owed ? ROLLOUT_TAKEN : ROLLOUT_SAME;
@@ -94,7 +107,7 @@ static enum rollout_outcome outcome_of(const struct reconciler *r, enum service_
     case SERVICE_VERIFY_FAILED:
         return ROLLOUT_REFUSED;
     case SERVICE_DOWN:
-        return r->is_swapped && !r->change.is_first ? ROLLOUT_FELL : ROLLOUT_DOWN;
+        return r->is_swapped ? ROLLOUT_DOWN : ROLLOUT_STILL_DOWN;
     case SERVICE_WRITE_FAILED:
         return ROLLOUT_DOWN;
     default:

@@ -448,11 +448,11 @@ static void follow_rules(struct rollout *r, uint64_t now)
 {
     const struct rollout_view *v = &r->reading.view;
     struct rollout_step s = next_step(r, now);
-    bool is_refusal = r->has_outcome && r->host.outcome == ROLLOUT_REFUSED;
-    bool is_fall = r->has_outcome && r->host.outcome == ROLLOUT_FELL;
+    bool is_refusal =
+        r->has_outcome && (r->host.outcome == ROLLOUT_REFUSED || r->host.outcome == ROLLOUT_FELL);
     bool has_lease = r->all->lease != 0;
     bool writes = rollout_step_writes(&s, v) || (has_lease && r->keys_lease != r->all->lease);
-    bool needs_read = now >= r->fresh_until_ms && (r->has_wish || is_refusal || is_fall);
+    bool needs_read = now >= r->fresh_until_ms && (r->has_wish || is_refusal);
 
     if (v->revision <= 0 || (needs_read && !(writes && has_lease))) {
         post(r, NULL);
@@ -560,7 +560,7 @@ void rollout_withdraw(struct rollout *r)
 static bool is_echo(enum rollout_outcome earlier, enum rollout_outcome outcome)
 {
     return (earlier == ROLLOUT_TAKEN && outcome == ROLLOUT_SAME) ||
-        (earlier == ROLLOUT_FELL && outcome == ROLLOUT_DOWN);
+        (earlier == ROLLOUT_FELL && outcome != ROLLOUT_TAKEN);
 }
 
 void rollout_tell(struct rollout *r, enum rollout_outcome outcome, struct rollout_version version,
@@ -570,7 +570,7 @@ void rollout_tell(struct rollout *r, enum rollout_outcome outcome, struct rollou
 
     if (outcome == ROLLOUT_REFUSED && rollout_has_applied(r, version)) {
         outcome = ROLLOUT_UNTRIED; /* the mistake is on this host */
-    } else if (outcome == ROLLOUT_FELL && (h->is_down || rollout_has_applied(r, version))) {
+    } else if (outcome == ROLLOUT_FELL && rollout_has_applied(r, version)) {
         outcome = ROLLOUT_DOWN;
     }
     if (outcome == ROLLOUT_SAME || outcome == ROLLOUT_TAKEN) {
@@ -581,7 +581,8 @@ void rollout_tell(struct rollout *r, enum rollout_outcome outcome, struct rollou
         h->judged = version;
         h->reason = rollout_text_of(bytes_str(reason));
     }
-    h->is_down = outcome == ROLLOUT_DOWN || outcome == ROLLOUT_FELL;
+    h->is_down =
+        outcome == ROLLOUT_DOWN || outcome == ROLLOUT_STILL_DOWN || outcome == ROLLOUT_FELL;
     if (outcome != ROLLOUT_SAME || version.revision > h->applied_until) {
         h->applied_until = 0;
     }
@@ -609,6 +610,11 @@ bool rollout_is_awaited(const struct rollout *r)
         return r->denial == NULL;
     }
     return r->reading.view.own.has_slot && r->reading.view.n_listed > 0;
+}
+
+bool rollout_has_fallen(const struct rollout *r)
+{
+    return rollout_is_victim(&r->reading.view.record, &r->host);
 }
 
 const char *rollout_denial(const struct rollout *r)

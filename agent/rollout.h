@@ -69,6 +69,8 @@ void rollout_tell(struct rollout *r, enum rollout_outcome outcome, struct rollou
 void rollout_note_change(struct rollout *r, int64_t revision);
 /* Whether other hosts may wait for this host. */
 bool rollout_is_awaited(const struct rollout *r);
+/* Whether this host holds a change because its service died of it. */
+bool rollout_has_fallen(const struct rollout *r);
 /* Why the host takes changes without a turn, or NULL. */
 const char *rollout_denial(const struct rollout *r);
 

@@ -41,7 +41,7 @@ struct rollout_record rollout_record_parse(struct bytes text, int64_t mod_revisi
         .base = version_parse(json_object_get(json, "base")),
         .host = rollout_text_of(bytes_str(v3_text(json, "host"))),
         .reason = rollout_text_of(bytes_str(v3_text(json, "reason"))),
-        .fallen = rollout_text_of(bytes_str(v3_text(json, "fallen"))),
+        .has_fallen = json_is_true(json_object_get(json, "fallen")),
         .mod_revision = mod_revision};
 
     for (unsigned i = 0; i < ROLLOUT_STATE_END; i++) {
@@ -64,10 +64,10 @@ char *rollout_record_format(const struct rollout_record *r, const char *service)
 {
     bool is_open = r->state == ROLLOUT_TRYING || r->state == ROLLOUT_HELD;
     struct rollout_text name = rollout_text_of(bytes_str(service));
-    json_auto_t *json = json_pack("{s:I, s:s, s:s, s:o, s:o, s:s, s:s, s:s}", "keep",
+    json_auto_t *json = json_pack("{s:I, s:s, s:s, s:o, s:o, s:s, s:s, s:b}", "keep",
         (json_int_t)(is_open ? r->base.revision : 0), "service", name.text, "state",
         state_names[r->state], "change", version_json(r->change), "base", version_json(r->base),
-        "host", r->host.text, "reason", r->reason.text, "fallen", r->fallen.text);
+        "host", r->host.text, "reason", r->reason.text, "fallen", r->has_fallen);
     char *text = json_dumps(json, JSON_COMPACT);
 
     if (text == NULL) {

@@ -41,7 +41,7 @@ struct rollout_record {
     struct rollout_version base; /* the last accepted values before `change` */
     struct rollout_text host;    /* that tries, has accepted or has refused */
     struct rollout_text reason;  /* of a refusal */
-    struct rollout_text fallen;  /* the first host with ROLLOUT_FELL, or "" */
+    bool has_fallen;             /* the service of this host died of a change since `base` */
     int64_t mod_revision;        /* of its key */
 };
 

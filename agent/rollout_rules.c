@@ -39,12 +39,16 @@ static bool is_own(
     return r->state == state && strcmp(r->host.text, h->name.text) == 0;
 }
 
+bool rollout_is_victim(const struct rollout_record *r, const struct rollout_host *h)
+{
+    return r->has_fallen && (is_own(r, h, ROLLOUT_TRYING) || is_own(r, h, ROLLOUT_HELD));
+}
+
 static void set_record(struct rollout_step *s, const struct rollout_host *h,
     enum rollout_state state, struct rollout_version change)
 {
     /* Until a host accepts it, a newer change may still contain the mistake. */
-    bool is_suspect =
-        state == ROLLOUT_HELD || (state == ROLLOUT_TRYING && !is_accepted(&s->record));
+    bool is_suspect = state == ROLLOUT_HELD || state == ROLLOUT_TRYING;
 
     decree_assert(state != ROLLOUT_NONE && change.revision > 0);
     s->writes_record = true;
@@ -52,7 +56,7 @@ static void set_record(struct rollout_step *s, const struct rollout_host *h,
         .change = change,
         .base = last_accepted(&s->record),
         .host = h->name,
-        .fallen = is_suspect ? s->record.fallen : (struct rollout_text){""}};
+        .has_fallen = is_suspect && rollout_is_victim(&s->record, h)};
 }
 
 bool rollout_step_writes(const struct rollout_step *s, const struct rollout_view *v)
@@ -142,7 +146,7 @@ struct rollout_step rollout_decide(const struct rollout_view *v, const struct ro
     struct rollout_step s = {.action = ROLLOUT_GO,
         .revision = MAX(accepted.revision, files), /* no record can send a host back in time */
         .keys = {.is_listed = !h->is_down,
-            .has_slot = v->own.has_slot && is_own(r, h, ROLLOUT_HELD)},
+            .has_slot = v->own.has_slot && (is_own(r, h, ROLLOUT_HELD) || rollout_is_victim(r, h))},
         .record = *r};
     bool has_past = s.revision > 0 && s.revision != h->tried_past;
     bool owes_accepted =
@@ -195,22 +199,6 @@ static void hold(
     }
 }
 
-/* One service may have been down before, unnoticed. With a second, the change gets the blame. */
-static void count_fall(
-    const struct rollout_record *r, const struct rollout_host *h, struct rollout_step *s)
-{
-    decree_assert(h->outcome == ROLLOUT_FELL);
-    if (r->state == ROLLOUT_NONE || is_stopped(r)) {
-        return;
-    }
-    if (r->fallen.text[0] == '\0') {
-        s->writes_record = true;
-        s->record.fallen = h->name;
-    } else if (strcmp(r->fallen.text, h->name.text) != 0) {
-        hold(r, h, s);
-    }
-}
-
 static void approve(
     const struct rollout_view *v, const struct rollout_host *h, struct rollout_step *s)
 {
@@ -230,20 +218,29 @@ static void approve(
 
 struct rollout_step rollout_conclude(const struct rollout_view *v, const struct rollout_host *h)
 {
-    struct rollout_step s = {.keys.is_listed = !h->is_down, .record = v->record};
+    bool is_victim = rollout_is_victim(&v->record, h);
+    struct rollout_step s = {
+        .keys = {.is_listed = !h->is_down, .has_slot = is_victim}, .record = v->record};
 
     decree_assert(h->policy.mode != ROLLOUT_ALL);
     if (h->judged.revision == 0 || h->judged.revision > v->revision ||
         is_aborted(&v->record, h->judged)) {
         return s;
     }
-    if (h->outcome == ROLLOUT_REFUSED) {
+    if (h->outcome == ROLLOUT_REFUSED || h->outcome == ROLLOUT_FELL) {
         hold(&v->record, h, &s);
-    } else if (h->outcome == ROLLOUT_FELL) {
-        count_fall(&v->record, h, &s);
     } else if (h->outcome == ROLLOUT_TAKEN || h->outcome == ROLLOUT_SAME) {
         approve(v, h, &s);
+    } else if (h->outcome == ROLLOUT_STILL_DOWN && is_victim &&
+        is_older(v->record.change, h->judged)) {
+        /* The victim has the accepted files, so the keys are reverted. That needs no proof. */
+        set_record(&s, h, ROLLOUT_WITHDRAWN, h->judged);
     }
-    s.keys.has_slot = h->outcome == ROLLOUT_REFUSED && is_own(&s.record, h, ROLLOUT_HELD);
+    if (h->outcome == ROLLOUT_FELL && is_own(&s.record, h, ROLLOUT_HELD) && !is_victim) {
+        s.writes_record = s.record.has_fallen = true;
+        s.record.reason = h->reason;
+    }
+    s.keys.has_slot = rollout_is_victim(&s.record, h) ||
+        (h->outcome == ROLLOUT_REFUSED && is_own(&s.record, h, ROLLOUT_HELD));
     return s;
 }

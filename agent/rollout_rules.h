@@ -7,7 +7,11 @@
  *                                                   └──the keys are reverted──> WITHDRAWN
  *
  * A canary needs all slots to be free. A host that refuses keeps its slot, and so is the canary of
- * the next change too: that change may still contain the mistake. */
+ * the next change too: that change may still contain the mistake.
+ *
+ * A host whose service is down passes its turn, unless it is the victim: its service died of the
+ * change. The victim keeps its slot until its service accepts a change, or the keys are reverted.
+ */
 #ifndef DECREE_AGENT_ROLLOUT_RULES_H
 #define DECREE_AGENT_ROLLOUT_RULES_H
 
@@ -46,8 +50,9 @@ enum rollout_outcome {
     ROLLOUT_SAME,    /* they do not differ, which proves nothing */
     ROLLOUT_TAKEN,
     ROLLOUT_REFUSED,
-    ROLLOUT_FELL, /* the service counted as working, and is down after the change */
-    ROLLOUT_DOWN, /* the host cannot tell */
+    ROLLOUT_FELL,       /* refused, and the service stays down with the previous files */
+    ROLLOUT_STILL_DOWN, /* the files do not differ, and the service is down */
+    ROLLOUT_DOWN,       /* the host cannot tell */
 };
 
 /* A change that would alter the files of the host. */
@@ -102,6 +107,7 @@ struct rollout_step {
 struct rollout_step rollout_decide(const struct rollout_view *v, const struct rollout_host *h);
 /* The step for h->outcome. It comes before the next wish. Its action is ROLLOUT_REST. */
 struct rollout_step rollout_conclude(const struct rollout_view *v, const struct rollout_host *h);
+bool rollout_is_victim(const struct rollout_record *r, const struct rollout_host *h);
 bool rollout_step_writes(const struct rollout_step *s, const struct rollout_view *v);
 
 #endif

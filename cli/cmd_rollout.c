@@ -12,7 +12,7 @@
 #include "fleet_keys.h"
 #include "table.h"
 
-enum { CELL_WIDTH_MAX = 60 };
+enum { CELL_WIDTH_MAX = 60, REASON_WIDTH_MAX = 400 };
 
 static json_t *range_of(const char *prefix)
 {
@@ -151,7 +151,8 @@ static void print_rollouts(const json_t *all, FILE *out)
         table_add(t, bytes_str(v3_text(rollout, "state")), CELL_WIDTH_MAX);
         table_addf(t, "%" PRId64, revision_of(rollout, "base"));
         table_addf(t, "%" PRId64, revision_of(rollout, "change"));
-        table_add(t, bytes_str(hosts), CELL_WIDTH_MAX);
+        /* A reason ends with the remedy. */
+        table_add(t, bytes_str(hosts), is_stopped(rollout) ? REASON_WIDTH_MAX : CELL_WIDTH_MAX);
     }
     table_print(t, out);
     table_free(t);
@@ -188,12 +189,11 @@ static int run_rollout(struct cli *cli, const struct args *args)
 static json_t *decision_txn(const json_t *rollout, bool is_abort)
 {
     _cleanup_free_ char *key = xasprintf(FLEET_ROLLOUTS "%s", v3_text(rollout, "group"));
-    json_auto_t *record = json_pack("{s:I, s:s, s:s, s:O*, s:O*, s:s, s:s, s:s}", "keep",
+    json_auto_t *record = json_pack("{s:I, s:s, s:s, s:O*, s:O*, s:s, s:s}", "keep",
         (json_int_t)(is_abort ? revision_of(rollout, "base") : 0), "service",
         v3_text(rollout, "service"), "state", is_abort ? "aborted" : "resumed", "change",
         json_object_get(rollout, "change"), "base", json_object_get(rollout, "base"), "host",
-        v3_text(rollout, "host"), "reason", v3_text(rollout, "reason"), "fallen",
-        is_abort ? v3_text(rollout, "fallen") : "");
+        v3_text(rollout, "host"), "reason", v3_text(rollout, "reason"));
     _cleanup_free_ char *text = json_dumps(record, JSON_COMPACT);
 
     return json_pack("{s:[{s:s, s:s, s:o, s:o}], s:[{s:{s:o, s:o}}, {s:o}, {s:o}]}", "compare",

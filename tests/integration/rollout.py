@@ -17,9 +17,12 @@ RELOAD = """cd "$(dirname "$0")"
 read -r value <app
 echo "$value" >>reloads
 while [ -e pause ]; do sleep 0.05; done
-[ "$value" != deadly ] || touch down
+[ "$value" != cure ] || rm -f down
+[ "$value" != hangs ] || exec sleep 300
+[ "${value#deadly}" = "$value" ] || touch down
 [ ! -e down ] && [ ! -e "refuses-$value" ] && [ "${value#bad}" = "$value" ]
 """
+VERIFY = "shell = yes\nverify = cat DIR/app >>DIR/verified; test ! -e DIR/down"
 
 
 class Host(fleet.Agent):
@@ -89,6 +92,9 @@ class Rollout(unittest.TestCase):
         until(LIMIT_S, f"{n} hosts say: {text}",
               lambda: sum(text in s["error"] for s in self.services()) == n)
 
+    def wait_end(self):
+        until(LIMIT_S, "the rollout ends", lambda: "No rollout" in self.decree("rollout").stdout, 0.2)
+
     def reached(self, value):
         return [h for h in self.hosts if value in h.read("reloads").splitlines()]
 
@@ -128,7 +134,7 @@ class Rollout(unittest.TestCase):
         self.assertEqual(self.wait_reached("bad too", 1), [canary])
         self.store.put("/app", "one")
         self.wait_states("ok", "ok", "ok")
-        until(LIMIT_S, "the rollout ends", lambda: "No rollout" in self.decree("rollout").stdout, 0.2)
+        self.wait_end()
         self.change("two")
         self.assertEqual(self.reached("bad") + self.reached("bad too"), [canary, canary])
 
@@ -176,23 +182,64 @@ class Rollout(unittest.TestCase):
         self.wait_reached("two", 2)
         self.go_on()
 
-    def test_a_host_that_is_down_passes_its_turn(self):
-        self.begin("", "", "")
-        canary = self.change_slowly("bad")
-        canary.write("down", "")
-        self.go_on()
-        self.wait_states("down", "reload-failed", "held")
+    def test_hosts_that_are_down_pass_their_turns(self):
+        for host in self.begin(*[VERIFY] * 3)[:2]:
+            host.write("down", "")
+        self.change("two")
+        self.wait_states("down", "down", "ok")
+        self.wait_end()
+
+    def test_only_the_canary_verifies_before_the_swap(self):
+        for host in self.begin(*[VERIFY] * 3):
+            host.remove("verified")
+        self.change("two")
+        self.assertEqual(sum(h.read("verified").count("one") for h in self.hosts), 1)
+
+    def kill_a_service(self, more):
+        """Returns the victim, after a further write that leaves the mistake in place."""
+        self.begin(*[more] * 3)
+        self.store.put("/app", "deadly")
+        self.wait_states("reload-failed", "held", "held")
+        victim, = self.reached("deadly")
+        self.assertEqual(victim.read("app"), "one\n")
+        self.assertRegex(self.decree("rollout").stdout, f"{victim.name} refused: .* then start it")
+        victim.kill9()
+        victim.start()
+        self.store.put("/app", "deadly too")
+        self.wait_reason("went down with an earlier change", 3)
+        self.assertEqual(self.reached("deadly too"), [victim])
+        return victim
+
+    def test_a_deadly_change_has_one_victim_and_a_revert_needs_no_proof(self):
+        victim = self.kill_a_service(VERIFY)
+        self.store.put("/app", "one")
+        self.wait_end()
+        self.change("two")
+        self.wait_states("down", "ok", "ok")
+        self.assertEqual(self.reached("deadly") + self.reached("deadly too"), [victim, victim])
+
+    def test_the_victim_proves_a_correction_when_it_runs_again(self):
+        victim = self.kill_a_service("")
+        self.store.put("/app", "two")
+        self.assertEqual(self.wait_reached("two", 1), [victim])
+        victim.remove("down")
+        self.wait_states("ok", "ok", "ok")
+        self.wait_reached("two", 3)
+
+    def test_a_correction_that_starts_the_service_needs_no_operator(self):
+        self.kill_a_service(VERIFY)
+        self.change("cure")
+
+    def test_after_an_abort_another_host_tries_the_correction(self):
+        self.kill_a_service(VERIFY)
+        self.assertEqual(self.decree("rollout", "abort").returncode, 0)
         self.change("two")
 
-    def test_a_change_that_kills_the_service_stops_at_the_second_host(self):
-        self.begin("", "", "")
-        self.store.put("/app", "deadly")
-        until(LIMIT_S, "the change is held", lambda: " held " in self.decree("rollout").stdout, 0.2)
-        self.wait_states("down", "down", "held")
-        self.store.put("/app", "one")
-        for host in self.hosts:
-            host.has("one")
-        self.assertEqual(len(self.reached("deadly")), 2)
+    def test_a_reload_that_hangs_stops_at_the_canary(self):
+        self.begin(*["reload_timeout = 2s"] * 2)
+        self.store.put("/app", "hangs")
+        self.wait_states("reload-failed", "held")
+        self.assertEqual(len(self.reached("hangs")), 1)
 
     def test_an_abort_covers_the_changes_that_wait(self):
         self.begin("", "")

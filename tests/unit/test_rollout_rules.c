@@ -110,24 +110,28 @@ TEST(rollout, a_record_from_the_future_counts_as_none)
     assert_string_equal(rollout_text_of(bytes_str("a\n\x1b\xff")).text, "a???");
 }
 
-TEST(rollout, the_second_service_that_falls_holds_the_change)
+TEST(rollout, the_victim_keeps_its_slot_until_a_proof_or_a_revert)
 {
     struct rollout_view v = view(ROLLOUT_TRYING);
-    struct rollout_host h = host(20);
+    struct rollout_host h = host(30);
 
     h.judged = at(20);
-    h.outcome = ROLLOUT_FELL;
-    assert_int_equal(follow(rollout_conclude, &v, &h).record.state, ROLLOUT_TRYING);
-    h.name.text[0] = 'c';
-    h.judged = h.wish.version = at(30);
-    assert_int_equal(follow(rollout_decide, &v, &h).action, ROLLOUT_GO);
     h.outcome = ROLLOUT_DOWN;
     assert_false(rollout_conclude(&v, &h).writes_record);
     h.outcome = ROLLOUT_FELL;
     assert_int_equal(follow(rollout_conclude, &v, &h).record.state, ROLLOUT_HELD);
-    h.outcome = ROLLOUT_TAKEN;
-    assert_int_equal(follow(rollout_conclude, &v, &h).record.state, ROLLOUT_ACCEPTED);
-    assert_string_equal(v.record.fallen.text, "");
+    assert_int_equal(follow(rollout_decide, &v, &h).action, ROLLOUT_GO);
+    h.judged = at(30);
+    for (h.outcome = 0; h.outcome <= ROLLOUT_DOWN; h.outcome++) {
+        struct rollout_step s = rollout_conclude(&v, &h);
+        bool works = h.outcome == ROLLOUT_TAKEN || h.outcome == ROLLOUT_SAME;
+
+        assert_true(s.keys.has_slot != works && s.record.has_fallen != works);
+    }
+    h.judged = at(40);
+    h.outcome = ROLLOUT_STILL_DOWN;
+    assert_false(follow(rollout_conclude, &v, &h).keys.has_slot);
+    assert_int_equal(v.record.state, ROLLOUT_WITHDRAWN);
 }
 
 TEST(rollout, an_abort_covers_all_that_was_put_before_it)
@@ -200,7 +204,8 @@ static void check_outcome(struct rollout_view v, const struct rollout_host *h)
     const struct rollout_record before = v.record;
 
     (void)follow(rollout_conclude, &v, h);
-    assert_true(!v.own.is_queued && (!v.own.has_slot || h->outcome == ROLLOUT_REFUSED));
+    assert_true(!v.own.is_queued &&
+        (!v.own.has_slot || h->outcome == ROLLOUT_REFUSED || h->outcome == ROLLOUT_FELL));
     assert_true(v.record.change.revision >= before.change.revision);
     if (v.record.state == ROLLOUT_ACCEPTED && before.state != ROLLOUT_ACCEPTED &&
         before.state != ROLLOUT_NONE) {
@@ -231,7 +236,7 @@ TEST(rollout, every_small_input_has_a_safe_answer)
         h.wish.is_first = digit(&n, 2);
         h.wish.needs_repair = h.is_repeated = digit(&n, 2);
         h.outcome = (enum rollout_outcome)digit(&n, ROLLOUT_DOWN + 1);
-        h.is_down = h.outcome == ROLLOUT_DOWN || h.outcome == ROLLOUT_FELL;
+        h.is_down = h.outcome >= ROLLOUT_FELL;
         h.tried_past = 10 * (h.outcome % 3);
         h.judged = h.wish.version;
         check_wish(v, &h);
@@ -360,7 +365,7 @@ TEST_MAIN(UNIT(rollout, later_hosts_and_hosts_that_are_down_wait_for_the_first),
     UNIT(rollout, a_late_refusal_takes_the_acceptance_back),
     UNIT(rollout, files_from_before_a_restore_do_not_block_the_host),
     UNIT(rollout, a_record_from_the_future_counts_as_none),
-    UNIT(rollout, the_second_service_that_falls_holds_the_change),
+    UNIT(rollout, the_victim_keeps_its_slot_until_a_proof_or_a_revert),
     UNIT(rollout, an_abort_covers_all_that_was_put_before_it),
     UNIT(rollout, the_last_host_of_a_queue_does_not_become_the_next_canary),
     UNIT(rollout, every_small_input_has_a_safe_answer),
