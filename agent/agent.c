@@ -180,6 +180,7 @@ static int open_state(struct agent *a, struct err *reterr)
     }
     rc = open_directory(a, "services", &a->services_fd, reterr);
     rc = rc == 0 ? open_directory(a, "replaced", &a->replaced_fd, reterr) : rc;
+    rc = rc == 0 ? open_directory(a, "groups", &a->groups_fd, reterr) : rc;
     return rc == 0 ? open_directory(a, "output", &a->output_fd, reterr) : rc;
 }
 
@@ -271,6 +272,7 @@ static int start(struct agent *a, struct err *reterr)
         a->rollouts = rollouts_new(&(struct rollouts_env){.loop = &a->loop,
             .client = a->client,
             .host = a->o->name,
+            .groups_fd = a->groups_fd,
             .reach = agent_reach,
             .data = a});
         a->saver = saver_new(&a->loop, a->state_fd, &a->mirror);
@@ -344,6 +346,7 @@ int agent_run(const struct agent_options *o)
         .lock_fd = -1,
         .services_fd = -1,
         .replaced_fd = -1,
+        .groups_fd = -1,
         .output_fd = -1};
     _cleanup_err_ struct err e = {0};
     int rc;
@@ -362,6 +365,7 @@ int agent_run(const struct agent_options *o)
     free(a.endpoints);
     mirror_free(a.mirror);
     service_faults_free(a.faults, a.n_faults);
+    cleanup_close_(&a.groups_fd);
     cleanup_close_(&a.output_fd);
     cleanup_close_(&a.replaced_fd);
     cleanup_close_(&a.services_fd);

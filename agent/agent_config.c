@@ -127,6 +127,7 @@ void agent_take_config(struct agent *a, struct services_config *c_consume)
     }
     if (!a->o->once) { /* a single run may use another configuration with the same state */
         service_record_remove_unused(a->services_fd, has_service, a);
+        service_record_remove_unused(a->groups_fd, has_service, a);
     }
 }
 

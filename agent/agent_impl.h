@@ -45,9 +45,9 @@ struct agent {
     uv_timer_t look_timer; /* --once: are all at rest? */
     uv_timer_t interval_timer;
     struct notifier notifier;
-    int state_fd;                            /* owned; STATEDIR */
-    int lock_fd;                             /* owned; STATEDIR/LOCK, locked while the agent runs */
-    int services_fd, replaced_fd, output_fd; /* owned; directories in STATEDIR */
+    int state_fd; /* owned; STATEDIR */
+    int lock_fd;  /* owned; STATEDIR/LOCK, locked while the agent runs */
+    int services_fd, replaced_fd, output_fd, groups_fd; /* owned; directories in STATEDIR */
     struct credentials credentials;
     struct credentials_renewer *renewer; /* NULL: this host has not joined */
     char *endpoints;                     /* owned; at the start */

@@ -73,7 +73,7 @@ char *agent_denial(const struct agent *a, const struct service *s)
 {
     for (size_t i = 0; i < s->n_scopes; i++) {
         if (agent_reach(a, s->scopes[i]) == MIRROR_REACH_NONE) {
-            _cleanup_free_ char *prefix = mirror_below(s->scopes[i]);
+            _cleanup_free_ char *prefix = scope_below(s->scopes[i]);
 
             return xasprintf("this host may not read %s. To allow it, run: decree role "
                              "grant-permission %s%s read --prefix %s",
@@ -123,7 +123,7 @@ static void on_answer(void *data, const struct v3_reply *reply);
 static void ask(struct agent_rights *r, enum mirror_reach reach)
 {
     const char *scope = r->found.at[r->index].scope;
-    _cleanup_free_ char *below = mirror_below(scope);
+    _cleanup_free_ char *below = scope_below(scope);
     _cleanup_strbuf_ struct strbuf end = {0};
 
     if (reach != MIRROR_REACH_KEY_AND_BELOW) {

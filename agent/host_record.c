@@ -46,14 +46,15 @@ void host_record_add(struct host_record *r, const struct host_record_service *s)
         (void)json_array_append_new(keys, text_json(s->keys[i]));
     }
     add_line(out,
-        json_pack("{s:o, s:o, s:o, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:b, s:s*}", "service",
-            text_json(s->name), "dest", text_json(s->dest), "keys", keys, "state",
+        json_pack("{s:o, s:o, s:o, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:b, s:s*, s:o*}",
+            "service", text_json(s->name), "dest", text_json(s->dest), "keys", keys, "state",
             service_condition_text(status->condition), "revision", (json_int_t)s->revision,
             "rendered_revision", (json_int_t)MIN(status->rendered_revision, s->revision),
             "since_ms", (json_int_t)status->since_ms, "success_ms", (json_int_t)s->success_ms,
             "file_changed_ms", (json_int_t)status->file_changed_ms, "reloaded_ms",
             (json_int_t)status->reloaded_ms, "error", text_json(status->error), "stale",
-            status->is_stale, "waits_for", status->waits_for));
+            status->is_stale, "waits_for", status->waits_for, "group",
+            status->group != NULL ? text_json(status->group) : NULL));
 }
 
 /* Appends lines as long as there is room. */

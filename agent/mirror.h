@@ -56,8 +56,6 @@ typedef enum mirror_reach (*mirror_reach_cb)(const void *data, const char *scope
 
 /* Before the build. Without this call each scope has its whole range. */
 void mirror_set_reach(struct mirror *m, mirror_reach_cb reach);
-/* Returns the prefix of the keys below a scope, the caller's: "/web/" for "/web" and "/web/". */
-char *mirror_below(const char *scope);
 
 /* Groups have numbers below mirror_n_regions.
  *

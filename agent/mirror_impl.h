@@ -15,7 +15,7 @@ struct mirror_pending {
 
 struct mirror_region {
     struct bytes start, end; /* owned by the mirror */
-    char *below;             /* owned; the lowest mirror_below of its scopes */
+    char *below;             /* owned; the lowest scope_below of its scopes */
     size_t group;            /* the number of its first region */
     int64_t group_revision;  /* of the group with this region's number; 0: not loaded */
     struct mirror_entries now;

@@ -30,11 +30,6 @@ void mirror_set_reach(struct mirror *m, mirror_reach_cb reach)
     m->reach = reach;
 }
 
-char *mirror_below(const char *scope)
-{
-    return xasprintf("%s%s", scope, scope[strlen(scope) - 1] == '/' ? "" : "/");
-}
-
 static enum mirror_reach reach_of(const struct mirror *m, const char *scope)
 {
     return m->reach != NULL ? m->reach(m->data, scope) : MIRROR_REACH_RANGE;
@@ -112,7 +107,7 @@ struct mirror_region *mirror_region_of(const struct mirror *m, struct bytes key)
 
 static size_t group_below(const struct mirror *m, const char *scope)
 {
-    _cleanup_free_ char *below = mirror_below(scope);
+    _cleanup_free_ char *below = scope_below(scope);
 
     return mirror_region_of(m, bytes_str(below))->group;
 }
@@ -146,13 +141,13 @@ static void join_groups(struct mirror *m, const struct mirror_service_plan *plan
 static void add_region(struct mirror *m, const char *start, struct bytes end)
 {
     m->regions[m->n_regions++] = (struct mirror_region){
-        .start = own(bytes_str(start)), .end = own(end), .below = mirror_below(start)};
+        .start = own(bytes_str(start)), .end = own(end), .below = scope_below(start)};
 }
 
 static void add_scope(struct mirror *m, const char *scope)
 {
     enum mirror_reach reach = reach_of(m, scope);
-    _cleanup_free_ char *below = mirror_below(scope);
+    _cleanup_free_ char *below = scope_below(scope);
     _cleanup_strbuf_ struct strbuf end = {0};
 
     decree_assert(reach != MIRROR_REACH_NONE);

@@ -215,7 +215,7 @@ static void add_diff(struct round *r, const struct service *s, json_t *answer, s
 
     strbuf_printf(&key, PLAN_DIFFS "%s/%s", v3_text(r->question, "diff"), s->name);
     for (size_t i = 0; i < s->n_scopes; i++) {
-        _cleanup_free_ char *below = mirror_below(s->scopes[i]);
+        _cleanup_free_ char *below = scope_below(s->scopes[i]);
         struct bytes top = bytes_str(s->scopes[i]);
 
         strbuf_append_char(&key, '\0');

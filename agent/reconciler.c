@@ -71,6 +71,7 @@ struct service_status reconciler_status(const struct reconciler *r)
     struct service_status s = r->status;
 
     s.error = r->error;
+    s.group = r->rollout != NULL ? rollout_group(r->rollout) : NULL;
     if (r->config_error != NULL) {
         s.condition = SERVICE_CONFIG_ERROR;
         s.error = r->config_error;

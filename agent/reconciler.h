@@ -72,6 +72,7 @@ struct service_status {
     uint64_t since_ms;         /* wall time since when the condition holds */
     const char *error;         /* the reconciler's; "" when there is none */
     const char *waits_for;     /* the reconciler's; a host in the rollout, or NULL */
+    const char *group;         /* the reconciler's; of the rollout, or NULL */
     bool is_stale;             /* rendered from remembered values, not from the store's */
 };
 

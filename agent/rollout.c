@@ -25,6 +25,7 @@ enum {
     LOOK_WATCHED_MS = 15 * 1000, /* a watch may die in silence */
     REPORT_AFTER_MS = 1000,      /* a report of each short wait would double the fleet's writes */
     PAST_AGAIN_MS = 30 * 1000,
+    GROUP_BYTES_MAX = 2 * SERVICE_TEXT_MAX, /* a scope and a name */
 };
 
 struct rollouts {
@@ -37,6 +38,9 @@ struct rollouts {
 
 enum past_state { PAST_NONE, PAST_READING, PAST_READ, PAST_FAILED };
 
+/* New keys move a service to another group. A hold must move with it, also over a restart. */
+enum move_state { MOVE_NONE, MOVE_READING, MOVE_INHERITING };
+
 struct rollout {
     struct list link, stalled_link;
     struct rollouts *all;
@@ -45,6 +49,10 @@ struct rollout {
     void *data;
     uv_timer_t timer;
     struct rollout_names names;
+
+    enum move_state move;
+    struct strbuf former_key; /* of the record of the former group */
+    struct rollout_record former;
 
     struct rollout_host host;
     bool has_wish, has_outcome;
@@ -312,6 +320,36 @@ static void past_end(struct rollout *r)
     r->past_state = PAST_NONE;
 }
 
+/* ---- the former group ---- */
+
+const char *rollout_group(const struct rollout *r)
+{
+    return r->names.record + strlen(FLEET_ROLLOUTS);
+}
+
+static void move_begin(struct rollout *r)
+{
+    strbuf_append_str(&r->former_key, FLEET_ROLLOUTS);
+    if (file_read_at(
+            r->all->env.groups_fd, r->names.service, GROUP_BYTES_MAX, &r->former_key, NULL) < 0) {
+        r->move = MOVE_INHERITING; /* a new service: there is nothing to read */
+    } else if (strcmp(strbuf_cstr(&r->former_key), r->names.record) != 0) {
+        r->move = MOVE_READING;
+    }
+}
+
+/* Not synced: the next start writes a lost file again. */
+static void move_end(struct rollout *r)
+{
+    int rc = file_write_at(r->all->env.groups_fd, r->names.service, bytes_str(rollout_group(r)));
+
+    if (rc < 0) {
+        log_warn("cannot remember the group of a rollout in the state directory: %s service=%s",
+            strerror(-rc), r->names.service);
+    }
+    r->move = MOVE_NONE;
+}
+
 /* ---- requests ---- */
 
 /* Without the rights, the host takes each change at once, and says so. */
@@ -358,6 +396,11 @@ static void on_reply(void *data, const struct v3_reply *reply)
     r->all->n_requests--;
     wake_stalled(r->all);
     rollout_wake(r);
+    if (r->move == MOVE_READING && (reply->outcome == V3_OK || sync_is_denial(reply->error))) {
+        r->former = rollout_txn_read_record(reply->body);
+        r->move = MOVE_INHERITING;
+        return;
+    }
     if (reply->outcome != V3_OK) {
         if (sync_is_denial(reply->error)) {
             take_denial(r);
@@ -399,7 +442,9 @@ static void post(struct rollout *r, const struct rollout_step *s)
         r->request_lease = s != NULL ? all->lease : 0;
         /* A second run of the request is harmless: its conditions hold only once. */
         r->request = v3_post(all->env.client, V3_READ, "/kv/txn",
-            rollout_txn_make(&r->names, &r->reading, &request), on_reply, r);
+            r->move == MOVE_READING ? rollout_txn_ask_record(strbuf_cstr(&r->former_key))
+                                    : rollout_txn_make(&r->names, &r->reading, &request),
+            on_reply, r);
     }
 }
 
@@ -411,6 +456,7 @@ static void on_closed(uv_handle_t *timer)
 
     rollout_names_deinit(&r->names);
     strbuf_deinit(&r->reading.previous_key);
+    strbuf_deinit(&r->former_key);
     free(r->failure);
     free(r->denial);
     free(r);
@@ -428,8 +474,17 @@ static struct rollout_step next_step(struct rollout *r, uint64_t now)
 {
     const struct rollout_view *v = &r->reading.view;
     struct rollout_host *h = &r->host;
+    struct rollout_version version = r->has_wish ? h->wish.version : h->judged;
     struct rollout_step s = {0};
 
+    if (r->move == MOVE_INHERITING && r->s != NULL && v->revision > 0 && version.revision > 0) {
+        struct rollout_step inherited = rollout_inherit(v, &r->former, version);
+
+        if (inherited.writes_record) {
+            return inherited;
+        }
+        move_end(r);
+    }
     h->free_ms = r->free_since_ms != 0 ? now - r->free_since_ms : 0;
     h->tried_past = now < r->past_again_ms ? h->tried_past : 0;
     h->is_repeated = rollout_version_same(r->refused, h->judged);
@@ -656,6 +711,7 @@ struct rollout *rollout_configure(struct rollouts *all, struct rollout *old,
         list_init(&r->stalled_link);
         (void)uv_timer_init(all->env.loop, &r->timer);
         r->timer.data = r;
+        move_begin(r);
     }
     r->s = s;
     r->host.policy = s->rollout;

@@ -16,6 +16,7 @@ struct rollouts_env {
     uv_loop_t *loop;
     struct v3_client *client;
     const char *host;
+    int groups_fd; /* STATEDIR/groups: a file for each service, with the name of its last group */
     mirror_reach_cb reach;
     void *data;
 };
@@ -71,6 +72,8 @@ void rollout_note_change(struct rollout *r, int64_t revision);
 bool rollout_is_awaited(const struct rollout *r);
 /* Whether this host holds a change because its service died of it. */
 bool rollout_has_fallen(const struct rollout *r);
+/* As in fleet_keys.h; the rollout's. */
+const char *rollout_group(const struct rollout *r);
 /* Why the host takes changes without a turn, or NULL. */
 const char *rollout_denial(const struct rollout *r);
 

@@ -65,6 +65,21 @@ bool rollout_step_writes(const struct rollout_step *s, const struct rollout_view
         s->keys.is_queued != v->own.is_queued || s->keys.has_slot != v->own.has_slot;
 }
 
+struct rollout_step rollout_inherit(const struct rollout_view *v,
+    const struct rollout_record *former, struct rollout_version version)
+{
+    struct rollout_step s = {.keys = v->own, .record = *former};
+    /* A group that other hosts use has its own verdict. */
+    bool is_unused = v->record.state == ROLLOUT_NONE ||
+        (v->n_listed == 0 && v->n_slots == 0 && v->record.mod_revision < former->mod_revision);
+
+    decree_assert(version.revision > 0);
+    s.writes_record = is_stopped(former) && is_unused && version.revision <= v->revision;
+    s.record.change = version;
+    s.record.base.n_keys = -1; /* it has counted other keys: only its revision can match */
+    return s;
+}
+
 /* ---- before a change ---- */
 
 static int64_t width(const struct rollout_view *v, struct rollout_policy p)

@@ -107,6 +107,11 @@ struct rollout_step {
 struct rollout_step rollout_decide(const struct rollout_view *v, const struct rollout_host *h);
 /* The step for h->outcome. It comes before the next wish. Its action is ROLLOUT_REST. */
 struct rollout_step rollout_conclude(const struct rollout_view *v, const struct rollout_host *h);
+/* The step of a host that has come from another group, since the keys of its service have changed.
+ * It writes the hold of the former group for these values, if any. It comes before all other steps.
+ */
+struct rollout_step rollout_inherit(const struct rollout_view *v,
+    const struct rollout_record *former, struct rollout_version version);
 bool rollout_is_victim(const struct rollout_record *r, const struct rollout_host *h);
 bool rollout_step_writes(const struct rollout_step *s, const struct rollout_view *v);
 

@@ -3,7 +3,7 @@
 
 #include "crc32c.h"
 #include "fleet_keys.h"
-#include "mirror.h"
+#include "scope.h"
 
 enum read {
     READ_RECORD,
@@ -38,7 +38,7 @@ void rollout_names_init(struct rollout_names *n, const struct service *s, const 
         digest = crc32c(digest, s->scopes[i], strlen(s->scopes[i]) + 1);
     }
     n->service = xstrdup(s->name);
-    n->scope = mirror_below(s->scopes[0]);
+    n->scope = scope_below(s->scopes[0]);
     group = xasprintf("%s%s@%08x", n->scope, s->name, digest);
     n->record = xasprintf(FLEET_ROLLOUTS "%s", group);
     n->hosts = list_make(group, "hosts", place);
@@ -148,6 +148,11 @@ json_t *rollout_txn_make(const struct rollout_names *n, const struct rollout_rea
         writes, "failure", reads);
 }
 
+json_t *rollout_txn_ask_record(const char *key)
+{
+    return json_pack("{s:[{s:{s:o}}]}", "success", "request_range", "key", key_json(key));
+}
+
 /* ---- the reply ---- */
 
 static const json_t *kv_of(const json_t *range)
@@ -169,11 +174,24 @@ static int64_t count_others(const json_t *range, bool has_own)
     return n < 0 ? 0 : MIN(n, (int64_t)INT32_MAX);
 }
 
+static struct rollout_record record_of(const json_t *range)
+{
+    _cleanup_free_ char *memory = NULL;
+
+    return rollout_record_parse(
+        v3_bytes(kv_of(range), "value", &memory), v3_int(kv_of(range), "mod_revision"));
+}
+
+struct rollout_record rollout_txn_read_record(const json_t *reply)
+{
+    return record_of(
+        json_object_get(json_array_get(json_object_get(reply, "responses"), 0), "response_range"));
+}
+
 void rollout_txn_read(const json_t *reply, struct rollout_reading *reading)
 {
     const json_t *responses = json_object_get(reply, "responses"), *at[READ_END] = {0};
     struct rollout_view *v = &reading->view;
-    _cleanup_free_ char *memory = NULL;
 
     for (size_t i = 0, n = 0; i < json_array_size(responses) && n < READ_END; i++) {
         at[n] = json_object_get(json_array_get(responses, i), "response_range");
@@ -181,8 +199,7 @@ void rollout_txn_read(const json_t *reply, struct rollout_reading *reading)
     }
     v->revision = reading->revision = v3_int(json_object_get(reply, "header"), "revision");
     reading->record_revision = v3_int(kv_of(at[READ_RECORD]), "mod_revision");
-    v->record = rollout_record_parse(
-        v3_bytes(kv_of(at[READ_RECORD]), "value", &memory), reading->record_revision);
+    v->record = record_of(at[READ_RECORD]);
     v->own = (struct rollout_keys){.is_listed = kv_of(at[READ_OWN_HOST]) != NULL,
         .is_queued = kv_of(at[READ_OWN_QUEUE]) != NULL,
         .has_slot = kv_of(at[READ_OWN_SLOT]) != NULL};

@@ -38,5 +38,8 @@ json_t *rollout_txn_make(const struct rollout_names *n, const struct rollout_rea
     const struct rollout_request *request);
 /* Brings the reading up to date. */
 void rollout_txn_read(const json_t *reply, struct rollout_reading *reading);
+/* The same pair for a single record. The reply may be NULL. */
+json_t *rollout_txn_ask_record(const char *key);
+struct rollout_record rollout_txn_read_record(const json_t *reply);
 
 #endif

@@ -1,7 +1,6 @@
 #include "service_command.h"
 
 #include <errno.h>
-#include <fcntl.h>
 
 #include "argv.h"
 #include "file.h"
@@ -12,15 +11,6 @@
 #include "unit_job.h"
 
 /* ---- the result ---- */
-
-/* Replaces the output of the last failed command. It is of use today only, so it is not synced. */
-static int write_output(const struct service_command *c, const char *name, struct bytes output)
-{
-    _cleanup_close_ int fd =
-        openat(c->output_fd, name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
-
-    return fd >= 0 ? file_write_all(fd, output) : -errno;
-}
 
 static char *describe(const struct service_command *c, const struct hook_result *r)
 {
@@ -48,7 +38,7 @@ static char *describe(const struct service_command *c, const struct hook_result 
         strbuf_append(&text, output.data, MIN(output.len, (size_t)SERVICE_COMMAND_TEXT_MAX));
         return strbuf_take_cstr(&text);
     }
-    rc = write_output(c, name, r->output);
+    rc = file_write_at(c->output_fd, name, r->output);
     if (rc == 0) {
         strbuf_printf(&text, "; see %s/output/%s on this host", c->state_dir, name);
     } else {

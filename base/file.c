@@ -79,6 +79,14 @@ int file_write_all(int fd, struct bytes b)
     return 0;
 }
 
+int file_write_at(int dir_fd, const char *name, struct bytes b)
+{
+    _cleanup_close_ int fd =
+        openat(dir_fd, name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+
+    return fd >= 0 ? file_write_all(fd, b) : -errno;
+}
+
 /* Sets the owner before the mode, since chown clears set-id bits, and both before the first byte.
  */
 static int fill_stage(int fd, struct bytes contents, const struct file_attrs *attrs)

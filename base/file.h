@@ -17,6 +17,8 @@ int file_read_at(
 
 /* Writes all of b, also after short writes. Returns 0 or -errno. */
 int file_write_all(int fd, struct bytes b);
+/* Overwrites or creates a private file, neither atomically nor synced. Returns 0 or -errno. */
+int file_write_at(int dir_fd, const char *name, struct bytes b);
 
 /* Owner and mode of a new file. (uid_t)-1 and (gid_t)-1 keep the owner of the process. */
 struct file_attrs {

@@ -10,8 +10,8 @@
  * others have "service", "dest", "keys" (the parts of the keyspace that the service follows),
  * "state" (agent/reconciler.h), "revision" (up to which its values are known), "rendered_revision"
  * (of its files), "since_ms", "success_ms" (when it was last ok, unless it is now),
- * "file_changed_ms", "reloaded_ms", "error", "stale" and, in a rollout, "waits_for" (a host). Times
- * are in milliseconds since 1970. No value of a key is in it. */
+ * "file_changed_ms", "reloaded_ms", "error", "stale" and, in a rollout, "group" and "waits_for" (a
+ * host). Times are in milliseconds since 1970. No value of a key is in it. */
 #ifndef DECREE_BASE_FLEET_KEYS_H
 #define DECREE_BASE_FLEET_KEYS_H
 
@@ -24,9 +24,9 @@
 /* The hosts with the same name and keys for a service share its rollouts. Their GROUP is
  * "/web/nginx@DIGEST". It begins with the first scope, so that rights can follow the keys.
  *
- *     _decree/rollouts GROUP                  the record (agent/rollout_record.h): JSON with
- * "keep", "service", "state", "change", "base", "host", "reason" _decree/turns GROUP /hosts/LABEL
- * NAME   the order of the hosts _decree/turns GROUP /queue/LABEL NAME   hosts that wait for a slot
+ *     _decree/rollouts GROUP                  the record (agent/rollout_record.h), as JSON
+ *     _decree/turns GROUP /hosts/LABEL NAME   the order of the hosts
+ *     _decree/turns GROUP /queue/LABEL NAME   hosts that wait for a slot
  *     _decree/turns GROUP /slots/NAME         hosts in their turn
  *
  * The last three have the lease of the host, and its name as their value. */

@@ -14,6 +14,13 @@ void scope_end(struct bytes scope, struct strbuf *ret_end)
     strbuf_append_char(ret_end, '/' + 1);
 }
 
+char *scope_below(const char *scope)
+{
+    size_t len = strlen(scope);
+
+    return xasprintf("%s%s", scope, len > 0 && scope[len - 1] == '/' ? "" : "/");
+}
+
 bool scope_covers(struct bytes scope, struct bytes key)
 {
     decree_assert(scope.len > 0);

@@ -7,6 +7,8 @@
 /* Appends the end of the range of keys [scope, end) around all keys of the scope. It may hold
  * further keys. */
 void scope_end(struct bytes scope, struct strbuf *ret_end);
+/* The prefix of the keys below the scope: "/web/" for "/web". The caller's. */
+char *scope_below(const char *scope);
 /* Returns whether the scope covers key: the key itself, or a key below it. */
 bool scope_covers(struct bytes scope, struct bytes key);
 /* Sorts n scopes, and frees each scope within another. Returns how many are left. */

@@ -9,8 +9,11 @@
 
 #include "alloc.h"
 #include "commands.h"
+#include "fleet.h"
 #include "fleet_keys.h"
+#include "scope.h"
 #include "table.h"
+#include "tree_store.h"
 
 enum { CELL_WIDTH_MAX = 60, REASON_WIDTH_MAX = 400 };
 
@@ -88,13 +91,43 @@ static json_t *parse_rollout(const json_t *kv)
     return json_incref(rollout);
 }
 
+/* Adds the "keys" of the service to the rollout, from the report of a host. Returns false if the
+ * group is deserted: all hosts of the service report other groups. */
+static bool find_keys(const struct fleet *f, json_t *rollout)
+{
+    bool has_moved = false;
+
+    for (size_t i = 0; i < json_array_size(f->hosts); i++) {
+        const json_t *services = json_object_get(json_array_get(f->hosts, i), "services");
+
+        for (size_t j = 0; j < json_array_size(services); j++) {
+            const json_t *s = json_array_get(services, j);
+
+            if (strcmp(v3_text(s, "group"), v3_text(rollout, "group")) == 0) {
+                (void)json_object_set(rollout, "keys", json_object_get(s, "keys"));
+                return true;
+            }
+            has_moved = has_moved ||
+                (v3_text(s, "group")[0] != '\0' &&
+                    strcmp(v3_text(s, "service"), v3_text(rollout, "service")) == 0);
+        }
+    }
+    return !has_moved;
+}
+
 /* Appends the rollouts under way; if args has a word, only for this service or group. */
 static int read_rollouts(struct cli *cli, const struct args *args, json_t *all, struct err *reterr)
 {
     json_auto_t *reply = NULL;
-    int r = read_range(cli, range_of(FLEET_ROLLOUTS), &reply, reterr);
-    const json_t *kvs = json_object_get(reply, "kvs");
+    _cleanup_fleet_ struct fleet fleet = {0};
+    _cleanup_err_ struct err ignored = {0};
+    const json_t *kvs;
+    int r;
 
+    /* A user who may not read the reports sees deserted groups too. */
+    (void)fleet_read(cli, NULL, &fleet, &ignored);
+    r = read_range(cli, range_of(FLEET_ROLLOUTS), &reply, reterr);
+    kvs = json_object_get(reply, "kvs");
     for (size_t i = 0; r == 0 && i < json_array_size(kvs); i++) {
         json_auto_t *rollout = parse_rollout(json_array_get(kvs, i));
 
@@ -105,7 +138,7 @@ static int read_rollouts(struct cli *cli, const struct args *args, json_t *all, 
         }
         r = read_hosts(cli, rollout, "slots", reterr);
         r = r == 0 ? read_hosts(cli, rollout, "queue", reterr) : r;
-        if (is_stopped(rollout) || has_state(rollout, "trying") ||
+        if ((find_keys(&fleet, rollout) && (is_stopped(rollout) || has_state(rollout, "trying"))) ||
             json_array_size(json_object_get(rollout, "slots")) > 0 ||
             json_array_size(json_object_get(rollout, "queue")) > 0) {
             (void)json_array_append(all, rollout);
@@ -204,7 +237,48 @@ static json_t *decision_txn(const json_t *rollout, bool is_abort)
         turns_of(rollout, "queue"));
 }
 
-static void print_decision(const json_t *rollout, bool is_abort)
+/* Prints the command for a selection that has keys, now or at the revision. The key comes from the
+ * report of a host, and the operator pastes it into a shell. */
+static bool print_revert(struct cli *cli, struct selection s, int64_t revision)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/-_.:@+=";
+    _cleanup_tree_ struct tree now = {0}, then = {0};
+    _cleanup_err_ struct err e = {0};
+
+    if (s.key[0] != '/' || s.key[strspn(s.key, plain)] != '\0') {
+        return false;
+    }
+    (void)tree_store_read(&now, cli->rpc, s, 0, &e);
+    (void)tree_store_read(&then, cli->rpc, s, revision, &e);
+    if (now.n + then.n > 0) {
+        (void)printf("    decree revert %s%s --rev %" PRId64 "\n", s.is_prefix ? "--prefix " : "",
+            s.key, revision);
+    }
+    return true;
+}
+
+/* A scope is a key and the keys below it: the prefix /app would revert /apple too. */
+static void print_reverts(struct cli *cli, const json_t *scopes, int64_t revision)
+{
+    size_t n_named = 0;
+
+    (void)printf("The keys still have the change. To take it back:\n");
+    for (size_t i = 0; json_is_string(json_array_get(scopes, i)); i++) {
+        const char *scope = json_string_value(json_array_get(scopes, i));
+        _cleanup_free_ char *below = scope_below(scope);
+
+        n_named += print_revert(cli, (struct selection){scope, false}, revision) &&
+            print_revert(cli, (struct selection){below, true}, revision);
+    }
+    if (n_named == 0 || n_named < json_array_size(scopes)) {
+        (void)printf("    run decree revert with --rev %" PRId64
+                     " for all 'keys' in the file of the service\n",
+            revision);
+    }
+}
+
+static void print_decision(struct cli *cli, const json_t *rollout, bool is_abort)
 {
     (void)printf(is_abort
             ? "No further host takes revision %" PRId64 ", or any change made up to now.\n"
@@ -212,9 +286,7 @@ static void print_decision(const json_t *rollout, bool is_abort)
             : "The other hosts take revision %" PRId64 " now.\n",
         revision_of(rollout, "change"));
     if (is_abort && revision_of(rollout, "base") > 0) {
-        (void)printf("The keys still have the change. To take it back: decree revert --prefix "
-                     "PREFIX --rev %" PRId64 "\n",
-            revision_of(rollout, "base"));
+        print_reverts(cli, json_object_get(rollout, "keys"), revision_of(rollout, "base"));
     }
 }
 
@@ -243,7 +315,7 @@ static int decide(struct cli *cli, const struct args *args, bool is_abort)
         return EXIT_SAID_NO;
     }
     if (r == 0 && cli->format != OUTPUT_JSON) {
-        print_decision(json_array_get(all, 0), is_abort);
+        print_decision(cli, json_array_get(all, 0), is_abort);
     }
     return r;
 }

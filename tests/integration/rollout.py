@@ -4,6 +4,7 @@ tests ask which host it is. DECREE_TEST_STORE=etcd runs them against etcd."""
 import itertools
 import json
 import os
+import re
 import shutil
 import signal
 import unittest
@@ -155,6 +156,41 @@ class Rollout(unittest.TestCase):
         late.has("one and more")
         self.assertNotIn("bad", late.read("reloads"))
 
+    def test_a_hold_follows_the_service_to_new_keys(self):
+        self.begin("", "", "")
+        self.store.put("/app", "bad")
+        self.wait_states("reload-failed", "held", "held")
+        canary, = self.reached("bad")
+        first, second = [h for h in self.hosts if h is not canary]
+        for key in "/a", "/b":
+            for host in first, second, canary:
+                host.write("conf.d/app.conf", host.read("conf.d/app.conf") + f"keys = {key}\n")
+                before = self.services()[self.hosts.index(host)]["group"]
+                if key == "/a":
+                    host.process.send_signal(signal.SIGHUP)
+                else:
+                    host.stop()
+                    host.start()
+                until(LIMIT_S, "the host has moved", lambda: any(
+                    unb64(kv["value"]).decode() == host.name and before not in unb64(kv["key"]).decode()
+                    for kv in self.turns("hosts")))
+            until(LIMIT_S, "the old group is gone", lambda: before not in self.decree("rollout").stdout, 0.2)
+            self.wait_states("reload-failed", "held", "held")
+            self.assertEqual(self.reached("bad"), [canary])
+        self.change("two")
+        self.wait_end()
+
+    def test_an_abort_prints_the_commands_that_revert(self):
+        self.begin("", "")
+        self.store.put("/app", "bad")
+        self.wait_states("reload-failed", "held")
+        self.store.put("/app/new", "x")
+        self.store.put("/apple", "stays")
+        said = until(LIMIT_S, "the abort succeeds", lambda: self.decree("rollout", "abort").stdout, 0.2)
+        for command in re.findall("(?m)^ +decree (revert .*)", said):
+            self.assertEqual(self.decree(*command.split()).returncode, 0)
+        self.assertEqual([unb64(kv["value"]) for kv in self.store.range("/", "0")["kvs"]], [b"one", b"stays"])
+
     def test_the_operator_aborts_and_resumes(self):
         self.begin("", "")
         canary = self.change_slowly("two")
@@ -232,7 +268,7 @@ class Rollout(unittest.TestCase):
 
     def test_after_an_abort_another_host_tries_the_correction(self):
         self.kill_a_service(VERIFY)
-        self.assertEqual(self.decree("rollout", "abort").returncode, 0)
+        until(LIMIT_S, "the abort succeeds", lambda: self.decree("rollout", "abort").stdout, 0.2)
         self.change("two")
 
     def test_a_reload_that_hangs_stops_at_the_canary(self):
