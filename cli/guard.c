@@ -18,6 +18,7 @@
 
 enum {
     STAT_BYTES_MAX = 4096,
+    COMMAND_LINE_MAX = 6 * 1024 * 1024, /* the kernel's limit */
     DEPTH_MAX = 64,     /* deeper descendants move up when their ancestors are killed */
     KILL_AGAIN_MS = 20, /* a process may fork while /proc is read */
     EXIT_CANNOT_RUN = 126,
@@ -174,15 +175,34 @@ static void stop_descendants(struct guard *g)
     kill_descendants(g);
 }
 
+/* `killall decree` looks at the name of a process, and `pkill -f` at its command line. Both must
+ * miss the guard. The kernel reads the command line from the memory of main's argv. */
+static void rename_process(const char *name)
+{
+    _cleanup_strbuf_ struct strbuf line = {0};
+
+    (void)prctl(PR_SET_NAME, name);
+    if (file_read("/proc/self/cmdline", COMMAND_LINE_MAX, &line, NULL) == 0) {
+        memset(program_invocation_name, 0, line.len);
+        (void)snprintf(program_invocation_name, line.len, "%s", name);
+    }
+}
+
 static _noreturn_ void become_guard(struct guard *g, char *const *argv)
 {
     pid_t self = getpid();
     sigset_t all;
     int answer = STOPPED;
+    char **words = NULL;
+    size_t n = 0;
 
     (void)sigfillset(&all);
     (void)sigprocmask(SIG_SETMASK, &all, NULL);
-    (void)prctl(PR_SET_NAME, "lock-guard"); /* `killall -9 decree` must miss it */
+    for (; *argv != NULL; argv++) { /* the new name overwrites these words */
+        LIST_ADD(words, n) = xstrdup(*argv);
+    }
+    LIST_ADD(words, n) = NULL;
+    rename_process("lock-guard");
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     if (clock_boot_ms() < g->deadline_ms) {
         g->command = fork();
@@ -190,9 +210,9 @@ static _noreturn_ void become_guard(struct guard *g, char *const *argv)
             _exit(EXIT_INTERNAL);
         }
         if (g->command == 0) {
-            become_command(argv, self);
+            become_command(words, self);
         }
-        (void)setsid(); /* and so must a signal to the process group */
+        (void)setsid(); /* a signal to the process group must miss the guard too */
         follow_orders(g);
         answer = g->exit_code;
         stop_descendants(g);

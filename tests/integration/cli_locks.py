@@ -120,6 +120,7 @@ class Locks(Scene):
                            command=["setsid", program("decree")])
             _, pid, guard = p.said().split()[:3]
             until(WAIT_S, "the guard is apart", lambda: os.getsid(int(guard)) != p.pid)
+            self.assertEqual(read(f"/proc/{guard}/cmdline").rstrip("\0"), "lock-guard")  # for pkill -f
             fault(p, guard)
             successors.append(self.start("lock", name, "--", "test", "!", "-e", f"/proc/{pid}"))
         for p in successors:
