@@ -54,6 +54,7 @@ static void take_services(struct agent *a, struct services_config *c)
     for (size_t i = 0; i < c->n; i++) {
         struct agent_service *as = agent_service_named(a, c->services[i]->name);
 
+        c->services[i]->is_previewed = a->o->preview != PREVIEW_NONE;
         if (a->o->sync_only) {
             drop_commands(c->services[i]);
         }

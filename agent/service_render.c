@@ -11,6 +11,7 @@
 #include "template.h"
 
 struct view {
+    const struct service *s;
     const struct service_file *f;
     const struct mirror *m;
     struct readset *reads;
@@ -188,6 +189,7 @@ static int render_file(struct view *v, const char *name, const char *key, struct
         .walk = view_walk,
         .read = v->reads != NULL ? view_read : NULL,
         .may_read = view_may_read,
+        .hides_built_keys = !v->s->is_previewed,
         .getenv = view_getenv,
         .now_ns = view_now_ns,
         .file_exists = view_file_exists,
@@ -332,8 +334,12 @@ static int render_files(const struct service *s, const struct mirror *m, struct 
 
     for (size_t i = 0; i < s->n_files; i++) {
         const struct service_file *f = &s->files[i];
-        struct view v = {
-            .f = f, .m = m, .lookups = lookups, .reads = reads, .prefix_len = strlen(f->prefix)};
+        struct view v = {.s = s,
+            .f = f,
+            .m = m,
+            .lookups = lookups,
+            .reads = reads,
+            .prefix_len = strlen(f->prefix)};
         int rc = f->each != NULL ? render_set(&v, ret)
                                  : render_file(&v, NULL, NULL, add_file(ret, f, f->dest));
 

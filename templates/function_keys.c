@@ -3,6 +3,7 @@
  * and stops behind the last. */
 #include "function.h"
 #include "gopath.h"
+#include "gotext.h"
 
 static void report(struct render *r, struct bytes key, bool is_prefix)
 {
@@ -17,14 +18,26 @@ static bool lookup(struct render *r, struct bytes key, struct bytes *ret)
     return r->env->get(r->env->data, key, ret);
 }
 
+/* Whether the source has the key as a string in double quotes. */
+static bool is_spelled_out(const struct template *t, struct bytes key)
+{
+    _cleanup_strbuf_ struct strbuf literal = {0};
+
+    text_quote(&literal, key);
+    return bytes_find(t->source, strbuf_bytes(&literal), 0) < t->source.len;
+}
+
 static bool fail_missing(struct render *r, struct bytes key)
 {
     enum { SHOWN_BYTES_MAX = 1024 };
     const struct template_env *env = r->env;
+    struct bytes shown = !env->hides_built_keys || is_spelled_out(r->t, key)
+        ? key
+        : BYTES_LITERAL("decreed-agent --render on the host shows its name");
 
     decree_assert(key.data != NULL || key.len == 0);
-    return call_fail(r, "key does not exist: %.*s%s", (int)MIN(key.len, (size_t)SHOWN_BYTES_MAX),
-        (const char *)key.data,
+    return call_fail(r, "key does not exist: %.*s%s", (int)MIN(shown.len, (size_t)SHOWN_BYTES_MAX),
+        (const char *)shown.data,
         !bytes_starts_with(key, BYTES_LITERAL("/")) ? " (keys begin with a slash)"
             : env->may_read != NULL && !env->may_read(env->data, key)
             ? " (the 'keys' of this file do not cover it)"

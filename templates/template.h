@@ -43,6 +43,9 @@ struct template_env {
     void (*read)(void *data, struct bytes key, bool is_prefix);
     /* Whether the template may read the key, for the error of a missing key. NULL: always. */
     bool (*may_read)(void *data, struct bytes key);
+    /* An error names a missing key only if the template spells it out: a built name may contain a
+     * secret value. */
+    bool hides_built_keys;
     /* Returns an environment variable; NULL when it is not set. */
     const char *(*getenv)(void *data, const char *name);
     /* Returns the wall time in nanoseconds since 1970, for datetime. */

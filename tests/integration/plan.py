@@ -85,6 +85,16 @@ class Case(unittest.TestCase):
 
 
 class Plans(Case):
+    def test_a_key_that_is_built_from_a_value_stays_on_the_host(self):
+        with Host() as h:
+            h.service(template='{{getv (printf "/app/%s" (getv "/app/v"))}}\n')
+            h.put("/app/v", "hush")
+            h.start()
+            said = h.wait_status("render-error")["error"]
+            said += self.says(run(h, "plan", "put", "/app/v", "hush2"), 1, "key does not exist: .*--render")
+            self.assertNotIn("hush", said + h.log())
+            self.assertIn("key does not exist: /app/hush", h.run("--render")[-1])
+
     def test_a_host_with_a_broken_service_file_does_not_agree(self):
         with Host() as h:
             with open(f"{h.conf}/conf.d/broken.conf", "w", encoding="ascii") as f:
