@@ -20,6 +20,7 @@
 #include "log.h"
 #include "options.h"
 #include "outside.h"
+#include "services_config.h"
 #include "store_unused.h"
 #include "trial.h"
 #include "unit_job.h"
@@ -90,6 +91,22 @@ static int run_agent(const struct options *o)
     return agent_run(&a);
 }
 
+/* For ExecReload=: a signal has no answer. */
+static int check_config(const char *conf_dir)
+{
+    _cleanup_(services_config_deinit) struct services_config c = {0};
+    _cleanup_err_ struct err e = {0};
+
+    if (services_config_load(conf_dir, "", &c, &e) < 0) {
+        log_error("%s", e.text);
+        return 1;
+    }
+    for (size_t i = 0; i < c.n_faults; i++) {
+        log_error("%s service=%s", c.faults[i].text, c.faults[i].name);
+    }
+    return c.n_faults > 0;
+}
+
 static int run(const struct options *o)
 {
     _cleanup_err_ struct err e = {0};
@@ -103,7 +120,8 @@ static int run(const struct options *o)
         log_error("cannot start: %s", e.text);
         return AGENT_CANNOT_START;
     }
-    return run_agent(o);
+    return option_flag(o, OPT_CHECK_CONFIG) ? check_config(option_string(o, OPT_CONF_DIR))
+                                            : run_agent(o);
 }
 
 /* For the store, see JOIN_MEMBER_WORD. */

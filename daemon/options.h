@@ -160,6 +160,8 @@ enum option_program {
         "directory of the agent's state; with --user, DATA-DIR-agent")                             \
     X(ONCE, "once", FOR_AGENT_TOOL, FLAG, "no", "yes|no", 0, 0,                                    \
         "bring all files up to date and exit, with 0 if this succeeded for all")                   \
+    X(CHECK_CONFIG, "check-config", FOR_AGENT_TOOL, FLAG, "no", "yes|no", 0, 0,                    \
+        "read conf.d and the templates, change nothing; exit 1 if they have a mistake")            \
     X(RENDER, "render", FOR_AGENT_TOOL, FLAG, "no", "yes|no", 0, 0,                                \
         "print all files as they would be, change nothing; exit 1 if a file would change")         \
     X(DIFF, "diff", FOR_AGENT_TOOL, FLAG, "no", "yes|no", 0, 0,                                    \

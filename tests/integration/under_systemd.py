@@ -230,6 +230,17 @@ class Agent(unittest.TestCase):
                      f"dest = {dest}")
             self.hear(h, "web", "(?s)ended as 'failed'; the unit is running, result exit-code"
                                 ".*works with its previous files again")
+            self.a_reload_fails_on_a_mistake_and_takes_the_other_files(h)
+
+    def a_reload_fails_on_a_mistake_and_takes_the_other_files(self, h):
+        pid = h.show("decreed-agent", "MainPID")
+        h.write("/etc/decree/conf.d/broken.conf", "[nonsense\n")
+        h.write("/etc/decree/conf.d/copy.conf", "[file f]\nsrc = value\nprefix = /web\ndest = /etc/copy\n")
+        self.assertNotEqual(h.run("systemctl reload decreed-agent", check=False).returncode, 0)
+        h.run("decreed-agent --check-config 2>&1 | grep broken.conf:1")
+        wait(h, "test -e /etc/copy")
+        h.run("rm /etc/decree/conf.d/broken.conf; systemctl reload decreed-agent")
+        self.assertEqual(h.show("decreed-agent", "MainPID"), pid)
 
     def test_a_unit_that_crashes_into_its_start_limit_gets_its_previous_files(self):
         with Host() as h:
