@@ -50,9 +50,7 @@ struct hook {
     int out_fd;    /* owned: the read end of its stdout and stderr */
     char *program; /* owned */
     struct strbuf output;
-    bool output_cut;
-    enum hook_outcome outcome;
-    int code;
+    struct hook_result result;
     uv_poll_t exit_poll;
     uv_poll_t out_poll;
     uv_timer_t timer; /* the time limit, then the grace, then the wait for SIGKILL */
@@ -69,23 +67,17 @@ static void set_state(struct hook *h, enum hook_state to)
 static void on_closed(uv_handle_t *handle)
 {
     struct hook *h = handle->data;
-    struct hook_result r;
 
     if (--h->open_handles > 0) {
         return;
     }
     cleanup_close_(&h->pidfd);
     cleanup_close_(&h->out_fd);
-    r = (struct hook_result){
-        .outcome = h->outcome,
-        .code = h->code,
-        .took_ms = clock_boot_ms() - h->started_ms,
-        .program = h->program,
-        .output = strbuf_bytes(&h->output),
-        .output_cut = h->output_cut,
-    };
+    h->result.took_ms = clock_boot_ms() - h->started_ms;
+    h->result.program = h->program;
+    h->result.output = strbuf_bytes(&h->output);
     if (h->cb != NULL) {
-        h->cb(h->data, &r);
+        h->cb(h->data, &h->result);
     }
     strbuf_deinit(&h->output);
     free(h->program);
@@ -123,11 +115,8 @@ static void finish(struct hook *h)
 static bool read_output(struct hook *h)
 {
     char chunk[READ_CHUNK];
-    ssize_t n;
+    ssize_t n = read(h->out_fd, chunk, sizeof(chunk)); /* never blocks, so no EINTR */
 
-    do {
-        n = read(h->out_fd, chunk, sizeof(chunk));
-    } while (n < 0 && errno == EINTR);
     if (n <= 0) {
         if (n == 0 || errno != EAGAIN) {
             (void)uv_poll_stop(&h->out_poll);
@@ -136,14 +125,9 @@ static bool read_output(struct hook *h)
     }
     size_t room = HOOK_OUTPUT_MAX - h->output.len;
 
-    h->output_cut = h->output_cut || (size_t)n > room;
+    h->result.output_cut = h->result.output_cut || (size_t)n > room;
     strbuf_append(&h->output, chunk, MIN((size_t)n, room));
     return true;
-}
-
-static void drain_output(struct hook *h)
-{
-    for (size_t i = 0; i < DRAIN_MAX / READ_CHUNK && read_output(h); i++) {}
 }
 
 static void kill_group(const struct hook *h, int sig)
@@ -151,25 +135,20 @@ static void kill_group(const struct hook *h, int sig)
     (void)kill(-h->pid, sig);
 }
 
+/* Takes the rest of the output and the exit status. */
 static void reap(struct hook *h)
 {
     int status = 0;
     pid_t pid;
 
-    do {
-        pid = waitpid(h->pid, &status, WNOHANG);
-    } while (pid < 0 && errno == EINTR);
-    if (h->state != HOOK_RUNNING) {
-        return; /* why it ended was settled when we ended it */
+    for (size_t i = 0; i < DRAIN_MAX / READ_CHUNK && read_output(h); i++) {}
+    pid = waitpid(h->pid, &status, WNOHANG);
+    if (h->state == HOOK_RUNNING) { /* else end_early has set the outcome */
+        decree_assert(pid == h->pid);
+        h->result.outcome = WIFSIGNALED(status) ? HOOK_SIGNALED : HOOK_EXITED;
+        h->result.code = WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status);
     }
-    decree_assert(pid == h->pid);
-    if (WIFSIGNALED(status)) {
-        h->outcome = HOOK_SIGNALED;
-        h->code = WTERMSIG(status);
-    } else {
-        h->outcome = HOOK_EXITED;
-        h->code = WEXITSTATUS(status);
-    }
+    finish(h);
 }
 
 enum hook_event { EVENT_EXITED, EVENT_TIMER, EVENT_CANCEL };
@@ -178,8 +157,8 @@ static void on_timer(uv_timer_t *timer);
 
 static void end_early(struct hook *h, enum hook_outcome outcome, int code)
 {
-    h->outcome = outcome;
-    h->code = code;
+    h->result.outcome = outcome;
+    h->result.code = code;
     kill_group(h, SIGTERM);
     (void)uv_timer_start(&h->timer, on_timer, h->grace_ms, 0);
     set_state(h, HOOK_TERMINATING);
@@ -190,9 +169,7 @@ static void step(struct hook *h, enum hook_event event)
     switch (h->state) {
     case HOOK_RUNNING:
         if (event == EVENT_EXITED) {
-            drain_output(h);
             reap(h);
-            finish(h);
         } else if (event == EVENT_TIMER) {
             end_early(h, HOOK_TIMED_OUT, (int)MIN(h->timeout_ms, (uint64_t)INT32_MAX));
         } else {
@@ -202,9 +179,7 @@ static void step(struct hook *h, enum hook_event event)
     case HOOK_TERMINATING:
         if (event == EVENT_EXITED) {
             kill_group(h, SIGKILL);
-            drain_output(h);
             reap(h);
-            finish(h);
         } else if (event == EVENT_TIMER) {
             kill_group(h, SIGKILL);
             (void)uv_timer_start(&h->timer, on_timer, HOOK_KILL_WAIT_MS, 0);
@@ -213,9 +188,7 @@ static void step(struct hook *h, enum hook_event event)
         break;
     case HOOK_KILLING:
         if (event != EVENT_CANCEL) {
-            drain_output(h);
             reap(h);
-            finish(h);
         }
         break;
     case HOOK_FAILED:
@@ -233,17 +206,13 @@ static void on_timer(uv_timer_t *timer)
     step(timer->data, EVENT_TIMER);
 }
 
-static void on_exit_readable(uv_poll_t *poll, int status, int events)
+static void on_exit_readable(uv_poll_t *poll, int status _unused_, int events _unused_)
 {
-    (void)status;
-    (void)events;
     step(poll->data, EVENT_EXITED);
 }
 
-static void on_output(uv_poll_t *poll, int status, int events)
+static void on_output(uv_poll_t *poll, int status _unused_, int events _unused_)
 {
-    (void)status;
-    (void)events;
     (void)read_output(poll->data);
 }
 
@@ -433,8 +402,8 @@ struct hook *hook_start(uv_loop_t *loop, const struct hook_spec *spec, hook_cb c
     uv_update_time(loop);
     rc = start_child(h, loop, spec);
     if (rc < 0) {
-        h->outcome = HOOK_NOT_STARTED;
-        h->code = rc;
+        h->result.outcome = HOOK_NOT_STARTED;
+        h->result.code = rc;
         set_state(h, HOOK_FAILED);
         (void)uv_timer_start(&h->timer, on_timer, 0, 0);
         return h;
