@@ -48,7 +48,8 @@ static int sync_dirs(const struct change *c, struct err *reterr)
 
 /* ---- after a crash ---- */
 
-static int undo_move(struct change *c, const struct record_move *m, struct err *reterr)
+/* Takes the move back, unless its end is sure, and removes the hidden file. */
+static int end_move(struct change *c, const struct record_move *m, struct err *reterr)
 {
     int i = dir_of(c, m->dest, reterr);
     const struct place_dir *d = &c->dirs[MAX(i, 0)];
@@ -60,23 +61,14 @@ static int undo_move(struct change *c, const struct record_move *m, struct err *
     }
     has_moved = m->new_ino != 0 ? place_inode(d, m->dest, false) == m->new_ino
                                 : place_inode(d, m->dest, true) == m->old_ino;
-    if (has_moved && (m->old_ino == 0 || place_inode(d, m->dest, true) == m->old_ino)) {
+    if (!c->record.is_decided && has_moved &&
+        (m->old_ino == 0 || place_inode(d, m->dest, true) == m->old_ino)) {
         rc = place_exchange(d, m->dest, m->old_ino != 0, reterr);
     }
     if (rc == 0) {
         place_clear(d, m->dest);
     }
     return rc;
-}
-
-static int clear_move(struct change *c, const struct record_move *m, struct err *reterr)
-{
-    int i = dir_of(c, m->dest, reterr);
-
-    if (i >= 0) {
-        place_clear(&c->dirs[i], m->dest);
-    }
-    return i >= 0 || i == -ENOENT ? 0 : i;
 }
 
 /* Ends a change that a crash has interrupted. */
@@ -86,8 +78,7 @@ static int recover(struct change *c, struct err *reterr)
     int rc = 0;
 
     for (size_t i = r->n_moves; i > 0 && rc == 0; i--) {
-        rc = r->is_decided ? clear_move(c, &r->moves[i - 1], reterr)
-                           : undo_move(c, &r->moves[i - 1], reterr);
+        rc = end_move(c, &r->moves[i - 1], reterr);
     }
     service_record_clear_moves(r);
     if (rc == 0 && !r->is_decided) {

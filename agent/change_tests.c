@@ -14,11 +14,12 @@ static bool shrinks(size_t before, size_t now, unsigned max_percent)
         (before - now) * 100 > before * max_percent;
 }
 
-static int refuse_shrunk(struct err *reterr, const char *what, size_t before, size_t now)
+static bool refuse_shrunk(struct err *reterr, const char *what, size_t before, size_t now)
 {
-    return err_set(reterr, -EINVAL,
+    (void)err_set(reterr, -EINVAL,
         "%s would go from %zu to %zu. If this is meant, set shrink_max = 100%% for the service",
         what, before, now);
+    return true;
 }
 
 bool change_is_shrunk(const struct change *c, struct err *reterr)
@@ -39,15 +40,13 @@ bool change_is_shrunk(const struct change *c, struct err *reterr)
             (is_emptied || (is_ours && shrinks(f->lines_before, f->lines, percent)))) {
             _cleanup_free_ char *what = xasprintf("the lines of %s", f->dest);
 
-            (void)refuse_shrunk(reterr, what, f->lines_before, f->lines);
-            return true;
+            return refuse_shrunk(reterr, what, f->lines_before, f->lines);
         }
         removed += f->kind == CHANGE_REMOVE;
     }
     if ((removed >= SHRINK_FILES_MIN && removed == c->n) ||
         shrinks(c->n, c->n - removed, percent)) {
-        (void)refuse_shrunk(reterr, "the number of files", c->n, c->n - removed);
-        return true;
+        return refuse_shrunk(reterr, "the number of files", c->n, c->n - removed);
     }
     return false;
 }
@@ -87,4 +86,22 @@ const struct command *change_check_of(
         }
     }
     return c;
+}
+
+struct trial_file *change_trial_files(const struct change *c)
+{
+    struct trial_file *files = NULL;
+
+    for (size_t i = 0, n = 0; i < c->n; i++) {
+        const struct change_file *f = &c->files[i];
+        bool is_in_memory = f->kind != CHANGE_REMOVE && f->stage_path == NULL;
+
+        if (f->kind != CHANGE_NONE) {
+            LIST_ADD(files, n) = (struct trial_file){.dest = f->dest,
+                .staged = is_in_memory ? TRIAL_IN_MEMORY : f->stage_path,
+                .contents = f->contents,
+                .attrs = place_wanted_attrs(&f->now, &f->attrs)};
+        }
+    }
+    return files;
 }

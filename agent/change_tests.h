@@ -4,6 +4,7 @@
 
 #include "change.h"
 #include "service_render.h"
+#include "trial.h"
 
 /* Whether the change takes away more than shrink_max of a file or of a set of files: somebody may
  * have deleted the keys by mistake. If so, reterr has the figures. */
@@ -12,6 +13,9 @@ bool change_is_shrunk(const struct change *c, struct err *reterr);
  * check, such as `nginx -t`. */
 const struct command *change_check_of(
     const struct change *change, const struct rendered *r, size_t index);
+/* Lists the n_changed files for their checks; a file without a stage comes from memory. The
+ * caller's. */
+struct trial_file *change_trial_files(const struct change *c);
 bool command_names_src(const struct command *c);
 
 #endif

@@ -157,7 +157,6 @@ int place_look(const struct place_dir *d, const char *dest, uid_t owner, struct 
     /* O_NONBLOCK: a FIFO must not hold the open up. */
     _cleanup_close_ int fd =
         openat(d->fd, name_of(dest), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    _cleanup_strbuf_ struct strbuf bytes = {0};
     int rc;
 
     *ret = (struct place_look){0};
@@ -175,7 +174,7 @@ int place_look(const struct place_dir *d, const char *dest, uid_t owner, struct 
     if (!S_ISREG(ret->st.st_mode)) {
         return err_set(reterr, -EINVAL, "%s exists and is not a regular file", dest);
     }
-    rc = file_read_fd(fd, PLACE_FILE_MAX, &bytes);
+    rc = file_read_fd(fd, PLACE_FILE_MAX, ret_bytes);
     if (rc < 0 && rc != -EFBIG) { /* a part of a huge file shows that it differs */
         return err_because(reterr, rc, "cannot read %s", dest);
     }
@@ -183,12 +182,8 @@ int place_look(const struct place_dir *d, const char *dest, uid_t owner, struct 
     ret->ino = ret->st.st_ino;
     ret->is_trusted = !d->is_shared || is_trusted_user(ret->st.st_uid) ||
         ret->st.st_uid == d->uid || ret->st.st_uid == owner;
-    ret->digest = digest_of(strbuf_bytes(&bytes));
-    ret->lines = count_lines(strbuf_bytes(&bytes));
-    if (ret_bytes != NULL) {
-        *ret_bytes = bytes;
-        bytes = (struct strbuf){0};
-    }
+    ret->digest = digest_of(strbuf_bytes(ret_bytes));
+    ret->lines = count_lines(strbuf_bytes(ret_bytes));
     return 0;
 }
 

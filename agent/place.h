@@ -41,8 +41,8 @@ struct place_look {
 
 size_t count_lines(struct bytes b);
 
-/* Looks at the file. `owner` is no stranger: the file's configured owner, or -1. ret_bytes, if not
- * NULL, gets its bytes. */
+/* Looks at the file. `owner` is no stranger: the file's configured owner, or -1. ret_bytes is
+ * empty, and gets its bytes. */
 int place_look(const struct place_dir *d, const char *dest, uid_t owner, struct place_look *ret,
     struct strbuf *ret_bytes, struct err *reterr);
 /* Owner and mode that the file shall have: as configured, else (-1) as a trusted file has them,
@@ -51,9 +51,6 @@ int place_look(const struct place_dir *d, const char *dest, uid_t owner, struct 
 struct file_attrs place_wanted_attrs(const struct place_look *look, const struct file_attrs *want);
 /* Whether an existing file has the configured owner and mode. */
 bool place_attrs_match(const struct place_look *look, const struct file_attrs *want);
-/* Gives an existing file the configured owner and mode. */
-int place_fix_attrs(
-    const struct place_dir *d, const char *dest, const struct file_attrs *want, struct err *reterr);
 
 /* Writes the new file under its hidden name, synced. Owner, mode, access list and extended
  * attributes come from `want` and else from the trusted file that `look` found, before the first

@@ -49,10 +49,9 @@ static void step(struct plan_service *t);
 static void end_try(struct plan_service *t)
 {
     change_deinit(&t->change);
-    t->change = (struct change){0};
     rendered_deinit(&t->rendered);
     free(TAKE_PTR(t->trial_files));
-    t->trial.n = t->next_check = 0;
+    t->next_check = 0;
     json_decref(TAKE_PTR(t->answer));
     strbuf_clear(&t->diff);
     err_clear(&t->error);
@@ -203,21 +202,6 @@ static bool start_next_check(struct plan_service *t)
     return false;
 }
 
-static void prepare_trial(struct plan_service *t)
-{
-    for (size_t i = 0; i < t->change.n; i++) {
-        const struct change_file *f = &t->change.files[i];
-
-        if (f->kind != CHANGE_NONE) {
-            LIST_ADD(t->trial_files, t->trial.n) = (struct trial_file){.dest = f->dest,
-                .staged = f->kind != CHANGE_REMOVE ? TRIAL_IN_MEMORY : NULL,
-                .contents = f->contents,
-                .attrs = place_wanted_attrs(&f->now, &f->attrs)};
-        }
-    }
-    t->trial.files = t->trial_files;
-}
-
 static void judge_files(struct plan_service *t)
 {
     const struct change *c = &t->change;
@@ -229,7 +213,8 @@ static void judge_files(struct plan_service *t)
     } else if (c->is_refused) {
         finish(t, PLAN_REFUSED, "the service has refused these files before");
     } else {
-        prepare_trial(t);
+        t->trial_files = change_trial_files(c);
+        t->trial = (struct trial){t->trial_files, c->n_changed};
         if (!start_next_check(t)) {
             finish(t, PLAN_NO_CHECK, "");
         }

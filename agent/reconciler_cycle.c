@@ -167,12 +167,9 @@ void reconciler_render(struct reconciler *r)
 void reconciler_end_cycle(struct reconciler *r)
 {
     change_deinit(&r->change);
-    r->change = (struct change){0};
     rendered_deinit(&r->rendered);
-    free(r->trial_files);
-    r->trial_files = NULL;
-    free(r->render_error);
-    r->render_error = NULL;
+    free(TAKE_PTR(r->trial_files));
+    free(TAKE_PTR(r->render_error));
     r->next_check = 0;
     r->health = HEALTH_UNKNOWN;
     r->is_swapped = r->is_told = r->is_back = r->is_settling = false;

@@ -90,23 +90,6 @@ static void on_command(struct service_command *command)
 
 /* ---- checks ---- */
 
-/* Lists the changed files for the mount namespace of the checks. */
-static void prepare_trial(struct reconciler *r)
-{
-    const struct change *c = &r->change;
-    size_t n = 0;
-
-    r->has_trials = true;
-    r->trial_files = xcalloc(c->n + 1, sizeof(*r->trial_files));
-    for (size_t i = 0; i < c->n; i++) {
-        if (c->files[i].kind != CHANGE_NONE) {
-            r->trial_files[n++] =
-                (struct trial_file){.dest = c->files[i].dest, .staged = c->files[i].stage_path};
-        }
-    }
-    r->trial = (struct trial){.files = r->trial_files, .n = n};
-}
-
 /* f: the tested file, or NULL. */
 static void start_check(struct reconciler *r, const struct command *c, const struct change_file *f)
 {
@@ -383,7 +366,9 @@ static void after_stage(struct reconciler *r)
         reconciler_ask_turn(r);
         break;
     case VERDICT_STAGED:
-        prepare_trial(r);
+        r->has_trials = true;
+        r->trial_files = change_trial_files(c);
+        r->trial = (struct trial){r->trial_files, c->n_changed};
         if (r->is_stopping) {
             change_drop(&r->change);
             reconciler_end(r);
