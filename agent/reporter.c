@@ -1,4 +1,4 @@
-/* One request at a time; the state says which. After each answer, and for all news, reporter_step
+/* One request at a time. After each answer, and for all news, reporter_step
  * starts the most urgent request:
  *
  *     lease -> look at the name -> write the record, and with the first record take the name
@@ -19,14 +19,7 @@
 
 static const struct backoff retry = {1000, 10 * 1000};
 
-enum reporter_state {
-    STATE_IDLE,
-    STATE_GRANTING,
-    STATE_RENEWING,
-    STATE_LOOKING,
-    STATE_WRITING,
-    STATE_REVOKING
-};
+typedef void (*answer_cb)(struct reporter *r, const json_t *body);
 
 enum name_state {
     NAME_UNKNOWN,
@@ -43,8 +36,8 @@ struct reporter {
     char machine[9];  /* a digest: the id itself is nobody's business */
     char process[17]; /* random */
 
-    enum reporter_state state;
     struct v3_request *call;
+    answer_cb on_answer; /* of the call */
     unsigned failures;
     int64_t lease; /* 0: none */
     uint64_t renew_at_ms;
@@ -56,9 +49,10 @@ struct reporter {
     uint64_t in_use_since_ms; /* when it was first seen in use; 0: it is not */
 
     uint64_t write_at_ms; /* UINT64_MAX: nothing is new */
-    uint64_t written;     /* hash of the record in the store */
-    uint64_t rested_ms;   /* not before this time, because of the size of the record */
-    uint64_t paid_ms;     /* grows by REPORTER_PAUSE_MS with each write */
+    uint64_t sent,
+        written;        /* hashes of the last record, and of the record in the store; 0: unknown */
+    uint64_t rested_ms; /* not before this time, because of the size of the record */
+    uint64_t paid_ms;   /* grows by REPORTER_PAUSE_MS with each write */
 
     void (*stopped)(void *data);
     void *stopped_data;
@@ -128,17 +122,6 @@ struct reporter *reporter_free(struct reporter *r)
 
 /* ---- requests ---- */
 
-static void post(struct reporter *r, enum reporter_state state, const char *path,
-    json_t *body_consume, v3_reply_cb cb)
-{
-    /* A lease that is granted twice ends by itself, but a thousand of them are a burden. All other
-     * requests may be repeated: the condition of a write holds only once. */
-    enum v3_kind kind = state == STATE_GRANTING ? V3_WRITE : V3_READ;
-
-    r->state = state;
-    r->call = v3_post(r->client, kind, path, body_consume, cb, r);
-}
-
 static void lose_lease(struct reporter *r)
 {
     r->lease = 0;
@@ -147,30 +130,35 @@ static void lose_lease(struct reporter *r)
     r->write_at_ms = clock_boot_ms();
 }
 
-/* Common to all answers: returns whether it is a good one. */
-static bool take_reply(struct reporter *r, const struct v3_reply *reply)
+static void on_reply(void *data, const struct v3_reply *reply)
 {
-    uint64_t ms;
+    struct reporter *r = data;
 
     r->call = NULL;
-    r->state = STATE_IDLE;
     if (reply->outcome == V3_OK) {
         r->failures = 0;
-        return true;
+        r->on_answer(r, reply->body);
+    } else {
+        log_debug("cannot report to the store: %s", reply->error);
+        if (reply->grpc_code == GRPC_NOT_FOUND) {
+            lose_lease(r);
+        }
+        r->write_at_ms = clock_boot_ms() + backoff_ms(&retry, ++r->failures);
+        r->renew_at_ms = MAX(r->renew_at_ms, r->write_at_ms);
     }
-    log_debug("cannot report to the store: %s", reply->error);
-    if (reply->grpc_code == GRPC_NOT_FOUND) {
-        lose_lease(r);
-    }
-    ms = clock_boot_ms() + backoff_ms(&retry, ++r->failures);
-    r->renew_at_ms = MAX(r->renew_at_ms, ms);
-    r->write_at_ms = ms;
-    return false;
+    reporter_step(r);
 }
 
-static char *name_key(const char *prefix, const char *name)
+/* on_answer runs only after a success. */
+static void post(struct reporter *r, const char *path, json_t *body_consume, answer_cb on_answer)
 {
-    return xasprintf("%s%s", prefix, name);
+    /* Without a lease, the request is its grant. A lease that is granted twice ends by itself, but
+     * a thousand of them are a burden. All other requests may be repeated: the condition of a write
+     * holds only once. */
+    enum v3_kind kind = r->lease == 0 ? V3_WRITE : V3_READ;
+
+    r->on_answer = on_answer;
+    r->call = v3_post(r->client, kind, path, body_consume, on_reply, r);
 }
 
 /* ---- the lease ---- */
@@ -184,29 +172,19 @@ static uint64_t next_renewal_ms(void)
     return clock_boot_ms() + backoff_ms(&half, 1);
 }
 
-static void on_granted(void *data, const struct v3_reply *reply)
+static void on_granted(struct reporter *r, const json_t *body)
 {
-    struct reporter *r = data;
-
-    if (take_reply(r, reply)) {
-        r->lease = v3_int(reply->body, "ID");
-        r->on_lease(r->data, r->lease);
-        r->renew_at_ms = next_renewal_ms();
-    }
-    reporter_step(r);
+    r->lease = v3_int(body, "ID");
+    r->on_lease(r->data, r->lease);
+    r->renew_at_ms = next_renewal_ms();
 }
 
-static void on_renewed(void *data, const struct v3_reply *reply)
+static void on_renewed(struct reporter *r, const json_t *body)
 {
-    struct reporter *r = data;
-
-    if (take_reply(r, reply)) {
-        r->renew_at_ms = next_renewal_ms();
-        if (v3_int(json_object_get(reply->body, "result"), "TTL") <= 0) {
-            lose_lease(r);
-        }
+    r->renew_at_ms = next_renewal_ms();
+    if (v3_int(json_object_get(body, "result"), "TTL") <= 0) {
+        lose_lease(r);
     }
-    reporter_step(r);
 }
 
 /* ---- the name ---- */
@@ -246,23 +224,15 @@ static void name_is_in_use(struct reporter *r, bool is_same_machine)
     r->write_at_ms = now + REPORTER_LOOK_AGAIN_MS;
 }
 
-static void on_name(void *data, const struct v3_reply *reply)
+static void on_name(struct reporter *r, const json_t *body)
 {
-    struct reporter *r = data;
-    const json_t *kv = json_array_get(json_object_get(reply->body, "kvs"), 0);
+    const json_t *kv = json_array_get(json_object_get(body, "kvs"), 0);
     _cleanup_free_ char *memory = NULL;
     struct bytes value = v3_bytes(kv, "value", &memory);
-    bool is_same_machine, is_same_process;
-    json_t *owner;
+    json_auto_t *owner = json_loadb((const char *)value.data, value.len, 0, NULL);
+    bool is_same_machine = strcmp(v3_text(owner, "machine"), r->machine) == 0;
+    bool is_same_process = strcmp(v3_text(owner, "process"), r->process) == 0;
 
-    if (!take_reply(r, reply)) {
-        reporter_step(r);
-        return;
-    }
-    owner = json_loadb((const char *)value.data, value.len, 0, NULL);
-    is_same_machine = strcmp(v3_text(owner, "machine"), r->machine) == 0;
-    is_same_process = strcmp(v3_text(owner, "process"), r->process) == 0;
-    json_decref(owner);
     /* The agent that ran here before may have been killed. But if this agent has had the name, then
      * another one has taken it, and lives. */
     if (kv == NULL || is_same_process || (is_same_machine && !r->has_had_name)) {
@@ -272,42 +242,34 @@ static void on_name(void *data, const struct v3_reply *reply)
     } else {
         name_is_in_use(r, is_same_machine);
     }
-    reporter_step(r);
 }
 
 static void look_at_name(struct reporter *r)
 {
-    _cleanup_free_ char *key = name_key(FLEET_ALIVE, r->name);
+    _cleanup_free_ char *key = xasprintf(FLEET_ALIVE "%s", r->name);
 
-    post(r, STATE_LOOKING, "/kv/range", json_pack("{s:o}", "key", v3_from_bytes(bytes_str(key))),
-        on_name);
+    post(r, "/kv/range", json_pack("{s:o}", "key", v3_from_bytes(bytes_str(key))), on_name);
 }
 
 /* ---- the record ---- */
 
-static void on_written(void *data, const struct v3_reply *reply)
+static void on_written(struct reporter *r, const json_t *body)
 {
-    struct reporter *r = data;
-
-    if (take_reply(r, reply)) {
-        if (!json_is_true(json_object_get(reply->body, "succeeded"))) {
-            r->name_state = NAME_UNKNOWN;
-            r->write_at_ms = clock_boot_ms() + REPORTER_COLLECT_MS;
-        } else if (r->name_state == NAME_FREE) {
-            r->name_state = NAME_OURS;
-            r->name_revision = v3_int(json_object_get(reply->body, "header"), "revision");
-            r->has_had_name = true;
-        }
-    } else {
-        r->written = 0;
+    r->written = r->sent;
+    if (!json_is_true(json_object_get(body, "succeeded"))) {
+        r->name_state = NAME_UNKNOWN;
+        r->write_at_ms = clock_boot_ms() + REPORTER_COLLECT_MS;
+    } else if (r->name_state == NAME_FREE) {
+        r->name_state = NAME_OURS;
+        r->name_revision = v3_int(json_object_get(body, "header"), "revision");
+        r->has_had_name = true;
     }
-    reporter_step(r);
 }
 
 static void write_record(struct reporter *r)
 {
-    _cleanup_free_ char *alive = name_key(FLEET_ALIVE, r->name);
-    _cleanup_free_ char *host = name_key(FLEET_HOSTS, r->name);
+    _cleanup_free_ char *alive = xasprintf(FLEET_ALIVE "%s", r->name);
+    _cleanup_free_ char *host = xasprintf(FLEET_HOSTS "%s", r->name);
     _cleanup_free_ char *text = r->describe(r->data, r->name);
     uint64_t hash = bytes_hash(bytes_str(text));
     json_t *condition, *puts;
@@ -316,7 +278,8 @@ static void write_record(struct reporter *r)
     if (r->name_state == NAME_OURS && hash == r->written) {
         return;
     }
-    r->written = hash;
+    r->sent = hash;
+    r->written = 0;
     r->rested_ms = clock_boot_ms() + strlen(text) / REPORTER_BYTES_PER_MS;
     r->paid_ms = MAX(r->paid_ms, clock_boot_ms()) + REPORTER_PAUSE_MS;
     condition = json_pack("{s:s, s:s, s:o, s:o}", "target", "MOD", "result", "EQUAL", "key",
@@ -329,8 +292,8 @@ static void write_record(struct reporter *r)
         (void)json_array_append_new(
             puts, v3_put_operation(bytes_str(alive), bytes_str(owner), r->lease));
     }
-    post(r, STATE_WRITING, "/kv/txn",
-        json_pack("{s:[o], s:o}", "compare", condition, "success", puts), on_written);
+    post(
+        r, "/kv/txn", json_pack("{s:[o], s:o}", "compare", condition, "success", puts), on_written);
 }
 
 void reporter_wake(struct reporter *r, bool is_urgent)
@@ -354,33 +317,31 @@ static void reporter_step(struct reporter *r)
     uint64_t now = clock_boot_ms();
     uint64_t due;
 
-    if (r->state != STATE_IDLE || r->stopped != NULL) {
+    if (r->call != NULL || r->stopped != NULL) {
         return;
     }
     if (r->lease != 0 && now >= r->renew_at_ms) {
-        post(r, STATE_RENEWING, "/lease/keepalive", json_pack("{s:o}", "ID", v3_from_int(r->lease)),
-            on_renewed);
+        post(r, "/lease/keepalive", json_pack("{s:o}", "ID", v3_from_int(r->lease)), on_renewed);
     } else if (now >= r->write_at_ms && r->lease == 0) {
-        post(r, STATE_GRANTING, "/lease/grant", json_pack("{s:i}", "TTL", REPORTER_TTL_S),
-            on_granted);
+        post(r, "/lease/grant", json_pack("{s:i}", "TTL", REPORTER_TTL_S), on_granted);
     } else if (now >= r->write_at_ms && r->name_state == NAME_UNKNOWN) {
         look_at_name(r);
     } else if (now >= r->write_at_ms) {
         write_record(r);
     }
     due = r->lease != 0 ? MIN(r->renew_at_ms, r->write_at_ms) : r->write_at_ms;
-    if (r->state == STATE_IDLE && due != UINT64_MAX) {
+    if (r->call == NULL && due != UINT64_MAX) {
         (void)uv_timer_start(&r->timer, on_timer, due > now ? due - now : 0, 0);
     }
 }
 
 /* ---- the end ---- */
 
-static void on_revoked(void *data, const struct v3_reply *reply)
+static void on_revoked(void *data, const struct v3_reply *reply _unused_)
 {
     struct reporter *r = data;
 
-    (void)take_reply(r, reply);
+    r->call = NULL;
     (void)uv_timer_stop(&r->timer);
     r->stopped(r->stopped_data);
 }
@@ -399,8 +360,8 @@ void reporter_stop(struct reporter *r, void (*stopped)(void *data), void *data)
     r->stopped_data = data;
     r->call = v3_cancel(r->call);
     if (r->lease != 0) {
-        post(r, STATE_REVOKING, "/lease/revoke", json_pack("{s:o}", "ID", v3_from_int(r->lease)),
-            on_revoked);
+        r->call = v3_post(r->client, V3_READ, "/lease/revoke",
+            json_pack("{s:o}", "ID", v3_from_int(r->lease)), on_revoked, r);
     }
     (void)uv_timer_start(&r->timer, on_stop_timer, r->lease != 0 ? REPORTER_REVOKE_MS : 0, 0);
 }

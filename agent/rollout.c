@@ -96,15 +96,8 @@ static void watch_close(struct rollout *r)
     r->watch = v3_watch_close(r->watch);
 }
 
-static void on_created(void *data)
-{
-    (void)data;
-}
-
-static void on_progress(void *data, size_t range, int64_t revision)
-{
-    (void)data, (void)range, (void)revision;
-}
+static void on_created(void *data _unused_) {}
+static void on_progress(void *data _unused_, size_t range _unused_, int64_t revision _unused_) {}
 
 static void on_events(void *data, size_t range, const struct v3_event *events, size_t n)
 {

@@ -91,16 +91,10 @@ static json_t *reads_make(const struct rollout_names *n, bool counts_hosts)
     return reads;
 }
 
-static json_t *put(const char *key, const char *value, int64_t lease)
-{
-    return json_pack("{s:{s:o, s:o, s:o}}", "request_put", "key", key_json(key), "value",
-        key_json(value), "lease", v3_from_int(lease));
-}
-
 static json_t *set_own(
     const struct rollout_list *list, bool is_there, const struct rollout_request *q)
 {
-    return is_there ? put(list->own, q->host, q->lease)
+    return is_there ? v3_put_operation(bytes_str(list->own), bytes_str(q->host), q->lease)
                     : json_pack("{s:{s:o}}", "request_delete_range", "key", key_json(list->own));
 }
 
@@ -140,7 +134,8 @@ json_t *rollout_txn_make(const struct rollout_names *n, const struct rollout_rea
     if (s->writes_record) {
         _cleanup_free_ char *text = rollout_record_format(&s->record, n->service);
 
-        (void)json_array_append_new(writes, put(n->record, text, 0));
+        (void)json_array_append_new(
+            writes, v3_put_operation(bytes_str(n->record), bytes_str(text), 0));
     }
     (void)json_array_extend(writes, reads);
     return json_pack("{s:o*, s:o, s:o}", "compare",
