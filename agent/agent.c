@@ -175,10 +175,7 @@ static int open_state(struct agent *a, struct err *reterr)
             dir);
     }
     rc = lock_state(a, reterr);
-    if (rc < 0) {
-        return rc;
-    }
-    rc = open_directory(a, "services", &a->services_fd, reterr);
+    rc = rc == 0 ? open_directory(a, "services", &a->services_fd, reterr) : rc;
     rc = rc == 0 ? open_directory(a, "replaced", &a->replaced_fd, reterr) : rc;
     rc = rc == 0 ? open_directory(a, "groups", &a->groups_fd, reterr) : rc;
     return rc == 0 ? open_directory(a, "output", &a->output_fd, reterr) : rc;

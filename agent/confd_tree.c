@@ -249,11 +249,9 @@ static int by_reload(const void *a, const void *b)
 static void absorb(struct service *s, struct service *from_consume)
 {
     uint64_t digests[] = {s->digest, from_consume->digest};
-    struct service_file *f = service_add_file(s, "");
 
     decree_assert(from_consume->n_files == 1);
-    service_file_deinit(f);
-    *f = from_consume->files[0];
+    LIST_ADD(s->files, s->n_files) = from_consume->files[0];
     from_consume->n_files = 0;
     s->digest = bytes_hash(bytes_make(digests, sizeof(digests)));
     service_free(from_consume);

@@ -125,7 +125,8 @@ static void apply(struct mirror *m, struct mirror_region *r, struct mirror_pendi
 {
     size_t i;
     struct mirror_entry *old = mirror_entries_find(&r->now, mirror_key(p->e), &i);
-    bool changed = p->deleted ? old != NULL : old == NULL || !mirror_entry_same_value(old, p->e);
+    bool changed =
+        p->deleted ? old != NULL : old == NULL || !bytes_eq(mirror_value(old), mirror_value(p->e));
 
     if (changed) {
         m->regions[r->group].group_revision = p->e->mod_revision;

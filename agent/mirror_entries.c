@@ -34,11 +34,6 @@ bool key_is_clean(struct bytes key)
     return true;
 }
 
-bool mirror_entry_same_value(const struct mirror_entry *a, const struct mirror_entry *b)
-{
-    return bytes_eq(mirror_value(a), mirror_value(b));
-}
-
 size_t mirror_entries_lower_bound(const struct mirror_entries *es, struct bytes key)
 {
     size_t lo = 0, hi = es->n;
@@ -66,10 +61,7 @@ struct mirror_entry *mirror_entries_find(
 
 void mirror_entries_insert(struct mirror_entries *es, size_t i, struct mirror_entry *e)
 {
-    if (es->n == es->cap) {
-        es->cap = MAX(es->cap * 2, (size_t)8);
-        es->at = xreallocarray(es->at, es->cap, sizeof(*es->at));
-    }
+    es->at = xgrow(es->at, es->n, &es->cap, sizeof(*es->at));
     memmove(es->at + i + 1, es->at + i, (es->n - i) * sizeof(*es->at));
     es->at[i] = e;
     es->n++;

@@ -12,7 +12,6 @@ struct mirror_entries {
 };
 
 struct mirror_entry *mirror_entry_new(struct bytes key, struct bytes value, int64_t mod_revision);
-bool mirror_entry_same_value(const struct mirror_entry *a, const struct mirror_entry *b);
 
 /* Index of the first entry that is not below key. */
 size_t mirror_entries_lower_bound(const struct mirror_entries *es, struct bytes key);

@@ -30,11 +30,6 @@ void mirror_set_reach(struct mirror *m, mirror_reach_cb reach)
     m->reach = reach;
 }
 
-static enum mirror_reach reach_of(const struct mirror *m, const char *scope)
-{
-    return m->reach != NULL ? m->reach(m->data, scope) : MIRROR_REACH_RANGE;
-}
-
 size_t mirror_add_service(struct mirror *m, size_t n, char *const *scopes)
 {
     decree_assert(m->n_regions == 0 && n > 0);
@@ -140,13 +135,13 @@ static void join_groups(struct mirror *m, const struct mirror_service_plan *plan
 
 static void add_region(struct mirror *m, const char *start, struct bytes end)
 {
-    m->regions[m->n_regions++] = (struct mirror_region){
+    LIST_ADD(m->regions, m->n_regions) = (struct mirror_region){
         .start = own(bytes_str(start)), .end = own(end), .below = scope_below(start)};
 }
 
 static void add_scope(struct mirror *m, const char *scope)
 {
-    enum mirror_reach reach = reach_of(m, scope);
+    enum mirror_reach reach = m->reach != NULL ? m->reach(m->data, scope) : MIRROR_REACH_RANGE;
     _cleanup_free_ char *below = scope_below(scope);
     _cleanup_strbuf_ struct strbuf end = {0};
 
@@ -160,19 +155,15 @@ static void add_scope(struct mirror *m, const char *scope)
 
 void mirror_build(struct mirror *m)
 {
-    size_t n = 0;
-
     decree_assert(m->n_regions == 0);
-    for (size_t i = 0; i < m->n_plans; i++) {
-        n += m->plans[i].n;
-    }
-    m->regions = xcalloc(2 * n + 1, sizeof(*m->regions));
     for (size_t i = 0; i < m->n_plans; i++) {
         for (size_t j = 0; j < m->plans[i].n; j++) {
             add_scope(m, m->plans[i].scopes[j]);
         }
     }
-    qsort(m->regions, m->n_regions, sizeof(*m->regions), by_start);
+    if (m->n_regions > 0) {
+        qsort(m->regions, m->n_regions, sizeof(*m->regions), by_start);
+    }
     merge_regions(m);
     for (size_t i = 0; i < m->n_plans; i++) {
         join_groups(m, &m->plans[i]);

@@ -92,22 +92,13 @@ void service_file_set_keys(struct service_file *f, char **keys_consume, size_t n
 
 void service_set_scopes(struct service *s)
 {
-    size_t n = 0;
-
-    for (size_t i = 0; i < s->n_files; i++) {
-        n += s->files[i].n_scopes;
-    }
-    for (size_t i = 0; i < s->n_scopes; i++) {
-        free(s->scopes[i]);
-    }
-    free(s->scopes);
-    s->scopes = xcalloc(n, sizeof(*s->scopes));
+    texts_free(TAKE_PTR(s->scopes), s->n_scopes);
     s->n_scopes = 0;
     for (size_t i = 0; i < s->n_files; i++) {
         const struct service_file *f = &s->files[i];
 
         for (size_t j = 0; j < f->n_scopes; j++) {
-            s->scopes[s->n_scopes++] = xstrdup(f->scopes[j]);
+            LIST_ADD(s->scopes, s->n_scopes) = xstrdup(f->scopes[j]);
         }
     }
     s->n_scopes = scopes_reduce(s->scopes, s->n_scopes);
@@ -152,7 +143,7 @@ int command_try_expansion(const struct command *c, struct err *reterr)
     return rc;
 }
 
-static void free_texts(char **texts, size_t n)
+void texts_free(char **texts, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
         free(texts[i]);
@@ -166,9 +157,9 @@ void service_file_deinit(struct service_file *f)
     free(f->src);
     free(f->dest);
     free(f->each);
-    free_texts(f->taken_names, f->n_taken_names);
+    texts_free(f->taken_names, f->n_taken_names);
     free(f->prefix);
-    free_texts(f->scopes, f->n_scopes);
+    texts_free(f->scopes, f->n_scopes);
     argv_free(f->check.argv);
     template_free(f->template);
 }
@@ -190,7 +181,7 @@ struct service *service_free(struct service *s)
             service_file_deinit(&s->files[i]);
         }
         free(s->files);
-        free_texts(s->scopes, s->n_scopes);
+        texts_free(s->scopes, s->n_scopes);
         argv_free(s->check.argv);
         argv_free(s->reload.argv);
         argv_free(s->verify.argv);

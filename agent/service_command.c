@@ -75,9 +75,10 @@ static void on_hook(void *data, const struct hook_result *r)
 
 /* ---- the command line ---- */
 
-static char *agent_program(void)
+/* The helper beside the running program, or the running program itself. */
+static char *helper_path(const char *name)
 {
-    _cleanup_free_ char *path = program_path("decreed-agent");
+    _cleanup_free_ char *path = program_path(name);
 
     return path[0] == '/' ? TAKE_PTR(path) : xstrdup("/proc/self/exe");
 }
@@ -91,14 +92,14 @@ static char **make_argv(const struct service_command *c, const struct command *c
 
     /* A job too: it may still wait for a start limit when the agent stops. */
     if (c->is_sandboxed && !unit_job_only_asks(command->argv)) {
-        LIST_ADD(argv, n) = agent_program();
+        LIST_ADD(argv, n) = helper_path("decreed-agent");
         LIST_ADD(argv, n) = xstrdup(OUTSIDE_PROXY_WORD);
         LIST_ADD(argv, n) = xasprintf("%" PRIu64, command->timeout_ms);
     }
     if (c->is_job) {
-        LIST_ADD(argv, n) = agent_program();
+        LIST_ADD(argv, n) = helper_path("decreed-agent");
     } else if (c->trial != NULL) {
-        LIST_ADD(argv, n) = trial_program();
+        LIST_ADD(argv, n) = helper_path("decreed-trial");
         LIST_ADD(argv, n) = xstrdup(TRIAL_WORD);
     }
     for (char *const *words = command->argv; *words != NULL; words++) {

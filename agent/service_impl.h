@@ -18,6 +18,8 @@ void service_file_set_keys(struct service_file *f, char **keys_consume, size_t n
 /* Fills s->scopes when all files are known. */
 void service_set_scopes(struct service *s);
 
+/* Frees n strings and their list. */
+void texts_free(char **texts, size_t n);
 /* "/a/b" from "a/b", "/a/b/" and "//a//b"; "" from "/". The caller's. */
 char *clean_key(const char *text, size_t len);
 /* Makes the command run line under /bin/sh. */

@@ -646,10 +646,7 @@ int service_parse_ini(const char *name, const char *path, struct bytes text,
     if (rc == 0) {
         rc = complete(&p);
     }
-    for (size_t i = 0; i < p.n_keys; i++) {
-        free(p.keys[i]);
-    }
-    free(p.keys);
+    texts_free(p.keys, p.n_keys);
     free(p.check.text);
     free(p.reload.text);
     free(p.verify.text);

@@ -8,6 +8,7 @@
 
 #include "gopath.h"
 #include "scope.h"
+#include "service_impl.h"
 #include "template.h"
 
 struct view {
@@ -56,22 +57,17 @@ static bool view_get(void *data, struct bytes key, struct bytes *ret_value)
     return e != NULL;
 }
 
-/* Shows a key to the template, if it has the prefix. */
-static bool visit_key(struct view *v, struct bytes key, struct bytes value)
-{
-    if (key.len >= v->prefix_len) {
-        v->is_stopped = !v->visit(
-            v->visit_arg, bytes_make(key.data + v->prefix_len, key.len - v->prefix_len), value);
-    }
-    return !v->is_stopped;
-}
-
 /* A region may hold other scopes, and keys between a scope's key and the keys below it. */
 static bool visit_entry(void *arg, const struct mirror_entry *e)
 {
     struct view *v = arg;
+    struct bytes key = mirror_key(e);
 
-    return !scope_covers(v->scope, mirror_key(e)) || visit_key(v, mirror_key(e), mirror_value(e));
+    if (scope_covers(v->scope, key) && key.len >= v->prefix_len) {
+        v->is_stopped = !v->visit(v->visit_arg,
+            bytes_make(key.data + v->prefix_len, key.len - v->prefix_len), mirror_value(e));
+    }
+    return !v->is_stopped;
 }
 
 static void view_walk(void *data, struct bytes from,
@@ -214,16 +210,6 @@ struct names {
     size_t n;
 };
 
-static void names_deinit(struct names *names)
-{
-    for (size_t i = 0; i < names->n; i++) {
-        free(names->list[i]);
-    }
-    free(names->list);
-    strbuf_deinit(&names->parent);
-}
-#define _cleanup_names_ _cleanup_(names_deinit)
-
 /* Adds the part of the key behind the parent. Keys with the same part are neighbours. */
 static bool add_name(void *arg, struct bytes key, struct bytes value)
 {
@@ -272,7 +258,7 @@ static int render_set(struct view *v, struct rendered *ret)
 {
     const char *dest = v->f->dest, *at = strstr(dest, SERVICE_SET_NAME);
     size_t fixed = strlen(strrchr(dest, '/') + 1) - strlen(SERVICE_SET_NAME);
-    _cleanup_names_ struct names names = {0};
+    struct names names = {0};
     int rc = 0;
 
     strbuf_printf(&names.parent, "%s/", v->f->each + v->prefix_len);
@@ -302,6 +288,8 @@ static int render_set(struct view *v, struct rendered *ret)
             rc = render_file(v, name, key, f);
         }
     }
+    texts_free(names.list, names.n);
+    strbuf_deinit(&names.parent);
     return rc;
 }
 

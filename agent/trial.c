@@ -63,13 +63,6 @@ _printf_(2, 3) static int fail(int rc, const char *fmt, ...)
 
 /* ---- the agent's side ---- */
 
-char *trial_program(void)
-{
-    _cleanup_free_ char *path = program_path("decreed-trial");
-
-    return path[0] == '/' ? TAKE_PTR(path) : xstrdup("/proc/self/exe");
-}
-
 int trial_list(const struct trial *t)
 {
     _cleanup_strbuf_ struct strbuf list = {0};

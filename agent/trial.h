@@ -38,9 +38,6 @@ enum { TRIAL_IMPOSSIBLE = 125 };
 /* The first argument of the program that begins a trial; the command follows. */
 #define TRIAL_WORD "trial-exec"
 
-/* Returns the path of decreed-trial beside the running program, or of the running program itself.
- * The caller's. */
-char *trial_program(void);
 /* Returns a descriptor from which trial_main reads the files, or -errno. The caller's. */
 int trial_list(const struct trial *t);
 /* Makes the mounts and becomes the command argv[2], argv[3] ... Returns only when that fails: the
