@@ -172,7 +172,8 @@ static void sum_up(struct change *c)
     _cleanup_strbuf_ struct strbuf all = {0};
     bool differs_from_record = false;
 
-    c->only_drift = c->is_first = true;
+    c->only_drift = true;
+    c->is_first = c->record.revision == 0 || c->record.n_files > 0; /* else its sets were empty */
     for (size_t i = 0; i < c->n; i++) {
         const struct change_file *f = &c->files[i];
         const struct record_file *left = service_record_find(&c->record, f->dest);

@@ -71,7 +71,7 @@ struct change {
     bool only_drift;  /* the files shall be as the agent left them, but somebody edited them */
     bool is_owed;     /* the service has not been told of the present files */
     bool is_refused;  /* the same commands have refused exactly these files before */
-    bool is_first;    /* no file of the service exists, so there is nothing to restore */
+    bool is_first;    /* the service lacks all its files, so there is nothing to restore */
 
     /* Private, but for `taken_ms` and `refusal`. */
     struct service_record record;

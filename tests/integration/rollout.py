@@ -56,7 +56,9 @@ class Rollout(unittest.TestCase):
         self.hosts = []
 
     def add(self, more=""):
-        host = Host(self.cluster, f"h{len(self.hosts) + 1}", more)
+        return self.start(Host(self.cluster, f"h{len(self.hosts) + 1}", more))
+
+    def start(self, host):
         self.hosts.append(host)
         self.addCleanup(host.stop)
         host.start()
@@ -276,6 +278,18 @@ class Rollout(unittest.TestCase):
         self.store.put("/app", "hangs")
         self.wait_states("reload-failed", "held")
         self.assertEqual(len(self.reached("hangs")), 1)
+
+    def test_the_first_file_of_an_empty_set_needs_a_turn(self):
+        for name in "h1", "h2":
+            host = Host(self.cluster, name, "")
+            host.write("templates/app.tmpl", "{{getv .key}}\n")
+            host.write("conf.d/app.conf", f"[service]\nreload = sh {host.top}/reload\n[files all]\n"
+                                          f"each = /set\nsrc = app.tmpl\ndest = {host.top}/{{{{.name}}}}\n")
+            self.start(host)
+        self.begin()
+        self.store.put("/set/app", "bad")
+        self.wait_states("reload-failed", "held")
+        self.assertEqual([h.read("app") for h in self.reached("bad")], [""])
 
     def test_an_abort_covers_the_changes_that_wait(self):
         self.begin("", "")
