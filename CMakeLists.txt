@@ -42,11 +42,11 @@ foreach(flag IN LISTS hardening)
     endif()
 endforeach()
 
-# Link-time optimization saves decreed about 5 % of its processor time. The other programs link the
-# ordinary code in the same objects, which is much quicker.
+# Link-time optimization saves the store about 5 % of its processor time. Only the daemons use it.
+# The other programs link the ordinary code in the same objects, which is much quicker.
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Release")
     add_compile_options(-flto -ffat-lto-objects -fno-plt)
-    add_link_options($<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,decreed>,-flto=2,-fno-lto>)
+    add_link_options($<IF:$<BOOL:$<FILTER:$<TARGET_PROPERTY:NAME>,INCLUDE,^decreed>>,-flto=2,-fno-lto>)
 endif()
 
 set(CMAKE_C_FLAGS_RELEASE "-O2 -g -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2")

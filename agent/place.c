@@ -230,11 +230,11 @@ static int set_owner(int fd, const struct file_attrs *a, const struct file_attrs
  * here. */
 static int copy_xattrs(int from, int to)
 {
-    char names[XATTR_MAX], value[XATTR_MAX];
-    ssize_t size = flistxattr(from, names, sizeof(names));
+    _cleanup_free_ char *names = xmalloc(XATTR_MAX), *value = xmalloc(XATTR_MAX);
+    ssize_t size = flistxattr(from, names, XATTR_MAX);
 
     for (const char *name = names; size > 0 && name < names + size; name += strlen(name) + 1) {
-        ssize_t n = fgetxattr(from, name, value, sizeof(value));
+        ssize_t n = fgetxattr(from, name, value, XATTR_MAX);
         bool is_access_list = strcmp(name, access_list) == 0;
 
         if (strcmp(name, "security.capability") != 0 &&
@@ -249,18 +249,20 @@ static int fill_stage(const struct place_dir *d, const char *dest, int fd, struc
     const struct file_attrs *want, const struct place_look *look)
 {
     struct file_attrs a = place_wanted_attrs(look, want);
-    int rc = set_owner(fd, &a, want);
+    int rc = file_write_all(fd, contents);
 
+    /* The disk begins to write while the file gets its attributes. Until then it has mode 0600. */
+    (void)sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+    rc = rc == 0 ? set_owner(fd, &a, want) : rc;
     if (rc == 0 && look->is_file && look->is_trusted) {
         _cleanup_close_ int old =
             openat(d->fd, name_of(dest), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 
-        rc = old >= 0 ? copy_xattrs(old, fd) : 0;
+        rc = old >= 0 && flistxattr(old, NULL, 0) > 0 ? copy_xattrs(old, fd) : 0;
     }
     if (rc == 0 && fchmod(fd, a.mode) < 0) {
         rc = -errno;
     }
-    rc = rc == 0 ? file_write_all(fd, contents) : rc;
     return rc == 0 && fdatasync(fd) < 0 ? -errno : rc;
 }
 

@@ -137,6 +137,35 @@ TEST(list, splice_keeps_order)
     assert_true(list_empty(&a));
 }
 
+TEST(arena, recycles_only_small_memory)
+{
+    _cleanup_arena_ struct arena a = {0};
+    uint8_t *first;
+
+    (void)arena_alloc(&a, 496);
+    (void)arena_alloc(&a, 496);
+    arena_recycle(&a, 1024);
+    first = arena_alloc(&a, 496);
+    assert_ptr_equal(arena_alloc(&a, 496), first + 496); /* in a single block now */
+    (void)arena_alloc(&a, 496);
+    arena_recycle(&a, 1024);
+    assert_null(a.blocks);
+    assert_int_equal(a.used, 0);
+}
+
+TEST(strbuf, becomes_a_buf_whatever_size_was_expected)
+{
+    for (size_t expected = 0; expected < 400; expected++) {
+        struct strbuf s = strbuf_begin_buf(expected);
+        _cleanup_buf_ struct buf *b = NULL;
+
+        strbuf_append_str(&s, "some text");
+        b = strbuf_take_buf(&s);
+        assert_true(bytes_eq(buf_bytes(b), BYTES_LITERAL("some text")));
+        assert_null(s.data);
+    }
+}
+
 TEST(arena, refuses_beyond_its_limit)
 {
     _cleanup_arena_ struct arena a;
@@ -274,7 +303,8 @@ TEST(backoff, doubles_up_to_the_maximum_and_varies_at_random)
 TEST_MAIN(UNIT(crc32c, matches_the_check_value_and_continues),
     UNIT(bytes, a_prefix_comes_before_longer_bytes), UNIT(codec, round_trip_and_short_input_is_bad),
     UNIT(codec, varint_longer_than_64_bits_is_bad), UNIT(hmap, finds_removes_iterates_and_empties),
-    UNIT(list, splice_keeps_order), UNIT(arena, refuses_beyond_its_limit),
+    UNIT(list, splice_keeps_order), UNIT(arena, recycles_only_small_memory),
+    UNIT(strbuf, becomes_a_buf_whatever_size_was_expected), UNIT(arena, refuses_beyond_its_limit),
     UNIT(err, codes_have_the_texts_and_statuses_of_etcd), UNIT(err, prefix_puts_context_in_front),
     UNIT(file, a_stage_file_is_recognised_by_its_stat),
     UNIT(file, replace_sets_mode_and_leaves_no_stage), UNIT(file, failure_names_the_file),
