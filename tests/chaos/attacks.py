@@ -7,6 +7,7 @@ which they share with the members. No attack ever waits for the member."""
 
 import contextlib
 import json
+import select
 import socket
 import struct
 import time
@@ -21,6 +22,7 @@ STEP_BYTES = 200_000  # of request bodies, in a step
 LINES_MAX = 100       # connections of a client: idle ones are normal use, at 17 KB each
 ESTABLISHED = 1       # TCP_INFO's state
 LARGE = "large"       # a key with a value of a megabyte
+SINK = bytearray(1 << 20)
 RANGE, PUT = b"/etcdserverpb.KV/Range", b"/etcdserverpb.KV/Put"
 WATCH, GRANT = b"/etcdserverpb.Watch/Watch", b"/etcdserverpb.Lease/LeaseGrant"
 SNAPSHOT = b"/etcdserverpb.Maintenance/Snapshot"
@@ -52,7 +54,7 @@ class Line:
         """Drops everything that has arrived. Raises OSError if the member has closed."""
         with contextlib.suppress(BlockingIOError):
             while True:
-                if not self.socket.recv(1 << 20):
+                if not self.socket.recv_into(SINK):
                     raise ConnectionResetError("closed by the member")
 
     def is_open(self):
@@ -64,9 +66,12 @@ class Target:
 
     def __init__(self, member, source):
         self.member, self.source, self.lines, self.lost = member, source, [], 0
+        self.news = select.epoll()
 
     def open(self, data, small=False, port=None):
         self.lines.append(Line(port or self.member.client_port, self.source, small))
+        self.news.register(self.lines[-1].socket,
+                           select.EPOLLIN | select.EPOLLRDHUP | select.EPOLLET)
         self.lines[-1].send(data)
         return self.lines[-1]
 
@@ -77,8 +82,10 @@ class Target:
                          h2(WINDOW_UPDATE, 0, 0, struct.pack(">I", 1 << 30)))
 
     def check(self, act):
-        """Runs act(line) for each connection, and forgets the connections that are closed."""
-        for line in list(self.lines):
+        """Runs act(line) for each connection with news or unsent bytes, and forgets the
+        connections that are closed."""
+        news = dict(self.news.poll(0))
+        for line in [x for x in self.lines if x.left or x.socket.fileno() in news]:
             try:
                 act(line)
                 closed = not line.is_open()
@@ -90,6 +97,7 @@ class Target:
                 self.lost += 1
 
     def close(self):
+        self.news.close()
         for line in self.lines:
             line.socket.close()
 
