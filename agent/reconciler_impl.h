@@ -92,6 +92,7 @@ struct reconciler {
     bool is_told;     /* a reload has begun since the swap */
     bool is_back;     /* the previous files are live again; reload and verify judge them */
     bool is_settling; /* verify has succeeded, and runs again after `settle` */
+    bool is_unproven; /* the unit is stopped, and has not read the live files */
     size_t next_check;
     bool has_trials;                /* checks run in a mount namespace; false if its mounts fail */
     bool is_warned;                 /* of that */

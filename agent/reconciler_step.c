@@ -154,7 +154,7 @@ static bool is_proof(const struct reconciler *r)
 /* Some mistakes show only after a while. The previous files stay at hand until then. */
 static bool start_settle(struct reconciler *r)
 {
-    if (r->s->settle_ms == 0 || r->is_settling || r->is_back || r->is_stopping ||
+    if (r->s->settle_ms == 0 || r->is_settling || r->is_back || r->is_unproven || r->is_stopping ||
         r->rollout == NULL || !rollout_is_awaited(r->rollout)) {
         return false;
     }
@@ -180,19 +180,23 @@ static void refuse_while_down(struct reconciler *r)
     reconciler_start_job(r, STATE_REFUSING, change_refuse);
 }
 
+static bool blames_change(const struct reconciler *r)
+{
+    return r->health == HEALTH_UP || r->health == HEALTH_FALLEN;
+}
+
 /* The service has judged its live files. */
 static void conclude(struct reconciler *r, bool works)
 {
     /* A service cannot start without its first files, so they stay, unless their check fails. */
     bool can_go_back = r->is_swapped && (!r->change.is_first || r->failure == SERVICE_CHECK_FAILED);
-    bool blames_change = r->health == HEALTH_UP || r->health == HEALTH_FALLEN;
 
     if (works && start_settle(r)) {
         return;
     }
     /* A reload that did not end by itself says nothing about the files. But it may hang on the next
      * host too. */
-    if (!works && !blames_change && r->failure == SERVICE_RELOAD_FAILED &&
+    if (!works && !blames_change(r) && r->failure == SERVICE_RELOAD_FAILED &&
         (r->command.timed_out || r->command.has_no_result)) {
         can_go_back = false;
     }
@@ -204,7 +208,7 @@ static void conclude(struct reconciler *r, bool works)
             r->is_back ? change_refuse : change_accept);
     } else if (!can_go_back && !r->is_swapped) {
         reconciler_fail(r, SERVICE_DOWN, "the service has still not taken its files", r->why);
-    } else if (r->is_back && blames_change) {
+    } else if (r->is_back && blames_change(r)) {
         refuse_while_down(r);
     } else if (r->is_back || !can_go_back) {
         reconciler_start_job(r, STATE_REAPPLYING, r->is_back ? change_reapply : change_keep);
@@ -279,7 +283,7 @@ static void after_probe(struct reconciler *r)
         change_drop(&r->change);
         reconciler_end(r);
     } else {
-        swap_with_health(r, r->command.ok);
+        swap_with_health(r, r->command.ok && !r->command.found_stopped);
     }
 }
 
@@ -433,6 +437,7 @@ static void after_check(struct reconciler *r)
 static void after_reload(struct reconciler *r)
 {
     (void)uv_timer_stop(&r->timer);
+    r->is_unproven = r->command.found_stopped;
     if (r->command.ok) {
         log_info("reloaded%s service=%s rev=%" PRId64 " took_ms=%" PRIu64,
             r->is_back ? " with the previous files" : "", r->s->name, r->revision,
@@ -463,6 +468,12 @@ static void after_verify(struct reconciler *r)
 {
     static const struct backoff again = {RECONCILER_VERIFY_MIN_MS, RECONCILER_VERIFY_MAX_MS};
 
+    /* A program that rejects its files may end with 0. Its unit then looks stopped on purpose. */
+    if (r->command.found_stopped && blames_change(r)) {
+        r->command.ok = false;
+        r->command.error = xstrdup(UNIT_JOB_STOPPED_TEXT);
+    }
+    r->is_unproven = r->is_unproven || (r->command.ok && r->command.found_stopped);
     /* The last try gets less time than it needs. Its end says nothing that an earlier try has not
      * said better. */
     if (!r->command.ok && !r->is_back && (r->n_verifies == 0 || !r->command.timed_out)) {

@@ -99,7 +99,8 @@ static enum rollout_outcome outcome_of(const struct reconciler *r, enum service_
     }
     switch (c) {
     case SERVICE_OK:
-        return r->is_swapped || r->change.is_owed ? ROLLOUT_TAKEN : ROLLOUT_SAME;
+        return (r->is_swapped || r->change.is_owed) && !r->is_unproven ? ROLLOUT_TAKEN
+                                                                       : ROLLOUT_SAME;
     case SERVICE_EDITED:
         return ROLLOUT_SAME;
     case SERVICE_CHECK_FAILED:

@@ -47,7 +47,7 @@ struct rollout_view {
 
 enum rollout_outcome {
     ROLLOUT_UNTRIED, /* the files could not be made */
-    ROLLOUT_SAME,    /* they do not differ, which proves nothing */
+    ROLLOUT_SAME,    /* they do not differ, or a stopped unit has them: no proof */
     ROLLOUT_TAKEN,
     ROLLOUT_REFUSED,
     ROLLOUT_FELL,       /* refused, and the service stays down with the previous files */

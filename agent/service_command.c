@@ -67,6 +67,7 @@ static void on_hook(void *data, const struct hook_result *r)
     c->is_impossible = is_impossible(c, r);
     c->has_no_result = r->outcome == HOOK_EXITED && r->code == MANAGER_NO_RESULT &&
         bytes_starts_with(r->output, bytes_str(MANAGER_NO_RESULT_TEXT));
+    c->found_stopped = c->ok && c->is_job && bytes_eq(r->output, bytes_str(UNIT_JOB_STOPPED_TEXT));
     c->took_ms = r->took_ms;
     free(c->error);
     c->error = c->ok ? NULL : describe(c, r);

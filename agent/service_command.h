@@ -27,6 +27,7 @@ struct service_command {
     bool ok;
     bool timed_out;     /* the command took longer than its limit, and was ended */
     bool has_no_result; /* systemd did not run the command or the job to its end */
+    bool found_stopped; /* ok, but only because the job spares a stopped unit */
     bool is_impossible; /* the trial's mounts could not be made; the command did not run */
     char *error;        /* owned; "exited with status 1"; NULL when ok */
     uint64_t took_ms;

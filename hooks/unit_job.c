@@ -347,6 +347,7 @@ void unit_job_main(char *const *words)
         manager_give_up("this host has no unit %s", j.unit);
     }
     if (j.verb->spares_stopped && has(&j, UNIT, "ActiveState", "inactive")) {
+        (void)fputs(UNIT_JOB_STOPPED_TEXT, stderr);
         _exit(0);
     }
     if (j.verb->method != NULL) {

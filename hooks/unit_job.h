@@ -8,6 +8,9 @@
 
 #include "err.h"
 
+/* The output of a helper that succeeds only because its verb spares a stopped unit. */
+#define UNIT_JOB_STOPPED_TEXT "the unit is stopped"
+
 /* Does this command line, or first word, begin with "systemd:"? */
 bool unit_job_is_named(const char *text);
 /* Returns 0 if the words are a known verb and a unit, or -EINVAL with a text. */

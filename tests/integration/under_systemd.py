@@ -269,6 +269,30 @@ class Agent(unittest.TestCase):
         self.put(h, "unit", "[Service]\nExecStart=")
         self.hear(h, "unit", "(?s)has a bad setting.*works with its previous files again")
 
+    def test_a_stopped_unit_proves_nothing_and_a_deadly_change_has_one_victim(self):
+        """Three agents share a systemd. Each agent has a unit of its own."""
+        def wait_states(*states):
+            until(WAIT_S, f"the states are {states}", lambda: sorted(states) == sorted(re.findall(
+                r'"state":"([^"]+)"', h.run("decree get --prefix _decree/hosts/").stdout)), 0.2)
+
+        with Host("a") as h:
+            self.start(h)
+            h.write("/etc/systemd/system/app@.service",
+                    "[Unit]\nStartLimitIntervalSec=0\n[Service]\nExecStart=/bin/sh /etc/app-%i\n")
+            self.add(h, "app", "exec sleep 1000", "reload = systemd:try-restart app@a", "dest = /etc/app-a")
+            for n in "bc":
+                h.run(f"cp -a /etc/decree /etc/{n}; sed -i 's/a$/{n}/' /etc/{n}/conf.d/app.conf;"
+                      f"systemd-run decreed-agent --name {n} --conf-dir /etc/{n} --state-dir /var/lib/{n}"
+                      f" --endpoints unix://{SOCKET}")
+            wait_states("ok", "ok", "ok")
+            h.run("systemctl start app@b app@c")
+            self.put(h, "app", "echo $0 >>/run/victims")
+            wait(h, "decree rollout | grep '[bc] refused: .*went down with this change'")
+            wait(h, "decree hosts | grep '^[bc] .* held '")
+            self.assertEqual(len(h.run("cat /run/victims").stdout.split()), 1)
+            self.put(h, "app", "exec sleep 1000")
+            wait_states("ok", "ok", "ok")
+
     def test_commands_run_outside_the_sandbox(self):
         with Host() as h:
             self.start(h)
