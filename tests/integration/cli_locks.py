@@ -207,14 +207,23 @@ class Jobs(Scene):
         self.assertEqual([run["state"] for run in self.runs()], ["ok"] + ["lost"] * 19)
         until(WAIT_S, "a later slot has a run", lambda: "token" in self.decree(*once))
 
-    def test_a_wrong_clock_causes_no_second_run(self):
+    def once_with_clock(self, shift, *every):
         libraries = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")
         if not libraries:
             self.skipTest("needs libfaketime")
         self.cluster.wait_published()
+        return self.decree("once", "j", *every, "--", "true", env=environment(
+            DECREE_ENDPOINTS=self.endpoints, LD_PRELOAD=libraries[0], FAKETIME=shift,
+            DONT_FAKE_MONOTONIC="1", ASAN_OPTIONS="verify_asan_link_order=0:detect_leaks=0"))
+
+    def test_a_wrong_clock_causes_no_second_run(self):
         for shift, word in ("+3y", "ahead"), ("-3y", "behind"):
-            self.assertIn(word, self.decree("once", "j", *YEARLY, "--", "true", env=environment(
-                DECREE_ENDPOINTS=self.endpoints, LD_PRELOAD=libraries[0], FAKETIME=shift,
-                DONT_FAKE_MONOTONIC="1", ASAN_OPTIONS="verify_asan_link_order=0:detect_leaks=0")))
+            self.assertIn(word, self.once_with_clock(shift, *YEARLY))
         self.decree("once", "j", *YEARLY, "--", "false")
         self.assertEqual(len(self.runs()), 1)
+
+    def test_clocks_on_both_sides_of_a_border_cause_no_second_run(self):
+        every_s = (int(time.time()) + 300) // 100  # slot 100 begins within five minutes
+        for shift in "+5m", "-4m", "+0", "+9m":
+            self.once_with_clock(shift, f"--every={every_s}s")
+        self.assertEqual([run["slot_ms"] for run in self.runs()], [100 * every_s * 1000])

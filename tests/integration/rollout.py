@@ -324,6 +324,17 @@ class Rollout(unittest.TestCase):
         self.change("three")
         self.assertNotIn(last, self.reached("two"))
 
+    def test_a_quarter_of_eight_hosts_follows_the_canary(self):
+        self.begin(*["rollout = 25%"] * 8)
+        canary = self.change_slowly("two")
+        self.wait_turns("queue", 7)
+        canary.remove("pause")
+        self.wait_reached("two", 3)
+        self.assertIn("5 queued; in turn: ", self.decree("rollout").stdout)
+        for host in set(self.hosts) - {canary}:
+            host.remove("pause")
+        self.wait_reached("two", 8)
+
     def test_a_failure_while_the_change_settles_is_a_refusal(self):
         self.begin(*["settle = 200ms\nshell = yes\nverify_timeout = 3s\n"
                      "verify = grep -q one DIR/app || mkdir DIR/works-once"] * 2)
