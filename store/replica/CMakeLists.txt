@@ -1,5 +1,5 @@
 # One member without a loop: it runs in the simulator unchanged.
-decree_library(alarms SOURCES alarms.c LIBS decree_request)
+decree_library(alarms SOURCES alarms.c wire.c LIBS decree_request)
 decree_library(replica
     SOURCES access.c admission.c alarm_rules.c apply.c auto_compaction.c backup.c base.c calls.c client_hash.c compaction.c
         consistency_check.c disk_repair.c entry_codec.c figures.c force_new_cluster.c

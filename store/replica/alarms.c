@@ -87,37 +87,41 @@ const char *alarm_text(enum store_alarm_type type)
     return texts[type];
 }
 
+void alarm_describe(struct wire *w, struct store_alarm *alarm)
+{
+    wire_u64(w, &alarm->member);
+    wire_below(w, &alarm->type, STORE_ALARM_TYPE_END);
+    wire_require(w, alarm->type != STORE_ALARM_NONE);
+    wire_bool(w, &alarm->own);
+}
+
+/* Reading sorts the alarms, and refuses an alarm that comes twice. */
+static void describe_alarms(struct wire *w, void *object)
+{
+    struct alarms *a = object;
+    uint64_t n = a->n;
+
+    wire_varint(w, &n);
+    wire_require(w, n <= ALARMS_MAX);
+    for (size_t i = 0; i < n && !w->d.bad; i++) {
+        struct store_alarm alarm = a->list[i];
+
+        alarm_describe(w, &alarm);
+        if (w->reads && !w->d.bad) {
+            (void)alarms_raise(a, alarm);
+        }
+    }
+    decree_assert(a->n <= n);
+    wire_require(w, a->n == n);
+}
+
 void alarms_encode(const struct alarms *a, struct strbuf *out)
 {
     decree_assert(a->n <= ALARMS_MAX); /* alarms_decode refuses more */
-    enc_varint(out, a->n);
-    for (size_t i = 0; i < a->n; i++) {
-        enc_u64(out, a->list[i].member);
-        enc_u8(out, (uint8_t)a->list[i].type);
-        enc_u8(out, (uint8_t)a->list[i].own);
-    }
+    wire_append(describe_alarms, a, out);
 }
 
 int alarms_decode(struct bytes b, struct alarms *ret)
 {
-    struct dec d = dec_make(b);
-    uint64_t n = dec_varint(&d);
-
-    *ret = (struct alarms){0};
-    if (n > ALARMS_MAX) {
-        return DECREE_EBAD_REQUEST;
-    }
-    for (uint64_t i = 0; i < n && !d.bad; i++) {
-        struct store_alarm alarm = {.member = dec_u64(&d)};
-        uint8_t type = dec_u8(&d), own = dec_u8(&d);
-
-        if (d.bad || type == STORE_ALARM_NONE || type >= STORE_ALARM_TYPE_END || own > 1) {
-            return DECREE_EBAD_REQUEST;
-        }
-        alarm.type = (enum store_alarm_type)type;
-        alarm.own = own;
-        (void)alarms_raise(ret, alarm);
-    }
-    decree_assert(ret->n <= n);
-    return dec_done(&d) && ret->n == n ? 0 : DECREE_EBAD_REQUEST;
+    return wire_decode(describe_alarms, b, NULL, ret, sizeof(*ret));
 }

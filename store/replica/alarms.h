@@ -5,6 +5,7 @@
 
 #include "buf.h"
 #include "store.h"
+#include "wire.h"
 
 enum {
     /* Enough for each type of alarm and each member that raft can count, and for member 0. Clients
@@ -31,6 +32,7 @@ size_t alarms_select(
 
 const char *alarm_text(enum store_alarm_type type);
 
+void alarm_describe(struct wire *w, struct store_alarm *alarm);
 void alarms_encode(const struct alarms *a, struct strbuf *out);
 /* Reads untrusted bytes. Returns 0 or DECREE_EBAD_REQUEST. */
 int alarms_decode(struct bytes b, struct alarms *ret);

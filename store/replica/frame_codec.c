@@ -1,8 +1,8 @@
 #include "frame_codec.h"
 
-#include "codec.h"
 #include "entry_codec.h"
 #include "err.h"
+#include "wire.h"
 
 enum { ENTRY_HEAD_MIN = 4 /* term, index, type and length have a byte each */ };
 
@@ -26,41 +26,34 @@ uint8_t frame_kind(struct bytes body)
     return body.len != 0 ? body.data[0] : 0;
 }
 
-static struct buf *to_buf(const struct strbuf *s)
-{
-    return buf_copy(strbuf_bytes(s));
-}
-
-static void open_body(struct dec *d, struct bytes body, enum frame_kind kind)
-{
-    *d = dec_make(body);
-    if (dec_u8(d) != (uint8_t)kind) {
-        d->bad = true;
-    }
-}
-
 /* ---- raft's messages ---- */
 
-enum msg_flag { MSG_REJECT = 1, MSG_TRANSFER = 2, MSG_REPAIRING = 4, MSG_FLAGS_END = 8 };
+/* A message up to its entries. */
+static void describe_head(struct wire *w, void *object)
+{
+    struct raft_msg *m = object;
+
+    wire_tag(w, FRAME_RAFT);
+    wire_below(w, &m->type, RAFT_MSG_TYPE_END);
+    wire_require(w, m->type != 0);
+    wire_flags(w, 3, (bool *[]){&m->reject, &m->transfer, &m->repairing});
+    wire_u64(w, &m->from);
+    wire_u64(w, &m->to);
+    wire_varint(w, &m->term);
+    wire_varint(w, &m->prev.term);
+    wire_varint(w, &m->prev.index);
+    wire_varint(w, &m->commit);
+    wire_varint(w, &m->index);
+    wire_u64(w, &m->context);
+    wire_varint(w, &m->hint.term);
+    wire_varint(w, &m->hint.index);
+    decree_assert(m->type < RAFT_MSG_TYPE_END);
+}
 
 static void encode_head(const struct raft_msg *m, struct strbuf *s)
 {
-    decree_assert(m->type > 0 && m->type < RAFT_MSG_TYPE_END);
-    enc_u8(s, FRAME_RAFT);
-    enc_u8(s, (uint8_t)m->type);
-    enc_u8(s,
-        (uint8_t)((m->reject ? MSG_REJECT : 0) | (m->transfer ? MSG_TRANSFER : 0) |
-            (m->repairing ? MSG_REPAIRING : 0)));
-    enc_u64(s, m->from);
-    enc_u64(s, m->to);
-    enc_varint(s, m->term);
-    enc_varint(s, m->prev.term);
-    enc_varint(s, m->prev.index);
-    enc_varint(s, m->commit);
-    enc_varint(s, m->index);
-    enc_u64(s, m->context);
-    enc_varint(s, m->hint.term);
-    enc_varint(s, m->hint.index);
+    decree_assert(s->len == 0);
+    wire_append(describe_head, m, s);
     enc_varint(s, m->n_entries);
     for (size_t i = 0; i < m->n_entries; i++) {
         const struct raft_entry *e = &m->entries[i];
@@ -86,40 +79,14 @@ void msg_encode(const struct raft_msg *m, struct frame_parts *out)
             continue;
         }
         if (s.len != 0) {
-            add_part(out, to_buf(&s));
+            add_part(out, buf_copy(strbuf_bytes(&s)));
             strbuf_clear(&s);
         }
         add_part(out, buf_ref(payload));
     }
     if (s.len != 0) {
-        add_part(out, to_buf(&s));
+        add_part(out, buf_copy(strbuf_bytes(&s)));
     }
-}
-
-static void decode_head(struct dec *d, struct raft_msg *m)
-{
-    uint8_t type = dec_u8(d);
-    uint8_t flags = dec_u8(d);
-
-    decree_assert(m->type == 0); /* and it stays 0 after an error */
-    if (type == 0 || type >= RAFT_MSG_TYPE_END || flags >= MSG_FLAGS_END) {
-        d->bad = true;
-        return;
-    }
-    m->type = (enum raft_msg_type)type;
-    m->reject = (flags & MSG_REJECT) != 0;
-    m->transfer = (flags & MSG_TRANSFER) != 0;
-    m->repairing = (flags & MSG_REPAIRING) != 0;
-    m->from = dec_u64(d);
-    m->to = dec_u64(d);
-    m->term = dec_varint(d);
-    m->prev.term = dec_varint(d);
-    m->prev.index = dec_varint(d);
-    m->commit = dec_varint(d);
-    m->index = dec_varint(d);
-    m->context = dec_u64(d);
-    m->hint.term = dec_varint(d);
-    m->hint.index = dec_varint(d);
 }
 
 /* All heads of entries stand before the payloads. `heads` reads the heads, while d skips them and
@@ -167,14 +134,13 @@ static void decode_entries(struct dec *d, struct msg_decoded *ret)
 
 int msg_decode(struct bytes body, struct msg_decoded *ret)
 {
-    struct dec d;
+    struct wire w = {.reads = true, .d = dec_make(body)};
 
     *ret = (struct msg_decoded){0};
-    open_body(&d, body, FRAME_RAFT);
-    decode_head(&d, &ret->msg);
-    decode_entries(&d, ret);
+    describe_head(&w, &ret->msg);
+    decode_entries(&w.d, ret);
     decree_assert(ret->entries != NULL || ret->msg.n_entries == 0);
-    return dec_done(&d) ? 0 : DECREE_EBAD_REQUEST;
+    return dec_done(&w.d) ? 0 : DECREE_EBAD_REQUEST;
 }
 
 void msg_decoded_deinit(struct msg_decoded *m)
@@ -192,146 +158,112 @@ void msg_decoded_deinit(struct msg_decoded *m)
 static const enum store_kind call_kinds[] = {STORE_LEASE_KEEPALIVE, STORE_LEASE_TTL,
     STORE_MEMBER_ADD, STORE_MEMBER_REMOVE, STORE_MEMBER_UPDATE, STORE_MEMBER_PROMOTE};
 
-struct buf *call_encode(const struct store_call *c, uint64_t term, uint64_t sequence)
+/* Ends a call, if it has a user: members of the release before read calls without a user. */
+static void describe_requester(struct wire *w, struct requester *by)
 {
-    _cleanup_strbuf_ struct strbuf s = {0};
-    uint8_t kind = 0;
+    decree_assert(!w->reads || by->user == NULL);
+    if (by->user != NULL || dec_left(&w->d) != 0) {
+        wire_text(w, &by->user, SIZE_MAX);
+        wire_varint(w, &by->auth_revision);
+        if (by->is_checked || dec_left(&w->d) != 0) {
+            wire_bool(w, &by->is_checked);
+            wire_require(w, by->is_checked);
+        }
+    }
+}
 
-    decree_assert(term != 0);
-    while (call_kinds[kind] != c->kind) {
+static void describe_call(struct wire *w, void *object)
+{
+    struct forwarded_call *f = object;
+    struct store_call *c = &f->call;
+    unsigned kind = 0;
+
+    while (!w->reads && call_kinds[kind] != c->kind) {
         kind++;
         decree_assert(kind < ARRAY_SIZE(call_kinds));
     }
-    enc_u8(&s, FRAME_CALL);
-    enc_varint(&s, term);
-    enc_u64(&s, sequence);
-    enc_u8(&s, kind);
+    wire_tag(w, FRAME_CALL);
+    wire_varint(w, &f->term);
+    wire_u64(w, &f->sequence);
+    wire_below(w, &kind, ARRAY_SIZE(call_kinds));
+    c->kind = call_kinds[kind];
     if (c->kind == STORE_LEASE_KEEPALIVE) {
-        enc_u64(&s, (uint64_t)c->lease_id.id);
+        wire_u64(w, (uint64_t *)&c->lease_id.id);
     } else if (c->kind == STORE_LEASE_TTL) {
-        enc_u64(&s, (uint64_t)c->lease_ttl.id);
-        enc_u8(&s, c->lease_ttl.keys);
+        wire_u64(w, (uint64_t *)&c->lease_ttl.id);
+        wire_bool(w, &c->lease_ttl.keys);
     } else {
-        enc_u64(&s, c->member.id);
-        enc_u8(&s, c->member.learner);
-        members_encode_urls(c->member.peer_urls, c->member.n_peer_urls, &s);
+        wire_u64(w, &c->member.id);
+        wire_bool(w, &c->member.learner);
+        members_describe_urls(w, &c->member.peer_urls, &c->member.n_peer_urls);
     }
-    if (c->by.user !=
-        NULL) { /* while authentication is off, members of the release before read it */
-        enc_bytes(&s, bytes_str(c->by.user));
-        enc_varint(&s, c->by.auth_revision);
-        if (c->by.is_checked) {
-            enc_u8(&s, 1);
-        }
-    }
-    return to_buf(&s);
+    describe_requester(w, &c->by);
 }
 
-static const char *decode_user(struct dec *d, struct arena *arena)
+struct buf *call_encode(const struct store_call *c, uint64_t term, uint64_t sequence)
 {
-    struct bytes copy = arena_copy(arena, dec_bytes(d)); /* with a NUL behind it */
-
-    d->bad = d->bad || copy.data == NULL || strlen((const char *)copy.data) != copy.len;
-    return (const char *)copy.data;
+    decree_assert(term != 0);
+    return wire_encode(describe_call, &(struct forwarded_call){term, sequence, *c});
 }
 
 int call_decode(struct bytes body, struct arena *arena, struct forwarded_call *ret)
 {
-    struct store_call *c = &ret->call;
-    uint8_t kind;
-    struct dec d;
+    return wire_decode(describe_call, body, arena, ret, sizeof(*ret));
+}
 
-    decree_assert(body.data != NULL || body.len == 0);
-    *ret = (struct forwarded_call){0};
-    open_body(&d, body, FRAME_CALL);
-    ret->term = dec_varint(&d);
-    ret->sequence = dec_u64(&d);
-    kind = dec_u8(&d);
-    if (kind >= ARRAY_SIZE(call_kinds)) {
-        return DECREE_EBAD_REQUEST;
-    }
-    c->kind = call_kinds[kind];
-    if (c->kind == STORE_LEASE_KEEPALIVE) {
-        c->lease_id.id = (int64_t)dec_u64(&d);
-    } else if (c->kind == STORE_LEASE_TTL) {
-        c->lease_ttl.id = (int64_t)dec_u64(&d);
-        c->lease_ttl.keys = dec_u8(&d) != 0;
+static void describe_answer(struct wire *w, void *object)
+{
+    struct forwarded_answer *a = object;
+    uint32_t code = htole32((uint32_t)-a->status);
+
+    wire_tag(w, FRAME_ANSWER);
+    wire_varint(w, &a->term);
+    wire_u64(w, &a->sequence);
+    if (w->reads) {
+        code = dec_u32(&w->d);
+        wire_require(w, code < DECREE_E_END_);
+        a->status = w->d.bad ? DECREE_EBAD_REQUEST : -(int32_t)code;
     } else {
-        c->member.id = dec_u64(&d);
-        c->member.learner = dec_u8(&d) != 0;
-        c->member.peer_urls = members_decode_urls(&d, arena, &c->member.n_peer_urls);
+        wire_put(w, &code, sizeof(code));
     }
-    if (dec_left(&d) != 0) {
-        c->by.user = decode_user(&d, arena);
-        c->by.auth_revision = dec_varint(&d);
-        if (dec_left(&d) != 0) {
-            c->by.is_checked = dec_u8(&d) == 1;
-            d.bad = d.bad || !c->by.is_checked;
-        }
-    }
-    return dec_done(&d) ? 0 : DECREE_EBAD_REQUEST;
+    wire_int(w, &a->revision);
+    wire_bytes(w, &a->reply);
+    decree_assert(a->status <= 0);
 }
 
 struct buf *answer_encode(const struct forwarded_answer *a)
 {
-    _cleanup_strbuf_ struct strbuf s = {0};
-
     decree_assert(a->status <= 0);
-    enc_u8(&s, FRAME_ANSWER);
-    enc_varint(&s, a->term);
-    enc_u64(&s, a->sequence);
-    enc_u32(&s, (uint32_t)-a->status);
-    enc_varint(&s, (uint64_t)a->revision);
-    enc_bytes(&s, a->reply);
-    return to_buf(&s);
+    return wire_encode(describe_answer, a);
 }
 
 int answer_decode(struct bytes body, struct forwarded_answer *ret)
 {
-    uint32_t code;
-    struct dec d;
+    return wire_decode(describe_answer, body, NULL, ret, sizeof(*ret));
+}
 
-    open_body(&d, body, FRAME_ANSWER);
-    ret->term = dec_varint(&d);
-    ret->sequence = dec_u64(&d);
-    code = dec_u32(&d);
-    ret->status = code < DECREE_E_END_ ? -(int32_t)code : DECREE_EBAD_REQUEST;
-    ret->revision = (int64_t)dec_varint(&d);
-    ret->reply = dec_bytes(&d);
-    decree_assert(ret->status <= 0);
-    return dec_done(&d) && code < DECREE_E_END_ ? 0 : DECREE_EBAD_REQUEST;
+static void describe_lease_reply(struct wire *w, void *object)
+{
+    struct lease_reply *r = object;
+
+    wire_u64(w, (uint64_t *)&r->id);
+    wire_u64(w, (uint64_t *)&r->ttl);
+    wire_u64(w, (uint64_t *)&r->granted);
+    (void)wire_list(w, &r->keys, &r->n_keys, SIZE_MAX, sizeof(*r->keys));
+    decree_assert(r->keys != NULL || r->n_keys == 0);
+    for (size_t i = 0; i < r->n_keys; i++) {
+        wire_bytes(w, &r->keys[i]);
+    }
 }
 
 void lease_reply_encode(const struct lease_reply *r, struct strbuf *out)
 {
-    decree_assert(r->keys != NULL || r->n_keys == 0);
-    enc_u64(out, (uint64_t)r->id);
-    enc_u64(out, (uint64_t)r->ttl);
-    enc_u64(out, (uint64_t)r->granted);
-    enc_varint(out, r->n_keys);
-    for (size_t i = 0; i < r->n_keys; i++) {
-        enc_bytes(out, r->keys[i]);
-    }
+    wire_append(describe_lease_reply, r, out);
 }
 
 int lease_reply_decode(struct bytes b, struct arena *arena, struct lease_reply *ret)
 {
-    struct dec d = dec_make(b);
-    uint64_t n;
-
-    decree_assert(b.data != NULL || b.len == 0);
-    *ret = (struct lease_reply){.id = (int64_t)dec_u64(&d)};
-    ret->ttl = (int64_t)dec_u64(&d);
-    ret->granted = (int64_t)dec_u64(&d);
-    n = dec_varint(&d);
-    ret->keys = n <= dec_left(&d) ? arena_calloc(arena, (size_t)n + 1, sizeof(*ret->keys)) : NULL;
-    if (ret->keys == NULL) {
-        return DECREE_EBAD_REQUEST;
-    }
-    for (; ret->n_keys < n; ret->n_keys++) {
-        ret->keys[ret->n_keys] = dec_bytes(&d);
-    }
-    return dec_done(&d) ? 0 : DECREE_EBAD_REQUEST;
+    return wire_decode(describe_lease_reply, b, arena, ret, sizeof(*ret));
 }
 
 /* ---- questions about a position in the log ---- */
@@ -345,16 +277,16 @@ struct buf *place_encode(enum frame_kind kind, struct raft_entry_id at, uint64_t
     enc_varint(&s, at.term);
     enc_varint(&s, at.index);
     enc_u64(&s, hash);
-    return to_buf(&s);
+    return buf_copy(strbuf_bytes(&s));
 }
 
 int place_decode(
     struct bytes body, enum frame_kind kind, struct raft_entry_id *ret, uint64_t *ret_hash)
 {
-    struct dec d;
+    struct dec d = dec_make(body);
 
     decree_assert(kind == FRAME_HASH_ASK || kind == FRAME_HASH_ANSWER);
-    open_body(&d, body, kind);
+    d.bad = dec_u8(&d) != kind;
     ret->term = dec_varint(&d);
     ret->index = dec_varint(&d);
     *ret_hash = dec_u64(&d);
@@ -363,106 +295,86 @@ int place_decode(
 
 /* ---- a member's report about itself ---- */
 
+static void describe_vitals(struct wire *w, void *object)
+{
+    struct store_vitals *v = object;
+
+    wire_tag(w, FRAME_VITALS);
+    wire_varint(w, &v->commit);
+    wire_varint(w, &v->lag);
+    wire_varint(w, &v->db_bytes);
+    wire_varint(w, &v->quota_bytes);
+    wire_varint(w, &v->disk_bytes);
+    wire_varint(w, &v->disk_free_bytes);
+    wire_bool(w, &v->repairing);
+    wire_bool(w, &v->disk_full);
+    w->d.p = w->d.end; /* skips the figures of a newer version */
+}
+
 struct buf *vitals_encode(const struct store_vitals *v)
 {
-    _cleanup_strbuf_ struct strbuf s = {0};
-
-    decree_assert(v != NULL);
-    enc_u8(&s, FRAME_VITALS);
-    enc_varint(&s, v->commit);
-    enc_varint(&s, v->lag);
-    enc_varint(&s, v->db_bytes);
-    enc_varint(&s, v->quota_bytes);
-    enc_varint(&s, v->disk_bytes);
-    enc_varint(&s, v->disk_free_bytes);
-    enc_u8(&s, v->repairing);
-    enc_u8(&s, v->disk_full);
-    return to_buf(&s);
+    return wire_encode(describe_vitals, v);
 }
 
 int vitals_decode(struct bytes body, struct store_vitals *ret)
 {
-    struct dec d;
-
-    decree_assert(body.data != NULL || body.len == 0);
-    open_body(&d, body, FRAME_VITALS);
-    ret->commit = dec_varint(&d);
-    ret->lag = dec_varint(&d);
-    ret->db_bytes = dec_varint(&d);
-    ret->quota_bytes = dec_varint(&d);
-    ret->disk_bytes = dec_varint(&d);
-    ret->disk_free_bytes = dec_varint(&d);
-    ret->repairing = dec_u8(&d) != 0;
-    ret->disk_full = dec_u8(&d) != 0;
-    return d.bad ? DECREE_EBAD_REQUEST : 0;
+    return wire_decode(describe_vitals, body, NULL, ret, sizeof(*ret));
 }
 
 /* ---- snapshot streams ---- */
 
+static void describe_begin(struct wire *w, void *object)
+{
+    struct snap_begin *b = object;
+
+    wire_tag(w, FRAME_SNAP_BEGIN);
+    wire_varint(w, &b->term);
+    wire_varint(w, &b->id.term);
+    wire_varint(w, &b->id.index);
+    wire_bytes(w, &b->header);
+}
+
 struct buf *snap_begin_encode(const struct snap_begin *b)
 {
-    _cleanup_strbuf_ struct strbuf s = {0};
-
-    decree_assert(b->header.data != NULL || b->header.len == 0);
-    enc_u8(&s, FRAME_SNAP_BEGIN);
-    enc_varint(&s, b->term);
-    enc_varint(&s, b->id.term);
-    enc_varint(&s, b->id.index);
-    enc_bytes(&s, b->header);
-    return to_buf(&s);
+    return wire_encode(describe_begin, b);
 }
 
 int snap_begin_decode(struct bytes body, struct snap_begin *ret)
 {
-    struct dec d;
+    return wire_decode(describe_begin, body, NULL, ret, sizeof(*ret));
+}
 
-    open_body(&d, body, FRAME_SNAP_BEGIN);
-    ret->term = dec_varint(&d);
-    ret->id.term = dec_varint(&d);
-    ret->id.index = dec_varint(&d);
-    ret->header = dec_bytes(&d);
-    decree_assert(ret->header.len <= body.len);
-    return dec_done(&d) ? 0 : DECREE_EBAD_REQUEST;
+static void describe_end(struct wire *w, void *pieces)
+{
+    wire_tag(w, FRAME_SNAP_END);
+    wire_varint(w, pieces);
 }
 
 struct buf *snap_end_encode(uint64_t pieces)
 {
-    _cleanup_strbuf_ struct strbuf s = {0};
-
-    enc_u8(&s, FRAME_SNAP_END);
-    enc_varint(&s, pieces);
-    return to_buf(&s);
+    return wire_encode(describe_end, &pieces);
 }
 
 int snap_end_decode(struct bytes body, uint64_t *ret_pieces)
 {
-    struct dec d;
+    return wire_decode(describe_end, body, NULL, ret_pieces, sizeof(*ret_pieces));
+}
 
-    open_body(&d, body, FRAME_SNAP_END);
-    *ret_pieces = dec_varint(&d);
-    return dec_done(&d) ? 0 : DECREE_EBAD_REQUEST;
+static void describe_status(struct wire *w, void *object)
+{
+    struct snap_status *st = object;
+
+    wire_tag(w, FRAME_SNAP_STATUS);
+    wire_bool(w, &st->ok);
+    wire_bytes(w, &st->text);
 }
 
 struct buf *snap_status_encode(const struct snap_status *st)
 {
-    _cleanup_strbuf_ struct strbuf s = {0};
-
-    decree_assert(st->text.data != NULL || st->text.len == 0);
-    enc_u8(&s, FRAME_SNAP_STATUS);
-    enc_u8(&s, st->ok);
-    enc_bytes(&s, st->text);
-    return to_buf(&s);
+    return wire_encode(describe_status, st);
 }
 
 int snap_status_decode(struct bytes body, struct snap_status *ret)
 {
-    struct dec d;
-    uint8_t ok;
-
-    open_body(&d, body, FRAME_SNAP_STATUS);
-    ok = dec_u8(&d);
-    ret->ok = ok == 1;
-    ret->text = dec_bytes(&d);
-    decree_assert(ret->text.len <= body.len);
-    return dec_done(&d) && ok <= 1 ? 0 : DECREE_EBAD_REQUEST;
+    return wire_decode(describe_status, body, NULL, ret, sizeof(*ret));
 }

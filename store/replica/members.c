@@ -4,8 +4,8 @@
 #include <openssl/evp.h>
 
 #include "address.h"
-#include "codec.h"
 #include "raft.h"
+#include "wire.h"
 
 void members_deinit(struct members *m)
 {
@@ -125,13 +125,12 @@ uint64_t members_cluster_id(const struct members *m)
 uint64_t members_fresh_id(
     const struct members *m, const char *const *peer_urls, size_t n, uint64_t nonce)
 {
-    _cleanup_free_ char *salted = NULL;
     uint64_t id;
 
     decree_assert(m->token != NULL && n > 0);
     do {
-        free(salted);
-        salted = xasprintf("%s%" PRIu64, m->token, nonce++);
+        _cleanup_free_ char *salted = xasprintf("%s%" PRIu64, m->token, nonce++);
+
         id = id_of(peer_urls, 1, salted); /* a client lists its URLs in any order */
     } while (id == 0 || members_find(m, id) != NULL || members_is_removed(m, id));
     return id;
@@ -273,160 +272,104 @@ int members_parse(
 
 /* ---- codec ---- */
 
-enum { ROLE_VOTER, ROLE_LEARNER, ROLE_JOINING, ROLE_END };
+enum { ANSWER_VERSION = 2 };
 
-void members_encode_urls(const char *const *urls, size_t n, struct strbuf *out)
+void members_describe_urls(struct wire *w, const char *const **urls, size_t *n)
 {
-    enc_varint(out, n);
-    for (size_t i = 0; i < n; i++) {
-        enc_bytes(out, bytes_str(urls[i]));
+    const char **list = wire_list(w, urls, n, MEMBERS_URLS_MAX, sizeof(*list));
+
+    for (size_t i = 0; i < *n; i++) {
+        wire_text(w, &list[i], MEMBERS_URL_BYTES_MAX);
+    }
+}
+
+static void describe_member(struct wire *w, struct store_member *member)
+{
+    wire_u64(w, &member->id);
+    wire_u64(w, &member->incarnation);
+    wire_flags(w, 2, (bool *[]){&member->learner, &member->joining});
+    wire_require(w, !member->learner || !member->joining);
+    wire_text(w, &member->name, MEMBERS_URL_BYTES_MAX);
+    members_describe_urls(w, &member->peer_urls, &member->n_peer_urls);
+    members_describe_urls(w, &member->client_urls, &member->n_client_urls);
+    decree_assert(w->d.bad || !member->learner || !member->joining);
+}
+
+static void describe_members(struct wire *w, void *object)
+{
+    struct members *m = object;
+    uint64_t *removed;
+
+    wire_text(w, &m->token, MEMBERS_URL_BYTES_MAX);
+    (void)wire_list(w, &m->list, &m->n, RAFT_MEMBERS_MAX, sizeof(*m->list));
+    for (size_t i = 0; i < m->n; i++) {
+        uint64_t before = i > 0 ? m->list[i - 1].id : 0;
+
+        describe_member(w, &m->list[i]);
+        wire_require(w, m->list[i].id > before);
+        decree_assert(w->d.bad || m->list[i].id > before); /* also when writing */
+    }
+    removed = wire_list(w, &m->removed, &m->n_removed, MEMBERS_REMOVED_MAX, sizeof(*removed));
+    for (size_t i = 0; i < m->n_removed; i++) {
+        wire_u64(w, &removed[i]);
     }
 }
 
 void members_encode(const struct members *m, struct strbuf *out)
 {
     decree_assert(m->token != NULL && m->n <= RAFT_MEMBERS_MAX);
-    enc_bytes(out, bytes_str(m->token));
-    enc_varint(out, m->n);
-    for (size_t i = 0; i < m->n; i++) {
-        const struct store_member *member = &m->list[i];
-
-        decree_assert(member->id > (i > 0 ? m->list[i - 1].id : 0)); /* else nobody can decode it */
-        enc_u64(out, member->id);
-        enc_u64(out, member->incarnation);
-        enc_u8(out, member->joining ? ROLE_JOINING : member->learner ? ROLE_LEARNER : ROLE_VOTER);
-        enc_bytes(out, bytes_str(member->name));
-        members_encode_urls(member->peer_urls, member->n_peer_urls, out);
-        members_encode_urls(member->client_urls, member->n_client_urls, out);
-    }
-    enc_varint(out, m->n_removed);
-    for (size_t i = 0; i < m->n_removed; i++) {
-        enc_u64(out, m->removed[i]);
-    }
-}
-
-static bool has_nul(struct bytes b)
-{
-    return b.len != 0 && memchr(b.data, 0, b.len) != NULL;
-}
-
-/* Reads a text for a C string, which must not contain a NUL. */
-static const char *decode_str(struct dec *d, struct arena *a)
-{
-    struct bytes b = dec_bytes(d);
-
-    decree_assert(b.data != NULL || b.len == 0);
-    if (b.len > MEMBERS_URL_BYTES_MAX || has_nul(b)) {
-        d->bad = true;
-        b.len = 0;
-    }
-    return arena_str(a, b);
-}
-
-const char *const *members_decode_urls(struct dec *d, struct arena *a, size_t *ret_n)
-{
-    uint64_t n = dec_varint(d);
-    const char **urls;
-
-    if (n > MEMBERS_URLS_MAX) {
-        d->bad = true;
-        n = 0;
-    }
-    urls = arena_calloc(a, (size_t)n + 1, sizeof(*urls));
-    decree_assert(urls != NULL); /* the arena has no limit */
-    for (size_t i = 0; i < n; i++) {
-        urls[i] = decode_str(d, a);
-    }
-    *ret_n = (size_t)n;
-    return urls;
-}
-
-static void decode_removed(struct dec *d, struct members *ret)
-{
-    uint64_t n = dec_varint(d);
-    uint64_t *list;
-
-    decree_assert(ret->n_removed == 0);
-    if (n > MEMBERS_REMOVED_MAX || n > dec_left(d) / sizeof(*list)) {
-        d->bad = true;
-        return;
-    }
-    list = arena_calloc(&ret->arena, (size_t)n + 1, sizeof(*list));
-    for (size_t i = 0; i < n; i++) {
-        list[i] = dec_u64(d);
-    }
-    ret->removed = list;
-    ret->n_removed = (size_t)n;
+    wire_append(describe_members, m, out);
 }
 
 int members_decode(struct bytes b, struct members *ret)
 {
-    struct dec d = dec_make(b);
-    uint64_t n;
+    int err = wire_decode(describe_members, b, &ret->arena, ret, sizeof(*ret));
 
-    *ret = (struct members){0};
-    ret->token = decode_str(&d, &ret->arena);
-    n = dec_varint(&d);
-    if (n > RAFT_MEMBERS_MAX) {
+    decree_assert(err < 0 || (ret->token != NULL && ret->n_removed <= MEMBERS_REMOVED_MAX));
+    if (err < 0) {
         members_deinit(ret);
-        return DECREE_EBAD_REQUEST;
     }
-    ret->list = arena_calloc(&ret->arena, (size_t)n + 1, sizeof(*ret->list));
-    for (size_t i = 0; i < n; i++) {
-        struct store_member *member = &ret->list[i];
-        uint8_t role;
-
-        member->id = dec_u64(&d);
-        member->incarnation = dec_u64(&d);
-        role = dec_u8(&d);
-        member->learner = role == ROLE_LEARNER;
-        member->joining = role == ROLE_JOINING;
-        member->name = decode_str(&d, &ret->arena);
-        member->peer_urls = members_decode_urls(&d, &ret->arena, &member->n_peer_urls);
-        member->client_urls = members_decode_urls(&d, &ret->arena, &member->n_client_urls);
-        if (role >= ROLE_END || member->id == 0 || (i > 0 && member->id <= ret->list[i - 1].id)) {
-            d.bad = true;
-        }
-    }
-    ret->n = (size_t)n;
-    decode_removed(&d, ret);
-    if (!dec_done(&d)) {
-        members_deinit(ret);
-        return DECREE_EBAD_REQUEST;
-    }
-    decree_assert(ret->token != NULL && ret->n_removed <= MEMBERS_REMOVED_MAX);
-    return 0;
+    return err;
 }
 
-enum { ANSWER_VERSION = 2 };
+int members_decode_conf(struct bytes b, struct raft_conf *ret_conf, struct members *ret)
+{
+    struct bytes context;
+    int err = raft_conf_decode(b, ret_conf, &context);
+
+    decree_assert(err < 0 || context.len < b.len);
+    return err < 0 ? err : members_decode(context, ret);
+}
+
+static void describe_answer(struct wire *w, void *object)
+{
+    struct members_answer *a = object;
+
+    wire_tag(w, ANSWER_VERSION);
+    wire_below(w, &a->standing, MEMBERS_STANDING_END);
+    wire_u64(w, &a->cluster_id);
+    wire_require(w, a->standing >= MEMBERS_APPLIED && a->cluster_id != 0);
+    wire_varint(w, &a->term);
+    wire_varint(w, &a->index);
+    describe_members(w, &a->members);
+    decree_assert(a->standing < MEMBERS_STANDING_END);
+}
 
 void members_answer_encode(const struct members_answer *a, struct strbuf *out)
 {
-    decree_assert(a->cluster_id != 0 && a->standing < MEMBERS_STANDING_END);
-    enc_u8(out, ANSWER_VERSION);
-    enc_u8(out, (uint8_t)a->standing);
-    enc_u64(out, a->cluster_id);
-    enc_varint(out, a->term);
-    enc_varint(out, a->index);
-    members_encode(&a->members, out);
+    decree_assert(a->cluster_id != 0 && a->members.token != NULL);
+    wire_append(describe_answer, a, out);
 }
 
 int members_answer_decode(struct bytes b, struct members_answer *ret)
 {
-    struct dec d = dec_make(b);
-    uint8_t version = dec_u8(&d);
-    uint8_t standing = dec_u8(&d);
+    int err = wire_decode(describe_answer, b, &ret->members.arena, ret, sizeof(*ret));
 
-    decree_assert(b.data != NULL || b.len == 0);
-    *ret = (struct members_answer){.cluster_id = dec_u64(&d)};
-    ret->term = dec_varint(&d);
-    ret->index = dec_varint(&d);
-    if (d.bad || version != ANSWER_VERSION || standing < MEMBERS_APPLIED ||
-        standing >= MEMBERS_STANDING_END || ret->cluster_id == 0) {
-        return DECREE_EBAD_REQUEST;
+    decree_assert(err < 0 || ret->cluster_id != 0);
+    if (err < 0) {
+        members_deinit(&ret->members);
     }
-    ret->standing = (enum members_standing)standing;
-    return members_decode(dec_raw(&d, dec_left(&d)), &ret->members);
+    return err;
 }
 
 bool members_answer_is_better(const struct members_answer *a, const struct members_answer *best)
@@ -504,34 +447,26 @@ void members_set_urls(struct members *m, uint64_t id, const char *const *urls, s
 void members_add(struct members *m, uint64_t id, const char *const *urls, size_t n, bool learner)
 {
     struct store_member *list = arena_calloc(&m->arena, m->n + 2, sizeof(*list));
-    size_t at = 0;
 
     decree_assert(m->n < RAFT_MEMBERS_MAX && members_find(m, id) == NULL);
-    for (; at < m->n && m->list[at].id < id; at++) {
-        list[at] = m->list[at];
+    for (size_t i = 0; i < m->n; i++) {
+        list[i] = m->list[i];
     }
-    list[at] = (struct store_member){.id = id, .name = "", .learner = learner};
-    for (size_t i = at; i < m->n; i++) {
-        list[i + 1] = m->list[i];
-    }
+    list[m->n++] = (struct store_member){.id = id, .name = "", .learner = learner};
+    qsort(list, m->n, sizeof(*list), by_id);
     m->list = list;
-    m->n++;
     members_set_urls(m, id, urls, n);
 }
 
 void members_remove(struct members *m, uint64_t id)
 {
-    size_t at = 0, skip = m->n_removed == MEMBERS_REMOVED_MAX; /* the oldest id */
+    struct store_member *gone = members_find(m, id);
+    size_t skip = m->n_removed == MEMBERS_REMOVED_MAX; /* the oldest id */
     uint64_t *removed = arena_calloc(&m->arena, m->n_removed + 1, sizeof(*removed));
 
-    while (m->list[at].id != id) {
-        at++;
-        decree_assert(at < m->n);
-    }
+    decree_assert(gone != NULL);
     m->n--;
-    for (; at < m->n; at++) {
-        m->list[at] = m->list[at + 1];
-    }
+    memmove(gone, gone + 1, (size_t)(m->list + m->n - gone) * sizeof(*gone));
     for (size_t i = skip; i < m->n_removed; i++) {
         removed[i - skip] = m->removed[i];
     }
@@ -582,6 +517,11 @@ bool members_is_published(const struct members *m, const struct members_publicat
 
     return member != NULL && member->incarnation == p->incarnation &&
         bytes_eq(bytes_str(member->name), p->name) && same_urls(member, p->urls, p->n_urls);
+}
+
+static bool has_nul(struct bytes b)
+{
+    return b.len != 0 && memchr(b.data, 0, b.len) != NULL;
 }
 
 /* Can name and URLs become C strings? */

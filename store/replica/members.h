@@ -27,6 +27,7 @@ enum {
 };
 
 void members_deinit(struct members *m);
+#define _cleanup_members_ _cleanup_(members_deinit)
 struct store_member *members_find(const struct members *m, uint64_t id);
 struct store_member *members_find_name(const struct members *m, const char *name);
 bool members_is_removed(const struct members *m, uint64_t id);
@@ -71,15 +72,15 @@ void members_set_urls(struct members *m, uint64_t id, const char *const *urls, s
  * since the entry may be older. */
 void members_take(struct members *m, struct members *from_consume);
 
-struct dec;
-void members_encode_urls(const char *const *urls, size_t n, struct strbuf *out);
-/* Reads a list of URLs from untrusted bytes. Sets d->bad if there are too many, or if one is too
- * long. The arena must have no limit. */
-const char *const *members_decode_urls(struct dec *d, struct arena *arena, size_t *ret_n);
+struct wire;
+/* A list of URLs, for a description of wire.h. */
+void members_describe_urls(struct wire *w, const char *const **urls, size_t *n);
 
 void members_encode(const struct members *m, struct strbuf *out);
 /* Reads untrusted bytes. Returns 0 or DECREE_EBAD_REQUEST. */
 int members_decode(struct bytes b, struct members *ret);
+/* The same for the payload of a configuration entry. */
+int members_decode_conf(struct bytes b, struct raft_conf *ret_conf, struct members *ret);
 
 /* How certain the answer to a new member is. */
 enum members_standing {
