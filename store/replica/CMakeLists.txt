@@ -5,7 +5,7 @@ decree_library(replica
         consistency_check.c disk_repair.c entry_codec.c figures.c force_new_cluster.c
         forwarded_calls.c forwarded_once.c founding.c frame_codec.c hand_over.c heartbeat_stats.c identity.c
         incarnations.c join.c large_read.c leadership.c lease_clock.c links.c log_cut.c log_memory.c log_writes.c members.c
-        membership.c moved_members.c parts.c proposals.c publication.c raft_frames.c read_rounds.c read_txn.c
+        membership.c moved_members.c proposals.c publication.c raft_frames.c read_rounds.c read_txn.c
         reads.c retention.c snapshot_export.c snapshot_header.c snapshot_receive.c snapshot_save.c snapshot_send.c
         startup.c turn.c txn_cost.c watches.c
     LIBS decree_request decree_alarms decree_auth decree_raft decree_wal decree_mvcc

@@ -5,8 +5,6 @@
 #include "entry_codec.h"
 #include "replica_impl.h"
 
-extern const struct replica_part alarm_rules_part;
-
 /* Applies an ENTRY_ALARM. *ret points into e and lists the named alarm, or nothing if there was no
  * such alarm to clear. Returns 0 or a code for the caller. */
 int alarm_rules_apply(struct store *s, const struct entry *e, struct store_alarm_reply *ret);

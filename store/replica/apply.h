@@ -4,8 +4,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part apply_part;
-
 /* Applies a slice of the committed entries. Answers this member's calls for them at once. */
 void apply_committed(struct store *s);
 

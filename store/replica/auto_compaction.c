@@ -14,7 +14,6 @@
  * that number, so the member measures its age by itself. */
 #include "alarm_rules.h"
 #include "fleet_keys.h"
-#include "parts.h"
 #include "proposals.h"
 #include "retention.h"
 

@@ -21,8 +21,6 @@ struct call_state {
     void (*leave)(struct store *s, struct store_call *c);
 };
 
-extern const struct replica_part calls_part;
-
 /* Moves all new calls to the empty list *ret. */
 void calls_take_new(struct store *s, struct list *ret);
 /* The number of admitted calls without an answer. */

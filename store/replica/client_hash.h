@@ -4,8 +4,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part client_hash_part;
-
 /* Answers a STORE_HASH or STORE_HASH_KV call from this member's own state, over the next turns. */
 void client_hash_serve(struct store *s, struct store_call *c);
 

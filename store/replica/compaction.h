@@ -4,8 +4,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part compaction_part;
-
 /* Looks for memory to free. To be called after each close of a reader, since readers hold memory
  * back. */
 void compaction_go_on(struct store *s);

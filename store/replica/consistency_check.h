@@ -7,8 +7,6 @@
 
 enum { CONSISTENCY_CHECK_MS = 60000 /* minimum between two comparisons */ };
 
-extern const struct replica_part consistency_check_part;
-
 /* To be called after each applied entry: begins to hash when the state has reached the wanted
  * index. */
 void consistency_check_applied(struct store *s);

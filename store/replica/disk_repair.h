@@ -5,8 +5,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part disk_repair_part;
-
 /* For a disk with nothing but the identity left: takes the members from the initial cluster in the
  * options. DECREE_ECORRUPT if the options list none. */
 int disk_repair_members(struct store *s, const struct replica_options *o, struct err *reterr);

@@ -8,8 +8,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part forwarded_calls_part;
-
 /* Sends c to the leader, as soon as there is one. If this member becomes the leader first, c is
  * admitted anew. A question about a lease is repeated until an answer comes. A change of the
  * members is sent once: if the leadership changes before the answer, the outcome is unknown

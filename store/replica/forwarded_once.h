@@ -6,8 +6,6 @@
 #include "entry_codec.h"
 #include "replica_impl.h"
 
-extern const struct replica_part forwarded_once_part;
-
 /* Has this leader taken the request with this id before, in this term? Remembers the id for the
  * next time. */
 bool forwarded_once_is_again(struct store *s, struct entry_id id, uint64_t term);

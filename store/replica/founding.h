@@ -5,8 +5,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part founding_part;
-
 /* Writes the first entry of a new cluster and returns it in *ret, for raft. The replica stays
  * FOUNDING until the entry is durable. -ENOSPC. */
 int founding_begin(

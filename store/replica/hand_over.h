@@ -4,8 +4,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part hand_over_part;
-
 /* Begins a STORE_MOVE_LEADER call; the end of the transfer answers it. Returns 0,
  * DECREE_ENOT_LEADER, or DECREE_EBAD_TRANSFEREE for a member without a vote. */
 int hand_over_admit(struct store *s, struct store_call *c);

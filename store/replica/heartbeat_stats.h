@@ -5,8 +5,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part heartbeat_stats_part;
-
 /* To be called when raft's messages leave. */
 void heartbeat_stats_sent(struct store *s, const struct raft_update *u);
 /* To be called for each message of raft from another member. */

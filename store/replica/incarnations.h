@@ -5,8 +5,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part incarnations_part;
-
 /* Collects all publications in the recovered log. */
 void incarnations_learn(struct store *s, const struct raft_entry *entries, size_t n);
 /* Fills in the incarnation of every member in `links` without an incarnation. */

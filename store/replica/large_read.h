@@ -4,8 +4,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part large_read_part;
-
 /* Answers a range for an owner with a callback for parts: now if it fits into one slice, else over
  * the next turns. Takes the keys off s->read_keys_left. The keyspace must not be closed. */
 void large_read_serve(struct store *s, struct store_call *c);

@@ -4,8 +4,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part leadership_part;
-
 /* When this member learned of the present leader; 0: there has been no leader since the start. */
 uint64_t leadership_since_ms(const struct store *s);
 /* Counts the time without a leader from now on: the recovery from disk may have taken long. */

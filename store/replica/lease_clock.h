@@ -4,8 +4,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part lease_clock_part;
-
 /* The shortest time to live in seconds, the same as in etcd: 1.5 election timeouts, rounded up. */
 int64_t lease_clock_ttl_min(const struct store *s);
 

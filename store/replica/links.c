@@ -155,4 +155,5 @@ static void deinit(struct store *s)
     members_deinit(&s->links_state->before);
 }
 
-const struct replica_part links_part = {REPLICA_STATE(links_state), .tick = tick, .deinit = deinit};
+const struct replica_part links_state_part = {
+    REPLICA_STATE(links_state), .tick = tick, .deinit = deinit};

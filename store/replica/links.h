@@ -7,8 +7,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part links_part;
-
 /* Makes s->links anew if the members have changed. Returns true if it did. */
 bool links_refresh(struct store *s);
 /* Refreshes the links and tells the network about a change. Sends all waiting frames first: an

@@ -1,7 +1,6 @@
 /* Limits the log in memory. Its entries serve members that are a little behind; a member that is
  * further behind gets a snapshot. Nothing else reads applied entries, and a restart reads them from
  * disk. So this limit does not depend on the snapshots on disk. */
-#include "log_memory.h"
 
 #include "snapshot_send.h"
 

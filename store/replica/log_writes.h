@@ -4,8 +4,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part log_writes_part;
-
 /* Starts the write of a batch. Raft gets RAFT_EV_PERSISTED when the batch is durable. */
 void log_writes_add(struct store *s, const struct raft_persist *batch);
 /* Has the log room for a batch of this size? Ask before you propose entries or take them from a

@@ -4,8 +4,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part membership_part;
-
 /* Takes a change in, or returns DECREE_EBAD_PEER_URLS. The leader checks the rest. */
 int membership_admit(struct store *s, struct store_call *c);
 /* Begins the next change; on a follower, sends all waiting changes to the leader. */

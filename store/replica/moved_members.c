@@ -11,7 +11,6 @@
  * listed URLs have not, so old options undo no `member update`. */
 #include "address.h"
 #include "links.h"
-#include "parts.h"
 
 enum {
     /* In elections: until the next attempt after a refusal. Another member may still be listed at

@@ -1,17 +1,46 @@
-/* The table of all parts. */
+/* All parts of a replica, in the order of a turn. Every hook walks this list from top to bottom.
+ * Only the order of the slices matters; comments give the reasons.
+ *
+ * The part NAME defines NAME_part and struct NAME; the member NAME of struct store is its state. */
 #ifndef DECREE_STORE_REPLICA_PARTS_H
 #define DECREE_STORE_REPLICA_PARTS_H
 
-#include "replica_impl.h"
-
-extern const struct replica_part *const replica_parts[]; /* ends with NULL */
-
-/* Parts without functions for other files. */
-extern const struct replica_part auto_compaction_part; /* bounds history without being asked */
-extern const struct replica_part
-    moved_members_part; /* corrects the list of members when a member has a new address */
-extern const struct replica_part
-    publication_part; /* tells all members this member's name and URLs */
-extern const struct replica_part snapshot_export_part; /* snapshots for clients: store_snapshot_* */
+#define REPLICA_PARTS(X)                                                                           \
+    /* Parts without a slice in a turn. turn.c calls some of them around each step of raft. */     \
+    X(leadership) /* first: it logs a new leader before other parts log the consequences */        \
+    X(log_writes)                                                                                  \
+    X(proposals)                                                                                   \
+    X(membership)                                                                                  \
+    X(forwarded_calls)                                                                             \
+    X(read_rounds)                                                                                 \
+    X(apply)                                                                                       \
+    X(lease_clock)                                                                                 \
+    X(hand_over)                                                                                   \
+    X(links_state)                                                                                 \
+    X(incarnations)                                                                                \
+    X(forwarded_once)                                                                              \
+    X(founding)                                                                                    \
+    X(publication)                                                                                 \
+    X(moved_members)                                                                               \
+    X(disk_repair)                                                                                 \
+    X(alarm_rules)                                                                                 \
+    X(heartbeat_stats)                                                                             \
+    X(snapshot_receive)                                                                            \
+    X(txn_cost)                                                                                    \
+    /* Reads first: clients wait for them. */                                                      \
+    X(read_txn)   /* may open the keyspace for all parts below */                                  \
+    X(large_read) /* before reads: a new range has already had its first slice there */            \
+    X(reads)                                                                                       \
+    /* Long work that reads the keyspace. */                                                       \
+    X(compaction) /* before snapshot_save, which waits while a compaction is due */                \
+    X(snapshot_save)                                                                               \
+    X(snapshot_send)                                                                               \
+    X(log_memory) /* after snapshot_send, which needs entries */                                   \
+    X(snapshot_export)                                                                             \
+    X(client_hash)                                                                                 \
+    X(consistency_check)                                                                           \
+    X(auto_compaction) /* after the memory was freed that compaction can free */                   \
+    X(calls)           /* answers all refused calls */                                             \
+    X(watches)         /* last: a client gets its reply before the events of its write */
 
 #endif

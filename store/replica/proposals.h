@@ -11,8 +11,6 @@ enum {
     PROPOSALS_BYTES_MAX = 64 << 20,
 };
 
-extern const struct replica_part proposals_part;
-
 /* ---- for calls ---- */
 
 /* Proposes the entry of c as soon as there is a leader. The entry's id must hold this member and

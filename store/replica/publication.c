@@ -1,6 +1,5 @@
 /* After each start a member proposes an entry with its name and client URLs, again and again until
  * the table of members shows them. */
-#include "parts.h"
 #include "proposals.h"
 
 struct publication {

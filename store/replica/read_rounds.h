@@ -7,8 +7,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part read_rounds_part;
-
 /* Takes c into the next round. */
 void read_rounds_want(struct store *s, struct store_call *c);
 /* Asks for a round to prove this leadership, even if no call waits; false takes the wish back. */

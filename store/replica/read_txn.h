@@ -4,8 +4,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part read_txn_part;
-
 /* Answers a txn without writes, now or over the next turns. Closes the keyspace until the end
  * (s->closed), since a txn sees a single state. The keyspace must not be closed already. */
 void read_txn_serve(struct store *s, struct store_call *c);

@@ -4,8 +4,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part reads_part;
-
 /* Answers c from the present state: at once, or when a turn has time for it. */
 void reads_serve(struct store *s, struct store_call *c);
 /* Answers the calls of all finished read rounds (read_rounds_take). */

@@ -1,9 +1,9 @@
 /* Shared by all parts of a replica: the log, raft, the keyspace, and the progress of each.
  *
  * A part is a single concern: leases, large reads, snapshots to other members. It has a file, a
- * header with the promises of its functions, and a private state. parts.c lists all parts in the
- * order of a turn; turn.c walks this list. To add a part: write its file and header, add a pointer
- * to its state below, and enter it in parts.c.
+ * header with the promises of its functions, and a private state. parts.h lists all parts in the
+ * order of a turn; turn.c walks this list. To add a part: write its file and header, and enter it
+ * in parts.h.
  *
  * The files form layers: no file calls back into a file above it (tests/circles checks this). Data
  * for several layers is a member of struct store. */
@@ -15,6 +15,7 @@
 #include "buggify.h"
 #include "log.h"
 #include "mvcc.h"
+#include "parts.h"
 #include "raft.h"
 #include "replica.h"
 #include "wal.h"
@@ -32,7 +33,7 @@ enum {
     READ_ARENA_BYTES_MAX = 256 << 20,
 };
 
-/* The hooks of a part. Each hook runs for all parts in the order of parts.c; NULL: nothing to do.
+/* The hooks of a part. Each hook runs for all parts in the order of parts.h; NULL: nothing to do.
  */
 struct replica_part {
     /* The part's state, set by REPLICA_STATE: allocated with zeros before the first init, and freed
@@ -96,41 +97,15 @@ struct store {
     struct members links;  /* the members to connect with, see links.h */
     struct members joined; /* the cluster's answer to this joining member */
 
-    /* The state of each part, known to its file only. */
-    struct alarm_rules *alarm_rules;
-    struct apply *apply;
-    struct auto_compaction *auto_compaction;
-    struct calls *calls;
-    struct client_hash *client_hash;
-    struct compaction *compaction;
-    struct consistency_check *consistency_check;
-    struct disk_repair *disk_repair;
-    struct forwarded_calls *forwarded_calls;
-    struct forwarded_once *forwarded_once;
-    struct founding *founding;
-    struct hand_over *hand_over;
-    struct txn_cost *txn_cost;
-    struct heartbeat_stats *heartbeat_stats;
-    struct incarnations *incarnations;
-    struct large_read *large_read;
-    struct leadership *leadership;
-    struct lease_clock *lease_clock;
-    struct links_state *links_state;
-    struct log_memory *log_memory;
-    struct log_writes *log_writes;
-    struct membership *membership;
-    struct moved_members *moved_members;
-    struct proposals *proposals;
-    struct publication *publication;
-    struct read_rounds *read_rounds;
-    struct read_txn *read_txn;
-    struct reads *reads;
-    struct snapshot_export *snapshot_export;
-    struct snapshot_receive *snapshot_receive;
-    struct snapshot_save *snapshot_save;
-    struct snapshot_send *snapshot_send;
-    struct watches *watches;
+/* The state of each part, known to its file only. */
+#define X(name) struct name *name;
+    REPLICA_PARTS(X)
+#undef X
 };
+
+#define X(name) extern const struct replica_part name##_part;
+REPLICA_PARTS(X)
+#undef X
 
 /* The member `name` of struct store points to the part's `struct name`. */
 #define REPLICA_STATE(name)                                                                        \

@@ -11,7 +11,6 @@
 #include "backup.h"
 #include "codec.h"
 #include "compaction.h"
-#include "parts.h"
 #include "snap_file.h"
 #include "snapshot_header.h"
 

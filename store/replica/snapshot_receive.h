@@ -5,8 +5,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part snapshot_receive_part;
-
 /* No snapshot is coming in. */
 bool snapshot_receive_is_idle(const struct store *s);
 /* Goes on with a snapshot that waited for the log's snapshot writer. */

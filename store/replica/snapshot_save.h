@@ -6,8 +6,6 @@
 
 enum { SNAP_RETRY_MS = 30000 /* after a failed snapshot: the disk is probably full */ };
 
-extern const struct replica_part snapshot_save_part;
-
 /* Stops writing a snapshot, in favour of a newer one from the leader. A snapshot in its last step
  * (sync and check) goes on, and keeps the log's writer until its end. */
 void snapshot_save_abort(struct store *s);

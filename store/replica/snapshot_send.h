@@ -11,8 +11,6 @@ enum {
     SNAP_PIN_BYTES_MAX = 256 << 20,
 };
 
-extern const struct replica_part snapshot_send_part;
-
 /* Begins to send a snapshot to a member, if no snapshot is on its way there. Raft gets the outcome.
  */
 void snapshot_send_start(struct store *s, uint64_t to);

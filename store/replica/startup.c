@@ -17,9 +17,12 @@
 #include "join.h"
 #include "leadership.h"
 #include "links.h"
-#include "parts.h"
 #include "proposals.h"
 #include "snapshot_header.h"
+
+#define X(name) &name##_part,
+static const struct replica_part *const replica_parts[] = {REPLICA_PARTS(X) NULL};
+#undef X
 
 /* ---- options ---- */
 
@@ -297,7 +300,7 @@ static void store_init(
     s->parts = replica_parts;
     s->auth = auth_new();
     for (const struct replica_part *const *p = s->parts; *p != NULL; p++) {
-        decree_assert(*state_of(s, *p) == NULL); /* parts.c lists each part once */
+        decree_assert(*state_of(s, *p) == NULL); /* parts.h lists each part once */
         *state_of(s, *p) = xcalloc(1, (*p)->state_bytes);
     }
     replica_each(s, init, s);

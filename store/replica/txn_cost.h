@@ -4,8 +4,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part txn_cost_part;
-
 /* Does the txn look at so many keys that other reads should go first? */
 bool txn_cost_is_high(const struct store *s, const struct txn_request *t);
 /* DECREE_ETOO_MANY_OPS if the txn looks at too many keys. Takes the cost of a txn with writes off

@@ -4,8 +4,6 @@
 
 #include "replica_impl.h"
 
-extern const struct replica_part watches_part;
-
 /* The keyspace has changed: delivers the events at the end of this turn. */
 void watches_deliver(struct store *s);
 
