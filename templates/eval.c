@@ -104,18 +104,10 @@ static enum flow walk_element(struct render *r, const struct node *n, const stru
 static int64_t count_elements(const struct value *v)
 {
     decree_assert(v->type != VALUE_NIL); /* a pipeline yields VALUE_NONE instead */
-    switch (value_kind(v)) {
-    case KIND_NONE:
-        return 0;
-    case KIND_INT:
+    if (value_kind(v) == KIND_INT) {
         return MAX(v->u.i, (int64_t)0);
-    case KIND_LIST:
-        return (int64_t)v->u.list->len;
-    case KIND_MAP:
-        return (int64_t)v->u.map->len;
-    default:
-        return -1;
     }
+    return v->type == VALUE_NONE ? 0 : v->type == VALUE_STRING ? -1 : value_len(v);
 }
 
 static enum flow walk_elements(

@@ -93,19 +93,12 @@ static bool convert_arg(struct render *r, char param, struct value *v)
         return render_fail(r, "expected %s, got %s%s", param_type_name(param),
             value_type_name(v->type), int_hint(param, v->type));
     }
-    switch (param) {
-    case 'a':
-        v->type = VALUE_NIL;
-        return true;
-    case 'S':
-    case 'L':
-    case 'P':
-        *v = (struct value){
-            .type = param == 'P' ? VALUE_PAIR_LIST : VALUE_STRINGS, .u.list = &empty};
-        return true;
-    default:
+    if (param == 's' || param == 'i') {
         return render_fail(r, "expected %s, but there is no value", param_type_name(param));
     }
+    v->type = param == 'a' ? VALUE_NIL : param == 'P' ? VALUE_PAIR_LIST : VALUE_STRINGS;
+    v->u.list = &empty;
+    return true;
 }
 
 /* Returns how many parameters fn has. params[] continues there with the repeated parameter, if any.
@@ -137,7 +130,7 @@ static bool eval_logic(struct render *r, const struct value *dot, const struct f
         if (!eval_arg(r, dot, 'v', arg, ret)) {
             return false;
         }
-        if (value_truth(ret) == (fn->special == FUNCTION_OR)) {
+        if (value_truth(ret) == (fn->variant != 0)) {
             return true;
         }
     }
@@ -165,7 +158,7 @@ static bool eval_call(struct render *r, const struct value *dot, const struct fu
     const struct value *self, const struct node *at, const struct operands *ops, struct value *ret)
 {
     enum { FEW_ARGS = 4 };
-    struct call call = {.self = self, .n = ops->n + (ops->piped != NULL ? 1 : 0)};
+    struct call call = {.self = self, .n = ops->n + (ops->piped != NULL), .variant = fn->variant};
     struct value few[FEW_ARGS], *args = few;
     size_t i = 0, fixed = fixed_params(fn);
 
@@ -174,7 +167,7 @@ static bool eval_call(struct render *r, const struct value *dot, const struct fu
     if (!check_count(r, fn, fixed, call.n)) {
         return false;
     }
-    if (fn->special != FUNCTION_PLAIN) {
+    if (fn->run == NULL) {
         return eval_logic(r, dot, fn, ops, ret);
     }
     if (call.n > FEW_ARGS) {

@@ -339,22 +339,12 @@ static size_t read_flags(struct formatter *f, struct bytes s, size_t at)
 {
     decree_assert(at > 0 && s.data[at - 1] == '%');
     f->minus = f->plus = f->zero = false;
-    for (; at < s.len; at++) {
-        switch (s.data[at]) {
-        case '-':
-            f->minus = true;
-            break;
-        case '+':
-            f->plus = true;
-            break;
-        case '0':
-            f->zero = true;
-            break;
-        default:
-            f->zero = f->zero && !f->minus;
-            return at;
-        }
+    for (; at < s.len && memchr("-+0", s.data[at], 3) != NULL; at++) {
+        f->minus |= s.data[at] == '-';
+        f->plus |= s.data[at] == '+';
+        f->zero |= s.data[at] == '0';
     }
+    f->zero = f->zero && !f->minus;
     return at;
 }
 

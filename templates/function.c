@@ -6,7 +6,7 @@ static const struct function *find_in(const struct function *table, struct bytes
 {
     for (const struct function *f = table; f->name != NULL; f++) {
         if (bytes_eq(name, bytes_str(f->name))) {
-            decree_assert((f->run != NULL) == (f->special == FUNCTION_PLAIN));
+            decree_assert(f->run != NULL || table == functions_builtin);
             return f;
         }
     }
@@ -51,40 +51,28 @@ const char *function_substitute(struct bytes name)
     return NULL;
 }
 
+/* By the letter of a parameter. */
+static const struct {
+    enum value_type type, other_type;
+} params[] = {
+    ['s'] = {VALUE_STRING, VALUE_STRING},
+    ['i'] = {VALUE_INT, VALUE_INT},
+    ['S'] = {VALUE_STRINGS, VALUE_STRINGS},
+    ['L'] = {VALUE_ANYS, VALUE_STRINGS},
+    ['P'] = {VALUE_PAIRS, VALUE_PAIR_LIST},
+};
+
 const char *param_type_name(char letter)
 {
-    switch (letter) {
-    case 's':
-        return "string";
-    case 'i':
-        return "int";
-    case 'S':
-        return "list of strings";
-    case 'P':
-        return "list of pairs";
-    default:
-        decree_assert(letter == 'L');
-        return "list";
-    }
+    decree_assert(strchr("siSLP", letter) != NULL);
+    return value_type_name(params[(size_t)letter].type);
 }
 
 bool param_accepts(char letter, enum value_type type)
 {
-    switch (letter) {
-    case 's':
-        return type == VALUE_STRING;
-    case 'i':
-        return type == VALUE_INT;
-    case 'S':
-        return type == VALUE_STRINGS;
-    case 'L':
-        return type == VALUE_STRINGS || type == VALUE_ANYS;
-    case 'P':
-        return type == VALUE_PAIR_LIST || type == VALUE_PAIRS;
-    case 'a':
-        return type != VALUE_NONE;
-    default:
-        decree_assert(letter == 'v');
-        return true;
+    if (letter == 'v' || letter == 'a') {
+        return letter == 'v' || type != VALUE_NONE;
     }
+    decree_assert((size_t)letter < ARRAY_SIZE(params) && params[(size_t)letter].type != VALUE_NONE);
+    return type == params[(size_t)letter].type || type == params[(size_t)letter].other_type;
 }

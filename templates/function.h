@@ -13,21 +13,16 @@ struct call {
     const struct value *self; /* the time of a method, else NULL */
     const struct value *args; /* checked against the signature */
     size_t n;
-};
-
-enum function_special {
-    FUNCTION_PLAIN,
-    FUNCTION_AND, /* evaluated argument by argument, up to the deciding argument */
-    FUNCTION_OR,
+    int variant; /* of the function */
 };
 
 struct function {
     const char *name;
     const char *params;
-    /* Yields ret, or returns false after call_fail. r->scratch is empty at the start. NULL for AND
-     * and OR. */
+    /* Yields ret, or returns false after call_fail. r->scratch is empty at the start. NULL for
+     * `and` and `or`, which stop at the first argument with the truth of their variant. */
     bool (*run)(struct render *r, const struct call *c, struct value *ret);
-    enum function_special special;
+    int variant; /* tells functions with the same `run` apart; its comment has the meaning */
 };
 
 /* A table ends with a row without a name. */
@@ -53,14 +48,10 @@ bool param_accepts(char letter, enum value_type type);
 
 /* function_compare.c */
 bool function_eq(struct render *r, const struct call *c, struct value *ret);
-bool function_ne(struct render *r, const struct call *c, struct value *ret);
-bool function_lt(struct render *r, const struct call *c, struct value *ret);
-bool function_le(struct render *r, const struct call *c, struct value *ret);
-bool function_gt(struct render *r, const struct call *c, struct value *ret);
-bool function_ge(struct render *r, const struct call *c, struct value *ret);
+enum { ORDER_LESS = 0, ORDER_GREATER = 1, ORDER_OR_EQUAL = 2 }; /* variants of function_order */
+bool function_order(struct render *r, const struct call *c, struct value *ret);
 
 /* function_json.c */
 bool function_json(struct render *r, const struct call *c, struct value *ret);
-bool function_json_array(struct render *r, const struct call *c, struct value *ret);
 
 #endif

@@ -5,22 +5,13 @@
 
 /* ---- texts ---- */
 
-static bool print(
-    struct render *r, const struct call *c, enum format_style style, struct value *ret)
+/* Variant: an enum format_style. */
+static bool function_print(struct render *r, const struct call *c, struct value *ret)
 {
+    enum format_style style = (enum format_style)c->variant;
     bool complete = format_values(&r->scratch, render_memory_left(r), style, c->args, c->n);
 
     return return_scratch(r, complete, ret);
-}
-
-static bool function_print(struct render *r, const struct call *c, struct value *ret)
-{
-    return print(r, c, FORMAT_PRINT, ret);
-}
-
-static bool function_println(struct render *r, const struct call *c, struct value *ret)
-{
-    return print(r, c, FORMAT_PRINTLN, ret);
 }
 
 static bool function_printf(struct render *r, const struct call *c, struct value *ret)
@@ -48,19 +39,9 @@ static bool function_len(struct render *r, const struct call *c, struct value *r
     const struct value *v = &c->args[0];
 
     decree_assert(c->n == 1);
-    switch (value_kind(v)) {
-    case KIND_STRING:
-        *ret = value_int((int64_t)v->u.s.len);
-        return true;
-    case KIND_LIST:
-        *ret = value_int((int64_t)v->u.list->len);
-        return true;
-    case KIND_MAP:
-        *ret = value_int((int64_t)v->u.map->len);
-        return true;
-    default:
-        return call_fail(r, "expected a string, a list or a map, got %s", value_type_name(v->type));
-    }
+    *ret = value_int(value_len(v));
+    return ret->u.i >= 0 ||
+        call_fail(r, "expected a string, a list or a map, got %s", value_type_name(v->type));
 }
 
 /* Yields an element of the list, string or map v. */
@@ -95,46 +76,29 @@ static bool index_value(
 
 static bool function_index(struct render *r, const struct call *c, struct value *ret)
 {
-    struct value v = c->args[0];
-
     decree_assert(c->n >= 1);
+    *ret = c->args[0];
     for (size_t i = 1; i < c->n; i++) {
-        struct value element;
+        struct value outer = *ret;
 
-        if (!index_value(r, &v, &c->args[i], &element)) {
+        if (!index_value(r, &outer, &c->args[i], ret)) {
             return false;
         }
-        v = element;
     }
-    *ret = v;
     return true;
 }
 
 /* ---- escapes ---- */
 
-static const char *html_entity(uint8_t c)
-{
-    switch (c) {
-    case 0:
-        return "\xef\xbf\xbd";
-    case '"':
-        return "&#34;";
-    case '\'':
-        return "&#39;";
-    case '&':
-        return "&amp;";
-    case '<':
-        return "&lt;";
-    case '>':
-        return "&gt;";
-    default:
-        return NULL;
-    }
-}
-
 static void append_html(struct strbuf *out, uint8_t c)
 {
-    const char *entity = html_entity(c);
+    static const char *const entities[] = {[0] = "\xef\xbf\xbd",
+        ['"'] = "&#34;",
+        ['\''] = "&#39;",
+        ['&'] = "&amp;",
+        ['<'] = "&lt;",
+        ['>'] = "&gt;"};
+    const char *entity = c < ARRAY_SIZE(entities) ? entities[c] : NULL;
 
     decree_assert(entity != NULL || (c != '<' && c != '&'));
     if (entity != NULL) {
@@ -157,9 +121,9 @@ static void append_urlquery(struct strbuf *out, uint8_t c)
     }
 }
 
-/* Escapes the text that print makes of the arguments. A missing value is shown as by {{.x}}. */
-static bool escape(struct render *r, const struct call *c,
-    void (*append)(struct strbuf *out, uint8_t c), struct value *ret)
+/* Escapes the text that print makes of the arguments. A missing value is shown as by {{.x}}.
+ * Variant: true for HTML, false for URLs. */
+static bool function_escape(struct render *r, const struct call *c, struct value *ret)
 {
     const struct value missing = value_string(BYTES_LITERAL("<no value>"));
     const struct value *args = c->n == 1 && value_is_nil(&c->args[0]) ? &missing : c->args;
@@ -169,38 +133,28 @@ static bool escape(struct render *r, const struct call *c,
 
     decree_assert(r->scratch.len == 0);
     for (size_t i = 0; i < text.len && complete; i++) {
-        append(&r->scratch, text.data[i]);
+        (c->variant ? append_html : append_urlquery)(&r->scratch, text.data[i]);
         complete = r->scratch.len <= room;
     }
     return return_scratch(r, complete, ret);
 }
 
-static bool function_html(struct render *r, const struct call *c, struct value *ret)
-{
-    return escape(r, c, append_html, ret);
-}
-
-static bool function_urlquery(struct render *r, const struct call *c, struct value *ret)
-{
-    return escape(r, c, append_urlquery, ret);
-}
-
 const struct function functions_builtin[] = {
-    {"and", "vv.", NULL, FUNCTION_AND},
-    {"or", "vv.", NULL, FUNCTION_OR},
-    {"not", "v", function_not, FUNCTION_PLAIN},
-    {"eq", "vv.", function_eq, FUNCTION_PLAIN},
-    {"ne", "vv", function_ne, FUNCTION_PLAIN},
-    {"lt", "vv", function_lt, FUNCTION_PLAIN},
-    {"le", "vv", function_le, FUNCTION_PLAIN},
-    {"gt", "vv", function_gt, FUNCTION_PLAIN},
-    {"ge", "vv", function_ge, FUNCTION_PLAIN},
-    {"print", "a.", function_print, FUNCTION_PLAIN},
-    {"println", "a.", function_println, FUNCTION_PLAIN},
-    {"printf", "sa.", function_printf, FUNCTION_PLAIN},
-    {"len", "v", function_len, FUNCTION_PLAIN},
-    {"index", "vv.", function_index, FUNCTION_PLAIN},
-    {"html", "a.", function_html, FUNCTION_PLAIN},
-    {"urlquery", "a.", function_urlquery, FUNCTION_PLAIN},
+    {"and", "vv.", NULL, false},
+    {"or", "vv.", NULL, true},
+    {"not", "v", function_not, 0},
+    {"eq", "vv.", function_eq, true},
+    {"ne", "vv", function_eq, false},
+    {"lt", "vv", function_order, ORDER_LESS},
+    {"le", "vv", function_order, ORDER_LESS | ORDER_OR_EQUAL},
+    {"gt", "vv", function_order, ORDER_GREATER},
+    {"ge", "vv", function_order, ORDER_GREATER | ORDER_OR_EQUAL},
+    {"print", "a.", function_print, FORMAT_PRINT},
+    {"println", "a.", function_print, FORMAT_PRINTLN},
+    {"printf", "sa.", function_printf, 0},
+    {"len", "v", function_len, 0},
+    {"index", "vv.", function_index, 0},
+    {"html", "a.", function_escape, true},
+    {"urlquery", "a.", function_escape, false},
     {0},
 };

@@ -72,7 +72,7 @@ static bool less(struct render *r, const struct value *a, const struct value *b,
     }
 }
 
-/* eq a b c: whether a equals b or c. */
+/* eq a b c: whether a equals b or c. Variant: the result for equal values. */
 bool function_eq(struct render *r, const struct call *c, struct value *ret)
 {
     bool is_equal = false;
@@ -86,38 +86,16 @@ bool function_eq(struct render *r, const struct call *c, struct value *ret)
             return false;
         }
     }
-    *ret = value_bool(is_equal);
+    *ret = value_bool(is_equal == (c->variant != 0));
     return true;
 }
 
-bool function_ne(struct render *r, const struct call *c, struct value *ret)
+bool function_order(struct render *r, const struct call *c, struct value *ret)
 {
-    bool is_equal = false, ok = equal(r, &c->args[0], &c->args[1], &is_equal);
+    bool greater = (c->variant & ORDER_GREATER) != 0, strict = (c->variant & ORDER_OR_EQUAL) == 0;
+    const struct value *low = &c->args[greater], *high = &c->args[!greater];
 
-    *ret = value_bool(!is_equal);
-    return ok;
-}
-
-bool function_lt(struct render *r, const struct call *c, struct value *ret)
-{
     decree_assert(c->n == 2);
     *ret = value_bool(false);
-    return less(r, &c->args[0], &c->args[1], &ret->u.b);
-}
-
-bool function_gt(struct render *r, const struct call *c, struct value *ret)
-{
-    decree_assert(c->n == 2);
-    *ret = value_bool(false);
-    return less(r, &c->args[1], &c->args[0], &ret->u.b);
-}
-
-bool function_le(struct render *r, const struct call *c, struct value *ret)
-{
-    return function_lt(r, c, ret) && (ret->u.b || equal(r, &c->args[0], &c->args[1], &ret->u.b));
-}
-
-bool function_ge(struct render *r, const struct call *c, struct value *ret)
-{
-    return function_gt(r, c, ret) && (ret->u.b || equal(r, &c->args[0], &c->args[1], &ret->u.b));
+    return less(r, low, high, &ret->u.b) && (ret->u.b || strict || equal(r, low, high, &ret->u.b));
 }

@@ -82,25 +82,12 @@ static bool function_join(struct render *r, const struct call *c, struct value *
     return return_scratch(r, true, ret);
 }
 
-static bool map_case(struct render *r, struct bytes s, uint32_t (*map)(uint32_t), struct value *ret)
+/* Variant: true for upper case. */
+static bool function_case(struct render *r, const struct call *c, struct value *ret)
 {
-    size_t width;
-
     decree_assert(r->scratch.len == 0);
-    for (size_t i = 0; i < s.len; i += width) {
-        text_append_rune(&r->scratch, map(text_decode(bytes_from(s, i), &width)));
-    }
+    text_map(&r->scratch, c->args[0].u.s, c->variant ? rune_to_upper : rune_to_lower);
     return return_scratch(r, true, ret);
-}
-
-static bool function_to_upper(struct render *r, const struct call *c, struct value *ret)
-{
-    return map_case(r, c->args[0].u.s, rune_to_upper, ret);
-}
-
-static bool function_to_lower(struct render *r, const struct call *c, struct value *ret)
-{
-    return map_case(r, c->args[0].u.s, rune_to_lower, ret);
 }
 
 static bool function_contains(struct render *r _unused_, const struct call *c, struct value *ret)
@@ -197,26 +184,17 @@ static bool function_atoi(struct render *r, const struct call *c, struct value *
     return true;
 }
 
-/* Sums and products wrap around, as in Go. */
-static bool function_add(struct render *r _unused_, const struct call *c, struct value *ret)
+/* Variant: the operator + - or *. Results wrap around, as in Go. */
+static bool function_compute(struct render *r _unused_, const struct call *c, struct value *ret)
 {
-    *ret = value_int((int64_t)((uint64_t)c->args[0].u.i + (uint64_t)c->args[1].u.i));
+    uint64_t a = (uint64_t)c->args[0].u.i, b = (uint64_t)c->args[1].u.i;
+
+    *ret = value_int((int64_t)(c->variant == '+' ? a + b : c->variant == '-' ? a - b : a * b));
     return true;
 }
 
-static bool function_sub(struct render *r _unused_, const struct call *c, struct value *ret)
-{
-    *ret = value_int((int64_t)((uint64_t)c->args[0].u.i - (uint64_t)c->args[1].u.i));
-    return true;
-}
-
-static bool function_mul(struct render *r _unused_, const struct call *c, struct value *ret)
-{
-    *ret = value_int((int64_t)((uint64_t)c->args[0].u.i * (uint64_t)c->args[1].u.i));
-    return true;
-}
-
-static bool function_div(struct render *r, const struct call *c, struct value *ret)
+/* Variant: the operator / or %. The smallest int divided by -1 wraps around. */
+static bool function_divide(struct render *r, const struct call *c, struct value *ret)
 {
     int64_t a = c->args[0].u.i, b = c->args[1].u.i;
 
@@ -224,19 +202,8 @@ static bool function_div(struct render *r, const struct call *c, struct value *r
     if (b == 0) {
         return call_fail(r, "division by zero");
     }
-    *ret = value_int(b == -1 ? (int64_t)(0 - (uint64_t)a) : a / b);
-    return true;
-}
-
-static bool function_mod(struct render *r, const struct call *c, struct value *ret)
-{
-    int64_t a = c->args[0].u.i, b = c->args[1].u.i;
-
-    decree_assert(c->n == 2 && c->args[0].type == VALUE_INT && c->args[1].type == VALUE_INT);
-    if (b == 0) {
-        return call_fail(r, "division by zero");
-    }
-    *ret = value_int(b == -1 ? 0 : a % b);
+    b = a == INT64_MIN && b == -1 ? 1 : b;
+    *ret = value_int(c->variant == '/' ? a / b : a % b);
     return true;
 }
 
@@ -344,9 +311,7 @@ static bool sort_by_length(struct render *r, const struct call *c, struct value 
         items[i].length =
             v->type == VALUE_STRINGS ? items[i].value.u.s.len : items[i].value.u.pair->key.len;
     }
-    if (n > 1) {
-        qsort(items, n, sizeof(*items), compare_length);
-    }
+    qsort(items, n, sizeof(*items), compare_length);
     for (size_t i = 0; i < n; i++) {
         v->u.list->items[i] = items[i].value;
     }
@@ -383,15 +348,12 @@ static bool function_base64_decode(struct render *r, const struct call *c, struc
 
 static bool function_getenv(struct render *r, const struct call *c, struct value *ret)
 {
-    char *name = arena_calloc(&r->arena, c->args[0].u.s.len + 1, 1);
+    const char *name = (const char *)arena_copy(&r->arena, c->args[0].u.s).data;
     const char *value;
 
     decree_assert(c->n >= 1 && c->args[0].type == VALUE_STRING);
     if (name == NULL) {
         return call_fail_memory(r);
-    }
-    if (c->args[0].u.s.len > 0) {
-        memcpy(name, c->args[0].u.s.data, c->args[0].u.s.len);
     }
     value = r->env->getenv != NULL ? r->env->getenv(r->env->data, name) : NULL;
     if (value != NULL && value[0] != 0) {
@@ -448,8 +410,8 @@ static size_t resolve(
     return r->env->resolve != NULL ? r->env->resolve(r->env->data, name, is_srv, ret) : 0;
 }
 
-/* Yields the addresses that have this character: ':' for IPv6, '.' for IPv4, 0 for both. */
-static bool lookup_addresses(struct render *r, const struct call *c, char mark, struct value *ret)
+/* Yields the addresses with the variant's character: ':' for IPv6, '.' for IPv4, 0 for both. */
+static bool function_lookup_ip(struct render *r, const struct call *c, struct value *ret)
 {
     const struct template_record *records;
     size_t n, kept = 0;
@@ -461,7 +423,7 @@ static bool lookup_addresses(struct render *r, const struct call *c, char mark, 
         return false;
     }
     for (size_t i = 0; i < n; i++) {
-        if (mark == 0 || strchr(records[i].target, mark) != NULL) {
+        if (c->variant == 0 || strchr(records[i].target, c->variant) != NULL) {
             ret->u.list->items[kept++] = value_string(bytes_str(records[i].target));
         }
     }
@@ -469,35 +431,15 @@ static bool lookup_addresses(struct render *r, const struct call *c, char mark, 
     return true;
 }
 
-static bool function_lookup_ip(struct render *r, const struct call *c, struct value *ret)
-{
-    return lookup_addresses(r, c, 0, ret);
-}
-
-static bool function_lookup_ipv4(struct render *r, const struct call *c, struct value *ret)
-{
-    return lookup_addresses(r, c, '.', ret);
-}
-
-static bool function_lookup_ipv6(struct render *r, const struct call *c, struct value *ret)
-{
-    return lookup_addresses(r, c, ':', ret);
-}
-
 static bool srv_value(struct render *r, const struct template_record *record, struct value *ret)
 {
-    static const char *const names[] = {"Target", "Port", "Priority", "Weight"};
-    const struct value values[] = {value_string(bytes_str(record->target)), value_int(record->port),
-        value_int(record->priority), value_int(record->weight)};
-    struct value_map_entry *entries = arena_calloc(&r->arena, ARRAY_SIZE(names), sizeof(*entries));
+    const struct value pairs[] = {value_string(BYTES_LITERAL("Target")),
+        value_string(bytes_str(record->target)), value_string(BYTES_LITERAL("Port")),
+        value_int(record->port), value_string(BYTES_LITERAL("Priority")),
+        value_int(record->priority), value_string(BYTES_LITERAL("Weight")),
+        value_int(record->weight)};
 
-    for (size_t i = 0; i < ARRAY_SIZE(names) && entries != NULL; i++) {
-        entries[i] = (struct value_map_entry){bytes_str(names[i]), values[i], i};
-    }
-    ret->type = VALUE_MAP;
-    ret->u.map = entries != NULL ? value_map_new(&r->arena, entries, ARRAY_SIZE(names)) : NULL;
-    decree_assert(ret->u.map == NULL || ret->u.map->len == ARRAY_SIZE(names));
-    return ret->u.map != NULL || call_fail_memory(r);
+    return function_map(r, &(struct call){.args = pairs, .n = ARRAY_SIZE(pairs)}, ret);
 }
 
 /* _SERVICE._PROTOCOL.NAME, or NAME alone if both are empty, as in Go. */
@@ -527,37 +469,37 @@ static bool function_lookup_srv(struct render *r, const struct call *c, struct v
 }
 
 const struct function functions_confd[] = {
-    {"base", "s", function_base, FUNCTION_PLAIN},
-    {"dir", "s", function_dir, FUNCTION_PLAIN},
-    {"split", "ss", function_split, FUNCTION_PLAIN},
-    {"join", "Ls", function_join, FUNCTION_PLAIN},
-    {"toUpper", "s", function_to_upper, FUNCTION_PLAIN},
-    {"toLower", "s", function_to_lower, FUNCTION_PLAIN},
-    {"contains", "ss", function_contains, FUNCTION_PLAIN},
-    {"replace", "sssi", function_replace, FUNCTION_PLAIN},
-    {"trimSuffix", "ss", function_trim_suffix, FUNCTION_PLAIN},
-    {"parseBool", "s", function_parse_bool, FUNCTION_PLAIN},
-    {"atoi", "s", function_atoi, FUNCTION_PLAIN},
-    {"add", "ii", function_add, FUNCTION_PLAIN},
-    {"sub", "ii", function_sub, FUNCTION_PLAIN},
-    {"mul", "ii", function_mul, FUNCTION_PLAIN},
-    {"div", "ii", function_div, FUNCTION_PLAIN},
-    {"mod", "ii", function_mod, FUNCTION_PLAIN},
-    {"seq", "ii", function_seq, FUNCTION_PLAIN},
-    {"map", "a.", function_map, FUNCTION_PLAIN},
-    {"json", "s", function_json, FUNCTION_PLAIN},
-    {"jsonArray", "s", function_json_array, FUNCTION_PLAIN},
-    {"base64Encode", "s", function_base64_encode, FUNCTION_PLAIN},
-    {"base64Decode", "s", function_base64_decode, FUNCTION_PLAIN},
-    {"reverse", "a", function_reverse, FUNCTION_PLAIN},
-    {"sortByLength", "S", sort_by_length, FUNCTION_PLAIN},
-    {"sortKVByLength", "P", sort_by_length, FUNCTION_PLAIN},
-    {"getenv", "ss.", function_getenv, FUNCTION_PLAIN},
-    {"datetime", "", function_datetime, FUNCTION_PLAIN},
-    {"fileExists", "s", function_file_exists, FUNCTION_PLAIN},
-    {"lookupIP", "s", function_lookup_ip, FUNCTION_PLAIN},
-    {"lookupIPV4", "s", function_lookup_ipv4, FUNCTION_PLAIN},
-    {"lookupIPV6", "s", function_lookup_ipv6, FUNCTION_PLAIN},
-    {"lookupSRV", "sss", function_lookup_srv, FUNCTION_PLAIN},
+    {"base", "s", function_base, 0},
+    {"dir", "s", function_dir, 0},
+    {"split", "ss", function_split, 0},
+    {"join", "Ls", function_join, 0},
+    {"toUpper", "s", function_case, true},
+    {"toLower", "s", function_case, false},
+    {"contains", "ss", function_contains, 0},
+    {"replace", "sssi", function_replace, 0},
+    {"trimSuffix", "ss", function_trim_suffix, 0},
+    {"parseBool", "s", function_parse_bool, 0},
+    {"atoi", "s", function_atoi, 0},
+    {"add", "ii", function_compute, '+'},
+    {"sub", "ii", function_compute, '-'},
+    {"mul", "ii", function_compute, '*'},
+    {"div", "ii", function_divide, '/'},
+    {"mod", "ii", function_divide, '%'},
+    {"seq", "ii", function_seq, 0},
+    {"map", "a.", function_map, 0},
+    {"json", "s", function_json, VALUE_MAP},
+    {"jsonArray", "s", function_json, VALUE_ANYS},
+    {"base64Encode", "s", function_base64_encode, 0},
+    {"base64Decode", "s", function_base64_decode, 0},
+    {"reverse", "a", function_reverse, 0},
+    {"sortByLength", "S", sort_by_length, 0},
+    {"sortKVByLength", "P", sort_by_length, 0},
+    {"getenv", "ss.", function_getenv, 0},
+    {"datetime", "", function_datetime, 0},
+    {"fileExists", "s", function_file_exists, 0},
+    {"lookupIP", "s", function_lookup_ip, 0},
+    {"lookupIPV4", "s", function_lookup_ip, '.'},
+    {"lookupIPV6", "s", function_lookup_ip, ':'},
+    {"lookupSRV", "sss", function_lookup_srv, 0},
     {0},
 };

@@ -108,24 +108,6 @@ static bool convert(struct render *r, const json_t *j, struct value *ret)
     return true;
 }
 
-/* Appends s with U+FFFD for each byte outside of UTF-8, as Go reads it. jansson refuses such bytes.
- */
-static void repair_utf8(struct bytes s, struct strbuf *out)
-{
-    size_t width;
-
-    for (size_t i = 0; i < s.len; i += width) {
-        uint32_t rune = text_decode(bytes_from(s, i), &width);
-
-        if (rune == RUNE_ERROR) {
-            text_append_rune(out, RUNE_ERROR);
-        } else {
-            strbuf_append(out, s.data + i, width);
-        }
-    }
-    decree_assert(out->len >= s.len);
-}
-
 /* Leaves out what jansson quotes from the value, which may be a secret. */
 static bool fail_syntax(struct render *r, const json_error_t *error)
 {
@@ -136,15 +118,16 @@ static bool fail_syntax(struct render *r, const json_error_t *error)
         (int)len, error->text);
 }
 
-/* Decodes s, which must be an object (VALUE_MAP) or an array (VALUE_ANYS). null counts as empty. */
-static bool decode(struct render *r, struct bytes s, enum value_type wanted, struct value *ret)
+/* Variant: VALUE_MAP for an object, VALUE_ANYS for an array. null counts as empty. */
+bool function_json(struct render *r, const struct call *c, struct value *ret)
 {
-    bool want_map = wanted == VALUE_MAP, ok;
+    struct bytes s = c->args[0].u.s;
+    bool want_map = c->variant == VALUE_MAP, ok;
     size_t depth, values;
     json_error_t error;
     json_t *j;
 
-    decree_assert(want_map || wanted == VALUE_ANYS);
+    decree_assert(want_map || c->variant == VALUE_ANYS);
     survey(s, &depth, &values);
     if (depth > JSON_DEPTH_MAX) {
         return call_fail(r, "the text nests more than %d deep", JSON_DEPTH_MAX);
@@ -156,7 +139,7 @@ static bool decode(struct render *r, struct bytes s, enum value_type wanted, str
     if (!render_steps_left(r, values)) {
         return false;
     }
-    repair_utf8(s, &r->scratch);
+    text_map(&r->scratch, s, NULL); /* Go accepts bytes outside of UTF-8, and jansson does not */
     j = json_loadb(strbuf_cstr(&r->scratch), r->scratch.len,
         JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &error);
     if (j == NULL) {
@@ -173,14 +156,4 @@ static bool decode(struct render *r, struct bytes s, enum value_type wanted, str
                        : "expected a JSON array […]; json reads an object");
     json_decref(j);
     return ok;
-}
-
-bool function_json(struct render *r, const struct call *c, struct value *ret)
-{
-    return decode(r, c->args[0].u.s, VALUE_MAP, ret);
-}
-
-bool function_json_array(struct render *r, const struct call *c, struct value *ret)
-{
-    return decode(r, c->args[0].u.s, VALUE_ANYS, ret);
 }

@@ -162,18 +162,16 @@ static int compare_strings(const void *a, const void *b)
 /* Sorts by value, not by key. That is an accident of confd, and existing files depend on it. */
 static bool function_getvs(struct render *r, const struct call *c, struct value *ret)
 {
-    struct glob_walk w = {.r = r, .pattern = c->args[0].u.s};
-    bool ok = glob_run(&w) && return_list(r, VALUE_STRINGS, w.n, ret);
-
-    decree_assert(!ok || ret->u.list->len == w.n);
-    if (ok && w.n > 0) {
-        for (size_t i = 0; i < w.n; i++) {
-            ret->u.list->items[i] = value_string(w.found[i].u.pair->value);
-        }
-        qsort(ret->u.list->items, w.n, sizeof(struct value), compare_strings);
+    if (!function_gets(r, c, ret)) {
+        return false;
     }
-    free(w.found);
-    return ok;
+    decree_assert(ret->type == VALUE_PAIRS);
+    ret->type = VALUE_STRINGS;
+    for (size_t i = 0; i < ret->u.list->len; i++) {
+        ret->u.list->items[i] = value_string(ret->u.list->items[i].u.pair->value);
+    }
+    qsort(ret->u.list->items, ret->u.list->len, sizeof(struct value), compare_strings);
+    return true;
 }
 
 /* ---- ls, lsdir ---- */
@@ -192,9 +190,7 @@ struct list_walk {
 
 static struct bytes until_slash(struct bytes s)
 {
-    const uint8_t *slash = s.len > 0 ? memchr(s.data, '/', s.len) : NULL;
-
-    return slash != NULL ? bytes_make(s.data, (size_t)(slash - s.data)) : s;
+    return bytes_make(s.data, bytes_find(s, BYTES_LITERAL("/"), 0));
 }
 
 static bool list_add(struct list_walk *w, struct bytes name)
@@ -293,8 +289,11 @@ static bool list_result(struct list_walk *w, struct value *ret)
     return true;
 }
 
-static bool list_children(struct render *r, struct bytes path, bool dirs_only, struct value *ret)
+/* Variant: true for directories only. */
+static bool function_ls(struct render *r, const struct call *c, struct value *ret)
 {
+    struct bytes path = c->args[0].u.s;
+    bool dirs_only = c->variant != 0;
     _cleanup_strbuf_ struct strbuf dir = {0};
     struct list_walk w = {.r = r, .path = path, .dirs_only = dirs_only};
     struct bytes value;
@@ -319,23 +318,13 @@ static bool list_children(struct render *r, struct bytes path, bool dirs_only, s
     return ok;
 }
 
-static bool function_ls(struct render *r, const struct call *c, struct value *ret)
-{
-    return list_children(r, c->args[0].u.s, false, ret);
-}
-
-static bool function_lsdir(struct render *r, const struct call *c, struct value *ret)
-{
-    return list_children(r, c->args[0].u.s, true, ret);
-}
-
 const struct function functions_keys[] = {
-    {"exists", "s", function_exists, FUNCTION_PLAIN},
-    {"get", "s", function_get, FUNCTION_PLAIN},
-    {"gets", "s", function_gets, FUNCTION_PLAIN},
-    {"getv", "ss.", function_getv, FUNCTION_PLAIN},
-    {"getvs", "s", function_getvs, FUNCTION_PLAIN},
-    {"ls", "s", function_ls, FUNCTION_PLAIN},
-    {"lsdir", "s", function_lsdir, FUNCTION_PLAIN},
+    {"exists", "s", function_exists, 0},
+    {"get", "s", function_get, 0},
+    {"gets", "s", function_gets, 0},
+    {"getv", "ss.", function_getv, 0},
+    {"getvs", "s", function_getvs, 0},
+    {"ls", "s", function_ls, false},
+    {"lsdir", "s", function_ls, true},
     {0},
 };

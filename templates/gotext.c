@@ -31,18 +31,6 @@ static bool is_surrogate(uint32_t rune)
     return rune >= 0xd800 && rune <= 0xdfff;
 }
 
-/* Returns the length of a sequence with the first byte c; 0: c begins no sequence. */
-static size_t sequence_len(uint8_t c)
-{
-    if (c >= 0xc2 && c <= 0xdf) {
-        return 2;
-    }
-    if ((c & 0xf0) == 0xe0) {
-        return 3;
-    }
-    return c >= 0xf0 && c <= 0xf4 ? 4 : 0;
-}
-
 uint32_t text_decode(struct bytes s, size_t *ret_width)
 {
     static const uint32_t min[] = {0, 0, 0x80, 0x800, 0x10000}; /* by the length of the sequence */
@@ -57,8 +45,8 @@ uint32_t text_decode(struct bytes s, size_t *ret_width)
     if (s.data[0] < 0x80) {
         return s.data[0];
     }
-    n = sequence_len(s.data[0]);
-    if (n == 0 || n > s.len) {
+    n = s.data[0] < 0xe0 ? 2 : s.data[0] < 0xf0 ? 3 : 4;
+    if (s.data[0] < 0xc2 || s.data[0] > 0xf4 || n > s.len) {
         return RUNE_ERROR;
     }
     decree_assert(n >= 2 && n < ARRAY_SIZE(min));
@@ -88,6 +76,16 @@ void text_append_rune(struct strbuf *s, uint32_t rune)
     }
     utf8[0] = (uint8_t)(n == 1 ? rune : (0xf00u >> n & 0xffu) | rune);
     strbuf_append(s, utf8, n);
+}
+
+void text_map(struct strbuf *out, struct bytes s, uint32_t (*map)(uint32_t rune))
+{
+    for (size_t i = 0, width; i < s.len; i += width) {
+        uint32_t rune = text_decode(bytes_from(s, i), &width);
+
+        decree_assert(width > 0);
+        text_append_rune(out, map != NULL ? map(rune) : rune);
+    }
 }
 
 size_t text_rune_count(struct bytes s)
@@ -154,8 +152,7 @@ static void append_escaped(struct strbuf *out, uint32_t rune)
     } else if (rune_is_print(rune)) {
         text_append_rune(out, rune);
     } else if (rune >= 7 && rune <= 13) {
-        strbuf_append_char(out, '\\');
-        strbuf_append_char(out, short_escapes[rune - 7]);
+        strbuf_printf(out, "\\%c", short_escapes[rune - 7]);
     } else {
         strbuf_printf(out,
             rune < 0x80          ? "\\x%02x"

@@ -12,6 +12,8 @@ uint32_t text_decode(struct bytes s, size_t *ret_width);
 /* rune must be a valid rune: at most RUNE_MAX, and no surrogate. */
 void text_append_rune(struct strbuf *s, uint32_t rune);
 size_t text_rune_count(struct bytes s);
+/* Appends s as valid UTF-8. map changes each rune, unless it is NULL. */
+void text_map(struct strbuf *out, struct bytes s, uint32_t (*map)(uint32_t rune));
 
 bool rune_is_letter(uint32_t rune);
 bool rune_is_digit(uint32_t rune);

@@ -1,6 +1,8 @@
-/* A time is split into its fields once; then the layout is read from left to right. The table
+/* A layout is read from left to right. The table
  * `items` says which field stands for each part of the reference time; all other text is copied. */
 #include "gotime.h"
+
+#include <stdio.h>
 
 #include "gotext.h"
 
@@ -24,14 +26,9 @@ const char *gotime_weekday_name(int64_t weekday)
     return names[weekday];
 }
 
-static bool is_leap(int64_t year)
-{
-    return year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-}
-
 /* Counts in eras of 400 years that begin on March 1, so that the leap day is the last day of a year
  * and each era has the same length. */
-struct gotime_fields gotime_split(const struct gotime *t)
+int gotime_part(const struct gotime *t, enum gotime_part part)
 {
     enum { DAYS_TO_1970 = 719468, ERA_DAYS = 146097, MARCH_1 = 59, JANUARY_1 = 306 };
     int64_t local = t->unix_s + t->offset_s + (int64_t)DAYS_TO_1970 * DAY_S;
@@ -43,36 +40,31 @@ struct gotime_fields gotime_split(const struct gotime *t)
         day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100); /* from March 1 */
     int64_t month = (5 * day_of_year + 2) / 153;                                /* 0 = March */
     int64_t year = era * 400 + year_of_era + (month >= 10);
+    bool is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
+    const int64_t parts[GOTIME_PART_END] = {
+        [GOTIME_YEAR] = year,
+        [GOTIME_YEAR_2] = year % 100,
+        [GOTIME_MONTH] = month < 10 ? month + 3 : month - 9,
+        [GOTIME_DAY] = day_of_year - (153 * month + 2) / 5 + 1,
+        [GOTIME_YEARDAY] = day_of_year + 1 + (month < 10 ? MARCH_1 + is_leap : -JANUARY_1),
+        [GOTIME_WEEKDAY] = (days + 3) % 7,
+        [GOTIME_HOUR] = second / 3600,
+        [GOTIME_HOUR_12] = (second / 3600 + 11) % 12 + 1,
+        [GOTIME_MINUTE] = second / 60 % 60,
+        [GOTIME_SECOND] = second % 60,
+    };
 
     decree_assert(local >= 0); /* nanoseconds in an int64 begin in 1677 */
-    return (struct gotime_fields){
-        .year = (int)year,
-        .month = (int)(month < 10 ? month + 3 : month - 9),
-        .day = (int)(day_of_year - (153 * month + 2) / 5 + 1),
-        .hour = (int)(second / 3600),
-        .minute = (int)(second / 60 % 60),
-        .second = (int)(second % 60),
-        .weekday = (int)((days + 3) % 7),
-        .yearday = (int)(month < 10 ? day_of_year + MARCH_1 + is_leap(year) + 1
-                                    : day_of_year - JANUARY_1 + 1),
-    };
+    return (int)parts[part];
 }
 
 /* ---- layouts ---- */
 
-enum item {
-    ITEM_TEXT,
-    ITEM_YEAR,
-    ITEM_YEAR_2,
-    ITEM_MONTH,
+/* Items other than numbers. */
+enum {
+    ITEM_TEXT = GOTIME_PART_END,
     ITEM_MONTH_NAME,
-    ITEM_DAY,
-    ITEM_YEARDAY,
     ITEM_WEEKDAY_NAME,
-    ITEM_HOUR,
-    ITEM_HOUR_12,
-    ITEM_MINUTE,
-    ITEM_SECOND,
     ITEM_PM,
     ITEM_ZONE_NAME,
     ITEM_OFFSET,
@@ -81,8 +73,8 @@ enum item {
 /* If two texts begin alike, the longer text comes first. */
 static const struct {
     const char *text;
-    enum item item;
-    int width; /* of a number; 0: a name is written in full */
+    unsigned item; /* an enum gotime_part, or ITEM_… */
+    int width;     /* of a number; 0: a name is written in full */
     char pad;
 } items[] = {
     {"January", ITEM_MONTH_NAME, 0, 0},
@@ -90,23 +82,23 @@ static const struct {
     {"Monday", ITEM_WEEKDAY_NAME, 0, 0},
     {"Mon", ITEM_WEEKDAY_NAME, ABBREVIATION, 0},
     {"MST", ITEM_ZONE_NAME, 0, 0},
-    {"002", ITEM_YEARDAY, 3, '0'},
-    {"01", ITEM_MONTH, 2, '0'},
-    {"02", ITEM_DAY, 2, '0'},
-    {"03", ITEM_HOUR_12, 2, '0'},
-    {"04", ITEM_MINUTE, 2, '0'},
-    {"05", ITEM_SECOND, 2, '0'},
-    {"06", ITEM_YEAR_2, 2, '0'},
-    {"15", ITEM_HOUR, 2, '0'},
-    {"1", ITEM_MONTH, 1, '0'},
-    {"2006", ITEM_YEAR, 4, '0'},
-    {"2", ITEM_DAY, 1, '0'},
-    {"__2", ITEM_YEARDAY, 3, ' '},
+    {"002", GOTIME_YEARDAY, 3, '0'},
+    {"01", GOTIME_MONTH, 2, '0'},
+    {"02", GOTIME_DAY, 2, '0'},
+    {"03", GOTIME_HOUR_12, 2, '0'},
+    {"04", GOTIME_MINUTE, 2, '0'},
+    {"05", GOTIME_SECOND, 2, '0'},
+    {"06", GOTIME_YEAR_2, 2, '0'},
+    {"15", GOTIME_HOUR, 2, '0'},
+    {"1", GOTIME_MONTH, 1, '0'},
+    {"2006", GOTIME_YEAR, 4, '0'},
+    {"2", GOTIME_DAY, 1, '0'},
+    {"__2", GOTIME_YEARDAY, 3, ' '},
     {"_2006", ITEM_TEXT, 0, 0}, /* an underscore and a year, not a padded day and "006" */
-    {"_2", ITEM_DAY, 2, ' '},
-    {"3", ITEM_HOUR_12, 1, '0'},
-    {"4", ITEM_MINUTE, 1, '0'},
-    {"5", ITEM_SECOND, 1, '0'},
+    {"_2", GOTIME_DAY, 2, ' '},
+    {"3", GOTIME_HOUR_12, 1, '0'},
+    {"4", GOTIME_MINUTE, 1, '0'},
+    {"5", GOTIME_SECOND, 1, '0'},
     {"PM", ITEM_PM, 0, 0},
     {"pm", ITEM_PM, 0, 0},
     {"-07:00:00", ITEM_OFFSET, 0, 0},
@@ -150,13 +142,10 @@ static bool is_word(const char *text, struct bytes s)
 static void append_fraction(struct strbuf *out, int32_t nsec, struct bytes format)
 {
     size_t digits = format.len - 1, shown = MIN(digits, (size_t)FRACTION_DIGITS);
-    char text[FRACTION_DIGITS];
+    char text[FRACTION_DIGITS + 1];
 
     decree_assert(format.len > 1 && nsec >= 0 && nsec < 1000000000);
-    for (int i = FRACTION_DIGITS - 1; i >= 0; i--) {
-        text[i] = (char)('0' + nsec % 10);
-        nsec /= 10;
-    }
+    (void)snprintf(text, sizeof(text), "%09u", (unsigned)nsec % 1000000000);
     if (format.data[1] == '9') {
         while (shown > 0 && text[shown - 1] == '0') {
             shown--;
@@ -206,34 +195,8 @@ static void append_zone_name(struct strbuf *out, const struct gotime *t)
     }
 }
 
-static int number_of(const struct gotime_fields *f, enum item item)
-{
-    switch (item) {
-    case ITEM_YEAR:
-        return f->year;
-    case ITEM_YEAR_2:
-        return f->year % 100;
-    case ITEM_MONTH:
-        return f->month;
-    case ITEM_DAY:
-        return f->day;
-    case ITEM_YEARDAY:
-        return f->yearday;
-    case ITEM_HOUR:
-        return f->hour;
-    case ITEM_HOUR_12:
-        return f->hour % 12 == 0 ? 12 : f->hour % 12;
-    case ITEM_MINUTE:
-        return f->minute;
-    default:
-        decree_assert(item == ITEM_SECOND);
-        return f->second;
-    }
-}
-
 /* Writes the first item of the layout s and returns its length in s. */
-static size_t append_item(
-    struct strbuf *out, const struct gotime *t, const struct gotime_fields *f, struct bytes s)
+static size_t append_item(struct strbuf *out, const struct gotime *t, struct bytes s)
 {
     size_t i = 0, len = fraction_len(s);
     const char *name;
@@ -255,12 +218,14 @@ static size_t append_item(
     switch (items[i].item) {
     case ITEM_MONTH_NAME:
     case ITEM_WEEKDAY_NAME:
-        name = items[i].item == ITEM_MONTH_NAME ? gotime_month_name(f->month)
-                                                : gotime_weekday_name(f->weekday);
+        name = items[i].item == ITEM_MONTH_NAME
+            ? gotime_month_name(gotime_part(t, GOTIME_MONTH))
+            : gotime_weekday_name(gotime_part(t, GOTIME_WEEKDAY));
         strbuf_append(out, name, items[i].width != 0 ? (size_t)items[i].width : strlen(name));
         break;
     case ITEM_PM:
-        strbuf_append_char(out, (char)(s.data[0] - (f->hour < 12 ? 'P' - 'A' : 0)));
+        strbuf_append_char(
+            out, (char)(s.data[0] - (gotime_part(t, GOTIME_HOUR) < 12 ? 'P' - 'A' : 0)));
         strbuf_append_char(out, (char)s.data[1]);
         break;
     case ITEM_ZONE_NAME:
@@ -270,8 +235,8 @@ static size_t append_item(
         append_offset(out, t->offset_s, bytes_make(s.data, len));
         break;
     default:
-        strbuf_printf(
-            out, items[i].pad == '0' ? "%0*d" : "%*d", items[i].width, number_of(f, items[i].item));
+        strbuf_printf(out, items[i].pad == '0' ? "%0*d" : "%*d", items[i].width,
+            gotime_part(t, items[i].item));
         break;
     }
     return len;
@@ -279,11 +244,9 @@ static size_t append_item(
 
 void gotime_format(struct strbuf *out, const struct gotime *t, struct bytes layout)
 {
-    const struct gotime_fields f = gotime_split(t);
-
     decree_assert(t->nsec >= 0 && t->nsec < 1000000000);
     for (size_t at = 0; at < layout.len;) {
-        at += append_item(out, t, &f, bytes_make(layout.data + at, layout.len - at));
+        at += append_item(out, t, bytes_from(layout, at));
     }
 }
 

@@ -15,15 +15,21 @@ struct gotime {
     char zone_name[ZONE_NAME_MAX]; /* "CET"; empty when the zone has no name */
 };
 
-struct gotime_fields {
-    int year;
-    int month; /* 1 … 12 */
-    int day, hour, minute, second;
-    int weekday; /* 0 = Sunday */
-    int yearday; /* 1 … 366 */
+enum gotime_part {
+    GOTIME_YEAR,
+    GOTIME_YEAR_2, /* its last two digits */
+    GOTIME_MONTH,  /* 1 … 12 */
+    GOTIME_DAY,
+    GOTIME_YEARDAY, /* 1 … 366 */
+    GOTIME_WEEKDAY, /* 0 = Sunday */
+    GOTIME_HOUR,
+    GOTIME_HOUR_12,
+    GOTIME_MINUTE,
+    GOTIME_SECOND,
+    GOTIME_PART_END,
 };
 
-struct gotime_fields gotime_split(const struct gotime *t);
+int gotime_part(const struct gotime *t, enum gotime_part part);
 void gotime_format(struct strbuf *out, const struct gotime *t, struct bytes layout);
 /* Appends the long form, which Go prints for a time without a layout. */
 void gotime_string(struct strbuf *out, const struct gotime *t);

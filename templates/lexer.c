@@ -224,22 +224,20 @@ static struct token lex_raw_string(struct lexer *l)
 
 static struct token lex_token(struct lexer *l)
 {
+    static const enum token_kind signs[] = {['('] = TOKEN_LEFT_PAREN,
+        [')'] = TOKEN_RIGHT_PAREN,
+        ['|'] = TOKEN_PIPE,
+        [','] = TOKEN_COMMA,
+        ['='] = TOKEN_ASSIGN};
     uint8_t c = peek(l, 0);
     bool digit_follows = rune_is_digit(peek(l, 1));
     size_t n = word_len(l, 0);
 
     decree_assert(l->in_action && l->pos < l->input.len);
+    if (c < ARRAY_SIZE(signs) && signs[c] != TOKEN_EOF) {
+        return take(l, signs[c], 1);
+    }
     switch (c) {
-    case '(':
-        return take(l, TOKEN_LEFT_PAREN, 1);
-    case ')':
-        return take(l, TOKEN_RIGHT_PAREN, 1);
-    case '|':
-        return take(l, TOKEN_PIPE, 1);
-    case ',':
-        return take(l, TOKEN_COMMA, 1);
-    case '=':
-        return take(l, TOKEN_ASSIGN, 1);
     case ':':
         return peek(l, 1) == '=' ? take(l, TOKEN_DECLARE, 2) : fail(l, 1, "expected :=");
     case '"':
@@ -292,11 +290,6 @@ static struct token lex_action(struct lexer *l)
     t = lex_token(l);
     t.spaced = spaced;
     return t;
-}
-
-struct lexer lexer_make(struct bytes input)
-{
-    return (struct lexer){.input = input, .line = 1};
 }
 
 struct token lexer_next(struct lexer *l)

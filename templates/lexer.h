@@ -57,7 +57,6 @@ struct lexer {
     uint32_t action_line;
 };
 
-struct lexer lexer_make(struct bytes input);
 /* Must not be called again after TOKEN_ERROR. */
 struct token lexer_next(struct lexer *l);
 

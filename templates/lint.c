@@ -37,15 +37,11 @@ static bool calls(const struct node *cmd, const char *name)
     return is_function(cmd->u.args.first, name);
 }
 
-/* Whether the value of the pipeline n is the result of the function. */
-static bool yields(const struct node *n, const char *name)
-{
-    return n->kind == NODE_PIPE && calls(n->u.pipeline.commands.last, name);
-}
-
 static void lint_command(const struct lint *l, const struct node *cmd, const struct node *before)
 {
     const struct node *arg = cmd->u.args.first->next;
+    const struct node *inner =
+        arg != NULL && arg->kind == NODE_PIPE ? arg->u.pipeline.commands.last : NULL;
     bool literal = arg != NULL && arg->kind == NODE_STRING;
     struct bytes text = literal ? arg->u.string : (struct bytes){0};
 
@@ -60,7 +56,7 @@ static void lint_command(const struct lint *l, const struct node *cmd, const str
         warn(l, cmd->u.args.first, "getvs sorts by value as text, not by key: 10 comes before 9");
     }
     if (calls(cmd, "reverse") &&
-        ((arg != NULL && yields(arg, "gets")) || (before != NULL && calls(before, "gets")))) {
+        ((inner != NULL && calls(inner, "gets")) || (before != NULL && calls(before, "gets")))) {
         warn(l, cmd->u.args.first, "reverse does not change the result of gets");
     }
     if (literal && text.len > 0 && text.data[0] != '/' &&

@@ -13,34 +13,29 @@ static bool time_unix(struct render *r _unused_, const struct call *c, struct va
     return true;
 }
 
-#define TIME_PART(part, result_type)                                                               \
-    static bool time_##part(struct render *r _unused_, const struct call *c, struct value *ret)    \
-    {                                                                                              \
-        decree_assert(c->self->type == VALUE_TIME);                                                \
-        *ret = (struct value){.type = result_type, .u.i = gotime_split(c->self->u.time).part};     \
-        return true;                                                                               \
-    }
+/* Variant: an enum gotime_part. */
+static bool time_part(struct render *r _unused_, const struct call *c, struct value *ret)
+{
+    enum gotime_part part = (enum gotime_part)c->variant;
 
-TIME_PART(year, VALUE_INT)
-TIME_PART(month, VALUE_MONTH)
-TIME_PART(day, VALUE_INT)
-TIME_PART(hour, VALUE_INT)
-TIME_PART(minute, VALUE_INT)
-TIME_PART(second, VALUE_INT)
-TIME_PART(weekday, VALUE_WEEKDAY)
-TIME_PART(yearday, VALUE_INT)
-#undef TIME_PART
+    decree_assert(c->self->type == VALUE_TIME);
+    *ret = value_int(gotime_part(c->self->u.time, part));
+    if (part == GOTIME_MONTH || part == GOTIME_WEEKDAY) {
+        ret->type = part == GOTIME_MONTH ? VALUE_MONTH : VALUE_WEEKDAY;
+    }
+    return true;
+}
 
 const struct function methods_time[] = {
-    {"Format", "s", time_format, FUNCTION_PLAIN},
-    {"Unix", "", time_unix, FUNCTION_PLAIN},
-    {"Year", "", time_year, FUNCTION_PLAIN},
-    {"Month", "", time_month, FUNCTION_PLAIN},
-    {"Day", "", time_day, FUNCTION_PLAIN},
-    {"Hour", "", time_hour, FUNCTION_PLAIN},
-    {"Minute", "", time_minute, FUNCTION_PLAIN},
-    {"Second", "", time_second, FUNCTION_PLAIN},
-    {"Weekday", "", time_weekday, FUNCTION_PLAIN},
-    {"YearDay", "", time_yearday, FUNCTION_PLAIN},
+    {"Format", "s", time_format, 0},
+    {"Unix", "", time_unix, 0},
+    {"Year", "", time_part, GOTIME_YEAR},
+    {"Month", "", time_part, GOTIME_MONTH},
+    {"Day", "", time_part, GOTIME_DAY},
+    {"Hour", "", time_part, GOTIME_HOUR},
+    {"Minute", "", time_part, GOTIME_MINUTE},
+    {"Second", "", time_part, GOTIME_SECOND},
+    {"Weekday", "", time_part, GOTIME_WEEKDAY},
+    {"YearDay", "", time_part, GOTIME_YEARDAY},
     {0},
 };

@@ -79,13 +79,6 @@ static struct node *parse_function(struct parser *p, const struct token *t)
         : parser_fail(p, t->line, "there is no function %.*s", TEXT_ARG(t->text));
 }
 
-static struct node *parse_string(struct parser *p, const struct token *t)
-{
-    struct node *n = parser_node(p, NODE_STRING, t);
-
-    return parser_unquote(p, t, &n->u.string) ? n : NULL;
-}
-
 /* An operand that is a single token. The caller consumes the token. */
 static struct node *parse_word(struct parser *p, const struct token *t)
 {
@@ -104,7 +97,8 @@ static struct node *parse_word(struct parser *p, const struct token *t)
     case TOKEN_CHAR:
         return parse_char(p, t);
     case TOKEN_STRING:
-        return parse_string(p, t);
+        n = parser_node(p, NODE_STRING, t);
+        return parser_unquote(p, t, &n->u.string) ? n : NULL;
     case TOKEN_DOT:
         return parser_node(p, NODE_DOT, t);
     case TOKEN_NIL:
@@ -122,15 +116,14 @@ static struct node *parse_word(struct parser *p, const struct token *t)
 static struct node *parse_term(struct parser *p)
 {
     const struct token t = p->token;
-    bool parentheses = t.kind == TOKEN_LEFT_PAREN;
-    struct node *n = parentheses ? NULL : parse_word(p, &t);
+    struct node *n = NULL;
 
     decree_assert(p->depth > 0); /* inside an action */
-    if (!parentheses && n == NULL) {
+    if (t.kind != TOKEN_LEFT_PAREN && (n = parse_word(p, &t)) == NULL) {
         return NULL;
     }
     (void)parser_next(p);
-    if (parentheses && parser_enter(p)) {
+    if (t.kind == TOKEN_LEFT_PAREN && parser_enter(p)) {
         n = parse_pipeline(p, 1, TOKEN_RIGHT_PAREN);
         p->depth--;
     }

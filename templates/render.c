@@ -99,11 +99,14 @@ bool return_scratch(struct render *r, bool complete, struct value *ret)
 
 bool return_list(struct render *r, enum value_type type, size_t n, struct value *ret)
 {
-    struct value_list *list = value_list_new(&r->arena, n);
+    struct value_list *list = arena_alloc(&r->arena, sizeof(*list));
+    struct value *items = arena_calloc(&r->arena, n, sizeof(*items));
 
-    if (list == NULL) {
+    decree_assert(r->arena.limit != 0); /* a template chooses n */
+    if (list == NULL || items == NULL) {
         return call_fail_memory(r);
     }
+    *list = (struct value_list){.items = items, .len = n};
     *ret = (struct value){.type = type, .u.list = list};
     decree_assert(value_kind(ret) == KIND_LIST);
     return true;

@@ -83,25 +83,6 @@ static struct template_limits full_limits(const struct template_limits *given)
     return l;
 }
 
-static int render_with(const struct template *t, const struct template_env *env,
-    const struct template_limits *limits, const struct value *dot, struct strbuf *out,
-    struct err *reterr)
-{
-    struct render r = {
-        .t = t, .env = env, .limits = full_limits(limits), .out = out, .err = reterr};
-    bool ok;
-
-    decree_assert(t->root != NULL);
-    arena_init(&r.arena, r.limits.memory_bytes_max);
-    r.out_bytes_max = out->len + MIN(r.limits.output_bytes_max, SIZE_MAX - out->len);
-    ok = eval_template(&r, dot);
-    arena_deinit(&r.arena);
-    strbuf_deinit(&r.scratch);
-    strbuf_deinit(&r.call_error);
-    free(r.vars);
-    return ok ? 0 : -EINVAL;
-}
-
 /* Makes a map of strings, which lives as long as the arena. */
 static struct value make_fields(
     struct arena *arena, size_t n, const char *const *names, const char *const *values)
@@ -123,26 +104,33 @@ int template_render(const struct template *t, const struct template_env *env,
     struct value dot = env->n_fields > 0
         ? make_fields(&arena, env->n_fields, env->field_names, env->field_values)
         : value_none();
+    struct render r = {
+        .t = t, .env = env, .limits = full_limits(limits), .out = out, .err = reterr};
+    bool ok;
 
     decree_assert(t->root != NULL);
-    return render_with(t, env, limits, &dot, out, reterr);
+    arena_init(&r.arena, r.limits.memory_bytes_max);
+    r.out_bytes_max = out->len + MIN(r.limits.output_bytes_max, SIZE_MAX - out->len);
+    ok = eval_template(&r, &dot);
+    arena_deinit(&r.arena);
+    strbuf_deinit(&r.scratch);
+    strbuf_deinit(&r.call_error);
+    free(r.vars);
+    return ok ? 0 : -EINVAL;
 }
 
 int template_expand(const char *name, struct bytes source, size_t n, const char *const *names,
     const char *const *values, struct strbuf *out, struct err *reterr)
 {
-    static const struct template_env nothing = {0}; /* the functions of the language never use it */
-    _cleanup_arena_ struct arena arena = {0};
-    struct value dot = make_fields(&arena, n, names, values);
+    /* The functions of the language use no callback. */
+    const struct template_env env = {.n_fields = n, .field_names = names, .field_values = values};
     struct template *t;
-    int rc;
+    int rc = parse(name, source, function_find_builtin, &t, reterr);
 
-    decree_assert(dot.u.map != NULL); /* the arena has no ceiling */
-    rc = parse(name, source, function_find_builtin, &t, reterr);
-    if (rc < 0) {
-        return rc;
+    decree_assert(n == 0 || (names != NULL && values != NULL));
+    if (rc == 0) {
+        rc = template_render(t, &env, NULL, out, reterr);
+        template_free(t);
     }
-    rc = render_with(t, &nothing, NULL, &dot, out, reterr);
-    template_free(t);
     return rc;
 }

@@ -22,6 +22,14 @@ const char *value_type_name(enum value_type type)
     return types[type].name;
 }
 
+int64_t value_len(const struct value *v)
+{
+    return value_kind(v) == KIND_STRING ? (int64_t)v->u.s.len
+        : value_kind(v) == KIND_LIST    ? (int64_t)v->u.list->len
+        : value_kind(v) == KIND_MAP     ? (int64_t)v->u.map->len
+                                        : -1;
+}
+
 bool value_truth(const struct value *v)
 {
     decree_assert(v->type < ARRAY_SIZE(types));
@@ -34,29 +42,9 @@ bool value_truth(const struct value *v)
         return v->u.i != 0;
     case KIND_FLOAT:
         return v->u.f != 0;
-    case KIND_STRING:
-        return v->u.s.len != 0;
-    case KIND_LIST:
-        return v->u.list->len != 0;
-    case KIND_MAP:
-        return v->u.map->len != 0;
-    case KIND_STRUCT:
-        return true; /* also a pair of two empty strings */
+    default:
+        return value_len(v) != 0; /* a pair or a time is always true */
     }
-    return false;
-}
-
-struct value_list *value_list_new(struct arena *a, size_t n)
-{
-    struct value_list *list = arena_alloc(a, sizeof(*list));
-
-    decree_assert(a->limit != 0); /* a template chooses n */
-    if (list == NULL) {
-        return NULL;
-    }
-    list->len = n;
-    list->items = arena_calloc(a, n, sizeof(*list->items));
-    return list->items != NULL ? list : NULL;
 }
 
 static int compare_entries(const void *left, const void *right)
@@ -76,9 +64,7 @@ struct value_map *value_map_new(struct arena *a, struct value_map_entry *entries
     if (m == NULL) {
         return NULL;
     }
-    if (n > 1) {
-        qsort(entries, n, sizeof(*entries), compare_entries);
-    }
+    qsort(entries, n, sizeof(*entries), compare_entries);
     for (size_t i = 0; i < n; i++) {
         if (i + 1 == n || !bytes_eq(entries[i].key, entries[i + 1].key)) {
             entries[kept++] = entries[i];
@@ -88,23 +74,16 @@ struct value_map *value_map_new(struct arena *a, struct value_map_entry *entries
     return m;
 }
 
+static int compare_with_key(const void *key, const void *entry)
+{
+    return bytes_cmp(*(const struct bytes *)key, ((const struct value_map_entry *)entry)->key);
+}
+
 const struct value *value_map_get(const struct value_map *m, struct bytes key)
 {
-    size_t low = 0, high = m->len;
+    const struct value_map_entry *e;
 
     decree_assert(m->entries != NULL);
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-        int c = bytes_cmp(m->entries[mid].key, key);
-
-        if (c == 0) {
-            return &m->entries[mid].value;
-        }
-        if (c < 0) {
-            low = mid + 1;
-        } else {
-            high = mid;
-        }
-    }
-    return NULL;
+    e = bsearch(&key, m->entries, m->len, sizeof(*e), compare_with_key);
+    return e != NULL ? &e->value : NULL;
 }

@@ -107,15 +107,15 @@ enum value_kind value_kind(const struct value *v);
 const char *value_type_name(enum value_type type);
 /* Whether if, with, and, or and not take v for true: everything but false, 0, empty and missing. */
 bool value_truth(const struct value *v);
+/* The length of a string, a list or a map; -1 for other values. */
+int64_t value_len(const struct value *v);
 static inline bool value_is_nil(const struct value *v)
 {
     return v->type == VALUE_NONE || v->type == VALUE_NIL;
 }
 
-/* Returns a list of n zeroed items; NULL when the arena's ceiling is reached. */
-struct value_list *value_list_new(struct arena *a, size_t n);
-/* Makes a map of n entries, whose order must be set; the map keeps them. Returns NULL as
- * value_list_new does. */
+/* Makes a map of n entries, whose order must be set; the map keeps them. Returns NULL when the
+ * arena's ceiling is reached. */
 struct value_map *value_map_new(struct arena *a, struct value_map_entry *entries, size_t n);
 /* Returns NULL when there is no such key. */
 const struct value *value_map_get(const struct value_map *m, struct bytes key);
