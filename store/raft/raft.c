@@ -66,9 +66,15 @@ struct raft *raft_free(struct raft *r)
 {
     decree_assert(r == NULL || r->confs.n > 0);
     if (r != NULL) {
-        raft_outbox_deinit(&r->out);
-        raft_reads_deinit(&r->reads);
-        raft_peers_deinit(r);
+        raft_outbox_clear(&r->out);
+        free(r->out.msgs);
+        free(r->out.held);
+        free(r->out.entries);
+        free(r->reads.list);
+        free(r->reads.results);
+        for (size_t i = 0; i < r->n_peers; i++) {
+            free(r->peers[i].window.list);
+        }
         raft_confs_deinit(&r->confs);
         raft_stable_deinit(&r->stable);
         raft_log_deinit(&r->log);
@@ -146,30 +152,42 @@ static void raft_check(const struct raft *r)
     }
 }
 
-/* May a member outside of the configuration in force send this? It may belong to a newer
- * configuration that this log still lacks. The leader of such a configuration must be heard, and so
- * must a candidate: with two of three members left, the newest member may need the vote of a member
- * that does not know it yet. All other messages from outside are ignored. */
-static bool outsider_may_send(enum raft_msg_type type)
-{
-    return type == RAFT_MSG_APPEND || type == RAFT_MSG_HEARTBEAT || type == RAFT_MSG_VOTE ||
-        type == RAFT_MSG_PREVOTE;
-}
+/* How each type of message is handled.
+ *
+ * An outsider is not in the configuration in force. It may belong to a newer configuration that
+ * this log still lacks. The leader of such a configuration must be heard, and so must a candidate:
+ * with two of three members left, the newest member may need the vote of a member that does not
+ * know it yet. */
+static const struct {
+    void (*handle)(struct raft *r, const struct raft_msg *m);
+    enum raft_msg_type refusal; /* the answer to a message of an older term; 0: none */
+    bool outsider_may_send;
+    bool ignores_terms; /* the asker adopts a higher term itself (raft_on_repair_reply) */
+} msg_rules[RAFT_MSG_TYPE_END] = {
+    [RAFT_MSG_VOTE] = {raft_on_vote, RAFT_MSG_VOTE_REPLY, .outsider_may_send = true},
+    [RAFT_MSG_VOTE_REPLY] = {.handle = raft_on_vote_reply},
+    [RAFT_MSG_PREVOTE] = {raft_on_vote, RAFT_MSG_PREVOTE_REPLY, .outsider_may_send = true},
+    [RAFT_MSG_PREVOTE_REPLY] = {.handle = raft_on_vote_reply},
+    [RAFT_MSG_APPEND] = {raft_on_append, RAFT_MSG_APPEND_REPLY, .outsider_may_send = true},
+    [RAFT_MSG_APPEND_REPLY] = {.handle = raft_on_append_reply},
+    [RAFT_MSG_HEARTBEAT] = {raft_on_heartbeat, RAFT_MSG_HEARTBEAT_REPLY, .outsider_may_send = true},
+    [RAFT_MSG_HEARTBEAT_REPLY] = {.handle = raft_on_heartbeat_reply},
+    [RAFT_MSG_READ] = {raft_on_read_msg, .refusal = RAFT_MSG_READ_REPLY},
+    [RAFT_MSG_READ_REPLY] = {.handle = raft_on_read_reply},
+    [RAFT_MSG_TIMEOUT_NOW] = {.handle = raft_on_timeout_now},
+    [RAFT_MSG_REPAIR_ASK] = {raft_on_repair_ask, .ignores_terms = true},
+    [RAFT_MSG_REPAIR_REPLY] = {raft_on_repair_reply, .ignores_terms = true},
+    [RAFT_MSG_REPAIR_GOAL] = {.handle = raft_on_repair_goal},
+    [RAFT_MSG_REPAIR_DONE] = {.handle = raft_on_repair_done},
+};
 
 static void answer_stale(struct raft *r, const struct raft_msg *m)
 {
-    static const uint8_t reply_type[RAFT_MSG_TYPE_END] = {
-        [RAFT_MSG_VOTE] = RAFT_MSG_VOTE_REPLY,
-        [RAFT_MSG_PREVOTE] = RAFT_MSG_PREVOTE_REPLY,
-        [RAFT_MSG_APPEND] = RAFT_MSG_APPEND_REPLY,
-        [RAFT_MSG_HEARTBEAT] = RAFT_MSG_HEARTBEAT_REPLY,
-        [RAFT_MSG_READ] = RAFT_MSG_READ_REPLY,
-    };
     struct raft_peer *p = raft_peer_find(r, m->from);
 
     decree_assert(m->term < r->term);
-    if (reply_type[m->type] != 0) {
-        struct raft_msg reply = raft_msg_make(r, reply_type[m->type], m->from);
+    if (msg_rules[m->type].refusal != 0) {
+        struct raft_msg reply = raft_msg_make(r, msg_rules[m->type].refusal, m->from);
 
         reply.reject = true;
         reply.context = m->type == RAFT_MSG_READ ? m->context : 0;
@@ -179,19 +197,12 @@ static void answer_stale(struct raft *r, const struct raft_msg *m)
     }
 }
 
-/* These pass between members of different terms. The asker adopts a higher term itself
- * (raft_on_repair_reply). */
-static bool ignores_terms(enum raft_msg_type type)
-{
-    return type == RAFT_MSG_REPAIR_ASK || type == RAFT_MSG_REPAIR_REPLY;
-}
-
 /* Brings both sides to the same term. Returns whether to handle the message. */
 static bool settle_term(struct raft *r, const struct raft_msg *m)
 {
     bool from_leader = m->type == RAFT_MSG_APPEND || m->type == RAFT_MSG_HEARTBEAT;
 
-    decree_assert(!ignores_terms(m->type));
+    decree_assert(!msg_rules[m->type].ignores_terms);
     if (m->term < r->term) {
         answer_stale(r, m);
         return false;
@@ -213,62 +224,15 @@ static int step_msg(struct raft *r, const struct raft_msg *m)
 {
     struct raft_peer *p = raft_peer_find(r, m->from);
 
-    if (!raft_msg_is_sane(r, m) || (p == NULL && !outsider_may_send(m->type)) ||
-        (!ignores_terms(m->type) && !settle_term(r, m))) {
+    if (!raft_msg_is_sane(r, m) || (p == NULL && !msg_rules[m->type].outsider_may_send) ||
+        (!msg_rules[m->type].ignores_terms && !settle_term(r, m))) {
         return RAFT_OK;
     }
     decree_assert(p == NULL || p != r->self);
-    switch (m->type) {
-    case RAFT_MSG_VOTE:
-    case RAFT_MSG_PREVOTE:
-        raft_on_vote(r, m);
-        break;
-    case RAFT_MSG_VOTE_REPLY:
-    case RAFT_MSG_PREVOTE_REPLY:
-        raft_on_vote_reply(r, p, m);
-        break;
-    case RAFT_MSG_APPEND:
-        raft_on_append(r, m);
-        break;
-    case RAFT_MSG_APPEND_REPLY:
-        if (r->role == RAFT_LEADER) {
-            raft_on_append_reply(r, p, m);
-        }
-        break;
-    case RAFT_MSG_HEARTBEAT:
-        raft_on_heartbeat(r, m);
-        break;
-    case RAFT_MSG_HEARTBEAT_REPLY:
-        if (r->role == RAFT_LEADER) {
-            raft_on_heartbeat_reply(r, p, m);
-        }
-        break;
-    case RAFT_MSG_PROPOSE:
+    if (m->type == RAFT_MSG_PROPOSE) {
         return raft_on_propose_msg(r, m);
-    case RAFT_MSG_READ:
-        raft_on_read_msg(r, m);
-        break;
-    case RAFT_MSG_READ_REPLY:
-        raft_on_read_reply(r, m);
-        break;
-    case RAFT_MSG_TIMEOUT_NOW:
-        raft_on_timeout_now(r, m);
-        break;
-    case RAFT_MSG_REPAIR_ASK:
-        raft_on_repair_ask(r, m);
-        break;
-    case RAFT_MSG_REPAIR_REPLY:
-        raft_on_repair_reply(r, p, m);
-        break;
-    case RAFT_MSG_REPAIR_GOAL:
-        raft_on_repair_goal(r, m);
-        break;
-    case RAFT_MSG_REPAIR_DONE:
-        raft_on_repair_done(r, p, m);
-        break;
-    case RAFT_MSG_TYPE_END:
-        break;
     }
+    msg_rules[m->type].handle(r, m);
     return RAFT_OK;
 }
 
@@ -278,7 +242,7 @@ static void step_tick(struct raft *r)
     r->ticks++;
     r->stable.stalled_ticks += raft_stable_pending(&r->stable) != 0;
     raft_reads_tick(r);
-    raft_repair_tick(r);
+    r->repair.ask_due = true;
     if (r->role == RAFT_LEADER) {
         raft_leader_tick(r);
     } else {

@@ -251,8 +251,9 @@ void raft_on_vote(struct raft *r, const struct raft_msg *m)
     raft_msg_push(r, &reply);
 }
 
-void raft_on_vote_reply(struct raft *r, struct raft_peer *p, const struct raft_msg *m)
+void raft_on_vote_reply(struct raft *r, const struct raft_msg *m)
 {
+    struct raft_peer *p = raft_peer_find(r, m->from);
     bool pre = m->type == RAFT_MSG_PREVOTE_REPLY;
 
     decree_assert(p != r->self && m->term >= r->term);

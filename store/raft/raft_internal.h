@@ -159,9 +159,7 @@ struct raft;
 
 /* Makes the peers equal to the members in force. Remaining members keep their progress. */
 void raft_peers_rebuild(struct raft *r);
-void raft_peers_deinit(struct raft *r);
 struct raft_peer *raft_peer_find(struct raft *r, uint64_t id);
-void raft_peers_reset(struct raft *r);
 /* Forgets all progress of the member; probing begins at next. */
 void raft_peer_reset(struct raft_peer *p, uint64_t next);
 /* Has the member answered within the last election timeout? */
@@ -171,8 +169,8 @@ bool raft_peers_quorum_recent(const struct raft *r);
 /* The highest index durable on a majority of the voters. */
 uint64_t raft_peers_quorum_match(struct raft *r);
 void raft_peers_flush(struct raft *r, struct raft_update *ret);
-void raft_on_append_reply(struct raft *r, struct raft_peer *p, const struct raft_msg *m);
-void raft_on_heartbeat_reply(struct raft *r, struct raft_peer *p, const struct raft_msg *m);
+void raft_on_append_reply(struct raft *r, const struct raft_msg *m);
+void raft_on_heartbeat_reply(struct raft *r, const struct raft_msg *m);
 void raft_on_unreachable(struct raft *r, uint64_t peer);
 void raft_on_snapshot_status(struct raft *r, uint64_t peer, uint64_t index, bool ok);
 
@@ -196,7 +194,6 @@ struct raft_reads {
     size_t n_results, results_cap;
 };
 
-void raft_reads_deinit(struct raft_reads *q);
 int raft_on_read(struct raft *r, uint64_t context);
 void raft_on_read_msg(struct raft *r, const struct raft_msg *m);
 void raft_on_read_reply(struct raft *r, const struct raft_msg *m);
@@ -223,7 +220,6 @@ struct raft_outbox {
     size_t n_entries, entries_cap;
 };
 
-void raft_outbox_deinit(struct raft_outbox *o);
 /* Forgets the messages of the last update. */
 void raft_outbox_clear(struct raft_outbox *o);
 /* Do the entries continue a log that ends at prev? Terms may rise up to term_max, and payloads must
@@ -257,7 +253,7 @@ void raft_election_tick(struct raft *r);
 /* Term and vote are durable: a candidate now counts its own vote. */
 void raft_election_hard_done(struct raft *r);
 void raft_on_vote(struct raft *r, const struct raft_msg *m);
-void raft_on_vote_reply(struct raft *r, struct raft_peer *p, const struct raft_msg *m);
+void raft_on_vote_reply(struct raft *r, const struct raft_msg *m);
 void raft_on_timeout_now(struct raft *r, const struct raft_msg *m);
 /* Has this member heard from a leader within the election timeout? It then ignores vote requests
  * and their terms (thesis 4.2.3, 9.6). */
@@ -290,7 +286,6 @@ struct raft_repair {
 
 /* This member has lost durable data. It is under repair from now on, and durably so. */
 void raft_repair_begin(struct raft *r);
-void raft_repair_tick(struct raft *r);
 /* Asks the silent voters again; ends the repair when its conditions hold. */
 void raft_repair_flush(struct raft *r);
 /* Marks a reply to a leader as not to be counted. */
@@ -298,7 +293,7 @@ void raft_repair_sign(const struct raft *r, struct raft_msg *reply);
 /* The first silent voter (RAFT_NONE: all have answered), and the number of voters under repair,
  * this member included. */
 void raft_repair_waits(const struct raft *r, uint64_t *ret_silent, size_t *ret_damaged);
-void raft_on_repair_reply(struct raft *r, struct raft_peer *p, const struct raft_msg *m);
+void raft_on_repair_reply(struct raft *r, const struct raft_msg *m);
 void raft_on_repair_goal(struct raft *r, const struct raft_msg *m);
 /* Begins a repair if this member has acknowledged more than it has, by the leader's heartbeat. */
 void raft_repair_check_loss(struct raft *r, const struct raft_msg *heartbeat);
@@ -312,7 +307,7 @@ bool raft_repair_hear(struct raft *r, struct raft_peer *p, const struct raft_msg
 bool raft_repair_is_led(const struct raft *r);
 /* Leader: sends a member under repair its goal, once the goal is proven. */
 void raft_repair_beat(struct raft *r, const struct raft_peer *p);
-void raft_on_repair_done(struct raft *r, struct raft_peer *p, const struct raft_msg *m);
+void raft_on_repair_done(struct raft *r, const struct raft_msg *m);
 
 /* ---- raft.c ---- */
 

@@ -28,7 +28,9 @@ void raft_become_leader(struct raft *r)
     r->leader_since = r->ticks;
     r->quorum_dirty = true;
     r->beat = false;
-    raft_peers_reset(r);
+    for (size_t i = 0; i < r->n_peers; i++) {
+        raft_peer_reset(&r->peers[i], raft_log_last(&r->log) + 1);
+    }
     for (uint64_t i = r->commit_handed + 1; i <= raft_log_last(&r->log); i++) {
         r->uncommitted_bytes += raft_entry_bytes(raft_log_at(&r->log, i));
     }

@@ -39,15 +39,6 @@ enum { HELD_MAX = 8 * RAFT_MEMBERS_MAX };
  * overflow. */
 #define COUNT_MAX ((uint64_t)1 << 62)
 
-void raft_outbox_deinit(struct raft_outbox *o)
-{
-    raft_outbox_clear(o);
-    free(o->msgs);
-    free(o->held);
-    free(o->entries);
-    *o = (struct raft_outbox){0};
-}
-
 void raft_outbox_clear(struct raft_outbox *o)
 {
     decree_assert(o->n != 0 || o->n_entries == 0); /* each entry belongs to a message */

@@ -46,29 +46,15 @@ static void window_ack(struct raft_window *w, uint64_t index)
     decree_assert((w->n == 0) == (w->bytes == 0));
 }
 
-static void window_clear(struct raft_window *w)
-{
-    w->n = w->bytes = 0;
-}
-
 /* ---- the peers ---- */
 
 void raft_peer_reset(struct raft_peer *p, uint64_t next)
 {
-    struct raft_window window = p->window;
+    struct raft_window window = {.list = p->window.list, .cap = p->window.cap};
 
     decree_assert(next > 0);
-    window_clear(&window);
     *p = (struct raft_peer){
         .id = p->id, .learner = p->learner, .state = RAFT_PROBE, .next = next, .window = window};
-}
-
-void raft_peers_reset(struct raft *r)
-{
-    decree_assert(r->role == RAFT_LEADER);
-    for (size_t i = 0; i < r->n_peers; i++) {
-        raft_peer_reset(&r->peers[i], raft_log_last(&r->log) + 1);
-    }
 }
 
 struct raft_peer *raft_peer_find(struct raft *r, uint64_t id)
@@ -108,14 +94,6 @@ void raft_peers_rebuild(struct raft *r)
     r->n_peers = conf->n;
     r->self = raft_peer_find(r, r->options.id);
     r->quorum_dirty = true;
-}
-
-void raft_peers_deinit(struct raft *r)
-{
-    for (size_t i = 0; i < r->n_peers; i++) {
-        free(r->peers[i].window.list);
-    }
-    r->n_peers = 0;
 }
 
 bool raft_peer_is_recent(const struct raft *r, const struct raft_peer *p)
@@ -160,7 +138,7 @@ static void enter(struct raft_peer *p, uint8_t state, uint64_t next)
     p->next = MAX(next, p->match + 1);
     p->probe_sent = false;
     p->ping = false;
-    window_clear(&p->window);
+    p->window.n = p->window.bytes = 0;
 }
 
 /* ---- answers ---- */
@@ -193,10 +171,12 @@ static void on_accepted(struct raft *r, struct raft_peer *p, uint64_t index)
     }
 }
 
-void raft_on_append_reply(struct raft *r, struct raft_peer *p, const struct raft_msg *m)
+void raft_on_append_reply(struct raft *r, const struct raft_msg *m)
 {
-    decree_assert(r->role == RAFT_LEADER && p != r->self);
-    if (!raft_repair_hear(r, p, m)) {
+    struct raft_peer *p = raft_peer_find(r, m->from);
+
+    decree_assert(p != NULL && p != r->self);
+    if (r->role != RAFT_LEADER || !raft_repair_hear(r, p, m)) {
         return;
     }
     p->heard_at = r->ticks;
@@ -207,10 +187,12 @@ void raft_on_append_reply(struct raft *r, struct raft_peer *p, const struct raft
     }
 }
 
-void raft_on_heartbeat_reply(struct raft *r, struct raft_peer *p, const struct raft_msg *m)
+void raft_on_heartbeat_reply(struct raft *r, const struct raft_msg *m)
 {
-    decree_assert(r->role == RAFT_LEADER && p != r->self);
-    if (!raft_repair_hear(r, p, m)) {
+    struct raft_peer *p = raft_peer_find(r, m->from);
+
+    decree_assert(p != NULL && p != r->self);
+    if (r->role != RAFT_LEADER || !raft_repair_hear(r, p, m)) {
         return;
     }
     p->heard_at = r->ticks;
@@ -323,14 +305,6 @@ static void flush_peer(struct raft *r, struct raft_peer *p, struct raft_update *
     }
 }
 
-/* The id of an entry, {0, 0} if the log does not know it. */
-static struct raft_entry_id known_id(const struct raft *r, uint64_t index)
-{
-    uint64_t term = raft_log_term(&r->log, index);
-
-    return (struct raft_entry_id){.term = term, .index = term != 0 ? index : 0};
-}
-
 void raft_peers_flush(struct raft *r, struct raft_update *ret)
 {
     decree_assert(r->role == RAFT_LEADER);
@@ -345,7 +319,8 @@ void raft_peers_flush(struct raft *r, struct raft_update *ret)
 
             m.commit = MIN(p->match, r->commit);
             m.index = p->match;
-            m.prev = known_id(r, p->match);
+            m.prev.term = raft_log_term(&r->log, p->match);
+            m.prev.index = m.prev.term != 0 ? p->match : 0;
             m.context = raft_reads_nonce(r);
             raft_msg_push(r, &m);
             raft_repair_beat(r, p);

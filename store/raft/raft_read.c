@@ -19,13 +19,6 @@ enum {
     READS_MAX = 8192,
 };
 
-void raft_reads_deinit(struct raft_reads *q)
-{
-    free(q->list);
-    free(q->results);
-    *q = (struct raft_reads){0};
-}
-
 /* Answers a read to the caller or to the asking member. The read stays in the list. */
 static void finish(struct raft *r, const struct raft_read *read, uint64_t index, bool failed)
 {

@@ -76,11 +76,6 @@ void raft_repair_sign(const struct raft *r, struct raft_msg *reply)
     }
 }
 
-void raft_repair_tick(struct raft *r)
-{
-    r->repair.ask_due = true;
-}
-
 static void ask(struct raft *r)
 {
     decree_assert(raft_is_repairing(r));
@@ -158,8 +153,10 @@ void raft_repair_flush(struct raft *r)
     }
 }
 
-void raft_on_repair_reply(struct raft *r, struct raft_peer *p, const struct raft_msg *m)
+void raft_on_repair_reply(struct raft *r, const struct raft_msg *m)
 {
+    struct raft_peer *p = raft_peer_find(r, m->from);
+
     decree_assert(p != r->self);
     if (!raft_is_repairing(r) || m->context != r->repair.session) {
         return;
@@ -254,8 +251,10 @@ void raft_repair_beat(struct raft *r, const struct raft_peer *p)
     raft_msg_push(r, &m);
 }
 
-void raft_on_repair_done(struct raft *r, struct raft_peer *p, const struct raft_msg *m)
+void raft_on_repair_done(struct raft *r, const struct raft_msg *m)
 {
+    struct raft_peer *p = raft_peer_find(r, m->from);
+
     decree_assert(m->term == r->term && p != r->self);
     if (r->role == RAFT_LEADER && p->repair == m->context) {
         p->repair = 0;

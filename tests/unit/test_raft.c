@@ -156,7 +156,6 @@ static void check_match(unsigned before, unsigned now, unsigned in, const uint64
         r.peers[i].match = match[r.peers[i].id - 1];
     }
     assert_int_equal(raft_peers_quorum_match(&r), naive_match(now, match));
-    raft_peers_deinit(&r);
     raft_confs_deinit(&r.confs);
 }
 
