@@ -10,6 +10,9 @@ struct list {
     struct list *prev, *next; /* an empty head points at itself, and so does an unlinked node */
 };
 
+/* struct list todo = LIST_EMPTY_AT(todo); */
+#define LIST_EMPTY_AT(head) ((struct list){&(head), &(head)})
+
 static inline void list_init(struct list *l)
 {
     l->prev = l->next = l;
@@ -51,6 +54,22 @@ static inline void list_splice_tail(struct list *to, struct list *from)
         to->prev = from->prev;
         list_init(from);
     }
+}
+
+/* Moves all nodes of `from` to the beginning of `to`. */
+static inline void list_splice_head(struct list *to, struct list *from)
+{
+    list_splice_tail(to->next, from);
+}
+
+static inline size_t list_count(const struct list *head)
+{
+    size_t n = 0;
+
+    for (const struct list *it = head->next; it != head; it = it->next) {
+        n++;
+    }
+    return n;
 }
 
 #define list_entry(node, type, member) container_of(node, type, member)
