@@ -39,14 +39,12 @@ static uint64_t mix_version(uint64_t h, const struct version *v)
 
 static uint64_t mix_leases(uint64_t h, const struct lease_table *t)
 {
-    size_t n = t->by_id.count;
-    _cleanup_free_ int64_t *ids = xreallocarray(NULL, n, sizeof(*ids));
+    _cleanup_free_ struct lease_item *leases = lease_table_list(t, false);
 
-    lease_ids_sorted(t, ids);
-    for (size_t i = 0; i < n; i++) {
-        decree_assert(i == 0 || ids[i - 1] < ids[i]); /* the same order on all members */
-        h = mix(h, (uint64_t)ids[i]);
-        h = mix(h, (uint64_t)lease_find(t, ids[i])->ttl_s);
+    for (size_t i = 0; i < t->by_id.count; i++) {
+        decree_assert(i == 0 || leases[i - 1].id < leases[i].id); /* the order on all members */
+        h = mix(h, (uint64_t)leases[i].id);
+        h = mix(h, (uint64_t)leases[i].ttl_s);
     }
     return h;
 }

@@ -20,17 +20,12 @@ static void make_room(struct history *h)
     size_t used = h->end_block - h->first_block;
 
     decree_assert(h->end_block <= h->cap);
-    if (h->end_block < h->cap) {
-        return;
-    }
-    if (used <= h->cap / 2 && h->first_block > 0) {
+    if (h->end_block == h->cap && used <= h->cap / 2 && h->first_block > 0) {
         memmove(h->blocks, h->blocks + h->first_block, used * sizeof(*h->blocks));
         h->first_block = 0;
         h->end_block = used;
-        return;
     }
-    h->cap = h->cap != 0 ? h->cap * 2 : 8;
-    h->blocks = xreallocarray(h->blocks, h->cap, sizeof(*h->blocks));
+    h->blocks = xgrow(h->blocks, h->end_block, &h->cap, sizeof(*h->blocks));
 }
 
 void history_push(struct history *h, struct version *v)

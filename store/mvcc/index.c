@@ -49,6 +49,11 @@ void index_deinit(struct index *x)
 
 /* ---- reading ---- */
 
+static uint64_t bits_below(size_t i)
+{
+    return i == 0 ? 0 : UINT64_MAX >> (64 - i);
+}
+
 /* The node is probably not in the cache: request all lines for its search at once. */
 static void node_prefetch(const struct index_node *n)
 {
@@ -129,11 +134,7 @@ uint64_t index_rank(const struct index *x, struct bytes key)
         node_prefetch(n);
     }
     below = index_node_lower(n, key, &equal);
-    if (below > 0) {
-        uint64_t mask = UINT64_MAX >> (64 - below);
-
-        rank += below - (size_t)__builtin_popcountll(index_const_leaf(n)->dead & mask);
-    }
+    rank += below - (size_t)__builtin_popcountll(index_const_leaf(n)->dead & bits_below(below));
     decree_assert(rank <= x->live);
     return rank;
 }
@@ -179,11 +180,6 @@ static struct index_leaf *descend(struct index *x, struct bytes key, struct path
         node_prefetch(n);
     }
     return index_as_leaf(n);
-}
-
-static uint64_t bits_below(size_t i)
-{
-    return i == 0 ? 0 : UINT64_MAX >> (64 - i);
 }
 
 static void leaf_insert(struct index_leaf *l, size_t i, struct version *v)
@@ -237,7 +233,7 @@ static void inner_insert(
  * nodes. */
 static struct index_inner *inner_split(struct index_inner *n, size_t i, struct bytes *ret_sep)
 {
-    struct index_inner *right = index_inner_new();
+    struct index_inner *right = xcalloc(1, sizeof(*right));
 
     decree_assert(i < n->node.n);
     *ret_sep = n->sep[i];
@@ -283,7 +279,7 @@ static void grow_up(struct index *x, struct path *p, struct index_node *left, st
         right = &new_right->node;
         sep = new_sep;
     }
-    struct index_inner *root = index_inner_new();
+    struct index_inner *root = xcalloc(1, sizeof(*root));
 
     root->child[0] = left;
     root->live[0] = index_node_live(left);

@@ -92,7 +92,7 @@ static inline struct version *index_cursor_next_live(struct index_cursor *c)
 struct index_builder {
     struct index_leaf *last;
     struct index_node **leaves; /* owned */
-    size_t n, cap;
+    size_t n;
     uint64_t keys, live;
 };
 

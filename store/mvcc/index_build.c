@@ -14,8 +14,7 @@ void index_builder_add(struct index_builder *b, struct version *v)
         if (b->last != NULL) {
             b->last->next = l;
         }
-        b->leaves = xgrow(b->leaves, b->n, &b->cap, sizeof(*b->leaves));
-        b->leaves[b->n++] = &l->node;
+        LIST_ADD(b->leaves, b->n) = &l->node;
         b->last = l;
     }
     decree_assert(b->last->node.n == 0 ||
@@ -26,22 +25,14 @@ void index_builder_add(struct index_builder *b, struct version *v)
     b->live += !version_is_tombstone(v);
 }
 
-static struct bytes first_key(const struct index_node *n)
+/* The first or the last key below n. */
+static struct bytes outer_key(const struct index_node *n, bool last)
 {
     while (!n->is_leaf) {
-        n = index_const_inner(n)->child[0];
+        n = index_const_inner(n)->child[last ? n->n : 0];
     }
     decree_assert(n->n > 0);
-    return index_node_key(n, 0);
-}
-
-static struct bytes last_key(const struct index_node *n)
-{
-    while (!n->is_leaf) {
-        n = index_const_inner(n)->child[n->n];
-    }
-    decree_assert(n->n > 0);
-    return index_node_key(n, n->n - 1u);
+    return index_node_key(n, last ? n->n - 1u : 0);
 }
 
 /* Builds the next level: groups children into inner nodes and returns the number of these. */
@@ -51,15 +42,15 @@ static size_t build_level(struct index_node **nodes, size_t n)
 
     decree_assert(n > 1);
     for (size_t i = 0; i < n;) {
-        struct index_inner *up = index_inner_new();
+        struct index_inner *up = xcalloc(1, sizeof(*up));
         size_t take = MIN(n - i, (size_t)BUILD_FILL);
 
         for (size_t c = 0; c < take; c++) {
             up->child[c] = nodes[i + c];
             up->live[c] = index_node_live(nodes[i + c]);
             if (c > 0) {
-                up->sep[c - 1] =
-                    index_sep_between(last_key(nodes[i + c - 1]), first_key(nodes[i + c]));
+                up->sep[c - 1] = index_sep_between(
+                    outer_key(nodes[i + c - 1], true), outer_key(nodes[i + c], false));
             }
         }
         up->node.n = (uint16_t)(take - 1);

@@ -104,24 +104,10 @@ void index_node_key_removed(struct index_node *n, size_t i)
 
 struct index_leaf *index_leaf_new(void)
 {
-    struct index_leaf *l = xmalloc(sizeof(*l));
+    struct index_leaf *l = xcalloc(1, sizeof(*l));
 
     l->node.is_leaf = true;
-    l->node.n = 0;
-    l->node.skip = 0;
-    l->dead = 0;
-    l->next = NULL;
     return l;
-}
-
-struct index_inner *index_inner_new(void)
-{
-    struct index_inner *n = xmalloc(sizeof(*n));
-
-    n->node.is_leaf = false;
-    n->node.n = 0;
-    n->node.skip = 0;
-    return n;
 }
 
 void index_sep_free(struct bytes sep)

@@ -87,9 +87,8 @@ void index_node_key_removed(struct index_node *n, size_t i);
 /* Recomputes `skip` and all heads, after a change of many keys. */
 void index_node_rehead(struct index_node *n);
 
-/* An empty node; free() frees it. An inner node has no child yet. */
+/* An empty leaf; free() frees it. An empty inner node consists of zeros. */
 struct index_leaf *index_leaf_new(void);
-struct index_inner *index_inner_new(void);
 /* The number of live keys in and below n. */
 uint64_t index_node_live(const struct index_node *n);
 

@@ -82,17 +82,6 @@ static void heap_push(struct lease_table *t, struct lease *l)
     heap_fix(t, l->heap_at);
 }
 
-static void heap_remove(struct lease_table *t, struct lease *l)
-{
-    size_t i = l->heap_at;
-
-    decree_assert(i < t->n_heap && t->heap[i] == l);
-    heap_set(t, i, t->heap[--t->n_heap]);
-    if (i < t->n_heap) {
-        heap_fix(t, i);
-    }
-}
-
 static void set_timer(struct lease_table *t, struct lease *l, uint64_t timer_ms)
 {
     decree_assert(t->leading && t->heap[l->heap_at] == l);
@@ -120,33 +109,42 @@ static void lease_remove(struct lease_table *t, struct lease *l)
 {
     decree_assert(list_empty(&l->keys));
     if (t->leading) {
-        heap_remove(t, l);
+        decree_assert(l->heap_at < t->n_heap && t->heap[l->heap_at] == l);
+        heap_set(t, l->heap_at, t->heap[--t->n_heap]);
+        if (l->heap_at < t->n_heap) {
+            heap_fix(t, l->heap_at);
+        }
     }
     hmap_remove(&t->by_id, &l->node);
     free(l);
 }
 
-static int cmp_id(const void *a, const void *b)
+static int cmp_item(const void *a, const void *b)
 {
-    int64_t x, y;
+    const struct lease_item *x = a, *y = b;
 
-    memcpy(&x, a, sizeof(x));
-    memcpy(&y, b, sizeof(y));
-    return (x > y) - (x < y);
+    decree_assert(x->id != 0 && y->id != 0);
+    if (x->end_ms != y->end_ms) {
+        return x->end_ms < y->end_ms ? -1 : 1;
+    }
+    return (x->id > y->id) - (x->id < y->id);
 }
 
-void lease_ids_sorted(const struct lease_table *t, int64_t *ids)
+struct lease_item *lease_table_list(const struct lease_table *t, bool by_end)
 {
+    struct lease_item *items = xreallocarray(NULL, t->by_id.count + 1, sizeof(*items));
     struct hmap_node *node = NULL;
     size_t n = 0;
 
     while ((node = hmap_iter(&t->by_id, node)) != NULL) {
-        ids[n++] = container_of(node, struct lease, node)->id;
+        const struct lease *l = container_of(node, struct lease, node);
+        uint64_t end_ms = t->leading ? l->deadline_ms : ttl_ms(l);
+
+        items[n++] = (struct lease_item){l->id, l->ttl_s, by_end ? end_ms : 0};
     }
     decree_assert(n == t->by_id.count);
-    if (n > 1) {
-        qsort(ids, n, sizeof(*ids), cmp_id);
-    }
+    qsort(items, n, sizeof(*items), cmp_item);
+    return items;
 }
 
 void lease_attach(struct lease_table *t, struct version *v)
@@ -179,15 +177,11 @@ static struct bytes *sorted_keys(struct lease *l, struct arena *arena, size_t *r
     struct bytes *keys;
     size_t n = 0;
 
-    list_for_each (it, &l->keys) {
-        n++;
-    }
-    *ret_n = n;
-    keys = arena_alloc(arena, n * sizeof(*keys));
+    *ret_n = list_count(&l->keys);
+    keys = arena_alloc(arena, *ret_n * sizeof(*keys));
     if (keys == NULL) {
         return NULL;
     }
-    n = 0;
     list_for_each (it, &l->keys) {
         decree_assert(!version_of_lease_link(it)->superseded);
         keys[n++] = version_key(version_of_lease_link(it));
@@ -282,43 +276,17 @@ void mvcc_lease_each_key(
     }
 }
 
-struct lease_end_at {
-    uint64_t ms; /* deadline, or TTL */
-    int64_t id;
-};
-
-static int cmp_end(const void *a, const void *b)
-{
-    const struct lease_end_at *x = a, *y = b;
-
-    decree_assert(x->id != 0 && y->id != 0);
-    if (x->ms != y->ms) {
-        return x->ms < y->ms ? -1 : 1;
-    }
-    return (x->id > y->id) - (x->id < y->id);
-}
-
 int mvcc_lease_list(const struct mvcc *m, struct arena *arena, struct lease_list_reply *ret)
 {
-    size_t n = m->leases.by_id.count, i = 0;
-    struct lease_end_at *ends = arena_alloc(arena, n * sizeof(*ends));
-    struct hmap_node *node = NULL;
+    _cleanup_free_ struct lease_item *items = lease_table_list(&m->leases, true);
+    size_t n = m->leases.by_id.count;
 
     *ret = (struct lease_list_reply){.ids = arena_alloc(arena, n * sizeof(*ret->ids))};
-    if (ends == NULL || ret->ids == NULL) {
-        return DECREE_ETOO_LARGE;
+    for (; ret->ids != NULL && ret->n < n; ret->n++) {
+        decree_assert(items[ret->n].end_ms >= items[0].end_ms);
+        ret->ids[ret->n] = items[ret->n].id;
     }
-    while ((node = hmap_iter(&m->leases.by_id, node)) != NULL) {
-        const struct lease *l = container_of(node, struct lease, node);
-
-        ends[i++] = (struct lease_end_at){m->leases.leading ? l->deadline_ms : ttl_ms(l), l->id};
-    }
-    decree_assert(i == n);
-    qsort(ends, n, sizeof(*ends), cmp_end);
-    for (; ret->n < n; ret->n++) {
-        ret->ids[ret->n] = ends[ret->n].id;
-    }
-    return 0;
+    return ret->ids != NULL ? 0 : DECREE_ETOO_LARGE;
 }
 
 uint64_t mvcc_lease_count(const struct mvcc *m)
@@ -362,8 +330,8 @@ static int cmp_deadline(const void *a, const void *b)
 {
     const struct lease *x = *(struct lease *const *)a, *y = *(struct lease *const *)b;
 
-    return cmp_end(&(struct lease_end_at){x->deadline_ms, x->id},
-        &(struct lease_end_at){y->deadline_ms, y->id});
+    return cmp_item(&(struct lease_item){.id = x->id, .end_ms = x->deadline_ms},
+        &(struct lease_item){.id = y->id, .end_ms = y->deadline_ms});
 }
 
 void mvcc_lease_promote(struct mvcc *m, uint64_t now_ms, uint64_t extend_ms)

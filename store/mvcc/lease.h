@@ -42,8 +42,13 @@ void lease_table_deinit(struct lease_table *t);
 struct lease *lease_find(const struct lease_table *t, int64_t id);
 /* Adds a new lease. It gets a deadline only while leading. */
 struct lease *lease_add(struct lease_table *t, int64_t id, int64_t ttl_s, uint64_t now_ms);
-/* Writes all ids in ascending order to ids, which has room for by_id.count. */
-void lease_ids_sorted(const struct lease_table *t, int64_t *ids);
+struct lease_item {
+    int64_t id, ttl_s;
+    uint64_t end_ms; /* the deadline, or on a follower the TTL; 0 unless by_end */
+};
+/* All by_id.count leases, in the order of their ids, or first of their ends. The caller frees them.
+ */
+struct lease_item *lease_table_list(const struct lease_table *t, bool by_end);
 
 /* v becomes the newest version of its key / no longer is. Nothing happens if v has no lease. */
 void lease_attach(struct lease_table *t, struct version *v);

@@ -24,7 +24,7 @@ struct mvcc_loader {
     struct version *head; /* newest version of the current key */
     struct version *last; /* oldest version of the current key so far */
     struct version **log; /* owned array: versions for the history, in any order */
-    size_t n_log, cap_log;
+    size_t n_log;
     int64_t last_lease;
     uint64_t n_leases, n_keys, n_versions;
 };
@@ -193,8 +193,7 @@ static struct version *add_version(struct mvcc_loader *l, struct bytes key, cons
     m->bytes += version_cost(v);
     l->n_versions++;
     if (v->mod >= m->compacted) {
-        l->log = xgrow(l->log, l->n_log, &l->cap_log, sizeof(struct version *));
-        l->log[l->n_log++] = v;
+        LIST_ADD(l->log, l->n_log) = v;
     }
     return v;
 }

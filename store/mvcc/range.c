@@ -316,10 +316,11 @@ static void step(struct mvcc_reader *x, struct slice *s)
 
 /* ---- in slices ---- */
 
-/* The caller has set m, request, range, revision and sliced. */
+/* The caller has set m, request, revision and sliced. */
 static void reader_begin(struct mvcc_reader *x)
 {
     decree_assert(x->stage == STAGE_COUNT && x->count == 0);
+    x->range = key_range_parse(x->request.key, x->request.range_end);
     list_init(&x->link);
     if (key_range_is_empty(&x->range)) {
         after_count(x);
@@ -339,7 +340,6 @@ static void reader_deinit(struct mvcc_reader *x)
 
 int mvcc_reader_open(struct mvcc *m, const struct range_request *r, struct mvcc_reader **ret)
 {
-    struct key_range range = key_range_parse(r->key, r->range_end);
     int err = range_check_revision(m, r->revision);
 
     decree_assert(!m->working);
@@ -350,7 +350,6 @@ int mvcc_reader_open(struct mvcc *m, const struct range_request *r, struct mvcc_
     *ret = xmalloc(sizeof(**ret));
     **ret = (struct mvcc_reader){.m = m,
         .request = *r,
-        .range = range,
         .revision = r->revision > 0 ? r->revision : m->revision,
         .sliced = true};
     reader_begin(*ret);
@@ -468,10 +467,7 @@ struct mvcc_reader *range_open(const struct mvcc *m, const struct range_request 
     struct mvcc_reader *x = xmalloc(sizeof(*x));
 
     decree_assert(m->working);
-    *x = (struct mvcc_reader){.m = m,
-        .request = *r,
-        .range = key_range_parse(r->key, r->range_end),
-        .revision = revision_to_read(r, now)};
+    *x = (struct mvcc_reader){.m = m, .request = *r, .revision = revision_to_read(r, now)};
     reader_begin(x);
     return x;
 }
@@ -507,14 +503,13 @@ uint64_t range_visits(const struct mvcc *m, const struct range_request *r)
 int range_read(const struct mvcc *m, const struct range_request *r, int64_t now,
     struct arena *arena, struct range_reply *ret)
 {
-    struct key_range range = key_range_parse(r->key, r->range_end);
     int64_t revision = revision_to_read(r, now);
-    struct mvcc_reader x = {.m = m, .request = *r, .range = range, .revision = revision};
+    struct mvcc_reader x = {.m = m, .request = *r, .revision = revision};
     int err;
 
     decree_assert(now >= m->revision);
     *ret = (struct range_reply){0};
-    if (range.kind == KEY_SINGLE) {
+    if (r->range_end.len == 0) {
         return read_single(m, r, revision, arena, ret);
     }
     reader_begin(&x);

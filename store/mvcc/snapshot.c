@@ -14,7 +14,7 @@ struct mvcc_snapshot {
     struct scan scan;
     uint64_t size;
     enum stage stage;
-    int64_t *ids, *ttls; /* owned; the leases at the opening */
+    struct lease_item *leases; /* owned; the leases at the opening */
     size_t n_leases, next_lease;
     uint64_t n_keys, n_versions;
 };
@@ -26,13 +26,8 @@ struct mvcc_snapshot *mvcc_snapshot_open(struct mvcc *m)
     scan_open(&s->scan, m, m->revision);
     s->n_leases = m->leases.by_id.count;
     s->size = m->bytes + s->n_leases * 17;
-    s->ids = xreallocarray(NULL, s->n_leases, sizeof(*s->ids));
-    s->ttls = xreallocarray(NULL, s->n_leases, sizeof(*s->ttls));
-    lease_ids_sorted(&m->leases, s->ids);
-    for (size_t i = 0; i < s->n_leases; i++) {
-        decree_assert(i == 0 || s->ids[i - 1] < s->ids[i]); /* the loader needs the order */
-        s->ttls[i] = lease_find(&m->leases, s->ids[i])->ttl_s;
-    }
+    s->leases = lease_table_list(&m->leases, false);
+    decree_assert(s->n_leases < 2 || s->leases[0].id < s->leases[1].id); /* for the loader */
     return s;
 }
 
@@ -41,8 +36,7 @@ struct mvcc_snapshot *mvcc_snapshot_close(struct mvcc_snapshot *s)
     decree_assert(s == NULL || s->next_lease <= s->n_leases);
     if (s != NULL) {
         scan_close(&s->scan);
-        free(s->ids);
-        free(s->ttls);
+        free(s->leases);
         free(s);
     }
     return NULL;
@@ -68,8 +62,8 @@ static bool put_leases(struct mvcc_snapshot *s, size_t until, struct strbuf *out
     decree_assert(s->next_lease <= s->n_leases);
     for (; s->next_lease < s->n_leases && out->len < until; s->next_lease++) {
         enc_u8(out, SNAPSHOT_LEASE);
-        enc_u64(out, (uint64_t)s->ids[s->next_lease]);
-        enc_u64(out, (uint64_t)s->ttls[s->next_lease]);
+        enc_u64(out, (uint64_t)s->leases[s->next_lease].id);
+        enc_u64(out, (uint64_t)s->leases[s->next_lease].ttl_s);
     }
     return s->next_lease == s->n_leases;
 }

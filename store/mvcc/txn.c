@@ -126,20 +126,6 @@ static int choose(struct mvcc_work *w, struct txn_level *l)
 
 /* ---- checks of the plan ---- */
 
-static int check_op(const struct mvcc *m, const struct txn_op *op)
-{
-    int r = 0;
-
-    decree_assert(op->kind == OP_RANGE || op->kind == OP_PUT);
-    if (op->kind == OP_RANGE) {
-        r = range_check_revision(m, op->range.revision);
-    } else if (op->kind == OP_PUT) {
-        r = write_check_ignored(m, &op->put);
-        r = r == 0 ? write_check_lease(m, op->put.lease) : r;
-    }
-    return r;
-}
-
 /* Checks all chosen operations of one kind. */
 static int check_ops(const struct mvcc *m, const struct txn_request *t,
     const struct txn_reply *planned, enum txn_op_kind kind)
@@ -151,8 +137,11 @@ static int check_ops(const struct mvcc *m, const struct txn_request *t,
     for (size_t i = 0; i < b.n && r == 0; i++) {
         if (b.ops[i].kind == OP_TXN) {
             r = check_ops(m, b.ops[i].txn, &planned->ops[i].txn, kind);
-        } else if (b.ops[i].kind == kind) {
-            r = check_op(m, &b.ops[i]);
+        } else if (b.ops[i].kind == OP_RANGE && kind == OP_RANGE) {
+            r = range_check_revision(m, b.ops[i].range.revision);
+        } else if (b.ops[i].kind == OP_PUT && kind == OP_PUT) {
+            r = write_check_ignored(m, &b.ops[i].put);
+            r = r == 0 ? write_check_lease(m, b.ops[i].put.lease) : r;
         }
     }
     return r;

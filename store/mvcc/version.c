@@ -3,11 +3,6 @@
 
 #include "alloc.h"
 
-static size_t lease_size(bool leased)
-{
-    return leased ? sizeof(struct version_lease) : 0;
-}
-
 static size_t struct_size(size_t key_len, size_t value_len)
 {
     return MAX(sizeof(struct version), offsetof(struct version, bytes) + key_len + value_len);
@@ -16,7 +11,7 @@ static size_t struct_size(size_t key_len, size_t value_len)
 struct version *version_new(
     struct bytes key, struct bytes value, int64_t lease, enum mvcc_action action)
 {
-    size_t front = lease_size(lease != 0);
+    size_t front = lease != 0 ? sizeof(struct version_lease) : 0;
     uint8_t *p = xmalloc(front + struct_size(key.len, value.len));
     struct version *v = (struct version *)(void *)(p + front);
 
@@ -50,7 +45,7 @@ void version_free(struct version *v)
 
 size_t version_size(const struct version *v)
 {
-    size_t size = lease_size(v->leased) + struct_size(v->key_len, v->value_len);
+    size_t size = v->leased * sizeof(struct version_lease) + struct_size(v->key_len, v->value_len);
 
     /* malloc adds a word of its own and rounds up to 16 bytes. */
     return (size + sizeof(size_t) + 15) & ~(size_t)15;

@@ -14,25 +14,21 @@ void version_sort_deinit(struct version_sort *s)
     *s = (struct version_sort){0};
 }
 
-static int cmp_i64(int64_t a, int64_t b)
+static int64_t compare(
+    const struct version_sort *s, const struct version *a, const struct version *b)
 {
-    return (a > b) - (a < b);
-}
-
-static int compare(const struct version_sort *s, const struct version *a, const struct version *b)
-{
-    int c = 0;
+    int64_t c = 0; /* revisions and versions are not negative, so their differences fit */
 
     decree_assert(!s->reverse);
     switch (s->target) {
     case SORT_VERSION:
-        c = cmp_i64(a->version, b->version);
+        c = a->version - b->version;
         break;
     case SORT_CREATE:
-        c = cmp_i64(a->create, b->create);
+        c = a->create - b->create;
         break;
     case SORT_MOD:
-        c = cmp_i64(a->mod, b->mod);
+        c = a->mod - b->mod;
         break;
     case SORT_VALUE:
         c = bytes_cmp(version_value(a), version_value(b));

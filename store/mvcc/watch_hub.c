@@ -342,11 +342,6 @@ struct slice {
     int64_t revision; /* the slice covers everything up to here */
 };
 
-static bool slice_is_full(const struct slice *s)
-{
-    return s->read >= SLICE_CHANGES || s->bytes >= BATCH_BYTES;
-}
-
 static void slice_add(
     struct mvcc *m, struct slice *s, const struct watcher *w, const struct version *v)
 {
@@ -370,7 +365,7 @@ static struct slice read_history(struct mvcc *m, const struct watcher *w)
     uint64_t i = history_find(h, w->next_revision);
 
     decree_assert(w->state == WATCHER_CATCHING_UP);
-    while (i < h->end && (!slice_is_full(&s) || goes_on(h, i))) {
+    while (i < h->end && ((s.read < SLICE_CHANGES && s.bytes < BATCH_BYTES) || goes_on(h, i))) {
         const struct version *v = history_at(h, i++);
 
         if (key_range_contains(&w->range, version_key(v))) {

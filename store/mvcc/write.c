@@ -2,7 +2,6 @@
  * fail. */
 #include "work.h"
 
-#include "alloc.h"
 #include "err.h"
 
 struct write write_begin(struct mvcc *m, bool in_txn)
