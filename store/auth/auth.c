@@ -47,20 +47,14 @@ static void take_out(void *items, size_t n, size_t size, size_t i)
     memmove(list + i * size, list + (i + 1) * size, (n - i - 1) * size);
 }
 
-static struct auth_user *user_named(const struct auth *a, const char *name)
+/* Returns the item with this name, or NULL. */
+static void *named(void *items, size_t n, size_t size, const char *name)
 {
     bool found;
-    size_t i = find(a->users, a->n_users, sizeof(*a->users), name, &found);
+    size_t i = find(items, n, size, name, &found);
 
-    return found ? &a->users[i] : NULL;
-}
-
-static struct auth_role *role_named(const struct auth *a, const char *name)
-{
-    bool found;
-    size_t i = find(a->roles, a->n_roles, sizeof(*a->roles), name, &found);
-
-    return found ? &a->roles[i] : NULL;
+    decree_assert(i + found <= n);
+    return found ? (char *)items + i * size : NULL;
 }
 
 /* ---- life ---- */
@@ -240,7 +234,7 @@ int auth_user_add(struct auth *a, const char *name, const char *hash)
 
 int auth_user_delete(struct auth *a, const char *name)
 {
-    struct auth_user *u = user_named(a, name);
+    struct auth_user *u = named(a->users, a->n_users, sizeof(*u), name);
 
     if (a->is_enabled && strcmp(name, AUTH_ROOT) == 0) {
         return DECREE_EINVALID_AUTH_MANAGEMENT;
@@ -260,7 +254,7 @@ int auth_user_delete(struct auth *a, const char *name)
 
 int auth_user_set_hash(struct auth *a, const char *name, const char *hash)
 {
-    struct auth_user *u = user_named(a, name);
+    struct auth_user *u = named(a->users, a->n_users, sizeof(*u), name);
 
     if (u == NULL) {
         return DECREE_EUSER_NOT_FOUND;
@@ -273,14 +267,14 @@ int auth_user_set_hash(struct auth *a, const char *name, const char *hash)
 
 int auth_user_grant(struct auth *a, const char *name, const char *role)
 {
-    struct auth_user *u = user_named(a, name);
+    struct auth_user *u = named(a->users, a->n_users, sizeof(*u), name);
     bool found;
     size_t i;
 
     if (u == NULL) {
         return DECREE_EUSER_NOT_FOUND;
     }
-    if (strcmp(role, AUTH_ROOT) != 0 && role_named(a, role) == NULL) {
+    if (strcmp(role, AUTH_ROOT) != 0 && auth_find_role(a, role) == NULL) {
         return DECREE_EROLE_NOT_FOUND;
     }
     i = find(u->roles, u->n_roles, sizeof(*u->roles), role, &found);
@@ -309,7 +303,7 @@ static bool drop_role(struct auth_user *u, const char *role)
 
 int auth_user_revoke(struct auth *a, const char *name, const char *role)
 {
-    struct auth_user *u = user_named(a, name);
+    struct auth_user *u = named(a->users, a->n_users, sizeof(*u), name);
 
     decree_assert(auth_is_manageable(a));
     if (a->is_enabled && strcmp(name, AUTH_ROOT) == 0 && strcmp(role, AUTH_ROOT) == 0) {
@@ -342,7 +336,7 @@ int auth_role_add(struct auth *a, const char *name)
 
 int auth_role_delete(struct auth *a, const char *name)
 {
-    struct auth_role *r = role_named(a, name);
+    struct auth_role *r = named(a->roles, a->n_roles, sizeof(*r), name);
 
     decree_assert(auth_is_manageable(a));
     if (a->is_enabled && strcmp(name, AUTH_ROOT) == 0) {
@@ -398,7 +392,7 @@ bool auth_permission_is_empty(const struct auth_permission *p)
 
 int auth_role_grant(struct auth *a, const char *name, const struct auth_permission *p)
 {
-    struct auth_role *r = role_named(a, name);
+    struct auth_role *r = named(a->roles, a->n_roles, sizeof(*r), name);
     bool found;
     size_t i;
 
@@ -424,7 +418,7 @@ int auth_role_grant(struct auth *a, const char *name, const struct auth_permissi
 
 int auth_role_revoke(struct auth *a, const char *name, struct bytes key, struct bytes range_end)
 {
-    struct auth_role *r = role_named(a, name);
+    struct auth_role *r = named(a->roles, a->n_roles, sizeof(*r), name);
     bool found;
     size_t i;
 
@@ -452,11 +446,10 @@ const struct auth_record *auth_records(const struct auth *a, enum auth_table tab
 
 struct bytes auth_record(const struct auth *a, enum auth_table table, const char *name)
 {
-    const struct table *t = &a->tables[table];
-    bool found;
-    size_t i = find(t->records, t->n, sizeof(*t->records), name, &found);
+    const struct auth_record *r =
+        named(a->tables[table].records, a->tables[table].n, sizeof(*r), name);
 
-    return found ? t->records[i].value : (struct bytes){0};
+    return r != NULL ? r->value : (struct bytes){0};
 }
 
 void auth_record_set(struct auth *a, enum auth_table table, const char *name, struct bytes value)
@@ -475,11 +468,6 @@ void auth_record_set(struct auth *a, enum auth_table table, const char *name, st
         t->records[i] =
             (struct auth_record){.name = xstrdup(name), .value = auth_bytes_copy(value)};
     }
-}
-
-void auth_set_revision(struct auth *a, uint64_t revision)
-{
-    a->revision = revision;
 }
 
 /* ---- log entries ---- */
@@ -571,12 +559,12 @@ const struct auth_role *auth_roles(const struct auth *a, size_t *ret_n)
 
 const struct auth_user *auth_find_user(const struct auth *a, const char *name)
 {
-    return user_named(a, name);
+    return named(a->users, a->n_users, sizeof(*a->users), name);
 }
 
 const struct auth_role *auth_find_role(const struct auth *a, const char *name)
 {
-    return role_named(a, name);
+    return named(a->roles, a->n_roles, sizeof(*a->roles), name);
 }
 
 bool auth_has_role(const struct auth *a, const char *user, const char *role)
@@ -584,12 +572,7 @@ bool auth_has_role(const struct auth *a, const char *user, const char *role)
     const struct auth_user *u = auth_find_user(a, user);
 
     decree_assert(u == NULL || u->roles != NULL || u->n_roles == 0);
-    for (size_t i = 0; u != NULL && i < u->n_roles; i++) {
-        if (strcmp(u->roles[i], role) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return u != NULL && named(u->roles, u->n_roles, sizeof(*u->roles), role) != NULL;
 }
 
 bool auth_is_root(const struct auth *a, const char *user)
@@ -608,14 +591,14 @@ static struct span span_of_permission(const struct auth_permission *p)
 
 const struct auth_rights *auth_rights(struct auth *a, const char *user)
 {
-    struct auth_user *u = user_named(a, user);
+    struct auth_user *u = named(a->users, a->n_users, sizeof(*u), user);
 
     if (u == NULL || u->rights_ != NULL) {
         return u != NULL ? u->rights_ : NULL;
     }
     u->rights_ = xcalloc(1, sizeof(*u->rights_));
     for (size_t i = 0; i < u->n_roles; i++) {
-        const struct auth_role *r = role_named(a, u->roles[i]);
+        const struct auth_role *r = auth_find_role(a, u->roles[i]);
 
         for (size_t j = 0; r != NULL && j < r->n_permissions; j++) {
             struct span span = span_of_permission(&r->permissions[j]);

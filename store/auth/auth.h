@@ -119,7 +119,6 @@ struct bytes auth_record(const struct auth *a, enum auth_table table, const char
 /* An empty value deletes the record. Neither function changes the revision. */
 void auth_record_set(struct auth *a, enum auth_table table, const char *name, struct bytes value);
 void auth_forget_secret(struct auth *a);
-void auth_set_revision(struct auth *a, uint64_t revision);
 
 /* ---- state ---- */
 

@@ -108,11 +108,6 @@ static void need_range(struct check *c, unsigned rights, struct bytes key, struc
     }
 }
 
-static void need_key(struct check *c, unsigned rights, struct bytes key)
-{
-    need_range(c, rights, key, bytes_make(NULL, 0));
-}
-
 struct lease_check {
     struct check *c;
     unsigned rights;
@@ -125,7 +120,7 @@ static bool visit_lease_key(void *arg, struct bytes key)
     decree_assert(l->c->rights != NULL && !l->c->is_denied);
     /* The marker of a file shares the file's lease, and may end with it. */
     if (l->rights != AUTH_WRITE || !bytes_starts_with(key, BYTES_LITERAL(V2_MARKERS))) {
-        need_key(l->c, l->rights, key);
+        need_range(l->c, l->rights, key, (struct bytes){0});
     }
     return !l->c->is_denied;
 }
@@ -140,50 +135,37 @@ static void need_lease(struct check *c, unsigned rights, int64_t lease)
     }
 }
 
-static void need_put(struct check *c, const struct put_request *r)
-{
-    need_key(c, AUTH_WRITE | (r->prev_kv ? AUTH_READ : 0), r->key);
-    need_lease(c, AUTH_WRITE, r->lease);
-}
-
-static void need_delete(struct check *c, const struct delete_request *r)
-{
-    need_range(c, AUTH_WRITE | (r->prev_kv ? AUTH_READ : 0), r->key, r->range_end);
-}
-
-static void need_txn(struct check *c, const struct txn_request *r);
-
+/* The depth is limited by txn_request_check, which also refuses OP_NONE. */
 static void need_ops(struct check *c, const struct txn_op *ops, size_t n)
 {
     decree_assert(ops != NULL || n == 0);
     for (size_t i = 0; i < n && !c->is_denied; i++) {
-        switch (ops[i].kind) {
+        const struct txn_op *op = &ops[i];
+
+        switch (op->kind) {
         case OP_NONE:
-            break; /* txn_request_check refuses it */
+            break;
         case OP_RANGE:
-            need_range(c, AUTH_READ, ops[i].range.key, ops[i].range.range_end);
+            need_range(c, AUTH_READ, op->range.key, op->range.range_end);
             break;
         case OP_PUT:
-            need_put(c, &ops[i].put);
+            need_range(
+                c, AUTH_WRITE | (op->put.prev_kv ? AUTH_READ : 0), op->put.key, (struct bytes){0});
+            need_lease(c, AUTH_WRITE, op->put.lease);
             break;
         case OP_DELETE:
-            need_delete(c, &ops[i].del);
+            need_range(
+                c, AUTH_WRITE | (op->del.prev_kv ? AUTH_READ : 0), op->del.key, op->del.range_end);
             break;
         case OP_TXN:
-            need_txn(c, ops[i].txn);
+            for (size_t j = 0; j < op->txn->n_compares; j++) {
+                need_range(c, AUTH_READ, op->txn->compares[j].key, op->txn->compares[j].range_end);
+            }
+            need_ops(c, op->txn->success, op->txn->n_success);
+            need_ops(c, op->txn->failure, op->txn->n_failure);
             break;
         }
     }
-}
-
-/* The depth is limited by txn_request_check. */
-static void need_txn(struct check *c, const struct txn_request *r)
-{
-    for (size_t i = 0; i < r->n_compares; i++) {
-        need_range(c, AUTH_READ, r->compares[i].key, r->compares[i].range_end);
-    }
-    need_ops(c, r->success, r->n_success);
-    need_ops(c, r->failure, r->n_failure);
 }
 
 /* ---- requests ---- */
@@ -217,29 +199,12 @@ int auth_check_role(const struct auth *a, const char *role, unsigned rights, str
     return DECREE_EPERMISSION_DENIED;
 }
 
-int auth_check_put(struct auth *a, const char *user, const struct put_request *r,
-    const struct auth_keyspace *keyspace)
+int auth_check_op(
+    struct auth *a, const char *user, struct txn_op op, const struct auth_keyspace *keyspace)
 {
     struct check c = begin(a, user, keyspace);
 
-    need_put(&c, r);
-    return end(&c);
-}
-
-int auth_check_delete(struct auth *a, const char *user, const struct delete_request *r)
-{
-    struct check c = begin(a, user, NULL);
-
-    need_delete(&c, r);
-    return end(&c);
-}
-
-int auth_check_txn(struct auth *a, const char *user, const struct txn_request *r,
-    const struct auth_keyspace *keyspace)
-{
-    struct check c = begin(a, user, keyspace);
-
-    need_txn(&c, r);
+    need_ops(&c, &op, 1);
     return end(&c);
 }
 

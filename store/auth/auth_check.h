@@ -27,11 +27,8 @@ int auth_check_role(const struct auth *a, const char *role, unsigned rights, str
     struct bytes range_end);
 /* A previous value needs the right to read. A lease needs the right to write all its keys: whoever
  * ends the lease deletes this key too. */
-int auth_check_put(struct auth *a, const char *user, const struct put_request *r,
-    const struct auth_keyspace *keyspace);
-int auth_check_delete(struct auth *a, const char *user, const struct delete_request *r);
-int auth_check_txn(struct auth *a, const char *user, const struct txn_request *r,
-    const struct auth_keyspace *keyspace);
+int auth_check_op(
+    struct auth *a, const char *user, struct txn_op op, const struct auth_keyspace *keyspace);
 /* AUTH_WRITE to revoke the lease, AUTH_READ to list its keys. */
 int auth_check_lease(struct auth *a, const char *user, unsigned rights, int64_t lease,
     const struct auth_keyspace *keyspace);

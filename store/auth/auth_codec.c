@@ -12,11 +12,6 @@ enum { FORMAT_USERS = 1, FORMAT_RECORDS = 2 };
 
 /* ---- saving ---- */
 
-static bool is_new(const struct auth *a)
-{
-    return a->revision == 1 && !a->is_enabled && a->secret_len == 0;
-}
-
 static void save_table(const struct table *t, struct strbuf *out)
 {
     enc_varint(out, t->n);
@@ -26,18 +21,15 @@ static void save_table(const struct table *t, struct strbuf *out)
     }
 }
 
-static bool has_records(const struct auth *a)
-{
-    return a->tables[AUTH_KEYS].n + a->tables[AUTH_TOKENS].n + a->tables[AUTH_CA].n > 0;
-}
-
 void auth_save(const struct auth *a, struct strbuf *out)
 {
+    bool has_records = a->tables[AUTH_KEYS].n + a->tables[AUTH_TOKENS].n + a->tables[AUTH_CA].n > 0;
+
     decree_assert(auth_is_manageable(a)); /* else auth_load refuses the bytes */
-    if (is_new(a)) {
-        return;
+    if (a->revision == 1 && !a->is_enabled && a->secret_len == 0) {
+        return; /* the state of auth_new */
     }
-    enc_u8(out, has_records(a) ? FORMAT_RECORDS : FORMAT_USERS);
+    enc_u8(out, has_records ? FORMAT_RECORDS : FORMAT_USERS);
     enc_u8(out, a->is_enabled);
     enc_u64(out, a->revision);
     enc_bytes(out, auth_secret(a));
@@ -64,7 +56,7 @@ void auth_save(const struct auth *a, struct strbuf *out)
             enc_bytes(out, r->permissions[j].range_end);
         }
     }
-    for (size_t i = 0; has_records(a) && i < AUTH_TABLE_END; i++) {
+    for (size_t i = 0; has_records && i < AUTH_TABLE_END; i++) {
         save_table(&a->tables[i], out);
     }
 }
@@ -102,8 +94,7 @@ static void load_user(struct dec *d, struct auth *a)
         u.n_roles++;
     }
     decree_assert(d->bad || u.n_roles == n);
-    a->users = xreallocarray(a->users, a->n_users + 1, sizeof(*a->users));
-    a->users[a->n_users++] = u;
+    LIST_ADD(a->users, a->n_users) = u;
 }
 
 static void load_role(struct dec *d, struct auth *a)
@@ -121,14 +112,12 @@ static void load_role(struct dec *d, struct auth *a)
         d->bad = d->bad || p.rights == 0 || p.rights > (AUTH_READ | AUTH_WRITE) || p.key.len == 0 ||
             auth_permission_is_empty(&p) ||
             auth_permission_find(&r, p.key, p.range_end, &found) != r.n_permissions || found;
-        r.permissions = xreallocarray(r.permissions, r.n_permissions + 1, sizeof(*r.permissions));
-        r.permissions[r.n_permissions++] = (struct auth_permission){.rights = p.rights,
+        LIST_ADD(r.permissions, r.n_permissions) = (struct auth_permission){.rights = p.rights,
             .key = auth_bytes_copy(p.key),
             .range_end = auth_bytes_copy(p.range_end)};
     }
     decree_assert(d->bad || r.n_permissions == n);
-    a->roles = xreallocarray(a->roles, a->n_roles + 1, sizeof(*a->roles));
-    a->roles[a->n_roles++] = r;
+    LIST_ADD(a->roles, a->n_roles) = r;
 }
 
 static void load_table(struct dec *d, struct auth *a, enum auth_table table)

@@ -5,6 +5,7 @@
  * under way start again, and a thousand hosts may join within seconds. */
 #include "trust.h"
 
+#include "auth_internal.h"
 #include "codec.h"
 #include "fleet_keys.h"
 #include "plan_keys.h"
@@ -168,9 +169,20 @@ static int set_ca(struct auth *a, const struct auth_change *c)
         auth_record_set(a, AUTH_KEYS, c->name, (struct bytes){0});
         auth_forget_secret(a);
     }
-    auth_set_revision(a, auth_revision(a) + 1);
+    a->revision++;
     decree_assert(auth_is_root(a, AUTH_ROOT)); /* so nothing fails after the changes */
     return auth_enable(a);
+}
+
+/* An empty end stands for the single key. */
+static void allow(
+    struct auth *a, const char *role, unsigned rights, const char *key, const char *end)
+{
+    struct auth_permission p = {
+        .rights = rights, .key = bytes_str(key), .range_end = bytes_str(end)};
+
+    decree_assert(rights != 0 && p.key.len != 0);
+    (void)auth_role_grant(a, role, &p);
 }
 
 /* A host takes part only in the rollouts of keys that it reads. */
@@ -183,10 +195,7 @@ static void allow_rollouts(struct auth *a, const char *role, const char *prefix,
         _cleanup_free_ char *from = xasprintf("%s%s", tops[i], prefix);
         _cleanup_free_ char *to = xasprintf("%s%s", tops[i], end);
 
-        (void)auth_role_grant(a, role,
-            &(struct auth_permission){.rights = AUTH_READ | AUTH_WRITE,
-                .key = bytes_str(from),
-                .range_end = bytes_str(to)});
+        allow(a, role, AUTH_READ | AUTH_WRITE, from, to);
     }
 }
 
@@ -196,14 +205,11 @@ static void allow_plans(struct auth *a, const char *role)
     _cleanup_free_ char *answer = xasprintf(PLAN_ANSWERS "%s", host);
     _cleanup_free_ char *diffs = xasprintf(PLAN_DIFFS "%s/", host);
     _cleanup_free_ char *diffs_end = xasprintf(PLAN_DIFFS "%s0", host);
-    const struct auth_permission all[] = {{.rights = AUTH_READ, .key = bytes_str(PLAN_OPEN)},
-        {.rights = AUTH_WRITE, .key = bytes_str(answer)},
-        {.rights = AUTH_WRITE, .key = bytes_str(diffs), .range_end = bytes_str(diffs_end)}};
 
     decree_assert(strchr(host, '/') == NULL);
-    for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
-        (void)auth_role_grant(a, role, &all[i]);
-    }
+    allow(a, role, AUTH_READ, PLAN_OPEN, "");
+    allow(a, role, AUTH_WRITE, answer, "");
+    allow(a, role, AUTH_WRITE, diffs, diffs_end);
 }
 
 static void add_agent(struct auth *a, const char *name, const struct trust_token *t)
@@ -216,21 +222,17 @@ static void add_agent(struct auth *a, const char *name, const struct trust_token
     for (size_t i = 0; i < ARRAY_SIZE(records); i++) {
         _cleanup_free_ char *key = xasprintf("%s%s", records[i], name + strlen(JOIN_HOST_PREFIX));
 
-        (void)auth_role_grant(a, name,
-            &(struct auth_permission){.rights = AUTH_READ | AUTH_WRITE, .key = bytes_str(key)});
+        allow(a, name, AUTH_READ | AUTH_WRITE, key, "");
     }
     for (size_t i = 0; i < t->n_prefixes; i++) {
         _cleanup_free_ char *end = xstrdup(t->prefixes[i]);
 
         ((uint8_t *)end)[strlen(end) - 1]++;
         allow_rollouts(a, name, t->prefixes[i], end);
-        (void)auth_role_grant(a, name,
-            &(struct auth_permission){.rights = AUTH_READ,
-                .key = bytes_str(t->prefixes[i]),
-                .range_end = bytes_str(end)});
+        allow(a, name, AUTH_READ, t->prefixes[i], end);
     }
     allow_plans(a, name);
-    auth_set_revision(a, revision);
+    a->revision = revision;
 }
 
 static bool is_for(const struct trust_token *t, const char *name)
@@ -266,7 +268,7 @@ static int register_key(struct auth *a, const struct auth_change *c)
             return DECREE_EUSER_NOT_FOUND;
         }
         auth_record_set(a, AUTH_TOKENS, c->hash, (struct bytes){0});
-        auth_set_revision(a, auth_revision(a) + 1);
+        a->revision++;
     } else if (trust_is_taken(a, c->name)) {
         return bytes_eq(auth_record(a, AUTH_KEYS, c->name), c->secret) ? 0 : DECREE_EUSER_EXISTS;
     } else if (t.kind == JOIN_AGENT) {

@@ -32,17 +32,19 @@ static int check_rule(struct store *s, const struct store_call *c)
     const struct auth_keyspace keyspace = {.data = s->mvcc, .each_lease_key = each_lease_key};
     const char *user = c->by.user;
     struct auth *a = s->auth;
+    struct txn_request txn;
 
     decree_assert(user != NULL && !c->by.is_checked);
     switch (c->kind) {
     case STORE_RANGE:
         return auth_check_keys(a, user, AUTH_READ, c->range.key, c->range.range_end);
     case STORE_PUT:
-        return auth_check_put(a, user, &c->put, &keyspace);
+        return auth_check_op(a, user, (struct txn_op){OP_PUT, .put = c->put}, &keyspace);
     case STORE_DELETE:
-        return auth_check_delete(a, user, &c->del);
+        return auth_check_op(a, user, (struct txn_op){OP_DELETE, .del = c->del}, &keyspace);
     case STORE_TXN:
-        return auth_check_txn(a, user, &c->txn, &keyspace);
+        txn = c->txn;
+        return auth_check_op(a, user, (struct txn_op){OP_TXN, .txn = &txn}, &keyspace);
     case STORE_LEASE_GRANT:
         return c->lease_grant.ttl > HOST_TTL_S_MAX &&
                 bytes_starts_with(bytes_str(user), BYTES_LITERAL(JOIN_HOST_PREFIX))

@@ -125,11 +125,12 @@ TEST(auth, lease_with_a_foreign_key_is_out_of_reach)
     struct put_request put = {.key = KEY("a"), .value = KEY("v"), .lease = 1};
 
     assert_int_equal(grant(a, "r", AUTH_READ | AUTH_WRITE, KEY("a"), no_end), 0);
-    assert_int_equal(auth_check_put(a, "u", &put, &keyspace), DECREE_EPERMISSION_DENIED);
+    assert_int_equal(auth_check_op(a, "u", (struct txn_op){OP_PUT, .put = put}, &keyspace),
+        DECREE_EPERMISSION_DENIED);
     assert_int_equal(auth_check_lease(a, "u", AUTH_WRITE, 1, &keyspace), DECREE_EPERMISSION_DENIED);
     assert_int_equal(auth_check_lease(a, "u", AUTH_READ, 1, &keyspace), DECREE_EPERMISSION_DENIED);
     put.lease = 2;
-    assert_int_equal(auth_check_put(a, "u", &put, &keyspace), 0);
+    assert_int_equal(auth_check_op(a, "u", (struct txn_op){OP_PUT, .put = put}, &keyspace), 0);
     assert_int_equal(auth_check_lease(a, "root", AUTH_WRITE, 1, &keyspace), 0);
     auth_free(a);
 }
@@ -155,15 +156,18 @@ TEST(auth, each_part_of_a_txn_is_checked)
 
     assert_int_equal(grant(a, "r", AUTH_READ | AUTH_WRITE, KEY("a"), no_end), 0);
     assert_int_equal(grant(a, "r", AUTH_WRITE, KEY("w"), no_end), 0);
-    assert_int_equal(auth_check_txn(a, "u", &t, &keyspace), 0);
+    assert_int_equal(auth_check_op(a, "u", (struct txn_op){OP_TXN, .txn = &t}, &keyspace), 0);
     t.compares = &foreign;
-    assert_int_equal(auth_check_txn(a, "u", &t, &keyspace), DECREE_EPERMISSION_DENIED);
+    assert_int_equal(auth_check_op(a, "u", (struct txn_op){OP_TXN, .txn = &t}, &keyspace),
+        DECREE_EPERMISSION_DENIED);
     for (size_t i = 0; i < ARRAY_SIZE(ops); i++) {
         struct txn_request bad = {.failure = &ops[i], .n_failure = 1};
 
-        assert_int_equal(auth_check_txn(a, "u", &bad, &keyspace), DECREE_EPERMISSION_DENIED);
+        assert_int_equal(auth_check_op(a, "u", (struct txn_op){OP_TXN, .txn = &bad}, &keyspace),
+            DECREE_EPERMISSION_DENIED);
         nested.txn = &bad;
-        assert_int_equal(auth_check_txn(a, "u", &outer, &keyspace), DECREE_EPERMISSION_DENIED);
+        assert_int_equal(auth_check_op(a, "u", (struct txn_op){OP_TXN, .txn = &outer}, &keyspace),
+            DECREE_EPERMISSION_DENIED);
     }
     auth_free(a);
 }

@@ -265,12 +265,8 @@ static int check_request(struct model *m, const char *user)
     switch (op->kind) {
     case OP_RANGE:
         return auth_check_keys(m->auth, user, AUTH_READ, op->range.key, op->range.range_end);
-    case OP_PUT:
-        return auth_check_put(m->auth, user, &op->put, &keyspace);
-    case OP_DELETE:
-        return auth_check_delete(m->auth, user, &op->del);
     default:
-        return auth_check_txn(m->auth, user, op->txn, &keyspace);
+        return auth_check_op(m->auth, user, *op, &keyspace);
     }
 }
 
