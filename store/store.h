@@ -228,7 +228,6 @@ struct store_call {
     uint64_t deadline_ms_;
     uint64_t term_;              /* of the leader to which it was proposed */
     struct buf *payload_;        /* its encoded entry */
-    int64_t lease_id_;           /* STORE_LEASE_GRANT: from the request, or picked */
     struct mvcc_reader *reader_; /* while a large range is read in slices */
     int64_t revision_;           /* the current revision when that began */
     const struct call_state *state_;

@@ -67,7 +67,7 @@ static int64_t pick_lease_id(const struct store *s)
     return id;
 }
 
-static void entry_of_call(struct store *s, struct store_call *c, struct entry *ret)
+static void entry_of_call(struct store *s, const struct store_call *c, struct entry *ret)
 {
     decree_assert(c->id_ != 0);
     *ret = (struct entry){.id = {.origin = s->id, .sequence = c->id_}, .time_ms = replica_stamp(s)};
@@ -102,9 +102,8 @@ static void entry_of_call(struct store *s, struct store_call *c, struct entry *r
         ret->auth = c->auth;
         break;
     case STORE_LEASE_GRANT:
-        c->lease_id_ = c->lease_grant.id != 0 ? c->lease_grant.id : pick_lease_id(s);
         ret->type = ENTRY_LEASE_GRANT;
-        ret->lease_grant.id = c->lease_id_;
+        ret->lease_grant.id = c->lease_grant.id != 0 ? c->lease_grant.id : pick_lease_id(s);
         ret->lease_grant.ttl = MAX(c->lease_grant.ttl, lease_clock_ttl_min(s));
         break;
     default:
@@ -243,6 +242,7 @@ static int admit(struct store *s, struct store_call *c)
     case STORE_MEMBER_LIST:
         return admit_read(s, c, !c->member_list.linearizable);
     case STORE_STATUS:
+    case STORE_DEFRAGMENT:
         reads_serve(s, c);
         return 0;
     case STORE_MEMBER_ADD:
@@ -252,9 +252,6 @@ static int admit(struct store *s, struct store_call *c)
         return membership_admit(s, c);
     case STORE_MOVE_LEADER:
         return hand_over_admit(s, c);
-    case STORE_DEFRAGMENT:
-        reads_serve(s, c);
-        return 0;
     case STORE_ALARM:
         if (c->alarm.action >= STORE_ALARM_ACTION_END ||
             c->alarm.alarm.type >= STORE_ALARM_TYPE_END) {
@@ -277,9 +274,8 @@ static int admit(struct store *s, struct store_call *c)
 void admission_step(struct store *s)
 {
     struct store_call *c;
-    struct list now;
+    struct list now = LIST_EMPTY_AT(now);
 
-    list_init(&now);
     calls_take_new(s, &now);
     while ((c = call_first(&now)) != NULL) {
         int err = admit(s, c);

@@ -1,7 +1,5 @@
 #include "alarms.h"
 
-#include "codec.h"
-
 /* The position of an alarm in the list, or the position at which it would be inserted. */
 static size_t place(const struct alarms *a, uint64_t member, enum store_alarm_type type)
 {

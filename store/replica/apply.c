@@ -67,16 +67,6 @@ static void on_change(void *data, const struct mvcc_change *c)
     s->env->observer->key(s->env->data, s->applied + 1, &s->apply->entry, c);
 }
 
-/* ---- entries ---- */
-
-static int apply_lease_grant(struct store *s, const struct entry *e, struct store_reply *reply)
-{
-    decree_assert(e->lease_grant.id != 0);
-    reply->lease.id = e->lease_grant.id;
-    reply->lease.ttl = e->lease_grant.ttl;
-    return mvcc_lease_grant(s->mvcc, e->lease_grant.id, e->lease_grant.ttl, replica_now(s));
-}
-
 /* ---- entries that may touch many keys ---- */
 
 static void on_part(void *data, const struct store_part *part)
@@ -88,17 +78,6 @@ static void on_part(void *data, const struct store_part *part)
     if (c != NULL && c->part != NULL) {
         (void)c->part(c, part);
     }
-}
-
-static struct mvcc_answer answer_for(struct store *s, const struct entry *e)
-{
-    const struct store_call *c = proposals_find(s, e->id);
-
-    decree_assert(e == &s->apply->entry);
-    return (struct mvcc_answer){.unwanted = c == NULL,
-        .part = c != NULL && c->part != NULL ? on_part : NULL,
-        .data = s,
-        .own = replica_own_keys()};
 }
 
 /* Does a slice of the work. Returns 1 if there is more, else the status of the entry. */
@@ -143,18 +122,20 @@ static void give_up(struct store *s, int status _unused_)
     arena_reset(&x->arena);
 }
 
-static int begin_delete(struct store *s, const struct entry *e, struct delete_reply *reply)
+/* Begins a delete or a txn. */
+static int begin_request(struct store *s, const struct entry *e, struct store_reply *reply)
 {
-    struct mvcc_answer answer = answer_for(s, e);
+    const struct store_call *c = proposals_find(s, e->id);
+    struct arena *arena = &s->apply->arena;
+    struct mvcc_answer answer = {.unwanted = c == NULL,
+        .part = c != NULL && c->part != NULL ? on_part : NULL,
+        .data = s,
+        .own = replica_own_keys()};
 
-    return begin_work(s, mvcc_work_delete(s->mvcc, &e->del, &s->apply->arena, &answer, reply));
-}
-
-static int begin_txn(struct store *s, const struct entry *e, struct txn_reply *reply)
-{
-    struct mvcc_answer answer = answer_for(s, e);
-
-    return begin_work(s, mvcc_work_txn(s->mvcc, &e->txn, &s->apply->arena, &answer, reply));
+    decree_assert(e == &s->apply->entry);
+    return begin_work(s,
+        e->type == ENTRY_TXN ? mvcc_work_txn(s->mvcc, &e->txn, arena, &answer, &reply->txn)
+                             : mvcc_work_delete(s->mvcc, &e->del, arena, &answer, &reply->del));
 }
 
 static int begin_revoke(struct store *s, int64_t id, bool expired)
@@ -226,13 +207,13 @@ static int apply_decoded(
     case ENTRY_PUT:
         return mvcc_put(s->mvcc, &e->put, &reply->put);
     case ENTRY_DELETE:
-        return begin_delete(s, e, &reply->del);
     case ENTRY_TXN:
-        return begin_txn(s, e, &reply->txn);
+        return begin_request(s, e, reply);
     case ENTRY_COMPACT:
         return apply_compact(s, e);
     case ENTRY_LEASE_GRANT:
-        return apply_lease_grant(s, e, reply);
+        reply->lease = (struct lease_reply){.id = e->lease_grant.id, .ttl = e->lease_grant.ttl};
+        return mvcc_lease_grant(s->mvcc, e->lease_grant.id, e->lease_grant.ttl, replica_now(s));
     case ENTRY_LEASE_REVOKE:
         return begin_revoke(s, e->lease_revoke.id, false);
     case ENTRY_LEASE_DROP:
@@ -338,12 +319,10 @@ static size_t learners(const struct members *m)
 
 static void apply_conf(struct store *s, const struct raft_entry *re)
 {
-    struct bytes context;
     struct members members;
 
     decree_assert(re->type == RAFT_ENTRY_CONF && s->apply->work == NULL);
-    if (raft_conf_decode(buf_bytes(re->payload), &s->conf, &context) < 0 ||
-        members_decode(context, &members) < 0) {
+    if (members_decode_conf(buf_bytes(re->payload), &s->conf, &members) < 0) {
         stop_at(s, re);
     }
     if (s->members_assumed) {

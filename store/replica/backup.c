@@ -14,7 +14,6 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "codec.h"
 #include "file.h"
 #include "snap_file.h"
 #include "snapshot_header.h"
@@ -29,38 +28,25 @@ void backup_info_deinit(struct backup_info *i)
 
 /* ---- the digest ---- */
 
-static int hash_file(struct wal_file *f, uint64_t bytes, EVP_MD_CTX *sha)
-{
-    _cleanup_free_ uint8_t *chunk = xmalloc(READ_CHUNK);
-
-    for (uint64_t at = 0; at < bytes;) {
-        size_t n = (size_t)MIN((uint64_t)READ_CHUNK, bytes - at), got = 0;
-        int err = wal_file_pread(f, at, chunk, n, &got);
-
-        if (err < 0) {
-            return err;
-        }
-        decree_assert(got <= n);
-        if (got != n || EVP_DigestUpdate(sha, chunk, n) != 1) {
-            return -EIO;
-        }
-        at += n;
-    }
-    return 0;
-}
-
 static int compute_digest(struct wal_file *f, uint64_t bytes, uint8_t *ret)
 {
+    _cleanup_free_ uint8_t *chunk = xmalloc(READ_CHUNK);
     EVP_MD_CTX *sha = EVP_MD_CTX_new();
-    unsigned n = 0;
-    int err;
+    int err = 0;
 
     decree_assert(bytes % BACKUP_BLOCK == 0);
     if (sha == NULL || EVP_DigestInit_ex(sha, EVP_sha256(), NULL) != 1) {
         decree_fatal("libcrypto has no SHA-256");
     }
-    err = hash_file(f, bytes, sha);
-    if (err == 0 && (EVP_DigestFinal_ex(sha, ret, &n) != 1 || n != STORE_SNAPSHOT_DIGEST_BYTES)) {
+    for (uint64_t at = 0; at < bytes && err == 0; at += READ_CHUNK) {
+        size_t n = (size_t)MIN((uint64_t)READ_CHUNK, bytes - at), got = 0;
+
+        err = wal_file_pread(f, at, chunk, n, &got);
+        if (err == 0 && (got != n || EVP_DigestUpdate(sha, chunk, n) != 1)) {
+            err = -EIO;
+        }
+    }
+    if (err == 0 && EVP_DigestFinal_ex(sha, ret, NULL) != 1) {
         decree_fatal("libcrypto cannot compute a SHA-256");
     }
     EVP_MD_CTX_free(sha);
@@ -139,12 +125,8 @@ static int load(struct wal_disk *d, const char *path, struct backup_info *info,
     if (err == 0) {
         info->index = snap_reader_id(reader).index;
         info->term = snap_reader_id(reader).term;
-        err = snapshot_header_read(header, ret_header, reterr);
+        err = snapshot_load(reader, header, ret_header, ret_mvcc, reterr);
     }
-    if (err == 0) {
-        err = snapshot_load(reader, ret_mvcc, reterr);
-    }
-    snap_reader_close(reader);
     if (err < 0) {
         return err;
     }
@@ -162,7 +144,7 @@ static int load(struct wal_disk *d, const char *path, struct backup_info *info,
 
 int backup_read(struct wal_disk *d, const char *path, struct backup_info *ret, struct err *reterr)
 {
-    struct snap_header h = {0};
+    _cleanup_snap_header_ struct snap_header h = {0};
     struct mvcc *m = NULL;
     int err;
 
@@ -174,7 +156,6 @@ int backup_read(struct wal_disk *d, const char *path, struct backup_info *ret, s
         ret->members = h.members;
         h.members = (struct members){0};
     }
-    snapshot_header_deinit(&h);
     mvcc_free(m);
     return err;
 }
@@ -216,17 +197,6 @@ static int new_members(const struct backup_restore *r, const struct backup_info 
     return 0;
 }
 
-static void make_header(const struct members *members, const struct mvcc *m, struct auth *users,
-    struct snap_header *ret)
-{
-    decree_assert(members->n != 0);
-    *ret = (struct snap_header){.cluster_id = members_cluster_id(members),
-        .revision = mvcc_revision(m),
-        .conf = members_conf(members),
-        .members = *members, /* borrowed, and so are the users */
-        .auth = users};
-}
-
 /* ---- the data directory ---- */
 
 /* The snapshot takes the place of the founding entry. It is equal on all members. */
@@ -235,7 +205,7 @@ static const struct wal_snapshot_id first_id = {.index = 1, .term = 1};
 struct outcome {
     bool done;
     int status;
-    char *text; /* owned */
+    struct err *reterr;
 };
 
 static void on_finish(void *data, int status, const char *text)
@@ -245,7 +215,9 @@ static void on_finish(void *data, int status, const char *text)
     decree_assert(!o->done);
     o->done = true;
     o->status = status;
-    o->text = text != NULL ? xstrdup(text) : NULL;
+    if (status < 0) {
+        (void)err_set(o->reterr, status, "%s", text != NULL ? text : err_text(status));
+    }
 }
 
 static int write_snapshot(
@@ -254,7 +226,7 @@ static int write_snapshot(
     _cleanup_strbuf_ struct strbuf header = {0}, piece = {0};
     struct mvcc_snapshot *reader;
     struct snap_writer *writer;
-    struct outcome o = {0};
+    struct outcome o = {.reterr = reterr};
     bool more;
     int err;
 
@@ -278,10 +250,6 @@ static int write_snapshot(
     while (!o.done) {
         wal_poll(w);
     }
-    if (o.status < 0) {
-        (void)err_set(reterr, o.status, "%s", o.text != NULL ? o.text : err_text(o.status));
-    }
-    free(o.text);
     return o.status;
 }
 
@@ -293,7 +261,7 @@ static void on_term(struct wal_append_req *req, int status)
 /* Begins the log behind the snapshot, in the same term. */
 static int write_term(struct wal *w, struct err *reterr)
 {
-    struct outcome o = {0};
+    struct outcome o = {.reterr = reterr};
     struct wal_append_req req = {
         .has_hard = true, .term = first_id.term, .cb = on_term, .data = &o};
 
@@ -304,7 +272,7 @@ static int write_term(struct wal *w, struct err *reterr)
     while (!o.done) {
         wal_poll(w);
     }
-    decree_assert(o.text == NULL); /* nothing to free */
+    decree_assert(o.status <= 0);
     return o.status;
 }
 
@@ -378,8 +346,7 @@ int backup_restore(const struct backup_restore *r, struct err *reterr)
 {
     _cleanup_free_ char *data_dir = xstrdup(r->data_dir);
     struct backup_info info = {0};
-    struct snap_header before = {0}, h;
-    struct members members = {0};
+    _cleanup_snap_header_ struct snap_header before = {0}, h = {0};
     struct mvcc *m = NULL;
     int err;
 
@@ -389,25 +356,26 @@ int backup_restore(const struct backup_restore *r, struct err *reterr)
     decree_assert(r->bump > 0);
     err = check_free(data_dir, reterr);
     err = err < 0 ? err : load(wal_disk_plain(), r->path, &info, &before, &m, reterr);
-    err = err < 0 ? err : new_members(r, &info, &before.members, &members, reterr);
+    err = err < 0 ? err : new_members(r, &info, &before.members, &h.members, reterr);
     if (err == 0 && mvcc_advance(m, r->bump) < 0) {
         err = err_set(reterr, DECREE_EINVALID_CONFIG,
             "revision %" PRId64 " of %s cannot be moved on by %" PRId64, info.revision, r->path,
             r->bump);
     }
     if (err == 0) {
-        make_header(&members, m, before.auth, &h);
-        err = make_dir(data_dir, &h, members_find_name(&members, r->name)->id, m, reterr);
+        h.cluster_id = members_cluster_id(&h.members);
+        h.revision = mvcc_revision(m);
+        h.conf = members_conf(&h.members);
+        h.auth = TAKE_PTR(before.auth);
+        err = make_dir(data_dir, &h, members_find_name(&h.members, r->name)->id, m, reterr);
     }
     if (err == 0) {
         log_info("restored from=%s dir=%s cluster=%016" PRIx64 " member=%016" PRIx64
                  " members=%zu keys=%" PRIu64 " leases=%" PRIu64 " revision=%" PRId64
                  " was=%" PRId64,
-            r->path, data_dir, h.cluster_id, members_find_name(&members, r->name)->id, members.n,
-            info.keys, info.leases, h.revision, info.revision);
+            r->path, data_dir, h.cluster_id, members_find_name(&h.members, r->name)->id,
+            h.members.n, info.keys, info.leases, h.revision, info.revision);
     }
-    snapshot_header_deinit(&before);
-    members_deinit(&members);
     mvcc_free(m);
     return err;
 }

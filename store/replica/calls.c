@@ -59,7 +59,6 @@ void store_submit(struct store *s, struct store_call *c)
     c->term_ = 0;
     c->payload_ = NULL;
     c->reader_ = NULL;
-    c->lease_id_ = 0;
     c->state_ = &incoming;
     c->status_ = 0;
     list_add_tail(&s->calls->incoming, &c->link_);
@@ -143,7 +142,7 @@ static void leave(struct store *s, struct store_call *c)
     }
 }
 
-static void detach(struct store *s, struct store_call *c)
+void store_cancel(struct store *s, struct store_call *c)
 {
     leave(s, c);
     list_del(&c->link_);
@@ -159,15 +158,10 @@ static void detach(struct store *s, struct store_call *c)
     }
 }
 
-void store_cancel(struct store *s, struct store_call *c)
-{
-    detach(s, c);
-}
-
 void call_answer(struct store *s, struct store_call *c, int status, struct store_reply *reply)
 {
     decree_assert(status == 0 ? reply != NULL : reply == NULL || status == DECREE_EUNHEALTHY);
-    detach(s, c);
+    store_cancel(s, c);
     if (reply != NULL && reply->header.revision == 0) {
         reply->header = store_header(s);
     }
@@ -197,9 +191,8 @@ void call_refuse(struct store *s, struct store_call *c, int status)
 static bool answer_refused(struct store *s)
 {
     struct store_call *c;
-    struct list now;
+    struct list now = LIST_EMPTY_AT(now);
 
-    list_init(&now);
     list_splice_tail(&now, &s->calls->refused);
     while ((c = call_first(&now)) != NULL) {
         decree_assert(c->state_ == &refused);

@@ -19,14 +19,9 @@ static void init(struct store *s)
     list_init(&s->compaction->waiting);
 }
 
-static bool is_done(const struct store *s, int64_t revision)
-{
-    return revision <= mvcc_compact_done(s->mvcc);
-}
-
 void compaction_go_on(struct store *s)
 {
-    if (!is_done(s, mvcc_compacted(s->mvcc))) {
+    if (mvcc_compact_done(s->mvcc) < mvcc_compacted(s->mvcc)) {
         s->compaction->due = true;
         replica_mark(s);
     }
@@ -46,15 +41,14 @@ bool compaction_is_due(const struct store *s)
 static void answer_waiting(struct store *s)
 {
     struct store_call *c;
-    struct list now;
+    struct list now = LIST_EMPTY_AT(now);
 
     decree_assert(!s->compaction->due);
-    list_init(&now);
     list_splice_tail(&now, &s->compaction->waiting);
     while ((c = call_first(&now)) != NULL) {
         struct store_reply reply = {0};
 
-        if (is_done(s, c->compact.revision)) {
+        if (mvcc_compact_done(s->mvcc) >= c->compact.revision) {
             call_answer(s, c, 0, &reply);
         } else {
             compaction_wait(s, c);
@@ -73,7 +67,7 @@ static bool turn(struct store *s)
     k->due = mvcc_compact_step(s->mvcc, BUGGIFY("compact_slice_short") ? 1 : SLICE_RECORDS);
     if (!k->due) {
         answer_waiting(s);
-        if (is_done(s, mvcc_compacted(s->mvcc))) {
+        if (mvcc_compact_done(s->mvcc) == mvcc_compacted(s->mvcc)) {
             s->env->memory_freed(s->env->data);
         }
     }

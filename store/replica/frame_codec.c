@@ -1,6 +1,5 @@
 #include "frame_codec.h"
 
-#include "entry_codec.h"
 #include "err.h"
 #include "wire.h"
 

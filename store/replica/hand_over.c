@@ -81,9 +81,8 @@ int hand_over_admit(struct store *s, struct store_call *c)
 static void tick(struct store *s)
 {
     struct store_call *c;
-    struct list now;
+    struct list now = LIST_EMPTY_AT(now);
 
-    list_init(&now);
     list_splice_tail(&now, &s->hand_over->moving);
     while ((c = call_first(&now)) != NULL) {
         struct store_reply reply = {0};

@@ -55,10 +55,10 @@ void incarnations_learn(struct store *s, const struct raft_entry *entries, size_
     }
 }
 
-static void forget(struct incarnations *k)
+static void forget(struct store *s)
 {
-    free(k->list);
-    *k = (struct incarnations){0};
+    free(s->incarnations->list);
+    *s->incarnations = (struct incarnations){0};
 }
 
 void incarnations_fill(struct store *s, struct members *links)
@@ -67,7 +67,7 @@ void incarnations_fill(struct store *s, struct members *links)
 
     decree_assert(k->n == 0 || k->until != 0);
     if (s->applied >= k->until) {
-        forget(k);
+        forget(s);
     }
     for (size_t i = 0; i < k->n; i++) {
         struct store_member *m = members_find(links, k->list[i].member);
@@ -78,9 +78,4 @@ void incarnations_fill(struct store *s, struct members *links)
     }
 }
 
-static void deinit(struct store *s)
-{
-    forget(s->incarnations);
-}
-
-const struct replica_part incarnations_part = {REPLICA_STATE(incarnations), .deinit = deinit};
+const struct replica_part incarnations_part = {REPLICA_STATE(incarnations), .deinit = forget};

@@ -94,11 +94,6 @@ static int refuse_for_now(const struct replica_options *o, const struct store_me
         place == NULL ? "no" : "a started", url, o->name, url);
 }
 
-static bool was_started(const struct store_member *place)
-{
-    return place->incarnation != 0 || place->name[0] != 0;
-}
-
 /* Finds this member's id by its URLs. It must have been added, and never been started. */
 static int find_own_place(const struct replica_options *o, const struct members_answer *a,
     uint64_t *ret_id, struct err *reterr)
@@ -107,7 +102,7 @@ static int find_own_place(const struct replica_options *o, const struct members_
     const struct store_member *place = members_find_url(&a->members, self->peer_urls[0]);
 
     decree_assert(self != NULL);
-    if (place == NULL || was_started(place)) {
+    if (place == NULL || place->incarnation != 0 || place->name[0] != 0) {
         return a->standing == MEMBERS_AGREED ? refuse_place(o, place, self->peer_urls[0], reterr)
                                              : refuse_for_now(o, place, self->peer_urls[0], reterr);
     }
@@ -198,16 +193,6 @@ int join_begin(struct store *s, const struct replica_options *o, struct err *ret
 
 /* ---- whom this member believes ---- */
 
-static bool is_before(struct raft_entry_id a, struct raft_entry_id b)
-{
-    return a.term != b.term ? a.term < b.term : a.index < b.index;
-}
-
-static struct raft_entry_id last_applied(const struct store *s)
-{
-    return (struct raft_entry_id){.term = s->applied_term, .index = s->applied};
-}
-
 struct raft_entry_id replica_position(const struct store *s)
 {
     uint64_t last = replica_raft_now(s).last_index;
@@ -217,7 +202,9 @@ struct raft_entry_id replica_position(const struct store *s)
 
 bool replica_is_behind(const struct store *s, struct raft_entry_id position)
 {
-    return position.index != 0 && !is_before(position, last_applied(s));
+    return position.index != 0 &&
+        (position.term != s->applied_term ? position.term > s->applied_term
+                                          : position.index >= s->applied);
 }
 
 bool replica_is_known_by(const struct store *s, uint64_t incarnation)

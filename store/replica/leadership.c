@@ -29,15 +29,6 @@ uint64_t store_leaderless_ms(struct store *s)
     return store_has_leader(s) ? 0 : replica_now(s) - s->leadership->leaderless_since_ms;
 }
 
-static const char *role_text(enum raft_role role)
-{
-    static const char *const text[] = {"follower", "pre-candidate", "candidate", "leader"};
-
-    decree_assert(role <= RAFT_LEADER);
-    _Static_assert(ARRAY_SIZE(text) == RAFT_LEADER + 1, "a text for each role");
-    return text[role];
-}
-
 static void on_leader_changed(struct store *s, uint64_t leader_before)
 {
     struct leadership *x = s->leadership;
@@ -58,10 +49,13 @@ static void on_leader_changed(struct store *s, uint64_t leader_before)
 
 static void status(struct store *s, const struct raft_status *before)
 {
+    static const char *const roles[] = {"follower", "pre-candidate", "candidate", "leader"};
+
+    _Static_assert(ARRAY_SIZE(roles) == RAFT_LEADER + 1, "a text for each role");
     decree_assert(before->term <= s->status.term);
     if (before->role != s->status.role) {
-        log_info("this member is %s now member=%016" PRIx64 " term=%" PRIu64,
-            role_text(s->status.role), s->id, s->status.term);
+        log_info("this member is %s now member=%016" PRIx64 " term=%" PRIu64, roles[s->status.role],
+            s->id, s->status.term);
     }
     if (before->leader != s->status.leader) {
         on_leader_changed(s, before->leader);

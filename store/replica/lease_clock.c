@@ -107,13 +107,6 @@ static bool is_in_doubt(struct store *s, int64_t id)
         mvcc_lease_is_due(s->mvcc, id, replica_now(s));
 }
 
-/* If a revoke could not be proposed, or was void, the lease counts as expired again after this
- * time. */
-static uint64_t expiry_retry_ms(const struct store *s)
-{
-    return 2 * replica_election_ms(s);
-}
-
 /* The note stays until the entry is applied or the leadership ends. */
 static void note_expiring(struct store *s, int64_t id, uint64_t term)
 {
@@ -164,6 +157,8 @@ void lease_clock_expire(struct store *s, uint64_t term)
     int64_t ids[ARRAY_SIZE(batch)];
     struct raft_event event = {.type = RAFT_EV_PROPOSE, .propose = {.list = batch}};
     struct raft_status now = replica_raft_now(s);
+    /* If a revoke cannot be proposed, or is void, the lease expires again after this time. */
+    uint64_t retry_ms = 2 * replica_election_ms(s);
     size_t max =
         MAX((size_t)1, MIN(ARRAY_SIZE(ids), (size_t)s->o.heartbeat_ms * EXPIRE_PER_SECOND / 1000));
 
@@ -172,7 +167,7 @@ void lease_clock_expire(struct store *s, uint64_t term)
         return;
     }
     event.propose.n = without_proposed(
-        s, term, ids, mvcc_lease_expired(s->mvcc, replica_now(s), expiry_retry_ms(s), ids, max));
+        s, term, ids, mvcc_lease_expired(s->mvcc, replica_now(s), retry_ms, ids, max));
     if (event.propose.n == 0) {
         return;
     }
@@ -226,7 +221,6 @@ static void status(struct store *s, const struct raft_status *before _unused_)
 void lease_clock_extend(struct store *s)
 {
     if (s->lease_clock->runs) {
-        mvcc_lease_demote(s->mvcc);
         mvcc_lease_promote(s->mvcc, replica_now(s), replica_election_ms(s));
     }
 }
@@ -245,36 +239,6 @@ static void tick(struct store *s)
 
 /* ---- answers ---- */
 
-/* The reply's header was made before the renewal, which changes no revision. As in etcd, an unknown
- * lease gets a reply with a ttl of 0. */
-static int renew(struct store *s, const struct store_call *c, struct lease_reply *ret)
-{
-    int err;
-
-    decree_assert(s->lease_clock->runs && c->kind == STORE_LEASE_KEEPALIVE);
-    ret->id = c->lease_id.id;
-    err = mvcc_lease_renew(s->mvcc, ret->id, replica_now(s), &ret->ttl);
-    if (err == DECREE_ELEASE_NOT_FOUND) {
-        ret->ttl = 0;
-        err = 0;
-    }
-    return err;
-}
-
-static int time_to_live(
-    struct store *s, const struct store_call *c, struct arena *arena, struct lease_reply *ret)
-{
-    int err =
-        mvcc_lease_info(s->mvcc, c->lease_ttl.id, replica_now(s), c->lease_ttl.keys, arena, ret);
-
-    decree_assert(c->kind == STORE_LEASE_TTL);
-    if (err == DECREE_ELEASE_NOT_FOUND) {
-        *ret = (struct lease_reply){.id = c->lease_ttl.id, .ttl = -1};
-        err = 0;
-    }
-    return err;
-}
-
 void lease_clock_serve(struct store *s, struct store_call *c)
 {
     struct store_reply reply = {.header = store_header(s)};
@@ -291,8 +255,16 @@ void lease_clock_serve(struct store *s, struct store_call *c)
         call_move(s, c, &late, &s->lease_clock->late);
         return;
     }
-    err = c->kind == STORE_LEASE_KEEPALIVE ? renew(s, c, &reply.lease)
-                                           : time_to_live(s, c, &arena, &reply.lease);
+    /* As in etcd, an unknown lease gets a reply, with a ttl of 0 or -1. */
+    if (c->kind == STORE_LEASE_KEEPALIVE) {
+        reply.lease = (struct lease_reply){.id = c->lease_id.id, .ttl = 0};
+        err = mvcc_lease_renew(s->mvcc, c->lease_id.id, replica_now(s), &reply.lease.ttl);
+    } else {
+        reply.lease = (struct lease_reply){.id = c->lease_ttl.id, .ttl = -1};
+        err = mvcc_lease_info(
+            s->mvcc, c->lease_ttl.id, replica_now(s), c->lease_ttl.keys, &arena, &reply.lease);
+    }
+    err = err == DECREE_ELEASE_NOT_FOUND ? 0 : err;
     call_answer(s, c, err, err < 0 ? NULL : &reply);
 }
 

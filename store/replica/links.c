@@ -31,14 +31,12 @@ struct buf *links_conf_payload(const struct members *m)
 bool links_pending(const struct store *s, struct members *ret)
 {
     uint64_t index = raft_conf_index(s->raft);
-    struct bytes context;
     struct raft_conf conf;
 
     decree_assert(ret->n == 0); /* or its list would leak */
     return index > s->applied && index >= replica_raft_now(s).first_index &&
-        raft_conf_decode(
-            buf_bytes(raft_entries(s->raft, index, index)->payload), &conf, &context) == 0 &&
-        members_decode(context, ret) == 0;
+        members_decode_conf(buf_bytes(raft_entries(s->raft, index, index)->payload), &conf, ret) ==
+        0;
 }
 
 bool links_is_learner(const struct store *s)

@@ -62,39 +62,30 @@ static int check(const char *dir, const struct wal_recovery *rec, const struct w
     return 0;
 }
 
-static int conf_of_snapshot(
-    struct wal *w, const struct wal_recovery *rec, struct raft_conf *ret, struct err *reterr)
-{
-    struct snap_reader *reader = NULL;
-    struct snap_header h = {0};
-    struct bytes header;
-    int err = snap_reader_open(w, rec->snapshot, &reader, &header, reterr);
-
-    decree_assert(rec->has_snapshot);
-    if (err == 0) {
-        err = snapshot_header_read(header, &h, reterr);
-    }
-    *ret = h.conf;
-    snapshot_header_deinit(&h);
-    snap_reader_close(reader);
-    return err;
-}
-
 /* Reads the newest configuration before entry n. */
 static int conf_before(struct wal *w, const struct wal_recovery *rec, size_t n,
     struct raft_conf *ret, struct err *reterr)
 {
-    struct bytes context;
+    _cleanup_snap_header_ struct snap_header h = {0};
+    struct snap_reader *reader = NULL;
+    struct bytes header;
+    int err;
 
     while (n > 0) {
         const struct wal_entry *e = &rec->entries[--n];
 
         if (e->type == RAFT_ENTRY_CONF) {
-            return raft_conf_decode(buf_bytes(e->payload), ret, &context);
+            return raft_conf_decode(buf_bytes(e->payload), ret, NULL);
         }
     }
     decree_assert(rec->has_snapshot); /* otherwise the log begins with a configuration */
-    return conf_of_snapshot(w, rec, ret, reterr);
+    err = snap_reader_open(w, rec->snapshot, &reader, &header, reterr);
+    if (err == 0) {
+        err = snapshot_header_read(header, &h, reterr);
+    }
+    snap_reader_close(reader);
+    *ret = h.conf;
+    return err;
 }
 
 static bool has_other_voters(const struct raft_conf *conf, uint64_t self)

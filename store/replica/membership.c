@@ -166,14 +166,10 @@ static int check_add(const struct store *s, const struct store_member_request *r
     return s->members.n < RAFT_MEMBERS_MAX ? 0 : DECREE_ETOO_MANY_MEMBERS;
 }
 
-static int check_remove(const struct store *s, const struct store_member_request *r)
+static int check_remove(const struct store *s, const struct store_member *m)
 {
-    const struct store_member *m = members_find(&s->members, r->id);
-    struct census c = take_census(s, r->id);
+    struct census c = take_census(s, m->id);
 
-    if (m == NULL) {
-        return DECREE_EMEMBER_NOT_FOUND;
-    }
     if (!members_has_vote(m)) {
         return 0;
     }
@@ -182,14 +178,6 @@ static int check_remove(const struct store *s, const struct store_member_request
         return DECREE_ENOT_ENOUGH_STARTED;
     }
     return is_majority(c.active, c.voters) ? 0 : silence(s, DECREE_EUNHEALTHY);
-}
-
-static int check_update(const struct store *s, const struct store_member_request *r)
-{
-    if (members_find(&s->members, r->id) == NULL) {
-        return DECREE_EMEMBER_NOT_FOUND;
-    }
-    return check_urls_free(s, r, r->id);
 }
 
 /* Has the learner been sent the complete log? */
@@ -220,31 +208,23 @@ static int check_ready_to_vote(const struct store *s, const struct store_member 
     return is_majority(c.active + 1, c.voters + 1) ? 0 : silence(s, DECREE_EUNHEALTHY);
 }
 
-static int check_promote(const struct store *s, const struct store_member_request *r)
-{
-    const struct store_member *m = members_find(&s->members, r->id);
-
-    if (m == NULL) {
-        return DECREE_EMEMBER_NOT_FOUND;
-    }
-    decree_assert(!m->learner || !m->joining);
-    return m->learner ? check_ready_to_vote(s, m) : DECREE_ENOT_LEARNER;
-}
-
 /* Returns 0, an error, or STILL_ASKING. */
 static int check(const struct store *s, const struct store_call *c)
 {
-    switch (c->kind) {
-    case STORE_MEMBER_ADD:
+    const struct store_member *m = members_find(&s->members, c->member.id);
+
+    if (c->kind == STORE_MEMBER_ADD) {
         return check_add(s, &c->member);
-    case STORE_MEMBER_REMOVE:
-        return check_remove(s, &c->member);
-    case STORE_MEMBER_UPDATE:
-        return check_update(s, &c->member);
-    default:
-        decree_assert(c->kind == STORE_MEMBER_PROMOTE);
-        return check_promote(s, &c->member);
     }
+    if (m == NULL) {
+        return DECREE_EMEMBER_NOT_FOUND;
+    }
+    if (c->kind == STORE_MEMBER_PROMOTE) {
+        return m->learner ? check_ready_to_vote(s, m) : DECREE_ENOT_LEARNER;
+    }
+    decree_assert(c->kind == STORE_MEMBER_REMOVE || c->kind == STORE_MEMBER_UPDATE);
+    return c->kind == STORE_MEMBER_REMOVE ? check_remove(s, m)
+                                          : check_urls_free(s, &c->member, m->id);
 }
 
 /* ---- on the leader ---- */
@@ -357,8 +337,7 @@ static void refuse_for_silence(struct store *s, struct store_call *c)
 static void ask_later(struct membership *x)
 {
     x->asked_for_joiners = false;
-    list_splice_tail(&x->asking, &x->waiting);
-    list_splice_tail(&x->waiting, &x->asking);
+    list_splice_head(&x->waiting, &x->asking);
 }
 
 /* Returns the change for which the members have been asked, or NULL. */
@@ -429,21 +408,10 @@ static void begin_next(struct store *s)
     }
 }
 
-static void answer(struct store *s, struct store_call *c, const struct members *m, uint64_t added)
-{
-    struct store_reply reply = {.header = store_header(s)};
-
-    decree_assert(m->n != 0);
-    reply.members.list = m->list;
-    reply.members.n = m->n;
-    reply.members.added = members_find(m, added);
-    call_answer(s, c, 0, &reply);
-}
-
 void membership_applied(struct store *s, struct raft_entry_id id)
 {
     struct membership *x = s->membership;
-    uint64_t added = x->added;
+    struct store_reply reply = {.members = {.list = s->members.list, .n = s->members.n}};
 
     if (x->entry.index != id.index || x->entry.term != id.term) {
         return; /* another leader's change */
@@ -451,7 +419,8 @@ void membership_applied(struct store *s, struct raft_entry_id id)
     decree_assert(s->applied == id.index); /* the answer shows the new list */
     x->entry = (struct raft_entry_id){0};
     if (!list_empty(&x->flying)) {
-        answer(s, call_first(&x->flying), &s->members, added);
+        reply.members.added = members_find(&s->members, x->added);
+        call_answer(s, call_first(&x->flying), 0, &reply);
     }
 }
 

@@ -26,19 +26,14 @@ struct moved_members {
     uint64_t last;      /* the member of the last call */
 };
 
-static bool is_at(const char *url, const struct replica_place *at)
-{
-    _cleanup_address_ struct address a = {0};
-
-    return address_parse(url, ADDRESS_PEER_URL, &a, NULL) == 0 && a.port == at->port &&
-        strcmp(a.host, at->host) == 0;
-}
-
 static bool any_is_at(const char *const *urls, size_t n, const struct replica_place *at)
 {
     decree_assert(n <= MEMBERS_URLS_MAX);
     for (size_t i = 0; i < n; i++) {
-        if (is_at(urls[i], at)) {
+        _cleanup_address_ struct address a = {0};
+
+        if (address_parse(urls[i], ADDRESS_PEER_URL, &a, NULL) == 0 && a.port == at->port &&
+            strcmp(a.host, at->host) == 0) {
             return true;
         }
     }

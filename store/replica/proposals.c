@@ -155,17 +155,15 @@ void proposals_step(struct store *s)
 void proposals_new_term(struct store *s, uint64_t term)
 {
     struct proposals *p = s->proposals;
-    struct list dead;
+    struct list dead = LIST_EMPTY_AT(dead);
 
     decree_assert(term == s->applied_term);
-    list_init(&dead);
     while (!list_empty(&p->proposed) && call_first(&p->proposed)->term_ < term) {
         call_move(s, call_first(&p->proposed), &waiting, &dead);
     }
     if (!list_empty(&dead)) {
         MARK("proposed_again");
-        list_splice_tail(&dead, &p->waiting); /* before newer calls */
-        list_splice_tail(&p->waiting, &dead);
+        list_splice_head(&p->waiting, &dead); /* before newer calls */
         replica_mark(s);
     }
 }
@@ -200,11 +198,6 @@ static void abort_proposed(struct store *s, int status)
 }
 
 /* ---- forwarded entries ---- */
-
-static bool is_before(uint64_t id, uint64_t other)
-{
-    return (int64_t)(id - other) < 0;
-}
 
 void proposals_doubt(struct store *s)
 {
@@ -253,7 +246,8 @@ static void tick(struct store *s)
     list_for_each_safe (it, &p->proposed) {
         struct store_call *c = list_entry(it, struct store_call, link_);
 
-        if (c->term_ == p->doubt_term && is_before(c->id_, p->doubt_id)) {
+        if (c->term_ == p->doubt_term &&
+            (int64_t)(c->id_ - p->doubt_id) < 0) { /* ids wrap around */
             calls_count_failed(s, 1);
             call_refuse(s, c, DECREE_ETIMEOUT_CONNECTION);
         }

@@ -61,14 +61,6 @@ void read_rounds_retry(struct store *s)
 
 /* ---- asking ---- */
 
-static uint64_t next_context(struct read_rounds *r)
-{
-    if (r->next_context == 0) {
-        r->next_context++;
-    }
-    return r->next_context++;
-}
-
 void read_rounds_begin(struct store *s)
 {
     struct read_rounds *r = s->read_rounds;
@@ -80,7 +72,8 @@ void read_rounds_begin(struct store *s)
         s->status.leader == RAFT_NONE) {
         return;
     }
-    event.context = next_context(r);
+    r->next_context += r->next_context == 0; /* 0 is no context */
+    event.context = r->next_context++;
     if (replica_step(s, &event) != RAFT_OK) {
         r->hold = true;
         return;
@@ -100,13 +93,8 @@ void read_rounds_begin(struct store *s)
 /* Returns the calls of a round to the front of the waiting calls, for the next round. */
 static void ask_again(struct read_rounds *r, struct read_round *round)
 {
-    struct list rest;
-
     decree_assert(r->n_flying > 0);
-    list_init(&rest);
-    list_splice_tail(&rest, &r->wanted);
-    list_splice_tail(&r->wanted, &round->calls);
-    list_splice_tail(&r->wanted, &rest);
+    list_splice_head(&r->wanted, &round->calls);
     list_del(&round->link);
     r->n_flying--;
     free(round);
@@ -218,16 +206,12 @@ static void tick(struct store *s)
 
 static void deinit(struct store *s)
 {
-    struct list *lists[] = {&s->read_rounds->flying, &s->read_rounds->known};
+    list_splice_tail(&s->read_rounds->known, &s->read_rounds->flying);
+    list_for_each_safe (it, &s->read_rounds->known) {
+        struct read_round *round = list_entry(it, struct read_round, link);
 
-    for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
-        while (!list_empty(lists[i])) {
-            struct read_round *round = list_entry(lists[i]->next, struct read_round, link);
-
-            decree_assert(list_empty(&round->calls));
-            list_del(&round->link);
-            free(round);
-        }
+        decree_assert(list_empty(&round->calls));
+        free(round);
     }
 }
 

@@ -50,23 +50,11 @@ static void answer_status(const struct store *s, struct store_status_reply *ret)
     };
 }
 
-static int answer_alarms(const struct store *s, const struct store_call *c, struct arena *arena,
-    struct store_alarm_reply *ret)
-{
-    struct store_alarm *list = arena_calloc(arena, ALARMS_MAX, sizeof(*list));
-
-    decree_assert(c->kind == STORE_ALARM && c->alarm.action == STORE_ALARM_GET);
-    if (list == NULL) {
-        return DECREE_ETOO_LARGE;
-    }
-    ret->n = alarms_select(&s->alarms, c->alarm.alarm.type, list);
-    ret->list = list;
-    return 0;
-}
-
 static int answer(
     struct store *s, struct store_call *c, struct arena *arena, struct store_reply *ret)
 {
+    struct store_alarm *alarms;
+
     switch (c->kind) {
     case STORE_RANGE:
         return mvcc_range(s->mvcc, &c->range, arena, &ret->range);
@@ -78,7 +66,10 @@ static int answer(
         ret->members.n = s->members.n;
         return 0;
     case STORE_ALARM:
-        return answer_alarms(s, c, arena, &ret->alarms);
+        ret->alarms.list = alarms = arena_calloc(arena, ALARMS_MAX, sizeof(*alarms));
+        decree_assert(alarms != NULL); /* the arena was empty */
+        ret->alarms.n = alarms_select(&s->alarms, c->alarm.alarm.type, alarms);
+        return 0;
     case STORE_DEFRAGMENT:
         return 0;
     case STORE_AUTH_STATUS:
@@ -152,10 +143,9 @@ bool store_peek(struct store *s, struct bytes key, struct arena *arena, const st
 void reads_release(struct store *s)
 {
     struct store_call *c;
-    struct list calls;
+    struct list calls = LIST_EMPTY_AT(calls);
     uint64_t proven;
 
-    list_init(&calls);
     while (!s->closed && read_rounds_take(s, &calls, &proven)) {
         while ((c = call_first(&calls)) != NULL) {
             reads_serve(s, c);

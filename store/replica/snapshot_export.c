@@ -9,7 +9,6 @@
 #include <openssl/evp.h>
 
 #include "backup.h"
-#include "codec.h"
 #include "compaction.h"
 #include "snap_file.h"
 #include "snapshot_header.h"
@@ -24,11 +23,9 @@ struct store_snapshot {
     enum export_stage stage;
     struct mvcc_snapshot *reader; /* NULL after the last piece */
     EVP_MD_CTX *sha;              /* owned */
-    uint32_t chain;
-    uint64_t pieces, piece_bytes;
-    uint64_t written; /* all bytes ever written into pending */
-    struct strbuf pending;
-    size_t taken; /* of pending */
+    struct snap_encoder encoder;
+    size_t taken;     /* of encoder.out */
+    uint64_t dropped; /* bytes of the file before encoder.out */
 };
 
 struct snapshot_export {
@@ -38,54 +35,6 @@ struct snapshot_export {
 static void init(struct store *s)
 {
     list_init(&s->snapshot_export->open);
-}
-
-static void write_bytes(struct store_snapshot *x, struct bytes b)
-{
-    if (EVP_DigestUpdate(x->sha, b.data, b.len) != 1) {
-        decree_fatal("libcrypto cannot compute a SHA-256");
-    }
-    strbuf_append_bytes(&x->pending, b);
-    x->written += b.len;
-}
-
-static void write_frame(struct store_snapshot *x, uint32_t length, struct bytes b)
-{
-    uint8_t head[SNAP_FRAME_HEADER_BYTES];
-
-    decree_assert(length == b.len || length == SNAP_END_LENGTH);
-    x->chain = snap_frame_crc(x->chain, length, b);
-    put_u32(head, length);
-    put_u32(head + 4, x->chain);
-    write_bytes(x, bytes_make(head, sizeof(head)));
-    write_bytes(x, b);
-}
-
-static void write_header(struct store_snapshot *x)
-{
-    const struct store *s = x->s;
-    struct wal_snapshot_id id = {.index = s->applied, .term = s->applied_term};
-    uint8_t head[SNAP_FILE_HEADER_BYTES];
-    _cleanup_strbuf_ struct strbuf header = {0};
-
-    decree_assert(x->stage == EXPORT_PIECES && x->written == 0);
-    x->chain = snap_header_encode(id, s->cluster_id, head);
-    write_bytes(x, bytes_make(head, sizeof(head)));
-    snapshot_header_of_backup(s, &header);
-    write_frame(x, (uint32_t)header.len, strbuf_bytes(&header));
-}
-
-static void write_end(struct store_snapshot *x)
-{
-    static const uint8_t zeros[BACKUP_BLOCK];
-    uint8_t end[SNAP_END_BYTES];
-
-    decree_assert(x->stage == EXPORT_PIECES && x->reader == NULL);
-    put_u64(end, x->pieces);
-    put_u64(end + 8, x->piece_bytes);
-    write_frame(x, SNAP_END_LENGTH, bytes_make(end, sizeof(end)));
-    write_bytes(x, bytes_make(zeros, (BACKUP_BLOCK - x->written % BACKUP_BLOCK) % BACKUP_BLOCK));
-    x->stage = EXPORT_DIGEST;
 }
 
 static void close_reader(struct store_snapshot *x)
@@ -105,13 +54,15 @@ static void write_piece(struct store_snapshot *x)
     (void)strbuf_reserve(&piece, SNAP_PIECE_ROOM);
     more = mvcc_snapshot_next(x->reader, SNAP_PIECE_BYTES, &piece);
     if (piece.len != 0) {
-        x->pieces++;
-        x->piece_bytes += piece.len;
-        write_frame(x, (uint32_t)piece.len, strbuf_bytes(&piece));
+        snap_encode_piece(&x->encoder, strbuf_bytes(&piece));
     }
     if (!more) {
         close_reader(x);
-        write_end(x);
+        snap_encode_end(&x->encoder);
+        while ((x->dropped + x->encoder.out.len) % BACKUP_BLOCK != 0) {
+            strbuf_append_char(&x->encoder.out, 0);
+        }
+        x->stage = EXPORT_DIGEST;
     }
 }
 
@@ -125,12 +76,11 @@ static bool has_replayed_log(const struct store *s)
 int store_snapshot_open(
     struct store *s, void (*ended)(void *data, int status), void *data, struct store_snapshot **ret)
 {
+    struct wal_snapshot_id id = {.index = s->applied, .term = s->applied_term};
+    size_t n = list_count(&s->snapshot_export->open);
+    _cleanup_strbuf_ struct strbuf header = {0};
     struct store_snapshot *x;
-    size_t n = 0;
 
-    list_for_each (it, &s->snapshot_export->open) {
-        n++;
-    }
     decree_assert(n <= STORE_SNAPSHOTS_MAX);
     if (s->state != REPLICA_RUNNING) {
         return DECREE_ESTOPPED;
@@ -154,18 +104,20 @@ int store_snapshot_open(
     }
     x->reader = mvcc_snapshot_open(s->mvcc);
     list_add_tail(&s->snapshot_export->open, &x->link);
-    write_header(x);
+    snapshot_header_of(s, true, &header);
+    snap_encode_begin(&x->encoder, id, s->cluster_id, strbuf_bytes(&header));
     *ret = x;
     return 0;
 }
 
 static void fill(struct store_snapshot *x, size_t bytes)
 {
-    decree_assert(x->taken <= x->pending.len);
-    memmove(x->pending.data, x->pending.data + x->taken, x->pending.len - x->taken);
-    x->pending.len -= x->taken;
+    decree_assert(x->taken <= x->encoder.out.len);
+    memmove(x->encoder.out.data, x->encoder.out.data + x->taken, x->encoder.out.len - x->taken);
+    x->encoder.out.len -= x->taken;
+    x->dropped += x->taken;
     x->taken = 0;
-    while (x->pending.len < bytes && x->stage == EXPORT_PIECES) {
+    while (x->encoder.out.len < bytes && x->stage == EXPORT_PIECES) {
         write_piece(x);
     }
 }
@@ -175,38 +127,37 @@ bool store_snapshot_next(struct store_snapshot *x, size_t bytes, struct strbuf *
     size_t n;
 
     decree_assert(x->stage != EXPORT_ENDED);
-    if (x->pending.len - x->taken < bytes) {
+    if (x->encoder.out.len - x->taken < bytes) {
         fill(x, bytes);
     }
-    n = MIN(bytes, x->pending.len - x->taken);
-    strbuf_append(out, x->pending.data + x->taken, n);
+    n = MIN(bytes, x->encoder.out.len - x->taken);
+    strbuf_append(out, x->encoder.out.data + x->taken, n);
+    if (EVP_DigestUpdate(x->sha, x->encoder.out.data + x->taken, n) != 1) {
+        decree_fatal("libcrypto cannot compute a SHA-256");
+    }
     x->taken += n;
     return store_snapshot_left(x) != 0;
 }
 
 uint64_t store_snapshot_left(const struct store_snapshot *x)
 {
-    uint64_t left = x->pending.len - x->taken;
+    uint64_t left = x->encoder.out.len - x->taken;
 
-    decree_assert(x->taken <= x->pending.len);
+    decree_assert(x->taken <= x->encoder.out.len);
     if (x->stage == EXPORT_PIECES) {
         uint64_t size = mvcc_snapshot_size(x->reader);
 
-        left += size > x->piece_bytes ? size - x->piece_bytes : 1;
+        left += size > x->encoder.piece_bytes ? size - x->encoder.piece_bytes : 1;
     }
     return left;
 }
 
 void store_snapshot_digest(struct store_snapshot *x, uint8_t ret[STORE_SNAPSHOT_DIGEST_BYTES])
 {
-    uint8_t digest[EVP_MAX_MD_SIZE];
-    unsigned n = 0;
-
     decree_assert(x->stage == EXPORT_DIGEST && store_snapshot_left(x) == 0);
-    if (EVP_DigestFinal_ex(x->sha, digest, &n) != 1 || n != STORE_SNAPSHOT_DIGEST_BYTES) {
+    if (EVP_DigestFinal_ex(x->sha, ret, NULL) != 1) {
         decree_fatal("libcrypto cannot compute a SHA-256");
     }
-    memcpy(ret, digest, STORE_SNAPSHOT_DIGEST_BYTES);
 }
 
 struct store_snapshot *store_snapshot_close(struct store_snapshot *x)
@@ -216,7 +167,7 @@ struct store_snapshot *store_snapshot_close(struct store_snapshot *x)
         close_reader(x);
         list_del(&x->link);
         EVP_MD_CTX_free(x->sha);
-        strbuf_deinit(&x->pending);
+        strbuf_deinit(&x->encoder.out);
         free(x);
     }
     return NULL;
@@ -224,10 +175,9 @@ struct store_snapshot *store_snapshot_close(struct store_snapshot *x)
 
 static void end_all(struct store *s, int status)
 {
-    struct list now;
+    struct list now = LIST_EMPTY_AT(now);
 
     decree_assert(status < 0);
-    list_init(&now);
     list_splice_tail(&now, &s->snapshot_export->open);
     while (!list_empty(&now)) {
         struct store_snapshot *x = list_entry(now.next, struct store_snapshot, link);

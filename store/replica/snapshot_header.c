@@ -38,7 +38,7 @@ void snapshot_header_write(const struct snap_header *h, struct strbuf *out)
     }
 }
 
-static void write_of(const struct store *s, bool is_backup, struct strbuf *out)
+void snapshot_header_of(const struct store *s, bool is_backup, struct strbuf *out)
 {
     struct snap_header h = {.cluster_id = s->cluster_id,
         .revision = mvcc_revision(s->mvcc),
@@ -52,21 +52,11 @@ static void write_of(const struct store *s, bool is_backup, struct strbuf *out)
     snapshot_header_write(&h, out);
 }
 
-void snapshot_header_of(const struct store *s, struct strbuf *out)
-{
-    write_of(s, false, out);
-}
-
-void snapshot_header_of_backup(const struct store *s, struct strbuf *out)
-{
-    write_of(s, true, out);
-}
-
 int snapshot_header_read(struct bytes b, struct snap_header *ret, struct err *reterr)
 {
     struct dec d = dec_make(b);
     uint8_t version = dec_u8(&d);
-    struct bytes conf, context, alarms, users;
+    struct bytes conf, alarms, users;
 
     *ret = (struct snap_header){0};
     if (!d.bad && (version == 0 || version > SNAP_HEADER_VERSION)) {
@@ -82,8 +72,7 @@ int snapshot_header_read(struct bytes b, struct snap_header *ret, struct err *re
     users = version > 2 ? dec_bytes(&d) : (struct bytes){0};
     ret->auth = auth_load(users);
     if (!dec_done(&d) || ret->auth == NULL || alarms_decode(alarms, &ret->alarms) < 0 ||
-        raft_conf_decode(conf, &ret->conf, &context) < 0 ||
-        members_decode(context, &ret->members) < 0) {
+        members_decode_conf(conf, &ret->conf, &ret->members) < 0) {
         return err_set(reterr, DECREE_ECORRUPT,
             "the snapshot's header cannot be read; if a newer version of Decree wrote it, use that "
             "version");
@@ -92,18 +81,34 @@ int snapshot_header_read(struct bytes b, struct snap_header *ret, struct err *re
     return 0;
 }
 
-int snapshot_load(struct snap_reader *reader, struct mvcc **ret, struct err *reterr)
+void snapshot_header_take(struct store *s, struct snap_header *h, struct wal_snapshot_id id)
+{
+    decree_assert(id.index > s->commit && h->auth != NULL);
+    s->conf = h->conf;
+    members_deinit(&s->members);
+    s->members = h->members;
+    h->members = (struct members){0};
+    s->members_moved = true;
+    s->members_assumed = false;
+    s->alarms = h->alarms;
+    auth_free(s->auth);
+    s->auth = TAKE_PTR(h->auth);
+    s->applied = s->commit = s->snap_index = id.index;
+    s->applied_term = id.term;
+}
+
+int snapshot_load(struct snap_reader *reader_consume, struct bytes header,
+    struct snap_header *ret_header, struct mvcc **ret, struct err *reterr)
 {
     struct mvcc_loader *loader = mvcc_loader_new();
-    struct bytes piece = {0};
-    int err;
+    int err = snapshot_header_read(header, ret_header, reterr);
+    struct bytes piece;
 
-    do {
-        err = snap_reader_next(reader, &piece, reterr);
-        if (err == 0 && piece.len != 0) {
-            err = mvcc_loader_feed(loader, piece, reterr);
-        }
-    } while (err == 0 && piece.len != 0);
+    while (err == 0 && (err = snap_reader_next(reader_consume, &piece, reterr)) == 0 &&
+        piece.len != 0) {
+        err = mvcc_loader_feed(loader, piece, reterr);
+    }
+    snap_reader_close(reader_consume);
     if (err == 0) {
         err = mvcc_loader_finish(loader, ret, reterr);
     }

@@ -26,17 +26,20 @@ struct snap_header {
 };
 /* Frees members and users. */
 void snapshot_header_deinit(struct snap_header *h);
+#define _cleanup_snap_header_ _cleanup_(snapshot_header_deinit)
 void snapshot_header_write(const struct snap_header *h, struct strbuf *out);
 /* Reads untrusted bytes. Returns 0, or DECREE_ECORRUPT with a text. Call
  * snapshot_header_deinit in both cases. */
 int snapshot_header_read(struct bytes b, struct snap_header *ret, struct err *reterr);
 /* The header for a snapshot of the present state. */
-void snapshot_header_of(const struct store *s, struct strbuf *out);
-void snapshot_header_of_backup(const struct store *s, struct strbuf *out);
+void snapshot_header_of(const struct store *s, bool is_backup, struct strbuf *out);
+/* Moves the members, alarms and users of a snapshot into s, which has then applied its entries. */
+void snapshot_header_take(struct store *s, struct snap_header *h, struct wal_snapshot_id id);
 
-/* Reads all pieces into a new keyspace, which the caller owns. Returns the codes of
+/* Reads the header, and all pieces into a new keyspace, which the caller owns. Returns the codes of
  * snap_reader_next and mvcc_loader_feed. */
-int snapshot_load(struct snap_reader *reader, struct mvcc **ret, struct err *reterr);
+int snapshot_load(struct snap_reader *reader_consume, struct bytes header,
+    struct snap_header *ret_header, struct mvcc **ret, struct err *reterr);
 /* Queues a piece, unless it is empty. */
 void snapshot_write(struct snap_writer *writer, struct bytes piece);
 

@@ -125,7 +125,7 @@ static int open_writer(struct store *s)
 
 static int check_header(struct store *s, struct bytes header, struct err *reterr)
 {
-    struct snap_header h;
+    _cleanup_snap_header_ struct snap_header h = {0};
     int err = snapshot_header_read(header, &h, reterr);
 
     decree_assert(s->snapshot_receive->state == RECV_IDLE);
@@ -134,7 +134,6 @@ static int check_header(struct store *s, struct bytes header, struct err *reterr
             "it is of cluster %016" PRIx64 ", this member of %016" PRIx64, h.cluster_id,
             s->cluster_id);
     }
-    snapshot_header_deinit(&h);
     return err;
 }
 
@@ -222,17 +221,7 @@ static void swap_state(struct store *s, struct snap_header *h)
     mvcc_watch_move(old, r->built);
     s->mvcc = TAKE_PTR(r->built);
     mvcc_free(old);
-    s->conf = h->conf;
-    members_deinit(&s->members);
-    s->members = h->members;
-    h->members = (struct members){0};
-    s->members_moved = true;
-    s->members_assumed = false;
-    s->alarms = h->alarms;
-    auth_free(s->auth);
-    s->auth = TAKE_PTR(h->auth);
-    s->applied = s->commit = s->snap_index = r->id.index;
-    s->applied_term = r->id.term;
+    snapshot_header_take(s, h, disk_id(r));
     compaction_go_on(s);
     watches_deliver(s);
     s->env->memory_freed(s->env->data);
@@ -241,7 +230,7 @@ static void swap_state(struct store *s, struct snap_header *h)
 static void install(struct store *s)
 {
     struct snapshot_receive *r = s->snapshot_receive;
-    struct snap_header h;
+    _cleanup_snap_header_ struct snap_header h = {0};
     struct raft_event event = {.type = RAFT_EV_SNAPSHOT_INSTALL};
     int err = snapshot_header_read(strbuf_bytes(&r->header), &h, NULL);
 
@@ -263,7 +252,6 @@ static void install(struct store *s)
         log_info("snapshot not needed any more from=%016" PRIx64 " index=%" PRIu64, r->from,
             r->id.index);
     }
-    snapshot_header_deinit(&h);
     if (!r->cut) {
         answer(s, r->from, true, "");
     }
@@ -367,10 +355,5 @@ static void abort_receive(struct store *s, int status _unused_)
     }
 }
 
-static void deinit(struct store *s)
-{
-    clear(s);
-}
-
 const struct replica_part snapshot_receive_part = {
-    REPLICA_STATE(snapshot_receive), .tick = tick, .abort = abort_receive, .deinit = deinit};
+    REPLICA_STATE(snapshot_receive), .tick = tick, .abort = abort_receive, .deinit = clear};

@@ -54,31 +54,20 @@ static void copy_options(struct store *s, const struct replica_options *o)
 static int load_snapshot(struct store *s, const struct wal_recovery *rec, struct err *reterr)
 {
     struct snap_reader *reader = NULL;
-    struct snap_header h = {0};
+    _cleanup_snap_header_ struct snap_header h = {0};
     struct bytes header;
     int err;
 
     decree_assert(rec->has_snapshot && s->mvcc == NULL);
     err = snap_reader_open(s->wal, rec->snapshot, &reader, &header, reterr);
     if (err == 0) {
-        err = snapshot_header_read(header, &h, reterr);
+        err = snapshot_load(reader, header, &h, &s->mvcc, reterr);
     }
-    if (err == 0) {
-        err = snapshot_load(reader, &s->mvcc, reterr);
-    }
-    snap_reader_close(reader);
     if (err < 0) {
-        snapshot_header_deinit(&h);
         err_prefix(reterr, "snapshot %" PRIu64 " in %s", rec->snapshot.index, s->o.data_dir);
         return err;
     }
-    s->conf = h.conf;
-    s->members = h.members;
-    s->alarms = h.alarms;
-    auth_free(s->auth);
-    s->auth = h.auth;
-    s->applied = s->commit = s->snap_index = rec->snapshot.index;
-    s->applied_term = rec->snapshot.term;
+    snapshot_header_take(s, &h, rec->snapshot);
     return 0;
 }
 
@@ -86,12 +75,9 @@ static int load_snapshot(struct store *s, const struct wal_recovery *rec, struct
  * need their addresses to find out which entries are committed. */
 static int members_from_entry(struct store *s, const struct raft_entry *e, struct err *reterr)
 {
-    struct bytes context;
-
     decree_assert(s->members.n == 0);
     if (e->type != RAFT_ENTRY_CONF || e->id.index != 1 ||
-        raft_conf_decode(buf_bytes(e->payload), &s->conf, &context) < 0 ||
-        members_decode(context, &s->members) < 0) {
+        members_decode_conf(buf_bytes(e->payload), &s->conf, &s->members) < 0) {
         return err_set(reterr, DECREE_ECORRUPT,
             "%s: the log does not begin with the members of its cluster: replace this member, or "
             "restore a backup",
@@ -315,7 +301,6 @@ int replica_open(const struct replica_options *o, const struct replica_env *env,
     struct store *s = xcalloc(1, sizeof(*s));
     struct wal_recovery rec = {0};
     uint64_t begun_ms;
-    bool rec_is_new;
     int err;
 
     decree_assert(o->heartbeat_ms > 0 && o->election_ticks > 1 && o->snapshot_count > 0);
@@ -331,7 +316,7 @@ int replica_open(const struct replica_options *o, const struct replica_env *env,
     if (err == 0 && !rec.is_new) {
         log_found(s, &rec, begun_ms);
     }
-    rec_is_new = rec.is_new;
+    s->fresh = rec.is_new;
     wal_recovery_deinit(&rec);
     if (err < 0) {
         s->state = REPLICA_STOPPED;
@@ -341,7 +326,6 @@ int replica_open(const struct replica_options *o, const struct replica_env *env,
     if (s->state == REPLICA_RUNNING) {
         founding_campaign_if_alone(s);
     }
-    s->fresh = rec_is_new;
     s->recovered = s->status.last_index;
     leadership_started(s);
     replica_mark(s);

@@ -7,11 +7,6 @@ struct watches {
     bool due;
 };
 
-static void init(struct store *s)
-{
-    s->watches->due = true;
-}
-
 void watches_deliver(struct store *s)
 {
     s->watches->due = true;
@@ -60,4 +55,5 @@ static bool turn(struct store *s)
     return x->due && !s->closed;
 }
 
-const struct replica_part watches_part = {REPLICA_STATE(watches), .init = init, .turn = turn};
+const struct replica_part watches_part = {
+    REPLICA_STATE(watches), .init = watches_deliver, .turn = turn};

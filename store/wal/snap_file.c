@@ -40,38 +40,55 @@ uint32_t snap_frame_crc(uint32_t before, uint32_t length, struct bytes b)
     return crc32c(crc32c(before, n, sizeof(n)), b.data, b.len);
 }
 
+static void encode_frame(struct snap_encoder *e, uint32_t length, struct bytes b)
+{
+    decree_assert(b.len <= SNAP_PIECE_BYTES_MAX && (length == b.len || length == SNAP_END_LENGTH));
+    e->chain = snap_frame_crc(e->chain, length, b);
+    enc_u32(&e->out, length);
+    enc_u32(&e->out, e->chain);
+    strbuf_append_bytes(&e->out, b);
+}
+
+void snap_encode_begin(
+    struct snap_encoder *e, struct wal_snapshot_id id, uint64_t cluster, struct bytes header)
+{
+    decree_assert(e->out.len == 0 && e->pieces == 0);
+    e->chain = snap_header_encode(id, cluster, strbuf_reserve(&e->out, SNAP_FILE_HEADER_BYTES));
+    e->out.len = SNAP_FILE_HEADER_BYTES;
+    encode_frame(e, (uint32_t)header.len, header);
+}
+
+void snap_encode_piece(struct snap_encoder *e, struct bytes piece)
+{
+    decree_assert(piece.len != 0); /* the reader takes an empty piece for damage */
+    e->pieces++;
+    e->piece_bytes += piece.len;
+    encode_frame(e, (uint32_t)piece.len, piece);
+}
+
+void snap_encode_end(struct snap_encoder *e)
+{
+    uint8_t sums[SNAP_END_BYTES];
+
+    decree_assert(e->pieces <= e->piece_bytes);
+    put_u64(sums, e->pieces);
+    put_u64(sums + 8, e->piece_bytes);
+    encode_frame(e, SNAP_END_LENGTH, bytes_make(sums, sizeof(sums)));
+}
+
 /* ---- the directory ---- */
 
-static bool parse_name(const char *name, struct wal_snapshot_id *ret)
+static void on_snap(void *files, const char *name, uint64_t bytes _unused_)
 {
     char again[SNAP_NAME_MAX];
-
-    decree_assert(strchr(name, '/') == NULL);
-    if (sscanf(name, "%16" SCNx64 "-%16" SCNx64 ".snap", &ret->term, &ret->index) != 2) {
-        return false;
-    }
-    snap_file_name(again, *ret);
-    return ret->index != 0 && strcmp(name, again) == 0;
-}
-
-static void insert(struct list *files, struct snap_file *f)
-{
-    struct list *after = files->prev;
-
-    decree_assert(f->id.index != 0 && !f->damaged);
-    while (after != files && list_entry(after, struct snap_file, link)->id.index > f->id.index) {
-        after = after->prev;
-    }
-    list_add_head(after, &f->link);
-}
-
-static void on_snap(void *data, const char *name, uint64_t bytes _unused_)
-{
-    struct list *files = data;
     struct wal_snapshot_id id;
 
     decree_assert(strchr(name, '/') == NULL);
-    if (parse_name(name, &id)) {
+    if (sscanf(name, "%16" SCNx64 "-%16" SCNx64 ".snap", &id.term, &id.index) != 2) {
+        return;
+    }
+    snap_file_name(again, id);
+    if (id.index != 0 && strcmp(name, again) == 0) {
         snap_files_add(files, id);
     }
 }
@@ -136,6 +153,7 @@ struct snap_file *snap_files_find(struct list *files, struct wal_snapshot_id id)
 
 void snap_files_add(struct list *files, struct wal_snapshot_id id)
 {
+    struct list *after = files;
     struct snap_file *f;
 
     decree_assert(id.index != 0);
@@ -144,11 +162,13 @@ void snap_files_add(struct list *files, struct wal_snapshot_id id)
         if (f->id.index == id.index && f->id.term == id.term) {
             list_del(l);
             free(f);
+        } else if (f->id.index <= id.index) {
+            after = l;
         }
     }
     f = xcalloc(1, sizeof(*f));
     f->id = id;
-    insert(files, f);
+    list_add_head(after, &f->link);
 }
 
 void snap_files_prune(struct list *files, const struct snap_file *newest, struct list *dropped)

@@ -41,6 +41,18 @@ uint32_t snap_header_encode(
     struct wal_snapshot_id id, uint64_t cluster, uint8_t out[SNAP_FILE_HEADER_BYTES]);
 uint32_t snap_frame_crc(uint32_t before, uint32_t length, struct bytes b);
 
+/* Makes the bytes of a file. Each function appends to `out`; the owner takes the bytes from there.
+ */
+struct snap_encoder {
+    struct strbuf out;
+    uint32_t chain;
+    uint64_t pieces, piece_bytes;
+};
+void snap_encode_begin(
+    struct snap_encoder *e, struct wal_snapshot_id id, uint64_t cluster, struct bytes header);
+void snap_encode_piece(struct snap_encoder *e, struct bytes piece);
+void snap_encode_end(struct snap_encoder *e);
+
 /* Lists the snapshots and sets rec->snapshot to the newest intact file. Reads from the newest to
  * the first intact file, and names newer, corrupt files in rec->passed_over. Returns -ENOTSUP for a
  * file of a newer version. */

@@ -37,10 +37,8 @@ struct snap_writer {
 
     /* The thread uses these. */
     struct wal_file *file;
-    struct strbuf out; /* bytes not yet written to the file */
+    struct snap_encoder encoder; /* its bytes are not written to the file yet */
     uint64_t written, synced;
-    uint32_t chain;
-    uint64_t pieces_n, pieces_bytes;
     const char *step; /* in progress; for messages */
     char *text;       /* why it failed; the loop reads it after ENDED */
 
@@ -70,7 +68,7 @@ static void fail(struct snap_writer *s, int rc)
     s->file = wal_file_close(s->file);
     (void)d->ops->unlink(d, WAL_DIR_SNAP, s->part);
     s->text = xasprintf("%s of %s/snap/%s failed: %s", s->step, s->w->dir, s->part, err_text(rc));
-    strbuf_deinit(&s->out);
+    strbuf_deinit(&s->encoder.out);
     (void)pthread_mutex_lock(&s->w->lock);
     s->status = rc;
     (void)pthread_mutex_unlock(&s->w->lock);
@@ -81,18 +79,18 @@ static int write_chunk(struct snap_writer *s)
     struct wal_disk *d = s->w->disk;
     int rc = 0;
 
-    decree_assert(s->out.len > 0 && s->synced <= s->written);
+    decree_assert(s->encoder.out.len > 0 && s->synced <= s->written);
     if (s->file == NULL) {
         s->step = "creation";
         rc = d->ops->open(d, WAL_DIR_SNAP, s->part, true, &s->file);
     }
     if (rc == 0) {
         s->step = "write";
-        rc = wal_file_pwrite(s->file, s->written, strbuf_bytes(&s->out));
+        rc = wal_file_pwrite(s->file, s->written, strbuf_bytes(&s->encoder.out));
     }
     if (rc == 0) {
-        s->written += s->out.len;
-        strbuf_clear(&s->out);
+        s->written += s->encoder.out.len;
+        strbuf_clear(&s->encoder.out);
     }
     if (rc == 0 && s->written - s->synced >= SYNC_EVERY) {
         s->step = "fdatasync";
@@ -102,41 +100,15 @@ static int write_chunk(struct snap_writer *s)
     return rc;
 }
 
-static int put_frame(struct snap_writer *s, uint32_t length, struct bytes b)
-{
-    uint8_t head[SNAP_FRAME_HEADER_BYTES];
-
-    decree_assert(b.len <= SNAP_PIECE_BYTES_MAX);
-    s->chain = snap_frame_crc(s->chain, length, b);
-    put_u32(head, length);
-    put_u32(head + 4, s->chain);
-    strbuf_append(&s->out, head, sizeof(head));
-    strbuf_append_bytes(&s->out, b);
-    return s->out.len >= WRITE_CHUNK ? write_chunk(s) : 0;
-}
-
-static int put_piece(struct snap_writer *s, const struct buf *piece)
-{
-    decree_assert(piece->len != 0); /* the reader takes an empty piece for damage */
-    s->pieces_n++;
-    s->pieces_bytes += piece->len;
-    return put_frame(s, piece->len, buf_bytes(piece));
-}
-
 static int seal(struct snap_writer *s)
 {
     struct wal_disk *d = s->w->disk;
-    uint8_t sums[SNAP_END_BYTES];
     char name[SNAP_NAME_MAX];
     int rc;
 
     decree_assert(s->state == SNAP_SEALING && list_empty(&s->pieces));
-    put_u64(sums, s->pieces_n);
-    put_u64(sums + 8, s->pieces_bytes);
-    rc = put_frame(s, SNAP_END_LENGTH, bytes_make(sums, sizeof(sums)));
-    if (rc == 0 && s->out.len > 0) {
-        rc = write_chunk(s);
-    }
+    snap_encode_end(&s->encoder);
+    rc = write_chunk(s);
     if (rc == 0) {
         s->step = "fdatasync";
         rc = wal_file_sync(s->file);
@@ -175,8 +147,11 @@ static bool step(struct snap_writer *s)
         list_del(&p->link);
     }
     (void)pthread_mutex_unlock(&s->w->lock);
-    if (s->status == 0) {
-        rc = p != NULL ? put_piece(s, p->buf) : aborting ? -ECANCELED : seal(s);
+    if (s->status == 0 && p != NULL) {
+        snap_encode_piece(&s->encoder, buf_bytes(p->buf));
+        rc = s->encoder.out.len >= WRITE_CHUNK ? write_chunk(s) : 0;
+    } else if (s->status == 0) {
+        rc = aborting ? -ECANCELED : seal(s);
     }
     if (rc < 0) {
         fail(s, rc);
@@ -220,7 +195,6 @@ static void *snap_main(void *data)
 int snap_writer_open(struct wal *w, struct wal_snapshot_id id, struct bytes header,
     struct snap_writer **ret, struct err *reterr)
 {
-    uint8_t file_header[SNAP_FILE_HEADER_BYTES];
     struct snap_writer *s;
 
     decree_assert(w->created && id.index != 0 && header.len <= SNAP_PIECE_BYTES_MAX);
@@ -238,13 +212,7 @@ int snap_writer_open(struct wal *w, struct wal_snapshot_id id, struct bytes head
     list_init(&s->pieces);
     list_init(&s->spent);
     (void)pthread_cond_init(&s->cond, NULL);
-    s->chain = snap_header_encode(id, w->identity.cluster_id, file_header);
-    strbuf_append(&s->out, file_header, sizeof(file_header));
-    s->chain = snap_frame_crc(s->chain, (uint32_t)header.len, header);
-    strbuf_append(&s->out, (uint8_t[8]){0}, SNAP_FRAME_HEADER_BYTES);
-    put_u32(s->out.data + SNAP_FILE_HEADER_BYTES, (uint32_t)header.len);
-    put_u32(s->out.data + SNAP_FILE_HEADER_BYTES + 4, s->chain);
-    strbuf_append_bytes(&s->out, header);
+    snap_encode_begin(&s->encoder, id, w->identity.cluster_id, header);
     w->snap = s;
     if (w->wake != NULL) {
         thread_start(&s->thread, snap_main, s);
@@ -263,7 +231,6 @@ void snap_writer_write(struct snap_writer *s, struct buf *piece)
     }
     p = xmalloc(sizeof(*p));
     p->buf = buf_ref(piece);
-    list_init(&p->link);
     (void)pthread_mutex_lock(&s->w->lock);
     decree_assert(s->state == SNAP_WRITING);
     list_add_tail(&s->pieces, &p->link);
@@ -344,7 +311,7 @@ static void writer_free(struct snap_writer *s)
     release(&s->spent);
     (void)wal_file_close(s->file);
     (void)pthread_cond_destroy(&s->cond);
-    strbuf_deinit(&s->out);
+    strbuf_deinit(&s->encoder.out);
     free(s->text);
     free(s);
 }
@@ -352,10 +319,9 @@ static void writer_free(struct snap_writer *s)
 /* Frees written pieces and returns the state. Without threads, does the work first. */
 static enum snap_state collect(struct snap_writer *s, bool *ret_drained)
 {
-    struct list spent;
+    struct list spent = LIST_EMPTY_AT(spent);
     enum snap_state state;
 
-    list_init(&spent);
     (void)pthread_mutex_lock(&s->w->lock);
     while (s->w->wake == NULL && step(s)) {}
     list_splice_tail(&spent, &s->spent);

@@ -76,10 +76,10 @@ static int mend_headers(struct wal *w, struct list *segments, struct err *reterr
 /* Reads and checks everything before it changes anything. */
 static int open_steps(struct wal *w, struct wal_recovery *rec, struct err *reterr)
 {
-    _cleanup_(wal_found_deinit) struct wal_found found;
+    _cleanup_(wal_found_deinit) struct wal_found found = {
+        .segments = LIST_EMPTY_AT(found.segments), .unused = LIST_EMPTY_AT(found.unused)};
     int rc;
 
-    wal_found_init(&found);
     rc = snap_files_load(w->disk, &w->snaps, rec, reterr);
     if (rc == 0) {
         rc = wal_recover(w->disk, &found, rec, &w->salvage, reterr);
@@ -164,13 +164,18 @@ static void free_snaps(struct list *head)
     }
 }
 
-static void finish_req(struct wal_append_req *req, int status)
+static void finish_all(struct list *reqs, int status)
 {
-    decree_assert(list_empty(&req->queue_));
-    if (req->is_reset_) {
-        free(req);
-    } else {
-        req->cb(req, status);
+    decree_assert(status == 0 || status == -ECANCELED);
+    list_for_each_safe (l, reqs) {
+        struct wal_append_req *req = list_entry(l, struct wal_append_req, queue_);
+
+        list_del(l);
+        if (req->is_reset_) {
+            free(req);
+        } else {
+            req->cb(req, status);
+        }
     }
 }
 
@@ -182,14 +187,8 @@ struct wal *wal_close(struct wal *w)
     snap_writer_close_all(w);
     decree_assert(w->snap == NULL && list_empty(&w->snaps_aborting));
     wal_threads_stop(w);
-    list_for_each_safe (l, &w->done) {
-        list_del(l);
-        finish_req(list_entry(l, struct wal_append_req, queue_), 0);
-    }
-    list_for_each_safe (l, &w->queue) {
-        list_del(l);
-        finish_req(list_entry(l, struct wal_append_req, queue_), -ECANCELED);
-    }
+    finish_all(&w->done, 0);
+    finish_all(&w->queue, -ECANCELED);
     if (w->created) {
         wal_write_confirm(w, true);
     }
@@ -218,7 +217,6 @@ struct wal *wal_close(struct wal *w)
 static void enqueue(struct wal *w, struct wal_append_req *req, size_t bytes)
 {
     decree_assert(w->created && bytes > 0);
-    list_init(&req->queue_);
     list_add_tail(&w->queue, &req->queue_);
     w->queued_bytes += bytes;
     (void)pthread_cond_signal(&w->writer_cond);
@@ -250,16 +248,10 @@ int wal_append(struct wal *w, struct wal_append_req *req)
     return rc;
 }
 
-/* Returns the largest size on disk (wal_req_bytes) of such a batch; it depends on the single
- * payloads. */
-static size_t most_bytes(size_t n_entries, size_t bytes)
-{
-    return wal_record_size(0) + n_entries * (wal_record_size(0) + WAL_RECORD_ALIGN - 1) + bytes;
-}
-
 bool wal_has_room_for(struct wal *w, size_t n_entries, size_t bytes)
 {
-    const size_t most = most_bytes(n_entries, bytes);
+    /* A hard state, and the longest padding behind each payload. */
+    size_t most = (1 + n_entries) * wal_record_size(0) + n_entries * (WAL_RECORD_ALIGN - 1) + bytes;
     bool room;
 
     decree_assert(w->created);
@@ -279,7 +271,7 @@ bool wal_has_room_for(struct wal *w, size_t n_entries, size_t bytes)
 
 void wal_poll(struct wal *w)
 {
-    struct list done;
+    struct list done = LIST_EMPTY_AT(done);
 
     if (!w->created) {
         return;
@@ -287,15 +279,11 @@ void wal_poll(struct wal *w)
     if (w->wake == NULL) {
         wal_write_queued(w);
     }
-    list_init(&done);
     (void)pthread_mutex_lock(&w->lock);
     decree_assert(w->queued_bytes > 0 || list_empty(&w->queue));
     list_splice_tail(&done, &w->done);
     (void)pthread_mutex_unlock(&w->lock);
-    list_for_each_safe (l, &done) {
-        list_del(l);
-        finish_req(list_entry(l, struct wal_append_req, queue_), 0);
-    }
+    finish_all(&done, 0);
     snap_writer_poll(w);
 }
 

@@ -463,15 +463,13 @@ static int posix_pread(struct wal_file *f, uint64_t offset, void *p, size_t n, s
     size_t done = 0;
 
     while (done < n) {
-        ssize_t got = pread(fd_of(f), (uint8_t *)p + done, n - done, (off_t)(offset + done));
+        ssize_t got = TEMP_FAILURE_RETRY(
+            pread(fd_of(f), (uint8_t *)p + done, n - done, (off_t)(offset + done)));
 
         if (got == 0) {
             break;
         }
         if (got < 0) {
-            if (errno == EINTR) {
-                continue;
-            }
             return -errno;
         }
         done += (size_t)got;
@@ -484,12 +482,9 @@ static int posix_pread(struct wal_file *f, uint64_t offset, void *p, size_t n, s
 static int pwrite_all(int fd, uint64_t offset, struct bytes b)
 {
     while (b.len > 0) {
-        ssize_t n = pwrite(fd, b.data, b.len, (off_t)offset);
+        ssize_t n = TEMP_FAILURE_RETRY(pwrite(fd, b.data, b.len, (off_t)offset));
 
         if (n < 0) {
-            if (errno == EINTR) {
-                continue;
-            }
             return -errno;
         }
         decree_assert((size_t)n <= b.len);
@@ -593,10 +588,8 @@ struct wal_disk *wal_disk_posix_new(void)
 {
     struct posix_disk *d = xmalloc(sizeof(*d));
 
-    *d = (struct posix_disk){.base.ops = &posix_ops, .data_fd = -1, .lock_fd = -1};
-    for (int i = 0; i < WAL_DIR_END_; i++) {
-        d->dir_fds[i] = -1;
-    }
+    *d = (struct posix_disk){
+        .base.ops = &posix_ops, .data_fd = -1, .lock_fd = -1, .dir_fds = {-1, -1}};
     return &d->base;
 }
 

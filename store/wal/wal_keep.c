@@ -38,17 +38,6 @@ void wal_keep_drop_segments(struct wal *w)
     }
 }
 
-static size_t count(const struct list *head)
-{
-    size_t n = 0;
-
-    list_for_each (l, head) {
-        decree_assert(l->next->prev == l);
-        n++;
-    }
-    return n;
-}
-
 /* Turns old segments into spares, or removes them if there are enough. Begins with the oldest. If a
  * power cut undoes a part of this, the next start repeats it. */
 static void retire(struct wal *w, struct list *dropped)
@@ -57,7 +46,7 @@ static void retire(struct wal *w, struct list *dropped)
     int rc;
 
     (void)pthread_mutex_lock(&w->lock);
-    room = WAL_SPARES_MAX - MIN(count(&w->spares), (size_t)WAL_SPARES_MAX);
+    room = WAL_SPARES_MAX - MIN(list_count(&w->spares), (size_t)WAL_SPARES_MAX);
     (void)pthread_mutex_unlock(&w->lock);
     list_for_each_safe (l, dropped) {
         struct wal_segment *s = list_entry(l, struct wal_segment, link);
@@ -176,10 +165,8 @@ static void prepare_next(struct wal *w)
 
 void wal_keep_step(struct wal *w)
 {
-    struct list dropped, snaps;
+    struct list dropped = LIST_EMPTY_AT(dropped), snaps = LIST_EMPTY_AT(snaps);
 
-    list_init(&dropped);
-    list_init(&snaps);
     (void)pthread_mutex_lock(&w->lock);
     w->keeper_asked = false;
     decree_assert(w->current != NULL);
@@ -198,7 +185,7 @@ void wal_keep_step(struct wal *w)
 struct names {
     const char *suffix;
     char **list; /* owned */
-    size_t n, cap;
+    size_t n;
 };
 
 static void on_name(void *data, const char *name, uint64_t bytes _unused_)
@@ -206,10 +193,9 @@ static void on_name(void *data, const char *name, uint64_t bytes _unused_)
     struct names *names = data;
     size_t len = strlen(name), suffix = strlen(names->suffix);
 
-    decree_assert(suffix > 0 && names->n <= names->cap);
+    decree_assert(suffix > 0);
     if (len > suffix && strcmp(name + len - suffix, names->suffix) == 0) {
-        names->list = xgrow(names->list, names->n, &names->cap, sizeof(*names->list));
-        names->list[names->n++] = xstrdup(name);
+        LIST_ADD(names->list, names->n) = xstrdup(name);
     }
 }
 
@@ -274,10 +260,9 @@ static int retire_unused(struct wal *w, struct list *unused, bool repairing)
 int wal_keep_adopt(struct wal *w, struct list *unused, bool repairing, struct err *reterr)
 {
     int rc = retire_unused(w, unused, repairing);
-    struct list spares;
+    struct list spares = LIST_EMPTY_AT(spares);
 
     decree_assert(!w->created && list_empty(&w->spares));
-    list_init(&spares);
     if (rc == 0) {
         rc = w->disk->ops->list(w->disk, WAL_DIR_LOG, on_spare, &spares);
     }
@@ -285,7 +270,7 @@ int wal_keep_adopt(struct wal *w, struct list *unused, bool repairing, struct er
         struct wal_segment *s = list_entry(l, struct wal_segment, link);
 
         list_del(l);
-        if (s->bytes == w->segment_bytes && count(&w->spares) < WAL_SPARES_MAX) {
+        if (s->bytes == w->segment_bytes && list_count(&w->spares) < WAL_SPARES_MAX) {
             list_add_tail(&w->spares, l);
             continue;
         }

@@ -40,7 +40,7 @@ struct replay {
 
 struct listing {
     uint64_t *seqs; /* owned */
-    size_t n, cap;
+    size_t n;
 };
 
 static void on_name(void *data, const char *name, uint64_t bytes _unused_)
@@ -48,12 +48,10 @@ static void on_name(void *data, const char *name, uint64_t bytes _unused_)
     struct listing *l = data;
     uint64_t seq;
 
-    decree_assert(l->n <= l->cap);
-    if (wal_segment_parse(name, &seq) != WAL_NAME_SEGMENT) {
-        return;
+    decree_assert(strchr(name, '/') == NULL);
+    if (wal_segment_parse(name, &seq) == WAL_NAME_SEGMENT) {
+        LIST_ADD(l->seqs, l->n) = seq;
     }
-    l->seqs = xgrow(l->seqs, l->n, &l->cap, sizeof(*l->seqs));
-    l->seqs[l->n++] = seq;
 }
 
 static int compare_u64(const void *a, const void *b)
@@ -162,13 +160,12 @@ static int fold_hard(struct replay *r, const struct wal_record *e)
     return 0;
 }
 
-static int fold_head(struct replay *r, const struct wal_record *e)
+static int fold_head(struct replay *r, const struct wal_record *e, struct wal_head h)
 {
-    struct wal_head h;
     struct wal_identity *id = &r->rec->identity;
 
     decree_assert(e->type == WAL_RECORD_HEAD);
-    if (!wal_head_decode(e->body, &h) || !is_index(h.last_index)) {
+    if (!is_index(h.last_index)) {
         return DECREE_ECORRUPT;
     }
     if (!r->begun) {
@@ -260,29 +257,30 @@ static int read_head(struct replay *r, struct wal_scan *scan, bool *ret_begun)
     }
     if (r->begun && (h.prev_seq != r->prev_seq || h.prev_end != r->prev_end)) {
         r->bad_seq = r->prev_seq;
-        (void)err_set(r->reterr, DECREE_ECORRUPT,
+        return err_set(r->reterr, DECREE_ECORRUPT,
             "wal/%016" PRIx64 ".seg: damaged record at offset %" PRIu64 "; wal/%s says that the "
             "segment was on the disk up to offset %" PRIu64,
             r->prev_seq, r->prev_end, r->name, h.prev_end);
-        return DECREE_ECORRUPT;
     }
-    if (fold_head(r, &e) < 0) {
+    if (fold_head(r, &e, h) < 0) {
         return damaged(r, at, "a segment head that does not continue the segment before it");
     }
     return 0;
 }
 
-static int read_records(struct replay *r, struct wal_segment *s, struct wal_scan *scan)
+/* Reads all records of s, if it has been begun. */
+static int read_segment(struct replay *r, struct wal_segment *s, bool *ret_begun)
 {
-    decree_assert(r->begun);
-    for (;;) {
-        uint64_t at = scan->at;
-        struct wal_record e;
-        int rc;
+    _cleanup_wal_scan_ struct wal_scan scan;
+    struct wal_record e;
+    int rc;
 
-        if (!wal_scan_next(scan, &e)) {
-            return 0;
-        }
+    wal_scan_init(&scan, s);
+    rc = read_head(r, &scan, ret_begun);
+    if (rc < 0 || !*ret_begun) {
+        return rc;
+    }
+    for (uint64_t at = scan.at; wal_scan_next(&scan, &e); at = scan.at) {
         rc = fold(r, s, &e);
         if (rc == -ENOTSUP) {
             return err_set(r->reterr, rc,
@@ -293,23 +291,6 @@ static int read_records(struct replay *r, struct wal_segment *s, struct wal_scan
         if (rc < 0) {
             return damaged(r, at, "a record that does not follow from the records before it");
         }
-    }
-}
-
-/* Reads all records of s, if it has been begun. */
-static int read_segment(struct replay *r, struct wal_segment *s, bool *ret_begun)
-{
-    _cleanup_wal_scan_ struct wal_scan scan;
-    int rc;
-
-    wal_scan_init(&scan, s);
-    rc = read_head(r, &scan, ret_begun);
-    if (rc < 0 || !*ret_begun) {
-        return rc;
-    }
-    rc = read_records(r, s, &scan);
-    if (rc < 0) {
-        return rc;
     }
     decree_assert(scan.durable <= scan.at && scan.at <= s->bytes);
     r->found->end.at = scan.at;
@@ -428,13 +409,6 @@ static int join_snapshot(struct replay *r)
         end->last_term = rec->snapshot.term;
     }
     return 0;
-}
-
-void wal_found_init(struct wal_found *f)
-{
-    *f = (struct wal_found){0};
-    list_init(&f->segments);
-    list_init(&f->unused);
 }
 
 void wal_found_deinit(struct wal_found *f)

@@ -20,7 +20,6 @@ struct wal_found {
     struct list unused;   /* prepared and never begun, or before a gap; not part of the log */
     struct wal_end end;
 };
-void wal_found_init(struct wal_found *f);
 void wal_found_deinit(struct wal_found *f);
 
 /* Facts about a corrupt log for wal_repair. */

@@ -61,11 +61,10 @@ static int put_segments_away(struct wal *w)
 int wal_repair(struct wal *w, const struct wal_recovery *saved, struct err *reterr)
 {
     struct wal_salvage *v = &w->salvage;
-    struct list none;
+    struct list none = LIST_EMPTY_AT(none);
     int rc;
 
     decree_assert(saved->damage != NULL && !list_empty(&v->segments));
-    list_init(&none);
     w->identity = saved->identity;
     w->applied = saved->applied;
     rc = snap_files_tidy(w->disk, reterr); /* the new log relies on the name of the snapshot */

@@ -59,13 +59,11 @@ static size_t bytes_of(const struct list *reqs)
  */
 static int write_one(struct wal *w)
 {
-    struct list batch, durable;
+    struct list batch = LIST_EMPTY_AT(batch), durable = LIST_EMPTY_AT(durable);
     size_t bytes;
     int rc;
 
     decree_assert(!list_empty(&w->queue));
-    list_init(&batch);
-    list_init(&durable);
     take_batch(w, &batch);
     (void)pthread_mutex_unlock(&w->lock);
     rc = wal_write_batch(w, &batch, &durable);
@@ -75,8 +73,7 @@ static int write_one(struct wal *w)
     w->queued_bytes -= bytes;
     list_splice_tail(&w->done, &durable);
     /* The rest of the batch goes back in front of newer requests. */
-    list_splice_tail(&batch, &w->queue);
-    list_splice_tail(&w->queue, &batch);
+    list_splice_head(&w->queue, &batch);
     return rc;
 }
 

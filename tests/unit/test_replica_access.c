@@ -83,8 +83,8 @@ TEST(access, a_backup_has_the_users_but_not_the_secret_of_tokens)
         change(&s, 0,
             (struct auth_change){.action = AUTH_SET_SECRET, .secret = BYTES_LITERAL("secret!")}),
         0);
-    snapshot_header_of(s.members[0].replica, &header);
-    snapshot_header_of_backup(s.members[0].replica, &backup);
+    snapshot_header_of(s.members[0].replica, false, &header);
+    snapshot_header_of(s.members[0].replica, true, &backup);
     assert_non_null(memmem(header.data, header.len, "secret!", 7));
     assert_null(memmem(backup.data, backup.len, "secret!", 7));
     assert_int_equal(snapshot_header_read(strbuf_bytes(&backup), &h, NULL), 0);
@@ -103,10 +103,10 @@ TEST(access, without_users_a_snapshot_keeps_its_old_format)
     sim_init(&s, 1);
     sim_start(&s, 0);
     assert_int_equal(access_hash(s.members[0].replica), 0);
-    snapshot_header_of(s.members[0].replica, &header);
+    snapshot_header_of(s.members[0].replica, false, &header);
     assert_int_equal(header.data[0], 2);
     add_user(&s, 0, "u");
-    snapshot_header_of(s.members[0].replica, &later);
+    snapshot_header_of(s.members[0].replica, false, &later);
     assert_int_equal(later.data[0], 3);
     sim_deinit(&s);
 }
