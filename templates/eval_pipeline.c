@@ -20,6 +20,7 @@ static bool eval_arg(
 
 bool eval_step(struct render *r)
 {
+    decree_assert(r->depth > 0 && r->at != NULL);
     return render_steps_left(r, 1) || render_fail(r, "%s", strbuf_cstr(&r->call_error));
 }
 
@@ -72,6 +73,7 @@ bool eval_assign(struct render *r, struct bytes name, const struct value *v)
 /* The advice for a parameter of the type int that gets another type. */
 static const char *int_hint(char param, enum value_type type)
 {
+    decree_assert(!param_accepts(param, type));
     if (param != 'i') {
         return "";
     }
@@ -115,6 +117,7 @@ static bool check_count(struct render *r, const struct function *fn, size_t fixe
 {
     bool repeated = fn->params[fixed] != 0;
 
+    decree_assert(!repeated || fn->params[fixed + 1] == '.');
     return given == fixed || (repeated && given > fixed) ||
         render_fail(r, "%s takes %s%zu argument%s, got %zu", fn->name, repeated ? "at least " : "",
             fixed, fixed == 1 ? "" : "s", given);
@@ -200,6 +203,7 @@ static bool eval_call(struct render *r, const struct value *dot, const struct fu
 
 static bool has_operands(const struct operands *ops)
 {
+    decree_assert((ops->args == NULL) == (ops->n == 0));
     return ops->n > 0 || ops->piped != NULL;
 }
 

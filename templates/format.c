@@ -29,6 +29,7 @@ static void write_value(struct formatter *f, const struct value *v, char verb);
 
 static bool has_room(struct formatter *f, size_t n)
 {
+    decree_assert(f->depth <= FORMAT_DEPTH_MAX);
     f->failed = f->failed || n > f->size_max || f->out->len > f->size_max - n;
     return !f->failed;
 }
@@ -38,15 +39,18 @@ static void put(struct formatter *f, struct bytes s)
     if (has_room(f, s.len)) {
         strbuf_append_bytes(f->out, s);
     }
+    decree_assert(f->failed || f->out->len <= f->size_max);
 }
 
 static void put_str(struct formatter *f, const char *s)
 {
+    decree_assert(s != NULL);
     put(f, bytes_str(s));
 }
 
 static void put_repeated(struct formatter *f, char c, size_t n)
 {
+    decree_assert(c == ' ' || c == '0');
     if (n > 0 && has_room(f, n)) {
         memset(strbuf_reserve(f->out, n), c, n);
         f->out->len += n;
@@ -55,6 +59,7 @@ static void put_repeated(struct formatter *f, char c, size_t n)
 
 static size_t padding_of(const struct formatter *f, size_t len)
 {
+    decree_assert(!f->has_width || (f->width >= 0 && f->width <= FORMAT_WIDTH_MAX));
     return f->has_width && (size_t)f->width > len ? (size_t)f->width - len : 0;
 }
 
@@ -211,6 +216,7 @@ static void write_float(struct formatter *f, const struct value *v, char verb)
 /* An element of a list, a map or a pair. */
 static void write_element(struct formatter *f, const struct value *v, char verb)
 {
+    decree_assert(f->depth > 0);
     if (value_is_nil(v)) {
         put_str(f, "<nil>");
     } else {

@@ -15,6 +15,7 @@ static const struct function *find_in(const struct function *table, struct bytes
 
 const struct function *function_find_builtin(struct bytes name)
 {
+    decree_assert(name.len > 0);
     return find_in(functions_builtin, name);
 }
 
@@ -22,6 +23,7 @@ const struct function *function_find_confd(struct bytes name)
 {
     const struct function *f = find_in(functions_confd, name);
 
+    decree_assert(name.len > 0);
     if (f == NULL) {
         f = find_in(functions_keys, name);
     }
@@ -30,6 +32,7 @@ const struct function *function_find_confd(struct bytes name)
 
 const struct function *function_find_method(struct bytes name)
 {
+    decree_assert(name.len > 0);
     return find_in(methods_time, name);
 }
 
@@ -43,6 +46,7 @@ const char *function_substitute(struct bytes name)
         {"slice", "printf \"%.5s\" for the first 5 characters, or split and index"},
     };
 
+    decree_assert(name.len > 0);
     for (size_t i = 0; i < ARRAY_SIZE(lacking); i++) {
         if (bytes_eq(name, bytes_str(lacking[i].name))) {
             return lacking[i].substitute;

@@ -11,6 +11,7 @@ static bool function_print(struct render *r, const struct call *c, struct value 
     enum format_style style = (enum format_style)c->variant;
     bool complete = format_values(&r->scratch, render_memory_left(r), style, c->args, c->n);
 
+    decree_assert(style == FORMAT_PRINT || style == FORMAT_PRINTLN);
     return return_scratch(r, complete, ret);
 }
 
@@ -30,6 +31,7 @@ static bool function_printf(struct render *r, const struct call *c, struct value
 
 static bool function_not(struct render *r _unused_, const struct call *c, struct value *ret)
 {
+    decree_assert(c->n == 1);
     *ret = value_bool(!value_truth(&c->args[0]));
     return true;
 }

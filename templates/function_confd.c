@@ -13,12 +13,14 @@ enum { NS_PER_S = 1000000000 };
 
 static bool function_base(struct render *r _unused_, const struct call *c, struct value *ret)
 {
+    decree_assert(c->n == 1 && c->args[0].type == VALUE_STRING);
     *ret = value_string(path_base(c->args[0].u.s));
     return true;
 }
 
 static bool function_dir(struct render *r, const struct call *c, struct value *ret)
 {
+    decree_assert(c->n == 1 && c->args[0].type == VALUE_STRING);
     path_dir(&r->scratch, c->args[0].u.s);
     return return_scratch(r, true, ret);
 }
@@ -36,6 +38,7 @@ static size_t count_parts(struct bytes s, struct bytes separator)
          at = bytes_find(s, separator, at + separator.len)) {
         n++;
     }
+    decree_assert(n <= s.len + 1);
     return n;
 }
 
@@ -94,6 +97,7 @@ static bool function_contains(struct render *r _unused_, const struct call *c, s
 {
     struct bytes s = c->args[0].u.s, part = c->args[1].u.s;
 
+    decree_assert(c->n == 2 && c->args[1].type == VALUE_STRING);
     *ret = value_bool(part.len == 0 || bytes_find(s, part, 0) < s.len);
     return true;
 }
@@ -189,6 +193,7 @@ static bool function_compute(struct render *r _unused_, const struct call *c, st
 {
     uint64_t a = (uint64_t)c->args[0].u.i, b = (uint64_t)c->args[1].u.i;
 
+    decree_assert(c->n == 2 && (c->variant == '+' || c->variant == '-' || c->variant == '*'));
     *ret = value_int((int64_t)(c->variant == '+' ? a + b : c->variant == '-' ? a - b : a * b));
     return true;
 }
@@ -288,6 +293,7 @@ static int compare_length(const void *left, const void *right)
     const struct by_length *a = left, *b = right;
     int c = (a->length > b->length) - (a->length < b->length);
 
+    decree_assert(a->value.type == b->value.type);
     return c != 0 ? c : (a->order > b->order) - (a->order < b->order);
 }
 
@@ -324,6 +330,7 @@ static bool sort_by_length(struct render *r, const struct call *c, struct value 
 
 static bool function_base64_encode(struct render *r, const struct call *c, struct value *ret)
 {
+    decree_assert(c->n == 1 && c->args[0].type == VALUE_STRING);
     base64_encode(&r->scratch, c->args[0].u.s);
     return return_scratch(r, true, ret);
 }
@@ -407,6 +414,7 @@ static bool function_file_exists(struct render *r, const struct call *c, struct 
 static size_t resolve(
     struct render *r, const char *name, bool is_srv, const struct template_record **ret)
 {
+    decree_assert(name == (const char *)r->scratch.data);
     return r->env->resolve != NULL ? r->env->resolve(r->env->data, name, is_srv, ret) : 0;
 }
 
@@ -439,6 +447,7 @@ static bool srv_value(struct render *r, const struct template_record *record, st
         value_int(record->priority), value_string(BYTES_LITERAL("Weight")),
         value_int(record->weight)};
 
+    decree_assert(ret->type == VALUE_NONE); /* an unused item of the list */
     return function_map(r, &(struct call){.args = pairs, .n = ARRAY_SIZE(pairs)}, ret);
 }
 

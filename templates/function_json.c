@@ -114,6 +114,7 @@ static bool fail_syntax(struct render *r, const json_error_t *error)
     const char *near = strstr(error->text, " near ");
     size_t len = near != NULL ? (size_t)(near - error->text) : strcspn(error->text, "'");
 
+    decree_assert(len < sizeof(error->text));
     return call_fail(r, "invalid JSON in line %d, column %d: %.*s", error->line, error->column,
         (int)len, error->text);
 }

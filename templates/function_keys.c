@@ -7,6 +7,7 @@
 
 static void report(struct render *r, struct bytes key, bool is_prefix)
 {
+    decree_assert(key.data != NULL || key.len == 0);
     if (r->env->read != NULL) {
         r->env->read(r->env->data, key, is_prefix);
     }
@@ -14,6 +15,7 @@ static void report(struct render *r, struct bytes key, bool is_prefix)
 
 static bool lookup(struct render *r, struct bytes key, struct bytes *ret)
 {
+    decree_assert(r->env->get != NULL);
     report(r, key, false);
     return r->env->get(r->env->data, key, ret);
 }
@@ -24,6 +26,7 @@ static bool is_spelled_out(const struct template *t, struct bytes key)
     _cleanup_strbuf_ struct strbuf literal = {0};
 
     text_quote(&literal, key);
+    decree_assert(literal.len >= key.len + 2);
     return bytes_find(t->source, strbuf_bytes(&literal), 0) < t->source.len;
 }
 
@@ -48,6 +51,7 @@ static bool function_exists(struct render *r, const struct call *c, struct value
 {
     struct bytes value;
 
+    decree_assert(c->n == 1 && c->args[0].type == VALUE_STRING);
     *ret = value_bool(lookup(r, c->args[0].u.s, &value));
     return true;
 }
@@ -156,6 +160,7 @@ static bool function_gets(struct render *r, const struct call *c, struct value *
 
 static int compare_strings(const void *a, const void *b)
 {
+    decree_assert(((const struct value *)a)->type == VALUE_STRING);
     return bytes_cmp(((const struct value *)a)->u.s, ((const struct value *)b)->u.s);
 }
 
@@ -190,6 +195,7 @@ struct list_walk {
 
 static struct bytes until_slash(struct bytes s)
 {
+    decree_assert(s.data != NULL || s.len == 0);
     return bytes_make(s.data, bytes_find(s, BYTES_LITERAL("/"), 0));
 }
 

@@ -57,6 +57,7 @@ struct bytes path_base(struct bytes path)
         return BYTES_LITERAL("/");
     }
     slash = memrchr(path.data, '/', path.len);
+    decree_assert(slash != path.data + path.len - 1); /* so the result is not empty */
     return slash != NULL ? bytes_from(path, (size_t)(slash + 1 - path.data)) : path;
 }
 
@@ -66,6 +67,7 @@ void path_dir(struct strbuf *out, struct bytes path)
         path.len--;
     }
     path_clean(out, path);
+    decree_assert(out->len > 0);
 }
 
 /* ---- patterns ---- */
@@ -121,6 +123,7 @@ bool glob_valid(struct bytes p)
 {
     bool match;
 
+    decree_assert(p.data != NULL || p.len == 0);
     for (size_t at = 0; at < p.len;) {
         switch (p.data[at++]) {
         case '[':
@@ -196,6 +199,7 @@ struct bytes glob_literal_prefix(struct bytes p)
 {
     size_t n = 0;
 
+    decree_assert(p.data != NULL || p.len == 0);
     while (n < p.len && p.data[n] != '*' && p.data[n] != '?' && p.data[n] != '[' &&
         p.data[n] != '\\') {
         n++;

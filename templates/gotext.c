@@ -15,6 +15,7 @@ static pthread_once_t utf8_once = PTHREAD_ONCE_INIT;
 
 static void load_utf8(void)
 {
+    decree_assert(utf8_locale == (locale_t)0); /* it runs once */
     utf8_locale = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
 }
 
@@ -28,6 +29,7 @@ static bool have_tables(void)
 
 static bool is_surrogate(uint32_t rune)
 {
+    decree_assert(rune <= RUNE_MAX);
     return rune >= 0xd800 && rune <= 0xdfff;
 }
 
@@ -96,6 +98,7 @@ size_t text_rune_count(struct bytes s)
         (void)text_decode(bytes_from(s, i), &width);
         n++;
     }
+    decree_assert(n <= s.len && s.len <= 4 * n);
     return n;
 }
 
@@ -103,6 +106,7 @@ size_t text_rune_count(struct bytes s)
 
 bool rune_is_letter(uint32_t rune)
 {
+    decree_assert(rune <= RUNE_MAX);
     if (rune < 0x80) {
         return (rune | 0x20) >= 'a' && (rune | 0x20) <= 'z';
     }
@@ -111,11 +115,13 @@ bool rune_is_letter(uint32_t rune)
 
 bool rune_is_digit(uint32_t rune)
 {
+    decree_assert(rune <= RUNE_MAX);
     return rune >= '0' && rune <= '9';
 }
 
 bool rune_is_print(uint32_t rune)
 {
+    decree_assert(rune <= RUNE_MAX);
     if (rune < 0x80) {
         return rune >= 0x20 && rune < 0x7f;
     }
@@ -127,6 +133,7 @@ bool rune_is_print(uint32_t rune)
 
 uint32_t rune_to_upper(uint32_t rune)
 {
+    decree_assert(rune <= RUNE_MAX);
     if (rune < 0x80) {
         return rune >= 'a' && rune <= 'z' ? rune - 0x20 : rune;
     }
@@ -135,6 +142,7 @@ uint32_t rune_to_upper(uint32_t rune)
 
 uint32_t rune_to_lower(uint32_t rune)
 {
+    decree_assert(rune <= RUNE_MAX);
     if (rune < 0x80) {
         return rune >= 'A' && rune <= 'Z' ? rune + 0x20 : rune;
     }
@@ -262,6 +270,7 @@ size_t text_shown_len(struct bytes s)
     enum { SHOWN_BYTES_MAX = 60 };
     size_t n = 0;
 
+    decree_assert(s.data != NULL || s.len == 0);
     while (n < s.len && n < SHOWN_BYTES_MAX && s.data[n] != '\n' && s.data[n] != 0) {
         n++;
     }
@@ -279,6 +288,7 @@ size_t bytes_find(struct bytes s, struct bytes needle, size_t from)
         return s.len;
     }
     p = memmem(s.data + from, s.len - from, needle.data, needle.len);
+    decree_assert(p == NULL || p + needle.len <= s.data + s.len);
     return p != NULL ? (size_t)(p - s.data) : s.len;
 }
 
@@ -286,6 +296,7 @@ size_t bytes_count_byte(struct bytes s, uint8_t c)
 {
     size_t n = 0;
 
+    decree_assert(s.data != NULL || s.len == 0);
     for (size_t i = 0; i < s.len; i++) {
         n += s.data[i] == c;
     }

@@ -35,6 +35,7 @@ size_t text_shown_len(struct bytes s);
 /* Returns s without its first i bytes; it must have as many. */
 static inline struct bytes bytes_from(struct bytes s, size_t i)
 {
+    decree_assert(i <= s.len);
     return i == 0 ? s : bytes_make(s.data + i, s.len - i);
 }
 /* Returns the offset of the first needle at or behind `from`; s.len when there is none. */

@@ -118,6 +118,7 @@ static size_t fraction_len(struct bytes s)
 {
     size_t n = 1;
 
+    decree_assert(s.len > 0);
     if (s.len < 2 || (s.data[0] != '.' && s.data[0] != ',') ||
         (s.data[1] != '0' && s.data[1] != '9')) {
         return 0;
@@ -252,6 +253,7 @@ void gotime_format(struct strbuf *out, const struct gotime *t, struct bytes layo
 
 void gotime_string(struct strbuf *out, const struct gotime *t)
 {
+    decree_assert(t->zone_name[ZONE_NAME_MAX - 1] == 0);
     /* Go adds the reading of the monotonic clock. It means nothing outside of the process; zero
      * keeps the output equal for equal input. */
     gotime_format(out, t, BYTES_LITERAL("2006-01-02 15:04:05.999999999 -0700 MST"));

@@ -14,12 +14,14 @@ static bool is_space(uint8_t c)
 
 static struct bytes rest(const struct lexer *l)
 {
+    decree_assert(l->pos <= l->input.len);
     return bytes_from(l->input, l->pos);
 }
 
 /* The byte at pos + i; 0 behind the end, which is no valid character of an action. */
 static uint8_t peek(const struct lexer *l, size_t i)
 {
+    decree_assert(l->pos <= l->input.len);
     return l->pos + i < l->input.len ? l->input.data[l->pos + i] : 0;
 }
 
@@ -218,6 +220,7 @@ static struct token lex_raw_string(struct lexer *l)
 {
     size_t end = bytes_find(l->input, BYTES_LITERAL("`"), l->pos + 1);
 
+    decree_assert(peek(l, 0) == '`');
     return end < l->input.len ? take(l, TOKEN_STRING, end + 1 - l->pos)
                               : fail(l, SIZE_MAX, "the closing backquote is missing");
 }
@@ -294,5 +297,6 @@ static struct token lex_action(struct lexer *l)
 
 struct token lexer_next(struct lexer *l)
 {
+    decree_assert(l->line > 0 && l->action_pos <= l->pos);
     return l->in_action ? lex_action(l) : lex_text(l);
 }

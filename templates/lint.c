@@ -29,11 +29,13 @@ _printf_(3, 4) static void warn(const struct lint *l, const struct node *n, cons
 
 static bool is_function(const struct node *n, const char *name)
 {
+    decree_assert(n->kind != NODE_IDENTIFIER || n->u.ident.function != NULL);
     return n->kind == NODE_IDENTIFIER && bytes_eq(n->u.ident.name, bytes_str(name));
 }
 
 static bool calls(const struct node *cmd, const char *name)
 {
+    decree_assert(cmd->kind == NODE_COMMAND && cmd->u.args.n > 0);
     return is_function(cmd->u.args.first, name);
 }
 
@@ -134,6 +136,7 @@ void template_lint(
 {
     struct lint l = {.t = t, .warn = warn_cb, .data = data};
 
+    decree_assert(t->refs > 0 && t->root != NULL);
     for (const struct definition *d = t->first; d != NULL; d = d->next) {
         lint_list(&l, &d->body);
     }

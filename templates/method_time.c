@@ -3,12 +3,14 @@
 
 static bool time_format(struct render *r, const struct call *c, struct value *ret)
 {
+    decree_assert(c->self->type == VALUE_TIME && c->n == 1);
     gotime_format(&r->scratch, c->self->u.time, c->args[0].u.s);
     return return_copy(r, strbuf_bytes(&r->scratch), ret);
 }
 
 static bool time_unix(struct render *r _unused_, const struct call *c, struct value *ret)
 {
+    decree_assert(c->self->type == VALUE_TIME && c->n == 0);
     *ret = value_int(c->self->u.time->unix_s);
     return true;
 }

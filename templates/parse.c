@@ -92,6 +92,7 @@ static bool parse_name(struct parser *p, struct bytes *ret)
 {
     const struct token t = p->token;
 
+    decree_assert(p->depth > 0); /* inside an action */
     return parser_expect(p, TOKEN_STRING, "a name in quotes") && parser_unquote(p, &t, ret);
 }
 

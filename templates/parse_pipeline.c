@@ -164,6 +164,7 @@ static struct node *parse_fields(struct parser *p, struct node *base)
 
 static bool is_literal(const struct node *n)
 {
+    decree_assert(n->kind >= NODE_PIPE && n->kind != NODE_COMMAND); /* an operand */
     return n->kind == NODE_BOOL || n->kind == NODE_STRING || n->kind == NODE_NUMBER ||
         n->kind == NODE_NIL || n->kind == NODE_DOT;
 }
@@ -172,6 +173,7 @@ static struct node *parse_operand(struct parser *p)
 {
     struct node *n = parse_term(p);
 
+    decree_assert(n == NULL || n->next == NULL);
     return n != NULL && !is_literal(n) ? parse_fields(p, n) : n;
 }
 
@@ -179,6 +181,7 @@ static struct node *parse_operand(struct parser *p)
 
 static bool at_command_end(const struct parser *p)
 {
+    decree_assert(p->token.kind != TOKEN_TEXT && p->token.kind != TOKEN_EOF);
     return p->token.kind == TOKEN_PIPE || p->token.kind == TOKEN_RIGHT_DELIM ||
         p->token.kind == TOKEN_RIGHT_PAREN;
 }

@@ -121,6 +121,7 @@ void node_append(struct node_list *list, struct node *n)
 
 void parser_declare(struct parser *p, struct bytes name)
 {
+    decree_assert(name.len > 0 && name.data[0] == '$');
     p->vars = xgrow(p->vars, p->n_vars, &p->cap_vars, sizeof(*p->vars));
     p->vars[p->n_vars++] = name;
 }

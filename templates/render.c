@@ -64,6 +64,7 @@ bool call_fail(struct render *r, const char *fmt, ...)
 
 bool call_fail_memory(struct render *r)
 {
+    decree_assert(r->limits.memory_bytes_max > 0);
     return call_fail(
         r, "the values need more than %zu bytes of memory", r->limits.memory_bytes_max);
 }
@@ -94,6 +95,7 @@ bool return_copy(struct render *r, struct bytes s, struct value *ret)
 
 bool return_scratch(struct render *r, bool complete, struct value *ret)
 {
+    decree_assert(r->depth > 0); /* inside a function */
     return complete ? return_copy(r, strbuf_bytes(&r->scratch), ret) : call_fail_memory(r);
 }
 

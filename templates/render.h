@@ -52,6 +52,7 @@ bool render_steps_left(struct render *r, uint64_t n);
 /* Returns how many bytes values may still take. */
 static inline size_t render_memory_left(const struct render *r)
 {
+    decree_assert(r->arena.limit == r->limits.memory_bytes_max);
     return r->limits.memory_bytes_max - MIN(r->arena.used, r->limits.memory_bytes_max);
 }
 

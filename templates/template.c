@@ -37,11 +37,13 @@ static int parse(const char *name, struct bytes source, parse_find_function find
 
 int template_parse(const char *name, struct bytes source, struct template **ret, struct err *reterr)
 {
+    decree_assert(source.data != NULL || source.len == 0);
     return parse(name, source, function_find_confd, ret, reterr);
 }
 
 struct template *template_ref(struct template *t)
 {
+    decree_assert(t->refs > 0);
     t->refs++;
     return t;
 }

@@ -13,6 +13,7 @@ static const struct {
 
 enum value_kind value_kind(const struct value *v)
 {
+    decree_assert(v->type < ARRAY_SIZE(types));
     return types[v->type].kind;
 }
 
@@ -24,6 +25,7 @@ const char *value_type_name(enum value_type type)
 
 int64_t value_len(const struct value *v)
 {
+    decree_assert(v->type != VALUE_MAP || v->u.map != NULL);
     return value_kind(v) == KIND_STRING ? (int64_t)v->u.s.len
         : value_kind(v) == KIND_LIST    ? (int64_t)v->u.list->len
         : value_kind(v) == KIND_MAP     ? (int64_t)v->u.map->len
@@ -52,6 +54,7 @@ static int compare_entries(const void *left, const void *right)
     const struct value_map_entry *a = left, *b = right;
     int c = bytes_cmp(a->key, b->key);
 
+    decree_assert(a->order != b->order || c == 0); /* each entry has its own position */
     return c != 0 ? c : (a->order > b->order) - (a->order < b->order);
 }
 
@@ -76,6 +79,7 @@ struct value_map *value_map_new(struct arena *a, struct value_map_entry *entries
 
 static int compare_with_key(const void *key, const void *entry)
 {
+    decree_assert(((const struct value_map_entry *)entry)->value.type != VALUE_NONE);
     return bytes_cmp(*(const struct bytes *)key, ((const struct value_map_entry *)entry)->key);
 }
 

@@ -96,10 +96,12 @@ static inline struct value value_int(int64_t i)
 }
 static inline struct value value_float(double f)
 {
+    decree_assert(__builtin_isfinite(f)); /* literals and JSON have no other numbers */
     return (struct value){.type = VALUE_FLOAT, .u.f = f};
 }
 static inline struct value value_string(struct bytes s)
 {
+    decree_assert(s.data != NULL || s.len == 0);
     return (struct value){.type = VALUE_STRING, .u.s = s};
 }
 
@@ -111,6 +113,7 @@ bool value_truth(const struct value *v);
 int64_t value_len(const struct value *v);
 static inline bool value_is_nil(const struct value *v)
 {
+    decree_assert(v->type <= VALUE_TIME);
     return v->type == VALUE_NONE || v->type == VALUE_NIL;
 }
 

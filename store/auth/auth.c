@@ -64,6 +64,7 @@ struct auth *auth_new(void)
     struct auth *a = xcalloc(1, sizeof(*a));
 
     a->revision = 1;
+    decree_assert(auth_is_manageable(a));
     return a;
 }
 
@@ -92,12 +93,14 @@ static void user_deinit(struct auth_user *u)
 
 static void permission_deinit(struct auth_permission *p)
 {
+    decree_assert(p->key.data[p->key.len] == 0); /* from auth_bytes_copy */
     free((void *)(uintptr_t)p->key.data);
     free((void *)(uintptr_t)p->range_end.data);
 }
 
 static void role_deinit(struct auth_role *r)
 {
+    decree_assert(r->permissions != NULL || r->n_permissions == 0);
     for (size_t i = 0; i < r->n_permissions; i++) {
         permission_deinit(&r->permissions[i]);
     }
@@ -107,6 +110,7 @@ static void role_deinit(struct auth_role *r)
 
 static void record_deinit(struct auth_record *r)
 {
+    decree_assert(r->value.len > 0);
     free(r->name);
     free((void *)(uintptr_t)r->value.data);
 }
@@ -137,16 +141,19 @@ struct auth *auth_free(struct auth *a)
 
 bool auth_is_enabled(const struct auth *a)
 {
+    decree_assert(!a->is_enabled || a->n_users > 0); /* root stays */
     return a->is_enabled;
 }
 
 uint64_t auth_revision(const struct auth *a)
 {
+    decree_assert(!a->is_enabled || a->n_users > 0); /* root stays */
     return a->revision;
 }
 
 bool auth_is_manageable(const struct auth *a)
 {
+    decree_assert(a->users != NULL || a->n_users == 0);
     return !a->is_enabled || auth_is_root(a, AUTH_ROOT);
 }
 
@@ -191,6 +198,7 @@ int auth_disable(struct auth *a)
 
 void auth_forget_secret(struct auth *a)
 {
+    decree_assert(a->secret_len <= sizeof(a->secret));
     explicit_bzero(a->secret, sizeof(a->secret));
     a->secret_len = 0;
 }
@@ -210,6 +218,7 @@ int auth_set_secret(struct auth *a, struct bytes secret)
 
 struct bytes auth_secret(const struct auth *a)
 {
+    decree_assert(a->secret_len <= sizeof(a->secret));
     return bytes_make(a->secret, a->secret_len);
 }
 
@@ -376,6 +385,7 @@ struct bytes auth_bytes_copy(struct bytes b)
 {
     uint8_t *data = xmalloc(b.len + 1);
 
+    decree_assert(b.data != NULL || b.len == 0);
     if (b.len > 0) {
         memcpy(data, b.data, b.len);
     }
@@ -387,6 +397,7 @@ bool auth_permission_is_empty(const struct auth_permission *p)
 {
     struct key_range range = key_range_parse(p->key, p->range_end);
 
+    decree_assert(p->rights != 0 && p->key.len != 0);
     return key_range_is_empty(&range);
 }
 
@@ -440,6 +451,7 @@ int auth_role_revoke(struct auth *a, const char *name, struct bytes key, struct 
 
 const struct auth_record *auth_records(const struct auth *a, enum auth_table table, size_t *ret_n)
 {
+    decree_assert(table < AUTH_TABLE_END);
     *ret_n = a->tables[table].n;
     return a->tables[table].records;
 }
@@ -449,6 +461,7 @@ struct bytes auth_record(const struct auth *a, enum auth_table table, const char
     const struct auth_record *r =
         named(a->tables[table].records, a->tables[table].n, sizeof(*r), name);
 
+    decree_assert(r == NULL || r->value.len > 0);
     return r != NULL ? r->value : (struct bytes){0};
 }
 
@@ -490,6 +503,7 @@ static bool has_room(const struct auth *a, const struct auth_change *c)
 
 static bool takes_room(enum auth_action action)
 {
+    decree_assert(action <= AUTH_ACTION_END);
     return action == AUTH_USER_ADD || action == AUTH_USER_SET_HASH || action == AUTH_USER_GRANT ||
         action == AUTH_ROLE_ADD || action == AUTH_ROLE_GRANT || action == AUTH_TOKEN_ADD ||
         action == AUTH_REGISTER;
@@ -547,23 +561,27 @@ int auth_apply(struct auth *a, const struct auth_change *c)
 
 const struct auth_user *auth_users(const struct auth *a, size_t *ret_n)
 {
+    decree_assert(a->n_users < 2 || strcmp(a->users[0].name, a->users[1].name) < 0);
     *ret_n = a->n_users;
     return a->users;
 }
 
 const struct auth_role *auth_roles(const struct auth *a, size_t *ret_n)
 {
+    decree_assert(a->n_roles < 2 || strcmp(a->roles[0].name, a->roles[1].name) < 0);
     *ret_n = a->n_roles;
     return a->roles;
 }
 
 const struct auth_user *auth_find_user(const struct auth *a, const char *name)
 {
+    decree_assert(name != NULL || a->n_users == 0);
     return named(a->users, a->n_users, sizeof(*a->users), name);
 }
 
 const struct auth_role *auth_find_role(const struct auth *a, const char *name)
 {
+    decree_assert(name != NULL || a->n_roles == 0);
     return named(a->roles, a->n_roles, sizeof(*a->roles), name);
 }
 
@@ -577,6 +595,7 @@ bool auth_has_role(const struct auth *a, const char *user, const char *role)
 
 bool auth_is_root(const struct auth *a, const char *user)
 {
+    decree_assert(user != NULL || !a->is_enabled);
     return auth_has_role(a, user, AUTH_ROOT);
 }
 
@@ -584,6 +603,7 @@ static struct span span_of_permission(const struct auth_permission *p)
 {
     struct key_range r = key_range_parse(p->key, p->range_end);
 
+    decree_assert(!key_range_is_empty(&r));
     return (struct span){.start = p->key,
         .end = r.kind == KEY_SINGLE ? bytes_make(p->key.data, p->key.len + 1) : r.end,
         .is_open = r.kind == KEY_FROM};

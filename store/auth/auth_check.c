@@ -26,6 +26,7 @@ static struct check begin(struct auth *a, const char *user, const struct auth_ke
 
 static int end(const struct check *c)
 {
+    decree_assert(c->rights != NULL || !c->is_denied);
     return c->is_denied ? DECREE_EPERMISSION_DENIED : 0;
 }
 
@@ -35,6 +36,7 @@ static void need_range(struct check *c, unsigned rights, struct bytes key, struc
 
 static bool is_proposed(struct bytes key, struct bytes range_end)
 {
+    decree_assert(key.len != 0);
     return bytes_starts_with(key, BYTES_LITERAL(PLAN_VALUES "/")) &&
         (range_end.len == 0 || bytes_starts_with(range_end, BYTES_LITERAL(PLAN_VALUES "/")) ||
             bytes_eq(range_end, BYTES_LITERAL(PLAN_VALUES "0")));
@@ -44,6 +46,7 @@ static struct bytes real_key(struct bytes proposed)
 {
     const size_t n = strlen(PLAN_VALUES);
 
+    decree_assert(proposed.len == 0 || bytes_starts_with(proposed, bytes_str(PLAN_VALUES)));
     return proposed.len > n ? bytes_make(proposed.data + n, proposed.len - n) : proposed;
 }
 
@@ -175,6 +178,7 @@ int auth_check_keys(
 {
     struct check c = begin(a, user, NULL);
 
+    decree_assert(rights != 0); /* else everybody would pass */
     need_range(&c, rights, key, range_end);
     return end(&c);
 }
@@ -204,6 +208,7 @@ int auth_check_op(
 {
     struct check c = begin(a, user, keyspace);
 
+    decree_assert(op.kind != OP_NONE);
     need_ops(&c, &op, 1);
     return end(&c);
 }
@@ -213,6 +218,7 @@ int auth_check_lease(struct auth *a, const char *user, unsigned rights, int64_t 
 {
     struct check c = begin(a, user, keyspace);
 
+    decree_assert(rights == AUTH_READ || rights == AUTH_WRITE);
     need_lease(&c, rights, lease);
     return end(&c);
 }

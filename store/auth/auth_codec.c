@@ -14,6 +14,7 @@ enum { FORMAT_USERS = 1, FORMAT_RECORDS = 2 };
 
 static void save_table(const struct table *t, struct strbuf *out)
 {
+    decree_assert(t->n < 2 || strcmp(t->records[0].name, t->records[1].name) < 0);
     enc_varint(out, t->n);
     for (size_t i = 0; i < t->n; i++) {
         enc_bytes(out, bytes_str(t->records[i].name));
@@ -68,6 +69,7 @@ void auth_save_backup(const struct auth *a, struct strbuf *out)
     auth_forget_secret(&harmless);
     harmless.tables[AUTH_TOKENS].n = harmless.tables[AUTH_CA].n = 0;
     auth_save(&harmless, out);
+    decree_assert(auth_secret(&harmless).len == 0);
 }
 
 /* ---- loading ---- */
@@ -78,6 +80,7 @@ static char *load_name(struct dec *d, const char *last)
     struct bytes b = dec_bytes(d);
     char *name = xstrndup(b.len > 0 ? (const char *)b.data : "", b.len);
 
+    decree_assert(strlen(name) <= b.len);
     d->bad = d->bad || strlen(name) != b.len || (last != NULL && strcmp(last, name) >= 0);
     return name;
 }

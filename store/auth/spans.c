@@ -18,11 +18,13 @@ struct span span_of(const struct key_range *r, struct strbuf *scratch)
 /* Whether a ends before the key. */
 static bool ends_before(const struct span *a, struct bytes key)
 {
+    decree_assert(a->is_open || a->end.len > 0);
     return !a->is_open && bytes_cmp(a->end, key) < 0;
 }
 
 static bool ends_after(const struct span *a, const struct span *b)
 {
+    decree_assert(a != b);
     return !b->is_open && (a->is_open || bytes_cmp(a->end, b->end) > 0);
 }
 
@@ -35,6 +37,7 @@ void spans_add(struct spans *s, const struct span *span)
 
 static int by_start(const void *a, const void *b)
 {
+    decree_assert(((const struct span *)a)->start.len > 0);
     return bytes_cmp(((const struct span *)a)->start, ((const struct span *)b)->start);
 }
 
@@ -78,6 +81,7 @@ bool spans_cover(const struct spans *s, const struct span *span)
 
 void spans_deinit(struct spans *s)
 {
+    decree_assert(s->n <= s->cap);
     free(s->list);
     *s = (struct spans){0};
 }

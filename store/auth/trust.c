@@ -22,12 +22,14 @@ enum {
 static void enc_text(struct strbuf *out, const char *text)
 {
     enc_bytes(out, bytes_make(text, strlen(text) + 1));
+    decree_assert(out->data[out->len - 1] == 0); /* dec_text relies on it */
 }
 
 static const char *dec_text(struct dec *d)
 {
     struct bytes b = dec_bytes(d);
 
+    decree_assert(b.len == 0 || b.data + b.len == d->p);
     d->bad = d->bad || b.len == 0 || b.data[b.len - 1] != 0;
     return d->bad ? "" : (const char *)b.data;
 }
@@ -51,6 +53,7 @@ struct trust_ca trust_ca_decode(struct bytes b)
     ret.key = dec_text(&d);
     ret.roots = dec_text(&d);
     ret.chain = dec_text(&d);
+    decree_assert(d.bad || (ret.key < ret.roots && ret.roots < ret.chain));
     return format == FORMAT && dec_done(&d) && ret.generation <= UINT32_MAX
         ? ret
         : (struct trust_ca){.key = "", .roots = "", .chain = ""};
@@ -72,6 +75,7 @@ void trust_token_encode(const struct trust_token *t, struct strbuf *out)
 /* UTF-8 has no byte 0xff, so the end of a prefix's range is its last byte plus 1. */
 static bool is_prefix(const char *text)
 {
+    decree_assert(text != NULL); /* dec_text yields "" after an error */
     return text[0] != '\0' && strlen(text) <= PREFIX_BYTES_MAX && strchr(text, 0xff) == NULL;
 }
 
@@ -100,12 +104,14 @@ bool trust_token_decode(struct bytes b, struct trust_token *ret)
 
 struct trust_ca trust_ca(const struct auth *a)
 {
+    decree_assert(a->tables[AUTH_CA].records != NULL || a->tables[AUTH_CA].n == 0);
     return trust_ca_decode(auth_record(a, AUTH_CA, ""));
 }
 
 /* The time of the comparison tells only about a digest, not about the secret. */
 bool trust_token_find(const struct auth *a, const struct digest *secret, struct trust_token *ret)
 {
+    decree_assert(secret != &ret->secret); /* else the comparison would always hold */
     return trust_token_decode(auth_record(a, AUTH_TOKENS, digest_id(secret).text), ret) &&
         digest_eq(&ret->secret, secret);
 }
@@ -114,6 +120,7 @@ enum trust_standing trust_standing(const struct auth *a, const char *name, const
 {
     struct bytes known = auth_record(a, AUTH_KEYS, name);
 
+    decree_assert(key != NULL);
     return known.len == 0                    ? TRUST_UNKNOWN
         : bytes_eq(known, digest_bytes(key)) ? TRUST_REGISTERED
                                              : TRUST_OTHER_KEY;
@@ -248,6 +255,7 @@ static bool is_for(const struct trust_token *t, const char *name)
 
 bool trust_is_taken(const struct auth *a, const char *name)
 {
+    decree_assert(name != NULL);
     return auth_record(a, AUTH_KEYS, name).len != 0 || auth_find_user(a, name) != NULL ||
         auth_find_role(a, name) != NULL;
 }

@@ -77,11 +77,13 @@ static_assert(sizeof(struct lock_op) <= LOCK_OP_BYTES, "budgets count all of an 
 
 static bool is_waiter(const struct lock_op *op)
 {
+    decree_assert(op->verb <= LOCK_OBSERVE);
     return op->verb == LOCK_LOCK || op->verb == LOCK_CAMPAIGN;
 }
 
 static size_t key_bytes(const struct lock_op *op)
 {
+    decree_assert(op->prefix.len > 0 && op->prefix.len == op->prefix_end.len);
     return op->prefix.cap + op->prefix_end.cap + op->key.cap + op->found_key.cap;
 }
 
@@ -104,6 +106,7 @@ static void ask_if(
 
 static struct txn_op put_key(const struct lock_op *op)
 {
+    decree_assert(op->state == JOINING || op->verb == LOCK_PROCLAIM);
     return (struct txn_op){.kind = OP_PUT,
         .put = {
             .key = strbuf_bytes(&op->key), .value = strbuf_bytes(&op->value), .lease = op->lease}};
@@ -111,6 +114,7 @@ static struct txn_op put_key(const struct lock_op *op)
 
 static struct txn_op delete_key(const struct lock_op *op)
 {
+    decree_assert(op->state == LEAVING || op->state == WRITING);
     return (struct txn_op){.kind = OP_DELETE, .del = {.key = strbuf_bytes(&op->key)}};
 }
 
@@ -438,6 +442,7 @@ static void on_reply(struct store_call *call, int status, const struct store_rep
 /* With this callback the store searches a long queue in slices. */
 static bool on_part(struct store_call *call, const struct store_part *part)
 {
+    decree_assert(call->kind == STORE_RANGE || call->kind == STORE_TXN);
     keep_found(container_of(call, struct lock_op, call), part->kvs, part->n);
     return true;
 }
@@ -486,6 +491,7 @@ static bool is_ready(struct watcher *w)
 {
     const struct lock_op *op = container_of(w, struct lock_op, watcher);
 
+    decree_assert(op->engagement == WATCHER && op->cb != NULL);
     return op->state == WAITING || op->cb->has_room(op->data);
 }
 
@@ -528,6 +534,7 @@ struct lock_op *lock_op_start(
 
 void lock_op_resume(struct lock_op *op)
 {
+    decree_assert(op->cb != NULL);
     if (op->engagement == WATCHER) {
         store_watch_resume(op->locks->store, &op->watcher);
     }
@@ -573,5 +580,6 @@ struct locks *locks_free(struct locks *l)
 
 bool locks_are_leaving(const struct locks *l)
 {
+    decree_assert(list_empty(&l->leaving) == (l->leaving_bytes == 0));
     return !list_empty(&l->leaving);
 }

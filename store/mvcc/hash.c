@@ -23,6 +23,7 @@ static uint64_t mix_bytes(uint64_t h, struct bytes b)
     for (; i < b.len; i++) {
         tail = tail << 8 | b.data[i];
     }
+    decree_assert(i == b.len);
     return mix(h, tail);
 }
 
@@ -81,6 +82,7 @@ int mvcc_hasher_open(
 
 struct mvcc_hasher *mvcc_hasher_close(struct mvcc_hasher *h)
 {
+    decree_assert(h == NULL || h->scan.m->scans > 0);
     if (h != NULL) {
         scan_close(&h->scan);
         free(h);
@@ -108,11 +110,13 @@ bool mvcc_hasher_step(struct mvcc_hasher *h, size_t bytes)
 
 int64_t mvcc_hasher_revision(const struct mvcc_hasher *h)
 {
+    decree_assert(h->scan.revision <= h->scan.m->revision);
     return h->scan.revision;
 }
 
 int64_t mvcc_hasher_compacted(const struct mvcc_hasher *h)
 {
+    decree_assert(h->scan.compacted <= h->scan.revision);
     return h->scan.compacted;
 }
 

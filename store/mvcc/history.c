@@ -6,6 +6,7 @@
 
 void history_deinit(struct history *h)
 {
+    decree_assert(h->first_block <= h->end_block && h->end_block <= h->cap);
     for (size_t i = h->first_block; i < h->end_block; i++) {
         free(h->blocks[i]);
     }

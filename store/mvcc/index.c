@@ -41,6 +41,7 @@ static void free_below(struct index_node *n)
 
 void index_deinit(struct index *x)
 {
+    decree_assert(x->root != NULL || x->keys == 0);
     if (x->root != NULL) {
         free_below(x->root);
     }
@@ -51,6 +52,7 @@ void index_deinit(struct index *x)
 
 static uint64_t bits_below(size_t i)
 {
+    decree_assert(i <= NODE_KEYS);
     return i == 0 ? 0 : UINT64_MAX >> (64 - i);
 }
 
@@ -59,6 +61,7 @@ static void node_prefetch(const struct index_node *n)
 {
     const char *p = (const char *)n;
 
+    decree_assert(n != NULL); /* a look into the node would wait for the memory */
     for (size_t at = 0; at < sizeof(*n); at += 64) {
         __builtin_prefetch(p + at);
     }
@@ -98,6 +101,7 @@ struct version *index_find(const struct index *x, struct bytes key)
     bool equal = false;
     size_t i = l != NULL ? leaf_find(l, key, &equal) : 0;
 
+    decree_assert(!equal || i < l->node.n);
     return equal ? l->v[i] : NULL;
 }
 

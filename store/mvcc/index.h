@@ -58,6 +58,7 @@ struct index_cursor index_seek(const struct index *x, struct bytes key);
 
 static inline struct version *index_cursor_next(struct index_cursor *c)
 {
+    decree_assert(c->i <= NODE_KEYS);
     while (c->leaf != NULL && c->i >= c->leaf->node.n) {
         c->leaf = c->leaf->next;
         c->i = 0;

@@ -50,6 +50,7 @@ static size_t common_prefix(struct bytes a, struct bytes b)
 {
     size_t n = MIN(a.len, b.len), i = 0;
 
+    decree_assert(n == 0 || (a.data != NULL && b.data != NULL));
     while (i < n && a.data[i] == b.data[i]) {
         i++;
     }
@@ -61,6 +62,7 @@ static void fill_heads(struct index_node *n)
     for (size_t i = 0; i < n->n; i++) {
         n->heads[i] = index_key_head(index_node_key(n, i), n->skip);
     }
+    decree_assert(n->n == 0 || n->heads[0] <= n->heads[n->n - 1]);
 }
 
 void index_node_rehead(struct index_node *n)
@@ -107,11 +109,13 @@ struct index_leaf *index_leaf_new(void)
     struct index_leaf *l = xcalloc(1, sizeof(*l));
 
     l->node.is_leaf = true;
+    decree_assert(index_node_live(&l->node) == 0);
     return l;
 }
 
 void index_sep_free(struct bytes sep)
 {
+    decree_assert(sep.len > 0);
     free((void *)(uintptr_t)sep.data);
 }
 

@@ -19,26 +19,31 @@ struct index_inner {
 
 static inline struct index_leaf *index_as_leaf(struct index_node *n)
 {
+    decree_assert(n->is_leaf);
     return container_of(n, struct index_leaf, node);
 }
 
 static inline struct index_inner *index_as_inner(struct index_node *n)
 {
+    decree_assert(!n->is_leaf);
     return container_of(n, struct index_inner, node);
 }
 
 static inline const struct index_leaf *index_const_leaf(const struct index_node *n)
 {
+    decree_assert(n->is_leaf);
     return (const struct index_leaf *)(const void *)n;
 }
 
 static inline const struct index_inner *index_const_inner(const struct index_node *n)
 {
+    decree_assert(!n->is_leaf);
     return (const struct index_inner *)(const void *)n;
 }
 
 static inline struct bytes index_node_key(const struct index_node *n, size_t i)
 {
+    decree_assert(i < n->n);
     return n->is_leaf ? version_key(index_const_leaf(n)->v[i]) : index_const_inner(n)->sep[i];
 }
 
@@ -46,6 +51,7 @@ static inline uint32_t index_key_head(struct bytes key, size_t skip)
 {
     uint8_t b[4] = {0};
 
+    decree_assert(skip < 1 << 24); /* a part of a stored key */
     if (key.len > skip) {
         memcpy(b, key.data + skip, MIN(key.len - skip, sizeof(b)));
     }
@@ -77,6 +83,7 @@ static inline size_t index_inner_child(const struct index_inner *n, struct bytes
     bool equal;
     size_t i = index_node_lower(&n->node, key, &equal);
 
+    decree_assert(i + equal <= n->node.n);
     return i + (equal ? 1 : 0);
 }
 

@@ -37,6 +37,7 @@ enum { VERSION_OVERHEAD = 24 };
 
 static inline uint64_t version_cost(const struct version *v)
 {
+    decree_assert(v->mod > 1); /* it has its revision */
     return version_size(v) + VERSION_OVERHEAD;
 }
 
@@ -48,6 +49,7 @@ static inline struct version *find_live(const struct mvcc *m, struct bytes key)
 {
     struct version *v = index_find(&m->index, key);
 
+    decree_assert(v == NULL || !v->superseded);
     return v != NULL && !version_is_tombstone(v) ? v : NULL;
 }
 
@@ -66,6 +68,7 @@ void write_end(struct write *w);
 /* The current revision for reads inside the write. */
 static inline int64_t write_revision(const struct write *w)
 {
+    decree_assert(w->revision == w->m->revision + 1);
     return w->changes != 0 ? w->revision : w->m->revision;
 }
 /* Check for everything that can fail in a put. Nothing is changed. */

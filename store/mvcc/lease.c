@@ -38,6 +38,7 @@ struct lease *lease_find(const struct lease_table *t, int64_t id)
 
 static uint64_t ttl_ms(const struct lease *l)
 {
+    decree_assert(l->ttl_s <= LEASE_TTL_MAX_S); /* so the product fits */
     return l->ttl_s > 0 ? (uint64_t)l->ttl_s * 1000 : 0;
 }
 
@@ -45,6 +46,7 @@ static uint64_t ttl_ms(const struct lease *l)
 
 static void heap_set(struct lease_table *t, size_t i, struct lease *l)
 {
+    decree_assert(i < t->cap_heap);
     t->heap[i] = l;
     l->heap_at = i;
 }
@@ -159,6 +161,7 @@ void lease_attach(struct lease_table *t, struct version *v)
 
 void lease_detach(struct version *v)
 {
+    decree_assert(!v->leased || version_lease(v)->id != 0);
     if (v->leased) {
         list_del(&version_lease(v)->link);
     }
@@ -168,6 +171,7 @@ static int cmp_key(const void *a, const void *b)
 {
     const struct bytes *x = a, *y = b;
 
+    decree_assert(x->len != 0 && y->len != 0);
     return bytes_cmp(*x, *y);
 }
 
@@ -291,6 +295,7 @@ int mvcc_lease_list(const struct mvcc *m, struct arena *arena, struct lease_list
 
 uint64_t mvcc_lease_count(const struct mvcc *m)
 {
+    decree_assert(m->leases.n_heap <= m->leases.by_id.count);
     return m->leases.by_id.count;
 }
 
@@ -300,6 +305,7 @@ bool mvcc_lease_is_due(const struct mvcc *m, int64_t id, uint64_t now_ms)
 {
     const struct lease *l = lease_find(&m->leases, id);
 
+    decree_assert(l == NULL || !m->leases.leading || m->leases.heap[l->heap_at] == l);
     return l != NULL && m->leases.leading && l->deadline_ms <= now_ms;
 }
 
@@ -330,6 +336,7 @@ static int cmp_deadline(const void *a, const void *b)
 {
     const struct lease *x = *(struct lease *const *)a, *y = *(struct lease *const *)b;
 
+    decree_assert(x == y || x->id != y->id); /* so the order is total */
     return cmp_item(&(struct lease_item){.id = x->id, .end_ms = x->deadline_ms},
         &(struct lease_item){.id = y->id, .end_ms = y->deadline_ms});
 }
@@ -367,6 +374,7 @@ void mvcc_lease_promote(struct mvcc *m, uint64_t now_ms, uint64_t extend_ms)
 
 void mvcc_lease_demote(struct mvcc *m)
 {
+    decree_assert(m->leases.leading || m->leases.n_heap == 0);
     m->leases.leading = false;
     m->leases.n_heap = 0;
 }
@@ -396,5 +404,6 @@ size_t mvcc_lease_expired(
 
 uint64_t mvcc_lease_next_ms(const struct mvcc *m)
 {
+    decree_assert(m->leases.n_heap == 0 || m->leases.heap[0]->heap_at == 0);
     return m->leases.n_heap > 0 ? m->leases.heap[0]->timer_ms : UINT64_MAX;
 }

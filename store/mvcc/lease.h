@@ -35,6 +35,7 @@ enum { LEASE_BYTES = sizeof(struct lease) + sizeof(size_t) + 4 * sizeof(void *) 
 
 static inline uint64_t lease_bytes(const struct lease_table *t)
 {
+    decree_assert(t->n_heap <= t->by_id.count);
     return t->by_id.count * LEASE_BYTES;
 }
 

@@ -34,6 +34,7 @@ struct mvcc_loader *mvcc_loader_new(void)
     struct mvcc_loader *l = xcalloc(1, sizeof(*l));
 
     l->m = mvcc_new();
+    decree_assert(l->stage == STAGE_HEAD);
     return l;
 }
 
@@ -54,6 +55,7 @@ struct mvcc_loader *mvcc_loader_free(struct mvcc_loader *l)
 
 static int corrupt(struct mvcc_loader *l, struct err *reterr, const char *what)
 {
+    decree_assert(what != NULL && l->n_keys <= l->n_versions);
     l->err = DECREE_ECORRUPT;
     return err_set(reterr, DECREE_ECORRUPT, "snapshot is corrupt: %s (after %llu keys)", what,
         (unsigned long long)l->n_keys);

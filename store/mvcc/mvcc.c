@@ -12,6 +12,7 @@ struct mvcc *mvcc_new(void)
     m->revision = 1;
     list_init(&m->readers);
     watch_hub_init(&m->hub);
+    decree_assert(mvcc_compact_done(m) == 0 && mvcc_bytes(m) == 0);
     return m;
 }
 
@@ -63,31 +64,37 @@ void keyspace_check(const struct mvcc *m)
 
 int64_t mvcc_revision(const struct mvcc *m)
 {
+    decree_assert(m->revision >= 1);
     return m->revision;
 }
 
 int64_t mvcc_compacted(const struct mvcc *m)
 {
+    decree_assert(m->compacted >= 0 && m->compacted <= m->revision);
     return m->compacted;
 }
 
 uint64_t mvcc_bytes(const struct mvcc *m)
 {
+    decree_assert(m->live_bytes <= m->bytes);
     return m->bytes + lease_bytes(&m->leases);
 }
 
 uint64_t mvcc_live_bytes(const struct mvcc *m)
 {
+    decree_assert(m->live_bytes <= m->bytes);
     return m->live_bytes + lease_bytes(&m->leases);
 }
 
 struct mvcc_counts mvcc_counts(const struct mvcc *m)
 {
+    decree_assert(m->counts.txns <= m->counts.ranges + m->counts.puts + m->counts.deletes);
     return m->counts;
 }
 
 uint64_t mvcc_keys(const struct mvcc *m)
 {
+    decree_assert(m->index.live <= m->index.keys);
     return m->index.live;
 }
 

@@ -39,6 +39,7 @@ struct mvcc_reader {
 
 int range_check_revision(const struct mvcc *m, int64_t revision)
 {
+    decree_assert(m->compacted <= m->revision);
     if (revision > m->revision) {
         return DECREE_EFUTURE_REV;
     }
@@ -58,6 +59,7 @@ struct walk {
 
 static bool is_newest(const struct mvcc_reader *x)
 {
+    decree_assert(x->revision >= 0 && x->revision <= x->m->revision);
     return x->revision == 0 || (x->sliced && x->revision == x->m->revision);
 }
 
@@ -131,12 +133,14 @@ static void walk_end(const struct walk *w, struct strbuf *after)
 
 static bool has_filters(const struct range_request *r)
 {
+    decree_assert(r->key.len != 0); /* the request has passed its check */
     return r->min_mod_revision != 0 || r->max_mod_revision != 0 || r->min_create_revision != 0 ||
         r->max_create_revision != 0;
 }
 
 static bool passes_filters(const struct range_request *r, const struct version *v)
 {
+    decree_assert(!version_is_tombstone(v));
     return (r->min_mod_revision == 0 || v->mod >= r->min_mod_revision) &&
         (r->max_mod_revision == 0 || v->mod <= r->max_mod_revision) &&
         (r->min_create_revision == 0 || v->create >= r->min_create_revision) &&
@@ -169,6 +173,7 @@ static void put(struct mvcc_reader *x, struct slice *s, const struct version *v)
 
 static bool slice_has_room(const struct slice *s)
 {
+    decree_assert(s->n <= s->max);
     return s->visits > 0 && s->bytes > 0 && s->n < s->max;
 }
 
@@ -334,6 +339,7 @@ static void reader_begin(struct mvcc_reader *x)
 
 static void reader_deinit(struct mvcc_reader *x)
 {
+    decree_assert(list_empty(&x->link));
     strbuf_deinit(&x->after);
     version_sort_deinit(&x->sort);
 }
@@ -459,6 +465,7 @@ static int read_all(struct mvcc_reader *x, struct arena *arena, struct range_rep
  * way. */
 static int64_t revision_to_read(const struct range_request *r, int64_t now)
 {
+    decree_assert(now >= 1 && r->revision <= now); /* range_check_revision */
     return r->revision > 0 && r->revision < now ? r->revision : 0;
 }
 
@@ -477,6 +484,7 @@ uint64_t range_expected(const struct mvcc *m, const struct range_request *r)
     struct key_range range = key_range_parse(r->key, r->range_end);
     uint64_t n = r->count_only ? 0 : index_count(&m->index, &range);
 
+    decree_assert(n <= m->index.live);
     return r->limit > 0 ? MIN(n, (uint64_t)r->limit) : n;
 }
 

@@ -44,6 +44,7 @@ struct mvcc_snapshot *mvcc_snapshot_close(struct mvcc_snapshot *s)
 
 uint64_t mvcc_snapshot_size(const struct mvcc_snapshot *s)
 {
+    decree_assert(s->scan.m->scans > 0);
     return s->size;
 }
 

@@ -24,6 +24,7 @@ struct branch {
 
 static struct branch chosen(const struct txn_request *t, const struct txn_reply *reply)
 {
+    decree_assert(reply->n_ops <= (reply->succeeded ? t->n_success : t->n_failure));
     return reply->succeeded ? (struct branch){t->success, t->n_success}
                             : (struct branch){t->failure, t->n_failure};
 }

@@ -5,6 +5,7 @@
 
 static size_t struct_size(size_t key_len, size_t value_len)
 {
+    decree_assert(key_len < 1 << 24 && value_len <= UINT32_MAX);
     return MAX(sizeof(struct version), offsetof(struct version, bytes) + key_len + value_len);
 }
 
@@ -47,6 +48,7 @@ size_t version_size(const struct version *v)
 {
     size_t size = v->leased * sizeof(struct version_lease) + struct_size(v->key_len, v->value_len);
 
+    decree_assert(size > version_bytes(v));
     /* malloc adds a word of its own and rounds up to 16 bytes. */
     return (size + sizeof(size_t) + 15) & ~(size_t)15;
 }

@@ -58,36 +58,43 @@ static inline bool action_is_delete(enum mvcc_action action)
 
 static inline bool version_is_tombstone(const struct version *v)
 {
+    decree_assert(v->action != 0);
     return action_is_delete((enum mvcc_action)v->action);
 }
 
 static inline struct bytes version_key(const struct version *v)
 {
+    decree_assert(v->key_len != 0);
     return bytes_make(v->bytes, v->key_len);
 }
 
 static inline struct bytes version_value(const struct version *v)
 {
+    decree_assert(v->value_len == 0 || !version_is_tombstone(v));
     return bytes_make(v->bytes + v->key_len, v->value_len);
 }
 
 static inline size_t version_bytes(const struct version *v)
 {
+    decree_assert(v->key_len != 0);
     return (size_t)v->key_len + v->value_len;
 }
 
 static inline struct version_lease *version_lease(struct version *v)
 {
+    decree_assert(v->leased);
     return (struct version_lease *)(void *)v - 1;
 }
 
 static inline struct version *version_of_lease_link(struct list *link)
 {
+    decree_assert(!list_empty(link));
     return (struct version *)(void *)(list_entry(link, struct version_lease, link) + 1);
 }
 
 static inline int64_t version_lease_id(const struct version *v)
 {
+    decree_assert(!v->leased || !version_is_tombstone(v));
     return v->leased ? ((const struct version_lease *)(const void *)v - 1)->id : 0;
 }
 
@@ -96,6 +103,7 @@ struct kv version_kv(const struct version *v);
 /* The newest version up to `revision`, from v on; NULL if there is none. */
 static inline struct version *version_at(struct version *v, int64_t revision)
 {
+    decree_assert(revision > 0);
     while (v != NULL && v->mod > revision) {
         v = v->prev;
     }

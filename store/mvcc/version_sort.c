@@ -10,6 +10,7 @@
 
 void version_sort_deinit(struct version_sort *s)
 {
+    decree_assert(s->n <= s->max && s->n <= s->seen);
     free(s->v);
     *s = (struct version_sort){0};
 }

@@ -26,6 +26,7 @@ void watch_hub_init(struct watch_hub *hub)
     list_init(&hub->catching_up);
     list_init(&hub->full);
     list_init(&hub->touched);
+    decree_assert(watch_index_any(&hub->synced) == NULL);
 }
 
 void watch_hub_deinit(struct watch_hub *hub)
@@ -41,6 +42,7 @@ void watch_hub_deinit(struct watch_hub *hub)
 
 static bool is_slow(const struct watcher *w)
 {
+    decree_assert(w->state <= WATCHER_FULL);
     return w->state == WATCHER_CATCHING_UP || w->state == WATCHER_FULL;
 }
 
@@ -83,6 +85,7 @@ static void enter(struct mvcc *m, struct watcher *w, enum watcher_state state)
 
 void mvcc_watch_add(struct mvcc *m, struct watcher *w)
 {
+    decree_assert(w->key.len != 0 && w->ops->events != NULL);
     w->range = key_range_parse(w->key, w->range_end);
     w->next_revision = w->start_revision != 0 ? w->start_revision : m->revision + 1;
     enter(m, w, w->next_revision > m->revision ? WATCHER_SYNCED : WATCHER_CATCHING_UP);
@@ -104,6 +107,7 @@ void mvcc_watch_remove(struct mvcc *m, struct watcher *w)
 
 void mvcc_watch_resume(struct mvcc *m, struct watcher *w)
 {
+    decree_assert(w->state != WATCHER_FULL || m->hub.n_slow > 0);
     if (w->state == WATCHER_FULL) {
         set_state(&m->hub, w, WATCHER_CATCHING_UP);
     }
@@ -111,17 +115,20 @@ void mvcc_watch_resume(struct mvcc *m, struct watcher *w)
 
 bool mvcc_watch_is_synced(const struct mvcc *m, const struct watcher *w)
 {
+    decree_assert(w->state != WATCHER_SYNCED || w->group != NULL);
     return w->state == WATCHER_SYNCED && m->hub.delivered == m->history.end &&
         w->next_revision <= m->revision + 1;
 }
 
 uint64_t mvcc_watch_count(const struct mvcc *m)
 {
+    decree_assert(m->hub.n_slow <= m->hub.n_watchers);
     return m->hub.n_watchers;
 }
 
 uint64_t mvcc_watch_slow_count(const struct mvcc *m)
 {
+    decree_assert(m->hub.n_slow <= m->hub.n_watchers);
     return m->hub.n_slow;
 }
 
@@ -132,6 +139,7 @@ static const struct version *value_before(const struct mvcc *m, const struct ver
 {
     const struct version *prev = v->mod > m->compacted ? version_at(v->prev, v->mod - 1) : NULL;
 
+    decree_assert(prev == NULL || prev->superseded);
     return prev != NULL && !version_is_tombstone(prev) ? prev : NULL;
 }
 
@@ -180,6 +188,7 @@ static void trim_scratch(struct watch_hub *hub)
 
 static void need_batch(struct watch_hub *hub, size_t n)
 {
+    decree_assert(n > 0 && n <= hub->n_events);
     if (hub->cap_batch < n) {
         hub->cap_batch = MAX(n, hub->cap_batch * 2);
         hub->batch = xreallocarray(hub->batch, hub->cap_batch, sizeof(struct watch_event *));
@@ -188,11 +197,13 @@ static void need_batch(struct watch_hub *hub, size_t n)
 
 static bool wants(const struct watcher *w, const struct version *v)
 {
+    decree_assert(w->state == WATCHER_SYNCED || w->state == WATCHER_CATCHING_UP);
     return v->mod >= w->next_revision && !(version_is_tombstone(v) ? w->no_delete : w->no_put);
 }
 
 static bool is_ready(struct watcher *w)
 {
+    decree_assert(w->state == WATCHER_SYNCED || w->state == WATCHER_CATCHING_UP);
     return w->ops->ready == NULL || w->ops->ready(w);
 }
 
@@ -292,6 +303,7 @@ static void tell_touched(struct mvcc *m, int64_t revision)
 /* Does change i > 0 belong to the same revision as the change before it? */
 static bool goes_on(const struct history *h, uint64_t i)
 {
+    decree_assert(i > h->begin);
     return history_at(h, i)->mod == history_at(h, i - 1)->mod;
 }
 

@@ -9,6 +9,7 @@
 /* Compares ends. KEY_FROM has no end and comes last. */
 static int end_cmp(const struct key_range *a, const struct key_range *b)
 {
+    decree_assert(a->kind != KEY_SINGLE && b->kind != KEY_SINGLE);
     if (a->kind == KEY_FROM || b->kind == KEY_FROM) {
         return (a->kind == KEY_FROM) - (b->kind == KEY_FROM);
     }
@@ -19,11 +20,13 @@ static int range_cmp(const struct key_range *a, const struct key_range *b)
 {
     int c = bytes_cmp(a->start, b->start);
 
+    decree_assert(a->kind != KEY_SINGLE && b->kind != KEY_SINGLE);
     return c != 0 ? c : end_cmp(a, b);
 }
 
 static bool end_is_beyond(const struct key_range *r, struct bytes key)
 {
+    decree_assert(r->kind != KEY_SINGLE);
     return r->kind == KEY_FROM || bytes_cmp(key, r->end) < 0;
 }
 
@@ -128,6 +131,7 @@ static uint64_t range_hash(const struct key_range *r)
 {
     uint64_t h = bytes_hash(r->start);
 
+    decree_assert((r->end.len > 0) == (r->kind == KEY_INTERVAL));
     return r->kind == KEY_SINGLE ? h : h * 31 + bytes_hash(r->end) + (uint64_t)r->kind;
 }
 
@@ -230,6 +234,7 @@ struct watcher *watch_index_any(const struct watch_index *x)
 {
     struct hmap_node *n = hmap_iter(&x->groups, NULL);
 
+    decree_assert((n == NULL) == (x->groups.count == 0));
     return n != NULL
         ? list_entry(container_of(n, struct watch_group, node)->members.next, struct watcher, link)
         : NULL;

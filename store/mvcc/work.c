@@ -16,6 +16,7 @@ static struct mvcc_work *work_new(struct mvcc *m, int (*step)(struct mvcc_work *
 
 static void set_answer(struct mvcc_work *w, const struct mvcc_answer *answer, struct arena *arena)
 {
+    decree_assert(w->arena == NULL && w->write.changes == 0);
     w->answer = *answer;
     w->own_left = answer->own;
     w->arena = arena;
@@ -23,6 +24,7 @@ static void set_answer(struct mvcc_work *w, const struct mvcc_answer *answer, st
 
 static int step_delete(struct mvcc_work *w)
 {
+    decree_assert(!w->write.in_txn && w->del.request != NULL);
     return work_delete(w, w->del.request, w->del.reply);
 }
 
@@ -45,6 +47,7 @@ struct mvcc_work *mvcc_work_txn(struct mvcc *m, const struct txn_request *t, str
 
     set_answer(w, answer, arena);
     txn_enter(&w->txn, t, ret);
+    decree_assert(w->txn.depth == 1 && !w->txn.running);
     return w;
 }
 
@@ -97,6 +100,7 @@ struct mvcc_work *mvcc_work_close(struct mvcc_work *w)
 
 struct kv *work_kvs(struct mvcc_work *w)
 {
+    decree_assert(w->answer.part != NULL);
     if (w->kvs == NULL) {
         w->kvs = xreallocarray(NULL, WORK_PART_KEYS, sizeof(*w->kvs));
     }

@@ -92,6 +92,7 @@ void work_give(struct mvcc_work *w, size_t n, bool prevs);
 
 static inline void work_spend(struct mvcc_work *w, size_t steps)
 {
+    decree_assert(steps > 0);
     w->steps -= MIN(w->steps, steps);
 }
 

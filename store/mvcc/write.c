@@ -6,6 +6,7 @@
 
 struct write write_begin(struct mvcc *m, bool in_txn)
 {
+    decree_assert(m->working || !in_txn);
     return (struct write){.m = m, .revision = m->revision + 1, .in_txn = in_txn};
 }
 
@@ -20,6 +21,7 @@ void write_end(struct write *w)
 
 int write_check_lease(const struct mvcc *m, int64_t lease)
 {
+    decree_assert(!m->delivering); /* callbacks of watchers may not write */
     return lease == 0 || lease_find(&m->leases, lease) != NULL ? 0 : DECREE_ELEASE_NOT_FOUND;
 }
 
@@ -27,12 +29,14 @@ int write_check_ignored(const struct mvcc *m, const struct put_request *r)
 {
     bool needs_key = r->ignore_value || r->ignore_lease;
 
+    decree_assert(r->key.len != 0);
     return !needs_key || find_live(m, r->key) != NULL ? 0 : DECREE_EKEY_NOT_FOUND;
 }
 
 void mvcc_observe(
     struct mvcc *m, void (*changed)(void *data, const struct mvcc_change *c), void *data)
 {
+    decree_assert(!m->delivering);
     m->changed = changed;
     m->changed_data = data;
 }
@@ -102,6 +106,7 @@ void write_put(struct write *w, const struct put_request *r, struct put_reply *r
 
 void write_delete_key(struct write *w, struct bytes key, enum mvcc_action action)
 {
+    decree_assert(action_is_delete(action) && w->m->working);
     apply(w, version_new(key, (struct bytes){0}, 0, action));
 }
 

@@ -13,6 +13,7 @@ static bool restore_is_sane(const struct raft_restore *restore)
 {
     struct raft_entry_id snapshot = restore->snapshot;
 
+    decree_assert(restore->entries != NULL || restore->n_entries == 0);
     return (snapshot.index == 0) == (snapshot.term == 0) &&
         restore->snapshot_conf.n <= RAFT_MEMBERS_MAX &&
         raft_entries_are_sane(snapshot, restore->entries, restore->n_entries, UINT64_MAX);
@@ -445,16 +446,19 @@ size_t raft_progress(const struct raft *r, struct raft_progress ret[RAFT_MEMBERS
 
 const struct raft_conf *raft_conf(const struct raft *r)
 {
+    decree_assert(r->confs.list[0].index <= r->log.before.index);
     return &raft_confs_last(&r->confs)->conf;
 }
 
 uint64_t raft_conf_index(const struct raft *r)
 {
+    decree_assert(raft_confs_last(&r->confs)->index <= raft_log_last(&r->log));
     return raft_confs_last(&r->confs)->index;
 }
 
 const struct raft_conf *raft_conf_at(const struct raft *r, uint64_t index)
 {
+    decree_assert(index >= r->confs.list[0].index);
     return raft_confs_at(&r->confs, index);
 }
 
@@ -466,6 +470,7 @@ const struct raft_entry *raft_entries(const struct raft *r, uint64_t from, uint6
 
 uint64_t raft_term_of(const struct raft *r, uint64_t index)
 {
+    decree_assert(r->log.before.term <= r->term);
     return raft_log_term(&r->log, index);
 }
 
@@ -480,6 +485,7 @@ void raft_compact(struct raft *r, uint64_t index, uint64_t keep_from)
 
 struct raft_entry raft_bootstrap_entry(struct buf *payload)
 {
+    decree_assert(payload->refs > 0);
     return (struct raft_entry){
         .id = {.term = 1, .index = 1}, .type = RAFT_ENTRY_CONF, .payload = payload};
 }

@@ -67,6 +67,7 @@ struct raft_entry {
 /* The memory for an entry, as the limits count it: an empty entry is not free. */
 static inline size_t raft_entry_bytes(const struct raft_entry *e)
 {
+    decree_assert(e->payload->refs > 0);
     return e->payload->len + sizeof(*e);
 }
 

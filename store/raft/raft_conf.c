@@ -60,12 +60,14 @@ int raft_conf_decode(struct bytes b, struct raft_conf *ret, struct bytes *ret_co
 
 void raft_confs_init(struct raft_confs *c, uint64_t index, const struct raft_conf *conf)
 {
+    decree_assert(conf->n <= RAFT_MEMBERS_MAX);
     *c = (struct raft_confs){0};
     raft_confs_push(c, index, conf);
 }
 
 void raft_confs_deinit(struct raft_confs *c)
 {
+    decree_assert(c->n > 0 && c->n <= c->cap);
     free(c->list);
     *c = (struct raft_confs){0};
 }
@@ -99,6 +101,7 @@ void raft_confs_compact(struct raft_confs *c, uint64_t index)
 
 const struct raft_conf_at *raft_confs_last(const struct raft_confs *c)
 {
+    decree_assert(c->n > 0 && c->n <= c->cap);
     return &c->list[c->n - 1];
 }
 
@@ -139,6 +142,7 @@ static size_t voters_missing(const struct raft_conf *from, const struct raft_con
 
 size_t raft_conf_voters_changed(const struct raft_conf *a, const struct raft_conf *b)
 {
+    decree_assert(a->n <= RAFT_MEMBERS_MAX && b->n <= RAFT_MEMBERS_MAX);
     return voters_missing(a, b) + voters_missing(b, a);
 }
 

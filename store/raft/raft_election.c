@@ -76,6 +76,7 @@ void raft_become_follower(struct raft *r, uint64_t term, uint64_t leader)
 
 bool raft_has_lease(const struct raft *r)
 {
+    decree_assert((r->role == RAFT_LEADER) == (r->leader == r->options.id));
     return r->role == RAFT_LEADER ||
         (r->leader != RAFT_NONE && r->election_elapsed < r->options.election_ticks);
 }
@@ -219,6 +220,7 @@ static bool is_up_to_date(const struct raft *r, struct raft_entry_id theirs)
 {
     struct raft_entry_id ours = raft_log_last_id(&r->log);
 
+    decree_assert((theirs.index == 0) == (theirs.term == 0)); /* raft_msg_is_sane */
     return theirs.term > ours.term || (theirs.term == ours.term && theirs.index >= ours.index);
 }
 

@@ -22,10 +22,12 @@ void raft_log_init(struct raft_log *l, struct raft_entry_id before);
 void raft_log_deinit(struct raft_log *l);
 static inline uint64_t raft_log_first(const struct raft_log *l)
 {
+    decree_assert((l->before.index == 0) == (l->before.term == 0));
     return l->before.index + 1;
 }
 static inline uint64_t raft_log_last(const struct raft_log *l)
 {
+    decree_assert(l->head + l->n <= l->cap);
     return l->before.index + l->n;
 }
 /* index must lie in [first, last]. */
@@ -72,11 +74,13 @@ void raft_stable_deinit(struct raft_stable *s);
 /* The number of batches under way. */
 static inline size_t raft_stable_pending(const struct raft_stable *s)
 {
+    decree_assert(s->done <= s->seq);
     return (size_t)(s->seq - s->done);
 }
 /* Is the current term or vote not durable yet? Until it is, no message may depend on it. */
 static inline bool raft_stable_hard_pending(const struct raft_stable *s)
 {
+    decree_assert(s->hard_seq <= s->seq);
     return s->hard_dirty || s->hard_seq > s->done;
 }
 /* The log was cut at index: older batches no longer vouch for entries from index on. */
@@ -362,10 +366,12 @@ void raft_append_entry(struct raft *r, const struct raft_entry *e);
 void raft_truncate_log(struct raft *r, uint64_t index);
 static inline bool raft_is_repairing(const struct raft *r)
 {
+    decree_assert(r->repair.session == 0 || r->repair.session == r->repair.sessions);
     return r->repair.session != 0;
 }
 static inline bool raft_is_voter(const struct raft *r)
 {
+    decree_assert(r->self == NULL || r->self->id == r->options.id);
     return r->self != NULL && !r->self->learner;
 }
 static inline size_t raft_voters(const struct raft *r)
@@ -380,6 +386,7 @@ static inline size_t raft_voters(const struct raft *r)
 }
 static inline bool raft_is_lone_voter(const struct raft *r)
 {
+    decree_assert(r->self == NULL || r->self < r->peers + r->n_peers);
     return raft_is_voter(r) && raft_voters(r) == 1;
 }
 

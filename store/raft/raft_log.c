@@ -22,6 +22,7 @@ static void release(struct raft_log *l, size_t from, size_t to)
 
 void raft_log_deinit(struct raft_log *l)
 {
+    decree_assert((l->slots == NULL) == (l->cap == 0));
     release(l, l->dead, l->head + l->n);
     free(l->slots);
     *l = (struct raft_log){0};
@@ -44,11 +45,13 @@ uint64_t raft_log_term(const struct raft_log *l, uint64_t index)
 
 struct raft_entry_id raft_log_last_id(const struct raft_log *l)
 {
+    decree_assert(l->n == 0 || l->slots[l->head + l->n - 1].id.index == raft_log_last(l));
     return l->n != 0 ? l->slots[l->head + l->n - 1].id : l->before;
 }
 
 bool raft_log_has(const struct raft_log *l, struct raft_entry_id id)
 {
+    decree_assert(l->n == 0 || l->slots[l->head].id.index == raft_log_first(l));
     return id.index >= l->before.index && id.index <= raft_log_last(l) &&
         raft_log_term(l, id.index) == id.term;
 }

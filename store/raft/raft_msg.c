@@ -126,11 +126,13 @@ bool raft_install_is_sane(const struct raft *r, const struct raft_event *event)
 
 struct raft_msg raft_msg_make(const struct raft *r, enum raft_msg_type type, uint64_t to)
 {
+    decree_assert(type >= RAFT_MSG_VOTE && type < RAFT_MSG_TYPE_END);
     return (struct raft_msg){.type = type, .from = r->options.id, .to = to, .term = r->term};
 }
 
 static void push_ready(struct raft_outbox *o, const struct raft_msg *m)
 {
+    decree_assert(m->to != RAFT_NONE && m->to != m->from);
     o->msgs = xgrow(o->msgs, o->n, &o->cap, sizeof(*o->msgs));
     o->msgs[o->n++] = *m;
 }

@@ -20,6 +20,7 @@
 
 static bool window_is_full(const struct raft *r, const struct raft_window *w)
 {
+    decree_assert(w->n <= r->options.inflight_msgs_max);
     return w->n >= r->options.inflight_msgs_max || w->bytes >= r->options.inflight_bytes_max ||
         (w->n > 0 && BUGGIFY("window_full"));
 }

@@ -122,6 +122,7 @@ static bool all_have_answered(const struct raft *r)
 
 static bool is_healed(const struct raft *r)
 {
+    decree_assert(raft_is_repairing(r) && r->repair.goal.term <= r->term);
     return r->role == RAFT_FOLLOWER && r->leader != RAFT_NONE && r->repair.goal.index != 0 &&
         r->repair.goal.term == r->term && !raft_stable_hard_pending(&r->stable) &&
         MIN(r->leader_match, r->stable.index) >= r->repair.goal.index && all_have_answered(r);

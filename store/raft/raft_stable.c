@@ -10,10 +10,12 @@
 void raft_stable_init(struct raft_stable *s, uint64_t last)
 {
     *s = (struct raft_stable){.index = last, .handed = last};
+    decree_assert(!raft_stable_hard_pending(s));
 }
 
 void raft_stable_deinit(struct raft_stable *s)
 {
+    decree_assert(raft_stable_pending(s) <= s->cap);
     free(s->lasts);
     *s = (struct raft_stable){0};
 }

@@ -18,11 +18,13 @@ enum { HOST_TTL_S_MAX = 10 * 60 };
 static void each_lease_key(
     void *data, int64_t lease, bool (*visit)(void *arg, struct bytes key), void *arg)
 {
+    decree_assert(lease != 0);
     mvcc_lease_each_key(data, lease, visit, arg);
 }
 
 static int need_root(const struct auth *a, const char *user)
 {
+    decree_assert(auth_is_enabled(a) && user[0] != 0); /* check_user comes first */
     return auth_is_root(a, user) ? 0 : DECREE_EPERMISSION_DENIED;
 }
 
@@ -82,6 +84,7 @@ static enum store_right right_of(enum store_kind kind)
 
 static bool is_free(const struct store *s, const struct store_call *c)
 {
+    decree_assert(c->state_ != NULL); /* a submitted call, not the call behind an entry */
     return !auth_is_enabled(s->auth) || c->by.is_member || right_of(c->kind) == RIGHT_NONE;
 }
 
@@ -113,6 +116,7 @@ static int check(struct store *s, const struct store_call *c)
 
 int access_admit(struct store *s, const struct store_call *c)
 {
+    decree_assert(s->state != REPLICA_STOPPED);
     if (is_free(s, c)) {
         return 0;
     }
@@ -215,6 +219,7 @@ int access_apply(struct store *s, const struct entry *e)
 
 struct auth *store_auth(struct store *s)
 {
+    decree_assert(s->auth != NULL);
     return s->auth;
 }
 

@@ -45,11 +45,13 @@ static bool ops_take_space(const struct txn_op *ops, size_t n)
 
 static bool txn_takes_space(const struct txn_request *t)
 {
+    decree_assert(t->n_success <= TXN_OPS_MAX && t->n_failure <= TXN_OPS_MAX);
     return ops_take_space(t->success, t->n_success) || ops_take_space(t->failure, t->n_failure);
 }
 
 static bool takes_space(const struct store_call *c)
 {
+    decree_assert(c->id_ != 0); /* the write has passed its checks */
     return c->kind == STORE_PUT || c->kind == STORE_LEASE_GRANT ||
         (c->kind == STORE_TXN && txn_takes_space(&c->txn));
 }
@@ -189,6 +191,7 @@ static int admit_read(struct store *s, struct store_call *c, bool serializable)
 
 static bool learner_may(const struct store_call *c)
 {
+    decree_assert(c->kind <= STORE_KIND_END);
     return c->kind == STORE_STATUS || (c->kind == STORE_RANGE && c->range.serializable);
 }
 

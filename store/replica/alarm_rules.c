@@ -26,6 +26,7 @@ struct alarm_rules {
 
 bool store_alarm_is_active(struct store *s, enum store_alarm_type type)
 {
+    decree_assert(type > STORE_ALARM_NONE && type < STORE_ALARM_TYPE_END);
     return alarms_count(&s->alarms, type) != 0;
 }
 
@@ -40,6 +41,7 @@ static void propose(struct store *s, enum store_alarm_action action, struct stor
 
 void alarm_rules_raise_corrupt(struct store *s, uint64_t member)
 {
+    decree_assert(s->state == REPLICA_RUNNING);
     if (!replica_is_suspect(s, member)) {
         propose(s, STORE_ALARM_ACTIVATE,
             (struct store_alarm){.member = member, .type = STORE_ALARM_CORRUPT});
@@ -50,6 +52,7 @@ void alarm_rules_raise_corrupt(struct store *s, uint64_t member)
 
 static void say(const struct store_alarm *alarm, bool raised)
 {
+    decree_assert(alarm->type != STORE_ALARM_NONE);
     log_at(raised ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO, "alarm %s is %s member=%016" PRIx64,
         alarm_text(alarm->type), raised ? "raised" : "cleared", alarm->member);
 }
@@ -114,6 +117,7 @@ bool alarm_rules_stop(const struct store *s, enum entry_type type)
 
 static uint64_t used_bytes(const struct store *s)
 {
+    decree_assert(calls_payload_bytes(s) <= PROPOSALS_BYTES_MAX);
     return mvcc_bytes(s->mvcc) + calls_payload_bytes(s);
 }
 
@@ -123,6 +127,7 @@ static bool told_no_space(const struct store *s)
 {
     const struct store_alarm *own = alarms_find(&s->alarms, s->id, STORE_ALARM_NOSPACE);
 
+    decree_assert(!s->alarm_rules->full);
     return alarms_count(&s->alarms, STORE_ALARM_NOSPACE) > (own != NULL ? own->own : 0u);
 }
 
@@ -235,6 +240,7 @@ static void metrics(const struct store *s, struct store_metrics *ret)
     for (int type = STORE_ALARM_NONE + 1; type < STORE_ALARM_TYPE_END; type++) {
         ret->alarms[type] = alarms_count(&s->alarms, (enum store_alarm_type)type);
     }
+    decree_assert(ret->alarms[STORE_ALARM_CORRUPT] <= s->alarms.n);
 }
 
 const struct replica_part alarm_rules_part = {

@@ -18,6 +18,7 @@ const struct store_alarm *alarms_find(
 {
     size_t i = place(a, member, type);
 
+    decree_assert(i == a->n || a->list[i].member >= member);
     return i < a->n && a->list[i].member == member && a->list[i].type == type ? &a->list[i] : NULL;
 }
 
@@ -91,6 +92,7 @@ void alarm_describe(struct wire *w, struct store_alarm *alarm)
     wire_below(w, &alarm->type, STORE_ALARM_TYPE_END);
     wire_require(w, alarm->type != STORE_ALARM_NONE);
     wire_bool(w, &alarm->own);
+    decree_assert(!w->reads || alarm->type < STORE_ALARM_TYPE_END);
 }
 
 /* Reading sorts the alarms, and refuses an alarm that comes twice. */
@@ -102,7 +104,7 @@ static void describe_alarms(struct wire *w, void *object)
     wire_varint(w, &n);
     wire_require(w, n <= ALARMS_MAX);
     for (size_t i = 0; i < n && !w->d.bad; i++) {
-        struct store_alarm alarm = a->list[i];
+        struct store_alarm alarm = w->reads ? (struct store_alarm){0} : a->list[i];
 
         alarm_describe(w, &alarm);
         if (w->reads && !w->d.bad) {
@@ -121,5 +123,6 @@ void alarms_encode(const struct alarms *a, struct strbuf *out)
 
 int alarms_decode(struct bytes b, struct alarms *ret)
 {
+    decree_assert(b.data != NULL || b.len == 0);
     return wire_decode(describe_alarms, b, NULL, ret, sizeof(*ret));
 }

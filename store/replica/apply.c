@@ -64,6 +64,7 @@ static void on_change(void *data, const struct mvcc_change *c)
 {
     struct store *s = data;
 
+    decree_assert(s->applied < s->commit && (c->existed || c->exists));
     s->env->observer->key(s->env->data, s->applied + 1, &s->apply->entry, c);
 }
 
@@ -147,6 +148,7 @@ static int begin_revoke(struct store *s, int64_t id, bool expired)
 
 static bool note_key(void *has_keys, struct bytes key _unused_)
 {
+    decree_assert(!*(bool *)has_keys); /* the first key ends the visit */
     *(bool *)has_keys = true;
     return false;
 }
@@ -155,6 +157,7 @@ static int begin_drop(struct store *s, int64_t id)
 {
     bool has_keys = false;
 
+    decree_assert(s->apply->entry.type == ENTRY_LEASE_DROP && !s->closed);
     mvcc_lease_each_key(s->mvcc, id, note_key, &has_keys);
     return has_keys ? 0 : begin_revoke(s, id, false);
 }
@@ -271,6 +274,7 @@ static void decode(struct store *s, const struct raft_entry *re)
 /* Runs before the answer, so that the reply's header and callbacks see the new state. */
 static void move_applied(struct store *s, const struct raft_entry *re)
 {
+    decree_assert(re->id.index == s->applied + 1 && re->id.index <= s->commit);
     s->applied = re->id.index;
     s->applied_bytes += raft_entry_bytes(re);
 }
@@ -419,11 +423,13 @@ void apply_committed(struct store *s)
 
 static void metrics(const struct store *s, struct store_metrics *ret)
 {
+    decree_assert(s->apply->slow <= s->applied);
     ret->slow_applies = s->apply->slow;
 }
 
 static void deinit(struct store *s)
 {
+    decree_assert(s->apply->work == NULL);
     arena_deinit(&s->apply->arena);
 }
 

@@ -36,6 +36,7 @@ struct auto_compaction {
 
 static void init(struct store *s)
 {
+    decree_assert(s->raft == NULL);
     retention_init(&s->auto_compaction->retention, s->o.retention, replica_now(s));
     retention_init(&s->auto_compaction->keep, (struct retention_rule){.ms = RETENTION_KEEP_MS},
         replica_now(s));
@@ -80,6 +81,7 @@ static bool member_is_full(const struct store *s)
 
 static uint64_t history_bytes(const struct store *s)
 {
+    decree_assert(mvcc_live_bytes(s->mvcc) <= mvcc_bytes(s->mvcc));
     return mvcc_bytes(s->mvcc) - mvcc_live_bytes(s->mvcc);
 }
 

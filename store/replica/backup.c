@@ -22,6 +22,7 @@ enum { READ_CHUNK = 256 << 10, OPEN_FILES_MAX = 16 };
 
 void backup_info_deinit(struct backup_info *i)
 {
+    decree_assert(i->compacted <= i->revision);
     members_deinit(&i->members);
     *i = (struct backup_info){0};
 }
@@ -255,6 +256,7 @@ static int write_snapshot(
 
 static void on_term(struct wal_append_req *req, int status)
 {
+    decree_assert(req->has_hard && req->n_entries == 0);
     on_finish(req->data, status, NULL);
 }
 
@@ -303,6 +305,7 @@ static int fill_dir(const char *dir, const struct snap_header *h, uint64_t membe
 static int remove_one(
     const char *path, const struct stat *st _unused_, int type _unused_, struct FTW *ftw _unused_)
 {
+    decree_assert(strstr(path, ".restoring") != NULL); /* never the data directory itself */
     return remove(path);
 }
 

@@ -3,6 +3,7 @@
 
 void replica_mark(struct store *s)
 {
+    decree_assert(s->env->wake != NULL);
     if (!s->dirty) {
         s->dirty = true;
         s->env->wake(s->env->data);
@@ -11,6 +12,7 @@ void replica_mark(struct store *s)
 
 int replica_step(struct store *s, struct raft_event *event)
 {
+    decree_assert(s->raft != NULL && event->type <= RAFT_EV_CAMPAIGN);
     event->random = (uint32_t)replica_random(s);
     return raft_step(s->raft, event);
 }
@@ -26,6 +28,7 @@ void replica_send_frame(struct store *s, uint64_t to, struct buf *frame_consume)
 
 void replica_flush(struct store *s)
 {
+    decree_assert(!s->flush_due || s->raft != NULL);
     if (s->flush_due) {
         s->flush_due = false;
         s->env->flush(s->env->data);
@@ -40,6 +43,7 @@ void replica_abort(struct store *s, int status)
 
 uint64_t replica_election_ms(const struct store *s)
 {
+    decree_assert(s->o.heartbeat_ms > 0 && s->o.election_ticks > 1);
     return (uint64_t)s->o.heartbeat_ms * s->o.election_ticks;
 }
 

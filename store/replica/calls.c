@@ -20,6 +20,7 @@ static const struct call_state incoming, refused;
 
 static uint64_t timeout_ms(const struct store *s)
 {
+    decree_assert(replica_election_ms(s) > 0);
     return 5000 + 2 * replica_election_ms(s);
 }
 
@@ -36,6 +37,7 @@ static void init(struct store *s)
 
 uint64_t calls_next_id(struct store *s)
 {
+    decree_assert(s->id != RAFT_NONE); /* the other half of an entry's id */
     return s->calls->next_id++;
 }
 
@@ -68,6 +70,7 @@ void store_submit(struct store *s, struct store_call *c)
 
 void call_submit_again(struct store *s, struct store_call *c)
 {
+    decree_assert(c->payload_ == NULL && c->state_ != &incoming);
     call_move(s, c, &incoming, &s->calls->incoming);
     replica_mark(s);
 }
@@ -114,6 +117,7 @@ void call_take_payload(struct store *s, struct store_call *c, struct buf *payloa
 
 size_t calls_payload_bytes(const struct store *s)
 {
+    decree_assert(s->calls->payload_bytes == 0 || s->calls->by_id.count > 0);
     return s->calls->payload_bytes;
 }
 
@@ -122,11 +126,13 @@ size_t calls_payload_bytes(const struct store *s)
 /* New and refused calls do not count towards CALLS_MAX, or an excess would refuse itself. */
 static size_t has_place(const struct call_state *state)
 {
+    decree_assert(state != NULL);
     return state != &incoming && state != &refused;
 }
 
 size_t calls_waiting(const struct store *s)
 {
+    decree_assert(s->calls->n == 0 || s->raft != NULL);
     return s->calls->n;
 }
 
@@ -212,6 +218,7 @@ void call_extend(struct store *s, struct store_call *c)
 
 void call_wait_forever(struct store_call *c)
 {
+    decree_assert(has_place(c->state_)); /* a part holds the call */
     list_del(&c->age_);
 }
 
@@ -266,6 +273,7 @@ void calls_expire(struct store *s)
 
 void calls_fail_all(struct store *s, int status)
 {
+    decree_assert(status < 0 && s->state == REPLICA_STOPPED);
     while (!list_empty(&s->calls->ages)) {
         call_answer(s, list_entry(s->calls->ages.next, struct store_call, age_), status, NULL);
     }
@@ -275,11 +283,13 @@ void calls_fail_all(struct store *s, int status)
 
 void calls_count_failed(struct store *s, size_t n)
 {
+    decree_assert(n > 0 && n <= s->calls->n);
     s->calls->failed += n;
 }
 
 static void metrics(const struct store *s, struct store_metrics *ret)
 {
+    decree_assert(ret->proposals_failed == 0); /* no other part has this figure */
     ret->proposals_failed = s->calls->failed;
     ret->proposals_pending = s->calls->by_id.count;
 }

@@ -28,6 +28,7 @@ size_t calls_waiting(const struct store *s);
 /* The limit is reached: refuse further calls with DECREE_ETOO_MANY_REQUESTS. */
 static inline bool calls_are_full(const struct store *s)
 {
+    decree_assert(s->state != REPLICA_STOPPED);
     return calls_waiting(s) >= CALLS_MAX;
 }
 /* Answers every call that is past its deadline with DECREE_ETIMEOUT or a more precise code. */
@@ -52,6 +53,7 @@ void call_take_payload(struct store *s, struct store_call *c, struct buf *payloa
 /* The first call of a list, or NULL. */
 static inline struct store_call *call_first(const struct list *l)
 {
+    decree_assert(l->next->prev == l);
     return list_empty(l) ? NULL : list_entry(l->next, struct store_call, link_);
 }
 /* Puts c into a state, and at the end of a list of the same part. */

@@ -13,6 +13,7 @@ struct client_hash {
 
 static void close_hasher(struct store *s)
 {
+    decree_assert(s->client_hash->hasher == NULL || !list_empty(&s->client_hash->waiting));
     if (s->client_hash->hasher != NULL) {
         s->client_hash->hasher = mvcc_hasher_close(s->client_hash->hasher);
         compaction_go_on(s);
@@ -21,6 +22,7 @@ static void close_hasher(struct store *s)
 
 static void leave_waiting(struct store *s, struct store_call *c)
 {
+    decree_assert(c->kind == STORE_HASH || c->kind == STORE_HASH_KV);
     if (c == call_first(&s->client_hash->waiting)) {
         close_hasher(s);
     }
@@ -30,6 +32,7 @@ static const struct call_state waiting = {.leave = leave_waiting};
 
 static void init(struct store *s)
 {
+    decree_assert(s->raft == NULL);
     list_init(&s->client_hash->waiting);
 }
 
@@ -93,8 +96,9 @@ static bool turn(struct store *s)
 }
 
 /* The hash begins anew on the new keyspace. */
-static void abort_hasher(struct store *s, int status _unused_)
+static void abort_hasher(struct store *s, int status)
 {
+    decree_assert(status < 0);
     close_hasher(s);
 }
 

@@ -16,11 +16,13 @@ static const struct call_state compacting;
 
 static void init(struct store *s)
 {
+    decree_assert(s->raft == NULL);
     list_init(&s->compaction->waiting);
 }
 
 void compaction_go_on(struct store *s)
 {
+    decree_assert(mvcc_compact_done(s->mvcc) <= mvcc_compacted(s->mvcc));
     if (mvcc_compact_done(s->mvcc) < mvcc_compacted(s->mvcc)) {
         s->compaction->due = true;
         replica_mark(s);
@@ -35,6 +37,7 @@ void compaction_wait(struct store *s, struct store_call *c)
 
 bool compaction_is_due(const struct store *s)
 {
+    decree_assert(s->state == REPLICA_RUNNING);
     return s->compaction->due;
 }
 

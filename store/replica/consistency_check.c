@@ -55,8 +55,9 @@ static void close_hasher(struct store *s)
     k->index = 0;
 }
 
-static void abort_check(struct store *s, int status _unused_)
+static void abort_check(struct store *s, int status)
 {
+    decree_assert(status < 0);
     close_hasher(s);
     s->consistency_check->wanted = 0;
     s->consistency_check->round = 0;
@@ -80,6 +81,7 @@ static void begin(struct store *s)
 
 void consistency_check_applied(struct store *s)
 {
+    decree_assert(s->applied <= s->commit);
     if (s->applied == s->consistency_check->wanted) {
         begin(s);
     }
@@ -295,6 +297,7 @@ static void metrics(const struct store *s, struct store_metrics *ret)
 {
     ret->hash_checks = s->consistency_check->rounds;
     ret->hash_differences = s->consistency_check->differences;
+    decree_assert(ret->hash_differences <= ret->hash_checks);
 }
 
 const struct replica_part consistency_check_part = {REPLICA_STATE(consistency_check), .tick = tick,

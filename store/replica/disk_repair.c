@@ -21,6 +21,7 @@ struct disk_repair {
 
 static void init(struct store *s)
 {
+    decree_assert(s->raft == NULL);
     s->disk_repair->begun_ms = s->disk_repair->said_ms = replica_now(s);
 }
 
@@ -95,6 +96,7 @@ static const char *name_of(const struct store *s, uint64_t id)
 {
     const struct store_member *m = members_find(&s->links, id);
 
+    decree_assert(id != RAFT_NONE && id != s->id);
     return m != NULL && m->name[0] != 0 ? m->name : "NAME";
 }
 

@@ -7,6 +7,7 @@
 /* No member proposes an empty key, and the keyspace relies on this. */
 static void describe_key(struct wire *w, struct bytes *key)
 {
+    decree_assert(!w->reads || key->len == 0); /* it is read once */
     wire_bytes(w, key);
     wire_require(w, key->len != 0);
 }
@@ -25,6 +26,7 @@ static void describe_delete(struct wire *w, struct delete_request *r)
     wire_bool(w, &r->prev_kv);
     describe_key(w, &r->key);
     wire_bytes(w, &r->range_end);
+    decree_assert(!w->reads || w->d.bad || r->key.len != 0);
 }
 
 static void describe_range(struct wire *w, struct range_request *r)

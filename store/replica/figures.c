@@ -35,11 +35,13 @@ void store_metrics(struct store *s, struct store_metrics *ret)
 
 bool replica_is_forcing(const struct store *s)
 {
+    decree_assert(s->state != REPLICA_FORCING || s->o.force_new_cluster);
     return s->state == REPLICA_FORCING;
 }
 
 bool replica_is_new(const struct store *s)
 {
+    decree_assert(!s->fresh || s->recovered <= 1); /* at most the founding entry */
     return s->fresh;
 }
 
@@ -51,55 +53,66 @@ void replica_set_incarnation(struct store *s, uint64_t incarnation)
 
 uint64_t replica_id(const struct store *s)
 {
+    decree_assert(s->id != RAFT_NONE);
     return s->id;
 }
 
 uint64_t replica_cluster_id(const struct store *s)
 {
+    decree_assert(s->wal != NULL); /* the id comes from the disk */
     return s->cluster_id;
 }
 
 const struct members *replica_members(const struct store *s)
 {
+    decree_assert(s->members.n <= RAFT_MEMBERS_MAX);
     return &s->members;
 }
 
 const struct members *replica_links(const struct store *s)
 {
+    decree_assert(s->links.n <= RAFT_MEMBERS_MAX);
     return &s->links;
 }
 
 bool replica_was_removed(const struct store *s)
 {
+    decree_assert(s->id != RAFT_NONE);
     return members_is_removed(&s->members, s->id);
 }
 
 bool store_member_was_removed(struct store *s, uint64_t id)
 {
+    decree_assert(s->members.removed != NULL || s->members.n_removed == 0);
     return members_is_removed(&s->members, id);
 }
 
 bool store_is_learner(struct store *s)
 {
+    decree_assert(s->links.token != NULL); /* the links have been made */
     return links_is_learner(s);
 }
 
 bool replica_leads_now(const struct store *s)
 {
+    decree_assert(s->status.id == s->id);
     return replica_leads(s);
 }
 
 uint64_t replica_hash(const struct store *s)
 {
+    decree_assert(s->applied <= s->commit);
     return mvcc_hash(s->mvcc, MVCC_HASH_ALL) ^ access_hash(s);
 }
 
 uint64_t replica_applied(const struct store *s)
 {
+    decree_assert(s->applied <= s->commit);
     return s->applied;
 }
 
 uint64_t replica_snapshot_index(const struct store *s)
 {
+    decree_assert(s->snap_index <= s->applied);
     return s->snap_index;
 }

@@ -32,11 +32,13 @@ static const struct call_state asked;
 
 static void init(struct store *s)
 {
+    decree_assert(s->raft == NULL);
     list_init(&s->forwarded_calls->asked);
 }
 
 static bool is_change(const struct store_call *c)
 {
+    decree_assert(c->kind != STORE_RANGE && c->payload_ == NULL); /* neither read nor write */
     return c->kind != STORE_LEASE_KEEPALIVE && c->kind != STORE_LEASE_TTL;
 }
 
@@ -94,13 +96,15 @@ bool forwarded_calls_have_change(const struct store *s)
     return false;
 }
 
-static void status(struct store *s, const struct raft_status *before _unused_)
+static void status(struct store *s, const struct raft_status *before)
 {
+    decree_assert(before->term <= s->status.term);
     look_through(s);
 }
 
 static void tick(struct store *s)
 {
+    decree_assert(s->state == REPLICA_RUNNING);
     if (++s->forwarded_calls->ticks >= s->o.election_ticks / 2) {
         look_through(s);
     }
@@ -169,6 +173,7 @@ static void refuse(struct store *s, uint64_t to, uint64_t term, uint64_t sequenc
 {
     const struct forwarded_answer a = {.term = term, .sequence = sequence, .status = status};
 
+    decree_assert(status < 0);
     replica_send_frame(s, to, answer_encode(&a));
 }
 

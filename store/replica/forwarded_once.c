@@ -39,6 +39,7 @@ static bool has_seen(const struct forwarded_once *r, struct entry_id id)
 
 static void forget_all(struct forwarded_once *r)
 {
+    decree_assert(r->by_id.count == MIN(r->n, (uint64_t)SEEN_MAX));
     while (hmap_pop(&r->by_id) != NULL) {}
     r->n = 0;
 }
@@ -74,6 +75,7 @@ static void deinit(struct store *s)
 {
     struct forwarded_once *r = s->forwarded_once;
 
+    decree_assert(r->ring != NULL || r->n == 0);
     forget_all(r);
     hmap_deinit(&r->by_id);
     free(r->ring);

@@ -24,6 +24,7 @@ void founding_campaign_if_alone(struct store *s)
 
 bool replica_is_alone(const struct store *s)
 {
+    decree_assert(s->raft != NULL);
     return raft_conf(s->raft)->n == 1;
 }
 
@@ -84,6 +85,7 @@ int founding_begin(
 
 static void deinit(struct store *s)
 {
+    decree_assert(s->state == REPLICA_STOPPED);
     buf_unref(s->founding->entry.payload);
 }
 

@@ -7,6 +7,7 @@ enum { ENTRY_HEAD_MIN = 4 /* term, index, type and length have a byte each */ };
 
 void frame_parts_deinit(struct frame_parts *p)
 {
+    decree_assert(p->n <= p->cap);
     for (size_t i = 0; i < p->n; i++) {
         buf_unref(p->list[i]);
     }
@@ -16,12 +17,14 @@ void frame_parts_deinit(struct frame_parts *p)
 
 static void add_part(struct frame_parts *p, struct buf *b_consume)
 {
+    decree_assert(b_consume->len > 0);
     p->list = xgrow(p->list, p->n, &p->cap, sizeof(struct buf *));
     p->list[p->n++] = b_consume;
 }
 
 uint8_t frame_kind(struct bytes body)
 {
+    decree_assert(body.data != NULL || body.len == 0);
     return body.len != 0 ? body.data[0] : 0;
 }
 
@@ -144,6 +147,7 @@ int msg_decode(struct bytes body, struct msg_decoded *ret)
 
 void msg_decoded_deinit(struct msg_decoded *m)
 {
+    decree_assert(m->entries != NULL || m->msg.n_entries == 0);
     for (size_t i = 0; i < m->msg.n_entries; i++) {
         buf_unref(m->entries[i].payload);
     }
@@ -207,6 +211,7 @@ struct buf *call_encode(const struct store_call *c, uint64_t term, uint64_t sequ
 
 int call_decode(struct bytes body, struct arena *arena, struct forwarded_call *ret)
 {
+    decree_assert(arena != NULL);
     return wire_decode(describe_call, body, arena, ret, sizeof(*ret));
 }
 
@@ -238,6 +243,7 @@ struct buf *answer_encode(const struct forwarded_answer *a)
 
 int answer_decode(struct bytes body, struct forwarded_answer *ret)
 {
+    decree_assert(body.data != NULL || body.len == 0);
     return wire_decode(describe_answer, body, NULL, ret, sizeof(*ret));
 }
 
@@ -257,11 +263,13 @@ static void describe_lease_reply(struct wire *w, void *object)
 
 void lease_reply_encode(const struct lease_reply *r, struct strbuf *out)
 {
+    decree_assert(r->keys != NULL || r->n_keys == 0);
     wire_append(describe_lease_reply, r, out);
 }
 
 int lease_reply_decode(struct bytes b, struct arena *arena, struct lease_reply *ret)
 {
+    decree_assert(arena != NULL);
     return wire_decode(describe_lease_reply, b, arena, ret, sizeof(*ret));
 }
 
@@ -298,6 +306,7 @@ static void describe_vitals(struct wire *w, void *object)
 {
     struct store_vitals *v = object;
 
+    decree_assert(w->n == 0 && !w->d.bad); /* a frame begins here */
     wire_tag(w, FRAME_VITALS);
     wire_varint(w, &v->commit);
     wire_varint(w, &v->lag);
@@ -312,11 +321,13 @@ static void describe_vitals(struct wire *w, void *object)
 
 struct buf *vitals_encode(const struct store_vitals *v)
 {
+    decree_assert(v != NULL);
     return wire_encode(describe_vitals, v);
 }
 
 int vitals_decode(struct bytes body, struct store_vitals *ret)
 {
+    decree_assert(body.data != NULL || body.len == 0);
     return wire_decode(describe_vitals, body, NULL, ret, sizeof(*ret));
 }
 
@@ -326,6 +337,7 @@ static void describe_begin(struct wire *w, void *object)
 {
     struct snap_begin *b = object;
 
+    decree_assert(w->n == 0 && !w->d.bad); /* a frame begins here */
     wire_tag(w, FRAME_SNAP_BEGIN);
     wire_varint(w, &b->term);
     wire_varint(w, &b->id.term);
@@ -335,16 +347,19 @@ static void describe_begin(struct wire *w, void *object)
 
 struct buf *snap_begin_encode(const struct snap_begin *b)
 {
+    decree_assert(b->header.data != NULL || b->header.len == 0);
     return wire_encode(describe_begin, b);
 }
 
 int snap_begin_decode(struct bytes body, struct snap_begin *ret)
 {
+    decree_assert(body.data != NULL || body.len == 0);
     return wire_decode(describe_begin, body, NULL, ret, sizeof(*ret));
 }
 
 static void describe_end(struct wire *w, void *pieces)
 {
+    decree_assert(w->n == 0 && !w->d.bad); /* a frame begins here */
     wire_tag(w, FRAME_SNAP_END);
     wire_varint(w, pieces);
 }
@@ -356,6 +371,7 @@ struct buf *snap_end_encode(uint64_t pieces)
 
 int snap_end_decode(struct bytes body, uint64_t *ret_pieces)
 {
+    decree_assert(body.data != NULL || body.len == 0);
     return wire_decode(describe_end, body, NULL, ret_pieces, sizeof(*ret_pieces));
 }
 
@@ -363,6 +379,7 @@ static void describe_status(struct wire *w, void *object)
 {
     struct snap_status *st = object;
 
+    decree_assert(w->n == 0 && !w->d.bad); /* a frame begins here */
     wire_tag(w, FRAME_SNAP_STATUS);
     wire_bool(w, &st->ok);
     wire_bytes(w, &st->text);
@@ -370,10 +387,12 @@ static void describe_status(struct wire *w, void *object)
 
 struct buf *snap_status_encode(const struct snap_status *st)
 {
+    decree_assert(st->text.data != NULL || st->text.len == 0);
     return wire_encode(describe_status, st);
 }
 
 int snap_status_decode(struct bytes body, struct snap_status *ret)
 {
+    decree_assert(body.data != NULL || body.len == 0);
     return wire_decode(describe_status, body, NULL, ret, sizeof(*ret));
 }

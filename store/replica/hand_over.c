@@ -12,6 +12,7 @@ static const struct call_state moving;
 
 static void init(struct store *s)
 {
+    decree_assert(s->raft == NULL);
     list_init(&s->hand_over->moving);
 }
 
@@ -20,6 +21,7 @@ static void init(struct store *s)
 static bool is_better_target(
     const struct store *s, const struct raft_progress *p, const struct raft_progress *best)
 {
+    decree_assert(p->id != s->id && p != best);
     return !p->learner && p->recent_active && !p->repairing && !replica_is_suspect(s, p->id) &&
         (best == NULL || p->match > best->match);
 }
@@ -98,8 +100,9 @@ static void tick(struct store *s)
     }
 }
 
-static void status(struct store *s, const struct raft_status *before _unused_)
+static void status(struct store *s, const struct raft_status *before)
 {
+    decree_assert(before->term <= s->status.term);
     tick(s);
 }
 

@@ -17,6 +17,7 @@ struct heartbeat_stats {
 
 static void init(struct store *s)
 {
+    decree_assert(s->raft == NULL);
     s->heartbeat_stats->gaps.bounds_us = gap_bounds_us;
 }
 
@@ -62,6 +63,7 @@ void heartbeat_stats_sent(struct store *s, const struct raft_update *u)
 
 static bool is_word_of_leader(const struct store *s, const struct raft_msg *m)
 {
+    decree_assert(m->to == s->id);
     return (m->type == RAFT_MSG_APPEND || m->type == RAFT_MSG_HEARTBEAT) &&
         m->from == s->status.leader && m->term == s->status.term;
 }
@@ -112,6 +114,7 @@ static void metrics(const struct store *s, struct store_metrics *ret)
     ret->heartbeat_gaps = s->heartbeat_stats->gaps;
     ret->appends_sent = s->heartbeat_stats->sent;
     ret->appends_received = s->heartbeat_stats->received;
+    decree_assert(ret->heartbeat_gaps.bounds_us == gap_bounds_us);
 }
 
 const struct replica_part heartbeat_stats_part = {

@@ -22,6 +22,7 @@ static int check_own_urls(const struct replica_options *o, struct err *reterr)
 
 int identity_check_force(const struct replica_options *o, struct err *reterr)
 {
+    decree_assert(o->data_dir != NULL);
     return o->force_new_cluster
         ? err_set(reterr, DECREE_EINVALID_CONFIG,
               "--force-new-cluster: %s holds no cluster: start this member without the option",
@@ -152,5 +153,6 @@ bool identity_is_joining(const struct store *s, const struct replica_options *o)
     const struct store_member *self =
         o->founders != NULL ? members_find_name(o->founders, o->name) : NULL;
 
+    decree_assert(s->raft == NULL && s->applied == 0);
     return s->joined.n != 0 || self == NULL || self->id != s->id;
 }

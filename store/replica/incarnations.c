@@ -21,6 +21,7 @@ struct incarnations {
 
 static bool is_publication(const struct raft_entry *e)
 {
+    decree_assert(e->id.index != 0);
     return e->type == RAFT_ENTRY_NORMAL && e->payload->len != 0 &&
         e->payload->data[0] == ENTRY_PUBLISH;
 }
@@ -57,6 +58,7 @@ void incarnations_learn(struct store *s, const struct raft_entry *entries, size_
 
 static void forget(struct store *s)
 {
+    decree_assert((s->incarnations->list == NULL) == (s->incarnations->n == 0));
     free(s->incarnations->list);
     *s->incarnations = (struct incarnations){0};
 }

@@ -16,6 +16,7 @@
  * member learns the incarnations from the log. Until then, it only has to know who was started. */
 static void hide_incarnations(struct members *table, uint64_t of_started)
 {
+    decree_assert(of_started <= 1);
     for (size_t i = 0; i < table->n; i++) {
         table->list[i].incarnation = table->list[i].incarnation != 0 ? of_started : 0;
     }
@@ -87,6 +88,7 @@ static int refuse_place(const struct replica_options *o, const struct store_memb
 static int refuse_for_now(const struct replica_options *o, const struct store_member *place,
     const char *url, struct err *reterr)
 {
+    decree_assert(place == NULL || place->incarnation != 0 || place->name[0] != 0);
     return err_set(reterr, -EHOSTUNREACH,
         "the cluster has no leader, and the members that answer know %s member at %s. Nothing was "
         "written. Wait until decree status shows a leader, add this member if that was not done "
@@ -197,11 +199,13 @@ struct raft_entry_id replica_position(const struct store *s)
 {
     uint64_t last = replica_raft_now(s).last_index;
 
+    decree_assert(last >= s->applied);
     return (struct raft_entry_id){.term = raft_term_of(s->raft, last), .index = last};
 }
 
 bool replica_is_behind(const struct store *s, struct raft_entry_id position)
 {
+    decree_assert(s->applied == 0 || s->applied_term != 0);
     return position.index != 0 &&
         (position.term != s->applied_term ? position.term > s->applied_term
                                           : position.index >= s->applied);

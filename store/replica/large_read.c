@@ -30,6 +30,7 @@ struct large_read {
 
 static void close_reader(struct store *s, struct store_call *c)
 {
+    decree_assert(c->reader_ != NULL);
     c->reader_ = mvcc_reader_close(c->reader_);
     compaction_go_on(s);
 }
@@ -46,6 +47,7 @@ static const struct call_state waiting;
 
 static void init(struct store *s)
 {
+    decree_assert(s->raft == NULL);
     list_init(&s->large_read->slicing);
     list_init(&s->large_read->waiting);
 }
@@ -203,6 +205,7 @@ static void abort_reads(struct store *s, int status)
 
 static void deinit(struct store *s)
 {
+    decree_assert(s->large_read->n_slicing == 0);
     free(s->large_read->kvs);
 }
 

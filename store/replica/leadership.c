@@ -11,21 +11,25 @@ struct leadership {
 
 uint64_t leadership_since_ms(const struct store *s)
 {
+    decree_assert(s->leadership->since_ms == 0 || s->leadership->changes > 0);
     return s->leadership->since_ms;
 }
 
 void leadership_started(struct store *s)
 {
+    decree_assert(s->leadership->changes == 0);
     s->leadership->leaderless_since_ms = s->leadership->said_ms = replica_now(s);
 }
 
 bool store_has_leader(struct store *s)
 {
+    decree_assert(s->status.leader == RAFT_NONE || s->status.term != 0);
     return s->status.leader != RAFT_NONE;
 }
 
 uint64_t store_leaderless_ms(struct store *s)
 {
+    decree_assert(s->leadership->leaderless_since_ms <= s->leadership->said_ms);
     return store_has_leader(s) ? 0 : replica_now(s) - s->leadership->leaderless_since_ms;
 }
 
@@ -101,6 +105,7 @@ static void tick(struct store *s)
 
 static void metrics(const struct store *s, struct store_metrics *ret)
 {
+    decree_assert(ret->has_leader == (s->status.leader != RAFT_NONE));
     /* The first leader after a start is no change: a rolling restart must not look like unrest. */
     ret->leader_changes = s->leadership->changes > 0 ? s->leadership->changes - 1 : 0;
     ret->leader_age_ms = ret->has_leader ? replica_now(s) - s->leadership->since_ms : 0;

@@ -32,6 +32,7 @@ static const struct call_state late;
 
 static void init(struct store *s)
 {
+    decree_assert(s->raft == NULL);
     list_init(&s->lease_clock->late);
 }
 
@@ -42,10 +43,12 @@ static void forget_expiring(struct lease_clock *k)
     while ((n = hmap_pop(&k->expiring)) != NULL) {
         free(container_of(n, struct expiring, node));
     }
+    decree_assert(k->expiring.count == 0);
 }
 
 int64_t lease_clock_ttl_min(const struct store *s)
 {
+    decree_assert(replica_election_ms(s) > 0); /* so the result is at least 1 */
     return (int64_t)((3 * replica_election_ms(s) / 2 + 999) / 1000);
 }
 
@@ -69,6 +72,7 @@ static struct expiring *find_expiring(struct store *s, int64_t id)
 
 static void drop_expiring(struct store *s, struct expiring *x)
 {
+    decree_assert(s->lease_clock->runs && x->term != 0);
     hmap_remove(&s->lease_clock->expiring, &x->node);
     free(x);
 }
@@ -220,6 +224,7 @@ static void status(struct store *s, const struct raft_status *before _unused_)
 
 void lease_clock_extend(struct store *s)
 {
+    decree_assert(replica_leads(s));
     if (s->lease_clock->runs) {
         mvcc_lease_promote(s->mvcc, replica_now(s), replica_election_ms(s));
     }
@@ -270,6 +275,7 @@ void lease_clock_serve(struct store *s, struct store_call *c)
 
 static void deinit(struct store *s)
 {
+    decree_assert(list_empty(&s->lease_clock->late));
     forget_expiring(s->lease_clock);
     hmap_deinit(&s->lease_clock->expiring);
 }

@@ -131,6 +131,7 @@ bool links_refresh(struct store *s)
 
 void links_update(struct store *s)
 {
+    decree_assert(s->raft != NULL);
     if (links_refresh(s)) {
         replica_flush(s);
         s->env->members_changed(s->env->data);
@@ -143,6 +144,7 @@ static void tick(struct store *s)
 {
     struct links_state *x = s->links_state;
 
+    decree_assert(x->linger_ticks <= LINGER_TICKS);
     if (x->linger_ticks > 0 && --x->linger_ticks == 0) {
         s->members_moved = true;
     }
@@ -150,6 +152,7 @@ static void tick(struct store *s)
 
 static void deinit(struct store *s)
 {
+    decree_assert(s->state == REPLICA_STOPPED);
     members_deinit(&s->links_state->before);
 }
 

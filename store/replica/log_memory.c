@@ -17,6 +17,7 @@ struct log_memory {
 /* A member without others keeps some entries for the first member that will join it. */
 static uint64_t entries_max(const struct store *s)
 {
+    decree_assert(s->o.snapshot_count > 0);
     return s->o.snapshot_keep + (s->members.n > 1 ? s->o.snapshot_count : 0);
 }
 
@@ -43,8 +44,9 @@ static bool turn(struct store *s)
 }
 
 /* A received snapshot replaces all applied entries. */
-static void abort_cut(struct store *s, int status _unused_)
+static void abort_cut(struct store *s, int status)
 {
+    decree_assert(status < 0 && s->log_memory->gone_bytes <= s->applied_bytes);
     s->log_memory->gone_bytes = s->applied_bytes;
 }
 

@@ -26,6 +26,7 @@ struct persist {
 
 static void init(struct store *s)
 {
+    decree_assert(s->wal == NULL);
     list_init(&s->log_writes->waiting);
 }
 
@@ -89,11 +90,13 @@ bool log_writes_have_room(struct store *s, size_t n_entries, size_t bytes)
 
 bool log_writes_are_refused(const struct store *s)
 {
+    decree_assert(s->log_writes->full || !s->log_writes->hand_over_due);
     return s->log_writes->full;
 }
 
 bool log_writes_hand_over(const struct store *s)
 {
+    decree_assert(s->log_writes->full && replica_leads(s));
     return s->log_writes->hand_over_due || replica_raft_now(s).handing_over;
 }
 

@@ -9,6 +9,7 @@
 
 void members_deinit(struct members *m)
 {
+    decree_assert(m->n <= RAFT_MEMBERS_MAX);
     arena_deinit(&m->arena);
     *m = (struct members){0};
 }
@@ -138,6 +139,7 @@ uint64_t members_fresh_id(
 
 bool members_has_vote(const struct store_member *member)
 {
+    decree_assert(!member->learner || !member->joining);
     return !member->learner && !member->joining;
 }
 
@@ -160,11 +162,13 @@ static int by_id(const void *a, const void *b)
     const struct store_member *x = a;
     const struct store_member *y = b;
 
+    decree_assert(x->name != NULL && y->name != NULL); /* no unused place of the list */
     return (x->id > y->id) - (x->id < y->id);
 }
 
 static const char *arena_str(struct arena *a, struct bytes b)
 {
+    decree_assert(a->limit == 0); /* so the copy cannot fail */
     return (const char *)arena_copy(a, b).data;
 }
 
@@ -278,6 +282,7 @@ void members_describe_urls(struct wire *w, const char *const **urls, size_t *n)
 {
     const char **list = wire_list(w, urls, n, MEMBERS_URLS_MAX, sizeof(*list));
 
+    decree_assert(!w->reads || *n <= MEMBERS_URLS_MAX);
     for (size_t i = 0; i < *n; i++) {
         wire_text(w, &list[i], MEMBERS_URL_BYTES_MAX);
     }
@@ -390,6 +395,7 @@ static void repack(struct members *m)
 {
     struct members packed;
 
+    decree_assert(m->token != NULL);
     members_copy(m, &packed);
     members_deinit(m);
     *m = packed;
@@ -409,6 +415,7 @@ bool members_url_is_any(const char *url)
 {
     _cleanup_address_ struct address a = {0};
 
+    decree_assert(url != NULL);
     return address_parse(url, ADDRESS_PEER_URL, &a, NULL) == 0 && address_is_any(&a);
 }
 
@@ -515,12 +522,14 @@ bool members_is_published(const struct members *m, const struct members_publicat
 {
     const struct store_member *member = members_find(m, p->id);
 
+    decree_assert(p->urls != NULL || p->n_urls == 0);
     return member != NULL && member->incarnation == p->incarnation &&
         bytes_eq(bytes_str(member->name), p->name) && same_urls(member, p->urls, p->n_urls);
 }
 
 static bool has_nul(struct bytes b)
 {
+    decree_assert(b.data != NULL || b.len == 0);
     return b.len != 0 && memchr(b.data, 0, b.len) != NULL;
 }
 

@@ -42,6 +42,7 @@ static void init(struct store *s)
 {
     struct membership *x = s->membership;
 
+    decree_assert(s->raft == NULL);
     list_init(&x->waiting);
     list_init(&x->asking);
     list_init(&x->flying);
@@ -73,6 +74,7 @@ struct census {
 
 static void ask_all(struct store *s)
 {
+    decree_assert(replica_leads(s) && s->membership->entry.index == 0);
     s->membership->ticks = 0;
     (void)replica_step(s, &(struct raft_event){.type = RAFT_EV_ASK_ALL});
 }
@@ -101,11 +103,13 @@ static struct raft_progress progress_of(const struct store *s, uint64_t id)
 
 static bool answers(const struct store *s, uint64_t id)
 {
+    decree_assert(replica_leads(s) && id != RAFT_NONE);
     return id == s->id || progress_of(s, id).answers;
 }
 
 static bool is_started(const struct store_member *m)
 {
+    decree_assert(m->id != RAFT_NONE);
     return m->name[0] != 0;
 }
 
@@ -185,6 +189,7 @@ static bool is_in_sync(const struct store *s, uint64_t id)
 {
     struct raft_progress p = progress_of(s, id);
 
+    decree_assert(p.id == RAFT_NONE || p.match < p.next);
     return p.state == RAFT_REPLICATE && p.next > replica_raft_now(s).last_index;
 }
 
@@ -275,6 +280,7 @@ static bool may_begin(const struct store *s)
 {
     struct raft_status now = replica_raft_now(s);
 
+    decree_assert(s->applied_term <= now.term);
     return now.role == RAFT_LEADER && !now.handing_over && s->membership->entry.index == 0 &&
         raft_conf_index(s->raft) <= s->applied && s->applied_term == now.term;
 }
@@ -336,6 +342,7 @@ static void refuse_for_silence(struct store *s, struct store_call *c)
  * too old when it can go on. */
 static void ask_later(struct membership *x)
 {
+    decree_assert(x->asking.next == x->asking.prev); /* at most one change */
     x->asked_for_joiners = false;
     list_splice_head(&x->waiting, &x->asking);
 }
@@ -448,6 +455,7 @@ static void tick(struct store *s)
 {
     struct membership *x = s->membership;
 
+    decree_assert(s->state == REPLICA_RUNNING);
     if (++x->ticks > s->o.election_ticks / 2) {
         x->asked_for_joiners = false; /* the answers are too old */
     }
@@ -472,6 +480,7 @@ void membership_step(struct store *s)
 
 bool membership_is_idle(const struct store *s)
 {
+    decree_assert(s->membership->entry.index != 0 || list_empty(&s->membership->flying));
     return list_empty(&s->membership->waiting) && list_empty(&s->membership->asking) &&
         s->membership->entry.index == 0;
 }

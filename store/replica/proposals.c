@@ -47,6 +47,7 @@ static const struct call_state proposed = {.leave = leave_proposed};
 
 static void init(struct store *s)
 {
+    decree_assert(s->raft == NULL);
     list_init(&s->proposals->waiting);
     list_init(&s->proposals->proposed);
 }
@@ -62,6 +63,7 @@ struct store_call *proposals_find(struct store *s, struct entry_id id)
 {
     struct store_call *c = id.origin == s->id ? call_find(s, id.sequence) : NULL;
 
+    decree_assert(c == NULL || c->state_ != &proposed || c->payload_ != NULL);
     return c != NULL && (c->state_ == &proposed || c->state_ == &waiting) ? c : NULL;
 }
 

@@ -68,12 +68,14 @@ static void tick(struct store *s)
 
 bool store_urls_are_known(struct store *s)
 {
+    decree_assert(!s->publication->ready || s->incarnation != 0);
     return s->publication->ready || s->incarnation == 0;
 }
 
 /* A received snapshot may hold an older table of members. */
-static void publish_again(struct store *s, int status _unused_)
+static void publish_again(struct store *s, int status)
 {
+    decree_assert(status < 0);
     s->publication->done = false;
 }
 

@@ -46,16 +46,19 @@ static void init(struct store *s)
 
 void read_rounds_want(struct store *s, struct store_call *c)
 {
+    decree_assert(c->payload_ == NULL && c->reader_ == NULL);
     call_move(s, c, &reading, &s->read_rounds->wanted);
 }
 
 void read_rounds_want_proof(struct store *s, bool wanted)
 {
+    decree_assert(!wanted || replica_leads(s));
     s->read_rounds->proof_wanted = wanted;
 }
 
 void read_rounds_retry(struct store *s)
 {
+    decree_assert(s->read_rounds->n_flying <= FLYING_MAX);
     s->read_rounds->hold = false;
 }
 

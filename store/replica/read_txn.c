@@ -18,6 +18,7 @@ static const struct call_state at_work;
 
 static void init(struct store *s)
 {
+    decree_assert(s->raft == NULL);
     list_init(&s->read_txn->call);
 }
 

@@ -30,6 +30,7 @@ static const struct call_state ready, costly;
 
 static void init(struct store *s)
 {
+    decree_assert(s->raft == NULL);
     list_init(&s->reads->ready);
     list_init(&s->reads->costly);
 }
@@ -109,6 +110,7 @@ static void serve(struct store *s, struct store_call *c)
 
 static bool is_costly(const struct store *s, const struct store_call *c)
 {
+    decree_assert(c->payload_ == NULL); /* no write */
     return (c->kind == STORE_TXN && txn_cost_is_high(s, &c->txn)) ||
         (c->kind == STORE_LEASE_TTL && c->lease_ttl.keys) ||
         (c->kind == STORE_LEASE_LIST && mvcc_lease_count(s->mvcc) > LEASES_FEW);

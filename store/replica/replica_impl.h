@@ -121,22 +121,26 @@ REPLICA_PARTS(X)
 
 static inline uint64_t replica_now(const struct store *s)
 {
+    decree_assert(s->env->now_ms != NULL);
     return s->env->now_ms(s->env->data);
 }
 
 /* The time for a new entry. */
 static inline uint64_t replica_stamp(const struct store *s)
 {
+    decree_assert(s->env->observer == NULL || s->env->observer->wall_ms != NULL);
     return s->env->observer != NULL ? s->env->observer->wall_ms(s->env->data) : 0;
 }
 
 static inline uint64_t replica_random(const struct store *s)
 {
+    decree_assert(s->env->random != NULL);
     return s->env->random(s->env->data);
 }
 
 static inline bool replica_leads(const struct store *s)
 {
+    decree_assert(s->status.role != RAFT_LEADER || s->status.leader == s->id);
     return s->status.role == RAFT_LEADER;
 }
 
@@ -146,12 +150,14 @@ static inline struct raft_status replica_raft_now(const struct store *s)
     struct raft_status now;
 
     raft_status(s->raft, &now);
+    decree_assert(now.term >= s->status.term);
     return now;
 }
 
 /* Borrows the payload. */
 static inline struct raft_entry replica_entry_of(const struct wal_entry *e)
 {
+    decree_assert(e->index != 0 && e->term != 0); /* recovery refuses other entries */
     return (struct raft_entry){.id = {.term = e->term, .index = e->index},
         .type = (enum raft_entry_type)e->type,
         .payload = e->payload};
@@ -171,6 +177,7 @@ static inline size_t replica_own_keys(void)
 /* Does a CORRUPT alarm name this member, since its data differs from the majority's? */
 static inline bool replica_is_suspect(const struct store *s, uint64_t member)
 {
+    decree_assert(s->alarms.n <= ALARMS_MAX);
     return alarms_find(&s->alarms, member, STORE_ALARM_CORRUPT) != NULL;
 }
 

@@ -18,6 +18,7 @@ enum {
 
 static uint64_t interval_ms(const struct retention *r)
 {
+    decree_assert((r->rule.ms == 0) != (r->rule.revisions == 0));
     return r->rule.revisions != 0 ? (uint64_t)REVISIONS_INTERVAL_MS
                                   : MIN(r->rule.ms, (uint64_t)INTERVAL_MAX_MS);
 }
@@ -31,11 +32,13 @@ void retention_init(struct retention *r, struct retention_rule rule, uint64_t no
 
 static struct retention_sample *sample_at(struct retention *r, uint64_t i)
 {
+    decree_assert(i >= r->first && i < r->end);
     return &r->samples[i % RETENTION_SAMPLES];
 }
 
 static bool is_old(struct retention *r, uint64_t i, uint64_t now_ms)
 {
+    decree_assert(r->rule.ms != 0 && i >= r->first);
     return i < r->end && now_ms - sample_at(r, i)->ms >= r->rule.ms;
 }
 

@@ -34,11 +34,13 @@ struct snapshot_export {
 
 static void init(struct store *s)
 {
+    decree_assert(s->raft == NULL);
     list_init(&s->snapshot_export->open);
 }
 
 static void close_reader(struct store_snapshot *x)
 {
+    decree_assert(x->reader == NULL || x->stage == EXPORT_PIECES);
     if (x->reader != NULL) {
         x->reader = mvcc_snapshot_close(x->reader);
         compaction_go_on(x->s);
@@ -70,6 +72,7 @@ static void write_piece(struct store_snapshot *x)
  * keyspace is as old as the last snapshot file, or empty. Uncommitted entries may get lost. */
 static bool has_replayed_log(const struct store *s)
 {
+    decree_assert(s->members_assumed || s->applied > 0);
     return !s->members_assumed && s->applied >= MIN(s->recovered, replica_raft_now(s).last_index);
 }
 

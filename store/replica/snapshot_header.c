@@ -10,6 +10,7 @@ enum { SNAP_HEADER_VERSION = 3 };
 
 void snapshot_header_deinit(struct snap_header *h)
 {
+    decree_assert(h->conf.n <= RAFT_MEMBERS_MAX);
     members_deinit(&h->members);
     h->auth = auth_free(h->auth);
 }
@@ -121,6 +122,7 @@ void snapshot_write(struct snap_writer *writer, struct bytes piece)
 {
     struct buf *b = buf_copy(piece);
 
+    decree_assert(b->len == piece.len);
     snap_writer_write(writer, b);
     buf_unref(b);
 }

@@ -46,6 +46,7 @@ void snapshot_write(struct snap_writer *writer, struct bytes piece);
 /* The longest allowed time for so many bytes at this rate. */
 static inline uint64_t snapshot_limit_ms(uint64_t bytes, uint64_t bytes_per_s)
 {
+    decree_assert(bytes_per_s >= SNAP_RATE_MIN);
     return SNAP_STALL_MS + bytes * 1000 / bytes_per_s;
 }
 

@@ -35,6 +35,7 @@ struct snapshot_receive {
 
 bool snapshot_receive_is_idle(const struct store *s)
 {
+    decree_assert(s->snapshot_receive->state <= RECV_FINISHING);
     return s->snapshot_receive->state == RECV_IDLE;
 }
 
@@ -56,6 +57,7 @@ static void answer(struct store *s, uint64_t to, bool ok, const char *why)
 {
     struct snap_status status = {.ok = ok, .text = bytes_str(why)};
 
+    decree_assert(!ok || why[0] == 0);
     s->env->stream_answer(s->env->data, to, snap_status_encode(&status));
 }
 
@@ -99,6 +101,7 @@ static void on_drain(void *data)
 
 static struct wal_snapshot_id disk_id(const struct snapshot_receive *r)
 {
+    decree_assert(r->id.index != 0 && r->id.term != 0); /* on_begin refuses other ids */
     return (struct wal_snapshot_id){.index = r->id.index, .term = r->id.term};
 }
 
@@ -176,6 +179,7 @@ static int on_begin(struct store *s, uint64_t from, struct bytes body)
 
 void snapshot_receive_retry(struct store *s)
 {
+    decree_assert(s->snapshot_receive->writer == NULL); /* the log had another writer */
     if (s->snapshot_receive->state == RECV_WAITING && open_writer(s) == REPLICA_STREAM_GO) {
         go_on(s);
     }
@@ -348,8 +352,9 @@ static void tick(struct store *s)
 }
 
 /* A snapshot in the state FINISHING will be durable soon, so wait for it. */
-static void abort_receive(struct store *s, int status _unused_)
+static void abort_receive(struct store *s, int status)
 {
+    decree_assert(status < 0);
     if (s->snapshot_receive->state != RECV_FINISHING) {
         clear(s);
     }

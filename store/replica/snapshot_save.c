@@ -74,6 +74,7 @@ static void on_finish(void *data, int status, const char *text)
 
 static void on_drain(void *data)
 {
+    decree_assert(((struct store *)data)->snapshot_save->state != SAVE_IDLE);
     replica_mark(data);
 }
 
@@ -163,11 +164,12 @@ void snapshot_save_abort(struct store *s)
     }
 }
 
-static void abort_save(struct store *s, int status _unused_)
+static void abort_save(struct store *s, int status)
 {
     snapshot_save_abort(s);
     /* the received snapshot contains everything applied */
     s->snapshot_save->applied_bytes = s->applied_bytes;
+    decree_assert(status < 0 && s->snapshot_save->reader == NULL);
 }
 
 const struct replica_part snapshot_save_part = {

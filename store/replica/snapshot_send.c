@@ -34,6 +34,7 @@ struct snapshot_send {
 
 static void init(struct store *s)
 {
+    decree_assert(s->raft == NULL);
     list_init(&s->snapshot_send->list);
 }
 
@@ -52,6 +53,7 @@ static struct snap_send *find(const struct store *s, uint64_t to)
 
 static void close_reader(struct store *s, struct snap_send *x)
 {
+    decree_assert((x->reader != NULL) == (x->state == SEND_SENDING));
     if (x->reader != NULL) {
         x->reader = mvcc_snapshot_close(x->reader);
         compaction_go_on(s);
@@ -265,8 +267,9 @@ static void tick(struct store *s)
 }
 
 /* Raft will ask for a snapshot again if the member still needs one. */
-static void abort_all(struct store *s, int status _unused_)
+static void abort_all(struct store *s, int status)
 {
+    decree_assert(status < 0);
     while (!list_empty(&s->snapshot_send->list)) {
         drop(s, list_entry(s->snapshot_send->list.next, struct snap_send, link));
     }
@@ -274,6 +277,7 @@ static void abort_all(struct store *s, int status _unused_)
 
 static void status(struct store *s, const struct raft_status *before)
 {
+    decree_assert(before->term <= s->status.term);
     if (before->role == RAFT_LEADER && !replica_leads(s)) {
         abort_all(s, DECREE_ENOT_LEADER);
     }

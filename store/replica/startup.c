@@ -28,6 +28,7 @@ static const struct replica_part *const replica_parts[] = {REPLICA_PARTS(X) NULL
 
 static const char *keep_str(struct store *s, const char *text)
 {
+    decree_assert(s->options_arena.limit == 0); /* so the copy cannot fail */
     return (const char *)arena_copy(&s->options_arena, bytes_str(text)).data;
 }
 
@@ -94,6 +95,7 @@ static unsigned first_ticks(const struct store *s)
     const struct store_member *self = members_find(&s->members, s->id);
     size_t place = self != NULL ? (size_t)(self - s->members.list) : 0;
 
+    decree_assert(place < RAFT_MEMBERS_MAX);
     return (unsigned)MIN(3 + place, (size_t)s->o.election_ticks);
 }
 
@@ -275,6 +277,7 @@ static int open_disk(
 
 static void **state_of(struct store *s, const struct replica_part *p)
 {
+    decree_assert(p->state_bytes > 0 && p->state_at + sizeof(void *) <= sizeof(*s));
     return (void **)(void *)((char *)s + p->state_at);
 }
 
@@ -341,6 +344,7 @@ void replica_stop(struct store *s)
     replica_abort(s, DECREE_ESTOPPED);
     calls_fail_all(s, DECREE_ESTOPPED);
     s->closed = true; /* an entry may be applied in part */
+    decree_assert(calls_waiting(s) == 0);
 }
 
 struct store *replica_close(struct store *s)

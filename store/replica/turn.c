@@ -99,6 +99,7 @@ static void step_raft(struct store *s)
 
 bool replica_is_dirty(const struct store *s)
 {
+    decree_assert(s->raft != NULL);
     return s->dirty;
 }
 
@@ -166,6 +167,7 @@ void replica_tick(struct store *s)
 void replica_disk(struct store *s)
 {
     wal_poll(s->wal);
+    decree_assert(s->snap_index <= s->applied); /* also with a new snapshot */
 }
 
 void replica_frame(struct store *s, uint64_t from, struct bytes body)
@@ -210,6 +212,7 @@ void replica_unreachable(struct store *s, uint64_t peer)
 
 void replica_link_lost(struct store *s, uint64_t peer)
 {
+    decree_assert(s->raft != NULL);
     if (s->state == REPLICA_RUNNING) {
         (void)replica_step(s, &(struct raft_event){.type = RAFT_EV_LINK_LOST, .peer = peer});
         replica_mark(s);

@@ -1,9 +1,10 @@
-/* A txn may look at every key once, and at some more. A key costs about 25 nanoseconds, so a txn of a
- * store with 400,000 keys takes 12 milliseconds at most. 128 ranges over all keys would take seconds.
+/* A txn may look at every key once, and at some more. A key costs about 25 nanoseconds, so a txn of
+ * a store with 400,000 keys takes 12 milliseconds at most. 128 ranges over all keys would take
+ * seconds.
  *
- * The log has one order: writes behind a costly txn wait for it, on all members. So costly txns with
- * writes also share an allowance, which grows with time. Costly txns without writes need none: other
- * reads go before them (reads.c). */
+ * The log has one order: writes behind a costly txn wait for it, on all members. So costly txns
+ * with writes also share an allowance, which grows with time. Costly txns without writes need none:
+ * other reads go before them (reads.c). */
 #include "txn_cost.h"
 
 enum {
@@ -18,11 +19,13 @@ struct txn_cost {
 
 static uint64_t visits_max(const struct store *s)
 {
+    decree_assert(s->mvcc != NULL);
     return VISITS_MAX + mvcc_keys(s->mvcc);
 }
 
 bool txn_cost_is_high(const struct store *s, const struct txn_request *t)
 {
+    decree_assert(t->n_success <= TXN_OPS_MAX); /* the txn has passed its check */
     return mvcc_txn_visits(s->mvcc, t) > VISITS_LOW;
 }
 

@@ -9,6 +9,7 @@ struct watches {
 
 void watches_deliver(struct store *s)
 {
+    decree_assert(s->applied <= s->commit);
     s->watches->due = true;
 }
 
@@ -17,11 +18,13 @@ void store_watch_add(struct store *s, struct watcher *w)
     mvcc_watch_add(s->mvcc, w);
     s->watches->due = true;
     replica_mark(s);
+    decree_assert(w->state == WATCHER_SYNCED || w->state == WATCHER_CATCHING_UP);
 }
 
 void store_watch_remove(struct store *s, struct watcher *w)
 {
     mvcc_watch_remove(s->mvcc, w);
+    decree_assert(w->state == WATCHER_IDLE);
 }
 
 void store_watch_resume(struct store *s, struct watcher *w)
@@ -29,15 +32,18 @@ void store_watch_resume(struct store *s, struct watcher *w)
     mvcc_watch_resume(s->mvcc, w);
     s->watches->due = true;
     replica_mark(s);
+    decree_assert(w->state != WATCHER_FULL);
 }
 
 bool store_watch_is_synced(struct store *s, const struct watcher *w)
 {
+    decree_assert(w->state == WATCHER_IDLE || mvcc_watch_count(s->mvcc) > 0);
     return mvcc_watch_is_synced(s->mvcc, w);
 }
 
 int64_t store_compacted_revision(struct store *s)
 {
+    decree_assert(s->mvcc != NULL);
     return mvcc_compacted(s->mvcc);
 }
 

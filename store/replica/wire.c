@@ -40,6 +40,7 @@ int wire_decode(wire_format *format, struct bytes b, struct arena *arena, void *
 
 void wire_bool(struct wire *w, bool *v)
 {
+    decree_assert(!w->reads || !*v); /* reading begins with zeros */
     wire_flags(w, 1, &v);
 }
 

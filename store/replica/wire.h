@@ -1,9 +1,9 @@
 /* Formats that are described once, for writing and for reading.
  *
  * A description is a function that names the fields of an object in their order, with the functions
- * below. Reading stores into the fields. Writing only looks at them, and runs the description
- * twice: first to count the bytes, then to fill a buffer of this size. The bytes are those of
- * codec.h.
+ * below. Reading stores into the fields, which must be zero. Writing only looks at them, and runs
+ * the description twice: first to count the bytes, then to fill a buffer of this size. The bytes
+ * are those of codec.h.
  *
  * Read bytes are untrusted. After an error the description goes on with empty lists, so it needs no
  * error handling of its own. */
@@ -34,6 +34,7 @@ int wire_decode(wire_format *format, struct bytes b, struct arena *arena, void *
 /* Refuses the input unless the condition holds. Writing checks nothing. */
 static inline void wire_require(struct wire *w, bool condition)
 {
+    decree_assert(!w->reads || w->out == NULL);
     w->d.bad |= w->reads && !condition;
 }
 
@@ -78,6 +79,7 @@ static inline void wire_flags(struct wire *w, unsigned n, bool *const flags[])
 
 static inline void wire_u64(struct wire *w, uint64_t *v)
 {
+    decree_assert(!w->reads || *v == 0);
     if (w->reads) {
         *v = dec_u64(&w->d);
     } else if (w->out != NULL) {
@@ -90,6 +92,7 @@ static inline void wire_varint(struct wire *w, uint64_t *v)
 {
     uint64_t rest = *v;
 
+    decree_assert(!w->reads || *v == 0);
     if (w->reads) {
         *v = dec_varint(&w->d);
         return;
@@ -103,6 +106,7 @@ static inline void wire_varint(struct wire *w, uint64_t *v)
 /* Negative numbers are rare, and take ten bytes. */
 static inline void wire_int(struct wire *w, int64_t *v)
 {
+    decree_assert(!w->reads || *v == 0);
     wire_varint(w, (uint64_t *)v);
 }
 

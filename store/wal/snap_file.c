@@ -13,6 +13,7 @@ enum { AT_VERSION = 8, AT_CRC = 12, AT_TERM = 16, AT_INDEX = 24, AT_CLUSTER = 32
 void snap_file_name(char name[SNAP_NAME_MAX], struct wal_snapshot_id id)
 {
     (void)snprintf(name, SNAP_NAME_MAX, "%016" PRIx64 "-%016" PRIx64 ".snap", id.term, id.index);
+    decree_assert(strlen(name) < SNAP_NAME_MAX - 1); /* nothing was cut off */
 }
 
 uint32_t snap_header_encode(
@@ -36,6 +37,7 @@ uint32_t snap_frame_crc(uint32_t before, uint32_t length, struct bytes b)
 {
     uint8_t n[4];
 
+    decree_assert(b.data != NULL || b.len == 0);
     put_u32(n, length);
     return crc32c(crc32c(before, n, sizeof(n)), b.data, b.len);
 }
@@ -99,6 +101,7 @@ int snap_files_tidy(struct wal_disk *d, struct err *reterr)
 {
     int rc = wal_keep_newest(d, WAL_DIR_SNAP, ".part", 0);
 
+    decree_assert(rc <= 0);
     return rc == 0 ? 0 : err_because(reterr, rc, "cannot clean up the directory snap");
 }
 

@@ -27,6 +27,7 @@ struct snap_reader {
 
 static int damaged(struct snap_reader *s, const char *what, struct err *reterr)
 {
+    decree_assert(s->from <= s->at);
     return err_set(reterr, DECREE_ECORRUPT, "%s: %s at offset %" PRIu64, s->name, what, s->at);
 }
 
@@ -231,6 +232,7 @@ int snap_reader_open(struct wal *w, struct wal_snapshot_id id, struct snap_reade
 
 struct wal_snapshot_id snap_reader_id(const struct snap_reader *s)
 {
+    decree_assert(s->header != NULL);
     return s->id;
 }
 

@@ -253,6 +253,7 @@ size_t snap_writer_queued(const struct snap_writer *s)
 
 void snap_writer_on_drain(struct snap_writer *s, void (*drained)(void *data), void *data)
 {
+    decree_assert(s->w->snap == s && s->cb == NULL);
     s->drained = drained;
     s->drained_data = data;
 }
@@ -302,6 +303,7 @@ static void join(struct snap_writer *s)
     if (s->w->wake != NULL) {
         (void)pthread_join(s->thread, NULL);
     }
+    decree_assert(s->state == SNAP_ENDED);
 }
 
 static void writer_free(struct snap_writer *s)

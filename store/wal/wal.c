@@ -162,6 +162,7 @@ static void free_snaps(struct list *head)
         list_del(l);
         free(list_entry(l, struct snap_file, link));
     }
+    decree_assert(list_empty(head));
 }
 
 static void finish_all(struct list *reqs, int status)
@@ -228,6 +229,7 @@ static bool fits(const struct wal *w, size_t bytes)
 {
     uint64_t end = w->current_end + w->queued_bytes + bytes;
 
+    decree_assert(w->created && bytes >= WAL_RECORD_HEADER_BYTES);
     return !w->full || end + wal_segment_reserve(w->current) <= w->current->bytes;
 }
 
@@ -315,6 +317,7 @@ void wal_compact(struct wal *w, struct wal_snapshot_id snapshot, uint64_t keep_f
 
 void wal_note_applied(struct wal *w, uint64_t index)
 {
+    decree_assert(w->created && index != 0);
     if (index > atomic_load(&w->applied)) { /* after a start, entries are applied again */
         atomic_store(&w->applied, index);
     }
@@ -325,4 +328,5 @@ void wal_stats(struct wal *w, struct wal_stats *ret)
     (void)pthread_mutex_lock(&w->lock);
     *ret = w->stats;
     (void)pthread_mutex_unlock(&w->lock);
+    decree_assert(ret->fsync_bucket[0] <= ret->fsyncs);
 }

@@ -80,23 +80,27 @@ struct wal_disk *wal_disk_plain(void);
 
 static inline int wal_file_pwrite(struct wal_file *f, uint64_t offset, struct bytes b)
 {
+    decree_assert(b.data != NULL || b.len == 0);
     return f->disk->ops->pwrite(f, offset, b);
 }
 
 static inline int wal_file_pread(
     struct wal_file *f, uint64_t offset, void *p, size_t n, size_t *ret_n)
 {
+    decree_assert(p != NULL || n == 0);
     return f->disk->ops->pread(f, offset, p, n, ret_n);
 }
 
 static inline int wal_file_sync(struct wal_file *f)
 {
+    decree_assert(f->disk->ops->sync != NULL); /* wal_disk_plain only reads */
     return f->disk->ops->sync(f);
 }
 
 /* Accepts NULL, returns NULL. */
 static inline struct wal_file *wal_file_close(struct wal_file *f)
 {
+    decree_assert(f == NULL || f->disk != NULL);
     if (f != NULL) {
         f->disk->ops->close(f);
     }

@@ -39,11 +39,13 @@ _Static_assert(ARRAY_SIZE(dir_names) == WAL_DIR_END_, "every directory has a nam
 
 static struct posix_disk *disk_of(struct wal_disk *d)
 {
+    decree_assert(d != wal_disk_plain());
     return container_of(d, struct posix_disk, base);
 }
 
 static int fd_of(struct wal_file *f)
 {
+    decree_assert(container_of(f, struct posix_file, base)->fd >= 0);
     return container_of(f, struct posix_file, base)->fd;
 }
 
@@ -70,6 +72,7 @@ static DIR *dir_stream(int dir_fd)
     int copy = openat(dir_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *dir = copy >= 0 ? fdopendir(copy) : NULL;
 
+    decree_assert(dir_fd >= 0);
     if (dir == NULL) {
         int error = errno;
 
@@ -293,6 +296,7 @@ static int sync_parent(int dir_fd)
 {
     _cleanup_close_ int parent = openat(dir_fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
+    decree_assert(dir_fd >= 0);
     /* A directory without read permission cannot be synced. */
     return parent < 0 ? 0 : dir_sync_fd(parent);
 }
@@ -418,16 +422,19 @@ static int posix_rename(struct wal_disk *base, enum wal_dir dir, const char *fro
 {
     int fd = disk_of(base)->dir_fds[dir];
 
+    decree_assert(fd >= 0 && strchr(to, '/') == NULL);
     return renameat(fd, from, fd, to) < 0 ? -errno : 0;
 }
 
 static int posix_unlink(struct wal_disk *base, enum wal_dir dir, const char *name)
 {
+    decree_assert(dir < WAL_DIR_END_ && strchr(name, '/') == NULL);
     return unlinkat(disk_of(base)->dir_fds[dir], name, 0) < 0 ? -errno : 0;
 }
 
 static int posix_sync_dir(struct wal_disk *base, enum wal_dir dir)
 {
+    decree_assert(dir < WAL_DIR_END_ && disk_of(base)->lock_fd >= 0);
     return dir_sync_fd(disk_of(base)->dir_fds[dir]);
 }
 
@@ -437,6 +444,7 @@ static void posix_close(struct wal_file *base)
 {
     struct posix_file *f = container_of(base, struct posix_file, base);
 
+    decree_assert(f->fd >= 0);
     cleanup_close_(&f->fd);
     cleanup_close_(&f->direct_fd);
     strbuf_deinit(&f->copy);
@@ -522,6 +530,7 @@ static int posix_pwrite(struct wal_file *base, uint64_t offset, struct bytes b)
 
 static int posix_sync(struct wal_file *f)
 {
+    decree_assert(f->disk != wal_disk_plain()); /* whose files are open for reading only */
     return fdatasync(fd_of(f)) < 0 ? -errno : 0;
 }
 
@@ -546,6 +555,7 @@ static int posix_allocate(struct wal_file *f, uint64_t size)
 
 static void posix_drop_cache(struct wal_file *f)
 {
+    decree_assert(f->disk->ops->close == posix_close); /* a real file */
     (void)posix_fadvise(fd_of(f), 0, 0, POSIX_FADV_DONTNEED);
 }
 
@@ -560,8 +570,9 @@ static uint64_t posix_random(struct wal_disk *d _unused_)
     return v;
 }
 
-static uint64_t posix_now_ns(struct wal_disk *d _unused_)
+static uint64_t posix_now_ns(struct wal_disk *d)
 {
+    decree_assert(d != wal_disk_plain());
     return clock_boot_ns();
 }
 
@@ -590,11 +601,13 @@ struct wal_disk *wal_disk_posix_new(void)
 
     *d = (struct posix_disk){
         .base.ops = &posix_ops, .data_fd = -1, .lock_fd = -1, .dir_fds = {-1, -1}};
+    decree_assert(d->dir_fds[WAL_DIR_END_ - 1] < 0); /* no directory is left out above */
     return &d->base;
 }
 
 struct wal_disk *wal_disk_posix_free(struct wal_disk *d)
 {
+    decree_assert(d == NULL || d->ops == &posix_ops);
     if (d != NULL) {
         posix_detach(d);
         free(disk_of(d));

@@ -9,6 +9,7 @@
 
 static bool is_no_room(int rc)
 {
+    decree_assert(rc < 0);
     /* To the log, a quota, a file size limit and a lack of file descriptors are full disks. */
     return rc == -ENOSPC || rc == -EDQUOT || rc == -EFBIG || rc == -EMFILE || rc == -ENFILE;
 }
@@ -17,6 +18,7 @@ static bool is_no_room(int rc)
 
 void wal_keep_ask(struct wal *w)
 {
+    decree_assert(w->current != NULL);
     w->keeper_asked = true;
     (void)pthread_cond_signal(&w->keeper_cond);
 }
@@ -201,6 +203,7 @@ static void on_name(void *data, const char *name, uint64_t bytes _unused_)
 
 static int compare_names(const void *a, const void *b)
 {
+    decree_assert(**(char *const *)a != 0 && **(char *const *)b != 0);
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
 

@@ -20,6 +20,7 @@ static uint32_t place_crc(uint64_t salt, uint64_t offset)
 {
     uint8_t place[16];
 
+    decree_assert(offset % WAL_RECORD_ALIGN == 0);
     put_u64(place, salt);
     put_u64(place + 8, offset);
     return crc32c(0, place, sizeof(place));
@@ -30,6 +31,7 @@ static uint32_t header_crc(const uint8_t *p, uint32_t place)
     static const uint8_t zero[4];
     uint32_t crc = crc32c(place, p, AT_HEADER_CRC);
 
+    decree_assert(p != NULL);
     crc = crc32c(crc, zero, sizeof(zero));
     return crc32c(crc, p + AT_BODY_CRC, WAL_RECORD_HEADER_BYTES - AT_BODY_CRC);
 }

@@ -62,6 +62,7 @@ struct wal_record {
 /* Size of a record on disk, for a body of body_len bytes. */
 static inline size_t wal_record_size(size_t body_len)
 {
+    decree_assert(body_len <= UINT32_MAX);
     return WAL_RECORD_HEADER_BYTES +
         ((body_len + (WAL_RECORD_ALIGN - 1)) & ~(size_t)(WAL_RECORD_ALIGN - 1));
 }

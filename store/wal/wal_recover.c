@@ -79,6 +79,7 @@ static size_t after_last_gap(const uint64_t *seqs, size_t n)
 
 static int damaged(struct replay *r, uint64_t at, const char *what)
 {
+    decree_assert(at >= WAL_RECORDS_START && r->name[0] != 0);
     return err_set(r->reterr, DECREE_ECORRUPT, "wal/%s: %s at offset %" PRIu64, r->name, what, at);
 }
 
@@ -375,6 +376,7 @@ static int read_all(struct replay *r, const uint64_t *seqs, size_t n)
  * acknowledged. */
 static bool log_stands_in(const struct replay *r, struct wal_snapshot_id id)
 {
+    decree_assert(r->rec->passed_over != NULL && id.index >= r->rec->snapshot.index);
     return id.index <= r->last_index && term_of(r, id.index) == id.term;
 }
 
@@ -413,6 +415,7 @@ static int join_snapshot(struct replay *r)
 
 void wal_found_deinit(struct wal_found *f)
 {
+    decree_assert(f->end.durable <= f->end.at);
     wal_segments_free(&f->segments);
     wal_segments_free(&f->unused);
 }

@@ -22,6 +22,7 @@ void wal_scan_init(struct wal_scan *s, const struct wal_segment *segment)
 
 void wal_scan_deinit(struct wal_scan *s)
 {
+    decree_assert(s->window_len <= s->window_cap);
     free(s->window);
     s->window = NULL;
 }

@@ -31,6 +31,7 @@ struct wal_segment *wal_segment_new(uint64_t seq, uint64_t bytes)
 {
     struct wal_segment *s = xcalloc(1, sizeof(*s));
 
+    decree_assert(bytes <= INT64_MAX); /* the size of a file */
     s->seq = seq;
     s->bytes = bytes;
     list_init(&s->link);
@@ -53,6 +54,7 @@ void wal_segments_free(struct list *head)
     list_for_each_safe (l, head) {
         (void)wal_segment_free(list_entry(l, struct wal_segment, link));
     }
+    decree_assert(list_empty(head));
 }
 
 /* ---- names ---- */
@@ -93,6 +95,7 @@ int wal_segment_unlink(struct wal_disk *d, uint64_t seq, enum wal_name_kind kind
 {
     char name[WAL_SEGMENT_NAME_MAX];
 
+    decree_assert(kind == WAL_NAME_SEGMENT || kind == WAL_NAME_SPARE);
     wal_segment_name(name, kind, seq);
     return d->ops->unlink(d, WAL_DIR_LOG, name);
 }
@@ -104,6 +107,7 @@ static uint32_t label_crc(const uint8_t *p, size_t n)
 {
     uint32_t crc = crc32c(0, p, AT_CRC);
 
+    decree_assert(n == LABEL_BYTES || n == WAL_PAGE_BYTES);
     crc = crc32c(crc, zeros, 4);
     return crc32c(crc, p + AT_SEQ, n - AT_SEQ);
 }

@@ -50,6 +50,7 @@ static inline uint64_t wal_page_floor(uint64_t offset)
 
 static inline uint64_t wal_page_ceil(uint64_t offset)
 {
+    decree_assert(offset <= UINT64_MAX - WAL_PAGE_BYTES);
     return wal_page_floor(offset + WAL_PAGE_BYTES - 1);
 }
 

@@ -29,12 +29,14 @@ _noreturn_ void wal_fatal(struct wal *w, uint64_t seq, const char *step, int rc)
 
 uint64_t wal_segment_reserve(const struct wal_segment *s)
 {
+    decree_assert(s->file != NULL); /* the current segment */
     return MIN(MAX(s->bytes / 16, (uint64_t)RESERVE_MIN), (uint64_t)RESERVE_MAX);
 }
 
 /* Returns the offset in the segment where the next record goes. */
 static uint64_t tail_at(const struct wal_tail *t)
 {
+    decree_assert(t->base % WAL_PAGE_BYTES == 0);
     return t->base + t->buf.len;
 }
 
@@ -196,6 +198,7 @@ static uint64_t limit_of(const struct wal *w, enum wal_record_type type)
 {
     const struct wal_segment *s = w->current;
 
+    decree_assert(type > WAL_RECORD_OPEN && type < WAL_RECORD_TYPE_END_);
     return type == WAL_RECORD_HARD ? s->bytes : s->bytes - wal_segment_reserve(s);
 }
 
