@@ -1,5 +1,6 @@
-/* Users and roles are arrays in the order of their names: there are few of them, and they change
- * rarely. */
+/* Users and roles are arrays in the order of their names. Each joined host has a user and a role,
+ * so there may be thousands: a change counts only its own bytes, and other users keep their merged
+ * rights. */
 #include "auth.h"
 
 #include "auth_internal.h"
@@ -157,14 +158,51 @@ bool auth_is_manageable(const struct auth *a)
     return !a->is_enabled || auth_is_root(a, AUTH_ROOT);
 }
 
+/* ---- around each change ---- */
+
 static int changed(struct auth *a)
 {
     decree_assert(auth_is_manageable(a));
-    for (size_t i = 0; i < a->n_users; i++) {
-        forget_rights(&a->users[i]);
-    }
     a->revision++;
     return 0;
+}
+
+static void user_will_change(struct auth *a, struct auth_user *u)
+{
+    a->items_bytes -= auth_user_bytes(u);
+    forget_rights(u);
+}
+
+static int user_changed(struct auth *a, const struct auth_user *u)
+{
+    a->items_bytes += auth_user_bytes(u);
+    return changed(a);
+}
+
+static bool has_role(const struct auth_user *u, const char *role)
+{
+    bool found;
+
+    (void)find(u->roles, u->n_roles, sizeof(*u->roles), role, &found);
+    return found;
+}
+
+static void role_will_change(struct auth *a, struct auth_role *r)
+{
+    decree_assert(r >= a->roles && r < a->roles + a->n_roles);
+    a->items_bytes -= auth_role_bytes(r);
+    for (size_t i = 0; r->is_in_rights_ && i < a->n_users; i++) {
+        if (has_role(&a->users[i], r->name)) {
+            forget_rights(&a->users[i]);
+        }
+    }
+    r->is_in_rights_ = false;
+}
+
+static int role_changed(struct auth *a, const struct auth_role *r)
+{
+    a->items_bytes += auth_role_bytes(r);
+    return changed(a);
 }
 
 /* ---- on and off ---- */
@@ -238,7 +276,7 @@ int auth_user_add(struct auth *a, const char *name, const char *hash)
     a->users = insert(a->users, a->n_users++, sizeof(*a->users), i);
     a->users[i] = (struct auth_user){.name = xstrdup(name), .hash = xstrdup(hash)};
     decree_assert(i == 0 || strcmp(a->users[i - 1].name, name) < 0);
-    return changed(a);
+    return user_changed(a, &a->users[i]);
 }
 
 int auth_user_delete(struct auth *a, const char *name)
@@ -255,6 +293,7 @@ int auth_user_delete(struct auth *a, const char *name)
         auth_record_set(a, AUTH_KEYS, name, (struct bytes){0});
     }
     decree_assert(a->n_users > (a->is_enabled ? 1u : 0u)); /* root stays */
+    user_will_change(a, u);
     user_deinit(u);
     take_out(a->users, a->n_users, sizeof(*a->users), (size_t)(u - a->users));
     a->n_users--;
@@ -269,9 +308,10 @@ int auth_user_set_hash(struct auth *a, const char *name, const char *hash)
         return DECREE_EUSER_NOT_FOUND;
     }
     decree_assert(hash != u->hash);
+    user_will_change(a, u);
     free(u->hash);
     u->hash = xstrdup(hash);
-    return changed(a);
+    return user_changed(a, u);
 }
 
 int auth_user_grant(struct auth *a, const char *name, const char *role)
@@ -290,22 +330,25 @@ int auth_user_grant(struct auth *a, const char *name, const char *role)
     if (found) {
         return 0;
     }
+    user_will_change(a, u);
     u->roles = insert(u->roles, u->n_roles++, sizeof(*u->roles), i);
     u->roles[i] = xstrdup(role);
     decree_assert(i == 0 || strcmp(u->roles[i - 1], role) < 0);
-    return changed(a);
+    return user_changed(a, u);
 }
 
-static bool drop_role(struct auth_user *u, const char *role)
+static bool drop_role(struct auth *a, struct auth_user *u, const char *role)
 {
     bool found;
     size_t i = find(u->roles, u->n_roles, sizeof(*u->roles), role, &found);
 
     decree_assert(found ? i < u->n_roles : i <= u->n_roles);
     if (found) {
+        user_will_change(a, u);
         free(u->roles[i]);
         take_out(u->roles, u->n_roles, sizeof(*u->roles), i);
         u->n_roles--;
+        a->items_bytes += auth_user_bytes(u);
     }
     return found;
 }
@@ -321,7 +364,7 @@ int auth_user_revoke(struct auth *a, const char *name, const char *role)
     if (u == NULL) {
         return DECREE_EUSER_NOT_FOUND;
     }
-    return drop_role(u, role) ? changed(a) : DECREE_EROLE_NOT_GRANTED;
+    return drop_role(a, u, role) ? changed(a) : DECREE_EROLE_NOT_GRANTED;
 }
 
 /* ---- roles ---- */
@@ -338,9 +381,11 @@ int auth_role_add(struct auth *a, const char *name)
         return DECREE_EROLE_EXISTS;
     }
     a->roles = insert(a->roles, a->n_roles++, sizeof(*a->roles), i);
-    a->roles[i] = (struct auth_role){.name = xstrdup(name)};
+    /* Users may have the role root before it exists. */
+    a->roles[i] =
+        (struct auth_role){.name = xstrdup(name), .is_in_rights_ = strcmp(name, AUTH_ROOT) == 0};
     decree_assert(i == 0 || strcmp(a->roles[i - 1].name, name) < 0);
-    return changed(a);
+    return role_changed(a, &a->roles[i]);
 }
 
 int auth_role_delete(struct auth *a, const char *name)
@@ -355,8 +400,9 @@ int auth_role_delete(struct auth *a, const char *name)
         return DECREE_EROLE_NOT_FOUND;
     }
     for (size_t i = 0; i < a->n_users; i++) {
-        (void)drop_role(&a->users[i], name);
+        (void)drop_role(a, &a->users[i], name);
     }
+    role_will_change(a, r);
     role_deinit(r);
     take_out(a->roles, a->n_roles, sizeof(*a->roles), (size_t)(r - a->roles));
     a->n_roles--;
@@ -417,6 +463,7 @@ int auth_role_grant(struct auth *a, const char *name, const struct auth_permissi
     if (r == NULL) {
         return DECREE_EROLE_NOT_FOUND;
     }
+    role_will_change(a, r);
     i = auth_permission_find(r, p->key, p->range_end, &found);
     if (!found) {
         r->permissions = insert(r->permissions, r->n_permissions++, sizeof(*r->permissions), i);
@@ -424,7 +471,7 @@ int auth_role_grant(struct auth *a, const char *name, const struct auth_permissi
             .key = auth_bytes_copy(p->key), .range_end = auth_bytes_copy(p->range_end)};
     }
     r->permissions[i].rights = p->rights;
-    return changed(a);
+    return role_changed(a, r);
 }
 
 int auth_role_revoke(struct auth *a, const char *name, struct bytes key, struct bytes range_end)
@@ -441,10 +488,11 @@ int auth_role_revoke(struct auth *a, const char *name, struct bytes key, struct 
         return DECREE_EPERMISSION_NOT_GRANTED;
     }
     decree_assert(bytes_eq(r->permissions[i].key, key));
+    role_will_change(a, r);
     permission_deinit(&r->permissions[i]);
     take_out(r->permissions, r->n_permissions, sizeof(*r->permissions), i);
     r->n_permissions--;
-    return changed(a);
+    return role_changed(a, r);
 }
 
 /* ---- records ---- */
@@ -473,6 +521,7 @@ void auth_record_set(struct auth *a, enum auth_table table, const char *name, st
 
     if (found) {
         decree_assert(t->records[i].name != name);
+        a->items_bytes -= auth_record_bytes(&t->records[i]);
         record_deinit(&t->records[i]);
         take_out(t->records, t->n--, sizeof(*t->records), i);
     }
@@ -480,6 +529,7 @@ void auth_record_set(struct auth *a, enum auth_table table, const char *name, st
         t->records = insert(t->records, t->n++, sizeof(*t->records), i);
         t->records[i] =
             (struct auth_record){.name = xstrdup(name), .value = auth_bytes_copy(value)};
+        a->items_bytes += auth_record_bytes(&t->records[i]);
     }
 }
 
@@ -494,11 +544,9 @@ static bool has_room(const struct auth *a, const struct auth_change *c)
 {
     size_t more = strlen(text(c->name)) + strlen(text(c->role)) + strlen(text(c->hash)) +
         c->key.len + c->range_end.len + c->secret.len;
-    _cleanup_strbuf_ struct strbuf state = {0};
 
     decree_assert(c->action != AUTH_CA_SET); /* a full state must not stop a rotation */
-    auth_save(a, &state);
-    return state.len + more <= AUTH_BYTES_MAX;
+    return auth_saved_bytes(a) + more <= AUTH_BYTES_MAX;
 }
 
 static bool takes_room(enum auth_action action)
@@ -590,7 +638,7 @@ bool auth_has_role(const struct auth *a, const char *user, const char *role)
     const struct auth_user *u = auth_find_user(a, user);
 
     decree_assert(u == NULL || u->roles != NULL || u->n_roles == 0);
-    return u != NULL && named(u->roles, u->n_roles, sizeof(*u->roles), role) != NULL;
+    return u != NULL && has_role(u, role);
 }
 
 bool auth_is_root(const struct auth *a, const char *user)
@@ -618,9 +666,13 @@ const struct auth_rights *auth_rights(struct auth *a, const char *user)
     }
     u->rights_ = xcalloc(1, sizeof(*u->rights_));
     for (size_t i = 0; i < u->n_roles; i++) {
-        const struct auth_role *r = auth_find_role(a, u->roles[i]);
+        struct auth_role *r = role_named(a, u->roles[i]);
 
-        for (size_t j = 0; r != NULL && j < r->n_permissions; j++) {
+        if (r == NULL) {
+            continue;
+        }
+        r->is_in_rights_ = true;
+        for (size_t j = 0; j < r->n_permissions; j++) {
             struct span span = span_of_permission(&r->permissions[j]);
 
             decree_assert(span.start.data[span.start.len] == 0); /* see auth_bytes_copy */

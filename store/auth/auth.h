@@ -55,9 +55,9 @@ int auth_role_delete(struct auth *a, const char *name);
 int auth_role_grant(struct auth *a, const char *name, const struct auth_permission *p);
 int auth_role_revoke(struct auth *a, const char *name, struct bytes key, struct bytes range_end);
 
-/* All users and roles together: a snapshot sends them to a member in one frame, with the members.
- */
-enum { AUTH_BYTES_MAX = 1 << 20 };
+/* All users, roles and records together. A snapshot sends them to a member in one frame,
+ * with the members. A joined host takes 0.4 KB; with a long name and five prefixes, 1.1 KB. */
+enum { AUTH_BYTES_MAX = 4 << 20 };
 /* The change of a log entry: calls one of the functions above. DECREE_ENO_SPACE beyond
  * AUTH_BYTES_MAX. */
 int auth_apply(struct auth *a, const struct auth_change *c);
@@ -79,6 +79,7 @@ struct auth_role {
     char *name;
     struct auth_permission *permissions; /* ascending by key and range_end */
     size_t n_permissions;
+    bool is_in_rights_; /* the rights_ of a user may point into the permissions */
 };
 
 /* All users and roles, ascending by name. Valid until the next change. */

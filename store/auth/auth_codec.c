@@ -22,15 +22,24 @@ static void save_table(const struct table *t, struct strbuf *out)
     }
 }
 
+static bool has_records(const struct auth *a)
+{
+    size_t n = a->tables[AUTH_KEYS].n + a->tables[AUTH_TOKENS].n + a->tables[AUTH_CA].n;
+
+    decree_assert(n <= a->items_bytes);
+    return n > 0;
+}
+
 void auth_save(const struct auth *a, struct strbuf *out)
 {
-    bool has_records = a->tables[AUTH_KEYS].n + a->tables[AUTH_TOKENS].n + a->tables[AUTH_CA].n > 0;
+    size_t end = out->len + auth_saved_bytes(a);
 
     decree_assert(auth_is_manageable(a)); /* else auth_load refuses the bytes */
-    if (a->revision == 1 && !a->is_enabled && a->secret_len == 0) {
+    if (end == out->len) {
         return; /* the state of auth_new */
     }
-    enc_u8(out, has_records ? FORMAT_RECORDS : FORMAT_USERS);
+    (void)strbuf_reserve(out, end - out->len);
+    enc_u8(out, has_records(a) ? FORMAT_RECORDS : FORMAT_USERS);
     enc_u8(out, a->is_enabled);
     enc_u64(out, a->revision);
     enc_bytes(out, auth_secret(a));
@@ -57,9 +66,18 @@ void auth_save(const struct auth *a, struct strbuf *out)
             enc_bytes(out, r->permissions[j].range_end);
         }
     }
-    for (size_t i = 0; has_records && i < AUTH_TABLE_END; i++) {
+    for (size_t i = 0; has_records(a) && i < AUTH_TABLE_END; i++) {
         save_table(&a->tables[i], out);
     }
+    decree_assert(out->len == end); /* else members could differ about AUTH_BYTES_MAX */
+}
+
+static void omit_table(struct auth *copy, enum auth_table table)
+{
+    for (struct table *t = &copy->tables[table]; t->n > 0; t->n--) {
+        copy->items_bytes -= auth_record_bytes(&t->records[t->n - 1]);
+    }
+    decree_assert(copy->items_bytes >= copy->n_users + copy->n_roles);
 }
 
 void auth_save_backup(const struct auth *a, struct strbuf *out)
@@ -67,9 +85,67 @@ void auth_save_backup(const struct auth *a, struct strbuf *out)
     struct auth harmless = *a;
 
     auth_forget_secret(&harmless);
-    harmless.tables[AUTH_TOKENS].n = harmless.tables[AUTH_CA].n = 0;
+    omit_table(&harmless, AUTH_TOKENS);
+    omit_table(&harmless, AUTH_CA);
+    decree_assert(harmless.items_bytes <= a->items_bytes);
     auth_save(&harmless, out);
     decree_assert(auth_secret(&harmless).len == 0);
+}
+
+/* ---- sizes ---- */
+
+static size_t varint_bytes(size_t v)
+{
+    decree_assert(v <= UINT32_MAX);
+    return v < 0x80 ? 1 : 1 + varint_bytes(v >> 7);
+}
+
+static size_t field_bytes(size_t len)
+{
+    decree_assert(len <= UINT32_MAX); /* so sums cannot overflow */
+    return varint_bytes(len) + len;
+}
+
+size_t auth_user_bytes(const struct auth_user *u)
+{
+    size_t n = field_bytes(strlen(u->name)) + field_bytes(strlen(u->hash));
+
+    decree_assert(u->roles != NULL || u->n_roles == 0);
+    for (size_t i = 0; i < u->n_roles; i++) {
+        n += field_bytes(strlen(u->roles[i]));
+    }
+    return n + varint_bytes(u->n_roles);
+}
+
+size_t auth_role_bytes(const struct auth_role *r)
+{
+    size_t n = field_bytes(strlen(r->name)) + varint_bytes(r->n_permissions);
+
+    decree_assert(r->permissions != NULL || r->n_permissions == 0);
+    for (size_t i = 0; i < r->n_permissions; i++) {
+        const struct auth_permission *p = &r->permissions[i];
+
+        n += 1 + field_bytes(p->key.len) + field_bytes(p->range_end.len);
+    }
+    return n;
+}
+
+size_t auth_record_bytes(const struct auth_record *r)
+{
+    decree_assert(r->name != NULL);
+    return field_bytes(strlen(r->name)) + field_bytes(r->value.len);
+}
+
+size_t auth_saved_bytes(const struct auth *a)
+{
+    size_t n = 2 + sizeof(a->revision) + field_bytes(a->secret_len) + varint_bytes(a->n_users) +
+        varint_bytes(a->n_roles);
+
+    decree_assert(a->items_bytes >= a->n_users + a->n_roles);
+    for (size_t i = 0; has_records(a) && i < AUTH_TABLE_END; i++) {
+        n += varint_bytes(a->tables[i].n);
+    }
+    return a->revision == 1 && !a->is_enabled && a->secret_len == 0 ? 0 : n + a->items_bytes;
 }
 
 /* ---- loading ---- */
@@ -98,6 +174,7 @@ static void load_user(struct dec *d, struct auth *a)
     }
     decree_assert(d->bad || u.n_roles == n);
     LIST_ADD(a->users, a->n_users) = u;
+    a->items_bytes += auth_user_bytes(&u);
 }
 
 static void load_role(struct dec *d, struct auth *a)
@@ -121,6 +198,7 @@ static void load_role(struct dec *d, struct auth *a)
     }
     decree_assert(d->bad || r.n_permissions == n);
     LIST_ADD(a->roles, a->n_roles) = r;
+    a->items_bytes += auth_role_bytes(&r);
 }
 
 static void load_table(struct dec *d, struct auth *a, enum auth_table table)

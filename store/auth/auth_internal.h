@@ -21,7 +21,15 @@ struct auth {
     struct auth_role *roles; /* likewise */
     size_t n_roles;
     struct table tables[AUTH_TABLE_END];
+    size_t items_bytes; /* of all users, roles and records in the saved state */
 };
+
+/* The bytes of an item in the saved state. */
+size_t auth_user_bytes(const struct auth_user *u);
+size_t auth_role_bytes(const struct auth_role *r);
+size_t auth_record_bytes(const struct auth_record *r);
+/* The bytes that auth_save appends, in constant time. */
+size_t auth_saved_bytes(const struct auth *a);
 
 /* While authentication is on, the user root keeps its role: nobody else could switch it off. */
 bool auth_is_manageable(const struct auth *a);

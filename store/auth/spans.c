@@ -60,6 +60,10 @@ void spans_merge(struct spans *s)
     }
     decree_assert(n <= s->n && (n == 0) == (s->n == 0));
     s->n = n;
+    if (n > 0) {
+        s->cap = n; /* each connected host has two lists */
+        s->list = xreallocarray(s->list, n, sizeof(*s->list));
+    }
 }
 
 bool spans_cover(const struct spans *s, const struct span *span)

@@ -1,14 +1,19 @@
 /* The node's links to the other members. It passes the replica's messages and streams to
  * store/peer, passes frames and lost links back to the replica, and keeps the list of linked
  * members equal to the replica's table of members. */
+#include <assert.h>
 #include <inttypes.h>
 
 #include "address.h"
 #include "alloc.h"
+#include "auth.h"
 #include "clock.h"
 #include "frame_codec.h"
 #include "log.h"
 #include "node_impl.h"
+
+static_assert(AUTH_BYTES_MAX + (2 << 20) <= PEER_FRAME_BYTES_MAX,
+    "a snapshot's header fits into a frame, with the members and the CA");
 
 enum {
     /* How long a new connection may take. After a storm of resets the other end may have forgotten

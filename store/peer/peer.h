@@ -17,8 +17,9 @@
 #include "tls.h"
 
 enum {
-    /* the largest message: an entry of 1.5 MiB, or several entries of 1 MiB, with a header */
-    PEER_FRAME_BYTES_MAX = 4 << 20,
+    /* The largest message is a snapshot's header: 4 MiB of users and roles, and 1 MiB of members.
+     */
+    PEER_FRAME_BYTES_MAX = 6 << 20,
     /* Twice the window of a follower. With more than this queued, the follower does not read. */
     PEER_QUEUE_BYTES_MAX = 8 << 20,
     /* Bytes on their way in a stream: enough for a fast network, and few enough for a slow network.

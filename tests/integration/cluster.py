@@ -147,11 +147,18 @@ class Refused(Exception):
 NO_ANSWER = (OSError, http.client.HTTPException, Refused)
 
 
+def connect(host, port, timeout_s, tls):
+    if tls:
+        return http.client.HTTPSConnection(host, port, timeout=timeout_s, context=tls)
+    return http.client.HTTPConnection(host, port, timeout=timeout_s)
+
+
 class Client:
     """A JSON client with a single connection to a single member, and without retries."""
 
-    def __init__(self, port, timeout_s=10, host="127.0.0.1"):
+    def __init__(self, port, timeout_s=10, host="127.0.0.1", tls=None):
         self.host, self.port, self.timeout_s, self.connection = host, port, timeout_s, None
+        self.tls = tls
 
     def __enter__(self):
         return self
@@ -162,8 +169,7 @@ class Client:
     def call(self, path, body):
         """Returns the reply, or raises one of NO_ANSWER."""
         if self.connection is None:
-            self.connection = http.client.HTTPConnection(self.host, self.port,
-                                                         timeout=self.timeout_s)
+            self.connection = connect(self.host, self.port, self.timeout_s, self.tls)
         try:
             self.connection.request("POST", path, json.dumps(body),
                                     {"Content-Type": "application/json"})
@@ -198,6 +204,7 @@ class Member:
     """A member of a cluster: decreed without its agent. Other servers override command()."""
 
     exit_codes = (0,)  # after SIGTERM
+    client_tls = None  # an ssl.SSLContext for client() and metrics()
 
     def __init__(self, cluster, name, client_port=None, peer_port=None):
         ports = free_ports(2)
@@ -267,7 +274,7 @@ class Member:
     # ---- its clients ----
 
     def client(self, timeout_s=10):
-        return Client(self.client_port, timeout_s, self.host)
+        return Client(self.client_port, timeout_s, self.host, self.client_tls)
 
     def call(self, path, body, timeout_s=10):
         """One call on a connection of its own. Returns the reply, or raises one of NO_ANSWER."""
@@ -296,7 +303,7 @@ class Member:
 
     def metrics(self):
         """The numbers of /metrics by name, labels included."""
-        connection = http.client.HTTPConnection(self.host, self.client_port, timeout=30)
+        connection = connect(self.host, self.client_port, 30, self.client_tls)
         with contextlib.closing(connection):
             connection.request("GET", "/metrics")
             lines = connection.getresponse().read().decode().splitlines()

@@ -6,12 +6,13 @@ import json
 import os
 import re
 import shutil
+import ssl
 import subprocess
 import unittest
 
 from certificates import openssl
-from cluster import (Cluster, Member, decree, end_process, environment, etcdctl, free_ports,
-                     program, until)
+from cluster import (Cluster, Member, Refused, b64, decree, end_process, environment, etcdctl,
+                     free_ports, program, until)
 from peer_tls import QUESTION, hello, peer_status
 
 LIMIT_S = 30
@@ -175,6 +176,23 @@ class Joining(unittest.TestCase):
             m2.up("--join", m1.token())
             self.assertIn("channel=snapshot", m1.log())
             self.assertEqual(m2.root("get", "k", "--prefix"), m1.root("get", "k", "--prefix"))
+
+    def test_a_member_joins_by_a_snapshot_with_as_many_roles_as_fit(self):
+        with Lab(1, ["--snapshot-count=10", "--quota-backend-bytes=64M"]) as lab:
+            m1, = lab.found()
+            m1.client_tls = ssl.create_default_context(cafile=m1.file("ca.crt"))
+            m1.client_tls.load_cert_chain(m1.file("own.crt"), m1.file("own.key"))
+            m1.root("role", "add", "large")
+            with m1.client(LIMIT_S) as client, self.assertRaisesRegex(Refused, "space exceeded"):
+                for i in range(200):
+                    client.call("/v3/auth/role/grant", {"name": "large", "perm": {"key": b64(f"{i:40000}")}})
+            self.assertGreater(i, 100)
+            m1.stop()
+            m1.up()
+            m2 = lab.newcomer("m2")
+            m2.up("--join", m1.token())
+            self.assertIn("channel=snapshot", m1.log())
+            self.assertIn("large", m2.root("role", "list"))
 
     def test_wrong_tokens_are_explained_and_add_no_member(self):
         with Lab() as lab, Lab() as other:

@@ -180,10 +180,31 @@ TEST(trust, a_mistyped_token_is_noticed)
     assert_true(read.kind == t.kind && digest_eq(&read.ca, &t.ca) && read.secret[0] == 7);
 }
 
+TEST(trust, thousands_of_hosts_join_and_a_host_keeps_its_merged_rights)
+{
+    struct auth *a = make_cluster();
+    _cleanup_strbuf_ struct strbuf saved = {0};
+
+    assert_int_equal(join(a, JOIN_AGENT, "host:web1", &key1), 0);
+    assert_true(may(a, AUTH_READ, "/web/a"));
+    for (int i = 0; i < 3000; i++) {
+        _cleanup_free_ char *name = xasprintf("host:web%04d.frankfurt.example.com", i);
+
+        assert_int_equal(join(a, JOIN_AGENT, name, &key2), 0);
+    }
+    assert_non_null(auth_find_user(a, "host:web1")->rights_);
+    auth_save(a, &saved);
+    assert_in_range(saved.len, 1, AUTH_BYTES_MAX / 2);
+    assert_int_equal(auth_role_revoke(a, "host:web1", bytes_str("/web/"), bytes_str("/web0")), 0);
+    assert_false(may(a, AUTH_READ, "/web/a"));
+    auth_free(a);
+}
+
 TEST_MAIN(UNIT(trust, the_first_ca_switches_authentication_on_for_good),
     UNIT(trust, a_token_registers_only_names_of_its_kind),
     UNIT(trust, an_agent_gets_its_own_rights_and_disturbs_no_write),
     UNIT(trust, the_key_of_a_member_ends_only_with_the_ca),
     UNIT(trust, the_token_of_a_user_works_once),
     UNIT(trust, a_snapshot_has_everything_and_a_backup_only_public_keys),
+    UNIT(trust, thousands_of_hosts_join_and_a_host_keeps_its_merged_rights),
     UNIT(trust, a_mistyped_token_is_noticed))

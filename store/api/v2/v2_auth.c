@@ -103,7 +103,7 @@ static void write_role(struct strbuf *out, const struct auth *a, const char *nam
 /* Each user repeats its roles, so a list could be far larger than AUTH_BYTES_MAX. */
 static bool is_too_large(const struct strbuf *out)
 {
-    return out->len > 2 * (size_t)AUTH_BYTES_MAX;
+    return out->len > AUTH_BYTES_MAX / 2;
 }
 
 static void write_user_as(struct strbuf *out, const struct auth *a, const char *name, bool in_full)
