@@ -30,9 +30,10 @@ struct tls_context {
 };
 
 struct tls_session {
-    SSL *ssl;          /* owned, with its BIO */
-    struct bytes in;   /* from the socket, during tls_session_feed */
-    struct strbuf out; /* for the socket */
+    SSL *ssl;            /* owned, with its BIO */
+    struct bytes in;     /* from the socket, during tls_session_feed */
+    struct strbuf out;   /* for the socket */
+    struct strbuf chain; /* DER: the CAs that the other side has sent with its certificate */
     size_t records;
 };
 
@@ -186,6 +187,20 @@ static void expect_client_names(const struct tls_context *c, SSL_CTX *ssl)
     }
 }
 
+/* If the certificate's file has no chain, OpenSSL would make and verify one from the CAs in each
+ * handshake. The root stays out: the other side would only spend time on parsing it. */
+static void complete_own_chain(SSL_CTX *ssl)
+{
+    STACK_OF(X509) *chain = NULL;
+
+    (void)SSL_CTX_get0_chain_certs(ssl, &chain);
+    if (chain == NULL) {
+        (void)SSL_CTX_build_cert_chain(
+            ssl, SSL_BUILD_CHAIN_FLAG_NO_ROOT | SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR);
+        ERR_clear_error();
+    }
+}
+
 /* Reads all files into a new SSL_CTX, and replaces the present one only if all are right. */
 static int load(struct tls_context *c, struct err *reterr)
 {
@@ -204,6 +219,7 @@ static int load(struct tls_context *c, struct err *reterr)
         SSL_CTX_free(ssl);
         return rc;
     }
+    complete_own_chain(ssl);
     SSL_CTX_free(c->ssl);
     c->ssl = ssl;
     return 0;
@@ -416,6 +432,7 @@ struct tls_session *tls_session_free(struct tls_session *s)
     if (s != NULL) {
         SSL_free(s->ssl);
         strbuf_deinit(&s->out);
+        strbuf_deinit(&s->chain);
         free(s);
     }
     return NULL;
@@ -445,10 +462,44 @@ static int session_error(const struct tls_session *s, int result, struct err *re
     }
 }
 
+/* A parsed certificate takes ten times the memory of its bytes, and only tls_session_recheck needs
+ * the chain again. A root proves nothing there, so it is dropped. */
+static void pack_chain(struct tls_session *s)
+{
+    STACK_OF(X509) *chain = SSL_get_peer_cert_chain(s->ssl);
+    X509 *x;
+
+    while ((x = sk_X509_shift(chain)) != NULL) {
+        uint8_t *der = NULL;
+        int n = X509_self_signed(x, 0) != 1 ? i2d_X509(x, &der) : 0;
+
+        if (n > 0) {
+            strbuf_append(&s->chain, der, (size_t)n);
+        }
+        OPENSSL_free(der);
+        X509_free(x);
+    }
+}
+
+static STACK_OF(X509) * unpack_chain(const struct tls_session *s)
+{
+    STACK_OF(X509) *chain = sk_X509_new_null();
+    const uint8_t *at = s->chain.data;
+    X509 *x;
+
+    while (at != NULL && (x = d2i_X509(NULL, &at, s->chain.data + s->chain.len - at)) != NULL) {
+        if (sk_X509_push(chain, x) <= 0) {
+            decree_fatal("out of memory for TLS");
+        }
+    }
+    return chain;
+}
+
 int tls_session_feed(
     struct tls_session *s, struct bytes received, struct strbuf *ret_plain, struct err *reterr)
 {
-    int n;
+    bool was_ready = tls_session_is_ready(s);
+    int n, rc;
 
     s->in = received;
     ERR_clear_error();
@@ -460,10 +511,13 @@ int tls_session_feed(
         s->records += n > 0;
     } while (n > 0 && (s->in.len > 0 || SSL_has_pending(s->ssl) == 1));
     s->in = (struct bytes){0}; /* the caller's */
+    rc = n > 0 ? 0 : session_error(s, n, reterr);
     if (!SSL_is_init_finished(s->ssl)) {
         (void)SSL_free_buffers(s->ssl); /* 32 KiB, while the other side may take its time */
+    } else if (!was_ready) {
+        pack_chain(s);
     }
-    return n > 0 ? 0 : session_error(s, n, reterr);
+    return rc;
 }
 
 void tls_session_write(struct tls_session *s, struct bytes plain)
@@ -560,6 +614,7 @@ uint64_t tls_session_expires_s(const struct tls_session *s)
 bool tls_session_recheck(const struct tls_session *s, const struct tls_context *c)
 {
     X509 *x = peer_certificate(s);
+    STACK_OF(X509) * chain;
     X509_STORE_CTX *check;
     bool ret;
 
@@ -571,12 +626,13 @@ bool tls_session_recheck(const struct tls_session *s, const struct tls_context *
     if (check == NULL) {
         decree_fatal("out of memory for TLS");
     }
-    ret = X509_STORE_CTX_init(
-              check, SSL_CTX_get_cert_store(c->ssl), x, SSL_get_peer_cert_chain(s->ssl)) == 1 &&
+    chain = unpack_chain(s);
+    ret = X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(c->ssl), x, chain) == 1 &&
         X509_STORE_CTX_set_default(check, c->is_server ? "ssl_client" : "ssl_server") == 1;
     X509_STORE_CTX_set_verify_cb(check, on_verified_again);
     ret = ret && X509_verify_cert(check) == 1;
     X509_STORE_CTX_free(check);
+    sk_X509_pop_free(chain, X509_free);
     ERR_clear_error();
     return ret;
 }
