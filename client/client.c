@@ -499,6 +499,7 @@ static void ask(struct v3_request *r)
         .body_max = c->options.reply_bytes_max,
         .timeout_ms = c->options.timeout_ms,
         .once = r->kind == V3_WRITE,
+        .closes = c->options.closes,
         .on_data = r->on_result != NULL && login == NULL ? on_stream_data : NULL,
         .on_done = on_done,
         .data = r,

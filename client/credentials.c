@@ -233,7 +233,7 @@ static json_t *certify_request(const struct credentials_renewer *r)
 static void ask(uv_timer_t *timer)
 {
     struct credentials_renewer *r = timer->data;
-    struct v3_options options = {.endpoints = r->c->endpoints, .tls.ca = r->c->ca};
+    struct v3_options options = {.endpoints = r->c->endpoints, .tls.ca = r->c->ca, .closes = true};
 
     if (r->request != NULL) {
         options = (struct v3_options){

@@ -372,6 +372,7 @@ static void set_options(struct v3_http_request *r)
     set_tls(e, spec->tls);
     (void)curl_easy_setopt(e, CURLOPT_NOSIGNAL, 1L);
     (void)curl_easy_setopt(e, CURLOPT_FRESH_CONNECT, spec->once ? 1L : 0L);
+    (void)curl_easy_setopt(e, CURLOPT_FORBID_REUSE, spec->closes ? 1L : 0L);
     if (spec->unix_socket != NULL) {
         (void)curl_easy_setopt(e, CURLOPT_UNIX_SOCKET_PATH, spec->unix_socket);
     } else {

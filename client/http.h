@@ -38,6 +38,7 @@ struct v3_http_spec {
     /* Never send the request twice. libcurl repeats a request when a kept connection turns out to
      * be dead, so this option opens a new connection. */
     bool once;
+    bool closes; /* the connection, after the answer */
     /* Gets all unused bytes of the answer so far. Returns how many it has used, or SIZE_MAX when it
      * has aborted this request. NULL keeps all for on_done. */
     size_t (*on_data)(void *data, struct bytes arrived);

@@ -59,6 +59,7 @@ struct v3_options {
                                client keeps the pointer: pass a literal */
     const char *token;      /* of a login, sent with each request. The client keeps the pointer */
     bool debug;             /* print requests and replies on standard error */
+    bool closes; /* keeps no connection for the next request: each costs the member memory */
     /* Instead of a token: the client logs in before its first request, before each stream, and when
      * its login has ended. The client keeps the pointers. */
     const char *user, *password;
