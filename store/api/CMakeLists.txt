@@ -27,7 +27,7 @@ target_include_directories(decree_api_codec PUBLIC v2)
 
 decree_library(api
     SOURCES api.c authority.c budget.c conn.c conn_tls.c deadline.c exchange.c fleet_metrics.c h1.c h1_body.c h2.c
-            listener.c login.c metrics.c pages.c password.c reply_parts.c route.c rpc.c rpc_call.c
+            listener.c login.c metrics.c newcomers.c pages.c password.c reply_parts.c route.c rpc.c rpc_call.c
             rpc_reply.c segq.c snapshot_stream.c trust_calls.c watch_stream.c websocket.c
             audit.c journal_call.c lock_call.c
             v2/v2.c v2/v2_auth.c v2/v2_cluster.c v2/v2_expiry.c v2/v2_keys.c v2/v2_list.c
@@ -60,6 +60,7 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "Fuzz")
 endif()
 
 decree_unit_test(api_budget LIBS decree_api)
+decree_unit_test(newcomers LIBS decree_api)
 decree_unit_test(api_codec LIBS decree_api_codec)
 decree_unit_test(api_server LIBS decree_api decree_fake_store)
 decree_unit_test(api_large

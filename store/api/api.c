@@ -31,7 +31,6 @@ static void set_shares(struct api *api)
 
     api->turn_share = api_turn_share(api->turn_busy);
     api->turn_busy = 0;
-    api->turn_handshakes_ns = 0;
     api->shares_calls = company && store_has_leader(api->store);
     if (shared && !api->shares_calls) {
         list_for_each (it, &api->conns) {
@@ -178,6 +177,17 @@ static void check_watches(struct api *api)
     }
 }
 
+/* Returns true if newcomers still wait. */
+static bool serve_newcomers(struct api *api)
+{
+    struct list *link;
+
+    while ((link = newcomers_next(&api->newcomers)) != NULL) {
+        conn_read_newcomer(list_entry(link, struct conn, newcomer));
+    }
+    return newcomers_end_turn(&api->newcomers);
+}
+
 bool api_flush(struct api *api)
 {
     size_t written = 0;
@@ -188,7 +198,6 @@ bool api_flush(struct api *api)
     check_watches(api);
     set_shares(api);
     api_make_room(api);
-    conn_tls_resume(api);
     list_init(&now);
     list_splice_tail(&now, &api->dirty);
     while (!list_empty(&now) && written < WRITE_TURN_BYTES_TOTAL) {
@@ -203,7 +212,7 @@ bool api_flush(struct api *api)
         list_splice_tail(&api->dirty, &now);
     }
     resume_waiting(api);
-    return !list_empty(&api->dirty) || unchecked || has_pages;
+    return serve_newcomers(api) || !list_empty(&api->dirty) || unchecked || has_pages;
 }
 
 void api_recheck_certificates(struct api *api)
@@ -260,7 +269,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     list_init(&api->large_pages);
     list_init(&api->pool);
     list_init(&api->room_waiting);
-    list_init(&api->handshakes);
+    newcomers_init(&api->newcomers);
     api->turn_share = REQUESTS_TURN_MAX;
     api->budgets = budgets();
     api->locks = locks_new(store);

@@ -12,6 +12,7 @@
 #include "grpc.h"
 #include "guesses.h"
 #include "log.h"
+#include "newcomers.h"
 #include "password.h"
 
 /* Counters for /metrics. */
@@ -44,8 +45,7 @@ struct api {
     size_t n_calls, n_calling; /* calls in the store; connections with such calls */
     bool shares_calls;         /* connections share CALLS_TOTAL */
     uint64_t company_ms; /* last time when several connections had calls in the store; 0: never */
-    uint64_t turn_handshakes_ns; /* time of TLS handshakes in this iteration */
-    struct list handshakes;      /* connections that wait for such time: struct conn_tls.turn */
+    struct newcomers newcomers; /* struct conn.newcomer */
     size_t n_unchecked; /* connections to check against changed certificate files, from the first */
     struct deadlines deadlines;
     struct deadline leader_check; /* for leader_streams */

@@ -30,6 +30,9 @@ enum {
     CONN_BYTES_HIGH = 4 * 1024 * 1024,
     CONN_BYTES_LOW = 64 * 1024, /* the same while clients hold half of WAITING_BYTES_MAX */
     LISTEN_BACKLOG = 1024,
+    /* For handshakes and first requests in an iteration (newcomers.h). A write needs about three
+       iterations. */
+    NEWCOMERS_TURN_US = 250,
     READ_BUFFER_BYTES = 64 * 1024, /* one buffer for all connections: the size of a read */
     READ_BUSY_BYTES = 8 * 1024,    /* the same for a connection which sends many requests */
     /* Requests that a connection may begin in a loop iteration. Each costs 10 to 20 microseconds
@@ -43,7 +46,8 @@ enum {
     REQUESTS_BUSY = 32, /* requests in one read; after it a connection reads only READ_BUSY_BYTES */
     PIECES_PER_REQUEST = 8, /* pieces of a body which take as long as a request */
     READ_TURN_BYTES = 256 * 1024,
-    /* From accept, or from the first byte of a request, to the end of its headers. */
+    /* From accept, from the end of a TLS handshake, or from the first byte of a request, to the end
+       of its headers. */
     HEADER_TIMEOUT_MS = 10 * 1000,
     /* From the headers of a unary request to its last byte, or from the first byte of a stream's
        message to its last. */
@@ -64,16 +68,13 @@ enum {
     TCP_UNSENT_BYTES = 64 * 1024,
 
     /* ---- TLS ---- */
-    /* For handshakes in an iteration, and for checks after a reload. An RSA signature takes a
-       millisecond, an ECDSA signature a tenth. */
-    TLS_TURN_US = 1000,
-    TLS_TURN_CONNECTIONS = 10, /* of the waiting connections; more would only wait again */
+    TLS_TURN_US = 1000, /* for checks of certificates in an iteration, after a reload */
     /* A record costs half a microsecond, also if it contains a single byte. In the connection's
        share of an iteration it counts as much as these bytes. */
     TLS_RECORD_WEIGHT = 512,
     READ_TLS_BYTES = 16 * 1024,      /* up to 700 records */
     TLS_HANDSHAKE_BYTES = 40 * 1024, /* OpenSSL's memory for a session during the handshake */
-    TLS_SESSION_BYTES = 16 * 1024,   /* and later */
+    TLS_SESSION_BYTES = 24 * 1024,   /* and later, with a certificate */
 
     /* ---- HTTP/2 ---- */
     /* The number of streams has no limit, as in etcd: client libraries open a stream for each

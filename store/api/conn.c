@@ -8,6 +8,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 
 #include <netinet/tcp.h>
@@ -108,6 +109,7 @@ void conn_close(struct conn *c)
     deadline_drop(&c->deadline);
     list_del(&c->dirty);
     list_del(&c->room);
+    list_del(&c->newcomer);
     end_requests(c);
     c->tls = conn_tls_free(c->tls);
     if (c->accepted) {
@@ -234,6 +236,12 @@ void conn_update_deadline(struct conn *c)
     }
 }
 
+void conn_renew_deadline(struct conn *c)
+{
+    c->limit_ms = 0;
+    conn_update_deadline(c);
+}
+
 static void on_deadline(struct deadline *d)
 {
     struct conn *c = container_of(d, struct conn, deadline);
@@ -286,9 +294,10 @@ static void update_reading(struct conn *c);
 
 static void on_written(uv_write_t *write, int status)
 {
-    struct conn *c = container_of(write, struct conn, write);
+    struct conn *c = container_of(write->handle, struct conn, stream);
     size_t n = c->writing;
 
+    free(write);
     c->writing = 0;
     if (c->state == CONN_CLOSED) {
         return;
@@ -338,6 +347,8 @@ static int push(struct conn *c)
     unsigned n = output(c, views);
     int written = try_write(c, views, n);
     size_t left = 0;
+    uv_write_t *write;
+    int rc;
 
     if (written < 0 && written != UV_EAGAIN) {
         return written;
@@ -356,7 +367,12 @@ static int push(struct conn *c)
     }
     c->writing = left;
     conn_update_deadline(c);
-    return uv_write(&c->write, &c->stream, views, n, on_written);
+    write = xmalloc(sizeof(*write));
+    rc = uv_write(write, &c->stream, views, n, on_written);
+    if (rc < 0) {
+        free(write);
+    }
+    return rc;
 }
 
 bool conn_may_call(const struct conn *c)
@@ -448,6 +464,9 @@ static size_t end_turn(struct conn *c)
     size_t written = c->turn_write;
 
     c->turn_requests = c->turn_read = c->turn_write = 0;
+    if (c->out.bytes == 0) {
+        segq_deinit(&c->out); /* the connection may be idle for long */
+    }
     if (c->state < CONN_FLUSHING) {
         watch_streams_drained(c);
         serve_waiting(c);
@@ -553,7 +572,8 @@ static void on_alloc(uv_handle_t *handle, size_t suggested _unused_, uv_buf_t *r
 {
     struct conn *c = container_of(handle, struct conn, handle);
 
-    if (c->tls != NULL && !conn_tls_may_read(c->tls)) {
+    if (c->state == CONN_SNIFFING &&
+        !newcomers_admit(&c->api->newcomers, &c->newcomer, c->has_read)) {
         *ret = uv_buf_init(NULL, 0); /* on_read gets UV_ENOBUFS */
         return;
     }
@@ -592,9 +612,9 @@ static int receive(struct conn *c, struct bytes b)
     return rc;
 }
 
-static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
+/* n: the result of a read into the server's buffer. */
+static void take_read(struct conn *c, ssize_t n)
 {
-    struct conn *c = container_of(stream, struct conn, stream);
     size_t before;
     int rc;
 
@@ -602,7 +622,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
         return;
     }
     if (n == UV_ENOBUFS) {
-        stop_reading(c); /* until conn_tls_resume */
+        stop_reading(c); /* until conn_read_newcomer */
         return;
     }
     if (n < 0) {
@@ -611,6 +631,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
         conn_close(c);
         return;
     }
+    c->has_read = true;
     c->turn_read += (size_t)n;
     if (c->state == CONN_LINGERING) {
         c->discarded += (size_t)n;
@@ -622,9 +643,9 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
         return;
     }
     before = c->turn_requests;
-    rc = receive(c, bytes_make(buf->base, (size_t)n));
+    rc = receive(c, bytes_make(c->api->read_buffer, (size_t)n));
     if (c->has_password) {
-        explicit_bzero(buf->base, (size_t)n);
+        explicit_bzero(c->api->read_buffer, (size_t)n);
         strbuf_wipe(&c->api->plain);
     }
     if (rc == -EPIPE) {
@@ -643,6 +664,40 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     }
 }
 
+static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf _unused_)
+{
+    struct conn *c = container_of(stream, struct conn, stream);
+    uint64_t begin_ns = c->state == CONN_SNIFFING && n > 0 ? uv_hrtime() : 0;
+
+    take_read(c, n);
+    if (begin_ns != 0) {
+        c->api->newcomers.turn_ns += uv_hrtime() - begin_ns;
+    }
+}
+
+/* Reads without libuv, which would serve the sockets in the kernel's order. */
+void conn_read_newcomer(struct conn *c)
+{
+    uint64_t begin_ns = uv_hrtime();
+    struct pollfd end = {.fd = -1, .events = POLLRDHUP};
+    ssize_t n = 0;
+
+    decree_assert(c->state == CONN_SNIFFING && !c->reading);
+    (void)uv_fileno(&c->handle, &end.fd);
+    if (!c->has_read) {
+        conn_renew_deadline(c); /* the wait was not the client's fault */
+    }
+    /* A client that has given up meanwhile is not worth a signature. */
+    if (c->has_read || c->tls == NULL || poll(&end, 1, 0) <= 0) {
+        n = recv(end.fd, c->api->read_buffer, read_size(c), MSG_DONTWAIT);
+    }
+    if (n >= 0 || errno != EAGAIN) {
+        take_read(c, n > 0 ? n : UV_EOF);
+    }
+    conn_mark_dirty(c); /* conn_flush starts reading again */
+    c->api->newcomers.turn_ns += uv_hrtime() - begin_ns;
+}
+
 /* Beyond its share of an iteration, a client's data stays in the socket until the next. */
 static bool has_turn(const struct conn *c)
 {
@@ -651,8 +706,7 @@ static bool has_turn(const struct conn *c)
 
 static void update_reading(struct conn *c)
 {
-    bool want = has_turn(c) && (c->h1 == NULL || h1_wants_input(c->h1)) &&
-        (c->tls == NULL || !conn_tls_waits(c->tls));
+    bool want = has_turn(c) && (c->h1 == NULL || h1_wants_input(c->h1)) && list_empty(&c->newcomer);
 
     if (want == c->reading) {
         return;
@@ -735,6 +789,7 @@ static struct conn *conn_new(struct api *api, bool is_unix)
     list_init(&c->queued);
     list_init(&c->waiting);
     list_init(&c->room);
+    list_init(&c->newcomer);
     list_init(&c->full_watches);
     deadline_init(&c->deadline, on_deadline);
     list_add_tail(&api->conns, &c->link);

@@ -25,8 +25,9 @@ enum conn_state {
 };
 
 struct conn {
-    struct list link;  /* in api->conns */
-    struct list dirty; /* in api->dirty until the next conn_flush */
+    struct list link;     /* in api->conns */
+    struct list dirty;    /* in api->dirty until the next conn_flush */
+    struct list newcomer; /* in api->newcomers until it may read again */
     struct api *api;
     union {
         uv_handle_t handle;
@@ -38,13 +39,12 @@ struct conn {
     enum api_part part;
     struct conn_tls *tls; /* owned; NULL: plain HTTP */
     struct strbuf sniffed;
-    struct h1 *h1;   /* owned; from CONN_H1 on */
-    struct h2 *h2;   /* owned; from CONN_H2 on */
-    struct segq out; /* HTTP bytes for the socket, or for `tls` */
-    uv_write_t write;
-    size_t writing;   /* bytes in `write`; 0: no write is under way */
+    struct h1 *h1;    /* owned; from CONN_H1 on */
+    struct h2 *h2;    /* owned; from CONN_H2 on */
+    struct segq out;  /* HTTP bytes for the socket, or for `tls` */
+    size_t writing;   /* bytes that libuv writes; 0: no write is under way */
     size_t discarded; /* bytes thrown away in CONN_LINGERING */
-    bool reading;
+    bool reading, has_read;
     bool accepted; /* budget_id is valid */
     bool is_draining;
     bool has_lost;                /* has lost something in a budget, which is logged once */
@@ -84,6 +84,8 @@ struct conn {
 /* Accepts a connection from the listener, which serves this part, with TLS or without. Closes it at
  * once if there are too many. */
 void conn_accept(struct api *api, uv_stream_t *listener, enum api_part part, bool is_tls);
+/* The connection has waited in api->newcomers: reads once. */
+void conn_read_newcomer(struct conn *c);
 /* There is something to write or to submit: conn_flush runs before the loop sleeps. */
 void conn_mark_dirty(struct conn *c);
 /* Writes responses and submits waiting requests, up to the connection's share of an iteration.
@@ -111,5 +113,7 @@ void conn_close(struct conn *c);
 void conn_drain(struct conn *c);
 /* Sets the deadline for the current phase of the connection. */
 void conn_update_deadline(struct conn *c);
+/* The same, but also the time for the headers begins again. */
+void conn_renew_deadline(struct conn *c);
 
 #endif

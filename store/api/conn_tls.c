@@ -1,8 +1,5 @@
 /* A session begins with the client's first bytes. From then on its memory counts in the budget of
- * streams (budget.h).
- *
- * Signatures cost up to some milliseconds, and many clients may come at once, such as after a
- * restart. So handshakes get TLS_TURN_US in each iteration. */
+ * streams (budget.h). */
 #include "conn_tls.h"
 
 #include <errno.h>
@@ -14,7 +11,6 @@ enum { RECORD_BYTES = 16 * 1024 /* the largest record of TLS */ };
 
 struct conn_tls {
     struct conn *conn;
-    struct list turn;            /* in api->handshakes until it may read again */
     struct tls_session *session; /* owned; NULL before the first bytes */
     struct strbuf wire;          /* for the socket */
     size_t sent;                 /* of wire */
@@ -33,7 +29,6 @@ struct conn_tls *conn_tls_new(struct conn *c)
     struct conn_tls *t = xcalloc(1, sizeof(*t));
 
     t->conn = c;
-    list_init(&t->turn);
     deadline_init(&t->expiry, on_expiry);
     return t;
 }
@@ -48,7 +43,6 @@ struct conn_tls *conn_tls_free(struct conn_tls *t)
 {
     if (t != NULL) {
         set_counted(t, 0);
-        list_del(&t->turn);
         deadline_drop(&t->expiry);
         tls_session_free(t->session);
         strbuf_deinit(&t->wire);
@@ -131,32 +125,6 @@ bool conn_tls_recheck(struct api *api)
 
 /* ---- reading ---- */
 
-bool conn_tls_may_read(struct conn_tls *t)
-{
-    struct api *api = t->conn->api;
-
-    if (t->ready || api->turn_handshakes_ns < TLS_TURN_US * UINT64_C(1000)) {
-        return true;
-    }
-    list_add_tail(&api->handshakes, &t->turn);
-    return false;
-}
-
-bool conn_tls_waits(const struct conn_tls *t)
-{
-    return !list_empty(&t->turn);
-}
-
-void conn_tls_resume(struct api *api)
-{
-    for (int i = 0; i < TLS_TURN_CONNECTIONS && !list_empty(&api->handshakes); i++) {
-        struct conn_tls *t = list_entry(api->handshakes.next, struct conn_tls, turn);
-
-        list_del(&t->turn);
-        conn_mark_dirty(t->conn); /* conn_flush starts reading again */
-    }
-}
-
 bool conn_tls_understands(const struct conn_tls *t, struct bytes received)
 {
     return t->session != NULL || received.data[0] == TLS_FIRST_BYTE;
@@ -165,7 +133,6 @@ bool conn_tls_understands(const struct conn_tls *t, struct bytes received)
 int conn_tls_receive(struct conn_tls *t, struct bytes received, struct bytes *ret_plain)
 {
     struct api *api = t->conn->api;
-    uint64_t begin_ns = t->ready ? 0 : uv_hrtime();
     _cleanup_err_ struct err e = {0};
     size_t records;
     int rc;
@@ -184,12 +151,12 @@ int conn_tls_receive(struct conn_tls *t, struct bytes received, struct bytes *re
     if (!t->ready) {
         if (rc == 0 && tls_session_is_ready(t->session)) {
             t->ready = true;
+            conn_renew_deadline(t->conn);
             take_user(t);
             set_counted(t, TLS_SESSION_BYTES);
             await_expiry(t);
             rc = check_certificate(t) ? 0 : -EPROTO; /* files may have changed meanwhile */
         }
-        api->turn_handshakes_ns += uv_hrtime() - begin_ns;
         conn_mark_dirty(t->conn); /* conn_flush sends the answer */
     }
     *ret_plain = rc != -EPROTO ? strbuf_bytes(&api->plain) : (struct bytes){0};

@@ -13,12 +13,6 @@ struct conn_tls *conn_tls_new(struct conn *c);
 /* NULL is accepted; returns NULL. */
 struct conn_tls *conn_tls_free(struct conn_tls *t);
 
-/* False if the handshakes of this iteration have had their time. The connection must stop reading
- * then: its turn comes in a later iteration, when conn_flush runs and conn_tls_waits is false. */
-bool conn_tls_may_read(struct conn_tls *t);
-bool conn_tls_waits(const struct conn_tls *t);
-/* Gives the first waiting handshakes their turn. */
-void conn_tls_resume(struct api *api);
 /* False if these are the client's first bytes, and not those of a TLS client. */
 bool conn_tls_understands(const struct conn_tls *t, struct bytes received);
 /* Decrypts bytes from the socket. *ret_plain is valid until the next call. Returns 0; -EPIPE when

@@ -299,6 +299,26 @@ class Clients(unittest.TestCase):
                 client.sendall(b"GET /version HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
                 self.assertIn(b"200 OK", client.recv(100))
 
+    def test_clients_that_give_up_while_they_wait_cost_no_signature(self):
+        with Lab() as lab, contextlib.ExitStack() as stack:
+            lab.cluster.start()
+            output, answered = ssl.MemoryBIO(), 0
+            tls = lab.context().wrap_bio(ssl.MemoryBIO(), output, server_hostname="127.0.0.1")
+            self.assertRaises(ssl.SSLWantReadError, tls.do_handshake)
+            hello = output.read()
+            clients = [stack.enter_context(socket.create_connection(("127.0.0.1", lab.member.tls_port), 20))
+                       for _ in range(100)]
+            until(20, "all are accepted", lambda: lab.member.metrics()["decree_api_connections"] > 100)
+            lab.member.process.send_signal(signal.SIGSTOP)
+            for client in clients:
+                client.sendall(hello)
+                client.shutdown(socket.SHUT_WR)
+            lab.member.process.send_signal(signal.SIGCONT)
+            for client in clients:
+                with contextlib.suppress(ConnectionResetError):
+                    answered += len(client.recv(1))
+            self.assertLess(answered, 50)
+
     def test_commands_with_streams_and_the_agent(self):
         with Lab() as lab:
             lab.cluster.start()
@@ -371,6 +391,21 @@ class ChangedFiles(unittest.TestCase):
             until(20, "the corrected certificate is used", lambda: self.serial(lab) != before)
             self.assertEqual(lab.member.log().count(f"{complaint}: cannot use the certificate"), 1)
             self.assertTrue(self.event(lab, watch, "2"))
+            watch.close()
+
+    def test_the_chain_of_a_client_is_still_known_after_new_files(self):
+        with Lab() as lab:
+            between = Authority(lab.cluster.folder, "between", parent=lab.ca)
+            between.issue("far", "DNS:other.lab")
+            for name, more in ("far.crt", "between.crt"), ("ca.crl", "between.crl"):
+                with open(lab.path(name), "ab") as f:
+                    f.write(Path(lab.path(more)).read_bytes())
+            lab.cluster.start()
+            watch, before = lab.watch("far"), self.serial(lab)
+            lab.ca.issue("server", HERE)
+            lab.member.process.send_signal(signal.SIGHUP)
+            until(20, "the new certificate is used", lambda: self.serial(lab) != before)
+            self.assertTrue(self.event(lab, watch, "1"))
             watch.close()
 
     def test_a_revoked_certificate_ends_its_streams(self):

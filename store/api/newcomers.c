@@ -1,0 +1,57 @@
+/* In a single long queue, each client would give up before the second step of its handshake, and
+ * come back: much work and no progress. So two of three reads go to handshakes that have
+ * begun. The third read alternates between the newest connection, which still has all its patience,
+ * and the oldest, so nobody starves. */
+#include "newcomers.h"
+
+#include "api_limits.h"
+
+void newcomers_init(struct newcomers *n)
+{
+    *n = (struct newcomers){0};
+    list_init(&n->fresh);
+    list_init(&n->begun);
+}
+
+static bool has_time(const struct newcomers *n)
+{
+    return n->turn_ns < NEWCOMERS_TURN_US * UINT64_C(1000);
+}
+
+static bool is_empty(const struct newcomers *n)
+{
+    return list_empty(&n->fresh) && list_empty(&n->begun);
+}
+
+bool newcomers_admit(struct newcomers *n, struct list *link, bool has_begun)
+{
+    decree_assert(list_empty(link));
+    if (has_time(n) && is_empty(n)) {
+        return true;
+    }
+    list_add_tail(has_begun ? &n->begun : &n->fresh, link);
+    return false;
+}
+
+struct list *newcomers_next(struct newcomers *n)
+{
+    struct list *link;
+
+    if (!has_time(n) || is_empty(n)) {
+        return NULL;
+    }
+    n->served++;
+    if (list_empty(&n->fresh) || (n->served % 3 != 0 && !list_empty(&n->begun))) {
+        link = n->begun.next;
+    } else {
+        link = ++n->served_fresh % 2 == 0 ? n->fresh.next : n->fresh.prev;
+    }
+    list_del(link);
+    return link;
+}
+
+bool newcomers_end_turn(struct newcomers *n)
+{
+    n->turn_ns = 0;
+    return !is_empty(n);
+}

@@ -1,0 +1,27 @@
+/* Connections before their first request. Thousands may come at once, such as after a restart of
+ * all agents, and a TLS handshake takes a millisecond. Together they get NEWCOMERS_TURN_US in each
+ * iteration, so connected clients hardly notice them. The budget of connections limits the queues.
+ */
+#ifndef DECREE_STORE_API_NEWCOMERS_H
+#define DECREE_STORE_API_NEWCOMERS_H
+
+#include <stdint.h>
+
+#include "list.h"
+
+struct newcomers {
+    struct list fresh, begun; /* wait for their first read, or for a later read */
+    uint64_t turn_ns;         /* the caller adds the time of each read */
+    unsigned served, served_fresh;
+};
+
+void newcomers_init(struct newcomers *n);
+/* Returns true if the connection may read now. Else puts its link into a queue, which the
+ * connection may leave with list_del. */
+bool newcomers_admit(struct newcomers *n, struct list *link, bool has_begun);
+/* Takes the next connection from the queues. NULL: they are empty, or the time is used up. */
+struct list *newcomers_next(struct newcomers *n);
+/* Begins the time of the next iteration. Returns true if connections wait for it. */
+bool newcomers_end_turn(struct newcomers *n);
+
+#endif
