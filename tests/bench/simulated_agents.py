@@ -3,6 +3,7 @@
 import asyncio
 import json
 import random
+import selectors
 
 from cluster import b64
 
@@ -12,6 +13,19 @@ PLAN = {"key": b64("_decree/plan/open")}
 WATCHES = [*RANGES, PLAN]
 PULSE_S = 5
 asyncio.sslproto.SSLProtocol.max_size = 16 * 1024  # else 4,000 connections clear a gigabyte
+
+
+class FewAtATime(selectors.EpollSelector):
+    """A real host sends its request right after its handshake. Here it would wait for the handshakes
+    of thousands of other hosts, and pass the member's time limit."""
+
+    def select(self, timeout=None):
+        return super().select(timeout)[:100]
+
+
+def run(coroutine):
+    with asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(FewAtATime())) as runner:
+        runner.run(coroutine)
 
 
 class Connection:
