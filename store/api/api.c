@@ -183,7 +183,7 @@ static bool serve_newcomers(struct api *api)
     struct list *link;
 
     while ((link = newcomers_next(&api->newcomers)) != NULL) {
-        conn_read_newcomer(list_entry(link, struct conn, newcomer));
+        conn_take_turn(list_entry(link, struct conn, newcomer));
     }
     return newcomers_end_turn(&api->newcomers);
 }

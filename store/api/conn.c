@@ -612,6 +612,21 @@ static int receive(struct conn *c, struct bytes b)
     return rc;
 }
 
+/* Thousands of clients may also leave at once, so they take turns with the newcomers. */
+static void close_in_turn(struct conn *c)
+{
+    uint64_t begin_ns = uv_hrtime();
+
+    if (c->state >= CONN_FLUSHING || c->state == CONN_SNIFFING ||
+        newcomers_admit(&c->api->newcomers, &c->newcomer, true)) {
+        conn_close(c);
+        c->api->newcomers.turn_ns += uv_hrtime() - begin_ns;
+    } else {
+        c->has_left = true;
+        stop_reading(c);
+    }
+}
+
 /* n: the result of a read into the server's buffer. */
 static void take_read(struct conn *c, ssize_t n)
 {
@@ -622,13 +637,13 @@ static void take_read(struct conn *c, ssize_t n)
         return;
     }
     if (n == UV_ENOBUFS) {
-        stop_reading(c); /* until conn_read_newcomer */
+        stop_reading(c); /* until conn_take_turn */
         return;
     }
     if (n < 0) {
         /* A client which closes its side gets no more responses, as with etcd. No known HTTP client
          * half-closes. */
-        conn_close(c);
+        close_in_turn(c);
         return;
     }
     c->has_read = true;
@@ -649,7 +664,7 @@ static void take_read(struct conn *c, ssize_t n)
         strbuf_wipe(&c->api->plain);
     }
     if (rc == -EPIPE) {
-        conn_close(c); /* the end of a TLS session is the same as the end of the connection */
+        close_in_turn(c); /* the end of a TLS session is the same as the end of the connection */
         return;
     }
     if (rc < 0) {
@@ -676,9 +691,8 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf _unused_
 }
 
 /* Reads without libuv, which would serve the sockets in the kernel's order. */
-void conn_read_newcomer(struct conn *c)
+static void read_now(struct conn *c)
 {
-    uint64_t begin_ns = uv_hrtime();
     struct pollfd end = {.fd = -1, .events = POLLRDHUP};
     ssize_t n = 0;
 
@@ -695,6 +709,17 @@ void conn_read_newcomer(struct conn *c)
         take_read(c, n > 0 ? n : UV_EOF);
     }
     conn_mark_dirty(c); /* conn_flush starts reading again */
+}
+
+void conn_take_turn(struct conn *c)
+{
+    uint64_t begin_ns = uv_hrtime();
+
+    if (c->has_left) {
+        conn_close(c);
+    } else {
+        read_now(c);
+    }
     c->api->newcomers.turn_ns += uv_hrtime() - begin_ns;
 }
 

@@ -27,7 +27,7 @@ enum conn_state {
 struct conn {
     struct list link;     /* in api->conns */
     struct list dirty;    /* in api->dirty until the next conn_flush */
-    struct list newcomer; /* in api->newcomers until it may read again */
+    struct list newcomer; /* in api->newcomers until its turn */
     struct api *api;
     union {
         uv_handle_t handle;
@@ -45,6 +45,7 @@ struct conn {
     size_t writing;   /* bytes that libuv writes; 0: no write is under way */
     size_t discarded; /* bytes thrown away in CONN_LINGERING */
     bool reading, has_read;
+    bool has_left; /* the client has closed its side; the connection waits in api->newcomers */
     bool accepted; /* budget_id is valid */
     bool is_draining;
     bool has_lost;                /* has lost something in a budget, which is logged once */
@@ -84,8 +85,8 @@ struct conn {
 /* Accepts a connection from the listener, which serves this part, with TLS or without. Closes it at
  * once if there are too many. */
 void conn_accept(struct api *api, uv_stream_t *listener, enum api_part part, bool is_tls);
-/* The connection has waited in api->newcomers: reads once. */
-void conn_read_newcomer(struct conn *c);
+/* The connection has waited in api->newcomers: reads once, or closes. */
+void conn_take_turn(struct conn *c);
 /* There is something to write or to submit: conn_flush runs before the loop sleeps. */
 void conn_mark_dirty(struct conn *c);
 /* Writes responses and submits waiting requests, up to the connection's share of an iteration.

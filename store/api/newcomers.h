@@ -1,6 +1,7 @@
 /* Connections before their first request. Thousands may come at once, such as after a restart of
  * all agents, and a TLS handshake takes a millisecond. Together they get NEWCOMERS_TURN_US in each
- * iteration, so connected clients hardly notice them. The budget of connections limits the queues.
+ * iteration, so connected clients hardly notice them. Connections of clients that have left wait
+ * here too, for their close. The budget of connections limits the queues.
  */
 #ifndef DECREE_STORE_API_NEWCOMERS_H
 #define DECREE_STORE_API_NEWCOMERS_H
@@ -10,7 +11,7 @@
 #include "list.h"
 
 struct newcomers {
-    struct list fresh, begun; /* wait for their first read, or for a later read */
+    struct list fresh, begun; /* wait for their first read, or for a later step */
     uint64_t turn_ns;         /* the caller adds the time of each read */
     unsigned served, served_fresh;
 };
