@@ -284,6 +284,7 @@ class Clients(unittest.TestCase):
         with Lab() as lab, contextlib.ExitStack() as stack:
             lab.cluster.start()
             clients, context = [], lab.context()
+            context.set_ecdh_curve("prime256v1")  # a host may prefer P-384, which takes seconds here
             for _ in range(200):
                 plain = socket.create_connection(("127.0.0.1", lab.member.tls_port), 20)
                 clients.append(stack.enter_context(context.wrap_socket(
