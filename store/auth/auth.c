@@ -169,6 +169,7 @@ static int changed(struct auth *a)
 
 static void user_will_change(struct auth *a, struct auth_user *u)
 {
+    decree_assert(a->items_bytes >= auth_user_bytes(u));
     a->items_bytes -= auth_user_bytes(u);
     forget_rights(u);
 }
@@ -181,10 +182,8 @@ static int user_changed(struct auth *a, const struct auth_user *u)
 
 static bool has_role(const struct auth_user *u, const char *role)
 {
-    bool found;
-
-    (void)find(u->roles, u->n_roles, sizeof(*u->roles), role, &found);
-    return found;
+    decree_assert(u->roles != NULL || u->n_roles == 0);
+    return named(u->roles, u->n_roles, sizeof(*u->roles), role) != NULL;
 }
 
 static void role_will_change(struct auth *a, struct auth_role *r)
@@ -666,7 +665,7 @@ const struct auth_rights *auth_rights(struct auth *a, const char *user)
     }
     u->rights_ = xcalloc(1, sizeof(*u->rights_));
     for (size_t i = 0; i < u->n_roles; i++) {
-        struct auth_role *r = role_named(a, u->roles[i]);
+        struct auth_role *r = named(a->roles, a->n_roles, sizeof(*a->roles), u->roles[i]);
 
         if (r == NULL) {
             continue;
