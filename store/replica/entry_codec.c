@@ -238,6 +238,9 @@ int entry_decode(struct bytes b, struct arena *arena, struct entry *ret)
     int err = wire_decode(describe_entry, b, arena, ret, sizeof(*ret));
 
     decree_assert(err < 0 || (ret->type != 0 && ret->type < ENTRY_TYPE_END));
+    if (b.len > REQUEST_BYTES_MAX) {
+        return DECREE_EBAD_REQUEST; /* no snapshot with such a key could be loaded */
+    }
     return b.len != 0 && b.data[0] >= ENTRY_TYPE_END ? ENTRY_UNKNOWN_TYPE : err;
 }
 

@@ -208,6 +208,24 @@ TEST(entry, names_and_urls_beyond_their_limits_are_refused)
     assert_int_equal(publish(1, 5, MEMBERS_URL_BYTES_MAX + 1), DECREE_EBAD_REQUEST);
 }
 
+TEST(entry, a_forged_put_beyond_the_limit_is_refused)
+{
+    struct entry e = {.type = ENTRY_PUT, .put = {.key = BYTES_LITERAL("k")}};
+    _cleanup_buf_ struct buf *empty = encode(&e); /* ends with the value's length and the lease */
+    _cleanup_free_ void *value = xcalloc(1, REQUEST_BYTES_MAX);
+
+    for (size_t n = REQUEST_BYTES_MAX - 100; n <= REQUEST_BYTES_MAX; n += 100) {
+        _cleanup_strbuf_ struct strbuf forged = {0};
+        _cleanup_arena_ struct arena arena = {0};
+
+        strbuf_append(&forged, empty->data, empty->len - 2);
+        enc_bytes(&forged, bytes_make(value, n));
+        enc_varint(&forged, 0);
+        assert_int_equal(entry_decode(strbuf_bytes(&forged), &arena, &e),
+            n < REQUEST_BYTES_MAX ? 0 : DECREE_EBAD_REQUEST);
+    }
+}
+
 TEST(entry, a_request_beyond_the_limit_is_too_large)
 {
     struct buf *value = buf_new(REQUEST_BYTES_MAX), *b = NULL;
@@ -284,5 +302,6 @@ TEST_MAIN(UNIT(entry, an_empty_key_is_refused),
     UNIT(entry, a_change_of_rights_keeps_all_fields),
     UNIT(entry, a_txn_that_nests_too_deep_is_refused_on_both_sides),
     UNIT(entry, names_and_urls_beyond_their_limits_are_refused),
+    UNIT(entry, a_forged_put_beyond_the_limit_is_refused),
     UNIT(entry, a_request_beyond_the_limit_is_too_large),
     UNIT(entry, an_unknown_type_has_a_result_of_its_own))
