@@ -289,6 +289,9 @@ void exchange_route(struct exchange *ex)
             strchr("+; ", ex->content_type.data[strlen(type)]) != NULL);
     deadline_set(&ex->api->deadlines, &ex->deadline, BODY_TIMEOUT_MS);
     ex->service = route(ex);
+    if (ex->service != &v2_service) {
+        v2_request_free(TAKE_PTR(ex->v2)); /* a watch would keep it, and count it nowhere */
+    }
     ex->service->start(ex);
 }
 
