@@ -249,11 +249,8 @@ static int fill_stage(const struct place_dir *d, const char *dest, int fd, struc
     const struct file_attrs *want, const struct place_look *look)
 {
     struct file_attrs a = place_wanted_attrs(look, want);
-    int rc = file_write_all(fd, contents);
+    int rc = set_owner(fd, &a, want);
 
-    /* The disk begins to write while the file gets its attributes. Until then it has mode 0600. */
-    (void)sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
-    rc = rc == 0 ? set_owner(fd, &a, want) : rc;
     if (rc == 0 && look->is_file && look->is_trusted) {
         _cleanup_close_ int old =
             openat(d->fd, name_of(dest), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
@@ -263,6 +260,8 @@ static int fill_stage(const struct place_dir *d, const char *dest, int fd, struc
     if (rc == 0 && fchmod(fd, a.mode) < 0) {
         rc = -errno;
     }
+    /* The contents come last: a copied access list may allow more than the mode. */
+    rc = rc == 0 ? file_write_all(fd, contents) : rc;
     return rc == 0 && fdatasync(fd) < 0 ? -errno : rc;
 }
 
