@@ -176,6 +176,7 @@ static void user_will_change(struct auth *a, struct auth_user *u)
 
 static int user_changed(struct auth *a, const struct auth_user *u)
 {
+    decree_assert(u >= a->users && u < a->users + a->n_users);
     a->items_bytes += auth_user_bytes(u);
     return changed(a);
 }
@@ -200,6 +201,7 @@ static void role_will_change(struct auth *a, struct auth_role *r)
 
 static int role_changed(struct auth *a, const struct auth_role *r)
 {
+    decree_assert(r >= a->roles && r < a->roles + a->n_roles);
     a->items_bytes += auth_role_bytes(r);
     return changed(a);
 }
