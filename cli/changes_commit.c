@@ -91,13 +91,6 @@ int changes_check(const struct changes *c, size_t *ret_parts, struct err *reterr
 
 /* ---- requests ---- */
 
-static json_t *compare(struct bytes start, struct bytes end, const char *result, int64_t revision)
-{
-    return json_pack("{s:s, s:s, s:o, s:o, s:o}", "target", "MOD", "result", result, "key",
-        v3_from_bytes(start), "range_end", v3_from_bytes(end), "mod_revision",
-        v3_from_int(revision));
-}
-
 static json_t *guards(const struct changes *c, size_t first, size_t next)
 {
     _cleanup_strbuf_ struct strbuf start_memory = {0}, end_memory = {0};
@@ -111,17 +104,17 @@ static json_t *guards(const struct changes *c, size_t first, size_t next)
     if (!c->where.is_prefix) {
         const struct tree_entry *before = c->list[0].before;
 
-        json_array_append_new(
-            list, compare(start, end, "EQUAL", before != NULL ? before->revision : 0));
+        json_array_append_new(list,
+            v3_compare_mod(v3_keys(start, end), "EQUAL", before != NULL ? before->revision : 0));
         return list;
     }
     /* Agents write their reports at any time. */
     if (bytes_cmp(start, own) < 0 &&
         (bytes_cmp(own, end) < 0 || bytes_eq(end, BYTES_LITERAL("\0")))) {
-        json_array_append_new(list, compare(start, own, "LESS", c->revision + 1));
+        json_array_append_new(list, v3_compare_mod(v3_keys(start, own), "LESS", c->revision + 1));
         start = BYTES_LITERAL(OWN_KEYS_END);
     }
-    json_array_append_new(list, compare(start, end, "LESS", c->revision + 1));
+    json_array_append_new(list, v3_compare_mod(v3_keys(start, end), "LESS", c->revision + 1));
     return list;
 }
 
@@ -161,7 +154,7 @@ int changes_commit(
         next = part_end(c, first);
         decree_assert(next > first);
         r = rpc_call(rpc, V3_WRITE, "/kv/txn", transaction(c, first, next), &reply, reterr);
-        if (r == 0 && !json_is_true(json_object_get(reply, "succeeded"))) {
+        if (r == 0 && !v3_bool(reply, "succeeded")) {
             r = err_set(reterr, CMD_SAID_NO,
                 "somebody has changed \"%s\" since revision %" PRId64 "%s", c->where.key,
                 c->revision, first == 0 ? ", so nothing is written; run the command again" : "");
@@ -174,7 +167,7 @@ int changes_commit(
         if (r != 0) {
             return r;
         }
-        *ret_revision = v3_int(json_object_get(reply, "header"), "revision");
+        *ret_revision = v3_revision(reply);
     }
     return 0;
 }

@@ -26,20 +26,16 @@ static bool state_is_well(const char *state)
 static bool report_is_well(const json_t *report)
 {
     return state_is_well(v3_text(report, "state")) && v3_text(report, "error")[0] == 0 &&
-        json_is_true(json_object_get(report, "alive"));
+        v3_bool(report, "alive");
 }
 
 /* Returns the services of all hosts, with the name of their host and "alive". The caller's. */
 static json_t *list_services(const json_t *hosts)
 {
     json_t *reports = json_array();
-    json_t *host, *service;
-    size_t i, j;
 
-    json_array_foreach(hosts, i, host)
-    {
-        json_array_foreach(json_object_get(host, "services"), j, service)
-        {
+    v3_for_each (host, hosts) {
+        v3_for_each (service, json_object_get(host, "services")) {
             (void)json_object_set(service, "host", json_object_get(host, "host"));
             (void)json_object_set(service, "alive", json_object_get(host, "alive"));
             (void)json_array_append(reports, service);
@@ -61,9 +57,9 @@ static void print_report(struct table *t, const json_t *report, int64_t now_ms)
     _cleanup_free_ char *since = since_ms != 0 ? text_age(now_ms - since_ms) : xstrdup("-");
     const char *reason = v3_text(report, "error");
     _cleanup_free_ char *first = xstrndup(reason, strcspn(reason, "\n"));
-    const char *mark = !json_is_true(json_object_get(report, "alive")) ? "was "
-        : json_is_true(json_object_get(report, "stale"))               ? "stale, "
-                                                                       : "";
+    const char *mark = !v3_bool(report, "alive") ? "was "
+        : v3_bool(report, "stale")               ? "stale, "
+                                                 : "";
 
     table_add(t, bytes_str(v3_text(report, "host")), 0);
     table_add(t, bytes_str(v3_text(report, "service")), 0);
@@ -82,11 +78,7 @@ static void print_report(struct table *t, const json_t *report, int64_t now_ms)
 /* Prints the reasons too long for the table, indented. */
 static void print_long_reasons(const json_t *reports)
 {
-    const json_t *report;
-    size_t i;
-
-    json_array_foreach(reports, i, report)
-    {
+    v3_for_each (report, reports) {
         const char *line = v3_text(report, "error"), *dest = v3_text(report, "dest");
 
         if (!reason_is_long(line)) {
@@ -113,11 +105,8 @@ static void print_reports(const json_t *reports)
         "HOST", "SERVICE", "STATE", "SINCE", "REVISION", "FILE CHANGED", "REASON"};
     struct table *t = table_new(titles, ARRAY_SIZE(titles));
     int64_t now_ms = (int64_t)clock_wall_ms();
-    const json_t *report;
-    size_t i;
 
-    json_array_foreach(reports, i, report)
-    {
+    v3_for_each (report, reports) {
         print_report(t, report, now_ms);
     }
     table_print(t, stdout);
@@ -130,17 +119,14 @@ static int run_status(struct cli *cli, const struct args *args)
     _cleanup_err_ struct err e = {0};
     _cleanup_fleet_ struct fleet fleet = {0};
     json_auto_t *reports = NULL;
-    const json_t *report;
     bool all_well = true;
-    size_t i;
     int r = fleet_read(cli, args->n_words > 0 ? args->words[0] : NULL, &fleet, &e);
 
     if (r != 0) {
         return cmd_fail(r, &e);
     }
     reports = list_services(fleet.hosts);
-    json_array_foreach(reports, i, report)
-    {
+    v3_for_each (report, reports) {
         all_well = all_well && report_is_well(report);
     }
     if (cli->format == OUTPUT_JSON) {

@@ -27,16 +27,9 @@ _printf_(4, 5) static int change(
 
 static void print_list(const json_t *reply, const char *field, const char *separator)
 {
-    const json_t *name;
-    size_t i;
+    _cleanup_free_ char *names = cmd_join(json_object_get(reply, field), separator);
 
-    json_array_foreach(json_object_get(reply, field), i, name)
-    {
-        text_printf(stdout, "%s%s", i > 0 ? separator : "", json_string_value(name));
-    }
-    if (json_array_size(json_object_get(reply, field)) > 0 || separator[0] == ' ') {
-        (void)putchar('\n');
-    }
+    text_printf(stdout, "%s%s", names, names[0] != '\0' || separator[0] == ' ' ? "\n" : "");
 }
 
 /* ---- users ---- */
@@ -165,12 +158,8 @@ static void print_range(const json_t *permission)
 /* skip: the kind of permission without this right. */
 static void print_right(const json_t *reply, const char *title, const char *skip)
 {
-    const json_t *permission;
-    size_t i;
-
     (void)printf("%s:\n", title);
-    json_array_foreach(json_object_get(reply, "perm"), i, permission)
-    {
+    v3_for_each (permission, json_object_get(reply, "perm")) {
         const char *kind = v3_text(permission, "permType");
 
         if (strcmp(kind[0] != '\0' ? kind : "READ", skip) != 0) {
@@ -248,13 +237,10 @@ static void warn_locked_out(struct cli *cli)
 {
     json_auto_t *users = NULL;
     _cleanup_fleet_ struct fleet fleet = {0};
-    const json_t *entry;
-    size_t i;
 
     (void)fprintf(stderr, "Each client will need a login. This locks out:\n");
     if (rpc_call(cli->rpc, V3_READ, "/auth/user/list", json_object(), &users, NULL) == 0) {
-        json_array_foreach(json_object_get(users, "users"), i, entry)
-        {
+        v3_for_each (entry, json_object_get(users, "users")) {
             json_auto_t *user = NULL;
 
             if (json_is_string(entry) && strcmp(json_string_value(entry), "root") != 0 &&
@@ -266,8 +252,7 @@ static void warn_locked_out(struct cli *cli)
         }
     }
     if (fleet_read(cli, NULL, &fleet, NULL) == 0) {
-        json_array_foreach(fleet.hosts, i, entry)
-        {
+        v3_for_each (entry, fleet.hosts) {
             text_printf(stderr,
                 "  the agent of %s, unless it uses the socket of a member or a "
                 "certificate with the name of a user\n",
@@ -329,8 +314,7 @@ static int run_disable(struct cli *cli, const struct args *args _unused_)
 static void print_status(const struct cli *cli _unused_, const json_t *reply)
 {
     text_printf(stdout, "Authentication Status: %s\nAuthRevision: %s\n",
-        json_is_true(json_object_get(reply, "enabled")) ? "true" : "false",
-        v3_text(reply, "authRevision"));
+        v3_bool(reply, "enabled") ? "true" : "false", v3_text(reply, "authRevision"));
 }
 
 static int run_status(struct cli *cli, const struct args *args _unused_)

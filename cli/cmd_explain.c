@@ -21,11 +21,7 @@ static bool covers(const json_t *permission, struct bytes key)
 
 static bool allows(const json_t *role, const char *right, struct bytes key)
 {
-    const json_t *permission;
-    size_t i;
-
-    json_array_foreach(json_object_get(role, "perm"), i, permission)
-    {
+    v3_for_each (permission, json_object_get(role, "perm")) {
         const char *kind = v3_text(permission, "permType");
 
         kind = kind[0] != '\0' ? kind : "READ"; /* the gateway leaves out zero */
@@ -61,14 +57,11 @@ static int run(struct cli *cli, const struct args *args)
     struct bytes key = bytes_str(args->words[1]);
     json_auto_t *user = NULL, *roles = json_object();
     _cleanup_err_ struct err e = {0};
-    const json_t *name;
     bool may_read, may_write;
-    size_t i;
     int r = rpc_call(
         cli->rpc, V3_READ, "/auth/user/get", json_pack("{s:s}", "name", args->words[0]), &user, &e);
 
-    json_array_foreach(json_object_get(user, "roles"), i, name)
-    {
+    v3_for_each (name, json_object_get(user, "roles")) {
         json_t *role = NULL;
 
         if (r == 0 && strcmp(json_string_value(name), "root") != 0) {

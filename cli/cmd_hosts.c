@@ -53,12 +53,9 @@ static int ask_newest(struct cli *cli, json_t *newest, const json_t *keys, struc
 {
     json_t *operations = json_array();
     json_auto_t *reply = NULL;
-    const json_t *key;
-    size_t i;
     int r;
 
-    json_array_foreach(keys, i, key)
-    {
+    v3_for_each (key, keys) {
         struct bytes start = bytes_str(json_string_value(key));
         _cleanup_strbuf_ struct strbuf end = {0};
 
@@ -70,12 +67,11 @@ static int ask_newest(struct cli *cli, json_t *newest, const json_t *keys, struc
     }
     r = rpc_call(
         cli->rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "success", operations), &reply, reterr);
-    json_array_foreach(keys, i, key)
-    {
+    for (size_t i = 0; i < json_array_size(keys); i++) {
         const json_t *response = json_array_get(json_object_get(reply, "responses"), i);
         const json_t *kvs = json_object_get(json_object_get(response, "response_range"), "kvs");
 
-        (void)json_object_set_new(newest, json_string_value(key),
+        (void)json_object_set_new(newest, json_string_value(json_array_get(keys, i)),
             json_integer(v3_int(json_array_get(kvs, 0), "mod_revision")));
     }
     return r;
@@ -85,21 +81,16 @@ static int ask_newest(struct cli *cli, json_t *newest, const json_t *keys, struc
 static int find_newest(struct cli *cli, const json_t *hosts, json_t *newest, struct err *reterr)
 {
     json_auto_t *keys = json_array();
-    const json_t *host, *service, *key;
-    size_t i, j, k;
     int r = 0;
 
-    json_array_foreach(hosts, i, host)
-    {
-        json_array_foreach(json_object_get(host, "services"), j, service)
-        {
-            json_array_foreach(json_object_get(service, "keys"), k, key)
-            {
+    v3_for_each (host, hosts) {
+        v3_for_each (service, json_object_get(host, "services")) {
+            v3_for_each (key, json_object_get(service, "keys")) {
                 const char *text = json_string_value(key);
 
                 if (text != NULL && *text != '\0' && json_object_get(newest, text) == NULL) {
                     (void)json_object_set_new(newest, text, json_integer(0));
-                    (void)json_array_append(keys, (json_t *)(uintptr_t)key);
+                    (void)json_array_append(keys, key);
                 }
                 if (r == 0 && json_array_size(keys) == TXN_OPERATIONS) {
                     r = ask_newest(cli, newest, keys, reterr);
@@ -118,11 +109,7 @@ static int find_newest(struct cli *cli, const json_t *hosts, json_t *newest, str
 
 static bool is_behind(const json_t *service, const json_t *newest)
 {
-    const json_t *key;
-    size_t i;
-
-    json_array_foreach(json_object_get(service, "keys"), i, key)
-    {
+    v3_for_each (key, json_object_get(service, "keys")) {
         if (json_is_string(key) &&
             v3_int(newest, json_string_value(key)) > v3_int(service, "rendered_revision")) {
             return true;
@@ -153,11 +140,8 @@ static void judge(json_t *host, const json_t *newest)
 {
     enum host_state worst = HOST_OK;
     _cleanup_free_ char *reason = xstrdup("");
-    const json_t *service;
-    size_t i;
 
-    json_array_foreach(json_object_get(host, "services"), i, service)
-    {
+    v3_for_each (service, json_object_get(host, "services")) {
         enum host_state state = state_of(service, newest);
         const char *error = v3_text(service, "error");
 
@@ -170,7 +154,7 @@ static void judge(json_t *host, const json_t *newest)
                       "%s: %s: %s", v3_text(service, "service"), v3_text(service, "state"), error);
         }
     }
-    if (!json_is_true(json_object_get(host, "alive"))) {
+    if (!v3_bool(host, "alive")) {
         char *before = reason;
 
         reason = xasprintf(
@@ -184,43 +168,27 @@ static void judge(json_t *host, const json_t *newest)
 
 /* ---- output ---- */
 
-/* "4 of 5 ok" */
-static void add_services(struct table *t, const json_t *states)
-{
-    const json_t *n;
-    const char *name;
-    int64_t total = 0;
-
-    json_object_foreach((json_t *)(uintptr_t)states, name, n)
-    {
-        total += json_integer_value(n);
-    }
-    table_addf(t, "%" PRId64 " of %" PRId64 " ok", v3_int(states, "ok"), total);
-}
-
 static void print_hosts(const json_t *hosts)
 {
     static const char *const titles[] = {"HOST", "STATE", "SERVICES", "REASON"};
     struct table *t = table_new(titles, ARRAY_SIZE(titles));
     size_t counts[ARRAY_SIZE(state_names)] = {0};
-    const json_t *host;
-    size_t i;
 
-    json_array_foreach(hosts, i, host)
-    {
+    v3_for_each (host, hosts) {
         const char *state = v3_text(host, "state");
         const char *reason = v3_text(host, "reason");
 
         counts[state_find(state)]++;
         table_add(t, bytes_str(v3_text(host, "host")), 0);
         table_add(t, bytes_str(state), 0);
-        add_services(t, json_object_get(host, "states"));
+        table_addf(t, "%" PRId64 " of %" PRIu64 " ok",
+            v3_int(json_object_get(host, "states"), "ok"), fleet_count_services(host));
         table_add(t, bytes_make(reason, strcspn(reason, "\n")), REASON_WIDTH_MAX);
     }
     table_print(t, stdout);
     table_free(t);
     (void)printf("\n%zu host%s", json_array_size(hosts), json_array_size(hosts) == 1 ? "" : "s");
-    for (i = 0; i < ARRAY_SIZE(state_names); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(state_names); i++) {
         if (counts[i] > 0) {
             (void)printf(", %zu %s", counts[i], state_names[i]);
         }
@@ -232,12 +200,9 @@ static void print_hosts(const json_t *hosts)
 static int read_states(const struct args *args, unsigned *ret, struct err *reterr)
 {
     json_auto_t *names = args_has(args, FLAG_STATE) ? cmd_split(args->values[FLAG_STATE]) : NULL;
-    const json_t *name;
-    size_t i;
 
     *ret = names == NULL ? UINT_MAX : 0;
-    json_array_foreach(names, i, name)
-    {
+    v3_for_each (name, names) {
         int state = state_find(json_string_value(name));
 
         if (state < 0) {
@@ -339,8 +304,8 @@ static int run_forget(struct cli *cli, const struct args *args)
     _cleanup_free_ char *host = xasprintf(FLEET_HOSTS "%s", name);
     _cleanup_err_ struct err e = {0};
     bool is_revoked = revoke_host(cli, name, &e); /* then even a living agent reports no more */
-    json_auto_t *is_dead = json_pack("[{s:s, s:s, s:o, s:s}]", "target", "MOD", "result", "EQUAL",
-        "key", v3_from_bytes(bytes_str(alive)), "mod_revision", "0");
+    json_auto_t *is_dead =
+        json_pack("[o]", v3_compare_mod(v3_keys(bytes_str(alive), BYTES_LITERAL("")), "EQUAL", 0));
     json_auto_t *reply = NULL;
     const json_t *deleted;
     int r = e.text != NULL
@@ -358,7 +323,7 @@ static int run_forget(struct cli *cli, const struct args *args)
     }
     deleted = json_object_get(
         json_array_get(json_object_get(reply, "responses"), 0), "response_delete_range");
-    if (!json_is_true(json_object_get(reply, "succeeded"))) {
+    if (!v3_bool(reply, "succeeded")) {
         (void)fprintf(
             stderr, "decree: the agent of %s lives and would report again; stop it first\n", name);
     } else if (v3_int(deleted, "deleted") == 0 && !is_revoked) {

@@ -34,10 +34,9 @@ int kv_set_range(json_t *request, const struct args *args, struct err *reterr)
         return err_set(reterr, -EINVAL, "the key is empty; for all keys write --prefix \"\"");
     }
     if (args_has(args, FLAG_PREFIX)) {
-        _cleanup_strbuf_ struct strbuf end = {0};
         struct selection s = {args->n_words > 0 ? args->words[0] : "", true};
 
-        json_object_set_new(request, "range_end", v3_from_bytes(selection_end(s, &end)));
+        json_object_update_new(request, selection_keys(s));
     } else if (args_has(args, FLAG_FROM_KEY)) {
         json_object_set_new(request, "range_end", v3_from_bytes(nul_byte));
     } else if (args->n_words > 1) {
@@ -195,19 +194,16 @@ static void print_range_table(const json_t *kvs, bool keys_only)
     static const char *const titles[] = {"KEY", "REVISION", "VERSION", "SIZE", "VALUE"};
     enum { KEY_WIDTH_MAX = 60, OTHER_COLUMNS = 32 };
     struct table *t = table_new(titles, keys_only ? 3 : 5);
-    size_t longest = 3, width = text_terminal_width(), i;
-    const json_t *kv;
+    size_t longest = 3, width = text_terminal_width();
 
-    json_array_foreach(kvs, i, kv)
-    {
+    v3_for_each (kv, kvs) {
         _cleanup_free_ char *memory = NULL;
         size_t len = v3_bytes(kv, "key", &memory).len;
 
         longest = MAX(longest, len);
     }
     longest = MIN(longest, (size_t)KEY_WIDTH_MAX);
-    json_array_foreach(kvs, i, kv)
-    {
+    v3_for_each (kv, kvs) {
         _cleanup_free_ char *key_memory = NULL, *value_memory = NULL, *size = NULL;
         struct bytes value = v3_bytes(kv, "value", &value_memory);
 
@@ -228,8 +224,6 @@ void kv_print_range(const struct cli *cli, const struct args *args, const json_t
 {
     const json_t *kvs = json_object_get(reply, "kvs");
     bool many = args->n_words > 1 || args_has(args, FLAG_PREFIX) || args_has(args, FLAG_FROM_KEY);
-    const json_t *kv;
-    size_t i;
 
     if (args_has(args, FLAG_RAW)) {
         _cleanup_free_ char *memory = NULL;
@@ -245,8 +239,7 @@ void kv_print_range(const struct cli *cli, const struct args *args, const json_t
         (many || cli->format == OUTPUT_TABLE)) {
         print_range_table(kvs, args_has(args, FLAG_KEYS_ONLY));
     } else {
-        json_array_foreach(kvs, i, kv)
-        {
+        v3_for_each (kv, kvs) {
             if (!args_has(args, FLAG_PRINT_VALUE_ONLY)) {
                 print_field_line(cli, kv, "key");
             }
@@ -255,7 +248,7 @@ void kv_print_range(const struct cli *cli, const struct args *args, const json_t
             }
         }
     }
-    if (json_is_true(json_object_get(reply, "more")) && cli->terminal) {
+    if (v3_bool(reply, "more") && cli->terminal) {
         (void)fprintf(
             stderr, "%zu of %" PRId64 " keys\n", json_array_size(kvs), v3_int(reply, "count"));
     }
@@ -264,12 +257,9 @@ void kv_print_range(const struct cli *cli, const struct args *args, const json_t
 void kv_print_del(const struct cli *cli, const json_t *reply)
 {
     const json_t *prevs = json_object_get(reply, "prev_kvs");
-    const json_t *kv;
-    size_t i;
 
     (void)printf("%" PRId64 "\n", v3_int(reply, "deleted"));
-    json_array_foreach(prevs, i, kv)
-    {
+    v3_for_each (kv, prevs) {
         kv_print_pair(cli, kv);
     }
 }

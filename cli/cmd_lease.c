@@ -106,12 +106,10 @@ static int run_timetolive(struct cli *cli, const struct args *args)
 
 static void print_leases(const struct cli *cli _unused_, const json_t *reply)
 {
-    const json_t *leases = json_object_get(reply, "leases"), *lease;
-    size_t i;
+    const json_t *leases = json_object_get(reply, "leases");
 
     (void)printf("found %zu leases\n", json_array_size(leases));
-    json_array_foreach(leases, i, lease)
-    {
+    v3_for_each (lease, leases) {
         (void)printf("%016" PRIx64 "\n", v3_int(lease, "ID"));
     }
 }

@@ -105,11 +105,8 @@ static int resume_place(struct lock *l, const json_t *self, struct err *reterr)
 {
     json_auto_t *queue = NULL;
     int r = lock_read_queue(l->rpc, l->name, &queue, reterr);
-    const json_t *kv;
-    size_t i;
 
-    json_array_foreach(json_object_get(queue, "kvs"), i, kv)
-    {
+    v3_for_each (kv, json_object_get(queue, "kvs")) {
         json_auto_t *contender = lock_value(kv);
 
         if (is_same_host(contender, self)) {

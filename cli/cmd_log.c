@@ -25,8 +25,6 @@ int log_walk(struct rpc *rpc, json_t *request, struct log_walk *w, struct err *r
 {
     do {
         json_auto_t *reply = NULL;
-        json_t *record;
-        size_t i;
         int r;
 
         json_object_set_new(request, "cursor", v3_from_uint(w->cursor));
@@ -43,8 +41,7 @@ int log_walk(struct rpc *rpc, json_t *request, struct log_walk *w, struct err *r
         }
         w->member_id = v3_uint(reply, "member_id");
         w->cursor = v3_uint(reply, "cursor");
-        json_array_foreach(json_object_get(reply, "records"), i, record)
-        {
+        v3_for_each (record, json_object_get(reply, "records")) {
             make_readable(record, "user");
             make_readable(record, "detail");
             if (!w->visit(w->data, record)) {
@@ -122,11 +119,8 @@ static void print_keys(const json_t *records, size_t value_width)
 {
     static const char *const titles[] = {"REVISION", "TIME", "USER", "ACTION", "KEY", "OLD", "NEW"};
     struct table *t = table_new(titles, ARRAY_SIZE(titles));
-    const json_t *record;
-    size_t i;
 
-    json_array_foreach(records, i, record)
-    {
+    v3_for_each (record, records) {
         add_text(t, record, "revision");
         table_add_time(t, v3_uint(record, "time_ms"));
         add_text(t, record, "user");
@@ -147,11 +141,8 @@ static void print_audit(const json_t *records, const char *action_title)
 {
     const char *const titles[] = {"TIME", "USER", "ADDRESS", action_title, "KEY", "DETAIL"};
     struct table *t = table_new(titles, ARRAY_SIZE(titles));
-    const json_t *record;
-    size_t i;
 
-    json_array_foreach(records, i, record)
-    {
+    v3_for_each (record, records) {
         table_add_time(t, v3_uint(record, "time_ms"));
         add_text(t, record, "user");
         add_text(t, record, "address");

@@ -23,12 +23,9 @@ static void print_alarm_table(struct cli *cli, const json_t *alarms)
     struct table *t = table_new(titles, ARRAY_SIZE(titles));
     _cleanup_err_ struct err e = {0};
     json_auto_t *members = NULL;
-    const json_t *alarm;
-    size_t i;
 
     (void)member_list(cli->rpc, &members, &e); /* without a quorum there are no names */
-    json_array_foreach(alarms, i, alarm)
-    {
+    v3_for_each (alarm, alarms) {
         uint64_t id = v3_uint(alarm, "memberID");
         const json_t *member = members != NULL ? member_by_id(members, id) : NULL;
 
@@ -43,8 +40,6 @@ static void print_alarm_table(struct cli *cli, const json_t *alarms)
 static int run_alarm_list(struct cli *cli, const struct args *args _unused_)
 {
     json_auto_t *reply = NULL;
-    const json_t *alarm;
-    size_t i;
     int r =
         cmd_call(cli, V3_READ, "/maintenance/alarm", json_pack("{s:s}", "action", "GET"), &reply);
 
@@ -56,8 +51,7 @@ static int run_alarm_list(struct cli *cli, const struct args *args _unused_)
     } else if (cmd_wants_table(cli)) {
         print_alarm_table(cli, json_object_get(reply, "alarms"));
     } else {
-        json_array_foreach(json_object_get(reply, "alarms"), i, alarm)
-        {
+        v3_for_each (alarm, json_object_get(reply, "alarms")) {
             print_alarm(alarm);
         }
     }
@@ -79,16 +73,13 @@ static int run_alarm_disarm(struct cli *cli, const struct args *args _unused_)
 {
     _cleanup_err_ struct err e = {0};
     json_auto_t *reply = NULL;
-    const json_t *alarm;
-    size_t i;
     int r = rpc_call(
         cli->rpc, V3_READ, "/maintenance/alarm", json_pack("{s:s}", "action", "GET"), &reply, &e);
 
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    json_array_foreach(json_object_get(reply, "alarms"), i, alarm)
-    {
+    v3_for_each (alarm, json_object_get(reply, "alarms")) {
         r = r == 0 ? disarm(cli, alarm, &e) : r;
         if (r == 0 && cli->format != OUTPUT_JSON) {
             print_alarm(alarm);
@@ -107,7 +98,7 @@ static int current_revision(struct cli *cli, int64_t *ret, struct err *reterr)
     int r = rpc_call(cli->rpc, V3_READ, "/kv/range",
         json_pack("{s:s, s:b}", "key", "AA==", "count_only", 1), &reply, reterr);
 
-    *ret = v3_int(json_object_get(reply, "header"), "revision");
+    *ret = v3_revision(reply);
     return r;
 }
 

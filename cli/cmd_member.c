@@ -18,22 +18,21 @@ static uint64_t cluster_of(const json_t *reply)
 
 static void add_member(const struct cli *cli, struct table *t, const json_t *member)
 {
-    _cleanup_strbuf_ struct strbuf peers = {0}, clients = {0};
+    _cleanup_free_ char *peers = cmd_join(json_object_get(member, "peerURLs"), ",");
+    _cleanup_free_ char *clients = cmd_join(json_object_get(member, "clientURLs"), ",");
     const char *name = v3_text(member, "name");
-    bool learner = json_is_true(json_object_get(member, "isLearner"));
+    bool learner = member_is_learner(member);
 
-    member_join_urls(&peers, json_object_get(member, "peerURLs"));
-    member_join_urls(&clients, json_object_get(member, "clientURLs"));
     if (!cmd_wants_table(cli)) {
         text_printf(stdout, "%" PRIx64 ", %s, %s, %s, %s, %s\n", v3_uint(member, "ID"),
-            name[0] != 0 ? "started" : "unstarted", name, strbuf_cstr(&peers),
-            strbuf_cstr(&clients), learner ? "true" : "false");
+            name[0] != 0 ? "started" : "unstarted", name, peers, clients,
+            learner ? "true" : "false");
         return;
     }
     table_addf(t, "%" PRIx64, v3_uint(member, "ID"));
     table_add(t, bytes_str(name[0] != 0 ? name : "(not started)"), 0);
-    table_add(t, bytes_str(strbuf_cstr(&peers)), 0);
-    table_add(t, bytes_str(strbuf_cstr(&clients)), 0);
+    table_add(t, bytes_str(peers), 0);
+    table_add(t, bytes_str(clients), 0);
     table_addf(t, "%s", learner ? "learner" : "voter");
 }
 
@@ -41,11 +40,8 @@ static void print_members(const struct cli *cli, const json_t *reply)
 {
     static const char *const titles[] = {"ID", "NAME", "PEERS", "CLIENTS", "ROLE"};
     struct table *t = table_new(titles, ARRAY_SIZE(titles));
-    const json_t *member;
-    size_t i;
 
-    json_array_foreach(json_object_get(reply, "members"), i, member)
-    {
+    v3_for_each (member, json_object_get(reply, "members")) {
         add_member(cli, t, member);
     }
     if (cmd_wants_table(cli)) {
@@ -65,12 +61,9 @@ static int run_member_list(struct cli *cli, const struct args *args _unused_)
 static int check_name(struct cli *cli, const char *name, struct err *reterr)
 {
     json_auto_t *members = NULL;
-    const json_t *member;
-    size_t i;
     int r = member_list(cli->rpc, &members, reterr);
 
-    json_array_foreach(members, i, member)
-    {
+    v3_for_each (member, members) {
         if (strcmp(v3_text(member, "name"), name) == 0) {
             return err_set(reterr, -EINVAL,
                 "member %" PRIx64 " has the name \"%s\" already: give the new member another name, "

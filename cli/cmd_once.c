@@ -44,36 +44,32 @@ static int64_t job_now_ms(const struct job *j)
 /* Members that do not tell their time have no say. */
 static int64_t ask_correction(const struct job *j, const json_t *urls)
 {
-    size_t n = json_array_size(urls), n_offsets = 0;
-    _cleanup_free_ struct rpc_answer *answers = xcalloc(n + 1, sizeof(*answers));
-    _cleanup_free_ int64_t *offsets_ms = xcalloc(n + 1, sizeof(*offsets_ms));
     int64_t asked_ms = job_now_ms(j);
+    json_auto_t *rows = rpc_statuses(j->lock.rpc, urls, 0);
+    _cleanup_free_ int64_t *offsets_ms = NULL;
+    size_t n = 0;
 
-    rpc_call_each(j->lock.rpc, urls, "/maintenance/status", STATUS_TIMEOUT_MS, answers);
-    for (size_t i = 0; i < n; i++) {
-        int64_t time_ms = v3_int(answers[i].reply, "time_ms");
+    v3_for_each (row, rows) {
+        int64_t time_ms = v3_int(json_object_get(row, "status"), "time_ms");
 
         if (time_ms > 0 && time_ms < INT64_MAX / 2) {
-            offsets_ms[n_offsets++] = time_ms - asked_ms - (int64_t)answers[i].took_ms;
+            LIST_ADD(offsets_ms, n) =
+                time_ms - asked_ms - (int64_t)json_real_value(json_object_get(row, "took_ms"));
         }
-        rpc_answer_deinit(&answers[i]);
     }
-    return slot_clock_correction(offsets_ms, n_offsets, j->every_ms);
+    return slot_clock_correction(offsets_ms, n, j->every_ms);
 }
 
 static int find_slot(struct job *j, int64_t called_ms, struct err *reterr)
 {
     json_auto_t *reply = NULL, *urls = json_array();
     int r = session_call(j->lock.session, "/cluster/member/list", json_object(), &reply, reterr);
-    const json_t *member;
     int64_t correction_ms;
-    size_t i;
 
     if (r != 0) {
         return r;
     }
-    json_array_foreach(json_object_get(reply, "members"), i, member)
-    {
+    v3_for_each (member, json_object_get(reply, "members")) {
         json_t *url = json_array_get(json_object_get(member, "clientURLs"), 0);
 
         if (json_is_string(url)) {
@@ -123,8 +119,8 @@ static int write_runs(struct job *j, struct err *reterr)
     _cleanup_free_ char *text = json_dumps(wanted, JSON_COMPACT);
     json_t *is_held = json_pack("{s:o, s:s, s:o}", "key", v3_from_bytes(bytes_str(j->lock.key)),
         "target", "CREATE", "create_revision", v3_from_int(j->lock.token));
-    json_t *is_unchanged = json_pack("{s:O, s:s, s:o}", "key", j->key, "target", "MOD",
-        "mod_revision", v3_from_int(j->mod_revision));
+    json_t *is_unchanged =
+        v3_compare_mod(json_pack("{s:O}", "key", j->key), "EQUAL", j->mod_revision);
     json_t *put = json_pack(
         "{s:{s:O, s:o}}", "request_put", "key", j->key, "value", v3_from_bytes(bytes_str(text)));
     int r = session_call(j->lock.session, "/kv/txn",
@@ -251,14 +247,10 @@ enum run_state { RUN_OK, RUN_RUNNING, RUN_FAILED, RUN_LOST };
 
 static enum run_state state_of(const json_t *run, const json_t *kvs)
 {
-    const json_t *kv;
-    size_t i;
-
     if (json_object_get(run, "exit_code") != NULL) {
         return v3_int(run, "exit_code") == 0 ? RUN_OK : RUN_FAILED;
     }
-    json_array_foreach(kvs, i, kv)
-    {
+    v3_for_each (kv, kvs) {
         if (v3_int(kv, "create_revision") == v3_int(run, "token")) {
             return RUN_RUNNING;
         }
@@ -295,11 +287,8 @@ static void print_runs(const json_t *rows)
 {
     static const char *const titles[] = {"JOB", "EVERY", "STARTED", "HOST", "TOOK", "RESULT"};
     struct table *t = table_new(titles, ARRAY_SIZE(titles));
-    const json_t *run;
-    size_t i;
 
-    json_array_foreach(rows, i, run)
-    {
+    v3_for_each (run, rows) {
         _cleanup_free_ char *every = text_age(v3_int(run, "every_ms"));
         _cleanup_free_ char *took = text_age(v3_int(run, "took_ms"));
 
@@ -326,11 +315,9 @@ static int run_jobs(struct cli *cli, const struct args *args)
     json_auto_t *reply = NULL, *rows = json_array();
     _cleanup_err_ struct err e = {0};
     int r = rpc_call(cli->rpc, V3_READ, "/kv/range", lock_range(scope), &reply, &e);
-    const json_t *kvs = json_object_get(reply, "kvs"), *kv;
-    size_t i;
+    const json_t *kvs = json_object_get(reply, "kvs");
 
-    json_array_foreach(kvs, i, kv)
-    {
+    v3_for_each (kv, kvs) {
         are_well = list_runs(rows, kv, kvs, is_single ? RUNS_MAX : 1) && are_well;
     }
     if (r == 0 && is_single && json_array_size(rows) == 0) {

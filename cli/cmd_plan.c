@@ -72,7 +72,7 @@ static void add_key(struct plan *p, const json_t *kv, bool is_deleted)
             return;
         }
     }
-    if (p->proposal.n <= PLAN_KEYS_MAX && !json_is_true(json_object_get(kv, "ignore_value"))) {
+    if (p->proposal.n <= PLAN_KEYS_MAX && !v3_bool(kv, "ignore_value")) {
         tree_add(&p->proposal, e);
     }
 }
@@ -85,11 +85,9 @@ static void add_write(struct plan *p, const json_t *operation, const json_t *kvs
     json_t *guard = range_of(write_of(operation));
     bool is_range = v3_text(guard, "range_end")[0] != '\0';
 
-    json_object_update_new(guard,
-        json_pack("{s:s, s:s, s:o}", "target", "MOD", "result", is_range ? "LESS" : "EQUAL",
-            "mod_revision",
-            v3_from_int(is_range ? revision + 1 : v3_int(json_array_get(kvs, 0), "mod_revision"))));
-    json_array_append_new(json_object_get(p->txn, "compare"), guard);
+    json_array_append_new(json_object_get(p->txn, "compare"),
+        is_range ? v3_compare_mod(guard, "LESS", revision + 1)
+                 : v3_compare_mod(guard, "EQUAL", v3_int(json_array_get(kvs, 0), "mod_revision")));
     if (put != NULL) {
         add_key(p, put, false);
     }
@@ -102,12 +100,10 @@ static void add_write(struct plan *p, const json_t *operation, const json_t *kvs
 static int resolve_txn(struct plan *p, struct rpc *rpc)
 {
     json_auto_t *writes = json_array(), *reads = json_array(), *reply = NULL;
-    json_t *compares = json_object_get(p->txn, "compare"), *item;
-    size_t i;
+    json_t *compares = json_object_get(p->txn, "compare");
     int r;
 
-    json_array_foreach(json_object_get(p->txn, "success"), i, item)
-    {
+    v3_for_each (item, json_object_get(p->txn, "success")) {
         if (write_of(item) != NULL) {
             json_t *range = range_of(write_of(item));
 
@@ -124,14 +120,14 @@ static int resolve_txn(struct plan *p, struct rpc *rpc)
     }
     r = rpc_call(rpc, V3_READ, "/kv/txn",
         json_pack("{s:O, s:O}", "compare", compares, "success", reads), &reply, &p->error);
-    if (r == 0 && !json_is_true(json_object_get(reply, "succeeded"))) {
+    if (r == 0 && !v3_bool(reply, "succeeded")) {
         return err_set(&p->error, CMD_SAID_NO, "a compare does not hold, so nothing is planned");
     }
-    for (i = 0; r == 0 && i < json_array_size(writes); i++) {
-        item = json_object_get(
+    for (size_t i = 0; r == 0 && i < json_array_size(writes); i++) {
+        const json_t *found = json_object_get(
             json_array_get(json_object_get(reply, "responses"), i), "response_range");
-        add_write(p, json_array_get(writes, i), json_object_get(item, "kvs"),
-            v3_int(json_object_get(reply, "header"), "revision"));
+
+        add_write(p, json_array_get(writes, i), json_object_get(found, "kvs"), v3_revision(reply));
     }
     json_object_del(p->txn, "failure");
     return r;
@@ -212,10 +208,10 @@ static int commit(struct plan *p, struct rpc *rpc)
         return commit_import(p, rpc);
     }
     r = rpc_call(rpc, V3_WRITE, "/kv/txn", json_incref(p->txn), &reply, &p->error);
-    if (r == 0 && !json_is_true(json_object_get(reply, "succeeded"))) {
+    if (r == 0 && !v3_bool(reply, "succeeded")) {
         return refuse_outdated(p);
     }
-    p->revision = v3_int(json_object_get(reply, "header"), "revision");
+    p->revision = v3_revision(reply);
     return r;
 }
 

@@ -136,15 +136,11 @@ static void note_came_back(struct replace *x)
 /* Does any client URL of the member answer, and know a leader? */
 static bool answers(struct replace *x, const json_t *member)
 {
-    const json_t *urls = json_object_get(member, "clientURLs");
-    size_t n = json_array_size(urls);
-    _cleanup_free_ struct rpc_answer *answers = xcalloc(n + 1, sizeof(*answers));
+    json_auto_t *rows = rpc_statuses(x->cli->rpc, json_object_get(member, "clientURLs"), 0);
     bool ok = false;
 
-    rpc_call_each(x->cli->rpc, urls, "/maintenance/status", STATUS_TIMEOUT_MS, answers);
-    for (size_t i = 0; i < n; i++) {
-        ok = ok || v3_uint(answers[i].reply, "leader") != 0;
-        rpc_answer_deinit(&answers[i]);
+    v3_for_each (row, rows) {
+        ok = ok || v3_uint(json_object_get(row, "status"), "leader") != 0;
     }
     return ok;
 }
@@ -157,11 +153,8 @@ struct census {
 static struct census probe(struct replace *x)
 {
     struct census c = {0};
-    const json_t *member;
-    size_t i;
 
-    json_array_foreach(x->members, i, member)
-    {
+    v3_for_each (member, x->members) {
         bool ok = answers(x, member);
 
         if (member == x->old) {

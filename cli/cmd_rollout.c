@@ -11,25 +11,18 @@
 #include "commands.h"
 #include "fleet.h"
 #include "fleet_keys.h"
+#include "lock.h"
 #include "scope.h"
 #include "table.h"
 #include "tree_store.h"
 
 enum { CELL_WIDTH_MAX = 60, REASON_WIDTH_MAX = 400 };
 
-static json_t *range_of(const char *prefix)
-{
-    _cleanup_free_ char *start = xasprintf("%s/", prefix), *end = xasprintf("%s0", prefix);
-
-    return json_pack("{s:o, s:o}", "key", v3_from_bytes(bytes_str(start)), "range_end",
-        v3_from_bytes(bytes_str(end)));
-}
-
 static json_t *turns_of(const json_t *rollout, const char *list)
 {
     _cleanup_free_ char *prefix = xasprintf(FLEET_TURNS "%s/%s", v3_text(rollout, "group"), list);
 
-    return range_of(prefix);
+    return lock_range(prefix);
 }
 
 static int64_t revision_of(const json_t *rollout, const char *version)
@@ -62,11 +55,8 @@ static int read_hosts(struct cli *cli, json_t *rollout, const char *list, struct
     json_auto_t *reply = NULL;
     json_t *names = json_array();
     int r = read_range(cli, turns_of(rollout, list), &reply, reterr);
-    const json_t *kv;
-    size_t i;
 
-    json_array_foreach(json_object_get(reply, "kvs"), i, kv)
-    {
+    v3_for_each (kv, json_object_get(reply, "kvs")) {
         _cleanup_free_ char *name = NULL;
 
         (void)v3_bytes(kv, "value", &name);
@@ -126,7 +116,7 @@ static int read_rollouts(struct cli *cli, const struct args *args, json_t *all, 
 
     /* A user who may not read the reports sees deserted groups too. */
     (void)fleet_read(cli, NULL, &fleet, &ignored);
-    r = read_range(cli, range_of(FLEET_ROLLOUTS), &reply, reterr);
+    r = read_range(cli, lock_range(FLEET_ROLLOUTS), &reply, reterr);
     kvs = json_object_get(reply, "kvs");
     for (size_t i = 0; r == 0 && i < json_array_size(kvs); i++) {
         json_auto_t *rollout = parse_rollout(json_array_get(kvs, i));
@@ -151,8 +141,8 @@ static int read_rollouts(struct cli *cli, const struct args *args, json_t *all, 
 
 static char *describe(const json_t *rollout)
 {
-    const json_t *slots = json_object_get(rollout, "slots"), *name;
-    size_t i, n_queued = json_array_size(json_object_get(rollout, "queue"));
+    const json_t *slots = json_object_get(rollout, "slots");
+    size_t n_queued = json_array_size(json_object_get(rollout, "queue"));
     struct strbuf text = {0};
 
     if (is_stopped(rollout) && v3_text(rollout, "reason")[0] != '\0') {
@@ -162,8 +152,7 @@ static char *describe(const json_t *rollout)
         strbuf_printf(&text, "%zu queued; ", n_queued);
     }
     strbuf_append_str(&text, json_array_size(slots) > 0 ? "in turn:" : "no host is in its turn");
-    json_array_foreach(slots, i, name)
-    {
+    v3_for_each (name, slots) {
         strbuf_printf(&text, " %s", json_string_value(name));
     }
     return strbuf_take_cstr(&text);
@@ -173,11 +162,8 @@ static void print_rollouts(const json_t *all, FILE *out)
 {
     static const char *const titles[] = {"GROUP", "STATE", "FROM", "TO", "HOSTS"};
     struct table *t = table_new(titles, ARRAY_SIZE(titles));
-    const json_t *rollout;
-    size_t i;
 
-    json_array_foreach(all, i, rollout)
-    {
+    v3_for_each (rollout, all) {
         _cleanup_free_ char *hosts = describe(rollout);
 
         table_add(t, bytes_str(v3_text(rollout, "group")), 0);
@@ -310,7 +296,7 @@ static int decide(struct cli *cli, const struct args *args, bool is_abort)
         return EXIT_SAID_NO;
     }
     r = cmd_call(cli, V3_WRITE, "/kv/txn", decision_txn(json_array_get(all, 0), is_abort), &reply);
-    if (r == 0 && !json_is_true(json_object_get(reply, "succeeded"))) {
+    if (r == 0 && !v3_bool(reply, "succeeded")) {
         (void)fprintf(stderr, "decree: the rollout has just changed; see decree rollout\n");
         return EXIT_SAID_NO;
     }

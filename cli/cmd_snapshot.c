@@ -86,7 +86,7 @@ static int take_blob(struct save *s, const json_t *response, struct err *reterr)
     strbuf_clear(&s->held);
     strbuf_append_bytes(&s->held, blob);
     s->bytes += blob.len;
-    s->revision = v3_int(json_object_get(response, "header"), "revision");
+    s->revision = v3_revision(response);
     progress_draw(&s->progress, s->bytes, v3_uint(response, "remaining_bytes"));
     return 0;
 }

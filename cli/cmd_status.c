@@ -13,31 +13,9 @@
 
 /* The answers so far. */
 struct survey {
-    json_t *rows;    /* owned; {"endpoint", "status" or "error", "took_ms"} */
-    json_t *members; /* owned; the list from the first endpoint with an answer, or NULL */
+    json_t *rows;    /* as from rpc_statuses */
+    json_t *members; /* the list from the first endpoint with an answer, or NULL */
 };
-
-/* Asks all these URLs at once. */
-static void survey_add(struct survey *s, struct cli *cli, const json_t *urls)
-{
-    size_t n = json_array_size(urls);
-    _cleanup_free_ struct rpc_answer *answers = xcalloc(n + 1, sizeof(*answers));
-
-    rpc_call_each(cli->rpc, urls, "/maintenance/status",
-        cli->timeout_ms != 0 ? cli->timeout_ms : STATUS_TIMEOUT_MS, answers);
-    for (size_t i = 0; i < n; i++) {
-        json_t *row = json_pack(
-            "{s:O, s:f}", "endpoint", json_array_get(urls, i), "took_ms", answers[i].took_ms);
-
-        if (answers[i].outcome == V3_OK) {
-            json_object_set(row, "status", answers[i].reply);
-        } else {
-            json_object_set_new(row, "error", json_string(answers[i].reason));
-        }
-        json_array_append_new(s->rows, row);
-        rpc_answer_deinit(&answers[i]);
-    }
-}
 
 /* The id of the member behind this row, 0 when it is unknown. */
 static uint64_t row_member_id(const json_t *row)
@@ -48,35 +26,12 @@ static uint64_t row_member_id(const json_t *row)
                           : v3_uint(row, "ID");
 }
 
-static bool endpoint_asked(const json_t *rows, const char *url)
-{
-    const json_t *row;
-    size_t i;
-
-    json_array_foreach(rows, i, row)
-    {
-        if (strcmp(v3_text(row, "endpoint"), url) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Has this member answered, or was any of its URLs asked? */
 static bool member_heard(const struct survey *s, const json_t *member)
 {
-    const json_t *row, *url;
-    size_t i;
-
-    json_array_foreach(s->rows, i, row)
-    {
-        if (row_member_id(row) == v3_uint(member, "ID")) {
-            return true;
-        }
-    }
-    json_array_foreach(json_object_get(member, "clientURLs"), i, url)
-    {
-        if (endpoint_asked(s->rows, json_string_value(url))) {
+    v3_for_each (row, s->rows) {
+        if (row_member_id(row) == v3_uint(member, "ID") ||
+            member_has_url(member, "clientURLs", json_object_get(row, "endpoint"))) {
             return true;
         }
     }
@@ -94,12 +49,9 @@ static void survey_add_unknown(struct survey *s, const json_t *member)
 /* Asks the members not covered by the endpoints. */
 static void survey_ask_others(struct survey *s, struct cli *cli)
 {
-    json_auto_t *urls = json_array();
-    const json_t *member;
-    size_t i;
+    json_auto_t *urls = json_array(), *rows = NULL;
 
-    json_array_foreach(s->members, i, member)
-    {
+    v3_for_each (member, s->members) {
         json_t *url = json_array_get(json_object_get(member, "clientURLs"), 0);
 
         if (url == NULL && !member_heard(s, member)) {
@@ -108,36 +60,22 @@ static void survey_ask_others(struct survey *s, struct cli *cli)
             json_array_append(urls, url);
         }
     }
-    survey_add(s, cli, urls);
-}
-
-static void survey_members(struct survey *s, struct cli *cli)
-{
-    json_auto_t *reply = NULL;
-
-    (void)rpc_call(cli->rpc, V3_READ, "/cluster/member/list", json_object(), &reply, NULL);
-    s->members = json_incref(json_object_get(reply, "members"));
+    rows = rpc_statuses(cli->rpc, urls, cli->timeout_ms);
+    json_array_extend(s->rows, rows);
 }
 
 /* A member's name: by its id when it has answered, else by its URL. */
 static const char *row_name(const struct survey *s, const json_t *row)
 {
-    const json_t *member = member_by_id(s->members, row_member_id(row)), *url;
-    size_t i, j;
+    const json_t *found = member_by_id(s->members, row_member_id(row));
 
-    if (member != NULL) {
-        return v3_text(member, "name");
-    }
-    json_array_foreach(s->members, i, member)
-    {
-        json_array_foreach(json_object_get(member, "clientURLs"), j, url)
-        {
-            if (strcmp(json_string_value(url), v3_text(row, "endpoint")) == 0) {
-                return v3_text(member, "name");
-            }
+    v3_for_each (member, s->members) {
+        if (found == NULL &&
+            member_has_url(member, "clientURLs", json_object_get(row, "endpoint"))) {
+            found = member;
         }
     }
-    return "";
+    return v3_text(found, "name");
 }
 
 /* etcd reports an alarm as "memberID:123 alarm:NOSPACE ", and leaves out the member 0. */
@@ -161,14 +99,10 @@ static void add_error(struct strbuf *out, const json_t *members, const char *err
 
 static void add_trouble(struct strbuf *out, const json_t *members, const json_t *status)
 {
-    const json_t *error;
-    size_t i;
-
     if (v3_uint(status, "leader") == 0 && json_object_get(status, "errors") == NULL) {
         strbuf_append_str(out, "no leader");
     }
-    json_array_foreach(json_object_get(status, "errors"), i, error)
-    {
+    v3_for_each (error, json_object_get(status, "errors")) {
         strbuf_append_str(out, out->len != 0 ? "; " : "");
         add_error(out, members, json_string_value(error));
     }
@@ -222,11 +156,8 @@ static int print_survey(const struct cli *cli, const struct survey *s)
         "ENDPOINT", "NAME", "ID", "VERSION", "SIZE", "LEADER", "TERM", "INDEX", "STATE"};
     struct table *t = table_new(titles, ARRAY_SIZE(titles));
     bool all_well = true, any_up = false;
-    const json_t *row;
-    size_t i;
 
-    json_array_foreach(s->rows, i, row)
-    {
+    v3_for_each (row, s->rows) {
         all_well = print_row(s, t, row) && all_well;
         any_up = any_up || json_object_get(row, "status") != NULL;
     }
@@ -250,17 +181,14 @@ static int print_survey(const struct cli *cli, const struct survey *s)
 
 static int run_status(struct cli *cli, const struct args *args _unused_)
 {
-    struct survey s = {.rows = json_array()};
-    json_auto_t *endpoints = cmd_split(cli->endpoints);
-    int exit_code;
+    json_auto_t *endpoints = cmd_split(cli->endpoints), *list = NULL;
+    json_auto_t *rows = rpc_statuses(cli->rpc, endpoints, cli->timeout_ms);
+    struct survey s = {.rows = rows};
 
-    survey_add(&s, cli, endpoints);
-    survey_members(&s, cli);
+    (void)rpc_call(cli->rpc, V3_READ, "/cluster/member/list", json_object(), &list, NULL);
+    s.members = json_object_get(list, "members");
     survey_ask_others(&s, cli);
-    exit_code = print_survey(cli, &s);
-    json_decref(s.rows);
-    json_decref(s.members);
-    return exit_code;
+    return print_survey(cli, &s);
 }
 
 const struct command cmd_status = {

@@ -132,19 +132,15 @@ static void print_tokens(const struct cli *cli _unused_, const json_t *reply)
 {
     static const char *const titles[] = {"ID", "KIND", "ENDS IN", "USER OR PREFIXES"};
     struct table *table = table_new(titles, ARRAY_SIZE(titles));
-    const json_t *token;
-    size_t i;
 
-    json_array_foreach(json_object_get(reply, "tokens"), i, token)
-    {
+    v3_for_each (token, json_object_get(reply, "tokens")) {
         _cleanup_free_ char *age = text_age((int64_t)(v3_uint(token, "ttl") * 1000));
-        _cleanup_strbuf_ struct strbuf prefixes = {0};
+        _cleanup_free_ char *prefixes = cmd_join(json_object_get(token, "read"), ",");
 
-        member_join_urls(&prefixes, json_object_get(token, "read"));
         table_addf(table, "%s", v3_text(token, "id"));
         table_addf(table, "%s", v3_text(token, "kind"));
         table_addf(table, "%s", age);
-        table_addf(table, "%s%s", v3_text(token, "user"), strbuf_cstr(&prefixes));
+        table_addf(table, "%s%s", v3_text(token, "user"), prefixes);
     }
     table_print(table, stdout);
     table_free(table);

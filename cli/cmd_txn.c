@@ -100,10 +100,8 @@ static void print_response(const struct cli *cli, const json_t *response)
 static int run_txn(struct cli *cli, const struct args *args _unused_)
 {
     json_auto_t *request = json_object(), *reply = NULL;
-    const json_t *response;
     _cleanup_err_ struct err e = {0};
     bool succeeded;
-    size_t i;
     int r = txn_read(request, &e);
 
     if (r != 0) {
@@ -113,11 +111,10 @@ static int run_txn(struct cli *cli, const struct args *args _unused_)
     if (r != 0) {
         return r;
     }
-    succeeded = json_is_true(json_object_get(reply, "succeeded"));
+    succeeded = v3_bool(reply, "succeeded");
     if (cli->format != OUTPUT_JSON) {
         (void)printf("%s\n", succeeded ? "SUCCESS" : "FAILURE");
-        json_array_foreach(json_object_get(reply, "responses"), i, response)
-        {
+        v3_for_each (response, json_object_get(reply, "responses")) {
             print_response(cli, response);
         }
     }

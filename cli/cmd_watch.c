@@ -117,13 +117,11 @@ static void show_event(struct watch *w, const json_t *event)
 /* Prints one response and advances next_rev. Returns 0, or V3_REFUSED when the watch is over. */
 static int take_response(struct watch *w, const json_t *response, struct err *reterr)
 {
-    int64_t header_rev = v3_int(json_object_get(response, "header"), "revision");
+    int64_t header_rev = v3_revision(response);
     int64_t compacted = v3_int(response, "compact_revision");
     const json_t *events = json_object_get(response, "events");
-    const json_t *event;
-    size_t i;
 
-    if (json_is_true(json_object_get(response, "canceled"))) {
+    if (v3_bool(response, "canceled")) {
         const char *reason = v3_text(response, "cancel_reason");
 
         if (compacted != 0) {
@@ -139,16 +137,16 @@ static int take_response(struct watch *w, const json_t *response, struct err *re
     if (w->cli->format == OUTPUT_JSON && w->command == NULL && json_array_size(events) > 0) {
         cmd_print_json(response);
     } else {
-        json_array_foreach(events, i, event)
-        {
+        v3_for_each (event, events) {
             show_event(w, event);
         }
     }
     (void)fflush(stdout);
     if (json_array_size(events) > 0) {
-        event = json_array_get(events, json_array_size(events) - 1);
-        w->next_rev = v3_int(json_object_get(event, "kv"), "mod_revision") + 1;
-    } else if (json_is_true(json_object_get(response, "created"))) {
+        const json_t *last = json_array_get(events, json_array_size(events) - 1);
+
+        w->next_rev = v3_int(json_object_get(last, "kv"), "mod_revision") + 1;
+    } else if (v3_bool(response, "created")) {
         /* Without --rev the watch begins after this revision; with --rev, next_rev is set already.
          */
         w->next_rev = w->next_rev != 0 ? w->next_rev : header_rev + 1;

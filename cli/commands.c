@@ -139,6 +139,16 @@ json_t *cmd_split(const char *list)
     return parts;
 }
 
+char *cmd_join(const json_t *strings, const char *separator)
+{
+    struct strbuf text = {0};
+
+    v3_for_each (string, strings) {
+        strbuf_printf(&text, "%s%s", text.len != 0 ? separator : "", json_string_value(string));
+    }
+    return strbuf_take_cstr(&text);
+}
+
 void cmd_print_json(const json_t *value)
 {
     (void)json_dumpf(value, stdout, JSON_COMPACT | JSON_ENCODE_ANY);

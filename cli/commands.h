@@ -30,10 +30,6 @@ extern const struct command cmd_role_add, cmd_role_delete, cmd_role_get, cmd_rol
     cmd_role_grant_permission, cmd_role_revoke_permission;
 extern const struct command cmd_version, cmd_help;
 
-/* Time limit for the status of one member. A healthy member answers at once, a dead member never
- * does, and a person waits. */
-enum { STATUS_TIMEOUT_MS = 2000 };
-
 /* Beside the outcomes of rpc_call: keys are missing, or somebody else has changed them. */
 enum { CMD_SAID_NO = RPC_INTERRUPTED + 1 };
 
@@ -65,6 +61,8 @@ static inline bool cmd_wants_table(const struct cli *cli)
 }
 /* Splits a list at its commas into an array of strings, the caller's. */
 json_t *cmd_split(const char *list);
+/* The reverse: the strings of an array as a text, the caller's. */
+char *cmd_join(const json_t *strings, const char *separator);
 /* One line of JSON to standard output. */
 void cmd_print_json(const json_t *value);
 

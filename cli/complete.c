@@ -2,6 +2,7 @@
  * command's name, a flag, or a value. The value's name in the help (KEY, FILE, read|write) chooses
  * the offers, so a new command needs nothing here. */
 #include "complete.h"
+#include "selection.h"
 
 #include <ctype.h>
 #include <signal.h>
@@ -52,9 +53,9 @@ static size_t offer_page(struct typed t, const json_t *kvs, struct strbuf *next)
 {
     size_t n = 0, known = strlen(t.value);
 
-    for (size_t i = 0; i < json_array_size(kvs); i++) {
+    v3_for_each (kv, kvs) {
         _cleanup_free_ char *memory = NULL;
-        struct bytes key = v3_bytes(json_array_get(kvs, i), "key", &memory);
+        struct bytes key = v3_bytes(kv, "key", &memory);
         const uint8_t *slash =
             key.len > known ? memchr(key.data + known, '/', key.len - known) : NULL;
         size_t len = slash != NULL ? (size_t)(slash - key.data) : key.len;
@@ -73,13 +74,11 @@ static size_t offer_page(struct typed t, const json_t *kvs, struct strbuf *next)
 static int run_keys(struct cli *cli, const struct args *args)
 {
     const struct typed t = {args->words[0], args->values[FLAG_PREFIX]};
-    _cleanup_free_ char *prefix = xstrdup(t.value);
-    const struct args range = {.flags = FLAG(PREFIX), .words = &prefix, .n_words = 1};
     json_auto_t *request =
         json_pack("{s:b, s:b, s:i}", "keys_only", true, "serializable", true, "limit", PAGE_KEYS);
     _cleanup_strbuf_ struct strbuf next = {0};
 
-    (void)kv_set_range(request, &range, NULL);
+    json_object_update_new(request, selection_keys((struct selection){t.value, true}));
     for (size_t n = 0; n < OFFERS_MAX;) {
         json_auto_t *reply = NULL;
         int r = cmd_call(cli, V3_READ, "/kv/range", json_incref(request), &reply);
@@ -88,7 +87,7 @@ static int run_keys(struct cli *cli, const struct args *args)
             return r;
         }
         n += offer_page(t, json_object_get(reply, "kvs"), &next);
-        if (!json_is_true(json_object_get(reply, "more"))) {
+        if (!v3_bool(reply, "more")) {
             return EXIT_DONE;
         }
         json_object_set_new(request, "key", v3_from_bytes(strbuf_bytes(&next)));

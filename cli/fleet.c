@@ -13,18 +13,16 @@
 static bool find_majority(struct cli *cli)
 {
     json_auto_t *urls = cmd_split(cli->endpoints);
-    size_t n = json_array_size(urls);
-    _cleanup_free_ struct rpc_answer *answers = xcalloc(n + 1, sizeof(*answers));
+    json_auto_t *rows = rpc_statuses(cli->rpc, urls, cli->timeout_ms);
     bool ret = false;
 
-    rpc_call_each(cli->rpc, urls, "/maintenance/status",
-        cli->timeout_ms != 0 ? cli->timeout_ms : STATUS_TIMEOUT_MS, answers);
-    for (size_t i = n; i-- > 0;) {
-        if (answers[i].outcome == V3_OK && (v3_uint(answers[i].reply, "leader") != 0 || !ret)) {
-            ret = v3_uint(answers[i].reply, "leader") != 0;
+    for (size_t i = json_array_size(rows); i-- > 0;) {
+        const json_t *status = json_object_get(json_array_get(rows, i), "status");
+
+        if (status != NULL && (v3_uint(status, "leader") != 0 || !ret)) {
+            ret = v3_uint(status, "leader") != 0;
             rpc_start_at(cli->rpc, i);
         }
-        rpc_answer_deinit(&answers[i]);
     }
     return ret;
 }
@@ -93,21 +91,17 @@ static void add_host(struct fleet *f, const json_t *kv, const char *name, const 
 int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct err *reterr)
 {
     json_auto_t *records = NULL, *leases = NULL, *alive = json_object();
-    const json_t *kv;
-    size_t i;
     int r;
 
     *ret = (struct fleet){.hosts = json_array(), .has_majority = find_majority(cli)};
     r = read_keys(cli, FLEET_HOSTS, FLEET_HOSTS_END, false, &records, reterr);
     r = r == 0 ? read_keys(cli, FLEET_ALIVE, FLEET_ALIVE_END, true, &leases, reterr) : r;
-    json_array_foreach(json_object_get(leases, "kvs"), i, kv)
-    {
+    v3_for_each (kv, json_object_get(leases, "kvs")) {
         _cleanup_free_ char *name = name_of(kv, FLEET_ALIVE);
 
         (void)json_object_set_new(alive, name, json_true());
     }
-    json_array_foreach(json_object_get(records, "kvs"), i, kv)
-    {
+    v3_for_each (kv, json_object_get(records, "kvs")) {
         _cleanup_free_ char *name = name_of(kv, FLEET_HOSTS);
 
         if (pattern == NULL || fnmatch(pattern, name, 0) == 0) {
@@ -124,6 +118,19 @@ void fleet_deinit(struct fleet *f)
 {
     json_decref(f->hosts);
     f->hosts = NULL;
+}
+
+uint64_t fleet_count_services(const json_t *host)
+{
+    const json_t *count;
+    const char *state;
+    uint64_t n = 0;
+
+    json_object_foreach(json_object_get(host, "states"), state, count)
+    {
+        n += (uint64_t)json_integer_value(count);
+    }
+    return n;
 }
 
 void fleet_warn(const struct fleet *f)

@@ -19,6 +19,8 @@ struct fleet {
 int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct err *reterr);
 void fleet_deinit(struct fleet *f);
 #define _cleanup_fleet_ _cleanup_(fleet_deinit)
+/* The number of a host's services, by the sum of its states. */
+uint64_t fleet_count_services(const json_t *host);
 /* Warns the user if hosts may be missing. */
 void fleet_warn(const struct fleet *f);
 

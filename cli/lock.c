@@ -39,8 +39,7 @@ json_t *lock_range(const char *name)
 {
     _cleanup_free_ char *start = xasprintf("%s/", name), *end = xasprintf("%s%c", name, '/' + 1);
 
-    return json_pack("{s:o, s:o}", "key", v3_from_bytes(bytes_str(start)), "range_end",
-        v3_from_bytes(bytes_str(end)));
+    return v3_keys(bytes_str(start), bytes_str(end));
 }
 
 int lock_advise(int outcome, const char *name, struct err *reterr)
@@ -68,7 +67,7 @@ int lock_read_queue(struct rpc *rpc, const char *name, json_t **ret, struct err 
 int lock_await_change(
     struct rpc *rpc, json_t *watch_consume, const json_t *queue, uint64_t until_ms)
 {
-    int64_t revision = v3_int(json_object_get(queue, "header"), "revision");
+    int64_t revision = v3_revision(queue);
     struct rpc_stream *stream = NULL;
     bool has_changed = false;
     uint64_t now_ms;
@@ -82,7 +81,7 @@ int lock_await_change(
         json_auto_t *result = NULL;
 
         r = rpc_stream_next(stream, (int)(until_ms - now_ms), &result, NULL);
-        r = json_is_true(json_object_get(result, "canceled")) ? V3_ENDED : r;
+        r = v3_bool(result, "canceled") ? V3_ENDED : r;
         has_changed = json_object_get(result, "events") != NULL;
     }
     rpc_stream_free(stream);
@@ -177,7 +176,7 @@ int lock_join(struct lock *l, int64_t lease, const char *value, struct err *rete
         return lock_advise(r, l->name, reterr);
     }
     l->token = v3_int(json_object_get(reply, "prev_kv"), "create_revision");
-    l->token = l->token != 0 ? l->token : v3_int(json_object_get(reply, "header"), "revision");
+    l->token = l->token != 0 ? l->token : v3_revision(reply);
     session_require_key(l->session, l->key);
     return 0;
 }

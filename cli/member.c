@@ -26,11 +26,7 @@ int member_list(struct rpc *rpc, json_t **ret, struct err *reterr)
 
 const json_t *member_by_id(const json_t *members, uint64_t id)
 {
-    const json_t *member;
-    size_t i;
-
-    json_array_foreach(members, i, member)
-    {
+    v3_for_each (member, members) {
         if (v3_uint(member, "ID") == id) {
             return member;
         }
@@ -47,29 +43,16 @@ static bool parse_id(const char *word, uint64_t *ret)
     return end != word && *end == 0 && errno == 0 && word[0] != '-' && word[0] != '+';
 }
 
-static bool has_unstarted(const json_t *members)
-{
-    const json_t *member;
-    size_t i;
-
-    json_array_foreach(members, i, member)
-    {
-        if (!member_is_started(member)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 int member_resolve(const json_t *members, const char *word, const json_t *without,
     const json_t **ret, struct err *reterr)
 {
-    const json_t *member, *found = NULL;
+    const json_t *found = NULL;
+    bool has_unstarted = false;
     uint64_t id;
-    size_t i, n = 0;
+    size_t n = 0;
 
-    json_array_foreach(members, i, member)
-    {
+    v3_for_each (member, members) {
+        has_unstarted = has_unstarted || !member_is_started(member);
         if (member != without && strcmp(v3_text(member, "name"), word) == 0) {
             found = member;
             n++;
@@ -85,20 +68,16 @@ int member_resolve(const json_t *members, const char *word, const json_t *withou
     if (found == NULL || found == without) {
         return err_set(reterr, -EINVAL,
             "there is no member \"%s\": give a name or an id from decree member list%s", word,
-            has_unstarted(members) ? "; a member has no name until it is started" : "");
+            has_unstarted ? "; a member has no name until it is started" : "");
     }
     *ret = found;
     return 0;
 }
 
-static bool has_url(const json_t *urls, const char *url)
+bool member_has_url(const json_t *member, const char *field, const json_t *url)
 {
-    const json_t *u;
-    size_t i;
-
-    json_array_foreach(urls, i, u)
-    {
-        if (strcmp(json_string_value(u), url) == 0) {
+    v3_for_each (own, json_object_get(member, field)) {
+        if (json_equal(own, url)) {
             return true;
         }
     }
@@ -107,14 +86,9 @@ static bool has_url(const json_t *urls, const char *url)
 
 const json_t *member_by_urls(const json_t *members, const json_t *urls)
 {
-    const json_t *member, *url;
-    size_t i, j;
-
-    json_array_foreach(members, i, member)
-    {
-        json_array_foreach(urls, j, url)
-        {
-            if (has_url(json_object_get(member, "peerURLs"), json_string_value(url))) {
+    v3_for_each (member, members) {
+        v3_for_each (url, urls) {
+            if (member_has_url(member, "peerURLs", url)) {
                 return member;
             }
         }
@@ -131,24 +105,9 @@ int member_urls(const struct args *args, json_t **ret, struct err *reterr)
               "--peer-urls is missing: write http://HOST:2380, several URLs with commas");
 }
 
-void member_join_urls(struct strbuf *out, const json_t *urls)
-{
-    const json_t *url;
-    size_t i;
-
-    json_array_foreach(urls, i, url)
-    {
-        strbuf_printf(out, "%s%s", i != 0 ? "," : "", json_string_value(url));
-    }
-}
-
 static void add_pairs(struct strbuf *out, const char *name, const json_t *urls)
 {
-    const json_t *url;
-    size_t i;
-
-    json_array_foreach(urls, i, url)
-    {
+    v3_for_each (url, urls) {
         strbuf_printf(out, "%s%s=%s", out->len != 0 ? "," : "", name, json_string_value(url));
     }
 }
@@ -174,15 +133,13 @@ static bool print_join(struct rpc *rpc, const char *name, const char *urls, FILE
 void member_print_start(
     struct rpc *rpc, const char *name, const json_t *urls, const json_t *members, FILE *out)
 {
-    _cleanup_strbuf_ struct strbuf cluster = {0}, own = {0};
-    const json_t *member;
-    const char *first;
+    _cleanup_strbuf_ struct strbuf cluster = {0};
+    _cleanup_free_ char *own = cmd_join(urls, ",");
+    const char *first = json_string_value(json_array_get(urls, 0));
     int host_len;
-    size_t i;
 
     add_pairs(&cluster, name, urls);
-    json_array_foreach(members, i, member)
-    {
+    v3_for_each (member, members) {
         const json_t *theirs = json_object_get(member, "peerURLs");
 
         /* An unstarted member cannot answer the new member. */
@@ -190,9 +147,7 @@ void member_print_start(
             add_pairs(&cluster, v3_text(member, "name"), theirs);
         }
     }
-    member_join_urls(&own, urls);
-    first = json_string_value(json_array_get(urls, 0));
-    if (print_join(rpc, name, strbuf_cstr(&own), out)) {
+    if (print_join(rpc, name, own, out)) {
         return;
     }
     host_len = (int)(strrchr(first, ':') - first); /* "http://HOST" */
@@ -203,8 +158,7 @@ void member_print_start(
         "    decreed --name %s --data-dir /var/lib/decree --initial-cluster-state existing \\\n"
         "        --listen-client-urls %.*s:2379 --listen-peer-urls %s \\\n"
         "        --initial-cluster %s\n",
-        name, strbuf_cstr(&cluster), strbuf_cstr(&own), name, host_len, first, strbuf_cstr(&own),
-        strbuf_cstr(&cluster));
+        name, strbuf_cstr(&cluster), own, name, host_len, first, own, strbuf_cstr(&cluster));
 }
 
 int member_request(struct rpc *rpc, const char *path, uint64_t id, json_t **ret, struct err *reterr)

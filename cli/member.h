@@ -11,11 +11,13 @@ const json_t *member_by_id(const json_t *members, uint64_t id);
  * -EINVAL when there is none or when several have the name. */
 int member_resolve(const json_t *members, const char *word, const json_t *without,
     const json_t **ret, struct err *reterr);
+/* field: "peerURLs" or "clientURLs". */
+bool member_has_url(const json_t *member, const char *field, const json_t *url);
 /* Finds a member by any of these peer URLs, or returns NULL. */
 const json_t *member_by_urls(const json_t *members, const json_t *urls);
 static inline bool member_is_learner(const json_t *member)
 {
-    return json_is_true(json_object_get(member, "isLearner"));
+    return v3_bool(member, "isLearner");
 }
 static inline bool member_is_started(const json_t *member)
 {
@@ -27,8 +29,6 @@ int member_fail(int outcome, const struct err *e);
 /* Splits --peer-urls into an array, the caller's also after a failure. -EINVAL when the flag is
  * missing. */
 int member_urls(const struct args *args, json_t **ret, struct err *reterr);
-/* Appends the URLs, separated by commas. */
-void member_join_urls(struct strbuf *out, const json_t *urls);
 /* Prints the environment and the command line that start the new member. `members` is the present
  * list. */
 void member_print_start(

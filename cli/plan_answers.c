@@ -1,6 +1,7 @@
 /* A host may be in wrong hands. Its name comes from its key, never from its answer, and an unknown
  * result counts against the plan. A host without rows would change nothing. */
 #include "plan_answers.h"
+#include "fleet.h"
 
 #include "plan_keys.h"
 #include "scope.h"
@@ -33,11 +34,10 @@ static bool covers_any(const char *scope, const struct tree *proposal)
 /* Returns whether the service reads a proposed key. */
 static bool add_scopes(struct plan_answers *a, const json_t *service, const struct tree *proposal)
 {
-    const json_t *scopes = json_object_get(service, "keys");
     bool ret = false;
 
-    for (size_t i = 0; i < json_array_size(scopes); i++) {
-        const char *scope = json_string_value(json_array_get(scopes, i));
+    v3_for_each (key, json_object_get(service, "keys")) {
+        const char *scope = json_string_value(key);
 
         if (covers_any(scope, proposal)) {
             json_object_set_new(a->scopes, scope, json_true());
@@ -45,20 +45,6 @@ static bool add_scopes(struct plan_answers *a, const json_t *service, const stru
         }
     }
     return ret;
-}
-
-/* A record with thousands of services does not list them all. */
-static bool is_cut(const json_t *host)
-{
-    const json_t *count;
-    const char *state;
-    uint64_t n = 0;
-
-    json_object_foreach(json_object_get(host, "states"), state, count)
-    {
-        n += (uint64_t)json_integer_value(count);
-    }
-    return n > json_array_size(json_object_get(host, "services"));
 }
 
 /* A service whose file could never be loaded may read any key. */
@@ -73,14 +59,13 @@ static bool is_concerned(struct plan_answers *a, const json_t *host, const struc
     const json_t **ret_unable)
 {
     const json_t *services = json_object_get(host, "services");
-    bool ret = is_cut(host);
+    /* A record with thousands of services does not list them all. */
+    bool ret = fleet_count_services(host) > json_array_size(services);
 
     if (ret) {
         json_decref(TAKE_PTR(a->scopes));
     }
-    for (size_t i = 0; i < json_array_size(services); i++) {
-        const json_t *service = json_array_get(services, i);
-
+    v3_for_each (service, services) {
         if (add_scopes(a, service, proposal)) {
             ret = true;
             *ret_unable = strcmp(v3_text(service, "state"), "denied") == 0 ? service : *ret_unable;
@@ -103,7 +88,7 @@ struct plan_answers plan_answers_expect(const json_t *hosts, const struct tree *
         if (!is_concerned(&a, host, proposal, &unable)) {
             continue;
         }
-        if (!json_is_true(json_object_get(host, "alive"))) {
+        if (!v3_bool(host, "alive")) {
             set_result(&a, name, "silent", "start its agent, or run decree hosts forget");
         } else if (unable != NULL) { /* an agent without any right has no watch */
             set_result(&a, name, PLAN_NOT_CHECKED, v3_text(unable, "error"));
@@ -142,8 +127,8 @@ bool plan_answers_take(struct plan_answers *a, const char *host, int64_t number,
 
 static bool agrees(const json_t *rows)
 {
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const char *result = v3_text(json_array_get(rows, i), "result");
+    v3_for_each (row, rows) {
+        const char *result = v3_text(row, "result");
 
         if (strcmp(result, PLAN_PASSED) != 0 && strcmp(result, PLAN_NO_CHECK) != 0) {
             return false;

@@ -64,7 +64,7 @@ static int next_events(
             (void)rpc_pause(a->rpc, REOPEN_MS);
         } else if (r != 0 && r != V3_UNREACHABLE) {
             return r;
-        } else if (json_is_true(json_object_get(result, "canceled"))) {
+        } else if (v3_bool(result, "canceled")) {
             return err_set(
                 reterr, V3_REFUSED, "cannot watch %s: %s", key, v3_text(result, "cancel_reason"));
         }
@@ -124,8 +124,8 @@ static int open_plan(struct asking *a, struct err *reterr)
                 ")");
             return r;
         }
-        a->seen = v3_int(json_object_get(reply, "header"), "revision");
-        if (json_is_true(json_object_get(reply, "succeeded"))) {
+        a->seen = v3_revision(reply);
+        if (v3_bool(reply, "succeeded")) {
             a->number = a->seen;
             return 0;
         }

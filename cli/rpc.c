@@ -22,6 +22,18 @@ struct rpc {
     bool is_foreign;
 };
 
+/* A healthy member tells its status at once, a dead member never does, and a person waits. */
+enum { STATUS_TIMEOUT_MS = 2000 };
+
+/* How a request ended. */
+struct rpc_answer {
+    json_t *reply;     /* owned; NULL after a failure */
+    struct err error;  /* its code is the outcome */
+    enum v3_kind kind; /* of the request */
+    bool is_foreign;   /* see rpc_set_foreign */
+    bool done;
+};
+
 struct rpc_stream {
     struct rpc *rpc;
     struct v3_request *request; /* NULL when the stream is over */
@@ -156,11 +168,6 @@ static int wait_loop(struct rpc *c, int fd, int wait_ms)
     return fds[0].revents != 0 ? RPC_INTERRUPTED : 0;
 }
 
-static int wait_event(struct rpc *c, bool may_interrupt, int wait_ms)
-{
-    return wait_loop(c, may_interrupt ? c->signal_fd : -1, wait_ms);
-}
-
 void rpc_turn(struct rpc *c, int fd)
 {
     (void)wait_loop(c, fd, -1);
@@ -172,7 +179,7 @@ int rpc_idle(struct rpc *c, int wait_ms)
     int r = 0;
 
     for (; r == 0 && now_ms < until_ms; now_ms = clock_boot_ms()) {
-        r = wait_event(c, true, (int)(until_ms - now_ms));
+        r = wait_loop(c, c->signal_fd, (int)(until_ms - now_ms));
     }
     return r;
 }
@@ -206,29 +213,21 @@ static void on_reply(void *data, const struct v3_reply *reply)
     struct rpc_answer *a = data;
 
     a->done = true;
-    a->outcome = reply->outcome;
     a->reply = json_incref(reply->body);
     if (reply->outcome != V3_OK) {
         explain(reply, a);
-        a->reason = xstrdup(reply->reason);
     }
 }
 
-void rpc_answer_deinit(struct rpc_answer *a)
+static void rpc_answer_deinit(struct rpc_answer *a)
 {
     json_decref(a->reply);
     err_clear(&a->error);
-    free(a->reason);
 }
 
-static int hand_over_error(struct rpc_answer *a, struct err *reterr)
+static int outcome_of(const struct rpc_answer *a, struct err *reterr)
 {
-    if (reterr != NULL && a->outcome != V3_OK) {
-        err_clear(reterr);
-        *reterr = a->error;
-        a->error = (struct err){0};
-    }
-    return (int)a->outcome;
+    return a->error.code != 0 ? err_set(reterr, a->error.code, "%s", a->error.text) : V3_OK;
 }
 
 /* ---- calls ---- */
@@ -240,7 +239,7 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
     struct v3_request *request = v3_post(c->client, kind, path, request_consume, on_reply, &a);
 
     while (!a.done) {
-        if (wait_event(c, kind == V3_READ, -1) != 0 && !a.done) {
+        if (wait_loop(c, kind == V3_READ ? c->signal_fd : -1, -1) != 0 && !a.done) {
             v3_cancel(request);
             return err_set(reterr, RPC_INTERRUPTED, "interrupted");
         }
@@ -248,7 +247,7 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
     if (ret != NULL) {
         *ret = TAKE_PTR(a.reply);
     }
-    return hand_over_error(&a, reterr);
+    return outcome_of(&a, reterr);
 }
 
 void rpc_start_at(struct rpc *c, size_t endpoint)
@@ -256,41 +255,45 @@ void rpc_start_at(struct rpc *c, size_t endpoint)
     v3_client_start_at(c->client, endpoint);
 }
 
-static void on_each_reply(void *data, const struct v3_reply *reply)
-{
-    struct rpc_answer *a = data;
+struct probe {
+    struct v3_client *client; /* owned */
+    json_t *row;
+    uint64_t sent_ns; /* 0: the request has ended */
+};
 
-    a->took_ms = (double)clock_boot_ns() / 1e6 - a->took_ms;
-    on_reply(data, reply);
+static void on_status(void *data, const struct v3_reply *reply)
+{
+    struct probe *p = data;
+
+    json_object_set_new(p->row, "took_ms", json_real((double)(clock_boot_ns() - p->sent_ns) / 1e6));
+    json_object_update_new(
+        p->row, json_pack("{s:O*, s:s*}", "status", reply->body, "error", reply->reason));
+    p->sent_ns = 0;
 }
 
-void rpc_call_each(struct rpc *c, const json_t *urls, const char *path, uint64_t timeout_ms,
-    struct rpc_answer *ret)
+json_t *rpc_statuses(struct rpc *c, const json_t *urls, uint64_t timeout_ms)
 {
-    size_t n = json_array_size(urls);
-    _cleanup_free_ struct v3_client **clients = xcalloc(n + 1, sizeof(struct v3_client *));
+    _cleanup_free_ struct probe *probes = xcalloc(json_array_size(urls) + 1, sizeof(*probes));
+    json_t *rows = json_array();
 
-    for (size_t i = 0; i < n; i++) {
-        const char *url = json_string_value(json_array_get(urls, i));
+    timeout_ms = timeout_ms != 0 ? timeout_ms : STATUS_TIMEOUT_MS;
+    v3_for_each (url, urls) {
+        struct probe *p = &probes[json_array_size(rows)];
+        _cleanup_err_ struct err e = {0};
 
-        ret[i] = (struct rpc_answer){.took_ms = (double)clock_boot_ns() / 1e6};
-        if (new_client(c, url, timeout_ms, &clients[i], &ret[i].error) == 0) {
-            (void)v3_post(clients[i], V3_READ, path, json_object(), on_each_reply, &ret[i]);
+        *p = (struct probe){.row = json_pack("{s:O}", "endpoint", url), .sent_ns = clock_boot_ns()};
+        json_array_append_new(rows, p->row);
+        if (new_client(c, json_string_value(url), timeout_ms, &p->client, &e) == 0) {
+            (void)v3_post(p->client, V3_READ, "/maintenance/status", json_object(), on_status, p);
         } else {
-            ret[i] = (struct rpc_answer){.done = true,
-                .outcome = V3_REFUSED,
-                .error = ret[i].error,
-                .reason = xstrdup(ret[i].error.text)};
+            on_status(p, &(struct v3_reply){.reason = e.text});
         }
     }
-    for (size_t i = 0; i < n; i++) {
-        while (!ret[i].done && wait_event(c, true, -1) == 0) {}
-        v3_client_free(clients[i]);
-        if (!ret[i].done) {
-            ret[i] = (struct rpc_answer){
-                .done = true, .outcome = V3_UNREACHABLE, .reason = xstrdup("interrupted")};
-        }
+    for (struct probe *p = probes; p->row != NULL; p++) {
+        while (p->sent_ns != 0 && wait_loop(c, c->signal_fd, -1) == 0) {}
+        v3_client_free(p->client);
     }
+    return rows;
 }
 
 /* ---- streams ---- */
@@ -318,10 +321,10 @@ int rpc_stream_open(struct rpc *c, const char *path, json_t *request_consume,
     s->results = json_array();
     s->request = v3_post_stream(c->client, path, request_consume, on_result, on_stream_end, s);
     while (json_array_size(s->results) == 0 && !s->end.done && r == 0) {
-        r = wait_event(c, true, -1);
+        r = wait_loop(c, c->signal_fd, -1);
     }
     if (json_array_size(s->results) == 0) {
-        r = s->end.done ? hand_over_error(&s->end, reterr) : err_set(reterr, r, "interrupted");
+        r = s->end.done ? outcome_of(&s->end, reterr) : err_set(reterr, r, "interrupted");
         rpc_stream_free(s);
         return r;
     }
@@ -346,7 +349,7 @@ int rpc_stream_next(struct rpc_stream *s, int wait_ms, json_t **ret, struct err 
             return V3_OK;
         }
         if (s->end.done) {
-            return hand_over_error(&s->end, reterr);
+            return outcome_of(&s->end, reterr);
         }
         if (now >= deadline) {
             return err_set(reterr, V3_UNREACHABLE, "%s: nothing came in time", s->endpoint);
@@ -355,7 +358,7 @@ int rpc_stream_next(struct rpc_stream *s, int wait_ms, json_t **ret, struct err 
          * fill our memory. */
         (void)json_array_clear(s->results);
         s->n_taken = 0;
-        (void)wait_event(s->rpc, true, wait_ms < 0 ? -1 : (int)(deadline - now));
+        (void)wait_loop(s->rpc, s->rpc->signal_fd, wait_ms < 0 ? -1 : (int)(deadline - now));
     }
 }
 

@@ -46,23 +46,10 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
 /* Makes the next call begin at this endpoint, counted from 0. */
 void rpc_start_at(struct rpc *c, size_t endpoint);
 
-/* How one request ended. */
-struct rpc_answer {
-    enum v3_outcome outcome;
-    json_t *reply;    /* owned; when the outcome is V3_OK */
-    struct err error; /* else: what a person reads */
-    char *reason;     /* owned; the same in short, without the endpoint */
-    double took_ms;
-    enum v3_kind kind; /* of the request */
-    bool is_foreign;   /* see rpc_set_foreign */
-    bool done;
-};
-void rpc_answer_deinit(struct rpc_answer *a);
-
-/* Sends an empty V3_READ to each URL of an array at once, and waits for all. ret has room for the
- * answers, which are the caller's. */
-void rpc_call_each(struct rpc *c, const json_t *urls, const char *path, uint64_t timeout_ms,
-    struct rpc_answer *ret);
+/* Asks all URLs of an array for their status at once. Returns a row for each URL, the caller's:
+ * {"endpoint", "took_ms", "status" or "error"}; after an interrupt perhaps only the endpoint. A
+ * timeout of 0 stands for a short default. */
+json_t *rpc_statuses(struct rpc *c, const json_t *urls, uint64_t timeout_ms);
 
 /* Begins a stream on the first endpoint that serves it, and waits for the first result. Outcomes as
  * rpc_call. A caller has at most one stream at a time. */

@@ -46,6 +46,13 @@ struct bytes selection_end(struct selection s, struct strbuf *memory)
     return strbuf_bytes(memory);
 }
 
+json_t *selection_keys(struct selection s)
+{
+    _cleanup_strbuf_ struct strbuf end = {0};
+
+    return v3_keys(selection_start(s), selection_end(s, &end));
+}
+
 int selection_check_directory(struct selection s, struct err *reterr)
 {
     return !s.is_prefix || s.key[0] == '\0' || s.key[strlen(s.key) - 1] == '/'

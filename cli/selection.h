@@ -3,8 +3,7 @@
 #ifndef DECREE_CLI_SELECTION_H
 #define DECREE_CLI_SELECTION_H
 
-#include "buf.h"
-#include "err.h"
+#include "v3.h"
 
 /* Decree's own keys. A selection has them only if its key begins like this. */
 #define OWN_KEYS "_decree/"
@@ -23,6 +22,8 @@ struct bytes selection_join(struct selection s, struct bytes rest, struct strbuf
 struct bytes selection_start(struct selection s);
 struct bytes selection_end(struct selection s, struct strbuf *memory);
 
+/* Both as a request, the caller's. */
+json_t *selection_keys(struct selection s);
 /* Names in a file need a prefix that is empty or ends with a slash: /app would turn "port" into
  * /appport, and prune /apple. Returns 0, or -EINVAL with a text. */
 int selection_check_directory(struct selection s, struct err *reterr);

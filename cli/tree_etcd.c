@@ -98,7 +98,7 @@ static bool add_node(struct tree *t, struct selection s, const json_t *node, boo
     const json_t *key = json_object_get(node, "key"), *value = json_object_get(node, "value");
     const json_t *children = json_object_get(node, "nodes");
     struct tree_entry e = {.is_leased = has_ttl || json_object_get(node, "expiration") != NULL};
-    bool is_valid = json_is_true(json_object_get(node, "dir"));
+    bool is_valid = v3_bool(node, "dir");
 
     if (json_string_length(key) > 0 && json_is_string(value)) {
         e.value = bytes_make(json_string_value(value), json_string_length(value));

@@ -15,14 +15,6 @@ enum {
     JOURNAL_KEY_BYTES_MAX = 4096, /* a search of the journal misses longer keys */
 };
 
-static json_t *range_request(struct selection s)
-{
-    _cleanup_strbuf_ struct strbuf end = {0};
-
-    return json_pack("{s:o, s:o}", "key", v3_from_bytes(selection_start(s)), "range_end",
-        v3_from_bytes(selection_end(s, &end)));
-}
-
 /* ---- from history ---- */
 
 /* Adds a pair of a reply, and moves `next` to the first possible key after it. Returns false if the
@@ -50,7 +42,7 @@ static bool add_pair(struct tree *t, struct selection s, const json_t *kv, struc
 static int read_pages(
     struct tree *t, struct rpc *rpc, struct selection s, int64_t revision, struct err *reterr)
 {
-    json_auto_t *request = range_request(s);
+    json_auto_t *request = selection_keys(s);
     _cleanup_strbuf_ struct strbuf next = {0};
 
     t->revision = revision;
@@ -67,10 +59,10 @@ static int read_pages(
             return r;
         }
         if (t->revision == 0) {
-            t->revision = v3_int(json_object_get(reply, "header"), "revision");
+            t->revision = v3_revision(reply);
         }
         kvs = json_object_get(reply, "kvs");
-        more = json_is_true(json_object_get(reply, "more"));
+        more = v3_bool(reply, "more");
         is_valid = t->revision > 0 && (!more || json_array_size(kvs) > 0);
         for (size_t i = 0; i < json_array_size(kvs) && is_valid; i++) {
             is_valid = add_pair(t, s, json_array_get(kvs, i), &next);
@@ -137,7 +129,7 @@ static bool undo_record(void *data, json_t *record)
 static int rewind_walk(
     struct rewind *w, struct rpc *rpc, struct selection searched, struct err *reterr)
 {
-    json_auto_t *request = range_request(searched);
+    json_auto_t *request = selection_keys(searched);
     struct log_walk walk = {
         .path = "/journal/log", .limit = INT64_MAX, .visit = undo_record, .data = w};
 

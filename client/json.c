@@ -22,6 +22,16 @@ uint64_t v3_uint(const json_t *object, const char *field)
                              : (uint64_t)json_integer_value(v);
 }
 
+bool v3_bool(const json_t *object, const char *field)
+{
+    return json_is_true(json_object_get(object, field));
+}
+
+int64_t v3_revision(const json_t *reply)
+{
+    return v3_int(json_object_get(reply, "header"), "revision");
+}
+
 const char *v3_text(const json_t *object, const char *field)
 {
     const char *s = json_string_value(json_object_get(object, field));
@@ -64,6 +74,19 @@ json_t *v3_from_int(int64_t v)
 json_t *v3_from_uint(uint64_t v)
 {
     return json_sprintf("%" PRIu64, v);
+}
+
+json_t *v3_keys(struct bytes start, struct bytes end)
+{
+    return json_pack("{s:o, s:o}", "key", v3_from_bytes(start), "range_end", v3_from_bytes(end));
+}
+
+json_t *v3_compare_mod(json_t *keys_consume, const char *result, int64_t revision)
+{
+    json_object_update_new(keys_consume,
+        json_pack("{s:s, s:s, s:o}", "target", "MOD", "result", result, "mod_revision",
+            v3_from_int(revision)));
+    return keys_consume;
 }
 
 json_t *v3_put_operation(struct bytes key, struct bytes value, int64_t lease)

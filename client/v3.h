@@ -181,6 +181,9 @@ struct v3_watch *v3_watch_close(struct v3_watch *w);
 /* Reads INT64_MIN, INT64_MAX and larger numbers as 0, so that a caller may add 1 safely. */
 int64_t v3_int(const json_t *object, const char *field);
 uint64_t v3_uint(const json_t *object, const char *field);
+bool v3_bool(const json_t *object, const char *field);
+/* The revision in the header of a reply. */
+int64_t v3_revision(const json_t *reply);
 /* The string belongs to the object. */
 const char *v3_text(const json_t *object, const char *field);
 /* The decoded bytes; *ret_memory holds them and is the caller's to free. Broken base64 is empty. */
@@ -191,7 +194,17 @@ int v3_append_bytes(const json_t *object, const char *field, struct strbuf *out)
 json_t *v3_from_bytes(struct bytes b);
 json_t *v3_from_int(int64_t v);
 json_t *v3_from_uint(uint64_t v);
+/* {"key", "range_end"}, the beginning of most requests. An empty end names a single key. */
+json_t *v3_keys(struct bytes start, struct bytes end);
+/* A compare of the last change of these keys. result: "EQUAL", "LESS" or "GREATER". */
+json_t *v3_compare_mod(json_t *keys_consume, const char *result, int64_t revision);
 /* A put for a list of a transaction. */
 json_t *v3_put_operation(struct bytes key, struct bytes value, int64_t lease);
+
+/* Declares `json_t *item`, and runs the body for each element of an array, which may be missing.
+ * Evaluates `array` again for each element. */
+#define v3_for_each(item, array)                                                                   \
+    for (json_t * item, *item##_once = json_null(); item##_once != NULL; item##_once = NULL)       \
+        for (size_t item##_at = 0; (item = json_array_get(array, item##_at)) != NULL; item##_at++)
 
 #endif
