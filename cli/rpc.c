@@ -236,8 +236,12 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
     json_t **ret, struct err *reterr)
 {
     _cleanup_(rpc_answer_deinit) struct rpc_answer a = {.kind = kind, .is_foreign = c->is_foreign};
-    struct v3_request *request = v3_post(c->client, kind, path, request_consume, on_reply, &a);
+    struct v3_request *request;
 
+    if (request_consume == NULL) {
+        return err_set(reterr, -EINVAL, "names and passwords must be text in UTF-8");
+    }
+    request = v3_post(c->client, kind, path, request_consume, on_reply, &a);
     while (!a.done) {
         if (wait_loop(c, kind == V3_READ ? c->signal_fd : -1, -1) != 0 && !a.done) {
             v3_cancel(request);

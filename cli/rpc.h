@@ -39,7 +39,8 @@ int rpc_idle(struct rpc *c, int wait_ms);
 void rpc_turn(struct rpc *c, int fd);
 
 /* Posts request to path and waits. Returns V3_OK with the reply, the caller's; or V3_UNREACHABLE or
- * V3_REFUSED, with a text for the person; or RPC_INTERRUPTED. ret may be NULL. */
+ * V3_REFUSED, with a text for the person; or RPC_INTERRUPTED. ret may be NULL. Returns -EINVAL for
+ * the request NULL, which json_pack makes of a string with broken UTF-8. */
 int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume,
     json_t **ret, struct err *reterr);
 

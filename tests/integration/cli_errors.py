@@ -42,6 +42,10 @@ class HostileTexts(unittest.TestCase):
             self.assertIn(r"\x1b[2J", said)
             self.assertNotIn(text, said)
 
+    def test_a_name_with_broken_utf8_is_a_mistake_and_no_crash(self):
+        for command in ("user get", "role add", "token revoke", "get a --user"):
+            self.assertIn("must be text in UTF-8", self.answered(command + " a:\udcff"))
+
     def test_no_server_adds_a_command_to_a_token(self):
         self.assertIn("no address", self.answered("token create", endpoints="https://a:1;reboot"))
 
