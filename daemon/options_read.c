@@ -235,10 +235,10 @@ static char *next_line(char *line, int size, void *data)
     struct file_reader *r = data;
 
     r->line++;
-    return fgets(line, size, r->f);
+    return r->rc == 0 ? fgets(line, size, r->f) : NULL; /* inih would go on after a mistake */
 }
 
-/* inih calls this for each key; 0 stops it. */
+/* inih calls this for each key; 0 reports a mistake. */
 static int on_ini_key(void *data, const char *section, const char *key, const char *value)
 {
     struct file_reader *r = data;

@@ -173,7 +173,7 @@ TEST(options, flag_wins_over_environment_over_file)
     assert_int_equal(unsetenv("DECREE_LOG_LEVEL"), 0);
     options_deinit(&o);
 
-    assert_int_equal(file_write_all(fd, BYTES_LITERAL("date-dir = x\n")), 0);
+    assert_int_equal(file_write_all(fd, BYTES_LITERAL("date-dir = x\nname = g\n")), 0);
     assert_int_equal(read_args(&o, &e, FOR_BOTH, ARGS("--config-file", path)), -EINVAL);
     _cleanup_free_ char *want =
         xasprintf("%s:5: unknown key \"date-dir\" (decreed --help lists all)", path);
