@@ -47,22 +47,18 @@ _noreturn_ static void exec_child(
     char *const *command, struct bytes key, struct bytes value, const char *type, int64_t rev)
 {
     _cleanup_free_ char *rev_text = xasprintf("%" PRId64, rev);
-    sigset_t none;
     int fd = memfd_create("decree-watch-value", MFD_CLOEXEC);
 
     set_variable("DECREE_WATCH_KEY", key);
     set_variable("DECREE_WATCH_VALUE", value);
     (void)setenv("DECREE_WATCH_EVENT_TYPE", type, 1);
     (void)setenv("DECREE_WATCH_REVISION", rev_text, 1);
-    (void)sigemptyset(&none);
-    (void)sigprocmask(SIG_SETMASK, &none, NULL);
-    (void)signal(SIGPIPE, SIG_DFL);
     if (fd >= 0 && file_write_all(fd, value) == 0 && lseek(fd, 0, SEEK_SET) == 0 &&
         dup2(fd, STDIN_FILENO) >= 0) {
-        (void)execvp(command[0], command);
+        cmd_exec(command);
     }
     (void)fprintf(stderr, "decree: %s: %s\n", command[0], strerror(errno));
-    _exit(127);
+    _exit(EXIT_CANNOT_RUN);
 }
 
 /* Runs the command for an event and waits for its end: events keep their order. */

@@ -2,6 +2,7 @@
 #include "commands.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -125,6 +126,20 @@ void cmd_become(const char *name, const char *first, const char *second, char *c
     (void)fprintf(stderr, "decree: cannot run %s: %s; is it installed on this host?\n", program,
         strerror(errno));
     _exit(EXIT_INTERNAL);
+}
+
+void cmd_exec(char *const *argv)
+{
+    sigset_t none;
+    int error;
+
+    (void)sigemptyset(&none);
+    (void)sigprocmask(SIG_SETMASK, &none, NULL);
+    (void)signal(SIGPIPE, SIG_DFL); /* log_open ignores it */
+    (void)execvp(argv[0], argv);
+    error = errno;
+    (void)fprintf(stderr, "decree: cannot run %s: %s\n", argv[0], strerror(error));
+    _exit(error == ENOENT ? EXIT_NOT_FOUND : EXIT_CANNOT_RUN);
 }
 
 json_t *cmd_split(const char *list)

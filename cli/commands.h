@@ -54,6 +54,10 @@ int cmd_call_print(struct cli *cli, enum v3_kind kind, const char *path, json_t 
  * the words. */
 _noreturn_ void cmd_become(
     const char *name, const char *first, const char *second, char *const *words, int n);
+/* In a child process: becomes a command of the user, which gets the usual handling of signals. Exit
+ * codes are a shell's. */
+enum { EXIT_CANNOT_RUN = 126, EXIT_NOT_FOUND = 127 };
+_noreturn_ void cmd_exec(char *const *argv);
 /* Is a table wanted, by -o table or since a person reads the output? */
 static inline bool cmd_wants_table(const struct cli *cli)
 {

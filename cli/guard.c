@@ -21,9 +21,7 @@ enum {
     COMMAND_LINE_MAX = 6 * 1024 * 1024, /* the kernel's limit */
     DEPTH_MAX = 64,     /* deeper descendants move up when their ancestors are killed */
     KILL_AGAIN_MS = 20, /* a process may fork while /proc is read */
-    EXIT_CANNOT_RUN = 126,
-    EXIT_NOT_FOUND = 127,
-    STOPPED = -1, /* the guard's answer in place of an exit code */
+    STOPPED = -1,       /* the guard's answer in place of an exit code */
 };
 
 /* From decree to the guard. */
@@ -115,18 +113,10 @@ static void kill_descendants(struct guard *g)
 
 static _noreturn_ void become_command(char *const *argv, pid_t guard)
 {
-    sigset_t none;
-    int error;
-
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != guard) {
         _exit(EXIT_CANNOT_RUN);
     }
-    (void)sigemptyset(&none);
-    (void)sigprocmask(SIG_SETMASK, &none, NULL);
-    (void)execvp(argv[0], argv);
-    error = errno;
-    (void)fprintf(stderr, "decree: cannot run %s: %s\n", argv[0], strerror(error));
-    _exit(error == ENOENT ? EXIT_NOT_FOUND : EXIT_CANNOT_RUN);
+    cmd_exec(argv);
 }
 
 /* Waits for a signal, the time, or fd. Unlike the limit of poll(), the timer counts a suspend. */

@@ -98,6 +98,7 @@ class Locks(Scene):
         self.assertNotIn('"ss"', self.decree("lock", "a", "--", "ss", "-tnp", "dport",
                                              f":{self.leader.client_port}"))
         self.assertIn("cannot run", self.decree("lock", "a", "--", "/no/such", code=127))
+        self.decree("lock", "a", "--", "sh", "-c", "kill -PIPE $$", code=128 + signal.SIGPIPE)
         p = self.start("lock", "a", "--", "sh", "-c",
                        "trap 'exit 9' USR1; sleep 300 & echo up; wait", says="up")
         p.send_signal(signal.SIGUSR1)
