@@ -1,10 +1,29 @@
-/* SipHash-1-3 (Aumasson, Bernstein 2012) under a random key. Clients cannot choose keys for a
- * single bucket. */
+/* The hash is SipHash-1-3 (Aumasson, Bernstein 2012) under a random key. Clients cannot choose keys
+ * for a single bucket. */
 #include "bytes.h"
 
 #include <sys/random.h>
 
 #include "macros.h"
+
+struct bytes bytes_cut(struct bytes *text, char separator)
+{
+    const uint8_t *end = text->len != 0 ? memchr(text->data, separator, text->len) : NULL;
+    struct bytes head = end != NULL ? bytes_make(text->data, (size_t)(end - text->data)) : *text;
+
+    *text = end != NULL ? bytes_skip(*text, head.len + 1) : (struct bytes){0};
+    return head;
+}
+
+int names_find(const char *const *names, size_t n, const char *text)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(names[i], text) == 0) {
+            return (int)i;
+        }
+    }
+    return -1;
+}
 
 static uint64_t seed[2];
 

@@ -43,6 +43,23 @@ static inline bool bytes_starts_with(struct bytes s, struct bytes prefix)
     return s.len >= prefix.len && (prefix.len == 0 || memcmp(s.data, prefix.data, prefix.len) == 0);
 }
 
+static inline bool bytes_is(struct bytes b, const char *text)
+{
+    return bytes_eq(b, bytes_str(text));
+}
+
+/* b without its first n bytes, which must exist. */
+static inline struct bytes bytes_skip(struct bytes b, size_t n)
+{
+    return bytes_make(b.data + n, b.len - n);
+}
+
+/* Removes the text up to the first separator, and the separator. Returns the removed text. Without
+ * a separator, nothing is left. */
+struct bytes bytes_cut(struct bytes *text, char separator);
+/* The position of a text among n names, or -1. */
+int names_find(const char *const *names, size_t n, const char *text);
+
 /* A seeded 64-bit hash for tables of keys that clients choose. Differs from process to process. */
 uint64_t bytes_hash(struct bytes b);
 /* Replaces the random seed, for runs that must be repeatable. Call it before the first hash. */

@@ -53,10 +53,7 @@ static void print_report(struct table *t, const json_t *report, int64_t now_ms)
 {
     int64_t rendered = v3_int(report, "rendered_revision"), seen = v3_int(report, "revision");
     int64_t changed_ms = v3_int(report, "file_changed_ms"), since_ms = v3_int(report, "since_ms");
-    _cleanup_free_ char *changed = changed_ms != 0 ? text_age(now_ms - changed_ms) : xstrdup("-");
-    _cleanup_free_ char *since = since_ms != 0 ? text_age(now_ms - since_ms) : xstrdup("-");
     const char *reason = v3_text(report, "error");
-    _cleanup_free_ char *first = xstrndup(reason, strcspn(reason, "\n"));
     const char *mark = !v3_bool(report, "alive") ? "was "
         : v3_bool(report, "stale")               ? "stale, "
                                                  : "";
@@ -64,53 +61,49 @@ static void print_report(struct table *t, const json_t *report, int64_t now_ms)
     table_add(t, bytes_str(v3_text(report, "host")), 0);
     table_add(t, bytes_str(v3_text(report, "service")), 0);
     table_addf(t, "%s%s", mark, v3_text(report, "state"));
-    table_addf(t, "%s", since);
+    table_addf(t, "%s", since_ms != 0 ? text_age(now_ms - since_ms).text : "-");
     /* In a healthy state, newer revisions only changed keys that the service does not read. */
     if (!report_is_well(report) && seen > rendered) {
         table_addf(t, "%" PRId64 " of %" PRId64, rendered, seen);
     } else {
         table_addf(t, "%" PRId64, rendered);
     }
-    table_addf(t, "%s", changed);
-    table_add(t, bytes_str(first), REASON_WIDTH_MAX);
+    table_addf(t, "%s", changed_ms != 0 ? text_age(now_ms - changed_ms).text : "-");
+    table_add(t, bytes_make(reason, strcspn(reason, "\n")), REASON_WIDTH_MAX);
 }
 
 /* Prints the reasons too long for the table, indented. */
 static void print_long_reasons(const json_t *reports)
 {
     v3_for_each (report, reports) {
-        const char *line = v3_text(report, "error"), *dest = v3_text(report, "dest");
+        const char *reason = v3_text(report, "error"), *dest = v3_text(report, "dest");
 
-        if (!reason_is_long(line)) {
+        if (!reason_is_long(reason)) {
             continue;
         }
         /* dest is unknown when the configuration is wrong. */
         text_printf(stdout, "\n%s, %s%s%s%s: %s\n", v3_text(report, "host"),
             v3_text(report, "service"), dest[0] != 0 ? " (" : "", dest, dest[0] != 0 ? ")" : "",
             v3_text(report, "state"));
-        while (*line != 0) {
-            size_t len = strcspn(line, "\n");
+        for (struct bytes rest = bytes_str(reason); rest.len > 0;) {
             _cleanup_strbuf_ struct strbuf shown = {0};
 
-            text_escape(&shown, bytes_make(line, len));
+            text_escape(&shown, bytes_cut(&rest, '\n'));
             (void)printf("    %s\n", strbuf_cstr(&shown));
-            line += len + (line[len] == '\n');
         }
     }
 }
 
 static void print_reports(const json_t *reports)
 {
-    static const char *const titles[] = {
-        "HOST", "SERVICE", "STATE", "SINCE", "REVISION", "FILE CHANGED", "REASON"};
-    struct table *t = table_new(titles, ARRAY_SIZE(titles));
+    _cleanup_table_ struct table *t =
+        table_new("HOST|SERVICE|STATE|SINCE|REVISION|FILE CHANGED|REASON");
     int64_t now_ms = (int64_t)clock_wall_ms();
 
     v3_for_each (report, reports) {
         print_report(t, report, now_ms);
     }
     table_print(t, stdout);
-    table_free(t);
     print_long_reasons(reports);
 }
 

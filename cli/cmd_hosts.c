@@ -38,12 +38,7 @@ static const char *const state_names[] = {
 /* Returns -1 for an unknown name. */
 static int state_find(const char *name)
 {
-    for (size_t i = 0; i < ARRAY_SIZE(state_names); i++) {
-        if (strcmp(state_names[i], name) == 0) {
-            return (int)i;
-        }
-    }
-    return -1;
+    return names_find(state_names, ARRAY_SIZE(state_names), name);
 }
 
 /* ---- the newest change of followed keys ---- */
@@ -170,8 +165,7 @@ static void judge(json_t *host, const json_t *newest)
 
 static void print_hosts(const json_t *hosts)
 {
-    static const char *const titles[] = {"HOST", "STATE", "SERVICES", "REASON"};
-    struct table *t = table_new(titles, ARRAY_SIZE(titles));
+    _cleanup_table_ struct table *t = table_new("HOST|STATE|SERVICES|REASON");
     size_t counts[ARRAY_SIZE(state_names)] = {0};
 
     v3_for_each (host, hosts) {
@@ -186,7 +180,6 @@ static void print_hosts(const json_t *hosts)
         table_add(t, bytes_make(reason, strcspn(reason, "\n")), REASON_WIDTH_MAX);
     }
     table_print(t, stdout);
-    table_free(t);
     (void)printf("\n%zu host%s", json_array_size(hosts), json_array_size(hosts) == 1 ? "" : "s");
     for (size_t i = 0; i < ARRAY_SIZE(state_names); i++) {
         if (counts[i] > 0) {

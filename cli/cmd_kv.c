@@ -191,9 +191,9 @@ void kv_print_put(const struct cli *cli, const json_t *reply)
 
 static void print_range_table(const json_t *kvs, bool keys_only)
 {
-    static const char *const titles[] = {"KEY", "REVISION", "VERSION", "SIZE", "VALUE"};
     enum { KEY_WIDTH_MAX = 60, OTHER_COLUMNS = 32 };
-    struct table *t = table_new(titles, keys_only ? 3 : 5);
+    _cleanup_table_ struct table *t =
+        table_new(keys_only ? "KEY|REVISION|VERSION" : "KEY|REVISION|VERSION|SIZE|VALUE");
     size_t longest = 3, width = text_terminal_width();
 
     v3_for_each (kv, kvs) {
@@ -204,20 +204,18 @@ static void print_range_table(const json_t *kvs, bool keys_only)
     }
     longest = MIN(longest, (size_t)KEY_WIDTH_MAX);
     v3_for_each (kv, kvs) {
-        _cleanup_free_ char *key_memory = NULL, *value_memory = NULL, *size = NULL;
+        _cleanup_free_ char *key_memory = NULL, *value_memory = NULL;
         struct bytes value = v3_bytes(kv, "value", &value_memory);
 
         table_add(t, v3_bytes(kv, "key", &key_memory), KEY_WIDTH_MAX);
         table_addf(t, "%" PRId64, v3_int(kv, "mod_revision"));
         table_addf(t, "%" PRId64, v3_int(kv, "version"));
         if (!keys_only) {
-            size = text_size(value.len);
-            table_addf(t, "%s", size);
+            table_addf(t, "%s", text_size(value.len).text);
             table_add(t, value, MAX(width, longest + OTHER_COLUMNS + 16) - longest - OTHER_COLUMNS);
         }
     }
     table_print(t, stdout);
-    table_free(t);
 }
 
 void kv_print_range(const struct cli *cli, const struct args *args, const json_t *reply)

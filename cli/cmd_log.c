@@ -117,8 +117,7 @@ static void add_value(struct table *t, const json_t *value, size_t width_max)
 
 static void print_keys(const json_t *records, size_t value_width)
 {
-    static const char *const titles[] = {"REVISION", "TIME", "USER", "ACTION", "KEY", "OLD", "NEW"};
-    struct table *t = table_new(titles, ARRAY_SIZE(titles));
+    _cleanup_table_ struct table *t = table_new("REVISION|TIME|USER|ACTION|KEY|OLD|NEW");
 
     v3_for_each (record, records) {
         add_text(t, record, "revision");
@@ -134,13 +133,11 @@ static void print_keys(const json_t *records, size_t value_width)
         }
     }
     table_print(t, stdout);
-    table_free(t);
 }
 
-static void print_audit(const json_t *records, const char *action_title)
+static void print_audit(const json_t *records, const char *titles)
 {
-    const char *const titles[] = {"TIME", "USER", "ADDRESS", action_title, "KEY", "DETAIL"};
-    struct table *t = table_new(titles, ARRAY_SIZE(titles));
+    _cleanup_table_ struct table *t = table_new(titles);
 
     v3_for_each (record, records) {
         table_add_time(t, v3_uint(record, "time_ms"));
@@ -151,7 +148,6 @@ static void print_audit(const json_t *records, const char *action_title)
         add_text(t, record, "detail");
     }
     table_print(t, stdout);
-    table_free(t);
 }
 
 /* ---- the command ---- */
@@ -193,9 +189,9 @@ static int run_log(struct cli *cli, const struct args *args)
         return EXIT_DONE;
     }
     if (args_has(args, FLAG_AUDIT)) {
-        print_audit(json_object_get(result, "changes"), "CHANGE");
+        print_audit(json_object_get(result, "changes"), "TIME|USER|ADDRESS|CHANGE|KEY|DETAIL");
         (void)printf("\nRefused by member %016" PRIx64 ":\n", v3_uint(result, "member_id"));
-        print_audit(json_object_get(result, "refusals"), "METHOD");
+        print_audit(json_object_get(result, "refusals"), "TIME|USER|ADDRESS|METHOD|KEY|DETAIL");
     } else {
         print_keys(json_object_get(result, "changes"), cmd_wants_table(cli) ? VALUE_COLUMNS : 0);
     }

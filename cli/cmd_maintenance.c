@@ -19,8 +19,7 @@ static void print_alarm(const json_t *alarm)
 /* The table has names, since etcdctl's words have decimal ids, which no other output shows. */
 static void print_alarm_table(struct cli *cli, const json_t *alarms)
 {
-    static const char *const titles[] = {"ALARM", "NAME", "ID"};
-    struct table *t = table_new(titles, ARRAY_SIZE(titles));
+    _cleanup_table_ struct table *t = table_new("ALARM|NAME|ID");
     _cleanup_err_ struct err e = {0};
     json_auto_t *members = NULL;
 
@@ -34,7 +33,6 @@ static void print_alarm_table(struct cli *cli, const json_t *alarms)
         table_addf(t, "%" PRIx64, id);
     }
     table_print(t, stdout);
-    table_free(t);
 }
 
 static int run_alarm_list(struct cli *cli, const struct args *args _unused_)

@@ -38,8 +38,7 @@ static void add_member(const struct cli *cli, struct table *t, const json_t *mem
 
 static void print_members(const struct cli *cli, const json_t *reply)
 {
-    static const char *const titles[] = {"ID", "NAME", "PEERS", "CLIENTS", "ROLE"};
-    struct table *t = table_new(titles, ARRAY_SIZE(titles));
+    _cleanup_table_ struct table *t = table_new("ID|NAME|PEERS|CLIENTS|ROLE");
 
     v3_for_each (member, json_object_get(reply, "members")) {
         add_member(cli, t, member);
@@ -47,7 +46,6 @@ static void print_members(const struct cli *cli, const json_t *reply)
     if (cmd_wants_table(cli)) {
         table_print(t, stdout);
     }
-    table_free(t);
 }
 
 static int run_member_list(struct cli *cli, const struct args *args _unused_)

@@ -78,11 +78,9 @@ static int find_slot(struct job *j, int64_t called_ms, struct err *reterr)
     }
     correction_ms = ask_correction(j, urls);
     if (correction_ms != 0) {
-        _cleanup_free_ char *distance = text_age(llabs(correction_ms));
-
         (void)fprintf(stderr,
             "decree: this host's clock is %s %s the members, so their time counts; check NTP\n",
-            distance, correction_ms > 0 ? "behind" : "ahead of");
+            text_age(llabs(correction_ms)).text, correction_ms > 0 ? "behind" : "ahead of");
     }
     j->boot_time_ms += correction_ms;
     j->slot = slot_at(called_ms + correction_ms, j->every_ms);
@@ -285,18 +283,15 @@ static bool list_runs(json_t *rows, const json_t *kv, const json_t *kvs, size_t 
 
 static void print_runs(const json_t *rows)
 {
-    static const char *const titles[] = {"JOB", "EVERY", "STARTED", "HOST", "TOOK", "RESULT"};
-    struct table *t = table_new(titles, ARRAY_SIZE(titles));
+    _cleanup_table_ struct table *t = table_new("JOB|EVERY|STARTED|HOST|TOOK|RESULT");
 
     v3_for_each (run, rows) {
-        _cleanup_free_ char *every = text_age(v3_int(run, "every_ms"));
-        _cleanup_free_ char *took = text_age(v3_int(run, "took_ms"));
-
         table_addf(t, "%s", v3_text(run, "job"));
-        table_addf(t, "%s", every);
+        table_addf(t, "%s", text_age(v3_int(run, "every_ms")).text);
         table_add_time(t, v3_uint(run, "started_ms"));
         table_add(t, bytes_str(v3_text(run, "host")), 0);
-        table_addf(t, "%s", json_object_get(run, "took_ms") != NULL ? took : "-");
+        table_addf(t, "%s",
+            json_object_get(run, "took_ms") != NULL ? text_age(v3_int(run, "took_ms")).text : "-");
         if (v3_int(run, "exit_code") != 0) {
             table_addf(t, "failed with %" PRId64, v3_int(run, "exit_code"));
         } else {
@@ -304,7 +299,6 @@ static void print_runs(const json_t *rows)
         }
     }
     table_print(t, stdout);
-    table_free(t);
 }
 
 static int run_jobs(struct cli *cli, const struct args *args)

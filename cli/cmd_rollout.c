@@ -160,8 +160,7 @@ static char *describe(const json_t *rollout)
 
 static void print_rollouts(const json_t *all, FILE *out)
 {
-    static const char *const titles[] = {"GROUP", "STATE", "FROM", "TO", "HOSTS"};
-    struct table *t = table_new(titles, ARRAY_SIZE(titles));
+    _cleanup_table_ struct table *t = table_new("GROUP|STATE|FROM|TO|HOSTS");
 
     v3_for_each (rollout, all) {
         _cleanup_free_ char *hosts = describe(rollout);
@@ -174,7 +173,6 @@ static void print_rollouts(const json_t *all, FILE *out)
         table_add(t, bytes_str(hosts), is_stopped(rollout) ? REASON_WIDTH_MAX : CELL_WIDTH_MAX);
     }
     table_print(t, out);
-    table_free(t);
 }
 
 static int run_rollout(struct cli *cli, const struct args *args)

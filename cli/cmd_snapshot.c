@@ -38,17 +38,16 @@ struct progress {
 static void progress_draw(struct progress *p, uint64_t done, uint64_t left)
 {
     uint64_t now = clock_boot_ms(), total = done + left;
-    _cleanup_free_ char *size = NULL;
     int filled;
 
     if (!p->shown || (now < p->next_ms && left != 0)) {
         return;
     }
     p->next_ms = now + PROGRESS_MS;
-    size = text_size(done);
     filled = total != 0 ? (int)(done * BAR_COLUMNS / total) : 0;
     (void)fprintf(stderr, "\r[%-*.*s] %3d %%  %s ", BAR_COLUMNS, filled,
-        "##############################", total != 0 ? (int)(done * 100 / total) : 0, size);
+        "##############################", total != 0 ? (int)(done * 100 / total) : 0,
+        text_size(done).text);
 }
 
 static void progress_end(struct progress *p)
@@ -171,8 +170,6 @@ static int save_to(struct cli *cli, struct save *s, struct err *reterr)
 
 static void save_say(const struct cli *cli, const struct save *s, const char *path)
 {
-    _cleanup_free_ char *size = text_size(s->bytes);
-
     if (cli->format == OUTPUT_JSON) {
         json_auto_t *v =
             json_pack("{s:s, s:I, s:I, s:s}", "file", path, "totalSize", (json_int_t)s->bytes,
@@ -181,7 +178,8 @@ static void save_say(const struct cli *cli, const struct save *s, const char *pa
         cmd_print_json(v);
         return;
     }
-    (void)printf("%s saved from %s: %s\n", path, rpc_stream_endpoint(s->stream), size);
+    (void)printf(
+        "%s saved from %s: %s\n", path, rpc_stream_endpoint(s->stream), text_size(s->bytes).text);
 }
 
 static int open_part(const char *path, const char *part, int *ret, struct err *reterr)
@@ -266,11 +264,8 @@ static json_t *ask_decreed(char *const *file, int *ret_code)
 
 static void print_status(const struct cli *cli, const json_t *info)
 {
-    static const char *const titles[] = {
-        "HASH", "REVISION", "KEYS", "LEASES", "SIZE", "CLUSTER", "MEMBERS"};
-    _cleanup_free_ char *size = text_size(v3_uint(info, "totalSize"));
     _cleanup_strbuf_ struct strbuf members = {0};
-    struct table *t;
+    _cleanup_table_ struct table *t = table_new("HASH|REVISION|KEYS|LEASES|SIZE|CLUSTER|MEMBERS");
     const json_t *member;
     size_t i;
 
@@ -280,19 +275,18 @@ static void print_status(const struct cli *cli, const json_t *info)
     }
     if (!cmd_wants_table(cli)) {
         (void)printf("%08" PRIx64 ", %" PRId64 ", %" PRIu64 ", %s\n", v3_uint(info, "hash"),
-            v3_int(info, "revision"), v3_uint(info, "totalKey"), size);
+            v3_int(info, "revision"), v3_uint(info, "totalKey"),
+            text_size(v3_uint(info, "totalSize")).text);
         return;
     }
-    t = table_new(titles, ARRAY_SIZE(titles));
     table_addf(t, "%08" PRIx64, v3_uint(info, "hash"));
     table_addf(t, "%" PRId64, v3_int(info, "revision"));
     table_addf(t, "%" PRIu64, v3_uint(info, "totalKey"));
     table_addf(t, "%" PRIu64, v3_uint(info, "leases"));
-    table_add(t, bytes_str(size), 0);
+    table_add(t, bytes_str(text_size(v3_uint(info, "totalSize")).text), 0);
     table_add(t, bytes_str(v3_text(info, "cluster")), 0);
     table_add(t, strbuf_bytes(&members), 0);
     table_print(t, stdout);
-    table_free(t);
 }
 
 static int run_status(struct cli *cli, const struct args *args)

@@ -113,7 +113,6 @@ static bool print_row(const struct survey *s, struct table *t, const json_t *row
 {
     const json_t *status = json_object_get(row, "status");
     _cleanup_strbuf_ struct strbuf trouble = {0};
-    _cleanup_free_ char *size = NULL;
     const json_t *leader;
     uint64_t leader_id;
 
@@ -134,11 +133,10 @@ static bool print_row(const struct survey *s, struct table *t, const json_t *row
     }
     leader_id = v3_uint(status, "leader");
     leader = member_by_id(s->members, leader_id);
-    size = text_size(v3_uint(status, "dbSize"));
     add_trouble(&trouble, s->members, status);
     table_addf(t, "%" PRIx64, row_member_id(row));
     table_add(t, bytes_str(v3_text(status, "version")), 0);
-    table_addf(t, "%s", size);
+    table_addf(t, "%s", text_size(v3_uint(status, "dbSize")).text);
     table_addf(t, "%s",
         leader_id == row_member_id(row) ? "self"
             : leader != NULL            ? v3_text(leader, "name")
@@ -152,9 +150,8 @@ static bool print_row(const struct survey *s, struct table *t, const json_t *row
 
 static int print_survey(const struct cli *cli, const struct survey *s)
 {
-    static const char *const titles[] = {
-        "ENDPOINT", "NAME", "ID", "VERSION", "SIZE", "LEADER", "TERM", "INDEX", "STATE"};
-    struct table *t = table_new(titles, ARRAY_SIZE(titles));
+    _cleanup_table_ struct table *t =
+        table_new("ENDPOINT|NAME|ID|VERSION|SIZE|LEADER|TERM|INDEX|STATE");
     bool all_well = true, any_up = false;
 
     v3_for_each (row, s->rows) {
@@ -166,7 +163,6 @@ static int print_survey(const struct cli *cli, const struct survey *s)
     } else {
         table_print(t, stdout);
     }
-    table_free(t);
     if (!any_up) {
         (void)fflush(stdout);
         if (cli->standing == CLI_OTHER) {

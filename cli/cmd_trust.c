@@ -84,13 +84,13 @@ static void print_token(const struct cli *cli, const struct join_token *t, uint6
         "Run this on each new host.",
         "The user runs this once. It ends the user's previous certificate."};
     _cleanup_free_ char *text = join_token_format(t), *command = join_token_command(t);
-    _cleanup_free_ char *age = text_age((int64_t)ttl_ms);
     json_auto_t *object = json_pack("{s:s, s:s}", "token", text, "command", command);
 
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(object);
     } else {
-        (void)fprintf(stderr, "%s The token is valid for %s.\n", advice[t->kind], age);
+        (void)fprintf(stderr, "%s The token is valid for %s.\n", advice[t->kind],
+            text_age((int64_t)ttl_ms).text);
         (void)puts(command);
     }
 }
@@ -130,20 +130,17 @@ static int run_create(struct cli *cli, const struct args *args)
 
 static void print_tokens(const struct cli *cli _unused_, const json_t *reply)
 {
-    static const char *const titles[] = {"ID", "KIND", "ENDS IN", "USER OR PREFIXES"};
-    struct table *table = table_new(titles, ARRAY_SIZE(titles));
+    _cleanup_table_ struct table *table = table_new("ID|KIND|ENDS IN|USER OR PREFIXES");
 
     v3_for_each (token, json_object_get(reply, "tokens")) {
-        _cleanup_free_ char *age = text_age((int64_t)(v3_uint(token, "ttl") * 1000));
         _cleanup_free_ char *prefixes = cmd_join(json_object_get(token, "read"), ",");
 
         table_addf(table, "%s", v3_text(token, "id"));
         table_addf(table, "%s", v3_text(token, "kind"));
-        table_addf(table, "%s", age);
+        table_addf(table, "%s", text_age((int64_t)(v3_uint(token, "ttl") * 1000)).text);
         table_addf(table, "%s%s", v3_text(token, "user"), prefixes);
     }
     table_print(table, stdout);
-    table_free(table);
 }
 
 static int run_list(struct cli *cli, const struct args *args _unused_)

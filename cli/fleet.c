@@ -48,21 +48,18 @@ static char *name_of(const json_t *kv, const char *prefix)
 /* Reads the lines of a record. Returns the host, the caller's, or NULL if this is no record. */
 static json_t *parse_record(struct bytes text)
 {
-    const char *p = (const char *)text.data, *end = p + text.len;
     json_auto_t *services = json_array();
     json_t *host = NULL;
 
-    while (p < end) {
-        const char *newline = memchr(p, '\n', (size_t)(end - p));
-        const char *stop = newline != NULL ? newline : end;
-        json_auto_t *line = json_loadb(p, (size_t)(stop - p), 0, NULL);
+    while (text.len > 0) {
+        struct bytes part = bytes_cut(&text, '\n');
+        json_auto_t *line = json_loadb((const char *)part.data, part.len, 0, NULL);
 
         if (host == NULL && json_is_object(line) && v3_text(line, "host")[0] != '\0') {
             host = json_incref(line);
         } else if (host != NULL && json_is_object(line) && v3_text(line, "state")[0] != '\0') {
             (void)json_array_append(services, line);
         }
-        p = stop + 1;
     }
     if (host != NULL) {
         (void)json_object_set(host, "services", services);
@@ -107,9 +104,6 @@ int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct e
         if (pattern == NULL || fnmatch(pattern, name, 0) == 0) {
             add_host(ret, kv, name, alive);
         }
-    }
-    if (r != 0) {
-        fleet_deinit(ret);
     }
     return r;
 }

@@ -15,7 +15,7 @@ struct fleet {
 };
 
 /* Reads the hosts with a name that matches the pattern (NULL: all). Works without a majority.
- * Outcomes as rpc_call. */
+ * Outcomes as rpc_call; *ret is the caller's in each case. */
 int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct err *reterr);
 void fleet_deinit(struct fleet *f);
 #define _cleanup_fleet_ _cleanup_(fleet_deinit)

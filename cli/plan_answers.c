@@ -188,8 +188,7 @@ static void add_note(struct strbuf *out, const char *host, const json_t *row)
 
 void plan_answers_print(const struct plan_answers *a, FILE *out)
 {
-    static const char *const titles[] = {"HOST", "SERVICE", "RESULT", "LINES", "FILES", "RELOAD"};
-    struct table *t = table_new(titles, ARRAY_SIZE(titles));
+    _cleanup_table_ struct table *t = table_new("HOST|SERVICE|RESULT|LINES|FILES|RELOAD");
     _cleanup_strbuf_ struct strbuf notes = {0};
     const json_t *rows;
     const char *host;
@@ -202,6 +201,5 @@ void plan_answers_print(const struct plan_answers *a, FILE *out)
         }
     }
     table_print(t, out);
-    table_free(t);
     (void)fprintf(out, "\n%s", strbuf_cstr(&notes));
 }

@@ -9,16 +9,10 @@
 #include <sys/ioctl.h>
 #include <time.h>
 
-struct cell {
-    char *text; /* owned; escaped */
-    size_t width;
-};
-
 struct table {
-    const char *const *titles; /* borrowed */
     size_t columns;
-    struct cell *cells; /* owned, n of them, row by row */
-    size_t n, cap;
+    char **cells; /* owned; escaped; the titles, then row by row */
+    size_t n;
 };
 
 /* Length of the UTF-8 character at the start of b, 0 when there is none that may be shown: control
@@ -53,38 +47,26 @@ static size_t utf8_printable(struct bytes b)
     return len;
 }
 
-/* Appends the character at the start of b, escaped if need be; how many bytes of b that was. */
-static size_t escape_one(struct strbuf *out, struct bytes b)
+/* Takes the first character from b, and appends it, escaped if need be. */
+static void escape_one(struct strbuf *out, struct bytes *b)
 {
-    size_t len = utf8_printable(b);
+    size_t len = utf8_printable(*b);
+    uint8_t c = b->data[0];
 
     if (len != 0) {
-        strbuf_append(out, b.data, len);
-        return len;
+        strbuf_append(out, b->data, len);
+    } else if (c == '\n' || c == '\t' || c == '\r') {
+        strbuf_append_str(out, c == '\n' ? "\\n" : c == '\t' ? "\\t" : "\\r");
+    } else {
+        strbuf_printf(out, "\\x%02x", c);
     }
-    switch (b.data[0]) {
-    case '\n':
-        strbuf_append_str(out, "\\n");
-        break;
-    case '\t':
-        strbuf_append_str(out, "\\t");
-        break;
-    case '\r':
-        strbuf_append_str(out, "\\r");
-        break;
-    default:
-        strbuf_printf(out, "\\x%02x", b.data[0]);
-        break;
-    }
-    return 1;
+    *b = bytes_skip(*b, MAX(len, (size_t)1));
 }
 
 void text_escape(struct strbuf *out, struct bytes b)
 {
     while (b.len > 0) {
-        size_t used = escape_one(out, b);
-
-        b = bytes_make(b.data + used, b.len - used);
+        escape_one(out, &b);
     }
 }
 
@@ -104,11 +86,9 @@ static void print_escaped(FILE *to, struct bytes b)
         /* Lines of a file stay lines. */
         if (b.data[0] == '\n' || b.data[0] == '\t') {
             strbuf_append_char(&out, (char)b.data[0]);
-            b = bytes_make(b.data + 1, b.len - 1);
+            b = bytes_skip(b, 1);
         } else {
-            size_t used = escape_one(&out, b);
-
-            b = bytes_make(b.data + used, b.len - used);
+            escape_one(&out, &b);
         }
     }
     (void)fwrite(strbuf_cstr(&out), 1, out.len, to);
@@ -134,25 +114,23 @@ void text_printf(FILE *to, const char *fmt, ...)
     print_escaped(to, strbuf_bytes(&text));
 }
 
-struct table *table_new(const char *const *titles, size_t columns)
+struct table *table_new(const char *titles)
 {
     struct table *t = xcalloc(1, sizeof(*t));
 
-    t->titles = titles;
-    t->columns = columns;
+    for (struct bytes rest = bytes_str(titles); rest.len > 0; t->columns++) {
+        table_add(t, bytes_cut(&rest, '|'), 0);
+    }
     return t;
 }
 
-struct table *table_free(struct table *t)
+void table_freep(struct table **t)
 {
-    if (t != NULL) {
-        for (size_t i = 0; i < t->n; i++) {
-            free(t->cells[i].text);
-        }
-        free(t->cells);
-        free(t);
+    for (size_t i = 0; i < (*t)->n; i++) {
+        free((*t)->cells[i]);
     }
-    return NULL;
+    free((*t)->cells);
+    free(*t);
 }
 
 /* Counts characters, as the width in columns. A wide character counts as one, which only costs
@@ -170,13 +148,12 @@ static size_t text_width(struct bytes b)
 void table_add(struct table *t, struct bytes cell, size_t width_max)
 {
     struct strbuf text = {0};
-    size_t width = 0, before_last = 0, used;
+    size_t width = 0, before_last = 0;
 
-    t->cells = xgrow(t->cells, t->n, &t->cap, sizeof(*t->cells));
     while (cell.len > 0) {
         size_t start = text.len;
 
-        used = escape_one(&text, cell);
+        escape_one(&text, &cell);
         width += text_width(bytes_make(text.data + start, text.len - start));
         if (width_max != 0 && width > width_max) {
             text.len = before_last;
@@ -186,10 +163,8 @@ void table_add(struct table *t, struct bytes cell, size_t width_max)
         if (width_max != 0 && width <= width_max - 1) {
             before_last = text.len;
         }
-        cell = bytes_make(cell.data + used, cell.len - used);
     }
-    width = text_width(strbuf_bytes(&text));
-    t->cells[t->n++] = (struct cell){strbuf_take_cstr(&text), width};
+    LIST_ADD(t->cells, t->n) = strbuf_take_cstr(&text);
 }
 
 void table_add_time(struct table *t, uint64_t time_ms)
@@ -215,72 +190,54 @@ void table_addf(struct table *t, const char *fmt, ...)
     table_add(t, bytes_str(text), 0);
 }
 
-static void print_cell(FILE *out, const char *text, size_t width, size_t column_width, bool last)
-{
-    (void)fputs(text, out);
-    if (!last) {
-        (void)fprintf(out, "%*s", (int)(column_width - width + 2), "");
-    }
-}
-
 void table_print(const struct table *t, FILE *out)
 {
-    size_t *widths = xcalloc(t->columns, sizeof(*widths));
+    _cleanup_free_ size_t *widths = xcalloc(t->columns, sizeof(*widths));
 
-    for (size_t i = 0; i < t->columns; i++) {
-        widths[i] = strlen(t->titles[i]);
+    for (size_t i = 0; i < t->n; i++) {
+        widths[i % t->columns] = MAX(widths[i % t->columns], text_width(bytes_str(t->cells[i])));
     }
     for (size_t i = 0; i < t->n; i++) {
-        widths[i % t->columns] = MAX(widths[i % t->columns], t->cells[i].width);
-    }
-    for (size_t i = 0; i < t->columns; i++) {
-        print_cell(out, t->titles[i], strlen(t->titles[i]), widths[i], i + 1 == t->columns);
-    }
-    (void)fputc('\n', out);
-    for (size_t i = 0; i < t->n; i++) {
-        bool last = (i + 1) % t->columns == 0;
+        size_t gap = widths[i % t->columns] - text_width(bytes_str(t->cells[i])) + 2;
 
-        print_cell(out, t->cells[i].text, t->cells[i].width, widths[i % t->columns], last);
-        if (last) {
-            (void)fputc('\n', out);
+        if ((i + 1) % t->columns == 0) {
+            (void)fprintf(out, "%s\n", t->cells[i]);
+        } else {
+            (void)fprintf(out, "%s%*s", t->cells[i], (int)gap, "");
         }
     }
-    free(widths);
 }
 
-char *text_size(uint64_t bytes)
+static struct quantity quantity_of(double number, int decimals, const char *unit)
 {
-    static const char *const units[] = {"KiB", "MiB", "GiB", "TiB"};
+    struct quantity q;
+
+    (void)snprintf(q.text, sizeof(q.text), "%.*f %s", decimals, number, unit);
+    return q;
+}
+
+struct quantity text_size(uint64_t bytes)
+{
+    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
     double v = (double)bytes;
     size_t u = 0;
 
-    if (bytes < 1024) {
-        return xasprintf("%" PRIu64 " B", bytes);
-    }
-    for (v /= 1024; v >= 1024 && u + 1 < ARRAY_SIZE(units); u++) {
+    for (; v >= 1024 && u + 1 < ARRAY_SIZE(units); u++) {
         v /= 1024;
     }
-    return xasprintf("%.*f %s", v < 10 ? 1 : 0, v, units[u]);
+    return quantity_of(v, u > 0 && v < 10 ? 1 : 0, units[u]);
 }
 
-char *text_age(int64_t ms)
+struct quantity text_age(int64_t ms)
 {
-    int64_t s = ms / 1000;
+    int64_t tenths = ms / 100, s = ms / 1000, minutes = s / 60, hours = s / 3600, days = hours / 24;
 
-    if (ms < 0) {
-        return xstrdup("0 s"); /* clocks of two hosts differ */
-    }
-    if (s < 10) {
-        return xasprintf("%" PRId64 ".%" PRId64 " s", s, ms % 1000 / 100);
-    }
-    if (s < 120) {
-        return xasprintf("%" PRId64 " s", s);
-    }
-    if (s < 7200) {
-        return xasprintf("%" PRId64 " min", s / 60);
-    }
-    return s < 172800 ? xasprintf("%" PRId64 " h", s / 3600)
-                      : xasprintf("%" PRId64 " d", s / 86400);
+    return ms < 0     ? quantity_of(0, 0, "s") /* clocks of two hosts differ */
+        : s < 10      ? quantity_of((double)tenths / 10, 1, "s")
+        : minutes < 2 ? quantity_of((double)s, 0, "s")
+        : hours < 2   ? quantity_of((double)minutes, 0, "min")
+        : days < 2    ? quantity_of((double)hours, 0, "h")
+                      : quantity_of((double)days, 0, "d");
 }
 
 size_t text_terminal_width(void)

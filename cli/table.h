@@ -11,10 +11,10 @@
 
 struct table;
 
-/* columns titles, which must outlive the table. */
-struct table *table_new(const char *const *titles, size_t columns);
-/* NULL is accepted; returns NULL. */
-struct table *table_free(struct table *t);
+/* titles: "NAME|LAST CHANGE". */
+struct table *table_new(const char *titles);
+void table_freep(struct table **t);
+#define _cleanup_table_ _cleanup_(table_freep)
 /* Adds one cell; rows fill from left to right. Escapes control bytes and broken UTF-8. Cuts a cell
  * of more than width_max columns (0 = no limit) and ends it with "…". */
 void table_add(struct table *t, struct bytes cell, size_t width_max);
@@ -32,10 +32,13 @@ int text_refuse_key(struct err *reterr, struct bytes key, const char *why);
 void text_print(struct bytes b, bool terminal);
 /* Like fprintf, for texts of a server or a host: escapes all that could control a terminal. */
 _printf_(2, 3) void text_printf(FILE *to, const char *fmt, ...);
+struct quantity {
+    char text[32];
+};
 /* "17 B", "4.2 KiB", "1.5 GiB" */
-char *text_size(uint64_t bytes);
+struct quantity text_size(uint64_t bytes);
 /* "0.3 s", "12 s", "5 min", "3 h", "9 d" */
-char *text_age(int64_t ms);
+struct quantity text_age(int64_t ms);
 /* Columns of the terminal, 100 when unknown. */
 size_t text_terminal_width(void);
 

@@ -226,8 +226,7 @@ TEST(table, control_sequences_never_reach_the_terminal)
 
 TEST(table, columns_are_aligned_and_long_cells_cut)
 {
-    static const char *const titles[] = {"A", "LONGER"};
-    struct table *t = table_new(titles, 2);
+    _cleanup_table_ struct table *t = table_new("A|LONGER");
     char *text = NULL;
     size_t len;
     FILE *f = open_memstream(&text, &len);
@@ -237,7 +236,6 @@ TEST(table, columns_are_aligned_and_long_cells_cut)
     table_add(t, bytes_str("abcdefgh"), 5);
     table_add(t, bytes_str("12345"), 5);
     table_print(t, f);
-    table_free(t);
     (void)fclose(f);
     assert_string_equal(text, "A      LONGER\näö     1\nabcd…  12345\n");
     free(text);
@@ -257,14 +255,10 @@ TEST(table, sizes_and_ages_are_short)
         {INT64_C(9) * 86400000, "9 d"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(sizes); i++) {
-        _cleanup_free_ char *text = text_size(sizes[i].bytes);
-
-        assert_string_equal(text, sizes[i].text);
+        assert_string_equal(text_size(sizes[i].bytes).text, sizes[i].text);
     }
     for (size_t i = 0; i < ARRAY_SIZE(ages); i++) {
-        _cleanup_free_ char *text = text_age(ages[i].ms);
-
-        assert_string_equal(text, ages[i].text);
+        assert_string_equal(text_age(ages[i].ms).text, ages[i].text);
     }
 }
 
