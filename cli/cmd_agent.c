@@ -162,7 +162,6 @@ const struct command cmd_agent_status = {
                "selects hosts, as in 'web*'. REVISION is the revision of the files in place;\n"
                "\"8 of 12\" means that changes up to revision 12 are not in them. \"was ok\" is\n"
                "the last word of a host that is silent now.\n",
-    .words_max = 1,
     .run = run_status,
 };
 
@@ -173,6 +172,5 @@ const struct command cmd_agent_render = {
     .details = "Runs decreed-agent --render with the flags given; --diff shows only what would\n"
                "change.\n",
     .traits = COMMAND_RAW,
-    .words_max = INT_MAX,
     .run = run_render,
 };

@@ -9,22 +9,6 @@
 #include "login.h"
 #include "table.h"
 
-/* Sends a change, and prints the text. */
-_printf_(4, 5) static int change(
-    struct cli *cli, const char *path, json_t *request_consume, const char *fmt, ...)
-{
-    json_auto_t *reply = NULL;
-    int r = cmd_call(cli, V3_WRITE, path, request_consume, &reply);
-    va_list ap;
-
-    if (r == 0 && cli->format != OUTPUT_JSON) {
-        va_start(ap, fmt);
-        (void)vprintf(fmt, ap);
-        va_end(ap);
-    }
-    return r;
-}
-
 static void print_list(const json_t *reply, const char *field, const char *separator)
 {
     _cleanup_free_ char *names = cmd_join(json_object_get(reply, field), separator);
@@ -46,8 +30,8 @@ static int set_password(struct cli *cli, const char *word, bool is_new_user)
         return cmd_fail(r, &e);
     }
     request = json_pack("{s:s, s:s}", "name", name, "password", password);
-    return is_new_user ? change(cli, "/auth/user/add", request, "User %s created\n", name)
-                       : change(cli, "/auth/user/changepw", request, "Password updated\n");
+    return is_new_user ? cmd_change(cli, "/auth/user/add", request, "User %s created\n", name)
+                       : cmd_change(cli, "/auth/user/changepw", request, "Password updated\n");
 }
 
 static int run_user_add(struct cli *cli, const struct args *args)
@@ -55,7 +39,7 @@ static int run_user_add(struct cli *cli, const struct args *args)
     const char *name = args->words[0];
 
     if (args_has(args, FLAG_NO_PASSWORD)) {
-        return change(cli, "/auth/user/add",
+        return cmd_change(cli, "/auth/user/add",
             json_pack("{s:s, s:{s:b}}", "name", name, "options", "no_password", 1),
             "User %s created\n", name);
     }
@@ -67,23 +51,9 @@ static int run_user_passwd(struct cli *cli, const struct args *args)
     return set_password(cli, args->words[0], false);
 }
 
-static int run_user_delete(struct cli *cli, const struct args *args)
+static void print_user(const struct cli *cli _unused_, const json_t *reply)
 {
-    return change(cli, "/auth/user/delete", json_pack("{s:s}", "name", args->words[0]),
-        "User %s deleted\n", args->words[0]);
-}
-
-static int run_user_get(struct cli *cli, const struct args *args)
-{
-    json_auto_t *reply = NULL;
-    int r = cmd_call(
-        cli, V3_READ, "/auth/user/get", json_pack("{s:s}", "name", args->words[0]), &reply);
-
-    if (r == 0 && cli->format != OUTPUT_JSON) {
-        (void)printf("User: %s\nRoles: ", args->words[0]);
-        print_list(reply, "roles", " ");
-    }
-    return r;
+    print_list(reply, "roles", " ");
 }
 
 static void print_users(const struct cli *cli _unused_, const json_t *reply)
@@ -91,47 +61,11 @@ static void print_users(const struct cli *cli _unused_, const json_t *reply)
     print_list(reply, "users", "\n");
 }
 
-static int run_user_list(struct cli *cli, const struct args *args _unused_)
-{
-    return cmd_call_print(cli, V3_READ, "/auth/user/list", json_object(), print_users);
-}
-
-static int run_grant_role(struct cli *cli, const struct args *args)
-{
-    return change(cli, "/auth/user/grant",
-        json_pack("{s:s, s:s}", "user", args->words[0], "role", args->words[1]),
-        "Role %s is granted to user %s\n", args->words[1], args->words[0]);
-}
-
-static int run_revoke_role(struct cli *cli, const struct args *args)
-{
-    return change(cli, "/auth/user/revoke",
-        json_pack("{s:s, s:s}", "name", args->words[0], "role", args->words[1]),
-        "Role %s is revoked from user %s\n", args->words[1], args->words[0]);
-}
-
 /* ---- roles ---- */
-
-static int run_role_add(struct cli *cli, const struct args *args)
-{
-    return change(cli, "/auth/role/add", json_pack("{s:s}", "name", args->words[0]),
-        "Role %s created\n", args->words[0]);
-}
-
-static int run_role_delete(struct cli *cli, const struct args *args)
-{
-    return change(cli, "/auth/role/delete", json_pack("{s:s}", "role", args->words[0]),
-        "Role %s deleted\n", args->words[0]);
-}
 
 static void print_roles(const struct cli *cli _unused_, const json_t *reply)
 {
     print_list(reply, "roles", "\n");
-}
-
-static int run_role_list(struct cli *cli, const struct args *args _unused_)
-{
-    return cmd_call_print(cli, V3_READ, "/auth/role/list", json_object(), print_roles);
 }
 
 /* "[a, b)", or "a" for a single key. */
@@ -155,31 +89,28 @@ static void print_range(const json_t *permission)
     }
 }
 
-/* skip: the kind of permission without this right. */
-static void print_right(const json_t *reply, const char *title, const char *skip)
+/* right: "READ" or "WRITE". The gateway leaves out READ, which is zero. */
+static bool grants(const json_t *permission, const char *right)
+{
+    const char *kind = v3_text(permission, "permType");
+
+    return strstr(kind[0] != '\0' ? kind : "READ", right) != NULL;
+}
+
+static void print_right(const json_t *reply, const char *title, const char *right)
 {
     (void)printf("%s:\n", title);
     v3_for_each (permission, json_object_get(reply, "perm")) {
-        const char *kind = v3_text(permission, "permType");
-
-        if (strcmp(kind[0] != '\0' ? kind : "READ", skip) != 0) {
+        if (grants(permission, right)) {
             print_range(permission);
         }
     }
 }
 
-static int run_role_get(struct cli *cli, const struct args *args)
+static void print_role(const struct cli *cli _unused_, const json_t *reply)
 {
-    json_auto_t *reply = NULL;
-    int r = cmd_call(
-        cli, V3_READ, "/auth/role/get", json_pack("{s:s}", "role", args->words[0]), &reply);
-
-    if (r == 0 && cli->format != OUTPUT_JSON) {
-        (void)printf("Role %s\n", args->words[0]);
-        print_right(reply, "KV Read", "WRITE");
-        print_right(reply, "KV Write", "READ");
-    }
-    return r;
+    print_right(reply, "KV Read", "READ");
+    print_right(reply, "KV Write", "WRITE");
 }
 
 /* The range in the words behind the first `skip`. */
@@ -196,22 +127,17 @@ static int run_grant_permission(struct cli *cli, const struct args *args)
 {
     static const char *const rights[] = {"read", "write", "readwrite"};
     _cleanup_err_ struct err e = {0};
-    json_t *permission = json_object();
-    size_t i = 0;
-    int r;
-
-    while (i < ARRAY_SIZE(rights) && strcmp(args->words[1], rights[i]) != 0) {
-        i++;
-    }
-    json_object_set_new(permission, "permType", json_integer((json_int_t)i));
-    r = i < ARRAY_SIZE(rights)
+    int right = names_find(rights, ARRAY_SIZE(rights), args->words[1]);
+    json_t *permission = json_pack("{s:i}", "permType", right);
+    int r = right >= 0
         ? range_of(args, 2, permission, &e)
         : err_set(&e, -EINVAL, "%s: choose read, write or readwrite", args->words[1]);
+
     if (r < 0) {
         json_decref(permission);
         return cmd_fail(r, &e);
     }
-    return change(cli, "/auth/role/grant",
+    return cmd_change(cli, "/auth/role/grant",
         json_pack("{s:s, s:o}", "name", args->words[0], "perm", permission), "Role %s updated\n",
         args->words[0]);
 }
@@ -226,8 +152,79 @@ static int run_revoke_permission(struct cli *cli, const struct args *args)
         json_decref(request);
         return cmd_fail(r, &e);
     }
-    return change(cli, "/auth/role/revoke", request, "Permission of %s is revoked from role %s\n",
-        args->words[1], args->words[0]);
+    return cmd_change(cli, "/auth/role/revoke", request,
+        "Permission of %s is revoked from role %s\n", args->words[1], args->words[0]);
+}
+
+/* ---- auth explain ---- */
+
+/* Whether a permission covers the key. */
+static bool covers(const json_t *permission, struct bytes key)
+{
+    _cleanup_free_ char *start_memory = NULL, *end_memory = NULL;
+    struct bytes start = v3_bytes(permission, "key", &start_memory);
+    struct bytes end = v3_bytes(permission, "range_end", &end_memory);
+
+    if (end.len == 0) {
+        return bytes_eq(start, key);
+    }
+    return bytes_cmp(start, key) <= 0 &&
+        (bytes_eq(end, BYTES_LITERAL("\0")) || bytes_cmp(key, end) < 0);
+}
+
+static bool allows(const json_t *role, const char *right, struct bytes key)
+{
+    v3_for_each (permission, json_object_get(role, "perm")) {
+        if (grants(permission, right) && covers(permission, key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* roles: objects by name. Returns whether a role gives the right, and prints which. */
+static bool explain(json_t *roles, const char *right, const char *word, struct bytes key)
+{
+    const char *name;
+    json_t *role;
+    bool found = false;
+
+    (void)printf("%s: ", word);
+    json_object_foreach(roles, name, role)
+    {
+        if (strcmp(name, "root") == 0 || allows(role, right, key)) {
+            text_printf(stdout, "%s%s", found ? ", " : "yes, by role ", name);
+            found = true;
+        }
+    }
+    (void)printf("%s\n", found ? "" : "no role allows it");
+    return found;
+}
+
+static int run_explain(struct cli *cli, const struct args *args)
+{
+    struct bytes key = bytes_str(args->words[1]);
+    json_auto_t *user = NULL, *roles = json_object();
+    _cleanup_err_ struct err e = {0};
+    bool may_read, may_write;
+    int r = rpc_call(
+        cli->rpc, V3_READ, "/auth/user/get", json_pack("{s:s}", "name", args->words[0]), &user, &e);
+
+    v3_for_each (name, json_object_get(user, "roles")) {
+        json_t *role = NULL;
+
+        if (r == 0 && strcmp(json_string_value(name), "root") != 0) {
+            r = rpc_call(
+                cli->rpc, V3_READ, "/auth/role/get", json_pack("{s:O}", "role", name), &role, &e);
+        }
+        json_object_set_new(roles, json_string_value(name), role != NULL ? role : json_object());
+    }
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    may_read = explain(roles, "READ", "read", key);
+    may_write = explain(roles, "WRITE", "write", key);
+    return may_read || may_write ? EXIT_DONE : EXIT_SAID_NO;
 }
 
 /* ---- on and off ---- */
@@ -302,13 +299,8 @@ static int run_enable(struct cli *cli, const struct args *args _unused_)
         cli->rpc, V3_WRITE, "/auth/role/add", json_pack("{s:s}", "name", "root"), NULL, NULL);
     (void)rpc_call(cli->rpc, V3_WRITE, "/auth/user/grant",
         json_pack("{s:s, s:s}", "user", "root", "role", "root"), NULL, NULL);
-    return change(cli, "/auth/enable", json_pack("{s:b}", "needs_root_password", true),
+    return cmd_change(cli, "/auth/enable", json_pack("{s:b}", "needs_root_password", true),
         "Authentication Enabled\n");
-}
-
-static int run_disable(struct cli *cli, const struct args *args _unused_)
-{
-    return change(cli, "/auth/disable", json_object(), "Authentication Disabled\n");
 }
 
 static void print_status(const struct cli *cli _unused_, const json_t *reply)
@@ -317,38 +309,43 @@ static void print_status(const struct cli *cli _unused_, const json_t *reply)
         v3_bool(reply, "enabled") ? "true" : "false", v3_text(reply, "authRevision"));
 }
 
-static int run_status(struct cli *cli, const struct args *args _unused_)
-{
-    return cmd_call_print(cli, V3_READ, "/auth/status", json_object(), print_status);
-}
+/* The last arguments are the fields of a struct command_call. */
+#define CALL(id, words, arguments, text, ...)                                                      \
+    const struct command id = {                                                                    \
+        .name = words, .usage = arguments, .summary = text, .call = {__VA_ARGS__}}
 
-#define COMMAND(id, words, arguments, min, max, function, text)                                    \
-    const struct command id = {.name = words,                                                      \
-        .usage = arguments,                                                                        \
-        .summary = text,                                                                           \
-        .words_min = min,                                                                          \
-        .words_max = max,                                                                          \
-        .run = function}
+CALL(cmd_auth_disable, "auth disable", NULL, "let everybody do everything", V3_WRITE,
+    "/auth/disable", .says = "Authentication Disabled\n");
+CALL(cmd_auth_status, "auth status", NULL, "show whether clients need a login", V3_READ,
+    "/auth/status", .print = print_status);
+CALL(cmd_user_delete, "user delete", "NAME", "remove a user", V3_WRITE, "/auth/user/delete",
+    {"name"}, .says = "User $1 deleted\n");
+CALL(cmd_user_get, "user get", "NAME", "show the roles of a user", V3_READ, "/auth/user/get",
+    {"name"}, .says = "User: $1\nRoles: ", .print = print_user);
+CALL(cmd_user_list, "user list", NULL, "list the users", V3_READ, "/auth/user/list",
+    .print = print_users);
+CALL(cmd_user_grant_role, "user grant-role", "NAME ROLE", "give a user the rights of a role",
+    V3_WRITE, "/auth/user/grant", {"user", "role"}, .says = "Role $2 is granted to user $1\n");
+CALL(cmd_user_revoke_role, "user revoke-role", "NAME ROLE", "take a role from a user", V3_WRITE,
+    "/auth/user/revoke", {"name", "role"}, .says = "Role $2 is revoked from user $1\n");
+CALL(cmd_role_add, "role add", "NAME", "make a role without rights", V3_WRITE, "/auth/role/add",
+    {"name"}, .says = "Role $1 created\n");
+CALL(cmd_role_delete, "role delete", "NAME", "remove a role", V3_WRITE, "/auth/role/delete",
+    {"role"}, .says = "Role $1 deleted\n");
+CALL(cmd_role_get, "role get", "NAME", "show the rights of a role", V3_READ, "/auth/role/get",
+    {"role"}, .says = "Role $1\n", .print = print_role);
+CALL(cmd_role_list, "role list", NULL, "list the roles", V3_READ, "/auth/role/list",
+    .print = print_roles);
 
-COMMAND(cmd_auth_disable, "auth disable", "", 0, 0, run_disable, "let everybody do everything");
-COMMAND(cmd_auth_status, "auth status", "", 0, 0, run_status, "show whether clients need a login");
-COMMAND(cmd_user_delete, "user delete", "NAME", 1, 1, run_user_delete, "remove a user");
-COMMAND(cmd_user_get, "user get", "NAME", 1, 1, run_user_get, "show the roles of a user");
-COMMAND(cmd_user_list, "user list", "", 0, 0, run_user_list, "list the users");
-COMMAND(
-    cmd_user_passwd, "user passwd", "NAME", 1, 1, run_user_passwd, "give a user a new password");
-COMMAND(cmd_user_grant_role, "user grant-role", "NAME ROLE", 2, 2, run_grant_role,
-    "give a user the rights of a role");
-COMMAND(cmd_user_revoke_role, "user revoke-role", "NAME ROLE", 2, 2, run_revoke_role,
-    "take a role from a user");
-COMMAND(cmd_role_add, "role add", "NAME", 1, 1, run_role_add, "make a role without rights");
-COMMAND(cmd_role_delete, "role delete", "NAME", 1, 1, run_role_delete, "remove a role");
-COMMAND(cmd_role_get, "role get", "NAME", 1, 1, run_role_get, "show the rights of a role");
-COMMAND(cmd_role_list, "role list", "", 0, 0, run_role_list, "list the roles");
+const struct command cmd_user_passwd = {
+    .name = "user passwd",
+    .usage = "NAME",
+    .summary = "give a user a new password",
+    .run = run_user_passwd,
+};
 
 const struct command cmd_auth_enable = {
     .name = "auth enable",
-    .usage = "",
     .summary = "let in only users, each with the rights of its roles",
     .details = "Says who will be locked out. Then it asks for a password of the user root, who\n"
                "may do everything, and makes this user if necessary: so somebody can log in\n"
@@ -361,8 +358,6 @@ const struct command cmd_user_add = {
     .usage = "NAME",
     .summary = "make a user, and ask for the password",
     .flags = FLAG(NO_PASSWORD),
-    .words_min = 1,
-    .words_max = 1,
     .run = run_user_add,
 };
 
@@ -371,8 +366,6 @@ const struct command cmd_role_grant_permission = {
     .usage = "ROLE read|write|readwrite KEY [RANGE_END]",
     .summary = "let a role read or write keys",
     .flags = FLAG(PREFIX) | FLAG(FROM_KEY),
-    .words_min = 3,
-    .words_max = 4,
     .run = run_grant_permission,
 };
 
@@ -381,7 +374,12 @@ const struct command cmd_role_revoke_permission = {
     .usage = "ROLE KEY [RANGE_END]",
     .summary = "take back a permission, named as it was given",
     .flags = FLAG(PREFIX) | FLAG(FROM_KEY),
-    .words_min = 2,
-    .words_max = 3,
     .run = run_revoke_permission,
+};
+
+const struct command cmd_auth_explain = {
+    .name = "auth explain",
+    .usage = "USER KEY",
+    .summary = "show which roles let a user read or write a key; ends with 1 when none does",
+    .run = run_explain,
 };

@@ -212,7 +212,5 @@ const struct command cmd_edit = {
         "somebody else has changed the keys meanwhile. After any failure your text stays in\n"
         "a file below TMPDIR or /var/tmp.\n",
     .flags = FLAG(PREFIX) | FLAG(IN_PARTS),
-    .words_min = 1,
-    .words_max = 1,
     .run = run_edit,
 };

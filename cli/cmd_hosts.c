@@ -344,7 +344,6 @@ const struct command cmd_hosts = {
                "\n"
                "decree agent status has the details. Works without a majority, and says so.\n",
     .flags = FLAG(STATE),
-    .words_max = 1,
     .run = run_hosts,
 };
 
@@ -352,7 +351,5 @@ const struct command cmd_hosts_forget = {
     .name = "hosts forget",
     .usage = "NAME",
     .summary = "remove a host from the list, and revoke the certificate from its token",
-    .words_min = 1,
-    .words_max = 1,
     .run = run_forget,
 };

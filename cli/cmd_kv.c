@@ -79,7 +79,8 @@ int kv_put_request(const struct args *args, bool may_read_stdin, json_t **ret, s
 {
     json_auto_t *request = json_object();
     int64_t lease = 0;
-    int r = args_lease(args, &lease, reterr);
+    int r =
+        args_has(args, FLAG_LEASE) ? lease_id_parse(args->values[FLAG_LEASE], &lease, reterr) : 0;
 
     if (r == 0 && args->words[0][0] == 0) {
         r = err_set(reterr, -EINVAL, "the key is empty");
@@ -325,8 +326,6 @@ const struct command cmd_put = {
                "for byte. To put a value that begins with a dash, write -- in front of the key.\n",
     .flags =
         FLAG(LEASE) | FLAG(PREV_KV) | FLAG(IGNORE_VALUE) | FLAG(IGNORE_LEASE) | FLAG(VALUE_FILE),
-    .words_min = 1,
-    .words_max = 2,
     .run = run_put,
 };
 
@@ -339,18 +338,16 @@ const struct command cmd_get = {
     .flags = FLAG(PREFIX) | FLAG(FROM_KEY) | FLAG(LIMIT) | FLAG(REV) | FLAG(SORT_BY) | FLAG(ORDER) |
         FLAG(KEYS_ONLY) | FLAG(COUNT_ONLY) | FLAG(PRINT_VALUE_ONLY) | FLAG(SERIALIZABLE) |
         FLAG(RAW),
-    .words_min = 0,
-    .words_max = 2,
+    .traits = COMMAND_KEY_OPTIONAL,
     .run = run_get,
 };
 
+/* Its key is not optional: --prefix alone would delete all keys. */
 const struct command cmd_del = {
     .name = "del",
     .usage = "KEY [RANGE_END]",
     .summary = "delete a key, or all in a range",
     .details = "Prints how many were deleted; to delete nothing is not an error.\n",
     .flags = FLAG(PREFIX) | FLAG(FROM_KEY) | FLAG(PREV_KV),
-    .words_min = 1 /* --prefix alone would delete all keys */,
-    .words_max = 2,
     .run = run_del,
 };

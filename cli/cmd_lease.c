@@ -43,18 +43,12 @@ static int run_grant(struct cli *cli, const struct args *args)
 
 static int run_revoke(struct cli *cli, const struct args *args)
 {
-    json_auto_t *reply = NULL;
     int64_t id;
     int r = read_id(args, &id);
 
-    if (r == 0) {
-        r = cmd_call(
-            cli, V3_WRITE, "/lease/revoke", json_pack("{s:o}", "ID", v3_from_int(id)), &reply);
-    }
-    if (r == 0 && cli->format != OUTPUT_JSON) {
-        (void)printf("lease %016" PRIx64 " revoked\n", id);
-    }
-    return r;
+    return r != 0 ? r
+                  : cmd_change(cli, "/lease/revoke", json_pack("{s:o}", "ID", v3_from_int(id)),
+                        "lease %016" PRIx64 " revoked\n", id);
 }
 
 static void print_keys(const struct cli *cli, const json_t *reply)
@@ -112,11 +106,6 @@ static void print_leases(const struct cli *cli _unused_, const json_t *reply)
     v3_for_each (lease, leases) {
         (void)printf("%016" PRIx64 "\n", v3_int(lease, "ID"));
     }
-}
-
-static int run_list(struct cli *cli, const struct args *args _unused_)
-{
-    return cmd_call_print(cli, V3_READ, "/lease/leases", json_object(), print_leases);
 }
 
 /* Renews once. Returns 0 with the TTL, or the exit code. The gateway answers with a stream of one
@@ -177,8 +166,6 @@ const struct command cmd_lease_grant = {
     .name = "lease grant",
     .usage = "TTL",
     .summary = "make a lease that lives for TTL seconds unless renewed",
-    .words_min = 1,
-    .words_max = 1,
     .run = run_grant,
 };
 
@@ -186,8 +173,6 @@ const struct command cmd_lease_revoke = {
     .name = "lease revoke",
     .usage = "ID",
     .summary = "end a lease and delete the keys bound to it",
-    .words_min = 1,
-    .words_max = 1,
     .run = run_revoke,
 };
 
@@ -198,8 +183,6 @@ const struct command cmd_lease_keep_alive = {
     .details = "Renews at a third of the lease's life until Ctrl-C (exit code 0); ends with 1\n"
                "when the lease is gone.\n",
     .flags = FLAG(ONCE),
-    .words_min = 1,
-    .words_max = 1,
     .run = run_keep_alive,
 };
 
@@ -208,14 +191,11 @@ const struct command cmd_lease_timetolive = {
     .usage = "ID",
     .summary = "show how long a lease has left; ends with 1 when it is gone",
     .flags = FLAG(KEYS),
-    .words_min = 1,
-    .words_max = 1,
     .run = run_timetolive,
 };
 
 const struct command cmd_lease_list = {
     .name = "lease list",
-    .usage = "",
     .summary = "list the leases",
-    .run = run_list,
+    .call = {V3_READ, "/lease/leases", .print = print_leases},
 };

@@ -226,7 +226,6 @@ const struct command cmd_lock = {
                "Without a command it holds the lock until Ctrl-C.\n"
                "The lock of a --group stays after decree has ended, until --release or --ttl.\n",
     .flags = FLAG(HOLDERS) | FLAG(LOCK_WAIT) | FLAG(LOCK_TTL) | FLAG(GROUP) | FLAG(RELEASE),
-    .words_max = 1,
     .traits = COMMAND_TAKES_REST,
     .run = run_lock,
 };
@@ -238,8 +237,6 @@ const struct command cmd_elect = {
     .details =
         "Leads while the command runs, or until Ctrl-C. The rules are those of decree lock.\n",
     .flags = FLAG(LOCK_WAIT) | FLAG(LOCK_TTL),
-    .words_min = 2,
-    .words_max = 2,
     .traits = COMMAND_TAKES_REST,
     .run = run_contender,
 };
@@ -248,7 +245,5 @@ const struct command cmd_observe = {
     .name = "observe",
     .usage = "NAME",
     .summary = "show the leader of an election, now and after each change",
-    .words_min = 1,
-    .words_max = 1,
     .run = run_observe,
 };

@@ -212,7 +212,6 @@ const struct command cmd_log = {
         "KEY begins with _decree/. -o simple shows more of long values. With -o json, keys\n"
         "and values are in base64.\n",
     .flags = FLAG(PREFIX) | FLAG(RECORDS) | FLAG(AUDIT),
-    .words_min = 0,
-    .words_max = 2,
+    .traits = COMMAND_KEY_OPTIONAL,
     .run = run_log,
 };

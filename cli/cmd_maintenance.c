@@ -20,13 +20,12 @@ static void print_alarm(const json_t *alarm)
 static void print_alarm_table(struct cli *cli, const json_t *alarms)
 {
     _cleanup_table_ struct table *t = table_new("ALARM|NAME|ID");
-    _cleanup_err_ struct err e = {0};
     json_auto_t *members = NULL;
 
-    (void)member_list(cli->rpc, &members, &e); /* without a quorum there are no names */
+    (void)member_list(cli->rpc, &members, NULL); /* without a quorum there are no names */
     v3_for_each (alarm, alarms) {
         uint64_t id = v3_uint(alarm, "memberID");
-        const json_t *member = members != NULL ? member_by_id(members, id) : NULL;
+        const json_t *member = member_by_id(members, id);
 
         table_add(t, bytes_str(v3_text(alarm, "alarm")), 0);
         table_add(t, bytes_str(member != NULL ? v3_text(member, "name") : "-"), 0);
@@ -58,12 +57,9 @@ static int run_alarm_list(struct cli *cli, const struct args *args _unused_)
 
 static int disarm(struct cli *cli, const json_t *alarm, struct err *reterr)
 {
-    json_t *request = json_pack("{s:s, s:s, s:s}", "action", "DEACTIVATE", "memberID",
-        v3_text(alarm, "memberID"), "alarm", v3_text(alarm, "alarm"));
+    json_t *request = json_pack("{s:s, s:O*, s:s}", "action", "DEACTIVATE", "memberID",
+        json_object_get(alarm, "memberID"), "alarm", v3_text(alarm, "alarm"));
 
-    if (json_object_get(alarm, "memberID") == NULL) {
-        json_object_del(request, "memberID"); /* nobody in particular */
-    }
     return rpc_call(cli->rpc, V3_WRITE, "/maintenance/alarm", request, NULL, reterr);
 }
 
@@ -125,38 +121,11 @@ static int run_compact(struct cli *cli, const struct args *args)
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    if (cli->format == OUTPUT_JSON) {
-        cmd_print_json(reply);
-    } else {
-        (void)printf("compacted revision %" PRId64 "\n", revision);
-    }
-    return EXIT_DONE;
-}
-
-static void print_defrag(const struct cli *cli _unused_, const json_t *reply _unused_)
-{
-    (void)printf("nothing to defragment: compaction gives memory back at once\n");
-}
-
-static int run_defrag(struct cli *cli, const struct args *args _unused_)
-{
-    return cmd_call_print(cli, V3_READ, "/maintenance/defragment", json_object(), print_defrag);
-}
-
-static void print_log_level(const struct cli *cli _unused_, const json_t *reply _unused_)
-{
-    (void)printf("the member logs at this level until it starts again\n");
-}
-
-static int run_log_level(struct cli *cli, const struct args *args)
-{
-    return cmd_call_print(cli, V3_WRITE, "/maintenance/log-level",
-        json_pack("{s:o?}", "level", json_string(args->words[0])), print_log_level);
+    return cmd_say(cli, TAKE_PTR(reply), "compacted revision %" PRId64 "\n", revision);
 }
 
 const struct command cmd_alarm_list = {
     .name = "alarm list",
-    .usage = "",
     .summary = "list the active alarms; ends with 1 when there are any",
     .details = "NOSPACE: a member has reached its quota. Writes are refused until there is room:\n"
                "delete keys with decree del. Then the alarm ends by itself. CORRUPT: the data of\n"
@@ -167,7 +136,6 @@ const struct command cmd_alarm_list = {
 
 const struct command cmd_alarm_disarm = {
     .name = "alarm disarm",
-    .usage = "",
     .summary = "clear all alarms; an alarm comes back while its cause remains",
     .run = run_alarm_disarm,
 };
@@ -180,17 +148,16 @@ const struct command cmd_compact = {
         "Frees the memory of overwritten values and deleted keys. The present values\n"
         "stay. Reads and watches from before REVISION are then refused as compacted.\n"
         "The store also compacts by itself. If it has come further, nothing is left to do.\n",
-    .words_max = 1,
     .run = run_compact,
 };
 
 const struct command cmd_defrag = {
     .name = "defrag",
-    .usage = "",
     .summary = "do nothing; for scripts made for etcd",
     .details = "The store keeps the keys in memory, gives memory back at each compaction, and\n"
                "reuses its log files. It answers this call without any work.\n",
-    .run = run_defrag,
+    .call = {V3_READ, "/maintenance/defragment",
+        .says = "nothing to defragment: compaction gives memory back at once\n"},
 };
 
 const struct command cmd_log_level = {
@@ -199,7 +166,6 @@ const struct command cmd_log_level = {
     .summary = "change how much a running member logs",
     .details = "Only the store of the first endpoint that answers is changed, until it starts\n"
                "again. Choose the member with --endpoints.\n",
-    .words_min = 1,
-    .words_max = 1,
-    .run = run_log_level,
+    .call = {V3_WRITE, "/maintenance/log-level", {"level"},
+        .says = "the member logs at this level until it starts again\n"},
 };

@@ -48,11 +48,6 @@ static void print_members(const struct cli *cli, const json_t *reply)
     }
 }
 
-static int run_member_list(struct cli *cli, const struct args *args _unused_)
-{
-    return cmd_call_print(cli, V3_READ, "/cluster/member/list", json_object(), print_members);
-}
-
 /* ---- add ---- */
 
 /* The new member finds itself in the initial cluster by its name, so the name must be unused. */
@@ -101,47 +96,33 @@ static int run_add(struct cli *cli, const struct args *args)
     return EXIT_DONE;
 }
 
-/* ---- one that is there ---- */
+/* ---- remove, promote and update ---- */
 
-static int print_done(struct cli *cli, const json_t *reply, uint64_t id, const char *what)
-{
-    if (cli->format == OUTPUT_JSON) {
-        cmd_print_json(reply);
-    } else {
-        (void)printf("Member %" PRIx64 " %s cluster %" PRIx64 "\n", id, what, cluster_of(reply));
-    }
-    return EXIT_DONE;
-}
-
-static int find(struct cli *cli, const char *word, uint64_t *ret_id, struct err *reterr)
-{
-    json_auto_t *members = NULL;
-    const json_t *member = NULL;
-    int r = member_list(cli->rpc, &members, reterr);
-
-    if (r == 0) {
-        r = member_resolve(members, word, NULL, &member, reterr);
-    }
-    *ret_id = v3_uint(member, "ID");
-    return r;
-}
-
-static int run_by_id(struct cli *cli, const struct args *args, const char *path, const char *what)
+/* Sends the id of the member in the first argument, and its new URLs unless they are NULL. */
+static int change(
+    struct cli *cli, const struct args *args, const char *path, json_t *urls, const char *what)
 {
     _cleanup_err_ struct err e = {0};
-    json_auto_t *reply = NULL;
-    uint64_t id;
-    int r = find(cli, args->words[0], &id, &e);
+    json_auto_t *members = NULL, *reply = NULL;
+    const json_t *member = NULL;
+    int r = member_list(cli->rpc, &members, &e);
 
+    r = r != 0 ? r : member_resolve(members, args->words[0], NULL, &member, &e);
     if (r == 0) {
-        r = member_request(cli->rpc, path, id, &reply, &e);
+        r = rpc_call(cli->rpc, V3_WRITE, path,
+            json_pack("{s:o, s:O*}", "ID", v3_from_uint(v3_uint(member, "ID")), "peerURLs", urls),
+            &reply, &e);
     }
-    return r != 0 ? member_fail(r, &e) : print_done(cli, reply, id, what);
+    if (r != 0) {
+        return member_fail(r, &e);
+    }
+    return cmd_say(cli, json_incref(reply), "Member %" PRIx64 " %s cluster %" PRIx64 "\n",
+        v3_uint(member, "ID"), what, cluster_of(reply));
 }
 
 static int run_remove(struct cli *cli, const struct args *args)
 {
-    int code = run_by_id(cli, args, "/cluster/member/remove", "removed from");
+    int code = change(cli, args, "/cluster/member/remove", NULL, "removed from");
 
     if (code == EXIT_DONE) {
         ca_explain_removal(cli);
@@ -151,24 +132,17 @@ static int run_remove(struct cli *cli, const struct args *args)
 
 static int run_promote(struct cli *cli, const struct args *args)
 {
-    return run_by_id(cli, args, "/cluster/member/promote", "promoted in");
+    return change(cli, args, "/cluster/member/promote", NULL, "promoted in");
 }
 
 static int run_update(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
-    json_auto_t *urls = NULL, *reply = NULL;
-    uint64_t id = 0;
+    json_auto_t *urls = NULL;
     int r = member_urls(args, &urls, &e);
 
-    if (r == 0) {
-        r = find(cli, args->words[0], &id, &e);
-    }
-    if (r == 0) {
-        r = rpc_call(cli->rpc, V3_WRITE, "/cluster/member/update",
-            json_pack("{s:o, s:O}", "ID", v3_from_uint(id), "peerURLs", urls), &reply, &e);
-    }
-    return r != 0 ? member_fail(r, &e) : print_done(cli, reply, id, "updated in");
+    return r != 0 ? cmd_fail(r, &e)
+                  : change(cli, args, "/cluster/member/update", urls, "updated in");
 }
 
 /* ---- move-leader ---- */
@@ -241,23 +215,15 @@ static int run_move_leader(struct cli *cli, const struct args *args)
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    if (cli->format == OUTPUT_JSON) {
-        json_auto_t *out =
-            json_pack("{s:o, s:o}", "from", v3_from_uint(from), "to", v3_from_uint(id));
-
-        cmd_print_json(out);
-    } else {
-        (void)printf("Leadership transferred from %" PRIx64 " to %" PRIx64 "\n", from, id);
-    }
-    return EXIT_DONE;
+    return cmd_say(cli, json_pack("{s:o, s:o}", "from", v3_from_uint(from), "to", v3_from_uint(id)),
+        "Leadership transferred from %" PRIx64 " to %" PRIx64 "\n", from, id);
 }
 
 const struct command cmd_member_list = {
     .name = "member list",
     .alias = "member-list",
-    .usage = "",
     .summary = "list the members of the cluster",
-    .run = run_member_list,
+    .call = {V3_READ, "/cluster/member/list", .print = print_members},
 };
 
 const struct command cmd_member_add = {
@@ -267,8 +233,6 @@ const struct command cmd_member_add = {
     .details = "The new member gets its vote when it runs and is in sync; a learner only by\n"
                "decree member promote. To replace a member, see decree help member replace.\n",
     .flags = FLAG(PEER_URLS) | FLAG(LEARNER),
-    .words_min = 1,
-    .words_max = 1,
     .run = run_add,
 };
 
@@ -277,8 +241,6 @@ const struct command cmd_member_remove = {
     .usage = "NAME|ID",
     .summary = "remove a member for good",
     .details = "It stops by itself and is refused when it comes back.\n",
-    .words_min = 1,
-    .words_max = 1,
     .run = run_remove,
 };
 
@@ -287,8 +249,6 @@ const struct command cmd_member_update = {
     .usage = "NAME|ID --peer-urls URLS",
     .summary = "change where a member is reached by the others",
     .flags = FLAG(PEER_URLS),
-    .words_min = 1,
-    .words_max = 1,
     .run = run_update,
 };
 
@@ -296,8 +256,6 @@ const struct command cmd_member_promote = {
     .name = "member promote",
     .usage = "NAME|ID",
     .summary = "make a voter of a learner that is in sync",
-    .words_min = 1,
-    .words_max = 1,
     .run = run_promote,
 };
 
@@ -305,7 +263,5 @@ const struct command cmd_move_leader = {
     .name = "move-leader",
     .usage = "NAME|ID",
     .summary = "hand leadership over to this member",
-    .words_min = 1,
-    .words_max = 1,
     .run = run_move_leader,
 };

@@ -197,8 +197,7 @@ static int read_flags(const struct args *args, struct job *j, struct err *reterr
     if (j->name[0] == '\0' || strchr(j->name, '/') != NULL) {
         return err_set(reterr, -EINVAL, "a job needs a name without a slash");
     }
-    if (duration_parse(args->values[FLAG_EVERY], &every_rule, &every_ms, reterr) < 0) {
-        err_prefix(reterr, "--every");
+    if (args_duration_within(args, FLAG_EVERY, &every_rule, &every_ms, reterr) < 0) {
         return -EINVAL;
     }
     j->every_ms = (int64_t)every_ms;
@@ -336,8 +335,6 @@ const struct command cmd_once = {
                "ends with its exit code. The other hosts wait, take over if that host dies, and\n"
                "otherwise end with 0. Slots are counted from 1970, in UTC.\n",
     .flags = FLAG(EVERY) | FLAG(LOCK_TTL),
-    .words_min = 1,
-    .words_max = 1,
     .traits = COMMAND_TAKES_REST,
     .run = run_once,
 };
@@ -347,6 +344,5 @@ const struct command cmd_jobs = {
     .usage = "[NAME]",
     .summary = "show the latest run of each job, or 20 runs of a job",
     .details = "Ends with 1 if the latest run of a job has failed or is lost.\n",
-    .words_max = 1,
     .run = run_jobs,
 };

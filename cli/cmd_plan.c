@@ -344,8 +344,6 @@ const struct command cmd_plan_put = {
     .summary = "try a new value on all hosts",
     .details = PLAN_DETAILS,
     .flags = PLAN_FLAGS | FLAG(VALUE_FILE),
-    .words_min = 1,
-    .words_max = 2,
     .run = run_put,
 };
 
@@ -355,8 +353,6 @@ const struct command cmd_plan_del = {
     .summary = "try the deletion of keys on all hosts",
     .details = PLAN_DETAILS,
     .flags = PLAN_FLAGS | FLAG(PREFIX),
-    .words_min = 1,
-    .words_max = 2,
     .run = run_del,
 };
 
@@ -366,8 +362,6 @@ const struct command cmd_plan_import = {
     .summary = "try the import of a tree on all hosts",
     .details = PLAN_DETAILS,
     .flags = PLAN_FLAGS | FLAG(PRUNE),
-    .words_min = 2,
-    .words_max = 2,
     .run = run_import,
 };
 

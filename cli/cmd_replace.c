@@ -205,9 +205,15 @@ static int check(struct replace *x, bool takes_over)
 
 /* ---- the steps ---- */
 
+static int change_member(struct replace *x, const char *path, uint64_t id)
+{
+    return rpc_call(
+        x->cli->rpc, V3_WRITE, path, json_pack("{s:o}", "ID", v3_from_uint(id)), NULL, &x->e);
+}
+
 static int remove_old(struct replace *x)
 {
-    int r = member_request(x->cli->rpc, "/cluster/member/remove", x->old_id, NULL, &x->e);
+    int r = change_member(x, "/cluster/member/remove", x->old_id);
 
     if (r == 0) {
         say(x, "removed %s (%" PRIx64 ")\n", x->old_word, x->old_id);
@@ -263,9 +269,8 @@ static int promote_new(struct replace *x, uint64_t wait_ms)
 {
     uint64_t deadline = clock_boot_ms() + wait_ms;
 
-    x->new_id = v3_uint(x->new, "ID");
     for (;;) {
-        int r = member_request(x->cli->rpc, "/cluster/member/promote", x->new_id, NULL, &x->e);
+        int r = change_member(x, "/cluster/member/promote", x->new_id);
 
         if (r == 0) {
             say(x, "promoted %s (%" PRIx64 ")\n", x->name, x->new_id);
@@ -338,39 +343,31 @@ static int go(struct replace *x, uint64_t wait_ms)
             "the new member was added, but it is no longer in the list of members: somebody else "
             "has removed it");
     }
+    x->new_id = v3_uint(x->new, "ID");
     if (r == 0 && member_is_learner(x->new)) {
         r = promote_new(x, wait_ms);
-    } else if (r == 0) {
-        x->new_id = v3_uint(x->new, "ID");
     }
     return r == 0 && x->old != NULL && x->old != x->new ? remove_old(x) : r;
 }
 
 static int print_end(struct replace *x)
 {
-    json_auto_t *out = NULL;
-
-    if (x->cli->format != OUTPUT_JSON) {
-        say(x, "done\n");
-        return EXIT_DONE;
+    if (x->cli->format == OUTPUT_JSON) {
+        (void)look(x); /* it is done all the same */
     }
-    if (look(x) != 0) {
-        err_clear(&x->e); /* it is done all the same */
-    }
-    out = json_pack("{s:o, s:o, s:O}", "removed", v3_from_uint(x->old_id), "added",
-        v3_from_uint(x->new_id), "members", x->members);
-    cmd_print_json(out);
-    return EXIT_DONE;
+    return cmd_say(x->cli,
+        json_pack("{s:o, s:o, s:O}", "removed", v3_from_uint(x->old_id), "added",
+            v3_from_uint(x->new_id), "members", x->members),
+        "done\n");
 }
 
 static int run_replace(struct cli *cli, const struct args *args)
 {
-    struct replace x = {.cli = cli, .old_word = args->words[0]};
+    struct replace x = {.cli = cli, .old_word = args->words[0], .name = args->values[FLAG_NAME]};
     uint64_t wait_ms = WAIT_MS;
     int r = member_urls(args, &x.urls, &x.e);
     int exit_code;
 
-    x.name = args_has(args, FLAG_NAME) ? args->values[FLAG_NAME] : NULL;
     r = r != 0 ? r : args_duration(args, FLAG_WAIT, &wait_ms, &x.e);
     rpc_catch_interrupts(cli->rpc);
     r = r != 0 ? r : go(&x, wait_ms);
@@ -395,7 +392,5 @@ const struct command cmd_member_replace = {
                "it stopped. It never puts the majority at risk. To replace a member that has\n"
                "lost its data, give the URLs that it had.\n",
     .flags = FLAG(PEER_URLS) | FLAG(NAME) | FLAG(WAIT),
-    .words_min = 1,
-    .words_max = 1,
     .run = run_replace,
 };

@@ -326,7 +326,6 @@ const struct command cmd_rollout = {
                "  held      a host has refused it; correct the keys, or resume or abort\n"
                "  resumed   the other hosts follow in spite of a refusal\n"
                "  aborted   the hosts wait for a newer change\n",
-    .words_max = 1,
     .run = run_rollout,
 };
 
@@ -334,7 +333,6 @@ const struct command cmd_rollout_resume = {
     .name = "rollout resume",
     .usage = "[SERVICE]",
     .summary = "count a change as accepted, so that the other hosts take it",
-    .words_max = 1,
     .run = run_resume,
 };
 
@@ -342,6 +340,5 @@ const struct command cmd_rollout_abort = {
     .name = "rollout abort",
     .usage = "[SERVICE]",
     .summary = "let no further host take a change; the keys stay as they are",
-    .words_max = 1,
     .run = run_abort,
 };

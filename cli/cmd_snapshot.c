@@ -114,25 +114,17 @@ static int check_whole(struct save *s, const char *why, struct err *reterr)
 
 static int receive(struct save *s, struct err *reterr)
 {
-    _cleanup_err_ struct err end = {0};
+    _cleanup_free_ char *why = NULL;
     int r = 0;
 
     while (r == 0) {
-        json_t *response = NULL;
+        json_auto_t *response = NULL;
 
-        r = rpc_stream_next(s->stream, STALL_MS, &response, &end);
-        if (r == 0) {
-            r = take_blob(s, response, reterr);
-            json_decref(response);
-            if (r < 0) {
-                return r;
-            }
-        }
+        r = rpc_stream_next(s->stream, STALL_MS, &response, reterr);
+        r = r != 0 ? r : take_blob(s, response, reterr);
     }
-    if (r == V3_ENDED) {
-        return check_whole(s, end.text, reterr);
-    }
-    return err_set(reterr, r, "%s", end.text);
+    why = xstrdup(reterr->text);
+    return r == V3_ENDED ? check_whole(s, why, reterr) : r;
 }
 
 /* Gives the file its name, durably. After a failure no file has this name. */
@@ -170,16 +162,11 @@ static int save_to(struct cli *cli, struct save *s, struct err *reterr)
 
 static void save_say(const struct cli *cli, const struct save *s, const char *path)
 {
-    if (cli->format == OUTPUT_JSON) {
-        json_auto_t *v =
-            json_pack("{s:s, s:I, s:I, s:s}", "file", path, "totalSize", (json_int_t)s->bytes,
-                "revision", (json_int_t)s->revision, "endpoint", rpc_stream_endpoint(s->stream));
+    const char *endpoint = rpc_stream_endpoint(s->stream);
+    json_t *facts = json_pack("{s:s, s:I, s:I, s:s}", "file", path, "totalSize",
+        (json_int_t)s->bytes, "revision", (json_int_t)s->revision, "endpoint", endpoint);
 
-        cmd_print_json(v);
-        return;
-    }
-    (void)printf(
-        "%s saved from %s: %s\n", path, rpc_stream_endpoint(s->stream), text_size(s->bytes).text);
+    (void)cmd_say(cli, facts, "%s saved from %s: %s\n", path, endpoint, text_size(s->bytes).text);
 }
 
 static int open_part(const char *path, const char *part, int *ret, struct err *reterr)
@@ -237,9 +224,8 @@ static int run_save(struct cli *cli, const struct args *args)
 static json_t *ask_decreed(char *const *file, int *ret_code)
 {
     int pipe_fds[2], status;
-    json_t *reply = NULL;
+    json_t *reply;
     pid_t pid;
-    FILE *f;
 
     if (pipe2(pipe_fds, O_CLOEXEC) < 0) {
         decree_fatal("pipe: %s", strerror(errno));
@@ -250,13 +236,8 @@ static json_t *ask_decreed(char *const *file, int *ret_code)
         cmd_become("decreed", "snapshot", "status", file, 1);
     }
     (void)close(pipe_fds[1]);
-    f = fdopen(pipe_fds[0], "r");
-    if (f != NULL && pid > 0) {
-        reply = json_loadf(f, 0, NULL);
-    }
-    if (f != NULL) {
-        (void)fclose(f);
-    }
+    reply = json_loadfd(pipe_fds[0], 0, NULL);
+    (void)close(pipe_fds[0]);
     while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR) {}
     *ret_code = pid > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_INTERNAL;
     return reply;
@@ -316,8 +297,6 @@ const struct command cmd_snapshot_save = {
     .details = "Saves the data of one member at one revision, while it goes on serving, and\n"
                "checks it with the member's SHA-256. After a failure there is no FILE. An\n"
                "existing FILE is never overwritten.\n",
-    .words_min = 1,
-    .words_max = 1,
     .run = run_save,
 };
 
@@ -327,8 +306,6 @@ const struct command cmd_snapshot_status = {
     .summary = "check a saved file and show what is in it",
     .details = "Checks all checksums. Ends with 1 when the file is corrupt or cut short. HASH is\n"
                "the answer of HashKV at REVISION.\n",
-    .words_min = 1,
-    .words_max = 1,
     .run = run_status,
 };
 
@@ -342,6 +319,5 @@ const struct command cmd_snapshot_restore = {
                "and is compacted there, so that watchers read all keys again. \"decree snapshot\n"
                "restore --help\" lists the options.\n",
     .traits = COMMAND_RAW,
-    .words_max = INT_MAX,
     .run = run_restore,
 };

@@ -240,8 +240,6 @@ const struct command cmd_export = {
         "slash or is \"\". Without PATH it writes to standard output. Keys with a lease and\n"
         "keys below _decree/ are left out. YAML can hold any key and value.\n",
     .flags = FLAG(FORMAT) | FLAG(REV) | FLAG(LEASED),
-    .words_min = 1,
-    .words_max = 2,
     .run = run_export,
 };
 
@@ -257,7 +255,6 @@ const struct command cmd_import = {
                "/v2/keys/?recursive=true.\n",
     .flags = FLAG(PRUNE) | FLAG(DRY_RUN) | FLAG(IN_PARTS) | FLAG(LEASED) | FLAG(FROM_ETCD) |
         ETCD_LOGIN_FLAGS,
-    .words_max = 2,
     .run = run_import,
 };
 
@@ -269,8 +266,6 @@ const struct command cmd_diff = {
         "The old side is KEY, now or at --rev. The new side is OTHER or again KEY, now or at\n"
         "--to-rev; or it is --file. Ends with 1 if the sides differ.\n",
     .flags = FLAG(PREFIX) | FLAG(REV) | FLAG(TO_REV) | FLAG(TO_FILE) | FLAG(KEYS_ONLY),
-    .words_min = 1,
-    .words_max = 2,
     .run = run_diff,
 };
 
@@ -283,7 +278,5 @@ const struct command cmd_revert = {
         "name the revision before it. A compacted revision comes from the journal, unless\n"
         "the journal has a gap or has cut a needed value.\n",
     .flags = FLAG(PREFIX) | FLAG(REV) | FLAG(DRY_RUN) | FLAG(IN_PARTS),
-    .words_min = 1,
-    .words_max = 1,
     .run = run_revert,
 };

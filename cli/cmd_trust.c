@@ -68,12 +68,7 @@ static int check_flags(const struct args *args, uint64_t *ret_ttl_ms, struct err
     if (args_has(args, FLAG_FOR) && !join_name_is_valid(args->values[FLAG_FOR])) {
         return err_set(reterr, -EINVAL, "--for: the name in a certificate has " JOIN_NAME_RULE);
     }
-    if (args_has(args, FLAG_TTL) &&
-        duration_parse(args->values[FLAG_TTL], &rule, ret_ttl_ms, reterr) < 0) {
-        err_prefix(reterr, "--ttl");
-        return -EINVAL;
-    }
-    return 0;
+    return args_duration_within(args, FLAG_TTL, &rule, ret_ttl_ms, reterr);
 }
 
 /* Only the command goes to standard output, so that a script can run it. */
@@ -143,25 +138,15 @@ static void print_tokens(const struct cli *cli _unused_, const json_t *reply)
     table_print(table, stdout);
 }
 
-static int run_list(struct cli *cli, const struct args *args _unused_)
-{
-    return cmd_call_print(cli, V3_READ, "/auth/token/list", json_object(), print_tokens);
-}
-
-static void print_revoked(const struct cli *cli _unused_, const json_t *reply _unused_)
-{
-    (void)puts("The token is revoked. Hosts that have joined with it stay.");
-}
-
 static int run_revoke(struct cli *cli, const struct args *args)
 {
     _cleanup_join_token_ struct join_token token = {0};
     bool is_token = join_token_parse(args->words[0], &token, NULL) == 0;
     struct digest digest = cert_token_digest(&token);
 
-    return cmd_call_print(cli, V3_WRITE, "/auth/token/revoke",
+    return cmd_change(cli, "/auth/token/revoke",
         json_pack("{s:s}", "id", is_token ? digest_id(&digest).text : args->words[0]),
-        print_revoked);
+        "The token is revoked. Hosts that have joined with it stay.\n");
 }
 
 /* ---- the CA ---- */
@@ -175,11 +160,6 @@ static void print_ca(const struct cli *cli _unused_, const json_t *reply)
     _cleanup_free_ char *ca = cert_first(v3_text(reply, "cas"), 1);
 
     (void)fputs(ca, stdout);
-}
-
-static int run_show(struct cli *cli, const struct args *args _unused_)
-{
-    return cmd_call_print(cli, V3_READ, "/auth/ca", json_object(), print_ca);
 }
 
 static void print_rotated(const struct cli *cli _unused_, const json_t *reply)
@@ -215,7 +195,6 @@ static int run_rotate(struct cli *cli, const struct args *args _unused_)
 
 const struct command cmd_token_create = {
     .name = "token create",
-    .usage = "",
     .summary = "print the command with which a member, an agent or a user joins",
     .details = "For a cluster that was started with decreed --secure. Any number of hosts can\n"
                "join with a token until it ends; a user's token works once. The token is the\n"
@@ -226,30 +205,25 @@ const struct command cmd_token_create = {
 
 const struct command cmd_token_list = {
     .name = "token list",
-    .usage = "",
     .summary = "list the valid tokens for joining, without their secrets",
-    .run = run_list,
+    .call = {V3_READ, "/auth/token/list", .print = print_tokens},
 };
 
 const struct command cmd_token_revoke = {
     .name = "token revoke",
     .usage = "ID|TOKEN",
     .summary = "end a token for joining now",
-    .words_min = 1,
-    .words_max = 1,
     .run = run_revoke,
 };
 
 const struct command cmd_ca_show = {
     .name = "ca show",
-    .usage = "",
     .summary = "print the certificate of the cluster's own CA, for --cacert",
-    .run = run_show,
+    .call = {V3_READ, "/auth/ca", .print = print_ca},
 };
 
 const struct command cmd_ca_rotate = {
     .name = "ca rotate",
-    .usage = "",
     .summary = "replace the cluster's own CA, while everything goes on",
     .run = run_rotate,
 };

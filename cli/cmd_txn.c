@@ -19,12 +19,10 @@ struct reader {
     bool prompts;
 };
 
-/* Reads lines up to an empty line, into an array that is the caller's. */
+/* Reads lines up to an empty line, and appends them to an array. */
 static int read_block(
-    struct reader *in, const char *title, line_parser parse, json_t **ret, struct err *reterr)
+    struct reader *in, const char *title, line_parser parse, json_t *block, struct err *reterr)
 {
-    json_auto_t *block = json_array();
-
     if (in->prompts) {
         (void)printf("%s\n", title);
         (void)fflush(stdout);
@@ -48,7 +46,6 @@ static int read_block(
         }
         json_array_append_new(block, item);
     }
-    *ret = TAKE_PTR(block);
     return 0;
 }
 
@@ -63,20 +60,18 @@ int txn_read(json_t *request, struct err *reterr)
         {"failure", "failure requests (get, put, del):", txn_parse_request},
     };
     struct reader in = {.prompts = isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1};
-    size_t requests = 0;
+    size_t lines = 0;
     int r = 0;
 
     for (size_t i = 0; i < ARRAY_SIZE(blocks) && r == 0; i++) {
-        json_t *block = NULL;
+        json_t *block = json_array();
 
-        r = read_block(&in, blocks[i].title, blocks[i].parse, &block, reterr);
-        if (r == 0) {
-            requests += json_array_size(block);
-            json_object_set_new(request, blocks[i].field, block);
-        }
+        json_object_set_new(request, blocks[i].field, block);
+        r = read_block(&in, blocks[i].title, blocks[i].parse, block, reterr);
+        lines += json_array_size(block);
     }
     free(in.line);
-    if (r == 0 && requests == 0 && json_array_size(json_object_get(request, "compare")) == 0) {
+    if (r == 0 && lines == 0) {
         r = err_set(reterr, -EINVAL, "nothing to do: standard input is empty; see decree help txn");
     }
     return r;

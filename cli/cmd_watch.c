@@ -183,29 +183,22 @@ static int open_stream(struct watch *w, struct rpc_stream **ret, struct err *ret
 static int watch_run(struct watch *w, struct err *reterr)
 {
     struct rpc_stream *s;
-    unsigned failures = 0;
-    bool connected = false;
     int r = open_stream(w, &s, reterr);
 
-    while (r == 0 || r == V3_UNREACHABLE) {
-        if (r == 0) {
-            connected = true;
-            failures = 0;
-            r = follow(w, s, reterr);
-            rpc_stream_free(s);
-            if (r != V3_ENDED) {
-                return r;
-            }
-            text_printf(stderr, "decree: lost %s; resuming at revision %" PRId64 "\n", reterr->text,
-                w->next_rev);
-        } else if (!connected) {
+    while (r == 0) {
+        unsigned failures = 0;
+
+        r = follow(w, s, reterr);
+        rpc_stream_free(s);
+        if (r != V3_ENDED) {
             return r;
         }
-        failures++;
-        if (rpc_pause(w->cli->rpc, (int)backoff_ms(&reconnect, failures)) != 0) {
-            return RPC_INTERRUPTED;
-        }
-        r = open_stream(w, &s, reterr);
+        text_printf(stderr, "decree: lost %s; resuming at revision %" PRId64 "\n", reterr->text,
+            w->next_rev);
+        do {
+            r = rpc_pause(w->cli->rpc, (int)backoff_ms(&reconnect, ++failures));
+            r = r != 0 ? r : open_stream(w, &s, reterr);
+        } while (r == V3_UNREACHABLE);
     }
     return r;
 }
@@ -247,8 +240,6 @@ const struct command cmd_watch = {
                "standard input is the value, byte for byte; a value that an environment variable\n"
                "cannot hold (longer than 128 KiB, or with a zero byte) is there only.\n",
     .flags = FLAG(PREFIX) | FLAG(FROM_KEY) | FLAG(START_REV) | FLAG(PREV_KV),
-    .words_min = 0,
-    .words_max = 2,
-    .traits = COMMAND_TAKES_REST,
+    .traits = COMMAND_TAKES_REST | COMMAND_KEY_OPTIONAL,
     .run = run_watch,
 };

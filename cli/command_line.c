@@ -27,8 +27,7 @@ const flag_set global_flags = FLAG(ENDPOINTS) | FLAG(USER) | FLAG(CACERT) | FLAG
 static int flag_find(flag_set allowed, const char *name, size_t len)
 {
     for (int i = 0; i < FLAG_END_; i++) {
-        if ((allowed >> i & 1) != 0 && strlen(flag_defs[i].name) == len &&
-            memcmp(flag_defs[i].name, name, len) == 0) {
+        if ((allowed >> i & 1) != 0 && bytes_is(bytes_make(name, len), flag_defs[i].name)) {
             return i;
         }
     }
@@ -49,7 +48,7 @@ static int flag_find_letter(flag_set allowed, char letter)
  * secret. The caller's. */
 static char *flag_shown(const struct command *command, const char *word, const char *name)
 {
-    if (command == &cmd_put && flag_find(UINT64_MAX, name, strlen(name)) < 0) {
+    if (command == &cmd_put && flag_find(~(flag_set)0, name, strlen(name)) < 0) {
         return xstrdup("one of these flags");
     }
     return xstrndup(word, word[1] == '-' ? strcspn(word, "= ") : strnlen(word, 2));
@@ -178,19 +177,21 @@ static int words_sift(const struct command *command, flag_set allowed, int n, ch
 
 static int words_check(const struct command *command, const struct args *a, struct err *reterr)
 {
-    if (args_has(a, FLAG_HELP)) {
+    const char *usage = command->usage != NULL ? command->usage : "";
+    int min = (command->traits & COMMAND_KEY_OPTIONAL) != 0 ? -1 : 0, max = 0;
+
+    for (struct bytes rest = bytes_make(usage, strcspn(usage, "-<")); rest.len > 0;) {
+        struct bytes word = bytes_cut(&rest, ' ');
+
+        min += word.data[0] != '[';
+        max += !bytes_is(word, "["); /* the beginning of "[-- COMMAND]" */
+    }
+    if (args_has(a, FLAG_HELP) || (a->n_words >= min && a->n_words <= max)) {
         return 0;
     }
-    if (a->n_words < command->words_min) {
-        return err_set(
-            reterr, -EINVAL, "not enough arguments: decree %s %s", command->name, command->usage);
-    }
-    if (a->n_words > command->words_max) {
-        /* Quotes no word: it may be a password, or a part of a value with blanks. */
-        return err_set(
-            reterr, -EINVAL, "too many arguments: decree %s %s", command->name, command->usage);
-    }
-    return 0;
+    /* Quotes no word: it may be a password, or a part of a value with blanks. */
+    return err_set(reterr, -EINVAL, "%s arguments: decree %s %s",
+        a->n_words < min ? "not enough" : "too many", command->name, usage);
 }
 
 int command_args_parse(
@@ -213,19 +214,12 @@ static int name_match(const char *name, int n, char *const *words)
 {
     int used = 0;
 
-    while (used < n) {
-        size_t len = strcspn(name, " ");
-
-        if (strlen(words[used]) != len || memcmp(name, words[used], len) != 0) {
+    for (struct bytes rest = bytes_str(name); rest.len > 0; used++) {
+        if (used == n || !bytes_is(bytes_cut(&rest, ' '), words[used])) {
             return 0;
         }
-        used++;
-        if (name[len] == 0) {
-            return used;
-        }
-        name += len + 1;
     }
-    return 0;
+    return used;
 }
 
 const struct command *command_find(int n, char *const *words, int *ret_n_name)
@@ -389,20 +383,21 @@ int lease_id_parse(const char *text, int64_t *ret, struct err *reterr)
     return 0;
 }
 
-int args_lease(const struct args *a, int64_t *ret, struct err *reterr)
+int args_duration_within(const struct args *a, enum flag_id id, const struct duration_rule *rule,
+    uint64_t *ret_ms, struct err *reterr)
 {
-    return args_has(a, FLAG_LEASE) ? lease_id_parse(a->values[FLAG_LEASE], ret, reterr) : 0;
+    if (args_has(a, id) && duration_parse(a->values[id], rule, ret_ms, reterr) < 0) {
+        err_prefix(reterr, "--%s", flag_defs[id].name);
+        return -EINVAL;
+    }
+    return 0;
 }
 
 int args_duration(const struct args *a, enum flag_id id, uint64_t *ret_ms, struct err *reterr)
 {
     static const struct duration_rule rule = {.min_ms = 1, .max_ms = 24 * 60 * 60 * 1000};
 
-    if (args_has(a, id) && duration_parse(a->values[id], &rule, ret_ms, reterr) < 0) {
-        err_prefix(reterr, "--%s", flag_defs[id].name);
-        return -EINVAL;
-    }
-    return 0;
+    return args_duration_within(a, id, &rule, ret_ms, reterr);
 }
 
 static void flags_help(flag_set flags)
@@ -466,7 +461,8 @@ void command_help(const struct command *command)
         return;
     }
     (void)printf("decree %s: %s\n\nUsage: decree %s%s%s\n", command->name, command->summary,
-        command->name, command->usage[0] != 0 ? " " : "", command->usage);
+        command->name, command->usage != NULL ? " " : "",
+        command->usage != NULL ? command->usage : "");
     if (command->details != NULL) {
         (void)printf("\n%s", command->details);
     }

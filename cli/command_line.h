@@ -8,6 +8,7 @@
 #define DECREE_CLI_COMMAND_LINE_H
 
 #include "credentials.h"
+#include "duration.h"
 
 /* How decree ends; --help prints the same list. */
 enum exit_code {
@@ -158,21 +159,34 @@ struct cli {
 };
 
 enum {
-    COMMAND_TAKES_REST = 1, /* the words after "--" go to args.rest */
-    COMMAND_RAW = 2,        /* all words after the command are handed over unread */
+    COMMAND_TAKES_REST = 1,   /* the words after "--" go to args.rest */
+    COMMAND_RAW = 2,          /* all words after the command are handed over unread */
+    COMMAND_KEY_OPTIONAL = 4, /* a flag such as --prefix may stand for the first argument */
+};
+
+/* Describes a command which is a single call of the store. -o json prints the reply instead of
+ * `says` and `print`. */
+struct command_call {
+    enum v3_kind kind;
+    const char *path;
+    const char *fields[2]; /* of the request: the arguments are their values */
+    const char *says;      /* NULL, or a text in which $1 and $2 stand for the arguments */
+    void (*print)(const struct cli *cli, const json_t *reply); /* after `says`; may be NULL */
 };
 
 struct command {
-    const char *name;    /* "lease grant" */
-    const char *alias;   /* "member-list", or NULL */
-    const char *usage;   /* "KEY [RANGE_END]" */
+    const char *name;  /* "lease grant" */
+    const char *alias; /* "member-list", or NULL */
+    /* "KEY [RANGE_END]" asks for one or two arguments; counting ends at a flag or "<". NULL: no
+     * arguments. */
+    const char *usage;
     const char *summary; /* one line, for the list of commands */
     const char *details; /* more for its own help, each line ended by a newline; or NULL */
     flag_set flags;
-    int words_min, words_max;
     int traits; /* COMMAND_… */
     /* Returns the exit code, after it has printed all output and errors. */
     int (*run)(struct cli *cli, const struct args *args);
+    struct command_call call; /* if run is NULL */
 };
 
 /* The table of commands. The last row has the name NULL. */
@@ -196,7 +210,8 @@ int number_parse(const char *text, int base, int64_t *ret);
  */
 int args_int64(const struct args *a, enum flag_id id, int64_t *ret, struct err *reterr);
 int args_duration(const struct args *a, enum flag_id id, uint64_t *ret_ms, struct err *reterr);
-int args_lease(const struct args *a, int64_t *ret, struct err *reterr);
+int args_duration_within(const struct args *a, enum flag_id id, const struct duration_rule *rule,
+    uint64_t *ret_ms, struct err *reterr);
 /* A lease id as people write it: hexadecimal, not 0. */
 int lease_id_parse(const char *text, int64_t *ret, struct err *reterr);
 int revision_parse(const char *text, int64_t *ret, struct err *reterr);

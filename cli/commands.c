@@ -108,6 +108,66 @@ int cmd_call_print(struct cli *cli, enum v3_kind kind, const char *path, json_t 
     return r;
 }
 
+int cmd_run(const struct command *command, struct cli *cli, const struct args *args)
+{
+    const struct command_call *call = &command->call;
+    json_auto_t *reply = NULL, *request = json_object();
+    int r;
+
+    if (command->run != NULL) {
+        return command->run(cli, args);
+    }
+    for (int i = 0; i < args->n_words; i++) {
+        if (json_object_set_new(request, call->fields[i], json_string(args->words[i])) < 0) {
+            json_decref(TAKE_PTR(request)); /* rpc_call explains it */
+        }
+    }
+    r = cmd_call(cli, call->kind, call->path, TAKE_PTR(request), &reply);
+    if (r != 0 || cli->format == OUTPUT_JSON) {
+        return r;
+    }
+    for (const char *p = call->says; p != NULL && *p != '\0'; p++) {
+        if (*p == '$') {
+            (void)fputs(args->words[*++p - '1'], stdout);
+        } else {
+            (void)putchar(*p);
+        }
+    }
+    if (call->print != NULL) {
+        call->print(cli, reply);
+    }
+    return EXIT_DONE;
+}
+
+int cmd_say(const struct cli *cli, json_t *value_consume, const char *fmt, ...)
+{
+    va_list ap;
+
+    if (cli->format == OUTPUT_JSON) {
+        cmd_print_json(value_consume);
+    } else {
+        va_start(ap, fmt);
+        (void)vprintf(fmt, ap);
+        va_end(ap);
+    }
+    json_decref(value_consume);
+    return EXIT_DONE;
+}
+
+int cmd_change(struct cli *cli, const char *path, json_t *request_consume, const char *fmt, ...)
+{
+    json_auto_t *reply = NULL;
+    int r = cmd_call(cli, V3_WRITE, path, request_consume, &reply);
+    va_list ap;
+
+    if (r == 0 && cli->format != OUTPUT_JSON) {
+        va_start(ap, fmt);
+        (void)vprintf(fmt, ap);
+        va_end(ap);
+    }
+    return r;
+}
+
 void cmd_become(const char *name, const char *first, const char *second, char *const *words, int n)
 {
     char *program = program_path(name);
@@ -172,14 +232,8 @@ void cmd_print_json(const json_t *value)
 
 static int run_version(struct cli *cli, const struct args *args _unused_)
 {
-    if (cli->format == OUTPUT_JSON) {
-        json_auto_t *v = json_pack("{s:s}", "version", DECREE_VERSION);
-
-        cmd_print_json(v);
-    } else {
-        (void)printf("decree %s\n", DECREE_VERSION);
-    }
-    return EXIT_DONE;
+    return cmd_say(
+        cli, json_pack("{s:s}", "version", DECREE_VERSION), "decree %s\n", DECREE_VERSION);
 }
 
 static int run_help(struct cli *cli _unused_, const struct args *args)
@@ -204,15 +258,13 @@ static int run_help(struct cli *cli _unused_, const struct args *args)
 
 const struct command cmd_version = {
     .name = "version",
-    .usage = "",
     .summary = "show the version of this program",
     .run = run_version,
 };
 
 const struct command cmd_help = {
     .name = "help",
-    .usage = "[COMMAND]",
+    .usage = "[GROUP] [COMMAND]",
     .summary = "list the commands, or explain a command",
-    .words_max = 2,
     .run = run_help,
 };

@@ -50,6 +50,14 @@ int cmd_call(
  * the exit code. */
 int cmd_call_print(struct cli *cli, enum v3_kind kind, const char *path, json_t *request_consume,
     void (*print)(const struct cli *cli, const json_t *reply));
+/* Runs the function of a command, or makes its call. Returns the exit code. */
+int cmd_run(const struct command *command, struct cli *cli, const struct args *args);
+/* Ends a command: prints the value with -o json, and else the text. Returns EXIT_DONE. */
+_printf_(3, 4) int cmd_say(const struct cli *cli, json_t *value_consume, const char *fmt, ...);
+/* Ends a command with a write. Without -o json, prints the text after a success. Returns the exit
+ * code. */
+_printf_(4, 5) int cmd_change(
+    struct cli *cli, const char *path, json_t *request_consume, const char *fmt, ...);
 /* Becomes another program of Decree, with the arguments `first`, `second` (unless it is NULL) and
  * the words. */
 _noreturn_ void cmd_become(

@@ -214,7 +214,9 @@ int complete(int n, char **words, const struct command **ret_command, struct arg
         offer_commands(t, ret->n_words - 1, words + 1);
     } else {
         offer_commands(t, ret->n_words, words);
-        names = command != NULL ? argument_name(command->usage, ret->n_words - used) : NULL;
+        names = command != NULL && command->usage != NULL
+            ? argument_name(command->usage, ret->n_words - used)
+            : NULL;
     }
     for (char *rest = names; (name = strsep(&rest, "[]|, ")) != NULL;) {
         if (strcmp(name, "KEY") == 0 || strcmp(name, "RANGE_END") == 0 ||

@@ -15,18 +15,15 @@
 static int read_format(const struct args *args, enum output_format *ret, struct err *reterr)
 {
     static const char *const names[] = {"", "simple", "table", "json"};
+    int i = args_has(args, FLAG_OUTPUT)
+        ? names_find(names, ARRAY_SIZE(names), args->values[FLAG_OUTPUT])
+        : OUTPUT_AUTO;
 
-    *ret = OUTPUT_AUTO;
-    if (!args_has(args, FLAG_OUTPUT)) {
-        return 0;
+    if (args_has(args, FLAG_OUTPUT) && i <= OUTPUT_AUTO) {
+        return err_set(reterr, -EINVAL, "--output: choose simple, table or json");
     }
-    for (size_t i = OUTPUT_SIMPLE; i < ARRAY_SIZE(names); i++) {
-        if (strcmp(args->values[FLAG_OUTPUT], names[i]) == 0) {
-            *ret = (enum output_format)i;
-            return 0;
-        }
-    }
-    return err_set(reterr, -EINVAL, "--output: choose simple, table or json");
+    *ret = (enum output_format)i;
+    return 0;
 }
 
 /* The value of a flag, or else of its variable, or NULL. */
@@ -86,13 +83,8 @@ int main(int argc, char **argv)
         command_help(command);
         return EXIT_DONE;
     }
-    if (cli_prepare(&cli, &args, &e) < 0) {
-        credentials_deinit(&cli.credentials);
-        this_host_free(cli.host);
-        return cmd_fail(-EINVAL, &e);
-    }
-    exit_code = login_begin(&cli, &args, &e);
-    exit_code = exit_code != 0 ? cmd_fail(exit_code, &e) : command->run(&cli, &args);
+    exit_code = cli_prepare(&cli, &args, &e) < 0 ? -EINVAL : login_begin(&cli, &args, &e);
+    exit_code = exit_code != 0 ? cmd_fail(exit_code, &e) : cmd_run(command, &cli, &args);
     login_advise(&cli, exit_code);
     rpc_free(cli.rpc);
     this_host_free(cli.host);

@@ -76,8 +76,7 @@ static void signal_descendants(int number)
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
 
         if (is_descendant(pid)) {
-            pids = xrealloc(pids, (n + 1) * sizeof(*pids));
-            pids[n++] = pid;
+            LIST_ADD(pids, n) = pid;
         }
     }
     (void)closedir(proc);

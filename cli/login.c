@@ -21,7 +21,7 @@
 
 #define NO_HOME "HOME is not set, so the login cannot be kept"
 
-enum { PASSWORD_LINE_MAX = 1024, LOGIN_FILE_MAX = 64 * 1024 };
+enum { PASSWORD_LINE_MAX = 1024 };
 
 /* ---- passwords ---- */
 
@@ -89,15 +89,21 @@ int login_read(
     return 0;
 }
 
-int login_authenticate(
-    struct cli *cli, const char *name, const char *password, char **ret_token, struct err *reterr)
+int login_authenticate(struct cli *cli, const char *user, struct err *reterr)
 {
+    _cleanup_free_ char *name = NULL;
+    _cleanup_password_ char *password = NULL;
     json_auto_t *reply = NULL;
-    int r = rpc_call(cli->rpc, V3_READ, "/auth/authenticate",
-        json_pack("{s:s, s:s}", "name", name, "password", password), &reply, reterr);
+    int r = login_read(user, false, &name, &password, reterr);
 
     if (r == 0) {
-        *ret_token = xstrdup(v3_text(reply, "token"));
+        r = rpc_call(cli->rpc, V3_READ, "/auth/authenticate",
+            json_pack("{s:s, s:s}", "name", name, "password", password), &reply, reterr);
+    }
+    if (r == 0) {
+        free(cli->token);
+        cli->token = xstrdup(v3_text(reply, "token"));
+        rpc_set_token(cli->rpc, cli->token);
     }
     return r;
 }
@@ -115,38 +121,25 @@ static char *login_directory(void)
 static char *kept_token(const struct cli *cli)
 {
     _cleanup_free_ char *directory = login_directory();
-    _cleanup_free_ char *path = directory != NULL ? xasprintf("%s/login", directory) : NULL;
-    _cleanup_strbuf_ struct strbuf text = {0};
-    json_auto_t *kept = NULL;
+    _cleanup_free_ char *text = directory != NULL ? file_load(directory, "login") : NULL;
+    json_auto_t *kept = text != NULL ? json_loads(text, 0, NULL) : NULL;
 
-    if (path == NULL || file_read(path, LOGIN_FILE_MAX, &text, NULL) < 0) {
-        return NULL;
-    }
-    kept = json_loadb((const char *)text.data, text.len, 0, NULL);
     return strcmp(v3_text(kept, "endpoints"), cli->endpoints) == 0 ? xstrdup(v3_text(kept, "token"))
                                                                    : NULL;
 }
 
-static int keep(const struct cli *cli, const char *token, struct err *reterr)
+static int keep(const struct cli *cli, struct err *reterr)
 {
     _cleanup_free_ char *directory = login_directory();
-    json_auto_t *kept = json_pack("{s:s, s:s}", "endpoints", cli->endpoints, "token", token);
+    json_auto_t *kept = json_pack("{s:s, s:s}", "endpoints", cli->endpoints, "token", cli->token);
     _cleanup_free_ char *text = json_dumps(kept, JSON_COMPACT);
-    _cleanup_close_ int fd = -1;
     int r;
 
     if (directory == NULL) {
         return err_set(reterr, -EINVAL, NO_HOME);
     }
     r = dir_make(directory, reterr);
-    if (r < 0) {
-        return r;
-    }
-    fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) {
-        return err_set(reterr, -errno, "%s: %s", directory, strerror(errno));
-    }
-    return file_replace_at(fd, "login", bytes_str(text), &file_attrs_private, reterr);
+    return r < 0 ? r : file_save(directory, "login", bytes_str(text), reterr);
 }
 
 /* ---- certificates ---- */
@@ -248,8 +241,6 @@ static int login_with_token(const char *text)
 
 int login_begin(struct cli *cli, const struct args *args, struct err *reterr)
 {
-    _cleanup_free_ char *name = NULL;
-    _cleanup_password_ char *password = NULL;
     int r;
 
     if (!args_has(args, FLAG_USER)) {
@@ -257,29 +248,25 @@ int login_begin(struct cli *cli, const struct args *args, struct err *reterr)
         rpc_set_token(cli->rpc, cli->token);
         return 0;
     }
-    r = login_read(args->values[FLAG_USER], false, &name, &password, reterr);
-    r = r < 0 ? r : login_authenticate(cli, name, password, &cli->token, reterr);
+    r = login_authenticate(cli, args->values[FLAG_USER], reterr);
     if (r == V3_REFUSED && strstr(reterr->text, err_text(DECREE_EAUTH_NOT_ENABLED)) != NULL) {
         err_clear(reterr);
         return 0;
     }
-    rpc_set_token(cli->rpc, cli->token);
     return r;
 }
 
 static int login_with_password(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
-    _cleanup_free_ char *name = NULL, *token = NULL;
-    _cleanup_password_ char *password = NULL;
-    int r = login_read(args->words[0], false, &name, &password, &e);
+    const char *user = args->words[0];
+    int r = login_authenticate(cli, user, &e);
 
-    r = r < 0 ? r : login_authenticate(cli, name, password, &token, &e);
-    r = r != 0 ? r : keep(cli, token, &e);
+    r = r != 0 ? r : keep(cli, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    (void)printf("Logged in as %s at %s\n", name, cli->endpoints);
+    (void)printf("Logged in as %.*s at %s\n", (int)strcspn(user, ":"), user, cli->endpoints);
     return EXIT_DONE;
 }
 
@@ -304,7 +291,5 @@ const struct command cmd_login = {
                "With a TOKEN of decree token create --for USER, it keeps a certificate and the\n"
                "endpoints in ~/.config/decree/credentials. Later commands need no flags, and\n"
                "renew the certificate. Remove ~/.config/decree to log out.\n",
-    .words_min = 1,
-    .words_max = 1,
     .run = run_login,
 };

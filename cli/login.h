@@ -24,8 +24,8 @@ int login_read(
 void login_forget(char **password);
 #define _cleanup_password_ _cleanup_(login_forget)
 
-/* Asks the store for a token, the caller's. Outcomes as rpc_call. */
-int login_authenticate(
-    struct cli *cli, const char *name, const char *password, char **ret_token, struct err *reterr);
+/* Logs in with login_read's name and password. Replaces cli->token, and gives it to cli->rpc.
+ * Outcomes as rpc_call. */
+int login_authenticate(struct cli *cli, const char *user, struct err *reterr);
 
 #endif

@@ -161,11 +161,6 @@ void member_print_start(
         name, strbuf_cstr(&cluster), own, name, host_len, first, own, strbuf_cstr(&cluster));
 }
 
-int member_request(struct rpc *rpc, const char *path, uint64_t id, json_t **ret, struct err *reterr)
-{
-    return rpc_call(rpc, V3_WRITE, path, json_pack("{s:o}", "ID", v3_from_uint(id)), ret, reterr);
-}
-
 /* Advice for the refusals of member changes, by the text of the refusal. */
 static const char *advice(const char *text)
 {

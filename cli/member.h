@@ -33,8 +33,5 @@ int member_urls(const struct args *args, json_t **ret, struct err *reterr);
  * list. */
 void member_print_start(
     struct rpc *rpc, const char *name, const json_t *urls, const json_t *members, FILE *out);
-/* Posts {"ID": id} to the path. The reply is the caller's; ret may be NULL. */
-int member_request(
-    struct rpc *rpc, const char *path, uint64_t id, json_t **ret, struct err *reterr);
 
 #endif

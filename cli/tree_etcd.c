@@ -159,17 +159,6 @@ static int read_file(struct tree *ret, const char *path, struct selection s, str
 
 /* ---- a running cluster ---- */
 
-static int log_in(struct cli *etcd, const char *user, struct err *reterr)
-{
-    _cleanup_free_ char *name = NULL;
-    _cleanup_password_ char *password = NULL;
-    int r = login_read(user, false, &name, &password, reterr);
-
-    r = r != 0 ? r : login_authenticate(etcd, name, password, &etcd->token, reterr);
-    rpc_set_token(etcd->rpc, etcd->token);
-    return r;
-}
-
 static int read_cluster(
     struct tree *ret, const struct args *args, struct selection s, struct err *reterr)
 {
@@ -185,7 +174,9 @@ static int read_cluster(
         return r;
     }
     rpc_set_foreign(etcd.rpc);
-    r = args_has(args, FLAG_ETCD_USER) ? log_in(&etcd, args->values[FLAG_ETCD_USER], reterr) : 0;
+    r = args_has(args, FLAG_ETCD_USER)
+        ? login_authenticate(&etcd, args->values[FLAG_ETCD_USER], reterr)
+        : 0;
     r = r != 0 ? r : tree_store_read(ret, etcd.rpc, s, 0, reterr);
     if (r == V3_REFUSED && strstr(reterr->text, err_text(DECREE_EUSER_EMPTY)) != NULL) {
         err_clear(reterr);

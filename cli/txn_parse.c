@@ -2,6 +2,7 @@
  * parsed like the command line of put, get or del, so both know the same flags. */
 #include "txn_parse.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -15,14 +16,6 @@
 /* More words than any put, get or del has. */
 enum { WORDS_MAX = 32 };
 
-static int hex_digit(char c)
-{
-    return c >= '0' && c <= '9' ? c - '0'
-        : c >= 'a' && c <= 'f'  ? c - 'a' + 10
-        : c >= 'A' && c <= 'F'  ? c - 'A' + 10
-                                : -1;
-}
-
 /* Reads the escape sequence behind a backslash; moves *p to its last character. A zero byte is
  * refused, since words are C strings. */
 static int unescape(const char **p, char *ret)
@@ -34,8 +27,8 @@ static int unescape(const char **p, char *ret)
         *ret = means[found - letters];
         return 0;
     }
-    if (**p == 'x' && hex_digit((*p)[1]) >= 0 && hex_digit((*p)[2]) >= 0) {
-        *ret = (char)(hex_digit((*p)[1]) * 16 + hex_digit((*p)[2]));
+    if (**p == 'x' && isxdigit((unsigned char)(*p)[1]) && isxdigit((unsigned char)(*p)[2])) {
+        *ret = (char)strtol((char[]){(*p)[1], (*p)[2], '\0'}, NULL, 16);
         *p += 2;
         return *ret != 0 ? 0 : -EINVAL;
     }
@@ -125,13 +118,12 @@ static const struct target targets[] = {
     {"lease", "l", "LEASE", "lease"},
 };
 
-static const struct target *target_find(const char *line, size_t len)
+static const struct target *target_find(struct bytes name)
 {
     for (size_t i = 0; i < ARRAY_SIZE(targets); i++) {
         const struct target *t = &targets[i];
 
-        if ((strlen(t->name) == len && memcmp(t->name, line, len) == 0) ||
-            (strlen(t->brief) == len && memcmp(t->brief, line, len) == 0)) {
+        if (bytes_is(name, t->name) || bytes_is(name, t->brief)) {
             return t;
         }
     }
@@ -178,7 +170,7 @@ int txn_parse_compare(const char *line, json_t **ret, struct err *reterr)
 {
     const char *p = skip_blanks(line), *result;
     size_t len = strcspn(p, "(");
-    const struct target *t = target_find(p, len);
+    const struct target *t = target_find(bytes_make(p, len));
     _cleanup_free_ char *key = NULL, *text = NULL;
     json_t *value;
     int r;
