@@ -1,6 +1,7 @@
 decree_library(base
     SOURCES address.c alloc.c arena.c backoff.c base64.c bound_socket.c buf.c buggify.c bytes.c codec.c crc32c.c
-        diff.c duration.c err.c file.c grpc.c hmap.c joining.c log.c log_journal.c scope.c suggest.c thread.c
+        diff.c duration.c err.c file.c grpc.c hmap.c joining.c log.c log_journal.c scope.c str_list.c
+        suggest.c thread.c
     PRIVATE_LIBS Threads::Threads)
 decree_library(notify SOURCES notify.c LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
 # TLS apart from the rest of base: most programs do without OpenSSL.

@@ -8,6 +8,7 @@
 #include <netdb.h>
 #include <string.h>
 #include <sys/un.h>
+#include <sys/utsname.h>
 
 #include "alloc.h"
 
@@ -159,27 +160,39 @@ struct tls_files tls_files_of(const char *ca, const char *cert, const char *key)
         .key = key != NULL && key[0] != '\0' ? key : NULL};
 }
 
-size_t address_count_own(int family, char **ret_first)
+bool address_is_ip(const char *host)
+{
+    struct in6_addr parsed;
+
+    return inet_pton(AF_INET, host, &parsed) == 1 || inet_pton(AF_INET6, host, &parsed) == 1;
+}
+
+const char *address_host_name(void)
+{
+    static struct utsname system;
+
+    (void)uname(&system);
+    return system.nodename;
+}
+
+struct str_list address_list_own(int family, bool only_external)
 {
     socklen_t len = family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
     struct ifaddrs *all = NULL;
     char text[NI_MAXHOST];
-    size_t n = 0;
+    struct str_list own = {0};
 
     (void)getifaddrs(&all);
     for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
-        bool counts = i->ifa_addr != NULL && i->ifa_addr->sa_family == family &&
-            (i->ifa_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP &&
+        if (i->ifa_addr != NULL && i->ifa_addr->sa_family == family &&
+            (!only_external || (i->ifa_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP) &&
             getnameinfo(i->ifa_addr, len, text, sizeof(text), NULL, 0, NI_NUMERICHOST) == 0 &&
-            strchr(text, '%') == NULL;
-
-        if (counts && n == 0 && ret_first != NULL) {
-            *ret_first = xstrdup(text);
+            strchr(text, '%') == NULL) {
+            LIST_ADD(own.items, own.n) = xstrdup(text);
         }
-        n += counts;
     }
     freeifaddrs(all);
-    return n;
+    return own;
 }
 
 void address_deinit(struct address *a)

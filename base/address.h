@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "err.h"
+#include "str_list.h"
 
 /* The use of an address decides which forms are allowed. */
 enum address_use {
@@ -58,9 +59,13 @@ bool address_is_any(const struct address *a);
 /* "http://HOST:PORT" or "https://HOST:PORT" for libcurl; "http://localhost" for a unix socket. The
  * caller's. */
 char *address_url(const struct address *a);
-/* Counts this host's addresses of a family, without loopback and link-local IPv6 addresses. If
- * there are any and ret_first is not NULL, it gets the first, the caller's. */
-size_t address_count_own(int family, char **ret_first);
+/* This host's IP addresses of a family, without link-local IPv6 addresses; the caller's.
+ * only_external: also without loopback, and without interfaces that are down. */
+struct str_list address_list_own(int family, bool only_external);
+/* The name of this host. Static. */
+const char *address_host_name(void);
+/* Is it an IPv4 or IPv6 address, and so no name? */
+bool address_is_ip(const char *host);
 void address_deinit(struct address *a);
 #define _cleanup_address_ _cleanup_(address_deinit)
 

@@ -1,6 +1,8 @@
 /* A thin layer over OpenSSL. Each function parses its texts, and keeps no object: certificates are
  * made rarely, and callers store and send texts anyway. */
 #include "cert.h"
+#include "address.h"
+#include "clock.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -136,13 +138,6 @@ bool cert_key_is_public(struct bytes der)
 
 /* ---- new certificates ---- */
 
-static bool is_ip(const char *host)
-{
-    uint8_t address[16];
-
-    return inet_pton(AF_INET, host, address) == 1 || inet_pton(AF_INET6, host, address) == 1;
-}
-
 static bool add_extension(X509 *x, X509 *issuer, int nid, const char *value)
 {
     X509V3_CTX context = {0};
@@ -169,8 +164,8 @@ static bool add_extensions(X509 *x, X509 *issuer, const struct cert_spec *spec)
             add_extension(x, issuer, NID_key_usage, "critical,keyCertSign");
     }
     for (size_t i = 0; i < spec->n_hosts; i++) {
-        strbuf_printf(&hosts, "%s%s:%s", i > 0 ? "," : "", is_ip(spec->hosts[i]) ? "IP" : "DNS",
-            spec->hosts[i]);
+        strbuf_printf(&hosts, "%s%s:%s", i > 0 ? "," : "",
+            address_is_ip(spec->hosts[i]) ? "IP" : "DNS", spec->hosts[i]);
     }
     return add_extension(x, issuer, NID_basic_constraints, "critical,CA:FALSE") &&
         add_extension(x, issuer, NID_ext_key_usage,
@@ -227,8 +222,8 @@ bool cert_fits(const char *cert, const struct cert_spec *spec)
     ok = strcmp(name, spec->name) == 0 && digest_eq(&key, &wanted) &&
         X509_verify(x, X509_get0_pubkey(issuer)) == 1;
     for (size_t i = 0; ok && i < spec->n_hosts; i++) {
-        ok = is_ip(spec->hosts[i]) ? X509_check_ip_asc(x, spec->hosts[i], 0) == 1
-                                   : X509_check_host(x, spec->hosts[i], 0, 0, NULL) == 1;
+        ok = address_is_ip(spec->hosts[i]) ? X509_check_ip_asc(x, spec->hosts[i], 0) == 1
+                                           : X509_check_host(x, spec->hosts[i], 0, 0, NULL) == 1;
     }
     return ok;
 }
@@ -285,7 +280,7 @@ bool cert_read(const char *cert, struct cert_facts *ret)
     ret->key = cert_x509_key(x);
     ret->end_s = seconds_of(X509_get0_notAfter(x));
     begin_s = seconds_of(X509_get0_notBefore(x));
-    ret->renew_s = begin_s <= (uint64_t)time(NULL) ? (begin_s + SKEW_S + ret->end_s) / 2 : 0;
+    ret->renew_s = begin_s <= clock_wall_s() ? (begin_s + SKEW_S + ret->end_s) / 2 : 0;
     return true;
 }
 

@@ -28,4 +28,10 @@ static inline uint64_t clock_wall_ms(void)
     return (uint64_t)t.tv_sec * 1000u + (uint64_t)t.tv_nsec / 1000000u;
 }
 
+/* Seconds since 1970, in which certificates and tokens end. */
+static inline uint64_t clock_wall_s(void)
+{
+    return (uint64_t)time(NULL);
+}
+
 #endif

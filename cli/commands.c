@@ -204,12 +204,11 @@ void cmd_exec(char *const *argv)
 
 json_t *cmd_split(const char *list)
 {
-    _cleanup_free_ char *copy = xstrdup(list);
+    _cleanup_str_list_ struct str_list l = str_list_split(list);
     json_t *parts = json_array();
-    char *rest;
 
-    for (char *p = strtok_r(copy, ", ", &rest); p != NULL; p = strtok_r(NULL, ", ", &rest)) {
-        json_array_append_new(parts, json_string(p));
+    for (size_t i = 0; i < l.n; i++) {
+        json_array_append_new(parts, json_string(l.items[i]));
     }
     return parts;
 }

@@ -19,10 +19,8 @@ enum {
 json_t *lock_contender(int64_t limit)
 {
     _cleanup_strbuf_ struct strbuf host = {0};
-    struct utsname system;
 
-    (void)uname(&system);
-    text_escape(&host, bytes_str(system.nodename));
+    text_escape(&host, bytes_str(address_host_name()));
     return json_pack(
         "{s:s, s:i, s:I}", "host", strbuf_cstr(&host), "pid", getpid(), "limit", (json_int_t)limit);
 }

@@ -49,49 +49,49 @@ static char *routed_address(void)
 static int replace_any(
     struct address *a, const char *url, const char *option, char **ret, struct err *reterr)
 {
+    _cleanup_str_list_ struct str_list own = address_list_own(AF_INET, true);
     char *host = routed_address();
 
-    if (host == NULL && address_count_own(AF_INET, NULL) == 1) {
-        (void)address_count_own(AF_INET, &host);
+    if (host == NULL && own.n == 1) {
+        host = xstrdup(own.items[0]);
     }
     if (host == NULL) {
         return err_set(reterr, -EADDRNOTAVAIL,
             "%s stands for all addresses of this host, so others cannot use it, and no default "
-            "route shows which address to advertise: add --%s %s://HOST:%u",
+            "route shows which address to advertise: add %s %s://HOST:%u",
             url, option, a->is_tls ? "https" : "http", a->port);
     }
     free(a->host);
     a->host = host;
     *ret = address_url(a);
-    log_info("advertises the address of this host instead of %s url=%s (--%s names another)", url,
+    log_info("advertises the address of this host instead of %s url=%s (%s names another)", url,
         *ret, option);
     return 0;
 }
 
 /* The values of `advertised`, or else of `listened`. */
 static int read_advertised(const struct options *o, enum option_id advertised,
-    enum option_id listened, struct url_list *ret, struct err *reterr)
+    enum option_id listened, struct str_list *ret, struct err *reterr)
 {
     bool is_peer = listened == OPT_LISTEN_PEER_URLS, given = option_is_set(o, advertised);
-    const char *flag = is_peer ? "initial-advertise-peer-urls" : "advertise-client-urls";
-    _cleanup_option_list_ struct option_list urls = {0};
-    int rc = option_list(o, given ? advertised : listened, &urls, reterr);
+    const struct str_list *urls = option_list(o, given ? advertised : listened);
+    int rc = 0;
 
-    for (size_t i = 0; rc == 0 && i < urls.n; i++) {
+    for (size_t i = 0; rc == 0 && i < urls->n; i++) {
         _cleanup_address_ struct address a = {0};
         char *url = NULL;
 
         rc = address_parse(
-            urls.items[i], is_peer ? ADDRESS_PEER_URL : ADDRESS_CLIENT_URL, &a, reterr);
+            urls->items[i], is_peer ? ADDRESS_PEER_URL : ADDRESS_CLIENT_URL, &a, reterr);
         if (rc < 0 || !address_is_any(&a)) {
-            url = xstrdup(urls.items[i]);
+            url = xstrdup(urls->items[i]);
         } else if (is_peer && !given && option_is_set(o, OPT_INITIAL_CLUSTER)) {
             continue; /* the founding members are told there how to reach this member */
         } else {
-            rc = replace_any(&a, urls.items[i], flag, &url, reterr);
+            rc = replace_any(&a, urls->items[i], option_name(advertised), &url, reterr);
         }
         if (url != NULL) {
-            ret->items[ret->n++] = url;
+            LIST_ADD(ret->items, ret->n) = url;
         }
     }
     return rc;
@@ -120,37 +120,43 @@ static bool is_in_data_dir(const struct options *o, const char *path)
 }
 
 /* Leaves the socket unbound if it is on the other side of the data directory's border. */
-static int bind_one(const struct options *o, const char *url, enum address_use use, bool inside,
-    struct bound_socket *ret, struct err *reterr)
+static int bind_one(const struct options *o, const char *url, bool inside, struct bound_socket *ret,
+    struct err *reterr)
 {
     _cleanup_address_ struct address a = {0};
-    int rc = address_parse(url, use, &a, reterr);
+    int rc = address_parse(url, ADDRESS_CLIENT_URL, &a, reterr);
 
     if (rc == 0 && inside == (a.path != NULL && is_in_data_dir(o, a.path))) {
-        rc = kept_sockets_take(url, ret) ? 0 : bound_socket_open(url, use, ret, reterr);
+        rc = kept_sockets_take(url, ret) ? 0
+                                         : bound_socket_open(url, ADDRESS_CLIENT_URL, ret, reterr);
     }
     return rc;
 }
 
-/* Binds the sockets of an option inside the data directory, or all its other sockets. */
-static int bind_all(const struct options *o, enum option_id id, bool inside,
-    struct bound_socket *ret, size_t *ret_n, struct err *reterr)
+/* Binds the sockets inside the data directory, or all other sockets. */
+static int bind_all(const struct options *o, bool inside, struct addresses *a, struct err *reterr)
 {
-    enum address_use use = id == OPT_LISTEN_PEER_URLS ? ADDRESS_PEER_URL : ADDRESS_CLIENT_URL;
-    _cleanup_option_list_ struct option_list urls = {0};
-    int rc = option_list(o, id, &urls, reterr);
+    static const enum option_id ids[] = {
+        OPT_LISTEN_CLIENT_URLS, OPT_LISTEN_METRICS_URLS, OPT_LISTEN_PEER_URLS};
+    struct bound_socket *next = a->sockets;
 
-    for (size_t i = 0; rc == 0 && i < urls.n; i++) {
-        if (!inside) {
-            ret[i] = (struct bound_socket){.fd = -1};
-            *ret_n = i + 1;
+    for (size_t k = 0; k < ARRAY_SIZE(ids); k++) {
+        const struct str_list *urls = option_list(o, ids[k]);
+
+        for (size_t i = 0; i < urls->n; i++) {
+            int rc;
+
+            if (!inside) {
+                a->sockets[a->n_sockets++].fd = -1;
+            }
+            rc = bind_one(o, urls->items[i], inside, next++, reterr);
+            if (rc < 0) {
+                err_prefix(reterr, "%s", option_origin(o, ids[k]));
+                return rc;
+            }
         }
-        rc = bind_one(o, urls.items[i], use, inside, &ret[i], reterr);
     }
-    if (rc < 0) {
-        (void)err_prefix(reterr, "%s", option_origin(o, id));
-    }
-    return rc;
+    return 0;
 }
 
 static bool share_port(const struct bound_socket *a, const struct bound_socket *b)
@@ -167,24 +173,12 @@ static bool share_port(const struct bound_socket *a, const struct bound_socket *
  * listens. A new cluster would be founded by then. */
 static int check_ports(const struct addresses *a, struct err *reterr)
 {
-    const struct bound_socket *all[3 * OPTION_ITEMS_MAX];
-    size_t n = 0;
-
-    for (size_t i = 0; i < a->n_clients; i++) {
-        all[n++] = &a->clients[i];
-    }
-    for (size_t i = 0; i < a->n_metrics; i++) {
-        all[n++] = &a->metrics[i];
-    }
-    for (size_t i = 0; i < a->n_peers; i++) {
-        all[n++] = &a->peers[i];
-    }
-    for (size_t i = 0; i < n; i++) {
+    for (size_t i = 0; i < a->n_sockets; i++) {
         for (size_t j = 0; j < i; j++) {
-            if (share_port(all[i], all[j])) {
+            if (share_port(&a->sockets[i], &a->sockets[j])) {
                 return err_set(reterr, DECREE_EINVALID_CONFIG,
-                    "cannot listen on both %s and %s: choose different ports", all[j]->url,
-                    all[i]->url);
+                    "cannot listen on both %s and %s: choose different ports", a->sockets[j].url,
+                    a->sockets[i].url);
             }
         }
     }
@@ -200,25 +194,13 @@ static int bind_agent(const char *path, struct addresses *a, struct err *reterr)
         : bound_socket_open(url, ADDRESS_CLIENT_URL, &a->agent, reterr);
 }
 
-static int bind_for_clients(
-    const struct options *o, bool inside, struct addresses *a, struct err *reterr)
-{
-    int rc = bind_all(o, OPT_LISTEN_CLIENT_URLS, inside, a->clients, &a->n_clients, reterr);
-
-    return rc < 0 ? rc
-                  : bind_all(o, OPT_LISTEN_METRICS_URLS, inside, a->metrics, &a->n_metrics, reterr);
-}
-
 int addresses_open(const struct options *o, struct addresses *ret, struct err *reterr)
 {
     _cleanup_free_ char *agent = option_agent_socket(o);
     int rc;
 
     *ret = (struct addresses){.agent.fd = -1};
-    rc = bind_for_clients(o, false, ret, reterr);
-    if (rc == 0) {
-        rc = bind_all(o, OPT_LISTEN_PEER_URLS, false, ret->peers, &ret->n_peers, reterr);
-    }
+    rc = bind_all(o, false, ret, reterr);
     if (rc == 0) {
         rc = check_ports(ret, reterr);
     }
@@ -234,7 +216,7 @@ int addresses_open(const struct options *o, struct addresses *ret, struct err *r
 int addresses_open_inside(const struct options *o, struct addresses *a, struct err *reterr)
 {
     _cleanup_free_ char *path = option_agent_socket(o);
-    int rc = bind_for_clients(o, true, a, reterr);
+    int rc = bind_all(o, true, a, reterr);
 
     if (rc < 0) {
         return rc;
@@ -248,26 +230,12 @@ int addresses_open_inside(const struct options *o, struct addresses *a, struct e
     return a->agent.fd >= 0 ? 0 : bind_agent(path, a, reterr);
 }
 
-static void free_urls(struct url_list *l)
-{
-    for (size_t i = 0; i < l->n; i++) {
-        free((char *)l->items[i]);
-    }
-}
-
-static void close_all(struct bound_socket *sockets, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        bound_socket_close(&sockets[i]);
-    }
-}
-
 void addresses_close(struct addresses *a)
 {
-    close_all(a->clients, a->n_clients);
-    close_all(a->metrics, a->n_metrics);
-    close_all(a->peers, a->n_peers);
+    for (size_t i = 0; i < a->n_sockets; i++) {
+        bound_socket_close(&a->sockets[i]);
+    }
     bound_socket_close(&a->agent);
-    free_urls(&a->client_urls);
-    free_urls(&a->peer_urls);
+    str_list_deinit(&a->client_urls);
+    str_list_deinit(&a->peer_urls);
 }

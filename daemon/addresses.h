@@ -5,17 +5,12 @@
 #include "bound_socket.h"
 #include "options.h"
 
-struct url_list {
-    const char *items[OPTION_ITEMS_MAX]; /* owned */
-    size_t n;
-};
-
 struct addresses {
-    struct bound_socket clients[OPTION_ITEMS_MAX], metrics[OPTION_ITEMS_MAX],
-        peers[OPTION_ITEMS_MAX];
-    size_t n_clients, n_metrics, n_peers;
+    /* For clients, then for metrics, then for other members: a socket for each URL. */
+    struct bound_socket sockets[3 * OPTION_ITEMS_MAX];
+    size_t n_sockets;
     /* Advertised. peer_urls is empty if --initial-cluster alone names this member's URLs. */
-    struct url_list client_urls, peer_urls;
+    struct str_list client_urls, peer_urls;
     struct bound_socket agent; /* fd -1: addresses_open_inside has not bound it yet */
 };
 

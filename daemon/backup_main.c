@@ -65,23 +65,15 @@ static int restore(const struct options *o, const char *file, struct err *reterr
         ? OPT_INITIAL_ADVERTISE_PEER_URLS
         : OPT_LISTEN_PEER_URLS;
     _cleanup_free_ char *data_dir = option_data_dir(o);
-    _cleanup_option_list_ struct option_list urls;
     struct backup_restore r = {.path = file,
         .data_dir = data_dir,
         .name = option_string(o, OPT_NAME),
+        .peer_urls = option_list(o, id)->items,
+        .n_peer_urls = option_list(o, id)->n,
+        .initial_cluster = o->values[OPT_INITIAL_CLUSTER],
+        .token = o->values[OPT_INITIAL_CLUSTER_TOKEN],
         .bump = (int64_t)option_number(o, OPT_BUMP_REVISION)};
 
-    if (option_list(o, id, &urls, reterr) < 0) {
-        return -EINVAL;
-    }
-    r.peer_urls = urls.items;
-    r.n_peer_urls = urls.n;
-    if (option_is_set(o, OPT_INITIAL_CLUSTER)) {
-        r.initial_cluster = option_string(o, OPT_INITIAL_CLUSTER);
-    }
-    if (option_is_set(o, OPT_INITIAL_CLUSTER_TOKEN)) {
-        r.token = option_string(o, OPT_INITIAL_CLUSTER_TOKEN);
-    }
     return backup_restore(&r, reterr);
 }
 

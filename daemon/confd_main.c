@@ -24,11 +24,10 @@ enum kind {
     KIND_LIST, /* may be repeated */
     KIND_BOOL,
     KIND_NUMBER,
-    KIND_NEEDLESS, /* for other backends, or without a meaning here; takes a value */
-    KIND_NEEDLESS_BOOL,
 };
 
-/* id, flag, name in confd.toml, kind, help */
+/* id, flag, name in confd.toml, kind, help. A flag without help is for other backends, or has no
+ * meaning here. */
 #define CONFD_FLAGS(X)                                                                             \
     X(BACKEND, "backend", "backend", TEXT, "etcdv3, etcd (the same), env or file")                 \
     X(NODE, "node", "nodes", LIST, "address of the store; may be repeated [127.0.0.1:2379]")       \
@@ -43,15 +42,15 @@ enum kind {
     X(SYNC_ONLY, "sync-only", "sync-only", BOOL, "run no check_cmd and no reload_cmd")             \
     X(LOG_LEVEL, "log-level", "log-level", TEXT, "debug, info, warn or error")                     \
     X(VERSION, "version", NULL, BOOL, "print the version")                                         \
-    X(KEEP_STAGE, "keep-stage-file", "keep-stage-file", NEEDLESS_BOOL, "")                         \
-    X(SCHEME, "scheme", "scheme", NEEDLESS, "")                                                    \
-    X(FILTER, "filter", "filter", NEEDLESS, "")                                                    \
-    X(SEPARATOR, "separator", "separator", NEEDLESS, "")                                           \
-    X(SRV_DOMAIN, "srv-domain", "srv_domain", NEEDLESS, "")                                        \
-    X(SRV_RECORD, "srv-record", "srv_record", NEEDLESS, "")                                        \
-    X(TABLE, "table", "table", NEEDLESS, "")                                                       \
-    X(AUTH_TOKEN, "auth-token", "auth_token", NEEDLESS, "")                                        \
-    X(AUTH_TYPE, "auth-type", "auth_type", NEEDLESS, "")                                           \
+    X(KEEP_STAGE, "keep-stage-file", "keep-stage-file", BOOL, "")                                  \
+    X(SCHEME, "scheme", "scheme", TEXT, "")                                                        \
+    X(FILTER, "filter", "filter", TEXT, "")                                                        \
+    X(SEPARATOR, "separator", "separator", TEXT, "")                                               \
+    X(SRV_DOMAIN, "srv-domain", "srv_domain", TEXT, "")                                            \
+    X(SRV_RECORD, "srv-record", "srv_record", TEXT, "")                                            \
+    X(TABLE, "table", "table", TEXT, "")                                                           \
+    X(AUTH_TOKEN, "auth-token", "auth_token", TEXT, "")                                            \
+    X(AUTH_TYPE, "auth-type", "auth_type", TEXT, "")                                               \
     X(BASIC_AUTH, "basic-auth", "basic_auth", BOOL, "log in with -username and -password")         \
     X(USERNAME, "username", "username", TEXT, "a user of the store")                               \
     X(PASSWORD, "password", "password", TEXT, "the password; safer in confd.toml")                 \
@@ -105,7 +104,6 @@ static int set(struct confd *c, enum flag_id id, const char *text, const char *o
 
     switch (flags[id].kind) {
     case KIND_BOOL:
-    case KIND_NEEDLESS_BOOL:
         text = strcmp(text, "1") == 0 || strcmp(text, "t") == 0 ? "true"
             : strcmp(text, "0") == 0 || strcmp(text, "f") == 0  ? "false"
                                                                 : text;
@@ -132,7 +130,7 @@ static int set(struct confd *c, enum flag_id id, const char *text, const char *o
 static int find_flag(const char *name, size_t len)
 {
     for (int i = 0; i < FLAG_END; i++) {
-        if (strlen(flags[i].name) == len && strncmp(flags[i].name, name, len) == 0) {
+        if (bytes_is(bytes_make(name, len), flags[i].name)) {
             return i;
         }
     }
@@ -150,7 +148,7 @@ static int read_flags(struct confd *c, int argc, char **argv)
         if (id < 0) {
             return err_set(c->reterr, -EINVAL, "there is no option %s; -help lists them", argv[i]);
         }
-        if (text == NULL && (flags[id].kind == KIND_BOOL || flags[id].kind == KIND_NEEDLESS_BOOL)) {
+        if (text == NULL && flags[id].kind == KIND_BOOL) {
             text = "true";
         } else if (text == NULL && ++i < argc) {
             text = argv[i];
@@ -289,8 +287,7 @@ static int run(const struct confd *c, const char *values)
         c->values[FLAG_CLIENT_CA_KEYS], c->values[FLAG_CLIENT_CERT], c->values[FLAG_CLIENT_KEY]);
     _cleanup_free_ char *endpoints = endpoints_of(c, &tls);
     bool is_noop = is_on(c, FLAG_NOOP), is_once = is_noop || is_on(c, FLAG_ONETIME);
-    char host[256] = "confd";
-    const struct agent_options a = {.name = host,
+    const struct agent_options a = {.name = address_host_name(),
         .endpoints = endpoints,
         .tls = tls,
         .user = is_on(c, FLAG_BASIC_AUTH) ? value(c, FLAG_USERNAME, "") : NULL,
@@ -306,10 +303,8 @@ static int run(const struct confd *c, const char *values)
         .sync_only = is_on(c, FLAG_SYNC_ONLY),
         .once = is_once,
         .preview = is_noop ? PREVIEW_DIFFS : PREVIEW_NONE};
-    int code;
+    int code = agent_run(&a);
 
-    (void)gethostname(host, sizeof(host) - 1);
-    code = agent_run(&a);
     if (is_noop) {
         return code == PREVIEW_FAILED;
     }

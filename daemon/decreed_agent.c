@@ -41,11 +41,9 @@ static char *agent_name(
         credentials_init(&c, state_dir) && (token == NULL || credentials_are_from(&c, token));
     _cleanup_free_ char *cert = has_joined ? file_load(c.dir, CREDENTIALS_CERT) : NULL;
     size_t prefix = strlen(JOIN_HOST_PREFIX);
-    char host[HOST_NAME_MAX + 1] = "";
     struct cert_facts facts;
-    const char *name = host;
+    const char *name = address_host_name();
 
-    (void)gethostname(host, sizeof(host));
     if (cert_read(cert, &facts) && strncmp(facts.name, JOIN_HOST_PREFIX, prefix) == 0) {
         name = facts.name + prefix;
     }

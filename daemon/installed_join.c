@@ -63,17 +63,17 @@ static void report(const struct err *e)
 
 /* ---- options ---- */
 
-static const char *const flags[OPT_END] = {
-#define X(id, flag, ...) [OPT_##id] = flag,
-    DAEMON_OPTIONS(X)
-#undef X
-};
+/* As in the file of options. */
+static const char *key_of(enum option_id id)
+{
+    return option_name(id) + strlen("--");
+}
 
 static bool begins_with_flag(const char *text, enum option_id id)
 {
-    size_t n = strlen(flags[id]);
+    size_t n = strlen(key_of(id));
 
-    return strncmp(text, flags[id], n) == 0 && strcspn(text, " \t=:") == n;
+    return strncmp(text, key_of(id), n) == 0 && strcspn(text, " \t=:") == n;
 }
 
 /* Is the option from this command, and so unknown to the units? */
@@ -135,11 +135,11 @@ static int keep_flags(const struct host *h, struct err *reterr)
     }
     for (enum option_id id = 0; id < OPT_END; id++) {
         if (id != OPT_JOIN && is_given(h->o, h->argv, id)) {
-            strbuf_printf(&new, "%s = %s\n", flags[id], option_string(h->o, id));
+            strbuf_printf(&new, "%s = %s\n", key_of(id), option_string(h->o, id));
         }
     }
     if (h->is_member && !option_is_set(h->o, OPT_INITIAL_CLUSTER_STATE)) {
-        strbuf_printf(&new, "%s = existing\n", flags[OPT_INITIAL_CLUSTER_STATE]);
+        strbuf_printf(&new, "%s = existing\n", key_of(OPT_INITIAL_CLUSTER_STATE));
     }
     if (rc < 0 || bytes_eq(strbuf_bytes(&old), strbuf_bytes(&new))) {
         return rc;
@@ -204,15 +204,13 @@ static int examine_store(const struct host *h, struct err *reterr)
 
 /* The name of the replaced store does not count: all clones of a disk image have it. */
 static int enrol(
-    const struct host *h, const char *dir, const struct url_list *peer_urls, struct err *reterr)
+    const struct host *h, const char *dir, const struct str_list *peer_urls, struct err *reterr)
 {
     bool is_named =
         option_is_set(h->o, OPT_NAME) && strcmp(option_origin(h->o, OPT_NAME), KEPT_NAME_FILE) != 0;
-    char host[HOST_NAME_MAX + 1] = "";
 
-    (void)gethostname(host, sizeof(host) - 1);
-    return secure_enrol(
-        h->o, dir, is_named ? option_string(h->o, OPT_NAME) : host, peer_urls, reterr);
+    return secure_enrol(h->o, dir, is_named ? option_string(h->o, OPT_NAME) : address_host_name(),
+        peer_urls, reterr);
 }
 
 static int enrol_member(const struct host *h, struct err *reterr)
@@ -311,7 +309,7 @@ static int enrol_agent(const struct host *h, struct err *reterr)
     /* If the host has joined this cluster before, its name belongs to this key. */
     rc = rc == 0 && key != NULL ? file_save(credentials, CREDENTIALS_KEY, bytes_str(key), reterr)
                                 : rc;
-    return rc < 0 ? rc : enrol(h, next, &(struct url_list){0}, reterr);
+    return rc < 0 ? rc : enrol(h, next, &(struct str_list){0}, reterr);
 }
 
 static int change_cluster(const struct host *h, struct err *reterr)

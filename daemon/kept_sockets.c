@@ -46,11 +46,10 @@ static bool listens_on(int fd, const char *url)
 
 static bool is_in_option(int fd, const struct options *o, enum option_id id)
 {
-    _cleanup_option_list_ struct option_list urls = {0};
+    const struct str_list *urls = option_list(o, id);
 
-    (void)option_list(o, id, &urls, NULL);
-    for (size_t i = 0; i < urls.n; i++) {
-        if (listens_on(fd, urls.items[i])) {
+    for (size_t i = 0; i < urls->n; i++) {
+        if (listens_on(fd, urls->items[i])) {
             return true;
         }
     }

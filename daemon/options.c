@@ -1,6 +1,7 @@
 /* A table describes all options (options.h). Each value is checked when it is read, so that the
  * message can name its source; the functions for the values therefore cannot fail. */
 #include "options.h"
+#include "bytes.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -55,28 +56,33 @@ static struct duration_rule duration_rule_of(const struct option_row *row)
 
 static bool is_choice(const char *hint, const char *value)
 {
-    size_t len = strlen(value);
-
-    for (const char *p = hint; len > 0 && p != NULL; p = strchr(p, '|')) {
-        p += *p == '|';
-        if (strncmp(p, value, len) == 0 && (p[len] == '|' || p[len] == '\0')) {
+    for (struct bytes rest = bytes_str(hint); rest.len > 0;) {
+        if (bytes_is(bytes_cut(&rest, '|'), value)) {
             return true;
         }
     }
     return false;
 }
 
+static struct str_list split_urls(const char *text)
+{
+    struct str_list urls = str_list_split(text);
+
+    for (size_t i = 0; i < urls.n; i++) {
+        address_drop_slash((char *)urls.items[i]);
+    }
+    return urls;
+}
+
 static int check_addresses(
     const char *origin, const char *value, enum address_use use, struct err *reterr)
 {
-    _cleanup_free_ char *copy = xstrdup(value);
-    char *rest;
+    _cleanup_str_list_ struct str_list urls = split_urls(value);
 
-    for (char *one = strtok_r(copy, ", ", &rest); one != NULL; one = strtok_r(NULL, ", ", &rest)) {
+    for (size_t i = 0; i < urls.n; i++) {
         _cleanup_address_ struct address a;
 
-        address_drop_slash(one);
-        if (address_parse(one, use, &a, reterr) < 0) {
+        if (address_parse(urls.items[i], use, &a, reterr) < 0) {
             err_prefix(reterr, "%s", origin);
             return -EINVAL;
         }
@@ -92,6 +98,7 @@ static int check_value(
 
     switch (row->kind) {
     case OPTION_NAME:
+    case OPTION_LIST:
     case OPTION_STRING:
         if (row->kind == OPTION_NAME && strpbrk(value, "=,") != NULL) {
             return err_set(reterr, -EINVAL,
@@ -180,19 +187,16 @@ int option_token_ttl(const struct options *o, uint64_t *ret_s, struct err *reter
     const struct duration_rule rule = {
         .min_ms = 1000, .max_ms = (uint64_t)option_rows[OPT_AUTH_TOKEN_TTL].max * 1000};
     const char *origin = option_origin(o, OPT_AUTH_TOKEN);
-    _cleanup_option_list_ struct option_list l = {0};
+    const struct str_list *l = option_list(o, OPT_AUTH_TOKEN);
     uint64_t ms = option_number(o, OPT_AUTH_TOKEN_TTL) * 1000;
 
-    if (option_list(o, OPT_AUTH_TOKEN, &l, reterr) < 0) {
-        return -EINVAL;
-    }
-    if (l.n != 0 && strcmp(l.items[0], "simple") != 0 && strcmp(l.items[0], "jwt") != 0) {
+    if (l->n != 0 && strcmp(l->items[0], "simple") != 0 && strcmp(l->items[0], "jwt") != 0) {
         return err_set(reterr, -EINVAL, "%s: \"%s\" is no kind of token: choose simple or jwt",
-            origin, l.items[0]);
+            origin, l->items[0]);
     }
-    for (size_t i = 1; i < l.n; i++) {
-        if (strncmp(l.items[i], "ttl=", 4) == 0 &&
-            duration_parse(l.items[i] + 4, &rule, &ms, reterr) < 0) {
+    for (size_t i = 1; i < l->n; i++) {
+        if (strncmp(l->items[i], "ttl=", 4) == 0 &&
+            duration_parse(l->items[i] + 4, &rule, &ms, reterr) < 0) {
             (void)err_prefix(reterr, "%s: ttl", origin);
             return -EINVAL;
         }
@@ -211,6 +215,7 @@ void options_deinit(struct options *o)
     for (int i = 0; i < OPT_END; i++) {
         free(o->values[i]);
         free(o->origins[i]);
+        str_list_deinit(&o->lists[i]);
     }
     *o = (struct options){0};
 }
@@ -324,33 +329,28 @@ struct tls_files option_tls_files(const struct options *o)
         option_string(o, OPT_CACERT), option_string(o, OPT_CERT), option_string(o, OPT_KEY));
 }
 
-int option_list(
-    const struct options *o, enum option_id id, struct option_list *ret, struct err *reterr)
+int options_split_lists(struct options *o, struct err *reterr)
 {
-    char *rest;
+    for (enum option_id id = 0; id < OPT_END; id++) {
+        enum option_kind kind = option_rows[id].kind;
 
-    *ret = (struct option_list){.text = xstrdup(option_string(o, id))};
-    for (char *p = strtok_r(ret->text, ", ", &rest); p != NULL; p = strtok_r(NULL, ", ", &rest)) {
-        if (ret->n == OPTION_ITEMS_MAX) {
+        if (kind == OPTION_LIST || kind == OPTION_CLIENT_URLS || kind == OPTION_PEER_URLS) {
+            o->lists[id] = split_urls(option_string(o, id));
+        }
+        if (o->lists[id].n > OPTION_ITEMS_MAX && (option_rows[id].program & o->program) != 0) {
             return err_set(
                 reterr, -EINVAL, "%s: more than %d values", option_origin(o, id), OPTION_ITEMS_MAX);
         }
-        if (option_rows[id].kind == OPTION_CLIENT_URLS ||
-            option_rows[id].kind == OPTION_PEER_URLS) {
-            address_drop_slash(p);
-        }
-        ret->items[ret->n++] = p;
     }
     return 0;
 }
 
-void option_list_deinit(struct option_list *l)
+const struct str_list *option_list(const struct options *o, enum option_id id)
 {
-    free(l->text);
+    return &o->lists[id];
 }
 
-int options_to_argv(
-    const struct options *o, enum option_program program, const char **argv, int argc)
+const char *option_name(enum option_id id)
 {
     static const char *const flags[OPT_END] = {
 #define X(id, flag, ...) [OPT_##id] = "--" flag,
@@ -358,9 +358,15 @@ int options_to_argv(
 #undef X
     };
 
-    for (int i = 0; i < OPT_END; i++) {
+    return flags[id];
+}
+
+int options_to_argv(
+    const struct options *o, enum option_program program, const char **argv, int argc)
+{
+    for (enum option_id i = 0; i < OPT_END; i++) {
         if (o->values[i] != NULL && (option_rows[i].program & program) != 0 && i != OPT_JOIN) {
-            argv[argc++] = flags[i];
+            argv[argc++] = option_name(i);
             argv[argc++] = o->values[i];
         }
     }

@@ -19,6 +19,7 @@ enum option_kind {
     OPTION_BYTES,    /* a number, optionally with K, M or G (1024) */
     OPTION_DURATION, /* base/duration.h; a number without a unit is milliseconds */
     OPTION_FLAG,     /* yes or no; the flag alone means yes */
+    OPTION_LIST,     /* words separated by commas, possibly none */
     /* Addresses separated by commas, possibly none. base/address.h has the forms for each use. */
     OPTION_ENDPOINTS,
     OPTION_CLIENT_URLS,
@@ -63,7 +64,7 @@ enum option_program {
         "more URLs to listen on, for /metrics and /health only")                                   \
     X(ENABLE_V2, "enable-v2", FOR_STORE, FLAG, "no", "yes|no", 0, 0,                               \
         "also serve etcd's v2 API, on the same keys")                                              \
-    X(HOST_WHITELIST, "host-whitelist", FOR_STORE, STRING, "", "NAMES", 0, 0,                      \
+    X(HOST_WHITELIST, "host-whitelist", FOR_STORE, LIST, "", "NAMES", 0, 0,                        \
         "names for browsers, besides addresses, localhost and advertised names; * for any")        \
     X(CERT_FILE, "cert-file", FOR_STORE, STRING, "", "FILE", 0, 0,                                 \
         "certificate for https:// client URLs, with its chain (PEM); read again when it changes")  \
@@ -78,7 +79,7 @@ enum option_program {
         "revoked certificates of these CAs (PEM)")                                                 \
     X(CLIENT_CERT_ALLOWED_HOSTNAME, "client-cert-allowed-hostname", FOR_STORE, STRING, "",         \
         "NAMES", 0, 0, "certificates of clients must be valid for one of these host names")        \
-    X(CIPHER_SUITES, "cipher-suites", FOR_STORE, STRING, "", "NAMES", 0, 0,                        \
+    X(CIPHER_SUITES, "cipher-suites", FOR_STORE, LIST, "", "NAMES", 0, 0,                          \
         "ciphers of TLS 1.2, such as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 [OpenSSL's choice]")  \
     X(TLS_MIN_VERSION, "tls-min-version", FOR_STORE, CHOICE, "TLS1.2", "TLS1.2|TLS1.3", 0, 0,      \
         "oldest version of TLS")                                                                   \
@@ -99,7 +100,7 @@ enum option_program {
         "CAs for certificates of members (PEM); with this option all members need one")            \
     X(PEER_CRL_FILE, "peer-crl-file", FOR_STORE, STRING, "", "FILE", 0, 0,                         \
         "revoked certificates of these CAs (PEM)")                                                 \
-    X(PEER_CERT_ALLOWED_CN, "peer-cert-allowed-cn", FOR_STORE, STRING, "", "NAMES", 0, 0,          \
+    X(PEER_CERT_ALLOWED_CN, "peer-cert-allowed-cn", FOR_STORE, LIST, "", "NAMES", 0, 0,            \
         "certificates of members must have one of these common names")                             \
     X(PEER_CERT_ALLOWED_HOSTNAME, "peer-cert-allowed-hostname", FOR_STORE, STRING, "", "NAMES", 0, \
         0, "certificates of dialling members must be valid for one of these host names")           \
@@ -135,7 +136,7 @@ enum option_program {
         "disk space for the journal of decree log, raised to 1M; 0 for no journal")                \
     X(WATCH_PROGRESS_NOTIFY_INTERVAL, "watch-progress-notify-interval", FOR_STORE, DURATION,       \
         "10m", "10m", 100, 86400000, "time between two progress messages of a quiet watch")        \
-    X(AUTH_TOKEN, "auth-token", FOR_STORE, STRING, "simple", "simple|jwt,ttl=10m", 0, 0,           \
+    X(AUTH_TOKEN, "auth-token", FOR_STORE, LIST, "simple", "simple|jwt,ttl=10m", 0, 0,             \
         "as in etcd, but only ttl counts: tokens are always signed with the cluster's own key")    \
     X(AUTH_TOKEN_TTL, "auth-token-ttl", FOR_STORE, NUMBER, "86400", "SECONDS", 1, 315360000,       \
         "how long a login is valid; on a connection, each use makes it last longer")               \
@@ -175,8 +176,9 @@ enum option_id {
 };
 
 struct options {
-    char *values[OPT_END];  /* owned; NULL = the default holds */
-    char *origins[OPT_END]; /* owned; "--data-dir", "DECREE_DATA_DIR", "FILE:7" */
+    char *values[OPT_END];          /* owned; NULL = the default holds */
+    char *origins[OPT_END];         /* owned; "--data-dir", "DECREE_DATA_DIR", "FILE:7" */
+    struct str_list lists[OPT_END]; /* see option_list */
     enum option_program program;
 };
 
@@ -228,18 +230,11 @@ char *option_agent_socket(const struct options *o);
 char *option_endpoints(const struct options *o);
 /* Of the agent. The strings are o's. */
 struct tls_files option_tls_files(const struct options *o);
-/* The values of an option with commas: URLs or names. */
-struct option_list {
-    char *text; /* owned; holds the items */
-    const char *items[OPTION_ITEMS_MAX];
-    size_t n;
-};
-/* Splits the option, and drops a slash at the end of a URL. Returns 0, or -EINVAL with a text when
- * it has too many values. */
-int option_list(
-    const struct options *o, enum option_id id, struct option_list *ret, struct err *reterr);
-void option_list_deinit(struct option_list *l);
-#define _cleanup_option_list_ _cleanup_(option_list_deinit)
+/* At most OPTION_ITEMS_MAX words or URLs, the URLs without a slash at their end. Not for endpoints.
+ */
+const struct str_list *option_list(const struct options *o, enum option_id id);
+/* "--data-dir" */
+const char *option_name(enum option_id id);
 /* How much history to keep: an age or a number of revisions, 0 for no such limit. -EINVAL if
  * auto-compaction-retention does not fit auto-compaction-mode; options_read has checked this. */
 int option_retention(

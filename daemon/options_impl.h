@@ -20,6 +20,8 @@ extern const struct option_row option_rows[OPT_END];
  * with a text that names the origin. */
 int option_set(struct options *o, enum option_id id, const char *value, const char *origin,
     struct err *reterr);
+/* Splits the final values for option_list. Returns 0, or -EINVAL with a text for too many items. */
+int options_split_lists(struct options *o, struct err *reterr);
 /* Does this process run a store, or supervise a store? */
 bool options_have_store(const struct options *o);
 

@@ -32,7 +32,7 @@ static enum option_id find_option(const char *name, size_t len)
         len -= prefix;
     }
     for (int i = 0; i < OPT_END; i++) {
-        if (strlen(option_rows[i].flag) == len && strncmp(option_rows[i].flag, name, len) == 0) {
+        if (bytes_is(bytes_make(name, len), option_rows[i].flag)) {
             return (enum option_id)i;
         }
     }
@@ -91,7 +91,6 @@ static int read_etcds_flag(
 static int read_flags(struct options *o, int argc, char *const *argv, struct err *reterr)
 {
     for (int i = 1; i < argc; i++) {
-        _cleanup_free_ char *origin = NULL;
         const char *name = argv[i];
         const char *value;
         enum option_id id;
@@ -115,20 +114,14 @@ static int read_flags(struct options *o, int argc, char *const *argv, struct err
         id = find_option(name, len);
         if (id == OPT_END) {
             rc = read_etcds_flag(name, len, argv, &i, reterr);
-            if (rc < 0) {
-                return rc;
-            }
             if (rc > 0) {
                 continue;
             }
-        }
-        if (id == OPT_END) {
-            return unknown_flag(o->program, argv[i], name, reterr);
+            return rc < 0 ? rc : unknown_flag(o->program, argv[i], name, reterr);
         }
         if ((option_rows[id].program & o->program) == 0) {
             return other_programs_flag(&option_rows[id], reterr);
         }
-        origin = xasprintf("--%s", option_rows[id].flag);
         if (value != NULL) {
             value++;
         } else if (option_rows[id].kind == OPTION_FLAG) {
@@ -136,12 +129,13 @@ static int read_flags(struct options *o, int argc, char *const *argv, struct err
         } else if (i + 1 < argc) {
             value = argv[++i];
         } else {
-            return err_set(reterr, -EINVAL, "%s needs a value: %s", origin, option_rows[id].hint);
+            return err_set(
+                reterr, -EINVAL, "%s needs a value: %s", option_name(id), option_rows[id].hint);
         }
         if (o->values[id] != NULL) {
-            return err_set(reterr, -EINVAL, "%s is given twice", origin);
+            return err_set(reterr, -EINVAL, "%s is given twice", option_name(id));
         }
-        rc = option_set(o, id, value, origin, reterr);
+        rc = option_set(o, id, value, option_name(id), reterr);
         if (rc < 0) {
             return rc;
         }
@@ -266,12 +260,8 @@ static int read_file(struct options *o, struct err *reterr)
     r.path = option_config_file(o);
     r.f = fopen(r.path, "re");
     if (r.f == NULL) {
-        int rc = -errno;
-
-        if (rc == -ENOENT && !named) {
-            return 0;
-        }
-        return err_set(reterr, rc, "cannot read %s: %s", r.path, strerror(-rc));
+        return errno == ENOENT && !named ? 0
+                                         : err_because(reterr, -errno, "cannot read %s", r.path);
     }
     ini_max_line = LINE_BYTES_MAX;
     line = ini_parse_stream(next_line, &r, on_ini_key, &r);
@@ -336,7 +326,7 @@ static void set_kept_name(struct options *o)
 static void set_secure_defaults(struct options *o)
 {
     _cleanup_free_ char *data_dir = option_data_dir(o);
-    char host[HOST_NAME_MAX + 1] = "";
+    _cleanup_str_list_ struct str_list ipv4 = {0}, ipv6 = {0};
     bool is_ipv6;
 
     if (option_is_set(o, OPT_JOIN) || option_flag(o, OPT_SECURE) || means_usual_member(o)) {
@@ -348,12 +338,13 @@ static void set_secure_defaults(struct options *o)
     }
     free(TAKE_PTR(o->values[OPT_SECURE]));
     free(TAKE_PTR(o->origins[OPT_SECURE]));
-    is_ipv6 = address_count_own(AF_INET, NULL) == 0 && address_count_own(AF_INET6, NULL) > 0;
-    (void)gethostname(host, sizeof(host) - 1);
+    ipv4 = address_list_own(AF_INET, true);
+    ipv6 = address_list_own(AF_INET6, true);
+    is_ipv6 = ipv4.n == 0 && ipv6.n > 0;
     (void)option_set(o, OPT_SECURE, "yes", "--secure", NULL);
     (void)option_set(o, OPT_DATA_DIR, data_dir, "--secure", NULL);
     set_kept_name(o);
-    (void)option_set(o, OPT_NAME, host, "--secure", NULL);
+    (void)option_set(o, OPT_NAME, address_host_name(), "--secure", NULL);
     (void)option_set(o, OPT_LISTEN_CLIENT_URLS,
         is_ipv6 ? "https://[::]:2379" : "https://0.0.0.0:2379", "--listen-client-urls", NULL);
     (void)option_set(o, OPT_LISTEN_PEER_URLS,
@@ -382,42 +373,41 @@ int options_read(
         (void)option_set(o, OPT_DATA_DIR, DATA_DIR_DEFAULT, UNIT_VARIABLE, NULL);
         (void)option_set(o, OPT_STATE_DIR, DATA_DIR_DEFAULT "-agent", UNIT_VARIABLE, NULL);
     }
-    if (rc == 0 && (program & FOR_STORE) != 0) {
-        uint64_t ms, revisions, ttl_s;
-
-        rc = option_retention(o, &ms, &revisions, reterr);
-        rc = rc == 0 ? option_token_ttl(o, &ttl_s, reterr) : rc;
-    }
     if (rc == 0 && option_is_set(o, OPT_JOIN) && program != FOR_RESTORE) {
         rc = check_token(o, reterr);
     }
     if (rc == 0 && program == FOR_BOTH && options_have_store(o)) {
         set_secure_defaults(o);
     }
+    rc = rc == 0 ? options_split_lists(o, reterr) : rc;
+    if (rc == 0 && (program & FOR_STORE) != 0) {
+        uint64_t ms, revisions, ttl_s;
+
+        rc = option_retention(o, &ms, &revisions, reterr);
+        rc = rc == 0 ? option_token_ttl(o, &ttl_s, reterr) : rc;
+    }
     return rc;
 }
 
 /* ---- the start of a program ---- */
 
-static char *help_text(enum option_program program, const char *program_name)
+static void print_help(enum option_program program, const char *program_name)
 {
-    struct strbuf s = {0};
-
-    strbuf_printf(&s, "usage: %s [--option VALUE]…\n\n", program_name);
+    (void)printf("usage: %s [--option VALUE]…\n\n", program_name);
     for (int i = 0; i < OPT_END; i++) {
         const struct option_row *row = &option_rows[i];
 
         if ((row->program & program) == 0) {
             continue;
         }
-        strbuf_printf(&s, "  --%s%s%s\n        %s", row->flag, row->kind == OPTION_FLAG ? "" : " ",
+        (void)printf("  --%s%s%s\n        %s", row->flag, row->kind == OPTION_FLAG ? "" : " ",
             row->kind == OPTION_FLAG ? "" : row->hint, row->help);
         if (row->kind != OPTION_FLAG && row->fallback[0] != '\0') {
-            strbuf_printf(&s, " [%s]", row->fallback);
+            (void)printf(" [%s]", row->fallback);
         }
-        strbuf_append_str(&s, "\n");
+        (void)printf("\n");
     }
-    strbuf_append_str(&s,
+    (void)printf(
         "  --version\n        print the version and exit\n"
         "\nEach option may also stand in the environment (DECREE_DATA_DIR for --data-dir, or "
         "etcd's\n"
@@ -425,7 +415,6 @@ static char *help_text(enum option_program program, const char *program_name)
         "that\n"
         "over ETCD_*, and that over the file. Options that only etcd needs are accepted with a "
         "warning.\n");
-    return strbuf_take_cstr(&s);
 }
 
 /* All users of the host see the command line, and the commands of services inherit the environment.
@@ -447,13 +436,11 @@ int options_begin(
 {
     enum { EXIT_USAGE = 2 };
     _cleanup_err_ struct err e = {0};
-    _cleanup_free_ char *help = NULL;
     enum log_level level;
     int rc = options_read(o, program, argc, argv, &e);
 
     if (rc == OPTIONS_HELP) {
-        help = help_text(program, name);
-        (void)fputs(help, stdout);
+        print_help(program, name);
         return 0;
     }
     if (rc == OPTIONS_VERSION) {

@@ -58,11 +58,6 @@ struct secure {
     void *ready_data;
 };
 
-static uint64_t now_s(void)
-{
-    return (uint64_t)time(NULL);
-}
-
 static uint64_t uptime_s(void)
 {
     return clock_boot_ms() / 1000;
@@ -95,7 +90,7 @@ static int own_certificate(const struct secure *s, char **ret, struct err *reter
 {
     const struct trust_ca ca = own_ca(s);
     const struct join_member_name name = join_member_name(replica_id(s->store));
-    _cleanup_host_names_ struct host_names hosts = host_names_of(s->o);
+    _cleanup_str_list_ struct str_list hosts = host_names_of(s->o);
     _cleanup_free_ char *present = file_load(s->dir, CREDENTIALS_CERT);
     const struct cert_spec spec = {.use = CERT_SERVER,
         .name = name.text,
@@ -106,7 +101,7 @@ static int own_certificate(const struct secure *s, char **ret, struct err *reter
         .issuer = ca.roots};
     struct cert_facts facts;
 
-    if (cert_fits(present, &spec) && cert_read(present, &facts) && now_s() < facts.renew_s) {
+    if (cert_fits(present, &spec) && cert_read(present, &facts) && clock_wall_s() < facts.renew_s) {
         *ret = TAKE_PTR(present);
         return 0;
     }
@@ -124,7 +119,7 @@ static int write_files(struct secure *s, struct err *reterr)
     const struct trust_ca ca = own_ca(s);
     _cleanup_free_ char *cert = NULL, *root = cert_first(ca.roots, 1);
     struct cert_facts facts;
-    uint64_t now = now_s();
+    uint64_t now = clock_wall_s();
     int rc = own_certificate(s, &cert, reterr);
 
     s->files_due_s = uptime_s() + FILES_S;
@@ -211,7 +206,7 @@ static const char *expired_token(const struct secure *s)
     struct trust_token t;
 
     for (size_t i = 0; i < n; i++) {
-        if (trust_token_decode(tokens[i].value, &t) && t.end_s <= now_s()) {
+        if (trust_token_decode(tokens[i].value, &t) && t.end_s <= clock_wall_s()) {
             return tokens[i].name;
         }
     }
@@ -223,7 +218,7 @@ static void invite(struct secure *s)
     struct trust_token known,
         t = {.secret = cert_token_digest(&s->invitation),
             .kind = JOIN_MEMBER,
-            .end_s = now_s() + JOIN_TOKEN_TTL_S,
+            .end_s = clock_wall_s() + JOIN_TOKEN_TTL_S,
             .user = ""};
     _cleanup_strbuf_ struct strbuf encoded = {0};
     _cleanup_free_ char *command = NULL;
@@ -246,7 +241,7 @@ static void invite(struct secure *s)
 
 static void lead(struct secure *s, const struct store_member *self)
 {
-    const struct url_list *urls = &s->addresses->peer_urls;
+    const struct str_list *urls = &s->addresses->peer_urls;
     const struct trust_ca ca = trust_ca(store_auth(s->store));
     const struct members *members = replica_members(s->store);
     const char *removed =
@@ -321,8 +316,8 @@ static void await_start(struct secure *s)
         s->ready = NULL;
         uv_timer_set_repeat(&s->timer, LOOK_MS);
         ready(s->ready_data);
-    } else if (now_s() >= s->hint_s) {
-        s->hint_s = now_s() + HINT_S;
+    } else if (clock_wall_s() >= s->hint_s) {
+        s->hint_s = clock_wall_s() + HINT_S;
         log_warn("serves no clients before it has the cluster's data: a majority must run, and "
                  "reach this member's peer port url=%s",
             s->addresses->peer_urls.n > 0 ? s->addresses->peer_urls.items[0] : "");
@@ -348,13 +343,15 @@ static void on_timer(uv_timer_t *timer)
 /* The agent's program has the client for this, which the store does without. The token goes through
  * the environment, since all users of the host see a command line. */
 int secure_enrol(const struct options *o, const char *dir, const char *name,
-    const struct url_list *peer_urls, struct err *reterr)
+    const struct str_list *peer_urls, struct err *reterr)
 {
     _cleanup_free_ char *program = program_path("decreed-agent");
     const char *argv[OPTION_ITEMS_MAX + 5] = {program, JOIN_MEMBER_WORD, dir, name};
     int rc;
 
-    memcpy(argv + 4, peer_urls->items, peer_urls->n * sizeof(*argv));
+    for (size_t i = 0; i < peer_urls->n; i++) {
+        argv[4 + i] = peer_urls->items[i];
+    }
     (void)setenv(JOIN_VARIABLE, option_string(o, OPT_JOIN), 1);
     rc = offline_run(argv, reterr);
     (void)unsetenv(JOIN_VARIABLE);
@@ -393,7 +390,7 @@ static int join(const struct secure *s, const char *data_dir, struct err *reterr
 /* The first start of a joining member may have named an address that no member can reach. */
 static int check_same_place(const struct secure *s, const char *data_dir, struct err *reterr)
 {
-    const struct url_list *urls = &s->addresses->peer_urls;
+    const struct str_list *urls = &s->addresses->peer_urls;
     _cleanup_free_ char *place = xasprintf("%s=%s", option_string(s->o, OPT_NAME), urls->items[0]);
     _cleanup_free_ char *cert = file_load(s->dir, CREDENTIALS_CERT);
     struct cert_facts facts = {0};
@@ -455,7 +452,7 @@ const char *secure_initial_cluster(const struct secure *s)
 
 static int found(struct secure *s, struct err *reterr)
 {
-    const struct url_list *urls = &s->addresses->client_urls;
+    const struct str_list *urls = &s->addresses->client_urls;
     const struct trust_ca none = trust_ca_decode((struct bytes){0});
     struct strbuf endpoints = {0};
     size_t n_keys;
@@ -508,7 +505,7 @@ int secure_start(struct secure *s, uv_loop_t *loop, struct store *store, void (*
     s->store = store;
     s->ready = ready;
     s->ready_data = data;
-    s->hint_s = now_s() + HINT_S;
+    s->hint_s = clock_wall_s() + HINT_S;
     if (s->initial_cluster == NULL) {
         take_newer_ca(s);
         rc = own_ca(s).generation == 0 && s->ca.end_s == 0 ? found(s, reterr) : 0;

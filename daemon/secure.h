@@ -11,7 +11,7 @@ struct secure;
 /* Trades the token of --join for the files in DIR/credentials, and blocks. An agent has no peer
  * URLs. Returns 0, or a negative code with a text. */
 int secure_enrol(const struct options *o, const char *dir, const char *name,
-    const struct url_list *peer_urls, struct err *reterr);
+    const struct str_list *peer_urls, struct err *reterr);
 
 /* Before the node is opened. With --join it gets a certificate and a place in the cluster, unless
  * the member has joined before; this blocks. Borrows o, a and tls until secure_free. Returns 0, or

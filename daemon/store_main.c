@@ -36,10 +36,9 @@ struct store_process {
     uv_signal_t terminate, interrupt;
     struct before_sleep before_sleep;
     struct node *node;
-    struct api *api;                       /* NULL before it is open and after it has stopped */
-    struct option_list hosts, client_urls; /* names for browsers; the API server borrows them */
-    struct store_tls tls;                  /* the API server and the node borrow it */
-    struct secure *secure;                 /* owned; NULL: the cluster has no CA of its own */
+    struct api *api;       /* NULL before it is open and after it has stopped */
+    struct store_tls tls;  /* the API server and the node borrow it */
+    struct secure *secure; /* owned; NULL: the cluster has no CA of its own */
     struct notifier notifier;
     uint64_t ready_by_ms; /* in the loop's time; 0: systemd has been told */
     bool serves, stopping;
@@ -158,28 +157,19 @@ static int open_node(
     struct store_process *p, const struct options *o, struct addresses *a, struct err *reterr)
 {
     _cleanup_free_ char *data_dir = option_data_dir(o);
-    struct node_options options;
-    uint64_t history_ms, history_revisions;
-    int rc = option_retention(o, &history_ms, &history_revisions, reterr);
-
-    if (rc < 0) {
-        return rc;
-    }
-    options = (struct node_options){
+    size_t n_peers = option_list(o, OPT_LISTEN_PEER_URLS)->n;
+    struct node_options options = {
         .name = option_string(o, OPT_NAME),
         .data_dir = data_dir,
-        .initial_cluster =
-            option_is_set(o, OPT_INITIAL_CLUSTER) ? option_string(o, OPT_INITIAL_CLUSTER) : NULL,
-        .initial_cluster_token = option_is_set(o, OPT_INITIAL_CLUSTER_TOKEN)
-            ? option_string(o, OPT_INITIAL_CLUSTER_TOKEN)
-            : NULL,
+        .initial_cluster = o->values[OPT_INITIAL_CLUSTER],
+        .initial_cluster_token = o->values[OPT_INITIAL_CLUSTER_TOKEN],
         .initial_cluster_existing =
             strcmp(option_string(o, OPT_INITIAL_CLUSTER_STATE), "existing") == 0,
         .force_new_cluster = option_flag(o, OPT_FORCE_NEW_CLUSTER),
         .initial_advertise_peer_urls = a->peer_urls.items,
         .n_initial_advertise_peer_urls = a->peer_urls.n,
-        .peer_sockets = a->peers,
-        .n_peer_sockets = a->n_peers,
+        .peer_sockets = &a->sockets[a->n_sockets - n_peers],
+        .n_peer_sockets = n_peers,
         .peer_tls = &p->tls.peers,
         .advertise_client_urls = a->client_urls.items,
         .n_advertise_client_urls = a->client_urls.n,
@@ -188,11 +178,11 @@ static int open_node(
         .snapshot_count = option_number(o, OPT_SNAPSHOT_COUNT),
         .quota_bytes = option_number(o, OPT_QUOTA_BACKEND_BYTES),
         .journal_bytes = option_number(o, OPT_JOURNAL_BYTES),
-        .history_ms = history_ms,
-        .history_revisions = history_revisions,
         .ended = on_ended,
         .ended_data = p,
     };
+
+    (void)option_retention(o, &options.history_ms, &options.history_revisions, NULL);
     if (p->secure != NULL && secure_initial_cluster(p->secure) != NULL) {
         options.initial_cluster = secure_initial_cluster(p->secure);
         options.initial_cluster_existing = true;
@@ -211,13 +201,12 @@ static int serve_clients(struct store_process *p, struct err *reterr)
 {
     _cleanup_free_ char *data_dir = option_data_dir(p->o);
     struct addresses *a = &p->addresses;
+    size_t n_clients = option_list(p->o, OPT_LISTEN_CLIENT_URLS)->n;
+    size_t n_metrics = option_list(p->o, OPT_LISTEN_METRICS_URLS)->n;
     int rc = 0;
 
-    for (size_t i = 0; rc == 0 && i < a->n_clients; i++) {
-        rc = listen_on(p, &a->clients[i], API_ALL, reterr);
-    }
-    for (size_t i = 0; rc == 0 && i < a->n_metrics; i++) {
-        rc = listen_on(p, &a->metrics[i], API_PAGES, reterr);
+    for (size_t i = 0; rc == 0 && i < n_clients + n_metrics; i++) {
+        rc = listen_on(p, &a->sockets[i], i < n_clients ? API_ALL : API_PAGES, reterr);
     }
     rc = rc == 0 && a->agent.fd >= 0 ? listen_on(p, &a->agent, API_ALL, reterr) : rc;
     if (rc == 0) {
@@ -263,10 +252,10 @@ static int open_api(
         .bcrypt_cost = (unsigned)option_number(o, OPT_BCRYPT_COST),
         .journal = node_journal(p->node),
         .enable_v2 = option_flag(o, OPT_ENABLE_V2),
-        .host_whitelist = p->hosts.items,
-        .n_host_whitelist = p->hosts.n,
-        .client_urls = p->client_urls.items,
-        .n_client_urls = p->client_urls.n,
+        .host_whitelist = option_list(o, OPT_HOST_WHITELIST)->items,
+        .n_host_whitelist = option_list(o, OPT_HOST_WHITELIST)->n,
+        .client_urls = option_list(o, OPT_ADVERTISE_CLIENT_URLS)->items,
+        .n_client_urls = option_list(o, OPT_ADVERTISE_CLIENT_URLS)->n,
         .has_own_ca = p->secure != NULL,
         .cert_ttl_s = option_number(o, OPT_CERT_TTL) / 1000,
     };
@@ -297,7 +286,6 @@ static void undo_start(struct store_process *p)
         uv_close((uv_handle_t *)&p->terminate, NULL);
         uv_close((uv_handle_t *)&p->interrupt, NULL);
     }
-    (void)uv_run(&p->loop, UV_RUN_DEFAULT);
 }
 
 static int start(struct store_process *p, const struct options *o, struct err *reterr)
@@ -308,16 +296,9 @@ static int start(struct store_process *p, const struct options *o, struct err *r
     if (rc == 0) {
         rc = addresses_open(o, &p->addresses, reterr);
     }
-    if (rc == 0) {
-        rc = option_list(o, OPT_HOST_WHITELIST, &p->hosts, reterr);
-    }
-    if (rc == 0) {
-        rc = option_list(o, OPT_ADVERTISE_CLIENT_URLS, &p->client_urls, reterr);
-    }
     /* After the sockets, since only root may bind ports below 1024. */
     if (rc == 0) {
-        rc = privileges_drop(
-            option_is_set(o, OPT_USER) ? option_string(o, OPT_USER) : NULL, data_dir, reterr);
+        rc = privileges_drop(o->values[OPT_USER], data_dir, reterr);
     }
     /* The user of the store must be able to read changed files later. */
     if (rc == 0) {
@@ -375,12 +356,9 @@ int store_main(const struct options *o)
     if (rc < 0) {
         log_error("cannot start: %s%s", e.text != NULL ? e.text : err_text(rc), sandbox_hint(rc));
         undo_start(&p);
-    } else {
-        (void)uv_run(&p.loop, UV_RUN_DEFAULT);
     }
+    (void)uv_run(&p.loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&p.loop);
-    option_list_deinit(&p.hosts);
-    option_list_deinit(&p.client_urls);
     secure_free(p.secure);
     store_tls_deinit(&p.tls);
     addresses_close(&p.addresses);

@@ -4,6 +4,7 @@
  * etcd has the same options twice, for the client port and for the peer port. A table names them.
  */
 #include "store_tls.h"
+#include "clock.h"
 
 #include <errno.h>
 #include <openssl/ssl.h>
@@ -144,28 +145,27 @@ static int check_secure(const struct options *o, struct err *reterr)
  * 1.3 are always on, as with etcd. */
 static int read_ciphers(const struct options *o, char **ret, struct err *reterr)
 {
-    _cleanup_option_list_ struct option_list suites = {0};
+    const struct str_list *suites = option_list(o, OPT_CIPHER_SUITES);
     _cleanup_strbuf_ struct strbuf out = {0};
-    int rc = option_list(o, OPT_CIPHER_SUITES, &suites, reterr);
 
-    for (size_t i = 0; rc == 0 && i < suites.n; i++) {
+    for (size_t i = 0; i < suites->n; i++) {
         /* Go has shorter names for two ciphers. */
-        _cleanup_free_ char *longer = xasprintf("%s_SHA256", suites.items[i]);
-        const char *name = OPENSSL_cipher_name(suites.items[i]);
+        _cleanup_free_ char *longer = xasprintf("%s_SHA256", suites->items[i]);
+        const char *name = OPENSSL_cipher_name(suites->items[i]);
 
         name = strcmp(name, "(NONE)") == 0 ? OPENSSL_cipher_name(longer) : name;
         if (strcmp(name, "(NONE)") == 0) {
             return err_set(reterr, -EINVAL,
                 "%s: \"%s\" is no cipher; write for example "
                 "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
-                option_origin(o, OPT_CIPHER_SUITES), suites.items[i]);
+                option_origin(o, OPT_CIPHER_SUITES), suites->items[i]);
         }
         if (strncmp(name, "TLS_", 4) != 0) {
             strbuf_printf(&out, "%s%s", out.len > 0 ? ":" : "", name);
         }
     }
     *ret = out.len > 0 ? strbuf_take_cstr(&out) : NULL;
-    return rc;
+    return 0;
 }
 
 /* ---- contexts ---- */
@@ -209,7 +209,7 @@ static int open_peers(struct store_tls *t, const struct options *o, struct err *
         .crl_file = given(o, OPT_PEER_CRL_FILE)};
     struct tls_options client = server;
     bool is_auto = server.cert_file == NULL;
-    int rc = option_list(o, OPT_PEER_CERT_ALLOWED_CN, &t->peer_names, reterr);
+    int rc;
 
     if (is_auto && server.ca_file != NULL) {
         return err_set(reterr, -EINVAL,
@@ -225,15 +225,15 @@ static int open_peers(struct store_tls *t, const struct options *o, struct err *
     }
     t->peers = (struct peer_tls){.has_ca = server.ca_file != NULL,
         .skips_hosts = option_flag(o, OPT_PEER_SKIP_CLIENT_SAN_VERIFICATION),
-        .common_names = t->peer_names.items,
-        .n_common_names = t->peer_names.n};
+        .common_names = option_list(o, OPT_PEER_CERT_ALLOWED_CN)->items,
+        .n_common_names = option_list(o, OPT_PEER_CERT_ALLOWED_CN)->n};
     server.client_names = given(o, OPT_PEER_CERT_ALLOWED_HOSTNAME);
     client.is_proof_optional = is_auto;
     if (given(o, OPT_PEER_CLIENT_CERT_FILE) != NULL) {
         client.cert_file = given(o, OPT_PEER_CLIENT_CERT_FILE);
         client.key_file = given(o, OPT_PEER_CLIENT_KEY_FILE);
     }
-    rc = rc == 0 ? make(&t->peers.client, CLIENT, o, client, reterr) : rc;
+    rc = make(&t->peers.client, CLIENT, o, client, reterr);
     return rc == 0 && !is_auto ? make(&t->peers.server, SERVER, o, server, reterr) : rc;
 }
 
@@ -290,7 +290,7 @@ int store_tls_open_own(
  * it can. */
 static int keep_auto_certificate(const struct options *o, const char *dir, struct err *reterr)
 {
-    _cleanup_host_names_ struct host_names hosts = host_names_of(o);
+    _cleanup_str_list_ struct str_list hosts = host_names_of(o);
     _cleanup_strbuf_ struct strbuf public_key = {0};
     int rc = cert_key_keep(dir, AUTO_KEY, &public_key, reterr);
     _cleanup_free_ char *key = file_load(dir, AUTO_KEY), *old = file_load(dir, AUTO_CERT);
@@ -306,7 +306,7 @@ static int keep_auto_certificate(const struct options *o, const char *dir, struc
 
     if (rc < 0 ||
         (cert_fits(old, &spec) && cert_read(old, &facts) &&
-            facts.end_s > (uint64_t)time(NULL) + WARNING_S)) {
+            facts.end_s > clock_wall_s() + WARNING_S)) {
         return rc;
     }
     cert = cert_issue(&spec);
@@ -430,5 +430,4 @@ void store_tls_deinit(struct store_tls *t)
     tls_context_free(t->clients);
     tls_context_free(t->peers.server);
     tls_context_free(t->peers.client);
-    option_list_deinit(&t->peer_names);
 }

@@ -13,7 +13,6 @@
 struct store_tls {
     struct tls_context *clients; /* owned; NULL: no client URL needs TLS */
     struct peer_tls peers;       /* owns its contexts */
-    struct option_list peer_names;
     struct api *api;
     struct node *node;
     uint64_t next_warning_ms; /* uv_now */

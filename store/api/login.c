@@ -7,6 +7,7 @@
  *
  * Passwords stay in this process: an entry of the log has only the hash. */
 #include "login.h"
+#include "clock.h"
 
 #include <sys/random.h>
 #include <time.h>
@@ -24,11 +25,6 @@ enum { SECRET_BYTES = 32 };
 static struct auth *auth_of(const struct exchange *ex)
 {
     return store_auth(ex->api->store);
-}
-
-static uint64_t now_s(void)
-{
-    return (uint64_t)time(NULL);
 }
 
 /* ---- who makes a call ---- */
@@ -51,7 +47,7 @@ void login_take_token(struct exchange *ex, struct bytes value)
  * in only once. */
 static bool is_in_use(struct conn *c, struct bytes token, uint64_t end_s)
 {
-    uint64_t now = now_s(), ttl = c->api->options.token_ttl_s;
+    uint64_t now = clock_wall_s(), ttl = c->api->options.token_ttl_s;
     bool is_same = c->token != NULL && bytes_eq(bytes_str(c->token), token);
 
     if (now >= end_s && !(is_same && now < c->token_used_s + ttl)) {
@@ -260,7 +256,7 @@ static void send_token(struct exchange *ex)
     _cleanup_strbuf_ struct strbuf token = {0};
     struct pbw w;
 
-    token_make(auth_of(ex), name, now_s() + ex->api->options.token_ttl_s, &token);
+    token_make(auth_of(ex), name, clock_wall_s() + ex->api->options.token_ttl_s, &token);
     pbw_init(&w, token.len + 64);
     encode_token_response(&w, &header, strbuf_bytes(&token));
     rpc_send(ex, &w);

@@ -56,15 +56,9 @@ static struct bytes host_name(struct bytes host)
 
 static bool is_address(struct bytes name)
 {
-    unsigned char address[16];
-    char text[64];
+    _cleanup_free_ char *text = name.len != 0 ? xstrndup((const char *)name.data, name.len) : NULL;
 
-    if (name.len == 0 || name.len >= sizeof(text)) {
-        return false;
-    }
-    memcpy(text, name.data, name.len);
-    text[name.len] = '\0';
-    return uv_inet_pton(AF_INET, text, address) == 0 || uv_inet_pton(AF_INET6, text, address) == 0;
+    return text != NULL && address_is_ip(text);
 }
 
 /* "https://host:port" -> "host:port". Empty if it is no such URL, or plain where TLS is needed. */

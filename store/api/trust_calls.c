@@ -10,6 +10,7 @@
  * A renewal needs no login. A certificate is of use only with the private key, so anybody may have
  * it, and a host comes back even after its certificate has expired. */
 #include "trust_calls.h"
+#include "clock.h"
 
 #include <inttypes.h>
 #include <time.h>
@@ -495,7 +496,7 @@ static void on_members(struct store_call *call, int status, const struct store_r
 {
     struct exchange *ex = container_of(call, struct exchange, rpc.call);
     const struct auth *a = store_auth(ex->api->store);
-    struct view v = {.ex = ex, .auth = a, .ca = trust_ca(a), .now_s = (uint64_t)time(NULL)};
+    struct view v = {.ex = ex, .auth = a, .ca = trust_ca(a), .now_s = clock_wall_s()};
 
     rpc_set_state(ex, RPC_REPLYING);
     status = status < 0 ? status : login_check(ex, method_right(ex->rpc.method));
