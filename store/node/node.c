@@ -2,7 +2,7 @@
  *
  * node_open recovers the replica and connects it with the clock, random numbers and the links to
  * other members. node_stop first lets a leader hand over, then closes links, replica and handles
- * in this order. node_free_if_done frees the node when all of them are closed. If the cluster has
+ * in this order. node_release frees the node when all of them are closed. If the cluster has
  * removed or refused this member, the owner learns it after the current turn (node_end_for_good).
  */
 #include "node.h"
@@ -65,7 +65,7 @@ static void env_memory_freed(void *data)
     struct node *n = data;
 
     if (n->state == NODE_RUNNING) {
-        node_trim_soon(&n->trim);
+        node_trim_soon(n);
     }
 }
 
@@ -84,14 +84,15 @@ static struct replica_env make_env(struct node *n)
 
 /* ---- stopping ---- */
 
-void node_free_if_done(struct node *n)
+void node_release(struct node *n)
 {
     node_stop_cb stopped = n->stopped;
     void *data = n->stopped_data;
 
-    if (n->state != NODE_STOPPING || n->handles > 0) {
+    if (--n->handles > 0) {
         return;
     }
+    decree_assert(n->state == NODE_STOPPING);
     free(n->data_dir);
     free(n->name);
     free(n->advertised_urls);
@@ -101,14 +102,6 @@ void node_free_if_done(struct node *n)
     if (stopped != NULL) {
         stopped(data);
     }
-}
-
-static void on_trim_closed(struct node_trim *t)
-{
-    struct node *n = container_of(t, struct node, trim);
-
-    n->handles--;
-    node_free_if_done(n);
 }
 
 /* The links are closed, so nothing calls the replica any more. */
@@ -127,7 +120,7 @@ static void begin_stop(struct node *n)
 {
     n->state = NODE_STOPPING;
     (void)uv_timer_stop(&n->limit);
-    node_trim_close(&n->trim, on_trim_closed);
+    (void)uv_timer_stop(&n->trim_delay);
     if (n->replica != NULL) {
         replica_stop(n->replica);
     }
@@ -291,8 +284,6 @@ int node_open(
         n->random = clock_boot_ns(); /* good enough for ids and jitter, which need not be secret */
     }
     node_loop_init(n);
-    node_trim_init(&n->trim, loop);
-    n->handles++;
     err = node_check_removed(o.data_dir, o.name, reterr);
     if (err == 0) {
         n->force_due = node_force_is_due(o.data_dir, o.force_new_cluster);

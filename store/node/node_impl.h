@@ -6,19 +6,18 @@
 
 #include "node.h"
 #include "node_joiners.h"
-#include "node_trim.h"
 #include "node_vitals.h"
 #include "peer.h"
 #include "replica.h"
 
-/* node_stop moves a leader from RUNNING to LEAVING while it hands leadership over, and everything
- * else straight to STOPPING. */
 /* How long messages to a member and their acknowledgements have taken. */
 struct node_round_trips {
     uint64_t id;
     struct store_histogram times;
 };
 
+/* node_stop moves a leader from RUNNING to LEAVING while it hands leadership over, and everything
+ * else straight to STOPPING. */
 enum node_state { NODE_OPENING, NODE_RUNNING, NODE_LEAVING, NODE_STOPPING };
 
 struct node {
@@ -43,7 +42,8 @@ struct node {
     uv_timer_t tick;
     uv_timer_t limit; /* LEAVING: ends the wait for another leader */
     uv_async_t disk;
-    struct node_trim trim;
+    uv_timer_t trim_delay;
+    uv_work_t trim;          /* under way while `data` is set; it counts in `handles` then */
     char *data_dir, *name;   /* owned */
     struct members founders; /* in the options */
     char *advertised_urls;   /* owned; peer URLs from the options, with commas */
@@ -67,15 +67,18 @@ void node_end_for_good(struct node *n, char *why_consume);
 /* The same for a removed member. by: the member which reports the removal, 0 if this member's own
  * log does. */
 void node_removed(struct node *n, uint64_t by);
-/* Frees the node and runs the callback of node_stop if all handles are closed. */
-void node_free_if_done(struct node *n);
+/* A handle is closed, or a request has ended. After the last of them, frees the node and runs the
+ * callback of node_stop. */
+void node_release(struct node *n);
 
 /* ---- node_loop.c ---- */
 
 void node_loop_init(struct node *n);
 /* Starts the clock: one tick of the replica every tick_ms. */
 void node_loop_start(struct node *n, unsigned tick_ms);
-/* Closes the handles, then calls node_free_if_done. */
+/* Gives freed memory back to the system, after two seconds without a further call. */
+void node_trim_soon(struct node *n);
+/* Closes the handles; each calls node_release later. */
 void node_loop_close(struct node *n);
 /* Makes the loop read the results of the log's thread. Callable from any thread. */
 void node_wake_disk(void *data);

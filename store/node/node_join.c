@@ -18,11 +18,6 @@ struct asking {
     struct strbuf why;          /* why the other members did not answer, for the error text */
 };
 
-static void note(struct asking *a, const char *url, const char *why)
-{
-    strbuf_printf(&a->why, "%s%s: %s", a->why.len != 0 ? "; " : "", url, why);
-}
-
 static int fetch(
     const char *url, const struct peer_tls *tls, struct members_answer *ret, struct err *reterr)
 {
@@ -63,7 +58,8 @@ static bool ask_member(struct asking *a, const struct store_member *member)
         if (fetch(member->peer_urls[i], a->tls, &answer, &err) == 0) {
             return take(a, &answer);
         }
-        note(a, member->peer_urls[i], err.text != NULL ? err.text : "failed");
+        strbuf_printf(
+            &a->why, "%s%s: %s", a->why.len != 0 ? "; " : "", member->peer_urls[i], err.text);
     }
     return false;
 }
@@ -83,8 +79,7 @@ int node_join_ask(const struct members *founders, const struct store_member *sel
     if (a.best.members.n == 0 && founders->n == 1) {
         err = err_set(reterr, DECREE_EINVALID_CONFIG,
             "the initial cluster lists %s alone: to join a running cluster, list the members of "
-            "that "
-            "cluster as well",
+            "that cluster as well",
             self->name);
     } else if (a.best.members.n == 0) {
         err = err_set(reterr, -EHOSTUNREACH,

@@ -37,16 +37,12 @@ static struct peers *peers_of(struct node *n)
 
 static void env_send(void *data, uint64_t to, struct buf *const *parts, size_t n_parts)
 {
-    struct node *n = data;
-
-    peers_send(peers_of(n), to, parts, n_parts);
+    peers_send(peers_of(data), to, parts, n_parts);
 }
 
 static void env_flush(void *data)
 {
-    struct node *n = data;
-
-    peers_flush(peers_of(n));
+    peers_flush(peers_of(data));
 }
 
 static bool env_connected_since(void *data, uint64_t peer, uint64_t since_ms)
@@ -74,37 +70,27 @@ static bool env_moved_to(void *data, uint64_t peer, struct replica_place *ret)
 
 static void env_stream_open(void *data, uint64_t to)
 {
-    struct node *n = data;
-
-    peers_stream_open(n->peers, to);
+    peers_stream_open(peers_of(data), to);
 }
 
 static bool env_stream_send(void *data, uint64_t to, struct buf *frame_consume)
 {
-    struct node *n = data;
-
-    return peers_stream_send(n->peers, to, frame_consume);
+    return peers_stream_send(peers_of(data), to, frame_consume);
 }
 
 static void env_stream_close(void *data, uint64_t to)
 {
-    struct node *n = data;
-
-    peers_stream_close(n->peers, to);
+    peers_stream_close(peers_of(data), to);
 }
 
 static void env_stream_answer(void *data, uint64_t from, struct buf *frame_consume)
 {
-    struct node *n = data;
-
-    peers_stream_answer(n->peers, from, frame_consume);
+    peers_stream_answer(peers_of(data), from, frame_consume);
 }
 
 static void env_stream_resume(void *data, uint64_t from)
 {
-    struct node *n = data;
-
-    peers_stream_resume(n->peers, from);
+    peers_stream_resume(peers_of(data), from);
 }
 
 /* NULL: the member was linked after the last measurement. */
@@ -196,11 +182,10 @@ static void add_url(struct peer_address *a, const char *url, struct arena *arena
 /* The same for a comma-separated list. */
 static void add_urls(struct peer_address *a, const char *urls, struct arena *arena)
 {
-    _cleanup_free_ char *copy = xstrdup(urls);
-    char *rest = copy;
+    _cleanup_str_list_ struct str_list list = str_list_split(urls);
 
-    for (char *url = strsep(&rest, ","); url != NULL; url = strsep(&rest, ",")) {
-        add_url(a, url, arena);
+    for (size_t i = 0; i < list.n; i++) {
+        add_url(a, list.items[i], arena);
     }
 }
 
@@ -281,58 +266,42 @@ static void on_frame(void *data, uint64_t from, struct bytes body)
 
 static void on_unreachable(void *data, uint64_t peer)
 {
-    struct node *n = data;
-
-    replica_unreachable(n->replica, peer);
+    replica_unreachable(node_store(data), peer);
 }
 
 static void on_link_lost(void *data, uint64_t from)
 {
-    struct node *n = data;
-
-    replica_link_lost(n->replica, from);
+    replica_link_lost(node_store(data), from);
 }
 
 static void on_stream_ready(void *data, uint64_t to)
 {
-    struct node *n = data;
-
-    replica_stream_ready(n->replica, to);
+    replica_stream_ready(node_store(data), to);
 }
 
 static void on_stream_reply(void *data, uint64_t to, struct bytes body)
 {
-    struct node *n = data;
-
-    replica_stream_reply(n->replica, to, body);
+    replica_stream_reply(node_store(data), to, body);
 }
 
 static void on_stream_down(void *data, uint64_t to, const char *why)
 {
-    struct node *n = data;
-
-    replica_stream_down(n->replica, to, why);
+    replica_stream_down(node_store(data), to, why);
 }
 
 static int on_stream_frame(void *data, uint64_t from, struct bytes body)
 {
-    struct node *n = data;
-
-    return replica_stream_frame(n->replica, from, body);
+    return replica_stream_frame(node_store(data), from, body);
 }
 
 static void on_stream_cut(void *data, uint64_t from)
 {
-    struct node *n = data;
-
-    replica_stream_cut(n->replica, from);
+    replica_stream_cut(node_store(data), from);
 }
 
 static bool is_removed(void *data, uint64_t id)
 {
-    struct node *n = data;
-
-    return members_is_removed(replica_links(n->replica), id);
+    return members_is_removed(replica_links(node_store(data)), id);
 }
 
 static void on_position(void *data, struct peer_position *ret)

@@ -1,9 +1,11 @@
 /* The replica on a libuv loop. Callbacks of sockets, timers and the log's thread give it requests,
  * messages, ticks and finished writes, and each of them makes a turn due. The loop's owner calls
  * node_turn before the loop sleeps. The log's thread wakes the loop through an async handle. */
+#include <malloc.h>
+
 #include "node_impl.h"
 
-enum { HANDLES = 3 };
+enum { TRIM_DELAY_MS = 2000 }; /* so several compactions in a row cost a single trim */
 
 /* Most iterations take less than a millisecond, since the replica cuts long work into slices. */
 static const uint64_t iteration_bounds_us[STORE_HISTOGRAM_BUCKETS] = {100, 200, 500, 1000, 2000,
@@ -67,31 +69,48 @@ static void on_tick(uv_timer_t *timer)
     node_vitals_tick(n);
 }
 
-/* ---- handles ---- */
+/* ---- giving memory back ---- */
 
-static void list_handles(struct node *n, uv_handle_t *ret[HANDLES])
+/* Runs in libuv's thread pool, since it can take long. The loop waits only when it needs the part
+ * of the heap under trim. */
+static void trim(uv_work_t *work _unused_)
 {
-    uv_handle_t *const all[HANDLES] = {
-        (uv_handle_t *)&n->tick, (uv_handle_t *)&n->limit, (uv_handle_t *)&n->disk};
-
-    memcpy(ret, all, sizeof(all));
+    (void)malloc_trim(0);
 }
+
+static void on_trimmed(uv_work_t *work, int status _unused_)
+{
+    node_release(TAKE_PTR(work->data));
+}
+
+static void on_trim_due(uv_timer_t *timer)
+{
+    struct node *n = timer->data;
+
+    if (n->trim.data == NULL && uv_queue_work(n->loop, &n->trim, trim, on_trimmed) == 0) {
+        n->trim.data = n;
+        n->handles++;
+    }
+}
+
+void node_trim_soon(struct node *n)
+{
+    (void)uv_timer_start(&n->trim_delay, on_trim_due, TRIM_DELAY_MS, 0);
+}
+
+/* ---- handles ---- */
 
 void node_loop_init(struct node *n)
 {
-    uv_handle_t *all[HANDLES];
-
     (void)uv_loop_configure(n->loop, UV_METRICS_IDLE_TIME);
     (void)uv_timer_init(n->loop, &n->tick);
     (void)uv_timer_init(n->loop, &n->limit);
+    (void)uv_timer_init(n->loop, &n->trim_delay);
     if (uv_async_init(n->loop, &n->disk, on_disk) < 0) {
         decree_fatal("no descriptor is left for waking the loop");
     }
-    list_handles(n, all);
-    for (size_t i = 0; i < HANDLES; i++) {
-        all[i]->data = n;
-        n->handles++;
-    }
+    n->tick.data = n->limit.data = n->trim_delay.data = n->disk.data = n;
+    n->handles = 4;
 }
 
 void node_loop_start(struct node *n, unsigned tick_ms)
@@ -105,18 +124,13 @@ void node_loop_start(struct node *n, unsigned tick_ms)
 
 static void on_handle_closed(uv_handle_t *h)
 {
-    struct node *n = h->data;
-
-    n->handles--;
-    node_free_if_done(n);
+    node_release(h->data);
 }
 
 void node_loop_close(struct node *n)
 {
-    uv_handle_t *all[HANDLES];
-
-    list_handles(n, all);
-    for (size_t i = 0; i < HANDLES; i++) {
-        uv_close(all[i], on_handle_closed);
-    }
+    uv_close((uv_handle_t *)&n->tick, on_handle_closed);
+    uv_close((uv_handle_t *)&n->limit, on_handle_closed);
+    uv_close((uv_handle_t *)&n->trim_delay, on_handle_closed);
+    uv_close((uv_handle_t *)&n->disk, on_handle_closed);
 }

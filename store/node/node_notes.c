@@ -1,4 +1,4 @@
-/* Each file is read once, in node_open, and replaced atomically (file_replace_at). */
+/* Each file is read once, in node_open, and replaced atomically (file_save). */
 #include "node_notes.h"
 
 #include <errno.h>
@@ -16,24 +16,16 @@
 #define INCARNATION_FILE "incarnation"
 #define FORCED_FILE "forced-new-cluster"
 
-enum {
-    INCARNATION_TEXT = 17, /* hex digits and a newline */
-    REMOVED_BYTES_MAX = 256,
-};
-
-static int open_dir(const char *data_dir)
-{
-    return open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-}
+enum { INCARNATION_TEXT = 17 }; /* hex digits and a newline */
 
 /* ---- incarnation ---- */
 
-static int write_incarnation(int dir_fd, uint64_t incarnation, struct err *reterr)
+static int write_incarnation(const char *data_dir, uint64_t incarnation, struct err *reterr)
 {
     char text[INCARNATION_TEXT + 1];
 
     (void)snprintf(text, sizeof(text), "%016" PRIx64 "\n", incarnation);
-    return file_replace_at(dir_fd, INCARNATION_FILE, bytes_str(text), &file_attrs_private, reterr);
+    return file_save(data_dir, INCARNATION_FILE, bytes_str(text), reterr);
 }
 
 static uint64_t parse_incarnation(const char *text)
@@ -47,39 +39,30 @@ static uint64_t parse_incarnation(const char *text)
 int node_incarnation_load(const char *data_dir, bool is_new, uint64_t known, uint64_t fresh,
     uint64_t *ret, struct err *reterr)
 {
-    _cleanup_close_ int dir_fd = open_dir(data_dir);
+    _cleanup_free_ char *path = xasprintf("%s/" INCARNATION_FILE, data_dir);
     _cleanup_strbuf_ struct strbuf text = {0};
     int err;
 
     decree_assert(fresh != 0);
-    if (dir_fd < 0) {
-        return err_set(reterr, -errno, "%s: %s", data_dir, strerror(errno));
-    }
-    err =
-        is_new ? -ENOENT : file_read_at(dir_fd, INCARNATION_FILE, INCARNATION_TEXT, &text, reterr);
-    if (err == -ENOENT) {
-        if (reterr != NULL) {
-            err_clear(reterr);
-        }
+    if (is_new || (access(path, F_OK) < 0 && errno == ENOENT)) {
         *ret = is_new || known == 0 ? fresh : known;
-        return write_incarnation(dir_fd, *ret, reterr);
+        return write_incarnation(data_dir, *ret, reterr);
     }
+    err = file_read(path, INCARNATION_TEXT, &text, reterr);
     if (err < 0) {
-        err_prefix(reterr, "%s", data_dir);
         return err;
     }
     *ret = parse_incarnation(strbuf_cstr(&text));
     if (known != 0 && known != *ret) {
-        log_warn("replaces a corrupt file by the number in the log path=%s/%s", data_dir,
-            INCARNATION_FILE);
+        log_warn("replaces a corrupt file by the number in the log path=%s", path);
         *ret = known;
-        return write_incarnation(dir_fd, known, reterr);
+        return write_incarnation(data_dir, known, reterr);
     }
     if (*ret == 0) {
         return err_set(reterr, DECREE_ECORRUPT,
-            "%s/%s is corrupt, and the log does not contain the number yet: remove the file and "
+            "%s is corrupt, and the log does not contain the number yet: remove the file and "
             "start again",
-            data_dir, INCARNATION_FILE);
+            path);
     }
     return 0;
 }
@@ -88,31 +71,26 @@ int node_incarnation_load(const char *data_dir, bool is_new, uint64_t known, uin
 
 void node_mark_removed(const char *data_dir, uint64_t id, uint64_t cluster_id)
 {
-    _cleanup_close_ int dir_fd = open_dir(data_dir);
     _cleanup_free_ char *text =
         xasprintf("member %016" PRIx64 " of cluster %016" PRIx64, id, cluster_id);
     _cleanup_err_ struct err err = {0};
 
-    if (dir_fd < 0 ||
-        file_replace_at(dir_fd, NODE_REMOVED_FILE, bytes_str(text), &file_attrs_private, &err) <
-            0) {
-        log_warn("cannot record that this member was removed dir=%s error=%s", data_dir,
-            err.text != NULL ? err.text : strerror(errno));
+    if (file_save(data_dir, NODE_REMOVED_FILE, bytes_str(text), &err) < 0) {
+        log_warn("cannot record that this member was removed dir=%s error=%s", data_dir, err.text);
     }
 }
 
 int node_check_removed(const char *data_dir, const char *name, struct err *reterr)
 {
-    _cleanup_close_ int dir_fd = open_dir(data_dir);
-    _cleanup_strbuf_ struct strbuf text = {0};
+    _cleanup_free_ char *text = file_load(data_dir, NODE_REMOVED_FILE);
 
-    if (dir_fd < 0 || file_read_at(dir_fd, NODE_REMOVED_FILE, REMOVED_BYTES_MAX, &text, NULL) < 0) {
+    if (text == NULL) {
         return 0;
     }
     return err_set(reterr, DECREE_EINVALID_CONFIG,
         "%s belongs to %s, which has been removed from the cluster. To add it again, remove %s, "
         "then run: decree member add %s --peer-urls URL",
-        data_dir, strbuf_cstr(&text), data_dir, name);
+        data_dir, text, data_dir, name);
 }
 
 /* ---- --force-new-cluster is done ---- */
@@ -135,13 +113,11 @@ bool node_force_is_due(const char *data_dir, bool asked)
 void node_force_note(const char *data_dir)
 {
     _cleanup_err_ struct err err = {0};
-    _cleanup_close_ int dir_fd = open_dir(data_dir);
 
-    if (dir_fd < 0 ||
-        file_replace_at(dir_fd, FORCED_FILE, BYTES_LITERAL(""), &file_attrs_private, &err) < 0) {
+    if (file_save(data_dir, FORCED_FILE, BYTES_LITERAL(""), &err) < 0) {
         log_error(
             "--force-new-cluster is done, but the data directory cannot record it: remove the "
             "option before the next start, which would remove all other members again error=%s",
-            err.text != NULL ? err.text : strerror(errno));
+            err.text);
     }
 }

@@ -22,8 +22,7 @@ static void on_measured(uv_fs_t *request)
     n->vitals.disk_bytes = request->result == 0 ? disk->f_blocks * disk->f_bsize : 0;
     n->vitals.disk_free_bytes = request->result == 0 ? disk->f_bavail * disk->f_bsize : 0;
     uv_fs_req_cleanup(request);
-    n->handles--;
-    node_free_if_done(n);
+    node_release(n);
 }
 
 static void report(struct node *n)

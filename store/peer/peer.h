@@ -109,8 +109,6 @@ struct peers *peers_new(
 int peers_listen(struct peers *p, struct bound_socket *socket_consume, struct err *reterr);
 /* Ends, soon, the links with certificates that are no longer valid. Only with options.tls. */
 void peers_recheck(struct peers *p);
-/* Returns the port of the last listener. For tests, which listen on port 0. */
-uint16_t peers_port(const struct peers *p);
 /* Ends all links and listeners. cb runs once, later, and p is gone then. */
 void peers_close(struct peers *p, void (*cb)(void *data), void *data);
 

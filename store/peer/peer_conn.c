@@ -70,7 +70,7 @@ static void release(struct peer_conn *c)
     tls_session_free(c->session);
     strbuf_deinit(&c->plain);
     free(c);
-    if (count != NULL && --count->n == 0 && count->on_zero != NULL) {
+    if (--count->n == 0 && count->on_zero != NULL) {
         count->on_zero(count->data);
     }
 }
@@ -155,8 +155,7 @@ void peer_conn_finish(struct peer_conn *c)
 /* Returns the shared time of handshakes in this iteration, if the next read counts in it. */
 static uint64_t *handshakes_ns(const struct peer_conn *c)
 {
-    if (c->session == NULL || c->is_dialled || c->count == NULL ||
-        tls_session_is_ready(c->session)) {
+    if (c->session == NULL || c->is_dialled || tls_session_is_ready(c->session)) {
         return NULL;
     }
     if (c->count->iteration_ms != uv_now(c->tcp.loop)) {
@@ -382,23 +381,20 @@ uint64_t peer_conn_round_trip_us(const struct peer_conn *c)
 
 /* ---- the beginning ---- */
 
-static struct peer_conn *conn_new(uv_loop_t *loop, const struct peer_conn_ops *ops, void *data)
+static struct peer_conn *conn_new(
+    uv_loop_t *loop, struct peer_conn_count *count, const struct peer_conn_ops *ops, void *data)
 {
     struct peer_conn *c = xcalloc(1, sizeof(*c));
 
     c->ops = ops;
     c->data = data;
     c->holds = 2;
+    c->count = count;
+    count->n++;
     (void)uv_tcp_init(loop, &c->tcp);
     (void)uv_timer_init(loop, &c->timer);
     c->tcp.data = c->timer.data = c->connect.data = c->lookup.data = c;
     return c;
-}
-
-void peer_conn_counted(struct peer_conn *c, struct peer_conn_count *count)
-{
-    c->count = count;
-    count->n++;
 }
 
 static void set_open(struct peer_conn *c)
@@ -451,12 +447,7 @@ static void conn_on_resolved(uv_getaddrinfo_t *req, int status, struct addrinfo 
 {
     struct peer_conn *c = req->data;
 
-    if (c->state == CONN_CLOSING) {
-        uv_freeaddrinfo(list);
-        release(c);
-        return;
-    }
-    if (status == 0) {
+    if (status == 0 && c->state != CONN_CLOSING) {
         status = connect_to(c, list->ai_addr);
     }
     uv_freeaddrinfo(list);
@@ -473,9 +464,9 @@ static void conn_on_stillborn(uv_timer_t *timer)
 }
 
 struct peer_conn *peer_conn_dial(uv_loop_t *loop, struct peer_host at, const struct peer_tls *tls,
-    const struct peer_conn_ops *ops, void *data)
+    struct peer_conn_count *count, const struct peer_conn_ops *ops, void *data)
 {
-    struct peer_conn *c = conn_new(loop, ops, data);
+    struct peer_conn *c = conn_new(loop, count, ops, data);
     struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
     struct sockaddr_storage address = {0};
     char service[8];
@@ -505,9 +496,9 @@ struct peer_conn *peer_conn_dial(uv_loop_t *loop, struct peer_host at, const str
 }
 
 struct peer_conn *peer_conn_accept(uv_stream_t *listener, const struct tls_context *tls,
-    const struct peer_conn_ops *ops, void *data)
+    struct peer_conn_count *count, const struct peer_conn_ops *ops, void *data)
 {
-    struct peer_conn *c = conn_new(listener->loop, ops, data);
+    struct peer_conn *c = conn_new(listener->loop, count, ops, data);
     struct sockaddr_storage address;
     int len = sizeof(address);
     char source[INET6_ADDRSTRLEN] = "";

@@ -19,12 +19,21 @@ struct peer_conn_ops {
     void (*down)(void *data, const char *why);
 };
 
+/* Counts the connections with open handles. The loop can be closed when n is 0. on_zero may be
+ * NULL. */
+struct peer_conn_count {
+    size_t n;
+    void (*on_zero)(void *data);
+    void *data;
+    uint64_t iteration_ms, handshakes_ns; /* the time of accepted handshakes at this uv_now */
+};
+
 /* Looks the name up in the background, and connects to its first address. tls may be NULL. */
 struct peer_conn *peer_conn_dial(uv_loop_t *loop, struct peer_host at, const struct peer_tls *tls,
-    const struct peer_conn_ops *ops, void *data);
+    struct peer_conn_count *count, const struct peer_conn_ops *ops, void *data);
 /* Takes the next connection of a listener. tls is NULL for plain TCP. Returns NULL on failure. */
 struct peer_conn *peer_conn_accept(uv_stream_t *listener, const struct tls_context *tls,
-    const struct peer_conn_ops *ops, void *data);
+    struct peer_conn_count *count, const struct peer_conn_ops *ops, void *data);
 /* NULL for plain TCP. The handshake is complete before `open` or `bytes` runs. */
 const struct tls_session *peer_conn_session(const struct peer_conn *c);
 /* The IP address of the other end of an accepted connection. */
@@ -56,15 +65,5 @@ void peer_conn_abort(struct peer_conn *c, const char *why);
 void peer_conn_close(struct peer_conn *c);
 /* As above, but writes the queue first, for a second at most. */
 void peer_conn_finish(struct peer_conn *c);
-
-/* Counts the connections with open handles. The loop can be closed when n is 0. on_zero may be
- * NULL. */
-struct peer_conn_count {
-    size_t n;
-    void (*on_zero)(void *data);
-    void *data;
-    uint64_t iteration_ms, handshakes_ns; /* the time of accepted handshakes at this uv_now */
-};
-void peer_conn_counted(struct peer_conn *c, struct peer_conn_count *count);
 
 #endif

@@ -15,57 +15,33 @@ enum { ANSWER_BYTES_MAX = 2 << 20 };
 
 /* ---- the answer ---- */
 
-struct answer {
-    struct strbuf *body;
-    bool done;
-};
-
-static int on_body(http_parser *parser, const char *at, size_t len)
-{
-    struct answer *a = parser->data;
-
-    strbuf_append(a->body, at, len);
-    return 0;
-}
-
-static int on_done(http_parser *parser)
-{
-    struct answer *a = parser->data;
-
-    a->done = true;
-    http_parser_pause(parser, 1);
-    return 0;
-}
-
 int peer_fetch_parse(struct bytes b, struct strbuf *ret, struct err *reterr)
 {
-    static const http_parser_settings settings = {
-        .on_body = on_body, .on_message_complete = on_done};
-    struct answer a = {.body = ret};
-    http_parser parser;
+    _cleanup_(peer_hello_reader_deinit) struct peer_hello_reader r;
+    size_t used;
 
-    http_parser_init(&parser, HTTP_RESPONSE);
-    parser.data = &a;
-    (void)http_parser_execute(&parser, &settings, (const char *)b.data, b.len);
-    if (!a.done) {
-        (void)http_parser_execute(&parser, &settings, NULL, 0); /* the end of the connection */
+    peer_hello_reader_init(&r, false);
+    r.room = ANSWER_BYTES_MAX;
+    if (peer_hello_feed(&r, b, &used) == PEER_HELLO_MORE) {
+        (void)peer_hello_feed(&r, BYTES_LITERAL(""), &used); /* the end of the connection */
     }
-    if (!a.done) {
+    if (!r.done) {
         return err_set(reterr, DECREE_EBAD_REQUEST, "its answer is no HTTP, or incomplete");
     }
-    if (parser.status_code == PEER_STATUS_JOINING) {
+    if (r.parser.status_code == PEER_STATUS_JOINING) {
         return err_set(reterr, DECREE_EBAD_REQUEST, "it has not joined the cluster itself yet");
     }
-    if (parser.status_code == PEER_STATUS_CERTIFICATE) {
+    if (r.parser.status_code == PEER_STATUS_CERTIFICATE) {
         return err_set(reterr, DECREE_EBAD_REQUEST,
             "it knows no member with this certificate: add this member first (decree member add), "
             "at a host for which the certificate is valid");
     }
-    if (parser.status_code != 200) {
+    if (r.parser.status_code != 200) {
         return err_set(reterr, DECREE_EBAD_REQUEST,
             "it answered with HTTP status %u: is this the port for other members?",
-            parser.status_code);
+            r.parser.status_code);
     }
+    strbuf_append_bytes(ret, strbuf_bytes(&r.body));
     return 0;
 }
 
@@ -73,6 +49,7 @@ int peer_fetch_parse(struct bytes b, struct strbuf *ret, struct err *reterr)
 
 struct fetch {
     struct peer_conn *conn;
+    struct peer_conn_count count;
     struct strbuf request, answer;
     char *why; /* owned; reason for the end of the connection */
 };
@@ -112,7 +89,7 @@ int peer_fetch_members(struct peer_host at, const struct peer_tls *tls, unsigned
         return err_set(reterr, err, "%s", uv_strerror(err));
     }
     peer_hello_ask_members(at.host, at.port, &f.request);
-    f.conn = peer_conn_dial(&loop, at, tls, &ops, &f);
+    f.conn = peer_conn_dial(&loop, at, tls, &f.count, &ops, &f);
     peer_conn_deadline(f.conn, timeout_ms, PEER_SILENT_TEXT);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     err = uv_loop_close(&loop);

@@ -8,14 +8,21 @@
 /* Memory kept between frames. A larger buffer, for a snapshot piece or a burst, is freed. */
 enum { READER_KEEP_BYTES = 256 << 10 };
 
-void peer_frame_head(struct buf *const *parts, size_t n_parts, uint8_t head[PEER_FRAME_HEAD])
+size_t peer_frame_body_bytes(struct buf *const *parts, size_t n_parts)
 {
     size_t len = 0;
-    uint32_t crc;
 
     for (size_t i = 0; i < n_parts; i++) {
         len += parts[i]->len;
     }
+    return len;
+}
+
+void peer_frame_head(struct buf *const *parts, size_t n_parts, uint8_t head[PEER_FRAME_HEAD])
+{
+    size_t len = peer_frame_body_bytes(parts, n_parts);
+    uint32_t crc;
+
     decree_assert(len <= PEER_FRAME_BYTES_MAX);
     put_u32(head, (uint32_t)len);
     crc = crc32c(0, head, 4);

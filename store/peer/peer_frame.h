@@ -8,6 +8,7 @@
 
 enum { PEER_FRAME_HEAD = 8 };
 
+size_t peer_frame_body_bytes(struct buf *const *parts, size_t n_parts);
 /* Encodes the head of a frame. The parts are its body, together at most PEER_FRAME_BYTES_MAX. */
 void peer_frame_head(struct buf *const *parts, size_t n_parts, uint8_t head[PEER_FRAME_HEAD]);
 /* Queues a frame with these parts as its body. */

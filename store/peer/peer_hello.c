@@ -138,6 +138,14 @@ static bool parse_number(const char *s, unsigned base, uint64_t *ret)
 
 static bool take_field(struct peer_hello_reader *r, enum field f, const char *value)
 {
+    struct peer_hello *h = &r->hello;
+    uint64_t *const numbers[FIELD_END] = {[FIELD_CLUSTER] = &h->cluster_id,
+        [FIELD_FROM] = &h->from,
+        [FIELD_TO] = &h->to,
+        [FIELD_INCARNATION] = &h->incarnation,
+        [FIELD_TO_INCARNATION] = &h->to_incarnation,
+        [FIELD_LOG_TERM] = &h->log_term,
+        [FIELD_LOG_INDEX] = &h->log_index};
     uint64_t n = 0;
 
     if ((r->seen & 1u << f) != 0) {
@@ -149,38 +157,19 @@ static bool take_field(struct peer_hello_reader *r, enum field f, const char *va
         if (!parse_number(value, 10, &n) || n > UINT16_MAX) {
             return false;
         }
-        r->hello.protocol = (unsigned)n;
+        h->protocol = (unsigned)n;
         return true;
-    case FIELD_CLUSTER:
-        return parse_number(value, 16, &r->hello.cluster_id);
-    case FIELD_FROM:
-        return parse_number(value, 16, &r->hello.from);
-    case FIELD_TO:
-        return parse_number(value, 16, &r->hello.to);
-    case FIELD_INCARNATION:
-        return parse_number(value, 16, &r->hello.incarnation);
-    case FIELD_TO_INCARNATION:
-        return parse_number(value, 16, &r->hello.to_incarnation);
-    case FIELD_LOG_TERM:
-        return parse_number(value, 16, &r->hello.log_term);
-    case FIELD_LOG_INDEX:
-        return parse_number(value, 16, &r->hello.log_index);
     case FIELD_URLS:
         strbuf_append_str(&r->urls, value);
-        r->hello.urls = strbuf_cstr(&r->urls);
+        h->urls = strbuf_cstr(&r->urls);
         return true;
     case FIELD_CHANNEL:
-        for (int c = 0; c < PEER_CHANNEL_END; c++) {
-            if (strcmp(value, channel_names[c]) == 0) {
-                r->hello.channel = (enum peer_channel)c;
-                return true;
-            }
-        }
-        return false;
-    case FIELD_END:
-        break;
+        h->channel =
+            strcmp(value, channel_names[PEER_SNAPSHOT]) == 0 ? PEER_SNAPSHOT : PEER_MESSAGES;
+        return strcmp(value, channel_names[h->channel]) == 0;
+    default:
+        return parse_number(value, 16, numbers[f]);
     }
-    return false;
 }
 
 static int finish_field(struct peer_hello_reader *r)
@@ -252,7 +241,7 @@ static int on_done(http_parser *parser)
 
 void peer_hello_reader_init(struct peer_hello_reader *r, bool request)
 {
-    *r = (struct peer_hello_reader){.hello.urls = ""};
+    *r = (struct peer_hello_reader){.room = PEER_HELLO_BYTES_MAX, .hello.urls = ""};
     http_parser_init(&r->parser, request ? HTTP_REQUEST : HTTP_RESPONSE);
     r->parser.data = r;
 }
@@ -274,21 +263,18 @@ int peer_hello_feed(struct peer_hello_reader *r, struct bytes b, size_t *ret_use
         .on_headers_complete = on_headers,
         .on_body = on_body,
         .on_message_complete = on_done};
-    size_t len = MIN(b.len, PEER_HELLO_BYTES_MAX - r->fed);
-    size_t used;
+    size_t len = MIN(b.len, r->room);
 
     decree_assert(!r->done);
     r->parser.data = r; /* its owner may have moved it */
-    used = http_parser_execute(&r->parser, &settings, (const char *)b.data, len);
-    r->fed += used;
+    *ret_used = http_parser_execute(&r->parser, &settings, (const char *)b.data, len);
+    r->room -= *ret_used;
     if (r->done) {
-        *ret_used = used;
         return PEER_HELLO_DONE;
     }
-    if (HTTP_PARSER_ERRNO(&r->parser) != HPE_OK || r->fed >= PEER_HELLO_BYTES_MAX) {
+    if (HTTP_PARSER_ERRNO(&r->parser) != HPE_OK || r->room == 0) {
         return DECREE_EBAD_REQUEST;
     }
-    *ret_used = used;
     return PEER_HELLO_MORE;
 }
 
@@ -300,7 +286,7 @@ bool peer_hello_is_question(const struct peer_hello_reader *r)
 
 int peer_hello_check(const struct peer_hello_reader *r, const char **ret_text)
 {
-    if (r->url.len != sizeof(path) - 1 || memcmp(r->url.data, path, r->url.len) != 0) {
+    if (!bytes_is(strbuf_bytes(&r->url), path)) {
         *ret_text = "nothing is served here: this is the port for other members";
         return 404;
     }

@@ -62,7 +62,7 @@ enum { PEER_HELLO_BYTES_MAX = 8192 };
 
 struct peer_hello_reader {
     http_parser parser;
-    size_t fed;
+    size_t room; /* for further bytes; may be raised before the first feed */
     bool done, in_value;
     struct strbuf name, value, url, body, urls;
     struct peer_hello hello; /* its urls point into `urls` */

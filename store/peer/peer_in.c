@@ -407,13 +407,12 @@ static void in_on_connection(uv_stream_t *stream, int status)
     }
     in = xcalloc(1, sizeof(*in));
     in->peers = p;
-    in->conn =
-        peer_conn_accept(stream, listener->is_tls ? p->options.tls->server : NULL, &in_ops, in);
+    in->conn = peer_conn_accept(
+        stream, listener->is_tls ? p->options.tls->server : NULL, &p->conns, &in_ops, in);
     if (in->conn == NULL) {
         free(in);
         return;
     }
-    peer_conn_counted(in->conn, &p->conns);
     /* A failed start may leave an https:// listener without its certificate. */
     if ((listener->is_tls && peer_conn_session(in->conn) == NULL) ||
         (p->n_incoming >= INCOMING_MAX && !make_room(p, peer_conn_source(in->conn)))) {
@@ -443,18 +442,6 @@ void peer_in_unlisten(struct peer_listener *listener)
     uv_close((uv_handle_t *)&listener->tcp, in_on_listener_closed);
 }
 
-static uint16_t bound_port(const uv_tcp_t *tcp)
-{
-    struct sockaddr_storage address = {0};
-    int len = sizeof(address);
-
-    if (uv_tcp_getsockname(tcp, (struct sockaddr *)&address, &len) < 0) {
-        return 0;
-    }
-    return ntohs(address.ss_family == AF_INET6 ? ((struct sockaddr_in6 *)&address)->sin6_port
-                                               : ((struct sockaddr_in *)&address)->sin_port);
-}
-
 int peers_listen(struct peers *p, struct bound_socket *socket_consume, struct err *reterr)
 {
     struct peer_listener *listener = xcalloc(1, sizeof(*listener));
@@ -477,8 +464,6 @@ int peers_listen(struct peers *p, struct bound_socket *socket_consume, struct er
         peer_in_unlisten(listener);
         (void)err_set(reterr, err, "cannot listen for members on %s: %s", socket_consume->url,
             uv_strerror(err));
-    } else {
-        p->port = bound_port(&listener->tcp);
     }
     bound_socket_close(socket_consume);
     return err;

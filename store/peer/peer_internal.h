@@ -29,13 +29,11 @@ struct peer_link {
     struct peer_hello_reader hello;
     struct peer_frame_reader frames;
     uint64_t up_since_ms;
-    unsigned failures; /* attempts since it was last up */
-    unsigned next;     /* address of the next attempt, see peer_link_start */
-    char *host;        /* owned; of the last attempt */
-    uint16_t port;
-    bool is_tls;
-    char *last_reason; /* owned; logged only when it changes */
-    bool full;         /* stream: peers_stream_send has returned false */
+    unsigned failures;   /* attempts since it was last up */
+    unsigned next;       /* address of the next attempt, see peer_link_start */
+    struct peer_host at; /* of the last attempt; owns its host name */
+    char *last_reason;   /* owned; logged only when it changes */
+    bool full;           /* stream: peers_stream_send has returned false */
 };
 
 struct peer {
@@ -84,7 +82,6 @@ struct peers {
     size_t n_incoming;
     uint64_t questions;        /* counts questions */
     char *own_urls, *new_urls; /* owned, "" at first */
-    uint16_t port;
     struct peer_conn_count conns;
     size_t handles; /* timers and listeners; their close callbacks are due */
     bool closing;
@@ -129,7 +126,6 @@ bool peer_tls_is_member(const struct peers *p, const struct peer_conn *c);
 
 /* ---- peer_link.c ---- */
 
-void peer_link_init(struct peer_link *l, struct peer *peer, enum peer_channel channel);
 void peer_link_start(struct peer_link *l);
 /* Ends the connection without a callback. */
 void peer_link_stop(struct peer_link *l);

@@ -15,11 +15,6 @@ static const struct backoff redial = {.min_ms = 50, .max_ms = 2000};
 
 static void link_down(struct peer_link *l, const char *why);
 
-void peer_link_init(struct peer_link *l, struct peer *peer, enum peer_channel channel)
-{
-    *l = (struct peer_link){.peer = peer, .channel = channel};
-}
-
 static void drop_conn(struct peer_link *l)
 {
     l->conn = NULL;
@@ -36,10 +31,8 @@ void peer_link_stop(struct peer_link *l)
         drop_conn(l);
     }
     l->state = LINK_IDLE;
-    free(l->host);
-    l->host = NULL;
-    free(l->last_reason);
-    l->last_reason = NULL;
+    free((char *)TAKE_PTR(l->at.host));
+    free(TAKE_PTR(l->last_reason));
 }
 
 /* ---- what comes back ---- */
@@ -56,8 +49,7 @@ static void on_hello_taken(struct peer_link *l)
     l->next = 0;
     l->up_since_ms = uv_now(p->loop);
     peer_conn_deadline(l->conn, 0, NULL);
-    free(l->last_reason);
-    l->last_reason = NULL;
+    free(TAKE_PTR(l->last_reason));
     log_info("link to a member is up member=%016" PRIx64 " channel=%s", l->peer->id,
         l->channel == PEER_MESSAGES ? "messages" : "snapshot");
     if (l->channel == PEER_SNAPSHOT) {
@@ -174,7 +166,7 @@ static void link_on_open(void *data)
         link_down(l, wrong);
         return;
     }
-    peer_hello_request(&hello, l->host, l->port, p->options.version, &text);
+    peer_hello_request(&hello, l->at.host, l->at.port, p->options.version, &text);
     peer_conn_write_bytes(l->conn, strbuf_bytes(&text));
 }
 
@@ -194,8 +186,7 @@ static struct peer_host next_host(struct peer_link *l)
 
     decree_assert(a->n > 0);
     if (l->channel == PEER_SNAPSHOT && messages->state == LINK_UP) {
-        return (struct peer_host){
-            .host = messages->host, .port = messages->port, .is_tls = messages->is_tls};
+        return messages->at;
     }
     return i < a->n ? a->at[i] : stated->at[i - a->n];
 }
@@ -206,14 +197,11 @@ void peer_link_start(struct peer_link *l)
     struct peer_host at = next_host(l);
 
     decree_assert(l->conn == NULL);
-    free(l->host);
-    l->host = xstrdup(at.host);
-    l->port = at.port;
-    l->is_tls = at.is_tls;
+    free((char *)l->at.host);
+    l->at = (struct peer_host){xstrdup(at.host), at.port, at.is_tls};
     l->state = LINK_DIALING;
     peer_hello_reader_init(&l->hello, false);
-    l->conn = peer_conn_dial(p->loop, at, p->options.tls, &link_ops, l);
-    peer_conn_counted(l->conn, &p->conns);
+    l->conn = peer_conn_dial(p->loop, at, p->options.tls, &p->conns, &link_ops, l);
     peer_conn_deadline(l->conn, p->options.hello_ms, PEER_SILENT_TEXT);
 }
 
@@ -240,14 +228,14 @@ static void log_reason(struct peer_link *l, bool was_up, const char *why)
     if (!was_up && !peer_is_listed_there(l->peer)) {
         log_debug("no link to a member at an unlisted address member=%016" PRIx64
                   " host=%s port=%u: %s",
-            l->peer->id, l->host, l->port, why);
+            l->peer->id, l->at.host, l->at.port, why);
         return;
     }
     if (!was_up && l->last_reason != NULL && strcmp(l->last_reason, why) == 0) {
         return;
     }
     log_warn("no link to a member, dialling it again member=%016" PRIx64 " host=%s port=%u: %s",
-        l->peer->id, l->host, l->port, why);
+        l->peer->id, l->at.host, l->at.port, why);
     free(l->last_reason);
     l->last_reason = xstrdup(why);
 }

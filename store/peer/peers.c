@@ -129,11 +129,6 @@ struct peers *peers_new(
     return p;
 }
 
-uint16_t peers_port(const struct peers *p)
-{
-    return p->port;
-}
-
 static void copy_address(struct peer_address *to, const struct peer_address *a)
 {
     free_address(to);
@@ -151,8 +146,8 @@ static void add(struct peers *p, const struct peer_address *a)
     peer->id = a->id;
     peer->marked = true;
     copy_address(&peer->address, a);
-    peer_link_init(&peer->messages, peer, PEER_MESSAGES);
-    peer_link_init(&peer->stream, peer, PEER_SNAPSHOT);
+    peer->messages = (struct peer_link){.peer = peer, .channel = PEER_MESSAGES};
+    peer->stream = (struct peer_link){.peer = peer, .channel = PEER_SNAPSHOT};
     (void)uv_timer_init(p->loop, &peer->retry);
     peer->retry.data = peer;
     p->handles++;
@@ -177,8 +172,7 @@ static bool same_address(const struct peer_address *a, const struct peer_address
 
 bool peer_is_listed_there(const struct peer *peer)
 {
-    const struct peer_host at = {
-        .host = peer->messages.host, .port = peer->messages.port, .is_tls = peer->messages.is_tls};
+    const struct peer_host at = peer->messages.at;
 
     for (size_t i = 0; at.host != NULL && i < peer->address.n - peer->address.n_guessed; i++) {
         if (same_host(&peer->address.at[i], &at)) {
@@ -301,27 +295,17 @@ bool peers_moved_to(
     if (peer == NULL || peer->messages.state != LINK_UP || !peer->moved) {
         return false;
     }
-    *ret_at = (struct peer_host){.host = peer->messages.host, .port = peer->messages.port};
+    *ret_at = peer->messages.at;
     *ret_urls = peer->messages.hello.hello.urls;
     return true;
 }
 
 /* ---- messages ---- */
 
-static size_t parts_bytes(struct buf *const *parts, size_t n)
-{
-    size_t bytes = 0;
-
-    for (size_t i = 0; i < n; i++) {
-        bytes += parts[i]->len;
-    }
-    return bytes;
-}
-
 void peers_send(struct peers *p, uint64_t to, struct buf *const *parts, size_t n_parts)
 {
     struct peer *peer = peers_find(p, to);
-    size_t bytes = parts_bytes(parts, n_parts);
+    size_t bytes = peer_frame_body_bytes(parts, n_parts);
 
     if (peer == NULL) {
         return;

@@ -94,7 +94,7 @@ static void on_stranger(void *data, uint64_t from, uint64_t own_incarnation, con
     e->told_incarnation = own_incarnation;
     assert_string_equal(urls, "http://here:1");
     if (e->meets != NULL) {
-        a.at[0].port = peers_port(e->meets->peers);
+        a.at[0].port = e->meets->port;
         assert_true(peers_meet(e->peers, &a));
     }
 }
@@ -106,7 +106,7 @@ static void on_moved(void *data, uint64_t from, const char *urls)
 
     assert_string_equal(urls, "http://here:1");
     if (e->moved != NULL) {
-        a.at[0].port = peers_port(e->moved->peers);
+        a.at[0].port = e->moved->port;
         peers_move(e->peers, &a);
     }
 }
@@ -172,8 +172,11 @@ void end_init_at(struct end *e, uint64_t id, uint64_t cluster, uint16_t port)
         .version = "0",
         .hello_ms = HELLO_MS};
     struct bound_socket socket = bind_port(port);
+    struct sockaddr_in bound = {0};
+    socklen_t len = sizeof(bound);
 
-    *e = (struct end){.id = id};
+    assert_int_equal(getsockname(socket.fd, (struct sockaddr *)&bound, &len), 0);
+    *e = (struct end){.id = id, .port = ntohs(bound.sin_port)};
     e->peers = peers_new(&end_loop, &o, &end_ops, e);
     assert_int_equal(peers_listen(e->peers, &socket, NULL), 0);
 }
@@ -188,7 +191,7 @@ void end_knows_as(struct end *e, const struct end *other, uint64_t as, uint64_t 
     struct peer_address a = {
         .id = as, .incarnation = incarnation, .n = 1, .at = {{"127.0.0.1", 0}}};
 
-    a.at[0].port = peers_port(other->peers);
+    a.at[0].port = other->port;
     peers_set(e->peers, &a, 1);
 }
 

@@ -12,6 +12,7 @@ enum { END_LIMIT_MS = 10000, END_INCARNATION = 50 };
 struct end {
     struct peers *peers;
     uint64_t id;
+    uint16_t port;
     size_t frames, bytes, unreachable, stream_frames, ready, down, cut, replies, lost;
     uint8_t last;
     int verdict; /* the result of stream_frame */

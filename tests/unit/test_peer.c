@@ -31,7 +31,7 @@ TEST(peer, a_lost_link_is_reported_and_restored)
     end_knows(&a, &b, 2);
     end_knows(&b, &a, 1);
     UNTIL(end_is_up(&a, 2) && end_is_up(&b, 1));
-    port = peers_port(b.peers);
+    port = b.port;
     assert_int_equal(a.lost, 0);
     end_close(&b);
     UNTIL(a.unreachable > 0 && a.lost > 0);
@@ -172,7 +172,7 @@ TEST(peer, a_moved_member_is_reached_where_it_says_it_is)
     UNTIL(end_is_up(&a, 2));
     peers_set(a.peers, &old, 1);
     assert_true(peers_moved_to(a.peers, 2, &at, &urls));
-    assert_int_equal(at.port, peers_port(b.peers));
+    assert_int_equal(at.port, b.port);
     assert_string_equal(urls, "http://new:1");
     peers_stream_open(a.peers, 2);
     UNTIL(a.ready == 1);
@@ -192,7 +192,7 @@ TEST(peer, silent_connections_keep_no_member_out)
     struct end a, b;
 
     ends_open(&a, &b);
-    assert_int_equal(uv_ip4_addr("127.0.0.1", peers_port(a.peers), &at), 0);
+    assert_int_equal(uv_ip4_addr("127.0.0.1", a.port, &at), 0);
     for (int i = 0; i < SILENT; i++) {
         assert_int_equal(uv_tcp_init(&end_loop, &silent[i]), 0);
         assert_int_equal(

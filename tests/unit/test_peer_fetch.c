@@ -35,7 +35,7 @@ TEST(peer, a_joining_machine_gets_the_table_of_members)
 
     assert_int_equal(uv_loop_init(&end_loop), 0);
     end_init(&a, 1, 7);
-    q.port = peers_port(a.peers);
+    q.port = a.port;
     q.wake.data = &q;
     assert_int_equal(uv_async_init(&end_loop, &q.wake, on_answered), 0);
     assert_int_equal(uv_thread_create(&q.thread, ask_in_thread, &q), 0);
@@ -56,7 +56,7 @@ TEST(peer, a_question_may_be_answered_late_or_never)
     assert_int_equal(uv_loop_init(&end_loop), 0);
     end_init(&a, 1, 7);
     a.tells_later = true;
-    q.port = peers_port(a.peers);
+    q.port = a.port;
     q.wake.data = &q;
     assert_int_equal(uv_async_init(&end_loop, &q.wake, on_answered), 0);
     assert_int_equal(uv_thread_create(&q.thread, ask_in_thread, &q), 0);
