@@ -7,7 +7,6 @@
 #include "auth.h"
 #include "conn_tls.h"
 #include "h2.h"
-#include "listener.h"
 #include "login.h"
 #include "pages.h"
 #include "rpc.h"
@@ -283,12 +282,6 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     api->read_buffer = xmalloc(READ_BUFFER_BYTES);
     api->v2 = api->options.enable_v2 ? v2_new(api) : NULL;
     return api;
-}
-
-int api_listen(
-    struct api *api, struct bound_socket *socket_consume, enum api_part part, struct err *reterr)
-{
-    return listener_open(api, socket_consume, part, reterr);
 }
 
 /* ---- stop ----

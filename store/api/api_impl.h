@@ -122,5 +122,7 @@ void api_wait_for_room(struct conn *c, size_t bytes);
 void api_conn_gone(struct api *api);
 /* Called when one of api->handles is closed. */
 void api_handle_closed(struct api *api);
+/* Closes all listeners and removes their socket files. Each calls api_handle_closed later. */
+void listeners_close(struct api *api);
 
 #endif

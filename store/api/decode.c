@@ -7,16 +7,11 @@
 #include "err.h"
 #include "rpc.pb-c.h"
 
-static struct bytes view(ProtobufCBinaryData b)
-{
-    return bytes_make(b.data, b.len);
-}
-
 static void range_from(const Etcdserverpb__RangeRequest *m, struct range_request *ret)
 {
     *ret = (struct range_request){
-        .key = view(m->key),
-        .range_end = view(m->range_end),
+        .key = decode_bytes(m->key),
+        .range_end = decode_bytes(m->range_end),
         .limit = m->limit,
         .revision = m->revision,
         /* The store refuses numbers outside the enums. */
@@ -35,8 +30,8 @@ static void range_from(const Etcdserverpb__RangeRequest *m, struct range_request
 static void put_from(const Etcdserverpb__PutRequest *m, struct put_request *ret)
 {
     *ret = (struct put_request){
-        .key = view(m->key),
-        .value = view(m->value),
+        .key = decode_bytes(m->key),
+        .value = decode_bytes(m->value),
         .lease = m->lease,
         .prev_kv = m->prev_kv,
         .ignore_value = m->ignore_value,
@@ -47,8 +42,8 @@ static void put_from(const Etcdserverpb__PutRequest *m, struct put_request *ret)
 static void delete_from(const Etcdserverpb__DeleteRangeRequest *m, struct delete_request *ret)
 {
     *ret = (struct delete_request){
-        .key = view(m->key),
-        .range_end = view(m->range_end),
+        .key = decode_bytes(m->key),
+        .range_end = decode_bytes(m->range_end),
         .prev_kv = m->prev_kv,
     };
 }
@@ -65,14 +60,14 @@ static int compare_from(const Etcdserverpb__Compare *m, struct compare *ret)
     *ret = (struct compare){
         .result = (enum compare_result)m->result,
         .target = (enum compare_target)m->target,
-        .key = view(m->key),
-        .range_end = view(m->range_end),
+        .key = decode_bytes(m->key),
+        .range_end = decode_bytes(m->range_end),
     };
     if ((unsigned)m->target_union_case != (unsigned)m->target + 4) {
         return 0; /* as in etcd, an operand for another target counts as zero */
     }
     if (ret->target == COMPARE_VALUE) {
-        ret->value = view(m->value);
+        ret->value = decode_bytes(m->value);
     } else {
         ret->number = m->version; /* a union: the same memory as the other numbers */
     }
@@ -194,7 +189,7 @@ static int alarm_from(const Etcdserverpb__AlarmRequest *m, struct store_alarm_re
 static struct bytes first_key(ProtobufCBinaryData key, ProtobufCBinaryData range_end)
 {
     return key.len == 0 && range_end.len == 1 && range_end.data[0] == 0 ? BYTES_LITERAL("\0")
-                                                                        : view(key);
+                                                                        : decode_bytes(key);
 }
 
 static void permission_from(const Authpb__Permission *p, struct auth_change *ret)
@@ -205,7 +200,7 @@ static void permission_from(const Authpb__Permission *p, struct auth_change *ret
         (unsigned)p->permtype < ARRAY_SIZE(rights)) { /* else without rights: refused */
         ret->rights = rights[p->permtype];
         ret->key = first_key(p->key, p->range_end);
-        ret->range_end = view(p->range_end);
+        ret->range_end = decode_bytes(p->range_end);
     }
 }
 
@@ -256,7 +251,7 @@ static void auth_from(const ProtobufCMessage *m, struct auth_change *ret)
         *ret = (struct auth_change){.action = AUTH_ROLE_REVOKE,
             .role = r->role,
             .key = first_key(r->key, r->range_end),
-            .range_end = view(r->range_end)};
+            .range_end = decode_bytes(r->range_end)};
     }
 }
 

@@ -9,6 +9,11 @@
 #include "arena.h"
 #include "store.h"
 
+static inline struct bytes decode_bytes(ProtobufCBinaryData b)
+{
+    return bytes_make(b.data, b.len);
+}
+
 /* Fills in call->kind and the request. m is the request message of a method with this kind
  * (method.c), and call is all zeros. The call borrows bytes from m, and arrays from arena.
  * DECREE_EBAD_REQUEST for an unknown number in an enum, DECREE_ETOO_LARGE if the arena is full. */

@@ -139,17 +139,20 @@ static void lease_list_fields(struct pbw *w, const struct lease_list_reply *r)
     }
 }
 
+static void strings(struct pbw *w, unsigned field, const char *const *list, size_t n)
+{
+    while (n > 0) {
+        pbw_bytes_item(w, field, bytes_str(list[--n]));
+    }
+}
+
 static void member(struct pbw *w, unsigned field, const struct store_member *m)
 {
     size_t mark = pbw_size(w);
 
     pbw_bool(w, 5, m->learner);
-    for (size_t i = m->n_client_urls; i > 0; i--) {
-        pbw_bytes_item(w, 4, bytes_str(m->client_urls[i - 1]));
-    }
-    for (size_t i = m->n_peer_urls; i > 0; i--) {
-        pbw_bytes_item(w, 3, bytes_str(m->peer_urls[i - 1]));
-    }
+    strings(w, 4, m->client_urls, m->n_client_urls);
+    strings(w, 3, m->peer_urls, m->n_peer_urls);
     pbw_bytes(w, 2, bytes_str(m->name));
     pbw_u64(w, 1, m->id);
     pbw_message(w, field, mark);
@@ -214,13 +217,6 @@ static void status_fields(struct pbw *w, const struct store_status_reply *s)
     pbw_u64(w, 4, s->leader);
     pbw_u64(w, 3, s->db_size);
     pbw_bytes(w, 2, bytes_str(STORE_ETCD_VERSION));
-}
-
-static void names(struct pbw *w, const struct auth_reply *r)
-{
-    for (size_t i = r->n_names; i > 0; i--) {
-        pbw_bytes_item(w, 2, bytes_str(r->names[i - 1]));
-    }
 }
 
 static void permissions(struct pbw *w, const struct auth_reply *r)
@@ -300,7 +296,7 @@ void encode_reply(struct pbw *w, enum store_kind kind, const struct store_reply 
     case STORE_USER_GET:
     case STORE_USER_LIST:
     case STORE_ROLE_LIST:
-        names(w, &reply->auth);
+        strings(w, 2, reply->auth.names, reply->auth.n_names);
         break;
     case STORE_ROLE_GET:
         permissions(w, &reply->auth);
@@ -422,12 +418,6 @@ struct buf *encode_event(const struct watch_event *e, bool prev_kv)
         b->len -= (uint32_t)offset;
     }
     return b;
-}
-
-void encode_token_response(struct pbw *w, const struct store_header *h, struct bytes token)
-{
-    pbw_bytes(w, 2, token);
-    encode_header(w, h);
 }
 
 void encode_snapshot_response(struct pbw *w, const struct snapshot_response *r)

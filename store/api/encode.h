@@ -35,7 +35,6 @@ struct snapshot_response {
     uint64_t remaining_bytes;
     struct bytes blob;
 };
-void encode_token_response(struct pbw *w, const struct store_header *h, struct bytes token);
 void encode_snapshot_response(struct pbw *w, const struct snapshot_response *r);
 
 struct watch_response {

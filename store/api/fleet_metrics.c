@@ -96,12 +96,9 @@ static void add_trouble(
 /* Cuts the first line off. Returns NULL if it is no JSON object; the caller's. */
 static json_t *next_line(struct bytes *text)
 {
-    const uint8_t *end = text->len > 0 ? memchr(text->data, '\n', text->len) : NULL;
-    size_t len = end != NULL ? (size_t)(end - text->data) : text->len;
-    json_t *line = len > 0 ? json_loadb((const char *)text->data, len, 0, NULL) : NULL;
+    struct bytes first = bytes_cut(text, '\n');
+    json_t *line = json_loadb((const char *)first.data, first.len, 0, NULL);
 
-    len += end != NULL;
-    *text = bytes_make(text->data + len, text->len - len);
     if (!json_is_object(line)) {
         json_decref(line);
         return NULL;

@@ -12,6 +12,11 @@ enum { TIMEOUT_DIGITS_MAX = 8 /* according to gRPC's specification */ };
 
 int64_t grpc_timeout_ms(struct bytes text)
 {
+    static const struct {
+        uint8_t letter;
+        int64_t ms, count; /* `count` units last `ms` */
+    } units[] = {{'H', 3600 * 1000, 1}, {'M', 60 * 1000, 1}, {'S', 1000, 1}, {'m', 1, 1},
+        {'u', 1, 1000}, {'n', 1, 1000 * 1000}};
     int64_t n = 0;
 
     if (text.len < 2 || text.len > TIMEOUT_DIGITS_MAX + 1) {
@@ -23,28 +28,12 @@ int64_t grpc_timeout_ms(struct bytes text)
         }
         n = n * 10 + (text.data[i] - '0');
     }
-    switch (text.data[text.len - 1]) {
-    case 'H':
-        n *= 3600 * 1000;
-        break;
-    case 'M':
-        n *= 60 * 1000;
-        break;
-    case 'S':
-        n *= 1000;
-        break;
-    case 'm':
-        break;
-    case 'u':
-        n = (n + 999) / 1000;
-        break;
-    case 'n':
-        n = (n + 999999) / 1000000;
-        break;
-    default:
-        return -EINVAL;
+    for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
+        if (text.data[text.len - 1] == units[i].letter) {
+            return MAX((n * units[i].ms + units[i].count - 1) / units[i].count, (int64_t)1);
+        }
     }
-    return MAX(n, (int64_t)1);
+    return -EINVAL;
 }
 
 void grpc_percent_encode(struct strbuf *out, struct bytes text)
@@ -62,14 +51,12 @@ void grpc_percent_encode(struct strbuf *out, struct bytes text)
 
 void json_error_body(struct strbuf *out, int grpc_status, const char *text, const char *advice)
 {
-    _cleanup_strbuf_ struct strbuf message = {0};
+    _cleanup_free_ char *message = xasprintf("%s%s", text, advice);
 
-    strbuf_append_str(&message, text);
-    strbuf_append_str(&message, advice);
     strbuf_append_str(out, "{\"error\":");
     json_quote(out, bytes_str(text));
     strbuf_append_str(out, ",\"message\":");
-    json_quote(out, strbuf_bytes(&message));
+    json_quote(out, bytes_str(message));
     strbuf_printf(out, ",\"code\":%d}", grpc_status);
 }
 

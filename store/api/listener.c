@@ -1,5 +1,4 @@
 /* Listening on TCP ports and unix sockets. */
-#include "listener.h"
 
 #include "api_impl.h"
 
@@ -53,7 +52,7 @@ static int take_socket(struct listener *l, int fd)
     return uv_pipe_open(&l->pipe, fd);
 }
 
-int listener_open(
+int api_listen(
     struct api *api, struct bound_socket *socket_consume, enum api_part part, struct err *reterr)
 {
     struct listener *l = xcalloc(1, sizeof(*l));

@@ -2,6 +2,7 @@
  * a call counts among its connection's calls in the store. Then it counts like a watch: otherwise
  * many waiters would keep out the Unlock and the keepalives of their own connection. */
 #include "lock_call.h"
+#include "decode.h"
 
 #include "audit.h"
 #include "election.pb-c.h"
@@ -21,15 +22,10 @@ struct lock_call {
 
 /* ---- messages ---- */
 
-static struct bytes bytes_of(ProtobufCBinaryData b)
-{
-    return bytes_make(b.data, b.len);
-}
-
 static bool decode_leader(const V3electionpb__LeaderKey *leader, struct lock_request *r)
 {
     if (leader != NULL) {
-        r->key = bytes_of(leader->key);
+        r->key = decode_bytes(leader->key);
         r->revision = leader->rev;
         r->lease = leader->lease;
     }
@@ -41,25 +37,25 @@ static bool decode(const void *m, struct lock_request *r)
 {
     switch (r->verb) {
     case LOCK_LOCK:
-        r->name = bytes_of(((const V3lockpb__LockRequest *)m)->name);
+        r->name = decode_bytes(((const V3lockpb__LockRequest *)m)->name);
         r->lease = ((const V3lockpb__LockRequest *)m)->lease;
         break;
     case LOCK_CAMPAIGN:
-        r->name = bytes_of(((const V3electionpb__CampaignRequest *)m)->name);
+        r->name = decode_bytes(((const V3electionpb__CampaignRequest *)m)->name);
         r->lease = ((const V3electionpb__CampaignRequest *)m)->lease;
-        r->value = bytes_of(((const V3electionpb__CampaignRequest *)m)->value);
+        r->value = decode_bytes(((const V3electionpb__CampaignRequest *)m)->value);
         break;
     case LOCK_UNLOCK:
-        r->key = bytes_of(((const V3lockpb__UnlockRequest *)m)->key);
+        r->key = decode_bytes(((const V3lockpb__UnlockRequest *)m)->key);
         break;
     case LOCK_PROCLAIM:
-        r->value = bytes_of(((const V3electionpb__ProclaimRequest *)m)->value);
+        r->value = decode_bytes(((const V3electionpb__ProclaimRequest *)m)->value);
         return decode_leader(((const V3electionpb__ProclaimRequest *)m)->leader, r);
     case LOCK_RESIGN:
         return decode_leader(((const V3electionpb__ResignRequest *)m)->leader, r);
     case LOCK_LEADER:
     case LOCK_OBSERVE:
-        r->name = bytes_of(((const V3electionpb__LeaderRequest *)m)->name);
+        r->name = decode_bytes(((const V3electionpb__LeaderRequest *)m)->name);
         break;
     }
     return true;

@@ -258,13 +258,15 @@ static void send_token(struct exchange *ex)
 
     token_make(auth_of(ex), name, clock_wall_s() + ex->api->options.token_ttl_s, &token);
     pbw_init(&w, token.len + 64);
-    encode_token_response(&w, &header, strbuf_bytes(&token));
+    pbw_bytes(&w, 2, strbuf_bytes(&token));
+    encode_header(&w, &header);
     rpc_send(ex, &w);
 }
 
 static void compare(struct exchange *ex);
 
-static void on_secret(struct store_call *call, int status, const struct store_reply *reply _unused_)
+/* After the read of the users, and after the write of the secret. */
+static void on_stored(struct store_call *call, int status, const struct store_reply *reply _unused_)
 {
     struct exchange *ex = container_of(call, struct exchange, rpc.call);
 
@@ -289,7 +291,7 @@ static void make_secret(struct exchange *ex)
         .auth = {.action = AUTH_SET_SECRET, .secret = bytes_make(secret, SECRET_BYTES)},
         .by = {.user = fields_of(ex->rpc.request).name,
             .auth_revision = auth_revision(auth_of(ex))},
-        .cb = on_secret};
+        .cb = on_stored};
     rpc_set_state(ex, RPC_CALLING);
     store_submit(ex->api->store, &ex->rpc.call);
 }
@@ -365,18 +367,6 @@ static void compare(struct exchange *ex)
     login_compare(ex, f.name, *f.password, on_compared);
 }
 
-static void on_ready(struct store_call *call, int status, const struct store_reply *reply _unused_)
-{
-    struct exchange *ex = container_of(call, struct exchange, rpc.call);
-
-    rpc_set_state(ex, RPC_REPLYING);
-    if (status < 0) {
-        rpc_fail(ex, status);
-    } else {
-        compare(ex);
-    }
-}
-
 void login_call(struct exchange *ex, ProtobufCMessage *m, size_t bytes)
 {
     ex->rpc.request = m;
@@ -393,7 +383,7 @@ void login_call(struct exchange *ex, ProtobufCMessage *m, size_t bytes)
         return;
     }
     /* A linearizable read: a user added at another member a moment ago can log in here. */
-    ex->rpc.call = (struct store_call){.kind = STORE_AUTH_STATUS, .cb = on_ready};
+    ex->rpc.call = (struct store_call){.kind = STORE_AUTH_STATUS, .cb = on_stored};
     rpc_set_state(ex, RPC_CALLING);
     store_submit(ex->api->store, &ex->rpc.call);
 }

@@ -285,20 +285,6 @@ static void api_server(struct api *api, struct strbuf *out)
 
 /* ---- the process ---- */
 
-static uint64_t resident_bytes(void)
-{
-    unsigned long size, resident = 0;
-    FILE *f = fopen("/proc/self/statm", "re");
-
-    if (f != NULL) {
-        if (fscanf(f, "%lu %lu", &size, &resident) != 2) {
-            resident = 0;
-        }
-        (void)fclose(f);
-    }
-    return resident * (uint64_t)sysconf(_SC_PAGESIZE);
-}
-
 static uint64_t open_fds(void)
 {
     DIR *dir = opendir("/proc/self/fd");
@@ -311,17 +297,6 @@ static uint64_t open_fds(void)
         (void)closedir(dir);
     }
     return n > 3 ? n - 3 : 0; /* ".", ".." and the directory itself */
-}
-
-static double cpu_seconds(void)
-{
-    struct rusage u;
-
-    if (getrusage(RUSAGE_SELF, &u) < 0) {
-        return 0;
-    }
-    return (double)(u.ru_utime.tv_sec + u.ru_stime.tv_sec) +
-        (double)(u.ru_utime.tv_usec + u.ru_stime.tv_usec) / 1e6;
 }
 
 /* In seconds since 1970: the current time, minus the time since the process has started. */
@@ -351,15 +326,20 @@ static void process(struct strbuf *out)
 {
     struct rlimit limit = {0};
     uint64_t fds = open_fds();
+    size_t resident = 0;
+    struct timespec cpu = {0};
 
-    gauge(out, "process_resident_memory_bytes", resident_bytes(), "Resident memory.");
+    (void)uv_resident_set_memory(&resident);
+    (void)clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu);
+    gauge(out, "process_resident_memory_bytes", resident, "Resident memory.");
     gauge(out, "process_open_fds", fds, "Open file descriptors.");
     gauge(out, "os_fd_used", fds, "The same.");
     (void)getrlimit(RLIMIT_NOFILE, &limit);
     gauge(out, "process_max_fds", limit.rlim_cur, "The limit of open file descriptors.");
     gauge(out, "os_fd_limit", limit.rlim_cur, "The same.");
     head(out, "process_cpu_seconds_total", "counter", "User and system time.");
-    strbuf_printf(out, "process_cpu_seconds_total %.3f\n", cpu_seconds());
+    strbuf_printf(
+        out, "process_cpu_seconds_total %.3f\n", (double)cpu.tv_sec + (double)cpu.tv_nsec / 1e9);
     head(out, "process_start_time_seconds", "gauge", "Start of the process since 1970.");
     strbuf_printf(out, "process_start_time_seconds %.2f\n", start_time());
 }

@@ -68,8 +68,8 @@ static void refusal(struct exchange *ex)
 
 static void version(struct exchange *ex)
 {
-    const char *v = STORE_ETCD_VERSION, *dot = strchr(v, '.');
-    int minor = dot != NULL ? (int)(strcspn(dot + 1, ".") + (size_t)(dot + 1 - v)) : (int)strlen(v);
+    const char *v = STORE_ETCD_VERSION;
+    int minor = (int)(strrchr(v, '.') - v);
     char body[192];
 
     (void)snprintf(body, sizeof(body),
@@ -190,14 +190,9 @@ static void read_store(struct exchange *ex, bool serializable, store_cb cb)
 static bool query_has(struct bytes query, const char *parameter)
 {
     while (query.len > 0) {
-        const uint8_t *end = memchr(query.data, '&', query.len);
-        size_t len = end != NULL ? (size_t)(end - query.data) : query.len;
-
-        if (bytes_eq(bytes_make(query.data, len), bytes_str(parameter))) {
+        if (bytes_is(bytes_cut(&query, '&'), parameter)) {
             return true;
         }
-        len += end != NULL;
-        query = bytes_make(query.data + len, query.len - len);
     }
     return false;
 }
@@ -251,19 +246,14 @@ static const struct page {
     bool any_verb;
     bool any_host; /* tells no secrets: monitors that look like browsers may use any name */
 } pages[] = {
-/* Each page must name its right. */
-#define PAGE(path, make, right, any_verb, any_host)                                                \
-    {                                                                                              \
-        path, make, right, any_verb, any_host                                                      \
-    }
-    PAGE("/version", version, RIGHT_NONE, false, false),
-    PAGE("/health", health, RIGHT_NONE, false, true),
-    PAGE("/livez", livez, RIGHT_NONE, false, true),
-    PAGE("/readyz", readyz, RIGHT_NONE, false, true),
-    PAGE("/metrics", metrics, RIGHT_NONE, true, false),
-    PAGE("/", status_page, RIGHT_NONE, false, true), /* other sites may link to it */
-    PAGE("/overview", status_page, RIGHT_RULE, false, false),
-#undef PAGE
+    /* Without names of fields, so the compiler complains if a page lacks its right. */
+    {"/version", version, RIGHT_NONE, false, false},
+    {"/health", health, RIGHT_NONE, false, true},
+    {"/livez", livez, RIGHT_NONE, false, true},
+    {"/readyz", readyz, RIGHT_NONE, false, true},
+    {"/metrics", metrics, RIGHT_NONE, true, false},
+    {"/", status_page, RIGHT_NONE, false, true}, /* other sites may link to it */
+    {"/overview", status_page, RIGHT_RULE, false, false},
 };
 
 static const struct page *find_page(struct bytes path)

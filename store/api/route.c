@@ -7,17 +7,11 @@
 #include "rpc.h"
 #include "v2.h"
 
-static bool equals(struct bytes b, const char *s)
-{
-    return bytes_eq(b, bytes_str(s));
-}
-
 static struct bytes without_prefix(struct bytes b, const char *prefix)
 {
     size_t n = strlen(prefix);
 
-    return bytes_starts_with(b, bytes_str(prefix)) ? bytes_make(b.data + n, b.len - n)
-                                                   : (struct bytes){0};
+    return bytes_starts_with(b, bytes_str(prefix)) ? bytes_skip(b, n) : (struct bytes){0};
 }
 
 struct bytes route_json_path(struct bytes path)
@@ -43,15 +37,13 @@ struct bytes route_json_path(struct bytes path)
 /* "host:port" -> "host", "[::1]:2379" -> "::1" */
 static struct bytes host_name(struct bytes host)
 {
-    const uint8_t *end;
-
     if (host.len != 0 && host.data[0] == '[') {
-        end = memchr(host.data, ']', host.len);
+        const uint8_t *end = memchr(host.data, ']', host.len);
+
         return end != NULL ? bytes_make(host.data + 1, (size_t)(end - host.data - 1))
                            : (struct bytes){0};
     }
-    end = host.len != 0 ? memchr(host.data, ':', host.len) : NULL;
-    return end != NULL ? bytes_make(host.data, (size_t)(end - host.data)) : host;
+    return bytes_cut(&host, ':');
 }
 
 static bool is_address(struct bytes name)
@@ -73,12 +65,12 @@ static bool host_is_ours(struct bytes host, const struct api_options *o)
 {
     struct bytes name = host_name(host);
 
-    if (is_address(name) || equals(name, "localhost")) {
+    if (is_address(name) || bytes_is(name, "localhost")) {
         return true;
     }
     for (size_t i = 0; i < o->n_host_whitelist; i++) {
-        if (equals(BYTES_LITERAL("*"), o->host_whitelist[i]) ||
-            equals(name, o->host_whitelist[i])) {
+        if (bytes_is(BYTES_LITERAL("*"), o->host_whitelist[i]) ||
+            bytes_is(name, o->host_whitelist[i])) {
             return true;
         }
     }
@@ -110,8 +102,8 @@ int route_browser_check(const struct exchange *ex)
         return 0;
     }
     site = site_of(ex->origin, ex->conn->tls != NULL); /* a proxy may add TLS to a plain port */
-    if (ex->fetch_site.len != 0 && !equals(ex->fetch_site, "same-origin") &&
-        !equals(ex->fetch_site, "none")) {
+    if (ex->fetch_site.len != 0 && !bytes_is(ex->fetch_site, "same-origin") &&
+        !bytes_is(ex->fetch_site, "none")) {
         return 403;
     }
     if ((ex->origin.len != 0 && (site.len == 0 || !bytes_eq(site, ex->host))) ||
@@ -135,7 +127,7 @@ const struct service *route(const struct exchange *ex)
         return &page_service;
     }
     if (!ex->is_websocket &&
-        (ex->api->v2 != NULL ? v2_has_path(ex->path) : equals(ex->path, LOG_LEVEL_PATH))) {
+        (ex->api->v2 != NULL ? v2_has_path(ex->path) : bytes_is(ex->path, LOG_LEVEL_PATH))) {
         return &v2_service;
     }
     if ((ex->verb == VERB_POST || ex->is_websocket) &&

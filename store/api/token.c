@@ -51,21 +51,6 @@ static int digit(uint8_t c)
     return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-/* Splits the text before the next point off. */
-static struct bytes next_part(struct bytes *text)
-{
-    const uint8_t *point = text->len != 0 ? memchr(text->data, '.', text->len) : NULL;
-    struct bytes part = *text;
-
-    if (point == NULL) {
-        *text = (struct bytes){0};
-        return part;
-    }
-    part.len = (size_t)(point - text->data);
-    *text = bytes_make(point + 1, text->len - part.len - 1);
-    return part;
-}
-
 static bool read_hex(struct bytes text, struct strbuf *out)
 {
     for (size_t i = 0; i + 1 < text.len; i += 2) {
@@ -99,7 +84,8 @@ int token_read(
     const struct auth_user *u;
 
     if (token.len > TOKEN_BYTES_MAX || auth_secret(a).len == 0 ||
-        !read_hex(next_part(&token), ret_user) || !read_number(next_part(&token), ret_end_s)) {
+        !read_hex(bytes_cut(&token, '.'), ret_user) ||
+        !read_number(bytes_cut(&token, '.'), ret_end_s)) {
         return DECREE_EINVALID_TOKEN;
     }
     u = auth_find_user(a, strbuf_cstr(ret_user));

@@ -11,6 +11,7 @@
  * it, and a host comes back even after its certificate has expired. */
 #include "trust_calls.h"
 #include "clock.h"
+#include "decode.h"
 
 #include <inttypes.h>
 #include <time.h>
@@ -42,11 +43,6 @@ struct view {
 };
 
 static void look(struct exchange *ex);
-
-static struct bytes bytes_of(ProtobufCBinaryData b)
-{
-    return bytes_make(b.data, b.len);
-}
 
 _printf_(3, 4) static void refuse(const struct view *v, int grpc_status, const char *fmt, ...)
 {
@@ -212,7 +208,7 @@ static void send_certificate(
     uint64_t id = join_member_id(common_name);
     _cleanup_free_ char *cert = NULL;
     struct api *api = v->ex->api;
-    uint64_t *next_ms = &api->next_signing_ms[bytes_hash(bytes_of(r->public_key)) %
+    uint64_t *next_ms = &api->next_signing_ms[bytes_hash(decode_bytes(r->public_key)) %
         ARRAY_SIZE(api->next_signing_ms)];
     struct pbw w;
 
@@ -227,7 +223,7 @@ static void send_certificate(
     cert = authority_issue(&v->ca,
         &(struct cert_spec){.use = id != 0 ? CERT_SERVER : CERT_CLIENT,
             .name = common_name,
-            .public_key = bytes_of(r->public_key),
+            .public_key = decode_bytes(r->public_key),
             .valid_s = api->options.cert_ttl_s});
     if (cert == NULL) {
         refuse(v, GRPC_INTERNAL, "the CA cannot sign: replace it with decree ca rotate");
@@ -267,10 +263,10 @@ static void register_key(const struct view *v, const struct trust_token *t, cons
 static const struct store_member *member_at(const struct view *v, const char *url)
 {
     for (size_t i = 0; i < v->members->n; i++) {
-        for (size_t k = 0; k < v->members->list[i].n_peer_urls; k++) {
-            if (strcmp(v->members->list[i].peer_urls[k], url) == 0) {
-                return &v->members->list[i];
-            }
+        const struct store_member *m = &v->members->list[i];
+
+        if (names_find(m->peer_urls, m->n_peer_urls, url) >= 0) {
+            return m;
         }
     }
     return NULL;
@@ -370,8 +366,8 @@ static const char *user_with_key(const struct view *v, const struct digest *key)
 
 static void certify(const struct view *v, const Decreepb__CertifyRequest *r)
 {
-    struct digest key = cert_digest(bytes_of(r->public_key));
-    struct digest secret = cert_digest(bytes_of(r->secret));
+    struct digest key = cert_digest(decode_bytes(r->public_key));
+    struct digest secret = cert_digest(decode_bytes(r->secret));
     struct trust_token t;
     bool has_token = trust_token_find(v->auth, &secret, &t) && v->now_s < t.end_s;
     const char *user;
@@ -385,7 +381,7 @@ static void certify(const struct view *v, const Decreepb__CertifyRequest *r)
         rpc_fail(v->ex, DECREE_EJOIN_TOKEN);
     } else if (v->ex->rpc.tries == 0 && !may_sign(v)) {
         return; /* the check of the key costs almost as much as a signature */
-    } else if (v->ex->rpc.tries == 0 && !cert_key_is_public(bytes_of(r->public_key))) {
+    } else if (v->ex->rpc.tries == 0 && !cert_key_is_public(decode_bytes(r->public_key))) {
         refuse(v, GRPC_INVALID_ARGUMENT, "public_key is no P-256 key in DER");
     } else if (t.kind == JOIN_USER) {
         register_key(v, &t, t.user, &key);

@@ -10,12 +10,8 @@
 
 static bool has_allowed_name(const struct peer_tls *tls, const char *name)
 {
-    for (size_t i = 0; name != NULL && i < tls->n_common_names; i++) {
-        if (strcmp(tls->common_names[i], name) == 0) {
-            return true;
-        }
-    }
-    return tls->n_common_names == 0;
+    return tls->n_common_names == 0 ||
+        (name != NULL && names_find(tls->common_names, tls->n_common_names, name) >= 0);
 }
 
 static bool is_valid_for(const struct tls_session *session, const struct peer *peer)

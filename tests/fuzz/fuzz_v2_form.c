@@ -18,8 +18,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const char *cause;
     enum v2_error error;
 
-    text.path = v2_cut(&text.body, '\n');
-    text.query = v2_cut(&text.body, '\n');
+    text.path = bytes_cut(&text.body, '\n');
+    text.query = bytes_cut(&text.body, '\n');
     error = v2_form_read(&text, &arena, &form, &cause);
     if (error != V2_OK) {
         (void)v2_json_error(&out, error, bytes_str(cause), 0);

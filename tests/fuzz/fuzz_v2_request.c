@@ -50,8 +50,8 @@ static void enable_auth(struct store *store)
 
 static void write_request(struct server *s, struct bytes *input, struct strbuf *out)
 {
-    struct bytes target = v2_cut(input, '\n'), login = v2_cut(input, '\n'),
-                 body = v2_cut(input, '\n');
+    struct bytes target = bytes_cut(input, '\n'), login = bytes_cut(input, '\n'),
+                 body = bytes_cut(input, '\n');
 
     strbuf_append_bytes(out, target);
     strbuf_printf(out,

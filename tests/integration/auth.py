@@ -131,7 +131,7 @@ class Secured(unittest.TestCase):
 
     def test_each_call_without_fields_and_login_is_refused(self):
         with open(os.path.join(TOP, "store/api/method.c"), encoding="utf-8") as f:
-            paths = set(re.findall(r'json_(?:path|alias) = "(.*?)"', f.read()))
+            paths = set(re.findall(r'(?:json_(?:path|alias) =|ETCD\("\w+", "\w+",) "(.*?)"', f.read()))
         self.assertGreater(len(paths), 40)
         for m in self.members:
             for path in paths - {"/auth/status", "/watch"}:

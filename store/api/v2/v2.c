@@ -289,7 +289,7 @@ static void start(struct exchange *ex)
         .path = find_path(ex->path),
         .arena = r->arena,
         .attempt = r->attempt};
-    r->rest = v2_skip(ex->path, strlen(r->path->path));
+    r->rest = bytes_skip(ex->path, strlen(r->path->path));
     ex->v2 = r;
     exchange_own(ex, sizeof(*r));
     if (ex->token.len != 0 || r->path->handle == v2_auth_users) {

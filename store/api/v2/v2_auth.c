@@ -229,7 +229,7 @@ static void begin(struct v2_request *r, enum store_kind read, v2_step next)
     struct plan *p = arena_calloc(&r->attempt, 1, sizeof(*p));
     struct bytes name;
 
-    if (!v2_unescape(v2_skip(r->rest, r->rest.len != 0), false, &r->attempt, &name) ||
+    if (!v2_unescape(bytes_skip(r->rest, r->rest.len != 0), false, &r->attempt, &name) ||
         strcspn((const char *)name.data, "/") != name.len) {
         v2_message(r, 400, "Invalid path");
     } else if (read != STORE_AUTH_STATUS && name.len == 0 && r->ex->verb != VERB_GET) {

@@ -155,7 +155,7 @@ static void change_member(struct v2_request *r, const char *id)
 
 void v2_members(struct v2_request *r)
 {
-    struct bytes name = v2_skip(r->rest, r->rest.len != 0);
+    struct bytes name = bytes_skip(r->rest, r->rest.len != 0);
 
     if (r->ex->verb != VERB_GET) {
         change_member(r, (const char *)arena_copy(&r->attempt, name).data);

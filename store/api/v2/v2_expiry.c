@@ -54,7 +54,7 @@ static void find_due(struct v2_expiry *x)
 static void read_node(struct v2_expiry *x, struct bytes due)
 {
     x->due = arena_copy(&x->arena, due);
-    x->path = v2_skip(x->due, MIN(due.len - 1, strlen(V2_DUE) + V2_DIGITS));
+    x->path = bytes_skip(x->due, MIN(due.len - 1, strlen(V2_DUE) + V2_DIGITS));
     x->unchanged[AT_KEY].key = x->path;
     x->unchanged[AT_FILE].key = v2_key(&x->arena, V2_FILES, x->path, "");
     x->unchanged[AT_DIR].key = v2_key(&x->arena, V2_DIRS, x->path, "/");

@@ -94,7 +94,7 @@ bool v2_number(struct bytes text, uint64_t *ret)
 static void read_fields(struct reader *x, struct bytes text)
 {
     for (size_t n = 0; text.len != 0 && x->error == V2_OK; n++) {
-        struct bytes value = v2_cut(&text, '&'), name = v2_cut(&value, '=');
+        struct bytes value = bytes_cut(&text, '&'), name = bytes_cut(&value, '=');
 
         need(x, n < V2_FIELDS_MAX, V2_INVALID_FORM, "too many fields");
         need(x,
@@ -116,7 +116,7 @@ static struct bytes read_path(struct reader *x, struct bytes text)
 
     need(x, v2_unescape(text, false, x->arena, &text), V2_INVALID_FORM, "invalid URL escape");
     while (text.len != 0) {
-        struct bytes name = v2_cut(&text, '/');
+        struct bytes name = bytes_cut(&text, '/');
 
         if (bytes_eq(name, BYTES_LITERAL(".."))) {
             n = v2_parent(bytes_make(out, n)).len;

@@ -82,7 +82,7 @@ static void add(struct v2_request *r, const struct kv *kv)
 {
     struct listing *l = r->work;
     struct arena *arena = l->pass != PASS_FILES ? &r->attempt : NULL;
-    struct bytes path = v2_skip(kv->key, strlen(spaces[l->pass]));
+    struct bytes path = bytes_skip(kv->key, strlen(spaces[l->pass]));
     struct entry *e = &l->top;
 
     path.len -= l->pass == PASS_DIRS;
@@ -90,7 +90,7 @@ static void add(struct v2_request *r, const struct kv *kv)
         return;
     }
     while (e->node.path.len < path.len) {
-        struct bytes rest = v2_skip(path, e->node.path.len + 1), name = v2_cut(&rest, '/');
+        struct bytes rest = bytes_skip(path, e->node.path.len + 1), name = bytes_cut(&rest, '/');
         struct v2_node node =
             rest.len == 0 && l->pass != PASS_DIRS ? v2_file(kv, NULL) : v2_dir(path, NULL);
 

@@ -28,7 +28,7 @@ static const char *read_basic(struct exchange *ex, struct strbuf *plain)
 {
     const char *text, *colon;
 
-    if (base64_decode(plain, v2_skip(ex->token, strlen(BASIC))) < 0) {
+    if (base64_decode(plain, bytes_skip(ex->token, strlen(BASIC))) < 0) {
         return NULL;
     }
     text = strbuf_cstr(plain);

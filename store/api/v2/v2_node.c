@@ -27,15 +27,6 @@ static size_t character_len(struct bytes text, size_t at)
     return n;
 }
 
-struct bytes v2_cut(struct bytes *text, char separator)
-{
-    const uint8_t *end = text->len != 0 ? memchr(text->data, separator, text->len) : NULL;
-    struct bytes head = end != NULL ? bytes_make(text->data, (size_t)(end - text->data)) : *text;
-
-    *text = end != NULL ? v2_skip(*text, head.len + 1) : (struct bytes){0};
-    return head;
-}
-
 bool v2_is_path(struct bytes key)
 {
     if (key.len < 2 || key.len > V2_PATH_BYTES_MAX || key.data[0] != '/' ||
@@ -48,10 +39,10 @@ bool v2_is_path(struct bytes key)
             return false;
         }
     }
-    key = v2_skip(key, 1);
+    key = bytes_skip(key, 1);
     for (size_t depth = 1; key.len != 0; depth++) {
         /* "", "." and ".." */
-        if (bytes_starts_with(BYTES_LITERAL(".."), v2_cut(&key, '/')) || depth > V2_DEPTH_MAX) {
+        if (bytes_starts_with(BYTES_LITERAL(".."), bytes_cut(&key, '/')) || depth > V2_DEPTH_MAX) {
             return false;
         }
     }
@@ -206,7 +197,7 @@ static size_t plain_len(struct bytes text)
 void v2_json_string(struct strbuf *out, struct bytes text)
 {
     strbuf_append_char(out, '"');
-    for (size_t n; text.len != 0; text = v2_skip(text, n)) {
+    for (size_t n; text.len != 0; text = bytes_skip(text, n)) {
         const uint8_t *p = text.data;
 
         n = is_plain(*p) ? plain_len(text) : character_len(text, 0);

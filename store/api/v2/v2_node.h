@@ -97,12 +97,6 @@ static inline bool v2_action_deletes(enum v2_action action)
 
 /* ---- paths ---- */
 
-/* Removes the text up to the first separator, and the separator. Returns that text. */
-struct bytes v2_cut(struct bytes *text, char separator);
-static inline struct bytes v2_skip(struct bytes text, size_t n)
-{
-    return bytes_make(text.data + n, text.len - n);
-}
 /* Whether a request can name this key. v2 does not show other keys. */
 bool v2_is_path(struct bytes key);
 /* Empty for the root and its children. */

@@ -198,7 +198,7 @@ static void tell_file(struct delivery *d, const struct watch_event *key,
     struct v2_marker m = {.action = V2_SET};
     struct v2_node prev;
 
-    if (marker != NULL && !bytes_eq(v2_skip(marker->kv.key, strlen(V2_FILES)), key->kv.key)) {
+    if (marker != NULL && !bytes_eq(bytes_skip(marker->kv.key, strlen(V2_FILES)), key->kv.key)) {
         marker = NULL;
     }
     prev = v2_file(before(key), before(marker));
@@ -226,7 +226,7 @@ static void tell_revision(struct delivery *d, struct watch_event *const *changes
                                                : (struct v2_marker){.action = V2_DELETE};
 
     if (puts_dir) {
-        struct bytes path = v2_parent(v2_skip(first->kv.key, strlen(V2_DIRS)));
+        struct bytes path = v2_parent(bytes_skip(first->kv.key, strlen(V2_DIRS)));
         const struct kv *replaced = before(find(changes, n, path));
 
         /* A forged marker must not show a value to the waits of other paths. */
