@@ -59,12 +59,7 @@ char *xstrdup(const char *s)
 
 char *xstrndup(const char *s, size_t n)
 {
-    size_t len = strnlen(s, n);
-    char *copy = xmalloc(len + 1);
-
-    memcpy(copy, s, len);
-    copy[len] = '\0';
-    return copy;
+    return checked(strndup(s, n), n + 1);
 }
 
 void *xmemdup(const void *p, size_t n)

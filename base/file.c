@@ -1,4 +1,4 @@
-/* Replacing a file has two halves, so that the agent can check the new contents in between:
+/* Replacing a file goes through a stage file beside it:
  *
  *     stage: create, set owner and mode, write, fsync --> commit: rename, fsync the directory */
 #include "file.h"
@@ -20,15 +20,12 @@ int file_read_fd(int fd, size_t size_max, struct strbuf *ret)
     for (;;) {
         size_t room = MIN(MAX(ret->len - before, (size_t)READ_MIN), (size_t)READ_MAX);
         uint8_t *p = strbuf_reserve(ret, room);
-        ssize_t n = read(fd, p, room);
+        ssize_t n = TEMP_FAILURE_RETRY(read(fd, p, room));
 
         if (n == 0) {
             return 0;
         }
         if (n < 0) {
-            if (errno == EINTR) {
-                continue;
-            }
             return -errno;
         }
         ret->len += (size_t)n;
@@ -65,12 +62,9 @@ int file_read(const char *path, size_t size_max, struct strbuf *ret, struct err 
 int file_write_all(int fd, struct bytes b)
 {
     while (b.len > 0) {
-        ssize_t n = write(fd, b.data, b.len);
+        ssize_t n = TEMP_FAILURE_RETRY(write(fd, b.data, b.len));
 
         if (n < 0) {
-            if (errno == EINTR) {
-                continue;
-            }
             return -errno;
         }
         b.data += n;
@@ -107,8 +101,8 @@ static int fill_stage(int fd, struct bytes contents, const struct file_attrs *at
     return fsync(fd) < 0 ? -errno : 0;
 }
 
-int file_stage_at(int dir_fd, const char *name, struct bytes contents,
-    const struct file_attrs *attrs, char **ret_stage, struct stat *ret_st, struct err *reterr)
+int file_replace_at(int dir_fd, const char *name, struct bytes contents,
+    const struct file_attrs *attrs, struct err *reterr)
 {
     /* The dot and the suffix keep it out of a service's "*.conf" or "*". */
     _cleanup_free_ char *stage = xasprintf(".%s.decree-stage", name);
@@ -125,46 +119,17 @@ int file_stage_at(int dir_fd, const char *name, struct bytes contents,
         return err_because(reterr, -errno, "cannot create %s", stage);
     }
     rc = fill_stage(fd, contents, attrs);
-    if (rc == 0 && fstat(fd, ret_st) < 0) {
-        rc = -errno;
+    if (rc < 0) {
+        (void)err_because(reterr, rc, "cannot write %s", stage);
+    } else if (renameat(dir_fd, stage, dir_fd, name) < 0) {
+        rc = err_because(reterr, -errno, "cannot rename %s to %s", stage, name);
     }
     if (rc < 0) {
         (void)unlinkat(dir_fd, stage, 0);
-        return err_because(reterr, rc, "cannot write %s", stage);
-    }
-    *ret_stage = TAKE_PTR(stage);
-    return 0;
-}
-
-int file_commit_at(int dir_fd, const char *stage, const char *name, struct err *reterr)
-{
-    int rc;
-
-    if (renameat(dir_fd, stage, dir_fd, name) < 0) {
-        return err_because(reterr, -errno, "cannot rename %s to %s", stage, name);
-    }
-    rc = dir_sync_fd(dir_fd);
-    if (rc < 0) {
-        return err_because(reterr, rc, "cannot sync the directory of %s", name);
-    }
-    return 0;
-}
-
-int file_replace_at(int dir_fd, const char *name, struct bytes contents,
-    const struct file_attrs *attrs, struct err *reterr)
-{
-    _cleanup_free_ char *stage = NULL;
-    struct stat st;
-    int rc = file_stage_at(dir_fd, name, contents, attrs, &stage, &st, reterr);
-
-    if (rc < 0) {
         return rc;
     }
-    rc = file_commit_at(dir_fd, stage, name, reterr);
-    if (rc < 0) {
-        (void)unlinkat(dir_fd, stage, 0);
-    }
-    return rc;
+    rc = dir_sync_fd(dir_fd);
+    return rc < 0 ? err_because(reterr, rc, "cannot sync the directory of %s", name) : 0;
 }
 
 char *file_load(const char *dir, const char *name)

@@ -33,13 +33,6 @@ extern const struct file_attrs file_attrs_private; /* 0600, and the owner of the
  * the directory. After a failure the old file is unchanged, and the stage file is gone. */
 int file_replace_at(int dir_fd, const char *name, struct bytes contents,
     const struct file_attrs *attrs, struct err *reterr);
-/* The two halves of file_replace_at. file_stage_at writes and syncs the stage file. The caller
- * frees *ret_stage, its name in dir_fd, and may compare *ret_st with a later fstat, in case another
- * file takes the name. file_commit_at renames the stage file to `name`; to give up, unlink it
- * instead. */
-int file_stage_at(int dir_fd, const char *name, struct bytes contents,
-    const struct file_attrs *attrs, char **ret_stage, struct stat *ret_st, struct err *reterr);
-int file_commit_at(int dir_fd, const char *stage, const char *name, struct err *reterr);
 
 /* For small private files, such as certificates. file_load returns the text of dir/name, the
  * caller's, or NULL if it cannot be read. file_save replaces the file unless it has these bytes. */

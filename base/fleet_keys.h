@@ -15,6 +15,10 @@
 #ifndef DECREE_BASE_FLEET_KEYS_H
 #define DECREE_BASE_FLEET_KEYS_H
 
+/* All keys that Decree itself writes are in [OWN_KEYS, OWN_KEYS_END). */
+#define OWN_KEYS "_decree/"
+#define OWN_KEYS_END "_decree0"
+
 /* All keys of hosts are in [FLEET_HOSTS, FLEET_HOSTS_END): '0' follows '/'. */
 #define FLEET_HOSTS "_decree/hosts/"
 #define FLEET_HOSTS_END "_decree/hosts0"

@@ -3,12 +3,10 @@
 #ifndef DECREE_CLI_SELECTION_H
 #define DECREE_CLI_SELECTION_H
 
+#include "fleet_keys.h"
 #include "v3.h"
 
-/* Decree's own keys. A selection has them only if its key begins like this. */
-#define OWN_KEYS "_decree/"
-#define OWN_KEYS_END "_decree0"
-
+/* A selection has Decree's own keys only if its key begins with OWN_KEYS. */
 struct selection {
     const char *key; /* borrowed */
     bool is_prefix;

@@ -1,6 +1,7 @@
 /* Two questions, each on a private loop: the list of members, then a txn which counts all keys and
  * Decree's own keys. A store without an answer counts as used. */
 #include "store_unused.h"
+#include "fleet_keys.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -61,7 +62,7 @@ static bool has_no_keys(const char *socket_path, const char *data_dir)
 {
     json_auto_t *reply = ask(socket_path, "/kv/txn",
         json_pack("{s:[o, o]}", "success", count_request(BYTES_LITERAL("\0"), BYTES_LITERAL("\0")),
-            count_request(BYTES_LITERAL("_decree/"), BYTES_LITERAL("_decree0"))));
+            count_request(BYTES_LITERAL(OWN_KEYS), BYTES_LITERAL(OWN_KEYS_END))));
     uint64_t n = count_at(reply, 0) - count_at(reply, 1);
 
     if (n > 0) {

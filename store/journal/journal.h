@@ -14,6 +14,7 @@
 
 #include <uv.h>
 
+#include "fleet_keys.h"
 #include "journal_record.h"
 #include "request.h"
 
@@ -28,7 +29,7 @@ enum journal_section {
 
 static inline enum journal_section journal_section_of(struct bytes key)
 {
-    return bytes_starts_with(key, BYTES_LITERAL("_decree/")) ? JOURNAL_STATUS : JOURNAL_KEYS;
+    return bytes_starts_with(key, BYTES_LITERAL(OWN_KEYS)) ? JOURNAL_STATUS : JOURNAL_KEYS;
 }
 
 enum { JOURNAL_BYTES_MIN = 1 << 20 /* two pages for the smallest section */ };

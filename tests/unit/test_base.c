@@ -199,32 +199,6 @@ TEST(err, prefix_puts_context_in_front)
     assert_string_equal(e.text, "line 3: bad mode");
 }
 
-TEST(file, a_stage_file_is_recognised_by_its_stat)
-{
-    char path[] = "/tmp/decree-base-XXXXXX";
-    const struct file_attrs attrs = {.mode = 0640, .uid = (uid_t)-1, .gid = (gid_t)-1};
-    _cleanup_free_ char *first = NULL, *second = NULL;
-    struct stat known, there;
-    int dir;
-
-    assert_non_null(mkdtemp(path));
-    dir = open(path, O_RDONLY | O_DIRECTORY);
-    assert_int_equal(
-        file_stage_at(dir, "f", BYTES_LITERAL("12345"), &attrs, &first, &known, NULL), 0);
-    assert_int_equal(fstatat(dir, first, &there, AT_SYMLINK_NOFOLLOW), 0);
-    assert_int_equal(known.st_size, 5);
-    assert_int_equal(known.st_mode & 07777, 0640);
-    assert_true(known.st_ino == there.st_ino && known.st_dev == there.st_dev);
-    assert_true(known.st_mtim.tv_sec == there.st_mtim.tv_sec);
-    assert_true(known.st_mtim.tv_nsec == there.st_mtim.tv_nsec);
-    assert_int_equal(
-        file_stage_at(dir, "f", BYTES_LITERAL("other"), &attrs, &second, &there, NULL), 0);
-    assert_string_equal(first, second);
-    assert_int_equal(unlinkat(dir, second, 0), 0);
-    assert_int_equal(close(dir), 0);
-    assert_int_equal(rmdir(path), 0);
-}
-
 TEST(file, replace_sets_mode_and_leaves_no_stage)
 {
     char folder[] = "/tmp/decree-test-XXXXXX";
@@ -306,7 +280,6 @@ TEST_MAIN(UNIT(crc32c, matches_the_check_value_and_continues),
     UNIT(list, splice_keeps_order), UNIT(arena, recycles_only_small_memory),
     UNIT(strbuf, becomes_a_buf_whatever_size_was_expected), UNIT(arena, refuses_beyond_its_limit),
     UNIT(err, codes_have_the_texts_and_statuses_of_etcd), UNIT(err, prefix_puts_context_in_front),
-    UNIT(file, a_stage_file_is_recognised_by_its_stat),
     UNIT(file, replace_sets_mode_and_leaves_no_stage), UNIT(file, failure_names_the_file),
     UNIT(base64, round_trip_and_strict_decoding),
     UNIT(backoff, doubles_up_to_the_maximum_and_varies_at_random))
