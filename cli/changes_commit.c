@@ -10,6 +10,7 @@
  * A compare of a range does not see deleted keys. A concurrent delete thus counts as earlier if the
  * key is among the changes, and else as later. */
 #include "changes.h"
+#include "request_limits.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -17,16 +18,14 @@
 #include "commands.h"
 #include "table.h"
 
-/* Within the limits of a request in store/request.h and store/api/api_limits.h. */
+/* Each limit leaves room for the frame of the transaction. */
 enum {
-    GROUP_CHANGES = 100,
     PART_CHANGES_MAX = 1000,
-    PART_BYTES_MAX = 1535 * 1024,
+    PART_BYTES_MAX = REQUEST_BYTES_MAX - 1024,
     CHANGE_BYTES = 24, /* besides key and value */
     /* A member also limits the JSON. It counts a short reference in place of each long string. */
-    PART_JSON_BYTES_MAX = 124 * 1024,
+    PART_JSON_BYTES_MAX = JSON_TEXT_BYTES_MAX - 4 * 1024,
     CHANGE_JSON_BYTES = 60,
-    LONG_STRING = 64,
     REFERENCE_BYTES = 22,
 };
 
@@ -36,7 +35,7 @@ static size_t json_bytes(size_t len)
 {
     size_t base64 = (len + 2) / 3 * 4;
 
-    return base64 < LONG_STRING ? base64 : REFERENCE_BYTES;
+    return base64 < JSON_LONG_STRING ? base64 : REFERENCE_BYTES;
 }
 
 static size_t key_bytes(const struct changes *c, size_t i)
@@ -132,14 +131,10 @@ static json_t *operation(struct selection where, const struct key_change *k)
 
 static json_t *transaction(const struct changes *c, size_t first, size_t next)
 {
-    json_t *groups = json_array(), *group = NULL;
+    json_t *groups = json_array();
 
     for (size_t i = first; i < next; i++) {
-        if ((i - first) % GROUP_CHANGES == 0) {
-            group = json_array();
-            json_array_append_new(groups, json_pack("{s:{s:o}}", "request_txn", "success", group));
-        }
-        json_array_append_new(group, operation(c->where, &c->list[i]));
+        txn_add_nested(groups, operation(c->where, &c->list[i]));
     }
     return json_pack("{s:o, s:o}", "compare", guards(c, first, next), "success", groups);
 }

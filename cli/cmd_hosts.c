@@ -13,13 +13,11 @@
 #include "commands.h"
 #include "fleet.h"
 #include "fleet_keys.h"
+#include "request_limits.h"
 #include "scope.h"
 #include "table.h"
 
-enum {
-    REASON_WIDTH_MAX = 60,
-    TXN_OPERATIONS = 100, /* below the protocol's limit of 128 */
-};
+enum { REASON_WIDTH_MAX = 60 };
 
 /* The worst state of a host's services is the state of the host. */
 enum host_state {
@@ -87,7 +85,7 @@ static int find_newest(struct cli *cli, const json_t *hosts, json_t *newest, str
                     (void)json_object_set_new(newest, text, json_integer(0));
                     (void)json_array_append(keys, key);
                 }
-                if (r == 0 && json_array_size(keys) == TXN_OPERATIONS) {
+                if (r == 0 && json_array_size(keys) == TXN_OPS_MAX) {
                     r = ask_newest(cli, newest, keys, reterr);
                     (void)json_array_clear(keys);
                 }

@@ -2,6 +2,7 @@
  * new values. The hosts try the proposal (plan_ask.c). With --apply the change is then written,
  * under the condition that its keys are as they were before the plan. */
 #include "commands.h"
+#include "request_limits.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -13,10 +14,7 @@
 #include "tree_files.h"
 #include "tree_store.h"
 
-enum {
-    WAIT_MS = 40 * 1000, /* a check has 30 s by default */
-    COMPARES_MAX = 128,  /* of a transaction in the store */
-};
+enum { WAIT_MS = 40 * 1000 }; /* a check has 30 s by default */
 
 /* All owned. */
 struct plan {
@@ -113,10 +111,10 @@ static int resolve_txn(struct plan *p, struct rpc *rpc)
             json_array_append(writes, item);
         }
     }
-    if (json_array_size(compares) + json_array_size(writes) > COMPARES_MAX) {
+    if (json_array_size(compares) + json_array_size(writes) > TXN_OPS_MAX) {
         return err_set(&p->error, -EINVAL,
             "a planned txn has at most %d compares and writes together; use decree plan import",
-            COMPARES_MAX);
+            TXN_OPS_MAX);
     }
     r = rpc_call(rpc, V3_READ, "/kv/txn",
         json_pack("{s:O, s:O}", "compare", compares, "success", reads), &reply, &p->error);

@@ -85,6 +85,8 @@ int kv_get_request(const struct args *args, json_t **ret, struct err *reterr);
 int kv_del_request(const struct args *args, json_t **ret, struct err *reterr);
 /* Reads the three blocks of a txn from standard input into the request. */
 int txn_read(json_t *request, struct err *reterr);
+/* Adds an operation to a list of a txn. Nested txns let the list exceed TXN_OPS_MAX. */
+void txn_add_nested(json_t *list, json_t *operation_consume);
 /* Sets key and range_end from KEY [RANGE_END] --prefix --from-key. */
 int kv_set_range(json_t *request, const struct args *args, struct err *reterr);
 /* Prints the key and the value on a line each, as etcdctl does. */

@@ -8,7 +8,6 @@
 #include "plan_keys.h"
 
 enum {
-    GROUP_KEYS = 100, /* a list of operations has at most 128 elements */
     RENEW_MS = PLAN_TTL_S * 1000 / 4,
     REOPEN_MS = 200,
 };
@@ -93,17 +92,12 @@ static json_t *opening(const struct asking *a)
     _cleanup_free_ char *text = json_dumps(question, JSON_COMPACT);
     json_t *all =
         json_pack("[o]", v3_put_operation(BYTES_LITERAL(PLAN_OPEN), bytes_str(text), a->lease));
-    json_t *group = NULL;
 
     for (size_t i = 0; i < a->q->proposal->n; i++) {
         const struct tree_entry *e = &a->q->proposal->entries[i];
 
-        if (i % GROUP_KEYS == 0) {
-            group = json_array();
-            json_array_append_new(all, json_pack("{s:{s:o}}", "request_txn", "success", group));
-        }
         if (bytes_starts_with(e->key, BYTES_LITERAL("/"))) {
-            json_array_append_new(group, propose(e, a->lease));
+            txn_add_nested(all, propose(e, a->lease));
         }
     }
     /* By its lease: a key that somebody has put by hand must not stop plans for ever. */

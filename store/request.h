@@ -12,13 +12,7 @@
 
 #include "arena.h"
 #include "bytes.h"
-
-/* Limits of a request. A request beyond a limit fails with an error of its own. */
-enum {
-    REQUEST_BYTES_MAX = 1536 * 1024, /* of its entry in the log; etcd's default */
-    TXN_OPS_MAX = 128,               /* in each list of a txn; nested txns share the rest */
-    TXN_DEPTH_MAX = 8, /* txns within each other; etcd has no limit, ours protects the stack */
-};
+#include "request_limits.h"
 
 /* ---- sets of keys ----
  *

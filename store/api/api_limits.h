@@ -117,7 +117,6 @@ enum {
     JSON_DEPTH_MAX = 64,
     /* Elements and fields. jansson needs a millisecond for so many. The largest txn has 5,000. */
     JSON_VALUES_MAX = 6000,
-    JSON_TEXT_BYTES_MAX = 128 * 1024,     /* without long values: jansson needs a millisecond */
     DECODE_BYTES_EXTRA = 4 * 1024 * 1024, /* memory for decoding, besides the message */
 
     /* ---- replies ---- */

@@ -7,8 +7,6 @@
 #include "api_limits.h"
 #include "base64.h"
 
-enum { LONG_STRING = 64 /* longer than any reference */ };
-
 static bool is_space(uint8_t c)
 {
     return c == ' ' || c == '\n' || c == '\r' || c == '\t';
@@ -188,7 +186,7 @@ int json_shorten(
         size_t before = ret_values->len;
         struct bytes s = quote != NULL ? string_at(text, at, &n) : (struct bytes){0};
 
-        if (s.len >= LONG_STRING && decode(s, ret_values)) {
+        if (s.len >= JSON_LONG_STRING && decode(s, ret_values)) {
             strbuf_append(ret_text, text.data + copied, at + 1 - copied);
             strbuf_printf(ret_text, "\\u0000%zu %zu", before, ret_values->len - before);
             copied = at + 1 + s.len;

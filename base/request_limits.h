@@ -1,0 +1,14 @@
+/* The limits of a request. The store enforces them, and the command line fits its requests into
+ * them. A request beyond a limit fails with an error of its own. */
+#ifndef DECREE_BASE_REQUEST_LIMITS_H
+#define DECREE_BASE_REQUEST_LIMITS_H
+
+enum {
+    REQUEST_BYTES_MAX = 1536 * 1024, /* of its entry in the log; etcd's default */
+    TXN_OPS_MAX = 128,               /* in each list of a txn; nested txns share the rest */
+    TXN_DEPTH_MAX = 8, /* txns within each other; etcd has no limit, ours protects the stack */
+    JSON_TEXT_BYTES_MAX = 128 * 1024, /* without long strings: jansson needs a millisecond */
+    JSON_LONG_STRING = 64, /* from this length on, base64 counts only as a shorter reference */
+};
+
+#endif
