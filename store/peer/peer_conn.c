@@ -457,12 +457,6 @@ static void conn_on_resolved(uv_getaddrinfo_t *req, int status, struct addrinfo 
     release(c);
 }
 
-/* Reports a failure of peer_conn_dial later, from the loop, as all failures are. */
-static void conn_on_stillborn(uv_timer_t *timer)
-{
-    fail(timer->data, "cannot start a connection");
-}
-
 struct peer_conn *peer_conn_dial(uv_loop_t *loop, struct peer_host at, const struct peer_tls *tls,
     struct peer_conn_count *count, const struct peer_conn_ops *ops, void *data)
 {
@@ -490,7 +484,7 @@ struct peer_conn *peer_conn_dial(uv_loop_t *loop, struct peer_host at, const str
         }
     }
     if (err < 0) {
-        (void)uv_timer_start(&c->timer, conn_on_stillborn, 0, 0);
+        peer_conn_abort(c, uv_strerror(err)); /* later, from the loop, as all failures */
     }
     return c;
 }

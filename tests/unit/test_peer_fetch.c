@@ -92,6 +92,18 @@ TEST(peer, an_incomplete_or_invalid_answer_is_refused)
     assert_true(parse_answer("SSH-2.0-x\r\n", "") < 0);
 }
 
-TEST_MAIN(UNIT(peer, a_joining_machine_gets_the_table_of_members),
+/* The kernel refuses TCP to a multicast address at once, as it does without a route. */
+TEST(peer, a_failed_dial_is_reported_with_its_reason)
+{
+    _cleanup_strbuf_ struct strbuf body = {0};
+    _cleanup_err_ struct err e = {0};
+
+    assert_true(peer_fetch_members((struct peer_host){.host = "224.0.0.1", .port = 2380}, NULL,
+                    END_LIMIT_MS, &body, &e) < 0);
+    assert_string_equal(e.text, "network is unreachable");
+}
+
+TEST_MAIN(UNIT(peer, a_failed_dial_is_reported_with_its_reason),
+    UNIT(peer, a_joining_machine_gets_the_table_of_members),
     UNIT(peer, a_question_may_be_answered_late_or_never),
     UNIT(peer, an_incomplete_or_invalid_answer_is_refused))
