@@ -4,7 +4,6 @@
 #include "address.h"
 #include "clock.h"
 
-#include <arpa/inet.h>
 #include <stdio.h>
 #include <time.h>
 
@@ -13,7 +12,6 @@
 #include <openssl/x509v3.h>
 
 #include "file.h"
-#include "log.h"
 
 enum {
     SKEW_S = 24 * 60 * 60, /* a certificate begins so much earlier, for hosts with slow clocks */

@@ -5,8 +5,6 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "macros.h"
-
 enum { POLY_REFLECTED = (int)0x82f63b78 };
 
 static uint32_t table[8][256];

@@ -9,7 +9,6 @@
 #include "address.h"
 #include "base64.h"
 #include "crc32c.h"
-#include "log.h"
 
 #define SCHEME "https://"
 

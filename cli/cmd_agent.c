@@ -1,7 +1,6 @@
 /* agent status: prints the state of each service on each host. agent render: becomes decreed-agent,
  * which has the templates and runs with this host's rights. */
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "alloc.h"
 #include "commands.h"
 #include "fleet.h"
 #include "login.h"

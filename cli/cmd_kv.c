@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "alloc.h"
 #include "buf.h"
 #include "selection.h"
 #include "table.h"

@@ -3,9 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
-#include "alloc.h"
 #include "clock.h"
 #include "commands.h"
 #include "duration.h"

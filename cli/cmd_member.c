@@ -4,8 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "alloc.h"
-#include "buf.h"
 #include "member.h"
 #include "table.h"
 

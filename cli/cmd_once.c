@@ -13,7 +13,6 @@
 #include "clock.h"
 #include "duration.h"
 #include "lock.h"
-#include "member.h"
 #include "slot.h"
 #include "table.h"
 

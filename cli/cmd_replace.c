@@ -14,10 +14,8 @@
 #include <string.h>
 
 #include "alloc.h"
-#include "buf.h"
 #include "clock.h"
 #include "member.h"
-#include "table.h"
 
 enum {
     /* Pause between two attempts to promote: only an attempt shows whether the learner is in sync.

@@ -1,12 +1,10 @@
 /* status: asks the endpoints, learns the members from the first answer, and then asks the remaining
  * members. A dead member gets a line of the table with the reason. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "alloc.h"
 #include "buf.h"
 #include "member.h"
 #include "table.h"

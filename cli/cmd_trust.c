@@ -9,7 +9,6 @@
 #include "commands.h"
 #include "duration.h"
 #include "joining.h"
-#include "member.h"
 #include "table.h"
 
 /* ---- tokens ---- */

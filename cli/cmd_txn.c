@@ -6,8 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "alloc.h"
-#include "table.h"
 #include "txn_parse.h"
 
 typedef int (*line_parser)(const char *line, json_t **ret, struct err *reterr);

@@ -7,7 +7,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -15,7 +14,6 @@
 
 #include "alloc.h"
 #include "backoff.h"
-#include "buf.h"
 #include "file.h"
 #include "table.h"
 

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "alloc.h"
 #include "commands.h"
 #include "complete.h"
 #include "log.h"

@@ -4,7 +4,6 @@
 
 #include <inttypes.h>
 #include <signal.h>
-#include <sys/utsname.h>
 
 #include "clock.h"
 #include "table.h"

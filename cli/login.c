@@ -7,7 +7,6 @@
 #include "login.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <termios.h>

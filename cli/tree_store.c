@@ -4,7 +4,6 @@
  * its key. The records come newest first, so the last old value of a key is the wanted value. */
 #include "tree_store.h"
 
-#include <errno.h>
 #include <inttypes.h>
 
 #include "commands.h"

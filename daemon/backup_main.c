@@ -2,11 +2,9 @@
  * options of the new member and makes its data directory (store/replica/backup.h). */
 #include "backup_main.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "alloc.h"
 #include "backup.h"
 #include "json_proto.h"
 #include "offline.h"

@@ -1,7 +1,6 @@
 /* decreed: reads the options and becomes the process chosen by --role. */
 #include <errno.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

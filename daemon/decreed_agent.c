@@ -1,7 +1,6 @@
 /* decreed-agent: the agent of a host, as a program of its own. With --render it prints the changes
  * that the agent would make. */
 #include <errno.h>
-#include <limits.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/prctl.h>

@@ -6,8 +6,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "macros.h"
-
 enum { KILLED = 128 }; /* plus the number of the signal, as in a shell */
 
 static _Noreturn void serve(const sigset_t *signals, pid_t child)

@@ -2,9 +2,6 @@
 #include "host_names.h"
 #include "bytes.h"
 
-#include <ifaddrs.h>
-#include <limits.h>
-#include <netdb.h>
 #include <string.h>
 #include <sys/socket.h>
 

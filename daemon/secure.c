@@ -13,7 +13,6 @@
 
 #include <errno.h>
 #include <sysexits.h>
-#include <time.h>
 
 #include "authority.h"
 #include "clock.h"

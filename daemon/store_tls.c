@@ -8,7 +8,6 @@
 
 #include <errno.h>
 #include <openssl/ssl.h>
-#include <time.h>
 
 #include "cert.h"
 #include "file.h"

@@ -4,8 +4,6 @@
  * newest exchange of the largest connection ends. */
 #include "exchange.h"
 
-#include <ctype.h>
-
 #include "api_impl.h"
 #include "login.h"
 #include "route.h"

@@ -10,7 +10,6 @@
 #include "clock.h"
 
 #include <sys/random.h>
-#include <time.h>
 
 #include "api_impl.h"
 #include "auth_check.h"

@@ -10,7 +10,6 @@
 #include <openssl/crypto.h>
 
 #include "alloc.h"
-#include "log.h"
 
 enum {
     /* Of libuv's four threads. Lookups of names and the return of free memory need the others. */

@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "audit.h"
-#include "encode.h"
 #include "grpc_text.h"
 #include "journal.h"
 #include "json_proto.h"

@@ -14,7 +14,6 @@
 #include "decode.h"
 
 #include <inttypes.h>
-#include <time.h>
 
 #include "audit.h"
 #include "authority.h"

@@ -13,7 +13,6 @@
 #include "alloc.h"
 #include "clock.h"
 #include "journal.h"
-#include "log.h"
 #include "node_impl.h"
 #include "node_join.h"
 #include "node_notes.h"

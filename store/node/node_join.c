@@ -4,10 +4,8 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <string.h>
 
 #include "address.h"
-#include "alloc.h"
 #include "peer.h"
 
 enum { ASK_MS = 5000 /* a person waits at the terminal and can start the member again */ };

@@ -1,5 +1,4 @@
 /* Fills in a node's options: defaults, and the list of founding members. */
-#include "alloc.h"
 #include "node_impl.h"
 
 enum {

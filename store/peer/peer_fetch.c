@@ -4,7 +4,6 @@
 #include "peer.h"
 
 #include <errno.h>
-#include <http_parser.h>
 
 #include "peer_conn.h"
 #include "peer_hello.h"

@@ -9,9 +9,7 @@
  * older one is asked for a sign of life: any bytes keep it, and the new one is refused. */
 #include "peer_internal.h"
 
-#include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "log.h"
 

@@ -11,8 +11,6 @@
 #include <unistd.h>
 
 #include "file.h"
-#include "log.h"
-#include "scope.h"
 #include "services_config.h"
 
 static void assert_starts_with(const char *text, const char *expected)
