@@ -14,7 +14,6 @@
 #include "clock.h"
 #include "journal.h"
 #include "node_impl.h"
-#include "node_join.h"
 #include "node_notes.h"
 #include "splitmix.h"
 
@@ -195,14 +194,6 @@ void node_after_turn(struct node *n)
 
 /* ---- opening ---- */
 
-static int on_join(void *data, const struct members *founders, const struct store_member *self,
-    struct members_answer *ret, struct err *reterr)
-{
-    const struct node *n = data;
-
-    return node_join_ask(founders, self, n->peer_tls, ret, reterr);
-}
-
 static int open_replica(struct node *n, const struct node_options *o, struct err *reterr)
 {
     struct replica_options replica = {.name = o->name,
@@ -210,7 +201,7 @@ static int open_replica(struct node *n, const struct node_options *o, struct err
         .founders = &n->founders,
         .token = o->initial_cluster_token,
         .existing = o->initial_cluster_existing,
-        .join = on_join,
+        .join = node_join_ask,
         .join_data = n,
         .force_new_cluster = n->force_due,
         .peer_urls = o->initial_advertise_peer_urls,

@@ -4,8 +4,8 @@
 #ifndef DECREE_STORE_NODE_NODE_IMPL_H
 #define DECREE_STORE_NODE_NODE_IMPL_H
 
+#include "list.h"
 #include "node.h"
-#include "node_joiners.h"
 #include "node_vitals.h"
 #include "peer.h"
 #include "replica.h"
@@ -28,7 +28,9 @@ struct node {
     const struct peer_tls *peer_tls;
     struct replica_env env;
     struct journal *journal; /* owned; NULL: off */
-    struct node_joiners joiners;
+    struct list joiners;     /* owned; their reads of the members are under way */
+    unsigned n_joiners;
+    unsigned joiner_ticks; /* for such a read; then the joiner gets this member's own table */
     struct node_vitals vitals;
     struct node_round_trips round_trips[PEER_MEMBERS_MAX]; /* of the linked members, then zeros */
     uint64_t measured_ms;                                  /* when they were measured last */
@@ -94,6 +96,21 @@ int node_links_open(
 void node_links_tick(struct node *n);
 /* Makes the links match the replica's table of members. */
 void node_links_update(struct node *n);
+
+/* ---- node_join.c: this member joins ---- */
+
+/* Implements replica_options.join. Asks the members in `founders`, at their peer URLs, until an
+ * answer comes from a linearizable read. If there is none, *ret is the newest answer. Blocks, up to
+ * 5 s for each silent URL. -EHOSTUNREACH if nobody answers, DECREE_EINVALID_CONFIG if `founders`
+ * lists only `self`. */
+int node_join_ask(void *node, const struct members *founders, const struct store_member *self,
+    struct members_answer *ret, struct err *reterr);
+
+/* ---- node_joiners.c: other processes join ---- */
+
+/* Implements peers_ops.members. Answers now or later, through peers_tell_members. */
+void node_joiners_add(void *node, uint64_t question);
+void node_joiners_tick(struct node *n);
 
 /* ---- node_journal.c ---- */
 

@@ -1,6 +1,6 @@
 /* The questions of a new member before its loop runs: it asks the members in turn for their table
  * of members, and keeps the best answer. */
-#include "node_join.h"
+#include "node_impl.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -62,10 +62,10 @@ static bool ask_member(struct asking *a, const struct store_member *member)
     return false;
 }
 
-int node_join_ask(const struct members *founders, const struct store_member *self,
-    const struct peer_tls *tls, struct members_answer *ret, struct err *reterr)
+int node_join_ask(void *node, const struct members *founders, const struct store_member *self,
+    struct members_answer *ret, struct err *reterr)
 {
-    struct asking a = {.tls = tls};
+    struct asking a = {.tls = ((const struct node *)node)->peer_tls};
     int err = 0;
 
     for (size_t i = 0; i < founders->n; i++) {

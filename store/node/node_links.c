@@ -349,13 +349,6 @@ static void on_moved(void *data, uint64_t from, const char *urls)
     }
 }
 
-static void on_question(void *data, uint64_t question)
-{
-    struct node *n = data;
-
-    node_joiners_add(&n->joiners, question);
-}
-
 static void on_refused(
     void *data, uint64_t by, enum peer_refusal refusal, struct peer_position at, const char *why)
 {
@@ -387,7 +380,7 @@ static const struct peers_ops peers_ops = {.frame = on_frame,
     .position = on_position,
     .stranger = on_stranger,
     .moved = on_moved,
-    .members = on_question,
+    .members = node_joiners_add,
     .refused = on_refused};
 
 void node_recheck_certificates(struct node *n)
@@ -406,8 +399,8 @@ int node_links_open(
         .hello_ms = MAX(2 * o->election_ms, HELLO_MS_MIN)};
 
     n->peers = peers_new(n->loop, &options, &peers_ops, n);
-    node_joiners_init(&n->joiners, n->replica, n->peers,
-        MIN(2 * o->election_ms, (unsigned)JOINER_MS_MAX) / o->heartbeat_ms);
+    list_init(&n->joiners);
+    n->joiner_ticks = MIN(2 * o->election_ms, (unsigned)JOINER_MS_MAX) / o->heartbeat_ms;
     for (size_t i = 0; i < o->n_peer_sockets; i++) {
         int err = peers_listen(n->peers, &o->peer_sockets[i], reterr);
 

@@ -64,7 +64,7 @@ static void on_tick(uv_timer_t *timer)
     struct node *n = timer->data;
 
     replica_tick(n->replica);
-    node_joiners_tick(&n->joiners);
+    node_joiners_tick(n);
     node_links_tick(n);
     node_vitals_tick(n);
 }

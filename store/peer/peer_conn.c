@@ -53,6 +53,13 @@ struct peer_conn {
 
 /* ---- the end ---- */
 
+void peer_conn_count_release(struct peer_conn_count *count)
+{
+    if (--count->n == 0 && count->on_zero != NULL) {
+        count->on_zero(count->data);
+    }
+}
+
 static void release(struct peer_conn *c)
 {
     struct peer_conn_count *count = c->count;
@@ -70,9 +77,7 @@ static void release(struct peer_conn *c)
     tls_session_free(c->session);
     strbuf_deinit(&c->plain);
     free(c);
-    if (--count->n == 0 && count->on_zero != NULL) {
-        count->on_zero(count->data);
-    }
+    peer_conn_count_release(count);
 }
 
 static void conn_on_handle_closed(uv_handle_t *h)

@@ -28,6 +28,8 @@ struct peer_conn_count {
     uint64_t iteration_ms, handshakes_ns; /* the time of accepted handshakes at this uv_now */
 };
 
+void peer_conn_count_release(struct peer_conn_count *count);
+
 /* Looks the name up in the background, and connects to its first address. tls may be NULL. */
 struct peer_conn *peer_conn_dial(uv_loop_t *loop, struct peer_host at, const struct peer_tls *tls,
     struct peer_conn_count *count, const struct peer_conn_ops *ops, void *data);

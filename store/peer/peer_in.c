@@ -406,7 +406,7 @@ static void in_on_connection(uv_stream_t *stream, int status)
     in = xcalloc(1, sizeof(*in));
     in->peers = p;
     in->conn = peer_conn_accept(
-        stream, listener->is_tls ? p->options.tls->server : NULL, &p->conns, &in_ops, in);
+        stream, listener->is_tls ? p->options.tls->server : NULL, &p->open, &in_ops, in);
     if (in->conn == NULL) {
         free(in);
         return;
@@ -427,11 +427,9 @@ static void in_on_connection(uv_stream_t *stream, int status)
 static void in_on_listener_closed(uv_handle_t *h)
 {
     struct peer_listener *listener = h->data;
-    struct peers *p = listener->peers;
 
+    peer_conn_count_release(&listener->peers->open);
     free(listener);
-    p->handles--;
-    peers_check_closed(p);
 }
 
 void peer_in_unlisten(struct peer_listener *listener)
@@ -452,7 +450,7 @@ int peers_listen(struct peers *p, struct bound_socket *socket_consume, struct er
     (void)uv_tcp_init(p->loop, &listener->tcp);
     listener->tcp.data = listener;
     list_add_tail(&p->listeners, &listener->link);
-    p->handles++;
+    p->open.n++;
     err = uv_tcp_open(&listener->tcp, socket_consume->fd);
     if (err == 0) {
         socket_consume->fd = -1;

@@ -80,10 +80,9 @@ struct peers {
     void *data;
     struct list list, incoming, listeners;
     size_t n_incoming;
-    uint64_t questions;        /* counts questions */
-    char *own_urls, *new_urls; /* owned, "" at first */
-    struct peer_conn_count conns;
-    size_t handles; /* timers and listeners; their close callbacks are due */
+    uint64_t questions;          /* counts questions */
+    char *own_urls, *new_urls;   /* owned, "" at first */
+    struct peer_conn_count open; /* connections, timers and listeners, and 1 until peers_close */
     bool closing;
     void (*closed)(void *data);
     void *closed_data;
@@ -113,8 +112,6 @@ bool peers_is_removed(const struct peers *p, uint64_t id);
 bool peer_is_listed_there(const struct peer *peer);
 /* Forgets the addresses that the member has stated. */
 void peer_forget_stated(struct peer *peer);
-/* Call this after a part of p was freed: finishes peers_close if it was the last part. */
-void peers_check_closed(struct peers *p);
 
 /* ---- peer_tls.c ---- */
 

@@ -201,7 +201,7 @@ void peer_link_start(struct peer_link *l)
     l->at = (struct peer_host){xstrdup(at.host), at.port, at.is_tls};
     l->state = LINK_DIALING;
     peer_hello_reader_init(&l->hello, false);
-    l->conn = peer_conn_dial(p->loop, at, p->options.tls, &p->conns, &link_ops, l);
+    l->conn = peer_conn_dial(p->loop, at, p->options.tls, &p->open, &link_ops, l);
     peer_conn_deadline(l->conn, p->options.hello_ms, PEER_SILENT_TEXT);
 }
 

@@ -34,17 +34,9 @@ static void peers_on_last_closed(uv_handle_t *h)
     free(p);
 }
 
-void peers_check_closed(struct peers *p)
+static void peers_on_all_closed(void *data)
 {
-    if (p->closing && p->handles == 0 && p->conns.n == 0 && list_empty(&p->listeners) &&
-        !uv_is_closing((uv_handle_t *)&p->last)) {
-        uv_close((uv_handle_t *)&p->last, peers_on_last_closed);
-    }
-}
-
-static void peers_on_no_conns(void *data)
-{
-    peers_check_closed(data);
+    uv_close((uv_handle_t *)&((struct peers *)data)->last, peers_on_last_closed);
 }
 
 static void free_address(struct peer_address *a)
@@ -63,11 +55,9 @@ void peer_forget_stated(struct peer *peer)
 static void peers_on_timer_closed(uv_handle_t *h)
 {
     struct peer *peer = h->data;
-    struct peers *p = peer->peers;
 
+    peer_conn_count_release(&peer->peers->open);
     free(peer);
-    p->handles--;
-    peers_check_closed(p);
 }
 
 static void peer_end(struct peer *peer)
@@ -103,7 +93,7 @@ void peers_close(struct peers *p, void (*cb)(void *data), void *data)
     while (!list_empty(&p->incoming)) {
         peer_in_end(list_entry(p->incoming.next, struct peer_in, link), false);
     }
-    peers_check_closed(p);
+    peer_conn_count_release(&p->open);
 }
 
 /* ---- members ---- */
@@ -120,7 +110,7 @@ struct peers *peers_new(
     p->data = data;
     p->own_urls = xstrdup("");
     p->new_urls = xstrdup("");
-    p->conns = (struct peer_conn_count){.on_zero = peers_on_no_conns, .data = p};
+    p->open = (struct peer_conn_count){.n = 1, .on_zero = peers_on_all_closed, .data = p};
     list_init(&p->list);
     list_init(&p->incoming);
     list_init(&p->listeners);
@@ -150,7 +140,7 @@ static void add(struct peers *p, const struct peer_address *a)
     peer->stream = (struct peer_link){.peer = peer, .channel = PEER_SNAPSHOT};
     (void)uv_timer_init(p->loop, &peer->retry);
     peer->retry.data = peer;
-    p->handles++;
+    p->open.n++;
     list_add_tail(&p->list, &peer->link);
     peer_link_start(&peer->messages);
 }
