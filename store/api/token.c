@@ -13,7 +13,8 @@ enum { SIGNATURE_BYTES = 32, TOKEN_BYTES_MAX = 4096 };
 static void append_hex(struct strbuf *out, struct bytes b)
 {
     for (size_t i = 0; i < b.len; i++) {
-        strbuf_printf(out, "%02x", b.data[i]);
+        strbuf_append_char(out, "0123456789abcdef"[b.data[i] >> 4]);
+        strbuf_append_char(out, "0123456789abcdef"[b.data[i] & 15]);
     }
 }
 
@@ -46,54 +47,28 @@ void token_make(const struct auth *a, const char *user, uint64_t end_s, struct s
     append_hex(out, bytes_make(signature, sizeof(signature)));
 }
 
-static int digit(uint8_t c)
-{
-    return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
-static bool read_hex(struct bytes text, struct strbuf *out)
-{
-    for (size_t i = 0; i + 1 < text.len; i += 2) {
-        int high = digit(text.data[i]), low = digit(text.data[i + 1]);
-
-        if (high < 0 || low < 0 || high + low == 0) {
-            return false;
-        }
-        strbuf_append_char(out, (char)(high << 4 | low));
-    }
-    return text.len != 0 && text.len % 2 == 0;
-}
-
-static bool read_number(struct bytes text, uint64_t *ret)
-{
-    *ret = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9' || i == 18) {
-            return false;
-        }
-        *ret = *ret * 10 + (uint64_t)(text.data[i] - '0');
-    }
-    return text.len != 0;
-}
-
+/* Reads name and time leniently, and makes their token again. No other spelling is accepted. */
 int token_read(
     const struct auth *a, struct bytes token, struct strbuf *ret_user, uint64_t *ret_end_s)
 {
-    uint8_t signature[SIGNATURE_BYTES];
+    struct bytes rest = token, name = bytes_cut(&rest, '.'), end = bytes_cut(&rest, '.');
     _cleanup_strbuf_ struct strbuf right = {0};
-    const struct auth_user *u;
 
-    if (token.len > TOKEN_BYTES_MAX || auth_secret(a).len == 0 ||
-        !read_hex(bytes_cut(&token, '.'), ret_user) ||
-        !read_number(bytes_cut(&token, '.'), ret_end_s)) {
+    if (token.len > TOKEN_BYTES_MAX || auth_secret(a).len == 0) {
         return DECREE_EINVALID_TOKEN;
     }
-    u = auth_find_user(a, strbuf_cstr(ret_user));
-    if (u == NULL) {
+    for (size_t i = 0; i + 1 < name.len; i += 2) {
+        strbuf_append_char(ret_user,
+            (char)(OPENSSL_hexchar2int(name.data[i]) * 16 + OPENSSL_hexchar2int(name.data[i + 1])));
+    }
+    *ret_end_s = 0;
+    for (size_t i = 0; i < end.len; i++) {
+        *ret_end_s = *ret_end_s * 10 + (uint64_t)(end.data[i] - '0');
+    }
+    if (auth_find_user(a, strbuf_cstr(ret_user)) == NULL) {
         return DECREE_EINVALID_TOKEN;
     }
-    sign(a, u, *ret_end_s, signature);
-    append_hex(&right, bytes_make(signature, sizeof(signature)));
+    token_make(a, strbuf_cstr(ret_user), *ret_end_s, &right);
     return token.len == right.len && CRYPTO_memcmp(token.data, right.data, right.len) == 0
         ? 0
         : DECREE_EINVALID_TOKEN;
