@@ -6,17 +6,14 @@
 #include <unistd.h>
 
 #include "alloc.h"
-#include "backup_main.h"
 #include "file.h"
 #include "installed_join.h"
 #include "joining.h"
 #include "log.h"
-#include "log_main.h"
+#include "offline.h"
 #include "options.h"
 #include "store_main.h"
 #include "supervisor.h"
-
-enum { EXIT_USAGE = 2 };
 
 enum role { ROLE_BOTH, ROLE_STORE, ROLE_AGENT };
 

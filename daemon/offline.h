@@ -1,4 +1,4 @@
-/* Shared by the commands that work on files while no member runs. */
+/* The commands that work on files while no member runs. */
 #ifndef DECREE_DAEMON_OFFLINE_H
 #define DECREE_DAEMON_OFFLINE_H
 
@@ -6,6 +6,14 @@
 
 /* The exit codes of `decree help`, since decree passes them on. */
 enum { EXIT_SAID_NO = 1, EXIT_USAGE = 2, EXIT_INTERNAL = 5 };
+
+/* argv[0] is "snapshot" or "log". Both return the exit code.
+ *
+ *     snapshot status FILE               prints one line of JSON
+ *     snapshot restore FILE [options]    makes a data directory
+ *     log cut DATA-DIR [--all-members]   removes unreadable entries (store/replica/log_cut.h) */
+int backup_main(int argc, char **argv);
+int log_main(int argc, char **argv);
 
 /* Prints the error after the name of the command. Returns its exit code. */
 int offline_fail(const char *command, const struct err *e, int rc);
