@@ -54,6 +54,22 @@ static inline struct bytes bytes_skip(struct bytes b, size_t n)
     return bytes_make(b.data + n, b.len - n);
 }
 
+/* The length of the UTF-8 character at text[at], or 0 if it is invalid (RFC 3629 section 4). */
+static inline size_t bytes_utf8_len(struct bytes text, size_t at)
+{
+    const uint8_t *p = text.data + at;
+    size_t n = *p < 0x80 ? 1 : *p < 0xc2 ? 0 : *p < 0xe0 ? 2 : *p < 0xf0 ? 3 : *p < 0xf5 ? 4 : 0;
+    uint8_t low = *p == 0xe0 ? 0xa0 : *p == 0xf0 ? 0x90 : 0x80;
+    uint8_t high = *p == 0xed ? 0x9f : *p == 0xf4 ? 0x8f : 0xbf;
+
+    for (size_t i = 1; i < n; i++, low = 0x80, high = 0xbf) {
+        if (at + i == text.len || p[i] < low || p[i] > high) {
+            return 0;
+        }
+    }
+    return n;
+}
+
 /* Removes the text up to the first separator, and the separator. Returns the removed text. Without
  * a separator, nothing is left. */
 struct bytes bytes_cut(struct bytes *text, char separator);

@@ -47,10 +47,9 @@ static const char *action_of(const struct key_change *k)
 /* The complete key on a single line. The caller's. */
 static char *label_of(struct selection s, struct bytes rest)
 {
-    _cleanup_strbuf_ struct strbuf key = {0}, text = {0};
+    _cleanup_strbuf_ struct strbuf key = {0};
 
-    text_escape(&text, selection_join(s, rest, &key));
-    return strbuf_take_cstr(&text);
+    return text_escaped(selection_join(s, rest, &key));
 }
 
 static void print_json(const struct changes *c, int64_t revision)

@@ -85,10 +85,9 @@ static void print_long_reasons(const json_t *reports)
             v3_text(report, "service"), dest[0] != 0 ? " (" : "", dest, dest[0] != 0 ? ")" : "",
             v3_text(report, "state"));
         for (struct bytes rest = bytes_str(reason); rest.len > 0;) {
-            _cleanup_strbuf_ struct strbuf shown = {0};
+            _cleanup_free_ char *shown = text_escaped(bytes_cut(&rest, '\n'));
 
-            text_escape(&shown, bytes_cut(&rest, '\n'));
-            (void)printf("    %s\n", strbuf_cstr(&shown));
+            (void)printf("    %s\n", shown);
         }
     }
 }

@@ -71,20 +71,16 @@ static void print_roles(const struct cli *cli _unused_, const json_t *reply)
 static void print_range(const json_t *permission)
 {
     _cleanup_free_ char *key_memory = NULL, *end_memory = NULL;
-    struct bytes key = v3_bytes(permission, "key", &key_memory);
     struct bytes end = v3_bytes(permission, "range_end", &end_memory);
-    _cleanup_strbuf_ struct strbuf text = {0};
+    _cleanup_free_ char *from = text_escaped(v3_bytes(permission, "key", &key_memory));
+    _cleanup_free_ char *to = text_escaped(end);
 
-    text_escape(&text, key);
     if (end.len == 1 && end.data[0] == 0) {
-        (void)printf("\t[%s, <open ended>\n", strbuf_cstr(&text));
+        (void)printf("\t[%s, <open ended>\n", from);
     } else if (end.len == 0) {
-        (void)printf("\t%s\n", strbuf_cstr(&text));
+        (void)printf("\t%s\n", from);
     } else {
-        _cleanup_strbuf_ struct strbuf end_text = {0};
-
-        text_escape(&end_text, end);
-        (void)printf("\t[%s, %s)\n", strbuf_cstr(&text), strbuf_cstr(&end_text));
+        (void)printf("\t[%s, %s)\n", from, to);
     }
 }
 

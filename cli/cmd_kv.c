@@ -14,10 +14,20 @@
 /* One zero byte. As range_end it means "to the end", as key with this range_end "everything". */
 static const struct bytes nul_byte = {(const uint8_t *)"", 1};
 
-static void set_flag(json_t *request, const char *field, const struct args *args, enum flag_id id)
+/* A command has only its own flags, so a single table serves all requests. */
+static void set_switches(json_t *request, const struct args *args)
 {
-    if (args_has(args, id)) {
-        json_object_set_new(request, field, json_true());
+    static const char *const fields[FLAG_END_] = {[FLAG_PREV_KV] = "prev_kv",
+        [FLAG_IGNORE_VALUE] = "ignore_value",
+        [FLAG_IGNORE_LEASE] = "ignore_lease",
+        [FLAG_SERIALIZABLE] = "serializable",
+        [FLAG_KEYS_ONLY] = "keys_only",
+        [FLAG_COUNT_ONLY] = "count_only"};
+
+    for (enum flag_id id = 0; id < FLAG_END_; id++) {
+        if (fields[id] != NULL && args_has(args, id)) {
+            json_object_set_new(request, fields[id], json_true());
+        }
     }
 }
 
@@ -42,6 +52,7 @@ int kv_set_range(json_t *request, const struct args *args, struct err *reterr)
         json_object_set_new(request, "range_end", v3_from_bytes(bytes_str(args->words[1])));
     }
     json_object_set_new(request, "key", v3_from_bytes(key.len != 0 ? key : nul_byte));
+    set_switches(request, args);
     return 0;
 }
 
@@ -74,9 +85,9 @@ static int put_value(
     return r;
 }
 
-int kv_put_request(const struct args *args, bool may_read_stdin, json_t **ret, struct err *reterr)
+int kv_put_request(
+    json_t *request, const struct args *args, bool may_read_stdin, struct err *reterr)
 {
-    json_auto_t *request = json_object();
     int64_t lease = 0;
     int r =
         args_has(args, FLAG_LEASE) ? lease_id_parse(args->values[FLAG_LEASE], &lease, reterr) : 0;
@@ -84,21 +95,12 @@ int kv_put_request(const struct args *args, bool may_read_stdin, json_t **ret, s
     if (r == 0 && args->words[0][0] == 0) {
         r = err_set(reterr, -EINVAL, "the key is empty");
     }
-    if (r == 0) {
-        r = put_value(request, args, may_read_stdin, reterr);
-    }
-    if (r < 0) {
-        return r;
-    }
     json_object_set_new(request, "key", v3_from_bytes(bytes_str(args->words[0])));
     if (lease != 0) {
         json_object_set_new(request, "lease", v3_from_int(lease));
     }
-    set_flag(request, "prev_kv", args, FLAG_PREV_KV);
-    set_flag(request, "ignore_value", args, FLAG_IGNORE_VALUE);
-    set_flag(request, "ignore_lease", args, FLAG_IGNORE_LEASE);
-    *ret = TAKE_PTR(request);
-    return 0;
+    set_switches(request, args);
+    return r != 0 ? r : put_value(request, args, may_read_stdin, reterr);
 }
 
 /* Sets the field to the number of the flag's word in the protocol's enum. */
@@ -120,11 +122,10 @@ static int set_choice(json_t *request, const char *field, const struct args *arg
     return err_set(reterr, -EINVAL, "\"%s\" is none of %s", args->values[id], strbuf_cstr(&known));
 }
 
-int kv_get_request(const struct args *args, json_t **ret, struct err *reterr)
+int kv_get_request(json_t *request, const struct args *args, struct err *reterr)
 {
     static const char *const targets[] = {"key", "version", "create", "modify", "value"};
     static const char *const orders[] = {"none", "ascend", "descend"};
-    json_auto_t *request = json_object();
     int64_t limit = 0, rev = 0;
     int r = kv_set_range(request, args, reterr);
 
@@ -136,9 +137,6 @@ int kv_get_request(const struct args *args, json_t **ret, struct err *reterr)
     r = r != 0
         ? r
         : set_choice(request, "sort_order", args, FLAG_ORDER, orders, ARRAY_SIZE(orders), reterr);
-    if (r < 0) {
-        return r;
-    }
     if (args_has(args, FLAG_SORT_BY) && !args_has(args, FLAG_ORDER)) {
         json_object_set_new(request, "sort_order", json_integer(1));
     }
@@ -148,20 +146,6 @@ int kv_get_request(const struct args *args, json_t **ret, struct err *reterr)
     if (rev != 0) {
         json_object_set_new(request, "revision", v3_from_int(rev));
     }
-    set_flag(request, "serializable", args, FLAG_SERIALIZABLE);
-    set_flag(request, "keys_only", args, FLAG_KEYS_ONLY);
-    set_flag(request, "count_only", args, FLAG_COUNT_ONLY);
-    *ret = TAKE_PTR(request);
-    return 0;
-}
-
-int kv_del_request(const struct args *args, json_t **ret, struct err *reterr)
-{
-    json_auto_t *request = json_object();
-    int r = kv_set_range(request, args, reterr);
-
-    set_flag(request, "prev_kv", args, FLAG_PREV_KV);
-    *ret = r == 0 ? TAKE_PTR(request) : NULL;
     return r;
 }
 
@@ -265,11 +249,11 @@ void kv_print_del(const struct cli *cli, const json_t *reply)
 static int run_put(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
-    json_t *request;
-    int r = kv_put_request(args, true, &request, &e);
+    json_auto_t *request = json_object();
+    int r = kv_put_request(request, args, true, &e);
 
     return r != 0 ? cmd_fail(r, &e)
-                  : cmd_call_print(cli, V3_WRITE, "/kv/put", request, kv_print_put);
+                  : cmd_call_print(cli, V3_WRITE, "/kv/put", TAKE_PTR(request), kv_print_put);
 }
 
 static int check_raw(const struct cli *cli, const struct args *args, struct err *reterr)
@@ -288,11 +272,11 @@ static int run_get(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
     json_auto_t *reply = NULL;
-    json_t *request = NULL;
+    json_auto_t *request = json_object();
     int r = check_raw(cli, args, &e);
 
-    r = r != 0 ? r : kv_get_request(args, &request, &e);
-    r = r != 0 ? cmd_fail(r, &e) : cmd_call(cli, V3_READ, "/kv/range", request, &reply);
+    r = r != 0 ? r : kv_get_request(request, args, &e);
+    r = r != 0 ? cmd_fail(r, &e) : cmd_call(cli, V3_READ, "/kv/range", TAKE_PTR(request), &reply);
     if (r != 0) {
         return r;
     }
@@ -310,11 +294,12 @@ static int run_get(struct cli *cli, const struct args *args)
 static int run_del(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
-    json_t *request;
-    int r = kv_del_request(args, &request, &e);
+    json_auto_t *request = json_object();
+    int r = kv_set_range(request, args, &e);
 
-    return r != 0 ? cmd_fail(r, &e)
-                  : cmd_call_print(cli, V3_WRITE, "/kv/deleterange", request, kv_print_del);
+    return r != 0
+        ? cmd_fail(r, &e)
+        : cmd_call_print(cli, V3_WRITE, "/kv/deleterange", TAKE_PTR(request), kv_print_del);
 }
 
 const struct command cmd_put = {

@@ -134,7 +134,7 @@ static int renew(struct cli *cli, int64_t id, int64_t *ret_ttl)
 
 static int run_keep_alive(struct cli *cli, const struct args *args)
 {
-    uint64_t renewed_ms, alive_ms;
+    uint64_t renewed_ms;
     int64_t id, ttl = 0;
     int r = read_id(args, &id);
 
@@ -143,7 +143,6 @@ static int run_keep_alive(struct cli *cli, const struct args *args)
         return r;
     }
     rpc_catch_interrupts(cli->rpc);
-    alive_ms = (uint64_t)ttl * 1000;
     renewed_ms = clock_boot_ms();
     /* Renews after a third of the life. This leaves time for renewals that fail: these are repeated
      * each second until the lease has expired. */
@@ -152,8 +151,7 @@ static int run_keep_alive(struct cli *cli, const struct args *args)
         r = renew(cli, id, &ttl);
         if (r == EXIT_DONE) {
             renewed_ms = clock_boot_ms();
-            alive_ms = (uint64_t)ttl * 1000;
-        } else if (r != EXIT_UNREACHABLE || clock_boot_ms() - renewed_ms > alive_ms) {
+        } else if (r != EXIT_UNREACHABLE || clock_boot_ms() - renewed_ms > (uint64_t)ttl * 1000) {
             break;
         }
     }

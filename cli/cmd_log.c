@@ -13,11 +13,10 @@ enum { LIMIT_DEFAULT = 50, VALUE_COLUMNS = 40 };
 static void make_readable(json_t *record, const char *field)
 {
     _cleanup_free_ char *memory = NULL;
-    _cleanup_strbuf_ struct strbuf text = {0};
+    _cleanup_free_ char *text = text_escaped(v3_bytes(record, field, &memory));
 
-    text_escape(&text, v3_bytes(record, field, &memory));
-    if (text.len != 0) {
-        json_object_set_new(record, field, json_string(strbuf_cstr(&text)));
+    if (text[0] != '\0') {
+        json_object_set_new(record, field, json_string(text));
     }
 }
 
@@ -34,10 +33,9 @@ int log_walk(struct rpc *rpc, json_t *request, struct log_walk *w, struct err *r
             return r;
         }
         if (w->cursor != 0 && v3_uint(reply, "member_id") != w->member_id) {
-            (void)err_set(reterr, -EIO,
+            return err_set(reterr, V3_UNREACHABLE,
                 "another member has answered in the middle of the journal: "
                 "try again, with a single member in --endpoints");
-            return V3_UNREACHABLE;
         }
         w->member_id = v3_uint(reply, "member_id");
         w->cursor = v3_uint(reply, "cursor");

@@ -69,9 +69,6 @@ static int run_alarm_disarm(struct cli *cli, const struct args *args _unused_)
     int r = rpc_call(
         cli->rpc, V3_READ, "/maintenance/alarm", json_pack("{s:s}", "action", "GET"), &reply, &e);
 
-    if (r != 0) {
-        return cmd_fail(r, &e);
-    }
     v3_for_each (alarm, json_object_get(reply, "alarms")) {
         r = r == 0 ? disarm(cli, alarm, &e) : r;
         if (r == 0 && cli->format != OUTPUT_JSON) {

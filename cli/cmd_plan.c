@@ -279,20 +279,20 @@ static int run_plan(struct plan *p, struct cli *cli, const struct args *args, in
 static int run_put(struct cli *cli, const struct args *args)
 {
     _cleanup_(plan_deinit) struct plan p = {0};
-    json_t *put = NULL;
-    int r = kv_put_request(args, true, &put, &p.error);
+    json_t *put = json_object();
+    int r = kv_put_request(put, args, true, &p.error);
 
-    p.txn = json_pack("{s:[], s:[{s:o*}]}", "compare", "success", "request_put", put);
+    p.txn = json_pack("{s:[], s:[{s:o}]}", "compare", "success", "request_put", put);
     return run_plan(&p, cli, args, r);
 }
 
 static int run_del(struct cli *cli, const struct args *args)
 {
     _cleanup_(plan_deinit) struct plan p = {0};
-    json_t *del = NULL;
-    int r = kv_del_request(args, &del, &p.error);
+    json_t *del = json_object();
+    int r = kv_set_range(del, args, &p.error);
 
-    p.txn = json_pack("{s:[], s:[{s:o*}]}", "compare", "success", "request_delete_range", del);
+    p.txn = json_pack("{s:[], s:[{s:o}]}", "compare", "success", "request_delete_range", del);
     return run_plan(&p, cli, args, r);
 }
 

@@ -32,7 +32,6 @@ struct replace {
     json_t *members;             /* owned; as last seen */
     const json_t *old, *new;     /* in members, or NULL */
     uint64_t old_id, new_id;     /* 0 = not known */
-    bool told_how;               /* the start command for the new host has been printed */
     struct err e;
 };
 
@@ -236,16 +235,13 @@ static int add_new(struct replace *x)
 
 static void tell_how(struct replace *x)
 {
-    if (!x->told_how) {
-        x->told_how = true;
-        say(x, "\n");
-        member_print_start(x->cli->rpc, x->name, x->urls, x->members,
-            x->cli->format == OUTPUT_JSON ? stderr : stdout);
-        say(x,
-            "\n"
-            "Waiting until the new member is started and in sync. This command can be interrupted "
-            "and run again.\n");
-    }
+    say(x, "\n");
+    member_print_start(
+        x->cli->rpc, x->name, x->urls, x->members, x->cli->format == OUTPUT_JSON ? stderr : stdout);
+    say(x,
+        "\n"
+        "Waiting until the new member is started and in sync. This command can be interrupted "
+        "and run again.\n");
 }
 
 /* Waits for the next attempt. Fails when the time is up or the user interrupts. */
@@ -267,7 +263,7 @@ static int promote_new(struct replace *x, uint64_t wait_ms)
 {
     uint64_t deadline = clock_boot_ms() + wait_ms;
 
-    for (;;) {
+    for (bool is_first = true;; is_first = false) {
         int r = change_member(x, "/cluster/member/promote", x->new_id);
 
         if (r == 0) {
@@ -278,7 +274,7 @@ static int promote_new(struct replace *x, uint64_t wait_ms)
             return r;
         }
         err_clear(&x->e);
-        if (!member_is_started(x->new)) {
+        if (is_first && !member_is_started(x->new)) {
             tell_how(x);
         }
         r = wait_a_little(x, deadline);

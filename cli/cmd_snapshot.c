@@ -29,31 +29,19 @@ enum {
 
 /* ---- progress ---- */
 
-struct progress {
-    bool shown; /* standard error is a terminal */
-    uint64_t next_ms;
-};
-
-static void progress_draw(struct progress *p, uint64_t done, uint64_t left)
+static void progress_draw(uint64_t *next_ms, uint64_t done, uint64_t left)
 {
     uint64_t now = clock_boot_ms(), total = done + left;
     int filled;
 
-    if (!p->shown || (now < p->next_ms && left != 0)) {
+    if ((now < *next_ms && left != 0) || isatty(STDERR_FILENO) != 1) {
         return;
     }
-    p->next_ms = now + PROGRESS_MS;
+    *next_ms = now + PROGRESS_MS;
     filled = total != 0 ? (int)(done * BAR_COLUMNS / total) : 0;
     (void)fprintf(stderr, "\r[%-*.*s] %3d %%  %s ", BAR_COLUMNS, filled,
         "##############################", total != 0 ? (int)(done * 100 / total) : 0,
         text_size(done).text);
-}
-
-static void progress_end(struct progress *p)
-{
-    if (p->shown) {
-        (void)fprintf(stderr, "\r\x1b[K");
-    }
 }
 
 /* ---- save ---- */
@@ -66,7 +54,7 @@ struct save {
     struct strbuf held;        /* the newest blob; the last blob of a snapshot is its digest */
     uint64_t bytes;
     int64_t revision;
-    struct progress progress;
+    uint64_t redraw_ms; /* 0: no bar is drawn */
 };
 
 static int take_blob(struct save *s, const json_t *response, struct err *reterr)
@@ -85,7 +73,7 @@ static int take_blob(struct save *s, const json_t *response, struct err *reterr)
     strbuf_append_bytes(&s->held, blob);
     s->bytes += blob.len;
     s->revision = v3_revision(response);
-    progress_draw(&s->progress, s->bytes, v3_uint(response, "remaining_bytes"));
+    progress_draw(&s->redraw_ms, s->bytes, v3_uint(response, "remaining_bytes"));
     return 0;
 }
 
@@ -153,9 +141,10 @@ static int save_to(struct cli *cli, struct save *s, struct err *reterr)
     if (s->sha == NULL || EVP_DigestInit_ex(s->sha, EVP_sha256(), NULL) != 1) {
         return err_set(reterr, -EIO, "libcrypto has no SHA-256");
     }
-    s->progress.shown = isatty(STDERR_FILENO) == 1;
     r = receive(s, reterr);
-    progress_end(&s->progress);
+    if (s->redraw_ms != 0) {
+        (void)fputs("\r\x1b[K", stderr);
+    }
     return r;
 }
 

@@ -215,9 +215,6 @@ static int run_watch(struct cli *cli, const struct args *args)
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    if (args_has(args, FLAG_PREV_KV)) {
-        json_object_set_new(create, "prev_kv", json_true());
-    }
     w.request = json_pack("{s:O}", "create_request", create);
     rpc_catch_interrupts(cli->rpc);
     r = watch_run(&w, &e);

@@ -78,16 +78,17 @@ char *cmd_join(const json_t *strings, const char *separator);
 /* One line of JSON to standard output. */
 void cmd_print_json(const json_t *value);
 
-/* Requests for both the command line and the lines of a txn. The objects are the caller's. Each
+/* Each fills in a request, for both the command line and the lines of a txn. Each
  * function fails with -EINVAL and a text. */
-int kv_put_request(const struct args *args, bool may_read_stdin, json_t **ret, struct err *reterr);
-int kv_get_request(const struct args *args, json_t **ret, struct err *reterr);
-int kv_del_request(const struct args *args, json_t **ret, struct err *reterr);
+int kv_put_request(
+    json_t *request, const struct args *args, bool may_read_stdin, struct err *reterr);
+int kv_get_request(json_t *request, const struct args *args, struct err *reterr);
 /* Reads the three blocks of a txn from standard input into the request. */
 int txn_read(json_t *request, struct err *reterr);
 /* Adds an operation to a list of a txn. Nested txns let the list exceed TXN_OPS_MAX. */
 void txn_add_nested(json_t *list, json_t *operation_consume);
-/* Sets key and range_end from KEY [RANGE_END] --prefix --from-key. */
+/* Sets key and range_end from KEY [RANGE_END] --prefix --from-key, and switches such as --prev-kv.
+ */
 int kv_set_range(json_t *request, const struct args *args, struct err *reterr);
 /* Prints the key and the value on a line each, as etcdctl does. */
 void kv_print_pair(const struct cli *cli, const json_t *kv);

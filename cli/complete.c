@@ -39,11 +39,10 @@ static void offer(struct typed t, const char *value, const char *description)
 /* Leaves out keys that could control the terminal, or pass for a flag or a home directory. */
 static void offer_key(struct typed t, struct bytes key)
 {
-    _cleanup_strbuf_ struct strbuf shown = {0};
+    _cleanup_free_ char *shown = text_escaped(key);
 
-    text_escape(&shown, key);
-    if (key.len > 0 && bytes_eq(strbuf_bytes(&shown), key) && strchr("-~", key.data[0]) == NULL) {
-        offer(t, strbuf_cstr(&shown), "");
+    if (key.len > 0 && bytes_is(key, shown) && strchr("-~", key.data[0]) == NULL) {
+        offer(t, shown, "");
     }
 }
 

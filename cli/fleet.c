@@ -73,11 +73,9 @@ static void add_host(struct fleet *f, const json_t *kv, const char *name, const 
     json_t *host = parse_record(v3_bytes(kv, "value", &value));
 
     if (host == NULL) {
-        _cleanup_strbuf_ struct strbuf shown = {0};
+        _cleanup_free_ char *shown = text_escaped(bytes_str(name));
 
-        text_escape(&shown, bytes_str(name));
-        (void)fprintf(
-            stderr, "decree: " FLEET_HOSTS "%s is not the record of a host\n", strbuf_cstr(&shown));
+        (void)fprintf(stderr, "decree: " FLEET_HOSTS "%s is not the record of a host\n", shown);
         return;
     }
     (void)json_object_set_new(host, "host", json_string(name)); /* no change if it is not UTF-8 */

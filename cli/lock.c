@@ -17,11 +17,9 @@ enum {
 
 json_t *lock_contender(int64_t limit)
 {
-    _cleanup_strbuf_ struct strbuf host = {0};
+    _cleanup_free_ char *host = text_escaped(bytes_str(address_host_name()));
 
-    text_escape(&host, bytes_str(address_host_name()));
-    return json_pack(
-        "{s:s, s:i, s:I}", "host", strbuf_cstr(&host), "pid", getpid(), "limit", (json_int_t)limit);
+    return json_pack("{s:s, s:i, s:I}", "host", host, "pid", getpid(), "limit", (json_int_t)limit);
 }
 
 json_t *lock_value(const json_t *kv)

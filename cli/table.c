@@ -19,22 +19,9 @@ struct table {
 static size_t utf8_printable(struct bytes b)
 {
     uint8_t c = b.data[0];
-    size_t len = c < 0x80 ? 1 : c >= 0xc2 && c < 0xe0 ? 2 : c >= 0xe0 && c < 0xf0 ? 3 : 4;
+    size_t len = bytes_utf8_len(b, 0);
 
-    if (len == 1) {
-        return c >= 0x20 && c != 0x7f;
-    }
-    if ((c & 0xc0) == 0x80 || c == 0xc0 || c == 0xc1 || c > 0xf4 || b.len < len) {
-        return 0;
-    }
-    for (size_t i = 1; i < len; i++) {
-        if ((b.data[i] & 0xc0) != 0x80) {
-            return 0;
-        }
-    }
-    if ((c == 0xc2 && b.data[1] < 0xa0) || (c == 0xe0 && b.data[1] < 0xa0) ||
-        (c == 0xed && b.data[1] >= 0xa0) || (c == 0xf0 && b.data[1] < 0x90) ||
-        (c == 0xf4 && b.data[1] >= 0x90)) {
+    if (len == 0 || c < 0x20 || c == 0x7f || (c == 0xc2 && b.data[1] < 0xa0)) {
         return 0;
     }
     /* U+202A..202E and U+2066..2069 change the direction of the text after them. */
@@ -69,12 +56,19 @@ void text_escape(struct strbuf *out, struct bytes b)
     }
 }
 
+char *text_escaped(struct bytes b)
+{
+    struct strbuf text = {0};
+
+    text_escape(&text, b);
+    return strbuf_take_cstr(&text);
+}
+
 int text_refuse_key(struct err *reterr, struct bytes key, const char *why)
 {
-    _cleanup_strbuf_ struct strbuf text = {0};
+    _cleanup_free_ char *text = text_escaped(key);
 
-    text_escape(&text, key);
-    return err_set(reterr, -EINVAL, "\"%s\": %s", strbuf_cstr(&text), why);
+    return err_set(reterr, -EINVAL, "\"%s\": %s", text, why);
 }
 
 static void print_escaped(FILE *to, struct bytes b)

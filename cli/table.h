@@ -26,6 +26,8 @@ void table_print(const struct table *t, FILE *out);
 /* Appends b, with control bytes and broken UTF-8 as \n, \t or \x1b: a stored value must not control
  * the terminal. */
 void text_escape(struct strbuf *out, struct bytes b);
+/* The same as a string, the caller's. */
+char *text_escaped(struct bytes b);
 /* Sets the error `"KEY": why`, with the key escaped. Returns -EINVAL. */
 int text_refuse_key(struct err *reterr, struct bytes key, const char *why);
 /* b as it is, or escaped when terminal is set. */

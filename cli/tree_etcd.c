@@ -179,7 +179,6 @@ static int read_cluster(
         : 0;
     r = r != 0 ? r : tree_store_read(ret, etcd.rpc, s, 0, reterr);
     if (r == V3_REFUSED && strstr(reterr->text, err_text(DECREE_EUSER_EMPTY)) != NULL) {
-        err_clear(reterr);
         (void)err_set(reterr, r, "etcd asks for a login: add --etcd-user NAME");
     }
     rpc_free(etcd.rpc);

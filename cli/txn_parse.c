@@ -214,22 +214,22 @@ int txn_parse_compare(const char *line, json_t **ret, struct err *reterr)
 static int request_build(
     const struct command *command, const struct args *args, json_t **ret, struct err *reterr)
 {
-    json_t *request = NULL;
+    json_auto_t *request = json_object();
     const char *field;
     int r;
 
     if (command == &cmd_put) {
         field = "request_put";
-        r = kv_put_request(args, false, &request, reterr);
+        r = kv_put_request(request, args, false, reterr);
     } else if (command == &cmd_get) {
         field = "request_range";
-        r = kv_get_request(args, &request, reterr);
+        r = kv_get_request(request, args, reterr);
     } else {
         field = "request_delete_range";
-        r = kv_del_request(args, &request, reterr);
+        r = kv_set_range(request, args, reterr);
     }
     if (r == 0) {
-        *ret = json_pack("{s:o}", field, request);
+        *ret = json_pack("{s:O}", field, request);
     }
     return r;
 }

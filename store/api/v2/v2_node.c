@@ -11,22 +11,6 @@
 
 /* ---- paths ---- */
 
-/* The length of the UTF-8 character at text[at], or 0 if it is invalid (RFC 3629 section 4). */
-static size_t character_len(struct bytes text, size_t at)
-{
-    const uint8_t *p = text.data + at;
-    size_t n = *p < 0x80 ? 1 : *p < 0xc2 ? 0 : *p < 0xe0 ? 2 : *p < 0xf0 ? 3 : *p < 0xf5 ? 4 : 0;
-    uint8_t low = *p == 0xe0 ? 0xa0 : *p == 0xf0 ? 0x90 : 0x80;
-    uint8_t high = *p == 0xed ? 0x9f : *p == 0xf4 ? 0x8f : 0xbf;
-
-    for (size_t i = 1; i < n; i++, low = 0x80, high = 0xbf) {
-        if (at + i == text.len || p[i] < low || p[i] > high) {
-            return 0;
-        }
-    }
-    return n;
-}
-
 bool v2_is_path(struct bytes key)
 {
     if (key.len < 2 || key.len > V2_PATH_BYTES_MAX || key.data[0] != '/' ||
@@ -34,7 +18,7 @@ bool v2_is_path(struct bytes key)
         return false;
     }
     for (size_t at = 0, n; at < key.len; at += n) {
-        n = character_len(key, at);
+        n = bytes_utf8_len(key, at);
         if (n == 0) {
             return false;
         }
@@ -200,7 +184,7 @@ void v2_json_string(struct strbuf *out, struct bytes text)
     for (size_t n; text.len != 0; text = bytes_skip(text, n)) {
         const uint8_t *p = text.data;
 
-        n = is_plain(*p) ? plain_len(text) : character_len(text, 0);
+        n = is_plain(*p) ? plain_len(text) : bytes_utf8_len(text, 0);
         if (n == 0) {
             n = 1;
             escape(out, 0xfffd);
