@@ -37,7 +37,6 @@ static int bind_tcp(const char *url, const struct address *a, int *ret_fd, struc
 {
     _cleanup_free_ char *port = xasprintf("%u", a->port);
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE}, *found;
-    _cleanup_close_ int fd = -1;
     int on = 1;
     int rc = getaddrinfo(a->host, port, &hints, &found);
 
@@ -45,18 +44,14 @@ static int bind_tcp(const char *url, const struct address *a, int *ret_fd, struc
         return err_set(
             reterr, -EADDRNOTAVAIL, "cannot listen on %s: %s: %s", url, a->host, gai_strerror(rc));
     }
-    rc = fd = new_socket(found->ai_family);
+    rc = *ret_fd = new_socket(found->ai_family);
     if (rc >= 0) {
         /* A port is free although connections of an earlier process are still closing. */
-        (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-        rc = bind(fd, found->ai_addr, found->ai_addrlen) < 0 ? -errno : 0;
+        (void)setsockopt(*ret_fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+        rc = bind(*ret_fd, found->ai_addr, found->ai_addrlen) < 0 ? -errno : 0;
     }
     freeaddrinfo(found);
-    if (rc < 0) {
-        return cannot_listen(url, rc, reterr);
-    }
-    *ret_fd = TAKE_FD(fd);
-    return 0;
+    return rc < 0 ? cannot_listen(url, rc, reterr) : 0;
 }
 
 /* ---- unix sockets ---- */
@@ -92,7 +87,6 @@ static int clear_stale(const char *url, const struct sockaddr_un *address, struc
 static int bind_unix(const char *url, const char *path, int *ret_fd, struct err *reterr)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
-    _cleanup_close_ int fd = -1;
     mode_t mask;
     int rc;
 
@@ -102,23 +96,19 @@ static int bind_unix(const char *url, const char *path, int *ret_fd, struct err 
     if (rc < 0) {
         return rc;
     }
-    rc = fd = new_socket(AF_UNIX);
+    rc = *ret_fd = new_socket(AF_UNIX);
     if (rc >= 0) {
         mask = umask(0777 & ~SOCKET_MODE);
-        rc = bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ? -errno : 0;
+        rc = bind(*ret_fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ? -errno : 0;
         (void)umask(mask);
     }
     /* Listens at once: a second process takes the file of a socket that does not listen for stale.
      */
-    if (rc == 0 && listen(fd, SOMAXCONN) < 0) {
+    if (rc == 0 && listen(*ret_fd, SOMAXCONN) < 0) {
         rc = -errno;
         (void)unlink(path);
     }
-    if (rc < 0) {
-        return cannot_listen(url, rc, reterr);
-    }
-    *ret_fd = TAKE_FD(fd);
-    return 0;
+    return rc < 0 ? cannot_listen(url, rc, reterr) : 0;
 }
 
 int bound_socket_open(
@@ -135,6 +125,8 @@ int bound_socket_open(
     if (rc == 0) {
         ret->url = xstrdup(url);
         ret->path = TAKE_PTR(a.path);
+    } else {
+        bound_socket_close(ret);
     }
     return rc;
 }

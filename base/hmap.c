@@ -57,28 +57,22 @@ void hmap_remove(struct hmap *m, struct hmap_node *node)
     m->count--;
 }
 
-struct hmap_node *hmap_first(const struct hmap *m, uint64_t hash)
+static struct hmap_node *first_with(struct hmap_node *n, uint64_t hash)
 {
-    struct hmap_node *n;
-
-    if (m->n_buckets == 0) {
-        return NULL;
-    }
-    n = *bucket(m, hash);
     while (n != NULL && n->hash != hash) {
         n = n->next;
     }
     return n;
 }
 
+struct hmap_node *hmap_first(const struct hmap *m, uint64_t hash)
+{
+    return m->n_buckets != 0 ? first_with(*bucket(m, hash), hash) : NULL;
+}
+
 struct hmap_node *hmap_next_same(const struct hmap_node *node)
 {
-    struct hmap_node *n = node->next;
-
-    while (n != NULL && n->hash != node->hash) {
-        n = n->next;
-    }
-    return n;
+    return first_with(node->next, node->hash);
 }
 
 static struct hmap_node *first_from(const struct hmap *m, size_t i)

@@ -47,7 +47,7 @@ static void in_gone(struct peer_in *in, bool tell)
     in->conn = NULL;
     in->gone = true;
     if (from != 0 && in->channel == PEER_MESSAGES) {
-        peer_forget_stated(in->from);
+        peer_address_clear(&in->from->stated);
     }
     if (tell && from != 0 && in->channel == PEER_SNAPSHOT) {
         p->ops->stream_cut(p->data, from);

@@ -110,8 +110,8 @@ struct peer *peers_find(const struct peers *p, uint64_t id);
 bool peers_is_removed(const struct peers *p, uint64_t id);
 /* Is the message link up or dialled at an address of the list? */
 bool peer_is_listed_there(const struct peer *peer);
-/* Forgets the addresses that the member has stated. */
-void peer_forget_stated(struct peer *peer);
+/* Frees the host names of an address in a struct peer. */
+void peer_address_clear(struct peer_address *a);
 
 /* ---- peer_tls.c ---- */
 

@@ -13,7 +13,7 @@
  * seconds. */
 static const struct backoff redial = {.min_ms = 50, .max_ms = 2000};
 
-static void link_down(struct peer_link *l, const char *why);
+static void link_down(void *link, const char *why);
 
 static void drop_conn(struct peer_link *l)
 {
@@ -170,13 +170,8 @@ static void link_on_open(void *data)
     peer_conn_write_bytes(l->conn, strbuf_bytes(&text));
 }
 
-static void link_on_down(void *data, const char *why)
-{
-    link_down(data, why);
-}
-
 static const struct peer_conn_ops link_ops = {
-    .open = link_on_open, .bytes = link_on_bytes, .drained = link_on_drained, .down = link_on_down};
+    .open = link_on_open, .bytes = link_on_bytes, .drained = link_on_drained, .down = link_down};
 
 static struct peer_host next_host(struct peer_link *l)
 {
@@ -241,8 +236,9 @@ static void log_reason(struct peer_link *l, bool was_up, const char *why)
 }
 
 /* The connection has ended, or ends now; forget its object. */
-static void link_down(struct peer_link *l, const char *why)
+static void link_down(void *link, const char *why)
 {
+    struct peer_link *l = link;
     struct peer *peer = l->peer;
     struct peers *p = peer->peers;
     bool was_up = l->state == LINK_UP;

@@ -39,17 +39,12 @@ static void peers_on_all_closed(void *data)
     uv_close((uv_handle_t *)&((struct peers *)data)->last, peers_on_last_closed);
 }
 
-static void free_address(struct peer_address *a)
+void peer_address_clear(struct peer_address *a)
 {
     for (size_t i = 0; i < a->n; i++) {
         free((char *)a->at[i].host);
     }
     a->n = 0;
-}
-
-void peer_forget_stated(struct peer *peer)
-{
-    free_address(&peer->stated);
 }
 
 static void peers_on_timer_closed(uv_handle_t *h)
@@ -73,8 +68,8 @@ static void peer_end(struct peer *peer)
     }
     peer_link_stop(&peer->messages);
     peer_link_stop(&peer->stream);
-    free_address(&peer->address);
-    free_address(&peer->stated);
+    peer_address_clear(&peer->address);
+    peer_address_clear(&peer->stated);
     list_del(&peer->link);
     uv_close((uv_handle_t *)&peer->retry, peers_on_timer_closed);
 }
@@ -121,7 +116,7 @@ struct peers *peers_new(
 
 static void copy_address(struct peer_address *to, const struct peer_address *a)
 {
-    free_address(to);
+    peer_address_clear(to);
     *to = *a;
     for (size_t i = 0; i < a->n; i++) {
         to->at[i].host = xstrdup(a->at[i].host);
