@@ -100,6 +100,27 @@ TEST(command, names_of_two_words_and_their_alias)
     line_free(&l);
 }
 
+TEST(command, the_usage_says_how_many_arguments_it_takes)
+{
+    static const struct {
+        const char *name;
+        int min, max;
+    } cases[] = {{"status", 0, 0}, {"txn", 0, 0}, {"get", 0, 2}, {"del", 1, 2}, {"watch", 0, 2},
+        {"lock", 0, 1}, {"once", 1, 1}, {"member add", 1, 1}, {"role grant-permission", 3, 4}};
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        for (int n = 0; n <= 5; n++) {
+            _cleanup_free_ char *text =
+                xasprintf("decree %s%.*s", cases[i].name, 2 * n, " a b c d e");
+            struct line l;
+
+            line_read(&l, text);
+            assert_int_equal(l.r, n >= cases[i].min && n <= cases[i].max ? 0 : -EINVAL);
+            line_free(&l);
+        }
+    }
+}
+
 TEST(command, a_switch_can_be_turned_off)
 {
     struct line l;
@@ -264,6 +285,7 @@ TEST(table, sizes_and_ages_are_short)
 
 TEST_MAIN(UNIT(command, flags_may_stand_anywhere_behind_the_command),
     UNIT(command, two_dashes_end_the_flags_or_begin_a_command),
+    UNIT(command, the_usage_says_how_many_arguments_it_takes),
     UNIT(command, names_of_two_words_and_their_alias), UNIT(command, a_switch_can_be_turned_off),
     UNIT(command, a_value_may_begin_with_a_dash_unless_a_letter_follows),
     UNIT(command, the_nearest_word_is_suggested_but_no_distant_word),
