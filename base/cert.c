@@ -1,8 +1,6 @@
 /* A thin layer over OpenSSL. Each function parses its texts, and keeps no object: certificates are
  * made rarely, and callers store and send texts anyway. */
 #include "cert.h"
-#include "address.h"
-#include "clock.h"
 
 #include <stdio.h>
 #include <time.h>
@@ -11,6 +9,8 @@
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
+#include "address.h"
+#include "clock.h"
 #include "file.h"
 
 enum {

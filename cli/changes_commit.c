@@ -10,12 +10,12 @@
  * A compare of a range does not see deleted keys. A concurrent delete thus counts as earlier if the
  * key is among the changes, and else as later. */
 #include "changes.h"
-#include "request_limits.h"
 
 #include <errno.h>
 #include <inttypes.h>
 
 #include "commands.h"
+#include "request_limits.h"
 #include "table.h"
 
 /* Each limit leaves room for the frame of the transaction. */

@@ -2,7 +2,6 @@
  * new values. The hosts try the proposal (plan_ask.c). With --apply the change is then written,
  * under the condition that its keys are as they were before the plan. */
 #include "commands.h"
-#include "request_limits.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -11,6 +10,7 @@
 #include "fleet.h"
 #include "plan_ask.h"
 #include "plan_keys.h"
+#include "request_limits.h"
 #include "tree_files.h"
 #include "tree_store.h"
 

@@ -2,7 +2,6 @@
  * command's name, a flag, or a value. The value's name in the help (KEY, FILE, read|write) chooses
  * the offers, so a new command needs nothing here. */
 #include "complete.h"
-#include "selection.h"
 
 #include <ctype.h>
 #include <signal.h>
@@ -11,6 +10,7 @@
 
 #include "alloc.h"
 #include "commands.h"
+#include "selection.h"
 #include "table.h"
 
 enum {

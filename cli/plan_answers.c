@@ -1,8 +1,8 @@
 /* A host may be in wrong hands. Its name comes from its key, never from its answer, and an unknown
  * result counts against the plan. A host without rows would change nothing. */
 #include "plan_answers.h"
-#include "fleet.h"
 
+#include "fleet.h"
 #include "plan_keys.h"
 #include "scope.h"
 #include "v3.h"

@@ -1,11 +1,11 @@
 /* Collects the names from the options and the interfaces. The options have been checked. */
 #include "host_names.h"
-#include "bytes.h"
 
 #include <string.h>
 #include <sys/socket.h>
 
 #include "alloc.h"
+#include "bytes.h"
 
 enum { NAMES_MAX = 256 };
 

@@ -1,5 +1,4 @@
 /* Checks the arguments, and tells the operator the removed entries and the next step. */
-
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,6 @@
 /* A table describes all options (options.h). Each value is checked when it is read, so that the
  * message can name its source; the functions for the values therefore cannot fail. */
 #include "options.h"
-#include "bytes.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -10,6 +9,7 @@
 #include <sys/un.h>
 
 #include "alloc.h"
+#include "bytes.h"
 #include "duration.h"
 #include "joining.h"
 #include "options_impl.h"

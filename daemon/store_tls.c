@@ -4,12 +4,12 @@
  * etcd has the same options twice, for the client port and for the peer port. A table names them.
  */
 #include "store_tls.h"
-#include "clock.h"
 
 #include <errno.h>
 #include <openssl/ssl.h>
 
 #include "cert.h"
+#include "clock.h"
 #include "file.h"
 #include "host_names.h"
 #include "log.h"

@@ -1,11 +1,11 @@
 /* Two questions, each on a private loop: the list of members, then a txn which counts all keys and
  * Decree's own keys. A store without an answer counts as used. */
 #include "store_unused.h"
-#include "fleet_keys.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "fleet_keys.h"
 #include "v3.h"
 
 struct question {

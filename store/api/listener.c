@@ -1,5 +1,4 @@
 /* Listening on TCP ports and unix sockets. */
-
 #include "api_impl.h"
 
 struct listener {

@@ -2,9 +2,9 @@
  * a call counts among its connection's calls in the store. Then it counts like a watch: otherwise
  * many waiters would keep out the Unlock and the keepalives of their own connection. */
 #include "lock_call.h"
-#include "decode.h"
 
 #include "audit.h"
+#include "decode.h"
 #include "election.pb-c.h"
 #include "encode.h"
 #include "lock.pb-c.h"

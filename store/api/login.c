@@ -7,12 +7,12 @@
  *
  * Passwords stay in this process: an entry of the log has only the hash. */
 #include "login.h"
-#include "clock.h"
 
 #include <sys/random.h>
 
 #include "api_impl.h"
 #include "auth_check.h"
+#include "clock.h"
 #include "conn_tls.h"
 #include "encode.h"
 #include "rpc.pb-c.h"

@@ -10,13 +10,13 @@
  * A renewal needs no login. A certificate is of use only with the private key, so anybody may have
  * it, and a host comes back even after its certificate has expired. */
 #include "trust_calls.h"
-#include "clock.h"
-#include "decode.h"
 
 #include <inttypes.h>
 
 #include "audit.h"
 #include "authority.h"
+#include "clock.h"
+#include "decode.h"
 #include "login.h"
 #include "rpc_impl.h"
 #include "trust.pb-c.h"
