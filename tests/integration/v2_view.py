@@ -281,6 +281,7 @@ class ThreeMembers(unittest.TestCase):
     def test_figures_show_the_traffic_between_members(self):
         cluster = self.enterContext(Cluster(3, OPTIONS))
         v2 = V2(cluster.start(60))
+        cluster.wait_published(60)
 
         def figure(page, name):
             v2.key("PUT", "/a", value="v" * 1000)
