@@ -255,17 +255,15 @@ static bool eval_fields(struct render *r, const struct value *dot, struct value 
 {
     decree_assert(first_name < n->u.path.n_names);
     r->at = n;
-    for (size_t i = first_name; i < n->u.path.n_names; i++) {
-        bool last = i + 1 == n->u.path.n_names;
+    for (size_t i = first_name; i + 1 < n->u.path.n_names; i++) {
         struct value field;
 
-        if (!eval_field(r, dot, &v, n->u.path.names[i], n, last ? ops : &no_operands, &field)) {
+        if (!eval_field(r, dot, &v, n->u.path.names[i], n, &no_operands, &field)) {
             return false;
         }
         v = field;
     }
-    *ret = v;
-    return true;
+    return eval_field(r, dot, &v, n->u.path.names[n->u.path.n_names - 1], n, ops, ret);
 }
 
 /* ---- operands ---- */

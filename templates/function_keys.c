@@ -121,8 +121,9 @@ static bool glob_visit(void *arg, struct bytes key, struct bytes value)
     if (!bytes_starts_with(key, w->prefix)) {
         return false;
     }
-    w->failed =
-        !render_steps_left(w->r, 1) || (glob_match(w->pattern, key) && !glob_add(w, key, value));
+    w->failed = !render_steps_left(w->r, 1) ||
+        (glob_match(bytes_skip(w->pattern, w->prefix.len), bytes_skip(key, w->prefix.len)) &&
+            !glob_add(w, key, value));
     return !w->failed;
 }
 
