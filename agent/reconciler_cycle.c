@@ -172,7 +172,8 @@ void reconciler_end_cycle(struct reconciler *r)
     free(TAKE_PTR(r->render_error));
     r->next_check = 0;
     r->health = HEALTH_UNKNOWN;
-    r->is_swapped = r->is_told = r->is_back = r->is_settling = r->is_unproven = false;
+    r->is_swapped = r->is_told = r->is_reloaded = r->is_back = r->is_settling = r->is_unproven =
+        false;
     r->past = mirror_free(r->past);
 }
 

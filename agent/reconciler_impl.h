@@ -90,6 +90,7 @@ struct reconciler {
     enum health health;
     bool is_swapped;  /* the new files are live */
     bool is_told;     /* a reload has begun since the swap */
+    bool is_reloaded; /* a reload has succeeded since then, with any files */
     bool is_back;     /* the previous files are live again; reload and verify judge them */
     bool is_settling; /* verify has succeeded, and runs again after `settle` */
     bool is_unproven; /* the unit is stopped, and has not read the live files */

@@ -22,7 +22,7 @@
  *
  * The service with the previous files tells a wrong file from a service that is down: only if the
  * previous files work, the new ones are refused. But a service that was up in PROBING has died of
- * the new files: REFUSING then takes the place of REAPPLYING. */
+ * the new files: REFUSING then takes the place of REAPPLYING. reason_to_hold has all such cases. */
 #include <inttypes.h>
 
 #include "backoff.h"
@@ -30,6 +30,8 @@
 #include "log.h"
 #include "reconciler_impl.h"
 #include "unit_job.h"
+
+#define VICTIM_REMEDY "Correct or revert the keys, then start it on that host and reload the agent"
 
 enum { RELOAD_LONG_MS = 10 * 1000 }; /* a longer reload shows in the status */
 
@@ -166,15 +168,34 @@ static bool start_settle(struct reconciler *r)
     return true;
 }
 
+/* The service fails with all files. Returns why the change must stop at this host, or NULL. */
+static const char *reason_to_hold(const struct reconciler *r)
+{
+    int64_t canary = r->rollout != NULL ? rollout_canary_number(r->rollout) : 0;
+
+    if (r->health == HEALTH_UP) {
+        return "the service went down with this change. " VICTIM_REMEDY;
+    }
+    if (canary > 0 && r->is_reloaded && r->failure == SERVICE_RELOAD_FAILED) {
+        return "this change breaks the reload, and verify never succeeds. Correct or revert the "
+               "keys, then check the service and its verify";
+    }
+    if (canary == ROLLOUT_CANARIES_MAX) {
+        return "several hosts fail with the new and the previous files. Check the service and its "
+               "verify, or run decree rollout resume";
+    }
+    return r->health == HEALTH_FALLEN
+        ? "the service went down with an earlier change. " VICTIM_REMEDY
+        : NULL;
+}
+
 /* The previous files stay, so that the service can be started. A service that was dead already has
  * not judged the new files, so they are tried again. */
 static void refuse_while_down(struct reconciler *r)
 {
     _cleanup_free_ char *cause = TAKE_PTR(r->why);
 
-    r->why = xasprintf("the service went down with %s change. Correct or revert the keys, then "
-                       "start it on that host and reload the agent (%s)",
-        r->health == HEALTH_UP ? "this" : "an earlier", cause);
+    r->why = xasprintf("%s (%s)", reason_to_hold(r), cause);
     r->change.why = r->health == HEALTH_UP ? r->why : NULL;
     r->change.stays_down = true;
     reconciler_start_job(r, STATE_REFUSING, change_refuse);
@@ -196,7 +217,7 @@ static void conclude(struct reconciler *r, bool works)
     }
     /* A reload that did not end by itself says nothing about the files. But it may hang on the next
      * host too. */
-    if (!works && !blames_change(r) && r->failure == SERVICE_RELOAD_FAILED &&
+    if (!works && reason_to_hold(r) == NULL && r->failure == SERVICE_RELOAD_FAILED &&
         (r->command.timed_out || r->command.has_no_result)) {
         can_go_back = false;
     }
@@ -208,7 +229,7 @@ static void conclude(struct reconciler *r, bool works)
             r->is_back ? change_refuse : change_accept);
     } else if (!can_go_back && !r->is_swapped) {
         reconciler_fail(r, SERVICE_DOWN, "the service has still not taken its files", r->why);
-    } else if (r->is_back && blames_change(r)) {
+    } else if (r->is_back && reason_to_hold(r) != NULL) {
         refuse_while_down(r);
     } else if (r->is_back || !can_go_back) {
         reconciler_start_job(r, STATE_REAPPLYING, r->is_back ? change_reapply : change_keep);
@@ -443,6 +464,7 @@ static void after_reload(struct reconciler *r)
             r->is_back ? " with the previous files" : "", r->s->name, r->revision,
             r->command.took_ms);
         r->status.reloaded_ms = clock_wall_ms();
+        r->is_reloaded = true;
         if (r->is_stopping && r->s->verify.argv != NULL) {
             reconciler_end(r);
         } else {

@@ -660,6 +660,13 @@ bool rollout_is_awaited(const struct rollout *r)
     return r->reading.view.own.has_slot && r->reading.view.n_listed > 0;
 }
 
+int64_t rollout_canary_number(const struct rollout *r)
+{
+    const struct rollout_view *v = &r->reading.view;
+
+    return v->own.has_slot && rollout_is_canary(&v->record, &r->host) ? v->record.n_passed + 1 : 0;
+}
+
 bool rollout_has_fallen(const struct rollout *r)
 {
     return rollout_is_victim(&r->reading.view.record, &r->host);

@@ -70,6 +70,8 @@ void rollout_tell(struct rollout *r, enum rollout_outcome outcome, struct rollou
 void rollout_note_change(struct rollout *r, int64_t revision);
 /* Whether other hosts may wait for this host. */
 bool rollout_is_awaited(const struct rollout *r);
+/* 1 for the first canary of a change, up to ROLLOUT_CANARIES_MAX; 0 for other hosts. */
+int64_t rollout_canary_number(const struct rollout *r);
 /* Whether this host holds a change because its service died of it. */
 bool rollout_has_fallen(const struct rollout *r);
 /* As in fleet_keys.h; the rollout's. */

@@ -42,6 +42,7 @@ struct rollout_record rollout_record_parse(struct bytes text, int64_t mod_revisi
         .host = rollout_text_of(bytes_str(v3_text(json, "host"))),
         .reason = rollout_text_of(bytes_str(v3_text(json, "reason"))),
         .has_fallen = json_is_true(json_object_get(json, "fallen")),
+        .n_passed = v3_int(json, "passed"),
         .mod_revision = mod_revision};
 
     for (unsigned i = 0; i < ROLLOUT_STATE_END; i++) {
@@ -50,7 +51,8 @@ struct rollout_record rollout_record_parse(struct bytes text, int64_t mod_revisi
         }
     }
     return r.state != ROLLOUT_NONE && r.change.revision > 0 && r.change.revision <= mod_revision &&
-            r.base.revision >= 0 && r.base.revision <= mod_revision
+            r.base.revision >= 0 && r.base.revision <= mod_revision && r.n_passed >= 0 &&
+            r.n_passed < ROLLOUT_CANARIES_MAX
         ? r
         : (struct rollout_record){0};
 }
@@ -64,10 +66,11 @@ char *rollout_record_format(const struct rollout_record *r, const char *service)
 {
     bool is_open = r->state == ROLLOUT_TRYING || r->state == ROLLOUT_HELD;
     struct rollout_text name = rollout_text_of(bytes_str(service));
-    json_auto_t *json = json_pack("{s:I, s:s, s:s, s:o, s:o, s:s, s:s, s:b}", "keep",
+    json_auto_t *json = json_pack("{s:I, s:s, s:s, s:o, s:o, s:s, s:s, s:b, s:I}", "keep",
         (json_int_t)(is_open ? r->base.revision : 0), "service", name.text, "state",
         state_names[r->state], "change", version_json(r->change), "base", version_json(r->base),
-        "host", r->host.text, "reason", r->reason.text, "fallen", r->has_fallen);
+        "host", r->host.text, "reason", r->reason.text, "fallen", r->has_fallen, "passed",
+        (json_int_t)r->n_passed);
     char *text = json_dumps(json, JSON_COMPACT);
 
     if (text == NULL) {

@@ -8,6 +8,9 @@
 enum {
     ROLLOUT_TEXT_MAX = 256,          /* a full host name fits */
     ROLLOUT_RECORD_BYTES_MAX = 4096, /* twice the longest record of an agent */
+    /* So many canaries in a row may be unable to tell. Their verify may be wrong, while the change
+     * kills their services. So the last of them holds the change. */
+    ROLLOUT_CANARIES_MAX = 3,
 };
 
 /* Printable ASCII. */
@@ -42,6 +45,7 @@ struct rollout_record {
     struct rollout_text host;    /* that tries, has accepted or has refused */
     struct rollout_text reason;  /* of a refusal */
     bool has_fallen;             /* the service of this host died of a change since `base` */
+    int64_t n_passed;            /* canaries before this host that gave no verdict */
     int64_t mod_revision;        /* of its key */
 };
 

@@ -39,9 +39,23 @@ static bool is_own(
     return r->state == state && strcmp(r->host.text, h->name.text) == 0;
 }
 
+bool rollout_is_canary(const struct rollout_record *r, const struct rollout_host *h)
+{
+    return is_own(r, h, ROLLOUT_TRYING) || is_own(r, h, ROLLOUT_HELD);
+}
+
 bool rollout_is_victim(const struct rollout_record *r, const struct rollout_host *h)
 {
-    return r->has_fallen && (is_own(r, h, ROLLOUT_TRYING) || is_own(r, h, ROLLOUT_HELD));
+    return r->has_fallen && rollout_is_canary(r, h);
+}
+
+/* The count goes on over newer changes, or frequent writes would reach all hosts. */
+static int64_t count_passed(const struct rollout_record *r, const struct rollout_host *h)
+{
+    if (rollout_is_canary(r, h)) {
+        return r->state == ROLLOUT_TRYING || r->has_fallen ? r->n_passed : 0;
+    }
+    return r->state == ROLLOUT_TRYING ? MIN(r->n_passed + 1, (int64_t)ROLLOUT_CANARIES_MAX - 1) : 0;
 }
 
 static void set_record(struct rollout_step *s, const struct rollout_host *h,
@@ -56,7 +70,8 @@ static void set_record(struct rollout_step *s, const struct rollout_host *h,
         .change = change,
         .base = last_accepted(&s->record),
         .host = h->name,
-        .has_fallen = is_suspect && rollout_is_victim(&s->record, h)};
+        .has_fallen = is_suspect && rollout_is_victim(&s->record, h),
+        .n_passed = is_suspect ? count_passed(&s->record, h) : 0};
 }
 
 bool rollout_step_writes(const struct rollout_step *s, const struct rollout_view *v)
@@ -218,7 +233,7 @@ static void approve(
     const struct rollout_view *v, const struct rollout_host *h, struct rollout_step *s)
 {
     const struct rollout_record *r = &v->record;
-    bool is_canary = is_own(r, h, ROLLOUT_TRYING) || is_own(r, h, ROLLOUT_HELD);
+    bool is_canary = rollout_is_canary(r, h);
     bool is_known = rollout_version_same(h->judged, r->change);
     bool is_deserted = (r->state == ROLLOUT_TRYING || is_stopped(r)) && v->n_slots == 0;
 

@@ -11,7 +11,7 @@
  *
  * A host whose service is down passes its turn, unless it is the victim: its service died of the
  * change. The victim keeps its slot until its service accepts a change, or the keys are reverted.
- */
+ * The last of ROLLOUT_CANARIES_MAX hosts that cannot tell counts as a victim too. */
 #ifndef DECREE_AGENT_ROLLOUT_RULES_H
 #define DECREE_AGENT_ROLLOUT_RULES_H
 
@@ -112,6 +112,7 @@ struct rollout_step rollout_conclude(const struct rollout_view *v, const struct 
  */
 struct rollout_step rollout_inherit(const struct rollout_view *v,
     const struct rollout_record *former, struct rollout_version version);
+bool rollout_is_canary(const struct rollout_record *r, const struct rollout_host *h);
 bool rollout_is_victim(const struct rollout_record *r, const struct rollout_host *h);
 bool rollout_step_writes(const struct rollout_step *s, const struct rollout_view *v);
 

@@ -227,6 +227,29 @@ class Rollout(unittest.TestCase):
         self.wait_states("down", "down", "ok")
         self.wait_end()
 
+    def break_verify(self, n):
+        for host in self.begin(*["verify = test ! -e DIR/wrong\nverify_timeout = 1s"] * n):
+            host.write("wrong", "")
+
+    def test_with_a_wrong_verify_a_failed_reload_stops_at_the_canary(self):
+        self.break_verify(2)
+        self.store.put("/app", "bad")
+        self.wait_reason("this change breaks the reload", 2)
+        self.assertEqual(len(self.reached("bad")), 1)
+        self.store.put("/app", "one")
+        self.wait_end()
+
+    def test_the_third_host_that_cannot_tell_holds_the_change(self):
+        self.break_verify(4)
+        self.store.put("/app", "deadly")
+        self.wait_reason("several hosts fail", 2)
+        self.store.put("/app", "deadly too")
+        self.wait_reached("deadly too", 1)
+        self.wait_reason("several hosts fail", 4)
+        self.assertEqual((len(self.reached("deadly")), len(self.reached("deadly too"))), (3, 1))
+        until(LIMIT_S, "resume succeeds", lambda: self.decree("rollout", "resume").stdout, 0.2)
+        self.wait_reached("deadly too", 4)
+
     def test_only_the_canary_verifies_before_the_swap(self):
         for host in self.begin(*[VERIFY] * 3):
             host.remove("verified")
