@@ -37,9 +37,9 @@ enum store_right {
     X(COMPACT, ROOT)                                                                               \
     X(LEASE_GRANT, RULE)                                                                           \
     X(LEASE_REVOKE, RULE)                                                                          \
-    X(LEASE_KEEPALIVE, USER)                                                                       \
+    X(LEASE_KEEPALIVE, RULE)                                                                       \
     X(LEASE_TTL, RULE)                                                                             \
-    X(LEASE_LIST, USER)                                                                            \
+    X(LEASE_LIST, RULE)                                                                            \
     X(MEMBER_LIST, USER)                                                                           \
     X(STATUS, USER)                                                                                \
     X(MEMBER_ADD, ROOT)     /* uses member.peer_urls and member.learner */                         \

@@ -28,6 +28,12 @@ static int need_root(const struct auth *a, const char *user)
     return auth_is_root(a, user) ? 0 : DECREE_EPERMISSION_DENIED;
 }
 
+static int refuse_hosts(const struct auth *a, const char *user)
+{
+    return bytes_starts_with(bytes_str(user), BYTES_LITERAL(JOIN_HOST_PREFIX)) ? need_root(a, user)
+                                                                               : 0;
+}
+
 /* The rules for each kind with RIGHT_RULE. */
 static int check_rule(struct store *s, const struct store_call *c)
 {
@@ -48,10 +54,10 @@ static int check_rule(struct store *s, const struct store_call *c)
         txn = c->txn;
         return auth_check_op(a, user, (struct txn_op){OP_TXN, .txn = &txn}, &keyspace);
     case STORE_LEASE_GRANT:
-        return c->lease_grant.ttl > HOST_TTL_S_MAX &&
-                bytes_starts_with(bytes_str(user), BYTES_LITERAL(JOIN_HOST_PREFIX))
-            ? need_root(a, user)
-            : 0;
+        return c->lease_grant.ttl > HOST_TTL_S_MAX ? refuse_hosts(a, user) : 0;
+    case STORE_LEASE_LIST: /* only its unknown id protects a lease without keys */
+        return refuse_hosts(a, user);
+    case STORE_LEASE_KEEPALIVE: /* or a stranger could keep the lock of a dead holder for ever */
     case STORE_LEASE_REVOKE:
         return auth_check_lease(a, user, AUTH_WRITE, c->lease_id.id, &keyspace);
     case STORE_LEASE_TTL:

@@ -253,10 +253,13 @@ class Hosts(unittest.TestCase):
 
             def as_agent(*words):
                 return decree(*words, *flags(agent.credentials), endpoints=m1.url).stderr
+            lease = m1.root("lease", "grant", "600").split()[1]
+            m1.root("put", "lock/holder", "", "--lease", lease)
             for words in (("get", "/db"), ("get", "/web-secrets"), ("put", "/web/a", "x"),
                           ("put", "_decree/hosts/web2", "x"), ("put", "_decree/hosts/web10", "x"),
                           ("token", "create"), ("token", "list"), ("ca", "rotate"),
-                          ("lease", "grant", "601")):
+                          ("lease", "grant", "601"), ("lease", "list"),
+                          ("lease", "keep-alive", "--once", lease)):
                 self.assertIn("permission denied", as_agent(*words))
             namesake = Agent(lab, "m1", "namesake").start("--join", token)
             self.assertEqual(namesake.process.wait(LIMIT_S), 2)
