@@ -60,6 +60,9 @@ static int ask_newest(struct cli *cli, json_t *newest, const json_t *keys, struc
     }
     r = rpc_call(
         cli->rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "success", operations), &reply, reterr);
+    if (r != 0) {
+        err_prefix(reterr, "cannot read the keys of all services (decree agent status needs none)");
+    }
     for (size_t i = 0; i < json_array_size(keys); i++) {
         const json_t *response = json_array_get(json_object_get(reply, "responses"), i);
         const json_t *kvs = json_object_get(json_object_get(response, "response_range"), "kvs");
