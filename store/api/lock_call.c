@@ -11,7 +11,12 @@
 #include "login.h"
 #include "rpc_impl.h"
 
-enum { USUAL_KEY_BYTES = 4 * WATCH_KEY_BYTES /* an operation has four keys */ };
+enum {
+    USUAL_KEY_BYTES = 4 * WATCH_KEY_BYTES, /* an operation has four keys */
+    COPY_BYTES_FREE = 4096,                /* about as much as a call has paid for itself */
+    /* The budget finds its loser only after the loop iteration. This limit holds within it. */
+    COPIES_BYTES_MAX = 2 * WAITING_BYTES_MAX,
+};
 
 struct lock_call {
     struct exchange *ex;
@@ -132,10 +137,20 @@ static bool has_room(void *data)
     return ex->out.bytes <= WATCH_OUTPUT_LOW;
 }
 
+static bool may_copy(void *data, size_t bytes)
+{
+    const struct api *api = ((struct lock_call *)data)->ex->api;
+
+    return bytes <= COPY_BYTES_FREE || api->held + bytes <= COPIES_BYTES_MAX;
+}
+
 static void begin(struct exchange *ex)
 {
-    static const struct lock_callbacks callbacks = {
-        .done = on_done, .waits = count_as_waiting, .leader = send_reply, .has_room = has_room};
+    static const struct lock_callbacks callbacks = {.done = on_done,
+        .waits = count_as_waiting,
+        .leader = send_reply,
+        .has_room = has_room,
+        .may_copy = may_copy};
     struct lock_request request = {.verb = ex->rpc.method->lock, .owner = ex->conn};
     struct requester by;
     int err = login_identify(ex, &by);
