@@ -247,7 +247,8 @@ static void print_reverts(struct cli *cli, const json_t *scopes, int64_t revisio
 {
     size_t n_named = 0;
 
-    (void)printf("The keys still have the change. To take it back:\n");
+    (void)printf("The keys still have the change. To take it back (a host has reported keys and "
+                 "revision, so check them):\n");
     for (size_t i = 0; json_is_string(json_array_get(scopes, i)); i++) {
         const char *scope = json_string_value(json_array_get(scopes, i));
         _cleanup_free_ char *below = scope_below(scope);
