@@ -104,6 +104,7 @@ static void start_check(struct reconciler *r, const struct command *c, const str
  * check. Number 0 is the check of the service, and the checks of its files follow. */
 static bool start_next_check(struct reconciler *r)
 {
+    decree_assert(r->s != NULL);
     while (r->next_check <= r->rendered.n) {
         size_t i = r->next_check++;
         const struct command *c =
