@@ -331,6 +331,7 @@ static void finish(struct lock_op *op, int status, struct store_header header)
 
 static bool may_copy(const struct lock_op *op, const struct kv *kv)
 {
+    decree_assert(op->cb != NULL); /* a cancelled operation reads nothing */
     return op->cb->may_copy == NULL || op->cb->may_copy(op->data, kv->key.len + kv->value.len);
 }
 
