@@ -30,6 +30,7 @@ static int need_root(const struct auth *a, const char *user)
 
 static int refuse_hosts(const struct auth *a, const char *user)
 {
+    decree_assert(auth_is_enabled(a));
     decree_assert(user != NULL);
     return bytes_starts_with(bytes_str(user), BYTES_LITERAL(JOIN_HOST_PREFIX)) ? need_root(a, user)
                                                                                : 0;
