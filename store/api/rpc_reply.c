@@ -222,7 +222,8 @@ static void send_json(
     struct exchange *ex, struct pbw *w, const char *name, struct buf *const *list, size_t n)
 {
     const struct method *m = ex->rpc.method;
-    _cleanup_strbuf_ struct strbuf text = {0};
+    struct strbuf text = strbuf_begin_buf(pbw_size(w) / 3 * 4 + 256);
+    _cleanup_buf_ struct buf *json = NULL;
     bool any;
 
     if (method_streams_replies(m)) {
@@ -234,15 +235,18 @@ static void send_json(
     if (n != 0 && any) {
         strbuf_append_char(&text, ',');
     }
-    count_sent(ex, text.len);
+    if (!method_streams_replies(m)) {
+        strbuf_append_char(&text, '}');
+    }
+    json = strbuf_take_buf(&text);
+    count_sent(ex, json->len);
+    segq_share(&ex->out, json, 0, json->len);
     if (!method_streams_replies(m)) {
         decree_assert(n == 0);
-        strbuf_append_char(&text, '}');
         rpc_release(ex);
-        exchange_page(ex, 200, "application/json", strbuf_bytes(&text));
+        exchange_page(ex, 200, "application/json", (struct bytes){0});
         return;
     }
-    segq_append(&ex->out, text.data, text.len);
     if (n != 0) {
         json_list(&ex->out, name, list, n);
     }

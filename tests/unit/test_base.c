@@ -232,6 +232,23 @@ TEST(file, failure_names_the_file)
     assert_string_equal(e.text, "cannot open /nonexistent/x: No such file or directory");
 }
 
+TEST(base64, long_bytes_come_back_with_each_rest)
+{
+    static uint8_t data[40000];
+
+    for (size_t i = 0; i < sizeof(data); i++) {
+        data[i] = (uint8_t)(i * i * 2654435761u >> 13);
+    }
+    for (size_t skip = 0; skip < 12; skip++) {
+        _cleanup_strbuf_ struct strbuf text = {0}, back = {0};
+        struct bytes b = bytes_make(data + skip, sizeof(data) - skip);
+
+        base64_encode(&text, b);
+        assert_int_equal(base64_decode(&back, strbuf_bytes(&text)), 0);
+        assert_true(bytes_eq(strbuf_bytes(&back), b));
+    }
+}
+
 TEST(base64, round_trip_and_strict_decoding)
 {
     static const char *const pairs[][2] = {{"", ""}, {"f", "Zg=="}, {"fo", "Zm8="}, {"foo", "Zm9v"},
@@ -281,5 +298,5 @@ TEST_MAIN(UNIT(crc32c, matches_the_check_value_and_continues),
     UNIT(strbuf, becomes_a_buf_whatever_size_was_expected), UNIT(arena, refuses_beyond_its_limit),
     UNIT(err, codes_have_the_texts_and_statuses_of_etcd), UNIT(err, prefix_puts_context_in_front),
     UNIT(file, replace_sets_mode_and_leaves_no_stage), UNIT(file, failure_names_the_file),
-    UNIT(base64, round_trip_and_strict_decoding),
+    UNIT(base64, long_bytes_come_back_with_each_rest), UNIT(base64, round_trip_and_strict_decoding),
     UNIT(backoff, doubles_up_to_the_maximum_and_varies_at_random))
