@@ -297,9 +297,10 @@ ATTACKS = [idle_connections, idle_streams, watches_with_large_keys, half_bodies,
            snapshot_readers, huge_json, cancelled_calls, half_headers, strangers_at_the_peer_port]
 
 
-def run(member, names, stopping):
+def run(member, names, stopping, spread):
     """Runs these attacks until stopping() is true, each from an address of its own. Returns the rounds
-    in a second, and how many connections each attack has lost."""
+    in a second, and how many connections each attack has lost. With spread, the steps of a round
+    come at even distances instead of in a burst."""
     by_name = {attack.__name__: attack for attack in ATTACKS}
     targets = [Target(member, f"127.0.1.{i + 1}") for i in range(len(names))]
     running = [by_name[name](t) for name, t in zip(names, targets)]
@@ -307,6 +308,8 @@ def run(member, names, stopping):
     while not stopping():
         begun = time.monotonic()
         for i, attack in enumerate(running):
+            if spread:
+                time.sleep(max(0, begun + i / len(running) / PACE_HZ - time.monotonic()))
             try:
                 next(attack)
             except (OSError, StopIteration):  # the member accepts nothing now
