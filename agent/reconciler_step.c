@@ -584,18 +584,18 @@ static const struct {
     void (*then)(struct reconciler *r);
     const char *failure; /* of a job, for the log; NULL: `then` has to know */
 } steps[] = {
-    [STATE_RESOLVING] = {EVENT_LOOKUPS, after_lookups},
+    [STATE_RESOLVING] = {EVENT_LOOKUPS, after_lookups, NULL},
     [STATE_STAGING] = {EVENT_JOB, after_stage,
         "cannot write the new files, kept the previous ones"},
-    [STATE_CHECKING] = {EVENT_COMMAND, after_check},
-    [STATE_PROBING] = {EVENT_COMMAND, after_probe},
+    [STATE_CHECKING] = {EVENT_COMMAND, after_check, NULL},
+    [STATE_PROBING] = {EVENT_COMMAND, after_probe, NULL},
     [STATE_SWAPPING] = {EVENT_JOB, after_swap, "cannot put the new files in place"},
-    [STATE_RELOADING] = {EVENT_COMMAND, after_reload},
-    [STATE_VERIFYING] = {EVENT_COMMAND, after_verify},
-    [STATE_PAUSING] = {EVENT_TIMER, verify},
-    [STATE_ACCEPTING] = {EVENT_JOB, after_accept},
+    [STATE_RELOADING] = {EVENT_COMMAND, after_reload, NULL},
+    [STATE_VERIFYING] = {EVENT_COMMAND, after_verify, NULL},
+    [STATE_PAUSING] = {EVENT_TIMER, verify, NULL},
+    [STATE_ACCEPTING] = {EVENT_JOB, after_accept, NULL},
     [STATE_RESTORING] = {EVENT_JOB, after_restore, "cannot put the previous files back"},
-    [STATE_REFUSING] = {EVENT_JOB, after_refuse},
+    [STATE_REFUSING] = {EVENT_JOB, after_refuse, NULL},
     [STATE_REAPPLYING] = {EVENT_JOB, after_reapply, "cannot put the new files in place again"},
 };
 

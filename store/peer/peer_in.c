@@ -96,7 +96,7 @@ static void refuse_with_proof(struct peer_in *in, enum peer_refusal refusal, con
     }
     proof.log_term = at.term;
     proof.log_index = at.index;
-    refuse_with(in, refusal, text, &proof);
+    refuse_with(in, (int)refusal, text, &proof);
 }
 
 /* Asks the older connection for a sign of life. A paused one is not read, so it cannot give any. */

@@ -138,7 +138,8 @@ void locker_do(struct world *w, const struct item *item)
     } else if (item->kind == ITEM_lock_cancel && t->op != NULL) {
         t->op = lock_op_cancel(t->op);
     } else if (item->kind == ITEM_lock_revoke && x->lease != 0) {
-        call_lease(x, m, (struct store_call){.kind = STORE_LEASE_REVOKE, .lease_id = {x->lease}});
+        call_lease(
+            x, m, (struct store_call){.kind = STORE_LEASE_REVOKE, .lease_id = {.id = x->lease}});
     } else if (item->kind == ITEM_unlock && x->holds) {
         start(x, &x->unlock, m);
         x->lease = 0;
