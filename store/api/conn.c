@@ -3,7 +3,9 @@
  * Reading and writing alternate with the loop. Callbacks read, up to the connection's share of an
  * iteration; conn_flush then submits requests which had to wait, takes responses from HTTP
  * (h1_pull, h2_pull) and writes them. A slow client's responses stay in the exchanges, where they
- * are counted. */
+ * are counted.
+ *
+ * The file is long because reading, writing and closing all drive the same state machine. */
 #include "conn.h"
 
 #include <assert.h>
