@@ -60,6 +60,7 @@ struct change {
     bool retries_refused; /* an operator asks: is_refused stays false */
     bool repairs_drift;   /* edits by hand are replaced, although no value has changed */
     bool needs_turn;      /* new contents are only compared, not staged */
+    bool stays_staged;    /* even without a check, another step precedes the swap */
     bool is_look; /* no value has changed: each difference is an edit, or comes from a template that
                      shows the time */
     uint64_t taken_ms; /* wall time at which the service took the files that stay */

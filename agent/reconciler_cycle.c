@@ -113,6 +113,7 @@ void reconciler_start_stage(struct reconciler *r, bool needs_turn)
         .is_stale = r->status.is_stale,
         .retries_refused = r->retries_refused,
         .needs_turn = needs_turn,
+        .stays_staged = r->health == HEALTH_WANTED || r->turn != TURN_SURE,
         .is_look = r->is_look,
         .repairs_drift = s->repairs_drift || r->env.repairs_drift};
     r->retries_refused = r->is_look = false;
@@ -172,6 +173,7 @@ void reconciler_end_cycle(struct reconciler *r)
     free(TAKE_PTR(r->render_error));
     r->next_check = 0;
     r->health = HEALTH_UNKNOWN;
+    r->turn = TURN_SURE;
     r->is_swapped = r->is_told = r->is_reloaded = r->is_back = r->is_settling = r->is_unproven =
         false;
     r->past = mirror_free(r->past);

@@ -16,7 +16,8 @@ enum reconciler_state {
     STATE_STAGING,
     STATE_ASKING, /* for a turn */
     STATE_CHECKING,
-    STATE_PROBING, /* verify runs before the swap */
+    STATE_CLAIMING, /* the checks have ended before the answer to the claim */
+    STATE_PROBING,  /* verify runs before the swap */
     STATE_SWAPPING,
     STATE_RELOADING,
     STATE_VERIFYING,
@@ -35,6 +36,7 @@ enum reconciler_event {
     EVENT_LOOKUPS,
     EVENT_JOB,
     EVENT_COMMAND,
+    EVENT_TURN,
     EVENT_STOP
 };
 
@@ -55,6 +57,9 @@ enum health {
     HEALTH_UP,
     HEALTH_FALLEN, /* down since a change that is still held */
 };
+
+/* A canary stages and checks its files while the store decides about its turn. */
+enum turn { TURN_SURE, TURN_CLAIMED, TURN_LOST };
 
 struct reconciler {
     struct reconciler_env env;
@@ -88,6 +93,8 @@ struct reconciler {
     struct change change;
     enum verdict verdict;
     enum health health;
+    enum turn turn;
+    bool is_passed;   /* no check before the swap has refused the files */
     bool is_swapped;  /* the new files are live */
     bool is_told;     /* a reload has begun since the swap */
     bool is_reloaded; /* a reload has succeeded since then, with any files */
@@ -157,6 +164,8 @@ void reconciler_end_cycle(struct reconciler *r);
 void reconciler_join_rollout(struct reconciler *r);
 /* After VERDICT_WAITS. The answer stages the files, or begins another cycle. */
 void reconciler_ask_turn(struct reconciler *r);
+/* Gives the rendered files up, and begins another cycle. */
+void reconciler_ask_again(struct reconciler *r);
 /* Tells the rollout that the cycle ends with this condition. */
 void reconciler_end_turn(struct reconciler *r, enum service_condition c, const char *why);
 

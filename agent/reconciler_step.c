@@ -13,8 +13,9 @@
  *   unknown: BACKOFF <── REAPPLYING <──failed──┘
  *
  * In a rollout, STAGING only compares at first, and ASKING waits for the turn of this host
- * (reconciler_turn.c). Then STAGING runs again. If other hosts wait for the result, PROBING
- * before SWAPPING finds out whether the service is up.
+ * (reconciler_turn.c). Then STAGING runs again. A canary goes on as soon as it has claimed the
+ * turn, and CLAIMING waits for the answer after CHECKING. If other hosts wait for the result,
+ * PROBING before SWAPPING finds out whether the service is up.
  *
  * Steps without a command are left out. Jobs touch files and run on a worker thread; commands are
  * processes; the loop never waits. Where checks have no mount namespace, a check that does not name
@@ -36,7 +37,7 @@
 enum { RELOAD_LONG_MS = 10 * 1000 }; /* a longer reload shows in the status */
 
 static const char *const state_names[] = {"idle", "quiet", "resolving", "staging", "asking",
-    "checking", "probing", "swapping", "reloading", "verifying", "pausing", "accepting",
+    "checking", "claiming", "probing", "swapping", "reloading", "verifying", "pausing", "accepting",
     "restoring", "refusing", "reapplying", "backoff", "stopped"};
 _Static_assert(ARRAY_SIZE(state_names) == STATE_STOPPED + 1, "every state has a name");
 
@@ -309,6 +310,29 @@ static void after_probe(struct reconciler *r)
     }
 }
 
+/* The verdict of the checks counts only in the turn of this host. */
+static void before_swap(struct reconciler *r)
+{
+    decree_assert(!r->is_swapped);
+    if (r->is_stopping) {
+        change_drop(&r->change);
+        reconciler_end(r);
+    } else if (r->turn == TURN_CLAIMED) {
+        reconciler_set_state(r, STATE_CLAIMING);
+    } else if (r->turn == TURN_LOST) {
+        change_drop(&r->change);
+        reconciler_ask_again(r);
+    } else if (!r->is_passed) {
+        change_drop(&r->change);
+        reconciler_fail(r, SERVICE_CHECK_FAILED,
+            "the check refused the new files, kept the previous ones", r->command.error);
+    } else if (r->health == HEALTH_WANTED && !r->change.is_first) {
+        probe(r);
+    } else {
+        reconciler_start_job(r, STATE_SWAPPING, change_swap);
+    }
+}
+
 /* Starts the next check, or the step after all checks. */
 static void check(struct reconciler *r)
 {
@@ -317,10 +341,8 @@ static void check(struct reconciler *r)
     }
     if (r->is_swapped) {
         tell(r);
-    } else if (r->health == HEALTH_WANTED && !r->change.is_first) {
-        probe(r);
     } else {
-        reconciler_start_job(r, STATE_SWAPPING, change_swap);
+        before_swap(r);
     }
 }
 
@@ -392,12 +414,11 @@ static void after_stage(struct reconciler *r)
         reconciler_ask_turn(r);
         break;
     case VERDICT_STAGED:
-        r->has_trials = true;
+        r->has_trials = r->is_passed = true;
         r->trial_files = change_trial_files(c);
         r->trial = (struct trial){r->trial_files, c->n_changed};
-        if (r->is_stopping) {
-            change_drop(&r->change);
-            reconciler_end(r);
+        if (r->is_stopping || r->turn == TURN_LOST) {
+            before_swap(r);
         } else {
             check(r);
         }
@@ -450,9 +471,8 @@ static void after_check(struct reconciler *r)
         keep_why(r, SERVICE_CHECK_FAILED);
         conclude(r, false);
     } else {
-        change_drop(&r->change);
-        reconciler_fail(r, SERVICE_CHECK_FAILED,
-            "the check refused the new files, kept the previous ones", r->command.error);
+        r->is_passed = false;
+        before_swap(r);
     }
 }
 
@@ -588,6 +608,7 @@ static const struct {
     [STATE_STAGING] = {EVENT_JOB, after_stage,
         "cannot write the new files, kept the previous ones"},
     [STATE_CHECKING] = {EVENT_COMMAND, after_check, NULL},
+    [STATE_CLAIMING] = {EVENT_TURN, before_swap, NULL},
     [STATE_PROBING] = {EVENT_COMMAND, after_probe, NULL},
     [STATE_SWAPPING] = {EVENT_JOB, after_swap, "cannot put the new files in place"},
     [STATE_RELOADING] = {EVENT_COMMAND, after_reload, NULL},
@@ -616,6 +637,8 @@ static void step_stop(struct reconciler *r)
 {
     if (r->state == STATE_PAUSING || r->state == STATE_RESOLVING) {
         reconciler_end(r);
+    } else if (r->state == STATE_CLAIMING) {
+        before_swap(r);
     } else if (r->state == STATE_CHECKING || r->state == STATE_PROBING ||
         r->state == STATE_VERIFYING) {
         service_command_cancel(&r->command);

@@ -1,6 +1,6 @@
 /* Joins a reconciler to its rollout. A change is compared with the files first, and staged only in
- * the host's turn. The rendered files wait in memory, so the host takes exactly the values for
- * which it has asked. */
+ * the host's turn, or while the host claims it. The rendered files wait in memory, so the host
+ * takes exactly the values for which it has asked. */
 #include <inttypes.h>
 
 #include "log.h"
@@ -14,26 +14,59 @@ static void begin_turn(struct reconciler *r)
     }
 }
 
+static void stage(struct reconciler *r)
+{
+    decree_assert(r->state == STATE_ASKING);
+    r->retries_refused = r->retries_refused || r->change.retries_refused;
+    change_deinit(&r->change);
+    reconciler_start_stage(r, false);
+}
+
+static void on_claim(void *data)
+{
+    struct reconciler *r = data;
+
+    r->turn = TURN_CLAIMED;
+    stage(r);
+}
+
+static void on_lost(void *data)
+{
+    struct reconciler *r = data;
+
+    decree_assert(r->turn == TURN_CLAIMED);
+    r->turn = TURN_LOST;
+    reconciler_step(r, EVENT_TURN);
+}
+
 static void on_go(void *data)
 {
     struct reconciler *r = data;
 
-    decree_assert(r->state == STATE_ASKING);
     if (r->status.condition == SERVICE_QUEUED || r->status.condition == SERVICE_HELD) {
         reconciler_set_condition(r, SERVICE_QUEUED, "takes the change now");
     }
-    r->retries_refused = r->retries_refused || r->change.retries_refused;
-    change_deinit(&r->change);
     begin_turn(r);
-    reconciler_start_stage(r, false);
+    if (r->turn == TURN_CLAIMED) {
+        r->turn = TURN_SURE;
+        reconciler_step(r, EVENT_TURN);
+    } else {
+        stage(r);
+    }
 }
 
 /* Gives the rendered files up. The next cycle inherits the operator's request. */
 static void drop_wish(struct reconciler *r)
 {
-    decree_assert(r->state == STATE_ASKING);
+    decree_assert(r->state == STATE_ASKING || r->turn == TURN_LOST);
     r->retries_refused = r->retries_refused || r->change.retries_refused;
     reconciler_end_cycle(r);
+}
+
+void reconciler_ask_again(struct reconciler *r)
+{
+    drop_wish(r);
+    reconciler_wait_quiet(r);
 }
 
 static void on_past(void *data, struct mirror *past_consume, int64_t revision)
@@ -60,14 +93,13 @@ static void on_wait(void *data, const struct rollout_wait *wait)
     }
     if (r->is_dirty) {
         rollout_withdraw(r->rollout);
-        drop_wish(r);
-        reconciler_wait_quiet(r);
+        reconciler_ask_again(r);
     }
 }
 
 void reconciler_join_rollout(struct reconciler *r)
 {
-    static const struct rollout_handler handler = {on_go, on_past, on_wait};
+    static const struct rollout_handler handler = {on_go, on_past, on_wait, on_claim, on_lost};
 
     r->rollout = rollout_configure(r->env.rollouts, r->rollout, r->s, &handler, r);
 }

@@ -68,7 +68,7 @@ int reconciler_stage(struct change *c, struct err *reterr)
         return rc;
     }
     r->verdict = judge(r, rc);
-    if (r->verdict == VERDICT_STAGED && !has_check(r->s) && r->health != HEALTH_WANTED) {
+    if (r->verdict == VERDICT_STAGED && !has_check(r->s) && !c->stays_staged) {
         rc = change_swap(c, reterr);
         r->verdict = VERDICT_SWAPPED;
         if (rc == 0 && !service_has_hooks(r->s)) {

@@ -1,8 +1,12 @@
 /* All news start a timer, and the timer runs rollout_step. So no callback runs inside a call.
  *
  * A write is safe on an old view, since it has conditions. So the usual canary gets its turn with a
- * single request. An answer to the reconciler needs a fresh view. Only a waiting host has a watch,
- * and only on the keys that can end its wait; a host at rest costs the store nothing. */
+ * single request, and checks its files meanwhile. An answer to the reconciler needs a fresh view,
+ * or the event of the canary's acceptance. So a good change waits only for the write of this
+ * acceptance.
+ *
+ * Only a waiting host has a watch, and only on the keys that can end its wait; a host at rest costs
+ * the store nothing. */
 #include "rollout.h"
 
 #include <inttypes.h>
@@ -41,6 +45,9 @@ enum past_state { PAST_NONE, PAST_READING, PAST_READ, PAST_FAILED };
 /* New keys move a service to another group. A hold must move with it, also over a restart. */
 enum move_state { MOVE_NONE, MOVE_READING, MOVE_INHERITING };
 
+/* Only the first claim of a wait is announced: each lost claim wastes a run of the checks. */
+enum claim_state { CLAIM_NONE, CLAIM_ANNOUNCED, CLAIM_LOST };
+
 struct rollout {
     struct list link, stalled_link;
     struct rollouts *all;
@@ -55,6 +62,7 @@ struct rollout {
     struct rollout_record former;
 
     struct rollout_host host;
+    enum claim_state claim;
     bool has_wish, has_outcome;
     bool has_new_config;                    /* no cycle has ended with it */
     struct rollout_version refused;         /* the last refusal that the store knows of */
@@ -69,6 +77,7 @@ struct rollout {
     uint64_t retry_at_ms;
     char *failure, *denial; /* owned, or NULL */
     struct v3_watch *watch;
+    uint64_t accepted_until_ms; /* the watch has brought the record, an acceptance */
 
     enum past_state past_state;
     struct mirror *past; /* owned */
@@ -94,17 +103,36 @@ static void watch_close(struct rollout *r)
 {
     r->all->n_watches -= r->watch != NULL;
     r->watch = v3_watch_close(r->watch);
+    r->accepted_until_ms = 0;
 }
 
 static void on_created(void *data _unused_) {}
 static void on_progress(void *data _unused_, size_t range _unused_, int64_t revision _unused_) {}
 
+/* The revisions of the reading stay, so no write can rely on this partly old view. */
+static void take_record(struct rollout *r, const struct v3_event *e)
+{
+    struct rollout_record record = rollout_record_parse(e->value, e->mod_revision);
+    struct rollout_view *v = &r->reading.view;
+
+    if (record.state == ROLLOUT_ACCEPTED && r->host.policy.mode == ROLLOUT_CANARY &&
+        !v->own.has_slot && v->revision > 0) {
+        v->record = record;
+        v->revision = MAX(v->revision, e->mod_revision);
+        v->n_slots = 0;
+        r->accepted_until_ms = clock_boot_ms() + LOOK_UNWATCHED_MS;
+    } else {
+        watch_close(r);
+    }
+}
+
 static void on_events(void *data, size_t range, const struct v3_event *events, size_t n)
 {
     struct rollout *r = data;
 
-    (void)range, (void)events, (void)n;
-    watch_close(r);
+    if (range == 0) {
+        take_record(r, &events[n - 1]);
+    }
     r->fresh_until_ms = 0;
     rollout_wake(r);
 }
@@ -156,6 +184,7 @@ static void watch_open(struct rollout *r, enum rollout_action wait)
 static void end_wait(struct rollout *r)
 {
     r->has_wish = false;
+    r->claim = CLAIM_NONE;
     r->waits_since_ms = r->free_since_ms = 0;
     watch_close(r);
 }
@@ -166,6 +195,18 @@ static void answer_go(struct rollout *r)
     r->handler->on_go(r->data);
 }
 
+/* Returns false if the reconciler knows of no claim. */
+static bool answer_lost(struct rollout *r)
+{
+    if (r->claim != CLAIM_ANNOUNCED) {
+        return false;
+    }
+    r->claim = CLAIM_LOST;
+    rollout_withdraw(r);
+    r->handler->on_lost(r->data);
+    return true;
+}
+
 /* Steps again after at most `ms`. */
 static void answer_wait(struct rollout *r, struct rollout_wait wait, uint64_t ms)
 {
@@ -173,7 +214,9 @@ static void answer_wait(struct rollout *r, struct rollout_wait wait, uint64_t ms
     bool is_short = !wait.is_held && waited_ms < REPORT_AFTER_MS;
 
     step_after(r, is_short ? MIN(ms, REPORT_AFTER_MS - waited_ms) : ms);
-    r->handler->on_wait(r->data, is_short ? NULL : &wait);
+    if (!answer_lost(r)) {
+        r->handler->on_wait(r->data, is_short ? NULL : &wait);
+    }
 }
 
 static const char *awaited_host(const struct rollout_reading *reading, enum rollout_action wait)
@@ -285,6 +328,9 @@ static void past_start(struct rollout *r, int64_t revision)
         .on_denied = on_past_denied};
     const struct rollouts_env *env = &r->all->env;
 
+    if (answer_lost(r)) {
+        return;
+    }
     r->host.tried_past = revision;
     r->past_again_ms = clock_boot_ms() + PAST_AGAIN_MS;
     for (size_t i = 0; i < r->s->n_scopes; i++) {
@@ -438,6 +484,10 @@ static void post(struct rollout *r, const struct rollout_step *s)
             r->move == MOVE_READING ? rollout_txn_ask_record(strbuf_cstr(&r->former_key))
                                     : rollout_txn_make(&r->names, &r->reading, &request),
             on_reply, r);
+        if (s != NULL && s->action == ROLLOUT_GO && s->writes_record && r->claim == CLAIM_NONE) {
+            r->claim = CLAIM_ANNOUNCED;
+            r->handler->on_claim(r->data);
+        }
     }
 }
 
@@ -500,7 +550,8 @@ static void follow_rules(struct rollout *r, uint64_t now)
         r->has_outcome && (r->host.outcome == ROLLOUT_REFUSED || r->host.outcome == ROLLOUT_FELL);
     bool has_lease = r->all->lease != 0;
     bool writes = rollout_step_writes(&s, v) || (has_lease && r->keys_lease != r->all->lease);
-    bool needs_read = now >= r->fresh_until_ms && (r->has_wish || is_refusal);
+    bool follows = s.action == ROLLOUT_GO && now < r->accepted_until_ms;
+    bool needs_read = now >= r->fresh_until_ms && (r->has_wish || is_refusal) && !follows;
 
     if (v->revision <= 0 || (needs_read && !(writes && has_lease))) {
         post(r, NULL);

@@ -45,6 +45,11 @@ struct rollout_handler {
     void (*on_past)(void *data, struct mirror *past_consume, int64_t revision);
     /* Further answers follow. wait is NULL while it is too short to report it. */
     void (*on_wait)(void *data, const struct rollout_wait *wait);
+    /* The host is about to become the canary. It may prepare the change, but touches no live file.
+     * on_go or on_lost follows, unless rollout_tell comes first. */
+    void (*on_claim)(void *data);
+    /* The host did not get this turn, and has to ask again. */
+    void (*on_lost)(void *data);
 };
 
 /* Returns the rollout for a new configuration: `old` if it fits, or NULL if the service needs none.

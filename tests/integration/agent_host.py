@@ -25,6 +25,7 @@ class Proxy:
         self.sockets, self.lock = set(), threading.Lock()
         self.refusing, self.silent = False, threading.Event()
         self.silenced = None  # bytes: drop what has these bytes
+        self.delayed, self.released = None, threading.Event()  # bytes: what has them waits for the event
         threading.Thread(target=self.accept, daemon=True).start()
 
     @property
@@ -53,6 +54,8 @@ class Proxy:
     def pump(self, source, sink):
         try:
             while data := source.recv(65536):
+                if self.delayed is not None and self.delayed in data:
+                    self.released.wait()
                 muted = self.silenced is not None and self.silenced in data
                 if not muted and not self.silent.is_set():
                     sink.sendall(data)
@@ -80,6 +83,7 @@ class Proxy:
         self.refusing = False
 
     def close(self):
+        self.released.set()
         self.listener.close()
         self.cut()
 

@@ -10,10 +10,11 @@ import signal
 import unittest
 
 import fleet
-from agent_host import STORE
+from agent_host import STORE, Proxy
 from cluster import Cluster, EtcdMember, Member, decree, unb64, until
 
 LIMIT_S = 60
+TURN_REQUEST = b"DESCEND"  # only the requests of a rollout have this word
 RELOAD = """cd "$(dirname "$0")"
 read -r value <app
 echo "$value" >>reloads
@@ -23,6 +24,7 @@ while [ -e pause ]; do sleep 0.05; done
 [ "${value#deadly}" = "$value" ] || touch down
 [ ! -e down ] && [ ! -e "refuses-$value" ] && [ "${value#bad}" = "$value" ]
 """
+CHECK = "shell = yes\ncheck = cat {{.src}} >>DIR/checked; grep -qv odd {{.src}}"
 VERIFY = "shell = yes\nverify = cat DIR/app >>DIR/verified; test ! -e DIR/down"
 
 
@@ -119,6 +121,61 @@ class Rollout(unittest.TestCase):
     def go_on(self):
         for host in self.hosts:
             host.remove("pause")
+
+    def add_behind_proxy(self, more=""):
+        host, proxy = Host(self.cluster, f"h{len(self.hosts) + 1}", more), Proxy(self.cluster.members[0].client_port)
+        self.addCleanup(proxy.close)
+        host.endpoints = proxy.url
+        self.start(host)
+        self.addCleanup(proxy.released.set)
+        return host, proxy
+
+    def claim_slowly(self, value, *others):
+        """The first host checks the value, and the store does not get its claim."""
+        host, proxy = self.add_behind_proxy(CHECK)
+        self.begin(*others)
+        proxy.delayed = TURN_REQUEST
+        self.store.put("/app", value)
+        until(LIMIT_S, "the check has run", lambda: value in host.read("checked"))
+        return host, proxy
+
+    def test_the_canary_checks_its_files_while_it_claims_its_turn(self):
+        host, proxy = self.claim_slowly("two")
+        self.assertEqual(host.read("app"), "one\n")
+        proxy.released.set()
+        self.wait_reached("two", 1)
+
+    def test_a_lost_claim_changes_no_file(self):
+        host, proxy = self.claim_slowly("bad", "")
+        self.wait_reached("bad", 1)
+        proxy.released.set()
+        self.wait_states("held", "reload-failed")
+        self.assertEqual(self.reached("bad"), self.hosts[1:])
+        self.assertEqual([name for name in os.listdir(host.top) if "app" in name], ["app"])
+        self.change("two")
+
+    def test_a_check_without_a_turn_holds_nothing(self):
+        _, proxy = self.claim_slowly("odd", "settle = 1h")
+        self.wait_reached("odd", 1)
+        proxy.released.set()
+        self.wait_states("queued", "reloading")
+
+    def test_a_stop_during_the_claim_leaves_no_file(self):
+        host, _ = self.claim_slowly("two")
+        process = host.process
+        host.stop()
+        self.assertEqual((process.returncode, host.read("app")), (0, "one\n"))
+        self.assertEqual([name for name in os.listdir(host.top) if "app" in name], ["app"])
+
+    @unittest.skipIf(STORE == "etcd", "etcd sends the events of two watches apart")
+    def test_a_waiting_host_follows_the_canary_without_a_request(self):
+        proxies = dict(self.add_behind_proxy() for _ in range(2))
+        self.begin()
+        del proxies[self.change_slowly("two")]
+        self.wait_reason("waits for h", 1)
+        proxies.popitem()[1].delayed = TURN_REQUEST
+        self.go_on()
+        self.wait_reached("two", 2)
 
     def test_a_mistake_reaches_one_host_until_it_is_reverted(self):
         self.begin("", "", "")
