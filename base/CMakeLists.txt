@@ -6,7 +6,7 @@ decree_library(base
 decree_library(notify SOURCES notify.c LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
 # TLS apart from the rest of base: most programs do without OpenSSL.
 decree_library(cert SOURCES cert.c LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO)
-decree_library(tls SOURCES tls.c LIBS decree_cert PRIVATE_LIBS PkgConfig::SSL PkgConfig::CRYPTO)
+decree_library(tls SOURCES tls.c tls_record.c LIBS decree_cert PRIVATE_LIBS PkgConfig::SSL PkgConfig::CRYPTO)
 decree_library(tree SOURCES tree.c tree_yaml.c LIBS decree_base PRIVATE_LIBS PkgConfig::YAML)
 
 decree_unit_test(address LIBS decree_base)
@@ -15,4 +15,6 @@ decree_unit_test(bound_socket LIBS decree_base)
 decree_unit_test(duration LIBS decree_base)
 decree_unit_test(log LIBS decree_base)
 decree_unit_test(tls LIBS decree_tls PkgConfig::SSL PkgConfig::CRYPTO)
+decree_unit_test(tls_record LIBS decree_base PkgConfig::SSL PkgConfig::CRYPTO)
 decree_fuzzer(address LIBS decree_base)
+decree_fuzzer(tls_record LIBS decree_base PkgConfig::SSL PkgConfig::CRYPTO)

@@ -11,6 +11,7 @@
 
 #include "cert.h"
 #include "log.h"
+#include "tls_record.h"
 
 enum { CERT, KEY, CA, CRL, FILES, CHUNK = 16 * 1024 };
 
@@ -30,11 +31,16 @@ struct tls_context {
 };
 
 struct tls_session {
-    SSL *ssl;            /* owned, with its BIO */
+    SSL *ssl;            /* owned, with its BIO; NULL after tls_session_trim */
+    SSL_CTX *files;      /* a reference: the handshake has used these files */
     struct bytes in;     /* from the socket, during tls_session_feed */
     struct strbuf out;   /* for the socket */
-    struct strbuf chain; /* DER: the CAs that the other side has sent with its certificate */
-    size_t records;
+    struct strbuf chain; /* DER: the other side's verified certificate, and the CAs sent with it */
+    time_t expiry;       /* of this certificate */
+    size_t n_records;    /* that OpenSSL has read */
+    bool is_lean, is_ready;
+    unsigned n_secrets;         /* in `records` */
+    struct tls_records records; /* once started, they take the place of `ssl` */
 };
 
 /* ---- context ---- */
@@ -150,6 +156,19 @@ static int choose_protocol(SSL *ssl, const unsigned char **ret, unsigned char *r
         : SSL_TLSEXT_ERR_NOACK;
 }
 
+/* OpenSSL hands out secrets only as lines of a key log: label, client random, secret. */
+static void on_secret(const SSL *ssl, const char *line)
+{
+    struct tls_session *s = BIO_get_data(SSL_get_rbio(ssl));
+    struct bytes label = bytes_make(line, strcspn(line, " "));
+    bool is_in = bytes_eq(label, BYTES_LITERAL("CLIENT_TRAFFIC_SECRET_0"));
+
+    if (s->is_lean && (is_in || bytes_eq(label, BYTES_LITERAL("SERVER_TRAFFIC_SECRET_0")))) {
+        s->n_secrets += OPENSSL_hexstr2buf_ex(is_in ? s->records.in.secret : s->records.out.secret,
+                            TLS_SECRET_MAX, NULL, strrchr(line, ' ') + 1, '\0') == 1;
+    }
+}
+
 static int set_rules(const struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
 {
     static const unsigned char offered[] = "\x02h2";
@@ -163,6 +182,7 @@ static int set_rules(const struct tls_context *c, SSL_CTX *ssl, struct err *rete
     (void)SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
     if (c->is_server) {
         SSL_CTX_set_alpn_select_cb(ssl, choose_protocol, NULL);
+        SSL_CTX_set_keylog_callback(ssl, on_secret);
     } else {
         (void)SSL_CTX_set_alpn_protos(ssl, offered, sizeof(offered) - 1);
     }
@@ -413,7 +433,8 @@ struct tls_session *tls_session_new(const struct tls_context *c, const char *nam
 
     decree_assert(c->is_server == (name == NULL));
     s->ssl = SSL_new(c->ssl);
-    if (s->ssl == NULL || bio == NULL) {
+    s->files = c->ssl;
+    if (s->ssl == NULL || bio == NULL || SSL_CTX_up_ref(s->files) != 1) {
         decree_fatal("out of memory for TLS");
     }
     SSL_set_bio(s->ssl, bio, bio);
@@ -427,10 +448,33 @@ struct tls_session *tls_session_new(const struct tls_context *c, const char *nam
     return s;
 }
 
+struct tls_session *tls_session_new_lean(const struct tls_context *c)
+{
+    struct tls_session *s = tls_session_new(c, NULL);
+
+    s->is_lean = true;
+    return s;
+}
+
+static bool has_records(const struct tls_session *s)
+{
+    return s->records.suite != NULL;
+}
+
+bool tls_session_trim(struct tls_session *s)
+{
+    if (has_records(s)) {
+        SSL_free(TAKE_PTR(s->ssl));
+    }
+    return s->ssl == NULL;
+}
+
 struct tls_session *tls_session_free(struct tls_session *s)
 {
     if (s != NULL) {
         SSL_free(s->ssl);
+        SSL_CTX_free(s->files);
+        tls_records_deinit(&s->records);
         strbuf_deinit(&s->out);
         strbuf_deinit(&s->chain);
         free(s);
@@ -462,21 +506,45 @@ static int session_error(const struct tls_session *s, int result, struct err *re
     }
 }
 
+/* Borrowed; NULL if there is none, or nobody has verified it. */
+static X509 *peer_certificate(const struct tls_session *s)
+{
+    X509 *x = SSL_get0_peer_certificate(s->ssl);
+
+    return (SSL_get_verify_mode(s->ssl) & SSL_VERIFY_PEER) != 0 &&
+            SSL_get_verify_result(s->ssl) == X509_V_OK
+        ? x
+        : NULL;
+}
+
+static void pack_certificate(struct tls_session *s, const X509 *x)
+{
+    uint8_t *der = NULL;
+    int n = i2d_X509(x, &der);
+
+    if (n <= 0) {
+        decree_fatal("out of memory for TLS");
+    }
+    strbuf_append(&s->chain, der, (size_t)n);
+    OPENSSL_free(der);
+}
+
 /* A parsed certificate takes ten times the memory of its bytes, and only tls_session_recheck needs
  * the chain again. A root proves nothing there, so it is dropped. */
 static void pack_chain(struct tls_session *s)
 {
     STACK_OF(X509) *chain = SSL_get_peer_cert_chain(s->ssl);
-    X509 *x;
+    X509 *own = peer_certificate(s), *x;
+    struct tm end;
 
+    if (own != NULL) {
+        pack_certificate(s, own);
+        s->expiry = ASN1_TIME_to_tm(X509_get0_notAfter(own), &end) == 1 ? timegm(&end) : 0;
+    }
     while ((x = sk_X509_shift(chain)) != NULL) {
-        uint8_t *der = NULL;
-        int n = X509_self_signed(x, 0) != 1 ? i2d_X509(x, &der) : 0;
-
-        if (n > 0) {
-            strbuf_append(&s->chain, der, (size_t)n);
+        if (own != NULL && x != own && X509_self_signed(x, 0) != 1) {
+            pack_certificate(s, x);
         }
-        OPENSSL_free(der);
         X509_free(x);
     }
 }
@@ -495,34 +563,75 @@ static STACK_OF(X509) * unpack_chain(const struct tls_session *s)
     return chain;
 }
 
+/* Both sequence numbers must be 0, or a nonce would repeat. OpenSSL has read nothing beyond the
+ * client's Finished, and it has not answered this message, for example with a ticket. */
+static void start_records(struct tls_session *s, bool has_answered)
+{
+    const SSL_SESSION *agreed = SSL_get_session(s->ssl);
+    uint8_t limit = SSL_SESSION_get_max_fragment_length(agreed);
+    bool has_short_records =
+        limit >= TLSEXT_max_fragment_length_512 && limit <= TLSEXT_max_fragment_length_4096;
+
+    if (s->n_secrets != 2 || has_answered || SSL_has_pending(s->ssl) == 1 || has_short_records ||
+        peer_certificate(s) == NULL ||
+        !tls_records_start(
+            &s->records, SSL_CIPHER_get_protocol_id(SSL_SESSION_get0_cipher(agreed)))) {
+        tls_records_deinit(&s->records);
+    }
+}
+
+/* Leaves the bytes after the handshake in s->in. */
+static int shake_hands(struct tls_session *s, struct err *reterr)
+{
+    size_t before = s->out.len;
+    int result = SSL_do_handshake(s->ssl), rc = result == 1 ? 0 : session_error(s, result, reterr);
+
+    (void)SSL_free_buffers(s->ssl); /* 32 KiB, while the other side may take its time */
+    if (result == 1) {
+        s->is_ready = true;
+        pack_chain(s);
+        start_records(s, s->out.len > before);
+    }
+    return rc;
+}
+
+static int read_records(struct tls_session *s, struct strbuf *ret_plain, struct err *reterr)
+{
+    int n;
+
+    if (has_records(s)) {
+        return tls_records_feed(&s->records, s->in, ret_plain, &s->out, reterr);
+    }
+    do {
+        n = SSL_read(s->ssl, strbuf_reserve(ret_plain, CHUNK), CHUNK);
+        ret_plain->len += (size_t)MAX(n, 0);
+        s->n_records += n > 0;
+    } while (n > 0 && (s->in.len > 0 || SSL_has_pending(s->ssl) == 1));
+    return n > 0 ? 0 : session_error(s, n, reterr);
+}
+
 int tls_session_feed(
     struct tls_session *s, struct bytes received, struct strbuf *ret_plain, struct err *reterr)
 {
-    bool was_ready = tls_session_is_ready(s);
-    int n, rc;
+    int rc;
 
     s->in = received;
     ERR_clear_error();
-    do {
-        uint8_t *p = strbuf_reserve(ret_plain, CHUNK);
-
-        n = SSL_read(s->ssl, p, CHUNK); /* does the handshake first */
-        ret_plain->len += (size_t)MAX(n, 0);
-        s->records += n > 0;
-    } while (n > 0 && (s->in.len > 0 || SSL_has_pending(s->ssl) == 1));
-    s->in = (struct bytes){0}; /* the caller's */
-    rc = n > 0 ? 0 : session_error(s, n, reterr);
-    if (!SSL_is_init_finished(s->ssl)) {
-        (void)SSL_free_buffers(s->ssl); /* 32 KiB, while the other side may take its time */
-    } else if (!was_ready) {
-        pack_chain(s);
+    rc = s->is_ready ? 0 : shake_hands(s, reterr);
+    if (s->is_ready) {
+        rc = read_records(s, ret_plain, reterr);
     }
+    s->in = (struct bytes){0}; /* the caller's */
     return rc;
 }
 
 void tls_session_write(struct tls_session *s, struct bytes plain)
 {
-    decree_assert(tls_session_is_ready(s));
+    decree_assert(s->is_ready);
+    if (has_records(s)) {
+        tls_records_write(&s->records, plain, &s->out);
+        return;
+    }
     ERR_clear_error();
     for (size_t at = 0; at < plain.len;) {
         int n = SSL_write(s->ssl, plain.data + at, (int)MIN(plain.len - at, (size_t)CHUNK));
@@ -547,32 +656,25 @@ void tls_session_take(struct tls_session *s, struct strbuf *out)
 
 void tls_session_end(struct tls_session *s)
 {
+    if (has_records(s)) {
+        tls_records_end(&s->records, &s->out);
+        return;
+    }
     (void)SSL_shutdown(s->ssl);
     ERR_clear_error();
 }
 
 size_t tls_session_records(const struct tls_session *s)
 {
-    return s->records;
+    return s->n_records + s->records.n_received;
 }
 
 bool tls_session_is_ready(const struct tls_session *s)
 {
-    return SSL_is_init_finished(s->ssl);
+    return s->is_ready;
 }
 
 /* ---- the certificate of the other side ---- */
-
-/* Borrowed; NULL if there is none, or nobody has verified it. */
-static X509 *peer_certificate(const struct tls_session *s)
-{
-    X509 *x = SSL_get0_peer_certificate(s->ssl);
-
-    return (SSL_get_verify_mode(s->ssl) & SSL_VERIFY_PEER) != 0 &&
-            SSL_get_verify_result(s->ssl) == X509_V_OK
-        ? x
-        : NULL;
-}
 
 char *tls_session_peer_name(const struct tls_session *s)
 {
@@ -608,18 +710,17 @@ bool tls_session_peer_is(const struct tls_session *s, const char *host)
 
 uint64_t tls_session_expires_s(const struct tls_session *s)
 {
-    return expires_s(peer_certificate(s));
+    return s->chain.len > 0 ? (uint64_t)MAX(s->expiry - time(NULL), (time_t)0) : UINT64_MAX;
 }
 
 bool tls_session_recheck(const struct tls_session *s, const struct tls_context *c)
 {
-    X509 *x = peer_certificate(s);
     STACK_OF(X509) * chain;
     X509_STORE_CTX *check;
     bool ret;
 
     /* OpenSSL has verified it against the present files. */
-    if (x == NULL || SSL_get_SSL_CTX(s->ssl) == c->ssl) {
+    if (s->chain.len == 0 || s->files == c->ssl) {
         return tls_session_expires_s(s) > 0;
     }
     check = X509_STORE_CTX_new();
@@ -627,7 +728,8 @@ bool tls_session_recheck(const struct tls_session *s, const struct tls_context *
         decree_fatal("out of memory for TLS");
     }
     chain = unpack_chain(s);
-    ret = X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(c->ssl), x, chain) == 1 &&
+    ret = X509_STORE_CTX_init(
+              check, SSL_CTX_get_cert_store(c->ssl), sk_X509_value(chain, 0), chain) == 1 &&
         X509_STORE_CTX_set_default(check, c->is_server ? "ssl_client" : "ssl_server") == 1;
     X509_STORE_CTX_set_verify_cb(check, on_verified_again);
     ret = ret && X509_verify_cert(check) == 1;

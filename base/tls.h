@@ -58,6 +58,13 @@ uint64_t tls_context_expires_s(const struct tls_context *c);
 /* A client's session checks that the certificate of the server is valid for `name`, a host name or
  * an IP address; "" leaves the check to the caller. name is NULL for a server's session. */
 struct tls_session *tls_session_new(const struct tls_context *c, const char *name);
+/* A server's session for thousands of clients. If the client proves a certificate with TLS 1.3,
+ * tls_record.h takes over after the handshake. So strangers only ever talk to OpenSSL. */
+struct tls_session *tls_session_new_lean(const struct tls_context *c);
+/* Such a session then shrinks from 19 KB to 1 KB. Only tls_session_expires_s and
+ * tls_session_recheck may ask about the certificate afterwards. Returns false for other sessions.
+ */
+bool tls_session_trim(struct tls_session *s);
 /* NULL is accepted; returns NULL. */
 struct tls_session *tls_session_free(struct tls_session *s);
 

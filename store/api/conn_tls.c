@@ -138,7 +138,7 @@ int conn_tls_receive(struct conn_tls *t, struct bytes received, struct bytes *re
     int rc;
 
     if (t->session == NULL) {
-        t->session = tls_session_new(api->options.tls, NULL);
+        t->session = tls_session_new_lean(api->options.tls);
         set_counted(t, TLS_HANDSHAKE_BYTES);
     }
     records = tls_session_records(t->session);
@@ -153,6 +153,7 @@ int conn_tls_receive(struct conn_tls *t, struct bytes received, struct bytes *re
             t->ready = true;
             conn_renew_deadline(t->conn);
             take_user(t);
+            (void)tls_session_trim(t->session);
             set_counted(t, TLS_SESSION_BYTES);
             await_expiry(t);
             rc = check_certificate(t) ? 0 : -EPROTO; /* files may have changed meanwhile */

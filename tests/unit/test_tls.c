@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include <openssl/pem.h>
+#include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
 #include "tls.h"
@@ -331,7 +332,124 @@ TEST(tls, plain_text_on_a_tls_port_is_an_error)
     assert_int_equal(plain.len, 0);
 }
 
-TEST_MAIN(UNIT(tls, bytes_arrive_in_both_directions),
+/* ---- lean sessions, against a client of OpenSSL ---- */
+
+/* Moves the client's output to the server in pieces, and the server's output back. */
+static int relay(struct lab *l, SSL *client, struct strbuf *plain)
+{
+    _cleanup_strbuf_ struct strbuf wire = {0};
+    uint8_t piece[5003];
+    int n, rc = 0;
+
+    while (rc == 0 && (n = BIO_read(SSL_get_wbio(client), piece, sizeof(piece))) > 0) {
+        rc = tls_session_feed(l->s, bytes_make(piece, (size_t)n), plain, NULL);
+    }
+    tls_session_take(l->s, &wire);
+    (void)BIO_write(SSL_get_rbio(client), wire.data, (int)wire.len);
+    return rc;
+}
+
+static void assert_echo(struct lab *l, SSL *client, size_t len)
+{
+    _cleanup_strbuf_ struct strbuf plain = {0};
+    _cleanup_free_ uint8_t *sent = xmalloc(len), *back = xmalloc(len);
+
+    for (size_t i = 0; i < len; i++) {
+        sent[i] = (uint8_t)(i % 251);
+    }
+    assert_int_equal(SSL_write(client, sent, (int)len), len);
+    assert_int_equal(relay(l, client, &plain), 0);
+    assert_int_equal(plain.len, len);
+    tls_session_write(l->s, strbuf_bytes(&plain));
+    assert_int_equal(relay(l, client, NULL), 0);
+    for (size_t at = 0, n; at < len; at += n) {
+        assert_int_equal(SSL_read_ex(client, back + at, len - at, &n), 1);
+    }
+    assert_memory_equal(sent, back, len);
+}
+
+struct client_kind {
+    const char *suite; /* NULL: TLS 1.2 */
+    bool has_certificate, is_lean;
+    uint8_t fragment_limit;
+};
+
+static SSL *client_new(const struct client_kind *kind, const struct identity *i)
+{
+    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+    SSL *client = SSL_new(context);
+
+    SSL_CTX_free(context);
+    SSL_set_bio(client, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+    assert_true(kind->suite != NULL ? SSL_set_ciphersuites(client, kind->suite)
+                                    : SSL_set_max_proto_version(client, TLS1_2_VERSION));
+    assert_true(SSL_set_tlsext_max_fragment_length(client, kind->fragment_limit));
+    assert_true(SSL_set_block_padding(client, 64));
+    assert_true(SSL_use_cert_and_key(client, i->cert, i->key, NULL, 1));
+    return client;
+}
+
+static void talk_to(const struct client_kind *kind)
+{
+    _cleanup_lab_ struct lab l = {0};
+    _cleanup_strbuf_ struct strbuf plain = {0};
+    struct identity a;
+    SSL *client;
+
+    set_up(&l);
+    a = make(&l, "alice", &l.ca, 86400);
+    save_revoked(&l, NULL);
+    assert_int_equal(make_context(&l, "server", kind->has_certificate ? "ca" : NULL, "crl", true,
+                         &l.server, NULL),
+        0);
+    l.s = tls_session_new_lean(l.server);
+    client = client_new(kind, &a);
+    for (int i = 0; i < 3 && SSL_connect(client) != 1; i++) {
+        assert_int_equal(relay(&l, client, &plain), 0);
+    }
+    assert_echo(&l, client, 1); /* arrives together with the end of the handshake */
+    assert_int_equal(tls_session_trim(l.s), kind->is_lean);
+    for (size_t len = 1; len < 600; len++) {
+        assert_echo(&l, client, len);
+    }
+    for (size_t len = 3 * 16384 - 1; len <= 3 * 16384 + 1; len++) {
+        assert_true(kind->suite == NULL || SSL_key_update(client, (int)(len % 2)));
+        assert_echo(&l, client, len);
+    }
+    assert_true(tls_session_recheck(l.s, l.server));
+    save_revoked(&l, &a);
+    assert_int_equal(tls_context_reload(l.server, NULL), TLS_RELOADED);
+    assert_int_equal(tls_session_recheck(l.s, l.server), !kind->has_certificate);
+    save_revoked(&l, NULL);
+    assert_int_equal(tls_context_reload(l.server, NULL), TLS_RELOADED);
+    assert_true(tls_session_recheck(l.s, l.server));
+    assert_int_equal(SSL_shutdown(client), 0);
+    tls_session_end(l.s);
+    assert_int_equal(relay(&l, client, &plain), -EPIPE);
+    assert_int_equal(SSL_shutdown(client), 1);
+    SSL_free(client);
+    drop_identity(&a);
+}
+
+TEST(tls, lean_session_serves_each_kind_of_client)
+{
+    static const struct client_kind kinds[] = {
+        {"TLS_AES_128_GCM_SHA256", .has_certificate = true, .is_lean = true},
+        {"TLS_AES_256_GCM_SHA384", .has_certificate = true, .is_lean = true},
+        {"TLS_CHACHA20_POLY1305_SHA256", .has_certificate = true, .is_lean = true},
+        {"TLS_AES_256_GCM_SHA384", .has_certificate = true,
+            .fragment_limit = TLSEXT_max_fragment_length_512},
+        {"TLS_AES_256_GCM_SHA384", .has_certificate = false},
+        {NULL, .has_certificate = true},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+        talk_to(&kinds[i]);
+    }
+}
+
+TEST_MAIN(UNIT(tls, lean_session_serves_each_kind_of_client),
+    UNIT(tls, bytes_arrive_in_both_directions),
     UNIT(tls, client_accepts_only_the_server_that_it_asked_for),
     UNIT(tls, server_accepts_only_valid_certificates_of_its_ca),
     UNIT(tls, revoked_certificate_is_refused_and_open_sessions_are_found),
