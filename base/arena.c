@@ -38,37 +38,37 @@ void arena_reset(struct arena *a)
     a->used = 0;
 }
 
-static struct arena_block *new_block(const struct arena *a, size_t size)
+static void *take(struct arena *a, size_t size)
+{
+    struct arena_block *b = a->blocks;
+
+    b->used += size;
+    a->used += size;
+    return b->data + b->used - size;
+}
+
+/* Not inline, so that arena_alloc saves no registers. */
+__attribute__((noinline)) static void *take_from_new_block(struct arena *a, size_t size)
 {
     size_t room =
         MAX(MIN(a->used / 2, (size_t)ARENA_BLOCK_MAX), MAX(size, (size_t)ARENA_BLOCK_MIN));
-    struct arena_block *b;
+    struct arena_block *b = xmalloc(sizeof(*b) + room);
 
-    b = xmalloc(sizeof(*b) + room);
-    b->size = room;
-    b->used = 0;
-    return b;
+    *b = (struct arena_block){.next = a->blocks, .size = room};
+    a->blocks = b;
+    return take(a, size);
 }
 
 void *arena_alloc(struct arena *a, size_t size)
 {
     struct arena_block *b = a->blocks;
-    void *p;
 
     if (size > SIZE_MAX / 2 || (a->limit != 0 && size > a->limit - MIN(a->used, a->limit))) {
         return NULL;
     }
     size = (size + ARENA_ALIGN - 1) & ~(size_t)(ARENA_ALIGN - 1);
     size = MAX(size, (size_t)ARENA_ALIGN);
-    if (b == NULL || b->size - b->used < size) {
-        b = new_block(a, size);
-        b->next = a->blocks;
-        a->blocks = b;
-    }
-    p = b->data + b->used;
-    b->used += size;
-    a->used += size;
-    return p;
+    return b != NULL && b->size - b->used >= size ? take(a, size) : take_from_new_block(a, size);
 }
 
 void arena_recycle(struct arena *a, size_t bytes_max)

@@ -41,30 +41,12 @@ void strbuf_deinit(struct strbuf *s)
     *s = (struct strbuf){0};
 }
 
-uint8_t *strbuf_reserve(struct strbuf *s, size_t n)
+void strbuf_grow(struct strbuf *s, size_t n)
 {
-    if (s->cap - s->len < n) {
-        size_t cap = MAX(s->cap * 2, s->len + n);
+    size_t cap = MAX(s->cap * 2, s->len + n);
 
-        cap = MAX(cap, (size_t)64);
-        s->data = xrealloc(s->data, cap);
-        s->cap = cap;
-    }
-    return s->data + s->len;
-}
-
-void strbuf_append(struct strbuf *s, const void *p, size_t n)
-{
-    if (n != 0) {
-        memcpy(strbuf_reserve(s, n), p, n);
-        s->len += n;
-    }
-}
-
-void strbuf_append_char(struct strbuf *s, char c)
-{
-    *strbuf_reserve(s, 1) = (uint8_t)c;
-    s->len++;
+    s->cap = MAX(cap, (size_t)64);
+    s->data = xrealloc(s->data, s->cap);
 }
 
 void strbuf_vprintf(struct strbuf *s, const char *fmt, va_list ap)

@@ -53,10 +53,24 @@ static inline void strbuf_init(struct strbuf *s)
 void strbuf_deinit(struct strbuf *s);
 #define _cleanup_strbuf_ _cleanup_(strbuf_deinit)
 
+/* The rare part of strbuf_reserve. */
+void strbuf_grow(struct strbuf *s, size_t n);
 /* Makes room for n more bytes, and returns a pointer to it. The caller adds the written bytes to
  * len. */
-uint8_t *strbuf_reserve(struct strbuf *s, size_t n);
-void strbuf_append(struct strbuf *s, const void *p, size_t n);
+static inline uint8_t *strbuf_reserve(struct strbuf *s, size_t n)
+{
+    if (__builtin_expect(s->cap - s->len < n, 0)) {
+        strbuf_grow(s, n);
+    }
+    return s->data + s->len;
+}
+static inline void strbuf_append(struct strbuf *s, const void *p, size_t n)
+{
+    if (n != 0) {
+        memcpy(strbuf_reserve(s, n), p, n);
+        s->len += n;
+    }
+}
 static inline void strbuf_append_bytes(struct strbuf *s, struct bytes b)
 {
     strbuf_append(s, b.data, b.len);
@@ -65,7 +79,10 @@ static inline void strbuf_append_str(struct strbuf *s, const char *str)
 {
     strbuf_append(s, str, strlen(str));
 }
-void strbuf_append_char(struct strbuf *s, char c);
+static inline void strbuf_append_char(struct strbuf *s, char c)
+{
+    strbuf_append(s, &c, 1);
+}
 _printf_(2, 3) void strbuf_printf(struct strbuf *s, const char *fmt, ...);
 _printf_(2, 0) void strbuf_vprintf(struct strbuf *s, const char *fmt, va_list ap);
 /* Returns the contents with a NUL behind them, which len does not count. Valid until the next

@@ -12,7 +12,12 @@ struct bytes {
     size_t len;
 };
 
-#define BYTES_LITERAL(s) ((struct bytes){(const uint8_t *)(s), sizeof(s) - 1})
+/* A string literal as the initializer of a static object, and as a value. */
+#define BYTES_INIT(s)                                                                              \
+    {                                                                                              \
+        (const uint8_t *)(s), sizeof(s) - 1                                                        \
+    }
+#define BYTES_LITERAL(s) ((struct bytes)BYTES_INIT(s))
 
 static inline struct bytes bytes_make(const void *data, size_t len)
 {

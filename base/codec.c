@@ -76,6 +76,9 @@ uint64_t dec_varint(struct dec *d)
 {
     uint64_t v = 0;
 
+    if (d->p != d->end && *d->p < 0x80 && !d->bad) { /* most numbers are small */
+        return *d->p++;
+    }
     for (unsigned shift = 0; shift < 64; shift += 7) {
         uint8_t c = dec_u8(d);
 

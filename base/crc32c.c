@@ -50,6 +50,7 @@ __attribute__((target("sse4.2"))) static uint32_t by_instruction(
 {
     uint64_t c = crc;
 
+#pragma GCC unroll 4
     for (; n >= 8; p += 8, n -= 8) {
         uint64_t word;
 

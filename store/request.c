@@ -258,20 +258,44 @@ static int check_duplicates(const struct txn_op *ops, size_t n, struct touches *
     return r < 0 || n < 2 || t->n - from < 2 ? r : sweep(t->v + from, t->n - from, n);
 }
 
-int txn_request_check(const struct txn_request *t)
+/* The single key that an operation writes, or no bytes. */
+static struct bytes written_key(const struct txn_op *op)
+{
+    if (op->kind == OP_DELETE && op->del.range_end.len == 0) {
+        return op->del.key;
+    }
+    return op->kind == OP_PUT ? op->put.key : (struct bytes){0};
+}
+
+/* Most lists write a few different keys. They need no sorting. */
+static bool are_few_and_apart(const struct txn_op *ops, size_t n)
+{
+    bool ret = n <= 4;
+
+    for (size_t i = 0; i < n && ret; i++) {
+        ret = written_key(&ops[i]).len != 0;
+        for (size_t j = 0; j < i && ret; j++) {
+            ret = !bytes_eq(written_key(&ops[i]), written_key(&ops[j]));
+        }
+    }
+    return ret;
+}
+
+static int check_conflicts(const struct txn_op *ops, size_t n)
 {
     struct touches touches = {0};
-    int r = check_shape(t, TXN_OPS_MAX, 0);
+    int r = are_few_and_apart(ops, n) ? 0 : check_duplicates(ops, n, &touches);
 
-    if (r == 0) {
-        r = check_duplicates(t->success, t->n_success, &touches);
-    }
-    touches.n = 0;
-    if (r == 0) {
-        r = check_duplicates(t->failure, t->n_failure, &touches);
-    }
     free(touches.v);
     return r;
+}
+
+int txn_request_check(const struct txn_request *t)
+{
+    int r = check_shape(t, TXN_OPS_MAX, 0);
+
+    r = r == 0 ? check_conflicts(t->success, t->n_success) : r;
+    return r == 0 ? check_conflicts(t->failure, t->n_failure) : r;
 }
 
 /* ---- kinds of txns ---- */

@@ -2,25 +2,27 @@
 #ifndef DECREE_STORE_API_DIGITS_H
 #define DECREE_STORE_API_DIGITS_H
 
-#include <stdint.h>
+#include "bytes.h"
 
 struct digits {
-    char text[sizeof("18446744073709551615")];
+    char text[sizeof("18446744073709551615") - 1];
 };
 
 /* base: 10 or 16. The result lies in `room`. */
-static inline const char *digits_of(struct digits *room, uint64_t number, unsigned base)
+static inline struct bytes digits_of(struct digits *room, uint64_t number, unsigned base)
 {
-    char *text = &room->text[sizeof(room->text) - 1];
+    static const char symbols[] = "0123456789abcdef";
+    char *end = room->text + sizeof(room->text), *text = end;
 
-    *text = '\0';
-    do {
-        uint64_t rest = base == 10 ? number / 10 : number / 16; /* constants need no division */
-
-        *--text = "0123456789abcdef"[number - rest * base];
-        number = rest;
-    } while (number != 0);
-    return text;
+    /* Two loops, since only a constant divisor is cheap. */
+    for (; base == 16 && number >= 16; number /= 16) {
+        *--text = symbols[number % 16];
+    }
+    for (; base == 10 && number >= 10; number /= 10) {
+        *--text = (char)('0' + number % 10);
+    }
+    *--text = symbols[number];
+    return bytes_make(text, (size_t)(end - text));
 }
 
 #endif

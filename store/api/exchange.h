@@ -33,7 +33,7 @@ enum http_verb { VERB_GET, VERB_POST, VERB_HEAD, VERB_PUT, VERB_DELETE, VERB_OTH
 extern const char *const http_verb_names[VERB_OTHER];
 
 struct header {
-    const char *name, *value;
+    struct bytes name, value;
 };
 enum { EXTRA_HEADERS_MAX = 4 };
 

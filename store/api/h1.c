@@ -1,8 +1,5 @@
-/* HTTP/1.1 with http_parser.
- *
- * Bytes of the socket wait in `raw`. The head of a request is checked as a whole before the parser
- * sees it. h1_body.c finds the end of the body. The next request stays in `raw` until the response
- * is sent. */
+/* Bytes of the socket wait in `raw`. h1_head.c reads the head of a request, and h1_body.c finds the
+ * end of its body. The next request stays in `raw` until the response is sent. */
 #include "h1.h"
 
 #include <assert.h>
@@ -14,7 +11,7 @@
 #include "api_impl.h"
 #include "digits.h"
 #include "grpc_text.h"
-#include "h1_body.h"
+#include "h1_head.h"
 #include "login.h"
 #include "rpc.h"
 #include "websocket.h"
@@ -30,23 +27,18 @@ enum h1_state {
 
 enum {
     RAW_MAX = HEADER_BYTES_MAX, /* bytes of further requests, which wait for the response */
-    RAW_KEEP_MAX = 256,         /* memory that an idle connection keeps */
     HEAD_BYTES_USUAL = 256,     /* of a response */
 };
 
 struct h1 {
     struct conn *conn;
-    enum h1_state state;
-    http_parser parser;
     struct strbuf raw;   /* bytes for the parser */
     struct exchange *ex; /* the current request, owned by the connection */
-    struct bytes field;  /* name of the current header, in raw */
     struct h1_body body;
-    struct ws_offer offer;
     struct websocket *websocket; /* owned; from H1_WEBSOCKET on */
-    size_t n_headers;
     size_t chunk_left; /* bytes of the response's current chunk which are still in ex->out */
-    bool keep_alive, chunked, has_host, has_encoding, draining, aborted;
+    enum h1_state state;
+    bool is_1_0, keep_alive, chunked, draining, aborted;
     bool head_is_due; /* of the response */
 };
 
@@ -68,49 +60,14 @@ static void set_state(struct h1 *h, enum h1_state state)
     h->state = state;
 }
 
-/* ---- checks of a request's head ---- */
-
-static size_t head_length(const struct strbuf *raw)
-{
-    const uint8_t *end = raw->len != 0 ? memmem(raw->data, raw->len, "\r\n\r\n", 4) : NULL;
-
-    return end != NULL ? (size_t)(end - raw->data) + 4 : 0;
-}
-
-/* Each line ends with CR LF and has no other CR, LF or NUL. A colon follows the name of a header at
- * once: some servers ignore a space there, others do not. */
-bool h1_head_is_strict(struct bytes head)
-{
-    const char *first = (const char *)head.data, *end;
-
-    if (head.len < 4 || memcmp(first + head.len - 4, "\r\n\r\n", 4) != 0 ||
-        memchr(first, '\0', head.len) != NULL) {
-        return false;
-    }
-    end = first + head.len - 2;
-    for (const char *line = first, *feed; line < end; line = feed + 1) {
-        const char *cr = memchr(line, '\r', (size_t)(end - line)), *at = line;
-
-        feed = memchr(line, '\n', (size_t)(end - line));
-        while (*at != ':' && *at != ' ' && *at != '\t' && *at != '\r') {
-            at++;
-        }
-        if (cr + 1 != feed || (line != first && *at != ':')) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* ---- responses ---- */
 
-static void append_header(struct strbuf *out, const char *name, const char *value)
+static inline void append_header(struct strbuf *out, struct bytes name, struct bytes value)
 {
-    size_t n_name = strlen(name), n_value = strlen(value);
-    uint8_t *at = strbuf_reserve(out, n_name + n_value + 4);
+    uint8_t *at = strbuf_reserve(out, name.len + value.len + 4);
 
-    at = mempcpy(mempcpy(at, name, n_name), ": ", 2);
-    at = mempcpy(mempcpy(at, value, n_value), "\r\n", 2);
+    at = mempcpy(mempcpy(at, name.data, name.len), ": ", 2);
+    at = mempcpy(mempcpy(at, value.data, value.len), "\r\n", 2);
     out->len = (size_t)(at - out->data);
 }
 
@@ -123,24 +80,24 @@ static void pull_head(struct h1 *h)
 
     (void)strbuf_reserve(&head, HEAD_BYTES_USUAL);
     strbuf_append_str(&head, "HTTP/1.1 ");
-    strbuf_append_str(&head, digits_of(&room, (uint64_t)ex->status, 10));
+    strbuf_append_bytes(&head, digits_of(&room, (uint64_t)ex->status, 10));
     strbuf_append_char(&head, ' ');
     strbuf_append_str(&head, http_status_str((enum http_status)ex->status));
     strbuf_append_str(&head, "\r\n");
     if (ex->content_type_out != NULL) {
-        append_header(&head, "Content-Type", ex->content_type_out);
+        append_header(&head, BYTES_LITERAL("Content-Type"), bytes_str(ex->content_type_out));
         strbuf_append_str(&head, "X-Content-Type-Options: nosniff\r\n");
     }
     for (size_t i = 0; i < ex->n_headers; i++) {
         append_header(&head, ex->headers[i].name, ex->headers[i].value);
     }
     if (ex->allow != NULL) {
-        append_header(&head, "Allow", ex->allow);
+        append_header(&head, BYTES_LITERAL("Allow"), bytes_str(ex->allow));
     }
     if (h->chunked) {
         strbuf_append_str(&head, "Transfer-Encoding: chunked\r\n");
     } else if (ex->done) {
-        append_header(&head, "Content-Length", digits_of(&room, ex->out.bytes, 10));
+        append_header(&head, BYTES_LITERAL("Content-Length"), digits_of(&room, ex->out.bytes, 10));
     }
     strbuf_append_str(&head, h->keep_alive ? "\r\n" : "Connection: close\r\n\r\n");
     segq_append(&h->conn->out, head.data, head.len);
@@ -158,7 +115,7 @@ static void respond(struct exchange *ex)
 
     if (h->websocket == NULL) { /* otherwise the head is sent */
         h->head_is_due = true;
-        h->chunked = !ex->done && h->parser.http_minor >= 1;
+        h->chunked = !ex->done && !h->is_1_0;
         /* A stream of HTTP/1.0 ends with the connection. */
         h->keep_alive = h->keep_alive && c->api->state == API_RUNNING && h->state == H1_ANSWER &&
             (ex->done || h->chunked);
@@ -298,102 +255,6 @@ int h1_pull(struct h1 *h)
 
 /* ---- requests ---- */
 
-static struct h1 *h1_of(http_parser *p)
-{
-    return p->data;
-}
-
-static int on_url(http_parser *p, const char *at, size_t n)
-{
-    if (n == 0 || *at != '/') {
-        return 1; /* absolute URLs and "*" are for proxies */
-    }
-    exchange_target(h1_of(p)->ex, bytes_make(at, n));
-    return 0;
-}
-
-static int on_header_field(http_parser *p, const char *at, size_t n)
-{
-    h1_of(p)->field = bytes_make(at, n);
-    return ++h1_of(p)->n_headers > HEADERS_MAX;
-}
-
-/* Headers that decide how the request is read. Returns false if the request is ambiguous. */
-static bool check_header(struct h1 *h, struct bytes name, struct bytes value)
-{
-    if (bytes_eq(name, BYTES_LITERAL("host"))) {
-        if (h->has_host) {
-            return false;
-        }
-        h->has_host = true;
-    } else if (bytes_eq(name, BYTES_LITERAL("transfer-encoding"))) {
-        if (h->has_encoding || value.len != 7 ||
-            strncasecmp((const char *)value.data, "chunked", 7) != 0) {
-            return false;
-        }
-        h->has_encoding = true;
-    }
-    return true;
-}
-
-static int on_header_value(http_parser *p, const char *at, size_t n)
-{
-    struct h1 *h = h1_of(p);
-    struct bytes lower, value = bytes_make(at, n);
-    char name[64];
-
-    if (h->field.len > sizeof(name)) {
-        return 0; /* no such header matters here */
-    }
-    for (size_t i = 0; i < h->field.len; i++) {
-        uint8_t c = h->field.data[i];
-
-        name[i] = (char)(c >= 'A' && c <= 'Z' ? c + 32 : c);
-    }
-    lower = bytes_make(name, h->field.len);
-    if (!check_header(h, lower, value)) {
-        return 1;
-    }
-    ws_offer_header(&h->offer, lower, value);
-    exchange_header(h->ex, lower, value);
-    return 0;
-}
-
-static int on_headers_complete(http_parser *p)
-{
-    struct h1 *h = h1_of(p);
-
-    if (p->method == HTTP_CONNECT || p->http_major != 1 ||
-        (p->http_minor >= 1 ? !h->has_host : h->has_encoding)) {
-        return -1;
-    }
-    h->keep_alive = http_should_keep_alive(p) != 0;
-    exchange_header(h->ex, BYTES_LITERAL(":method"), bytes_str(http_method_str(p->method)));
-    h->body = h1_body_make(
-        h->has_encoding, p->content_length != UINT64_MAX ? (uint64_t)p->content_length : 0);
-    h->ex->is_websocket = p->upgrade != 0 && p->method == HTTP_GET && h->offer.is_websocket &&
-        h->body.part == BODY_DONE;
-    if (h->ex->is_websocket && h->offer.token.len != 0) {
-        login_take_token(h->ex, h->offer.token);
-    }
-    p->upgrade = 0; /* ignore offers of other protocols, such as h2c */
-    return 1;       /* the parser sees no body */
-}
-
-static int on_message_complete(http_parser *p)
-{
-    http_parser_pause(p, 1);
-    return 0;
-}
-
-static const http_parser_settings settings = {
-    .on_url = on_url,
-    .on_header_field = on_header_field,
-    .on_header_value = on_header_value,
-    .on_headers_complete = on_headers_complete,
-    .on_message_complete = on_message_complete,
-};
-
 static void take_raw(struct h1 *h, size_t n)
 {
     memmove(h->raw.data, h->raw.data + n, h->raw.len - n);
@@ -401,7 +262,7 @@ static void take_raw(struct h1 *h, size_t n)
     if (h->conn->has_password) {
         explicit_bzero(h->raw.data + h->raw.len, n);
     }
-    if (h->raw.len == 0 && h->raw.cap > RAW_KEEP_MAX) {
+    if (h->raw.len == 0) {
         strbuf_deinit(&h->raw); /* the response may take long: a watch */
     }
 }
@@ -418,34 +279,39 @@ static void fail(struct h1 *h, const char *why)
     refuse(h, 400, why);
 }
 
-/* Gives the head, the first n bytes of raw, to the parser. Returns false if it is refused. */
-static bool parse_head(struct h1 *h, size_t n)
+static void begin_exchange(struct h1 *h, const struct h1_head *head, struct ws_offer *ret_offer)
 {
-    size_t used;
+    struct exchange *ex = exchange_new(h->conn, &transport);
 
-    http_parser_init(&h->parser, HTTP_REQUEST);
-    h->parser.data = h;
-    h->has_host = h->has_encoding = h->chunked = false;
-    h->offer = (struct ws_offer){0};
-    h->n_headers = h->chunk_left = 0;
-    used = http_parser_execute(&h->parser, &settings, (const char *)h->raw.data, n);
-    if (HTTP_PARSER_ERRNO(&h->parser) != HPE_PAUSED) {
-        fail(h, http_errno_description(HTTP_PARSER_ERRNO(&h->parser)));
-        return false;
+    h->ex = ex;
+    h->is_1_0 = head->is_1_0;
+    h->keep_alive = head->keeps_alive;
+    h->body = head->body;
+    h->chunked = false;
+    h->chunk_left = 0;
+    exchange_header(ex, BYTES_LITERAL(":method"), head->method);
+    exchange_target(ex, head->target);
+    for (size_t i = 0; i < head->n_fields; i++) {
+        exchange_header(ex, head->fields[i].name, head->fields[i].value);
+        if (head->asks_upgrade) {
+            ws_offer_header(ret_offer, head->fields[i].name, head->fields[i].value);
+        }
     }
-    decree_assert(used <= n);
-    take_raw(h, n);
-    return true;
+    /* Offers of other protocols, such as h2c, are ignored. */
+    ex->is_websocket = ret_offer->is_websocket && ex->verb == VERB_GET && h->body.part == BODY_DONE;
+    if (ex->is_websocket && ret_offer->token.len != 0) {
+        login_take_token(ex, ret_offer->token);
+    }
 }
 
 /* The call has begun, and its messages may come. Returns false if the request is refused. */
-static bool begin_websocket(struct h1 *h)
+static bool begin_websocket(struct h1 *h, const struct ws_offer *offer)
 {
     _cleanup_strbuf_ struct strbuf accept = {0};
     struct segq *out = &h->conn->out;
 
     decree_assert(h->websocket == NULL && !h->ex->responded);
-    if (ws_offer_accept(&h->offer, &accept) < 0) {
+    if (ws_offer_accept(offer, &accept) < 0) {
         fail(h, "WebSocket needs Sec-WebSocket-Version 13 and a Sec-WebSocket-Key of 16 bytes");
         return false;
     }
@@ -453,45 +319,52 @@ static bool begin_websocket(struct h1 *h)
         "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\n"
         "Connection: Upgrade\r\nSec-WebSocket-Accept: ");
     segq_append(out, accept.data, accept.len);
-    segq_append_str(out, h->offer.token.len != 0 ? "\r\nSec-WebSocket-Protocol: Bearer" : "");
+    segq_append_str(out, offer->token.len != 0 ? "\r\nSec-WebSocket-Protocol: Bearer" : "");
     segq_append_str(out, "\r\n\r\n");
     h->websocket = xcalloc(1, sizeof(*h->websocket));
     set_state(h, H1_WEBSOCKET);
     return true;
 }
 
+/* Empty lines before a request have no meaning (RFC 9112, section 2.2). */
+static void skip_empty_lines(struct h1 *h)
+{
+    size_t n = 0;
+
+    while (n + 2 <= h->raw.len && memcmp(h->raw.data + n, "\r\n", 2) == 0) {
+        n += 2;
+    }
+    if (n > 0) {
+        take_raw(h, n);
+    }
+}
+
 /* Returns true if h1_serve can go on with the body. */
 static bool step_head(struct h1 *h)
 {
-    size_t n;
+    struct ws_offer offer = {0};
+    struct h1_head head;
+    ssize_t n;
 
-    while (h->raw.len >= 2 && memcmp(h->raw.data, "\r\n", 2) == 0) {
-        take_raw(h, 2); /* empty lines before a request have no meaning (RFC 9112, section 2.2) */
+    skip_empty_lines(h);
+    if (h->raw.len == 0) {
+        return false;
     }
-    n = head_length(&h->raw);
-    if (n > HEADER_BYTES_MAX || (n == 0 && h->raw.len > HEADER_BYTES_MAX)) {
+    n = h1_head_read(h->raw.data, MIN(h->raw.len, (size_t)HEADER_BYTES_MAX), &head);
+    if (n < 0) {
+        refuse(h, 400, head.error);
+    } else if (n == 0 && h->raw.len > HEADER_BYTES_MAX) {
         refuse(h, 431, "headers are too large");
+    }
+    if (n <= 0) {
         return false;
     }
-    if (n == 0) {
-        /* Lone line feeds instead of CR LF: the end of this head would never come. */
-        if (h->raw.len != 0 && memmem(h->raw.data, h->raw.len, "\n\n", 2) != NULL) {
-            refuse(h, 400, "bare line feed");
-        }
-        return false;
-    }
-    if (!h1_head_is_strict(bytes_make(h->raw.data, n))) {
-        refuse(h, 400, "bare line feed, folded header, space before a colon or NUL");
-        return false;
-    }
-    h->ex = exchange_new(h->conn, &transport);
-    if (!parse_head(h, n)) {
-        return false;
-    }
+    begin_exchange(h, &head, &offer);
+    take_raw(h, (size_t)n);
     set_state(h, h->body.part == BODY_DONE ? H1_ANSWER : H1_BODY);
     exchange_route(h->ex);
     if (h->ex->is_websocket && h->ex->service == &rpc_service) {
-        return begin_websocket(h);
+        return begin_websocket(h, &offer);
     }
     if (h->state == H1_ANSWER) {
         exchange_input_end(h->ex);

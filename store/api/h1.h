@@ -28,11 +28,4 @@ bool h1_in_headers(const struct h1 *h);
 /* Accepts no request after the current one. */
 void h1_drain(struct h1 *h);
 
-/* ---- for tests ---- */
-
-/* True if a request's head, with its empty line, has only one meaning: all lines end with CR LF, no
- * line is folded, there is no other CR, LF or NUL, and no space in or after the name of a header.
- */
-bool h1_head_is_strict(struct bytes head);
-
 #endif

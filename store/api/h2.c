@@ -24,15 +24,20 @@ struct h2 {
 
 /* ---- responses ---- */
 
-static nghttp2_nv nv(const char *name, const char *value)
+static nghttp2_nv nv_of(struct header h, uint8_t flags)
 {
     return (nghttp2_nv){
-        .name = (uint8_t *)(uintptr_t)name,
-        .value = (uint8_t *)(uintptr_t)value,
-        .namelen = strlen(name),
-        .valuelen = strlen(value),
-        .flags = NGHTTP2_NV_FLAG_NO_COPY_NAME,
+        .name = (uint8_t *)(uintptr_t)h.name.data,
+        .value = (uint8_t *)(uintptr_t)h.value.data,
+        .namelen = h.name.len,
+        .valuelen = h.value.len,
+        .flags = flags,
     };
+}
+
+static nghttp2_nv nv(const char *name, const char *value)
+{
+    return nv_of((struct header){bytes_str(name), bytes_str(value)}, NGHTTP2_NV_FLAG_NO_COPY_NAME);
 }
 
 static size_t add_trailers(const struct exchange *ex, nghttp2_nv *list, size_t n)
@@ -104,8 +109,7 @@ static void respond(struct exchange *ex)
         list[n++].flags |= NGHTTP2_NV_FLAG_NO_COPY_VALUE;
     }
     for (size_t i = 0; i < ex->n_headers; i++) {
-        list[n] = nv(ex->headers[i].name, ex->headers[i].value);
-        list[n++].flags = NGHTTP2_NV_FLAG_NONE; /* the copy of the name is in lower case */
+        list[n++] = nv_of(ex->headers[i], NGHTTP2_NV_FLAG_NONE); /* copies the name in lower case */
     }
     if (trailers_only) {
         n = add_trailers(ex, list, n);

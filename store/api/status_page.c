@@ -54,12 +54,13 @@ static const char *policy(void)
 
 void status_page_send(struct exchange *ex)
 {
-    static struct header headers[] = {{"Content-Security-Policy", NULL},
-        {"Cross-Origin-Opener-Policy", "same-origin"}, /* no other window steers this page */
-        {"Cache-Control", "no-store"}};
+    static struct header headers[] = {{.name = BYTES_INIT("Content-Security-Policy")},
+        /* No other window steers this page. */
+        {BYTES_INIT("Cross-Origin-Opener-Policy"), BYTES_INIT("same-origin")},
+        {BYTES_INIT("Cache-Control"), BYTES_INIT("no-store")}};
 
     static_assert(ARRAY_SIZE(headers) <= EXTRA_HEADERS_MAX, "transports have room for the headers");
-    headers[0].value = policy();
+    headers[0].value = bytes_str(policy());
     ex->headers = headers;
     ex->n_headers = ARRAY_SIZE(headers);
     exchange_page(ex, 200, "text/html; charset=utf-8", bytes_make(html, sizeof(html) - 1));
@@ -139,7 +140,7 @@ static void add_members(struct strbuf *out, struct store *store)
 
 void status_page_overview(struct exchange *ex)
 {
-    static const struct header no_store = {"Cache-Control", "no-store"};
+    static const struct header no_store = {BYTES_INIT("Cache-Control"), BYTES_INIT("no-store")};
     const struct auth *a = store_auth(ex->api->store);
     _cleanup_strbuf_ struct strbuf out = {0};
     struct requester by;

@@ -23,10 +23,10 @@ size_t index_node_lower(const struct index_node *n, struct bytes key, bool *ret_
     }
     head = index_key_head(key, n->skip);
     lo = index_heads_lower(n, head);
-    hi = lo;
-    while (hi < n->n && n->heads[hi] == head) {
-        hi++;
+    if (lo == n->n || n->heads[lo] != head) {
+        return lo;
     }
+    hi = head < UINT32_MAX ? index_heads_lower(n, head + 1) : n->n;
     while (lo < hi) {
         size_t mid = lo + (hi - lo) / 2;
         int c = bytes_cmp(index_node_key(n, mid), key);

@@ -8,6 +8,8 @@
 #ifndef DECREE_STORE_MVCC_INDEX_NODE_H
 #define DECREE_STORE_MVCC_INDEX_NODE_H
 
+#include <endian.h>
+
 #include "index.h"
 
 struct index_inner {
@@ -49,13 +51,17 @@ static inline struct bytes index_node_key(const struct index_node *n, size_t i)
 
 static inline uint32_t index_key_head(struct bytes key, size_t skip)
 {
-    uint8_t b[4] = {0};
+    uint32_t head = 0;
 
     decree_assert(skip < 1 << 24); /* a part of a stored key */
-    if (key.len > skip) {
-        memcpy(b, key.data + skip, MIN(key.len - skip, sizeof(b)));
+    if (key.len >= skip + sizeof(head)) {
+        memcpy(&head, key.data + skip, sizeof(head));
+        return be32toh(head);
     }
-    return (uint32_t)b[0] << 24 | (uint32_t)b[1] << 16 | (uint32_t)b[2] << 8 | b[3];
+    for (size_t i = skip; i < key.len; i++) {
+        head |= (uint32_t)key.data[i] << (24 - 8 * (i - skip));
+    }
+    return head;
 }
 
 /* The first i with heads[i] >= head. Has no branch that depends on data. */

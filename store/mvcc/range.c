@@ -512,7 +512,7 @@ int range_read(const struct mvcc *m, const struct range_request *r, int64_t now,
     struct arena *arena, struct range_reply *ret)
 {
     int64_t revision = revision_to_read(r, now);
-    struct mvcc_reader x = {.m = m, .request = *r, .revision = revision};
+    struct mvcc_reader x;
     int err;
 
     decree_assert(now >= m->revision);
@@ -520,6 +520,7 @@ int range_read(const struct mvcc *m, const struct range_request *r, int64_t now,
     if (r->range_end.len == 0) {
         return read_single(m, r, revision, arena, ret);
     }
+    x = (struct mvcc_reader){.m = m, .request = *r, .revision = revision};
     reader_begin(&x);
     err = read_all(&x, arena, ret);
     reader_deinit(&x);

@@ -100,6 +100,7 @@ static bool put_keys(struct mvcc_snapshot *s, size_t until, size_t visits, struc
         if (v == NULL) {
             continue;
         }
+        __builtin_prefetch(v->prev); /* comes next, and is rarely in the cache */
         enc_u8(out, new_key ? SNAPSHOT_KEY : SNAPSHOT_OLDER);
         if (new_key) {
             enc_bytes(out, version_key(v));

@@ -82,9 +82,14 @@ static int check_compare(struct mvcc_work *w, const struct compare *c, bool *ret
 
         work_spend(w, 1);
         w->m->counts.ranges++;
-        x->compare_left = index_count(&w->m->index, &range);
+        x->compare_left = range.kind == KEY_SINGLE ? 0 : index_count(&w->m->index, &range);
         if (x->compare_left == 0) {
-            *ret = c->target != COMPARE_VALUE && compare_holds(c, &(struct kv){0});
+            const struct version *v =
+                range.kind == KEY_SINGLE ? index_find(&w->m->index, c->key) : NULL;
+            bool exists = v != NULL && !version_is_tombstone(v);
+            struct kv kv = exists ? version_kv(v) : (struct kv){0};
+
+            *ret = (exists || c->target != COMPARE_VALUE) && compare_holds(c, &kv);
             return 0;
         }
         x->compare = index_seek(&w->m->index, range.start);
@@ -162,7 +167,7 @@ static uint64_t expected(
         } else if (b.ops[i].kind == OP_DELETE && b.ops[i].del.prev_kv) {
             struct key_range range = key_range_parse(b.ops[i].del.key, b.ops[i].del.range_end);
 
-            sum += index_count(&m->index, &range);
+            sum += range.kind == KEY_SINGLE ? 1 : index_count(&m->index, &range);
         } else if (b.ops[i].kind == OP_TXN) {
             sum += expected(m, b.ops[i].txn, &planned->ops[i].txn);
         }

@@ -81,8 +81,8 @@ static void apply(struct write *w, struct version *v)
 
 void write_put(struct write *w, const struct put_request *r, struct put_reply *ret)
 {
-    bool looks = r->prev_kv || r->ignore_value || r->ignore_lease;
-    struct version *old = looks ? find_live(w->m, r->key) : NULL;
+    bool looks = r->ignore_value || r->ignore_lease;
+    struct version *old = looks ? find_live(w->m, r->key) : NULL, *v;
     struct bytes value = r->value;
     int64_t lease = r->lease;
 
@@ -96,12 +96,10 @@ void write_put(struct write *w, const struct put_request *r, struct put_reply *r
         lease = old != NULL ? version_lease_id(old) : 0;
     }
     w->m->counts.puts++;
-    *ret = (struct put_reply){0};
-    if (r->prev_kv && old != NULL) {
-        ret->has_prev = true;
-        ret->prev = version_kv(old);
-    }
-    apply(w, version_new(r->key, value, lease, w->in_txn ? MVCC_ACTION_TXN_PUT : MVCC_ACTION_PUT));
+    v = version_new(r->key, value, lease, w->in_txn ? MVCC_ACTION_TXN_PUT : MVCC_ACTION_PUT);
+    apply(w, v);
+    ret->has_prev = r->prev_kv && v->prev != NULL && !version_is_tombstone(v->prev);
+    ret->prev = ret->has_prev ? version_kv(v->prev) : (struct kv){0};
 }
 
 void write_delete_key(struct write *w, struct bytes key, enum mvcc_action action)

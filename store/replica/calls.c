@@ -87,17 +87,14 @@ void call_ensure_id(struct store *s, struct store_call *c)
 {
     if (c->id_ == 0) {
         c->id_ = calls_next_id(s);
-        hmap_insert(&s->calls->by_id, &c->node_, hmap_hash_u64(c->id_));
+        hmap_insert(&s->calls->by_id, &c->node_, c->id_); /* a counter needs no hash */
     }
     decree_assert(c->id_ != 0);
 }
 
 struct store_call *call_find(struct store *s, uint64_t id)
 {
-    uint64_t hash = hmap_hash_u64(id);
-
-    for (struct hmap_node *n = hmap_first(&s->calls->by_id, hash); n != NULL;
-         n = hmap_next_same(n)) {
+    for (struct hmap_node *n = hmap_first(&s->calls->by_id, id); n != NULL; n = hmap_next_same(n)) {
         struct store_call *c = container_of(n, struct store_call, node_);
 
         if (c->id_ == id) {

@@ -1,5 +1,5 @@
 /* Describes each type of entry once, for writing and for reading (wire.h). Encoding costs one
- * allocation and one copy of the keys and values. */
+ * allocation. */
 #include "entry_codec.h"
 
 #include "alarms.h"
@@ -219,15 +219,20 @@ static void describe_entry(struct wire *w, void *object)
 
 int entry_encode(const struct entry *e, struct buf **ret)
 {
-    struct wire count = {0}, fill = {0};
+    uint8_t small[1024]; /* to copy a small entry is quicker than to describe it again */
+    struct wire count = {.out = small, .room = sizeof(small)}, fill;
 
     decree_assert(e->type != 0 && e->type < ENTRY_TYPE_END);
     describe_entry(&count, (void *)(uintptr_t)e);
     if (count.d.bad || count.n > REQUEST_BYTES_MAX) {
         return count.d.bad ? DECREE_EBAD_REQUEST : DECREE_ETOO_LARGE;
     }
+    if (count.n <= sizeof(small)) {
+        *ret = buf_copy(bytes_make(small, count.n));
+        return 0;
+    }
     *ret = buf_new(count.n);
-    fill.out = (*ret)->data;
+    fill = (struct wire){.out = (*ret)->data, .room = count.n};
     describe_entry(&fill, (void *)(uintptr_t)e);
     decree_assert(fill.n == count.n);
     return 0;

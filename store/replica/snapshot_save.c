@@ -118,16 +118,18 @@ static void write_slice(struct store *s)
 
     decree_assert(x->writer != NULL && x->reader != NULL);
     for (int i = 0; i < SNAP_SLICE_PIECES; i++) {
-        _cleanup_strbuf_ struct strbuf piece = {0};
+        _cleanup_buf_ struct buf *done = NULL;
+        struct strbuf piece;
         bool more;
 
         if (snap_writer_queued(x->writer) >= SNAP_WINDOW_BYTES || BUGGIFY("save_slice_none")) {
             return; /* on_drain continues when there is room */
         }
-        (void)strbuf_reserve(&piece, SNAP_PIECE_ROOM);
+        piece = strbuf_begin_buf(SNAP_PIECE_ROOM);
         more = mvcc_snapshot_next(
             x->reader, BUGGIFY("save_piece_small") ? 1 : SNAP_PIECE_BYTES, &piece);
-        snapshot_write(x->writer, strbuf_bytes(&piece));
+        done = strbuf_take_buf(&piece);
+        snap_writer_write(x->writer, done);
         if (!more) {
             close_reader(s);
             x->state = SAVE_FINISHING;

@@ -4,7 +4,7 @@
 /* Returns the size of the object. Writes it to out, unless out is NULL. */
 static size_t run_writer(wire_format *format, const void *object, uint8_t *out)
 {
-    struct wire w = {.out = out};
+    struct wire w = {.out = out, .room = out != NULL ? SIZE_MAX : 0};
 
     format(&w, (void *)(uintptr_t)object);
     decree_assert(!w.d.bad);

@@ -18,8 +18,9 @@ struct wire {
     bool reads;
     struct dec d;        /* the input; d.bad also marks an object that cannot be written */
     struct arena *arena; /* reading: for lists and texts */
-    uint8_t *out;        /* writing: NULL while counting */
-    size_t n;            /* bytes counted or written */
+    uint8_t *out;        /* writing: has `room` bytes; further bytes are only counted */
+    size_t room;
+    size_t n; /* bytes counted or written */
 };
 
 typedef void wire_format(struct wire *w, void *object);
@@ -41,11 +42,13 @@ static inline void wire_require(struct wire *w, bool condition)
 /* Writes n bytes as they are. */
 static inline void wire_put(struct wire *w, const void *p, size_t n)
 {
+    size_t at = w->n;
+
     decree_assert(!w->reads);
-    if (w->out != NULL && n != 0) {
-        memcpy(w->out + w->n, p, n);
+    w->n = at + n;
+    if (at + n <= w->room && n != 0) {
+        memcpy(w->out + at, p, n);
     }
-    w->n += n;
 }
 
 /* A byte below `end`, such as an enum. */
@@ -82,7 +85,7 @@ static inline void wire_u64(struct wire *w, uint64_t *v)
     decree_assert(!w->reads || *v == 0);
     if (w->reads) {
         *v = dec_u64(&w->d);
-    } else if (w->out != NULL) {
+    } else if (w->n + 8 <= w->room) {
         put_u64(w->out + w->n, *v);
     }
     w->n += 8;

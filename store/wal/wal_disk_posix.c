@@ -519,7 +519,8 @@ static int posix_pwrite(struct wal_file *base, uint64_t offset, struct bytes b)
 
     decree_assert(f->fd >= 0);
     if (f->direct_fd >= 0 && b.len != 0 && (offset | b.len) % DIRECT_ALIGN == 0) {
-        rc = pwrite_all(f->direct_fd, offset, aligned_copy(&f->copy, b));
+        rc = pwrite_all(f->direct_fd, offset,
+            (uintptr_t)b.data % DIRECT_ALIGN == 0 ? b : aligned_copy(&f->copy, b));
         if (f->copy.cap > COPY_KEEP_MAX) {
             strbuf_deinit(&f->copy);
         }

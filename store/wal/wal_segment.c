@@ -22,7 +22,8 @@ enum { LABEL_BYTES = 48, AT_COPY_1 = 1024, AT_COPY_2 = 3072, READ_TRIES = 3 };
 enum { FILL_CHUNK = 256 * 1024, FILL_SYNC_EVERY = 4 << 20, SEQ_DIGITS = 16 };
 
 static const uint8_t magic[8] = {'D', 'E', 'C', 'R', 'E', 'E', 'W', 'L'};
-static const uint8_t zeros[FILL_CHUNK]; /* takes no room in the program file */
+/* Never written, so they take no memory. The disk takes aligned bytes without a copy. */
+static _Alignas(WAL_PAGE_BYTES) uint8_t zeros[FILL_CHUNK];
 
 static const char *const suffixes[] = {"", ".seg", ".prep", ".spare", ".damaged"};
 _Static_assert(ARRAY_SIZE(suffixes) == WAL_NAME_DAMAGED + 1, "every kind of name has a suffix");

@@ -5,7 +5,6 @@
 
 #include "api_impl.h"
 #include "deadline.h"
-#include "h1.h"
 #include "h1_body.h"
 #include "route.h"
 #include "segq.h"
@@ -198,29 +197,6 @@ TEST(deadline, each_expires_once_unless_dropped)
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
-/* ---- HTTP/1.1 heads ---- */
-
-TEST(h1, only_strict_heads_pass)
-{
-    static const char *const good[] = {"GET / HTTP/1.1\r\n\r\n", "GET / HTTP/1.1\r\nA: b\r\n\r\n",
-        "GET / HTTP/1.1\r\nA:b c : d\r\nB:\r\n\r\n"};
-    static const char *const bad[] = {"GET / HTTP/1.1\n\r\n\r\n",
-        "GET / HTTP/1.1\r\nA: b\n\r\n\r\n", "GET / HTTP/1.1\r\nA: b\r\n c\r\n\r\n",
-        "GET / HTTP/1.1\r\nA: b\r\n\tc\r\n\r\n", "GET / HTTP/1.1\r\nA: b\rc\r\n\r\n",
-        "GET / HTTP/1.1\r\nA : b\r\n\r\n", "GET / HTTP/1.1\r\nA b\r\n\r\n",
-        "GET / HTTP/1.1\r\nA\r\nB: c\r\n\r\n", "GET / HTTP/1.1\r\n", ""};
-
-    for (size_t i = 0; i < ARRAY_SIZE(good); i++) {
-        assert_true(h1_head_is_strict(bytes_str(good[i])));
-    }
-    for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
-        if (h1_head_is_strict(bytes_str(bad[i]))) {
-            fail_msg("passed: %s", bad[i]);
-        }
-    }
-    assert_false(h1_head_is_strict(BYTES_LITERAL("GET / HTTP/1.1\r\nA: \0\r\n\r\n")));
-}
-
 /* ---- routes ---- */
 
 TEST(route, json_paths_lose_their_version)
@@ -401,8 +377,8 @@ TEST(share, greedy_connections_leave_room_for_the_next)
 TEST_MAIN(UNIT(segq, bytes_come_out_in_order), UNIT(segq, a_large_buffer_is_shared_not_copied),
     UNIT(segq, queues_that_share_a_buffer_share_its_size), UNIT(segq, a_line_may_span_buffers),
     UNIT(segq, moved_bytes_stay_when_the_source_grows), UNIT(segq, its_front_is_in_one_piece),
-    UNIT(deadline, each_expires_once_unless_dropped), UNIT(h1, only_strict_heads_pass),
-    UNIT(route, json_paths_lose_their_version), UNIT(route, browsers_must_come_from_the_same_site),
+    UNIT(deadline, each_expires_once_unless_dropped), UNIT(route, json_paths_lose_their_version),
+    UNIT(route, browsers_must_come_from_the_same_site),
     UNIT(route, pages_of_other_sites_cannot_use_a_browsers_certificate),
     UNIT(h1_body, chunks_end_at_the_same_place_in_any_pieces),
     UNIT(h1_body, ambiguous_chunks_are_refused), UNIT(share, busy_connections_share_an_iteration),

@@ -78,11 +78,11 @@ static void release(struct v2_request *r)
     arena_recycle(&r->attempt, ARENA_KEEP_MAX);
 }
 
-static void add_header(struct v2_request *r, const char *name, uint64_t value, unsigned base)
+static inline void add_header(struct v2_request *r, const char *name, uint64_t value, unsigned base)
 {
     size_t i = r->ex->n_headers++;
 
-    r->headers[i] = (struct header){name, digits_of(&r->header_texts[i], value, base)};
+    r->headers[i] = (struct header){bytes_str(name), digits_of(&r->header_texts[i], value, base)};
 }
 
 void v2_set_headers(struct v2_request *r, int status)

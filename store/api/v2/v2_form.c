@@ -25,9 +25,10 @@ enum field {
 };
 
 static const struct {
-    const char *name, *invalid;
+    struct bytes name;
+    const char *invalid;
 } fields[] = {
-#define X(id, name) {name, "invalid value for \"" name "\""},
+#define X(id, name) {BYTES_INIT(name), "invalid value for \"" name "\""},
     FIELDS(X)
 #undef X
 };
@@ -101,7 +102,7 @@ static void read_fields(struct reader *x, struct bytes text)
             v2_unescape(name, true, x->arena, &name) && v2_unescape(value, true, x->arena, &value),
             V2_INVALID_FORM, "invalid URL escape");
         for (size_t i = 0; i < FIELD_END; i++) {
-            if (x->values[i].data == NULL && bytes_eq(name, bytes_str(fields[i].name))) {
+            if (x->values[i].data == NULL && bytes_eq(name, fields[i].name)) {
                 x->values[i] = value;
             }
         }
@@ -138,14 +139,11 @@ static uint64_t read_number(struct reader *x, enum field id, enum v2_error error
     return n;
 }
 
-static bool read_flag(struct reader *x, enum field id)
+static bool read_word(struct reader *x, enum field id)
 {
     static const char *const words[] = {
         "false", "true", "False", "True", "FALSE", "TRUE", "f", "t", "F", "T", "0", "1"};
 
-    if (x->values[id].data == NULL) {
-        return false;
-    }
     for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
         if (bytes_eq(x->values[id], bytes_str(words[i]))) {
             return i % 2 == 1;
@@ -156,6 +154,11 @@ static bool read_flag(struct reader *x, enum field id)
             : id == FIELD_REFRESH ? "invalid value for refresh"
                                   : fields[id].invalid);
     return false;
+}
+
+static bool read_flag(struct reader *x, enum field id)
+{
+    return x->values[id].data != NULL && read_word(x, id);
 }
 
 enum v2_error v2_form_read(const struct v2_form_text *text, struct arena *arena,

@@ -148,29 +148,37 @@ static void escape(struct strbuf *out, unsigned c)
     }
 }
 
-/* For a signed byte, or a vector of them. Bytes beyond ASCII are negative. */
-#define IS_SPECIAL(c)                                                                              \
-    (((c) < ' ') | ((c) == '"') | ((c) == '\\') | ((c) == '<') | ((c) == '>') | ((c) == '&'))
+/* For a signed byte, or a vector of them. Bytes beyond ASCII are negative. The quote differs from
+ * '&' in a single bit, and so does '<' from '>'. */
+#define IS_SPECIAL(c) (((c) < ' ') | (((c) | 4) == '&') | (((c) | 2) == '>') | ((c) == '\\'))
 
 static bool is_plain(uint8_t c)
 {
     return !IS_SPECIAL((int8_t)c);
 }
 
-/* The number of plain bytes at the start. Tests 16 bytes at once. */
-static size_t plain_len(struct bytes text)
+/* Tests 8 bytes at each of two places. */
+static bool are_plain(const uint8_t *a, const uint8_t *b)
 {
     int8_t block __attribute__((vector_size(16)));
-    uint64_t found[2];
+    uint64_t halves __attribute__((vector_size(16))) = {get_u64(a), get_u64(b)};
+
+    block = (__typeof__(block))halves;
+    halves = (__typeof__(halves))IS_SPECIAL(block);
+    return (halves[0] | halves[1]) == 0;
+}
+
+/* The number of plain bytes at the start. */
+static size_t plain_len(struct bytes text)
+{
     size_t n = 0;
 
-    for (; text.len - n >= sizeof(block); n += sizeof(block)) {
-        memcpy(&block, text.data + n, sizeof(block));
-        block = IS_SPECIAL(block);
-        memcpy(found, &block, sizeof(block));
-        if ((found[0] | found[1]) != 0) {
-            break;
-        }
+    while (n + 16 <= text.len && are_plain(text.data + n, text.data + n + 8)) {
+        n += 16;
+    }
+    if (text.len >= 8 && n + 16 > text.len &&
+        are_plain(text.data + MIN(n, text.len - 8), text.data + text.len - 8)) {
+        return text.len;
     }
     while (n < text.len && is_plain(text.data[n])) {
         n++;
@@ -206,7 +214,7 @@ static void append_number(struct strbuf *out, struct bytes field, int64_t number
 
     if (number > 0) {
         strbuf_append_bytes(out, field);
-        strbuf_append_str(out, digits_of(&room, (uint64_t)number, 10));
+        strbuf_append_bytes(out, digits_of(&room, (uint64_t)number, 10));
     }
 }
 
@@ -263,8 +271,9 @@ void v2_json_event(struct strbuf *out, const struct v2_event *e, uint64_t now_ms
     static const char *const names[V2_ACTIONS] = {
         "get", "set", "create", "update", "compareAndSwap", "delete", "compareAndDelete", "expire"};
 
-    strbuf_append_str(out, "{\"action\":");
-    v2_json_string(out, bytes_str(names[e->action]));
+    strbuf_append_str(out, "{\"action\":\"");
+    strbuf_append_str(out, names[e->action]);
+    strbuf_append_char(out, '"');
     if (e->node.kind != V2_ABSENT) {
         strbuf_append_str(out, ",\"node\":");
         v2_json_open(out, &e->node, !v2_action_deletes(e->action), now_ms);
