@@ -1,7 +1,7 @@
 /* Buckets with chained nodes. The table doubles when it has as many nodes as buckets. */
 #include "hmap.h"
 
-#define HMAP_BUCKETS_MIN 16
+#define HMAP_BUCKETS_MIN 8
 
 void hmap_deinit(struct hmap *m)
 {

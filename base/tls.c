@@ -36,9 +36,10 @@ struct tls_session {
     struct bytes in;     /* from the socket, during tls_session_feed */
     struct strbuf out;   /* for the socket */
     struct strbuf chain; /* DER: the other side's verified certificate, and the CAs sent with it */
+    X509 *issuer;        /* a reference, in place of `chain`: see keep_certificate */
     time_t expiry;       /* of this certificate */
     size_t n_records;    /* that OpenSSL has read */
-    bool is_lean, is_ready;
+    bool is_lean, is_ready, is_revocable;
     unsigned n_secrets;         /* in `records` */
     struct tls_records records; /* once started, they take the place of `ssl` */
 };
@@ -434,6 +435,7 @@ struct tls_session *tls_session_new(const struct tls_context *c, const char *nam
     decree_assert(c->is_server == (name == NULL));
     s->ssl = SSL_new(c->ssl);
     s->files = c->ssl;
+    s->is_revocable = c->files[CRL].path != NULL;
     if (s->ssl == NULL || bio == NULL || SSL_CTX_up_ref(s->files) != 1) {
         decree_fatal("out of memory for TLS");
     }
@@ -474,6 +476,7 @@ struct tls_session *tls_session_free(struct tls_session *s)
     if (s != NULL) {
         SSL_free(s->ssl);
         SSL_CTX_free(s->files);
+        X509_free(s->issuer);
         tls_records_deinit(&s->records);
         strbuf_deinit(&s->out);
         strbuf_deinit(&s->chain);
@@ -529,20 +532,30 @@ static void pack_certificate(struct tls_session *s, const X509 *x)
     OPENSSL_free(der);
 }
 
-/* A parsed certificate takes ten times the memory of its bytes, and only tls_session_recheck needs
- * the chain again. A root proves nothing there, so it is dropped. */
-static void pack_chain(struct tls_session *s)
+/* Keeps as much as tls_session_recheck needs. A parsed certificate takes ten times the memory of
+ * its bytes. Not even the bytes are needed if no list can revoke it and a trusted root has signed
+ * it. */
+static void keep_certificate(struct tls_session *s)
 {
-    STACK_OF(X509) *chain = SSL_get_peer_cert_chain(s->ssl);
-    X509 *own = peer_certificate(s), *x;
+    STACK_OF(X509) *sent = SSL_get_peer_cert_chain(s->ssl);
+    STACK_OF(X509) *verified = SSL_get0_verified_chain(s->ssl);
+    X509 *peer = peer_certificate(s), *x;
     struct tm end;
 
-    if (own != NULL) {
-        pack_certificate(s, own);
-        s->expiry = ASN1_TIME_to_tm(X509_get0_notAfter(own), &end) == 1 ? timegm(&end) : 0;
+    if (peer == NULL) {
+        return;
     }
-    while ((x = sk_X509_shift(chain)) != NULL) {
-        if (own != NULL && x != own && X509_self_signed(x, 0) != 1) {
+    s->expiry = ASN1_TIME_to_tm(X509_get0_notAfter(peer), &end) == 1 ? timegm(&end) : 0;
+    if (s->is_lean && !s->is_revocable && sk_X509_num(verified) == 2 &&
+        X509_self_signed(sk_X509_value(verified, 1), 0) == 1 &&
+        X509_up_ref(sk_X509_value(verified, 1)) == 1) {
+        s->issuer = sk_X509_value(verified, 1);
+    } else {
+        pack_certificate(s, peer);
+    }
+    while ((x = sk_X509_shift(sent)) != NULL) {
+        if (s->issuer == NULL && x != peer &&
+            X509_self_signed(x, 0) != 1) { /* a root proves nothing */
             pack_certificate(s, x);
         }
         X509_free(x);
@@ -589,7 +602,7 @@ static int shake_hands(struct tls_session *s, struct err *reterr)
     (void)SSL_free_buffers(s->ssl); /* 32 KiB, while the other side may take its time */
     if (result == 1) {
         s->is_ready = true;
-        pack_chain(s);
+        keep_certificate(s);
         start_records(s, s->out.len > before);
     }
     return rc;
@@ -710,7 +723,24 @@ bool tls_session_peer_is(const struct tls_session *s, const char *host)
 
 uint64_t tls_session_expires_s(const struct tls_session *s)
 {
-    return s->chain.len > 0 ? (uint64_t)MAX(s->expiry - time(NULL), (time_t)0) : UINT64_MAX;
+    return s->chain.len > 0 || s->issuer != NULL ? (uint64_t)MAX(s->expiry - time(NULL), (time_t)0)
+                                                 : UINT64_MAX;
+}
+
+/* A renewed certificate of the CA counts too. */
+static bool trusts(const struct tls_context *c, const X509 *issuer)
+{
+    STACK_OF(X509) *all = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(c->ssl));
+    bool found = false;
+
+    for (int i = 0; i < sk_X509_num(all) && !found; i++) {
+        const X509 *x = sk_X509_value(all, i);
+
+        found = X509_subject_name_cmp(x, issuer) == 0 && expires_s(x) > 0 &&
+            EVP_PKEY_eq(X509_get0_pubkey(x), X509_get0_pubkey(issuer)) == 1;
+    }
+    sk_X509_pop_free(all, X509_free);
+    return found;
 }
 
 bool tls_session_recheck(const struct tls_session *s, const struct tls_context *c)
@@ -719,6 +749,9 @@ bool tls_session_recheck(const struct tls_session *s, const struct tls_context *
     X509_STORE_CTX *check;
     bool ret;
 
+    if (s->issuer != NULL && s->files != c->ssl && !trusts(c, s->issuer)) {
+        return false;
+    }
     /* OpenSSL has verified it against the present files. */
     if (s->chain.len == 0 || s->files == c->ssl) {
         return tls_session_expires_s(s) > 0;

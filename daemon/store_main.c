@@ -251,6 +251,8 @@ static int open_api(
         .password_bytes_min = option_number(o, OPT_PASSWORD_MIN_LENGTH),
         .bcrypt_cost = (unsigned)option_number(o, OPT_BCRYPT_COST),
         .journal = node_journal(p->node),
+        .memory_freed = node_memory_freed,
+        .data = p->node,
         .enable_v2 = option_flag(o, OPT_ENABLE_V2),
         .host_whitelist = option_list(o, OPT_HOST_WHITELIST)->items,
         .n_host_whitelist = option_list(o, OPT_HOST_WHITELIST)->n,

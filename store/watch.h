@@ -49,14 +49,13 @@ enum watcher_state { WATCHER_IDLE, WATCHER_SYNCED, WATCHER_CATCHING_UP, WATCHER_
 struct watcher {
     struct bytes key, range_end; /* borrowed until the watcher is removed; key must not be empty */
     int64_t start_revision;      /* first revision to see; 0: the next revision */
-    bool no_put, no_delete;      /* leave out these events */
-    bool prev_kv;                /* the watcher needs watch_event.prev */
     const struct watch_ops *ops;
+    bool no_put, no_delete; /* leave out these events */
+    bool prev_kv;           /* the watcher needs watch_event.prev */
 
     /* ---- set by the keyspace ---- */
-    struct key_range range;
-    int64_t next_revision; /* all earlier revisions are delivered */
     enum watcher_state state;
+    int64_t next_revision;        /* all earlier revisions are delivered */
     struct watch_group *group;    /* WATCHER_SYNCED: all watchers of the same range */
     struct list link;             /* in the group, else in the list for its state */
     struct list touched;          /* during a delivery: it has new events… */

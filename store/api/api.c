@@ -13,7 +13,8 @@
 #include "v2.h"
 
 enum {
-    LEADERLESS_MS = 3000, /* three times etcd's default */
+    LEADERLESS_MS = 3000,      /* three times etcd's default */
+    FREED_BYTES_MIN = 4 << 20, /* a hundred handshakes */
     TOKEN_TTL_S = 24 * 60 * 60,
 };
 
@@ -187,6 +188,17 @@ static bool serve_newcomers(struct api *api)
     return newcomers_end_turn(&api->newcomers);
 }
 
+static void note_freed(struct api *api)
+{
+    size_t held = budget_total(api->budgets, BUDGET_STREAMS);
+
+    api->streams_peak = MAX(api->streams_peak, held);
+    if (api->streams_peak - held > FREED_BYTES_MIN && api->options.memory_freed != NULL) {
+        api->streams_peak = held;
+        api->options.memory_freed(api->options.data);
+    }
+}
+
 bool api_flush(struct api *api)
 {
     size_t written = 0;
@@ -211,6 +223,7 @@ bool api_flush(struct api *api)
         list_splice_tail(&api->dirty, &now);
     }
     resume_waiting(api);
+    note_freed(api);
     return serve_newcomers(api) || !list_empty(&api->dirty) || unchecked || has_pages;
 }
 

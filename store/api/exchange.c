@@ -397,6 +397,9 @@ void exchange_page(struct exchange *ex, int status, const char *content_type, st
 void exchange_pulled(struct exchange *ex)
 {
     exchange_count(ex);
+    if (ex->is_watch && ex->out.bytes == 0) {
+        segq_deinit(&ex->out); /* the next event may come in a month */
+    }
     if (ex->done) {
         deadline_set(&ex->api->deadlines, &ex->deadline, WRITE_STALL_MS);
     } else if (ex->out.bytes <= WATCH_OUTPUT_LOW && ex->service->drained != NULL) {

@@ -648,16 +648,6 @@ bool auth_is_root(const struct auth *a, const char *user)
     return auth_has_role(a, user, AUTH_ROOT);
 }
 
-static struct span span_of_permission(const struct auth_permission *p)
-{
-    struct key_range r = key_range_parse(p->key, p->range_end);
-
-    decree_assert(!key_range_is_empty(&r));
-    return (struct span){.start = p->key,
-        .end = r.kind == KEY_SINGLE ? bytes_make(p->key.data, p->key.len + 1) : r.end,
-        .is_open = r.kind == KEY_FROM};
-}
-
 const struct auth_rights *auth_rights(struct auth *a, const char *user)
 {
     struct auth_user *u = named(a->users, a->n_users, sizeof(*u), user);
@@ -672,16 +662,14 @@ const struct auth_rights *auth_rights(struct auth *a, const char *user)
         if (r == NULL) {
             continue;
         }
+        decree_assert(r->permissions != NULL || r->n_permissions == 0);
         r->is_in_rights_ = true;
         for (size_t j = 0; j < r->n_permissions; j++) {
-            struct span span = span_of_permission(&r->permissions[j]);
-
-            decree_assert(span.start.data[span.start.len] == 0); /* see auth_bytes_copy */
             if ((r->permissions[j].rights & AUTH_READ) != 0) {
-                spans_add(&u->rights_->read, &span);
+                spans_add(&u->rights_->read, &r->permissions[j]);
             }
             if ((r->permissions[j].rights & AUTH_WRITE) != 0) {
-                spans_add(&u->rights_->write, &span);
+                spans_add(&u->rights_->write, &r->permissions[j]);
             }
         }
     }

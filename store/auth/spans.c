@@ -1,5 +1,7 @@
 #include "spans.h"
 
+#include "auth.h"
+
 struct span span_of(const struct key_range *r, struct strbuf *scratch)
 {
     struct span s = {.start = r->start, .end = r->end, .is_open = r->kind == KEY_FROM};
@@ -15,30 +17,47 @@ struct span span_of(const struct key_range *r, struct strbuf *scratch)
     return s;
 }
 
-/* Whether a ends before the key. */
-static bool ends_before(const struct span *a, struct bytes key)
+static struct span span_of_permission(const struct auth_permission *p)
 {
-    decree_assert(a->is_open || a->end.len > 0);
-    return !a->is_open && bytes_cmp(a->end, key) < 0;
+    struct key_range r = key_range_parse(p->key, p->range_end);
+
+    decree_assert(!key_range_is_empty(&r));
+    decree_assert(p->key.data[p->key.len] == 0); /* see auth_bytes_copy */
+    return (struct span){.start = p->key,
+        .end = r.kind == KEY_SINGLE ? bytes_make(p->key.data, p->key.len + 1) : r.end,
+        .is_open = r.kind == KEY_FROM};
 }
 
-static bool ends_after(const struct span *a, const struct span *b)
+/* Whether the span ends before the key. */
+static bool ends_before(const struct span_ref *ref, struct bytes key)
 {
-    decree_assert(a != b);
-    return !b->is_open && (a->is_open || bytes_cmp(a->end, b->end) > 0);
+    struct span s = span_of_permission(ref->last);
+
+    decree_assert(s.is_open || s.end.len > 0);
+    return !s.is_open && bytes_cmp(s.end, key) < 0;
 }
 
-void spans_add(struct spans *s, const struct span *span)
+static bool ends_after(struct span a, const struct span_ref *ref)
 {
-    decree_assert(span->is_open || bytes_cmp(span->start, span->end) < 0);
+    struct span b = span_of_permission(ref->last);
+
+    decree_assert(a.is_open || a.end.len > 0);
+    return !b.is_open && (a.is_open || bytes_cmp(a.end, b.end) > 0);
+}
+
+void spans_add(struct spans *s, const struct auth_permission *p)
+{
+    decree_assert(p->key.len > 0);
     s->list = xgrow(s->list, s->n, &s->cap, sizeof(*s->list));
-    s->list[s->n++] = *span;
+    s->list[s->n++] = (struct span_ref){p, p};
 }
 
 static int by_start(const void *a, const void *b)
 {
-    decree_assert(((const struct span *)a)->start.len > 0);
-    return bytes_cmp(((const struct span *)a)->start, ((const struct span *)b)->start);
+    const struct span_ref *x = a, *y = b;
+
+    decree_assert(x->first->key.len > 0);
+    return bytes_cmp(x->first->key, y->first->key);
 }
 
 void spans_merge(struct spans *s)
@@ -49,13 +68,12 @@ void spans_merge(struct spans *s)
         qsort(s->list, s->n, sizeof(*s->list), by_start);
     }
     for (size_t i = 0; i < s->n; i++) {
-        struct span *last = n > 0 ? &s->list[n - 1] : NULL;
+        struct span_ref *last = n > 0 ? &s->list[n - 1] : NULL;
 
-        if (last == NULL || ends_before(last, s->list[i].start)) {
+        if (last == NULL || ends_before(last, s->list[i].first->key)) {
             s->list[n++] = s->list[i];
-        } else if (ends_after(&s->list[i], last)) {
-            last->end = s->list[i].end;
-            last->is_open = s->list[i].is_open;
+        } else if (ends_after(span_of_permission(s->list[i].last), last)) {
+            last->last = s->list[i].last;
         }
     }
     decree_assert(n <= s->n && (n == 0) == (s->n == 0));
@@ -73,14 +91,15 @@ bool spans_cover(const struct spans *s, const struct span *span)
     while (low < high) { /* finds the first span behind the start */
         size_t middle = low + (high - low) / 2;
 
-        if (bytes_cmp(s->list[middle].start, span->start) <= 0) {
+        if (bytes_cmp(s->list[middle].first->key, span->start) <= 0) {
             low = middle + 1;
         } else {
             high = middle;
         }
     }
-    decree_assert(low < 2 || ends_before(&s->list[low - 2], s->list[low - 1].start)); /* merged */
-    return low > 0 && !ends_after(span, &s->list[low - 1]);
+    decree_assert(
+        low < 2 || ends_before(&s->list[low - 2], s->list[low - 1].first->key)); /* merged */
+    return low > 0 && !ends_after(*span, &s->list[low - 1]);
 }
 
 void spans_deinit(struct spans *s)

@@ -11,8 +11,15 @@ struct span {
     bool is_open;            /* the span has no end; `end` is not used */
 };
 
+struct auth_permission;
+
+/* From the start of a permission to the end of another. It is small: each host has twenty. */
+struct span_ref {
+    const struct auth_permission *first, *last; /* borrowed */
+};
+
 struct spans {
-    struct span *list; /* owned; the bytes are not */
+    struct span_ref *list; /* owned */
     size_t n, cap;
 };
 
@@ -21,7 +28,7 @@ struct spans {
  * about foreign keys. */
 struct span span_of(const struct key_range *r, struct strbuf *scratch);
 
-void spans_add(struct spans *s, const struct span *span);
+void spans_add(struct spans *s, const struct auth_permission *p);
 /* Sorts, and merges touching spans. Call it after the last spans_add. */
 void spans_merge(struct spans *s);
 /* Whether a merged set contains the whole span. */

@@ -86,7 +86,6 @@ static void enter(struct mvcc *m, struct watcher *w, enum watcher_state state)
 void mvcc_watch_add(struct mvcc *m, struct watcher *w)
 {
     decree_assert(w->key.len != 0 && w->ops->events != NULL);
-    w->range = key_range_parse(w->key, w->range_end);
     w->next_revision = w->start_revision != 0 ? w->start_revision : m->revision + 1;
     enter(m, w, w->next_revision > m->revision ? WATCHER_SYNCED : WATCHER_CATCHING_UP);
 }
@@ -374,13 +373,14 @@ static struct slice read_history(struct mvcc *m, const struct watcher *w)
 {
     const struct history *h = &m->history;
     struct slice s = {.revision = m->revision};
+    struct key_range range = key_range_parse(w->key, w->range_end);
     uint64_t i = history_find(h, w->next_revision);
 
     decree_assert(w->state == WATCHER_CATCHING_UP);
     while (i < h->end && ((s.read < SLICE_CHANGES && s.bytes < BATCH_BYTES) || goes_on(h, i))) {
         const struct version *v = history_at(h, i++);
 
-        if (key_range_contains(&w->range, version_key(v))) {
+        if (key_range_contains(&range, version_key(v))) {
             slice_add(m, &s, w, v);
         }
         s.read++;
@@ -396,10 +396,10 @@ static struct slice read_history(struct mvcc *m, const struct watcher *w)
 static bool read_key(struct mvcc *m, const struct watcher *w, struct slice *ret)
 {
     const struct version *changes[SLICE_CHANGES];
-    const struct version *v = index_find(&m->index, w->range.start);
+    const struct version *v = index_find(&m->index, w->key);
     size_t n = 0;
 
-    decree_assert(w->range.kind == KEY_SINGLE);
+    decree_assert(w->range_end.len == 0);
     for (; v != NULL && v->mod >= w->next_revision; v = v->prev) {
         if (n == SLICE_CHANGES) {
             return false;
@@ -433,7 +433,7 @@ static size_t catch_up(struct mvcc *m, struct watcher *w)
         set_state(hub, w, WATCHER_FULL);
         return 1;
     }
-    if (w->range.kind != KEY_SINGLE || !read_key(m, w, &s)) {
+    if (w->range_end.len != 0 || !read_key(m, w, &s)) {
         s = read_history(m, w);
     }
     decree_assert(s.revision + 1 >= w->next_revision);

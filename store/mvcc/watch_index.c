@@ -188,12 +188,13 @@ void watch_index_deinit(struct watch_index *x)
 
 void watch_index_add(struct watch_index *x, struct watcher *w)
 {
-    uint64_t hash = range_hash(&w->range);
+    struct key_range range = key_range_parse(w->key, w->range_end);
+    uint64_t hash = range_hash(&range);
 
     decree_assert(w->group == NULL);
-    w->group = find(x, &w->range, hash);
+    w->group = find(x, &range, hash);
     if (w->group == NULL) {
-        w->group = group_new(x, &w->range, hash);
+        w->group = group_new(x, &range, hash);
     }
     list_add_tail(&w->group->members, &w->link);
 }

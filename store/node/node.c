@@ -58,7 +58,7 @@ static void env_members_changed(void *data)
     node_links_update(n);
 }
 
-static void env_memory_freed(void *data)
+void node_memory_freed(void *data)
 {
     struct node *n = data;
 
@@ -74,7 +74,7 @@ static struct replica_env make_env(struct node *n)
         .random = env_random,
         .wake = env_wake,
         .members_changed = env_members_changed,
-        .memory_freed = env_memory_freed};
+        .memory_freed = node_memory_freed};
 
     node_links_env(&env);
     return env;

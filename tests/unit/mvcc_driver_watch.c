@@ -3,7 +3,9 @@
 
 static bool probe_wants(const struct probe *p, const struct model_change *c)
 {
-    return c->revision >= p->start && key_range_contains(&p->w.range, model_key(c->key)) &&
+    struct key_range range = key_range_parse(p->w.key, p->w.range_end);
+
+    return c->revision >= p->start && key_range_contains(&range, model_key(c->key)) &&
         !(c->is_delete ? p->w.no_delete : p->w.no_put);
 }
 

@@ -23,6 +23,7 @@ struct lab {
     char dir[64];
     struct identity ca, other_ca;
     long serial;
+    bool is_lean;
     struct tls_context *server;
     struct tls_session *s, *c; /* of the last connection */
     struct err server_error, client_error;
@@ -170,7 +171,7 @@ static bool connects(struct lab *l, const char *cert, const char *ca, const char
     err_clear(&l->server_error);
     err_clear(&l->client_error);
     assert_int_equal(make_context(l, cert, ca, NULL, false, &client, NULL), 0);
-    l->s = tls_session_new(l->server, NULL);
+    l->s = l->is_lean ? tls_session_new_lean(l->server) : tls_session_new(l->server, NULL);
     l->c = tls_session_new(client, name);
     tls_context_free(client);
     for (int i = 0; i < 4 && rc == 0; i++) {
@@ -448,8 +449,31 @@ TEST(tls, lean_session_serves_each_kind_of_client)
     }
 }
 
-TEST_MAIN(UNIT(tls, lean_session_serves_each_kind_of_client),
-    UNIT(tls, bytes_arrive_in_both_directions),
+TEST(tls, trimmed_session_ends_with_the_trust_in_its_ca)
+{
+    _cleanup_lab_ struct lab l = {.is_lean = true};
+    struct identity namesake;
+
+    set_up(&l);
+    make_client(&l, &l.ca, 1000);
+    assert_int_equal(make_context(&l, "server", "ca", NULL, true, &l.server, NULL), 0);
+    assert_true(connects(&l, "a", "ca", "store.lab"));
+    assert_true(tls_session_trim(l.s));
+    assert_in_range(tls_session_expires_s(l.s), 900, 1000);
+    namesake = make(&l, "ca", NULL, 86400);
+    add_extension(namesake.cert, NID_subject_alt_name, "DNS:a.file.of.another.size");
+    assert_true(X509_sign(namesake.cert, namesake.key, EVP_sha256()) > 0);
+    save(&l, "ca", &namesake);
+    assert_int_equal(tls_context_reload(l.server, NULL), TLS_RELOADED);
+    assert_false(tls_session_recheck(l.s, l.server));
+    save(&l, "ca", &l.ca);
+    assert_int_equal(tls_context_reload(l.server, NULL), TLS_RELOADED);
+    assert_true(tls_session_recheck(l.s, l.server));
+    drop_identity(&namesake);
+}
+
+TEST_MAIN(UNIT(tls, trimmed_session_ends_with_the_trust_in_its_ca),
+    UNIT(tls, lean_session_serves_each_kind_of_client), UNIT(tls, bytes_arrive_in_both_directions),
     UNIT(tls, client_accepts_only_the_server_that_it_asked_for),
     UNIT(tls, server_accepts_only_valid_certificates_of_its_ca),
     UNIT(tls, revoked_certificate_is_refused_and_open_sessions_are_found),
