@@ -336,7 +336,7 @@ static void before_swap(struct reconciler *r)
 /* Starts the next check, or the step after all checks. */
 static void check(struct reconciler *r)
 {
-    if (start_next_check(r)) {
+    if (r->turn != TURN_LOST && start_next_check(r)) {
         return;
     }
     if (r->is_swapped) {
@@ -417,7 +417,7 @@ static void after_stage(struct reconciler *r)
         r->has_trials = r->is_passed = true;
         r->trial_files = change_trial_files(c);
         r->trial = (struct trial){r->trial_files, c->n_changed};
-        if (r->is_stopping || r->turn == TURN_LOST) {
+        if (r->is_stopping) {
             before_swap(r);
         } else {
             check(r);
@@ -672,6 +672,8 @@ void reconciler_step(struct reconciler *r, enum reconciler_event event)
             steps[r->state].then(r);
         } else if (event == EVENT_STOP) {
             step_stop(r);
+        } else if (event == EVENT_TURN && r->turn == TURN_LOST && r->state == STATE_CHECKING) {
+            service_command_cancel(&r->command);
         } else if (event == EVENT_TIMER && r->state == STATE_RELOADING && !r->is_back) {
             reconciler_set_condition(r, SERVICE_RELOADING, "the reload is still running");
         }

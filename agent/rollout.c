@@ -77,7 +77,8 @@ struct rollout {
     uint64_t retry_at_ms;
     char *failure, *denial; /* owned, or NULL */
     struct v3_watch *watch;
-    uint64_t accepted_until_ms; /* the watch has brought the record, an acceptance */
+    uint64_t watched_until_ms; /* later events may be old: the host was paused */
+    bool has_acceptance;       /* the watch has brought the record of the view */
 
     enum past_state past_state;
     struct mirror *past; /* owned */
@@ -103,7 +104,7 @@ static void watch_close(struct rollout *r)
 {
     r->all->n_watches -= r->watch != NULL;
     r->watch = v3_watch_close(r->watch);
-    r->accepted_until_ms = 0;
+    r->has_acceptance = false;
 }
 
 static void on_created(void *data _unused_) {}
@@ -120,7 +121,7 @@ static void take_record(struct rollout *r, const struct v3_event *e)
         v->record = record;
         v->revision = MAX(v->revision, e->mod_revision);
         v->n_slots = 0;
-        r->accepted_until_ms = clock_boot_ms() + LOOK_UNWATCHED_MS;
+        r->has_acceptance = true;
     } else {
         watch_close(r);
     }
@@ -176,7 +177,7 @@ static void watch_open(struct rollout *r, enum rollout_action wait)
     }
     r->watch = v3_watch_open(r->all->env.client, ranges, n, &handler, r);
     r->all->n_watches++;
-    r->fresh_until_ms = clock_boot_ms() + LOOK_WATCHED_MS;
+    r->fresh_until_ms = r->watched_until_ms = clock_boot_ms() + LOOK_WATCHED_MS;
 }
 
 /* ---- answers ---- */
@@ -550,7 +551,7 @@ static void follow_rules(struct rollout *r, uint64_t now)
         r->has_outcome && (r->host.outcome == ROLLOUT_REFUSED || r->host.outcome == ROLLOUT_FELL);
     bool has_lease = r->all->lease != 0;
     bool writes = rollout_step_writes(&s, v) || (has_lease && r->keys_lease != r->all->lease);
-    bool follows = s.action == ROLLOUT_GO && now < r->accepted_until_ms;
+    bool follows = s.action == ROLLOUT_GO && r->has_acceptance && now < r->watched_until_ms;
     bool needs_read = now >= r->fresh_until_ms && (r->has_wish || is_refusal) && !follows;
 
     if (v->revision <= 0 || (needs_read && !(writes && has_lease))) {

@@ -39,6 +39,8 @@ struct tls_session {
     X509 *issuer;        /* a reference, in place of `chain`: see keep_certificate */
     time_t expiry;       /* of this certificate */
     size_t n_records;    /* that OpenSSL has read */
+    unsigned n_updates;  /* of keys, in this call of tls_session_feed */
+    const char *abuse;   /* static; why the session is over though OpenSSL would go on, or NULL */
     bool is_lean, is_ready, is_revocable;
     unsigned n_secrets;         /* in `records` */
     struct tls_records records; /* once started, they take the place of `ssl` */
@@ -393,6 +395,20 @@ static long on_ssl_control(BIO *bio, int command, long number, void *data)
     return command == BIO_CTRL_FLUSH;
 }
 
+/* OpenSSL takes any number of records without data, and of key updates. */
+static void on_message(int is_sent, int version _unused_, int type, const void *bytes, size_t n,
+    SSL *ssl _unused_, void *data)
+{
+    struct tls_session *s = data;
+
+    s->n_records += !is_sent && type == SSL3_RT_HEADER;
+    if (!is_sent && type == SSL3_RT_HANDSHAKE && n > 0 &&
+        *(const uint8_t *)bytes == SSL3_MT_KEY_UPDATE && ++s->n_updates > TLS_KEY_UPDATES_MAX) {
+        s->abuse = "too many key updates";
+        s->in.len = 0;
+    }
+}
+
 static BIO *new_bio(struct tls_session *s)
 {
     static BIO_METHOD *method; /* as long as the process */
@@ -440,6 +456,8 @@ struct tls_session *tls_session_new(const struct tls_context *c, const char *nam
         decree_fatal("out of memory for TLS");
     }
     SSL_set_bio(s->ssl, bio, bio);
+    SSL_set_msg_callback(s->ssl, on_message);
+    (void)SSL_set_msg_callback_arg(s->ssl, s);
     if (c->is_server) {
         SSL_set_accept_state(s->ssl);
     } else {
@@ -599,7 +617,11 @@ static int shake_hands(struct tls_session *s, struct err *reterr)
     size_t before = s->out.len;
     int result = SSL_do_handshake(s->ssl), rc = result == 1 ? 0 : session_error(s, result, reterr);
 
-    (void)SSL_free_buffers(s->ssl); /* 32 KiB, while the other side may take its time */
+    /* 32 KiB, while the other side may take its time. Before 3.0.14, OpenSSL would also free the
+     * buffer while it reads the body of a record (CVE-2024-4741). */
+    if (strcmp(SSL_rstate_string(s->ssl), "RH") == 0 && SSL_has_pending(s->ssl) == 0) {
+        (void)SSL_free_buffers(s->ssl);
+    }
     if (result == 1) {
         s->is_ready = true;
         keep_certificate(s);
@@ -618,7 +640,6 @@ static int read_records(struct tls_session *s, struct strbuf *ret_plain, struct 
     do {
         n = SSL_read(s->ssl, strbuf_reserve(ret_plain, CHUNK), CHUNK);
         ret_plain->len += (size_t)MAX(n, 0);
-        s->n_records += n > 0;
     } while (n > 0 && (s->in.len > 0 || SSL_has_pending(s->ssl) == 1));
     return n > 0 ? 0 : session_error(s, n, reterr);
 }
@@ -629,13 +650,14 @@ int tls_session_feed(
     int rc;
 
     s->in = received;
+    s->n_updates = 0;
     ERR_clear_error();
     rc = s->is_ready ? 0 : shake_hands(s, reterr);
-    if (s->is_ready) {
+    if (s->is_ready && s->abuse == NULL) {
         rc = read_records(s, ret_plain, reterr);
     }
     s->in = (struct bytes){0}; /* the caller's */
-    return rc;
+    return s->abuse != NULL ? err_set(reterr, -EPROTO, "TLS: %s", s->abuse) : rc;
 }
 
 void tls_session_write(struct tls_session *s, struct bytes plain)
@@ -646,11 +668,12 @@ void tls_session_write(struct tls_session *s, struct bytes plain)
         return;
     }
     ERR_clear_error();
-    for (size_t at = 0; at < plain.len;) {
+    for (size_t at = 0; at < plain.len && s->abuse == NULL;) {
         int n = SSL_write(s->ssl, plain.data + at, (int)MIN(plain.len - at, (size_t)CHUNK));
 
-        if (n <= 0) {
-            return; /* the session is over; the next feed says why */
+        if (n <= 0) { /* later bytes must not follow the gap */
+            s->abuse = "the other side has stopped within a message";
+            return;
         }
         at += (size_t)n;
     }
@@ -727,17 +750,17 @@ uint64_t tls_session_expires_s(const struct tls_session *s)
                                                  : UINT64_MAX;
 }
 
-/* A renewed certificate of the CA counts too. */
+/* Only the same certificate counts: a new certificate for its key may have new constraints. */
 static bool trusts(const struct tls_context *c, const X509 *issuer)
 {
     STACK_OF(X509) *all = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(c->ssl));
     bool found = false;
 
     for (int i = 0; i < sk_X509_num(all) && !found; i++) {
-        const X509 *x = sk_X509_value(all, i);
+        X509 *x = sk_X509_value(all, i);
 
-        found = X509_subject_name_cmp(x, issuer) == 0 && expires_s(x) > 0 &&
-            EVP_PKEY_eq(X509_get0_pubkey(x), X509_get0_pubkey(issuer)) == 1;
+        found = X509_cmp(x, issuer) == 0 && expires_s(x) > 0 &&
+            X509_check_trust(x, X509_TRUST_SSL_CLIENT, 0) != X509_TRUST_REJECTED;
     }
     sk_X509_pop_free(all, X509_free);
     return found;

@@ -81,7 +81,7 @@ void tls_session_take(struct tls_session *s, struct strbuf *out);
 /* Tells the other side that no more bytes follow. */
 void tls_session_end(struct tls_session *s);
 
-/* The number of records with plain bytes that the other side has sent. Each costs time, also if it
+/* The number of records that the other side has sent. Each costs time, also if it
  * contains a single byte. */
 size_t tls_session_records(const struct tls_session *s);
 /* The handshake is complete. */

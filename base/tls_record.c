@@ -100,6 +100,11 @@ bool tls_records_start(struct tls_records *r, unsigned suite)
 
 void tls_records_deinit(struct tls_records *r)
 {
+    static const uint8_t no_key[sizeof(r->in.key)];
+
+    if (r->suite != NULL) {
+        must(EVP_EncryptInit_ex2(r->suite->context, NULL, no_key, NULL, NULL));
+    }
     strbuf_deinit(&r->partial);
     explicit_bzero(r, sizeof(*r));
 }

@@ -14,7 +14,7 @@
 enum {
     TLS_SECRET_MAX = 48,               /* SHA-384 */
     TLS_RECORDS_PER_KEY_MAX = 1 << 24, /* for AES-GCM (section 5.5) */
-    TLS_KEY_UPDATES_MAX = 16, /* in a call of tls_records_feed: each takes 10 microseconds */
+    TLS_KEY_UPDATES_MAX = 16,          /* in a call of tls_records_feed: each derives three keys */
 };
 
 /* A direction of a session. */

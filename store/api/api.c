@@ -15,6 +15,7 @@
 enum {
     LEADERLESS_MS = 3000,      /* three times etcd's default */
     FREED_BYTES_MIN = 4 << 20, /* a hundred handshakes */
+    FREED_PAUSE_MS = 5000,     /* each report delays the trim, and each trim takes time */
     TOKEN_TTL_S = 24 * 60 * 60,
 };
 
@@ -193,7 +194,9 @@ static void note_freed(struct api *api)
     size_t held = budget_total(api->budgets, BUDGET_STREAMS);
 
     api->streams_peak = MAX(api->streams_peak, held);
-    if (api->streams_peak - held > FREED_BYTES_MIN && api->options.memory_freed != NULL) {
+    if (api->streams_peak - held > FREED_BYTES_MIN && api->options.memory_freed != NULL &&
+        uv_now(api->loop) >= api->freed_ms + FREED_PAUSE_MS) {
+        api->freed_ms = uv_now(api->loop);
         api->streams_peak = held;
         api->options.memory_freed(api->options.data);
     }

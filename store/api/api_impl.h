@@ -60,7 +60,8 @@ struct api {
     struct exchange *oversized;  /* its reply may exceed WAITING_BYTES_MAX; NULL: none */
     struct list room_waiting;    /* connections with reads whose replies found no room: conn.room */
     struct deadline room;        /* for room_waiting */
-    size_t streams_peak;         /* of BUDGET_STREAMS, since the last options.memory_freed */
+    uint64_t freed_ms;           /* the last options.memory_freed */
+    size_t streams_peak;         /* of BUDGET_STREAMS, since then */
     size_t held_without_room;    /* no waiting reply fits beside so many bytes; SIZE_MAX: unknown */
     size_t n_large, large_bytes; /* replies in parts under way, and their expected size */
     struct budgets *budgets;     /* owned */

@@ -552,6 +552,7 @@ static int feed(struct conn *c, struct bytes b)
         all = c->sniffed;
         strbuf_init(&c->sniffed);
         r = feed(c, strbuf_bytes(&all));
+        strbuf_wipe(&all); /* it may have a password */
         strbuf_deinit(&all);
         return r;
     }
@@ -564,7 +565,7 @@ static int feed(struct conn *c, struct bytes b)
 
 static unsigned read_size(const struct conn *c)
 {
-    if (c->busy) {
+    if (c->busy || (c->h1 != NULL && h1_is_answering(c->h1))) {
         return READ_BUSY_BYTES;
     }
     return c->tls != NULL ? READ_TLS_BYTES : READ_BUFFER_BYTES;

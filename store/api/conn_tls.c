@@ -77,7 +77,8 @@ static bool check_certificate(const struct conn_tls *t)
     bool ok = tls_session_recheck(t->session, t->conn->api->options.tls);
 
     if (!ok) {
-        log_warn("ends a connection: the client's certificate has expired or is revoked peer=%s",
+        log_warn("ends a connection: the client's certificate has expired or is revoked, or its CA "
+                 "has changed peer=%s",
             t->conn->peer);
     }
     return ok;
@@ -149,14 +150,14 @@ int conn_tls_receive(struct conn_tls *t, struct bytes received, struct bytes *re
         log_warn("ends a TLS connection: %s peer=%s", e.text, t->conn->peer);
     }
     if (!t->ready) {
-        if (rc == 0 && tls_session_is_ready(t->session)) {
+        if (rc != -EPROTO && tls_session_is_ready(t->session)) {
             t->ready = true;
             conn_renew_deadline(t->conn);
             take_user(t);
             (void)tls_session_trim(t->session);
             set_counted(t, TLS_SESSION_BYTES);
             await_expiry(t);
-            rc = check_certificate(t) ? 0 : -EPROTO; /* files may have changed meanwhile */
+            rc = check_certificate(t) ? rc : -EPROTO; /* files may have changed meanwhile */
         }
         conn_mark_dirty(t->conn); /* conn_flush sends the answer */
     }

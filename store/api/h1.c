@@ -99,6 +99,9 @@ static void pull_head(struct h1 *h)
     } else if (ex->done) {
         append_header(&head, BYTES_LITERAL("Content-Length"), digits_of(&room, ex->out.bytes, 10));
     }
+    if (h->keep_alive && h->is_1_0) {
+        strbuf_append_str(&head, "Connection: keep-alive\r\n");
+    }
     strbuf_append_str(&head, h->keep_alive ? "\r\n" : "Connection: close\r\n\r\n");
     segq_append(&h->conn->out, head.data, head.len);
     h->head_is_due = false;
@@ -259,7 +262,7 @@ static void take_raw(struct h1 *h, size_t n)
 {
     memmove(h->raw.data, h->raw.data + n, h->raw.len - n);
     h->raw.len -= n;
-    if (h->conn->has_password) {
+    if (h->conn->has_password || (h->ex != NULL && h->ex->token.len != 0)) {
         explicit_bzero(h->raw.data + h->raw.len, n);
     }
     if (h->raw.len == 0) {
@@ -377,30 +380,28 @@ static bool step_head(struct h1 *h)
     return true;
 }
 
-static void step_body(struct h1 *h)
+/* Returns the number of bytes that belong to the body. */
+static size_t read_body(struct h1 *h, struct bytes in)
 {
     size_t at = 0;
     ssize_t n;
 
-    if (h->raw.len == 0) {
-        return;
-    }
     do {
         struct bytes data;
 
-        n = h1_body_read(&h->body, bytes_make(h->raw.data + at, h->raw.len - at), &data);
+        n = h1_body_read(&h->body, bytes_skip(in, at), &data);
         at += n > 0 ? (size_t)n : 0;
         if (data.len != 0) {
             exchange_input(h->ex, data);
         }
     } while (n > 0 && h->body.part != BODY_DONE && !h->aborted);
-    take_raw(h, at);
     if (n < 0) {
         fail(h, "broken chunk or trailer");
     } else if (h->body.part == BODY_DONE && !h->aborted) {
         set_state(h, H1_ANSWER);
         exchange_input_end(h->ex);
     }
+    return at;
 }
 
 static void step_websocket(struct h1 *h)
@@ -427,7 +428,9 @@ void h1_serve(struct h1 *h)
             again = step_head(h);
             break;
         case H1_BODY:
-            step_body(h);
+            if (h->raw.len > 0) {
+                take_raw(h, read_body(h, strbuf_bytes(&h->raw)));
+            }
             again = false;
             break;
         case H1_WEBSOCKET:
@@ -447,6 +450,9 @@ void h1_feed(struct h1 *h, struct bytes b)
     if (h->state == H1_CLOSING) {
         return;
     }
+    if (h->state == H1_BODY && h->raw.len == 0 && !h->aborted) { /* saves a copy of large bodies */
+        b = bytes_skip(b, read_body(h, b));
+    }
     strbuf_append_bytes(&h->raw, b);
     h1_serve(h);
     conn_mark_dirty(h->conn);
@@ -455,6 +461,11 @@ void h1_feed(struct h1 *h, struct bytes b)
 bool h1_wants_input(const struct h1 *h)
 {
     return h->state != H1_CLOSING && h->raw.len <= RAW_MAX;
+}
+
+bool h1_is_answering(const struct h1 *h)
+{
+    return h->state == H1_ANSWER;
 }
 
 bool h1_is_aborted(const struct h1 *h)

@@ -19,6 +19,8 @@ void h1_serve(struct h1 *h);
  * now. */
 int h1_pull(struct h1 *h);
 bool h1_wants_input(const struct h1 *h);
+/* True if further requests have to wait for a response. */
+bool h1_is_answering(const struct h1 *h);
 /* True if the connection has to close, since its current response will never be complete. */
 bool h1_is_aborted(const struct h1 *h);
 /* Memory of bytes which wait for the parser. */

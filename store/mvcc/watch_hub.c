@@ -72,7 +72,8 @@ static void enter(struct mvcc *m, struct watcher *w, enum watcher_state state)
     struct watch_hub *hub = &m->hub;
 
     if (hub->n_watchers == hub->n_slow) {
-        hub->delivered = m->history.end; /* no watcher waits for earlier changes */
+        /* No watcher waits for earlier changes. But a write in steps may have begun. */
+        hub->delivered = m->working ? history_find(&m->history, m->revision + 1) : m->history.end;
     }
     w->state = WATCHER_IDLE;
     w->group = NULL;

@@ -51,6 +51,10 @@ class BothWays(OneMember):
         self.assertEqual(["ttl" in n for n in self.v2.key("GET", "/a")["node"]["nodes"]],
                          [False, True])
 
+    def test_expiries_are_counted_without_a_wait(self):
+        self.v2.key("PUT", "/brief", value="x", ttl=1)
+        until(60, "an expiry", lambda: self.v2.call("GET", "/v2/stats/store")[-1]["expireCount"] == 1)
+
     def test_keys_without_a_v2_form(self):
         for key in "/p", "/p/q", "plain", "/", "/t/", "/u//v", "/w/../x", b"/\xff":
             self.v3.put(key, b"\xff")

@@ -227,6 +227,26 @@ TEST(mvcc_work, a_revoke_deletes_keys_in_their_order)
     drop(&f);
 }
 
+TEST(mvcc_work, a_watcher_that_begins_between_steps_gets_all_changes)
+{
+    static const struct watch_ops ops = {.events = on_events, .end = on_end};
+    struct fixture f = make();
+    struct order o = {
+        .w = {.key = BYTES_LITERAL("/"), .range_end = BYTES_LITERAL("0"), .ops = &ops}};
+    struct delete_reply reply;
+    struct mvcc_work *w = mvcc_work_delete(
+        f.m, &delete_all, &f.arena, &(struct mvcc_answer){.unwanted = true}, &reply);
+
+    assert_int_equal(step(w, KEYS / 2), 1);
+    mvcc_watch_add(f.m, &o.w);
+    while (step(w, KEYS) > 0) {}
+    mvcc_work_close(w);
+    while (mvcc_watch_deliver(f.m, 1000)) {}
+    assert_int_equal(o.n, KEYS);
+    mvcc_watch_remove(f.m, &o.w);
+    drop(&f);
+}
+
 TEST(mvcc_work, closed_before_its_first_change_it_changes_nothing)
 {
     static struct compare all = {.key = BYTES_LITERAL("/"),
@@ -278,7 +298,8 @@ TEST(mvcc_work, closed_after_its_first_change_its_watchers_can_move)
     drop(&g);
 }
 
-TEST_MAIN(UNIT(mvcc_work, a_step_uses_up_its_budget),
+TEST_MAIN(UNIT(mvcc_work, a_watcher_that_begins_between_steps_gets_all_changes),
+    UNIT(mvcc_work, a_step_uses_up_its_budget),
     UNIT(mvcc_work, a_txn_hands_out_large_replies_in_parts),
     UNIT(mvcc_work, reads_without_a_waiting_client_are_skipped),
     UNIT(mvcc_work, a_snapshot_between_two_steps_shows_the_state_before),

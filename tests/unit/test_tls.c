@@ -432,6 +432,27 @@ static void talk_to(const struct client_kind *kind)
     drop_identity(&a);
 }
 
+TEST(tls, a_stranger_cannot_flood_with_key_updates)
+{
+    _cleanup_lab_ struct lab l = {0};
+    _cleanup_strbuf_ struct strbuf plain = {0};
+    SSL *client;
+
+    set_up(&l);
+    assert_int_equal(make_context(&l, "server", NULL, NULL, true, &l.server, NULL), 0);
+    l.s = tls_session_new_lean(l.server);
+    client = client_new(&(struct client_kind){.suite = "TLS_AES_128_GCM_SHA256"}, &l.ca);
+    for (int i = 0; i < 3 && SSL_connect(client) != 1; i++) {
+        assert_int_equal(relay(&l, client, &plain), 0);
+    }
+    for (int i = 0; i < 100; i++) {
+        assert_true(SSL_key_update(client, 0) == 1 && SSL_do_handshake(client) == 1);
+    }
+    assert_int_equal(relay(&l, client, &plain), -EPROTO);
+    assert_in_range(tls_session_records(l.s), 17, 25);
+    SSL_free(client);
+}
+
 TEST(tls, lean_session_serves_each_kind_of_client)
 {
     static const struct client_kind kinds[] = {
@@ -472,7 +493,8 @@ TEST(tls, trimmed_session_ends_with_the_trust_in_its_ca)
     drop_identity(&namesake);
 }
 
-TEST_MAIN(UNIT(tls, trimmed_session_ends_with_the_trust_in_its_ca),
+TEST_MAIN(UNIT(tls, a_stranger_cannot_flood_with_key_updates),
+    UNIT(tls, trimmed_session_ends_with_the_trust_in_its_ca),
     UNIT(tls, lean_session_serves_each_kind_of_client), UNIT(tls, bytes_arrive_in_both_directions),
     UNIT(tls, client_accepts_only_the_server_that_it_asked_for),
     UNIT(tls, server_accepts_only_valid_certificates_of_its_ca),

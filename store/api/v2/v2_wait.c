@@ -12,7 +12,7 @@ enum { BUCKETS = 1024 /* ten waits in each at CONNECTIONS_MAX */ };
 struct v2_waits {
     struct v2 *v2;
     struct watcher feed;
-    int64_t fed;                  /* the feed brings all later revisions; 0: it is stopped */
+    int64_t fed;                  /* the feed brings all later revisions */
     struct list buckets[BUCKETS]; /* fed waits, by the hash of their path */
 };
 
@@ -55,12 +55,6 @@ static void watch(
         .prev_kv = true,
         .ops = ops};
     store_watch_add(store_of(all), w);
-}
-
-static void start_feed(struct v2_waits *all)
-{
-    all->fed = store_header(store_of(all)).revision;
-    watch(all, &all->feed, &feed_ops, all->fed + 1);
 }
 
 static void fall_behind(struct v2_wait *w, int64_t from)
@@ -355,9 +349,6 @@ void v2_wait_start(struct v2_request *r)
         fail_compacted(r, from);
         return;
     }
-    if (all->fed == 0) {
-        start_feed(all);
-    }
     r->wait = w = xcalloc(1, sizeof(*w) + r->form.path.len);
     w->r = r;
     w->from = from;
@@ -391,18 +382,25 @@ struct v2_wait *v2_wait_free(struct v2_wait *w)
 
 /* ---- the feed ---- */
 
+static void start_feed(struct v2_waits *all)
+{
+    all->fed = store_header(store_of(all)).revision;
+    watch(all, &all->feed, &feed_ops, all->fed + 1);
+}
+
 static bool on_feed_events(
     struct watcher *feed, struct watch_event *const *changes, size_t n, int64_t revision)
 {
     struct v2_waits *all = container_of(feed, struct v2_waits, feed);
+    bool matters = all->v2->n_waits > 0;
 
-    if (all->v2->n_waits == 0) { /* the feed costs each write some time */
-        store_watch_remove(store_of(all), feed);
-        all->fed = 0;
-        return true;
-    }
     all->fed = revision;
-    tell(&(struct delivery){.all = all}, changes, n);
+    for (size_t i = 0; i < n && !matters; i++) {
+        matters = changes[i]->is_delete; /* the statistics count expiries */
+    }
+    if (matters) {
+        tell(&(struct delivery){.all = all}, changes, n);
+    }
     return true;
 }
 
@@ -429,6 +427,7 @@ struct v2_waits *v2_waits_new(struct v2 *v2)
     for (size_t i = 0; i < BUCKETS; i++) {
         list_init(&all->buckets[i]);
     }
+    start_feed(all);
     return all;
 }
 
