@@ -284,6 +284,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     list_init(&api->large_pages);
     list_init(&api->pool);
     list_init(&api->room_waiting);
+    backlog_init(&api->backlog);
     newcomers_init(&api->newcomers);
     api->turn_share = REQUESTS_TURN_MAX;
     api->budgets = budgets();
@@ -344,6 +345,7 @@ static void close_all(struct api *api)
     deadline_drop(&api->slow_login);
     deadline_drop(&api->grace);
     deadline_drop(&api->room);
+    deadline_drop(&api->backlog.look);
     exchange_free_pool(&api->pool_end);
     api->locks = locks_free(api->locks);
     api->v2 = v2_free(api->v2);

@@ -6,6 +6,7 @@
 
 #include "api.h"
 #include "api_limits.h"
+#include "backlog.h"
 #include "budget.h"
 #include "conn.h"
 #include "exchange.h"
@@ -67,6 +68,7 @@ struct api {
     struct budgets *budgets;     /* owned */
     struct locks *locks;         /* owned */
     struct v2 *v2;               /* owned; NULL: the v2 API is off */
+    struct backlog backlog;
     struct passwords passwords;
     struct guesses guesses;
     struct deadline slow_login; /* for passwords.held */

@@ -28,6 +28,7 @@ static void exchange_reset(struct exchange *ex)
     ex->v2 = v2;
     list_init(&ex->link);
     list_init(&ex->throttled);
+    list_init(&ex->backlog_link);
     list_init(&ex->rpc.queue_link);
     deadline_init(&ex->deadline, on_deadline);
 }
@@ -130,6 +131,7 @@ void exchange_free(struct exchange *ex)
     list_del(&ex->link);
     list_del(&ex->rpc.queue_link);
     list_del(&ex->throttled);
+    list_del(&ex->backlog_link);
     segq_clear(&ex->out);
     exchange_count(ex);
     set_in_len(ex, 0);

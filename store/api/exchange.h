@@ -54,7 +54,7 @@ struct transport {
 struct service {
     void (*start)(struct exchange *ex); /* the headers are complete */
     void (*input)(struct exchange *ex); /* `in` has grown, or is complete (in_done) */
-    /* Optional: the client has read `out` down to WATCH_OUTPUT_LOW. */
+    /* Optional: the client has read `out` down to WATCH_OUTPUT_LOW, or the backlog has room. */
     void (*drained)(struct exchange *ex);
     /* Optional: the deadline has expired. Returns false if the request is not complete, which
      * aborts the exchange. */
@@ -90,9 +90,9 @@ enum rpc_state {
 /* A call of the gRPC or JSON API (rpc.c). */
 struct rpc {
     enum rpc_state state;
+    bool json; /* false: gRPC */
     uint64_t begun_ns;
     const struct method *method; /* NULL: unknown, the call is refused */
-    bool json;                   /* false: gRPC */
     struct store_call call;
     /* The client's call while this member catches up with its token; in the exchange's arena. */
     struct store_call *put_aside;
@@ -161,11 +161,13 @@ struct exchange {
     int grpc_status;          /* gRPC: for the trailers */
     const char *grpc_message; /* percent-encoded, in the arena or static; NULL: none */
     struct segq out;
-    bool is_watch;                  /* `out` counts in conn->events, not in conn->replies */
     size_t in_counted, out_counted; /* memory of the request, and of the reply with rpc.parts */
     size_t service_bytes;           /* memory in which the service prepares the reply */
     size_t own_bytes;               /* counts in BUDGET_STREAMS */
+    bool is_watch;                  /* `out` counts in conn->events, not in conn->replies */
     bool has_lost;                  /* a budget was short: counts in conn->n_lost */
+    bool has_pass;                  /* it may leave the backlog without room */
+    struct list backlog_link;       /* backlog.h */
 
     struct rpc rpc;
     struct v2_request *v2; /* owned; in use only with v2_service */

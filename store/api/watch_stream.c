@@ -136,6 +136,17 @@ static bool on_ready(struct watcher *watcher)
     return !wait_if_full(watch_of(watcher));
 }
 
+static bool on_takes(struct watcher *watcher, size_t bytes)
+{
+    struct watch *w = watch_of(watcher);
+    bool takes = backlog_admits(w->stream->ex, bytes);
+
+    if (!takes) {
+        list_add_tail(&w->stream->full, &w->full);
+    }
+    return takes;
+}
+
 static bool on_events(
     struct watcher *watcher, struct watch_event *const *events, size_t n, int64_t revision)
 {
@@ -210,7 +221,8 @@ static void on_end(struct watcher *watcher, enum watch_end why)
     }
 }
 
-static const struct watch_ops ops = {.ready = on_ready, .events = on_events, .end = on_end};
+static const struct watch_ops ops = {
+    .ready = on_ready, .takes = on_takes, .events = on_events, .end = on_end};
 
 /* ---- progress ---- */
 

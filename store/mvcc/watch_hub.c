@@ -438,6 +438,11 @@ static size_t catch_up(struct mvcc *m, struct watcher *w)
         s = read_history(m, w);
     }
     decree_assert(s.revision + 1 >= w->next_revision);
+    if (w->ops->takes != NULL && !w->ops->takes(w, s.bytes)) {
+        drop_events(hub);
+        set_state(hub, w, WATCHER_FULL);
+        return s.read + 1;
+    }
     w->next_revision = s.revision + 1;
     if (s.matched != 0) {
         need_batch(hub, s.matched);

@@ -199,6 +199,22 @@ class Shares(unittest.TestCase):
         for s in held:
             s.close()
 
+    def test_unread_history_is_not_encoded_again_and_again(self):
+        def watch(source):
+            s = self.enterContext(socket.create_connection(("127.0.0.1", self.port), 30, (source, 0)))
+            s.sendall(f"POST /v3/watch HTTP/1.0\r\nContent-Length: {len(create)}\r\n\r\n{create}".encode())
+            lines = self.enterContext(s.makefile("rb"))
+            self.assertTrue(any(b'"created"' in line for line in lines))
+            return lines
+
+        self.client.put("large", "v" * 1000000)
+        create = json.dumps({"create_request": {"key": b64("large"), "start_revision": 1}})
+        greedy = [watch(self.GREEDY) for _ in range(40)]  # 53 MB
+        self.assertGreater(len(watch("127.0.0.1").readline()), 1000000)
+        for lines in greedy:  # no watch has ended
+            self.assertGreater(len(lines.readline()), 1000000)
+        self.assertEqual(self.lost(), 0)
+
     def test_replies_behind_closed_windows(self):
         self.client.put("large", "v" * 1400000)
         read = frame(field(1, b"large"))

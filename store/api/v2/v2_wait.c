@@ -295,6 +295,11 @@ static bool on_own_ready(struct watcher *own)
     return has_room(container_of(own, struct v2_wait, own));
 }
 
+static bool on_own_takes(struct watcher *own, size_t bytes)
+{
+    return backlog_admits(container_of(own, struct v2_wait, own)->r->ex, bytes);
+}
+
 /* The status is sent already. The client asks again, and then gets V2_INDEX_CLEARED. */
 static void on_own_end(struct watcher *own, enum watch_end why _unused_)
 {
@@ -302,7 +307,7 @@ static void on_own_end(struct watcher *own, enum watch_end why _unused_)
 }
 
 static const struct watch_ops own_ops = {
-    .events = on_own_events, .end = on_own_end, .ready = on_own_ready};
+    .events = on_own_events, .end = on_own_end, .ready = on_own_ready, .takes = on_own_takes};
 
 void v2_wait_drained(struct v2_wait *w)
 {
