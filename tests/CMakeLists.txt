@@ -130,7 +130,7 @@ set_tests_properties(integration/rewriting PROPERTIES TIMEOUT 120 LABELS integra
 add_test(NAME integration/fleet_size COMMAND sh -c
     "test -n \"\$DECREE_RELEASE_BIN\" || exit 77
     DECREE_BIN=\"\$DECREE_RELEASE_BIN\" exec ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench/fleet \
-        --agents 4 --changes 1 --simulated 200 --tls 40 --idle-s 0.5 --write-ms inf --kb 20 --tls-kb inf")
+        --agents 4 --changes 1 --simulated 200 --tls 200 --idle-s 0.5 --write-ms inf --kb 20 --tls-kb 25")
 set_tests_properties(integration/fleet_size PROPERTIES TIMEOUT 300 LABELS integration
     SKIP_RETURN_CODE 77)
 

@@ -19,6 +19,7 @@
     X(VALUE_SIZE, "value-size", "256", "BYTES", "size of each value")                              \
     X(SPAN, "span", "1", "N", "keys read by each range")                                           \
     X(BATCH, "batch", "100", "N", "puts in each txn of fill; 1 = single puts")                     \
+    X(PAUSE_US, "pause-us", "0", "N", "watch: microseconds between an event and the next put")     \
     X(WATCHERS, "watchers", "100", "N", "number of watchers, all of the same key")                 \
     X(SERVER_PID, "server-pid", "", "PIDS",                                                        \
         "also print CPU, memory and written bytes of these servers")                               \

@@ -3,6 +3,7 @@
  * the first event and to the last event. */
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "alloc.h"
 #include "clock.h"
@@ -123,6 +124,7 @@ void load_watch(const struct settings *s, struct load_result *ret)
     struct histogram *first = load_result_figure(ret, "first event");
     struct histogram *last = load_result_figure(ret, "last event");
     uint64_t ops_max = setting_number(s, SETTING_OPS), end;
+    uint64_t pause_us = setting_number(s, SETTING_PAUSE_US);
     size_t value_size = setting_number(s, SETTING_VALUE_SIZE);
     _cleanup_free_ uint8_t *value = xcalloc(1, value_size + 1);
     struct rpc_net *net;
@@ -148,6 +150,9 @@ void load_watch(const struct settings *s, struct load_result *ret)
         histogram_add(reply, l.reply_ns - l.put_ns);
         histogram_add(first, l.first_ns - l.put_ns);
         histogram_add(last, l.last_ns - l.put_ns);
+        if (pause_us != 0) {
+            (void)usleep((useconds_t)pause_us);
+        }
     }
     load_result_measure_end(ret, s);
     ret->conns = rpc_net_conns(net);
