@@ -679,6 +679,11 @@ void tls_session_write(struct tls_session *s, struct bytes plain)
     }
 }
 
+bool tls_session_is_broken(const struct tls_session *s)
+{
+    return s->abuse != NULL;
+}
+
 void tls_session_take(struct tls_session *s, struct strbuf *out)
 {
     if (out->cap == 0) {

@@ -75,6 +75,8 @@ int tls_session_feed(
     struct tls_session *s, struct bytes received, struct strbuf *ret_plain, struct err *reterr);
 /* Encrypts plain bytes. Only when the session is ready. */
 void tls_session_write(struct tls_session *s, struct bytes plain);
+/* A write has failed, or the other side has gone too far: close the connection. */
+bool tls_session_is_broken(const struct tls_session *s);
 /* Appends the bytes for the socket. Ask after each feed and write; a client also at the beginning.
  */
 void tls_session_take(struct tls_session *s, struct strbuf *out);

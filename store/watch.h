@@ -41,8 +41,8 @@ struct watch_ops {
     /* Asked before events are prepared. False: the watcher has no room, as above. NULL: there is
      * always room. */
     bool (*ready)(struct watcher *w);
-    /* The same, when the size of the next events from history is known. */
-    bool (*takes)(struct watcher *w, size_t bytes);
+    /* The same, when the next events from history are known. */
+    bool (*takes)(struct watcher *w, const struct watch_event *events, size_t n);
 };
 
 enum watcher_state { WATCHER_IDLE, WATCHER_SYNCED, WATCHER_CATCHING_UP, WATCHER_FULL };

@@ -21,13 +21,16 @@ static void on_look(struct deadline *look)
     struct api *api = container_of(look, struct api, backlog.look);
     struct backlog *b = &api->backlog;
 
+    if (!list_empty(&b->waiting) && uv_now(api->loop) >= b->passed_ms + ROOM_WAIT_MS) {
+        struct list *chosen = b->prefers_newest ? b->waiting.prev : b->waiting.next;
+
+        list_entry(chosen, struct exchange, backlog_link)->has_pass = true;
+        b->passed_ms = uv_now(api->loop);
+        b->prefers_newest = !b->prefers_newest;
+    }
     list_for_each_safe (it, &b->waiting) {
         struct exchange *ex = list_entry(it, struct exchange, backlog_link);
 
-        if (!ex->done && uv_now(api->loop) >= b->passed_ms + ROOM_WAIT_MS) {
-            b->passed_ms = uv_now(api->loop);
-            ex->has_pass = true;
-        }
         if (ex->done || ex->has_pass || has_room(ex->conn)) {
             list_del(it);
             if (!ex->done) {
@@ -46,6 +49,11 @@ void backlog_init(struct backlog *b)
     deadline_init(&b->look, on_look);
 }
 
+size_t backlog_weight(const struct watch_event *e, bool with_prev)
+{
+    return e->kv.key.len + e->kv.value.len + (with_prev ? e->prev.key.len + e->prev.value.len : 0);
+}
+
 bool backlog_admits(struct exchange *ex, size_t bytes)
 {
     struct backlog *b = &ex->api->backlog;
@@ -54,7 +62,7 @@ bool backlog_admits(struct exchange *ex, size_t bytes)
         return true;
     }
     if (ex->has_pass || has_room(ex->conn)) {
-        ex->has_pass = false;
+        ex->has_pass = true;
         return true;
     }
     if (list_empty(&ex->backlog_link)) {

@@ -183,6 +183,9 @@ void conn_tls_encrypt(struct conn_tls *t)
         segq_consume(out, next.len);
     }
     tls_session_take(t->session, &t->wire);
+    if (tls_session_is_broken(t->session)) {
+        conn_finish(t->conn);
+    }
 }
 
 struct bytes conn_tls_output(const struct conn_tls *t)

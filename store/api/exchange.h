@@ -166,7 +166,7 @@ struct exchange {
     size_t own_bytes;               /* counts in BUDGET_STREAMS */
     bool is_watch;                  /* `out` counts in conn->events, not in conn->replies */
     bool has_lost;                  /* a budget was short: counts in conn->n_lost */
-    bool has_pass;                  /* it may leave the backlog without room */
+    bool has_pass;                  /* the backlog has admitted it */
     struct list backlog_link;       /* backlog.h */
 
     struct rpc rpc;

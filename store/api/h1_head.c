@@ -71,7 +71,7 @@ static const char *read_request_line(struct bytes line, struct h1_head *h)
         !bytes_starts_with(h->target, BYTES_LITERAL("/")) ||
         memchr(h->target.data, '\t', h->target.len) != NULL ||
         !(h->is_1_0 || bytes_is(line, "HTTP/1.1"))) {
-        return "the first line must look like GET /path HTTP/1.1";
+        return "the first line needs a method, a path, and HTTP 1.0 or 1.1";
     }
     return NULL;
 }

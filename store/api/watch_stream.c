@@ -136,15 +136,19 @@ static bool on_ready(struct watcher *watcher)
     return !wait_if_full(watch_of(watcher));
 }
 
-static bool on_takes(struct watcher *watcher, size_t bytes)
+static bool on_takes(struct watcher *watcher, const struct watch_event *events, size_t n)
 {
     struct watch *w = watch_of(watcher);
-    bool takes = backlog_admits(w->stream->ex, bytes);
+    size_t bytes = 0;
 
-    if (!takes) {
-        list_add_tail(&w->stream->full, &w->full);
+    for (size_t i = 0; i < n; i++) {
+        bytes += backlog_weight(&events[i], watcher->prev_kv);
     }
-    return takes;
+    if (backlog_admits(w->stream->ex, bytes)) {
+        return true;
+    }
+    list_add_tail(&w->stream->full, &w->full);
+    return false;
 }
 
 static bool on_events(

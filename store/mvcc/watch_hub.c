@@ -438,7 +438,7 @@ static size_t catch_up(struct mvcc *m, struct watcher *w)
         s = read_history(m, w);
     }
     decree_assert(s.revision + 1 >= w->next_revision);
-    if (w->ops->takes != NULL && !w->ops->takes(w, s.bytes)) {
+    if (w->ops->takes != NULL && !w->ops->takes(w, hub->events, s.matched)) {
         drop_events(hub);
         set_state(hub, w, WATCHER_FULL);
         return s.read + 1;

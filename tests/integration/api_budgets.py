@@ -211,6 +211,7 @@ class Shares(unittest.TestCase):
         create = json.dumps({"create_request": {"key": b64("large"), "start_revision": 1}})
         greedy = [watch(self.GREEDY) for _ in range(40)]  # 53 MB
         self.assertGreater(len(watch("127.0.0.1").readline()), 1000000)
+        self.assertGreater(len(watch(self.GREEDY).readline()), 1000000)  # the newest gets a turn
         for lines in greedy:  # no watch has ended
             self.assertGreater(len(lines.readline()), 1000000)
         self.assertEqual(self.lost(), 0)

@@ -2,6 +2,8 @@
 happens when the files change."""
 
 import contextlib
+import ctypes
+import hmac
 import http.client
 import json
 import os
@@ -93,6 +95,26 @@ class Lab:
         watch.send(text(CREATE))
         assert watch.message()["result"]["created"]
         return watch
+
+
+def sealed(secret, sequence, inner):
+    """A record of TLS_AES_256_GCM_SHA384. inner: the content and its type."""
+    def expand(label, n):
+        return hmac.digest(secret, bytes([0, n, len(label)]) + label + b"\0\1", "sha384")[:n]
+
+    c, n = ctypes.CDLL("libcrypto.so.3"), ctypes.byref(ctypes.c_int())
+    c.EVP_CIPHER_CTX_new.restype = c.EVP_aes_256_gcm.restype = ctypes.POINTER(ctypes.c_char)
+    nonce = (int.from_bytes(expand(b"tls13 iv", 12), "big") ^ sequence).to_bytes(12, "big")
+    head = b"\x17\3\3" + (len(inner) + 16).to_bytes(2, "big")
+    body, tag = ctypes.create_string_buffer(len(inner)), ctypes.create_string_buffer(16)
+    x = c.EVP_CIPHER_CTX_new()
+    c.EVP_EncryptInit(x, c.EVP_aes_256_gcm(), expand(b"tls13 key", 32), nonce)
+    c.EVP_EncryptUpdate(x, None, n, head, len(head))
+    c.EVP_EncryptUpdate(x, body, n, inner, len(inner))
+    c.EVP_EncryptFinal(x, tag, n)
+    c.EVP_CIPHER_CTX_ctrl(x, 0x10, 16, tag)  # EVP_CTRL_AEAD_GET_TAG
+    c.EVP_CIPHER_CTX_free(x)
+    return head + body.raw + tag.raw
 
 
 class Matrix(unittest.TestCase):
@@ -278,6 +300,24 @@ class Clients(unittest.TestCase):
                 received.write(wire.recv(1 << 16))
                 self.assertIn(b" 200 OK", tls.read(1000))
                 self.assertGreater(lab.member.metrics()[turns] - before, 100)
+
+    def test_half_a_key_update_while_a_reply_is_due(self):
+        for cert in "client", None:
+            with self.subTest(cert), Lab() as lab:
+                if not cert:
+                    del lab.cluster.options[4:]  # only the member's certificate and key stay
+                lab.cluster.start()
+                context = lab.context(cert)
+                context.keylog_filename = lab.path("keys")
+                plain = socket.create_connection(("127.0.0.1", lab.member.tls_port), 20)
+                with context.wrap_socket(plain, server_hostname="127.0.0.1") as s:
+                    self.assertEqual(s.cipher()[0], "TLS_AES_256_GCM_SHA384")
+                    words = Path(lab.path("keys")).read_text("ascii").split()
+                    secret = bytes.fromhex(words[words.index("CLIENT_TRAFFIC_SECRET_0") + 2])
+                    os.write(s.fileno(), sealed(secret, 0, b"GET /version HTTP/1.1\r\nHost: x\r\n\r\n\x17") +
+                             sealed(secret, 1, b"\x18\0\0\1\x16"))  # without its last byte
+                    self.assertEqual(s.recv(12), b"HTTP/1.1 200" if cert else b"")
+                self.assertTrue(lab.member.serves())
 
     def test_many_clients_at_once_are_all_served(self):
         """Their first messages arrive together, so most handshakes have to wait for their turn."""

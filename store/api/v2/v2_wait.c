@@ -295,9 +295,19 @@ static bool on_own_ready(struct watcher *own)
     return has_room(container_of(own, struct v2_wait, own));
 }
 
-static bool on_own_takes(struct watcher *own, size_t bytes)
+static bool on_own_takes(struct watcher *own, const struct watch_event *changes, size_t n)
 {
-    return backlog_admits(container_of(own, struct v2_wait, own)->r->ex, bytes);
+    const struct v2_wait *w = container_of(own, struct v2_wait, own);
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        struct bytes key = changes[i].kv.key;
+
+        if (bytes_eq(key, w->path) || (w->r->form.recursive && is_below(key, w->path))) {
+            bytes += backlog_weight(&changes[i], true);
+        }
+    }
+    return backlog_admits(w->r->ex, bytes);
 }
 
 /* The status is sent already. The client asks again, and then gets V2_INDEX_CLEARED. */
