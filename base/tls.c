@@ -37,7 +37,7 @@ struct tls_session {
     struct strbuf out;   /* for the socket */
     struct strbuf chain; /* DER: the other side's verified certificate, and the CAs sent with it */
     X509 *issuer;        /* a reference, in place of `chain`: see keep_certificate */
-    time_t expiry;       /* of this certificate */
+    time_t expiry;       /* of the other side's certificate */
     size_t n_records;    /* that OpenSSL has read */
     unsigned n_updates;  /* of keys, in this call of tls_session_feed */
     const char *abuse;   /* static; why the session is over though OpenSSL would go on, or NULL */
@@ -544,7 +544,8 @@ static void pack_certificate(struct tls_session *s, const X509 *x)
     int n = i2d_X509(x, &der);
 
     if (n <= 0) {
-        decree_fatal("out of memory for TLS");
+        s->abuse = "the other side has sent a certificate that cannot be kept";
+        return;
     }
     strbuf_append(&s->chain, der, (size_t)n);
     OPENSSL_free(der);
