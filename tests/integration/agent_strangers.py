@@ -1,5 +1,6 @@
 """What other users of the host, and values of the store, must not be able to do to the agent."""
 
+import contextlib
 import os
 import signal
 import subprocess
@@ -15,7 +16,8 @@ def children(pid):
         pids = [int(word) for word in f.read().split()]
     found = {}
     for child in pids:
-        with open(f"/proc/{child}/stat", encoding="ascii") as f:
+        with (contextlib.suppress(FileNotFoundError, ProcessLookupError),  # reaped meanwhile
+              open(f"/proc/{child}/stat", encoding="ascii") as f):
             found[child] = f.read().rsplit(")", 1)[1].split()[0]
     return found
 
