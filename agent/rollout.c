@@ -6,7 +6,9 @@
  * acceptance.
  *
  * Only a waiting host has a watch, and only on the keys that can end its wait; a host at rest costs
- * the store nothing. */
+ * the store nothing.
+ *
+ * The file is long because requests, watch and answers all drive the same state machine. */
 #include "rollout.h"
 
 #include <inttypes.h>

@@ -1,3 +1,8 @@
+/* A context holds the files. A session does its handshake with OpenSSL; afterwards OpenSSL or
+ * tls_record.c has its records.
+ *
+ * The file is long because a session is checked again whenever its context has new files: both
+ * parts need both structs. */
 #include "tls.h"
 
 #include <arpa/inet.h>
