@@ -32,15 +32,16 @@ bool txn_cost_is_high(const struct store *s, const struct txn_request *t)
 int txn_cost_admit(struct store *s, const struct txn_request *t, bool writes)
 {
     struct txn_cost *x = s->txn_cost;
-    uint64_t visits = mvcc_txn_visits(s->mvcc, t), now = replica_now(s);
+    uint64_t visits = mvcc_txn_visits(s->mvcc, t), now;
 
-    decree_assert(now >= x->at_ms);
     if (visits > visits_max(s)) {
         return DECREE_ETOO_MANY_OPS;
     }
     if (!writes || visits <= VISITS_LOW) {
         return 0;
     }
+    now = replica_now(s);
+    decree_assert(now >= x->at_ms);
     x->used -= MIN(x->used, (now - x->at_ms) * VISITS_PER_MS);
     x->at_ms = now;
     if (x->used + visits > visits_max(s)) {

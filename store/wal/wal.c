@@ -215,12 +215,13 @@ struct wal *wal_close(struct wal *w)
 
 /* ---- appending ---- */
 
-static void enqueue(struct wal *w, struct wal_append_req *req, size_t bytes)
+static void enqueue_and_unlock(struct wal *w, struct wal_append_req *req)
 {
-    decree_assert(w->created && bytes > 0);
+    decree_assert(w->created && req->bytes_ > 0);
     list_add_tail(&w->queue, &req->queue_);
-    w->queued_bytes += bytes;
-    (void)pthread_cond_signal(&w->writer_cond);
+    w->queued_bytes += req->bytes_;
+    (void)pthread_mutex_unlock(&w->lock);
+    (void)pthread_cond_signal(&w->writer_cond); /* earlier, the writer would wake only to wait */
 }
 
 /* Returns whether a batch of `bytes` bytes may be queued. On a full disk it must end before the
@@ -235,19 +236,17 @@ static bool fits(const struct wal *w, size_t bytes)
 
 int wal_append(struct wal *w, struct wal_append_req *req)
 {
-    int rc = 0;
-
     decree_assert(w->created && req->cb != NULL);
     decree_assert(req->has_hard || req->n_entries > 0);
     req->is_reset_ = false;
+    req->bytes_ = wal_req_bytes(req);
     (void)pthread_mutex_lock(&w->lock);
-    if (req->n_entries > 0 && !fits(w, wal_req_bytes(req))) {
-        rc = WAL_FULL;
-    } else {
-        enqueue(w, req, wal_req_bytes(req));
+    if (req->n_entries > 0 && !fits(w, req->bytes_)) {
+        (void)pthread_mutex_unlock(&w->lock);
+        return WAL_FULL;
     }
-    (void)pthread_mutex_unlock(&w->lock);
-    return rc;
+    enqueue_and_unlock(w, req);
+    return 0;
 }
 
 bool wal_has_room_for(struct wal *w, size_t n_entries, size_t bytes)
@@ -296,9 +295,9 @@ void wal_reset(struct wal *w, struct wal_snapshot_id snapshot)
     decree_assert(w->created && snap_files_find(&w->snaps, snapshot) != NULL);
     *req =
         (struct wal_append_req){.is_reset_ = true, .term = snapshot.term, .vote = snapshot.index};
+    req->bytes_ = wal_req_bytes(req);
     (void)pthread_mutex_lock(&w->lock);
-    enqueue(w, req, wal_req_bytes(req));
-    (void)pthread_mutex_unlock(&w->lock);
+    enqueue_and_unlock(w, req);
 }
 
 void wal_compact(struct wal *w, struct wal_snapshot_id snapshot, uint64_t keep_from)

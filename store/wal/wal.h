@@ -107,7 +107,8 @@ struct wal_append_req {
     size_t n_entries;
     wal_append_cb cb; /* runs in wal_poll, in the order of wal_append; status is 0 or -ECANCELED */
     void *data;
-    struct list queue_; /* both members belong to the log */
+    struct list queue_; /* these three belong to the log */
+    size_t bytes_;
     bool is_reset_;
 };
 

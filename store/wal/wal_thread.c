@@ -32,12 +32,11 @@ static void take_batch(struct wal *w, struct list *batch)
 
     while (!list_empty(&w->queue)) {
         struct wal_append_req *req = list_entry(w->queue.next, struct wal_append_req, queue_);
-        size_t n = wal_req_bytes(req);
 
-        if (bytes > 0 && (bytes + n > WAL_BATCH_BYTES_MAX || BUGGIFY("batch_short"))) {
+        if (bytes > 0 && (bytes + req->bytes_ > WAL_BATCH_BYTES_MAX || BUGGIFY("batch_short"))) {
             break;
         }
-        bytes += n;
+        bytes += req->bytes_;
         list_del(&req->queue_);
         list_add_tail(batch, &req->queue_);
     }
@@ -49,7 +48,7 @@ static size_t bytes_of(const struct list *reqs)
     size_t bytes = 0;
 
     list_for_each (l, reqs) {
-        bytes += wal_req_bytes(list_entry(l, struct wal_append_req, queue_));
+        bytes += list_entry(l, struct wal_append_req, queue_)->bytes_;
     }
     decree_assert((bytes == 0) == list_empty(reqs));
     return bytes;
