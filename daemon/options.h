@@ -124,7 +124,7 @@ enum option_program {
     X(ELECTION_TIMEOUT, "election-timeout", FOR_STORE, DURATION, "1s", "MS", 10, 600000,           \
         "silence of the leader before an election begins; at least 5 heartbeats")                  \
     X(SNAPSHOT_COUNT, "snapshot-count", FOR_STORE, NUMBER, "100000", "N", 10, 1000000000,          \
-        "log entries between two snapshots")                                                       \
+        "log entries between two snapshots; if not given, more in a large store")                  \
     X(QUOTA_BACKEND_BYTES, "quota-backend-bytes", FOR_STORE, BYTES, "2G", "BYTES", 0, INT64_MAX,   \
         "size of the keyspace above which writes are refused (NOSPACE); 0 for 2G")                 \
     X(AUTO_COMPACTION_MODE, "auto-compaction-mode", FOR_STORE, CHOICE, "periodic",                 \

@@ -176,6 +176,7 @@ static int open_node(
         .heartbeat_ms = (unsigned)option_number(o, OPT_HEARTBEAT_INTERVAL),
         .election_ms = (unsigned)option_number(o, OPT_ELECTION_TIMEOUT),
         .snapshot_count = option_number(o, OPT_SNAPSHOT_COUNT),
+        .snapshot_by_size = !option_is_set(o, OPT_SNAPSHOT_COUNT),
         .quota_bytes = option_number(o, OPT_QUOTA_BACKEND_BYTES),
         .journal_bytes = option_number(o, OPT_JOURNAL_BYTES),
         .ended = on_ended,

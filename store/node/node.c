@@ -211,6 +211,7 @@ static int open_replica(struct node *n, const struct node_options *o, struct err
         .heartbeat_ms = o->heartbeat_ms,
         .election_ticks = o->election_ms / o->heartbeat_ms,
         .snapshot_count = o->snapshot_count,
+        .snapshot_by_size = o->snapshot_by_size,
         .snapshot_keep = o->snapshot_keep,
         .quota_bytes = o->quota_bytes,
         .retention = {.ms = o->history_ms, .revisions = o->history_revisions},

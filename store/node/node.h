@@ -40,6 +40,7 @@ struct node_options {
     unsigned heartbeat_ms;   /* [100] */
     unsigned election_ms;    /* [1000] at least five heartbeats */
     uint64_t snapshot_count; /* [100,000] entries between snapshots */
+    bool snapshot_by_size;   /* more entries than that in a large store */
     uint64_t snapshot_keep;  /* [5,000] entries kept behind a snapshot for slow followers */
     uint64_t quota_bytes;    /* [2 GiB] */
     /* History to keep, by age or by number of revisions; at most one is set, 0 = no such limit. */

@@ -101,6 +101,7 @@ struct replica_options {
     size_t n_client_urls;
     unsigned heartbeat_ms, election_ticks;
     uint64_t snapshot_count, snapshot_keep;
+    bool snapshot_by_size; /* a large store takes fewer snapshots than snapshot_count says */
     uint64_t quota_bytes;
     struct retention_rule retention; /* of history */
     /* options of the log */

@@ -78,6 +78,18 @@ static void on_drain(void *data)
     replica_mark(data);
 }
 
+/* A snapshot shortens the next start, and is not worth much more work than the log that it replaces
+ * (Ongaro's dissertation, section 5.1.2). */
+static bool log_is_long(const struct store *s)
+{
+    uint64_t log_bytes = s->applied_bytes - s->snapshot_save->applied_bytes;
+    uint64_t state_bytes = s->o.snapshot_by_size ? mvcc_bytes(s->mvcc) : 0;
+
+    decree_assert(s->snap_index <= s->applied);
+    return log_bytes >= MAX((uint64_t)LOG_BYTES, state_bytes / 4) ||
+        (s->applied - s->snap_index >= s->o.snapshot_count && log_bytes >= 2 * state_bytes);
+}
+
 /* A compaction ends first: snapshots hold it back, and under heavy writes one follows the other, so
  * that the history would grow without end. */
 static bool is_due(const struct store *s)
@@ -87,9 +99,7 @@ static bool is_due(const struct store *s)
     decree_assert(s->snap_index <= s->applied && x->applied_bytes <= s->applied_bytes);
     return s->state == REPLICA_RUNNING && x->state == SAVE_IDLE && snapshot_receive_is_idle(s) &&
         !compaction_is_due(s) && s->applied > s->snap_index &&
-        (s->applied - s->snap_index >= s->o.snapshot_count ||
-            s->applied_bytes - x->applied_bytes >= LOG_BYTES || BUGGIFY("snapshot_early")) &&
-        replica_now(s) >= x->retry_ms;
+        (log_is_long(s) || BUGGIFY("snapshot_early")) && replica_now(s) >= x->retry_ms;
 }
 
 static void begin(struct store *s)

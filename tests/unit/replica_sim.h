@@ -51,6 +51,7 @@ struct sim {
     uint64_t stream_cut_after; /* bytes after which the stream breaks, once; 0: never */
     /* options of all members; set them before sim_start */
     uint64_t snapshot_count, snapshot_keep, quota_bytes;
+    bool snapshot_by_size;
     struct retention_rule retention;
     bool force_new_cluster; /* option of members started from now on */
 };

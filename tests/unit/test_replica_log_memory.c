@@ -40,5 +40,28 @@ TEST(log_memory, large_entries_count_by_bytes)
     sim_deinit(&s);
 }
 
+TEST(log_memory, a_large_store_takes_fewer_snapshots)
+{
+    struct sim s;
+    uint64_t first;
+
+    sim_init(&s, 1);
+    s.snapshot_count = 10;
+    s.snapshot_by_size = true;
+    sim_start(&s, 0);
+    scene_put_many(&s, sim_elect(&s), 50, 1 << 20);
+    sim_run(&s, 1000);
+    assert_int_equal(replica_snapshot_index(s.members[0].replica), 0);
+    scene_put_many(&s, 0, 15, 1 << 20); /* the log is beyond 64 MiB */
+    sim_run(&s, 1000);
+    first = replica_snapshot_index(s.members[0].replica);
+    assert_int_not_equal(first, 0);
+    scene_put_many(&s, 0, 50, 10);
+    sim_run(&s, 1000);
+    assert_int_equal(replica_snapshot_index(s.members[0].replica), first);
+    sim_deinit(&s);
+}
+
 TEST_MAIN(UNIT(log_memory, a_member_without_others_keeps_few_entries),
-    UNIT(log_memory, large_entries_count_by_bytes))
+    UNIT(log_memory, large_entries_count_by_bytes),
+    UNIT(log_memory, a_large_store_takes_fewer_snapshots))
