@@ -141,7 +141,8 @@ void journal_call(struct exchange *ex, const ProtobufCMessage *m)
     if (ex->api->options.journal == NULL) {
         rpc_end(ex, GRPC_FAILED_PRECONDITION,
             "this member keeps no journal: start it with --journal-bytes above 0");
-    } else if (!store_has_leader(store) || store_is_learner(store)) {
+    } else if ((!store_has_leader(store) || store_is_learner(store)) &&
+        store_has_caught_up(store)) {
         search(ex);
     } else {
         rpc_set_state(ex, RPC_CALLING);

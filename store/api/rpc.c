@@ -441,6 +441,29 @@ void rpc_start_stream(struct exchange *ex)
     arena_deinit(&ex->arena);
 }
 
+static void on_caught_up(
+    struct store_call *call, int status, const struct store_reply *reply _unused_)
+{
+    struct exchange *ex = container_of(call, struct exchange, rpc.call);
+
+    rpc_set_state(ex, RPC_RECEIVING);
+    if (status < 0) {
+        rpc_fail(ex, status);
+        return;
+    }
+    rpc_start_stream(ex);
+    serve_stream(ex);
+}
+
+/* A stream recognizes its user only once, and a watch would take old changes for new ones. */
+static void start_stream_later(struct exchange *ex)
+{
+    ex->rpc.call =
+        (struct store_call){.kind = STORE_AUTH_STATUS, .cb = on_caught_up, .owner = ex->conn};
+    rpc_set_state(ex, RPC_CALLING);
+    store_submit(ex->api->store, &ex->rpc.call);
+}
+
 static void rpc_start(struct exchange *ex)
 {
     struct rpc *rpc = &ex->rpc;
@@ -473,8 +496,10 @@ static void rpc_start(struct exchange *ex)
         refuse(ex, err_grpc_status(DECREE_ENO_LEADER), err_text(DECREE_ENO_LEADER));
         return;
     }
-    if (method_is_stream(rpc->method)) {
+    if (method_is_stream(rpc->method) && store_has_caught_up(ex->api->store)) {
         rpc_start_stream(ex);
+    } else if (method_is_stream(rpc->method)) {
+        start_stream_later(ex);
     }
 }
 

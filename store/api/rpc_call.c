@@ -143,7 +143,10 @@ static void on_reply(struct store_call *call, int status, const struct store_rep
 
     decree_assert(ex->rpc.state == RPC_CALLING && !ex->done);
     rpc_set_state(ex, RPC_REPLYING);
-    if (status == DECREE_EAUTH_OLD_REVISION && ++ex->rpc.tries < TRIES_MAX) {
+    /* A token names no user as long as this member believes that authentication is off. */
+    if ((status == DECREE_EAUTH_OLD_REVISION ||
+            (status == DECREE_EUSER_EMPTY && ex->token.len != 0)) &&
+        ++ex->rpc.tries < TRIES_MAX) {
         rpc_submit(ex);
         return;
     }

@@ -52,7 +52,8 @@ int raft_new(
         r->vote = RAFT_NONE;
     }
     raft_stable_init(&r->stable, raft_log_last(&r->log));
-    r->commit = r->commit_handed = r->applied = r->leader_match = restore->snapshot.index;
+    r->commit_handed = r->applied = restore->snapshot.index;
+    r->commit = r->leader_match = MAX(restore->commit, restore->snapshot.index);
     if (restore->repairing) {
         if (r->term == 0) {
             r->term = 1; /* the founding term: other members ignore messages of term 0 */

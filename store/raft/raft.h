@@ -241,6 +241,7 @@ struct raft_restore {
     struct raft_conf snapshot_conf;
     const struct raft_entry *entries; /* borrowed; raft takes references on payloads */
     size_t n_entries;
+    uint64_t commit; /* entries up to here are known to be committed; 0 is always right */
 };
 
 struct raft;

@@ -181,7 +181,7 @@ static int admit_read(struct store *s, struct store_call *c, bool serializable)
     if (calls_are_full(s)) {
         return DECREE_ETOO_MANY_REQUESTS;
     }
-    if (serializable) {
+    if (serializable && (c->kind == STORE_MEMBER_LIST || store_has_caught_up(s))) {
         reads_serve(s, c);
     } else {
         read_rounds_want(s, c);

@@ -27,6 +27,20 @@ bool store_has_leader(struct store *s)
     return s->status.leader != RAFT_NONE;
 }
 
+/* Uncommitted entries at the end of the log may get lost. A member's publication follows all writes
+ * from before its first start. */
+bool store_has_caught_up(struct store *s)
+{
+    decree_assert(s->members_assumed || s->applied > 0);
+    if (!s->has_caught_up && !s->members_assumed && !s->status.repairing) {
+        const struct store_member *self = members_find(&s->members, s->id);
+
+        s->has_caught_up = s->applied >= MIN(s->recovered, replica_raft_now(s).last_index) &&
+            self != NULL && (self->incarnation != 0 || s->incarnation == 0);
+    }
+    return s->has_caught_up;
+}
+
 uint64_t store_leaderless_ms(struct store *s)
 {
     decree_assert(s->leadership->leaderless_since_ms <= s->leadership->said_ms);

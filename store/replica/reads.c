@@ -133,6 +133,7 @@ bool store_peek(struct store *s, struct bytes key, struct arena *arena, const st
     struct range_reply reply;
 
     if (s->closed || s->state != REPLICA_RUNNING || links_is_learner(s) ||
+        !store_has_caught_up(s) ||
         mvcc_range(s->mvcc, &(struct range_request){.key = key}, arena, &reply) < 0) {
         return false;
     }

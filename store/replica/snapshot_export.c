@@ -68,14 +68,6 @@ static void write_piece(struct store_snapshot *x)
     }
 }
 
-/* After a start, a leader has to tell which entries of the log are committed. Until then the
- * keyspace is as old as the last snapshot file, or empty. Uncommitted entries may get lost. */
-static bool has_replayed_log(const struct store *s)
-{
-    decree_assert(s->members_assumed || s->applied > 0);
-    return !s->members_assumed && s->applied >= MIN(s->recovered, replica_raft_now(s).last_index);
-}
-
 int store_snapshot_open(
     struct store *s, void (*ended)(void *data, int status), void *data, struct store_snapshot **ret)
 {
@@ -94,7 +86,7 @@ int store_snapshot_open(
     if (replica_is_suspect(s, s->id)) {
         return DECREE_ECORRUPT_CLUSTER; /* a backup must not preserve wrong data */
     }
-    if (s->status.repairing || !has_replayed_log(s)) {
+    if (s->status.repairing || !store_has_caught_up(s)) {
         return DECREE_EUNHEALTHY; /* the backup would lack data, and nobody would notice */
     }
     x = xcalloc(1, sizeof(*x));

@@ -99,6 +99,19 @@ static unsigned first_ticks(const struct store *s)
     return (unsigned)MIN(3 + place, (size_t)s->o.election_ticks);
 }
 
+/* The log notes how far it was applied. After damage, the intact part may hold entries that lost
+ * records had replaced. */
+static uint64_t known_commit(const struct wal_recovery *rec)
+{
+    bool is_intact = rec->damage == NULL && rec->passed_over == NULL && !rec->repairing;
+
+    decree_assert(rec->entries != NULL || rec->n_entries == 0);
+    return is_intact && rec->n_entries != 0 &&
+            rec->applied <= rec->entries[rec->n_entries - 1].index
+        ? rec->applied
+        : 0;
+}
+
 static int start_raft(struct store *s, const struct wal_recovery *rec,
     const struct raft_entry *entries, size_t n, struct err *reterr)
 {
@@ -123,6 +136,7 @@ static int start_raft(struct store *s, const struct wal_recovery *rec,
     }
     restore.entries = entries;
     restore.n_entries = n;
+    restore.commit = known_commit(rec);
     err = raft_new(&options, &restore, &s->raft);
 
     if (err < 0) {

@@ -442,6 +442,11 @@ bool store_alarm_is_active(struct store *s, enum store_alarm_type type)
     return alarms_count(&s->alarms, type) != 0;
 }
 
+bool store_has_caught_up(struct store *s _unused_)
+{
+    return true;
+}
+
 bool store_has_leader(struct store *s)
 {
     return s->leaderless_since_ms == 0;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "frame_codec.h"
+#include "replica_impl.h"
 #include "replica_sim.h"
 #include "replica_snapshot.h"
 #include "unit.h"
@@ -100,13 +101,7 @@ static void run(struct sim *s)
 
 static int64_t keys(struct sim *s)
 {
-    struct sim_call c = {.call = {.kind = STORE_RANGE,
-                             .range = {.key = BYTES_LITERAL("\0"),
-                                 .range_end = BYTES_LITERAL("\0"),
-                                 .serializable = true}}};
-
-    assert_int_equal(sim_call(s, 0, &c), 0);
-    return c.count;
+    return (int64_t)mvcc_keys(s->members[0].replica->mvcc);
 }
 
 static void assert_refused(struct sim *s, size_t peer, const char *why)

@@ -167,6 +167,50 @@ TEST(startup, a_log_without_members_in_its_first_entry_is_refused)
     }
 }
 
-TEST_MAIN(UNIT(startup, an_older_snapshot_and_the_log_replace_a_corrupt_one),
+static int read_locally(struct sim *s, size_t i, struct sim_call *c)
+{
+    *c = (struct sim_call){
+        .call = {.kind = STORE_RANGE, .range = {.key = BYTES_LITERAL("/a"), .serializable = true}}};
+    return sim_call(s, i, c);
+}
+
+TEST(startup, a_stopped_member_has_its_keys_again_without_a_leader)
+{
+    struct sim s;
+    struct sim_call c;
+
+    assert_int_equal(sim_put(&s, scene_three_at_rest(&s), "/a", "1"), 0);
+    sim_run(&s, 500);
+    for (size_t i = 0; i < 3; i++) {
+        sim_stop(&s, i);
+    }
+    sim_start(&s, 0);
+    sim_settle(&s);
+    assert_int_equal(read_locally(&s, 0, &c), 0);
+    assert_string_equal(c.value, "1");
+    sim_deinit(&s);
+}
+
+TEST(startup, a_killed_member_shows_no_older_keys)
+{
+    struct sim s;
+    struct sim_call c;
+
+    assert_int_equal(sim_put(&s, scene_three_at_rest(&s), "/a", "1"), 0);
+    sim_run(&s, 500);
+    for (size_t i = 0; i < 3; i++) {
+        sim_kill(&s, i);
+    }
+    sim_start(&s, 0);
+    assert_true(read_locally(&s, 0, &c) < 0);
+    sim_start(&s, 1);
+    assert_int_equal(read_locally(&s, 0, &c), 0);
+    assert_string_equal(c.value, "1");
+    sim_deinit(&s);
+}
+
+TEST_MAIN(UNIT(startup, a_stopped_member_has_its_keys_again_without_a_leader),
+    UNIT(startup, a_killed_member_shows_no_older_keys),
+    UNIT(startup, an_older_snapshot_and_the_log_replace_a_corrupt_one),
     UNIT(startup, a_start_names_the_snapshot_that_it_cannot_read),
     UNIT(startup, a_log_without_members_in_its_first_entry_is_refused))
