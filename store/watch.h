@@ -43,6 +43,8 @@ struct watch_ops {
     bool (*ready)(struct watcher *w);
     /* The same, when the next events from history are known. */
     bool (*takes)(struct watcher *w, const struct watch_event *events, size_t n);
+    /* False: history may leave out the changes of this key. NULL: it leaves out none. */
+    bool (*needs)(const struct watcher *w, struct bytes key);
 };
 
 enum watcher_state { WATCHER_IDLE, WATCHER_SYNCED, WATCHER_CATCHING_UP, WATCHER_FULL };

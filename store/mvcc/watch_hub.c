@@ -2,11 +2,13 @@
  *
  * A delivery first takes the new changes, in batches of whole revisions, and collects for each
  * change the synced watchers that want it (hits). Each watcher then gets its events in one call.
- * Afterwards watchers that are behind read a slice of the history each, in turn. mvcc_watch_move
- * takes watchers over to another keyspace after a snapshot was installed. */
+ * Afterwards watchers that are behind read a slice of the history each, in turn. If changes times
+ * watchers are too many for a delivery, the watchers of the further changes fall behind.
+ * mvcc_watch_move takes watchers over to another keyspace after a snapshot was installed. */
 #include "watch_hub.h"
 
 #include "alloc.h"
+#include "buggify.h"
 #include "keyspace.h"
 
 enum {
@@ -17,7 +19,8 @@ enum {
      * consumers. */
     BATCH_BYTES = 256 * 1024,
     COST_BYTES = BATCH_BYTES / SLICE_CHANGES, /* as costly to deliver as a change is to read */
-    SCRATCH_KEPT = 16384, /* larger scratch memory is freed after the delivery */
+    VISITS_MAX = 256 * 1024, /* changes times their watchers in a delivery: some milliseconds */
+    SCRATCH_KEPT = 16384,    /* larger scratch memory is freed after the delivery */
 };
 
 void watch_hub_init(struct watch_hub *hub)
@@ -233,6 +236,8 @@ struct matching {
     struct mvcc *m;
     const struct version *v;
     uint32_t event;
+    size_t visits;       /* of watchers, in the whole delivery */
+    struct list lagging; /* watcher.touched: they fall behind after this change */
 };
 
 #define NO_EVENT UINT32_MAX
@@ -253,20 +258,54 @@ static void add_hit(struct watch_hub *hub, struct watcher *w, uint32_t event)
     w->last_hit = hit;
 }
 
+/* The watcher will read its hits again from history, and the change. */
+static void add_lagging(struct matching *match, struct watcher *w)
+{
+    const struct watch_hub *hub = &match->m->hub;
+    int64_t from = list_empty(&w->touched)
+        ? match->v->mod
+        : hub->events[hub->hits[w->first_hit].event].kv.mod_revision;
+
+    decree_assert(from <= match->v->mod);
+    w->next_revision = MAX(w->next_revision, from);
+    list_del(&w->touched);
+    list_add_tail(&match->lagging, &w->touched);
+}
+
 static void on_group_found(struct watch_group *g, void *arg)
 {
     struct matching *match = arg;
+    bool lags = match->visits > VISITS_MAX || BUGGIFY("watchers_fall_behind");
 
     list_for_each (it, &g->members) {
         struct watcher *w = list_entry(it, struct watcher, link);
 
         decree_assert(w->group == g);
-        if (wants(w, match->v)) {
+        match->visits++;
+        if (lags) {
+            add_lagging(match, w);
+        } else if (wants(w, match->v)) {
             if (match->event == NO_EVENT) {
                 match->event = add_event(match->m, match->v);
             }
             add_hit(&match->m->hub, w, match->event);
         }
+    }
+}
+
+static void match_change(struct matching *match, const struct version *v)
+{
+    struct watch_hub *hub = &match->m->hub;
+
+    decree_assert(list_empty(&match->lagging));
+    match->v = v;
+    match->event = NO_EVENT;
+    watch_index_match(&hub->synced, version_key(v), on_group_found, match);
+    while (!list_empty(&match->lagging)) { /* the index must not change during a match */
+        struct watcher *w = list_entry(match->lagging.next, struct watcher, touched);
+
+        list_del(&w->touched);
+        set_state(hub, w, WATCHER_CATCHING_UP);
     }
 }
 
@@ -327,15 +366,14 @@ static void deliver_synced(struct mvcc *m)
 {
     struct watch_hub *hub = &m->hub;
     const struct history *h = &m->history;
+    struct matching match = {.m = m, .lagging = LIST_EMPTY_AT(match.lagging)};
 
     while (hub->delivered < h->end && hub->n_watchers > hub->n_slow) {
         uint64_t to = chunk_end(m, hub->delivered);
 
         decree_assert(to > hub->delivered && to <= h->end);
         for (uint64_t i = hub->delivered; i < to; i++) {
-            struct matching match = {m, history_at(h, i), NO_EVENT};
-
-            watch_index_match(&hub->synced, version_key(match.v), on_group_found, &match);
+            match_change(&match, history_at(h, i));
         }
         hub->delivered = to;
         tell_touched(m, history_at(h, to - 1)->mod);
@@ -358,7 +396,7 @@ static void slice_add(
     struct mvcc *m, struct slice *s, const struct watcher *w, const struct version *v)
 {
     decree_assert(v->mod >= w->next_revision);
-    if (wants(w, v)) {
+    if (wants(w, v) && (w->ops->needs == NULL || w->ops->needs(w, version_key(v)))) {
         uint32_t event = add_event(m, v); /* first, because it may move hub.events */
         const struct watch_event *e = &m->hub.events[event];
 

@@ -1,6 +1,7 @@
 /* Watchers and their states:
  *
  *     CATCHING_UP --has seen all--> SYNCED --its consumer is full--> FULL --resumed--> CATCHING_UP
+ *         ^---too many watchers at once---'
  *
  * Synced watchers sit in the index and receive each change once. The others read the history in
  * slices, each from its own revision on. A watcher ends if its next revision is compacted. */

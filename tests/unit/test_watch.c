@@ -1,6 +1,8 @@
 /* Watchers: each change once, in order, without gaps (R21). */
 #include "unit.h"
 
+#include <stdio.h>
+
 #include "alloc.h"
 #include "err.h"
 #include "mvcc.h"
@@ -644,7 +646,42 @@ TEST(watch, an_installed_snapshot_neither_repeats_nor_skips)
     teardown(&leader);
 }
 
-TEST_MAIN(UNIT(watch, start_revision_0_begins_after_the_current_revision),
+TEST(watch, many_watchers_of_a_large_revision_get_it_over_several_deliveries)
+{
+    enum { WATCHERS = 600, KEYS = 1000 };
+    _fixture_ f = setup();
+    _cleanup_free_ struct diary *all = xcalloc(WATCHERS, sizeof(*all));
+    _diary_ replay = diary("k", B("l"), KEYS + 2);
+    struct delete_reply reply;
+    const char *wanted;
+    char key[16];
+
+    for (int i = 0; i < KEYS; i++) {
+        (void)snprintf(key, sizeof(key), "k%d", i);
+        put(&f, key, "v");
+    }
+    for (size_t i = 0; i < WATCHERS; i++) {
+        all[i] = diary("k", B("l"), 0);
+        mvcc_watch_add(f.m, &all[i].w);
+    }
+    put(&f, "k", "before");
+    assert_int_equal(whole_delete(f.m, &(struct delete_request){.key = B("k"), .range_end = B("l")},
+                         &f.arena, &reply),
+        0);
+    assert_true(mvcc_watch_deliver(f.m, 1));
+    assert_int_equal(all[WATCHERS - 1].text.len, 0);
+    mvcc_watch_add(f.m, &replay.w);
+    deliver_all(&f);
+    wanted = told(&f, &replay);
+    for (size_t i = 0; i < WATCHERS; i++) {
+        assert_true(mvcc_watch_is_synced(f.m, &all[i].w));
+        assert_string_equal(strbuf_cstr(&all[i].text), wanted);
+        diary_deinit(&all[i]);
+    }
+}
+
+TEST_MAIN(UNIT(watch, many_watchers_of_a_large_revision_get_it_over_several_deliveries),
+    UNIT(watch, start_revision_0_begins_after_the_current_revision),
     UNIT(watch, a_past_revision_is_replayed_from_there),
     UNIT(watch, a_watch_from_a_future_revision_gets_nothing_older),
     UNIT(watch, filters_leave_events_out_and_an_empty_batch_is_not_sent),
