@@ -29,6 +29,9 @@ enum { EXIT_FAILED = 1, EXIT_REFUSED = 2 };
  * long for this, and must then let the boot or an installation go on. */
 enum { READY_WAIT_MS = 5000 };
 
+/* Clients of etcd 2 count on so many events, however old they are. */
+enum { V2_HISTORY_EVENTS = 1000 };
+
 struct store_process {
     const struct options *o;
     struct addresses addresses;
@@ -184,6 +187,9 @@ static int open_node(
     };
 
     (void)option_retention(o, &options.history_ms, &options.history_revisions, NULL);
+    if (option_flag(o, OPT_ENABLE_V2) && !option_is_set(o, OPT_AUTO_COMPACTION_RETENTION)) {
+        options.history_revisions_min = V2_HISTORY_EVENTS;
+    }
     if (p->secure != NULL && secure_initial_cluster(p->secure) != NULL) {
         options.initial_cluster = secure_initial_cluster(p->secure);
         options.initial_cluster_existing = true;

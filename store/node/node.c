@@ -214,7 +214,9 @@ static int open_replica(struct node *n, const struct node_options *o, struct err
         .snapshot_by_size = o->snapshot_by_size,
         .snapshot_keep = o->snapshot_keep,
         .quota_bytes = o->quota_bytes,
-        .retention = {.ms = o->history_ms, .revisions = o->history_revisions},
+        .retention = {.ms = o->history_ms,
+            .revisions = o->history_revisions,
+            .revisions_min = o->history_revisions_min},
         .disk_wake = node_wake_disk,
         .disk_wake_data = n};
     int err = node_options_founders(o, &n->founders, reterr);

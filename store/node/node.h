@@ -45,7 +45,8 @@ struct node_options {
     uint64_t quota_bytes;    /* [2 GiB] */
     /* History to keep, by age or by number of revisions; at most one is set, 0 = no such limit. */
     uint64_t history_ms, history_revisions;
-    uint64_t journal_bytes; /* 0: no journal */
+    uint64_t history_revisions_min; /* the limit by age leaves so many */
+    uint64_t journal_bytes;         /* 0: no journal */
     /* ---- the end of a membership ---- */
     /* The cluster has removed or refused this member: stop it with node_stop and do not start it
      * again. `why` is a text for the operator and names the commands to run. Called at most once,

@@ -63,7 +63,9 @@ static int64_t oldest_kept(struct retention *r, uint64_t now_ms, int64_t revisio
     if (r->rule.revisions != 0) {
         return (uint64_t)revision > r->rule.revisions ? revision - (int64_t)r->rule.revisions : 0;
     }
-    return is_old(r, r->first, now_ms) ? sample_at(r, r->first)->revision : 0;
+    return is_old(r, r->first, now_ms)
+        ? MIN(sample_at(r, r->first)->revision, revision - (int64_t)r->rule.revisions_min)
+        : 0;
 }
 
 int64_t retention_goal(struct retention *r, uint64_t now_ms, int64_t revision)

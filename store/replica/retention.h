@@ -22,10 +22,11 @@ enum {
     RETENTION_KEEP_MS = (22 * 60 + 45) * 60 * 1000,
 };
 
-/* At most one limit is set; 0 = no limit. */
+/* At most one of the first two is set; 0 = no limit. */
 struct retention_rule {
-    uint64_t ms;        /* keep revisions that were current within this time (mode periodic) */
-    uint64_t revisions; /* keep so many revisions before the current revision (mode revision) */
+    uint64_t ms;            /* keep revisions that were current within this time (mode periodic) */
+    uint64_t revisions;     /* keep so many revisions before the current revision (mode revision) */
+    uint64_t revisions_min; /* the limit by age leaves so many revisions */
 };
 
 struct retention {

@@ -124,7 +124,18 @@ TEST(retention, bytes_of_history_shrink_as_live_keys_grow)
     }
 }
 
-TEST_MAIN(UNIT(retention, without_a_limit_nothing_is_given_up),
+TEST(retention, the_limit_by_age_leaves_the_least_number_of_revisions)
+{
+    struct run x = begin((struct retention_rule){.ms = HOUR, .revisions_min = 1000}, MINUTE);
+
+    for (int64_t revision = 2; revision < 2000; revision++) {
+        (void)moves(&x, MINUTE);
+        assert_in_range(x.goal, MAX(revision - 1060, (int64_t)0), MAX(revision - 1000, (int64_t)0));
+    }
+}
+
+TEST_MAIN(UNIT(retention, the_limit_by_age_leaves_the_least_number_of_revisions),
+    UNIT(retention, without_a_limit_nothing_is_given_up),
     UNIT(retention, an_hour_is_kept_and_more_goes_each_hour),
     UNIT(retention, a_day_is_kept_and_more_goes_each_hour),
     UNIT(retention, nothing_younger_than_the_limit_goes_and_little_that_is_older_stays),
