@@ -9,6 +9,8 @@
 #include "route.h"
 #include "v2.h"
 
+#define METADATA_PREFIX "grpc-metadata-" /* etcd's JSON gateway passes such headers on to gRPC */
+
 enum { ARENA_KEEP_MAX = 8 * 1024, IN_KEEP_MAX = 4 * 1024 };
 
 static void on_deadline(struct deadline *d);
@@ -229,6 +231,9 @@ static enum http_verb verb_of(struct bytes method)
 void exchange_header(struct exchange *ex, struct bytes name, struct bytes value)
 {
     struct bytes *slot = NULL;
+    struct bytes metadata = bytes_starts_with(name, BYTES_LITERAL(METADATA_PREFIX))
+        ? bytes_skip(name, strlen(METADATA_PREFIX))
+        : name;
 
     if (bytes_eq(name, BYTES_LITERAL(":method"))) {
         ex->verb = verb_of(value);
@@ -252,10 +257,10 @@ void exchange_header(struct exchange *ex, struct bytes name, struct bytes value)
         slot = &ex->grpc_timeout;
     } else if (bytes_eq(name, BYTES_LITERAL("grpc-encoding"))) {
         slot = &ex->grpc_encoding;
-    } else if (bytes_eq(name, BYTES_LITERAL("hasleader"))) {
+    } else if (bytes_eq(metadata, BYTES_LITERAL("hasleader"))) {
         ex->has_leader = bytes_eq(value, BYTES_LITERAL("true"));
-    } else if (bytes_eq(name, BYTES_LITERAL("token")) ||
-        bytes_eq(name, BYTES_LITERAL("authorization"))) {
+    } else if (bytes_eq(metadata, BYTES_LITERAL("token")) ||
+        bytes_eq(metadata, BYTES_LITERAL("authorization"))) {
         login_take_token(ex, value);
     } else if (bytes_eq(name, BYTES_LITERAL("expect"))) {
         ex->expects_continue =
