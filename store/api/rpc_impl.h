@@ -6,6 +6,8 @@
 #include "api_impl.h"
 #include "rpc.h"
 
+#define NO_SPACE_ADVICE "run `decree compact`, and delete keys if that is not enough"
+
 /* ---- rpc.c ---- */
 
 /* The call may live long: keeps its user, and frees ex->arena with the headers. */

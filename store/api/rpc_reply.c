@@ -155,8 +155,7 @@ void rpc_fail(struct exchange *ex, int code)
         (void)snprintf(advice, sizeof(advice), "; the oldest revision left is %" PRId64,
             store_compacted_revision(ex->api->store));
     } else if (code == DECREE_ENO_SPACE) {
-        (void)snprintf(advice, sizeof(advice),
-            "; run `decree compact`, and delete keys if that is not enough");
+        (void)snprintf(advice, sizeof(advice), "; " NO_SPACE_ADVICE);
     } else if (code == DECREE_EUNHEALTHY) {
         (void)snprintf(advice, sizeof(advice),
             "; this member may lack data: ask another one, or wait until it has a leader");

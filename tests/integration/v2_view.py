@@ -88,7 +88,7 @@ class BothWays(OneMember):
     def test_clients_that_do_not_read_lose_and_others_are_served(self):
         for i in range(8):
             self.v2.key("PUT", f"/big/{i}", value="v" * 1000000)
-        self.assertEqual(self.v2.code("PUT", "/big/x", value="v" * 2000000), 300)
+        self.assertEqual(self.v2.code("PUT", "/big/x", value="v" * 2000000), 210)
         for i, path in enumerate(["big", "big/1", "big?wait=1&recursive=1&stream=1&waitIndex=1"] * 12):
             s = self.enterContext(socket.create_connection(
                 (self.member.host, self.member.client_port), source_address=("127.0.0.2", 0)))
@@ -124,6 +124,92 @@ class BothWays(OneMember):
         self.assertEqual(decree("log-level", "debug", endpoints=self.member.url).returncode, 0)
         self.v2.key("GET", "/")
         until(20, "a debug line", lambda: "call is calling" in self.member.log())
+
+
+class Extremes(OneMember):
+    def put_all(self, keys):
+        for at in range(0, len(keys), 128):
+            self.v3.call("/v3/kv/txn", {"success": [
+                {"request_put": {"key": b64(k)}} for k in keys[at:at + 128]]})
+
+    def leases(self):
+        return len(self.v3.call("/v3/lease/leases", {}).get("leases", []))
+
+    def test_the_end_of_a_directory_wakes_only_waits_of_its_nodes(self):
+        self.v2.key("PUT", "/p/q/x")
+        self.v2.key("PUT", "/p/empty", dir=True)
+        paths = "/p", "/p/q", "/p/q/x", "/p/empty", "/p/never", "/p/q/x/y"
+        waits = [self.v2.wait(path, stream=True) for path in paths]
+        self.v2.key("DELETE", "/p", recursive=True)
+        for path in paths:
+            self.v3.put(path, "")
+        for path, wait in zip(paths, waits):
+            if path in paths[:4]:
+                self.assertEqual(brief(next(wait)), ("delete", "/p"))
+            self.assertEqual(brief(next(wait)), ("set", path))
+
+    def test_streams_get_a_large_revision_one_after_the_other_and_lose_nothing(self):
+        keys = [f"/d/{i:04}" for i in range(3000)]
+        self.put_all(keys)
+        streams = [self.v2.wait("/d", recursive=True, stream=True) for _ in range(15)]
+        once, later = self.v2.wait("/d", recursive=True), self.v2.wait("/d")
+        self.v3.call("/v3/kv/deleterange", {"key": b64("/d/"), "range_end": b64("/d0")})
+        self.v2.key("PUT", "/d")
+        for stream in streams:
+            self.assertEqual([e["node"]["key"] for e in itertools.islice(stream, 3001)], keys + ["/d"])
+        self.assertEqual([brief(e) for e in (*once, *later)], [("delete", keys[0]), ("set", "/d")])
+
+    def test_lists_are_sorted_by_name_if_names_begin_with_each_other(self):
+        chance = random.Random(1)
+        names = {"".join(chance.choices("!-0", k=chance.randint(1, 5))) for _ in range(150)}
+        nodes = sorted((f"/o/{name}", is_dir) for name in names for is_dir in (False, True)
+                       if chance.random() < 0.6)
+        for path, is_dir in nodes[::3]:
+            if is_dir:
+                self.v2.key("PUT", path, dir=True)
+        self.put_all([path + "/x" * is_dir for path, is_dir in nodes])
+        self.assertEqual([(n["key"], "dir" in n) for n in self.v2.key("GET", "/o")["node"]["nodes"]],
+                         nodes)
+
+    def test_files_in_a_directory_leave_no_leases(self):
+        for i in range(300):
+            self.v2.key("PUT", f"/{i % 2}/{i}", ttl=9000)
+        self.v3.put("kept", "", lease=self.v3.range("/0/0")["kvs"][0]["lease"])
+        self.v2.key("DELETE", "/0", recursive=True)
+        self.v2.key("PUT", "/1", prevExist=True, ttl=0)
+        until(60, "only the lease with a key is left", lambda: self.leases() == 1)
+        self.assertIn("kvs", self.v3.range("kept"))
+
+    def test_a_forged_due_key_stops_no_expiry(self):
+        self.v3.put("_decree/v2/due/" + "0" * 20 + "/" + "x" * 1000000, "")
+        self.v2.key("PUT", "/d", dir=True, ttl=0)
+        until(30, "the directory expires", lambda: self.v2.code("GET", "/d") == 100)
+
+    def test_names_from_the_future_make_no_post_repeat_itself(self):
+        def entries():
+            return int(self.v3.status()["raftIndex"])
+        for ahead in (131000, 140000), range(131060, 131100):
+            self.v2.key("DELETE", "/q", recursive=True)
+            revision = int(self.v3.status()["header"]["revision"])
+            self.put_all([f"/q/{revision + n:020}" for n in ahead])
+            before = entries()
+            self.assertEqual(self.v2.code("POST", "/q"), 0 if len(ahead) == 2 else 105)
+            self.assertLess(entries(), before + 3)
+
+    def test_a_value_may_grow_six_times_in_json(self):
+        self.v3.put("/a", "<" * 1500000)
+        wait = self.v2.wait("/a")
+        self.v3.put("/a", ">" * 1500000)
+        self.assertEqual(len(next(wait)["prevNode"]["value"]), 1500000)
+        answer = self.v2.send("PUT", "/v2/keys/a", "value=" + "<" * 1500000,
+                              "Application/X-WWW-Form-Urlencoded; charset=UTF-8")
+        self.assertEqual(len(json.load(answer)["node"]["value"]), 1500000)
+
+    def test_a_full_store_says_what_to_do_and_deletes_directories(self):
+        v2 = V2(self.enterContext(Cluster(1, [*OPTIONS, "--quota-backend-bytes=1M"])).start())
+        answers = (v2.key("POST", "/q", value="v" * 50000) for _ in range(100))
+        self.assertIn("decree compact", next(a for a in answers if "errorCode" in a)["cause"])
+        self.assertEqual(v2.code("DELETE", "/q", recursive=True), 0)
 
 
 class Rights(OneMember):
@@ -180,7 +266,7 @@ class Rights(OneMember):
         self.assertEqual(user.call("POST", "/v3/lease/revoke", ID=lease)[0], 200)
 
     def test_a_forged_marker_shows_no_value_of_another_key(self):
-        waits = [self.user.wait(key, stream=True) for key in ("/one", "/app/a/x")]
+        index = self.root.key("PUT", "/other")["node"]["modifiedIndex"]
         token = self.v3.call("/v3/auth/authenticate", {"name": "root", "password": PASSWORD})["token"]
         for directory, action, key in ("/one", 1, "/one-more"), ("/app", 5, "/app"):  # set, delete
             self.root.key("PUT", key, value="secret")
@@ -188,6 +274,7 @@ class Rights(OneMember):
                 {"request_put": {"key": b64(f"_decree/v2/dir{directory}/"),
                                  "value": b64(bytes([action, 0, 0, 0, 0]))}},
                 {"request_delete_range": {"key": b64(key)}}])[0], 200)
+        waits = [self.user.wait(key, waitIndex=index) for key in ("/one", "/app/a/x")]
         self.assertEqual([next(wait).get("prevNode") for wait in waits], [None, None])
 
     def test_a_host_gets_no_long_lease(self):
@@ -300,6 +387,41 @@ class ThreeMembers(unittest.TestCase):
             if f["counts"]["success"] > 1])[0]
         self.assertTrue(0 < ms["minimum"] <= ms["current"] <= ms["maximum"], ms)
         self.assertLessEqual(ms["standardDeviation"], ms["maximum"] - ms["minimum"])
+
+    def test_a_late_founder_shows_no_older_keys_and_rights(self):
+        cluster = self.enterContext(Cluster(3, OPTIONS))
+        *early, late = cluster.members
+        for member in early:
+            member.start()
+        root = V2(cluster.wait_leader(60), "root:" + PASSWORD)
+        root.key("PUT", "/a", value="old")
+        root.call("PUT", "/v2/auth/users/root", user="root", password=PASSWORD)
+        root.call("PUT", "/v2/auth/enable")
+        root.call("DELETE", "/v2/auth/roles/guest")
+        token = early[0].call("/v3/auth/authenticate", {"name": "root", "password": PASSWORD})
+        for member in early:
+            member.stop()
+        late.start()
+        until(30, "it listens", lambda: late.ask("/v3/maintenance/status", {}))
+        login, key = {"Grpc-Metadata-Token": token["token"]}, {"key": b64("/a")}
+        asked = []
+        for headers, verb, path, body in (
+                ({}, "GET", "/v2/keys/a", None), (login, "GET", "/v2/keys/a", None),
+                ({}, "POST", "/v3/kv/range", {**key, "serializable": True}),
+                (login, "POST", "/v3/kv/range", {**key, "serializable": True}),
+                (login, "GET", "/v2/keys/a?wait=true", None),
+                (login, "POST", "/v3/watch", {"create_request": key})):
+            asked.append(V2(late))
+            asked[-1].connection.request(verb, path, body and json.dumps(body), headers)
+        for member in early:
+            member.start()
+        answers = [client.connection.getresponse() for client in asked]
+        self.assertEqual([a.status for a in answers], [401, 200, 400, 200, 200, 200])
+        self.assertEqual(json.load(answers[3])["kvs"][0]["value"], b64("old"))
+        V2(late, **login).key("PUT", "/a", value="new")
+        self.assertEqual(json.load(answers[4])["node"]["value"], "new")
+        _, change = (json.loads(answers[5].readline())["result"] for _ in range(2))
+        self.assertEqual(change["events"][0]["kv"]["value"], b64("new"))
 
     def test_members_change_and_lose_their_leader(self):
         cluster = self.enterContext(Cluster(3, OPTIONS))

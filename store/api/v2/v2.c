@@ -60,6 +60,11 @@ static bool is_for_keys(const struct v2_request *r)
     return r->path->handle == v2_keys;
 }
 
+static bool is_read(const struct v2_request *r)
+{
+    return r->ex->verb == VERB_GET || r->ex->verb == VERB_HEAD;
+}
+
 /* ---- replies ---- */
 
 static void release(struct v2_request *r)
@@ -107,6 +112,9 @@ void v2_add_event(struct v2_request *r, const struct v2_event *e, uint64_t now_m
         strbuf_begin_buf(e->node.value.len + e->prev.value.len + 2 * e->node.path.len + 256);
 
     v2_json_event(&json, e, now_ms);
+    if (json.len > CONN_BYTES_HIGH) { /* JSON makes some bytes six times as long */
+        (void)v2_take_oversized(r);
+    }
     segq_append_buf(&r->ex->out, strbuf_take_buf(&json), 0);
 }
 
@@ -168,6 +176,12 @@ void v2_fail(struct v2_request *r, int code)
     if (r->ex->responded) { /* the client may have half of an event */
         release(r);
         r->ex->transport->abort(r->ex);
+    } else if (is_for_keys(r) && code == DECREE_ENO_SPACE) {
+        v2_error(r, V2_NO_SPACE, BYTES_LITERAL("database space exceeded; " NO_SPACE_ADVICE));
+    } else if (is_for_keys(r) && code == DECREE_ETOO_LARGE && !is_read(r)) {
+        v2_error(r, V2_INVALID_FORM,
+            BYTES_LITERAL(
+                "request is too large: a value has less than 1.5 MiB, and a form 2.6 MiB"));
     } else if (is_for_keys(r)) {
         v2_error(r, is_denied ? V2_UNAUTHORIZED : V2_INTERNAL, bytes_str(text));
     } else {
@@ -219,6 +233,9 @@ static void on_reply(struct store_call *call, int status, const struct store_rep
     } else if (status == DECREE_EAUTH_OLD_REVISION || status == DECREE_EUSER_EMPTY ||
         status == DECREE_ECOMPACTED) {
         v2_begin(r);
+    } else if (status == DECREE_ENO_SPACE && v2_action_deletes(r->action) && !r->is_full) {
+        r->is_full = true;
+        v2_begin(r);
     } else if (status == DECREE_ELEASE_NOT_FOUND) {
         r->lease = 0; /* it has expired before the write */
         v2_begin(r);
@@ -249,8 +266,7 @@ void v2_call(struct v2_request *r, const struct store_call *call, bool is_checke
 void v2_begin(struct v2_request *r)
 {
     struct exchange *ex = r->ex;
-    bool reads = ex->verb == VERB_GET || ex->verb == VERB_HEAD;
-    enum store_right right = reads ? r->path->to_read : r->path->to_write;
+    enum store_right right = is_read(r) ? r->path->to_read : r->path->to_write;
     int rc = right != RIGHT_NONE ? v2_identify(r) : 0;
 
     arena_reset(&r->attempt);

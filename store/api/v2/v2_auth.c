@@ -188,6 +188,8 @@ static void on_refused(struct v2_request *r, int code)
 {
     if (code == DECREE_EAUTH_OLD_REVISION && uv_now(r->ex->api->loop) <= r->give_up_ms) {
         run(r, NULL);
+    } else if (code == DECREE_EINVALID_AUTH_MANAGEMENT && r->ex->verb == VERB_DELETE) {
+        v2_message(r, 403, "auth: Cannot delete root user while auth is enabled.");
     } else if (code == DECREE_EINVALID_AUTH_MANAGEMENT || code == DECREE_EALWAYS_SECURE) {
         v2_message(r, 403, "auth: %s", err_text(code));
     } else {

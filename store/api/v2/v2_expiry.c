@@ -1,121 +1,215 @@
 /* Ends the nodes that no lease can end: directories, and files with less than the shortest TTL of a
  * lease. As in etcd 2, the leader's clock decides, twice in a second. The V2_DUE keys are sorted by
- * time, and survive any restart.
+ * time, and survive any restart. It also revokes the leases of files in deleted directories.
  *
- *     pause --this member leads--> find a key that is due --> read its node --> delete
- *                                     ^-------------------------------------------'
+ *     pause --this member leads--> find keys that are due --> a job for each key, and for leases
+ *                                     ^------------- all jobs have ended -------------'
  *
- * After any error, and if nothing is due, the next pause begins. */
+ * The job of a key reads its node, and deletes it. The next search begins behind the last key, so a
+ * job that fails holds up no other. It is tried again after the next pause. */
 #include "clock.h"
+#include "codec.h"
 #include "v2_impl.h"
 
-enum { PAUSE_MS = 500 };
-enum state { PAUSING, FINDING, READING, DELETING };
+enum {
+    JOBS_MAX = 128, /* of each kind; they share a write of the log */
+    DUE_KEY_BYTES_MAX = sizeof(V2_DUE) + V2_DIGITS + V2_PATH_BYTES_MAX,
+};
 enum { AT_KEY, AT_FILE, AT_DIR, READS };
 
 struct v2_expiry {
     struct api *api;
-    enum state state; /* except in PAUSING, `call` is in the store */
     struct deadline pause;
+    struct list jobs;     /* owned; empty during the pause */
+    struct strbuf from;   /* the next search begins at this key */
+    struct strbuf leases; /* ids to revoke; fewer than the leases in the quota */
+};
+
+/* Its call is in the store. */
+struct job {
+    struct v2_expiry *x;
+    struct list link;
     struct store_call call;
-    struct arena arena; /* for one node */
+    struct arena arena;
     struct bytes due, path;
     struct compare unchanged[READS];
     struct txn_op ops[V2_DELETE_OPS_MAX + 1];
 };
 
-static void step(struct store_call *call, int status, const struct store_reply *reply);
+static void find_due(struct v2_expiry *x);
 
-static void submit(struct v2_expiry *x, enum state state, const struct store_call *call)
+static bool leads(const struct v2_expiry *x)
 {
-    const struct auth *a = store_auth(x->api->store);
+    struct store_header header = store_header(x->api->store);
 
-    x->state = state;
-    x->call = *call;
-    x->call.cb = step;
+    return header.leader == header.member_id;
+}
+
+/* ---- jobs ---- */
+
+static struct job *job_new(struct v2_expiry *x)
+{
+    struct job *j = xcalloc(1, sizeof(*j));
+
+    j->x = x;
+    list_add_tail(&x->jobs, &j->link);
+    return j;
+}
+
+static void job_free(struct job *j)
+{
+    list_del(&j->link);
+    arena_deinit(&j->arena);
+    free(j);
+}
+
+static void submit(struct job *j, const struct store_call *call)
+{
+    const struct auth *a = store_auth(j->x->api->store);
+
+    j->call = *call;
     if (auth_is_enabled(a)) { /* the user who set the TTL had the right to delete */
-        x->call.by = (struct requester){
+        j->call.by = (struct requester){
             .user = "(ttl)", .auth_revision = auth_revision(a), .is_checked = true};
     }
-    store_submit(x->api->store, &x->call);
+    store_submit(j->x->api->store, &j->call);
+}
+
+static void on_job_done(
+    struct store_call *call, int status _unused_, const struct store_reply *reply _unused_)
+{
+    struct job *j = container_of(call, struct job, call);
+    struct v2_expiry *x = j->x;
+
+    job_free(j);
+    if (list_empty(&x->jobs)) {
+        find_due(x);
+    }
+}
+
+/* The node may be gone, or have another TTL. Then only its V2_DUE key goes. */
+static void on_node(struct store_call *call, int status, const struct store_reply *reply)
+{
+    struct job *j = container_of(call, struct job, call);
+    struct txn_request txn = {.compares = j->unchanged, .n_compares = READS, .success = j->ops};
+    struct v2_node nodes[2];
+
+    if (status < 0) {
+        on_job_done(call, status, NULL);
+        return;
+    }
+    nodes[0] = v2_file(v2_found(reply, AT_KEY), v2_found(reply, AT_FILE));
+    nodes[1] = v2_dir(j->path, v2_found(reply, AT_DIR));
+    for (size_t i = 0; i < READS; i++) {
+        const struct kv *kv = v2_found(reply, i);
+
+        j->unchanged[i].target = COMPARE_MOD;
+        j->unchanged[i].number = kv != NULL ? kv->mod_revision : 0;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(nodes) && txn.n_success == 0 && v2_is_path(j->path); i++) {
+        nodes[i].path = j->path;
+        if (nodes[i].end_ms != 0 &&
+            bytes_eq(j->due, v2_due_key(&j->arena, nodes[i].end_ms, j->path))) {
+            v2_add_delete(&j->arena, &txn, &nodes[i], V2_EXPIRE,
+                store_alarm_is_active(j->x->api->store, STORE_ALARM_NOSPACE));
+        }
+    }
+    txn.success[txn.n_success++] = (struct txn_op){.kind = OP_DELETE, .del = {.key = j->due}};
+    submit(j, &(struct store_call){.kind = STORE_TXN, .txn = txn, .cb = on_job_done});
+}
+
+static void read_node(struct job *j, struct bytes due)
+{
+    j->due = arena_copy(&j->arena, due);
+    j->path = bytes_skip(j->due, MIN(due.len - 1, strlen(V2_DUE) + V2_DIGITS));
+    j->unchanged[AT_KEY].key = j->path;
+    j->unchanged[AT_FILE].key = v2_key(&j->arena, V2_FILES, j->path, "");
+    j->unchanged[AT_DIR].key = v2_key(&j->arena, V2_DIRS, j->path, "/");
+    for (size_t i = 0; i < READS; i++) {
+        j->ops[i] = (struct txn_op){
+            .kind = OP_RANGE, .range = {.key = j->unchanged[i].key, .serializable = true}};
+    }
+    submit(j,
+        &(struct store_call){
+            .kind = STORE_TXN, .txn = {.success = j->ops, .n_success = READS}, .cb = on_node});
+}
+
+static void drop_leases(struct v2_expiry *x)
+{
+    for (size_t i = 0; i < JOBS_MAX && x->leases.len != 0; i++) {
+        x->leases.len -= sizeof(uint64_t);
+        submit(job_new(x),
+            &(struct store_call){.kind = STORE_LEASE_REVOKE,
+                .lease_id = {.id = (int64_t)get_u64(x->leases.data + x->leases.len),
+                    .if_empty = true},
+                .cb = on_job_done});
+    }
+    if (x->leases.len == 0) {
+        strbuf_deinit(&x->leases);
+    }
+}
+
+void v2_expiry_drop_lease(struct v2_expiry *x, int64_t lease)
+{
+    if (leads(x)) {
+        enc_u64(&x->leases, (uint64_t)lease);
+    }
+}
+
+/* ---- the search ---- */
+
+static void on_found(struct store_call *call, int status, const struct store_reply *reply)
+{
+    struct job *search = container_of(call, struct job, call);
+    struct v2_expiry *x = search->x;
+    size_t n = status == 0 ? reply->range.n_kvs : 0;
+
+    for (size_t i = 0; i < n; i++) {
+        if (reply->range.kvs[i].key.len <= DUE_KEY_BYTES_MAX) { /* v2 writes no longer key */
+            read_node(job_new(x), reply->range.kvs[i].key);
+        }
+    }
+    if (n != 0) {
+        strbuf_clear(&x->from);
+        strbuf_append_bytes(&x->from, reply->range.kvs[n - 1].key);
+        strbuf_append_char(&x->from, '\0');
+    }
+    if (status == 0 && store_has_leader(x->api->store)) {
+        drop_leases(x);
+    }
+    if (n != 0 || x->jobs.prev != &search->link) {
+        on_job_done(call, status, NULL);
+        return;
+    }
+    job_free(search);
+    deadline_set(&x->api->deadlines, &x->pause, V2_EXPIRY_PAUSE_MS);
 }
 
 static void find_due(struct v2_expiry *x)
 {
-    arena_reset(&x->arena);
-    submit(x, FINDING,
+    struct job *j = job_new(x);
+    /* A former leader only finishes its leases. */
+    uint64_t now_ms = leads(x) ? clock_wall_ms() : 0;
+
+    submit(j,
         &(struct store_call){.kind = STORE_RANGE,
-            .range = {.key = BYTES_LITERAL(V2_DUE),
-                .range_end = v2_due_key(&x->arena, clock_wall_ms(), (struct bytes){0}),
-                .limit = 1,
-                .serializable = true}});
-}
-
-static void read_node(struct v2_expiry *x, struct bytes due)
-{
-    x->due = arena_copy(&x->arena, due);
-    x->path = bytes_skip(x->due, MIN(due.len - 1, strlen(V2_DUE) + V2_DIGITS));
-    x->unchanged[AT_KEY].key = x->path;
-    x->unchanged[AT_FILE].key = v2_key(&x->arena, V2_FILES, x->path, "");
-    x->unchanged[AT_DIR].key = v2_key(&x->arena, V2_DIRS, x->path, "/");
-    for (size_t i = 0; i < READS; i++) {
-        x->ops[i] = (struct txn_op){
-            .kind = OP_RANGE, .range = {.key = x->unchanged[i].key, .serializable = true}};
-    }
-    submit(x, READING,
-        &(struct store_call){.kind = STORE_TXN, .txn = {.success = x->ops, .n_success = READS}});
-}
-
-/* The node may be gone, or have another TTL. Then only its V2_DUE key goes. */
-static void delete_node(struct v2_expiry *x, const struct store_reply *reply)
-{
-    struct txn_request txn = {.compares = x->unchanged, .n_compares = READS, .success = x->ops};
-    struct v2_node nodes[] = {v2_file(v2_found(reply, AT_KEY), v2_found(reply, AT_FILE)),
-        v2_dir(x->path, v2_found(reply, AT_DIR))};
-
-    for (size_t i = 0; i < READS; i++) {
-        const struct kv *kv = v2_found(reply, i);
-
-        x->unchanged[i].target = COMPARE_MOD;
-        x->unchanged[i].number = kv != NULL ? kv->mod_revision : 0;
-    }
-    for (size_t i = 0; i < ARRAY_SIZE(nodes) && txn.n_success == 0 && v2_is_path(x->path); i++) {
-        nodes[i].path = x->path;
-        if (nodes[i].end_ms != 0 &&
-            bytes_eq(x->due, v2_due_key(&x->arena, nodes[i].end_ms, x->path))) {
-            v2_add_delete(x->api->store, &x->arena, &txn, &nodes[i], V2_EXPIRE);
-        }
-    }
-    txn.success[txn.n_success++] = (struct txn_op){.kind = OP_DELETE, .del = {.key = x->due}};
-    submit(x, DELETING, &(struct store_call){.kind = STORE_TXN, .txn = txn});
-}
-
-static void step(struct store_call *call, int status, const struct store_reply *reply)
-{
-    struct v2_expiry *x = container_of(call, struct v2_expiry, call);
-    enum state done = status == 0 ? x->state : PAUSING;
-
-    if (done == DELETING) {
-        find_due(x);
-    } else if (done == FINDING && reply->range.n_kvs != 0) {
-        read_node(x, reply->range.kvs[0].key);
-    } else if (done == READING) {
-        delete_node(x, reply);
-    } else {
-        x->state = PAUSING;
-        deadline_set(&x->api->deadlines, &x->pause, PAUSE_MS);
-    }
+            .range = {.key = strbuf_bytes(&x->from),
+                .range_end = v2_due_key(&j->arena, now_ms, (struct bytes){0}),
+                .limit = JOBS_MAX,
+                .serializable = true},
+            .cb = on_found});
 }
 
 static void on_pause_over(struct deadline *pause)
 {
     struct v2_expiry *x = container_of(pause, struct v2_expiry, pause);
-    struct store_header header = store_header(x->api->store);
 
-    if (header.leader == header.member_id) {
+    if (leads(x) || x->leases.len != 0) {
+        strbuf_clear(&x->from);
+        strbuf_append_str(&x->from, V2_DUE);
         find_due(x);
     } else {
-        deadline_set(&x->api->deadlines, pause, PAUSE_MS);
+        deadline_set(&x->api->deadlines, pause, V2_EXPIRY_PAUSE_MS);
     }
 }
 
@@ -124,18 +218,23 @@ struct v2_expiry *v2_expiry_new(struct v2 *v2)
     struct v2_expiry *x = xcalloc(1, sizeof(*x));
 
     x->api = v2->api;
+    list_init(&x->jobs);
     deadline_init(&x->pause, on_pause_over);
-    deadline_set(&x->api->deadlines, &x->pause, PAUSE_MS);
+    deadline_set(&x->api->deadlines, &x->pause, V2_EXPIRY_PAUSE_MS);
     return x;
 }
 
 struct v2_expiry *v2_expiry_free(struct v2_expiry *x)
 {
-    if (x->state != PAUSING) {
-        store_cancel(x->api->store, &x->call);
+    list_for_each_safe (it, &x->jobs) {
+        struct job *j = list_entry(it, struct job, link);
+
+        store_cancel(x->api->store, &j->call);
+        job_free(j);
     }
     deadline_drop(&x->pause);
-    arena_deinit(&x->arena);
+    strbuf_deinit(&x->from);
+    strbuf_deinit(&x->leases);
     free(x);
     return NULL;
 }

@@ -63,6 +63,8 @@ struct v2_request {
     struct v2_form form;
     enum v2_action action;
     bool is_parsed, is_numbered;
+    bool is_full;               /* the store has refused a delete with its cause */
+    uint64_t numbers_end;       /* POST: the look has seen the in-order keys below it */
     bool needs_quorum;          /* for the next look */
     unsigned on_key, on_tree;   /* enum auth_right: for the path, and for all keys below it */
     int64_t lease, lease_ttl_s; /* granted for this request */
@@ -95,6 +97,8 @@ enum { V2_LOGIN_NEEDED = 1 };
 int v2_identify(struct v2_request *r);
 /* Compares the password. Then begins another attempt, or ends the request. */
 void v2_login(struct v2_request *r);
+/* Begins another attempt after a linearizable read. */
+void v2_catch_up(struct v2_request *r);
 /* Ends the request with the code. The first time it begins another attempt instead, after a
  * linearizable read: this member may not know a new token or right yet. */
 void v2_deny(struct v2_request *r, int code);
@@ -126,9 +130,10 @@ void v2_write(struct v2_request *r, const struct v2_look *look);
 void v2_list(struct v2_request *r, const struct v2_node *top);
 
 enum { V2_DELETE_OPS_MAX = 4 };
-/* Appends the operations that delete the node to txn->success. */
-void v2_add_delete(struct store *store, struct arena *arena, struct txn_request *txn,
-    const struct v2_node *node, enum v2_action action);
+/* Appends the operations that delete the node to txn->success. A full store refuses puts, and
+ * deletes must work: with is_full the cause is not recorded, and waits see each file go. */
+void v2_add_delete(struct arena *arena, struct txn_request *txn, const struct v2_node *node,
+    enum v2_action action, bool is_full);
 
 struct v2_waits *v2_waits_new(struct v2 *v2);
 struct v2_waits *v2_waits_free(struct v2_waits *all);
@@ -140,6 +145,23 @@ bool v2_wait_is_allowed(struct v2_wait *w);
 
 struct v2_expiry *v2_expiry_new(struct v2 *v2);
 struct v2_expiry *v2_expiry_free(struct v2_expiry *x);
+/* The leader revokes the lease soon, unless it has keys. Other members do nothing. */
+void v2_expiry_drop_lease(struct v2_expiry *x, int64_t lease);
+
+enum { V2_EXPIRY_PAUSE_MS = 500 };
+
+/* Does only the lease know the TTL of the file? A client of v3 has attached or renewed it. */
+static inline bool v2_needs_lease(const struct v2_node *n, uint64_t now_ms)
+{
+    return n->lease != 0 && n->end_ms + V2_EXPIRY_PAUSE_MS < now_ms;
+}
+
+/* A lease that has lost its file is left to expire if it ends within a minute. That saves a log
+ * entry. */
+static inline bool v2_lease_lasts(uint64_t end_ms, uint64_t now_ms)
+{
+    return end_ms > now_ms + 60 * 1000;
+}
 
 /* The key that operation i of a txn has found, or NULL. */
 static inline const struct kv *v2_found(const struct store_reply *reply, size_t i)

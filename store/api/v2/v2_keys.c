@@ -82,7 +82,7 @@ static void answer_get(struct v2_request *r, const struct v2_look *look)
         v2_error(r, error, cause);
     } else if (((node->kind == V2_DIR ? r->on_tree : r->on_key) & AUTH_READ) == 0) {
         v2_deny(r, DECREE_EPERMISSION_DENIED);
-    } else if (node->kind == V2_DIR || (node->lease != 0 && node->end_ms <= now_ms)) {
+    } else if (node->kind == V2_DIR || v2_needs_lease(node, now_ms)) {
         v2_list(r, node);
     } else {
         v2_add_event(r, &(struct v2_event){.action = V2_GET, .node = *node}, now_ms);
@@ -143,10 +143,10 @@ static void start_look(struct v2_request *r)
     for (size_t i = 0; i < ARRAY_SIZE(numbered_spaces) && r->ex->verb == VERB_POST; i++) {
         uint64_t revision = (uint64_t)store_header(r->ex->api->store).revision;
 
+        r->numbers_end = revision + 2 * (uint64_t)V2_NUMBERS_AHEAD_MAX;
         add_read(r, txn,
             (struct range_request){.key = v2_numbered(r, numbered_spaces[i], revision),
-                .range_end = v2_numbered(
-                    r, numbered_spaces[i], revision + 2 * (uint64_t)V2_NUMBERS_AHEAD_MAX),
+                .range_end = v2_numbered(r, numbered_spaces[i], r->numbers_end),
                 .sort_order = SORT_DESCEND,
                 .limit = 1});
     }
@@ -197,6 +197,16 @@ static enum v2_action action_of(enum http_verb verb, const struct v2_form *f)
     }
 }
 
+/* Media types have no case, and may have parameters (RFC 9110, section 8.3.1). */
+static bool is_form(struct bytes type)
+{
+    static const char form[] = "application/x-www-form-urlencoded";
+    const size_t n = strlen(form);
+
+    return type.len >= n && strncasecmp((const char *)type.data, form, n) == 0 &&
+        (type.len == n || strchr("; \t", type.data[n]) != NULL);
+}
+
 /* False: the request is wrong, and has ended. */
 static bool parse(struct v2_request *r)
 {
@@ -206,8 +216,7 @@ static bool parse(struct v2_request *r)
     const char *cause;
     enum v2_error error;
 
-    if ((ex->verb == VERB_PUT || ex->verb == VERB_POST) &&
-        bytes_starts_with(ex->content_type, BYTES_LITERAL("application/x-www-form-urlencoded"))) {
+    if ((ex->verb == VERB_PUT || ex->verb == VERB_POST) && is_form(ex->content_type)) {
         text.body = strbuf_bytes(&ex->in);
     }
     error = v2_form_read(&text, &r->arena, &r->form, &cause);
@@ -231,6 +240,8 @@ void v2_keys(struct v2_request *r)
     v2_find_rights(r, r->form.path);
     if (((r->on_key | r->on_tree) & (r->action == V2_GET ? AUTH_READ : AUTH_WRITE)) == 0) {
         v2_deny(r, DECREE_EPERMISSION_DENIED);
+    } else if (!r->has_caught_up && !store_has_caught_up(r->ex->api->store)) {
+        v2_catch_up(r);
     } else if (r->form.wait) {
         v2_wait_start(r);
     } else if (!glance(r)) {

@@ -2,7 +2,8 @@
  *
  * Three ranges at the revision of the look build a tree: the keys, the markers of directories, the
  * markers of files. Keys cannot be written as they come, since v2 has another order: the directory
- * /a comes before /a-b, but the key /a/x after it. Reading and writing both go in slices. */
+ * /a comes before /a-b, but the key /a/x after it. So the tree has the order of the keys, and a
+ * directory gets that of v2 just before it is written. Reading and writing both go in slices. */
 #include "clock.h"
 #include "v2_impl.h"
 
@@ -17,8 +18,9 @@ static const char *const spaces[PASSES] = {"", V2_DIRS, V2_FILES};
 struct entry {
     struct v2_node node;
     struct entry *parent;
-    struct list link, children; /* sorted */
-    struct list *cursor;        /* the child that was found last; the next search begins there */
+    struct list link, children;
+    struct list *cursor; /* the child that was found last; the next search begins there */
+    bool needs_order;    /* v2 has another order for its children */
 };
 
 struct listing {
@@ -44,16 +46,31 @@ static void entry_init(
     list_init(&e->children);
 }
 
+/* The byte at i of the node's keys, which have a slash behind the path of a directory. */
+static int key_byte(const struct v2_node *n, size_t i)
+{
+    return i < n->path.len ? n->path.data[i] : n->kind == V2_DIR ? '/' : -1;
+}
+
 static int order(struct list *link, const struct v2_node *b)
 {
     const struct v2_node *a = &entry_of(link)->node;
-    int c = bytes_cmp(a->path, b->path);
+    size_t common = MIN(a->path.len, b->path.len);
+    int c = memcmp(a->path.data, b->path.data, common);
 
-    return c != 0 ? c : (int)a->kind - (int)b->kind;
+    return c != 0 ? c : key_byte(a, common) - key_byte(b, common);
 }
 
-/* Finds the child, or adds a copy if there is an arena. Keys come nearly in order, so the way from
- * the cursor is short. */
+/* Does the name of the sibling begin with the name of the directory, and go on? */
+static bool extends(struct list *sibling, struct list *dir)
+{
+    struct bytes name = entry_of(dir)->node.path, other = entry_of(sibling)->node.path;
+
+    return other.len > name.len && bytes_starts_with(other, name);
+}
+
+/* Finds the child, or adds a copy if there is an arena. The keys of a pass come in order, so the
+ * cursor goes back only at the beginning of a pass. */
 static struct entry *child(struct entry *dir, const struct v2_node *node, struct arena *arena)
 {
     struct list *head = &dir->children, *at = dir->cursor;
@@ -75,6 +92,8 @@ static struct entry *child(struct entry *dir, const struct v2_node *node, struct
     e = arena_alloc(arena, sizeof(*e));
     entry_init(e, dir, node, arena);
     list_add_head(at, &e->link);
+    dir->needs_order = dir->needs_order || (at != head && extends(at, &e->link)) ||
+        (e->link.next != head && extends(&e->link, e->link.next));
     return e;
 }
 
@@ -112,10 +131,34 @@ static void add(struct v2_request *r, const struct kv *kv)
 
 /* ---- writing ---- */
 
+/* Moves each directory in front of the siblings whose names begin with its name. */
+static void order_children(struct entry *dir)
+{
+    struct list moving = LIST_EMPTY_AT(moving), ordered = LIST_EMPTY_AT(ordered);
+
+    while (!list_empty(&dir->children)) {
+        struct list *last = dir->children.prev;
+        bool has_arrived = !list_empty(&moving) && !extends(last, moving.next);
+        struct list *next = has_arrived ? moving.next : last;
+
+        list_del(next);
+        list_add_head(
+            !has_arrived && entry_of(next)->node.kind == V2_DIR ? &moving : &ordered, next);
+    }
+    list_for_each_safe (it, &moving) {
+        list_del(it);
+        list_add_head(&ordered, it);
+    }
+    list_splice_tail(&dir->children, &ordered);
+}
+
 /* Writes the entry up to its first child, or else to its end. Returns the next entry. */
 static struct entry *write_entry(struct strbuf *out, struct entry *e, uint64_t now_ms)
 {
     v2_json_open(out, &e->node, true, now_ms);
+    if (e->needs_order) {
+        order_children(e);
+    }
     if (!list_empty(&e->children)) {
         strbuf_append_str(out, ",\"nodes\":[");
         return entry_of(e->children.next);
@@ -155,7 +198,7 @@ static void write_slice(struct v2_request *r, const struct store_reply *reply _u
 
     while (l->next != NULL && out.len < SLICE_BYTES) {
         struct v2_node *n = &l->next->node;
-        bool needs_lease = n->lease != 0 && n->end_ms <= now_ms;
+        bool needs_lease = v2_needs_lease(n, now_ms);
 
         if (needs_lease && n->lease == l->lease) {
             n->end_ms = l->lease_end_ms;

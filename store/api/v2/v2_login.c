@@ -117,23 +117,25 @@ static void compare(struct v2_request *r, const struct store_reply *reply _unuse
     strbuf_wipe(&plain);
 }
 
-/* Runs `next` after a linearizable read. False: that is done already, or impossible. */
-static bool catch_up(struct v2_request *r, v2_step next)
+static void catch_up(struct v2_request *r, v2_step next)
 {
-    struct store *store = r->ex->api->store;
-
-    if (r->has_caught_up || !store_has_leader(store) || store_is_learner(store)) {
-        return false;
-    }
     r->has_caught_up = true;
     r->by = (struct requester){0};
     v2_call(r, &(struct store_call){.kind = STORE_AUTH_STATUS}, false, next);
-    return true;
+}
+
+static bool can_catch_up(const struct v2_request *r)
+{
+    struct store *store = r->ex->api->store;
+
+    return !r->has_caught_up && store_has_leader(store) && !store_is_learner(store);
 }
 
 void v2_login(struct v2_request *r)
 {
-    if (!catch_up(r, compare)) {
+    if (can_catch_up(r)) {
+        catch_up(r, compare);
+    } else {
         compare(r, NULL);
     }
 }
@@ -143,9 +145,16 @@ static void on_caught_up(struct v2_request *r, const struct store_reply *reply _
     v2_begin(r);
 }
 
+void v2_catch_up(struct v2_request *r)
+{
+    catch_up(r, on_caught_up);
+}
+
 void v2_deny(struct v2_request *r, int code)
 {
-    if (!catch_up(r, on_caught_up)) {
+    if (can_catch_up(r)) {
+        v2_catch_up(r);
+    } else {
         v2_fail(r, code);
     }
 }

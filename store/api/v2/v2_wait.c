@@ -3,27 +3,39 @@
  * feed, which encodes an event once and finds its waits by their paths.
  *
  *     behind: reads history with a watcher of its own --has reached the feed--> fed
- *        ^------------------- the client of a stream does not read ---------------'  */
+ *        ^------ the client of a stream does not read, or the feed has too much to do ------'  */
 #include "clock.h"
+#include "hmap.h"
 #include "v2_impl.h"
 
-enum { BUCKETS = 1024 /* ten waits in each at CONNECTIONS_MAX */ };
+/* Events times waits in a batch of the feed. Each may cost a copy of a kilobyte. */
+enum { OFFERS_MAX = 32 * 1024 };
 
 struct v2_waits {
     struct v2 *v2;
     struct watcher feed;
-    int64_t fed;                  /* the feed brings all later revisions */
-    struct list buckets[BUCKETS]; /* fed waits, by the hash of their path */
+    int64_t fed;        /* the feed brings all later revisions */
+    struct hmap groups; /* owns them */
+};
+
+/* All waits with the same path and the same `recursive`. */
+struct group {
+    struct hmap_node node;
+    struct list fed;
+    size_t refs; /* waits, also those behind; and an offer under way */
+    bool is_recursive;
+    struct bytes path; /* in `text` */
+    uint8_t text[];
 };
 
 struct v2_wait {
     struct v2_request *r; /* its owner */
-    struct bytes path;    /* in `text` */
-    int64_t from;         /* the first revision that it wants */
-    int64_t sent;         /* the revision of its last event */
-    struct list link;     /* fed: in its bucket */
-    struct watcher own;   /* behind */
-    uint8_t text[];
+    struct group *group;
+    struct bytes path;  /* in the group */
+    int64_t from;       /* the first revision that it wants */
+    int64_t sent;       /* the revision of its last event */
+    struct list link;   /* fed: in its group */
+    struct watcher own; /* behind */
 };
 
 /* An event on its way to waits. */
@@ -32,6 +44,8 @@ struct delivery {
     struct v2_request *only; /* NULL: for all fed waits */
     struct v2_event event;
     struct buf *json; /* owned; NULL until a wait wants it */
+    size_t offers;    /* so far */
+    bool is_large;    /* the revision may exceed OFFERS_MAX */
 };
 
 static const struct watch_ops own_ops, feed_ops;
@@ -41,9 +55,40 @@ static struct store *store_of(const struct v2_waits *all)
     return all->v2->api->store;
 }
 
-static struct list *bucket_of(struct v2_waits *all, struct bytes path)
+static struct group *group_find(const struct v2_waits *all, struct bytes path, bool is_recursive)
 {
-    return &all->buckets[bytes_hash(path) % BUCKETS];
+    for (struct hmap_node *n = hmap_first(&all->groups, bytes_hash(path) + is_recursive); n != NULL;
+         n = hmap_next_same(n)) {
+        struct group *g = container_of(n, struct group, node);
+
+        if (g->is_recursive == is_recursive && bytes_eq(g->path, path)) {
+            return g;
+        }
+    }
+    return NULL;
+}
+
+static struct group *group_ref(struct v2_waits *all, struct bytes path, bool is_recursive)
+{
+    struct group *g = group_find(all, path, is_recursive);
+
+    if (g == NULL) {
+        g = xcalloc(1, sizeof(*g) + path.len);
+        list_init(&g->fed);
+        g->is_recursive = is_recursive;
+        g->path = bytes_make(memcpy(g->text, path.data, path.len), path.len);
+        hmap_insert(&all->groups, &g->node, bytes_hash(path) + is_recursive);
+    }
+    g->refs++;
+    return g;
+}
+
+static void group_unref(struct v2_waits *all, struct group *g)
+{
+    if (--g->refs == 0) {
+        hmap_remove(&all->groups, &g->node);
+        free(g);
+    }
 }
 
 static void watch(
@@ -94,7 +139,7 @@ static bool wants(const struct v2_wait *w, const struct v2_event *e)
     if (is_below(e->node.path, w->path)) {
         return w->r->form.recursive && !v2_is_hidden(e->node.path, w->path.len);
     }
-    return deletes_dir(e) && is_below(w->path, e->node.path);
+    return deletes_dir(e) && is_below(w->path, e->node.path) && e->node.modified > w->sent;
 }
 
 /* May free the wait. */
@@ -102,8 +147,15 @@ static void offer(struct delivery *d, struct v2_wait *w)
 {
     struct v2_request *r = w->r;
     int64_t revision = d->event.node.modified;
+    bool is_wanted = wants(w, &d->event);
 
-    if (!wants(w, &d->event)) {
+    /* A wait that ends with this event costs nothing more. */
+    d->offers++;
+    if (d->only == NULL && d->is_large && (r->form.stream || !is_wanted) && revision > w->sent) {
+        fall_behind(w, revision);
+        return;
+    }
+    if (!is_wanted) {
         return;
     }
     if (!v2_wait_is_allowed(w)) { /* the rights have changed in this turn */
@@ -120,6 +172,9 @@ static void offer(struct delivery *d, struct v2_wait *w)
         v2_json_event(&json, &d->event, clock_wall_ms());
         d->json = buf_copy(strbuf_bytes(&json));
     }
+    if (d->json->len > CONN_BYTES_HIGH && !r->form.stream) {
+        (void)v2_take_oversized(r);
+    }
     w->sent = revision;
     segq_share(&r->ex->out, d->json, 0, d->json->len);
     if (r->form.stream) {
@@ -129,17 +184,50 @@ static void offer(struct delivery *d, struct v2_wait *w)
     }
 }
 
-/* path_len: only for waits with such a path, since two parents may share a bucket. SIZE_MAX: all.
- */
-static void offer_bucket(struct delivery *d, struct list *bucket, size_t path_len)
+static void offer_group(struct delivery *d, struct bytes path, bool is_recursive)
 {
-    list_for_each_safe (it, bucket) {
-        struct v2_wait *w = list_entry(it, struct v2_wait, link);
+    struct group *g = group_find(d->all, path, is_recursive);
 
-        if (path_len == SIZE_MAX || w->path.len == path_len) {
-            offer(d, w);
+    if (g != NULL) {
+        g->refs++;
+        list_for_each_safe (it, &g->fed) {
+            offer(d, list_entry(it, struct v2_wait, link));
         }
+        group_unref(d->all, g);
     }
+}
+
+static void offer_path(struct delivery *d, struct bytes path)
+{
+    offer_group(d, path, false);
+    offer_group(d, path, true);
+}
+
+/* The path of a file, or of a marker's node. */
+static struct bytes path_of(struct bytes key)
+{
+    if (bytes_starts_with(key, BYTES_LITERAL(V2_DIRS "/"))) {
+        return v2_parent(bytes_skip(key, strlen(V2_DIRS)));
+    }
+    return bytes_starts_with(key, BYTES_LITERAL(V2_FILES "/")) ? bytes_skip(key, strlen(V2_FILES))
+                                                               : key;
+}
+
+/* As in etcd, the end of a directory wakes the waits of all nodes that it contained. */
+static void offer_contents(struct delivery *d, struct watch_event *const *changes, size_t n)
+{
+    struct bytes last = {0};
+
+    for (size_t i = 0; i < n && d->only == NULL && d->all->v2->n_waits > 0; i++) {
+        struct bytes path = path_of(changes[i]->kv.key);
+
+        for (struct bytes p = path; is_below(p, d->event.node.path) && !is_below(last, p);
+             p = v2_parent(p)) {
+            offer_path(d, p);
+        }
+        last = path;
+    }
+    d->json = buf_unref(d->json);
 }
 
 static void deliver(struct delivery *d, int64_t revision)
@@ -155,15 +243,12 @@ static void deliver(struct delivery *d, int64_t revision)
         if (d->only->wait != NULL) {
             offer(d, d->only->wait);
         }
-    } else if (deletes_dir(&d->event)) {
-        for (size_t i = 0; i < BUCKETS; i++) {
-            offer_bucket(d, &d->all->buckets[i], SIZE_MAX);
-        }
     } else {
-        for (; path.len != 0; path = v2_parent(path)) {
-            offer_bucket(d, bucket_of(d->all, path), path.len);
+        offer_path(d, path);
+        while (path.len != 0) {
+            path = v2_parent(path);
+            offer_group(d, path, true);
         }
-        offer_bucket(d, bucket_of(d->all, path), 0);
     }
     d->json = buf_unref(d->json);
 }
@@ -226,7 +311,7 @@ static void tell_revision(struct delivery *d, struct watch_event *const *changes
                                                : (struct v2_marker){.action = V2_DELETE};
 
     if (puts_dir) {
-        struct bytes path = v2_parent(bytes_skip(first->kv.key, strlen(V2_DIRS)));
+        struct bytes path = path_of(first->kv.key);
         const struct kv *replaced = before(find(changes, n, path));
 
         /* A forged marker must not show a value to the waits of other paths. */
@@ -244,6 +329,7 @@ static void tell_revision(struct delivery *d, struct watch_event *const *changes
 
         d->event = deletion(m.action, V2_DIR, m.path, v2_dir(m.path, is_own ? dir : NULL));
         deliver(d, first->kv.mod_revision);
+        offer_contents(d, changes, n);
     } else {
         for (size_t i = 0; i < n; i++) {
             if (changes[i]->kv.key.data[0] == '/') {
@@ -257,6 +343,7 @@ static void tell(struct delivery *d, struct watch_event *const *changes, size_t 
 {
     for (size_t from = 0, to = 1; to <= n; to++) {
         if (to == n || changes[to]->kv.mod_revision != changes[from]->kv.mod_revision) {
+            d->is_large = d->offers + (to - from - 1) * d->all->v2->n_waits > OFFERS_MAX;
             tell_revision(d, changes + from, to - from);
             from = to;
         }
@@ -285,7 +372,7 @@ static bool on_own_events(
     if (r->wait != NULL && revision >= all->fed) {
         r->wait->from = revision + 1;
         store_watch_remove(store_of(all), own);
-        list_add_tail(bucket_of(all, r->wait->path), &r->wait->link);
+        list_add_tail(&r->wait->group->fed, &r->wait->link);
     }
     return true;
 }
@@ -310,14 +397,26 @@ static bool on_own_takes(struct watcher *own, const struct watch_event *changes,
     return backlog_admits(w->r->ex, bytes);
 }
 
+static bool on_own_needs(const struct watcher *own, struct bytes key)
+{
+    const struct group *g = container_of(own, const struct v2_wait, own)->group;
+    struct bytes path = path_of(key);
+
+    return bytes_eq(path, g->path) || is_below(g->path, path) ||
+        (g->is_recursive && is_below(path, g->path)) || bytes_eq(key, BYTES_LITERAL(V2_CAUSE));
+}
+
 /* The status is sent already. The client asks again, and then gets V2_INDEX_CLEARED. */
 static void on_own_end(struct watcher *own, enum watch_end why _unused_)
 {
     v2_reply(container_of(own, struct v2_wait, own)->r, 200, (struct bytes){0});
 }
 
-static const struct watch_ops own_ops = {
-    .events = on_own_events, .end = on_own_end, .ready = on_own_ready, .takes = on_own_takes};
+static const struct watch_ops own_ops = {.events = on_own_events,
+    .end = on_own_end,
+    .ready = on_own_ready,
+    .takes = on_own_takes,
+    .needs = on_own_needs};
 
 void v2_wait_drained(struct v2_wait *w)
 {
@@ -364,13 +463,13 @@ void v2_wait_start(struct v2_request *r)
         fail_compacted(r, from);
         return;
     }
-    r->wait = w = xcalloc(1, sizeof(*w) + r->form.path.len);
+    r->wait = w = xcalloc(1, sizeof(*w));
     w->r = r;
     w->from = from;
-    w->path = bytes_make(memcpy(w->text, r->form.path.data, r->form.path.len), r->form.path.len);
-    r->form.path = w->path;
+    w->group = group_ref(all, r->form.path, r->form.recursive);
+    r->form.path = w->path = w->group->path;
     r->v2->n_waits++;
-    list_add_tail(bucket_of(all, w->path), &w->link);
+    list_add_tail(&w->group->fed, &w->link);
     if (from <= all->fed) {
         fall_behind(w, from);
     }
@@ -378,7 +477,7 @@ void v2_wait_start(struct v2_request *r)
     arena_deinit(&r->arena);
     arena_deinit(&r->attempt);
     (void)v2_count(r);
-    exchange_own(ex, sizeof(*w) + w->path.len + ex->arena.used);
+    exchange_own(ex, sizeof(*w) + sizeof(*w->group) + w->path.len + ex->arena.used);
     ex->is_watch = true;
     v2_set_headers(r, 200);
     exchange_respond(ex, 200, "application/json");
@@ -389,6 +488,7 @@ struct v2_wait *v2_wait_free(struct v2_wait *w)
     if (w != NULL) {
         store_watch_remove(w->r->ex->api->store, &w->own);
         list_del(&w->link);
+        group_unref(w->r->v2->waits, w->group);
         w->r->v2->n_waits--;
         free(w);
     }
@@ -403,6 +503,25 @@ static void start_feed(struct v2_waits *all)
     watch(all, &all->feed, &feed_ops, all->fed + 1);
 }
 
+/* The files of a deleted directory leave their leases behind. Its markers go before their markers.
+ */
+static void drop_leases(struct v2 *v2, struct watch_event *const *changes, size_t n)
+{
+    int64_t dir_revision = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        const struct watch_event *e = changes[i];
+
+        if (e->is_delete && bytes_starts_with(e->kv.key, BYTES_LITERAL(V2_DIRS "/"))) {
+            dir_revision = e->kv.mod_revision;
+        } else if (e->is_delete && e->kv.mod_revision == dir_revision && e->prev.lease != 0 &&
+            bytes_starts_with(e->kv.key, BYTES_LITERAL(V2_FILES "/")) &&
+            v2_lease_lasts(v2_marker_decode(e->prev.value).end_ms, clock_wall_ms())) {
+            v2_expiry_drop_lease(v2->expiry, e->prev.lease);
+        }
+    }
+}
+
 static bool on_feed_events(
     struct watcher *feed, struct watch_event *const *changes, size_t n, int64_t revision)
 {
@@ -414,6 +533,7 @@ static bool on_feed_events(
         matters = changes[i]->is_delete; /* the statistics count expiries */
     }
     if (matters) {
+        drop_leases(all->v2, changes, n);
         tell(&(struct delivery){.all = all}, changes, n);
     }
     return true;
@@ -424,8 +544,9 @@ static void on_feed_end(struct watcher *feed, enum watch_end why _unused_)
 {
     struct v2_waits *all = container_of(feed, struct v2_waits, feed);
 
-    for (size_t i = 0; i < BUCKETS; i++) {
-        list_for_each_safe (it, &all->buckets[i]) {
+    for (struct hmap_node *n = hmap_iter(&all->groups, NULL); n != NULL;
+         n = hmap_iter(&all->groups, n)) {
+        list_for_each_safe (it, &container_of(n, struct group, node)->fed) {
             fall_behind(list_entry(it, struct v2_wait, link), all->fed + 1);
         }
     }
@@ -439,9 +560,6 @@ struct v2_waits *v2_waits_new(struct v2 *v2)
     struct v2_waits *all = xcalloc(1, sizeof(*all));
 
     all->v2 = v2;
-    for (size_t i = 0; i < BUCKETS; i++) {
-        list_init(&all->buckets[i]);
-    }
     start_feed(all);
     return all;
 }
@@ -450,6 +568,7 @@ struct v2_waits *v2_waits_free(struct v2_waits *all)
 {
     decree_assert(all->v2->n_waits == 0);
     store_watch_remove(store_of(all), &all->feed);
+    hmap_deinit(&all->groups);
     free(all);
     return NULL;
 }

@@ -9,8 +9,7 @@
 #include "clock.h"
 #include "v2_impl.h"
 
-/* A lease that has lost its file is left to expire if it ends so soon. That saves a log entry. */
-enum { LEASE_LEFT_MS = 60 * 1000 };
+enum { CAUSE_VALUE_BYTES_MAX = 64 * 1024 /* of each value in the error of a compare */ };
 
 struct write {
     struct arena *arena;
@@ -46,9 +45,10 @@ static enum v2_error compare(
 
     if (f->prev_value.len != 0 && !bytes_eq(f->prev_value, old->value)) {
         strbuf_append_char(&cause, '[');
-        strbuf_append_bytes(&cause, f->prev_value);
+        strbuf_append(
+            &cause, f->prev_value.data, MIN(f->prev_value.len, (size_t)CAUSE_VALUE_BYTES_MAX));
         strbuf_append_str(&cause, " != ");
-        strbuf_append_bytes(&cause, old->value);
+        strbuf_append(&cause, old->value.data, MIN(old->value.len, (size_t)CAUSE_VALUE_BYTES_MAX));
         strbuf_append_char(&cause, ']');
     }
     if (f->prev_index != 0 && f->prev_index != (uint64_t)old->modified) {
@@ -127,16 +127,14 @@ static const struct kv *prev_of(const struct txn_op_reply *op)
     return op->del.n_prevs != 0 ? op->del.prevs : NULL;
 }
 
-void v2_add_delete(struct store *store, struct arena *arena, struct txn_request *txn,
-    const struct v2_node *node, enum v2_action action)
+void v2_add_delete(struct arena *arena, struct txn_request *txn, const struct v2_node *node,
+    enum v2_action action, bool is_full)
 {
     static const char *const spaces[] = {V2_DIRS, V2_FILES, ""};
     struct v2_marker cause = {
         .action = action, .path = node->kind == V2_DIR ? node->path : (struct bytes){0}};
 
-    /* A full store refuses puts, and deletes must work. Waits then see each file go. */
-    if ((node->kind == V2_DIR || action != V2_DELETE) &&
-        !store_alarm_is_active(store, STORE_ALARM_NOSPACE)) {
+    if ((node->kind == V2_DIR || action != V2_DELETE) && !is_full) {
         add_put(txn, BYTES_LITERAL(V2_CAUSE), v2_marker_encode(arena, &cause), 0);
     }
     if (node->kind == V2_FILE) {
@@ -242,9 +240,8 @@ static void look_at_next_child(struct write *w, struct v2_request *r, struct v2_
         number = MAX(number, v2->last_number + 1);
     }
     v2->last_number = number;
-    expect_none(w, v2_numbered(r, "", number), v2_numbered(r, "", number + V2_NUMBERS_AHEAD_MAX));
-    expect_none(
-        w, v2_numbered(r, V2_DIRS, number), v2_numbered(r, V2_DIRS, number + V2_NUMBERS_AHEAD_MAX));
+    expect_none(w, v2_numbered(r, "", number), v2_numbered(r, "", r->numbers_end));
+    expect_none(w, v2_numbered(r, V2_DIRS, number), v2_numbered(r, V2_DIRS, r->numbers_end));
     *look = (struct v2_look){.node = {.path = v2_numbered(r, "", number)},
         .file_above = look->node.kind == V2_FILE ? look->node.path : look->file_above,
         .marked_parents = look->marked_parents << 1 | (look->dir_revision != 0)};
@@ -276,6 +273,10 @@ static void on_written(struct v2_request *r, const struct store_reply *reply)
     uint64_t now_ms = clock_wall_ms();
     int64_t old_lease = 0;
 
+    if (!reply->txn.succeeded && r->needs_quorum && reply->header.revision == r->index) {
+        v2_error(r, V2_EXISTS, e->node.path); /* nothing has changed, so another look is futile */
+        return;
+    }
     if (!reply->txn.succeeded) {
         look_again(r);
         return;
@@ -284,7 +285,7 @@ static void on_written(struct v2_request *r, const struct store_reply *reply)
     if (e->prev.kind == V2_FILE) {
         e->prev =
             v2_file(prev_of(&reply->txn.ops[w->file_op]), prev_of(&reply->txn.ops[w->file_op - 1]));
-        old_lease = e->prev.end_ms > now_ms + LEASE_LEFT_MS ? e->prev.lease : 0;
+        old_lease = v2_lease_lasts(e->prev.end_ms, now_ms) ? e->prev.lease : 0;
     }
     w->status = e->prev.kind == V2_ABSENT ? 201 : 200;
     if (v2_action_deletes(e->action)) {
@@ -316,7 +317,7 @@ static void submit(struct write *w, struct v2_request *r, const struct v2_look *
 
     expect_node(w, r, look);
     if (v2_action_deletes(r->action)) {
-        v2_add_delete(r->ex->api->store, w->arena, txn, old, r->action);
+        v2_add_delete(w->arena, txn, old, r->action, r->is_full);
     } else {
         add_node(w, r, old);
     }
