@@ -83,6 +83,13 @@ static void need_secrets(struct check *c, const struct key_range *r, struct byte
 
 /* ---- the visitor ---- */
 
+static bool overlaps_markers(const struct span *s)
+{
+    decree_assert(s->start.len != 0);
+    return bytes_cmp(s->start, BYTES_LITERAL(V2_MARKERS_END)) < 0 &&
+        (s->is_open || bytes_cmp(s->end, BYTES_LITERAL(V2_MARKERS)) > 0);
+}
+
 static void need_range(struct check *c, unsigned rights, struct bytes key, struct bytes range_end)
 {
     _cleanup_strbuf_ struct strbuf scratch = {0};
@@ -104,9 +111,9 @@ static void need_range(struct check *c, unsigned rights, struct bytes key, struc
     if ((rights & AUTH_READ) != 0) {
         need_secrets(c, &range, key);
     }
-    if ((rights & AUTH_WRITE) != 0 && bytes_starts_with(span.start, BYTES_LITERAL(V2_MARKERS))) {
-        /* A marker can give any directory a TTL, and so delete its keys. A wider range can only
-         * be deleted, which gives no TTL. */
+    if ((rights & AUTH_WRITE) != 0 && overlaps_markers(&span)) {
+        /* A new marker can give any directory a TTL, and so delete its keys. A deleted marker takes
+         * an empty directory or a TTL with it. */
         need_range(c, AUTH_WRITE, BYTES_LITERAL("/"), BYTES_LITERAL("0"));
     }
 }

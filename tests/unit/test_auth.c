@@ -258,7 +258,35 @@ TEST(auth, secrets_of_a_plan_have_the_rights_of_their_keys)
     auth_free(a);
 }
 
-TEST_MAIN(UNIT(auth, secrets_of_a_plan_have_the_rights_of_their_keys),
+TEST(auth, a_write_that_overlaps_the_markers_needs_all_v2_keys)
+{
+    const struct {
+        bool overlaps;
+        struct bytes key, end;
+    } rows[] = {
+        {true, KEY(V2_MARKERS), no_end},
+        {true, KEY(V2_MARKERS), KEY(V2_MARKERS_END)},
+        {true, KEY("_decree/v2"), KEY(V2_MARKERS_END)},
+        {true, KEY("_"), KEY(V2_MARKERS "\0")},
+        {true, KEY("_"), KEY("\0")},
+        {false, KEY("_decree/v2"), no_end},
+        {false, KEY("_"), KEY(V2_MARKERS)},
+        {false, KEY(V2_MARKERS_END), KEY("\0")},
+    };
+    struct auth *a = make_auth();
+
+    assert_int_equal(grant(a, "r", AUTH_WRITE, KEY("_"), KEY("\0")), 0);
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        assert_int_equal(
+            auth_check_keys(a, "u", AUTH_WRITE, rows[i].key, rows[i].end) != 0, rows[i].overlaps);
+    }
+    assert_int_equal(grant(a, "r", AUTH_WRITE, KEY("/"), KEY("0")), 0);
+    assert_int_equal(auth_check_keys(a, "u", AUTH_WRITE, KEY("_"), KEY("\0")), 0);
+    auth_free(a);
+}
+
+TEST_MAIN(UNIT(auth, a_write_that_overlaps_the_markers_needs_all_v2_keys),
+    UNIT(auth, secrets_of_a_plan_have_the_rights_of_their_keys),
     UNIT(auth, users_and_roles_together_have_a_limit),
     UNIT(auth, everything_is_allowed_until_it_is_enabled),
     UNIT(auth, root_cannot_be_lost_while_it_is_enabled),
