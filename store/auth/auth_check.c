@@ -7,6 +7,8 @@ struct check {
     const struct auth_rights *rights; /* NULL: everything is allowed */
     const struct auth_keyspace *keyspace;
     bool is_denied;
+    int64_t *leases; /* owned; named by the puts of the request, with repetitions */
+    size_t n_leases, cap_leases;
 };
 
 static const struct auth_rights no_rights;
@@ -118,32 +120,97 @@ static void need_range(struct check *c, unsigned rights, struct bytes key, struc
     }
 }
 
-struct lease_check {
-    struct check *c;
-    unsigned rights;
-};
+/* ---- leases ---- */
 
-static bool visit_lease_key(void *arg, struct bytes key)
+/* The key has passed need_range, and so would all keys from there up to *ret_next. False: so would
+ * all later keys. */
+static bool next_in_doubt(
+    const struct check *c, unsigned rights, struct bytes key, struct strbuf *ret_next)
 {
-    struct lease_check *l = arg;
+    const struct spans *spans = rights == AUTH_READ ? &c->rights->read : &c->rights->write;
+    /* Keys with this prefix need the rights of other keys. */
+    struct bytes special = bytes_str(rights == AUTH_READ ? PLAN_SECRETS : PLAN_VALUES "/");
+    struct bytes prefix = {0}, limit = {0};
+    struct span span;
 
-    decree_assert(l->c->rights != NULL && !l->c->is_denied);
-    /* The marker of a file shares the file's lease, and may end with it. */
-    if (l->rights != AUTH_WRITE || !bytes_starts_with(key, BYTES_LITERAL(V2_MARKERS))) {
-        need_range(l->c, l->rights, key, (struct bytes){0});
+    decree_assert(!c->is_denied);
+    if (is_proposed(key, (struct bytes){0})) {
+        prefix = BYTES_LITERAL(PLAN_VALUES);
+        key = real_key(key);
+        limit = BYTES_LITERAL("0");
+    } else if (bytes_starts_with(key, special)) {
+        strbuf_append_bytes(ret_next, key);
+        strbuf_append_char(ret_next, '\0');
+        return true;
+    } else if (bytes_cmp(key, special) < 0) {
+        limit = special;
     }
-    return !l->c->is_denied;
+    span = spans_around(spans, key);
+    if (!span.is_open && (limit.len == 0 || bytes_cmp(span.end, limit) < 0)) {
+        limit = span.end;
+    }
+    strbuf_append_bytes(ret_next, prefix);
+    strbuf_append_bytes(ret_next, limit);
+    return limit.len != 0;
 }
 
+/* Looks at a single key in each span of the user's rights, however many keys the lease has. */
 static void need_lease(struct check *c, unsigned rights, int64_t lease)
 {
-    struct lease_check l = {.c = c, .rights = rights};
+    _cleanup_strbuf_ struct strbuf from = {0};
+    bool more = c->rights != NULL && lease != 0;
 
     decree_assert(lease == 0 || c->keyspace != NULL);
-    if (c->rights != NULL && !c->is_denied && lease != 0) {
-        c->keyspace->each_lease_key(c->keyspace->data, lease, visit_lease_key, &l);
+    while (more && !c->is_denied) {
+        struct bytes key =
+            c->keyspace->lease_key_from(c->keyspace->data, lease, strbuf_bytes(&from));
+
+        strbuf_clear(&from);
+        if (key.len == 0) {
+            more = false;
+        } else if (rights == AUTH_WRITE && bytes_starts_with(key, BYTES_LITERAL(V2_MARKERS))) {
+            /* The marker of a file shares the file's lease, and may end with it. */
+            strbuf_append_str(&from, V2_MARKERS_END);
+        } else {
+            need_range(c, rights, key, (struct bytes){0});
+            more = !c->is_denied && next_in_doubt(c, rights, key, &from);
+        }
     }
 }
+
+static void note_lease(struct check *c, int64_t lease)
+{
+    decree_assert(c->n_leases <= c->cap_leases);
+    if (c->rights != NULL && lease != 0) {
+        c->leases = xgrow(c->leases, c->n_leases, &c->cap_leases, sizeof(*c->leases));
+        c->leases[c->n_leases++] = lease;
+    }
+}
+
+static int by_id(const void *a, const void *b)
+{
+    const int64_t *x = a, *y = b;
+
+    decree_assert(*x != 0 && *y != 0);
+    return (*x > *y) - (*x < *y);
+}
+
+/* Checks each lease once: nested txns may name it thousands of times. */
+static void need_noted_leases(struct check *c)
+{
+    decree_assert(c->n_leases == 0 || c->rights != NULL);
+    if (c->n_leases > 1) {
+        qsort(c->leases, c->n_leases, sizeof(*c->leases), by_id);
+    }
+    for (size_t i = 0; i < c->n_leases; i++) {
+        if (i == 0 || c->leases[i] != c->leases[i - 1]) {
+            need_lease(c, AUTH_WRITE, c->leases[i]);
+        }
+    }
+    free(TAKE_PTR(c->leases));
+}
+
+/* ---- requests ---- */
 
 /* The depth is limited by txn_request_check, which also refuses OP_NONE. */
 static void need_ops(struct check *c, const struct txn_op *ops, size_t n)
@@ -161,7 +228,7 @@ static void need_ops(struct check *c, const struct txn_op *ops, size_t n)
         case OP_PUT:
             need_range(
                 c, AUTH_WRITE | (op->put.prev_kv ? AUTH_READ : 0), op->put.key, (struct bytes){0});
-            need_lease(c, AUTH_WRITE, op->put.lease);
+            note_lease(c, op->put.lease);
             break;
         case OP_DELETE:
             need_range(
@@ -177,8 +244,6 @@ static void need_ops(struct check *c, const struct txn_op *ops, size_t n)
         }
     }
 }
-
-/* ---- requests ---- */
 
 int auth_check_keys(
     struct auth *a, const char *user, unsigned rights, struct bytes key, struct bytes range_end)
@@ -217,6 +282,7 @@ int auth_check_op(
 
     decree_assert(op.kind != OP_NONE);
     need_ops(&c, &op, 1);
+    need_noted_leases(&c);
     return end(&c);
 }
 

@@ -11,9 +11,8 @@
 /* What the check must know of the keyspace. */
 struct auth_keyspace {
     void *data;
-    /* Calls visit for each key that is attached to the lease, until visit returns false. */
-    void (*each_lease_key)(
-        void *data, int64_t lease, bool (*visit)(void *arg, struct bytes key), void *arg);
+    /* The first key of the lease that is not before `from`; empty if there is none. */
+    struct bytes (*lease_key_from)(void *data, int64_t lease, struct bytes from);
 };
 
 /* Each returns 0 or DECREE_EPERMISSION_DENIED; an unknown user may do nothing. */

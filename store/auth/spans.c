@@ -84,14 +84,15 @@ void spans_merge(struct spans *s)
     }
 }
 
-bool spans_cover(const struct spans *s, const struct span *span)
+/* The last span that does not begin behind the key, or NULL. */
+static const struct span_ref *find(const struct spans *s, struct bytes key)
 {
     size_t low = 0, high = s->n;
 
-    while (low < high) { /* finds the first span behind the start */
+    while (low < high) { /* finds the first span behind the key */
         size_t middle = low + (high - low) / 2;
 
-        if (bytes_cmp(s->list[middle].first->key, span->start) <= 0) {
+        if (bytes_cmp(s->list[middle].first->key, key) <= 0) {
             low = middle + 1;
         } else {
             high = middle;
@@ -99,7 +100,26 @@ bool spans_cover(const struct spans *s, const struct span *span)
     }
     decree_assert(
         low < 2 || ends_before(&s->list[low - 2], s->list[low - 1].first->key)); /* merged */
-    return low > 0 && !ends_after(*span, &s->list[low - 1]);
+    return low > 0 ? &s->list[low - 1] : NULL;
+}
+
+bool spans_cover(const struct spans *s, const struct span *span)
+{
+    const struct span_ref *ref = find(s, span->start);
+
+    decree_assert(span->is_open || span->end.len > 0);
+    return ref != NULL && !ends_after(*span, ref);
+}
+
+struct span spans_around(const struct spans *s, struct bytes key)
+{
+    const struct span_ref *ref = find(s, key);
+    struct span span;
+
+    decree_assert(ref != NULL);
+    span = span_of_permission(ref->last);
+    span.start = ref->first->key;
+    return span;
 }
 
 void spans_deinit(struct spans *s)

@@ -33,6 +33,8 @@ void spans_add(struct spans *s, const struct auth_permission *p);
 void spans_merge(struct spans *s);
 /* Whether a merged set contains the whole span. */
 bool spans_cover(const struct spans *s, const struct span *span);
+/* The span around a key, which the merged set must contain. */
+struct span spans_around(const struct spans *s, struct bytes key);
 void spans_deinit(struct spans *s);
 
 #endif

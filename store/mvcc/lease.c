@@ -98,7 +98,6 @@ struct lease *lease_add(struct lease_table *t, int64_t id, int64_t ttl_s, uint64
     decree_assert(id != 0);
     l->id = id;
     l->ttl_s = ttl_s;
-    list_init(&l->keys);
     hmap_insert(&t->by_id, &l->node, hmap_hash_u64((uint64_t)id));
     if (t->leading) {
         l->deadline_ms = l->timer_ms = now_ms + ttl_ms(l);
@@ -109,7 +108,7 @@ struct lease *lease_add(struct lease_table *t, int64_t id, int64_t ttl_s, uint64
 
 static void lease_remove(struct lease_table *t, struct lease *l)
 {
-    decree_assert(list_empty(&l->keys));
+    decree_assert(l->keys.n == 0);
     if (t->leading) {
         decree_assert(l->heap_at < t->n_heap && t->heap[l->heap_at] == l);
         heap_set(t, l->heap_at, t->heap[--t->n_heap]);
@@ -155,43 +154,18 @@ void lease_attach(struct lease_table *t, struct version *v)
         struct lease *l = lease_find(t, version_lease(v)->id);
 
         decree_assert(l != NULL); /* the write checked it before its first change */
-        list_add_tail(&l->keys, &version_lease(v)->link);
+        lease_keys_add(&l->keys, v);
     }
 }
 
-void lease_detach(struct version *v)
+void lease_detach(struct lease_table *t, struct version *v)
 {
-    decree_assert(!v->leased || version_lease(v)->id != 0);
     if (v->leased) {
-        list_del(&version_lease(v)->link);
+        struct lease *l = lease_find(t, version_lease(v)->id);
+
+        decree_assert(l != NULL); /* a lease ends after its keys */
+        lease_keys_remove(&l->keys, v);
     }
-}
-
-static int cmp_key(const void *a, const void *b)
-{
-    const struct bytes *x = a, *y = b;
-
-    decree_assert(x->len != 0 && y->len != 0);
-    return bytes_cmp(*x, *y);
-}
-
-/* The sorted keys of l; NULL if they pass the arena's ceiling. */
-static struct bytes *sorted_keys(struct lease *l, struct arena *arena, size_t *ret_n)
-{
-    struct bytes *keys;
-    size_t n = 0;
-
-    *ret_n = list_count(&l->keys);
-    keys = arena_alloc(arena, *ret_n * sizeof(*keys));
-    if (keys == NULL) {
-        return NULL;
-    }
-    list_for_each (it, &l->keys) {
-        decree_assert(!version_of_lease_link(it)->superseded);
-        keys[n++] = version_key(version_of_lease_link(it));
-    }
-    qsort(keys, n, sizeof(*keys), cmp_key);
-    return keys;
 }
 
 /* ---- log entries ---- */
@@ -210,31 +184,19 @@ int mvcc_lease_grant(struct mvcc *m, int64_t id, int64_t ttl_s, uint64_t now_ms)
     return 0;
 }
 
-/* The order of the keys on the lease depends on the member's past (a loaded snapshot changes it),
- * so they are sorted before the first delete. */
 int work_revoke(struct mvcc_work *w)
 {
     struct lease_end *x = &w->revoke;
 
-    decree_assert(x->deleted <= x->keys.n);
+    decree_assert(!w->write.in_txn);
     if (x->lease == NULL) {
         return DECREE_ELEASE_NOT_FOUND;
     }
-    for (; x->next != &x->lease->keys; x->next = x->next->next) {
+    while (x->lease->keys.n > 0) {
         if (w->steps == 0) {
             return 1;
         }
-        version_sort_add(&x->keys, version_of_lease_link(x->next));
-        work_spend(w, 1);
-    }
-    if (version_sort_step(&x->keys, &w->steps)) {
-        return 1;
-    }
-    for (; x->deleted < x->keys.n; x->deleted++) {
-        if (w->steps == 0) {
-            return 1;
-        }
-        write_delete_key(&w->write, version_key(version_sort_at(&x->keys, x->deleted)),
+        write_delete_key(&w->write, lease_keys_from(&x->lease->keys, (struct bytes){0}),
             x->expired ? MVCC_ACTION_EXPIRE : MVCC_ACTION_REVOKE);
         work_spend(w, 1);
     }
@@ -258,26 +220,32 @@ int mvcc_lease_info(const struct mvcc *m, int64_t id, uint64_t now_ms, bool keys
         ret->ttl = l->deadline_ms > now_ms ? (int64_t)((l->deadline_ms - now_ms) / 1000) : 0;
     }
     if (keys) {
-        ret->keys = sorted_keys(l, arena, &ret->n_keys);
-        return ret->keys != NULL ? 0 : DECREE_ETOO_LARGE;
+        struct bytes *list = arena_alloc(arena, l->keys.n * sizeof(*list));
+
+        if (list == NULL) {
+            return DECREE_ETOO_LARGE;
+        }
+        lease_keys_list(&l->keys, list);
+        ret->keys = list;
+        ret->n_keys = l->keys.n;
     }
     return 0;
 }
 
-void mvcc_lease_each_key(
-    const struct mvcc *m, int64_t id, bool (*visit)(void *arg, struct bytes key), void *arg)
+struct bytes mvcc_lease_key_from(const struct mvcc *m, int64_t id, struct bytes from)
 {
-    struct lease *l = lease_find(&m->leases, id);
+    const struct lease *l = lease_find(&m->leases, id);
 
     decree_assert(!m->working);
-    if (l == NULL) {
-        return;
-    }
-    list_for_each (it, &l->keys) {
-        if (!visit(arg, version_key(version_of_lease_link(it)))) {
-            return;
-        }
-    }
+    return l != NULL ? lease_keys_from(&l->keys, from) : (struct bytes){0};
+}
+
+uint64_t mvcc_lease_key_count(const struct mvcc *m, int64_t id)
+{
+    const struct lease *l = lease_find(&m->leases, id);
+
+    decree_assert(l == NULL || l->keys.n <= m->index.keys);
+    return l != NULL ? l->keys.n : 0;
 }
 
 int mvcc_lease_list(const struct mvcc *m, struct arena *arena, struct lease_list_reply *ret)

@@ -9,14 +9,13 @@
 #define DECREE_STORE_MVCC_LEASE_H
 
 #include "hmap.h"
-#include "list.h"
-#include "version.h"
+#include "lease_keys.h"
 
 struct lease {
     struct hmap_node node; /* by id */
     int64_t id;
     int64_t ttl_s;
-    struct list keys; /* version_lease.link of its keys' newest versions */
+    struct lease_keys keys;
     uint64_t deadline_ms;
     uint64_t timer_ms;
     size_t heap_at; /* place in the heap while leading */
@@ -53,6 +52,6 @@ struct lease_item *lease_table_list(const struct lease_table *t, bool by_end);
 
 /* v becomes the newest version of its key / no longer is. Nothing happens if v has no lease. */
 void lease_attach(struct lease_table *t, struct version *v);
-void lease_detach(struct version *v);
+void lease_detach(struct lease_table *t, struct version *v);
 
 #endif

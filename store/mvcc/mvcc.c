@@ -22,7 +22,6 @@ static void free_chain(struct version *v)
         struct version *prev = v->prev;
 
         decree_assert(prev == NULL || prev->superseded);
-        lease_detach(v);
         version_free(v);
         v = prev;
     }

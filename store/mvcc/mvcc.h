@@ -141,10 +141,10 @@ int mvcc_lease_info(const struct mvcc *m, int64_t id, uint64_t now_ms, bool keys
  * the shortest TTL. 0 or DECREE_ETOO_LARGE. */
 int mvcc_lease_list(const struct mvcc *m, struct arena *arena, struct lease_list_reply *ret);
 uint64_t mvcc_lease_count(const struct mvcc *m);
-/* Calls visit for each key of the lease, in no order, until visit returns false. An unknown lease
+/* The first key of the lease that is not before `from`; empty if there is none. An unknown lease
  * has no keys. */
-void mvcc_lease_each_key(
-    const struct mvcc *m, int64_t id, bool (*visit)(void *arg, struct bytes key), void *arg);
+struct bytes mvcc_lease_key_from(const struct mvcc *m, int64_t id, struct bytes from);
+uint64_t mvcc_lease_key_count(const struct mvcc *m, int64_t id);
 
 /* This member leads from now on. Every lease gets its full TTL plus extend_ms. Deadlines are spread
  * so that at most about 750 fall into the same second. */

@@ -28,8 +28,7 @@ struct version *version_new(
         memcpy(v->bytes + key.len, value.data, value.len);
     }
     if (lease != 0) {
-        version_lease(v)->id = lease;
-        list_init(&version_lease(v)->link);
+        *version_lease(v) = (struct version_lease){.id = lease};
     }
     return v;
 }
@@ -37,7 +36,7 @@ struct version *version_new(
 void version_free(struct version *v)
 {
     if (v != NULL && v->leased) {
-        decree_assert(list_empty(&version_lease(v)->link));
+        decree_assert(version_lease(v)->id != 0);
         free(version_lease(v));
     } else {
         free(v);

@@ -36,7 +36,7 @@ struct version {
 /* Lies in front of a version with a lease, so that versions without a lease do not pay for it. */
 struct version_lease {
     int64_t id;
-    struct list link; /* in the lease's list while this version is the newest of its key */
+    struct version *left, *right; /* lease_keys.h, while this version is the newest of its key */
 };
 
 _Static_assert(REQUEST_BYTES_MAX < 1 << 24, "a key length must fit into its bits");
@@ -84,12 +84,6 @@ static inline struct version_lease *version_lease(struct version *v)
 {
     decree_assert(v->leased);
     return (struct version_lease *)(void *)v - 1;
-}
-
-static inline struct version *version_of_lease_link(struct list *link)
-{
-    decree_assert(!list_empty(link));
-    return (struct version *)(void *)(list_entry(link, struct version_lease, link) + 1);
 }
 
 static inline int64_t version_lease_id(const struct version *v)

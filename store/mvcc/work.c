@@ -57,12 +57,7 @@ struct mvcc_work *mvcc_work_revoke(struct mvcc *m, int64_t id, bool expired)
     struct lease *l = lease_find(&m->leases, id);
 
     decree_assert(l == NULL || l->id == id);
-    w->revoke = (struct lease_end){
-        .lease = l,
-        .expired = expired,
-        .next = l != NULL ? l->keys.next : NULL,
-        .keys = {.target = SORT_KEY, .max = SIZE_MAX},
-    };
+    w->revoke = (struct lease_end){.lease = l, .expired = expired};
     return w;
 }
 
@@ -89,7 +84,6 @@ struct mvcc_work *mvcc_work_close(struct mvcc_work *w)
         /* Given up after its first change, the keyspace stays between two states. */
         w->m->working = w->m->working && w->write.changes != 0;
         mvcc_reader_close(w->txn.reader);
-        version_sort_deinit(&w->revoke.keys);
         free(w->kvs);
         free(w);
     }

@@ -3,7 +3,7 @@
  *
  *     delete   deletes the live keys of a range in their order
  *     txn      chooses the branches, checks everything that can fail, then runs the operations
- *     revoke   gathers the keys of the lease, sorts them and deletes them
+ *     revoke   deletes the keys of the lease in their order
  *
  * Nothing else changes the keyspace between two steps, so versions and cursors stay valid. A step
  * has a budget: each key looked at, compared, sorted or deleted costs 1. */
@@ -11,7 +11,6 @@
 #define DECREE_STORE_MVCC_WORK_H
 
 #include "keyspace.h"
-#include "version_sort.h"
 
 enum {
     /* Limits of one part of a reply. */
@@ -48,9 +47,6 @@ struct txn_run {
 struct lease_end {
     struct lease *lease; /* NULL: not found */
     bool expired;
-    struct list *next; /* next key of the lease to gather */
-    struct version_sort keys;
-    size_t deleted;
 };
 
 struct mvcc_work {

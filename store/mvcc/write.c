@@ -53,15 +53,15 @@ static void apply(struct write *w, struct version *v)
     v->mod = w->revision;
     v->sub = w->changes++;
     v->prev = old;
+    if (was_live) {
+        m->live_bytes -= version_cost(old);
+        lease_detach(&m->leases, old);
+    }
     if (!version_is_tombstone(v)) {
         v->create = was_live ? old->create : w->revision;
         v->version = was_live ? old->version + 1 : 1;
         m->live_bytes += version_cost(v);
         lease_attach(&m->leases, v);
-    }
-    if (was_live) {
-        m->live_bytes -= version_cost(old);
-        lease_detach(old);
     }
     if (old != NULL) {
         old->superseded = 1;

@@ -15,11 +15,10 @@ enum { HOST_TTL_S_MAX = 10 * 60 };
 
 /* ---- rules ---- */
 
-static void each_lease_key(
-    void *data, int64_t lease, bool (*visit)(void *arg, struct bytes key), void *arg)
+static struct bytes lease_key_from(void *data, int64_t lease, struct bytes from)
 {
     decree_assert(lease != 0);
-    mvcc_lease_each_key(data, lease, visit, arg);
+    return mvcc_lease_key_from(data, lease, from);
 }
 
 static int need_root(const struct auth *a, const char *user)
@@ -39,7 +38,7 @@ static int refuse_hosts(const struct auth *a, const char *user)
 /* The rules for each kind with RIGHT_RULE. */
 static int check_rule(struct store *s, const struct store_call *c)
 {
-    const struct auth_keyspace keyspace = {.data = s->mvcc, .each_lease_key = each_lease_key};
+    const struct auth_keyspace keyspace = {.data = s->mvcc, .lease_key_from = lease_key_from};
     const char *user = c->by.user;
     struct auth *a = s->auth;
     struct txn_request txn;

@@ -146,20 +146,10 @@ static int begin_revoke(struct store *s, int64_t id, bool expired)
     return begin_work(s, mvcc_work_revoke(s->mvcc, id, expired));
 }
 
-static bool note_key(void *has_keys, struct bytes key _unused_)
-{
-    decree_assert(!*(bool *)has_keys); /* the first key ends the visit */
-    *(bool *)has_keys = true;
-    return false;
-}
-
 static int begin_drop(struct store *s, int64_t id)
 {
-    bool has_keys = false;
-
     decree_assert(s->apply->entry.type == ENTRY_LEASE_DROP && !s->closed);
-    mvcc_lease_each_key(s->mvcc, id, note_key, &has_keys);
-    return has_keys ? 0 : begin_revoke(s, id, false);
+    return mvcc_lease_key_count(s->mvcc, id) > 0 ? 0 : begin_revoke(s, id, false);
 }
 
 /* ---- other entries ---- */

@@ -107,17 +107,29 @@ TEST(auth, deleted_role_allows_nothing)
     auth_free(a);
 }
 
-/* Lease 1 has the keys `a` and `secret`. */
-static void lease_keys(
-    void *data, int64_t lease, bool (*visit)(void *arg, struct bytes key), void *arg)
+/* The keys of lease 1, ascending. */
+struct leased {
+    const struct bytes *keys;
+    size_t n, lookups;
+};
+
+static struct bytes lease_key_from(void *data, int64_t lease, struct bytes from)
 {
-    (void)data;
-    if (lease == 1 && visit(arg, KEY("a"))) {
-        (void)visit(arg, KEY("secret"));
+    struct leased *l = data;
+
+    l->lookups++;
+    for (size_t i = 0; lease == 1 && i < l->n; i++) {
+        if (bytes_cmp(l->keys[i], from) >= 0) {
+            return l->keys[i];
+        }
     }
+    return no_end;
 }
 
-static const struct auth_keyspace keyspace = {.each_lease_key = lease_keys};
+static const struct bytes with_secret[] = {
+    {(const uint8_t *)"a", 1}, {(const uint8_t *)"secret", 6}};
+static const struct auth_keyspace keyspace = {
+    .data = &(struct leased){.keys = with_secret, .n = 2}, .lease_key_from = lease_key_from};
 
 TEST(auth, lease_with_a_foreign_key_is_out_of_reach)
 {
@@ -285,7 +297,73 @@ TEST(auth, a_write_that_overlaps_the_markers_needs_all_v2_keys)
     auth_free(a);
 }
 
-TEST_MAIN(UNIT(auth, a_write_that_overlaps_the_markers_needs_all_v2_keys),
+TEST(auth, a_request_looks_at_one_key_of_a_lease_in_each_span_of_rights)
+{
+    enum { KEYS = 200 };
+    uint8_t text[KEYS][2];
+    struct bytes keys[KEYS];
+    struct leased l = {.keys = keys, .n = KEYS};
+    const struct auth_keyspace space = {.data = &l, .lease_key_from = lease_key_from};
+    struct txn_op puts[TXN_OPS_MAX];
+    struct txn_request t = {.failure = puts, .n_failure = ARRAY_SIZE(puts)};
+    struct auth *a = make_auth();
+
+    for (size_t i = 0; i < KEYS; i++) {
+        text[i][0] = i < KEYS / 2 ? 'a' : 'x';
+        text[i][1] = (uint8_t)i;
+        keys[i] = bytes_make(text[i], 2);
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(puts); i++) {
+        puts[i] = (struct txn_op){OP_PUT, .put = {.key = keys[i], .lease = 1 + (int64_t)i % 2}};
+    }
+    assert_int_equal(grant(a, "r", AUTH_WRITE, KEY("a"), KEY("b")), 0);
+    assert_int_equal(grant(a, "r", AUTH_WRITE, KEY("x"), KEY("y")), 0);
+    assert_int_equal(auth_check_op(a, "u", (struct txn_op){OP_TXN, .txn = &t}, &space), 0);
+    assert_int_equal(l.lookups, 2 + 1 + 1); /* two spans, and the end of each lease */
+    auth_free(a);
+}
+
+/* Each subset of the keys as a lease, under each subset of the permissions. */
+TEST(auth, a_lease_needs_the_rights_of_its_keys_also_among_secrets_and_markers)
+{
+    const struct bytes keys[] = {KEY("/db"), KEY("_a"), KEY(PLAN_DIFFS "h\0/db"),
+        KEY(PLAN_DIFFS "h\0/web"), KEY(PLAN_VALUES "/db"), KEY(PLAN_VALUES "/web"),
+        KEY(PLAN_VALUES "0"), KEY(V2_MARKERS "file/db"), KEY("z")};
+    const struct bytes ranges[][2] = {{KEY("/db"), no_end}, {KEY("/w"), KEY("_")},
+        {KEY("/"), KEY("/e")}, {KEY("/"), KEY("\0")}, {KEY("_"), KEY(PLAN_VALUES)},
+        {KEY("_"), KEY("\0")}};
+
+    for (unsigned granted = 0; granted < 2u << ARRAY_SIZE(ranges); granted++) {
+        unsigned right = granted >> ARRAY_SIZE(ranges) != 0 ? AUTH_READ : AUTH_WRITE;
+        struct auth *a = make_auth();
+
+        for (size_t i = 0; i < ARRAY_SIZE(ranges); i++) {
+            assert_true(
+                (granted >> i & 1) == 0 || grant(a, "r", right, ranges[i][0], ranges[i][1]) == 0);
+        }
+        for (unsigned subset = 0; subset < 1u << ARRAY_SIZE(keys); subset++) {
+            struct bytes attached[ARRAY_SIZE(keys)];
+            struct leased l = {.keys = attached};
+            const struct auth_keyspace space = {.data = &l, .lease_key_from = lease_key_from};
+            bool passes = true;
+
+            for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+                bool is_free = right == AUTH_WRITE && bytes_starts_with(keys[i], KEY(V2_MARKERS));
+
+                if ((subset >> i & 1) != 0) {
+                    attached[l.n++] = keys[i];
+                    passes &= is_free || auth_check_keys(a, "u", right, keys[i], no_end) == 0;
+                }
+            }
+            assert_int_equal(auth_check_lease(a, "u", right, 1, &space) == 0, passes);
+        }
+        auth_free(a);
+    }
+}
+
+TEST_MAIN(UNIT(auth, a_request_looks_at_one_key_of_a_lease_in_each_span_of_rights),
+    UNIT(auth, a_lease_needs_the_rights_of_its_keys_also_among_secrets_and_markers),
+    UNIT(auth, a_write_that_overlaps_the_markers_needs_all_v2_keys),
     UNIT(auth, secrets_of_a_plan_have_the_rights_of_their_keys),
     UNIT(auth, users_and_roles_together_have_a_limit),
     UNIT(auth, everything_is_allowed_until_it_is_enabled),

@@ -237,21 +237,23 @@ static struct txn_request *make_txn(struct model *m, int depth)
     return t;
 }
 
-static void each_lease_key(
-    void *data, int64_t lease, bool (*visit)(void *arg, struct bytes key), void *arg)
+static struct bytes lease_key_from(void *data, int64_t lease, struct bytes from)
 {
     const struct model *m = data;
+    struct bytes first = {0};
 
     for (size_t i = 0; i < UNIVERSE; i++) {
-        if ((m->leases[lease] >> i & 1) != 0 && !visit(arg, m->keys[i])) {
-            return;
+        if ((m->leases[lease] >> i & 1) != 0 && bytes_cmp(m->keys[i], from) >= 0 &&
+            (first.len == 0 || bytes_cmp(m->keys[i], first) < 0)) {
+            first = m->keys[i];
         }
     }
+    return first;
 }
 
 static int check_request(struct model *m, const char *user)
 {
-    const struct auth_keyspace keyspace = {.data = m, .each_lease_key = each_lease_key};
+    const struct auth_keyspace keyspace = {.data = m, .lease_key_from = lease_key_from};
     const struct txn_op *op;
 
     m->needed = (struct key_sets){0};

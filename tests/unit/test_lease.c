@@ -1,9 +1,12 @@
 /* Leases. The test is the clock: times are any milliseconds. */
 #include "unit.h"
 
+#include <stdio.h>
+
 #include "err.h"
 #include "mvcc.h"
 #include "mvcc_whole.h"
+#include "splitmix.h"
 
 #define B(s) BYTES_LITERAL(s)
 
@@ -329,7 +332,39 @@ TEST(lease, renewals_leave_the_heap_alone_until_the_timer_fires)
     assert_int_equal(mvcc_lease_next_ms(f.m), 18500);
 }
 
-TEST_MAIN(UNIT(lease, grant_refuses_a_known_id_and_a_ttl_that_is_too_large),
+TEST(lease, many_keys_stay_in_order_while_they_come_and_go)
+{
+    enum { KEYS = 3000 };
+    _fixture_ f = setup();
+    int64_t lease_of[KEYS] = {0};
+    uint64_t seed = 1;
+    struct lease_reply r;
+    char key[16];
+    size_t n = 0;
+
+    assert_int_equal(mvcc_lease_grant(f.m, 1, 10, 0), 0);
+    assert_int_equal(mvcc_lease_grant(f.m, 2, 10, 0), 0);
+    for (size_t i = 0; i < 5 * KEYS; i++) {
+        size_t k = splitmix_next(&seed) % KEYS;
+
+        (void)snprintf(key, sizeof(key), "%04zu", k);
+        lease_of[k] = (int64_t)(splitmix_next(&seed) % 3);
+        put(&f, key, lease_of[k]);
+    }
+    assert_int_equal(mvcc_lease_info(f.m, 1, 0, true, &f.arena, &r), 0);
+    for (size_t k = 0; k < KEYS; k++) {
+        struct bytes next = n < r.n_keys ? r.keys[n] : (struct bytes){0};
+
+        (void)snprintf(key, sizeof(key), "%04zu", k);
+        assert_true(bytes_eq(mvcc_lease_key_from(f.m, 1, bytes_str(key)), next));
+        assert_int_equal(bytes_eq(next, bytes_str(key)), lease_of[k] == 1);
+        n += lease_of[k] == 1;
+    }
+    assert_int_equal(mvcc_lease_key_count(f.m, 1), n);
+}
+
+TEST_MAIN(UNIT(lease, many_keys_stay_in_order_while_they_come_and_go),
+    UNIT(lease, grant_refuses_a_known_id_and_a_ttl_that_is_too_large),
     UNIT(lease, list_begins_with_the_lease_that_ends_first),
     UNIT(lease, keys_follow_the_last_put_and_the_delete),
     UNIT(lease, a_put_with_an_unknown_lease_is_refused),
