@@ -218,7 +218,7 @@ struct store_call {
     store_cb cb;
     store_part_cb part; /* NULL: no parts; a large reply then blocks the loop for long */
     void *data;         /* for the callbacks */
-    const void *owner;  /* large ranges of different owners get equal shares; not dereferenced */
+    const void *owner;  /* costly reads of different owners get equal shares; not dereferenced */
 
     /* ---- set by the store ---- */
     struct list link_;      /* in the list for its state */

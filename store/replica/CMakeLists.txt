@@ -1,8 +1,8 @@
 # One member without a loop: it runs in the simulator unchanged.
 decree_library(alarms SOURCES alarms.c wire.c LIBS decree_request)
 decree_library(replica
-    SOURCES access.c admission.c alarm_rules.c apply.c auto_compaction.c backup.c base.c calls.c client_hash.c compaction.c
-        consistency_check.c disk_repair.c entry_codec.c figures.c force_new_cluster.c
+    SOURCES access.c admission.c alarm_rules.c apply.c auto_compaction.c backup.c base.c call_queue.c calls.c
+        client_hash.c compaction.c consistency_check.c disk_repair.c entry_codec.c figures.c force_new_cluster.c
         forwarded_calls.c forwarded_once.c founding.c frame_codec.c hand_over.c heartbeat_stats.c identity.c
         incarnations.c join.c large_read.c leadership.c lease_clock.c links.c log_cut.c log_memory.c log_writes.c members.c
         membership.c moved_members.c proposals.c publication.c raft_frames.c read_rounds.c read_txn.c

@@ -2,13 +2,14 @@
  *
  *     released --keys--> ready --some in each turn--> answered, or read in slices (large_read.c,
  *         |--members, alarms, status--> answered at once                            read_txn.c)
- *         `--large txns, lists of leases--> costly --one in each turn, after the others--> the same
+ *         `--large txns, lists of leases--> costly --one at a time, after the others--> the same
  *
- * All other reads wait while a costly read is answered. */
+ * All other work waits while a txn is answered. So a txn that took many turns is followed by as many
+ * turns without a costly read. They pass in microseconds if there is no other work. */
 #include "reads.h"
 
 #include "access.h"
-#include "calls.h"
+#include "call_queue.h"
 #include "large_read.h"
 #include "lease_clock.h"
 #include "links.h"
@@ -23,16 +24,19 @@ enum {
 };
 
 struct reads {
-    struct list ready, costly;
+    struct list ready;
+    struct call_queue costly;
+    bool has_closed;     /* the last read has closed the keyspace beyond its turn */
+    uint64_t rest_turns; /* before the next costly read */
 };
 
-static const struct call_state ready, costly;
+static const struct call_state ready;
 
 static void init(struct store *s)
 {
     decree_assert(s->raft == NULL);
     list_init(&s->reads->ready);
-    list_init(&s->reads->costly);
+    call_queue_init(&s->reads->costly);
 }
 
 static void answer_status(const struct store *s, struct store_status_reply *ret)
@@ -120,7 +124,7 @@ void reads_serve(struct store *s, struct store_call *c)
 {
     decree_assert(!list_empty(&c->link_));
     if (is_costly(s, c)) {
-        call_move(s, c, &costly, &s->reads->costly);
+        call_queue_add(s, &s->reads->costly, c);
     } else if (c->kind == STORE_RANGE || c->kind == STORE_TXN || s->closed) {
         call_move(s, c, &ready, &s->reads->ready);
     } else {
@@ -160,19 +164,52 @@ void reads_release(struct store *s)
     }
 }
 
+static void serve_costly(struct store *s)
+{
+    struct reads *r = s->reads;
+    struct store_call *c;
+
+    decree_assert(!s->closed);
+    if (r->rest_turns > 0) {
+        r->rest_turns--;
+    } else if (!call_queue_is_empty(&r->costly)) {
+        c = call_queue_next(&r->costly);
+        r->rest_turns = c->kind == STORE_TXN ? mvcc_txn_visits(s->mvcc, &c->txn) / WORK_STEPS : 0;
+        serve(s, c);
+    }
+}
+
 static bool turn(struct store *s)
 {
     struct reads *r = s->reads;
 
+    if (s->closed) {
+        return false;
+    }
+    if (r->has_closed) { /* the txn has ended in this turn: entries are applied in the next turn */
+        r->has_closed = false;
+        replica_mark(s);
+        return false;
+    }
     while (!s->closed && s->read_keys_left > 0 && !list_empty(&r->ready)) {
         decree_assert(call_first(&r->ready)->state_ == &ready);
         serve(s, call_first(&r->ready));
         s->read_keys_left -= MIN(s->read_keys_left, (size_t)COST_KEYS);
     }
-    if (!s->closed && !list_empty(&r->costly)) {
-        serve(s, call_first(&r->costly));
+    if (!s->closed) {
+        serve_costly(s);
     }
-    return (!list_empty(&r->ready) || !list_empty(&r->costly)) && !s->closed;
+    r->has_closed = s->closed;
+    if (!list_empty(&r->ready) || !call_queue_is_empty(&r->costly)) {
+        replica_mark(s);
+    }
+    return false;
 }
 
-const struct replica_part reads_part = {REPLICA_STATE(reads), .init = init, .turn = turn};
+static void deinit(struct store *s)
+{
+    decree_assert(list_empty(&s->reads->ready));
+    call_queue_deinit(&s->reads->costly);
+}
+
+const struct replica_part reads_part = {REPLICA_STATE(reads), .init = init, .turn = turn, .deinit = deinit};

@@ -219,6 +219,45 @@ TEST(long_work, small_reads_go_before_large_txns)
     sim_deinit(&s);
 }
 
+TEST(long_work, a_write_is_applied_between_two_large_txns)
+{
+    struct sim_call put = {.call = {.kind = STORE_PUT, .put = {.key = BYTES_LITERAL("x")}}};
+    struct big b[2] = {0};
+    struct sim s;
+    size_t leader;
+
+    start(&s, 1, &leader);
+    read_all(&s, leader, &b[0], false);
+    read_all(&s, leader, &b[1], false);
+    run_into(&s, &b[0]);
+    sim_submit(&s, leader, &put);
+    run_into(&s, &b[1]);
+    assert_true(put.done);
+    sim_settle(&s);
+    assert_int_equal(b[1].n, KEYS);
+    sim_deinit(&s);
+}
+
+TEST(long_work, owners_of_large_txns_take_turns)
+{
+    struct big greedy[4] = {0}, other = {.call.owner = &other};
+    struct sim s;
+    size_t leader;
+
+    start(&s, 1, &leader);
+    for (size_t i = 0; i < ARRAY_SIZE(greedy); i++) {
+        greedy[i].call.owner = greedy;
+        read_all(&s, leader, &greedy[i], false);
+    }
+    read_all(&s, leader, &other, false);
+    run_into(&s, &other);
+    assert_int_equal(greedy[1].parts, 0);
+    store_cancel(other.replica, &greedy[2].call);
+    sim_settle(&s);
+    assert_int_equal(greedy[3].n, KEYS);
+    sim_deinit(&s);
+}
+
 TEST(long_work, a_cancelled_delete_still_deletes_all_keys)
 {
     struct big b = {.cancel_at = 2};
@@ -385,6 +424,8 @@ TEST_MAIN(UNIT(long_work, heartbeats_are_sent_while_many_keys_are_deleted),
     UNIT(long_work, a_follower_returns_the_deleted_keys_to_its_client),
     UNIT(long_work, a_large_txn_does_not_see_later_writes),
     UNIT(long_work, small_reads_go_before_large_txns),
+    UNIT(long_work, a_write_is_applied_between_two_large_txns),
+    UNIT(long_work, owners_of_large_txns_take_turns),
     UNIT(long_work, a_cancelled_delete_still_deletes_all_keys),
     UNIT(long_work, no_entry_is_applied_during_a_txn_that_reads),
     UNIT(long_work, a_cancelled_txn_does_not_block_later_writes),
