@@ -78,6 +78,8 @@ struct hmap_node *hmap_next_same(const struct hmap_node *node)
 static struct hmap_node *first_from(const struct hmap *m, size_t i)
 {
     for (; i < m->n_buckets; i++) {
+        /* Nodes lie anywhere in memory: without this, a walk waits for each of them. */
+        __builtin_prefetch(m->buckets[(i + 16) & (m->n_buckets - 1)]);
         if (m->buckets[i] != NULL) {
             return m->buckets[i];
         }

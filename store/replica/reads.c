@@ -2,10 +2,11 @@
  *
  *     released --keys--> ready --some in each turn--> answered, or read in slices (large_read.c,
  *         |--members, alarms, status--> answered at once                            read_txn.c)
- *         `--large txns, lists of leases--> costly --one at a time, after the others--> the same
+ *         `--large txns, long lists of leases or their keys--> queued --one at a time--> the same
  *
- * All other work waits while a txn is answered. So a txn that took many turns is followed by as many
- * turns without a costly read. They pass in microseconds if there is no other work. */
+ * All other work waits while a txn is answered. So a txn that took many turns is followed by as
+ * many turns without a large txn. They pass in microseconds if there is no other work. A list is
+ * answered in one piece, so long lists share an allowance that grows with time. */
 #include "reads.h"
 
 #include "access.h"
@@ -19,15 +20,17 @@
 #include "txn_cost.h"
 
 enum {
-    COST_KEYS = 10,   /* the least cost of a read, in keys */
-    LEASES_FEW = 1000 /* sorted and encoded in 0.1 milliseconds */
+    COST_KEYS = 10,       /* the least cost of a read, in keys */
+    LIST_FEW = 1000,      /* leases or keys of a lease: listed and encoded in 0.1 milliseconds */
+    LISTED_PER_MS = 1000, /* so long lists take 10 to 30 % of the loop's time */
 };
 
 struct reads {
     struct list ready;
-    struct call_queue costly;
-    bool has_closed;     /* the last read has closed the keyspace beyond its turn */
-    uint64_t rest_turns; /* before the next costly read */
+    struct call_queue txns, lists;
+    bool has_closed;        /* the last read has closed the keyspace beyond its turn */
+    uint64_t rest_turns;    /* before the next large txn */
+    uint64_t lists_paid_ms; /* when the allowance will have paid for all answered lists */
 };
 
 static const struct call_state ready;
@@ -36,7 +39,8 @@ static void init(struct store *s)
 {
     decree_assert(s->raft == NULL);
     list_init(&s->reads->ready);
-    call_queue_init(&s->reads->costly);
+    call_queue_init(&s->reads->txns);
+    call_queue_init(&s->reads->lists);
 }
 
 static void answer_status(const struct store *s, struct store_status_reply *ret)
@@ -112,20 +116,26 @@ static void serve(struct store *s, struct store_call *c)
     }
 }
 
-static bool is_costly(const struct store *s, const struct store_call *c)
+/* The leases, or keys of a lease, in the answer. */
+static uint64_t listed(const struct store *s, const struct store_call *c)
 {
     decree_assert(c->payload_ == NULL); /* no write */
-    return (c->kind == STORE_TXN && txn_cost_is_high(s, &c->txn)) ||
-        (c->kind == STORE_LEASE_TTL && c->lease_ttl.keys) ||
-        (c->kind == STORE_LEASE_LIST && mvcc_lease_count(s->mvcc) > LEASES_FEW);
+    if (c->kind == STORE_LEASE_TTL && c->lease_ttl.keys) {
+        return mvcc_lease_key_count(s->mvcc, c->lease_ttl.id);
+    }
+    return c->kind == STORE_LEASE_LIST ? mvcc_lease_count(s->mvcc) : 0;
 }
 
 void reads_serve(struct store *s, struct store_call *c)
 {
+    uint64_t n = listed(s, c);
+
     decree_assert(!list_empty(&c->link_));
-    if (is_costly(s, c)) {
-        call_queue_add(s, &s->reads->costly, c);
-    } else if (c->kind == STORE_RANGE || c->kind == STORE_TXN || s->closed) {
+    if (c->kind == STORE_TXN && txn_cost_is_high(s, &c->txn)) {
+        call_queue_add(s, &s->reads->txns, c);
+    } else if (n > LIST_FEW) {
+        call_queue_add(s, &s->reads->lists, c);
+    } else if (c->kind == STORE_RANGE || c->kind == STORE_TXN || n > 0 || s->closed) {
         call_move(s, c, &ready, &s->reads->ready);
     } else {
         serve(s, c);
@@ -164,17 +174,31 @@ void reads_release(struct store *s)
     }
 }
 
+/* Lists may be ahead of their allowance by a tick, since only the next tick is sure to bring a
+ * turn. */
+static bool list_is_due(struct store *s)
+{
+    decree_assert(s->o.heartbeat_ms > 0);
+    return !call_queue_is_empty(&s->reads->lists) &&
+        s->reads->lists_paid_ms <= replica_now(s) + s->o.heartbeat_ms;
+}
+
 static void serve_costly(struct store *s)
 {
     struct reads *r = s->reads;
     struct store_call *c;
 
     decree_assert(!s->closed);
+    if (list_is_due(s)) {
+        c = call_queue_next(&r->lists);
+        r->lists_paid_ms = MAX(r->lists_paid_ms, replica_now(s)) + listed(s, c) / LISTED_PER_MS;
+        serve(s, c);
+    }
     if (r->rest_turns > 0) {
         r->rest_turns--;
-    } else if (!call_queue_is_empty(&r->costly)) {
-        c = call_queue_next(&r->costly);
-        r->rest_turns = c->kind == STORE_TXN ? mvcc_txn_visits(s->mvcc, &c->txn) / WORK_STEPS : 0;
+    } else if (!call_queue_is_empty(&r->txns)) {
+        c = call_queue_next(&r->txns);
+        r->rest_turns = mvcc_txn_visits(s->mvcc, &c->txn) / WORK_STEPS;
         serve(s, c);
     }
 }
@@ -192,15 +216,18 @@ static bool turn(struct store *s)
         return false;
     }
     while (!s->closed && s->read_keys_left > 0 && !list_empty(&r->ready)) {
-        decree_assert(call_first(&r->ready)->state_ == &ready);
-        serve(s, call_first(&r->ready));
-        s->read_keys_left -= MIN(s->read_keys_left, (size_t)COST_KEYS);
+        struct store_call *c = call_first(&r->ready);
+        size_t cost = COST_KEYS + (size_t)listed(s, c);
+
+        decree_assert(c->state_ == &ready);
+        serve(s, c);
+        s->read_keys_left -= MIN(s->read_keys_left, cost);
     }
     if (!s->closed) {
         serve_costly(s);
     }
     r->has_closed = s->closed;
-    if (!list_empty(&r->ready) || !call_queue_is_empty(&r->costly)) {
+    if (!list_empty(&r->ready) || !call_queue_is_empty(&r->txns) || list_is_due(s)) {
         replica_mark(s);
     }
     return false;
@@ -209,7 +236,9 @@ static bool turn(struct store *s)
 static void deinit(struct store *s)
 {
     decree_assert(list_empty(&s->reads->ready));
-    call_queue_deinit(&s->reads->costly);
+    call_queue_deinit(&s->reads->txns);
+    call_queue_deinit(&s->reads->lists);
 }
 
-const struct replica_part reads_part = {REPLICA_STATE(reads), .init = init, .turn = turn, .deinit = deinit};
+const struct replica_part reads_part = {
+    REPLICA_STATE(reads), .init = init, .turn = turn, .deinit = deinit};

@@ -105,6 +105,26 @@ TEST(lease, list_begins_with_the_lease_that_ends_first)
     assert_true(r.n == 8 && r.ids[0] == 7 && r.ids[1] == 6 && r.ids[7] == 5);
 }
 
+TEST(lease, a_long_list_is_ordered_by_end_and_then_by_id)
+{
+    _fixture_ f = setup();
+    struct lease_list_reply r;
+    uint64_t seed = 1;
+
+    for (int i = 0; i < 2000; i++) {
+        int64_t id = (int64_t)splitmix_next(&seed) / (INT64_C(1) << i % 40);
+
+        assert_int_equal(mvcc_lease_grant(f.m, id, INT64_C(1) << i % 33, 0), 0);
+    }
+    assert_int_equal(mvcc_lease_list(f.m, &f.arena, &r), 0);
+    assert_int_equal(r.n, 2000);
+    for (size_t i = 1; i < r.n; i++) {
+        int64_t before = left(&f, r.ids[i - 1], 0), after = left(&f, r.ids[i], 0);
+
+        assert_true(before < after || (before == after && r.ids[i - 1] < r.ids[i]));
+    }
+}
+
 TEST(lease, keys_follow_the_last_put_and_the_delete)
 {
     _fixture_ f = setup();
@@ -366,6 +386,7 @@ TEST(lease, many_keys_stay_in_order_while_they_come_and_go)
 TEST_MAIN(UNIT(lease, many_keys_stay_in_order_while_they_come_and_go),
     UNIT(lease, grant_refuses_a_known_id_and_a_ttl_that_is_too_large),
     UNIT(lease, list_begins_with_the_lease_that_ends_first),
+    UNIT(lease, a_long_list_is_ordered_by_end_and_then_by_id),
     UNIT(lease, keys_follow_the_last_put_and_the_delete),
     UNIT(lease, a_put_with_an_unknown_lease_is_refused),
     UNIT(lease, revoke_deletes_its_keys_in_order_in_one_revision),
