@@ -1,8 +1,10 @@
 /* decreed: reads the options and becomes the process chosen by --role. */
 #include <errno.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -93,14 +95,20 @@ static _noreturn_ void become_agent(const struct options *o)
     _exit(EXIT_USAGE);
 }
 
+/* The agent waits for this eventfd of the store, so that it writes nothing in a refused start. */
+static int checked_fd = -1;
+
 static void run_store(void *data)
 {
     log_set_tag("store");
-    _exit(store_main(data));
+    _exit(store_main(data, checked_fd));
 }
 
 static void run_agent(void *data)
 {
+    if (checked_fd >= 0) {
+        (void)poll(&(struct pollfd){.fd = checked_fd, .events = POLLIN}, 1, -1);
+    }
     (void)unsetenv("NOTIFY_SOCKET"); /* the store says when this host is ready */
     become_agent(data);
 }
@@ -135,6 +143,7 @@ static int run_both(struct options *o)
                  "and send SIGHUP",
             dir);
     }
+    checked_fd = eventfd(0, EFD_CLOEXEC);
     return supervise(children);
 }
 
@@ -142,7 +151,7 @@ static int run(struct options *o)
 {
     switch (role_of_process(o)) {
     case ROLE_STORE:
-        return store_main(o);
+        return store_main(o, -1);
     case ROLE_AGENT:
         become_agent(o);
     case ROLE_BOTH:

@@ -264,7 +264,7 @@ static int as_store_user(
     if (pid == 0) {
         int rc = leave_session(output[1], reterr);
 
-        rc = rc == 0 ? privileges_drop(STORE_USER, h->data_dir, reterr) : rc;
+        rc = rc == 0 ? privileges_drop(STORE_USER, h->data_dir, NULL, NULL, reterr) : rc;
         rc = rc == 0 ? step(h, reterr) : rc;
         if (rc < 0) {
             report(reterr);

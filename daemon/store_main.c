@@ -7,6 +7,7 @@
 #include <malloc.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <uv.h>
 
@@ -156,10 +157,10 @@ static void raise_file_limit(void)
     }
 }
 
-static int open_node(
-    struct store_process *p, const struct options *o, struct addresses *a, struct err *reterr)
+static struct node_options node_options_of(struct store_process *p, const char *data_dir)
 {
-    _cleanup_free_ char *data_dir = option_data_dir(o);
+    const struct options *o = p->o;
+    struct addresses *a = &p->addresses;
     size_t n_peers = option_list(o, OPT_LISTEN_PEER_URLS)->n;
     struct node_options options = {
         .name = option_string(o, OPT_NAME),
@@ -190,6 +191,31 @@ static int open_node(
     if (option_flag(o, OPT_ENABLE_V2) && !option_is_set(o, OPT_AUTO_COMPACTION_RETENTION)) {
         options.history_revisions_min = V2_HISTORY_EVENTS;
     }
+    return options;
+}
+
+static int check_node(struct store_process *p, const char *data_dir, struct err *reterr)
+{
+    struct node_options options = node_options_of(p, data_dir);
+
+    if (option_flag(p->o, OPT_SECURE)) { /* secure_new finds the other members */
+        options.initial_cluster = NULL;
+        options.initial_cluster_existing = false;
+    }
+    return node_check(&options, reterr);
+}
+
+static int open_tls(void *data, struct err *reterr)
+{
+    struct store_process *p = data;
+
+    return store_tls_open(&p->tls, p->o, reterr);
+}
+
+static int open_node(struct store_process *p, const char *data_dir, struct err *reterr)
+{
+    struct node_options options = node_options_of(p, data_dir);
+
     if (p->secure != NULL && secure_initial_cluster(p->secure) != NULL) {
         options.initial_cluster = secure_initial_cluster(p->secure);
         options.initial_cluster_existing = true;
@@ -297,7 +323,8 @@ static void undo_start(struct store_process *p)
     }
 }
 
-static int start(struct store_process *p, const struct options *o, struct err *reterr)
+static int start(
+    struct store_process *p, const struct options *o, int checked_fd, struct err *reterr)
 {
     _cleanup_free_ char *data_dir = option_data_dir(o);
     int rc = kept_sockets_receive(o, reterr);
@@ -305,13 +332,13 @@ static int start(struct store_process *p, const struct options *o, struct err *r
     if (rc == 0) {
         rc = addresses_open(o, &p->addresses, reterr);
     }
-    /* After the sockets, since only root may bind ports below 1024. */
     if (rc == 0) {
-        rc = privileges_drop(o->values[OPT_USER], data_dir, reterr);
+        rc = check_node(p, data_dir, reterr);
     }
-    /* The user of the store must be able to read changed files later. */
+    /* After the sockets, since only root may bind ports below 1024. The user of the store opens the
+     * certificates, since it must be able to read changed files later. */
     if (rc == 0) {
-        rc = store_tls_open(&p->tls, o, reterr);
+        rc = privileges_drop(o->values[OPT_USER], data_dir, open_tls, p, reterr);
     }
     if (rc == 0 && option_flag(o, OPT_SECURE)) {
         rc = secure_new(o, &p->addresses, &p->tls, &p->secure, reterr);
@@ -321,9 +348,12 @@ static int start(struct store_process *p, const struct options *o, struct err *r
     (void)uv_signal_start(&p->interrupt, on_signal, SIGINT);
     /* open_node may found a cluster, which cannot be taken back: everything that may fail because
      * of an option comes before it. */
+    if (rc == 0 && checked_fd >= 0) {
+        (void)eventfd_write(checked_fd, 1);
+    }
     if (rc == 0) {
         notify_status("reads its data");
-        rc = open_node(p, o, &p->addresses, reterr);
+        rc = open_node(p, data_dir, reterr);
     }
     if (rc == 0) {
         before_sleep_start(&p->before_sleep, &p->loop, before_sleep, p);
@@ -345,7 +375,7 @@ static const char *sandbox_hint(int rc)
         : "";
 }
 
-int store_main(const struct options *o)
+int store_main(const struct options *o, int checked_fd)
 {
     struct store_process p = {.o = o};
     _cleanup_err_ struct err e = {0};
@@ -361,7 +391,7 @@ int store_main(const struct options *o)
     (void)uv_signal_init(&p.loop, &p.terminate);
     (void)uv_signal_init(&p.loop, &p.interrupt);
     p.terminate.data = p.interrupt.data = &p;
-    rc = start(&p, o, &e);
+    rc = start(&p, o, checked_fd, &e);
     if (rc < 0) {
         log_error("cannot start: %s%s", e.text != NULL ? e.text : err_text(rc), sandbox_hint(rc));
         undo_start(&p);

@@ -57,6 +57,10 @@ struct node_options {
 
 struct node;
 
+/* Finds the mistakes that node_open would find in the options and in a directory without data.
+ * Writes nothing, and asks no other member. */
+int node_check(const struct node_options *options, struct err *reterr);
+
 /* Recovers the data directory or founds a cluster there, listens for other members and starts.
  * Blocks while it reads the disk, which can take seconds. The caller must run the loop afterwards,
  * also if node_open fails, since handles are closed asynchronously. Errors: DECREE_EINVALID_CONFIG,

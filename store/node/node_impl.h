@@ -105,6 +105,8 @@ void node_links_update(struct node *n);
  * lists only `self`. */
 int node_join_ask(void *node, const struct members *founders, const struct store_member *self,
     struct members_answer *ret, struct err *reterr);
+/* Refuses a list without another member to ask. */
+int node_join_check(const struct members *founders, struct err *reterr);
 
 /* ---- node_joiners.c: other processes join ---- */
 

@@ -62,11 +62,21 @@ static bool ask_member(struct asking *a, const struct store_member *member)
     return false;
 }
 
+int node_join_check(const struct members *founders, struct err *reterr)
+{
+    return founders->n > 1
+        ? 0
+        : err_set(reterr, DECREE_EINVALID_CONFIG,
+              "the initial cluster lists %s alone: to join a running cluster, list the members of "
+              "that cluster as well",
+              founders->list[0].name);
+}
+
 int node_join_ask(void *node, const struct members *founders, const struct store_member *self,
     struct members_answer *ret, struct err *reterr)
 {
     struct asking a = {.tls = ((const struct node *)node)->peer_tls};
-    int err = 0;
+    int err = node_join_check(founders, reterr);
 
     for (size_t i = 0; i < founders->n; i++) {
         if (&founders->list[i] != self && ask_member(&a, &founders->list[i])) {
@@ -74,12 +84,7 @@ int node_join_ask(void *node, const struct members *founders, const struct store
         }
     }
     *ret = a.best;
-    if (a.best.members.n == 0 && founders->n == 1) {
-        err = err_set(reterr, DECREE_EINVALID_CONFIG,
-            "the initial cluster lists %s alone: to join a running cluster, list the members of "
-            "that cluster as well",
-            self->name);
-    } else if (a.best.members.n == 0) {
+    if (err == 0 && a.best.members.n == 0) {
         err = err_set(reterr, -EHOSTUNREACH,
             "no member of the initial cluster answers, and at least one must run: %s",
             strbuf_cstr(&a.why));

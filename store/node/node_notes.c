@@ -12,7 +12,6 @@
 #include "file.h"
 #include "log.h"
 
-#define INCARNATION_FILE "incarnation"
 #define FORCED_FILE "forced-new-cluster"
 
 enum { INCARNATION_TEXT = 17 }; /* hex digits and a newline */
@@ -24,7 +23,7 @@ static int write_incarnation(const char *data_dir, uint64_t incarnation, struct 
     char text[INCARNATION_TEXT + 1];
 
     (void)snprintf(text, sizeof(text), "%016" PRIx64 "\n", incarnation);
-    return file_save(data_dir, INCARNATION_FILE, bytes_str(text), reterr);
+    return file_save(data_dir, NODE_INCARNATION_FILE, bytes_str(text), reterr);
 }
 
 static uint64_t parse_incarnation(const char *text)
@@ -38,7 +37,7 @@ static uint64_t parse_incarnation(const char *text)
 int node_incarnation_load(const char *data_dir, bool is_new, uint64_t known, uint64_t fresh,
     uint64_t *ret, struct err *reterr)
 {
-    _cleanup_free_ char *path = xasprintf("%s/" INCARNATION_FILE, data_dir);
+    _cleanup_free_ char *path = xasprintf("%s/" NODE_INCARNATION_FILE, data_dir);
     _cleanup_strbuf_ struct strbuf text = {0};
     int err;
 

@@ -9,6 +9,8 @@
 
 #include "err.h"
 
+#define NODE_INCARNATION_FILE "incarnation"
+
 #define NODE_REMOVED_FILE "removed"
 
 /* Reads the incarnation into *ret: a random number by which the cluster tells this directory from a

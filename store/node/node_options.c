@@ -1,5 +1,12 @@
-/* Fills in a node's options: defaults, and the list of founding members. */
+/* Fills in a node's options: defaults, and the list of founding members. Checks them before
+ * anything is written. */
+#include <errno.h>
+#include <unistd.h>
+
+#include "identity.h"
 #include "node_impl.h"
+#include "node_notes.h"
+#include "wal_disk.h"
 
 enum {
     HEARTBEAT_MS = 100,
@@ -54,4 +61,35 @@ int node_options_founders(const struct node_options *o, struct members *ret, str
     }
     lone = lone_cluster(o);
     return members_parse(lone, token, ret, reterr);
+}
+
+/* Each start that has founded or joined a cluster leaves this file. A closed directory may have it
+ * too: node_open then names the owner. */
+static bool may_have_started(const char *data_dir)
+{
+    _cleanup_free_ char *path = xasprintf("%s/" NODE_INCARNATION_FILE, data_dir);
+
+    return access(path, F_OK) == 0 || errno != ENOENT;
+}
+
+int node_check(const struct node_options *options, struct err *reterr)
+{
+    struct node_options o = *options;
+    _cleanup_(members_deinit) struct members founders = {0};
+    const struct replica_options replica = {.name = o.name,
+        .data_dir = o.data_dir,
+        .founders = &founders,
+        .force_new_cluster = o.force_new_cluster,
+        .peer_urls = o.initial_advertise_peer_urls,
+        .n_peer_urls = o.n_initial_advertise_peer_urls};
+    int err = node_options_complete(&o, reterr);
+
+    err = err == 0 ? node_options_founders(&o, &founders, reterr) : err;
+    err = err == 0 ? wal_disk_check(o.data_dir, reterr) : err;
+    if (err != 0 || may_have_started(o.data_dir)) {
+        return MIN(err, 0); /* a member with data may keep an old list of founders */
+    }
+    err = identity_check_force(&replica, reterr);
+    err = err == 0 ? identity_check_founding(&replica, reterr) : err;
+    return err == 0 && o.initial_cluster_existing ? node_join_check(&founders, reterr) : err;
 }

@@ -25,6 +25,8 @@ struct posix_disk {
     int data_fd; /* the data directory */
     int lock_fd; /* the lock lasts while this is open */
     int dir_fds[WAL_DIR_END_];
+    bool made_lock; /* attach has made the file, and holds its lock */
+    char *made_dir; /* owned; the data directory if attach has made it, or NULL */
 };
 
 struct posix_file {
@@ -245,6 +247,8 @@ int wal_disk_give(const char *dir, uid_t uid, gid_t gid, struct err *reterr)
 static int take_lock(struct posix_disk *d, const char *dir, struct err *reterr)
 {
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    bool is_new = !file_exists(dir, "LOCK");
+    struct stat st;
     int rc;
 
     decree_assert(d->data_fd >= 0 && d->lock_fd < 0);
@@ -266,6 +270,11 @@ static int take_lock(struct posix_disk *d, const char *dir, struct err *reterr)
             "the data directory %s is in use by process %.*s: stop it first", dir,
             (int)strcspn(pid, "\n"), pid);
     }
+    if (fstat(d->lock_fd, &st) == 0 && st.st_nlink == 0) { /* see remove_unused */
+        return err_set(
+            reterr, -EBUSY, "another process has just used the data directory %s: try again", dir);
+    }
+    d->made_lock = is_new;
     if (ftruncate(d->lock_fd, 0) < 0 || dprintf(d->lock_fd, "%ld\n", (long)getpid()) < 0) {
         return err_because(reterr, -errno, "cannot write %s/LOCK", dir);
     }
@@ -301,11 +310,31 @@ static int sync_parent(int dir_fd)
     return parent < 0 ? 0 : dir_sync_fd(parent);
 }
 
+/* A joining member learns only after attach whether the cluster takes it. A refused start leaves
+ * nothing behind. Data is safe here: the kernel removes only empty directories. */
+static void remove_unused(const struct posix_disk *d)
+{
+    decree_assert(d->made_lock && d->lock_fd >= 0);
+    for (int i = 0; i < WAL_DIR_END_; i++) {
+        if (unlinkat(d->data_fd, dir_names[i], AT_REMOVEDIR) < 0 && errno != ENOENT) {
+            return;
+        }
+    }
+    if (unlinkat(d->data_fd, "LOCK", 0) == 0 && d->made_dir != NULL) {
+        (void)rmdir(d->made_dir);
+    }
+}
+
 static void posix_detach(struct wal_disk *base)
 {
     struct posix_disk *d = disk_of(base);
 
     decree_assert(d->lock_fd < 0 || d->data_fd >= 0);
+    if (d->made_lock) {
+        remove_unused(d);
+    }
+    d->made_lock = false;
+    free(TAKE_PTR(d->made_dir));
     for (int i = 0; i < WAL_DIR_END_; i++) {
         cleanup_close_(&d->dir_fds[i]);
         d->dir_fds[i] = -1;
@@ -317,10 +346,12 @@ static void posix_detach(struct wal_disk *base)
 
 static int attach_steps(struct posix_disk *d, const char *dir, struct err *reterr)
 {
-    int rc = dir_make(dir, reterr);
     struct stat st;
+    int rc;
 
     decree_assert(d->data_fd < 0 && d->lock_fd < 0);
+    d->made_dir = access(dir, F_OK) < 0 ? xstrdup(dir) : NULL;
+    rc = dir_make(dir, reterr);
     if (rc < 0) {
         return rc;
     }

@@ -20,16 +20,16 @@ class DecreedRefuses(unittest.TestCase):
         for text in texts:
             self.assertIn(text, done.stdout)
 
-    def store_refused(self, texts, *more, client=None, peer=None, data_dir=None):
+    def store_refused(self, texts, *more, client=None, peer=None, data_dir=None, role="store"):
         ports = free_ports(2)
         with tempfile.TemporaryDirectory() as folder:
-            self.refused(texts, "--role=store", "--name=m1",
+            os.chmod(folder, 0o755)
+            self.refused(texts, f"--role={role}", "--name=m1",
                          "--data-dir", data_dir or os.path.join(folder, "d"),
                          "--listen-client-urls", f"http://127.0.0.1:{client or ports[0]}",
                          "--listen-peer-urls", f"http://127.0.0.1:{peer or ports[1]}", *more)
             if data_dir is None:
-                self.assertFalse(os.path.exists(os.path.join(folder, "d", "incarnation")),
-                                 "a refused start must found no cluster")
+                self.assertEqual(os.listdir(folder), [], "a refused start must write nothing")
 
     def test_an_unknown_option_is_named_with_the_nearest(self):
         self.refused(["unknown option --data-dri; did you mean --data-dir?"], "--data-dri", "x")
@@ -132,8 +132,32 @@ class DecreedRefuses(unittest.TestCase):
             cluster.members += [Member(cluster, "m2"), Member(cluster, "m3")]
             self.refused(["holds a cluster of this member alone"], *member.arguments()[1:])
 
-    def test_a_name_missing_in_the_initial_cluster(self):
-        self.store_refused(["m1", "initial cluster"], "--initial-cluster=a=http://127.0.0.1:1")
+    def test_options_that_fit_no_new_member(self):
+        with tempfile.TemporaryDirectory() as conf:
+            os.mkdir(os.path.join(conf, "conf.d"))
+            user = ["--user=nobody"] if os.geteuid() == 0 else []
+            for text, option in (
+                    ("has no member named m1", "--initial-cluster=a=http://127.0.0.1:1"),
+                    ("give the same URLs", "--initial-cluster=m1=http://127.0.0.1:1"),
+                    ("lists m1 alone", "--initial-cluster-state=existing"),
+                    ("holds no cluster", "--force-new-cluster"),
+                    ("five heartbeat intervals", "--election-timeout=300ms"),
+                    ("protects nothing", "--cert-file=x")):
+                with self.subTest(option=option):
+                    self.store_refused([text], option, *user, f"--conf-dir={conf}", role="both")
+
+    def test_a_cluster_that_does_not_answer_a_new_member(self):
+        self.store_refused(["no member of the initial cluster answers"],
+                           "--initial-advertise-peer-urls=http://127.0.0.1:1",
+                           "--initial-cluster=m1=http://127.0.0.1:1,m2=http://127.0.0.1:2",
+                           "--initial-cluster-state=existing")
+
+    @unittest.skipIf(os.geteuid() != 0, "only root can give up root")
+    def test_a_parent_that_is_closed_to_the_user(self):
+        with tempfile.TemporaryDirectory() as folder:
+            self.store_refused(["nobody may not enter a parent"], "--user=nobody",
+                               data_dir=os.path.join(folder, "d"))
+            self.assertEqual(os.listdir(folder), [])
 
     def test_a_malformed_url(self):
         with tempfile.TemporaryDirectory() as folder:

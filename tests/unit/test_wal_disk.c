@@ -100,7 +100,7 @@ TEST(disk, a_directory_with_files_of_others_is_refused_and_not_changed)
         lock = path_of(&f, "LOCK");
         touch(&f, cases[i].name);
         assert_takes(&f, cases[i].takes);
-        assert_int_equal(access(lock, F_OK) == 0, cases[i].takes);
+        assert_int_equal(access(lock, F_OK), -1); /* no log was made */
         /* What lies beside our own files harms nobody. */
         touch(&f, "LOCK");
         if (strcmp(cases[i].name, "wal") != 0) {
