@@ -110,6 +110,14 @@ static char *find_foreign(int dir_fd)
     return foreign;
 }
 
+/* Is it etcd's data directory, its subdirectory member, or a directory in member? */
+static bool is_etcds(int dir_fd)
+{
+    decree_assert(dir_fd >= 0);
+    return faccessat(dir_fd, "member", F_OK, 0) == 0 ||
+        faccessat(dir_fd, "snap/db", F_OK, 0) == 0 || faccessat(dir_fd, "../snap/db", F_OK, 0) == 0;
+}
+
 /* A typing error, or an operator who comes from etcd, must not get an empty store between other
  * data. */
 static int check_content(int dir_fd, const char *dir, struct err *reterr)
@@ -120,7 +128,7 @@ static int check_content(int dir_fd, const char *dir, struct err *reterr)
     if (foreign == NULL) {
         return 0;
     }
-    if (strcmp(foreign, "member") == 0) {
+    if (is_etcds(dir_fd)) {
         return err_set(reterr, DECREE_EINVALID_CONFIG,
             "the data directory %s belongs to etcd, and Decree has changed nothing in it. To move "
             "the keys, start etcd there, start decreed with another --data-dir and other ports, "

@@ -159,6 +159,14 @@ class DecreedRefuses(unittest.TestCase):
                                data_dir=os.path.join(folder, "d"))
             self.assertEqual(os.listdir(folder), [])
 
+    def test_the_directories_of_etcd(self):
+        with tempfile.TemporaryDirectory() as folder:
+            for name in "member/snap/db", "member/wal/0.wal":
+                os.makedirs(os.path.dirname(os.path.join(folder, name)))
+                os.mknod(os.path.join(folder, name))
+            for name in "", "member", "member/snap", "member/wal":
+                self.store_refused(["belongs to etcd"], data_dir=os.path.join(folder, name))
+
     def test_a_malformed_url(self):
         with tempfile.TemporaryDirectory() as folder:
             self.refused(['--listen-client-urls: "localhost:1" cannot be used: it must begin with'],
