@@ -14,6 +14,7 @@
 #include "config_trust.h"
 #include "file.h"
 #include "log.h"
+#include "options.h"
 #include "preview.h"
 #include "toml.h"
 
@@ -88,7 +89,7 @@ static const char *value(const struct confd *c, enum flag_id id, const char *oth
 
 static bool is_on(const struct confd *c, enum flag_id id)
 {
-    return strcmp(value(c, id, "false"), "true") == 0;
+    return option_parse_flag(value(c, id, "false")) == 1;
 }
 
 /* ---- values ---- */
@@ -104,10 +105,7 @@ static int set(struct confd *c, enum flag_id id, const char *text, const char *o
 
     switch (flags[id].kind) {
     case KIND_BOOL:
-        text = strcmp(text, "1") == 0 || strcmp(text, "t") == 0 ? "true"
-            : strcmp(text, "0") == 0 || strcmp(text, "f") == 0  ? "false"
-                                                                : text;
-        if (strcmp(text, "true") != 0 && strcmp(text, "false") != 0) {
+        if (option_parse_flag(text) < 0) {
             return err_set(c->reterr, -EINVAL, "%s is true or false, not %s", origin, text);
         }
         break;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "log.h"
+#include "options.h"
 
 struct etcd_option {
     const char *pattern; /* for fnmatch; the first pattern that fits counts */
@@ -64,7 +65,7 @@ static const struct etcd_option table[] = {
 
 static bool is_off(const char *value)
 {
-    return value[0] == '\0' || strcmp(value, "false") == 0 || strcmp(value, "off") == 0;
+    return value[0] == '\0' || option_parse_flag(value) == 0 || strcmp(value, "off") == 0;
 }
 
 int etcd_option_check(const char *name, const char *value, const char *origin, struct err *reterr)

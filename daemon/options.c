@@ -15,6 +15,7 @@
 #include "options_impl.h"
 
 #define DEFAULT_CONFIG_FILE "/etc/decree/decree.conf"
+#define NO_QUOTA "1048576G" /* more than the memory of any host */
 
 const struct option_row option_rows[OPT_END] = {
 #define X(id, flag, program, kind, fallback, hint, min, max, help)                                 \
@@ -64,6 +65,35 @@ static bool is_choice(const char *hint, const char *value)
     return false;
 }
 
+int option_parse_flag(const char *text)
+{
+    return is_choice("yes|1|t|T|true|True|TRUE", text)  ? 1
+        : is_choice("no|0|f|F|false|False|FALSE", text) ? 0
+                                                        : -EINVAL;
+}
+
+char *option_normalize(enum option_id id, const char *value)
+{
+    int flag = option_rows[id].kind == OPTION_FLAG ? option_parse_flag(value) : -EINVAL;
+    size_t len = strlen(value);
+    uint64_t n;
+
+    if (flag >= 0) {
+        return xstrdup(flag == 1 ? "yes" : "no");
+    }
+    if (id == OPT_LOG_LEVEL && is_choice("dpanic|panic|fatal", value)) {
+        return xstrdup("error");
+    }
+    if (id == OPT_QUOTA_BACKEND_BYTES && value[0] == '-' &&
+        parse_number(value + 1, OPTION_NUMBER, &n)) {
+        return xstrdup(n != 0 ? NO_QUOTA : "0");
+    }
+    while (id == OPT_INITIAL_CLUSTER && len > 1 && value[len - 1] == ',') {
+        len--;
+    }
+    return xstrndup(value, len);
+}
+
 static struct str_list split_urls(const char *text)
 {
     struct str_list urls = str_list_split(text);
@@ -110,8 +140,7 @@ static int check_value(
             : err_set(reterr, -EINVAL, "%s needs a value: %s", origin, row->hint);
     case OPTION_CHOICE:
     case OPTION_FLAG:
-        if (!is_choice(row->hint, value) &&
-            !(row->kind == OPTION_FLAG && is_choice("true|false", value))) {
+        if (!is_choice(row->hint, value)) {
             return err_set(
                 reterr, -EINVAL, "%s: \"%s\" is not one of %s", origin, value, row->hint);
         }
@@ -147,10 +176,11 @@ static int check_value(
 int option_set(
     struct options *o, enum option_id id, const char *value, const char *origin, struct err *reterr)
 {
-    int rc = check_value(&option_rows[id], origin, value, reterr);
+    _cleanup_free_ char *normal = option_normalize(id, value);
+    int rc = check_value(&option_rows[id], origin, normal, reterr);
 
     if (rc == 0 && o->values[id] == NULL) {
-        o->values[id] = xstrdup(value);
+        o->values[id] = TAKE_PTR(normal);
         o->origins[id] = xstrdup(origin);
     }
     return rc;
@@ -245,7 +275,7 @@ uint64_t option_number(const struct options *o, enum option_id id)
 
 bool option_flag(const struct options *o, enum option_id id)
 {
-    return is_choice("yes|true", option_string(o, id));
+    return strcmp(option_string(o, id), "yes") == 0;
 }
 
 char *option_data_dir(const struct options *o)

@@ -18,7 +18,7 @@ enum option_kind {
     OPTION_NUMBER,   /* whole, within min and max */
     OPTION_BYTES,    /* a number, optionally with K, M or G (1024) */
     OPTION_DURATION, /* base/duration.h; a number without a unit is milliseconds */
-    OPTION_FLAG,     /* yes or no; the flag alone means yes */
+    OPTION_FLAG,     /* see option_parse_flag; the flag alone means yes */
     OPTION_LIST,     /* words separated by commas, possibly none */
     /* Addresses separated by commas, possibly none. base/address.h has the forms for each use. */
     OPTION_ENDPOINTS,
@@ -123,10 +123,10 @@ enum option_program {
         "time between two heartbeats of the leader")                                               \
     X(ELECTION_TIMEOUT, "election-timeout", FOR_STORE, DURATION, "1s", "MS", 10, 600000,           \
         "silence of the leader before an election begins; at least 5 heartbeats")                  \
-    X(SNAPSHOT_COUNT, "snapshot-count", FOR_STORE, NUMBER, "100000", "N", 10, 1000000000,          \
-        "log entries between two snapshots; if not given, more in a large store")                  \
+    X(SNAPSHOT_COUNT, "snapshot-count", FOR_STORE, NUMBER, "0", "N", 0, 1000000000,                \
+        "log entries between two snapshots; 0 for 100000, and more in a large store")              \
     X(QUOTA_BACKEND_BYTES, "quota-backend-bytes", FOR_STORE, BYTES, "2G", "BYTES", 0, INT64_MAX,   \
-        "size of the keyspace above which writes are refused (NOSPACE); 0 for 2G")                 \
+        "size of the keyspace above which writes are refused (NOSPACE); 0 for 2G, -1 for none")    \
     X(AUTO_COMPACTION_MODE, "auto-compaction-mode", FOR_STORE, CHOICE, "periodic",                 \
         "periodic|revision", 0, 0, "whether history is kept by age or by number of revisions")     \
     X(AUTO_COMPACTION_RETENTION, "auto-compaction-retention", FOR_STORE, STRING, "",               \
@@ -213,6 +213,10 @@ enum { OPTIONS_RUN = -1 };
 int options_begin(
     struct options *o, enum option_program program, const char *name, int argc, char *const *argv);
 void options_deinit(struct options *o);
+
+/* Reads yes, no, and the forms of Go's strconv.ParseBool, which etcd and confd take. Returns 1, 0
+ * or -EINVAL. */
+int option_parse_flag(const char *text);
 
 /* Values have been checked by options_read: these cannot fail. Strings are o's. */
 const char *option_config_file(const struct options *o); /* the file may be missing */

@@ -16,6 +16,8 @@ struct option_row {
 
 extern const struct option_row option_rows[OPT_END];
 
+/* Translates the other spellings that etcd takes for a value. The result is the caller's. */
+char *option_normalize(enum option_id id, const char *value);
 /* Checks a value, and keeps a copy unless the option has a value already. Returns 0, or -EINVAL
  * with a text that names the origin. */
 int option_set(struct options *o, enum option_id id, const char *value, const char *origin,

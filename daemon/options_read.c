@@ -88,6 +88,16 @@ static int read_etcds_flag(
     return rc;
 }
 
+static int set_from_flag(
+    struct options *o, enum option_id id, const char *value, struct err *reterr)
+{
+    _cleanup_free_ char *normal = option_normalize(id, value);
+
+    return o->values[id] != NULL && strcmp(o->values[id], normal) != 0
+        ? err_set(reterr, -EINVAL, "%s is given twice, with different values", option_name(id))
+        : option_set(o, id, value, option_name(id), reterr);
+}
+
 static int read_flags(struct options *o, int argc, char *const *argv, struct err *reterr)
 {
     for (int i = 1; i < argc; i++) {
@@ -132,10 +142,7 @@ static int read_flags(struct options *o, int argc, char *const *argv, struct err
             return err_set(
                 reterr, -EINVAL, "%s needs a value: %s", option_name(id), option_rows[id].hint);
         }
-        if (o->values[id] != NULL) {
-            return err_set(reterr, -EINVAL, "%s is given twice", option_name(id));
-        }
-        rc = option_set(o, id, value, option_name(id), reterr);
+        rc = set_from_flag(o, id, value, reterr);
         if (rc < 0) {
             return rc;
         }

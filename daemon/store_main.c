@@ -180,7 +180,7 @@ static struct node_options node_options_of(struct store_process *p, const char *
         .heartbeat_ms = (unsigned)option_number(o, OPT_HEARTBEAT_INTERVAL),
         .election_ms = (unsigned)option_number(o, OPT_ELECTION_TIMEOUT),
         .snapshot_count = option_number(o, OPT_SNAPSHOT_COUNT),
-        .snapshot_by_size = !option_is_set(o, OPT_SNAPSHOT_COUNT),
+        .snapshot_by_size = option_number(o, OPT_SNAPSHOT_COUNT) == 0,
         .quota_bytes = option_number(o, OPT_QUOTA_BACKEND_BYTES),
         .journal_bytes = option_number(o, OPT_JOURNAL_BYTES),
         .ended = on_ended,

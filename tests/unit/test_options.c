@@ -56,6 +56,25 @@ TEST(options, etcds_spellings_are_known)
     assert_int_equal(option_number(&o, OPT_HEARTBEAT_INTERVAL), 50);
 }
 
+static void assert_value(enum option_id id, const char *value, const char *const *args)
+{
+    _cleanup_(options_deinit) struct options o = {0};
+
+    assert_int_equal(read_args(&o, NULL, FOR_BOTH, args), 0);
+    assert_string_equal(option_string(&o, id), value);
+}
+
+TEST(options, values_with_which_etcd_starts_are_taken)
+{
+    assert_value(OPT_ENABLE_V2, "yes", ARGS("--enable-v2=True", "--enable-v2=1", "--enable-v2=t"));
+    assert_value(OPT_AUTO_TLS, "no", ARGS("--auto-tls=False", "--auto-tls=0", "--auto-tls=F"));
+    assert_value(OPT_LOG_LEVEL, "error", ARGS("--log-level=fatal", "--log-level=panic"));
+    assert_value(OPT_QUOTA_BACKEND_BYTES, "1048576G", ARGS("--quota-backend-bytes=-1"));
+    assert_value(OPT_SNAPSHOT_COUNT, "0", ARGS("--snapshot-count=0"));
+    assert_value(OPT_INITIAL_CLUSTER, "a=http://a:1", ARGS("--initial-cluster=a=http://a:1,"));
+    assert_value(OPT_NAME, "a", ARGS("--name=a", "--name", "a"));
+}
+
 static void assert_retention(uint64_t ms, uint64_t revisions, const char *const *args)
 {
     _cleanup_(options_deinit) struct options o = {0};
@@ -95,12 +114,13 @@ TEST(options, bad_flags_say_what_is_allowed)
     assert_refused("--name needs a value: NAME", ARGS("--name"));
     assert_refused("--name: \"a=b\" cannot be used: --initial-cluster separates names with = and ,",
         ARGS("--name", "a=b"));
-    assert_refused("--name is given twice", ARGS("--name", "a", "--name", "b"));
+    assert_refused(
+        "--name is given twice, with different values", ARGS("--name", "a", "--name", "b"));
     assert_refused(
         "\"serve\" is not an option (--help lists all); the program decree has the commands",
         ARGS("serve"));
     assert_refused("--snapshot-count: \"5x\" is not a whole number", ARGS("--snapshot-count=5x"));
-    assert_refused("--snapshot-count: 5 is outside 10 to 1000000000", ARGS("--snapshot-count=5"));
+    assert_refused("--bcrypt-cost: 3 is outside 4 to 31", ARGS("--bcrypt-cost=3"));
     assert_refused(
         "--election-timeout: \"soon\" is not a duration; write for example 500ms, 2s or 1m30s",
         ARGS("--election-timeout", "soon"));
@@ -232,6 +252,7 @@ TEST(options, are_handed_on_to_the_agent)
 }
 
 TEST_MAIN(UNIT(options, defaults_are_made_of_the_name), UNIT(options, etcds_spellings_are_known),
+    UNIT(options, values_with_which_etcd_starts_are_taken),
     UNIT(options, history_is_kept_for_hours_or_a_number_of_revisions),
     UNIT(options, auth_token_has_the_forms_of_etcd), UNIT(options, bad_flags_say_what_is_allowed),
     UNIT(options, etcds_variables_count_after_our_own),
