@@ -8,59 +8,69 @@
 #include "log.h"
 #include "options.h"
 
+enum handling {
+    UNNEEDED,
+    FIXED,   /* a limit that cannot be changed here */
+    REFUSED, /* ignoring it would endanger data or lock clients out: only "off" is accepted */
+};
+
 struct etcd_option {
     const char *pattern; /* for fnmatch; the first pattern that fits counts */
     const char *why;
-    bool needed; /* ignoring it would endanger data: any value but "off" is refused */
+    enum handling handling;
 };
 
 #define LOG_IS_STDERR "the log goes to standard error, and --log-level sets its detail"
 #define OWN_CHECKS "Decree checks and tunes itself"
 
 static const struct etcd_option table[] = {
-    {"client-cert-file", "the JSON gateway needs no certificate of its own", false},
-    {"client-key-file", "the JSON gateway needs no certificate of its own", false},
-    {"tls-max-version", "the newest version that both sides know is used", false},
-    {"self-signed-cert-validity", "the certificate of --auto-tls is valid for ten years", false},
-    {"discovery-fallback", "it belongs to --discovery", false},
-    {"discovery*", "list the members with --initial-cluster instead", true},
-    {"config-file", "etcd's file is YAML. Name a file of Decree with --config-file", true},
-    {"proxy", "a proxy is not needed: each member takes all requests", true},
-    {"proxy-*", "there is no proxy", false},
-    {"max-request-bytes", "a request may have 1.5 MiB, as with etcd's default", false},
-    {"max-txn-ops", "a transaction may have 128 operations, as with etcd's default", false},
-    {"max-concurrent-streams", "the limits adapt to the number of clients", false},
-    {"max-snapshots", "old snapshots are removed", false},
-    {"max-wals", "old parts of the log are removed", false},
-    {"wal-dir", "the log is in --data-dir", false},
-    {"logger", LOG_IS_STDERR, false},
-    {"log-*", LOG_IS_STDERR, false},
-    {"enable-log-rotation", LOG_IS_STDERR, false},
-    {"debug", LOG_IS_STDERR, false},
-    {"v2-deprecation", "v2 has no store of its own", false},
-    {"enable-grpc-gateway", "the JSON gateway is always on", false},
-    {"enable-pprof", "there is no profile", false},
-    {"metrics", "/metrics always has all figures", false},
-    {"pre-vote", "it is always on", false},
-    {"strict-reconfig-check", "it is always on", false},
-    {"cors", "pages of other sites are always refused", false},
-    {"grpc-keepalive-*", "the time limits of connections are fixed", false},
-    {"socket-reuse-*", "ports can be used again at once", false},
-    {"unsafe-no-fsync", "every write is synced", false},
-    {"backend-*", OWN_CHECKS, false},
-    {"initial-election-tick-advance", OWN_CHECKS, false},
-    {"initial-corrupt-check", OWN_CHECKS, false},
-    {"corrupt-check-time", OWN_CHECKS, false},
-    {"compact*", OWN_CHECKS, false},
-    {"snapshot-catchup-entries", OWN_CHECKS, false},
-    {"bootstrap-defrag-threshold-megabytes", OWN_CHECKS, false},
-    {"downgrade-check-time", OWN_CHECKS, false},
-    {"memory-mlock", OWN_CHECKS, false},
-    {"max-learners", OWN_CHECKS, false},
-    {"warning-*", OWN_CHECKS, false},
-    {"feature-gates", OWN_CHECKS, false},
-    {"*distributed-tracing*", OWN_CHECKS, false},
-    {"experimental-*", OWN_CHECKS, false},
+    {"client-cert-file", "the JSON gateway needs no certificate of its own", UNNEEDED},
+    {"client-key-file", "the JSON gateway needs no certificate of its own", UNNEEDED},
+    {"tls-max-version", "the newest version that both sides know is used", UNNEEDED},
+    {"self-signed-cert-validity", "the certificate of --auto-tls is valid for ten years", UNNEEDED},
+    {"discovery-fallback", "it belongs to --discovery", UNNEEDED},
+    {"discovery*", "list the members with --initial-cluster instead", REFUSED},
+    {"config-file", "etcd's file is YAML. Name a file of Decree with --config-file", REFUSED},
+    {"proxy", "a proxy is not needed: each member takes all requests", REFUSED},
+    {"listen-client-http-urls",
+        "add these URLs to --listen-client-urls, where each URL serves HTTP and gRPC", REFUSED},
+    {"proxy-*", "there is no proxy", UNNEEDED},
+    {"max-request-bytes", "requests above 1.5 MiB are refused", FIXED},
+    {"max-txn-ops", "transactions with more than 128 operations are refused", FIXED},
+    {"max-concurrent-streams", "the limits adapt to the number of clients", UNNEEDED},
+    {"max-snapshots", "old snapshots are removed", UNNEEDED},
+    {"max-wals", "old parts of the log are removed", UNNEEDED},
+    {"wal-dir", "the log is in --data-dir", UNNEEDED},
+    {"logger", LOG_IS_STDERR, UNNEEDED},
+    {"log-*", LOG_IS_STDERR, UNNEEDED},
+    {"enable-log-rotation", LOG_IS_STDERR, UNNEEDED},
+    {"debug", LOG_IS_STDERR, UNNEEDED},
+    {"v2-deprecation", "v2 has no store of its own", UNNEEDED},
+    {"enable-grpc-gateway", "the JSON gateway is always on", UNNEEDED},
+    {"enable-pprof", "there is no profile", UNNEEDED},
+    {"metrics", "/metrics always has all figures", UNNEEDED},
+    {"pre-vote", "it is always on", UNNEEDED},
+    {"strict-reconfig-check", "it is always on", UNNEEDED},
+    {"cors", "pages of other sites are always refused", UNNEEDED},
+    {"grpc-keepalive-*", "the time limits of connections are fixed", UNNEEDED},
+    {"raft-*-timeout", "the time limits of connections are fixed", UNNEEDED},
+    {"next-cluster-version-compatible", "Decree does not read etcd's data directory", UNNEEDED},
+    {"socket-reuse-*", "ports can be used again at once", UNNEEDED},
+    {"unsafe-no-fsync", "every write is synced", UNNEEDED},
+    {"backend-*", OWN_CHECKS, UNNEEDED},
+    {"initial-election-tick-advance", OWN_CHECKS, UNNEEDED},
+    {"initial-corrupt-check", OWN_CHECKS, UNNEEDED},
+    {"corrupt-check-time", OWN_CHECKS, UNNEEDED},
+    {"compact*", OWN_CHECKS, UNNEEDED},
+    {"snapshot-catchup-entries", OWN_CHECKS, UNNEEDED},
+    {"bootstrap-defrag-threshold-megabytes", OWN_CHECKS, UNNEEDED},
+    {"downgrade-check-time", OWN_CHECKS, UNNEEDED},
+    {"memory-mlock", OWN_CHECKS, UNNEEDED},
+    {"max-learners", OWN_CHECKS, UNNEEDED},
+    {"warning-*", OWN_CHECKS, UNNEEDED},
+    {"feature-gates", OWN_CHECKS, UNNEEDED},
+    {"*distributed-tracing*", OWN_CHECKS, UNNEEDED},
+    {"experimental-*", OWN_CHECKS, UNNEEDED},
 };
 
 static bool is_off(const char *value)
@@ -74,10 +84,13 @@ int etcd_option_check(const char *name, const char *value, const char *origin, s
         if (fnmatch(table[i].pattern, name, 0) != 0) {
             continue;
         }
-        if (table[i].needed) {
+        if (table[i].handling == REFUSED) {
             return is_off(value) ? 1 : err_set(reterr, -EINVAL, "%s: %s", origin, table[i].why);
         }
-        log_warn("%s is not needed and has no effect: %s", origin, table[i].why);
+        log_warn("%s %s: %s", origin,
+            table[i].handling == FIXED ? "is ignored, and a fixed limit applies"
+                                       : "is not needed and has no effect",
+            table[i].why);
         return 1;
     }
     return 0;

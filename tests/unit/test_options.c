@@ -163,12 +163,16 @@ TEST(options, unneeded_options_of_etcd_are_passed_over)
 
     assert_int_equal(read_args(&o, NULL, FOR_BOTH,
                          ARGS("--max-txn-ops=128", "--max-wals", "5", "--enable-pprof",
+                             "--raft-read-timeout=5s", "--next-cluster-version-compatible",
                              "--pre-vote", "--force-new-cluster=false", "--name", "n1")),
         0);
     assert_string_equal(option_string(&o, OPT_NAME), "n1");
     assert_false(option_flag(&o, OPT_FORCE_NEW_CLUSTER));
     assert_refused("--discovery: list the members with --initial-cluster instead",
         ARGS("--discovery=https://discovery.etcd.io/x"));
+    assert_refused("--listen-client-http-urls: add these URLs to --listen-client-urls, where each "
+                   "URL serves HTTP and gRPC",
+        ARGS("--listen-client-http-urls=http://127.0.0.1:1"));
 }
 
 TEST(options, flag_wins_over_environment_over_file)
