@@ -149,7 +149,9 @@ static int check_value(
     case OPTION_BYTES:
         if (!parse_number(value, row->kind, &n)) {
             return err_set(reterr, -EINVAL, "%s: \"%s\" is not a %s", origin, value,
-                row->kind == OPTION_BYTES ? "size such as 512M" : "whole number");
+                row->kind == OPTION_BYTES
+                    ? "size: write bytes, or a whole number with K, M or G, as in 8G"
+                    : "whole number");
         }
         if (n < (uint64_t)row->min || n > (uint64_t)row->max) {
             return err_set(reterr, -EINVAL, "%s: %s is outside %" PRId64 " to %" PRId64, origin,
@@ -200,9 +202,10 @@ int option_retention(
     bool by_age = strcmp(option_string(o, OPT_AUTO_COMPACTION_MODE), "periodic") == 0;
 
     *ret_ms = *ret_revisions = 0;
-    if (by_age && duration_parse(text[0] != '\0' ? text : "1", &rule, ret_ms, reterr) < 0) {
-        (void)err_prefix(reterr, "%s", option_origin(o, OPT_AUTO_COMPACTION_RETENTION));
-        return -EINVAL;
+    if (by_age && duration_parse(text[0] != '\0' ? text : "1", &rule, ret_ms, NULL) < 0) {
+        return err_set(reterr, -EINVAL,
+            "%s: \"%s\" is not a duration: write hours, as in 24h for a day, or minutes, as in 30m",
+            option_origin(o, OPT_AUTO_COMPACTION_RETENTION), text);
     }
     if (!by_age && text[0] != '\0' && !parse_number(text, OPTION_NUMBER, ret_revisions)) {
         return err_set(reterr, -EINVAL,

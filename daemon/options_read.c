@@ -17,7 +17,9 @@
 #include "options_impl.h"
 #include "suggest.h"
 
-#define ETCDS "ETCD_" /* the beginning of etcd's variables */
+/* The beginnings of variables. */
+#define OURS "DECREE_"
+#define ETCDS "ETCD_"
 
 enum { LINE_BYTES_MAX = 8192 /* in the file: a token or --initial-cluster for 31 members */ };
 
@@ -41,6 +43,15 @@ static enum option_id find_option(const char *name, size_t len)
 
 /* ---- flags ---- */
 
+static void offer_options(struct suggestion *s, enum option_program program, const char *typed)
+{
+    for (int i = 0; i < OPT_END; i++) {
+        if ((option_rows[i].program & program) != 0) {
+            suggestion_offer(s, typed, option_rows[i].flag);
+        }
+    }
+}
+
 static int unknown_flag(
     enum option_program program, const char *arg, const char *name, struct err *reterr)
 {
@@ -48,11 +59,7 @@ static int unknown_flag(
     struct suggestion s = {0};
 
     suggestion_offer(&s, typed, "version");
-    for (int i = 0; i < OPT_END; i++) {
-        if ((option_rows[i].program & program) != 0) {
-            suggestion_offer(&s, typed, option_rows[i].flag);
-        }
-    }
+    offer_options(&s, program, typed);
     return err_set(reterr, -EINVAL, "unknown option %s%s%s%s (--help lists all)", arg,
         s.best != NULL ? "; did you mean --" : "", s.best != NULL ? s.best : "",
         s.best != NULL ? "?" : "");
@@ -134,6 +141,10 @@ static int read_flags(struct options *o, int argc, char *const *argv, struct err
         }
         if (value != NULL) {
             value++;
+        } else if (option_rows[id].kind == OPTION_FLAG && i + 1 < argc &&
+            option_parse_flag(argv[i + 1]) >= 0) {
+            return err_set(reterr, -EINVAL, "%s takes its value after an equals sign: write %s=%s",
+                option_name(id), option_name(id), argv[i + 1]);
         } else if (option_rows[id].kind == OPTION_FLAG) {
             value = "yes";
         } else if (i + 1 < argc) {
@@ -154,7 +165,7 @@ static int read_flags(struct options *o, int argc, char *const *argv, struct err
 
 static char *env_name(const char *flag)
 {
-    char *name = xasprintf("DECREE_%s", flag);
+    char *name = xasprintf(OURS "%s", flag);
 
     for (char *p = name; *p != '\0'; p++) {
         *p = *p == '-' ? '_' : (char)toupper((unsigned char)*p);
@@ -162,8 +173,46 @@ static char *env_name(const char *flag)
     return name;
 }
 
+/* Makes "data-dir" of "DATA_DIR=/data". */
+static char *flag_name(const char *variable)
+{
+    char *flag = xstrndup(variable, strcspn(variable, "="));
+
+    for (char *p = flag; *p != '\0'; p++) {
+        *p = *p == '_' ? '-' : (char)tolower((unsigned char)*p);
+    }
+    return flag;
+}
+
+/* Scripts and Kubernetes have variables with our prefix too, so only a name near an option gets a
+ * warning. The names in `meant` are near, but come from the agent, from Kubernetes or from tests.
+ */
+static void warn_if_mistyped(enum option_program program, const char *variable)
+{
+    static const char *const meant[] = {"bin", "dest", "host", "port", "service"};
+    _cleanup_free_ char *flag = flag_name(variable + strlen(OURS)), *nearest = NULL;
+    struct suggestion s = {0};
+
+    for (size_t i = 0; i < ARRAY_SIZE(meant); i++) {
+        if (strcmp(flag, meant[i]) == 0) {
+            return;
+        }
+    }
+    offer_options(&s, program, flag);
+    if (s.best != NULL && find_option(flag, strlen(flag)) == OPT_END) {
+        nearest = env_name(s.best);
+        log_warn("the unknown variable %.*s is ignored; did you mean %s?",
+            (int)strcspn(variable, "="), variable, nearest);
+    }
+}
+
 static int read_environment(struct options *o, struct err *reterr)
 {
+    for (char **v = environ; v != NULL && *v != NULL; v++) {
+        if (strncmp(*v, OURS, strlen(OURS)) == 0) {
+            warn_if_mistyped(o->program, *v);
+        }
+    }
     for (int i = 0; i < OPT_END; i++) {
         _cleanup_free_ char *name = env_name(option_rows[i].flag);
         const char *value = getenv(name);
@@ -199,10 +248,7 @@ static int read_etcds_variable(struct options *o, const char *variable, struct e
         return 0;
     }
     origin = xstrndup(variable, (size_t)(value - variable));
-    flag = xstrdup(origin + strlen(ETCDS));
-    for (char *p = flag; *p != '\0'; p++) {
-        *p = *p == '_' ? '-' : (char)tolower((unsigned char)*p);
-    }
+    flag = flag_name(variable + strlen(ETCDS));
     id = find_option(flag, strlen(flag));
     if (is_etcds(id)) {
         return option_set(o, id, value + 1, origin, reterr);

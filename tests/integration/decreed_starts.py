@@ -192,6 +192,14 @@ class DecreedStarts(unittest.TestCase):
             self.assertIn("ETCD_MAX_WALS is not needed", member.log())
             self.assertRegex(member.log(), "ETCD_MAX_TXN_OPS is ignored.*128 operations")
 
+    def test_a_mistyped_variable_gets_a_warning(self):
+        with Cluster(1) as cluster:
+            others = "BIN DEST SRC SERVICE SERVICE_HOST PORT LOCK_KEY WATCH_KEY ENDPOINTS CACERT SEED"
+            log = self.alone(cluster, DECREE_NAEM="y",
+                             **{f"DECREE_{name}": "" for name in others.split()}).log()
+            self.assertIn("DECREE_NAEM is ignored; did you mean DECREE_NAME?", log)
+            self.assertEqual(log.count("unknown variable"), 1, log)
+
     def test_a_port_for_metrics_has_no_keys(self):
         with Cluster(1) as cluster:
             port = free_ports(1)[0]

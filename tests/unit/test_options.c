@@ -95,9 +95,8 @@ TEST(options, history_is_kept_for_hours_or_a_number_of_revisions)
     assert_retention(
         0, 1000, ARGS("--auto-compaction-mode=revision", "--auto-compaction-retention=1000"));
     assert_retention(0, 0, ARGS("--auto-compaction-mode=revision"));
-    assert_refused(
-        "--auto-compaction-retention: \"1d\" is not a duration; write for example 500ms, "
-        "2s or 1m30s",
+    assert_refused("--auto-compaction-retention: \"1d\" is not a duration: write hours, as in 24h "
+                   "for a day, or minutes, as in 30m",
         ARGS("--auto-compaction-retention=1d"));
     assert_refused("--auto-compaction-retention: \"1h\" is not a number of revisions, which "
                    "auto-compaction-mode revision needs",
@@ -111,6 +110,8 @@ TEST(options, bad_flags_say_what_is_allowed)
     assert_refused("unknown option --data-dri; did you mean --data-dir? (--help lists all)",
         ARGS("--data-dri", "x"));
     assert_refused("unknown option --zzz (--help lists all)", ARGS("--zzz"));
+    assert_refused("--enable-v2 takes its value after an equals sign: write --enable-v2=false",
+        ARGS("--enable-v2", "false"));
     assert_refused("--name needs a value: NAME", ARGS("--name"));
     assert_refused("--name: \"a=b\" cannot be used: --initial-cluster separates names with = and ,",
         ARGS("--name", "a=b"));
@@ -126,7 +127,8 @@ TEST(options, bad_flags_say_what_is_allowed)
         ARGS("--election-timeout", "soon"));
     assert_refused(
         "--election-timeout: \"1ms\" is outside 10ms to 10m", ARGS("--election-timeout=1ms"));
-    assert_refused("--quota-backend-bytes: \"99999999999G\" is not a size such as 512M",
+    assert_refused("--quota-backend-bytes: \"99999999999G\" is not a size: write bytes, or a whole "
+                   "number with K, M or G, as in 8G",
         ARGS("--quota-backend-bytes", "99999999999G"));
 }
 
