@@ -1,5 +1,7 @@
 /* Checks the arguments, and tells the operator the removed entries and the next step. */
+#include <errno.h>
 #include <inttypes.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -23,6 +25,28 @@ static void print_result(const char *dir, const struct log_cut *cut)
                      : "");
 }
 
+/* The member could not open new files of another user. The log shows the member's user, also in a
+ * volume of root. */
+static bool check_user(const char *dir, const char *wal, bool all_members)
+{
+    _cleanup_free_ char *how = NULL;
+    const struct passwd *owner;
+    struct stat st;
+
+    if ((stat(wal, &st) < 0 && (errno != EACCES || stat(dir, &st) < 0)) || st.st_uid == geteuid()) {
+        return true;
+    }
+    owner = getpwuid(st.st_uid);
+    how = owner != NULL ? xasprintf("runuser -u %s", owner->pw_name)
+                        : xasprintf("setpriv --reuid %ju --regid %ju --clear-groups",
+                              (uintmax_t)st.st_uid, (uintmax_t)st.st_gid);
+    (void)fprintf(stderr,
+        "decreed log: %s belongs to another user, and nothing was changed. Run as root: %s -- "
+        "decreed log cut %s%s\n",
+        dir, how, dir, all_members ? " --all-members" : "");
+    return false;
+}
+
 static int cut(const char *dir, bool all_members)
 {
     _cleanup_free_ char *wal = xasprintf("%s/wal", dir);
@@ -30,6 +54,9 @@ static int cut(const char *dir, bool all_members)
     struct log_cut found;
     int rc;
 
+    if (!check_user(dir, wal, all_members)) {
+        return EXIT_USAGE;
+    }
     if (access(wal, F_OK) < 0) { /* log_cut would make a new directory */
         (void)fprintf(stderr, "decreed log: %s is not the data directory of a member\n", dir);
         return EXIT_USAGE;

@@ -42,6 +42,16 @@ class LogCut(unittest.TestCase):
             cluster.start()
             self.assertEqual([unb64(kv["value"]) for kv in member.contents()["kvs"]], [b"kept"])
 
+    @unittest.skipIf(os.geteuid() != 0, "only root can give a directory away")
+    def test_root_learns_how_to_become_the_user_of_the_store(self):
+        with Cluster(1) as cluster:
+            member = cluster.start()
+            member.stop()
+            subprocess.run(["chown", "-R", "nobody", member.data_dir], check=True)
+            code, text = cut(member)
+            self.assertEqual(code, 2)
+            self.assertIn(f"runuser -u nobody -- decreed log cut {member.data_dir}\n", text)
+
     def test_one_of_three_is_repaired_by_the_others(self):
         with Cluster(3) as cluster:
             leader = cluster.start()
