@@ -45,27 +45,53 @@ static char *routed_address(void)
     return host;
 }
 
+/* Returns the host on which this member listens at a port, if possible not a loopback address. NULL
+ * if it listens there on all addresses, or not at all. */
+static char *listened_host(const struct str_list *listened, unsigned port)
+{
+    _cleanup_free_ char *host = NULL;
+
+    for (size_t i = 0; i < listened->n; i++) {
+        _cleanup_address_ struct address a = {0};
+
+        if (address_parse(listened->items[i], ADDRESS_CLIENT_URL, &a, NULL) < 0 || a.path != NULL ||
+            a.port != port) {
+            continue;
+        }
+        if (address_is_any(&a)) {
+            return NULL;
+        }
+        if (host == NULL || !address_is_loopback(&a)) {
+            free(host);
+            host = TAKE_PTR(a.host);
+        }
+    }
+    return TAKE_PTR(host);
+}
+
 /* Makes the advertised URL from a URL with the address 0.0.0.0 or ::. */
-static int replace_any(
-    struct address *a, const char *url, const char *option, char **ret, struct err *reterr)
+static int replace_any(struct address *a, const char *url, const struct str_list *listened,
+    const char *option, char **ret, struct err *reterr)
 {
     _cleanup_str_list_ struct str_list own = address_list_own(AF_INET, true);
-    char *host = routed_address();
+    char *host = listened_host(listened, a->port);
 
+    host = host != NULL ? host : routed_address();
     if (host == NULL && own.n == 1) {
         host = xstrdup(own.items[0]);
     }
     if (host == NULL) {
         return err_set(reterr, -EADDRNOTAVAIL,
             "%s stands for all addresses of this host, so others cannot use it, and no default "
-            "route shows which address to advertise: add %s %s://HOST:%u",
+            "route shows which address to advertise: write %s %s://HOST:%u",
             url, option, a->is_tls ? "https" : "http", a->port);
     }
     free(a->host);
     a->host = host;
     *ret = address_url(a);
-    log_info("advertises the address of this host instead of %s url=%s (%s names another)", url,
-        *ret, option);
+    log_info("advertises an address of this host instead of %s url=%s (for another address, write "
+             "it in %s)",
+        url, *ret, option);
     return 0;
 }
 
@@ -88,7 +114,8 @@ static int read_advertised(const struct options *o, enum option_id advertised,
         } else if (is_peer && !given && option_is_set(o, OPT_INITIAL_CLUSTER)) {
             continue; /* the founding members are told there how to reach this member */
         } else {
-            rc = replace_any(&a, urls->items[i], option_name(advertised), &url, reterr);
+            rc = replace_any(&a, urls->items[i], option_list(o, listened), option_name(advertised),
+                &url, reterr);
         }
         if (url != NULL) {
             LIST_ADD(ret->items, ret->n) = url;

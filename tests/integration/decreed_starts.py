@@ -270,6 +270,15 @@ class DecreedStarts(unittest.TestCase):
             member.process.send_signal(signal.SIGHUP)
             until(10, "the agent starts", lambda: "agent starts" in member.log())
 
+    def test_all_interfaces_are_advertised_as_the_address_that_listens(self):
+        with Cluster(1) as cluster:
+            member = cluster.members[0]
+            self.alone(cluster, f"--advertise-client-urls=http://0.0.0.0:{member.client_port}",
+                       f"--initial-advertise-peer-urls=http://0.0.0.0:{member.peer_port}")
+            listed = self.listed(cluster)
+            self.assertEqual(listed["clientURLs"], [member.url])
+            self.assertEqual(listed["peerURLs"], [member.peer_url])
+
     def test_an_address_of_all_interfaces_is_not_advertised(self):
         with Cluster(1) as cluster:
             member = cluster.members[0]
