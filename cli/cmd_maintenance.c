@@ -1,8 +1,10 @@
 /* alarm list, alarm disarm, compact, defrag, log-level. */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "log.h"
 #include "member.h"
 #include "table.h"
 
@@ -120,6 +122,30 @@ static int run_compact(struct cli *cli, const struct args *args)
     return cmd_say(cli, TAKE_PTR(reply), "compacted revision %" PRId64 "\n", revision);
 }
 
+static int run_log_level(struct cli *cli, const struct args *args)
+{
+    const char *name = args->words[0];
+    _cleanup_err_ struct err e = {0};
+    json_t *reply;
+    enum log_level level;
+    int r;
+
+    if (log_level_parse(name, &level) < 0) {
+        return cmd_fail(
+            err_set(&e, -EINVAL, "\"%s\" is not one of %s", name, cmd_log_level.usage), &e);
+    }
+    r = cmd_call(cli, V3_WRITE, "/maintenance/log-level", json_pack("{ss}", "level", name), &reply);
+    if (r != 0) {
+        return r;
+    }
+    json_decref(reply);
+    if (cli->format != OUTPUT_JSON) {
+        text_printf(stdout, "the member at %s logs at level %s until it starts again\n",
+            rpc_endpoint(cli->rpc), name);
+    }
+    return EXIT_DONE;
+}
+
 const struct command cmd_alarm_list = {
     .name = "alarm list",
     .summary = "list the active alarms; ends with 1 when there are any",
@@ -162,6 +188,5 @@ const struct command cmd_log_level = {
     .summary = "change how much a running member logs",
     .details = "Only the store of the first endpoint that answers is changed, until it starts\n"
                "again. Choose the member with --endpoints.\n",
-    .call = {V3_WRITE, "/maintenance/log-level", {"level"},
-        .says = "the member logs at this level until it starts again\n"},
+    .run = run_log_level,
 };

@@ -254,6 +254,11 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
     return outcome_of(&a, reterr);
 }
 
+const char *rpc_endpoint(const struct rpc *c)
+{
+    return v3_client_endpoint(c->client);
+}
+
 void rpc_start_at(struct rpc *c, size_t endpoint)
 {
     v3_client_start_at(c->client, endpoint);

@@ -44,6 +44,8 @@ void rpc_turn(struct rpc *c, int fd);
 int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume,
     json_t **ret, struct err *reterr);
 
+/* The endpoint that has answered the last call. */
+const char *rpc_endpoint(const struct rpc *c);
 /* Makes the next call begin at this endpoint, counted from 0. */
 void rpc_start_at(struct rpc *c, size_t endpoint);
 

@@ -115,7 +115,9 @@ class BothWays(OneMember):
         with Cluster() as plain:
             member = plain.start()
             self.assertEqual(V2(member).call("GET", "/v2/keys")[0], 404)
-            self.assertIn("Invalid log level", decree("log-level", "x", endpoints=member.url).stderr)
+            self.assertIn("error|warn|info|debug", decree("log-level", "x", endpoints=member.url).stderr)
+            self.assertIn(f"the member at {member.url} logs at level warn",
+                          decree("log-level", "warn", endpoints=f"http://127.0.0.1:1,{member.url}").stdout)
 
     def test_the_log_level_changes(self):
         self.assertEqual(self.v2.call("PUT", "/config/local/log", level="LOUD")[0], 400)
