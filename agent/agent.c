@@ -82,6 +82,11 @@ static void on_look(uv_timer_t *timer)
     if (a->state != AGENT_RUNNING) {
         return;
     }
+    if (a->is_refused) { /* waiting would not help */
+        a->exit_code = 1;
+        agent_stop(a);
+        return;
+    }
     a->exit_code = a->n_faults > 0;
     list_for_each (it, &a->services) {
         struct agent_service *as = list_entry(it, struct agent_service, link);
@@ -282,7 +287,8 @@ static int start(struct agent *a, struct err *reterr)
     agent_take_config(a, &c);
     mirror_free(a->mirror);
     a->mirror = agent_plan(a);
-    saver_restore(a->state_fd, a->mirror);
+    /* A single run must fail without the store: the saved keys may be of any age. */
+    a->has_saved_keys = a->saver != NULL && saver_restore(a->state_fd, a->mirror);
     return 0;
 }
 

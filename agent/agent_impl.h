@@ -66,6 +66,8 @@ struct agent {
     size_t n_faults;
     uint64_t faults_since_ms; /* wall time */
     bool stale_allowed;       /* the store did not answer: the remembered values have to do */
+    bool has_saved_keys;      /* the mirror began with the keys of an earlier run */
+    bool is_refused;          /* the store does not accept the certificate or the login */
     bool has_joined;          /* it uses `credentials` */
     bool is_online;           /* the store answers */
     bool has_followed;        /* the store has answered since the start of this process */

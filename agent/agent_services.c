@@ -296,19 +296,20 @@ static void on_settled(void *data)
 void agent_log_contact(const struct agent *a, enum sync_contact contact, const char *error)
 {
     const char *endpoint = v3_client_endpoint(a->client);
+    const char *files = a->has_saved_keys && !a->has_followed
+        ? "files are rendered from the keys of the last run"
+        : "files stay as they are";
 
     if (contact == SYNC_ONLINE) {
         log_info("following the store endpoint=%s", endpoint);
     } else if (contact == SYNC_REFUSED) {
-        log_error("the store refuses this host, files stay as they are: %s%s", error,
-            a->has_joined ? ""
-                          : ". Start the agent with --join TOKEN (decree token create --agent)");
+        log_error("the store refuses this host, %s: %s%s%s", files, error,
+            a->has_joined ? "" : ". ", a->has_joined ? "" : a->o->login_advice);
     } else if (!a->has_followed && strncmp(endpoint, "unix:", strlen("unix:")) == 0) {
         /* The store on this host starts together with the agent. */
-        log_info("waiting for the store on this host, files stay as they are until it answers: %s",
-            error);
+        log_info("waiting for the store on this host, %s until it answers: %s", files, error);
     } else {
-        log_warn("the store does not answer, files stay as they are until it does: %s", error);
+        log_warn("the store does not answer, %s until it does: %s", files, error);
     }
 }
 
@@ -319,6 +320,7 @@ static void on_contact(void *data, enum sync_contact contact, const char *error)
 
     agent_log_contact(a, contact, error);
     a->is_online = online;
+    a->is_refused = contact == SYNC_REFUSED;
     a->has_followed = a->has_followed || online;
     if (!online && !a->stale_allowed) {
         a->stale_allowed = true;
@@ -330,6 +332,7 @@ static void on_contact(void *data, enum sync_contact contact, const char *error)
         reconciler_touch(as->reconciler);
     }
     report(a, false);
+    agent_check_once_later(a);
 }
 
 struct mirror *agent_plan(struct agent *a)

@@ -101,14 +101,14 @@ struct saver *saver_free(struct saver *s)
     return NULL;
 }
 
-void saver_restore(int state_fd, struct mirror *m)
+bool saver_restore(int state_fd, struct mirror *m)
 {
     _cleanup_strbuf_ struct strbuf saved = {0};
     _cleanup_err_ struct err e = {0};
     int rc;
 
     if (faccessat(state_fd, file_name, F_OK, 0) < 0) {
-        return; /* the first start */
+        return false; /* the first start */
     }
     rc = file_read_at(state_fd, file_name, SAVER_BYTES_MAX, &saved, &e);
     if (rc == 0) {
@@ -118,4 +118,5 @@ void saver_restore(int state_fd, struct mirror *m)
         log_warn("what was saved of the store cannot be used, waiting for the store itself: %s",
             e.text != NULL ? e.text : "it is damaged, or a newer version of Decree wrote it");
     }
+    return rc > 0;
 }

@@ -21,7 +21,8 @@ void saver_wake(struct saver *s);
 /* Writes a last time, blocking. NULL is accepted; returns NULL. */
 struct saver *saver_free(struct saver *s);
 
-/* Fills m with the saved keys, as far as they fit. Logs why they cannot be used. */
-void saver_restore(int state_fd, struct mirror *m);
+/* Fills m with the saved keys, as far as they fit. Logs why they cannot be used. Returns whether
+ * any fit. */
+bool saver_restore(int state_fd, struct mirror *m);
 
 #endif

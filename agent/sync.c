@@ -15,6 +15,7 @@ bool sync_is_denial(const char *error)
 enum sync_contact sync_contact_of(const char *error)
 {
     return strstr(error, err_text(DECREE_EUSER_EMPTY)) != NULL ||
+            strstr(error, err_text(DECREE_EAUTH_FAILED)) != NULL ||
             strstr(error, err_text(DECREE_ECERT_REVOKED)) != NULL
         ? SYNC_REFUSED
         : SYNC_SILENT;

@@ -290,6 +290,8 @@ static int run(const struct confd *c, const char *values)
         .tls = tls,
         .user = is_on(c, FLAG_BASIC_AUTH) ? value(c, FLAG_USERNAME, "") : NULL,
         .password = value(c, FLAG_PASSWORD, ""),
+        .login_advice = "Log in with -basic-auth -username NAME -password PASSWORD, or with "
+                        "-client-cert and -client-key",
         .values = values,
         .conf_dir = value(c, FLAG_CONFDIR, "/etc/confd"),
         .state_dir = state_dir,

@@ -63,6 +63,7 @@ static int run_agent(const struct options *o)
         .name = name,
         .endpoints = endpoints,
         .tls = option_tls_files(o),
+        .login_advice = "Start the agent with --join TOKEN (decree token create --agent)",
         .token = joins ? &token : NULL,
         .endpoints_are_default = !option_is_set(o, OPT_ENDPOINTS),
         .conf_dir = option_string(o, OPT_CONF_DIR),

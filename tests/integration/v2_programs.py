@@ -113,7 +113,11 @@ class Programs(unittest.TestCase):
         root.call("PUT", "/v2/auth/users/u", user="u", password="pw", roles=["r"])
         root.call("PUT", "/v2/auth/users/root", user="root", password="pw")
         root.call("PUT", "/v2/auth/enable")
-        self.assertIn("invalid user ID or password", run(*confd, "wrong", "-onetime").stdout)
+        for login in [*confd, "wrong"], confd[:-4]:
+            done = run(*login, "-onetime")
+            self.assertEqual(done.returncode, 1)
+            self.assertRegex(done.stdout, "the store refuses this host.*-basic-auth -username")
+            self.assertNotRegex(done.stdout, "does not answer|gave no values")
         self.addCleanup(end_process, subprocess.Popen([*confd, "pw", "-watch"], env=environment()))
         root.key("PUT", "/app/b", value=2, ttl=900)
         self.wait_file("a=1;b=2;")
