@@ -3,6 +3,7 @@
 #include "confd_main.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -12,11 +13,14 @@
 #include "agent.h"
 #include "buf.h"
 #include "config_trust.h"
+#include "crc32c.h"
 #include "file.h"
 #include "log.h"
 #include "options.h"
 #include "preview.h"
 #include "toml.h"
+
+#define CONF_DIR "/etc/confd"
 
 enum { EXIT_USAGE = 2, INTERVAL_DEFAULT_S = 600, INTERVAL_MAX_S = 365 * 24 * 60 * 60, UMASK = 022 };
 
@@ -239,16 +243,21 @@ static int find_values(const struct confd *c, const char **ret)
 }
 
 /* Containers often run confd as a user who may not write in /var/lib, or with a read-only root, in
- * which only /dev/shm can be written. The agent checks the owner. */
-static char *find_state_dir(void)
+ * which only /dev/shm can be written. The agent checks the owner. Each -confdir has its own state:
+ * it may follow another store, and several may run at once. */
+static char *find_state_dir(const char *conf_dir)
 {
     static const char *const parents[] = {"/var/lib/decree-confd", "/tmp", "/dev/shm"};
-    char *dir = xstrdup(parents[0]);
+    _cleanup_free_ char *real = realpath(conf_dir, NULL);
+    bool is_usual = real == NULL || strcmp(real, CONF_DIR) == 0;
+    _cleanup_free_ char *suffix =
+        is_usual ? xstrdup("") : xasprintf("-%08" PRIx32, crc32c(0, real, strlen(real)));
+    char *dir = xasprintf("%s%s", parents[0], suffix);
 
     for (size_t i = 1;
          i < ARRAY_SIZE(parents) && (dir_make(dir, NULL) < 0 || access(dir, W_OK) < 0); i++) {
         free(dir);
-        dir = xasprintf("%s/decree-confd-%u", parents[i], geteuid());
+        dir = xasprintf("%s/decree-confd-%u%s", parents[i], geteuid(), suffix);
     }
     return dir;
 }
@@ -280,7 +289,7 @@ static void set_log_level(const struct confd *c)
 
 static int run(const struct confd *c, const char *values)
 {
-    _cleanup_free_ char *state_dir = find_state_dir();
+    _cleanup_free_ char *state_dir = find_state_dir(value(c, FLAG_CONFDIR, CONF_DIR));
     const struct tls_files tls = tls_files_of(
         c->values[FLAG_CLIENT_CA_KEYS], c->values[FLAG_CLIENT_CERT], c->values[FLAG_CLIENT_KEY]);
     _cleanup_free_ char *endpoints = endpoints_of(c, &tls);
@@ -293,7 +302,7 @@ static int run(const struct confd *c, const char *values)
         .login_advice = "Log in with -basic-auth -username NAME -password PASSWORD, or with "
                         "-client-cert and -client-key",
         .values = values,
-        .conf_dir = value(c, FLAG_CONFDIR, "/etc/confd"),
+        .conf_dir = value(c, FLAG_CONFDIR, CONF_DIR),
         .state_dir = state_dir,
         .prefix = value(c, FLAG_PREFIX, ""),
         .interval_ms = is_once || is_on(c, FLAG_WATCH) ? 0

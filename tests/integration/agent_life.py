@@ -663,6 +663,15 @@ class Commands(unittest.TestCase):
                 timeout=30, check=False)
             self.assertEqual((done.returncode, h.read("out/app")), (0, "one\n"), done.stderr)
 
+    def test_each_confdir_has_its_own_state(self):
+        with Host(store=False) as h:
+            os.symlink(program("decreed-agent"), h.path("confd"))
+            script = ("mount -t tmpfs x /var/lib && for d in a b ./a; do mkdir -p $d/conf.d && "
+                      "./confd -onetime=True -backend env -confdir $d; done && ls /var/lib")
+            done = subprocess.run(["unshare", "-Urm", "sh", "-c", script], cwd=h.folder, timeout=30,
+                                  env=environment(), capture_output=True, text=True, check=False)
+            self.assertEqual(len(done.stdout.split()), 2, done.stderr)
+
     def test_diff_shows_the_changes_and_makes_none(self):
         with Host() as h:
             h.service(reload=f"touch {h.path('reloaded')}", mode="0644")
