@@ -463,6 +463,10 @@ static size_t catch_up(struct mvcc *m, struct watcher *w)
     bool alive = true;
 
     decree_assert(w->state == WATCHER_CATCHING_UP);
+    if (w->next_revision > m->revision + 1) { /* it fell behind with its group */
+        set_state(hub, w, WATCHER_SYNCED);
+        return 1;
+    }
     if (w->next_revision < m->compacted) {
         mvcc_watch_remove(m, w);
         w->ops->end(w, WATCH_COMPACTED);
