@@ -43,6 +43,7 @@ struct wal_tail {
     uint64_t base, pos;
     uint64_t durable; /* synced up to here; goes into the next record */
     uint32_t epoch;
+    uint64_t confirmed;             /* the applied index in the last CONFIRM record */
     uint64_t last_index, last_term; /* of the last entry, including buf */
     uint64_t term, vote;            /* hard state, including buf */
     bool repairing;                 /* the repair flag */

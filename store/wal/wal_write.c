@@ -359,7 +359,11 @@ void wal_write_confirm(struct wal *w, bool sync)
     uint64_t limit = limit_of(w, sync ? WAL_RECORD_HARD : r.type);
 
     decree_assert(tail_at(t) == t->pos);
+    if (sync && r.index > t->confirmed) {
+        flush(w); /* entries were applied after the last CONFIRM record */
+    }
     if (t->pos == t->durable && tail_at(t) + wal_record_size(0) <= limit) {
+        t->confirmed = r.index;
         encode(w, r);
         write_out(w);
     }

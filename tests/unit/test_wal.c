@@ -13,6 +13,7 @@
 #include "clock.h"
 #include "codec.h"
 #include "crc32c.h"
+#include "wal_internal.h"
 
 TEST(wal, appended_entries_are_recovered_from_many_segments)
 {
@@ -69,6 +70,22 @@ TEST(wal, entries_replace_all_at_and_after_their_index)
     fixture_check_entry(&rec.entries[9], 10, 1, 10);
     fixture_check_entry(&rec.entries[10], 11, 2, 10);
     fixture_check_entry(&rec.entries[11], 12, 3, 10);
+    fixture_close(w, &rec);
+    (void)wal_mem_free(m);
+}
+
+TEST(wal, a_close_notes_entries_that_were_applied_after_the_log_became_idle)
+{
+    struct wal_mem *m = wal_mem_new(1);
+    struct wal_recovery rec;
+    struct wal *w = fixture_open(m, &rec);
+
+    fixture_append(w, 1, 1, 20, 10);
+    wal_write_confirm(w, false);
+    wal_note_applied(w, 20);
+    fixture_close(w, &rec);
+    w = fixture_open(m, &rec);
+    assert_int_equal(rec.applied, 20);
     fixture_close(w, &rec);
     (void)wal_mem_free(m);
 }
@@ -669,6 +686,7 @@ TEST(wal, terms_before_a_waiting_batch_wake_the_loop)
 TEST_MAIN(UNIT(wal, appended_entries_are_recovered_from_many_segments),
     UNIT(wal, a_directory_stays_new_until_wal_create),
     UNIT(wal, entries_replace_all_at_and_after_their_index),
+    UNIT(wal, a_close_notes_entries_that_were_applied_after_the_log_became_idle),
     UNIT(wal, an_entry_may_be_larger_than_a_segment),
     UNIT(wal, a_reset_forgets_all_earlier_entries),
     UNIT(wal, queued_batches_share_a_write_and_complete_in_order),
