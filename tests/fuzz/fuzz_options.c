@@ -59,7 +59,7 @@ static void check(const struct options *o)
 
     decree_assert(data_dir != NULL && state_dir != NULL && endpoints != NULL);
     decree_assert(agent_socket != NULL || !option_is_set(o, OPT_AGENT_SOCKET));
-    decree_assert(option_number(o, OPT_SNAPSHOT_COUNT) >= 10);
+    decree_assert(option_number(o, OPT_SNAPSHOT_COUNT) <= 1000000000);
     decree_assert(option_number(o, OPT_QUOTA_BACKEND_BYTES) <= INT64_MAX);
     decree_assert(option_number(o, OPT_HEARTBEAT_INTERVAL) <= 60000);
     (void)option_flag(o, OPT_ONCE);
