@@ -301,7 +301,7 @@ bool store_member_was_removed(struct store *s, uint64_t id);
 bool store_has_leader(struct store *s);
 /* False after a start, as long as keys and rights may be older than those that this member has
  * shown before, or than the member itself. Serializable reads of keys are linearizable then.
- * Nothing else may show keys, except after a linearizable read. */
+ * Nothing else may show keys. Any linearizable read makes it true. */
 bool store_has_caught_up(struct store *s);
 /* Milliseconds since the last leader was lost, 0 while there is a leader. */
 uint64_t store_leaderless_ms(struct store *s);

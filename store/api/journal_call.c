@@ -1,6 +1,6 @@
 /* A call first waits until this member has applied all earlier writes, and then asks the journal.
- * Without a leader it asks at once: an operator may need the journal just then. Rights are checked
- * before the search, and again before the reply. */
+ * Without a leader it asks at once, if this member has caught up since its start: an operator may
+ * need the journal just then. Rights are checked before the search, and again before the reply. */
 #include "journal_call.h"
 
 #include "audit.h"

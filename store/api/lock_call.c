@@ -189,7 +189,7 @@ void lock_call_start(struct exchange *ex, ProtobufCMessage *m, size_t bytes)
     ex->rpc.call_bytes = bytes;
     if (store_is_learner(ex->api->store)) {
         rpc_fail(ex, DECREE_ELEARNER);
-    } else if (login_identify(ex, &by) == 0) {
+    } else if (store_has_caught_up(ex->api->store) && login_identify(ex, &by) == 0) {
         begin(ex);
     } else { /* the token may be newer than this member's users */
         ex->rpc.call = (struct store_call){.kind = STORE_AUTH_STATUS, .cb = on_caught_up};

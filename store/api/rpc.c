@@ -458,6 +458,7 @@ static void on_caught_up(
 /* A stream recognizes its user only once, and a watch would take old changes for new ones. */
 static void start_stream_later(struct exchange *ex)
 {
+    arm_timeout(ex);
     ex->rpc.call =
         (struct store_call){.kind = STORE_AUTH_STATUS, .cb = on_caught_up, .owner = ex->conn};
     rpc_set_state(ex, RPC_CALLING);

@@ -130,6 +130,16 @@ int access_admit(struct store *s, const struct store_call *c)
     return right_of(c->kind) == RIGHT_RULE ? check_user(s->auth, &c->by) : check(s, c);
 }
 
+bool access_is_final(const struct store_call *c)
+{
+    decree_assert(c->payload_ == NULL);
+    if (c->by.is_member || c->kind == STORE_USER_LIST || c->kind == STORE_ROLE_LIST) {
+        return false;
+    }
+    return right_of(c->kind) == RIGHT_ROOT ||
+        (c->kind == STORE_ALARM && c->alarm.action != STORE_ALARM_GET);
+}
+
 int access_check_read(struct store *s, const struct store_call *c)
 {
     decree_assert(!s->closed); /* rules look at the keys of leases */

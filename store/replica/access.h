@@ -15,6 +15,8 @@
 /* For a new call. A rule of a write is not asked yet: access_check_entry decides, when all members
  * have the same state. */
 int access_admit(struct store *s, const struct store_call *c);
+/* Is there no later check of the call, if this member believes that authentication is off? */
+bool access_is_final(const struct store_call *c);
 /* For a read, right before its answer. */
 int access_check_read(struct store *s, const struct store_call *c);
 /* For an entry, right before it is applied: the same result on all members. */

@@ -174,14 +174,16 @@ static int admit_write(struct store *s, struct store_call *c)
     return 0;
 }
 
-/* Serializable reads are served in this turn. Linearizable reads share its read round. */
+/* Serializable reads are served in this turn. Linearizable reads share its read round, and so do
+ * clients' reads of keys until this member has caught up. Probes of its health never wait. */
 static int admit_read(struct store *s, struct store_call *c, bool serializable)
 {
     decree_assert(s->state != REPLICA_STOPPED);
     if (calls_are_full(s)) {
         return DECREE_ETOO_MANY_REQUESTS;
     }
-    if (serializable && (c->kind == STORE_MEMBER_LIST || store_has_caught_up(s))) {
+    if (serializable &&
+        (c->kind == STORE_MEMBER_LIST || c->by.is_member || store_has_caught_up(s))) {
         reads_serve(s, c);
     } else {
         read_rounds_want(s, c);
@@ -205,6 +207,9 @@ static int admit(struct store *s, struct store_call *c)
     }
     if (links_is_learner(s) && !learner_may(c)) {
         return DECREE_ELEARNER;
+    }
+    if (!store_has_caught_up(s) && access_is_final(c)) {
+        return admit_read(s, c, false); /* reads_release submits it again */
     }
     err = access_admit(s, c);
     if (err < 0) {

@@ -86,6 +86,7 @@ static void status(struct store *s, const struct raft_status *before)
             s->o.data_dir, s->status.last_index);
     } else if (!s->status.repairing && before->repairing) {
         MARK("repaired");
+        s->recovered = MAX(s->recovered, s->status.last_index);
         log_info("repaired: this member has all the data again and votes term=%" PRIu64
                  " index=%" PRIu64 " took_ms=%" PRIu64,
             s->status.term, s->status.last_index, now - x->begun_ms);

@@ -164,8 +164,13 @@ void reads_release(struct store *s)
     uint64_t proven;
 
     while (!s->closed && read_rounds_take(s, &calls, &proven)) {
+        s->has_caught_up = true;
         while ((c = call_first(&calls)) != NULL) {
-            reads_serve(s, c);
+            if (access_is_final(c)) { /* it has only waited for the present rights */
+                call_submit_again(s, c);
+            } else {
+                reads_serve(s, c);
+            }
         }
         decree_assert(proven <= s->status.term);
         if (proven != 0) {

@@ -80,7 +80,7 @@ struct store {
     uint64_t commit, applied, applied_term;
     uint64_t applied_bytes; /* raft_entry_bytes of all entries applied since the start */
     uint64_t snap_index;    /* of the newest durable snapshot */
-    uint64_t recovered;     /* the last entry in the log at the start, committed or not */
+    uint64_t recovered;     /* the last entry after the start or a repair, committed or not */
     bool has_caught_up;     /* for good; see store_has_caught_up */
     /* A large entry or txn is at work, over several turns. The keyspace is between two states, or
      * must not change: do not read, write or compact it. */

@@ -405,6 +405,7 @@ class ThreeMembers(unittest.TestCase):
             member.stop()
         late.start()
         until(30, "it listens", lambda: late.ask("/v3/maintenance/status", {}))
+        self.assertEqual(V2(late).call("GET", "/livez")[0], 200)
         login, key = {"Grpc-Metadata-Token": token["token"]}, {"key": b64("/a")}
         asked = []
         for headers, verb, path, body in (
@@ -412,13 +413,16 @@ class ThreeMembers(unittest.TestCase):
                 ({}, "POST", "/v3/kv/range", {**key, "serializable": True}),
                 (login, "POST", "/v3/kv/range", {**key, "serializable": True}),
                 (login, "GET", "/v2/keys/a?wait=true", None),
-                (login, "POST", "/v3/watch", {"create_request": key})):
+                (login, "POST", "/v3/watch", {"create_request": key}),
+                ({}, "POST", "/v3/kv/compaction", {"revision": 2}),
+                ({}, "POST", "/v3/maintenance/alarm", {"action": 1, "alarm": 2}),
+                (login, "POST", "/v3/maintenance/hash", {})):
             asked.append(V2(late))
             asked[-1].connection.request(verb, path, body and json.dumps(body), headers)
         for member in early:
             member.start()
         answers = [client.connection.getresponse() for client in asked]
-        self.assertEqual([a.status for a in answers], [401, 200, 400, 200, 200, 200])
+        self.assertEqual([a.status for a in answers], [401, 200, 400, 200, 200, 200, 400, 400, 200])
         self.assertEqual(json.load(answers[3])["kvs"][0]["value"], b64("old"))
         V2(late, **login).key("PUT", "/a", value="new")
         self.assertEqual(json.load(answers[4])["node"]["value"], "new")

@@ -240,7 +240,7 @@ void v2_keys(struct v2_request *r)
     v2_find_rights(r, r->form.path);
     if (((r->on_key | r->on_tree) & (r->action == V2_GET ? AUTH_READ : AUTH_WRITE)) == 0) {
         v2_deny(r, DECREE_EPERMISSION_DENIED);
-    } else if (!r->has_caught_up && !store_has_caught_up(r->ex->api->store)) {
+    } else if (!store_has_caught_up(r->ex->api->store)) {
         v2_catch_up(r);
     } else if (r->form.wait) {
         v2_wait_start(r);

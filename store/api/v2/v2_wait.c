@@ -539,7 +539,8 @@ static bool on_feed_events(
     return true;
 }
 
-/* A snapshot of the leader has replaced the history. Each wait finds out if it has missed any. */
+/* A snapshot of the leader or a compaction has overtaken the feed. Each wait finds out if it has
+ * missed any. */
 static void on_feed_end(struct watcher *feed, enum watch_end why _unused_)
 {
     struct v2_waits *all = container_of(feed, struct v2_waits, feed);
