@@ -141,11 +141,8 @@ static int read_flags(struct options *o, int argc, char *const *argv, struct err
         }
         if (value != NULL) {
             value++;
-        } else if (option_rows[id].kind == OPTION_FLAG && i + 1 < argc &&
-            option_parse_flag(argv[i + 1]) >= 0) {
-            return err_set(reterr, -EINVAL, "%s takes its value after an equals sign: write %s=%s",
-                option_name(id), option_name(id), argv[i + 1]);
-        } else if (option_rows[id].kind == OPTION_FLAG) {
+        } else if (option_rows[id].kind == OPTION_FLAG &&
+            (i + 1 == argc || option_parse_flag(argv[i + 1]) < 0)) {
             value = "yes";
         } else if (i + 1 < argc) {
             value = argv[++i];

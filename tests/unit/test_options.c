@@ -28,6 +28,17 @@ static void assert_refused(const char *text, const char *const *args)
     assert_string_equal(e.text, text);
 }
 
+TEST(options, a_switch_may_have_its_value_in_the_next_word)
+{
+    _cleanup_(options_deinit) struct options o = {0};
+
+    assert_int_equal(read_args(&o, NULL, FOR_BOTH,
+                         ARGS("--auto-tls", "false", "--force-new-cluster", "--enable-v2", "yes")),
+        0);
+    assert_false(option_flag(&o, OPT_AUTO_TLS));
+    assert_true(option_flag(&o, OPT_FORCE_NEW_CLUSTER) && option_flag(&o, OPT_ENABLE_V2));
+}
+
 TEST(options, defaults_are_made_of_the_name)
 {
     _cleanup_(options_deinit) struct options o = {0};
@@ -110,8 +121,6 @@ TEST(options, bad_flags_say_what_is_allowed)
     assert_refused("unknown option --data-dri; did you mean --data-dir? (--help lists all)",
         ARGS("--data-dri", "x"));
     assert_refused("unknown option --zzz (--help lists all)", ARGS("--zzz"));
-    assert_refused("--enable-v2 takes its value after an equals sign: write --enable-v2=false",
-        ARGS("--enable-v2", "false"));
     assert_refused("--name needs a value: NAME", ARGS("--name"));
     assert_refused("--name: \"a=b\" cannot be used: --initial-cluster separates names with = and ,",
         ARGS("--name", "a=b"));
@@ -257,7 +266,8 @@ TEST(options, are_handed_on_to_the_agent)
     assert_string_equal(argv[1], "/c");
 }
 
-TEST_MAIN(UNIT(options, defaults_are_made_of_the_name), UNIT(options, etcds_spellings_are_known),
+TEST_MAIN(UNIT(options, a_switch_may_have_its_value_in_the_next_word),
+    UNIT(options, defaults_are_made_of_the_name), UNIT(options, etcds_spellings_are_known),
     UNIT(options, values_with_which_etcd_starts_are_taken),
     UNIT(options, history_is_kept_for_hours_or_a_number_of_revisions),
     UNIT(options, auth_token_has_the_forms_of_etcd), UNIT(options, bad_flags_say_what_is_allowed),
