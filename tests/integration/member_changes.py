@@ -276,6 +276,8 @@ class MemberChanges(unittest.TestCase):
                           for k, v in body.items()}
                 if filled.get("peerURLs") == ["self"]:
                     filled["peerURLs"] = own["peerURLs"]
+                # etcd 3.4 may drop a change that directly follows another, and never answers it.
+                client.put("between", "")
                 try:
                     reply = client.call(path, filled)
                     added = reply.get("member", {}).get("ID", added)
