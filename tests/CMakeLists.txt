@@ -16,14 +16,18 @@ function(decree_integration_test name)
         ENVIRONMENT "DECREE_BIN=${CMAKE_BINARY_DIR}/bin;${arg_ENV}")
 endfunction()
 
-# disk_faults.py preloads this library into members. add_library would build it with sanitizers and as
-# PIE, which a preloaded library must not be.
-set(disk_shim ${CMAKE_BINARY_DIR}/bin/disk_shim.so)
-add_custom_command(OUTPUT ${disk_shim}
-    COMMAND ${CMAKE_C_COMPILER} -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o ${disk_shim}
-        ${CMAKE_CURRENT_SOURCE_DIR}/integration/disk_shim.c -ldl
-    DEPENDS integration/disk_shim.c)
-add_custom_target(disk_shim ALL DEPENDS ${disk_shim})
+# Tests preload these libraries into members. add_library would build them with sanitizers and as PIE,
+# which a preloaded library must not be.
+function(decree_shim name source)
+    set(library ${CMAKE_BINARY_DIR}/bin/${name}.so)
+    add_custom_command(OUTPUT ${library}
+        COMMAND ${CMAKE_C_COMPILER} -std=gnu17 -O2 -Wall -Wextra -Werror -shared -fPIC -o ${library}
+            ${CMAKE_CURRENT_SOURCE_DIR}/${source} -ldl
+        DEPENDS ${source})
+    add_custom_target(${name} ALL DEPENDS ${library})
+endfunction()
+decree_shim(disk_shim integration/disk_shim.c)
+decree_shim(stall_shim bench/stalls/shim.c)
 
 decree_executable(unreadable_entry SOURCES integration/unreadable_entry.c LIBS decree_wal) # log_cut.py
 
