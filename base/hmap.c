@@ -98,7 +98,7 @@ struct hmap_node *hmap_iter(const struct hmap *m, const struct hmap_node *after)
     return first_from(m, (size_t)(after->hash & (m->n_buckets - 1)) + 1);
 }
 
-struct hmap_node *hmap_pop(struct hmap *m)
+struct hmap_node *hmap_any(struct hmap *m)
 {
     if (m->count == 0) {
         return NULL;
@@ -107,10 +107,15 @@ struct hmap_node *hmap_pop(struct hmap *m)
         m->pop_end--;
         decree_assert(m->pop_end > 0);
     }
-    struct hmap_node *n = m->buckets[m->pop_end - 1];
+    return m->buckets[m->pop_end - 1];
+}
 
-    m->buckets[m->pop_end - 1] = n->next;
-    n->next = NULL;
-    m->count--;
+struct hmap_node *hmap_pop(struct hmap *m)
+{
+    struct hmap_node *n = hmap_any(m);
+
+    if (n != NULL) {
+        hmap_remove(m, n);
+    }
     return n;
 }

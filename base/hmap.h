@@ -40,5 +40,7 @@ struct hmap_node *hmap_next_same(const struct hmap_node *node);
 struct hmap_node *hmap_iter(const struct hmap *m, const struct hmap_node *after);
 /* Removes and returns any node, or NULL if the table is empty. */
 struct hmap_node *hmap_pop(struct hmap *m);
+/* The node that hmap_pop would remove. */
+struct hmap_node *hmap_any(struct hmap *m);
 
 #endif

@@ -10,7 +10,7 @@
 
 enum { WATCH_ENCODINGS = 4 /* gRPC and JSON, each with and without prev_kv */ };
 
-/* A change of a key. All its watchers share the event, during a delivery. */
+/* A change of a key. Its synced watchers share the event. It is valid during a callback only. */
 struct watch_event {
     bool is_delete;
     bool is_expiry; /* a delete, because the time of the key's lease is over */
@@ -18,7 +18,7 @@ struct watch_event {
     bool has_prev;  /* false for a new key, and if compaction has removed the previous version */
     struct kv prev;
     /* Encoded forms, NULL until a watcher needs them. The first watcher sets a form and all others
-     * use it. Freed after the delivery. */
+     * use it. Freed with the event. */
     struct buf *encoded[WATCH_ENCODINGS];
 };
 
@@ -36,13 +36,18 @@ struct watch_ops {
      * after it the missed events from history. */
     bool (*events)(
         struct watcher *w, struct watch_event *const *events, size_t n, int64_t revision);
+    /* A revision that is too large for a slice comes over several turns: n >= 1 of its events, in
+     * order. The next call of `events` brings the rest and no later revision; its n may be 0. After
+     * false, the watcher goes on at the same place. After true, no other watcher gets a part before
+     * this revision is complete. NULL: revisions come in one piece, which may block the loop. */
+    bool (*part)(struct watcher *w, struct watch_event *const *events, size_t n);
     /* The watch has ended. The watcher is removed already and belongs to its owner. */
     void (*end)(struct watcher *w, enum watch_end why);
     /* Asked before events are prepared. False: the watcher has no room, as above. NULL: there is
-     * always room. */
+     * always room. Not asked between the parts of a revision. */
     bool (*ready)(struct watcher *w);
-    /* The same, when the next events from history are known. */
-    bool (*takes)(struct watcher *w, const struct watch_event *events, size_t n);
+    /* The same, when the next events from history are known. is_part: any number may follow. */
+    bool (*takes)(struct watcher *w, const struct watch_event *events, size_t n, bool is_part);
     /* False: history may leave out the changes of this key. NULL: it leaves out none. */
     bool (*needs)(const struct watcher *w, struct bytes key);
 };
@@ -58,12 +63,12 @@ struct watcher {
     bool prev_kv;           /* the watcher needs watch_event.prev */
 
     /* ---- set by the keyspace ---- */
+    bool has_parts; /* it has got a part of next_revision */
     enum watcher_state state;
-    int64_t next_revision;        /* all earlier revisions are delivered */
-    struct watch_group *group;    /* WATCHER_SYNCED: all watchers of the same range */
-    struct list link;             /* in the group, else in the list for its state */
-    struct list touched;          /* during a delivery: it has new events… */
-    uint32_t first_hit, last_hit; /* …from this to that */
+    int64_t next_revision;     /* all earlier revisions are delivered */
+    uint64_t changes_read;     /* of next_revision, while that comes in parts */
+    struct watch_group *group; /* WATCHER_SYNCED: all watchers of the same range */
+    struct list link;          /* in the group, else in the list for its state */
 };
 
 #endif

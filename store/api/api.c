@@ -218,7 +218,7 @@ bool api_flush(struct api *api)
         struct conn *c = list_entry(now.next, struct conn, dirty);
 
         list_del(&c->dirty);
-        written += conn_flush(c);
+        written += conn_flush(c) + WRITE_WEIGHT;
     }
     if (!list_empty(&now)) {
         /* The connections left over are the first in the next iteration. */

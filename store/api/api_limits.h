@@ -125,7 +125,8 @@ enum {
        hundred microseconds. The rest is written in the next iteration, after the other connections.
      */
     WRITE_TURN_BYTES = 512 * 1024,
-    WRITE_TURN_BYTES_TOTAL = 4 * 1024 * 1024,
+    WRITE_TURN_BYTES_TOTAL = 2 * 1024 * 1024,
+    WRITE_WEIGHT = 10 * 1024, /* a short write to a socket takes as long as these bytes */
 
     /* ---- snapshots; an open snapshot keeps memory from being freed ---- */
     SNAPSHOT_BLOB_BYTES = 32 * 1024,   /* as in etcd */

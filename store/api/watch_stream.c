@@ -9,7 +9,18 @@
 #include "login.h"
 #include "rpc.h"
 
-enum { ID_NONE = -1 /* the watch id of responses which concern no single watch */ };
+enum {
+    ID_NONE = -1,          /* the watch id of responses which concern no single watch */
+    RUN_BYTES = 16 * 1024, /* of small events in a piece of struct pieces */
+};
+
+/* The encoded events of a revision that comes in parts. A response has whole revisions, so they
+ * wait here. A piece is a large event, or a run of small events: the last part has little to do. */
+struct pieces {
+    struct buf **list; /* owned, with a reference to each piece */
+    size_t n, cap;
+    struct strbuf run;
+};
 
 struct watch {
     struct hmap_node node; /* in stream->watches by id */
@@ -20,7 +31,8 @@ struct watch {
     bool progress_notify, fragment;
     bool idle; /* no events since the last tick, so the next tick sends progress */
     struct deadline tick;
-    uint8_t keys[]; /* key, range_end */
+    struct pieces *pieces; /* owned; NULL between revisions */
+    uint8_t keys[];        /* key, range_end */
 };
 
 struct watch_stream {
@@ -136,7 +148,8 @@ static bool on_ready(struct watcher *watcher)
     return !wait_if_full(watch_of(watcher));
 }
 
-static bool on_takes(struct watcher *watcher, const struct watch_event *events, size_t n)
+static bool on_takes(
+    struct watcher *watcher, const struct watch_event *events, size_t n, bool is_part)
 {
     struct watch *w = watch_of(watcher);
     size_t bytes = 0;
@@ -144,32 +157,101 @@ static bool on_takes(struct watcher *watcher, const struct watch_event *events, 
     for (size_t i = 0; i < n; i++) {
         bytes += backlog_weight(&events[i], watcher->prev_kv);
     }
-    if (backlog_admits(w->stream->ex, bytes)) {
+    if (backlog_admits(w->stream->ex, is_part ? SIZE_MAX : bytes)) {
         return true;
     }
     list_add_tail(&w->stream->full, &w->full);
     return false;
 }
 
-static bool on_events(
-    struct watcher *watcher, struct watch_event *const *events, size_t n, int64_t revision)
+static void add_piece(struct pieces *p, struct buf *piece_consume)
+{
+    p->list = xgrow(p->list, p->n, &p->cap, sizeof(struct buf *));
+    p->list[p->n++] = piece_consume;
+}
+
+static void end_run(struct pieces *p)
+{
+    if (p->run.len > 0) {
+        add_piece(p, buf_copy(strbuf_bytes(&p->run)));
+        strbuf_clear(&p->run);
+    }
+}
+
+static struct pieces *pieces_free(struct pieces *p)
+{
+    if (p != NULL) {
+        for (size_t i = 0; i < p->n; i++) {
+            buf_unref(p->list[i]);
+        }
+        free(p->list);
+        strbuf_deinit(&p->run);
+        free(p);
+    }
+    return NULL;
+}
+
+static bool on_part(struct watcher *watcher, struct watch_event *const *events, size_t n)
 {
     struct watch *w = watch_of(watcher);
-    struct watch_stream *s = w->stream;
-    struct buf *few[16],
-        **list = n <= ARRAY_SIZE(few) ? few : xreallocarray(NULL, n, sizeof(*list));
+    struct pieces *p = w->pieces = w->pieces != NULL ? w->pieces : xcalloc(1, sizeof(*p));
 
     for (size_t i = 0; i < n; i++) {
-        list[i] = encoded(s, events[i], watcher->prev_kv);
+        struct buf *event = encoded(w->stream, events[i], watcher->prev_kv);
+
+        if (p->run.len + event->len > RUN_BYTES) {
+            end_run(p);
+        }
+        if (event->len > RUN_BYTES) {
+            add_piece(p, buf_ref(event));
+            continue;
+        }
+        if (p->run.len > 0 && w->stream->ex->rpc.json) {
+            strbuf_append_char(&p->run, ',');
+        }
+        strbuf_append_bytes(&p->run, buf_bytes(event));
     }
+    return true;
+}
+
+static void send_revisions(struct watch *w, struct buf *const *list, size_t n, int64_t revision)
+{
     for (size_t at = 0; at < n;) {
         size_t part = w->fragment ? fragment_end(list + at, n - at) : n - at;
 
         send_events(w, list + at, part, revision, at + part < n);
         at += part;
     }
+}
+
+static void send_batch(
+    struct watch *w, struct watch_event *const *events, size_t n, int64_t revision)
+{
+    struct buf *few[16],
+        **list = n <= ARRAY_SIZE(few) ? few : xreallocarray(NULL, n, sizeof(*list));
+
+    decree_assert(n > 0);
+    for (size_t i = 0; i < n; i++) {
+        list[i] = encoded(w->stream, events[i], w->watcher.prev_kv);
+    }
+    send_revisions(w, list, n, revision);
     if (list != few) {
         free(list);
+    }
+}
+
+static bool on_events(
+    struct watcher *watcher, struct watch_event *const *events, size_t n, int64_t revision)
+{
+    struct watch *w = watch_of(watcher);
+
+    if (w->pieces != NULL) {
+        (void)on_part(watcher, events, n);
+        end_run(w->pieces);
+        send_revisions(w, w->pieces->list, w->pieces->n, revision);
+        w->pieces = pieces_free(w->pieces);
+    } else {
+        send_batch(w, events, n, revision);
     }
     w->idle = false;
     return !wait_if_full(w);
@@ -195,6 +277,7 @@ static void watch_free(struct watch *w)
     list_del(&w->full);
     deadline_drop(&w->tick);
     count(w, false);
+    pieces_free(w->pieces);
     free(w);
 }
 
@@ -226,7 +309,7 @@ static void on_end(struct watcher *watcher, enum watch_end why)
 }
 
 static const struct watch_ops ops = {
-    .ready = on_ready, .takes = on_takes, .events = on_events, .end = on_end};
+    .ready = on_ready, .takes = on_takes, .events = on_events, .part = on_part, .end = on_end};
 
 /* ---- progress ---- */
 

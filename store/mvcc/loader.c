@@ -419,7 +419,7 @@ int mvcc_loader_finish(struct mvcc_loader *l, struct mvcc **ret, struct err *ret
     m->index = index_builder_finish(&l->builder);
     decree_assert(m->index.keys == l->n_keys && m->leases.by_id.count == l->n_leases);
     m->compact_next = history_find(&m->history, m->compacted + 1);
-    m->hub.delivered = m->history.end;
+    m->hub.matched = m->history.end;
     keyspace_check(m);
     *ret = TAKE_PTR(l->m);
     l->err = DECREE_ECORRUPT; /* later calls are refused */

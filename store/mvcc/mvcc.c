@@ -57,7 +57,7 @@ void keyspace_check(const struct mvcc *m)
     decree_assert(h->begin <= m->compact_next && m->compact_next <= h->end);
     decree_assert(h->begin == h->end || history_at(h, h->end - 1)->mod <= m->revision);
     decree_assert(m->index.live <= m->index.keys && m->live_bytes <= m->bytes);
-    decree_assert(m->hub.delivered <= h->end && m->hub.n_slow <= m->hub.n_watchers);
+    decree_assert(m->hub.matched <= h->end && m->hub.n_slow <= m->hub.n_watchers);
     decree_assert(t->n_heap == (t->leading ? t->by_id.count : 0));
 }
 
@@ -146,19 +146,17 @@ static size_t free_older(struct mvcc *m, struct version *v)
 bool mvcc_compact_step(struct mvcc *m, size_t records)
 {
     struct history *h = &m->history;
-    bool has_synced = m->hub.n_watchers > m->hub.n_slow;
-    /* Changes not delivered to synced watchers stay. */
-    uint64_t end = has_synced ? MIN(h->end, m->hub.delivered) : h->end;
+    int64_t watched = watch_hub_floor(m);
     int64_t floor = range_readers_floor(m); /* versions hidden at that revision may go */
 
     decree_assert(!m->working);
     if (m->scans > 0) {
         return false;
     }
-    while (m->compact_next < end && records > 0) {
+    while (m->compact_next < h->end && records > 0) {
         struct version *v = history_at(h, m->compact_next);
 
-        if (v->mod > m->compacted) {
+        if (v->mod > m->compacted || v->mod >= watched) {
             break;
         }
         if (v->mod > floor) {

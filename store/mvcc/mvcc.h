@@ -110,7 +110,7 @@ struct mvcc_reader *mvcc_reader_close(struct mvcc_reader *x);
 int mvcc_compact(struct mvcc *m, int64_t revision);
 /* Frees about `records` versions that compaction made unreachable; true while more are left.
  * Returns false without freeing while a snapshot or hasher is open, or while a range is read at an
- * older revision. Changes not delivered to synced watchers stay until the next mvcc_watch_deliver.
+ * older revision. Changes that mvcc_watch_deliver still owes to synced watchers stay.
  */
 bool mvcc_compact_step(struct mvcc *m, size_t records);
 /* The revision up to which memory has been freed. */
@@ -168,9 +168,9 @@ void mvcc_watch_remove(struct mvcc *m, struct watcher *w);
 void mvcc_watch_resume(struct mvcc *m, struct watcher *w);
 /* Has the watcher received everything up to mvcc_revision? Only then may progress be reported. */
 bool mvcc_watch_is_synced(const struct mvcc *m, const struct watcher *w);
-/* Delivers new changes to synced watchers, then about `events` events from history to the others.
- * True while watchers are still behind: call again next turn. */
-bool mvcc_watch_deliver(struct mvcc *m, size_t events);
+/* Does a slice of the watchers' work: about `steps` small events for synced watchers, and as many
+ * from history. True while work is left: call again next turn. */
+bool mvcc_watch_deliver(struct mvcc *m, size_t steps);
 uint64_t mvcc_watch_count(const struct mvcc *m);
 uint64_t mvcc_watch_slow_count(const struct mvcc *m); /* catching up or full */
 

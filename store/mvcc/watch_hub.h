@@ -1,36 +1,93 @@
 /* Watchers and their states:
  *
  *     CATCHING_UP --has seen all--> SYNCED --its consumer is full--> FULL --resumed--> CATCHING_UP
- *         ^---too many watchers at once---'
+ *         ^---its group falls behind------'
  *
- * Synced watchers sit in the index and receive each change once. The others read the history in
- * slices, each from its own revision on. A watcher ends if its next revision is compacted. */
+ * Synced watchers sit in the index and share each event (watch_queue.c). The other watchers read
+ * the history, each from its own revision on (watch_replay.c), and end if it is compacted.
+ *
+ * A delivery has a number of steps, and all limits are multiples of that number. A step takes as
+ * long as reading and encoding a small change: a third of a microsecond. */
 #ifndef DECREE_STORE_MVCC_WATCH_HUB_H
 #define DECREE_STORE_MVCC_WATCH_HUB_H
 
+#include "version.h"
 #include "watch_index.h"
 
-/* An event for a watcher: events[event], and the watcher's next hit. */
-struct watch_hit {
-    uint32_t event, next;
+struct mvcc;
+
+enum {
+    /* Bytes of keys and values in a batch. A batch ends with the revision that reaches the limit. A
+     * consumer that reports "full" holds a batch more than it wants, and there may be many such
+     * consumers. */
+    WATCH_BATCH_BYTES = 256 * 1024,
+    WATCH_STEP_BYTES = 256, /* encoded in a step */
+    WATCH_CALL_STEPS = 2,   /* for a callback, and for the message that it sends */
+    WATCH_INDEX_STEPS = 8,  /* for a group to leave or enter a large index */
 };
 
 struct watch_hub {
     struct watch_index synced;
     struct list catching_up, full; /* watcher.link */
     uint64_t n_watchers, n_slow;   /* slow: catching up or full */
-    uint64_t delivered;      /* history number up to which synced watchers have received changes */
-    struct watcher *telling; /* the watcher being called; NULL as soon as it is removed */
-    /* Scratch memory of a delivery, kept for the next; all owned. */
-    struct watch_event *events;
-    struct watch_hit *hits;
-    struct watch_event **batch;
-    size_t n_events, cap_events, n_hits, cap_hits, cap_batch;
-    struct list touched; /* watcher.touched */
+    struct watcher *telling;       /* the watcher being called; NULL as soon as it is removed */
+    struct watch_event **batch;    /* owned array: its events */
+    size_t cap_batch;
+
+    /* ---- watch_queue.c ---- */
+    uint64_t matched;           /* history number up to which changes are in the queues */
+    struct list queues, behind; /* own the queues: of groups in the index, of detached groups */
+    struct list shared;         /* the events in the queues, the oldest first */
+    size_t n_queued;            /* places in all queues */
+    size_t n_late;              /* places filled since `matched` was the end of history */
+    struct watch_group **found; /* owned array: the groups of a change */
+    size_t cap_found;
+
+    /* ---- watch_replay.c ---- */
+    struct watcher *reader;     /* reads next, and holds compaction back; may be NULL */
+    int64_t reader_owed;        /* the revision at which its group fell behind, or 0 */
+    bool prefers_behind;        /* the next reader comes from a detached group */
+    struct watch_event *events; /* owned array: the events of a slice */
+    size_t cap_events;
 };
 
 void watch_hub_init(struct watch_hub *hub);
 /* Remaining watchers belong to their owners and are not touched. */
 void watch_hub_deinit(struct watch_hub *hub);
+/* Compaction must not free the changes from this revision on, nor the values that they replace. */
+int64_t watch_hub_floor(const struct mvcc *m);
+
+/* ---- for the two ways of delivery ---- */
+
+struct watch_event watch_event_make(const struct mvcc *m, const struct version *v);
+void watch_event_deinit(struct watch_event *e);
+/* Makes room for n events in hub->batch. */
+void watch_hub_reserve(struct watch_hub *hub, size_t n);
+void watcher_set_state(struct watch_hub *hub, struct watcher *w, enum watcher_state state);
+bool watcher_wants(const struct watcher *w, int64_t revision, bool is_delete);
+bool watcher_is_ready(struct watcher *w);
+/* Gives w the first n events of hub->batch, which complete `revision`; or, for revision 0, are a
+ * part. False: w has been removed. */
+bool watcher_tell(struct watch_hub *hub, struct watcher *w, size_t n, int64_t revision);
+
+/* ---- watch_queue.c ---- */
+
+/* Puts new changes into the queues. False: a change has more groups than a delivery can serve. Then
+ * no watcher may rejoin before the next call, or the same groups would be found for ever. */
+bool watch_queues_fill(struct mvcc *m, size_t steps);
+void watch_queues_tell(struct mvcc *m, size_t steps);
+/* To be called before a synced watcher leaves its group. */
+void watch_queue_leave(const struct watcher *w);
+/* The first revision that a synced watcher may have missed. */
+int64_t watch_queue_missed(const struct mvcc *m, const struct watcher *w);
+/* The next member of the detached groups, or NULL. Its group fell behind at *ret_revision. */
+struct watcher *watch_queues_next_behind(struct watch_hub *hub, int64_t *ret_revision);
+/* The first revision that is not yet delivered to all synced watchers. */
+int64_t watch_queues_floor(const struct mvcc *m);
+void watch_queues_deinit(struct watch_hub *hub);
+
+/* ---- watch_replay.c ---- */
+
+void watch_replay(struct mvcc *m, size_t steps);
 
 #endif

@@ -109,20 +109,22 @@ static struct watch_group *treap_remove(struct watch_group *root, const struct w
     return root;
 }
 
-static void treap_match(struct watch_group *g, struct bytes key,
-    void (*found)(struct watch_group *g, void *arg), void *arg)
+/* Writes matches from `to` on, but not at `end`. Returns the place behind the last match. */
+static struct watch_group **treap_match(
+    struct watch_group *g, struct bytes key, struct watch_group **to, struct watch_group **end)
 {
-    while (g != NULL && end_is_beyond(&g->farthest->range, key)) {
+    while (g != NULL && to != end && end_is_beyond(&g->farthest->range, key)) {
         decree_assert(g->range.kind != KEY_SINGLE);
-        treap_match(g->left, key, found, arg);
-        if (bytes_cmp(g->range.start, key) > 0) {
-            return;
+        to = treap_match(g->left, key, to, end);
+        if (to == end || bytes_cmp(g->range.start, key) > 0) {
+            break;
         }
         if (end_is_beyond(&g->range, key)) {
-            found(g, arg);
+            *to++ = g;
         }
         g = g->right;
     }
+    return to;
 }
 
 /* ---- groups ---- */
@@ -199,6 +201,18 @@ void watch_index_add(struct watch_index *x, struct watcher *w)
     list_add_tail(&w->group->members, &w->link);
 }
 
+void watch_index_detach(struct watch_index *x, struct watch_group *g)
+{
+    decree_assert(!g->is_detached);
+    g->is_detached = true;
+    hmap_remove(&x->groups, &g->node);
+    if (g->range.kind == KEY_SINGLE) {
+        x->n_points--;
+    } else {
+        x->root = treap_remove(x->root, g);
+    }
+}
+
 void watch_index_remove(struct watch_index *x, struct watcher *w)
 {
     struct watch_group *g = w->group;
@@ -209,31 +223,27 @@ void watch_index_remove(struct watch_index *x, struct watcher *w)
     if (!list_empty(&g->members)) {
         return;
     }
-    hmap_remove(&x->groups, &g->node);
-    if (g->range.kind == KEY_SINGLE) {
-        x->n_points--;
-    } else {
-        x->root = treap_remove(x->root, g);
+    if (!g->is_detached) {
+        watch_index_detach(x, g);
     }
     free(g);
 }
 
-void watch_index_match(const struct watch_index *x, struct bytes key,
-    void (*found)(struct watch_group *g, void *arg), void *arg)
+size_t watch_index_match(
+    const struct watch_index *x, struct bytes key, struct watch_group **ret_found, size_t max)
 {
     struct key_range point = {.kind = KEY_SINGLE, .start = key};
-    struct watch_group *g = x->n_points != 0 ? find(x, &point, range_hash(&point)) : NULL;
+    struct watch_group **to = ret_found;
 
-    decree_assert((x->root == NULL) == (x->n_points == x->groups.count));
-    if (g != NULL) {
-        found(g, arg);
-    }
-    treap_match(x->root, key, found, arg);
+    decree_assert(max > 0 && (x->root == NULL) == (x->n_points == x->groups.count));
+    *to = x->n_points != 0 ? find(x, &point, range_hash(&point)) : NULL;
+    to += *to != NULL;
+    return (size_t)(treap_match(x->root, key, to, ret_found + max) - ret_found);
 }
 
-struct watcher *watch_index_any(const struct watch_index *x)
+struct watcher *watch_index_any(struct watch_index *x)
 {
-    struct hmap_node *n = hmap_iter(&x->groups, NULL);
+    struct hmap_node *n = hmap_any(&x->groups);
 
     decree_assert((n == NULL) == (x->groups.count == 0));
     return n != NULL

@@ -9,9 +9,11 @@
 #include "watch.h"
 
 struct watch_group {
-    struct key_range range; /* points into bytes[] */
-    struct hmap_node node;  /* by range */
-    struct list members;    /* watcher.link */
+    struct key_range range;    /* points into bytes[] */
+    struct hmap_node node;     /* by range */
+    struct list members;       /* watcher.link */
+    struct watch_queue *queue; /* NULL: no event waits for the members */
+    bool is_detached;          /* the index finds it no more; it ends with its last member */
     /* Treap of intervals (Aragon, Seidel 1989): ordered by (start, end), a heap by priority. */
     struct watch_group *left, *right;
     struct watch_group *farthest; /* the group with the greatest end at or below this node */
@@ -20,7 +22,7 @@ struct watch_group {
 };
 
 struct watch_index {
-    struct hmap groups; /* owns them */
+    struct hmap groups; /* owns them, except detached groups */
     struct watch_group *root;
     size_t n_points; /* groups of one key */
     uint64_t chance; /* state of the generator of priorities; starts at 0, so equal histories get
@@ -31,10 +33,11 @@ void watch_index_deinit(struct watch_index *x);
 /* Sets w->group and uses w->link. */
 void watch_index_add(struct watch_index *x, struct watcher *w);
 void watch_index_remove(struct watch_index *x, struct watcher *w);
-/* Calls found for each group with the key in its range. found must not change the index. */
-void watch_index_match(const struct watch_index *x, struct bytes key,
-    void (*found)(struct watch_group *g, void *arg), void *arg);
+void watch_index_detach(struct watch_index *x, struct watch_group *g);
+/* Writes up to max groups with the key in their range to ret_found, and returns their number. */
+size_t watch_index_match(
+    const struct watch_index *x, struct bytes key, struct watch_group **ret_found, size_t max);
 /* Any watcher; NULL if there is none. */
-struct watcher *watch_index_any(const struct watch_index *x);
+struct watcher *watch_index_any(struct watch_index *x);
 
 #endif

@@ -1,7 +1,7 @@
 /* Watchers get their events at the end of a turn, after the replies, a slice in each turn. */
 #include "watches.h"
 
-enum { SLICE_EVENTS = 2000 };
+enum { SLICE_STEPS = 2000 };
 
 struct watches {
     bool due;
@@ -56,7 +56,7 @@ static bool turn(struct store *s)
     if (x->due && !s->closed) {
         x->due = false;
         x->due =
-            mvcc_watch_deliver(s->mvcc, BUGGIFY("watch_slice_short") ? 1 : SLICE_EVENTS) || x->due;
+            mvcc_watch_deliver(s->mvcc, BUGGIFY("watch_slice_short") ? 1 : SLICE_STEPS) || x->due;
     }
     return x->due && !s->closed;
 }

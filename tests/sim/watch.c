@@ -21,23 +21,46 @@ static struct member *member_of(struct watch *x)
     return &x->w->members[x->member];
 }
 
+static void forget_parts(struct watch *x)
+{
+    arena_deinit(&x->arena);
+    x->n_changes = 0;
+}
+
+static bool on_part(struct watcher *watcher, struct watch_event *const *events, size_t n)
+{
+    struct watch *x = container_of(watcher, struct watch, watcher);
+    struct history_change *all = arena_calloc(&x->arena, x->n_changes + n, sizeof(*all));
+
+    for (size_t i = 0; i < x->n_changes; i++) {
+        all[i] = x->changes[i];
+    }
+    for (size_t i = 0; i < n; i++) {
+        struct history_change c = change_of(events[i]);
+
+        c.key = arena_copy(&x->arena, c.key);
+        c.value = arena_copy(&x->arena, c.value);
+        all[x->n_changes++] = c;
+    }
+    x->changes = all;
+    return !x->stalled;
+}
+
 static bool on_events(
     struct watcher *watcher, struct watch_event *const *events, size_t n, int64_t revision)
 {
     struct watch *x = container_of(watcher, struct watch, watcher);
-    _cleanup_free_ struct history_change *changes = NULL;
+    bool is_mute = member_is_mute(member_of(x));
 
-    if (member_is_mute(member_of(x))) {
-        return true;
+    if (!is_mute) {
+        (void)on_part(watcher, events, n);
+        history_watch_events(
+            x->w->history, x->number, x->w->now_us, revision, x->changes, x->n_changes);
+        x->w->counts.watch_events += x->n_changes;
+        x->next_revision = revision + 1;
     }
-    changes = xreallocarray(NULL, n, sizeof(*changes));
-    for (size_t i = 0; i < n; i++) {
-        changes[i] = change_of(events[i]);
-    }
-    history_watch_events(x->w->history, x->number, x->w->now_us, revision, changes, n);
-    x->w->counts.watch_events += n;
-    x->next_revision = revision + 1;
-    return !x->stalled;
+    forget_parts(x);
+    return is_mute || !x->stalled;
 }
 
 /* The verdict accepts only compactions that somebody asked for, which may be the store itself. */
@@ -55,6 +78,7 @@ static void on_end(struct watcher *watcher, enum watch_end why _unused_)
     struct member *m = member_of(x);
 
     x->added = false;
+    forget_parts(x);
     if (!member_is_mute(m)) {
         int64_t compacted = mvcc_compacted(m->replica->mvcc);
 
@@ -65,7 +89,7 @@ static void on_end(struct watcher *watcher, enum watch_end why _unused_)
     later(x->w, x, AGAIN_MS);
 }
 
-static const struct watch_ops ops = {.events = on_events, .end = on_end};
+static const struct watch_ops ops = {.events = on_events, .part = on_part, .end = on_end};
 
 static void attach(struct world *w, struct watch *x)
 {
@@ -100,6 +124,7 @@ static void detach(struct watch *x)
         store_watch_remove(member_of(x)->replica, &x->watcher);
         x->added = false;
     }
+    forget_parts(x);
 }
 
 /* Has it got all events? This is the claim of a progress notification. */
@@ -171,6 +196,7 @@ void watches_on_gone(struct world *w, const struct member *m)
                 detach(x);
             }
             x->added = false;
+            forget_parts(x);
             later(w, x, AGAIN_MS);
         }
     }

@@ -241,6 +241,9 @@ struct watch {
     size_t number; /* of the watch in the history */
     int64_t next_revision;
     struct watcher watcher;
+    struct history_change *changes; /* in `arena`: the parts of a revision so far */
+    size_t n_changes;
+    struct arena arena;
 };
 
 /* ---- changes of the members ---- */

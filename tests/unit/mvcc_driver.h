@@ -21,6 +21,7 @@ struct probe {
     size_t next;   /* number of the next change: earlier changes were delivered or unwanted */
     int64_t start; /* it wants nothing older */
     bool active, full;
+    int64_t in_parts; /* the revision of which it has got a part, or 0 */
 };
 
 /* A range read in slices while other steps go on. */

@@ -35,6 +35,8 @@ static void check_event(struct probe *p, struct watch_event *e)
     } else {
         model_check_kv(c, &e->kv, false);
     }
+    /* An event may have waited in a queue while its revision was compacted. */
+    prev = e->has_prev ? model_at(m, c->key, c->revision - 1) : prev;
     decree_assert(e->has_prev == (prev != NULL));
     if (prev != NULL) {
         model_check_kv(prev, &e->prev, false);
@@ -56,22 +58,26 @@ void driver_remove_probe(struct driver *d, struct probe *p)
 
 static void add_probe(struct driver *d, struct probe *p);
 
+/* Checks the events. Revision 0: they are a part. */
 static bool on_events(
     struct watcher *w, struct watch_event *const *events, size_t n, int64_t revision)
 {
     struct probe *p = container_of(w, struct probe, w);
     struct driver *d = p->d;
     struct probe *other = &d->probes[driver_pick(d, WATCHERS)];
+    int64_t only = p->in_parts != 0 ? p->in_parts : revision == 0 ? events[0]->kv.mod_revision : 0;
 
-    decree_assert(p->active && !p->full && n > 0);
+    decree_assert(p->active && !p->full && (n > 0 || (p->in_parts != 0 && revision != 0)));
     for (size_t i = 0; i < n; i++) {
-        decree_assert(probe_seek(p));
+        decree_assert(probe_seek(p) && (only == 0 || events[i]->kv.mod_revision == only));
         check_event(p, events[i]);
         p->next++;
     }
-    decree_assert(d->model.changes[p->next - 1].revision <= revision);
-    if (probe_seek(p)) { /* whole revisions only, and every revision up to this */
-        decree_assert(d->model.changes[p->next].revision > revision);
+    p->in_parts = revision == 0 ? only : 0;
+    if (revision != 0) { /* whole revisions only, and every revision up to this */
+        decree_assert(n == 0 || events[n - 1]->kv.mod_revision <= revision);
+        decree_assert(only == 0 || only == revision);
+        decree_assert(!probe_seek(p) || d->model.changes[p->next].revision > revision);
     }
     if (driver_chance(d, 10) && other->active) {
         driver_remove_probe(d, other);
@@ -83,6 +89,11 @@ static bool on_events(
     }
     p->full = driver_chance(d, 5);
     return !p->full;
+}
+
+static bool on_part(struct watcher *w, struct watch_event *const *events, size_t n)
+{
+    return on_events(w, events, n, 0);
 }
 
 static void on_end(struct watcher *w, enum watch_end why)
@@ -101,12 +112,14 @@ static bool on_ready(struct watcher *w)
 {
     struct probe *p = container_of(w, struct probe, w);
 
-    decree_assert(p->active && !p->full);
+    decree_assert(p->active && !p->full && p->in_parts == 0);
     p->full = driver_chance(p->d, 10);
     return !p->full;
 }
 
 static const struct watch_ops probe_ops = {.events = on_events, .end = on_end, .ready = on_ready};
+static const struct watch_ops parts_ops = {
+    .events = on_events, .part = on_part, .end = on_end, .ready = on_ready};
 
 static void add_probe(struct driver *d, struct probe *p)
 {
@@ -118,7 +131,7 @@ static void add_probe(struct driver *d, struct probe *p)
     p->w.start_revision = start;
     p->w.no_put = driver_chance(d, 8);
     p->w.no_delete = driver_chance(d, 8);
-    p->w.ops = &probe_ops;
+    p->w.ops = driver_chance(d, 4) ? &probe_ops : &parts_ops;
     p->start = start != 0 ? start : d->model.revision + 1;
     mvcc_watch_add(d->m, &p->w);
 }
@@ -159,7 +172,7 @@ static void check_probes(struct driver *d)
 
 void driver_deliver(struct driver *d)
 {
-    bool behind = mvcc_watch_deliver(d->m, 1 + driver_pick(d, 50));
+    bool behind = mvcc_watch_deliver(d->m, 1 + driver_pick(d, driver_chance(d, 2) ? 4 : 50));
 
     for (size_t i = 0; i < WATCHERS && !behind; i++) {
         struct probe *p = &d->probes[i];

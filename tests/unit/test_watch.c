@@ -10,6 +10,8 @@
 
 #define B(s) BYTES_LITERAL(s)
 
+enum { STEPS = 2000 }; /* as in a member */
+
 struct fixture {
     struct mvcc *m;
     struct arena arena;
@@ -101,7 +103,7 @@ static void diary_deinit(struct diary *d)
 
 static void deliver_all(struct fixture *f)
 {
-    while (mvcc_watch_deliver(f->m, 1)) {}
+    while (mvcc_watch_deliver(f->m, STEPS)) {}
 }
 
 /* What has been told since the last look. */
@@ -380,7 +382,7 @@ TEST(watch, a_full_consumer_overtaken_by_compaction_ends_when_resumed)
 
 TEST(watch, watchers_catch_up_in_slices_and_in_turn)
 {
-    enum { CHANGES = 5000 };
+    enum { CHANGES = 10000 };
     _fixture_ f = setup();
     _diary_ range = diary("k", B("l"), 2);
     _diary_ point = diary("k", (struct bytes){0}, 2);
@@ -391,13 +393,13 @@ TEST(watch, watchers_catch_up_in_slices_and_in_turn)
     }
     mvcc_watch_add(f.m, &range.w);
     mvcc_watch_add(f.m, &point.w);
-    while (mvcc_watch_deliver(f.m, 1000)) {
+    while (mvcc_watch_deliver(f.m, STEPS)) {
         turns++;
         assert_false(mvcc_watch_is_synced(f.m, &range.w));
     }
     assert_in_range(turns, 8, 12);
     assert_true(bytes_eq(strbuf_bytes(&range.text), strbuf_bytes(&point.text)));
-    assert_non_null(strstr(strbuf_cstr(&range.text), "k@5001(v) |"));
+    assert_non_null(strstr(strbuf_cstr(&range.text), "k@10001(v) |"));
 }
 
 enum { LARGE = 100 * 1024 /* the third event passes the limit of a batch, 256 KiB */ };
@@ -668,7 +670,7 @@ TEST(watch, many_watchers_of_a_large_revision_get_it_over_several_deliveries)
     assert_int_equal(whole_delete(f.m, &(struct delete_request){.key = B("k"), .range_end = B("l")},
                          &f.arena, &reply),
         0);
-    assert_true(mvcc_watch_deliver(f.m, 1));
+    assert_true(mvcc_watch_deliver(f.m, STEPS));
     assert_int_equal(all[WATCHERS - 1].text.len, 0);
     mvcc_watch_add(f.m, &replay.w);
     deliver_all(&f);
@@ -680,7 +682,208 @@ TEST(watch, many_watchers_of_a_large_revision_get_it_over_several_deliveries)
     }
 }
 
-TEST_MAIN(UNIT(watch, many_watchers_of_a_large_revision_get_it_over_several_deliveries),
+/* A watcher that counts. The puts or deletes of its keys must come in the order of the keys. */
+struct counter {
+    struct watcher w;
+    size_t events, parts, batches, most; /* most: events in a call */
+    bool stops, ended;                   /* stops: it is full after each part */
+    char end[16];
+};
+
+static void count(struct counter *c, struct watch_event *const *events, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        char key[16];
+
+        (void)snprintf(key, sizeof(key), "k%06zu", c->events++);
+        assert_true(bytes_eq(events[i]->kv.key, bytes_str(key)));
+    }
+    c->most = MAX(c->most, n);
+}
+
+static bool count_events(
+    struct watcher *w, struct watch_event *const *events, size_t n, int64_t revision _unused_)
+{
+    count(container_of(w, struct counter, w), events, n);
+    container_of(w, struct counter, w)->batches++;
+    return true;
+}
+
+static bool count_part(struct watcher *w, struct watch_event *const *events, size_t n)
+{
+    struct counter *c = container_of(w, struct counter, w);
+
+    count(c, events, n);
+    c->parts++;
+    return !c->stops;
+}
+
+static void count_end(struct watcher *w, enum watch_end why _unused_)
+{
+    container_of(w, struct counter, w)->ended = true;
+}
+
+/* Watchers of all keys "k…"; with own_ranges, in a group each. The caller frees them. */
+static struct counter *counters(struct fixture *f, size_t n, bool own_ranges)
+{
+    static const struct watch_ops counting = {
+        .events = count_events, .part = count_part, .end = count_end};
+    struct counter *c = xcalloc(n, sizeof(*c));
+
+    for (size_t i = 0; i < n; i++) {
+        (void)snprintf(c[i].end, sizeof(c[i].end), "l%u", own_ranges ? (unsigned)i : 0);
+        c[i].w =
+            (struct watcher){.key = B("k"), .range_end = bytes_str(c[i].end), .ops = &counting};
+        mvcc_watch_add(f->m, &c[i].w);
+    }
+    return c;
+}
+
+static void put_keys(struct fixture *f, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        char key[24];
+
+        (void)snprintf(key, sizeof(key), "k%06zu", i);
+        put(f, key, "v");
+    }
+}
+
+static void delete_keys(struct fixture *f)
+{
+    struct delete_request all = {.key = B("k"), .range_end = B("l")};
+
+    assert_int_equal(whole_delete(f->m, &all, &f->arena, &(struct delete_reply){0}), 0);
+}
+
+static size_t sum_of_events(const struct counter *c, size_t n)
+{
+    size_t sum = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        sum += c[i].events;
+    }
+    return sum;
+}
+
+/* Delivers while a compaction frees all that it may. No delivery gives more than `most` events. */
+static void deliver_beside_compaction(
+    struct fixture *f, const struct counter *c, size_t n, size_t most)
+{
+    put(f, "z", "v");
+    put(f, "z", "v");
+    assert_int_equal(mvcc_compact(f->m, mvcc_revision(f->m)), 0);
+    for (bool more = true; more;) {
+        size_t before = sum_of_events(c, n);
+
+        (void)mvcc_compact_step(f->m, SIZE_MAX);
+        more = mvcc_watch_deliver(f->m, STEPS);
+        assert_in_range(sum_of_events(c, n) - before, 0, most);
+    }
+    assert_false(mvcc_compact_step(f->m, SIZE_MAX));
+}
+
+TEST(watch, a_change_reaches_many_watchers_in_slices_and_compaction_waits)
+{
+    enum { WATCHERS = 10000 };
+
+    for (int own_ranges = 0; own_ranges < 2; own_ranges++) {
+        _fixture_ f = setup();
+        _cleanup_free_ struct counter *c = counters(&f, WATCHERS, own_ranges);
+
+        put_keys(&f, 1);
+        deliver_beside_compaction(&f, c, WATCHERS, STEPS);
+        for (size_t i = 0; i < WATCHERS; i++) {
+            assert_int_equal(c[i].events, 1);
+            assert_true(mvcc_watch_is_synced(f.m, &c[i].w));
+        }
+    }
+}
+
+TEST(watch, a_large_group_delays_no_other_group_and_reports_no_progress)
+{
+    enum { WATCHERS = 10000 };
+    _fixture_ f = setup();
+    _cleanup_free_ struct counter *c = counters(&f, WATCHERS, false);
+    _diary_ d = diary("a", (struct bytes){0}, 0);
+
+    mvcc_watch_add(f.m, &d.w);
+    put_keys(&f, 1);
+    put(&f, "a", "1");
+    assert_true(mvcc_watch_deliver(f.m, STEPS));
+    assert_string_equal(told(&f, &d), "a@3 |");
+    assert_true(mvcc_watch_is_synced(f.m, &d.w));
+    assert_false(mvcc_watch_is_synced(f.m, &c[WATCHERS - 1].w));
+}
+
+TEST(watch, a_large_revision_comes_in_parts_and_compaction_waits)
+{
+    enum { WATCHERS = 3, KEYS = 10000 };
+    _fixture_ f = setup();
+    _cleanup_free_ struct counter *c = NULL;
+
+    put_keys(&f, KEYS);
+    c = counters(&f, WATCHERS, false);
+    delete_keys(&f);
+    deliver_beside_compaction(&f, c, WATCHERS, STEPS);
+    for (size_t i = 0; i < WATCHERS; i++) {
+        assert_false(c[i].ended);
+        assert_int_equal(c[i].events, KEYS);
+        assert_int_equal(c[i].batches, 1);
+        assert_int_equal(c[i].most, STEPS / 2);
+    }
+}
+
+TEST(watch, parts_go_on_after_a_stop_and_after_a_snapshot)
+{
+    enum { KEYS = 5000 };
+    _fixture_ f = setup();
+    _cleanup_free_ struct counter *c = NULL;
+
+    put_keys(&f, KEYS);
+    c = counters(&f, 1, false);
+    c->stops = true;
+    delete_keys(&f);
+    for (size_t parts = 1; c->batches == 0; parts++) {
+        struct mvcc *old = f.m;
+
+        deliver_all(&f);
+        assert_int_equal(c->parts + c->batches, parts);
+        f.m = copy_of(old);
+        mvcc_watch_move(old, f.m);
+        mvcc_free(old);
+        mvcc_watch_resume(f.m, &c->w);
+    }
+    assert_int_equal(c->events, KEYS);
+}
+
+TEST(watch, a_snapshot_in_the_middle_of_a_pass_neither_repeats_nor_skips)
+{
+    enum { WATCHERS = 5000 };
+
+    for (int own_ranges = 0; own_ranges < 2; own_ranges++) {
+        _fixture_ f = setup();
+        _cleanup_free_ struct counter *c = counters(&f, WATCHERS, own_ranges);
+        struct mvcc *old = f.m;
+
+        put_keys(&f, 2);
+        for (int i = 0; i < 3; i++) {
+            assert_true(mvcc_watch_deliver(old, STEPS));
+        }
+        f.m = copy_of(old);
+        mvcc_watch_move(old, f.m);
+        mvcc_free(old);
+        deliver_all(&f);
+        assert_int_equal(sum_of_events(c, WATCHERS), 2 * WATCHERS);
+    }
+}
+
+TEST_MAIN(UNIT(watch, a_change_reaches_many_watchers_in_slices_and_compaction_waits),
+    UNIT(watch, a_large_group_delays_no_other_group_and_reports_no_progress),
+    UNIT(watch, a_large_revision_comes_in_parts_and_compaction_waits),
+    UNIT(watch, parts_go_on_after_a_stop_and_after_a_snapshot),
+    UNIT(watch, a_snapshot_in_the_middle_of_a_pass_neither_repeats_nor_skips),
+    UNIT(watch, many_watchers_of_a_large_revision_get_it_over_several_deliveries),
     UNIT(watch, start_revision_0_begins_after_the_current_revision),
     UNIT(watch, a_past_revision_is_replayed_from_there),
     UNIT(watch, a_watch_from_a_future_revision_gets_nothing_older),

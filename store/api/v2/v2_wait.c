@@ -382,7 +382,8 @@ static bool on_own_ready(struct watcher *own)
     return has_room(container_of(own, struct v2_wait, own));
 }
 
-static bool on_own_takes(struct watcher *own, const struct watch_event *changes, size_t n)
+static bool on_own_takes(
+    struct watcher *own, const struct watch_event *changes, size_t n, bool is_part)
 {
     const struct v2_wait *w = container_of(own, struct v2_wait, own);
     size_t bytes = 0;
@@ -394,7 +395,7 @@ static bool on_own_takes(struct watcher *own, const struct watch_event *changes,
             bytes += backlog_weight(&changes[i], true);
         }
     }
-    return backlog_admits(w->r->ex, bytes);
+    return backlog_admits(w->r->ex, is_part ? SIZE_MAX : bytes);
 }
 
 static bool on_own_needs(const struct watcher *own, struct bytes key)
