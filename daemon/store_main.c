@@ -383,6 +383,9 @@ int store_main(const struct options *o, int checked_fd)
 
     /* The log's thread allocates very little. A second malloc arena would only cost memory. */
     (void)mallopt(M_ARENA_MAX, 1);
+    /* Freed small blocks merge at once. Otherwise a later malloc merges them all, for milliseconds.
+     */
+    (void)mallopt(M_MXFAST, 0);
     raise_file_limit();
     if (uv_loop_init(&p.loop) != 0) {
         log_error("cannot make an event loop");

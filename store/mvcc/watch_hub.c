@@ -248,8 +248,10 @@ void mvcc_watch_move(struct mvcc *from, struct mvcc *to)
     while ((w = watch_index_any(&hub->synced)) != NULL) {
         move(from, to, w);
     }
-    while ((w = watch_queues_next_behind(hub, &(int64_t){0})) != NULL) {
-        move(from, to, w);
+    while (!list_empty(&hub->behind)) {
+        if ((w = watch_queues_next_behind(hub, &(int64_t){0})) != NULL) {
+            move(from, to, w);
+        }
     }
     while (!list_empty(&hub->catching_up)) {
         move(from, to, list_entry(hub->catching_up.next, struct watcher, link));

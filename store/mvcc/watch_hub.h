@@ -80,7 +80,8 @@ void watch_queues_tell(struct mvcc *m, size_t steps);
 void watch_queue_leave(const struct watcher *w);
 /* The first revision that a synced watcher may have missed. */
 int64_t watch_queue_missed(const struct mvcc *m, const struct watcher *w);
-/* The next member of the detached groups, or NULL. Its group fell behind at *ret_revision. */
+/* Gives the first queue of hub->behind its turn. Returns a member of the group, which fell behind
+ * at *ret_revision; or NULL if all members have left. */
 struct watcher *watch_queues_next_behind(struct watch_hub *hub, int64_t *ret_revision);
 /* The first revision that is not yet delivered to all synced watchers. */
 int64_t watch_queues_floor(const struct mvcc *m);

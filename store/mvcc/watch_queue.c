@@ -351,17 +351,15 @@ void watch_queues_tell(struct mvcc *m, size_t steps)
 
 struct watcher *watch_queues_next_behind(struct watch_hub *hub, int64_t *ret_revision)
 {
-    while (!list_empty(&hub->behind)) {
-        struct watch_queue *q = list_entry(hub->behind.next, struct watch_queue, link);
+    struct watch_queue *q = list_entry(hub->behind.next, struct watch_queue, link);
 
-        decree_assert(q->all.n == 1);
-        if (q->group != NULL) {
-            list_del(&q->link);
-            list_add_tail(&hub->behind, &q->link);
-            *ret_revision = q->revision;
-            return list_entry(q->group->members.next, struct watcher, link);
-        }
+    decree_assert(!list_empty(&hub->behind) && q->all.n == 1);
+    if (q->group == NULL) {
         queue_free(hub, q);
+        return NULL;
     }
-    return NULL;
+    list_del(&q->link);
+    list_add_tail(&hub->behind, &q->link);
+    *ret_revision = q->revision;
+    return list_entry(q->group->members.next, struct watcher, link);
 }

@@ -152,15 +152,15 @@ static size_t read_slice(struct mvcc *m, size_t steps)
 static bool choose_reader(struct mvcc *m)
 {
     struct watch_hub *hub = &m->hub;
-    struct watcher *w = NULL;
+    struct watcher *w;
 
     decree_assert(hub->reader == NULL);
     hub->reader_owed = 0;
     hub->prefers_behind = !hub->prefers_behind;
-    if (hub->prefers_behind || list_empty(&hub->catching_up)) {
-        w = watch_queues_next_behind(hub, &hub->reader_owed);
-    }
-    if (w != NULL) {
+    if (!list_empty(&hub->behind) && (hub->prefers_behind || list_empty(&hub->catching_up))) {
+        if ((w = watch_queues_next_behind(hub, &hub->reader_owed)) == NULL) {
+            return true;
+        }
         w->next_revision = watch_queue_missed(m, w);
         watcher_set_state(hub, w, WATCHER_CATCHING_UP);
     } else if (!list_empty(&hub->catching_up)) {
