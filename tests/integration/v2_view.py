@@ -207,6 +207,30 @@ class Extremes(OneMember):
                               "Application/X-WWW-Form-Urlencoded; charset=UTF-8")
         self.assertEqual(len(json.load(answer)["node"]["value"]), 1500000)
 
+    def test_each_byte_is_escaped_and_decoded_at_each_place_of_a_block(self):
+        chance = random.Random(1)
+        pieces = [*map(chr, range(128)), "é", "€", "\u2028", "\u2029", "😀", "plain text " * 3]
+        for n in range(300):
+            value = "".join(chance.choices(pieces, k=n))
+            self.assertEqual(self.v2.key("PUT", "/a", value=value)["node"]["value"], value)
+        for byte in range(128, 256):
+            self.v3.put("/a", (b"\n" * (byte % 17) + bytes([byte])) * 2)
+            self.assertEqual(self.v2.key("GET", "/a")["node"]["value"],
+                             ("\n" * (byte % 17) + "\ufffd") * 2)
+        for end in "%", "%4", "%4g", "%g4":
+            answer = self.v2.send("PUT", "/v2/keys/a", "value=" + "x" * 15 + end,
+                                  "application/x-www-form-urlencoded")
+            self.assertEqual(json.load(answer)["errorCode"], 210)
+
+    def test_a_list_of_gigabytes_fails_before_it_takes_memory(self):
+        def peak_kib():
+            status = pathlib.Path(f"/proc/{self.member.pid}/status").read_text("ascii")
+            return int(re.search(r"VmHWM:\s*(\d+)", status)[1])
+        self.put_all([f"/v/{i:04}" + "\1" * 3990 + "/a" * 38 for i in range(700)])
+        before = peak_kib()
+        self.assertEqual(self.v2.code("GET", "/v", recursive=True), 300)
+        self.assertLess(peak_kib() - before, 64 * 1024)
+
     def test_a_full_store_says_what_to_do_and_deletes_directories(self):
         v2 = V2(self.enterContext(Cluster(1, [*OPTIONS, "--quota-backend-bytes=1M"])).start())
         answers = (v2.key("POST", "/q", value="v" * 50000) for _ in range(100))

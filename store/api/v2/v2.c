@@ -108,14 +108,12 @@ void v2_set_headers(struct v2_request *r, int status)
 
 void v2_add_event(struct v2_request *r, const struct v2_event *e, uint64_t now_ms)
 {
-    struct strbuf json =
-        strbuf_begin_buf(e->node.value.len + e->prev.value.len + 2 * e->node.path.len + 256);
+    struct buf *json = v2_json_event_buf(e, now_ms);
 
-    v2_json_event(&json, e, now_ms);
-    if (json.len > CONN_BYTES_HIGH) { /* JSON makes some bytes six times as long */
+    if (json->len > CONN_BYTES_HIGH) { /* JSON makes some bytes six times as long */
         (void)v2_take_oversized(r);
     }
-    segq_append_buf(&r->ex->out, strbuf_take_buf(&json), 0);
+    segq_append_buf(&r->ex->out, json, 0);
 }
 
 void v2_reply(struct v2_request *r, int status, struct bytes json)

@@ -48,31 +48,66 @@ static void need(struct reader *x, bool holds, enum v2_error error, const char *
     }
 }
 
-static int hex_value(uint8_t digit)
+/* The value of each hexadecimal digit, plus 16. */
+static const uint8_t hex_digits[256] = {['0'] = 16,
+    17,
+    18,
+    19,
+    20,
+    21,
+    22,
+    23,
+    24,
+    25,
+    ['A'] = 26,
+    27,
+    28,
+    29,
+    30,
+    31,
+    ['a'] = 26,
+    27,
+    28,
+    29,
+    30,
+    31};
+
+/* Copies 16 bytes, and turns each + into `plus`. False: they contain an escape. */
+static bool copy_block(uint8_t *to, const uint8_t *from, uint8_t plus)
 {
-    return (digit & 15) + (digit > '9' ? 9 : 0);
+    uint8_t block __attribute__((vector_size(16)));
+    uint64_t halves __attribute__((vector_size(16)));
+
+    memcpy(&block, from, sizeof(block));
+    halves = (__typeof__(halves))(block == '%');
+    block ^= (__typeof__(block))(block == '+') & (uint8_t)(plus ^ '+');
+    memcpy(to, &block, sizeof(block));
+    return (halves[0] | halves[1]) == 0;
 }
 
 bool v2_unescape(struct bytes text, bool is_form, struct arena *arena, struct bytes *ret)
 {
-    uint8_t *out = arena_alloc(arena, text.len + 1);
+    uint8_t *out = arena_alloc(arena, text.len + 1), plus = is_form ? ' ' : '+';
     size_t n = 0;
 
-    if (text.len != 0 && memchr(text.data, '%', text.len) == NULL &&
-        memchr(text.data, '+', text.len) == NULL) {
-        n = text.len;
-        memcpy(out, text.data, n);
-    }
-    for (size_t i = n; i < text.len; i++) {
-        const uint8_t *p = text.data + i;
+    for (size_t i = 0; i < text.len;) {
+        size_t end = MIN(i + 16, text.len);
 
-        if (*p != '%') {
-            out[n++] = is_form && *p == '+' ? ' ' : *p;
-        } else if (i + 2 < text.len && isxdigit(p[1]) && isxdigit(p[2])) {
-            out[n++] = (uint8_t)(hex_value(p[1]) << 4 | hex_value(p[2]));
-            i += 2;
-        } else {
-            return false;
+        if (end - i == 16 && copy_block(out + n, text.data + i, plus)) {
+            n += 16;
+            i = end;
+        }
+        while (i < end) {
+            const uint8_t *p = text.data + i++;
+
+            if (*p != '%') {
+                out[n++] = *p == '+' ? plus : *p;
+            } else if (i + 1 < text.len && (hex_digits[p[1]] & hex_digits[p[2]]) != 0) {
+                out[n++] = (uint8_t)(hex_digits[p[1]] << 4 | (hex_digits[p[2]] & 15));
+                i += 2;
+            } else {
+                return false;
+            }
         }
     }
     out[n] = '\0';

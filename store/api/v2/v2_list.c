@@ -20,6 +20,7 @@ struct entry {
     struct entry *parent;
     struct list link, children;
     struct list *cursor; /* the child that was found last; the next search begins there */
+    uint32_t path_json;  /* the length of its path in JSON, at least */
     bool needs_order;    /* v2 has another order for its children */
 };
 
@@ -30,6 +31,8 @@ struct listing {
     int64_t lease;      /* the last that was asked for */
     uint64_t lease_end_ms;
     size_t n_leases;
+    /* At least. Each level repeats the path, so the JSON may be 240 times as long as the keys. */
+    size_t json_bytes;
 };
 
 static struct entry *entry_of(struct list *link)
@@ -37,11 +40,11 @@ static struct entry *entry_of(struct list *link)
     return list_entry(link, struct entry, link);
 }
 
+/* The entry borrows the path. */
 static void entry_init(
     struct entry *e, struct entry *parent, const struct v2_node *node, struct arena *arena)
 {
     *e = (struct entry){.node = *node, .parent = parent, .cursor = &e->children};
-    e->node.path = arena_copy(arena, node->path);
     e->node.value = arena_copy(arena, node->value);
     list_init(&e->children);
 }
@@ -55,8 +58,8 @@ static int key_byte(const struct v2_node *n, size_t i)
 static int order(struct list *link, const struct v2_node *b)
 {
     const struct v2_node *a = &entry_of(link)->node;
-    size_t common = MIN(a->path.len, b->path.len);
-    int c = memcmp(a->path.data, b->path.data, common);
+    size_t from = entry_of(link)->parent->node.path.len, common = MIN(a->path.len, b->path.len);
+    int c = memcmp(a->path.data + from, b->path.data + from, common - from);
 
     return c != 0 ? c : key_byte(a, common) - key_byte(b, common);
 }
@@ -69,12 +72,11 @@ static bool extends(struct list *sibling, struct list *dir)
     return other.len > name.len && bytes_starts_with(other, name);
 }
 
-/* Finds the child, or adds a copy if there is an arena. The keys of a pass come in order, so the
- * cursor goes back only at the beginning of a pass. */
-static struct entry *child(struct entry *dir, const struct v2_node *node, struct arena *arena)
+/* Finds the child, or the place for it: behind dir->cursor. The keys of a pass come in order, so
+ * the cursor goes back only at the beginning of a pass. */
+static struct entry *find_child(struct entry *dir, const struct v2_node *node)
 {
     struct list *head = &dir->children, *at = dir->cursor;
-    struct entry *e;
 
     while (at != head && order(at, node) > 0) {
         at = at->prev;
@@ -83,14 +85,18 @@ static struct entry *child(struct entry *dir, const struct v2_node *node, struct
         at = at->next;
     }
     dir->cursor = at;
-    if (at != head && order(at, node) == 0) {
-        return entry_of(at);
-    }
-    if (arena == NULL) {
-        return NULL;
-    }
-    e = arena_alloc(arena, sizeof(*e));
-    entry_init(e, dir, node, arena);
+    return at != head && order(at, node) == 0 ? entry_of(at) : NULL;
+}
+
+static struct entry *add_child(struct v2_request *r, struct entry *dir, const struct v2_node *node)
+{
+    struct list *head = &dir->children, *at = dir->cursor;
+    struct entry *e = arena_alloc(&r->attempt, sizeof(*e));
+
+    entry_init(e, dir, node, &r->attempt);
+    e->path_json =
+        dir->path_json + (uint32_t)v2_json_len_min(bytes_skip(node->path, dir->node.path.len));
+    ((struct listing *)r->work)->json_bytes += e->path_json + node->value.len;
     list_add_head(at, &e->link);
     dir->needs_order = dir->needs_order || (at != head && extends(at, &e->link)) ||
         (e->link.next != head && extends(&e->link, e->link.next));
@@ -100,9 +106,9 @@ static struct entry *child(struct entry *dir, const struct v2_node *node, struct
 static void add(struct v2_request *r, const struct kv *kv)
 {
     struct listing *l = r->work;
-    struct arena *arena = l->pass != PASS_FILES ? &r->attempt : NULL;
     struct bytes path = bytes_skip(kv->key, strlen(spaces[l->pass]));
     struct entry *e = &l->top;
+    bool is_copied = false; /* the new entries of a key share its path */
 
     path.len -= l->pass == PASS_DIRS;
     if (!v2_is_path(path)) {
@@ -112,15 +118,22 @@ static void add(struct v2_request *r, const struct kv *kv)
         struct bytes rest = bytes_skip(path, e->node.path.len + 1), name = bytes_cut(&rest, '/');
         struct v2_node node =
             rest.len == 0 && l->pass != PASS_DIRS ? v2_file(kv, NULL) : v2_dir(path, NULL);
+        struct entry *found;
 
         if (name.data[0] == '_' || (e != &l->top && !r->form.recursive)) {
             return;
         }
         node.path = bytes_make(path.data, e->node.path.len + 1 + name.len);
-        e = child(e, &node, arena);
-        if (e == NULL) {
+        found = find_child(e, &node);
+        if (found == NULL && l->pass == PASS_FILES) {
             return;
         }
+        if (found == NULL && !is_copied) {
+            path = arena_copy(&r->attempt, path);
+            node.path.data = path.data;
+            is_copied = true;
+        }
+        e = found != NULL ? found : add_child(r, e, &node);
     }
     if (l->pass == PASS_DIRS) {
         e->node = v2_dir(e->node.path, kv);
@@ -222,21 +235,30 @@ static void write_slice(struct v2_request *r, const struct store_reply *reply _u
 
 static void read_pass(struct v2_request *r);
 
+/* False: the list is too large, and the request has ended. */
+static bool add_all(struct v2_request *r, const struct kv *kvs, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        add(r, &kvs[i]);
+    }
+    if (((struct listing *)r->work)->json_bytes > LARGE_REPLY_BYTES_MAX) {
+        v2_fail(r, DECREE_ETOO_LARGE);
+        return false;
+    }
+    return v2_count(r);
+}
+
 static bool on_part(struct store_call *call, const struct store_part *part)
 {
-    for (size_t i = 0; i < part->n; i++) {
-        add(call->data, &part->kvs[i]);
-    }
-    return v2_count(call->data);
+    return add_all(call->data, part->kvs, part->n);
 }
 
 static void on_pass(struct v2_request *r, const struct store_reply *reply)
 {
-    for (size_t i = 0; i < reply->range.n_kvs; i++) {
-        add(r, &reply->range.kvs[i]);
+    if (add_all(r, reply->range.kvs, reply->range.n_kvs)) {
+        ((struct listing *)r->work)->pass++;
+        read_pass(r);
     }
-    ((struct listing *)r->work)->pass++;
-    read_pass(r);
 }
 
 static void read_pass(struct v2_request *r)
@@ -260,6 +282,8 @@ void v2_list(struct v2_request *r, const struct v2_node *top)
     struct listing *l = arena_calloc(&r->attempt, 1, sizeof(*l));
 
     entry_init(&l->top, NULL, top, &r->attempt);
+    l->top.node.path = r->form.path;
+    l->top.path_json = (uint32_t)v2_json_len_min(top->path);
     l->next = &l->top;
     r->work = l;
     read_pass(r);

@@ -134,20 +134,6 @@ struct v2_node v2_dir(struct bytes path, const struct kv *marker)
 
 /* ---- JSON ---- */
 
-static void escape(struct strbuf *out, unsigned c)
-{
-    static const char hex[] = "0123456789abcdef";
-    static const char letters[128] = {
-        ['"'] = '"', ['\\'] = '\\', ['\n'] = 'n', ['\r'] = 'r', ['\t'] = 't'};
-
-    if (c < sizeof(letters) && letters[c] != '\0') {
-        strbuf_append(out, (char[]){'\\', letters[c]}, 2);
-    } else {
-        strbuf_append(out,
-            (char[]){'\\', 'u', hex[c >> 12], hex[c >> 8 & 15], hex[c >> 4 & 15], hex[c & 15]}, 6);
-    }
-}
-
 /* For a signed byte, or a vector of them. Bytes beyond ASCII are negative. The quote differs from
  * '&' in a single bit, and so does '<' from '>'. */
 #define IS_SPECIAL(c) (((c) < ' ') | (((c) | 4) == '&') | (((c) | 2) == '>') | ((c) == '\\'))
@@ -186,25 +172,101 @@ static size_t plain_len(struct bytes text)
     return n;
 }
 
-void v2_json_string(struct strbuf *out, struct bytes text)
-{
-    strbuf_append_char(out, '"');
-    for (size_t n; text.len != 0; text = bytes_skip(text, n)) {
-        const uint8_t *p = text.data;
+/* The JSON for a byte. A single move copies it. */
+struct escape {
+    char text[7];
+    uint8_t len; /* 0: the byte may begin a character of several bytes */
+};
 
-        n = is_plain(*p) ? plain_len(text) : bytes_utf8_len(text, 0);
-        if (n == 0) {
-            n = 1;
-            escape(out, 0xfffd);
-        } else if (*p == 0xe2 && p[1] == 0x80 && (p[2] | 1) == 0xa9) {
-            escape(out, 0x2028u + (p[2] & 1u)); /* line ends in JavaScript */
-        } else if (*p < 0x80 && !is_plain(*p)) {
-            escape(out, *p);
+static const struct escape *escapes(void)
+{
+    static const char letters[128] = {
+        ['"'] = '"', ['\\'] = '\\', ['\n'] = 'n', ['\r'] = 'r', ['\t'] = 't'};
+    static struct escape table[256];
+
+    if (table[0].len != 0) {
+        return table;
+    }
+    for (unsigned c = 0; c < ARRAY_SIZE(table); c++) {
+        struct escape *e = &table[c];
+
+        if (c >= 0x80) {
+            *e = (struct escape){"\\ufffd", c >= 0xc2 && c < 0xf5 ? 0 : 6};
+        } else if (is_plain((uint8_t)c)) {
+            *e = (struct escape){{(char)c}, 1};
+        } else if (letters[c] != '\0') {
+            *e = (struct escape){{'\\', letters[c]}, 2};
         } else {
-            strbuf_append(out, p, n);
+            e->len = (uint8_t)snprintf(e->text, sizeof(e->text), "\\u%04x", c);
         }
     }
+    return table;
+}
+
+/* Needs room for 6 bytes for each byte of the text, and for a struct escape. Returns the end. */
+static uint8_t *escape(uint8_t *to, struct bytes text)
+{
+    const struct escape *table = escapes();
+
+    for (size_t at = 0; at < text.len;) {
+        size_t end = MIN(at + 16, text.len);
+
+        if (end - at == 16 && are_plain(text.data + at, text.data + at + 8)) {
+            to = mempcpy(to, text.data + at, 16);
+            at = end;
+        }
+        while (at < end) {
+            const uint8_t *p = text.data + at;
+            size_t n = table[*p].len;
+
+            memcpy(to, &table[*p], sizeof(*table));
+            if (n != 0) {
+                to += n;
+                at++;
+            } else if (*p < 0xe0 && at + 1 < text.len && (p[1] & 0xc0) == 0x80) {
+                to = mempcpy(to, p, 2); /* most alphabets */
+                at += 2;
+            } else if ((n = bytes_utf8_len(text, at)) == 0) {
+                to += 6;
+                at++;
+            } else if (*p == 0xe2 && p[1] == 0x80 && (p[2] | 1) == 0xa9) {
+                /* line ends in JavaScript */
+                to = mempcpy(to, p[2] == 0xa8 ? "\\u2028" : "\\u2029", 6);
+                at += n;
+            } else {
+                memcpy(to, p, 2);
+                memcpy(to + n - 2, p + n - 2, 2);
+                to += n;
+                at += n;
+            }
+        }
+    }
+    return to;
+}
+
+void v2_json_string(struct strbuf *out, struct bytes text)
+{
+    size_t n = plain_len(text);
+
     strbuf_append_char(out, '"');
+    strbuf_append(out, text.data, n);
+    if (n < text.len) {
+        uint8_t *to = strbuf_reserve(out, 6 * (text.len - n) + sizeof(struct escape));
+
+        out->len += (size_t)(escape(to, bytes_skip(text, n)) - to);
+    }
+    strbuf_append_char(out, '"');
+}
+
+size_t v2_json_len_min(struct bytes text)
+{
+    const struct escape *table = escapes();
+    size_t len = 0;
+
+    for (size_t i = 0; i < text.len; i++) {
+        len += text.data[i] < 0x80 ? table[text.data[i]].len : 1;
+    }
+    return len;
 }
 
 /* Go leaves out a field that is 0. */
@@ -285,6 +347,15 @@ void v2_json_event(struct strbuf *out, const struct v2_event *e, uint64_t now_ms
         v2_json_close(out, &e->prev);
     }
     strbuf_append_str(out, "}\n");
+}
+
+struct buf *v2_json_event_buf(const struct v2_event *e, uint64_t now_ms)
+{
+    struct strbuf json =
+        strbuf_begin_buf(e->node.value.len + e->prev.value.len + 2 * e->node.path.len + 256);
+
+    v2_json_event(&json, e, now_ms);
+    return strbuf_take_buf(&json);
 }
 
 int v2_json_error(struct strbuf *out, enum v2_error error, struct bytes cause, int64_t index)

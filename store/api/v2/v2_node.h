@@ -124,6 +124,8 @@ void v2_file_mark(struct v2_node *file, const struct kv *marker);
 /* ---- JSON, byte for byte as Go writes it ---- */
 
 void v2_json_string(struct strbuf *out, struct bytes text);
+/* The length of the text in JSON, without quotes. Wrong UTF-8 and U+2028 make it longer. */
+size_t v2_json_len_min(struct bytes text);
 /* A comma, unless a list or an object has just begun. */
 void v2_json_comma(struct strbuf *out);
 void v2_json_time(struct strbuf *out, uint64_t wall_ms);
@@ -131,6 +133,7 @@ void v2_json_time(struct strbuf *out, uint64_t wall_ms);
 void v2_json_open(struct strbuf *out, const struct v2_node *n, bool with_value, uint64_t now_ms);
 void v2_json_close(struct strbuf *out, const struct v2_node *n);
 void v2_json_event(struct strbuf *out, const struct v2_event *e, uint64_t now_ms);
+struct buf *v2_json_event_buf(const struct v2_event *e, uint64_t now_ms); /* the caller owns it */
 /* Returns the HTTP status. */
 int v2_json_error(struct strbuf *out, enum v2_error error, struct bytes cause, int64_t index);
 
