@@ -208,6 +208,7 @@ bool api_flush(struct api *api)
     struct list now;
     bool unchecked = api->n_unchecked > 0 && conn_tls_recheck(api);
     bool has_pages = pages_turn(api);
+    bool has_waits = v2_turn(api->v2);
 
     check_watches(api);
     set_shares(api);
@@ -227,7 +228,7 @@ bool api_flush(struct api *api)
     }
     resume_waiting(api);
     note_freed(api);
-    return serve_newcomers(api) || !list_empty(&api->dirty) || unchecked || has_pages;
+    return serve_newcomers(api) || !list_empty(&api->dirty) || unchecked || has_pages || has_waits;
 }
 
 void api_recheck_certificates(struct api *api)

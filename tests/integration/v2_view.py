@@ -8,6 +8,7 @@ import json
 import pathlib
 import random
 import re
+import signal
 import socket
 import subprocess
 import unittest
@@ -160,6 +161,64 @@ class Extremes(OneMember):
         for stream in streams:
             self.assertEqual([e["node"]["key"] for e in itertools.islice(stream, 3001)], keys + ["/d"])
         self.assertEqual([brief(e) for e in (*once, *later)], [("delete", keys[0]), ("set", "/d")])
+
+    def test_a_stream_that_reads_late_gets_a_revision_of_many_megabytes(self):
+        keys = [f"/d/{i:03}" for i in range(100)]
+        for key in keys:
+            self.v3.put(key, "<" * 50000)
+        streams = [self.v2.wait("/d", recursive=True, stream=True) for _ in range(2)]
+        self.v3.call("/v3/kv/deleterange", {"key": b64("/d/"), "range_end": b64("/d0")})
+        self.v2.key("PUT", "/d")
+        for stream in streams:
+            self.assertEqual([e["node"]["key"] for e in itertools.islice(stream, 101)], keys + ["/d"])
+
+    def test_the_end_of_a_large_directory_is_one_event_for_each_wait(self):
+        keys = [f"/d/e/{i:04}" for i in range(5000)]
+        self.put_all(keys)
+        self.v2.key("PUT", "/d/z", ttl=9000)
+        paths = "/d", "/d/e", keys[0], keys[-1], "/d/z"
+        waits = [self.v2.wait(path, stream=True) for path in paths]
+        never = self.v2.wait("/d/never")
+        index = self.v2.key("DELETE", "/d", recursive=True)["node"]["modifiedIndex"]
+        waits += [self.v2.wait(path, stream=True, waitIndex=index) for path in paths]
+        for path in *paths, "/d/never":
+            self.v3.put(path, "")
+        for path, wait in zip(paths * 2, waits):
+            self.assertEqual([brief(next(wait)) for _ in range(2)], [("delete", "/d"), ("set", path)])
+        self.assertEqual(brief(next(never)), ("set", "/d/never"))
+        until(60, "the lease ends", lambda: self.leases() == 0)
+
+    def test_history_keeps_a_large_value_and_its_markers_together(self):
+        live, value = self.v2.wait("/a", stream=True), "v" * 400000
+        answers = [self.v2.key(verb, "/a", **fields) for verb, fields in [
+            ("PUT", {"value": value, "prevExist": False}), ("PUT", {"value": value, "prevExist": True}),
+            ("DELETE", {"prevIndex": 3}), ("PUT", {"value": value}), ("PUT", {"dir": True}),
+            ("DELETE", {"dir": True}), ("PUT", {"value": value})]]
+        self.v2.key("PUT", "/a", value=value, prevExist=True, ttl=1)
+        events = list(itertools.islice(live, 9))
+        self.assertEqual((events[:7], events[8]["action"]), (answers, "expire"))
+        self.assertEqual(events[8]["node"]["createdIndex"], answers[6]["node"]["createdIndex"])
+        again = list(itertools.islice(self.v2.wait("/a", stream=True, waitIndex=1), 9))
+        self.assertEqual((again[:7], again[8]["node"]), (answers, events[8]["node"]))
+
+    def test_more_waits_than_a_turn_serves_get_each_event_once_and_in_order(self):
+        streams = [self.v2.wait("/d", recursive=True, stream=True) for _ in range(400)]
+        once = [self.v2.wait("/d", recursive=True) for _ in range(50)]
+        keys = [f"/d/{i:03}" for i in range(300)]
+
+        def write(n):
+            if n == 0:
+                for at in range(0, len(keys), 20):
+                    self.put_all(keys[at:at + 20])
+            else:
+                del streams[::4]  # some leave while they have an event due
+            return []
+        at_once(2, write)
+        self.v2.key("PUT", "/d/end")
+        for stream in streams:
+            self.assertEqual([e["node"]["key"] for e in itertools.islice(stream, 301)],
+                             keys + ["/d/end"])
+        self.assertEqual([[brief(e) for e in wait] for wait in once], [[("set", keys[0])]] * 50)
 
     def test_lists_are_sorted_by_name_if_names_begin_with_each_other(self):
         chance = random.Random(1)
@@ -330,6 +389,18 @@ class Rights(OneMember):
         until(60, "slow logins", lambda: guesser.code("GET", "/one") == 110 and
               "slows down logins" in self.member.log(), 0)
 
+    def test_a_stream_loses_its_right_in_the_middle_of_a_revision(self):
+        for i in range(100):
+            self.root.key("PUT", f"/app/a/{i:03}", value="<" * 100000)
+        stream = self.user.wait("/app/a", recursive=True, stream=True)
+        token = self.v3.call("/v3/auth/authenticate", {"name": "root", "password": PASSWORD})["token"]
+        V2(self.member, Authorization=token).call(
+            "POST", "/v3/kv/deleterange", key=b64("/app/a/"), range_end=b64("/app/a0"))
+        self.assertEqual(brief(next(stream)), ("delete", "/app/a/000"))
+        self.root.call("PUT", "/v2/auth/roles/r", role="r", revoke={"kv": {"read": ["/app/a/*"]}})
+        with contextlib.suppress(http.client.IncompleteRead, ConnectionError, json.JSONDecodeError):
+            self.assertNotIn("/app/a/099", (e["node"]["key"] for e in stream))
+
     def test_a_wait_ends_with_its_right_and_a_login_with_its_password(self):
         lost, kept = self.user.wait("/one"), self.user.wait("/app/a/x")
         self.root.call("PUT", "/v2/auth/roles/r", role="r", revoke={"kv": {"read": ["/one"]}})
@@ -394,6 +465,22 @@ class ThreeMembers(unittest.TestCase):
             seen += [(int(e["kv"]["mod_revision"]), unb64(e["kv"]["key"]).decode())
                      for e in json.loads(next(lines))["result"].get("events", [])]
         self.assertEqual(seen, [write[:2] for write in writes])
+
+    def test_waits_end_if_a_snapshot_skips_their_history(self):
+        cluster = self.enterContext(Cluster(3, [*OPTIONS, "--snapshot-count=10"]))
+        leader = cluster.start(60)
+        late = next(m for m in cluster.members if m is not leader)
+        late.contents()
+        waits = [V2(late).wait(f"/w/{i % 300}", stream=i % 2) for i in range(400)]
+        future = V2(late).wait("/w/0", waitIndex=102)
+        late.process.send_signal(signal.SIGSTOP)
+        for _ in range(100):
+            V2(leader).key("PUT", "/a", value="v" * 500000, noValueOnSuccess=True)
+        leader.call("/v3/kv/compaction", {"revision": 101})
+        late.process.send_signal(signal.SIGCONT)
+        self.assertEqual([list(wait) for wait in waits], [[]] * 400)
+        V2(leader).key("PUT", "/w/0")
+        self.assertEqual(brief(next(future)), ("set", "/w/0"))
 
     def test_figures_show_the_traffic_between_members(self):
         cluster = self.enterContext(Cluster(3, OPTIONS))

@@ -25,6 +25,9 @@ struct v2 *v2_free(struct v2 *v2);
 /* Call it after each change of rights. Logs when the role `guest` begins or ends to let strangers
  * in. Accepts NULL. */
 void v2_check_guests(struct v2 *v2);
+/* Gives events to some waits, once in each loop iteration. Returns true if more waits have an event
+ * due. Accepts NULL. */
+bool v2_turn(struct v2 *v2);
 bool v2_has_path(struct bytes path);
 /* An exchange in the pool keeps the memory of its last v2 request. Accepts NULL. */
 void v2_request_free(struct v2_request *r);

@@ -1,6 +1,7 @@
 /* Waits. An event of v2 is made of the changes of a revision: a key and its markers. They lie far
  * apart, so a watcher for them sees nearly all changes. Therefore all waits share one watcher, the
- * feed, which encodes an event once and finds its waits by their paths.
+ * feed, which encodes an event once and finds its groups of waits by their paths. The event then
+ * joins a queue, and each turn serves some hundred waits from this queue.
  *
  *     behind: reads history with a watcher of its own --has reached the feed--> fed
  *        ^------ the client of a stream does not read, or the feed has too much to do ------'  */
@@ -8,21 +9,51 @@
 #include "hmap.h"
 #include "v2_impl.h"
 
-/* Events times waits in a batch of the feed. Each may cost a copy of a kilobyte. */
-enum { OFFERS_MAX = 32 * 1024 };
+enum {
+    /* Events times waits that the queue may owe. Each may cost a copy of a kilobyte. */
+    OFFERS_MAX = 32 * 1024,
+    TURN_OFFERS = 256,             /* with their replies, about half a millisecond */
+    QUEUE_BYTES_MAX = 1024 * 1024, /* beyond it the feed pauses */
+    HEAD_CHANGES = 3,              /* an event needs at most a cause, a marker and a key */
+};
+
+/* What the first changes of a revision say about the further changes. */
+struct meaning {
+    enum { MEANS_FILES, MEANS_DIR_GONE, MEANS_NOTHING } kind;
+    enum v2_action cause;
+    struct v2_event dir_gone;
+};
+
+/* A revision that comes in parts. */
+struct split {
+    struct arena arena; /* copies for `head`, and later for `meaning` */
+    struct watch_event head[HEAD_CHANGES];
+    size_t n_head;
+    bool has_meaning;
+    struct meaning meaning;
+};
 
 struct v2_waits {
     struct v2 *v2;
     struct watcher feed;
-    int64_t fed;        /* the feed brings all later revisions */
-    struct hmap groups; /* owns them */
+    struct split *split; /* of the feed; owned */
+    int64_t fed;         /* the feed brings all later revisions */
+    int64_t dir_gone;    /* the last revision that has deleted the marker of a directory */
+    struct hmap groups;  /* owns them */
+    struct list ring;    /* the same groups */
+    uint32_t n_groups[2][V2_PATH_BYTES_MAX + 1]; /* by `recursive` and length; saves lookups */
+    struct list queue;                           /* struct task, owned */
+    size_t queue_bytes;
+    size_t offers; /* since the queue was empty */
 };
 
 /* All waits with the same path and the same `recursive`. */
 struct group {
     struct hmap_node node;
-    struct list fed;
-    size_t refs; /* waits, also those behind; and an offer under way */
+    struct list link;     /* in the ring */
+    struct list fed, due; /* its fed waits; the first task has yet to serve those in `due` */
+    size_t refs;          /* waits, also those behind; and tasks */
+    int64_t dir_gone;     /* the last revision that has deleted a directory above it */
     bool is_recursive;
     struct bytes path; /* in `text` */
     uint8_t text[];
@@ -31,21 +62,34 @@ struct group {
 struct v2_wait {
     struct v2_request *r; /* its owner */
     struct group *group;
-    struct bytes path;  /* in the group */
-    int64_t from;       /* the first revision that it wants */
-    int64_t sent;       /* the revision of its last event */
-    struct list link;   /* fed: in its group */
-    struct watcher own; /* behind */
+    struct bytes path;   /* in the group */
+    int64_t from;        /* the first revision that it wants */
+    int64_t sent;        /* the revision of its last event */
+    struct list link;    /* fed: in its group */
+    struct watcher own;  /* behind */
+    struct split *split; /* of `own`; owned */
 };
 
-/* An event on its way to waits. */
+/* An event in the queue. Without an event, the feed has missed revisions. */
+struct task {
+    struct list link;
+    struct v2_event event; /* of its bytes, only node.path is valid */
+    struct buf *json;      /* owned; NULL: no event */
+    bool is_large;         /* its revision may exceed OFFERS_MAX */
+    struct group **groups; /* owned, with a reference each. No event: the ring counts instead */
+    size_t n_groups, cap_groups;
+    struct group *serving; /* holds a reference */
+    int64_t missed_from, missed_to;
+    uint8_t text[];
+};
+
+/* Changes on their way to waits. */
 struct delivery {
     struct v2_waits *all;
     struct v2_request *only; /* NULL: for all fed waits */
     struct v2_event event;
-    struct buf *json; /* owned; NULL until a wait wants it */
-    size_t offers;    /* so far */
-    bool is_large;    /* the revision may exceed OFFERS_MAX */
+    struct task *task; /* of the event; NULL until a group may want it */
+    bool is_large;
 };
 
 static const struct watch_ops own_ops, feed_ops;
@@ -57,6 +101,9 @@ static struct store *store_of(const struct v2_waits *all)
 
 static struct group *group_find(const struct v2_waits *all, struct bytes path, bool is_recursive)
 {
+    if (path.len > V2_PATH_BYTES_MAX || all->n_groups[is_recursive][path.len] == 0) {
+        return NULL;
+    }
     for (struct hmap_node *n = hmap_first(&all->groups, bytes_hash(path) + is_recursive); n != NULL;
          n = hmap_next_same(n)) {
         struct group *g = container_of(n, struct group, node);
@@ -75,6 +122,9 @@ static struct group *group_ref(struct v2_waits *all, struct bytes path, bool is_
     if (g == NULL) {
         g = xcalloc(1, sizeof(*g) + path.len);
         list_init(&g->fed);
+        list_init(&g->due);
+        list_add_tail(&all->ring, &g->link);
+        all->n_groups[is_recursive][path.len]++;
         g->is_recursive = is_recursive;
         g->path = bytes_make(memcpy(g->text, path.data, path.len), path.len);
         hmap_insert(&all->groups, &g->node, bytes_hash(path) + is_recursive);
@@ -87,8 +137,19 @@ static void group_unref(struct v2_waits *all, struct group *g)
 {
     if (--g->refs == 0) {
         hmap_remove(&all->groups, &g->node);
+        list_del(&g->link);
+        all->n_groups[g->is_recursive][g->path.len]--;
         free(g);
     }
+}
+
+static struct split *split_free(struct split *s)
+{
+    if (s != NULL) {
+        arena_deinit(&s->arena);
+        free(s);
+    }
+    return NULL;
 }
 
 static void watch(
@@ -143,40 +204,19 @@ static bool wants(const struct v2_wait *w, const struct v2_event *e)
 }
 
 /* May free the wait. */
-static void offer(struct delivery *d, struct v2_wait *w)
+static void send_event(struct v2_wait *w, struct buf *json, int64_t revision)
 {
     struct v2_request *r = w->r;
-    int64_t revision = d->event.node.modified;
-    bool is_wanted = wants(w, &d->event);
 
-    /* A wait that ends with this event costs nothing more. */
-    d->offers++;
-    if (d->only == NULL && d->is_large && (r->form.stream || !is_wanted) && revision > w->sent) {
-        fall_behind(w, revision);
-        return;
-    }
-    if (!is_wanted) {
-        return;
-    }
     if (!v2_wait_is_allowed(w)) { /* the rights have changed in this turn */
         v2_fail(r, DECREE_EPERMISSION_DENIED);
         return;
     }
-    if (d->only == NULL && revision > w->sent && !has_room(w)) {
-        fall_behind(w, revision);
-        return;
-    }
-    if (d->json == NULL) {
-        _cleanup_strbuf_ struct strbuf json = {0};
-
-        v2_json_event(&json, &d->event, clock_wall_ms());
-        d->json = buf_copy(strbuf_bytes(&json));
-    }
-    if (d->json->len > CONN_BYTES_HIGH && !r->form.stream) {
+    if (json->len > CONN_BYTES_HIGH && !r->form.stream) {
         (void)v2_take_oversized(r);
     }
     w->sent = revision;
-    segq_share(&r->ex->out, d->json, 0, d->json->len);
+    segq_share(&r->ex->out, json, 0, json->len);
     if (r->form.stream) {
         exchange_wake(r->ex);
     } else {
@@ -184,23 +224,120 @@ static void offer(struct delivery *d, struct v2_wait *w)
     }
 }
 
-static void offer_group(struct delivery *d, struct bytes path, bool is_recursive)
+/* May free the wait. A wait can fall behind only before its first event of a revision. */
+static void offer(const struct v2_waits *all, const struct task *t, struct v2_wait *w)
 {
-    struct group *g = group_find(d->all, path, is_recursive);
+    int64_t revision = t->event.node.modified;
+    bool is_wanted = wants(w, &t->event);
+    bool is_busy = t->is_large || all->offers > OFFERS_MAX + 2 * all->v2->n_waits;
+    bool ends = is_wanted && !w->r->form.stream; /* then it costs nothing more */
 
-    if (g != NULL) {
-        g->refs++;
-        list_for_each_safe (it, &g->fed) {
-            offer(d, list_entry(it, struct v2_wait, link));
-        }
-        group_unref(d->all, g);
+    if (revision >= w->from && revision > w->sent && !ends &&
+        (is_busy || (is_wanted && !has_room(w)))) {
+        fall_behind(w, revision);
+    } else if (is_wanted) {
+        send_event(w, t->json, revision);
     }
 }
 
-static void offer_path(struct delivery *d, struct bytes path)
+static size_t task_bytes(const struct task *t)
 {
-    offer_group(d, path, false);
-    offer_group(d, path, true);
+    return sizeof(*t) + t->event.node.path.len + (t->json != NULL ? t->json->len : 0);
+}
+
+/* Serves a wait of the first task, or goes on to the next group or task. */
+static void serve(struct v2_waits *all)
+{
+    struct task *t = list_entry(all->queue.next, struct task, link);
+    struct group *g = t->serving;
+
+    if (g != NULL && !list_empty(&g->due)) {
+        struct v2_wait *w = list_entry(g->due.next, struct v2_wait, link);
+
+        list_del(&w->link);
+        list_add_tail(&g->fed, &w->link);
+        all->offers++;
+        if (t->json != NULL) {
+            offer(all, t, w);
+        } else if (w->from <= t->missed_to) {
+            fall_behind(w, MAX(t->missed_from, w->sent + 1));
+        }
+        return;
+    }
+    if (g != NULL) {
+        group_unref(all, g);
+    }
+    t->n_groups = MIN(t->n_groups, t->json != NULL ? SIZE_MAX : all->groups.count);
+    if (t->n_groups == 0) {
+        all->queue_bytes -= task_bytes(t);
+        list_del(&t->link);
+        buf_unref(t->json);
+        free(t->groups);
+        free(t);
+        return;
+    }
+    t->n_groups--;
+    if (t->json != NULL) {
+        g = t->groups[t->n_groups];
+        all->queue_bytes -= sizeof(struct group *);
+    } else {
+        g = list_entry(all->ring.next, struct group, link);
+        g->refs++;
+        list_del(&g->link);
+        list_add_tail(&all->ring, &g->link);
+    }
+    t->serving = g;
+    list_splice_tail(&g->due, &g->fed);
+}
+
+bool v2_turn(struct v2 *v2)
+{
+    struct v2_waits *all = v2 != NULL ? v2->waits : NULL;
+
+    if (all == NULL || list_empty(&all->queue)) {
+        return false;
+    }
+    /* A step without an offer is cheap. */
+    for (size_t n = 0, end = all->offers + TURN_OFFERS;
+         n < 4 * TURN_OFFERS && all->offers < end && !list_empty(&all->queue); n++) {
+        serve(all);
+    }
+    if (list_empty(&all->queue)) {
+        all->offers = 0;
+    }
+    if (list_empty(&all->queue) && all->feed.state == WATCHER_FULL) {
+        store_watch_resume(store_of(all), &all->feed);
+    }
+    return !list_empty(&all->queue);
+}
+
+static void enqueue(struct v2_waits *all, struct task *t_consume)
+{
+    list_add_tail(&all->queue, &t_consume->link);
+    all->queue_bytes += task_bytes(t_consume);
+}
+
+/* Adds the group, which may be NULL, to the task of the event. */
+static void add_group(struct delivery *d, struct group *g)
+{
+    struct bytes path = d->event.node.path;
+    struct task *t = d->task;
+
+    if (g == NULL || (list_empty(&g->fed) && list_empty(&g->due))) {
+        return;
+    }
+    if (t == NULL) {
+        d->task = t = xmalloc(sizeof(*t) + path.len);
+        *t = (struct task){.event = d->event,
+            .json = v2_json_event_buf(&d->event, clock_wall_ms()),
+            .is_large = d->is_large};
+        t->event.node.path.data = memcpy(t->text, path.data, path.len);
+        enqueue(d->all, t);
+    }
+    t->groups = xgrow(t->groups, t->n_groups, &t->cap_groups, sizeof(struct group *));
+    t->groups[t->n_groups++] = g;
+    g->refs++;
+    d->all->queue_bytes += sizeof(struct group *);
 }
 
 /* The path of a file, or of a marker's node. */
@@ -213,6 +350,14 @@ static struct bytes path_of(struct bytes key)
                                                                : key;
 }
 
+static void add_content(struct delivery *d, struct group *g)
+{
+    if (g != NULL && g->dir_gone != d->event.node.modified) {
+        g->dir_gone = d->event.node.modified;
+        add_group(d, g);
+    }
+}
+
 /* As in etcd, the end of a directory wakes the waits of all nodes that it contained. */
 static void offer_contents(struct delivery *d, struct watch_event *const *changes, size_t n)
 {
@@ -221,36 +366,39 @@ static void offer_contents(struct delivery *d, struct watch_event *const *change
     for (size_t i = 0; i < n && d->only == NULL && d->all->v2->n_waits > 0; i++) {
         struct bytes path = path_of(changes[i]->kv.key);
 
+        path.len = MIN(path.len, (size_t)V2_PATH_BYTES_MAX + 1); /* no wait has a longer path */
         for (struct bytes p = path; is_below(p, d->event.node.path) && !is_below(last, p);
              p = v2_parent(p)) {
-            offer_path(d, p);
+            add_content(d, group_find(d->all, p, false));
+            add_content(d, group_find(d->all, p, true));
         }
         last = path;
     }
-    d->json = buf_unref(d->json);
 }
 
 static void deliver(struct delivery *d, int64_t revision)
 {
     struct bytes path = d->event.node.path;
 
+    d->task = NULL;
     d->event.node.modified = revision;
     d->all->v2->succeeded[V2_EXPIRE] += d->only == NULL && d->event.action == V2_EXPIRE;
     if (d->all->v2->n_waits == 0 || !v2_is_path(path)) {
         return;
     }
-    if (d->only != NULL) {
-        if (d->only->wait != NULL) {
-            offer(d, d->only->wait);
-        }
-    } else {
-        offer_path(d, path);
+    if (d->only == NULL) {
+        add_group(d, group_find(d->all, path, false));
+        add_group(d, group_find(d->all, path, true));
         while (path.len != 0) {
             path = v2_parent(path);
-            offer_group(d, path, true);
+            add_group(d, group_find(d->all, path, true));
         }
+    } else if (d->only->wait != NULL && wants(d->only->wait, &d->event)) {
+        struct buf *json = v2_json_event_buf(&d->event, clock_wall_ms());
+
+        send_event(d->only->wait, json, revision);
+        buf_unref(json);
     }
-    d->json = buf_unref(d->json);
 }
 
 /* ---- from changes to events ---- */
@@ -299,19 +447,21 @@ static void tell_file(struct delivery *d, const struct watch_event *key,
     }
 }
 
-/* The first change of a write to a directory is its marker, or V2_CAUSE (v2_write.c). */
-static void tell_revision(struct delivery *d, struct watch_event *const *changes, size_t n)
+/* Tells the event of a directory, if the revision has one. The first change of a write to a
+ * directory is its marker, or V2_CAUSE (v2_write.c). */
+static struct meaning tell_head(struct delivery *d, struct watch_event *const *changes, size_t n)
 {
-    const struct watch_event *first = changes[0],
-                             *file = find(changes, n, BYTES_LITERAL(V2_FILES "/"));
+    const struct watch_event *first = changes[0];
     bool has_cause = !first->is_delete && bytes_eq(first->kv.key, BYTES_LITERAL(V2_CAUSE));
     bool puts_dir =
         !first->is_delete && bytes_starts_with(first->kv.key, BYTES_LITERAL(V2_DIRS "/"));
     struct v2_marker m = has_cause || puts_dir ? v2_marker_decode(first->kv.value)
                                                : (struct v2_marker){.action = V2_DELETE};
 
+    d->is_large = false; /* a single event */
     if (puts_dir) {
         struct bytes path = path_of(first->kv.key);
+        const struct watch_event *file = find(changes, n, BYTES_LITERAL(V2_FILES "/"));
         const struct kv *replaced = before(find(changes, n, path));
 
         /* A forged marker must not show a value to the waits of other paths. */
@@ -323,31 +473,107 @@ static void tell_revision(struct delivery *d, struct watch_event *const *changes
         if (!m.is_silent) {
             deliver(d, first->kv.mod_revision);
         }
-    } else if (m.path.len != 0) {
+        return (struct meaning){.kind = MEANS_NOTHING};
+    }
+    if (m.path.len != 0) {
         const struct kv *dir = before(find(changes, n, BYTES_LITERAL(V2_DIRS "/")));
         bool is_own = dir != NULL && dir->key.len == strlen(V2_DIRS "/") + m.path.len;
 
         d->event = deletion(m.action, V2_DIR, m.path, v2_dir(m.path, is_own ? dir : NULL));
         deliver(d, first->kv.mod_revision);
+        return (struct meaning){.kind = MEANS_DIR_GONE, .dir_gone = d->event};
+    }
+    return (struct meaning){.kind = MEANS_FILES, .cause = m.action};
+}
+
+/* has_more: the changes are not the complete revision. */
+static void tell_changes(struct delivery *d, const struct meaning *m,
+    struct watch_event *const *changes, size_t n, bool has_more)
+{
+    if (m->kind == MEANS_DIR_GONE) {
+        d->event = m->dir_gone;
         offer_contents(d, changes, n);
-    } else {
+    } else if (m->kind == MEANS_FILES) {
+        const struct watch_event *marker = find(changes, n, BYTES_LITERAL(V2_FILES "/"));
+        size_t files = 0;
+
+        for (size_t i = 0; i < n; i++) {
+            files += changes[i]->kv.key.data[0] == '/';
+        }
+        d->is_large = has_more || (files > 1 && (files - 1) * d->all->v2->n_waits > OFFERS_MAX);
         for (size_t i = 0; i < n; i++) {
             if (changes[i]->kv.key.data[0] == '/') {
-                tell_file(d, changes[i], file, m.action);
+                tell_file(d, changes[i], marker, m->cause);
             }
         }
     }
 }
 
-static void tell(struct delivery *d, struct watch_event *const *changes, size_t n)
+static void tell_revisions(struct delivery *d, struct watch_event *const *changes, size_t n)
 {
     for (size_t from = 0, to = 1; to <= n; to++) {
         if (to == n || changes[to]->kv.mod_revision != changes[from]->kv.mod_revision) {
-            d->is_large = d->offers + (to - from - 1) * d->all->v2->n_waits > OFFERS_MAX;
-            tell_revision(d, changes + from, to - from);
+            struct meaning m = tell_head(d, changes + from, to - from);
+
+            tell_changes(d, &m, changes + from, to - from, false);
             from = to;
         }
     }
+}
+
+static void copy_kv(struct arena *arena, struct kv *kv)
+{
+    kv->key = arena_copy(arena, kv->key);
+    kv->value = arena_copy(arena, kv->value);
+}
+
+/* Keeps the first changes of a revision until it has HEAD_CHANGES of them, or all. */
+static void tell_part(
+    struct delivery *d, struct split *s, struct watch_event *const *changes, size_t n, bool is_last)
+{
+    struct arena copies;
+    struct watch_event **all;
+
+    if (s->has_meaning) {
+        tell_changes(d, &s->meaning, changes, n, true);
+        return;
+    }
+    if (!is_last && s->n_head + n < HEAD_CHANGES) {
+        for (size_t i = 0; i < n; i++) {
+            struct watch_event *e = &s->head[s->n_head++];
+
+            *e = *changes[i];
+            copy_kv(&s->arena, &e->kv);
+            copy_kv(&s->arena, &e->prev);
+        }
+        return;
+    }
+    copies = s->arena;
+    s->arena = (struct arena){0};
+    all = arena_alloc(&copies, (s->n_head + n) * sizeof(struct watch_event *));
+    for (size_t i = 0; i < s->n_head + n; i++) {
+        all[i] = i < s->n_head ? &s->head[i] : changes[i - s->n_head];
+    }
+    s->meaning = tell_head(d, all, s->n_head + n);
+    s->has_meaning = true;
+    s->meaning.dir_gone.node.path = s->meaning.dir_gone.prev.path =
+        arena_copy(&s->arena, s->meaning.dir_gone.node.path);
+    tell_changes(d, &s->meaning, all, s->n_head + n, !is_last);
+    arena_deinit(&copies);
+}
+
+/* Tells the changes of a call of `events` or `part`. Returns the state for the next call. */
+static struct split *tell(struct delivery *d, struct split *s_consume,
+    struct watch_event *const *changes, size_t n, bool is_part)
+{
+    struct split *s = s_consume == NULL && is_part ? xcalloc(1, sizeof(*s)) : s_consume;
+
+    if (s == NULL) {
+        tell_revisions(d, changes, n);
+    } else {
+        tell_part(d, s, changes, n, !is_part);
+    }
+    return is_part ? s : split_free(s);
 }
 
 /* ---- the watcher of a wait ---- */
@@ -362,14 +588,37 @@ static void fail_compacted(struct v2_request *r, int64_t from)
     v2_error(r, V2_INDEX_CLEARED, strbuf_bytes(&cause));
 }
 
+/* False: the wait has ended. */
+static bool tell_own(
+    struct v2_request *r, struct watch_event *const *changes, size_t n, bool is_part)
+{
+    struct split *s = tell(&(struct delivery){.all = r->v2->waits, .only = r},
+        TAKE_PTR(r->wait->split), changes, n, is_part);
+
+    if (r->wait == NULL) {
+        split_free(s);
+        return false;
+    }
+    r->wait->split = s;
+    r->ex->service_bytes = s != NULL ? sizeof(*s) + s->arena.used : 0;
+    exchange_count(r->ex);
+    return true;
+}
+
+static bool on_own_part(struct watcher *own, struct watch_event *const *changes, size_t n)
+{
+    struct v2_request *r = container_of(own, struct v2_wait, own)->r;
+
+    return tell_own(r, changes, n, true) && has_room(r->wait);
+}
+
 static bool on_own_events(
     struct watcher *own, struct watch_event *const *changes, size_t n, int64_t revision)
 {
     struct v2_request *r = container_of(own, struct v2_wait, own)->r;
     struct v2_waits *all = r->v2->waits;
 
-    tell(&(struct delivery){.all = all, .only = r}, changes, n);
-    if (r->wait != NULL && revision >= all->fed) {
+    if (tell_own(r, changes, n, false) && revision >= all->fed) {
         r->wait->from = revision + 1;
         store_watch_remove(store_of(all), own);
         list_add_tail(&r->wait->group->fed, &r->wait->link);
@@ -414,6 +663,7 @@ static void on_own_end(struct watcher *own, enum watch_end why _unused_)
 }
 
 static const struct watch_ops own_ops = {.events = on_own_events,
+    .part = on_own_part,
     .end = on_own_end,
     .ready = on_own_ready,
     .takes = on_own_takes,
@@ -491,6 +741,7 @@ struct v2_wait *v2_wait_free(struct v2_wait *w)
         list_del(&w->link);
         group_unref(w->r->v2->waits, w->group);
         w->r->v2->n_waits--;
+        split_free(w->split);
         free(w);
     }
     return NULL;
@@ -506,38 +757,52 @@ static void start_feed(struct v2_waits *all)
 
 /* The files of a deleted directory leave their leases behind. Its markers go before their markers.
  */
-static void drop_leases(struct v2 *v2, struct watch_event *const *changes, size_t n)
+static void drop_leases(struct v2_waits *all, struct watch_event *const *changes, size_t n)
 {
-    int64_t dir_revision = 0;
-
     for (size_t i = 0; i < n; i++) {
         const struct watch_event *e = changes[i];
 
         if (e->is_delete && bytes_starts_with(e->kv.key, BYTES_LITERAL(V2_DIRS "/"))) {
-            dir_revision = e->kv.mod_revision;
-        } else if (e->is_delete && e->kv.mod_revision == dir_revision && e->prev.lease != 0 &&
+            all->dir_gone = e->kv.mod_revision;
+        } else if (e->is_delete && e->kv.mod_revision == all->dir_gone && e->prev.lease != 0 &&
             bytes_starts_with(e->kv.key, BYTES_LITERAL(V2_FILES "/")) &&
             v2_lease_lasts(v2_marker_decode(e->prev.value).end_ms, clock_wall_ms())) {
-            v2_expiry_drop_lease(v2->expiry, e->prev.lease);
+            v2_expiry_drop_lease(all->v2->expiry, e->prev.lease);
         }
     }
+}
+
+static bool tell_fed(
+    struct v2_waits *all, struct watch_event *const *changes, size_t n, bool is_part)
+{
+    bool has_queue_room = all->queue_bytes < QUEUE_BYTES_MAX; /* a large event alone is no burden */
+    bool matters = all->v2->n_waits > 0 || is_part || all->split != NULL;
+
+    for (size_t i = 0; i < n && !matters; i++) {
+        matters = changes[i]->is_delete; /* the statistics count expiries */
+    }
+    if (matters) {
+        drop_leases(all, changes, n);
+        all->split = tell(&(struct delivery){.all = all}, all->split, changes, n, is_part);
+    }
+    return has_queue_room;
+}
+
+static bool on_feed_part(struct watcher *feed, struct watch_event *const *changes, size_t n)
+{
+    struct v2_waits *all = container_of(feed, struct v2_waits, feed);
+
+    all->fed = changes[0]->kv.mod_revision; /* a new wait has missed this part */
+    return tell_fed(all, changes, n, true);
 }
 
 static bool on_feed_events(
     struct watcher *feed, struct watch_event *const *changes, size_t n, int64_t revision)
 {
     struct v2_waits *all = container_of(feed, struct v2_waits, feed);
-    bool matters = all->v2->n_waits > 0;
 
     all->fed = revision;
-    for (size_t i = 0; i < n && !matters; i++) {
-        matters = changes[i]->is_delete; /* the statistics count expiries */
-    }
-    if (matters) {
-        drop_leases(all->v2, changes, n);
-        tell(&(struct delivery){.all = all}, changes, n);
-    }
-    return true;
+    return tell_fed(all, changes, n, false);
 }
 
 /* A snapshot of the leader or a compaction has overtaken the feed. Each wait finds out if it has
@@ -545,23 +810,25 @@ static bool on_feed_events(
 static void on_feed_end(struct watcher *feed, enum watch_end why _unused_)
 {
     struct v2_waits *all = container_of(feed, struct v2_waits, feed);
+    struct task *t = xmalloc(sizeof(*t));
 
-    for (struct hmap_node *n = hmap_iter(&all->groups, NULL); n != NULL;
-         n = hmap_iter(&all->groups, n)) {
-        list_for_each_safe (it, &container_of(n, struct group, node)->fed) {
-            fall_behind(list_entry(it, struct v2_wait, link), all->fed + 1);
-        }
-    }
+    *t = (struct task){.n_groups = SIZE_MAX, .missed_from = all->fed + (all->split == NULL)};
+    all->split = split_free(all->split);
     start_feed(all);
+    t->missed_to = all->fed;
+    enqueue(all, t);
 }
 
-static const struct watch_ops feed_ops = {.events = on_feed_events, .end = on_feed_end};
+static const struct watch_ops feed_ops = {
+    .events = on_feed_events, .part = on_feed_part, .end = on_feed_end};
 
 struct v2_waits *v2_waits_new(struct v2 *v2)
 {
     struct v2_waits *all = xcalloc(1, sizeof(*all));
 
     all->v2 = v2;
+    list_init(&all->ring);
+    list_init(&all->queue);
     start_feed(all);
     return all;
 }
@@ -570,6 +837,10 @@ struct v2_waits *v2_waits_free(struct v2_waits *all)
 {
     decree_assert(all->v2->n_waits == 0);
     store_watch_remove(store_of(all), &all->feed);
+    while (!list_empty(&all->queue)) {
+        serve(all);
+    }
+    split_free(all->split);
     hmap_deinit(&all->groups);
     free(all);
     return NULL;

@@ -1,0 +1,103 @@
+"""The v2 API: large values, large lists, many waits for a change, and many changes for a wait."""
+
+import json
+
+from meter import END_HEADERS, END_STREAM, HEADERS, Grpc, drain, field, h2
+
+# pylint: disable=wrong-import-order
+from api_hostile import header
+from v2_client import V2
+
+VALUE_BYTES = 1_500_000
+DIRECTORY = field(1, b"/d/") + field(2, b"/d0")
+
+
+def waiting(member, paths):
+    """Connections of HTTP/2 with up to 1000 waits each."""
+    connections = []
+    for at in range(0, len(paths), 1000):
+        connections.append(c := Grpc(member))
+        for path in paths[at:at + 1000]:
+            c.stream += 2
+            c.bodies[c.stream] = bytearray()
+            c.send(h2(HEADERS, END_HEADERS | END_STREAM, c.stream, b"".join(header(*h) for h in (
+                (b":method", b"GET"), (b":scheme", b"http"), (b":authority", b"x"),
+                (b":path", b"/v2/keys" + path.encode())))))
+    drain(connections)
+    assert V2(member).call("GET", "/v2/stats/store")[1]["watchers"] == len(paths)
+    return connections
+
+
+def events(meter, connections):
+    """The number of events that have arrived."""
+    meter.settle()
+    drain(connections)
+    return sum(body.count(b"\n") for c in connections for body in c.bodies.values())
+
+
+def case_values(meter):
+    n = meter.size(VALUE_BYTES)
+    with meter.cluster(1, "--enable-v2") as cluster:
+        v2, writer = V2(cluster.members[0]), Grpc(cluster.members[0])
+        for name, piece in ("letters", "x"), ("lines", "a short line\n"), ("é", "é"), ("controls", "\1"):
+            value = piece * (n // len(piece.encode()))
+            writer.call("KV/Put", field(1, b"/a") + field(2, value.encode()))
+            with meter.step(f"a GET of {n} bytes of {name}"):
+                assert v2.key("GET", "/a")["node"]["value"] == value
+        for piece in "x", "+", "%01":  # an unknown field, so that the write costs nothing
+            form = "value=1&a=" + piece * (meter.size(2_600_000) // len(piece))
+            with meter.step(f"a form of {len(form)} bytes of {piece}"):
+                answer = v2.send("PUT", "/v2/keys/b", form, "application/x-www-form-urlencoded")
+                assert json.load(answer)["node"]["value"] == "1"
+
+
+def case_lists(meter):
+    wide, deep = meter.size(200_000), meter.size(100)
+    with meter.cluster(1, "--enable-v2") as cluster:
+        v2, writer = V2(cluster.members[0]), Grpc(cluster.members[0])
+        writer.load([b"/d/key%07d" % i for i in range(wide)])
+        with meter.step(f"a list of {wide} files"):
+            assert v2.open("GET", "/d").read().count(b"/d/key") == wide
+        writer.load([b"/v/%04d" % i + b"x" * 3990 + b"/a" * 38 for i in range(deep)])
+        with meter.step(f"a list of {deep} keys with 40 levels and 4 KB"):
+            assert v2.open("GET", "/v", recursive=True).read().count(b'"value"') == deep
+
+
+def fan_out(meter, query):
+    n = meter.size(50_000)
+    with meter.cluster(1, "--enable-v2") as cluster:
+        connections = waiting(cluster.members[0], ["/d/a?" + query] * n)
+        with meter.step(f"a change for {n} times {query}"):
+            V2(cluster.members[0]).key("PUT", "/d/a", value="x")
+            assert events(meter, connections) == n
+
+
+def case_many_waits(meter):
+    fan_out(meter, "wait=true")
+
+
+def case_many_streams(meter):
+    fan_out(meter, "wait=true&stream=true")
+
+
+def case_directory(meter):
+    keys, n = [b"/d/key%07d" % i for i in range(meter.size(200_000))], meter.size(50_000)
+    with meter.cluster(1, "--enable-v2") as cluster:
+        member = cluster.members[0]
+        Grpc(member).load(keys)
+        connections = waiting(member, [k.decode() + "?wait=true&stream=true" for k in keys[:n]])
+        with meter.step(f"the end of a directory with {len(keys)} files and {n} waits"):
+            V2(member).key("DELETE", "/d", recursive=True)
+            assert events(meter, connections) == n
+
+
+def case_large_revision(meter):
+    n = meter.size(200_000)
+    with meter.cluster(1, "--enable-v2") as cluster:
+        member = cluster.members[0]
+        writer = Grpc(member)
+        writer.load([b"/d/key%07d" % i for i in range(n)])
+        stream = V2(member).wait("/d", recursive=True, stream=True)
+        with meter.step(f"a delete of {n} keys through v3 for a stream"):
+            writer.call("KV/DeleteRange", DIRECTORY)
+            assert all(next(stream)["node"]["key"] == f"/d/key{i:07}" for i in range(n))
