@@ -61,6 +61,7 @@ struct watcher {
     const struct watch_ops *ops;
     bool no_put, no_delete; /* leave out these events */
     bool prev_kv;           /* the watcher needs watch_event.prev */
+    bool copies;            /* it shares no encoded form: each byte of an event costs it time */
 
     /* ---- set by the keyspace ---- */
     bool has_parts; /* it has got a part of next_revision */

@@ -260,6 +260,7 @@ static void watch_after(struct lock_op *op, enum state state, int64_t revision)
     op->watcher.range_end = is_empty ? strbuf_bytes(&op->prefix_end) : (struct bytes){0};
     op->watcher.start_revision = revision + 1;
     op->watcher.no_put = state == WAITING;
+    op->watcher.copies = state == OBSERVING;
     store_watch_add(op->locks->store, &op->watcher);
     op->found.value = (struct bytes){0};
     strbuf_deinit(&op->found_value);
@@ -496,6 +497,13 @@ static bool on_events(
     return true;
 }
 
+/* No decision needs a complete revision. */
+static bool on_events_part(struct watcher *w, struct watch_event *const *events, size_t n)
+{
+    decree_assert(n > 0);
+    return on_events(w, events, n, events[0]->kv.mod_revision);
+}
+
 /* The awaited delete may be among the compacted revisions. */
 static void on_compacted(struct watcher *w, enum watch_end why)
 {
@@ -521,7 +529,7 @@ struct lock_op *lock_op_start(
     struct locks *l, const struct lock_request *r, const struct lock_callbacks *cb, void *data)
 {
     static const struct watch_ops watch_ops = {
-        .events = on_events, .end = on_compacted, .ready = is_ready};
+        .events = on_events, .part = on_events_part, .end = on_compacted, .ready = is_ready};
     struct lock_op *op = xmalloc(sizeof(*op));
 
     decree_assert(cb->done != NULL && (r->verb != LOCK_OBSERVE || cb->leader != NULL));

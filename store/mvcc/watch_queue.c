@@ -303,24 +303,30 @@ static void tell_member(struct watch_hub *hub, const struct watch_queue *q, stru
     }
 }
 
+static size_t steps_to_tell(const struct watcher *w, struct amount batch)
+{
+    size_t copied = w->copies ? batch.bytes : MIN(batch.bytes, batch.n * COPY_BYTES_MAX) / 4;
+
+    decree_assert(batch.n > 0);
+    return WATCH_CALL_STEPS + batch.n / COPIES_PER_STEP + copied / WATCH_STEP_BYTES;
+}
+
 /* Gives the queue a turn. Returns the steps that it took. */
 static size_t serve(struct mvcc *m, struct watch_queue *q, size_t steps)
 {
-    size_t encoding = 0, cost = 0, each;
+    size_t encoding = 0, cost = 0;
 
     decree_assert(q->group == NULL || !q->group->is_detached);
     if (q->group != NULL && q->next == NULL) {
         begin_pass(m, q, steps);
         encoding = q->batch.n / 2 + q->batch.bytes / WATCH_STEP_BYTES;
     }
-    each = WATCH_CALL_STEPS + q->batch.n / COPIES_PER_STEP +
-        MIN(q->batch.bytes, q->batch.n * COPY_BYTES_MAX) / WATCH_STEP_BYTES / 4;
     while (q->group != NULL && q->next != &q->group->members && cost <= steps / QUEUE_TURNS) {
         struct watcher *w = list_entry(q->next, struct watcher, link);
 
         q->next = q->next->next;
+        cost += steps_to_tell(w, q->batch);
         tell_member(&m->hub, q, w);
-        cost += each;
     }
     if (q->group != NULL && q->next == &q->group->members) {
         drop(&m->hub, q, 0, q->batch.n);

@@ -522,6 +522,25 @@ class Hostile(unittest.TestCase):
         self.assertNotIn("fragment", result)
         w.close()
 
+    def test_a_large_revision_is_a_single_message_or_adjacent_fragments(self):
+        keys = [b64(f"h/{i:04}") for i in range(2560)]
+        for at in range(0, len(keys), 128):
+            api_server.post(self.port, "/v3/kv/txn", {"success": [
+                {"request_put": {"key": key, "value": b64("x" * (20000 if i == 5 else 700))}}
+                for i, key in enumerate(keys[at:at + 128])]})
+        everything = {"key": b64("h/"), "range_end": b64("h0")}
+        watches = {f: self.watch(**everything, prev_kv=True, fragment=f) for f in (False, True)}
+        for w in watches.values():
+            self.assertTrue(w.line()["result"]["created"])
+        api_server.post(self.port, "/v3/kv/deleterange", everything)
+        for fragment, w in watches.items():
+            results = [w.line()["result"]]
+            while results[-1].get("fragment"):
+                results.append(w.line()["result"])
+            self.assertEqual(len(results) > 1, fragment)
+            self.assertEqual([e["prev_kv"]["key"] for r in results for e in r["events"]], keys)
+            w.close()
+
     def has_watchers(self, n):
         return self.server.metrics()["etcd_debugging_mvcc_watcher_total"] == n
 

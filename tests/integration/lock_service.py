@@ -214,12 +214,13 @@ class Waiters(Calls):
             self.begin(m, "/election/campaign", name)
         until(60, "a waiter loses", lambda: "holds most" in m.log())
 
-    def test_a_large_value_is_not_copied_for_each_observer(self):
+    def test_observers_that_do_not_read_hold_few_copies_of_a_large_value(self):
         m, = self.start()
         observers = [self.begin(m, "/election/observe", "e") for _ in range(100)]
         wait_for_watchers(m, 100)
         m.call("/v3/kv/put", {"key": b64("e/1"), "value": b64("v" * 1_000_000)}, 60)
-        self.assertLess(m.metrics()["etcd_network_client_grpc_sent_bytes_total"], 60_000_000)
+        until(60, "an observer loses", lambda: "holds most" in m.log())
+        self.assertLess(m.metrics()["decree_api_waiting_bytes"], 30_000_000)
         for observer in observers:
             observer.close()
         wait_for_watchers(m, 0)

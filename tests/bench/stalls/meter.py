@@ -26,11 +26,11 @@ class Grpc(H2):
         self.windows = {0: 65535}
 
     def start(self, method, *messages, end=True):
-        """Starts a call, such as "KV/Range". Returns its stream."""
+        """Starts a call, such as "KV/Range", or with a complete path. Returns its stream."""
+        path = method if method.startswith("/") else "/etcdserverpb." + method
         self.stream += 2
         self.bodies[self.stream], self.windows[self.stream] = bytearray(), 65535
-        self.send(h2(HEADERS, END_HEADERS, self.stream,
-                     grpc_headers(b"/etcdserverpb." + method.encode())))
+        self.send(h2(HEADERS, END_HEADERS, self.stream, grpc_headers(path.encode())))
         self.more(self.stream, *messages, end=end)
         return self.stream
 

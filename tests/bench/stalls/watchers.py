@@ -48,6 +48,17 @@ def case_own_connections(meter):
     fan_out(meter, "with a connection each, 20 KB", [PREFIX] * n, n, bytes(20_000))
 
 
+def case_observers(meter):
+    with meter.cluster() as cluster:
+        member = cluster.members[0]
+        connections = [Grpc(member) for _ in range(meter.size(40))]
+        for c in connections:
+            c.start("/v3electionpb.Election/Observe", field(1, b"d"))
+        with meter.step(f"a value of 500 KB for {len(connections)} observers of an election"):
+            Grpc(member).call("KV/Put", field(1, b"d/key") + field(2, bytes(500_000)))
+            assert count(connections, b"d/key") == len(connections)
+
+
 def large_delete(meter, keys, value, watch, watchers):
     with meter.cluster() as cluster:
         member = cluster.members[0]
