@@ -235,6 +235,7 @@ struct lease_reply { /* grant, keepalive and time to live */
     int64_t granted;    /* time to live: the TTL of the grant */
     struct bytes *keys; /* time to live */
     size_t n_keys;
+    bool in_parts; /* all keys came in parts */
 };
 
 struct auth_reply {
@@ -249,14 +250,18 @@ struct auth_reply {
 struct lease_list_reply {
     int64_t *ids;
     size_t n;
+    bool in_parts; /* all ids came in parts */
 };
 
 /* A part of a large reply. The store delivers long lists in parts before the reply itself:
  *   - of a range: its first kvs; the reply has the rest;
  *   - of a delete: all its prevs;
- *   - of a txn: the kvs or prevs of each reply with in_parts set. */
+ *   - of a txn: the kvs or prevs of each reply with in_parts set;
+ *   - of a time to live: all keys of the lease, as kvs without values;
+ *   - of a list of leases: all its ids. */
 struct store_part {
     const struct kv *kvs;
+    const int64_t *ids; /* instead of kvs */
     size_t n;
     bool prevs;   /* the list is a delete's prevs, not a range's kvs */
     size_t op;    /* txn: index of the list among all lists with in_parts, depth first; else 0 */

@@ -216,9 +216,11 @@ struct store_call {
     };
     struct requester by;
     store_cb cb;
-    store_part_cb part; /* NULL: no parts; a large reply then blocks the loop for long */
-    void *data;         /* for the callbacks */
-    const void *owner;  /* costly reads of different owners get equal shares; not dereferenced */
+    /* NULL: no parts. A large reply then blocks the loop for long, and a long list of leases or of
+     * their keys fails with DECREE_ETOO_LARGE. */
+    store_part_cb part;
+    void *data;        /* for the callbacks */
+    const void *owner; /* costly reads of different owners get equal shares; not dereferenced */
 
     /* ---- set by the store ---- */
     struct list link_;      /* in the list for its state */
@@ -230,6 +232,7 @@ struct store_call {
     struct buf *payload_;        /* its encoded entry */
     struct mvcc_reader *reader_; /* while a large range is read in slices */
     int64_t revision_;           /* the current revision when that began */
+    int64_t ttl_, granted_; /* time to live with keys: from the leader; ttl_ -1: not known yet */
     const struct call_state *state_;
     int status_;
 };
@@ -273,7 +276,8 @@ struct store_snapshot;
  * alarm. */
 int store_snapshot_open(struct store *s, void (*ended)(void *data, int status), void *data,
     struct store_snapshot **ret);
-/* Appends the next `bytes` bytes to out, fewer at the end. Returns false after the last byte. */
+/* Appends the next `bytes` bytes to out, fewer at the end. Appends nothing if they take more than
+ * a slice of work: call it again in a later loop iteration. Returns false after the last byte. */
 bool store_snapshot_next(struct store_snapshot *x, size_t bytes, struct strbuf *out);
 /* Estimated number of bytes to come, for progress bars. 0 only at the end. */
 uint64_t store_snapshot_left(const struct store_snapshot *x);

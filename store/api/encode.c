@@ -12,6 +12,7 @@ enum {
     HEADER_FIELD = 1,    /* in each response */
     EVENTS_FIELD = 11,   /* in WatchResponse */
     KV_OVERHEAD = 64,    /* usual size of a KeyValue's tags and numbers */
+    LEASE_ID_BYTES = 13, /* at most, with its tags */
     REPLY_OVERHEAD = 96, /* header and single fields */
 };
 
@@ -121,22 +122,33 @@ static void txn_fields(struct pbw *w, const struct txn_reply *r)
 
 static void lease_ttl_fields(struct pbw *w, const struct lease_reply *r)
 {
+    if (r->in_parts) {
+        pbw_gap(w, ENCODE_LEASE_KEYS);
+    }
     for (size_t i = r->n_keys; i > 0; i--) {
-        pbw_bytes_item(w, 5, r->keys[i - 1]);
+        pbw_bytes_item(w, ENCODE_LEASE_KEYS, r->keys[i - 1]);
     }
     pbw_i64(w, 4, r->granted);
     pbw_i64(w, 3, r->ttl);
     pbw_i64(w, 2, r->id);
 }
 
-static void lease_list_fields(struct pbw *w, const struct lease_list_reply *r)
+static void lease_ids(struct pbw *w, const int64_t *ids, size_t n)
 {
-    for (size_t i = r->n; i > 0; i--) {
+    while (n > 0) {
         size_t mark = pbw_size(w);
 
-        pbw_i64(w, 1, r->ids[i - 1]);
-        pbw_message(w, 2, mark);
+        pbw_i64(w, 1, ids[--n]);
+        pbw_message(w, ENCODE_LEASES, mark);
     }
+}
+
+static void lease_list_fields(struct pbw *w, const struct lease_list_reply *r)
+{
+    if (r->in_parts) {
+        pbw_gap(w, ENCODE_LEASES);
+    }
+    lease_ids(w, r->ids, r->n);
 }
 
 static void strings(struct pbw *w, unsigned field, const char *const *list, size_t n)
@@ -321,6 +333,27 @@ size_t encode_kvs_estimate(const struct kv *list, size_t n)
     return sum;
 }
 
+void encode_part(struct pbw *w, enum store_kind kind, unsigned field, const struct store_part *part)
+{
+    if (kind == STORE_LEASE_LIST) {
+        lease_ids(w, part->ids, part->n);
+    } else if (kind == STORE_LEASE_TTL) {
+        for (size_t i = part->n; i > 0; i--) {
+            pbw_bytes_item(w, field, part->kvs[i - 1].key);
+        }
+    } else {
+        encode_kvs(w, field, part->kvs, part->n);
+    }
+}
+
+size_t encode_part_estimate(const struct store_part *part, size_t about)
+{
+    if (part->ids != NULL) {
+        return about * LEASE_ID_BYTES;
+    }
+    return part->n == 0 ? 0 : encode_kvs_estimate(part->kvs, part->n) * about / part->n;
+}
+
 static size_t txn_gaps(const struct txn_reply *r)
 {
     size_t n = 0;
@@ -344,6 +377,10 @@ size_t encode_gaps(enum store_kind kind, const struct store_reply *reply)
         return reply->del.in_parts;
     case STORE_TXN:
         return txn_gaps(&reply->txn);
+    case STORE_LEASE_TTL:
+        return reply->lease.in_parts;
+    case STORE_LEASE_LIST:
+        return reply->lease_list.in_parts;
     default:
         return 0;
     }
@@ -377,6 +414,16 @@ static size_t txn_estimate(const struct txn_reply *r)
     return sum;
 }
 
+static size_t lease_keys_estimate(const struct lease_reply *r)
+{
+    size_t sum = 0;
+
+    for (size_t i = 0; i < r->n_keys; i++) {
+        sum += r->keys[i].len + 4; /* tag and length */
+    }
+    return sum;
+}
+
 size_t encode_reply_estimate(enum store_kind kind, const struct store_reply *reply)
 {
     switch (kind) {
@@ -389,8 +436,10 @@ size_t encode_reply_estimate(enum store_kind kind, const struct store_reply *rep
         return REPLY_OVERHEAD + encode_kvs_estimate(reply->del.prevs, reply->del.n_prevs);
     case STORE_TXN:
         return REPLY_OVERHEAD + txn_estimate(&reply->txn);
+    case STORE_LEASE_TTL:
+        return REPLY_OVERHEAD + lease_keys_estimate(&reply->lease);
     case STORE_LEASE_LIST:
-        return REPLY_OVERHEAD + reply->lease_list.n * 13;
+        return REPLY_OVERHEAD + reply->lease_list.n * LEASE_ID_BYTES;
     default:
         return REPLY_OVERHEAD;
     }

@@ -17,14 +17,21 @@ void encode_header(struct pbw *w, const struct store_header *h);
 
 /* Field numbers of the lists which may come in parts. */
 enum {
-    ENCODE_KVS = 2,      /* of RangeResponse */
-    ENCODE_PREV_KVS = 3, /* of DeleteRangeResponse */
+    ENCODE_KVS = 2,        /* of RangeResponse */
+    ENCODE_PREV_KVS = 3,   /* of DeleteRangeResponse */
+    ENCODE_LEASE_KEYS = 5, /* of LeaseTimeToLiveResponse */
+    ENCODE_LEASES = 2,     /* of LeaseLeasesResponse */
 };
 /* Number of lists in the reply with in_parts set. */
 size_t encode_gaps(enum store_kind kind, const struct store_reply *reply);
 /* Writes elements of such a list. */
 void encode_kvs(struct pbw *w, unsigned field, const struct kv *list, size_t n);
 size_t encode_kvs_estimate(const struct kv *list, size_t n);
+/* Writes the elements in a part of the reply to a call of this kind. */
+void encode_part(
+    struct pbw *w, enum store_kind kind, unsigned field, const struct store_part *part);
+/* Estimates `about` elements from the mean size of the elements in the part. */
+size_t encode_part_estimate(const struct store_part *part, size_t about);
 
 /* An event as an element of WatchResponse.events: tag, length and message. Responses are made by
  * putting such elements in a row. Returns a new reference. */

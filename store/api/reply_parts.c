@@ -34,32 +34,41 @@ static void reserve(struct reply_parts *p, size_t n)
 
 /* ---- elements ---- */
 
-static unsigned field_of(const struct store_part *part)
+static unsigned field_of(enum store_kind kind, const struct store_part *part)
 {
+    if (kind == STORE_LEASE_TTL || kind == STORE_LEASE_LIST) {
+        return kind == STORE_LEASE_TTL ? ENCODE_LEASE_KEYS : ENCODE_LEASES;
+    }
     return part->prevs ? ENCODE_PREV_KVS : ENCODE_KVS;
 }
 
-static struct buf *grpc_elements(unsigned field, const struct store_part *part, size_t *ret_at)
+static struct buf *grpc_elements(
+    enum store_kind kind, const struct store_part *part, size_t *ret_at)
 {
     struct pbw w;
 
-    pbw_init(&w, encode_kvs_estimate(part->kvs, part->n));
-    encode_kvs(&w, field, part->kvs, part->n);
+    pbw_init(&w, encode_part_estimate(part, part->n));
+    encode_part(&w, kind, field_of(kind, part), part);
     return pbw_take(&w, ret_at);
 }
 
-/* Encodes protobuf first, like all replies, and translates it. The result is cut out of "kvs":[…],
- * since the elements look the same in each list. */
-static struct buf *json_elements(const struct store_part *part, bool first)
+/* Encodes protobuf first, like all replies, and translates it. The result is cut out of "name":[…].
+ */
+static struct buf *json_elements(
+    const struct reply_parts *p, const struct store_part *part, bool first)
 {
-    static const char begin[] = "\"kvs\":[";
+    const ProtobufCMessageDescriptor *type = p->json;
     _cleanup_strbuf_ struct strbuf text = {0};
-    size_t skip = sizeof(begin) - 1 - !first, at;
-    _cleanup_buf_ struct buf *wire = grpc_elements(ENCODE_KVS, part, &at);
+    size_t skip, at;
+    _cleanup_buf_ struct buf *wire = grpc_elements(p->kind, part, &at);
 
-    (void)json_fields_from_proto(&etcdserverpb__range_response__descriptor,
-        bytes_make(wire->data + at, wire->len - at), &text);
-    decree_assert(text.len > sizeof(begin) && memcmp(text.data, begin, sizeof(begin) - 1) == 0);
+    if (p->kind == STORE_TXN) {
+        type = part->prevs ? &etcdserverpb__delete_range_response__descriptor
+                           : &etcdserverpb__range_response__descriptor;
+    }
+    (void)json_fields_from_proto(type, bytes_make(wire->data + at, wire->len - at), &text);
+    skip = strcspn(strbuf_cstr(&text), "[") + first;
+    decree_assert(skip < text.len);
     if (!first) {
         text.data[skip] = ',';
     }
@@ -78,10 +87,10 @@ void reply_parts_add(struct reply_parts *p, const struct store_part *part)
         return;
     }
     gap = &p->gaps[part->op];
-    b = p->json != NULL ? json_elements(part, gap->bytes == 0)
-                        : grpc_elements(field_of(part), part, &at);
-    decree_assert(gap->bytes == 0 || gap->field == field_of(part));
-    gap->field = field_of(part);
+    b = p->json != NULL ? json_elements(p, part, gap->bytes == 0)
+                        : grpc_elements(p->kind, part, &at);
+    decree_assert(gap->bytes == 0 || gap->field == field_of(p->kind, part));
+    gap->field = field_of(p->kind, part);
     gap->bytes += b->len - at;
     segq_append_buf(&p->elements, b, at); /* a segment of its own, which moves without a copy */
 }

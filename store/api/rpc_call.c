@@ -49,11 +49,12 @@ bool rpc_call_is_read(const struct store_call *call)
 
 /* ---- room for replies ---- */
 
-/* A write cannot be repeated. Reads of other kinds return no values, so their replies are rarely
- * large. */
+/* A write cannot be repeated. The replies to reads of other kinds are rarely large. */
 static bool can_postpone(const struct store_call *call)
 {
-    return (call->kind == STORE_RANGE || call->kind == STORE_TXN) && rpc_call_is_read(call);
+    return call->kind == STORE_RANGE || call->kind == STORE_LEASE_LIST ||
+        (call->kind == STORE_LEASE_TTL && call->lease_ttl.keys) ||
+        (call->kind == STORE_TXN && rpc_call_is_read(call));
 }
 
 void rpc_postpone(struct exchange *ex, size_t bytes, bool conn_is_full)
@@ -100,17 +101,11 @@ static bool postpone_if_full(struct exchange *ex, size_t bytes)
 
 /* ---- the reply ---- */
 
-/* Estimates the complete reply from the mean size of its first keys and values. */
-static size_t expected_bytes(const struct store_part *first)
-{
-    return first->n == 0 ? 0 : encode_kvs_estimate(first->kvs, first->n) / first->n * first->about;
-}
-
 /* Decides with the first part whether the large reply may begin now. Returns false if the call is
  * postponed. */
 static bool begin_parts(struct exchange *ex, const struct store_part *first)
 {
-    size_t expected = expected_bytes(first);
+    size_t expected = encode_part_estimate(first, first->about);
     struct conn *c = ex->conn;
     bool may_wait = can_postpone(&ex->rpc.call), is_next = c->large == NULL && !conn_is_full(c);
 

@@ -1,4 +1,5 @@
-/* A pump: it sends blobs until enough output waits, and goes on when the client has read it. */
+/* A pump: it sends blobs until enough output waits, and goes on when the client has read it. If the
+ * next blob takes long to make, the pump pauses for a millisecond after each slice of the work. */
 #include "snapshot_stream.h"
 
 #include "api_impl.h"
@@ -8,7 +9,8 @@
 struct snapshot_stream {
     struct exchange *ex;
     struct store_snapshot *source; /* owned */
-    struct deadline stall;
+    struct deadline stall, pause;
+    bool is_paused;
     uint64_t end_ms; /* time limit for the complete stream, in uv_now */
     struct strbuf blob;
 };
@@ -56,10 +58,15 @@ static void pump(struct snapshot_stream *s)
     uint64_t now = uv_now(s->ex->api->loop);
     bool more = true;
 
-    while (more && s->ex->out.bytes <= WATCH_OUTPUT_HIGH) {
+    while (more && !s->is_paused && s->ex->out.bytes <= WATCH_OUTPUT_HIGH) {
         strbuf_clear(&s->blob);
         more = store_snapshot_next(s->source, SNAPSHOT_BLOB_BYTES, &s->blob);
-        send_blob(s, strbuf_bytes(&s->blob));
+        if (s->blob.len != 0) {
+            send_blob(s, strbuf_bytes(&s->blob));
+        } else {
+            s->is_paused = true;
+            deadline_set(deadlines, &s->pause, 1);
+        }
     }
     if (!more) {
         finish(s);
@@ -67,6 +74,14 @@ static void pump(struct snapshot_stream *s)
     }
     deadline_set(deadlines, &s->stall,
         MIN((uint64_t)SNAPSHOT_STALL_MS, s->end_ms > now ? s->end_ms - now : 0));
+}
+
+static void on_pause_over(struct deadline *d)
+{
+    struct snapshot_stream *s = container_of(d, struct snapshot_stream, pause);
+
+    s->is_paused = false;
+    pump(s);
 }
 
 void snapshot_stream_start(struct exchange *ex)
@@ -82,6 +97,7 @@ void snapshot_stream_start(struct exchange *ex)
     s->ex = ex;
     s->end_ms = uv_now(ex->api->loop) + SNAPSHOT_LAST_MS;
     deadline_init(&s->stall, on_stall);
+    deadline_init(&s->pause, on_pause_over);
     ex->rpc.snapshot = s;
     budget_resize(ex->api->budgets, ex->conn->budget_id, BUDGET_SNAPSHOTS, 0, 1);
     log_info(
@@ -93,6 +109,7 @@ struct snapshot_stream *snapshot_stream_free(struct snapshot_stream *s)
 {
     if (s != NULL) {
         deadline_drop(&s->stall);
+        deadline_drop(&s->pause);
         budget_resize(s->ex->api->budgets, s->ex->conn->budget_id, BUDGET_SNAPSHOTS, 1, 0);
         store_snapshot_close(s->source);
         strbuf_deinit(&s->blob);

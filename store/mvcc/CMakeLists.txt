@@ -1,7 +1,7 @@
 decree_library(mvcc
-    SOURCES hash.c history.c index.c index_build.c index_node.c lease.c lease_keys.c loader.c mvcc.c
-        range.c scan.c snapshot.c txn.c version.c version_sort.c watch_hub.c watch_index.c
-        watch_queue.c watch_replay.c work.c write.c
+    SOURCES hash.c history.c index.c index_build.c index_node.c lease.c lease_keys.c lease_lister.c
+        loader.c mvcc.c range.c scan.c snapshot.c txn.c version.c version_sort.c watch_hub.c
+        watch_index.c watch_queue.c watch_replay.c work.c write.c
     LIBS decree_base decree_request)
 
 # The naive model and its driver serve a unit test and a fuzzer.

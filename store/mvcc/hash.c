@@ -38,22 +38,26 @@ static uint64_t mix_version(uint64_t h, const struct version *v)
     return mix_bytes(h, version_value(v));
 }
 
-static uint64_t mix_leases(uint64_t h, const struct lease_table *t)
-{
-    _cleanup_free_ struct lease_item *leases = lease_table_list(t, false);
-
-    for (size_t i = 0; i < t->by_id.count; i++) {
-        decree_assert(i == 0 || leases[i - 1].id < leases[i].id); /* the order on all members */
-        h = mix(h, (uint64_t)leases[i].id);
-        h = mix(h, (uint64_t)leases[i].ttl_s);
-    }
-    return h;
-}
+enum { LEASE_STEP_BYTES = 128 /* a step of the lister takes as long as hashing so many bytes */ };
 
 struct mvcc_hasher {
     struct scan scan;
+    struct mvcc_lister *leases; /* owned; NULL: no lease is left to hash */
     uint64_t value;
 };
+
+static void mix_leases(struct mvcc_hasher *h, size_t steps)
+{
+    struct lease_item l;
+
+    decree_assert(!h->scan.ended);
+    while (mvcc_lister_next(h->leases, &steps, &l)) {
+        h->value = mix(mix(h->value, (uint64_t)l.id), (uint64_t)l.ttl_s);
+    }
+    if (mvcc_lister_left(h->leases) == 0) {
+        h->leases = mvcc_lister_close(h->leases);
+    }
+}
 
 int mvcc_hasher_open(
     struct mvcc *m, enum mvcc_hash_of of, int64_t revision, struct mvcc_hasher **ret)
@@ -70,11 +74,11 @@ int mvcc_hasher_open(
     if (revision < m->compacted) {
         return DECREE_ECOMPACTED;
     }
-    h = xmalloc(sizeof(*h));
+    h = xcalloc(1, sizeof(*h));
     scan_open(&h->scan, m, revision);
     h->value = mix(mix(0, (uint64_t)revision), (uint64_t)m->compacted);
     if (of == MVCC_HASH_ALL) {
-        h->value = mix_leases(h->value, &m->leases);
+        h->leases = mvcc_lister_open(m, MVCC_LEASES_BY_ID);
     }
     *ret = h;
     return 0;
@@ -85,6 +89,7 @@ struct mvcc_hasher *mvcc_hasher_close(struct mvcc_hasher *h)
     decree_assert(h == NULL || h->scan.m->scans > 0);
     if (h != NULL) {
         scan_close(&h->scan);
+        mvcc_lister_close(h->leases);
         free(h);
     }
     return NULL;
@@ -96,7 +101,10 @@ bool mvcc_hasher_step(struct mvcc_hasher *h, size_t bytes)
     size_t left = MAX(bytes, (size_t)1);
 
     decree_assert(h->scan.m->scans > 0);
-    while (!h->scan.ended && left > 0) {
+    if (h->leases != NULL) {
+        mix_leases(h, bytes / LEASE_STEP_BYTES + 1);
+    }
+    while (h->leases == NULL && !h->scan.ended && left > 0) {
         bool new_key;
         const struct version *v = scan_next(&h->scan, &c, &new_key);
 

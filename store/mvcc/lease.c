@@ -6,40 +6,51 @@
 #include "work.h"
 
 enum {
-    SPREAD_PER_SECOND = 750, /* most deadlines per second after a change of leader: 3/4 of the 1,000
-                                revokes per second proposed by a leader */
+    REVOKE_KEY_STEPS = 3, /* a key is looked up in the lease, in the index and in the lease again */
+    REVOKE_STEP_BYTES = 256, /* its tombstone is a copy of the key */
 };
 
 /* ---- the table ---- */
 
+void lease_table_init(struct lease_table *t)
+{
+    decree_assert(t->n == 0);
+    list_init(&t->all);
+    list_init(&t->listers);
+}
+
 void lease_table_deinit(struct lease_table *t)
 {
-    struct hmap_node *node;
-
-    decree_assert(t->n_heap <= t->by_id.count);
-    while ((node = hmap_pop(&t->by_id)) != NULL) {
-        free(container_of(node, struct lease, node));
+    mvcc_lister_close(t->unarmed);
+    decree_assert(list_empty(&t->listers));
+    list_for_each_safe (it, &t->all) {
+        free(list_entry(it, struct lease, link));
     }
-    hmap_deinit(&t->by_id);
+    for (size_t i = 0; i < LEASE_SHARDS; i++) {
+        hmap_deinit(&t->by_id[i]);
+    }
     free(t->heap);
-    *t = (struct lease_table){0};
+}
+
+/* Takes the high bits: the low bits choose the bucket. */
+static size_t shard_of(uint64_t hash)
+{
+    size_t shard = (size_t)(hash >> 56);
+
+    decree_assert(shard < LEASE_SHARDS);
+    return shard;
 }
 
 struct lease *lease_find(const struct lease_table *t, int64_t id)
 {
-    struct hmap_node *node = hmap_first(&t->by_id, hmap_hash_u64((uint64_t)id));
+    uint64_t hash = hmap_hash_u64((uint64_t)id);
+    struct hmap_node *node = hmap_first(&t->by_id[shard_of(hash)], hash);
 
-    decree_assert(t->n_heap <= t->by_id.count);
+    decree_assert(t->n_heap <= t->n);
     while (node != NULL && container_of(node, struct lease, node)->id != id) {
         node = hmap_next_same(node);
     }
     return node != NULL ? container_of(node, struct lease, node) : NULL;
-}
-
-static uint64_t ttl_ms(const struct lease *l)
-{
-    decree_assert(l->ttl_s <= LEASE_TTL_MAX_S); /* so the product fits */
-    return l->ttl_s > 0 ? (uint64_t)l->ttl_s * 1000 : 0;
 }
 
 /* ---- the heap: the earliest timer is heap[0] ---- */
@@ -76,9 +87,22 @@ static void heap_fix(struct lease_table *t, size_t i)
     heap_set(t, i, l);
 }
 
-static void heap_push(struct lease_table *t, struct lease *l)
+static bool is_armed(const struct lease_table *t, const struct lease *l)
 {
-    decree_assert(t->leading);
+    decree_assert(t->leading || t->n_heap == 0);
+    return l->heap_at < t->n_heap && t->heap[l->heap_at] == l;
+}
+
+uint64_t lease_deadline_ms(const struct lease_table *t, const struct lease *l)
+{
+    decree_assert(l->id != 0);
+    return t->unarmed == NULL || is_armed(t, l) ? l->deadline_ms : t->begin_ms + lease_ttl_ms(l);
+}
+
+static void arm(struct lease_table *t, struct lease *l, uint64_t deadline_ms)
+{
+    decree_assert(t->leading && !is_armed(t, l));
+    l->deadline_ms = l->timer_ms = deadline_ms;
     t->heap = xgrow(t->heap, t->n_heap, &t->cap_heap, sizeof(*t->heap));
     heap_set(t, t->n_heap++, l);
     heap_fix(t, l->heap_at);
@@ -94,14 +118,17 @@ static void set_timer(struct lease_table *t, struct lease *l, uint64_t timer_ms)
 struct lease *lease_add(struct lease_table *t, int64_t id, int64_t ttl_s, uint64_t now_ms)
 {
     struct lease *l = xcalloc(1, sizeof(*l));
+    uint64_t hash = hmap_hash_u64((uint64_t)id);
 
     decree_assert(id != 0);
     l->id = id;
     l->ttl_s = ttl_s;
-    hmap_insert(&t->by_id, &l->node, hmap_hash_u64((uint64_t)id));
+    l->serial = t->next_serial++;
+    list_add_tail(&t->all, &l->link);
+    t->n++;
+    hmap_insert(&t->by_id[shard_of(hash)], &l->node, hash);
     if (t->leading) {
-        l->deadline_ms = l->timer_ms = now_ms + ttl_ms(l);
-        heap_push(t, l);
+        arm(t, l, now_ms + lease_ttl_ms(l));
     }
     return l;
 }
@@ -109,74 +136,17 @@ struct lease *lease_add(struct lease_table *t, int64_t id, int64_t ttl_s, uint64
 static void lease_remove(struct lease_table *t, struct lease *l)
 {
     decree_assert(l->keys.n == 0);
-    if (t->leading) {
-        decree_assert(l->heap_at < t->n_heap && t->heap[l->heap_at] == l);
+    lease_listers_keep(t, l);
+    if (is_armed(t, l)) {
         heap_set(t, l->heap_at, t->heap[--t->n_heap]);
         if (l->heap_at < t->n_heap) {
             heap_fix(t, l->heap_at);
         }
     }
-    hmap_remove(&t->by_id, &l->node);
+    list_del(&l->link);
+    t->n--;
+    hmap_remove(&t->by_id[shard_of(l->node.hash)], &l->node);
     free(l);
-}
-
-/* Byte i of an item's place in the order, from the lowest byte of the id to the highest of the end.
- */
-static uint8_t digit(const struct lease_item *x, unsigned i)
-{
-    uint64_t word = i < 8 ? (uint64_t)x->id ^ UINT64_C(1) << 63 : x->end_ms;
-
-    decree_assert(i < 16);
-    return (uint8_t)(word >> i % 8 * 8);
-}
-
-/* A radix sort, which is three times as fast as qsort here. Returns the sorted array. */
-static struct lease_item *sort_items(struct lease_item *items_consume, size_t n)
-{
-    _cleanup_free_ struct lease_item *spare = xreallocarray(NULL, n + 1, sizeof(*spare));
-    struct lease_item *items = items_consume, differs = {0};
-
-    for (size_t k = 0; k < n; k++) {
-        differs.id |= items[k].id ^ items[0].id;
-        differs.end_ms |= items[k].end_ms ^ items[0].end_ms;
-    }
-    for (unsigned i = 0; i < 16; i++) {
-        struct lease_item *from = items;
-        size_t at[256 + 1] = {0};
-
-        if (digit(&differs, i) == digit(&(struct lease_item){0}, i)) {
-            continue;
-        }
-        for (size_t k = 0; k < n; k++) {
-            at[digit(&from[k], i) + 1]++;
-        }
-        for (size_t d = 0; d < 256; d++) {
-            at[d + 1] += at[d];
-        }
-        for (size_t k = 0; k < n; k++) {
-            spare[at[digit(&from[k], i)]++] = from[k];
-        }
-        decree_assert(at[255] == n);
-        items = spare;
-        spare = from;
-    }
-    return items;
-}
-
-struct lease_item *lease_table_list(const struct lease_table *t, bool by_end)
-{
-    struct lease_item *items = xreallocarray(NULL, t->by_id.count + 1, sizeof(*items));
-    struct hmap_node *node = NULL;
-    size_t n = 0;
-
-    while ((node = hmap_iter(&t->by_id, node)) != NULL) {
-        const struct lease *l = container_of(node, struct lease, node);
-        uint64_t end_ms = t->leading ? l->deadline_ms : ttl_ms(l);
-
-        items[n++] = (struct lease_item){l->id, l->ttl_s, by_end ? end_ms : 0};
-    }
-    decree_assert(n == t->by_id.count);
-    return sort_items(items, n);
 }
 
 void lease_attach(struct lease_table *t, struct version *v)
@@ -227,9 +197,10 @@ int work_revoke(struct mvcc_work *w)
         if (w->steps == 0) {
             return 1;
         }
-        write_delete_key(&w->write, lease_keys_from(&x->lease->keys, (struct bytes){0}),
-            x->expired ? MVCC_ACTION_EXPIRE : MVCC_ACTION_REVOKE);
-        work_spend(w, 1);
+        struct bytes key = lease_keys_from(&x->lease->keys, (struct bytes){0});
+
+        write_delete_key(&w->write, key, x->expired ? MVCC_ACTION_EXPIRE : MVCC_ACTION_REVOKE);
+        work_spend(w, REVOKE_KEY_STEPS + key.len / REVOKE_STEP_BYTES);
     }
     lease_remove(&w->m->leases, x->lease);
     return 0;
@@ -248,7 +219,9 @@ int mvcc_lease_info(const struct mvcc *m, int64_t id, uint64_t now_ms, bool keys
     }
     *ret = (struct lease_reply){.id = id, .ttl = l->ttl_s, .granted = l->ttl_s};
     if (m->leases.leading) {
-        ret->ttl = l->deadline_ms > now_ms ? (int64_t)((l->deadline_ms - now_ms) / 1000) : 0;
+        uint64_t deadline_ms = lease_deadline_ms(&m->leases, l);
+
+        ret->ttl = deadline_ms > now_ms ? (int64_t)((deadline_ms - now_ms) / 1000) : 0;
     }
     if (keys) {
         struct bytes *list = arena_alloc(arena, l->keys.n * sizeof(*list));
@@ -279,23 +252,10 @@ uint64_t mvcc_lease_key_count(const struct mvcc *m, int64_t id)
     return l != NULL ? l->keys.n : 0;
 }
 
-int mvcc_lease_list(const struct mvcc *m, struct arena *arena, struct lease_list_reply *ret)
-{
-    _cleanup_free_ struct lease_item *items = lease_table_list(&m->leases, true);
-    size_t n = m->leases.by_id.count;
-
-    *ret = (struct lease_list_reply){.ids = arena_alloc(arena, n * sizeof(*ret->ids))};
-    for (; ret->ids != NULL && ret->n < n; ret->n++) {
-        decree_assert(items[ret->n].end_ms >= items[0].end_ms);
-        ret->ids[ret->n] = items[ret->n].id;
-    }
-    return ret->ids != NULL ? 0 : DECREE_ETOO_LARGE;
-}
-
 uint64_t mvcc_lease_count(const struct mvcc *m)
 {
-    decree_assert(m->leases.n_heap <= m->leases.by_id.count);
-    return m->leases.by_id.count;
+    decree_assert(m->leases.n_heap <= m->leases.n);
+    return m->leases.n;
 }
 
 /* ---- deadlines ---- */
@@ -304,8 +264,8 @@ bool mvcc_lease_is_due(const struct mvcc *m, int64_t id, uint64_t now_ms)
 {
     const struct lease *l = lease_find(&m->leases, id);
 
-    decree_assert(l == NULL || !m->leases.leading || m->leases.heap[l->heap_at] == l);
-    return l != NULL && m->leases.leading && l->deadline_ms <= now_ms;
+    decree_assert(m->leases.leading || m->leases.unarmed == NULL);
+    return l != NULL && is_armed(&m->leases, l) && l->deadline_ms <= now_ms;
 }
 
 int mvcc_lease_renew(struct mvcc *m, int64_t id, uint64_t now_ms, int64_t *ret_ttl)
@@ -319,10 +279,12 @@ int mvcc_lease_renew(struct mvcc *m, int64_t id, uint64_t now_ms, int64_t *ret_t
     if (!t->leading) {
         return DECREE_ENOT_LEADER;
     }
-    if (l->deadline_ms <= now_ms) {
+    if (!is_armed(t, l)) {
+        arm(t, l, now_ms + lease_ttl_ms(l));
+    } else if (l->deadline_ms <= now_ms) {
         return DECREE_ELEASE_NOT_FOUND;
     }
-    l->deadline_ms = now_ms + ttl_ms(l);
+    l->deadline_ms = now_ms + lease_ttl_ms(l);
     if (l->deadline_ms < l->timer_ms) {
         set_timer(t, l, l->deadline_ms); /* a promotion had given it more than its TTL */
     }
@@ -331,46 +293,40 @@ int mvcc_lease_renew(struct mvcc *m, int64_t id, uint64_t now_ms, int64_t *ret_t
     return 0;
 }
 
-static int cmp_deadline(const void *a, const void *b)
-{
-    const struct lease *x = *(struct lease *const *)a, *y = *(struct lease *const *)b;
-
-    decree_assert(x == y || x->id != y->id); /* so the order is total */
-    if (x->deadline_ms != y->deadline_ms) {
-        return x->deadline_ms < y->deadline_ms ? -1 : 1;
-    }
-    return (x->id > y->id) - (x->id < y->id);
-}
-
 void mvcc_lease_promote(struct mvcc *m, uint64_t now_ms, uint64_t extend_ms)
 {
     struct lease_table *t = &m->leases;
-    struct hmap_node *node = NULL;
 
     mvcc_lease_demote(m);
+    decree_assert(t->unarmed == NULL);
+    t->unarmed = mvcc_lister_open(m, MVCC_LEASES_BY_END); /* not leading yet: by TTL */
     t->leading = true;
-    while ((node = hmap_iter(&t->by_id, node)) != NULL) {
-        struct lease *l = container_of(node, struct lease, node);
+    t->begin_ms = now_ms + extend_ms;
+    t->n_spread = 0;
+}
 
-        l->deadline_ms = l->timer_ms = now_ms + ttl_ms(l) + extend_ms;
-        heap_push(t, l);
-    }
-    if (t->n_heap > 1) {
-        qsort(t->heap, t->n_heap, sizeof(*t->heap), cmp_deadline);
-    }
-    /* Any 750 successive deadlines span at least a second. A sorted array is a heap. */
-    for (size_t i = 0; i < t->n_heap; i++) {
-        struct lease *l = t->heap[i];
+/* Any 750 successive deadlines span at least a second. */
+bool mvcc_lease_arm(struct mvcc *m, size_t steps)
+{
+    struct lease_table *t = &m->leases;
+    struct lease_item item;
 
-        if (i >= SPREAD_PER_SECOND) {
-            l->deadline_ms =
-                MAX(l->deadline_ms, t->heap[i - SPREAD_PER_SECOND]->deadline_ms + 1000);
+    decree_assert(t->leading || t->unarmed == NULL);
+    while (t->unarmed != NULL && mvcc_lister_next(t->unarmed, &steps, &item)) {
+        struct lease *l = lease_find(t, item.id);
+
+        if (l != NULL && !is_armed(t, l)) {
+            uint64_t *before_ms = &t->spread_ms[t->n_spread % LEASE_SPREAD_PER_SECOND];
+            uint64_t least_ms = t->n_spread++ < LEASE_SPREAD_PER_SECOND ? 0 : *before_ms + 1000;
+
+            *before_ms = MAX(t->begin_ms + lease_ttl_ms(l), least_ms);
+            arm(t, l, *before_ms);
         }
-        l->timer_ms = l->deadline_ms;
-        l->heap_at = i;
-        decree_assert(i == 0 || t->heap[i - 1]->timer_ms <= l->timer_ms);
     }
-    keyspace_check(m);
+    if (t->unarmed != NULL && mvcc_lister_left(t->unarmed) == 0) {
+        t->unarmed = mvcc_lister_close(t->unarmed);
+    }
+    return t->unarmed != NULL;
 }
 
 void mvcc_lease_demote(struct mvcc *m)
@@ -378,6 +334,7 @@ void mvcc_lease_demote(struct mvcc *m)
     decree_assert(m->leases.leading || m->leases.n_heap == 0);
     m->leases.leading = false;
     m->leases.n_heap = 0;
+    m->leases.unarmed = mvcc_lister_close(m->leases.unarmed);
 }
 
 size_t mvcc_lease_expired(

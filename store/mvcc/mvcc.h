@@ -60,9 +60,9 @@ int mvcc_put(struct mvcc *m, const struct put_request *r, struct put_reply *ret)
 /* ---- deletes, txns and ends of leases ----
  * These may touch any number of keys, so they run in steps. From the opening until a step returns 0
  * or less, the keyspace is between two states. Meanwhile it still reports revisions and counts,
- * adds and removes watchers, renews leases, and opens and reads snapshots and hashers. Nothing else
- * may be called. If the work is closed after its first change and before its end, the keyspace is
- * only good for mvcc_watch_move and mvcc_free. */
+ * adds and removes watchers, renews and arms leases, and opens and reads snapshots and hashers.
+ * Nothing else may be called. If the work is closed after its first change and before its end, the
+ * keyspace is only good for mvcc_watch_move and mvcc_free. */
 struct mvcc_work;
 struct mvcc_answer {
     bool unwanted; /* no client waits: leave out of the reply whatever is only read */
@@ -95,6 +95,8 @@ struct mvcc_work *mvcc_work_close(struct mvcc_work *w);
 struct mvcc_reader;
 /* The request's bytes are borrowed until mvcc_reader_close. Returns the codes of mvcc_range. */
 int mvcc_reader_open(struct mvcc *m, const struct range_request *r, struct mvcc_reader **ret);
+/* Reads the present keys of a lease, without values. The lease must have keys. */
+struct mvcc_reader *mvcc_reader_open_lease(struct mvcc *m, int64_t id);
 /* Looks at no more than *visits versions (at least 1) and subtracts them, and stops after about
  * `bytes` of found keys and values. The findings are in kvs, which has room for *visits. Returns
  * false after the last slice; only then count and `more` of ret are those of the whole reply. */
@@ -137,18 +139,34 @@ int mvcc_lease_renew(struct mvcc *m, int64_t id, uint64_t now_ms, int64_t *ret_t
  * seconds, or the granted time if this member does not lead. */
 int mvcc_lease_info(const struct mvcc *m, int64_t id, uint64_t now_ms, bool keys,
     struct arena *arena, struct lease_reply *ret);
-/* The lease that ends first comes first; on a follower, which knows no deadlines, the lease with
- * the shortest TTL. 0 or DECREE_ETOO_LARGE. */
-int mvcc_lease_list(const struct mvcc *m, struct arena *arena, struct lease_list_reply *ret);
 uint64_t mvcc_lease_count(const struct mvcc *m);
 /* The first key of the lease that is not before `from`; empty if there is none. An unknown lease
  * has no keys. */
 struct bytes mvcc_lease_key_from(const struct mvcc *m, int64_t id, struct bytes from);
 uint64_t mvcc_lease_key_count(const struct mvcc *m, int64_t id);
 
+/* Lists the leases that exist at the opening, in slices. Grants and revokes go on between the
+ * slices. Several listers may be open. BY_END: the lease that ends first comes first; on a
+ * follower, which knows no deadlines, the lease with the shortest TTL. */
+struct mvcc_lister;
+enum mvcc_lease_order { MVCC_LEASES_BY_ID, MVCC_LEASES_BY_END };
+struct lease_item {
+    int64_t id, ttl_s;
+};
+struct mvcc_lister *mvcc_lister_open(struct mvcc *m, enum mvcc_lease_order order);
+/* Finds the next lease, and subtracts the work from *steps. False: the steps are used up, or no
+ * lease is left. */
+bool mvcc_lister_next(struct mvcc_lister *x, size_t *steps, struct lease_item *ret);
+size_t mvcc_lister_left(const struct mvcc_lister *x);
+/* Must be called before the keyspace is freed. */
+struct mvcc_lister *mvcc_lister_close(struct mvcc_lister *x);
+
 /* This member leads from now on. Every lease gets its full TTL plus extend_ms. Deadlines are spread
  * so that at most about 750 fall into the same second. */
 void mvcc_lease_promote(struct mvcc *m, uint64_t now_ms, uint64_t extend_ms);
+/* Gives out these deadlines, a slice in each call; true while more are left. Until then a lease
+ * does not expire. */
+bool mvcc_lease_arm(struct mvcc *m, size_t steps);
 /* This member no longer leads, so nothing expires here. */
 void mvcc_lease_demote(struct mvcc *m);
 /* Writes up to max ids of due leases to ids and returns their number. An id comes again after
@@ -180,8 +198,8 @@ uint64_t mvcc_watch_slow_count(const struct mvcc *m); /* catching up or full */
  * pieces, and nothing is freed. Several snapshots may be open. */
 struct mvcc_snapshot;
 struct mvcc_snapshot *mvcc_snapshot_open(struct mvcc *m);
-/* Appends about `bytes` to out, or fewer if many keys had to be skipped. The last piece comes with
- * true; false: nothing was left. */
+/* Appends about `bytes` to out, or fewer, even none, while it sorts leases or skips keys. The last
+ * piece comes with true; false: nothing was left. */
 bool mvcc_snapshot_next(struct mvcc_snapshot *s, size_t bytes, struct strbuf *out);
 /* The approximate size of the whole snapshot, for progress bars. */
 uint64_t mvcc_snapshot_size(const struct mvcc_snapshot *s);

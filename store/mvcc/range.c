@@ -26,6 +26,7 @@ struct mvcc_reader {
     struct range_request request;
     struct key_range range;
     int64_t revision; /* 0: the newest versions, even uncommitted versions of a write under way */
+    int64_t lease;    /* not 0: a filter, and `limit` is the number of keys that pass it */
     enum stage stage;
     struct strbuf after;  /* start of the next slice; empty: the start of the range */
     struct version *back; /* the way back in the versions of the last key; NULL: arrived */
@@ -233,7 +234,8 @@ static void step_walk(struct mvcc_reader *x, struct slice *s)
 
     decree_assert(!x->sorts && x->sent <= x->limit);
     while (!x->more && slice_has_room(s) && (v = walk_next(&w, &x->left)) != NULL) {
-        if (filters && !passes_filters(&x->request, v)) {
+        if ((filters && !passes_filters(&x->request, v)) ||
+            (x->lease != 0 && version_lease_id(v) != x->lease)) {
             continue;
         }
         if (x->sent == x->limit) {
@@ -361,6 +363,23 @@ int mvcc_reader_open(struct mvcc *m, const struct range_request *r, struct mvcc_
     reader_begin(*ret);
     list_add_tail(&m->readers, &(*ret)->link);
     return 0;
+}
+
+/* Walks from the lease's first key until it has found all keys of the lease. The request borrows
+ * the first key from a version that the reader keeps from compaction. */
+struct mvcc_reader *mvcc_reader_open_lease(struct mvcc *m, int64_t id)
+{
+    const struct range_request r = {.key = mvcc_lease_key_from(m, id, (struct bytes){0}),
+        .range_end = BYTES_LITERAL("\0"),
+        .limit = (int64_t)mvcc_lease_key_count(m, id),
+        .keys_only = true};
+    struct mvcc_reader *x = NULL;
+    int err = mvcc_reader_open(m, &r, &x);
+
+    decree_assert(err == 0 && r.limit > 0);
+    x->lease = id;
+    x->count = x->limit;
+    return x;
 }
 
 bool mvcc_reader_next(

@@ -1,12 +1,15 @@
 /* Writes the keyspace as bytes (snapshot_format.h), piece by piece, as it was when the snapshot was
- * opened. Versions come from a scan. Leases are copied at the opening, because they may end. */
+ * opened. Versions come from a scan, and leases from a lister. */
 #include "keyspace.h"
 
 #include "alloc.h"
 #include "codec.h"
 #include "snapshot_format.h"
 
-enum { VISIT_BYTES = 16 /* cost of a skipped key, in bytes: few records are shorter */ };
+enum {
+    VISIT_BYTES = 16,      /* cost of a skipped key, in bytes: few records are shorter */
+    LEASE_STEP_BYTES = 64, /* cost of a step of the lister */
+};
 
 enum stage { STAGE_HEAD, STAGE_LEASES, STAGE_KEYS, STAGE_DONE };
 
@@ -14,9 +17,8 @@ struct mvcc_snapshot {
     struct scan scan;
     uint64_t size;
     enum stage stage;
-    struct lease_item *leases; /* owned; the leases at the opening */
-    size_t n_leases, next_lease;
-    uint64_t n_keys, n_versions;
+    struct mvcc_lister *leases; /* owned; NULL from STAGE_KEYS on */
+    uint64_t n_leases, n_keys, n_versions;
 };
 
 struct mvcc_snapshot *mvcc_snapshot_open(struct mvcc *m)
@@ -24,19 +26,19 @@ struct mvcc_snapshot *mvcc_snapshot_open(struct mvcc *m)
     struct mvcc_snapshot *s = xcalloc(1, sizeof(*s));
 
     scan_open(&s->scan, m, m->revision);
-    s->n_leases = m->leases.by_id.count;
+    s->n_leases = m->leases.n;
     s->size = m->bytes + s->n_leases * 17;
-    s->leases = lease_table_list(&m->leases, false);
-    decree_assert(s->n_leases < 2 || s->leases[0].id < s->leases[1].id); /* for the loader */
+    s->leases = mvcc_lister_open(m, MVCC_LEASES_BY_ID); /* the loader checks the order */
+    decree_assert(mvcc_lister_left(s->leases) == s->n_leases);
     return s;
 }
 
 struct mvcc_snapshot *mvcc_snapshot_close(struct mvcc_snapshot *s)
 {
-    decree_assert(s == NULL || s->next_lease <= s->n_leases);
+    decree_assert(s == NULL || s->scan.m->scans > 0);
     if (s != NULL) {
         scan_close(&s->scan);
-        free(s->leases);
+        mvcc_lister_close(s->leases);
         free(s);
     }
     return NULL;
@@ -57,16 +59,18 @@ static void put_head(const struct mvcc_snapshot *s, struct strbuf *out)
     enc_varint(out, (uint64_t)s->scan.compacted);
 }
 
-/* False: the piece is full. */
-static bool put_leases(struct mvcc_snapshot *s, size_t until, struct strbuf *out)
+/* False: the piece is full, or the steps are used up. */
+static bool put_leases(struct mvcc_snapshot *s, size_t until, size_t steps, struct strbuf *out)
 {
-    decree_assert(s->next_lease <= s->n_leases);
-    for (; s->next_lease < s->n_leases && out->len < until; s->next_lease++) {
+    struct lease_item l;
+
+    decree_assert(s->stage == STAGE_LEASES);
+    while (out->len < until && mvcc_lister_next(s->leases, &steps, &l)) {
         enc_u8(out, SNAPSHOT_LEASE);
-        enc_u64(out, (uint64_t)s->leases[s->next_lease].id);
-        enc_u64(out, (uint64_t)s->leases[s->next_lease].ttl_s);
+        enc_u64(out, (uint64_t)l.id);
+        enc_u64(out, (uint64_t)l.ttl_s);
     }
-    return s->next_lease == s->n_leases;
+    return mvcc_lister_left(s->leases) == 0;
 }
 
 static void put_version(const struct version *v, struct strbuf *out)
@@ -114,7 +118,7 @@ static bool put_keys(struct mvcc_snapshot *s, size_t until, size_t visits, struc
 
 static void put_end(const struct mvcc_snapshot *s, struct strbuf *out)
 {
-    decree_assert(s->next_lease == s->n_leases && s->n_keys <= s->n_versions);
+    decree_assert(s->leases == NULL && s->n_keys <= s->n_versions);
     enc_u8(out, SNAPSHOT_END);
     enc_varint(out, s->n_leases);
     enc_varint(out, s->n_keys);
@@ -133,7 +137,8 @@ bool mvcc_snapshot_next(struct mvcc_snapshot *s, size_t bytes, struct strbuf *ou
         put_head(s, out);
         s->stage = STAGE_LEASES;
     }
-    if (s->stage == STAGE_LEASES && put_leases(s, until, out)) {
+    if (s->stage == STAGE_LEASES && put_leases(s, until, bytes / LEASE_STEP_BYTES + 1, out)) {
+        s->leases = mvcc_lister_close(s->leases);
         s->stage = STAGE_KEYS;
     }
     if (s->stage == STAGE_KEYS && put_keys(s, until, bytes / VISIT_BYTES + 1, out)) {

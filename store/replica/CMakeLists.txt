@@ -4,7 +4,8 @@ decree_library(replica
     SOURCES access.c admission.c alarm_rules.c apply.c auto_compaction.c backup.c base.c call_queue.c calls.c
         client_hash.c compaction.c consistency_check.c disk_repair.c entry_codec.c figures.c force_new_cluster.c
         forwarded_calls.c forwarded_once.c founding.c frame_codec.c hand_over.c heartbeat_stats.c identity.c
-        incarnations.c join.c large_read.c leadership.c lease_clock.c links.c log_cut.c log_memory.c log_writes.c members.c
+        incarnations.c join.c large_read.c leadership.c lease_clock.c lease_list.c links.c
+        log_cut.c log_memory.c log_writes.c members.c
         membership.c moved_members.c proposals.c publication.c raft_frames.c read_rounds.c read_txn.c
         reads.c retention.c snapshot_export.c snapshot_header.c snapshot_receive.c snapshot_save.c snapshot_send.c
         startup.c turn.c txn_cost.c watches.c
@@ -21,8 +22,8 @@ target_compile_options(decree_replica_sim PRIVATE ${warnings})
 target_link_libraries(decree_replica_sim PUBLIC decree_replica decree_wal_mem PkgConfig::CMOCKA)
 decree_unit_test(replica LIBS decree_replica_sim)
 foreach(part access alarm backup cluster disk_repair flow full heartbeat_stats history identity join
-        large_read lease_clock limits log_cut log_memory long_work member member_change member_random member_rules
-        snapshot_receive snapshot_send startup watches)
+        large_read lease_clock lease_list limits log_cut log_memory long_work member member_change member_random
+        member_rules snapshot_receive snapshot_send startup watches)
     decree_unit_test(replica_${part} LIBS decree_replica_sim)
 endforeach()
 decree_unit_test(retention LIBS decree_replica)

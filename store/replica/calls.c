@@ -61,6 +61,7 @@ void store_submit(struct store *s, struct store_call *c)
     c->term_ = 0;
     c->payload_ = NULL;
     c->reader_ = NULL;
+    c->ttl_ = -1;
     c->state_ = &incoming;
     c->status_ = 0;
     list_add_tail(&s->calls->incoming, &c->link_);

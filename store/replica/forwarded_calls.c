@@ -3,15 +3,19 @@
  *
  * A question about a lease may be asked twice, so the follower repeats it after a lost frame. A
  * change of the members is sent once in a leadership, and the leader takes it once
- * (forwarded_once.h). Each call names the term of the leader and is void in any other term. */
+ * (forwarded_once.h). Each call names the term of the leader and is void in any other term.
+ *
+ * The keys of a lease may not fit into a frame. So the follower asks only for the time to live, and
+ * then reads the keys from its own keyspace, like a linearizable range. */
 #include "forwarded_calls.h"
 
 #include "calls.h"
 #include "forwarded_once.h"
 #include "frame_codec.h"
 #include "proposals.h"
+#include "read_rounds.h"
 
-enum { REPLY_BYTES_MAX = 2 << 20 /* must fit into a frame: some ten thousand keys of a lease */ };
+enum { REPLY_BYTES_MAX = 2 << 20 /* must fit into a frame */ };
 
 struct forwarded_calls {
     struct list asked;  /* term_ of a call: the term of the asked leader, 0 = not asked yet */
@@ -46,13 +50,18 @@ static bool is_change(const struct store_call *c)
 
 static void ask(struct store *s, struct store_call *c)
 {
+    struct store_call question = *c;
+
     decree_assert(c->state_ == &asked && s->status.leader != s->id);
     if (s->status.leader == RAFT_NONE) {
         return;
     }
     call_ensure_id(s, c);
     c->term_ = s->status.term;
-    replica_send_frame(s, s->status.leader, call_encode(c, c->term_, c->id_));
+    if (c->kind == STORE_LEASE_TTL) {
+        question.lease_ttl.keys = false;
+    }
+    replica_send_frame(s, s->status.leader, call_encode(&question, c->term_, c->id_));
 }
 
 void forwarded_calls_add(struct store *s, struct store_call *c)
@@ -130,7 +139,13 @@ static void take_reply(struct store *s, struct store_call *c, const struct forwa
     }
     /* The reply is from the leader's revision, and this member may not have applied it yet. */
     reply.header.revision = MAX(reply.header.revision, a->revision);
-    if (err == 0) {
+    if (err == 0 && c->kind == STORE_LEASE_TTL && c->lease_ttl.keys && reply.lease.ttl >= 0) {
+        c->ttl_ = reply.lease.ttl;
+        c->granted_ = reply.lease.granted;
+        c->term_ = 0; /* further answers are repetitions */
+        read_rounds_want(s, c);
+        replica_mark(s);
+    } else if (err == 0) {
         call_answer(s, c, 0, &reply);
     }
     members_deinit(&table);

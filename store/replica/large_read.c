@@ -1,4 +1,4 @@
-/* Ranges with more than a slice of keys.
+/* Ranges with more than a slice of keys. The keys of a lease are read as a range with a filter.
  *
  *     served --more than a slice--> slicing --last slice--> answered
  *                 |                    ^
@@ -73,12 +73,52 @@ static bool give_part(struct store_call *c, const struct store_reply *reply)
 {
     uint64_t n = (uint64_t)reply->range.count;
 
-    decree_assert(c->part != NULL && c->kind == STORE_RANGE);
-    n = c->range.limit > 0 ? MIN(n, (uint64_t)c->range.limit) : n;
+    decree_assert(c->part != NULL);
+    n = c->kind == STORE_RANGE && c->range.limit > 0 ? MIN(n, (uint64_t)c->range.limit) : n;
     return c->part(c,
         &(struct store_part){.kvs = reply->range.kvs,
             .n = reply->range.n_kvs,
             .about = (size_t)MAX(n, UINT64_C(1))});
+}
+
+static void finish(struct store *s, struct store_call *c, struct store_reply *last)
+{
+    decree_assert(c->state_ == &slicing || c->reader_ == NULL);
+    if (c->kind == STORE_LEASE_TTL) {
+        if (!give_part(c, last)) {
+            return;
+        }
+        last->lease = (struct lease_reply){
+            .id = c->lease_ttl.id, .ttl = c->ttl_, .granted = c->granted_, .in_parts = true};
+    }
+    call_answer(s, c, 0, last);
+}
+
+/* Answers with the keys of a lease if they fit into a slice. A reader would also have to visit all
+ * other keys between them. */
+static bool answer_few_keys(struct store *s, struct store_call *c)
+{
+    _cleanup_arena_ struct arena arena = {0};
+    struct store_reply reply = {.lease = {.id = c->lease_ttl.id, .ttl = -1}};
+    size_t bytes = 0;
+
+    decree_assert(c->lease_ttl.keys && c->ttl_ >= 0);
+    if (mvcc_lease_key_count(s->mvcc, c->lease_ttl.id) > RANGE_SLICE_KEYS) {
+        return false;
+    }
+    if (mvcc_lease_info(s->mvcc, c->lease_ttl.id, 0, true, &arena, &reply.lease) == 0) {
+        reply.lease.ttl = c->ttl_; /* else the lease has ended meanwhile */
+    }
+    for (size_t i = 0; i < reply.lease.n_keys; i++) {
+        bytes += reply.lease.keys[i].len;
+    }
+    s->read_keys_left -=
+        MIN(s->read_keys_left, reply.lease.n_keys + bytes / (SLICE_BYTES / RANGE_SLICE_KEYS));
+    if (bytes > SLICE_BYTES && reply.lease.n_keys > 1) {
+        return false;
+    }
+    call_answer(s, c, 0, &reply);
+    return true;
 }
 
 static bool may_open(const struct large_read *x, const struct store_call *c)
@@ -151,9 +191,17 @@ void large_read_serve(struct store *s, struct store_call *c)
     struct store_reply reply;
     int err;
 
-    decree_assert(c->kind == STORE_RANGE && c->part != NULL && !s->closed);
+    decree_assert((c->kind == STORE_LEASE_TTL || c->part != NULL) && !s->closed);
     err = access_check_read(s, c); /* rights may have changed while it waited for a place */
-    err = err < 0 ? err : mvcc_reader_open(s->mvcc, &c->range, &c->reader_);
+    if (err == 0 && c->kind == STORE_RANGE) {
+        err = mvcc_reader_open(s->mvcc, &c->range, &c->reader_);
+    } else if (err == 0 && answer_few_keys(s, c)) {
+        return;
+    } else if (err == 0 && c->part == NULL) {
+        err = DECREE_ETOO_LARGE; /* a follower of an older version has asked for the keys */
+    } else if (err == 0) {
+        c->reader_ = mvcc_reader_open_lease(s->mvcc, c->lease_ttl.id);
+    }
     if (err < 0) {
         call_answer(s, c, err, NULL);
         return;
@@ -163,7 +211,7 @@ void large_read_serve(struct store *s, struct store_call *c)
         stay(s, c, &reply);
     } else {
         close_reader(s, c);
-        call_answer(s, c, 0, &reply);
+        finish(s, c, &reply);
     }
 }
 
@@ -186,7 +234,7 @@ static bool turn(struct store *s)
         end_owners_turn(s, c);
         (void)give_part(c, &reply);
     } else {
-        call_answer(s, c, 0, &reply);
+        finish(s, c, &reply);
     }
     return !list_empty(&x->slicing) || !list_empty(&x->waiting);
 }

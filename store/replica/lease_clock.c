@@ -10,6 +10,7 @@
 #include "alarm_rules.h"
 #include "calls.h"
 #include "forwarded_calls.h"
+#include "large_read.h"
 #include "read_rounds.h"
 
 enum {
@@ -230,6 +231,12 @@ void lease_clock_extend(struct store *s)
     }
 }
 
+static bool turn(struct store *s)
+{
+    decree_assert(s->mvcc != NULL);
+    return mvcc_lease_arm(s->mvcc, replica_work_steps());
+}
+
 static void tick(struct store *s)
 {
     decree_assert(s->lease_clock->runs == replica_leads(s));
@@ -247,10 +254,13 @@ static void tick(struct store *s)
 void lease_clock_serve(struct store *s, struct store_call *c)
 {
     struct store_reply reply = {.header = store_header(s)};
-    _cleanup_arena_ struct arena arena = {.limit = READ_ARENA_BYTES_MAX};
     int err;
 
     decree_assert(c->kind == STORE_LEASE_KEEPALIVE || c->kind == STORE_LEASE_TTL);
+    if (c->ttl_ >= 0) { /* the leader has answered, and only the keys are missing */
+        large_read_serve(s, c);
+        return;
+    }
     if (!replica_leads(s)) {
         forwarded_calls_add(s, c);
         return;
@@ -266,8 +276,13 @@ void lease_clock_serve(struct store *s, struct store_call *c)
         err = mvcc_lease_renew(s->mvcc, c->lease_id.id, replica_now(s), &reply.lease.ttl);
     } else {
         reply.lease = (struct lease_reply){.id = c->lease_ttl.id, .ttl = -1};
-        err = mvcc_lease_info(
-            s->mvcc, c->lease_ttl.id, replica_now(s), c->lease_ttl.keys, &arena, &reply.lease);
+        err = mvcc_lease_info(s->mvcc, c->lease_ttl.id, replica_now(s), false, NULL, &reply.lease);
+        if (err == 0 && c->lease_ttl.keys) {
+            c->ttl_ = reply.lease.ttl;
+            c->granted_ = reply.lease.granted;
+            large_read_serve(s, c);
+            return;
+        }
     }
     err = err == DECREE_ELEASE_NOT_FOUND ? 0 : err;
     call_answer(s, c, err, err < 0 ? NULL : &reply);
@@ -280,5 +295,5 @@ static void deinit(struct store *s)
     hmap_deinit(&s->lease_clock->expiring);
 }
 
-const struct replica_part lease_clock_part = {
-    REPLICA_STATE(lease_clock), .init = init, .tick = tick, .status = status, .deinit = deinit};
+const struct replica_part lease_clock_part = {REPLICA_STATE(lease_clock), .init = init,
+    .tick = tick, .status = status, .turn = turn, .deinit = deinit};

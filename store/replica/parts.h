@@ -14,7 +14,6 @@
     X(forwarded_calls)                                                                             \
     X(read_rounds)                                                                                 \
     X(apply)                                                                                       \
-    X(lease_clock)                                                                                 \
     X(hand_over)                                                                                   \
     X(links_state)                                                                                 \
     X(incarnations)                                                                                \
@@ -31,7 +30,9 @@
     X(read_txn)   /* may open the keyspace for all parts below */                                  \
     X(large_read) /* before reads: a new range has already had its first slice there */            \
     X(reads)                                                                                       \
+    X(lease_list)                                                                                  \
     /* Long work that reads the keyspace. */                                                       \
+    X(lease_clock)                                                                                 \
     X(compaction) /* before snapshot_save, which waits while a compaction is due */                \
     X(snapshot_save)                                                                               \
     X(snapshot_send)                                                                               \

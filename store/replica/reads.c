@@ -2,35 +2,31 @@
  *
  *     released --keys--> ready --some in each turn--> answered, or read in slices (large_read.c,
  *         |--members, alarms, status--> answered at once                            read_txn.c)
- *         `--large txns, long lists of leases or their keys--> queued --one at a time--> the same
+ *         |--the list of leases--> lease_list.c
+ *         `--large txns--> queued --one at a time--> the same
  *
  * All other work waits while a txn is answered. So a txn that took many turns is followed by as
- * many turns without a large txn. They pass in microseconds if there is no other work. A list is
- * answered in one piece, so long lists share an allowance that grows with time. */
+ * many turns without a large txn. They pass in microseconds if there is no other work. */
 #include "reads.h"
 
 #include "access.h"
 #include "call_queue.h"
 #include "large_read.h"
 #include "lease_clock.h"
+#include "lease_list.h"
 #include "links.h"
 #include "log_writes.h"
 #include "read_rounds.h"
 #include "read_txn.h"
 #include "txn_cost.h"
 
-enum {
-    COST_KEYS = 10,       /* the least cost of a read, in keys */
-    LIST_FEW = 1000,      /* leases or keys of a lease: listed and encoded in 0.1 milliseconds */
-    LISTED_PER_MS = 1000, /* so long lists take 10 to 30 % of the loop's time */
-};
+enum { COST_KEYS = 10 /* the least cost of a read, in keys */ };
 
 struct reads {
     struct list ready;
-    struct call_queue txns, lists;
-    bool has_closed;        /* the last read has closed the keyspace beyond its turn */
-    uint64_t rest_turns;    /* before the next large txn */
-    uint64_t lists_paid_ms; /* when the allowance will have paid for all answered lists */
+    struct call_queue txns;
+    bool has_closed;     /* the last read has closed the keyspace beyond its turn */
+    uint64_t rest_turns; /* before the next large txn */
 };
 
 static const struct call_state ready;
@@ -40,7 +36,6 @@ static void init(struct store *s)
     decree_assert(s->raft == NULL);
     list_init(&s->reads->ready);
     call_queue_init(&s->reads->txns);
-    call_queue_init(&s->reads->lists);
 }
 
 static void answer_status(const struct store *s, struct store_status_reply *ret)
@@ -67,9 +62,6 @@ static int answer(
     switch (c->kind) {
     case STORE_RANGE:
         return mvcc_range(s->mvcc, &c->range, arena, &ret->range);
-    case STORE_LEASE_LIST:
-        mvcc_lease_list(s->mvcc, arena, &ret->lease_list);
-        return 0;
     case STORE_MEMBER_LIST:
         ret->members.list = s->members.list;
         ret->members.n = s->members.n;
@@ -116,26 +108,17 @@ static void serve(struct store *s, struct store_call *c)
     }
 }
 
-/* The leases, or keys of a lease, in the answer. */
-static uint64_t listed(const struct store *s, const struct store_call *c)
-{
-    decree_assert(c->payload_ == NULL); /* no write */
-    if (c->kind == STORE_LEASE_TTL && c->lease_ttl.keys) {
-        return mvcc_lease_key_count(s->mvcc, c->lease_ttl.id);
-    }
-    return c->kind == STORE_LEASE_LIST ? mvcc_lease_count(s->mvcc) : 0;
-}
-
 void reads_serve(struct store *s, struct store_call *c)
 {
-    uint64_t n = listed(s, c);
+    bool reads_keys = c->kind == STORE_RANGE || c->kind == STORE_TXN ||
+        (c->kind == STORE_LEASE_TTL && c->lease_ttl.keys);
 
     decree_assert(!list_empty(&c->link_));
     if (c->kind == STORE_TXN && txn_cost_is_high(s, &c->txn)) {
         call_queue_add(s, &s->reads->txns, c);
-    } else if (n > LIST_FEW) {
-        call_queue_add(s, &s->reads->lists, c);
-    } else if (c->kind == STORE_RANGE || c->kind == STORE_TXN || n > 0 || s->closed) {
+    } else if (c->kind == STORE_LEASE_LIST) {
+        lease_list_add(s, c);
+    } else if (reads_keys || s->closed) {
         call_move(s, c, &ready, &s->reads->ready);
     } else {
         serve(s, c);
@@ -179,26 +162,12 @@ void reads_release(struct store *s)
     }
 }
 
-/* Lists may be ahead of their allowance by a tick, since only the next tick is sure to bring a
- * turn. */
-static bool list_is_due(struct store *s)
-{
-    decree_assert(s->o.heartbeat_ms > 0);
-    return !call_queue_is_empty(&s->reads->lists) &&
-        s->reads->lists_paid_ms <= replica_now(s) + s->o.heartbeat_ms;
-}
-
 static void serve_costly(struct store *s)
 {
     struct reads *r = s->reads;
     struct store_call *c;
 
     decree_assert(!s->closed);
-    if (list_is_due(s)) {
-        c = call_queue_next(&r->lists);
-        r->lists_paid_ms = MAX(r->lists_paid_ms, replica_now(s)) + listed(s, c) / LISTED_PER_MS;
-        serve(s, c);
-    }
     if (r->rest_turns > 0) {
         r->rest_turns--;
     } else if (!call_queue_is_empty(&r->txns)) {
@@ -222,17 +191,16 @@ static bool turn(struct store *s)
     }
     while (!s->closed && s->read_keys_left > 0 && !list_empty(&r->ready)) {
         struct store_call *c = call_first(&r->ready);
-        size_t cost = COST_KEYS + (size_t)listed(s, c);
 
         decree_assert(c->state_ == &ready);
         serve(s, c);
-        s->read_keys_left -= MIN(s->read_keys_left, cost);
+        s->read_keys_left -= MIN(s->read_keys_left, (size_t)COST_KEYS);
     }
     if (!s->closed) {
         serve_costly(s);
     }
     r->has_closed = s->closed;
-    if (!list_empty(&r->ready) || !call_queue_is_empty(&r->txns) || list_is_due(s)) {
+    if (!list_empty(&r->ready) || !call_queue_is_empty(&r->txns)) {
         replica_mark(s);
     }
     return false;
@@ -242,7 +210,6 @@ static void deinit(struct store *s)
 {
     decree_assert(list_empty(&s->reads->ready));
     call_queue_deinit(&s->reads->txns);
-    call_queue_deinit(&s->reads->lists);
 }
 
 const struct replica_part reads_part = {

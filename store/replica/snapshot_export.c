@@ -112,7 +112,9 @@ static void fill(struct store_snapshot *x, size_t bytes)
     x->encoder.out.len -= x->taken;
     x->dropped += x->taken;
     x->taken = 0;
-    while (x->encoder.out.len < bytes && x->stage == EXPORT_PIECES) {
+    for (size_t i = 0; i < bytes / SNAP_PIECE_BYTES + SNAP_SLICE_PIECES &&
+         x->encoder.out.len < bytes && x->stage == EXPORT_PIECES;
+         i++) {
         write_piece(x);
     }
 }
@@ -126,6 +128,9 @@ bool store_snapshot_next(struct store_snapshot *x, size_t bytes, struct strbuf *
         fill(x, bytes);
     }
     n = MIN(bytes, x->encoder.out.len - x->taken);
+    if (n < bytes && x->stage == EXPORT_PIECES) {
+        return true;
+    }
     strbuf_append(out, x->encoder.out.data + x->taken, n);
     if (EVP_DigestUpdate(x->sha, x->encoder.out.data + x->taken, n) != 1) {
         decree_fatal("libcrypto cannot compute a SHA-256");

@@ -255,7 +255,7 @@ static int run(
     case STORE_LEASE_TTL:
         return lease_info(s, &c->lease_ttl, arena, &reply->lease);
     case STORE_LEASE_LIST:
-        mvcc_lease_list(s->mvcc, arena, &reply->lease_list);
+        whole_lease_list(s->mvcc, arena, &reply->lease_list);
         return 0;
     case STORE_MEMBER_LIST:
         reply->members.list = &member;
@@ -501,7 +501,7 @@ struct store *fake_store_new(uv_loop_t *loop)
     struct store *s = xcalloc(1, sizeof(*s));
 
     s->mvcc = mvcc_new();
-    mvcc_lease_promote(s->mvcc, clock_boot_ms(), 0);
+    whole_promote(s->mvcc, clock_boot_ms(), 0);
     list_init(&s->calls);
     s->auth = auth_new();
     list_init(&s->snapshots);

@@ -1,5 +1,6 @@
 /* Random requests, watchers, snapshots and compactions, done to the keyspace and to the model. */
 #include "mvcc_driver.h"
+#include "mvcc_whole.h"
 #include "err.h"
 #include "keyspace.h"
 
@@ -103,7 +104,7 @@ void model_drive(struct model_source *src, size_t steps)
     struct driver d = {.src = src, .m = mvcc_new(), .now_ms = 1000};
 
     model_init(&d.model);
-    mvcc_lease_promote(d.m, d.now_ms, 0);
+    whole_promote(d.m, d.now_ms, 0);
     for (size_t i = 0; i < steps && (src->p < src->end || src->rng != 0); i++) {
         step(&d);
         if (i % 64 == 0) {

@@ -1,5 +1,6 @@
 /* Snapshots and hashes, taken in pieces while other steps go on. */
 #include "mvcc_driver.h"
+#include "mvcc_whole.h"
 
 /* ---- snapshots ---- */
 
@@ -42,7 +43,7 @@ static void finish_snapshot(struct driver *d)
         mvcc_watch_move(d->m, loaded);
         mvcc_free(d->m);
         d->m = TAKE_PTR(loaded);
-        mvcc_lease_promote(d->m, d->now_ms, 1000);
+        whole_promote(d->m, d->now_ms, 1000);
     }
     mvcc_free(loaded);
 }

@@ -20,7 +20,7 @@ static struct fixture setup(void)
 {
     struct fixture f = {.m = mvcc_new()};
 
-    mvcc_lease_promote(f.m, 0, 0);
+    whole_promote(f.m, 0, 0);
     return f;
 }
 
@@ -82,26 +82,24 @@ TEST(lease, grant_refuses_a_known_id_and_a_ttl_that_is_too_large)
 TEST(lease, list_begins_with_the_lease_that_ends_first)
 {
     _fixture_ f = setup();
-    _cleanup_arena_ struct arena small = {.limit = 8};
     struct lease_list_reply r;
 
-    assert_int_equal(mvcc_lease_list(f.m, &f.arena, &r), 0);
+    whole_lease_list(f.m, &f.arena, &r);
     assert_int_equal(r.n, 0);
     for (int64_t id = 5; id >= -5; id -= 2) {
         assert_int_equal(mvcc_lease_grant(f.m, id, 10, 0), 0);
     }
-    assert_int_equal(mvcc_lease_list(f.m, &f.arena, &r), 0);
+    whole_lease_list(f.m, &f.arena, &r);
     assert_int_equal(r.n, 6);
     for (int64_t i = 0; i < 6; i++) {
         assert_int_equal(r.ids[i], -5 + 2 * i);
     }
-    assert_int_equal(mvcc_lease_list(f.m, &small, &r), DECREE_ETOO_LARGE);
     assert_int_equal(mvcc_lease_grant(f.m, 7, 5, 2000), 0); /* ends at 7 s */
     assert_int_equal(mvcc_lease_grant(f.m, 6, 6, 0), 0);    /* ends at 6 s */
-    assert_int_equal(mvcc_lease_list(f.m, &f.arena, &r), 0);
+    whole_lease_list(f.m, &f.arena, &r);
     assert_true(r.n == 8 && r.ids[0] == 6 && r.ids[1] == 7 && r.ids[7] == 5);
     mvcc_lease_demote(f.m); /* knows only the TTLs */
-    assert_int_equal(mvcc_lease_list(f.m, &f.arena, &r), 0);
+    whole_lease_list(f.m, &f.arena, &r);
     assert_true(r.n == 8 && r.ids[0] == 7 && r.ids[1] == 6 && r.ids[7] == 5);
 }
 
@@ -116,12 +114,44 @@ TEST(lease, a_long_list_is_ordered_by_end_and_then_by_id)
 
         assert_int_equal(mvcc_lease_grant(f.m, id, INT64_C(1) << i % 33, 0), 0);
     }
-    assert_int_equal(mvcc_lease_list(f.m, &f.arena, &r), 0);
+    whole_lease_list(f.m, &f.arena, &r);
     assert_int_equal(r.n, 2000);
     for (size_t i = 1; i < r.n; i++) {
         int64_t before = left(&f, r.ids[i - 1], 0), after = left(&f, r.ids[i], 0);
 
         assert_true(before < after || (before == after && r.ids[i - 1] < r.ids[i]));
+    }
+}
+
+TEST(lease, listers_show_the_leases_at_their_opening_while_leases_come_and_go)
+{
+    enum { IDS = 40, LISTERS = 3 };
+    _fixture_ f = setup();
+    struct mvcc_lister *x[LISTERS] = {0};
+    uint64_t seed = 1, live = 0, expected[LISTERS] = {0}; /* a bit for each id */
+
+    for (int i = 0; i < 50000; i++) {
+        int64_t id = 1 + (int64_t)(splitmix_next(&seed) % IDS);
+        size_t k = splitmix_next(&seed) % LISTERS, steps = 1 + splitmix_next(&seed) % 4;
+        struct lease_item l;
+
+        assert_int_equal(
+            live >> id & 1 ? whole_revoke(f.m, id, false) : mvcc_lease_grant(f.m, id, id + 1, 0),
+            0);
+        live ^= UINT64_C(1) << id;
+        if (x[k] == NULL) {
+            x[k] = mvcc_lister_open(f.m, MVCC_LEASES_BY_ID);
+            expected[k] = live;
+        } else if (mvcc_lister_next(x[k], &steps, &l)) {
+            assert_int_equal(l.id, __builtin_ctzll(expected[k]));
+            assert_int_equal(l.ttl_s, l.id + 1);
+            expected[k] &= expected[k] - 1;
+        }
+        assert_int_equal(mvcc_lister_left(x[k]), __builtin_popcountll(expected[k]));
+        x[k] = expected[k] == 0 ? mvcc_lister_close(x[k]) : x[k];
+    }
+    for (size_t k = 0; k < LISTERS; k++) {
+        mvcc_lister_close(x[k]);
     }
 }
 
@@ -299,7 +329,7 @@ TEST(lease, a_new_leader_gives_every_lease_its_ttl_and_an_extension)
     assert_int_equal(mvcc_lease_grant(f.m, 1, 2, 0), 0);
     assert_int_equal(mvcc_lease_grant(f.m, 2, 9, 0), 0);
     mvcc_lease_demote(f.m);
-    mvcc_lease_promote(f.m, 50000, 1000);
+    whole_promote(f.m, 50000, 1000);
     assert_int_equal(mvcc_lease_next_ms(f.m), 53000);
     assert_int_equal(expired(&f, 52999, ids, 4), 0);
     /* A renewal counts from now, without the extra time. */
@@ -307,6 +337,28 @@ TEST(lease, a_new_leader_gives_every_lease_its_ttl_and_an_extension)
     assert_int_equal(mvcc_lease_next_ms(f.m), 52500);
     assert_int_equal(expired(&f, 52500, ids, 4), 1);
     assert_int_equal(mvcc_lease_next_ms(f.m), 53500);
+}
+
+TEST(lease, leases_are_granted_renewed_and_revoked_while_a_new_leader_arms_them)
+{
+    _fixture_ f = setup();
+    int64_t ids[4], ttl;
+
+    for (int64_t id = 1; id <= 4; id++) {
+        assert_int_equal(mvcc_lease_grant(f.m, id, 10, 0), 0);
+    }
+    mvcc_lease_promote(f.m, 50000, 2000);
+    assert_true(mvcc_lease_arm(f.m, 1));
+    assert_false(mvcc_lease_is_due(f.m, 1, 50000));
+    assert_int_equal(left(&f, 1, 50000), 12);
+    assert_int_equal(mvcc_lease_renew(f.m, 2, 55000, &ttl), 0);
+    assert_int_equal(whole_revoke(f.m, 3, false), 0);
+    assert_int_equal(whole_revoke(f.m, 4, false), 0);
+    assert_int_equal(mvcc_lease_grant(f.m, 4, 20, 55000), 0);
+    assert_false(mvcc_lease_arm(f.m, 100));
+    assert_true(left(&f, 1, 55000) == 7 && left(&f, 2, 55000) == 10 && left(&f, 4, 55000) == 20);
+    assert_int_equal(expired(&f, 75000, ids, 4), 3);
+    mvcc_lease_promote(f.m, 80000, 0); /* the keyspace is freed with unarmed leases */
 }
 
 TEST(lease, a_new_leader_spreads_deadlines)
@@ -319,7 +371,7 @@ TEST(lease, a_new_leader_spreads_deadlines)
     for (int64_t id = 1; id <= LEASES; id++) {
         assert_int_equal(mvcc_lease_grant(f.m, id, 10, 0), 0);
     }
-    mvcc_lease_promote(f.m, 0, 0);
+    whole_promote(f.m, 0, 0);
     assert_int_equal(expired(&f, 9999, ids, LEASES), 0);
     for (uint64_t now = 10000; now < 14000; now += 1000) {
         size_t n = expired(&f, now, ids, LEASES);
@@ -387,6 +439,7 @@ TEST_MAIN(UNIT(lease, many_keys_stay_in_order_while_they_come_and_go),
     UNIT(lease, grant_refuses_a_known_id_and_a_ttl_that_is_too_large),
     UNIT(lease, list_begins_with_the_lease_that_ends_first),
     UNIT(lease, a_long_list_is_ordered_by_end_and_then_by_id),
+    UNIT(lease, listers_show_the_leases_at_their_opening_while_leases_come_and_go),
     UNIT(lease, keys_follow_the_last_put_and_the_delete),
     UNIT(lease, a_put_with_an_unknown_lease_is_refused),
     UNIT(lease, revoke_deletes_its_keys_in_order_in_one_revision),
@@ -395,5 +448,6 @@ TEST_MAIN(UNIT(lease, many_keys_stay_in_order_while_they_come_and_go),
     UNIT(lease, at_most_max_ids_come_at_once), UNIT(lease, renewal_gives_a_full_ttl),
     UNIT(lease, a_due_lease_cannot_be_renewed), UNIT(lease, only_a_leader_renews_and_expires),
     UNIT(lease, a_new_leader_gives_every_lease_its_ttl_and_an_extension),
+    UNIT(lease, leases_are_granted_renewed_and_revoked_while_a_new_leader_arms_them),
     UNIT(lease, a_new_leader_spreads_deadlines),
     UNIT(lease, renewals_leave_the_heap_alone_until_the_timer_fires))

@@ -221,8 +221,8 @@ TEST(lease, a_question_is_answered_by_the_next_leader)
     sim_deinit(&s);
 }
 
-/* The answer from the leader has to fit into a frame. The leader itself has no such limit. */
-TEST(lease, a_follower_refuses_to_list_more_keys_than_fit_into_a_frame)
+/* A follower of an older version asks the leader for the keys, and takes no parts. */
+TEST(lease, a_long_list_of_keys_needs_parts)
 {
     enum { KEYS = 2200, KEY_BYTES = 1000 };
     struct sim_call c = {.call = {.kind = STORE_LEASE_GRANT, .lease_grant = {.id = 7, .ttl = 600}}};
@@ -242,7 +242,7 @@ TEST(lease, a_follower_refuses_to_list_more_keys_than_fit_into_a_frame)
     }
     c = (struct sim_call){.call = {.kind = STORE_LEASE_TTL, .lease_ttl = {.id = 7, .keys = true}}};
     assert_int_equal(sim_call(&s, (leader + 1) % 3, &c), DECREE_ETOO_LARGE);
-    assert_int_equal(sim_call(&s, leader, &c), 0);
+    assert_int_equal(sim_call(&s, leader, &c), DECREE_ETOO_LARGE);
     c.call.lease_ttl.keys = false;
     assert_int_equal(sim_call(&s, (leader + 1) % 3, &c), 0);
     /* A delete of all keys has a large reply. Its memory is freed afterwards. */
@@ -293,5 +293,5 @@ TEST_MAIN(UNIT(lease, a_short_ttl_is_raised_to_the_minimum),
     UNIT(lease, a_revoke_if_empty_spares_a_lease_with_keys),
     UNIT(lease, a_follower_asks_the_leader_about_leases),
     UNIT(lease, a_question_is_answered_by_the_next_leader),
-    UNIT(lease, a_follower_refuses_to_list_more_keys_than_fit_into_a_frame),
+    UNIT(lease, a_long_list_of_keys_needs_parts),
     UNIT(lease, malformed_and_unexpected_lease_frames_change_nothing))

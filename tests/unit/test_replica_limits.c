@@ -142,44 +142,7 @@ TEST(limits, a_txn_may_look_at_each_key_a_few_times)
     sim_deinit(&s);
 }
 
-TEST(limits, long_lists_of_leases_are_made_one_in_each_turn)
-{
-    enum { LEASES = 2000, LISTS = 5 };
-    struct sim_call lists[LISTS] = {0}, get = {.call = {.kind = STORE_RANGE}};
-    size_t n = 0;
-    struct sim s;
-
-    sim_init(&s, 1);
-    sim_start(&s, 0);
-    for (int i = 1; i <= LEASES; i++) {
-        struct sim_call grant = {
-            .call = {.kind = STORE_LEASE_GRANT, .lease_grant = {.id = i, .ttl = 1000}}};
-
-        assert_int_equal(sim_call(&s, 0, &grant), 0);
-    }
-    for (size_t i = 0; i < LISTS; i++) {
-        lists[i].call.kind = STORE_LEASE_LIST;
-        sim_submit(&s, 0, &lists[i]);
-    }
-    get.call.range.key = BYTES_LITERAL("k");
-    sim_submit(&s, 0, &get);
-    while (!get.done) {
-        assert_true(sim_round(&s));
-    }
-    for (size_t i = 0; i < LISTS; i++) {
-        n += lists[i].done;
-    }
-    assert_in_range(n, 0, 1);
-    while (replica_turn(s.members[0].replica)) {}
-    for (size_t i = 0; i < LISTS; i++) {
-        assert_true(lists[i].done);
-        assert_int_equal(lists[i].status, 0);
-    }
-    sim_deinit(&s);
-}
-
 TEST_MAIN(UNIT(limits, calls_beyond_the_limit_are_refused),
     UNIT(limits, uncommitted_writes_have_a_limit_in_bytes),
     UNIT(limits, a_txn_may_look_at_each_key_a_few_times),
-    UNIT(limits, long_lists_of_leases_are_made_one_in_each_turn),
     UNIT(limits, a_follower_forwards_many_writes_in_batches))

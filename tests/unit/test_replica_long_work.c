@@ -258,44 +258,6 @@ TEST(long_work, owners_of_large_txns_take_turns)
     sim_deinit(&s);
 }
 
-static void flood_with_lists(struct store_call list)
-{
-    enum { ITEMS = 2000, CALLS = 150, CALLS_PER_TICK = SIM_HEARTBEAT_MS * 1000 / ITEMS };
-    _cleanup_free_ struct sim_call *calls = xcalloc(CALLS, sizeof(*calls));
-    struct sim_call other = {.call = list};
-    struct sim s;
-    size_t leader = scene_cluster(&s, 1);
-
-    for (int64_t id = 1; id <= ITEMS; id++) {
-        struct sim_call grant = {
-            .call = {.kind = STORE_LEASE_GRANT, .lease_grant = {.id = id, .ttl = 1000}}};
-        struct sim_call put = {
-            .call = {.kind = STORE_PUT, .put = {.key = bytes_make(&id, sizeof(id)), .lease = 1}}};
-
-        assert_int_equal(sim_call(&s, leader, &grant), 0);
-        assert_int_equal(sim_call(&s, leader, &put), 0);
-    }
-    for (size_t i = 0; i < CALLS; i++) {
-        calls[i].call = list;
-        sim_submit(&s, leader, &calls[i]);
-    }
-    other.call.owner = &other;
-    sim_submit(&s, leader, &other);
-    sim_settle(&s);
-    assert_int_equal(other.count, ITEMS);
-    assert_false(calls[CALLS_PER_TICK].done);
-    sim_run(&s, (CALLS / CALLS_PER_TICK + 1) * SIM_HEARTBEAT_MS);
-    assert_int_equal(calls[CALLS - 1].count, ITEMS);
-    sim_deinit(&s);
-}
-
-TEST(long_work, long_lists_of_leases_and_their_keys_get_a_share_of_the_time)
-{
-    flood_with_lists((struct store_call){.kind = STORE_LEASE_LIST});
-    flood_with_lists(
-        (struct store_call){.kind = STORE_LEASE_TTL, .lease_ttl = {.id = 1, .keys = true}});
-}
-
 TEST(long_work, a_cancelled_delete_still_deletes_all_keys)
 {
     struct big b = {.cancel_at = 2};
@@ -464,7 +426,6 @@ TEST_MAIN(UNIT(long_work, heartbeats_are_sent_while_many_keys_are_deleted),
     UNIT(long_work, small_reads_go_before_large_txns),
     UNIT(long_work, a_write_is_applied_between_two_large_txns),
     UNIT(long_work, owners_of_large_txns_take_turns),
-    UNIT(long_work, long_lists_of_leases_and_their_keys_get_a_share_of_the_time),
     UNIT(long_work, a_cancelled_delete_still_deletes_all_keys),
     UNIT(long_work, no_entry_is_applied_during_a_txn_that_reads),
     UNIT(long_work, a_cancelled_txn_does_not_block_later_writes),
