@@ -1,4 +1,5 @@
-/* Buckets with chained nodes. The table doubles when it has as many nodes as buckets. */
+/* Buckets with chained nodes, and linear hashing (Litwin 1980): if the table has as many nodes as
+ * buckets, an insert splits a single bucket. So no insert has to move all nodes. */
 #include "hmap.h"
 
 #define HMAP_BUCKETS_MIN 8
@@ -11,34 +12,48 @@ void hmap_deinit(struct hmap *m)
 
 static struct hmap_node **bucket(const struct hmap *m, uint64_t hash)
 {
-    return &m->buckets[hash & (m->n_buckets - 1)];
+    size_t i = hash & (m->cap - 1);
+
+    return &m->buckets[i < m->n_buckets ? i : i - m->cap / 2];
+}
+
+static void push(struct hmap *m, struct hmap_node *node)
+{
+    struct hmap_node **head = bucket(m, node->hash);
+
+    node->next = *head;
+    *head = node;
+    m->pop_end = MAX(m->pop_end, (size_t)(head - m->buckets) + 1);
 }
 
 static void grow(struct hmap *m)
 {
-    struct hmap bigger = {.n_buckets = MAX(m->n_buckets * 2, (size_t)HMAP_BUCKETS_MIN)};
-    struct hmap_node *node;
+    struct hmap_node *node, *next;
 
-    bigger.buckets = xcalloc(bigger.n_buckets, sizeof(struct hmap_node *));
-    while ((node = hmap_pop(m)) != NULL) {
-        hmap_insert(&bigger, node, node->hash);
+    if (m->cap == 0) {
+        m->n_buckets = m->cap = HMAP_BUCKETS_MIN;
+        m->buckets = xcalloc(m->cap, sizeof(struct hmap_node *));
+        return;
     }
-    hmap_deinit(m);
-    *m = bigger;
+    if (m->n_buckets == m->cap) {
+        m->cap *= 2;
+        m->buckets = xreallocarray(m->buckets, m->cap, sizeof(struct hmap_node *));
+    }
+    node = TAKE_PTR(m->buckets[m->n_buckets - m->cap / 2]);
+    m->buckets[m->n_buckets++] = NULL;
+    for (; node != NULL; node = next) {
+        next = node->next;
+        push(m, node);
+    }
 }
 
 void hmap_insert(struct hmap *m, struct hmap_node *node, uint64_t hash)
 {
-    struct hmap_node **head;
-
     if (m->count >= m->n_buckets) {
         grow(m);
     }
-    head = bucket(m, hash);
     node->hash = hash;
-    node->next = *head;
-    *head = node;
-    m->pop_end = MAX(m->pop_end, (size_t)(head - m->buckets) + 1);
+    push(m, node);
     m->count++;
 }
 
@@ -79,7 +94,7 @@ static struct hmap_node *first_from(const struct hmap *m, size_t i)
 {
     for (; i < m->n_buckets; i++) {
         /* Nodes lie anywhere in memory: without this, a walk waits for each of them. */
-        __builtin_prefetch(m->buckets[(i + 16) & (m->n_buckets - 1)]);
+        __builtin_prefetch(m->buckets[MIN(i + 16, m->n_buckets - 1)]);
         if (m->buckets[i] != NULL) {
             return m->buckets[i];
         }
@@ -95,7 +110,7 @@ struct hmap_node *hmap_iter(const struct hmap *m, const struct hmap_node *after)
     if (after->next != NULL) {
         return after->next;
     }
-    return first_from(m, (size_t)(after->hash & (m->n_buckets - 1)) + 1);
+    return first_from(m, (size_t)(bucket(m, after->hash) - m->buckets) + 1);
 }
 
 struct hmap_node *hmap_any(struct hmap *m)

@@ -1,5 +1,5 @@
 /* Intrusive hash table: the caller embeds the node in its objects, owns them, and compares keys
- * itself. The table grows by doubling and never shrinks. */
+ * itself. The table grows a bucket at a time and never shrinks. */
 #ifndef DECREE_BASE_HMAP_H
 #define DECREE_BASE_HMAP_H
 
@@ -14,9 +14,9 @@ struct hmap_node {
 };
 
 struct hmap {
-    struct hmap_node *
-        *buckets; /* owned; n_buckets is a power of two, or 0 before the first insert */
-    size_t n_buckets;
+    struct hmap_node **buckets; /* owned */
+    size_t cap;                 /* a power of two, or 0 before the first insert */
+    size_t n_buckets;           /* in use: more than half of cap */
     size_t count;
     size_t pop_end; /* all buckets from here on are empty; keeps emptying a table linear */
 };
