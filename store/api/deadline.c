@@ -1,5 +1,10 @@
-/* An unsorted list and one timer: when the timer fires, it looks at all deadlines. */
+/* A deadline waits at the level of its remaining time: level k takes 2^k milliseconds or more. When
+ * the earliest deadline of a level is due, all deadlines of the level expire or are placed again.
+ * That happens at most once in 2^k ms, so the timer looks at a deadline about twice for each level,
+ * however often it fires for other deadlines. */
 #include "deadline.h"
+
+enum { TURN_NS = 500 * 1000 };
 
 void deadlines_init(struct deadlines *ds, uv_loop_t *loop)
 {
@@ -7,13 +12,20 @@ void deadlines_init(struct deadlines *ds, uv_loop_t *loop)
 
     decree_assert(r == 0);
     ds->timer.data = ds;
-    list_init(&ds->all);
+    for (size_t k = 0; k < DEADLINE_LEVELS; k++) {
+        list_init(&ds->levels[k].all);
+        ds->levels[k].first_ms = UINT64_MAX;
+    }
+    list_init(&ds->due);
     ds->next_ms = UINT64_MAX;
 }
 
 void deadlines_close(struct deadlines *ds, uv_close_cb cb)
 {
-    decree_assert(list_empty(&ds->all));
+    decree_assert(list_empty(&ds->due));
+    for (size_t k = 0; k < DEADLINE_LEVELS; k++) {
+        decree_assert(list_empty(&ds->levels[k].all));
+    }
     uv_close((uv_handle_t *)&ds->timer, cb);
 }
 
@@ -34,45 +46,55 @@ static void run_timer(struct deadlines *ds, uint64_t at_ms)
     (void)uv_timer_start(&ds->timer, on_timer, at_ms > now ? at_ms - now : 0, 0);
 }
 
+static void place(struct deadlines *ds, struct deadline *d, uint64_t in_ms)
+{
+    struct deadline_level *level =
+        &ds->levels[MIN(63 - __builtin_clzll(in_ms | 1), DEADLINE_LEVELS - 1)];
+
+    list_add_tail(&level->all, &d->link);
+    level->first_ms = MIN(level->first_ms, d->at_ms);
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct deadlines *ds = timer->data;
-    uint64_t now = uv_now(timer->loop), next = UINT64_MAX;
-    struct list expired;
+    uint64_t now = uv_now(timer->loop), next = UINT64_MAX, end_ns = uv_hrtime() + TURN_NS;
 
-    list_init(&expired);
-    list_for_each_safe (it, &ds->all) {
-        struct deadline *d = list_entry(it, struct deadline, link);
-
-        if (d->at_ms <= now) {
-            list_del(&d->link);
-            list_add_tail(&expired, &d->link);
-        } else {
-            next = MIN(next, d->at_ms);
+    for (struct deadline_level *l = ds->levels; l < ds->levels + DEADLINE_LEVELS; l++) {
+        if (l->first_ms <= now) {
+            list_splice_tail(&ds->due, &l->all);
+            l->first_ms = UINT64_MAX;
         }
     }
-    ds->next_ms = UINT64_MAX;
-    if (next != UINT64_MAX) {
-        run_timer(ds, MAX(next, now + DEADLINE_SLACK_MS));
-    }
-    while (!list_empty(&expired)) {
-        struct deadline *d = list_entry(expired.next, struct deadline, link);
+    while (!list_empty(&ds->due) && uv_hrtime() < end_ns) {
+        struct deadline *d = list_entry(ds->due.next, struct deadline, link);
 
         list_del(&d->link);
-        if (d->at_ms > now) { /* set again by a callback before it */
-            list_add_tail(&ds->all, &d->link);
+        if (d->at_ms > now) {
+            place(ds, d, d->at_ms - now);
         } else {
             d->expired(d);
         }
+    }
+    for (size_t k = 0; k < DEADLINE_LEVELS; k++) {
+        next = MIN(next, ds->levels[k].first_ms);
+    }
+    ds->next_ms = UINT64_MAX;
+    if (uv_is_closing((uv_handle_t *)timer)) {
+        return;
+    }
+    if (!list_empty(&ds->due)) {
+        run_timer(ds, now + 1); /* with 0, libuv before 1.45 would call again without a poll */
+    } else if (next != UINT64_MAX) {
+        run_timer(ds, MAX(next, now + DEADLINE_SLACK_MS));
     }
 }
 
 void deadline_set(struct deadlines *ds, struct deadline *d, uint64_t in_ms)
 {
     d->at_ms = uv_now(ds->timer.loop) + in_ms;
-    if (list_empty(&d->link)) {
-        list_add_tail(&ds->all, &d->link);
-    }
+    list_del(&d->link);
+    place(ds, d, in_ms);
     if (d->at_ms < ds->next_ms) {
         run_timer(ds, d->at_ms);
     }

@@ -1,7 +1,7 @@
 /* Many deadlines on one timer. Each request sets and drops a deadline, which hardly ever expires,
- * so both are cheap: a store and a comparison, or an unlink. The timer fires for the earliest
+ * so both are cheap: a few pointers change. The timer fires for the earliest
  * deadline set so far and then looks for the next, so it may fire for nothing. A deadline is late
- * by at most DEADLINE_SLACK_MS. */
+ * by at most DEADLINE_SLACK_MS, unless thousands are due: they take turns with the loop. */
 #ifndef DECREE_STORE_API_DEADLINE_H
 #define DECREE_STORE_API_DEADLINE_H
 
@@ -9,7 +9,7 @@
 
 #include "list.h"
 
-enum { DEADLINE_SLACK_MS = 20 };
+enum { DEADLINE_SLACK_MS = 20, DEADLINE_LEVELS = 24 };
 
 /* Embedded by its owner. */
 struct deadline {
@@ -18,9 +18,15 @@ struct deadline {
     void (*expired)(struct deadline *d); /* the deadline is dropped already and may be set again */
 };
 
+struct deadline_level {
+    struct list all;
+    uint64_t first_ms; /* no deadline of the level is earlier */
+};
+
 struct deadlines {
     uv_timer_t timer;
-    struct list all;
+    struct deadline_level levels[DEADLINE_LEVELS];
+    struct list due;  /* the deadlines of levels whose time has come */
     uint64_t next_ms; /* when the timer fires; UINT64_MAX: it is stopped */
 };
 

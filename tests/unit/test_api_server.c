@@ -197,6 +197,33 @@ TEST(deadline, each_expires_once_unless_dropped)
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
+static size_t n_expired;
+
+static void on_slow_item(struct deadline *d _unused_)
+{
+    n_expired++;
+    uv_sleep(1);
+}
+
+TEST(deadline, many_due_deadlines_take_turns_with_the_loop)
+{
+    struct deadline all[50];
+
+    assert_int_equal(uv_loop_init(&loop), 0);
+    deadlines_init(&deadlines, &loop);
+    for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
+        deadline_init(&all[i], on_slow_item);
+        deadline_set(&deadlines, &all[i], 0);
+    }
+    (void)uv_run(&loop, UV_RUN_NOWAIT);
+    assert_true(n_expired <= 2); /* libuv may run timers before and after its poll */
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(n_expired, ARRAY_SIZE(all));
+    deadlines_close(&deadlines, NULL);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
 /* ---- routes ---- */
 
 TEST(route, json_paths_lose_their_version)
@@ -377,8 +404,9 @@ TEST(share, greedy_connections_leave_room_for_the_next)
 TEST_MAIN(UNIT(segq, bytes_come_out_in_order), UNIT(segq, a_large_buffer_is_shared_not_copied),
     UNIT(segq, queues_that_share_a_buffer_share_its_size), UNIT(segq, a_line_may_span_buffers),
     UNIT(segq, moved_bytes_stay_when_the_source_grows), UNIT(segq, its_front_is_in_one_piece),
-    UNIT(deadline, each_expires_once_unless_dropped), UNIT(route, json_paths_lose_their_version),
-    UNIT(route, browsers_must_come_from_the_same_site),
+    UNIT(deadline, each_expires_once_unless_dropped),
+    UNIT(deadline, many_due_deadlines_take_turns_with_the_loop),
+    UNIT(route, json_paths_lose_their_version), UNIT(route, browsers_must_come_from_the_same_site),
     UNIT(route, pages_of_other_sites_cannot_use_a_browsers_certificate),
     UNIT(h1_body, chunks_end_at_the_same_place_in_any_pieces),
     UNIT(h1_body, ambiguous_chunks_are_refused), UNIT(share, busy_connections_share_an_iteration),
