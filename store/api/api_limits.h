@@ -34,7 +34,7 @@ enum {
        iterations. */
     NEWCOMERS_TURN_US = 250,
     READ_BUFFER_BYTES = 64 * 1024, /* one buffer for all connections: the size of a read */
-    READ_BUSY_BYTES = 8 * 1024,    /* the same for a connection which sends many requests */
+    READ_BUSY_BYTES = 8 * 1024,    /* the same, unless a large body is arriving */
     /* Requests that a connection may begin in a loop iteration. Each costs 10 to 20 microseconds
        until its reply, and requests of other connections wait for them. */
     REQUESTS_TURN_MAX = 200,
@@ -45,6 +45,7 @@ enum {
     REQUESTS_TURN_MIN = 16,
     REQUESTS_BUSY = 32, /* requests in one read; after it a connection reads only READ_BUSY_BYTES */
     PIECES_PER_REQUEST = 8, /* pieces of a body which take as long as a request */
+    OPS_PER_REQUEST = 8,    /* operations of a txn which take as long */
     READ_TURN_BYTES = 256 * 1024,
     /* From accept, from the end of a TLS handshake, or from the first byte of a request, to the end
        of its headers. */

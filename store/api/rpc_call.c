@@ -225,6 +225,10 @@ void rpc_call_store(
         rpc_fail(ex, r);
         return;
     }
+    if (rpc->call.kind == STORE_TXN) {
+        ex->conn->turn_requests +=
+            (rpc->call.txn.n_success + rpc->call.txn.n_failure) / OPS_PER_REQUEST;
+    }
     rpc->call_bytes = bytes;
     rpc->tries = 0;
     rpc_submit(ex);

@@ -288,7 +288,7 @@ static void step_sorted(struct mvcc_reader *x, struct slice *s)
     }
 }
 
-enum { SORT_STEP = 4 /* sorting a version costs as much as skipping 4 keys */ };
+enum { SORT_STEP = 12 /* sorting a version costs as much as skipping 12 keys */ };
 
 static void step(struct mvcc_reader *x, struct slice *s)
 {

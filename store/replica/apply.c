@@ -25,8 +25,9 @@ enum {
     /* A slice of entries takes about a millisecond. */
     SLICE_ENTRIES = 2000,
     SLICE_BYTES = 1 << 20,
-    ARENA_KEEP_BYTES = 1 << 20, /* larger blocks are freed after their reply */
-    SLOW_MS = 100,              /* the limit of etcd_server_slow_apply_total, as in etcd */
+    AUTH_STEPS = WORK_STEPS / 4, /* a change of rights may look at all permissions or users */
+    ARENA_KEEP_BYTES = 1 << 20,  /* larger blocks are freed after their reply */
+    SLOW_MS = 100,               /* the limit of etcd_server_slow_apply_total, as in etcd */
 };
 
 /* The entry that is being applied. */
@@ -221,6 +222,7 @@ static int apply_decoded(
     case ENTRY_ALARM:
         return alarm_rules_apply(s, e, &reply->alarms);
     case ENTRY_AUTH:
+        s->apply->steps -= MIN(s->apply->steps, (size_t)AUTH_STEPS);
         err = access_apply(s, e);
         if (err == 0 && s->env->observer != NULL) {
             s->env->observer->auth(s->env->data, s->applied + 1, e);

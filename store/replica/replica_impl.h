@@ -24,8 +24,8 @@
  * must not wait for long. */
 enum {
     /* Keys to read or change in a slice of entries or of a txn. A larger entry blocks the keyspace
-     * until its end, so its slices may take two or three milliseconds. */
-    WORK_STEPS = 4000,
+     * until its end. */
+    WORK_STEPS = 2000,
     /* Keys to read in a slice of a large range. Smaller replies leave in a single piece. */
     RANGE_SLICE_KEYS = 1000,
     HASH_SLICE_BYTES = 512 << 10, /* a millisecond, also when no key is in the processor's cache */

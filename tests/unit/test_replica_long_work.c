@@ -9,7 +9,7 @@
 #include "replica_scene.h"
 #include "replica_snapshot.h"
 
-enum { KEYS = 30000, PART_KEYS = 1000, TURN_KEYS = 4000 };
+enum { KEYS = 15000, PART_KEYS = 1000, TURN_KEYS = 2000 };
 
 struct big {
     struct store_call call;
@@ -280,7 +280,7 @@ TEST(long_work, no_entry_is_applied_during_a_txn_that_reads)
 {
     struct sim_call del = {
         .call = {.kind = STORE_DELETE,
-            .del = {.key = BYTES_LITERAL("/029"), .range_end = BYTES_LITERAL("0")}}};
+            .del = {.key = BYTES_LITERAL("/014"), .range_end = BYTES_LITERAL("0")}}};
     struct big b = {.other = &del};
     struct sim s;
     size_t leader;

@@ -1,0 +1,92 @@
+"""Large values, many keys, and the other things that grow with a store."""
+
+import json
+
+from meter import Grpc, field
+
+from cluster import b64  # pylint: disable=wrong-import-order
+
+ALL = field(1, b"d/") + field(2, b"d0")
+BY_VALUE, BY_MOD = field(5, 1) + field(6, 4), field(5, 2) + field(6, 3)
+
+
+def keys(n):
+    return [b"d/key%07d" % i for i in range(n)]
+
+
+def case_large_value(meter):
+    value = b"v" * 1_500_000
+    with meter.cluster() as cluster, cluster.members[0].client() as client:
+        c = Grpc(cluster.members[0])
+        with meter.step("a put of 1.5 MB"):
+            c.call("KV/Put", field(1, b"k") + field(2, value))
+        with meter.step("a get of 1.5 MB"):
+            assert value in c.call("KV/Range", field(1, b"k"))
+        with meter.step("a put of 1.5 MB in JSON"):
+            client.put("k", value)
+        with meter.step("a get of 1.5 MB in JSON"):
+            assert client.range("k")["kvs"][0]["value"] == b64(value)
+
+
+def case_reads(meter):
+    n = meter.size(300_000)
+    with meter.cluster() as cluster, cluster.members[0].client(60) as client:
+        c = Grpc(cluster.members[0])
+        with meter.step(f"a load of {n} keys by txns"):
+            c.load(keys(n), b"value")
+        for name, more in ("", b""), (" by value", BY_VALUE), (" by revision", BY_MOD):
+            with meter.step(f"a range of {n} keys{name}"):
+                assert c.call("KV/Range", ALL + more).count(b"d/key") == n
+        with meter.step(f"a count of {n} keys"):
+            assert c.call("KV/Range", ALL + field(9, 1)).endswith(field(4, n))
+        with meter.step(f"a range of {n // 5} keys in JSON"):
+            assert len(client.range("d/", "d0", limit=n // 5)["kvs"]) == n // 5
+        some = ALL + field(3, min(n, 900))
+        with meter.step("a txn with 128 ranges of 900 keys"):
+            reply = c.call("KV/Txn", field(2, field(1, some)) * 128)
+            assert reply.count(b"d/key") == 128 * min(n, 900)
+        with meter.step("200 ranges of 900 keys at once"):
+            for stream in [c.start("KV/Range", some) for _ in range(200)]:
+                assert c.reply(stream).count(b"d/key") == min(n, 900)
+
+
+def case_upkeep(meter):
+    n = meter.size(200_000)
+    with meter.cluster() as cluster, cluster.members[0].client(60) as client:
+        c = Grpc(cluster.members[0])
+        c.load(keys(n), bytes(100))
+        with meter.step(f"a hash of {n} keys"):
+            assert "hash" in client.call("/v3/maintenance/hashkv", {})
+        with meter.step(f"a backup of {n} keys"):
+            assert len(c.call("Maintenance/Snapshot", b"")) > n * 100
+        with meter.step(f"a search in the journal of {n} keys"):
+            assert b64("d/key0000000") not in str(client.call("/v3/journal/log", {"key": b64("x")}))
+            assert len(str(client.call("/v3/journal/log", {
+                "key": b64("d/"), "range_end": b64("d0"), "limit": n}))) > 1000
+        with meter.step(f"a delete of {n} keys with their values"):
+            assert c.call("KV/DeleteRange", ALL + field(3, 1)).count(b"d/key") == n
+        with meter.step(f"a compaction of {n} keys, and a defragmentation"):
+            revision = client.put("k", "v")["header"]["revision"]
+            client.call("/v3/kv/compaction", {"revision": revision, "physical": True})
+            client.call("/v3/maintenance/defragment", {})
+
+
+def case_metrics(meter):
+    n = meter.size(10_000)
+    record = json.dumps({"host": "h", "version": "1.0.0", "states": {"ok": 5}}).encode()
+    with meter.cluster() as cluster:
+        Grpc(cluster.members[0]).load([b"_decree/hosts/%d" % i for i in range(n)], record)
+        with meter.step(f"/metrics with {n} hosts"):
+            assert cluster.members[0].metrics()["decree_hosts"] == n
+
+
+def case_permissions(meter):
+    n = meter.size(20_000)
+    with meter.cluster() as cluster:
+        c = Grpc(cluster.members[0])
+        c.call("Auth/RoleAdd", field(1, b"r"))
+        with meter.step(f"{n} grants to a role"):
+            c.calls("Auth/RoleGrantPermission",
+                    [field(1, b"r") + field(2, field(2, key)) for key in reversed(keys(n))])
+        with meter.step(f"a list of {n} permissions"):
+            assert c.call("Auth/RoleGet", field(1, b"r")).count(b"d/key") == n
