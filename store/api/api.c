@@ -4,13 +4,13 @@
 #include <sys/resource.h>
 
 #include "api_impl.h"
-#include "auth.h"
 #include "conn_tls.h"
 #include "h2.h"
 #include "login.h"
 #include "pages.h"
 #include "rpc.h"
 #include "v2.h"
+#include "watch_stream.h"
 
 enum {
     LEADERLESS_MS = 3000,      /* three times etcd's default */
@@ -159,22 +159,16 @@ static void resume_waiting(struct api *api)
  * gets none of the events that came after the change of rights. */
 static void check_watches(struct api *api)
 {
-    const struct auth *a = store_auth(api->store);
-    uint64_t seen = auth_revision(a) << 1 | auth_is_enabled(a); /* auth_enable keeps the revision */
-
-    if (api->auth_seen == seen) {
+    if (api->auth_seen == api_rights(api)) {
         return;
     }
-    api->auth_seen = seen;
+    api->auth_seen = api_rights(api);
     v2_check_guests(api->v2);
-    list_for_each (c, &api->conns) {
-        list_for_each_safe (it, &list_entry(c, struct conn, link)->exchanges) {
-            struct exchange *ex = list_entry(it, struct exchange, link);
+    watch_streams_check(api);
+    list_for_each_safe (it, &api->guarded) {
+        struct exchange *ex = list_entry(it, struct exchange, guarded);
 
-            if (ex->service != NULL && ex->service->rights_changed != NULL) {
-                ex->service->rights_changed(ex);
-            }
-        }
+        ex->service->rights_changed(ex);
     }
 }
 
@@ -211,6 +205,7 @@ bool api_flush(struct api *api)
     bool has_waits = v2_turn(api->v2);
 
     check_watches(api);
+    watch_streams_sweep(api);
     set_shares(api);
     api_make_room(api);
     list_init(&now);
@@ -228,7 +223,9 @@ bool api_flush(struct api *api)
     }
     resume_waiting(api);
     note_freed(api);
-    return serve_newcomers(api) || !list_empty(&api->dirty) || unchecked || has_pages || has_waits;
+    watch_streams_resume(api);
+    return serve_newcomers(api) || !list_empty(&api->dirty) || unchecked || has_pages ||
+        has_waits || !list_empty(&api->resuming) || !list_empty(&api->sweeping);
 }
 
 void api_recheck_certificates(struct api *api)
@@ -283,6 +280,10 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     list_init(&api->dirty);
     list_init(&api->leader_streams);
     list_init(&api->large_pages);
+    list_init(&api->guarded);
+    list_init(&api->watch_streams);
+    list_init(&api->sweeping);
+    list_init(&api->resuming);
     list_init(&api->pool);
     list_init(&api->room_waiting);
     backlog_init(&api->backlog);
@@ -341,6 +342,9 @@ static void close_all(struct api *api)
 {
     api->state = API_CLOSING;
     decree_assert(api->n_exchanges == 0 && api->n_large == 0);
+    while (!list_empty(&api->sweeping)) {
+        watch_streams_sweep(api);
+    }
     deadline_drop(&api->leader_check);
     deadline_drop(&api->pool_end);
     deadline_drop(&api->slow_login);

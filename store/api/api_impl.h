@@ -6,6 +6,7 @@
 
 #include "api.h"
 #include "api_limits.h"
+#include "auth.h"
 #include "backlog.h"
 #include "budget.h"
 #include "conn.h"
@@ -52,6 +53,9 @@ struct api {
     struct deadline leader_check; /* for leader_streams */
     struct list leader_streams;   /* streams with `hasleader`: struct exchange.rpc.queue_link */
     struct list large_pages;      /* requests that wait for pages_turn, by the same link */
+    struct list guarded;          /* exchange.guarded: requests for service.rights_changed */
+    struct list watch_streams, sweeping; /* watch streams without a sweep, and with a sweep */
+    struct list resuming;                /* watches that have room again */
     uint64_t grace_end_ms;
     struct deadline grace;    /* API_DRAINING: closes the last connections */
     struct list pool;         /* free exchanges for reuse */
@@ -107,6 +111,14 @@ static inline size_t api_calls_share(const struct api *api)
 static inline size_t api_conn_high(const struct api *api)
 {
     return api->held > WAITING_BYTES_MAX / 2 ? CONN_BYTES_LOW : CONN_BYTES_HIGH;
+}
+
+/* Changes with users and rights. auth_enable keeps their revision. */
+static inline uint64_t api_rights(const struct api *api)
+{
+    const struct auth *a = store_auth(api->store);
+
+    return auth_revision(a) << 1 | auth_is_enabled(a);
 }
 
 /* Memory of all requests and replies. */

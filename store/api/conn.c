@@ -100,6 +100,7 @@ static void end_requests(struct conn *c)
     while (!list_empty(&c->exchanges)) {
         exchange_free(list_entry(c->exchanges.next, struct exchange, link));
     }
+    watch_streams_drained(c); /* watches of ended streams may live longer than c */
 }
 
 void conn_close(struct conn *c)
@@ -293,6 +294,7 @@ void conn_mark_dirty(struct conn *c)
 }
 
 static void update_reading(struct conn *c);
+static void close_in_turn(struct conn *c);
 
 static void on_written(uv_write_t *write, int status)
 {
@@ -305,7 +307,7 @@ static void on_written(uv_write_t *write, int status)
         return;
     }
     if (status < 0) {
-        conn_close(c);
+        close_in_turn(c);
         return;
     }
     drop_sent(c, n);
@@ -490,7 +492,7 @@ size_t conn_flush(struct conn *c)
     } else if (c->h1 != NULL && c->state == CONN_H1) {
         h1_serve(c->h1);
     }
-    while (c->writing == 0 && c->state < CONN_LINGERING) {
+    while (c->writing == 0 && c->state < CONN_LINGERING && !c->has_left) {
         bool empty;
         int r;
 
@@ -504,7 +506,7 @@ size_t conn_flush(struct conn *c)
             r = push(c);
         }
         if (r < 0) {
-            conn_close(c);
+            close_in_turn(c);
         } else if (empty) {
             if (c->state == CONN_FLUSHING && c->tls != NULL && conn_tls_end(c->tls)) {
                 continue;
@@ -615,19 +617,31 @@ static int receive(struct conn *c, struct bytes b)
     return rc;
 }
 
+/* A connection with many streams ends some of them, and waits for its next turn. */
+static void leave(struct conn *c)
+{
+    if (c->h2 != NULL && h2_shed(c->h2)) {
+        list_add_tail(&c->api->newcomers.begun, &c->newcomer);
+    } else {
+        conn_close(c);
+    }
+}
+
 /* Thousands of clients may also leave at once, so they take turns with the newcomers. */
 static void close_in_turn(struct conn *c)
 {
     uint64_t begin_ns = uv_hrtime();
 
-    if (c->state >= CONN_FLUSHING || c->state == CONN_SNIFFING ||
-        newcomers_admit(&c->api->newcomers, &c->newcomer, true)) {
+    if (c->state >= CONN_FLUSHING || c->state == CONN_SNIFFING) {
         conn_close(c);
-        c->api->newcomers.turn_ns += uv_hrtime() - begin_ns;
-    } else {
+    } else if (!c->has_left) {
         c->has_left = true;
         stop_reading(c);
+        if (newcomers_admit(&c->api->newcomers, &c->newcomer, true)) {
+            leave(c);
+        }
     }
+    c->api->newcomers.turn_ns += uv_hrtime() - begin_ns;
 }
 
 /* n: the result of a read into the server's buffer. */
@@ -674,7 +688,7 @@ static void take_read(struct conn *c, ssize_t n)
         conn_finish(c);
         return;
     }
-    c->busy = c->turn_requests - before >= REQUESTS_BUSY;
+    c->busy = c->turn_requests - before >= REQUESTS_BUSY || n < READ_BUSY_BYTES;
     api_make_room(c->api);
     if (c->state < CONN_FLUSHING) {
         update_reading(c);
@@ -719,7 +733,7 @@ void conn_take_turn(struct conn *c)
     uint64_t begin_ns = uv_hrtime();
 
     if (c->has_left) {
-        conn_close(c);
+        leave(c);
     } else {
         read_now(c);
     }

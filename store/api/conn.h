@@ -48,10 +48,10 @@ struct conn {
     bool has_left; /* the client has closed its side; the connection waits in api->newcomers */
     bool accepted; /* budget_id is valid */
     bool is_draining;
-    bool has_lost;                /* has lost something in a budget, which is logged once */
-    bool busy;                    /* the last read brought many requests */
-    size_t turn_requests;         /* requests begun in this iteration */
-    size_t pieces;                /* pieces of bodies, besides the first of each */
+    bool has_lost;        /* has lost something in a budget, which is logged once */
+    bool busy;            /* the last read shows no large body: the next may bring many requests */
+    size_t turn_requests; /* requests begun in this iteration */
+    size_t pieces;        /* pieces of bodies, besides the first of each */
     size_t turn_read, turn_write; /* bytes read and written in this iteration */
     struct deadline deadline;
     uint64_t limit_ms; /* the time for which `deadline` was set; 0: none */

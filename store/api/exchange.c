@@ -29,6 +29,7 @@ static void exchange_reset(struct exchange *ex)
     ex->out = out;
     ex->v2 = v2;
     list_init(&ex->link);
+    list_init(&ex->guarded);
     list_init(&ex->throttled);
     list_init(&ex->backlog_link);
     list_init(&ex->rpc.queue_link);
@@ -132,6 +133,7 @@ void exchange_free(struct exchange *ex)
     deadline_drop(&ex->deadline);
     list_del(&ex->link);
     list_del(&ex->rpc.queue_link);
+    list_del(&ex->guarded);
     list_del(&ex->throttled);
     list_del(&ex->backlog_link);
     segq_clear(&ex->out);
@@ -296,6 +298,9 @@ void exchange_route(struct exchange *ex)
     ex->service = route(ex);
     if (ex->service != &v2_service) {
         v2_request_free(TAKE_PTR(ex->v2)); /* a watch would keep it, and count it nowhere */
+    }
+    if (ex->service->rights_changed != NULL) {
+        list_add_tail(&ex->api->guarded, &ex->guarded);
     }
     ex->service->start(ex);
 }

@@ -167,6 +167,7 @@ struct exchange {
     bool is_watch;                  /* `out` counts in conn->events, not in conn->replies */
     bool has_lost;                  /* a budget was short: counts in conn->n_lost */
     bool has_pass;                  /* the backlog has admitted it */
+    struct list guarded;            /* in api->guarded */
     struct list backlog_link;       /* backlog.h */
 
     struct rpc rpc;

@@ -9,7 +9,7 @@
 #include "api_impl.h"
 #include "v2.h"
 
-enum { NV_MAX = 4 };
+enum { NV_MAX = 4, SHED_STREAMS = 32 };
 
 struct h2 {
     struct conn *conn;
@@ -79,7 +79,7 @@ static int on_send_data(nghttp2_session *session _unused_, nghttp2_frame *frame 
     struct h2 *h = user_data;
     struct exchange *ex = source->ptr;
 
-    if (n > ex->out.bytes) {
+    if (n > ex->out.bytes || h->conn->has_left) {
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE; /* it has lost its reply: resets the stream */
     }
     if (h->conn->out.bytes >= WRITE_CHUNK_BYTES) {
@@ -548,6 +548,23 @@ int h2_pull(struct h2 *h)
         conn_finish(h->conn);
     }
     return 0;
+}
+
+/* nghttp2 frees a stream when it has sent the stream's reset. The newest streams go first, so that
+ * no waiter gets a lock from an older waiter of the same connection. */
+bool h2_shed(struct h2 *h)
+{
+    struct list *all = &h->conn->exchanges, *it = all->prev;
+    const uint8_t *dropped;
+    size_t n = 0, frames = 0;
+
+    for (; it != all && n < SHED_STREAMS; it = it->prev, n++) {
+        reset(h, list_entry(it, struct exchange, link)->stream_id, NGHTTP2_CANCEL);
+    }
+    while (it != all && frames < 2 * n && nghttp2_session_mem_send(h->session, &dropped) > 0) {
+        frames++;
+    }
+    return frames > 0;
 }
 
 bool h2_is_established(const struct h2 *h)

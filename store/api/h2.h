@@ -27,5 +27,7 @@ bool h2_is_established(const struct h2 *h);
 /* Sends GOAWAY: the client may open no new streams, and the connection closes after the last open
  * stream. The second call closes it at once. */
 void h2_drain(struct h2 *h);
+/* The client has left: ends some streams. False: few are left, or only h2_free can end them. */
+bool h2_shed(struct h2 *h);
 
 #endif

@@ -425,6 +425,7 @@ void rpc_start_stream(struct exchange *ex)
     arm_timeout(ex);
     login_keep(ex);
     if (rpc->method->kind == METHOD_WATCH) {
+        list_del(&ex->guarded); /* watch_streams_check takes over */
         ex->is_watch = true;
         rpc->watch = watch_stream_new(ex);
     }
@@ -584,7 +585,7 @@ const struct service rpc_service = {
     .overloaded = rpc_overloaded,
     .resume = rpc_resume,
     .stop = rpc_stop_stream,
-    .rights_changed = rpc_check_watches,
+    .rights_changed = rpc_check_lock,
     .gone = rpc_gone,
 };
 
@@ -596,28 +597,24 @@ void rpc_stop_stream(struct exchange *ex)
     }
 }
 
-/* What already waits for the client may contain events of such a watch, mixed with other events. So
- * the stream is cut off then, and the client watches again what it still may. */
-void rpc_check_watches(struct exchange *ex)
+void rpc_cut_off(struct exchange *ex)
 {
-    int err = lock_call_waits(ex->rpc.lock) ? lock_call_check_rights(ex->rpc.lock) : 0;
-
-    if (err == 0 && (ex->done || ex->rpc.watch == NULL || watch_stream_is_allowed(ex->rpc.watch))) {
-        return;
-    }
-    if (ex->out.bytes == 0 && err < 0) {
-        rpc_fail(ex, err);
-        return;
-    }
-    if (ex->out.bytes == 0) {
-        watch_stream_end_forbidden(ex->rpc.watch);
-        return;
-    }
     rpc_release(ex);
     rpc_count_end(ex, GRPC_PERMISSION_DENIED);
     segq_clear(&ex->out);
     exchange_count(ex);
     ex->transport->abort(ex);
+}
+
+void rpc_check_lock(struct exchange *ex)
+{
+    int err = lock_call_waits(ex->rpc.lock) ? lock_call_check_rights(ex->rpc.lock) : 0;
+
+    if (err < 0 && ex->out.bytes == 0) {
+        rpc_fail(ex, err);
+    } else if (err < 0) {
+        rpc_cut_off(ex);
+    }
 }
 
 void rpc_check_leader(struct deadline *leader_check)

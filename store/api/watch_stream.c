@@ -1,4 +1,7 @@
-/* The watches of a stream: requests, events, and progress messages. */
+/* The watches of a stream: requests, events, and progress messages.
+ *
+ * A stream may have 100,000 watches. Work on all of them is a sweep, which visits some watches in
+ * each loop iteration: to check their rights, to prove progress, or to free them. */
 #include "watch_stream.h"
 
 #include "api_impl.h"
@@ -10,7 +13,10 @@
 #include "rpc.h"
 
 enum {
-    ID_NONE = -1,          /* the watch id of responses which concern no single watch */
+    ID_NONE = -1,         /* the watch id of responses which concern no single watch */
+    FEW_WATCHES = 32,     /* they need no sweep */
+    TURN_NS = 500 * 1000, /* for sweeps in an iteration */
+    RESUMED_TURN_MAX = 2000,
     RUN_BYTES = 16 * 1024, /* of small events in a piece of struct pieces */
 };
 
@@ -24,7 +30,9 @@ struct pieces {
 
 struct watch {
     struct hmap_node node; /* in stream->watches by id */
-    struct list full;      /* in stream->full or conn->full_watches while the watcher has no room */
+    struct list link;      /* in stream->swept or stream->unswept */
+    struct list
+        full; /* while it has no room: in stream->full, conn->full_watches or api->resuming */
     struct watch_stream *stream;
     struct watcher watcher;
     int64_t id;
@@ -36,10 +44,19 @@ struct watch {
 };
 
 struct watch_stream {
-    struct exchange *ex;
+    struct api *api;
+    struct exchange *ex; /* NULL: the stream has ended, and a sweep frees its watches */
+    struct list link;    /* in api->watch_streams or api->sweeping */
     struct hmap watches;
+    struct list swept, unswept;
     int64_t next_id;
     struct list full;
+    size_t usual_bytes, more_bytes; /* see count */
+    uint64_t rights_seen;  /* the sweep checks the watches against these users and rights ... */
+    bool rights_checked;   /* ... and has finished */
+    bool has_old_output;   /* from before the change of rights */
+    bool wants_progress;   /* a request waits for the sweep */
+    int64_t held_revision; /* the progress that the sweep proves; later events wait. 0: none */
 };
 
 static struct watch *watch_of(struct watcher *w)
@@ -49,7 +66,7 @@ static struct watch *watch_of(struct watcher *w)
 
 static struct api *api_of(const struct watch_stream *s)
 {
-    return s->ex->api;
+    return s->api;
 }
 
 /* ---- responses ---- */
@@ -66,6 +83,28 @@ static void answer(struct watch_stream *s, struct watch_response r)
 static struct watch_response response(struct watch_stream *s, int64_t id)
 {
     return (struct watch_response){.header = store_header(api_of(s)->store), .watch_id = id};
+}
+
+/* ---- rights ---- */
+
+static int check(const struct watch *w)
+{
+    return login_may_read(w->stream->ex, w->watcher.key, w->watcher.range_end);
+}
+
+/* The store may still call such a watch, also between the parts of a revision. */
+static bool has_ended(const struct watch *w)
+{
+    return w->stream->ex == NULL;
+}
+
+/* Does the watch have to wait for a sweep, or end in a sweep? */
+static bool is_held(const struct watch *w)
+{
+    const struct watch_stream *s = w->stream;
+
+    return has_ended(w) || s->held_revision != 0 ||
+        ((!s->rights_checked || s->rights_seen != api_rights(s->api)) && check(w) < 0);
 }
 
 /* ---- events ---- */
@@ -133,7 +172,7 @@ static bool wait_if_full(struct watch *w)
 {
     struct watch_stream *s = w->stream;
 
-    if (s->ex->out.bytes > WATCH_OUTPUT_HIGH) {
+    if (is_held(w) || s->ex->out.bytes > WATCH_OUTPUT_HIGH) {
         list_add_tail(&s->full, &w->full);
     } else if (!conn_has_room(s)) {
         list_add_tail(&s->ex->conn->full_watches, &w->full);
@@ -196,6 +235,9 @@ static bool on_part(struct watcher *watcher, struct watch_event *const *events, 
     struct watch *w = watch_of(watcher);
     struct pieces *p = w->pieces = w->pieces != NULL ? w->pieces : xcalloc(1, sizeof(*p));
 
+    if (has_ended(w)) {
+        return false;
+    }
     for (size_t i = 0; i < n; i++) {
         struct buf *event = encoded(w->stream, events[i], watcher->prev_kv);
 
@@ -245,6 +287,9 @@ static bool on_events(
 {
     struct watch *w = watch_of(watcher);
 
+    if (has_ended(w)) {
+        return false;
+    }
     if (w->pieces != NULL) {
         (void)on_part(watcher, events, n);
         end_run(w->pieces);
@@ -257,26 +302,35 @@ static bool on_events(
     return !wait_if_full(w);
 }
 
+static void set_counted(struct watch_stream *s, size_t usual, size_t more)
+{
+    struct conn *c = s->ex->conn;
+
+    budget_resize(s->api->budgets, c->budget_id, BUDGET_STREAMS, s->usual_bytes, usual);
+    conn_hold(c, &c->keys, s->more_bytes, more);
+    s->usual_bytes = usual;
+    s->more_bytes = more;
+}
+
 /* Counts an idle watch among the streams. Keys which are longer than usual count as memory that the
  * connection holds: some thousand watches of 64 KiB are no normal use. */
 static void count(struct watch *w, bool is_there)
 {
-    struct conn *c = w->stream->ex->conn;
+    struct watch_stream *s = w->stream;
     size_t keys = w->watcher.key.len + w->watcher.range_end.len;
     size_t usual = MIN(keys, (size_t)WATCH_KEY_BYTES), more = keys - usual;
 
     usual += sizeof(*w);
-    budget_resize(
-        c->api->budgets, c->budget_id, BUDGET_STREAMS, is_there ? 0 : usual, is_there ? usual : 0);
-    conn_hold(c, &c->keys, is_there ? 0 : more, is_there ? more : 0);
+    set_counted(s, is_there ? s->usual_bytes + usual : s->usual_bytes - usual,
+        is_there ? s->more_bytes + more : s->more_bytes - more);
 }
 
-/* The store and the stream must not have the watch any more. */
 static void watch_free(struct watch *w)
 {
+    store_watch_remove(api_of(w->stream)->store, &w->watcher);
+    list_del(&w->link);
     list_del(&w->full);
     deadline_drop(&w->tick);
-    count(w, false);
     pieces_free(w->pieces);
     free(w);
 }
@@ -284,6 +338,7 @@ static void watch_free(struct watch *w)
 static void forget(struct watch *w)
 {
     hmap_remove(&w->stream->watches, &w->node);
+    count(w, false);
     watch_free(w);
 }
 
@@ -297,6 +352,9 @@ static void on_end(struct watcher *watcher, enum watch_end why)
         xasprintf("%s; the oldest revision left is %" PRId64, err_text(DECREE_ECOMPACTED), oldest);
 
     decree_assert(why == WATCH_COMPACTED);
+    if (ex == NULL) {
+        return;
+    }
     r.header.revision = 0; /* as in etcd, which sends compact_revision instead */
     r.canceled = true;
     r.compact_revision = oldest;
@@ -334,7 +392,7 @@ static void on_tick(struct deadline *tick)
     struct watch *w = container_of(tick, struct watch, tick);
     struct watch_response r = response(w->stream, w->id);
 
-    if (w->idle && is_synced(w, r.header.revision) &&
+    if (w->idle && !is_held(w) && is_synced(w, r.header.revision) &&
         w->stream->ex->out.bytes <= WATCH_OUTPUT_HIGH) {
         answer(w->stream, r);
     }
@@ -342,12 +400,45 @@ static void on_tick(struct deadline *tick)
     arm_tick(w);
 }
 
+/* Visits all watches again, also if a sweep is under way. */
+static void begin_sweep(struct watch_stream *s)
+{
+    list_splice_tail(&s->unswept, &s->swept);
+    list_del(&s->link);
+    list_add_tail(&s->api->sweeping, &s->link);
+}
+
+static void note_rights(struct watch_stream *s)
+{
+    if (s->rights_seen != api_rights(s->api)) {
+        s->rights_seen = api_rights(s->api);
+        s->rights_checked = false;
+        s->has_old_output = s->ex->out.bytes != 0;
+        begin_sweep(s);
+    }
+}
+
+static void release_events(struct watch_stream *s)
+{
+    s->wants_progress = false;
+    s->held_revision = 0;
+    watch_stream_drained(s);
+}
+
 /* Progress must never overtake events. So the answer is silence while any watch of the stream is
- * behind, and the client asks again. */
+ * behind, and the client asks again. All requests during a sweep share its answer. */
 static void progress(struct watch_stream *s)
 {
     struct watch_response r = response(s, ID_NONE);
 
+    if (s->wants_progress) {
+        return;
+    }
+    if (s->watches.count > FEW_WATCHES) {
+        s->wants_progress = true;
+        begin_sweep(s);
+        return;
+    }
     for (struct hmap_node *n = hmap_iter(&s->watches, NULL); n != NULL;
          n = hmap_iter(&s->watches, n)) {
         if (!is_synced(container_of(n, struct watch, node), r.header.revision)) {
@@ -395,28 +486,11 @@ static const char *refusal(const struct watch_stream *s, const Etcdserverpb__Wat
     return NULL;
 }
 
-/* ---- rights ---- */
-
 /* The reason as etcd's clients know it: with the code in front. */
 static char *reason_text(int err)
 {
     return xasprintf(
         "rpc error: code = %s desc = %s", grpc_statuses[err_grpc_status(err)].name, err_text(err));
-}
-
-static int check(const struct watch *w)
-{
-    return login_may_read(w->stream->ex, w->watcher.key, w->watcher.range_end);
-}
-
-bool watch_stream_is_allowed(const struct watch_stream *s)
-{
-    struct hmap_node *n = hmap_iter(&s->watches, NULL);
-
-    while (n != NULL && check(container_of(n, struct watch, node)) == 0) {
-        n = hmap_iter(&s->watches, n);
-    }
-    return n == NULL;
 }
 
 static void end_forbidden(struct watch *w, int err)
@@ -425,35 +499,20 @@ static void end_forbidden(struct watch *w, int err)
     struct watch_response r = response(s, w->id);
     _cleanup_free_ char *text = reason_text(err);
 
-    store_watch_remove(api_of(s)->store, &w->watcher);
     forget(w);
     r.canceled = true;
     r.cancel_reason = text;
     answer(s, r);
 }
 
-void watch_stream_end_forbidden(struct watch_stream *s)
-{
-    struct hmap_node *n = hmap_iter(&s->watches, NULL);
-
-    while (n != NULL) {
-        struct watch *w = container_of(n, struct watch, node);
-        int err = check(w);
-
-        if (err < 0) {
-            end_forbidden(w, err);
-            n = NULL; /* the table has changed: begin again */
-        }
-        n = hmap_iter(&s->watches, n);
-    }
-}
-
-/* ---- create ---- */
-
+/* Ids count up, as in etcd. But the client may have taken very many ids itself: random jumps find a
+ * free id in a few tries. */
 static int64_t pick_id(struct watch_stream *s)
 {
-    while (find(s, s->next_id) != NULL) {
-        s->next_id++;
+    for (size_t tries = 0; find(s, s->next_id) != NULL; tries++) {
+        s->next_id += tries < FEW_WATCHES
+            ? 1
+            : (int64_t)(hmap_hash_u64(uv_hrtime()) % (4 * s->watches.count));
     }
     return s->next_id++;
 }
@@ -510,6 +569,7 @@ static void create(struct watch_stream *s, const Etcdserverpb__WatchCreateReques
         refuse(s, why);
         return;
     }
+    note_rights(s); /* rights_seen may come back: auth_enable keeps the revision */
     r.created = true;
     w = watch_new(s, m);
     err = check(w);
@@ -523,7 +583,12 @@ static void create(struct watch_stream *s, const Etcdserverpb__WatchCreateReques
     }
     w->id = m->watch_id != 0 ? m->watch_id : pick_id(s);
     hmap_insert(&s->watches, &w->node, hmap_hash_u64((uint64_t)w->id));
+    list_add_tail(&s->swept, &w->link);
     count(w, true);
+    if (s->wants_progress) { /* progress must not go back behind this response */
+        s->held_revision = 0;
+        begin_sweep(s);
+    }
     r.watch_id = w->id;
     answer(s, r); /* the response comes before all events */
     if (w->progress_notify) {
@@ -540,7 +605,6 @@ static void cancel(struct watch_stream *s, int64_t id)
     if (w == NULL) {
         return;
     }
-    store_watch_remove(api_of(s)->store, &w->watcher);
     forget(w);
     r.canceled = true;
     answer(s, r);
@@ -548,6 +612,7 @@ static void cancel(struct watch_stream *s, int64_t id)
 
 void watch_stream_request(struct watch_stream *s, const Etcdserverpb__WatchRequest *m)
 {
+    s->ex->conn->turn_requests++;
     switch (m->request_union_case) {
     case ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST:
         create(s, m->create_request);
@@ -569,24 +634,15 @@ struct watch_stream *watch_stream_new(struct exchange *ex)
 {
     struct watch_stream *s = xcalloc(1, sizeof(*s));
 
+    s->api = ex->api;
     s->ex = ex;
+    s->rights_seen = api_rights(s->api);
+    s->rights_checked = true;
+    list_init(&s->swept);
+    list_init(&s->unswept);
     list_init(&s->full);
+    list_add_tail(&s->api->watch_streams, &s->link);
     return s;
-}
-
-struct watch_stream *watch_stream_free(struct watch_stream *s)
-{
-    struct hmap_node *n;
-
-    while ((n = hmap_pop(&s->watches)) != NULL) {
-        struct watch *w = container_of(n, struct watch, node);
-
-        store_watch_remove(api_of(s)->store, &w->watcher);
-        watch_free(w);
-    }
-    hmap_deinit(&s->watches);
-    free(s);
-    return NULL;
 }
 
 bool watch_stream_is_empty(const struct watch_stream *s)
@@ -594,24 +650,126 @@ bool watch_stream_is_empty(const struct watch_stream *s)
     return s->watches.count == 0;
 }
 
-static void resume_all(struct list *full)
-{
-    while (!list_empty(full)) {
-        struct watch *w = list_entry(full->next, struct watch, full);
-
-        list_del(&w->full);
-        store_watch_resume(api_of(w->stream)->store, &w->watcher);
-    }
-}
-
 void watch_stream_drained(struct watch_stream *s)
 {
-    resume_all(&s->full);
+    if (s->held_revision == 0) {
+        list_splice_tail(&s->api->resuming, &s->full);
+    }
 }
 
 void watch_streams_drained(struct conn *c)
 {
-    if (c->events <= api_conn_high(c->api) / 2) {
-        resume_all(&c->full_watches);
+    if (c->events <= api_conn_high(c->api) / 2 || c->state >= CONN_LINGERING) {
+        list_splice_tail(&c->api->resuming, &c->full_watches);
+    }
+}
+
+/* ---- sweeps ---- */
+
+/* Returns false if the stream has ended. */
+static bool visit(struct watch *w)
+{
+    struct watch_stream *s = w->stream;
+    int err = s->rights_checked ? 0 : check(w);
+
+    list_del(&w->link);
+    list_add_tail(&s->swept, &w->link);
+    if (err < 0 && s->has_old_output) {
+        rpc_cut_off(s->ex);
+        return false;
+    }
+    if (err < 0) {
+        end_forbidden(w, err);
+    } else if (s->held_revision != 0 && !is_synced(w, s->held_revision) &&
+        (w->watcher.state != WATCHER_FULL || w->watcher.start_revision > s->held_revision ||
+            w->watcher.next_revision <= s->held_revision)) {
+        release_events(s); /* the watch lacks more than the held events */
+    }
+    return true;
+}
+
+static void end_sweep(struct watch_stream *s)
+{
+    if (s->held_revision != 0) {
+        struct watch_response r = response(s, ID_NONE);
+
+        r.header.revision = s->held_revision;
+        answer(s, r);
+    }
+    release_events(s);
+    s->rights_checked = true;
+    list_del(&s->link);
+    list_add_tail(&s->api->watch_streams, &s->link);
+}
+
+/* Goes on with the sweep of a stream that has not ended. */
+static void sweep(struct watch_stream *s)
+{
+    note_rights(s);
+    s->has_old_output = s->has_old_output && s->ex->out.bytes != 0;
+    if (s->wants_progress && s->held_revision == 0) {
+        s->held_revision = store_header(s->api->store).revision;
+    }
+    for (size_t i = 0; i < FEW_WATCHES && !list_empty(&s->unswept); i++) {
+        if (!visit(list_entry(s->unswept.next, struct watch, link))) {
+            return;
+        }
+    }
+    if (list_empty(&s->unswept)) {
+        end_sweep(s);
+    }
+}
+
+/* Frees some watches of a stream that has ended, and after the last watch the stream. */
+static void sweep_ended(struct watch_stream *s)
+{
+    for (size_t i = 0; i < FEW_WATCHES && !list_empty(&s->unswept); i++) {
+        watch_free(list_entry(s->unswept.next, struct watch, link));
+    }
+    if (list_empty(&s->unswept)) {
+        list_del(&s->link);
+        free(s);
+    }
+}
+
+struct watch_stream *watch_stream_free(struct watch_stream *s)
+{
+    set_counted(s, 0, 0);
+    hmap_deinit(&s->watches);
+    s->ex = NULL;
+    begin_sweep(s);
+    sweep_ended(s);
+    return NULL;
+}
+
+void watch_streams_check(struct api *api)
+{
+    list_splice_tail(&api->sweeping, &api->watch_streams);
+}
+
+void watch_streams_sweep(struct api *api)
+{
+    uint64_t end_ns = list_empty(&api->sweeping) ? 0 : uv_hrtime() + TURN_NS;
+
+    while (!list_empty(&api->sweeping) && uv_hrtime() < end_ns) {
+        struct watch_stream *s = list_entry(api->sweeping.next, struct watch_stream, link);
+
+        list_del(&s->link);
+        list_add_tail(&api->sweeping, &s->link); /* streams take turns */
+        if (s->ex != NULL) {
+            sweep(s);
+        } else {
+            sweep_ended(s);
+        }
+    }
+}
+
+void watch_streams_resume(struct api *api)
+{
+    for (size_t i = 0; i < RESUMED_TURN_MAX && !list_empty(&api->resuming); i++) {
+        struct watch *w = list_entry(api->resuming.next, struct watch, full);
+
+        list_del(&w->full);
+        store_watch_resume(api->store, &w->watcher);
     }
 }

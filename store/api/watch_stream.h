@@ -13,7 +13,7 @@
 struct watch_stream;
 
 struct watch_stream *watch_stream_new(struct exchange *ex);
-/* Removes all watchers from the store. Returns NULL. */
+/* The stream sends nothing more. If it has many watchers, sweeps remove them. Returns NULL. */
 struct watch_stream *watch_stream_free(struct watch_stream *s);
 /* True if the stream has no watch. */
 bool watch_stream_is_empty(const struct watch_stream *s);
@@ -25,9 +25,11 @@ void watch_stream_drained(struct watch_stream *s);
 /* Resumes watchers which the limit of their connection has stopped, if it has room again. */
 void watch_streams_drained(struct conn *c);
 
-/* Whether the user may still read what all watches show. */
-bool watch_stream_is_allowed(const struct watch_stream *s);
-/* Ends the watches that the user may not have any more. */
-void watch_stream_end_forbidden(struct watch_stream *s);
+/* Users or rights have changed. Sweeps will end the watches that are not allowed any more, which
+ * get no events until then. */
+void watch_streams_check(struct api *api);
+/* Do the work of a loop iteration on api->sweeping, and on api->resuming. */
+void watch_streams_sweep(struct api *api);
+void watch_streams_resume(struct api *api);
 
 #endif

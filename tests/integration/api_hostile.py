@@ -462,6 +462,53 @@ class Hostile(unittest.TestCase):
     def watch(self, **fields):
         return api_server.Stream(self.port, "/v3/watch", {"create_request": fields})
 
+    def test_progress_of_many_watches_keeps_its_place_among_events(self):
+        c, answers = H2(self.port, window=2**30), bytearray()
+        c.send(h2(WINDOW_UPDATE, 0, 0, struct.pack(">I", 2**30)) +
+               h2(HEADERS, END_HEADERS, 1, grpc_headers(b"/v3/watch").replace(b"/grpc", b"/json")))
+
+        def lines_after(text, n):
+            c.send(h2(DATA, 0, 1, text.encode()))
+            while answers.count(b"\n") < n:
+                answers.extend(c.until(DATA, 1)[3])
+
+        for i in range(100):
+            lines_after(json.dumps({"create_request": {"key": b64(f"k{i}")}}) * 200, 200 * (i + 1))
+        lines_after(json.dumps({"create_request": {"key": b64("hot")}}), 20001)
+        answers.clear()
+        lines_after('{"progress_request":{}}', 1)
+        for i in range(20):
+            lines_after('{"progress_request":{}}', 0)
+            last = api_server.post(self.port, "/v3/kv/put", {"key": b64("hot")})[1]["header"]
+        while b'"mod_revision":"%b"' % last["revision"].encode() not in answers:
+            lines_after(" ", answers.count(b"\n") + 1)
+        seen = int(last["revision"]) - 20
+        for result in (json.loads(line)["result"] for line in answers.split(b"\n")[:-1]):
+            for event in result.get("events", []):
+                seen += 1
+                self.assertEqual(int(event["kv"]["mod_revision"]), seen)
+            if "events" not in result:
+                self.assertEqual(int(result["header"]["revision"]), seen)
+        c.close()
+
+    def test_many_watches_of_an_ended_stream_get_no_events_and_go(self):
+        w = api_server.Stream(self.port, "/v3/watch", "".join(
+            json.dumps({"create_request": {"key": b64(f"k{i}")}}) for i in range(5000)))
+        self.assertTrue(all(w.line()["result"]["created"] for _ in range(5000)))
+        w.answer.close()
+        w.close()
+        api_server.post(self.port, "/v3/kv/put", {"key": b64("k4999")})
+        until(10, "the watchers are gone", lambda: self.has_watchers(0))
+
+    def test_many_streams_of_a_closed_connection_go(self):
+        c = H2(self.port, window=0)
+        c.send(b"".join(request(2 * i + 1, b"/etcdserverpb.Watch/Watch",
+                                frame(field(1, field(1, b"k"))), end=False) for i in range(3000)))
+        until(10, "the watchers are there", lambda: self.has_watchers(3000))
+        c.close()
+        api_server.post(self.port, "/v3/kv/put", {"key": b64("k")})
+        until(10, "the watchers are gone", lambda: self.has_watchers(0))
+
     def test_slow_watcher_is_bounded_and_loses_nothing(self):
         slow = socket.create_connection(("127.0.0.1", self.port), 5)
         body = json.dumps({"create_request": {"key": b64("s")}}).encode()
