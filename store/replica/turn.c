@@ -84,6 +84,7 @@ static void step_raft(struct store *s)
         read_rounds_begin(s);
         links_update(s); /* before the first message to a new member */
         if (!take_update(s) && s->commit <= s->applied) {
+            reads_release(s); /* their round may have ended while the keyspace was closed */
             return;
         }
         apply_committed(s);

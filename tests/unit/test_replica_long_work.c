@@ -219,6 +219,23 @@ TEST(long_work, small_reads_go_before_large_txns)
     sim_deinit(&s);
 }
 
+TEST(long_work, a_read_that_came_during_a_large_txn_needs_no_other_call_to_wake_it)
+{
+    struct sim_call get = get_one();
+    struct big b = {0};
+    struct sim s;
+    size_t leader;
+
+    start(&s, 1, &leader);
+    read_all(&s, leader, &b, false);
+    run_into(&s, &b);
+    get.call.range.serializable = false;
+    sim_submit(&s, leader, &get);
+    sim_settle(&s);
+    assert_true(b.done && get.done);
+    sim_deinit(&s);
+}
+
 TEST(long_work, a_write_is_applied_between_two_large_txns)
 {
     struct sim_call put = {.call = {.kind = STORE_PUT, .put = {.key = BYTES_LITERAL("x")}}};
@@ -420,7 +437,8 @@ TEST(long_work, a_received_snapshot_ends_long_work)
     replace_amidst(false);
 }
 
-TEST_MAIN(UNIT(long_work, heartbeats_are_sent_while_many_keys_are_deleted),
+TEST_MAIN(UNIT(long_work, a_read_that_came_during_a_large_txn_needs_no_other_call_to_wake_it),
+    UNIT(long_work, heartbeats_are_sent_while_many_keys_are_deleted),
     UNIT(long_work, a_follower_returns_the_deleted_keys_to_its_client),
     UNIT(long_work, a_large_txn_does_not_see_later_writes),
     UNIT(long_work, small_reads_go_before_large_txns),
