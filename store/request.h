@@ -190,6 +190,17 @@ struct auth_permission {
 
 /* ---- replies ---- */
 
+/* The bytes of keys and values. */
+static inline size_t kvs_bytes(const struct kv *kvs, size_t n)
+{
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        bytes += kvs[i].key.len + kvs[i].value.len;
+    }
+    return bytes;
+}
+
 struct range_reply {
     struct kv *kvs; /* without values for keys_only, none for count_only */
     size_t n_kvs;
@@ -200,6 +211,7 @@ struct range_reply {
 
 struct put_reply {
     bool has_prev;
+    bool in_parts; /* in a txn: prev also came earlier, in struct store_part */
     struct kv prev;
 };
 
@@ -256,7 +268,7 @@ struct lease_list_reply {
 /* A part of a large reply. The store delivers long lists in parts before the reply itself:
  *   - of a range: its first kvs; the reply has the rest;
  *   - of a delete: all its prevs;
- *   - of a txn: the kvs or prevs of each reply with in_parts set;
+ *   - of a txn: the kvs, prev or prevs of each reply with in_parts set;
  *   - of a time to live: all keys of the lease, as kvs without values;
  *   - of a list of leases: all its ids. */
 struct store_part {

@@ -70,9 +70,8 @@ static void range_fields(struct pbw *w, const struct range_reply *r)
 
 static void put_fields(struct pbw *w, const struct put_reply *r)
 {
-    if (r->has_prev) {
-        kv(w, 2, &r->prev);
-    }
+    static_assert(ENCODE_KVS == 2, "PutResponse.prev_kv has the same number");
+    kvs(w, ENCODE_KVS, r->in_parts, &r->prev, r->has_prev);
 }
 
 static void delete_fields(struct pbw *w, const struct delete_reply *r)
@@ -325,12 +324,7 @@ void encode_reply(struct pbw *w, enum store_kind kind, const struct store_reply 
 
 size_t encode_kvs_estimate(const struct kv *list, size_t n)
 {
-    size_t sum = 0;
-
-    for (size_t i = 0; i < n; i++) {
-        sum += list[i].key.len + list[i].value.len + KV_OVERHEAD;
-    }
-    return sum;
+    return kvs_bytes(list, n) + n * KV_OVERHEAD;
 }
 
 void encode_part(struct pbw *w, enum store_kind kind, unsigned field, const struct store_part *part)
@@ -363,6 +357,7 @@ static size_t txn_gaps(const struct txn_reply *r)
 
         n += o->kind == OP_TXN ? txn_gaps(&o->txn) : 0;
         n += o->kind == OP_RANGE && o->range.in_parts;
+        n += o->kind == OP_PUT && o->put.in_parts;
         n += o->kind == OP_DELETE && o->del.in_parts;
     }
     return n;
@@ -399,7 +394,7 @@ static size_t txn_estimate(const struct txn_reply *r)
             sum += encode_kvs_estimate(o->range.kvs, o->range.n_kvs);
             break;
         case OP_PUT:
-            sum += o->put.has_prev ? encode_kvs_estimate(&o->put.prev, 1) : 0;
+            sum += o->put.has_prev && !o->put.in_parts ? encode_kvs_estimate(&o->put.prev, 1) : 0;
             break;
         case OP_DELETE:
             sum += encode_kvs_estimate(o->del.prevs, o->del.n_prevs);

@@ -74,8 +74,8 @@ static inline int64_t write_revision(const struct write *w)
 /* Check for everything that can fail in a put. Nothing is changed. */
 int write_check_lease(const struct mvcc *m, int64_t lease);
 int write_check_ignored(const struct mvcc *m, const struct put_request *r);
-/* The request must have passed both checks. */
-void write_put(struct write *w, const struct put_request *r, struct put_reply *ret);
+/* The request must have passed both checks. Returns the bytes that it has copied. */
+size_t write_put(struct write *w, const struct put_request *r, struct put_reply *ret);
 /* The key must be live. */
 void write_delete_key(struct write *w, struct bytes key, enum mvcc_action action);
 

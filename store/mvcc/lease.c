@@ -7,14 +7,13 @@
 
 enum {
     REVOKE_KEY_STEPS = 3, /* a key is looked up in the lease, in the index and in the lease again */
-    REVOKE_STEP_BYTES = 256, /* its tombstone is a copy of the key */
 };
 
 /* ---- the table ---- */
 
 void lease_table_init(struct lease_table *t)
 {
-    decree_assert(t->n == 0);
+    decree_assert(t->by_id.count == 0);
     list_init(&t->all);
     list_init(&t->listers);
 }
@@ -26,27 +25,15 @@ void lease_table_deinit(struct lease_table *t)
     list_for_each_safe (it, &t->all) {
         free(list_entry(it, struct lease, link));
     }
-    for (size_t i = 0; i < LEASE_SHARDS; i++) {
-        hmap_deinit(&t->by_id[i]);
-    }
+    hmap_deinit(&t->by_id);
     free(t->heap);
-}
-
-/* Takes the high bits: the low bits choose the bucket. */
-static size_t shard_of(uint64_t hash)
-{
-    size_t shard = (size_t)(hash >> 56);
-
-    decree_assert(shard < LEASE_SHARDS);
-    return shard;
 }
 
 struct lease *lease_find(const struct lease_table *t, int64_t id)
 {
-    uint64_t hash = hmap_hash_u64((uint64_t)id);
-    struct hmap_node *node = hmap_first(&t->by_id[shard_of(hash)], hash);
+    struct hmap_node *node = hmap_first(&t->by_id, hmap_hash_u64((uint64_t)id));
 
-    decree_assert(t->n_heap <= t->n);
+    decree_assert(t->n_heap <= t->by_id.count);
     while (node != NULL && container_of(node, struct lease, node)->id != id) {
         node = hmap_next_same(node);
     }
@@ -118,15 +105,13 @@ static void set_timer(struct lease_table *t, struct lease *l, uint64_t timer_ms)
 struct lease *lease_add(struct lease_table *t, int64_t id, int64_t ttl_s, uint64_t now_ms)
 {
     struct lease *l = xcalloc(1, sizeof(*l));
-    uint64_t hash = hmap_hash_u64((uint64_t)id);
 
     decree_assert(id != 0);
     l->id = id;
     l->ttl_s = ttl_s;
     l->serial = t->next_serial++;
     list_add_tail(&t->all, &l->link);
-    t->n++;
-    hmap_insert(&t->by_id[shard_of(hash)], &l->node, hash);
+    hmap_insert(&t->by_id, &l->node, hmap_hash_u64((uint64_t)id));
     if (t->leading) {
         arm(t, l, now_ms + lease_ttl_ms(l));
     }
@@ -144,8 +129,7 @@ static void lease_remove(struct lease_table *t, struct lease *l)
         }
     }
     list_del(&l->link);
-    t->n--;
-    hmap_remove(&t->by_id[shard_of(l->node.hash)], &l->node);
+    hmap_remove(&t->by_id, &l->node);
     free(l);
 }
 
@@ -200,7 +184,7 @@ int work_revoke(struct mvcc_work *w)
         struct bytes key = lease_keys_from(&x->lease->keys, (struct bytes){0});
 
         write_delete_key(&w->write, key, x->expired ? MVCC_ACTION_EXPIRE : MVCC_ACTION_REVOKE);
-        work_spend(w, REVOKE_KEY_STEPS + key.len / REVOKE_STEP_BYTES);
+        work_spend(w, REVOKE_KEY_STEPS + key.len / WORK_STEP_BYTES);
     }
     lease_remove(&w->m->leases, x->lease);
     return 0;
@@ -254,8 +238,8 @@ uint64_t mvcc_lease_key_count(const struct mvcc *m, int64_t id)
 
 uint64_t mvcc_lease_count(const struct mvcc *m)
 {
-    decree_assert(m->leases.n_heap <= m->leases.n);
-    return m->leases.n;
+    decree_assert(m->leases.n_heap <= m->leases.by_id.count);
+    return m->leases.by_id.count;
 }
 
 /* ---- deadlines ---- */

@@ -29,8 +29,6 @@ struct lease {
 };
 
 enum {
-    LEASE_SHARDS =
-        256, /* a hash table grows in one piece, so the leases are in many small tables */
     /* The most deadlines per second after a change of leader: 3/4 of the 1,000 revokes per second
      * proposed by a leader. */
     LEASE_SPREAD_PER_SECOND = 750,
@@ -38,9 +36,8 @@ enum {
 
 struct lease_table {
     struct list all; /* owns the leases, in the order of their serials */
-    size_t n;
     uint64_t next_serial;
-    struct hmap by_id[LEASE_SHARDS];
+    struct hmap by_id;
     struct list listers; /* struct mvcc_lister */
     struct lease **heap; /* owned array, by timer_ms: the armed leases */
     size_t n_heap, cap_heap;
@@ -57,8 +54,8 @@ enum { LEASE_BYTES = sizeof(struct lease) + sizeof(size_t) + 4 * sizeof(void *) 
 
 static inline uint64_t lease_bytes(const struct lease_table *t)
 {
-    decree_assert(t->n_heap <= t->n);
-    return t->n * LEASE_BYTES;
+    decree_assert(t->n_heap <= t->by_id.count);
+    return t->by_id.count * LEASE_BYTES;
 }
 
 static inline uint64_t lease_ttl_ms(const struct lease *l)

@@ -87,12 +87,12 @@ struct mvcc_lister *mvcc_lister_open(struct mvcc *m, enum mvcc_lease_order order
     struct lease_table *t = &m->leases;
     struct mvcc_lister *x = xmalloc(sizeof(*x));
 
-    decree_assert(list_empty(&t->all) == (t->n == 0));
+    decree_assert(list_empty(&t->all) == (t->by_id.count == 0));
     *x = (struct mvcc_lister){.table = t,
         .next = t->all.next,
         .end_serial = t->next_serial,
-        .n_ahead = t->n,
-        .heap = xreallocarray(NULL, t->n + 1, sizeof(*x->heap))};
+        .n_ahead = t->by_id.count,
+        .heap = xreallocarray(NULL, t->by_id.count + 1, sizeof(*x->heap))};
     if (order == MVCC_LEASES_BY_END) {
         x->rank = t->leading ? RANK_DEADLINE : RANK_TTL;
     }

@@ -417,7 +417,7 @@ int mvcc_loader_finish(struct mvcc_loader *l, struct mvcc **ret, struct err *ret
         return corrupt(l, reterr, wrong);
     }
     m->index = index_builder_finish(&l->builder);
-    decree_assert(m->index.keys == l->n_keys && m->leases.n == l->n_leases);
+    decree_assert(m->index.keys == l->n_keys && m->leases.by_id.count == l->n_leases);
     m->compact_next = history_find(&m->history, m->compacted + 1);
     m->hub.matched = m->history.end;
     keyspace_check(m);

@@ -59,7 +59,7 @@ void keyspace_check(const struct mvcc *m)
     decree_assert(h->begin == h->end || history_at(h, h->end - 1)->mod <= m->revision);
     decree_assert(m->index.live <= m->index.keys && m->live_bytes <= m->bytes);
     decree_assert(m->hub.matched <= h->end && m->hub.n_slow <= m->hub.n_watchers);
-    decree_assert(t->unarmed != NULL || t->n_heap == (t->leading ? t->n : 0));
+    decree_assert(t->unarmed != NULL || t->n_heap == (t->leading ? t->by_id.count : 0));
 }
 
 int64_t mvcc_revision(const struct mvcc *m)

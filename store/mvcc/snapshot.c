@@ -26,7 +26,7 @@ struct mvcc_snapshot *mvcc_snapshot_open(struct mvcc *m)
     struct mvcc_snapshot *s = xcalloc(1, sizeof(*s));
 
     scan_open(&s->scan, m, m->revision);
-    s->n_leases = m->leases.n;
+    s->n_leases = m->leases.by_id.count;
     s->size = m->bytes + s->n_leases * 17;
     s->leases = mvcc_lister_open(m, MVCC_LEASES_BY_ID); /* the loader checks the order */
     decree_assert(mvcc_lister_left(s->leases) == s->n_leases);

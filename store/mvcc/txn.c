@@ -106,7 +106,7 @@ static int check_compare(struct mvcc_work *w, const struct compare *c, bool *ret
         decree_assert(v != NULL); /* the index has counted it */
         kv = version_kv(v);
         *ret = compare_holds(c, &kv);
-        work_spend(w, 1);
+        work_spend(w, 1 + c->value.len / WORK_STEP_BYTES);
     }
     x->compare_left = 0;
     return 0;
@@ -168,6 +168,8 @@ static uint64_t expected(
             struct key_range range = key_range_parse(b.ops[i].del.key, b.ops[i].del.range_end);
 
             sum += range.kind == KEY_SINGLE ? 1 : index_count(&m->index, &range);
+        } else if (b.ops[i].kind == OP_PUT) {
+            sum += b.ops[i].put.prev_kv;
         } else if (b.ops[i].kind == OP_TXN) {
             sum += expected(m, b.ops[i].txn, &planned->ops[i].txn);
         }
@@ -222,16 +224,43 @@ uint64_t mvcc_txn_visits(const struct mvcc *m, const struct txn_request *t)
 
 /* ---- operations ---- */
 
+/* Spends the time for encoding the keys and values, and returns their bytes. */
+static size_t spend_on_reply(struct mvcc_work *w, const struct kv *kvs, size_t n)
+{
+    size_t bytes = kvs_bytes(kvs, n);
+
+    decree_assert(n <= WORK_PART_KEYS);
+    w->steps -= MIN(w->steps, bytes / WORK_STEP_BYTES);
+    return bytes;
+}
+
+/* Hands a single key out as a part, if it is large and the reply has no room for it. */
+static bool gives_away(struct mvcc_work *w, const struct kv *kv)
+{
+    size_t bytes = spend_on_reply(w, kv, 1);
+
+    decree_assert(w->txn.running);
+    if (work_take_own(w, 0, bytes)) {
+        return false;
+    }
+    w->n_parted++;
+    work_kvs(w)[0] = *kv;
+    work_give(w, 1, false);
+    return true;
+}
+
 /* Adds a slice of a range to the reply. The first slice decides whether the reply holds the keys
  * itself or hands them out in parts. */
 static int take_slice(
     struct mvcc_work *w, const struct range_reply *slice, bool more, struct range_reply *ret)
 {
+    size_t bytes = spend_on_reply(w, slice->kvs, slice->n_kvs);
+
     decree_assert(ret->n_kvs == 0 && slice->n_kvs <= WORK_PART_KEYS);
     if (slice->n_kvs == 0) {
         return 0;
     }
-    if (!ret->in_parts && !more && work_take_own(w, slice->n_kvs)) {
+    if (!ret->in_parts && !more && work_take_own(w, slice->n_kvs, bytes)) {
         ret->kvs = arena_alloc(w->arena, slice->n_kvs * sizeof(*ret->kvs));
         if (ret->kvs == NULL) {
             return DECREE_ETOO_LARGE;
@@ -285,7 +314,11 @@ static int read_range(struct mvcc_work *w, const struct range_request *r, struct
             return 0;
         }
         if (w->answer.part == NULL || (r->range_end.len == 0 && r->revision == 0)) {
-            return range_read(w->m, r, write_revision(&w->write), w->arena, ret);
+            int err = range_read(w->m, r, write_revision(&w->write), w->arena, ret);
+
+            ret->in_parts = err == 0 && ret->n_kvs == 1 && gives_away(w, ret->kvs);
+            ret->n_kvs -= ret->in_parts;
+            return err;
         }
         w->txn.reader = range_open(w->m, r, write_revision(&w->write));
     }
@@ -299,8 +332,8 @@ static int run_op(struct mvcc_work *w, const struct txn_op *op, struct txn_op_re
     case OP_RANGE:
         return read_range(w, &op->range, &reply->range);
     case OP_PUT:
-        work_spend(w, 1);
-        write_put(&w->write, &op->put, &reply->put);
+        work_spend(w, 1 + write_put(&w->write, &op->put, &reply->put) / WORK_STEP_BYTES);
+        reply->put.in_parts = reply->put.has_prev && gives_away(w, &reply->put.prev);
         return 0;
     case OP_DELETE:
         return work_delete(w, &op->del, &reply->del);

@@ -6,7 +6,8 @@
  *     revoke   deletes the keys of the lease in their order
  *
  * Nothing else changes the keyspace between two steps, so versions and cursors stay valid. A step
- * has a budget: each key looked at, compared, sorted or deleted costs 1. */
+ * has a budget: each key looked at, compared, sorted or deleted costs 1, and so do
+ * WORK_STEP_BYTES that are copied or compared. */
 #ifndef DECREE_STORE_MVCC_WORK_H
 #define DECREE_STORE_MVCC_WORK_H
 
@@ -16,6 +17,7 @@ enum {
     /* Limits of one part of a reply. */
     WORK_PART_KEYS = 1000,
     WORK_PART_BYTES = 512 << 10,
+    WORK_STEP_BYTES = 512,
 };
 
 /* The current delete, alone or in a txn. */
@@ -80,8 +82,9 @@ void txn_enter(struct txn_run *x, const struct txn_request *t, struct txn_reply 
 
 /* Memory for one part. */
 struct kv *work_kvs(struct mvcc_work *w);
-/* Reserves room for n keys in the reply itself. False: they must be handed out in parts. */
-bool work_take_own(struct mvcc_work *w, size_t n);
+/* Reserves room for n keys with so many bytes in the reply itself. False: they must be handed out
+ * in parts. */
+bool work_take_own(struct mvcc_work *w, size_t n, size_t bytes);
 /* Hands out the first n of work_kvs as a part of the current reply: a delete's previous values, or
  * the findings of a range. */
 void work_give(struct mvcc_work *w, size_t n, bool prevs);

@@ -79,7 +79,7 @@ static void apply(struct write *w, struct version *v)
     }
 }
 
-void write_put(struct write *w, const struct put_request *r, struct put_reply *ret)
+size_t write_put(struct write *w, const struct put_request *r, struct put_reply *ret)
 {
     bool looks = r->ignore_value || r->ignore_lease;
     struct version *old = looks ? find_live(w->m, r->key) : NULL, *v;
@@ -100,6 +100,8 @@ void write_put(struct write *w, const struct put_request *r, struct put_reply *r
     apply(w, v);
     ret->has_prev = r->prev_kv && v->prev != NULL && !version_is_tombstone(v->prev);
     ret->prev = ret->has_prev ? version_kv(v->prev) : (struct kv){0};
+    ret->in_parts = false;
+    return version_bytes(v);
 }
 
 void write_delete_key(struct write *w, struct bytes key, enum mvcc_action action)
@@ -110,21 +112,35 @@ void write_delete_key(struct write *w, struct bytes key, enum mvcc_action action
 
 /* ---- deletes ---- */
 
-/* Collects the next live keys, at most as many as a part may hold. */
+/* Collects the next live keys, at most as many as a part may hold. *ret_bytes: for their tombstones
+ * and their previous values. */
 static size_t collect(const struct mvcc_work *w, const struct key_range *range, bool prevs,
-    struct version *found[static WORK_PART_KEYS])
+    size_t max, struct version *found[static WORK_PART_KEYS], size_t *ret_bytes)
 {
     const struct deletion *d = &w->deletion;
     struct index_cursor c =
         index_seek(&w->m->index, d->last != NULL ? version_key(d->last) : range->start);
-    size_t max = MIN(MIN((size_t)d->left, w->steps), (size_t)WORK_PART_KEYS), n = 0, bytes = 0;
+    size_t n = 0;
 
-    while (n < max && (!prevs || bytes < WORK_PART_BYTES)) {
+    for (*ret_bytes = 0; n < MIN(max, (size_t)WORK_PART_KEYS) && *ret_bytes < WORK_PART_BYTES;
+         n++) {
         found[n] = index_cursor_next_live(&c);
         decree_assert(found[n] != NULL); /* the index has counted it */
-        bytes += version_bytes(found[n++]);
+        *ret_bytes += prevs ? version_bytes(found[n]) : version_key(found[n]).len;
     }
     return n;
+}
+
+/* Does the reply itself have room for the values of all n keys? */
+static bool takes_prevs(struct mvcc_work *w, const struct key_range *range, size_t n)
+{
+    struct version *found[WORK_PART_KEYS];
+    size_t bytes;
+
+    decree_assert(n > 0);
+    return w->answer.part == NULL ||
+        (n <= w->own_left && collect(w, range, true, n, found, &bytes) == n &&
+            work_take_own(w, n, bytes));
 }
 
 static void begin_delete(struct mvcc_work *w, const struct delete_request *r,
@@ -139,7 +155,7 @@ static void begin_delete(struct mvcc_work *w, const struct delete_request *r,
     if (!r->prev_kv || n == 0 || w->answer.unwanted) {
         return;
     }
-    if (work_take_own(w, n)) {
+    if (takes_prevs(w, range, n)) {
         ret->prevs = arena_alloc(w->arena, n * sizeof(*ret->prevs));
         decree_assert(ret->prevs != NULL); /* the arena of writes has no ceiling */
         return;
@@ -178,12 +194,12 @@ int work_delete(struct mvcc_work *w, const struct delete_request *r, struct dele
     while (d->left > 0) {
         struct version *found[WORK_PART_KEYS];
         bool prevs = ret->in_parts || ret->prevs != NULL;
-        size_t n;
+        size_t n, bytes;
 
         if (w->steps == 0) {
             return 1;
         }
-        n = collect(w, &range, prevs, found);
+        n = collect(w, &range, prevs, MIN((size_t)d->left, w->steps), found, &bytes);
         decree_assert(n > 0 && n <= d->left);
         if (prevs) {
             keep_prevs(w, found, n, ret);
@@ -194,7 +210,7 @@ int work_delete(struct mvcc_work *w, const struct delete_request *r, struct dele
         }
         d->last = found[n - 1];
         d->left -= n;
-        work_spend(w, n);
+        work_spend(w, n + bytes / WORK_STEP_BYTES);
     }
     d->begun = false;
     return 0;
@@ -215,7 +231,7 @@ int mvcc_put(struct mvcc *m, const struct put_request *r, struct put_reply *ret)
         return err;
     }
     w = write_begin(m, false);
-    write_put(&w, r, ret);
+    (void)write_put(&w, r, ret);
     write_end(&w);
     return 0;
 }

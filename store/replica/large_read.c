@@ -65,7 +65,7 @@ static bool next_slice(struct store *s, struct store_call *c, struct store_reply
     ret->header = store_header(s);
     ret->header.revision = c->revision_;
     more = mvcc_reader_next(c->reader_, &visits, SLICE_BYTES, x->kvs, &ret->range);
-    s->read_keys_left -= MIN(s->read_keys_left, given - visits);
+    replica_count_read(s, given - visits, kvs_bytes(ret->range.kvs, ret->range.n_kvs));
     return more;
 }
 
@@ -112,8 +112,7 @@ static bool answer_few_keys(struct store *s, struct store_call *c)
     for (size_t i = 0; i < reply.lease.n_keys; i++) {
         bytes += reply.lease.keys[i].len;
     }
-    s->read_keys_left -=
-        MIN(s->read_keys_left, reply.lease.n_keys + bytes / (SLICE_BYTES / RANGE_SLICE_KEYS));
+    replica_count_read(s, reply.lease.n_keys, bytes);
     if (bytes > SLICE_BYTES && reply.lease.n_keys > 1) {
         return false;
     }

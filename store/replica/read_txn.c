@@ -53,7 +53,7 @@ static bool turn(struct store *s)
     decree_assert(s->closed);
     replica_mark(s); /* all other work waits for the keyspace */
     rc = call_first(&x->call) != NULL ? mvcc_work_step(x->work, &steps) : 0;
-    s->read_keys_left -= MIN(s->read_keys_left, given - steps);
+    replica_count_read(s, 4 * (given - steps), 0); /* a step may be 512 bytes */
     c = call_first(&x->call); /* the owner may have cancelled the call at a part */
     if (c != NULL && rc > 0) {
         MARK("txn_read_takes_many_turns");

@@ -104,6 +104,9 @@ static void serve(struct store *s, struct store_call *c)
         read_txn_serve(s, c);
     } else {
         err = answer(s, c, &arena, &reply);
+        if (err == 0 && c->kind == STORE_RANGE) {
+            replica_count_read(s, 0, kvs_bytes(reply.range.kvs, reply.range.n_kvs));
+        }
         call_answer(s, c, err, err < 0 ? NULL : &reply);
     }
 }
@@ -194,7 +197,7 @@ static bool turn(struct store *s)
 
         decree_assert(c->state_ == &ready);
         serve(s, c);
-        s->read_keys_left -= MIN(s->read_keys_left, (size_t)COST_KEYS);
+        replica_count_read(s, COST_KEYS, 0);
     }
     if (!s->closed) {
         serve_costly(s);

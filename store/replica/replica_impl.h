@@ -175,6 +175,13 @@ static inline size_t replica_own_keys(void)
     return BUGGIFY("reply_all_in_parts") ? 0 : RANGE_SLICE_KEYS;
 }
 
+/* Takes keys, and the bytes of a reply, off the budget for the reads of this turn. */
+static inline void replica_count_read(struct store *s, size_t keys, size_t bytes)
+{
+    decree_assert(keys < SIZE_MAX / 2);
+    s->read_keys_left -= MIN(s->read_keys_left, keys + bytes / 128);
+}
+
 /* Does a CORRUPT alarm name this member, since its data differs from the majority's? */
 static inline bool replica_is_suspect(const struct store *s, uint64_t member)
 {

@@ -53,6 +53,8 @@ static void fill(struct gathered *g, struct txn_reply *r, struct arena *arena, s
         } else if (o->kind == OP_RANGE && o->range.in_parts) {
             decree_assert(o->range.n_kvs == 0);
             o->range.kvs = take(g, (*op)++, arena, &o->range.n_kvs);
+        } else if (o->kind == OP_PUT && o->put.in_parts) {
+            o->put.prev = *take(g, (*op)++, arena, &(size_t){0});
         } else if (o->kind == OP_DELETE && o->del.in_parts) {
             decree_assert(o->del.n_prevs == 0);
             o->del.prevs = take(g, (*op)++, arena, &o->del.n_prevs);

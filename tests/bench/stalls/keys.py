@@ -28,8 +28,29 @@ def case_large_value(meter):
             assert client.range("k")["kvs"][0]["value"] == b64(value)
 
 
+def case_many_large_values(meter):
+    """Small requests with large replies."""
+    some, value = keys(meter.size(60)), b"v" * 500_000
+    with meter.cluster() as cluster:
+        c = Grpc(cluster.members[0])
+        c.load(some, value)
+        name = f"{len(some)} values of 500 KB"
+        with meter.step(f"gets of {name} at once"):
+            for stream in [c.start("KV/Range", field(1, key)) for key in some]:
+                assert len(c.reply(stream)) > len(value)
+        with meter.step(f"a txn that gets {name}"):
+            reply = c.call("KV/Txn", b"".join(field(2, field(1, field(1, key))) for key in some))
+            assert reply.count(value) == len(some)
+        with meter.step(f"a txn that keeps and returns {name}"):
+            reply = c.call("KV/Txn", b"".join(
+                field(2, field(2, field(1, key) + field(4, 1) + field(5, 1))) for key in some))
+            assert reply.count(value) == len(some)
+        with meter.step(f"a delete that returns {name}"):
+            assert c.call("KV/DeleteRange", ALL + field(3, 1)).count(value) == len(some)
+
+
 def case_reads(meter):
-    n = meter.size(300_000)
+    n = meter.size(500_000)
     with meter.cluster() as cluster, cluster.members[0].client(60) as client:
         c = Grpc(cluster.members[0])
         with meter.step(f"a load of {n} keys by txns"):
