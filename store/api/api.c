@@ -155,19 +155,24 @@ static void resume_waiting(struct api *api)
     }
 }
 
-/* Ends the watches that are not allowed any more. It runs before anything is written, so the client
- * gets none of the events that came after the change of rights. */
+/* Ends the watches, waits and waiters that are not allowed any more, some in each iteration. Each
+ * checks its rights itself before an event, so none gets events that came after the change. */
 static void check_watches(struct api *api)
 {
-    if (api->auth_seen == api_rights(api)) {
-        return;
-    }
-    api->auth_seen = api_rights(api);
-    v2_check_guests(api->v2);
-    watch_streams_check(api);
-    list_for_each_safe (it, &api->guarded) {
-        struct exchange *ex = list_entry(it, struct exchange, guarded);
+    uint64_t end_ns;
 
+    if (api->auth_seen != api_rights(api)) {
+        api->auth_seen = api_rights(api);
+        v2_check_guests(api->v2);
+        watch_streams_check(api);
+        list_splice_tail(&api->doubted, &api->guarded);
+    }
+    end_ns = list_empty(&api->doubted) ? 0 : uv_hrtime() + SWEEP_TURN_US * UINT64_C(1000);
+    while (!list_empty(&api->doubted) && uv_hrtime() < end_ns) {
+        struct exchange *ex = list_entry(api->doubted.next, struct exchange, guarded);
+
+        list_del(&ex->guarded);
+        list_add_tail(&api->guarded, &ex->guarded);
         ex->service->rights_changed(ex);
     }
 }
@@ -225,7 +230,8 @@ bool api_flush(struct api *api)
     note_freed(api);
     watch_streams_resume(api);
     return serve_newcomers(api) || !list_empty(&api->dirty) || unchecked || has_pages ||
-        has_waits || !list_empty(&api->resuming) || !list_empty(&api->sweeping);
+        has_waits || !list_empty(&api->resuming) || !list_empty(&api->sweeping) ||
+        !list_empty(&api->doubted);
 }
 
 void api_recheck_certificates(struct api *api)
@@ -281,6 +287,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     list_init(&api->leader_streams);
     list_init(&api->large_pages);
     list_init(&api->guarded);
+    list_init(&api->doubted);
     list_init(&api->watch_streams);
     list_init(&api->sweeping);
     list_init(&api->resuming);

@@ -54,6 +54,7 @@ struct api {
     struct list leader_streams;   /* streams with `hasleader`: struct exchange.rpc.queue_link */
     struct list large_pages;      /* requests that wait for pages_turn, by the same link */
     struct list guarded;          /* exchange.guarded: requests for service.rights_changed */
+    struct list doubted;          /* the same, while that call is due */
     struct list watch_streams, sweeping; /* watch streams without a sweep, and with a sweep */
     struct list resuming;                /* watches that have room again */
     uint64_t grace_end_ms;

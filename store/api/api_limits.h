@@ -92,6 +92,12 @@ enum {
     H2_RESET_SOON_MS = 1000,  /* the reset of an older request is free */
     H2_RESETS_PER_GLITCH = 4, /* clients may cancel 4,000 younger requests at once */
     H2_GLITCHES_DATA = 3, /* for a DATA frame of ours: two WINDOW_UPDATEs and a PING answer it */
+    H2_STREAMS_FEW = 64,  /* freed in one piece */
+    /* Frames for which nghttp2 visits all streams of a connection. */
+    H2_STREAMS_PER_REQUEST = 100, /* visited in the time of a request */
+    H2_STREAMS_PER_GLITCH = 1000,
+    H2_SWEEPS_READ_MAX =
+        3, /* such frames in a read, with more than H2_STREAMS_PER_GLITCH streams */
     HEADER_BYTES_MAX = 16 * 1024,
     HEADERS_MAX = 100,
 
@@ -135,6 +141,7 @@ enum {
     SNAPSHOT_LAST_MS = 60 * 60 * 1000, /* for the complete snapshot: 2 GiB at 5 Mbit/s */
 
     /* ---- watches ---- */
+    SWEEP_TURN_US = 500,   /* for visits of many watches in an iteration */
     WATCH_KEY_BYTES = 256, /* of keys, in the budget of streams; longer keys count as waiting */
     WATCH_OUTPUT_HIGH = 256 * 1024, /* waiting on a stream: its watches get no more events */
     WATCH_OUTPUT_LOW = 64 * 1024,   /* they go on when no more than this is left */

@@ -123,19 +123,23 @@ unsigned budget_join(struct budgets *b, const struct budget_owner *owner, void *
 
 void budget_leave(struct budgets *b, unsigned id)
 {
-    budget_resize(b, id, BUDGET_CONNECTIONS, 1, 0);
-    for (int kind = 0; kind < BUDGETS; kind++) {
-        decree_assert(b->conns.held[kind][id] == 0);
+    for (enum budget kind = 0; kind < BUDGETS; kind++) {
+        budget_resize(b, id, kind, b->conns.held[kind][id], 0);
     }
 }
 
 const struct budget_owner *budget_owner(const struct budgets *b, unsigned id)
 {
-    return &b->of[b->owner[id]];
+    static const struct budget_owner nobody;
+
+    return id != BUDGET_NOBODY ? &b->of[b->owner[id]] : &nobody;
 }
 
 void budget_resize(struct budgets *b, unsigned id, enum budget kind, size_t from, size_t to)
 {
+    if (id == BUDGET_NOBODY) {
+        return;
+    }
     decree_assert(id < b->conns.n && b->conns.held[kind][id] >= from);
     b->conns.held[kind][id] += to - from;
     b->owners.held[kind][b->owner[id]] += to - from;
@@ -145,12 +149,12 @@ void budget_resize(struct budgets *b, unsigned id, enum budget kind, size_t from
 
 size_t budget_held(const struct budgets *b, unsigned id, enum budget kind)
 {
-    return b->conns.held[kind][id];
+    return id != BUDGET_NOBODY ? b->conns.held[kind][id] : 0;
 }
 
 size_t budget_held_by_owner(const struct budgets *b, unsigned id, enum budget kind)
 {
-    return b->owners.held[kind][b->owner[id]];
+    return id != BUDGET_NOBODY ? b->owners.held[kind][b->owner[id]] : 0;
 }
 
 size_t budget_total(const struct budgets *b, enum budget kind)

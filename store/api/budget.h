@@ -46,7 +46,9 @@ struct budgets *budgets_free(struct budgets *b);
 /* A new connection, which budget_loser returns as `conn`. Returns its id for the other functions.
  */
 unsigned budget_join(struct budgets *b, const struct budget_owner *owner, void *conn);
-/* The connection must hold nothing else any more. */
+/* The id of a connection that has left. It may be used like other ids, and never holds anything. */
+#define BUDGET_NOBODY (~0u)
+/* Gives back all that the connection holds. */
 void budget_leave(struct budgets *b, unsigned id);
 const struct budget_owner *budget_owner(const struct budgets *b, unsigned id);
 

@@ -24,7 +24,10 @@
 #include "rpc.h"
 #include "watch_stream.h"
 
-enum { VIEWS_MAX = 64 /* segments in a call of writev */ };
+enum {
+    VIEWS_MAX = 64, /* segments in a call of writev */
+    STREAMS_MAX = STREAM_BYTES_TOTAL_MAX / STREAM_OWN_BYTES,
+};
 
 static const char *const state_names[] = {
     "sniffing", "h1", "h2", "flushing", "lingering", "closed"};
@@ -78,13 +81,32 @@ static void count_waiting(struct conn *c)
 
 /* ---- start and end ---- */
 
-static void on_closed(uv_handle_t *handle)
+/* Frees some exchanges, the newest first: then no waiter gets a lock from an older waiter of the
+ * same connection. Frees more while closed connections hold memory beyond the budget. */
+static void free_exchanges(struct conn *c, size_t n)
 {
-    struct conn *c = container_of(handle, struct conn, handle);
+    for (size_t i = 0; !list_empty(&c->exchanges) && (i < n || c->api->n_exchanges > STREAMS_MAX);
+         i++) {
+        exchange_free(list_entry(c->exchanges.prev, struct exchange, link));
+    }
+}
+
+/* After the socket has closed. A connection with many streams takes turns with the newcomers. */
+static void conn_free(struct conn *c)
+{
     struct api *api = c->api;
 
+    free_exchanges(c, H2_STREAMS_FEW);
+    if (!list_empty(&c->exchanges)) {
+        list_add_tail(&api->newcomers.begun, &c->newcomer);
+        return;
+    }
+    watch_streams_drained(c); /* watches of ended streams may live longer than c */
+    deadline_drop(&c->deadline);
+    list_del(&c->room);
     list_del(&c->link);
     api->n_conns--;
+    conn_tls_free(c->tls);
     segq_deinit(&c->out);
     strbuf_deinit(&c->sniffed);
     free(c->token);
@@ -93,14 +115,19 @@ static void on_closed(uv_handle_t *handle)
     api_conn_gone(api);
 }
 
+static void on_closed(uv_handle_t *handle)
+{
+    conn_free(container_of(handle, struct conn, handle));
+}
+
+/* Leaves many streams to conn_free. Until then their responses go nowhere. */
 static void end_requests(struct conn *c)
 {
+    bool has_many = h2_has_many_streams(c->h2);
+
     c->h1 = h1_free(c->h1);
     c->h2 = h2_free(c->h2);
-    while (!list_empty(&c->exchanges)) {
-        exchange_free(list_entry(c->exchanges.next, struct exchange, link));
-    }
-    watch_streams_drained(c); /* watches of ended streams may live longer than c */
+    free_exchanges(c, has_many ? 0 : SIZE_MAX);
 }
 
 void conn_close(struct conn *c)
@@ -114,10 +141,9 @@ void conn_close(struct conn *c)
     list_del(&c->room);
     list_del(&c->newcomer);
     end_requests(c);
-    c->tls = conn_tls_free(c->tls);
-    if (c->accepted) {
-        set_waiting(c, 0);
+    if (c->budget_id != BUDGET_NOBODY) {
         budget_leave(c->api->budgets, c->budget_id);
+        c->budget_id = BUDGET_NOBODY;
     }
     uv_close(&c->handle, on_closed);
 }
@@ -294,7 +320,6 @@ void conn_mark_dirty(struct conn *c)
 }
 
 static void update_reading(struct conn *c);
-static void close_in_turn(struct conn *c);
 
 static void on_written(uv_write_t *write, int status)
 {
@@ -307,7 +332,7 @@ static void on_written(uv_write_t *write, int status)
         return;
     }
     if (status < 0) {
-        close_in_turn(c);
+        conn_close(c);
         return;
     }
     drop_sent(c, n);
@@ -451,8 +476,8 @@ static void linger(struct conn *c)
 {
     uv_os_fd_t fd;
 
-    if (c->api->state != API_RUNNING || uv_fileno(&c->handle, &fd) < 0 ||
-        shutdown(fd, SHUT_WR) < 0) {
+    if (c->api->state != API_RUNNING || h2_has_many_streams(c->h2) ||
+        uv_fileno(&c->handle, &fd) < 0 || shutdown(fd, SHUT_WR) < 0) {
         conn_close(c);
         return;
     }
@@ -492,7 +517,7 @@ size_t conn_flush(struct conn *c)
     } else if (c->h1 != NULL && c->state == CONN_H1) {
         h1_serve(c->h1);
     }
-    while (c->writing == 0 && c->state < CONN_LINGERING && !c->has_left) {
+    while (c->writing == 0 && c->state < CONN_LINGERING) {
         bool empty;
         int r;
 
@@ -506,7 +531,7 @@ size_t conn_flush(struct conn *c)
             r = push(c);
         }
         if (r < 0) {
-            close_in_turn(c);
+            conn_close(c);
         } else if (empty) {
             if (c->state == CONN_FLUSHING && c->tls != NULL && conn_tls_end(c->tls)) {
                 continue;
@@ -617,31 +642,19 @@ static int receive(struct conn *c, struct bytes b)
     return rc;
 }
 
-/* A connection with many streams ends some of them, and waits for its next turn. */
-static void leave(struct conn *c)
-{
-    if (c->h2 != NULL && h2_shed(c->h2)) {
-        list_add_tail(&c->api->newcomers.begun, &c->newcomer);
-    } else {
-        conn_close(c);
-    }
-}
-
 /* Thousands of clients may also leave at once, so they take turns with the newcomers. */
 static void close_in_turn(struct conn *c)
 {
     uint64_t begin_ns = uv_hrtime();
 
-    if (c->state >= CONN_FLUSHING || c->state == CONN_SNIFFING) {
+    if (c->state >= CONN_FLUSHING || c->state == CONN_SNIFFING ||
+        newcomers_admit(&c->api->newcomers, &c->newcomer, true)) {
         conn_close(c);
-    } else if (!c->has_left) {
+        c->api->newcomers.turn_ns += uv_hrtime() - begin_ns;
+    } else {
         c->has_left = true;
         stop_reading(c);
-        if (newcomers_admit(&c->api->newcomers, &c->newcomer, true)) {
-            leave(c);
-        }
     }
-    c->api->newcomers.turn_ns += uv_hrtime() - begin_ns;
 }
 
 /* n: the result of a read into the server's buffer. */
@@ -730,14 +743,17 @@ static void read_now(struct conn *c)
 
 void conn_take_turn(struct conn *c)
 {
+    struct api *api = c->api;
     uint64_t begin_ns = uv_hrtime();
 
-    if (c->has_left) {
-        leave(c);
+    if (c->state == CONN_CLOSED) {
+        conn_free(c);
+    } else if (c->has_left) {
+        conn_close(c);
     } else {
         read_now(c);
     }
-    c->api->newcomers.turn_ns += uv_hrtime() - begin_ns;
+    api->newcomers.turn_ns += uv_hrtime() - begin_ns;
 }
 
 /* Beyond its share of an iteration, a client's data stays in the socket until the next. */
@@ -824,6 +840,7 @@ static struct conn *conn_new(struct api *api, bool is_unix)
     int r;
 
     c->api = api;
+    c->budget_id = BUDGET_NOBODY;
     c->busy = true; /* the first read is small, since nothing is known about the client */
     list_init(&c->link);
     list_init(&c->dirty);
@@ -862,7 +879,6 @@ void conn_accept(struct api *api, uv_stream_t *listener, enum api_part part, boo
         name_tcp_peer(c, &owner);
     }
     c->budget_id = budget_join(api->budgets, &owner, c);
-    c->accepted = true;
     c->tls = is_tls ? conn_tls_new(c) : NULL;
     api_make_room(api);
     if (c->state != CONN_CLOSED) {

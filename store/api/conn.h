@@ -46,7 +46,6 @@ struct conn {
     size_t discarded; /* bytes thrown away in CONN_LINGERING */
     bool reading, has_read;
     bool has_left; /* the client has closed its side; the connection waits in api->newcomers */
-    bool accepted; /* budget_id is valid */
     bool is_draining;
     bool has_lost;        /* has lost something in a budget, which is logged once */
     bool busy;            /* the last read shows no large body: the next may bring many requests */
@@ -56,7 +55,7 @@ struct conn {
     struct deadline deadline;
     uint64_t limit_ms; /* the time for which `deadline` was set; 0: none */
     struct list exchanges;
-    unsigned budget_id; /* for what the connection holds; from the accept to conn_close */
+    unsigned budget_id; /* for what the connection holds; BUDGET_NOBODY after conn_close */
     size_t bodies, replies, events; /* memory of its exchanges */
     size_t keys;                    /* memory of long keys of its watches */
     size_t counted;                 /* their sum in BUDGET_WAITING, at the last conn_flush */

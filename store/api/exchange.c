@@ -79,6 +79,17 @@ void exchange_count(struct exchange *ex)
     ex->out_counted = out;
 }
 
+bool exchange_take_oversized(struct exchange *ex)
+{
+    struct conn *c = ex->conn;
+
+    if (ex->api->oversized == NULL) {
+        conn_hold(c, ex->is_watch ? &c->events : &c->replies, ex->out_counted, 0);
+        ex->api->oversized = ex;
+    }
+    return ex->api->oversized == ex;
+}
+
 static void set_in_len(struct exchange *ex, size_t len)
 {
     if (ex->in.len == len) {

@@ -217,5 +217,7 @@ void exchange_done(struct exchange *ex);
 /* Counts the memory after a change of `in`, `out` or rpc.parts. Starts nothing: api_flush goes on
  * with requests which wait for room. */
 void exchange_count(struct exchange *ex);
+/* Makes the response the one that may exceed the budget. False: another response has that place. */
+bool exchange_take_oversized(struct exchange *ex);
 
 #endif

@@ -9,7 +9,7 @@
 #include "api_impl.h"
 #include "v2.h"
 
-enum { NV_MAX = 4, SHED_STREAMS = 32 };
+enum { NV_MAX = 4 };
 
 struct h2 {
     struct conn *conn;
@@ -20,9 +20,12 @@ struct h2 {
     struct exchange *upload; /* the stream which may send nevertheless */
     double glitches;         /* tokens in the bucket for useless frames */
     uint64_t glitches_ms;
+    size_t n_streams;
+    unsigned sweeps; /* in this read: on_sweep */
+    uv_work_t freeing;
 };
 
-/* ---- responses ---- */
+/* ---- responses ---- Streams of a closed connection have no session, and may still respond. */
 
 static nghttp2_nv nv_of(struct header h, uint8_t flags)
 {
@@ -79,7 +82,7 @@ static int on_send_data(nghttp2_session *session _unused_, nghttp2_frame *frame 
     struct h2 *h = user_data;
     struct exchange *ex = source->ptr;
 
-    if (n > ex->out.bytes || h->conn->has_left) {
+    if (n > ex->out.bytes) {
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE; /* it has lost its reply: resets the stream */
     }
     if (h->conn->out.bytes >= WRITE_CHUNK_BYTES) {
@@ -102,6 +105,9 @@ static void respond(struct exchange *ex)
     nghttp2_nv list[NV_MAX + 1 + EXTRA_HEADERS_MAX];
     size_t n = 0;
 
+    if (h == NULL) {
+        return;
+    }
     (void)snprintf(status, sizeof(status), "%03d", ex->status);
     list[n++] = nv(":status", status);
     if (ex->content_type_out != NULL) {
@@ -133,6 +139,9 @@ static void respond(struct exchange *ex)
 
 static void wake(struct exchange *ex)
 {
+    if (ex->conn->h2 == NULL) {
+        return;
+    }
     /* If the stream is not deferred, this fails and nghttp2 asks for the data anyway. */
     (void)nghttp2_session_resume_data(ex->conn->h2->session, ex->stream_id);
     conn_mark_dirty(ex->conn);
@@ -150,6 +159,9 @@ static void abort_exchange(struct exchange *ex)
     uint32_t code = ex->done ? NGHTTP2_NO_ERROR : NGHTTP2_ENHANCE_YOUR_CALM;
 
     ex->done = true;
+    if (ex->conn->h2 == NULL) {
+        return;
+    }
     if (ex->service == NULL) {
         (void)nghttp2_session_terminate_session(ex->conn->h2->session, code);
         conn_mark_dirty(ex->conn);
@@ -279,6 +291,16 @@ static int on_reset(struct h2 *h, int32_t stream_id)
     return is_late ? 0 : take(h, 1.0 / H2_RESETS_PER_GLITCH);
 }
 
+/* nghttp2 visits all streams for a SETTINGS or GOAWAY frame. Clients send such frames rarely, and
+ * at least a round trip apart. */
+static int on_sweep(struct h2 *h)
+{
+    bool is_flood = h->n_streams > H2_STREAMS_PER_GLITCH && ++h->sweeps > H2_SWEEPS_READ_MAX;
+
+    h->conn->turn_requests += h->n_streams / H2_STREAMS_PER_REQUEST;
+    return take(h, is_flood ? H2_GLITCHES_BURST + 1 : (double)h->n_streams / H2_STREAMS_PER_GLITCH);
+}
+
 static int on_begin_frame(
     nghttp2_session *session _unused_, const nghttp2_frame_hd *hd, void *user_data)
 {
@@ -288,6 +310,9 @@ static int on_begin_frame(
         return 0; /* requests need no other frames */
     case NGHTTP2_RST_STREAM:
         return on_reset(user_data, hd->stream_id);
+    case NGHTTP2_SETTINGS:
+    case NGHTTP2_GOAWAY:
+        return on_sweep(user_data) < 0 ? NGHTTP2_ERR_CALLBACK_FAILURE : glitch(user_data);
     default:
         return glitch(user_data);
     }
@@ -304,6 +329,7 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
         return 0;
     }
     ex = exchange_new(h->conn, &transport);
+    h->n_streams++;
     ex->stream_id = frame->hd.stream_id;
     deadline_set(&ex->api->deadlines, &ex->deadline, HEADER_TIMEOUT_MS);
     (void)nghttp2_session_set_stream_user_data(session, ex->stream_id, ex);
@@ -424,6 +450,7 @@ static int on_stream_close(
         list_del(&ex->throttled);
         upload_ends(h, ex);
         exchange_free(ex);
+        h->n_streams--;
         if (list_empty(&h->conn->exchanges)) {
             conn_update_deadline(h->conn);
         }
@@ -501,13 +528,29 @@ struct h2 *h2_new(struct conn *c)
     return h;
 }
 
+static void free_session(uv_work_t *work)
+{
+    nghttp2_session_del(container_of(work, struct h2, freeing)->session);
+}
+
+static void on_session_freed(uv_work_t *work, int status _unused_)
+{
+    api_handle_closed(work->data);
+    free(container_of(work, struct h2, freeing));
+}
+
 struct h2 *h2_free(struct h2 *h)
 {
-    if (h != NULL) {
-        while (!list_empty(&h->throttled)) {
-            list_del(h->throttled.next); /* the exchanges live longer than the session */
-        }
-        nghttp2_session_del(h->session);
+    if (h == NULL) {
+        return NULL;
+    }
+    list_del(&h->throttled);      /* the exchanges live longer than the session */
+    if (h2_has_many_streams(h)) { /* nghttp2 frees them in one piece */
+        h->freeing.data = h->conn->api;
+        h->conn->api->handles++;
+        (void)uv_queue_work(h->conn->api->loop, &h->freeing, free_session, on_session_freed);
+    } else {
+        free_session(&h->freeing);
         free(h);
     }
     return NULL;
@@ -517,6 +560,7 @@ int h2_feed(struct h2 *h, struct bytes b)
 {
     ssize_t n = nghttp2_session_mem_recv(h->session, b.data, b.len);
 
+    h->sweeps = 0;
     conn_mark_dirty(h->conn);
     if (h->flooded) {
         return -EPROTO;
@@ -550,21 +594,9 @@ int h2_pull(struct h2 *h)
     return 0;
 }
 
-/* nghttp2 frees a stream when it has sent the stream's reset. The newest streams go first, so that
- * no waiter gets a lock from an older waiter of the same connection. */
-bool h2_shed(struct h2 *h)
+bool h2_has_many_streams(const struct h2 *h)
 {
-    struct list *all = &h->conn->exchanges, *it = all->prev;
-    const uint8_t *dropped;
-    size_t n = 0, frames = 0;
-
-    for (; it != all && n < SHED_STREAMS; it = it->prev, n++) {
-        reset(h, list_entry(it, struct exchange, link)->stream_id, NGHTTP2_CANCEL);
-    }
-    while (it != all && frames < 2 * n && nghttp2_session_mem_send(h->session, &dropped) > 0) {
-        frames++;
-    }
-    return frames > 0;
+    return h != NULL && h->n_streams > H2_STREAMS_FEW;
 }
 
 bool h2_is_established(const struct h2 *h)

@@ -14,6 +14,8 @@ void h2_global_deinit(struct api *api);
 struct h2 *h2_new(struct conn *c);
 /* Returns NULL. The connection frees the exchanges. */
 struct h2 *h2_free(struct h2 *h);
+/* Are they too many to be freed in one piece? NULL is accepted. */
+bool h2_has_many_streams(const struct h2 *h);
 /* Takes bytes from the socket. Negative: the connection has to close after the queued output, which
  * ends with a GOAWAY. */
 int h2_feed(struct h2 *h, struct bytes b);
@@ -27,7 +29,5 @@ bool h2_is_established(const struct h2 *h);
 /* Sends GOAWAY: the client may open no new streams, and the connection closes after the last open
  * stream. The second call closes it at once. */
 void h2_drain(struct h2 *h);
-/* The client has left: ends some streams. False: few are left, or only h2_free can end them. */
-bool h2_shed(struct h2 *h);
 
 #endif

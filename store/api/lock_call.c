@@ -130,11 +130,12 @@ static void count_as_waiting(void *data, size_t key_bytes)
     conn_mark_dirty(conn); /* conn_flush counts the keys, and submits queued requests */
 }
 
+/* An observer that has lost its right waits for rpc_check_lock. */
 static bool has_room(void *data)
 {
-    const struct exchange *ex = ((struct lock_call *)data)->ex;
+    const struct lock_call *c = data;
 
-    return ex->out.bytes <= WATCH_OUTPUT_LOW;
+    return c->ex->out.bytes <= WATCH_OUTPUT_LOW && lock_call_check_rights(c) == 0;
 }
 
 static bool may_copy(void *data, size_t bytes)

@@ -614,6 +614,8 @@ void rpc_check_lock(struct exchange *ex)
         rpc_fail(ex, err);
     } else if (err < 0) {
         rpc_cut_off(ex);
+    } else if (lock_call_waits(ex->rpc.lock)) {
+        lock_call_drained(ex->rpc.lock); /* its right may have been gone for a moment */
     }
 }
 

@@ -75,15 +75,7 @@ void rpc_postpone(struct exchange *ex, size_t bytes, bool conn_is_full)
  * which read get large replies one after the other, while others read nothing. */
 static bool take_room(struct exchange *ex, size_t bytes)
 {
-    struct api *api = ex->api;
-
-    if (api_has_room(ex->conn, bytes)) {
-        return true;
-    }
-    if (api->oversized == NULL && ex->out_counted == 0) {
-        api->oversized = ex;
-    }
-    return api->oversized == ex;
+    return api_has_room(ex->conn, bytes) || exchange_take_oversized(ex);
 }
 
 /* Small requests can have large replies. Many of them at once fill the connection, or the process.
@@ -127,6 +119,18 @@ static bool on_part(struct store_call *call, const struct store_part *part)
         return false;
     }
     rpc_parts_add(ex, part);
+    /* The first part says little if it is empty, as in a sorted range, or if its values are small.
+     */
+    if (ex->api->oversized != ex &&
+        ex->out_counted > 2 * ex->rpc.parts_expected + CONN_BYTES_HIGH &&
+        !take_room(ex, ex->out_counted) && can_postpone(call)) {
+        size_t bytes = 2 * ex->out_counted;
+
+        store_cancel(ex->api->store, call);
+        rpc_parts_drop(ex);
+        rpc_postpone(ex, bytes, false);
+        return false;
+    }
     return true;
 }
 

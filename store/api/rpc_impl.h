@@ -38,6 +38,8 @@ void rpc_count_end(struct exchange *ex, int status);
 
 /* The reply comes in parts from now on. expected: estimated size of the complete reply. */
 void rpc_parts_begin(struct exchange *ex, size_t expected);
+/* Forgets all parts so far. */
+void rpc_parts_drop(struct exchange *ex);
 void rpc_parts_add(struct exchange *ex, const struct store_part *part);
 /* Sends the complete reply and ends the call. */
 void rpc_parts_send(struct exchange *ex, const struct store_reply *reply);

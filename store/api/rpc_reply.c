@@ -91,7 +91,7 @@ void rpc_set_state(struct exchange *ex, enum rpc_state state)
     }
 }
 
-static void parts_drop(struct exchange *ex)
+void rpc_parts_drop(struct exchange *ex)
 {
     struct rpc *rpc = &ex->rpc;
 
@@ -125,7 +125,7 @@ void rpc_release(struct exchange *ex)
     login_release(ex);
     list_del(&rpc->queue_link);
     arena_deinit(&rpc->message);
-    parts_drop(ex);
+    rpc_parts_drop(ex);
 }
 
 static void end(struct exchange *ex, int grpc_status, const char *text, const char *advice)

@@ -13,9 +13,8 @@
 #include "rpc.h"
 
 enum {
-    ID_NONE = -1,         /* the watch id of responses which concern no single watch */
-    FEW_WATCHES = 32,     /* they need no sweep */
-    TURN_NS = 500 * 1000, /* for sweeps in an iteration */
+    ID_NONE = -1,     /* the watch id of responses which concern no single watch */
+    FEW_WATCHES = 32, /* they need no sweep */
     RESUMED_TURN_MAX = 2000,
     RUN_BYTES = 16 * 1024, /* of small events in a piece of struct pieces */
 };
@@ -31,8 +30,7 @@ struct pieces {
 struct watch {
     struct hmap_node node; /* in stream->watches by id */
     struct list link;      /* in stream->swept or stream->unswept */
-    struct list
-        full; /* while it has no room: in stream->full, conn->full_watches or api->resuming */
+    struct list full;      /* without room: in stream->full, conn->full_watches or api->resuming */
     struct watch_stream *stream;
     struct watcher watcher;
     int64_t id;
@@ -749,7 +747,7 @@ void watch_streams_check(struct api *api)
 
 void watch_streams_sweep(struct api *api)
 {
-    uint64_t end_ns = list_empty(&api->sweeping) ? 0 : uv_hrtime() + TURN_NS;
+    uint64_t end_ns = list_empty(&api->sweeping) ? 0 : uv_hrtime() + SWEEP_TURN_US * UINT64_C(1000);
 
     while (!list_empty(&api->sweeping) && uv_hrtime() < end_ns) {
         struct watch_stream *s = list_entry(api->sweeping.next, struct watch_stream, link);

@@ -16,7 +16,7 @@ import unittest
 
 import api_server
 from api_grpc import field, frame
-from cluster import b64, environment, program, rss_mb, until
+from cluster import Client, b64, environment, program, rss_mb, until
 
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 DATA, HEADERS, RST, SETTINGS, PING, GOAWAY, WINDOW_UPDATE, CONTINUATION = 0, 1, 3, 4, 6, 7, 8, 9
@@ -587,6 +587,43 @@ class Hostile(unittest.TestCase):
             self.assertEqual(len(results) > 1, fragment)
             self.assertEqual([e["prev_kv"]["key"] for r in results for e in r["events"]], keys)
             w.close()
+
+    def test_large_values_in_a_txn_stay_in_their_places(self):
+        values = {b64(f"t/{i}"): b64(str(i) * (400_000 if i % 3 else 1)) for i in range(6)}
+        for key, value in values.items():
+            api_server.post(self.port, "/v3/kv/put", {"key": key, "value": value})
+        ops = [op for key in values for op in (
+            {"request_range": {"key": key}}, {"request_put": {"key": key, "prev_kv": True}})]
+        with Client(self.port) as client:
+            found = client.call("/v3/kv/txn", {"success": ops})["responses"]
+        self.assertEqual([r["response_range"]["kvs"][0]["value"] for r in found[::2]],
+                         list(values.values()))
+        self.assertEqual([r["response_put"]["prev_kv"]["value"] for r in found[1::2]],
+                         list(values.values()))
+
+    def test_a_connection_with_many_streams_ends_while_they_get_events(self):
+        watch = frame(field(1, field(1, b"many")))
+        for is_last in False, True:
+            c = H2(self.port, 30)
+            c.send(b"".join(request(2 * i + 1, b"/etcdserverpb.Watch/Watch", watch, end=False)
+                            for i in range(3000)))
+            until(30, "all watches", lambda: self.has_watchers(3000))
+            c.send(h2(DATA, 0, 0, b"on no stream"))
+            if not is_last:  # the last connection ends while the server stops
+                until(30, "no watches", lambda: api_server.post(
+                    self.port, "/v3/kv/put", {"key": b64("many")}) and self.has_watchers(0), 0)
+            c.close()
+
+    def test_settings_in_a_row_end_a_connection_with_many_streams(self):
+        c = H2(self.port, 30)
+        c.send(b"".join(request(2 * i + 1, b"/etcdserverpb.Watch/Watch", b"", end=False)
+                        for i in range(2000)))
+        for window in range(70_000, 70_010):  # as a client that measures its link
+            c.send(h2(SETTINGS, 0, 0, struct.pack(">HI", 4, window)) + h2(PING, 0, 0, bytes(8)))
+            self.assertIsNotNone(c.until(PING))
+        c.send(h2(SETTINGS, 0, 0, struct.pack(">HI", 4, 80_000)) * 10)
+        self.assertIn(c.goaway_code(), (11, "reset"))
+        c.close()
 
     def has_watchers(self, n):
         return self.server.metrics()["etcd_debugging_mvcc_watcher_total"] == n

@@ -111,7 +111,7 @@ void v2_add_event(struct v2_request *r, const struct v2_event *e, uint64_t now_m
     struct buf *json = v2_json_event_buf(e, now_ms);
 
     if (json->len > CONN_BYTES_HIGH) { /* JSON makes some bytes six times as long */
-        (void)v2_take_oversized(r);
+        (void)exchange_take_oversized(r->ex);
     }
     segq_append_buf(&r->ex->out, json, 0);
 }
@@ -189,17 +189,6 @@ void v2_fail(struct v2_request *r, int code)
 
 /* ---- attempts ---- */
 
-bool v2_take_oversized(struct v2_request *r)
-{
-    struct exchange *ex = r->ex;
-
-    if (ex->api->oversized == NULL) {
-        conn_hold(ex->conn, &ex->conn->replies, ex->out_counted, 0);
-        ex->api->oversized = ex;
-    }
-    return ex->api->oversized == ex;
-}
-
 bool v2_count(struct v2_request *r)
 {
     struct exchange *ex = r->ex;
@@ -211,7 +200,7 @@ bool v2_count(struct v2_request *r)
         return false;
     }
     if (ex->out_counted > CONN_BYTES_HIGH && r->action == V2_GET) {
-        (void)v2_take_oversized(r);
+        (void)exchange_take_oversized(r->ex);
     }
     return true;
 }

@@ -79,8 +79,6 @@ void v2_begin(struct v2_request *r);
 void v2_call(struct v2_request *r, const struct store_call *call, bool is_checked, v2_step next);
 /* Counts the request's memory. False: it was too much, and the request has ended. */
 bool v2_count(struct v2_request *r);
-/* Makes the reply the one that may exceed the budget. False: another reply has this place. */
-bool v2_take_oversized(struct v2_request *r);
 void v2_set_headers(struct v2_request *r, int status);
 void v2_add_event(struct v2_request *r, const struct v2_event *e, uint64_t now_ms); /* to ex->out */
 /* Each of the following ends the request. v2_reply sends ex->out and then the JSON. */

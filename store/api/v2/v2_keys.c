@@ -93,7 +93,7 @@ static void answer_get(struct v2_request *r, const struct v2_look *look)
 static void use_look(struct v2_request *r, const struct v2_look *look, int64_t revision)
 {
     r->index = revision;
-    if (!api_has_room(r->ex->conn, look->node.value.len) && !v2_take_oversized(r)) {
+    if (!api_has_room(r->ex->conn, look->node.value.len) && !exchange_take_oversized(r->ex)) {
         rpc_postpone(r->ex, look->node.value.len, false);
     } else if (r->action == V2_GET) {
         answer_get(r, look);

@@ -213,7 +213,7 @@ static void send_event(struct v2_wait *w, struct buf *json, int64_t revision)
         return;
     }
     if (json->len > CONN_BYTES_HIGH && !r->form.stream) {
-        (void)v2_take_oversized(r);
+        (void)exchange_take_oversized(r->ex);
     }
     w->sent = revision;
     segq_share(&r->ex->out, json, 0, json->len);

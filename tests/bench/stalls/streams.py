@@ -89,8 +89,8 @@ def case_many_streams(meter):
         wait_watchers(member, n)
         with meter.step(f"a new role beside {n} streams"):
             member.call("/v3/auth/role/add", {"name": "r"})
-        with meter.step(f"the end of a connection with {n} streams"):
-            c.close()
+        with meter.step(f"a broken frame on a connection with {n} streams"):
+            c.send(h2(DATA, 0, 0, b"on no stream"))
             wait_watchers(member, 0)
 
 
@@ -111,7 +111,7 @@ def case_rights(meter):
 
 
 def case_lock(meter):
-    n = meter.size(3000)
+    n = meter.size(10_000)
     with meter.cluster() as cluster, cluster.members[0].client() as client:
         def wait_keys(k):
             until(30, f"{k} waiters", lambda: k == int(
