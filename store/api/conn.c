@@ -81,7 +81,7 @@ static void count_waiting(struct conn *c)
 
 /* ---- start and end ---- */
 
-/* Frees some exchanges, the newest first: then no waiter gets a lock from an older waiter of the
+/* Frees some exchanges, from the tail: then a waiter rarely gets a lock from an older waiter of the
  * same connection. Frees more while closed connections hold memory beyond the budget. */
 static void free_exchanges(struct conn *c, size_t n)
 {

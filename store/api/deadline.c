@@ -66,6 +66,7 @@ static void on_timer(uv_timer_t *timer)
             l->first_ms = UINT64_MAX;
         }
     }
+    ds->next_ms = UINT64_MAX; /* a callback may start the timer for a new deadline */
     while (!list_empty(&ds->due) && uv_hrtime() < end_ns) {
         struct deadline *d = list_entry(ds->due.next, struct deadline, link);
 
@@ -79,13 +80,12 @@ static void on_timer(uv_timer_t *timer)
     for (size_t k = 0; k < DEADLINE_LEVELS; k++) {
         next = MIN(next, ds->levels[k].first_ms);
     }
-    ds->next_ms = UINT64_MAX;
     if (uv_is_closing((uv_handle_t *)timer)) {
         return;
     }
     if (!list_empty(&ds->due)) {
         run_timer(ds, now + 1); /* with 0, libuv before 1.45 would call again without a poll */
-    } else if (next != UINT64_MAX) {
+    } else if (MAX(next, now + DEADLINE_SLACK_MS) < ds->next_ms) {
         run_timer(ds, MAX(next, now + DEADLINE_SLACK_MS));
     }
 }

@@ -175,6 +175,8 @@ void rpc_fail_silent(struct exchange *ex, struct bytes silent)
 
 /* ---- messages ---- */
 
+enum { SMALL_MESSAGE_BYTES = 1024 };
+
 static void count_sent(struct exchange *ex, size_t bytes)
 {
     rpc_counters(ex)->sent++;
@@ -191,7 +193,8 @@ static void send_grpc(struct exchange *ex, struct pbw *w, struct buf *const *lis
     }
     pbw_grpc_prefix(w, len);
     head = pbw_take(w, &at);
-    if (n == 0) {
+    /* A buffer of its own would end the queue's common buffer, of which the rest is lost. */
+    if (n == 0 && (ex->out.open == NULL || len > SMALL_MESSAGE_BYTES)) {
         segq_append_buf(&ex->out, head, at);
     } else {
         segq_append(&ex->out, head->data + at, head->len - at);

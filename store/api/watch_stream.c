@@ -423,6 +423,16 @@ static void release_events(struct watch_stream *s)
     watch_stream_drained(s);
 }
 
+static bool are_synced(const struct list *watches, int64_t revision)
+{
+    list_for_each (it, watches) {
+        if (!is_synced(list_entry(it, struct watch, link), revision)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Progress must never overtake events. So the answer is silence while any watch of the stream is
  * behind, and the client asks again. All requests during a sweep share its answer. */
 static void progress(struct watch_stream *s)
@@ -437,13 +447,9 @@ static void progress(struct watch_stream *s)
         begin_sweep(s);
         return;
     }
-    for (struct hmap_node *n = hmap_iter(&s->watches, NULL); n != NULL;
-         n = hmap_iter(&s->watches, n)) {
-        if (!is_synced(container_of(n, struct watch, node), r.header.revision)) {
-            return;
-        }
+    if (are_synced(&s->swept, r.header.revision) && are_synced(&s->unswept, r.header.revision)) {
+        answer(s, r);
     }
-    answer(s, r);
 }
 
 /* ---- create and cancel ---- */
@@ -664,6 +670,14 @@ void watch_streams_drained(struct conn *c)
 
 /* ---- sweeps ---- */
 
+/* A watch whose later events are held is "full". */
+static bool has_all_up_to(struct watch *w, int64_t revision)
+{
+    return is_synced(w, revision) ||
+        (w->watcher.state == WATCHER_FULL && w->watcher.start_revision <= revision &&
+            w->watcher.next_revision > revision);
+}
+
 /* Returns false if the stream has ended. */
 static bool visit(struct watch *w)
 {
@@ -678,10 +692,8 @@ static bool visit(struct watch *w)
     }
     if (err < 0) {
         end_forbidden(w, err);
-    } else if (s->held_revision != 0 && !is_synced(w, s->held_revision) &&
-        (w->watcher.state != WATCHER_FULL || w->watcher.start_revision > s->held_revision ||
-            w->watcher.next_revision <= s->held_revision)) {
-        release_events(s); /* the watch lacks more than the held events */
+    } else if (s->held_revision != 0 && !has_all_up_to(w, s->held_revision)) {
+        release_events(s);
     }
     return true;
 }

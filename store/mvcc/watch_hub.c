@@ -76,6 +76,7 @@ static void enter(struct mvcc *m, struct watcher *w, enum watcher_state state)
     if (hub->n_watchers == hub->n_slow) {
         /* No watcher waits for earlier changes. But a write in steps may have begun. */
         hub->matched = m->working ? history_find(&m->history, m->revision + 1) : m->history.end;
+        hub->is_crowded = false;
     }
     w->state = WATCHER_IDLE;
     w->group = NULL;
@@ -91,7 +92,9 @@ void mvcc_watch_add(struct mvcc *m, struct watcher *w)
     w->next_revision = w->start_revision != 0 ? w->start_revision : m->revision + 1;
     w->changes_read = 0;
     w->has_parts = false;
-    enter(m, w, w->next_revision > m->revision ? WATCHER_SYNCED : WATCHER_CATCHING_UP);
+    enter(m, w,
+        w->next_revision > m->revision && !m->hub.is_crowded ? WATCHER_SYNCED
+                                                             : WATCHER_CATCHING_UP);
 }
 
 void mvcc_watch_remove(struct mvcc *m, struct watcher *w)
@@ -135,24 +138,16 @@ uint64_t mvcc_watch_slow_count(const struct mvcc *m)
 
 /* ---- events ---- */
 
-/* The key's live version before the revision of v; NULL if there was none or it is compacted. */
-static const struct version *value_before(const struct mvcc *m, const struct version *v)
+struct watch_event watch_event_make(const struct mvcc *m, const struct version *v, bool is_in_time)
 {
-    const struct version *prev = v->mod > m->compacted ? version_at(v->prev, v->mod - 1) : NULL;
-
-    decree_assert(prev == NULL || prev->superseded);
-    return prev != NULL && !version_is_tombstone(prev) ? prev : NULL;
-}
-
-struct watch_event watch_event_make(const struct mvcc *m, const struct version *v)
-{
-    const struct version *prev = value_before(m, v);
+    const struct version *prev =
+        is_in_time || v->mod > m->compacted ? version_at(v->prev, v->mod - 1) : NULL;
     struct watch_event e = {.is_delete = version_is_tombstone(v),
         .is_expiry = v->action == MVCC_ACTION_EXPIRE,
         .kv = version_kv(v)};
 
     decree_assert(v->mod <= m->revision); /* no watcher sees a write under way */
-    if (prev != NULL) {
+    if (prev != NULL && !version_is_tombstone(prev)) {
         e.has_prev = true;
         e.prev = version_kv(prev);
     }
@@ -216,8 +211,9 @@ bool mvcc_watch_deliver(struct mvcc *m, size_t steps)
 
     decree_assert(steps > 0 && !m->delivering && !m->working);
     m->delivering = true;
-    if (watch_queues_fill(m, steps)) {
-        watch_queues_tell(m, steps);
+    watch_queues_fill(m, steps);
+    watch_queues_tell(m, steps);
+    if (!hub->is_crowded) {
         watch_replay(m, steps);
     }
     m->delivering = false;

@@ -38,14 +38,17 @@ struct watch_hub {
     uint64_t matched;           /* history number up to which changes are in the queues */
     struct list queues, behind; /* own the queues: of groups in the index, of detached groups */
     struct list shared;         /* the events in the queues, the oldest first */
-    size_t n_queued;            /* places in all queues */
-    size_t n_late;              /* places filled since `matched` was the end of history */
+    size_t n_queued;            /* the lengths of all queues together */
+    size_t n_late; /* events put into queues since the last moment without an unmatched change */
+    /* The next change has too many groups, which all fall behind. Meanwhile no watcher enters the
+     * index, or a client could add groups as fast as they leave. */
+    bool is_crowded;
     struct watch_group **found; /* owned array: the groups of a change */
     size_t cap_found;
 
     /* ---- watch_replay.c ---- */
     struct watcher *reader;     /* reads next, and holds compaction back; may be NULL */
-    int64_t reader_owed;        /* the revision at which its group fell behind, or 0 */
+    int64_t reader_owed;        /* it was in time for the revisions up to here; or 0 */
     bool prefers_behind;        /* the next reader comes from a detached group */
     struct watch_event *events; /* owned array: the events of a slice */
     size_t cap_events;
@@ -59,7 +62,8 @@ int64_t watch_hub_floor(const struct mvcc *m);
 
 /* ---- for the two ways of delivery ---- */
 
-struct watch_event watch_event_make(const struct mvcc *m, const struct version *v);
+/* is_in_time: compaction has waited, so the previous value is there even if it is compacted. */
+struct watch_event watch_event_make(const struct mvcc *m, const struct version *v, bool is_in_time);
 void watch_event_deinit(struct watch_event *e);
 /* Makes room for n events in hub->batch. */
 void watch_hub_reserve(struct watch_hub *hub, size_t n);
@@ -72,9 +76,8 @@ bool watcher_tell(struct watch_hub *hub, struct watcher *w, size_t n, int64_t re
 
 /* ---- watch_queue.c ---- */
 
-/* Puts new changes into the queues. False: a change has more groups than a delivery can serve. Then
- * no watcher may rejoin before the next call, or the same groups would be found for ever. */
-bool watch_queues_fill(struct mvcc *m, size_t steps);
+/* Puts new changes into the queues. */
+void watch_queues_fill(struct mvcc *m, size_t steps);
 void watch_queues_tell(struct mvcc *m, size_t steps);
 /* To be called before a synced watcher leaves its group. */
 void watch_queue_leave(const struct watcher *w);

@@ -5,9 +5,10 @@
  * turns, so a large group delays no other group. Events that come during a pass wait for the next
  * pass, and batches grow with the load.
  *
- * A group falls behind if its events are too many for a queue or its revision is too large for a
- * call. It leaves the index, and its members read the history (watch_replay.c). Its queue keeps the
- * first event, which says where they begin and holds compaction back until then. */
+ * A group falls behind if its events are too many for a queue, if its revision is too large for a
+ * call, or if a change has thousands of groups. It leaves the index, and its members read the
+ * history (watch_replay.c). Its queue keeps the first event, which says where they begin and holds
+ * compaction back until then. */
 #include "watch_hub.h"
 
 #include "alloc.h"
@@ -19,7 +20,8 @@ enum {
     COPIES_PER_STEP = 16,
     COPY_BYTES_MAX = 1024, /* of an event; consumers share larger events */
     QUEUE_TURNS = 8,       /* at least so many queues have a turn in a delivery */
-    /* Times the steps: places in a queue, in all queues, and filled before history has ended. */
+    /* Times the steps: the limits for the length of a queue, for hub.n_queued and for hub.n_late.
+     */
     QUEUE_TIMES = 4,
     QUEUED_TIMES = 64,
     LATE_TIMES = 128,
@@ -154,7 +156,7 @@ static struct shared_event *share(struct mvcc *m, const struct version *v)
     struct shared_event *e = xmalloc(sizeof(*e));
 
     decree_assert(v->mod >= watch_queues_floor(m));
-    *e = (struct shared_event){.event = watch_event_make(m, v), .refs = 1};
+    *e = (struct shared_event){.event = watch_event_make(m, v, true), .refs = 1};
     e->bytes = version_bytes(v) + e->event.prev.key.len + e->event.prev.value.len;
     list_add_tail(&m->hub.shared, &e->link);
     return e;
@@ -217,15 +219,11 @@ static size_t queue_change(struct mvcc *m, const struct version *v, size_t n, si
 
     decree_assert(n > 0 && n <= hub->cap_found);
     for (size_t i = 0; i < n; i++) {
-        bool has_time = leaving < MATCHES_PER_STEP * steps / 2;
-        struct watch_queue *q;
+        struct watch_queue *q = push(hub, hub->found[i], e);
 
-        if (n > steps && !has_time) {
-            break;
-        }
-        q = push(hub, hub->found[i], e);
         queueing += q->all.n == 1 ? MATCHES_PER_STEP : 1;
-        if (has_time && (n > steps || is_too_much(hub, q, steps))) {
+        if (hub->is_crowded ||
+            (leaving < MATCHES_PER_STEP * steps / 2 && is_too_much(hub, q, steps))) {
             leaving += fall_behind(hub, q);
         }
     }
@@ -233,7 +231,26 @@ static size_t queue_change(struct mvcc *m, const struct version *v, size_t n, si
     return queueing + leaving;
 }
 
-bool watch_queues_fill(struct mvcc *m, size_t steps)
+/* Queues the next change, or lets some of its groups fall behind. Returns the cost, in matches. */
+static size_t match_next(struct mvcc *m, size_t steps)
+{
+    struct watch_hub *hub = &m->hub;
+    const struct version *v = history_at(&m->history, hub->matched);
+    size_t most = hub->is_crowded ? steps / WATCH_INDEX_STEPS / 4 + 1 : steps + 1;
+    size_t n = watch_index_match(&hub->synced, version_key(v), hub->found, most), cost = 1;
+
+    decree_assert(most <= hub->cap_found);
+    if (n == most && !hub->is_crowded) {
+        hub->is_crowded = true;
+        return n;
+    }
+    cost += n > 0 ? queue_change(m, v, n, steps) : 0;
+    hub->is_crowded = n == most;
+    hub->matched += !hub->is_crowded;
+    return cost;
+}
+
+void watch_queues_fill(struct mvcc *m, size_t steps)
 {
     struct watch_hub *hub = &m->hub;
 
@@ -244,19 +261,12 @@ bool watch_queues_fill(struct mvcc *m, size_t steps)
     }
     if (hub->n_watchers == hub->n_slow) {
         hub->matched = m->history.end;
+        hub->is_crowded = false;
     }
     for (size_t cost = 0; hub->matched < m->history.end && cost < MATCHES_PER_STEP * steps;) {
-        const struct version *v = history_at(&m->history, hub->matched);
-        size_t n = watch_index_match(&hub->synced, version_key(v), hub->found, steps + 1);
-
-        cost += 1 + (n > 0 ? queue_change(m, v, n, steps) : 0);
-        if (n > steps) { /* some of the groups have fallen behind: try the change again */
-            return false;
-        }
-        hub->matched++;
+        cost += match_next(m, steps);
     }
     hub->n_late = hub->matched < m->history.end ? hub->n_late : 0;
-    return true;
 }
 
 /* ---- from queues to watchers ---- */

@@ -5,7 +5,8 @@
  * a single consumer collects at a time.
  *
  * A member of a group that fell behind has been in time itself. So it stays the reader until it has
- * the events that the group has missed, and compaction waits. */
+ * the events that the group has missed, and compaction waits; but no longer than for OWED_REVISIONS
+ * writes. */
 #include "watch_hub.h"
 
 #include "alloc.h"
@@ -13,6 +14,7 @@
 
 enum {
     KEY_CHANGES_MAX = 1024, /* read from the versions of a single key */
+    OWED_REVISIONS = 50000, /* some tenths of a second at full speed */
     SCRATCH_KEPT = 16384,   /* a larger array of events is freed after the delivery */
 };
 
@@ -36,7 +38,7 @@ static void slice_add(
         (w->ops->needs == NULL || w->ops->needs(w, version_key(v)))) {
         hub->events = xgrow(hub->events, s->matched, &hub->cap_events, sizeof(*hub->events));
         e = &hub->events[s->matched++];
-        *e = watch_event_make(m, v);
+        *e = watch_event_make(m, v, hub->reader_owed != 0);
         s->bytes += version_bytes(v) + (w->prev_kv ? e->prev.key.len + e->prev.value.len : 0);
     }
 }
@@ -161,6 +163,9 @@ static bool choose_reader(struct mvcc *m)
         if ((w = watch_queues_next_behind(hub, &hub->reader_owed)) == NULL) {
             return true;
         }
+        hub->reader_owed = m->revision - hub->reader_owed <= OWED_REVISIONS
+            ? MAX(hub->reader_owed, m->compacted)
+            : 0;
         w->next_revision = watch_queue_missed(m, w);
         watcher_set_state(hub, w, WATCHER_CATCHING_UP);
     } else if (!list_empty(&hub->catching_up)) {

@@ -616,7 +616,7 @@ class Hostile(unittest.TestCase):
 
     def test_settings_in_a_row_end_a_connection_with_many_streams(self):
         c = H2(self.port, 30)
-        c.send(b"".join(request(2 * i + 1, b"/etcdserverpb.Watch/Watch", b"", end=False)
+        c.send(b"".join(h2(HEADERS, END_HEADERS, 2 * i + 1, grpc_headers(b"/etcdserverpb.Watch/Watch"))
                         for i in range(2000)))
         for window in range(70_000, 70_010):  # as a client that measures its link
             c.send(h2(SETTINGS, 0, 0, struct.pack(">HI", 4, window)) + h2(PING, 0, 0, bytes(8)))

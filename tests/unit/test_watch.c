@@ -297,7 +297,7 @@ TEST(watch, compaction_takes_nothing_from_a_synced_watcher)
         (void)mvcc_compact_step(f.m, 100);
     }
     deliver_all(&f);
-    assert_string_equal(told(&f, &d), "a@2 a@3 -a@4 |");
+    assert_string_equal(told(&f, &d), "a@2 a@3(1) -a@4(2) |");
     assert_false(mvcc_compact_step(f.m, 100));
     assert_int_equal(mvcc_compact_done(f.m), 5);
 }
@@ -685,8 +685,8 @@ TEST(watch, many_watchers_of_a_large_revision_get_it_over_several_deliveries)
 /* A watcher that counts. The puts or deletes of its keys must come in the order of the keys. */
 struct counter {
     struct watcher w;
-    size_t events, parts, batches, most; /* most: events in a call */
-    bool stops, ended;                   /* stops: it is full after each part */
+    size_t events, prevs, parts, batches, most; /* most: events in a call */
+    bool stops, ended;                          /* stops: it is full after each part */
     char end[16];
 };
 
@@ -697,6 +697,7 @@ static void count(struct counter *c, struct watch_event *const *events, size_t n
 
         (void)snprintf(key, sizeof(key), "k%06zu", c->events++);
         assert_true(bytes_eq(events[i]->kv.key, bytes_str(key)));
+        c->prevs += events[i]->has_prev;
     }
     c->most = MAX(c->most, n);
 }
@@ -792,12 +793,37 @@ TEST(watch, a_change_reaches_many_watchers_in_slices_and_compaction_waits)
         _cleanup_free_ struct counter *c = counters(&f, WATCHERS, own_ranges);
 
         put_keys(&f, 1);
+        for (int i = 0; i < 2 * STEPS; i++) {
+            put(&f, "other", "v");
+        }
         deliver_beside_compaction(&f, c, WATCHERS, STEPS);
         for (size_t i = 0; i < WATCHERS; i++) {
             assert_int_equal(c[i].events, 1);
             assert_true(mvcc_watch_is_synced(f.m, &c[i].w));
         }
     }
+}
+
+TEST(watch, new_ranges_cannot_keep_a_crowded_change_waiting)
+{
+    enum { FIRST = 3000, MORE = 1000, ROUNDS = 30 };
+    _fixture_ f = setup();
+    _cleanup_free_ struct counter *c = counters(&f, FIRST + MORE * ROUNDS, true);
+    _diary_ d = diary("a", (struct bytes){0}, 0);
+
+    for (size_t i = FIRST; i < FIRST + MORE * ROUNDS; i++) {
+        mvcc_watch_remove(f.m, &c[i].w);
+    }
+    mvcc_watch_add(f.m, &d.w);
+    put_keys(&f, 1);
+    put(&f, "a", "1");
+    for (size_t i = FIRST; i < FIRST + MORE * ROUNDS; i++) {
+        if (i % MORE == 0) {
+            (void)mvcc_watch_deliver(f.m, STEPS);
+        }
+        mvcc_watch_add(f.m, &c[i].w);
+    }
+    assert_string_equal(told(&f, &d), "a@3 |");
 }
 
 TEST(watch, a_large_group_delays_no_other_group_and_reports_no_progress)
@@ -829,6 +855,7 @@ TEST(watch, a_large_revision_comes_in_parts_and_compaction_waits)
     for (size_t i = 0; i < WATCHERS; i++) {
         assert_false(c[i].ended);
         assert_int_equal(c[i].events, KEYS);
+        assert_int_equal(c[i].prevs, KEYS);
         assert_int_equal(c[i].batches, 1);
         assert_int_equal(c[i].most, STEPS / 2);
     }
@@ -878,7 +905,8 @@ TEST(watch, a_snapshot_in_the_middle_of_a_pass_neither_repeats_nor_skips)
     }
 }
 
-TEST_MAIN(UNIT(watch, a_change_reaches_many_watchers_in_slices_and_compaction_waits),
+TEST_MAIN(UNIT(watch, new_ranges_cannot_keep_a_crowded_change_waiting),
+    UNIT(watch, a_change_reaches_many_watchers_in_slices_and_compaction_waits),
     UNIT(watch, a_large_group_delays_no_other_group_and_reports_no_progress),
     UNIT(watch, a_large_revision_comes_in_parts_and_compaction_waits),
     UNIT(watch, parts_go_on_after_a_stop_and_after_a_snapshot),

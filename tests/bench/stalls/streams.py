@@ -59,6 +59,12 @@ def case_one_stream(meter):
             c.more(1, *[PROGRESS] * 500)
             meter.settle()
             assert count([c], NO_ID) > 0
+        c.more(1, *(field(2, field(1, i)) for i in range(10, n)))
+        count([c], NO_ID)
+        with meter.step("500 requests for progress when few of them are left"):
+            c.more(1, *[PROGRESS] * 500)
+            assert count([c], NO_ID) == 500
+        create(c, n)
         with meter.step(f"the reset of a stream with {n} watches"):
             c.send(h2(RST, 0, 1, bytes(4)))
             wait_watchers(member, 0)
