@@ -129,6 +129,14 @@ add_test(NAME integration/rewriting COMMAND sh -c
 set_tests_properties(integration/rewriting PROPERTIES TIMEOUT 120 LABELS integration
     SKIP_RETURN_CODE 77)
 
+# The longest iteration of the loop under the costliest requests, at a third of the usual sizes.
+add_test(NAME integration/stalls COMMAND sh -c
+    "test -n \"\$DECREE_RELEASE_BIN\" || exit 77
+    DECREE_BIN=\"\$DECREE_RELEASE_BIN\" exec ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench/stalls/run \
+        --scale 0.3 --most 15 --runs 4 --enough")
+set_tests_properties(integration/stalls PROPERTIES TIMEOUT 600 LABELS integration
+    SKIP_RETURN_CODE 77)
+
 # A small fleet. Times are not judged, and memory needs the release build. A member's own buffers
 # weigh more among so few agents, so the limit is higher than at full size.
 add_test(NAME integration/fleet_size COMMAND sh -c
