@@ -44,7 +44,7 @@ struct watch_ops {
     /* The watch has ended. The watcher is removed already and belongs to its owner. */
     void (*end)(struct watcher *w, enum watch_end why);
     /* Asked before events are prepared. False: the watcher has no room, as above. NULL: there is
-     * always room. Not asked between the parts of a revision. */
+     * always room. Not asked between the parts of a revision. May be asked again after false. */
     bool (*ready)(struct watcher *w);
     /* The same, when the next events from history are known. is_part: any number may follow. */
     bool (*takes)(struct watcher *w, const struct watch_event *events, size_t n, bool is_part);

@@ -231,7 +231,7 @@ bool api_flush(struct api *api)
     watch_streams_resume(api);
     return serve_newcomers(api) || !list_empty(&api->dirty) || unchecked || has_pages ||
         has_waits || !list_empty(&api->resuming) || !list_empty(&api->sweeping) ||
-        !list_empty(&api->doubted);
+        !list_empty(&api->doubted) || !list_empty(&api->owing);
 }
 
 void api_recheck_certificates(struct api *api)
@@ -288,6 +288,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     list_init(&api->large_pages);
     list_init(&api->guarded);
     list_init(&api->doubted);
+    list_init(&api->owing);
     list_init(&api->watch_streams);
     list_init(&api->sweeping);
     list_init(&api->resuming);

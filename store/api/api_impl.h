@@ -56,6 +56,7 @@ struct api {
     struct list guarded;          /* exchange.guarded: requests for service.rights_changed */
     struct list doubted;          /* the same, while that call is due */
     struct list watch_streams, sweeping; /* watch streams without a sweep, and with a sweep */
+    struct list owing;                   /* watch streams that owe progress */
     struct list resuming;                /* watches that have room again */
     uint64_t grace_end_ms;
     struct deadline grace;    /* API_DRAINING: closes the last connections */

@@ -33,6 +33,10 @@ enum {
     /* For handshakes and first requests in an iteration (newcomers.h). A write needs about three
        iterations. */
     NEWCOMERS_TURN_US = 250,
+    /* A read is costly if its bytes take longer than a few requests. Any number of connections may
+       have such bytes at once. */
+    COSTLY_READ_US = 60,
+    COSTLY_READS_TURN_US = 1500,
     READ_BUFFER_BYTES = 64 * 1024, /* one buffer for all connections: the size of a read */
     READ_BUSY_BYTES = 8 * 1024,    /* the same, unless a large body is arriving */
     /* Requests that a connection may begin in a loop iteration. Each costs 10 to 20 microseconds
@@ -124,6 +128,8 @@ enum {
     JSON_DEPTH_MAX = 64,
     /* Elements and fields. jansson needs a millisecond for so many. The largest txn has 5,000. */
     JSON_VALUES_MAX = 6000,
+    /* A txn that needs more than 8 times its size and these bytes counts as a waiting reply. */
+    DECODE_BYTES_FREE = 128 * 1024,
     DECODE_BYTES_EXTRA = 4 * 1024 * 1024, /* memory for decoding, besides the message */
 
     /* ---- replies ---- */

@@ -607,6 +607,11 @@ static void on_alloc(uv_handle_t *handle, size_t suggested _unused_, uv_buf_t *r
         *ret = uv_buf_init(NULL, 0); /* on_read gets UV_ENOBUFS */
         return;
     }
+    if (c->state != CONN_SNIFFING &&
+        !newcomers_let_read(&c->api->newcomers, &c->newcomer, c->read_ns)) {
+        *ret = uv_buf_init(NULL, 0);
+        return;
+    }
     *ret = uv_buf_init((char *)c->api->read_buffer, read_size(c));
 }
 
@@ -712,11 +717,13 @@ static void take_read(struct conn *c, ssize_t n)
 static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf _unused_)
 {
     struct conn *c = container_of(stream, struct conn, stream);
-    uint64_t begin_ns = c->state == CONN_SNIFFING && n > 0 ? uv_hrtime() : 0;
+    bool is_new = c->state == CONN_SNIFFING;
+    uint64_t begin_ns = n > 0 ? uv_hrtime() : 0;
 
     take_read(c, n);
     if (begin_ns != 0) {
-        c->api->newcomers.turn_ns += uv_hrtime() - begin_ns;
+        c->read_ns = uv_hrtime() - begin_ns;
+        newcomers_count_read(&c->api->newcomers, c->read_ns, is_new);
     }
 }
 
@@ -726,7 +733,7 @@ static void read_now(struct conn *c)
     struct pollfd end = {.fd = -1, .events = POLLRDHUP};
     ssize_t n = 0;
 
-    decree_assert(c->state == CONN_SNIFFING && !c->reading);
+    decree_assert(!c->reading);
     (void)uv_fileno(&c->handle, &end.fd);
     if (!c->has_read) {
         conn_renew_deadline(c); /* the wait was not the client's fault */
@@ -750,8 +757,11 @@ void conn_take_turn(struct conn *c)
         conn_free(c);
     } else if (c->has_left) {
         conn_close(c);
-    } else {
+    } else if (c->state < CONN_FLUSHING && (c->h1 == NULL || h1_wants_input(c->h1))) {
         read_now(c);
+        c->read_ns = uv_hrtime() - begin_ns;
+    } else {
+        conn_mark_dirty(c);
     }
     api->newcomers.turn_ns += uv_hrtime() - begin_ns;
 }

@@ -52,6 +52,7 @@ struct conn {
     size_t turn_requests; /* requests begun in this iteration */
     size_t pieces;        /* pieces of bodies, besides the first of each */
     size_t turn_read, turn_write; /* bytes read and written in this iteration */
+    uint64_t read_ns;             /* time for the bytes of its last read */
     struct deadline deadline;
     uint64_t limit_ms; /* the time for which `deadline` was set; 0: none */
     struct list exchanges;

@@ -33,6 +33,29 @@ bool newcomers_admit(struct newcomers *n, struct list *link, bool has_begun)
     return false;
 }
 
+static bool is_costly(uint64_t read_ns)
+{
+    return read_ns > COSTLY_READ_US * UINT64_C(1000);
+}
+
+/* The cost of a read is known only afterwards. So beyond twice the limit all reads wait, but those
+ * that were cheap go first. */
+bool newcomers_let_read(struct newcomers *n, struct list *link, uint64_t last_read_ns)
+{
+    decree_assert(list_empty(link));
+    if (n->costly_ns < COSTLY_READS_TURN_US * UINT64_C(1000) * (is_costly(last_read_ns) ? 1 : 2)) {
+        return true;
+    }
+    (is_costly(last_read_ns) ? list_add_tail : list_add_head)(&n->begun, link);
+    return false;
+}
+
+void newcomers_count_read(struct newcomers *n, uint64_t read_ns, bool is_new)
+{
+    n->turn_ns += is_new ? read_ns : 0;
+    n->costly_ns += !is_new && is_costly(read_ns) ? read_ns : 0;
+}
+
 struct list *newcomers_next(struct newcomers *n)
 {
     struct list *link;
@@ -52,6 +75,6 @@ struct list *newcomers_next(struct newcomers *n)
 
 bool newcomers_end_turn(struct newcomers *n)
 {
-    n->turn_ns = 0;
+    n->turn_ns = n->costly_ns = 0;
     return !is_empty(n);
 }

@@ -13,6 +13,7 @@
 struct newcomers {
     struct list fresh, begun; /* wait for their first read, or for a later step */
     uint64_t turn_ns;         /* the caller adds the time of each read */
+    uint64_t costly_ns;       /* spent on costly reads of other connections in this iteration */
     unsigned served, served_fresh;
 };
 
@@ -24,5 +25,10 @@ bool newcomers_admit(struct newcomers *n, struct list *link, bool has_begun);
 struct list *newcomers_next(struct newcomers *n);
 /* Begins the time of the next iteration. Returns true if connections wait for it. */
 bool newcomers_end_turn(struct newcomers *n);
+
+/* Established connections join the queue while costly reads fill the iteration. Returns whether a
+ * connection may read now; otherwise `link` waits for newcomers_next. */
+bool newcomers_let_read(struct newcomers *n, struct list *link, uint64_t last_read_ns);
+void newcomers_count_read(struct newcomers *n, uint64_t read_ns, bool is_new);
 
 #endif

@@ -142,6 +142,10 @@ static void on_reply(struct store_call *call, int status, const struct store_rep
 
     decree_assert(ex->rpc.state == RPC_CALLING && !ex->done);
     rpc_set_state(ex, RPC_REPLYING);
+    if (ex->service_bytes != 0) { /* or it would wait for room behind itself */
+        ex->service_bytes = 0;
+        exchange_count(ex);
+    }
     /* A token names no user as long as this member believes that authentication is off. */
     if ((status == DECREE_EAUTH_OLD_REVISION ||
             (status == DECREE_EUSER_EMPTY && ex->token.len != 0)) &&
@@ -232,6 +236,8 @@ void rpc_call_store(
     if (rpc->call.kind == STORE_TXN) {
         ex->conn->turn_requests +=
             (rpc->call.txn.n_success + rpc->call.txn.n_failure) / OPS_PER_REQUEST;
+        ex->service_bytes = arena->used - MIN(arena->used, 8 * bytes + DECODE_BYTES_FREE);
+        exchange_count(ex);
     }
     rpc->call_bytes = bytes;
     rpc->tries = 0;

@@ -16,6 +16,7 @@ enum {
     ID_NONE = -1,     /* the watch id of responses which concern no single watch */
     FEW_WATCHES = 32, /* they need no sweep */
     RESUMED_TURN_MAX = 2000,
+    OWING_TURN_MAX = 200,
     RUN_BYTES = 16 * 1024, /* of small events in a piece of struct pieces */
 };
 
@@ -55,6 +56,9 @@ struct watch_stream {
     bool has_old_output;   /* from before the change of rights */
     bool wants_progress;   /* a request waits for the sweep */
     int64_t held_revision; /* the progress that the sweep proves; later events wait. 0: none */
+    struct list owing;     /* in api->owing: a request for progress waits for events on their way */
+    int64_t awaited_id;    /* of many watches, the watch that lacks them */
+    int64_t told_revision; /* the greatest in a response or a request; progress must not be less */
 };
 
 static struct watch *watch_of(struct watcher *w)
@@ -73,6 +77,7 @@ static void answer(struct watch_stream *s, struct watch_response r)
 {
     struct pbw w;
 
+    s->told_revision = MAX(s->told_revision, r.header.revision);
     pbw_init(&w, 0);
     encode_watch_response(&w, &r);
     rpc_send(s->ex, &w);
@@ -142,6 +147,7 @@ static void send_events(
 
     r.header.revision = revision;
     r.fragment = more;
+    w->stream->told_revision = MAX(w->stream->told_revision, revision);
     pbw_init(&out, 0);
     encode_watch_response(&out, &r);
     rpc_send_list(w->stream->ex, &out, "events", events, n);
@@ -170,6 +176,7 @@ static bool wait_if_full(struct watch *w)
 {
     struct watch_stream *s = w->stream;
 
+    list_del(&w->full);
     if (is_held(w) || s->ex->out.bytes > WATCH_OUTPUT_HIGH) {
         list_add_tail(&s->full, &w->full);
     } else if (!conn_has_room(s)) {
@@ -297,7 +304,7 @@ static bool on_events(
         send_batch(w, events, n, revision);
     }
     w->idle = false;
-    return !wait_if_full(w);
+    return true; /* on_ready decides: there may be room again before the next event */
 }
 
 static void set_counted(struct watch_stream *s, size_t usual, size_t more)
@@ -423,32 +430,51 @@ static void release_events(struct watch_stream *s)
     watch_stream_drained(s);
 }
 
-static bool are_synced(const struct list *watches, int64_t revision)
+static int64_t progress_of(struct watch *w)
 {
-    list_for_each (it, watches) {
-        if (!is_synced(list_entry(it, struct watch, link), revision)) {
-            return false;
-        }
-    }
-    return true;
+    return store_watch_progress(w->stream->api->store, &w->watcher);
 }
 
-/* Progress must never overtake events. So the answer is silence while any watch of the stream is
- * behind, and the client asks again. All requests during a sweep share its answer. */
-static void progress(struct watch_stream *s)
+static int64_t least_progress(const struct list *watches, int64_t least)
+{
+    list_for_each (it, watches) {
+        least = MIN(least, progress_of(list_entry(it, struct watch, link)));
+    }
+    return least;
+}
+
+static void owe_progress(struct watch_stream *s)
+{
+    list_del(&s->owing);
+    list_add_tail(&s->api->owing, &s->owing);
+}
+
+/* Progress must never overtake events. It waits for events that are on their way. If a watch of the
+ * stream is behind, the answer is silence, and the client asks again. */
+static void answer_progress(struct watch_stream *s)
 {
     struct watch_response r = response(s, ID_NONE);
 
-    if (s->wants_progress) {
-        return;
-    }
+    list_del(&s->owing);
     if (s->watches.count > FEW_WATCHES) {
         s->wants_progress = true;
         begin_sweep(s);
         return;
     }
-    if (are_synced(&s->swept, r.header.revision) && are_synced(&s->unswept, r.header.revision)) {
+    r.header.revision = least_progress(&s->swept, least_progress(&s->unswept, r.header.revision));
+    if (r.header.revision >= s->told_revision) {
         answer(s, r);
+    } else if (r.header.revision != 0) {
+        owe_progress(s);
+    }
+}
+
+/* Requests that come while another request waits share its answer. */
+static void progress(struct watch_stream *s)
+{
+    if (!s->wants_progress && list_empty(&s->owing)) {
+        s->told_revision = store_header(s->api->store).revision;
+        answer_progress(s);
     }
 }
 
@@ -642,6 +668,7 @@ struct watch_stream *watch_stream_new(struct exchange *ex)
     s->ex = ex;
     s->rights_seen = api_rights(s->api);
     s->rights_checked = true;
+    list_init(&s->owing);
     list_init(&s->swept);
     list_init(&s->unswept);
     list_init(&s->full);
@@ -694,6 +721,10 @@ static bool visit(struct watch *w)
         end_forbidden(w, err);
     } else if (s->held_revision != 0 && !has_all_up_to(w, s->held_revision)) {
         release_events(s);
+        if (progress_of(w) != 0) {
+            s->awaited_id = w->id;
+            owe_progress(s);
+        }
     }
     return true;
 }
@@ -747,6 +778,7 @@ struct watch_stream *watch_stream_free(struct watch_stream *s)
     set_counted(s, 0, 0);
     hmap_deinit(&s->watches);
     s->ex = NULL;
+    list_del(&s->owing);
     begin_sweep(s);
     sweep_ended(s);
     return NULL;
@@ -757,10 +789,31 @@ void watch_streams_check(struct api *api)
     list_splice_tail(&api->sweeping, &api->watch_streams);
 }
 
+static void pay_progress(struct api *api)
+{
+    const struct list *last = api->owing.prev;
+    bool more = !list_empty(&api->owing);
+
+    for (size_t i = 0; more && i < OWING_TURN_MAX; i++) {
+        struct watch_stream *s = list_entry(api->owing.next, struct watch_stream, owing);
+        struct watch *w = s->watches.count > FEW_WATCHES ? find(s, s->awaited_id) : NULL;
+
+        more = &s->owing != last;
+        if (w != NULL && progress_of(w) != 0 &&
+            progress_of(w) < store_header(api->store).revision) {
+            owe_progress(s);
+        } else {
+            answer_progress(s);
+        }
+    }
+}
+
 void watch_streams_sweep(struct api *api)
 {
-    uint64_t end_ns = list_empty(&api->sweeping) ? 0 : uv_hrtime() + SWEEP_TURN_US * UINT64_C(1000);
+    uint64_t end_ns;
 
+    pay_progress(api);
+    end_ns = list_empty(&api->sweeping) ? 0 : uv_hrtime() + SWEEP_TURN_US * UINT64_C(1000);
     while (!list_empty(&api->sweeping) && uv_hrtime() < end_ns) {
         struct watch_stream *s = list_entry(api->sweeping.next, struct watch_stream, link);
 

@@ -163,7 +163,8 @@ bool mvcc_compact_step(struct mvcc *m, size_t records)
         if (v->mod > floor) {
             return false;
         }
-        size_t n = free_older(m, v) + 1;
+        size_t n =
+            free_older(m, v) + 1 + version_key(v).len / 128; /* a removal compares it often */
 
         records -= MIN(records, n);
         m->compact_next++;

@@ -184,6 +184,8 @@ void mvcc_watch_add(struct mvcc *m, struct watcher *w);
 void mvcc_watch_remove(struct mvcc *m, struct watcher *w);
 /* The consumer has room again: the watcher catches up in the next deliveries. */
 void mvcc_watch_resume(struct mvcc *m, struct watcher *w);
+/* The revision up to which a synced watcher has all its events; 0 for other watchers. */
+int64_t mvcc_watch_progress(const struct mvcc *m, const struct watcher *w);
 /* Has the watcher received everything up to mvcc_revision? Only then may progress be reported. */
 bool mvcc_watch_is_synced(const struct mvcc *m, const struct watcher *w);
 /* Does a slice of the watchers' work: about `steps` small events for synced watchers, and as many

@@ -17,6 +17,7 @@
 #include "err.h"
 #include "keyspace.h"
 #include "version_sort.h"
+#include "work.h"
 
 enum stage { STAGE_COUNT, STAGE_WALK, STAGE_SORT, STAGE_SORTED, STAGE_DONE };
 
@@ -257,6 +258,8 @@ static void step_walk(struct mvcc_reader *x, struct slice *s)
     }
 }
 
+enum { SORT_STEP = 12 /* sorting a version costs as much as skipping 12 keys */ };
+
 static void step_gather(struct mvcc_reader *x, struct slice *s)
 {
     struct walk w = walk_begin(x, s->visits);
@@ -264,7 +267,9 @@ static void step_gather(struct mvcc_reader *x, struct slice *s)
 
     while ((v = walk_next(&w, &x->left)) != NULL) {
         if (passes_filters(&x->request, v)) {
-            version_sort_add(&x->sort, v);
+            size_t steps = version_sort_add(&x->sort, v);
+
+            w.visits -= MIN(w.visits, SORT_STEP * steps);
         }
     }
     s->visits = w.visits;
@@ -287,8 +292,6 @@ static void step_sorted(struct mvcc_reader *x, struct slice *s)
         x->stage = STAGE_DONE;
     }
 }
-
-enum { SORT_STEP = 12 /* sorting a version costs as much as skipping 12 keys */ };
 
 static void step(struct mvcc_reader *x, struct slice *s)
 {
@@ -507,6 +510,8 @@ uint64_t range_expected(const struct mvcc *m, const struct range_request *r)
     return r->limit > 0 ? MIN(n, (uint64_t)r->limit) : n;
 }
 
+enum { VALUE_SORT_VISITS_MAX = 45000 }; /* a txn can afford two such sorts */
+
 uint64_t range_visits(const struct mvcc *m, const struct range_request *r)
 {
     struct key_range range = key_range_parse(r->key, r->range_end);
@@ -519,6 +524,10 @@ uint64_t range_visits(const struct mvcc *m, const struct range_request *r)
     }
     n = index_count(&m->index, &range);
     decree_assert(n <= m->index.live && m->index.live <= m->index.keys);
+    if (r->sort_target == SORT_VALUE && n > 1) { /* long equal values: assume the worst */
+        n += MIN(MIN(n * REQUEST_BYTES_MAX, m->bytes) / WORK_STEP_BYTES,
+            (uint64_t)VALUE_SORT_VISITS_MAX);
+    }
     if (is_old) { /* tombstones and newer versions too */
         n += m->index.keys - m->index.live;
         n += m->history.end - history_find(&m->history, r->revision + 1);

@@ -15,8 +15,14 @@ void version_sort_deinit(struct version_sort *s)
     *s = (struct version_sort){0};
 }
 
-static int64_t compare(
-    const struct version_sort *s, const struct version *a, const struct version *b)
+static int compare_bytes(struct version_sort *s, struct bytes a, struct bytes b)
+{
+    decree_assert(!s->reverse);
+    s->compared += MIN(a.len, b.len) / SORT_COMPARED_BYTES;
+    return bytes_cmp(a, b);
+}
+
+static int64_t compare(struct version_sort *s, const struct version *a, const struct version *b)
 {
     int64_t c = 0; /* revisions and versions are not negative, so their differences fit */
 
@@ -32,14 +38,14 @@ static int64_t compare(
         c = a->mod - b->mod;
         break;
     case SORT_VALUE:
-        c = bytes_cmp(version_value(a), version_value(b));
+        c = compare_bytes(s, version_value(a), version_value(b));
         break;
     case SORT_KEY:
     case SORT_TARGET_END:
         break;
     }
     c = s->descend ? -c : c;
-    return c != 0 ? c : bytes_cmp(version_key(a), version_key(b));
+    return c != 0 ? c : compare_bytes(s, version_key(a), version_key(b));
 }
 
 /* Puts v into the heap of n versions, from the root down. */
@@ -73,9 +79,10 @@ static void rise(struct version_sort *s, size_t i, const struct version *v)
     s->v[i] = v;
 }
 
-void version_sort_add(struct version_sort *s, const struct version *v)
+size_t version_sort_add(struct version_sort *s, const struct version *v)
 {
     decree_assert(s->max > 0 && (s->reverse || s->heap == s->n));
+    s->compared = 0;
     if (s->n < s->max) {
         s->v = xgrow(s->v, s->n, &s->cap, sizeof(struct version *));
         s->v[s->n++] = v;
@@ -89,16 +96,19 @@ void version_sort_add(struct version_sort *s, const struct version *v)
         sink(s, s->n, v);
     }
     s->seen++;
+    return s->compared;
 }
 
 bool version_sort_step(struct version_sort *s, size_t *steps)
 {
     decree_assert(s->heap <= s->n);
-    for (; s->heap > 1 && *steps > 0; (*steps)--) {
+    while (s->heap > 1 && *steps > 0) {
         const struct version *last = s->v[0], *v = s->v[--s->heap];
 
+        s->compared = 0;
         sink(s, s->heap, v);
         s->v[s->heap] = last;
+        *steps -= MIN(*steps, 1 + s->compared);
     }
     return s->heap > 1;
 }

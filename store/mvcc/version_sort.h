@@ -5,6 +5,8 @@
 
 #include "version.h"
 
+enum { SORT_COMPARED_BYTES = 4096 }; /* comparing so many bytes counts as a step */
+
 /* The caller sets the first four members; the rest begins at zero. */
 struct version_sort {
     enum sort_target target; /* equal versions are sorted by their keys, always ascending */
@@ -15,11 +17,13 @@ struct version_sort {
     uint64_t seen;            /* versions added, dropped versions included */
     const struct version **v; /* owned */
     size_t cap;
-    size_t heap; /* v[0..heap) is not sorted yet */
+    size_t heap;     /* v[0..heap) is not sorted yet */
+    size_t compared; /* steps for long keys and values in the present operation */
 };
 
 void version_sort_deinit(struct version_sort *s);
-void version_sort_add(struct version_sort *s, const struct version *v);
+/* Returns the steps that it took for long keys and values. */
+size_t version_sort_add(struct version_sort *s, const struct version *v);
 /* Sorts on after the last add. Subtracts the steps it took from *steps; true while more are needed.
  */
 bool version_sort_step(struct version_sort *s, size_t *steps);

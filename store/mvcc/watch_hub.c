@@ -118,10 +118,18 @@ void mvcc_watch_resume(struct mvcc *m, struct watcher *w)
     }
 }
 
-bool mvcc_watch_is_synced(const struct mvcc *m, const struct watcher *w)
+int64_t mvcc_watch_progress(const struct mvcc *m, const struct watcher *w)
 {
     decree_assert(w->state != WATCHER_SYNCED || w->group != NULL);
-    return w->state == WATCHER_SYNCED && watch_queue_missed(m, w) == m->revision + 1;
+    return w->state == WATCHER_SYNCED && w->next_revision <= m->revision + 1
+        ? watch_queue_missed(m, w) - 1
+        : 0;
+}
+
+bool mvcc_watch_is_synced(const struct mvcc *m, const struct watcher *w)
+{
+    decree_assert(m->revision > 0);
+    return mvcc_watch_progress(m, w) == m->revision;
 }
 
 uint64_t mvcc_watch_count(const struct mvcc *m)
@@ -245,7 +253,7 @@ void mvcc_watch_move(struct mvcc *from, struct mvcc *to)
         move(from, to, w);
     }
     while (!list_empty(&hub->behind)) {
-        if ((w = watch_queues_next_behind(hub, &(int64_t){0})) != NULL) {
+        if ((w = watch_queues_next_behind(hub, &(struct watch_debt){0})) != NULL) {
             move(from, to, w);
         }
     }

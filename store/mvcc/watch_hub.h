@@ -26,6 +26,12 @@ enum {
     WATCH_INDEX_STEPS = 8,  /* for a group to leave or enter a large index */
 };
 
+/* What the hub owes to the members of a group that fell behind: they were in time themselves. */
+struct watch_debt {
+    int64_t revision;  /* the last that the group has missed */
+    uint64_t replayed; /* hub.replayed at that moment */
+};
+
 struct watch_hub {
     struct watch_index synced;
     struct list catching_up, full; /* watcher.link */
@@ -48,7 +54,8 @@ struct watch_hub {
 
     /* ---- watch_replay.c ---- */
     struct watcher *reader;     /* reads next, and holds compaction back; may be NULL */
-    int64_t reader_owed;        /* it was in time for the revisions up to here; or 0 */
+    uint64_t replayed;          /* steps so far */
+    struct watch_debt debt;     /* to the reader; all 0: none */
     bool prefers_behind;        /* the next reader comes from a detached group */
     struct watch_event *events; /* owned array: the events of a slice */
     size_t cap_events;
@@ -83,9 +90,9 @@ void watch_queues_tell(struct mvcc *m, size_t steps);
 void watch_queue_leave(const struct watcher *w);
 /* The first revision that a synced watcher may have missed. */
 int64_t watch_queue_missed(const struct mvcc *m, const struct watcher *w);
-/* Gives the first queue of hub->behind its turn. Returns a member of the group, which fell behind
- * at *ret_revision; or NULL if all members have left. */
-struct watcher *watch_queues_next_behind(struct watch_hub *hub, int64_t *ret_revision);
+/* Gives the first queue of hub->behind its turn. Returns a member of the group, or NULL if all
+ * members have left. */
+struct watcher *watch_queues_next_behind(struct watch_hub *hub, struct watch_debt *ret_debt);
 /* The first revision that is not yet delivered to all synced watchers. */
 int64_t watch_queues_floor(const struct mvcc *m);
 void watch_queues_deinit(struct watch_hub *hub);

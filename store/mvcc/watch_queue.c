@@ -20,9 +20,11 @@ enum {
     COPIES_PER_STEP = 16,
     COPY_BYTES_MAX = 1024, /* of an event; consumers share larger events */
     QUEUE_TURNS = 8,       /* at least so many queues have a turn in a delivery */
+    LIGHT_GROUPS = 8,      /* of a change */
+    TRIM_EVENTS = 32,      /* dropped in a turn of a queue that needs them no more */
     /* Times the steps: the limits for the length of a queue, for hub.n_queued and for hub.n_late.
      */
-    QUEUE_TIMES = 4,
+    QUEUE_TIMES = 32,
     QUEUED_TIMES = 64,
     LATE_TIMES = 128,
     REVISION_BYTES_MAX =
@@ -49,7 +51,8 @@ struct watch_queue {
     struct amount all, newest; /* newest: the events of the last revision */
     struct amount batch;       /* the first events, during a pass */
     struct list *next;         /* the next member of the pass; NULL: no pass */
-    int64_t revision;          /* that the batch completes, or at which the group fell behind */
+    int64_t revision;          /* that the batch completes */
+    struct watch_debt debt;    /* after the group fell behind */
 };
 
 static int64_t revision_at(const struct watch_queue *q, size_t i)
@@ -88,6 +91,16 @@ static void drop(struct watch_hub *hub, struct watch_queue *q, size_t from, size
     q->all.n -= n;
     hub->n_queued -= n;
     memmove(q->events + from, q->events + from + n, (q->all.n - from) * sizeof(*q->events));
+}
+
+/* Drops some events from the end, but never the first. True: only the first is left. */
+static bool trim(struct watch_hub *hub, struct watch_queue *q)
+{
+    size_t n = MIN(q->all.n - 1, (size_t)TRIM_EVENTS);
+
+    decree_assert(q->all.n > 0);
+    drop(hub, q, q->all.n - n, n);
+    return q->all.n == 1;
 }
 
 static void queue_free(struct watch_hub *hub, struct watch_queue *q)
@@ -185,28 +198,29 @@ static struct watch_queue *push(
     return q;
 }
 
-static bool is_too_much(const struct watch_hub *hub, const struct watch_queue *q, size_t steps)
+/* If all groups together are too much, a group with few events and few neighbours is not the cause.
+ */
+static bool is_too_much(
+    const struct watch_hub *hub, const struct watch_queue *q, size_t groups, size_t steps)
 {
+    bool is_light = groups <= LIGHT_GROUPS && q->all.n <= steps / LIGHT_GROUPS;
+
     decree_assert(q->newest.n <= q->all.n);
     return q->newest.n > steps || (q->newest.n > 1 && q->newest.bytes > REVISION_BYTES_MAX) ||
         q->all.n > QUEUE_TIMES * steps || q->all.bytes > QUEUE_BYTES_MAX ||
-        hub->n_queued > QUEUED_TIMES * steps || hub->n_late > LATE_TIMES * steps;
+        (!is_light && (hub->n_queued > QUEUED_TIMES * steps || hub->n_late > LATE_TIMES * steps));
 }
 
 /* Returns the cost, in matches. */
 static size_t fall_behind(struct watch_hub *hub, struct watch_queue *q)
 {
-    size_t n = q->all.n;
-
-    decree_assert(n > 0);
-    q->revision = revision_at(q, n - 1);
-    drop(hub, q, 1, n - 1);
-    q->cap = 1;
-    q->events = xreallocarray(q->events, q->cap, sizeof(*q->events));
+    decree_assert(q->all.n > 0);
+    q->debt = (struct watch_debt){revision_at(q, q->all.n - 1), hub->replayed};
+    (void)trim(hub, q);
     watch_index_detach(&hub->synced, q->group);
     list_del(&q->link);
     list_add_tail(&hub->behind, &q->link);
-    return n + WATCH_INDEX_STEPS * MATCHES_PER_STEP;
+    return WATCH_INDEX_STEPS * MATCHES_PER_STEP;
 }
 
 /* Queues the change for n groups. Returns the cost, in matches. If too many groups would have to
@@ -223,7 +237,7 @@ static size_t queue_change(struct mvcc *m, const struct version *v, size_t n, si
 
         queueing += q->all.n == 1 ? MATCHES_PER_STEP : 1;
         if (hub->is_crowded ||
-            (leaving < MATCHES_PER_STEP * steps / 2 && is_too_much(hub, q, steps))) {
+            (leaving < MATCHES_PER_STEP * steps / 2 && is_too_much(hub, q, n, steps))) {
             leaving += fall_behind(hub, q);
         }
     }
@@ -291,7 +305,9 @@ static void begin_pass(const struct mvcc *m, struct watch_queue *q, size_t steps
     q->next = b.n > 0 ? q->group->members.next : &q->group->members;
 }
 
-static void tell_member(struct watch_hub *hub, const struct watch_queue *q, struct watcher *w)
+/* False: the member has no room, and may be asked again after the output has been sent. */
+static bool tell_member(
+    struct watch_hub *hub, const struct watch_queue *q, struct watcher *w, bool may_wait)
 {
     size_t n = 0;
 
@@ -306,11 +322,14 @@ static void tell_member(struct watch_hub *hub, const struct watch_queue *q, stru
     }
     if (n > 0 && watcher_is_ready(w)) {
         (void)watcher_tell(hub, w, n, q->revision);
+    } else if (n > 0 && may_wait) {
+        return false;
     } else if (n > 0) {
         /* The watcher wanted no change before these events; older revisions may be compacted. */
         w->next_revision = hub->batch[0]->kv.mod_revision;
         watcher_set_state(hub, w, WATCHER_FULL);
     }
+    return true;
 }
 
 static size_t steps_to_tell(const struct watcher *w, struct amount batch)
@@ -321,8 +340,10 @@ static size_t steps_to_tell(const struct watcher *w, struct amount batch)
     return WATCH_CALL_STEPS + batch.n / COPIES_PER_STEP + copied / WATCH_STEP_BYTES;
 }
 
-/* Gives the queue a turn. Returns the steps that it took. */
-static size_t serve(struct mvcc *m, struct watch_queue *q, size_t steps)
+/* Gives the queue a turn. Returns the steps that it took, after `spent` steps of other turns. If
+ * this delivery itself may have filled a consumer, it ends, and the next begins with that consumer.
+ */
+static size_t serve(struct mvcc *m, struct watch_queue *q, size_t steps, size_t spent)
 {
     size_t encoding = 0, cost = 0;
 
@@ -333,17 +354,23 @@ static size_t serve(struct mvcc *m, struct watch_queue *q, size_t steps)
     }
     while (q->group != NULL && q->next != &q->group->members && cost <= steps / QUEUE_TURNS) {
         struct watcher *w = list_entry(q->next, struct watcher, link);
+        bool may_wait = spent + cost > steps / QUEUE_TURNS / 2;
 
         q->next = q->next->next;
         cost += steps_to_tell(w, q->batch);
-        tell_member(&m->hub, q, w);
+        if (!tell_member(&m->hub, q, w, may_wait)) {
+            q->next = &w->link;
+            list_del(&q->link);
+            list_add_head(&m->hub.queues, &q->link);
+            return steps;
+        }
     }
     if (q->group != NULL && q->next == &q->group->members) {
         drop(&m->hub, q, 0, q->batch.n);
         q->next = NULL;
     }
-    if (q->group == NULL || q->all.n == 0) {
-        cost += q->all.n / MATCHES_PER_STEP;
+    cost += q->group == NULL ? TRIM_EVENTS / MATCHES_PER_STEP : 0;
+    if (q->all.n == 0 || (q->group == NULL && trim(&m->hub, q))) {
         queue_free(&m->hub, q);
     }
     return encoding + cost + 1;
@@ -359,23 +386,26 @@ void watch_queues_tell(struct mvcc *m, size_t steps)
 
         list_del(&q->link);
         list_add_tail(queues, &q->link);
-        cost += serve(m, q, steps);
+        cost += serve(m, q, steps, cost);
     }
 }
 
 /* ---- groups that fell behind ---- */
 
-struct watcher *watch_queues_next_behind(struct watch_hub *hub, int64_t *ret_revision)
+struct watcher *watch_queues_next_behind(struct watch_hub *hub, struct watch_debt *ret_debt)
 {
     struct watch_queue *q = list_entry(hub->behind.next, struct watch_queue, link);
 
-    decree_assert(!list_empty(&hub->behind) && q->all.n == 1);
-    if (q->group == NULL) {
+    decree_assert(!list_empty(&hub->behind));
+    if (trim(hub, q) && q->group == NULL) {
         queue_free(hub, q);
+        return NULL;
+    }
+    if (q->group == NULL) {
         return NULL;
     }
     list_del(&q->link);
     list_add_tail(&hub->behind, &q->link);
-    *ret_revision = q->revision;
+    *ret_debt = q->debt;
     return list_entry(q->group->members.next, struct watcher, link);
 }

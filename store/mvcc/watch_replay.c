@@ -1,12 +1,12 @@
 /* Watchers that are behind read the history in turn, a slice of whole revisions each.
  *
  * A revision that is larger than a slice comes in parts. Its consumer may have to collect them all
- * before it can send any. So the watcher stays the reader until the revision is complete, and only
- * a single consumer collects at a time.
+ * before it can send any. So after its first part the watcher stays the reader until the revision
+ * is complete, and only a single consumer collects at a time.
  *
  * A member of a group that fell behind has been in time itself. So it stays the reader until it has
- * the events that the group has missed, and compaction waits; but no longer than for OWED_REVISIONS
- * writes. */
+ * the events that the group has missed and all compacted revisions, and compaction waits. The debt
+ * ends after DEBT_STEPS, since history is memory. */
 #include "watch_hub.h"
 
 #include "alloc.h"
@@ -14,7 +14,7 @@
 
 enum {
     KEY_CHANGES_MAX = 1024, /* read from the versions of a single key */
-    OWED_REVISIONS = 50000, /* some tenths of a second at full speed */
+    DEBT_STEPS = 2000000,   /* about half a second */
     SCRATCH_KEPT = 16384,   /* a larger array of events is freed after the delivery */
 };
 
@@ -27,6 +27,12 @@ struct slice {
     bool is_part;     /* …or only a part of this revision */
 };
 
+static bool has_debt(const struct watch_hub *hub)
+{
+    decree_assert(hub->debt.replayed <= hub->replayed);
+    return hub->debt.revision != 0 && hub->replayed - hub->debt.replayed <= DEBT_STEPS;
+}
+
 static void slice_add(
     struct mvcc *m, struct slice *s, const struct watcher *w, const struct version *v)
 {
@@ -38,7 +44,7 @@ static void slice_add(
         (w->ops->needs == NULL || w->ops->needs(w, version_key(v)))) {
         hub->events = xgrow(hub->events, s->matched, &hub->cap_events, sizeof(*hub->events));
         e = &hub->events[s->matched++];
-        *e = watch_event_make(m, v, hub->reader_owed != 0);
+        *e = watch_event_make(m, v, hub->debt.revision != 0);
         s->bytes += version_bytes(v) + (w->prev_kv ? e->prev.key.len + e->prev.value.len : 0);
     }
 }
@@ -119,31 +125,41 @@ static bool give(struct watch_hub *hub, struct watcher *w, const struct slice *s
     return alive;
 }
 
-/* Lets the reader read a slice. Returns the steps that it took. */
+/* Asks a consumer that is not in the middle of a revision. */
+static bool has_room(struct mvcc *m, struct watcher *w, const struct slice *s)
+{
+    decree_assert(!w->has_parts);
+    return (!has_debt(&m->hub) || watcher_is_ready(w)) &&
+        (w->ops->takes == NULL || w->ops->takes(w, m->hub.events, s->matched, s->is_part));
+}
+
+/* Lets the reader read a slice. Returns the steps that it took. A watcher that is owed revisions
+ * reads them even without room, since they may have no event for it. */
 static size_t read_slice(struct mvcc *m, size_t steps)
 {
     struct watch_hub *hub = &m->hub;
     struct watcher *w = hub->reader;
-    bool begins = w->changes_read == 0, is_owed = w->next_revision <= hub->reader_owed;
+    bool is_owed = has_debt(hub) && w->next_revision <= MAX(hub->debt.revision, m->compacted);
     size_t changes = (steps + 1) / 2;
     struct slice s;
 
     decree_assert(w->state == WATCHER_CATCHING_UP);
-    if (begins && !watcher_is_ready(w)) {
+    if (!w->has_parts && !has_debt(hub) && !watcher_is_ready(w)) {
         watcher_set_state(hub, w, WATCHER_FULL);
         return 0;
     }
-    if (!begins || w->range_end.len != 0 || !read_key(m, w, changes, &s)) {
+    if (w->changes_read > 0 || w->range_end.len != 0 || !read_key(m, w, changes, &s)) {
         s = read_history(m, w, changes);
     }
-    if (begins && w->ops->takes != NULL && !w->ops->takes(w, hub->events, s.matched, s.is_part)) {
+    if (!w->has_parts && s.matched > 0 && !has_room(m, w, &s)) {
+        w->next_revision = hub->events[0].kv.mod_revision; /* older revisions may be compacted */
         watcher_set_state(hub, w, WATCHER_FULL);
         return s.read;
     }
     if (give(hub, w, &s) && w->state == WATCHER_CATCHING_UP) {
         if (w->next_revision > m->revision) {
             watcher_set_state(hub, w, WATCHER_SYNCED);
-        } else if (!s.is_part && !is_owed) {
+        } else if (!w->has_parts && !is_owed) {
             watcher_set_state(hub, w, WATCHER_CATCHING_UP);
         }
     }
@@ -157,15 +173,12 @@ static bool choose_reader(struct mvcc *m)
     struct watcher *w;
 
     decree_assert(hub->reader == NULL);
-    hub->reader_owed = 0;
+    hub->debt = (struct watch_debt){0};
     hub->prefers_behind = !hub->prefers_behind;
     if (!list_empty(&hub->behind) && (hub->prefers_behind || list_empty(&hub->catching_up))) {
-        if ((w = watch_queues_next_behind(hub, &hub->reader_owed)) == NULL) {
+        if ((w = watch_queues_next_behind(hub, &hub->debt)) == NULL) {
             return true;
         }
-        hub->reader_owed = m->revision - hub->reader_owed <= OWED_REVISIONS
-            ? MAX(hub->reader_owed, m->compacted)
-            : 0;
         w->next_revision = watch_queue_missed(m, w);
         watcher_set_state(hub, w, WATCHER_CATCHING_UP);
     } else if (!list_empty(&hub->catching_up)) {
@@ -176,7 +189,7 @@ static bool choose_reader(struct mvcc *m)
     if (w->next_revision >
         m->revision) { /* it fell behind with its group, but has missed nothing */
         watcher_set_state(hub, w, WATCHER_SYNCED);
-    } else if (w->next_revision < m->compacted && hub->reader_owed == 0) {
+    } else if (w->next_revision < m->compacted && !has_debt(hub)) {
         mvcc_watch_remove(m, w);
         w->ops->end(w, WATCH_COMPACTED);
     } else {
@@ -191,7 +204,10 @@ void watch_replay(struct mvcc *m, size_t steps)
 
     decree_assert(m->delivering);
     for (size_t cost = 0; cost < steps && (hub->reader != NULL || choose_reader(m));) {
-        cost += WATCH_INDEX_STEPS + (hub->reader != NULL ? read_slice(m, steps) : 0);
+        size_t n = WATCH_INDEX_STEPS + (hub->reader != NULL ? read_slice(m, steps) : 0);
+
+        hub->replayed += n;
+        cost += n;
     }
     if (hub->cap_events > SCRATCH_KEPT) {
         free(TAKE_PTR(hub->events));

@@ -366,6 +366,11 @@ void store_watch_resume(struct store *s, struct watcher *w)
     wake(s);
 }
 
+int64_t store_watch_progress(struct store *s, const struct watcher *w)
+{
+    return mvcc_watch_progress(s->mvcc, w);
+}
+
 bool store_watch_is_synced(struct store *s, const struct watcher *w)
 {
     return mvcc_watch_is_synced(s->mvcc, w);

@@ -112,8 +112,8 @@ static bool on_ready(struct watcher *w)
 {
     struct probe *p = container_of(w, struct probe, w);
 
-    decree_assert(p->active && !p->full && p->in_parts == 0);
-    p->full = driver_chance(p->d, 10);
+    decree_assert(p->active && w->state != WATCHER_FULL && p->in_parts == 0);
+    p->full = p->full || driver_chance(p->d, 10);
     return !p->full;
 }
 
@@ -162,8 +162,10 @@ static void check_probes(struct driver *d)
 
             n++;
             slow += p->w.state == WATCHER_FULL || p->w.state == WATCHER_CATCHING_UP;
-            decree_assert((p->w.state == WATCHER_FULL) == p->full);
+            decree_assert(p->w.state != WATCHER_FULL || p->full);
             decree_assert(!synced || !probe_seek(p));
+            decree_assert(!probe_seek(p) ||
+                d->model.changes[p->next].revision > mvcc_watch_progress(d->m, &p->w));
             decree_assert(!synced || p->start <= d->model.revision + 1);
         }
     }

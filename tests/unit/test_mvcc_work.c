@@ -103,6 +103,22 @@ TEST(mvcc_work, a_step_uses_up_its_budget)
     drop(&f);
 }
 
+/* After a restart, a member may be elected while it applies a large delete again. */
+TEST(mvcc_work, a_member_may_become_leader_between_two_steps)
+{
+    struct fixture f = make();
+    struct mvcc_answer nobody = {.unwanted = true};
+    struct delete_reply reply;
+    struct mvcc_work *w = mvcc_work_delete(f.m, &delete_all, &f.arena, &nobody, &reply);
+
+    assert_int_equal(step(w, 100), 1);
+    mvcc_lease_promote(f.m, 0, 0);
+    while (mvcc_lease_arm(f.m, 1)) {}
+    (void)count_steps(w);
+    assert_int_equal(mvcc_keys(f.m), 0);
+    drop(&f);
+}
+
 TEST(mvcc_work, a_txn_hands_out_large_replies_in_parts)
 {
     struct fixture f = make();
@@ -298,7 +314,8 @@ TEST(mvcc_work, closed_after_its_first_change_its_watchers_can_move)
     drop(&g);
 }
 
-TEST_MAIN(UNIT(mvcc_work, a_watcher_that_begins_between_steps_gets_all_changes),
+TEST_MAIN(UNIT(mvcc_work, a_member_may_become_leader_between_two_steps),
+    UNIT(mvcc_work, a_watcher_that_begins_between_steps_gets_all_changes),
     UNIT(mvcc_work, a_step_uses_up_its_budget),
     UNIT(mvcc_work, a_txn_hands_out_large_replies_in_parts),
     UNIT(mvcc_work, reads_without_a_waiting_client_are_skipped),

@@ -793,9 +793,6 @@ TEST(watch, a_change_reaches_many_watchers_in_slices_and_compaction_waits)
         _cleanup_free_ struct counter *c = counters(&f, WATCHERS, own_ranges);
 
         put_keys(&f, 1);
-        for (int i = 0; i < 2 * STEPS; i++) {
-            put(&f, "other", "v");
-        }
         deliver_beside_compaction(&f, c, WATCHERS, STEPS);
         for (size_t i = 0; i < WATCHERS; i++) {
             assert_int_equal(c[i].events, 1);
@@ -861,6 +858,51 @@ TEST(watch, a_large_revision_comes_in_parts_and_compaction_waits)
     }
 }
 
+TEST(watch, a_compaction_during_the_parts_does_not_end_the_watch)
+{
+    enum { KEYS = 20000 };
+    _fixture_ f = setup();
+    _cleanup_free_ struct counter *c = NULL;
+
+    put_keys(&f, KEYS);
+    c = counters(&f, 1, false);
+    delete_keys(&f);
+    while (c->parts == 0) {
+        assert_true(mvcc_watch_deliver(f.m, STEPS));
+    }
+    for (int i = 0; i < 2 * STEPS; i++) {
+        put(&f, "other", "v");
+    }
+    deliver_beside_compaction(&f, c, 1, STEPS);
+    assert_true(mvcc_watch_is_synced(f.m, &c->w));
+}
+
+TEST(watch, many_ranges_over_a_large_revision_delay_no_other_watcher)
+{
+    enum { WATCHERS = 1900, KEYS = 20000 };
+    _fixture_ f = setup();
+    _cleanup_free_ struct counter *c = NULL;
+    _diary_ d = diary("a", (struct bytes){0}, 0);
+
+    put_keys(&f, KEYS);
+    c = counters(&f, WATCHERS, true);
+    for (size_t i = 0; i < WATCHERS; i++) {
+        c[i].w.no_delete = true;
+    }
+    mvcc_watch_add(f.m, &d.w);
+    delete_keys(&f);
+    put(&f, "a", "1");
+    for (int i = 0; i < 200; i++) {
+        (void)mvcc_watch_deliver(f.m, STEPS);
+    }
+    assert_string_equal(told(&f, &d), "a@20003 |");
+    assert_int_equal(mvcc_compact(f.m, mvcc_revision(f.m)), 0);
+    for (int i = 0; i < 1200; i++) { /* compaction waits for so long at most */
+        (void)mvcc_watch_deliver(f.m, STEPS);
+    }
+    assert_false(mvcc_compact_step(f.m, SIZE_MAX));
+}
+
 TEST(watch, parts_go_on_after_a_stop_and_after_a_snapshot)
 {
     enum { KEYS = 5000 };
@@ -905,7 +947,9 @@ TEST(watch, a_snapshot_in_the_middle_of_a_pass_neither_repeats_nor_skips)
     }
 }
 
-TEST_MAIN(UNIT(watch, new_ranges_cannot_keep_a_crowded_change_waiting),
+TEST_MAIN(UNIT(watch, a_compaction_during_the_parts_does_not_end_the_watch),
+    UNIT(watch, many_ranges_over_a_large_revision_delay_no_other_watcher),
+    UNIT(watch, new_ranges_cannot_keep_a_crowded_change_waiting),
     UNIT(watch, a_change_reaches_many_watchers_in_slices_and_compaction_waits),
     UNIT(watch, a_large_group_delays_no_other_group_and_reports_no_progress),
     UNIT(watch, a_large_revision_comes_in_parts_and_compaction_waits),

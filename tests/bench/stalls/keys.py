@@ -49,6 +49,26 @@ def case_many_large_values(meter):
             assert c.call("KV/DeleteRange", ALL + field(3, 1)).count(value) == len(some)
 
 
+def case_equal_values(meter):
+    n = meter.size(300)
+    with meter.cluster() as cluster:
+        c = Grpc(cluster.members[0])
+        c.load(keys(n), bytes(200_000))
+        with meter.step(f"a sort of {n} equal values of 200 KB"):
+            assert c.call("KV/Range", ALL + BY_VALUE + field(8, 1)).count(b"d/key") == n
+
+
+def case_costly_requests(meter):
+    with meter.cluster() as cluster:
+        connections = [Grpc(cluster.members[0]) for _ in range(meter.size(300))]
+        with meter.step(f"{len(connections)} connections with txns of 8000 empty compares"):
+            for c in connections * 3:
+                c.start("KV/Txn", field(1, b"") * 8000)
+            for c in connections:
+                while len(c.ended) < 3:
+                    c.take()
+
+
 def case_reads(meter):
     n = meter.size(500_000)
     with meter.cluster() as cluster, cluster.members[0].client(60) as client:

@@ -30,7 +30,11 @@ def fan_out(meter, name, ranges, streams, value=b""):
         connections, writer = watching(member, ranges, streams), Grpc(member)
         with meter.step(f"a change for {len(ranges)} watchers {name}"):
             writer.call("KV/Put", field(1, b"d/key") + field(2, value))
+            connections[-1].more(1, field(3, b""))
             meter.settle()
+            drain(connections)
+            # Progress waits for the events, unless the watchers read them from history.
+            assert len(set(ranges)) > 1 or connections[-1].bodies[1].endswith(field(2, 2**64 - 1))
             assert count(connections, b"d/key") == len(ranges)
 
 
