@@ -5,7 +5,7 @@
 
 #include "replica_scene.h"
 
-enum { ITEMS = 3000 };
+enum { ITEMS = 6000 }; /* more than the keys of a lease that come in one piece */
 
 struct list_call {
     struct store_call call;
