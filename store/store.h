@@ -251,8 +251,6 @@ void store_watch_add(struct store *s, struct watcher *w);
 void store_watch_remove(struct store *s, struct watcher *w);
 /* The owner of a full watcher has room again. */
 void store_watch_resume(struct store *s, struct watcher *w);
-/* True if the watcher has got all events up to the current revision. */
-bool store_watch_is_synced(struct store *s, const struct watcher *w);
 /* The revision up to which the watcher has all its events, while further events are on their way. 0
  * if it is full, reads history, or begins in the future. */
 int64_t store_watch_progress(struct store *s, const struct watcher *w);

@@ -156,6 +156,6 @@ set_tests_properties(quickstart PROPERTIES TIMEOUT 120 LABELS integration RUN_SE
 
 # tests/run runs several tests at once, since most of them wait. These measure time, and run alone.
 set(alone api_fair disk_faults watch_memory leader_kills broken_links paused_follower hostile_clients
-    rewriting)
+    rewriting stalls)
 list(TRANSFORM alone PREPEND integration/)
 set_tests_properties(${alone} PROPERTIES RUN_SERIAL TRUE)

@@ -19,7 +19,7 @@ target_link_libraries(decree_proto PUBLIC PkgConfig::PROTOBUFC)
 
 # From bytes to requests, and from replies to bytes: no sockets, no loop.
 decree_library(api_codec
-    SOURCES decode.c encode.c grpc_text.c guesses.c json_proto.c json_scan.c method.c
+    SOURCES decode.c encode.c event_pieces.c grpc_text.c guesses.c json_proto.c json_scan.c method.c
             proto_guard.c proto_write.c token.c ws_frame.c v2/v2_form.c v2/v2_node.c
     LIBS decree_request decree_auth decree_lock decree_proto
     PRIVATE_LIBS PkgConfig::JANSSON PkgConfig::CRYPTO ${HTTP_PARSER})

@@ -1,8 +1,10 @@
 /* Connections before their first request. Thousands may come at once, such as after a restart of
  * all agents, and a TLS handshake takes a millisecond. Together they get NEWCOMERS_TURN_US in each
- * iteration, so connected clients hardly notice them. Connections of clients that have left wait
- * here too, for their close. The budget of connections limits the queues.
- */
+ * iteration, so connected clients hardly notice them.
+ *
+ * Other connections share that time for costly steps: the close after a client has left, the
+ * freeing of many streams, and a read that did not fit into its iteration. The budgets of
+ * connections and streams limit the queues. */
 #ifndef DECREE_STORE_API_NEWCOMERS_H
 #define DECREE_STORE_API_NEWCOMERS_H
 

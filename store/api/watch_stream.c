@@ -7,6 +7,7 @@
 #include "api_impl.h"
 #include "audit.h"
 #include "encode.h"
+#include "event_pieces.h"
 #include "hmap.h"
 #include "json_proto.h"
 #include "login.h"
@@ -17,15 +18,6 @@ enum {
     FEW_WATCHES = 32, /* they need no sweep */
     RESUMED_TURN_MAX = 2000,
     OWING_TURN_MAX = 200,
-    RUN_BYTES = 16 * 1024, /* of small events in a piece of struct pieces */
-};
-
-/* The encoded events of a revision that comes in parts. A response has whole revisions, so they
- * wait here. A piece is a large event, or a run of small events: the last part has little to do. */
-struct pieces {
-    struct buf **list; /* owned, with a reference to each piece */
-    size_t n, cap;
-    struct strbuf run;
 };
 
 struct watch {
@@ -38,7 +30,7 @@ struct watch {
     bool progress_notify, fragment;
     bool idle; /* no events since the last tick, so the next tick sends progress */
     struct deadline tick;
-    struct pieces *pieces; /* owned; NULL between revisions */
+    struct event_pieces *pieces; /* owned; NULL between revisions */
     uint8_t keys[];        /* key, range_end */
 };
 
@@ -66,11 +58,6 @@ static struct watch *watch_of(struct watcher *w)
     return container_of(w, struct watch, watcher);
 }
 
-static struct api *api_of(const struct watch_stream *s)
-{
-    return s->api;
-}
-
 /* ---- responses ---- */
 
 static void answer(struct watch_stream *s, struct watch_response r)
@@ -85,7 +72,7 @@ static void answer(struct watch_stream *s, struct watch_response r)
 
 static struct watch_response response(struct watch_stream *s, int64_t id)
 {
-    return (struct watch_response){.header = store_header(api_of(s)->store), .watch_id = id};
+    return (struct watch_response){.header = store_header(s->api->store), .watch_id = id};
 }
 
 /* ---- rights ---- */
@@ -167,13 +154,13 @@ static size_t fragment_end(struct buf *const *events, size_t n)
 /* False if all streams of the connection together hold too much. */
 static bool conn_has_room(const struct watch_stream *s)
 {
-    return s->ex->conn->events <= api_conn_high(api_of(s));
+    return s->ex->conn->events <= api_conn_high(s->api);
 }
 
-/* If there is no room, puts the watch into the list of the limit it has reached, and returns true.
- */
-static bool wait_if_full(struct watch *w)
+/* If there is no room, puts the watch into the list of the limit it has reached. */
+static bool on_ready(struct watcher *watcher)
 {
+    struct watch *w = watch_of(watcher);
     struct watch_stream *s = w->stream;
 
     list_del(&w->full);
@@ -182,14 +169,9 @@ static bool wait_if_full(struct watch *w)
     } else if (!conn_has_room(s)) {
         list_add_tail(&s->ex->conn->full_watches, &w->full);
     } else {
-        return false;
+        return true;
     }
-    return true;
-}
-
-static bool on_ready(struct watcher *watcher)
-{
-    return !wait_if_full(watch_of(watcher));
+    return false;
 }
 
 static bool on_takes(
@@ -208,55 +190,18 @@ static bool on_takes(
     return false;
 }
 
-static void add_piece(struct pieces *p, struct buf *piece_consume)
-{
-    p->list = xgrow(p->list, p->n, &p->cap, sizeof(struct buf *));
-    p->list[p->n++] = piece_consume;
-}
-
-static void end_run(struct pieces *p)
-{
-    if (p->run.len > 0) {
-        add_piece(p, buf_copy(strbuf_bytes(&p->run)));
-        strbuf_clear(&p->run);
-    }
-}
-
-static struct pieces *pieces_free(struct pieces *p)
-{
-    if (p != NULL) {
-        for (size_t i = 0; i < p->n; i++) {
-            buf_unref(p->list[i]);
-        }
-        free(p->list);
-        strbuf_deinit(&p->run);
-        free(p);
-    }
-    return NULL;
-}
-
 static bool on_part(struct watcher *watcher, struct watch_event *const *events, size_t n)
 {
     struct watch *w = watch_of(watcher);
-    struct pieces *p = w->pieces = w->pieces != NULL ? w->pieces : xcalloc(1, sizeof(*p));
 
     if (has_ended(w)) {
         return false;
     }
+    if (w->pieces == NULL) {
+        w->pieces = event_pieces_new(w->stream->ex->rpc.json);
+    }
     for (size_t i = 0; i < n; i++) {
-        struct buf *event = encoded(w->stream, events[i], watcher->prev_kv);
-
-        if (p->run.len + event->len > RUN_BYTES) {
-            end_run(p);
-        }
-        if (event->len > RUN_BYTES) {
-            add_piece(p, buf_ref(event));
-            continue;
-        }
-        if (p->run.len > 0 && w->stream->ex->rpc.json) {
-            strbuf_append_char(&p->run, ',');
-        }
-        strbuf_append_bytes(&p->run, buf_bytes(event));
+        event_pieces_add(w->pieces, encoded(w->stream, events[i], watcher->prev_kv));
     }
     return true;
 }
@@ -297,9 +242,9 @@ static bool on_events(
     }
     if (w->pieces != NULL) {
         (void)on_part(watcher, events, n);
-        end_run(w->pieces);
+        event_pieces_flush(w->pieces);
         send_revisions(w, w->pieces->list, w->pieces->n, revision);
-        w->pieces = pieces_free(w->pieces);
+        w->pieces = event_pieces_free(w->pieces);
     } else {
         send_batch(w, events, n, revision);
     }
@@ -332,11 +277,11 @@ static void count(struct watch *w, bool is_there)
 
 static void watch_free(struct watch *w)
 {
-    store_watch_remove(api_of(w->stream)->store, &w->watcher);
+    store_watch_remove(w->stream->api->store, &w->watcher);
     list_del(&w->link);
     list_del(&w->full);
     deadline_drop(&w->tick);
-    pieces_free(w->pieces);
+    event_pieces_free(w->pieces);
     free(w);
 }
 
@@ -352,7 +297,7 @@ static void on_end(struct watcher *watcher, enum watch_end why)
     struct watch *w = watch_of(watcher);
     struct watch_response r = response(w->stream, w->id);
     struct exchange *ex = w->stream->ex;
-    int64_t oldest = store_compacted_revision(api_of(w->stream)->store);
+    int64_t oldest = store_compacted_revision(w->stream->api->store);
     _cleanup_free_ char *text =
         xasprintf("%s; the oldest revision left is %" PRId64, err_text(DECREE_ECOMPACTED), oldest);
 
@@ -376,16 +321,21 @@ static const struct watch_ops ops = {
 
 /* ---- progress ---- */
 
+static int64_t progress_of(struct watch *w)
+{
+    return store_watch_progress(w->stream->api->store, &w->watcher);
+}
+
 static bool is_synced(struct watch *w, int64_t revision)
 {
     return w->watcher.start_revision <= revision &&
-        store_watch_is_synced(api_of(w->stream)->store, &w->watcher);
+        progress_of(w) == store_header(w->stream->api->store).revision;
 }
 
 /* Adds up to a tenth of the interval, so watches do not all tick together after a restart. */
 static void arm_tick(struct watch *w)
 {
-    struct api *api = api_of(w->stream);
+    struct api *api = w->stream->api;
     uint64_t interval = api->options.progress_interval_ms;
     uint64_t jitter = hmap_hash_u64(uv_hrtime() ^ (uint64_t)w->id) % (interval / 10 + 1);
 
@@ -428,11 +378,6 @@ static void release_events(struct watch_stream *s)
     s->wants_progress = false;
     s->held_revision = 0;
     watch_stream_drained(s);
-}
-
-static int64_t progress_of(struct watch *w)
-{
-    return store_watch_progress(w->stream->api->store, &w->watcher);
 }
 
 static int64_t least_progress(const struct list *watches, int64_t least)
@@ -624,7 +569,7 @@ static void create(struct watch_stream *s, const Etcdserverpb__WatchCreateReques
     if (w->progress_notify) {
         arm_tick(w);
     }
-    store_watch_add(api_of(s)->store, &w->watcher);
+    store_watch_add(s->api->store, &w->watcher);
 }
 
 static void cancel(struct watch_stream *s, int64_t id)

@@ -27,8 +27,8 @@ enum {
     QUEUE_TIMES = 32,
     QUEUED_TIMES = 64,
     LATE_TIMES = 128,
-    REVISION_BYTES_MAX =
-        2 * REQUEST_BYTES_MAX, /* the largest txn, and the values that it replaces */
+    /* The largest txn, and the values that it replaces. */
+    REVISION_BYTES_MAX = 2 * REQUEST_BYTES_MAX,
     QUEUE_BYTES_MAX = 4 * REVISION_BYTES_MAX,
 };
 

@@ -186,8 +186,7 @@ static bool choose_reader(struct mvcc *m)
     } else {
         return false;
     }
-    if (w->next_revision >
-        m->revision) { /* it fell behind with its group, but has missed nothing */
+    if (w->next_revision > m->revision) { /* it has missed nothing */
         watcher_set_state(hub, w, WATCHER_SYNCED);
     } else if (w->next_revision < m->compacted && !has_debt(hub)) {
         mvcc_watch_remove(m, w);

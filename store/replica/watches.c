@@ -35,12 +35,6 @@ void store_watch_resume(struct store *s, struct watcher *w)
     decree_assert(w->state != WATCHER_FULL);
 }
 
-bool store_watch_is_synced(struct store *s, const struct watcher *w)
-{
-    decree_assert(w->state == WATCHER_IDLE || mvcc_watch_count(s->mvcc) > 0);
-    return mvcc_watch_is_synced(s->mvcc, w);
-}
-
 int64_t store_watch_progress(struct store *s, const struct watcher *w)
 {
     decree_assert(s->mvcc != NULL);

@@ -133,7 +133,7 @@ static bool has_all_events(struct watch *x)
     struct member *m = member_of(x);
 
     return x->added && m->replica->state == REPLICA_RUNNING && !x->stalled &&
-        x->watcher.state == WATCHER_SYNCED && store_watch_is_synced(m->replica, &x->watcher);
+        mvcc_watch_is_synced(m->replica->mvcc, &x->watcher);
 }
 
 void watch_step(struct world *w, const struct event *e)

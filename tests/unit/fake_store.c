@@ -371,11 +371,6 @@ int64_t store_watch_progress(struct store *s, const struct watcher *w)
     return mvcc_watch_progress(s->mvcc, w);
 }
 
-bool store_watch_is_synced(struct store *s, const struct watcher *w)
-{
-    return mvcc_watch_is_synced(s->mvcc, w);
-}
-
 int64_t store_compacted_revision(struct store *s)
 {
     return mvcc_compacted(s->mvcc);

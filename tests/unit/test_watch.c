@@ -903,6 +903,15 @@ TEST(watch, many_ranges_over_a_large_revision_delay_no_other_watcher)
     assert_false(mvcc_compact_step(f.m, SIZE_MAX));
 }
 
+static void install_own_snapshot(struct fixture *f)
+{
+    struct mvcc *old = f->m;
+
+    f->m = copy_of(old);
+    mvcc_watch_move(old, f->m);
+    mvcc_free(old);
+}
+
 TEST(watch, parts_go_on_after_a_stop_and_after_a_snapshot)
 {
     enum { KEYS = 5000 };
@@ -914,13 +923,9 @@ TEST(watch, parts_go_on_after_a_stop_and_after_a_snapshot)
     c->stops = true;
     delete_keys(&f);
     for (size_t parts = 1; c->batches == 0; parts++) {
-        struct mvcc *old = f.m;
-
         deliver_all(&f);
         assert_int_equal(c->parts + c->batches, parts);
-        f.m = copy_of(old);
-        mvcc_watch_move(old, f.m);
-        mvcc_free(old);
+        install_own_snapshot(&f);
         mvcc_watch_resume(f.m, &c->w);
     }
     assert_int_equal(c->events, KEYS);
@@ -933,15 +938,12 @@ TEST(watch, a_snapshot_in_the_middle_of_a_pass_neither_repeats_nor_skips)
     for (int own_ranges = 0; own_ranges < 2; own_ranges++) {
         _fixture_ f = setup();
         _cleanup_free_ struct counter *c = counters(&f, WATCHERS, own_ranges);
-        struct mvcc *old = f.m;
 
         put_keys(&f, 2);
         for (int i = 0; i < 3; i++) {
-            assert_true(mvcc_watch_deliver(old, STEPS));
+            assert_true(mvcc_watch_deliver(f.m, STEPS));
         }
-        f.m = copy_of(old);
-        mvcc_watch_move(old, f.m);
-        mvcc_free(old);
+        install_own_snapshot(&f);
         deliver_all(&f);
         assert_int_equal(sum_of_events(c, WATCHERS), 2 * WATCHERS);
     }

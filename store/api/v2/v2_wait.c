@@ -4,7 +4,10 @@
  * joins a queue, and each turn serves some hundred waits from this queue.
  *
  *     behind: reads history with a watcher of its own --has reached the feed--> fed
- *        ^------ the client of a stream does not read, or the feed has too much to do ------'  */
+ *        ^------ the client of a stream does not read, or the feed has too much to do ------'
+ *
+ * The file is long because the feed and a wait's own watcher share all steps from changes to waits.
+ */
 #include "clock.h"
 #include "hmap.h"
 #include "v2_impl.h"
