@@ -6,11 +6,14 @@
 
 #include "api_limits.h"
 
+enum { CHEAP_TURNS = 16 }; /* after so many cheap reads, the other queues have a turn */
+
 void newcomers_init(struct newcomers *n)
 {
     *n = (struct newcomers){0};
     list_init(&n->fresh);
     list_init(&n->begun);
+    list_init(&n->cheap);
 }
 
 static bool has_time(const struct newcomers *n)
@@ -20,7 +23,7 @@ static bool has_time(const struct newcomers *n)
 
 static bool is_empty(const struct newcomers *n)
 {
-    return list_empty(&n->fresh) && list_empty(&n->begun);
+    return list_empty(&n->fresh) && list_empty(&n->begun) && list_empty(&n->cheap);
 }
 
 bool newcomers_admit(struct newcomers *n, struct list *link, bool has_begun)
@@ -38,15 +41,15 @@ static bool is_costly(uint64_t read_ns)
     return read_ns > COSTLY_READ_US * UINT64_C(1000);
 }
 
-/* The cost of a read is known only afterwards. So beyond twice the limit all reads wait, but those
- * that were cheap go first. */
+/* The cost of a read is known only afterwards. So beyond twice the limit all reads wait, but
+ * connections with cheap reads have a queue of their own, which gets the most turns. */
 bool newcomers_let_read(struct newcomers *n, struct list *link, uint64_t last_read_ns)
 {
     decree_assert(list_empty(link));
     if (n->costly_ns < COSTLY_READS_TURN_US * UINT64_C(1000) * (is_costly(last_read_ns) ? 1 : 2)) {
         return true;
     }
-    (is_costly(last_read_ns) ? list_add_tail : list_add_head)(&n->begun, link);
+    list_add_tail(is_costly(last_read_ns) ? &n->begun : &n->cheap, link);
     return false;
 }
 
@@ -62,6 +65,13 @@ struct list *newcomers_next(struct newcomers *n)
 
     if (!has_time(n) || is_empty(n)) {
         return NULL;
+    }
+    if (!list_empty(&n->cheap) &&
+        (++n->served_cheap % CHEAP_TURNS != 0 ||
+            (list_empty(&n->fresh) && list_empty(&n->begun)))) {
+        link = n->cheap.next;
+        list_del(link);
+        return link;
     }
     n->served++;
     if (list_empty(&n->fresh) || (n->served % 3 != 0 && !list_empty(&n->begun))) {

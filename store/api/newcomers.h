@@ -14,9 +14,10 @@
 
 struct newcomers {
     struct list fresh, begun; /* wait for their first read, or for a later step */
+    struct list cheap;        /* wait to read, and their last read was cheap */
     uint64_t turn_ns;         /* the caller adds the time of each read */
     uint64_t costly_ns;       /* spent on costly reads of other connections in this iteration */
-    unsigned served, served_fresh;
+    unsigned served, served_fresh, served_cheap;
 };
 
 void newcomers_init(struct newcomers *n);

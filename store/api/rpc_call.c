@@ -93,6 +93,15 @@ static bool postpone_if_full(struct exchange *ex, size_t bytes)
 
 /* ---- the reply ---- */
 
+/* Its reply must not wait for room behind the request itself. */
+static void uncount_request(struct exchange *ex)
+{
+    if (ex->service_bytes != 0) {
+        ex->service_bytes = 0;
+        exchange_count(ex);
+    }
+}
+
 /* Decides with the first part whether the large reply may begin now. Returns false if the call is
  * postponed. */
 static bool begin_parts(struct exchange *ex, const struct store_part *first)
@@ -115,6 +124,7 @@ static bool on_part(struct store_call *call, const struct store_part *part)
     struct exchange *ex = container_of(call, struct exchange, rpc.call);
 
     decree_assert(ex->rpc.state == RPC_CALLING && !ex->done);
+    uncount_request(ex);
     if (!ex->rpc.large && !begin_parts(ex, part)) {
         return false;
     }
@@ -142,10 +152,7 @@ static void on_reply(struct store_call *call, int status, const struct store_rep
 
     decree_assert(ex->rpc.state == RPC_CALLING && !ex->done);
     rpc_set_state(ex, RPC_REPLYING);
-    if (ex->service_bytes != 0) { /* or it would wait for room behind itself */
-        ex->service_bytes = 0;
-        exchange_count(ex);
-    }
+    uncount_request(ex);
     /* A token names no user as long as this member believes that authentication is off. */
     if ((status == DECREE_EAUTH_OLD_REVISION ||
             (status == DECREE_EUSER_EMPTY && ex->token.len != 0)) &&

@@ -31,7 +31,7 @@ struct watch {
     bool idle; /* no events since the last tick, so the next tick sends progress */
     struct deadline tick;
     struct event_pieces *pieces; /* owned; NULL between revisions */
-    uint8_t keys[];        /* key, range_end */
+    uint8_t keys[];              /* key, range_end */
 };
 
 struct watch_stream {
@@ -321,9 +321,14 @@ static const struct watch_ops ops = {
 
 /* ---- progress ---- */
 
+/* As in etcd, a watch makes no progress before its start revision. */
 static int64_t progress_of(struct watch *w)
 {
-    return store_watch_progress(w->stream->api->store, &w->watcher);
+    struct store *store = w->stream->api->store;
+
+    return w->watcher.start_revision <= store_header(store).revision
+        ? store_watch_progress(store, &w->watcher)
+        : 0;
 }
 
 static bool is_synced(struct watch *w, int64_t revision)

@@ -48,7 +48,8 @@ TEST(watch, a_watcher_gets_each_event_once_in_the_turn_of_the_reply)
     assert_int_equal(sim_put(&s, 0, "/w", "2"), 0);
     assert_int_equal(seen.n, 2);
     assert_int_equal(seen.last, 4);
-    assert_int_equal(store_watch_progress(s.members[0].replica, &seen.w), store_header(s.members[0].replica).revision);
+    assert_int_equal(store_watch_progress(s.members[0].replica, &seen.w),
+        store_header(s.members[0].replica).revision);
     store_watch_remove(s.members[0].replica, &seen.w);
     assert_int_equal(sim_put(&s, 0, "/w", "3"), 0);
     assert_int_equal(seen.n, 2);

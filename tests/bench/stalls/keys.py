@@ -45,6 +45,11 @@ def case_many_large_values(meter):
             reply = c.call("KV/Txn", b"".join(
                 field(2, field(2, field(1, key) + field(4, 1) + field(5, 1))) for key in some))
             assert reply.count(value) == len(some)
+        with meter.step(f"a txn that keeps and returns {name} in JSON"):
+            found = cluster.members[0].call("/v3/kv/txn", {"success": [
+                {"request_put": {"key": b64(key), "ignore_value": True, "prev_kv": True}}
+                for key in some]})["responses"]
+            assert [r["response_put"]["prev_kv"]["value"] for r in found] == [b64(value)] * len(some)
         with meter.step(f"a delete that returns {name}"):
             assert c.call("KV/DeleteRange", ALL + field(3, 1)).count(value) == len(some)
 
@@ -67,6 +72,19 @@ def case_costly_requests(meter):
             for c in connections:
                 while len(c.ended) < 3:
                     c.take()
+                assert not any(c.bodies.values()), "such a txn must be refused"
+
+
+def case_costly_reads(meter):
+    """Their requests count as memory of the connection, and their replies come in parts."""
+    value, compare = b"v" * 600_000, field(1, field(3, b"x"))
+    txn = field(2, field(4, compare * 60)) * 60 + field(2, field(1, field(1, b"k")))
+    with meter.cluster() as cluster:
+        c = Grpc(cluster.members[0])
+        c.call("KV/Put", field(1, b"k") + field(2, value))
+        with meter.step("20 txns at once with 3600 compares and a large value each"):
+            for stream in [c.start("KV/Txn", txn) for _ in range(20)]:
+                assert value in c.reply(stream)
 
 
 def case_reads(meter):

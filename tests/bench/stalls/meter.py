@@ -13,7 +13,7 @@ from api_grpc import field, frame
 from api_hostile import DATA, END_HEADERS, END_STREAM, H2, HEADERS, WINDOW_UPDATE, grpc_headers, h2
 
 FRAME_BYTES, WINDOW_BYTES = 16384, 2**31 - 1
-QUIET_S = 0.2
+QUIET_S, SETTLE_MAX_S = 0.2, 20
 
 
 class Grpc(H2):
@@ -123,7 +123,9 @@ class Meter:
 
     def settle(self):
         """Waits until the loops use less than a twentieth of a processor."""
+        end = time.monotonic() + SETTLE_MAX_S
         while True:
+            assert time.monotonic() < end, "a loop never becomes idle"
             before = self.cpu_ns()
             time.sleep(QUIET_S)
             if self.cpu_ns() - before < QUIET_S * 1e9 / 20:

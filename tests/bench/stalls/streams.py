@@ -70,6 +70,18 @@ def case_one_stream(meter):
             wait_watchers(member, 0)
 
 
+def case_future_watches(meter):
+    """The step ends only if the loop becomes idle."""
+    with meter.cluster() as cluster:
+        member = cluster.members[0]
+        c = watch_stream(member)
+        start = int(member.contents()["header"]["revision"]) + 1
+        create(c, 100, lambda i: field(3, start))
+        with meter.step("a request for the progress of watches that begin with the next revision"):
+            c.more(1, PROGRESS)
+            assert count([c], NO_ID) == 0
+
+
 def case_ticks(meter):
     n = meter.size(100_000)
     with meter.cluster(1, "--watch-progress-notify-interval=3s") as cluster:
