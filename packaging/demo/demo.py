@@ -29,14 +29,13 @@ class Failed(Exception):
     """A step was not seen to work."""
 
 
-def free_ports(n):
-    sockets = [socket.socket() for _ in range(n)]
-    for s in sockets:
-        s.bind(("127.0.0.1", 0))
-    ports = [s.getsockname()[1] for s in sockets]
-    for s in sockets:
-        s.close()
-    return ports
+def reserve_port():
+    """A socket that is bound to a free port, and does not listen. While it is open, the kernel picks
+    this port for no other socket. A server with SO_REUSEADDR can still listen on it."""
+    reservation = socket.socket()
+    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    reservation.bind(("127.0.0.1", 0))
+    return reservation
 
 
 def until(limit_s, what, probe, every_s=0.01):
@@ -183,7 +182,8 @@ class Host:
 class Demo:
     def __init__(self, arguments):
         self.folder, self.bin = os.path.abspath(arguments.folder), os.path.abspath(arguments.bin)
-        ports = free_ports(3 * len(HOSTS))
+        self.reservations = [reserve_port() for _ in range(3 * len(HOSTS))]
+        ports = [r.getsockname()[1] for r in self.reservations]
         self.hosts = [Host(self, name, *ports[3 * i:3 * i + 3]) for i, name in enumerate(HOSTS)]
         self.backends = [Backend("app-1"), Backend("app-2")]
         self.acknowledged = {}

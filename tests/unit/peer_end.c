@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "port.h"
 #include "unit.h"
 
 enum { HELLO_MS = 5000 };
@@ -151,7 +152,6 @@ const struct peers_ops end_ops = {.frame = on_frame,
 
 /* ---- life ---- */
 
-/* Port 0 stands for any free port. */
 static struct bound_socket bind_port(uint16_t port)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port)};
@@ -172,18 +172,15 @@ void end_init_at(struct end *e, uint64_t id, uint64_t cluster, uint16_t port)
         .version = "0",
         .hello_ms = HELLO_MS};
     struct bound_socket socket = bind_port(port);
-    struct sockaddr_in bound = {0};
-    socklen_t len = sizeof(bound);
 
-    assert_int_equal(getsockname(socket.fd, (struct sockaddr *)&bound, &len), 0);
-    *e = (struct end){.id = id, .port = ntohs(bound.sin_port)};
+    *e = (struct end){.id = id, .port = port};
     e->peers = peers_new(&end_loop, &o, &end_ops, e);
     assert_int_equal(peers_listen(e->peers, &socket, NULL), 0);
 }
 
 void end_init(struct end *e, uint64_t id, uint64_t cluster)
 {
-    end_init_at(e, id, cluster, 0);
+    end_init_at(e, id, cluster, reserve_port());
 }
 
 void end_knows_as(struct end *e, const struct end *other, uint64_t as, uint64_t incarnation)

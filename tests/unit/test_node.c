@@ -9,6 +9,7 @@
 #include "file.h"
 #include "log.h"
 #include "node.h"
+#include "port.h"
 #include "unit.h"
 
 enum { MEMBERS = 3, LIMIT_MS = 20000 };
@@ -24,29 +25,16 @@ struct world {
     uint64_t snapshot_count, snapshot_keep; /* 0: the default */
 };
 
-/* Picks ports which are free now: the members have to know them before they listen. */
+/* The members have to know their ports before they listen. */
 static void pick_ports(struct world *w, size_t n)
 {
-    uv_tcp_t tcp[MEMBERS];
     size_t len = 0;
 
     for (size_t i = 0; i < n; i++) {
-        struct sockaddr_in address;
-        int size = sizeof(address);
-
-        assert_int_equal(uv_ip4_addr("127.0.0.1", 0, &address), 0);
-        assert_int_equal(uv_tcp_init(&w->loop, &tcp[i]), 0);
-        assert_int_equal(uv_tcp_bind(&tcp[i], (struct sockaddr *)&address, 0), 0);
-        assert_int_equal(uv_tcp_getsockname(&tcp[i], (struct sockaddr *)&address, &size), 0);
-        (void)snprintf(
-            w->urls[i], sizeof(w->urls[i]), "http://127.0.0.1:%u", ntohs(address.sin_port));
+        (void)snprintf(w->urls[i], sizeof(w->urls[i]), "http://127.0.0.1:%u", reserve_port());
         len += (size_t)snprintf(w->cluster + len, sizeof(w->cluster) - len, "%sm%zu=%s",
             i > 0 ? "," : "", i, w->urls[i]);
     }
-    for (size_t i = 0; i < n; i++) {
-        uv_close((uv_handle_t *)&tcp[i], NULL);
-    }
-    (void)uv_run(&w->loop, UV_RUN_DEFAULT);
 }
 
 static bool run_turns(void *data)
