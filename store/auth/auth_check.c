@@ -89,12 +89,11 @@ static bool overlaps_markers(const struct span *s)
 {
     decree_assert(s->start.len != 0);
     return bytes_cmp(s->start, BYTES_LITERAL(V2_MARKERS_END)) < 0 &&
-        (s->is_open || bytes_cmp(s->end, BYTES_LITERAL(V2_MARKERS)) > 0);
+        span_goes_on_to(s, BYTES_LITERAL(V2_MARKERS));
 }
 
 static void need_range(struct check *c, unsigned rights, struct bytes key, struct bytes range_end)
 {
-    _cleanup_strbuf_ struct strbuf scratch = {0};
     struct key_range range;
     struct span span;
 
@@ -107,7 +106,7 @@ static void need_range(struct check *c, unsigned rights, struct bytes key, struc
         range_end = real_key(range_end);
     }
     range = key_range_parse(key, range_end);
-    span = span_of(&range, &scratch);
+    span = span_of(&range);
     c->is_denied = ((rights & AUTH_READ) != 0 && !spans_cover(&c->rights->read, &span)) ||
         ((rights & AUTH_WRITE) != 0 && !spans_cover(&c->rights->write, &span));
     if ((rights & AUTH_READ) != 0) {

@@ -2,19 +2,21 @@
 
 #include "auth.h"
 
-struct span span_of(const struct key_range *r, struct strbuf *scratch)
+struct span span_of(const struct key_range *r)
 {
     struct span s = {.start = r->start, .end = r->end, .is_open = r->kind == KEY_FROM};
 
     if (r->kind == KEY_SINGLE || key_range_is_empty(r)) {
-        strbuf_clear(scratch);
-        strbuf_append_bytes(scratch, r->start);
-        strbuf_append_char(scratch, '\0');
-        s.end = strbuf_bytes(scratch);
-        s.is_open = false;
+        s = (struct span){.start = r->start, .end = r->start, .has_end = true};
     }
-    decree_assert(s.is_open || bytes_cmp(s.start, s.end) < 0);
+    decree_assert(s.is_open || s.has_end || bytes_cmp(s.start, s.end) < 0);
     return s;
+}
+
+bool span_goes_on_to(const struct span *s, struct bytes key)
+{
+    decree_assert(s->is_open || s->end.len > 0);
+    return s->is_open || bytes_cmp(s->end, key) >= (s->has_end ? 0 : 1);
 }
 
 static struct span span_of_permission(const struct auth_permission *p)
@@ -42,7 +44,7 @@ static bool ends_after(struct span a, const struct span_ref *ref)
     struct span b = span_of_permission(ref->last);
 
     decree_assert(a.is_open || a.end.len > 0);
-    return !b.is_open && (a.is_open || bytes_cmp(a.end, b.end) > 0);
+    return !b.is_open && span_goes_on_to(&a, b.end);
 }
 
 void spans_add(struct spans *s, const struct auth_permission *p)

@@ -9,6 +9,7 @@
 struct span {
     struct bytes start, end; /* borrowed */
     bool is_open;            /* the span has no end; `end` is not used */
+    bool has_end;            /* `end` belongs to the span */
 };
 
 struct auth_permission;
@@ -23,10 +24,11 @@ struct spans {
     size_t n, cap;
 };
 
-/* The span of a range. The end of a single key is the key with a zero byte behind it, which is
- * written to scratch. An empty range gives the span of its start alone: nobody can use it to ask
- * about foreign keys. */
-struct span span_of(const struct key_range *r, struct strbuf *scratch);
+/* The span of a range, which borrows its keys. An empty range gives the span of its start alone:
+ * nobody can use it to ask about foreign keys. */
+struct span span_of(const struct key_range *r);
+/* Whether the span contains this key or a later key. */
+bool span_goes_on_to(const struct span *s, struct bytes key);
 
 void spans_add(struct spans *s, const struct auth_permission *p);
 /* Sorts, and merges touching spans. Call it after the last spans_add. */
