@@ -98,6 +98,14 @@ uint64_t mvcc_keys(const struct mvcc *m)
     return m->index.live;
 }
 
+size_t mvcc_value_bytes(const struct mvcc *m, struct bytes key)
+{
+    const struct version *v = find_live(m, key);
+
+    decree_assert(v == NULL || m->index.live > 0);
+    return v != NULL ? version_value(v).len : 0;
+}
+
 /* ---- compaction ---- The history up to the compacted revision is walked once, from its front. At
  * each change the older versions of the same key are freed: their changes were walked over before,
  * and nothing points to them. If the change itself is below the compacted revision, it leaves the

@@ -24,6 +24,8 @@ int64_t mvcc_compacted(const struct mvcc *m);
 uint64_t mvcc_bytes(const struct mvcc *m);
 uint64_t mvcc_live_bytes(const struct mvcc *m);
 uint64_t mvcc_keys(const struct mvcc *m);
+/* The length of the present value of a key; 0 without the key. Also allowed between two steps. */
+size_t mvcc_value_bytes(const struct mvcc *m, struct bytes key);
 
 /* Requests since the keyspace was made or loaded, those of txns too. */
 struct mvcc_counts {

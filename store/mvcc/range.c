@@ -121,14 +121,19 @@ static struct version *walk_next(struct walk *w, uint64_t *left)
     return NULL;
 }
 
-static void walk_end(const struct walk *w, struct strbuf *after)
+/* Notes where the next walk begins. Returns the visits that are left after the copy of that key. */
+static size_t walk_end(const struct walk *w)
 {
+    struct strbuf *after = &w->x->after;
+
     decree_assert(w->last == NULL || key_range_contains(&w->x->range, version_key(w->last)));
-    if (w->last != NULL) {
-        strbuf_clear(after);
-        strbuf_append_bytes(after, version_key(w->last));
-        strbuf_append_char(after, '\0'); /* the next possible key */
+    if (w->last == NULL) {
+        return w->visits;
     }
+    strbuf_clear(after);
+    strbuf_append_bytes(after, version_key(w->last));
+    strbuf_append_char(after, '\0'); /* the next possible key */
+    return w->visits - MIN(w->visits, after->len / WORK_STEP_BYTES);
 }
 
 /* ---- filters ---- */
@@ -217,8 +222,7 @@ static void step_count(struct mvcc_reader *x, struct slice *s)
             x->left = 0;
         }
     }
-    s->visits = w.visits;
-    walk_end(&w, &x->after);
+    s->visits = walk_end(&w);
     if (x->left == 0) {
         after_count(x);
         x->back = only; /* saves the second way back */
@@ -254,7 +258,7 @@ static void step_walk(struct mvcc_reader *x, struct slice *s)
     if (x->left == 0 || x->more) {
         x->stage = STAGE_DONE;
     } else {
-        walk_end(&w, &x->after);
+        s->visits = walk_end(&w);
     }
 }
 
@@ -272,8 +276,7 @@ static void step_gather(struct mvcc_reader *x, struct slice *s)
             w.visits -= MIN(w.visits, SORT_STEP * steps);
         }
     }
-    s->visits = w.visits;
-    walk_end(&w, &x->after);
+    s->visits = walk_end(&w);
     if (x->left == 0) {
         x->more = x->sort.n < x->sort.seen;
         x->stage = STAGE_SORT;

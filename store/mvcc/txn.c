@@ -230,7 +230,7 @@ static size_t spend_on_reply(struct mvcc_work *w, const struct kv *kvs, size_t n
     size_t bytes = kvs_bytes(kvs, n);
 
     decree_assert(n <= WORK_PART_KEYS);
-    w->steps -= MIN(w->steps, bytes / WORK_STEP_BYTES);
+    w->steps -= MIN(w->steps, bytes / WORK_COPY_BYTES);
     return bytes;
 }
 
@@ -332,7 +332,7 @@ static int run_op(struct mvcc_work *w, const struct txn_op *op, struct txn_op_re
     case OP_RANGE:
         return read_range(w, &op->range, &reply->range);
     case OP_PUT:
-        work_spend(w, 1 + write_put(&w->write, &op->put, &reply->put) / WORK_STEP_BYTES);
+        work_spend(w, 1 + write_put(&w->write, &op->put, &reply->put) / WORK_COPY_BYTES);
         reply->put.in_parts = reply->put.has_prev && gives_away(w, &reply->put.prev);
         return 0;
     case OP_DELETE:

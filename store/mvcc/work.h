@@ -7,7 +7,7 @@
  *
  * Nothing else changes the keyspace between two steps, so versions and cursors stay valid. A step
  * has a budget: each key looked at, compared, sorted or deleted costs 1, and so do
- * WORK_STEP_BYTES that are copied or compared. */
+ * WORK_STEP_BYTES that are compared, or WORK_COPY_BYTES that are copied. */
 #ifndef DECREE_STORE_MVCC_WORK_H
 #define DECREE_STORE_MVCC_WORK_H
 
@@ -18,6 +18,7 @@ enum {
     WORK_PART_KEYS = 1000,
     WORK_PART_BYTES = 512 << 10,
     WORK_STEP_BYTES = 512,
+    WORK_COPY_BYTES = 128, /* a copy goes to new memory, whose first use is slow */
 };
 
 /* The current delete, alone or in a txn. */
