@@ -4,7 +4,7 @@ decree_library(replica
     SOURCES access.c admission.c alarm_rules.c apply.c auto_compaction.c backup.c base.c call_queue.c calls.c
         client_hash.c compaction.c consistency_check.c disk_repair.c entry_codec.c figures.c force_new_cluster.c
         forwarded_calls.c forwarded_once.c founding.c frame_codec.c hand_over.c heartbeat_stats.c identity.c
-        incarnations.c join.c large_read.c leadership.c lease_clock.c lease_list.c links.c
+        incarnations.c join.c large_read.c kept_values.c leadership.c lease_clock.c lease_list.c links.c
         log_cut.c log_memory.c log_writes.c members.c
         membership.c moved_members.c proposals.c publication.c raft_frames.c read_rounds.c read_txn.c
         reads.c retention.c snapshot_export.c snapshot_header.c snapshot_receive.c snapshot_save.c snapshot_send.c

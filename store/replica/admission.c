@@ -14,6 +14,7 @@
 #include "client_hash.h"
 #include "forwarded_calls.h"
 #include "hand_over.h"
+#include "kept_values.h"
 #include "lease_clock.h"
 #include "links.h"
 #include "log_writes.h"
@@ -225,8 +226,9 @@ static int admit(struct store *s, struct store_call *c)
             err = err == 0 ? txn_cost_admit(s, &c->txn, false) : err;
             return err < 0 ? err : admit_read(s, c, txn_request_is_serializable(&c->txn));
         }
-        return admit_write(s, c);
+        return kept_values_hold(s, c) ? 0 : admit_write(s, c);
     case STORE_PUT:
+        return kept_values_hold(s, c) ? 0 : admit_write(s, c);
     case STORE_DELETE:
     case STORE_COMPACT:
     case STORE_LEASE_GRANT:
@@ -279,6 +281,26 @@ static int admit(struct store *s, struct store_call *c)
     return DECREE_EUNIMPLEMENTED;
 }
 
+static void admit_kept_values(struct store *s)
+{
+    struct store_call *c;
+
+    decree_assert(s->state != REPLICA_STOPPED);
+    for (size_t left = replica_slice_calls(); (c = kept_values_next(s)) != NULL;) {
+        int err = kept_values_fit(s, c) ? admit_write(s, c) : DECREE_ENO_SPACE;
+
+        if (err < 0) {
+            call_refuse(s, c, err);
+        } else {
+            kept_values_admitted(s, c);
+        }
+        if (--left == 0) {
+            replica_mark(s);
+            break;
+        }
+    }
+}
+
 void admission_step(struct store *s)
 {
     struct store_call *c;
@@ -292,5 +314,8 @@ void admission_step(struct store *s)
             call_refuse(s, c, err);
         }
         decree_assert(call_first(&now) != c); /* another list has it, or it was answered */
+    }
+    if (s->state != REPLICA_STOPPED) {
+        admit_kept_values(s);
     }
 }

@@ -50,11 +50,17 @@ void alarm_rules_raise_corrupt(struct store *s, uint64_t member)
 
 /* ---- entries ---- */
 
-static void say(const struct store_alarm *alarm, bool raised)
+/* After a restart, the log tells of alarms that may be long gone. */
+static void say(const struct store *s, const struct store_alarm *alarm, bool raised)
 {
+    bool is_old = s->applied < s->recovered;
+
     decree_assert(alarm->type != STORE_ALARM_NONE);
-    log_at(raised ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO, "alarm %s is %s member=%016" PRIx64,
-        alarm_text(alarm->type), raised ? "raised" : "cleared", alarm->member);
+    log_at(!raised   ? LOG_LEVEL_INFO
+            : is_old ? LOG_LEVEL_WARN
+                     : LOG_LEVEL_ERROR,
+        "alarm %s %s %s%s member=%016" PRIx64, alarm_text(alarm->type), is_old ? "was" : "is",
+        raised ? "raised" : "cleared", is_old ? " before this start" : "", alarm->member);
 }
 
 int alarm_rules_apply(struct store *s, const struct entry *e, struct store_alarm_reply *ret)
@@ -71,7 +77,7 @@ int alarm_rules_apply(struct store *s, const struct entry *e, struct store_alarm
         ret->n = 0;
     }
     if (active != (alarms_find(&s->alarms, alarm->member, alarm->type) != NULL)) {
-        say(alarm, !active);
+        say(s, alarm, !active);
     }
     return err;
 }
@@ -84,7 +90,7 @@ void alarm_rules_members_changed(struct store *s)
 
         if (alarm.member != 0 && members_find(&s->members, alarm.member) == NULL) {
             (void)alarms_clear(&s->alarms, alarm.member, alarm.type);
-            say(&alarm, false);
+            say(s, &alarm, false);
         }
     }
 }

@@ -15,6 +15,7 @@
 #include "calls.h"
 #include "compaction.h"
 #include "consistency_check.h"
+#include "kept_values.h"
 #include "lease_clock.h"
 #include "membership.h"
 #include "proposals.h"
@@ -155,6 +156,18 @@ static int begin_drop(struct store *s, int64_t id)
 
 /* ---- other entries ---- */
 
+/* A small entry may copy a large value: into the new version, or into the reply. */
+static int apply_put(struct store *s, const struct put_request *r, struct put_reply *ret)
+{
+    uint64_t before = mvcc_bytes(s->mvcc), copied;
+    int err = mvcc_put(s->mvcc, r, ret);
+
+    decree_assert(mvcc_bytes(s->mvcc) >= before);
+    copied = mvcc_bytes(s->mvcc) - before + (r->prev_kv && ret->has_prev ? ret->prev.value.len : 0);
+    s->apply->steps -= MIN(s->apply->steps, (size_t)(copied * WORK_STEPS / SLICE_BYTES));
+    return err;
+}
+
 static void apply_publish(struct store *s, const struct entry *e)
 {
     const struct members_publication *p = &e->publish;
@@ -199,7 +212,7 @@ static int apply_decoded(
     }
     switch (e->type) {
     case ENTRY_PUT:
-        return mvcc_put(s->mvcc, &e->put, &reply->put);
+        return apply_put(s, &e->put, &reply->put);
     case ENTRY_DELETE:
     case ENTRY_TXN:
         return begin_request(s, e, reply);
@@ -293,6 +306,7 @@ static bool apply_normal(struct store *s, const struct raft_entry *re)
         return false;
     }
     move_applied(s, re);
+    kept_values_applied(s, x->entry.id);
     reply_to(s, &x->entry, rc, &x->reply);
     if (s->apply->arena.used > ARENA_KEEP_BYTES) {
         arena_deinit(&s->apply->arena);

@@ -13,7 +13,8 @@ struct calls {
     uint64_t next_id;
     size_t n; /* number of admitted calls */
     size_t payload_bytes;
-    uint64_t failed; /* writes without an outcome */
+    uint64_t failed;   /* writes without an outcome */
+    bool expires_more; /* the last calls_expire has used up its slice */
 };
 
 static const struct call_state incoming, refused;
@@ -192,17 +193,17 @@ void call_refuse(struct store *s, struct store_call *c, int status)
     call_move(s, c, &refused, &s->calls->refused);
 }
 
+/* Returns true if calls are left. */
 static bool answer_refused(struct store *s)
 {
+    size_t left = s->state == REPLICA_STOPPED ? SIZE_MAX : replica_slice_calls();
     struct store_call *c;
-    struct list now = LIST_EMPTY_AT(now);
 
-    list_splice_tail(&now, &s->calls->refused);
-    while ((c = call_first(&now)) != NULL) {
+    for (; left > 0 && (c = call_first(&s->calls->refused)) != NULL; left--) {
         decree_assert(c->state_ == &refused);
         call_answer(s, c, c->status_, NULL);
     }
-    return false;
+    return !list_empty(&s->calls->refused);
 }
 
 /* ---- time ---- */
@@ -256,8 +257,9 @@ static int timeout_status(const struct store *s, const struct store_call *c)
 void calls_expire(struct store *s)
 {
     uint64_t now = replica_now(s);
+    size_t left = replica_slice_calls();
 
-    while (!list_empty(&s->calls->ages)) {
+    for (; left > 0 && !list_empty(&s->calls->ages); left--) {
         struct store_call *c = list_entry(s->calls->ages.next, struct store_call, age_);
 
         decree_assert(!list_empty(&c->link_)); /* an answered call has no deadline */
@@ -266,6 +268,10 @@ void calls_expire(struct store *s)
         }
         s->calls->failed += c->payload_ != NULL;
         call_answer(s, c, timeout_status(s, c), NULL);
+    }
+    s->calls->expires_more = left == 0;
+    if (left == 0) {
+        replica_mark(s);
     }
 }
 
@@ -285,6 +291,15 @@ void calls_count_failed(struct store *s, size_t n)
     s->calls->failed += n;
 }
 
+static bool turn(struct store *s)
+{
+    decree_assert(s->calls->n == 0 || s->raft != NULL);
+    if (s->calls->expires_more) {
+        calls_expire(s);
+    }
+    return answer_refused(s);
+}
+
 static void metrics(const struct store *s, struct store_metrics *ret)
 {
     decree_assert(ret->proposals_failed == 0); /* no other part has this figure */
@@ -298,5 +313,5 @@ static void deinit(struct store *s)
     hmap_deinit(&s->calls->by_id);
 }
 
-const struct replica_part calls_part = {REPLICA_STATE(calls), .init = init, .turn = answer_refused,
-    .metrics = metrics, .deinit = deinit};
+const struct replica_part calls_part = {
+    REPLICA_STATE(calls), .init = init, .turn = turn, .metrics = metrics, .deinit = deinit};

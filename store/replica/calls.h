@@ -31,7 +31,8 @@ static inline bool calls_are_full(const struct store *s)
     decree_assert(s->state != REPLICA_STOPPED);
     return calls_waiting(s) >= CALLS_MAX;
 }
-/* Answers every call that is past its deadline with DECREE_ETIMEOUT or a more precise code. */
+/* Answers the calls that are past their deadlines with DECREE_ETIMEOUT or a more precise code: a
+ * slice of them now, the others in the next turns. */
 void calls_expire(struct store *s);
 /* Answers all calls with a time limit, at once, with `status`. A call without a time limit is
  * answered by the abort hook of its part, so run replica_abort first. */
@@ -72,8 +73,8 @@ uint64_t call_age_ms(const struct store *s, const struct store_call *c);
 /* Ends the call and runs its callback, which may submit and cancel calls. status and reply: see
  * store_cb. Fills in the reply's header if it has no revision. */
 void call_answer(struct store *s, struct store_call *c, int status, struct store_reply *reply);
-/* Answers c with a code at the end of the turn; no callback runs now. Outside a turn, call
- * replica_mark as well. */
+/* Answers c with a code at the end of the turn, or of a later turn if many are refused; no callback
+ * runs now. Outside a turn, call replica_mark as well. */
 void call_refuse(struct store *s, struct store_call *c, int status);
 
 #endif

@@ -18,9 +18,12 @@
 enum { REPLY_BYTES_MAX = 2 << 20 /* must fit into a frame */ };
 
 struct forwarded_calls {
-    struct list asked;  /* term_ of a call: the term of the asked leader, 0 = not asked yet */
-    unsigned ticks;     /* since the last look_through */
-    struct hmap served; /* struct served by sequence */
+    /* All in the state `asked`. term_ of a call: the term of the asked leader, 0 = not asked yet.
+     */
+    struct list changes;
+    struct list unsent, sent; /* questions about leases */
+    unsigned ticks;           /* since the last look_through */
+    struct hmap served;       /* struct served by sequence */
 };
 
 /* On the leader: a follower's call, under way as a call of this member. */
@@ -37,7 +40,9 @@ static const struct call_state asked;
 static void init(struct store *s)
 {
     decree_assert(s->raft == NULL);
-    list_init(&s->forwarded_calls->asked);
+    list_init(&s->forwarded_calls->changes);
+    list_init(&s->forwarded_calls->unsent);
+    list_init(&s->forwarded_calls->sent);
 }
 
 static bool is_change(const struct store_call *c)
@@ -66,21 +71,51 @@ static void ask(struct store *s, struct store_call *c)
 
 void forwarded_calls_add(struct store *s, struct store_call *c)
 {
+    struct forwarded_calls *f = s->forwarded_calls;
+
     decree_assert(!replica_leads(s));
-    call_move(s, c, &asked, &s->forwarded_calls->asked);
+    call_move(s, c, &asked, is_change(c) ? &f->changes : &f->unsent);
     c->term_ = 0;
-    ask(s, c);
+    if (is_change(c)) {
+        ask(s, c);
+    }
+    replica_mark(s);
+}
+
+/* Sends a slice of the questions about leases. */
+static bool turn(struct store *s)
+{
+    struct forwarded_calls *f = s->forwarded_calls;
+    struct store_call *c;
+
+    if (s->state != REPLICA_RUNNING || s->status.leader == RAFT_NONE) {
+        return false;
+    }
+    for (size_t left = replica_slice_calls(); left > 0 && (c = call_first(&f->unsent)) != NULL;
+         left--) {
+        decree_assert(c->state_ == &asked && !is_change(c));
+        if (replica_leads(s)) {
+            call_submit_again(s, c);
+        } else {
+            call_move(s, c, &asked, &f->sent);
+            ask(s, c);
+        }
+    }
+    return !list_empty(&f->unsent);
 }
 
 /* Asks the leader for all calls which are still to ask or may be asked again. */
 static void look_through(struct store *s)
 {
-    s->forwarded_calls->ticks = 0;
-    list_for_each_safe (it, &s->forwarded_calls->asked) {
+    struct forwarded_calls *f = s->forwarded_calls;
+
+    f->ticks = 0;
+    list_splice_tail(&f->unsent, &f->sent);
+    list_for_each_safe (it, &f->changes) {
         struct store_call *c = list_entry(it, struct store_call, link_);
 
         decree_assert(c->state_ == &asked && c->term_ <= s->status.term);
-        if (is_change(c) && c->term_ != 0) {
+        if (c->term_ != 0) {
             if (c->term_ != s->status.term) {
                 call_refuse(s, c, DECREE_ELEADER_CHANGED); /* the outcome is unknown */
             }
@@ -94,11 +129,11 @@ static void look_through(struct store *s)
 
 bool forwarded_calls_have_change(const struct store *s)
 {
-    list_for_each (it, &s->forwarded_calls->asked) {
+    list_for_each (it, &s->forwarded_calls->changes) {
         const struct store_call *c = list_entry(it, struct store_call, link_);
 
         decree_assert(c->state_ == &asked);
-        if (is_change(c) && c->term_ == 0) {
+        if (c->term_ == 0) {
             return true;
         }
     }
@@ -301,5 +336,5 @@ static void deinit(struct store *s)
     hmap_deinit(&s->forwarded_calls->served);
 }
 
-const struct replica_part forwarded_calls_part = {
-    REPLICA_STATE(forwarded_calls), .init = init, .tick = tick, .status = status, .deinit = deinit};
+const struct replica_part forwarded_calls_part = {REPLICA_STATE(forwarded_calls), .init = init,
+    .turn = turn, .tick = tick, .status = status, .deinit = deinit};

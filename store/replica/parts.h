@@ -11,7 +11,6 @@
     X(log_writes)                                                                                  \
     X(proposals)                                                                                   \
     X(membership)                                                                                  \
-    X(forwarded_calls)                                                                             \
     X(read_rounds)                                                                                 \
     X(apply)                                                                                       \
     X(hand_over)                                                                                   \
@@ -25,12 +24,14 @@
     X(alarm_rules)                                                                                 \
     X(heartbeat_stats)                                                                             \
     X(snapshot_receive)                                                                            \
+    X(kept_values)                                                                                 \
     X(txn_cost)                                                                                    \
     /* Reads first: clients wait for them. */                                                      \
     X(read_txn)   /* may open the keyspace for all parts below */                                  \
     X(large_read) /* before reads: a new range has already had its first slice there */            \
     X(reads)                                                                                       \
     X(lease_list)                                                                                  \
+    X(forwarded_calls)                                                                             \
     /* Long work that reads the keyspace. */                                                       \
     X(lease_clock)                                                                                 \
     X(compaction) /* before snapshot_save, which waits while a compaction is due */                \

@@ -31,6 +31,7 @@ struct proposals {
     struct list waiting;  /* until there is a leader */
     struct list proposed; /* taken by raft in term_ */
     size_t proposed_bytes;
+    bool has_proposed; /* a batch, in this turn */
     /* Entries forwarded in this term, up to this id, are in doubt. */
     uint64_t doubt_id, doubt_term;
     unsigned doubt_ticks; /* until their answer; 0: no doubt */
@@ -127,7 +128,8 @@ void proposals_step(struct store *s)
 {
     struct raft_entry batch[BATCH_ENTRIES];
 
-    while (!list_empty(&s->proposals->waiting) && s->status.leader != RAFT_NONE) {
+    while (!s->proposals->has_proposed && !list_empty(&s->proposals->waiting) &&
+        s->status.leader != RAFT_NONE) {
         struct raft_event event = {.type = RAFT_EV_PROPOSE, .propose = {.list = batch}};
         size_t bytes = fill_batch(s, batch, &event.propose.n);
         int rc;
@@ -150,8 +152,19 @@ void proposals_step(struct store *s)
             return; /* no leader: wait until the deadline */
         } else {
             take_batch(s, event.propose.n);
+            s->proposals->has_proposed = true;
         }
     }
+}
+
+static bool turn(struct store *s)
+{
+    struct proposals *p = s->proposals;
+    bool has_more = p->has_proposed && !list_empty(&p->waiting);
+
+    decree_assert(list_empty(&p->proposed) == (p->proposed_bytes == 0));
+    p->has_proposed = false;
+    return has_more;
 }
 
 void proposals_new_term(struct store *s, uint64_t term)
@@ -257,4 +270,4 @@ static void tick(struct store *s)
 }
 
 const struct replica_part proposals_part = {
-    REPLICA_STATE(proposals), .init = init, .tick = tick, .abort = abort_proposed};
+    REPLICA_STATE(proposals), .init = init, .turn = turn, .tick = tick, .abort = abort_proposed};

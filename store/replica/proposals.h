@@ -16,7 +16,7 @@ enum {
 /* Proposes the entry of c as soon as there is a leader. The entry's id must hold this member and
  * the id of c (call_ensure_id): the application of the entry finds the call by it. */
 void proposals_add(struct store *s, struct store_call *c, struct buf *payload_consume);
-/* Hands raft all waiting entries, in batches. */
+/* Hands raft waiting entries: one batch in each turn. */
 void proposals_step(struct store *s);
 /* The call with this entry; NULL if no call waits for it. */
 struct store_call *proposals_find(struct store *s, struct entry_id id);

@@ -145,7 +145,7 @@ static void status(struct store *s, const struct raft_status *before)
 
 /* ---- finished rounds ---- */
 
-bool read_rounds_take(struct store *s, struct list *ret, uint64_t *ret_proven)
+bool read_rounds_take(struct store *s, size_t *left, struct list *ret, uint64_t *ret_proven)
 {
     list_for_each (it, &s->read_rounds->known) {
         struct read_round *round = list_entry(it, struct read_round, link);
@@ -155,10 +155,15 @@ bool read_rounds_take(struct store *s, struct list *ret, uint64_t *ret_proven)
             continue;
         }
         decree_assert(round->context != 0 && round->term != 0);
-        list_splice_tail(ret, &round->calls);
-        *ret_proven = round->proof ? round->term : 0;
-        list_del(&round->link);
-        free(round);
+        for (; *left > 0 && !list_empty(&round->calls); --*left) {
+            call_move(s, call_first(&round->calls), &reading, ret);
+        }
+        *ret_proven = 0;
+        if (list_empty(&round->calls)) {
+            *ret_proven = round->proof ? round->term : 0;
+            list_del(&round->link);
+            free(round);
+        }
         return true;
     }
     return false;

@@ -19,9 +19,10 @@ void read_rounds_result(struct store *s, const struct raft_read_result *r);
 /* Allows the next attempt at once: the reason of the last failure may be gone. */
 void read_rounds_retry(struct store *s);
 
-/* Appends the calls of one finished round to *ret: this member has applied everything up to the
- * round's index. *ret_proven is the term of the leadership it proves, 0 without
- * read_rounds_want_proof. Returns false if there is no such round. */
-bool read_rounds_take(struct store *s, struct list *ret, uint64_t *ret_proven);
+/* Appends calls of one finished round to *ret, and takes their number off *left: this member has
+ * applied everything up to the round's index. With the last calls of a round, *ret_proven is the
+ * term of the leadership it proves; otherwise, and without read_rounds_want_proof, it is 0. Returns
+ * false if there is no such round. */
+bool read_rounds_take(struct store *s, size_t *left, struct list *ret, uint64_t *ret_proven);
 
 #endif

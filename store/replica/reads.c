@@ -3,7 +3,7 @@
  *     released --keys--> ready --some in each turn--> answered, or read in slices (large_read.c,
  *         |--members, alarms, status--> answered at once                            read_txn.c)
  *         |--the list of leases--> lease_list.c
- *         `--large txns--> queued --one at a time--> the same
+ *         `--large txns, users, roles--> costly --one at a time--> the same
  *
  * All other work waits while a txn is answered. So a txn that took many turns is followed by as
  * many turns without a large txn. They pass in microseconds if there is no other work. */
@@ -24,7 +24,7 @@ enum { COST_KEYS = 10 /* the least cost of a read, in keys */ };
 
 struct reads {
     struct list ready;
-    struct call_queue txns;
+    struct call_queue costly;
     bool has_closed;     /* the last read has closed the keyspace beyond its turn */
     uint64_t rest_turns; /* before the next large txn */
 };
@@ -35,7 +35,7 @@ static void init(struct store *s)
 {
     decree_assert(s->raft == NULL);
     list_init(&s->reads->ready);
-    call_queue_init(&s->reads->txns);
+    call_queue_init(&s->reads->costly);
 }
 
 static void answer_status(const struct store *s, struct store_status_reply *ret)
@@ -111,14 +111,22 @@ static void serve(struct store *s, struct store_call *c)
     }
 }
 
+/* A list of users, roles or permissions may have megabytes. */
+static bool is_costly(const struct store *s, const struct store_call *c)
+{
+    decree_assert(c->payload_ == NULL);
+    return c->kind == STORE_USER_GET || c->kind == STORE_USER_LIST || c->kind == STORE_ROLE_GET ||
+        c->kind == STORE_ROLE_LIST || (c->kind == STORE_TXN && txn_cost_is_high(s, &c->txn));
+}
+
 void reads_serve(struct store *s, struct store_call *c)
 {
     bool reads_keys = c->kind == STORE_RANGE || c->kind == STORE_TXN ||
         (c->kind == STORE_LEASE_TTL && c->lease_ttl.keys);
 
     decree_assert(!list_empty(&c->link_));
-    if (c->kind == STORE_TXN && txn_cost_is_high(s, &c->txn)) {
-        call_queue_add(s, &s->reads->txns, c);
+    if (is_costly(s, c)) {
+        call_queue_add(s, &s->reads->costly, c);
     } else if (c->kind == STORE_LEASE_LIST) {
         lease_list_add(s, c);
     } else if (reads_keys || s->closed) {
@@ -149,7 +157,8 @@ void reads_release(struct store *s)
     struct list calls = LIST_EMPTY_AT(calls);
     uint64_t proven;
 
-    while (!s->closed && read_rounds_take(s, &calls, &proven)) {
+    while (!s->closed && s->released_left > 0 &&
+        read_rounds_take(s, &s->released_left, &calls, &proven)) {
         s->has_caught_up = true;
         while ((c = call_first(&calls)) != NULL) {
             if (access_is_final(c)) { /* it has only waited for the present rights */
@@ -163,6 +172,9 @@ void reads_release(struct store *s)
             lease_clock_expire(s, proven);
         }
     }
+    if (s->released_left == 0) {
+        replica_mark(s);
+    }
 }
 
 static void serve_costly(struct store *s)
@@ -173,9 +185,9 @@ static void serve_costly(struct store *s)
     decree_assert(!s->closed);
     if (r->rest_turns > 0) {
         r->rest_turns--;
-    } else if (!call_queue_is_empty(&r->txns)) {
-        c = call_queue_next(&r->txns);
-        r->rest_turns = mvcc_txn_visits(s->mvcc, &c->txn) / WORK_STEPS;
+    } else if (!call_queue_is_empty(&r->costly)) {
+        c = call_queue_next(&r->costly);
+        r->rest_turns = c->kind == STORE_TXN ? mvcc_txn_visits(s->mvcc, &c->txn) / WORK_STEPS : 0;
         serve(s, c);
     }
 }
@@ -203,7 +215,7 @@ static bool turn(struct store *s)
         serve_costly(s);
     }
     r->has_closed = s->closed;
-    if (!list_empty(&r->ready) || !call_queue_is_empty(&r->txns)) {
+    if (!list_empty(&r->ready) || !call_queue_is_empty(&r->costly)) {
         replica_mark(s);
     }
     return false;
@@ -212,7 +224,7 @@ static bool turn(struct store *s)
 static void deinit(struct store *s)
 {
     decree_assert(list_empty(&s->reads->ready));
-    call_queue_deinit(&s->reads->txns);
+    call_queue_deinit(&s->reads->costly);
 }
 
 const struct replica_part reads_part = {

@@ -6,7 +6,7 @@
 
 /* Answers c from the present state: at once, or when a turn has time for it. */
 void reads_serve(struct store *s, struct store_call *c);
-/* Answers the calls of all finished read rounds (read_rounds_take). */
+/* Answers the calls of finished read rounds (read_rounds_take), up to a slice in each turn. */
 void reads_release(struct store *s);
 
 #endif

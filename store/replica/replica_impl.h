@@ -26,6 +26,8 @@ enum {
     /* Keys to read or change in a slice of entries or of a txn. A larger entry blocks the keyspace
      * until its end. */
     WORK_STEPS = 2000,
+    /* Calls to answer or to pass on in a slice. Thousands pile up while there is no leader. */
+    SLICE_CALLS = 500,
     /* Keys to read in a slice of a large range. Smaller replies leave in a single piece. */
     RANGE_SLICE_KEYS = 1000,
     HASH_SLICE_BYTES = 512 << 10, /* a millisecond, also when no key is in the processor's cache */
@@ -86,6 +88,7 @@ struct store {
      * must not change: do not read, write or compact it. */
     bool closed;
     size_t read_keys_left; /* budget for the reads of this turn */
+    size_t released_left;  /* calls that read rounds may still release in this turn */
 
     /* The rest of the replicated state, as of `applied`. Snapshots contain it. */
     struct raft_conf conf;
@@ -167,6 +170,11 @@ static inline struct raft_entry replica_entry_of(const struct wal_entry *e)
 static inline size_t replica_work_steps(void)
 {
     return BUGGIFY("work_step_short") ? 1 : WORK_STEPS;
+}
+
+static inline size_t replica_slice_calls(void)
+{
+    return BUGGIFY("call_slice_short") ? 1 : SLICE_CALLS;
 }
 
 /* Keys and values in the final reply to a call with parts; all other keys leave before it. */

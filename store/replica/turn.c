@@ -111,6 +111,7 @@ bool replica_turn(struct store *s)
     decree_assert(s->applied <= s->commit);
     s->dirty = false;
     s->read_keys_left = READ_TURN_KEYS;
+    s->released_left = replica_slice_calls();
     admission_step(s);
     if (s->state == REPLICA_RUNNING) {
         step_raft(s);

@@ -256,6 +256,16 @@ class DecreedStarts(unittest.TestCase):
                     self.assertGreater(time.monotonic() - began, 0.2)
             self.assertEqual(member.wait_end(), 0)
 
+    def test_a_restart_does_not_report_an_old_alarm_as_new(self):
+        with Cluster(1) as cluster:
+            member = self.alone(cluster)
+            for action in "ACTIVATE", "DEACTIVATE":
+                member.call("/v3/maintenance/alarm", {"action": action, "memberID": 9, "alarm": 1})
+            member.kill9()
+            self.alone(cluster).call("/v3/kv/put", {"key": b64("k")})
+            self.assertEqual(member.log().count("alarm NOSPACE is raised"), 1)
+            self.assertIn("alarm NOSPACE was cleared before this start", member.log())
+
     def test_an_agent_that_cannot_start_takes_no_member_away(self):
         with Cluster(1) as cluster:
             member = cluster.members[0]

@@ -227,9 +227,9 @@ bool sim_round(struct sim *s)
 
         if (replica != NULL) {
             replica_disk(replica);
-            if (replica_is_dirty(replica)) {
+            if (replica_is_dirty(replica) || s->members[i].has_more) {
                 any = true;
-                any = replica_turn(replica) || any;
+                s->members[i].has_more = replica_turn(replica);
             }
             if (replica_was_removed(replica)) {
                 s->members[i].removed = true;

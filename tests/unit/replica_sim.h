@@ -20,6 +20,7 @@ struct sim_member {
     bool cut;              /* loses all frames to and from this member */
     char host[16];         /* its present address; hI at first */
     char stated[32];       /* the URL in its options */
+    bool has_more;         /* its last turn has asked for another */
     bool joins;            /* was added later; false: a founder */
     bool removed;          /* stopped, since it has applied its own removal */
     unsigned lost;         /* number of wiped disks */

@@ -142,7 +142,79 @@ TEST(limits, a_txn_may_look_at_each_key_a_few_times)
     sim_deinit(&s);
 }
 
-TEST_MAIN(UNIT(limits, calls_beyond_the_limit_are_refused),
+/* Puts that keep a value are small, but take as much space as that value. */
+static void keep_values(bool cancels)
+{
+    enum { CALLS = 1000, VALUE = 100000, QUOTA = 10 * VALUE };
+    _cleanup_free_ struct sim_call *calls = xcalloc(CALLS, sizeof(*calls));
+    _cleanup_free_ char *value = memset(xcalloc(1, VALUE + 1), 'v', VALUE);
+    struct sim_call get;
+    size_t at;
+    struct sim s;
+
+    sim_init(&s, 3);
+    s.quota_bytes = QUOTA;
+    scene_start_all(&s);
+    at = (sim_elect(&s) + 1) % 3;
+    assert_int_equal(sim_put(&s, at, "k", value), 0);
+    for (size_t i = 0; i < CALLS; i++) {
+        calls[i].call = (struct store_call){
+            .kind = STORE_PUT, .put = {.key = BYTES_LITERAL("k"), .ignore_value = true}};
+        sim_submit(&s, at, &calls[i]);
+        if (cancels) {
+            (void)replica_turn(s.members[at].replica);
+        }
+        if (cancels && !calls[i].done) {
+            store_cancel(s.members[at].replica, &calls[i].call);
+        }
+    }
+    sim_settle(&s);
+    assert_int_equal(sim_get(&s, at, "k", &get), 0);
+    assert_in_range(get.header.revision, 9, 11);
+    assert_int_equal(calls[CALLS - 1].status, DECREE_ENO_SPACE);
+    assert_int_equal(sim_put(&s, at, "small", "v"), 0);
+    calls[0].call = (struct store_call){.kind = STORE_PUT, .put = {.ignore_value = true}};
+    assert_int_equal(sim_call(&s, at, &calls[0]), DECREE_EEMPTY_KEY);
+    sim_deinit(&s);
+}
+
+TEST(limits, kept_values_count_in_the_quota)
+{
+    keep_values(false);
+    keep_values(true);
+}
+
+/* The entries of the first group never reach the leader. */
+TEST(limits, a_lost_entry_does_not_stop_puts_that_keep_values)
+{
+    enum { CALLS = 400 };
+    _cleanup_free_ struct sim_call *calls = xcalloc(CALLS, sizeof(*calls));
+    struct sim s;
+    size_t at = (scene_cluster(&s, 3) + 1) % 3;
+
+    assert_int_equal(sim_put(&s, at, "k", "v"), 0);
+    for (size_t i = 0; i < CALLS; i++) {
+        calls[i].call = (struct store_call){
+            .kind = STORE_PUT, .put = {.key = BYTES_LITERAL("k"), .ignore_value = true}};
+        sim_submit(&s, at, &calls[i]);
+    }
+    s.members[at].cut = true;
+    sim_settle(&s);
+    for (size_t i = 0; i < CALLS / 2; i++) {
+        store_cancel(s.members[at].replica, &calls[i].call);
+    }
+    s.members[at].cut = false;
+    sim_run(&s, 1500);
+    for (size_t i = CALLS / 2; i < CALLS; i++) {
+        assert_true(calls[i].done);
+        assert_int_equal(calls[i].status, 0);
+    }
+    sim_deinit(&s);
+}
+
+TEST_MAIN(UNIT(limits, kept_values_count_in_the_quota),
+    UNIT(limits, a_lost_entry_does_not_stop_puts_that_keep_values),
+    UNIT(limits, calls_beyond_the_limit_are_refused),
     UNIT(limits, uncommitted_writes_have_a_limit_in_bytes),
     UNIT(limits, a_txn_may_look_at_each_key_a_few_times),
     UNIT(limits, a_follower_forwards_many_writes_in_batches))

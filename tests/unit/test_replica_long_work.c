@@ -437,7 +437,64 @@ TEST(long_work, a_received_snapshot_ends_long_work)
     replace_amidst(false);
 }
 
-TEST_MAIN(UNIT(long_work, a_read_that_came_during_a_large_txn_needs_no_other_call_to_wake_it),
+enum { PILE = 6000 };
+
+static size_t count_answers(const struct sim_call *calls, int status)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < PILE; i++) {
+        n += calls[i].done;
+        assert_true(!calls[i].done || calls[i].status == status);
+    }
+    return n;
+}
+
+/* Calls pile up at a member without a leader. Their answers come in slices, and no slice waits for
+ * a tick. */
+static void pile_up(struct store_call call, int status)
+{
+    _cleanup_free_ struct sim_call *calls = xcalloc(PILE, sizeof(*calls));
+    struct sim s;
+    size_t at = (scene_three_at_rest(&s) + 1) % 3, done = 0;
+
+    s.members[at].cut = true;
+    sim_run(&s, 3000);
+    for (size_t i = 0; i < PILE; i++) {
+        calls[i].call = call;
+        sim_submit(&s, at, &calls[i]);
+    }
+    s.members[at].cut = status == DECREE_ETIMEOUT;
+    while (done == 0) {
+        s.now_ms += SIM_HEARTBEAT_MS;
+        for (size_t i = 0; i < s.n; i++) {
+            replica_tick(s.members[i].replica);
+        }
+        while (sim_round(&s)) {
+            size_t before = done;
+
+            done = count_answers(calls, status);
+            assert_in_range(done - before, 0, PILE / 2);
+        }
+    }
+    assert_int_equal(done, PILE);
+    sim_deinit(&s);
+}
+
+TEST(long_work, a_pile_of_calls_is_answered_in_slices)
+{
+    struct store_call put = {.kind = STORE_PUT, .put = {.key = BYTES_LITERAL("k")}};
+
+    pile_up(put, 0);
+    pile_up(put, DECREE_ETIMEOUT);
+    pile_up((struct store_call){.kind = STORE_PUT}, DECREE_EEMPTY_KEY);
+    pile_up((struct store_call){.kind = STORE_AUTH_STATUS}, 0);
+    pile_up((struct store_call){.kind = STORE_ROLE_LIST}, 0);
+    pile_up((struct store_call){.kind = STORE_LEASE_KEEPALIVE, .lease_id = {.id = 7}}, 0);
+}
+
+TEST_MAIN(UNIT(long_work, a_pile_of_calls_is_answered_in_slices),
+    UNIT(long_work, a_read_that_came_during_a_large_txn_needs_no_other_call_to_wake_it),
     UNIT(long_work, heartbeats_are_sent_while_many_keys_are_deleted),
     UNIT(long_work, a_follower_returns_the_deleted_keys_to_its_client),
     UNIT(long_work, a_large_txn_does_not_see_later_writes),
