@@ -16,6 +16,9 @@
 
 enum {
     READ_BYTES = 64 << 10,
+    /* libuv reads again while its reads fill the buffer. Megabytes of small calls would take long.
+     */
+    READS_NS = 1000 * 1000,
     KEEPALIVE_S = 15,
     /* If sent data is not acknowledged for so long, the other end is gone. Two default election
        timeouts. */
@@ -48,7 +51,8 @@ struct peer_conn {
     size_t queued_bytes;
     uint64_t sent_bytes;
     struct peer_conn_count *count;
-    char *read_buf; /* READ_BYTES, owned */
+    char *read_buf;         /* READ_BYTES, owned */
+    uint64_t full_since_ns; /* the first of the full reads in a row; 0: none */
 };
 
 /* ---- the end ---- */
@@ -204,7 +208,8 @@ static void conn_on_alloc(uv_handle_t *h, size_t suggested _unused_, uv_buf_t *r
     struct peer_conn *c = h->data;
     const uint64_t *spent_ns = handshakes_ns(c);
 
-    if (spent_ns != NULL && *spent_ns >= HANDSHAKES_NS) {
+    if ((spent_ns != NULL && *spent_ns >= HANDSHAKES_NS) ||
+        (c->full_since_ns != 0 && uv_hrtime() - c->full_since_ns >= READS_NS)) {
         *ret = uv_buf_init(NULL, 0); /* UV_ENOBUFS: libuv asks again in the next iteration */
         return;
     }
@@ -218,6 +223,11 @@ static void conn_on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
     struct peer_conn *c = stream->data;
 
+    if (n != READ_BYTES) {
+        c->full_since_ns = 0;
+    } else if (c->full_since_ns == 0) {
+        c->full_since_ns = uv_hrtime();
+    }
     if (n == UV_EOF) {
         fail(c, "the other side closed the connection");
     } else if (n < 0 && n != UV_ENOBUFS) {
