@@ -183,7 +183,10 @@ static bool serve_newcomers(struct api *api)
     struct list *link;
 
     while ((link = newcomers_next(&api->newcomers)) != NULL) {
-        conn_take_turn(list_entry(link, struct conn, newcomer));
+        api->newcomers.turn_ns += conn_take_turn(list_entry(link, struct conn, newcomer));
+    }
+    while ((link = newcomers_next_cheap(&api->newcomers)) != NULL) {
+        api->newcomers.cheap_ns += conn_take_turn(list_entry(link, struct conn, newcomer));
     }
     return newcomers_end_turn(&api->newcomers);
 }
@@ -392,10 +395,12 @@ static void on_grace(struct deadline *grace)
         return;
     }
     if (uv_now(api->loop) < api->grace_end_ms) {
-        deadline_set(&api->deadlines, grace, DEADLINE_SLACK_MS);
+        size_t left = STOP_SLICE_STREAMS;
+
         list_for_each_safe (it, &api->conns) {
-            conn_drain(list_entry(it, struct conn, link));
+            conn_drain(list_entry(it, struct conn, link), &left);
         }
+        deadline_set(&api->deadlines, grace, left > 0 ? DEADLINE_SLACK_MS : 1);
         return;
     }
     if (api->n_conns > 0) {

@@ -44,6 +44,7 @@ struct api {
     struct list dirty; /* connections for conn_flush, which have something to send or to submit */
     size_t turn_share; /* requests which a connection may begin in this iteration */
     size_t turn_busy;  /* number of connections that have begun so many */
+    uint64_t slice_begin_ns;   /* intake.h; 0: no slice is under way */
     size_t n_calls, n_calling; /* calls in the store; connections with such calls */
     bool shares_calls;         /* connections share CALLS_TOTAL */
     uint64_t company_ms; /* last time when several connections had calls in the store; 0: never */

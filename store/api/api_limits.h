@@ -36,7 +36,9 @@ enum {
     /* A read is costly if its bytes take longer than a few requests. Any number of connections may
        have such bytes at once. */
     COSTLY_READ_US = 60,
+    SLICE_US = 500, /* in which the requests of a connection begin (intake.h) */
     COSTLY_READS_TURN_US = 1500,
+    READS_TURN_US = 3000,          /* for all reads, also the cheap ones */
     READ_BUFFER_BYTES = 64 * 1024, /* one buffer for all connections: the size of a read */
     READ_BUSY_BYTES = 8 * 1024,    /* the same, unless a large body is arriving */
     /* Requests that a connection may begin in a loop iteration. Each costs 10 to 20 microseconds
@@ -66,6 +68,7 @@ enum {
     CLOSE_LINGER_BYTES = 16 * 1024 * 1024,
     STOP_QUIET_MS = 250,      /* a stop closes a connection without calls after this silence */
     STOP_HANDSHAKE_MS = 1000, /* the same for a new connection: TLS needs round trips */
+    STOP_SLICE_STREAMS = 200, /* ended in an iteration */
     STOP_GRACE_MS = 5 * 1000, /* for calls under way when the process stops */
     TCP_KEEPALIVE_S = 60,     /* finds clients which have disappeared */
     /* Bytes that wait in the kernel for a client's window. Without a limit the kernel takes 4 MiB
@@ -139,6 +142,7 @@ enum {
      */
     WRITE_TURN_BYTES = 512 * 1024,
     WRITE_TURN_BYTES_TOTAL = 2 * 1024 * 1024,
+    H2_FRAME_WEIGHT = 512,    /* any frame takes as long as these bytes */
     WRITE_WEIGHT = 10 * 1024, /* a short write to a socket takes as long as these bytes */
 
     /* ---- snapshots; an open snapshot keeps memory from being freed ---- */

@@ -21,6 +21,7 @@
 #include "conn_tls.h"
 #include "h1.h"
 #include "h2.h"
+#include "intake.h"
 #include "rpc.h"
 #include "watch_stream.h"
 
@@ -210,7 +211,7 @@ static bool expects_request(const struct conn *c)
         list_empty(&c->exchanges) && uv_now(c->api->loop) < quiet_since_ms + patience_ms;
 }
 
-void conn_drain(struct conn *c)
+void conn_drain(struct conn *c, size_t *left)
 {
     if (expects_request(c)) {
         return;
@@ -218,8 +219,12 @@ void conn_drain(struct conn *c)
     list_for_each (it, &c->exchanges) {
         struct exchange *ex = list_entry(it, struct exchange, link);
 
+        if (*left == 0) {
+            break;
+        }
         if (!ex->done && ex->service != NULL && ex->service->stop != NULL) {
             ex->service->stop(ex);
+            *left -= ex->done;
         }
     }
     if (c->state == CONN_H2 && !c->is_draining) {
@@ -404,71 +409,6 @@ static int push(struct conn *c)
     return rc;
 }
 
-bool conn_may_call(const struct conn *c)
-{
-    return c->n_calls < api_calls_share(c->api) && c->call_bytes <= CALL_BYTES_CONN_MAX &&
-        !conn_is_full(c);
-}
-
-void conn_call_begins(struct conn *c, size_t bytes)
-{
-    c->api->n_calling += c->n_calls == 0;
-    c->api->n_calls++;
-    c->n_calls++;
-    c->call_bytes += bytes;
-    if (c->api->n_calling > 1) {
-        c->api->company_ms = uv_now(c->api->loop);
-    }
-}
-
-void conn_call_ends(struct conn *c, size_t bytes)
-{
-    c->call_bytes -= bytes;
-    c->n_calls--;
-    c->api->n_calls--;
-    c->api->n_calling -= c->n_calls == 0;
-    if (!list_empty(&c->queued)) {
-        conn_mark_dirty(c); /* conn_flush submits the next request */
-    }
-}
-
-static void resume_first(struct list *queue)
-{
-    struct exchange *ex = list_entry(queue->next, struct exchange, rpc.queue_link);
-
-    ex->service->resume(ex);
-}
-
-/* Submits up to half of the connection's calls in an iteration, and the other half in the next.
- * Then the disk writes one half while the processor answers the other. If all calls went at once,
- * disk and processor would wait for each other. */
-static void serve_queued(struct conn *c)
-{
-    size_t left = MAX(api_calls_share(c->api) / 2, (size_t)1);
-
-    while (!list_empty(&c->queued) && conn_may_call(c)) {
-        if (left-- == 0) {
-            conn_mark_dirty(c);
-            break;
-        }
-        resume_first(&c->queued);
-    }
-}
-
-/* Submits postponed reads. Their replies come in later iterations. Until then each counts as much
- * as the largest reply without room so far, so not all reads start at once. */
-static void serve_waiting(struct conn *c)
-{
-    size_t expected = c->replies;
-
-    while (c->large == NULL && list_empty(&c->room) && !list_empty(&c->waiting) &&
-        expected <= api_conn_high(c->api) && c->call_bytes <= CALL_BYTES_CONN_MAX) {
-        resume_first(&c->waiting);
-        expected += MAX(c->postponed_bytes, (size_t)READ_BUFFER_BYTES);
-    }
-    serve_queued(c);
-}
-
 /* All output is written. If the socket closed now, bytes that the client still sends would make the
  * kernel drop the last response (RFC 9112, section 9.6). So only our side closes, and what comes is
  * thrown away until the client closes too, up to CLOSE_LINGER_MS and CLOSE_LINGER_BYTES. */
@@ -487,6 +427,19 @@ static void linger(struct conn *c)
     deadline_set(&c->api->deadlines, &c->deadline, CLOSE_LINGER_MS);
 }
 
+/* Waiting requests get the same time as a read with the same requests would. */
+static void catch_up(struct conn *c)
+{
+    struct newcomers *n = &c->api->newcomers;
+
+    if (intake_is_behind(c) && list_empty(&c->newcomer) &&
+        newcomers_let_read(n, &c->newcomer, c->slice_ns)) {
+        intake_begin_slice(c);
+        intake_catch_up(c);
+        newcomers_count_read(n, intake_end_slice(c), false);
+    }
+}
+
 /* Starts the next share of reading and writing. */
 static size_t end_turn(struct conn *c)
 {
@@ -498,7 +451,8 @@ static size_t end_turn(struct conn *c)
     }
     if (c->state < CONN_FLUSHING) {
         watch_streams_drained(c);
-        serve_waiting(c);
+        intake_retry_reads(c);
+        catch_up(c);
         h2_room(c);
     }
     if (c->state != CONN_FLUSHING && c->state != CONN_CLOSED) {
@@ -608,7 +562,7 @@ static void on_alloc(uv_handle_t *handle, size_t suggested _unused_, uv_buf_t *r
         return;
     }
     if (c->state != CONN_SNIFFING &&
-        !newcomers_let_read(&c->api->newcomers, &c->newcomer, c->read_ns)) {
+        !newcomers_let_read(&c->api->newcomers, &c->newcomer, c->slice_ns)) {
         *ret = uv_buf_init(NULL, 0);
         return;
     }
@@ -718,13 +672,14 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf _unused_
 {
     struct conn *c = container_of(stream, struct conn, stream);
     bool is_new = c->state == CONN_SNIFFING;
-    uint64_t begin_ns = n > 0 ? uv_hrtime() : 0;
 
-    take_read(c, n);
-    if (begin_ns != 0) {
-        c->read_ns = uv_hrtime() - begin_ns;
-        newcomers_count_read(&c->api->newcomers, c->read_ns, is_new);
+    if (n <= 0) {
+        take_read(c, n);
+        return;
     }
+    intake_begin_slice(c);
+    take_read(c, n);
+    newcomers_count_read(&c->api->newcomers, intake_end_slice(c), is_new);
 }
 
 /* Reads without libuv, which would serve the sockets in the kernel's order. */
@@ -745,37 +700,43 @@ static void read_now(struct conn *c)
     if (n >= 0 || errno != EAGAIN) {
         take_read(c, n > 0 ? n : UV_EOF);
     }
-    conn_mark_dirty(c); /* conn_flush starts reading again */
 }
 
-void conn_take_turn(struct conn *c)
+uint64_t conn_take_turn(struct conn *c)
 {
-    struct api *api = c->api;
     uint64_t begin_ns = uv_hrtime();
 
     if (c->state == CONN_CLOSED) {
         conn_free(c);
     } else if (c->has_left) {
         conn_close(c);
-    } else if (c->state < CONN_FLUSHING && (c->h1 == NULL || h1_wants_input(c->h1))) {
-        read_now(c);
-        c->read_ns = uv_hrtime() - begin_ns;
     } else {
-        conn_mark_dirty(c);
+        intake_begin_slice(c);
+        if (c->state < CONN_FLUSHING && intake_is_behind(c)) {
+            intake_catch_up(c);
+        } else if (c->state < CONN_FLUSHING && (c->h1 == NULL || h1_wants_input(c->h1))) {
+            read_now(c);
+        }
+        (void)intake_end_slice(c);
+        conn_mark_dirty(c); /* conn_flush starts reading again */
     }
-    api->newcomers.turn_ns += uv_hrtime() - begin_ns;
+    return uv_hrtime() - begin_ns;
 }
 
 /* Beyond its share of an iteration, a client's data stays in the socket until the next. */
 static bool has_turn(const struct conn *c)
 {
-    return c->turn_requests < c->api->turn_share && c->turn_read < READ_TURN_BYTES;
+    return c->turn_requests < c->api->turn_share && c->turn_read < READ_TURN_BYTES &&
+        intake_wants_input(c);
 }
 
 static void update_reading(struct conn *c)
 {
     bool want = has_turn(c) && (c->h1 == NULL || h1_wants_input(c->h1)) && list_empty(&c->newcomer);
 
+    if (!has_turn(c) && list_empty(&c->newcomer)) {
+        conn_mark_dirty(c); /* conn_flush begins the next share */
+    }
     if (want == c->reading) {
         return;
     }
@@ -857,6 +818,7 @@ static struct conn *conn_new(struct api *api, bool is_unix)
     list_init(&c->exchanges);
     list_init(&c->queued);
     list_init(&c->waiting);
+    list_init(&c->paused);
     list_init(&c->room);
     list_init(&c->newcomer);
     list_init(&c->full_watches);

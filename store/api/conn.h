@@ -52,7 +52,7 @@ struct conn {
     size_t turn_requests; /* requests begun in this iteration */
     size_t pieces;        /* pieces of bodies, besides the first of each */
     size_t turn_read, turn_write; /* bytes read and written in this iteration */
-    uint64_t read_ns;             /* time for the bytes of its last read */
+    uint64_t slice_ns;            /* duration of its last slice (intake.h) */
     struct deadline deadline;
     uint64_t limit_ms; /* the time for which `deadline` was set; 0: none */
     struct list exchanges;
@@ -67,6 +67,7 @@ struct conn {
     /* struct exchange.rpc.queue_link: complete requests which wait for their turn in the store, and
      * reads which wait for room for their replies. */
     struct list queued, waiting;
+    struct list paused;     /* struct exchange.rpc.paused: streams with input that waits for time */
     struct exchange *large; /* the request with a reply in parts; other large reads wait for it */
     size_t postponed_bytes; /* the largest reply without room so far */
     struct list room;       /* in api->room_waiting */
@@ -85,8 +86,9 @@ struct conn {
 /* Accepts a connection from the listener, which serves this part, with TLS or without. Closes it at
  * once if there are too many. */
 void conn_accept(struct api *api, uv_stream_t *listener, enum api_part part, bool is_tls);
-/* The connection has waited in api->newcomers: reads once, or closes. */
-void conn_take_turn(struct conn *c);
+/* The connection has waited in api->newcomers: catches up, reads once, or closes. Returns the
+ * nanoseconds for that. */
+uint64_t conn_take_turn(struct conn *c);
 /* There is something to write or to submit: conn_flush runs before the loop sleeps. */
 void conn_mark_dirty(struct conn *c);
 /* Writes responses and submits waiting requests, up to the connection's share of an iteration.
@@ -100,18 +102,14 @@ void conn_lose(struct conn *c, enum budget kind);
 /* The client does not read its responses, so no new requests are executed for now. The connection
  * still reads, since an HTTP/2 client sends its window updates among requests. */
 bool conn_is_full(const struct conn *c);
-/* True if a request of this connection may go to the store now. */
-bool conn_may_call(const struct conn *c);
-/* Count a call in the store, from store_submit to its reply. */
-void conn_call_begins(struct conn *c, size_t bytes);
-void conn_call_ends(struct conn *c, size_t bytes);
 /* Takes no more requests, and closes the connection when the client has all output. */
 void conn_finish(struct conn *c);
 /* Closes the connection now and ends its exchanges. c is freed later. */
 void conn_close(struct conn *c);
 /* The process stops: accepts no new requests, and closes when the current requests have ended.
- * Has no effect yet while a request may be on its way: the caller repeats it. */
-void conn_drain(struct conn *c);
+ * Has no effect yet while a request may be on its way: the caller repeats it. Ends up to *left
+ * streams and counts *left down; at 0 the caller has to repeat it too. */
+void conn_drain(struct conn *c, size_t *left);
 /* Sets the deadline for the current phase of the connection. */
 void conn_update_deadline(struct conn *c);
 /* The same, but also the time for the headers begins again. */

@@ -33,6 +33,7 @@ static void exchange_reset(struct exchange *ex)
     list_init(&ex->throttled);
     list_init(&ex->backlog_link);
     list_init(&ex->rpc.queue_link);
+    list_init(&ex->rpc.paused);
     deadline_init(&ex->deadline, on_deadline);
 }
 

@@ -117,6 +117,7 @@ struct rpc {
     /* In api->leader_streams for a stream with `hasleader`, in conn->queued for RPC_QUEUED, in
      * conn->waiting for RPC_POSTPONED. */
     struct list queue_link;
+    struct list paused; /* in conn->paused */
 };
 
 struct exchange {

@@ -7,8 +7,15 @@
 #include <stdio.h>
 
 #include "fleet_keys.h"
+#include "json_scan.h"
 
-enum { RECORD_BYTES_MAX = 64 * 1024 /* the rest is not parsed */, LABEL_BYTES_MAX = 255 };
+enum {
+    RECORD_BYTES_MAX = 64 * 1024, /* the rest is not parsed */
+    LABEL_BYTES_MAX = 255,
+    /* In a line. jansson needs a millisecond for 6,000 values. */
+    HOST_VALUES_MAX = 2 * FLEET_STATES_MAX,
+    SERVICE_VALUES_MAX = 500,
+};
 
 struct range_request fleet_metrics_range(void)
 {
@@ -93,11 +100,14 @@ static void add_trouble(
 
 /* ---- hosts ---- */
 
-/* Cuts the first line off. Returns NULL if it is no JSON object; the caller's. */
-static json_t *next_line(struct bytes *text)
+/* Cuts the first line off. Returns NULL if it is no JSON object, or has too many values; the
+ * caller's. */
+static json_t *next_line(struct bytes *text, unsigned values_max)
 {
     struct bytes first = bytes_cut(text, '\n');
-    json_t *line = json_loadb((const char *)first.data, first.len, 0, NULL);
+    json_t *line = json_check(first, values_max, NULL) == 0
+        ? json_loadb((const char *)first.data, first.len, 0, NULL)
+        : NULL;
 
     if (!json_is_object(line)) {
         json_decref(line);
@@ -109,7 +119,7 @@ static json_t *next_line(struct bytes *text)
 static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf *out)
 {
     struct bytes record = bytes_make(kv->value.data, MIN(kv->value.len, (size_t)RECORD_BYTES_MAX));
-    json_t *host = next_line(&record), *n;
+    json_t *host = next_line(&record, HOST_VALUES_MAX), *n;
     _cleanup_free_ char *named_key = xasprintf(FLEET_HOSTS "%s", text_of(host, "host"));
     bool is_own = bytes_eq(kv->key, bytes_str(named_key));
     const char *state;
@@ -124,10 +134,13 @@ static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf
         count_state(m, state, services);
         n_troubles += is_ok ? 0 : services;
     }
+    n_troubles = m->n_broken < FLEET_TROUBLES_MAX ? n_troubles : 0;
     for (; is_own && n_troubles > 0 && m->n_troubles < FLEET_TROUBLES_MAX; n_troubles--) {
-        json_t *service = next_line(&record);
+        bool has_line = record.len > 0;
+        json_t *service = next_line(&record, SERVICE_VALUES_MAX);
 
         if (service == NULL) {
+            m->n_broken += has_line;
             break;
         }
         add_trouble(m, text_of(host, "host"), service, out);

@@ -23,6 +23,7 @@ struct fleet_metrics {
         uint64_t n; /* services */
     } states[FLEET_STATES_MAX];
     size_t n_troubles;
+    size_t n_broken; /* lines of services; after FLEET_TROUBLES_MAX no more are parsed */
 };
 
 /* The range with all keys that fleet_metrics_add wants. */

@@ -76,6 +76,11 @@ static ssize_t on_data_source(nghttp2_session *session, int32_t stream_id, uint8
     return (ssize_t)n;
 }
 
+static bool may_send(const struct conn *c)
+{
+    return c->out.bytes < WRITE_CHUNK_BYTES && c->turn_write < WRITE_TURN_BYTES;
+}
+
 static int on_send_data(nghttp2_session *session _unused_, nghttp2_frame *frame _unused_,
     const uint8_t *head, size_t n, nghttp2_data_source *source, void *user_data)
 {
@@ -85,7 +90,7 @@ static int on_send_data(nghttp2_session *session _unused_, nghttp2_frame *frame 
     if (n > ex->out.bytes) {
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE; /* it has lost its reply: resets the stream */
     }
-    if (h->conn->out.bytes >= WRITE_CHUNK_BYTES) {
+    if (!may_send(h->conn)) {
         return NGHTTP2_ERR_WOULDBLOCK; /* nghttp2 would go on until the client's window is full */
     }
     h->glitches += H2_GLITCHES_DATA;
@@ -428,6 +433,7 @@ static int on_frame_sent(
     struct h2 *h = user_data;
     struct exchange *ex;
 
+    h->conn->turn_write += H2_FRAME_WEIGHT;
     if ((frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) ||
         (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0) {
         return 0;
@@ -575,7 +581,7 @@ int h2_feed(struct h2 *h, struct bytes b)
 
 int h2_pull(struct h2 *h)
 {
-    while (h->conn->out.bytes < WRITE_CHUNK_BYTES) {
+    while (may_send(h->conn)) {
         const uint8_t *data;
         ssize_t n = nghttp2_session_mem_send(h->session, &data);
 

@@ -86,7 +86,7 @@ static struct bytes string_at(struct bytes text, size_t at, unsigned *values)
     return bytes_make(begin, (size_t)(p - begin));
 }
 
-int json_check(struct bytes text, struct err *reterr)
+int json_check(struct bytes text, unsigned values_max, struct err *reterr)
 {
     unsigned depth = 0, values = 0;
 
@@ -112,7 +112,7 @@ int json_check(struct bytes text, struct err *reterr)
         default:
             break;
         }
-        if (values > JSON_VALUES_MAX) {
+        if (values > values_max) {
             return err_set(reterr, DECREE_ETOO_MANY_OPS, "%s", err_text(DECREE_ETOO_MANY_OPS));
         }
     }

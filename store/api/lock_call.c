@@ -7,15 +7,13 @@
 #include "decode.h"
 #include "election.pb-c.h"
 #include "encode.h"
+#include "intake.h"
 #include "lock.pb-c.h"
 #include "login.h"
 #include "rpc_impl.h"
 
 enum {
     USUAL_KEY_BYTES = 4 * WATCH_KEY_BYTES, /* an operation has four keys */
-    COPY_BYTES_FREE = 4096,                /* about as much as a call has paid for itself */
-    /* The budget finds its loser only after the loop iteration. This limit holds within it. */
-    COPIES_BYTES_MAX = 2 * WAITING_BYTES_MAX,
 };
 
 struct lock_call {
@@ -123,7 +121,7 @@ static void count_as_waiting(void *data, size_t key_bytes)
 
     if (!c->waits) {
         c->waits = true;
-        conn_call_ends(conn, c->ex->rpc.call_bytes);
+        intake_call_ends(conn, c->ex->rpc.call_bytes);
     }
     conn_hold(conn, &conn->keys, c->long_key_bytes, more);
     c->long_key_bytes = more;
@@ -138,20 +136,10 @@ static bool has_room(void *data)
     return c->ex->out.bytes <= WATCH_OUTPUT_LOW && lock_call_check_rights(c) == 0;
 }
 
-static bool may_copy(void *data, size_t bytes)
-{
-    const struct api *api = ((struct lock_call *)data)->ex->api;
-
-    return bytes <= COPY_BYTES_FREE || api->held + bytes <= COPIES_BYTES_MAX;
-}
-
 static void begin(struct exchange *ex)
 {
-    static const struct lock_callbacks callbacks = {.done = on_done,
-        .waits = count_as_waiting,
-        .leader = send_reply,
-        .has_room = has_room,
-        .may_copy = may_copy};
+    static const struct lock_callbacks callbacks = {
+        .done = on_done, .waits = count_as_waiting, .leader = send_reply, .has_room = has_room};
     struct lock_request request = {.verb = ex->rpc.method->lock, .owner = ex->conn};
     struct requester by;
     int err = login_identify(ex, &by);
@@ -170,7 +158,7 @@ static void begin(struct exchange *ex)
     c = ex->rpc.lock = xcalloc(1, sizeof(*c));
     c->ex = ex;
     c->op = lock_op_start(ex->api->locks, &request, &callbacks, c);
-    conn_call_begins(ex->conn, ex->rpc.call_bytes);
+    intake_call_begins(ex->conn, ex->rpc.call_bytes);
     exchange_own(ex, sizeof(*c) + LOCK_OP_BYTES + USUAL_KEY_BYTES);
     ex->is_watch = request.verb == LOCK_OBSERVE;
     rpc_start_stream(ex);
@@ -208,7 +196,7 @@ struct lock_call *lock_call_free(struct lock_call *c)
         (void)lock_op_cancel(c->op);
     }
     if (!c->waits) {
-        conn_call_ends(c->ex->conn, c->ex->rpc.call_bytes);
+        intake_call_ends(c->ex->conn, c->ex->rpc.call_bytes);
     }
     conn_hold(c->ex->conn, &c->ex->conn->keys, c->long_key_bytes, 0);
     free(c);

@@ -6,8 +6,6 @@
 
 #include "api_limits.h"
 
-enum { CHEAP_TURNS = 16 }; /* after so many cheap reads, the other queues have a turn */
-
 void newcomers_init(struct newcomers *n)
 {
     *n = (struct newcomers){0};
@@ -23,7 +21,7 @@ static bool has_time(const struct newcomers *n)
 
 static bool is_empty(const struct newcomers *n)
 {
-    return list_empty(&n->fresh) && list_empty(&n->begun) && list_empty(&n->cheap);
+    return list_empty(&n->fresh) && list_empty(&n->begun);
 }
 
 bool newcomers_admit(struct newcomers *n, struct list *link, bool has_begun)
@@ -41,12 +39,13 @@ static bool is_costly(uint64_t read_ns)
     return read_ns > COSTLY_READ_US * UINT64_C(1000);
 }
 
-/* The cost of a read is known only afterwards. So beyond twice the limit all reads wait, but
- * connections with cheap reads have a queue of their own, which gets the most turns. */
+/* The cost of a read is known only afterwards. So beyond READS_TURN_US all reads wait, but
+ * connections with cheap reads have a queue of their own, with time of its own. */
 bool newcomers_let_read(struct newcomers *n, struct list *link, uint64_t last_read_ns)
 {
     decree_assert(list_empty(link));
-    if (n->costly_ns < COSTLY_READS_TURN_US * UINT64_C(1000) * (is_costly(last_read_ns) ? 1 : 2)) {
+    if (n->reads_ns < READS_TURN_US * UINT64_C(1000) &&
+        (!is_costly(last_read_ns) || n->costly_ns < COSTLY_READS_TURN_US * UINT64_C(1000))) {
         return true;
     }
     list_add_tail(is_costly(last_read_ns) ? &n->begun : &n->cheap, link);
@@ -56,6 +55,7 @@ bool newcomers_let_read(struct newcomers *n, struct list *link, uint64_t last_re
 void newcomers_count_read(struct newcomers *n, uint64_t read_ns, bool is_new)
 {
     n->turn_ns += is_new ? read_ns : 0;
+    n->reads_ns += is_new ? 0 : read_ns;
     n->costly_ns += !is_new && is_costly(read_ns) ? read_ns : 0;
 }
 
@@ -65,13 +65,6 @@ struct list *newcomers_next(struct newcomers *n)
 
     if (!has_time(n) || is_empty(n)) {
         return NULL;
-    }
-    if (!list_empty(&n->cheap) &&
-        (++n->served_cheap % CHEAP_TURNS != 0 ||
-            (list_empty(&n->fresh) && list_empty(&n->begun)))) {
-        link = n->cheap.next;
-        list_del(link);
-        return link;
     }
     n->served++;
     if (list_empty(&n->fresh) || (n->served % 3 != 0 && !list_empty(&n->begun))) {
@@ -83,8 +76,19 @@ struct list *newcomers_next(struct newcomers *n)
     return link;
 }
 
+struct list *newcomers_next_cheap(struct newcomers *n)
+{
+    struct list *link = n->cheap.next;
+
+    if (list_empty(&n->cheap) || n->cheap_ns >= COSTLY_READS_TURN_US * UINT64_C(1000)) {
+        return NULL;
+    }
+    list_del(link);
+    return link;
+}
+
 bool newcomers_end_turn(struct newcomers *n)
 {
-    n->turn_ns = n->costly_ns = 0;
-    return !is_empty(n);
+    n->turn_ns = n->cheap_ns = n->reads_ns = n->costly_ns = 0;
+    return !is_empty(n) || !list_empty(&n->cheap);
 }

@@ -9,6 +9,7 @@
 #include "encode.h"
 #include "grpc_text.h"
 #include "health.pb-c.h"
+#include "intake.h"
 #include "journal_call.h"
 #include "json_proto.h"
 #include "lock_call.h"
@@ -278,12 +279,9 @@ static void serve_unary(struct exchange *ex)
         break;
     }
     arm_timeout(ex);
-    if (!list_empty(&ex->conn->queued) || !conn_may_call(ex->conn)) {
-        rpc_set_state(ex, RPC_QUEUED);
-        list_add_tail(&ex->conn->queued, &rpc->queue_link);
-        return;
+    if (intake_admits_request(ex)) {
+        run_unary(ex, message);
     }
-    run_unary(ex, message);
 }
 
 void rpc_resume(struct exchange *ex)
@@ -336,8 +334,13 @@ static void serve_stream(struct exchange *ex)
     while (!ex->done && ex->rpc.state != RPC_CALLING && ex->out.bytes <= WATCH_OUTPUT_HIGH) {
         struct bytes message;
         size_t n = 0;
-        enum next next = next_message(ex, used, &message, &n);
+        enum next next;
 
+        if (used < ex->in.len && !intake_admits_message(ex)) {
+            waits_for_client = used == 0 && ex->rpc.half_message; /* its deadline stays */
+            break;
+        }
+        next = next_message(ex, used, &message, &n);
         used += n;
         if (next == NEXT_MESSAGE) {
             serve_message(ex, message);
@@ -622,16 +625,15 @@ void rpc_check_lock(struct exchange *ex)
 void rpc_check_leader(struct deadline *leader_check)
 {
     struct api *api = container_of(leader_check, struct api, leader_check);
-    uint64_t without_ms = store_leaderless_ms(api->store);
+    bool ends = store_leaderless_ms(api->store) >= api->options.leaderless_ms;
+    uint64_t end_ns = uv_hrtime() + SWEEP_TURN_US * UINT64_C(1000);
 
-    if (without_ms >= api->options.leaderless_ms) {
-        while (!list_empty(&api->leader_streams)) {
-            /* rpc_fail removes the stream from the list. */
-            rpc_fail(list_entry(api->leader_streams.next, struct exchange, rpc.queue_link),
-                DECREE_ENO_LEADER);
-        }
+    while (ends && !list_empty(&api->leader_streams) && uv_hrtime() < end_ns) {
+        /* rpc_fail removes the stream from the list. */
+        rpc_fail(list_entry(api->leader_streams.next, struct exchange, rpc.queue_link),
+            DECREE_ENO_LEADER);
     }
     if (!list_empty(&api->leader_streams)) {
-        deadline_set(&api->deadlines, leader_check, api->options.leaderless_ms / 3);
+        deadline_set(&api->deadlines, leader_check, ends ? 1 : api->options.leaderless_ms / 3);
     }
 }

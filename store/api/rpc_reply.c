@@ -4,6 +4,7 @@
 
 #include "audit.h"
 #include "grpc_text.h"
+#include "intake.h"
 #include "journal.h"
 #include "json_proto.h"
 #include "lock_call.h"
@@ -83,11 +84,11 @@ void rpc_set_state(struct exchange *ex, enum rpc_state state)
     log_debug("call is %s was=%s method=%s peer=%s", names[state], names[rpc->state],
         rpc->method != NULL ? rpc->method->name : "unknown", ex->conn->peer);
     if (rpc->state == RPC_CALLING) {
-        conn_call_ends(ex->conn, rpc->call_bytes);
+        intake_call_ends(ex->conn, rpc->call_bytes);
     }
     rpc->state = state;
     if (state == RPC_CALLING) {
-        conn_call_begins(ex->conn, rpc->call_bytes);
+        intake_call_begins(ex->conn, rpc->call_bytes);
     }
 }
 
@@ -124,6 +125,7 @@ void rpc_release(struct exchange *ex)
     rpc->lock = lock_call_free(rpc->lock);
     login_release(ex);
     list_del(&rpc->queue_link);
+    list_del(&rpc->paused);
     arena_deinit(&rpc->message);
     ex->service_bytes = 0;
     rpc_parts_drop(ex);

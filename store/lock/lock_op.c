@@ -65,8 +65,7 @@ struct lock_op {
     struct store_header put; /* of the put in JOINING; revision 0: none yet */
     struct kv found;         /* result of the last read; empty key: none */
     struct strbuf found_key, found_value;
-    bool lacks_memory; /* for the found key: the operation must fail */
-    int64_t reported;  /* an observer's last news, by mod revision */
+    int64_t reported; /* an observer's last news, by mod revision */
 
     struct store_call call;
     struct compare compares[2];
@@ -330,18 +329,10 @@ static void finish(struct lock_op *op, int status, struct store_header header)
 
 /* ---- steps ---- */
 
-static bool may_copy(const struct lock_op *op, const struct kv *kv)
-{
-    decree_assert(op->cb != NULL); /* a cancelled operation reads nothing */
-    return op->cb->may_copy == NULL || op->cb->may_copy(op->data, kv->key.len + kv->value.len);
-}
-
 static void keep_found(struct lock_op *op, const struct kv *kvs, size_t n)
 {
     decree_assert(n <= 1 && op->engagement != WATCHER); /* a watcher borrows found_key */
-    if (n == 1 && !may_copy(op, kvs)) {
-        op->lacks_memory = true;
-    } else if (n == 1) {
+    if (n == 1) {
         strbuf_clear(&op->found_key);
         strbuf_clear(&op->found_value);
         strbuf_append_bytes(&op->found_key, kvs->key);
@@ -370,7 +361,6 @@ static void after_check(struct lock_op *op, const struct store_reply *reply)
     if (reply->txn.succeeded && !reply->txn.ops[0].range.in_parts) {
         keep_found(op, reply->txn.ops[0].range.kvs, reply->txn.ops[0].range.n_kvs);
     }
-    status = op->lacks_memory ? DECREE_ETOO_MANY_REQUESTS : status;
     if (status == 0 && op->found.key.len != 0) {
         watch_after(op, WAITING, reply->header.revision);
     } else {
@@ -382,10 +372,6 @@ static void after_read(struct lock_op *op, const struct store_reply *reply)
 {
     decree_assert(!is_waiter(op));
     keep_found(op, reply->range.kvs, reply->range.n_kvs);
-    if (op->lacks_memory) {
-        finish(op, DECREE_ETOO_MANY_REQUESTS, reply->header);
-        return;
-    }
     if (op->verb == LOCK_LEADER) {
         finish(op, op->found.key.len != 0 ? 0 : LOCK_QUEUE_EMPTY, reply->header);
         return;
@@ -478,11 +464,6 @@ static bool on_events(
         if (events[i]->is_delete) {
             op->reported = 0;
             ask(op, READING);
-            break;
-        }
-        if (!may_copy(op, kv)) {
-            withdraw(op);
-            finish(op, DECREE_ETOO_MANY_REQUESTS, (struct store_header){0});
             break;
         }
         if (op->found.key.len == 0) { /* the first key of an empty queue leads */

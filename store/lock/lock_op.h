@@ -54,9 +54,6 @@ struct lock_callbacks {
     void (*leader)(void *data, const struct lock_reply *reply);
     /* LOCK_OBSERVE: false stops the news until lock_op_resume. */
     bool (*has_room)(void *data);
-    /* Optional. A single write can make each operation copy a key with its value. False ends the
-     * operation with DECREE_ETOO_MANY_REQUESTS instead. */
-    bool (*may_copy)(void *data, size_t bytes);
 };
 
 enum { LOCK_OP_BYTES = 1536 /* memory of an operation, without keys and value */ };

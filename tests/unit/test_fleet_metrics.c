@@ -50,7 +50,7 @@ TEST(fleet_metrics, broken_records_do_no_harm)
     _cleanup_strbuf_ struct strbuf many = {0};
 
     strbuf_append_str(&many, "{\"host\":\"h\",\"states\":{\"x\":1000,\"ok\":-5,\"y\":[]");
-    for (int i = 0; i < 1000; i++) {
+    for (int i = 0; i < 20; i++) {
         strbuf_printf(&many, ",\"s%d\":1", i);
     }
     strbuf_append_str(&many, "}}\n");
@@ -65,7 +65,7 @@ TEST(fleet_metrics, broken_records_do_no_harm)
     fleet_metrics_write(&m, &out);
     expect(&out, "\ndecree_hosts 5\n");
     expect(&out, "\ndecree_services{state=\"x\"} 1000\n");
-    expect(&out, "\ndecree_services{state=\"more\"} 986\n");
+    expect(&out, "\ndecree_services{state=\"more\"} 6\n");
     assert_int_equal(m.n_troubles, FLEET_TROUBLES_MAX);
 }
 

@@ -45,30 +45,26 @@ TEST(newcomers, begun_handshakes_go_first_and_nobody_starves)
     }
 }
 
-TEST(newcomers, cheap_reads_that_come_back_starve_no_other_connection)
+TEST(newcomers, cheap_and_costly_reads_wait_apart)
 {
-    struct list cheap[3], costly = LIST_EMPTY_AT(costly);
-    bool is_served[ARRAY_SIZE(cheap) + 1] = {0};
+    struct list costly = LIST_EMPTY_AT(costly), cheap = LIST_EMPTY_AT(cheap);
     struct newcomers n;
 
     newcomers_init(&n);
-    newcomers_count_read(&n, UINT64_C(1000000000), false);
+    for (int i = 0; i < 1000; i++) {
+        newcomers_count_read(&n, 10000, false); /* only cheap reads fill the iteration */
+    }
     assert_false(newcomers_let_read(&n, &costly, UINT64_C(1000000000)));
-    for (size_t i = 0; i < ARRAY_SIZE(cheap); i++) {
-        list_init(&cheap[i]);
-        assert_false(newcomers_let_read(&n, &cheap[i], 0));
-    }
-    for (int turn = 0; turn < 20; turn++) {
-        struct list *link = newcomers_next(&n);
-
-        is_served[link == &costly ? ARRAY_SIZE(cheap) : (size_t)(link - cheap)] = true;
-        assert_false(newcomers_let_read(&n, link, 0));
-    }
-    for (size_t i = 0; i < ARRAY_SIZE(is_served); i++) {
-        assert_true(is_served[i]);
-    }
+    assert_false(newcomers_let_read(&n, &cheap, 0));
+    n.cheap_ns = UINT64_C(1000000000);
+    assert_null(newcomers_next_cheap(&n));
+    assert_ptr_equal(newcomers_next(&n), &costly);
+    assert_true(newcomers_end_turn(&n));
+    n.turn_ns = UINT64_C(1000000000);
+    assert_ptr_equal(newcomers_next_cheap(&n), &cheap);
+    assert_false(newcomers_end_turn(&n));
 }
 
-TEST_MAIN(UNIT(newcomers, cheap_reads_that_come_back_starve_no_other_connection),
+TEST_MAIN(UNIT(newcomers, cheap_and_costly_reads_wait_apart),
     UNIT(newcomers, wait_when_the_time_is_used_up_or_others_wait),
     UNIT(newcomers, begun_handshakes_go_first_and_nobody_starves))

@@ -10,6 +10,7 @@
 
 #include "audit.h"
 #include "clock.h"
+#include "intake.h"
 #include "rpc_impl.h"
 #include "v2_impl.h"
 
@@ -321,11 +322,8 @@ static void input(struct exchange *ex)
     } else if (ex->in_done && ex->rpc.state == RPC_RECEIVING) {
         ex->rpc.call_bytes = ex->in.len;
         deadline_drop(&ex->deadline); /* the store limits the time of each call */
-        if (list_empty(&ex->conn->queued) && conn_may_call(ex->conn)) {
+        if (intake_admits_request(ex)) {
             resume(ex);
-        } else {
-            rpc_set_state(ex, RPC_QUEUED);
-            list_add_tail(&ex->conn->queued, &ex->rpc.queue_link);
         }
     }
 }
