@@ -102,7 +102,7 @@ static void print_leases(const struct cli *cli _unused_, const json_t *reply)
 
     (void)printf("found %zu leases\n", json_array_size(leases));
     v3_for_each (lease, leases) {
-        (void)printf("%016" PRIx64 "\n", v3_int(lease, "ID"));
+        (void)printf("%016" PRIx64 "\n", v3_uint(lease, "ID"));
     }
 }
 

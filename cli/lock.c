@@ -124,10 +124,10 @@ static char *describe_holders(const json_t *kvs, const struct place *p)
         if (v3_int(value, "pid") != 0) {
             text_escape(&text, bytes_str(v3_text(value, "host")));
             strbuf_printf(&text, " (pid %" PRId64 ", lease %" PRIx64 ")", v3_int(value, "pid"),
-                v3_int(kv, "lease"));
+                v3_uint(kv, "lease"));
         } else {
             text_escape(&text, v3_bytes(kv, "key", &memory));
-            strbuf_append_str(&text, v3_int(kv, "lease") == 0 ? " (a key without a lease)" : "");
+            strbuf_append_str(&text, v3_uint(kv, "lease") == 0 ? " (a key without a lease)" : "");
         }
     }
     if (p->ahead > named) {

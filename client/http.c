@@ -137,6 +137,9 @@ static const char *error_of(const struct v3_http_request *r, bool sent)
     if (r->code == CURLE_OPERATION_TIMEDOUT) {
         return sent ? "no answer in time" : "cannot connect in time";
     }
+    if (r->code == CURLE_PARTIAL_FILE) {
+        return "the member has closed the connection";
+    }
     return r->error[0] != '\0' ? r->error : curl_easy_strerror(r->code);
 }
 

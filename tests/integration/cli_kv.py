@@ -179,6 +179,10 @@ class Transactions(CliTest):
 
 
 class Leases(CliTest):
+    def test_the_largest_id(self):
+        self.store.members[0].call("/v3/lease/grant", {"ID": 2**63 - 1, "TTL": 60})
+        self.assertIn("7fffffffffffffff", self.ok("lease", "list").splitlines())
+
     def test_a_lease_from_grant_to_revoke(self):
         granted = self.ok("lease", "grant", "60")
         self.assertRegex(granted, r"^lease [0-9a-f]{16} granted with TTL\(60s\)\n$")
