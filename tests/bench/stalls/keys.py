@@ -54,6 +54,22 @@ def case_many_large_values(meter):
             assert c.call("KV/DeleteRange", ALL + field(3, 1)).count(value) == len(some)
 
 
+def case_small_puts(meter):
+    """Small entries that copy large values."""
+    some, value = keys(meter.size(100)), b"v" * 1_400_000
+    with meter.cluster() as cluster:
+        c = Grpc(cluster.members[0])
+        c.load(some, value)
+        with meter.step(f"{len(some)} puts that keep a value of 1.4 MB"):
+            c.calls("KV/Put", [field(1, key) + field(5, 1) for key in some])
+        with meter.step(f"{len(some)} puts that return a value of 1.4 MB"):
+            for key in some:
+                c.start("KV/Put", field(1, key) + field(4, 1))
+            meter.settle()
+        first, = cluster.members[0].call("/v3/kv/range", {"key": b64(some[0])})["kvs"]
+        assert first["version"] == "3"  # later puts may lose in the budget, since nobody reads
+
+
 def case_equal_values(meter):
     n = meter.size(300)
     with meter.cluster() as cluster:
@@ -139,6 +155,14 @@ def case_metrics(meter):
             assert cluster.members[0].metrics()["decree_hosts"] == n
 
 
+def case_broken_records(meter):
+    record = b'{"a":[' + b"{}," * 21000 + b"{}]}"
+    with meter.cluster() as cluster:
+        Grpc(cluster.members[0]).load([b"_decree/hosts/%d" % i for i in range(20)], record)
+        with meter.step("/metrics with 20 records of 21000 values"):
+            assert cluster.members[0].metrics()["decree_hosts"] == 20
+
+
 def case_permissions(meter):
     n = meter.size(20_000)
     with meter.cluster() as cluster:
@@ -149,3 +173,16 @@ def case_permissions(meter):
                     [field(1, b"r") + field(2, field(2, key)) for key in reversed(keys(n))])
         with meter.step(f"a list of {n} permissions"):
             assert c.call("Auth/RoleGet", field(1, b"r")).count(b"d/key") == n
+        with meter.step(f"30 lists of {n} permissions at once"):
+            for stream in [c.start("Auth/RoleGet", field(1, b"r")) for _ in range(30)]:
+                assert c.reply(stream).count(b"d/key") == n
+
+
+def case_long_key(meter):
+    """Small requests that touch a key of 1.4 MB, and return nothing of it."""
+    key, nothing = b"d/" + b"k" * 1_400_000, ALL + BY_MOD + field(10, 2**40)
+    with meter.cluster() as cluster:
+        c = Grpc(cluster.members[0])
+        c.call("KV/Put", field(1, key))
+        with meter.step("a txn with 400 sorted ranges over a key of 1.4 MB"):
+            c.call("KV/Txn", field(2, field(4, field(2, field(1, nothing)) * 20)) * 20)

@@ -3,6 +3,7 @@
 import contextlib
 import os
 import select
+import socket
 import struct
 import time
 
@@ -21,6 +22,7 @@ class Grpc(H2):
 
     def __init__(self, member, source="127.0.0.1"):
         super().__init__(member.client_port, 60, WINDOW_BYTES, source)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.send(h2(WINDOW_UPDATE, 0, 0, struct.pack(">I", WINDOW_BYTES - 65535)))
         self.stream, self.bodies, self.ended = -1, {}, set()
         self.windows = {0: 65535}

@@ -101,3 +101,19 @@ def case_large_revision(meter):
         with meter.step(f"a delete of {n} keys through v3 for a stream"):
             writer.call("KV/DeleteRange", DIRECTORY)
             assert all(next(stream)["node"]["key"] == f"/d/key{i:07}" for i in range(n))
+
+
+def case_users(meter):
+    """Each user repeats the permissions of its roles."""
+    n = meter.size(200)
+    with meter.cluster(1, "--enable-v2") as cluster:
+        c = Grpc(cluster.members[0])
+        c.call("Auth/RoleAdd", field(1, b"r"))
+        c.calls("Auth/RoleGrantPermission", [
+            field(1, b"r") + field(2, field(1, 2) + field(2, b"/%04da" % i) + field(3, b"/%04db" % i))
+            for i in range(400)])
+        names = [field(1, b"u%d" % i) for i in range(n)]
+        c.calls("Auth/UserAdd", [name + field(3, field(1, 1)) for name in names])
+        c.calls("Auth/UserGrantRole", [name + field(2, b"r") for name in names])
+        with meter.step(f"a list of {n} users with 400 permissions each"):
+            assert len(V2(cluster.members[0]).call("GET", "/v2/auth/users")[1]["users"]) == n
