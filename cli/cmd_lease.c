@@ -23,7 +23,7 @@ static const struct duration_rule ttl_rule = {
 
 static void print_granted(const struct cli *cli _unused_, const json_t *reply)
 {
-    (void)printf("lease %016" PRIx64 " granted with TTL(%" PRId64 "s)\n", v3_int(reply, "ID"),
+    (void)printf("lease %016" PRIx64 " granted with TTL(%" PRId64 "s)\n", v3_uint(reply, "ID"),
         v3_int(reply, "TTL"));
 }
 

@@ -113,7 +113,7 @@ static int resume_place(struct lock *l, const json_t *self, struct err *reterr)
             _cleanup_free_ char *value = json_dumps(contender, JSON_COMPACT);
 
             l->stays = true;
-            return lock_join(l, v3_int(kv, "lease"), value, reterr);
+            return lock_join(l, (int64_t)v3_uint(kv, "lease"), value, reterr);
         }
     }
     return r;

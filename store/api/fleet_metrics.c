@@ -134,16 +134,16 @@ static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf
         count_state(m, state, services);
         n_troubles += is_ok ? 0 : services;
     }
-    n_troubles = m->n_broken < FLEET_TROUBLES_MAX ? n_troubles : 0;
-    for (; is_own && n_troubles > 0 && m->n_troubles < FLEET_TROUBLES_MAX; n_troubles--) {
-        bool has_line = record.len > 0;
+    for (; is_own && n_troubles > 0 && record.len > 0 && m->n_troubles < FLEET_TROUBLES_MAX &&
+         m->n_broken < FLEET_TROUBLES_MAX;
+         n_troubles--) {
         json_t *service = next_line(&record, SERVICE_VALUES_MAX);
 
-        if (service == NULL) {
-            m->n_broken += has_line;
-            break;
+        if (service != NULL) {
+            add_trouble(m, text_of(host, "host"), service, out);
+        } else {
+            m->n_broken++;
         }
-        add_trouble(m, text_of(host, "host"), service, out);
         json_decref(service);
     }
     json_decref(host);

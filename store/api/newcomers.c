@@ -80,7 +80,7 @@ struct list *newcomers_next_cheap(struct newcomers *n)
 {
     struct list *link = n->cheap.next;
 
-    if (list_empty(&n->cheap) || n->cheap_ns >= COSTLY_READS_TURN_US * UINT64_C(1000)) {
+    if (list_empty(&n->cheap) || n->cheap_ns >= CHEAP_QUEUE_TURN_US * UINT64_C(1000)) {
         return NULL;
     }
     list_del(link);

@@ -100,6 +100,7 @@ class Resume(CliTest):
         member = self.store.members[0]
         member.kill9()
         running.await_output("resuming at revision", path=running.err)
+        self.assertNotIn("transfer closed", running.read(running.err))  # libcurl's own words
         self.start_store()
         self.ok("put", "/r/a", "after")
         running.await_output("after")

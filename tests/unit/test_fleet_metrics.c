@@ -88,6 +88,22 @@ TEST(fleet_metrics, a_host_cannot_spoil_the_page)
     assert_int_equal(m.n_troubles, 1);
 }
 
-TEST_MAIN(UNIT(fleet_metrics, hosts_and_services_are_counted),
+TEST(fleet_metrics, a_line_with_too_many_values_hides_no_other_service)
+{
+    struct fleet_metrics m = {0};
+    _cleanup_strbuf_ struct strbuf out = {0}, record = {0};
+
+    strbuf_append_str(&record, "{\"host\":\"h\",\"states\":{\"x\":2}}\n{\"keys\":[0");
+    for (int i = 0; i < 1000; i++) {
+        strbuf_append_str(&record, ",0");
+    }
+    strbuf_append_str(&record, "]}\n{\"service\":\"second\"}\n");
+    fleet_metrics_add(&m, (struct kv[]){pair("_decree/hosts/h", strbuf_cstr(&record))}, 1, &out);
+    expect(&out, "service=\"second\"");
+    assert_int_equal(m.n_troubles, 1);
+}
+
+TEST_MAIN(UNIT(fleet_metrics, a_line_with_too_many_values_hides_no_other_service),
+    UNIT(fleet_metrics, hosts_and_services_are_counted),
     UNIT(fleet_metrics, a_host_cannot_spoil_the_page),
     UNIT(fleet_metrics, broken_records_do_no_harm))
