@@ -101,8 +101,10 @@ function(decree_unit_test name)
         target_link_libraries(test_${name} PRIVATE ${arg_LIBS} PkgConfig::CMOCKA)
         add_test(NAME unit/${name} COMMAND test_${name} ${arg_ARGS}
             WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}/tests/unit)
-        set_tests_properties(unit/${name} PROPERTIES TIMEOUT 300 LABELS unit ENVIRONMENT
-            "TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/tests/tsan_suppressions")
+        set_tests_properties(unit/${name} PROPERTIES TIMEOUT 300 LABELS unit)
+        if(CMAKE_BUILD_TYPE STREQUAL "Tsan")
+            target_sources(test_${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/tsan_close.c)
+        endif()
     endif()
 endfunction()
 
