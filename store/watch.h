@@ -26,6 +26,7 @@ enum watch_end {
     WATCH_COMPACTED = 1, /* compaction has removed revisions before the watcher saw them */
 };
 
+struct mvcc;
 struct watcher;
 
 /* Callbacks of a watcher. They run only while the replica takes a turn, never inside a call of
@@ -65,7 +66,9 @@ struct watcher {
 
     /* ---- set by the keyspace ---- */
     bool has_parts; /* it has got a part of next_revision */
+    bool is_dense;  /* much of the history that it has last read was for it */
     enum watcher_state state;
+    struct mvcc *keyspace;     /* after a snapshot, the old one until the watcher has moved */
     int64_t next_revision;     /* all earlier revisions are delivered */
     uint64_t changes_read;     /* of next_revision, while that comes in parts */
     struct watch_group *group; /* WATCHER_SYNCED: all watchers of the same range */

@@ -23,29 +23,43 @@ struct path {
     size_t n;
 };
 
-static void free_below(struct index_node *n)
+/* Returns NULL if no key is left below n, and frees n then. */
+static struct version *take_last(struct index_node *n)
 {
     decree_assert(n->n <= NODE_KEYS);
-    if (!n->is_leaf) {
-        struct index_inner *inner = index_as_inner(n);
+    if (n->is_leaf && n->n > 0) {
+        return index_as_leaf(n)->v[--n->n];
+    }
+    while (!n->is_leaf) {
+        struct version *v = take_last(index_as_inner(n)->child[n->n]);
 
-        for (size_t i = 0; i <= n->n; i++) {
-            free_below(inner->child[i]);
+        if (v != NULL) {
+            return v;
         }
-        for (size_t i = 0; i < n->n; i++) {
-            index_sep_free(inner->sep[i]);
+        if (n->n == 0) {
+            break;
         }
+        index_sep_free(index_as_inner(n)->sep[--n->n]);
     }
     free(n);
+    return NULL;
+}
+
+struct version *index_dismantle(struct index *x)
+{
+    struct version *v = x->root != NULL ? take_last(x->root) : NULL;
+
+    decree_assert(x->root != NULL || x->keys == 0);
+    if (v == NULL) {
+        *x = (struct index){0};
+    }
+    return v;
 }
 
 void index_deinit(struct index *x)
 {
-    decree_assert(x->root != NULL || x->keys == 0);
-    if (x->root != NULL) {
-        free_below(x->root);
-    }
-    *x = (struct index){0};
+    while (index_dismantle(x) != NULL) {}
+    decree_assert(x->root == NULL);
 }
 
 /* ---- reading ---- */

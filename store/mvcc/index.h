@@ -35,6 +35,9 @@ struct index {
 };
 
 void index_deinit(struct index *x);
+/* Frees the index in steps: returns the version of the last key, and NULL at the end. Meanwhile
+ * nothing else but index_deinit may be called. */
+struct version *index_dismantle(struct index *x);
 
 /* The newest version of key, perhaps a tombstone, or NULL. */
 struct version *index_find(const struct index *x, struct bytes key);
@@ -66,6 +69,15 @@ static inline struct version *index_cursor_next(struct index_cursor *c)
     return c->leaf != NULL ? c->leaf->v[c->i++] : NULL;
 }
 
+/* Memory latency dominates a scan: requests a version that comes a few steps later. */
+static inline void index_cursor_prefetch(const struct index_cursor *c)
+{
+    decree_assert(c->i <= NODE_KEYS);
+    if (c->leaf != NULL) {
+        __builtin_prefetch(c->leaf->v[MIN(c->i + 7, (size_t)NODE_KEYS - 1)]);
+    }
+}
+
 /* The same for live keys: skips tombstones without reading them. */
 static inline struct version *index_cursor_next_live(struct index_cursor *c)
 {
@@ -79,8 +91,7 @@ static inline struct version *index_cursor_next_live(struct index_cursor *c)
         if (live != 0 && c->i < c->leaf->node.n) {
             struct version *v = c->leaf->v[c->i++];
 
-            /* Memory latency dominates a scan: request the next versions early. */
-            __builtin_prefetch(c->leaf->v[MIN(c->i + 7, (size_t)NODE_KEYS - 1)]);
+            index_cursor_prefetch(c);
             return v;
         }
         c->leaf = c->leaf->next;
@@ -91,9 +102,8 @@ static inline struct version *index_cursor_next_live(struct index_cursor *c)
 
 /* Builds an index from versions in the order of their keys. */
 struct index_builder {
-    struct index_leaf *last;
-    struct index_node **leaves; /* owned */
-    size_t n;
+    /* The last node of each level, from the leaves up. Owned: it is not in a parent yet. */
+    struct index_node *open[INDEX_DEPTH_MAX];
     uint64_t keys, live;
 };
 

@@ -1,29 +1,10 @@
-/* Builds an index from sorted keys: first the leaves from left to right, then each level of inner
- * nodes. */
+/* Builds an index from sorted keys, from left to right. A full node goes into its parent at once,
+ * while its keys are still in the processor's cache, so no work is left for the end. */
 #include "alloc.h"
 #include "index.h"
 #include "index_node.h"
 
 enum { BUILD_FILL = NODE_KEYS - 4 /* keys per node, with room for a few more before it splits */ };
-
-void index_builder_add(struct index_builder *b, struct version *v)
-{
-    if (b->last == NULL || b->last->node.n == BUILD_FILL) {
-        struct index_leaf *l = index_leaf_new();
-
-        if (b->last != NULL) {
-            b->last->next = l;
-        }
-        LIST_ADD(b->leaves, b->n) = &l->node;
-        b->last = l;
-    }
-    decree_assert(b->last->node.n == 0 ||
-        bytes_cmp(version_key(b->last->v[b->last->node.n - 1]), version_key(v)) < 0);
-    b->last->dead |= (uint64_t)version_is_tombstone(v) << b->last->node.n;
-    b->last->v[b->last->node.n++] = v;
-    b->keys++;
-    b->live += !version_is_tombstone(v);
-}
 
 /* The first or the last key below n. */
 static struct bytes outer_key(const struct index_node *n, bool last)
@@ -35,46 +16,61 @@ static struct bytes outer_key(const struct index_node *n, bool last)
     return index_node_key(n, last ? n->n - 1u : 0);
 }
 
-/* Builds the next level: groups children into inner nodes and returns the number of these. */
-static size_t build_level(struct index_node **nodes, size_t n)
+/* Makes the open node of a level the last child of the open node above it. */
+static void close_node(struct index_builder *b, size_t level)
 {
-    size_t n_up = 0;
+    struct index_node *child = TAKE_PTR(b->open[level]);
+    struct index_inner *up;
 
-    decree_assert(n > 1);
-    for (size_t i = 0; i < n;) {
-        struct index_inner *up = xcalloc(1, sizeof(*up));
-        size_t take = MIN(n - i, (size_t)BUILD_FILL);
-
-        for (size_t c = 0; c < take; c++) {
-            up->child[c] = nodes[i + c];
-            up->live[c] = index_node_live(nodes[i + c]);
-            if (c > 0) {
-                up->sep[c - 1] = index_sep_between(
-                    outer_key(nodes[i + c - 1], true), outer_key(nodes[i + c], false));
-            }
-        }
-        up->node.n = (uint16_t)(take - 1);
-        index_node_rehead(&up->node);
-        nodes[n_up++] = &up->node;
-        i += take;
+    decree_assert(level + 1 < INDEX_DEPTH_MAX);
+    index_node_rehead(child);
+    if (b->open[level + 1] != NULL && b->open[level + 1]->n + 1 == BUILD_FILL) {
+        close_node(b, level + 1);
     }
-    return n_up;
+    if (b->open[level + 1] == NULL) {
+        up = xcalloc(1, sizeof(*up));
+        b->open[level + 1] = &up->node;
+    } else {
+        up = index_as_inner(b->open[level + 1]);
+        up->sep[up->node.n] =
+            index_sep_between(outer_key(up->child[up->node.n], true), outer_key(child, false));
+        up->node.n++;
+    }
+    up->child[up->node.n] = child;
+    up->live[up->node.n] = index_node_live(child);
+}
+
+void index_builder_add(struct index_builder *b, struct version *v)
+{
+    struct index_leaf *leaf = b->open[0] != NULL ? index_as_leaf(b->open[0]) : index_leaf_new();
+
+    decree_assert(
+        leaf->node.n == 0 || bytes_cmp(version_key(leaf->v[leaf->node.n - 1]), version_key(v)) < 0);
+    if (leaf->node.n == BUILD_FILL) {
+        close_node(b, 0);
+        leaf->next = index_leaf_new();
+        leaf = leaf->next;
+    }
+    b->open[0] = &leaf->node;
+    leaf->dead |= (uint64_t)version_is_tombstone(v) << leaf->node.n;
+    leaf->v[leaf->node.n++] = v;
+    b->keys++;
+    b->live += !version_is_tombstone(v);
 }
 
 struct index index_builder_finish(struct index_builder *b)
 {
     struct index x = {.keys = b->keys, .live = b->live};
-    size_t n = b->n;
+    size_t level = 0;
 
-    for (size_t i = 0; i < n; i++) {
-        index_node_rehead(b->leaves[i]);
+    while (b->open[level + 1] != NULL) {
+        close_node(b, level++);
     }
-    while (n > 1) {
-        n = build_level(b->leaves, n);
+    x.root = b->open[level];
+    decree_assert((x.root == NULL) == (x.keys == 0) && x.live <= x.keys);
+    if (x.root != NULL) {
+        index_node_rehead(x.root);
     }
-    decree_assert((n == 0) == (b->keys == 0) && b->live <= b->keys);
-    x.root = n == 1 ? b->leaves[0] : NULL;
-    free(b->leaves);
     *b = (struct index_builder){0};
     return x;
 }

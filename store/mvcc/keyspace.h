@@ -25,8 +25,9 @@ struct mvcc {
     struct watch_hub hub;
     void (*changed)(void *data, const struct mvcc_change *c); /* mvcc_observe */
     void *changed_data;
-    bool delivering; /* inside mvcc_watch_deliver: callbacks may not write */
-    bool working;    /* a mvcc_work is under way: the keyspace is between two states */
+    struct version *unfreed; /* mvcc_free_step: the rest of a key that has left the index */
+    bool delivering;         /* inside mvcc_watch_deliver: callbacks may not write */
+    bool working;            /* a mvcc_work is under way: the keyspace is between two states */
 };
 
 /* The limit for revisions and versions: never reached by counting, and far from an overflow. */

@@ -18,13 +18,24 @@ void lease_table_init(struct lease_table *t)
     list_init(&t->listers);
 }
 
+bool lease_table_dismantle(struct lease_table *t)
+{
+    struct list *first = t->all.next;
+
+    mvcc_lister_close(TAKE_PTR(t->unarmed));
+    decree_assert(list_empty(&t->listers));
+    if (list_empty(&t->all)) {
+        return false;
+    }
+    list_del(first);
+    free(list_entry(first, struct lease, link));
+    return true;
+}
+
 void lease_table_deinit(struct lease_table *t)
 {
-    mvcc_lister_close(t->unarmed);
-    decree_assert(list_empty(&t->listers));
-    list_for_each_safe (it, &t->all) {
-        free(list_entry(it, struct lease, link));
-    }
+    while (lease_table_dismantle(t)) {}
+    decree_assert(t->unarmed == NULL);
     hmap_deinit(&t->by_id);
     free(t->heap);
 }

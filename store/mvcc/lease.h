@@ -66,6 +66,8 @@ static inline uint64_t lease_ttl_ms(const struct lease *l)
 
 void lease_table_init(struct lease_table *t);
 void lease_table_deinit(struct lease_table *t);
+/* Frees a lease; false if none was left. Afterwards the table is only good for being freed. */
+bool lease_table_dismantle(struct lease_table *t);
 struct lease *lease_find(const struct lease_table *t, int64_t id);
 /* Adds a new lease. It gets a deadline only while leading. */
 struct lease *lease_add(struct lease_table *t, int64_t id, int64_t ttl_s, uint64_t now_ms);

@@ -10,6 +10,7 @@
 #include "snapshot_format.h"
 
 enum stage { STAGE_HEAD, STAGE_LEASES, STAGE_KEYS, STAGE_DONE };
+enum pass { PASS_BEGIN, PASS_CLEAR, PASS_COUNT, PASS_SUM, PASS_PLACE, PASS_PUSH, PASS_DONE };
 
 enum { RECORD_MAX = 2 * REQUEST_BYTES_MAX + 128 /* a key, a value and the integers */ };
 
@@ -27,6 +28,13 @@ struct mvcc_loader {
     size_t n_log;
     int64_t last_lease;
     uint64_t n_leases, n_keys, n_versions;
+
+    /* ---- the sort of `log` ---- */
+    enum pass pass;
+    uint64_t at;             /* in the pass */
+    const char *wrong;       /* what the sort has found; NULL: nothing */
+    uint64_t *begin;         /* owned array: for each revision, the place of its first change */
+    struct version **sorted; /* owned array */
 };
 
 struct mvcc_loader *mvcc_loader_new(void)
@@ -38,18 +46,26 @@ struct mvcc_loader *mvcc_loader_new(void)
     return l;
 }
 
+struct mvcc *mvcc_loader_abandon(struct mvcc_loader *l_consume)
+{
+    struct mvcc_loader *l = l_consume;
+    struct mvcc *m = l->m;
+
+    decree_assert(m != NULL || l->builder.keys == 0); /* or its versions would leak */
+    if (m != NULL) {
+        m->index = index_builder_finish(&l->builder);
+    }
+    strbuf_deinit(&l->rest);
+    free(l->log);
+    free(l->begin);
+    free(l->sorted);
+    free(l);
+    return m;
+}
+
 struct mvcc_loader *mvcc_loader_free(struct mvcc_loader *l)
 {
-    decree_assert(l == NULL || l->m != NULL || l->builder.n == 0); /* or its versions would leak */
-    if (l != NULL) {
-        if (l->m != NULL) {
-            l->m->index = index_builder_finish(&l->builder);
-            mvcc_free(l->m);
-        }
-        strbuf_deinit(&l->rest);
-        free(l->log);
-        free(l);
-    }
+    mvcc_free(l != NULL ? mvcc_loader_abandon(l) : NULL);
     return NULL;
 }
 
@@ -352,57 +368,104 @@ int mvcc_loader_feed(struct mvcc_loader *l, struct bytes piece, struct err *rete
     return l->rest.len > RECORD_MAX ? corrupt(l, reterr, "a record is too long") : 0;
 }
 
-/* ---- the end ---- */
-
-/* Puts the changes into the history in order. Every revision from the first kept one on has changes
- * numbered from 0, so the place of each change is known, and gaps and duplicates show. Only the
- * compacted revision itself may lack changes: a restored backup continues from there
+/* ---- the end ----
+ *
+ * A counting sort puts the changes into the history. Every revision from the first kept one on has
+ * changes numbered from 0, so the place of each change is known, and gaps and duplicates show. Only
+ * the compacted revision itself may lack changes: a restored backup continues from there
  * (mvcc_advance). */
-static const char *sort_history(struct mvcc_loader *l)
-{
-    struct mvcc *m = l->m;
-    int64_t first = MAX(m->compacted, (int64_t)2);
-    uint64_t n_revisions = (uint64_t)(m->revision - first + 1);
-    uint64_t empty_max = m->compacted == first;
-    _cleanup_free_ uint64_t *begin = NULL;
-    _cleanup_free_ struct version **sorted = NULL;
 
-    decree_assert(m->history.begin == m->history.end);
-    if (m->revision < first ? l->n_log != 0 : n_revisions > l->n_log + empty_max) {
+static int64_t first_revision(const struct mvcc *m)
+{
+    decree_assert(m->compacted <= m->revision);
+    return MAX(m->compacted, (int64_t)2);
+}
+
+static uint64_t pass_length(const struct mvcc_loader *l, enum pass pass)
+{
+    decree_assert(pass < PASS_DONE);
+    if (pass == PASS_SUM) {
+        return (uint64_t)(l->m->revision - first_revision(l->m) + 1);
+    }
+    return pass == PASS_BEGIN ? 1 : l->n_log;
+}
+
+static const char *begin_sort(struct mvcc_loader *l)
+{
+    uint64_t n_revisions = pass_length(l, PASS_SUM), empty_max = l->m->compacted >= 2;
+
+    decree_assert(l->m->history.begin == l->m->history.end);
+    if (n_revisions == 0 ? l->n_log != 0 : n_revisions > l->n_log + empty_max) {
         return "revisions are missing";
     }
-    if (l->n_log == 0) {
+    l->begin = xreallocarray(NULL, n_revisions + 1, sizeof(*l->begin));
+    l->begin[0] = l->begin[n_revisions] = 0;
+    l->sorted = xreallocarray(NULL, l->n_log + 1, sizeof(struct version *));
+    return NULL;
+}
+
+static const char *place(struct mvcc_loader *l, struct version *v)
+{
+    const uint64_t *begin = &l->begin[v->mod - first_revision(l->m)];
+    uint64_t at = begin[0] + v->sub;
+
+    decree_assert(begin[1] <= l->n_log);
+    if (at >= begin[1] || l->sorted[at] != NULL) {
+        return "the changes of a revision are not numbered in order";
+    }
+    l->sorted[at] = v;
+    return NULL;
+}
+
+/* Does step i of the pass. Returns what is wrong, or NULL. */
+static const char *sort_step(struct mvcc_loader *l, uint64_t i)
+{
+    int64_t first = first_revision(l->m);
+
+    decree_assert(i < pass_length(l, l->pass));
+    switch (l->pass) {
+    case PASS_CLEAR: /* in order: a slice with random places would wait for thousands of new pages
+                      */
+        l->begin[MIN(i + 1, pass_length(l, PASS_SUM))] = 0;
+        l->sorted[i] = NULL;
         return NULL;
-    }
-    begin = xcalloc(n_revisions + 1, sizeof(*begin));
-    sorted = xcalloc(l->n_log, sizeof(struct version *));
-    for (size_t i = 0; i < l->n_log; i++) {
-        begin[l->log[i]->mod - first + 1]++;
-    }
-    for (uint64_t r = 0; r < n_revisions; r++) {
-        if (begin[r + 1] == 0 && first + (int64_t)r != m->compacted) {
+    case PASS_COUNT:
+        l->begin[l->log[i]->mod - first + 1]++;
+        return NULL;
+    case PASS_SUM:
+        if (l->begin[i + 1] == 0 && first + (int64_t)i != l->m->compacted) {
             return "a revision is missing";
         }
-        begin[r + 1] += begin[r];
+        l->begin[i + 1] += l->begin[i];
+        return NULL;
+    case PASS_PLACE:
+        return place(l, l->log[i]);
+    case PASS_PUSH:
+        history_push(&l->m->history, l->sorted[i]);
+        return NULL;
+    default:
+        return begin_sort(l);
     }
-    for (size_t i = 0; i < l->n_log; i++) {
-        struct version *v = l->log[i];
-        uint64_t at = begin[v->mod - first] + v->sub;
+}
 
-        if (at >= begin[v->mod - first + 1] || sorted[at] != NULL) {
-            return "the changes of a revision are not numbered in order";
+bool mvcc_loader_sort(struct mvcc_loader *l, size_t steps)
+{
+    decree_assert(steps > 0);
+    while (l->err == 0 && l->stage == STAGE_DONE && l->wrong == NULL && l->pass != PASS_DONE) {
+        if (l->at == pass_length(l, l->pass)) {
+            l->pass++;
+            l->at = 0;
+        } else if (steps-- == 0) {
+            return true;
+        } else {
+            l->wrong = sort_step(l, l->at++);
         }
-        sorted[at] = v;
     }
-    for (size_t i = 0; i < l->n_log; i++) {
-        history_push(&m->history, sorted[i]);
-    }
-    return NULL;
+    return false;
 }
 
 int mvcc_loader_finish(struct mvcc_loader *l, struct mvcc **ret, struct err *reterr)
 {
-    const char *wrong = NULL;
     struct mvcc *m = l->m;
 
     if (l->err < 0) {
@@ -412,9 +475,9 @@ int mvcc_loader_finish(struct mvcc_loader *l, struct mvcc **ret, struct err *ret
         return corrupt(
             l, reterr, l->stage != STAGE_DONE ? "it ends too early" : "it goes on after its end");
     }
-    wrong = sort_history(l);
-    if (wrong != NULL) {
-        return corrupt(l, reterr, wrong);
+    (void)mvcc_loader_sort(l, SIZE_MAX);
+    if (l->wrong != NULL) {
+        return corrupt(l, reterr, l->wrong);
     }
     m->index = index_builder_finish(&l->builder);
     decree_assert(m->index.keys == l->n_keys && m->leases.by_id.count == l->n_leases);

@@ -17,36 +17,41 @@ struct mvcc *mvcc_new(void)
     return m;
 }
 
-static void free_chain(struct version *v)
+/* Frees a version or a lease. False: none was left. */
+static bool free_record(struct mvcc *m)
 {
-    while (v != NULL) {
-        struct version *prev = v->prev;
+    struct version *v = m->unfreed != NULL ? m->unfreed : index_dismantle(&m->index);
 
-        decree_assert(prev == NULL || prev->superseded);
-        version_free(v);
-        v = prev;
+    if (v == NULL) {
+        return lease_table_dismantle(&m->leases);
     }
+    decree_assert(v->prev == NULL || v->prev->superseded);
+    m->unfreed = v->prev;
+    version_free(v);
+    return true;
+}
+
+struct mvcc *mvcc_free_step(struct mvcc *m, size_t records)
+{
+    decree_assert(m->scans == 0 && list_empty(&m->readers));
+    for (size_t i = 0; i < records; i++) {
+        if (m->history.begin < m->history.end) {
+            history_pop(&m->history);
+        }
+        if (!free_record(m)) {
+            watch_hub_deinit(&m->hub);
+            history_deinit(&m->history);
+            lease_table_deinit(&m->leases);
+            free(m);
+            return NULL;
+        }
+    }
+    return m;
 }
 
 struct mvcc *mvcc_free(struct mvcc *m)
 {
-    struct index_cursor c;
-    struct version *v;
-
-    if (m == NULL) {
-        return NULL;
-    }
-    decree_assert(m->scans == 0 && list_empty(&m->readers));
-    c = index_seek(&m->index, (struct bytes){0});
-    while ((v = index_cursor_next(&c)) != NULL) {
-        free_chain(v);
-    }
-    watch_hub_deinit(&m->hub);
-    history_deinit(&m->history);
-    index_deinit(&m->index);
-    lease_table_deinit(&m->leases);
-    free(m);
-    return NULL;
+    return m != NULL ? mvcc_free_step(m, SIZE_MAX) : NULL;
 }
 
 void keyspace_check(const struct mvcc *m)

@@ -16,6 +16,9 @@ struct mvcc;
 
 struct mvcc *mvcc_new(void);
 struct mvcc *mvcc_free(struct mvcc *m);
+/* Frees up to `records` versions or leases. Returns NULL when m is gone. Until then m is only good
+ * for these two functions. */
+struct mvcc *mvcc_free_step(struct mvcc *m, size_t records);
 
 /* The newest revision (1 before the first write) and the newest compacted revision (0 = none). */
 int64_t mvcc_revision(const struct mvcc *m);
@@ -183,9 +186,9 @@ uint64_t mvcc_lease_next_ms(const struct mvcc *m);
 /* If start_revision lies in the future, the watcher gets neither older events nor progress. */
 void mvcc_watch_add(struct mvcc *m, struct watcher *w);
 /* Idempotent. May be called from inside the watcher's callbacks. */
-void mvcc_watch_remove(struct mvcc *m, struct watcher *w);
+void mvcc_watch_remove(struct watcher *w);
 /* The consumer has room again: the watcher catches up in the next deliveries. */
-void mvcc_watch_resume(struct mvcc *m, struct watcher *w);
+void mvcc_watch_resume(struct watcher *w);
 /* The revision up to which a synced watcher has all its events; 0 for other watchers. */
 int64_t mvcc_watch_progress(const struct mvcc *m, const struct watcher *w);
 /* Has the watcher received everything up to mvcc_revision? Only then may progress be reported. */
@@ -215,11 +218,18 @@ struct mvcc_snapshot *mvcc_snapshot_close(struct mvcc_snapshot *s);
 struct mvcc_loader;
 struct mvcc_loader *mvcc_loader_new(void);
 int mvcc_loader_feed(struct mvcc_loader *l, struct bytes piece, struct err *reterr);
+/* Optional, between the last piece and finish: does a slice of the work of finish, about `steps`
+ * versions. Returns true while work is left. Errors are left to finish. */
+bool mvcc_loader_sort(struct mvcc_loader *l, size_t steps);
 int mvcc_loader_finish(struct mvcc_loader *l, struct mvcc **ret, struct err *reterr);
 struct mvcc_loader *mvcc_loader_free(struct mvcc_loader *l);
-/* Moves all watchers to a keyspace that replaces `from`, after a snapshot was installed. Watchers
- * that need compacted revisions of `to` end; no watcher goes back in time. */
-void mvcc_watch_move(struct mvcc *from, struct mvcc *to);
+/* Frees the loader, and leaves the loaded part to the caller, for mvcc_free_step. NULL: finish has
+ * taken it. */
+struct mvcc *mvcc_loader_abandon(struct mvcc_loader *l_consume);
+/* Moves watchers to a keyspace that replaces `from`, after a snapshot was installed. `steps` are as
+ * for mvcc_watch_deliver. Returns true while work is left. A watcher gets nothing until it has
+ * moved. Watchers that need compacted revisions of `to` end; no watcher goes back in time. */
+bool mvcc_watch_move(struct mvcc *from, struct mvcc *to, size_t steps);
 
 /* ---- hashes ---- */
 

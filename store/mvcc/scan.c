@@ -54,6 +54,7 @@ const struct version *scan_next(struct scan *s, struct index_cursor *c, bool *re
     if (s->back == NULL) {
         s->head = s->back = index_cursor_next(c);
         s->ended = s->back == NULL;
+        index_cursor_prefetch(c);
     } else {
         s->back = s->back->prev;
     }

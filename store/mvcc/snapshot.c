@@ -7,7 +7,7 @@
 #include "snapshot_format.h"
 
 enum {
-    VISIT_BYTES = 16,      /* cost of a skipped key, in bytes: few records are shorter */
+    VISIT_BYTES = 64,      /* least cost of a version, in bytes: it is rarely in the cache */
     LEASE_STEP_BYTES = 64, /* cost of a step of the lister */
 };
 
@@ -89,8 +89,8 @@ static void put_version(const struct version *v, struct strbuf *out)
     }
 }
 
-/* Looks at `visits` keys at most: keys without a version at the snapshot's revision add no bytes,
- * but take time. False: the piece is full, or the visits are used up. */
+/* Looks at `visits` versions at most: small and skipped ones add few bytes or none, but take
+ * time. False: the piece is full, or the visits are used up. */
 static bool put_keys(struct mvcc_snapshot *s, size_t until, size_t visits, struct strbuf *out)
 {
     struct index_cursor c = scan_resume(&s->scan);
@@ -100,7 +100,7 @@ static bool put_keys(struct mvcc_snapshot *s, size_t until, size_t visits, struc
         bool new_key;
         const struct version *v = scan_next(&s->scan, &c, &new_key);
 
-        visits -= new_key;
+        visits -= new_key || v != NULL;
         if (v == NULL) {
             continue;
         }

@@ -69,9 +69,10 @@ void watcher_set_state(struct watch_hub *hub, struct watcher *w, enum watcher_st
 }
 
 /* Adds a watcher, which is in no list yet. */
-static void enter(struct mvcc *m, struct watcher *w, enum watcher_state state)
+static void enter(struct mvcc *m, struct watcher *w, bool is_full)
 {
     struct watch_hub *hub = &m->hub;
+    bool is_synced = w->next_revision > m->revision && !hub->is_crowded;
 
     if (hub->n_watchers == hub->n_slow) {
         /* No watcher waits for earlier changes. But a write in steps may have begun. */
@@ -79,10 +80,15 @@ static void enter(struct mvcc *m, struct watcher *w, enum watcher_state state)
         hub->is_crowded = false;
     }
     w->state = WATCHER_IDLE;
+    w->keyspace = m;
+    w->is_dense = false;
     w->group = NULL;
     list_init(&w->link);
     hub->n_watchers++;
-    watcher_set_state(hub, w, state);
+    watcher_set_state(hub, w,
+        is_full         ? WATCHER_FULL
+            : is_synced ? WATCHER_SYNCED
+                        : WATCHER_CATCHING_UP);
     decree_assert(hub->n_slow <= hub->n_watchers);
 }
 
@@ -92,13 +98,13 @@ void mvcc_watch_add(struct mvcc *m, struct watcher *w)
     w->next_revision = w->start_revision != 0 ? w->start_revision : m->revision + 1;
     w->changes_read = 0;
     w->has_parts = false;
-    enter(m, w,
-        w->next_revision > m->revision && !m->hub.is_crowded ? WATCHER_SYNCED
-                                                             : WATCHER_CATCHING_UP);
+    enter(m, w, false);
 }
 
-void mvcc_watch_remove(struct mvcc *m, struct watcher *w)
+void mvcc_watch_remove(struct watcher *w)
 {
+    struct mvcc *m = w->keyspace;
+
     if (w->state == WATCHER_IDLE) {
         return;
     }
@@ -110,18 +116,18 @@ void mvcc_watch_remove(struct mvcc *m, struct watcher *w)
     m->hub.n_watchers--;
 }
 
-void mvcc_watch_resume(struct mvcc *m, struct watcher *w)
+void mvcc_watch_resume(struct watcher *w)
 {
-    decree_assert(w->state != WATCHER_FULL || m->hub.n_slow > 0);
+    decree_assert(w->state != WATCHER_FULL || w->keyspace->hub.n_slow > 0);
     if (w->state == WATCHER_FULL) {
-        watcher_set_state(&m->hub, w, WATCHER_CATCHING_UP);
+        watcher_set_state(&w->keyspace->hub, w, WATCHER_CATCHING_UP);
     }
 }
 
 int64_t mvcc_watch_progress(const struct mvcc *m, const struct watcher *w)
 {
     decree_assert(w->state != WATCHER_SYNCED || w->group != NULL);
-    return w->state == WATCHER_SYNCED && w->next_revision <= m->revision + 1
+    return w->state == WATCHER_SYNCED && w->keyspace == m && w->next_revision <= m->revision + 1
         ? watch_queue_missed(m, w) - 1
         : 0;
 }
@@ -238,30 +244,42 @@ static void move(struct mvcc *from, struct mvcc *to, struct watcher *w)
     int64_t next = w->state == WATCHER_SYNCED ? watch_queue_missed(from, w) : w->next_revision;
 
     decree_assert(from != to);
-    mvcc_watch_remove(from, w);
+    mvcc_watch_remove(w);
     w->next_revision = next;
-    enter(to, w, full ? WATCHER_FULL : next > to->revision ? WATCHER_SYNCED : WATCHER_CATCHING_UP);
+    enter(to, w, full);
 }
 
-void mvcc_watch_move(struct mvcc *from, struct mvcc *to)
+/* The reader comes first: it may be in the middle of a revision. NULL: none in this step. */
+static struct watcher *next_to_move(struct watch_hub *hub)
+{
+    struct watcher *w = hub->reader != NULL ? hub->reader : watch_index_any(&hub->synced);
+    const struct list *slow = list_empty(&hub->catching_up) ? &hub->full : &hub->catching_up;
+
+    decree_assert(w == NULL || hub->n_watchers > 0);
+    if (w == NULL && !list_empty(&hub->behind)) {
+        return watch_queues_next_behind(hub, &(struct watch_debt){0});
+    }
+    return w != NULL || list_empty(slow) ? w : list_entry(slow->next, struct watcher, link);
+}
+
+bool mvcc_watch_move(struct mvcc *from, struct mvcc *to, size_t steps)
 {
     struct watch_hub *hub = &from->hub;
-    struct watcher *w;
 
     decree_assert(from != to && !from->delivering && !to->delivering);
-    while ((w = watch_index_any(&hub->synced)) != NULL) {
-        move(from, to, w);
-    }
-    while (!list_empty(&hub->behind)) {
-        if ((w = watch_queues_next_behind(hub, &(struct watch_debt){0})) != NULL) {
+    for (size_t cost = 0; hub->n_watchers > 0 || !list_empty(&hub->behind);
+         cost += WATCH_INDEX_STEPS) {
+        struct watcher *w;
+
+        if (cost >= steps) {
+            return true;
+        }
+        if ((w = next_to_move(hub)) != NULL) {
             move(from, to, w);
         }
     }
-    while (!list_empty(&hub->catching_up)) {
-        move(from, to, list_entry(hub->catching_up.next, struct watcher, link));
-    }
-    while (!list_empty(&hub->full)) {
-        move(from, to, list_entry(hub->full.next, struct watcher, link));
-    }
-    decree_assert(hub->n_watchers == 0 && hub->n_slow == 0);
+    from->delivering = true;
+    watch_queues_tell(from, steps); /* nobody is left to tell: the queues drop their events */
+    from->delivering = false;
+    return !list_empty(&hub->queues);
 }

@@ -104,6 +104,34 @@ static bool read_key(struct mvcc *m, const struct watcher *w, size_t max, struct
     return true;
 }
 
+/* Lets the watcher of a range with few keys skip the history before their next change. After a
+ * snapshot or a restart, all watchers are behind, and most have missed nothing. Returns the number
+ * of versions that it has looked at; at `max` it gives up. */
+static size_t skip_to_change(const struct mvcc *m, struct watcher *w, size_t max)
+{
+    struct key_range range = key_range_parse(w->key, w->range_end);
+    int64_t first = m->revision + 1;
+    const struct version *v;
+    struct index_cursor c;
+    size_t n = 0;
+
+    decree_assert(w->changes_read == 0);
+    if (range.kind == KEY_SINGLE || /* read_key has given up */
+        m->history.end - history_find(&m->history, w->next_revision) <= max ||
+        index_count(&m->index, &range) >= max) {
+        return 0;
+    }
+    c = index_seek(&m->index, range.start);
+    while (n < max && (v = index_cursor_next(&c)) != NULL &&
+        key_range_contains(&range, version_key(v))) {
+        for (n++; n < max && v != NULL && v->mod >= w->next_revision; n++, v = v->prev) {
+            first = MIN(first, v->mod);
+        }
+    }
+    w->next_revision = n < max ? first : w->next_revision;
+    return n;
+}
+
 /* False: the watcher has been removed. */
 static bool give(struct watch_hub *hub, struct watcher *w, const struct slice *s)
 {
@@ -140,7 +168,7 @@ static size_t read_slice(struct mvcc *m, size_t steps)
     struct watch_hub *hub = &m->hub;
     struct watcher *w = hub->reader;
     bool is_owed = has_debt(hub) && w->next_revision <= MAX(hub->debt.revision, m->compacted);
-    size_t changes = (steps + 1) / 2;
+    size_t changes = (steps + 1) / 2, looks = 0;
     struct slice s;
 
     decree_assert(w->state == WATCHER_CATCHING_UP);
@@ -149,12 +177,14 @@ static size_t read_slice(struct mvcc *m, size_t steps)
         return 0;
     }
     if (w->changes_read > 0 || w->range_end.len != 0 || !read_key(m, w, changes, &s)) {
+        looks = w->changes_read == 0 && !w->is_dense ? skip_to_change(m, w, changes) : 0;
         s = read_history(m, w, changes);
+        w->is_dense = 8 * s.matched > s.read;
     }
     if (!w->has_parts && s.matched > 0 && !has_room(m, w, &s)) {
         w->next_revision = hub->events[0].kv.mod_revision; /* older revisions may be compacted */
         watcher_set_state(hub, w, WATCHER_FULL);
-        return s.read;
+        return looks + s.read;
     }
     if (give(hub, w, &s) && w->state == WATCHER_CATCHING_UP) {
         if (w->next_revision > m->revision) {
@@ -163,7 +193,7 @@ static size_t read_slice(struct mvcc *m, size_t steps)
             watcher_set_state(hub, w, WATCHER_CATCHING_UP);
         }
     }
-    return s.read + s.bytes / WATCH_STEP_BYTES;
+    return looks + s.read + s.bytes / WATCH_STEP_BYTES;
 }
 
 /* Members of groups that fell behind and other watchers take turns. False: no watcher is behind. */
@@ -189,7 +219,7 @@ static bool choose_reader(struct mvcc *m)
     if (w->next_revision > m->revision) { /* it has missed nothing */
         watcher_set_state(hub, w, WATCHER_SYNCED);
     } else if (w->next_revision < m->compacted && !has_debt(hub)) {
-        mvcc_watch_remove(m, w);
+        mvcc_watch_remove(w);
         w->ops->end(w, WATCH_COMPACTED);
     } else {
         hub->reader = w;

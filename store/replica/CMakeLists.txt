@@ -6,7 +6,7 @@ decree_library(replica
         forwarded_calls.c forwarded_once.c founding.c frame_codec.c hand_over.c heartbeat_stats.c identity.c
         incarnations.c join.c large_read.c kept_values.c leadership.c lease_clock.c lease_list.c links.c
         log_cut.c log_memory.c log_writes.c members.c
-        membership.c moved_members.c proposals.c publication.c raft_frames.c read_rounds.c read_txn.c
+        membership.c moved_members.c old_keyspaces.c proposals.c publication.c raft_frames.c read_rounds.c read_txn.c
         reads.c retention.c snapshot_export.c snapshot_header.c snapshot_receive.c snapshot_save.c snapshot_send.c
         startup.c turn.c txn_cost.c watches.c
     LIBS decree_request decree_alarms decree_auth decree_raft decree_wal decree_mvcc

@@ -24,6 +24,7 @@
     X(alarm_rules)                                                                                 \
     X(heartbeat_stats)                                                                             \
     X(snapshot_receive)                                                                            \
+    X(old_keyspaces) /* after snapshot_receive, whose deinit may add one */                        \
     X(kept_values)                                                                                 \
     X(txn_cost)                                                                                    \
     /* Reads first: clients wait for them. */                                                      \

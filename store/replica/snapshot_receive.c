@@ -1,7 +1,7 @@
 /* Receives a snapshot from the leader. Each piece is checked, written to a file and loaded into a
  * new keyspace at once, so there is no second copy in memory.
  *
- *     IDLE --begin--> READING --end--> FINISHING --durable--> installed, IDLE
+ *     IDLE --begin--> READING --end--> SORTING --> FINISHING --durable--> installed, IDLE
  *             `-> WAITING (the member finishes its own snapshot) --writer is free--> READING
  *
  * Nothing changes before the snapshot is durable. A cut stream, a damaged piece or a full disk
@@ -15,11 +15,13 @@
 #include "compaction.h"
 #include "frame_codec.h"
 #include "log_writes.h"
+#include "old_keyspaces.h"
 #include "snapshot_header.h"
 #include "snapshot_save.h"
-#include "watches.h"
 
-enum recv_state { RECV_IDLE, RECV_WAITING, RECV_READING, RECV_FINISHING };
+enum { SORT_SLICE_VERSIONS = 5000 };
+
+enum recv_state { RECV_IDLE, RECV_WAITING, RECV_READING, RECV_SORTING, RECV_FINISHING };
 
 struct snapshot_receive {
     enum recv_state state;
@@ -43,12 +45,11 @@ static void clear(struct store *s)
 {
     struct snapshot_receive *r = s->snapshot_receive;
 
-    decree_assert(r->writer == NULL || r->state == RECV_READING);
+    decree_assert(r->writer == NULL || r->loader != NULL);
     if (r->writer != NULL) {
         snap_writer_abort(r->writer);
     }
-    mvcc_loader_free(r->loader);
-    mvcc_free(r->built);
+    old_keyspaces_add(s, r->loader != NULL ? mvcc_loader_abandon(r->loader) : r->built);
     strbuf_deinit(&r->header);
     *r = (struct snapshot_receive){0};
 }
@@ -213,8 +214,7 @@ static int on_piece(struct store *s, struct bytes body)
 
 /* ---- installation ---- */
 
-/* Raft has taken the snapshot, and it is durable: replaces the keyspace, and moves the watchers to
- * the new one. */
+/* Raft has taken the snapshot, and it is durable: replaces the keyspace. */
 static void swap_state(struct store *s, struct snap_header *h)
 {
     struct snapshot_receive *r = s->snapshot_receive;
@@ -222,13 +222,10 @@ static void swap_state(struct store *s, struct snap_header *h)
 
     decree_assert(r->built != NULL && r->id.index > s->commit);
     replica_abort(s, DECREE_ELEADER_CHANGED);
-    mvcc_watch_move(old, r->built);
     s->mvcc = TAKE_PTR(r->built);
-    mvcc_free(old);
+    old_keyspaces_add(s, old);
     snapshot_header_take(s, h, disk_id(r));
     compaction_go_on(s);
-    watches_deliver(s);
-    s->env->memory_freed(s->env->data);
 }
 
 static void install(struct store *s)
@@ -277,22 +274,41 @@ static void on_finish(void *data, int status, const char *text)
     }
 }
 
-static int on_end(struct store *s, struct bytes body)
+/* The sort of the history is the last check of the snapshot. Only then may it become durable. */
+static bool turn(struct store *s)
 {
     struct snapshot_receive *r = s->snapshot_receive;
     _cleanup_err_ struct err err = {0};
+
+    if (r->state != RECV_SORTING) {
+        return false;
+    }
+    decree_assert(r->built == NULL);
+    if (mvcc_loader_sort(r->loader, BUGGIFY("sort_slice_short") ? 10 : SORT_SLICE_VERSIONS)) {
+        return true;
+    }
+    if (mvcc_loader_finish(r->loader, &r->built, &err) < 0) {
+        (void)refuse(s, err.text);
+        return false;
+    }
+    r->loader = mvcc_loader_free(r->loader);
+    r->state = RECV_FINISHING;
+    snap_writer_finish(TAKE_PTR(r->writer), on_finish, s);
+    return false;
+}
+
+static int on_end(struct store *s, struct bytes body)
+{
+    struct snapshot_receive *r = s->snapshot_receive;
     uint64_t pieces;
 
     decree_assert(r->state == RECV_READING && r->loader != NULL);
     if (snap_end_decode(body, &pieces) < 0 || pieces != r->pieces) {
         return refuse(s, "pieces are missing");
     }
-    if (mvcc_loader_finish(r->loader, &r->built, &err) < 0) {
-        return refuse(s, err.text);
-    }
-    r->loader = mvcc_loader_free(r->loader);
-    r->state = RECV_FINISHING;
-    snap_writer_finish(TAKE_PTR(r->writer), on_finish, s);
+    r->state = RECV_SORTING;
+    (void)turn(s);
+    replica_mark(s);
     return REPLICA_STREAM_GO;
 }
 
@@ -302,7 +318,7 @@ int replica_stream_frame(struct store *s, uint64_t from, struct bytes body)
 {
     struct snapshot_receive *r = s->snapshot_receive;
 
-    decree_assert((r->state == RECV_READING) == (r->loader != NULL));
+    decree_assert(r->state != RECV_READING || r->loader != NULL);
     if (s->state != REPLICA_RUNNING) {
         return REPLICA_STREAM_CUT;
     }
@@ -335,14 +351,14 @@ void replica_stream_cut(struct store *s, uint64_t from)
         MARK("received_snapshot_cut");
         (void)refuse(s, "the stream was cut");
     }
-    decree_assert(r->state == RECV_IDLE || r->state == RECV_FINISHING);
+    decree_assert(r->state == RECV_IDLE || r->state >= RECV_SORTING);
 }
 
 static void tick(struct store *s)
 {
     struct snapshot_receive *r = s->snapshot_receive;
 
-    decree_assert((r->state == RECV_READING) == (r->writer != NULL));
+    decree_assert(r->state != RECV_READING || r->writer != NULL);
     if (r->state == RECV_READING && !r->paused && replica_now(s) - r->progress_ms > SNAP_STALL_MS) {
         (void)refuse(s, "no progress for 30 s");
     } else if (r->state == RECV_READING && !r->paused &&
@@ -360,5 +376,5 @@ static void abort_receive(struct store *s, int status)
     }
 }
 
-const struct replica_part snapshot_receive_part = {
-    REPLICA_STATE(snapshot_receive), .tick = tick, .abort = abort_receive, .deinit = clear};
+const struct replica_part snapshot_receive_part = {REPLICA_STATE(snapshot_receive), .tick = tick,
+    .turn = turn, .abort = abort_receive, .deinit = clear};

@@ -21,15 +21,15 @@ void store_watch_add(struct store *s, struct watcher *w)
     decree_assert(w->state == WATCHER_SYNCED || w->state == WATCHER_CATCHING_UP);
 }
 
-void store_watch_remove(struct store *s, struct watcher *w)
+void store_watch_remove(struct store *s _unused_, struct watcher *w)
 {
-    mvcc_watch_remove(s->mvcc, w);
+    mvcc_watch_remove(w);
     decree_assert(w->state == WATCHER_IDLE);
 }
 
 void store_watch_resume(struct store *s, struct watcher *w)
 {
-    mvcc_watch_resume(s->mvcc, w);
+    mvcc_watch_resume(w);
     s->watches->due = true;
     replica_mark(s);
     decree_assert(w->state != WATCHER_FULL);

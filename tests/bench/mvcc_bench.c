@@ -207,7 +207,7 @@ static void watchers(struct mvcc *m, uint64_t n)
             report("put + deliver, 10,000 other watchers", seconds, PUTS);
         }
         for (uint64_t i = 0; i < WATCHERS; i++) {
-            mvcc_watch_remove(m, &w[i]);
+            mvcc_watch_remove(&w[i]);
         }
     }
     free(w);

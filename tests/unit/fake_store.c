@@ -355,14 +355,14 @@ void store_watch_add(struct store *s, struct watcher *w)
     wake(s);
 }
 
-void store_watch_remove(struct store *s, struct watcher *w)
+void store_watch_remove(struct store *s _unused_, struct watcher *w)
 {
-    mvcc_watch_remove(s->mvcc, w);
+    mvcc_watch_remove(w);
 }
 
-void store_watch_resume(struct store *s, struct watcher *w)
+void store_watch_resume(struct store *s _unused_, struct watcher *w)
 {
-    mvcc_watch_resume(s->mvcc, w);
+    mvcc_watch_resume(w);
     wake(s);
 }
 

@@ -1,8 +1,8 @@
 /* Random requests, watchers, snapshots and compactions, done to the keyspace and to the model. */
 #include "mvcc_driver.h"
-#include "mvcc_whole.h"
 #include "err.h"
 #include "keyspace.h"
+#include "mvcc_whole.h"
 
 /* The keyspace remembers the cause of each change. No request returns it. */
 static void check_causes(const struct driver *d)
@@ -93,7 +93,7 @@ static void check_end(struct driver *d)
     check_all(d);
     for (size_t i = 0; i < WATCHERS; i++) {
         if (d->probes[i].active) {
-            driver_remove_probe(d, &d->probes[i]);
+            driver_remove_probe(&d->probes[i]);
         }
     }
     decree_assert(mvcc_watch_count(d->m) == 0);

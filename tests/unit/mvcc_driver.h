@@ -84,7 +84,7 @@ void driver_check_lease(struct driver *d, int64_t id);
 
 void driver_watch(struct driver *d);
 void driver_deliver(struct driver *d);
-void driver_remove_probe(struct driver *d, struct probe *p);
+void driver_remove_probe(struct probe *p);
 
 /* ---- mvcc_driver_state.c ---- */
 

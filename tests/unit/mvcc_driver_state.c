@@ -40,7 +40,7 @@ static void finish_snapshot(struct driver *d)
         decree_assert(mvcc_live_bytes(loaded) == mvcc_live_bytes(d->m));
         driver_end_readings(d);
         driver_close_hasher(d);
-        mvcc_watch_move(d->m, loaded);
+        while (mvcc_watch_move(d->m, loaded, 100)) {}
         mvcc_free(d->m);
         d->m = TAKE_PTR(loaded);
         whole_promote(d->m, d->now_ms, 1000);

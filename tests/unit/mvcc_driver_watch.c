@@ -47,10 +47,10 @@ static void check_event(struct probe *p, struct watch_event *e)
     decree_assert(bytes_eq(buf_bytes(e->encoded[0]), e->kv.key));
 }
 
-void driver_remove_probe(struct driver *d, struct probe *p)
+void driver_remove_probe(struct probe *p)
 {
-    mvcc_watch_remove(d->m, &p->w);
-    mvcc_watch_remove(d->m, &p->w);
+    mvcc_watch_remove(&p->w);
+    mvcc_watch_remove(&p->w);
     /* Whoever still looks at it is found out. */
     memset(p, 0xa5, sizeof(*p));
     p->active = false;
@@ -80,7 +80,7 @@ static bool on_events(
         decree_assert(!probe_seek(p) || d->model.changes[p->next].revision > revision);
     }
     if (driver_chance(d, 10) && other->active) {
-        driver_remove_probe(d, other);
+        driver_remove_probe(other);
         if (other == p) {
             return driver_chance(d, 2);
         }
@@ -144,9 +144,9 @@ void driver_watch(struct driver *d)
         add_probe(d, p);
     } else if (p->full && driver_chance(d, 2)) {
         p->full = false;
-        mvcc_watch_resume(d->m, &p->w);
+        mvcc_watch_resume(&p->w);
     } else if (driver_chance(d, 4)) {
-        driver_remove_probe(d, p);
+        driver_remove_probe(p);
     }
 }
 

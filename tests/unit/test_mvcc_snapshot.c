@@ -67,6 +67,7 @@ static int load(struct bytes all, size_t piece, struct mvcc **ret, struct err *r
     for (size_t at = 0; at < all.len && r == 0; at += piece) {
         r = mvcc_loader_feed(l, bytes_make(all.data + at, MIN(piece, all.len - at)), reterr);
     }
+    while (piece % 2 == 1 && mvcc_loader_sort(l, piece)) {} /* or finish does it all */
     if (r == 0) {
         r = mvcc_loader_finish(l, ret, reterr);
     }
@@ -506,7 +507,7 @@ static int watch_from(struct mvcc *m, int64_t revision, struct watcher *w)
     mvcc_watch_add(m, w);
     while (mvcc_watch_deliver(m, 100)) {}
     if (ends == 0) {
-        mvcc_watch_remove(m, w);
+        mvcc_watch_remove(w);
     }
     return ends;
 }
@@ -560,7 +561,32 @@ TEST(mvcc_hasher, keys_hash_as_of_a_revision_and_leases_only_with_all)
     mvcc_free(m);
 }
 
-TEST_MAIN(UNIT(mvcc_advance, skips_revisions_and_compacts_there),
+/* The sanitizer finds what is left over. */
+TEST(mvcc_snapshot, a_load_can_be_given_up_at_any_step_and_freed_in_steps)
+{
+    _cleanup_strbuf_ struct strbuf all = {0};
+    struct mvcc *m = sample();
+    bool more = true;
+
+    write_all(m, 1000, &all);
+    mvcc_free(m);
+    for (size_t steps = 1; more; steps++) {
+        struct mvcc_loader *l = mvcc_loader_new();
+
+        assert_int_equal(mvcc_loader_feed(l, strbuf_bytes(&all), NULL), 0);
+        more = mvcc_loader_sort(l, steps);
+        assert_true(more || steps > 5);
+        m = mvcc_loader_abandon(l);
+        for (size_t i = 0; i < steps && m != NULL; i++) {
+            m = mvcc_free_step(m, 1);
+            assert_true(m != NULL || i > 3);
+        }
+        mvcc_free(m);
+    }
+}
+
+TEST_MAIN(UNIT(mvcc_snapshot, a_load_can_be_given_up_at_any_step_and_freed_in_steps),
+    UNIT(mvcc_advance, skips_revisions_and_compacts_there),
     UNIT(mvcc_advance, refuses_to_pass_the_largest_revision),
     UNIT(mvcc_hasher, slices_and_writes_in_between_change_nothing),
     UNIT(mvcc_hasher, keys_hash_as_of_a_revision_and_leases_only_with_all),

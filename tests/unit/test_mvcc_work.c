@@ -239,7 +239,7 @@ TEST(mvcc_work, a_revoke_deletes_keys_in_their_order)
     mvcc_work_close(w);
     while (mvcc_watch_deliver(f.m, 1000)) {}
     assert_int_equal(o.n, KEYS / 2);
-    mvcc_watch_remove(f.m, &o.w);
+    mvcc_watch_remove(&o.w);
     drop(&f);
 }
 
@@ -259,7 +259,7 @@ TEST(mvcc_work, a_watcher_that_begins_between_steps_gets_all_changes)
     mvcc_work_close(w);
     while (mvcc_watch_deliver(f.m, 1000)) {}
     assert_int_equal(o.n, KEYS);
-    mvcc_watch_remove(f.m, &o.w);
+    mvcc_watch_remove(&o.w);
     drop(&f);
 }
 
@@ -306,10 +306,10 @@ TEST(mvcc_work, closed_after_its_first_change_its_watchers_can_move)
     assert_int_equal(step(w, 100), 1);
     mvcc_work_close(w);
     assert_int_equal(whole_delete(g.m, &delete_all, &g.arena, &reply), 0);
-    mvcc_watch_move(f.m, g.m);
+    while (mvcc_watch_move(f.m, g.m, 100)) {}
     while (mvcc_watch_deliver(g.m, 1000)) {}
     assert_int_equal(o.n, KEYS); /* the whole delete, as the new keyspace has it */
-    mvcc_watch_remove(g.m, &o.w);
+    mvcc_watch_remove(&o.w);
     drop(&f);
     drop(&g);
 }

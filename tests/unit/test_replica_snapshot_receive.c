@@ -560,7 +560,49 @@ TEST(receive, a_snapshot_is_installed_although_its_link_was_lost_at_the_end)
     sim_deinit(&s);
 }
 
-TEST_MAIN(UNIT(receive, a_snapshot_waits_until_the_members_own_one_is_finished),
+enum { MANY_KEYS = 5000 };
+
+/* The member needs several turns to sort the history of this snapshot. */
+static void start_while_sorting(struct sim *s)
+{
+    _cleanup_strbuf_ struct strbuf frame = {0};
+
+    start(s);
+    (void)send_good_begin(s, 1);
+    strbuf_append_char(&frame, (char)FRAME_SNAP_PIECE);
+    replica_snapshot_body(MANY_KEYS, 1, &frame);
+    (void)replica_stream_frame(replica(s), s->members[1].id, strbuf_bytes(&frame));
+    (void)send_end(s, 1, 1);
+    replica_disk(replica(s));
+    assert_int_equal(keys(s), 0);
+}
+
+TEST(receive, a_cut_during_the_sort_does_not_stop_the_installation)
+{
+    struct sim s;
+
+    start_while_sorting(&s);
+    replica_stream_cut(replica(&s), s.members[1].id);
+    run(&s);
+    assert_int_equal(answer_to(&s, 1).n, 0);
+    assert_int_equal(keys(&s), MANY_KEYS);
+    sim_deinit(&s);
+}
+
+TEST(receive, a_member_can_stop_during_the_sort)
+{
+    struct sim s;
+
+    start_while_sorting(&s);
+    sim_stop(&s, 0);
+    sim_start(&s, 0);
+    assert_true(keys(&s) == 0 || keys(&s) == MANY_KEYS);
+    sim_deinit(&s);
+}
+
+TEST_MAIN(UNIT(receive, a_cut_during_the_sort_does_not_stop_the_installation),
+    UNIT(receive, a_member_can_stop_during_the_sort),
+    UNIT(receive, a_snapshot_waits_until_the_members_own_one_is_finished),
     UNIT(receive, a_waiting_snapshot_may_be_cut),
     UNIT(receive, a_member_can_stop_while_it_finishes_its_own_snapshot),
     UNIT(receive, a_snapshot_ends_the_members_own_unfinished_one),

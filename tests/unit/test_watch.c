@@ -75,7 +75,7 @@ static bool on_events(
     }
     strbuf_append_str(&d->text, "|");
     if (d->removes != NULL) {
-        mvcc_watch_remove(d->m, d->removes);
+        mvcc_watch_remove(d->removes);
     }
     d->room--;
     return d->room > 0;
@@ -317,8 +317,8 @@ TEST(watch, a_full_consumer_gets_nothing_until_resumed_and_loses_nothing)
     assert_string_equal(told(&f, &d), "a@2 |");
     assert_int_equal(mvcc_watch_slow_count(f.m), 1);
     d.room = SIZE_MAX;
-    mvcc_watch_resume(f.m, &d.w);
-    mvcc_watch_resume(f.m, &d.w);
+    mvcc_watch_resume(&d.w);
+    mvcc_watch_resume(&d.w);
     put(&f, "a", "4");
     deliver_all(&f);
     assert_string_equal(told(&f, &d), "a@3(1) a1@4 a@5(2) |");
@@ -352,7 +352,7 @@ TEST(watch, a_consumer_without_room_gets_its_events_later)
     assert_int_equal(mvcc_watch_slow_count(f.m), 1);
     put(&f, "k", "2");
     d.room = SIZE_MAX;
-    mvcc_watch_resume(f.m, &d.w);
+    mvcc_watch_resume(&d.w);
     while (mvcc_watch_deliver(f.m, 100)) {}
     assert_string_equal(told(&f, &d), "k@12 k@13(1) |");
     assert_int_equal(d.ended, 0);
@@ -372,12 +372,12 @@ TEST(watch, a_full_consumer_overtaken_by_compaction_ends_when_resumed)
     compact(&f, 4);
     deliver_all(&f);
     assert_int_equal(d.ended, 0);
-    mvcc_watch_resume(f.m, &d.w);
+    mvcc_watch_resume(&d.w);
     deliver_all(&f);
     assert_int_equal(d.ended, WATCH_COMPACTED);
     assert_string_equal(told(&f, &d), "a@2 |");
     assert_int_equal(mvcc_watch_count(f.m), 0);
-    mvcc_watch_remove(f.m, &d.w); /* idempotent, also after the end */
+    mvcc_watch_remove(&d.w); /* idempotent, also after the end */
 }
 
 TEST(watch, watchers_catch_up_in_slices_and_in_turn)
@@ -395,7 +395,7 @@ TEST(watch, watchers_catch_up_in_slices_and_in_turn)
     mvcc_watch_add(f.m, &point.w);
     while (mvcc_watch_deliver(f.m, STEPS)) {
         turns++;
-        assert_false(mvcc_watch_is_synced(f.m, &range.w));
+        assert_in_range(range.w.next_revision + STEPS - point.w.next_revision, 0, 2 * STEPS);
     }
     assert_in_range(turns, 8, 12);
     assert_true(bytes_eq(strbuf_bytes(&range.text), strbuf_bytes(&point.text)));
@@ -428,7 +428,7 @@ TEST(watch, a_batch_is_cut_by_bytes)
     assert_string_equal(told(&f, &replay), expected);
     assert_string_equal(told(&f, &full), "k1@2 k2@3 k3@4 |");
     full.room = SIZE_MAX;
-    mvcc_watch_resume(f.m, &full.w);
+    mvcc_watch_resume(&full.w);
     deliver_all(&f);
     assert_string_equal(told(&f, &full), "k4@5 k5@6 k6@7 |k7@8 |");
 }
@@ -503,7 +503,7 @@ TEST(watch, a_callback_may_remove_its_watcher_and_others)
             assert_int_equal(d[1].text.len > 0, self);
             put(&f, "a", "3");
             deliver_all(&f);
-            mvcc_watch_remove(f.m, &d[0].w);
+            mvcc_watch_remove(&d[0].w);
             strbuf_deinit(&d[0].text);
             strbuf_deinit(&d[1].text);
         }
@@ -544,7 +544,7 @@ TEST(watch, watchers_share_an_event)
     deliver_all(&f);
     assert_int_equal(encodings, 2);
     for (size_t i = 0; i < WATCHERS; i++) {
-        mvcc_watch_remove(f.m, &w[i]);
+        mvcc_watch_remove(&w[i]);
     }
     assert_int_equal(mvcc_watch_count(f.m), 0);
     free(w);
@@ -580,11 +580,11 @@ TEST(watch, each_interval_gets_exactly_its_keys)
             }
         }
         for (int i = 0; i < LINE * LINE; i += 3) { /* the second round is without a third */
-            mvcc_watch_remove(f.m, &d[i].w);
+            mvcc_watch_remove(&d[i].w);
         }
     }
     for (int i = 0; i < LINE * LINE; i++) {
-        mvcc_watch_remove(f.m, &d[i].w);
+        mvcc_watch_remove(&d[i].w);
         strbuf_deinit(&d[i].text);
     }
     free(d);
@@ -632,10 +632,10 @@ TEST(watch, an_installed_snapshot_neither_repeats_nor_skips)
     }
     compact(&leader, 3);
     f.m = copy_of(leader.m);
-    mvcc_watch_move(old, f.m);
+    while (mvcc_watch_move(old, f.m, 100)) {}
     mvcc_free(old);
     full.room = SIZE_MAX;
-    mvcc_watch_resume(f.m, &full.w);
+    mvcc_watch_resume(&full.w);
     deliver_all(&f);
     assert_string_equal(told(&f, &synced), "a@2 |a@3(x) |a@4(x) a@5(y) a@6(y) |");
     assert_string_equal(told(&f, &full), "a@2 |a@3 a@4(x) a@5(y) a@6(y) |");
@@ -809,7 +809,7 @@ TEST(watch, new_ranges_cannot_keep_a_crowded_change_waiting)
     _diary_ d = diary("a", (struct bytes){0}, 0);
 
     for (size_t i = FIRST; i < FIRST + MORE * ROUNDS; i++) {
-        mvcc_watch_remove(f.m, &c[i].w);
+        mvcc_watch_remove(&c[i].w);
     }
     mvcc_watch_add(f.m, &d.w);
     put_keys(&f, 1);
@@ -908,7 +908,7 @@ static void install_own_snapshot(struct fixture *f)
     struct mvcc *old = f->m;
 
     f->m = copy_of(old);
-    mvcc_watch_move(old, f->m);
+    while (mvcc_watch_move(old, f->m, 100)) {}
     mvcc_free(old);
 }
 
@@ -926,7 +926,7 @@ TEST(watch, parts_go_on_after_a_stop_and_after_a_snapshot)
         deliver_all(&f);
         assert_int_equal(c->parts + c->batches, parts);
         install_own_snapshot(&f);
-        mvcc_watch_resume(f.m, &c->w);
+        mvcc_watch_resume(&c->w);
     }
     assert_int_equal(c->events, KEYS);
 }
@@ -949,7 +949,78 @@ TEST(watch, a_snapshot_in_the_middle_of_a_pass_neither_repeats_nor_skips)
     }
 }
 
-TEST_MAIN(UNIT(watch, a_compaction_during_the_parts_does_not_end_the_watch),
+TEST(watch, watchers_move_in_slices_while_writes_and_their_owners_go_on)
+{
+    enum { WATCHERS = 3000 };
+    _fixture_ f = setup();
+    _cleanup_free_ struct counter *c = counters(&f, WATCHERS, true);
+    struct mvcc *old = f.m;
+
+    put(&f, "k000000", "v");
+    (void)mvcc_watch_deliver(old, STEPS); /* some have the event, and some do not */
+    f.m = copy_of(old);
+    for (size_t i = 0; i < WATCHERS; i++) {
+        assert_int_equal(mvcc_watch_progress(f.m, &c[i].w), 0);
+    }
+    assert_true(mvcc_watch_move(old, f.m, STEPS));
+    assert_in_range(mvcc_watch_count(f.m), 1, WATCHERS / 10);
+    for (size_t i = 0; i < WATCHERS; i += 2) {
+        mvcc_watch_remove(&c[i].w);
+    }
+    put(&f, "k000001", "v");
+    while (mvcc_watch_move(old, f.m, STEPS)) {
+        (void)mvcc_watch_deliver(f.m, STEPS);
+    }
+    mvcc_free(old);
+    deliver_all(&f);
+    assert_int_equal(mvcc_watch_count(f.m), WATCHERS / 2);
+    for (size_t i = 1; i < WATCHERS; i += 2) {
+        assert_int_equal(c[i].events, 2);
+        assert_true(mvcc_watch_is_synced(f.m, &c[i].w));
+    }
+}
+
+TEST(watch, a_watcher_of_a_few_keys_skips_the_history_of_other_keys)
+{
+    _fixture_ f = setup();
+    _diary_ d = diary("a", B("b"), 2);
+    size_t deliveries = 0;
+
+    put(&f, "a2", "x");
+    put_keys(&f, 50000);
+    del(&f, "a2");
+    put(&f, "a1", "y");
+    put_keys(&f, 50000);
+    mvcc_watch_add(f.m, &d.w);
+    while (mvcc_watch_deliver(f.m, STEPS)) {
+        deliveries++;
+    }
+    assert_string_equal(told(&f, &d), "a2@2 |-a2@50003(x) a1@50004 |");
+    assert_true(mvcc_watch_is_synced(f.m, &d.w));
+    assert_in_range(deliveries, 0, 3);
+}
+
+TEST(watch, a_range_with_many_deleted_keys_loses_no_event_by_skipping)
+{
+    enum { KEYS = 3000 };
+    _fixture_ f = setup();
+    _diary_ d = diary("k", B("l"), KEYS + 3);
+
+    put_keys(&f, KEYS);
+    delete_keys(&f);
+    put(&f, "kz", "v"); /* behind all tombstones */
+    for (int i = 0; i < KEYS; i++) {
+        put(&f, "other", "v");
+    }
+    mvcc_watch_add(f.m, &d.w);
+    deliver_all(&f);
+    assert_string_equal(told(&f, &d), "kz@3003 |");
+}
+
+TEST_MAIN(UNIT(watch, watchers_move_in_slices_while_writes_and_their_owners_go_on),
+    UNIT(watch, a_watcher_of_a_few_keys_skips_the_history_of_other_keys),
+    UNIT(watch, a_range_with_many_deleted_keys_loses_no_event_by_skipping),
+    UNIT(watch, a_compaction_during_the_parts_does_not_end_the_watch),
     UNIT(watch, many_ranges_over_a_large_revision_delay_no_other_watcher),
     UNIT(watch, new_ranges_cannot_keep_a_crowded_change_waiting),
     UNIT(watch, a_change_reaches_many_watchers_in_slices_and_compaction_waits),
