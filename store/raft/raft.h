@@ -224,6 +224,7 @@ struct raft_options {
     unsigned first_ticks;         /* the same after the start; 0: election_ticks */
     unsigned inflight_msgs_max;   /* appends on their way to one follower, and ... */
     size_t inflight_bytes_max;    /* ... their bytes: bounds the memory for a stalled follower */
+    size_t entry_bytes_min;       /* a smaller entry counts as this in appends and in flight */
     size_t append_bytes_max;      /* the limit for one append: large messages delay heartbeats */
     size_t uncommitted_bytes_max; /* proposed and not ready to apply: bounds the memory of a leader
                                      that is isolated or writes slowly */

@@ -249,7 +249,7 @@ static void send_append(struct raft *r, struct raft_peer *p, size_t bytes_max)
 
     decree_assert(p->next >= raft_log_first(&r->log) && p->next <= last + 1);
     for (; bytes_max != 0 && end <= last; end++) {
-        size_t more = raft_entry_bytes(raft_log_at(&r->log, end));
+        size_t more = MAX(raft_entry_bytes(raft_log_at(&r->log, end)), r->options.entry_bytes_min);
 
         if (bytes != 0 && (bytes + more > bytes_max || BUGGIFY("append_short"))) {
             break;

@@ -120,6 +120,7 @@ static int start_raft(struct store *s, const struct wal_recovery *rec,
         .first_ticks = first_ticks(s),
         .inflight_msgs_max = 512,
         .inflight_bytes_max = 1 << 20,
+        .entry_bytes_min = 256, /* a member decodes 4,096 entries in a millisecond or two */
         .append_bytes_max = 1 << 20,
         .uncommitted_bytes_max = PROPOSALS_BYTES_MAX};
     struct raft_restore restore = {0};
