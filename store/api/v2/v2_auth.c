@@ -13,15 +13,30 @@
 #include "rpc_impl.h"
 #include "v2_impl.h"
 
+enum { SLICE_STEPS = 2000, SLICE_BYTES = 128 * 1024 };
 enum { ITEMS_MAX = 64 /* in a list of roles or patterns */, CHANGES_MAX = 4 * ITEMS_MAX + 2 };
 
+/* A body is written in slices. The indexes say where the next slice goes on. */
+struct writer {
+    struct strbuf *out;
+    const struct auth *auth;
+    uint64_t revision; /* of `auth` when the body began */
+    size_t item;       /* in the list of users or roles */
+    size_t role;       /* of that user */
+    size_t pattern;    /* of that role: first all for reading, then all for writing */
+    size_t steps;      /* in this slice */
+    uint8_t last;      /* byte of the slice before; 0: none */
+};
+
 struct plan {
-    const char *name; /* from the URL; "": the list */
+    const char *name;     /* from the URL; "": the list */
+    enum store_kind read; /* checks the rights, and makes the request linearizable */
     struct auth_change changes[CHANGES_MAX];
     size_t n, done;
     struct auth_change *needs_hash;
     int status;
-    void (*write)(struct strbuf *out, const struct auth *a, const char *name); /* NULL: no body */
+    bool (*write)(struct writer *w, const char *name); /* NULL: no body */
+    struct writer writer;
 };
 
 static const char *const right_names[] = {[AUTH_READ] = "read", [AUTH_WRITE] = "write"};
@@ -76,97 +91,176 @@ static void write_pattern(struct strbuf *out, const struct auth_permission *p)
     v2_json_string(out, text);
 }
 
-/* ---- replies ---- */
+/* ---- replies: each writer returns false if it has to go on in the next slice ---- */
 
-static void write_role(struct strbuf *out, const struct auth *a, const char *name)
+/* Moves an index on. Returns false if the slice is full. */
+static bool advance(struct writer *w, size_t *index)
+{
+    ++*index;
+    return ++w->steps < SLICE_STEPS && w->out->len < SLICE_BYTES;
+}
+
+static bool write_role(struct writer *w, const char *name)
 {
     bool is_root = strcmp(name, AUTH_ROOT) == 0;
-    const struct auth_role *role = is_root ? NULL : auth_find_role(a, name);
+    const struct auth_role *role = is_root ? NULL : auth_find_role(w->auth, name);
+    size_t n = role != NULL ? role->n_permissions : 0;
 
-    strbuf_append_str(out, "{\"role\":");
-    v2_json_string(out, bytes_str(name));
-    strbuf_append_str(out, ",\"permissions\":{\"kv\":{");
-    for (unsigned right = AUTH_READ; right <= AUTH_WRITE; right++) {
-        v2_json_comma(out);
-        strbuf_printf(out, "\"%s\":[%s", right_names[right], is_root ? "\"/*\"" : "");
-        for (size_t i = 0; role != NULL && i < role->n_permissions; i++) {
-            if ((role->permissions[i].rights & right) != 0) {
-                v2_json_comma(out);
-                write_pattern(out, &role->permissions[i]);
-            }
-        }
-        strbuf_append_char(out, ']');
+    if (w->pattern == 0) {
+        v2_json_comma(w->out);
+        strbuf_append_str(w->out, "{\"role\":");
+        v2_json_string(w->out, bytes_str(name));
+        strbuf_append_str(w->out, ",\"permissions\":{\"kv\":{\"read\":[");
     }
-    strbuf_append_str(out, "}}}");
-}
+    if (n == 0) {
+        strbuf_append_str(w->out, is_root ? "\"/*\"],\"write\":[\"/*\"" : "],\"write\":[");
+    }
+    while (w->pattern < 2 * n) {
+        const struct auth_permission *p = &role->permissions[w->pattern % n];
 
-/* Each user repeats its roles, so a list could be far larger than AUTH_BYTES_MAX. */
-static bool is_too_large(const struct strbuf *out)
-{
-    return out->len > AUTH_BYTES_MAX / 2;
-}
-
-static void write_user_as(struct strbuf *out, const struct auth *a, const char *name, bool in_full)
-{
-    const struct auth_user *u = auth_find_user(a, name);
-
-    strbuf_append_str(out, "{\"user\":");
-    v2_json_string(out, bytes_str(name));
-    strbuf_append_str(out, ",\"roles\":[");
-    for (size_t i = 0; u != NULL && i < u->n_roles && !is_too_large(out); i++) {
-        v2_json_comma(out);
-        if (in_full) {
-            write_role(out, a, u->roles[i]);
-        } else {
-            v2_json_string(out, bytes_str(u->roles[i]));
+        strbuf_append_str(w->out, w->pattern == n ? "],\"write\":[" : "");
+        if ((p->rights & (w->pattern < n ? AUTH_READ : AUTH_WRITE)) != 0) {
+            v2_json_comma(w->out);
+            write_pattern(w->out, p);
+        }
+        if (!advance(w, &w->pattern)) {
+            return false;
         }
     }
-    strbuf_append_str(out, "]}");
+    w->pattern = 0;
+    strbuf_append_str(w->out, "]}}}");
+    return true;
 }
 
-static void write_user(struct strbuf *out, const struct auth *a, const char *name)
+static bool write_name(struct writer *w, const char *name)
 {
-    write_user_as(out, a, name, true);
+    v2_json_comma(w->out);
+    v2_json_string(w->out, bytes_str(name));
+    return true;
 }
 
-static void write_changed_user(struct strbuf *out, const struct auth *a, const char *name)
+static bool write_user_as(struct writer *w, const char *name, bool in_full)
 {
-    write_user_as(out, a, name, false);
+    const struct auth_user *u = auth_find_user(w->auth, name);
+
+    if (w->role == 0 && w->pattern == 0) {
+        v2_json_comma(w->out);
+        strbuf_append_str(w->out, "{\"user\":");
+        v2_json_string(w->out, bytes_str(name));
+        strbuf_append_str(w->out, ",\"roles\":[");
+    }
+    while (u != NULL && w->role < u->n_roles) {
+        if (!(in_full ? write_role : write_name)(w, u->roles[w->role]) || !advance(w, &w->role)) {
+            return false;
+        }
+    }
+    w->role = 0;
+    strbuf_append_str(w->out, "]}");
+    return true;
 }
 
-static void write_users(struct strbuf *out, const struct auth *a, const char *name _unused_)
+static bool write_user(struct writer *w, const char *name)
+{
+    return write_user_as(w, name, true);
+}
+
+static bool write_changed_user(struct writer *w, const char *name)
+{
+    return write_user_as(w, name, false);
+}
+
+static bool write_users(struct writer *w, const char *name _unused_)
 {
     size_t n;
-    const struct auth_user *users = auth_users(a, &n);
+    const struct auth_user *users = auth_users(w->auth, &n);
 
-    strbuf_append_str(out, "{\"users\":[");
-    for (size_t i = 0; i < n; i++) {
-        v2_json_comma(out);
-        write_user(out, a, users[i].name);
+    strbuf_append_str(w->out, w->last == 0 ? "{\"users\":[" : "");
+    while (w->item < n) {
+        if (!write_user(w, users[w->item].name) || !advance(w, &w->item)) {
+            return false;
+        }
     }
-    strbuf_append_str(out, "]}");
+    strbuf_append_str(w->out, "]}");
+    return true;
 }
 
-static void write_roles(struct strbuf *out, const struct auth *a, const char *name _unused_)
+/* Name i of the sorted roles with root among them, which may have no record. NULL: the end. */
+static const char *role_name_at(const struct auth *a, size_t i)
 {
     size_t n;
     const struct auth_role *roles = auth_roles(a, &n);
-    bool lacks_root = auth_find_role(a, AUTH_ROOT) == NULL;
 
-    strbuf_append_str(out, "{\"roles\":[");
-    for (size_t i = 0; i < n || lacks_root;) {
-        bool is_root = lacks_root && (i == n || strcmp(roles[i].name, AUTH_ROOT) > 0);
-
-        v2_json_comma(out);
-        write_role(out, a, is_root ? AUTH_ROOT : roles[i++].name);
-        lacks_root = lacks_root && !is_root;
+    if (auth_find_role(a, AUTH_ROOT) != NULL || (i < n && strcmp(roles[i].name, AUTH_ROOT) < 0)) {
+        return i < n ? roles[i].name : NULL;
     }
-    strbuf_append_str(out, "]}");
+    if (i > n) {
+        return NULL;
+    }
+    return i == 0 || strcmp(roles[i - 1].name, AUTH_ROOT) < 0 ? AUTH_ROOT : roles[i - 1].name;
 }
 
-static void write_enabled(struct strbuf *out, const struct auth *a, const char *name _unused_)
+static bool write_roles(struct writer *w, const char *name)
 {
-    strbuf_printf(out, "{\"enabled\":%s}", auth_is_enabled(a) ? "true" : "false");
+    strbuf_append_str(w->out, w->last == 0 ? "{\"roles\":[" : "");
+    while ((name = role_name_at(w->auth, w->item)) != NULL) {
+        if (!write_role(w, name) || !advance(w, &w->item)) {
+            return false;
+        }
+    }
+    strbuf_append_str(w->out, "]}");
+    return true;
+}
+
+static bool write_enabled(struct writer *w, const char *name _unused_)
+{
+    strbuf_printf(w->out, "{\"enabled\":%s}", auth_is_enabled(w->auth) ? "true" : "false");
+    return true;
+}
+
+/* Writes a slice to the exchange. It begins with the last byte, for v2_json_comma. */
+static bool write_slice(struct v2_request *r)
+{
+    struct plan *p = r->work;
+    struct writer *w = &p->writer;
+    _cleanup_strbuf_ struct strbuf out = {0};
+    bool is_complete;
+
+    strbuf_append_char(&out, w->last != 0 ? (char)w->last : '[');
+    w->out = &out;
+    w->auth = auth_of(r);
+    w->steps = 0;
+    is_complete = p->write(w, p->name);
+    w->out = NULL;
+    w->last = out.data[out.len - 1];
+    segq_append(&r->ex->out, out.data + 1, out.len - 1);
+    return is_complete;
+}
+
+/* A read repeats its call between two slices, since such calls take turns. It begins again if users
+ * or roles have changed. A write must not begin again, so its body is written in one go. */
+static void write_body(struct v2_request *r, const struct store_reply *reply _unused_)
+{
+    struct plan *p = r->work;
+    bool is_complete;
+
+    if (p->writer.last != 0 && p->writer.revision != auth_revision(auth_of(r))) {
+        v2_begin(r);
+        return;
+    }
+    p->writer.revision = auth_revision(auth_of(r));
+    do {
+        is_complete = write_slice(r);
+    } while (!is_complete && p->n > 0);
+    /* Each user repeats its roles, so a list could be far larger than AUTH_BYTES_MAX. */
+    if (r->ex->out.bytes > AUTH_BYTES_MAX / 2) {
+        segq_clear(&r->ex->out);
+        v2_message(
+            r, 500, "auth: The list is too large. Use `decree user list` or `decree role list`.");
+    } else if (is_complete) {
+        v2_reply(r, p->status, BYTES_LITERAL("\n"));
+    } else {
+        v2_call(r, &(struct store_call){.kind = p->read}, false, write_body);
+    }
 }
 
 /* ---- plans ---- */
@@ -201,7 +295,6 @@ static void on_refused(struct v2_request *r, int code)
 static void run(struct v2_request *r, const struct store_reply *reply)
 {
     struct plan *p = r->work;
-    _cleanup_strbuf_ struct strbuf body = {0};
 
     p->done += reply != NULL;
     if (p->done < p->n) {
@@ -215,14 +308,9 @@ static void run(struct v2_request *r, const struct store_reply *reply)
         return;
     }
     if (p->write != NULL) {
-        p->write(&body, auth_of(r), p->name);
-        strbuf_append_char(&body, '\n');
-    }
-    if (is_too_large(&body)) {
-        v2_message(
-            r, 500, "auth: The list is too large. Use `decree user list` or `decree role list`.");
+        write_body(r, NULL);
     } else {
-        v2_reply(r, p->status, strbuf_bytes(&body));
+        v2_reply(r, p->status, (struct bytes){0});
     }
 }
 
@@ -238,6 +326,7 @@ static void begin(struct v2_request *r, enum store_kind read, v2_step next)
         v2_not_allowed(r, "GET");
     } else {
         p->name = (const char *)name.data;
+        p->read = read;
         p->status = 200;
         r->work = p;
         v2_call(r, &(struct store_call){.kind = read}, false, next);

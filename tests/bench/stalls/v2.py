@@ -115,5 +115,13 @@ def case_users(meter):
         names = [field(1, b"u%d" % i) for i in range(n)]
         c.calls("Auth/UserAdd", [name + field(3, field(1, 1)) for name in names])
         c.calls("Auth/UserGrantRole", [name + field(2, b"r") for name in names])
+        ranges = ["/%04da*" % i for i in range(400)]
+        role = {"role": "r", "permissions": {"kv": {"read": ranges, "write": ranges}}}
         with meter.step(f"a list of {n} users with 400 permissions each"):
-            assert len(V2(cluster.members[0]).call("GET", "/v2/auth/users")[1]["users"]) == n
+            users = V2(cluster.members[0]).call("GET", "/v2/auth/users")[1]["users"]
+        assert users == [{"user": u, "roles": [role]} for u in sorted(f"u{i}" for i in range(n))]
+        names = sorted(f"{letter}{i}" for letter in "qs" for i in range(15 * n))
+        c.calls("Auth/RoleAdd", [field(1, name.encode()) for name in names])
+        with meter.step(f"a list of {len(names)} roles"):
+            roles = V2(cluster.members[0]).call("GET", "/v2/auth/roles")[1]["roles"]
+        assert role in roles and [r["role"] for r in roles] == sorted([*names, "r", "root"])
