@@ -1,7 +1,7 @@
 /* The replica on a libuv loop. Callbacks of sockets, timers and the log's thread give it requests,
  * messages, ticks and finished writes, and each of them makes a turn due. The loop's owner calls
  * node_turn before the loop sleeps. The log's thread wakes the loop through an async handle. */
-#include <malloc.h>
+#include "heap_trim.h"
 
 #include "node_impl.h"
 
@@ -71,11 +71,10 @@ static void on_tick(uv_timer_t *timer)
 
 /* ---- giving memory back ---- */
 
-/* Runs in libuv's thread pool, since it can take long. The loop waits only when it needs the part
- * of the heap under trim. */
+/* Runs in libuv's thread pool. */
 static void trim(uv_work_t *work _unused_)
 {
-    (void)malloc_trim(0);
+    heap_trim();
 }
 
 static void on_trimmed(uv_work_t *work, int status _unused_)

@@ -4,7 +4,7 @@ import json
 
 from meter import Grpc, field
 
-from cluster import b64  # pylint: disable=wrong-import-order
+from cluster import b64, rss_mb, until  # pylint: disable=wrong-import-order
 
 ALL = field(1, b"d/") + field(2, b"d0")
 BY_VALUE, BY_MOD = field(5, 1) + field(6, 4), field(5, 2) + field(6, 3)
@@ -144,6 +144,17 @@ def case_upkeep(meter):
             revision = client.put("k", "v")["header"]["revision"]
             client.call("/v3/kv/compaction", {"revision": revision, "physical": True})
             client.call("/v3/maintenance/defragment", {})
+
+
+def case_memory(meter):
+    """The last key keeps the heap from shrinking at its end."""
+    with meter.cluster() as cluster, cluster.members[0].client(60) as client:
+        Grpc(cluster.members[0]).load(keys(3000), bytes(100_000))
+        client.call("/v3/kv/deleterange", {"key": b64("d/"), "range_end": b64(keys(3000)[-1].decode())})
+        revision = client.put("k", "v")["header"]["revision"]
+        with meter.step("300 MB go back to the system"):
+            client.call("/v3/kv/compaction", {"revision": revision})
+            until(30, "the memory has gone back", lambda: rss_mb(cluster.members[0].pid) < 100)
 
 
 def case_metrics(meter):

@@ -1,10 +1,14 @@
 /* A library for LD_PRELOAD. It notes the most CPU time that the main thread has spent between two
  * waits for events. Unlike the time on the clock, that figure does not grow on a busy machine.
+ * A malloc_trim in any thread counts as such a time, since it locks the heap.
  *
- * The file STALL_FILE holds the figure as a 64-bit number of nanoseconds. Its reader may reset it. */
+ * The file STALL_FILE holds the figure as a 64-bit number of nanoseconds. Its reader may reset it.
+ */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <malloc.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <time.h>
@@ -13,7 +17,8 @@
 #include <sys/epoll.h>
 #include <sys/mman.h>
 
-static __thread volatile uint64_t *longest_ns; /* NULL in all other threads */
+static volatile uint64_t *longest_ns;
+static __thread bool is_main;
 static __typeof__(epoll_wait) *real_epoll_wait;
 
 __attribute__((constructor)) static void start(void)
@@ -21,6 +26,7 @@ __attribute__((constructor)) static void start(void)
     const char *path = getenv("STALL_FILE");
     int fd = path != NULL ? open(path, O_RDWR | O_CLOEXEC) : -1;
 
+    is_main = true;
     real_epoll_wait = dlsym(RTLD_NEXT, "epoll_wait");
     longest_ns = mmap(NULL, sizeof(*longest_ns), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (longest_ns == MAP_FAILED) {
@@ -37,18 +43,33 @@ static uint64_t cpu_ns(void)
     return (uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec;
 }
 
-int epoll_wait(int fd, struct epoll_event *events, int n, int timeout_ms)
+static void note(uint64_t since_ns)
 {
-    static uint64_t woke_ns;
-    uint64_t spent_ns;
+    uint64_t spent_ns = cpu_ns() - since_ns;
 
-    if (longest_ns == NULL) {
-        return real_epoll_wait(fd, events, n, timeout_ms);
-    }
-    spent_ns = cpu_ns() - woke_ns;
     if (spent_ns > *longest_ns) {
         *longest_ns = spent_ns;
     }
+}
+
+int malloc_trim(size_t pad)
+{
+    __typeof__(malloc_trim) *real = dlsym(RTLD_NEXT, "malloc_trim");
+    uint64_t begin_ns = cpu_ns();
+    int r = real(pad);
+
+    note(begin_ns);
+    return r;
+}
+
+int epoll_wait(int fd, struct epoll_event *events, int n, int timeout_ms)
+{
+    static uint64_t woke_ns;
+
+    if (!is_main) {
+        return real_epoll_wait(fd, events, n, timeout_ms);
+    }
+    note(woke_ns);
     n = real_epoll_wait(fd, events, n, timeout_ms);
     woke_ns = cpu_ns();
     return n;
