@@ -2,5 +2,9 @@
 decree_library(request SOURCES request.c LIBS decree_base)
 decree_unit_test(request LIBS decree_request)
 
+# The listening sockets, for clients and for members.
+decree_library(acceptor SOURCES acceptor.c LIBS decree_base PkgConfig::UV)
+decree_unit_test(acceptor LIBS decree_acceptor)
+
 # The order of a loop iteration.
 decree_library(before_sleep SOURCES before_sleep.c LIBS PkgConfig::UV)

@@ -177,18 +177,18 @@ static void check_watches(struct api *api)
     }
 }
 
-/* Returns true if newcomers still wait. */
-static bool serve_newcomers(struct api *api)
+/* Returns true if connections still wait. */
+static bool serve_turns(struct api *api)
 {
     struct list *link;
 
-    while ((link = newcomers_next(&api->newcomers)) != NULL) {
-        api->newcomers.turn_ns += conn_take_turn(list_entry(link, struct conn, newcomer));
+    while ((link = conn_turns_next(&api->turns)) != NULL) {
+        api->turns.steps_ns += conn_take_turn(list_entry(link, struct conn, turn));
     }
-    while ((link = newcomers_next_cheap(&api->newcomers)) != NULL) {
-        api->newcomers.cheap_ns += conn_take_turn(list_entry(link, struct conn, newcomer));
+    while ((link = conn_turns_next_cheap(&api->turns)) != NULL) {
+        api->turns.cheap_ns += conn_take_turn(list_entry(link, struct conn, turn));
     }
-    return newcomers_end_turn(&api->newcomers);
+    return conn_turns_end_iteration(&api->turns);
 }
 
 static void note_freed(struct api *api)
@@ -232,9 +232,9 @@ bool api_flush(struct api *api)
     resume_waiting(api);
     note_freed(api);
     watch_streams_resume(api);
-    return serve_newcomers(api) || !list_empty(&api->dirty) || unchecked || has_pages ||
-        has_waits || !list_empty(&api->resuming) || !list_empty(&api->sweeping) ||
-        !list_empty(&api->doubted) || !list_empty(&api->owing);
+    return serve_turns(api) || !list_empty(&api->dirty) || unchecked || has_pages || has_waits ||
+        !list_empty(&api->resuming) || !list_empty(&api->sweeping) || !list_empty(&api->doubted) ||
+        !list_empty(&api->owing);
 }
 
 void api_recheck_certificates(struct api *api)
@@ -298,7 +298,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     list_init(&api->pool);
     list_init(&api->room_waiting);
     backlog_init(&api->backlog);
-    newcomers_init(&api->newcomers);
+    conn_turns_init(&api->turns);
     api->turn_share = REQUESTS_TURN_MAX;
     api->budgets = budgets();
     api->locks = locks_new(store);

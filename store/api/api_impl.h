@@ -10,11 +10,11 @@
 #include "backlog.h"
 #include "budget.h"
 #include "conn.h"
+#include "conn_turns.h"
 #include "exchange.h"
 #include "grpc.h"
 #include "guesses.h"
 #include "log.h"
-#include "newcomers.h"
 #include "password.h"
 
 /* Counters for /metrics. */
@@ -48,7 +48,7 @@ struct api {
     size_t n_calls, n_calling; /* calls in the store; connections with such calls */
     bool shares_calls;         /* connections share CALLS_TOTAL */
     uint64_t company_ms; /* last time when several connections had calls in the store; 0: never */
-    struct newcomers newcomers; /* struct conn.newcomer */
+    struct conn_turns turns; /* struct conn.turn */
     size_t n_unchecked; /* connections to check against changed certificate files, from the first */
     struct deadlines deadlines;
     struct deadline leader_check; /* for leader_streams */

@@ -29,10 +29,9 @@ enum {
        get nothing more. */
     CONN_BYTES_HIGH = 4 * 1024 * 1024,
     CONN_BYTES_LOW = 64 * 1024, /* the same while clients hold half of WAITING_BYTES_MAX */
-    LISTEN_BACKLOG = 1024,
-    /* For handshakes and first requests in an iteration (newcomers.h). A write needs about three
+    /* For handshakes and first requests in an iteration (conn_turns.h). A write needs about three
        iterations. */
-    NEWCOMERS_TURN_US = 250,
+    STEPS_TURN_US = 250,
     /* A read is costly if its bytes take longer than a few requests. Any number of connections may
        have such bytes at once. */
     COSTLY_READ_US = 60,

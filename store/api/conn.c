@@ -92,14 +92,14 @@ static void free_exchanges(struct conn *c, size_t n)
     }
 }
 
-/* After the socket has closed. A connection with many streams takes turns with the newcomers. */
+/* After the socket has closed. A connection with many streams needs several turns. */
 static void conn_free(struct conn *c)
 {
     struct api *api = c->api;
 
     free_exchanges(c, H2_STREAMS_FEW);
     if (!list_empty(&c->exchanges)) {
-        list_add_tail(&api->newcomers.begun, &c->newcomer);
+        list_add_tail(&api->turns.begun, &c->turn);
         return;
     }
     watch_streams_drained(c); /* watches of ended streams may live longer than c */
@@ -140,7 +140,7 @@ void conn_close(struct conn *c)
     deadline_drop(&c->deadline);
     list_del(&c->dirty);
     list_del(&c->room);
-    list_del(&c->newcomer);
+    list_del(&c->turn);
     end_requests(c);
     if (c->budget_id != BUDGET_NOBODY) {
         budget_leave(c->api->budgets, c->budget_id);
@@ -213,7 +213,8 @@ static bool expects_request(const struct conn *c)
 
 void conn_drain(struct conn *c, size_t *left)
 {
-    if (expects_request(c)) {
+    /* Many streams are visited only once. A stream that begins later ends with the process. */
+    if (expects_request(c) || (c->is_draining && h2_has_many_streams(c->h2))) {
         return;
     }
     list_for_each (it, &c->exchanges) {
@@ -227,8 +228,8 @@ void conn_drain(struct conn *c, size_t *left)
             *left -= ex->done;
         }
     }
-    if (c->state == CONN_H2 && !c->is_draining) {
-        c->is_draining = true;
+    if (c->state == CONN_H2 && !c->is_draining && (*left > 0 || !h2_has_many_streams(c->h2))) {
+        c->is_draining = true; /* for a GOAWAY, nghttp2 visits all streams */
         h2_drain(c->h2);
     } else if (c->state == CONN_H1 && !c->is_draining) {
         c->is_draining = true;
@@ -430,13 +431,13 @@ static void linger(struct conn *c)
 /* Waiting requests get the same time as a read with the same requests would. */
 static void catch_up(struct conn *c)
 {
-    struct newcomers *n = &c->api->newcomers;
+    struct conn_turns *n = &c->api->turns;
 
-    if (intake_is_behind(c) && list_empty(&c->newcomer) &&
-        newcomers_let_read(n, &c->newcomer, c->slice_ns)) {
+    if (intake_is_behind(c) && list_empty(&c->turn) &&
+        conn_turns_let_read(n, &c->turn, c->slice_ns)) {
         intake_begin_slice(c);
         intake_catch_up(c);
-        newcomers_count_read(n, intake_end_slice(c), false);
+        conn_turns_count_read(n, intake_end_slice(c), false);
     }
 }
 
@@ -556,13 +557,11 @@ static void on_alloc(uv_handle_t *handle, size_t suggested _unused_, uv_buf_t *r
 {
     struct conn *c = container_of(handle, struct conn, handle);
 
-    if (c->state == CONN_SNIFFING &&
-        !newcomers_admit(&c->api->newcomers, &c->newcomer, c->has_read)) {
+    if (c->state == CONN_SNIFFING && !conn_turns_admit(&c->api->turns, &c->turn, c->has_read)) {
         *ret = uv_buf_init(NULL, 0); /* on_read gets UV_ENOBUFS */
         return;
     }
-    if (c->state != CONN_SNIFFING &&
-        !newcomers_let_read(&c->api->newcomers, &c->newcomer, c->slice_ns)) {
+    if (c->state != CONN_SNIFFING && !conn_turns_let_read(&c->api->turns, &c->turn, c->slice_ns)) {
         *ret = uv_buf_init(NULL, 0);
         return;
     }
@@ -601,15 +600,15 @@ static int receive(struct conn *c, struct bytes b)
     return rc;
 }
 
-/* Thousands of clients may also leave at once, so they take turns with the newcomers. */
+/* Thousands of clients may also leave at once, so they take turns. */
 static void close_in_turn(struct conn *c)
 {
     uint64_t begin_ns = uv_hrtime();
 
     if (c->state >= CONN_FLUSHING || c->state == CONN_SNIFFING ||
-        newcomers_admit(&c->api->newcomers, &c->newcomer, true)) {
+        conn_turns_admit(&c->api->turns, &c->turn, true)) {
         conn_close(c);
-        c->api->newcomers.turn_ns += uv_hrtime() - begin_ns;
+        c->api->turns.steps_ns += uv_hrtime() - begin_ns;
     } else {
         c->has_left = true;
         stop_reading(c);
@@ -679,7 +678,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf _unused_
     }
     intake_begin_slice(c);
     take_read(c, n);
-    newcomers_count_read(&c->api->newcomers, intake_end_slice(c), is_new);
+    conn_turns_count_read(&c->api->turns, intake_end_slice(c), is_new);
 }
 
 /* Reads without libuv, which would serve the sockets in the kernel's order. */
@@ -732,9 +731,9 @@ static bool has_turn(const struct conn *c)
 
 static void update_reading(struct conn *c)
 {
-    bool want = has_turn(c) && (c->h1 == NULL || h1_wants_input(c->h1)) && list_empty(&c->newcomer);
+    bool want = has_turn(c) && (c->h1 == NULL || h1_wants_input(c->h1)) && list_empty(&c->turn);
 
-    if (!has_turn(c) && list_empty(&c->newcomer)) {
+    if (!has_turn(c) && list_empty(&c->turn)) {
         conn_mark_dirty(c); /* conn_flush begins the next share */
     }
     if (want == c->reading) {
@@ -820,7 +819,7 @@ static struct conn *conn_new(struct api *api, bool is_unix)
     list_init(&c->waiting);
     list_init(&c->paused);
     list_init(&c->room);
-    list_init(&c->newcomer);
+    list_init(&c->turn);
     list_init(&c->full_watches);
     deadline_init(&c->deadline, on_deadline);
     list_add_tail(&api->conns, &c->link);

@@ -25,9 +25,9 @@ enum conn_state {
 };
 
 struct conn {
-    struct list link;     /* in api->conns */
-    struct list dirty;    /* in api->dirty until the next conn_flush */
-    struct list newcomer; /* in api->newcomers until its turn */
+    struct list link;  /* in api->conns */
+    struct list dirty; /* in api->dirty until the next conn_flush */
+    struct list turn;  /* in api->turns until its turn */
     struct api *api;
     union {
         uv_handle_t handle;
@@ -45,7 +45,7 @@ struct conn {
     size_t writing;   /* bytes that libuv writes; 0: no write is under way */
     size_t discarded; /* bytes thrown away in CONN_LINGERING */
     bool reading, has_read;
-    bool has_left; /* the client has closed its side; the connection waits in api->newcomers */
+    bool has_left; /* the client has closed its side; the connection waits in api->turns */
     bool is_draining;
     bool has_lost;        /* has lost something in a budget, which is logged once */
     bool busy;            /* the last read shows no large body: the next may bring many requests */
@@ -86,7 +86,7 @@ struct conn {
 /* Accepts a connection from the listener, which serves this part, with TLS or without. Closes it at
  * once if there are too many. */
 void conn_accept(struct api *api, uv_stream_t *listener, enum api_part part, bool is_tls);
-/* The connection has waited in api->newcomers: catches up, reads once, or closes. Returns the
+/* The connection has waited in api->turns: catches up, reads once, or closes. Returns the
  * nanoseconds for that. */
 uint64_t conn_take_turn(struct conn *c);
 /* There is something to write or to submit: conn_flush runs before the loop sleeps. */

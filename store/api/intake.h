@@ -4,7 +4,7 @@
  * store, or too many unread replies. It also waits for time: a few kilobytes may take a millisecond
  * to decode, and a single frame can release hundreds of waiting requests. So requests, and the
  * messages of streams, begin only within a slice of SLICE_US. Each read is a slice, and so is each
- * call of intake_catch_up. newcomers.h limits the slices of all connections in an iteration. */
+ * call of intake_catch_up. conn_turns.h limits the slices of all connections in an iteration. */
 #ifndef DECREE_STORE_API_INTAKE_H
 #define DECREE_STORE_API_INTAKE_H
 

@@ -13,8 +13,6 @@
 
 #include "log.h"
 
-enum { LISTEN_BACKLOG = 64 };
-
 struct peer_in *peer_in_find(const struct peers *p, uint64_t from, enum peer_channel channel)
 {
     list_for_each (it, &p->incoming) {
@@ -393,20 +391,15 @@ static bool make_room(struct peers *p, const char *source)
     return true;
 }
 
-static void in_on_connection(uv_stream_t *stream, int status)
+static void in_on_connection(struct acceptor *a)
 {
-    struct peer_listener *listener = stream->data;
+    struct peer_listener *listener = container_of(a, struct peer_listener, acceptor);
     struct peers *p = listener->peers;
-    struct peer_in *in;
+    struct peer_in *in = xcalloc(1, sizeof(*in));
 
-    if (status < 0) {
-        log_warn("cannot accept a connection from a member: %s", uv_strerror(status));
-        return;
-    }
-    in = xcalloc(1, sizeof(*in));
     in->peers = p;
     in->conn = peer_conn_accept(
-        stream, listener->is_tls ? p->options.tls->server : NULL, &p->open, &in_ops, in);
+        &a->stream, listener->is_tls ? p->options.tls->server : NULL, &p->open, &in_ops, in);
     if (in->conn == NULL) {
         free(in);
         return;
@@ -424,9 +417,9 @@ static void in_on_connection(uv_stream_t *stream, int status)
     p->n_incoming++;
 }
 
-static void in_on_listener_closed(uv_handle_t *h)
+static void in_on_listener_closed(struct acceptor *a)
 {
-    struct peer_listener *listener = h->data;
+    struct peer_listener *listener = container_of(a, struct peer_listener, acceptor);
 
     peer_conn_count_release(&listener->peers->open);
     free(listener);
@@ -435,7 +428,7 @@ static void in_on_listener_closed(uv_handle_t *h)
 void peer_in_unlisten(struct peer_listener *listener)
 {
     list_del(&listener->link);
-    uv_close((uv_handle_t *)&listener->tcp, in_on_listener_closed);
+    acceptor_close(&listener->acceptor);
 }
 
 int peers_listen(struct peers *p, struct bound_socket *socket_consume, struct err *reterr)
@@ -447,15 +440,11 @@ int peers_listen(struct peers *p, struct bound_socket *socket_consume, struct er
     listener->peers = p;
     listener->is_tls = address_is_tls(socket_consume->url);
     decree_assert(!listener->is_tls || p->options.tls != NULL);
-    (void)uv_tcp_init(p->loop, &listener->tcp);
-    listener->tcp.data = listener;
+    listener->acceptor =
+        (struct acceptor){.accept = in_on_connection, .closed = in_on_listener_closed};
     list_add_tail(&p->listeners, &listener->link);
     p->open.n++;
-    err = uv_tcp_open(&listener->tcp, socket_consume->fd);
-    if (err == 0) {
-        socket_consume->fd = -1;
-        err = uv_listen((uv_stream_t *)&listener->tcp, LISTEN_BACKLOG, in_on_connection);
-    }
+    err = acceptor_start(&listener->acceptor, p->loop, socket_consume);
     if (err < 0) {
         peer_in_unlisten(listener);
         (void)err_set(reterr, err, "cannot listen for members on %s: %s", socket_consume->url,

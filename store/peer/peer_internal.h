@@ -3,6 +3,7 @@
 #ifndef DECREE_STORE_PEER_PEER_INTERNAL_H
 #define DECREE_STORE_PEER_PEER_INTERNAL_H
 
+#include "acceptor.h"
 #include "list.h"
 #include "peer.h"
 #include "peer_conn.h"
@@ -69,7 +70,7 @@ struct peer_in {
 struct peer_listener {
     struct list link;
     struct peers *peers;
-    uv_tcp_t tcp;
+    struct acceptor acceptor;
     bool is_tls;
 };
 

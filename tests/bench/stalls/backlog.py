@@ -97,8 +97,11 @@ def case_replies(meter):
 def case_connections(meter):
     with meter.cluster() as cluster:
         member = cluster.members[0]
-        connections = [Grpc(member) for _ in range(meter.size(900))]
-        drain(connections)
+        with meter.step(f"{meter.size(900)} new connections at once"):
+            os.kill(member.pid, signal.SIGSTOP)
+            connections = [Grpc(member) for _ in range(meter.size(900))]
+            os.kill(member.pid, signal.SIGCONT)
+            drain(connections)
         with meter.step(f"{len(connections)} connections with 8 small requests after a pause"):
             os.kill(member.pid, signal.SIGSTOP)
             for c in connections * 8:
