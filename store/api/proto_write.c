@@ -1,7 +1,7 @@
 /* The buffer fills from its end. When it is full, a larger buffer replaces it. */
 #include "proto_write.h"
 
-enum { PBW_MIN = 128, VARINT_MAX = 10, WIRE_BYTES = 2 };
+enum { PBW_MIN = 128, WIRE_BYTES = 2 };
 
 void pbw_init(struct pbw *w, size_t expect)
 {
@@ -20,16 +20,21 @@ struct buf *pbw_take(struct pbw *w, size_t *ret_offset)
     return TAKE_PTR(w->buf);
 }
 
-static uint8_t *reserve(struct pbw *w, size_t n)
+static void grow(struct pbw *w, size_t n)
+{
+    size_t size = pbw_view(w).len;
+    struct buf *bigger = buf_new(MAX((size_t)w->buf->len * 2, size + n + PBW_MIN));
+
+    memcpy(bigger->data + bigger->len - size, w->buf->data + w->at, size);
+    buf_unref(w->buf);
+    w->buf = bigger;
+    w->at = bigger->len - size;
+}
+
+static inline uint8_t *reserve(struct pbw *w, size_t n)
 {
     if (w->at < n) {
-        size_t size = pbw_view(w).len;
-        struct buf *bigger = buf_new(MAX((size_t)w->buf->len * 2, size + n + PBW_MIN));
-
-        memcpy(bigger->data + bigger->len - size, w->buf->data + w->at, size);
-        buf_unref(w->buf);
-        w->buf = bigger;
-        w->at = bigger->len - size;
+        grow(w, n);
     }
     w->at -= n;
     return w->buf->data + w->at;
@@ -52,15 +57,12 @@ void pbw_grpc_prefix(struct pbw *w, size_t len)
 
 void pbw_varint(struct pbw *w, uint64_t v)
 {
-    uint8_t bytes[VARINT_MAX];
-    size_t n = 0;
+    uint8_t *p = reserve(w, (size_t)(63 - __builtin_clzll(v | 1)) / 7 + 1);
 
-    while (v >= 0x80) {
-        bytes[n++] = (uint8_t)(v | 0x80);
-        v >>= 7;
+    for (; v >= 0x80; v >>= 7) {
+        *p++ = (uint8_t)(v | 0x80);
     }
-    bytes[n++] = (uint8_t)v;
-    memcpy(reserve(w, n), bytes, n);
+    *p = (uint8_t)v;
 }
 
 static void tag(struct pbw *w, unsigned field, unsigned wire)

@@ -387,6 +387,17 @@ static void promote_joiner(struct store *s)
     }
 }
 
+static bool has_work(const struct store *s)
+{
+    bool found = !list_empty(&s->membership->waiting) || !list_empty(&s->membership->asking);
+
+    decree_assert(replica_leads(s));
+    for (size_t i = 0; i < s->members.n; i++) {
+        found = found || s->members.list[i].joining;
+    }
+    return found || s->membership->asked_for_joiners;
+}
+
 static void begin_next(struct store *s)
 {
     struct membership *x = s->membership;
@@ -467,7 +478,9 @@ void membership_step(struct store *s)
 
     decree_assert(s->membership->entry.index != 0 || list_empty(&s->membership->flying));
     if (replica_leads(s)) {
-        begin_next(s);
+        if (has_work(s)) {
+            begin_next(s);
+        }
         return;
     }
     ask_later(s->membership);
