@@ -211,25 +211,34 @@ static bool expects_request(const struct conn *c)
         list_empty(&c->exchanges) && uv_now(c->api->loop) < quiet_since_ms + patience_ms;
 }
 
-void conn_drain(struct conn *c, size_t *left)
+/* Ends up to *left streams, and subtracts them. */
+static void stop_streams(struct conn *c, size_t *left)
 {
-    /* Many streams are visited only once. A stream that begins later ends with the process. */
-    if (expects_request(c) || (c->is_draining && h2_has_many_streams(c->h2))) {
-        return;
-    }
     list_for_each (it, &c->exchanges) {
         struct exchange *ex = list_entry(it, struct exchange, link);
 
         if (*left == 0) {
-            break;
+            return;
         }
         if (!ex->done && ex->service != NULL && ex->service->stop != NULL) {
             ex->service->stop(ex);
             *left -= ex->done;
         }
     }
-    if (c->state == CONN_H2 && !c->is_draining && (*left > 0 || !h2_has_many_streams(c->h2))) {
-        c->is_draining = true; /* for a GOAWAY, nghttp2 visits all streams */
+    c->drained_ms = uv_now(c->api->loop);
+}
+
+void conn_drain(struct conn *c, size_t *left)
+{
+    /* Each visit of many streams takes time, also that of nghttp2 for a GOAWAY. */
+    if (expects_request(c) ||
+        (h2_has_many_streams(c->h2) &&
+            (*left == 0 || uv_now(c->api->loop) < c->drained_ms + STOP_QUIET_MS))) {
+        return;
+    }
+    stop_streams(c, left);
+    if (c->state == CONN_H2 && !c->is_draining) {
+        c->is_draining = true;
         h2_drain(c->h2);
     } else if (c->state == CONN_H1 && !c->is_draining) {
         c->is_draining = true;

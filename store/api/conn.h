@@ -47,6 +47,7 @@ struct conn {
     bool reading, has_read;
     bool has_left; /* the client has closed its side; the connection waits in api->turns */
     bool is_draining;
+    uint64_t drained_ms;  /* uv_now at the end of the last visit of all streams by conn_drain */
     bool has_lost;        /* has lost something in a budget, which is logged once */
     bool busy;            /* the last read shows no large body: the next may bring many requests */
     size_t turn_requests; /* requests begun in this iteration */

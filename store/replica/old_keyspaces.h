@@ -1,6 +1,6 @@
 /* Keyspaces that are not needed any more: a snapshot has replaced them, or they are the loaded part
  * of a snapshot that was refused. Their watchers move to the current keyspace, and then they are
- * freed. Both happens in slices. */
+ * freed. Both happen in slices. */
 #ifndef DECREE_STORE_REPLICA_OLD_KEYSPACES_H
 #define DECREE_STORE_REPLICA_OLD_KEYSPACES_H
 

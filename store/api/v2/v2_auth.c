@@ -13,7 +13,13 @@
 #include "rpc_impl.h"
 #include "v2_impl.h"
 
-enum { SLICE_STEPS = 2000, SLICE_BYTES = 128 * 1024 };
+enum {
+    SLICE_STEPS = 2000,
+    SLICE_BYTES = 128 * 1024,
+    SLICED_MS = 3000,
+    /* Each user repeats its roles, so a list could be far larger than AUTH_BYTES_MAX. */
+    BODY_BYTES_MAX = AUTH_BYTES_MAX / 2,
+};
 enum { ITEMS_MAX = 64 /* in a list of roles or patterns */, CHANGES_MAX = 4 * ITEMS_MAX + 2 };
 
 /* A body is written in slices. The indexes say where the next slice goes on. */
@@ -237,10 +243,12 @@ static bool write_slice(struct v2_request *r)
 }
 
 /* A read repeats its call between two slices, since such calls take turns. It begins again if users
- * or roles have changed. A write must not begin again, so its body is written in one go. */
+ * or roles have changed. Two bodies are written in one go: that of a write, which must not begin
+ * again, and that of a read which has taken more than SLICED_MS. */
 static void write_body(struct v2_request *r, const struct store_reply *reply _unused_)
 {
     struct plan *p = r->work;
+    bool is_late = uv_now(r->ex->api->loop) + V2_ATTEMPTS_MS > r->give_up_ms + SLICED_MS;
     bool is_complete;
 
     if (p->writer.last != 0 && p->writer.revision != auth_revision(auth_of(r))) {
@@ -250,9 +258,8 @@ static void write_body(struct v2_request *r, const struct store_reply *reply _un
     p->writer.revision = auth_revision(auth_of(r));
     do {
         is_complete = write_slice(r);
-    } while (!is_complete && p->n > 0);
-    /* Each user repeats its roles, so a list could be far larger than AUTH_BYTES_MAX. */
-    if (r->ex->out.bytes > AUTH_BYTES_MAX / 2) {
+    } while (!is_complete && (p->n > 0 || is_late) && r->ex->out.bytes <= BODY_BYTES_MAX);
+    if (r->ex->out.bytes > BODY_BYTES_MAX) {
         segq_clear(&r->ex->out);
         v2_message(
             r, 500, "auth: The list is too large. Use `decree user list` or `decree role list`.");
