@@ -251,6 +251,15 @@ void v2_call(struct v2_request *r, const struct store_call *call, bool is_checke
     store_submit(r->ex->api->store, c);
 }
 
+void v2_yield(struct v2_request *r, v2_step next)
+{
+    /* Any read comes back in a later turn. */
+    struct store_call call = {
+        .kind = STORE_RANGE, .range = {.key = BYTES_LITERAL("/"), .serializable = true}};
+
+    v2_call(r, &call, true, next);
+}
+
 void v2_begin(struct v2_request *r)
 {
     struct exchange *ex = r->ex;

@@ -16,7 +16,7 @@
 enum {
     SLICE_STEPS = 2000,
     SLICE_BYTES = 128 * 1024,
-    SLICED_MS = 3000,
+    SLICED_MS = 1000,
     /* Each user repeats its roles, so a list could be far larger than AUTH_BYTES_MAX. */
     BODY_BYTES_MAX = AUTH_BYTES_MAX / 2,
 };
@@ -35,8 +35,7 @@ struct writer {
 };
 
 struct plan {
-    const char *name;     /* from the URL; "": the list */
-    enum store_kind read; /* checks the rights, and makes the request linearizable */
+    const char *name; /* from the URL; "": the list */
     struct auth_change changes[CHANGES_MAX];
     size_t n, done;
     struct auth_change *needs_hash;
@@ -242,9 +241,8 @@ static bool write_slice(struct v2_request *r)
     return is_complete;
 }
 
-/* A read repeats its call between two slices, since such calls take turns. It begins again if users
- * or roles have changed. Two bodies are written in one go: that of a write, which must not begin
- * again, and that of a read which has taken more than SLICED_MS. */
+/* A read begins again if users or roles change between two slices. Two bodies are written in one
+ * go: that of a write, which must not begin again, and that of a read after SLICED_MS. */
 static void write_body(struct v2_request *r, const struct store_reply *reply _unused_)
 {
     struct plan *p = r->work;
@@ -266,7 +264,7 @@ static void write_body(struct v2_request *r, const struct store_reply *reply _un
     } else if (is_complete) {
         v2_reply(r, p->status, BYTES_LITERAL("\n"));
     } else {
-        v2_call(r, &(struct store_call){.kind = p->read}, false, write_body);
+        v2_yield(r, write_body);
     }
 }
 
@@ -333,7 +331,6 @@ static void begin(struct v2_request *r, enum store_kind read, v2_step next)
         v2_not_allowed(r, "GET");
     } else {
         p->name = (const char *)name.data;
-        p->read = read;
         p->status = 200;
         r->work = p;
         v2_call(r, &(struct store_call){.kind = read}, false, next);

@@ -77,6 +77,8 @@ struct v2_request {
 void v2_begin(struct v2_request *r);
 /* Submits the call for the user. With is_checked the caller has checked the rights itself. */
 void v2_call(struct v2_request *r, const struct store_call *call, bool is_checked, v2_step next);
+/* Goes on in a later turn. */
+void v2_yield(struct v2_request *r, v2_step next);
 /* Counts the request's memory. False: it was too much, and the request has ended. */
 bool v2_count(struct v2_request *r);
 void v2_set_headers(struct v2_request *r, int status);

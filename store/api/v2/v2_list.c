@@ -202,9 +202,7 @@ static void on_lease(struct v2_request *r, const struct store_reply *reply)
 
 static void write_slice(struct v2_request *r, const struct store_reply *reply _unused_)
 {
-    /* Any read comes back in a later turn. */
-    struct store_call call = {
-        .kind = STORE_RANGE, .range = {.key = BYTES_LITERAL("/"), .serializable = true}};
+    int64_t lease = 0; /* to ask for */
     struct listing *l = r->work;
     _cleanup_strbuf_ struct strbuf out = {0};
     uint64_t now_ms = clock_wall_ms();
@@ -217,8 +215,7 @@ static void write_slice(struct v2_request *r, const struct store_reply *reply _u
             n->end_ms = l->lease_end_ms;
         } else if (needs_lease && l->n_leases++ < LEASES_MAX &&
             store_has_leader(r->ex->api->store)) {
-            l->lease = n->lease;
-            call = (struct store_call){.kind = STORE_LEASE_TTL, .lease_ttl = {.id = n->lease}};
+            lease = l->lease = n->lease;
             break;
         }
         l->next = write_entry(&out, l->next, now_ms);
@@ -226,8 +223,11 @@ static void write_slice(struct v2_request *r, const struct store_reply *reply _u
     segq_append(&r->ex->out, out.data, out.len);
     if (l->next == NULL) {
         v2_reply(r, 200, BYTES_LITERAL("}\n"));
+    } else if (lease != 0) {
+        v2_call(r, &(struct store_call){.kind = STORE_LEASE_TTL, .lease_ttl = {.id = lease}}, true,
+            on_lease);
     } else {
-        v2_call(r, &call, true, call.kind == STORE_LEASE_TTL ? on_lease : write_slice);
+        v2_yield(r, write_slice);
     }
 }
 
