@@ -92,3 +92,10 @@ char *xasprintf(const char *fmt, ...)
     va_end(ap);
     return s;
 }
+
+void alloc_sort_freed(void)
+{
+    void *volatile p = malloc(2048); /* too large for the thread's cache */
+
+    free(p);
+}

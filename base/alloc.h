@@ -26,5 +26,9 @@ void *xmemdup(const void *p, size_t n);
 /* The caller frees the string. */
 _printf_(1, 2) char *xasprintf(const char *fmt, ...);
 _printf_(1, 0) char *xvasprintf(const char *fmt, va_list ap);
+/* For code that frees much and allocates nothing: call it after each slice. glibc sorts freed
+ * blocks by size only in the next malloc, up to 10,000 at once, and each may take 10 microseconds.
+ */
+void alloc_sort_freed(void);
 
 #endif

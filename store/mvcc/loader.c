@@ -65,6 +65,7 @@ struct mvcc *mvcc_loader_abandon(struct mvcc_loader *l_consume)
 
 struct mvcc_loader *mvcc_loader_free(struct mvcc_loader *l)
 {
+    decree_assert(l == NULL || l->pass <= PASS_DONE);
     mvcc_free(l != NULL ? mvcc_loader_abandon(l) : NULL);
     return NULL;
 }

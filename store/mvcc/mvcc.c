@@ -17,10 +17,19 @@ struct mvcc *mvcc_new(void)
     return m;
 }
 
-/* Frees a version or a lease. False: none was left. */
-static bool free_record(struct mvcc *m)
+/* The allocator needs time to sort in a large block, so a large version counts as several records.
+ */
+static size_t weight_of(const struct version *v)
+{
+    decree_assert(v->mod > 1);
+    return 1 + MIN(version_bytes(v) / 1024, (size_t)15);
+}
+
+/* Frees a version or a lease, and returns its weight. 0: none was left. */
+static size_t free_record(struct mvcc *m)
 {
     struct version *v = m->unfreed != NULL ? m->unfreed : index_dismantle(&m->index);
+    size_t weight = v != NULL ? weight_of(v) : 0;
 
     if (v == NULL) {
         return lease_table_dismantle(&m->leases);
@@ -28,17 +37,17 @@ static bool free_record(struct mvcc *m)
     decree_assert(v->prev == NULL || v->prev->superseded);
     m->unfreed = v->prev;
     version_free(v);
-    return true;
+    return weight;
 }
 
 struct mvcc *mvcc_free_step(struct mvcc *m, size_t records)
 {
     decree_assert(m->scans == 0 && list_empty(&m->readers));
-    for (size_t i = 0; i < records; i++) {
+    for (size_t weight = 0; records > 0; records -= MIN(records, weight)) {
         if (m->history.begin < m->history.end) {
             history_pop(&m->history);
         }
-        if (!free_record(m)) {
+        if ((weight = free_record(m)) == 0) {
             watch_hub_deinit(&m->hub);
             history_deinit(&m->history);
             lease_table_deinit(&m->leases);
@@ -51,7 +60,9 @@ struct mvcc *mvcc_free_step(struct mvcc *m, size_t records)
 
 struct mvcc *mvcc_free(struct mvcc *m)
 {
-    return m != NULL ? mvcc_free_step(m, SIZE_MAX) : NULL;
+    m = m != NULL ? mvcc_free_step(m, SIZE_MAX) : NULL;
+    decree_assert(m == NULL);
+    return NULL;
 }
 
 void keyspace_check(const struct mvcc *m)
@@ -141,7 +152,8 @@ static void free_version(struct mvcc *m, struct version *v)
     version_free(v);
 }
 
-/* If v is a change of the compacted revision, other versions of the same revision stay. */
+/* If v is a change of the compacted revision, other versions of the same revision stay. Returns the
+ * weight of the freed versions. */
 static size_t free_older(struct mvcc *m, struct version *v)
 {
     size_t n = 0;
@@ -151,8 +163,8 @@ static size_t free_older(struct mvcc *m, struct version *v)
         struct version *old = v->prev;
 
         v->prev = old->prev;
+        n += weight_of(old);
         free_version(m, old);
-        n++;
     }
     return n;
 }

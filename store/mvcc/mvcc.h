@@ -16,8 +16,8 @@ struct mvcc;
 
 struct mvcc *mvcc_new(void);
 struct mvcc *mvcc_free(struct mvcc *m);
-/* Frees up to `records` versions or leases. Returns NULL when m is gone. Until then m is only good
- * for these two functions. */
+/* Frees about `records` small versions or leases. Returns NULL when m is gone. Until then m is only
+ * good for these two functions. */
 struct mvcc *mvcc_free_step(struct mvcc *m, size_t records);
 
 /* The newest revision (1 before the first write) and the newest compacted revision (0 = none). */
@@ -115,7 +115,7 @@ struct mvcc_reader *mvcc_reader_close(struct mvcc_reader *x);
 /* Makes revisions below `revision` unreadable from now on. DECREE_ECOMPACTED, DECREE_EFUTURE_REV.
  */
 int mvcc_compact(struct mvcc *m, int64_t revision);
-/* Frees about `records` versions that compaction made unreachable; true while more are left.
+/* Frees about `records` small versions that compaction made unreachable; true while more are left.
  * Returns false without freeing while a snapshot or hasher is open, or while a range is read at an
  * older revision. Changes that mvcc_watch_deliver still owes to synced watchers stay.
  */

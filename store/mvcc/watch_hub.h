@@ -26,7 +26,7 @@ enum {
     WATCH_INDEX_STEPS = 8,  /* for a group to leave or enter a large index */
 };
 
-/* What the hub owes to the members of a group that fell behind: they were in time themselves. */
+/* The revisions owed to the members of a detached group: they were in time themselves. */
 struct watch_debt {
     int64_t revision;  /* the last that the group has missed */
     uint64_t replayed; /* hub.replayed at that moment */

@@ -27,7 +27,7 @@ enum {
     QUEUE_TIMES = 32,
     QUEUED_TIMES = 64,
     LATE_TIMES = 128,
-    /* The largest txn, and the values that it replaces. */
+    /* The largest txn, with the replaced values. */
     REVISION_BYTES_MAX = 2 * REQUEST_BYTES_MAX,
     QUEUE_BYTES_MAX = 4 * REVISION_BYTES_MAX,
 };

@@ -18,7 +18,7 @@ enum {
     SCRATCH_KEPT = 16384,   /* a larger array of events is freed after the delivery */
 };
 
-/* The history that a watcher reads in one piece. Its events are hub.events. */
+/* A piece of the history for a watcher. Its events are hub.events. */
 struct slice {
     size_t matched;
     size_t bytes;     /* of keys and values of the matches */

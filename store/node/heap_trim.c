@@ -12,6 +12,8 @@
 
 #include <sys/mman.h>
 
+#include "alloc.h"
+
 enum {
     BLOCK_BYTES_MAX = 1 << 20,
     SIZE_STEPS =
@@ -58,5 +60,6 @@ void heap_trim(void)
     while ((b = taken) != NULL) {
         taken = b->next;
         free(b);
+        alloc_sort_freed();
     }
 }

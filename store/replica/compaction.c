@@ -68,6 +68,7 @@ static bool turn(struct store *s)
         return false;
     }
     k->due = mvcc_compact_step(s->mvcc, BUGGIFY("compact_slice_short") ? 1 : SLICE_RECORDS);
+    alloc_sort_freed();
     if (!k->due) {
         answer_waiting(s);
         if (mvcc_compact_done(s->mvcc) == mvcc_compacted(s->mvcc)) {

@@ -33,9 +33,12 @@ static bool turn(struct store *s)
 
         x->n_deserted += !mvcc_watch_move(x->all[x->n_deserted], s->mvcc, steps);
         watches_deliver(s);
-    } else if (x->n > 0 && mvcc_free_step(x->all[x->n - 1], FREE_SLICE_RECORDS) == NULL) {
-        x->n_deserted = --x->n;
-        s->env->memory_freed(s->env->data);
+    } else if (x->n > 0) {
+        if (mvcc_free_step(x->all[x->n - 1], FREE_SLICE_RECORDS) == NULL) {
+            x->n_deserted = --x->n;
+            s->env->memory_freed(s->env->data);
+        }
+        alloc_sort_freed();
     }
     return x->n > 0;
 }

@@ -157,6 +157,20 @@ def case_memory(meter):
             until(30, "the memory has gone back", lambda: rss_mb(cluster.members[0].pid) < 100)
 
 
+def case_holes(meter):
+    """The allocator sorts free blocks by size, and here all sizes differ."""
+    names = keys(meter.size(30_000))
+    with meter.cluster() as cluster, cluster.members[0].client(60) as client:
+        c = Grpc(cluster.members[0])
+        c.calls("KV/Put", [field(1, k) + field(2, bytes(8000 + i * 7919 % 40_000))
+                           for i, k in enumerate(names)])
+        c.calls("KV/DeleteRange", [field(1, k) for k in names[::2]])
+        revision = client.put("k", "v")["header"]["revision"]
+        with meter.step(f"a compaction of {len(names) // 2} values of 8 to 48 KB between others"):
+            client.call("/v3/kv/compaction", {"revision": revision, "physical": True})
+            client.put("k", "v" * 5000)
+
+
 def case_metrics(meter):
     n = meter.size(10_000)
     record = json.dumps({"host": "h", "version": "1.0.0", "states": {"ok": 5}}).encode()
