@@ -56,12 +56,6 @@ struct version *index_dismantle(struct index *x)
     return v;
 }
 
-void index_deinit(struct index *x)
-{
-    while (index_dismantle(x) != NULL) {}
-    decree_assert(x->root == NULL);
-}
-
 /* ---- reading ---- */
 
 static uint64_t bits_below(size_t i)

@@ -34,9 +34,8 @@ struct index {
     uint64_t live;
 };
 
-void index_deinit(struct index *x);
 /* Frees the index in steps: returns the version of the last key, and NULL at the end. Meanwhile
- * nothing else but index_deinit may be called. */
+ * nothing else may be called. */
 struct version *index_dismantle(struct index *x);
 
 /* The newest version of key, perhaps a tombstone, or NULL. */

@@ -17,8 +17,7 @@ struct mvcc *mvcc_new(void)
     return m;
 }
 
-/* The allocator needs time to sort in a large block, so a large version counts as several records.
- */
+/* A large version counts as several records: see alloc_sort_freed. */
 static size_t weight_of(const struct version *v)
 {
     decree_assert(v->mod > 1);

@@ -16,8 +16,8 @@
 
 enum {
     BLOCK_BYTES_MAX = 1 << 20,
-    SIZE_STEPS =
-        32, /* each size is smaller by this part, so a block fills nearly all of its hole */
+    /* Each size is smaller by this part, so a block fills nearly all of its hole. */
+    SIZE_STEPS = 32,
 };
 
 extern char end; /* of the program's data: the heap comes behind it. See end(3) */

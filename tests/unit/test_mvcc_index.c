@@ -34,7 +34,7 @@ static void make_keys(void)
 
 static void free_keys(struct index *x)
 {
-    index_deinit(x);
+    while (index_dismantle(x) != NULL) {}
     for (int i = 0; i < KEYS; i++) {
         version_free(held[i]);
         free((void *)(uintptr_t)keys[i].data);
