@@ -8,7 +8,7 @@
  * Commands:
  *
  *   cluster N [KEY=VALUE...] N members; keys: learners=3,4 outside=5 (begin empty), and the options
- *                            election window window-bytes append-bytes uncommitted
+ *                            election window window-bytes append-bytes entry-bytes uncommitted
  *   tick N [COUNT]           campaign N         transfer N M       read N [COUNT]
  *   propose N VALUE...       conf N 1,2,3l      unreachable N M    link-lost N M
  *   ask-all N                status then names the members that have answered since
@@ -167,6 +167,7 @@ static void set_option(struct script *x, struct raft_options *o, const char *wor
         {"window", NULL, &o->inflight_msgs_max},
         {"window-bytes", &o->inflight_bytes_max, NULL},
         {"append-bytes", &o->append_bytes_max, NULL},
+        {"entry-bytes", &o->entry_bytes_min, NULL},
         {"uncommitted", &o->uncommitted_bytes_max, NULL},
     };
 

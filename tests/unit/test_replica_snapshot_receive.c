@@ -596,7 +596,7 @@ TEST(receive, a_member_can_stop_during_the_sort)
     start_while_sorting(&s);
     sim_stop(&s, 0);
     sim_start(&s, 0);
-    assert_true(keys(&s) == 0 || keys(&s) == MANY_KEYS);
+    assert_int_equal(keys(&s), 0); /* a snapshot must not be durable before its last check */
     sim_deinit(&s);
 }
 

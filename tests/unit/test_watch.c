@@ -395,6 +395,7 @@ TEST(watch, watchers_catch_up_in_slices_and_in_turn)
     mvcc_watch_add(f.m, &point.w);
     while (mvcc_watch_deliver(f.m, STEPS)) {
         turns++;
+        assert_false(mvcc_watch_is_synced(f.m, &range.w) && mvcc_watch_is_synced(f.m, &point.w));
         assert_in_range(range.w.next_revision + STEPS - point.w.next_revision, 0, 2 * STEPS);
     }
     assert_in_range(turns, 8, 12);
