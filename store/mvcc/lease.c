@@ -28,6 +28,7 @@ bool lease_table_dismantle(struct lease_table *t)
         return false;
     }
     list_del(first);
+    decree_assert(t->all.next != first);
     free(list_entry(first, struct lease, link));
     return true;
 }

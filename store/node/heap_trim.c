@@ -30,6 +30,7 @@ struct block {
 static struct block *take_block(size_t size, uintptr_t heap_end, size_t page)
 {
     char *p = malloc(size);
+    /* cppcheck-suppress uninitdata ; only the address is read */
     size_t kept = page - ((uintptr_t)p + sizeof(struct block)) % page + sizeof(struct block);
 
     if ((uintptr_t)p < (uintptr_t)&end || (uintptr_t)p + size > heap_end) {
