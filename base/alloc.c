@@ -95,7 +95,9 @@ char *xasprintf(const char *fmt, ...)
 
 void alloc_sort_freed(void)
 {
-    void *volatile p = malloc(2048); /* too large for the thread's cache */
+    /* Too large for the thread's cache. The size changes, since the sort ends at an exact fit. */
+    static _Thread_local size_t calls;
+    void *volatile p = malloc(2048 + 16 * (calls++ % 256));
 
     free(p);
 }

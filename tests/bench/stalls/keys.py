@@ -158,15 +158,16 @@ def case_memory(meter):
 
 
 def case_holes(meter):
-    """The allocator sorts free blocks by size, and here all sizes differ."""
+    """The allocator sorts free blocks by size, and here all sizes differ. Some are those which
+    alloc_sort_freed asks for."""
     names = keys(meter.size(30_000))
     with meter.cluster() as cluster, cluster.members[0].client(60) as client:
         c = Grpc(cluster.members[0])
-        c.calls("KV/Put", [field(1, k) + field(2, bytes(8000 + i * 7919 % 40_000))
-                           for i, k in enumerate(names)])
+        sizes = (8000 + i * 7919 % 40_000 if i % 8 else 1950 + i // 8 % 100 for i in range(len(names)))
+        c.calls("KV/Put", [field(1, k) + field(2, bytes(size)) for k, size in zip(names, sizes)])
         c.calls("KV/DeleteRange", [field(1, k) for k in names[::2]])
         revision = client.put("k", "v")["header"]["revision"]
-        with meter.step(f"a compaction of {len(names) // 2} values of 8 to 48 KB between others"):
+        with meter.step(f"a compaction of {len(names) // 2} values of 2 to 48 KB between others"):
             client.call("/v3/kv/compaction", {"revision": revision, "physical": True})
             client.put("k", "v" * 5000)
 
