@@ -221,6 +221,8 @@ struct store_call {
     store_part_cb part;
     void *data;        /* for the callbacks */
     const void *owner; /* costly reads of different owners get equal shares; not dereferenced */
+    /* STORE_RANGE: cb does a slice of the owner's long work. A turn answers one such call. */
+    bool is_slice;
 
     /* ---- set by the store ---- */
     struct list link_;      /* in the list for its state */

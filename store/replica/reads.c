@@ -3,6 +3,7 @@
  *     released --keys--> ready --some in each turn--> answered, or read in slices (large_read.c,
  *         |--members, alarms, status--> answered at once                            read_txn.c)
  *         |--the list of leases--> lease_list.c
+ *         |--slices of a caller's long work--> slices --one in each turn--> answered
  *         `--large txns, users, roles--> costly --one at a time--> the same
  *
  * All other work waits while a txn is answered. So a txn that took many turns is followed by as
@@ -24,7 +25,7 @@ enum { COST_KEYS = 10 /* the least cost of a read, in keys */ };
 
 struct reads {
     struct list ready;
-    struct call_queue costly;
+    struct call_queue costly, slices;
     bool has_closed;     /* the last read has closed the keyspace beyond its turn */
     uint64_t rest_turns; /* before the next large txn */
 };
@@ -36,6 +37,7 @@ static void init(struct store *s)
     decree_assert(s->raft == NULL);
     list_init(&s->reads->ready);
     call_queue_init(&s->reads->costly);
+    call_queue_init(&s->reads->slices);
 }
 
 static void answer_status(const struct store *s, struct store_status_reply *ret)
@@ -127,6 +129,8 @@ void reads_serve(struct store *s, struct store_call *c)
     decree_assert(!list_empty(&c->link_));
     if (is_costly(s, c)) {
         call_queue_add(s, &s->reads->costly, c);
+    } else if (c->is_slice) {
+        call_queue_add(s, &s->reads->slices, c);
     } else if (c->kind == STORE_LEASE_LIST) {
         lease_list_add(s, c);
     } else if (reads_keys || s->closed) {
@@ -211,11 +215,15 @@ static bool turn(struct store *s)
         serve(s, c);
         replica_count_read(s, COST_KEYS, 0);
     }
+    if (!s->closed && !call_queue_is_empty(&r->slices)) {
+        serve(s, call_queue_next(&r->slices));
+    }
     if (!s->closed) {
         serve_costly(s);
     }
     r->has_closed = s->closed;
-    if (!list_empty(&r->ready) || !call_queue_is_empty(&r->costly)) {
+    if (!list_empty(&r->ready) || !call_queue_is_empty(&r->costly) ||
+        !call_queue_is_empty(&r->slices)) {
         replica_mark(s);
     }
     return false;
@@ -225,6 +233,7 @@ static void deinit(struct store *s)
 {
     decree_assert(list_empty(&s->reads->ready));
     call_queue_deinit(&s->reads->costly);
+    call_queue_deinit(&s->reads->slices);
 }
 
 const struct replica_part reads_part = {

@@ -10,11 +10,13 @@ import random
 import re
 import signal
 import socket
+import ssl
 import subprocess
+import threading
 import unittest
 
 from cluster import Cluster, b64, decree, unb64, until
-from secure import Lab, flags
+from secure import Agent, Lab, flags
 from v2_client import V2
 
 OPTIONS = ["--enable-v2", "--bcrypt-cost=4"]
@@ -297,6 +299,56 @@ class Extremes(OneMember):
         self.assertEqual(v2.code("DELETE", "/q", recursive=True), 0)
 
 
+class LongLists(OneMember):
+    """Each user repeats the permissions of its roles, so these lists need many slices."""
+
+    def setUp(self):
+        super().setUp()
+        self.v3.call("/v3/auth/role/add", {"name": "r"})
+        for i in range(400):
+            self.grant(f"/{i:04}")
+        self.names = [f"u{i:03}" for i in range(100)]
+        for name in self.names:
+            self.v3.call("/v3/auth/user/add", {"name": name, "options": {"no_password": True}})
+            self.v3.call("/v3/auth/user/grant", {"user": name, "role": "r"})
+
+    def grant(self, key):
+        self.v3.call("/v3/auth/role/grant",
+                     {"name": "r", "perm": {"permType": "READWRITE", "key": b64(key)}})
+
+    def test_a_list_shows_one_moment_while_roles_change(self):
+        def change():
+            for i in itertools.takewhile(lambda _: not done.is_set(), itertools.count()):
+                self.grant(f"/-{i}")
+                if i > 0:
+                    self.v3.call("/v3/auth/role/revoke", {"role": "r", "key": b64(f"/-{i - 1}")})
+
+        done, moments = threading.Event(), set()
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            changing = pool.submit(change)
+            try:
+                for _ in range(10):
+                    status, answer = self.v2.call("GET", "/v2/auth/users")
+                    self.assertEqual(status, 200, answer)
+                    self.assertEqual([user["user"] for user in answer["users"]], self.names)
+                    rights = {tuple(user["roles"][0]["permissions"]["kv"][right])
+                              for user in answer["users"] for right in ("read", "write")}
+                    self.assertEqual(len(rights), 1)
+                    moments |= rights
+            finally:
+                done.set()
+        changing.result()
+        self.assertGreater(len(moments), 1)
+
+    def test_a_list_that_is_too_large_says_what_to_do(self):
+        for i in range(20):
+            self.grant(f"/long/{i}" + "k" * 4000)
+        status, answer = self.v2.call("GET", "/v2/auth/users")
+        self.assertEqual(status, 500)
+        self.assertIn("decree user list", answer["message"])
+        self.assertEqual(self.v2.call("GET", "/v2/auth/users/u000")[0], 200)
+
+
 class Rights(OneMember):
     def setUp(self):
         super().setUp()
@@ -422,6 +474,26 @@ class OwnAuthority(unittest.TestCase):
                 ["curl", "-so", "/dev/null", "-w", "%{http_code}", "--noproxy", "*", "-X", verb,
                  *flags(member.file("")), "-H", "Content-Type: application/json", "-d", plain,
                  f"{member.url}/v2/{path}"], text=True, timeout=60), status, (verb, path))
+
+    def test_a_list_shows_one_moment_while_hosts_join(self):
+        """A join adds a user, but keeps the revision of the rights."""
+        lab = self.enterContext(Lab(1, OPTIONS))
+        member, = lab.found()
+        token = member.token("--agent", "--read", ",".join(f"/{i}{'k' * 200}/" for i in range(32)))
+        names = [f"web{i:02}" for i in range(20)]
+        context = ssl.create_default_context(cafile=member.file("ca.crt"))
+        context.load_cert_chain(member.file("own.crt"), member.file("own.key"))
+        v2 = V2(member)
+        v2.connection = http.client.HTTPSConnection(member.host, member.client_port, context=context)
+        for n in range(1, len(names) + 1):
+            agent = Agent(lab, names[-n]).start("--join", token)
+            hosts = []
+            while len(hosts) < n:
+                self.assertIsNone(agent.process.poll())
+                hosts = [u for u in v2.call("GET", "/v2/auth/users")[1]["users"] if u["user"] != "root"]
+                self.assertEqual([u["user"] for u in hosts],
+                                 ["host:" + name for name in names[len(names) - len(hosts):]])
+            agent.process.kill()
 
 
 class ThreeMembers(unittest.TestCase):

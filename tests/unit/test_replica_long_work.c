@@ -275,6 +275,31 @@ TEST(long_work, owners_of_large_txns_take_turns)
     sim_deinit(&s);
 }
 
+TEST(long_work, a_turn_answers_one_slice_and_their_owners_take_turns)
+{
+    struct sim_call slices[4], get = get_one();
+    struct sim s;
+    size_t leader;
+
+    start(&s, 1, &leader);
+    get.call.range.serializable = true;
+    for (size_t i = 0; i < ARRAY_SIZE(slices); i++) {
+        slices[i] = get;
+        slices[i].call.is_slice = true;
+        slices[i].call.owner = i < 3 ? slices : NULL;
+        sim_submit(&s, leader, &slices[i]);
+    }
+    sim_submit(&s, leader, &get);
+    while (!slices[3].done) {
+        assert_true(sim_round(&s));
+    }
+    assert_true(get.done && slices[0].done);
+    assert_false(slices[1].done);
+    sim_settle(&s);
+    assert_true(slices[2].done);
+    sim_deinit(&s);
+}
+
 TEST(long_work, a_cancelled_delete_still_deletes_all_keys)
 {
     struct big b = {.cancel_at = 2};
@@ -501,6 +526,7 @@ TEST_MAIN(UNIT(long_work, a_pile_of_calls_is_answered_in_slices),
     UNIT(long_work, small_reads_go_before_large_txns),
     UNIT(long_work, a_write_is_applied_between_two_large_txns),
     UNIT(long_work, owners_of_large_txns_take_turns),
+    UNIT(long_work, a_turn_answers_one_slice_and_their_owners_take_turns),
     UNIT(long_work, a_cancelled_delete_still_deletes_all_keys),
     UNIT(long_work, no_entry_is_applied_during_a_txn_that_reads),
     UNIT(long_work, a_cancelled_txn_does_not_block_later_writes),

@@ -253,9 +253,9 @@ void v2_call(struct v2_request *r, const struct store_call *call, bool is_checke
 
 void v2_yield(struct v2_request *r, v2_step next)
 {
-    /* Any read comes back in a later turn. */
-    struct store_call call = {
-        .kind = STORE_RANGE, .range = {.key = BYTES_LITERAL("/"), .serializable = true}};
+    struct store_call call = {.kind = STORE_RANGE,
+        .range = {.key = BYTES_LITERAL("/"), .serializable = true},
+        .is_slice = true};
 
     v2_call(r, &call, true, next);
 }

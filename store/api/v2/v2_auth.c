@@ -27,6 +27,7 @@ struct writer {
     struct strbuf *out;
     const struct auth *auth;
     uint64_t revision; /* of `auth` when the body began */
+    size_t n_users;    /* the same: a host that joins keeps the revision */
     size_t item;       /* in the list of users or roles */
     size_t role;       /* of that user */
     size_t pattern;    /* of that role: first all for reading, then all for writing */
@@ -242,18 +243,27 @@ static bool write_slice(struct v2_request *r)
 }
 
 /* A read begins again if users or roles change between two slices. Two bodies are written in one
- * go: that of a write, which must not begin again, and that of a read after SLICED_MS. */
+ * go: that of a write, which must not begin again, and that of a read which begins again more than
+ * SLICED_MS after its first slice. */
 static void write_body(struct v2_request *r, const struct store_reply *reply _unused_)
 {
     struct plan *p = r->work;
-    bool is_late = uv_now(r->ex->api->loop) + V2_ATTEMPTS_MS > r->give_up_ms + SLICED_MS;
-    bool is_complete;
+    struct writer *w = &p->writer;
+    uint64_t now_ms = uv_now(r->ex->api->loop), revision = auth_revision(auth_of(r));
+    size_t n_users;
+    bool is_late, is_complete;
 
-    if (p->writer.last != 0 && p->writer.revision != auth_revision(auth_of(r))) {
+    (void)auth_users(auth_of(r), &n_users);
+    if (w->last != 0 && (w->revision != revision || w->n_users != n_users)) {
         v2_begin(r);
         return;
     }
-    p->writer.revision = auth_revision(auth_of(r));
+    w->revision = revision;
+    w->n_users = n_users;
+    if (r->sliced_until_ms == 0) {
+        r->sliced_until_ms = now_ms + SLICED_MS;
+    }
+    is_late = w->last == 0 && now_ms > r->sliced_until_ms;
     do {
         is_complete = write_slice(r);
     } while (!is_complete && (p->n > 0 || is_late) && r->ex->out.bytes <= BODY_BYTES_MAX);

@@ -54,6 +54,8 @@ struct v2_request {
     struct header headers[EXTRA_HEADERS_MAX];
     struct digits header_texts[EXTRA_HEADERS_MAX];
 
+    uint64_t sliced_until_ms; /* v2_auth.c: from the first slice on; uv_now */
+
     /* v2_login.c */
     uint8_t proof[PASSWORD_PROOF_BYTES]; /* of its password */
     struct requester by;
@@ -77,7 +79,7 @@ struct v2_request {
 void v2_begin(struct v2_request *r);
 /* Submits the call for the user. With is_checked the caller has checked the rights itself. */
 void v2_call(struct v2_request *r, const struct store_call *call, bool is_checked, v2_step next);
-/* Goes on in a later turn. */
+/* Goes on in a later turn. Only one request does so in each turn. */
 void v2_yield(struct v2_request *r, v2_step next);
 /* Counts the request's memory. False: it was too much, and the request has ended. */
 bool v2_count(struct v2_request *r);

@@ -1,5 +1,6 @@
 """The v2 API: large values, large lists, many waits for a change, and many changes for a wait."""
 
+import concurrent.futures
 import json
 
 from meter import END_HEADERS, END_STREAM, HEADERS, Grpc, drain, field, h2
@@ -35,6 +36,15 @@ def events(meter, connections):
     return sum(body.count(b"\n") for c in connections for body in c.bodies.values())
 
 
+def get_at_once(member, path, n):
+    """Returns the bodies of the answers, each from a connection of its own."""
+    clients = [V2(member) for _ in range(n)]
+    for client in clients:
+        client.connection.request("GET", path)
+    with concurrent.futures.ThreadPoolExecutor(n) as pool:
+        return list(pool.map(lambda client: client.connection.getresponse().read(), clients))
+
+
 def case_values(meter):
     n = meter.size(VALUE_BYTES)
     with meter.cluster(1, "--enable-v2") as cluster:
@@ -58,6 +68,10 @@ def case_lists(meter):
         writer.load([b"/d/key%07d" % i for i in range(wide)])
         with meter.step(f"a list of {wide} files"):
             assert v2.open("GET", "/d").read().count(b"/d/key") == wide
+        writer.load([b"/e/key%07d" % i for i in range(100)], b"v" * meter.size(8000))
+        with meter.step("20 lists of 100 large files at once"):
+            assert all(b.count(b"/e/key") == 100
+                       for b in get_at_once(cluster.members[0], "/v2/keys/e", 20))
         writer.load([b"/v/%04d" % i + b"x" * 3990 + b"/a" * 38 for i in range(deep)])
         with meter.step(f"a list of {deep} keys with 40 levels and 4 KB"):
             assert v2.open("GET", "/v", recursive=True).read().count(b'"value"') == deep
@@ -120,6 +134,9 @@ def case_users(meter):
         with meter.step(f"a list of {n} users with 400 permissions each"):
             users = V2(cluster.members[0]).call("GET", "/v2/auth/users")[1]["users"]
         assert users == [{"user": u, "roles": [role]} for u in sorted(f"u{i}" for i in range(n))]
+        with meter.step("16 such lists at once"):
+            bodies = get_at_once(cluster.members[0], "/v2/auth/users", 16)
+        assert all(json.loads(body)["users"] == users for body in bodies)
         names = sorted(f"{letter}{i}" for letter in "qs" for i in range(15 * n))
         c.calls("Auth/RoleAdd", [field(1, name.encode()) for name in names])
         with meter.step(f"a list of {len(names)} roles"):
