@@ -298,13 +298,13 @@ ATTACKS = [idle_connections, idle_streams, watches_with_large_keys, half_bodies,
 
 
 def run(member, names, stopping, spread):
-    """Runs these attacks until stopping() is true, each from an address of its own. Returns the rounds
-    in a second, and how many connections each attack has lost. With spread, the steps of a round
+    """Runs these attacks until stopping() is true, each from an address of its own. Returns the number
+    of rounds, and how many connections each attack has lost. With spread, the steps of a round
     come at even distances instead of in a burst."""
     by_name = {attack.__name__: attack for attack in ATTACKS}
     targets = [Target(member, f"127.0.1.{i + 1}") for i in range(len(names))]
     running = [by_name[name](t) for name, t in zip(names, targets)]
-    rounds, first = 0, time.monotonic()
+    rounds = 0
     while not stopping():
         begun = time.monotonic()
         for i, attack in enumerate(running):
@@ -318,4 +318,4 @@ def run(member, names, stopping, spread):
         time.sleep(max(0.001, begun + 1 / PACE_HZ - time.monotonic()))
     for t in targets:
         t.close()
-    return rounds / (time.monotonic() - first), [(n, t.lost) for n, t in zip(names, targets)]
+    return rounds, [(n, t.lost) for n, t in zip(names, targets)]

@@ -17,8 +17,7 @@ static unsigned bucket_of(uint64_t value)
         (unsigned)((value >> exponent) & (sub_count - 1));
 }
 
-/* The middle value of a bucket. */
-static uint64_t value_of(unsigned bucket)
+uint64_t histogram_value(unsigned bucket)
 {
     unsigned exponent;
     uint64_t low;
@@ -50,7 +49,7 @@ uint64_t histogram_percentile(const struct histogram *h, double share)
     for (unsigned i = 0; i < HISTOGRAM_BUCKETS; i++) {
         seen += h->buckets[i];
         if (seen >= wanted) {
-            return value_of(i) < h->max ? value_of(i) : h->max;
+            return histogram_value(i) < h->max ? histogram_value(i) : h->max;
         }
     }
     return h->max;

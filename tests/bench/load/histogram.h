@@ -16,6 +16,8 @@ struct histogram {
 };
 
 void histogram_add(struct histogram *h, uint64_t value);
+/* The middle value of a bucket. */
+uint64_t histogram_value(unsigned bucket);
 /* The percentile: `share` (0 to 1) of all records are not larger. 0 when empty. */
 uint64_t histogram_percentile(const struct histogram *h, double share);
 double histogram_mean(const struct histogram *h);

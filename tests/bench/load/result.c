@@ -71,13 +71,28 @@ static double per(double amount, uint64_t n)
     return n != 0 ? amount / (double)n : 0;
 }
 
+/* Pairs of microseconds and a count. Percentiles of several runs cannot be merged; buckets can. */
+static json_t *buckets_json(const struct histogram *h)
+{
+    json_t *buckets = json_array();
+
+    for (unsigned i = 0; i < HISTOGRAM_BUCKETS; i++) {
+        if (h->buckets[i] != 0) {
+            json_array_append_new(buckets,
+                json_pack("[f, I]", (double)histogram_value(i) / 1e3, (json_int_t)h->buckets[i]));
+        }
+    }
+    return buckets;
+}
+
 static json_t *figure_json(const struct histogram *h)
 {
-    return json_pack("{s:I, s:f, s:f, s:f, s:f, s:f, s:f}", "count", (json_int_t)h->count,
+    return json_pack("{s:I, s:f, s:f, s:f, s:f, s:f, s:f, s:o}", "count", (json_int_t)h->count,
         "mean_us", histogram_mean(h) / 1e3, "p50_us", (double)histogram_percentile(h, 0.5) / 1e3,
         "p90_us", (double)histogram_percentile(h, 0.9) / 1e3, "p99_us",
         (double)histogram_percentile(h, 0.99) / 1e3, "p999_us",
-        (double)histogram_percentile(h, 0.999) / 1e3, "max_us", (double)h->max / 1e3);
+        (double)histogram_percentile(h, 0.999) / 1e3, "max_us", (double)h->max / 1e3, "buckets",
+        buckets_json(h));
 }
 
 static json_t *server_json(const struct load_result *r)
