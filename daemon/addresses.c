@@ -89,15 +89,12 @@ static int replace_any(struct address *a, const char *url, const struct str_list
     free(a->host);
     a->host = host;
     *ret = address_url(a);
-    log_info("advertises an address of this host instead of %s url=%s (for another address, write "
-             "it in %s)",
-        url, *ret, option);
     return 0;
 }
 
 /* The values of `advertised`, or else of `listened`. */
 static int read_advertised(const struct options *o, enum option_id advertised,
-    enum option_id listened, struct str_list *ret, struct err *reterr)
+    enum option_id listened, struct str_list *ret, char **ret_routed, struct err *reterr)
 {
     bool is_peer = listened == OPT_LISTEN_PEER_URLS, given = option_is_set(o, advertised);
     const struct str_list *urls = option_list(o, given ? advertised : listened);
@@ -112,10 +109,19 @@ static int read_advertised(const struct options *o, enum option_id advertised,
         if (rc < 0 || !address_is_any(&a)) {
             url = xstrdup(urls->items[i]);
         } else if (is_peer && !given && option_is_set(o, OPT_INITIAL_CLUSTER)) {
-            continue; /* the founding members are told there how to reach this member */
+            /* The founding members are told there how to reach this member. */
+            if (*ret_routed == NULL) {
+                (void)replace_any(
+                    &a, urls->items[i], option_list(o, listened), "", ret_routed, NULL);
+            }
         } else {
             rc = replace_any(&a, urls->items[i], option_list(o, listened), option_name(advertised),
                 &url, reterr);
+            if (rc == 0) {
+                log_info("advertises an address of this host instead of %s url=%s (for another "
+                         "address, write it in %s)",
+                    urls->items[i], url, option_name(advertised));
+            }
         }
         if (url != NULL) {
             LIST_ADD(ret->items, ret->n) = url;
@@ -127,11 +133,11 @@ static int read_advertised(const struct options *o, enum option_id advertised,
 int addresses_advertise(const struct options *o, struct addresses *a, struct err *reterr)
 {
     int rc = read_advertised(
-        o, OPT_ADVERTISE_CLIENT_URLS, OPT_LISTEN_CLIENT_URLS, &a->client_urls, reterr);
+        o, OPT_ADVERTISE_CLIENT_URLS, OPT_LISTEN_CLIENT_URLS, &a->client_urls, NULL, reterr);
 
     return rc < 0 ? rc
                   : read_advertised(o, OPT_INITIAL_ADVERTISE_PEER_URLS, OPT_LISTEN_PEER_URLS,
-                        &a->peer_urls, reterr);
+                        &a->peer_urls, &a->routed_peer_url, reterr);
 }
 
 /* ---- sockets ---- */
@@ -265,4 +271,5 @@ void addresses_close(struct addresses *a)
     bound_socket_close(&a->agent);
     str_list_deinit(&a->client_urls);
     str_list_deinit(&a->peer_urls);
+    free(TAKE_PTR(a->routed_peer_url));
 }

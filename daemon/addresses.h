@@ -11,6 +11,7 @@ struct addresses {
     size_t n_sockets;
     /* Advertised. peer_urls is empty if --initial-cluster alone names this member's URLs. */
     struct str_list client_urls, peer_urls;
+    char *routed_peer_url;     /* owned, optional; see node_options */
     struct bound_socket agent; /* fd -1: addresses_open_inside has not bound it yet */
 };
 

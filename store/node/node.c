@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <sys/random.h>
 
+#include "address.h"
 #include "alloc.h"
 #include "clock.h"
 #include "journal.h"
@@ -235,6 +236,31 @@ static char *join_urls(const struct node_options *o)
     return xstrdup(strbuf_cstr(&urls));
 }
 
+/* A host name may lead to any address. */
+static bool may_be_own(const char *url)
+{
+    _cleanup_address_ struct address a = {0};
+    _cleanup_str_list_ struct str_list own = {0};
+    bool found = address_parse(url, ADDRESS_PEER_URL, &a, NULL) < 0 || !address_is_ip(a.host) ||
+        address_is_loopback(&a);
+
+    own = address_list_own(!found && strchr(a.host, ':') != NULL ? AF_INET6 : AF_INET, false);
+    for (size_t i = 0; !found && i < own.n; i++) {
+        found = strcmp(own.items[i], a.host) == 0;
+    }
+    return found;
+}
+
+static bool has_left_its_urls(const struct store_member *self)
+{
+    bool has_left = self != NULL;
+
+    for (size_t i = 0; has_left && i < self->n_peer_urls; i++) {
+        has_left = !may_be_own(self->peer_urls[i]);
+    }
+    return has_left;
+}
+
 static int open_links(struct node *n, const struct node_options *o, struct err *reterr)
 {
     const struct store_member *self =
@@ -249,6 +275,10 @@ static int open_links(struct node *n, const struct node_options *o, struct err *
         self != NULL ? self->incarnation : 0, fresh, &incarnation, reterr);
     if (err < 0) {
         return err;
+    }
+    if (n->advertised_urls[0] == 0 && o->routed_peer_url != NULL && has_left_its_urls(self)) {
+        free(n->advertised_urls);
+        n->advertised_urls = xstrdup(o->routed_peer_url);
     }
     replica_set_incarnation(n->replica, incarnation);
     return node_links_open(n, o, incarnation, reterr);

@@ -28,6 +28,9 @@ struct node_options {
     bool force_new_cluster;
     const char *const *initial_advertise_peer_urls; /* this member's, as in initial_cluster */
     size_t n_initial_advertise_peer_urls;
+    /* Optional, for a member that listens on all addresses and advertises none. It advertises this
+     * URL if the list of members has only IP addresses for it that the host does not have. */
+    const char *routed_peer_url;
     /* ---- addresses ---- */
     /* TCP sockets for other members, bound before the call, since the call may found a cluster.
      * node_open takes them over. May be empty: a lone member needs no network. */

@@ -95,7 +95,7 @@ struct peers {
 #define PEER_REPLACED_TEXT "this member has lost its data: its data directory is new"
 #define PEER_SILENT_TEXT "it did not answer in time"
 #define PEER_REMOVED_TEXT "this member has been removed from the cluster"
-/* A final refusal without proof. */
+/* A final refusal without proof, or an answer that no member gives. */
 #define PEER_UNPROVEN_TEXT                                                                         \
     "another program than a member of this cluster answers there: correct the URL"
 /* HTTP status of the refusal "not yet, ask another member". */

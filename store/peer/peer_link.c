@@ -89,7 +89,7 @@ static void on_hello_bytes(struct peer_link *l, struct bytes b)
     size_t used = 0;
     int rc = peer_hello_feed(&l->hello, b, &used);
     struct peer_position at;
-    bool final, proven;
+    bool final, proven, is_foreign;
     int status = 0;
 
     if (rc == PEER_HELLO_MORE) {
@@ -116,7 +116,8 @@ static void on_hello_bytes(struct peer_link *l, struct bytes b)
         peer_hello_is_proven(&l->hello, p->options.cluster_id, by, p->options.id);
     at = (struct peer_position){l->hello.hello.log_term, l->hello.hello.log_index};
     peer_conn_close(l->conn);
-    link_down(l, final && !proven ? PEER_UNPROVEN_TEXT : text);
+    is_foreign = (final && !proven) || (status > 101 && status < 400) || status == 404;
+    link_down(l, is_foreign ? PEER_UNPROVEN_TEXT : text);
     if (proven && p->ops->refused != NULL) {
         p->ops->refused(p->data, by, (enum peer_refusal)status, at, text);
     }

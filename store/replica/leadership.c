@@ -101,6 +101,7 @@ static size_t list_unreachable(const struct store *s, struct strbuf *out)
 static void tick(struct store *s)
 {
     _cleanup_strbuf_ struct strbuf unreachable = {0};
+    const struct store_member *self = members_find(&s->links, s->id);
     uint64_t now = replica_now(s);
     size_t voters;
 
@@ -111,10 +112,13 @@ static void tick(struct store *s)
     s->leadership->said_ms = now;
     voters = list_unreachable(s, &unreachable);
     log_warn("no leader is known: a majority of the voters must run, be connected, and have intact "
-             "data. Start the unreachable ones, or repair the network term=%" PRIu64
-             " for_ms=%" PRIu64 " voters=%zu unreachable=%s",
+             "data. %s term=%" PRIu64 " for_ms=%" PRIu64 " voters=%zu unreachable=%s own_url=%s",
+        unreachable.len != 0 ? "Start the unreachable ones, or repair the network"
+                             : "The others must reach this member at own_url: check "
+                               "--listen-peer-urls, and read their logs",
         s->status.term, now - s->leadership->leaderless_since_ms, voters,
-        unreachable.len != 0 ? strbuf_cstr(&unreachable) : "none");
+        unreachable.len != 0 ? strbuf_cstr(&unreachable) : "none",
+        self != NULL && self->n_peer_urls > 0 ? self->peer_urls[0] : "none");
 }
 
 static void metrics(const struct store *s, struct store_metrics *ret)

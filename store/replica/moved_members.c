@@ -15,7 +15,7 @@
 enum {
     /* In elections: until the next attempt after a refusal. Another member may still be listed at
      * the URL, and may have moved itself. */
-    REFUSED_PATIENCE = 10
+    REFUSED_PATIENCE = 3
 };
 
 struct moved_members {
@@ -101,8 +101,9 @@ static void on_answer(struct store_call *call, int status, const struct store_re
     x->ticks = s->o.election_ticks;
     if (status == DECREE_EPEER_URL_EXISTS) {
         x->ticks *= REFUSED_PATIENCE;
-        log_warn("a member has a new address, which the list of members gives to another member: "
-                 "correct both with decree member update member=%016" PRIx64 " url=%s",
+        log_warn("a member has a new address, which the list of members gives to another member. "
+                 "If this lasts, correct the other with decree member update member=%016" PRIx64
+                 " url=%s",
             call->member.id, call->member.peer_urls[0]);
     }
 }

@@ -1,21 +1,29 @@
 """Members that come back with new IP addresses."""
 
+import os
+import sys
 import unittest
 
 from cluster import Cluster, until
 
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "chaos"))
+import disk  # pylint: disable=wrong-import-position
+import net  # pylint: disable=wrong-import-position
 
-def move(members, new_list):
+
+def move(members, new_list, swap):
     """Stops the members and starts them at other addresses. new_list: all of them are told the new
-    addresses with --initial-cluster."""
+    addresses with --initial-cluster. swap: they take each other's addresses."""
     def arguments(member):
         words = member.arguments()
         return words, words.index("--initial-cluster") + 1
     words, at = arguments(members[0])
     old = words[at]
-    for i, member in enumerate(members):
+    places = [(m.host, m.peer_port) if swap else (f"127.0.0.{10 + i}", m.peer_port)
+              for i, m in enumerate(members)]
+    for member, place in zip(members, reversed(places) if swap else places):
         assert member.stop() == 0
-        member.host = f"127.0.0.{10 + i}"
+        member.host, member.peer_port = place
     for member in members:
         words, at = arguments(member)
         words[at] = words[at] if new_list else old
@@ -34,12 +42,12 @@ def wait_listed(cluster):
 
 
 class MovedMembers(unittest.TestCase):
-    def check(self, choose, new_list=False):
+    def check(self, choose, new_list=False, swap=False):
         """`choose` takes the leader and the followers, and returns the members that move."""
         with Cluster(3) as cluster:
             leader = cluster.start()
             moved = choose(leader, [m for m in cluster.members if m is not leader])
-            move(moved, new_list)
+            move(moved, new_list, swap)
             wait_listed(cluster)
             if len(moved) == 2:  # they have learned each other's address, too
                 stays, = (m for m in cluster.members if m not in moved)
@@ -58,6 +66,35 @@ class MovedMembers(unittest.TestCase):
 
     def test_all_move_at_once_with_a_new_initial_cluster(self):
         self.check(lambda leader, followers: [leader, *followers], new_list=True)
+
+    def test_two_followers_swap_their_addresses(self):
+        self.check(lambda leader, followers: followers, swap=True)
+
+    def test_leader_and_follower_swap_their_addresses(self):
+        self.check(lambda leader, followers: [leader, followers[0]], swap=True)
+
+    def test_a_host_which_listens_on_all_addresses_gets_a_new_one(self):
+        try:
+            network = self.enterContext(net.Network(["a", "b", "c"]))
+        except disk.Skip as e:
+            self.skipTest(str(e))
+        with Cluster(3) as cluster:
+            for member, host in zip(cluster.members, network.hosts):
+                member.host, member.prefix = host.address, host.prefix
+            cluster.start()
+            cluster.wait_published()
+            member = cluster.members[0]
+            words = member.arguments()
+            at = words.index("--listen-client-urls")
+            words[at:words.index("--initial-cluster")] = [
+                f"--listen-client-urls=http://0.0.0.0:{member.client_port}",
+                f"--listen-peer-urls=http://0.0.0.0:{member.peer_port}"]
+            self.assertEqual(member.stop(), 0)
+            member.host = f"{net.SUBNET}.50"
+            net.run(*member.prefix, "ip", "-batch", "-",
+                    text=f"addr flush dev eth0\naddr add {member.host}/24 dev eth0")
+            member.start(arguments=words)
+            wait_listed(cluster)
 
 
 if __name__ == "__main__":
