@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "address.h"
 #include "buf.h"
 #include "table.h"
 
@@ -98,6 +99,12 @@ const json_t *member_by_urls(const json_t *members, const json_t *urls)
 int member_urls(const struct args *args, json_t **ret, struct err *reterr)
 {
     *ret = cmd_split(args_has(args, FLAG_PEER_URLS) ? args->values[FLAG_PEER_URLS] : "");
+    for (size_t i = 0; i < json_array_size(*ret); i++) {
+        _cleanup_free_ char *url = xstrdup(json_string_value(json_array_get(*ret, i)));
+
+        address_drop_slash(url);
+        (void)json_string_set(json_array_get(*ret, i), url);
+    }
     return json_array_size(*ret) > 0
         ? 0
         : err_set(reterr, -EINVAL,
@@ -171,7 +178,8 @@ static const char *advice(const char *text)
             "a member has this URL already (decree member list): remove it first, or replace it "
             "with decree member replace"},
         {DECREE_EBAD_PEER_URLS,
-            "each URL must be http://HOST:PORT or https://HOST:PORT; with --secure only https://"},
+            "each URL must be http://HOST:PORT or https://HOST:PORT, and 0.0.0.0 is no host; with "
+            "--secure only https://"},
         {DECREE_ENOT_ENOUGH_STARTED,
             "the started members would no longer be a majority: first start or remove the "
             "unstarted members (decree member list). The last member cannot be removed"},

@@ -1,5 +1,6 @@
 /* decreed: reads the options and becomes the process chosen by --role. */
 #include <errno.h>
+#include <libgen.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -121,6 +122,16 @@ static bool has_agent(const void *options)
     return access(dir, R_OK | X_OK) == 0;
 }
 
+/* Can the directory be written, or be made? Sets errno if not. */
+static bool is_usable(const char *dir)
+{
+    _cleanup_free_ char *path = xstrdup(dir), *inside = xasprintf("%s/.", dir);
+    const char *parent = dirname(path);
+
+    return access(inside, W_OK | X_OK) == 0 ||
+        (errno == ENOENT && strcmp(parent, dir) != 0 && is_usable(parent));
+}
+
 static int run_both(struct options *o)
 {
     const char *dir = option_string(o, OPT_CONF_DIR);
@@ -136,6 +147,12 @@ static int run_both(struct options *o)
             "alone with --role=store)",
             dir, strerror(errno),
             option_is_set(o, OPT_CONF_DIR) ? option_origin(o, OPT_CONF_DIR) : "its mode");
+        return EXIT_USAGE;
+    }
+    if (!is_missing && option_is_set(o, OPT_STATE_DIR) &&
+        !is_usable(option_string(o, OPT_STATE_DIR))) {
+        log_error("cannot start: the agent cannot write to %s: %s (correct %s)",
+            option_string(o, OPT_STATE_DIR), strerror(errno), option_origin(o, OPT_STATE_DIR));
         return EXIT_USAGE;
     }
     if (is_missing) {

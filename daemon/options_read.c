@@ -160,9 +160,9 @@ static int read_flags(struct options *o, int argc, char *const *argv, struct err
 
 /* ---- environment and file ---- */
 
-static char *env_name(const char *flag)
+static char *env_name(const char *prefix, const char *flag)
 {
-    char *name = xasprintf(OURS "%s", flag);
+    char *name = xasprintf("%s%s", prefix, flag);
 
     for (char *p = name; *p != '\0'; p++) {
         *p = *p == '-' ? '_' : (char)toupper((unsigned char)*p);
@@ -184,10 +184,10 @@ static char *flag_name(const char *variable)
 /* Scripts and Kubernetes have variables with our prefix too, so only a name near an option gets a
  * warning. The names in `meant` are near, but come from the agent, from Kubernetes or from tests.
  */
-static void warn_if_mistyped(enum option_program program, const char *variable)
+static void warn_if_mistyped(enum option_program program, const char *prefix, const char *variable)
 {
     static const char *const meant[] = {"bin", "dest", "host", "port", "service"};
-    _cleanup_free_ char *flag = flag_name(variable + strlen(OURS)), *nearest = NULL;
+    _cleanup_free_ char *flag = flag_name(variable + strlen(prefix)), *nearest = NULL;
     struct suggestion s = {0};
 
     for (size_t i = 0; i < ARRAY_SIZE(meant); i++) {
@@ -197,7 +197,7 @@ static void warn_if_mistyped(enum option_program program, const char *variable)
     }
     offer_options(&s, program, flag);
     if (s.best != NULL && find_option(flag, strlen(flag)) == OPT_END) {
-        nearest = env_name(s.best);
+        nearest = env_name(prefix, s.best);
         log_warn("the unknown variable %.*s is ignored; did you mean %s?",
             (int)strcspn(variable, "="), variable, nearest);
     }
@@ -207,11 +207,11 @@ static int read_environment(struct options *o, struct err *reterr)
 {
     for (char **v = environ; v != NULL && *v != NULL; v++) {
         if (strncmp(*v, OURS, strlen(OURS)) == 0) {
-            warn_if_mistyped(o->program, *v);
+            warn_if_mistyped(o->program, OURS, *v);
         }
     }
     for (int i = 0; i < OPT_END; i++) {
-        _cleanup_free_ char *name = env_name(option_rows[i].flag);
+        _cleanup_free_ char *name = env_name(OURS, option_rows[i].flag);
         const char *value = getenv(name);
 
         if (value != NULL && *value != '\0') {
@@ -240,6 +240,7 @@ static int read_etcds_variable(struct options *o, const char *variable, struct e
     const char *value = strchr(variable, '=');
     _cleanup_free_ char *origin = NULL, *flag = NULL;
     enum option_id id;
+    int rc;
 
     if (value == NULL || value[1] == '\0') {
         return 0;
@@ -250,7 +251,14 @@ static int read_etcds_variable(struct options *o, const char *variable, struct e
     if (is_etcds(id)) {
         return option_set(o, id, value + 1, origin, reterr);
     }
-    return (o->program & FOR_STORE) != 0 ? etcd_option_check(flag, value + 1, origin, reterr) : 0;
+    if ((o->program & FOR_STORE) == 0) {
+        return 0;
+    }
+    rc = etcd_option_check(flag, value + 1, origin, reterr);
+    if (rc == 0) {
+        warn_if_mistyped(o->program, ETCDS, variable);
+    }
+    return rc;
 }
 
 static int read_etcds_environment(struct options *o, struct err *reterr)

@@ -65,6 +65,10 @@ static int change_user(struct handover *h, struct err *reterr)
 
     errno = 0;
     entry = getpwnam(user);
+    if (entry == NULL && strchr(user, ':') != NULL) { /* perhaps a client's login and password */
+        return err_set(
+            reterr, -EINVAL, "--user: write the name of a user of this host, without a colon");
+    }
     if (entry == NULL) {
         return err_set(reterr, -EINVAL, "--user: there is no user \"%s\": run useradd --system %s",
             user, user);

@@ -4,16 +4,19 @@
 #include "store_main.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <malloc.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/resource.h>
+#include <unistd.h>
 #include <uv.h>
 
 #include "addresses.h"
 #include "api.h"
 #include "before_sleep.h"
+#include "file.h"
 #include "kept_sockets.h"
 #include "log.h"
 #include "node.h"
@@ -30,6 +33,7 @@ enum { EXIT_FAILED = 1, EXIT_REFUSED = 2 };
  * long for this, and must then let the boot or an installation go on. */
 enum { READY_WAIT_MS = 5000 };
 
+enum { QUOTA_BYTES_SMALL = 64 * 1024 };
 /* Clients of etcd 2 count on so many events, however old they are. */
 enum { V2_HISTORY_EVENTS = 1000 };
 
@@ -172,6 +176,7 @@ static struct node_options node_options_of(struct store_process *p, const char *
         .force_new_cluster = option_flag(o, OPT_FORCE_NEW_CLUSTER),
         .initial_advertise_peer_urls = a->peer_urls.items,
         .n_initial_advertise_peer_urls = a->peer_urls.n,
+        .routed_peer_url = a->routed_peer_url,
         .peer_sockets = &a->sockets[a->n_sockets - n_peers],
         .n_peer_sockets = n_peers,
         .peer_tls = &p->tls.peers,
@@ -194,15 +199,36 @@ static struct node_options node_options_of(struct store_process *p, const char *
     return options;
 }
 
+/* The same command line gives etcd another directory: its clients would find their keys gone. */
+static int check_no_etcd_beside(const struct options *o, const char *data_dir, struct err *reterr)
+{
+    _cleanup_free_ char *etcds = xasprintf("%s.etcd", option_string(o, OPT_NAME));
+
+    if (option_is_set(o, OPT_DATA_DIR) || access(data_dir, F_OK) == 0 ||
+        !file_exists(etcds, "member")) {
+        return 0;
+    }
+    return err_set(reterr, DECREE_EINVALID_CONFIG,
+        "%s holds data of etcd, and Decree would start empty beside it. To move the keys, start "
+        "etcd, start decreed with --data-dir %s and other ports, and run: decree import "
+        "--from-etcd http://ETCD:2379",
+        etcds, data_dir);
+}
+
 static int check_node(struct store_process *p, const char *data_dir, struct err *reterr)
 {
     struct node_options options = node_options_of(p, data_dir);
+    int rc = check_no_etcd_beside(p->o, data_dir, reterr);
 
+    if (options.quota_bytes != 0 && options.quota_bytes < QUOTA_BYTES_SMALL) {
+        log_warn("%s is only %" PRIu64 " bytes: write a unit, as in 8G",
+            option_origin(p->o, OPT_QUOTA_BACKEND_BYTES), options.quota_bytes);
+    }
     if (option_flag(p->o, OPT_SECURE)) { /* secure_new finds the other members */
         options.initial_cluster = NULL;
         options.initial_cluster_existing = false;
     }
-    return node_check(&options, reterr);
+    return rc < 0 ? rc : node_check(&options, reterr);
 }
 
 static int open_tls(void *data, struct err *reterr)

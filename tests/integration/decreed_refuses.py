@@ -1,5 +1,6 @@
 """decreed cannot start: it must end with code 2, and name the cause."""
 
+import contextlib
 import os
 import socket
 import subprocess
@@ -142,6 +143,7 @@ class DecreedRefuses(unittest.TestCase):
                     ("lists m1 alone", "--initial-cluster-state=existing"),
                     ("holds no cluster", "--force-new-cluster"),
                     ("five heartbeat intervals", "--election-timeout=300ms"),
+                    ("the agent cannot write to /dev/null/x", "--state-dir=/dev/null/x"),
                     ("protects nothing", "--cert-file=x")):
                 with self.subTest(option=option):
                     self.store_refused([text], option, *user, f"--conf-dir={conf}", role="both")
@@ -166,6 +168,14 @@ class DecreedRefuses(unittest.TestCase):
                 os.mknod(os.path.join(folder, name))
             for name in "", "member", "member/snap", "member/wal":
                 self.store_refused(["belongs to etcd"], data_dir=os.path.join(folder, name))
+
+    def test_the_default_directory_of_etcd_beside_its_own(self):
+        with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
+            os.makedirs("e1.etcd/member")
+            self.refused(["e1.etcd holds data of etcd", "decree import"], "--role=store", "--name=e1",
+                         "--listen-client-urls=http://127.0.0.1:%d" % free_ports(1)[0],
+                         "--listen-peer-urls=http://127.0.0.1:%d" % free_ports(1)[0])
+            self.assertEqual(os.listdir(), ["e1.etcd"])
 
     def test_a_malformed_url(self):
         with tempfile.TemporaryDirectory() as folder:

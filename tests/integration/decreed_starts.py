@@ -195,10 +195,12 @@ class DecreedStarts(unittest.TestCase):
     def test_a_mistyped_variable_gets_a_warning(self):
         with Cluster(1) as cluster:
             others = "BIN DEST SRC SERVICE SERVICE_HOST PORT LOCK_KEY WATCH_KEY ENDPOINTS CACERT SEED"
-            log = self.alone(cluster, DECREE_NAEM="y",
+            log = self.alone(cluster, DECREE_NAEM="y", ETCD_DATA_DRI="y", ETCD_PORT="x",
+                             ETCD_SERVICE_HOST="x", ETCD_VERSION="3",
                              **{f"DECREE_{name}": "" for name in others.split()}).log()
             self.assertIn("DECREE_NAEM is ignored; did you mean DECREE_NAME?", log)
-            self.assertEqual(log.count("unknown variable"), 1, log)
+            self.assertIn("ETCD_DATA_DRI is ignored; did you mean ETCD_DATA_DIR?", log)
+            self.assertEqual(log.count("unknown variable"), 2, log)
 
     def test_a_port_for_metrics_has_no_keys(self):
         with Cluster(1) as cluster:

@@ -162,7 +162,7 @@ class Orphans(unittest.TestCase):
                 c, endpoints=c.endpoints(learner))))
             first = ",".join(m.url for m in reversed(c.members))
             for words in (["put", "/a", "1"], ["get", "/a"], ["member", "list"], ["alarm", "list"],
-                          ["member", "update", "m2", "--peer-urls", learner.peer_url]):
+                          ["member", "update", "m2", "--peer-urls", learner.peer_url + "/"]):
                 self.ok(c, *words, endpoints=first)
             mistaken = decree(c, "member", "replace", "m9", "--peer-urls", "http://127.0.0.1:9")
             self.assertEqual(mistaken.returncode, 2)
