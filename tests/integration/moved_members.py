@@ -75,7 +75,7 @@ class MovedMembers(unittest.TestCase):
 
     def test_a_host_which_listens_on_all_addresses_gets_a_new_one(self):
         try:
-            network = self.enterContext(net.Network(["a", "b", "c"]))
+            network = self.enterContext(net.Network(["h1", "h2", "h3"]))
         except disk.Skip as e:
             self.skipTest(str(e))
         with Cluster(3) as cluster:
