@@ -41,13 +41,40 @@ static void set_shares(struct api *api)
     }
 }
 
+static size_t owner_holds(const struct conn *c)
+{
+    return budget_held_by_owner(c->api->budgets, c->budget_id, BUDGET_WAITING);
+}
+
+/* Many stuck clients may fill the budget with a little each. A client with a single large value
+ * then holds most, but would soon give it back. So a stuck client loses in its place: any, if that
+ * client's owner holds little too, and otherwise one of the same owner. */
+static struct conn *stuck_or(struct api *api, struct conn *largest)
+{
+    const struct budget_owner *owner = budget_owner(api->budgets, largest->budget_id);
+
+    if (conn_is_stuck(largest) || largest->counted > CONN_BYTES_HIGH) {
+        return largest;
+    }
+    list_for_each (it, &api->holding) {
+        struct conn *c = list_entry(it, struct conn, holding);
+
+        if (conn_is_stuck(c) &&
+            (owner_holds(largest) <= CONN_BYTES_HIGH ||
+                budget_owner(api->budgets, c->budget_id) == owner)) {
+            return c;
+        }
+    }
+    return largest;
+}
+
 void api_make_room(struct api *api)
 {
     struct conn *c;
 
     for (enum budget kind = 0; kind < BUDGETS; kind++) {
         while ((c = budget_loser(api->budgets, kind, 0)) != NULL) {
-            conn_lose(c, kind);
+            conn_lose(kind == BUDGET_WAITING ? stuck_or(api, c) : c, kind);
         }
     }
     if (api->oversized != NULL && api->oversized->out_counted > LARGE_REPLY_BYTES_MAX) {
@@ -61,11 +88,6 @@ void api_make_room(struct api *api)
  * does not take its replies. Such a client gets room in the second half of the budget only once in
  * ROOM_WAIT_MS. Otherwise the loop would spend its time on making megabytes, dropping them, and
  * making more. */
-
-static size_t owner_holds(const struct conn *c)
-{
-    return budget_held_by_owner(c->api->budgets, c->budget_id, BUDGET_WAITING);
-}
 
 static size_t room_limit(const struct conn *c)
 {
@@ -246,13 +268,17 @@ void api_recheck_certificates(struct api *api)
 
 static void on_grace(struct deadline *grace);
 
-/* A quarter of the open files is for the log, for other members and for snapshots. */
+/* A quarter of the open files is for the log, for other members and for snapshots. Of few files
+ * they get more: strangers can open 128 connections to the peer port. */
 static size_t connections_max(void)
 {
+    enum { OTHER_FILES_MIN = 192 };
     struct rlimit files = {0};
+    rlim_t others;
 
     (void)getrlimit(RLIMIT_NOFILE, &files);
-    return MIN((size_t)CONNECTIONS_MAX, (size_t)(files.rlim_cur - files.rlim_cur / 4));
+    others = MIN(MAX(files.rlim_cur / 4, (rlim_t)OTHER_FILES_MIN), files.rlim_cur / 4 * 3);
+    return MIN((size_t)CONNECTIONS_MAX, (size_t)(files.rlim_cur - others));
 }
 
 static struct budgets *budgets(void)
@@ -297,6 +323,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     list_init(&api->resuming);
     list_init(&api->pool);
     list_init(&api->room_waiting);
+    list_init(&api->holding);
     backlog_init(&api->backlog);
     conn_turns_init(&api->turns);
     api->turn_share = REQUESTS_TURN_MAX;

@@ -64,12 +64,13 @@ struct api {
     struct list pool;         /* free exchanges for reuse */
     struct deadline pool_end; /* frees them */
     size_t n_pool, n_exchanges;
-    size_t held;                 /* memory of all requests and replies, without `oversized` */
-    struct exchange *oversized;  /* its reply may exceed WAITING_BYTES_MAX; NULL: none */
-    struct list room_waiting;    /* connections with reads whose replies found no room: conn.room */
-    struct deadline room;        /* for room_waiting */
-    uint64_t freed_ms;           /* the last options.memory_freed */
-    size_t streams_peak;         /* of BUDGET_STREAMS, since then */
+    size_t held;                /* memory of all requests and replies, without `oversized` */
+    struct exchange *oversized; /* its reply may exceed WAITING_BYTES_MAX; NULL: none */
+    struct list room_waiting;   /* connections with reads whose replies found no room: conn.room */
+    struct list holding;  /* TCP connections which may get stuck, the oldest first: conn.holding */
+    struct deadline room; /* for room_waiting */
+    uint64_t freed_ms;    /* the last options.memory_freed */
+    size_t streams_peak;  /* of BUDGET_STREAMS, since then */
     size_t held_without_room;    /* no waiting reply fits beside so many bytes; SIZE_MAX: unknown */
     size_t n_large, large_bytes; /* replies in parts under way, and their expected size */
     struct budgets *budgets;     /* owned */

@@ -71,6 +71,21 @@ static void set_waiting(struct conn *c, size_t bytes)
 {
     budget_resize(c->api->budgets, c->budget_id, BUDGET_WAITING, c->counted, bytes);
     c->counted = bytes;
+    if (bytes <= CONN_BYTES_LOW || c->moved >= CONN_BYTES_LOW) {
+        list_del(&c->holding);
+    }
+    if (bytes > CONN_BYTES_LOW && list_empty(&c->holding) && c->state != CONN_CLOSED &&
+        !budget_owner(c->api->budgets, c->budget_id)->is_host) {
+        list_add_tail(&c->api->holding, &c->holding);
+        c->holding_ms = uv_now(c->api->loop);
+        c->moved = 0;
+    }
+}
+
+bool conn_is_stuck(const struct conn *c)
+{
+    return !list_empty(&c->holding) && c->moved < CONN_BYTES_LOW &&
+        uv_now(c->api->loop) >= c->holding_ms + ROOM_WAIT_MS;
 }
 
 static void count_waiting(struct conn *c)
@@ -140,6 +155,7 @@ void conn_close(struct conn *c)
     deadline_drop(&c->deadline);
     list_del(&c->dirty);
     list_del(&c->room);
+    list_del(&c->holding);
     list_del(&c->turn);
     end_requests(c);
     if (c->budget_id != BUDGET_NOBODY) {
@@ -320,6 +336,7 @@ static bool has_output(const struct conn *c)
 
 static void drop_sent(struct conn *c, size_t n)
 {
+    c->moved += n;
     if (c->tls == NULL) {
         segq_consume(&c->out, n);
     } else {
@@ -645,6 +662,7 @@ static void take_read(struct conn *c, ssize_t n)
     }
     c->has_read = true;
     c->turn_read += (size_t)n;
+    c->moved += (size_t)n;
     if (c->state == CONN_LINGERING) {
         c->discarded += (size_t)n;
         if (c->discarded > CLOSE_LINGER_BYTES) {
@@ -828,6 +846,7 @@ static struct conn *conn_new(struct api *api, bool is_unix)
     list_init(&c->waiting);
     list_init(&c->paused);
     list_init(&c->room);
+    list_init(&c->holding);
     list_init(&c->turn);
     list_init(&c->full_watches);
     deadline_init(&c->deadline, on_deadline);

@@ -72,6 +72,9 @@ struct conn {
     struct exchange *large; /* the request with a reply in parts; other large reads wait for it */
     size_t postponed_bytes; /* the largest reply without room so far */
     struct list room;       /* in api->room_waiting */
+    struct list holding;    /* in api->holding */
+    uint64_t holding_ms;    /* since when; uv_now */
+    size_t moved;           /* bytes read and written since then */
     size_t room_bytes;      /* the size of the reply that waits there */
     bool has_waited;        /* for ROOM_WAIT_MS: its replies may use the whole budget */
     char peer[64];          /* address or process, for the log */
@@ -103,6 +106,8 @@ void conn_lose(struct conn *c, enum budget kind);
 /* The client does not read its responses, so no new requests are executed for now. The connection
  * still reads, since an HTTP/2 client sends its window updates among requests. */
 bool conn_is_full(const struct conn *c);
+/* Has it held more than CONN_BYTES_LOW for ROOM_WAIT_MS, and moved less than that? */
+bool conn_is_stuck(const struct conn *c);
 /* Takes no more requests, and closes the connection when the client has all output. */
 void conn_finish(struct conn *c);
 /* Closes the connection now and ends its exchanges. c is freed later. */

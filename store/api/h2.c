@@ -161,11 +161,15 @@ static void reset(struct h2 *h, int32_t stream_id, uint32_t code)
 /* While the headers are incomplete, the client can send nothing else: its connection ends. */
 static void abort_exchange(struct exchange *ex)
 {
-    uint32_t code = ex->done ? NGHTTP2_NO_ERROR : NGHTTP2_ENHANCE_YOUR_CALM;
+    uint32_t code = NGHTTP2_ENHANCE_YOUR_CALM;
 
     ex->done = true;
     if (ex->conn->h2 == NULL) {
         return;
+    }
+    /* NO_ERROR says that the response is complete (RFC 9113, section 8.1). */
+    if (nghttp2_session_get_stream_local_close(ex->conn->h2->session, ex->stream_id) == 1) {
+        code = NGHTTP2_NO_ERROR;
     }
     if (ex->service == NULL) {
         (void)nghttp2_session_terminate_session(ex->conn->h2->session, code);

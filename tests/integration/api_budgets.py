@@ -2,6 +2,7 @@
 time, and so do streams without a use."""
 
 import concurrent.futures
+import contextlib
 import json
 import os
 import socket
@@ -16,7 +17,7 @@ from api_hostile import (DATA, END_HEADERS, END_STREAM, GOAWAY, H2, HEADERS, PIN
                          WINDOW_UPDATE, grpc_headers, h2, header, request)
 from api_websocket import CREATE as CREATE_JSON, TEXT, WebSocket, text
 from api_websocket import frame as frame_of_websocket
-from cluster import Cluster, b64, program, until
+from cluster import Cluster, Refused, b64, program, until
 
 PRIORITY = 2
 WATCH = b"/etcdserverpb.Watch/Watch"
@@ -215,6 +216,51 @@ class Shares(unittest.TestCase):
         for lines in greedy:  # no watch has ended
             self.assertGreater(len(lines.readline()), 1000000)
         self.assertEqual(self.lost(), 0)
+
+    def check_stuck_watchers(self, source):
+        """Each holds about a value, so a client that reads a larger one holds most."""
+        for i in range(6):
+            self.client.put(f"stuck/{i}", "v" * 900_000)
+        self.client.put("large", "v" * 1_400_000)
+        create = frame(field(1, field(1, b"stuck/") + field(2, b"stuck0") + field(3, 1)))
+        for i in range(40):
+            c = H2(self.port, window=2**31 - 1, source=source(i))
+            self.addCleanup(c.close)
+            c.send(h2(WINDOW_UPDATE, 0, 0, struct.pack(">I", 1 << 30)) + request(1, WATCH, create))
+        until(30, "stuck watchers lose", lambda: self.lost() > 0)
+        until(20, "a reader gets the value", lambda: subprocess.run(
+            ["etcdctl", "--endpoints", self.member.url, "get", "large"], capture_output=True,
+            timeout=30, check=False).stdout.count(b"v") == 1_400_000 and self.gets_large_event())
+
+    def gets_large_event(self):
+        """Fails during the first second, when nobody counts as stuck."""
+        with (contextlib.closing(H2(self.port, 30, 2**31 - 1)) as c, self.member.client(10) as writer,
+              contextlib.suppress(Refused, ConnectionError)):
+            c.send(h2(WINDOW_UPDATE, 0, 0, struct.pack(">I", 1 << 30)) + request(1, WATCH, CREATE))
+            c.until(DATA, 1)
+            writer.put("a", "v" * 1_400_000)
+            n = 0
+            while n < 1_400_000 and (f := c.frame()) is not None and f[0] not in (RST, HEADERS):
+                n += len(f[3])
+            return n >= 1_400_000
+        return False
+
+    def test_stuck_watchers_at_many_addresses_lose_before_a_reader(self):
+        self.check_stuck_watchers(lambda i: f"127.0.1.{i + 1}")
+
+    def test_stuck_watchers_lose_before_a_reader_at_their_address(self):
+        self.check_stuck_watchers(lambda i: "127.0.0.1")
+
+    def test_floods_at_both_ports_leave_descriptors(self):
+        self.member.stop()
+        self.member.prefix = ["prlimit", "--nofile=256"]
+        self.member.start()
+        until(20, "it serves", self.member.serves)
+        for port in [self.port, self.member.peer_port] * 250:
+            self.enterContext(socket.create_connection(("127.0.0.1", port), 10, (self.GREEDY, 0)))
+        self.client = self.enterContext(self.member.client(10))
+        self.assert_served()
+        self.assertLess(self.member.metrics()["os_fd_used"], 240)
 
     def test_replies_behind_closed_windows(self):
         self.client.put("large", "v" * 1400000)
