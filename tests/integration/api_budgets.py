@@ -241,7 +241,7 @@ class Shares(unittest.TestCase):
             writer.put("a", "v" * 1_400_000)
             n = 0
             while n < 1_400_000 and (f := c.frame()) is not None and f[0] not in (RST, HEADERS):
-                n += len(f[3])
+                n += len(f[3] or b"")
             return n >= 1_400_000
         return False
 
