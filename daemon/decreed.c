@@ -1,5 +1,6 @@
 /* decreed: reads the options and becomes the process chosen by --role. */
 #include <errno.h>
+#include <fcntl.h>
 #include <libgen.h>
 #include <poll.h>
 #include <signal.h>
@@ -128,7 +129,7 @@ static bool is_usable(const char *dir)
     _cleanup_free_ char *path = xstrdup(dir), *inside = xasprintf("%s/.", dir);
     const char *parent = dirname(path);
 
-    return access(inside, W_OK | X_OK) == 0 ||
+    return faccessat(AT_FDCWD, inside, W_OK | X_OK, AT_EACCESS) == 0 ||
         (errno == ENOENT && strcmp(parent, dir) != 0 && is_usable(parent));
 }
 

@@ -69,12 +69,14 @@ void conn_hold(struct conn *c, size_t *part, size_t from, size_t to)
 
 static void set_waiting(struct conn *c, size_t bytes)
 {
+    bool holds = bytes > c->keys + CONN_BYTES_LOW; /* keys do not wait for the client */
+
     budget_resize(c->api->budgets, c->budget_id, BUDGET_WAITING, c->counted, bytes);
     c->counted = bytes;
-    if (bytes <= CONN_BYTES_LOW || c->moved >= CONN_BYTES_LOW) {
+    if (!holds || c->moved >= CONN_BYTES_LOW) {
         list_del(&c->holding);
     }
-    if (bytes > CONN_BYTES_LOW && list_empty(&c->holding) && c->state != CONN_CLOSED &&
+    if (holds && list_empty(&c->holding) && c->state != CONN_CLOSED &&
         !budget_owner(c->api->budgets, c->budget_id)->is_host) {
         list_add_tail(&c->api->holding, &c->holding);
         c->holding_ms = uv_now(c->api->loop);
@@ -180,8 +182,9 @@ static void note_loss(struct conn *c, enum budget kind)
     c->api->counters.refused_requests += kind != BUDGET_CONNECTIONS;
     if (!c->has_lost) {
         c->has_lost = true;
-        log_warn("too many %s: ends requests or connections of the client that holds most "
-                 "held=%zu peer=%s",
+        log_warn(
+            "too many %s: ends requests or connections of the client that holds most, or is stuck "
+            "held=%zu peer=%s",
             names[kind], budget_held(c->api->budgets, c->budget_id, kind), c->peer);
     }
 }

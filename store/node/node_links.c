@@ -60,6 +60,10 @@ static bool env_moved_to(void *data, uint64_t peer, struct replica_place *ret)
     struct node *n = data;
     struct peer_host at;
 
+    if (peer == replica_id(n->replica)) {
+        *ret = (struct replica_place){.urls = n->advertised_urls};
+        return !n->is_listed;
+    }
     if (!peers_moved_to(peers_of(n), peer, &at, &ret->urls)) {
         return false;
     }

@@ -47,7 +47,7 @@ bool members_is_removed(const struct members *m, uint64_t id)
     return false;
 }
 
-static bool has_peer_url(const struct store_member *member, const char *url)
+bool members_has_url(const struct store_member *member, const char *url)
 {
     decree_assert(member->n_peer_urls <= MEMBERS_URLS_MAX);
     for (size_t i = 0; i < member->n_peer_urls; i++) {
@@ -62,7 +62,7 @@ const struct store_member *members_find_url(const struct members *m, const char 
 {
     decree_assert(m->n <= RAFT_MEMBERS_MAX);
     for (size_t i = 0; i < m->n; i++) {
-        if (has_peer_url(&m->list[i], url)) {
+        if (members_has_url(&m->list[i], url)) {
             return &m->list[i];
         }
     }
@@ -73,7 +73,7 @@ bool members_same_urls(const struct store_member *member, const char *const *url
 {
     decree_assert(urls != NULL || n == 0);
     for (size_t i = 0; i < n; i++) {
-        if (!has_peer_url(member, urls[i])) {
+        if (!members_has_url(member, urls[i])) {
             return false;
         }
     }
@@ -445,7 +445,7 @@ void members_set_urls(struct members *m, uint64_t id, const char *const *urls, s
     member->peer_urls = NULL;
     member->n_peer_urls = 0;
     for (size_t i = 0; i < n; i++) {
-        if (!has_peer_url(member, urls[i])) {
+        if (!members_has_url(member, urls[i])) {
             add_peer_url(m, member, bytes_str(urls[i]));
         }
     }

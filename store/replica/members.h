@@ -38,6 +38,8 @@ struct raft_conf;
 struct raft_conf members_conf(const struct members *m);
 /* Returns the member with this peer URL, or NULL. */
 const struct store_member *members_find_url(const struct members *m, const char *url);
+/* Is it one of the member's peer URLs? */
+bool members_has_url(const struct store_member *member, const char *url);
 /* Does the member have exactly these peer URLs, in any order? */
 bool members_same_urls(const struct store_member *member, const char *const *urls, size_t n);
 

@@ -139,34 +139,31 @@ static bool is_majority(size_t n, size_t of)
 
 /* ---- the checks ---- */
 
-static bool is_reached_elsewhere(const struct store *s, uint64_t id)
+/* Members that have swapped their addresses would wait for each other's URL. So a member that has
+ * moved gets the URL that it states, if the owner is not reached there. Both are listed at the URL
+ * until the owner gets another. */
+static bool may_take_url(
+    const struct store *s, uint64_t id, const char *url, const struct store_member *owner)
 {
     struct replica_place at;
 
-    decree_assert(id != s->id);
-    return s->env->moved_to(s->env->data, id, &at);
-}
-
-/* Members that have swapped their addresses would wait for each other's URL. So a member that has
- * moved gets the URL of a member that has left it, and both are listed there until the next change.
- * The leader cannot tell whether it has moved itself. */
-static bool may_take_url(const struct store *s, uint64_t id, const struct store_member *owner)
-{
     decree_assert(owner->id != id);
-    return id != RAFT_NONE && (id == s->id || is_reached_elsewhere(s, id)) && owner->id != s->id &&
-        owner->incarnation != 0 &&
-        (is_reached_elsewhere(s, owner->id) ||
+    return id != RAFT_NONE && s->env->moved_to(s->env->data, id, &at) &&
+        strstr(at.urls, url) != NULL && owner->id != s->id && owner->incarnation != 0 &&
+        (s->env->moved_to(s->env->data, owner->id, &at) ||
             !s->env->connected_since(s->env->data, owner->id, replica_now(s)));
 }
 
 static int check_urls_free(const struct store *s, const struct store_member_request *r, uint64_t id)
 {
     decree_assert(r->n_peer_urls > 0 && r->n_peer_urls <= MEMBERS_URLS_MAX);
-    for (size_t i = 0; i < r->n_peer_urls; i++) {
-        const struct store_member *owner = members_find_url(&s->members, r->peer_urls[i]);
+    for (size_t k = 0; k < s->members.n; k++) {
+        const struct store_member *m = &s->members.list[k];
 
-        if (owner != NULL && owner->id != id && !may_take_url(s, id, owner)) {
-            return DECREE_EPEER_URL_EXISTS;
+        for (size_t i = 0; m->id != id && i < r->n_peer_urls; i++) {
+            if (members_has_url(m, r->peer_urls[i]) && !may_take_url(s, id, r->peer_urls[i], m)) {
+                return DECREE_EPEER_URL_EXISTS;
+            }
         }
     }
     return 0;

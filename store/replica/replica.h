@@ -59,7 +59,8 @@ struct replica_env {
     void (*flush)(void *data);
     /* Has the link to `peer` been up without a break since this time? */
     bool (*connected_since)(void *data, uint64_t peer, uint64_t since_ms);
-    /* Is `peer` reached at another address than the list has, while the listed ones do not work? */
+    /* Is `peer` reached at another address than the list has, while the listed ones do not work?
+     * For the own id: do the options name other URLs than the list? Then only `urls` is set. */
     bool (*moved_to)(void *data, uint64_t peer, struct replica_place *ret);
 
     /* A stream carries a snapshot to a member. Each member has one at a time. open:

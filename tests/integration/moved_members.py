@@ -4,7 +4,7 @@ import os
 import sys
 import unittest
 
-from cluster import Cluster, until
+from cluster import Cluster, decree, until
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "chaos"))
 import disk  # pylint: disable=wrong-import-position
@@ -72,6 +72,29 @@ class MovedMembers(unittest.TestCase):
 
     def test_leader_and_follower_swap_their_addresses(self):
         self.check(lambda leader, followers: [leader, followers[0]], swap=True)
+
+    def test_a_member_that_has_swapped_corrects_the_list_as_the_leader(self):
+        with Cluster(3) as cluster:
+            cluster.start()
+            cluster.wait_published()
+            stays, *moved = cluster.members
+            stays.stop()
+            words = stays.arguments()
+            move(moved, new_list=False, swap=True)
+            stays.start("--election-timeout=5000", arguments=words)
+            cluster.wait_leader(30)
+            wait_listed(cluster)
+
+    def test_an_operator_cannot_give_away_the_url_of_a_dead_member(self):
+        with Cluster(3) as cluster:
+            leader = cluster.start()
+            cluster.wait_published()
+            dead = next(m for m in cluster.members if m is not leader)
+            dead.kill9()
+            until(20, "the link is down", lambda: "no link to a member" in leader.log())
+            done = decree("member", "update", leader.name, "--peer-urls", dead.peer_url,
+                          endpoints=leader.url)
+            self.assertIn("already exists", done.stderr)
 
     def test_a_host_which_listens_on_all_addresses_gets_a_new_one(self):
         try:
