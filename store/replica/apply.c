@@ -23,8 +23,8 @@
 #include "watches.h"
 
 enum {
-    /* A slice of entries takes about a millisecond. */
-    SLICE_ENTRIES = 2000,
+    /* As many entries as a turn proposes: a millisecond, and some more if all have a reply. */
+    SLICE_ENTRIES = 1024,
     SLICE_BYTES = 1 << 20,
     AUTH_STEPS = WORK_STEPS / 4, /* a change of rights may look at all permissions or users */
     ARENA_KEEP_BYTES = 1 << 20,  /* larger blocks are freed after their reply */
