@@ -72,11 +72,11 @@ struct conn {
     struct exchange *large; /* the request with a reply in parts; other large reads wait for it */
     size_t postponed_bytes; /* the largest reply without room so far */
     struct list room;       /* in api->room_waiting */
+    size_t room_bytes;      /* the size of the reply that waits there */
+    bool has_waited;        /* for ROOM_WAIT_MS: its replies may use the whole budget */
     struct list holding;    /* in api->holding */
     uint64_t holding_ms;    /* since when; uv_now */
     size_t moved;           /* bytes read and written since then */
-    size_t room_bytes;      /* the size of the reply that waits there */
-    bool has_waited;        /* for ROOM_WAIT_MS: its replies may use the whole budget */
     char peer[64];          /* address or process, for the log */
     /* The user that the connection itself proves: root on a unix socket, or the common name of the
      * client's certificate. Owned; NULL: none. */

@@ -23,7 +23,7 @@
 #include "watches.h"
 
 enum {
-    /* As many entries as a turn proposes: a millisecond, and some more if all have a reply. */
+    /* As many entries as a turn proposes. */
     SLICE_ENTRIES = 1024,
     SLICE_BYTES = 1 << 20,
     AUTH_STEPS = WORK_STEPS / 4, /* a change of rights may look at all permissions or users */

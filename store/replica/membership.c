@@ -25,6 +25,7 @@
 #include "forwarded_calls.h"
 #include "links.h"
 #include "log_writes.h"
+#include "str_list.h"
 
 struct membership {
     struct list waiting;        /* until the last change is applied */
@@ -139,6 +140,21 @@ static bool is_majority(size_t n, size_t of)
 
 /* ---- the checks ---- */
 
+/* Has the member moved, and does it state this URL? */
+static bool has_moved_to(const struct store *s, uint64_t id, const char *url)
+{
+    struct replica_place at;
+    _cleanup_str_list_ struct str_list stated =
+        str_list_split(s->env->moved_to(s->env->data, id, &at) ? at.urls : "");
+    bool found = false;
+
+    decree_assert(id != RAFT_NONE);
+    for (size_t i = 0; !found && i < stated.n; i++) {
+        found = strcmp(stated.items[i], url) == 0;
+    }
+    return found;
+}
+
 /* Members that have swapped their addresses would wait for each other's URL. So a member that has
  * moved gets the URL that it states, if the owner is not reached there. Both are listed at the URL
  * until the owner gets another. */
@@ -148,8 +164,8 @@ static bool may_take_url(
     struct replica_place at;
 
     decree_assert(owner->id != id);
-    return id != RAFT_NONE && s->env->moved_to(s->env->data, id, &at) &&
-        strstr(at.urls, url) != NULL && owner->id != s->id && owner->incarnation != 0 &&
+    return id != RAFT_NONE && has_moved_to(s, id, url) && owner->id != s->id &&
+        owner->incarnation != 0 &&
         (s->env->moved_to(s->env->data, owner->id, &at) ||
             !s->env->connected_since(s->env->data, owner->id, replica_now(s)));
 }

@@ -177,6 +177,9 @@ class DecreedRefuses(unittest.TestCase):
                          "--listen-peer-urls=http://127.0.0.1:%d" % free_ports(1)[0])
             self.assertEqual(os.listdir(), ["e1.etcd"])
 
+    def test_a_login_in_place_of_a_user_is_not_repeated(self):
+        self.store_refused(["--user: write the name of a user of this host"], "--user=root:secret")
+
     def test_a_malformed_url(self):
         with tempfile.TemporaryDirectory() as folder:
             self.refused(['--listen-client-urls: "localhost:1" cannot be used: it must begin with'],

@@ -202,6 +202,11 @@ class DecreedStarts(unittest.TestCase):
             self.assertIn("ETCD_DATA_DRI is ignored; did you mean ETCD_DATA_DIR?", log)
             self.assertEqual(log.count("unknown variable"), 2, log)
 
+    def test_a_quota_without_a_unit_gets_a_warning(self):
+        with Cluster(1) as cluster:
+            self.assertIn("is only 8 bytes: write a unit",
+                          self.alone(cluster, "--quota-backend-bytes=8").log())
+
     def test_a_port_for_metrics_has_no_keys(self):
         with Cluster(1) as cluster:
             port = free_ports(1)[0]

@@ -68,7 +68,7 @@ class Orphans(unittest.TestCase):
             self.assertTrue(is_repairing(damaged))
             self.assertFalse(is_repairing(intact))
             until(60, "the other member misses a leader", lambda: re.search(
-                r"no leader is known: .* unreachable=none", intact.log()))
+                r"no leader is known: .* unreachable=none own_url=http", intact.log()))
             said = next(line for line in damaged.log().splitlines() if "1 of 2 voters" in line)
             self.assertIn("This loses no acknowledged write", said)
             # Now do exactly what the log says.

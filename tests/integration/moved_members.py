@@ -90,8 +90,10 @@ class MovedMembers(unittest.TestCase):
             leader = cluster.start()
             cluster.wait_published()
             dead = next(m for m in cluster.members if m is not leader)
+            until(20, "the member answers", dead.serves)
+            before = len(leader.log())
             dead.kill9()
-            until(20, "the link is down", lambda: "no link to a member" in leader.log())
+            until(20, "the link is down", lambda: "no link to a member" in leader.log()[before:])
             done = decree("member", "update", leader.name, "--peer-urls", dead.peer_url,
                           endpoints=leader.url)
             self.assertIn("already exists", done.stderr)
