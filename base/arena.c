@@ -84,6 +84,18 @@ void arena_recycle(struct arena *a, size_t bytes_max)
     arena_reset(a);
 }
 
+void arena_take_over(struct arena *a, struct arena *from)
+{
+    struct arena_block **end = &a->blocks;
+
+    while (*end != NULL) {
+        end = &(*end)->next;
+    }
+    *end = TAKE_PTR(from->blocks);
+    a->used += from->used;
+    from->used = 0;
+}
+
 void *arena_calloc(struct arena *a, size_t n, size_t size)
 {
     size_t total;

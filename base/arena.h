@@ -22,6 +22,8 @@ void arena_deinit(struct arena *a);
 void arena_reset(struct arena *a);
 /* Frees all allocations. If they were at most bytes_max, keeps a block with room for as many. */
 void arena_recycle(struct arena *a, size_t bytes_max);
+/* Moves all allocations of `from` to a, also beyond its limit. They keep their addresses. */
+void arena_take_over(struct arena *a, struct arena *from);
 #define _cleanup_arena_ _cleanup_(arena_deinit)
 
 /* Returns uninitialised memory, aligned to 16 bytes, or NULL beyond the limit. */

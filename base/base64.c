@@ -60,45 +60,49 @@ void base64_encode(struct strbuf *out, struct bytes b)
     }
 }
 
-/* Returns the six bits of c, or 64 for a character outside the alphabet. A table is four times as
- * fast as comparisons, which counts for values of a megabyte. */
-static uint32_t value_of(uint8_t c)
-{
-    static const uint8_t values['z' - '+' + 1] = {62, 64, 64, 64, 63, 52, 53, 54, 55, 56, 57, 58,
-        59, 60, 61, 64, 64, 64, 64, 64, 64, 64, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14,
-        15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 64, 64, 64, 64, 64, 64, 26, 27, 28, 29, 30, 31,
-        32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51};
-    uint8_t at = (uint8_t)(c - '+');
+/* The six bits of each character, with 64 added. 0: it is outside the alphabet. */
+/* clang-format off */
+static const uint8_t values[256] = {
+    ['A'] = 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76,
+            77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 89,
+    ['a'] = 90, 91, 92, 93, 94, 95, 96, 97, 98, 99, 100, 101, 102,
+            103, 104, 105, 106, 107, 108, 109, 110, 111, 112, 113, 114, 115,
+    ['0'] = 116, 117, 118, 119, 120, 121, 122, 123, 124, 125,
+    ['+'] = 126, ['/'] = 127,
+};
+/* clang-format on */
 
-    return at < sizeof(values) ? values[at] : 64;
+/* Writes three bytes and an extra one. Returns 64 if all four characters are right, or else 0. */
+static inline uint32_t decode_four(uint8_t *to, const uint8_t *from)
+{
+    uint32_t a = values[from[0]], b = values[from[1]], c = values[from[2]], d = values[from[3]];
+    uint32_t v = htobe32(a << 26 | (b & 63) << 20 | (c & 63) << 14 | (d & 63) << 8);
+
+    memcpy(to, &v, sizeof(v));
+    return a & b & c & d & 64;
 }
 
 int base64_decode(struct strbuf *out, struct bytes text)
 {
+    uint32_t is_right = 64;
+    uint8_t last[4], *p;
     size_t pad = 0;
-    uint8_t *p;
 
-    if (text.len % 4 != 0) {
+    if (text.len == 0 || text.len % 4 != 0) {
+        return text.len == 0 ? 0 : -EINVAL;
+    }
+    memcpy(last, text.data + text.len - 4, 4);
+    for (; pad < 2 && last[3 - pad] == '='; pad++) {
+        last[3 - pad] = 'A';
+    }
+    p = strbuf_reserve(out, text.len / 4 * 3 + 1);
+    for (size_t i = 0; i < text.len - 4; i += 4, p += 3) {
+        is_right &= decode_four(p, text.data + i);
+    }
+    if ((is_right & decode_four(p, last)) == 0) {
         return -EINVAL;
     }
-    while (pad < 2 && pad < text.len && text.data[text.len - 1 - pad] == '=') {
-        pad++;
-    }
-    p = strbuf_reserve(out, text.len / 4 * 3);
-    for (size_t i = 0; i < text.len; i += 4, p += 3) {
-        uint32_t a = value_of(text.data[i]), b = value_of(text.data[i + 1]);
-        bool last = i + 4 == text.len;
-        uint32_t c = last && pad > 1 ? 0 : value_of(text.data[i + 2]);
-        uint32_t d = last && pad > 0 ? 0 : value_of(text.data[i + 3]);
-        uint32_t v = a << 18 | b << 12 | c << 6 | d;
-
-        if (((a | b | c | d) & 64) != 0) {
-            return -EINVAL;
-        }
-        p[0] = (uint8_t)(v >> 16);
-        p[1] = (uint8_t)(v >> 8);
-        p[2] = (uint8_t)v;
-    }
+    p += 3;
     /* Bits cut off by the padding must be zero, or several texts would stand for the same bytes. */
     if ((pad > 0 && p[-1] != 0) || (pad > 1 && p[-2] != 0)) {
         return -EINVAL;

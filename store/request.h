@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "arena.h"
-#include "bytes.h"
+#include "buf.h"
 #include "request_limits.h"
 
 /* ---- sets of keys ----
@@ -35,14 +35,25 @@ struct key_range key_range_parse(struct bytes key, struct bytes range_end);
 bool key_range_contains(const struct key_range *r, struct bytes key);
 bool key_range_is_empty(const struct key_range *r);
 
+/* A value of this size has a buffer of its own, and replies and events refer to it. A copy of
+ * 1.5 MB would take milliseconds, also for a client that never reads it. */
+enum { SHARED_VALUE_BYTES = 64 * 1024 };
+
 /* A key with its value at some revision. Points into the keyspace. */
 struct kv {
     struct bytes key, value;
+    struct buf *shared;      /* borrowed: all its bytes are `value`. NULL: no such buffer */
     int64_t create_revision; /* of the put that created the key */
     int64_t mod_revision;    /* of the last put */
     int64_t version;         /* number of puts since the key was created */
     int64_t lease;           /* 0: none */
 };
+
+static inline void kv_drop_value(struct kv *kv)
+{
+    kv->value = (struct bytes){0};
+    kv->shared = NULL;
+}
 
 /* ---- requests ---- */
 

@@ -223,6 +223,7 @@ struct store_call {
     const void *owner; /* costly reads of different owners get equal shares; not dereferenced */
     /* STORE_RANGE: cb does a slice of the owner's long work. A turn answers one such call. */
     bool is_slice;
+    bool has_slow_owner; /* `part` needs microseconds for each key: it gets small parts */
 
     /* ---- set by the store ---- */
     struct list link_;      /* in the list for its state */

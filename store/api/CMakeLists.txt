@@ -20,16 +20,16 @@ target_link_libraries(decree_proto PUBLIC PkgConfig::PROTOBUFC)
 # From bytes to requests, and from replies to bytes: no sockets, no loop.
 decree_library(api_codec
     SOURCES decode.c encode.c event_pieces.c grpc_text.c guesses.c json_proto.c json_scan.c method.c
-            proto_guard.c proto_write.c token.c ws_frame.c v2/v2_form.c v2/v2_node.c
+            proto_guard.c proto_write.c segq.c token.c ws_frame.c v2/v2_form.c v2/v2_node.c
     LIBS decree_request decree_auth decree_lock decree_proto
     PRIVATE_LIBS PkgConfig::JANSSON PkgConfig::CRYPTO ${HTTP_PARSER})
 target_include_directories(decree_api_codec PUBLIC v2)
 
 decree_library(api
-    SOURCES api.c authority.c backlog.c budget.c conn.c conn_tls.c conn_turns.c deadline.c
+    SOURCES api.c authority.c backlog.c budget.c conn.c conn_tls.c conn_turns.c deadline.c decoder.c
             exchange.c fleet_metrics.c h1.c h1_body.c h1_head.c h2.c intake.c
             listener.c login.c metrics.c pages.c password.c reply_parts.c route.c rpc.c rpc_call.c
-            rpc_reply.c segq.c snapshot_stream.c trust_calls.c watch_stream.c websocket.c
+            rpc_reply.c snapshot_stream.c trust_calls.c watch_stream.c websocket.c
             audit.c journal_call.c lock_call.c
             v2/v2.c v2/v2_auth.c v2/v2_cluster.c v2/v2_expiry.c v2/v2_keys.c v2/v2_list.c
             v2/v2_login.c v2/v2_wait.c v2/v2_write.c
@@ -72,6 +72,7 @@ decree_unit_test(h1_head LIBS decree_api)
 decree_fuzzer(h1_head LIBS decree_api ${HTTP_PARSER})
 decree_unit_test(guesses LIBS decree_api_codec)
 decree_unit_test(token LIBS decree_api_codec)
+decree_unit_test(v2_json LIBS decree_api_codec)
 decree_unit_test(ws_frame LIBS decree_api_codec)
 decree_fuzzer(api_request LIBS decree_api_codec)
 decree_fuzzer(token LIBS decree_api_codec)

@@ -215,13 +215,14 @@ static bool serve_turns(struct api *api)
 
 static void note_freed(struct api *api)
 {
-    size_t held = budget_total(api->budgets, BUDGET_STREAMS);
+    size_t held = budget_total(api->budgets, BUDGET_STREAMS) + api->held +
+        (api->oversized != NULL ? api->oversized->out_counted : 0);
 
-    api->streams_peak = MAX(api->streams_peak, held);
-    if (api->streams_peak - held > FREED_BYTES_MIN && api->options.memory_freed != NULL &&
+    api->held_peak = MAX(api->held_peak, held);
+    if (api->held_peak - held > FREED_BYTES_MIN && api->options.memory_freed != NULL &&
         uv_now(api->loop) >= api->freed_ms + FREED_PAUSE_MS) {
         api->freed_ms = uv_now(api->loop);
-        api->streams_peak = held;
+        api->held_peak = held;
         api->options.memory_freed(api->options.data);
     }
 }
@@ -324,6 +325,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     list_init(&api->pool);
     list_init(&api->room_waiting);
     list_init(&api->holding);
+    list_init(&api->decoder.waiting);
     backlog_init(&api->backlog);
     conn_turns_init(&api->turns);
     api->turn_share = REQUESTS_TURN_MAX;

@@ -11,6 +11,7 @@
 #include "budget.h"
 #include "conn.h"
 #include "conn_turns.h"
+#include "decoder.h"
 #include "exchange.h"
 #include "grpc.h"
 #include "guesses.h"
@@ -70,13 +71,14 @@ struct api {
     struct list holding;  /* TCP connections which may get stuck, the oldest first: conn.holding */
     struct deadline room; /* for room_waiting */
     uint64_t freed_ms;    /* the last options.memory_freed */
-    size_t streams_peak;  /* of BUDGET_STREAMS, since then */
+    size_t held_peak;     /* of streams, requests and replies, since then */
     size_t held_without_room;    /* no waiting reply fits beside so many bytes; SIZE_MAX: unknown */
     size_t n_large, large_bytes; /* replies in parts under way, and their expected size */
     struct budgets *budgets;     /* owned */
     struct locks *locks;         /* owned */
     struct v2 *v2;               /* owned; NULL: the v2 API is off */
     struct backlog backlog;
+    struct decoder decoder;
     struct passwords passwords;
     struct guesses guesses;
     struct deadline slow_login; /* for passwords.held */

@@ -36,9 +36,9 @@ enum {
        have such bytes at once. */
     COSTLY_READ_US = 60,
     SLICE_US = 500, /* in which the requests of a connection begin (intake.h) */
-    COSTLY_READS_TURN_US = 1500,
-    READS_TURN_US = 3000,          /* for all reads, also the cheap ones */
-    CHEAP_QUEUE_TURN_US = 1500,    /* for connections with cheap reads that had to wait */
+    COSTLY_READS_TURN_US = 500,
+    READS_TURN_US = 1500,          /* for all reads, also the cheap ones */
+    CHEAP_QUEUE_TURN_US = 750,     /* for connections with cheap reads that had to wait */
     READ_BUFFER_BYTES = 64 * 1024, /* one buffer for all connections: the size of a read */
     READ_BUSY_BYTES = 8 * 1024,    /* the same, unless a large body is arriving */
     /* Requests that a connection may begin in a loop iteration. Each costs 10 to 20 microseconds
@@ -131,17 +131,24 @@ enum {
     JSON_DEPTH_MAX = 64,
     /* Elements and fields. jansson needs a millisecond for so many. The largest txn has 5,000. */
     JSON_VALUES_MAX = 6000,
+    /* Beyond any of these a request is decoded beside the loop (decoder.h). Each takes about a
+       third of a millisecond. Only a method that takes values may have so many fields. */
+    LOOP_PROTO_FIELDS = 2000,
+    LOOP_PROTO_BYTES = 256 * 1024,
+    LOOP_JSON_VALUES = 1000,
+    LOOP_JSON_BYTES = 32 * 1024,
+    LOOP_FORM_BYTES = 128 * 1024,
     /* A txn that needs more than 8 times its size and these bytes counts as a waiting reply. */
     DECODE_BYTES_FREE = 128 * 1024,
     DECODE_BYTES_EXTRA = 4 * 1024 * 1024, /* memory for decoding, besides the message */
 
     /* ---- replies ---- */
-    WRITE_CHUNK_BYTES = 256 * 1024, /* taken from HTTP/2 before each write */
+    WRITE_CHUNK_BYTES = 128 * 1024, /* taken from HTTP/2 before each write */
     /* Written to one connection, and to all, in an iteration. The kernel copies a megabyte in a few
        hundred microseconds. The rest is written in the next iteration, after the other connections.
      */
-    WRITE_TURN_BYTES = 512 * 1024,
-    WRITE_TURN_BYTES_TOTAL = 2 * 1024 * 1024,
+    WRITE_TURN_BYTES = 256 * 1024,
+    WRITE_TURN_BYTES_TOTAL = 768 * 1024,
     H2_FRAME_WEIGHT = 512,    /* any frame takes as long as these bytes */
     WRITE_WEIGHT = 10 * 1024, /* a short write to a socket takes as long as these bytes */
 

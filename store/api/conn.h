@@ -68,6 +68,7 @@ struct conn {
     /* struct exchange.rpc.queue_link: complete requests which wait for their turn in the store, and
      * reads which wait for room for their replies. */
     struct list queued, waiting;
+    size_t n_decoding;      /* requests in the decoder */
     struct list paused;     /* struct exchange.rpc.paused: streams with input that waits for time */
     struct exchange *large; /* the request with a reply in parts; other large reads wait for it */
     size_t postponed_bytes; /* the largest reply without room so far */

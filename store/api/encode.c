@@ -10,7 +10,6 @@
 
 enum {
     HEADER_FIELD = 1,    /* in each response */
-    EVENTS_FIELD = 11,   /* in WatchResponse */
     KV_OVERHEAD = 64,    /* usual size of a KeyValue's tags and numbers */
     LEASE_ID_BYTES = 13, /* at most, with its tags */
     REPLY_OVERHEAD = 96, /* header and single fields */
@@ -37,7 +36,7 @@ static void kv(struct pbw *w, unsigned field, const struct kv *kv)
     size_t mark = pbw_size(w);
 
     pbw_i64(w, 6, kv->lease);
-    pbw_bytes(w, 5, kv->value);
+    pbw_value(w, 5, kv->value, kv->shared);
     pbw_i64(w, 4, kv->version);
     pbw_i64(w, 3, kv->mod_revision);
     pbw_i64(w, 2, kv->create_revision);
@@ -440,6 +439,15 @@ size_t encode_reply_estimate(enum store_kind kind, const struct store_reply *rep
     }
 }
 
+void encode_event_fields(struct pbw *w, const struct watch_event *e, bool prev_kv)
+{
+    if (prev_kv && e->has_prev) {
+        kv(w, 3, &e->prev);
+    }
+    kv(w, 2, &e->kv);
+    pbw_u64(w, 1, e->is_delete ? 1 : 0);
+}
+
 struct buf *encode_event(const struct watch_event *e, bool prev_kv)
 {
     bool with_prev = prev_kv && e->has_prev;
@@ -449,12 +457,8 @@ struct buf *encode_event(const struct watch_event *e, bool prev_kv)
 
     pbw_init(&w,
         encode_kvs_estimate(&e->kv, 1) + (with_prev ? encode_kvs_estimate(&e->prev, 1) : 0) + 16);
-    if (with_prev) {
-        kv(&w, 3, &e->prev);
-    }
-    kv(&w, 2, &e->kv);
-    pbw_u64(&w, 1, e->is_delete ? 1 : 0);
-    pbw_message(&w, EVENTS_FIELD, 0);
+    encode_event_fields(&w, e, prev_kv);
+    pbw_message(&w, ENCODE_EVENTS, 0);
     /* Users take the buffer from its first byte. */
     b = pbw_take(&w, &offset);
     if (offset != 0) {

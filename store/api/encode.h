@@ -21,6 +21,7 @@ enum {
     ENCODE_PREV_KVS = 3,   /* of DeleteRangeResponse */
     ENCODE_LEASE_KEYS = 5, /* of LeaseTimeToLiveResponse */
     ENCODE_LEASES = 2,     /* of LeaseLeasesResponse */
+    ENCODE_EVENTS = 11,    /* of WatchResponse */
 };
 /* Number of lists in the reply with in_parts set. */
 size_t encode_gaps(enum store_kind kind, const struct store_reply *reply);
@@ -33,6 +34,7 @@ void encode_part(
 /* Estimates `about` elements from the mean size of the elements in the part. */
 size_t encode_part_estimate(const struct store_part *part, size_t about);
 
+void encode_event_fields(struct pbw *w, const struct watch_event *e, bool prev_kv);
 /* An event as an element of WatchResponse.events: tag, length and message. Responses are made by
  * putting such elements in a row. Returns a new reference. */
 struct buf *encode_event(const struct watch_event *e, bool prev_kv);

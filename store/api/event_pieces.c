@@ -1,56 +1,111 @@
-/* Small events collect in a run. A full run becomes a piece. */
+/* A large event is encoded for each watcher, since nearly all of it is the shared value. */
 #include "event_pieces.h"
 
-#include "alloc.h"
+#include "encode.h"
+#include "json_proto.h"
+#include "rpc.pb-c.h"
 
-enum { RUN_BYTES = 16 * 1024 };
+enum { COPY_BYTES_MAX = 4096 /* a comma behind a shared event takes a buffer of 1 KiB */ };
 
-struct event_pieces *event_pieces_new(bool is_json)
+bool event_is_large(const struct watch_event *e, bool prev_kv)
 {
-    struct event_pieces *p = xcalloc(1, sizeof(*p));
+    return e->kv.shared != NULL || (prev_kv && e->has_prev && e->prev.shared != NULL);
+}
 
-    p->is_json = is_json;
+struct buf *event_encoded(struct watch_event *e, bool is_json, bool prev_kv)
+{
+    bool prev = prev_kv && e->has_prev;
+    size_t grpc = prev ? 1 : 0, json = 2 + grpc;
+
+    if (e->encoded[grpc] == NULL) {
+        e->encoded[grpc] = encode_event(e, prev);
+    }
+    if (!is_json) {
+        return e->encoded[grpc];
+    }
+    if (e->encoded[json] == NULL) {
+        struct bytes element = buf_bytes(e->encoded[grpc]);
+        struct strbuf text = strbuf_begin_buf(element.len / 3 * 4 + 256);
+        size_t skip = 2; /* tag, first byte of the length */
+
+        while ((element.data[skip - 1] & 0x80) != 0) {
+            skip++;
+        }
+        json_from_proto(
+            &mvccpb__event__descriptor, bytes_make(element.data + skip, element.len - skip), &text);
+        e->encoded[json] = strbuf_take_buf(&text);
+    }
+    return e->encoded[json];
+}
+
+struct event_pieces *event_pieces_new(bool is_json, bool prev_kv, size_t fragment_max)
+{
+    struct event_pieces *p = xmalloc(sizeof(*p));
+
+    *p =
+        (struct event_pieces){.is_json = is_json, .prev_kv = prev_kv, .fragment_max = fragment_max};
     return p;
 }
 
 struct event_pieces *event_pieces_free(struct event_pieces *p)
 {
     if (p != NULL) {
-        for (size_t i = 0; i < p->n; i++) {
-            buf_unref(p->list[i]);
-        }
-        free(p->list);
-        strbuf_deinit(&p->run);
+        segq_deinit(&p->bytes);
+        free(p->fragments);
         free(p);
     }
     return NULL;
 }
 
-static void add_piece(struct event_pieces *p, struct buf *piece_consume)
+/* Counts an event that follows. */
+static void begin_event(struct event_pieces *p, size_t len)
 {
-    p->list = xgrow(p->list, p->n, &p->cap, sizeof(struct buf *));
-    p->list[p->n++] = piece_consume;
+    if (p->n_fragments == 0 || p->fragments[p->n_fragments - 1] + len > p->fragment_max) {
+        p->fragments = xgrow_list(p->fragments, p->n_fragments, sizeof(*p->fragments));
+        p->fragments[p->n_fragments++] = 0;
+    } else if (p->is_json) {
+        segq_append_str(&p->bytes, ",");
+        len++;
+    }
+    p->fragments[p->n_fragments - 1] += len;
 }
 
-void event_pieces_flush(struct event_pieces *p)
+static void add_large(struct event_pieces *p, const struct watch_event *e)
 {
-    if (p->run.len > 0) {
-        add_piece(p, buf_copy(strbuf_bytes(&p->run)));
-        strbuf_clear(&p->run);
+    _cleanup_strbuf_ struct strbuf text = {0};
+    struct segq event = {0};
+    struct pbw w;
+
+    pbw_init_sharing(&w, 0, p->is_json);
+    encode_event_fields(&w, e, p->prev_kv);
+    if (p->is_json) {
+        strbuf_append_char(&text, '{');
+        json_fields_from_pbw(&mvccpb__event__descriptor, &w, &event, &text);
+        strbuf_append_char(&text, '}');
+        segq_append(&event, text.data, text.len);
+        pbw_deinit(&w);
+    } else {
+        pbw_message(&w, ENCODE_EVENTS, 0);
+        pbw_move(&w, &event);
     }
+    begin_event(p, event.bytes);
+    segq_share_all(&p->bytes, &event);
+    segq_deinit(&event);
 }
 
-void event_pieces_add(struct event_pieces *p, struct buf *event)
+void event_pieces_add(struct event_pieces *p, struct watch_event *e)
 {
-    if (p->run.len + event->len > RUN_BYTES) {
-        event_pieces_flush(p);
-    }
-    if (event->len > RUN_BYTES) {
-        add_piece(p, buf_ref(event));
+    struct buf *encoded;
+
+    if (event_is_large(e, p->prev_kv)) {
+        add_large(p, e);
         return;
     }
-    if (p->run.len > 0 && p->is_json) {
-        strbuf_append_char(&p->run, ',');
+    encoded = event_encoded(e, p->is_json, p->prev_kv);
+    begin_event(p, encoded->len);
+    if (encoded->len <= COPY_BYTES_MAX) {
+        segq_append(&p->bytes, encoded->data, encoded->len);
+    } else {
+        segq_share(&p->bytes, encoded, 0, encoded->len);
     }
-    strbuf_append_bytes(&p->run, buf_bytes(event));
 }

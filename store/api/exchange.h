@@ -80,6 +80,7 @@ enum rpc_state {
     RPC_RECEIVING, /* the request is not complete */
     RPC_REFUSED,   /* the headers are wrong: the response is `refusal`, after the request's end */
     RPC_QUEUED,    /* the request is complete and waits in conn->queued for its turn */
+    RPC_DECODING,  /* a worker decodes the request, or will (decoder.h) */
     RPC_HASHING,   /* a worker hashes the request's password (login.c) */
     RPC_CALLING,   /* `call` is in the store */
     RPC_POSTPONED, /* the reply to a read found no room: `call` will be submitted again */
@@ -96,13 +97,14 @@ struct rpc {
     struct store_call call;
     /* The client's call while this member catches up with its token; in the exchange's arena. */
     struct store_call *put_aside;
-    size_t call_bytes;         /* size of the request, which counts in conn->call_bytes */
-    unsigned tries;            /* submissions that met new users or rights */
-    ProtobufCMessage *request; /* of a call with several steps, in the exchange's arena */
-    struct password_job *job;  /* RPC_HASHING */
-    uint64_t end_ms;           /* end of the client's own timeout, in uv_now; 0: none */
-    bool half_message;         /* a stream: exchange.deadline is for the rest of a message */
-    int refusal;               /* RPC_REFUSED: gRPC status and text, in the exchange's arena */
+    size_t call_bytes;           /* size of the request, which counts in conn->call_bytes */
+    unsigned tries;              /* submissions that met new users or rights */
+    ProtobufCMessage *request;   /* of a call with several steps, in the exchange's arena */
+    struct decode_job *decoding; /* RPC_DECODING */
+    struct password_job *job;    /* RPC_HASHING */
+    uint64_t end_ms;             /* end of the client's own timeout, in uv_now; 0: none */
+    bool half_message;           /* a stream: exchange.deadline is for the rest of a message */
+    int refusal;                 /* RPC_REFUSED: gRPC status and text, in the exchange's arena */
     const char *refusal_text;
     struct json_scan scan;
     size_t scanned;                   /* bytes of `in` which scan has seen */

@@ -32,7 +32,7 @@ static bool has_time(const struct api *api)
 static bool may_call(const struct conn *c)
 {
     return c->n_calls < api_calls_share(c->api) && c->call_bytes <= CALL_BYTES_CONN_MAX &&
-        !conn_is_full(c);
+        c->n_decoding == 0 && !conn_is_full(c);
 }
 
 void intake_call_begins(struct conn *c, size_t bytes)

@@ -10,6 +10,7 @@
 #include "api_limits.h"
 #include "base64.h"
 #include "codec.h"
+#include "digits.h"
 #include "json_scan.h"
 
 /* ---- JSON to protobuf ---- */
@@ -350,14 +351,16 @@ void json_quote(struct strbuf *out, struct bytes text)
 
 static void scalar_out(const ProtobufCFieldDescriptor *f, uint64_t v, struct strbuf *out)
 {
+    bool is_negative = f->type == PROTOBUF_C_TYPE_INT64 && (int64_t)v < 0;
     const ProtobufCEnumValue *name;
+    struct digits room;
 
     switch (f->type) {
     case PROTOBUF_C_TYPE_INT64:
-        strbuf_printf(out, "\"%" PRId64 "\"", (int64_t)v);
-        break;
     case PROTOBUF_C_TYPE_UINT64:
-        strbuf_printf(out, "\"%" PRIu64 "\"", v);
+        strbuf_append_str(out, is_negative ? "\"-" : "\"");
+        strbuf_append_bytes(out, digits_of(&room, is_negative ? -v : v, 10));
+        strbuf_append_char(out, '"');
         break;
     case PROTOBUF_C_TYPE_UINT32:
         strbuf_printf(out, "%" PRIu32, (uint32_t)v);
@@ -378,12 +381,40 @@ static void scalar_out(const ProtobufCFieldDescriptor *f, uint64_t v, struct str
     }
 }
 
-static void bytes_out(
-    const ProtobufCFieldDescriptor *f, struct bytes b, struct pbw_gap *gaps, struct strbuf *out)
+struct writer {
+    const struct pbw *marks; /* NULL: the message has none */
+    struct segq *before;
+    struct strbuf *out;
+};
+
+static void fields_out(
+    const ProtobufCMessageDescriptor *type, struct bytes wire, const struct writer *w);
+
+static size_t code_base64(struct strbuf *out, struct bytes rest)
 {
+    enum { PIECE_BYTES = 3 * 16 * 1024 }; /* only the last piece has padding */
+
+    rest.len = MIN(rest.len, (size_t)PIECE_BYTES);
+    base64_encode(out, rest);
+    return rest.len;
+}
+
+static void shared_out(struct buf *value, const struct writer *w)
+{
+    strbuf_append_char(w->out, '"');
+    segq_append_in_text(w->before, w->out, value, code_base64, ((size_t)value->len + 2) / 3 * 4);
+    strbuf_append_char(w->out, '"');
+}
+
+static void bytes_out(const ProtobufCFieldDescriptor *f, struct bytes b, const struct writer *w)
+{
+    struct strbuf *out = w->out;
+
     switch (f->type) {
     case PROTOBUF_C_TYPE_MESSAGE:
-        json_from_proto_around(f->descriptor, b, gaps, out);
+        strbuf_append_char(out, '{');
+        fields_out(f->descriptor, b, w);
+        strbuf_append_char(out, '}');
         break;
     case PROTOBUF_C_TYPE_STRING:
         json_quote(out, b);
@@ -395,9 +426,10 @@ static void bytes_out(
     }
 }
 
-static bool fields_out(const ProtobufCMessageDescriptor *type, struct bytes wire,
-    struct pbw_gap *gaps, struct strbuf *out)
+static void fields_out(
+    const ProtobufCMessageDescriptor *type, struct bytes wire, const struct writer *w)
 {
+    struct strbuf *out = w->out;
     const ProtobufCFieldDescriptor *list = NULL; /* the list with an open bracket, or NULL */
     struct dec d = dec_make(wire);
     bool any = false;
@@ -426,9 +458,11 @@ static bool fields_out(const ProtobufCMessageDescriptor *type, struct bytes wire
         }
         list = f->label == PROTOBUF_C_LABEL_REPEATED ? f : NULL;
         if ((tag & 7) == PBW_MARK) {
-            gaps[dec_varint(&d)].at = out->len;
+            w->marks->gaps[dec_varint(&d)].at = out->len;
+        } else if ((tag & 7) == PBW_VALUE_MARK) {
+            shared_out(w->marks->values[dec_varint(&d)].buf, w);
         } else if ((tag & 7) == 2) {
-            bytes_out(f, dec_bytes(&d), gaps, out);
+            bytes_out(f, dec_bytes(&d), w);
         } else {
             scalar_out(f, dec_varint(&d), out);
         }
@@ -438,24 +472,17 @@ static bool fields_out(const ProtobufCMessageDescriptor *type, struct bytes wire
         strbuf_append_char(out, ']');
     }
     decree_assert(!d.bad);
-    return any;
 }
 
-bool json_fields_from_proto(
-    const ProtobufCMessageDescriptor *type, struct bytes wire, struct strbuf *out)
+void json_fields_from_pbw(const ProtobufCMessageDescriptor *type, const struct pbw *w,
+    struct segq *before, struct strbuf *out)
 {
-    return fields_out(type, wire, NULL, out);
-}
-
-void json_from_proto_around(const ProtobufCMessageDescriptor *type, struct bytes wire,
-    struct pbw_gap *gaps, struct strbuf *out)
-{
-    strbuf_append_char(out, '{');
-    (void)fields_out(type, wire, gaps, out);
-    strbuf_append_char(out, '}');
+    fields_out(type, pbw_view(w), &(struct writer){w, before, out});
 }
 
 void json_from_proto(const ProtobufCMessageDescriptor *type, struct bytes wire, struct strbuf *out)
 {
-    json_from_proto_around(type, wire, NULL, out);
+    strbuf_append_char(out, '{');
+    fields_out(type, wire, &(struct writer){.out = out});
+    strbuf_append_char(out, '}');
 }

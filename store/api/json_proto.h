@@ -24,14 +24,12 @@ int json_to_proto(const ProtobufCMessageDescriptor *type, struct bytes text, str
 
 /* Appends a message as JSON. wire must come from our own encoder (encode.h). */
 void json_from_proto(const ProtobufCMessageDescriptor *type, struct bytes wire, struct strbuf *out);
-/* The same without the outer braces. Returns false if the message has no fields. */
-bool json_fields_from_proto(
-    const ProtobufCMessageDescriptor *type, struct bytes wire, struct strbuf *out);
-
-/* The same for a message with marks (pbw_set_gaps): appends the name and brackets of each marked
- * list, and sets the gap's `at` to the position between the brackets, in out. */
-void json_from_proto_around(const ProtobufCMessageDescriptor *type, struct bytes wire,
-    struct pbw_gap *gaps, struct strbuf *out);
+/* Appends the fields of a message with marks (proto_write.h), without the outer braces.
+ * - A shared value goes to `before`, with all of `out` in front of it, and is coded later.
+ * - A marked list gets its name and brackets. The gap's `at` is the position between them, in out.
+ * A message has only one of the two kinds. `before` may be NULL for the second. */
+void json_fields_from_pbw(const ProtobufCMessageDescriptor *type, const struct pbw *w,
+    struct segq *before, struct strbuf *out);
 
 /* Appends a quoted and escaped string. */
 void json_quote(struct strbuf *out, struct bytes text);

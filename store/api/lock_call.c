@@ -70,7 +70,7 @@ static void send_reply(void *data, const struct lock_reply *reply)
     enum lock_verb verb = ex->rpc.method->lock;
     struct pbw w;
 
-    pbw_init(&w, 0);
+    pbw_init_sharing(&w, 0, ex->rpc.json);
     if (verb == LOCK_LOCK) {
         pbw_bytes(&w, 2, reply->kv.key);
     } else if (verb == LOCK_CAMPAIGN) {

@@ -135,6 +135,7 @@ static void metrics(struct exchange *ex)
             .range = fleet_metrics_range(),
             .cb = on_all_hosts,
             .part = on_hosts,
+            .has_slow_owner = true,
             .data = m});
 }
 

@@ -8,10 +8,10 @@
 enum { WIRE_VARINT = 0, WIRE_64 = 1, WIRE_BYTES = 2, WIRE_32 = 5 };
 
 static enum proto_guard_result walk(
-    const ProtobufCMessageDescriptor *type, struct bytes b, unsigned depth, unsigned *fields);
+    const ProtobufCMessageDescriptor *type, struct bytes b, unsigned depth, unsigned *fields_left);
 
 static enum proto_guard_result walk_bytes(const ProtobufCMessageDescriptor *type, uint64_t number,
-    struct bytes inner, unsigned depth, unsigned *fields)
+    struct bytes inner, unsigned depth, unsigned *fields_left)
 {
     const ProtobufCFieldDescriptor *field =
         protobuf_c_message_descriptor_get_field(type, (unsigned)number);
@@ -19,11 +19,11 @@ static enum proto_guard_result walk_bytes(const ProtobufCMessageDescriptor *type
     if (field == NULL || field->type != PROTOBUF_C_TYPE_MESSAGE) {
         return PROTO_OK;
     }
-    return walk(field->descriptor, inner, depth + 1, fields);
+    return walk(field->descriptor, inner, depth + 1, fields_left);
 }
 
 static enum proto_guard_result walk(
-    const ProtobufCMessageDescriptor *type, struct bytes b, unsigned depth, unsigned *fields)
+    const ProtobufCMessageDescriptor *type, struct bytes b, unsigned depth, unsigned *fields_left)
 {
     struct dec d = dec_make(b);
 
@@ -37,7 +37,7 @@ static enum proto_guard_result walk(
         if (tag >> 3 == 0 || tag >> 3 > 0x1fffffff) {
             return PROTO_MALFORMED;
         }
-        if (++*fields > PROTO_FIELDS_MAX) {
+        if ((*fields_left)-- == 0) {
             return PROTO_TOO_MANY;
         }
         switch (tag & 7) {
@@ -53,7 +53,8 @@ static enum proto_guard_result walk(
         case WIRE_BYTES: {
             struct bytes inner = dec_bytes(&d);
 
-            result = d.bad ? PROTO_MALFORMED : walk_bytes(type, tag >> 3, inner, depth, fields);
+            result =
+                d.bad ? PROTO_MALFORMED : walk_bytes(type, tag >> 3, inner, depth, fields_left);
             break;
         }
         default: /* groups, which proto3 does not have */
@@ -66,11 +67,10 @@ static enum proto_guard_result walk(
     return d.bad ? PROTO_MALFORMED : PROTO_OK;
 }
 
-enum proto_guard_result proto_guard(const ProtobufCMessageDescriptor *type, struct bytes b)
+enum proto_guard_result proto_guard(
+    const ProtobufCMessageDescriptor *type, struct bytes b, unsigned fields_max)
 {
-    unsigned fields = 0;
-
-    return walk(type, b, 1, &fields);
+    return walk(type, b, 1, &fields_max);
 }
 
 static void *alloc_from_arena(void *arena, size_t size)
@@ -88,7 +88,7 @@ enum proto_guard_result proto_decode(const ProtobufCMessageDescriptor *type, str
     struct arena *arena, ProtobufCMessage **ret)
 {
     ProtobufCAllocator allocator = {alloc_from_arena, free_to_arena, arena};
-    enum proto_guard_result result = proto_guard(type, b);
+    enum proto_guard_result result = proto_guard(type, b, PROTO_FIELDS_MAX);
     ProtobufCMessage *m;
 
     if (result != PROTO_OK) {

@@ -12,11 +12,12 @@ enum proto_guard_result {
     PROTO_OK,
     PROTO_MALFORMED, /* not a protobuf message: cut off, with groups, or with field number 0 */
     PROTO_TOO_DEEP,  /* more than PROTO_DEPTH_MAX nested messages */
-    PROTO_TOO_MANY,  /* more than PROTO_FIELDS_MAX fields */
+    PROTO_TOO_MANY,  /* more fields than allowed; proto_decode allows PROTO_FIELDS_MAX */
 };
 
 /* Checks b as a message of this type. Counts unknown fields, but does not look into them. */
-enum proto_guard_result proto_guard(const ProtobufCMessageDescriptor *type, struct bytes b);
+enum proto_guard_result proto_guard(
+    const ProtobufCMessageDescriptor *type, struct bytes b, unsigned fields_max);
 
 /* Checks b and decodes it into *ret, with memory from arena only; free the arena, not the message.
  * PROTO_MALFORMED also if the arena is full. */

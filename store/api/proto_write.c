@@ -12,12 +12,41 @@ void pbw_init(struct pbw *w, size_t expect)
 void pbw_deinit(struct pbw *w)
 {
     w->buf = buf_unref(w->buf);
+    free(TAKE_PTR(w->values));
 }
 
 struct buf *pbw_take(struct pbw *w, size_t *ret_offset)
 {
+    decree_assert(w->n_values == 0);
     *ret_offset = w->at;
     return TAKE_PTR(w->buf);
+}
+
+void pbw_init_sharing(struct pbw *w, size_t expect, bool marked)
+{
+    pbw_init(w, expect);
+    w->shares = true;
+    w->marked = marked;
+}
+
+void pbw_move(struct pbw *w, struct segq *to)
+{
+    decree_assert(!w->marked);
+    if (w->n_values == 0) {
+        segq_append_buf(to, TAKE_PTR(w->buf), w->at);
+        return;
+    }
+    /* Copies, since the buffer has unused room for the values. */
+    for (size_t i = w->n_values; i > 0; i--) {
+        const struct pbw_value *v = &w->values[i - 1];
+        struct bytes before = bytes_make(pbw_view(w).data, pbw_view(w).len - v->behind);
+
+        segq_append_buf(to, buf_copy(before), 0);
+        segq_append_value(to, v->buf, NULL, v->buf->len);
+        w->at += before.len;
+    }
+    segq_append_buf(to, buf_copy(pbw_view(w)), 0);
+    pbw_deinit(w);
 }
 
 static void grow(struct pbw *w, size_t n)
@@ -90,6 +119,21 @@ void pbw_bytes(struct pbw *w, unsigned field, struct bytes b)
     if (b.len != 0) {
         pbw_bytes_item(w, field, b);
     }
+}
+
+void pbw_value(struct pbw *w, unsigned field, struct bytes b, struct buf *shared)
+{
+    if (shared == NULL || !w->shares) {
+        pbw_bytes(w, field, b);
+        return;
+    }
+    decree_assert(b.data == shared->data && b.len == shared->len);
+    w->values = xgrow_list(w->values, w->n_values, sizeof(*w->values));
+    w->values[w->n_values] = (struct pbw_value){shared, pbw_view(w).len};
+    pbw_varint(w, w->marked ? w->n_values : b.len);
+    tag(w, field, w->marked ? PBW_VALUE_MARK : WIRE_BYTES);
+    w->elsewhere += w->marked ? 0 : b.len;
+    w->n_values++;
 }
 
 void pbw_message(struct pbw *w, unsigned field, size_t mark)

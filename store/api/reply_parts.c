@@ -42,44 +42,34 @@ static unsigned field_of(enum store_kind kind, const struct store_part *part)
     return part->prevs ? ENCODE_PREV_KVS : ENCODE_KVS;
 }
 
-static struct buf *grpc_elements(
-    enum store_kind kind, const struct store_part *part, size_t *ret_at)
-{
-    struct pbw w;
-
-    pbw_init(&w, encode_part_estimate(part, part->n));
-    encode_part(&w, kind, field_of(kind, part), part);
-    return pbw_take(&w, ret_at);
-}
-
-/* Encodes protobuf first, like all replies, and translates it. The result is cut out of "name":[…].
- */
-static struct buf *json_elements(
-    const struct reply_parts *p, const struct store_part *part, bool first)
+/* Translates protobuf, like all replies. The elements are cut out of "name":[…]. */
+static void add_json(struct reply_parts *p, const struct store_part *part, const struct pbw *w)
 {
     const ProtobufCMessageDescriptor *type = p->json;
     _cleanup_strbuf_ struct strbuf text = {0};
-    size_t skip, at;
-    _cleanup_buf_ struct buf *wire = grpc_elements(p->kind, part, &at);
+    struct segq list = {0};
+    const char *name;
 
     if (p->kind == STORE_TXN) {
         type = part->prevs ? &etcdserverpb__delete_range_response__descriptor
                            : &etcdserverpb__range_response__descriptor;
     }
-    (void)json_fields_from_proto(type, bytes_make(wire->data + at, wire->len - at), &text);
-    skip = strcspn(strbuf_cstr(&text), "[") + first;
-    decree_assert(skip < text.len);
-    if (!first) {
-        text.data[skip] = ',';
+    name = protobuf_c_message_descriptor_get_field(type, field_of(p->kind, part))->name;
+    json_fields_from_pbw(type, w, &list, &text);
+    segq_append(&list, text.data, text.len - strlen("]"));
+    segq_consume(&list, strlen(name) + strlen("\"\":["));
+    if (p->gaps[part->op].bytes != 0) {
+        segq_append_buf(&p->elements, buf_copy(BYTES_LITERAL(",")), 0);
     }
-    return buf_copy(bytes_make(text.data + skip, text.len - skip - 1));
+    segq_splice(&p->elements, &list, list.bytes);
+    segq_deinit(&list);
 }
 
 void reply_parts_add(struct reply_parts *p, const struct store_part *part)
 {
+    size_t before = p->elements.bytes;
     struct pbw_gap *gap;
-    size_t at = 0;
-    struct buf *b;
+    struct pbw w;
 
     decree_assert(part->op + 1 >= p->n_gaps); /* lists come in order */
     reserve(p, part->op + 1);
@@ -87,12 +77,17 @@ void reply_parts_add(struct reply_parts *p, const struct store_part *part)
         return;
     }
     gap = &p->gaps[part->op];
-    b = p->json != NULL ? json_elements(p, part, gap->bytes == 0)
-                        : grpc_elements(p->kind, part, &at);
     decree_assert(gap->bytes == 0 || gap->field == field_of(p->kind, part));
     gap->field = field_of(p->kind, part);
-    gap->bytes += b->len - at;
-    segq_append_buf(&p->elements, b, at); /* a segment of its own, which moves without a copy */
+    pbw_init_sharing(&w, encode_part_estimate(part, part->n), p->json != NULL);
+    encode_part(&w, p->kind, gap->field, part);
+    if (p->json != NULL) {
+        add_json(p, part, &w);
+        pbw_deinit(&w);
+    } else {
+        pbw_move(&w, &p->elements);
+    }
+    gap->bytes += p->elements.bytes - before;
 }
 
 /* ---- the message around the elements ---- */
@@ -118,7 +113,9 @@ static struct buf *json_around(struct reply_parts *p, const struct store_reply *
     pbw_init(&w, encode_reply_estimate(p->kind, reply));
     pbw_set_gaps(&w, p->gaps, p->n_gaps, true);
     encode_reply(&w, p->kind, reply);
-    json_from_proto_around(p->json, pbw_view(&w), p->gaps, &text);
+    strbuf_append_char(&text, '{');
+    json_fields_from_pbw(p->json, &w, NULL, &text);
+    strbuf_append_char(&text, '}');
     pbw_deinit(&w);
     return buf_copy(strbuf_bytes(&text));
 }
@@ -133,7 +130,7 @@ static void put_together(struct reply_parts *p, struct segq *around, struct segq
         if (gap->bytes != 0) {
             segq_move(out, around, gap->at - done);
             done = gap->at;
-            segq_move(out, &p->elements, gap->bytes);
+            segq_splice(out, &p->elements, gap->bytes);
         }
     }
     segq_move(out, around, around->bytes);

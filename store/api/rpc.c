@@ -68,37 +68,83 @@ static void answer_called_url(struct exchange *ex)
 
 /* ---- requests ---- */
 
-/* Returns NULL if the bytes are wrong; the call has ended then. */
-static ProtobufCMessage *decode_message(struct exchange *ex, struct bytes b, struct arena *arena)
+struct decoding {
+    const struct method *method;
+    bool is_json;
+    struct bytes bytes;
+    ProtobufCMessage *message; /* NULL: the bytes are wrong */
+    int status;                /* of gRPC, and its text */
+    char text[256];
+};
+
+static void reject(struct decoding *d, int status, const char *text)
 {
-    const struct method *method = ex->rpc.method;
-    _cleanup_err_ struct err err = {0};
-    ProtobufCMessage *m = NULL;
-    int r;
+    d->message = NULL;
+    d->status = status;
+    (void)snprintf(d->text, sizeof(d->text), "%s", text);
+}
+
+/* May run in another thread. */
+static void decode(struct decoding *d, struct arena *arena)
+{
+    if (d->is_json) {
+        _cleanup_err_ struct err err = {0};
+        int r = json_to_proto(d->method->request, d->bytes, arena, &d->message, &err);
+
+        if (r < 0) {
+            reject(d, err_grpc_status(r), err.text != NULL ? err.text : err_text(r));
+        }
+        return;
+    }
+    switch (proto_decode(d->method->request, d->bytes, arena, &d->message)) {
+    case PROTO_OK:
+        break;
+    case PROTO_MALFORMED:
+        reject(d, GRPC_INTERNAL, "grpc: error unmarshalling request: unexpected EOF");
+        break;
+    case PROTO_TOO_DEEP:
+        reject(d, GRPC_INVALID_ARGUMENT, "request is nested too deeply");
+        break;
+    case PROTO_TOO_MANY:
+        reject(d, err_grpc_status(DECREE_ETOO_MANY_OPS), err_text(DECREE_ETOO_MANY_OPS));
+        break;
+    }
+}
+
+static void decode_in_thread(struct decode_job *job)
+{
+    decode(job->task, &job->arena);
+}
+
+/* Each field takes a byte at least. */
+static bool has_many_fields(const struct decoding *d)
+{
+    return d->bytes.len > LOOP_JSON_VALUES &&
+        (d->is_json
+                ? json_check(d->bytes, LOOP_JSON_VALUES, NULL) == DECREE_ETOO_MANY_OPS
+                : proto_guard(d->method->request, d->bytes, LOOP_PROTO_FIELDS) == PROTO_TOO_MANY);
+}
+
+/* Returns false if the message is too costly for the loop, and a worker has to decode it. */
+static bool decode_now(
+    struct exchange *ex, struct bytes b, struct arena *arena, struct decoding *ret)
+{
+    bool may_wait = ex->rpc.method->takes_values && !method_is_stream(ex->rpc.method);
 
     rpc_counters(ex)->received++;
     ex->api->counters.received_bytes += b.len;
-    if (ex->rpc.json) {
-        r = json_to_proto(method->request, b, arena, &m, &err);
-        if (r < 0) {
-            rpc_end(ex, err_grpc_status(r), err.text != NULL ? err.text : err_text(r));
-        }
-        return m;
+    ret->method = ex->rpc.method;
+    ret->is_json = ex->rpc.json;
+    ret->bytes = b;
+    if (may_wait && b.len > (ret->is_json ? LOOP_JSON_BYTES : LOOP_PROTO_BYTES)) {
+        return false;
     }
-    switch (proto_decode(method->request, b, arena, &m)) {
-    case PROTO_OK:
-        return m;
-    case PROTO_MALFORMED:
-        rpc_end(ex, GRPC_INTERNAL, "grpc: error unmarshalling request: unexpected EOF");
-        return NULL;
-    case PROTO_TOO_DEEP:
-        rpc_end(ex, GRPC_INVALID_ARGUMENT, "request is nested too deeply");
-        return NULL;
-    case PROTO_TOO_MANY:
-        rpc_fail(ex, DECREE_ETOO_MANY_OPS);
-        return NULL;
+    if (has_many_fields(ret)) {
+        reject(ret, err_grpc_status(DECREE_ETOO_MANY_OPS), err_text(DECREE_ETOO_MANY_OPS));
+        return !may_wait;
     }
-    return NULL;
+    decode(ret, arena);
+    return true;
 }
 
 enum next { NEXT_MORE, NEXT_MESSAGE, NEXT_ENDED };
@@ -212,17 +258,16 @@ static void arm_half_message(struct exchange *ex)
     }
 }
 
-/* Executes a complete request. */
-static void run_unary(struct exchange *ex, struct bytes message)
+/* Executes a decoded request. */
+static void run_decoded(struct exchange *ex, void *decoding)
 {
-    size_t bytes = message.len;
-    ProtobufCMessage *m = decode_message(ex, message, &ex->arena);
+    const struct decoding *d = decoding;
+    ProtobufCMessage *m = d->message;
+    size_t bytes = d->bytes.len;
     int err;
 
-    if (ex->rpc.method->kind == METHOD_PASSWORD) {
-        strbuf_wipe(&ex->in);
-    }
     if (m == NULL) {
+        rpc_end(ex, d->status, d->text);
         return;
     }
     exchange_take(ex, ex->in.len);
@@ -252,6 +297,24 @@ static void run_unary(struct exchange *ex, struct bytes message)
     } else {
         rpc_call_store(ex, m, &ex->arena, bytes);
     }
+}
+
+static void run_unary(struct exchange *ex, struct bytes message)
+{
+    struct decode_job *job;
+    struct decoding d;
+
+    if (decode_now(ex, message, &ex->arena, &d)) {
+        if (ex->rpc.method->kind == METHOD_PASSWORD) {
+            strbuf_wipe(&ex->in);
+        }
+        run_decoded(ex, &d);
+        return;
+    }
+    job = decoder_new_job(ex, &ex->arena, sizeof(d));
+    *(struct decoding *)job->task =
+        (struct decoding){.method = d.method, .is_json = d.is_json, .bytes = d.bytes};
+    decoder_start(job, decode_in_thread, run_decoded);
 }
 
 static void serve_unary(struct exchange *ex)
@@ -301,19 +364,18 @@ void rpc_resume(struct exchange *ex)
 static void serve_message(struct exchange *ex, struct bytes message)
 {
     struct rpc *rpc = &ex->rpc;
-    ProtobufCMessage *m;
+    struct decoding d;
 
     arena_deinit(&rpc->message);
     arena_init(&rpc->message, MESSAGE_BYTES_MAX + DECODE_BYTES_EXTRA);
-    m = decode_message(ex, message, &rpc->message);
-    if (m == NULL) {
-        return;
-    }
-    if (rpc->method->kind == METHOD_WATCH) {
-        watch_stream_request(rpc->watch, (const Etcdserverpb__WatchRequest *)m);
+    (void)decode_now(ex, message, &rpc->message, &d);
+    if (d.message == NULL) {
+        rpc_end(ex, d.status, d.text);
+    } else if (rpc->method->kind == METHOD_WATCH) {
+        watch_stream_request(rpc->watch, (const Etcdserverpb__WatchRequest *)d.message);
         arena_deinit(&rpc->message);
     } else {
-        rpc_call_store(ex, m, &rpc->message, message.len);
+        rpc_call_store(ex, d.message, &rpc->message, message.len);
     }
 }
 

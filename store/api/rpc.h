@@ -13,10 +13,10 @@ void rpc_resume(struct exchange *ex);
 
 /* Sends a response message and frees w. Ends the call, unless the method streams its replies. */
 void rpc_send(struct exchange *ex, struct pbw *w);
-/* Sends a response message with a list of encoded elements: w has the fields before the list, in
- * JSON followed by "name":[list]. Frees w, and takes references of its own to the elements. */
-void rpc_send_list(
-    struct exchange *ex, struct pbw *w, const char *name, struct buf *const *list, size_t n);
+/* The same for a watch response with events. w has all other fields. Between the two calls the
+ * caller appends the events to ex->out: so many bytes for gRPC, and with commas for JSON. */
+void rpc_begin_events(struct exchange *ex, struct pbw *w, size_t bytes);
+void rpc_end_events(struct exchange *ex);
 
 /* Ends the call. GRPC_OK ends a stream without an error. Copies text, which may be NULL. */
 void rpc_end(struct exchange *ex, int grpc_status, const char *text);

@@ -180,7 +180,7 @@ static void on_reply(struct store_call *call, int status, const struct store_rep
         rpc_parts_send(ex, reply);
         return;
     }
-    pbw_init(&w, expected + GRPC_PREFIX_BYTES);
+    pbw_init_sharing(&w, expected + GRPC_PREFIX_BYTES, ex->rpc.json);
     encode_reply(&w, call->kind, reply);
     rpc_send(ex, &w);
 }

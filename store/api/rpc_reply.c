@@ -75,8 +75,8 @@ static void end_json(struct exchange *ex, int status, const char *text, const ch
 
 void rpc_set_state(struct exchange *ex, enum rpc_state state)
 {
-    static const char *const names[] = {
-        "receiving", "refused", "queued", "hashing", "calling", "postponed", "replying"};
+    static const char *const names[] = {"receiving", "refused", "queued", "decoding", "hashing",
+        "calling", "postponed", "replying"};
     struct rpc *rpc = &ex->rpc;
 
     static_assert(ARRAY_SIZE(names) == RPC_STATES, "a name for every state");
@@ -123,6 +123,7 @@ void rpc_release(struct exchange *ex)
     rpc->snapshot = snapshot_stream_free(rpc->snapshot);
     rpc->query = journal_cancel(rpc->query);
     rpc->lock = lock_call_free(rpc->lock);
+    decoder_cancel(ex);
     login_release(ex);
     list_del(&rpc->queue_link);
     list_del(&rpc->paused);
@@ -186,105 +187,91 @@ static void count_sent(struct exchange *ex, size_t bytes)
     ex->api->counters.sent_bytes += bytes;
 }
 
-static void send_grpc(struct exchange *ex, struct pbw *w, struct buf *const *list, size_t n)
+static void send_grpc(struct exchange *ex, struct pbw *w, size_t list_bytes)
 {
-    size_t len = pbw_size(w), at;
-    struct buf *head;
+    size_t len = pbw_size(w) + list_bytes;
 
-    for (size_t i = 0; i < n; i++) {
-        len += list[i]->len;
-    }
     pbw_grpc_prefix(w, len);
-    head = pbw_take(w, &at);
     /* A buffer of its own would end the queue's common buffer, of which the rest is lost. */
-    if (n == 0 && (ex->out.open == NULL || len > SMALL_MESSAGE_BYTES)) {
-        segq_append_buf(&ex->out, head, at);
+    if (list_bytes == 0 && (ex->out.open == NULL || len > SMALL_MESSAGE_BYTES)) {
+        pbw_move(w, &ex->out);
     } else {
-        segq_append(&ex->out, head->data + at, head->len - at);
-        buf_unref(head);
-    }
-    for (size_t i = 0; i < n; i++) {
-        segq_share(&ex->out, list[i], 0, list[i]->len);
+        decree_assert(w->n_values == 0);
+        segq_append(&ex->out, pbw_view(w).data, pbw_view(w).len);
+        pbw_deinit(w);
     }
     count_sent(ex, len + GRPC_PREFIX_BYTES);
 }
 
-static void json_list(struct segq *out, const char *name, struct buf *const *list, size_t n)
-{
-    segq_append_str(out, "\"");
-    segq_append_str(out, name);
-    segq_append_str(out, "\":[");
-    for (size_t i = 0; i < n; i++) {
-        if (i > 0) {
-            segq_append_str(out, ",");
-        }
-        segq_share(out, list[i], 0, list[i]->len);
-    }
-    segq_append_str(out, "]");
-}
-
-static void send_json(
-    struct exchange *ex, struct pbw *w, const char *name, struct buf *const *list, size_t n)
+static void send_json(struct exchange *ex, struct pbw *w, const char *end)
 {
     const struct method *m = ex->rpc.method;
-    struct strbuf text = strbuf_begin_buf(pbw_size(w) / 3 * 4 + 256);
-    _cleanup_buf_ struct buf *json = NULL;
-    bool any;
+    _cleanup_strbuf_ struct strbuf text = {0};
+    size_t before = ex->out.bytes;
 
-    if (method_streams_replies(m)) {
-        strbuf_append_str(&text, "{\"result\":");
-    }
-    strbuf_append_char(&text, '{');
-    any = json_fields_from_proto(m->response, pbw_view(w), &text);
+    strbuf_append_str(&text, method_streams_replies(m) ? "{\"result\":{" : "{");
+    json_fields_from_pbw(m->response, w, &ex->out, &text);
     pbw_deinit(w);
-    if (n != 0 && any) {
-        strbuf_append_char(&text, ',');
-    }
-    if (!method_streams_replies(m)) {
-        strbuf_append_char(&text, '}');
-    }
-    json = strbuf_take_buf(&text);
-    count_sent(ex, json->len);
-    segq_share(&ex->out, json, 0, json->len);
-    if (!method_streams_replies(m)) {
-        decree_assert(n == 0);
-        rpc_release(ex);
-        exchange_page(ex, 200, "application/json", (struct bytes){0});
-        return;
-    }
-    if (n != 0) {
-        json_list(&ex->out, name, list, n);
-    }
-    segq_append_str(&ex->out, "}}\n");
+    strbuf_append_str(&text, end);
+    segq_append(&ex->out, text.data, text.len);
+    count_sent(ex, ex->out.bytes - before);
 }
 
-void rpc_send_list(
-    struct exchange *ex, struct pbw *w, const char *name, struct buf *const *list, size_t n)
+static void respond(struct exchange *ex)
 {
     decree_assert(!ex->done);
-    if (!method_streams_replies(ex->rpc.method) && ex->rpc.json) {
-        rpc_count_end(ex, GRPC_OK);
-        send_json(ex, w, name, list, n);
-        return;
-    }
     if (!ex->responded) {
         exchange_respond(ex, 200, ex->rpc.json ? "application/json" : "application/grpc");
     }
+}
+
+/* ex->out has the only reply of the call. */
+static void end_unary(struct exchange *ex)
+{
     if (ex->rpc.json) {
-        send_json(ex, w, name, list, n);
+        rpc_count_end(ex, GRPC_OK);
+        rpc_release(ex);
+        exchange_page(ex, 200, "application/json", (struct bytes){0});
     } else {
-        send_grpc(ex, w, list, n);
-    }
-    if (method_streams_replies(ex->rpc.method)) {
-        exchange_wake(ex);
-    } else {
+        respond(ex);
         rpc_end(ex, GRPC_OK, NULL);
     }
 }
 
 void rpc_send(struct exchange *ex, struct pbw *w)
 {
-    rpc_send_list(ex, w, NULL, NULL, 0);
+    bool is_stream = method_streams_replies(ex->rpc.method);
+
+    decree_assert(!ex->done);
+    if (ex->rpc.json) {
+        send_json(ex, w, is_stream ? "}}\n" : "}");
+    } else {
+        send_grpc(ex, w, 0);
+    }
+    if (is_stream) {
+        respond(ex);
+        exchange_wake(ex);
+    } else {
+        end_unary(ex);
+    }
+}
+
+void rpc_begin_events(struct exchange *ex, struct pbw *w, size_t bytes)
+{
+    respond(ex);
+    if (ex->rpc.json) {
+        send_json(ex, w, ",\"events\":[");
+    } else {
+        send_grpc(ex, w, bytes);
+    }
+}
+
+void rpc_end_events(struct exchange *ex)
+{
+    if (ex->rpc.json) {
+        segq_append_str(&ex->out, "]}}\n");
+    }
+    exchange_wake(ex);
 }
 
 /* ---- replies in parts ---- */
@@ -318,12 +305,5 @@ void rpc_parts_send(struct exchange *ex, const struct store_reply *reply)
     reply_parts_finish(&ex->rpc.parts, reply, &ex->out);
     exchange_count(ex);
     count_sent(ex, ex->out.bytes - before);
-    if (ex->rpc.json) {
-        rpc_count_end(ex, GRPC_OK);
-        rpc_release(ex);
-        exchange_page(ex, 200, "application/json", (struct bytes){0});
-    } else {
-        exchange_respond(ex, 200, "application/grpc");
-        rpc_end(ex, GRPC_OK, NULL);
-    }
+    end_unary(ex);
 }

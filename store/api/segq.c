@@ -4,8 +4,8 @@
 
 enum {
     COPY_MAX = 1024,       /* up to this size a copy is cheaper than a segment */
-    CHUNK_MIN = 1024,      /* the first common buffer of a queue: malloc is quick up to this size */
-    CHUNK_MAX = 16 * 1024, /* further buffers grow with the queue up to this size */
+    CHUNK_MIN = 1024,      /* the first common buffer of a run: malloc is quick up to this size */
+    CHUNK_MAX = 16 * 1024, /* further buffers of the run grow up to this size */
 };
 
 static struct seg *seg_at(const struct segq *q, size_t i)
@@ -15,12 +15,13 @@ static struct seg *seg_at(const struct segq *q, size_t i)
 
 /* Queues that share a buffer, such as the events of many watchers, also share its size. The giver
  * of the buffer has a reference as well, which does not count. */
-static size_t share_of(const struct buf *buf)
+static size_t share_of(const struct buf *buf, size_t bytes)
 {
-    return buf->len / MAX(buf->refs - 1, 1u);
+    return bytes / MAX(buf->refs - 1, 1u);
 }
 
-static void push(struct segq *q, struct seg seg)
+/* Counts a segment, and makes room for it at both ends of the ring. */
+static void count_in(struct segq *q, const struct seg *seg)
 {
     if (q->n == q->cap) {
         size_t cap = q->cap != 0 ? q->cap * 2 : 4;
@@ -35,9 +36,15 @@ static void push(struct segq *q, struct seg seg)
         q->head = 0;
     }
     q->n++;
+    q->bytes += seg->len;
+    q->held += seg->held;
+}
+
+static void push(struct segq *q, struct seg seg)
+{
+    count_in(q, &seg);
     *seg_at(q, q->n - 1) = seg;
-    q->bytes += seg.end - seg.at;
-    q->held += seg.held;
+    q->open = NULL;
 }
 
 void segq_clear(struct segq *q)
@@ -58,19 +65,27 @@ void segq_deinit(struct segq *q)
 
 void segq_append(struct segq *q, const void *p, size_t n)
 {
-    struct seg *last;
+    struct seg *last = q->open != NULL ? seg_at(q, q->n - 1) : NULL;
 
     if (n == 0) {
         return;
     }
-    if (q->open == NULL || q->open->len - seg_at(q, q->n - 1)->end < n) {
-        q->open = buf_new(MAX(n, MIN(CHUNK_MIN + 4 * q->bytes, (size_t)CHUNK_MAX)));
-        push(q, (struct seg){q->open, 0, 0, q->open->len});
+    if (last == NULL || last->buf->len - last->at - last->len < n) {
+        size_t grown = CHUNK_MIN + (last != NULL ? 4 * (size_t)last->buf->len : 0);
+        struct buf *chunk = buf_new(MAX(n, MIN(grown, (size_t)CHUNK_MAX)));
+
+        push(q, (struct seg){.buf = chunk, .held = chunk->len});
+        q->open = chunk;
+        last = seg_at(q, q->n - 1);
     }
-    last = seg_at(q, q->n - 1);
-    last->end += n;
+    memcpy(last->buf->data + last->at + last->len, p, n);
+    last->len += n;
     q->bytes += n;
-    memcpy(q->open->data + last->end - n, p, n);
+}
+
+static void push_buf(struct segq *q, struct buf *buf_consume, size_t at, size_t end)
+{
+    push(q, (struct seg){buf_consume, at, end - at, share_of(buf_consume, buf_consume->len), NULL});
 }
 
 void segq_append_buf(struct segq *q, struct buf *buf_consume, size_t at)
@@ -78,10 +93,23 @@ void segq_append_buf(struct segq *q, struct buf *buf_consume, size_t at)
     decree_assert(at <= buf_consume->len);
     if (at == buf_consume->len) {
         buf_unref(buf_consume);
-        return;
+    } else {
+        push_buf(q, buf_consume, at, buf_consume->len);
     }
-    q->open = NULL;
-    push(q, (struct seg){buf_consume, at, buf_consume->len, share_of(buf_consume)});
+}
+
+void segq_append_value(struct segq *q, struct buf *value, segq_coder coder, size_t len)
+{
+    decree_assert(value->len > 0 && (coder != NULL || len == value->len));
+    push(q, (struct seg){buf_ref(value), 0, len, len, coder});
+}
+
+void segq_append_in_text(
+    struct segq *q, struct strbuf *text, struct buf *value, segq_coder coder, size_t len)
+{
+    segq_append_buf(q, buf_copy(strbuf_bytes(text)), 0);
+    strbuf_clear(text);
+    segq_append_value(q, value, coder, len);
 }
 
 static void pop_front(struct segq *q)
@@ -100,11 +128,13 @@ void segq_consume(struct segq *q, size_t n)
     q->bytes -= n;
     while (n > 0) {
         struct seg *first = seg_at(q, 0);
-        size_t part = MIN(n, first->end - first->at);
+        size_t part = MIN(n, first->len);
 
+        decree_assert(first->coder == NULL || part == first->len);
         first->at += part;
+        first->len -= part;
         n -= part;
-        if (first->at == first->end) {
+        if (first->len == 0) {
             pop_front(q);
         }
     }
@@ -116,19 +146,78 @@ void segq_share(struct segq *q, struct buf *buf, size_t at, size_t end)
     if (end - at <= COPY_MAX) {
         segq_append(q, buf->data + at, end - at);
     } else {
-        q->open = NULL;
-        push(q, (struct seg){buf_ref(buf), at, end, share_of(buf)});
+        push_buf(q, buf_ref(buf), at, end);
     }
+}
+
+void segq_share_all(struct segq *to, const struct segq *from)
+{
+    for (size_t i = 0; i < from->n; i++) {
+        struct seg s = *seg_at(from, i);
+
+        if (s.coder == NULL) {
+            segq_share(to, s.buf, s.at, s.at + s.len);
+        } else {
+            s.held = share_of(s.buf, s.len);
+            buf_ref(s.buf);
+            push(to, s);
+        }
+    }
+}
+
+/* Puts the text for the beginning of the first segment in front of the rest. */
+static void code_front(struct segq *q)
+{
+    struct seg *value = seg_at(q, 0), piece = {0};
+    struct strbuf text = strbuf_begin_buf(0);
+
+    value->at += value->coder(&text, bytes_skip(buf_bytes(value->buf), value->at));
+    piece.buf = strbuf_take_buf(&text);
+    piece.len = piece.held = piece.buf->len;
+    decree_assert(piece.len > 0 && piece.len <= value->len);
+    value->len -= piece.len;
+    q->bytes -= piece.len;
+    decree_assert((value->len == 0) == (value->at == value->buf->len));
+    if (value->len == 0) {
+        pop_front(q);
+    }
+    count_in(q, &piece);
+    q->head = (q->head - 1) & (q->cap - 1);
+    *seg_at(q, 0) = piece;
 }
 
 void segq_move(struct segq *to, struct segq *from, size_t n)
 {
     decree_assert(n <= from->bytes);
     while (n > 0) {
-        struct seg *first = seg_at(from, 0);
-        size_t part = MIN(n, first->end - first->at);
+        const struct seg *first;
+        size_t part;
 
+        if (seg_at(from, 0)->coder != NULL) {
+            code_front(from);
+        }
+        first = seg_at(from, 0);
+        part = MIN(n, first->len);
         segq_share(to, first->buf, first->at, first->at + part);
+        segq_consume(from, part);
+        n -= part;
+    }
+}
+
+void segq_splice(struct segq *to, struct segq *from, size_t n)
+{
+    decree_assert(n <= from->bytes);
+    while (n > 0) {
+        struct seg first = *seg_at(from, 0);
+        size_t part = MIN(n, first.len);
+
+        if (part < first.len) {
+            decree_assert(first.coder == NULL);
+            segq_share(to, first.buf, first.at, first.at + part);
+        } else {
+            buf_ref(first.buf);
+            push(to, first);
+        }
         segq_consume(from, part);
         n -= part;
     }
@@ -154,13 +243,14 @@ size_t segq_line(const struct segq *q, size_t *ret_text)
 
     for (size_t i = 0; i < q->n; i++) {
         const struct seg *s = seg_at(q, i);
-        const uint8_t *begin = s->buf->data + s->at, *end = memchr(begin, '\n', s->end - s->at);
+        const uint8_t *begin = s->buf->data + s->at;
+        const uint8_t *end = s->coder == NULL ? memchr(begin, '\n', s->len) : NULL;
 
         if (end != NULL) {
             *ret_text = n + (size_t)(end - begin);
             return *ret_text + 1;
         }
-        n += s->end - s->at;
+        n += s->len;
     }
     *ret_text = n;
     return n;
@@ -172,8 +262,9 @@ struct bytes segq_front(const struct segq *q, uint8_t *scratch, size_t size)
 
     for (size_t i = 0; i < q->n && n < size; i++) {
         const struct seg *s = seg_at(q, i);
-        size_t part = MIN(s->end - s->at, size - n);
+        size_t part = MIN(s->len, size - n);
 
+        decree_assert(s->coder == NULL);
         if (i == 0 && (part == size || q->n == 1)) {
             return bytes_make(s->buf->data + s->at, part);
         }
@@ -190,7 +281,8 @@ unsigned segq_views(const struct segq *q, uv_buf_t *views, unsigned max)
     for (unsigned i = 0; i < n; i++) {
         struct seg *s = seg_at(q, i);
 
-        views[i] = uv_buf_init((char *)s->buf->data + s->at, (unsigned)(s->end - s->at));
+        decree_assert(s->coder == NULL);
+        views[i] = (uv_buf_t){.base = (char *)s->buf->data + s->at, .len = s->len};
     }
     return n;
 }

@@ -1,5 +1,6 @@
 /* A queue of bytes to send. It copies small pieces into common buffers. Large pieces stay in their
- * buffers, which it shares with other queues until the socket has taken them. */
+ * buffers, which it shares with other queues until the socket has taken them. A large value
+ * that JSON needs in another form is coded piece by piece, when it moves on to the socket. */
 #ifndef DECREE_STORE_API_SEGQ_H
 #define DECREE_STORE_API_SEGQ_H
 
@@ -7,10 +8,15 @@
 
 #include "buf.h"
 
+/* Appends the text for the first bytes of `rest`, some ten kilobytes without a line feed. Returns
+ * the number of bytes that it has coded, at least 1. */
+typedef size_t (*segq_coder)(struct strbuf *out, struct bytes rest);
+
 struct seg {
-    struct buf *buf; /* a reference of the queue */
-    size_t at, end;
-    size_t held; /* the part of the buffer's memory that this queue answers for */
+    struct buf *buf;  /* a reference of the queue */
+    size_t at, len;   /* with a coder: len bytes of text stand for all bytes from `at` on */
+    size_t held;      /* the part of the buffer's memory that this queue answers for */
+    segq_coder coder; /* NULL: the bytes are sent as they are */
 };
 
 struct segq {
@@ -34,13 +40,25 @@ static inline void segq_append_str(struct segq *q, const char *s)
 void segq_append_buf(struct segq *q, struct buf *buf_consume, size_t at);
 /* Appends buf->data[at..end), and takes a reference of its own if it does not copy. */
 void segq_share(struct segq *q, struct buf *buf, size_t at, size_t end);
+/* Appends all bytes of `value`, and takes a reference. With a coder it appends their text instead,
+ * whose length is len. The queue answers for len bytes, since the value may outlive its key. */
+void segq_append_value(struct segq *q, struct buf *value, segq_coder coder, size_t len);
+/* The same in the middle of a text: first moves the text so far to the queue. */
+void segq_append_in_text(
+    struct segq *q, struct strbuf *text, struct buf *value, segq_coder coder, size_t len);
+/* Appends all bytes of `from`, which keeps them. The queues that get a buffer share its size. */
+void segq_share_all(struct segq *to, const struct segq *from);
 /* Returns the length of the first line with its line feed, and *ret_text without it. Without a line
  * feed, both are the length of all bytes. */
 size_t segq_line(const struct segq *q, size_t *ret_text);
 /* The same as `held` for a short queue, but exact also after other queues have dropped a buffer. */
 size_t segq_memory(const struct segq *q);
-/* Moves the first n bytes of `from` to the end of `to`. There must be so many. */
+/* Moves the first n bytes of `from` to the end of `to`, and codes them. There must be so many. */
 void segq_move(struct segq *to, struct segq *from, size_t n);
+/* The same, but values stay as they are. The n bytes must not end within a value. */
+void segq_splice(struct segq *to, struct segq *from, size_t n);
+
+/* ---- for bytes that need no coder ---- */
 
 /* Returns the first bytes in one piece, at most `size`. Copies them to `scratch` if they lie in
  * several buffers. Valid until the queue changes. */

@@ -6,6 +6,8 @@
 #include "encode.h"
 #include "rpc.h"
 
+enum { BYTE_WEIGHT = 4 /* making a byte, with its SHA-256, takes as long as writing so many */ };
+
 struct snapshot_stream {
     struct exchange *ex;
     struct store_snapshot *source; /* owned */
@@ -52,15 +54,23 @@ static void finish(struct snapshot_stream *s)
     rpc_end(s->ex, GRPC_OK, NULL); /* frees s */
 }
 
+/* Output must be left at the end of a turn, so that its drain calls the pump again. */
+static bool wants_blob(const struct exchange *ex)
+{
+    return ex->out.bytes == 0 ||
+        (ex->out.bytes <= WATCH_OUTPUT_HIGH && ex->conn->turn_write < WRITE_TURN_BYTES);
+}
+
 static void pump(struct snapshot_stream *s)
 {
     struct deadlines *deadlines = &s->ex->api->deadlines;
     uint64_t now = uv_now(s->ex->api->loop);
     bool more = true;
 
-    while (more && !s->is_paused && s->ex->out.bytes <= WATCH_OUTPUT_HIGH) {
+    while (more && !s->is_paused && wants_blob(s->ex)) {
         strbuf_clear(&s->blob);
         more = store_snapshot_next(s->source, SNAPSHOT_BLOB_BYTES, &s->blob);
+        s->ex->conn->turn_write += BYTE_WEIGHT * s->blob.len;
         if (s->blob.len != 0) {
             send_blob(s, strbuf_bytes(&s->blob));
         } else {

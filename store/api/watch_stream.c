@@ -9,7 +9,6 @@
 #include "encode.h"
 #include "event_pieces.h"
 #include "hmap.h"
-#include "json_proto.h"
 #include "login.h"
 #include "rpc.h"
 
@@ -99,35 +98,7 @@ static bool is_held(const struct watch *w)
 
 /* ---- events ---- */
 
-/* An element of WatchResponse.events in the stream's format. Encoded once for all watchers. */
-static struct buf *encoded(const struct watch_stream *s, struct watch_event *e, bool prev_kv)
-{
-    bool prev = prev_kv && e->has_prev;
-    size_t grpc = prev ? 1 : 0, json = 2 + grpc;
-
-    if (e->encoded[grpc] == NULL) {
-        e->encoded[grpc] = encode_event(e, prev);
-    }
-    if (!s->ex->rpc.json) {
-        return e->encoded[grpc];
-    }
-    if (e->encoded[json] == NULL) {
-        struct bytes element = buf_bytes(e->encoded[grpc]);
-        struct strbuf text = strbuf_begin_buf(element.len / 3 * 4 + 256);
-        size_t skip = 2; /* tag, first byte of the length */
-
-        while ((element.data[skip - 1] & 0x80) != 0) {
-            skip++;
-        }
-        json_from_proto(
-            &mvccpb__event__descriptor, bytes_make(element.data + skip, element.len - skip), &text);
-        e->encoded[json] = strbuf_take_buf(&text);
-    }
-    return e->encoded[json];
-}
-
-static void send_events(
-    struct watch *w, struct buf *const *events, size_t n, int64_t revision, bool more)
+static void begin_events(struct watch *w, size_t bytes, int64_t revision, bool more)
 {
     struct watch_response r = response(w->stream, w->id);
     struct pbw out;
@@ -137,18 +108,7 @@ static void send_events(
     w->stream->told_revision = MAX(w->stream->told_revision, revision);
     pbw_init(&out, 0);
     encode_watch_response(&out, &r);
-    rpc_send_list(w->stream->ex, &out, "events", events, n);
-}
-
-/* The number of events that fit into a response, at least 1. */
-static size_t fragment_end(struct buf *const *events, size_t n)
-{
-    size_t bytes = 0, i = 0;
-
-    while (i < n && (i == 0 || bytes + events[i]->len <= WATCH_FRAGMENT_BYTES)) {
-        bytes += events[i++]->len;
-    }
-    return i;
+    rpc_begin_events(w->stream->ex, &out, bytes);
 }
 
 /* False if all streams of the connection together hold too much. */
@@ -198,38 +158,53 @@ static bool on_part(struct watcher *watcher, struct watch_event *const *events, 
         return false;
     }
     if (w->pieces == NULL) {
-        w->pieces = event_pieces_new(w->stream->ex->rpc.json);
+        w->pieces = event_pieces_new(w->stream->ex->rpc.json, watcher->prev_kv,
+            w->fragment ? WATCH_FRAGMENT_BYTES : SIZE_MAX);
     }
     for (size_t i = 0; i < n; i++) {
-        event_pieces_add(w->pieces, encoded(w->stream, events[i], watcher->prev_kv));
+        event_pieces_add(w->pieces, events[i]);
     }
     return true;
 }
 
-static void send_revisions(struct watch *w, struct buf *const *list, size_t n, int64_t revision)
+static void send_pieces(struct watch *w, int64_t revision)
 {
-    for (size_t at = 0; at < n;) {
-        size_t part = w->fragment ? fragment_end(list + at, n - at) : n - at;
+    struct event_pieces *p = w->pieces;
 
-        send_events(w, list + at, part, revision, at + part < n);
-        at += part;
+    for (size_t i = 0; i < p->n_fragments; i++) {
+        begin_events(w, p->fragments[i], revision, i + 1 < p->n_fragments);
+        segq_splice(&w->stream->ex->out, &p->bytes, p->fragments[i]);
+        rpc_end_events(w->stream->ex);
     }
+    w->pieces = event_pieces_free(p);
 }
 
-static void send_batch(
+/* The usual case needs no pieces. Returns false if a value or the response is too large for it. */
+static bool send_small(
     struct watch *w, struct watch_event *const *events, size_t n, int64_t revision)
 {
-    struct buf *few[16],
-        **list = n <= ARRAY_SIZE(few) ? few : xreallocarray(NULL, n, sizeof(*list));
+    struct exchange *ex = w->stream->ex;
+    size_t bytes = 0;
 
     decree_assert(n > 0);
     for (size_t i = 0; i < n; i++) {
-        list[i] = encoded(w->stream, events[i], w->watcher.prev_kv);
+        if (event_is_large(events[i], w->watcher.prev_kv)) {
+            return false;
+        }
+        bytes += event_encoded(events[i], ex->rpc.json, w->watcher.prev_kv)->len;
     }
-    send_revisions(w, list, n, revision);
-    if (list != few) {
-        free(list);
+    if (w->fragment && bytes > WATCH_FRAGMENT_BYTES) {
+        return false;
     }
+    begin_events(w, bytes, revision, false);
+    for (size_t i = 0; i < n; i++) {
+        struct buf *event = event_encoded(events[i], ex->rpc.json, w->watcher.prev_kv);
+
+        segq_append(&ex->out, ",", i > 0 && ex->rpc.json);
+        segq_share(&ex->out, event, 0, event->len);
+    }
+    rpc_end_events(ex);
+    return true;
 }
 
 static bool on_events(
@@ -240,13 +215,9 @@ static bool on_events(
     if (has_ended(w)) {
         return false;
     }
-    if (w->pieces != NULL) {
+    if (w->pieces != NULL || !send_small(w, events, n, revision)) {
         (void)on_part(watcher, events, n);
-        event_pieces_flush(w->pieces);
-        send_revisions(w, w->pieces->list, w->pieces->n, revision);
-        w->pieces = event_pieces_free(w->pieces);
-    } else {
-        send_batch(w, events, n, revision);
+        send_pieces(w, revision);
     }
     w->idle = false;
     return true; /* on_ready decides: there may be room again before the next event */

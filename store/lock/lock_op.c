@@ -64,8 +64,9 @@ struct lock_op {
     int64_t created;         /* create revision of key */
     struct store_header put; /* of the put in JOINING; revision 0: none yet */
     struct kv found;         /* result of the last read; empty key: none */
-    struct strbuf found_key, found_value;
-    int64_t reported; /* an observer's last news, by mod revision */
+    struct strbuf found_key;
+    struct buf *found_value; /* owned, or NULL */
+    int64_t reported;        /* an observer's last news, by mod revision */
 
     struct store_call call;
     struct compare compares[2];
@@ -261,8 +262,8 @@ static void watch_after(struct lock_op *op, enum state state, int64_t revision)
     op->watcher.no_put = state == WAITING;
     op->watcher.copies = state == OBSERVING;
     store_watch_add(op->locks->store, &op->watcher);
-    op->found.value = (struct bytes){0};
-    strbuf_deinit(&op->found_value);
+    kv_drop_value(&op->found);
+    op->found_value = buf_unref(op->found_value);
     op->cb->waits(op->data, key_bytes(op));
 }
 
@@ -279,7 +280,7 @@ static void op_free(struct lock_op *op)
     strbuf_deinit(&op->key);
     strbuf_deinit(&op->value);
     strbuf_deinit(&op->found_key);
-    strbuf_deinit(&op->found_value);
+    buf_unref(op->found_value);
     free(op->user);
     free(op);
 }
@@ -334,12 +335,12 @@ static void keep_found(struct lock_op *op, const struct kv *kvs, size_t n)
     decree_assert(n <= 1 && op->engagement != WATCHER); /* a watcher borrows found_key */
     if (n == 1) {
         strbuf_clear(&op->found_key);
-        strbuf_clear(&op->found_value);
         strbuf_append_bytes(&op->found_key, kvs->key);
-        strbuf_append_bytes(&op->found_value, kvs->value);
+        buf_unref(op->found_value);
+        op->found_value = kvs->shared != NULL ? buf_ref(kvs->shared) : buf_copy(kvs->value);
         op->found = *kvs;
         op->found.key = strbuf_bytes(&op->found_key);
-        op->found.value = strbuf_bytes(&op->found_value);
+        op->found.value = buf_bytes(op->found_value);
     }
 }
 

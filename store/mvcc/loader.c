@@ -202,7 +202,7 @@ static struct version *add_version(struct mvcc_loader *l, struct bytes key, cons
 {
     struct mvcc *m = l->m;
     struct version *v =
-        version_new(key, r->value, r->lease, (enum mvcc_action)(r->flags & SNAPSHOT_ACTION));
+        version_new(key, r->value, NULL, r->lease, (enum mvcc_action)(r->flags & SNAPSHOT_ACTION));
 
     decree_assert(r->mod <= (uint64_t)m->revision && r->sub <= UINT32_MAX);
     v->mod = (int64_t)r->mod;

@@ -171,7 +171,7 @@ static void put(struct mvcc_reader *x, struct slice *s, const struct version *v)
     decree_assert(s->n <= s->max && x->sent < x->limit);
     *kv = version_kv(v);
     if (x->request.keys_only) {
-        kv->value = (struct bytes){0};
+        kv_drop_value(kv);
     }
     bytes = kv->key.len + kv->value.len;
     s->bytes -= MIN(s->bytes, bytes);
@@ -262,7 +262,8 @@ static void step_walk(struct mvcc_reader *x, struct slice *s)
     }
 }
 
-enum { SORT_STEP = 12 /* sorting a version costs as much as skipping 12 keys */ };
+/* In keys that are skipped in the same time: a version enters the heap, and leaves it. */
+enum { GATHER_STEP = 2, SORT_STEP = 12 };
 
 static void step_gather(struct mvcc_reader *x, struct slice *s)
 {
@@ -273,7 +274,7 @@ static void step_gather(struct mvcc_reader *x, struct slice *s)
         if (passes_filters(&x->request, v)) {
             size_t steps = version_sort_add(&x->sort, v);
 
-            w.visits -= MIN(w.visits, SORT_STEP * steps);
+            w.visits -= MIN(w.visits, SORT_STEP * steps + GATHER_STEP);
         }
     }
     s->visits = walk_end(&w);
@@ -450,7 +451,7 @@ static int read_single(const struct mvcc *m, const struct range_request *r, int6
     ret->n_kvs = 1;
     *ret->kvs = version_kv(found);
     if (r->keys_only) {
-        ret->kvs->value = (struct bytes){0};
+        kv_drop_value(ret->kvs);
     }
     return 0;
 }

@@ -7,8 +7,8 @@
 #include "snapshot_format.h"
 
 enum {
-    VISIT_BYTES = 64,      /* least cost of a version, in bytes: it is rarely in the cache */
-    LEASE_STEP_BYTES = 64, /* cost of a step of the lister */
+    VISIT_BYTES = 64,       /* least cost of a version, in bytes: it is rarely in the cache */
+    LEASE_STEP_BYTES = 128, /* cost of a step of the lister */
 };
 
 enum stage { STAGE_HEAD, STAGE_LEASES, STAGE_KEYS, STAGE_DONE };

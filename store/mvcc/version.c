@@ -9,11 +9,12 @@ static size_t struct_size(size_t key_len, size_t value_len)
     return MAX(sizeof(struct version), offsetof(struct version, bytes) + key_len + value_len);
 }
 
-struct version *version_new(
-    struct bytes key, struct bytes value, int64_t lease, enum mvcc_action action)
+struct version *version_new(struct bytes key, struct bytes value, struct buf *shared, int64_t lease,
+    enum mvcc_action action)
 {
+    bool is_large = value.len >= SHARED_VALUE_BYTES;
     size_t front = lease != 0 ? sizeof(struct version_lease) : 0;
-    uint8_t *p = xmalloc(front + struct_size(key.len, value.len));
+    uint8_t *p = xmalloc(front + struct_size(key.len, is_large ? sizeof(struct buf *) : value.len));
     struct version *v = (struct version *)(void *)(p + front);
 
     decree_assert(key.len < 1 << 24 && value.len <= UINT32_MAX);
@@ -24,7 +25,10 @@ struct version *version_new(
         .leased = lease != 0,
     };
     memcpy(v->bytes, key.data, key.len);
-    if (value.len != 0) {
+    if (is_large) {
+        shared = shared != NULL ? buf_ref(shared) : buf_copy(value);
+        memcpy(v->bytes + key.len, &shared, sizeof(struct buf *));
+    } else if (value.len != 0) {
         memcpy(v->bytes + key.len, value.data, value.len);
     }
     if (lease != 0) {
@@ -35,7 +39,11 @@ struct version *version_new(
 
 void version_free(struct version *v)
 {
-    if (v != NULL && v->leased) {
+    if (v == NULL) {
+        return;
+    }
+    buf_unref(version_shared(v));
+    if (v->leased) {
         decree_assert(version_lease(v)->id != 0);
         free(version_lease(v));
     } else {
@@ -58,6 +66,7 @@ struct kv version_kv(const struct version *v)
     return (struct kv){
         .key = version_key(v),
         .value = version_value(v),
+        .shared = version_shared(v),
         .create_revision = v->create,
         .mod_revision = v->mod,
         .version = v->version,

@@ -1,4 +1,5 @@
-/* A version of a key: one allocation with header, key and value. The index points to the newest
+/* A version of a key: one allocation with header, key and value. A value of SHARED_VALUE_BYTES has
+ * a buffer of its own. The index points to the newest
  * version of each key, and each version to the next older version. Every version is also in the
  * history until compaction has passed it. Only `prev` and `superseded` change after a write. */
 #ifndef DECREE_STORE_MVCC_VERSION_H
@@ -30,7 +31,7 @@ struct version {
     uint32_t superseded : 1; /* a newer version of the key exists */
     uint32_t leased : 1;     /* a struct version_lease lies in front of this struct */
     uint32_t sub;            /* place among the changes of its revision, from 0 */
-    uint8_t bytes[];         /* key, then value */
+    uint8_t bytes[];         /* key, then the value or a pointer to its buffer */
 };
 
 /* Lies in front of a version with a lease, so that versions without a lease do not pay for it. */
@@ -44,11 +45,11 @@ _Static_assert(offsetof(struct version, bytes) == 44, "1,000,000 keys pay for ev
 _Static_assert(sizeof(struct version_lease) % _Alignof(struct version) == 0, "no gap between them");
 
 /* Creates a put or a tombstone (empty value, lease 0). The caller sets mod, sub, prev, create and
- * version. */
-struct version *version_new(
-    struct bytes key, struct bytes value, int64_t lease, enum mvcc_action action);
+ * version. shared: the value's buffer as in struct kv, or NULL. */
+struct version *version_new(struct bytes key, struct bytes value, struct buf *shared, int64_t lease,
+    enum mvcc_action action);
 void version_free(struct version *v);
-/* Allocated bytes, those of the allocator included. */
+/* Allocated bytes, those of the allocator included. A shared value counts in full. */
 size_t version_size(const struct version *v);
 
 static inline bool action_is_delete(enum mvcc_action action)
@@ -68,10 +69,24 @@ static inline struct bytes version_key(const struct version *v)
     return bytes_make(v->bytes, v->key_len);
 }
 
+/* NULL for a small value. */
+static inline struct buf *version_shared(const struct version *v)
+{
+    struct buf *shared = NULL;
+
+    if (v->value_len >= SHARED_VALUE_BYTES) {
+        memcpy(&shared, v->bytes + v->key_len, sizeof(struct buf *));
+        decree_assert(shared != NULL);
+    }
+    return shared;
+}
+
 static inline struct bytes version_value(const struct version *v)
 {
+    const struct buf *shared = version_shared(v);
+
     decree_assert(v->value_len == 0 || !version_is_tombstone(v));
-    return bytes_make(v->bytes + v->key_len, v->value_len);
+    return bytes_make(shared != NULL ? shared->data : v->bytes + v->key_len, v->value_len);
 }
 
 static inline size_t version_bytes(const struct version *v)

@@ -83,20 +83,21 @@ size_t write_put(struct write *w, const struct put_request *r, struct put_reply 
 {
     bool looks = r->ignore_value || r->ignore_lease;
     struct version *old = looks ? find_live(w->m, r->key) : NULL, *v;
-    struct bytes value = r->value;
+    struct kv from = {.value = r->value};
     int64_t lease = r->lease;
 
     decree_assert(w->changes == 0 || w->in_txn);
     /* An earlier delete "from this key on" in the same txn may have removed the key
      * (txn_request_check allows that). Then there is no value or lease to keep. */
     if (r->ignore_value) {
-        value = old != NULL ? version_value(old) : (struct bytes){0};
+        from = old != NULL ? version_kv(old) : (struct kv){0};
     }
     if (r->ignore_lease) {
         lease = old != NULL ? version_lease_id(old) : 0;
     }
     w->m->counts.puts++;
-    v = version_new(r->key, value, lease, w->in_txn ? MVCC_ACTION_TXN_PUT : MVCC_ACTION_PUT);
+    v = version_new(
+        r->key, from.value, from.shared, lease, w->in_txn ? MVCC_ACTION_TXN_PUT : MVCC_ACTION_PUT);
     apply(w, v);
     ret->has_prev = r->prev_kv && v->prev != NULL && !version_is_tombstone(v->prev);
     ret->prev = ret->has_prev ? version_kv(v->prev) : (struct kv){0};
@@ -107,7 +108,7 @@ size_t write_put(struct write *w, const struct put_request *r, struct put_reply 
 void write_delete_key(struct write *w, struct bytes key, enum mvcc_action action)
 {
     decree_assert(action_is_delete(action) && w->m->working);
-    apply(w, version_new(key, (struct bytes){0}, 0, action));
+    apply(w, version_new(key, (struct bytes){0}, NULL, 0, action));
 }
 
 /* ---- deletes ---- */

@@ -24,7 +24,7 @@
 
 enum {
     /* As many entries as a turn proposes. */
-    SLICE_ENTRIES = 1024,
+    SLICE_ENTRIES = 512,
     SLICE_BYTES = 1 << 20,
     AUTH_STEPS = WORK_STEPS / 4, /* a change of rights may look at all permissions or users */
     ARENA_KEEP_BYTES = 1 << 20,  /* larger blocks are freed after their reply */

@@ -5,7 +5,7 @@
 
 #include "calls.h"
 
-enum { SLICE_RECORDS = 2000 };
+enum { SLICE_RECORDS = 600 };
 
 struct compaction {
     bool due;

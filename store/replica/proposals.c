@@ -20,7 +20,7 @@
 #include "log_writes.h"
 
 enum {
-    BATCH_ENTRIES = 1024,
+    BATCH_ENTRIES = 512,
     BATCH_BYTES = 1 << 20, /* takes about a millisecond */
     /* Forwarded entries without an application here. Half of a link's queue: a full queue drops
      * frames, and their loss shows only by a timeout. */

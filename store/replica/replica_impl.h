@@ -25,9 +25,9 @@
 enum {
     /* Keys to read or change in a slice of entries or of a txn. A larger entry blocks the keyspace
      * until its end. */
-    WORK_STEPS = 2000,
+    WORK_STEPS = 600,
     /* Calls to answer or to pass on in a slice. Thousands pile up while there is no leader. */
-    SLICE_CALLS = 500,
+    SLICE_CALLS = 250,
     /* Keys to read in a slice of a large range. Smaller replies leave in a single piece. */
     RANGE_SLICE_KEYS = 1000,
     HASH_SLICE_BYTES = 512 << 10, /* a millisecond, also when no key is in the processor's cache */

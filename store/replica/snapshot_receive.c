@@ -19,7 +19,7 @@
 #include "snapshot_header.h"
 #include "snapshot_save.h"
 
-enum { SORT_SLICE_VERSIONS = 5000 };
+enum { SORT_SLICE_VERSIONS = 2500 };
 
 enum recv_state { RECV_IDLE, RECV_WAITING, RECV_READING, RECV_SORTING, RECV_FINISHING };
 

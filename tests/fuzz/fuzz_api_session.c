@@ -80,6 +80,15 @@ static size_t next_piece(uint64_t *seed)
     return 1 + (size_t)(*seed >> 33) % ((size_t)2 << (*seed >> 60) % PIECE_BITS);
 }
 
+/* Waits for the decoder's thread, so that an input always takes the same way. */
+static void turn(void)
+{
+    (void)uv_run(&loop, UV_RUN_NOWAIT);
+    while (api->decoder.running != NULL) {
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     uint64_t seed = hash(data, size);
@@ -94,7 +103,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         size_t piece = next_piece(&seed);
         ssize_t n = send(fd, data + at, MIN(size - at, piece), MSG_DONTWAIT | MSG_NOSIGNAL);
 
-        (void)uv_run(&loop, UV_RUN_NOWAIT);
+        turn();
         drop(fd);
         if (n < 0) {
             break;
@@ -102,12 +111,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         at += (size_t)n;
     }
     for (int i = 0; i < 5; i++) {
-        (void)uv_run(&loop, UV_RUN_NOWAIT);
+        turn();
         drop(fd);
     }
     (void)close(fd);
     for (int i = 0; i < TURNS_MAX && (api->n_conns > 0 || locks_are_leaving(api->locks)); i++) {
-        (void)uv_run(&loop, UV_RUN_NOWAIT);
+        turn();
     }
     decree_assert(api->n_conns == 0 && api->n_exchanges == 0 && api->n_large == 0 &&
         api->large_bytes == 0 && fake_store_calls(store) == 0);

@@ -29,9 +29,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct v2_event e = {v2_marker_decode(marker.value).action, v2_file(&key, &marker),
             v2_dir(form.path, &marker)};
         struct bytes dir = v2_key(&arena, "", form.path, "/");
+        struct segq event = {0}, coded = {0};
 
         decree_assert(dir.data[0] == '/' && memmem(dir.data, dir.len, "/../", 4) == NULL);
-        v2_json_event(&out, &e, form.wait_index);
+        v2_json_string(&out, form.value);
+        decree_assert(out.len == v2_json_len(form.value) + 2);
+        strbuf_clear(&out);
+        v2_json_event(&event, &e, form.wait_index);
+        segq_move(&coded, &event, event.bytes);
+        for (uv_buf_t view; segq_views(&coded, &view, 1) != 0; segq_consume(&coded, view.len)) {
+            strbuf_append(&out, view.base, view.len);
+        }
+        segq_deinit(&event);
+        segq_deinit(&coded);
     }
     json = json_loadb((const char *)out.data, out.len, JSON_ALLOW_NUL, NULL);
     decree_assert(json != NULL);

@@ -201,29 +201,30 @@ class Shares(unittest.TestCase):
             s.close()
 
     def test_unread_history_is_not_encoded_again_and_again(self):
-        def watch(source):
+        def watch(source, key):
+            create = json.dumps({"create_request": {"key": b64(f"large/{key}"), "start_revision": 1}})
             s = self.enterContext(socket.create_connection(("127.0.0.1", self.port), 30, (source, 0)))
             s.sendall(f"POST /v3/watch HTTP/1.0\r\nContent-Length: {len(create)}\r\n\r\n{create}".encode())
             lines = self.enterContext(s.makefile("rb"))
             self.assertTrue(any(b'"created"' in line for line in lines))
             return lines
 
-        self.client.put("large", "v" * 1000000)
-        create = json.dumps({"create_request": {"key": b64("large"), "start_revision": 1}})
-        greedy = [watch(self.GREEDY) for _ in range(40)]  # 53 MB
-        self.assertGreater(len(watch("127.0.0.1").readline()), 1000000)
-        self.assertGreater(len(watch(self.GREEDY).readline()), 1000000)  # the newest gets a turn
+        for i in range(42):  # watchers of the same value would share it
+            self.client.put(f"large/{i}", "v" * 1000000)
+        greedy = [watch(self.GREEDY, i) for i in range(40)]  # 53 MB
+        self.assertGreater(len(watch("127.0.0.1", 40).readline()), 1000000)
+        self.assertGreater(len(watch(self.GREEDY, 41).readline()), 1000000)  # the newest gets a turn
         for lines in greedy:  # no watch has ended
             self.assertGreater(len(lines.readline()), 1000000)
         self.assertEqual(self.lost(), 0)
 
     def check_stuck_watchers(self, source):
         """Each holds about a value, so a client that reads a larger one holds most."""
-        for i in range(6):
-            self.client.put(f"stuck/{i}", "v" * 900_000)
+        for i in range(80):  # watchers of the same value would share it
+            self.client.put(f"stuck/{i % 40}/{i}", "v" * 900_000)
         self.client.put("large", "v" * 1_400_000)
-        create = frame(field(1, field(1, b"stuck/") + field(2, b"stuck0") + field(3, 1)))
         for i in range(40):
+            create = frame(field(1, field(1, b"stuck/%d/" % i) + field(2, b"stuck/%d0" % i) + field(3, 1)))
             c = H2(self.port, window=2**31 - 1, source=source(i))
             self.addCleanup(c.close)
             c.send(h2(WINDOW_UPDATE, 0, 0, struct.pack(">I", 1 << 30)) + request(1, WATCH, create))

@@ -32,6 +32,7 @@ static void own_kvs(struct pending *g, struct kv *kvs, size_t n)
     for (size_t i = 0; i < n; i++) {
         kvs[i].key = arena_copy(&g->arena, kvs[i].key);
         kvs[i].value = arena_copy(&g->arena, kvs[i].value);
+        kvs[i].shared = NULL;
     }
 }
 

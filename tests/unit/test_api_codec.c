@@ -39,7 +39,7 @@ static enum proto_guard_result guard_nested(unsigned levels)
 {
     _cleanup_buf_ struct buf *b = nested(levels);
 
-    return proto_guard(txn_type, buf_bytes(b));
+    return proto_guard(txn_type, buf_bytes(b), PROTO_FIELDS_MAX);
 }
 
 TEST(proto_guard, depth_is_bounded)
@@ -65,7 +65,8 @@ TEST(proto_guard, broken_bytes_are_malformed)
 
     for (size_t i = 0; i < ARRAY_SIZE(broken); i++) {
         assert_int_equal(
-            proto_guard(&etcdserverpb__range_request__descriptor, broken[i]), PROTO_MALFORMED);
+            proto_guard(&etcdserverpb__range_request__descriptor, broken[i], PROTO_FIELDS_MAX),
+            PROTO_MALFORMED);
     }
 }
 
@@ -76,9 +77,9 @@ TEST(proto_guard, number_of_fields_is_bounded)
     for (int i = 0; i < PROTO_FIELDS_MAX; i++) {
         strbuf_append(&s, "\x12\x00", 2);
     }
-    assert_int_equal(proto_guard(txn_type, strbuf_bytes(&s)), PROTO_OK);
+    assert_int_equal(proto_guard(txn_type, strbuf_bytes(&s), PROTO_FIELDS_MAX), PROTO_OK);
     strbuf_append(&s, "\x12\x00", 2);
-    assert_int_equal(proto_guard(txn_type, strbuf_bytes(&s)), PROTO_TOO_MANY);
+    assert_int_equal(proto_guard(txn_type, strbuf_bytes(&s), PROTO_FIELDS_MAX), PROTO_TOO_MANY);
 }
 
 TEST(proto_guard, decoder_stays_within_the_arena)

@@ -55,7 +55,7 @@ static const char *answer_of(int fd, int status, struct strbuf *answer)
     const char *body;
 
     for (int i = 0; i < TURNS_MAX && take(fd, answer); i++) {
-        (void)uv_run(&loop, UV_RUN_NOWAIT);
+        (void)uv_run(&loop, api->decoder.running != NULL ? UV_RUN_ONCE : UV_RUN_NOWAIT);
     }
     (void)close(fd);
     body = strstr(strbuf_cstr(answer), "\r\n\r\n");

@@ -25,18 +25,23 @@ static int64_t number(uint64_t *r)
     return numbers[next(r, ARRAY_SIZE(numbers))];
 }
 
+/* Each length of padding in base64, and a value that ends with a piece. */
+static struct buf *large_values[4];
+
 /* Lengths around the values where protobuf needs another byte for them. */
 static struct kv any_kv(uint64_t *r, struct arena *arena)
 {
     static const size_t lengths[] = {0, 1, 20, 100, 126, 128, 1100, 16400};
     size_t key = 1 + (size_t)next(r, 3), value = lengths[next(r, ARRAY_SIZE(lengths))];
     uint8_t *p = arena_alloc(arena, key + value);
+    struct buf *shared = next(r, 40) == 0 ? large_values[next(r, ARRAY_SIZE(large_values))] : NULL;
 
     for (size_t i = 0; i < key + value; i++) {
         p[i] = (uint8_t)next(r, 256);
     }
     return (struct kv){.key = bytes_make(p, key),
-        .value = bytes_make(p + key, value),
+        .value = shared != NULL ? buf_bytes(shared) : bytes_make(p + key, value),
+        .shared = shared,
         .create_revision = number(r),
         .mod_revision = number(r),
         .version = number(r),
@@ -191,15 +196,21 @@ static void in_one_go(enum store_kind kind, const ProtobufCMessageDescriptor *js
     pbw_deinit(&w);
 }
 
-static void drain(struct segq *q, struct strbuf *out)
+/* Moves the bytes in pieces of any size, as to a socket. */
+static void drain(uint64_t *r, struct segq *q, struct strbuf *out)
 {
-    while (q->bytes > 0) {
-        uv_buf_t view;
+    struct segq socket = {0};
 
-        (void)segq_views(q, &view, 1);
-        strbuf_append(out, view.base, view.len);
-        segq_consume(q, view.len);
+    while (q->bytes > 0) {
+        size_t n = 1 + (size_t)next(r, 50000);
+
+        segq_move(&socket, q, MIN(n, q->bytes));
     }
+    for (uv_buf_t view; segq_views(&socket, &view, 1) != 0; segq_consume(&socket, view.len)) {
+        strbuf_append(out, view.base, view.len);
+    }
+    assert_int_equal(q->held + socket.held, 0);
+    segq_deinit(&socket);
 }
 
 /* `out` may hold bytes of earlier replies. */
@@ -217,7 +228,7 @@ static void check(
     give_reply(&r, &p, &reply);
     reply_parts_finish(&p, &reply, out);
     reply_parts_deinit(&p);
-    drain(out, &got);
+    drain(&r, out, &got);
     if (!bytes_eq(strbuf_bytes(&want), strbuf_bytes(&got))) {
         fail_msg("seed %" PRIu64 " kind %d %s: %zu bytes, %zu in one go", seed, kind,
             json != NULL ? "JSON" : "gRPC", got.len, want.len);
@@ -237,11 +248,23 @@ TEST(reply_parts, replies_in_parts_equal_complete_replies)
 {
     struct segq out = {0};
 
+    for (uint64_t i = 0; i < ARRAY_SIZE(large_values); i++) {
+        uint64_t r = i;
+
+        large_values[i] = buf_new(2 * 48 * 1024 + i);
+        for (size_t at = 0; at < large_values[i]->len; at++) {
+            large_values[i]->data[at] = (uint8_t)next(&r, 256);
+        }
+    }
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
             check(seed, kinds[i].kind, NULL, &out);
             check(seed, kinds[i].kind, kinds[i].type, &out);
         }
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(large_values); i++) {
+        assert_int_equal(large_values[i]->refs, 1);
+        buf_unref(large_values[i]);
     }
     segq_deinit(&out);
 }
@@ -272,5 +295,25 @@ TEST(reply_parts, elements_are_not_copied)
     segq_deinit(&out);
 }
 
+/* In both forms the reply refers to the value, and answers for all of its length. */
+TEST(reply_parts, large_values_are_not_copied)
+{
+    _cleanup_buf_ struct buf *value = buf_new(1000000);
+    struct kv kv = {.key = BYTES_LITERAL("key"), .value = buf_bytes(value), .shared = value};
+    struct store_reply reply = {.range = {.kvs = &kv, .n_kvs = 1}};
+
+    for (int is_json = 0; is_json < 2; is_json++) {
+        struct reply_parts p = {0};
+        struct segq out = {0};
+
+        reply_parts_init(&p, STORE_RANGE, is_json ? kinds[0].type : NULL);
+        reply_parts_finish(&p, &reply, &out);
+        reply_parts_deinit(&p);
+        assert_int_equal(value->refs, 2);
+        assert_in_range(out.held, out.bytes, out.bytes + 40000);
+        segq_deinit(&out);
+    }
+}
+
 TEST_MAIN(UNIT(reply_parts, replies_in_parts_equal_complete_replies),
-    UNIT(reply_parts, elements_are_not_copied))
+    UNIT(reply_parts, elements_are_not_copied), UNIT(reply_parts, large_values_are_not_copied))

@@ -43,7 +43,7 @@ static void free_keys(struct index *x)
 
 static void put(struct index *x, int i, enum mvcc_action action)
 {
-    struct version *v = version_new(keys[i], (struct bytes){0}, 0, action);
+    struct version *v = version_new(keys[i], (struct bytes){0}, NULL, 0, action);
 
     assert_ptr_equal(index_put(x, v), held[i]);
     version_free(held[i]);
@@ -182,8 +182,8 @@ TEST(index, a_built_index_equals_a_grown_index)
     make_keys();
     for (int i = 0; i < KEYS; i++) {
         if (i % 5 != 0) {
-            held[i] = version_new(
-                keys[i], (struct bytes){0}, 0, i % 7 == 0 ? MVCC_ACTION_DELETE : MVCC_ACTION_PUT);
+            held[i] = version_new(keys[i], (struct bytes){0}, NULL, 0,
+                i % 7 == 0 ? MVCC_ACTION_DELETE : MVCC_ACTION_PUT);
             index_builder_add(&b, held[i]);
         }
     }

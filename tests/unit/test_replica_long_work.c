@@ -9,7 +9,7 @@
 #include "replica_scene.h"
 #include "replica_snapshot.h"
 
-enum { KEYS = 15000, PART_KEYS = 1000, TURN_KEYS = 2000 };
+enum { KEYS = 15000, PART_KEYS = 1000, TURN_KEYS = 600 };
 
 struct big {
     struct store_call call;
@@ -122,6 +122,7 @@ static struct sim_call get_one(void)
 
 TEST(long_work, heartbeats_are_sent_while_many_keys_are_deleted)
 {
+    enum { TICK_TURNS = 3 }; /* no follower answers, so it has to end within an election timeout */
     struct sim_call get = get_one(),
                     put = {.call = {.kind = STORE_PUT, .put = {.key = BYTES_LITERAL("/x")}}};
     struct big b = {.other = &get};
@@ -138,11 +139,13 @@ TEST(long_work, heartbeats_are_sent_while_many_keys_are_deleted)
         size_t before = count_frames(&s, leader);
 
         replica_tick(b.replica);
-        (void)replica_turn(b.replica);
+        for (int i = 0; i < TICK_TURNS; i++) {
+            (void)replica_turn(b.replica);
+        }
         assert_true(count_frames(&s, leader) > before);
         ticks++;
     }
-    assert_in_range(ticks, KEYS / TURN_KEYS - 2, KEYS / TURN_KEYS + 2);
+    assert_in_range(ticks, KEYS / TURN_KEYS / TICK_TURNS - 2, KEYS / TURN_KEYS / TICK_TURNS + 2);
     assert_int_equal(b.status, 0);
     assert_int_equal(b.deleted, KEYS);
     assert_int_equal(b.n, KEYS);

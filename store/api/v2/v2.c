@@ -71,6 +71,7 @@ static bool is_read(const struct v2_request *r)
 static void release(struct v2_request *r)
 {
     r->wait = v2_wait_free(r->wait);
+    segq_deinit(&r->values);
     if (r->is_numbered) {
         r->v2->n_numbered--;
         r->is_numbered = false;
@@ -109,12 +110,10 @@ void v2_set_headers(struct v2_request *r, int status)
 
 void v2_add_event(struct v2_request *r, const struct v2_event *e, uint64_t now_ms)
 {
-    struct buf *json = v2_json_event_buf(e, now_ms);
-
-    if (json->len > CONN_BYTES_HIGH) { /* JSON makes some bytes six times as long */
+    v2_json_event(&r->ex->out, e, now_ms);
+    if (r->ex->out.bytes > CONN_BYTES_HIGH) { /* JSON makes some bytes six times as long */
         (void)exchange_take_oversized(r->ex);
     }
-    segq_append_buf(&r->ex->out, json, 0);
 }
 
 void v2_reply(struct v2_request *r, int status, struct bytes json)
@@ -194,7 +193,7 @@ bool v2_count(struct v2_request *r)
 {
     struct exchange *ex = r->ex;
 
-    ex->service_bytes = r->arena.used + r->attempt.used;
+    ex->service_bytes = r->arena.used + r->attempt.used + r->values.held;
     exchange_count(ex);
     if (ex->out_counted > LARGE_REPLY_BYTES_MAX) {
         v2_fail(r, DECREE_ETOO_LARGE);
@@ -267,6 +266,7 @@ void v2_begin(struct v2_request *r)
     int rc = right != RIGHT_NONE ? v2_identify(r) : 0;
 
     arena_reset(&r->attempt);
+    segq_clear(&r->values);
     segq_clear(&ex->out);
     if (uv_now(ex->api->loop) > r->give_up_ms) {
         v2_fail(r, DECREE_ETIMEOUT);

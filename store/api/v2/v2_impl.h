@@ -43,6 +43,7 @@ struct v2_request {
     struct bytes rest;    /* of the URL's path, behind the path in the table */
     struct arena arena;   /* without a limit; counts in BUDGET_WAITING */
     struct arena attempt; /* the same, until v2_begin runs again */
+    struct segq values;   /* references to the large values of a list, for as long */
     uint64_t give_up_ms;  /* no attempt begins later; uv_now */
     v2_step next;
     /* Optional, for the next call: handles its error. By default a change of rights begins another

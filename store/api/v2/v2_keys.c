@@ -208,20 +208,21 @@ static bool is_form(struct bytes type)
 }
 
 /* False: the request is wrong, and has ended. */
-static bool parse(struct v2_request *r)
+struct reading {
+    struct v2_form_text text;
+    struct v2_form form;
+    enum v2_error error;
+    const char *cause;
+};
+
+/* Returns false if the form is wrong, and the request has ended. */
+static bool take_form(struct v2_request *r, const struct reading *x)
 {
     struct exchange *ex = r->ex;
-    struct v2_form_text text = {
-        .path = r->rest, .query = ex->query, .is_get = ex->verb == VERB_GET};
-    const char *cause;
-    enum v2_error error;
 
-    if ((ex->verb == VERB_PUT || ex->verb == VERB_POST) && is_form(ex->content_type)) {
-        text.body = strbuf_bytes(&ex->in);
-    }
-    error = v2_form_read(&text, &r->arena, &r->form, &cause);
-    if (error != V2_OK) {
-        v2_error(r, error, bytes_str(cause));
+    r->form = x->form;
+    if (x->error != V2_OK) {
+        v2_error(r, x->error, bytes_str(x->cause));
         return false;
     }
     exchange_take(ex, ex->in.len);
@@ -229,6 +230,44 @@ static bool parse(struct v2_request *r)
     r->action = action_of(ex->verb, &r->form);
     r->needs_quorum = r->form.quorum;
     return true;
+}
+
+static void read_in_thread(struct decode_job *job)
+{
+    struct reading *x = job->task;
+
+    x->error = v2_form_read(&x->text, &job->arena, &x->form, &x->cause);
+}
+
+static void on_read(struct exchange *ex, void *reading)
+{
+    rpc_set_state(ex, RPC_REPLYING);
+    if (take_form(ex->v2, reading)) {
+        v2_begin(ex->v2); /* rights may have changed meanwhile */
+    }
+}
+
+/* Returns false if the request has ended, or goes on later. */
+static bool parse(struct v2_request *r)
+{
+    struct exchange *ex = r->ex;
+    struct reading x = {
+        .text = {.path = r->rest, .query = ex->query, .is_get = ex->verb == VERB_GET}};
+    struct decode_job *job;
+
+    if ((ex->verb == VERB_PUT || ex->verb == VERB_POST) && is_form(ex->content_type)) {
+        x.text.body = strbuf_bytes(&ex->in);
+    }
+    if (x.text.body.len <= LOOP_FORM_BYTES) {
+        x.error = v2_form_read(&x.text, &r->arena, &x.form, &x.cause);
+        return take_form(r, &x);
+    }
+    job = decoder_new_job(ex, &r->arena, sizeof(x));
+    x.text.path = arena_copy(&job->arena, x.text.path);
+    x.text.query = arena_copy(&job->arena, x.text.query);
+    *(struct reading *)job->task = x;
+    decoder_start(job, read_in_thread, on_read);
+    return false;
 }
 
 void v2_keys(struct v2_request *r)

@@ -20,7 +20,7 @@ struct entry {
     struct entry *parent;
     struct list link, children;
     struct list *cursor; /* the child that was found last; the next search begins there */
-    uint32_t path_json;  /* the length of its path in JSON, at least */
+    uint32_t path_json;  /* the length of its path in JSON */
     bool needs_order;    /* v2 has another order for its children */
 };
 
@@ -42,10 +42,14 @@ static struct entry *entry_of(struct list *link)
 
 /* The entry borrows the path. */
 static void entry_init(
-    struct entry *e, struct entry *parent, const struct v2_node *node, struct arena *arena)
+    struct entry *e, struct entry *parent, const struct v2_node *node, struct v2_request *r)
 {
     *e = (struct entry){.node = *node, .parent = parent, .cursor = &e->children};
-    e->node.value = arena_copy(arena, node->value);
+    if (node->shared != NULL) {
+        segq_append_value(&r->values, node->shared, NULL, node->value.len);
+    } else {
+        e->node.value = arena_copy(&r->attempt, node->value);
+    }
     list_init(&e->children);
 }
 
@@ -93,9 +97,9 @@ static struct entry *add_child(struct v2_request *r, struct entry *dir, const st
     struct list *head = &dir->children, *at = dir->cursor;
     struct entry *e = arena_alloc(&r->attempt, sizeof(*e));
 
-    entry_init(e, dir, node, &r->attempt);
+    entry_init(e, dir, node, r);
     e->path_json =
-        dir->path_json + (uint32_t)v2_json_len_min(bytes_skip(node->path, dir->node.path.len));
+        dir->path_json + (uint32_t)v2_json_len(bytes_skip(node->path, dir->node.path.len));
     ((struct listing *)r->work)->json_bytes += e->path_json + node->value.len;
     list_add_head(at, &e->link);
     dir->needs_order = dir->needs_order || (at != head && extends(at, &e->link)) ||
@@ -166,9 +170,10 @@ static void order_children(struct entry *dir)
 }
 
 /* Writes the entry up to its first child, or else to its end. Returns the next entry. */
-static struct entry *write_entry(struct strbuf *out, struct entry *e, uint64_t now_ms)
+static struct entry *write_entry(
+    struct segq *before, struct strbuf *out, struct entry *e, uint64_t now_ms)
 {
-    v2_json_open(out, &e->node, true, now_ms);
+    v2_json_open(before, out, &e->node, true, now_ms);
     if (e->needs_order) {
         order_children(e);
     }
@@ -206,8 +211,9 @@ static void write_slice(struct v2_request *r, const struct store_reply *reply _u
     struct listing *l = r->work;
     _cleanup_strbuf_ struct strbuf out = {0};
     uint64_t now_ms = clock_wall_ms();
+    size_t end = r->ex->out.bytes + SLICE_BYTES;
 
-    while (l->next != NULL && out.len < SLICE_BYTES) {
+    while (l->next != NULL && r->ex->out.bytes + out.len < end) {
         struct v2_node *n = &l->next->node;
         bool needs_lease = v2_needs_lease(n, now_ms);
 
@@ -218,7 +224,7 @@ static void write_slice(struct v2_request *r, const struct store_reply *reply _u
             lease = l->lease = n->lease;
             break;
         }
-        l->next = write_entry(&out, l->next, now_ms);
+        l->next = write_entry(&r->ex->out, &out, l->next, now_ms);
     }
     segq_append(&r->ex->out, out.data, out.len);
     if (l->next == NULL) {
@@ -281,9 +287,9 @@ void v2_list(struct v2_request *r, const struct v2_node *top)
 {
     struct listing *l = arena_calloc(&r->attempt, 1, sizeof(*l));
 
-    entry_init(&l->top, NULL, top, &r->attempt);
+    entry_init(&l->top, NULL, top, r);
     l->top.node.path = r->form.path;
-    l->top.path_json = (uint32_t)v2_json_len_min(top->path);
+    l->top.path_json = (uint32_t)v2_json_len(top->path);
     l->next = &l->top;
     r->work = l;
     read_pass(r);

@@ -113,6 +113,7 @@ struct v2_node v2_file(const struct kv *key, const struct kv *marker)
         n = (struct v2_node){.kind = V2_FILE,
             .path = key->key,
             .value = key->value,
+            .shared = key->shared,
             .created = key->mod_revision,
             .modified = key->mod_revision,
             .lease = key->lease};
@@ -134,6 +135,9 @@ struct v2_node v2_dir(struct bytes path, const struct kv *marker)
 
 /* ---- JSON ---- */
 
+enum { BLOCK_BYTES = 16, BLOCK_READ_BYTES = BLOCK_BYTES + 3 };
+typedef int8_t block __attribute__((vector_size(BLOCK_BYTES)));
+
 /* For a signed byte, or a vector of them. Bytes beyond ASCII are negative. The quote differs from
  * '&' in a single bit, and so does '<' from '>'. */
 #define IS_SPECIAL(c) (((c) < ' ') | (((c) | 4) == '&') | (((c) | 2) == '>') | ((c) == '\\'))
@@ -146,11 +150,9 @@ static bool is_plain(uint8_t c)
 /* Tests 8 bytes at each of two places. */
 static bool are_plain(const uint8_t *a, const uint8_t *b)
 {
-    int8_t block __attribute__((vector_size(16)));
-    uint64_t halves __attribute__((vector_size(16))) = {get_u64(a), get_u64(b)};
+    uint64_t halves __attribute__((vector_size(BLOCK_BYTES))) = {get_u64(a), get_u64(b)};
 
-    block = (__typeof__(block))halves;
-    halves = (__typeof__(halves))IS_SPECIAL(block);
+    halves = (__typeof__(halves))IS_SPECIAL((block)halves);
     return (halves[0] | halves[1]) == 0;
 }
 
@@ -244,29 +246,114 @@ static uint8_t *escape(uint8_t *to, struct bytes text)
     return to;
 }
 
-void v2_json_string(struct strbuf *out, struct bytes text)
+static void append_escaped(struct strbuf *out, struct bytes text)
 {
     size_t n = plain_len(text);
 
-    strbuf_append_char(out, '"');
     strbuf_append(out, text.data, n);
     if (n < text.len) {
         uint8_t *to = strbuf_reserve(out, 6 * (text.len - n) + sizeof(struct escape));
 
         out->len += (size_t)(escape(to, bytes_skip(text, n)) - to);
     }
+}
+
+void v2_json_string(struct strbuf *out, struct bytes text)
+{
+    strbuf_append_char(out, '"');
+    append_escaped(out, text);
     strbuf_append_char(out, '"');
 }
 
-size_t v2_json_len_min(struct bytes text)
+static block block_at(const uint8_t *p)
 {
-    const struct escape *table = escapes();
-    size_t len = 0;
+    block b;
 
-    for (size_t i = 0; i < text.len; i++) {
-        len += text.data[i] < 0x80 ? table[text.data[i]].len : 1;
+    memcpy(&b, p, sizeof(b));
+    return b;
+}
+
+/* For bytes beyond ASCII. */
+static block are_within(block b, uint8_t low, uint8_t high)
+{
+    return (b >= (int8_t)low) & (b <= (int8_t)high);
+}
+
+/* Each byte beyond ASCII first counts as wrong, which makes it 5 longer. The first byte of a
+ * character (RFC 3629, section 4) takes that back for all of its bytes. True is -1 here. */
+static block taken_back(const uint8_t p[static BLOCK_READ_BYTES])
+{
+    block a = block_at(p), b = block_at(p + 1), c = block_at(p + 2);
+    block has_two = are_within(b, 0x80, 0xbf), has_three = has_two & are_within(c, 0x80, 0xbf);
+    block is_two = has_two & are_within(a, 0xc2, 0xdf);
+    block is_three = has_three & are_within(a, 0xe0, 0xef) &
+        (a != (are_within(b, 0x80, 0x9f) & (int8_t)0xe0)) &
+        (a != (are_within(b, 0xa0, 0xbf) & (int8_t)0xed));
+    block is_four = has_three & are_within(block_at(p + 3), 0x80, 0xbf) &
+        are_within(a, 0xf0, 0xf4) & (a != (are_within(b, 0x80, 0x8f) & (int8_t)0xf0)) &
+        (a != (are_within(b, 0x90, 0xbf) & (int8_t)0xf4));
+    block ends_line = (a == (int8_t)0xe2) & (b == (int8_t)0x80) & are_within(c, 0xa8, 0xa9);
+
+    return (is_two & 10) + (is_three & 15) + (is_four & 20) - (ends_line & 3);
+}
+
+/* How much longer than in UTF-8 are the bytes of a block in JSON? */
+static int growth(const uint8_t p[static BLOCK_READ_BYTES])
+{
+    const uint64_t ones = 0x0101010101010101;
+    block a = block_at(p);
+    block has_letter = (a == '"') | (a == '\\') | (a == '\n') | (a == '\r') | (a == '\t');
+    block more = (IS_SPECIAL(a) & 5) - (has_letter & 4) + 15; /* none becomes negative */
+    uint64_t halves[2];
+
+    if (((get_u64(p) | get_u64(p + 8)) & 0x80 * ones) != 0) {
+        more -= taken_back(p);
     }
-    return len;
+    memcpy(halves, &more, sizeof(halves));
+    /* The highest byte of the product is the sum of all bytes. */
+    return (int)(halves[0] * ones >> 56) + (int)(halves[1] * ones >> 56) - 15 * BLOCK_BYTES;
+}
+
+size_t v2_json_len(struct bytes text)
+{
+    int64_t len = (int64_t)text.len;
+
+    for (size_t at = plain_len(text); at < text.len; at += BLOCK_BYTES) {
+        const uint8_t *p = text.data + at;
+        uint8_t last[BLOCK_READ_BYTES];
+
+        if (text.len - at < sizeof(last)) {
+            p = memcpy(memset(last, 'x', sizeof(last)), p, text.len - at);
+        }
+        len += growth(p);
+    }
+    return (size_t)len;
+}
+
+/* A piece ends in front of the first byte of a character, or behind its last. */
+static size_t code_escapes(struct strbuf *out, struct bytes rest)
+{
+    size_t n = MIN(rest.len, (size_t)16 * 1024);
+
+    for (size_t i = 0; i < 3 && n < rest.len && (rest.data[n] & 0xc0) == 0x80; i++) {
+        n++;
+    }
+    append_escaped(out, bytes_make(rest.data, n));
+    return n;
+}
+
+static void append_value(struct segq *before, struct strbuf *out, const struct v2_node *n)
+{
+    _cleanup_buf_ struct buf *value = NULL;
+
+    if (n->value.len < SHARED_VALUE_BYTES) {
+        v2_json_string(out, n->value);
+        return;
+    }
+    value = n->shared != NULL ? buf_ref(n->shared) : buf_copy(n->value);
+    strbuf_append_char(out, '"');
+    segq_append_in_text(before, out, value, code_escapes, v2_json_len(n->value));
+    strbuf_append_char(out, '"');
 }
 
 /* Go leaves out a field that is 0. */
@@ -298,7 +385,8 @@ void v2_json_time(struct strbuf *out, uint64_t wall_ms)
     strbuf_printf(out, ".%03uZ\"", (unsigned)(wall_ms % 1000));
 }
 
-void v2_json_open(struct strbuf *out, const struct v2_node *n, bool with_value, uint64_t now_ms)
+void v2_json_open(struct segq *before, struct strbuf *out, const struct v2_node *n, bool with_value,
+    uint64_t now_ms)
 {
     if (n->path.len == 0) {
         strbuf_append_str(out, "{\"dir\":true");
@@ -310,7 +398,7 @@ void v2_json_open(struct strbuf *out, const struct v2_node *n, bool with_value, 
         strbuf_append_str(out, ",\"dir\":true");
     } else if (with_value) {
         strbuf_append_str(out, ",\"value\":");
-        v2_json_string(out, n->value);
+        append_value(before, out, n);
     }
     if (n->end_ms != 0) {
         strbuf_append_str(out, ",\"expiration\":");
@@ -328,34 +416,29 @@ void v2_json_close(struct strbuf *out, const struct v2_node *n)
     strbuf_append_char(out, '}');
 }
 
-void v2_json_event(struct strbuf *out, const struct v2_event *e, uint64_t now_ms)
+void v2_json_event(struct segq *to, const struct v2_event *e, uint64_t now_ms)
 {
     static const char *const names[V2_ACTIONS] = {
         "get", "set", "create", "update", "compareAndSwap", "delete", "compareAndDelete", "expire"};
+    _cleanup_strbuf_ struct strbuf text = {0};
+    struct strbuf *out = &text;
 
+    (void)strbuf_reserve(out, 512); /* enough for most events */
     strbuf_append_str(out, "{\"action\":\"");
     strbuf_append_str(out, names[e->action]);
     strbuf_append_char(out, '"');
     if (e->node.kind != V2_ABSENT) {
         strbuf_append_str(out, ",\"node\":");
-        v2_json_open(out, &e->node, !v2_action_deletes(e->action), now_ms);
+        v2_json_open(to, out, &e->node, !v2_action_deletes(e->action), now_ms);
         v2_json_close(out, &e->node);
     }
     if (e->prev.kind != V2_ABSENT) {
         strbuf_append_str(out, ",\"prevNode\":");
-        v2_json_open(out, &e->prev, true, now_ms);
+        v2_json_open(to, out, &e->prev, true, now_ms);
         v2_json_close(out, &e->prev);
     }
     strbuf_append_str(out, "}\n");
-}
-
-struct buf *v2_json_event_buf(const struct v2_event *e, uint64_t now_ms)
-{
-    struct strbuf json =
-        strbuf_begin_buf(e->node.value.len + e->prev.value.len + 2 * e->node.path.len + 256);
-
-    v2_json_event(&json, e, now_ms);
-    return strbuf_take_buf(&json);
+    segq_append_buf(to, buf_copy(strbuf_bytes(out)), 0);
 }
 
 int v2_json_error(struct strbuf *out, enum v2_error error, struct bytes cause, int64_t index)

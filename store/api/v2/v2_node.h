@@ -11,8 +11,8 @@
 #ifndef DECREE_STORE_API_V2_NODE_H
 #define DECREE_STORE_API_V2_NODE_H
 
-#include "buf.h"
 #include "request.h"
+#include "segq.h"
 
 #define V2_FILES V2_MARKERS "file"
 #define V2_DIRS V2_MARKERS "dir"
@@ -81,6 +81,7 @@ enum v2_kind { V2_ABSENT, V2_FILE, V2_DIR };
 struct v2_node {
     enum v2_kind kind;
     struct bytes path, value;  /* borrowed */
+    struct buf *shared;        /* as in struct kv */
     int64_t created, modified; /* 0 for a directory without a marker */
     int64_t lease;
     uint64_t end_ms;
@@ -124,16 +125,17 @@ void v2_file_mark(struct v2_node *file, const struct kv *marker);
 /* ---- JSON, byte for byte as Go writes it ---- */
 
 void v2_json_string(struct strbuf *out, struct bytes text);
-/* The length of the text in JSON, without quotes. Wrong UTF-8 and U+2028 make it longer. */
-size_t v2_json_len_min(struct bytes text);
+/* The length of the text in JSON, without quotes. */
+size_t v2_json_len(struct bytes text);
 /* A comma, unless a list or an object has just begun. */
 void v2_json_comma(struct strbuf *out);
 void v2_json_time(struct strbuf *out, uint64_t wall_ms);
-/* A node before and after the place of its children. */
-void v2_json_open(struct strbuf *out, const struct v2_node *n, bool with_value, uint64_t now_ms);
+/* A node before and after the place of its children. A large value goes to `before`, with all of
+ * `out` in front of it, and is escaped later. */
+void v2_json_open(struct segq *before, struct strbuf *out, const struct v2_node *n, bool with_value,
+    uint64_t now_ms);
 void v2_json_close(struct strbuf *out, const struct v2_node *n);
-void v2_json_event(struct strbuf *out, const struct v2_event *e, uint64_t now_ms);
-struct buf *v2_json_event_buf(const struct v2_event *e, uint64_t now_ms); /* the caller owns it */
+void v2_json_event(struct segq *to, const struct v2_event *e, uint64_t now_ms);
 /* Returns the HTTP status. */
 int v2_json_error(struct strbuf *out, enum v2_error error, struct bytes cause, int64_t index);
 

@@ -15,7 +15,7 @@
 enum {
     /* Events times waits that the queue may owe. Each may cost a copy of a kilobyte. */
     OFFERS_MAX = 32 * 1024,
-    TURN_OFFERS = 256,             /* with their replies, about half a millisecond */
+    TURN_OFFERS = 128,             /* with their replies, about half a millisecond */
     QUEUE_BYTES_MAX = 1024 * 1024, /* beyond it the feed pauses */
     HEAD_CHANGES = 3,              /* an event needs at most a cause, a marker and a key */
 };
@@ -77,7 +77,7 @@ struct v2_wait {
 struct task {
     struct list link;
     struct v2_event event; /* of its bytes, only node.path is valid */
-    struct buf *json;      /* owned; NULL: no event */
+    struct segq json;      /* empty: no event */
     bool is_large;         /* its revision may exceed OFFERS_MAX */
     struct group **groups; /* owned, with a reference each. No event: the ring counts instead */
     size_t n_groups, cap_groups;
@@ -207,7 +207,7 @@ static bool wants(const struct v2_wait *w, const struct v2_event *e)
 }
 
 /* May free the wait. */
-static void send_event(struct v2_wait *w, struct buf *json, int64_t revision)
+static void send_event(struct v2_wait *w, const struct segq *json, int64_t revision)
 {
     struct v2_request *r = w->r;
 
@@ -215,11 +215,11 @@ static void send_event(struct v2_wait *w, struct buf *json, int64_t revision)
         v2_fail(r, DECREE_EPERMISSION_DENIED);
         return;
     }
-    if (json->len > CONN_BYTES_HIGH && !r->form.stream) {
+    if (json->bytes > CONN_BYTES_HIGH && !r->form.stream) {
         (void)exchange_take_oversized(r->ex);
     }
     w->sent = revision;
-    segq_share(&r->ex->out, json, 0, json->len);
+    segq_share_all(&r->ex->out, json);
     if (r->form.stream) {
         exchange_wake(r->ex);
     } else {
@@ -239,13 +239,13 @@ static void offer(const struct v2_waits *all, const struct task *t, struct v2_wa
         (is_busy || (is_wanted && !has_room(w)))) {
         fall_behind(w, revision);
     } else if (is_wanted) {
-        send_event(w, t->json, revision);
+        send_event(w, &t->json, revision);
     }
 }
 
 static size_t task_bytes(const struct task *t)
 {
-    return sizeof(*t) + t->event.node.path.len + (t->json != NULL ? t->json->len : 0);
+    return sizeof(*t) + t->event.node.path.len + t->json.bytes;
 }
 
 /* Serves a wait of the first task, or goes on to the next group or task. */
@@ -260,7 +260,7 @@ static void serve(struct v2_waits *all)
         list_del(&w->link);
         list_add_tail(&g->fed, &w->link);
         all->offers++;
-        if (t->json != NULL) {
+        if (t->json.bytes != 0) {
             offer(all, t, w);
         } else if (w->from <= t->missed_to) {
             fall_behind(w, MAX(t->missed_from, w->sent + 1));
@@ -270,17 +270,17 @@ static void serve(struct v2_waits *all)
     if (g != NULL) {
         group_unref(all, g);
     }
-    t->n_groups = MIN(t->n_groups, t->json != NULL ? SIZE_MAX : all->groups.count);
+    t->n_groups = MIN(t->n_groups, t->json.bytes != 0 ? SIZE_MAX : all->groups.count);
     if (t->n_groups == 0) {
         all->queue_bytes -= task_bytes(t);
         list_del(&t->link);
-        buf_unref(t->json);
+        segq_deinit(&t->json);
         free(t->groups);
         free(t);
         return;
     }
     t->n_groups--;
-    if (t->json != NULL) {
+    if (t->json.bytes != 0) {
         g = t->groups[t->n_groups];
         all->queue_bytes -= sizeof(struct group *);
     } else {
@@ -331,9 +331,8 @@ static void add_group(struct delivery *d, struct group *g)
     }
     if (t == NULL) {
         d->task = t = xmalloc(sizeof(*t) + path.len);
-        *t = (struct task){.event = d->event,
-            .json = v2_json_event_buf(&d->event, clock_wall_ms()),
-            .is_large = d->is_large};
+        *t = (struct task){.event = d->event, .is_large = d->is_large};
+        v2_json_event(&t->json, &d->event, clock_wall_ms());
         t->event.node.path.data = memcpy(t->text, path.data, path.len);
         enqueue(d->all, t);
     }
@@ -397,10 +396,11 @@ static void deliver(struct delivery *d, int64_t revision)
             add_group(d, group_find(d->all, path, true));
         }
     } else if (d->only->wait != NULL && wants(d->only->wait, &d->event)) {
-        struct buf *json = v2_json_event_buf(&d->event, clock_wall_ms());
+        struct segq json = {0};
 
-        send_event(d->only->wait, json, revision);
-        buf_unref(json);
+        v2_json_event(&json, &d->event, clock_wall_ms());
+        send_event(d->only->wait, &json, revision);
+        segq_deinit(&json);
     }
 }
 
@@ -528,6 +528,7 @@ static void copy_kv(struct arena *arena, struct kv *kv)
 {
     kv->key = arena_copy(arena, kv->key);
     kv->value = arena_copy(arena, kv->value);
+    kv->shared = NULL;
 }
 
 /* Keeps the first changes of a revision until it has HEAD_CHANGES of them, or all. */

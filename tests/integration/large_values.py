@@ -1,0 +1,137 @@
+"""Large requests are decoded beside the loop, and large values leave without a copy. Both may outlive
+their request or their key."""
+
+import http.client
+import json
+import socket
+import struct
+import unittest
+
+from api_grpc import field, frame
+from api_hostile import DATA, END_HEADERS, END_STREAM, H2, HEADERS, RST, SETTINGS, WINDOW_UPDATE
+from api_hostile import grpc_headers, h2, request
+from cluster import Cluster, Refused, b64, until
+from v2_client import V2
+
+PUT, TXN, RANGE = (b"/etcdserverpb.KV/" + name for name in (b"Put", b"Txn", b"Range"))
+WATCH = b"/etcdserverpb.Watch/Watch"
+TEXT = "é\n\x01€ <😀>\u2028 and some letters "
+
+
+def put_in_many_fields(key, value):
+    """A txn of 12 KB, which fits into a frame."""
+    return frame(field(2, field(2, field(1, key) + field(2, value))) + field(15, 1) * 6000)
+
+
+def body_of(c, stream, until_it_has=None):
+    body = b""
+    while until_it_has is None or until_it_has not in body:
+        kind, flags, number, payload = c.frame()
+        body += payload if (kind, number) == (DATA, stream) else b""
+        if (kind, number) == (HEADERS, stream) and flags & END_STREAM:
+            break
+    return body
+
+
+class LargeValues(unittest.TestCase):
+    def setUp(self):
+        # The end of the cluster checks for a clean exit, without leaks.
+        self.member = self.enterContext(Cluster(1, ["--enable-v2"])).start()
+        self.client = self.enterContext(self.member.client())
+
+    def connect(self, window=None):
+        c = H2(self.member.client_port, 20, window)
+        self.addCleanup(c.close)
+        return c
+
+    def watch(self, **create):
+        """Returns a function for the next response."""
+        connection = http.client.HTTPConnection("127.0.0.1", self.member.client_port, timeout=20)
+        self.addCleanup(connection.close)
+        connection.request("POST", "/v3/watch", json.dumps({"create_request": create}))
+        response = connection.getresponse()
+        self.assertTrue(json.loads(response.readline())["result"]["created"])
+        return lambda: json.loads(response.readline())["result"]
+
+    def test_a_small_request_does_not_overtake_a_large_one(self):
+        c = self.connect()
+        for i in range(4):
+            c.send(request(4 * i + 1, TXN, put_in_many_fields(b"k", b"first")) +
+                   request(4 * i + 3, PUT, frame(field(1, b"k") + field(2, b"second"))))
+            self.assertTrue(body_of(c, 4 * i + 3))
+            kv, = self.client.range("k")["kvs"]
+            self.assertEqual((kv["value"], kv["version"]), (b64("second"), str(2 * i + 2)))
+
+    def test_requests_end_while_they_are_decoded(self):
+        txn = put_in_many_fields(b"k", b"v")
+        form = b"value=" + b"%41" * 100_000
+        for i in range(60):
+            c = self.connect()
+            c.send(request(1, TXN, txn) + h2(RST, 0, 1, struct.pack(">I", 8)) + request(3, TXN, txn))
+            if i % 2:
+                self.assertTrue(body_of(c, 3))
+            c.close()
+            with socket.create_connection(("127.0.0.1", self.member.client_port)) as s:
+                s.sendall(b"PUT /v2/keys/a?ttl= HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n"
+                          b"Content-Type: application/x-www-form-urlencoded\r\n\r\n" % len(form) + form)
+        for c in [self.connect() for _ in range(30)]:  # these meet the member's stop
+            c.send(b"".join(request(2 * i + 1, TXN, txn) for i in range(4)))
+
+    def test_errors_of_large_requests_reach_the_client(self):
+        with self.assertRaisesRegex(Refused, "field lease: expected an integer"):
+            self.client.put("k", "v" * 500_000, lease="none")
+        self.assertEqual(V2(self.member).code("PUT", "/a", value="v" * 500_000, ttl="none"), 202)
+
+    def test_only_methods_with_values_take_thousands_of_fields(self):
+        self.client.put("k", "v", unknown=[0] * 2000)
+        with self.assertRaisesRegex(Refused, "too many operations"):
+            self.client.range("k", unknown=[0] * 2000)
+
+    def test_unread_replies_and_events_outlive_their_values(self):
+        value = bytes(range(256)) * 1000
+        self.client.put("k", value)
+        c = self.connect(window=0)
+        c.send(request(1, RANGE, frame(field(1, b"k"))) +
+               h2(HEADERS, END_HEADERS, 3, grpc_headers(WATCH)) +
+               h2(DATA, 0, 3, frame(field(1, field(1, b"k") + field(3, 2)))))
+        until(10, "the reply and the event wait",
+              lambda: self.member.metrics()["etcd_network_client_grpc_sent_bytes_total"] > 500_000)
+        revision = self.client.put("k", "small")["header"]["revision"]
+        self.client.call("/v3/kv/compaction", {"revision": revision, "physical": True})
+        self.client.put("other", bytes(len(value)))  # takes the memory, if that is free
+        c.send(h2(WINDOW_UPDATE, 0, 0, struct.pack(">I", 1 << 20)) +
+               h2(WINDOW_UPDATE, 0, 1, struct.pack(">I", 1 << 20)))
+        self.assertIn(value, body_of(c, 1))
+        c.send(h2(SETTINGS, 0, 0, struct.pack(">HI", 4, 1 << 20)))
+        self.assertIn(value, body_of(c, 3, value))
+
+    def test_large_and_small_events_of_a_revision(self):
+        old = {f"d/{i}": chr(97 + i) * n for i, n in enumerate((900_000, 5, 70_000, 3000, 800_001, 9000))}
+        for key, value in old.items():
+            self.client.put(key, value)
+        watch = {"key": b64("d/"), "range_end": b64("d0"), "prev_kv": True}
+        whole, in_fragments = self.watch(**watch), self.watch(**watch, fragment=True)
+        self.client.call("/v3/kv/txn", {"success": [
+            {"request_put": {"key": b64(key), "ignore_value": True}} for key in old]})
+        fragments = [in_fragments()]
+        while fragments[-1].get("fragment"):
+            fragments.append(in_fragments())
+        self.assertGreater(len(fragments), 1)
+        for events in whole()["events"], [e for f in fragments for e in f["events"]]:
+            self.assertTrue([(e["kv"]["key"], e["kv"]["value"], e["prev_kv"]["value"]) for e in events] ==
+                            [(b64(key), b64(value), b64(value)) for key, value in old.items()])
+
+    def test_v2_escapes_large_values_everywhere(self):
+        v2, first, second = V2(self.member), TEXT * 5000, "x" + TEXT * 6000
+        index = v2.key("PUT", "/d/a", value=first)["node"]["modifiedIndex"]
+        events = v2.wait("/d/a")
+        reply = v2.key("PUT", "/d/a", value=second)
+        for event in reply, next(events), next(v2.wait("/d/a", waitIndex=index + 1)):
+            self.assertTrue((event["prevNode"]["value"], event["node"]["value"]) == (first, second))
+        self.assertTrue(v2.key("GET", "/d/a")["node"]["value"] == second)
+        v2.key("PUT", "/d/b", value="small")
+        self.assertTrue([n["value"] for n in v2.key("GET", "/d")["node"]["nodes"]] == [second, "small"])
+
+
+if __name__ == "__main__":
+    unittest.main()
