@@ -407,7 +407,8 @@ int store_main(const struct options *o, int checked_fd)
     _cleanup_err_ struct err e = {0};
     int rc;
 
-    /* The log's thread allocates very little. A second malloc arena would only cost memory. */
+    /* Other threads allocate rarely. A second malloc arena would keep memory that heap_trim
+     * cannot give back. */
     (void)mallopt(M_ARENA_MAX, 1);
     /* Freed small blocks merge at once. Otherwise a later malloc merges them all, for milliseconds.
      */

@@ -10,6 +10,11 @@
 
 enum { WATCH_ENCODINGS = 4 /* gRPC and JSON, each with and without prev_kv */ };
 
+/* The first member of a struct that only the watchers know. */
+struct watch_forms {
+    void (*free)(struct watch_forms *forms);
+};
+
 /* A change of a key. Its synced watchers share the event. It is valid during a callback only. */
 struct watch_event {
     bool is_delete;
@@ -20,6 +25,7 @@ struct watch_event {
     /* Encoded forms, NULL until a watcher needs them. The first watcher sets a form and all others
      * use it. Freed with the event. */
     struct buf *encoded[WATCH_ENCODINGS];
+    struct watch_forms *large; /* the same for an event with a shared value */
 };
 
 enum watch_end {

@@ -108,7 +108,7 @@ void conn_lose(struct conn *c, enum budget kind);
  * still reads, since an HTTP/2 client sends its window updates among requests. */
 bool conn_is_full(const struct conn *c);
 /* Has it held more than CONN_BYTES_LOW for ROOM_WAIT_MS, and moved less than that? A write
- * counts when it ends, so this may also be true of a reader of less than 256 KiB in a second. */
+ * counts when it ends, so this may also be true of a reader of less than 128 KiB in a second. */
 bool conn_is_stuck(const struct conn *c);
 /* Takes no more requests, and closes the connection when the client has all output. */
 void conn_finish(struct conn *c);

@@ -45,6 +45,7 @@ static void run_job(uv_work_t *work)
     struct decode_job *job = container_of(work, struct decode_job, work);
 
     job->run(job);
+    strbuf_deinit(&job->body);
 }
 
 static void start_next(struct api *api);

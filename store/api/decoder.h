@@ -16,7 +16,7 @@ struct exchange;
 
 /* The exchange may end while the thread runs, so a job owns everything that the thread uses. */
 struct decode_job {
-    struct strbuf body;
+    struct strbuf body; /* freed after `run` */
     struct arena arena; /* for the results */
     void *task;         /* the caller's arguments and results, in the arena */
 

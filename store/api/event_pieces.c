@@ -1,4 +1,5 @@
-/* A large event is encoded for each watcher, since nearly all of it is the shared value. */
+/* Each form of an event is encoded once: a small event as a buffer, a large event as a queue that
+ * refers to its values. */
 #include "event_pieces.h"
 
 #include "encode.h"
@@ -70,27 +71,56 @@ static void begin_event(struct event_pieces *p, size_t len)
     p->fragments[p->n_fragments - 1] += len;
 }
 
-static void add_large(struct event_pieces *p, const struct watch_event *e)
+struct large_forms {
+    struct watch_forms forms;
+    struct segq encoded[WATCH_ENCODINGS];
+};
+
+static void free_forms(struct watch_forms *forms)
+{
+    struct large_forms *f = container_of(forms, struct large_forms, forms);
+
+    for (size_t i = 0; i < WATCH_ENCODINGS; i++) {
+        segq_deinit(&f->encoded[i]);
+    }
+    free(f);
+}
+
+static void encode_large(const struct event_pieces *p, const struct watch_event *e, struct segq *to)
 {
     _cleanup_strbuf_ struct strbuf text = {0};
-    struct segq event = {0};
     struct pbw w;
 
     pbw_init_sharing(&w, 0, p->is_json);
     encode_event_fields(&w, e, p->prev_kv);
     if (p->is_json) {
         strbuf_append_char(&text, '{');
-        json_fields_from_pbw(&mvccpb__event__descriptor, &w, &event, &text);
+        json_fields_from_pbw(&mvccpb__event__descriptor, &w, to, &text);
         strbuf_append_char(&text, '}');
-        segq_append(&event, text.data, text.len);
+        segq_append(to, text.data, text.len);
         pbw_deinit(&w);
     } else {
         pbw_message(&w, ENCODE_EVENTS, 0);
-        pbw_move(&w, &event);
+        pbw_move(&w, to);
     }
-    begin_event(p, event.bytes);
-    segq_share_all(&p->bytes, &event);
-    segq_deinit(&event);
+}
+
+static void add_large(struct event_pieces *p, struct watch_event *e)
+{
+    struct segq *form;
+
+    if (e->large == NULL) {
+        struct large_forms *f = xcalloc(1, sizeof(*f));
+
+        f->forms.free = free_forms;
+        e->large = &f->forms;
+    }
+    form = &container_of(e->large, struct large_forms, forms)->encoded[2 * p->is_json + p->prev_kv];
+    if (form->bytes == 0) {
+        encode_large(p, e, form);
+    }
+    begin_event(p, form->bytes);
+    segq_share_all(&p->bytes, form);
 }
 
 void event_pieces_add(struct event_pieces *p, struct watch_event *e)

@@ -192,8 +192,8 @@ static void send_grpc(struct exchange *ex, struct pbw *w, size_t list_bytes)
     size_t len = pbw_size(w) + list_bytes;
 
     pbw_grpc_prefix(w, len);
-    /* A buffer of its own would end the queue's common buffer, of which the rest is lost. */
-    if (list_bytes == 0 && (ex->out.open == NULL || len > SMALL_MESSAGE_BYTES)) {
+    /* Small messages that pile up go into the queue's common buffers. */
+    if (list_bytes == 0 && (ex->out.bytes == 0 || len > SMALL_MESSAGE_BYTES)) {
         pbw_move(w, &ex->out);
     } else {
         decree_assert(w->n_values == 0);

@@ -8,6 +8,40 @@ enum {
     CHUNK_MAX = 16 * 1024, /* further buffers of the run grow up to this size */
 };
 
+/* A large value, in a form of its own for each reply or event. */
+struct segq_value {
+    uint32_t refs; /* of queues */
+    struct buf *source;
+    segq_coder coder;
+    size_t coded;        /* bytes of the source that have become pieces */
+    struct buf **pieces; /* owned: those that were made while several queues had the value */
+    size_t n_pieces;
+};
+
+static void seg_ref(const struct seg *s)
+{
+    if (s->value != NULL) {
+        s->value->refs++;
+    } else {
+        buf_ref(s->buf);
+    }
+}
+
+static void seg_unref(const struct seg *s)
+{
+    struct segq_value *v = s->value;
+
+    buf_unref(s->buf);
+    if (v != NULL && --v->refs == 0) {
+        for (size_t i = 0; i < v->n_pieces; i++) {
+            buf_unref(v->pieces[i]);
+        }
+        free(v->pieces);
+        buf_unref(v->source);
+        free(v);
+    }
+}
+
 static struct seg *seg_at(const struct segq *q, size_t i)
 {
     return &q->segs[(q->head + i) & (q->cap - 1)];
@@ -15,9 +49,9 @@ static struct seg *seg_at(const struct segq *q, size_t i)
 
 /* Queues that share a buffer, such as the events of many watchers, also share its size. The giver
  * of the buffer has a reference as well, which does not count. */
-static size_t share_of(const struct buf *buf, size_t bytes)
+static size_t share_of(size_t bytes, uint32_t refs)
 {
-    return bytes / MAX(buf->refs - 1, 1u);
+    return bytes / MAX(refs - 1, 1u);
 }
 
 /* Counts a segment, and makes room for it at both ends of the ring. */
@@ -50,7 +84,7 @@ static void push(struct segq *q, struct seg seg)
 void segq_clear(struct segq *q)
 {
     while (q->n > 0) {
-        buf_unref(seg_at(q, --q->n)->buf);
+        seg_unref(seg_at(q, --q->n));
     }
     q->open = NULL;
     q->bytes = q->held = 0;
@@ -85,7 +119,9 @@ void segq_append(struct segq *q, const void *p, size_t n)
 
 static void push_buf(struct segq *q, struct buf *buf_consume, size_t at, size_t end)
 {
-    push(q, (struct seg){buf_consume, at, end - at, share_of(buf_consume, buf_consume->len), NULL});
+    size_t held = share_of(buf_consume->len, buf_consume->refs);
+
+    push(q, (struct seg){.buf = buf_consume, .at = at, .len = end - at, .held = held});
 }
 
 void segq_append_buf(struct segq *q, struct buf *buf_consume, size_t at)
@@ -100,8 +136,11 @@ void segq_append_buf(struct segq *q, struct buf *buf_consume, size_t at)
 
 void segq_append_value(struct segq *q, struct buf *value, segq_coder coder, size_t len)
 {
+    struct segq_value *v = xmalloc(sizeof(*v));
+
     decree_assert(value->len > 0 && (coder != NULL || len == value->len));
-    push(q, (struct seg){buf_ref(value), 0, len, len, coder});
+    *v = (struct segq_value){.refs = 1, .source = buf_ref(value), .coder = coder};
+    push(q, (struct seg){.value = v, .len = len, .held = len});
 }
 
 void segq_append_in_text(
@@ -115,7 +154,7 @@ void segq_append_in_text(
 static void pop_front(struct segq *q)
 {
     q->held -= seg_at(q, 0)->held;
-    buf_unref(seg_at(q, 0)->buf);
+    seg_unref(seg_at(q, 0));
     q->head = (q->head + 1) & (q->cap - 1);
     if (--q->n == 0) {
         q->open = NULL;
@@ -130,7 +169,7 @@ void segq_consume(struct segq *q, size_t n)
         struct seg *first = seg_at(q, 0);
         size_t part = MIN(n, first->len);
 
-        decree_assert(first->coder == NULL || part == first->len);
+        decree_assert(first->value == NULL || part == first->len);
         first->at += part;
         first->len -= part;
         n -= part;
@@ -155,32 +194,52 @@ void segq_share_all(struct segq *to, const struct segq *from)
     for (size_t i = 0; i < from->n; i++) {
         struct seg s = *seg_at(from, i);
 
-        if (s.coder == NULL) {
+        if (s.value == NULL) {
             segq_share(to, s.buf, s.at, s.at + s.len);
         } else {
-            s.held = share_of(s.buf, s.len);
-            buf_ref(s.buf);
+            seg_ref(&s);
+            s.held = share_of(s.len, s.value->refs);
             push(to, s);
         }
     }
 }
 
-/* Puts the text for the beginning of the first segment in front of the rest. */
+/* Returns a reference to the piece with this number. All earlier pieces have been made. */
+static struct buf *piece_of(struct segq_value *v, size_t number)
+{
+    struct strbuf text;
+    struct buf *piece;
+
+    if (v->coder == NULL || number < v->n_pieces) {
+        return buf_ref(v->coder == NULL ? v->source : v->pieces[number]);
+    }
+    text = strbuf_begin_buf(0);
+    v->coded += v->coder(&text, bytes_skip(buf_bytes(v->source), v->coded));
+    piece = strbuf_take_buf(&text);
+    if (v->refs > 1) {
+        decree_assert(number == v->n_pieces);
+        v->pieces = xgrow_list(v->pieces, v->n_pieces, sizeof(struct buf *));
+        v->pieces[v->n_pieces++] = buf_ref(piece);
+    }
+    return piece;
+}
+
+/* Puts the next piece of the first segment in front of the rest. The last piece takes its place. */
 static void code_front(struct segq *q)
 {
-    struct seg *value = seg_at(q, 0), piece = {0};
-    struct strbuf text = strbuf_begin_buf(0);
+    struct seg *rest = seg_at(q, 0), piece = {.buf = piece_of(rest->value, rest->at)};
 
-    value->at += value->coder(&text, bytes_skip(buf_bytes(value->buf), value->at));
-    piece.buf = strbuf_take_buf(&text);
-    piece.len = piece.held = piece.buf->len;
-    decree_assert(piece.len > 0 && piece.len <= value->len);
-    value->len -= piece.len;
-    q->bytes -= piece.len;
-    decree_assert((value->len == 0) == (value->at == value->buf->len));
-    if (value->len == 0) {
-        pop_front(q);
+    piece.len = piece.buf->len;
+    decree_assert(piece.len > 0 && piece.len <= rest->len);
+    if (piece.len == rest->len) {
+        piece.held = rest->held;
+        seg_unref(rest);
+        *rest = piece;
+        return;
     }
+    rest->at++;
+    rest->len -= piece.len;
+    q->bytes -= piece.len;
     count_in(q, &piece);
     q->head = (q->head - 1) & (q->cap - 1);
     *seg_at(q, 0) = piece;
@@ -193,7 +252,7 @@ void segq_move(struct segq *to, struct segq *from, size_t n)
         const struct seg *first;
         size_t part;
 
-        if (seg_at(from, 0)->coder != NULL) {
+        if (seg_at(from, 0)->value != NULL) {
             code_front(from);
         }
         first = seg_at(from, 0);
@@ -212,10 +271,10 @@ void segq_splice(struct segq *to, struct segq *from, size_t n)
         size_t part = MIN(n, first.len);
 
         if (part < first.len) {
-            decree_assert(first.coder == NULL);
+            decree_assert(first.value == NULL);
             segq_share(to, first.buf, first.at, first.at + part);
         } else {
-            buf_ref(first.buf);
+            seg_ref(&first);
             push(to, first);
         }
         segq_consume(from, part);
@@ -243,8 +302,8 @@ size_t segq_line(const struct segq *q, size_t *ret_text)
 
     for (size_t i = 0; i < q->n; i++) {
         const struct seg *s = seg_at(q, i);
-        const uint8_t *begin = s->buf->data + s->at;
-        const uint8_t *end = s->coder == NULL ? memchr(begin, '\n', s->len) : NULL;
+        const uint8_t *begin = s->value == NULL ? s->buf->data + s->at : NULL;
+        const uint8_t *end = begin != NULL ? memchr(begin, '\n', s->len) : NULL;
 
         if (end != NULL) {
             *ret_text = n + (size_t)(end - begin);
@@ -264,7 +323,7 @@ struct bytes segq_front(const struct segq *q, uint8_t *scratch, size_t size)
         const struct seg *s = seg_at(q, i);
         size_t part = MIN(s->len, size - n);
 
-        decree_assert(s->coder == NULL);
+        decree_assert(s->value == NULL);
         if (i == 0 && (part == size || q->n == 1)) {
             return bytes_make(s->buf->data + s->at, part);
         }
@@ -281,7 +340,7 @@ unsigned segq_views(const struct segq *q, uv_buf_t *views, unsigned max)
     for (unsigned i = 0; i < n; i++) {
         struct seg *s = seg_at(q, i);
 
-        decree_assert(s->coder == NULL);
+        decree_assert(s->value == NULL);
         views[i] = (uv_buf_t){.base = (char *)s->buf->data + s->at, .len = s->len};
     }
     return n;

@@ -12,11 +12,12 @@
  * the number of bytes that it has coded, at least 1. */
 typedef size_t (*segq_coder)(struct strbuf *out, struct bytes rest);
 
+/* A piece of `buf`, or the rest of `value`: `at` is then the number of its next piece. */
 struct seg {
-    struct buf *buf;  /* a reference of the queue */
-    size_t at, len;   /* with a coder: len bytes of text stand for all bytes from `at` on */
-    size_t held;      /* the part of the buffer's memory that this queue answers for */
-    segq_coder coder; /* NULL: the bytes are sent as they are */
+    struct buf *buf;          /* a reference of the queue, or NULL */
+    struct segq_value *value; /* the same */
+    size_t at, len;
+    size_t held; /* the part of their memory that this queue answers for */
 };
 
 struct segq {
@@ -46,7 +47,8 @@ void segq_append_value(struct segq *q, struct buf *value, segq_coder coder, size
 /* The same in the middle of a text: first moves the text so far to the queue. */
 void segq_append_in_text(
     struct segq *q, struct strbuf *text, struct buf *value, segq_coder coder, size_t len);
-/* Appends all bytes of `from`, which keeps them. The queues that get a buffer share its size. */
+/* Appends all bytes of `from`, which keeps them. The queues that get a buffer or a value
+ * share its size, and the text of a value is made once for all of them. */
 void segq_share_all(struct segq *to, const struct segq *from);
 /* Returns the length of the first line with its line feed, and *ret_text without it. Without a line
  * feed, both are the length of all bytes. */
@@ -58,7 +60,7 @@ void segq_move(struct segq *to, struct segq *from, size_t n);
 /* The same, but values stay as they are. The n bytes must not end within a value. */
 void segq_splice(struct segq *to, struct segq *from, size_t n);
 
-/* ---- for bytes that need no coder ---- */
+/* ---- for queues without values ---- */
 
 /* Returns the first bytes in one piece, at most `size`. Copies them to `scratch` if they lie in
  * several buffers. Valid until the queue changes. */

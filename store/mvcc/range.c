@@ -131,6 +131,7 @@ static size_t walk_end(const struct walk *w)
         return w->visits;
     }
     strbuf_clear(after);
+    (void)strbuf_reserve(after, w->last->key_len + 1u); /* a long key is copied only once */
     strbuf_append_bytes(after, version_key(w->last));
     strbuf_append_char(after, '\0'); /* the next possible key */
     return w->visits - MIN(w->visits, after->len / WORK_STEP_BYTES);

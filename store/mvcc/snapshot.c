@@ -7,7 +7,7 @@
 #include "snapshot_format.h"
 
 enum {
-    VISIT_BYTES = 64,       /* least cost of a version, in bytes: it is rarely in the cache */
+    VISIT_BYTES = 128,      /* least cost of a version, in bytes: it is rarely in the cache */
     LEASE_STEP_BYTES = 128, /* cost of a step of the lister */
 };
 

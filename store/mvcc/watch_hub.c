@@ -174,6 +174,9 @@ void watch_event_deinit(struct watch_event *e)
     for (size_t i = 0; i < WATCH_ENCODINGS; i++) {
         buf_unref(e->encoded[i]);
     }
+    if (e->large != NULL) {
+        e->large->free(e->large);
+    }
 }
 
 void watch_hub_reserve(struct watch_hub *hub, size_t n)

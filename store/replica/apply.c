@@ -156,7 +156,8 @@ static int begin_drop(struct store *s, int64_t id)
 
 /* ---- other entries ---- */
 
-/* A small entry may copy a large value: into the new version, or into the reply. */
+/* A small entry may copy a value: into the new version, or into the reply. A shared value counts
+ * too, since the reply has to be written. */
 static int apply_put(struct store *s, const struct put_request *r, struct put_reply *ret)
 {
     uint64_t before = mvcc_bytes(s->mvcc), copied;
@@ -397,6 +398,8 @@ void apply_committed(struct store *s)
     struct apply *x = s->apply;
     uint64_t to = MIN(s->commit, s->applied + SLICE_ENTRIES);
     uint64_t first = s->applied + 1;
+    /* Reads, watchers and compaction get a turn before the keyspace closes again. */
+    bool has_waited = x->work != NULL;
     const struct raft_entry *entries;
     size_t bytes = 0;
 
@@ -411,7 +414,7 @@ void apply_committed(struct store *s)
         x->begun_ms = replica_now(s);
     }
     for (uint64_t i = first; i <= to && bytes < SLICE_BYTES && x->steps > 0; i++) {
-        if (i > first && BUGGIFY("apply_slice_short")) {
+        if (i > first && (has_waited || BUGGIFY("apply_slice_short"))) {
             break;
         }
         bytes += entries[i - first].payload->len;

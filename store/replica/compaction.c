@@ -5,7 +5,8 @@
 
 #include "calls.h"
 
-enum { SLICE_RECORDS = 600 };
+/* An overwritten version counts twice, so a turn frees about as many as apply.c applies. */
+enum { SLICE_RECORDS = 1000 };
 
 struct compaction {
     bool due;

@@ -1,7 +1,7 @@
 /* Watchers get their events at the end of a turn, after the replies, a slice in each turn. */
 #include "watches.h"
 
-enum { SLICE_STEPS = 700 };
+enum { SLICE_STEPS = 1000 };
 
 struct watches {
     bool due;

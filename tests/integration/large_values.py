@@ -121,6 +121,13 @@ class LargeValues(unittest.TestCase):
             self.assertTrue([(e["kv"]["key"], e["kv"]["value"], e["prev_kv"]["value"]) for e in events] ==
                             [(b64(key), b64(value), b64(value)) for key, value in old.items()])
 
+    def test_hundreds_of_watchers_share_the_json_of_a_value(self):
+        """Each has a full socket, and the rest of 1.3 MB waits in the member."""
+        value, watchers = "v" * 1_000_000, [self.watch(key=b64("k")) for _ in range(300)]
+        self.client.put("k", value)
+        for next_response in watchers:
+            self.assertTrue(next_response()["events"][0]["kv"]["value"] == b64(value))
+
     def test_v2_escapes_large_values_everywhere(self):
         v2, first, second = V2(self.member), TEXT * 5000, "x" + TEXT * 6000
         index = v2.key("PUT", "/d/a", value=first)["node"]["modifiedIndex"]

@@ -62,6 +62,58 @@ TEST(segq, bytes_come_out_in_order)
     }
 }
 
+static unsigned n_coded;
+
+/* Doubles each byte, 1,500 at a time. */
+static size_t code_twice(struct strbuf *out, struct bytes rest)
+{
+    size_t n = MIN(rest.len, (size_t)1500);
+
+    for (size_t i = 0; i < 2 * n; i++) {
+        strbuf_append_char(out, (char)rest.data[i / 2]);
+    }
+    n_coded++;
+    return n;
+}
+
+/* Other references to the buffer, as those of the keyspace, make nobody's share smaller. */
+TEST(segq, queues_share_the_text_and_the_size_of_a_value)
+{
+    _cleanup_buf_ struct buf *value = buf_new(15000);
+    struct segq event = {0}, watchers[3] = {0}, sockets[3] = {0};
+
+    for (size_t i = 0; i < value->len; i++) {
+        value->data[i] = (uint8_t)(i % 251);
+    }
+    value->refs += 100;
+    segq_append_value(&event, value, code_twice, 30000);
+    for (size_t i = 0; i < 3; i++) {
+        segq_share_all(&watchers[i], &event);
+        assert_int_equal(watchers[i].held, 30000 / (i + 1));
+    }
+    segq_deinit(&event);
+    segq_move(&sockets[0], &watchers[0], 10000);
+    segq_deinit(&watchers[0]);
+    segq_move(&sockets[1], &watchers[1], 20000);
+    segq_deinit(&watchers[1]);
+    segq_move(&sockets[2], &watchers[2], 30000); /* it makes the last pieces alone */
+    assert_int_equal(watchers[2].held, 0);
+    segq_deinit(&watchers[2]);
+    assert_int_equal(n_coded, 10);
+    for (size_t i = 0; i < 3; i++) {
+        _cleanup_strbuf_ struct strbuf got = {0};
+
+        drain(&sockets[i], &got, 777);
+        assert_int_equal(got.len, 10000 * (i + 1));
+        for (size_t at = 0; at < got.len; at++) {
+            assert_int_equal(got.data[at], at / 2 % 251);
+        }
+        segq_deinit(&sockets[i]);
+    }
+    value->refs -= 100;
+    assert_int_equal(value->refs, 1);
+}
+
 TEST(segq, a_large_buffer_is_shared_not_copied)
 {
     struct buf *b = buf_new(100000);
@@ -402,6 +454,7 @@ TEST(share, greedy_connections_leave_room_for_the_next)
 }
 
 TEST_MAIN(UNIT(segq, bytes_come_out_in_order), UNIT(segq, a_large_buffer_is_shared_not_copied),
+    UNIT(segq, queues_share_the_text_and_the_size_of_a_value),
     UNIT(segq, queues_that_share_a_buffer_share_its_size), UNIT(segq, a_line_may_span_buffers),
     UNIT(segq, moved_bytes_stay_when_the_source_grows), UNIT(segq, its_front_is_in_one_piece),
     UNIT(deadline, each_expires_once_unless_dropped),

@@ -160,6 +160,25 @@ TEST(long_work, heartbeats_are_sent_while_many_keys_are_deleted)
 }
 
 /* Only the follower with the client collects the deleted keys. */
+TEST(long_work, a_read_is_answered_between_two_large_entries)
+{
+    struct sim_call get = get_one();
+    struct big first = {0}, second = {.other = &get};
+    struct sim s;
+    size_t leader;
+
+    start(&s, 1, &leader);
+    read_all(&s, leader, &first, true);
+    first.ops[1].put.key = BYTES_LITERAL("outside of the range");
+    delete_all(&s, leader, &second);
+    run_into(&s, &first);
+    get.call.range.serializable = true;
+    sim_submit(&s, leader, &get);
+    sim_settle(&s);
+    assert_true(first.done && second.done && second.others_first);
+    sim_deinit(&s);
+}
+
 TEST(long_work, a_follower_returns_the_deleted_keys_to_its_client)
 {
     struct big b = {0};
@@ -524,6 +543,7 @@ TEST(long_work, a_pile_of_calls_is_answered_in_slices)
 TEST_MAIN(UNIT(long_work, a_pile_of_calls_is_answered_in_slices),
     UNIT(long_work, a_read_that_came_during_a_large_txn_needs_no_other_call_to_wake_it),
     UNIT(long_work, heartbeats_are_sent_while_many_keys_are_deleted),
+    UNIT(long_work, a_read_is_answered_between_two_large_entries),
     UNIT(long_work, a_follower_returns_the_deleted_keys_to_its_client),
     UNIT(long_work, a_large_txn_does_not_see_later_writes),
     UNIT(long_work, small_reads_go_before_large_txns),

@@ -3,6 +3,7 @@
  *     receiving --> queued --> attempt: user, right, calls of the store --> reply, or a wait
  *                                 ^--- the password is right; rights or keys have changed ---'
  *
+ * The first attempt leaves a large form to a worker (decoder.h), and then begins again.
  * It uses the states of struct rpc, so its calls count in the connection's share as those of v3 do.
  * route() has checked the browser's origin before. */
 #include <jansson.h>

@@ -207,7 +207,6 @@ static bool is_form(struct bytes type)
         (type.len == n || strchr("; \t", type.data[n]) != NULL);
 }
 
-/* False: the request is wrong, and has ended. */
 struct reading {
     struct v2_form_text text;
     struct v2_form form;

@@ -28,6 +28,23 @@ def case_large_value(meter):
             assert client.range("k")["kvs"][0]["value"] == b64(value)
 
 
+def case_large_value_of_three(meter):
+    value = b"v" * 1_500_000
+    with meter.cluster(3) as cluster:
+        follower = next(m for m in cluster.members if not m.leads())
+        c = Grpc(follower)
+        watch = c.start("Watch/Watch", field(1, field(1, b"k") + field(6, 1)), end=False)
+        with meter.step("two puts of 1.5 MB at a follower, with events"):
+            for _ in range(2):
+                c.call("KV/Put", field(1, b"k") + field(2, value))
+            while len(c.bodies[watch]) < 3 * len(value):
+                c.take()
+        with meter.step("a backup of values of 1.5 MB"):
+            assert len(c.call("Maintenance/Snapshot", b"")) > 2 * len(value)
+        with meter.step("a hash of values of 1.5 MB"):
+            assert "hash" in follower.call("/v3/maintenance/hashkv", {})
+
+
 def case_many_large_values(meter):
     """Small requests with large replies."""
     some, value = keys(meter.size(60)), b"v" * 500_000
