@@ -129,12 +129,13 @@ enum {
     PROTO_DEPTH_MAX = 16,     /* nested messages; protobuf-c recurses without a limit */
     PROTO_FIELDS_MAX = 16384, /* far above a txn with 3 x 128 operations and all their fields */
     JSON_DEPTH_MAX = 64,
-    /* Elements and fields. jansson needs a millisecond for so many. The largest txn has 5,000. */
+    /* Elements and fields. jansson needs one or two milliseconds for so many. The largest txn has
+       5,000. */
     JSON_VALUES_MAX = 6000,
     /* Beyond any of these a request is decoded beside the loop (decoder.h). Each takes about a
        third of a millisecond. Only a method that takes values may have so many fields. */
     LOOP_PROTO_FIELDS = 2000,
-    LOOP_PROTO_BYTES = 256 * 1024,
+    LOOP_PROTO_BYTES = 512 * 1024,
     LOOP_JSON_VALUES = 1000,
     LOOP_JSON_BYTES = 32 * 1024,
     LOOP_FORM_BYTES = 128 * 1024,
@@ -154,7 +155,7 @@ enum {
 
     /* ---- snapshots; an open snapshot keeps memory from being freed ---- */
     SNAPSHOT_BLOB_BYTES = 32 * 1024,   /* as in etcd */
-    SNAPSHOT_STALL_MS = 30 * 1000,     /* for the client to read what is on its way: 6 KiB/s */
+    SNAPSHOT_STALL_MS = 30 * 1000,     /* for the client to read what is on its way: 2 KiB/s */
     SNAPSHOT_LAST_MS = 60 * 60 * 1000, /* for the complete snapshot: 2 GiB at 5 Mbit/s */
 
     /* ---- watches ---- */

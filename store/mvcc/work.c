@@ -104,7 +104,7 @@ struct kv *work_kvs(struct mvcc_work *w)
 bool work_take_own(struct mvcc_work *w, size_t n, size_t bytes)
 {
     decree_assert(w->own_left <= w->answer.own);
-    n = MAX(n, bytes / WORK_STEP_BYTES);
+    n = MAX(n, bytes / WORK_COPY_BYTES);
     if (w->answer.part == NULL) {
         return true;
     }
