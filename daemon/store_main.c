@@ -414,10 +414,10 @@ int store_main(const struct options *o, int checked_fd)
      */
     (void)mallopt(M_MXFAST, 0);
     /* Otherwise the last free of a large reply gives all of its pages back, for milliseconds.
-     * heap_trim does that beside the loop. The memory of the largest value is used again,
+     * heap_trim does that beside the loop. The memory of large batches is used again,
      * since each new page costs a fault. */
     (void)mallopt(M_TRIM_THRESHOLD, -1);
-    (void)mallopt(M_MMAP_THRESHOLD, 2 << 20);
+    (void)mallopt(M_MMAP_THRESHOLD, 16 << 20);
     raise_file_limit();
     if (uv_loop_init(&p.loop) != 0) {
         log_error("cannot make an event loop");

@@ -71,7 +71,7 @@ int mvcc_put(struct mvcc *m, const struct put_request *r, struct put_reply *ret)
 struct mvcc_work;
 struct mvcc_answer {
     bool unwanted; /* no client waits: leave out of the reply whatever is only read */
-    /* The reply itself holds at most `own` keys and values in all; 512 bytes count as a key. An
+    /* The reply itself holds at most `own` keys and values in all; 128 bytes count as a key. An
      * operation that does not fit hands its keys and values to `part`, valid during the callback.
      * NULL: the reply holds everything. */
     void (*part)(void *data, const struct store_part *part);
