@@ -285,7 +285,7 @@ static int message_in(struct reader *r, const ProtobufCMessageDescriptor *type, 
 static int parse(struct bytes text, size_t flags, struct reader *r,
     const ProtobufCMessageDescriptor *type, ProtobufCMessage **ret)
 {
-    json_error_t error;
+    json_error_t error = {0};
     json_t *root = json_is_blank(text)
         ? json_object()
         : json_loadb((const char *)text.data, text.len,
@@ -441,7 +441,7 @@ static void fields_out(
         const ProtobufCFieldDescriptor *f =
             protobuf_c_message_descriptor_get_field(type, (unsigned)(tag >> 3));
 
-        decree_assert(f != NULL);
+        decree_assert(f != NULL && (w->marks != NULL || (tag & 7) < PBW_VALUE_MARK));
         if (list != NULL && f != list) {
             strbuf_append_char(out, ']');
         }

@@ -136,6 +136,8 @@ static bool decode_now(
     ret->method = ex->rpc.method;
     ret->is_json = ex->rpc.json;
     ret->bytes = b;
+    ret->message = NULL;
+    ret->status = GRPC_INTERNAL;
     if (may_wait && b.len > (ret->is_json ? LOOP_JSON_BYTES : LOOP_PROTO_BYTES)) {
         return false;
     }
