@@ -120,7 +120,7 @@ decree_chaos_test(host_mistakes release 300 --hosts 2)
 # Other tests run at the same time: hence --times and --growth. Without budgets the leader grew by a
 # gigabyte in 15 seconds.
 decree_chaos_test(hostile_clients release 120 --seconds 10 --warmup 1 --times 50 --growth 128
-    --pace 1)
+    --compete --pace 1)
 
 # Memory while keys are rewritten, with a quota that fills within seconds. Sanitizers would need more
 # memory than the member, so this test needs the release build.

@@ -13,13 +13,18 @@ bool event_is_large(const struct watch_event *e, bool prev_kv)
     return e->kv.shared != NULL || (prev_kv && e->has_prev && e->prev.shared != NULL);
 }
 
+/* The place of a form among those of the event. */
+static size_t form_of(const struct watch_event *e, bool is_json, bool prev_kv)
+{
+    return (is_json ? 2u : 0u) + (prev_kv && e->has_prev ? 1u : 0u);
+}
+
 struct buf *event_encoded(struct watch_event *e, bool is_json, bool prev_kv)
 {
-    bool prev = prev_kv && e->has_prev;
-    size_t grpc = prev ? 1 : 0, json = 2 + grpc;
+    size_t grpc = form_of(e, false, prev_kv), json = form_of(e, true, prev_kv);
 
     if (e->encoded[grpc] == NULL) {
-        e->encoded[grpc] = encode_event(e, prev);
+        e->encoded[grpc] = encode_event(e, prev_kv);
     }
     if (!is_json) {
         return e->encoded[grpc];
@@ -115,7 +120,8 @@ static void add_large(struct event_pieces *p, struct watch_event *e)
         f->forms.free = free_forms;
         e->large = &f->forms;
     }
-    form = &container_of(e->large, struct large_forms, forms)->encoded[2 * p->is_json + p->prev_kv];
+    form = &container_of(e->large, struct large_forms, forms)
+                ->encoded[form_of(e, p->is_json, p->prev_kv)];
     if (form->bytes == 0) {
         encode_large(p, e, form);
     }

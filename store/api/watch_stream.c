@@ -200,7 +200,9 @@ static bool send_small(
     for (size_t i = 0; i < n; i++) {
         struct buf *event = event_encoded(events[i], ex->rpc.json, w->watcher.prev_kv);
 
-        segq_append(&ex->out, ",", i > 0 && ex->rpc.json);
+        if (i > 0 && ex->rpc.json) {
+            segq_append_str(&ex->out, ",");
+        }
         segq_share(&ex->out, event, 0, event->len);
     }
     rpc_end_events(ex);

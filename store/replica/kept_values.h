@@ -1,6 +1,6 @@
 /* Paces writes that keep the value of a key (ignore_value).
  *
- * Such a put has a few bytes in the log, but may copy a megabyte when it is applied. Thousands of
+ * Such a put has a few bytes in the log, but may add a megabyte to the store's size. Thousands of
  * these puts at once would exhaust the memory of all members. So they are admitted in small groups,
  * and a group waits until the group before it is applied. */
 #ifndef DECREE_STORE_REPLICA_KEPT_VALUES_H

@@ -121,6 +121,23 @@ class LargeValues(unittest.TestCase):
             self.assertTrue([(e["kv"]["key"], e["kv"]["value"], e["prev_kv"]["value"]) for e in events] ==
                             [(b64(key), b64(value), b64(value)) for key, value in old.items()])
 
+    def test_a_large_value_comes_back_from_a_snapshot(self):
+        value = bytes(range(256)) * 1000
+        self.member.stop()
+        self.member.start("--snapshot-count=20")
+        until(20, "the member serves", self.member.serves)
+        with self.member.client() as client:
+            client.put("k", value)
+            client.put("k", "", ignore_value=True)
+            before = self.member.log().count("snapshot written")
+            until(20, "a snapshot is written", lambda: client.put("other", "v") and
+                  self.member.log().count("snapshot written") > before)
+        self.member.kill9()
+        self.member.start()
+        until(20, "the member serves", self.member.serves)
+        kv, = self.member.ask("/v3/kv/range", {"key": b64("k")})["kvs"]
+        self.assertTrue((kv["value"], kv["version"]) == (b64(value), "2"))
+
     def test_hundreds_of_watchers_share_the_json_of_a_value(self):
         """Each has a full socket, and the rest of 1.3 MB waits in the member."""
         value, watchers = "v" * 1_000_000, [self.watch(key=b64("k")) for _ in range(300)]

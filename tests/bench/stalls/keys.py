@@ -72,7 +72,7 @@ def case_many_large_values(meter):
 
 
 def case_small_puts(meter):
-    """Small entries that copy large values."""
+    """Small entries that keep or return large values."""
     some, value = keys(meter.size(100)), b"v" * 1_400_000
     with meter.cluster() as cluster:
         c = Grpc(cluster.members[0])
