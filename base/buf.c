@@ -3,14 +3,29 @@
 
 #include <stdio.h>
 
+struct part {
+    struct buf buf;
+    struct buf *whole; /* a reference; never a part itself */
+};
+
+static uint8_t *own_data(struct buf *b)
+{
+    return (uint8_t *)(b + 1);
+}
+
+/* The buffer in whose allocation the bytes lie. */
+static struct buf *whole_of(struct buf *b)
+{
+    return b->data == own_data(b) ? b : container_of(b, struct part, buf)->whole;
+}
+
 struct buf *buf_new(size_t len)
 {
     struct buf *b;
 
     decree_assert(len < UINT32_MAX);
     b = xmalloc(sizeof(*b) + len);
-    b->refs = 1;
-    b->len = (uint32_t)len;
+    *b = (struct buf){.refs = 1, .len = (uint32_t)len, .data = own_data(b)};
     return b;
 }
 
@@ -24,11 +39,41 @@ struct buf *buf_copy(struct bytes bytes)
     return b;
 }
 
+struct buf *buf_part(struct buf *whole, struct bytes part)
+{
+    struct part *p = xmalloc(sizeof(*p));
+    size_t at = (size_t)(part.data - whole->data);
+
+    decree_assert(at <= whole->len && part.len <= whole->len - at);
+    p->buf = (struct buf){.refs = 1, .len = (uint32_t)part.len, .data = whole->data + at};
+    p->whole = buf_ref(whole_of(whole));
+    return &p->buf;
+}
+
+struct buf *buf_main_part(struct buf *whole, struct bytes part)
+{
+    return whole != NULL && part.len > whole_of(whole)->len / 5 * 4 ? buf_part(whole, part) : NULL;
+}
+
+bool buf_touch(struct buf *b, size_t *done)
+{
+    enum { PAGE_BYTES_MIN = 4096 };
+    size_t from = *done;
+
+    for (; *done < MIN(from + NEW_MEMORY_SLICE_BYTES, (size_t)b->len); *done += PAGE_BYTES_MIN) {
+        b->data[*done] = 0;
+    }
+    return *done > from;
+}
+
 struct buf *buf_unref(struct buf *b)
 {
     if (b != NULL) {
         decree_assert(b->refs > 0);
         if (--b->refs == 0) {
+            if (whole_of(b) != b) {
+                buf_unref(whole_of(b));
+            }
             free(b);
         }
     }
@@ -55,10 +100,12 @@ void strbuf_vprintf(struct strbuf *s, const char *fmt, va_list ap)
     int n;
 
     va_copy(again, ap);
-    n = vsnprintf(NULL, 0, fmt, ap);
+    (void)strbuf_reserve(s, 1);
+    n = vsnprintf((char *)s->data + s->len, s->cap - s->len, fmt, ap); /* mostly it fits */
     decree_assert(n >= 0);
-    (void)strbuf_reserve(s, (size_t)n + 1);
-    (void)vsnprintf((char *)s->data + s->len, (size_t)n + 1, fmt, again);
+    if ((size_t)n >= s->cap - s->len) {
+        (void)vsnprintf((char *)strbuf_reserve(s, (size_t)n + 1), (size_t)n + 1, fmt, again);
+    }
     va_end(again);
     s->len += (size_t)n;
 }
@@ -101,7 +148,7 @@ struct buf *strbuf_take_buf(struct strbuf *s)
     struct buf *b = s->cap - s->len > UNUSED_BYTES_MAX ? xrealloc(s->data, s->len) : s->data;
 
     decree_assert(s->len >= sizeof(*b) && s->len < UINT32_MAX);
-    *b = (struct buf){.refs = 1, .len = (uint32_t)(s->len - sizeof(*b))};
+    *b = (struct buf){.refs = 1, .len = (uint32_t)(s->len - sizeof(*b)), .data = own_data(b)};
     *s = (struct strbuf){0};
     return b;
 }

@@ -64,6 +64,28 @@ __attribute__((target("sse4.2"))) static uint32_t by_instruction(
 }
 #endif
 
+/* The product of two polynomials, modulo that of the checksum. The highest bit is x^0. */
+static uint32_t multiply(uint32_t a, uint32_t b)
+{
+    uint32_t product = 0;
+
+    for (; a != 0; a <<= 1) {
+        product ^= a >> 31 != 0 ? b : 0;
+        b = (b & 1) != 0 ? (b >> 1) ^ (uint32_t)POLY_REFLECTED : b >> 1;
+    }
+    return product;
+}
+
+/* Each further byte multiplies the earlier checksum by x^8. */
+uint32_t crc32c_combine(uint32_t first, uint32_t second, size_t second_len)
+{
+    for (uint32_t factor = 1u << (31 - 8); second_len != 0; second_len >>= 1) {
+        first = (second_len & 1) != 0 ? multiply(first, factor) : first;
+        factor = multiply(factor, factor);
+    }
+    return first ^ second;
+}
+
 uint32_t crc32c(uint32_t crc, const void *p, size_t n)
 {
     crc = ~crc;

@@ -5,6 +5,8 @@
 
 enum {
     REQUEST_BYTES_MAX = 1536 * 1024, /* of its entry in the log; etcd's default */
+    /* Of a key that is put; etcd has no limit of its own. Each reply and event copies its keys. */
+    KEY_BYTES_MAX = 128 * 1024,
     TXN_OPS_MAX = 128,               /* in each list of a txn; nested txns share the rest */
     TXN_DEPTH_MAX = 8, /* txns within each other; etcd has no limit, ours protects the stack */
     JSON_TEXT_BYTES_MAX = 128 * 1024, /* without long strings: jansson needs a millisecond */

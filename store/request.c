@@ -59,6 +59,9 @@ int put_request_check(const struct put_request *r)
     if (r->key.len == 0) {
         return DECREE_EEMPTY_KEY;
     }
+    if (r->key.len > KEY_BYTES_MAX) {
+        return DECREE_EKEY_TOO_LONG;
+    }
     if (r->ignore_value && r->value.len != 0) {
         return DECREE_EVALUE_PROVIDED;
     }

@@ -74,6 +74,7 @@ struct range_request {
 
 struct put_request {
     struct bytes key, value;
+    struct buf *whole; /* borrowed, or NULL: contains `value`. The keyspace may keep a reference */
     int64_t lease;     /* 0: none, which also detaches the key from its old lease */
     bool prev_kv;      /* the reply contains the previous value */
     bool ignore_value; /* keep the current value: `value` must be empty, and the key must exist */
@@ -268,6 +269,7 @@ struct auth_reply {
     size_t n_names;
     const struct auth_permission *permissions; /* of a role */
     size_t n_permissions;
+    bool in_parts; /* the list came in parts, and is empty here */
 };
 
 struct lease_list_reply {
@@ -281,10 +283,12 @@ struct lease_list_reply {
  *   - of a delete: all its prevs;
  *   - of a txn: the kvs, prev or prevs of each reply with in_parts set;
  *   - of a time to live: all keys of the lease, as kvs without values;
- *   - of a list of leases: all its ids. */
+ *   - of a list of leases: all its ids;
+ *   - of a list of users, roles or permissions: all of them. */
 struct store_part {
     const struct kv *kvs;
-    const int64_t *ids; /* instead of kvs */
+    const int64_t *ids;            /* instead of kvs */
+    const struct auth_reply *auth; /* the same: n names or permissions */
     size_t n;
     bool prevs;   /* the list is a delete's prevs, not a range's kvs */
     size_t op;    /* txn: index of the list among all lists with in_parts, depth first; else 0 */

@@ -233,6 +233,7 @@ struct store_call {
     uint64_t deadline_ms_;
     uint64_t term_;              /* of the leader to which it was proposed */
     struct buf *payload_;        /* its encoded entry */
+    struct unfilled *unfilled_;  /* while a large payload_ is being prepared */
     struct mvcc_reader *reader_; /* while a large range is read in slices */
     int64_t revision_;           /* the current revision when that began */
     int64_t ttl_, granted_; /* time to live with keys: from the leader; ttl_ -1: not known yet */

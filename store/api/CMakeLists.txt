@@ -27,7 +27,7 @@ target_include_directories(decree_api_codec PUBLIC v2)
 
 decree_library(api
     SOURCES api.c authority.c backlog.c budget.c conn.c conn_tls.c conn_turns.c deadline.c decoder.c
-            exchange.c fleet_metrics.c h1.c h1_body.c h1_head.c h2.c intake.c
+            exchange.c fleet_metrics.c h1.c h1_body.c h1_head.c h2.c h2_scan.c intake.c
             listener.c login.c metrics.c pages.c password.c reply_parts.c route.c rpc.c rpc_call.c
             rpc_reply.c snapshot_stream.c trust_calls.c watch_stream.c websocket.c
             audit.c journal_call.c lock_call.c

@@ -241,7 +241,8 @@ bool api_flush(struct api *api)
     api_make_room(api);
     list_init(&now);
     list_splice_tail(&now, &api->dirty);
-    while (!list_empty(&now) && written < WRITE_TURN_BYTES_TOTAL) {
+    for (uint64_t end_ns = uv_hrtime() + WRITES_TURN_US * UINT64_C(1000); !list_empty(&now) &&
+         written < WRITE_TURN_BYTES_TOTAL && (written == 0 || uv_hrtime() < end_ns);) {
         struct conn *c = list_entry(now.next, struct conn, dirty);
 
         list_del(&c->dirty);

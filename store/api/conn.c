@@ -500,6 +500,8 @@ size_t conn_flush(struct conn *c)
         conn_close(c); /* its response is incomplete for ever */
     } else if (c->h1 != NULL && c->state == CONN_H1) {
         h1_serve(c->h1);
+    } else if (c->state == CONN_H2) {
+        h2_serve(c->h2);
     }
     while (c->writing == 0 && c->state < CONN_LINGERING) {
         bool empty;
@@ -711,6 +713,11 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf _unused_
     conn_turns_count_read(&c->api->turns, intake_end_slice(c), is_new);
 }
 
+static bool wants_input(const struct conn *c)
+{
+    return (c->h1 == NULL || h1_wants_input(c->h1)) && (c->h2 == NULL || h2_wants_input(c->h2));
+}
+
 /* Reads without libuv, which would serve the sockets in the kernel's order. */
 static void read_now(struct conn *c)
 {
@@ -743,7 +750,7 @@ uint64_t conn_take_turn(struct conn *c)
         intake_begin_slice(c);
         if (c->state < CONN_FLUSHING && intake_is_behind(c)) {
             intake_catch_up(c);
-        } else if (c->state < CONN_FLUSHING && (c->h1 == NULL || h1_wants_input(c->h1))) {
+        } else if (c->state < CONN_FLUSHING && wants_input(c)) {
             read_now(c);
         }
         (void)intake_end_slice(c);
@@ -761,7 +768,7 @@ static bool has_turn(const struct conn *c)
 
 static void update_reading(struct conn *c)
 {
-    bool want = has_turn(c) && (c->h1 == NULL || h1_wants_input(c->h1)) && list_empty(&c->turn);
+    bool want = has_turn(c) && wants_input(c) && list_empty(&c->turn);
 
     if (!has_turn(c) && list_empty(&c->turn)) {
         conn_mark_dirty(c); /* conn_flush begins the next share */

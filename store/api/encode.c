@@ -12,6 +12,7 @@ enum {
     HEADER_FIELD = 1,    /* in each response */
     KV_OVERHEAD = 64,    /* usual size of a KeyValue's tags and numbers */
     LEASE_ID_BYTES = 13, /* at most, with its tags */
+    AUTH_ITEM_OVERHEAD = 12,
     REPLY_OVERHEAD = 96, /* header and single fields */
 };
 
@@ -238,8 +239,31 @@ static void permissions(struct pbw *w, const struct auth_reply *r)
         pbw_bytes(w, 3, p->range_end);
         pbw_bytes(w, 2, p->key);
         pbw_u64(w, 1, p->rights - 1); /* READ, WRITE, READWRITE */
-        pbw_message(w, 2, mark);
+        pbw_message(w, ENCODE_AUTH_ITEMS, mark);
     }
+}
+
+/* A list has either names or permissions. */
+static void auth_list_fields(struct pbw *w, const struct auth_reply *r)
+{
+    if (r->in_parts) {
+        pbw_gap(w, ENCODE_AUTH_ITEMS);
+    }
+    strings(w, ENCODE_AUTH_ITEMS, r->names, r->n_names);
+    permissions(w, r);
+}
+
+static size_t auth_list_estimate(const struct auth_reply *r)
+{
+    size_t sum = (r->n_names + r->n_permissions) * AUTH_ITEM_OVERHEAD;
+
+    for (size_t i = 0; i < r->n_names; i++) {
+        sum += strlen(r->names[i]);
+    }
+    for (size_t i = 0; i < r->n_permissions; i++) {
+        sum += r->permissions[i].key.len + r->permissions[i].range_end.len;
+    }
+    return sum;
 }
 
 void encode_reply(struct pbw *w, enum store_kind kind, const struct store_reply *reply)
@@ -306,10 +330,8 @@ void encode_reply(struct pbw *w, enum store_kind kind, const struct store_reply 
     case STORE_USER_GET:
     case STORE_USER_LIST:
     case STORE_ROLE_LIST:
-        strings(w, 2, reply->auth.names, reply->auth.n_names);
-        break;
     case STORE_ROLE_GET:
-        permissions(w, &reply->auth);
+        auth_list_fields(w, &reply->auth);
         break;
     case STORE_COMPACT:
     case STORE_LEASE_REVOKE:
@@ -328,7 +350,9 @@ size_t encode_kvs_estimate(const struct kv *list, size_t n)
 
 void encode_part(struct pbw *w, enum store_kind kind, unsigned field, const struct store_part *part)
 {
-    if (kind == STORE_LEASE_LIST) {
+    if (part->auth != NULL) {
+        auth_list_fields(w, part->auth);
+    } else if (kind == STORE_LEASE_LIST) {
         lease_ids(w, part->ids, part->n);
     } else if (kind == STORE_LEASE_TTL) {
         for (size_t i = part->n; i > 0; i--) {
@@ -341,6 +365,9 @@ void encode_part(struct pbw *w, enum store_kind kind, unsigned field, const stru
 
 size_t encode_part_estimate(const struct store_part *part, size_t about)
 {
+    if (part->auth != NULL) {
+        return auth_list_estimate(part->auth) * about / part->n;
+    }
     if (part->ids != NULL) {
         return about * LEASE_ID_BYTES;
     }
@@ -375,6 +402,11 @@ size_t encode_gaps(enum store_kind kind, const struct store_reply *reply)
         return reply->lease.in_parts;
     case STORE_LEASE_LIST:
         return reply->lease_list.in_parts;
+    case STORE_USER_GET:
+    case STORE_USER_LIST:
+    case STORE_ROLE_GET:
+    case STORE_ROLE_LIST:
+        return reply->auth.in_parts;
     default:
         return 0;
     }

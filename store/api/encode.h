@@ -21,6 +21,7 @@ enum {
     ENCODE_PREV_KVS = 3,   /* of DeleteRangeResponse */
     ENCODE_LEASE_KEYS = 5, /* of LeaseTimeToLiveResponse */
     ENCODE_LEASES = 2,     /* of LeaseLeasesResponse */
+    ENCODE_AUTH_ITEMS = 2, /* of the responses with users, roles or permissions */
     ENCODE_EVENTS = 11,    /* of WatchResponse */
 };
 /* Number of lists in the reply with in_parts set. */

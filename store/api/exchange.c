@@ -70,7 +70,8 @@ void exchange_own(struct exchange *ex, size_t bytes)
 void exchange_count(struct exchange *ex)
 {
     struct conn *c = ex->conn;
-    size_t in = ex->in.len, out = ex->out.held + ex->rpc.parts.elements.held + ex->service_bytes;
+    size_t in = ex->in.len > NEW_MEMORY_SLICE_BYTES ? MAX(ex->in.len, ex->in.cap / 2) : ex->in.len;
+    size_t out = ex->out.held + ex->rpc.parts.elements.held + ex->service_bytes;
 
     conn_hold(c, &c->bodies, ex->in_counted, in);
     ex->in_counted = in;
@@ -328,6 +329,17 @@ static void count_piece(struct exchange *ex)
     ex->in_begun = true;
 }
 
+/* A growing buffer is copied. Before that takes too long, the body gets room for all its bytes. */
+static void reserve_rest(struct exchange *ex, size_t more)
+{
+    size_t len = ex->in.len + more, all = JSON_BODY_BYTES_MAX;
+
+    if (len > ex->in.cap && len > NEW_MEMORY_SLICE_BYTES) {
+        all = ex->in_expected >= len ? MIN(ex->in_expected, all) : all;
+        (void)strbuf_reserve(&ex->in, MAX(all, len) - ex->in.len);
+    }
+}
+
 void exchange_input(struct exchange *ex, struct bytes b)
 {
     count_piece(ex);
@@ -337,6 +349,7 @@ void exchange_input(struct exchange *ex, struct bytes b)
     if (ex->in.len == 0) {
         to_tail(ex);
     }
+    reserve_rest(ex, b.len);
     strbuf_append_bytes(&ex->in, b);
     exchange_count(ex);
     ex->service->input(ex);
@@ -393,6 +406,22 @@ void exchange_wake(struct exchange *ex)
 {
     exchange_count(ex);
     ex->transport->wake(ex);
+}
+
+bool exchange_can_pull(struct exchange *ex)
+{
+    if (ex->out.n_estimates == 0) {
+        return true;
+    }
+    ex->conn->turn_write = WRITE_TURN_BYTES; /* conn_flush comes back in the next iteration */
+    conn_mark_dirty(ex->conn);
+    (void)segq_measure(&ex->out);
+    return false;
+}
+
+void exchange_pull(struct exchange *ex, size_t n)
+{
+    ex->conn->turn_write += segq_move(&ex->conn->out, &ex->out, n); /* coding takes time too */
 }
 
 /* From now on the client has WRITE_STALL_MS to read some of the response. */

@@ -149,6 +149,7 @@ struct exchange {
     char *user;         /* of the token; owned; NULL: none, or authentication is off */
     int login_error;    /* a stream's token was wrong: DECREE_EINVALID_TOKEN */
     struct strbuf in;   /* body bytes for the service */
+    size_t in_expected; /* the length that `in` is going to have; 0: unknown */
     bool in_begun;      /* a piece of the body has come */
     bool in_done;       /* the body is complete */
     bool is_websocket;  /* the client offers WebSocket, or uses it (websocket.h) */
@@ -200,6 +201,11 @@ void exchange_route(struct exchange *ex);
 /* Adds to the body. After the end of the response it does nothing. */
 void exchange_input(struct exchange *ex, struct bytes b);
 void exchange_input_end(struct exchange *ex);
+/* For transports. False: the length of ex->out is not known yet, and the connection has used its
+ * turn to find it. */
+bool exchange_can_pull(struct exchange *ex);
+/* Moves n bytes of ex->out to the connection's output. */
+void exchange_pull(struct exchange *ex, size_t n);
 /* Bytes were taken from `out`. */
 void exchange_pulled(struct exchange *ex);
 

@@ -181,7 +181,7 @@ static void move_chunks(struct h1 *h, size_t room)
             begin_chunk(h);
         }
         n = MIN(room, h->chunk_left);
-        segq_move(to, from, n);
+        exchange_pull(h->ex, n);
         h->chunk_left -= n;
         if (h->chunk_left == 0) {
             segq_append_str(to, "\r\n");
@@ -230,6 +230,9 @@ int h1_pull(struct h1 *h)
     if (h->aborted) {
         return -ECONNABORTED;
     }
+    if (h->ex != NULL && h->ex->responded && !exchange_can_pull(h->ex)) {
+        return 0;
+    }
     if (h->head_is_due) {
         pull_head(h);
     }
@@ -242,7 +245,7 @@ int h1_pull(struct h1 *h)
             if (h->chunked) {
                 move_chunks(h, n);
             } else {
-                segq_move(&h->conn->out, &h->ex->out, n);
+                exchange_pull(h->ex, n);
             }
             exchange_pulled(h->ex);
         }
@@ -392,6 +395,7 @@ static size_t read_body(struct h1 *h, struct bytes in)
         n = h1_body_read(&h->body, bytes_skip(in, at), &data);
         at += n > 0 ? (size_t)n : 0;
         if (data.len != 0) {
+            h->ex->in_expected = h->body.chunked ? 0 : h->ex->in.len + data.len + h->body.left;
             exchange_input(h->ex, data);
         }
     } while (n > 0 && h->body.part != BODY_DONE && !h->aborted);

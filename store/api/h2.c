@@ -1,12 +1,20 @@
 /* HTTP/2 with nghttp2's memory interface: h2_feed turns frames into exchanges, h2_pull turns their
  * responses into frames. Windows limit the request bodies in memory, and a token bucket limits
- * frames which only cost time. */
+ * frames which only cost time.
+ *
+ * At some frames nghttp2 visits all streams, and cannot pause. With many streams, the session is
+ * therefore lent to a worker thread for the byte at which this happens (h2_scan.h):
+ *
+ *     in the loop --such a byte--> lent: input and responses wait --the worker is done--> in the
+ * loop
+ */
 #include "h2.h"
 
 #include <errno.h>
 #include <stdio.h>
 
 #include "api_impl.h"
+#include "h2_scan.h"
 #include "v2.h"
 
 enum { NV_MAX = 4 };
@@ -21,9 +29,40 @@ struct h2 {
     double glitches;         /* tokens in the bucket for useless frames */
     uint64_t glitches_ms;
     size_t n_streams;
-    unsigned sweeps; /* in this read: on_sweep */
-    uv_work_t freeing;
+    bool is_over; /* a GOAWAY with an error is in the connection's output */
+    struct h2_scan scan;
+    struct strbuf input; /* received, and not yet given to nghttp2 */
+    struct loan *loan;   /* owned; NULL: the loop has the session */
+    struct api *api;     /* the connection may end during a loan, and conn is NULL then */
+    uv_work_t work;      /* of a loan, or of the session's end */
 };
+
+/* A call of the transport during a loan. */
+struct put_off {
+    void (*call)(struct exchange *ex);
+    int32_t stream_id;
+};
+
+struct loan {
+    uint8_t byte;
+    bool was_draining;
+    ssize_t result;     /* of nghttp2 */
+    int32_t new_stream; /* that the byte has opened; 0: none */
+    struct put_off *calls;
+    size_t n_calls;
+};
+
+/* True if the call has nothing to do now: the session is gone or lent. */
+static bool is_put_off(struct exchange *ex, void (*call)(struct exchange *ex))
+{
+    struct loan *l = ex->conn->h2 != NULL ? ex->conn->h2->loan : NULL;
+
+    if (l != NULL) {
+        l->calls = xgrow_list(l->calls, l->n_calls, sizeof(*l->calls));
+        l->calls[l->n_calls++] = (struct put_off){call, ex->stream_id};
+    }
+    return ex->conn->h2 == NULL || l != NULL;
+}
 
 /* ---- responses ---- Streams of a closed connection have no session, and may still respond. */
 
@@ -60,6 +99,9 @@ static ssize_t on_data_source(nghttp2_session *session, int32_t stream_id, uint8
     if (n == 0 && !ex->done) {
         return NGHTTP2_ERR_DEFERRED;
     }
+    if (!exchange_can_pull(ex)) {
+        return NGHTTP2_ERR_PAUSE;
+    }
     *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
     if (ex->done && n == ex->out.bytes) {
         *flags |= NGHTTP2_DATA_FLAG_EOF;
@@ -95,7 +137,7 @@ static int on_send_data(nghttp2_session *session _unused_, nghttp2_frame *frame 
     }
     h->glitches += H2_GLITCHES_DATA;
     segq_append(&h->conn->out, head, 9);
-    segq_move(&h->conn->out, &ex->out, n);
+    exchange_pull(ex, n);
     exchange_pulled(ex);
     return 0;
 }
@@ -105,12 +147,12 @@ static void respond(struct exchange *ex)
 {
     struct h2 *h = ex->conn->h2;
     nghttp2_data_provider provider = {.source.ptr = ex, .read_callback = on_data_source};
-    bool trailers_only = ex->is_grpc && ex->grpc_status != 0;
+    bool trailers_only = ex->is_grpc && ex->grpc_status != 0 && ex->out.bytes == 0;
     char status[4], length[24];
     nghttp2_nv list[NV_MAX + 1 + EXTRA_HEADERS_MAX];
     size_t n = 0;
 
-    if (h == NULL) {
+    if (is_put_off(ex, respond)) {
         return;
     }
     (void)snprintf(status, sizeof(status), "%03d", ex->status);
@@ -125,8 +167,10 @@ static void respond(struct exchange *ex)
     if (trailers_only) {
         n = add_trailers(ex, list, n);
     } else if (ex->done) {
-        (void)snprintf(length, sizeof(length), "%zu", ex->out.bytes);
-        list[n++] = nv("content-length", length);
+        if (ex->out.n_estimates == 0) {
+            (void)snprintf(length, sizeof(length), "%zu", ex->out.bytes);
+            list[n++] = nv("content-length", length);
+        }
         if (ex->allow != NULL) {
             list[n++] = nv("allow", ex->allow);
         }
@@ -144,7 +188,7 @@ static void respond(struct exchange *ex)
 
 static void wake(struct exchange *ex)
 {
-    if (ex->conn->h2 == NULL) {
+    if (is_put_off(ex, wake)) {
         return;
     }
     /* If the stream is not deferred, this fails and nghttp2 asks for the data anyway. */
@@ -164,7 +208,7 @@ static void abort_exchange(struct exchange *ex)
     uint32_t code = NGHTTP2_ENHANCE_YOUR_CALM;
 
     ex->done = true;
-    if (ex->conn->h2 == NULL) {
+    if (is_put_off(ex, abort_exchange)) {
         return;
     }
     /* NO_ERROR says that the response is complete (RFC 9113, section 8.1). */
@@ -231,11 +275,13 @@ void h2_room(struct conn *c)
 {
     struct h2 *h = c->h2;
 
-    while (h != NULL && !list_empty(&h->throttled) && c->bodies <= api_conn_high(c->api)) {
+    if (h == NULL || h->loan != NULL) {
+        return; /* conn_flush asks again after the loan */
+    }
+    while (!list_empty(&h->throttled) && c->bodies <= api_conn_high(c->api)) {
         grant(h, list_entry(h->throttled.next, struct exchange, throttled));
     }
-    if (h != NULL && h->upload != NULL && !list_empty(&h->upload->throttled) &&
-        may_have_more(h, h->upload)) {
+    if (h->upload != NULL && !list_empty(&h->upload->throttled) && may_have_more(h, h->upload)) {
         grant(h, h->upload);
     }
 }
@@ -300,48 +346,57 @@ static int on_reset(struct h2 *h, int32_t stream_id)
     return is_late ? 0 : take(h, 1.0 / H2_RESETS_PER_GLITCH);
 }
 
-/* nghttp2 visits all streams for a SETTINGS or GOAWAY frame. Clients send such frames rarely, and
- * at least a round trip apart. */
-static int on_sweep(struct h2 *h)
+static int count_frame(struct h2 *h, uint8_t type, int32_t stream_id)
 {
-    bool is_flood = h->n_streams > H2_STREAMS_PER_GLITCH && ++h->sweeps > H2_SWEEPS_READ_MAX;
-
-    h->conn->turn_requests += h->n_streams / H2_STREAMS_PER_REQUEST;
-    return take(h, is_flood ? H2_GLITCHES_BURST + 1 : (double)h->n_streams / H2_STREAMS_PER_GLITCH);
-}
-
-static int on_begin_frame(
-    nghttp2_session *session _unused_, const nghttp2_frame_hd *hd, void *user_data)
-{
-    switch (hd->type) {
+    switch (type) {
     case NGHTTP2_HEADERS:
     case NGHTTP2_DATA:
         return 0; /* requests need no other frames */
     case NGHTTP2_RST_STREAM:
-        return on_reset(user_data, hd->stream_id);
+        return on_reset(h, stream_id);
     case NGHTTP2_SETTINGS:
     case NGHTTP2_GOAWAY:
-        return on_sweep(user_data) < 0 ? NGHTTP2_ERR_CALLBACK_FAILURE : glitch(user_data);
+        return take(h, (double)h->n_streams / H2_STREAMS_PER_GLITCH) < 0
+            ? NGHTTP2_ERR_CALLBACK_FAILURE
+            : glitch(h);
     default:
-        return glitch(user_data);
+        return glitch(h);
     }
 }
 
-/* ---- requests ---- */
+/* ---- callbacks ---- During a loan they run in the worker, and must leave the connection alone. */
 
-static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame, void *user_data)
+static int on_begin_frame(
+    nghttp2_session *session _unused_, const nghttp2_frame_hd *hd, void *user_data)
 {
     struct h2 *h = user_data;
-    struct exchange *ex;
+
+    return h->loan != NULL ? 0 : count_frame(h, hd->type, hd->stream_id);
+}
+
+static void begin_exchange(struct h2 *h, int32_t stream_id)
+{
+    struct exchange *ex = exchange_new(h->conn, &transport);
+
+    h->n_streams++;
+    ex->stream_id = stream_id;
+    deadline_set(&ex->api->deadlines, &ex->deadline, HEADER_TIMEOUT_MS);
+    (void)nghttp2_session_set_stream_user_data(h->session, stream_id, ex);
+}
+
+static int on_begin_headers(
+    nghttp2_session *session _unused_, const nghttp2_frame *frame, void *user_data)
+{
+    struct h2 *h = user_data;
 
     if (frame->hd.type != NGHTTP2_HEADERS || frame->headers.cat != NGHTTP2_HCAT_REQUEST) {
         return 0;
     }
-    ex = exchange_new(h->conn, &transport);
-    h->n_streams++;
-    ex->stream_id = frame->hd.stream_id;
-    deadline_set(&ex->api->deadlines, &ex->deadline, HEADER_TIMEOUT_MS);
-    (void)nghttp2_session_set_stream_user_data(session, ex->stream_id, ex);
+    if (h->loan != NULL) {
+        h->loan->new_stream = frame->hd.stream_id;
+    } else {
+        begin_exchange(h, frame->hd.stream_id);
+    }
     return 0;
 }
 
@@ -377,6 +432,9 @@ static int on_frame(nghttp2_session *session _unused_, const nghttp2_frame *fram
     bool is_glitch = false;
     struct exchange *ex;
 
+    if (h->loan != NULL) {
+        return 0; /* the first SETTINGS comes before all streams, and a request needs more bytes */
+    }
     switch (frame->hd.type) {
     case NGHTTP2_HEADERS:
         ex = exchange_of(h, frame->hd.stream_id);
@@ -471,10 +529,59 @@ static int on_stream_close(
 static int on_invalid_frame(nghttp2_session *session _unused_, const nghttp2_frame *frame _unused_,
     int error _unused_, void *user_data)
 {
-    return glitch(user_data);
+    return ((struct h2 *)user_data)->loan != NULL ? 0 : glitch(user_data);
+}
+
+/* nghttp2 would visit all streams after it has sent a GOAWAY. After an error there is no need. */
+static int before_frame_sent(
+    nghttp2_session *session _unused_, const nghttp2_frame *frame, void *user_data)
+{
+    struct h2 *h = user_data;
+    uint32_t payload[2];
+
+    if (frame->hd.type != NGHTTP2_GOAWAY || frame->goaway.error_code == NGHTTP2_NO_ERROR ||
+        h->n_streams <= H2_STREAMS_LOOP) {
+        return 0;
+    }
+    payload[0] = htonl((uint32_t)frame->goaway.last_stream_id);
+    payload[1] = htonl(frame->goaway.error_code);
+    segq_append(&h->conn->out, (uint8_t[H2_HEAD_BYTES]){0, 0, sizeof(payload), NGHTTP2_GOAWAY},
+        H2_HEAD_BYTES);
+    segq_append(&h->conn->out, payload, sizeof(payload));
+    h->is_over = true;
+    return NGHTTP2_ERR_CALLBACK_FAILURE;
 }
 
 /* ---- session ---- */
+
+static _Thread_local size_t n_freed; /* not 0 while a worker frees a session */
+
+/* glibc sorts freed blocks at a later malloc. After a session with 100,000 streams, that would be
+ * a malloc of the loop, and take 30 ms. */
+static void free_block(void *p, void *data _unused_)
+{
+    enum { SORT_BLOCKS = 64 };
+
+    free(p);
+    if (n_freed != 0 && ++n_freed % SORT_BLOCKS == 0) {
+        alloc_sort_freed();
+    }
+}
+
+static void *new_block(size_t size, void *data _unused_)
+{
+    return xmalloc(size);
+}
+
+static void *new_zeros(size_t n, size_t size, void *data _unused_)
+{
+    return xcalloc(n, size);
+}
+
+static void *resize_block(void *p, size_t size, void *data _unused_)
+{
+    return xrealloc(p, size);
+}
 
 void h2_global_init(struct api *api)
 {
@@ -489,6 +596,7 @@ void h2_global_init(struct api *api)
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(cb, on_data);
     nghttp2_session_callbacks_set_on_stream_close_callback(cb, on_stream_close);
     nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(cb, on_invalid_frame);
+    nghttp2_session_callbacks_set_before_frame_send_callback(cb, before_frame_sent);
     nghttp2_session_callbacks_set_on_frame_send_callback(cb, on_frame_sent);
     nghttp2_session_callbacks_set_send_data_callback(cb, on_send_data);
     api->h2_callbacks = cb;
@@ -524,10 +632,13 @@ struct h2 *h2_new(struct conn *c)
     int r;
 
     h->conn = c;
+    h->api = c->api;
+    h->scan = h2_scan_make();
     list_init(&h->throttled);
     h->glitches = H2_GLITCHES_BURST;
     h->glitches_ms = uv_now(c->api->loop);
-    r = nghttp2_session_server_new2(&h->session, c->api->h2_callbacks, h, c->api->h2_option);
+    r = nghttp2_session_server_new3(&h->session, c->api->h2_callbacks, h, c->api->h2_option,
+        &(nghttp2_mem){NULL, new_block, free_block, new_zeros, resize_block});
     decree_assert(r == 0);
     r = nghttp2_submit_settings(h->session, NGHTTP2_FLAG_NONE, settings, ARRAY_SIZE(settings));
     decree_assert(r == 0);
@@ -540,13 +651,23 @@ struct h2 *h2_new(struct conn *c)
 
 static void free_session(uv_work_t *work)
 {
-    nghttp2_session_del(container_of(work, struct h2, freeing)->session);
+    n_freed = 1;
+    nghttp2_session_del(container_of(work, struct h2, work)->session);
+    n_freed = 0;
 }
 
 static void on_session_freed(uv_work_t *work, int status _unused_)
 {
-    api_handle_closed(work->data);
-    free(container_of(work, struct h2, freeing));
+    struct h2 *h = container_of(work, struct h2, work);
+
+    api_handle_closed(h->api);
+    free(h);
+}
+
+static void start_work(struct h2 *h, uv_work_cb run, uv_after_work_cb done)
+{
+    h->api->handles++;
+    (void)uv_queue_work(h->api->loop, &h->work, run, done);
 }
 
 struct h2 *h2_free(struct h2 *h)
@@ -554,41 +675,146 @@ struct h2 *h2_free(struct h2 *h)
     if (h == NULL) {
         return NULL;
     }
-    list_del(&h->throttled);      /* the exchanges live longer than the session */
+    list_del(&h->throttled); /* the exchanges live longer than the session */
+    strbuf_wipe(&h->input);
+    strbuf_deinit(&h->input);
+    h->conn = NULL;
+    if (h->loan != NULL) {
+        return NULL; /* on_loan_over calls again */
+    }
     if (h2_has_many_streams(h)) { /* nghttp2 frees them in one piece */
-        h->freeing.data = h->conn->api;
-        h->conn->api->handles++;
-        (void)uv_queue_work(h->conn->api->loop, &h->freeing, free_session, on_session_freed);
+        start_work(h, free_session, on_session_freed);
     } else {
-        free_session(&h->freeing);
+        nghttp2_session_del(h->session);
         free(h);
     }
     return NULL;
 }
 
-int h2_feed(struct h2 *h, struct bytes b)
-{
-    ssize_t n = nghttp2_session_mem_recv(h->session, b.data, b.len);
+/* ---- input ---- */
 
-    h->sweeps = 0;
-    conn_mark_dirty(h->conn);
-    if (h->flooded) {
-        return -EPROTO;
-    }
-    if (n < 0) {
+/* n: the result of nghttp2_session_mem_recv. */
+static int check_received(struct h2 *h, ssize_t n)
+{
+    if (n < 0 && !h->flooded) {
         log_info("closes a connection: broken HTTP/2: %s peer=%s", nghttp2_strerror((int)n),
             h->conn->peer);
-        return -EPROTO;
     }
+    return n < 0 || h->flooded ? -EPROTO : 0;
+}
+
+static void receive_in_worker(uv_work_t *work)
+{
+    struct h2 *h = container_of(work, struct h2, work);
+
+    h->loan->result = nghttp2_session_mem_recv(h->session, &h->loan->byte, 1);
+}
+
+static void say_goodbye(struct h2 *h)
+{
+    (void)nghttp2_submit_goaway(h->session, NGHTTP2_FLAG_NONE,
+        nghttp2_session_get_last_proc_stream_id(h->session), NGHTTP2_NO_ERROR, NULL, 0);
+    conn_mark_dirty(h->conn);
+}
+
+static void take_back(struct h2 *h, const struct loan *l)
+{
+    if (l->new_stream != 0) {
+        begin_exchange(h, l->new_stream);
+    }
+    for (size_t i = 0; i < l->n_calls; i++) {
+        l->calls[i].call(exchange_of(h, l->calls[i].stream_id)); /* no stream ends in a loan */
+    }
+    if (h->draining && !l->was_draining) {
+        say_goodbye(h);
+    }
+    if (check_received(h, l->result) < 0) {
+        conn_finish(h->conn);
+    }
+    conn_mark_dirty(h->conn); /* conn_flush calls h2_serve */
+}
+
+static void on_loan_over(uv_work_t *work, int status _unused_)
+{
+    struct h2 *h = container_of(work, struct h2, work);
+    struct loan *l = TAKE_PTR(h->loan);
+    struct api *api = h->api;
+
+    if (h->conn != NULL) {
+        take_back(h, l);
+    } else {
+        h2_free(h);
+    }
+    free(l->calls);
+    free(l);
+    api_handle_closed(api); /* may free the server */
+}
+
+/* The byte is the last that h->scan has seen. */
+static int lend(struct h2 *h, uint8_t byte)
+{
+    if (h2_scan_is_at_head(&h->scan) && count_frame(h, h2_scan_type(&h->scan), 0) < 0) {
+        return -EPROTO; /* on_begin_frame cannot count in the worker */
+    }
+    h->loan = xmemdup(&(struct loan){.byte = byte, .was_draining = h->draining}, sizeof(*h->loan));
+    start_work(h, receive_in_worker, on_loan_over);
     return 0;
 }
 
+int h2_feed(struct h2 *h, struct bytes b)
+{
+    int rc = 0;
+
+    while (rc == 0 && b.len > 0 && h2_wants_input(h)) {
+        bool is_costly;
+        size_t n = h2_scan(&h->scan, b, h->n_streams, &is_costly);
+
+        rc = check_received(h, nghttp2_session_mem_recv(h->session, b.data, n - is_costly));
+        rc = rc == 0 && is_costly ? lend(h, b.data[n - 1]) : rc;
+        b = bytes_skip(b, n);
+    }
+    if (rc == 0) {
+        strbuf_append_bytes(&h->input, b);
+    }
+    conn_mark_dirty(h->conn);
+    return rc;
+}
+
+bool h2_wants_input(const struct h2 *h)
+{
+    return h->loan == NULL && h->input.len == 0;
+}
+
+void h2_serve(struct h2 *h)
+{
+    struct strbuf input = h->input;
+
+    if (h->loan != NULL || input.len == 0) {
+        return;
+    }
+    strbuf_init(&h->input);
+    if (h2_feed(h, strbuf_bytes(&input)) < 0) {
+        conn_finish(h->conn);
+    }
+    strbuf_wipe(&input); /* it may have a password */
+    strbuf_deinit(&input);
+}
+
+/* ---- output ---- */
+
 int h2_pull(struct h2 *h)
 {
+    if (h->loan != NULL || h->is_over) {
+        return 0;
+    }
     while (may_send(h->conn)) {
         const uint8_t *data;
         ssize_t n = nghttp2_session_mem_send(h->session, &data);
 
+        if (h->is_over) {
+            conn_finish(h->conn);
+            return 0;
+        }
         if (n < 0) {
             return -EPROTO;
         }
@@ -621,7 +847,7 @@ void h2_drain(struct h2 *h)
         return;
     }
     h->draining = true;
-    (void)nghttp2_submit_goaway(h->session, NGHTTP2_FLAG_NONE,
-        nghttp2_session_get_last_proc_stream_id(h->session), NGHTTP2_NO_ERROR, NULL, 0);
-    conn_mark_dirty(h->conn);
+    if (h->loan == NULL) {
+        say_goodbye(h);
+    }
 }

@@ -19,6 +19,9 @@ bool h2_has_many_streams(const struct h2 *h);
 /* Takes bytes from the socket. Negative: the connection has to close after the queued output, which
  * ends with a GOAWAY. */
 int h2_feed(struct h2 *h, struct bytes b);
+/* False while a worker has the session, and until h2_serve has taken the bytes that have waited. */
+bool h2_wants_input(const struct h2 *h);
+void h2_serve(struct h2 *h);
 /* Moves about a write's worth of frames to conn->out. Negative: the connection has to close now. */
 int h2_pull(struct h2 *h);
 /* The request bodies of the connection need less memory, or fewer requests wait: the client may

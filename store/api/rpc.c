@@ -186,6 +186,7 @@ static enum next next_grpc(struct exchange *ex, struct bytes b, struct bytes *re
         return too_large(ex, len, message_max(&ex->rpc));
     }
     if (b.len - GRPC_PREFIX_BYTES < len) {
+        ex->in_expected = GRPC_PREFIX_BYTES + len;
         return NEXT_MORE;
     }
     *ret = bytes_make(b.data + GRPC_PREFIX_BYTES, len);

@@ -414,16 +414,20 @@ size_t auth_permission_find(
     const struct auth_role *r, struct bytes key, struct bytes range_end, bool *ret_found)
 {
     size_t i = 0;
-    int order = -1;
 
-    for (; i < r->n_permissions; i++) {
-        order = bytes_cmp(r->permissions[i].key, key);
-        order = order != 0 ? order : bytes_cmp(r->permissions[i].range_end, range_end);
-        if (order >= 0) {
-            break;
+    *ret_found = false;
+    for (size_t end = r->n_permissions; i < end;) {
+        size_t middle = i + (end - i) / 2;
+        int order = bytes_cmp(r->permissions[middle].key, key);
+
+        order = order != 0 ? order : bytes_cmp(r->permissions[middle].range_end, range_end);
+        *ret_found = *ret_found || order == 0;
+        if (order < 0) {
+            i = middle + 1;
+        } else {
+            end = middle;
         }
     }
-    *ret_found = i < r->n_permissions && order == 0;
     decree_assert(i <= r->n_permissions);
     return i;
 }
@@ -470,6 +474,7 @@ int auth_role_grant(struct auth *a, const char *name, const struct auth_permissi
         r->permissions = insert(r->permissions, r->n_permissions++, sizeof(*r->permissions), i);
         r->permissions[i] = (struct auth_permission){
             .key = auth_bytes_copy(p->key), .range_end = auth_bytes_copy(p->range_end)};
+        r->permissions_bytes_ += auth_permission_bytes(p);
     }
     r->permissions[i].rights = p->rights;
     return role_changed(a, r);
@@ -490,6 +495,7 @@ int auth_role_revoke(struct auth *a, const char *name, struct bytes key, struct 
     }
     decree_assert(bytes_eq(r->permissions[i].key, key));
     role_will_change(a, r);
+    r->permissions_bytes_ -= auth_permission_bytes(&r->permissions[i]);
     permission_deinit(&r->permissions[i]);
     take_out(r->permissions, r->n_permissions, sizeof(*r->permissions), i);
     r->n_permissions--;

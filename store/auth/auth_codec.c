@@ -117,17 +117,16 @@ size_t auth_user_bytes(const struct auth_user *u)
     return n + varint_bytes(u->n_roles);
 }
 
+size_t auth_permission_bytes(const struct auth_permission *p)
+{
+    decree_assert(p->key.len > 0);
+    return 1 + field_bytes(p->key.len) + field_bytes(p->range_end.len);
+}
+
 size_t auth_role_bytes(const struct auth_role *r)
 {
-    size_t n = field_bytes(strlen(r->name)) + varint_bytes(r->n_permissions);
-
     decree_assert(r->permissions != NULL || r->n_permissions == 0);
-    for (size_t i = 0; i < r->n_permissions; i++) {
-        const struct auth_permission *p = &r->permissions[i];
-
-        n += 1 + field_bytes(p->key.len) + field_bytes(p->range_end.len);
-    }
-    return n;
+    return field_bytes(strlen(r->name)) + varint_bytes(r->n_permissions) + r->permissions_bytes_;
 }
 
 size_t auth_record_bytes(const struct auth_record *r)
@@ -197,6 +196,9 @@ static void load_role(struct dec *d, struct auth *a)
             .range_end = auth_bytes_copy(p.range_end)};
     }
     decree_assert(d->bad || r.n_permissions == n);
+    for (size_t i = 0; i < r.n_permissions; i++) {
+        r.permissions_bytes_ += auth_permission_bytes(&r.permissions[i]);
+    }
     LIST_ADD(a->roles, a->n_roles) = r;
     a->items_bytes += auth_role_bytes(&r);
 }

@@ -26,6 +26,7 @@ struct auth {
 
 /* The bytes of an item in the saved state. */
 size_t auth_user_bytes(const struct auth_user *u);
+size_t auth_permission_bytes(const struct auth_permission *p);
 size_t auth_role_bytes(const struct auth_role *r);
 size_t auth_record_bytes(const struct auth_record *r);
 /* The bytes that auth_save appends, in constant time. */

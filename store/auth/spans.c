@@ -64,9 +64,12 @@ static int by_start(const void *a, const void *b)
 
 void spans_merge(struct spans *s)
 {
-    size_t n = 0;
+    size_t n = 0, sorted = 1;
 
-    if (s->n > 0) {
+    while (sorted < s->n && by_start(&s->list[sorted - 1], &s->list[sorted]) <= 0) {
+        sorted++; /* the permissions of a single role are in order */
+    }
+    if (sorted < s->n) {
         qsort(s->list, s->n, sizeof(*s->list), by_start);
     }
     for (size_t i = 0; i < s->n; i++) {

@@ -84,6 +84,7 @@ struct mvcc_work *mvcc_work_close(struct mvcc_work *w)
         /* Given up after its first change, the keyspace stays between two states. */
         w->m->working = w->m->working && w->write.changes != 0;
         mvcc_reader_close(w->txn.reader);
+        buf_unref(w->txn.value);
         free(w->kvs);
         free(w);
     }

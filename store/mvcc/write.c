@@ -83,7 +83,9 @@ size_t write_put(struct write *w, const struct put_request *r, struct put_reply 
 {
     bool looks = r->ignore_value || r->ignore_lease;
     struct version *old = looks ? find_live(w->m, r->key) : NULL, *v;
-    struct kv from = {.value = r->value};
+    _cleanup_buf_ struct buf *part =
+        r->value.len >= SHARED_VALUE_BYTES ? buf_main_part(r->whole, r->value) : NULL;
+    struct kv from = {.value = r->value, .shared = part};
     int64_t lease = r->lease;
 
     decree_assert(w->changes == 0 || w->in_txn);

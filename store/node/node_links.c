@@ -257,14 +257,14 @@ void node_links_update(struct node *n)
 
 /* ---- events of the links ---- */
 
-static void on_frame(void *data, uint64_t from, struct bytes body)
+static void on_frame(void *data, uint64_t from, struct bytes body, struct buf *whole)
 {
     struct node *n = data;
 
     if (frame_kind(body) == FRAME_VITALS) {
         node_vitals_take(n, from, body);
     } else {
-        replica_frame(n->replica, from, body);
+        replica_frame(n->replica, from, body, whole);
     }
 }
 

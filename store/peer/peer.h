@@ -66,7 +66,8 @@ struct peer_position {
 /* Callbacks. None of them runs inside a call to peers_*, with two exceptions: `unreachable` in
  * peers_report, and `stream_frame` in peers_stream_resume. */
 struct peers_ops {
-    void (*frame)(void *data, uint64_t from, struct bytes body);
+    /* whole: a buffer that contains the body, to take references from, or NULL. */
+    void (*frame)(void *data, uint64_t from, struct bytes body, struct buf *whole);
     /* Frames to this member were dropped, or its link broke. */
     void (*unreachable)(void *data, uint64_t peer);
     /* The link on which this member speaks ended, and no newer link replaces it. */

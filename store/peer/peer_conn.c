@@ -3,8 +3,8 @@
  *     RESOLVING --address--> CONNECTING --connected--> OPEN --> CLOSING --handles closed--> freed
  *
  * Every end leads through CLOSING, once. A lookup or a write in progress keeps the object until its
- * callback has run. With TLS, OPEN begins with the handshake, and the queue is encrypted as a whole
- * when it is flushed. */
+ * callback has run. With TLS, OPEN begins with the handshake, and each write is encrypted when it
+ * begins. */
 #include "peer_conn.h"
 
 #include <errno.h>
@@ -18,7 +18,9 @@ enum {
     READ_BYTES = 64 << 10,
     /* libuv reads again while its reads fill the buffer. Megabytes of small calls would take long.
      */
-    READS_NS = 1000 * 1000,
+    READS_NS = 300 * 1000,
+    /* Given to libuv at a time. Its report comes in the next iteration at the earliest. */
+    WRITE_BYTES = 96 << 10,
     KEEPALIVE_S = 15,
     /* If sent data is not acknowledged for so long, the other end is gone. Two default election
        timeouts. */
@@ -48,7 +50,8 @@ struct peer_conn {
     bool paused, finishing, detached, aborted;
     struct buf **queue; /* owned references; not written yet */
     size_t n_queue, queue_cap;
-    size_t queued_bytes;
+    size_t queued_bytes;  /* with writing_bytes */
+    size_t writing_bytes; /* in writes without a report */
     uint64_t sent_bytes;
     struct peer_conn_count *count;
     char *read_buf;         /* READ_BYTES, owned */
@@ -261,7 +264,7 @@ struct write {
     uv_write_t req;
     struct peer_conn *c;
     size_t n, bytes;
-    struct buf **bufs;
+    struct buf *bufs[];
 };
 
 static void write_free(struct write *w)
@@ -269,7 +272,6 @@ static void write_free(struct write *w)
     for (size_t i = 0; i < w->n; i++) {
         buf_unref(w->bufs[i]);
     }
-    free(w->bufs);
     free(w);
 }
 
@@ -279,10 +281,13 @@ static void conn_on_written(uv_write_t *req, int status)
     struct peer_conn *c = w->c;
 
     c->queued_bytes -= w->bytes;
+    c->writing_bytes -= w->bytes;
     c->sent_bytes += status == 0 ? w->bytes : 0;
     write_free(w);
     if (status < 0) {
         fail(c, uv_strerror(status));
+    } else if (c->n_queue != 0) {
+        peer_conn_flush(c);
     } else if (c->queued_bytes == 0 && c->finishing) {
         peer_conn_close(c);
     } else if (c->queued_bytes == 0 && !c->detached && c->ops->drained != NULL) {
@@ -300,58 +305,80 @@ void peer_conn_write(struct peer_conn *c, struct buf *b)
     c->queued_bytes += b->len;
 }
 
-/* Replaces the queue by the output of TLS. Small parts share a record. */
-static void encrypt_queue(struct peer_conn *c)
+/* Takes the first bytes of the queue, at most `room`. */
+static struct write *take_write(struct peer_conn *c, size_t room)
 {
-    _cleanup_strbuf_ struct strbuf plain = {0}, wire = {0};
+    struct write *w = xmalloc(sizeof(*w) + (c->n_queue + 1) * sizeof(struct buf *));
+    size_t taken = 0;
 
-    for (size_t i = 0; i < c->n_queue; i++) {
-        strbuf_append_bytes(&plain, buf_bytes(c->queue[i]));
-        buf_unref(c->queue[i]);
+    w->req.data = w;
+    w->c = c;
+    w->n = w->bytes = 0;
+    for (; taken < c->n_queue && c->queue[taken]->len <= room - w->bytes; taken++) {
+        w->bufs[w->n++] = c->queue[taken];
+        w->bytes += c->queue[taken]->len;
     }
-    c->n_queue = 0;
-    c->queued_bytes -= plain.len;
+    if (taken < c->n_queue && w->bytes < room) {
+        _cleanup_buf_ struct buf *cut = c->queue[taken];
+
+        w->bufs[w->n++] = buf_part(cut, bytes_make(cut->data, room - w->bytes));
+        c->queue[taken] = buf_part(cut, bytes_skip(buf_bytes(cut), room - w->bytes));
+        w->bytes = room;
+    }
+    if (taken != 0) {
+        c->n_queue -= taken;
+        memmove(c->queue, c->queue + taken, c->n_queue * sizeof(struct buf *));
+    }
+    return w;
+}
+
+/* Replaces the bytes of a write by the output of TLS. Small parts share a record. */
+static void encrypt_write(struct peer_conn *c, struct write *w)
+{
+    _cleanup_strbuf_ struct strbuf plain = {0};
+    struct strbuf wire = strbuf_begin_buf(0);
+
+    (void)strbuf_reserve(&plain, w->bytes);
+    for (size_t i = 0; i < w->n; i++) {
+        strbuf_append_bytes(&plain, buf_bytes(w->bufs[i]));
+        buf_unref(w->bufs[i]);
+    }
     if (plain.len > 0) {
         tls_session_write(c->session, strbuf_bytes(&plain));
     }
     tls_session_take(c->session, &wire);
-    if (wire.len > 0) {
-        _cleanup_buf_ struct buf *b = buf_copy(strbuf_bytes(&wire));
-
-        peer_conn_write(c, b);
-    }
+    w->bufs[0] = strbuf_take_buf(&wire);
+    w->n = 1;
+    w->bytes = w->bufs[0]->len;
+    c->queued_bytes += w->bytes - plain.len;
 }
 
 void peer_conn_flush(struct peer_conn *c)
 {
     _cleanup_free_ uv_buf_t *vec = NULL;
     struct write *w;
-    int err;
 
-    if (c->state == CONN_OPEN && c->session != NULL) {
-        encrypt_queue(c);
-    }
-    if (c->state != CONN_OPEN || c->n_queue == 0) {
+    if (c->state != CONN_OPEN || c->writing_bytes >= WRITE_BYTES ||
+        (c->n_queue == 0 && c->session == NULL)) {
         return;
     }
-    vec = xcalloc(c->n_queue, sizeof(*vec));
-    w = xcalloc(1, sizeof(*w));
-    w->c = c;
-    w->req.data = w;
-    w->n = c->n_queue;
-    w->bufs = TAKE_PTR(c->queue);
-    c->n_queue = c->queue_cap = 0;
+    w = take_write(c, WRITE_BYTES - c->writing_bytes);
+    if (c->session != NULL) {
+        encrypt_write(c, w);
+    }
+    vec = xcalloc(w->n, sizeof(*vec));
     for (size_t i = 0; i < w->n; i++) {
         vec[i] = uv_buf_init((char *)w->bufs[i]->data, w->bufs[i]->len);
-        w->bytes += w->bufs[i]->len;
     }
-    /* libuv writes at once as much as the socket takes, and copies vec for the rest. */
-    err = uv_write(&w->req, (uv_stream_t *)&c->tcp, vec, (unsigned)w->n, conn_on_written);
-    if (err < 0) {
+    /* libuv writes at once as much as the socket takes, and copies vec for the rest. After an
+     * error, the read side finds the same error and reports it. */
+    if (w->bytes == 0 ||
+        uv_write(&w->req, (uv_stream_t *)&c->tcp, vec, (unsigned)w->n, conn_on_written) < 0) {
         c->queued_bytes -= w->bytes;
         write_free(w);
-        /* The read side finds the same error and reports it. */
+        return;
     }
+    c->writing_bytes += w->bytes;
 }
 
 void peer_conn_write_bytes(struct peer_conn *c, struct bytes b)

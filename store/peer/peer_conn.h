@@ -41,7 +41,8 @@ const struct tls_session *peer_conn_session(const struct peer_conn *c);
 /* The IP address of the other end of an accepted connection. */
 const char *peer_conn_source(const struct peer_conn *c);
 
-/* Queues b and takes a reference. peer_conn_flush sends the complete queue in a single write. */
+/* Queues b and takes a reference. peer_conn_flush sends the queue, a long one in several
+ * iterations of the loop. */
 void peer_conn_write(struct peer_conn *c, struct buf *b);
 void peer_conn_flush(struct peer_conn *c);
 /* Queues a copy of b and flushes. */

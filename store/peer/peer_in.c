@@ -103,7 +103,7 @@ static void contest(struct peer_in *in, struct peer_in *older)
     in->waits = true;
     if (!older->asked && !older->paused) {
         older->asked = true;
-        peer_frame_write(older->conn, NULL, 0);
+        peer_frame_write(older->conn, NULL, 0, NULL);
         peer_conn_flush(older->conn);
         /* The dialling member waits for twice as long. */
         peer_conn_deadline(older->conn, (in->peers->options.hello_ms + 1) / 2, PEER_SILENT_TEXT);
@@ -298,7 +298,7 @@ void peer_in_read(struct peer_in *in)
             continue; /* a sign of life */
         }
         if (in->channel == PEER_MESSAGES) {
-            p->ops->frame(p->data, from, body);
+            p->ops->frame(p->data, from, body, in->frames.whole);
         } else {
             verdict = p->ops->stream_frame(p->data, from, body);
         }

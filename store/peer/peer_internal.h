@@ -84,6 +84,7 @@ struct peers {
     uint64_t questions;          /* counts questions */
     char *own_urls, *new_urls;   /* owned, "" at first */
     struct peer_conn_count open; /* connections, timers and listeners, and 1 until peers_close */
+    struct peer_frame_memo memo; /* until peers_flush */
     bool closing;
     void (*closed)(void *data);
     void *closed_data;

@@ -68,7 +68,7 @@ static void on_frames(struct peer_link *l, struct bytes b)
 
     peer_frame_reader_add(&l->frames, b);
     while ((rc = peer_frame_reader_next(&l->frames, &body)) == PEER_FRAME_READY && body.len == 0) {
-        peer_frame_write(l->conn, NULL, 0);
+        peer_frame_write(l->conn, NULL, 0, NULL);
         peer_conn_flush(l->conn);
     }
     if (rc < 0 || (rc == PEER_FRAME_READY && l->channel != PEER_SNAPSHOT)) {

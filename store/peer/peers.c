@@ -31,6 +31,7 @@ static void peers_on_last_closed(uv_handle_t *h)
     p->closed(p->closed_data);
     free(p->own_urls);
     free(p->new_urls);
+    buf_unref(p->memo.part);
     free(p);
 }
 
@@ -301,11 +302,12 @@ void peers_send(struct peers *p, uint64_t to, struct buf *const *parts, size_t n
         peer->sent_failures++;
         return;
     }
-    peer_frame_write(peer->messages.conn, parts, n_parts);
+    peer_frame_write(peer->messages.conn, parts, n_parts, &p->memo);
 }
 
 void peers_flush(struct peers *p)
 {
+    p->memo.part = buf_unref(p->memo.part);
     list_for_each (it, &p->list) {
         struct peer *peer = list_entry(it, struct peer, link);
 
@@ -352,7 +354,7 @@ bool peers_stream_send(struct peers *p, uint64_t to, struct buf *frame_consume)
     struct peer_link *l = &peer->stream;
 
     decree_assert(l->state == LINK_UP);
-    peer_frame_write(l->conn, &frame_consume, 1);
+    peer_frame_write(l->conn, &frame_consume, 1, NULL);
     peer_conn_flush(l->conn);
     buf_unref(frame_consume);
     l->full = peer_conn_queued(l->conn) >= PEER_STREAM_WINDOW_BYTES;
@@ -373,7 +375,7 @@ void peers_stream_answer(struct peers *p, uint64_t from, struct buf *frame_consu
     struct peer_in *in = peer_in_find(p, from, PEER_SNAPSHOT);
 
     if (in != NULL) {
-        peer_frame_write(in->conn, &frame_consume, 1);
+        peer_frame_write(in->conn, &frame_consume, 1, NULL);
         peer_conn_flush(in->conn);
     }
     buf_unref(frame_consume);

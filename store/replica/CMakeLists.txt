@@ -1,7 +1,7 @@
 # One member without a loop: it runs in the simulator unchanged.
 decree_library(alarms SOURCES alarms.c wire.c LIBS decree_request)
 decree_library(replica
-    SOURCES access.c admission.c alarm_rules.c apply.c auto_compaction.c backup.c base.c call_queue.c calls.c
+    SOURCES access.c admission.c alarm_rules.c apply.c auth_list.c auto_compaction.c backup.c base.c call_queue.c calls.c
         client_hash.c compaction.c consistency_check.c disk_repair.c entry_codec.c figures.c force_new_cluster.c
         forwarded_calls.c forwarded_once.c founding.c frame_codec.c hand_over.c heartbeat_stats.c identity.c
         incarnations.c join.c large_read.c kept_values.c leadership.c lease_clock.c lease_list.c links.c

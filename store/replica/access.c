@@ -240,26 +240,43 @@ struct auth *store_auth(struct store *s)
     return s->auth;
 }
 
-/* Lists the names of n items of a size, each of which begins with its name. */
-static int list_names(
-    const void *items, size_t n, size_t size, struct arena *arena, struct auth_reply *ret)
+/* Takes a slice of n items of a size, each of which begins with its name. */
+static int list_names(const void *items, size_t n, size_t size, struct access_slice *slice,
+    struct arena *arena, struct auth_reply *ret)
 {
-    const char **names = arena_calloc(arena, n + 1, sizeof(*names));
+    size_t most = MIN(n - slice->from, slice->items), bytes = 0;
+    const char **names = arena_calloc(arena, most + 1, sizeof(*names));
 
-    decree_assert(size >= sizeof(char *) && (items != NULL || n == 0));
+    decree_assert(size >= sizeof(char *) && slice->from <= n);
     if (names == NULL) {
         return DECREE_ETOO_LARGE;
     }
-    for (size_t i = 0; i < n; i++) {
-        names[i] = *(char *const *)((const char *)items + i * size);
+    for (; ret->n_names < most && bytes < slice->bytes; ret->n_names++) {
+        names[ret->n_names] = *(char *const *)((const char *)items + slice->from++ * size);
+        bytes += strlen(names[ret->n_names]);
     }
     ret->names = names;
-    ret->n_names = n;
+    slice->all = n;
     return 0;
 }
 
-int access_answer(
-    struct store *s, const struct store_call *c, struct arena *arena, struct auth_reply *ret)
+static void list_permissions(
+    const struct auth_role *r, struct access_slice *slice, struct auth_reply *ret)
+{
+    size_t most = MIN(r->n_permissions - slice->from, slice->items), bytes = 0;
+
+    decree_assert(slice->from <= r->n_permissions);
+    ret->permissions = most != 0 ? r->permissions + slice->from : NULL;
+    for (; ret->n_permissions < most && bytes < slice->bytes; ret->n_permissions++) {
+        const struct auth_permission *p = &r->permissions[slice->from++];
+
+        bytes += p->key.len + p->range_end.len;
+    }
+    slice->all = r->n_permissions;
+}
+
+int access_answer(struct store *s, const struct store_call *c, struct access_slice *slice,
+    struct arena *arena, struct auth_reply *ret)
 {
     const struct auth_user *u;
     const struct auth_role *r;
@@ -270,26 +287,21 @@ int access_answer(
     switch (c->kind) {
     case STORE_USER_GET:
         u = auth_find_user(s->auth, c->auth.name);
-        if (u == NULL) {
-            return DECREE_EUSER_NOT_FOUND;
-        }
-        ret->names = (const char *const *)u->roles;
-        ret->n_names = u->n_roles;
-        return 0;
+        return u != NULL ? list_names(u->roles, u->n_roles, sizeof(*u->roles), slice, arena, ret)
+                         : DECREE_EUSER_NOT_FOUND;
     case STORE_ROLE_GET:
         r = auth_find_role(s->auth, c->auth.role);
         if (r == NULL) {
             return DECREE_EROLE_NOT_FOUND;
         }
-        ret->permissions = r->permissions;
-        ret->n_permissions = r->n_permissions;
+        list_permissions(r, slice, ret);
         return 0;
     case STORE_USER_LIST:
         u = auth_users(s->auth, &n);
-        return list_names(u, n, sizeof(*u), arena, ret);
+        return list_names(u, n, sizeof(*u), slice, arena, ret);
     case STORE_ROLE_LIST:
         r = auth_roles(s->auth, &n);
-        return list_names(r, n, sizeof(*r), arena, ret);
+        return list_names(r, n, sizeof(*r), slice, arena, ret);
     default:
         decree_assert(c->kind == STORE_AUTH_STATUS);
         return 0;

@@ -24,9 +24,16 @@ int access_check_entry(struct store *s, const struct entry *e);
 
 /* Applies an ENTRY_AUTH. Returns the code of the answer. */
 int access_apply(struct store *s, const struct entry *e);
-/* Answers STORE_AUTH_STATUS, STORE_USER_… and STORE_ROLE_…. */
-int access_answer(
-    struct store *s, const struct store_call *c, struct arena *arena, struct auth_reply *ret);
+/* Some items of a list of users, roles or permissions. */
+struct access_slice {
+    size_t from;         /* the first; set to the first of the next slice */
+    size_t items, bytes; /* limits; the last item may exceed the bytes */
+    size_t all;          /* set to the length of the list */
+};
+/* Answers STORE_AUTH_STATUS, or STORE_USER_… and STORE_ROLE_… with a slice of the list. Users and
+ * roles must not change between the slices. */
+int access_answer(struct store *s, const struct store_call *c, struct access_slice *slice,
+    struct arena *arena, struct auth_reply *ret);
 /* The hash of all users, roles and rights, for comparisons between members. 0 in a cluster that
  * never had any. */
 uint64_t access_hash(const struct store *s);

@@ -141,7 +141,7 @@ static int admit_write(struct store *s, struct store_call *c)
 {
     struct buf *payload = NULL;
     struct entry e;
-    int err;
+    int err, encoded;
 
     decree_assert(c->payload_ == NULL && c->reader_ == NULL);
     err = check_write(c);
@@ -153,9 +153,9 @@ static int admit_write(struct store *s, struct store_call *c)
     }
     call_ensure_id(s, c);
     entry_of_call(s, c, &e);
-    err = entry_encode(&e, &payload);
-    if (err < 0) {
-        return err;
+    encoded = entry_begin(&e, &payload);
+    if (encoded < 0) {
+        return encoded;
     }
     if (alarm_rules_stop(s, e.type)) {
         err = DECREE_ECORRUPT_CLUSTER;
@@ -171,7 +171,7 @@ static int admit_write(struct store *s, struct store_call *c)
         buf_unref(payload);
         return err;
     }
-    proposals_add(s, c, payload);
+    proposals_add(s, c, payload, encoded == ENTRY_NOT_FILLED ? &e : NULL);
     return 0;
 }
 

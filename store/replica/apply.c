@@ -12,6 +12,7 @@
 
 #include "access.h"
 #include "alarm_rules.h"
+#include "auth_list.h"
 #include "calls.h"
 #include "compaction.h"
 #include "consistency_check.h"
@@ -264,7 +265,7 @@ static _noreturn_ void stop_at(const struct store *s, const struct raft_entry *r
 static void decode(struct store *s, const struct raft_entry *re)
 {
     struct entry *e = &s->apply->entry;
-    int err = entry_decode(buf_bytes(re->payload), &s->apply->arena, e);
+    int err = entry_read(re, &s->apply->arena, e);
 
     decree_assert(s->apply->work == NULL); /* work under way needs the entry before it */
     if (err == ENTRY_UNKNOWN_TYPE) {
@@ -300,6 +301,10 @@ static bool apply_normal(struct store *s, const struct raft_entry *re)
         rc = work(s);
     } else {
         decode(s, re);
+        if (x->entry.type == ENTRY_AUTH && auth_list_is_open(s)) {
+            arena_reset(&x->arena);
+            return false;
+        }
         x->reply = (struct store_reply){0};
         rc = apply_decoded(s, &x->entry, re->id.term, &x->reply);
     }

@@ -18,6 +18,9 @@ static void describe_put(struct wire *w, struct put_request *r)
     describe_key(w, &r->key);
     wire_bytes(w, &r->value);
     wire_int(w, &r->lease);
+    if (w->reads) {
+        r->whole = w->whole;
+    }
     decree_assert(!w->reads || w->d.bad || r->key.len != 0);
 }
 
@@ -217,10 +220,10 @@ static void describe_entry(struct wire *w, void *object)
     describe_body(w, e);
 }
 
-int entry_encode(const struct entry *e, struct buf **ret)
+int entry_begin(const struct entry *e, struct buf **ret)
 {
     uint8_t small[1024]; /* to copy a small entry is quicker than to describe it again */
-    struct wire count = {.out = small, .room = sizeof(small)}, fill;
+    struct wire count = {.out = small, .room = sizeof(small)};
 
     decree_assert(e->type != 0 && e->type < ENTRY_TYPE_END);
     describe_entry(&count, (void *)(uintptr_t)e);
@@ -232,21 +235,51 @@ int entry_encode(const struct entry *e, struct buf **ret)
         return 0;
     }
     *ret = buf_new(count.n);
-    fill = (struct wire){.out = (*ret)->data, .room = count.n};
-    describe_entry(&fill, (void *)(uintptr_t)e);
-    decree_assert(fill.n == count.n);
+    if (count.n > NEW_MEMORY_SLICE_BYTES) {
+        return ENTRY_NOT_FILLED;
+    }
+    entry_fill(e, *ret);
     return 0;
 }
 
-int entry_decode(struct bytes b, struct arena *arena, struct entry *ret)
+void entry_fill(const struct entry *e, struct buf *payload)
 {
-    int err = wire_decode(describe_entry, b, arena, ret, sizeof(*ret));
+    struct wire fill = {.out = payload->data, .room = payload->len};
 
+    describe_entry(&fill, (void *)(uintptr_t)e);
+    decree_assert(fill.n == payload->len);
+}
+
+int entry_encode(const struct entry *e, struct buf **ret)
+{
+    int rc = entry_begin(e, ret);
+
+    decree_assert(rc < 0 || (*ret)->len > 0);
+    if (rc == ENTRY_NOT_FILLED) {
+        entry_fill(e, *ret);
+    }
+    return MIN(rc, 0);
+}
+
+static int decode(struct bytes b, struct buf *whole, struct arena *arena, struct entry *ret)
+{
+    struct wire w = {.reads = true, .d = dec_make(b), .arena = arena, .whole = whole};
+    int err;
+
+    memset(ret, 0, sizeof(*ret));
+    describe_entry(&w, ret);
+    err = dec_done(&w.d) ? 0 : DECREE_EBAD_REQUEST;
     decree_assert(err < 0 || (ret->type != 0 && ret->type < ENTRY_TYPE_END));
     if (b.len > REQUEST_BYTES_MAX) {
         return DECREE_EBAD_REQUEST; /* no snapshot with such a key could be loaded */
     }
     return b.len != 0 && b.data[0] >= ENTRY_TYPE_END ? ENTRY_UNKNOWN_TYPE : err;
+}
+
+int entry_decode(struct bytes b, struct arena *arena, struct entry *ret)
+{
+    decree_assert(b.data != NULL || b.len == 0);
+    return decode(b, NULL, arena, ret);
 }
 
 int entry_read(const struct raft_entry *e, struct arena *arena, struct entry *ret)
@@ -258,5 +291,5 @@ int entry_read(const struct raft_entry *e, struct arena *arena, struct entry *re
 
         return members_decode_conf(buf_bytes(e->payload), &conf, &members);
     }
-    return entry_decode(buf_bytes(e->payload), arena, ret);
+    return decode(buf_bytes(e->payload), e->payload, arena, ret);
 }

@@ -69,13 +69,22 @@ struct entry {
  * DECREE_ETOO_LARGE beyond REQUEST_BYTES_MAX, and DECREE_EBAD_REQUEST if a txn nests too deeply. */
 int entry_encode(const struct entry *e, struct buf **ret);
 
+enum { ENTRY_NOT_FILLED = 1 };
+
+/* The same, but returns ENTRY_NOT_FILLED and an uninitialised buffer for an entry of more than
+ * NEW_MEMORY_SLICE_BYTES. The caller then runs buf_touch in slices, and entry_fill with the same e.
+ */
+int entry_begin(const struct entry *e, struct buf **ret);
+void entry_fill(const struct entry *e, struct buf *payload);
+
 enum { ENTRY_UNKNOWN_TYPE = 1 };
 
 /* Reads untrusted bytes. Keys and values of ret point into b, arrays lie in arena. Returns 0,
  * ENTRY_UNKNOWN_TYPE, or DECREE_EBAD_REQUEST. */
 int entry_decode(struct bytes b, struct arena *arena, struct entry *ret);
 /* Can this version read an entry of the log? Fills *ret for a normal entry, which must not be
- * empty, and only checks a configuration. Returns the codes of entry_decode. */
+ * empty, and only checks a configuration. Puts get the payload as `whole`. Returns the codes of
+ * entry_decode. */
 int entry_read(const struct raft_entry *e, struct arena *arena, struct entry *ret);
 
 #endif

@@ -93,7 +93,7 @@ void msg_encode(const struct raft_msg *m, struct frame_parts *out)
 
 /* All heads of entries stand before the payloads. `heads` reads the heads, while d skips them and
  * reads the payloads. */
-static void decode_entries(struct dec *d, struct msg_decoded *ret)
+static void decode_entries(struct dec *d, struct buf *whole, struct msg_decoded *ret)
 {
     uint64_t n = dec_varint(d);
     struct dec heads;
@@ -117,6 +117,7 @@ static void decode_entries(struct dec *d, struct msg_decoded *ret)
     ret->msg.entries = ret->entries;
     for (uint64_t i = 0; i < n; i++) {
         struct raft_entry *e = &ret->entries[i];
+        struct bytes payload;
         uint8_t type;
         uint64_t len;
 
@@ -129,18 +130,20 @@ static void decode_entries(struct dec *d, struct msg_decoded *ret)
             return;
         }
         e->type = (enum raft_entry_type)type;
-        e->payload = buf_copy(dec_raw(d, (size_t)len));
+        payload = dec_raw(d, (size_t)len);
+        e->payload = buf_main_part(whole, payload);
+        e->payload = e->payload != NULL ? e->payload : buf_copy(payload);
         ret->msg.n_entries++;
     }
 }
 
-int msg_decode(struct bytes body, struct msg_decoded *ret)
+int msg_decode(struct bytes body, struct buf *whole, struct msg_decoded *ret)
 {
     struct wire w = {.reads = true, .d = dec_make(body)};
 
     *ret = (struct msg_decoded){0};
     describe_head(&w, &ret->msg);
-    decode_entries(&w.d, ret);
+    decode_entries(&w.d, whole, ret);
     decree_assert(ret->entries != NULL || ret->msg.n_entries == 0);
     return dec_done(&w.d) ? 0 : DECREE_EBAD_REQUEST;
 }

@@ -46,8 +46,9 @@ struct msg_decoded {
     struct raft_msg msg;
     struct raft_entry *entries; /* owned */
 };
-/* Returns 0 or DECREE_EBAD_REQUEST. Free *ret with msg_decoded_deinit in both cases. */
-int msg_decode(struct bytes body, struct msg_decoded *ret);
+/* whole: NULL, or a buffer that contains the body; a large payload then stays there. Returns 0 or
+ * DECREE_EBAD_REQUEST. Free *ret with msg_decoded_deinit in both cases. */
+int msg_decode(struct bytes body, struct buf *whole, struct msg_decoded *ret);
 void msg_decoded_deinit(struct msg_decoded *m);
 
 /* ---- forwarded calls ---- */

@@ -31,6 +31,7 @@
     X(read_txn)   /* may open the keyspace for all parts below */                                  \
     X(large_read) /* before reads: a new range has already had its first slice there */            \
     X(reads)                                                                                       \
+    X(auth_list)                                                                                   \
     X(lease_list)                                                                                  \
     X(forwarded_calls)                                                                             \
     /* Long work that reads the keyspace. */                                                       \

@@ -91,12 +91,12 @@ static void step(struct store *s, uint64_t from, const struct raft_msg *m)
     replica_mark(s);
 }
 
-void raft_frames_take(struct store *s, uint64_t from, struct bytes body)
+void raft_frames_take(struct store *s, uint64_t from, struct bytes body, struct buf *whole)
 {
     struct msg_decoded m;
 
     decree_assert(s->state == REPLICA_RUNNING && frame_kind(body) == FRAME_RAFT);
-    if (msg_decode(body, &m) < 0 || m.msg.from != from || m.msg.to != s->id) {
+    if (msg_decode(body, whole, &m) < 0 || m.msg.from != from || m.msg.to != s->id) {
         log_debug("message dropped: malformed or not this link's from=%016" PRIx64, from);
     } else if (entries_are_sane(s, &m.msg)) {
         step(s, from, &m.msg);

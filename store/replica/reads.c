@@ -3,14 +3,16 @@
  *     released --keys--> ready --some in each turn--> answered, or read in slices (large_read.c,
  *         |--members, alarms, status--> answered at once                            read_txn.c)
  *         |--the list of leases--> lease_list.c
+ *         |--users and roles--> auth_list.c
  *         |--slices of a caller's long work--> slices --one in each turn--> answered
- *         `--large txns, users, roles--> costly --one at a time--> the same
+ *         `--large txns--> costly --one at a time--> the same
  *
  * All other work waits while a txn is answered. So a txn that took many turns is followed by as
  * many turns without a large txn. They pass in microseconds if there is no other work. */
 #include "reads.h"
 
 #include "access.h"
+#include "auth_list.h"
 #include "call_queue.h"
 #include "large_read.h"
 #include "lease_clock.h"
@@ -76,11 +78,7 @@ static int answer(
     case STORE_DEFRAGMENT:
         return 0;
     case STORE_AUTH_STATUS:
-    case STORE_USER_GET:
-    case STORE_USER_LIST:
-    case STORE_ROLE_GET:
-    case STORE_ROLE_LIST:
-        return access_answer(s, c, arena, &ret->auth);
+        return access_answer(s, c, NULL, arena, &ret->auth);
     default:
         decree_assert(c->kind == STORE_STATUS);
         answer_status(s, &ret->status);
@@ -113,26 +111,21 @@ static void serve(struct store *s, struct store_call *c)
     }
 }
 
-/* A list of users, roles or permissions may have megabytes. */
-static bool is_costly(const struct store *s, const struct store_call *c)
-{
-    decree_assert(c->payload_ == NULL);
-    return c->kind == STORE_USER_GET || c->kind == STORE_USER_LIST || c->kind == STORE_ROLE_GET ||
-        c->kind == STORE_ROLE_LIST || (c->kind == STORE_TXN && txn_cost_is_high(s, &c->txn));
-}
-
 void reads_serve(struct store *s, struct store_call *c)
 {
     bool reads_keys = c->kind == STORE_RANGE || c->kind == STORE_TXN ||
         (c->kind == STORE_LEASE_TTL && c->lease_ttl.keys);
 
     decree_assert(!list_empty(&c->link_));
-    if (is_costly(s, c)) {
+    if (c->kind == STORE_TXN && txn_cost_is_high(s, &c->txn)) {
         call_queue_add(s, &s->reads->costly, c);
     } else if (c->is_slice) {
         call_queue_add(s, &s->reads->slices, c);
     } else if (c->kind == STORE_LEASE_LIST) {
         lease_list_add(s, c);
+    } else if (c->kind == STORE_USER_GET || c->kind == STORE_USER_LIST ||
+        c->kind == STORE_ROLE_GET || c->kind == STORE_ROLE_LIST) {
+        auth_list_add(s, c);
     } else if (reads_keys || s->closed) {
         call_move(s, c, &ready, &s->reads->ready);
     } else {
@@ -191,7 +184,7 @@ static void serve_costly(struct store *s)
         r->rest_turns--;
     } else if (!call_queue_is_empty(&r->costly)) {
         c = call_queue_next(&r->costly);
-        r->rest_turns = c->kind == STORE_TXN ? mvcc_txn_visits(s->mvcc, &c->txn) / WORK_STEPS : 0;
+        r->rest_turns = mvcc_txn_visits(s->mvcc, &c->txn) / WORK_STEPS;
         serve(s, c);
     }
 }

@@ -143,8 +143,9 @@ void replica_tick(struct store *s);
 /* Takes the results of the log's thread. */
 void replica_disk(struct store *s);
 
-/* Takes a frame from a member. The link has proved its identity; the body is untrusted. */
-void replica_frame(struct store *s, uint64_t from, struct bytes body);
+/* Takes a frame from a member. The link has proved its identity; the body is untrusted. whole:
+ * NULL, or a buffer that contains the body, of which the log may keep a reference. */
+void replica_frame(struct store *s, uint64_t from, struct bytes body, struct buf *whole);
 /* Frames to this member were dropped, or the link to it broke. */
 void replica_unreachable(struct store *s, uint64_t peer);
 /* The link from this member is gone. */

@@ -49,14 +49,15 @@ static void close_reader(struct store_snapshot *x)
 
 static void write_piece(struct store_snapshot *x)
 {
-    _cleanup_strbuf_ struct strbuf piece = {0};
     bool more;
 
     decree_assert(x->stage == EXPORT_PIECES && x->reader != NULL);
-    (void)strbuf_reserve(&piece, SNAP_PIECE_ROOM);
-    more = mvcc_snapshot_next(x->reader, SNAP_PIECE_BYTES, &piece);
-    if (piece.len != 0) {
-        snap_encode_piece(&x->encoder, strbuf_bytes(&piece));
+    if (x->encoder.piece_at == 0) {
+        snap_open_piece(&x->encoder);
+    }
+    more = mvcc_snapshot_next(x->reader, SNAP_PIECE_BYTES, &x->encoder.out);
+    if (!mvcc_snapshot_is_within_record(x->reader)) {
+        snap_close_piece(&x->encoder);
     }
     if (!more) {
         close_reader(x);
@@ -105,15 +106,23 @@ int store_snapshot_open(
     return 0;
 }
 
+static bool has_ready(const struct store_snapshot *x, size_t bytes)
+{
+    decree_assert(x->encoder.piece_at == 0 || x->taken == 0);
+    return x->encoder.piece_at == 0 && x->encoder.out.len - x->taken >= bytes;
+}
+
 static void fill(struct store_snapshot *x, size_t bytes)
 {
     decree_assert(x->taken <= x->encoder.out.len);
-    memmove(x->encoder.out.data, x->encoder.out.data + x->taken, x->encoder.out.len - x->taken);
-    x->encoder.out.len -= x->taken;
-    x->dropped += x->taken;
-    x->taken = 0;
-    for (size_t i = 0; i < bytes / SNAP_PIECE_BYTES + SNAP_SLICE_PIECES &&
-         x->encoder.out.len < bytes && x->stage == EXPORT_PIECES;
+    if (x->taken != 0) {
+        memmove(x->encoder.out.data, x->encoder.out.data + x->taken, x->encoder.out.len - x->taken);
+        x->encoder.out.len -= x->taken;
+        x->dropped += x->taken;
+        x->taken = 0;
+    }
+    for (size_t i = 0; i < bytes / SNAP_PIECE_BYTES + SNAP_SLICE_PIECES && !has_ready(x, bytes) &&
+         x->stage == EXPORT_PIECES;
          i++) {
         write_piece(x);
     }
@@ -124,13 +133,13 @@ bool store_snapshot_next(struct store_snapshot *x, size_t bytes, struct strbuf *
     size_t n;
 
     decree_assert(x->stage != EXPORT_ENDED);
-    if (x->encoder.out.len - x->taken < bytes) {
+    if (!has_ready(x, bytes)) {
         fill(x, bytes);
     }
-    n = MIN(bytes, x->encoder.out.len - x->taken);
-    if (n < bytes && x->stage == EXPORT_PIECES) {
+    if (!has_ready(x, bytes) && x->stage == EXPORT_PIECES) {
         return true;
     }
+    n = MIN(bytes, x->encoder.out.len - x->taken);
     strbuf_append(out, x->encoder.out.data + x->taken, n);
     if (EVP_DigestUpdate(x->sha, x->encoder.out.data + x->taken, n) != 1) {
         decree_fatal("libcrypto cannot compute a SHA-256");

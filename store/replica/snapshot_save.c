@@ -22,6 +22,7 @@ struct snapshot_save {
     enum save_state state;
     struct snap_writer *writer;
     struct mvcc_snapshot *reader;
+    struct strbuf piece; /* under way, or without memory */
     struct wal_snapshot_id id;
     uint64_t begun_ms, retry_ms;
     uint64_t applied_bytes; /* s->applied_bytes at the beginning of the last snapshot */
@@ -33,6 +34,7 @@ static void close_reader(struct store *s)
 
     decree_assert(x->reader != NULL);
     x->reader = mvcc_snapshot_close(x->reader);
+    strbuf_deinit(&x->piece);
     compaction_go_on(s);
 }
 
@@ -129,16 +131,20 @@ static void write_slice(struct store *s)
     decree_assert(x->writer != NULL && x->reader != NULL);
     for (int i = 0; i < SNAP_SLICE_PIECES; i++) {
         _cleanup_buf_ struct buf *done = NULL;
-        struct strbuf piece;
         bool more;
 
         if (snap_writer_queued(x->writer) >= SNAP_WINDOW_BYTES || BUGGIFY("save_slice_none")) {
             return; /* on_drain continues when there is room */
         }
-        piece = strbuf_begin_buf(SNAP_PIECE_ROOM);
+        if (x->piece.data == NULL) {
+            x->piece = strbuf_begin_buf(SNAP_PIECE_ROOM);
+        }
         more = mvcc_snapshot_next(
-            x->reader, BUGGIFY("save_piece_small") ? 1 : SNAP_PIECE_BYTES, &piece);
-        done = strbuf_take_buf(&piece);
+            x->reader, BUGGIFY("save_piece_small") ? 1 : SNAP_PIECE_BYTES, &x->piece);
+        if (mvcc_snapshot_is_within_record(x->reader)) {
+            continue;
+        }
+        done = strbuf_take_buf(&x->piece);
         snap_writer_write(x->writer, done);
         if (!more) {
             close_reader(s);

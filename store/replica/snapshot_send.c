@@ -23,6 +23,7 @@ struct snap_send {
     enum send_state state;
     bool full; /* the link's queue is full, until replica_stream_ready */
     struct mvcc_snapshot *reader;
+    struct strbuf piece; /* under way, or without memory */
     struct raft_entry_id id;
     uint64_t pieces, bytes, begun_ms, progress_ms;
     uint64_t applied_bytes; /* s->applied_bytes at the opening of the reader */
@@ -56,6 +57,7 @@ static void close_reader(struct store *s, struct snap_send *x)
     decree_assert((x->reader != NULL) == (x->state == SEND_SENDING));
     if (x->reader != NULL) {
         x->reader = mvcc_snapshot_close(x->reader);
+        strbuf_deinit(&x->piece);
         compaction_go_on(s);
     }
 }
@@ -145,17 +147,23 @@ static void send_slice(struct store *s, struct snap_send *x)
 {
     decree_assert(x->state == SEND_SENDING && x->reader != NULL);
     for (int i = 0; i < SNAP_SLICE_PIECES && !x->full; i++) {
-        _cleanup_strbuf_ struct strbuf piece = {0};
+        _cleanup_buf_ struct buf *frame = NULL;
         bool more;
 
-        (void)strbuf_reserve(&piece, SNAP_PIECE_ROOM);
-        strbuf_append_char(&piece, (char)FRAME_SNAP_PIECE);
+        if (x->piece.data == NULL) {
+            x->piece = strbuf_begin_buf(SNAP_PIECE_ROOM);
+            strbuf_append_char(&x->piece, (char)FRAME_SNAP_PIECE);
+        }
         more = mvcc_snapshot_next(
-            x->reader, BUGGIFY("send_piece_small") ? 1 : SNAP_PIECE_BYTES, &piece);
-        if (piece.len > 1) {
+            x->reader, BUGGIFY("send_piece_small") ? 1 : SNAP_PIECE_BYTES, &x->piece);
+        if (mvcc_snapshot_is_within_record(x->reader)) {
+            continue;
+        }
+        frame = strbuf_take_buf(&x->piece);
+        if (frame->len > 1) {
             x->pieces++;
-            x->bytes += piece.len - 1;
-            x->full = !s->env->stream_send(s->env->data, x->to, buf_copy(strbuf_bytes(&piece)));
+            x->bytes += frame->len - 1;
+            x->full = !s->env->stream_send(s->env->data, x->to, TAKE_PTR(frame));
         }
         if (!more) {
             close_reader(s, x);

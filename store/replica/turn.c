@@ -172,7 +172,7 @@ void replica_disk(struct store *s)
     decree_assert(s->snap_index <= s->applied); /* also with a new snapshot */
 }
 
-void replica_frame(struct store *s, uint64_t from, struct bytes body)
+void replica_frame(struct store *s, uint64_t from, struct bytes body, struct buf *whole)
 {
     decree_assert(body.data != NULL || body.len == 0);
     if (s->state != REPLICA_RUNNING) {
@@ -180,7 +180,7 @@ void replica_frame(struct store *s, uint64_t from, struct bytes body)
     }
     switch (frame_kind(body)) {
     case FRAME_RAFT:
-        raft_frames_take(s, from, body);
+        raft_frames_take(s, from, body, whole);
         break;
     case FRAME_CALL:
         forwarded_calls_on_call(s, from, body);

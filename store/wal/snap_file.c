@@ -42,13 +42,23 @@ uint32_t snap_frame_crc(uint32_t before, uint32_t length, struct bytes b)
     return crc32c(crc32c(before, n, sizeof(n)), b.data, b.len);
 }
 
+/* The frame's bytes are the last n of e->out, behind room for its head. */
+static void seal_frame(struct snap_encoder *e, uint32_t length, size_t n)
+{
+    uint8_t *body = e->out.data + e->out.len - n;
+
+    decree_assert(n <= SNAP_PIECE_BYTES_MAX && (length == n || length == SNAP_END_LENGTH));
+    e->chain = snap_frame_crc(e->chain, length, bytes_make(body, n));
+    put_u32(body - 8, length);
+    put_u32(body - 4, e->chain);
+}
+
 static void encode_frame(struct snap_encoder *e, uint32_t length, struct bytes b)
 {
-    decree_assert(b.len <= SNAP_PIECE_BYTES_MAX && (length == b.len || length == SNAP_END_LENGTH));
-    e->chain = snap_frame_crc(e->chain, length, b);
-    enc_u32(&e->out, length);
-    enc_u32(&e->out, e->chain);
+    decree_assert(e->piece_at == 0);
+    enc_u64(&e->out, 0);
     strbuf_append_bytes(&e->out, b);
+    seal_frame(e, length, b.len);
 }
 
 void snap_encode_begin(
@@ -60,12 +70,34 @@ void snap_encode_begin(
     encode_frame(e, (uint32_t)header.len, header);
 }
 
+void snap_open_piece(struct snap_encoder *e)
+{
+    decree_assert(e->piece_at == 0);
+    enc_u64(&e->out, 0);
+    e->piece_at = e->out.len;
+}
+
+void snap_close_piece(struct snap_encoder *e)
+{
+    size_t n = e->out.len - e->piece_at;
+
+    decree_assert(e->piece_at != 0);
+    e->piece_at = 0;
+    if (n == 0) { /* the reader takes an empty piece for damage */
+        e->out.len -= 8;
+        return;
+    }
+    e->pieces++;
+    e->piece_bytes += n;
+    seal_frame(e, (uint32_t)n, n);
+}
+
 void snap_encode_piece(struct snap_encoder *e, struct bytes piece)
 {
-    decree_assert(piece.len != 0); /* the reader takes an empty piece for damage */
-    e->pieces++;
-    e->piece_bytes += piece.len;
-    encode_frame(e, (uint32_t)piece.len, piece);
+    decree_assert(piece.len != 0);
+    snap_open_piece(e);
+    strbuf_append_bytes(&e->out, piece);
+    snap_close_piece(e);
 }
 
 void snap_encode_end(struct snap_encoder *e)

@@ -47,10 +47,15 @@ struct snap_encoder {
     struct strbuf out;
     uint32_t chain;
     uint64_t pieces, piece_bytes;
+    size_t piece_at; /* in `out`; 0: no piece is open */
 };
 void snap_encode_begin(
     struct snap_encoder *e, struct wal_snapshot_id id, uint64_t cluster, struct bytes header);
 void snap_encode_piece(struct snap_encoder *e, struct bytes piece);
+/* The same without a copy: the owner appends the piece to `out` between the two calls, and takes
+ * no bytes meanwhile. An empty piece is left out. */
+void snap_open_piece(struct snap_encoder *e);
+void snap_close_piece(struct snap_encoder *e);
 void snap_encode_end(struct snap_encoder *e);
 
 /* Lists the snapshots and sets rec->snapshot to the newest intact file. Reads from the newest to

@@ -28,7 +28,7 @@ static void try_message(struct bytes b)
 {
     struct msg_decoded m;
 
-    if (msg_decode(b, &m) == 0) {
+    if (msg_decode(b, NULL, &m) == 0) {
         struct frame_parts parts = {0};
         size_t bytes = 0;
 

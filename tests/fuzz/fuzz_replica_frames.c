@@ -188,7 +188,7 @@ static void frame(struct member *m, uint64_t from, const struct raft_msg *msg)
         strbuf_append_bytes(&body, buf_bytes(parts.list[i]));
     }
     frame_parts_deinit(&parts);
-    replica_frame(m->replica, from, strbuf_bytes(&body));
+    replica_frame(m->replica, from, strbuf_bytes(&body), NULL);
 }
 
 static void step_msg(struct member *m, struct dec *d)
@@ -228,12 +228,12 @@ static void step_raw(struct member *m, struct dec *d)
     uint64_t from = m->peers[dec_u8(d) & 1];
     struct bytes b = dec_bytes(d);
     struct msg_decoded decoded;
-    bool appends = msg_decode(b, &decoded) == 0 && decoded.msg.type == RAFT_MSG_APPEND &&
+    bool appends = msg_decode(b, NULL, &decoded) == 0 && decoded.msg.type == RAFT_MSG_APPEND &&
         decoded.msg.n_entries > 0;
 
     msg_decoded_deinit(&decoded);
     if (!appends) {
-        replica_frame(m->replica, from, b);
+        replica_frame(m->replica, from, b, NULL);
     }
 }
 

@@ -465,7 +465,7 @@ void check_frame(struct member *m, uint32_t to, struct bytes body)
     if (frame_kind(body) != FRAME_RAFT) {
         return;
     }
-    if (msg_decode(body, &d) < 0) {
+    if (msg_decode(body, NULL, &d) < 0) {
         world_fail(m->w, "frame: %s sends a message which cannot be decoded", m->name);
     }
     check_message(m, to, &d.msg);

@@ -139,7 +139,7 @@ static void perform(struct member *m, struct input *in)
         write_taken_requests(m);
         break;
     case EVENT_FRAME:
-        replica_frame(replica, in->from, in->body);
+        replica_frame(replica, in->from, in->body, NULL);
         break;
     case EVENT_UNREACHABLE:
         replica_unreachable(replica, in->from);

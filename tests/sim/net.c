@@ -118,7 +118,7 @@ static uint8_t message_type(struct bytes body)
     struct msg_decoded m;
     uint8_t type = 0;
 
-    if (frame_kind(body) == FRAME_RAFT && msg_decode(body, &m) == 0) {
+    if (frame_kind(body) == FRAME_RAFT && msg_decode(body, NULL, &m) == 0) {
         type = (uint8_t)m.msg.type;
         msg_decoded_deinit(&m);
     }

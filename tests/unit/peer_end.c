@@ -13,7 +13,7 @@ size_t ends_closing;
 
 /* ---- what the links tell ---- */
 
-static void on_frame(void *data, uint64_t from, struct bytes body)
+static void on_frame(void *data, uint64_t from, struct bytes body, struct buf *whole _unused_)
 {
     struct end *e = data;
 

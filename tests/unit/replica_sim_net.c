@@ -285,7 +285,7 @@ static void deliver(struct sim *s, const struct sim_event *e)
     switch (e->kind) {
     case SIM_FRAME:
         if (reaches(s, e->from, e->to)) {
-            replica_frame(to->replica, from->id, buf_bytes(e->body));
+            replica_frame(to->replica, from->id, buf_bytes(e->body), NULL);
             if (s->replay && !e->again) {
                 replay(s, e);
             }

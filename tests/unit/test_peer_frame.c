@@ -8,7 +8,7 @@ static void frame(struct strbuf *out, struct bytes body)
     struct buf *b = buf_copy(body);
     uint8_t head[PEER_FRAME_HEAD];
 
-    peer_frame_head(&b, 1, head);
+    peer_frame_head(&b, 1, NULL, head);
     strbuf_append(out, head, sizeof(head));
     strbuf_append_bytes(out, body);
     buf_unref(b);

@@ -267,7 +267,7 @@ TEST(replica, a_stopped_member_ignores_frames_and_refuses_calls)
     replica = s.members[0].replica;
     replica_stop(replica);
     sim_submit(&s, 0, &c);
-    replica_frame(replica, 5, BYTES_LITERAL("\x01"));
+    replica_frame(replica, 5, BYTES_LITERAL("\x01"), NULL);
     replica_unreachable(replica, 5);
     replica_link_lost(replica, 5);
     assert_int_equal(replica_stream_frame(replica, 5, BYTES_LITERAL("\x10")), REPLICA_STREAM_CUT);

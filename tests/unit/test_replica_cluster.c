@@ -244,7 +244,7 @@ TEST(cluster, frames_of_garbage_change_nothing)
         }
         len = x % sizeof(body);
         replica_frame(
-            s.members[leader].replica, s.members[(leader + 1) % 3].id, bytes_make(body, len));
+            s.members[leader].replica, s.members[(leader + 1) % 3].id, bytes_make(body, len), NULL);
         (void)replica_stream_frame(
             s.members[leader].replica, s.members[(leader + 1) % 3].id, bytes_make(body, len));
     }
@@ -275,7 +275,7 @@ static void append_bytes(struct sim *s, enum raft_entry_type type, struct bytes 
 
     msg_encode(&m, &parts);
     assert_int_equal(parts.n, 1);
-    replica_frame(s->members[0].replica, m.from, buf_bytes(parts.list[0]));
+    replica_frame(s->members[0].replica, m.from, buf_bytes(parts.list[0]), NULL);
     frame_parts_deinit(&parts);
 }
 

@@ -54,7 +54,7 @@ TEST(flow, a_full_leader_refuses_forwarded_writes_at_once)
 
         list_del(&e->link);
         if (e->kind == SIM_FRAME && e->from == other && e->to == leader) {
-            replica_frame(s.members[leader].replica, replica_id(replica), buf_bytes(e->body));
+            replica_frame(s.members[leader].replica, replica_id(replica), buf_bytes(e->body), NULL);
         }
         buf_unref(e->body);
         free(e);

@@ -258,7 +258,7 @@ static void assert_frame_does_nothing(struct sim *s, size_t i, struct bytes fram
 {
     uint64_t hash = replica_hash(s->members[i].replica);
 
-    replica_frame(s->members[i].replica, s->members[(i + 1) % 3].id, frame);
+    replica_frame(s->members[i].replica, s->members[(i + 1) % 3].id, frame, NULL);
     sim_settle(s);
     assert_int_equal(replica_hash(s->members[i].replica), hash);
 }

@@ -25,7 +25,7 @@ TEST(limits, calls_beyond_the_limit_are_refused)
     }
     /* A follower's question is refused likewise, and told so. */
     call = call_encode(&keepalive, store_header(s.members[leader].replica).raft_term, 1);
-    replica_frame(s.members[leader].replica, s.members[(leader + 1) % 3].id, buf_bytes(call));
+    replica_frame(s.members[leader].replica, s.members[(leader + 1) % 3].id, buf_bytes(call), NULL);
     for (size_t i = 0; i < CALLS + MORE; i++) {
         assert_int_equal(calls[i].done, i >= CALLS);
         assert_int_equal(calls[i].status, i >= CALLS ? DECREE_ETOO_MANY_REQUESTS : 0);

@@ -200,7 +200,7 @@ TEST(receive, a_snapshot_from_a_replaced_leader_is_refused)
     m.from = s.members[2].id;
     m.to = s.members[0].id;
     msg_encode(&m, &parts);
-    replica_frame(replica(&s), s.members[2].id, buf_bytes(parts.list[0]));
+    replica_frame(replica(&s), s.members[2].id, buf_bytes(parts.list[0]), NULL);
     frame_parts_deinit(&parts);
     run(&s);
     assert_int_equal(send_good_begin(&s, 1), REPLICA_STREAM_GO);
@@ -375,7 +375,7 @@ static void append_after(
     for (size_t i = 0; i < parts.n; i++) {
         strbuf_append_bytes(&body, buf_bytes(parts.list[i]));
     }
-    replica_frame(replica(s), m.from, strbuf_bytes(&body));
+    replica_frame(replica(s), m.from, strbuf_bytes(&body), NULL);
     frame_parts_deinit(&parts);
     for (size_t i = 0; i < n; i++) {
         buf_unref(entries[i].payload);

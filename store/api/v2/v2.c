@@ -109,14 +109,6 @@ void v2_set_headers(struct v2_request *r, int status)
     }
 }
 
-void v2_add_event(struct v2_request *r, const struct v2_event *e, uint64_t now_ms)
-{
-    v2_json_event(&r->ex->out, e, now_ms);
-    if (r->ex->out.bytes > CONN_BYTES_HIGH) { /* JSON makes some bytes six times as long */
-        (void)exchange_take_oversized(r->ex);
-    }
-}
-
 void v2_reply(struct v2_request *r, int status, struct bytes json)
 {
     struct exchange *ex = r->ex;

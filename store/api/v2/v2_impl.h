@@ -85,7 +85,6 @@ void v2_yield(struct v2_request *r, v2_step next);
 /* Counts the request's memory. False: it was too much, and the request has ended. */
 bool v2_count(struct v2_request *r);
 void v2_set_headers(struct v2_request *r, int status);
-void v2_add_event(struct v2_request *r, const struct v2_event *e, uint64_t now_ms); /* to ex->out */
 /* Each of the following ends the request. v2_reply sends ex->out and then the JSON. */
 void v2_reply(struct v2_request *r, int status, struct bytes json);
 void v2_error(struct v2_request *r, enum v2_error error, struct bytes cause);

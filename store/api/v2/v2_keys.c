@@ -85,7 +85,7 @@ static void answer_get(struct v2_request *r, const struct v2_look *look)
     } else if (node->kind == V2_DIR || v2_needs_lease(node, now_ms)) {
         v2_list(r, node);
     } else {
-        v2_add_event(r, &(struct v2_event){.action = V2_GET, .node = *node}, now_ms);
+        v2_json_event(&r->ex->out, &(struct v2_event){.action = V2_GET, .node = *node}, now_ms);
         v2_reply(r, 200, (struct bytes){0});
     }
 }

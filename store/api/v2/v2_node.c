@@ -135,7 +135,7 @@ struct v2_node v2_dir(struct bytes path, const struct kv *marker)
 
 /* ---- JSON ---- */
 
-enum { BLOCK_BYTES = 16, BLOCK_READ_BYTES = BLOCK_BYTES + 3 };
+enum { BLOCK_BYTES = 16 };
 typedef int8_t block __attribute__((vector_size(BLOCK_BYTES)));
 
 /* For a signed byte, or a vector of them. Bytes beyond ASCII are negative. The quote differs from
@@ -265,69 +265,15 @@ void v2_json_string(struct strbuf *out, struct bytes text)
     strbuf_append_char(out, '"');
 }
 
-static block block_at(const uint8_t *p)
-{
-    block b;
-
-    memcpy(&b, p, sizeof(b));
-    return b;
-}
-
-/* For bytes beyond ASCII. */
-static block are_within(block b, uint8_t low, uint8_t high)
-{
-    return (b >= (int8_t)low) & (b <= (int8_t)high);
-}
-
-/* Each byte beyond ASCII first counts as wrong, which makes it 5 longer. The first byte of a
- * character (RFC 3629, section 4) takes that back for all of its bytes. True is -1 here. */
-static block taken_back(const uint8_t p[static BLOCK_READ_BYTES])
-{
-    block a = block_at(p), b = block_at(p + 1), c = block_at(p + 2);
-    block has_two = are_within(b, 0x80, 0xbf), has_three = has_two & are_within(c, 0x80, 0xbf);
-    block is_two = has_two & are_within(a, 0xc2, 0xdf);
-    block is_three = has_three & are_within(a, 0xe0, 0xef) &
-        (a != (are_within(b, 0x80, 0x9f) & (int8_t)0xe0)) &
-        (a != (are_within(b, 0xa0, 0xbf) & (int8_t)0xed));
-    block is_four = has_three & are_within(block_at(p + 3), 0x80, 0xbf) &
-        are_within(a, 0xf0, 0xf4) & (a != (are_within(b, 0x80, 0x8f) & (int8_t)0xf0)) &
-        (a != (are_within(b, 0x90, 0xbf) & (int8_t)0xf4));
-    block ends_line = (a == (int8_t)0xe2) & (b == (int8_t)0x80) & are_within(c, 0xa8, 0xa9);
-
-    return (is_two & 10) + (is_three & 15) + (is_four & 20) - (ends_line & 3);
-}
-
-/* How much longer than in UTF-8 are the bytes of a block in JSON? */
-static int growth(const uint8_t p[static BLOCK_READ_BYTES])
-{
-    const uint64_t ones = 0x0101010101010101;
-    block a = block_at(p);
-    block has_letter = (a == '"') | (a == '\\') | (a == '\n') | (a == '\r') | (a == '\t');
-    block more = (IS_SPECIAL(a) & 5) - (has_letter & 4) + 15; /* none becomes negative */
-    uint64_t halves[2];
-
-    if (((get_u64(p) | get_u64(p + 8)) & 0x80 * ones) != 0) {
-        more -= taken_back(p);
-    }
-    memcpy(halves, &more, sizeof(halves));
-    /* The highest byte of the product is the sum of all bytes. */
-    return (int)(halves[0] * ones >> 56) + (int)(halves[1] * ones >> 56) - 15 * BLOCK_BYTES;
-}
-
 size_t v2_json_len(struct bytes text)
 {
-    int64_t len = (int64_t)text.len;
+    _cleanup_strbuf_ struct strbuf json = {0};
+    size_t n = plain_len(text);
 
-    for (size_t at = plain_len(text); at < text.len; at += BLOCK_BYTES) {
-        const uint8_t *p = text.data + at;
-        uint8_t last[BLOCK_READ_BYTES];
-
-        if (text.len - at < sizeof(last)) {
-            p = memcpy(memset(last, 'x', sizeof(last)), p, text.len - at);
-        }
-        len += growth(p);
+    if (n < text.len) {
+        append_escaped(&json, bytes_skip(text, n));
     }
-    return (size_t)len;
+    return n + json.len;
 }
 
 /* A piece ends in front of the first byte of a character, or behind its last. */
@@ -352,7 +298,7 @@ static void append_value(struct segq *before, struct strbuf *out, const struct v
     }
     value = n->shared != NULL ? buf_ref(n->shared) : buf_copy(n->value);
     strbuf_append_char(out, '"');
-    segq_append_in_text(before, out, value, code_escapes, v2_json_len(n->value));
+    segq_append_in_text(before, out, value, code_escapes, SEGQ_LEN_UNKNOWN);
     strbuf_append_char(out, '"');
 }
 

@@ -293,6 +293,20 @@ static void serve(struct v2_waits *all)
     list_splice_tail(&g->due, &g->fed);
 }
 
+/* Waits share the size of an event, so it must be known first. False: this turn went into that. */
+static bool is_measured(struct v2_waits *all)
+{
+    struct task *t = list_entry(all->queue.next, struct task, link);
+
+    if (t->json.n_estimates == 0) {
+        return true;
+    }
+    all->queue_bytes -= t->json.bytes;
+    (void)segq_measure(&t->json);
+    all->queue_bytes += t->json.bytes;
+    return false;
+}
+
 bool v2_turn(struct v2 *v2)
 {
     struct v2_waits *all = v2 != NULL ? v2->waits : NULL;
@@ -302,7 +316,8 @@ bool v2_turn(struct v2 *v2)
     }
     /* A step without an offer is cheap. */
     for (size_t n = 0, end = all->offers + TURN_OFFERS;
-         n < 4 * TURN_OFFERS && all->offers < end && !list_empty(&all->queue); n++) {
+         n < 4 * TURN_OFFERS && all->offers < end && !list_empty(&all->queue) && is_measured(all);
+         n++) {
         serve(all);
     }
     if (list_empty(&all->queue)) {

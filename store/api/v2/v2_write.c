@@ -298,7 +298,7 @@ static void on_written(struct v2_request *r, const struct store_reply *reply)
     if (e->prev.kind == V2_FILE && (r->on_key & AUTH_READ) == 0) {
         e->prev.kind = V2_ABSENT;
     }
-    v2_add_event(r, e, now_ms);
+    v2_json_event(&r->ex->out, e, now_ms);
     if (old_lease == 0) {
         finish(r, 0);
         return;

@@ -1,0 +1,101 @@
+/* Lists of users, of roles, or of a role's permissions. Each may have megabytes.
+ *
+ *     queued --one at a time--> listing --a slice in each turn--> answered
+ *
+ * The owners of the calls take turns. A list that fits into its first slice leaves without parts.
+ * An entry that changes users or roles waits for the open list, and comes before the next list. */
+#include "auth_list.h"
+
+#include "access.h"
+#include "call_queue.h"
+
+enum { LIST_SLICE_BYTES = 64 << 10 };
+
+struct auth_list {
+    struct call_queue queue;
+    struct list open; /* at most one call */
+    size_t listed;    /* items of the open call */
+};
+
+static const struct call_state listing;
+
+static void init(struct store *s)
+{
+    decree_assert(s->raft == NULL);
+    call_queue_init(&s->auth_list->queue);
+    list_init(&s->auth_list->open);
+}
+
+void auth_list_add(struct store *s, struct store_call *c)
+{
+    decree_assert(c->payload_ == NULL);
+    call_queue_add(s, &s->auth_list->queue, c);
+}
+
+bool auth_list_is_open(const struct store *s)
+{
+    decree_assert(s->raft != NULL);
+    return !list_empty(&s->auth_list->open);
+}
+
+static void next_slice(struct store *s, struct store_call *c)
+{
+    struct auth_list *x = s->auth_list;
+    struct access_slice slice = {.from = x->listed,
+        .items = c->part != NULL ? replica_work_steps() : SIZE_MAX,
+        .bytes = c->part != NULL ? LIST_SLICE_BYTES : SIZE_MAX};
+    struct store_reply reply = {0};
+    struct store_part part = {.auth = &reply.auth};
+    _cleanup_arena_ struct arena arena = {0};
+    int err = x->listed == 0 ? access_check_read(s, c) : 0;
+
+    decree_assert(c->state_ == &listing);
+    err = err < 0 ? err : access_answer(s, c, &slice, &arena, &reply.auth);
+    if (err < 0 || (x->listed == 0 && slice.from == slice.all)) {
+        call_answer(s, c, err, err < 0 ? NULL : &reply);
+        return;
+    }
+    part.n = slice.from - x->listed;
+    part.about = slice.all;
+    x->listed = slice.from;
+    if (c->part(c, &part) && slice.from == slice.all) {
+        reply.auth.n_names = reply.auth.n_permissions = 0;
+        reply.auth.in_parts = true;
+        call_answer(s, c, 0, &reply);
+    }
+}
+
+static bool turn(struct store *s)
+{
+    struct auth_list *x = s->auth_list;
+
+    decree_assert(list_count(&x->open) <= 1);
+    if (s->closed) {
+        return false;
+    }
+    if (list_empty(&x->open) && !call_queue_is_empty(&x->queue)) {
+        call_move(s, call_queue_next(&x->queue), &listing, &x->open);
+        x->listed = 0;
+    }
+    if (!list_empty(&x->open)) {
+        next_slice(s, call_first(&x->open));
+    }
+    return !list_empty(&x->open) || !call_queue_is_empty(&x->queue);
+}
+
+static void abort_list(struct store *s, int status)
+{
+    decree_assert(status < 0);
+    if (auth_list_is_open(s)) {
+        call_answer(s, call_first(&s->auth_list->open), status, NULL);
+    }
+}
+
+static void deinit(struct store *s)
+{
+    decree_assert(list_empty(&s->auth_list->open));
+    call_queue_deinit(&s->auth_list->queue);
+}
+
+const struct replica_part auth_list_part = {
+    REPLICA_STATE(auth_list), .init = init, .turn = turn, .abort = abort_list, .deinit = deinit};
