@@ -87,8 +87,9 @@
     X(CERT_REVOKED,                                                                                \
         "the certificate is revoked: get a new token (decree token create), and join again",       \
         UNAUTHENTICATED)                                                                           \
-    X(ALWAYS_SECURE, "authentication stays on in a cluster with its own CA", FAILED_PRECONDITION) \
-    X(KEY_TOO_LONG, "a key may have at most 131072 bytes: put long data into the value", INVALID_ARGUMENT)
+    X(ALWAYS_SECURE, "authentication stays on in a cluster with its own CA", FAILED_PRECONDITION)  \
+    X(KEY_TOO_LONG, "a key may have at most 131072 bytes: put long data into the value",           \
+        INVALID_ARGUMENT)
 
 /* Greater than any errno. */
 enum decree_error {

@@ -7,7 +7,7 @@ enum {
     REQUEST_BYTES_MAX = 1536 * 1024, /* of its entry in the log; etcd's default */
     /* Of a key that is put; etcd has no limit of its own. Each reply and event copies its keys. */
     KEY_BYTES_MAX = 128 * 1024,
-    TXN_OPS_MAX = 128,               /* in each list of a txn; nested txns share the rest */
+    TXN_OPS_MAX = 128, /* in each list of a txn; nested txns share the rest */
     TXN_DEPTH_MAX = 8, /* txns within each other; etcd has no limit, ours protects the stack */
     JSON_TEXT_BYTES_MAX = 128 * 1024, /* without long strings: jansson needs a millisecond */
     JSON_LONG_STRING = 64, /* from this length on, base64 counts only as a shorter reference */

@@ -69,6 +69,7 @@ decree_unit_test(api_large
 decree_unit_test(fleet_metrics LIBS decree_api decree_fake_store)
 decree_unit_test(api_reply_parts LIBS decree_api decree_fake_store)
 decree_unit_test(h1_head LIBS decree_api)
+decree_unit_test(h2_scan LIBS decree_api PkgConfig::NGHTTP2)
 decree_fuzzer(h1_head LIBS decree_api ${HTTP_PARSER})
 decree_unit_test(guesses LIBS decree_api_codec)
 decree_unit_test(token LIBS decree_api_codec)

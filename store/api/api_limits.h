@@ -103,6 +103,7 @@ enum {
     /* nghttp2 visits all streams of a connection at some frames, a microsecond for each at most. */
     H2_STREAMS_LOOP = 512, /* with more, a worker takes such frames */
     H2_STREAMS_PER_GLITCH = 1000,
+    H2_SWEEPS_READ_MAX = 3, /* such frames in a read, beyond H2_STREAMS_PER_GLITCH streams */
     HEADER_BYTES_MAX = 16 * 1024,
     HEADERS_MAX = 100,
 
@@ -148,8 +149,8 @@ enum {
      */
     WRITE_TURN_BYTES = 256 * 1024,
     WRITE_TURN_BYTES_TOTAL = 768 * 1024,
-    WRITES_TURN_US = 600, /* for all connections, whatever their bytes */
-    H2_FRAME_WEIGHT = 1024,    /* any frame takes as long as these bytes */
+    WRITES_TURN_US = 600,     /* for all connections, whatever their bytes */
+    H2_FRAME_WEIGHT = 1024,   /* any frame takes as long as these bytes */
     WRITE_WEIGHT = 10 * 1024, /* a short write to a socket takes as long as these bytes */
 
     /* ---- snapshots; an open snapshot keeps memory from being freed ---- */

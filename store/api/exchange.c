@@ -31,6 +31,7 @@ static void exchange_reset(struct exchange *ex)
     list_init(&ex->link);
     list_init(&ex->guarded);
     list_init(&ex->throttled);
+    list_init(&ex->measuring);
     list_init(&ex->backlog_link);
     list_init(&ex->rpc.queue_link);
     list_init(&ex->rpc.paused);
@@ -148,6 +149,7 @@ void exchange_free(struct exchange *ex)
     list_del(&ex->rpc.queue_link);
     list_del(&ex->guarded);
     list_del(&ex->throttled);
+    list_del(&ex->measuring);
     list_del(&ex->backlog_link);
     segq_clear(&ex->out);
     exchange_count(ex);

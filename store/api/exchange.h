@@ -136,6 +136,7 @@ struct exchange {
     size_t header_bytes;   /* size of the headers so far */
     size_t unconsumed;     /* body bytes without a window update */
     struct list throttled; /* in h2->throttled while the client may not send more */
+    struct list measuring; /* HTTP/2: in the list of streams that wait for segq_measure */
     size_t unwanted_bytes; /* body bytes after the response */
 
     /* request */

@@ -29,7 +29,9 @@ struct h2 {
     double glitches;         /* tokens in the bucket for useless frames */
     uint64_t glitches_ms;
     size_t n_streams;
-    bool is_over; /* a GOAWAY with an error is in the connection's output */
+    unsigned sweeps;       /* in the last read: on_sweep */
+    struct list measuring; /* exchange.measuring: the length of their output is not known yet */
+    bool is_over;          /* a GOAWAY with an error is in the connection's output */
     struct h2_scan scan;
     struct strbuf input; /* received, and not yet given to nghttp2 */
     struct loan *loan;   /* owned; NULL: the loop has the session */
@@ -99,8 +101,11 @@ static ssize_t on_data_source(nghttp2_session *session, int32_t stream_id, uint8
     if (n == 0 && !ex->done) {
         return NGHTTP2_ERR_DEFERRED;
     }
-    if (!exchange_can_pull(ex)) {
-        return NGHTTP2_ERR_PAUSE;
+    if (ex->out.n_estimates != 0) {
+        if (list_empty(&ex->measuring)) {
+            list_add_tail(&ex->conn->h2->measuring, &ex->measuring);
+        }
+        return NGHTTP2_ERR_DEFERRED;
     }
     *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
     if (ex->done && n == ex->out.bytes) {
@@ -346,6 +351,15 @@ static int on_reset(struct h2 *h, int32_t stream_id)
     return is_late ? 0 : take(h, 1.0 / H2_RESETS_PER_GLITCH);
 }
 
+/* nghttp2 visits all streams for a SETTINGS or GOAWAY frame. Clients send such frames rarely, and
+ * at least a round trip apart. */
+static int on_sweep(struct h2 *h)
+{
+    bool is_flood = h->n_streams > H2_STREAMS_PER_GLITCH && ++h->sweeps > H2_SWEEPS_READ_MAX;
+
+    return take(h, is_flood ? H2_GLITCHES_BURST + 1 : (double)h->n_streams / H2_STREAMS_PER_GLITCH);
+}
+
 static int count_frame(struct h2 *h, uint8_t type, int32_t stream_id)
 {
     switch (type) {
@@ -356,9 +370,7 @@ static int count_frame(struct h2 *h, uint8_t type, int32_t stream_id)
         return on_reset(h, stream_id);
     case NGHTTP2_SETTINGS:
     case NGHTTP2_GOAWAY:
-        return take(h, (double)h->n_streams / H2_STREAMS_PER_GLITCH) < 0
-            ? NGHTTP2_ERR_CALLBACK_FAILURE
-            : glitch(h);
+        return on_sweep(h) < 0 ? NGHTTP2_ERR_CALLBACK_FAILURE : glitch(h);
     default:
         return glitch(h);
     }
@@ -420,6 +432,8 @@ static int on_header(nghttp2_session *session _unused_, const nghttp2_frame *fra
             return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
         }
         exchange_target(ex, v);
+    } else if (bytes_eq(n, BYTES_LITERAL("content-length"))) {
+        ex->in_expected = strtoul((const char *)value, NULL, 10); /* nghttp2 adds a NUL */
     } else {
         exchange_header(ex, n, v);
     }
@@ -513,6 +527,7 @@ static int on_stream_close(
     struct h2 *h = user_data;
     struct exchange *ex = exchange_of(h, stream_id);
 
+    decree_assert(h->loan == NULL); /* no byte of a loan belongs to an older stream */
     if (ex != NULL) {
         (void)nghttp2_session_set_stream_user_data(session, stream_id, NULL);
         list_del(&ex->throttled);
@@ -606,7 +621,7 @@ void h2_global_init(struct api *api)
     nghttp2_option_set_no_auto_window_update(api->h2_option, 1);
     /* nghttp2's own checks refuse the ":authority: http://host:port" of etcdctl 3.4. They protect
      * proxies against requests with two meanings. That danger does not exist here: requests are not
-     * passed on, content-length is ignored, and on_header takes each pseudo-header only once. */
+     * passed on, content-length is a hint, and on_header takes each pseudo-header only once. */
     nghttp2_option_set_no_http_messaging(api->h2_option, 1);
     nghttp2_option_set_max_outbound_ack(api->h2_option, H2_OUTBOUND_ACKS_MAX);
     nghttp2_option_set_max_settings(api->h2_option, H2_SETTINGS_MAX);
@@ -635,6 +650,7 @@ struct h2 *h2_new(struct conn *c)
     h->api = c->api;
     h->scan = h2_scan_make();
     list_init(&h->throttled);
+    list_init(&h->measuring);
     h->glitches = H2_GLITCHES_BURST;
     h->glitches_ms = uv_now(c->api->loop);
     r = nghttp2_session_server_new3(&h->session, c->api->h2_callbacks, h, c->api->h2_option,
@@ -676,6 +692,7 @@ struct h2 *h2_free(struct h2 *h)
         return NULL;
     }
     list_del(&h->throttled); /* the exchanges live longer than the session */
+    list_del(&h->measuring);
     strbuf_wipe(&h->input);
     strbuf_deinit(&h->input);
     h->conn = NULL;
@@ -721,6 +738,8 @@ static void take_back(struct h2 *h, const struct loan *l)
 {
     if (l->new_stream != 0) {
         begin_exchange(h, l->new_stream);
+    } else if (h2_scan_type(&h->scan) == NGHTTP2_HEADERS) {
+        (void)glitch(h); /* sets h->flooded */
     }
     for (size_t i = 0; i < l->n_calls; i++) {
         l->calls[i].call(exchange_of(h, l->calls[i].stream_id)); /* no stream ends in a loan */
@@ -761,7 +780,7 @@ static int lend(struct h2 *h, uint8_t byte)
     return 0;
 }
 
-int h2_feed(struct h2 *h, struct bytes b)
+static int feed(struct h2 *h, struct bytes b)
 {
     int rc = 0;
 
@@ -780,6 +799,12 @@ int h2_feed(struct h2 *h, struct bytes b)
     return rc;
 }
 
+int h2_feed(struct h2 *h, struct bytes b)
+{
+    h->sweeps = 0;
+    return feed(h, b);
+}
+
 bool h2_wants_input(const struct h2 *h)
 {
     return h->loan == NULL && h->input.len == 0;
@@ -793,7 +818,7 @@ void h2_serve(struct h2 *h)
         return;
     }
     strbuf_init(&h->input);
-    if (h2_feed(h, strbuf_bytes(&input)) < 0) {
+    if (feed(h, strbuf_bytes(&input)) < 0) {
         conn_finish(h->conn);
     }
     strbuf_wipe(&input); /* it may have a password */
@@ -801,6 +826,16 @@ void h2_serve(struct h2 *h)
 }
 
 /* ---- output ---- */
+
+/* One slice for the first stream. The streams take turns. */
+static void measure(struct h2 *h)
+{
+    struct exchange *ex = list_entry(h->measuring.next, struct exchange, measuring);
+
+    list_del(&ex->measuring);
+    (void)exchange_can_pull(ex);
+    wake(ex);
+}
 
 int h2_pull(struct h2 *h)
 {
@@ -822,6 +857,9 @@ int h2_pull(struct h2 *h)
             break;
         }
         segq_append(&h->conn->out, data, (size_t)n);
+    }
+    if (!list_empty(&h->measuring)) {
+        measure(h);
     }
     if (h->conn->state == CONN_H2 && nghttp2_session_want_read(h->session) == 0 &&
         nghttp2_session_want_write(h->session) == 0) {

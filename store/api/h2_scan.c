@@ -5,6 +5,7 @@
 #include <nghttp2/nghttp2.h>
 
 #include "api_limits.h"
+#include "codec.h"
 
 enum { FIRST_ROOM = 4096 / 4 * 3 /* smaller tables grow quickly enough */, PRIORITY_BYTES = 5 };
 
@@ -19,11 +20,14 @@ struct h2_scan h2_scan_make(void)
 static size_t costly_len(struct h2_scan *s, size_t n_streams)
 {
     uint8_t type = h2_scan_type(s), flags = s->head[4];
+    uint32_t stream_id = __builtin_bswap32(get_u32(s->head + 5)) & INT32_MAX;
+    bool opens = type == NGHTTP2_HEADERS && stream_id > s->last_stream_id;
 
     while (s->table_room < n_streams) {
         s->table_room *= 2;
     }
-    if (type == NGHTTP2_HEADERS && n_streams == s->table_room) {
+    s->last_stream_id = opens ? stream_id : s->last_stream_id;
+    if (opens && n_streams == s->table_room) {
         return H2_HEAD_BYTES + ((flags & NGHTTP2_FLAG_PADDED) != 0 ? 1u : 0) +
             ((flags & NGHTTP2_FLAG_PRIORITY) != 0 ? (size_t)PRIORITY_BYTES : 0);
     }

@@ -16,6 +16,7 @@ struct h2_scan {
     size_t at, len;              /* bytes of the frame, with its head: seen, and all */
     size_t costly_len;           /* the frame's costly byte is the last of so many; 0: none */
     size_t table_room;           /* streams for which nghttp2's table has room */
+    uint32_t last_stream_id;
 };
 
 /* For the first byte of a connection. */

@@ -80,7 +80,7 @@ struct auth_role {
     struct auth_permission *permissions; /* ascending by key and range_end */
     size_t n_permissions;
     size_t permissions_bytes_; /* in the saved state */
-    bool is_in_rights_; /* the rights_ of a user may point into the permissions */
+    bool is_in_rights_;        /* the rights_ of a user may point into the permissions */
 };
 
 /* All users and roles, ascending by name. Valid until the next change. */

@@ -196,7 +196,7 @@ static void load_role(struct dec *d, struct auth *a)
             .range_end = auth_bytes_copy(p.range_end)};
     }
     decree_assert(d->bad || r.n_permissions == n);
-    for (size_t i = 0; i < r.n_permissions; i++) {
+    for (size_t i = 0; i < r.n_permissions && !d->bad; i++) {
         r.permissions_bytes_ += auth_permission_bytes(&r.permissions[i]);
     }
     LIST_ADD(a->roles, a->n_roles) = r;

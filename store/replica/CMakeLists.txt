@@ -21,7 +21,7 @@ target_include_directories(decree_replica_sim PUBLIC ${CMAKE_SOURCE_DIR}/tests/u
 target_compile_options(decree_replica_sim PRIVATE ${warnings})
 target_link_libraries(decree_replica_sim PUBLIC decree_replica decree_wal_mem PkgConfig::CMOCKA)
 decree_unit_test(replica LIBS decree_replica_sim)
-foreach(part access alarm backup cluster disk_repair flow full heartbeat_stats history identity join
+foreach(part access alarm auth_list backup cluster disk_repair flow full heartbeat_stats history identity join
         large_read lease_clock lease_list limits log_cut log_memory long_work member member_change member_random
         member_rules snapshot_receive snapshot_send startup watches)
     decree_unit_test(replica_${part} LIBS decree_replica_sim)

@@ -301,7 +301,7 @@ static bool apply_normal(struct store *s, const struct raft_entry *re)
         rc = work(s);
     } else {
         decode(s, re);
-        if (x->entry.type == ENTRY_AUTH && auth_list_is_open(s)) {
+        if (x->entry.type == ENTRY_AUTH && auth_list_holds_back(s)) {
             arena_reset(&x->arena);
             return false;
         }

@@ -3,7 +3,8 @@
  *     queued --one at a time--> listing --a slice in each turn--> answered
  *
  * The owners of the calls take turns. A list that fits into its first slice leaves without parts.
- * An entry that changes users or roles waits for the open list, and comes before the next list. */
+ * An entry that changes users or roles waits for the open list. The next list then waits for all
+ * entries that were committed meanwhile. */
 #include "auth_list.h"
 
 #include "access.h"
@@ -13,8 +14,9 @@ enum { LIST_SLICE_BYTES = 64 << 10 };
 
 struct auth_list {
     struct call_queue queue;
-    struct list open; /* at most one call */
-    size_t listed;    /* items of the open call */
+    struct list open;   /* at most one call */
+    size_t listed;      /* items of the open call */
+    uint64_t held_back; /* entries up to this index have waited for a list */
 };
 
 static const struct call_state listing;
@@ -32,10 +34,13 @@ void auth_list_add(struct store *s, struct store_call *c)
     call_queue_add(s, &s->auth_list->queue, c);
 }
 
-bool auth_list_is_open(const struct store *s)
+bool auth_list_holds_back(struct store *s)
 {
-    decree_assert(s->raft != NULL);
-    return !list_empty(&s->auth_list->open);
+    struct auth_list *x = s->auth_list;
+
+    decree_assert(s->applied < s->commit);
+    x->held_back = list_empty(&x->open) ? x->held_back : s->commit;
+    return !list_empty(&x->open);
 }
 
 static void next_slice(struct store *s, struct store_call *c)
@@ -73,7 +78,7 @@ static bool turn(struct store *s)
     if (s->closed) {
         return false;
     }
-    if (list_empty(&x->open) && !call_queue_is_empty(&x->queue)) {
+    if (list_empty(&x->open) && s->applied >= x->held_back && !call_queue_is_empty(&x->queue)) {
         call_move(s, call_queue_next(&x->queue), &listing, &x->open);
         x->listed = 0;
     }
@@ -86,7 +91,7 @@ static bool turn(struct store *s)
 static void abort_list(struct store *s, int status)
 {
     decree_assert(status < 0);
-    if (auth_list_is_open(s)) {
+    if (!list_empty(&s->auth_list->open)) {
         call_answer(s, call_first(&s->auth_list->open), status, NULL);
     }
 }

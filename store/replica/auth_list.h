@@ -5,7 +5,8 @@
 #include "replica_impl.h"
 
 void auth_list_add(struct store *s, struct store_call *c);
-/* A long list is under way, for some turns: users and roles must not change now. */
-bool auth_list_is_open(const struct store *s);
+/* Ask before a change of users or roles is applied. True: a long list is under way, for some turns.
+ */
+bool auth_list_holds_back(struct store *s);
 
 #endif

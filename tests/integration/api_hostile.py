@@ -625,6 +625,57 @@ class Hostile(unittest.TestCase):
         self.assertIn(c.goaway_code(), (11, "reset"))
         c.close()
 
+    def watch_streams(self, c, first, n):
+        """Opens n streams with a watch each. Returns their numbers."""
+        streams = range(first, first + 2 * n, 2)
+        c.send(b"".join(request(s, b"/etcdserverpb.Watch/Watch", frame(field(1, field(1, b"k"))), False)
+                        for s in streams))
+        return streams
+
+    def test_events_are_complete_while_a_worker_has_the_session(self):
+        """A worker takes each SETTINGS, and the 3,073rd stream."""
+        c = H2(self.port, 30)
+        c.send(h2(WINDOW_UPDATE, 0, 0, struct.pack(">I", 1 << 30)))
+        bodies = dict.fromkeys(self.watch_streams(c, 1, 3100), b"")
+        until(30, "all watches", lambda: self.has_watchers(len(bodies)))
+        for i in range(8):
+            c.send(request(7001 + 2 * i, b"/etcdserverpb.KV/Put", frame(field(1, b"k") + field(2, b"<v%d>" % i))))
+            left, acks = len(bodies), 0
+            while left > 0:
+                if acks == 0 and left % 300 == 100:
+                    c.send(h2(SETTINGS, 0, 0, struct.pack(">HI", 4, 70_000 + left)))
+                    acks = 1
+                kind, _, stream, payload = c.frame()
+                acks = 0 if kind == SETTINGS else acks
+                if kind == DATA and stream in bodies:
+                    bodies[stream] += payload
+                    left -= b"<v%d>" % i in payload
+        self.assertEqual({len(re.findall(rb"<v\d>", body)) for body in bodies.values()}, {8})
+        c.send(h2(DATA, 0, 0, b"on no stream"))
+        self.assertEqual(c.goaway_code(), 1)
+        c.close()
+
+    def test_connections_end_while_a_worker_has_the_session(self):
+        for i in range(20):
+            c = H2(self.port, 30)
+            self.watch_streams(c, 1, 600)
+            c.send(h2(PING, 0, 0, bytes(8)))
+            c.until(PING)
+            c.send(h2(SETTINGS, 0, 0, struct.pack(">HI", 4, 70_000)) + h2(PING, 0, 0, bytes(8)))
+            if i % 2:
+                api_server.post(self.port, "/v3/kv/put", {"key": b64("k")})
+            c.close()
+        until(30, "no watches", lambda: self.has_watchers(0))
+
+    def test_trailers_end_a_stream_when_the_table_of_streams_is_full(self):
+        c = H2(self.port, 30)
+        self.watch_streams(c, 1, 3071)
+        c.send(request(7001, b"/etcdserverpb.KV/Put", b"\0\x7f\0\0\0", end=False))
+        c.until(HEADERS, 7001)
+        c.send(h2(HEADERS, END_HEADERS | END_STREAM, 7001) + h2(PING, 0, 0, bytes(8)))
+        self.assertIsNotNone(c.until(PING))
+        c.close()
+
     def has_watchers(self, n):
         return self.server.metrics()["etcd_debugging_mvcc_watcher_total"] == n
 

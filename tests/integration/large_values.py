@@ -3,14 +3,18 @@ their request or their key."""
 
 import http.client
 import json
+import os
+import random
 import socket
 import struct
 import unittest
 
 from api_grpc import field, frame
 from api_hostile import DATA, END_HEADERS, END_STREAM, H2, HEADERS, RST, SETTINGS, WINDOW_UPDATE
-from api_hostile import grpc_headers, h2, request
+from api_hostile import grpc_headers, h2, header, request
 from cluster import Cluster, Refused, b64, until
+from peer_tls import lab
+from snapshot_restore import decree, restore
 from v2_client import V2
 
 PUT, TXN, RANGE = (b"/etcdserverpb.KV/" + name for name in (b"Put", b"Txn", b"Range"))
@@ -155,6 +159,80 @@ class LargeValues(unittest.TestCase):
         self.assertTrue(v2.key("GET", "/d/a")["node"]["value"] == second)
         v2.key("PUT", "/d/b", value="small")
         self.assertTrue([n["value"] for n in v2.key("GET", "/d")["node"]["nodes"]] == [second, "small"])
+
+    def test_other_streams_go_on_while_v2_measures_a_reply(self):
+        self.client.put("/a", "\1" * 1_500_000)
+        c = self.connect(window=1 << 30)
+        c.send(h2(WINDOW_UPDATE, 0, 0, struct.pack(">I", 1 << 30)) +
+               h2(HEADERS, END_HEADERS | END_STREAM, 1, header(b":method", b"GET") +
+                  header(b":scheme", b"http") + header(b":path", b"/v2/keys/a")))
+        c.until(HEADERS, 1)
+        c.send(request(3, RANGE, frame(field(1, b"none"))))
+        bodies, ended = {1: [], 3: []}, []
+        while len(ended) < 2:
+            kind, flags, stream, payload = c.frame()
+            if kind == DATA:
+                bodies[stream].append(payload)
+            if kind in (DATA, HEADERS) and flags & END_STREAM:
+                ended.append(stream)
+        self.assertEqual(ended, [3, 1])
+        self.assertTrue(json.loads(b"".join(bodies[1]))["node"]["value"] == "\1" * 1_500_000)
+
+    def test_a_key_has_a_limit(self):
+        self.client.put("k" * 131072, "v")
+        put = {"key": b64("k" * 131073)}
+        for path, body in ("put", put), ("txn", {"failure": [{"request_put": put}]}):
+            with self.assertRaisesRegex(Refused, "a key may have at most 131072 bytes"):
+                self.client.call("/v3/kv/" + path, body)
+
+    def test_long_lists_of_users_and_permissions(self):
+        names = [f"{i:03}" + "n" * 1000 for i in range(150)]
+        self.client.call("/v3/auth/role/add", {"name": "r"})
+        for name in reversed(names):
+            self.client.call("/v3/auth/user/add", {"name": name, "options": {"no_password": True}})
+            self.client.call("/v3/auth/role/grant", {"name": "r", "perm": {"key": b64(name)}})
+        self.assertEqual(self.client.call("/v3/auth/user/list", {})["users"], names)
+        self.assertEqual(self.client.call("/v3/auth/role/get", {"role": "r"})["perm"],
+                         [{"key": b64(name)} for name in names])
+        c = self.connect(window=1 << 20)
+        c.send(h2(WINDOW_UPDATE, 0, 0, struct.pack(">I", 1 << 20)) +
+               request(1, b"/etcdserverpb.Auth/UserList", frame(b"")))
+        body = body_of(c, 1)
+        self.assertEqual(int.from_bytes(body[1:5], "big"), len(body) - 5)
+        self.assertTrue(body.endswith(b"".join(field(2, name.encode()) for name in names)))
+
+
+class BetweenMembers(unittest.TestCase):
+    def test_large_values_reach_members_by_log_and_snapshot_and_come_back_from_a_backup(self):
+        sizes = 1_500_000, 900_000, 600_000, 300_000, 131_000, 65_536, 5
+        values = {f"{n:07}": random.Random(n).randbytes(n) for n in sizes}
+
+        def check(member):
+            kvs = until(20, "an answer", lambda: member.ask("/v3/kv/range", {"key": b64("0"), "range_end": b64("2")}))["kvs"]
+            self.assertTrue({kv["key"]: kv["value"] for kv in kvs} == {b64(k): b64(v) for k, v in values.items()})
+
+        def put(client, *keys):
+            client.call("/v3/kv/txn", {"success": [
+                {"request_put": {"key": b64(key), "value": b64(values[key])}} for key in keys]})
+
+        with lab(3, ["--snapshot-count=20", "--snapshot-catchup-entries=5"]) as (cluster, _), Cluster(1) as restored:
+            leader = cluster.start()
+            follower, late = (m for m in cluster.members if m is not leader)
+            late.stop()
+            with follower.client() as client:
+                client.put("1500000", values["1500000"])
+                put(client, "0900000", "0600000")
+                put(client, "0300000", "0131000", "0065536", "0000005")
+                until(20, "a snapshot is written", lambda: client.put("x", "v") and
+                      leader.log().count("snapshot written") > 1)
+            late.start()
+            for member in cluster.members:
+                check(member)
+            self.assertIn("snapshot", late.log())
+            path = os.path.join(cluster.folder, "backup")
+            decree("snapshot", "save", path, member=late)
+            restore(path, restored)
+            check(restored.start())
 
 
 if __name__ == "__main__":

@@ -244,7 +244,7 @@ class Extremes(OneMember):
         self.assertIn("kvs", self.v3.range("kept"))
 
     def test_a_forged_due_key_stops_no_expiry(self):
-        self.v3.put("_decree/v2/due/" + "0" * 20 + "/" + "x" * 1000000, "")
+        self.v3.put("_decree/v2/due/" + "0" * 20 + "/" + "x" * 131_000, "")
         self.v2.key("PUT", "/d", dir=True, ttl=0)
         until(30, "the directory expires", lambda: self.v2.code("GET", "/d") == 100)
 

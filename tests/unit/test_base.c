@@ -27,6 +27,35 @@ TEST(crc32c, matches_the_check_value_and_continues)
     assert_int_equal(crc32c(crc32c(0, "12345", 5), "6789", 4), whole);
 }
 
+TEST(crc32c, combines_pieces)
+{
+    enum { BYTES = 70000 };
+    static uint8_t b[BYTES];
+
+    for (size_t i = 0; i < BYTES; i++) {
+        b[i] = (uint8_t)(i * i >> 3);
+    }
+    for (size_t n = 0; n <= BYTES; n += n / 8 + 1) {
+        assert_int_equal(crc32c_combine(crc32c(0, b, BYTES - n), crc32c(0, b + BYTES - n, n), n),
+            crc32c(0, b, BYTES));
+    }
+}
+
+TEST(buf, parts_keep_their_whole_and_waste_little)
+{
+    struct buf *whole = buf_copy(BYTES_LITERAL("0123456789")), *part, *inner;
+
+    assert_null(buf_main_part(whole, bytes_skip(buf_bytes(whole), 2)));
+    part = buf_main_part(whole, bytes_skip(buf_bytes(whole), 1));
+    assert_ptr_equal(part->data, whole->data + 1);
+    assert_null(buf_main_part(part, bytes_skip(buf_bytes(part), 1))); /* the whole counts */
+    inner = buf_part(part, bytes_skip(buf_bytes(part), 6));
+    buf_unref(whole);
+    buf_unref(part);
+    assert_true(bytes_is(buf_bytes(inner), "789"));
+    buf_unref(inner);
+}
+
 TEST(bytes, a_prefix_comes_before_longer_bytes)
 {
     assert_true(bytes_cmp(BYTES_LITERAL("a"), BYTES_LITERAL("ab")) < 0);
@@ -291,7 +320,8 @@ TEST(backoff, doubles_up_to_the_maximum_and_varies_at_random)
     assert_in_range(most, 5000, 6000);
 }
 
-TEST_MAIN(UNIT(crc32c, matches_the_check_value_and_continues),
+TEST_MAIN(UNIT(crc32c, combines_pieces), UNIT(buf, parts_keep_their_whole_and_waste_little),
+    UNIT(crc32c, matches_the_check_value_and_continues),
     UNIT(bytes, a_prefix_comes_before_longer_bytes), UNIT(codec, round_trip_and_short_input_is_bad),
     UNIT(codec, varint_longer_than_64_bits_is_bad), UNIT(hmap, finds_removes_iterates_and_empties),
     UNIT(list, splice_keeps_order), UNIT(arena, recycles_only_small_memory),

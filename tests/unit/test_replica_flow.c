@@ -48,7 +48,7 @@ TEST(flow, a_full_leader_refuses_forwarded_writes_at_once)
     /* Deliver the follower's message alone: an answer to the leader's entries would make room for
      * it. */
     sim_submit(&s, other, &c);
-    (void)replica_turn(replica);
+    while (replica_turn(replica)) {}
     while (!list_empty(&s.events)) {
         struct sim_event *e = list_entry(s.events.next, struct sim_event, link);
 

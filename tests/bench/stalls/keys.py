@@ -2,9 +2,11 @@
 
 import json
 
-from meter import Grpc, field
+from meter import Grpc, drain, field
 
-from cluster import b64, rss_mb, until  # pylint: disable=wrong-import-order
+# pylint: disable=wrong-import-order
+from cluster import b64, rss_mb, until
+from v2_client import V2
 
 ALL = field(1, b"d/") + field(2, b"d0")
 BY_VALUE, BY_MOD = field(5, 1) + field(6, 4), field(5, 2) + field(6, 3)
@@ -222,10 +224,36 @@ def case_permissions(meter):
 
 
 def case_long_key(meter):
-    """Small requests that touch a key of 1.4 MB, and return nothing of it."""
-    key, nothing = b"d/" + b"k" * 1_400_000, ALL + BY_MOD + field(10, 2**40)
+    key, nothing = b"d/".ljust(131072, b"k"), ALL + BY_MOD + field(10, 2**40)
     with meter.cluster() as cluster:
         c = Grpc(cluster.members[0])
-        c.call("KV/Put", field(1, key))
-        with meter.step("a txn with 400 sorted ranges over a key of 1.4 MB"):
+        with meter.step("a put of a key of 128 KiB with a value of 500 KB"):
+            c.call("KV/Put", field(1, key) + field(2, bytes(500_000)))
+        with meter.step("a txn with 400 sorted ranges over a key of 128 KiB"):
             c.call("KV/Txn", field(2, field(4, field(2, field(1, nothing)) * 20)) * 20)
+        with meter.step("a txn that puts values of 1.1 MB and 400 KB"):
+            c.call("KV/Txn", b"".join(field(2, field(2, field(1, b"%d" % n) + field(2, bytes(n))))
+                                      for n in (1_100_000, 400_000)))
+
+
+def case_other_large_fields(meter):
+    """A megabyte in fields that are usually short."""
+    long = b"x" * 1_400_000
+    with meter.cluster(1, "--enable-v2") as cluster:
+        c = Grpc(cluster.members[0])
+        c.call("KV/Put", field(1, b"k") + field(2, long))
+        c.call("Lease/LeaseGrant", field(1, 600) + field(2, 7))
+        with meter.step("a compare with 1.4 MB"):
+            c.call("KV/Txn", field(1, field(2, 3) + field(3, b"k") + field(7, long)))
+        with meter.step("a range and a delete up to a key of 1.4 MB"):
+            for method in "KV/Range", "KV/DeleteRange":
+                c.start(method, field(1, b"l") + field(2, long))
+            drain([c])
+        with meter.step("a watch up to a key of 1.4 MB"):
+            c.start("Watch/Watch", field(1, field(1, b"l") + field(2, long)), end=False)
+            drain([c])
+        with meter.step("a campaign with a value of 1.4 MB"):
+            c.call("/v3electionpb.Election/Campaign", field(1, b"e") + field(2, 7) + field(3, long))
+        with meter.step("two PUTs of 1.4 MB through v2"):
+            for _ in range(2):
+                assert V2(cluster.members[0]).key("PUT", "/a", value=long.decode())["node"]["value"]
