@@ -140,7 +140,8 @@ static void begin(struct exchange *ex)
 {
     static const struct lock_callbacks callbacks = {
         .done = on_done, .waits = count_as_waiting, .leader = send_reply, .has_room = has_room};
-    struct lock_request request = {.verb = ex->rpc.method->lock, .owner = ex->conn};
+    struct lock_request request = {
+        .verb = ex->rpc.method->lock, .value_memory = &ex->arena, .owner = ex->conn};
     struct requester by;
     int err = login_identify(ex, &by);
     struct lock_call *c;

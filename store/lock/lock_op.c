@@ -59,7 +59,9 @@ struct lock_op {
     size_t leaving_bytes;
 
     char *user; /* owned */
-    struct strbuf prefix, prefix_end, key, value;
+    struct strbuf prefix, prefix_end, key;
+    struct bytes value;
+    struct arena value_memory;
     int64_t lease;
     int64_t created;         /* create revision of key */
     struct store_header put; /* of the put in JOINING; revision 0: none yet */
@@ -109,8 +111,7 @@ static struct txn_op put_key(const struct lock_op *op)
 {
     decree_assert(op->state == JOINING || op->verb == LOCK_PROCLAIM);
     return (struct txn_op){.kind = OP_PUT,
-        .put = {
-            .key = strbuf_bytes(&op->key), .value = strbuf_bytes(&op->value), .lease = op->lease}};
+        .put = {.key = strbuf_bytes(&op->key), .value = op->value, .lease = op->lease}};
 }
 
 static struct txn_op delete_key(const struct lock_op *op)
@@ -278,7 +279,7 @@ static void op_free(struct lock_op *op)
     strbuf_deinit(&op->prefix);
     strbuf_deinit(&op->prefix_end);
     strbuf_deinit(&op->key);
-    strbuf_deinit(&op->value);
+    arena_deinit(&op->value_memory);
     strbuf_deinit(&op->found_key);
     buf_unref(op->found_value);
     free(op->user);
@@ -289,7 +290,7 @@ static void op_free(struct lock_op *op)
 struct lock_op *lock_op_cancel(struct lock_op *op)
 {
     struct locks *l = op->locks;
-    size_t bytes = sizeof(*op) + key_bytes(op) + op->value.cap;
+    size_t bytes = sizeof(*op) + key_bytes(op) + op->value_memory.used;
     bool is_joining = op->state == JOINING && op->engagement == CALL;
 
     decree_assert(op->cb != NULL);
@@ -394,7 +395,8 @@ static void step(struct lock_op *op, const struct store_reply *reply)
     case JOINING:
         op->put = reply->header;
         op->created = reply->put.has_prev ? reply->put.prev.create_revision : op->put.revision;
-        strbuf_deinit(&op->value);
+        arena_deinit(&op->value_memory);
+        op->value = (struct bytes){0};
         ask(op, op->cb != NULL ? CHECKING : LEAVING);
         break;
     case CHECKING:
@@ -531,7 +533,12 @@ struct lock_op *lock_op_start(
     strbuf_append_bytes(&op->prefix_end, r->name);
     strbuf_append_char(&op->prefix_end, '/' + 1);
     strbuf_append_bytes(&op->key, r->key);
-    strbuf_append_bytes(&op->value, r->value);
+    if (r->value_memory != NULL && r->value.len >= SHARED_VALUE_BYTES) {
+        arena_take_over(&op->value_memory, r->value_memory);
+        op->value = r->value;
+    } else if (r->value.len != 0) {
+        op->value = arena_copy(&op->value_memory, r->value);
+    }
     if (r->verb == LOCK_LEADER || r->verb == LOCK_OBSERVE) {
         ask(op, READING);
     } else if (r->lease == 0 && (is_waiter(op) || r->verb == LOCK_PROCLAIM)) {

@@ -28,6 +28,9 @@ enum lock_outcome {
 struct lock_request {
     enum lock_verb verb;
     struct bytes name, key, value;
+    /* NULL, or holds the value. Instead of copying a large value, the operation takes all
+     * allocations of this arena. They stay valid until the store's next turn. */
+    struct arena *value_memory;
     int64_t lease;     /* 0: a new lease of 60 seconds, without keepalives */
     int64_t revision;  /* the create revision of key */
     const char *user;  /* each step needs this user's rights; NULL: no login */

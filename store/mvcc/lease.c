@@ -196,7 +196,7 @@ int work_revoke(struct mvcc_work *w)
         struct bytes key = lease_keys_from(&x->lease->keys, (struct bytes){0});
 
         write_delete_key(&w->write, key, x->expired ? MVCC_ACTION_EXPIRE : MVCC_ACTION_REVOKE);
-        work_spend(w, REVOKE_KEY_STEPS + key.len / WORK_STEP_BYTES);
+        work_spend(w, REVOKE_KEY_STEPS + key.len / WORK_COPY_BYTES);
     }
     lease_remove(&w->m->leases, x->lease);
     return 0;

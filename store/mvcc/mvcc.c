@@ -21,7 +21,7 @@ struct mvcc *mvcc_new(void)
 static size_t weight_of(const struct version *v)
 {
     decree_assert(v->mod > 1);
-    return 1 + MIN(version_bytes(v) / 1024, (size_t)15);
+    return 1 + MIN(version_bytes(v) / 512, (size_t)63);
 }
 
 /* Frees a version or a lease, and returns its weight. 0: none was left. */

@@ -16,7 +16,7 @@
 enum {
     /* Limits of one part of a reply. */
     WORK_PART_KEYS = 1000,
-    WORK_PART_BYTES = 256 << 10,
+    WORK_PART_BYTES = 128 << 10,
     WORK_STEP_BYTES = 512,
     WORK_COPY_BYTES = 128, /* a copy goes to new memory, whose first use is slow */
 };

@@ -213,7 +213,7 @@ int work_delete(struct mvcc_work *w, const struct delete_request *r, struct dele
         }
         d->last = found[n - 1];
         d->left -= n;
-        work_spend(w, n + bytes / WORK_STEP_BYTES);
+        work_spend(w, n + bytes / WORK_COPY_BYTES);
     }
     d->begun = false;
     return 0;

@@ -15,8 +15,8 @@
 #include "compaction.h"
 
 enum {
-    SLICE_BYTES = 256 << 10, /* less than a millisecond to find and to encode */
-    SLOW_OWNER_PARTS = 8,    /* a slow owner gets this part of a slice */
+    SLICE_BYTES = 128 << 10, /* less than a millisecond to find and to encode */
+    SLOW_OWNER_PARTS = 16,   /* a slow owner gets this part of a slice */
     FEW_KEYS = 5000,         /* of a lease: listed in half a millisecond */
     OLD_KEYS_MAX = 100000,
     /* More open ranges would not finish sooner, and each may hold 8 MiB of pointers to sort a
@@ -118,7 +118,7 @@ static bool answer_few_keys(struct store *s, struct store_call *c)
         bytes += reply.lease.keys[i].len;
     }
     replica_count_read(s, reply.lease.n_keys, bytes);
-    if (bytes > (is_old ? 4 : 1) * (size_t)SLICE_BYTES && reply.lease.n_keys > 1) {
+    if (bytes > (is_old ? 8 : 1) * (size_t)SLICE_BYTES && reply.lease.n_keys > 1) {
         return false;
     }
     call_answer(s, c, 0, &reply);

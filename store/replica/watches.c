@@ -1,10 +1,11 @@
 /* Watchers get their events at the end of a turn, after the replies, a slice in each turn. */
 #include "watches.h"
 
-enum { SLICE_STEPS = 1000 };
+enum { SLICE_STEPS = 400 /* and a step for each new put, so that watchers keep up with writers */ };
 
 struct watches {
     bool due;
+    uint64_t puts; /* of the keyspace, at the last slice */
 };
 
 void watches_deliver(struct store *s)
@@ -54,9 +55,12 @@ static bool turn(struct store *s)
 
     decree_assert(mvcc_watch_slow_count(s->mvcc) <= mvcc_watch_count(s->mvcc));
     if (x->due && !s->closed) {
+        uint64_t puts = mvcc_counts(s->mvcc).puts;
+        size_t steps = SLICE_STEPS + (size_t)MIN(puts - x->puts, (uint64_t)WORK_STEPS);
+
+        x->puts = puts;
         x->due = false;
-        x->due =
-            mvcc_watch_deliver(s->mvcc, BUGGIFY("watch_slice_short") ? 1 : SLICE_STEPS) || x->due;
+        x->due = mvcc_watch_deliver(s->mvcc, BUGGIFY("watch_slice_short") ? 1 : steps) || x->due;
     }
     return x->due && !s->closed;
 }

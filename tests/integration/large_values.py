@@ -215,7 +215,7 @@ class BetweenMembers(unittest.TestCase):
             client.call("/v3/kv/txn", {"success": [
                 {"request_put": {"key": b64(key), "value": b64(values[key])}} for key in keys]})
 
-        with lab(3, ["--snapshot-count=20", "--snapshot-catchup-entries=5"]) as (cluster, _), Cluster(1) as restored:
+        with lab(3) as (cluster, _), Cluster(1) as restored:
             leader = cluster.start()
             follower, late = (m for m in cluster.members if m is not leader)
             late.stop()
@@ -223,12 +223,12 @@ class BetweenMembers(unittest.TestCase):
                 client.put("1500000", values["1500000"])
                 put(client, "0900000", "0600000")
                 put(client, "0300000", "0131000", "0065536", "0000005")
-                until(20, "a snapshot is written", lambda: client.put("x", "v") and
-                      leader.log().count("snapshot written") > 1)
+                for _ in range(24):  # more than the leader keeps in memory
+                    client.put("x", values["1500000"])
             late.start()
             for member in cluster.members:
                 check(member)
-            self.assertIn("snapshot", late.log())
+            self.assertIn("snapshot installed", late.log())
             path = os.path.join(cluster.folder, "backup")
             decree("snapshot", "save", path, member=late)
             restore(path, restored)

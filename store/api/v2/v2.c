@@ -109,6 +109,15 @@ void v2_set_headers(struct v2_request *r, int status)
     }
 }
 
+struct bytes v2_keep_value(struct v2_request *r, const struct v2_node *n)
+{
+    if (n->shared == NULL) {
+        return arena_copy(&r->attempt, n->value);
+    }
+    segq_append_value(&r->values, n->shared, NULL, n->value.len);
+    return n->value;
+}
+
 void v2_reply(struct v2_request *r, int status, struct bytes json)
 {
     struct exchange *ex = r->ex;

@@ -85,6 +85,8 @@ void v2_yield(struct v2_request *r, v2_step next);
 /* Counts the request's memory. False: it was too much, and the request has ended. */
 bool v2_count(struct v2_request *r);
 void v2_set_headers(struct v2_request *r, int status);
+/* Returns the node's value, valid until the attempt ends. A shared value is not copied. */
+struct bytes v2_keep_value(struct v2_request *r, const struct v2_node *n);
 /* Each of the following ends the request. v2_reply sends ex->out and then the JSON. */
 void v2_reply(struct v2_request *r, int status, struct bytes json);
 void v2_error(struct v2_request *r, enum v2_error error, struct bytes cause);

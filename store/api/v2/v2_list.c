@@ -45,11 +45,7 @@ static void entry_init(
     struct entry *e, struct entry *parent, const struct v2_node *node, struct v2_request *r)
 {
     *e = (struct entry){.node = *node, .parent = parent, .cursor = &e->children};
-    if (node->shared != NULL) {
-        segq_append_value(&r->values, node->shared, NULL, node->value.len);
-    } else {
-        e->node.value = arena_copy(&r->attempt, node->value);
-    }
+    e->node.value = v2_keep_value(r, node);
     list_init(&e->children);
 }
 

@@ -189,7 +189,7 @@ static void add_parents(struct write *w, const struct v2_look *look)
     }
 }
 
-static void add_node(struct write *w, const struct v2_request *r, const struct v2_node *old)
+static void add_node(struct write *w, struct v2_request *r, const struct v2_node *old)
 {
     const struct v2_form *f = &r->form;
     struct v2_node *n = &w->event.node;
@@ -197,7 +197,7 @@ static void add_node(struct write *w, const struct v2_request *r, const struct v
         .action = r->action, .is_silent = f->refresh && r->action != V2_CREATE};
     struct bytes file_key = v2_key(w->arena, V2_FILES, n->path, "");
 
-    n->value = f->refresh ? arena_copy(w->arena, old->value) : f->value;
+    n->value = f->refresh ? v2_keep_value(r, old) : f->value;
     n->created = marker.created = r->action == V2_SET ? 0 : old->created;
     n->end_ms = marker.end_ms = f->has_ttl ? clock_wall_ms() + f->ttl_s * 1000 : 0;
     if (n->kind == V2_DIR) {
@@ -266,6 +266,19 @@ static void look_again(struct v2_request *r)
     v2_begin(r);
 }
 
+/* The reply refers to a large value in the keyspace, which has just got it. */
+static void share_written(struct v2_request *r, struct v2_node *n)
+{
+    const struct kv *kv;
+
+    if (n->kind == V2_FILE && n->value.len >= SHARED_VALUE_BYTES &&
+        store_peek(r->ex->api->store, n->path, &r->attempt, &kv) && kv != NULL &&
+        kv->mod_revision == n->modified) {
+        n->value = kv->value;
+        n->shared = kv->shared;
+    }
+}
+
 static void on_written(struct v2_request *r, const struct store_reply *reply)
 {
     struct write *w = r->work;
@@ -298,6 +311,7 @@ static void on_written(struct v2_request *r, const struct store_reply *reply)
     if (e->prev.kind == V2_FILE && (r->on_key & AUTH_READ) == 0) {
         e->prev.kind = V2_ABSENT;
     }
+    share_written(r, &e->node);
     v2_json_event(&r->ex->out, e, now_ms);
     if (old_lease == 0) {
         finish(r, 0);

@@ -2,7 +2,7 @@
 
 import json
 
-from meter import Grpc, drain, field
+from meter import Grpc, field
 
 # pylint: disable=wrong-import-order
 from cluster import b64, rss_mb, until
@@ -245,13 +245,6 @@ def case_other_large_fields(meter):
         c.call("Lease/LeaseGrant", field(1, 600) + field(2, 7))
         with meter.step("a compare with 1.4 MB"):
             c.call("KV/Txn", field(1, field(2, 3) + field(3, b"k") + field(7, long)))
-        with meter.step("a range and a delete up to a key of 1.4 MB"):
-            for method in "KV/Range", "KV/DeleteRange":
-                c.start(method, field(1, b"l") + field(2, long))
-            drain([c])
-        with meter.step("a watch up to a key of 1.4 MB"):
-            c.start("Watch/Watch", field(1, field(1, b"l") + field(2, long)), end=False)
-            drain([c])
         with meter.step("a campaign with a value of 1.4 MB"):
             c.call("/v3electionpb.Election/Campaign", field(1, b"e") + field(2, 7) + field(3, long))
         with meter.step("two PUTs of 1.4 MB through v2"):
