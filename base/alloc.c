@@ -1,6 +1,7 @@
 /* Wrappers of malloc and its relatives that stop the process instead of returning NULL. */
 #include "alloc.h"
 
+#include <malloc.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -27,12 +28,32 @@ void *xrealloc(void *p, size_t size)
     return checked(realloc(p, size), size);
 }
 
+/* In the heap, realloc copies an array that grows: milliseconds for a table of 100,000 leases. In a
+ * mapping of its own it only moves pages. glibc maps a block that is larger than any threshold and
+ * than the heap's free memory, and the block stays a mapping when it shrinks. */
+static void *move_to_mapping(void *p, size_t old_size, size_t size)
+{
+    enum { ALWAYS_MAPPED_BYTES = 64 << 20 };
+    void *mapped = malloc(MAX(size, (size_t)ALWAYS_MAPPED_BYTES));
+
+    if (mapped == NULL) {
+        return xrealloc(p, size); /* a limit of the address space */
+    }
+    mapped = memcpy(xrealloc(mapped, size), p, old_size);
+    free(p);
+    return mapped;
+}
+
 void *xreallocarray(void *p, size_t n, size_t size)
 {
+    enum { LARGE_ARRAY_BYTES = 512 << 10 };
     size_t total;
 
     if (__builtin_mul_overflow(n, size, &total)) {
         decree_fatal("out of memory: %zu elements of %zu bytes wanted", n, size);
+    }
+    if (total >= LARGE_ARRAY_BYTES && p != NULL && malloc_usable_size(p) < LARGE_ARRAY_BYTES) {
+        return move_to_mapping(p, malloc_usable_size(p), total);
     }
     return xrealloc(p, total);
 }

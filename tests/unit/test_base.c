@@ -56,6 +56,20 @@ TEST(buf, parts_keep_their_whole_and_waste_little)
     buf_unref(inner);
 }
 
+TEST(alloc, an_array_keeps_its_elements_while_it_grows_large)
+{
+    _cleanup_free_ size_t *list = NULL;
+    size_t n = 0;
+
+    for (size_t i = 0; i < 300000; i++) {
+        LIST_ADD(list, n) = i;
+    }
+    while (n > 0 && list[n - 1] == n - 1) {
+        n--;
+    }
+    assert_int_equal(n, 0);
+}
+
 TEST(bytes, a_prefix_comes_before_longer_bytes)
 {
     assert_true(bytes_cmp(BYTES_LITERAL("a"), BYTES_LITERAL("ab")) < 0);
@@ -320,7 +334,8 @@ TEST(backoff, doubles_up_to_the_maximum_and_varies_at_random)
     assert_in_range(most, 5000, 6000);
 }
 
-TEST_MAIN(UNIT(crc32c, combines_pieces), UNIT(buf, parts_keep_their_whole_and_waste_little),
+TEST_MAIN(UNIT(alloc, an_array_keeps_its_elements_while_it_grows_large),
+    UNIT(crc32c, combines_pieces), UNIT(buf, parts_keep_their_whole_and_waste_little),
     UNIT(crc32c, matches_the_check_value_and_continues),
     UNIT(bytes, a_prefix_comes_before_longer_bytes), UNIT(codec, round_trip_and_short_input_is_bad),
     UNIT(codec, varint_longer_than_64_bits_is_bad), UNIT(hmap, finds_removes_iterates_and_empties),

@@ -14,7 +14,7 @@
 #include "v2_impl.h"
 
 enum {
-    SLICE_STEPS = 2000,
+    SLICE_STEPS = 800,
     SLICE_BYTES = 128 * 1024,
     SLICED_MS = 1000,
     /* Each user repeats its roles, so a list could be far larger than AUTH_BYTES_MAX. */
