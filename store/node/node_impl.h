@@ -43,7 +43,8 @@ struct node {
         slept_ns; /* when node_turn ran last, and how long the loop had slept until then */
     uv_timer_t tick;
     uv_timer_t limit; /* LEAVING: ends the wait for another leader */
-    uv_async_t disk;
+    uv_poll_t disk;   /* of disk_fd */
+    int disk_fd;      /* an eventfd, which the log's threads write */
     uv_timer_t trim_delay;
     uv_work_t trim;          /* under way while `data` is set; it counts in `handles` then */
     char *data_dir, *name;   /* owned */

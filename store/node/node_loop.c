@@ -1,7 +1,13 @@
 /* The replica on a libuv loop. Callbacks of sockets, timers and the log's thread give it requests,
  * messages, ticks and finished writes, and each of them makes a turn due. The loop's owner calls
- * node_turn before the loop sleeps. The log's thread wakes the loop through an async handle. */
+ * node_turn before the loop sleeps. The log's thread wakes the loop through an eventfd.
+ *
+ * A uv_async_t would be slower. If the woken loop takes the waker's processor, libuv 1.44 spins and
+ * calls sched_yield until uv_async_send has returned. On a busy machine that takes milliseconds. */
 #include "heap_trim.h"
+
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 #include "node_impl.h"
 
@@ -43,10 +49,12 @@ bool node_turn_is_due(const struct node *n)
     return n->due && n->peers != NULL;
 }
 
-static void on_disk(uv_async_t *async)
+static void on_disk(uv_poll_t *poll, int status _unused_, int events _unused_)
 {
-    struct node *n = async->data;
+    struct node *n = poll->data;
+    eventfd_t count;
 
+    (void)eventfd_read(n->disk_fd, &count);
     if (n->state == NODE_RUNNING || n->state == NODE_LEAVING) {
         replica_disk(n->replica);
     }
@@ -56,7 +64,7 @@ void node_wake_disk(void *data)
 {
     struct node *n = data;
 
-    (void)uv_async_send(&n->disk);
+    (void)eventfd_write(n->disk_fd, 1);
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -105,7 +113,9 @@ void node_loop_init(struct node *n)
     (void)uv_timer_init(n->loop, &n->tick);
     (void)uv_timer_init(n->loop, &n->limit);
     (void)uv_timer_init(n->loop, &n->trim_delay);
-    if (uv_async_init(n->loop, &n->disk, on_disk) < 0) {
+    n->disk_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    if (n->disk_fd < 0 || uv_poll_init(n->loop, &n->disk, n->disk_fd) < 0 ||
+        uv_poll_start(&n->disk, UV_READABLE, on_disk) < 0) {
         decree_fatal("no descriptor is left for waking the loop");
     }
     n->tick.data = n->limit.data = n->trim_delay.data = n->disk.data = n;
@@ -118,7 +128,7 @@ void node_loop_start(struct node *n, unsigned tick_ms)
     n->turn_ns = uv_hrtime();
     n->slept_ns = uv_metrics_idle_time(n->loop);
     (void)uv_timer_start(&n->tick, on_tick, tick_ms, tick_ms);
-    (void)uv_async_send(&n->disk); /* reports writes which finished while the replica was opened */
+    node_wake_disk(n); /* reports writes which finished while the replica was opened */
 }
 
 static void on_handle_closed(uv_handle_t *h)
@@ -132,4 +142,5 @@ void node_loop_close(struct node *n)
     uv_close((uv_handle_t *)&n->limit, on_handle_closed);
     uv_close((uv_handle_t *)&n->trim_delay, on_handle_closed);
     uv_close((uv_handle_t *)&n->disk, on_handle_closed);
+    close(n->disk_fd); /* the log's threads have ended */
 }

@@ -36,7 +36,7 @@ struct wal_options {
     const char *dir;      /* created with mode 0700 if it is missing */
     size_t segment_bytes; /* 0 = 64 MiB, at least 16 KiB. The first segments are smaller. */
     /* Called in the log's thread when wal_poll has callbacks to run. May only wake the loop
-     * (uv_async_send). NULL = no threads: wal_poll does all the work (tests, simulator). */
+     * (write to an eventfd). NULL = no threads: wal_poll does all the work (tests, simulator). */
     void (*wake)(void *data);
     void *wake_data;
     struct wal_disk *disk; /* borrowed until wal_close; NULL = the real disk */
