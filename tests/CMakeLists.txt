@@ -132,13 +132,14 @@ set_tests_properties(integration/rewriting PROPERTIES TIMEOUT 120 LABELS integra
     SKIP_RETURN_CODE 77)
 
 # The longest iteration of the loop under the costliest requests, at a third of the usual sizes.
-# Reads of large values have a lower limit: with a copy of each value they took 2 to 5 ms.
+# Large values have a lower limit: with a copy of each value they took 2 to 5 ms.
 add_test(NAME integration/stalls COMMAND sh -c
     "test -n \"\$DECREE_RELEASE_BIN\" || exit 77
     export DECREE_BIN=\"\$DECREE_RELEASE_BIN\"
     stalls() { ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench/stalls/run --scale 0.3 --enough \"\$@\"
     }
-    stalls --most 15 --runs 4 && stalls --most 2 --runs 8 keys.many_large_values keys.small_puts")
+    stalls --most 15 --runs 4 && stalls --most 2 --runs 8 keys.many_large_values keys.small_puts \
+        keys.large_value keys.long_key keys.other_large_fields v2.values")
 set_tests_properties(integration/stalls PROPERTIES TIMEOUT 600 LABELS integration
     SKIP_RETURN_CODE 77)
 
