@@ -5,8 +5,8 @@
  * At some frames nghttp2 visits all streams, and cannot pause. With many streams, the session is
  * therefore lent to a worker thread for the byte at which this happens (h2_scan.h):
  *
- *     in the loop --such a byte--> lent: input and responses wait --the worker is done--> in the
- * loop
+ *     in the loop --such a byte--> lent: input and responses wait
+ *          ^-------- the worker is done --'
  */
 #include "h2.h"
 
