@@ -230,6 +230,7 @@ static void note_freed(struct api *api)
 bool api_flush(struct api *api)
 {
     size_t written = 0;
+    uint64_t end_ns;
     struct list now;
     bool unchecked = api->n_unchecked > 0 && conn_tls_recheck(api);
     bool has_pages = pages_turn(api);
@@ -241,8 +242,10 @@ bool api_flush(struct api *api)
     api_make_room(api);
     list_init(&now);
     list_splice_tail(&now, &api->dirty);
-    for (uint64_t end_ns = uv_hrtime() + WRITES_TURN_US * UINT64_C(1000); !list_empty(&now) &&
-         written < WRITE_TURN_BYTES_TOTAL && (written == 0 || uv_hrtime() < end_ns);) {
+    end_ns = uv_hrtime() + WRITES_TURN_US * UINT64_C(1000);
+    for (size_t n = 0; !list_empty(&now) && written < WRITE_TURN_BYTES_TOTAL &&
+         (n < WRITES_TURN_MIN || uv_hrtime() < end_ns);
+         n++) {
         struct conn *c = list_entry(now.next, struct conn, dirty);
 
         list_del(&c->dirty);

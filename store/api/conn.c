@@ -474,7 +474,9 @@ static void catch_up(struct conn *c)
 static size_t end_turn(struct conn *c)
 {
     size_t written = c->turn_write;
+    bool is_fast = written >= WRITE_TURN_BYTES && !c->has_escaped;
 
+    c->has_escaped = false;
     c->turn_requests = c->turn_read = c->turn_write = 0;
     if (c->out.bytes == 0) {
         segq_deinit(&c->out); /* the connection may be idle for long */
@@ -488,7 +490,7 @@ static size_t end_turn(struct conn *c)
     if (c->state != CONN_FLUSHING && c->state != CONN_CLOSED) {
         update_reading(c);
     }
-    if (c->state != CONN_CLOSED && (c->writing != 0 || written < WRITE_TURN_BYTES)) {
+    if (c->state != CONN_CLOSED && (c->writing != 0 || !is_fast)) {
         count_waiting(c); /* otherwise the client reads as fast as this process writes */
     }
     return written;

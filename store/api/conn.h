@@ -53,7 +53,8 @@ struct conn {
     size_t turn_requests; /* requests begun in this iteration */
     size_t pieces;        /* pieces of bodies, besides the first of each */
     size_t turn_read, turn_write; /* bytes read and written in this iteration */
-    uint64_t slice_ns;            /* duration of its last slice (intake.h) */
+    bool has_escaped;  /* turn_write includes work of v2, and says nothing about the client */
+    uint64_t slice_ns; /* duration of its last slice (intake.h) */
     struct deadline deadline;
     uint64_t limit_ms; /* the time for which `deadline` was set; 0: none */
     struct list exchanges;

@@ -416,6 +416,7 @@ bool exchange_can_pull(struct exchange *ex)
         return true;
     }
     ex->conn->turn_write = WRITE_TURN_BYTES; /* conn_flush comes back in the next iteration */
+    ex->conn->has_escaped = true;
     conn_mark_dirty(ex->conn);
     (void)segq_measure(&ex->out);
     return false;
@@ -423,7 +424,12 @@ bool exchange_can_pull(struct exchange *ex)
 
 void exchange_pull(struct exchange *ex, size_t n)
 {
-    ex->conn->turn_write += segq_move(&ex->conn->out, &ex->out, n); /* coding takes time too */
+    size_t coded = segq_move(&ex->conn->out, &ex->out, n);
+
+    if (coded != 0 && ex->service == &v2_service) { /* its escapes take longer than their write */
+        ex->conn->turn_write += coded;
+        ex->conn->has_escaped = true;
+    }
 }
 
 /* From now on the client has WRITE_STALL_MS to read some of the response. */

@@ -208,9 +208,9 @@ class Waiters(Calls):
 
     def test_long_names_count_in_the_budget(self):
         m, = self.start()
-        name = "n" * 1_000_000
+        name = "n" * 125_000
         self.begin(m, "/election/campaign", name).line()
-        for _ in range(8):
+        for _ in range(64):
             self.begin(m, "/election/campaign", name)
         until(60, "a waiter loses", lambda: "holds most" in m.log())
 
