@@ -27,9 +27,9 @@ target_include_directories(decree_api_codec PUBLIC v2)
 
 decree_library(api
     SOURCES api.c authority.c backlog.c budget.c conn.c conn_tls.c conn_turns.c deadline.c decoder.c
-            exchange.c fleet_metrics.c h1.c h1_body.c h1_head.c h2.c h2_scan.c intake.c
-            listener.c login.c metrics.c pages.c password.c reply_parts.c route.c rpc.c rpc_call.c
-            rpc_reply.c snapshot_stream.c trust_calls.c watch_stream.c websocket.c
+            exchange.c fleet_metrics.c h1.c h1_body.c h1_head.c h2.c h2_heap.c h2_loan.c
+            h2_scan.c intake.c listener.c login.c metrics.c pages.c password.c reply_parts.c route.c
+            rpc.c rpc_call.c rpc_reply.c snapshot_stream.c trust_calls.c watch_stream.c websocket.c
             audit.c journal_call.c lock_call.c
             v2/v2.c v2/v2_auth.c v2/v2_cluster.c v2/v2_expiry.c v2/v2_keys.c v2/v2_list.c
             v2/v2_login.c v2/v2_wait.c v2/v2_write.c
@@ -69,6 +69,9 @@ decree_unit_test(api_large
 decree_unit_test(fleet_metrics LIBS decree_api decree_fake_store)
 decree_unit_test(api_reply_parts LIBS decree_api decree_fake_store)
 decree_unit_test(h1_head LIBS decree_api)
+decree_unit_test(h2_heap LIBS decree_api)
+decree_unit_test(h2_loan
+    LIBS decree_api decree_fake_store decree_before_sleep PkgConfig::NGHTTP2)
 decree_unit_test(h2_scan LIBS decree_api PkgConfig::NGHTTP2)
 decree_fuzzer(h1_head LIBS decree_api ${HTTP_PARSER})
 decree_unit_test(guesses LIBS decree_api_codec)

@@ -235,6 +235,7 @@ bool api_flush(struct api *api)
     bool unchecked = api->n_unchecked > 0 && conn_tls_recheck(api);
     bool has_pages = pages_turn(api);
     bool has_waits = v2_turn(api->v2);
+    bool has_blocks;
 
     check_watches(api);
     watch_streams_sweep(api);
@@ -259,9 +260,10 @@ bool api_flush(struct api *api)
     resume_waiting(api);
     note_freed(api);
     watch_streams_resume(api);
-    return serve_turns(api) || !list_empty(&api->dirty) || unchecked || has_pages || has_waits ||
-        !list_empty(&api->resuming) || !list_empty(&api->sweeping) || !list_empty(&api->doubted) ||
-        !list_empty(&api->owing);
+    has_blocks = h2_turn(api);
+    return serve_turns(api) || has_blocks || !list_empty(&api->dirty) || unchecked || has_pages ||
+        has_waits || !list_empty(&api->resuming) || !list_empty(&api->sweeping) ||
+        !list_empty(&api->doubted) || !list_empty(&api->owing);
 }
 
 void api_recheck_certificates(struct api *api)
@@ -391,6 +393,7 @@ static void close_all(struct api *api)
     }
     deadline_drop(&api->leader_check);
     deadline_drop(&api->pool_end);
+    deadline_drop(&api->h2_spares_end);
     deadline_drop(&api->slow_login);
     deadline_drop(&api->grace);
     deadline_drop(&api->room);

@@ -15,6 +15,7 @@
 #include "exchange.h"
 #include "grpc.h"
 #include "guesses.h"
+#include "h2_heap.h"
 #include "log.h"
 #include "password.h"
 
@@ -88,6 +89,9 @@ struct api {
     uint64_t auth_seen;            /* users and rights for which all watches were checked */
     nghttp2_session_callbacks *h2_callbacks;
     nghttp2_option *h2_option;
+    size_t h2_streams_loop; /* H2_STREAMS_LOOP; tests make it smaller */
+    struct h2_heap h2_heap;
+    struct deadline h2_spares_end;
     struct api_counters counters;
     uint8_t *read_buffer; /* READ_BUFFER_BYTES, owned; valid during a read callback */
     struct strbuf plain;  /* the same after decryption */

@@ -1,70 +1,15 @@
 /* HTTP/2 with nghttp2's memory interface: h2_feed turns frames into exchanges, h2_pull turns their
  * responses into frames. Windows limit the request bodies in memory, and a token bucket limits
- * frames which only cost time.
- *
- * At some frames nghttp2 visits all streams, and cannot pause. With many streams, the session is
- * therefore lent to a worker thread for the byte at which this happens (h2_scan.h):
- *
- *     in the loop --such a byte--> lent: input and responses wait
- *          ^-------- the worker is done --'
- */
+ * frames which only cost time. h2_loan.c gives the bytes to nghttp2. */
 #include "h2.h"
 
 #include <errno.h>
 #include <stdio.h>
 
-#include "api_impl.h"
-#include "h2_scan.h"
+#include "h2_impl.h"
 #include "v2.h"
 
 enum { NV_MAX = 4 };
-
-struct h2 {
-    struct conn *conn;
-    nghttp2_session *session; /* owned */
-    bool established, draining;
-    bool flooded;            /* the bucket was empty: the session ends */
-    struct list throttled;   /* exchange.throttled: no window updates; the oldest first */
-    struct exchange *upload; /* the stream which may send nevertheless */
-    double glitches;         /* tokens in the bucket for useless frames */
-    uint64_t glitches_ms;
-    size_t n_streams;
-    unsigned sweeps;       /* in the last read: on_sweep */
-    struct list measuring; /* exchange.measuring: the length of their output is not known yet */
-    bool is_over;          /* a GOAWAY with an error is in the connection's output */
-    struct h2_scan scan;
-    struct strbuf input; /* received, and not yet given to nghttp2 */
-    struct loan *loan;   /* owned; NULL: the loop has the session */
-    struct api *api;     /* the connection may end during a loan, and conn is NULL then */
-    uv_work_t work;      /* of a loan, or of the session's end */
-};
-
-/* A call of the transport during a loan. */
-struct put_off {
-    void (*call)(struct exchange *ex);
-    int32_t stream_id;
-};
-
-struct loan {
-    uint8_t byte;
-    bool was_draining;
-    ssize_t result;     /* of nghttp2 */
-    int32_t new_stream; /* that the byte has opened; 0: none */
-    struct put_off *calls;
-    size_t n_calls;
-};
-
-/* True if the call has nothing to do now: the session is gone or lent. */
-static bool is_put_off(struct exchange *ex, void (*call)(struct exchange *ex))
-{
-    struct loan *l = ex->conn->h2 != NULL ? ex->conn->h2->loan : NULL;
-
-    if (l != NULL) {
-        l->calls = xgrow_list(l->calls, l->n_calls, sizeof(*l->calls));
-        l->calls[l->n_calls++] = (struct put_off){call, ex->stream_id};
-    }
-    return ex->conn->h2 == NULL || l != NULL;
-}
 
 /* ---- responses ---- Streams of a closed connection have no session, and may still respond. */
 
@@ -153,14 +98,16 @@ static void respond(struct exchange *ex)
     struct h2 *h = ex->conn->h2;
     nghttp2_data_provider provider = {.source.ptr = ex, .read_callback = on_data_source};
     bool trailers_only = ex->is_grpc && ex->grpc_status != 0 && ex->out.bytes == 0;
-    char status[4], length[24];
+    char status[4] = "200", length[24];
     nghttp2_nv list[NV_MAX + 1 + EXTRA_HEADERS_MAX];
     size_t n = 0;
 
-    if (is_put_off(ex, respond)) {
+    if (h2_is_put_off(ex, respond)) {
         return;
     }
-    (void)snprintf(status, sizeof(status), "%03d", ex->status);
+    if (ex->status != 200) {
+        (void)snprintf(status, sizeof(status), "%03d", ex->status);
+    }
     list[n++] = nv(":status", status);
     if (ex->content_type_out != NULL) {
         list[n] = nv("content-type", ex->content_type_out);
@@ -193,7 +140,7 @@ static void respond(struct exchange *ex)
 
 static void wake(struct exchange *ex)
 {
-    if (is_put_off(ex, wake)) {
+    if (h2_is_put_off(ex, wake)) {
         return;
     }
     /* If the stream is not deferred, this fails and nghttp2 asks for the data anyway. */
@@ -213,7 +160,7 @@ static void abort_exchange(struct exchange *ex)
     uint32_t code = NGHTTP2_ENHANCE_YOUR_CALM;
 
     ex->done = true;
-    if (is_put_off(ex, abort_exchange)) {
+    if (h2_is_put_off(ex, abort_exchange)) {
         return;
     }
     /* NO_ERROR says that the response is complete (RFC 9113, section 8.1). */
@@ -329,22 +276,17 @@ static int take(struct h2 *h, double tokens)
     return NGHTTP2_ERR_CALLBACK_FAILURE;
 }
 
-static int glitch(struct h2 *h)
+int h2_glitch(struct h2 *h)
 {
     h->conn->api->counters.glitches++;
     return take(h, 1);
-}
-
-static struct exchange *exchange_of(struct h2 *h, int32_t stream_id)
-{
-    return nghttp2_session_get_stream_user_data(h->session, stream_id);
 }
 
 /* Clients cancel calls by a reset, often thousands at once: all watches, or all calls that wait for
  * a leader. An attack resets its requests as soon as they are sent. */
 static int on_reset(struct h2 *h, int32_t stream_id)
 {
-    const struct exchange *ex = exchange_of(h, stream_id);
+    const struct exchange *ex = h2_exchange_of(h, stream_id);
     uint64_t begun_ns = ex != NULL ? ex->rpc.begun_ns : 0;
     bool is_late = begun_ns != 0 && uv_hrtime() - begun_ns > H2_RESET_SOON_MS * (uint64_t)1000000;
 
@@ -360,7 +302,7 @@ static int on_sweep(struct h2 *h)
     return take(h, is_flood ? H2_GLITCHES_BURST + 1 : (double)h->n_streams / H2_STREAMS_PER_GLITCH);
 }
 
-static int count_frame(struct h2 *h, uint8_t type, int32_t stream_id)
+int h2_count_frame(struct h2 *h, uint8_t type, int32_t stream_id)
 {
     switch (type) {
     case NGHTTP2_HEADERS:
@@ -370,9 +312,9 @@ static int count_frame(struct h2 *h, uint8_t type, int32_t stream_id)
         return on_reset(h, stream_id);
     case NGHTTP2_SETTINGS:
     case NGHTTP2_GOAWAY:
-        return on_sweep(h) < 0 ? NGHTTP2_ERR_CALLBACK_FAILURE : glitch(h);
+        return on_sweep(h) < 0 ? NGHTTP2_ERR_CALLBACK_FAILURE : h2_glitch(h);
     default:
-        return glitch(h);
+        return h2_glitch(h);
     }
 }
 
@@ -383,10 +325,10 @@ static int on_begin_frame(
 {
     struct h2 *h = user_data;
 
-    return h->loan != NULL ? 0 : count_frame(h, hd->type, hd->stream_id);
+    return h->loan != NULL ? 0 : h2_count_frame(h, hd->type, hd->stream_id);
 }
 
-static void begin_exchange(struct h2 *h, int32_t stream_id)
+void h2_begin_exchange(struct h2 *h, int32_t stream_id)
 {
     struct exchange *ex = exchange_new(h->conn, &transport);
 
@@ -405,9 +347,9 @@ static int on_begin_headers(
         return 0;
     }
     if (h->loan != NULL) {
-        h->loan->new_stream = frame->hd.stream_id;
+        h->opened = frame->hd.stream_id;
     } else {
-        begin_exchange(h, frame->hd.stream_id);
+        h2_begin_exchange(h, frame->hd.stream_id);
     }
     return 0;
 }
@@ -417,7 +359,7 @@ static int on_header(nghttp2_session *session _unused_, const nghttp2_frame *fra
     uint8_t flags _unused_, void *user_data)
 {
     struct h2 *h = user_data;
-    struct exchange *ex = exchange_of(h, frame->hd.stream_id);
+    struct exchange *ex = h2_exchange_of(h, frame->hd.stream_id);
     struct bytes n = bytes_make(name, name_len), v = bytes_make(value, value_len);
 
     if (ex == NULL || ex->service != NULL) {
@@ -451,17 +393,17 @@ static int on_frame(nghttp2_session *session _unused_, const nghttp2_frame *fram
     }
     switch (frame->hd.type) {
     case NGHTTP2_HEADERS:
-        ex = exchange_of(h, frame->hd.stream_id);
+        ex = h2_exchange_of(h, frame->hd.stream_id);
         if (ex != NULL && ex->service == NULL) {
             if (ex->path.len == 0) {
                 reset(h, frame->hd.stream_id, NGHTTP2_PROTOCOL_ERROR);
-                return glitch(h);
+                return h2_glitch(h);
             }
             exchange_route(ex);
         }
         break;
     case NGHTTP2_DATA:
-        ex = exchange_of(h, frame->hd.stream_id);
+        ex = h2_exchange_of(h, frame->hd.stream_id);
         is_glitch = frame->hd.length == 0 && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0;
         break;
     case NGHTTP2_SETTINGS:
@@ -475,13 +417,13 @@ static int on_frame(nghttp2_session *session _unused_, const nghttp2_frame *fram
         list_del(&ex->throttled); /* it needs no more window updates */
         upload_ends(h, ex);
     }
-    return is_glitch ? glitch(h) : 0;
+    return is_glitch ? h2_glitch(h) : 0;
 }
 
 static int on_data(nghttp2_session *session, uint8_t flags _unused_, int32_t stream_id,
     const uint8_t *data, size_t n, void *user_data)
 {
-    struct exchange *ex = exchange_of(user_data, stream_id);
+    struct exchange *ex = h2_exchange_of(user_data, stream_id);
 
     (void)nghttp2_session_consume_connection(session, n);
     if (ex == NULL) {
@@ -514,7 +456,7 @@ static int on_frame_sent(
         (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0) {
         return 0;
     }
-    ex = exchange_of(h, frame->hd.stream_id);
+    ex = h2_exchange_of(h, frame->hd.stream_id);
     if (ex != NULL && !ex->in_done) {
         deadline_set(&ex->api->deadlines, &ex->deadline, LINGER_MS);
     }
@@ -525,7 +467,7 @@ static int on_stream_close(
     nghttp2_session *session, int32_t stream_id, uint32_t code _unused_, void *user_data)
 {
     struct h2 *h = user_data;
-    struct exchange *ex = exchange_of(h, stream_id);
+    struct exchange *ex = h2_exchange_of(h, stream_id);
 
     decree_assert(h->loan == NULL); /* no byte of a loan belongs to an older stream */
     if (ex != NULL) {
@@ -544,7 +486,7 @@ static int on_stream_close(
 static int on_invalid_frame(nghttp2_session *session _unused_, const nghttp2_frame *frame _unused_,
     int error _unused_, void *user_data)
 {
-    return ((struct h2 *)user_data)->loan != NULL ? 0 : glitch(user_data);
+    return ((struct h2 *)user_data)->loan != NULL ? 0 : h2_glitch(user_data);
 }
 
 /* nghttp2 would visit all streams after it has sent a GOAWAY. After an error there is no need. */
@@ -555,7 +497,7 @@ static int before_frame_sent(
     uint32_t payload[2];
 
     if (frame->hd.type != NGHTTP2_GOAWAY || frame->goaway.error_code == NGHTTP2_NO_ERROR ||
-        h->n_streams <= H2_STREAMS_LOOP) {
+        h->n_streams <= h->api->h2_streams_loop) {
         return 0;
     }
     payload[0] = htonl((uint32_t)frame->goaway.last_stream_id);
@@ -569,33 +511,18 @@ static int before_frame_sent(
 
 /* ---- session ---- */
 
-static _Thread_local size_t n_freed; /* not 0 while a worker frees a session */
-
-/* glibc sorts freed blocks at a later malloc. After a session with 100,000 streams, that would be
- * a malloc of the loop, and take 30 ms. */
-static void free_block(void *p, void *data _unused_)
+static void drop_spares(struct deadline *end)
 {
-    enum { SORT_BLOCKS = 64 };
+    h2_heap_drop_spares(&container_of(end, struct api, h2_spares_end)->h2_heap);
+}
 
-    free(p);
-    if (n_freed != 0 && ++n_freed % SORT_BLOCKS == 0) {
-        alloc_sort_freed();
+bool h2_turn(struct api *api)
+{
+    if (api->h2_heap.n_spares != 0 && list_empty(&api->h2_spares_end.link) &&
+        api->state != API_CLOSING) {
+        deadline_set(&api->deadlines, &api->h2_spares_end, REQUESTS_POOLED_MS);
     }
-}
-
-static void *new_block(size_t size, void *data _unused_)
-{
-    return xmalloc(size);
-}
-
-static void *new_zeros(size_t n, size_t size, void *data _unused_)
-{
-    return xcalloc(n, size);
-}
-
-static void *resize_block(void *p, size_t size, void *data _unused_)
-{
-    return xrealloc(p, size);
+    return h2_heap_turn(&api->h2_heap);
 }
 
 void h2_global_init(struct api *api)
@@ -615,6 +542,8 @@ void h2_global_init(struct api *api)
     nghttp2_session_callbacks_set_on_frame_send_callback(cb, on_frame_sent);
     nghttp2_session_callbacks_set_send_data_callback(cb, on_send_data);
     api->h2_callbacks = cb;
+    api->h2_streams_loop = H2_STREAMS_LOOP;
+    deadline_init(&api->h2_spares_end, drop_spares);
     r = nghttp2_option_new(&api->h2_option);
     decree_assert(r == 0);
     nghttp2_option_set_no_closed_streams(api->h2_option, 1);
@@ -633,6 +562,7 @@ void h2_global_deinit(struct api *api)
 {
     nghttp2_session_callbacks_del(api->h2_callbacks);
     nghttp2_option_del(api->h2_option);
+    h2_heap_deinit(&api->h2_heap);
 }
 
 struct h2 *h2_new(struct conn *c)
@@ -644,17 +574,17 @@ struct h2 *h2_new(struct conn *c)
         {NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1},
     };
     struct h2 *h = xcalloc(1, sizeof(*h));
+    nghttp2_mem mem = h2_memory_init(&h->memory, &c->api->h2_heap);
     int r;
 
     h->conn = c;
     h->api = c->api;
-    h->scan = h2_scan_make();
+    h->scan = h2_scan_make(c->api->h2_streams_loop);
     list_init(&h->throttled);
     list_init(&h->measuring);
     h->glitches = H2_GLITCHES_BURST;
     h->glitches_ms = uv_now(c->api->loop);
-    r = nghttp2_session_server_new3(&h->session, c->api->h2_callbacks, h, c->api->h2_option,
-        &(nghttp2_mem){NULL, new_block, free_block, new_zeros, resize_block});
+    r = nghttp2_session_server_new3(&h->session, c->api->h2_callbacks, h, c->api->h2_option, &mem);
     decree_assert(r == 0);
     r = nghttp2_submit_settings(h->session, NGHTTP2_FLAG_NONE, settings, ARRAY_SIZE(settings));
     decree_assert(r == 0);
@@ -667,21 +597,21 @@ struct h2 *h2_new(struct conn *c)
 
 static void free_session(uv_work_t *work)
 {
-    n_freed = 1;
     nghttp2_session_del(container_of(work, struct h2, work)->session);
-    n_freed = 0;
 }
 
 static void on_session_freed(uv_work_t *work, int status _unused_)
 {
     struct h2 *h = container_of(work, struct h2, work);
 
+    h2_memory_take_back(&h->memory);
     api_handle_closed(h->api);
     free(h);
 }
 
-static void start_work(struct h2 *h, uv_work_cb run, uv_after_work_cb done)
+void h2_start_work(struct h2 *h, uv_work_cb run, uv_after_work_cb done)
 {
+    h2_memory_lend(&h->memory);
     h->api->handles++;
     (void)uv_queue_work(h->api->loop, &h->work, run, done);
 }
@@ -700,129 +630,12 @@ struct h2 *h2_free(struct h2 *h)
         return NULL; /* on_loan_over calls again */
     }
     if (h2_has_many_streams(h)) { /* nghttp2 frees them in one piece */
-        start_work(h, free_session, on_session_freed);
+        h2_start_work(h, free_session, on_session_freed);
     } else {
         nghttp2_session_del(h->session);
         free(h);
     }
     return NULL;
-}
-
-/* ---- input ---- */
-
-/* n: the result of nghttp2_session_mem_recv. */
-static int check_received(struct h2 *h, ssize_t n)
-{
-    if (n < 0 && !h->flooded) {
-        log_info("closes a connection: broken HTTP/2: %s peer=%s", nghttp2_strerror((int)n),
-            h->conn->peer);
-    }
-    return n < 0 || h->flooded ? -EPROTO : 0;
-}
-
-static void receive_in_worker(uv_work_t *work)
-{
-    struct h2 *h = container_of(work, struct h2, work);
-
-    h->loan->result = nghttp2_session_mem_recv(h->session, &h->loan->byte, 1);
-}
-
-static void say_goodbye(struct h2 *h)
-{
-    (void)nghttp2_submit_goaway(h->session, NGHTTP2_FLAG_NONE,
-        nghttp2_session_get_last_proc_stream_id(h->session), NGHTTP2_NO_ERROR, NULL, 0);
-    conn_mark_dirty(h->conn);
-}
-
-static void take_back(struct h2 *h, const struct loan *l)
-{
-    if (l->new_stream != 0) {
-        begin_exchange(h, l->new_stream);
-    } else if (h2_scan_type(&h->scan) == NGHTTP2_HEADERS) {
-        (void)glitch(h); /* sets h->flooded */
-    }
-    for (size_t i = 0; i < l->n_calls; i++) {
-        l->calls[i].call(exchange_of(h, l->calls[i].stream_id)); /* no stream ends in a loan */
-    }
-    if (h->draining && !l->was_draining) {
-        say_goodbye(h);
-    }
-    if (check_received(h, l->result) < 0) {
-        conn_finish(h->conn);
-    }
-    conn_mark_dirty(h->conn); /* conn_flush calls h2_serve */
-}
-
-static void on_loan_over(uv_work_t *work, int status _unused_)
-{
-    struct h2 *h = container_of(work, struct h2, work);
-    struct loan *l = TAKE_PTR(h->loan);
-    struct api *api = h->api;
-
-    if (h->conn != NULL) {
-        take_back(h, l);
-    } else {
-        h2_free(h);
-    }
-    free(l->calls);
-    free(l);
-    api_handle_closed(api); /* may free the server */
-}
-
-/* The byte is the last that h->scan has seen. */
-static int lend(struct h2 *h, uint8_t byte)
-{
-    if (h2_scan_is_at_head(&h->scan) && count_frame(h, h2_scan_type(&h->scan), 0) < 0) {
-        return -EPROTO; /* on_begin_frame cannot count in the worker */
-    }
-    h->loan = xmemdup(&(struct loan){.byte = byte, .was_draining = h->draining}, sizeof(*h->loan));
-    start_work(h, receive_in_worker, on_loan_over);
-    return 0;
-}
-
-static int feed(struct h2 *h, struct bytes b)
-{
-    int rc = 0;
-
-    while (rc == 0 && b.len > 0 && h2_wants_input(h)) {
-        bool is_costly;
-        size_t n = h2_scan(&h->scan, b, h->n_streams, &is_costly);
-
-        rc = check_received(h, nghttp2_session_mem_recv(h->session, b.data, n - is_costly));
-        rc = rc == 0 && is_costly ? lend(h, b.data[n - 1]) : rc;
-        b = bytes_skip(b, n);
-    }
-    if (rc == 0) {
-        strbuf_append_bytes(&h->input, b);
-    }
-    conn_mark_dirty(h->conn);
-    return rc;
-}
-
-int h2_feed(struct h2 *h, struct bytes b)
-{
-    h->sweeps = 0;
-    return feed(h, b);
-}
-
-bool h2_wants_input(const struct h2 *h)
-{
-    return h->loan == NULL && h->input.len == 0;
-}
-
-void h2_serve(struct h2 *h)
-{
-    struct strbuf input = h->input;
-
-    if (h->loan != NULL || input.len == 0) {
-        return;
-    }
-    strbuf_init(&h->input);
-    if (feed(h, strbuf_bytes(&input)) < 0) {
-        conn_finish(h->conn);
-    }
-    strbuf_wipe(&input); /* it may have a password */
-    strbuf_deinit(&input);
 }
 
 /* ---- output ---- */
@@ -878,6 +691,13 @@ bool h2_is_established(const struct h2 *h)
     return h->established;
 }
 
+void h2_say_goodbye(struct h2 *h)
+{
+    (void)nghttp2_submit_goaway(h->session, NGHTTP2_FLAG_NONE,
+        nghttp2_session_get_last_proc_stream_id(h->session), NGHTTP2_NO_ERROR, NULL, 0);
+    conn_mark_dirty(h->conn);
+}
+
 void h2_drain(struct h2 *h)
 {
     if (h->draining) {
@@ -886,6 +706,6 @@ void h2_drain(struct h2 *h)
     }
     h->draining = true;
     if (h->loan == NULL) {
-        say_goodbye(h);
+        h2_say_goodbye(h);
     }
 }

@@ -10,6 +10,8 @@ struct h2;
 /* Objects shared by all connections: api_new creates them, the end of api_stop frees them. */
 void h2_global_init(struct api *api);
 void h2_global_deinit(struct api *api);
+/* Frees some memory that no session needs. True: call it again in the next iteration. */
+bool h2_turn(struct api *api);
 
 struct h2 *h2_new(struct conn *c);
 /* Returns NULL. The connection frees the exchanges. */

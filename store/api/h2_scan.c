@@ -4,17 +4,17 @@
 
 #include <nghttp2/nghttp2.h>
 
-#include "api_limits.h"
 #include "codec.h"
 
-enum { FIRST_ROOM = 4096 / 4 * 3 /* smaller tables grow quickly enough */, PRIORITY_BYTES = 5 };
+enum { FIRST_ROOM = 3, PRIORITY_BYTES = 5 };
 
-struct h2_scan h2_scan_make(void)
+struct h2_scan h2_scan_make(size_t few_streams)
 {
     /* The preface counts as the rest of a frame. */
     return (struct h2_scan){.at = H2_HEAD_BYTES,
         .len = H2_HEAD_BYTES + NGHTTP2_CLIENT_MAGIC_LEN,
-        .table_room = FIRST_ROOM};
+        .table_room = FIRST_ROOM,
+        .few_streams = few_streams};
 }
 
 static size_t costly_len(struct h2_scan *s, size_t n_streams)
@@ -27,13 +27,14 @@ static size_t costly_len(struct h2_scan *s, size_t n_streams)
         s->table_room *= 2;
     }
     s->last_stream_id = opens ? stream_id : s->last_stream_id;
+    if (n_streams <= s->few_streams) {
+        return 0;
+    }
     if (opens && n_streams == s->table_room) {
         return H2_HEAD_BYTES + ((flags & NGHTTP2_FLAG_PADDED) != 0 ? 1u : 0) +
             ((flags & NGHTTP2_FLAG_PRIORITY) != 0 ? (size_t)PRIORITY_BYTES : 0);
     }
-    return (type == NGHTTP2_SETTINGS || type == NGHTTP2_GOAWAY) && n_streams > H2_STREAMS_LOOP
-        ? s->len
-        : 0;
+    return type == NGHTTP2_SETTINGS || type == NGHTTP2_GOAWAY ? s->len : 0;
 }
 
 size_t h2_scan(struct h2_scan *s, struct bytes b, size_t n_streams, bool *ret_is_costly)
@@ -58,6 +59,6 @@ size_t h2_scan(struct h2_scan *s, struct bytes b, size_t n_streams, bool *ret_is
         n += part;
         *ret_is_costly = s->at == s->costly_len;
         /* With many streams, their number must be exact at each head. */
-    } while (n < b.len && !*ret_is_costly && (s->at < s->len || n_streams <= H2_STREAMS_LOOP));
+    } while (n < b.len && !*ret_is_costly && (s->at < s->len || n_streams <= s->few_streams));
     return n;
 }

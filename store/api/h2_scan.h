@@ -16,11 +16,12 @@ struct h2_scan {
     size_t at, len;              /* bytes of the frame, with its head: seen, and all */
     size_t costly_len;           /* the frame's costly byte is the last of so many; 0: none */
     size_t table_room;           /* streams for which nghttp2's table has room */
+    size_t few_streams;
     uint32_t last_stream_id;
 };
 
-/* For the first byte of a connection. */
-struct h2_scan h2_scan_make(void);
+/* For the first byte of a connection. With up to few_streams streams, no byte is costly. */
+struct h2_scan h2_scan_make(size_t few_streams);
 /* Looks at the first bytes of b, which is not empty, and returns their number. *ret_is_costly: the
  * last of them is such a byte. Give them to nghttp2 before the next call, with the new n_streams.
  */

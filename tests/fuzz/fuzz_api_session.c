@@ -1,6 +1,7 @@
 /* Sends a client's bytes to the API server, which has a store in memory behind it. The bytes choose
  * HTTP/1.1 or HTTP/2. They arrive in pieces of random sizes, because buffers move and grow between
- * two reads. Replies with two keys or more arrive in parts. At the end nothing of the client may be
+ * two reads. Replies with two keys or more arrive in parts. For half of the inputs, a single stream
+ * is enough to lend the session of HTTP/2 to a worker. At the end nothing of the client may be
  * left. */
 #include <signal.h>
 #include <stdio.h>
@@ -20,6 +21,7 @@ enum { TURNS_MAX = 200, PIECE_BITS = 12 /* pieces of up to 4 KiB */ };
 static uv_loop_t loop;
 static struct store *store;
 static struct api *api;
+static unsigned idle_handles;
 static struct before_sleep before_sleep;
 static struct sockaddr_un address = {.sun_family = AF_UNIX};
 
@@ -52,6 +54,7 @@ static void start(void)
     url = xasprintf("unix://%s", address.sun_path);
     decree_assert(bound_socket_open(url, ADDRESS_CLIENT_URL, &socket, &err) == 0);
     decree_assert(api_listen(api, &socket, API_ALL, &err) == 0);
+    idle_handles = api->handles;
     (void)atexit(remove_socket);
 }
 
@@ -80,11 +83,11 @@ static size_t next_piece(uint64_t *seed)
     return 1 + (size_t)(*seed >> 33) % ((size_t)2 << (*seed >> 60) % PIECE_BITS);
 }
 
-/* Waits for the decoder's thread, so that an input always takes the same way. */
+/* Waits for the workers, so that an input always takes the same way. */
 static void turn(void)
 {
     (void)uv_run(&loop, UV_RUN_NOWAIT);
-    while (api->decoder.running != NULL) {
+    while (api->decoder.running != NULL || api->handles > idle_handles) {
         (void)uv_run(&loop, UV_RUN_ONCE);
     }
 }
@@ -97,6 +100,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (api == NULL) {
         start();
     }
+    api->h2_streams_loop = seed >> 63 != 0 ? H2_STREAMS_LOOP : 0;
     fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     decree_assert(connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0);
     for (size_t at = 0; at < size;) {

@@ -655,18 +655,6 @@ class Hostile(unittest.TestCase):
         self.assertEqual(c.goaway_code(), 1)
         c.close()
 
-    def test_connections_end_while_a_worker_has_the_session(self):
-        for i in range(20):
-            c = H2(self.port, 30)
-            self.watch_streams(c, 1, 600)
-            c.send(h2(PING, 0, 0, bytes(8)))
-            c.until(PING)
-            c.send(h2(SETTINGS, 0, 0, struct.pack(">HI", 4, 70_000)) + h2(PING, 0, 0, bytes(8)))
-            if i % 2:
-                api_server.post(self.port, "/v3/kv/put", {"key": b64("k")})
-            c.close()
-        until(30, "no watches", lambda: self.has_watchers(0))
-
     def test_trailers_end_a_stream_when_the_table_of_streams_is_full(self):
         c = H2(self.port, 30)
         self.watch_streams(c, 1, 3071)

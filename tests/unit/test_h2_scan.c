@@ -29,7 +29,7 @@ static void check(
     frame(&s, type, flags, stream, len);
     frame(&s, NGHTTP2_DATA, 0, 1, 30);
     for (size_t step = 1; step <= s.len; step++) {
-        struct h2_scan scan = h2_scan_make();
+        struct h2_scan scan = h2_scan_make(H2_STREAMS_LOOP);
         size_t found = NONE;
 
         for (size_t at = 0; at < s.len;) {
@@ -56,6 +56,7 @@ TEST(h2_scan, settings_and_goaway_are_costly_with_many_streams)
 
 TEST(h2_scan, a_new_stream_is_costly_when_the_table_is_full)
 {
+    check(FULL / 8, NGHTTP2_HEADERS, 0, 9, 20, NONE);
     check(FULL - 1, NGHTTP2_HEADERS, 0, 9, 20, NONE);
     check(FULL, NGHTTP2_HEADERS, 0, 9, 20, 9);
     check(FULL + 1, NGHTTP2_HEADERS, 0, 9, 20, NONE);
