@@ -56,7 +56,10 @@ enum store_right {
     X(USER_GET, RULE)    /* uses auth.name, the roles of a user */                                 \
     X(USER_LIST, ROOT)                                                                             \
     X(ROLE_GET, RULE) /* auth.role, the permissions of a role */                                   \
-    X(ROLE_LIST, ROOT)
+    X(ROLE_LIST, ROOT)                                                                             \
+    /* For an owner that reads store_auth in slices. Calls `part` with an empty part in each turn, \
+     * until the owner cancels. Users and roles stay the same from the first part on. */           \
+    X(AUTH_VISIT, NONE)
 
 enum store_kind {
 #define X(kind, right) STORE_##kind,

@@ -316,6 +316,7 @@ int decode_request(
     case STORE_AUTH_STATUS:
     case STORE_USER_LIST:
     case STORE_ROLE_LIST:
+    case STORE_AUTH_VISIT:
     case STORE_LEASE_LIST:
     case STORE_STATUS:
     case STORE_HASH:

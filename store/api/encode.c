@@ -337,6 +337,7 @@ void encode_reply(struct pbw *w, enum store_kind kind, const struct store_reply 
     case STORE_LEASE_REVOKE:
     case STORE_AUTH:
         break;
+    case STORE_AUTH_VISIT:
     case STORE_KIND_END:
         decree_assert(false && "no kind");
     }

@@ -35,6 +35,7 @@ bool rpc_call_is_read(const struct store_call *call)
     case STORE_USER_LIST:
     case STORE_ROLE_GET:
     case STORE_ROLE_LIST:
+    case STORE_AUTH_VISIT:
     case STORE_HASH:
     case STORE_HASH_KV:
         return true;

@@ -654,14 +654,62 @@ bool auth_is_root(const struct auth *a, const char *user)
     return auth_has_role(a, user, AUTH_ROOT);
 }
 
+/* ---- the rights of a user: a merge of the sorted permissions of its roles ---- */
+
+struct cursor {
+    const struct auth_permission *at, *end;
+};
+
+/* Repairs a heap, with the least key on top, in which element i may be too large. */
+static void sift_down(struct cursor *heap, size_t n, size_t i)
+{
+    for (size_t child; (child = 2 * i + 1) < n; i = child) {
+        struct cursor moved = heap[i];
+
+        decree_assert(moved.at < moved.end);
+        child += child + 1 < n && bytes_cmp(heap[child + 1].at->key, heap[child].at->key) < 0;
+        if (bytes_cmp(moved.at->key, heap[child].at->key) <= 0) {
+            return;
+        }
+        heap[i] = heap[child];
+        heap[child] = moved;
+    }
+}
+
+static void merge(struct cursor *heap, size_t n, struct auth_rights *ret)
+{
+    for (size_t i = n / 2; i-- > 0;) {
+        sift_down(heap, n, i);
+    }
+    while (n > 0) {
+        const struct auth_permission *p = heap[0].at++;
+
+        decree_assert(p < heap[0].end);
+        if ((p->rights & AUTH_READ) != 0) {
+            spans_add(&ret->read, p);
+        }
+        if ((p->rights & AUTH_WRITE) != 0) {
+            spans_add(&ret->write, p);
+        }
+        if (heap[0].at == heap[0].end) {
+            heap[0] = heap[--n];
+        }
+        sift_down(heap, n, 0);
+    }
+    spans_shrink(&ret->read);
+    spans_shrink(&ret->write);
+}
+
 const struct auth_rights *auth_rights(struct auth *a, const char *user)
 {
     struct auth_user *u = named(a->users, a->n_users, sizeof(*u), user);
+    _cleanup_free_ struct cursor *heap = NULL;
+    size_t n = 0;
 
     if (u == NULL || u->rights_ != NULL) {
         return u != NULL ? u->rights_ : NULL;
     }
-    u->rights_ = xcalloc(1, sizeof(*u->rights_));
+    heap = xcalloc(u->n_roles, sizeof(*heap));
     for (size_t i = 0; i < u->n_roles; i++) {
         struct auth_role *r = named(a->roles, a->n_roles, sizeof(*a->roles), u->roles[i]);
 
@@ -670,16 +718,11 @@ const struct auth_rights *auth_rights(struct auth *a, const char *user)
         }
         decree_assert(r->permissions != NULL || r->n_permissions == 0);
         r->is_in_rights_ = true;
-        for (size_t j = 0; j < r->n_permissions; j++) {
-            if ((r->permissions[j].rights & AUTH_READ) != 0) {
-                spans_add(&u->rights_->read, &r->permissions[j]);
-            }
-            if ((r->permissions[j].rights & AUTH_WRITE) != 0) {
-                spans_add(&u->rights_->write, &r->permissions[j]);
-            }
+        if (r->n_permissions > 0) {
+            heap[n++] = (struct cursor){r->permissions, r->permissions + r->n_permissions};
         }
     }
-    spans_merge(&u->rights_->read);
-    spans_merge(&u->rights_->write);
+    u->rights_ = xcalloc(1, sizeof(*u->rights_));
+    merge(heap, n, u->rights_);
     return u->rights_;
 }

@@ -49,43 +49,23 @@ static bool ends_after(struct span a, const struct span_ref *ref)
 
 void spans_add(struct spans *s, const struct auth_permission *p)
 {
+    struct span_ref *last = s->n > 0 ? &s->list[s->n - 1] : NULL;
+
     decree_assert(p->key.len > 0);
-    s->list = xgrow(s->list, s->n, &s->cap, sizeof(*s->list));
-    s->list[s->n++] = (struct span_ref){p, p};
+    if (last == NULL || ends_before(last, p->key)) {
+        s->list = xgrow(s->list, s->n, &s->cap, sizeof(*s->list));
+        s->list[s->n++] = (struct span_ref){p, p};
+    } else if (ends_after(span_of_permission(p), last)) {
+        last->last = p;
+    }
 }
 
-static int by_start(const void *a, const void *b)
+void spans_shrink(struct spans *s)
 {
-    const struct span_ref *x = a, *y = b;
-
-    decree_assert(x->first->key.len > 0);
-    return bytes_cmp(x->first->key, y->first->key);
-}
-
-void spans_merge(struct spans *s)
-{
-    size_t n = 0, sorted = 1;
-
-    while (sorted < s->n && by_start(&s->list[sorted - 1], &s->list[sorted]) <= 0) {
-        sorted++; /* the permissions of a single role are in order */
-    }
-    if (sorted < s->n) {
-        qsort(s->list, s->n, sizeof(*s->list), by_start);
-    }
-    for (size_t i = 0; i < s->n; i++) {
-        struct span_ref *last = n > 0 ? &s->list[n - 1] : NULL;
-
-        if (last == NULL || ends_before(last, s->list[i].first->key)) {
-            s->list[n++] = s->list[i];
-        } else if (ends_after(span_of_permission(s->list[i].last), last)) {
-            last->last = s->list[i].last;
-        }
-    }
-    decree_assert(n <= s->n && (n == 0) == (s->n == 0));
-    s->n = n;
-    if (n > 0) {
-        s->cap = n; /* each connected host has two lists */
-        s->list = xreallocarray(s->list, n, sizeof(*s->list));
+    decree_assert(s->n <= s->cap);
+    if (s->n > 0) {
+        s->cap = s->n;
+        s->list = xrealloc(s->list, s->n * sizeof(*s->list));
     }
 }
 

@@ -30,12 +30,13 @@ struct span span_of(const struct key_range *r);
 /* Whether the span contains this key or a later key. */
 bool span_goes_on_to(const struct span *s, struct bytes key);
 
+/* The keys of the permissions must ascend from call to call. Spans that touch become one. */
 void spans_add(struct spans *s, const struct auth_permission *p);
-/* Sorts, and merges touching spans. Call it after the last spans_add. */
-void spans_merge(struct spans *s);
-/* Whether a merged set contains the whole span. */
+/* Frees the room for further spans: each connected host has two sets. */
+void spans_shrink(struct spans *s);
+/* Whether the set contains the whole span. */
 bool spans_cover(const struct spans *s, const struct span *span);
-/* The span around a key, which the merged set must contain. */
+/* The span around a key, which the set must contain. */
 struct span spans_around(const struct spans *s, struct bytes key);
 void spans_deinit(struct spans *s);
 

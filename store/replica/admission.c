@@ -253,6 +253,7 @@ static int admit(struct store *s, struct store_call *c)
         return admit_read(s, c, !c->member_list.linearizable);
     case STORE_STATUS:
     case STORE_DEFRAGMENT:
+    case STORE_AUTH_VISIT:
         reads_serve(s, c);
         return 0;
     case STORE_MEMBER_ADD:

@@ -30,7 +30,7 @@ static void init(struct store *s)
 
 void auth_list_add(struct store *s, struct store_call *c)
 {
-    decree_assert(c->payload_ == NULL);
+    decree_assert(c->payload_ == NULL && (c->kind != STORE_AUTH_VISIT || c->part != NULL));
     call_queue_add(s, &s->auth_list->queue, c);
 }
 
@@ -73,6 +73,7 @@ static void next_slice(struct store *s, struct store_call *c)
 static bool turn(struct store *s)
 {
     struct auth_list *x = s->auth_list;
+    struct store_call *c;
 
     decree_assert(list_count(&x->open) <= 1);
     if (s->closed) {
@@ -82,8 +83,11 @@ static bool turn(struct store *s)
         call_move(s, call_queue_next(&x->queue), &listing, &x->open);
         x->listed = 0;
     }
-    if (!list_empty(&x->open)) {
-        next_slice(s, call_first(&x->open));
+    c = call_first(&x->open);
+    if (c != NULL && c->kind == STORE_AUTH_VISIT) {
+        (void)c->part(c, &(struct store_part){0});
+    } else if (c != NULL) {
+        next_slice(s, c);
     }
     return !list_empty(&x->open) || !call_queue_is_empty(&x->queue);
 }

@@ -124,7 +124,7 @@ void reads_serve(struct store *s, struct store_call *c)
     } else if (c->kind == STORE_LEASE_LIST) {
         lease_list_add(s, c);
     } else if (c->kind == STORE_USER_GET || c->kind == STORE_USER_LIST ||
-        c->kind == STORE_ROLE_GET || c->kind == STORE_ROLE_LIST) {
+        c->kind == STORE_ROLE_GET || c->kind == STORE_ROLE_LIST || c->kind == STORE_AUTH_VISIT) {
         auth_list_add(s, c);
     } else if (reads_keys || s->closed) {
         call_move(s, c, &ready, &s->reads->ready);

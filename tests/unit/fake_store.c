@@ -289,6 +289,8 @@ static int run(
     case STORE_ROLE_GET:
     case STORE_ROLE_LIST:
         return 0; /* empty: tests/integration has a member with users */
+    case STORE_AUTH_VISIT:
+        return DECREE_ETOO_LARGE;
     case STORE_KIND_END:
         break;
     }

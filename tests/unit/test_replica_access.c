@@ -241,6 +241,8 @@ static void try_all_kinds(struct sim *s, size_t leader)
                 break;
             case STORE_LEASE_REVOKE:
                 continue; /* the next test */
+            case STORE_AUTH_VISIT:
+                continue; /* it delivers nothing */
             case STORE_MEMBER_ADD:
                 c.call.member.peer_urls = &url;
                 c.call.member.n_peer_urls = 1;

@@ -16,7 +16,6 @@
 enum {
     SLICE_STEPS = 800,
     SLICE_BYTES = 128 * 1024,
-    SLICED_MS = 1000,
     /* Each user repeats its roles, so a list could be far larger than AUTH_BYTES_MAX. */
     BODY_BYTES_MAX = AUTH_BYTES_MAX / 2,
 };
@@ -26,13 +25,11 @@ enum { ITEMS_MAX = 64 /* in a list of roles or patterns */, CHANGES_MAX = 4 * IT
 struct writer {
     struct strbuf *out;
     const struct auth *auth;
-    uint64_t revision; /* of `auth` when the body began */
-    size_t n_users;    /* the same: a host that joins keeps the revision */
-    size_t item;       /* in the list of users or roles */
-    size_t role;       /* of that user */
-    size_t pattern;    /* of that role: first all for reading, then all for writing */
-    size_t steps;      /* in this slice */
-    uint8_t last;      /* byte of the slice before; 0: none */
+    size_t item;    /* in the list of users or roles */
+    size_t role;    /* of that user */
+    size_t pattern; /* of that role: first all for reading, then all for writing */
+    size_t steps;   /* in this slice */
+    uint8_t last;   /* byte of the slice before; 0: none */
 };
 
 struct plan {
@@ -242,40 +239,54 @@ static bool write_slice(struct v2_request *r)
     return is_complete;
 }
 
-/* A read begins again if users or roles change between two slices. Two bodies are written in one
- * go: that of a write, which must not begin again, and that of a read which begins again more than
- * SLICED_MS after its first slice. */
-static void write_body(struct v2_request *r, const struct store_reply *reply _unused_)
+/* The user may have lost its right, or the name its meaning, while the visit has waited. */
+static bool is_still_valid(struct v2_request *r)
 {
-    struct plan *p = r->work;
-    struct writer *w = &p->writer;
-    uint64_t now_ms = uv_now(r->ex->api->loop), revision = auth_revision(auth_of(r));
-    size_t n_users;
-    bool is_late, is_complete;
+    const struct plan *p = r->work;
 
-    (void)auth_users(auth_of(r), &n_users);
-    if (w->last != 0 && (w->revision != revision || w->n_users != n_users)) {
+    return v2_identify(r) == 0 && v2_has_right(r, RIGHT_ROOT) &&
+        (p->write != write_user || auth_find_user(auth_of(r), p->name) != NULL) &&
+        (p->write != write_role || auth_find_role(auth_of(r), p->name) != NULL);
+}
+
+static bool on_visit(struct store_call *call, const struct store_part *part _unused_)
+{
+    struct v2_request *r = call->data;
+    struct plan *p = r->work;
+    bool is_complete;
+
+    if (p->writer.last == 0 && p->n == 0 && !is_still_valid(r)) {
+        rpc_release(r->ex);
         v2_begin(r);
-        return;
+        return false;
     }
-    w->revision = revision;
-    w->n_users = n_users;
-    if (r->sliced_until_ms == 0) {
-        r->sliced_until_ms = now_ms + SLICED_MS;
-    }
-    is_late = w->last == 0 && now_ms > r->sliced_until_ms;
-    do {
-        is_complete = write_slice(r);
-    } while (!is_complete && (p->n > 0 || is_late) && r->ex->out.bytes <= BODY_BYTES_MAX);
+    is_complete = write_slice(r);
     if (r->ex->out.bytes > BODY_BYTES_MAX) {
         segq_clear(&r->ex->out);
         v2_message(
             r, 500, "auth: The list is too large. Use `decree user list` or `decree role list`.");
-    } else if (is_complete) {
-        v2_reply(r, p->status, BYTES_LITERAL("\n"));
-    } else {
-        v2_yield(r, write_body);
+        return false;
     }
+    if (is_complete) {
+        v2_reply(r, p->status, BYTES_LITERAL("\n"));
+        return false;
+    }
+    conn_mark_dirty(r->ex->conn); /* conn_flush counts it in the budget */
+    return v2_count(r);
+}
+
+/* A body of several slices begins again in a visit, so that it shows a single moment. */
+static void write_body(struct v2_request *r)
+{
+    struct plan *p = r->work;
+
+    if (write_slice(r)) {
+        v2_reply(r, p->status, BYTES_LITERAL("\n"));
+        return;
+    }
+    segq_clear(&r->ex->out);
+    p->writer = (struct writer){0};
+    v2_call(r, &(struct store_call){.kind = STORE_AUTH_VISIT, .part = on_visit}, true, NULL);
 }
 
 /* ---- plans ---- */
@@ -323,7 +334,7 @@ static void run(struct v2_request *r, const struct store_reply *reply)
         return;
     }
     if (p->write != NULL) {
-        write_body(r, NULL);
+        write_body(r);
     } else {
         v2_reply(r, p->status, (struct bytes){0});
     }

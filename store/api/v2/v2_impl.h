@@ -55,8 +55,6 @@ struct v2_request {
     struct header headers[EXTRA_HEADERS_MAX];
     struct digits header_texts[EXTRA_HEADERS_MAX];
 
-    uint64_t sliced_until_ms; /* v2_auth.c: from the first slice on; uv_now */
-
     /* v2_login.c */
     uint8_t proof[PASSWORD_PROOF_BYTES]; /* of its password */
     struct requester by;

@@ -223,6 +223,25 @@ def case_permissions(meter):
                 assert c.reply(stream).count(b"d/key") == n
 
 
+def case_rights(meter):
+    """The permissions of the two roles alternate, so the merge can skip nothing."""
+    n = meter.size(20_000)
+    with meter.cluster() as cluster:
+        member = cluster.members[0]
+        c, names = Grpc(member), (b"a", b"b")
+        c.calls("Auth/RoleAdd", [field(1, name) for name in names])
+        c.calls("Auth/RoleGrantPermission", [field(1, names[i % 2]) + field(2, field(1, 2) + field(2, key))
+                                             for i, key in enumerate(keys(n))])
+        c.calls("Auth/UserAdd", [field(1, name) + field(2, b"long enough") for name in (b"root", b"u")])
+        c.call("Auth/UserGrantRole", field(1, b"root") + field(2, b"root"))
+        c.calls("Auth/UserGrantRole", [field(1, b"u") + field(2, name) for name in names])
+        c.call("Auth/AuthEnable", b"")
+        token = member.call("/v3/auth/authenticate", {"name": "u", "password": "long enough"})["token"]
+        with meter.step(f"the first request of a user with {n} permissions"):
+            assert V2(member, Authorization=token).call(
+                "POST", "/v3/kv/range", key=b64(keys(n)[-1].decode()))[0] == 200
+
+
 def case_long_key(meter):
     key, nothing = b"d/".ljust(131072, b"k"), ALL + BY_MOD + field(10, 2**40)
     with meter.cluster() as cluster:

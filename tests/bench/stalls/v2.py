@@ -137,6 +137,13 @@ def case_users(meter):
         with meter.step("16 such lists at once"):
             bodies = get_at_once(cluster.members[0], "/v2/auth/users", 16)
         assert all(json.loads(body)["users"] == users for body in bodies)
+        with meter.step("such lists while a role keeps changing"), \
+                concurrent.futures.ThreadPoolExecutor(1) as pool:
+            listing = pool.submit(get_at_once, cluster.members[0], "/v2/auth/users", 4)
+            while not listing.done():
+                c.call("Auth/RoleAdd", field(1, b"x"))
+                c.call("Auth/RoleDelete", field(1, b"x"))
+        assert all(json.loads(body)["users"] == users for body in listing.result())
         names = sorted(f"{letter}{i}" for letter in "qs" for i in range(15 * n))
         c.calls("Auth/RoleAdd", [field(1, name.encode()) for name in names])
         with meter.step(f"a list of {len(names)} roles"):
