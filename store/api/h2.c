@@ -389,7 +389,11 @@ static int on_frame(nghttp2_session *session _unused_, const nghttp2_frame *fram
     struct exchange *ex;
 
     if (h->loan != NULL) {
-        return 0; /* the first SETTINGS comes before all streams, and a request needs more bytes */
+        /* The first SETTINGS comes before all streams. HEADERS that end here have no path. */
+        return frame->hd.type != NGHTTP2_HEADERS
+            ? 0
+            : nghttp2_submit_rst_stream(
+                  h->session, NGHTTP2_FLAG_NONE, frame->hd.stream_id, NGHTTP2_PROTOCOL_ERROR);
     }
     switch (frame->hd.type) {
     case NGHTTP2_HEADERS:

@@ -50,14 +50,24 @@ static void move_all(struct h2_blocks *to, struct h2_blocks *from)
     }
 }
 
+static void free_surplus(struct h2_heap *heap, size_t n)
+{
+    for (; n > 0 && heap->surplus.first != NULL; n--) {
+        free(pop(&heap->surplus));
+    }
+}
+
 static void *new_block(size_t bytes, void *memory)
 {
     struct h2_memory *m = memory;
     size_t size_class = class_for(bytes);
     struct h2_block *b;
 
-    if (m->is_in_worker || size_class >= H2_HEAP_SIZES ||
-        m->heap->spares[size_class].first == NULL) {
+    if (m->is_in_worker) {
+        return xmalloc(bytes_of(size_class));
+    }
+    if (size_class >= H2_HEAP_SIZES || m->heap->spares[size_class].first == NULL) {
+        free_surplus(m->heap, 2); /* or clients could make it faster than the turns free it */
         return xmalloc(bytes_of(size_class));
     }
     b = pop(&m->heap->spares[size_class]);
@@ -128,9 +138,7 @@ bool h2_heap_turn(struct h2_heap *heap)
     if (heap->surplus.first == NULL) {
         return false;
     }
-    for (size_t i = 0; i < H2_HEAP_SLICE_BLOCKS && heap->surplus.first != NULL; i++) {
-        free(pop(&heap->surplus));
-    }
+    free_surplus(heap, H2_HEAP_SLICE_BLOCKS);
     alloc_sort_freed();
     return heap->surplus.first != NULL;
 }
@@ -138,7 +146,5 @@ bool h2_heap_turn(struct h2_heap *heap)
 void h2_heap_deinit(struct h2_heap *heap)
 {
     h2_heap_drop_spares(heap);
-    while (heap->surplus.first != NULL) {
-        free(pop(&heap->surplus));
-    }
+    free_surplus(heap, SIZE_MAX);
 }

@@ -664,6 +664,13 @@ class Hostile(unittest.TestCase):
         self.assertIsNotNone(c.until(PING))
         c.close()
 
+    def test_a_request_without_headers_is_reset_when_the_table_of_streams_is_full(self):
+        c = H2(self.port, 5)
+        self.watch_streams(c, 1, 768)
+        c.send(h2(HEADERS, END_HEADERS | END_STREAM, 7001))
+        self.assertIsNotNone(c.until(RST, 7001))
+        c.close()
+
     def has_watchers(self, n):
         return self.server.metrics()["etcd_debugging_mvcc_watcher_total"] == n
 

@@ -348,6 +348,17 @@ class LongLists(OneMember):
         self.assertIn("decree user list", answer["message"])
         self.assertEqual(self.v2.call("GET", "/v2/auth/users/u000")[0], 200)
 
+    def test_a_change_of_a_large_role_succeeds(self):
+        def grant(key):
+            return self.v2.call("PUT", "/v2/auth/roles/r", role="r", grant={"kv": {"read": [key]}})
+
+        for i in range(5):
+            self.grant(f"/long/{i}" + "k" * 20_000)
+        self.assertIn("/new", grant("/new")[1]["permissions"]["kv"]["read"])
+        for i in range(5, 60):
+            self.grant(f"/long/{i}" + "k" * 20_000)
+        self.assertEqual(grant("/newer"), (200, {"role": "r"}))
+
 
 class Rights(OneMember):
     def setUp(self):

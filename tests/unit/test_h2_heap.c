@@ -86,6 +86,18 @@ TEST(h2_heap, a_worker_leaves_the_heap_alone)
     h2_heap_deinit(&heap);
 }
 
-TEST_MAIN(UNIT(h2_heap, a_block_that_is_used_again_is_large_enough),
+TEST(h2_heap, new_blocks_take_the_place_of_the_surplus)
+{
+    mem = h2_memory_init(&memory, &heap);
+    h2_memory_lend(&memory);
+    make_and_free((size_t)4 * H2_HEAP_SLICE_BLOCKS);
+    h2_memory_take_back(&memory);
+    make_and_free((size_t)4 * H2_HEAP_SLICE_BLOCKS);
+    assert_false(h2_heap_turn(&heap));
+    h2_heap_deinit(&heap);
+}
+
+TEST_MAIN(UNIT(h2_heap, new_blocks_take_the_place_of_the_surplus),
+    UNIT(h2_heap, a_block_that_is_used_again_is_large_enough),
     UNIT(h2_heap, only_a_limited_number_of_small_blocks_is_kept),
     UNIT(h2_heap, a_worker_leaves_the_heap_alone))

@@ -249,18 +249,35 @@ static bool is_still_valid(struct v2_request *r)
         (p->write != write_role || auth_find_role(auth_of(r), p->name) != NULL);
 }
 
+/* A change has succeeded, whatever has stopped its reply. */
+static void reply_with_name(struct v2_request *r, int code _unused_)
+{
+    const struct plan *p = r->work;
+    _cleanup_strbuf_ struct strbuf body = {0};
+
+    strbuf_append_str(&body, p->write == write_role ? "{\"role\":" : "{\"user\":");
+    v2_json_string(&body, bytes_str(p->name));
+    strbuf_append_str(&body, "}\n");
+    segq_clear(&r->ex->out);
+    v2_reply(r, p->status, strbuf_bytes(&body));
+}
+
 static bool on_visit(struct store_call *call, const struct store_part *part _unused_)
 {
     struct v2_request *r = call->data;
     struct plan *p = r->work;
-    bool is_complete;
+    bool is_valid = p->writer.last != 0 || is_still_valid(r);
+    bool is_complete = is_valid && write_slice(r);
 
-    if (p->writer.last == 0 && p->n == 0 && !is_still_valid(r)) {
+    if (p->n > 0 && (!is_valid || r->ex->out.bytes > BODY_BYTES_MAX)) {
+        reply_with_name(r, 0);
+        return false;
+    }
+    if (!is_valid) {
         rpc_release(r->ex);
         v2_begin(r);
         return false;
     }
-    is_complete = write_slice(r);
     if (r->ex->out.bytes > BODY_BYTES_MAX) {
         segq_clear(&r->ex->out);
         v2_message(
@@ -286,6 +303,7 @@ static void write_body(struct v2_request *r)
     }
     segq_clear(&r->ex->out);
     p->writer = (struct writer){0};
+    r->refused = p->n > 0 ? reply_with_name : NULL;
     v2_call(r, &(struct store_call){.kind = STORE_AUTH_VISIT, .part = on_visit}, true, NULL);
 }
 
