@@ -92,6 +92,21 @@ static int replace_any(struct address *a, const char *url, const struct str_list
     return 0;
 }
 
+/* Only a warning: a proxy on another host may add TLS, at the same port. */
+static void check_scheme(const struct address *a, const char *url, const struct str_list *listened)
+{
+    for (size_t i = 0; a->path == NULL && i < listened->n; i++) {
+        _cleanup_address_ struct address own = {0};
+
+        if (address_parse(listened->items[i], ADDRESS_CLIENT_URL, &own, NULL) == 0 &&
+            own.path == NULL && own.port == a->port && own.is_tls != a->is_tls &&
+            (address_is_any(&own) || strcmp(own.host, a->host) == 0)) {
+            log_warn("advertises %s, but listens on %s: write both with http:// or with https://",
+                url, listened->items[i]);
+        }
+    }
+}
+
 /* The values of `advertised`, or else of `listened`. */
 static int read_advertised(const struct options *o, enum option_id advertised,
     enum option_id listened, struct str_list *ret, char **ret_routed, struct err *reterr)
@@ -106,6 +121,9 @@ static int read_advertised(const struct options *o, enum option_id advertised,
 
         rc = address_parse(
             urls->items[i], is_peer ? ADDRESS_PEER_URL : ADDRESS_CLIENT_URL, &a, reterr);
+        if (rc == 0) {
+            check_scheme(&a, urls->items[i], option_list(o, listened));
+        }
         if (rc < 0 || !address_is_any(&a)) {
             url = xstrdup(urls->items[i]);
         } else if (is_peer && !given && option_is_set(o, OPT_INITIAL_CLUSTER)) {

@@ -133,6 +133,26 @@ static bool is_usable(const char *dir)
         (errno == ENOENT && strcmp(parent, dir) != 0 && is_usable(parent));
 }
 
+/* With --secure or --auto-tls, the store may have to make the files first. */
+static bool has_agents_certificates(const struct options *o)
+{
+    static const enum option_id files[] = {OPT_CACERT, OPT_CERT, OPT_KEY};
+
+    if (option_flag(o, OPT_SECURE) || option_flag(o, OPT_AUTO_TLS)) {
+        return true;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
+        const char *path = option_string(o, files[i]);
+
+        if (path[0] != '\0' && access(path, R_OK) < 0) {
+            log_error("cannot start: the agent cannot read %s: %s (correct %s)", path,
+                strerror(errno), option_origin(o, files[i]));
+            return false;
+        }
+    }
+    return true;
+}
+
 static int run_both(struct options *o)
 {
     const char *dir = option_string(o, OPT_CONF_DIR);
@@ -154,6 +174,9 @@ static int run_both(struct options *o)
         !is_usable(option_string(o, OPT_STATE_DIR))) {
         log_error("cannot start: the agent cannot write to %s: %s (correct %s)",
             option_string(o, OPT_STATE_DIR), strerror(errno), option_origin(o, OPT_STATE_DIR));
+        return EXIT_USAGE;
+    }
+    if (!is_missing && !has_agents_certificates(o)) {
         return EXIT_USAGE;
     }
     if (is_missing) {

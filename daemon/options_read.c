@@ -105,6 +105,12 @@ static int set_from_flag(
         : option_set(o, id, value, option_name(id), reterr);
 }
 
+/* An empty variable of a shell leaves an option in the place of a value. */
+static bool is_option(const char *arg)
+{
+    return strncmp(arg, "--", 2) == 0 && find_option(arg + 2, strcspn(arg + 2, "=")) != OPT_END;
+}
+
 static int read_flags(struct options *o, int argc, char *const *argv, struct err *reterr)
 {
     for (int i = 1; i < argc; i++) {
@@ -144,7 +150,7 @@ static int read_flags(struct options *o, int argc, char *const *argv, struct err
         } else if (option_rows[id].kind == OPTION_FLAG &&
             (i + 1 == argc || option_parse_flag(argv[i + 1]) < 0)) {
             value = "yes";
-        } else if (i + 1 < argc) {
+        } else if (i + 1 < argc && !is_option(argv[i + 1])) {
             value = argv[++i];
         } else {
             return err_set(

@@ -69,6 +69,9 @@ static int change_user(struct handover *h, struct err *reterr)
         return err_set(
             reterr, -EINVAL, "--user: write the name of a user of this host, without a colon");
     }
+    if (entry == NULL && user[strspn(user, "0123456789")] == '\0') {
+        return err_set(reterr, -EINVAL, "--user: write the name of the user, not its number");
+    }
     if (entry == NULL) {
         return err_set(reterr, -EINVAL, "--user: there is no user \"%s\": run useradd --system %s",
             user, user);

@@ -9,6 +9,7 @@
 
 struct websocket {
     struct ws_reader reader;
+    struct json_scan scan;              /* of a stream's messages */
     uint8_t pong[WS_CONTROL_BYTES_MAX]; /* for the client's last ping */
     size_t n_pong;
     bool has_pong;

@@ -107,6 +107,12 @@ struct mvcc_counts mvcc_counts(const struct mvcc *m)
     return m->counts;
 }
 
+void mvcc_reset_counts(struct mvcc *m)
+{
+    decree_assert(m->counts.txns <= m->counts.ranges + m->counts.puts + m->counts.deletes);
+    m->counts = (struct mvcc_counts){0};
+}
+
 uint64_t mvcc_keys(const struct mvcc *m)
 {
     decree_assert(m->index.live <= m->index.keys);

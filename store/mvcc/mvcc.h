@@ -30,13 +30,14 @@ uint64_t mvcc_keys(const struct mvcc *m);
 /* The length of the present value of a key; 0 without the key. Also allowed between two steps. */
 size_t mvcc_value_bytes(const struct mvcc *m, struct bytes key);
 
-/* Requests since the keyspace was made or loaded, those of txns too. */
+/* Requests since the keyspace was made or loaded, or since a reset; those of txns too. */
 struct mvcc_counts {
     uint64_t ranges; /* compares count as well */
     uint64_t puts, deletes;
     uint64_t txns; /* with more than one operation */
 };
 struct mvcc_counts mvcc_counts(const struct mvcc *m);
+void mvcc_reset_counts(struct mvcc *m);
 
 /* A change of a key, at the moment of the write. */
 struct mvcc_change {

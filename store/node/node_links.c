@@ -367,8 +367,10 @@ static void on_refused(
         return;
     }
     node_end_for_good(n,
-        xasprintf("member %016" PRIx64 " \"%s\" is refused by member %016" PRIx64
-                  ": %s. Remove %s, then run: decree member replace %s --peer-urls URL",
+        xasprintf(
+            "member %016" PRIx64 " \"%s\" is refused by member %016" PRIx64
+            ": %s. If %s is the wrong directory, or its disk is not mounted, correct that and "
+            "start again. Otherwise remove it, then run: decree member replace %s --peer-urls URL",
             replica_id(n->replica), n->name, by, why, n->data_dir, n->name));
 }
 

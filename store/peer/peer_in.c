@@ -241,8 +241,8 @@ static bool judge(struct peer_in *in)
     } else if (h->cluster_id != self->cluster_id) {
         refuse(in, 412,
             "this member belongs to another cluster: founding members need the same "
-            "--initial-cluster, and a member that is to join needs an empty data directory and "
-            "--initial-cluster-state existing");
+            "--initial-cluster, and a member that is to join needs --initial-cluster-state "
+            "existing and an empty data directory, also after a failed start");
     } else if (h->to != self->id) {
         refuse(in, 421,
             "this is another member of the cluster: correct the URL with decree member update");

@@ -284,6 +284,9 @@ static void move_applied(struct store *s, const struct raft_entry *re)
     decree_assert(re->id.index == s->applied + 1 && re->id.index <= s->commit);
     s->applied = re->id.index;
     s->applied_bytes += raft_entry_bytes(re);
+    if (s->applied <= s->recovered) {
+        mvcc_reset_counts(s->mvcc); /* graphs would show old writes as new ones */
+    }
 }
 
 /* Returns false if the work on the entry goes on in the next turn. */

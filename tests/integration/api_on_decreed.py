@@ -41,6 +41,25 @@ class OnDecreed(unittest.TestCase):
             for m in cluster.members:  # the new member has not started, and nobody waits for it
                 self.assertEqual(api_server.call(m.client_port, "GET", "/health")[0], 200)
 
+    def test_a_restart_counts_no_write_again(self):
+        with Cluster(1) as cluster:
+            m = cluster.start()
+            m.call("/v3/kv/put", {"key": b64("a")})
+            m.kill9()
+            m.start()
+            until(10, "it serves", m.serves)
+            m.call("/v3/kv/put", {"key": b64("a")})
+            self.assertEqual(m.metrics()["etcd_mvcc_put_total"], 1)
+
+    def test_an_advertised_scheme_that_nothing_serves_is_named(self):
+        with Cluster(1) as cluster:
+            m = cluster.members[0]
+            m.arguments = lambda given=m.arguments(): [
+                "https" + word[4:] if before == "--advertise-client-urls" else word
+                for before, word in zip(["", *given], given)]
+            cluster.start()
+            self.assertIn(f"advertises https{m.url[4:]}, but listens on {m.url}", m.log())
+
     def test_metrics_count_what_has_happened(self):
         with Cluster(1) as cluster:
             m = cluster.start()

@@ -144,6 +144,14 @@ class Misbehaving(unittest.TestCase):
             self.assertEqual(w.frame(), (FINAL | CLOSE, struct.pack(">H", 1002)))
             self.assertIsNone(w.frame())
 
+    def test_half_a_value_is_refused_at_once(self):
+        for wrong in (b"{x", b'{"a":"}', b"word"):
+            w = self.open()
+            w.send(text(CREATE + b"\n") + text(wrong))
+            self.assertTrue(w.message()["result"]["created"])
+            self.assertIn("error", w.message())
+            self.assertEqual(w.frame(), (FINAL | CLOSE, struct.pack(">H", 1000)))
+
     def test_a_large_message_is_refused(self):
         w = self.open()
         w.send(text(b'{"create_request":{"key":"' + b"A" * 100000 + b'"}}'))

@@ -144,9 +144,13 @@ class DecreedRefuses(unittest.TestCase):
                     ("holds no cluster", "--force-new-cluster"),
                     ("five heartbeat intervals", "--election-timeout=300ms"),
                     ("the agent cannot write to /dev/null/x", "--state-dir=/dev/null/x"),
+                    ("the agent cannot read /nothing", "--cacert=/nothing"),
                     ("protects nothing", "--cert-file=x")):
                 with self.subTest(option=option):
                     self.store_refused([text], option, *user, f"--conf-dir={conf}", role="both")
+
+    def test_a_number_for_a_user(self):
+        self.store_refused(["not its number"], "--user=65534")
 
     def test_a_cluster_that_does_not_answer_a_new_member(self):
         self.store_refused(["no member of the initial cluster answers"],

@@ -122,6 +122,8 @@ TEST(options, bad_flags_say_what_is_allowed)
         ARGS("--data-dri", "x"));
     assert_refused("unknown option --zzz (--help lists all)", ARGS("--zzz"));
     assert_refused("--name needs a value: NAME", ARGS("--name"));
+    assert_refused("--name needs a value: NAME", ARGS("--name", "--force-new-cluster"));
+    assert_refused("--name needs a value: NAME", ARGS("--name", "--role=store"));
     assert_refused("--name: \"a=b\" cannot be used: --initial-cluster separates names with = and ,",
         ARGS("--name", "a=b"));
     assert_refused(
