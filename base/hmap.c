@@ -72,6 +72,27 @@ void hmap_remove(struct hmap *m, struct hmap_node *node)
     m->count--;
 }
 
+void hmap_shrink(struct hmap *m)
+{
+    enum { BUCKETS_PER_NODE = 4 };
+
+    for (size_t i = 0; i < BUCKETS_PER_NODE &&
+         m->n_buckets > MAX(BUCKETS_PER_NODE * m->count, (size_t)HMAP_BUCKETS_MIN);
+         i++) {
+        struct hmap_node *node = m->buckets[--m->n_buckets], *next;
+
+        m->pop_end = MIN(m->pop_end, m->n_buckets);
+        for (; node != NULL; node = next) {
+            next = node->next;
+            push(m, node);
+        }
+        if (m->n_buckets == m->cap / 2) {
+            m->cap /= 2;
+            m->buckets = xreallocarray(m->buckets, m->cap, sizeof(struct hmap_node *));
+        }
+    }
+}
+
 static struct hmap_node *first_with(struct hmap_node *n, uint64_t hash)
 {
     while (n != NULL && n->hash != hash) {

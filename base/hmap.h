@@ -1,5 +1,5 @@
 /* Intrusive hash table: the caller embeds the node in its objects, owns them, and compares keys
- * itself. The table grows a bucket at a time and never shrinks. */
+ * itself. The table grows a bucket at a time, and shrinks only by hmap_shrink. */
 #ifndef DECREE_BASE_HMAP_H
 #define DECREE_BASE_HMAP_H
 
@@ -32,6 +32,8 @@ void hmap_deinit(struct hmap *m);
 void hmap_insert(struct hmap *m, struct hmap_node *node, uint64_t hash);
 /* Removes node, which must be in m. */
 void hmap_remove(struct hmap *m, struct hmap_node *node);
+/* Call it after each hmap_remove, and the table keeps at most 8 pointers for each node. */
+void hmap_shrink(struct hmap *m);
 /* Returns a node with this hash, then the next node with the same hash, or NULL. */
 struct hmap_node *hmap_first(const struct hmap *m, uint64_t hash);
 struct hmap_node *hmap_next_same(const struct hmap_node *node);

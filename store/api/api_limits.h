@@ -102,6 +102,7 @@ enum {
     H2_STREAMS_FEW = 64,  /* freed in one piece */
     /* nghttp2 visits all streams of a connection at some frames, a microsecond for each at most. */
     H2_STREAMS_LOOP = 512, /* with more, a worker takes such frames */
+    H2_TABLE_BYTES = 64,   /* of a stream in nghttp2's tables, which never shrink */
     H2_STREAMS_PER_GLITCH = 1000,
     H2_SWEEPS_READ_MAX = 3, /* such frames in a read, beyond H2_STREAMS_PER_GLITCH streams */
     HEADER_BYTES_MAX = 16 * 1024,

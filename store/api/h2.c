@@ -332,7 +332,10 @@ void h2_begin_exchange(struct h2 *h, int32_t stream_id)
 {
     struct exchange *ex = exchange_new(h->conn, &transport);
 
-    h->n_streams++;
+    if (++h->n_streams > h->n_streams_peak) { /* counts until the connection ends */
+        h->n_streams_peak++;
+        budget_resize(h->api->budgets, h->conn->budget_id, BUDGET_STREAMS, 0, H2_TABLE_BYTES);
+    }
     ex->stream_id = stream_id;
     deadline_set(&ex->api->deadlines, &ex->deadline, HEADER_TIMEOUT_MS);
     (void)nghttp2_session_set_stream_user_data(h->session, stream_id, ex);

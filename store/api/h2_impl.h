@@ -15,7 +15,7 @@ struct h2 {
     struct exchange *upload; /* the stream which may send nevertheless */
     double glitches;         /* tokens in the bucket for useless frames */
     uint64_t glitches_ms;
-    size_t n_streams;
+    size_t n_streams, n_streams_peak;
     unsigned sweeps;       /* in the last read: on_sweep */
     struct list measuring; /* exchange.measuring: the length of their output is not known yet */
     bool is_over;          /* a GOAWAY with an error is in the connection's output */

@@ -261,6 +261,7 @@ static void watch_free(struct watch *w)
 static void forget(struct watch *w)
 {
     hmap_remove(&w->stream->watches, &w->node);
+    hmap_shrink(&w->stream->watches); /* only watches count in the budget */
     count(w, false);
     watch_free(w);
 }

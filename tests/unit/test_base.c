@@ -159,6 +159,25 @@ TEST(hmap, finds_removes_iterates_and_empties)
     hmap_deinit(&m);
 }
 
+TEST(hmap, shrinks_with_its_nodes_and_grows_again)
+{
+    struct item items[1000];
+    struct hmap m = {0};
+
+    for (size_t kept = 0; kept < 300; kept = 2 * kept + 1) {
+        for (uint64_t i = m.count; i < 1000; i++) {
+            hmap_insert(&m, &items[i].node, hmap_hash_u64(i));
+        }
+        while (m.count > kept) {
+            hmap_remove(&m, &items[m.count - 1].node); /* it asserts that the node is found */
+            hmap_shrink(&m);
+            assert_true(m.cap <= 8 * MAX(m.count, (size_t)1));
+            assert_true((hmap_any(&m) != NULL) == (m.count > 0));
+        }
+    }
+    hmap_deinit(&m);
+}
+
 TEST(list, splice_keeps_order)
 {
     struct list a, b, n[4];
@@ -339,9 +358,10 @@ TEST_MAIN(UNIT(alloc, an_array_keeps_its_elements_while_it_grows_large),
     UNIT(crc32c, matches_the_check_value_and_continues),
     UNIT(bytes, a_prefix_comes_before_longer_bytes), UNIT(codec, round_trip_and_short_input_is_bad),
     UNIT(codec, varint_longer_than_64_bits_is_bad), UNIT(hmap, finds_removes_iterates_and_empties),
-    UNIT(list, splice_keeps_order), UNIT(arena, recycles_only_small_memory),
-    UNIT(strbuf, becomes_a_buf_whatever_size_was_expected), UNIT(arena, refuses_beyond_its_limit),
-    UNIT(err, codes_have_the_texts_and_statuses_of_etcd), UNIT(err, prefix_puts_context_in_front),
-    UNIT(file, replace_sets_mode_and_leaves_no_stage), UNIT(file, failure_names_the_file),
-    UNIT(base64, long_bytes_come_back_with_each_rest), UNIT(base64, round_trip_and_strict_decoding),
+    UNIT(hmap, shrinks_with_its_nodes_and_grows_again), UNIT(list, splice_keeps_order),
+    UNIT(arena, recycles_only_small_memory), UNIT(strbuf, becomes_a_buf_whatever_size_was_expected),
+    UNIT(arena, refuses_beyond_its_limit), UNIT(err, codes_have_the_texts_and_statuses_of_etcd),
+    UNIT(err, prefix_puts_context_in_front), UNIT(file, replace_sets_mode_and_leaves_no_stage),
+    UNIT(file, failure_names_the_file), UNIT(base64, long_bytes_come_back_with_each_rest),
+    UNIT(base64, round_trip_and_strict_decoding),
     UNIT(backoff, doubles_up_to_the_maximum_and_varies_at_random))

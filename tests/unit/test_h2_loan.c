@@ -198,6 +198,20 @@ TEST(h2_loan, a_stream_that_the_worker_has_opened_is_served)
     assert_int_equal(client.replies, TABLE_ROOM + 1);
 }
 
+TEST(h2_loan, the_table_that_it_has_enlarged_counts_until_the_connection_ends)
+{
+    for (int i = 0; i < TABLE_ROOM; i++) {
+        ask();
+    }
+    fake_store_hold(store, false);
+    end_loan();
+    ask();
+    assert_int_equal(api->n_exchanges, 0);
+    assert_int_equal(budget_total(api->budgets, BUDGET_STREAMS), (TABLE_ROOM + 1) * H2_TABLE_BYTES);
+    conn_close(the_conn());
+    assert_int_equal(budget_total(api->budgets, BUDGET_STREAMS), 0);
+}
+
 TEST(h2_loan, the_connection_may_end)
 {
     begin_loan();
@@ -238,5 +252,7 @@ TEST(h2_loan, the_server_is_freed_after_it)
         "h2_loan: " #claim, h2_loan__##claim, start, stop, NULL                                    \
     }
 TEST_MAIN(LOAN(replies_and_requests_wait_for_its_end),
-    LOAN(a_stream_that_the_worker_has_opened_is_served), LOAN(the_connection_may_end),
-    LOAN(a_stop_says_goodbye_after_it), LOAN(the_server_is_freed_after_it))
+    LOAN(a_stream_that_the_worker_has_opened_is_served),
+    LOAN(the_table_that_it_has_enlarged_counts_until_the_connection_ends),
+    LOAN(the_connection_may_end), LOAN(a_stop_says_goodbye_after_it),
+    LOAN(the_server_is_freed_after_it))
