@@ -90,6 +90,7 @@ static void on_wait(void *data, const struct rollout_wait *wait)
         reconciler_set_condition(r, wait->is_held ? SERVICE_HELD : SERVICE_QUEUED, wait->why);
         r->awaited = rollout_text_of(bytes_str(wait->host));
         r->status.waits_for = r->awaited.text;
+        r->env.on_status(r->env.data); /* a report that was due has left without the host */
     }
     if (r->is_dirty) {
         rollout_withdraw(r->rollout);

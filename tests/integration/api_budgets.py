@@ -72,7 +72,8 @@ class Budgets(unittest.TestCase):
         for name, c in clients.items():
             c.send(partial[name])
         messages = {"a frame": text(b"{}")[:3], "a frame without bytes": text(b"{}")[:6],
-                    "a fragment": frame_of_websocket(TEXT, b""), "an object": text(b"{")}
+                    "a fragment": frame_of_websocket(TEXT, b""),
+                    "an object": frame_of_websocket(TEXT, b"{")}
         sockets = {name: WebSocket(self.port, timeout=40) for name in messages}
         idle = WebSocket(self.port)
         idle.send(text(b"{} \n"))

@@ -461,7 +461,7 @@ TEST(method, every_row_is_complete_and_found_by_its_paths)
         }
     }
     for (size_t i = 0; i < STORE_KIND_END; i++) {
-        assert_int_equal(calls[i], i == STORE_AUTH ? 9 : 1);
+        assert_int_equal(calls[i], i == STORE_AUTH ? 9 : i != STORE_AUTH_VISIT); /* only for v2 */
     }
     assert_null(method_by_grpc_path(BYTES_LITERAL("/etcdserverpb.KV/range")));
     assert_null(method_by_json_path((struct bytes){0}));
