@@ -31,12 +31,13 @@ bool service_condition_is_right(enum service_condition c)
 void reconciler_set_condition(struct reconciler *r, enum service_condition c, const char *error)
 {
     char *text = xstrdup(error); /* error may be r->error */
+    bool is_waiting = c == SERVICE_HELD || c == SERVICE_QUEUED;
 
     if (r->status.condition != c) {
         r->status.since_ms = clock_wall_ms();
     }
     r->status.condition = c;
-    r->status.waits_for = NULL;
+    r->status.waits_for = is_waiting && r->awaited.text[0] != '\0' ? r->awaited.text : NULL;
     free(r->error);
     r->error = text;
     r->env.on_status(r->env.data);

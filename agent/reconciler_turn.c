@@ -44,6 +44,7 @@ static void on_go(void *data)
     struct reconciler *r = data;
 
     if (r->status.condition == SERVICE_QUEUED || r->status.condition == SERVICE_HELD) {
+        r->awaited.text[0] = '\0';
         reconciler_set_condition(r, SERVICE_QUEUED, "takes the change now");
     }
     begin_turn(r);
@@ -87,10 +88,8 @@ static void on_wait(void *data, const struct rollout_wait *wait)
     if (wait != NULL && strcmp(wait->why, r->error) != 0) {
         log_info("the change is %s: %s service=%s rev=%" PRId64, wait->is_held ? "held" : "queued",
             wait->why, r->s->name, r->revision);
-        reconciler_set_condition(r, wait->is_held ? SERVICE_HELD : SERVICE_QUEUED, wait->why);
         r->awaited = rollout_text_of(bytes_str(wait->host));
-        r->status.waits_for = r->awaited.text;
-        r->env.on_status(r->env.data); /* a report that was due has left without the host */
+        reconciler_set_condition(r, wait->is_held ? SERVICE_HELD : SERVICE_QUEUED, wait->why);
     }
     if (r->is_dirty) {
         rollout_withdraw(r->rollout);

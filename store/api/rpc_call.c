@@ -72,8 +72,8 @@ void rpc_postpone(struct exchange *ex, size_t bytes, bool conn_is_full)
     }
 }
 
-/* A reply which does not fit beside all others may be the one that exceeds the limit. So clients
- * which read get large replies one after the other, while others read nothing. */
+/* A single reply without room may exceed the limit. So reading clients get large replies in turn,
+ * also while stuck clients fill the budget. */
 static bool take_room(struct exchange *ex, size_t bytes)
 {
     return api_has_room(ex->conn, bytes) || exchange_take_oversized(ex);

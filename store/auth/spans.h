@@ -30,7 +30,7 @@ struct span span_of(const struct key_range *r);
 /* Whether the span contains this key or a later key. */
 bool span_goes_on_to(const struct span *s, struct bytes key);
 
-/* The keys of the permissions must ascend from call to call. Spans that touch become one. */
+/* The keys of the permissions must ascend from call to call. Merges touching spans. */
 void spans_add(struct spans *s, const struct auth_permission *p);
 /* Frees the room for further spans: each connected host has two sets. */
 void spans_shrink(struct spans *s);

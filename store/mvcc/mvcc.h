@@ -260,7 +260,7 @@ static inline uint32_t mvcc_hash_short(uint64_t value)
 }
 struct mvcc_hasher *mvcc_hasher_close(struct mvcc_hasher *h);
 
-/* A hash of the current revision in one go. */
+/* A hash of the current revision, without slices. */
 uint64_t mvcc_hash(struct mvcc *m, enum mvcc_hash_of of);
 
 /* ---- after a restore ---- */

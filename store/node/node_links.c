@@ -360,7 +360,7 @@ static void on_refused(
     struct raft_entry_id position = {.term = at.term, .index = at.index};
 
     if (!replica_is_behind(n->replica, position)) {
-        return; /* that member will know more when it refuses again */
+        return; /* the refusing member will know more at its next refusal */
     }
     if (refusal == PEER_REFUSED_REMOVED) {
         node_removed(n, by);

@@ -126,7 +126,7 @@ enum { V2_NUMBERS_AHEAD_MAX = 1 << 16 };
 
 void v2_keys(struct v2_request *r);
 struct bytes v2_numbered(struct v2_request *r, const char *space, uint64_t number);
-/* The error for a node that does not exist. */
+/* The error for a missing node. */
 enum v2_error v2_look_error(const struct v2_look *look, struct bytes *ret_cause);
 void v2_write(struct v2_request *r, const struct v2_look *look);
 void v2_list(struct v2_request *r, const struct v2_node *top);
