@@ -5,10 +5,23 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
-#include <sys/param.h> /* MIN and MAX */
+#include <sys/param.h> /* so that it cannot define MIN and MAX later */
 #include <unistd.h>
 
 #define ARRAY_SIZE(a) (sizeof(a) / sizeof((a)[0]))
+
+/* Unlike the macros of the C library, these evaluate each argument once. A recursive call in an
+ * argument would take exponential time. */
+#undef MIN
+#undef MAX
+#define MIN(a, b) PICK_(a, <, b, __COUNTER__)
+#define MAX(a, b) PICK_(a, >, b, __COUNTER__)
+#define PICK_(a, wins, b, n) PICK_NUMBERED_(a, wins, b, n)
+#define PICK_NUMBERED_(a, wins, b, n)                                                              \
+    ({                                                                                             \
+        __typeof__(1 ? (a) : (b)) first_##n = (a), second_##n = (b);                               \
+        first_##n wins second_##n ? first_##n : second_##n;                                        \
+    })
 
 #define container_of(ptr, type, member) ((type *)(void *)((char *)(ptr)-offsetof(type, member)))
 

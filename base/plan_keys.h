@@ -14,7 +14,7 @@
  *                         "added", "removed", the first "files", and "diff_key"
  *     PLAN_DIFFS HOST/SERVICE NUL SOURCE NUL SOURCE…
  *                         the diff. A reader also needs the right for each SOURCE: a key, or a
- *                         prefix that ends with a slash
+ *                         prefix that ends with a slash. Beyond 128 sources, the right for all keys
  *
  * store/auth/auth_check.c has the rules for the keys below PLAN_SECRETS. */
 #ifndef DECREE_BASE_PLAN_KEYS_H

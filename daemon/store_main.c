@@ -70,6 +70,7 @@ static bool before_sleep(void *data)
     /* Then the API server. The replies of this turn leave at once, in a single write for each
      * connection, and requests which waited for room go to the store. */
     api_has_more = p->api != NULL && api_flush(p->api);
+    alloc_sort_freed(); /* each iteration pays for the blocks that it has freed */
     /* They need another turn: the loop looks for new input without waiting, and comes back. */
     return api_has_more || node_turn_is_due(p->node);
 }

@@ -127,6 +127,39 @@ static int check_shape(const struct txn_request *t, size_t ops_left, int depth)
     return r < 0 ? r : check_list(t->failure, t->n_failure, ops_left - ops, depth + 1);
 }
 
+static size_t searches_in_txn(const struct txn_request *t);
+
+static size_t searches_in_op(const struct txn_op *op)
+{
+    switch (op->kind) {
+    case OP_RANGE:
+        return op->range.range_end.len != 0 || op->range.revision > 0;
+    case OP_PUT:
+        return op->put.ignore_value || op->put.ignore_lease;
+    case OP_DELETE:
+        return op->del.range_end.len != 0 && op->del.prev_kv;
+    case OP_TXN:
+        return searches_in_txn(op->txn);
+    case OP_NONE:
+        break;
+    }
+    return 0;
+}
+
+/* See TXN_SEARCHES_MAX. */
+static size_t searches_in_txn(const struct txn_request *t)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < t->n_compares; i++) {
+        n += t->compares[i].range_end.len != 0;
+    }
+    for (size_t i = 0; i < t->n_success + t->n_failure; i++) {
+        n += searches_in_op(i < t->n_success ? &t->success[i] : &t->failure[i - t->n_success]);
+    }
+    return n;
+}
+
 /* ---- conflicts between the operations of a txn ----
  * A txn must not put the same key twice, nor put and delete it. An operation with a nested txn
  * touches the keys of that txn. As in etcd there are three exceptions:
@@ -297,6 +330,7 @@ int txn_request_check(const struct txn_request *t)
 {
     int r = check_shape(t, TXN_OPS_MAX, 0);
 
+    r = r == 0 && searches_in_txn(t) > TXN_SEARCHES_MAX ? DECREE_ETOO_MANY_OPS : r;
     r = r == 0 ? check_conflicts(t->success, t->n_success) : r;
     return r == 0 ? check_conflicts(t->failure, t->n_failure) : r;
 }

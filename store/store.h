@@ -227,6 +227,9 @@ struct store_call {
     /* STORE_RANGE: cb does a slice of the owner's long work. A turn answers one such call. */
     bool is_slice;
     bool has_slow_owner; /* `part` needs microseconds for each key: it gets small parts */
+    /* STORE_TXN: the owner has run txn_request_check in another thread, with this result. */
+    bool has_txn_status;
+    int txn_status;
 
     /* ---- set by the store ---- */
     struct list link_;      /* in the list for its state */

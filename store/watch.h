@@ -32,6 +32,12 @@ enum watch_end {
     WATCH_COMPACTED = 1, /* compaction has removed revisions before the watcher saw them */
 };
 
+enum watch_preparation {
+    WATCH_PREPARED,
+    WATCH_PREPARING, /* ask again in the next turn */
+    WATCH_IN_PARTS,  /* the watcher reads these events from history instead */
+};
+
 struct mvcc;
 struct watcher;
 
@@ -55,6 +61,10 @@ struct watch_ops {
     bool (*ready)(struct watcher *w);
     /* The same, when the next events from history are known. is_part: any number may follow. */
     bool (*takes)(struct watcher *w, const struct watch_event *events, size_t n, bool is_part);
+    /* Asked after `ready`, before a call of `events` with very many bytes. May do a slice of their
+     * encoding. NULL: always prepared. */
+    enum watch_preparation (*prepare)(
+        struct watcher *w, struct watch_event *const *events, size_t n);
     /* False: history may leave out the changes of this key. NULL: it leaves out none. */
     bool (*needs)(const struct watcher *w, struct bytes key);
 };

@@ -134,7 +134,7 @@ enum {
     JSON_VALUES_MAX = 6000,
     /* Beyond any of these a request is decoded beside the loop (decoder.h). Each takes about a
        third of a millisecond. Only a method that takes values may have so many fields. */
-    LOOP_PROTO_FIELDS = 2000,
+    LOOP_PROTO_FIELDS = 1000,
     LOOP_PROTO_BYTES = 512 * 1024,
     LOOP_JSON_VALUES = 1000,
     LOOP_JSON_BYTES = 32 * 1024,
@@ -163,7 +163,7 @@ enum {
     SNAPSHOT_LAST_MS = 60 * 60 * 1000, /* for the complete snapshot: 2 GiB at 5 Mbit/s */
 
     /* ---- watches ---- */
-    SWEEP_TURN_US = 500,   /* for visits of many watches in an iteration */
+    SWEEP_TURN_US = 300,   /* for visits of many watches in an iteration */
     WATCH_KEY_BYTES = 256, /* of keys, in the budget of streams; longer keys count as waiting */
     WATCH_OUTPUT_HIGH = 256 * 1024, /* waiting on a stream: its watches get no more events */
     WATCH_OUTPUT_LOW = 64 * 1024,   /* they go on when no more than this is left */

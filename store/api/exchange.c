@@ -404,6 +404,12 @@ void exchange_respond(struct exchange *ex, int status, const char *content_type)
     ex->transport->respond(ex);
 }
 
+void exchange_doubt(struct exchange *ex)
+{
+    list_del(&ex->guarded);
+    list_add_tail(&ex->api->doubted, &ex->guarded);
+}
+
 void exchange_wake(struct exchange *ex)
 {
     exchange_count(ex);

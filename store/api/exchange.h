@@ -67,7 +67,8 @@ struct service {
     void (*resume)(struct exchange *ex);
     /* Optional: the process stops. Ends a stream, which has no end of its own. */
     void (*stop)(struct exchange *ex);
-    /* Optional: users or rights have changed. Ends watches that are not allowed any more. */
+    /* Optional: users or rights have changed, or exchange_doubt was called. Ends waits that are
+     * not allowed any more. */
     void (*rights_changed)(struct exchange *ex);
     /* The response is sent or the client is gone. Frees everything that works for the request. */
     void (*gone)(struct exchange *ex);
@@ -104,6 +105,7 @@ struct rpc {
     struct password_job *job;    /* RPC_HASHING */
     uint64_t end_ms;             /* end of the client's own timeout, in uv_now; 0: none */
     bool half_message;           /* a stream: exchange.deadline is for the rest of a message */
+    bool awaits_rights;          /* service.rights_changed goes on with the request */
     int refusal;                 /* RPC_REFUSED: gRPC status and text, in the exchange's arena */
     const char *refusal_text;
     struct json_scan scan;
@@ -220,6 +222,8 @@ void exchange_take(struct exchange *ex, size_t n);
 void exchange_page(struct exchange *ex, int status, const char *content_type, struct bytes body);
 /* Begins a response of unknown length. */
 void exchange_respond(struct exchange *ex, int status, const char *content_type);
+/* Asks for a call of service.rights_changed, in a slice for such calls. Not for watch streams. */
+void exchange_doubt(struct exchange *ex);
 /* `out` has grown. */
 void exchange_wake(struct exchange *ex);
 /* `out` is complete. */

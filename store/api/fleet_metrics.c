@@ -15,6 +15,7 @@ enum {
     /* In a line. jansson needs a millisecond for 6,000 values. */
     HOST_VALUES_MAX = 2 * FLEET_STATES_MAX,
     SERVICE_VALUES_MAX = 500,
+    RECORD_VALUES_MAX = 2500, /* no further line of the record is parsed */
 };
 
 struct range_request fleet_metrics_range(void)
@@ -116,6 +117,18 @@ static json_t *next_line(struct bytes *text, unsigned values_max)
     return line;
 }
 
+/* At least the values of the first line. */
+static size_t values_in_line(struct bytes text)
+{
+    struct bytes first = bytes_cut(&text, '\n');
+    size_t n = 0;
+
+    for (size_t i = 0; i < first.len; i++) {
+        n += first.data[i] == ',' || first.data[i] == '{' || first.data[i] == '[';
+    }
+    return n;
+}
+
 static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf *out)
 {
     struct bytes record = bytes_make(kv->value.data, MIN(kv->value.len, (size_t)RECORD_BYTES_MAX));
@@ -134,11 +147,13 @@ static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf
         count_state(m, state, services);
         n_troubles += is_ok ? 0 : services;
     }
-    for (; is_own && n_troubles > 0 && record.len > 0 && m->n_troubles < FLEET_TROUBLES_MAX &&
-         m->n_broken < FLEET_TROUBLES_MAX;
+    for (size_t values = 0; is_own && values < RECORD_VALUES_MAX && n_troubles > 0 &&
+         record.len > 0 && m->n_troubles < FLEET_TROUBLES_MAX && m->n_broken < FLEET_TROUBLES_MAX;
          n_troubles--) {
-        json_t *service = next_line(&record, SERVICE_VALUES_MAX);
+        json_t *service;
 
+        values += MIN(values_in_line(record), (size_t)SERVICE_VALUES_MAX);
+        service = next_line(&record, SERVICE_VALUES_MAX);
         if (service != NULL) {
             add_trouble(m, text_of(host, "host"), service, out);
         } else {

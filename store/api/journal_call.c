@@ -31,12 +31,17 @@ static struct journal_filter filter_of(const struct exchange *ex)
         .cursor = log->cursor};
 }
 
-/* Returns false if it has ended the call. */
+/* Returns false if it has ended the call, or if the search must begin again. */
 static bool check(struct exchange *ex)
 {
     struct journal_filter f = filter_of(ex);
     int err = login_check(ex, method_right(ex->rpc.method));
 
+    ex->rpc.awaits_rights = err == 0 && !login_prepare(ex);
+    if (ex->rpc.awaits_rights) {
+        exchange_doubt(ex);
+        return false;
+    }
     if (err == 0 && ex->rpc.method->kind == METHOD_JOURNAL) {
         err = f.key.len != 0 ? login_may_read(ex, f.key, f.range_end) : DECREE_EEMPTY_KEY;
     }
@@ -103,31 +108,36 @@ static void on_found(void *data, struct bytes records, uint64_t cursor)
     rpc_send(ex, &w);
 }
 
-static void search(struct exchange *ex)
+void journal_call_search(struct exchange *ex)
 {
     struct journal_filter filter = filter_of(ex);
 
-    rpc_set_state(ex, RPC_REPLYING);
     if (!check(ex)) {
         return;
     }
     ex->rpc.query = journal_ask(ex->api->options.journal, &filter, ex->conn, on_found, ex);
     if (ex->rpc.query == NULL) {
         rpc_fail(ex, DECREE_ETOO_MANY_REQUESTS);
-    } else if (ex->rpc.end_ms == 0) {
+    }
+}
+
+static void begin_search(struct exchange *ex)
+{
+    if (ex->rpc.end_ms == 0) {
         deadline_set(&ex->api->deadlines, &ex->deadline, SEARCH_TIMEOUT_MS);
     }
+    journal_call_search(ex);
 }
 
 static void on_ready(struct store_call *call, int status, const struct store_reply *reply _unused_)
 {
     struct exchange *ex = container_of(call, struct exchange, rpc.call);
 
+    rpc_set_state(ex, RPC_REPLYING);
     if (status < 0) {
-        rpc_set_state(ex, RPC_REPLYING);
         rpc_fail(ex, status);
     } else {
-        search(ex);
+        begin_search(ex);
     }
 }
 
@@ -143,7 +153,8 @@ void journal_call(struct exchange *ex, const ProtobufCMessage *m)
             "this member keeps no journal: start it with --journal-bytes above 0");
     } else if ((!store_has_leader(store) || store_is_learner(store)) &&
         store_has_caught_up(store)) {
-        search(ex);
+        rpc_set_state(ex, RPC_REPLYING);
+        begin_search(ex);
     } else {
         rpc_set_state(ex, RPC_CALLING);
         store_submit(store, &ex->rpc.call);

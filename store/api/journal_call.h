@@ -6,5 +6,7 @@
 
 /* Executes Log or Audit. The request lies in ex->arena. */
 void journal_call(struct exchange *ex, const ProtobufCMessage *m);
+/* Goes on with a call that has rpc.awaits_rights. */
+void journal_call_search(struct exchange *ex);
 
 #endif

@@ -341,7 +341,10 @@ void json_quote(struct strbuf *out, struct bytes text)
         } else if (c == '\n') {
             strbuf_append(out, "\\n", 2);
         } else if (c < 0x20 || c == 0x7f) {
-            strbuf_printf(out, "\\u%04x", c);
+            char escape[] = {
+                '\\', 'u', '0', '0', (char)('0' + (c >> 4)), "0123456789abcdef"[c & 15]};
+
+            strbuf_append(out, escape, sizeof(escape));
         } else {
             strbuf_append_char(out, (char)c);
         }

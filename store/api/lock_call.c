@@ -128,12 +128,19 @@ static void count_as_waiting(void *data, size_t key_bytes)
     conn_mark_dirty(conn); /* conn_flush counts the keys, and submits queued requests */
 }
 
-/* An observer that has lost its right waits for rpc_check_lock. */
+/* An observer whose right is lost or unknown waits for service.rights_changed. */
 static bool has_room(void *data)
 {
     const struct lock_call *c = data;
 
-    return c->ex->out.bytes <= WATCH_OUTPUT_LOW && lock_call_check_rights(c) == 0;
+    if (c->ex->out.bytes > WATCH_OUTPUT_LOW) {
+        return false;
+    }
+    if (lock_call_check_rights(c) < 0) {
+        exchange_doubt(c->ex);
+        return false;
+    }
+    return true;
 }
 
 static void begin(struct exchange *ex)
@@ -149,6 +156,10 @@ static void begin(struct exchange *ex)
     rpc_set_state(ex, RPC_REPLYING);
     if (!decode(TAKE_PTR(ex->rpc.request), &request)) {
         rpc_end(ex, GRPC_UNKNOWN, "\"leader\" field must be provided");
+        return;
+    }
+    if (MAX(request.name.len, request.key.len) > KEY_BYTES_MAX) { /* before they are copied */
+        rpc_fail(ex, DECREE_EKEY_TOO_LONG);
         return;
     }
     if (err < 0) {

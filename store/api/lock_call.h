@@ -12,7 +12,8 @@ struct lock_call *lock_call_free(struct lock_call *c);
 void lock_call_drained(struct lock_call *c);
 /* True for a waiter behind another key and for an observer: no end is in sight. Accepts NULL. */
 bool lock_call_waits(const struct lock_call *c);
-/* Whether the user of a waiting call still has its rights: 0 or the code of the refusal. */
+/* Whether the user of a waiting call still has its rights: 0, the code of the refusal, or
+ * AUTH_LATER until login_prepare has returned true. */
 int lock_call_check_rights(const struct lock_call *c);
 
 #endif

@@ -11,7 +11,6 @@
 #include <sys/random.h>
 
 #include "api_impl.h"
-#include "auth_check.h"
 #include "clock.h"
 #include "conn_tls.h"
 #include "encode.h"
@@ -101,6 +100,13 @@ void login_keep(struct exchange *ex)
 
     ex->login_error = login_identify(ex, &by);
     ex->token = (struct bytes){0};
+}
+
+bool login_prepare(struct exchange *ex)
+{
+    struct requester by;
+
+    return login_identify(ex, &by) < 0 || by.user == NULL || auth_prepare(auth_of(ex), by.user);
 }
 
 int login_may_read(struct exchange *ex, struct bytes key, struct bytes range_end)

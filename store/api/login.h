@@ -9,6 +9,7 @@
 #ifndef DECREE_STORE_API_LOGIN_H
 #define DECREE_STORE_API_LOGIN_H
 
+#include "auth_check.h"
 #include "exchange.h"
 #include "password.h"
 
@@ -19,7 +20,10 @@ void login_take_token(struct exchange *ex, struct bytes value);
 int login_identify(struct exchange *ex, struct requester *ret);
 /* The same for a stream. Its token may expire later, and its headers are forgotten. */
 void login_keep(struct exchange *ex);
-/* Whether the user has this right on these keys now: 0 or the code of the refusal. For watches. */
+/* Does a short slice of the merge of the user's rights. False: call it again. */
+bool login_prepare(struct exchange *ex);
+/* Whether the user may read these keys now: 0, the code of the refusal, or AUTH_LATER until
+ * login_prepare has returned true. */
 int login_may_read(struct exchange *ex, struct bytes key, struct bytes range_end);
 /* Whether the user has this right. For RIGHT_RULE the answer is 0, since another check follows. */
 int login_check(struct exchange *ex, enum store_right right);

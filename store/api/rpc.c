@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "auth.h"
+#include "decode.h"
 #include "encode.h"
 #include "grpc_text.h"
 #include "health.pb-c.h"
@@ -73,6 +74,7 @@ struct decoding {
     bool is_json;
     struct bytes bytes;
     ProtobufCMessage *message; /* NULL: the bytes are wrong */
+    struct store_call *txn;    /* a txn that the worker has converted and checked too, or NULL */
     int status;                /* of gRPC, and its text */
     char text[256];
 };
@@ -113,7 +115,20 @@ static void decode(struct decoding *d, struct arena *arena)
 
 static void decode_in_thread(struct decode_job *job)
 {
-    decode(job->task, &job->arena);
+    struct decoding *d = job->task;
+    struct store_call *call;
+
+    decode(d, &job->arena);
+    if (d->message == NULL || d->method->call != STORE_TXN) {
+        return;
+    }
+    /* The search for duplicates sorts the keys of all nested txns. */
+    call = arena_calloc(&job->arena, 1, sizeof(*call));
+    if (call != NULL && decode_request(STORE_TXN, d->message, &job->arena, call) == 0) {
+        call->txn_status = txn_request_check(&call->txn);
+        call->has_txn_status = true;
+        d->txn = call;
+    }
 }
 
 /* Each field takes a byte at least. */
@@ -137,6 +152,7 @@ static bool decode_now(
     ret->is_json = ex->rpc.json;
     ret->bytes = b;
     ret->message = NULL;
+    ret->txn = NULL;
     ret->status = GRPC_INTERNAL;
     if (may_wait && b.len > (ret->is_json ? LOOP_JSON_BYTES : LOOP_PROTO_BYTES)) {
         return false;
@@ -297,6 +313,9 @@ static void run_decoded(struct exchange *ex, void *decoding)
     } else if (login_would_lock_root_out(ex, m)) {
         rpc_end(ex, GRPC_FAILED_PRECONDITION,
             "root has no password, and could not log in: run decree user passwd root");
+    } else if (d->txn != NULL) {
+        ex->rpc.call = *d->txn;
+        rpc_call_decoded(ex, &ex->arena, bytes);
     } else {
         rpc_call_store(ex, m, &ex->arena, bytes);
     }
@@ -404,6 +423,9 @@ static void serve_stream(struct exchange *ex)
         if (used < ex->in.len && !intake_admits_message(ex)) {
             waits_for_client = used == 0 && ex->rpc.half_message; /* its deadline stays */
             break;
+        }
+        if (used < ex->in.len && ex->rpc.watch != NULL && !login_prepare(ex)) {
+            continue; /* for a new watch */
         }
         next = next_message(ex, used, &message, &n);
         used += n;
@@ -645,6 +667,31 @@ static void rpc_overloaded(struct exchange *ex)
     }
 }
 
+/* Ends a waiter or observer that is not allowed any more. */
+static void check_lock(struct exchange *ex)
+{
+    int err = login_prepare(ex) ? lock_call_check_rights(ex->rpc.lock) : AUTH_LATER;
+
+    if (err == AUTH_LATER) {
+        exchange_doubt(ex);
+    } else if (err < 0 && ex->out.bytes == 0) {
+        rpc_fail(ex, err);
+    } else if (err < 0) {
+        rpc_cut_off(ex);
+    } else {
+        lock_call_drained(ex->rpc.lock); /* its right may have been gone for a moment */
+    }
+}
+
+static void rights_changed(struct exchange *ex)
+{
+    if (ex->rpc.awaits_rights) {
+        journal_call_search(ex);
+    } else if (lock_call_waits(ex->rpc.lock)) {
+        check_lock(ex);
+    }
+}
+
 const struct service rpc_service = {
     .start = rpc_start,
     .input = rpc_input,
@@ -653,7 +700,7 @@ const struct service rpc_service = {
     .overloaded = rpc_overloaded,
     .resume = rpc_resume,
     .stop = rpc_stop_stream,
-    .rights_changed = rpc_check_lock,
+    .rights_changed = rights_changed,
     .gone = rpc_gone,
 };
 
@@ -672,19 +719,6 @@ void rpc_cut_off(struct exchange *ex)
     segq_clear(&ex->out);
     exchange_count(ex);
     ex->transport->abort(ex);
-}
-
-void rpc_check_lock(struct exchange *ex)
-{
-    int err = lock_call_waits(ex->rpc.lock) ? lock_call_check_rights(ex->rpc.lock) : 0;
-
-    if (err < 0 && ex->out.bytes == 0) {
-        rpc_fail(ex, err);
-    } else if (err < 0) {
-        rpc_cut_off(ex);
-    } else if (lock_call_waits(ex->rpc.lock)) {
-        lock_call_drained(ex->rpc.lock); /* its right may have been gone for a moment */
-    }
 }
 
 void rpc_check_leader(struct deadline *leader_check)

@@ -27,8 +27,6 @@ void rpc_fail_silent(struct exchange *ex, struct bytes silent);
 
 /* Ends a stream or a waiter for a lock, which has no end of its own, because the process stops. */
 void rpc_stop_stream(struct exchange *ex);
-/* Users or rights have changed: ends a waiter or observer that is not allowed any more. */
-void rpc_check_lock(struct exchange *ex);
 /* Ends a stream and drops its output, which may contain events that the user may not see any more.
  * The client watches again what it still may. */
 void rpc_cut_off(struct exchange *ex);

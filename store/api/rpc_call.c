@@ -228,19 +228,13 @@ void rpc_submit(struct exchange *ex)
     store_submit(ex->api->store, &ex->rpc.call);
 }
 
-void rpc_call_store(
-    struct exchange *ex, const ProtobufCMessage *m, struct arena *arena, size_t bytes)
+void rpc_call_decoded(struct exchange *ex, const struct arena *arena, size_t bytes)
 {
     struct rpc *rpc = &ex->rpc;
-    int r;
 
-    rpc->call = (struct store_call){.cb = on_reply, .part = on_part, .owner = ex->conn};
-    r = decode_request(rpc->method->call, m, arena, &rpc->call);
-    r = r < 0 ? r : trust_check_urls(ex->api, &rpc->call);
-    if (r < 0) {
-        rpc_fail(ex, r);
-        return;
-    }
+    rpc->call.cb = on_reply;
+    rpc->call.part = on_part;
+    rpc->call.owner = ex->conn;
     if (rpc->call.kind == STORE_TXN) {
         ex->conn->turn_requests +=
             (rpc->call.txn.n_success + rpc->call.txn.n_failure) / OPS_PER_REQUEST;
@@ -250,4 +244,20 @@ void rpc_call_store(
     rpc->call_bytes = bytes;
     rpc->tries = 0;
     rpc_submit(ex);
+}
+
+void rpc_call_store(
+    struct exchange *ex, const ProtobufCMessage *m, struct arena *arena, size_t bytes)
+{
+    struct store_call *call = &ex->rpc.call;
+    int r;
+
+    *call = (struct store_call){0};
+    r = decode_request(ex->rpc.method->call, m, arena, call);
+    r = r < 0 ? r : trust_check_urls(ex->api, call);
+    if (r < 0) {
+        rpc_fail(ex, r);
+    } else {
+        rpc_call_decoded(ex, arena, bytes);
+    }
 }

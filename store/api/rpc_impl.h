@@ -15,6 +15,8 @@ void rpc_start_stream(struct exchange *ex);
 
 /* ---- rpc_call.c ---- */
 
+/* Submits ex->rpc.call, which decode_request has filled in from this arena. */
+void rpc_call_decoded(struct exchange *ex, const struct arena *arena, size_t bytes);
 /* Submits the request m to the store, and later sends the reply. The call borrows m, and memory
  * from arena. bytes: size of the encoded request. */
 void rpc_call_store(

@@ -127,6 +127,7 @@ void rpc_release(struct exchange *ex)
     login_release(ex);
     list_del(&rpc->queue_link);
     list_del(&rpc->paused);
+    rpc->awaits_rights = false;
     arena_deinit(&rpc->message);
     ex->service_bytes = 0;
     rpc_parts_drop(ex);

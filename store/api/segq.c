@@ -317,6 +317,7 @@ void segq_splice(struct segq *to, struct segq *from, size_t n)
             segq_share(to, first.buf, first.at, first.at + part);
         } else {
             seg_ref(&first);
+            first.is_spliced = true;
             push(to, first);
         }
         segq_consume(from, part);
@@ -344,7 +345,7 @@ size_t segq_line(const struct segq *q, size_t *ret_text)
 
     for (size_t i = 0; i < q->n; i++) {
         const struct seg *s = seg_at(q, i);
-        const uint8_t *begin = s->value == NULL ? s->buf->data + s->at : NULL;
+        const uint8_t *begin = s->value == NULL && !s->is_spliced ? s->buf->data + s->at : NULL;
         const uint8_t *end = begin != NULL ? memchr(begin, '\n', s->len) : NULL;
 
         if (end != NULL) {

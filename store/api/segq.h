@@ -18,6 +18,7 @@ struct seg {
     struct segq_value *value; /* the same */
     size_t at, len;
     size_t held;      /* the part of their memory that this queue answers for */
+    bool is_spliced;  /* segq_line need not search it */
     bool is_estimate; /* len is that of the value, not yet of its text: segq_measure */
 };
 
@@ -64,7 +65,8 @@ size_t segq_memory(const struct segq *q);
 /* Moves the first n bytes of `from` to the end of `to`, and codes them. There must be so many.
  * Returns the bytes of text that it had to make. */
 size_t segq_move(struct segq *to, struct segq *from, size_t n);
-/* The same, but values stay as they are. The n bytes must not end within a value. */
+/* The same, but values stay as they are. The n bytes must not end within a value, and must have no
+ * line feed that segq_line should find. */
 void segq_splice(struct segq *to, struct segq *from, size_t n);
 
 /* ---- for queues without values ---- */

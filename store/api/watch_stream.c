@@ -150,6 +150,14 @@ static bool on_takes(
     return false;
 }
 
+static enum watch_preparation on_prepare(
+    struct watcher *watcher, struct watch_event *const *events, size_t n)
+{
+    return events_encode_some(events, n, watch_of(watcher)->stream->ex->rpc.json, watcher->prev_kv)
+        ? WATCH_PREPARED
+        : WATCH_PREPARING;
+}
+
 static bool on_part(struct watcher *watcher, struct watch_event *const *events, size_t n)
 {
     struct watch *w = watch_of(watcher);
@@ -290,8 +298,12 @@ static void on_end(struct watcher *watcher, enum watch_end why)
     }
 }
 
-static const struct watch_ops ops = {
-    .ready = on_ready, .takes = on_takes, .events = on_events, .part = on_part, .end = on_end};
+static const struct watch_ops ops = {.ready = on_ready,
+    .takes = on_takes,
+    .prepare = on_prepare,
+    .events = on_events,
+    .part = on_part,
+    .end = on_end};
 
 /* ---- progress ---- */
 
@@ -672,6 +684,9 @@ static void sweep(struct watch_stream *s)
 {
     note_rights(s);
     s->has_old_output = s->has_old_output && s->ex->out.bytes != 0;
+    if (!s->rights_checked && !list_empty(&s->unswept) && !login_prepare(s->ex)) {
+        return;
+    }
     if (s->wants_progress && s->held_revision == 0) {
         s->held_revision = store_header(s->api->store).revision;
     }

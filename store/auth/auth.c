@@ -6,6 +6,12 @@
 #include "auth_internal.h"
 #include "trust.h"
 
+enum {
+    ROLE_STEPS = 3, /* of a merge, to find a role */
+    FREE_SLICE_BYTES = 512 * 1024,
+    FREE_BYTES_MIN = 512, /* a small block takes as long as so many bytes of a large block */
+};
+
 /* ---- sorted arrays ---- */
 
 /* Returns the index of the name among n items of a size, each of which begins with its name, or
@@ -69,21 +75,10 @@ struct auth *auth_new(void)
     return a;
 }
 
-static void forget_rights(struct auth_user *u)
-{
-    decree_assert(u->name != NULL);
-    if (u->rights_ != NULL) {
-        spans_deinit(&u->rights_->read);
-        spans_deinit(&u->rights_->write);
-        free(u->rights_);
-        u->rights_ = NULL;
-    }
-}
-
 static void user_deinit(struct auth_user *u)
 {
     decree_assert(u->roles != NULL || u->n_roles == 0);
-    forget_rights(u);
+    rights_free(u->rights_);
     for (size_t i = 0; i < u->n_roles; i++) {
         free(u->roles[i]);
     }
@@ -105,6 +100,7 @@ static void role_deinit(struct auth_role *r)
     for (size_t i = 0; i < r->n_permissions; i++) {
         permission_deinit(&r->permissions[i]);
     }
+    rights_free(r->rights_);
     free(r->permissions);
     free(r->name);
 }
@@ -114,6 +110,44 @@ static void record_deinit(struct auth_record *r)
     decree_assert(r->value.len > 0);
     free(r->name);
     free((void *)(uintptr_t)r->value.data);
+}
+
+/* Returns the cost, in bytes. */
+static size_t free_old_item(struct auth *a)
+{
+    struct rights *r = a->old_rights;
+    struct auth_role *role;
+
+    if (r != NULL) {
+        size_t bytes = (r->read.n + r->write.n) * sizeof(struct span_ref);
+
+        a->old_rights = r->next_old;
+        rights_free(r);
+        return FREE_BYTES_MIN + bytes;
+    }
+    decree_assert(a->n_old_roles > 0);
+    role = &a->old_roles[a->n_old_roles - 1];
+    if (role->n_permissions > 0) {
+        permission_deinit(&role->permissions[--role->n_permissions]);
+    } else {
+        role_deinit(role);
+        a->n_old_roles--;
+    }
+    return FREE_BYTES_MIN;
+}
+
+bool auth_free_old(struct auth *a)
+{
+    size_t bytes = 0;
+
+    decree_assert(a->old_roles != NULL || a->n_old_roles == 0);
+    while (a->old_rights != NULL || a->n_old_roles > 0) {
+        if (bytes >= FREE_SLICE_BYTES) {
+            return true;
+        }
+        bytes += free_old_item(a);
+    }
+    return false;
 }
 
 struct auth *auth_free(struct auth *a)
@@ -132,6 +166,8 @@ struct auth *auth_free(struct auth *a)
             }
             free(t->records);
         }
+        while (auth_free_old(a)) {}
+        free(a->old_roles);
         free(a->users);
         free(a->roles);
         explicit_bzero(a->secret, sizeof(a->secret));
@@ -167,11 +203,20 @@ static int changed(struct auth *a)
     return 0;
 }
 
+static void forget_rights(struct auth *a, struct auth_user *u)
+{
+    if (u->rights_ != NULL) {
+        decree_assert(u->rights_->next_old == NULL);
+        u->rights_->next_old = a->old_rights;
+        a->old_rights = TAKE_PTR(u->rights_);
+    }
+}
+
 static void user_will_change(struct auth *a, struct auth_user *u)
 {
     decree_assert(a->items_bytes >= auth_user_bytes(u));
     a->items_bytes -= auth_user_bytes(u);
-    forget_rights(u);
+    forget_rights(a, u);
 }
 
 static int user_changed(struct auth *a, const struct auth_user *u)
@@ -192,11 +237,12 @@ static void role_will_change(struct auth *a, struct auth_role *r)
     decree_assert(r >= a->roles && r < a->roles + a->n_roles);
     a->items_bytes -= auth_role_bytes(r);
     for (size_t i = 0; r->is_in_rights_ && i < a->n_users; i++) {
-        if (has_role(&a->users[i], r->name)) {
-            forget_rights(&a->users[i]);
+        if (a->users[i].rights_ != NULL && has_role(&a->users[i], r->name)) {
+            forget_rights(a, &a->users[i]);
         }
     }
     r->is_in_rights_ = false;
+    r->rights_ = rights_free(r->rights_);
 }
 
 static int role_changed(struct auth *a, const struct auth_role *r)
@@ -345,11 +391,11 @@ static bool drop_role(struct auth *a, struct auth_user *u, const char *role)
 
     decree_assert(found ? i < u->n_roles : i <= u->n_roles);
     if (found) {
-        user_will_change(a, u);
+        a->items_bytes -= auth_user_role_bytes(u, i);
+        forget_rights(a, u);
         free(u->roles[i]);
         take_out(u->roles, u->n_roles, sizeof(*u->roles), i);
         u->n_roles--;
-        a->items_bytes += auth_user_bytes(u);
     }
     return found;
 }
@@ -404,7 +450,7 @@ int auth_role_delete(struct auth *a, const char *name)
         (void)drop_role(a, &a->users[i], name);
     }
     role_will_change(a, r);
-    role_deinit(r);
+    LIST_ADD(a->old_roles, a->n_old_roles) = *r;
     take_out(a->roles, a->n_roles, sizeof(*a->roles), (size_t)(r - a->roles));
     a->n_roles--;
     return changed(a);
@@ -654,75 +700,47 @@ bool auth_is_root(const struct auth *a, const char *user)
     return auth_has_role(a, user, AUTH_ROOT);
 }
 
-/* ---- the rights of a user: a merge of the sorted permissions of its roles ---- */
+/* ---- merged rights ---- */
 
-struct cursor {
-    const struct auth_permission *at, *end;
-};
+static const struct rights no_rights;
 
-/* Repairs a heap, with the least key on top, in which element i may be too large. */
-static void sift_down(struct cursor *heap, size_t n, size_t i)
+static const struct rights *merge(
+    struct auth *a, struct rights **kept, char *const *roles, size_t n_roles, size_t *steps)
 {
-    for (size_t child; (child = 2 * i + 1) < n; i = child) {
-        struct cursor moved = heap[i];
+    struct rights *r = *kept != NULL ? *kept : rights_new(n_roles);
 
-        decree_assert(moved.at < moved.end);
-        child += child + 1 < n && bytes_cmp(heap[child + 1].at->key, heap[child].at->key) < 0;
-        if (bytes_cmp(moved.at->key, heap[child].at->key) <= 0) {
-            return;
-        }
-        heap[i] = heap[child];
-        heap[child] = moved;
+    decree_assert(r->n_roles == n_roles);
+    *kept = r;
+    if (rights_are_merged(r)) {
+        return r;
     }
+    while (*steps != 0 && r->n_taken != n_roles) {
+        struct auth_role *role = named(a->roles, a->n_roles, sizeof(*role), roles[r->n_taken]);
+
+        if (role != NULL) {
+            role->is_in_rights_ = true;
+        }
+        rights_take(r, role);
+        *steps -= MIN(*steps, (size_t)ROLE_STEPS);
+    }
+    if (r->n_taken == n_roles) {
+        rights_merge(r, steps);
+    }
+    return rights_are_merged(r) ? r : NULL;
 }
 
-static void merge(struct cursor *heap, size_t n, struct auth_rights *ret)
-{
-    for (size_t i = n / 2; i-- > 0;) {
-        sift_down(heap, n, i);
-    }
-    while (n > 0) {
-        const struct auth_permission *p = heap[0].at++;
-
-        decree_assert(p < heap[0].end);
-        if ((p->rights & AUTH_READ) != 0) {
-            spans_add(&ret->read, p);
-        }
-        if ((p->rights & AUTH_WRITE) != 0) {
-            spans_add(&ret->write, p);
-        }
-        if (heap[0].at == heap[0].end) {
-            heap[0] = heap[--n];
-        }
-        sift_down(heap, n, 0);
-    }
-    spans_shrink(&ret->read);
-    spans_shrink(&ret->write);
-}
-
-const struct auth_rights *auth_rights(struct auth *a, const char *user)
+const struct rights *auth_user_rights(struct auth *a, const char *user, size_t *steps)
 {
     struct auth_user *u = named(a->users, a->n_users, sizeof(*u), user);
-    _cleanup_free_ struct cursor *heap = NULL;
-    size_t n = 0;
 
-    if (u == NULL || u->rights_ != NULL) {
-        return u != NULL ? u->rights_ : NULL;
-    }
-    heap = xcalloc(u->n_roles, sizeof(*heap));
-    for (size_t i = 0; i < u->n_roles; i++) {
-        struct auth_role *r = named(a->roles, a->n_roles, sizeof(*a->roles), u->roles[i]);
+    decree_assert(u == NULL || u->roles != NULL || u->n_roles == 0);
+    return u != NULL ? merge(a, &u->rights_, u->roles, u->n_roles, steps) : &no_rights;
+}
 
-        if (r == NULL) {
-            continue;
-        }
-        decree_assert(r->permissions != NULL || r->n_permissions == 0);
-        r->is_in_rights_ = true;
-        if (r->n_permissions > 0) {
-            heap[n++] = (struct cursor){r->permissions, r->permissions + r->n_permissions};
-        }
-    }
-    u->rights_ = xcalloc(1, sizeof(*u->rights_));
-    merge(heap, n, u->rights_);
-    return u->rights_;
+const struct rights *auth_role_rights(struct auth *a, const char *role, size_t *steps)
+{
+    struct auth_role *r = named(a->roles, a->n_roles, sizeof(*r), role);
+
+    decree_assert(r == NULL || r->permissions != NULL || r->n_permissions == 0);
+    return r != NULL ? merge(a, &r->rights_, &r->name, 1, steps) : &no_rights;
 }

@@ -62,6 +62,10 @@ enum { AUTH_BYTES_MAX = 4 << 20 };
  * AUTH_BYTES_MAX. */
 int auth_apply(struct auth *a, const struct auth_change *c);
 
+/* A change of a role ends the merged rights of all its users, which may be many megabytes. This
+ * frees a slice of them and of deleted roles, and returns true if more is left. */
+bool auth_free_old(struct auth *a);
+
 /* ---- questions ---- */
 
 /* Empty if there is none. Valid until the next change. */
@@ -72,7 +76,7 @@ struct auth_user {
     char *hash;   /* "": no password */
     char **roles; /* ascending */
     size_t n_roles;
-    struct auth_rights *rights_; /* for auth_rights; NULL: not made yet */
+    struct rights *rights_; /* of all its roles; NULL: nobody has asked yet */
 };
 
 struct auth_role {
@@ -80,6 +84,7 @@ struct auth_role {
     struct auth_permission *permissions; /* ascending by key and range_end */
     size_t n_permissions;
     size_t permissions_bytes_; /* in the saved state */
+    struct rights *rights_;    /* of this role alone; NULL: nobody has asked yet */
     bool is_in_rights_;        /* the rights_ of a user may point into the permissions */
 };
 
@@ -89,16 +94,12 @@ const struct auth_role *auth_roles(const struct auth *a, size_t *ret_n);
 /* NULL if there is none. */
 const struct auth_user *auth_find_user(const struct auth *a, const char *name);
 const struct auth_role *auth_find_role(const struct auth *a, const char *name);
+/* Returns the index of the permission for exactly this key and range_end, or where it belongs. */
+size_t auth_permission_find(
+    const struct auth_role *r, struct bytes key, struct bytes range_end, bool *ret_found);
 bool auth_has_role(const struct auth *a, const char *user, const char *role);
 /* Whether the user has the role `root`. */
 bool auth_is_root(const struct auth *a, const char *user);
-
-/* The keys allowed by all roles of a user together. */
-struct auth_rights {
-    struct spans read, write;
-};
-/* Valid until the next change. NULL for an unknown user. */
-const struct auth_rights *auth_rights(struct auth *a, const char *user);
 
 /* ---- for trust.h, which keeps its state here ---- */
 

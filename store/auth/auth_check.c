@@ -1,35 +1,52 @@
 #include "auth_check.h"
 
+#include "auth_internal.h"
 #include "plan_keys.h"
 #include "scope.h"
 
-struct check {
-    const struct auth_rights *rights; /* NULL: everything is allowed */
-    const struct auth_keyspace *keyspace;
-    bool is_denied;
-    int64_t *leases; /* owned; named by the puts of the request, with repetitions */
-    size_t n_leases, cap_leases;
+enum {
+    PREPARE_STEPS = 250,
+    RANGE_STEPS = 2,      /* a search in the rights */
+    LEASE_KEY_STEPS = 4,  /* a search among the keys of a lease, and the end of a span */
+    KEY_STEP_BYTES = 256, /* a search compares a key many times */
+    SOURCES_MAX = 128,    /* a diff with more sources needs the right for all keys */
 };
 
-static const struct auth_rights no_rights;
+struct check {
+    const struct rights *rights; /* NULL: everything is allowed, or status is AUTH_LATER */
+    const struct auth_keyspace *keyspace;
+    struct auth_progress *progress; /* NULL for a single range */
+    int status;                     /* the visitor goes on while it is 0 */
+};
 
-static struct check begin(struct auth *a, const char *user, const struct auth_keyspace *keyspace)
+static struct check begin(struct auth *a, const char *user, size_t *steps)
 {
-    const struct auth_rights *rights = &no_rights;
+    struct check c = {0};
 
     decree_assert(user != NULL || !auth_is_enabled(a));
-    if (!auth_is_enabled(a) || auth_is_root(a, user)) {
-        rights = NULL;
-    } else if (auth_rights(a, user) != NULL) {
-        rights = auth_rights(a, user);
+    if (auth_is_enabled(a) && !auth_is_root(a, user)) {
+        c.rights = auth_user_rights(a, user, steps);
+        c.status = c.rights != NULL ? 0 : AUTH_LATER;
     }
-    return (struct check){.rights = rights, .keyspace = keyspace};
+    return c;
 }
 
-static int end(const struct check *c)
+static void spend(struct check *c, size_t steps)
 {
-    decree_assert(c->rights != NULL || !c->is_denied);
-    return c->is_denied ? DECREE_EPERMISSION_DENIED : 0;
+    decree_assert(c->rights != NULL);
+    if (c->progress != NULL) {
+        c->progress->steps -= MIN(c->progress->steps, steps);
+    }
+}
+
+/* Call it only where the check can begin again. */
+static bool goes_on(struct check *c)
+{
+    decree_assert(c->rights != NULL);
+    if (c->status == 0 && c->progress->steps == 0) {
+        c->status = AUTH_LATER;
+    }
+    return c->status == 0;
 }
 
 /* ---- the secrets of plans (plan_keys.h) ---- */
@@ -58,14 +75,19 @@ static void need_sources(struct check *c, struct bytes key)
     const uint8_t *stop = key.data + key.len, *nul;
 
     decree_assert(bytes_starts_with(key, BYTES_LITERAL(PLAN_DIFFS)));
-    while (!c->is_denied && (nul = memrchr(key.data, 0, (size_t)(stop - key.data))) != NULL) {
+    for (size_t n = 0;
+         c->status == 0 && (nul = memrchr(key.data, 0, (size_t)(stop - key.data))) != NULL; n++) {
         struct bytes source = bytes_make(nul + 1, (size_t)(stop - nul - 1));
         _cleanup_strbuf_ struct strbuf source_end = {0};
 
+        if (n == SOURCES_MAX) {
+            need_range(c, AUTH_READ, BYTES_LITERAL("/"), BYTES_LITERAL("0"));
+            return;
+        }
         if (stop[-1] == '/') {
             scope_end(source, &source_end);
         }
-        c->is_denied = !bytes_starts_with(source, BYTES_LITERAL("/"));
+        c->status = bytes_starts_with(source, BYTES_LITERAL("/")) ? 0 : DECREE_EPERMISSION_DENIED;
         need_range(c, AUTH_READ, source, strbuf_bytes(&source_end));
         stop = nul;
     }
@@ -98,17 +120,20 @@ static void need_range(struct check *c, unsigned rights, struct bytes key, struc
     struct span span;
 
     decree_assert(rights != 0 && (rights & ~(unsigned)(AUTH_READ | AUTH_WRITE)) == 0);
-    if (c->rights == NULL || c->is_denied) {
+    if (c->rights == NULL || c->status < 0) {
         return;
     }
+    spend(c, RANGE_STEPS + key.len / KEY_STEP_BYTES);
     if (is_proposed(key, range_end)) {
         key = real_key(key);
         range_end = real_key(range_end);
     }
     range = key_range_parse(key, range_end);
     span = span_of(&range);
-    c->is_denied = ((rights & AUTH_READ) != 0 && !spans_cover(&c->rights->read, &span)) ||
-        ((rights & AUTH_WRITE) != 0 && !spans_cover(&c->rights->write, &span));
+    if (((rights & AUTH_READ) != 0 && !spans_cover(&c->rights->read, &span)) ||
+        ((rights & AUTH_WRITE) != 0 && !spans_cover(&c->rights->write, &span))) {
+        c->status = DECREE_EPERMISSION_DENIED;
+    }
     if ((rights & AUTH_READ) != 0) {
         need_secrets(c, &range, key);
     }
@@ -132,7 +157,7 @@ static bool next_in_doubt(
     struct bytes prefix = {0}, limit = {0};
     struct span span;
 
-    decree_assert(!c->is_denied);
+    decree_assert(c->status == 0);
     if (is_proposed(key, (struct bytes){0})) {
         prefix = BYTES_LITERAL(PLAN_VALUES);
         key = real_key(key);
@@ -156,141 +181,190 @@ static bool next_in_doubt(
 /* Looks at a single key in each span of the user's rights, however many keys the lease has. */
 static void need_lease(struct check *c, unsigned rights, int64_t lease)
 {
-    _cleanup_strbuf_ struct strbuf from = {0};
-    bool more = c->rights != NULL && lease != 0;
+    struct strbuf *from = &c->progress->lease_from_;
+    bool more = lease != 0;
 
     decree_assert(lease == 0 || c->keyspace != NULL);
-    while (more && !c->is_denied) {
+    while (more && goes_on(c)) {
         struct bytes key =
-            c->keyspace->lease_key_from(c->keyspace->data, lease, strbuf_bytes(&from));
+            c->keyspace->lease_key_from(c->keyspace->data, lease, strbuf_bytes(from));
 
-        strbuf_clear(&from);
+        spend(c, LEASE_KEY_STEPS + key.len / KEY_STEP_BYTES);
+        strbuf_clear(from);
         if (key.len == 0) {
             more = false;
         } else if (rights == AUTH_WRITE && bytes_starts_with(key, BYTES_LITERAL(V2_MARKERS))) {
             /* The marker of a file shares the file's lease, and may end with it. */
-            strbuf_append_str(&from, V2_MARKERS_END);
+            strbuf_append_str(from, V2_MARKERS_END);
         } else {
             need_range(c, rights, key, (struct bytes){0});
-            more = !c->is_denied && next_in_doubt(c, rights, key, &from);
+            more = c->status == 0 && next_in_doubt(c, rights, key, from);
         }
     }
-}
-
-static void note_lease(struct check *c, int64_t lease)
-{
-    decree_assert(c->n_leases <= c->cap_leases);
-    if (c->rights != NULL && lease != 0) {
-        c->leases = xgrow(c->leases, c->n_leases, &c->cap_leases, sizeof(*c->leases));
-        c->leases[c->n_leases++] = lease;
+    if (!more) {
+        strbuf_clear(from);
     }
 }
 
-static int by_id(const void *a, const void *b)
-{
-    const int64_t *x = a, *y = b;
+struct passed_lease {
+    struct hmap_node node;
+    int64_t id;
+};
 
-    decree_assert(*x != 0 && *y != 0);
-    return (*x > *y) - (*x < *y);
+static bool has_passed(const struct auth_progress *p, int64_t lease)
+{
+    struct hmap_node *n = hmap_first(&p->leases_, hmap_hash_u64((uint64_t)lease));
+
+    decree_assert(lease != 0);
+    while (n != NULL && container_of(n, struct passed_lease, node)->id != lease) {
+        n = hmap_next_same(n);
+    }
+    return n != NULL || lease == p->last_lease_;
 }
 
 /* Checks each lease once: nested txns may name it thousands of times. */
-static void need_noted_leases(struct check *c)
+static void need_lease_of_put(struct check *c, int64_t lease)
 {
-    decree_assert(c->n_leases == 0 || c->rights != NULL);
-    if (c->n_leases > 1) {
-        qsort(c->leases, c->n_leases, sizeof(*c->leases), by_id);
+    struct auth_progress *p = c->progress;
+
+    decree_assert(c->status == 0);
+    if (lease == 0 || has_passed(p, lease)) {
+        return;
     }
-    for (size_t i = 0; i < c->n_leases; i++) {
-        if (i == 0 || c->leases[i] != c->leases[i - 1]) {
-            need_lease(c, AUTH_WRITE, c->leases[i]);
-        }
+    need_lease(c, AUTH_WRITE, lease);
+    if (c->status < 0) {
+        return;
     }
-    free(TAKE_PTR(c->leases));
+    if (p->last_lease_ != 0) { /* most requests have a single lease, and need no table */
+        struct passed_lease *last = arena_alloc(&p->arena_, sizeof(*last));
+
+        last->id = p->last_lease_;
+        hmap_insert(&p->leases_, &last->node, hmap_hash_u64((uint64_t)last->id));
+    }
+    p->last_lease_ = lease;
 }
 
 /* ---- requests ---- */
 
-/* The depth is limited by txn_request_check, which also refuses OP_NONE. */
-static void need_ops(struct check *c, const struct txn_op *ops, size_t n)
-{
-    decree_assert(ops != NULL || n == 0);
-    for (size_t i = 0; i < n && !c->is_denied; i++) {
-        const struct txn_op *op = &ops[i];
+static void need_op(struct check *c, const struct txn_op *op, size_t depth);
 
-        switch (op->kind) {
-        case OP_NONE:
-            break;
-        case OP_RANGE:
-            need_range(c, AUTH_READ, op->range.key, op->range.range_end);
-            break;
-        case OP_PUT:
-            need_range(
-                c, AUTH_WRITE | (op->put.prev_kv ? AUTH_READ : 0), op->put.key, (struct bytes){0});
-            note_lease(c, op->put.lease);
-            break;
-        case OP_DELETE:
-            need_range(
-                c, AUTH_WRITE | (op->del.prev_kv ? AUTH_READ : 0), op->del.key, op->del.range_end);
-            break;
-        case OP_TXN:
-            for (size_t j = 0; j < op->txn->n_compares; j++) {
-                need_range(c, AUTH_READ, op->txn->compares[j].key, op->txn->compares[j].range_end);
-            }
-            need_ops(c, op->txn->success, op->txn->n_success);
-            need_ops(c, op->txn->failure, op->txn->n_failure);
-            break;
+static void need_txn(struct check *c, const struct txn_request *t, size_t depth)
+{
+    size_t *done = &c->progress->done_[depth], ops_end = t->n_compares + t->n_success;
+
+    decree_assert(depth <= TXN_DEPTH_MAX); /* by txn_request_check, or by the entry's decoder */
+    for (; *done < ops_end + t->n_failure; ++*done) {
+        size_t i = *done;
+
+        if (!goes_on(c)) {
+            return;
+        }
+        if (i < t->n_compares) {
+            need_range(c, AUTH_READ, t->compares[i].key, t->compares[i].range_end);
+        } else {
+            need_op(c, i < ops_end ? &t->success[i - t->n_compares] : &t->failure[i - ops_end],
+                depth + 1);
+        }
+        if (c->status < 0) {
+            return;
         }
     }
+    spend(c, 1); /* the txn may be empty */
+    *done = 0;
+}
+
+static void need_op(struct check *c, const struct txn_op *op, size_t depth)
+{
+    decree_assert(c->status == 0 && c->rights != NULL);
+    switch (op->kind) {
+    case OP_NONE:
+        break;
+    case OP_RANGE:
+        need_range(c, AUTH_READ, op->range.key, op->range.range_end);
+        break;
+    case OP_PUT: /* the lease first: only that part can stop halfway */
+        need_lease_of_put(c, op->put.lease);
+        need_range(
+            c, AUTH_WRITE | (op->put.prev_kv ? AUTH_READ : 0), op->put.key, (struct bytes){0});
+        break;
+    case OP_DELETE:
+        need_range(
+            c, AUTH_WRITE | (op->del.prev_kv ? AUTH_READ : 0), op->del.key, op->del.range_end);
+        break;
+    case OP_TXN:
+        need_txn(c, op->txn, depth);
+        break;
+    }
+}
+
+void auth_progress_deinit(struct auth_progress *p)
+{
+    decree_assert(p->leases_.count == 0 || p->last_lease_ != 0);
+    strbuf_deinit(&p->lease_from_);
+    hmap_deinit(&p->leases_);
+    arena_deinit(&p->arena_);
+    *p = (struct auth_progress){0};
+}
+
+int auth_check_op(struct auth *a, const char *user, struct txn_op op,
+    const struct auth_keyspace *keyspace, struct auth_progress *p)
+{
+    struct check c = begin(a, user, &p->steps);
+
+    decree_assert(op.kind != OP_NONE);
+    c.keyspace = keyspace;
+    c.progress = p;
+    if (c.rights != NULL) {
+        need_op(&c, &op, 0);
+    }
+    return c.status;
+}
+
+int auth_check_lease(struct auth *a, const char *user, unsigned rights, int64_t lease,
+    const struct auth_keyspace *keyspace, struct auth_progress *p)
+{
+    struct check c = begin(a, user, &p->steps);
+
+    decree_assert(rights == AUTH_READ || rights == AUTH_WRITE);
+    c.keyspace = keyspace;
+    c.progress = p;
+    if (c.rights != NULL) {
+        need_lease(&c, rights, lease);
+    }
+    return c.status;
+}
+
+/* ---- single ranges ---- */
+
+bool auth_prepare(struct auth *a, const char *user)
+{
+    decree_assert(user != NULL || !auth_is_enabled(a));
+    return begin(a, user, &(size_t){PREPARE_STEPS}).status == 0;
 }
 
 int auth_check_keys(
     struct auth *a, const char *user, unsigned rights, struct bytes key, struct bytes range_end)
 {
-    struct check c = begin(a, user, NULL);
+    struct check c = begin(a, user, &(size_t){0});
 
     decree_assert(rights != 0); /* else everybody would pass */
     need_range(&c, rights, key, range_end);
-    return end(&c);
+    return c.status;
 }
 
-int auth_check_role(const struct auth *a, const char *role, unsigned rights, struct bytes key,
-    struct bytes range_end)
+bool auth_prepare_role(struct auth *a, const char *role)
 {
-    const struct auth_role *r = auth_find_role(a, role);
-    struct key_range wanted = key_range_parse(key, range_end);
-
-    decree_assert(rights != 0); /* else every permission would do */
-    for (size_t i = 0; r != NULL && i < r->n_permissions; i++) {
-        struct key_range has = key_range_parse(r->permissions[i].key, r->permissions[i].range_end);
-        bool has_end = wanted.kind == KEY_SINGLE || has.kind == KEY_FROM ||
-            (wanted.kind == has.kind && bytes_cmp(wanted.end, has.end) <= 0);
-
-        if ((r->permissions[i].rights & rights) == rights && key_range_contains(&has, key) &&
-            has_end) {
-            return 0;
-        }
-    }
-    return DECREE_EPERMISSION_DENIED;
+    decree_assert(role != NULL);
+    return auth_role_rights(a, role, &(size_t){PREPARE_STEPS}) != NULL;
 }
 
-int auth_check_op(
-    struct auth *a, const char *user, struct txn_op op, const struct auth_keyspace *keyspace)
+int auth_check_role(
+    struct auth *a, const char *role, unsigned rights, struct bytes key, struct bytes range_end)
 {
-    struct check c = begin(a, user, keyspace);
+    struct check c = {.rights = auth_role_rights(a, role, &(size_t){0})};
 
-    decree_assert(op.kind != OP_NONE);
-    need_ops(&c, &op, 1);
-    need_noted_leases(&c);
-    return end(&c);
-}
-
-int auth_check_lease(struct auth *a, const char *user, unsigned rights, int64_t lease,
-    const struct auth_keyspace *keyspace)
-{
-    struct check c = begin(a, user, keyspace);
-
-    decree_assert(rights == AUTH_READ || rights == AUTH_WRITE);
-    need_lease(&c, rights, lease);
-    return end(&c);
+    decree_assert(rights != 0); /* else everybody would pass */
+    c.status = c.rights != NULL ? 0 : AUTH_LATER;
+    need_range(&c, rights, key, range_end);
+    return c.status;
 }

@@ -117,6 +117,13 @@ size_t auth_user_bytes(const struct auth_user *u)
     return n + varint_bytes(u->n_roles);
 }
 
+size_t auth_user_role_bytes(const struct auth_user *u, size_t i)
+{
+    decree_assert(i < u->n_roles);
+    return field_bytes(strlen(u->roles[i])) + varint_bytes(u->n_roles) -
+        varint_bytes(u->n_roles - 1);
+}
+
 size_t auth_permission_bytes(const struct auth_permission *p)
 {
     decree_assert(p->key.len > 0);

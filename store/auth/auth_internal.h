@@ -2,7 +2,7 @@
 #ifndef DECREE_STORE_AUTH_INTERNAL_H
 #define DECREE_STORE_AUTH_INTERNAL_H
 
-#include "auth.h"
+#include "rights.h"
 
 enum { SECRET_BYTES_MAX = 64 };
 
@@ -21,6 +21,9 @@ struct auth {
     struct auth_role *roles; /* likewise */
     size_t n_roles;
     struct table tables[AUTH_TABLE_END];
+    struct rights *old_rights;   /* owned: a list for auth_free_old */
+    struct auth_role *old_roles; /* likewise */
+    size_t n_old_roles;
     size_t items_bytes; /* of all users, roles and records in the saved state */
 };
 
@@ -29,14 +32,19 @@ size_t auth_user_bytes(const struct auth_user *u);
 size_t auth_permission_bytes(const struct auth_permission *p);
 size_t auth_role_bytes(const struct auth_role *r);
 size_t auth_record_bytes(const struct auth_record *r);
+/* What the user has less without its role i. */
+size_t auth_user_role_bytes(const struct auth_user *u, size_t i);
 /* The bytes that auth_save appends, in constant time. */
 size_t auth_saved_bytes(const struct auth *a);
 
+/* Merge the rights of a user, or of a single role, as far as *steps reach, and take the work off
+ * them. Return the rights, which are valid until the next change, or NULL if more steps are needed.
+ * An unknown name has no rights. */
+const struct rights *auth_user_rights(struct auth *a, const char *user, size_t *steps);
+const struct rights *auth_role_rights(struct auth *a, const char *role, size_t *steps);
+
 /* While authentication is on, the user root keeps its role: nobody else could switch it off. */
 bool auth_is_manageable(const struct auth *a);
-/* Returns the index of the permission for exactly this key and range_end, or where it belongs. */
-size_t auth_permission_find(
-    const struct auth_role *r, struct bytes key, struct bytes range_end, bool *ret_found);
 bool auth_permission_is_empty(const struct auth_permission *p);
 /* Copies b, and adds a zero byte which its length does not count: a single key with this byte is
  * the end of its span. */

@@ -47,13 +47,18 @@ static bool ends_after(struct span a, const struct span_ref *ref)
     return !b.is_open && span_goes_on_to(&a, b.end);
 }
 
+void spans_init(struct spans *s, size_t n)
+{
+    decree_assert(s->list == NULL && n > 0);
+    *s = (struct spans){.list = xreallocarray(NULL, n, sizeof(*s->list)), .cap = n};
+}
+
 void spans_add(struct spans *s, const struct auth_permission *p)
 {
     struct span_ref *last = s->n > 0 ? &s->list[s->n - 1] : NULL;
 
-    decree_assert(p->key.len > 0);
+    decree_assert(p->key.len > 0 && s->n < s->cap);
     if (last == NULL || ends_before(last, p->key)) {
-        s->list = xgrow(s->list, s->n, &s->cap, sizeof(*s->list));
         s->list[s->n++] = (struct span_ref){p, p};
     } else if (ends_after(span_of_permission(p), last)) {
         last->last = p;
@@ -66,6 +71,8 @@ void spans_shrink(struct spans *s)
     if (s->n > 0) {
         s->cap = s->n;
         s->list = xrealloc(s->list, s->n * sizeof(*s->list));
+    } else {
+        spans_deinit(s);
     }
 }
 

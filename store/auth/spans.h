@@ -30,6 +30,8 @@ struct span span_of(const struct key_range *r);
 /* Whether the span contains this key or a later key. */
 bool span_goes_on_to(const struct span *s, struct bytes key);
 
+/* Makes room in an empty set for n calls of spans_add. A set that grew would have to be copied. */
+void spans_init(struct spans *s, size_t n);
 /* The keys of the permissions must ascend from call to call. Merges touching spans. */
 void spans_add(struct spans *s, const struct auth_permission *p);
 /* Frees the room for further spans: each connected host has two sets. */

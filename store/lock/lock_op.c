@@ -355,6 +355,7 @@ static void report(struct lock_op *op, const struct kv *kv, int64_t revision)
     op->cb->leader(op->data, &reply);
 }
 
+/* The txn has just passed a check in the store, so the rights of the user are merged. */
 static void after_check(struct lock_op *op, const struct store_reply *reply)
 {
     int status = reply->txn.succeeded ? lock_op_check_rights(op) : LOCK_KEY_GONE;

@@ -77,7 +77,8 @@ struct lock_op *lock_op_start(
 /* No callback follows. A waiter leaves its queue in the background. Returns NULL. */
 struct lock_op *lock_op_cancel(struct lock_op *op);
 void lock_op_resume(struct lock_op *op);
-/* Whether the user may go on waiting: 0 or the refusal. Ask after each change of rights. */
+/* Whether the user may go on waiting: 0, the refusal, or AUTH_LATER (auth_check.h). Ask after each
+ * change of rights. */
 int lock_op_check_rights(const struct lock_op *op);
 
 #endif

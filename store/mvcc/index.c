@@ -151,6 +151,30 @@ uint64_t index_rank(const struct index *x, struct bytes key)
     return rank;
 }
 
+struct index_cursor index_seek_live(const struct index *x, struct bytes key)
+{
+    uint64_t rank = index_rank(x, key), live;
+    const struct index_node *n = x->root;
+
+    if (rank == x->live) {
+        return (struct index_cursor){0};
+    }
+    while (!n->is_leaf) {
+        const struct index_inner *inner = index_const_inner(n);
+        size_t child = 0;
+
+        for (; rank >= inner->live[child]; child++) {
+            rank -= inner->live[child];
+        }
+        n = inner->child[child];
+    }
+    for (live = ~index_const_leaf(n)->dead; rank > 0; rank--) {
+        live &= live - 1;
+    }
+    decree_assert(live != 0 && __builtin_ctzll(live) < n->n);
+    return (struct index_cursor){index_const_leaf(n), (size_t)__builtin_ctzll(live)};
+}
+
 uint64_t index_count(const struct index *x, const struct key_range *r)
 {
     const struct version *v;

@@ -9,6 +9,7 @@
 enum {
     NODE_KEYS = 64, /* a leaf's bit set of tombstones has 64 bits */
     INDEX_DEPTH_MAX = 16,
+    DEAD_LEAVES_MAX = 4, /* a cursor jumps over longer runs of tombstones */
 };
 
 /* The common part of leaves and inner nodes, for the search by key. All keys of a node begin with
@@ -77,9 +78,14 @@ static inline void index_cursor_prefetch(const struct index_cursor *c)
     }
 }
 
-/* The same for live keys: skips tombstones without reading them. */
-static inline struct version *index_cursor_next_live(struct index_cursor *c)
+/* The position of the first live key at or above `key`, in logarithmic time. */
+struct index_cursor index_seek_live(const struct index *x, struct bytes key);
+
+/* index_cursor_next for live keys: skips tombstones without reading them. */
+static inline struct version *index_cursor_next_live(const struct index *x, struct index_cursor *c)
 {
+    size_t leaves = 0;
+
     decree_assert(c->i <= NODE_KEYS);
     while (c->leaf != NULL) {
         uint64_t live = c->i < c->leaf->node.n ? ~c->leaf->dead >> c->i : 0;
@@ -95,6 +101,9 @@ static inline struct version *index_cursor_next_live(struct index_cursor *c)
         }
         c->leaf = c->leaf->next;
         c->i = 0;
+        if (++leaves > DEAD_LEAVES_MAX && c->leaf != NULL && c->leaf->node.n > 0) {
+            *c = index_seek_live(x, version_key(c->leaf->v[0]));
+        }
     }
     return NULL;
 }

@@ -6,6 +6,7 @@
 #include "work.h"
 
 enum {
+    RENEWED_MAX = 300,    /* timers of renewed leases that a search for expired leases moves */
     REVOKE_KEY_STEPS = 3, /* a key is looked up in the lease, in the index and in the lease again */
 };
 
@@ -337,14 +338,15 @@ size_t mvcc_lease_expired(
     struct mvcc *m, uint64_t now_ms, uint64_t retry_ms, int64_t *ids, size_t max)
 {
     struct lease_table *t = &m->leases;
-    size_t n = 0;
+    size_t n = 0, renewed = 0;
 
     decree_assert(t->leading || t->n_heap == 0);
-    while (t->n_heap > 0 && t->heap[0]->timer_ms <= now_ms) {
+    while (renewed < RENEWED_MAX && t->n_heap > 0 && t->heap[0]->timer_ms <= now_ms) {
         struct lease *l = t->heap[0];
 
         if (l->deadline_ms > now_ms) {
             set_timer(t, l, l->deadline_ms);
+            renewed++;
             continue;
         }
         if (n == max) {

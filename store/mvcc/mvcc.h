@@ -176,7 +176,8 @@ bool mvcc_lease_arm(struct mvcc *m, size_t steps);
 /* This member no longer leads, so nothing expires here. */
 void mvcc_lease_demote(struct mvcc *m);
 /* Writes up to max ids of due leases to ids and returns their number. An id comes again after
- * retry_ms unless its lease was revoked or renewed meanwhile. Cheap when no lease is due. */
+ * retry_ms unless its lease was revoked or renewed meanwhile. Cheap when no lease is due. It may
+ * stop early after many renewed leases: mvcc_lease_next_ms tells. */
 size_t mvcc_lease_expired(
     struct mvcc *m, uint64_t now_ms, uint64_t retry_ms, int64_t *ids, size_t max);
 /* The next moment at which a lease may expire; UINT64_MAX for never. */

@@ -101,7 +101,8 @@ static struct version *walk_next(struct walk *w, uint64_t *left)
         struct version *v = w->x->back;
 
         if (v == NULL) {
-            v = w->newest ? index_cursor_next_live(&w->cursor) : index_cursor_next(&w->cursor);
+            v = w->newest ? index_cursor_next_live(&w->x->m->index, &w->cursor)
+                          : index_cursor_next(&w->cursor);
             w->visits--;
             decree_assert(v != NULL || !w->newest); /* the index has counted it */
             if (v == NULL || (!w->newest && !key_range_contains(&w->x->range, version_key(v)))) {
@@ -111,7 +112,11 @@ static struct version *walk_next(struct walk *w, uint64_t *left)
             w->last = v;
         }
         if (!w->newest) {
+            size_t compared = MIN(w->x->range.end.len, (size_t)v->key_len) +
+                MIN(w->x->range.start.len, (size_t)v->key_len);
+
             v = walk_back(w, v);
+            w->visits -= MIN(w->visits, compared / SORT_COMPARED_BYTES); /* with the bounds */
         }
         if (v != NULL && !version_is_tombstone(v)) {
             (*left)--;
@@ -509,9 +514,9 @@ struct mvcc_reader *range_open(const struct mvcc *m, const struct range_request 
 uint64_t range_expected(const struct mvcc *m, const struct range_request *r)
 {
     struct key_range range = key_range_parse(r->key, r->range_end);
-    uint64_t n = r->count_only ? 0 : index_count(&m->index, &range);
+    uint64_t n = r->count_only ? 0 : range.kind == KEY_SINGLE ? 1 : index_count(&m->index, &range);
 
-    decree_assert(n <= m->index.live);
+    decree_assert(n <= MAX(m->index.live, 1u));
     return r->limit > 0 ? MIN(n, (uint64_t)r->limit) : n;
 }
 

@@ -102,7 +102,7 @@ static int check_compare(struct mvcc_work *w, const struct compare *c, bool *ret
         if (w->steps == 0) {
             return 1;
         }
-        v = index_cursor_next_live(&x->compare);
+        v = index_cursor_next_live(&w->m->index, &x->compare);
         decree_assert(v != NULL); /* the index has counted it */
         kv = version_kv(v);
         *ret = compare_holds(c, &kv);

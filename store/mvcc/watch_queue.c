@@ -18,6 +18,7 @@ enum {
     /* In a step: changes that are looked up or put into a queue, and events given to a member. */
     MATCHES_PER_STEP = 4,
     COPIES_PER_STEP = 16,
+    MATCH_BYTES = 64,      /* of a key, which is hashed and compared */
     COPY_BYTES_MAX = 1024, /* of an event; consumers share larger events */
     QUEUE_TURNS = 8,       /* at least so many queues have a turn in a delivery */
     LIGHT_GROUPS = 8,      /* of a change */
@@ -251,7 +252,8 @@ static size_t match_next(struct mvcc *m, size_t steps)
     struct watch_hub *hub = &m->hub;
     const struct version *v = history_at(&m->history, hub->matched);
     size_t most = hub->is_crowded ? steps / WATCH_INDEX_STEPS / 4 + 1 : steps + 1;
-    size_t n = watch_index_match(&hub->synced, version_key(v), hub->found, most), cost = 1;
+    size_t n = watch_index_match(&hub->synced, version_key(v), hub->found, most);
+    size_t cost = 1 + v->key_len / MATCH_BYTES;
 
     decree_assert(most <= hub->cap_found);
     if (n == most && !hub->is_crowded) {
@@ -305,7 +307,26 @@ static void begin_pass(const struct mvcc *m, struct watch_queue *q, size_t steps
     q->next = b.n > 0 ? q->group->members.next : &q->group->members;
 }
 
-/* False: the member has no room, and may be asked again after the output has been sent. */
+/* For a member that is ready. False: it needs another turn. */
+static bool tell_prepared(
+    struct watch_hub *hub, const struct watch_queue *q, struct watcher *w, size_t n)
+{
+    enum watch_preparation how = q->batch.bytes > WATCH_BATCH_BYTES && w->ops->prepare != NULL
+        ? w->ops->prepare(w, hub->batch, n)
+        : WATCH_PREPARED;
+
+    decree_assert(n > 0 && w->state == WATCHER_SYNCED);
+    if (how == WATCH_PREPARED) {
+        (void)watcher_tell(hub, w, n, q->revision);
+    } else if (how == WATCH_IN_PARTS) {
+        w->next_revision = hub->batch[0]->kv.mod_revision;
+        watcher_set_state(hub, w, WATCHER_CATCHING_UP);
+    }
+    return how != WATCH_PREPARING;
+}
+
+/* False: ask the member again in the next delivery. It prepares, or has no room until the output
+ * has been sent. */
 static bool tell_member(
     struct watch_hub *hub, const struct watch_queue *q, struct watcher *w, bool may_wait)
 {
@@ -321,10 +342,12 @@ static bool tell_member(
         }
     }
     if (n > 0 && watcher_is_ready(w)) {
-        (void)watcher_tell(hub, w, n, q->revision);
-    } else if (n > 0 && may_wait) {
+        return tell_prepared(hub, q, w, n);
+    }
+    if (n > 0 && may_wait) {
         return false;
-    } else if (n > 0) {
+    }
+    if (n > 0) {
         /* The watcher wanted no change before these events; older revisions may be compacted. */
         w->next_revision = hub->batch[0]->kv.mod_revision;
         watcher_set_state(hub, w, WATCHER_FULL);

@@ -72,6 +72,8 @@ static struct slice read_history(struct mvcc *m, const struct watcher *w, size_t
         if (key_range_contains(&range, version_key(v))) {
             slice_add(m, &s, w, v);
         }
+        /* The comparison with long bounds takes time too. */
+        s.bytes += MIN((size_t)v->key_len, w->key.len + w->range_end.len) / 64;
         s.read++;
         s.revision = v->mod;
     }

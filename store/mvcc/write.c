@@ -127,7 +127,7 @@ static size_t collect(const struct mvcc_work *w, const struct key_range *range, 
 
     for (*ret_bytes = 0; n < MIN(max, (size_t)WORK_PART_KEYS) && *ret_bytes < WORK_PART_BYTES;
          n++) {
-        found[n] = index_cursor_next_live(&c);
+        found[n] = index_cursor_next_live(&w->m->index, &c);
         decree_assert(found[n] != NULL); /* the index has counted it */
         *ret_bytes += prevs ? version_bytes(found[n]) : version_key(found[n]).len;
     }
@@ -191,7 +191,7 @@ int work_delete(struct mvcc_work *w, const struct delete_request *r, struct dele
     bool in_txn = w->write.in_txn;
 
     if (!d->begun) {
-        work_spend(w, 1);
+        work_spend(w, range.kind == KEY_SINGLE ? 1 : 3); /* a count searches both ends */
         begin_delete(w, r, &range, ret);
     }
     while (d->left > 0) {

@@ -6,7 +6,6 @@
  * revision, the user may be another one by now, or none. */
 #include "access.h"
 
-#include "auth_check.h"
 #include "crc32c.h"
 #include "joining.h"
 
@@ -36,7 +35,7 @@ static int refuse_hosts(const struct auth *a, const char *user)
 }
 
 /* The rules for each kind with RIGHT_RULE. */
-static int check_rule(struct store *s, const struct store_call *c)
+static int check_rule(struct store *s, const struct store_call *c, struct auth_progress *p)
 {
     const struct auth_keyspace keyspace = {.data = s->mvcc, .lease_key_from = lease_key_from};
     const char *user = c->by.user;
@@ -46,24 +45,25 @@ static int check_rule(struct store *s, const struct store_call *c)
     decree_assert(user != NULL && !c->by.is_checked);
     switch (c->kind) {
     case STORE_RANGE:
-        return auth_check_keys(a, user, AUTH_READ, c->range.key, c->range.range_end);
+        return auth_check_op(a, user, (struct txn_op){OP_RANGE, .range = c->range}, &keyspace, p);
     case STORE_PUT:
-        return auth_check_op(a, user, (struct txn_op){OP_PUT, .put = c->put}, &keyspace);
+        return auth_check_op(a, user, (struct txn_op){OP_PUT, .put = c->put}, &keyspace, p);
     case STORE_DELETE:
-        return auth_check_op(a, user, (struct txn_op){OP_DELETE, .del = c->del}, &keyspace);
+        return auth_check_op(a, user, (struct txn_op){OP_DELETE, .del = c->del}, &keyspace, p);
     case STORE_TXN:
         txn = c->txn;
-        return auth_check_op(a, user, (struct txn_op){OP_TXN, .txn = &txn}, &keyspace);
+        return auth_check_op(a, user, (struct txn_op){OP_TXN, .txn = &txn}, &keyspace, p);
     case STORE_LEASE_GRANT:
         return c->lease_grant.ttl > HOST_TTL_S_MAX ? refuse_hosts(a, user) : 0;
     case STORE_LEASE_LIST: /* only its unknown id protects a lease without keys */
         return refuse_hosts(a, user);
     case STORE_LEASE_KEEPALIVE: /* or a stranger could keep the lock of a dead holder for ever */
     case STORE_LEASE_REVOKE:
-        return auth_check_lease(a, user, AUTH_WRITE, c->lease_id.id, &keyspace);
+        return auth_check_lease(a, user, AUTH_WRITE, c->lease_id.id, &keyspace, p);
     case STORE_LEASE_TTL:
-        return c->lease_ttl.keys ? auth_check_lease(a, user, AUTH_READ, c->lease_ttl.id, &keyspace)
-                                 : 0;
+        return c->lease_ttl.keys
+            ? auth_check_lease(a, user, AUTH_READ, c->lease_ttl.id, &keyspace, p)
+            : 0;
     case STORE_ALARM: /* monitors ask for alarms */
         return c->alarm.action == STORE_ALARM_GET ? 0 : need_root(a, user);
     case STORE_AUTH: /* the first login makes the secret */
@@ -107,7 +107,7 @@ static int check_user(const struct auth *a, const struct requester *by)
     return by->is_checked || auth_find_user(a, by->user) != NULL ? 0 : DECREE_EPERMISSION_DENIED;
 }
 
-static int check(struct store *s, const struct store_call *c)
+static int check(struct store *s, const struct store_call *c, struct auth_progress *p)
 {
     enum store_right right = right_of(c->kind);
     int err = check_user(s->auth, &c->by);
@@ -116,7 +116,7 @@ static int check(struct store *s, const struct store_call *c)
     if (err < 0 || right == RIGHT_USER || (right == RIGHT_RULE && c->by.is_checked)) {
         return err;
     }
-    return right == RIGHT_ROOT ? need_root(s->auth, c->by.user) : check_rule(s, c);
+    return right == RIGHT_ROOT ? need_root(s->auth, c->by.user) : check_rule(s, c, p);
 }
 
 /* ---- calls ---- */
@@ -127,7 +127,7 @@ int access_admit(struct store *s, const struct store_call *c)
     if (is_free(s, c)) {
         return 0;
     }
-    return right_of(c->kind) == RIGHT_RULE ? check_user(s->auth, &c->by) : check(s, c);
+    return right_of(c->kind) == RIGHT_RULE ? check_user(s->auth, &c->by) : check(s, c, NULL);
 }
 
 bool access_is_final(const struct store_call *c)
@@ -140,10 +140,10 @@ bool access_is_final(const struct store_call *c)
         (c->kind == STORE_ALARM && c->alarm.action != STORE_ALARM_GET);
 }
 
-int access_check_read(struct store *s, const struct store_call *c)
+int access_check_read(struct store *s, const struct store_call *c, struct auth_progress *p)
 {
     decree_assert(!s->closed); /* rules look at the keys of leases */
-    return is_free(s, c) ? 0 : check(s, c);
+    return is_free(s, c) ? 0 : check(s, c, p);
 }
 
 /* ---- entries ---- */
@@ -198,7 +198,7 @@ static bool call_of_entry(const struct entry *e, struct store_call *ret)
     return false;
 }
 
-int access_check_entry(struct store *s, const struct entry *e)
+int access_check_entry(struct store *s, const struct entry *e, struct auth_progress *p)
 {
     struct store_call c;
     int err;
@@ -207,8 +207,8 @@ int access_check_entry(struct store *s, const struct entry *e)
         return 0;
     }
     decree_assert(!s->closed);
-    err = check(s, &c);
-    if (err < 0) {
+    err = check(s, &c, p);
+    if (err < 0 && err != AUTH_LATER) {
         MARK("entry_refused_by_rights");
     }
     /* Authentication was off when the entry was proposed. The client may have a token. */

@@ -117,6 +117,12 @@ static void entry_of_call(struct store *s, const struct store_call *c, struct en
     }
 }
 
+static int check_txn(const struct store_call *c)
+{
+    decree_assert(c->kind == STORE_TXN && c->txn_status <= 0);
+    return c->has_txn_status ? c->txn_status : txn_request_check(&c->txn);
+}
+
 static int check_write(const struct store_call *c)
 {
     decree_assert(c->kind != STORE_ALARM || c->alarm.action != STORE_ALARM_GET);
@@ -126,7 +132,7 @@ static int check_write(const struct store_call *c)
     case STORE_DELETE:
         return delete_request_check(&c->del);
     case STORE_TXN:
-        return txn_request_check(&c->txn);
+        return check_txn(c);
     case STORE_LEASE_GRANT:
         return c->lease_grant.ttl > LEASE_TTL_MAX_S ? DECREE_ELEASE_TTL_TOO_LARGE : 0;
     case STORE_ALARM:
@@ -222,7 +228,7 @@ static int admit(struct store *s, struct store_call *c)
         return err < 0 ? err : admit_read(s, c, c->range.serializable);
     case STORE_TXN:
         if (txn_request_is_readonly(&c->txn)) {
-            err = txn_request_check(&c->txn);
+            err = check_txn(c);
             err = err == 0 ? txn_cost_admit(s, &c->txn, false) : err;
             return err < 0 ? err : admit_read(s, c, txn_request_is_serializable(&c->txn));
         }

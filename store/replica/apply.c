@@ -7,7 +7,7 @@
  *
  * During the work on an entry, the keyspace stands between two states (s->closed). No other entry
  * is applied, and reads and watchers wait. Raft's heartbeats, votes and appends go on, and so does
- * the disk. */
+ * the disk. A long check of the user's rights closes the keyspace in the same way. */
 #include "apply.h"
 
 #include "access.h"
@@ -27,7 +27,8 @@ enum {
     /* As many entries as a turn proposes. */
     SLICE_ENTRIES = 512,
     SLICE_BYTES = 1 << 20,
-    AUTH_STEPS = WORK_STEPS / 4, /* a change of rights may look at all permissions or users */
+    AUTH_STEPS = WORK_STEPS / 2, /* a change of rights may look at all permissions or users */
+    CHECK_STEPS_PER_KEY = 8,     /* of auth_progress, for a step of apply.steps */
     ARENA_KEEP_BYTES = 1 << 20,  /* larger blocks are freed after their reply */
     SLOW_MS = 100,               /* the limit of etcd_server_slow_apply_total, as in etcd */
 };
@@ -37,11 +38,19 @@ struct apply {
     struct arena arena; /* of the entry and its reply; without a limit, see mvcc.h */
     struct entry entry;
     struct store_reply reply;
+    struct auth_progress check;
+    bool is_checking;       /* the check of its rights goes on in the next turn */
     struct mvcc_work *work; /* the work on a large entry, or NULL */
     size_t steps;           /* keys left for it in this slice */
     uint64_t begun_ms;      /* when it was begun, to the accuracy of a slice */
     uint64_t slow;          /* entries that took more than SLOW_MS */
 };
+
+static bool is_under_way(const struct apply *x)
+{
+    decree_assert(x->work == NULL || !x->is_checking);
+    return x->work != NULL || x->is_checking;
+}
 
 /* ---- replies ---- */
 
@@ -92,12 +101,7 @@ static int work(struct store *s)
 
     decree_assert(s->closed);
     if (rc > 0) {
-        struct store_call *c = proposals_find(s, x->entry.id);
-
         MARK("entry_takes_many_turns");
-        if (c != NULL) {
-            call_extend(s, c); /* the entry is committed */
-        }
         return rc;
     }
     x->work = mvcc_work_close(x->work);
@@ -119,10 +123,14 @@ static void give_up(struct store *s, int status _unused_)
     struct apply *x = s->apply;
 
     decree_assert(x->work == NULL || s->closed);
-    if (x->work != NULL) {
-        x->work = mvcc_work_close(x->work);
+    if (is_under_way(x)) {
         s->closed = false;
     }
+    if (x->work != NULL) {
+        x->work = mvcc_work_close(x->work);
+    }
+    x->is_checking = false;
+    auth_progress_deinit(&x->check);
     arena_reset(&x->arena);
 }
 
@@ -196,14 +204,35 @@ static int apply_compact(struct store *s, const struct entry *e)
     return err;
 }
 
-/* Returns 0, the code of the answer, or 1 if s->apply->work goes on in the next turn. */
+/* Does a slice of the check. Returns 1 if there is more, else 0 or the code of the refusal. */
+static int check_rights(struct store *s)
+{
+    struct apply *x = s->apply;
+    size_t given = access_slice_steps();
+    int err;
+
+    decree_assert(x->steps > 0 && s->closed == x->is_checking);
+    s->closed = false;
+    x->check.steps = given;
+    err = access_check_entry(s, &x->entry, &x->check);
+    x->steps -= MIN(x->steps - 1, (given - x->check.steps) / CHECK_STEPS_PER_KEY);
+    s->closed = x->is_checking = err == AUTH_LATER;
+    if (x->is_checking) {
+        MARK("entry_check_takes_many_turns");
+        return 1;
+    }
+    auth_progress_deinit(&x->check);
+    return err;
+}
+
+/* Returns 0, the code of the answer, or 1 if the entry goes on in the next turn. */
 static int apply_decoded(
     struct store *s, const struct entry *e, uint64_t term, struct store_reply *reply)
 {
-    int err = access_check_entry(s, e);
+    int err = check_rights(s);
 
-    decree_assert(!s->closed && term == s->applied_term);
-    if (err < 0) {
+    decree_assert(e == &s->apply->entry && term == s->applied_term);
+    if (err != 0) {
         return err;
     }
     if (alarm_rules_stop(s, e->type)) {
@@ -302,6 +331,8 @@ static bool apply_normal(struct store *s, const struct raft_entry *re)
     }
     if (x->work != NULL) {
         rc = work(s);
+    } else if (x->is_checking) {
+        rc = apply_decoded(s, &x->entry, re->id.term, &x->reply);
     } else {
         decode(s, re);
         if (x->entry.type == ENTRY_AUTH && auth_list_holds_back(s)) {
@@ -312,6 +343,11 @@ static bool apply_normal(struct store *s, const struct raft_entry *re)
         rc = apply_decoded(s, &x->entry, re->id.term, &x->reply);
     }
     if (rc > 0) {
+        struct store_call *c = proposals_find(s, x->entry.id);
+
+        if (c != NULL) {
+            call_extend(s, c); /* the entry is committed */
+        }
         return false;
     }
     move_applied(s, re);
@@ -375,7 +411,7 @@ static void enter_term(struct store *s, uint64_t term)
 static bool apply_entry(struct store *s, const struct raft_entry *re)
 {
     decree_assert(re->id.index == s->applied + 1);
-    if (s->apply->work == NULL) {
+    if (!is_under_way(s->apply)) {
         enter_term(s, re->id.term);
     }
     if (re->type == RAFT_ENTRY_CONF) {
@@ -407,18 +443,18 @@ void apply_committed(struct store *s)
     uint64_t to = MIN(s->commit, s->applied + SLICE_ENTRIES);
     uint64_t first = s->applied + 1;
     /* Reads, watchers and compaction get a turn before the keyspace closes again. */
-    bool has_waited = x->work != NULL;
+    bool has_waited = is_under_way(x);
     const struct raft_entry *entries;
     size_t bytes = 0;
 
     decree_assert(s->applied >= s->snap_index && s->commit >= s->applied);
-    if (s->commit <= s->applied || (s->closed && x->work == NULL)) {
+    if (s->commit <= s->applied || (s->closed && !has_waited)) {
         return;
     }
     mvcc_observe(s->mvcc, s->env->observer != NULL ? on_change : NULL, s); /* it may be new */
     entries = raft_entries(s->raft, first, to);
     x->steps = replica_work_steps();
-    if (x->work == NULL) {
+    if (!has_waited) {
         x->begun_ms = replica_now(s);
     }
     for (uint64_t i = first; i <= to && bytes < SLICE_BYTES && x->steps > 0; i++) {
@@ -438,6 +474,12 @@ void apply_committed(struct store *s)
     }
 }
 
+static bool turn(struct store *s)
+{
+    decree_assert(s->auth != NULL);
+    return auth_free_old(s->auth);
+}
+
 static void metrics(const struct store *s, struct store_metrics *ret)
 {
     decree_assert(s->apply->slow <= s->applied);
@@ -446,9 +488,9 @@ static void metrics(const struct store *s, struct store_metrics *ret)
 
 static void deinit(struct store *s)
 {
-    decree_assert(s->apply->work == NULL);
+    decree_assert(!is_under_way(s->apply));
     arena_deinit(&s->apply->arena);
 }
 
 const struct replica_part apply_part = {
-    REPLICA_STATE(apply), .abort = give_up, .metrics = metrics, .deinit = deinit};
+    REPLICA_STATE(apply), .turn = turn, .abort = give_up, .metrics = metrics, .deinit = deinit};

@@ -52,7 +52,7 @@ static void next_slice(struct store *s, struct store_call *c)
     struct store_reply reply = {0};
     struct store_part part = {.auth = &reply.auth};
     _cleanup_arena_ struct arena arena = {0};
-    int err = x->listed == 0 ? access_check_read(s, c) : 0;
+    int err = x->listed == 0 ? access_check_read(s, c, NULL) : 0;
 
     decree_assert(c->state_ == &listing);
     err = err < 0 ? err : access_answer(s, c, &slice, &arena, &reply.auth);

@@ -6,7 +6,7 @@
 #include "calls.h"
 
 /* An overwritten version counts twice, so a turn frees about as many as apply.c applies. */
-enum { SLICE_RECORDS = 1000 };
+enum { SLICE_RECORDS = 600 };
 
 struct compaction {
     bool due;

@@ -10,14 +10,14 @@
  * the call makes progress until its owner cancels it. */
 #include "large_read.h"
 
-#include "access.h"
 #include "calls.h"
 #include "compaction.h"
+#include "reads.h"
 
 enum {
-    SLICE_BYTES = 128 << 10, /* less than a millisecond to find and to encode */
-    SLOW_OWNER_PARTS = 16,   /* a slow owner gets this part of a slice */
-    FEW_KEYS = 5000,         /* of a lease: listed in half a millisecond */
+    SLICE_BYTES = 96 << 10, /* half a millisecond to find and to encode */
+    SLOW_OWNER_PARTS = 16,  /* a slow owner gets this part of a slice */
+    FEW_KEYS = 5000,        /* of a lease: listed in half a millisecond */
     OLD_KEYS_MAX = 100000,
     /* More open ranges would not finish sooner, and each may hold 8 MiB of pointers to sort a
        million keys. */
@@ -193,17 +193,16 @@ static void stay(struct store *s, struct store_call *c, const struct store_reply
 void large_read_serve(struct store *s, struct store_call *c)
 {
     struct store_reply reply;
-    int err;
+    int err = 0;
 
     decree_assert((c->kind == STORE_LEASE_TTL || c->part != NULL) && !s->closed);
-    err = access_check_read(s, c); /* rights may have changed while it waited for a place */
-    if (err == 0 && c->kind == STORE_RANGE) {
+    if (c->kind == STORE_RANGE) {
         err = mvcc_reader_open(s->mvcc, &c->range, &c->reader_);
-    } else if (err == 0 && answer_few_keys(s, c)) {
+    } else if (answer_few_keys(s, c)) {
         return;
-    } else if (err == 0 && c->part == NULL) {
+    } else if (c->part == NULL) {
         err = DECREE_ETOO_LARGE; /* a follower of an older version has asked for the keys */
-    } else if (err == 0) {
+    } else {
         c->reader_ = mvcc_reader_open_lease(s->mvcc, c->lease_ttl.id);
     }
     if (err < 0) {
@@ -231,7 +230,8 @@ static bool turn(struct store *s)
         return false;
     }
     if ((c = next_waiting(x)) != NULL) {
-        large_read_serve(s, c);
+        call_extend(s, c);     /* it may have to wait for a long check */
+        reads_serve_now(s, c); /* rights may have changed while it waited */
     } else if ((c = call_first(&x->slicing)) == NULL) {
         return false;
     } else if (next_slice(s, c, &reply)) {

@@ -166,13 +166,19 @@ void lease_clock_expire(struct store *s, uint64_t term)
     uint64_t retry_ms = 2 * replica_election_ms(s);
     size_t max =
         MAX((size_t)1, MIN(ARRAY_SIZE(ids), (size_t)s->o.heartbeat_ms * EXPIRE_PER_SECOND / 1000));
+    uint64_t now_ms = replica_now(s);
+    size_t n_due;
 
     decree_assert(term != 0);
     if (now.role != RAFT_LEADER || now.term != term || !s->lease_clock->runs) {
         return;
     }
-    event.propose.n = without_proposed(
-        s, term, ids, mvcc_lease_expired(s->mvcc, replica_now(s), retry_ms, ids, max));
+    n_due = mvcc_lease_expired(s->mvcc, now_ms, retry_ms, ids, max);
+    if (n_due < max && mvcc_lease_next_ms(s->mvcc) <= now_ms) { /* the next slice needs no tick */
+        read_rounds_want_proof(s, true);
+        replica_mark(s);
+    }
+    event.propose.n = without_proposed(s, term, ids, n_due);
     if (event.propose.n == 0) {
         return;
     }

@@ -42,7 +42,7 @@ void lease_list_add(struct store *s, struct store_call *c)
 static void begin(struct store *s, struct store_call *c)
 {
     struct lease_list *x = s->lease_list;
-    int err = access_check_read(s, c);
+    int err = access_check_read(s, c, NULL);
 
     decree_assert(x->lister == NULL);
     if (err < 0) {

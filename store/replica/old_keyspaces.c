@@ -3,7 +3,7 @@
 
 #include "watches.h"
 
-enum { MOVE_SLICE_STEPS = 400, FREE_SLICE_RECORDS = 400 };
+enum { MOVE_SLICE_STEPS = 250, FREE_SLICE_RECORDS = 400 };
 
 struct old_keyspaces {
     struct mvcc **all; /* owned array, and owned keyspaces */

@@ -12,7 +12,7 @@
     X(proposals)                                                                                   \
     X(membership)                                                                                  \
     X(read_rounds)                                                                                 \
-    X(apply)                                                                                       \
+    X(apply) /* its slice only frees old rights */                                                 \
     X(hand_over)                                                                                   \
     X(links_state)                                                                                 \
     X(incarnations)                                                                                \

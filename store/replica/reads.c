@@ -7,6 +7,10 @@
  *         |--slices of a caller's long work--> slices --one in each turn--> answered
  *         `--large txns--> costly --one at a time--> the same
  *
+ * A read whose rights need a long check waits in `checks`, and keepalives there never wait for
+ * large txns. When its turn comes it is `checking`, and the keyspace is closed until the check
+ * ends: the answer must be of the checked state. Long checks are followed by a rest too.
+ *
  * All other work waits while a txn is answered. So a txn that took many turns is followed by as
  * many turns without a large txn. They pass in microseconds if there is no other work. */
 #include "reads.h"
@@ -23,23 +27,32 @@
 #include "read_txn.h"
 #include "txn_cost.h"
 
-enum { COST_KEYS = 10 /* the least cost of a read, in keys */ };
+enum {
+    COST_KEYS = 10,        /* the least cost of a read, in keys */
+    CHECK_STEPS_MIN = 128, /* also in a turn without time: enough for the keepalive of a host */
+};
 
 struct reads {
     struct list ready;
-    struct call_queue costly, slices;
-    bool has_closed;     /* the last read has closed the keyspace beyond its turn */
-    uint64_t rest_turns; /* before the next large txn */
+    struct call_queue costly, slices, checks;
+    struct list checking; /* the call under a long check; empty if it was cancelled */
+    struct auth_progress check;
+    bool is_checking;
+    bool has_closed;           /* the last read has closed the keyspace beyond its turn */
+    uint64_t check_rest_turns; /* before the next long check */
+    uint64_t rest_turns;       /* before the next large txn */
 };
 
-static const struct call_state ready;
+static const struct call_state ready, checking;
 
 static void init(struct store *s)
 {
     decree_assert(s->raft == NULL);
     list_init(&s->reads->ready);
+    list_init(&s->reads->checking);
     call_queue_init(&s->reads->costly);
     call_queue_init(&s->reads->slices);
+    call_queue_init(&s->reads->checks);
 }
 
 static void answer_status(const struct store *s, struct store_status_reply *ret)
@@ -86,11 +99,11 @@ static int answer(
     }
 }
 
-static void serve(struct store *s, struct store_call *c)
+/* err: the result of its check. */
+static void serve_checked(struct store *s, struct store_call *c, int err)
 {
     struct store_reply reply = {.header = store_header(s)};
     _cleanup_arena_ struct arena arena = {.limit = READ_ARENA_BYTES_MAX};
-    int err = access_check_read(s, c);
 
     decree_assert(!s->closed); /* the keyspace may stand between two states */
     if (err < 0) {
@@ -108,6 +121,33 @@ static void serve(struct store *s, struct store_call *c)
             replica_count_read(s, 0, kvs_bytes(reply.range.kvs, reply.range.n_kvs));
         }
         call_answer(s, c, err, err < 0 ? NULL : &reply);
+    }
+}
+
+/* Does a slice of a check, at the cost of the reads of this turn. */
+static int check(struct store *s, const struct store_call *c, struct auth_progress *p, size_t steps)
+{
+    int err;
+
+    decree_assert(steps > 0);
+    p->steps = steps;
+    err = access_check_read(s, c, p);
+    replica_count_read(s, steps - p->steps, 0);
+    return err;
+}
+
+void reads_serve_now(struct store *s, struct store_call *c)
+{
+    struct auth_progress p = {0};
+    int err = check(s, c, &p, MIN(access_slice_steps(), s->read_keys_left + CHECK_STEPS_MIN));
+
+    decree_assert(!s->closed);
+    auth_progress_deinit(&p);
+    if (err == AUTH_LATER) {
+        call_queue_add(s, &s->reads->checks, c);
+        replica_mark(s);
+    } else {
+        serve_checked(s, c, err);
     }
 }
 
@@ -129,7 +169,7 @@ void reads_serve(struct store *s, struct store_call *c)
     } else if (reads_keys || s->closed) {
         call_move(s, c, &ready, &s->reads->ready);
     } else {
-        serve(s, c);
+        reads_serve_now(s, c);
     }
 }
 
@@ -147,7 +187,7 @@ bool store_peek(struct store *s, struct bytes key, struct arena *arena, const st
     return true;
 }
 
-/* Answers the keepalives of a round before it lets leases expire. */
+/* Answers the keepalives of a round before it lets leases expire, unless they need a long check. */
 void reads_release(struct store *s)
 {
     struct store_call *c;
@@ -174,6 +214,60 @@ void reads_release(struct store *s)
     }
 }
 
+static void end_check(struct store *s)
+{
+    decree_assert(s->reads->is_checking);
+    auth_progress_deinit(&s->reads->check);
+    s->closed = s->reads->is_checking = false;
+}
+
+static void go_on_checking(struct store *s)
+{
+    struct reads *r = s->reads;
+    struct store_call *c = call_first(&r->checking);
+    int err;
+
+    decree_assert(r->is_checking);
+    s->closed = false;
+    err = c != NULL ? check(s, c, &r->check, access_slice_steps()) : 0;
+    if (err == AUTH_LATER) {
+        MARK("read_check_takes_many_turns");
+        s->closed = true;
+        r->check_rest_turns++;
+        replica_mark(s);
+        return;
+    }
+    end_check(s);
+    if (c != NULL) {
+        serve_checked(s, c, err);
+    }
+}
+
+static void begin_check(struct store *s, struct store_call *c)
+{
+    decree_assert(!s->closed && !s->reads->is_checking);
+    s->reads->is_checking = true;
+    call_move(s, c, &checking, &s->reads->checking);
+    go_on_checking(s);
+}
+
+static void serve_checks(struct store *s)
+{
+    struct reads *r = s->reads;
+
+    decree_assert(!s->closed);
+    if (r->check_rest_turns > 0) {
+        r->check_rest_turns--;
+        replica_mark(s);
+        return;
+    }
+    for (bool has_time = true; has_time && !call_queue_is_empty(&r->checks);) {
+        begin_check(s, call_queue_next(&r->checks));
+        replica_count_read(s, COST_KEYS, 0);
+        has_time = !s->closed && s->read_keys_left > 0;
+    }
+}
+
 static void serve_costly(struct store *s)
 {
     struct reads *r = s->reads;
@@ -185,7 +279,7 @@ static void serve_costly(struct store *s)
     } else if (!call_queue_is_empty(&r->costly)) {
         c = call_queue_next(&r->costly);
         r->rest_turns = mvcc_txn_visits(s->mvcc, &c->txn) / WORK_STEPS;
-        serve(s, c);
+        begin_check(s, c);
     }
 }
 
@@ -193,33 +287,50 @@ static bool turn(struct store *s)
 {
     struct reads *r = s->reads;
 
+    if (r->is_checking) {
+        go_on_checking(s);
+    }
     if (s->closed) {
         return false;
     }
-    if (r->has_closed) { /* the txn has ended in this turn: entries are applied in the next turn */
+    if (r->has_closed) { /* it has ended in this turn: entries are applied in the next turn */
         r->has_closed = false;
         replica_mark(s);
         return false;
     }
+    serve_checks(s);
     while (!s->closed && s->read_keys_left > 0 && !list_empty(&r->ready)) {
         struct store_call *c = call_first(&r->ready);
 
         decree_assert(c->state_ == &ready);
-        serve(s, c);
+        reads_serve_now(s, c);
         replica_count_read(s, COST_KEYS, 0);
     }
     if (!s->closed && !call_queue_is_empty(&r->slices)) {
-        serve(s, call_queue_next(&r->slices));
+        reads_serve_now(s, call_queue_next(&r->slices));
     }
     if (!s->closed) {
         serve_costly(s);
     }
     r->has_closed = s->closed;
     if (!list_empty(&r->ready) || !call_queue_is_empty(&r->costly) ||
-        !call_queue_is_empty(&r->slices)) {
+        !call_queue_is_empty(&r->slices) || !call_queue_is_empty(&r->checks)) {
         replica_mark(s);
     }
     return false;
+}
+
+static void give_up(struct store *s, int status)
+{
+    struct store_call *c = call_first(&s->reads->checking);
+
+    decree_assert(status < 0 && (s->reads->is_checking || c == NULL));
+    if (c != NULL) {
+        call_refuse(s, c, status);
+    }
+    if (s->reads->is_checking) {
+        end_check(s);
+    }
 }
 
 static void deinit(struct store *s)
@@ -227,7 +338,8 @@ static void deinit(struct store *s)
     decree_assert(list_empty(&s->reads->ready));
     call_queue_deinit(&s->reads->costly);
     call_queue_deinit(&s->reads->slices);
+    call_queue_deinit(&s->reads->checks);
 }
 
 const struct replica_part reads_part = {
-    REPLICA_STATE(reads), .init = init, .turn = turn, .deinit = deinit};
+    REPLICA_STATE(reads), .init = init, .turn = turn, .abort = give_up, .deinit = deinit};

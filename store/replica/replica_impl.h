@@ -20,17 +20,17 @@
 #include "replica.h"
 #include "wal.h"
 
-/* Work on the keyspace runs in slices of about a millisecond: heartbeats, votes and other clients
- * must not wait for long. */
+/* Work on the keyspace runs in slices of about half a millisecond: heartbeats, votes and other
+ * clients must not wait for long. */
 enum {
     /* Keys to read or change in a slice of entries or of a txn. A larger entry blocks the keyspace
      * until its end. */
-    WORK_STEPS = 600,
+    WORK_STEPS = 300,
     /* Calls to answer or to pass on in a slice. Thousands pile up while there is no leader. */
     SLICE_CALLS = 250,
     /* Keys to read in a slice of a large range. Smaller replies leave in a single piece. */
-    RANGE_SLICE_KEYS = 1000,
-    HASH_SLICE_BYTES = 512 << 10, /* a millisecond, also when no key is in the processor's cache */
+    RANGE_SLICE_KEYS = 600,
+    HASH_SLICE_BYTES = 256 << 10, /* its keys are seldom in the processor's cache */
     /* A reply's own arrays; keys and values stay in the keyspace. A million keys take 72 MiB. */
     READ_ARENA_BYTES_MAX = 256 << 20,
 };

@@ -31,7 +31,7 @@ enum {
     /* Rounds with raft in a turn: the read of a lone member takes two, a new configuration three.
        The next turn does the rest. */
     ROUNDS_MAX = 8,
-    READ_TURN_KEYS = 4000, /* for the reads of a turn: about a millisecond */
+    READ_TURN_KEYS = 3000, /* for the reads of a turn: less than a millisecond */
 };
 
 /* ---- raft ---- */

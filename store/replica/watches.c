@@ -1,7 +1,10 @@
 /* Watchers get their events at the end of a turn, after the replies, a slice in each turn. */
 #include "watches.h"
 
-enum { SLICE_STEPS = 400 /* and a step for each new put, so that watchers keep up with writers */ };
+enum {
+    SLICE_STEPS = 250,
+    PUT_STEPS_MAX = 600 /* a step for each new put, so that watchers keep up with writers */
+};
 
 struct watches {
     bool due;
@@ -56,7 +59,7 @@ static bool turn(struct store *s)
     decree_assert(mvcc_watch_slow_count(s->mvcc) <= mvcc_watch_count(s->mvcc));
     if (x->due && !s->closed) {
         uint64_t puts = mvcc_counts(s->mvcc).puts;
-        size_t steps = SLICE_STEPS + (size_t)MIN(puts - x->puts, (uint64_t)WORK_STEPS);
+        size_t steps = SLICE_STEPS + (size_t)MIN(puts - x->puts, (uint64_t)PUT_STEPS_MAX);
 
         x->puts = puts;
         x->due = false;

@@ -1,7 +1,7 @@
 /* Reads corrupt users and roles from a snapshot. Accepted bytes must be saved in the same form. */
 #include "fuzz.h"
 
-#include "auth.h"
+#include "auth_check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -15,7 +15,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         const struct auth_user *users = auth_users(a, &n);
 
         for (size_t i = 0; i < n; i++) {
-            decree_assert(auth_rights(a, users[i].name) != NULL);
+            while (!auth_prepare(a, users[i].name)) {
+                decree_assert(auth_is_enabled(a));
+            }
         }
         auth_save(a, &saved);
         auth_free(a);

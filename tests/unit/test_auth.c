@@ -1,8 +1,9 @@
 #include "unit.h"
 
+#include <stdio.h>
 #include <string.h>
 
-#include "auth_check.h"
+#include "auth_whole.h"
 #include "plan_keys.h"
 
 #define KEY(s) BYTES_LITERAL(s)
@@ -34,15 +35,14 @@ TEST(auth, everything_is_allowed_until_it_is_enabled)
     struct auth *a = auth_new();
 
     assert_int_equal(auth_revision(a), 1);
-    assert_int_equal(auth_check_keys(a, "", AUTH_WRITE, KEY("k"), no_end), 0);
+    assert_int_equal(check_keys(a, "", AUTH_WRITE, KEY("k"), no_end), 0);
     assert_int_equal(auth_enable(a), DECREE_EROOT_USER_MISSING);
     assert_int_equal(auth_user_add(a, "root", "x"), 0);
     assert_int_equal(auth_enable(a), DECREE_EROOT_ROLE_MISSING);
     assert_int_equal(auth_user_grant(a, "root", "root"), 0);
     assert_int_equal(auth_enable(a), 0);
-    assert_int_equal(
-        auth_check_keys(a, "", AUTH_READ, KEY("k"), no_end), DECREE_EPERMISSION_DENIED);
-    assert_int_equal(auth_check_keys(a, "root", AUTH_READ, KEY("k"), KEY("\0")), 0);
+    assert_int_equal(check_keys(a, "", AUTH_READ, KEY("k"), no_end), DECREE_EPERMISSION_DENIED);
+    assert_int_equal(check_keys(a, "root", AUTH_READ, KEY("k"), KEY("\0")), 0);
     auth_free(a);
 }
 
@@ -86,10 +86,9 @@ TEST(auth, downgrade_of_a_permission_takes_effect)
 
     assert_int_equal(grant(a, "r", AUTH_READ | AUTH_WRITE, KEY("a"), KEY("c")), 0);
     assert_int_equal(grant(a, "r", AUTH_READ, KEY("a"), KEY("b")), 0);
-    assert_int_equal(auth_check_keys(a, "u", AUTH_WRITE, KEY("b"), no_end), 0);
+    assert_int_equal(check_keys(a, "u", AUTH_WRITE, KEY("b"), no_end), 0);
     assert_int_equal(grant(a, "r", AUTH_READ, KEY("a"), KEY("c")), 0);
-    assert_int_equal(
-        auth_check_keys(a, "u", AUTH_WRITE, KEY("b"), no_end), DECREE_EPERMISSION_DENIED);
+    assert_int_equal(check_keys(a, "u", AUTH_WRITE, KEY("b"), no_end), DECREE_EPERMISSION_DENIED);
     assert_int_equal(auth_revision(a), revision + 3);
     auth_free(a);
 }
@@ -101,8 +100,7 @@ TEST(auth, deleted_role_allows_nothing)
     assert_int_equal(grant(a, "r", AUTH_READ, KEY("a"), no_end), 0);
     assert_int_equal(auth_role_delete(a, "r"), 0);
     assert_int_equal(auth_role_add(a, "r"), 0);
-    assert_int_equal(
-        auth_check_keys(a, "u", AUTH_READ, KEY("a"), no_end), DECREE_EPERMISSION_DENIED);
+    assert_int_equal(check_keys(a, "u", AUTH_READ, KEY("a"), no_end), DECREE_EPERMISSION_DENIED);
     assert_int_equal(auth_find_user(a, "u")->n_roles, 0);
     auth_free(a);
 }
@@ -137,13 +135,13 @@ TEST(auth, lease_with_a_foreign_key_is_out_of_reach)
     struct put_request put = {.key = KEY("a"), .value = KEY("v"), .lease = 1};
 
     assert_int_equal(grant(a, "r", AUTH_READ | AUTH_WRITE, KEY("a"), no_end), 0);
-    assert_int_equal(auth_check_op(a, "u", (struct txn_op){OP_PUT, .put = put}, &keyspace),
+    assert_int_equal(check_op(a, "u", (struct txn_op){OP_PUT, .put = put}, &keyspace),
         DECREE_EPERMISSION_DENIED);
-    assert_int_equal(auth_check_lease(a, "u", AUTH_WRITE, 1, &keyspace), DECREE_EPERMISSION_DENIED);
-    assert_int_equal(auth_check_lease(a, "u", AUTH_READ, 1, &keyspace), DECREE_EPERMISSION_DENIED);
+    assert_int_equal(check_lease(a, "u", AUTH_WRITE, 1, &keyspace), DECREE_EPERMISSION_DENIED);
+    assert_int_equal(check_lease(a, "u", AUTH_READ, 1, &keyspace), DECREE_EPERMISSION_DENIED);
     put.lease = 2;
-    assert_int_equal(auth_check_op(a, "u", (struct txn_op){OP_PUT, .put = put}, &keyspace), 0);
-    assert_int_equal(auth_check_lease(a, "root", AUTH_WRITE, 1, &keyspace), 0);
+    assert_int_equal(check_op(a, "u", (struct txn_op){OP_PUT, .put = put}, &keyspace), 0);
+    assert_int_equal(check_lease(a, "root", AUTH_WRITE, 1, &keyspace), 0);
     auth_free(a);
 }
 
@@ -168,17 +166,17 @@ TEST(auth, each_part_of_a_txn_is_checked)
 
     assert_int_equal(grant(a, "r", AUTH_READ | AUTH_WRITE, KEY("a"), no_end), 0);
     assert_int_equal(grant(a, "r", AUTH_WRITE, KEY("w"), no_end), 0);
-    assert_int_equal(auth_check_op(a, "u", (struct txn_op){OP_TXN, .txn = &t}, &keyspace), 0);
+    assert_int_equal(check_op(a, "u", (struct txn_op){OP_TXN, .txn = &t}, &keyspace), 0);
     t.compares = &foreign;
-    assert_int_equal(auth_check_op(a, "u", (struct txn_op){OP_TXN, .txn = &t}, &keyspace),
-        DECREE_EPERMISSION_DENIED);
+    assert_int_equal(
+        check_op(a, "u", (struct txn_op){OP_TXN, .txn = &t}, &keyspace), DECREE_EPERMISSION_DENIED);
     for (size_t i = 0; i < ARRAY_SIZE(ops); i++) {
         struct txn_request bad = {.failure = &ops[i], .n_failure = 1};
 
-        assert_int_equal(auth_check_op(a, "u", (struct txn_op){OP_TXN, .txn = &bad}, &keyspace),
+        assert_int_equal(check_op(a, "u", (struct txn_op){OP_TXN, .txn = &bad}, &keyspace),
             DECREE_EPERMISSION_DENIED);
         nested.txn = &bad;
-        assert_int_equal(auth_check_op(a, "u", (struct txn_op){OP_TXN, .txn = &outer}, &keyspace),
+        assert_int_equal(check_op(a, "u", (struct txn_op){OP_TXN, .txn = &outer}, &keyspace),
             DECREE_EPERMISSION_DENIED);
     }
     auth_free(a);
@@ -196,7 +194,7 @@ TEST(auth, saved_state_is_complete_and_corrupt_bytes_are_refused)
     assert_non_null(b);
     auth_save(b, &again);
     assert_true(bytes_eq(strbuf_bytes(&saved), strbuf_bytes(&again)));
-    assert_int_equal(auth_check_keys(b, "u", AUTH_READ, KEY("zz"), no_end), 0);
+    assert_int_equal(check_keys(b, "u", AUTH_READ, KEY("zz"), no_end), 0);
     auth_free(b);
     for (size_t len = 1; len < saved.len; len++) { /* no bytes: the state of auth_new */
         assert_null(auth_load(bytes_make(saved.data, len)));
@@ -263,10 +261,10 @@ TEST(auth, secrets_of_a_plan_have_the_rights_of_their_keys)
     assert_int_equal(grant(a, "r", AUTH_READ | AUTH_WRITE, KEY("_"), KEY("\0")), 0);
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         assert_int_equal(
-            auth_check_keys(a, "u", AUTH_READ, rows[i].key, rows[i].end) == 0, rows[i].is_readable);
+            check_keys(a, "u", AUTH_READ, rows[i].key, rows[i].end) == 0, rows[i].is_readable);
     }
     assert_int_equal(
-        auth_check_keys(a, "u", AUTH_WRITE, rows[0].key, no_end), DECREE_EPERMISSION_DENIED);
+        check_keys(a, "u", AUTH_WRITE, rows[0].key, no_end), DECREE_EPERMISSION_DENIED);
     auth_free(a);
 }
 
@@ -290,10 +288,10 @@ TEST(auth, a_write_that_overlaps_the_markers_needs_all_v2_keys)
     assert_int_equal(grant(a, "r", AUTH_WRITE, KEY("_"), KEY("\0")), 0);
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         assert_int_equal(
-            auth_check_keys(a, "u", AUTH_WRITE, rows[i].key, rows[i].end) != 0, rows[i].overlaps);
+            check_keys(a, "u", AUTH_WRITE, rows[i].key, rows[i].end) != 0, rows[i].overlaps);
     }
     assert_int_equal(grant(a, "r", AUTH_WRITE, KEY("/"), KEY("0")), 0);
-    assert_int_equal(auth_check_keys(a, "u", AUTH_WRITE, KEY("_"), KEY("\0")), 0);
+    assert_int_equal(check_keys(a, "u", AUTH_WRITE, KEY("_"), KEY("\0")), 0);
     auth_free(a);
 }
 
@@ -318,7 +316,7 @@ TEST(auth, a_request_looks_at_one_key_of_a_lease_in_each_span_of_rights)
     }
     assert_int_equal(grant(a, "r", AUTH_WRITE, KEY("a"), KEY("b")), 0);
     assert_int_equal(grant(a, "r", AUTH_WRITE, KEY("x"), KEY("y")), 0);
-    assert_int_equal(auth_check_op(a, "u", (struct txn_op){OP_TXN, .txn = &t}, &space), 0);
+    assert_int_equal(check_op(a, "u", (struct txn_op){OP_TXN, .txn = &t}, &space), 0);
     assert_int_equal(l.lookups, 2 + 1 + 1); /* two spans, and the end of each lease */
     auth_free(a);
 }
@@ -352,16 +350,107 @@ TEST(auth, a_lease_needs_the_rights_of_its_keys_also_among_secrets_and_markers)
 
                 if ((subset >> i & 1) != 0) {
                     attached[l.n++] = keys[i];
-                    passes &= is_free || auth_check_keys(a, "u", right, keys[i], no_end) == 0;
+                    passes &= is_free || check_keys(a, "u", right, keys[i], no_end) == 0;
                 }
             }
-            assert_int_equal(auth_check_lease(a, "u", right, 1, &space) == 0, passes);
+            assert_int_equal(check_lease(a, "u", right, 1, &space) == 0, passes);
         }
         auth_free(a);
     }
 }
 
-TEST_MAIN(UNIT(auth, a_request_looks_at_one_key_of_a_lease_in_each_span_of_rights),
+/* Gives `u` the keys 0000 to n - 1, in turns through the roles `r` and `s`. */
+static void grant_many(struct auth *a, int n)
+{
+    assert_int_equal(auth_role_add(a, "s"), 0);
+    assert_int_equal(auth_user_grant(a, "u", "s"), 0);
+    for (int i = 0; i < n; i++) {
+        _cleanup_free_ char *key = xasprintf("%04d", i);
+
+        assert_int_equal(grant(a, i % 2 != 0 ? "r" : "s", AUTH_READ, bytes_str(key), no_end), 0);
+    }
+}
+
+TEST(auth, a_merge_goes_in_slices_and_begins_again_after_a_change)
+{
+    struct auth *a = make_auth();
+    int slices = 0;
+
+    grant_many(a, 5000);
+    assert_int_equal(auth_check_keys(a, "u", AUTH_READ, KEY("0001"), no_end), AUTH_LATER);
+    assert_false(auth_prepare(a, "u"));
+    assert_false(auth_prepare_role(a, "r"));
+    assert_int_equal(auth_check_role(a, "r", AUTH_READ, KEY("0001"), no_end), AUTH_LATER);
+    assert_int_equal(auth_role_revoke(a, "r", KEY("0001"), no_end), 0);
+    while (!auth_prepare(a, "u")) {
+        slices++;
+    }
+    assert_in_range(slices, 15, 25);
+    assert_int_equal(check_keys(a, "u", AUTH_READ, KEY("0001"), no_end), DECREE_EPERMISSION_DENIED);
+    assert_int_equal(check_keys(a, "u", AUTH_READ, KEY("4998"), no_end), 0);
+    while (!auth_prepare_role(a, "r")) {
+        slices--;
+    }
+    assert_in_range(slices, 7, 13);
+    assert_int_equal(auth_check_role(a, "r", AUTH_READ, KEY("4999"), no_end), 0);
+    assert_int_equal(
+        auth_check_role(a, "r", AUTH_READ, KEY("0001"), no_end), DECREE_EPERMISSION_DENIED);
+    assert_int_equal(
+        auth_check_role(a, "r", AUTH_READ, KEY("4998"), no_end), DECREE_EPERMISSION_DENIED);
+    assert_int_equal(
+        auth_check_role(a, "nobody", AUTH_READ, KEY("4998"), no_end), DECREE_EPERMISSION_DENIED);
+    auth_free(a);
+}
+
+TEST(auth, a_slice_looks_at_few_keys_of_a_lease)
+{
+    enum { KEYS = 1000 };
+    char text[KEYS + 1][8];
+    struct bytes keys[KEYS + 1];
+    struct leased l = {.keys = keys, .n = KEYS + 1};
+    const struct auth_keyspace space = {.data = &l, .lease_key_from = lease_key_from};
+    _cleanup_(auth_progress_deinit) struct auth_progress p = {0};
+    struct auth *a = make_auth();
+    int err;
+
+    grant_many(a, KEYS);
+    for (int i = 0; i <= KEYS; i++) { /* the last key is foreign */
+        (void)snprintf(text[i], sizeof(text[i]), "%04d", i);
+        keys[i] = bytes_str(text[i]);
+    }
+    do {
+        size_t before = l.lookups;
+
+        p.steps = 100;
+        err = auth_check_lease(a, "u", AUTH_READ, 1, &space, &p);
+        assert_in_range(l.lookups - before, 0, 25);
+    } while (err == AUTH_LATER);
+    assert_int_equal(err, DECREE_EPERMISSION_DENIED);
+    assert_int_equal(l.lookups, KEYS + 1);
+    auth_free(a);
+}
+
+TEST(auth, a_diff_with_very_many_sources_needs_the_right_for_all_keys)
+{
+    _cleanup_strbuf_ struct strbuf key = {0};
+    struct auth *a = make_auth();
+
+    assert_int_equal(grant(a, "r", AUTH_READ, KEY("/web/"), KEY("/web0")), 0);
+    assert_int_equal(grant(a, "r", AUTH_READ, KEY("_"), KEY("\0")), 0);
+    strbuf_append_str(&key, PLAN_DIFFS "h/s");
+    for (int i = 1; i <= 129; i++) {
+        strbuf_append_bytes(&key, KEY("\0/web/"));
+        assert_int_equal(check_keys(a, "u", AUTH_READ, strbuf_bytes(&key), no_end) == 0, i <= 128);
+    }
+    assert_int_equal(grant(a, "r", AUTH_READ, KEY("/"), KEY("0")), 0);
+    assert_int_equal(check_keys(a, "u", AUTH_READ, strbuf_bytes(&key), no_end), 0);
+    auth_free(a);
+}
+
+TEST_MAIN(UNIT(auth, a_merge_goes_in_slices_and_begins_again_after_a_change),
+    UNIT(auth, a_slice_looks_at_few_keys_of_a_lease),
+    UNIT(auth, a_diff_with_very_many_sources_needs_the_right_for_all_keys),
+    UNIT(auth, a_request_looks_at_one_key_of_a_lease_in_each_span_of_rights),
     UNIT(auth, a_lease_needs_the_rights_of_its_keys_also_among_secrets_and_markers),
     UNIT(auth, a_write_that_overlaps_the_markers_needs_all_v2_keys),
     UNIT(auth, secrets_of_a_plan_have_the_rights_of_their_keys),

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "arena.h"
-#include "auth_check.h"
+#include "auth_whole.h"
 #include "splitmix.h"
 
 enum { NAMED = 3 + 9, UNIVERSE = NAMED + 27, NO_END = NAMED, OPEN_END = 0 };
@@ -261,14 +261,14 @@ static int check_request(struct model *m, const char *user)
         unsigned lease = pick(m, LEASES), right = pick(m, 2) == 0 ? AUTH_READ : AUTH_WRITE;
 
         add_keys(&m->needed, right, m->leases[lease]);
-        return auth_check_lease(m->auth, user, right, lease, &keyspace);
+        return check_lease(m->auth, user, right, lease, &keyspace);
     }
     op = make_ops(m, 1, 0);
     switch (op->kind) {
     case OP_RANGE:
-        return auth_check_keys(m->auth, user, AUTH_READ, op->range.key, op->range.range_end);
+        return check_keys(m->auth, user, AUTH_READ, op->range.key, op->range.range_end);
     default:
-        return auth_check_op(m->auth, user, *op, &keyspace);
+        return check_op(m->auth, user, *op, &keyspace);
     }
 }
 

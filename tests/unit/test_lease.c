@@ -79,6 +79,24 @@ TEST(lease, grant_refuses_a_known_id_and_a_ttl_that_is_too_large)
     assert_int_equal(mvcc_revision(f.m), 1);
 }
 
+TEST(lease, the_search_for_expired_leases_pauses_among_renewed_leases)
+{
+    _fixture_ f = setup();
+    int64_t ids[2], ttl;
+    int calls = 1;
+
+    for (int64_t id = 1; id <= 3000; id++) {
+        assert_int_equal(mvcc_lease_grant(f.m, id, 10, 0), 0);
+        assert_int_equal(mvcc_lease_renew(f.m, id, 5000, &ttl), 0);
+    }
+    assert_int_equal(mvcc_lease_grant(f.m, -1, 11, 0), 0);
+    for (; expired(&f, 12000, ids, ARRAY_SIZE(ids)) == 0; calls++) {
+        assert_true(mvcc_lease_next_ms(f.m) <= 12000);
+    }
+    assert_int_equal(ids[0], -1);
+    assert_in_range(calls, 5, 20);
+}
+
 TEST(lease, list_begins_with_the_lease_that_ends_first)
 {
     _fixture_ f = setup();
@@ -435,7 +453,8 @@ TEST(lease, many_keys_stay_in_order_while_they_come_and_go)
     assert_int_equal(mvcc_lease_key_count(f.m, 1), n);
 }
 
-TEST_MAIN(UNIT(lease, many_keys_stay_in_order_while_they_come_and_go),
+TEST_MAIN(UNIT(lease, the_search_for_expired_leases_pauses_among_renewed_leases),
+    UNIT(lease, many_keys_stay_in_order_while_they_come_and_go),
     UNIT(lease, grant_refuses_a_known_id_and_a_ttl_that_is_too_large),
     UNIT(lease, list_begins_with_the_lease_that_ends_first),
     UNIT(lease, a_long_list_is_ordered_by_end_and_then_by_id),

@@ -89,12 +89,12 @@ static void check(const struct index *x)
             n++;
         }
         if (is_live(i)) {
-            assert_ptr_equal(index_cursor_next_live(&live), held[i]);
+            assert_ptr_equal(index_cursor_next_live(x, &live), held[i]);
             n_live++;
         }
     }
     assert_null(index_cursor_next(&all));
-    assert_null(index_cursor_next_live(&live));
+    assert_null(index_cursor_next_live(x, &live));
     assert_int_equal(x->keys, n);
     assert_int_equal(x->live, n_live);
 }
@@ -202,6 +202,20 @@ TEST(index, a_built_index_equals_a_grown_index)
     free_keys(&x);
 }
 
+TEST(index, a_cursor_jumps_over_long_runs_of_tombstones)
+{
+    struct index x = {0};
+
+    make_keys();
+    for (int gap = 10; gap < 3 * KEYS; gap *= 3) {
+        for (int i = 0; i < KEYS; i++) {
+            put(&x, i, i % gap >= gap - 3 ? MVCC_ACTION_PUT : MVCC_ACTION_DELETE);
+        }
+        check(&x);
+    }
+    free_keys(&x);
+}
+
 TEST(index, an_empty_index_answers)
 {
     struct index x = {0};
@@ -210,14 +224,15 @@ TEST(index, an_empty_index_answers)
     struct key_range all = key_range_parse(BYTES_LITERAL("\0"), BYTES_LITERAL("\0"));
 
     assert_null(index_cursor_next(&c));
-    assert_null(index_cursor_next_live(&c));
+    assert_null(index_cursor_next_live(&x, &c));
     assert_null(index_find(&x, BYTES_LITERAL("a")));
     assert_int_equal(index_count(&x, &all), 0);
     x = index_builder_finish(&b);
     assert_null(x.root);
 }
 
-TEST_MAIN(UNIT(index, equals_a_sorted_array_after_random_changes),
+TEST_MAIN(UNIT(index, a_cursor_jumps_over_long_runs_of_tombstones),
+    UNIT(index, equals_a_sorted_array_after_random_changes),
     UNIT(index, frees_its_nodes_when_it_empties),
     UNIT(index, keys_that_only_grow_leave_full_leaves_behind),
     UNIT(index, a_built_index_equals_a_grown_index), UNIT(index, an_empty_index_answers))

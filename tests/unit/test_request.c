@@ -180,6 +180,38 @@ TEST(txn_request, nested_txns_share_the_rest_of_the_limit)
     assert_int_equal(txn_request_check(&t), DECREE_ETOO_MANY_OPS);
 }
 
+TEST(txn_request, nested_txns_share_a_limit_of_searches)
+{
+    const struct txn_op searches[] = {
+        {OP_RANGE, .range = {.key = B("a"), .range_end = B("b")}},
+        {OP_RANGE, .range = {.key = B("a"), .revision = 1}},
+        {OP_DELETE, .del = {.key = B("a"), .range_end = B("b"), .prev_kv = true}},
+        {OP_PUT, .put = {.key = B("z"), .ignore_value = true}},
+        {OP_PUT, .put = {.key = B("z"), .ignore_lease = true}},
+    };
+    _cleanup_free_ struct txn_op *gets = many_gets(TXN_OPS_MAX / 2);
+    struct compare compares[TXN_OPS_MAX / 2];
+    struct txn_request nested = {.compares = compares,
+        .n_compares = ARRAY_SIZE(compares),
+        .success = gets,
+        .n_success = TXN_OPS_MAX / 2};
+    struct txn_op outer[TXN_SEARCHES_MAX / ARRAY_SIZE(compares)], last;
+    struct txn_request t = {.success = outer, .n_success = ARRAY_SIZE(outer), .failure = &last};
+
+    for (size_t i = 0; i < ARRAY_SIZE(compares); i++) {
+        compares[i] = (struct compare){.key = B("a"), .range_end = B("b")};
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(outer); i++) {
+        outer[i] = (struct txn_op)TXN(&nested);
+    }
+    assert_int_equal(txn_request_check(&t), 0);
+    t.n_failure = 1;
+    for (size_t i = 0; i < ARRAY_SIZE(searches); i++) {
+        last = searches[i];
+        assert_int_equal(txn_request_check(&t), DECREE_ETOO_MANY_OPS);
+    }
+}
+
 TEST(txn_request, nesting_is_bounded)
 {
     struct txn_op ops[TXN_DEPTH_MAX + 1];
@@ -274,7 +306,8 @@ TEST(txn_request, readonly_and_serializable_consider_both_lists_and_nested_txns)
     assert_true(txn_request_is_readonly(&(struct txn_request){0}));
 }
 
-TEST_MAIN(UNIT(key_range, empty_end_is_one_key_and_zero_end_all_from_there),
+TEST_MAIN(UNIT(txn_request, nested_txns_share_a_limit_of_searches),
+    UNIT(key_range, empty_end_is_one_key_and_zero_end_all_from_there),
     UNIT(key_range, interval_with_end_at_or_before_start_is_empty),
     UNIT(range_request, needs_a_key_and_a_known_sort),
     UNIT(put_request, ignored_value_and_lease_must_not_be_set),

@@ -1,6 +1,6 @@
 #include "unit.h"
 
-#include "auth_check.h"
+#include "auth_whole.h"
 #include "trust.h"
 
 #define MEMBER "member:00000000000000a1"
@@ -58,7 +58,7 @@ static int join(struct auth *a, enum join_kind kind, const char *name, const str
 
 static bool may(struct auth *a, unsigned rights, const char *key)
 {
-    return auth_check_keys(a, "host:web1", rights, bytes_str(key), (struct bytes){0}) == 0;
+    return check_keys(a, "host:web1", rights, bytes_str(key), (struct bytes){0}) == 0;
 }
 
 TEST(trust, the_first_ca_switches_authentication_on_for_good)

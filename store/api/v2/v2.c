@@ -12,6 +12,7 @@
 #include "audit.h"
 #include "clock.h"
 #include "intake.h"
+#include "json_scan.h"
 #include "rpc_impl.h"
 #include "v2_impl.h"
 
@@ -283,8 +284,13 @@ void v2_begin(struct v2_request *r)
 
 struct json_t *v2_body(struct v2_request *r)
 {
-    json_t *body = json_loadb((const char *)r->ex->in.data, r->ex->in.len, 0, NULL);
+    json_t *body;
 
+    if (json_check(strbuf_bytes(&r->ex->in), LOOP_JSON_VALUES, NULL) == DECREE_ETOO_MANY_OPS) {
+        v2_message(r, 400, "The request body has more than %d values.", LOOP_JSON_VALUES);
+        return NULL;
+    }
+    body = json_loadb((const char *)r->ex->in.data, r->ex->in.len, 0, NULL);
     if (!json_is_object(body)) {
         json_decref(body);
         v2_message(r, 400, "Invalid JSON in request body.");
@@ -361,8 +367,21 @@ static void stop(struct exchange *ex)
 
 static void rights_changed(struct exchange *ex)
 {
-    if (ex->v2->wait != NULL && !v2_wait_is_allowed(ex->v2->wait)) {
-        v2_fail(ex->v2, DECREE_EPERMISSION_DENIED);
+    struct v2_request *r = ex->v2;
+    int err = r->wait != NULL ? v2_wait_check(r->wait) : 0;
+
+    if (err == AUTH_LATER && v2_prepare_rights(r)) {
+        err = v2_wait_check(r->wait);
+    }
+    if (err == AUTH_LATER) {
+        exchange_doubt(ex);
+    } else if (err < 0) {
+        v2_fail(r, err);
+    } else if (r->wait != NULL) {
+        drained(ex); /* its watcher may have waited for the check */
+    } else if (ex->rpc.awaits_rights) {
+        ex->rpc.awaits_rights = false;
+        v2_begin(r);
     }
 }
 

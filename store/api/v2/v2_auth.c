@@ -540,6 +540,8 @@ static unsigned planned_rights(const struct v2_request *r, const struct auth_per
 {
     const struct plan *p = r->work;
     const struct auth_role *role = auth_find_role(auth_of(r), p->name);
+    bool is_found = false;
+    size_t at;
 
     for (size_t i = p->n; i-- > 0;) {
         if (bytes_eq(p->changes[i].key, keys->key) &&
@@ -547,14 +549,8 @@ static unsigned planned_rights(const struct v2_request *r, const struct auth_per
             return p->changes[i].rights;
         }
     }
-    for (size_t i = 0; role != NULL && i < role->n_permissions; i++) {
-        const struct auth_permission *has = &role->permissions[i];
-
-        if (bytes_eq(has->key, keys->key) && bytes_eq(has->range_end, keys->range_end)) {
-            return has->rights;
-        }
-    }
-    return 0;
+    at = role != NULL ? auth_permission_find(role, keys->key, keys->range_end, &is_found) : 0;
+    return is_found ? role->permissions[at].rights : 0;
 }
 
 static void plan_rights(

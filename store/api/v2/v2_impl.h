@@ -3,7 +3,7 @@
 #define DECREE_STORE_API_V2_IMPL_H
 
 #include "api_impl.h"
-#include "auth.h"
+#include "auth_check.h"
 #include "digits.h"
 #include "v2.h"
 #include "v2_form.h"
@@ -105,8 +105,10 @@ void v2_catch_up(struct v2_request *r);
  * linearizable read: this member may not know a new token or right yet. */
 void v2_deny(struct v2_request *r, int code);
 bool v2_has_right(const struct v2_request *r, enum store_right right);
-/* Sets r->on_key and r->on_tree. */
-void v2_find_rights(struct v2_request *r, struct bytes path);
+/* Does a short slice of the merge of the rights for v2_find_rights. False: call it again. */
+bool v2_prepare_rights(const struct v2_request *r);
+/* Sets r->on_key and r->on_tree. False: call v2_prepare_rights first. */
+bool v2_find_rights(struct v2_request *r, struct bytes path);
 
 /* ---- /v2/keys ---- */
 
@@ -142,8 +144,9 @@ struct v2_waits *v2_waits_free(struct v2_waits *all);
 void v2_wait_start(struct v2_request *r);
 struct v2_wait *v2_wait_free(struct v2_wait *w);
 void v2_wait_drained(struct v2_wait *w);
-/* Whether the user still has the rights with which the wait began. */
-bool v2_wait_is_allowed(struct v2_wait *w);
+/* 0 if the user still has the rights with which the wait began, DECREE_EPERMISSION_DENIED, or
+ * AUTH_LATER: call v2_prepare_rights first. */
+int v2_wait_check(struct v2_wait *w);
 
 struct v2_expiry *v2_expiry_new(struct v2 *v2);
 struct v2_expiry *v2_expiry_free(struct v2_expiry *x);

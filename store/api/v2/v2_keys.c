@@ -275,8 +275,10 @@ void v2_keys(struct v2_request *r)
         return;
     }
     /* Only the look tells whether the path is a file or a directory. The exact check follows it. */
-    v2_find_rights(r, r->form.path);
-    if (((r->on_key | r->on_tree) & (r->action == V2_GET ? AUTH_READ : AUTH_WRITE)) == 0) {
+    if (!v2_prepare_rights(r) || !v2_find_rights(r, r->form.path)) {
+        r->ex->rpc.awaits_rights = true;
+        exchange_doubt(r->ex);
+    } else if (((r->on_key | r->on_tree) & (r->action == V2_GET ? AUTH_READ : AUTH_WRITE)) == 0) {
         v2_deny(r, DECREE_EPERMISSION_DENIED);
     } else if (!store_has_caught_up(r->ex->api->store)) {
         v2_catch_up(r);

@@ -10,25 +10,36 @@
 enum {
     SLICE_BYTES = 128 * 1024, /* of JSON in a turn */
     LEASES_MAX = 1000,        /* each costs a question to the leader; further files show no TTL */
+    LANDMARK_GAP = 128,       /* children of a directory between two landmarks, in each pass */
+    ORDER_STEPS = 4000,       /* moves of children in a turn */
 };
 
 enum pass { PASS_KEYS, PASS_DIRS, PASS_FILES, PASSES };
 static const char *const spaces[PASSES] = {"", V2_DIRS, V2_FILES};
 
+/* Some children of a large directory, in order. They shorten the first search of a pass. */
+struct landmarks {
+    size_t n, cap;
+    struct list *links[];
+};
+
 struct entry {
     struct v2_node node;
     struct entry *parent;
     struct list link, children;
-    struct list *cursor; /* the child that was found last; the next search begins there */
-    uint32_t path_json;  /* the length of its path in JSON */
-    bool needs_order;    /* v2 has another order for its children */
+    struct list *cursor;         /* the child that was found last; the next search begins there */
+    struct landmarks *landmarks; /* NULL: few children */
+    uint32_t n_children;
+    uint32_t path_json; /* the length of its path in JSON */
+    bool needs_order;   /* v2 has another order for its children */
 };
 
 struct listing {
     struct entry top;
     enum pass pass;
-    struct entry *next; /* to write */
-    int64_t lease;      /* the last that was asked for */
+    struct entry *next;          /* to write */
+    struct list moving, ordered; /* the children of `next`, while they get the order of v2 */
+    int64_t lease;               /* the last that was asked for */
     uint64_t lease_end_ms;
     size_t n_leases;
     /* At least. Each level repeats the path, so the JSON may be 240 times as long as the keys. */
@@ -72,14 +83,56 @@ static bool extends(struct list *sibling, struct list *dir)
     return other.len > name.len && bytes_starts_with(other, name);
 }
 
-/* Finds the child, or the place for it: behind dir->cursor. The keys of a pass come in order, so
- * the cursor goes back only at the beginning of a pass. */
+/* The number of landmarks that do not come after the node. */
+static size_t landmarks_up_to(const struct landmarks *l, const struct v2_node *node)
+{
+    size_t low = 0, high = l != NULL ? l->n : 0;
+
+    if (high > 0 && order(l->links[high - 1], node) <= 0) {
+        return high; /* as in the whole first pass */
+    }
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (order(l->links[middle], node) <= 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static void add_landmark(struct arena *arena, struct entry *dir, struct entry *child)
+{
+    struct landmarks *l = dir->landmarks;
+    size_t i = landmarks_up_to(l, &child->node), n = l != NULL ? l->n : 0;
+
+    if (l == NULL || n == l->cap) {
+        size_t cap = 2 * n + 4;
+
+        dir->landmarks = arena_alloc(arena, sizeof(*l) + cap * sizeof(struct list *));
+        if (l != NULL) {
+            memcpy(dir->landmarks->links, l->links, n * sizeof(struct list *));
+        }
+        l = dir->landmarks;
+        l->cap = cap;
+    }
+    memmove(l->links + i + 1, l->links + i, (n - i) * sizeof(struct list *));
+    l->links[i] = &child->link;
+    l->n = n + 1;
+}
+
+/* Finds the child, or the place for it: behind dir->cursor. The search begins at the cursor or at a
+ * landmark, whichever is nearer before it. */
 static struct entry *find_child(struct entry *dir, const struct v2_node *node)
 {
-    struct list *head = &dir->children, *at = dir->cursor;
+    size_t n = landmarks_up_to(dir->landmarks, node);
+    struct list *head = &dir->children, *at = n > 0 ? dir->landmarks->links[n - 1] : head;
 
-    while (at != head && order(at, node) > 0) {
-        at = at->prev;
+    if (dir->cursor != head && order(dir->cursor, node) <= 0 &&
+        (at == head || order(at, &entry_of(dir->cursor)->node) < 0)) {
+        at = dir->cursor;
     }
     while (at->next != head && order(at->next, node) <= 0) {
         at = at->next;
@@ -98,6 +151,9 @@ static struct entry *add_child(struct v2_request *r, struct entry *dir, const st
         dir->path_json + (uint32_t)v2_json_len(bytes_skip(node->path, dir->node.path.len));
     ((struct listing *)r->work)->json_bytes += e->path_json + node->value.len;
     list_add_head(at, &e->link);
+    if (++dir->n_children % LANDMARK_GAP == 0) {
+        add_landmark(&r->attempt, dir, e);
+    }
     dir->needs_order = dir->needs_order || (at != head && extends(at, &e->link)) ||
         (e->link.next != head && extends(&e->link, e->link.next));
     return e;
@@ -144,25 +200,26 @@ static void add(struct v2_request *r, const struct kv *kv)
 
 /* ---- writing ---- */
 
-/* Moves each directory in front of the siblings whose names begin with its name. */
-static void order_children(struct entry *dir)
+/* Moves each directory in front of the siblings whose names begin with its name. Returns false if
+ * the steps are used up. */
+static bool order_children(struct listing *l, struct entry *dir, size_t *steps)
 {
-    struct list moving = LIST_EMPTY_AT(moving), ordered = LIST_EMPTY_AT(ordered);
-
-    while (!list_empty(&dir->children)) {
+    for (; !list_empty(&dir->children) || !list_empty(&l->moving); --*steps) {
         struct list *last = dir->children.prev;
-        bool has_arrived = !list_empty(&moving) && !extends(last, moving.next);
-        struct list *next = has_arrived ? moving.next : last;
+        bool has_arrived = !list_empty(&l->moving) &&
+            (list_empty(&dir->children) || !extends(last, l->moving.next));
+        struct list *next = has_arrived ? l->moving.next : last;
 
+        if (*steps == 0) {
+            return false;
+        }
         list_del(next);
         list_add_head(
-            !has_arrived && entry_of(next)->node.kind == V2_DIR ? &moving : &ordered, next);
+            !has_arrived && entry_of(next)->node.kind == V2_DIR ? &l->moving : &l->ordered, next);
     }
-    list_for_each_safe (it, &moving) {
-        list_del(it);
-        list_add_head(&ordered, it);
-    }
-    list_splice_tail(&dir->children, &ordered);
+    list_splice_tail(&dir->children, &l->ordered);
+    dir->needs_order = false;
+    return true;
 }
 
 /* Writes the entry up to its first child, or else to its end. Returns the next entry. */
@@ -170,9 +227,6 @@ static struct entry *write_entry(
     struct segq *before, struct strbuf *out, struct entry *e, uint64_t now_ms)
 {
     v2_json_open(before, out, &e->node, true, now_ms);
-    if (e->needs_order) {
-        order_children(e);
-    }
     if (!list_empty(&e->children)) {
         strbuf_append_str(out, ",\"nodes\":[");
         return entry_of(e->children.next);
@@ -207,12 +261,15 @@ static void write_slice(struct v2_request *r, const struct store_reply *reply _u
     struct listing *l = r->work;
     _cleanup_strbuf_ struct strbuf out = {0};
     uint64_t now_ms = clock_wall_ms();
-    size_t end = r->ex->out.bytes + SLICE_BYTES;
+    size_t end = r->ex->out.bytes + SLICE_BYTES, steps = ORDER_STEPS;
 
     while (l->next != NULL && r->ex->out.bytes + out.len < end) {
         struct v2_node *n = &l->next->node;
         bool needs_lease = v2_needs_lease(n, now_ms);
 
+        if (l->next->needs_order && !order_children(l, l->next, &steps)) {
+            break;
+        }
         if (needs_lease && n->lease == l->lease) {
             n->end_ms = l->lease_end_ms;
         } else if (needs_lease && l->n_leases++ < LEASES_MAX &&
@@ -287,6 +344,8 @@ void v2_list(struct v2_request *r, const struct v2_node *top)
     l->top.node.path = r->form.path;
     l->top.path_json = (uint32_t)v2_json_len(top->path);
     l->next = &l->top;
+    list_init(&l->moving);
+    list_init(&l->ordered);
     r->work = l;
     read_pass(r);
 }

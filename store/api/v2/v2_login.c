@@ -10,7 +10,6 @@
 #include <openssl/crypto.h>
 #include <openssl/sha.h>
 
-#include "auth_check.h"
 #include "base64.h"
 #include "login.h"
 #include "rpc_impl.h"
@@ -190,27 +189,38 @@ bool v2_has_right(const struct v2_request *r, enum store_right right)
                                : auth_is_root(a, r->by.user);
 }
 
-static unsigned rights_on(const struct v2_request *r, struct bytes key, struct bytes range_end)
+bool v2_prepare_rights(const struct v2_request *r)
 {
-    unsigned rights = 0;
+    return r->is_guest ? auth_prepare_role(auth_of(r), V2_GUEST)
+                       : auth_prepare(auth_of(r), r->by.user);
+}
 
+static bool find_rights_on(
+    const struct v2_request *r, struct bytes key, struct bytes range_end, unsigned *ret)
+{
+    *ret = 0;
     for (unsigned right = AUTH_READ; right <= AUTH_WRITE; right <<= 1) {
         int err = r->is_guest ? auth_check_role(auth_of(r), V2_GUEST, right, key, range_end)
                               : auth_check_keys(auth_of(r), r->by.user, right, key, range_end);
 
-        rights |= err == 0 ? right : 0;
+        if (err == AUTH_LATER) {
+            return false;
+        }
+        *ret |= err == 0 ? right : 0;
     }
-    return rights;
+    return true;
 }
 
-void v2_find_rights(struct v2_request *r, struct bytes path)
+bool v2_find_rights(struct v2_request *r, struct bytes path)
 {
-    r->on_key = r->on_tree = AUTH_READ | AUTH_WRITE;
-    if (auth_is_enabled(auth_of(r))) {
-        _cleanup_arena_ struct arena arena = {0};
-        struct range_request below = v2_below(&arena, "", path);
+    _cleanup_arena_ struct arena arena = {0};
+    struct range_request below;
 
-        r->on_key = rights_on(r, path.len != 0 ? path : below.key, (struct bytes){0});
-        r->on_tree = rights_on(r, below.key, below.range_end);
+    r->on_key = r->on_tree = AUTH_READ | AUTH_WRITE;
+    if (!auth_is_enabled(auth_of(r))) {
+        return true;
     }
+    below = v2_below(&arena, "", path);
+    return find_rights_on(r, path.len != 0 ? path : below.key, (struct bytes){0}, &r->on_key) &&
+        find_rights_on(r, below.key, below.range_end, &r->on_tree);
 }

@@ -17,6 +17,7 @@ enum {
     OFFERS_MAX = 32 * 1024,
     TURN_OFFERS = 128,             /* with their replies, about half a millisecond */
     QUEUE_BYTES_MAX = 1024 * 1024, /* beyond it the feed pauses */
+    FEED_BYTES_MAX = 384 * 1024,   /* of keys and values in a call of the feed */
     HEAD_CHANGES = 3,              /* an event needs at most a cause, a marker and a key */
 };
 
@@ -102,13 +103,40 @@ static struct store *store_of(const struct v2_waits *all)
     return all->v2->api->store;
 }
 
-static struct group *group_find(const struct v2_waits *all, struct bytes path, bool is_recursive)
+/* The hash of a path is made name by name, so all parents of a path cost as much as the path. */
+struct path_hash {
+    size_t len; /* of the beginning that it covers */
+    uint64_t value;
+};
+
+/* h is {0}, or has been used for a parent of the path. */
+static uint64_t hash_path(struct path_hash *h, struct bytes path)
+{
+    while (h->len < path.len) {
+        struct bytes rest = bytes_skip(path, h->len + 1), name = bytes_cut(&rest, '/');
+
+        h->value = hmap_hash_u64(h->value) ^ bytes_hash(name);
+        h->len += 1 + name.len;
+    }
+    return h->value;
+}
+
+/* The child of `parent` on the way to the path. */
+static struct bytes next_parent(struct bytes path, struct bytes parent)
+{
+    struct bytes rest = bytes_skip(path, parent.len + 1);
+
+    return bytes_make(path.data, parent.len + 1 + bytes_cut(&rest, '/').len);
+}
+
+static struct group *group_find(
+    const struct v2_waits *all, struct bytes path, struct path_hash *h, bool is_recursive)
 {
     if (path.len > V2_PATH_BYTES_MAX || all->n_groups[is_recursive][path.len] == 0) {
         return NULL;
     }
-    for (struct hmap_node *n = hmap_first(&all->groups, bytes_hash(path) + is_recursive); n != NULL;
-         n = hmap_next_same(n)) {
+    for (struct hmap_node *n = hmap_first(&all->groups, hash_path(h, path) + is_recursive);
+         n != NULL; n = hmap_next_same(n)) {
         struct group *g = container_of(n, struct group, node);
 
         if (g->is_recursive == is_recursive && bytes_eq(g->path, path)) {
@@ -120,7 +148,8 @@ static struct group *group_find(const struct v2_waits *all, struct bytes path, b
 
 static struct group *group_ref(struct v2_waits *all, struct bytes path, bool is_recursive)
 {
-    struct group *g = group_find(all, path, is_recursive);
+    struct path_hash h = {0};
+    struct group *g = group_find(all, path, &h, is_recursive);
 
     if (g == NULL) {
         g = xcalloc(1, sizeof(*g) + path.len);
@@ -130,7 +159,7 @@ static struct group *group_ref(struct v2_waits *all, struct bytes path, bool is_
         all->n_groups[is_recursive][path.len]++;
         g->is_recursive = is_recursive;
         g->path = bytes_make(memcpy(g->text, path.data, path.len), path.len);
-        hmap_insert(&all->groups, &g->node, bytes_hash(path) + is_recursive);
+        hmap_insert(&all->groups, &g->node, hash_path(&h, path) + is_recursive);
     }
     g->refs++;
     return g;
@@ -211,10 +240,6 @@ static void send_event(struct v2_wait *w, const struct segq *json, int64_t revis
 {
     struct v2_request *r = w->r;
 
-    if (!v2_wait_is_allowed(w)) { /* the rights have changed in this turn */
-        v2_fail(r, DECREE_EPERMISSION_DENIED);
-        return;
-    }
     if (json->bytes > CONN_BYTES_HIGH && !r->form.stream) {
         (void)exchange_take_oversized(r->ex);
     }
@@ -227,18 +252,22 @@ static void send_event(struct v2_wait *w, const struct segq *json, int64_t revis
     }
 }
 
-/* May free the wait. A wait can fall behind only before its first event of a revision. */
+/* May free the wait. A wait can fall behind only before its first event of a revision. The later
+ * events need not wait for a merge of rights: they are older than the change. */
 static void offer(const struct v2_waits *all, const struct task *t, struct v2_wait *w)
 {
+    int err = v2_wait_check(w); /* the rights may have changed in this turn */
     int64_t revision = t->event.node.modified;
     bool is_wanted = wants(w, &t->event);
     bool is_busy = t->is_large || all->offers > OFFERS_MAX + 2 * all->v2->n_waits;
     bool ends = is_wanted && !w->r->form.stream; /* then it costs nothing more */
+    bool cannot_take = !ends && (is_busy || (is_wanted && !has_room(w)));
 
-    if (revision >= w->from && revision > w->sent && !ends &&
-        (is_busy || (is_wanted && !has_room(w)))) {
+    if (err < 0 && err != AUTH_LATER) {
+        v2_fail(w->r, err);
+    } else if (revision >= w->from && revision > w->sent && (cannot_take || err == AUTH_LATER)) {
         fall_behind(w, revision);
-    } else if (is_wanted) {
+    } else if (is_wanted && (err == 0 || revision == w->sent)) {
         send_event(w, &t->json, revision);
     }
 }
@@ -381,13 +410,17 @@ static void offer_contents(struct delivery *d, struct watch_event *const *change
     struct bytes last = {0};
 
     for (size_t i = 0; i < n && d->only == NULL && d->all->v2->n_waits > 0; i++) {
-        struct bytes path = path_of(changes[i]->kv.key);
+        struct bytes path = path_of(changes[i]->kv.key), p = bytes_make(path.data, 0);
+        struct path_hash h = {0};
 
-        path.len = MIN(path.len, (size_t)V2_PATH_BYTES_MAX + 1); /* no wait has a longer path */
-        for (struct bytes p = path; is_below(p, d->event.node.path) && !is_below(last, p);
-             p = v2_parent(p)) {
-            add_content(d, group_find(d->all, p, false));
-            add_content(d, group_find(d->all, p, true));
+        /* No wait has a longer or a deeper path. */
+        path.len = MIN(path.len, (size_t)V2_PATH_BYTES_MAX + 1);
+        for (size_t depth = 0; depth < V2_DEPTH_MAX && p.len < path.len; depth++) {
+            p = next_parent(path, p);
+            if (is_below(p, d->event.node.path) && !is_below(last, p)) {
+                add_content(d, group_find(d->all, p, &h, false));
+                add_content(d, group_find(d->all, p, &h, true));
+            }
         }
         last = path;
     }
@@ -404,12 +437,14 @@ static void deliver(struct delivery *d, int64_t revision)
         return;
     }
     if (d->only == NULL) {
-        add_group(d, group_find(d->all, path, false));
-        add_group(d, group_find(d->all, path, true));
-        while (path.len != 0) {
-            path = v2_parent(path);
-            add_group(d, group_find(d->all, path, true));
+        struct path_hash h = {0};
+
+        for (struct bytes p = bytes_make(path.data, 0); p.len < path.len;
+             p = next_parent(path, p)) {
+            add_group(d, group_find(d->all, p, &h, true));
         }
+        add_group(d, group_find(d->all, path, &h, false));
+        add_group(d, group_find(d->all, path, &h, true));
     } else if (d->only->wait != NULL && wants(d->only->wait, &d->event)) {
         struct segq json = {0};
 
@@ -645,9 +680,16 @@ static bool on_own_events(
     return true;
 }
 
+/* The later parts of a revision need no check: it is older than any change since this call. */
 static bool on_own_ready(struct watcher *own)
 {
-    return has_room(container_of(own, struct v2_wait, own));
+    struct v2_wait *w = container_of(own, struct v2_wait, own);
+
+    if (v2_wait_check(w) < 0) {
+        exchange_doubt(w->r->ex);
+        return false;
+    }
+    return has_room(w);
 }
 
 static bool on_own_takes(
@@ -700,20 +742,27 @@ static bool may_wait(const struct v2_request *r)
     return ((r->form.recursive ? r->on_tree : r->on_key) & AUTH_READ) != 0;
 }
 
-bool v2_wait_is_allowed(struct v2_wait *w)
+int v2_wait_check(struct v2_wait *w)
 {
     struct v2_request *r = w->r;
     const struct auth *a = store_auth(r->ex->api->store);
-    unsigned on_key = r->on_key & AUTH_READ;
+    unsigned on_key = r->on_key;
+    int err = DECREE_EPERMISSION_DENIED;
 
     if (!auth_is_enabled(a) || r->by.auth_revision == auth_revision(a)) {
-        return true;
+        return 0;
     }
-    if (v2_identify(r) != 0) {
-        return false;
+    if (v2_identify(r) == 0) {
+        if (!v2_find_rights(r, w->path)) {
+            err = AUTH_LATER;
+        } else if (may_wait(r) && (on_key & ~r->on_key & AUTH_READ) == 0) {
+            return 0;
+        }
     }
-    v2_find_rights(r, w->path);
-    return may_wait(r) && (r->on_key & on_key) == on_key;
+    /* The next call must come to the same answer. */
+    r->on_key = on_key;
+    r->by.auth_revision = 0;
+    return err;
 }
 
 void v2_wait_start(struct v2_request *r)
@@ -838,8 +887,23 @@ static void on_feed_end(struct watcher *feed, enum watch_end why _unused_)
     enqueue(all, t);
 }
 
+/* The feed makes the JSON of all values that have no buffer of their own. */
+static enum watch_preparation on_feed_prepare(
+    struct watcher *feed, struct watch_event *const *changes, size_t n)
+{
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < n && container_of(feed, struct v2_waits, feed)->v2->n_waits > 0; i++) {
+        const struct watch_event *e = changes[i];
+
+        bytes += e->kv.key.len + (e->kv.shared == NULL ? e->kv.value.len : 0) +
+            (e->has_prev && e->prev.shared == NULL ? e->prev.value.len : 0);
+    }
+    return bytes > FEED_BYTES_MAX ? WATCH_IN_PARTS : WATCH_PREPARED;
+}
+
 static const struct watch_ops feed_ops = {
-    .events = on_feed_events, .part = on_feed_part, .end = on_feed_end};
+    .prepare = on_feed_prepare, .events = on_feed_events, .part = on_feed_part, .end = on_feed_end};
 
 struct v2_waits *v2_waits_new(struct v2 *v2)
 {

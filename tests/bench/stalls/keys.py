@@ -5,6 +5,7 @@ import json
 from meter import Grpc, field
 
 # pylint: disable=wrong-import-order
+from api_websocket import WebSocket, text
 from cluster import b64, rss_mb, until
 from v2_client import V2
 
@@ -223,25 +224,6 @@ def case_permissions(meter):
                 assert c.reply(stream).count(b"d/key") == n
 
 
-def case_rights(meter):
-    """The permissions of the two roles alternate, so the merge can skip nothing."""
-    n = meter.size(20_000)
-    with meter.cluster() as cluster:
-        member = cluster.members[0]
-        c, names = Grpc(member), (b"a", b"b")
-        c.calls("Auth/RoleAdd", [field(1, name) for name in names])
-        c.calls("Auth/RoleGrantPermission", [field(1, names[i % 2]) + field(2, field(1, 2) + field(2, key))
-                                             for i, key in enumerate(keys(n))])
-        c.calls("Auth/UserAdd", [field(1, name) + field(2, b"long enough") for name in (b"root", b"u")])
-        c.call("Auth/UserGrantRole", field(1, b"root") + field(2, b"root"))
-        c.calls("Auth/UserGrantRole", [field(1, b"u") + field(2, name) for name in names])
-        c.call("Auth/AuthEnable", b"")
-        token = member.call("/v3/auth/authenticate", {"name": "u", "password": "long enough"})["token"]
-        with meter.step(f"the first request of a user with {n} permissions"):
-            assert V2(member, Authorization=token).call(
-                "POST", "/v3/kv/range", key=b64(keys(n)[-1].decode()))[0] == 200
-
-
 def case_long_key(meter):
     key, nothing = b"d/".ljust(131072, b"k"), ALL + BY_MOD + field(10, 2**40)
     with meter.cluster() as cluster:
@@ -269,3 +251,81 @@ def case_other_large_fields(meter):
         with meter.step("two PUTs of 1.4 MB through v2"):
             for _ in range(2):
                 assert V2(cluster.members[0]).key("PUT", "/a", value=long.decode())["node"]["value"]
+
+
+def nested(ops, depth=1):
+    """A txn with as many of the operations as its limits allow, at this depth."""
+    ops = [field(4, b"".join(field(2, op) for op in ops[at:at + 58])) for at in range(0, min(len(ops), 3364), 58)]
+    for _ in range(depth - 1):
+        ops = [field(4, b"".join(field(2, op) for op in ops)), field(1, field(1, b"k"))]
+    return b"".join(field(2, op) for op in ops)
+
+
+def case_nested_txns(meter):
+    names = keys(meter.size(200_000))
+    some = names[::len(names) // 4000][::-1]
+    with meter.cluster(3) as cluster:
+        c = Grpc(next(m for m in cluster.members if not m.leads()))
+        c.load(names)
+        for name, ops in (("puts", [field(2, field(1, key)) for key in some]),
+                          ("gets", [field(1, field(1, key)) for key in some]),
+                          ("puts of long keys", [field(2, field(1, key.rjust(750))) for key in some[:600]]),
+                          ("puts that keep a value", [field(2, field(1, key) + field(5, 1)) for key in some[:1024]]),
+                          ("ranges", [field(1, field(1, key) + field(2, key + b"0")) for key in some[:1024]]),
+                          ("deletes", [field(3, field(1, key) + field(2, key + b"0")) for key in some])):
+            with meter.step(f"a txn with {min(len(ops), 3364)} {name} at depth 7"):
+                c.call("KV/Txn", nested(ops, 6))
+
+
+def case_tombstones(meter):
+    names = keys(meter.size(500_000))
+    with meter.cluster() as cluster:
+        c = Grpc(cluster.members[0])
+        c.load(names)
+        c.call("KV/DeleteRange", field(1, names[0]) + field(2, names[-1]))
+        with meter.step(f"a txn of 128 ranges over {len(names)} deleted keys"):
+            assert c.call("KV/Txn", field(2, field(1, ALL)) * 128).count(names[-1]) == 128
+
+
+def case_long_keys(meter):
+    """Keys of 128 KiB that differ only at their end."""
+    stem = b"d/".ljust(131_000, b"k")
+    names, bounds = [stem + b"%04d" % i for i in range(meter.size(400))], field(1, stem) + field(2, stem + b"z")
+    with meter.cluster() as cluster:
+        c = Grpc(cluster.members[0])
+        c.load(names)
+        c.start("Watch/Watch", field(1, field(1, b"other")), end=False)
+        with meter.step(f"a delete of {len(names)} long keys beside a watch"):
+            c.call("KV/DeleteRange", ALL)
+        with meter.step(f"a count of {len(names)} long keys in history"):
+            c.call("KV/Txn", field(2, field(1, bounds + field(4, len(names) // 8) + field(9, 1))))
+
+
+def case_websocket(meter):
+    n = meter.size(500_000)
+    with meter.cluster() as cluster:
+        Grpc(cluster.members[0]).load(keys(n))
+        socket = WebSocket(cluster.members[0].client_port, "/v3/kv/range", 60)
+        with meter.step(f"a range of {n} keys over WebSocket"):
+            socket.send(text(json.dumps({"key": b64("d/"), "range_end": b64("d0")}).encode()))
+            assert socket.frame()[1].count(b'"key"') == n
+        socket.close()
+
+
+def case_odd_requests(meter):
+    lines = [b'{"host":"h","states":{"failed":100}}'] + [b'{"a":[' + b"{}," * 200 + b"{}]}"] * 100
+    with meter.cluster(1, "--enable-v2") as cluster:
+        member = cluster.members[0]
+        c, v2 = Grpc(member), V2(member)
+        c.call("Auth/RoleAdd", field(1, b"\1" * 65_000))
+        c.call("KV/Put", field(1, b"_decree/hosts/h") + field(2, b"\n".join(lines)))
+        with meter.step("a role's name of 65,000 control characters in JSON"):
+            assert member.call("/v3/auth/role/list", {})["roles"] == ["\1" * 65_000]
+        with meter.step("a body of v2 with 15,000 values"):
+            assert v2.call("PUT", "/v2/auth/roles/r", a=[{}] * 15_000)[0] == 400
+        with meter.step("/metrics with a record of 100 lines of 400 values"):
+            assert member.metrics()["decree_hosts"] == 1
+        with meter.step("a campaign with a name of 1.4 MB"):
+            stream = c.start("/v3electionpb.Election/Campaign", field(1, b"n" * 1_400_000) + field(2, 7))
+            while stream not in c.ended:
+                c.take()

@@ -11,7 +11,7 @@ from sides import Cluster, killed_at_end, program
 
 # pylint: disable=wrong-import-order
 from api_grpc import field, frame
-from api_hostile import DATA, END_HEADERS, END_STREAM, H2, HEADERS, WINDOW_UPDATE, grpc_headers, h2
+from api_hostile import DATA, END_HEADERS, END_STREAM, H2, HEADERS, WINDOW_UPDATE, grpc_headers, h2, header
 
 FRAME_BYTES, WINDOW_BYTES = 16384, 2**31 - 1
 QUIET_S, SETTLE_MAX_S = 0.2, 20
@@ -20,19 +20,20 @@ QUIET_S, SETTLE_MAX_S = 0.2, 20
 class Grpc(H2):
     """A connection with open windows. It keeps the bodies of the replies, by stream."""
 
-    def __init__(self, member, source="127.0.0.1"):
+    def __init__(self, member, source="127.0.0.1", token=None):
         super().__init__(member.client_port, 60, WINDOW_BYTES, source)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.send(h2(WINDOW_UPDATE, 0, 0, struct.pack(">I", WINDOW_BYTES - 65535)))
         self.stream, self.bodies, self.ended = -1, {}, set()
         self.windows = {0: 65535}
+        self.login = header(b"token", token.encode()) if token else b""
 
     def start(self, method, *messages, end=True):
         """Starts a call, such as "KV/Range", or with a complete path. Returns its stream."""
         path = method if method.startswith("/") else "/etcdserverpb." + method
         self.stream += 2
         self.bodies[self.stream], self.windows[self.stream] = bytearray(), 65535
-        self.send(h2(HEADERS, END_HEADERS, self.stream, grpc_headers(path.encode())))
+        self.send(h2(HEADERS, END_HEADERS, self.stream, grpc_headers(path.encode()) + self.login))
         self.more(self.stream, *messages, end=end)
         return self.stream
 

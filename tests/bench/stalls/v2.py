@@ -7,6 +7,8 @@ from meter import END_HEADERS, END_STREAM, HEADERS, Grpc, drain, field, h2
 
 # pylint: disable=wrong-import-order
 from api_hostile import header
+from api_server import Stream
+from cluster import b64
 from v2_client import V2
 
 VALUE_BYTES = 1_500_000
@@ -149,3 +151,51 @@ def case_users(meter):
         with meter.step(f"a list of {len(names)} roles"):
             roles = V2(cluster.members[0]).call("GET", "/v2/auth/roles")[1]["roles"]
         assert role in roles and [r["role"] for r in roles] == sorted([*names, "r", "root"])
+
+
+def case_list_out_of_order(meter):
+    """In v2 /d/a comes before /d/a-b, and the markers of directories come in a pass of their own."""
+    n = meter.size(200_000)
+    with meter.cluster(1, "--enable-v2") as cluster:
+        v2 = V2(cluster.members[0])
+        Grpc(cluster.members[0]).load([b"/d/key%07d" % i for i in range(n)] + [b"/d/a/x", b"/d/a-b"])
+        for name in "/d/b", "/d/z":
+            v2.key("PUT", name, dir=True)
+        with meter.step(f"a list of {n} files and some directories"):
+            body = v2.open("GET", "/d").read()
+        names = [node["key"] for node in json.loads(body)["node"]["nodes"]]
+        assert len(names) == n + 4 and names == sorted(names)
+
+
+def case_deep_paths(meter):
+    with meter.cluster(1, "--enable-v2") as cluster:
+        member = cluster.members[0]
+        Grpc(member).load([b"/d/%04d" % i + b"/a" * 2000 for i in range(240)] +
+                          [b"/d/%04d" % i + b"/".ljust(100, b"b") * 38 for i in range(240)])
+        clients = [V2(member) for _ in range(40)]
+        waits = [c.open("GET", "/x".ljust(7 + 100 * i, "x"), wait=True, recursive=True)
+                 for i, c in enumerate(clients)]
+        with meter.step(f"the end of a directory with 480 deep keys beside {len(waits)} waits"):
+            V2(member).key("DELETE", "/d", recursive=True)
+
+
+def case_medium_values(meter):
+    """Just too small for buffers of their own."""
+    keys, value = [b"/d/key%02d" % i for i in range(22)], b"a line of text\n" * 4333
+    with meter.cluster(1, "--enable-v2") as cluster:
+        member = cluster.members[0]
+        writer = Grpc(member)
+        writer.load(keys, value)
+        watch = Stream(member.client_port, "/v3/watch",
+                       {"create_request": {"key": b64("/d/"), "range_end": b64("/d0"), "prev_kv": True}})
+        assert watch.line()["result"]["created"]
+        txn = b"".join(field(2, field(2, field(1, key) + field(2, value))) for key in keys)
+        with meter.step("22 values of 65 KB in a revision, for a watch in JSON"):
+            writer.call("KV/Txn", txn)
+            assert len(watch.line()["result"]["events"]) == len(keys)
+        watch.answer.close()
+        watch.close()
+        wait = V2(member).wait("/d", recursive=True, stream=True)
+        with meter.step("the same for a wait of v2"):
+            writer.call("KV/Txn", txn)
+            assert [next(wait)["node"]["key"].encode() for _ in keys] == keys
