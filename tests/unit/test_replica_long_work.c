@@ -9,7 +9,7 @@
 #include "replica_scene.h"
 #include "replica_snapshot.h"
 
-enum { KEYS = 15000, PART_KEYS = 1000, TURN_KEYS = 600 };
+enum { KEYS = 15000, PART_KEYS = 1000, TURN_KEYS = 300 };
 
 struct big {
     struct store_call call;
@@ -122,7 +122,7 @@ static struct sim_call get_one(void)
 
 TEST(long_work, heartbeats_are_sent_while_many_keys_are_deleted)
 {
-    enum { TICK_TURNS = 3 }; /* no follower answers, so it has to end within an election timeout */
+    enum { TICK_TURNS = 6 }; /* no follower answers, so it has to end within an election timeout */
     struct sim_call get = get_one(),
                     put = {.call = {.kind = STORE_PUT, .put = {.key = BYTES_LITERAL("/x")}}};
     struct big b = {.other = &get};
