@@ -127,8 +127,20 @@ void auth_forget_secret(struct auth *a);
 
 /* Appends the complete state. Equal states have equal bytes, and the state of auth_new has none. */
 void auth_save(const struct auth *a, struct strbuf *out);
-/* The same without the secret, the tokens for joining and the CA. */
-void auth_save_backup(const struct auth *a, struct strbuf *out);
+/* The bytes that auth_save appends, in constant time. */
+size_t auth_saved_bytes(const struct auth *a);
+
+/* The same for a backup: without the secret, the tokens for joining and the CA. It goes in slices.
+ * Begin with {0}; the state must not change until the end. */
+struct auth_saving {
+    unsigned list_;
+    size_t item_, part_; /* 0: the head of the list, or of the item, comes next */
+};
+size_t auth_backup_bytes(const struct auth *a);
+/* Appends about so many bytes. Returns true if more follow. */
+bool auth_save_backup_slice(
+    const struct auth *a, struct auth_saving *x, size_t bytes, struct strbuf *out);
+
 /* Returns the state, or NULL if the bytes are corrupt. */
 struct auth *auth_load(struct bytes saved);
 

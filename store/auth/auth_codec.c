@@ -12,15 +12,7 @@ enum { FORMAT_USERS = 1, FORMAT_RECORDS = 2 };
 
 /* ---- saving ---- */
 
-static void save_table(const struct table *t, struct strbuf *out)
-{
-    decree_assert(t->n < 2 || strcmp(t->records[0].name, t->records[1].name) < 0);
-    enc_varint(out, t->n);
-    for (size_t i = 0; i < t->n; i++) {
-        enc_bytes(out, bytes_str(t->records[i].name));
-        enc_bytes(out, t->records[i].value);
-    }
-}
+enum { LIST_USERS, LIST_ROLES, LIST_TABLES /* and one for each further table */ };
 
 static bool has_records(const struct auth *a)
 {
@@ -30,45 +22,93 @@ static bool has_records(const struct auth *a)
     return n > 0;
 }
 
+/* Each appends a part of an item, and returns true if more follow. Part 0 is the head. */
+
+static bool save_user(const struct auth_user *u, size_t part, struct strbuf *out)
+{
+    decree_assert(part <= u->n_roles);
+    if (part == 0) {
+        enc_bytes(out, bytes_str(u->name));
+        enc_bytes(out, bytes_str(u->hash));
+        enc_varint(out, u->n_roles);
+    } else {
+        enc_bytes(out, bytes_str(u->roles[part - 1]));
+    }
+    return part < u->n_roles;
+}
+
+static bool save_role(const struct auth_role *r, size_t part, struct strbuf *out)
+{
+    decree_assert(part <= r->n_permissions);
+    if (part == 0) {
+        enc_bytes(out, bytes_str(r->name));
+        enc_varint(out, r->n_permissions);
+    } else {
+        enc_u8(out, (uint8_t)r->permissions[part - 1].rights);
+        enc_bytes(out, r->permissions[part - 1].key);
+        enc_bytes(out, r->permissions[part - 1].range_end);
+    }
+    return part < r->n_permissions;
+}
+
+static bool save_record(const struct auth_record *r, struct strbuf *out)
+{
+    decree_assert(r->value.len > 0);
+    enc_bytes(out, bytes_str(r->name));
+    enc_bytes(out, r->value);
+    return false;
+}
+
+static void save_next(const struct auth *a, struct auth_saving *x, struct strbuf *out)
+{
+    const struct table *t = x->list_ >= LIST_TABLES ? &a->tables[x->list_ - LIST_TABLES] : NULL;
+    size_t n = t != NULL ? t->n : x->list_ == LIST_USERS ? a->n_users : a->n_roles;
+    bool has_more_parts = false;
+
+    decree_assert(x->item_ <= n);
+    if (x->item_ == 0) {
+        enc_varint(out, n);
+    } else if (t != NULL) {
+        has_more_parts = save_record(&t->records[x->item_ - 1], out);
+    } else if (x->list_ == LIST_USERS) {
+        has_more_parts = save_user(&a->users[x->item_ - 1], x->part_, out);
+    } else {
+        has_more_parts = save_role(&a->roles[x->item_ - 1], x->part_, out);
+    }
+    x->part_ = has_more_parts ? x->part_ + 1 : 0;
+    if (!has_more_parts && x->item_++ == n) {
+        *x = (struct auth_saving){.list_ = x->list_ + 1};
+    }
+}
+
+static bool save_slice(
+    const struct auth *a, struct auth_saving *x, size_t bytes, struct strbuf *out)
+{
+    unsigned n_lists = LIST_TABLES + (has_records(a) ? AUTH_TABLE_END : 0);
+    size_t from = out->len;
+
+    decree_assert(auth_is_manageable(a)); /* else auth_load refuses the bytes */
+    if (auth_saved_bytes(a) == 0) {
+        return false; /* the state of auth_new */
+    }
+    if (x->list_ == LIST_USERS && x->item_ == 0) {
+        (void)strbuf_reserve(out, auth_saved_bytes(a));
+        enc_u8(out, has_records(a) ? FORMAT_RECORDS : FORMAT_USERS);
+        enc_u8(out, a->is_enabled);
+        enc_u64(out, a->revision);
+        enc_bytes(out, auth_secret(a));
+    }
+    do {
+        save_next(a, x, out);
+    } while (x->list_ < n_lists && out->len - from < bytes);
+    return x->list_ < n_lists;
+}
+
 void auth_save(const struct auth *a, struct strbuf *out)
 {
     size_t end = out->len + auth_saved_bytes(a);
 
-    decree_assert(auth_is_manageable(a)); /* else auth_load refuses the bytes */
-    if (end == out->len) {
-        return; /* the state of auth_new */
-    }
-    (void)strbuf_reserve(out, end - out->len);
-    enc_u8(out, has_records(a) ? FORMAT_RECORDS : FORMAT_USERS);
-    enc_u8(out, a->is_enabled);
-    enc_u64(out, a->revision);
-    enc_bytes(out, auth_secret(a));
-    enc_varint(out, a->n_users);
-    for (size_t i = 0; i < a->n_users; i++) {
-        const struct auth_user *u = &a->users[i];
-
-        enc_bytes(out, bytes_str(u->name));
-        enc_bytes(out, bytes_str(u->hash));
-        enc_varint(out, u->n_roles);
-        for (size_t j = 0; j < u->n_roles; j++) {
-            enc_bytes(out, bytes_str(u->roles[j]));
-        }
-    }
-    enc_varint(out, a->n_roles);
-    for (size_t i = 0; i < a->n_roles; i++) {
-        const struct auth_role *r = &a->roles[i];
-
-        enc_bytes(out, bytes_str(r->name));
-        enc_varint(out, r->n_permissions);
-        for (size_t j = 0; j < r->n_permissions; j++) {
-            enc_u8(out, (uint8_t)r->permissions[j].rights);
-            enc_bytes(out, r->permissions[j].key);
-            enc_bytes(out, r->permissions[j].range_end);
-        }
-    }
-    for (size_t i = 0; has_records(a) && i < AUTH_TABLE_END; i++) {
-        save_table(&a->tables[i], out);
-    }
+    (void)save_slice(a, &(struct auth_saving){0}, SIZE_MAX, out);
     decree_assert(out->len == end); /* else members could differ about AUTH_BYTES_MAX */
 }
 
@@ -80,7 +120,8 @@ static void omit_table(struct auth *copy, enum auth_table table)
     decree_assert(copy->items_bytes >= copy->n_users + copy->n_roles);
 }
 
-void auth_save_backup(const struct auth *a, struct strbuf *out)
+/* A view of the state, which owns nothing. */
+static struct auth without_secrets(const struct auth *a)
 {
     struct auth harmless = *a;
 
@@ -88,8 +129,24 @@ void auth_save_backup(const struct auth *a, struct strbuf *out)
     omit_table(&harmless, AUTH_TOKENS);
     omit_table(&harmless, AUTH_CA);
     decree_assert(harmless.items_bytes <= a->items_bytes);
-    auth_save(&harmless, out);
+    return harmless;
+}
+
+size_t auth_backup_bytes(const struct auth *a)
+{
+    struct auth harmless = without_secrets(a);
+
     decree_assert(auth_secret(&harmless).len == 0);
+    return auth_saved_bytes(&harmless);
+}
+
+bool auth_save_backup_slice(
+    const struct auth *a, struct auth_saving *x, size_t bytes, struct strbuf *out)
+{
+    struct auth harmless = without_secrets(a);
+
+    decree_assert(auth_secret(&harmless).len == 0);
+    return save_slice(&harmless, x, bytes, out);
 }
 
 /* ---- sizes ---- */

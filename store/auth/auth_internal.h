@@ -34,8 +34,6 @@ size_t auth_role_bytes(const struct auth_role *r);
 size_t auth_record_bytes(const struct auth_record *r);
 /* What the user has less without its role i. */
 size_t auth_user_role_bytes(const struct auth_user *u, size_t i);
-/* The bytes that auth_save appends, in constant time. */
-size_t auth_saved_bytes(const struct auth *a);
 
 /* Merge the rights of a user, or of a single role, as far as *steps reach, and take the work off
  * them. Return the rights, which are valid until the next change, or NULL if more steps are needed.

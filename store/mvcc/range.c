@@ -274,11 +274,12 @@ enum { GATHER_STEP = 2, SORT_STEP = 12 };
 static void step_gather(struct mvcc_reader *x, struct slice *s)
 {
     struct walk w = walk_begin(x, s->visits);
-    const struct version *v;
+    const struct version *v = NULL;
 
-    while ((v = walk_next(&w, &x->left)) != NULL) {
-        if (passes_filters(&x->request, v)) {
-            size_t steps = version_sort_add(&x->sort, v);
+    while (w.visits > 0 && (x->sort.moving != NULL || (v = walk_next(&w, &x->left)) != NULL)) {
+        if (x->sort.moving != NULL || passes_filters(&x->request, v)) {
+            size_t steps = x->sort.moving != NULL ? version_sort_move(&x->sort)
+                                                  : version_sort_add(&x->sort, v);
 
             w.visits -= MIN(w.visits, SORT_STEP * steps + GATHER_STEP);
         }

@@ -8,6 +8,8 @@
 
 #include "alloc.h"
 
+enum { MOVE_STEPS = 100 /* a move pauses after so many steps for long keys and values */ };
+
 void version_sort_deinit(struct version_sort *s)
 {
     decree_assert(s->n <= s->max && s->n <= s->seen);
@@ -48,35 +50,52 @@ static int64_t compare(struct version_sort *s, const struct version *a, const st
     return c != 0 ? c : compare_bytes(s, version_key(a), version_key(b));
 }
 
-/* Puts v into the heap of n versions, from the root down. */
-static void sink(struct version_sort *s, size_t n, const struct version *v)
+/* The place to which the moving version goes next, or its present place. */
+static size_t next_place(struct version_sort *s)
 {
-    size_t i = 0;
+    size_t i = s->hole, c = 2 * i + 1;
 
-    decree_assert(n > 0 && n <= s->n);
-    for (;;) {
-        size_t c = 2 * i + 1;
-
-        if (c + 1 < n && compare(s, s->v[c + 1], s->v[c]) > 0) {
-            c++;
-        }
-        if (c >= n || compare(s, s->v[c], v) <= 0) {
-            break;
-        }
-        s->v[i] = s->v[c];
-        i = c;
+    decree_assert(i < s->heap && s->moving != NULL);
+    if (s->rises) {
+        return i > 0 && compare(s, s->moving, s->v[(i - 1) / 2]) > 0 ? (i - 1) / 2 : i;
     }
-    s->v[i] = v;
+    if (c + 1 < s->heap && compare(s, s->v[c + 1], s->v[c]) > 0) {
+        c++;
+    }
+    return c < s->heap && compare(s, s->v[c], s->moving) > 0 ? c : i;
 }
 
-static void rise(struct version_sort *s, size_t i, const struct version *v)
+static void move(struct version_sort *s)
 {
-    decree_assert(i < s->cap);
-    while (i > 0 && compare(s, v, s->v[(i - 1) / 2]) > 0) {
-        s->v[i] = s->v[(i - 1) / 2];
-        i = (i - 1) / 2;
+    decree_assert(s->moving != NULL);
+    while (s->compared < MOVE_STEPS) {
+        size_t next = next_place(s);
+
+        if (next == s->hole) {
+            s->v[next] = TAKE_PTR(s->moving);
+            return;
+        }
+        s->v[s->hole] = s->v[next];
+        s->hole = next;
     }
-    s->v[i] = v;
+}
+
+/* Puts v into the heap: up from the last place, or down from the root. */
+static void begin_move(struct version_sort *s, const struct version *v, bool rises)
+{
+    decree_assert(s->moving == NULL && s->heap > 0);
+    s->moving = v;
+    s->rises = rises;
+    s->hole = rises ? s->heap - 1 : 0;
+    move(s);
+}
+
+size_t version_sort_move(struct version_sort *s)
+{
+    decree_assert(s->moving != NULL);
+    s->compared = 0;
+    move(s);
+    return s->compared;
 }
 
 size_t version_sort_add(struct version_sort *s, const struct version *v)
@@ -88,12 +107,12 @@ size_t version_sort_add(struct version_sort *s, const struct version *v)
         s->v[s->n++] = v;
         if (!s->reverse) {
             s->heap = s->n;
-            rise(s, s->n - 1, v);
+            begin_move(s, v, true);
         }
     } else if (s->reverse) {
         s->v[s->seen % s->max] = v;
     } else if (compare(s, v, s->v[0]) < 0) {
-        sink(s, s->n, v);
+        begin_move(s, v, false);
     }
     s->seen++;
     return s->compared;
@@ -102,15 +121,19 @@ size_t version_sort_add(struct version_sort *s, const struct version *v)
 bool version_sort_step(struct version_sort *s, size_t *steps)
 {
     decree_assert(s->heap <= s->n);
-    while (s->heap > 1 && *steps > 0) {
-        const struct version *last = s->v[0], *v = s->v[--s->heap];
-
+    while (*steps > 0 && (s->moving != NULL || s->heap > 1)) {
         s->compared = 0;
-        sink(s, s->heap, v);
-        s->v[s->heap] = last;
+        if (s->moving != NULL) {
+            move(s);
+        } else {
+            const struct version *v = s->v[--s->heap];
+
+            s->v[s->heap] = s->v[0];
+            begin_move(s, v, false);
+        }
         *steps -= MIN(*steps, 1 + s->compared);
     }
-    return s->heap > 1;
+    return s->moving != NULL || s->heap > 1;
 }
 
 const struct version *version_sort_at(const struct version_sort *s, size_t i)

@@ -14,6 +14,7 @@
 
 enum {
     KEY_CHANGES_MAX = 1024, /* read from the versions of a single key */
+    COPY_WEIGHT = 3,        /* of a byte for a watcher that copies: it may have to escape it */
     DEBT_STEPS = 2000000,   /* about half a second */
     SCRATCH_KEPT = 16384,   /* a larger array of events is freed after the delivery */
 };
@@ -45,7 +46,8 @@ static void slice_add(
         hub->events = xgrow(hub->events, s->matched, &hub->cap_events, sizeof(*hub->events));
         e = &hub->events[s->matched++];
         *e = watch_event_make(m, v, hub->debt.revision != 0);
-        s->bytes += version_bytes(v) + (w->prev_kv ? e->prev.key.len + e->prev.value.len : 0);
+        s->bytes += (w->copies ? COPY_WEIGHT : 1) *
+            (version_bytes(v) + (w->prev_kv ? e->prev.key.len + e->prev.value.len : 0));
     }
 }
 

@@ -21,6 +21,7 @@
 #include "membership.h"
 #include "proposals.h"
 #include "read_rounds.h"
+#include "snapshot_export.h"
 #include "watches.h"
 
 enum {
@@ -335,7 +336,8 @@ static bool apply_normal(struct store *s, const struct raft_entry *re)
         rc = apply_decoded(s, &x->entry, re->id.term, &x->reply);
     } else {
         decode(s, re);
-        if (x->entry.type == ENTRY_AUTH && auth_list_holds_back(s)) {
+        if (x->entry.type == ENTRY_AUTH &&
+            (auth_list_holds_back(s) || snapshot_export_holds_back(s))) {
             arena_reset(&x->arena);
             return false;
         }

@@ -4,8 +4,13 @@
  *     PIECES --all pieces, end and padding written--> DIGEST
  *       `------ keyspace replaced, member stopped --> ENDED
  *
+ * The header comes first. Its users and roles may have megabytes: each turn writes a slice of them,
+ * whether the client reads or not.
+ *
  * The keyspace goes away when a received snapshot replaces it or the member stops. Then the
  * client's stream is notified, and gets no more bytes. */
+#include "snapshot_export.h"
+
 #include <openssl/evp.h>
 
 #include "backup.h"
@@ -22,14 +27,17 @@ struct store_snapshot {
     void *data;
     enum export_stage stage;
     struct mvcc_snapshot *reader; /* NULL after the last piece */
-    EVP_MD_CTX *sha;              /* owned */
+    bool is_in_header;
+    struct auth_saving users;
+    EVP_MD_CTX *sha; /* owned */
     struct snap_encoder encoder;
     size_t taken;     /* of encoder.out */
     uint64_t dropped; /* bytes of the file before encoder.out */
 };
 
 struct snapshot_export {
-    struct list open; /* struct store_snapshot */
+    struct list open;   /* struct store_snapshot */
+    uint64_t held_back; /* entries up to this index have waited for a header */
 };
 
 static void init(struct store *s)
@@ -45,6 +53,41 @@ static void close_reader(struct store_snapshot *x)
         x->reader = mvcc_snapshot_close(x->reader);
         compaction_go_on(x->s);
     }
+}
+
+static void write_header_slice(struct store_snapshot *x)
+{
+    decree_assert(x->is_in_header && x->stage == EXPORT_PIECES);
+    x->is_in_header =
+        auth_save_backup_slice(x->s->auth, &x->users, SNAP_PIECE_BYTES, &x->encoder.out);
+    if (x->is_in_header) {
+        replica_mark(x->s);
+    } else {
+        snap_close_header(&x->encoder);
+    }
+}
+
+static struct store_snapshot *first_in_header(const struct store *s)
+{
+    list_for_each (it, &s->snapshot_export->open) {
+        struct store_snapshot *x = list_entry(it, struct store_snapshot, link);
+
+        decree_assert(x->stage != EXPORT_ENDED);
+        if (x->is_in_header) {
+            return x;
+        }
+    }
+    return NULL;
+}
+
+bool snapshot_export_holds_back(struct store *s)
+{
+    decree_assert(s->applied < s->commit);
+    if (first_in_header(s) == NULL) {
+        return false;
+    }
+    s->snapshot_export->held_back = s->commit;
+    return true;
 }
 
 static void write_piece(struct store_snapshot *x)
@@ -74,14 +117,13 @@ int store_snapshot_open(
 {
     struct wal_snapshot_id id = {.index = s->applied, .term = s->applied_term};
     size_t n = list_count(&s->snapshot_export->open);
-    _cleanup_strbuf_ struct strbuf header = {0};
     struct store_snapshot *x;
 
     decree_assert(n <= STORE_SNAPSHOTS_MAX);
     if (s->state != REPLICA_RUNNING) {
         return DECREE_ESTOPPED;
     }
-    if (n >= STORE_SNAPSHOTS_MAX) {
+    if (n >= STORE_SNAPSHOTS_MAX || s->applied < s->snapshot_export->held_back) {
         return DECREE_ETOO_MANY_REQUESTS;
     }
     if (replica_is_suspect(s, s->id)) {
@@ -100,8 +142,10 @@ int store_snapshot_open(
     }
     x->reader = mvcc_snapshot_open(s->mvcc);
     list_add_tail(&s->snapshot_export->open, &x->link);
-    snapshot_header_of(s, true, &header);
-    snap_encode_begin(&x->encoder, id, s->cluster_id, strbuf_bytes(&header));
+    snap_open_header(&x->encoder, id, s->cluster_id);
+    snapshot_header_begin_backup(s, &x->encoder.out);
+    x->is_in_header = true;
+    write_header_slice(x);
     *ret = x;
     return 0;
 }
@@ -133,7 +177,7 @@ bool store_snapshot_next(struct store_snapshot *x, size_t bytes, struct strbuf *
     size_t n;
 
     decree_assert(x->stage != EXPORT_ENDED);
-    if (!has_ready(x, bytes)) {
+    if (!has_ready(x, bytes) && !x->is_in_header) {
         fill(x, bytes);
     }
     if (!has_ready(x, bytes) && x->stage == EXPORT_PIECES) {
@@ -203,8 +247,12 @@ static void end_all(struct store *s, int status)
 static bool turn(struct store *s)
 {
     uint64_t live = mvcc_live_bytes(s->mvcc), history = mvcc_bytes(s->mvcc) - live;
+    struct store_snapshot *x = first_in_header(s);
 
     decree_assert(live <= mvcc_bytes(s->mvcc));
+    if (x != NULL) {
+        write_header_slice(x);
+    }
     if (!list_empty(&s->snapshot_export->open) &&
         history > RETENTION_SHARE / 2 * retention_bytes_max(s->o.quota_bytes, live) &&
         mvcc_compact_done(s->mvcc) < mvcc_compacted(s->mvcc)) {
@@ -215,7 +263,7 @@ static bool turn(struct store *s)
             history, s->o.quota_bytes);
         end_all(s, DECREE_ENO_SPACE);
     }
-    return false;
+    return x != NULL;
 }
 
 static void deinit(struct store *s)

@@ -15,42 +15,62 @@ void snapshot_header_deinit(struct snap_header *h)
     h->auth = auth_free(h->auth);
 }
 
-void snapshot_header_write(const struct snap_header *h, struct strbuf *out)
+/* Everything in front of the users and roles, which take so many bytes. */
+static void write_front(const struct snap_header *h, size_t users_bytes, struct strbuf *out)
 {
     _cleanup_strbuf_ struct strbuf members = {0};
     _cleanup_strbuf_ struct strbuf conf = {0};
     _cleanup_strbuf_ struct strbuf alarms = {0};
-    _cleanup_strbuf_ struct strbuf users = {0};
 
     decree_assert(h->cluster_id != 0 && h->revision > 0);
-    if (h->auth != NULL) {
-        (h->is_backup ? auth_save_backup : auth_save)(h->auth, &users);
-    }
     alarms_encode(&h->alarms, &alarms);
     members_encode(&h->members, &members);
     raft_conf_encode(&h->conf, strbuf_bytes(&members), &conf);
-    enc_u8(out, users.len != 0 ? SNAP_HEADER_VERSION : SNAP_HEADER_VERSION - 1);
+    enc_u8(out, users_bytes != 0 ? SNAP_HEADER_VERSION : SNAP_HEADER_VERSION - 1);
     enc_u64(out, h->cluster_id);
     enc_varint(out, (uint64_t)h->revision);
     enc_bytes(out, strbuf_bytes(&conf));
     enc_bytes(out, strbuf_bytes(&alarms));
-    if (users.len != 0) {
-        enc_bytes(out, strbuf_bytes(&users));
+    if (users_bytes != 0) {
+        enc_varint(out, users_bytes);
     }
 }
 
-void snapshot_header_of(const struct store *s, bool is_backup, struct strbuf *out)
+void snapshot_header_write(const struct snap_header *h, struct strbuf *out)
 {
-    struct snap_header h = {.cluster_id = s->cluster_id,
+    decree_assert(h->revision > 0);
+    write_front(h, h->auth != NULL ? auth_saved_bytes(h->auth) : 0, out);
+    if (h->auth != NULL) {
+        auth_save(h->auth, out);
+    }
+}
+
+/* It owns nothing. */
+static struct snap_header header_of(const struct store *s)
+{
+    decree_assert(s->conf.n > 0); /* nobody could read it otherwise */
+    return (struct snap_header){.cluster_id = s->cluster_id,
         .revision = mvcc_revision(s->mvcc),
         .conf = s->conf,
-        .members = s->members, /* borrowed */
+        .members = s->members,
         .alarms = s->alarms,
-        .auth = s->auth,
-        .is_backup = is_backup};
+        .auth = s->auth};
+}
 
-    decree_assert(s->conf.n > 0); /* nobody could read it otherwise */
+void snapshot_header_of(const struct store *s, struct strbuf *out)
+{
+    struct snap_header h = header_of(s);
+
+    decree_assert(h.auth != NULL);
     snapshot_header_write(&h, out);
+}
+
+void snapshot_header_begin_backup(const struct store *s, struct strbuf *out)
+{
+    struct snap_header h = header_of(s);
+
+    decree_assert(h.auth != NULL);
+    write_front(&h, auth_backup_bytes(h.auth), out);
 }
 
 int snapshot_header_read(struct bytes b, struct snap_header *ret, struct err *reterr)

@@ -22,7 +22,6 @@ struct snap_header {
     struct members members;
     struct alarms alarms;
     struct auth *auth; /* NULL: no users; snapshot_header_read always makes one */
-    bool is_backup;    /* for writing: leaves out the secret for tokens */
 };
 /* Frees members and users. */
 void snapshot_header_deinit(struct snap_header *h);
@@ -32,7 +31,9 @@ void snapshot_header_write(const struct snap_header *h, struct strbuf *out);
  * snapshot_header_deinit in both cases. */
 int snapshot_header_read(struct bytes b, struct snap_header *ret, struct err *reterr);
 /* The header for a snapshot of the present state. */
-void snapshot_header_of(const struct store *s, bool is_backup, struct strbuf *out);
+void snapshot_header_of(const struct store *s, struct strbuf *out);
+/* The same for a backup, up to its last part: that comes from auth_save_backup_slice. */
+void snapshot_header_begin_backup(const struct store *s, struct strbuf *out);
 /* Moves the members, alarms and users of a snapshot into s, which has then applied its entries. */
 void snapshot_header_take(struct store *s, struct snap_header *h, struct wal_snapshot_id id);
 

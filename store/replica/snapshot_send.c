@@ -112,7 +112,7 @@ static void begin(struct store *s, struct snap_send *x)
     _cleanup_strbuf_ struct strbuf header = {0};
 
     decree_assert(x->state == SEND_OPENING && x->reader == NULL);
-    snapshot_header_of(s, false, &header);
+    snapshot_header_of(s, &header);
     x->id = (struct raft_entry_id){.term = s->applied_term, .index = s->applied};
     decree_assert(x->id.index != 0 && x->id.term <= s->status.term);
     x->reader = mvcc_snapshot_open(s->mvcc);

@@ -61,13 +61,30 @@ static void encode_frame(struct snap_encoder *e, uint32_t length, struct bytes b
     seal_frame(e, length, b.len);
 }
 
-void snap_encode_begin(
-    struct snap_encoder *e, struct wal_snapshot_id id, uint64_t cluster, struct bytes header)
+void snap_open_header(struct snap_encoder *e, struct wal_snapshot_id id, uint64_t cluster)
 {
     decree_assert(e->out.len == 0 && e->pieces == 0);
     e->chain = snap_header_encode(id, cluster, strbuf_reserve(&e->out, SNAP_FILE_HEADER_BYTES));
     e->out.len = SNAP_FILE_HEADER_BYTES;
-    encode_frame(e, (uint32_t)header.len, header);
+    snap_open_piece(e);
+}
+
+void snap_close_header(struct snap_encoder *e)
+{
+    size_t n = e->out.len - e->piece_at;
+
+    decree_assert(e->piece_at != 0 && e->pieces == 0);
+    e->piece_at = 0;
+    seal_frame(e, (uint32_t)n, n);
+}
+
+void snap_encode_begin(
+    struct snap_encoder *e, struct wal_snapshot_id id, uint64_t cluster, struct bytes header)
+{
+    decree_assert(e->piece_at == 0);
+    snap_open_header(e, id, cluster);
+    strbuf_append_bytes(&e->out, header);
+    snap_close_header(e);
 }
 
 void snap_open_piece(struct snap_encoder *e)

@@ -51,6 +51,9 @@ struct snap_encoder {
 };
 void snap_encode_begin(
     struct snap_encoder *e, struct wal_snapshot_id id, uint64_t cluster, struct bytes header);
+/* The same without a copy: the owner appends the header to `out` between the two calls. */
+void snap_open_header(struct snap_encoder *e, struct wal_snapshot_id id, uint64_t cluster);
+void snap_close_header(struct snap_encoder *e);
 void snap_encode_piece(struct snap_encoder *e, struct bytes piece);
 /* The same without a copy: the owner appends the piece to `out` between the two calls, and takes
  * no bytes meanwhile. An empty piece is left out. */

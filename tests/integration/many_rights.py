@@ -1,17 +1,21 @@
 """A user with so many permissions that each check of its rights has to wait for several turns. Every
 way to the keys must wait, and must then answer as for any other user."""
 
+import concurrent.futures
 import json
+import pathlib
+import tempfile
+import threading
 import unittest
 
 import api_server
 from auth import CHEAP, Watch, call, login
-from cluster import NO_ANSWER, Cluster, b64
+from cluster import NO_ANSWER, Cluster, b64, decree
 from v2_client import V2
 
 PERMISSIONS = 6000
 OWN, FOREIGN = "/own/key", "/other"
-KEYS = [f"/k{i:05}" for i in range(PERMISSIONS)]
+KEYS = [f"/a/rather/long/name/of/a/key/{i:05}" for i in range(PERMISSIONS)]
 
 
 def grant(member, role, key, token=None, **more):
@@ -114,6 +118,26 @@ class ManyRights(unittest.TestCase):
                              status != 200)
             self.assertEqual(self.first_request("/kv/put", {"key": b64(KEYS[0]), "lease": lease}), status)
             self.assertEqual(self.first_request("/lease/revoke", {"ID": lease}), status)
+
+    def test_backups_have_all_permissions_while_the_role_changes(self):
+        """Such a backup takes several turns for its users and roles."""
+        def change():
+            while not is_done.is_set():
+                self.revoke()
+                self.change_role()
+
+        is_done = threading.Event()
+        with concurrent.futures.ThreadPoolExecutor() as pool, tempfile.TemporaryDirectory() as folder:
+            changes = pool.submit(change)
+            try:
+                for i in range(10):  # `status` reads the users and roles, and refuses any disorder
+                    for words in ("save", f"{folder}/{i}", "--user=root:pw"), ("status", f"{folder}/{i}"):
+                        done = decree("snapshot", *words, endpoints=self.member.url)
+                        self.assertEqual(done.returncode, 0, done.stderr)
+                    self.assertIn(KEYS[-1].encode(), pathlib.Path(folder, str(i)).read_bytes())
+            finally:
+                is_done.set()
+            changes.result()
 
     def check_events(self, next_value):
         """next_value() gives the value of the next event of OWN, or None at the end."""

@@ -149,7 +149,14 @@ TEST(trust, a_snapshot_has_everything_and_a_backup_only_public_keys)
         _cleanup_strbuf_ struct strbuf saved = {0};
         struct auth *b;
 
-        (is_backup ? auth_save_backup : auth_save)(a, &saved);
+        struct auth_saving saving = {0};
+
+        if (is_backup) {
+            while (auth_save_backup_slice(a, &saving, 1, &saved)) {}
+            assert_int_equal(saved.len, auth_backup_bytes(a));
+        } else {
+            auth_save(a, &saved);
+        }
         b = auth_load(strbuf_bytes(&saved));
         assert_non_null(b);
         assert_int_equal(memmem(saved.data, saved.len, "KEY OF", 6) == NULL, is_backup);

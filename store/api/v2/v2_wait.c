@@ -17,7 +17,7 @@ enum {
     OFFERS_MAX = 32 * 1024,
     TURN_OFFERS = 128,             /* with their replies, about half a millisecond */
     QUEUE_BYTES_MAX = 1024 * 1024, /* beyond it the feed pauses */
-    FEED_BYTES_MAX = 384 * 1024,   /* of keys and values in a call of the feed */
+    FEED_BYTES_MAX = 320 * 1024,   /* of keys and values in a call of the feed */
     HEAD_CHANGES = 3,              /* an event needs at most a cause, a marker and a key */
 };
 
@@ -191,6 +191,7 @@ static void watch(
         .range_end = BYTES_LITERAL(V2_MARKERS_END),
         .start_revision = from,
         .prev_kv = true,
+        .copies = true,
         .ops = ops};
     store_watch_add(store_of(all), w);
 }

@@ -1,6 +1,7 @@
 """Large values, many keys, and the other things that grow with a store."""
 
 import json
+import re
 
 from meter import Grpc, field
 
@@ -329,3 +330,13 @@ def case_odd_requests(meter):
             stream = c.start("/v3electionpb.Election/Campaign", field(1, b"n" * 1_400_000) + field(2, 7))
             while stream not in c.ended:
                 c.take()
+
+
+def case_sort_of_large_values(meter):
+    names = keys(meter.size(200))
+    with meter.cluster() as cluster:
+        c = Grpc(cluster.members[0])
+        c.load(names, bytes(1_500_000))
+        with meter.step(f"a sort of {len(names)} equal values of 1.5 MB"):
+            body = c.call("KV/Range", ALL + field(5, 2) + field(6, 4) + field(8, 1))
+        assert re.findall(rb"d/key\d{7}", body) == names  # equal values keep the order of their keys
