@@ -224,7 +224,8 @@ struct store_call {
     store_part_cb part;
     void *data;        /* for the callbacks */
     const void *owner; /* costly reads of different owners get equal shares; not dereferenced */
-    /* STORE_RANGE: cb does a slice of the owner's long work. A turn answers one such call. */
+    /* STORE_RANGE: cb does a slice of the owner's long work. A turn answers one such call. A user
+     * needs by.is_checked. */
     bool is_slice;
     bool has_slow_owner; /* `part` needs microseconds for each key: it gets small parts */
     /* STORE_TXN: the owner has run txn_request_check in another thread, with this result. */
@@ -282,9 +283,9 @@ struct store_snapshot;
 /* `ended` runs at most once, later, if the stream cannot go on: DECREE_ESTOPPED,
  * DECREE_ELEADER_CHANGED if the leader has sent a newer state, or DECREE_ENO_SPACE if the snapshot
  * holds back a compaction and the quota is getting short. Only store_snapshot_close is allowed
- * then. Errors: DECREE_ETOO_MANY_REQUESTS, DECREE_ESTOPPED, DECREE_EUNHEALTHY for a member under
- * repair, or without a leader since its start, DECREE_ECORRUPT_CLUSTER for a member with a CORRUPT
- * alarm. */
+ * then. Errors: DECREE_ETOO_MANY_REQUESTS, also while a change of users or roles waits for another
+ * backup, DECREE_ESTOPPED, DECREE_EUNHEALTHY for a member under repair, or without a leader since
+ * its start, DECREE_ECORRUPT_CLUSTER for a member with a CORRUPT alarm. */
 int store_snapshot_open(struct store *s, void (*ended)(void *data, int status), void *data,
     struct store_snapshot **ret);
 /* Appends the next `bytes` bytes to out, fewer at the end. Appends nothing if they take more than

@@ -396,30 +396,11 @@ static void certify(const struct view *v, const Decreepb__CertifyRequest *r)
 
 /* ---- root's calls ---- */
 
-/* Deletes an expired token, and looks at the call again. */
-static void make_room_for_token(const struct view *v, const struct auth_record *tokens, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        struct trust_token t;
-
-        if (trust_token_decode(tokens[i].value, &t) && t.end_s <= v->now_s) {
-            change(v, AUTH_TOKEN_DELETE, tokens[i].name, "", (struct bytes){0});
-            return;
-        }
-    }
-    refuse(v, GRPC_FAILED_PRECONDITION,
-        "the cluster has %zu valid tokens, and takes no more: see `decree token list`, and end "
-        "some "
-        "with `decree token revoke`. Any number of hosts can share a token",
-        n);
-}
-
 static void add_token(const struct view *v, const Decreepb__JoinToken *r)
 {
     struct trust_token t = {.end_s = v->now_s + r->ttl, .user = r->user}, known;
     _cleanup_strbuf_ struct strbuf encoded = {0};
     size_t n;
-    const struct auth_record *tokens = auth_records(v->auth, AUTH_TOKENS, &n);
 
     while (t.kind < JOIN_KIND_END && strcmp(join_kind_names[t.kind], r->kind) != 0) {
         t.kind++;
@@ -436,8 +417,12 @@ static void add_token(const struct view *v, const Decreepb__JoinToken *r)
         send_cas(v, true);
         return;
     }
+    (void)auth_records(v->auth, AUTH_TOKENS, &n);
     if (n >= TOKENS_MAX) {
-        make_room_for_token(v, tokens, n);
+        refuse(v, GRPC_FAILED_PRECONDITION,
+            "the cluster has %zu tokens, and takes no more: see `decree token list`, and end some "
+            "with `decree token revoke`. Any number of hosts can share a token",
+            n);
         return;
     }
     for (; t.n_prefixes < r->n_read; t.n_prefixes++) {

@@ -7,9 +7,9 @@
  *         |--slices of a caller's long work--> slices --one in each turn--> answered
  *         `--large txns--> costly --one at a time--> the same
  *
- * A read whose rights need a long check waits in `checks`, and keepalives there never wait for
- * large txns. When its turn comes it is `checking`, and the keyspace is closed until the check
- * ends: the answer must be of the checked state. Long checks are followed by a rest too.
+ * A read whose rights need a long check waits in `checks`, which takes turns with `costly`. When
+ * its turn comes it is `checking`, and the keyspace is closed until the check ends: the answer must
+ * be of the checked state. Long checks are followed by a rest too.
  *
  * All other work waits while a txn is answered. So a txn that took many turns is followed by as
  * many turns without a large txn. They pass in microseconds if there is no other work. */
@@ -38,6 +38,9 @@ struct reads {
     struct list checking; /* the call under a long check; empty if it was cancelled */
     struct auth_progress check;
     bool is_checking;
+    uint64_t *rest_of_check; /* the rest of the queue from which that call came */
+    /* Left in this turn, for keepalives and long checks. They must not use up the time of reads. */
+    size_t check_steps;
     bool has_closed;           /* the last read has closed the keyspace beyond its turn */
     uint64_t check_rest_turns; /* before the next long check */
     uint64_t rest_turns;       /* before the next large txn */
@@ -124,22 +127,31 @@ static void serve_checked(struct store *s, struct store_call *c, int err)
     }
 }
 
-/* Does a slice of a check, at the cost of the reads of this turn. */
-static int check(struct store *s, const struct store_call *c, struct auth_progress *p, size_t steps)
+static bool reads_keys(const struct store_call *c)
 {
+    decree_assert(c->kind < STORE_KIND_END);
+    return c->kind == STORE_RANGE || c->kind == STORE_TXN ||
+        (c->kind == STORE_LEASE_TTL && c->lease_ttl.keys);
+}
+
+/* Does a slice of a check, and takes its steps off *budget. */
+static int check(
+    struct store *s, const struct store_call *c, struct auth_progress *p, size_t *budget)
+{
+    size_t steps = MIN(access_slice_steps(), *budget + CHECK_STEPS_MIN);
     int err;
 
     decree_assert(steps > 0);
     p->steps = steps;
     err = access_check_read(s, c, p);
-    replica_count_read(s, steps - p->steps, 0);
+    *budget -= MIN(*budget, steps - p->steps);
     return err;
 }
 
 void reads_serve_now(struct store *s, struct store_call *c)
 {
     struct auth_progress p = {0};
-    int err = check(s, c, &p, MIN(access_slice_steps(), s->read_keys_left + CHECK_STEPS_MIN));
+    int err = check(s, c, &p, reads_keys(c) ? &s->read_keys_left : &s->reads->check_steps);
 
     decree_assert(!s->closed);
     auth_progress_deinit(&p);
@@ -153,20 +165,18 @@ void reads_serve_now(struct store *s, struct store_call *c)
 
 void reads_serve(struct store *s, struct store_call *c)
 {
-    bool reads_keys = c->kind == STORE_RANGE || c->kind == STORE_TXN ||
-        (c->kind == STORE_LEASE_TTL && c->lease_ttl.keys);
-
     decree_assert(!list_empty(&c->link_));
     if (c->kind == STORE_TXN && txn_cost_is_high(s, &c->txn)) {
         call_queue_add(s, &s->reads->costly, c);
     } else if (c->is_slice) {
+        decree_assert(c->by.is_checked || c->by.user == NULL); /* it never goes on to `checks` */
         call_queue_add(s, &s->reads->slices, c);
     } else if (c->kind == STORE_LEASE_LIST) {
         lease_list_add(s, c);
     } else if (c->kind == STORE_USER_GET || c->kind == STORE_USER_LIST ||
         c->kind == STORE_ROLE_GET || c->kind == STORE_ROLE_LIST || c->kind == STORE_AUTH_VISIT) {
         auth_list_add(s, c);
-    } else if (reads_keys || s->closed) {
+    } else if (reads_keys(c) || s->closed) {
         call_move(s, c, &ready, &s->reads->ready);
     } else {
         reads_serve_now(s, c);
@@ -229,11 +239,11 @@ static void go_on_checking(struct store *s)
 
     decree_assert(r->is_checking);
     s->closed = false;
-    err = c != NULL ? check(s, c, &r->check, access_slice_steps()) : 0;
+    err = c != NULL ? check(s, c, &r->check, &r->check_steps) : 0;
     if (err == AUTH_LATER) {
         MARK("read_check_takes_many_turns");
         s->closed = true;
-        r->check_rest_turns++;
+        ++*r->rest_of_check;
         replica_mark(s);
         return;
     }
@@ -243,10 +253,11 @@ static void go_on_checking(struct store *s)
     }
 }
 
-static void begin_check(struct store *s, struct store_call *c)
+static void begin_check(struct store *s, struct store_call *c, uint64_t *rest_turns)
 {
     decree_assert(!s->closed && !s->reads->is_checking);
     s->reads->is_checking = true;
+    s->reads->rest_of_check = rest_turns;
     call_move(s, c, &checking, &s->reads->checking);
     go_on_checking(s);
 }
@@ -262,9 +273,9 @@ static void serve_checks(struct store *s)
         return;
     }
     for (bool has_time = true; has_time && !call_queue_is_empty(&r->checks);) {
-        begin_check(s, call_queue_next(&r->checks));
-        replica_count_read(s, COST_KEYS, 0);
-        has_time = !s->closed && s->read_keys_left > 0;
+        begin_check(s, call_queue_next(&r->checks), &r->check_rest_turns);
+        r->check_steps -= MIN(r->check_steps, (size_t)COST_KEYS);
+        has_time = !s->closed && r->check_steps > 0 && s->read_keys_left > 0;
     }
 }
 
@@ -279,7 +290,7 @@ static void serve_costly(struct store *s)
     } else if (!call_queue_is_empty(&r->costly)) {
         c = call_queue_next(&r->costly);
         r->rest_turns = mvcc_txn_visits(s->mvcc, &c->txn) / WORK_STEPS;
-        begin_check(s, c);
+        begin_check(s, c, &r->rest_turns);
     }
 }
 
@@ -287,6 +298,7 @@ static bool turn(struct store *s)
 {
     struct reads *r = s->reads;
 
+    r->check_steps = CHECK_STEPS;
     if (r->is_checking) {
         go_on_checking(s);
     }

@@ -280,15 +280,13 @@ class Hosts(unittest.TestCase):
             for agent in [Agent(lab, f"web{i}").start("--join", token) for i in range(12)]:
                 agent.follows(m1, "all")
 
-    def test_an_expired_token_makes_room_for_a_new_one(self):
+    def test_the_number_of_tokens_has_a_limit(self):
         with Lab() as lab:
             m1, = lab.found()
-            for _ in range(500 - 2):  # the founder has made one
-                m1.token()
-            m1.token("--ttl", "1s")
-            until(LIMIT_S, "a token expires", lambda: m1.root("token", "list").count("member") == 499)
+            tokens = [m1.token() for _ in range(500 - 1)]  # the founder has made one
+            self.assertIn("has 500 tokens", m1.attempt("token", "create").stderr)
+            m1.root("token", "revoke", tokens[0])
             m1.token()
-            self.assertIn("500 valid tokens", m1.attempt("token", "create").stderr)
 
     def test_people_log_in_with_a_token_or_a_password(self):
         with Lab() as lab:

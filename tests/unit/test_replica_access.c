@@ -83,8 +83,10 @@ TEST(access, a_backup_has_the_users_but_not_the_secret_of_tokens)
         change(&s, 0,
             (struct auth_change){.action = AUTH_SET_SECRET, .secret = BYTES_LITERAL("secret!")}),
         0);
-    snapshot_header_of(s.members[0].replica, false, &header);
-    snapshot_header_of(s.members[0].replica, true, &backup);
+    snapshot_header_of(s.members[0].replica, &header);
+    snapshot_header_begin_backup(s.members[0].replica, &backup);
+    assert_false(
+        auth_save_backup_slice(users_of(&s, 0), &(struct auth_saving){0}, SIZE_MAX, &backup));
     assert_non_null(memmem(header.data, header.len, "secret!", 7));
     assert_null(memmem(backup.data, backup.len, "secret!", 7));
     assert_int_equal(snapshot_header_read(strbuf_bytes(&backup), &h, NULL), 0);
@@ -103,10 +105,10 @@ TEST(access, without_users_a_snapshot_keeps_its_old_format)
     sim_init(&s, 1);
     sim_start(&s, 0);
     assert_int_equal(access_hash(s.members[0].replica), 0);
-    snapshot_header_of(s.members[0].replica, false, &header);
+    snapshot_header_of(s.members[0].replica, &header);
     assert_int_equal(header.data[0], 2);
     add_user(&s, 0, "u");
-    snapshot_header_of(s.members[0].replica, false, &later);
+    snapshot_header_of(s.members[0].replica, &later);
     assert_int_equal(later.data[0], 3);
     sim_deinit(&s);
 }
@@ -397,7 +399,111 @@ TEST(access, leases_expire_without_a_login)
     sim_deinit(&s);
 }
 
-TEST_MAIN(UNIT(access, a_user_reaches_all_members_and_survives_restarts_and_snapshots),
+/* ---- long checks ---- */
+
+enum { LEASE = 7 };
+static const uint8_t long_key[100000] = "/u";
+
+/* A call of the user u. */
+static struct sim_call of_user(struct sim *s, struct store_call call)
+{
+    call.by = (struct requester){.user = "u", .auth_revision = auth_revision(users_of(s, 0))};
+    return (struct sim_call){.call = call};
+}
+
+/* A lone member, on which u has a lease with a long key. */
+static void start_with_long_key(struct sim *s)
+{
+    struct sim_call c;
+
+    secure(s, scene_cluster(s, 1));
+    c = of_user(s, (struct store_call){STORE_LEASE_GRANT, .lease_grant = {.id = LEASE, .ttl = 60}});
+    assert_int_equal(sim_call(s, 0, &c), 0);
+    c = of_user(s,
+        (struct store_call){
+            STORE_PUT, .put = {.key = bytes_make(long_key, sizeof(long_key)), .lease = LEASE}});
+    assert_int_equal(sim_call(s, 0, &c), 0);
+}
+
+/* Submits n copies of the call, and one other call when they are under way. Returns the number of
+ * copies that are answered before the other call. All must succeed. */
+static size_t overtakers(struct sim *s, struct store_call many, size_t n, struct store_call one)
+{
+    _cleanup_free_ struct sim_call *calls = xcalloc(n + 1, sizeof(*calls));
+    size_t before = 0;
+
+    for (size_t i = 0; i <= n; i++) {
+        while (i == n && !calls[2].done) {
+            assert_true(sim_round(s));
+        }
+        calls[i] = of_user(s, i < n ? many : one);
+        sim_submit(s, 0, &calls[i]);
+    }
+    while (!calls[n].done) {
+        assert_true(sim_round(s));
+    }
+    for (size_t i = 0; i < n; i++) {
+        before += calls[i].done;
+    }
+    sim_settle(s);
+    for (size_t i = 0; i <= n; i++) {
+        assert_true(calls[i].done && calls[i].status == 0);
+    }
+    return before;
+}
+
+static const struct store_call keepalive = {STORE_LEASE_KEEPALIVE, .lease_id = {.id = LEASE}};
+
+TEST(access, keepalives_with_long_checks_leave_time_for_reads)
+{
+    struct store_call get = {STORE_RANGE, .range = {.key = BYTES_LITERAL("/u")}};
+    struct sim s;
+
+    start_with_long_key(&s);
+    assert_in_range(overtakers(&s, keepalive, 200, get), 0, 20);
+    sim_deinit(&s);
+}
+
+TEST(access, large_txns_with_long_checks_leave_time_for_keepalives)
+{
+    struct txn_op gets[60], nested[20];
+    struct txn_request inner = {.success = gets, .n_success = ARRAY_SIZE(gets)};
+    struct store_call txn = {
+        STORE_TXN, .txn = {.success = nested, .n_success = ARRAY_SIZE(nested)}};
+    struct sim_call more;
+    struct sim s;
+
+    for (size_t i = 0; i < ARRAY_SIZE(gets); i++) {
+        gets[i] = (struct txn_op){OP_RANGE, .range = {.key = bytes_make(long_key, 2000)}};
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(nested); i++) {
+        nested[i] = (struct txn_op){OP_TXN, .txn = &inner};
+    }
+    start_with_long_key(&s);
+    /* A key in another span makes the check of the keepalive longer than a slice. */
+    for (int i = 0; i < 2; i++) {
+        _cleanup_free_ uint8_t *key = xmemdup(long_key, sizeof(long_key));
+        struct sim_call grant = of_user(&s,
+            (struct store_call){STORE_AUTH,
+                .auth = {.action = AUTH_ROLE_GRANT,
+                    .role = "r",
+                    .rights = AUTH_WRITE,
+                    .key = bytes_make(key, sizeof(long_key))}});
+
+        key[0] = (uint8_t)('x' + i);
+        grant.call.by.user = "root";
+        assert_int_equal(sim_call(&s, 0, &grant), 0);
+        more = of_user(&s,
+            (struct store_call){STORE_PUT, .put = {.key = grant.call.auth.key, .lease = LEASE}});
+        assert_int_equal(sim_call(&s, 0, &more), 0);
+    }
+    assert_in_range(overtakers(&s, txn, 30, keepalive), 0, 8);
+    sim_deinit(&s);
+}
+
+TEST_MAIN(UNIT(access, keepalives_with_long_checks_leave_time_for_reads),
+    UNIT(access, large_txns_with_long_checks_leave_time_for_keepalives),
+    UNIT(access, a_user_reaches_all_members_and_survives_restarts_and_snapshots),
     UNIT(access, an_impossible_change_is_refused_with_the_reason_and_changes_nothing),
     UNIT(access, a_backup_has_the_users_but_not_the_secret_of_tokens),
     UNIT(access, without_users_a_snapshot_keeps_its_old_format),
