@@ -10,9 +10,9 @@
  * the call makes progress until its owner cancels it. */
 #include "large_read.h"
 
+#include "access.h"
 #include "calls.h"
 #include "compaction.h"
-#include "reads.h"
 
 enum {
     SLICE_BYTES = 96 << 10, /* half a millisecond to find and to encode */
@@ -218,6 +218,23 @@ void large_read_serve(struct store *s, struct store_call *c)
     }
 }
 
+/* Rights and the keys of a lease may have changed while the call waited for a place. */
+static void serve_waiting(struct store *s, struct store_call *c)
+{
+    _cleanup_(auth_progress_deinit) struct auth_progress p = {.steps = access_slice_steps()};
+    int err = access_check_read(s, c, &p);
+
+    decree_assert(c->state_ == &waiting);
+    if (err == AUTH_LATER) { /* reads.c makes long checks */
+        call_extend(s, c);
+        call_submit_again(s, c);
+    } else if (err < 0) {
+        call_answer(s, c, err, NULL);
+    } else {
+        large_read_serve(s, c);
+    }
+}
+
 /* Reads a slice of a single range. */
 static bool turn(struct store *s)
 {
@@ -230,8 +247,7 @@ static bool turn(struct store *s)
         return false;
     }
     if ((c = next_waiting(x)) != NULL) {
-        call_extend(s, c);     /* it may have to wait for a long check */
-        reads_serve_now(s, c); /* rights may have changed while it waited */
+        serve_waiting(s, c);
     } else if ((c = call_first(&x->slicing)) == NULL) {
         return false;
     } else if (next_slice(s, c, &reply)) {

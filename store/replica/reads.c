@@ -148,7 +148,7 @@ static int check(
     return err;
 }
 
-void reads_serve_now(struct store *s, struct store_call *c)
+static void serve(struct store *s, struct store_call *c)
 {
     struct auth_progress p = {0};
     int err = check(s, c, &p, reads_keys(c) ? &s->read_keys_left : &s->reads->check_steps);
@@ -179,7 +179,7 @@ void reads_serve(struct store *s, struct store_call *c)
     } else if (reads_keys(c) || s->closed) {
         call_move(s, c, &ready, &s->reads->ready);
     } else {
-        reads_serve_now(s, c);
+        serve(s, c);
     }
 }
 
@@ -315,11 +315,11 @@ static bool turn(struct store *s)
         struct store_call *c = call_first(&r->ready);
 
         decree_assert(c->state_ == &ready);
-        reads_serve_now(s, c);
+        serve(s, c);
         replica_count_read(s, COST_KEYS, 0);
     }
     if (!s->closed && !call_queue_is_empty(&r->slices)) {
-        reads_serve_now(s, call_queue_next(&r->slices));
+        serve(s, call_queue_next(&r->slices));
     }
     if (!s->closed) {
         serve_costly(s);

@@ -6,9 +6,6 @@
 
 /* Answers c from the present state: at once, or when a turn has time for it. */
 void reads_serve(struct store *s, struct store_call *c);
-/* The same for a call that has had its wait, unless its rights need a long check. The keyspace must
- * not be closed. */
-void reads_serve_now(struct store *s, struct store_call *c);
 /* Answers the calls of finished read rounds (read_rounds_take), up to a slice in each turn. */
 void reads_release(struct store *s);
 
