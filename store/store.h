@@ -242,6 +242,7 @@ struct store_call {
     struct buf *payload_;        /* its encoded entry */
     struct unfilled *unfilled_;  /* while a large payload_ is being prepared */
     struct mvcc_reader *reader_; /* while a large range is read in slices */
+    uint64_t visits_;            /* of a txn, at its admission */
     int64_t revision_;           /* the current revision when that began */
     int64_t ttl_, granted_; /* time to live with keys: from the leader; ttl_ -1: not known yet */
     const struct call_state *state_;

@@ -152,7 +152,7 @@ static int admit_write(struct store *s, struct store_call *c)
     decree_assert(c->payload_ == NULL && c->reader_ == NULL);
     err = check_write(c);
     if (err == 0 && c->kind == STORE_TXN) {
-        err = txn_cost_admit(s, &c->txn, true);
+        err = txn_cost_admit(s, c, true);
     }
     if (err < 0) {
         return err;
@@ -229,7 +229,7 @@ static int admit(struct store *s, struct store_call *c)
     case STORE_TXN:
         if (txn_request_is_readonly(&c->txn)) {
             err = check_txn(c);
-            err = err == 0 ? txn_cost_admit(s, &c->txn, false) : err;
+            err = err == 0 ? txn_cost_admit(s, c, false) : err;
             return err < 0 ? err : admit_read(s, c, txn_request_is_serializable(&c->txn));
         }
         return kept_values_hold(s, c) ? 0 : admit_write(s, c);

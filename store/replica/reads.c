@@ -166,7 +166,7 @@ static void serve(struct store *s, struct store_call *c)
 void reads_serve(struct store *s, struct store_call *c)
 {
     decree_assert(!list_empty(&c->link_));
-    if (c->kind == STORE_TXN && txn_cost_is_high(s, &c->txn)) {
+    if (c->kind == STORE_TXN && txn_cost_is_high(c)) {
         call_queue_add(s, &s->reads->costly, c);
     } else if (c->is_slice) {
         decree_assert(c->by.is_checked || c->by.user == NULL); /* it never goes on to `checks` */
@@ -289,7 +289,7 @@ static void serve_costly(struct store *s)
         r->rest_turns--;
     } else if (!call_queue_is_empty(&r->costly)) {
         c = call_queue_next(&r->costly);
-        r->rest_turns = mvcc_txn_visits(s->mvcc, &c->txn) / WORK_STEPS;
+        r->rest_turns = c->visits_ / WORK_STEPS;
         begin_check(s, c, &r->rest_turns);
     }
 }

@@ -23,17 +23,18 @@ static uint64_t visits_max(const struct store *s)
     return VISITS_MAX + mvcc_keys(s->mvcc);
 }
 
-bool txn_cost_is_high(const struct store *s, const struct txn_request *t)
+bool txn_cost_is_high(const struct store_call *c)
 {
-    decree_assert(t->n_success <= TXN_OPS_MAX); /* the txn has passed its check */
-    return mvcc_txn_visits(s->mvcc, t) > VISITS_LOW;
+    decree_assert(c->kind == STORE_TXN);
+    return c->visits_ > VISITS_LOW;
 }
 
-int txn_cost_admit(struct store *s, const struct txn_request *t, bool writes)
+int txn_cost_admit(struct store *s, struct store_call *c, bool writes)
 {
     struct txn_cost *x = s->txn_cost;
-    uint64_t visits = mvcc_txn_visits(s->mvcc, t), now;
+    uint64_t visits = mvcc_txn_visits(s->mvcc, &c->txn), now;
 
+    c->visits_ = visits;
     if (visits > visits_max(s)) {
         return DECREE_ETOO_MANY_OPS;
     }

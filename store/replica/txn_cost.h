@@ -5,9 +5,9 @@
 #include "replica_impl.h"
 
 /* Does the txn look at so many keys that other reads should go first? */
-bool txn_cost_is_high(const struct store *s, const struct txn_request *t);
+bool txn_cost_is_high(const struct store_call *c);
 /* DECREE_ETOO_MANY_OPS if the txn looks at too many keys. Takes the cost of a txn with writes off
  * this member's allowance; DECREE_ETOO_MANY_REQUESTS if it is used up. */
-int txn_cost_admit(struct store *s, const struct txn_request *t, bool writes);
+int txn_cost_admit(struct store *s, struct store_call *c, bool writes);
 
 #endif
