@@ -12,6 +12,7 @@ enum { FORMAT_USERS = 1, FORMAT_RECORDS = 2 };
 
 /* ---- saving ---- */
 
+enum { PART_BYTES = 32 /* each part of an item takes as long as so many further bytes */ };
 enum { LIST_USERS, LIST_ROLES, LIST_TABLES /* and one for each further table */ };
 
 static bool has_records(const struct auth *a)
@@ -85,7 +86,7 @@ static bool save_slice(
     const struct auth *a, struct auth_saving *x, size_t bytes, struct strbuf *out)
 {
     unsigned n_lists = LIST_TABLES + (has_records(a) ? AUTH_TABLE_END : 0);
-    size_t from = out->len;
+    size_t from = out->len, parts = 0;
 
     decree_assert(auth_is_manageable(a)); /* else auth_load refuses the bytes */
     if (auth_saved_bytes(a) == 0) {
@@ -100,7 +101,7 @@ static bool save_slice(
     }
     do {
         save_next(a, x, out);
-    } while (x->list_ < n_lists && out->len - from < bytes);
+    } while (x->list_ < n_lists && out->len - from + ++parts * PART_BYTES < bytes);
     return x->list_ < n_lists;
 }
 
