@@ -101,15 +101,15 @@ static void add_trouble(
 
 /* ---- hosts ---- */
 
-/* Cuts the first line off. Returns NULL if it is no JSON object, or has too many values; the
- * caller's. */
-static json_t *next_line(struct bytes *text, unsigned values_max)
+/* Cuts the first line off, and adds the values that it parses to *parsed. Returns NULL if it is no
+ * JSON object, or has too many values; the caller's. */
+static json_t *next_line(struct bytes *text, unsigned values_max, int *parsed)
 {
     struct bytes first = bytes_cut(text, '\n');
-    json_t *line = json_check(first, values_max, NULL) == 0
-        ? json_loadb((const char *)first.data, first.len, 0, NULL)
-        : NULL;
+    int values = json_check(first, values_max, NULL);
+    json_t *line = values >= 0 ? json_loadb((const char *)first.data, first.len, 0, NULL) : NULL;
 
+    *parsed += MAX(values, 0);
     if (!json_is_object(line)) {
         json_decref(line);
         return NULL;
@@ -117,22 +117,11 @@ static json_t *next_line(struct bytes *text, unsigned values_max)
     return line;
 }
 
-/* At least the values of the first line. */
-static size_t values_in_line(struct bytes text)
-{
-    struct bytes first = bytes_cut(&text, '\n');
-    size_t n = 0;
-
-    for (size_t i = 0; i < first.len; i++) {
-        n += first.data[i] == ',' || first.data[i] == '{' || first.data[i] == '[';
-    }
-    return n;
-}
-
 static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf *out)
 {
     struct bytes record = bytes_make(kv->value.data, MIN(kv->value.len, (size_t)RECORD_BYTES_MAX));
-    json_t *host = next_line(&record, HOST_VALUES_MAX), *n;
+    int values = 0;
+    json_t *host = next_line(&record, HOST_VALUES_MAX, &values), *n;
     _cleanup_free_ char *named_key = xasprintf(FLEET_HOSTS "%s", text_of(host, "host"));
     bool is_own = bytes_eq(kv->key, bytes_str(named_key));
     const char *state;
@@ -147,13 +136,11 @@ static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf
         count_state(m, state, services);
         n_troubles += is_ok ? 0 : services;
     }
-    for (size_t values = 0; is_own && values < RECORD_VALUES_MAX && n_troubles > 0 &&
-         record.len > 0 && m->n_troubles < FLEET_TROUBLES_MAX && m->n_broken < FLEET_TROUBLES_MAX;
+    for (; is_own && values < RECORD_VALUES_MAX && n_troubles > 0 && record.len > 0 &&
+         m->n_troubles < FLEET_TROUBLES_MAX && m->n_broken < FLEET_TROUBLES_MAX;
          n_troubles--) {
-        json_t *service;
+        json_t *service = next_line(&record, SERVICE_VALUES_MAX, &values);
 
-        values += MIN(values_in_line(record), (size_t)SERVICE_VALUES_MAX);
-        service = next_line(&record, SERVICE_VALUES_MAX);
         if (service != NULL) {
             add_trouble(m, text_of(host, "host"), service, out);
         } else {

@@ -310,7 +310,7 @@ int json_to_proto(const ProtobufCMessageDescriptor *type, struct bytes text, str
 {
     _cleanup_strbuf_ struct strbuf rest = {0};
     struct reader r = {.arena = arena, .err = reterr};
-    int result = json_check(text, JSON_VALUES_MAX, reterr);
+    int result = MIN(json_check(text, JSON_VALUES_MAX, reterr), 0);
 
     if (result == 0 && text.len <= SMALL_MESSAGE_BYTES_MAX) {
         result = parse(text, 0, &r, type, ret);

@@ -116,7 +116,7 @@ int json_check(struct bytes text, unsigned values_max, struct err *reterr)
             return err_set(reterr, DECREE_ETOO_MANY_OPS, "%s", err_text(DECREE_ETOO_MANY_OPS));
         }
     }
-    return 0;
+    return (int)values;
 }
 
 /* Reads an escape which encoders use in base64: "\/", "\u002f", "\u002b" or "\u003d". Returns its

@@ -23,8 +23,8 @@ enum json_scan_result json_scan(struct json_scan *s, struct bytes b, size_t *ret
 /* True if there is nothing but white space. */
 bool json_is_blank(struct bytes text);
 
-/* Checks the depth and the number of values; values_max is JSON_VALUES_MAX or less. 0,
- * DECREE_EBAD_REQUEST or DECREE_ETOO_MANY_OPS. */
+/* Checks the depth and the number of values; values_max is JSON_VALUES_MAX or less. Returns their
+ * number, DECREE_EBAD_REQUEST or DECREE_ETOO_MANY_OPS. */
 int json_check(struct bytes text, unsigned values_max, struct err *reterr);
 
 /* Appends text to ret_text, but decodes its long base64 strings to ret_values. In ret_text there is

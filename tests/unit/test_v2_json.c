@@ -60,5 +60,21 @@ TEST(v2_json, no_piece_ends_within_a_character)
     }
 }
 
-TEST_MAIN(UNIT(v2_json, the_length_is_that_of_the_escaped_text),
+TEST(v2_path, a_hash_is_the_same_by_way_of_the_parents)
+{
+    const char *const parents[] = {"/a", "/a/bc", "/a/bc/a"};
+    struct bytes path = BYTES_LITERAL("/a/bc/a"), p = {0};
+    struct v2_path_hash h = {0};
+
+    for (size_t i = 0; i < ARRAY_SIZE(parents); i++) {
+        p = v2_next_parent(path, p);
+        assert_true(bytes_eq(p, bytes_str(parents[i])));
+        assert_int_equal(v2_hash_path(&h, p), v2_hash_path(&(struct v2_path_hash){0}, p));
+    }
+    assert_int_not_equal(
+        h.value, v2_hash_path(&(struct v2_path_hash){0}, BYTES_LITERAL("/bc/a/a")));
+}
+
+TEST_MAIN(UNIT(v2_path, a_hash_is_the_same_by_way_of_the_parents),
+    UNIT(v2_json, the_length_is_that_of_the_escaped_text),
     UNIT(v2_json, no_piece_ends_within_a_character))

@@ -8,6 +8,7 @@
 
 #include "codec.h"
 #include "digits.h"
+#include "hmap.h"
 
 /* ---- paths ---- */
 
@@ -38,6 +39,24 @@ struct bytes v2_parent(struct bytes path)
     const uint8_t *slash = path.len != 0 ? memrchr(path.data, '/', path.len) : NULL;
 
     return bytes_make(path.data, slash != NULL ? (size_t)(slash - path.data) : 0);
+}
+
+struct bytes v2_next_parent(struct bytes path, struct bytes parent)
+{
+    struct bytes rest = bytes_skip(path, parent.len + 1);
+
+    return bytes_make(path.data, parent.len + 1 + bytes_cut(&rest, '/').len);
+}
+
+uint64_t v2_hash_path(struct v2_path_hash *h, struct bytes path)
+{
+    while (h->len < path.len) {
+        struct bytes next = v2_next_parent(path, bytes_make(path.data, h->len));
+
+        h->value = hmap_hash_u64(h->value) ^ bytes_hash(bytes_skip(next, h->len + 1));
+        h->len = next.len;
+    }
+    return h->value;
 }
 
 bool v2_is_hidden(struct bytes path, size_t from)

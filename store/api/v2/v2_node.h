@@ -103,6 +103,15 @@ static inline bool v2_action_deletes(enum v2_action action)
 bool v2_is_path(struct bytes key);
 /* Empty for the root and its children. */
 struct bytes v2_parent(struct bytes path);
+/* The child of `parent` on the way to the path, which must be longer. */
+struct bytes v2_next_parent(struct bytes path, struct bytes parent);
+/* The hash of a path is made name by name, so all parents of a path cost as much as the path. */
+struct v2_path_hash {
+    size_t len; /* of the beginning that it covers */
+    uint64_t value;
+};
+/* h is {0}, or has been used for a parent of the path. */
+uint64_t v2_hash_path(struct v2_path_hash *h, struct bytes path);
 /* Whether a name behind the first `from` bytes begins with an underscore. */
 bool v2_is_hidden(struct bytes path, size_t from);
 

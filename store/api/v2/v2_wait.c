@@ -103,39 +103,13 @@ static struct store *store_of(const struct v2_waits *all)
     return all->v2->api->store;
 }
 
-/* The hash of a path is made name by name, so all parents of a path cost as much as the path. */
-struct path_hash {
-    size_t len; /* of the beginning that it covers */
-    uint64_t value;
-};
-
-/* h is {0}, or has been used for a parent of the path. */
-static uint64_t hash_path(struct path_hash *h, struct bytes path)
-{
-    while (h->len < path.len) {
-        struct bytes rest = bytes_skip(path, h->len + 1), name = bytes_cut(&rest, '/');
-
-        h->value = hmap_hash_u64(h->value) ^ bytes_hash(name);
-        h->len += 1 + name.len;
-    }
-    return h->value;
-}
-
-/* The child of `parent` on the way to the path. */
-static struct bytes next_parent(struct bytes path, struct bytes parent)
-{
-    struct bytes rest = bytes_skip(path, parent.len + 1);
-
-    return bytes_make(path.data, parent.len + 1 + bytes_cut(&rest, '/').len);
-}
-
 static struct group *group_find(
-    const struct v2_waits *all, struct bytes path, struct path_hash *h, bool is_recursive)
+    const struct v2_waits *all, struct bytes path, struct v2_path_hash *h, bool is_recursive)
 {
     if (path.len > V2_PATH_BYTES_MAX || all->n_groups[is_recursive][path.len] == 0) {
         return NULL;
     }
-    for (struct hmap_node *n = hmap_first(&all->groups, hash_path(h, path) + is_recursive);
+    for (struct hmap_node *n = hmap_first(&all->groups, v2_hash_path(h, path) + is_recursive);
          n != NULL; n = hmap_next_same(n)) {
         struct group *g = container_of(n, struct group, node);
 
@@ -148,7 +122,7 @@ static struct group *group_find(
 
 static struct group *group_ref(struct v2_waits *all, struct bytes path, bool is_recursive)
 {
-    struct path_hash h = {0};
+    struct v2_path_hash h = {0};
     struct group *g = group_find(all, path, &h, is_recursive);
 
     if (g == NULL) {
@@ -159,7 +133,7 @@ static struct group *group_ref(struct v2_waits *all, struct bytes path, bool is_
         all->n_groups[is_recursive][path.len]++;
         g->is_recursive = is_recursive;
         g->path = bytes_make(memcpy(g->text, path.data, path.len), path.len);
-        hmap_insert(&all->groups, &g->node, hash_path(&h, path) + is_recursive);
+        hmap_insert(&all->groups, &g->node, v2_hash_path(&h, path) + is_recursive);
     }
     g->refs++;
     return g;
@@ -412,12 +386,12 @@ static void offer_contents(struct delivery *d, struct watch_event *const *change
 
     for (size_t i = 0; i < n && d->only == NULL && d->all->v2->n_waits > 0; i++) {
         struct bytes path = path_of(changes[i]->kv.key), p = bytes_make(path.data, 0);
-        struct path_hash h = {0};
+        struct v2_path_hash h = {0};
 
         /* No wait has a longer or a deeper path. */
         path.len = MIN(path.len, (size_t)V2_PATH_BYTES_MAX + 1);
         for (size_t depth = 0; depth < V2_DEPTH_MAX && p.len < path.len; depth++) {
-            p = next_parent(path, p);
+            p = v2_next_parent(path, p);
             if (is_below(p, d->event.node.path) && !is_below(last, p)) {
                 add_content(d, group_find(d->all, p, &h, false));
                 add_content(d, group_find(d->all, p, &h, true));
@@ -438,10 +412,10 @@ static void deliver(struct delivery *d, int64_t revision)
         return;
     }
     if (d->only == NULL) {
-        struct path_hash h = {0};
+        struct v2_path_hash h = {0};
 
         for (struct bytes p = bytes_make(path.data, 0); p.len < path.len;
-             p = next_parent(path, p)) {
+             p = v2_next_parent(path, p)) {
             add_group(d, group_find(d->all, p, &h, true));
         }
         add_group(d, group_find(d->all, path, &h, false));
