@@ -19,6 +19,8 @@
 #include "tls_record.h"
 
 enum { CERT, KEY, CA, CRL, FILES, CHUNK = 16 * 1024 };
+/* A client's certificates. OpenSSL parses them all before it checks any: 90 KB in 140 ms. */
+enum { CLIENT_CHAIN_BYTES_MAX = 32 * 1024 };
 
 /* A file as it was when it was read. */
 struct source {
@@ -28,7 +30,8 @@ struct source {
 };
 
 struct tls_context {
-    SSL_CTX *ssl; /* owned, and shared with its sessions */
+    SSL_CTX *ssl;  /* owned, and shared with its sessions */
+    SSL_CTX *next; /* owned; read, but not in use yet; or NULL */
     struct source files[FILES];
     char *client_names, *ciphers; /* owned, or NULL */
     enum tls_version version_min;
@@ -191,6 +194,7 @@ static int set_rules(const struct tls_context *c, SSL_CTX *ssl, struct err *rete
     if (c->is_server) {
         SSL_CTX_set_alpn_select_cb(ssl, choose_protocol, NULL);
         SSL_CTX_set_keylog_callback(ssl, on_secret);
+        (void)SSL_CTX_set_max_cert_list(ssl, CLIENT_CHAIN_BYTES_MAX);
     } else {
         (void)SSL_CTX_set_alpn_protos(ssl, offered, sizeof(offered) - 1);
     }
@@ -229,7 +233,7 @@ static void complete_own_chain(SSL_CTX *ssl)
     }
 }
 
-/* Reads all files into a new SSL_CTX, and replaces the present one only if all are right. */
+/* Reads all files into c->next, if all are right. */
 static int load(struct tls_context *c, struct err *reterr)
 {
     SSL_CTX *ssl = SSL_CTX_new(c->is_server ? TLS_server_method() : TLS_client_method());
@@ -248,8 +252,8 @@ static int load(struct tls_context *c, struct err *reterr)
         return rc;
     }
     complete_own_chain(ssl);
-    SSL_CTX_free(c->ssl);
-    c->ssl = ssl;
+    SSL_CTX_free(c->next);
+    c->next = ssl;
     return 0;
 }
 
@@ -308,6 +312,7 @@ static int context_new(
         tls_context_free(c);
         return rc;
     }
+    (void)tls_context_switch(c);
     *ret = c;
     return 0;
 }
@@ -328,6 +333,7 @@ struct tls_context *tls_context_free(struct tls_context *c)
 {
     if (c != NULL) {
         SSL_CTX_free(c->ssl);
+        SSL_CTX_free(c->next);
         for (size_t i = 0; i < FILES; i++) {
             free(c->files[i].path);
         }
@@ -353,15 +359,21 @@ uint64_t tls_context_expires_s(const struct tls_context *c)
     return expires_s(SSL_CTX_get0_certificate(c->ssl));
 }
 
-int tls_context_reload(struct tls_context *c, struct err *reterr)
+int tls_context_read_changes(struct tls_context *c, struct err *reterr)
 {
     int rc = look(c, reterr);
 
-    if (rc > 0) {
-        rc = load(c, reterr);
-        return rc < 0 ? rc : TLS_RELOADED;
+    return rc > 0 ? load(c, reterr) : rc;
+}
+
+bool tls_context_switch(struct tls_context *c)
+{
+    if (c->next == NULL) {
+        return false;
     }
-    return rc;
+    SSL_CTX_free(c->ssl);
+    c->ssl = TAKE_PTR(c->next);
+    return true;
 }
 
 /* ---- session ----
@@ -664,6 +676,11 @@ int tls_session_feed(
     }
     s->in = (struct bytes){0}; /* the caller's */
     return s->abuse != NULL ? err_set(reterr, -EPROTO, "TLS: %s", s->abuse) : rc;
+}
+
+void tls_leave_thread(void)
+{
+    OPENSSL_thread_stop();
 }
 
 void tls_session_write(struct tls_session *s, struct bytes plain)

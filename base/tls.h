@@ -2,8 +2,8 @@
  * so no socket has rules of its own.
  *
  * A session works on memory. Its owner moves the bytes between socket and session, so a handshake
- * never blocks the loop. Sessions are never resumed: each connection proves its certificate, and is
- * checked against the present list of revoked certificates. */
+ * never waits for the network. Sessions are never resumed: each connection proves its certificate,
+ * and is checked against the present list of revoked certificates. */
 #ifndef DECREE_BASE_TLS_H
 #define DECREE_BASE_TLS_H
 
@@ -46,11 +46,13 @@ int tls_context_new_client(
 /* NULL is accepted; returns NULL. Sessions keep what they need. */
 struct tls_context *tls_context_free(struct tls_context *c);
 
-enum { TLS_RELOADED = 1 };
-/* Reads the files again if one of them has changed, all together. Returns TLS_RELOADED, or 0 when
- * nothing has changed. A broken file is an error with a text, once for each change, and the context
- * stays as it was. New sessions use the new files; ask tls_session_recheck about the others. */
-int tls_context_reload(struct tls_context *c, struct err *reterr);
+/* Reads the files again if one of them has changed, all together. That takes milliseconds, so a
+ * worker thread may do it while sessions begin. A broken file is an error with a text, once for
+ * each change. */
+int tls_context_read_changes(struct tls_context *c, struct err *reterr);
+/* Afterwards: new sessions use what was read; ask tls_session_recheck about the others. Returns
+ * false if there is nothing new. */
+bool tls_context_switch(struct tls_context *c);
 
 /* Seconds until the context's own certificate expires. UINT64_MAX without a certificate. */
 uint64_t tls_context_expires_s(const struct tls_context *c);
@@ -73,6 +75,9 @@ struct tls_session *tls_session_free(struct tls_session *s);
  * tls_session_take still has an alert for the other side. */
 int tls_session_feed(
     struct tls_session *s, struct bytes received, struct strbuf *ret_plain, struct err *reterr);
+/* A worker thread may feed a session that is not ready, or make certificates (cert.h). Afterwards
+ * this frees OpenSSL's memory for the thread. */
+void tls_leave_thread(void);
 /* Encrypts plain bytes. Only when the session is ready. */
 void tls_session_write(struct tls_session *s, struct bytes plain);
 /* A write has failed, or the other side has gone too far: close the connection. */

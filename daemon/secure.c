@@ -7,6 +7,8 @@
  *     the leader    replaces the CA when a removed member knows its key
  *                   deletes expired tokens
  *
+ * A worker signs and writes the files, and makes a new CA. The timer rests meanwhile.
+ *
  * The file of the CA lets a member start with an expired certificate, and before it has applied its
  * log. */
 #include "secure.h"
@@ -34,23 +36,35 @@ enum {
     AUTHORITY_BYTES_MAX = 1 << 20,
 };
 
+/* What write_files has found. */
+struct written {
+    struct cert_facts ca;
+    uint64_t due_s;
+    bool is_valid;
+};
+
 struct secure {
     const struct options *o;
     const struct addresses *addresses;
     struct store_tls *tls;
-    struct store *store;     /* NULL before secure_start */
+    struct store *store; /* NULL before secure_start */
+    struct join_member_name name;
     char *dir;               /* owned */
     char *initial_cluster;   /* owned */
     struct strbuf key;       /* the own public key */
     struct strbuf authority; /* the newest known CA, encoded; empty while the member joins */
     struct cert_facts ca;    /* of this CA; a joining member knows them too */
+    bool is_ca_old;          /* `ca` is of an earlier CA, until the files are written */
     uint64_t files_due_s;    /* when to look at the files, in uptime_s */
     uint64_t hint_s;
     bool has_files; /* with a certificate that this member has signed itself */
     /* A founder's token for more members. Its endpoints are NULL unless it has to be printed. */
     struct join_token invitation;
     uv_timer_t timer;
-    bool is_running, is_calling;
+    uv_work_t work;
+    struct written written; /* the worker's results */
+    struct strbuf next_ca;  /* the same: the encoded CA after `authority`, or empty */
+    bool is_running, is_calling, is_working;
     struct store_call call;
     struct arena call_memory;
     void (*ready)(void *data); /* NULL after the call */
@@ -79,7 +93,7 @@ static bool has_key(void *data, uint64_t id, const struct tls_session *session)
         trust_standing(store_auth(s->store), join_member_name(id).text, &key);
 
     return standing == TRUST_REGISTERED ||
-        (standing == TRUST_UNKNOWN && digest_eq(&ca, &s->ca.key));
+        (standing == TRUST_UNKNOWN && !s->is_ca_old && digest_eq(&ca, &s->ca.key));
 }
 
 /* ---- files ---- */
@@ -88,11 +102,10 @@ static bool has_key(void *data, uint64_t id, const struct tls_session *session)
 static int own_certificate(const struct secure *s, char **ret, struct err *reterr)
 {
     const struct trust_ca ca = own_ca(s);
-    const struct join_member_name name = join_member_name(replica_id(s->store));
     _cleanup_str_list_ struct str_list hosts = host_names_of(s->o);
     _cleanup_free_ char *present = file_load(s->dir, CREDENTIALS_CERT);
     const struct cert_spec spec = {.use = CERT_SERVER,
-        .name = name.text,
+        .name = s->name.text,
         .hosts = hosts.items,
         .n_hosts = hosts.n,
         .public_key = strbuf_bytes(&s->key),
@@ -104,7 +117,7 @@ static int own_certificate(const struct secure *s, char **ret, struct err *reter
         *ret = TAKE_PTR(present);
         return 0;
     }
-    log_info("signs its own certificate name=%s ca=%" PRIu64, name.text, ca.generation);
+    log_info("signs its own certificate name=%s ca=%" PRIu64, s->name.text, ca.generation);
     *ret = authority_issue(&ca, &spec);
     return *ret != NULL ? 0
                         : err_set(reterr, DECREE_ECORRUPT,
@@ -113,15 +126,17 @@ static int own_certificate(const struct secure *s, char **ret, struct err *reter
                               s->dir);
 }
 
+/* Changes only s->written, so it may run in a worker. */
 static int write_files(struct secure *s, struct err *reterr)
 {
     const struct trust_ca ca = own_ca(s);
     _cleanup_free_ char *cert = NULL, *root = cert_first(ca.roots, 1);
+    struct written *w = &s->written;
     struct cert_facts facts;
     uint64_t now = clock_wall_s();
     int rc = own_certificate(s, &cert, reterr);
 
-    s->files_due_s = uptime_s() + FILES_S;
+    *w = (struct written){.due_s = uptime_s() + FILES_S};
     rc = rc == 0 ? file_save(s->dir, AUTHORITY_FILE, strbuf_bytes(&s->authority), reterr) : rc;
     rc = rc == 0
         ? file_save(s->dir, KEPT_NAME_FILE, bytes_str(option_string(s->o, OPT_NAME)), reterr)
@@ -129,12 +144,21 @@ static int write_files(struct secure *s, struct err *reterr)
     rc = rc == 0 ? file_save(s->dir, CREDENTIALS_ALL_CAS, bytes_str(ca.roots), reterr) : rc;
     rc = rc == 0 ? file_save(s->dir, CREDENTIALS_CERT, bytes_str(cert), reterr) : rc;
     rc = rc == 0 ? file_save(s->dir, CREDENTIALS_CA, bytes_str(root), reterr) : rc;
-    if (rc == 0 && cert_read(root, &s->ca) && cert_read(cert, &facts)) {
-        s->files_due_s =
-            MIN(s->files_due_s, uptime_s() + (facts.renew_s > now ? facts.renew_s - now : 1));
-        s->has_files = true;
+    if (rc == 0 && cert_read(root, &w->ca) && cert_read(cert, &facts)) {
+        w->due_s = MIN(w->due_s, uptime_s() + (facts.renew_s > now ? facts.renew_s - now : 1));
+        w->is_valid = true;
     }
     return rc;
+}
+
+static void take_written(struct secure *s)
+{
+    s->files_due_s = s->written.due_s;
+    if (s->written.is_valid) {
+        s->ca = s->written.ca;
+        s->is_ca_old = false;
+        s->has_files = true;
+    }
 }
 
 /* A member that reads its log again passes through older CAs. */
@@ -146,22 +170,46 @@ static void take_newer_ca(struct secure *s)
         !bytes_eq(agreed, strbuf_bytes(&s->authority))) {
         strbuf_clear(&s->authority);
         strbuf_append_bytes(&s->authority, agreed);
+        strbuf_clear(&s->next_ca);
+        s->is_ca_old = true;
         s->files_due_s = 0;
+    }
+}
+
+static void start_work(struct secure *s, uv_work_cb run, uv_after_work_cb done)
+{
+    decree_assert(!s->is_working);
+    s->is_working = true;
+    s->work.data = s;
+    (void)uv_queue_work(s->timer.loop, &s->work, run, done);
+}
+
+static void write_in_thread(uv_work_t *work)
+{
+    _cleanup_err_ struct err e = {0};
+
+    if (write_files(work->data, &e) < 0) {
+        log_error("cannot renew its certificate, and tries again: %s", e.text);
+    }
+    tls_leave_thread();
+}
+
+static void on_written(uv_work_t *work, int status _unused_)
+{
+    struct secure *s = work->data;
+
+    s->is_working = false;
+    take_written(s);
+    if (s->is_running && s->written.is_valid) {
+        store_tls_reload(s->tls);
     }
 }
 
 static void keep_files(struct secure *s)
 {
-    _cleanup_err_ struct err e = {0};
-
     take_newer_ca(s);
-    if (own_ca(s).generation == 0 || uptime_s() < s->files_due_s) {
-        return;
-    }
-    if (write_files(s, &e) < 0) {
-        log_error("cannot renew its certificate, and tries again: %s", e.text);
-    } else {
-        store_tls_reload(s->tls);
+    if (own_ca(s).generation != 0 && uptime_s() >= s->files_due_s) {
+        start_work(s, write_in_thread, on_written);
     }
 }
 
@@ -238,20 +286,45 @@ static void invite(struct secure *s)
     join_token_deinit(&s->invitation);
 }
 
+static void make_ca_in_thread(uv_work_t *work)
+{
+    struct secure *s = work->data;
+    const struct trust_ca ca = own_ca(s);
+
+    authority_next(&ca, &s->next_ca);
+    tls_leave_thread();
+}
+
+static void on_ca_made(uv_work_t *work, int status _unused_)
+{
+    ((struct secure *)work->data)->is_working = false;
+}
+
+/* A CA is proposed only once: its key may reach a member that is removed later. */
+static void replace_ca(struct secure *s, const char *removed)
+{
+    if (own_ca(s).generation != trust_ca(store_auth(s->store)).generation) {
+        return; /* this member still reads its log again */
+    }
+    if (s->next_ca.len == 0) {
+        start_work(s, make_ca_in_thread, on_ca_made);
+        return;
+    }
+    log_info("replaces the CA, since a removed member knows its key");
+    change(s, AUTH_CA_SET, removed, strbuf_bytes(&s->next_ca));
+    strbuf_clear(&s->next_ca);
+}
+
 static void lead(struct secure *s, const struct store_member *self)
 {
     const struct str_list *urls = &s->addresses->peer_urls;
-    const struct trust_ca ca = trust_ca(store_auth(s->store));
     const struct members *members = replica_members(s->store);
     const char *removed =
         authority_removed_member(store_auth(s->store), self->id, members->list, members->n);
     const char *expired = expired_token(s);
-    _cleanup_strbuf_ struct strbuf next = {0};
 
     if (removed != NULL) {
-        log_info("replaces the CA, since a removed member knows its key");
-        authority_next(&ca, &next);
-        change(s, AUTH_CA_SET, removed, strbuf_bytes(&next));
+        replace_ca(s, removed);
     } else if (members->n == 1 && urls->n > 0 && !members_same_urls(self, urls->items, urls->n)) {
         /* New members get this URL. It may be from a time without TLS. */
         submit(s,
@@ -268,7 +341,6 @@ static void keep_state(struct secure *s)
 {
     const struct store_member *self = members_find(replica_members(s->store), replica_id(s->store));
     const struct auth *a = store_auth(s->store);
-    const struct join_member_name name = join_member_name(replica_id(s->store));
     struct digest key;
 
     /* A joining member has nothing to add. A removed leader must not make the next CA. */
@@ -278,9 +350,9 @@ static void keep_state(struct secure *s)
     }
     if (trust_ca(a).generation == 0) {
         change(s, AUTH_CA_SET, "", strbuf_bytes(&s->authority));
-    } else if (auth_record(a, AUTH_KEYS, name.text).len == 0) {
+    } else if (auth_record(a, AUTH_KEYS, s->name.text).len == 0) {
         key = cert_digest(strbuf_bytes(&s->key));
-        change(s, AUTH_REGISTER, name.text, digest_bytes(&key));
+        change(s, AUTH_REGISTER, s->name.text, digest_bytes(&key));
     } else if (replica_leads_now(s->store)) {
         lead(s, self);
     }
@@ -293,7 +365,7 @@ static bool is_registered(const struct secure *s)
 {
     const struct auth *a = store_auth(s->store);
 
-    return auth_record(a, AUTH_KEYS, join_member_name(replica_id(s->store)).text).len != 0;
+    return auth_record(a, AUTH_KEYS, s->name.text).len != 0;
 }
 
 /* A new member is ready when it has its vote: an operator may stop another member then. */
@@ -328,11 +400,13 @@ static void on_timer(uv_timer_t *timer)
     struct secure *s = timer->data;
 
     /* Until then a joining member's log shows CAs that are older than its certificate. */
-    if (s->initial_cluster == NULL || is_registered(s)) {
+    if (!s->is_working && (s->initial_cluster == NULL || is_registered(s))) {
         keep_files(s);
     }
-    keep_state(s);
-    if (s->ready != NULL) {
+    if (!s->is_working) {
+        keep_state(s);
+    }
+    if (!s->is_working && !s->tls->is_reading && s->ready != NULL) {
         await_start(s);
     }
 }
@@ -486,9 +560,7 @@ static int load_key(struct secure *s, struct err *reterr)
 
     rc = rc == 0 ? cert_key_keep(s->dir, CREDENTIALS_KEY, &s->key, reterr) : rc;
     key = cert_digest(strbuf_bytes(&s->key));
-    if (rc == 0 &&
-        trust_standing(store_auth(s->store), join_member_name(replica_id(s->store)).text, &key) ==
-            TRUST_OTHER_KEY) {
+    if (rc == 0 && trust_standing(store_auth(s->store), s->name.text, &key) == TRUST_OTHER_KEY) {
         log_error("the cluster knows this member by another key, and refuses it: put back "
                   "%s/" CREDENTIALS_KEY ", or replace the member (decree member replace)",
             s->dir);
@@ -502,6 +574,7 @@ int secure_start(struct secure *s, uv_loop_t *loop, struct store *store, void (*
     int rc = 0;
 
     s->store = store;
+    s->name = join_member_name(replica_id(store));
     s->ready = ready;
     s->ready_data = data;
     s->hint_s = clock_wall_s() + HINT_S;
@@ -511,6 +584,7 @@ int secure_start(struct secure *s, uv_loop_t *loop, struct store *store, void (*
     }
     rc = rc == 0 ? load_key(s, reterr) : rc;
     rc = rc == 0 && own_ca(s).generation != 0 ? write_files(s, reterr) : rc;
+    take_written(s);
     rc = rc == 0 ? store_tls_open_own(s->tls, s->o, s->dir, reterr) : rc;
     if (rc == 0) {
         s->is_running = true;
@@ -539,6 +613,7 @@ struct secure *secure_free(struct secure *s)
         free(s->initial_cluster);
         strbuf_deinit(&s->key);
         strbuf_deinit(&s->authority);
+        strbuf_deinit(&s->next_ca);
         arena_deinit(&s->call_memory);
         join_token_deinit(&s->invitation);
         free(s);

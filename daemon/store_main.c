@@ -408,8 +408,10 @@ int store_main(const struct options *o, int checked_fd)
     _cleanup_err_ struct err e = {0};
     int rc;
 
-    /* Other threads allocate rarely. A second malloc arena would keep memory that heap_trim
-     * cannot give back. */
+    /* Passwords, handshakes, large requests and certificates each use a thread or two. Lookups of
+     * names may hang in half of all threads. */
+    (void)setenv("UV_THREADPOOL_SIZE", "12", 0);
+    /* A second malloc arena would keep memory that heap_trim cannot give back. */
     (void)mallopt(M_ARENA_MAX, 1);
     /* Freed small blocks merge at once. Otherwise a later malloc merges them all, for milliseconds.
      */

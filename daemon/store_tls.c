@@ -343,29 +343,57 @@ static bool renews_itself(const struct store_tls *t)
     return t->peers.has_key != NULL;
 }
 
-static bool reload(struct tls_context *c)
+static void read_in_thread(uv_work_t *work)
 {
-    _cleanup_err_ struct err e = {0};
-    int rc = c != NULL ? tls_context_reload(c, &e) : 0;
+    struct store_tls *t = work->data;
+    struct tls_context *const all[] = {t->clients, t->peers.server, t->peers.client};
 
-    if (rc < 0) {
-        log_error(
-            "keeps the previous certificates: %s. Correct the file: it is read again then", e.text);
+    for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
+        _cleanup_err_ struct err e = {0};
+
+        if (all[i] != NULL && tls_context_read_changes(all[i], &e) < 0) {
+            log_error(
+                "keeps the previous certificates: %s. Correct the file: it is read again then",
+                e.text);
+        }
     }
-    return rc == TLS_RELOADED;
+    tls_leave_thread();
 }
 
-void store_tls_reload(struct store_tls *t)
+static bool has_switched(struct tls_context *c)
 {
-    bool for_clients = reload(t->clients), for_peers = reload(t->peers.server);
+    return c != NULL && tls_context_switch(c);
+}
 
-    if ((reload(t->peers.client) || for_clients || for_peers) && !renews_itself(t)) {
+static void on_read(uv_work_t *work, int status _unused_)
+{
+    struct store_tls *t = work->data;
+    bool for_clients = has_switched(t->clients), for_peers = has_switched(t->peers.server);
+
+    t->is_reading = false;
+    if (t->api == NULL) {
+        return;
+    }
+    if ((has_switched(t->peers.client) || for_clients || for_peers) && !renews_itself(t)) {
         log_info("has read the changed certificate files: new connections use them");
     }
     if (for_clients) {
         api_recheck_certificates(t->api);
     }
     node_recheck_certificates(t->node); /* links are few, and certificates also expire */
+    if (t->reads_again) {
+        store_tls_reload(t);
+    }
+}
+
+void store_tls_reload(struct store_tls *t)
+{
+    t->reads_again = t->is_reading;
+    if (!t->is_reading) {
+        t->is_reading = true;
+        t->work.data = t;
+        (void)uv_queue_work(t->timer.loop, &t->work, read_in_thread, on_read);
+    }
 }
 
 static bool warn_of_expiry(const struct tls_context *c, const char *whom)

@@ -18,6 +18,8 @@ struct store_tls {
     uint64_t next_warning_ms; /* uv_now */
     uv_timer_t timer;
     uv_signal_t hangup;
+    uv_work_t work;
+    bool is_reading, reads_again; /* a worker reads the files; they have changed meanwhile */
 };
 
 /* Checks the options, and reads the files that they name. Writes nothing. Returns 0, or a negative
@@ -31,7 +33,7 @@ int store_tls_open_auto(struct store_tls *t, const struct options *o, struct err
 int store_tls_open_own(
     struct store_tls *t, const struct options *o, const char *dir, struct err *reterr);
 /* Reads changed files again from now on, until store_tls_unwatch: every STORE_TLS_LOOK_MS, on
- * SIGHUP, and in store_tls_reload. */
+ * SIGHUP, and in store_tls_reload. The new files are in use when is_reading is false again. */
 enum { STORE_TLS_LOOK_MS = 2000 };
 void store_tls_watch(struct store_tls *t, uv_loop_t *loop, struct api *api, struct node *node);
 void store_tls_reload(struct store_tls *t);

@@ -6,5 +6,8 @@ decree_unit_test(request LIBS decree_request)
 decree_library(acceptor SOURCES acceptor.c LIBS decree_base PkgConfig::UV)
 decree_unit_test(acceptor LIBS decree_acceptor)
 
+# Handshakes of TLS beside the loop, for clients and for members.
+decree_library(handshake SOURCES handshake.c LIBS decree_tls PkgConfig::UV)
+
 # The order of a loop iteration.
 decree_library(before_sleep SOURCES before_sleep.c LIBS PkgConfig::UV)

@@ -26,16 +26,16 @@ decree_library(api_codec
 target_include_directories(decree_api_codec PUBLIC v2)
 
 decree_library(api
-    SOURCES api.c authority.c backlog.c budget.c conn.c conn_tls.c conn_turns.c deadline.c decoder.c
-            exchange.c fleet_metrics.c h1.c h1_body.c h1_head.c h2.c h2_heap.c h2_loan.c
+    SOURCES api.c authority.c backlog.c budget.c conn.c conn_socket.c conn_tls.c conn_turns.c
+            deadline.c decoder.c exchange.c fleet_metrics.c h1.c h1_body.c h1_head.c h2.c h2_heap.c h2_loan.c
             h2_scan.c intake.c listener.c login.c metrics.c pages.c password.c reply_parts.c route.c
             rpc.c rpc_call.c rpc_reply.c snapshot_stream.c trust_calls.c watch_stream.c websocket.c
             audit.c journal_call.c lock_call.c
             v2/v2.c v2/v2_auth.c v2/v2_cluster.c v2/v2_expiry.c v2/v2_keys.c v2/v2_list.c
             v2/v2_login.c v2/v2_wait.c v2/v2_write.c
     LIBS decree_api_codec decree_journal PkgConfig::UV
-    PRIVATE_LIBS decree_acceptor decree_tls PkgConfig::CRYPT PkgConfig::CRYPTO PkgConfig::JANSSON PkgConfig::NGHTTP2
-        ${HTTP_PARSER})
+    PRIVATE_LIBS decree_acceptor decree_handshake PkgConfig::CRYPT PkgConfig::CRYPTO PkgConfig::JANSSON
+        PkgConfig::NGHTTP2 ${HTTP_PARSER})
 
 # The status page is part of the program: its bytes as a list of numbers.
 add_custom_command(OUTPUT status_page.inc

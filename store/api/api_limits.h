@@ -29,8 +29,8 @@ enum {
        get nothing more. */
     CONN_BYTES_HIGH = 4 * 1024 * 1024,
     CONN_BYTES_LOW = 64 * 1024, /* the same while clients hold half of WAITING_BYTES_MAX */
-    /* For handshakes and first requests in an iteration (conn_turns.h). A write needs about three
-       iterations. */
+    /* For new connections and first requests in an iteration (conn_turns.h). A write needs about
+       three iterations. */
     STEPS_TURN_US = 250,
     /* A read is costly if its bytes take longer than a few requests. Any number of connections may
        have such bytes at once. */
@@ -76,7 +76,7 @@ enum {
     TCP_UNSENT_BYTES = 64 * 1024,
 
     /* ---- TLS ---- */
-    TLS_TURN_US = 1000, /* for checks of certificates in an iteration, after a reload */
+    TLS_TURN_US = 300, /* for checks of certificates in an iteration, after a reload */
     /* A record costs half a microsecond, also if it contains a single byte. In the connection's
        share of an iteration it counts as much as these bytes. */
     TLS_RECORD_WEIGHT = 512,

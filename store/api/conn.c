@@ -11,13 +11,11 @@
 #include <assert.h>
 #include <errno.h>
 #include <poll.h>
-#include <stdio.h>
 
-#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include "api_impl.h"
-#include "auth.h"
+#include "conn_socket.h"
 #include "conn_tls.h"
 #include "h1.h"
 #include "h2.h"
@@ -26,7 +24,8 @@
 #include "watch_stream.h"
 
 enum {
-    VIEWS_MAX = 64, /* segments in a call of writev */
+    VIEWS_MAX = 64,    /* segments in a call of writev */
+    STEP_STREAMS = 16, /* of a closed connection, freed in a step */
     STREAMS_MAX = STREAM_BYTES_TOTAL_MAX / STREAM_OWN_BYTES,
 };
 
@@ -114,9 +113,9 @@ static void conn_free(struct conn *c)
 {
     struct api *api = c->api;
 
-    free_exchanges(c, H2_STREAMS_FEW);
+    free_exchanges(c, STEP_STREAMS);
     if (!list_empty(&c->exchanges)) {
-        list_add_tail(&api->turns.begun, &c->turn);
+        list_add_tail(&api->turns.steps.begun, &c->turn);
         return;
     }
     watch_streams_drained(c); /* watches of ended streams may live longer than c */
@@ -475,6 +474,7 @@ static size_t end_turn(struct conn *c)
 {
     size_t written = c->turn_write;
     bool is_fast = written >= WRITE_TURN_BYTES && !c->has_escaped;
+    bool has_had_slice = c->turn_read > 0 && !intake_wants_input(c);
 
     c->has_escaped = false;
     c->turn_requests = c->turn_read = c->turn_write = 0;
@@ -484,7 +484,9 @@ static size_t end_turn(struct conn *c)
     if (c->state < CONN_FLUSHING) {
         watch_streams_drained(c);
         intake_retry_reads(c);
-        catch_up(c);
+        if (!has_had_slice) {
+            catch_up(c);
+        }
         h2_room(c);
     }
     if (c->state != CONN_FLUSHING && c->state != CONN_CLOSED) {
@@ -586,19 +588,26 @@ static unsigned read_size(const struct conn *c)
     return c->tls != NULL ? READ_TLS_BYTES : READ_BUFFER_BYTES;
 }
 
+/* False: the connection waits in api->turns. */
+static bool admit_read(struct conn *c)
+{
+    struct conn_turns *t = &c->api->turns;
+
+    if (c->state != CONN_SNIFFING) {
+        return conn_turns_let_read(t, &c->turn, c->slice_ns);
+    }
+    return c->tls != NULL && !conn_tls_is_ready(c->tls)
+        ? conn_turns_admit_handshake(t, &c->turn, c->has_read)
+        : conn_turns_admit(t, &c->turn, c->has_read);
+}
+
+/* Without a buffer, on_read gets UV_ENOBUFS. */
 static void on_alloc(uv_handle_t *handle, size_t suggested _unused_, uv_buf_t *ret)
 {
     struct conn *c = container_of(handle, struct conn, handle);
 
-    if (c->state == CONN_SNIFFING && !conn_turns_admit(&c->api->turns, &c->turn, c->has_read)) {
-        *ret = uv_buf_init(NULL, 0); /* on_read gets UV_ENOBUFS */
-        return;
-    }
-    if (c->state != CONN_SNIFFING && !conn_turns_let_read(&c->api->turns, &c->turn, c->slice_ns)) {
-        *ret = uv_buf_init(NULL, 0);
-        return;
-    }
-    *ret = uv_buf_init((char *)c->api->read_buffer, read_size(c));
+    *ret = admit_read(c) ? uv_buf_init((char *)c->api->read_buffer, read_size(c))
+                         : uv_buf_init(NULL, 0);
 }
 
 /* Somebody who reads the answer of an unexpected server learns the reason. */
@@ -610,27 +619,6 @@ static void refuse_plain(struct conn *c)
     segq_append_str(&c->out,
         "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain\r\n\r\n"
         "This port speaks TLS: use https:// in the URL.\n");
-}
-
-/* Gives bytes from the socket to the protocol. Returns 0; -EPIPE when the client has ended its
- * side; or -EPROTO: the connection has to finish. */
-static int receive(struct conn *c, struct bytes b)
-{
-    struct bytes plain;
-    int rc;
-
-    if (c->tls == NULL) {
-        return feed(c, b) < 0 ? -EPROTO : 0;
-    }
-    if (!conn_tls_understands(c->tls, b)) {
-        refuse_plain(c);
-        return -EPROTO;
-    }
-    rc = conn_tls_receive(c->tls, b, &plain);
-    if (plain.len > 0 && feed(c, plain) < 0) {
-        return -EPROTO;
-    }
-    return rc;
 }
 
 /* Thousands of clients may also leave at once, so they take turns. */
@@ -648,10 +636,32 @@ static void close_in_turn(struct conn *c)
     }
 }
 
+/* Gives bytes to the protocol. status: 0; -EPIPE if the client has ended its side behind them; or
+ * -EPROTO: the connection has to finish. */
+static void take_plain(struct conn *c, int status, struct bytes plain, bool is_short)
+{
+    size_t before = c->turn_requests;
+
+    if ((plain.len > 0 && feed(c, plain) < 0) || status == -EPROTO) {
+        conn_finish(c);
+        return;
+    }
+    if (status == -EPIPE) {
+        close_in_turn(c); /* the end of a TLS session is the same as the end of the connection */
+        return;
+    }
+    c->busy = c->turn_requests - before >= REQUESTS_BUSY || is_short;
+    api_make_room(c->api);
+    if (c->state < CONN_FLUSHING) {
+        update_reading(c);
+        conn_update_deadline(c);
+    }
+}
+
 /* n: the result of a read into the server's buffer. */
 static void take_read(struct conn *c, ssize_t n)
 {
-    size_t before;
+    struct bytes b = bytes_make(c->api->read_buffer, (size_t)MAX(n, (ssize_t)0));
     int rc;
 
     if (n == 0) {
@@ -679,26 +689,25 @@ static void take_read(struct conn *c, ssize_t n)
         }
         return;
     }
-    before = c->turn_requests;
-    rc = receive(c, bytes_make(c->api->read_buffer, (size_t)n));
+    if (c->tls != NULL && !conn_tls_understands(c->tls, b)) {
+        refuse_plain(c);
+        conn_finish(c);
+        return;
+    }
+    rc = c->tls != NULL ? conn_tls_receive(c->tls, b, &b) : 0;
+    take_plain(c, rc, b, n < READ_BUSY_BYTES);
     if (c->has_password) {
         explicit_bzero(c->api->read_buffer, (size_t)n);
         strbuf_wipe(&c->api->plain);
     }
-    if (rc == -EPIPE) {
-        close_in_turn(c); /* the end of a TLS session is the same as the end of the connection */
-        return;
-    }
-    if (rc < 0) {
-        conn_finish(c);
-        return;
-    }
-    c->busy = c->turn_requests - before >= REQUESTS_BUSY || n < READ_BUSY_BYTES;
-    api_make_room(c->api);
-    if (c->state < CONN_FLUSHING) {
-        update_reading(c);
-        conn_update_deadline(c);
-    }
+}
+
+void conn_end_handshake_step(struct conn *c, int status, struct bytes plain)
+{
+    intake_begin_slice(c);
+    take_plain(c, status, plain, true);
+    conn_turns_count_read(&c->api->turns, intake_end_slice(c), true);
+    conn_mark_dirty(c); /* conn_flush sends the answer */
 }
 
 static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf _unused_)
@@ -717,7 +726,8 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf _unused_
 
 static bool wants_input(const struct conn *c)
 {
-    return (c->h1 == NULL || h1_wants_input(c->h1)) && (c->h2 == NULL || h2_wants_input(c->h2));
+    return (c->h1 == NULL || h1_wants_input(c->h1)) && (c->h2 == NULL || h2_wants_input(c->h2)) &&
+        (c->tls == NULL || conn_tls_wants_input(c->tls));
 }
 
 /* Reads without libuv, which would serve the sockets in the kernel's order. */
@@ -791,58 +801,6 @@ static void update_reading(struct conn *c)
 
 /* ---- accepting ---- */
 
-/* These users can read the data directory, and with it a member's certificate. A user namespace
- * shows all foreign users as nobody. */
-static bool is_root(const struct api *api, uid_t uid)
-{
-    enum { NOBODY = 65534 };
-
-    return uid == 0 || (api->options.has_own_ca && uid == geteuid() && uid != NOBODY);
-}
-
-static void name_unix_peer(struct conn *c, struct budget_owner *owner)
-{
-    struct ucred cred;
-    socklen_t len = sizeof(cred);
-    uv_os_fd_t fd;
-
-    if (uv_fileno(&c->handle, &fd) == 0 &&
-        getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &cred, &len) == 0) {
-        (void)snprintf(c->peer, sizeof(c->peer), "unix,pid=%d,uid=%u", (int)cred.pid, cred.uid);
-        memcpy(owner->address, &cred.uid, sizeof(cred.uid));
-        c->user = is_root(c->api, cred.uid) ? xstrdup(AUTH_ROOT) : NULL;
-    }
-    owner->is_host = true;
-}
-
-static void set_tcp_options(struct conn *c)
-{
-    int unsent = TCP_UNSENT_BYTES;
-    uv_os_fd_t fd;
-
-    (void)uv_tcp_nodelay(&c->tcp, 1);
-    (void)uv_tcp_keepalive(&c->tcp, 1, TCP_KEEPALIVE_S);
-    if (uv_fileno(&c->handle, &fd) == 0) {
-        (void)setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof(unsent));
-    }
-}
-
-static void name_tcp_peer(struct conn *c, struct budget_owner *owner)
-{
-    struct sockaddr_storage address;
-    int len = sizeof(address), port;
-    char name[48] = "?";
-
-    if (uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&address, &len) < 0) {
-        return;
-    }
-    (void)uv_ip_name((struct sockaddr *)&address, name, sizeof(name));
-    port = ntohs(address.ss_family == AF_INET6 ? ((struct sockaddr_in6 *)&address)->sin6_port
-                                               : ((struct sockaddr_in *)&address)->sin_port);
-    (void)snprintf(c->peer, sizeof(c->peer), "%s:%d", name, port);
-    *owner = budget_owner_of(&address);
-}
-
 static struct conn *conn_new(struct api *api, bool is_unix)
 {
     struct conn *c = xcalloc(1, sizeof(*c));
@@ -872,7 +830,7 @@ static struct conn *conn_new(struct api *api, bool is_unix)
 void conn_accept(struct api *api, uv_stream_t *listener, enum api_part part, bool is_tls)
 {
     struct conn *c = conn_new(api, listener->type == UV_NAMED_PIPE);
-    struct budget_owner owner = {0};
+    struct budget_owner owner;
 
     c->part = part;
     if (uv_accept(listener, &c->stream) < 0) {
@@ -883,12 +841,7 @@ void conn_accept(struct api *api, uv_stream_t *listener, enum api_part part, boo
         conn_close(c);
         return;
     }
-    if (listener->type == UV_NAMED_PIPE) {
-        name_unix_peer(c, &owner);
-    } else {
-        set_tcp_options(c);
-        name_tcp_peer(c, &owner);
-    }
+    owner = conn_socket_prepare(c);
     c->budget_id = budget_join(api->budgets, &owner, c);
     c->tls = is_tls ? conn_tls_new(c) : NULL;
     api_make_room(api);

@@ -95,6 +95,8 @@ void conn_accept(struct api *api, uv_stream_t *listener, enum api_part part, boo
 /* The connection has waited in api->turns: catches up, reads once, or closes. Returns the
  * nanoseconds for that. */
 uint64_t conn_take_turn(struct conn *c);
+/* The worker has done a step of the TLS handshake. The arguments are as from conn_tls_receive. */
+void conn_end_handshake_step(struct conn *c, int status, struct bytes plain);
 /* There is something to write or to submit: conn_flush runs before the loop sleeps. */
 void conn_mark_dirty(struct conn *c);
 /* Writes responses and submits waiting requests, up to the connection's share of an iteration.

@@ -5,16 +5,19 @@
 #include <errno.h>
 
 #include "api_impl.h"
+#include "handshake.h"
 #include "trust.h"
 
 enum { RECORD_BYTES = 16 * 1024 /* the largest record of TLS */ };
 
 struct conn_tls {
-    struct conn *conn;
+    struct api *api;
+    struct conn *conn;           /* NULL: freed during a step */
     struct tls_session *session; /* owned; NULL before the first bytes */
     struct strbuf wire;          /* for the socket */
     size_t sent;                 /* of wire */
     bool ready;                  /* the handshake is complete */
+    bool is_in_step;             /* the worker has the session */
     bool ended;
     size_t counted;         /* in BUDGET_STREAMS */
     struct deadline expiry; /* of the client's certificate */
@@ -28,6 +31,7 @@ struct conn_tls *conn_tls_new(struct conn *c)
 {
     struct conn_tls *t = xcalloc(1, sizeof(*t));
 
+    t->api = c->api;
     t->conn = c;
     deadline_init(&t->expiry, on_expiry);
     return t;
@@ -35,15 +39,18 @@ struct conn_tls *conn_tls_new(struct conn *c)
 
 static void set_counted(struct conn_tls *t, size_t bytes)
 {
-    budget_resize(t->conn->api->budgets, t->conn->budget_id, BUDGET_STREAMS, t->counted, bytes);
+    budget_resize(t->api->budgets, t->conn->budget_id, BUDGET_STREAMS, t->counted, bytes);
     t->counted = bytes;
 }
 
 struct conn_tls *conn_tls_free(struct conn_tls *t)
 {
-    if (t != NULL) {
+    if (t != NULL && t->conn != NULL) {
         set_counted(t, 0);
         deadline_drop(&t->expiry);
+        t->conn = NULL;
+    }
+    if (t != NULL && !t->is_in_step) {
         tls_session_free(t->session);
         strbuf_deinit(&t->wire);
         free(t->name);
@@ -58,7 +65,7 @@ struct conn_tls *conn_tls_free(struct conn_tls *t)
 static void take_user(struct conn_tls *t)
 {
     t->conn->user = tls_session_peer_name(t->session);
-    if (t->conn->user != NULL && t->conn->api->options.has_own_ca) {
+    if (t->conn->user != NULL && t->api->options.has_own_ca) {
         t->name = t->conn->user;
         t->key = tls_session_peer_key(t->session);
         t->conn->user = xstrdup(join_member_id(t->name) != 0 ? AUTH_ROOT : t->name);
@@ -68,13 +75,13 @@ static void take_user(struct conn_tls *t)
 bool conn_tls_is_revoked(const struct conn_tls *t)
 {
     return t->name != NULL &&
-        trust_standing(store_auth(t->conn->api->store), t->name, &t->key) != TRUST_REGISTERED;
+        trust_standing(store_auth(t->api->store), t->name, &t->key) != TRUST_REGISTERED;
 }
 
 /* Logs the reason if the certificate is no longer valid. */
 static bool check_certificate(const struct conn_tls *t)
 {
-    bool ok = tls_session_recheck(t->session, t->conn->api->options.tls);
+    bool ok = tls_session_recheck(t->session, t->api->options.tls);
 
     if (!ok) {
         log_warn("ends a connection: the client's certificate has expired or is revoked, or its CA "
@@ -91,8 +98,7 @@ static void await_expiry(struct conn_tls *t)
     uint64_t left_s = tls_session_expires_s(t->session);
 
     if (left_s != UINT64_MAX) {
-        deadline_set(
-            &t->conn->api->deadlines, &t->expiry, (MIN(left_s, day_s) + 1) * UINT64_C(1000));
+        deadline_set(&t->api->deadlines, &t->expiry, (MIN(left_s, day_s) + 1) * UINT64_C(1000));
     }
 }
 
@@ -131,37 +137,88 @@ bool conn_tls_understands(const struct conn_tls *t, struct bytes received)
     return t->session != NULL || received.data[0] == TLS_FIRST_BYTE;
 }
 
+bool conn_tls_is_ready(const struct conn_tls *t)
+{
+    return t->ready;
+}
+
+bool conn_tls_wants_input(const struct conn_tls *t)
+{
+    return !t->is_in_step;
+}
+
+static void log_refusal(const struct conn_tls *t, int rc, const struct err *e)
+{
+    if (rc == -EPROTO) {
+        log_warn("ends a TLS connection: %s peer=%s", e->text, t->conn->peer);
+    }
+}
+
+static void end_step(struct conn_tls *t, const struct handshake_step *step)
+{
+    int rc = step->status;
+
+    log_refusal(t, rc, &step->err);
+    if (rc != -EPROTO && tls_session_is_ready(t->session)) {
+        t->ready = true;
+        conn_renew_deadline(t->conn);
+        take_user(t);
+        (void)tls_session_trim(t->session);
+        set_counted(t, TLS_SESSION_BYTES);
+        await_expiry(t);
+        rc = check_certificate(t) ? rc : -EPROTO; /* files may have changed meanwhile */
+    }
+    conn_end_handshake_step(
+        t->conn, rc, rc != -EPROTO ? strbuf_bytes(&step->plain) : (struct bytes){0});
+}
+
+static void on_step(struct handshake_step *step, void *data)
+{
+    struct conn_tls *t = data;
+    struct api *api = t->api;
+
+    t->is_in_step = api->turns.is_shaking = false;
+    if (t->conn == NULL) {
+        conn_tls_free(t);
+    } else if (t->conn->state == CONN_SNIFFING) {
+        end_step(t, step);
+    }
+    handshake_step_free(step);
+    api_handle_closed(api); /* may free the server */
+}
+
+static void begin_step(struct conn_tls *t, struct bytes received)
+{
+    decree_assert(!t->api->turns.is_shaking);
+    if (t->session == NULL) {
+        t->session = tls_session_new_lean(t->api->options.tls);
+        set_counted(t, TLS_HANDSHAKE_BYTES);
+    }
+    t->is_in_step = t->api->turns.is_shaking = true;
+    t->api->handles++;
+    handshake_step_start(handshake_step_new(t->session, received), t->api->loop, on_step, t);
+}
+
 int conn_tls_receive(struct conn_tls *t, struct bytes received, struct bytes *ret_plain)
 {
-    struct api *api = t->conn->api;
+    struct strbuf *plain = &t->api->plain;
     _cleanup_err_ struct err e = {0};
     size_t records;
     int rc;
 
-    if (t->session == NULL) {
-        t->session = tls_session_new_lean(api->options.tls);
-        set_counted(t, TLS_HANDSHAKE_BYTES);
+    *ret_plain = (struct bytes){0};
+    if (!t->ready) {
+        begin_step(t, received);
+        return 0;
     }
     records = tls_session_records(t->session);
-    strbuf_clear(&api->plain);
-    rc = tls_session_feed(t->session, received, &api->plain, &e);
+    strbuf_clear(plain);
+    rc = tls_session_feed(t->session, received, plain, &e);
     t->conn->turn_read += (tls_session_records(t->session) - records) * TLS_RECORD_WEIGHT;
-    if (rc == -EPROTO) {
-        log_warn("ends a TLS connection: %s peer=%s", e.text, t->conn->peer);
+    log_refusal(t, rc, &e);
+    if (rc != -EPROTO) {
+        *ret_plain = strbuf_bytes(plain);
     }
-    if (!t->ready) {
-        if (rc != -EPROTO && tls_session_is_ready(t->session)) {
-            t->ready = true;
-            conn_renew_deadline(t->conn);
-            take_user(t);
-            (void)tls_session_trim(t->session);
-            set_counted(t, TLS_SESSION_BYTES);
-            await_expiry(t);
-            rc = check_certificate(t) ? rc : -EPROTO; /* files may have changed meanwhile */
-        }
-        conn_mark_dirty(t->conn); /* conn_flush sends the answer */
-    }
-    *ret_plain = rc != -EPROTO ? strbuf_bytes(&api->plain) : (struct bytes){0};
     return rc;
 }
 
@@ -172,7 +229,7 @@ void conn_tls_encrypt(struct conn_tls *t)
     struct segq *out = &t->conn->out;
     uint8_t record[RECORD_BYTES];
 
-    if (t->session == NULL || t->wire.len > 0) {
+    if (t->session == NULL || t->is_in_step || t->wire.len > 0) {
         return;
     }
     for (size_t n = 0; out->bytes > 0 && n < WRITE_CHUNK_BYTES;) {
@@ -205,7 +262,7 @@ void conn_tls_sent(struct conn_tls *t, size_t n)
 
 bool conn_tls_end(struct conn_tls *t)
 {
-    if (t->ended || t->session == NULL || !tls_session_is_ready(t->session)) {
+    if (t->ended || !t->ready) {
         return false;
     }
     t->ended = true;

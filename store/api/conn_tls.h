@@ -16,8 +16,13 @@ struct conn_tls *conn_tls_free(struct conn_tls *t);
 /* False if these are the client's first bytes, and not those of a TLS client. */
 bool conn_tls_understands(const struct conn_tls *t, struct bytes received);
 /* Decrypts bytes from the socket. *ret_plain is valid until the next call. Returns 0; -EPIPE when
- * the client has ended its side; or -EPROTO after a logged error: the connection has to finish. */
+ * the client has ended its side; or -EPROTO after a logged error: the connection has to finish.
+ *
+ * Until the session is ready, the bytes go to the worker, which must be free (conn_turns.h). The
+ * connection then wants no input until conn_end_handshake_step. */
 int conn_tls_receive(struct conn_tls *t, struct bytes received, struct bytes *ret_plain);
+bool conn_tls_is_ready(const struct conn_tls *t);
+bool conn_tls_wants_input(const struct conn_tls *t);
 
 /* Encrypts the first bytes of the connection's output, unless encrypted bytes still wait. */
 void conn_tls_encrypt(struct conn_tls *t);

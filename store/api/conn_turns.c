@@ -9,8 +9,10 @@
 void conn_turns_init(struct conn_turns *t)
 {
     *t = (struct conn_turns){0};
-    list_init(&t->fresh);
-    list_init(&t->begun);
+    list_init(&t->steps.fresh);
+    list_init(&t->steps.begun);
+    list_init(&t->handshakes.fresh);
+    list_init(&t->handshakes.begun);
     list_init(&t->cheap);
 }
 
@@ -19,19 +21,29 @@ static bool has_time(const struct conn_turns *t)
     return t->steps_ns < STEPS_TURN_US * UINT64_C(1000);
 }
 
-static bool is_empty(const struct conn_turns *t)
+static bool is_empty(const struct conn_queue *q)
 {
-    return list_empty(&t->fresh) && list_empty(&t->begun);
+    return list_empty(&q->fresh) && list_empty(&q->begun);
+}
+
+static bool admit(struct conn_queue *q, bool is_free, struct list *link, bool has_begun)
+{
+    decree_assert(list_empty(link));
+    if (is_free && is_empty(q)) {
+        return true;
+    }
+    list_add_tail(has_begun ? &q->begun : &q->fresh, link);
+    return false;
 }
 
 bool conn_turns_admit(struct conn_turns *t, struct list *link, bool has_begun)
 {
-    decree_assert(list_empty(link));
-    if (has_time(t) && is_empty(t)) {
-        return true;
-    }
-    list_add_tail(has_begun ? &t->begun : &t->fresh, link);
-    return false;
+    return admit(&t->steps, has_time(t), link, has_begun);
+}
+
+bool conn_turns_admit_handshake(struct conn_turns *t, struct list *link, bool has_begun)
+{
+    return admit(&t->handshakes, has_time(t) && !t->is_shaking, link, has_begun);
 }
 
 static bool is_costly(uint64_t read_ns)
@@ -48,7 +60,7 @@ bool conn_turns_let_read(struct conn_turns *t, struct list *link, uint64_t last_
         (!is_costly(last_read_ns) || t->costly_ns < COSTLY_READS_TURN_US * UINT64_C(1000))) {
         return true;
     }
-    list_add_tail(is_costly(last_read_ns) ? &t->begun : &t->cheap, link);
+    list_add_tail(is_costly(last_read_ns) ? &t->steps.begun : &t->cheap, link);
     return false;
 }
 
@@ -59,18 +71,24 @@ void conn_turns_count_read(struct conn_turns *t, uint64_t read_ns, bool is_new)
     t->costly_ns += !is_new && is_costly(read_ns) ? read_ns : 0;
 }
 
+static bool has_handshake(const struct conn_turns *t)
+{
+    return !t->is_shaking && !is_empty(&t->handshakes);
+}
+
 struct list *conn_turns_next(struct conn_turns *t)
 {
+    struct conn_queue *q = has_handshake(t) ? &t->handshakes : &t->steps;
     struct list *link;
 
-    if (!has_time(t) || is_empty(t)) {
+    if (!has_time(t) || is_empty(q)) {
         return NULL;
     }
-    t->served++;
-    if (list_empty(&t->fresh) || (t->served % 3 != 0 && !list_empty(&t->begun))) {
-        link = t->begun.next;
+    q->served++;
+    if (list_empty(&q->fresh) || (q->served % 3 != 0 && !list_empty(&q->begun))) {
+        link = q->begun.next;
     } else {
-        link = ++t->served_fresh % 2 == 0 ? t->fresh.next : t->fresh.prev;
+        link = ++q->served_fresh % 2 == 0 ? q->fresh.next : q->fresh.prev;
     }
     list_del(link);
     return link;
@@ -90,5 +108,5 @@ struct list *conn_turns_next_cheap(struct conn_turns *t)
 bool conn_turns_end_iteration(struct conn_turns *t)
 {
     t->steps_ns = t->cheap_ns = t->reads_ns = t->costly_ns = 0;
-    return !is_empty(t) || !list_empty(&t->cheap);
+    return !is_empty(&t->steps) || has_handshake(t) || !list_empty(&t->cheap);
 }

@@ -1,9 +1,9 @@
 /* Shares the time of a loop iteration between connections. A connection that finds the time used up
  * waits in a queue for its turn. The budget of connections limits the queues.
  *
- * Steps get STEPS_TURN_US together: handshakes and first requests, the close after a client has
- * left, the freeing of many streams, and costly reads that had to wait. Thousands of clients may
- * come at once, such as after a restart of all agents, and a TLS handshake takes a millisecond.
+ * Steps get STEPS_TURN_US together: first requests, the close after a client has left, the freeing
+ * of many streams, and costly reads that had to wait. Thousands of clients may come at once, such
+ * as after a restart of all agents. Their TLS handshakes also wait for the worker (handshake.h).
  *
  * Reads of established connections get READS_TURN_US. */
 #ifndef DECREE_STORE_API_CONN_TURNS_H
@@ -13,20 +13,27 @@
 
 #include "list.h"
 
-struct conn_turns {
+struct conn_queue {
     struct list fresh, begun; /* wait for their first read, or for a later step */
-    struct list cheap;        /* wait to read, and their last read was cheap */
-    uint64_t steps_ns;        /* the caller adds the time of each step */
-    uint64_t cheap_ns;        /* the same for connections from `cheap` */
-    uint64_t reads_ns;        /* spent on reads of established connections in this iteration */
-    uint64_t costly_ns;       /* the part of it for costly reads */
     unsigned served, served_fresh;
+};
+
+struct conn_turns {
+    struct conn_queue steps, handshakes;
+    bool is_shaking;    /* set by the caller while the worker has a step of a handshake */
+    struct list cheap;  /* wait to read, and their last read was cheap */
+    uint64_t steps_ns;  /* the caller adds the time of each step */
+    uint64_t cheap_ns;  /* the same for connections from `cheap` */
+    uint64_t reads_ns;  /* spent on reads of established connections in this iteration */
+    uint64_t costly_ns; /* the part of it for costly reads */
 };
 
 void conn_turns_init(struct conn_turns *t);
 /* Returns true if the connection may read now. Else puts its link into a queue, which the
  * connection may leave with list_del. */
 bool conn_turns_admit(struct conn_turns *t, struct list *link, bool has_begun);
+/* The same for a read in a TLS handshake. */
+bool conn_turns_admit_handshake(struct conn_turns *t, struct list *link, bool has_begun);
 /* Takes the next connection from the queues. NULL: they are empty, or the time is used up. */
 struct list *conn_turns_next(struct conn_turns *t);
 /* The same for connections whose last read was cheap. */

@@ -1,5 +1,6 @@
 /* Decodes large requests beside the loop, in libuv's thread pool. jansson and protobuf-c cannot
- * pause, and need milliseconds for thousands of fields or a megabyte.
+ * pause, and need milliseconds for thousands of fields or a megabyte. Certificates are signed in
+ * the same way (trust_calls.c).
  *
  * One request is decoded at a time. Later requests of its connection do not begin meanwhile
  * (intake.h). So connections take turns, and requests keep their order. */

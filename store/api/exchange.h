@@ -98,15 +98,16 @@ struct rpc {
     struct store_call call;
     /* The client's call while this member catches up with its token; in the exchange's arena. */
     struct store_call *put_aside;
-    size_t call_bytes;           /* size of the request, which counts in conn->call_bytes */
-    unsigned tries;              /* submissions that met new users or rights */
-    ProtobufCMessage *request;   /* of a call with several steps, in the exchange's arena */
-    struct decode_job *decoding; /* RPC_DECODING */
-    struct password_job *job;    /* RPC_HASHING */
-    uint64_t end_ms;             /* end of the client's own timeout, in uv_now; 0: none */
-    bool half_message;           /* a stream: exchange.deadline is for the rest of a message */
-    bool awaits_rights;          /* service.rights_changed goes on with the request */
-    int refusal;                 /* RPC_REFUSED: gRPC status and text, in the exchange's arena */
+    size_t call_bytes;             /* size of the request, which counts in conn->call_bytes */
+    unsigned tries;                /* submissions that met new users or rights */
+    ProtobufCMessage *request;     /* of a call with several steps, in the exchange's arena */
+    const struct trust_work *work; /* the last of trust_calls.c, in the same arena; or NULL */
+    struct decode_job *decoding;   /* RPC_DECODING */
+    struct password_job *job;      /* RPC_HASHING */
+    uint64_t end_ms;               /* end of the client's own timeout, in uv_now; 0: none */
+    bool half_message;             /* a stream: exchange.deadline is for the rest of a message */
+    bool awaits_rights;            /* service.rights_changed goes on with the request */
+    int refusal;                   /* RPC_REFUSED: gRPC status and text, in the exchange's arena */
     const char *refusal_text;
     struct json_scan scan;
     size_t scanned;                   /* bytes of `in` which scan has seen */

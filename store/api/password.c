@@ -12,7 +12,7 @@
 #include "alloc.h"
 
 enum {
-    /* Of libuv's four threads. Lookups of names and the return of free memory need the others. */
+    /* Threads. Other work needs the rest of libuv's pool, and the processors. */
     RUNNING_MAX = 2,
 };
 

@@ -7,6 +7,9 @@
  * So a call remembers no progress, and a client may repeat it at any member after any failure. A
  * new member takes two changes: its addition, then the registration of its key.
  *
+ * OpenSSL needs milliseconds for keys and signatures, so a worker makes them. Then the call goes
+ * around too, and uses the result if it still fits.
+ *
  * A renewal needs no login. A certificate is of use only with the private key, so anybody may have
  * it, and a host comes back even after its certificate has expired. */
 #include "trust_calls.h"
@@ -19,12 +22,16 @@
 #include "decode.h"
 #include "login.h"
 #include "rpc_impl.h"
+#include "tls.h"
 #include "trust.pb-c.h"
 
 enum {
-    TOKENS_MAX = 500, /* their list is made in one piece */
-    CHANGES_MAX = 8,  /* of a call, with changes that met new users or rights */
-    /* A certificate takes a millisecond or two of the loop. Clients beyond the limit try again. */
+    /* Their list is made in one piece. */
+    TOKENS_MAX = 500,
+    TOKENS_BYTES_MAX = 36 * 1024,
+    CHANGES_MAX = 8, /* of a call, with changes that met new users or rights */
+    /* A certificate takes a millisecond or two of the worker. Clients beyond the limit try again.
+     */
     SIGNING_PERIOD_MS = 50,
     SIGNINGS_MAX = 4,
     SAME_KEY_MS = 1000, /* so a single host cannot use up the limit */
@@ -123,6 +130,69 @@ static void change(const struct view *v, enum auth_action action, const char *na
     }
 }
 
+/* ---- work of OpenSSL ---- */
+
+struct trust_work {
+    enum trust_task { CHECK_KEY, SIGN, NEXT_CA } task;
+    struct trust_ca ca;
+    struct cert_spec spec;
+    struct bytes result; /* a good key, a certificate or the encoded CA; empty after a failure */
+};
+
+static void work_in_thread(struct decode_job *job)
+{
+    struct trust_work *w = job->task;
+    _cleanup_strbuf_ struct strbuf next = {0};
+    _cleanup_free_ char *cert = NULL;
+
+    switch (w->task) {
+    case CHECK_KEY:
+        w->result = cert_key_is_public(w->spec.public_key) ? w->spec.public_key : w->result;
+        break;
+    case SIGN:
+        cert = authority_issue(&w->ca, &w->spec);
+        w->result = arena_copy(&job->arena, bytes_str(cert != NULL ? cert : ""));
+        break;
+    case NEXT_CA:
+        authority_next(&w->ca, &next);
+        w->result = arena_copy(&job->arena, strbuf_bytes(&next));
+        break;
+    }
+    explicit_bzero((void *)(uintptr_t)w->ca.key, strlen(w->ca.key));
+    tls_leave_thread();
+}
+
+static void on_worked(struct exchange *ex, void *task)
+{
+    ex->rpc.work = task;
+    look(ex);
+}
+
+static void start_work(const struct view *v, enum trust_task task, struct cert_spec spec)
+{
+    struct decode_job *job = decoder_new_job(v->ex, &v->ex->arena, sizeof(struct trust_work));
+    struct arena *arena = &job->arena;
+
+    arena->limit = 0; /* a CA and a request have limits of their own */
+    spec.name = (const char *)arena_copy(arena, bytes_str(spec.name)).data;
+    spec.public_key = arena_copy(arena, spec.public_key);
+    *(struct trust_work *)job->task = (struct trust_work){.task = task,
+        .ca = trust_ca_decode(arena_copy(arena, auth_record(v->auth, AUTH_CA, ""))),
+        .spec = spec};
+    decoder_start(job, work_in_thread, on_worked);
+}
+
+/* The call's last work, if it had this task and name, and the present CA. Else NULL. */
+static const struct trust_work *worked(const struct view *v, enum trust_task task, const char *name)
+{
+    const struct trust_work *w = v->ex->rpc.work;
+
+    return w != NULL && w->task == task && w->ca.generation == v->ca.generation &&
+            strcmp(w->spec.name, name) == 0
+        ? w
+        : NULL;
+}
+
 /* ---- replies ---- */
 
 /* Adds the first fields of a TrustResponse to w. Strangers learn no addresses. */
@@ -170,7 +240,7 @@ static void send_tokens(const struct view *v)
     send_reply(v, &w, true);
 }
 
-/* Ends the call if OpenSSL has had its share of the loop. */
+/* Ends the call if OpenSSL has had its share of the worker. */
 static bool may_sign(const struct view *v)
 {
     struct api *api = v->ex->api;
@@ -202,30 +272,35 @@ static void write_initial_cluster(
 }
 
 /* A new member's certificate names no hosts. It makes its own as soon as it has the CA. */
-static void send_certificate(
-    const struct view *v, const Decreepb__CertifyRequest *r, const char *common_name)
+static void sign(const struct view *v, struct bytes key, const char *common_name)
 {
-    uint64_t id = join_member_id(common_name);
-    _cleanup_free_ char *cert = NULL;
     struct api *api = v->ex->api;
-    uint64_t *next_ms = &api->next_signing_ms[bytes_hash(decode_bytes(r->public_key)) %
-        ARRAY_SIZE(api->next_signing_ms)];
-    struct pbw w;
+    uint64_t *next_ms = &api->next_signing_ms[bytes_hash(key) % ARRAY_SIZE(api->next_signing_ms)];
 
     if (uv_now(api->loop) < *next_ms) {
         rpc_fail(v->ex, DECREE_ETOO_MANY_REQUESTS);
-        return;
+    } else if (may_sign(v)) {
+        *next_ms = uv_now(api->loop) + SAME_KEY_MS;
+        start_work(v, SIGN,
+            (struct cert_spec){.use = join_member_id(common_name) != 0 ? CERT_SERVER : CERT_CLIENT,
+                .name = common_name,
+                .public_key = key,
+                .valid_s = api->options.cert_ttl_s});
     }
-    if (!may_sign(v)) {
-        return;
-    }
-    *next_ms = uv_now(api->loop) + SAME_KEY_MS;
-    cert = authority_issue(&v->ca,
-        &(struct cert_spec){.use = id != 0 ? CERT_SERVER : CERT_CLIENT,
-            .name = common_name,
-            .public_key = decode_bytes(r->public_key),
-            .valid_s = api->options.cert_ttl_s});
+}
+
+static void send_certificate(
+    const struct view *v, const Decreepb__CertifyRequest *r, const char *common_name)
+{
+    const struct trust_work *cert = worked(v, SIGN, common_name);
+    uint64_t id = join_member_id(common_name);
+    struct pbw w;
+
     if (cert == NULL) {
+        sign(v, decode_bytes(r->public_key), common_name);
+        return;
+    }
+    if (cert->result.len == 0) {
         refuse(v, GRPC_INTERNAL, "the CA cannot sign: replace it with decree ca rotate");
         return;
     }
@@ -234,7 +309,7 @@ static void send_certificate(
     if (id != 0) {
         write_initial_cluster(v, id, r->name, &w);
     }
-    pbw_bytes(&w, 5, bytes_str(cert));
+    pbw_bytes(&w, 5, cert->result);
     send_reply(v, &w, true);
 }
 
@@ -370,6 +445,7 @@ static void certify(const struct view *v, const Decreepb__CertifyRequest *r)
     struct digest secret = cert_digest(decode_bytes(r->secret));
     struct trust_token t;
     bool has_token = trust_token_find(v->auth, &secret, &t) && v->now_s < t.end_s;
+    const struct trust_work *work = v->ex->rpc.work;
     const char *user;
 
     if (r->secret.len == 0) {
@@ -379,9 +455,12 @@ static void certify(const struct view *v, const Decreepb__CertifyRequest *r)
     } else if (!has_token) {
         log_info("refuses a host without a valid token peer=%s", v->ex->conn->peer);
         rpc_fail(v->ex, DECREE_EJOIN_TOKEN);
-    } else if (v->ex->rpc.tries == 0 && !may_sign(v)) {
-        return; /* the check of the key costs almost as much as a signature */
-    } else if (v->ex->rpc.tries == 0 && !cert_key_is_public(decode_bytes(r->public_key))) {
+    } else if (work == NULL) {
+        if (may_sign(v)) { /* the check of the key costs almost as much as a signature */
+            start_work(v, CHECK_KEY,
+                (struct cert_spec){.name = "", .public_key = decode_bytes(r->public_key)});
+        }
+    } else if (work->task == CHECK_KEY && work->result.len == 0) {
         refuse(v, GRPC_INVALID_ARGUMENT, "public_key is no P-256 key in DER");
     } else if (t.kind == JOIN_USER) {
         register_key(v, &t, t.user, &key);
@@ -396,11 +475,38 @@ static void certify(const struct view *v, const Decreepb__CertifyRequest *r)
 
 /* ---- root's calls ---- */
 
+/* In JSON each would take six bytes. */
+static bool has_control_character(const char *text)
+{
+    while (*text != '\0' && (uint8_t)*text >= ' ' && *text != 0x7f) {
+        text++;
+    }
+    return *text != '\0';
+}
+
+/* Ends the call if not. */
+static bool has_room_for_token(const struct view *v, size_t bytes)
+{
+    size_t n;
+    const struct auth_record *tokens = auth_records(v->auth, AUTH_TOKENS, &n);
+
+    for (size_t i = 0; i < n; i++) {
+        bytes += tokens[i].value.len;
+    }
+    if (n < TOKENS_MAX && bytes <= TOKENS_BYTES_MAX) {
+        return true;
+    }
+    refuse(v, GRPC_FAILED_PRECONDITION,
+        "the cluster has %zu tokens, and takes no more: see `decree token list`, and end some "
+        "with `decree token revoke`. Any number of hosts can share a token",
+        n);
+    return false;
+}
+
 static void add_token(const struct view *v, const Decreepb__JoinToken *r)
 {
     struct trust_token t = {.end_s = v->now_s + r->ttl, .user = r->user}, known;
     _cleanup_strbuf_ struct strbuf encoded = {0};
-    size_t n;
 
     while (t.kind < JOIN_KIND_END && strcmp(join_kind_names[t.kind], r->kind) != 0) {
         t.kind++;
@@ -417,19 +523,17 @@ static void add_token(const struct view *v, const Decreepb__JoinToken *r)
         send_cas(v, true);
         return;
     }
-    (void)auth_records(v->auth, AUTH_TOKENS, &n);
-    if (n >= TOKENS_MAX) {
-        refuse(v, GRPC_FAILED_PRECONDITION,
-            "the cluster has %zu tokens, and takes no more: see `decree token list`, and end some "
-            "with `decree token revoke`. Any number of hosts can share a token",
-            n);
-        return;
-    }
     for (; t.n_prefixes < r->n_read; t.n_prefixes++) {
         t.prefixes[t.n_prefixes] = r->read[t.n_prefixes];
+        if (has_control_character(r->read[t.n_prefixes])) {
+            refuse(v, GRPC_INVALID_ARGUMENT, "a prefix of a token may have no control characters");
+            return;
+        }
     }
     trust_token_encode(&t, &encoded);
-    change(v, AUTH_TOKEN_ADD, digest_id(&t.secret).text, "", strbuf_bytes(&encoded));
+    if (has_room_for_token(v, encoded.len)) {
+        change(v, AUTH_TOKEN_ADD, digest_id(&t.secret).text, "", strbuf_bytes(&encoded));
+    }
 }
 
 static void revoke_token(const struct view *v, const Decreepb__JoinToken *r)
@@ -443,10 +547,14 @@ static void revoke_token(const struct view *v, const Decreepb__JoinToken *r)
 
 static void replace_ca(const struct view *v, const char *removed)
 {
-    _cleanup_strbuf_ struct strbuf next = {0};
+    const struct trust_work *next = worked(v, NEXT_CA, "");
 
-    authority_next(&v->ca, &next);
-    change(v, AUTH_CA_SET, removed, "", strbuf_bytes(&next));
+    if (next == NULL) {
+        start_work(v, NEXT_CA, (struct cert_spec){.name = ""});
+    } else {
+        v->ex->rpc.work = NULL; /* a CA is proposed only once */
+        change(v, AUTH_CA_SET, removed, "", next->result);
+    }
 }
 
 static void rotate(const struct view *v, const Decreepb__RotateRequest *r)
@@ -518,6 +626,8 @@ static void look(struct exchange *ex)
     ex->rpc.call = (struct store_call){.kind = STORE_MEMBER_LIST,
         .member_list.linearizable = true,
         .by.is_member = true,
+        .is_slice = true, /* a decision may look at the keys of all hosts */
+        .owner = ex->conn,
         .cb = on_members};
     rpc_set_state(ex, RPC_CALLING);
     store_submit(ex->api->store, &ex->rpc.call);
@@ -528,5 +638,6 @@ void trust_call(struct exchange *ex, ProtobufCMessage *m, size_t bytes)
     ex->rpc.request = m;
     ex->rpc.call_bytes = bytes;
     ex->rpc.tries = 0;
+    ex->rpc.work = NULL;
     look(ex);
 }

@@ -2,7 +2,7 @@
 find_library(HTTP_PARSER_LIBRARY http_parser REQUIRED)
 decree_library(peer
     SOURCES peers.c peer_conn.c peer_fetch.c peer_frame.c peer_hello.c peer_in.c peer_link.c peer_tls.c
-    LIBS decree_acceptor decree_tls PkgConfig::UV ${HTTP_PARSER_LIBRARY})
+    LIBS decree_acceptor decree_handshake PkgConfig::UV ${HTTP_PARSER_LIBRARY})
 
 add_library(decree_peer_end STATIC EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/tests/unit/peer_end.c)
 target_include_directories(decree_peer_end PUBLIC ${CMAKE_SOURCE_DIR}/tests/unit)

@@ -4,7 +4,7 @@
  *
  * Every end leads through CLOSING, once. A lookup or a write in progress keeps the object until its
  * callback has run. With TLS, OPEN begins with the handshake, and each write is encrypted when it
- * begins. */
+ * begins. Accepted connections wait in a queue for each step of their handshake. */
 #include "peer_conn.h"
 
 #include <errno.h>
@@ -12,6 +12,7 @@
 #include <netinet/tcp.h>
 #include <stdio.h>
 
+#include "handshake.h"
 #include "log.h"
 
 enum {
@@ -26,8 +27,6 @@ enum {
        timeouts. */
     USER_TIMEOUT_MS = 5000,
     FINISH_MS = 1000,
-    /* Strangers can ask for signatures. They get so much of a loop iteration. */
-    HANDSHAKES_NS = 1000 * 1000,
 };
 
 enum conn_state { CONN_RESOLVING, CONN_CONNECTING, CONN_OPEN, CONN_CLOSING };
@@ -46,7 +45,9 @@ struct peer_conn {
     const struct peer_tls *tls;  /* of a dialled connection */
     struct tls_session *session; /* owned; NULL: plain TCP */
     struct strbuf plain;         /* decrypted bytes, during a read */
-    unsigned holds;              /* two handles, and a lookup in progress */
+    struct handshake_step *step; /* owned; waits or runs, and has the session */
+    struct list in_line;         /* in count->handshakes while the step waits */
+    unsigned holds;              /* two handles, and a lookup or a step in progress */
     bool paused, finishing, detached, aborted;
     struct buf **queue; /* owned references; not written yet */
     size_t n_queue, queue_cap;
@@ -81,6 +82,7 @@ static void release(struct peer_conn *c)
     free(c->queue);
     free(c->read_buf);
     free(c->host);
+    handshake_step_free(c->step);
     tls_session_free(c->session);
     strbuf_deinit(&c->plain);
     free(c);
@@ -98,6 +100,7 @@ static void begin_close(struct peer_conn *c)
         (void)uv_cancel((uv_req_t *)&c->lookup);
     }
     c->state = CONN_CLOSING;
+    list_del(&c->in_line);
     uv_close((uv_handle_t *)&c->tcp, conn_on_handle_closed);
     uv_close((uv_handle_t *)&c->timer, conn_on_handle_closed);
 }
@@ -164,55 +167,94 @@ void peer_conn_finish(struct peer_conn *c)
 
 /* ---- reading ---- */
 
-/* Returns the shared time of handshakes in this iteration, if the next read counts in it. */
-static uint64_t *handshakes_ns(const struct peer_conn *c)
+/* rc, plain and e are the results of tls_session_feed. */
+static void take_decrypted(
+    struct peer_conn *c, bool was_ready, int rc, struct bytes plain, const struct err *e)
 {
-    if (c->session == NULL || c->is_dialled || tls_session_is_ready(c->session)) {
-        return NULL;
-    }
-    if (c->count->iteration_ms != uv_now(c->tcp.loop)) {
-        c->count->iteration_ms = uv_now(c->tcp.loop);
-        c->count->handshakes_ns = 0;
-    }
-    return &c->count->handshakes_ns;
-}
-
-static void decrypt(struct peer_conn *c, struct bytes received)
-{
-    bool was_ready = tls_session_is_ready(c->session);
-    uint64_t *spent_ns = handshakes_ns(c), begin_ns = spent_ns != NULL ? uv_hrtime() : 0;
-    _cleanup_err_ struct err e = {0};
-    int rc;
-
-    strbuf_clear(&c->plain);
-    rc = tls_session_feed(c->session, received, &c->plain, &e);
-    if (spent_ns != NULL) {
-        *spent_ns += uv_hrtime() - begin_ns;
-    }
     if (!was_ready) {
         peer_conn_flush(c); /* the next message of the handshake, or an alert */
     }
     if (rc == 0 && !was_ready && c->is_dialled && tls_session_is_ready(c->session)) {
         c->ops->open(c->data);
     }
-    if (rc == 0 && c->plain.len > 0 && !c->detached) {
-        c->ops->bytes(c->data, strbuf_bytes(&c->plain));
+    if (rc == 0 && plain.len > 0 && !c->detached) {
+        c->ops->bytes(c->data, plain);
     }
     if (rc == -EPROTO && !c->is_dialled) {
-        log_warn("refuses a connection on the peer port: %s from=%s", e.text, c->host);
+        log_warn("refuses a connection on the peer port: %s from=%s", e->text, c->host);
     }
     if (rc < 0) {
-        fail(c, rc == -EPROTO ? e.text : "the other side closed the connection");
+        fail(c, rc == -EPROTO ? e->text : "the other side closed the connection");
     }
+}
+
+/* Addresses take turns: a stranger with many connections does not delay a member for long. */
+static void send_to_back(struct list *line, const char *host)
+{
+    struct list same = LIST_EMPTY_AT(same);
+
+    list_for_each_safe (it, line) {
+        if (strcmp(list_entry(it, struct peer_conn, in_line)->host, host) == 0) {
+            list_del(it);
+            list_add_tail(&same, it);
+        }
+    }
+    list_splice_tail(line, &same);
+}
+
+static void start_next_step(struct peer_conn_count *count);
+
+static void on_step(struct handshake_step *step, void *data)
+{
+    struct peer_conn *c = data;
+
+    c->step = NULL;
+    c->count->is_shaking = false;
+    send_to_back(&c->count->handshakes, c->host);
+    start_next_step(c->count);
+    if (c->state == CONN_OPEN && !c->detached && !c->aborted) {
+        peer_conn_resume(c);
+        take_decrypted(c, false, step->status, strbuf_bytes(&step->plain), &step->err);
+    }
+    handshake_step_free(step);
+    release(c);
+}
+
+static void start_next_step(struct peer_conn_count *count)
+{
+    if (!count->is_shaking && !list_empty(&count->handshakes)) {
+        struct peer_conn *c = list_entry(count->handshakes.next, struct peer_conn, in_line);
+
+        list_del(&c->in_line);
+        c->holds++;
+        count->is_shaking = true;
+        handshake_step_start(c->step, c->tcp.loop, on_step, c);
+    }
+}
+
+static void decrypt(struct peer_conn *c, struct bytes received)
+{
+    bool was_ready = tls_session_is_ready(c->session);
+    _cleanup_err_ struct err e = {0};
+    int rc;
+
+    if (!was_ready && !c->is_dialled) {
+        peer_conn_pause(c);
+        c->step = handshake_step_new(c->session, received);
+        list_add_tail(&c->count->handshakes, &c->in_line);
+        start_next_step(c->count);
+        return;
+    }
+    strbuf_clear(&c->plain);
+    rc = tls_session_feed(c->session, received, &c->plain, &e);
+    take_decrypted(c, was_ready, rc, strbuf_bytes(&c->plain), &e);
 }
 
 static void conn_on_alloc(uv_handle_t *h, size_t suggested _unused_, uv_buf_t *ret)
 {
     struct peer_conn *c = h->data;
-    const uint64_t *spent_ns = handshakes_ns(c);
 
-    if ((spent_ns != NULL && *spent_ns >= HANDSHAKES_NS) ||
-        (c->full_since_ns != 0 && uv_hrtime() - c->full_since_ns >= READS_NS)) {
+    if (c->full_since_ns != 0 && uv_hrtime() - c->full_since_ns >= READS_NS) {
         *ret = uv_buf_init(NULL, 0); /* UV_ENOBUFS: libuv asks again in the next iteration */
         return;
     }
@@ -358,7 +400,7 @@ void peer_conn_flush(struct peer_conn *c)
     _cleanup_free_ uv_buf_t *vec = NULL;
     struct write *w;
 
-    if (c->state != CONN_OPEN || c->writing_bytes >= WRITE_BYTES ||
+    if (c->state != CONN_OPEN || c->writing_bytes >= WRITE_BYTES || c->step != NULL ||
         (c->n_queue == 0 && c->session == NULL)) {
         return;
     }
@@ -431,6 +473,7 @@ static struct peer_conn *conn_new(
     c->ops = ops;
     c->data = data;
     c->holds = 2;
+    list_init(&c->in_line);
     c->count = count;
     count->n++;
     (void)uv_tcp_init(loop, &c->tcp);

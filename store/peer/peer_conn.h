@@ -5,6 +5,7 @@
 
 #include <uv.h>
 
+#include "list.h"
 #include "peer.h"
 
 struct peer_conn;
@@ -25,7 +26,8 @@ struct peer_conn_count {
     size_t n;
     void (*on_zero)(void *data);
     void *data;
-    uint64_t iteration_ms, handshakes_ns; /* the time of accepted handshakes at this uv_now */
+    struct list handshakes; /* accepted connections that wait for a step; the owner inits it */
+    bool is_shaking;        /* a step runs */
 };
 
 void peer_conn_count_release(struct peer_conn_count *count);

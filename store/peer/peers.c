@@ -107,6 +107,7 @@ struct peers *peers_new(
     p->own_urls = xstrdup("");
     p->new_urls = xstrdup("");
     p->open = (struct peer_conn_count){.n = 1, .on_zero = peers_on_all_closed, .data = p};
+    list_init(&p->open.handshakes);
     list_init(&p->list);
     list_init(&p->incoming);
     list_init(&p->listeners);

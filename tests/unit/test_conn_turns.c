@@ -45,6 +45,23 @@ TEST(conn_turns, begun_handshakes_go_first_and_nobody_starves)
     }
 }
 
+TEST(conn_turns, handshakes_wait_for_the_worker_and_hold_up_nobody_else)
+{
+    struct list shake = LIST_EMPTY_AT(shake), other = LIST_EMPTY_AT(other);
+    struct conn_turns t;
+
+    conn_turns_init(&t);
+    assert_true(conn_turns_admit_handshake(&t, &shake, false));
+    t.is_shaking = true;
+    assert_false(conn_turns_admit_handshake(&t, &shake, false));
+    assert_true(conn_turns_admit(&t, &other, false));
+    assert_null(conn_turns_next(&t));
+    assert_false(conn_turns_end_iteration(&t)); /* the loop may sleep */
+    t.is_shaking = false;
+    assert_true(conn_turns_end_iteration(&t));
+    assert_ptr_equal(conn_turns_next(&t), &shake);
+}
+
 TEST(conn_turns, cheap_and_costly_reads_wait_apart)
 {
     struct list costly = LIST_EMPTY_AT(costly), cheap = LIST_EMPTY_AT(cheap);
@@ -65,6 +82,7 @@ TEST(conn_turns, cheap_and_costly_reads_wait_apart)
     assert_false(conn_turns_end_iteration(&t));
 }
 
-TEST_MAIN(UNIT(conn_turns, cheap_and_costly_reads_wait_apart),
+TEST_MAIN(UNIT(conn_turns, handshakes_wait_for_the_worker_and_hold_up_nobody_else),
+    UNIT(conn_turns, cheap_and_costly_reads_wait_apart),
     UNIT(conn_turns, wait_when_the_time_is_used_up_or_others_wait),
     UNIT(conn_turns, begun_handshakes_go_first_and_nobody_starves))

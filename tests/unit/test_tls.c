@@ -214,6 +214,12 @@ static void make_client(struct lab *l, const struct identity *issuer, long secon
     drop_identity(&a);
 }
 
+static bool reload(struct tls_context *c)
+{
+    assert_int_equal(tls_context_read_changes(c, NULL), 0);
+    return tls_context_switch(c);
+}
+
 TEST(tls, bytes_arrive_in_both_directions)
 {
     _cleanup_lab_ struct lab l = {0};
@@ -284,7 +290,7 @@ TEST(tls, revoked_certificate_is_refused_and_open_sessions_are_found)
     assert_true(connects(&l, "a", "ca", "store.lab"));
     assert_true(tls_session_recheck(l.s, l.server));
     save_revoked(&l, &a);
-    assert_int_equal(tls_context_reload(l.server, NULL), TLS_RELOADED);
+    assert_true(reload(l.server));
     assert_false(tls_session_recheck(l.s, l.server));
     assert_false(connects(&l, "a", "ca", "store.lab"));
     assert_non_null(strstr(l.server_error.text, "revoked"));
@@ -302,18 +308,19 @@ TEST(tls, broken_file_is_named_and_the_previous_files_stay_in_use)
 
     set_up(&l);
     assert_int_equal(make_context(&l, "server", NULL, NULL, true, &l.server, NULL), 0);
-    assert_int_equal(tls_context_reload(l.server, NULL), 0);
+    assert_false(reload(l.server));
     cert = path_in(&l, "server.pem");
     f = fopen(cert, "w");
     (void)fputs("no certificate", f);
     (void)fclose(f);
-    assert_true(tls_context_reload(l.server, &e) < 0);
+    assert_true(tls_context_read_changes(l.server, &e) < 0);
+    assert_false(tls_context_switch(l.server));
     assert_non_null(strstr(e.text, cert));
     assert_true(connects(&l, NULL, "ca", "store.lab"));
     next = make(&l, "next", &l.ca, 86400);
     save(&l, "server", &next);
     drop_identity(&next);
-    assert_int_equal(tls_context_reload(l.server, NULL), TLS_RELOADED);
+    assert_true(reload(l.server));
     assert_true(connects(&l, NULL, "ca", "store.lab"));
     assert_true(make_context(&l, "none", NULL, NULL, true, &none, &e) < 0);
     assert_non_null(strstr(e.text, "none.pem"));
@@ -419,10 +426,10 @@ static void talk_to(const struct client_kind *kind)
     }
     assert_true(tls_session_recheck(l.s, l.server));
     save_revoked(&l, &a);
-    assert_int_equal(tls_context_reload(l.server, NULL), TLS_RELOADED);
+    assert_true(reload(l.server));
     assert_int_equal(tls_session_recheck(l.s, l.server), !kind->has_certificate);
     save_revoked(&l, NULL);
-    assert_int_equal(tls_context_reload(l.server, NULL), TLS_RELOADED);
+    assert_true(reload(l.server));
     assert_true(tls_session_recheck(l.s, l.server));
     assert_int_equal(SSL_shutdown(client), 0);
     tls_session_end(l.s);
@@ -485,10 +492,10 @@ TEST(tls, trimmed_session_ends_with_the_trust_in_its_ca)
     add_extension(namesake.cert, NID_subject_alt_name, "DNS:a.file.of.another.size");
     assert_true(X509_sign(namesake.cert, namesake.key, EVP_sha256()) > 0);
     save(&l, "ca", &namesake);
-    assert_int_equal(tls_context_reload(l.server, NULL), TLS_RELOADED);
+    assert_true(reload(l.server));
     assert_false(tls_session_recheck(l.s, l.server));
     save(&l, "ca", &l.ca);
-    assert_int_equal(tls_context_reload(l.server, NULL), TLS_RELOADED);
+    assert_true(reload(l.server));
     assert_true(tls_session_recheck(l.s, l.server));
     drop_identity(&namesake);
 }

@@ -105,15 +105,18 @@ class Meter:
     def size(self, n):
         return int(n * self.scale)
 
+    def start(self, members, *options):
+        self.members = members
+        for m in members:
+            with open(m.data_dir + ".stall", "wb") as f:
+                f.write(bytes(8))
+            m.start(*options, LD_PRELOAD=program("stall_shim.so"), STALL_FILE=f.name)
+
     @contextlib.contextmanager
     def cluster(self, n=1, *options):  # pylint: disable=keyword-arg-before-vararg
         """Yields the cluster when it has a leader."""
         with Cluster(n, options) as cluster, killed_at_end(cluster):
-            self.members = cluster.members
-            for m in self.members:
-                with open(m.data_dir + ".stall", "wb") as f:
-                    f.write(bytes(8))
-                m.start(LD_PRELOAD=program("stall_shim.so"), STALL_FILE=f.name)
+            self.start(cluster.members)
             cluster.wait_leader()
             yield cluster
 
