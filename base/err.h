@@ -89,7 +89,12 @@
         UNAUTHENTICATED)                                                                           \
     X(ALWAYS_SECURE, "authentication stays on in a cluster with its own CA", FAILED_PRECONDITION)  \
     X(KEY_TOO_LONG, "a key may have at most 131072 bytes: put long data into the value",           \
-        INVALID_ARGUMENT)
+        INVALID_ARGUMENT)                                                                          \
+    X(AUTH_NAME_TOO_LONG, "a name of a user or role may have at most 8192 bytes",                  \
+        INVALID_ARGUMENT)                                                                          \
+    X(TOO_MANY_AUTH_ITEMS,                                                                         \
+        "a cluster takes 16384 users, 16384 roles, and 32768 permissions in a role: delete some",  \
+        FAILED_PRECONDITION)
 
 /* Greater than any errno. */
 enum decree_error {

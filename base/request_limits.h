@@ -8,10 +8,9 @@ enum {
     /* Of a key that is put; etcd has no limit of its own. Each reply and event copies its keys. */
     KEY_BYTES_MAX = 128 * 1024,
     TXN_OPS_MAX = 128, /* in each list of a txn; nested txns share the rest */
-    /* Of a txn with all nested txns: compares and reads of a range, reads of history, deletes of a
-       range with prev_kv, and puts that keep a value or a lease. Each needs a search before the txn
-       can begin. etcd has no limit. */
-    TXN_SEARCHES_MAX = 1024,
+    /* Of a txn with all nested txns: compares and reads of a range, reads of history, and puts that
+       keep a value. Each needs a search before the txn is admitted. etcd has no limit. */
+    TXN_SEARCHES_MAX = 4 * TXN_OPS_MAX,
     TXN_DEPTH_MAX = 8, /* txns within each other; etcd has no limit, ours protects the stack */
     JSON_TEXT_BYTES_MAX = 128 * 1024, /* without long strings: jansson needs a millisecond */
     JSON_LONG_STRING = 64, /* from this length on, base64 counts only as a shorter reference */

@@ -29,8 +29,6 @@ enum {
     REFERENCE_BYTES = 22,
 };
 
-_Static_assert(PART_CHANGES_MAX + 2 <= TXN_SEARCHES_MAX, "all keys may have leases; two guards");
-
 /* ---- parts ---- */
 
 static size_t json_bytes(size_t len)

@@ -179,7 +179,7 @@ static const char *advice(const char *text)
             "with decree member replace"},
         {DECREE_EBAD_PEER_URLS,
             "each URL must be http://HOST:PORT or https://HOST:PORT, and 0.0.0.0 is no host; with "
-            "--secure only https://"},
+            "--secure only https://; at most 1024 bytes together"},
         {DECREE_ENOT_ENOUGH_STARTED,
             "the started members would no longer be a majority: first start or remove the "
             "unstarted members (decree member list). The last member cannot be removed"},

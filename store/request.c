@@ -127,23 +127,10 @@ static int check_shape(const struct txn_request *t, size_t ops_left, int depth)
     return r < 0 ? r : check_list(t->failure, t->n_failure, ops_left - ops, depth + 1);
 }
 
-static size_t searches_in_txn(const struct txn_request *t);
-
-static size_t searches_in_op(const struct txn_op *op)
+static bool needs_search(const struct txn_op *op)
 {
-    switch (op->kind) {
-    case OP_RANGE:
-        return op->range.range_end.len != 0 || op->range.revision > 0;
-    case OP_PUT:
-        return op->put.ignore_value || op->put.ignore_lease;
-    case OP_DELETE:
-        return op->del.range_end.len != 0 && op->del.prev_kv;
-    case OP_TXN:
-        return searches_in_txn(op->txn);
-    case OP_NONE:
-        break;
-    }
-    return 0;
+    return op->kind == OP_RANGE ? op->range.range_end.len != 0 || op->range.revision > 0
+                                : op->kind == OP_PUT && op->put.ignore_value;
 }
 
 /* See TXN_SEARCHES_MAX. */
@@ -155,7 +142,9 @@ static size_t searches_in_txn(const struct txn_request *t)
         n += t->compares[i].range_end.len != 0;
     }
     for (size_t i = 0; i < t->n_success + t->n_failure; i++) {
-        n += searches_in_op(i < t->n_success ? &t->success[i] : &t->failure[i - t->n_success]);
+        const struct txn_op *op = i < t->n_success ? &t->success[i] : &t->failure[i - t->n_success];
+
+        n += op->kind == OP_TXN ? searches_in_txn(op->txn) : needs_search(op);
     }
     return n;
 }

@@ -140,7 +140,7 @@ add_test(NAME integration/stalls COMMAND sh -c
     stalls() { ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench/stalls/run --scale 0.3 --enough \"\$@\"
     }
     stalls --most 15 --runs 4 && stalls --most 2 --runs 8 keys.many_large_values keys.small_puts \
-        keys.large_value keys.long_key keys.other_large_fields v2.values")
+        keys.large_value keys.long_key keys.other_large_fields v2.values v2.escapes")
 set_tests_properties(integration/stalls PROPERTIES TIMEOUT 600 LABELS integration
     SKIP_RETURN_CODE 77)
 

@@ -17,6 +17,7 @@
 #include "guesses.h"
 #include "h2_heap.h"
 #include "log.h"
+#include "metrics.h"
 #include "password.h"
 
 /* Counters for /metrics. */
@@ -81,6 +82,7 @@ struct api {
     struct backlog backlog;
     struct decoder decoder;
     struct passwords passwords;
+    struct fd_count fds;
     struct guesses guesses;
     struct deadline slow_login; /* for passwords.held */
     uint64_t signing_period;    /* trust_calls.c limits its work in each period */

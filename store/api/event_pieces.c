@@ -163,6 +163,6 @@ void event_pieces_add(struct event_pieces *p, struct watch_event *e)
     if (encoded->len <= COPY_BYTES_MAX) {
         segq_append(&p->bytes, encoded->data, encoded->len);
     } else {
-        segq_share(&p->bytes, encoded, 0, encoded->len);
+        segq_share_in_line(&p->bytes, encoded);
     }
 }

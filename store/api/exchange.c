@@ -72,7 +72,7 @@ void exchange_count(struct exchange *ex)
 {
     struct conn *c = ex->conn;
     size_t in = ex->in.len > NEW_MEMORY_SLICE_BYTES ? MAX(ex->in.len, ex->in.cap / 2) : ex->in.len;
-    size_t out = ex->out.held + ex->rpc.parts.elements.held + ex->service_bytes;
+    size_t out = ex->out.held + ex->rpc.parts.held + ex->service_bytes;
 
     conn_hold(c, &c->bodies, ex->in_counted, in);
     ex->in_counted = in;
@@ -433,7 +433,7 @@ void exchange_pull(struct exchange *ex, size_t n)
     size_t coded = segq_move(&ex->conn->out, &ex->out, n);
 
     if (coded != 0 && ex->service == &v2_service) { /* its escapes take longer than their write */
-        ex->conn->turn_write += coded;
+        ex->conn->turn_write += 2 * coded;
         ex->conn->has_escaped = true;
     }
 }

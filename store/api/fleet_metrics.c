@@ -15,7 +15,7 @@ enum {
     /* In a line. jansson needs a millisecond for 6,000 values. */
     HOST_VALUES_MAX = 2 * FLEET_STATES_MAX,
     SERVICE_VALUES_MAX = 500,
-    RECORD_VALUES_MAX = 2500, /* no further line of the record is parsed */
+    RECORD_VALUES_MAX = 1600, /* no further line of the record is parsed */
 };
 
 struct range_request fleet_metrics_range(void)

@@ -331,25 +331,25 @@ int json_to_proto(const ProtobufCMessageDescriptor *type, struct bytes text, str
 
 void json_quote(struct strbuf *out, struct bytes text)
 {
-    strbuf_append_char(out, '"');
+    uint8_t *to = strbuf_reserve(out, 6 * text.len + 2);
+
+    *to++ = '"';
     for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.data[i];
 
-        if (c == '"' || c == '\\') {
-            strbuf_append_char(out, '\\');
-            strbuf_append_char(out, (char)c);
-        } else if (c == '\n') {
-            strbuf_append(out, "\\n", 2);
+        if (c == '"' || c == '\\' || c == '\n') {
+            *to++ = '\\';
+            *to++ = c == '\n' ? 'n' : c;
         } else if (c < 0x20 || c == 0x7f) {
-            char escape[] = {
-                '\\', 'u', '0', '0', (char)('0' + (c >> 4)), "0123456789abcdef"[c & 15]};
-
-            strbuf_append(out, escape, sizeof(escape));
+            to = mempcpy(to, "\\u00", 4);
+            *to++ = (uint8_t)('0' + (c >> 4));
+            *to++ = (uint8_t) "0123456789abcdef"[c & 15];
         } else {
-            strbuf_append_char(out, (char)c);
+            *to++ = c;
         }
     }
-    strbuf_append_char(out, '"');
+    *to++ = '"';
+    out->len = (size_t)(to - out->data);
 }
 
 static void scalar_out(const ProtobufCFieldDescriptor *f, uint64_t v, struct strbuf *out)

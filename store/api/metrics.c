@@ -236,14 +236,22 @@ static void handling(struct api *api, struct strbuf *out)
 
 static void calls(struct api *api, struct strbuf *out)
 {
-    static const char handled[] = "grpc_server_handled_total";
-
     per_method(api, out, "grpc_server_started_total", "Calls started.",
         offsetof(struct method_counters, started));
     per_method(api, out, "grpc_server_msg_received_total", "Messages received.",
         offsetof(struct method_counters, received));
     per_method(api, out, "grpc_server_msg_sent_total", "Messages sent.",
         offsetof(struct method_counters, sent));
+    counter(out, "etcd_network_client_grpc_received_bytes_total", api->counters.received_bytes,
+        "Bytes received from clients.");
+    counter(out, "etcd_network_client_grpc_sent_bytes_total", api->counters.sent_bytes,
+        "Bytes sent to clients.");
+}
+
+static void ends(struct api *api, struct strbuf *out)
+{
+    static const char handled[] = "grpc_server_handled_total";
+
     head(out, handled, "counter", "Calls that have ended, by their status.");
     for (size_t i = 0; i < METHOD_COUNT; i++) {
         for (size_t code = 0; code < GRPC_CODES; code++) {
@@ -257,11 +265,6 @@ static void calls(struct api *api, struct strbuf *out)
             }
         }
     }
-    handling(api, out);
-    counter(out, "etcd_network_client_grpc_received_bytes_total", api->counters.received_bytes,
-        "Bytes received from clients.");
-    counter(out, "etcd_network_client_grpc_sent_bytes_total", api->counters.sent_bytes,
-        "Bytes sent to clients.");
 }
 
 static void api_server(struct api *api, struct strbuf *out)
@@ -285,7 +288,7 @@ static void api_server(struct api *api, struct strbuf *out)
 
 /* ---- the process ---- */
 
-static uint64_t open_fds(void)
+static uint64_t count_fds(void)
 {
     DIR *dir = opendir("/proc/self/fd");
     uint64_t n = 0;
@@ -297,6 +300,42 @@ static uint64_t open_fds(void)
         (void)closedir(dir);
     }
     return n > 3 ? n - 3 : 0; /* ".", ".." and the directory itself */
+}
+
+static void count_in_thread(uv_work_t *work)
+{
+    container_of(work, struct fd_count, work)->found = count_fds();
+}
+
+static void on_counted(uv_work_t *work, int status _unused_)
+{
+    struct api *api = container_of(work, struct api, fds.work);
+
+    api->fds.is_counting = false;
+    api->fds.others = api->fds.found - MIN(api->fds.found, (uint64_t)api->n_conns);
+    api_handle_closed(api); /* may free the server */
+}
+
+/* The kernel needs up to 3 microseconds to list a descriptor. If there are many, the figure
+ * consists of the present connections, and of all others as a worker has counted them at the last
+ * scrape. */
+static uint64_t open_fds(struct api *api)
+{
+    enum { FEW = 100 };
+    struct fd_count *f = &api->fds;
+
+    if (f->others + api->n_conns <= FEW) {
+        uint64_t n = count_fds();
+
+        f->others = n - MIN(n, (uint64_t)api->n_conns);
+        return n;
+    }
+    if (!f->is_counting) {
+        f->is_counting = true;
+        api->handles++;
+        (void)uv_queue_work(api->loop, &f->work, count_in_thread, on_counted);
+    }
+    return f->others + api->n_conns;
 }
 
 /* In seconds since 1970: the current time, minus the time since the process has started. */
@@ -322,10 +361,10 @@ static double start_time(void)
         (double)ticks / (double)sysconf(_SC_CLK_TCK);
 }
 
-static void process(struct strbuf *out)
+static void process(struct api *api, struct strbuf *out)
 {
     struct rlimit limit = {0};
-    uint64_t fds = open_fds();
+    uint64_t fds = open_fds(api);
     size_t resident = 0;
     struct timespec cpu = {0};
 
@@ -358,19 +397,31 @@ static void versions(struct api *api, struct strbuf *out)
         out, "etcd_server_id{server_id=\"%" PRIx64 "\"} 1\n", store_header(api->store).member_id);
 }
 
-void metrics_write(struct api *api, struct strbuf *out)
+static void store_figures(struct api *api, struct strbuf *out)
 {
     struct store_metrics m;
 
     memset(&m, 0, sizeof(m));
     store_metrics(api->store, &m);
-    versions(api, out);
     server(&m, out);
     keyspace(&m, out);
     disk(&m, out);
     beats(&m, out);
     peers(&m, out);
-    calls(api, out);
+    versions(api, out);
+}
+
+static void own_figures(struct api *api, struct strbuf *out)
+{
     api_server(api, out);
-    process(out);
+    process(api, out);
+}
+
+bool metrics_write_part(struct api *api, unsigned part, struct strbuf *out)
+{
+    static void (*const parts[])(struct api *, struct strbuf *) = {
+        store_figures, calls, ends, handling, own_figures};
+
+    parts[part](api, out);
+    return part + 1 < ARRAY_SIZE(parts);
 }

@@ -92,11 +92,17 @@ static void status_page(struct exchange *ex)
 
 /* ---- metrics ---- */
 
+struct scrape {
+    struct fleet_metrics fleet;
+    unsigned part; /* the next for metrics_write_part */
+};
+
 static void add_hosts(struct exchange *ex, const struct kv *kvs, size_t n)
 {
+    struct scrape *x = ex->rpc.call.data;
     _cleanup_strbuf_ struct strbuf series = {0};
 
-    fleet_metrics_add(ex->rpc.call.data, kvs, n, &series);
+    fleet_metrics_add(&x->fleet, kvs, n, &series);
     segq_append(&ex->out, series.data, series.len);
 }
 
@@ -106,37 +112,64 @@ static bool on_hosts(struct store_call *call, const struct store_part *part)
     return true;
 }
 
+static void on_turn(struct store_call *call, int status, const struct store_reply *reply);
+
+/* Writes the text, and waits for another turn. */
+static void go_on(struct exchange *ex, struct scrape *x, const struct strbuf *text)
+{
+    segq_append(&ex->out, text->data, text->len);
+    exchange_count(ex);
+    submit(ex,
+        &(struct store_call){
+            .kind = STORE_STATUS, .is_slice = true, .owner = ex->conn, .cb = on_turn, .data = x});
+}
+
+static void on_turn(struct store_call *call, int status, const struct store_reply *reply _unused_)
+{
+    struct exchange *ex = container_of(call, struct exchange, rpc.call);
+    struct scrape *x = call->data;
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    ex->rpc.state = RPC_REPLYING;
+    while (metrics_write_part(ex->api, x->part++, &text)) {
+        if (status == 0) { /* else the store gives no turns */
+            go_on(ex, x, &text);
+            return;
+        }
+    }
+    exchange_page(ex, 200, "text/plain; version=0.0.4; charset=utf-8", strbuf_bytes(&text));
+}
+
 /* Without an answer of the store, the figures of the hosts are left out. */
 static void on_all_hosts(struct store_call *call, int status, const struct store_reply *reply)
 {
     struct exchange *ex = container_of(call, struct exchange, rpc.call);
-    _cleanup_strbuf_ struct strbuf body = {0};
+    struct scrape *x = call->data;
+    _cleanup_strbuf_ struct strbuf text = {0};
 
-    ex->rpc.state = RPC_REPLYING;
     if (status == 0) {
         add_hosts(ex, reply->range.kvs, reply->range.n_kvs);
-        fleet_metrics_write(call->data, &body);
+        fleet_metrics_write(&x->fleet, &text);
     }
-    metrics_write(ex->api, &body);
-    exchange_page(ex, 200, "text/plain; version=0.0.4; charset=utf-8", strbuf_bytes(&body));
+    go_on(ex, x, &text);
 }
 
 static void metrics(struct exchange *ex)
 {
-    struct fleet_metrics *m = arena_calloc(&ex->arena, 1, sizeof(*m));
+    struct scrape *x = arena_calloc(&ex->arena, 1, sizeof(*x));
 
-    if (m == NULL) {
-        on_all_hosts(&ex->rpc.call, DECREE_ETOO_LARGE, NULL);
+    if (x == NULL) {
+        page(ex, 431, text_type, "The request has too many headers.\n");
         return;
     }
-    m->now_ms = clock_wall_ms();
+    x->fleet.now_ms = clock_wall_ms();
     submit(ex,
         &(struct store_call){.kind = STORE_RANGE,
             .range = fleet_metrics_range(),
             .cb = on_all_hosts,
             .part = on_hosts,
             .has_slow_owner = true,
-            .data = m});
+            .data = x});
 }
 
 /* ---- health ---- */

@@ -5,17 +5,22 @@
 #include "json_proto.h"
 #include "rpc.pb-c.h"
 
+enum { COPY_BYTES_MAX = 1024 /* of a list; a copy is cheaper than a segment */ };
+
 void reply_parts_init(
     struct reply_parts *p, enum store_kind kind, const ProtobufCMessageDescriptor *json)
 {
-    decree_assert(p->n_gaps == 0 && p->elements.bytes == 0);
+    decree_assert(p->n_gaps == 0 && p->held == 0);
     p->kind = kind;
     p->json = json;
 }
 
 void reply_parts_deinit(struct reply_parts *p)
 {
-    segq_deinit(&p->elements);
+    while (p->n_gaps > 0) {
+        segq_deinit(&p->lists[--p->n_gaps]);
+    }
+    free(p->lists);
     free(p->gaps);
     *p = (struct reply_parts){0};
 }
@@ -23,11 +28,13 @@ void reply_parts_deinit(struct reply_parts *p)
 /* Makes sure that there are n gaps. New gaps are empty. */
 static void reserve(struct reply_parts *p, size_t n)
 {
-    if (n > p->cap) {
-        p->cap = MAX(n, p->cap * 2);
+    if (n >= p->cap) {
+        p->cap = MAX(n + 1, p->cap * 2);
         p->gaps = xreallocarray(p->gaps, p->cap, sizeof(*p->gaps));
+        p->lists = xreallocarray(p->lists, p->cap, sizeof(*p->lists));
     }
     while (p->n_gaps < n) {
+        p->lists[p->n_gaps] = (struct segq){0};
         p->gaps[p->n_gaps++] = (struct pbw_gap){0};
     }
 }
@@ -62,16 +69,16 @@ static void add_json(struct reply_parts *p, const struct store_part *part, const
     segq_append(&list, text.data, text.len - strlen("]"));
     segq_consume(&list, strlen(name) + strlen("\"\":["));
     if (p->gaps[part->op].bytes != 0) {
-        segq_append_buf(&p->elements, buf_copy(BYTES_LITERAL(",")), 0);
+        segq_append_buf(&p->lists[part->op], buf_copy(BYTES_LITERAL(",")), 0);
     }
-    segq_splice(&p->elements, &list, list.bytes);
+    segq_splice(&p->lists[part->op], &list, list.bytes);
     segq_deinit(&list);
 }
 
-void reply_parts_add(struct reply_parts *p, const struct store_part *part)
+static void add_elements(struct reply_parts *p, const struct store_part *part)
 {
-    size_t before = p->elements.bytes;
     struct pbw_gap *gap;
+    struct segq *list;
     struct pbw w;
 
     decree_assert(part->op + 1 >= p->n_gaps); /* lists come in order */
@@ -80,82 +87,115 @@ void reply_parts_add(struct reply_parts *p, const struct store_part *part)
         return;
     }
     gap = &p->gaps[part->op];
+    list = &p->lists[part->op];
     decree_assert(gap->bytes == 0 || gap->field == field_of(p->kind, part));
     gap->field = field_of(p->kind, part);
+    p->held -= list->held;
     pbw_init_sharing(&w, encode_part_estimate(part, part->n), p->json != NULL);
     encode_part(&w, p->kind, gap->field, part);
     if (p->json != NULL) {
         add_json(p, part, &w);
         pbw_deinit(&w);
     } else {
-        pbw_move(&w, &p->elements);
+        pbw_move(&w, list);
     }
-    gap->bytes += p->elements.bytes - before;
+    gap->bytes = list->bytes;
+    p->held += list->held;
 }
 
 /* ---- the message around the elements ---- */
 
-static struct buf *grpc_around(
-    struct reply_parts *p, const struct store_reply *reply, size_t *ret_at)
+/* Encodes the reply with the gaps from `first` on, and sets their places. */
+static void encode_around(struct reply_parts *p, size_t first, const struct store_reply *reply,
+    bool is_nested, struct segq *out)
 {
+    size_t n = encode_gaps(p->kind, reply), at = 0;
+    struct buf *b;
     struct pbw w;
 
+    decree_assert(p->n_gaps <= first + n);
+    reserve(p, first + n);
     pbw_init(&w, encode_reply_estimate(p->kind, reply));
-    pbw_set_gaps(&w, p->gaps, p->n_gaps, false);
+    pbw_set_gaps(&w, p->gaps + first, n, p->json != NULL);
     encode_reply(&w, p->kind, reply);
-    pbw_grpc_prefix(&w, pbw_size(&w));
-    pbw_place_gaps(&w, p->gaps, p->n_gaps);
-    return pbw_take(&w, ret_at);
+    if (p->json != NULL) {
+        _cleanup_strbuf_ struct strbuf text = {0};
+
+        strbuf_append_char(&text, '{');
+        json_fields_from_pbw(p->json, &w, NULL, &text);
+        strbuf_append_char(&text, '}');
+        pbw_deinit(&w);
+        b = buf_copy(strbuf_bytes(&text));
+    } else {
+        if (is_nested) {
+            pbw_message(&w, ENCODE_NESTED_TXN, 0);
+        } else {
+            pbw_grpc_prefix(&w, pbw_size(&w));
+        }
+        pbw_place_gaps(&w, p->gaps + first, n);
+        b = pbw_take(&w, &at);
+    }
+    segq_append_buf(out, b, at);
 }
 
-static struct buf *json_around(struct reply_parts *p, const struct store_reply *reply)
+/* Appends the reply with the lists from `first` on, and forgets these lists. */
+static void put_together(struct reply_parts *p, size_t first, const struct store_reply *reply,
+    bool is_nested, struct segq *out)
 {
-    _cleanup_strbuf_ struct strbuf text = {0};
-    struct pbw w;
-
-    pbw_init(&w, encode_reply_estimate(p->kind, reply));
-    pbw_set_gaps(&w, p->gaps, p->n_gaps, true);
-    encode_reply(&w, p->kind, reply);
-    strbuf_append_char(&text, '{');
-    json_fields_from_pbw(p->json, &w, NULL, &text);
-    strbuf_append_char(&text, '}');
-    pbw_deinit(&w);
-    return buf_copy(strbuf_bytes(&text));
-}
-
-static void put_together(struct reply_parts *p, struct segq *around, struct segq *out)
-{
+    struct segq around = {0};
     size_t done = 0;
 
-    for (size_t i = 0; i < p->n_gaps; i++) {
-        const struct pbw_gap *gap = &p->gaps[i];
+    encode_around(p, first, reply, is_nested, &around);
+    for (size_t i = first; i < p->n_gaps; i++) {
+        struct segq *list = &p->lists[i];
 
-        if (gap->bytes != 0) {
-            segq_move(out, around, gap->at - done);
-            done = gap->at;
-            segq_splice(out, &p->elements, gap->bytes);
+        p->held -= list->held;
+        if (list->bytes != 0) {
+            segq_move(out, &around, p->gaps[i].at - done);
+            done = p->gaps[i].at;
         }
+        if (list->bytes <= COPY_BYTES_MAX) {
+            segq_move(out, list, list->bytes);
+        } else {
+            segq_splice(out, list, list->bytes);
+        }
+        segq_deinit(list);
     }
-    segq_move(out, around, around->bytes);
-    decree_assert(p->elements.bytes == 0);
+    segq_move(out, &around, around.bytes);
+    segq_deinit(&around);
+    p->n_gaps = first;
+}
+
+/* Its header is empty, as in etcd. */
+static void add_txn(struct reply_parts *p, const struct store_part *part)
+{
+    struct segq whole = {0};
+
+    put_together(p, part->op, &(struct store_reply){.txn = *part->txn}, true, &whole);
+    reserve(p, part->op + 1);
+    p->lists[part->op] = whole;
+    p->gaps[part->op] = (struct pbw_gap){.field = ENCODE_NESTED_TXN, .bytes = whole.bytes};
+    p->held += whole.held;
+}
+
+void reply_parts_add(struct reply_parts *p, const struct store_part *part)
+{
+    if (part->txn != NULL) {
+        add_txn(p, part);
+    } else {
+        add_elements(p, part);
+    }
 }
 
 void reply_parts_finish(struct reply_parts *p, const struct store_reply *reply, struct segq *out)
 {
     struct store_reply around = *reply;
-    struct segq bytes = {0};
-    size_t at = 0;
-    struct buf *b;
 
     if (p->kind == STORE_RANGE) {
-        reply_parts_add(p, &(struct store_part){.kvs = reply->range.kvs, .n = reply->range.n_kvs});
+        add_elements(p, &(struct store_part){.kvs = reply->range.kvs, .n = reply->range.n_kvs});
         around.range.in_parts = true;
         around.range.n_kvs = 0;
     }
-    decree_assert(p->n_gaps <= encode_gaps(p->kind, &around));
-    reserve(p, encode_gaps(p->kind, &around));
-    b = p->json != NULL ? json_around(p, &around) : grpc_around(p, &around, &at);
-    segq_append_buf(&bytes, b, at);
-    put_together(p, &bytes, out);
-    segq_deinit(&bytes);
+    put_together(p, 0, &around, false, out);
+    decree_assert(p->held == 0);
 }

@@ -1,6 +1,7 @@
 /* Encodes a large reply which the store delivers in parts (store_part_cb). The elements of long
  * lists are encoded as they come. The message around them needs their total size, so it is encoded
  * at the end, with gaps (proto_write.h), and the elements are moved into the gaps without a copy.
+ * A nested txn that comes as a part is put together in the same way, and becomes a single element.
  */
 #ifndef DECREE_STORE_API_REPLY_PARTS_H
 #define DECREE_STORE_API_REPLY_PARTS_H
@@ -15,9 +16,10 @@
 struct reply_parts {
     enum store_kind kind;
     const ProtobufCMessageDescriptor *json; /* type of a JSON response; NULL: gRPC */
-    struct segq elements;                   /* encoded elements of all lists, in order */
     struct pbw_gap *gaps;                   /* owned; a gap for each list so far */
+    struct segq *lists;                     /* owned; the encoded elements for each gap */
     size_t n_gaps, cap;
+    size_t held; /* the memory of all lists */
 };
 
 void reply_parts_init(

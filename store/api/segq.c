@@ -224,6 +224,14 @@ void segq_share(struct segq *q, struct buf *buf, size_t at, size_t end)
     }
 }
 
+void segq_share_in_line(struct segq *q, struct buf *buf)
+{
+    segq_share(q, buf, 0, buf->len);
+    if (buf->len > COPY_MAX) {
+        seg_at(q, q->n - 1)->is_spliced = true;
+    }
+}
+
 void segq_share_all(struct segq *to, const struct segq *from)
 {
     for (size_t i = 0; i < from->n; i++) {

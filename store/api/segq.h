@@ -44,6 +44,8 @@ static inline void segq_append_str(struct segq *q, const char *s)
 void segq_append_buf(struct segq *q, struct buf *buf_consume, size_t at);
 /* Appends buf->data[at..end), and takes a reference of its own if it does not copy. */
 void segq_share(struct segq *q, struct buf *buf, size_t at, size_t end);
+/* The same for a whole buffer without a line feed that segq_line should find. */
+void segq_share_in_line(struct segq *q, struct buf *buf);
 enum { SEGQ_LEN_UNKNOWN = 0 };
 /* Appends all bytes of `value`, and takes a reference. With a coder it appends their text instead,
  * whose length is len. The queue answers for len bytes, since the value may outlive its key. */

@@ -69,7 +69,7 @@ void status_page_send(struct exchange *ex)
 /* ---- the overview ---- */
 
 /* About 500 permissions. The page makes a call for each of them, and says when the list is cut. */
-enum { RIGHTS_BYTES_MAX = 32 * 1024 };
+enum { RIGHTS_BYTES_MAX = 32 * 1024, ROLES_MAX = 1000 };
 
 static const char *boolean(bool b)
 {
@@ -83,20 +83,22 @@ static void add_bytes(struct strbuf *out, const char *name, struct bytes value)
     strbuf_append_char(out, '"');
 }
 
-static void add_rights(struct strbuf *out, const struct auth *a, const struct auth_user *user)
+/* Returns false if the list is cut. */
+static bool list_rights(struct strbuf *out, const struct auth *a, const struct auth_user *user)
 {
     const char *comma = "";
 
-    strbuf_append_str(out, ",\"rights\":[");
     for (size_t i = 0; i < user->n_roles; i++) {
         const struct auth_role *role = auth_find_role(a, user->roles[i]);
 
+        if (i == ROLES_MAX) {
+            return false;
+        }
         for (size_t k = 0; role != NULL && k < role->n_permissions; k++) {
             const struct auth_permission *p = &role->permissions[k];
 
             if (out->len > RIGHTS_BYTES_MAX) {
-                strbuf_append_str(out, "],\"more_rights\":true");
-                return;
+                return false;
             }
             strbuf_printf(out, "%s{\"read\":%s,\"write\":%s", comma,
                 boolean((p->rights & AUTH_READ) != 0), boolean((p->rights & AUTH_WRITE) != 0));
@@ -106,7 +108,13 @@ static void add_rights(struct strbuf *out, const struct auth *a, const struct au
             comma = ",";
         }
     }
-    strbuf_append_char(out, ']');
+    return true;
+}
+
+static void add_rights(struct strbuf *out, const struct auth *a, const struct auth_user *user)
+{
+    strbuf_append_str(out, ",\"rights\":[");
+    strbuf_append_str(out, list_rights(out, a, user) ? "]" : "],\"more_rights\":true");
 }
 
 /* v: NULL without a recent report. */

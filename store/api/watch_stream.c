@@ -211,7 +211,7 @@ static bool send_small(
         if (i > 0 && ex->rpc.json) {
             segq_append_str(&ex->out, ",");
         }
-        segq_share(&ex->out, event, 0, event->len);
+        segq_share_in_line(&ex->out, event);
     }
     rpc_end_events(ex);
     return true;

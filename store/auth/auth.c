@@ -7,7 +7,8 @@
 #include "trust.h"
 
 enum {
-    ROLE_STEPS = 3, /* of a merge, to find a role */
+    ROLE_STEPS = 3,     /* of a merge, to find a role */
+    SLICE_USERS = 1000, /* that lose a deleted role */
     FREE_SLICE_BYTES = 512 * 1024,
     FREE_BYTES_MIN = 512, /* a small block takes as long as so many bytes of a large block */
 };
@@ -39,7 +40,7 @@ static size_t find(const void *items, size_t n, size_t size, const char *name, b
 /* Makes room for an item at index i. */
 static void *insert(void *items, size_t n, size_t size, size_t i)
 {
-    char *list = xreallocarray(items, n + 1, size);
+    char *list = xgrow_list(items, n, size);
 
     decree_assert(i <= n);
     memmove(list + (i + 1) * size, list + i * size, (n - i) * size);
@@ -125,6 +126,17 @@ static size_t free_old_item(struct auth *a)
         rights_free(r);
         return FREE_BYTES_MIN + bytes;
     }
+    if (a->n_old_users > 0) {
+        struct auth_user *user = &a->old_users[a->n_old_users - 1];
+
+        if (user->n_roles > 0) {
+            free(user->roles[--user->n_roles]);
+        } else {
+            user_deinit(user);
+            a->n_old_users--;
+        }
+        return FREE_BYTES_MIN;
+    }
     decree_assert(a->n_old_roles > 0);
     role = &a->old_roles[a->n_old_roles - 1];
     if (role->n_permissions > 0) {
@@ -141,8 +153,9 @@ bool auth_free_old(struct auth *a)
     size_t bytes = 0;
 
     decree_assert(a->old_roles != NULL || a->n_old_roles == 0);
-    while (a->old_rights != NULL || a->n_old_roles > 0) {
+    while (a->old_rights != NULL || a->n_old_users > 0 || a->n_old_roles > 0) {
         if (bytes >= FREE_SLICE_BYTES) {
+            alloc_sort_freed();
             return true;
         }
         bytes += free_old_item(a);
@@ -168,6 +181,7 @@ struct auth *auth_free(struct auth *a)
         }
         while (auth_free_old(a)) {}
         free(a->old_roles);
+        free(a->old_users);
         free(a->users);
         free(a->roles);
         explicit_bzero(a->secret, sizeof(a->secret));
@@ -341,7 +355,7 @@ int auth_user_delete(struct auth *a, const char *name)
     }
     decree_assert(a->n_users > (a->is_enabled ? 1u : 0u)); /* root stays */
     user_will_change(a, u);
-    user_deinit(u);
+    LIST_ADD(a->old_users, a->n_old_users) = *u;
     take_out(a->users, a->n_users, sizeof(*a->users), (size_t)(u - a->users));
     a->n_users--;
     return changed(a);
@@ -380,29 +394,33 @@ int auth_user_grant(struct auth *a, const char *name, const char *role)
     user_will_change(a, u);
     u->roles = insert(u->roles, u->n_roles++, sizeof(*u->roles), i);
     u->roles[i] = xstrdup(role);
+    u->roles_bytes_ += auth_name_bytes(role);
     decree_assert(i == 0 || strcmp(u->roles[i - 1], role) < 0);
     return user_changed(a, u);
 }
 
-static bool drop_role(struct auth *a, struct auth_user *u, const char *role)
+/* Returns the user's copy of the role's name, the caller's; or NULL if the user lacks the role. */
+static char *drop_role(struct auth *a, struct auth_user *u, const char *role)
 {
     bool found;
     size_t i = find(u->roles, u->n_roles, sizeof(*u->roles), role, &found);
+    char *copy = found ? u->roles[i] : NULL;
 
     decree_assert(found ? i < u->n_roles : i <= u->n_roles);
     if (found) {
-        a->items_bytes -= auth_user_role_bytes(u, i);
         forget_rights(a, u);
-        free(u->roles[i]);
-        take_out(u->roles, u->n_roles, sizeof(*u->roles), i);
-        u->n_roles--;
+        a->items_bytes -= auth_grants_bytes(u);
+        take_out(u->roles, u->n_roles--, sizeof(*u->roles), i);
+        u->roles_bytes_ -= auth_name_bytes(role);
+        a->items_bytes += auth_grants_bytes(u);
     }
-    return found;
+    return copy;
 }
 
 int auth_user_revoke(struct auth *a, const char *name, const char *role)
 {
     struct auth_user *u = named(a->users, a->n_users, sizeof(*u), name);
+    _cleanup_free_ char *copy = NULL;
 
     decree_assert(auth_is_manageable(a));
     if (a->is_enabled && strcmp(name, AUTH_ROOT) == 0 && strcmp(role, AUTH_ROOT) == 0) {
@@ -411,7 +429,8 @@ int auth_user_revoke(struct auth *a, const char *name, const char *role)
     if (u == NULL) {
         return DECREE_EUSER_NOT_FOUND;
     }
-    return drop_role(a, u, role) ? changed(a) : DECREE_EROLE_NOT_GRANTED;
+    copy = drop_role(a, u, role);
+    return copy != NULL ? changed(a) : DECREE_EROLE_NOT_GRANTED;
 }
 
 /* ---- roles ---- */
@@ -435,6 +454,31 @@ int auth_role_add(struct auth *a, const char *name)
     return role_changed(a, &a->roles[i]);
 }
 
+/* Takes a role from the next slice of the users. Returns true if more follow. */
+static bool drop_from_users(struct auth *a, const char *role)
+{
+    size_t end = MIN(a->n_users, a->next_user + SLICE_USERS);
+    struct auth_user grants = {0};
+
+    decree_assert(a->next_user <= a->n_users);
+    for (; a->next_user < end; a->next_user++) {
+        char *copy = drop_role(a, &a->users[a->next_user], role);
+
+        if (copy != NULL) {
+            LIST_ADD(grants.roles, grants.n_roles) = copy;
+        }
+    }
+    LIST_ADD(a->old_users, a->n_old_users) = grants;
+    a->next_user = end < a->n_users ? end : 0;
+    return auth_is_changing(a);
+}
+
+bool auth_is_changing(const struct auth *a)
+{
+    decree_assert(a->next_user == 0 || a->next_user < a->n_users);
+    return a->next_user > 0;
+}
+
 int auth_role_delete(struct auth *a, const char *name)
 {
     struct auth_role *r = named(a->roles, a->n_roles, sizeof(*r), name);
@@ -446,9 +490,10 @@ int auth_role_delete(struct auth *a, const char *name)
     if (r == NULL) {
         return DECREE_EROLE_NOT_FOUND;
     }
-    for (size_t i = 0; i < a->n_users; i++) {
-        (void)drop_role(a, &a->users[i], name);
+    if (drop_from_users(a, name)) {
+        return AUTH_GOES_ON;
     }
+    r->is_in_rights_ = false; /* all its users have forgotten theirs */
     role_will_change(a, r);
     LIST_ADD(a->old_roles, a->n_old_roles) = *r;
     take_out(a->roles, a->n_roles, sizeof(*a->roles), (size_t)(r - a->roles));
@@ -610,11 +655,47 @@ static bool takes_room(enum auth_action action)
         action == AUTH_REGISTER;
 }
 
+static int admit_item(size_t name_bytes, bool exists, size_t n, size_t n_max)
+{
+    decree_assert(!exists || n > 0);
+    if (exists) {
+        return 0;
+    }
+    if (name_bytes > AUTH_NAME_BYTES_MAX) {
+        return DECREE_EAUTH_NAME_TOO_LONG;
+    }
+    return n < n_max ? 0 : DECREE_ETOO_MANY_AUTH_ITEMS;
+}
+
+int auth_admit(const struct auth *a, const struct auth_change *c)
+{
+    const char *name = text(c->name), *role = text(c->role);
+    const struct auth_role *r = auth_find_role(a, role);
+    bool exists = false;
+
+    decree_assert(c->action <= AUTH_ACTION_END);
+    switch (c->action) {
+    case AUTH_USER_ADD:
+        return admit_item(
+            strlen(name), auth_find_user(a, name) != NULL, a->n_users, AUTH_NAMES_MAX);
+    case AUTH_ROLE_ADD:
+        return admit_item(strlen(role), r != NULL, a->n_roles, AUTH_NAMES_MAX);
+    case AUTH_ROLE_GRANT:
+        if (r != NULL) {
+            (void)auth_permission_find(r, c->key, c->range_end, &exists);
+        }
+        return admit_item(0, exists, r != NULL ? r->n_permissions : 0, AUTH_PERMISSIONS_MAX);
+    default:
+        return 0;
+    }
+}
+
 int auth_apply(struct auth *a, const struct auth_change *c)
 {
     const char *name = text(c->name), *role = text(c->role);
 
     decree_assert(auth_is_manageable(a));
+    decree_assert(!auth_is_changing(a) || c->action == AUTH_ROLE_DELETE);
     if (takes_room(c->action) && !has_room(a, c)) {
         return DECREE_ENO_SPACE;
     }

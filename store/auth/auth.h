@@ -50,7 +50,11 @@ int auth_user_grant(struct auth *a, const char *name, const char *role);
 int auth_user_revoke(struct auth *a, const char *name, const char *role);
 
 int auth_role_add(struct auth *a, const char *name);
+/* With very many users it returns AUTH_GOES_ON, and must be called again. Meanwhile some users have
+ * lost the role already, and the state must neither be saved nor changed otherwise. */
+enum { AUTH_GOES_ON = 1 };
 int auth_role_delete(struct auth *a, const char *name);
+bool auth_is_changing(const struct auth *a);
 /* Replaces the rights of a permission with the same key and range_end. */
 int auth_role_grant(struct auth *a, const char *name, const struct auth_permission *p);
 int auth_role_revoke(struct auth *a, const char *name, struct bytes key, struct bytes range_end);
@@ -58,12 +62,18 @@ int auth_role_revoke(struct auth *a, const char *name, struct bytes key, struct 
 /* All users, roles and records together. A snapshot sends them to a member in one frame,
  * with the members. A joined host takes 0.4 KB; with a long name and five prefixes, 1.1 KB. */
 enum { AUTH_BYTES_MAX = 4 << 20 };
+/* A change moves a list in one piece, and the JSON of a name is made in one piece. err.h repeats
+ * these numbers. */
+enum { AUTH_NAME_BYTES_MAX = 8192, AUTH_NAMES_MAX = 16384, AUTH_PERMISSIONS_MAX = 32768 };
+/* Checks these limits: 0, DECREE_EAUTH_NAME_TOO_LONG or DECREE_ETOO_MANY_AUTH_ITEMS. That happens
+ * before a change enters the log, since older members have no such limits. */
+int auth_admit(const struct auth *a, const struct auth_change *c);
 /* The change of a log entry: calls one of the functions above. DECREE_ENO_SPACE beyond
  * AUTH_BYTES_MAX. */
 int auth_apply(struct auth *a, const struct auth_change *c);
 
 /* A change of a role ends the merged rights of all its users, which may be many megabytes. This
- * frees a slice of them and of deleted roles, and returns true if more is left. */
+ * frees a slice of them and of deleted users and roles, and returns true if more is left. */
 bool auth_free_old(struct auth *a);
 
 /* ---- questions ---- */
@@ -76,6 +86,7 @@ struct auth_user {
     char *hash;   /* "": no password */
     char **roles; /* ascending */
     size_t n_roles;
+    size_t roles_bytes_;    /* in the saved state */
     struct rights *rights_; /* of all its roles; NULL: nobody has asked yet */
 };
 
@@ -130,16 +141,29 @@ void auth_save(const struct auth *a, struct strbuf *out);
 /* The bytes that auth_save appends, in constant time. */
 size_t auth_saved_bytes(const struct auth *a);
 
-/* The same for a backup: without the secret, the tokens for joining and the CA. It goes in slices.
- * Begin with {0}; the state must not change until the end. */
+/* The same in slices. Begin with {0}; the state must not change until the end. */
 struct auth_saving {
     unsigned list_;
     size_t item_, part_; /* 0: the head of the list, or of the item, comes next */
 };
-size_t auth_backup_bytes(const struct auth *a);
 /* Appends about so many bytes. Returns true if more follow. */
+bool auth_save_slice(const struct auth *a, struct auth_saving *x, size_t bytes, struct strbuf *out);
+
+/* The same for a backup: without the secret, the tokens for joining and the CA. */
+size_t auth_backup_bytes(const struct auth *a);
 bool auth_save_backup_slice(
     const struct auth *a, struct auth_saving *x, size_t bytes, struct strbuf *out);
+
+/* The hash of the saved state, for comparisons between members; 0 for the state of auth_new. Begin
+ * with {0}; the state must not change until the end. */
+struct auth_hashing {
+    uint64_t value; /* valid at the end */
+    struct auth_saving at_;
+    unsigned pass_;
+    uint32_t crc_;
+};
+/* Looks at about so many bytes. Returns true if more follow. */
+bool auth_hash_slice(const struct auth *a, struct auth_hashing *x, size_t bytes);
 
 /* Returns the state, or NULL if the bytes are corrupt. */
 struct auth *auth_load(struct bytes saved);

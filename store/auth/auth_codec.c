@@ -6,6 +6,7 @@
  * untrusted: a list out of order is corrupt. */
 #include "auth_internal.h"
 #include "codec.h"
+#include "crc32c.h"
 
 /* A state without records keeps the first format. */
 enum { FORMAT_USERS = 1, FORMAT_RECORDS = 2 };
@@ -82,18 +83,17 @@ static void save_next(const struct auth *a, struct auth_saving *x, struct strbuf
     }
 }
 
-static bool save_slice(
-    const struct auth *a, struct auth_saving *x, size_t bytes, struct strbuf *out)
+bool auth_save_slice(const struct auth *a, struct auth_saving *x, size_t bytes, struct strbuf *out)
 {
     unsigned n_lists = LIST_TABLES + (has_records(a) ? AUTH_TABLE_END : 0);
     size_t from = out->len, parts = 0;
 
     decree_assert(auth_is_manageable(a)); /* else auth_load refuses the bytes */
+    decree_assert(!auth_is_changing(a));
     if (auth_saved_bytes(a) == 0) {
         return false; /* the state of auth_new */
     }
     if (x->list_ == LIST_USERS && x->item_ == 0) {
-        (void)strbuf_reserve(out, auth_saved_bytes(a));
         enc_u8(out, has_records(a) ? FORMAT_RECORDS : FORMAT_USERS);
         enc_u8(out, a->is_enabled);
         enc_u64(out, a->revision);
@@ -109,8 +109,28 @@ void auth_save(const struct auth *a, struct strbuf *out)
 {
     size_t end = out->len + auth_saved_bytes(a);
 
-    (void)save_slice(a, &(struct auth_saving){0}, SIZE_MAX, out);
+    (void)auth_save_slice(a, &(struct auth_saving){0}, SIZE_MAX, out);
     decree_assert(out->len == end); /* else members could differ about AUTH_BYTES_MAX */
+}
+
+/* Two passes, each with a CRC of all bytes. The second begins with the result of the first. */
+bool auth_hash_slice(const struct auth *a, struct auth_hashing *x, size_t bytes)
+{
+    _cleanup_strbuf_ struct strbuf slice = {0};
+
+    decree_assert(x->pass_ < 2);
+    while (x->pass_ < 2) {
+        bool more = auth_save_slice(a, &x->at_, bytes, &slice);
+
+        x->crc_ = crc32c(x->crc_, slice.data, slice.len);
+        if (more) {
+            return true;
+        }
+        x->value |= (uint64_t)x->crc_ << 32 * x->pass_++;
+        x->at_ = (struct auth_saving){0};
+        strbuf_clear(&slice);
+    }
+    return false;
 }
 
 static void omit_table(struct auth *copy, enum auth_table table)
@@ -147,7 +167,7 @@ bool auth_save_backup_slice(
     struct auth harmless = without_secrets(a);
 
     decree_assert(auth_secret(&harmless).len == 0);
-    return save_slice(&harmless, x, bytes, out);
+    return auth_save_slice(&harmless, x, bytes, out);
 }
 
 /* ---- sizes ---- */
@@ -164,22 +184,22 @@ static size_t field_bytes(size_t len)
     return varint_bytes(len) + len;
 }
 
-size_t auth_user_bytes(const struct auth_user *u)
+size_t auth_name_bytes(const char *name)
 {
-    size_t n = field_bytes(strlen(u->name)) + field_bytes(strlen(u->hash));
-
-    decree_assert(u->roles != NULL || u->n_roles == 0);
-    for (size_t i = 0; i < u->n_roles; i++) {
-        n += field_bytes(strlen(u->roles[i]));
-    }
-    return n + varint_bytes(u->n_roles);
+    decree_assert(name != NULL);
+    return field_bytes(strlen(name));
 }
 
-size_t auth_user_role_bytes(const struct auth_user *u, size_t i)
+size_t auth_user_bytes(const struct auth_user *u)
 {
-    decree_assert(i < u->n_roles);
-    return field_bytes(strlen(u->roles[i])) + varint_bytes(u->n_roles) -
-        varint_bytes(u->n_roles - 1);
+    decree_assert(u->roles_bytes_ >= u->n_roles);
+    return auth_name_bytes(u->name) + auth_name_bytes(u->hash) + auth_grants_bytes(u);
+}
+
+size_t auth_grants_bytes(const struct auth_user *u)
+{
+    decree_assert(u->roles != NULL || u->n_roles == 0);
+    return varint_bytes(u->n_roles) + u->roles_bytes_;
 }
 
 size_t auth_permission_bytes(const struct auth_permission *p)
@@ -232,9 +252,9 @@ static void load_user(struct dec *d, struct auth *a)
     uint64_t n = dec_varint(d);
 
     while (u.n_roles < n && !d->bad) {
-        u.roles = xreallocarray(u.roles, u.n_roles + 1, sizeof(*u.roles));
+        u.roles = xgrow_list(u.roles, u.n_roles, sizeof(*u.roles));
         u.roles[u.n_roles] = load_name(d, u.n_roles > 0 ? u.roles[u.n_roles - 1] : NULL);
-        u.n_roles++;
+        u.roles_bytes_ += auth_name_bytes(u.roles[u.n_roles++]);
     }
     decree_assert(d->bad || u.n_roles == n);
     LIST_ADD(a->users, a->n_users) = u;

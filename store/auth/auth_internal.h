@@ -24,6 +24,9 @@ struct auth {
     struct rights *old_rights;   /* owned: a list for auth_free_old */
     struct auth_role *old_roles; /* likewise */
     size_t n_old_roles;
+    struct auth_user *old_users; /* likewise; one without a name has the grants of a deleted role */
+    size_t n_old_users;
+    size_t next_user;   /* who loses the role that is being deleted; 0: none is */
     size_t items_bytes; /* of all users, roles and records in the saved state */
 };
 
@@ -32,8 +35,8 @@ size_t auth_user_bytes(const struct auth_user *u);
 size_t auth_permission_bytes(const struct auth_permission *p);
 size_t auth_role_bytes(const struct auth_role *r);
 size_t auth_record_bytes(const struct auth_record *r);
-/* What the user has less without its role i. */
-size_t auth_user_role_bytes(const struct auth_user *u, size_t i);
+size_t auth_grants_bytes(const struct auth_user *u); /* its list of roles */
+size_t auth_name_bytes(const char *name);
 
 /* Merge the rights of a user, or of a single role, as far as *steps reach, and take the work off
  * them. Return the rights, which are valid until the next change, or NULL if more steps are needed.

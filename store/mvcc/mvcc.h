@@ -74,7 +74,8 @@ struct mvcc_answer {
     bool unwanted; /* no client waits: leave out of the reply whatever is only read */
     /* The reply itself holds at most `own` keys and values in all; 128 bytes count as a key. An
      * operation that does not fit hands its keys and values to `part`, valid during the callback.
-     * NULL: the reply holds everything. */
+     * So do nested txns with their replies, if there are hundreds of operations. NULL: the reply
+     * holds everything. */
     void (*part)(void *data, const struct store_part *part);
     void *data;
     size_t own;

@@ -1,8 +1,9 @@
-/* Transactions, in three phases, so that nothing has been written when an operation fails:
+/* Transactions, in two phases, so that nothing has been written when an operation fails:
  *
- *     plan    choose the branches; compares of nested txns see the state before the txn, as in etcd
- *     check   look up the keys and leases that puts need, and the revisions of reads
+ *     plan    choose the branches; look up the keys and leases of puts, and the revisions of reads
  *     run     carry out the operations
+ *
+ * Compares of nested txns see the state before the txn, as in etcd.
  *
  * The reply holds the plan: its `succeeded` names the chosen branch. Planning and running walk
  * through the tree of nested txns with an explicit stack of levels, so they can pause at any key.
@@ -10,6 +11,11 @@
 #include "work.h"
 
 #include "err.h"
+
+enum {
+    PLANS_PER_STEP = 4,  /* of operations without a search */
+    WHOLE_OPS_MAX = 256, /* of a reply that is encoded in one piece */
+};
 
 void txn_enter(struct txn_run *x, const struct txn_request *t, struct txn_reply *reply)
 {
@@ -127,68 +133,55 @@ static int choose(struct mvcc_work *w, struct txn_level *l)
     l->reply->n_ops = chosen(t, l->reply).n;
     l->reply->ops = arena_calloc(w->arena, l->reply->n_ops, sizeof(*l->reply->ops));
     l->chosen = true;
+    w->txn.n_ops += l->reply->n_ops;
+    w->steps -= MIN(w->steps, l->reply->n_ops / PLANS_PER_STEP); /* for the new memory */
     return l->reply->ops != NULL ? 0 : DECREE_ETOO_LARGE;
 }
 
 /* ---- checks of the plan ---- */
 
-/* Checks all chosen operations of one kind. */
-static int check_ops(const struct mvcc *m, const struct txn_request *t,
-    const struct txn_reply *planned, enum txn_op_kind kind)
+/* The expected number of keys and values in the reply. Changes by the txn itself are ignored. */
+static uint64_t expected(const struct mvcc *m, const struct txn_op *op)
 {
-    struct branch b = chosen(t, planned);
+    decree_assert(op->kind != OP_TXN);
+    if (op->kind == OP_DELETE && op->del.prev_kv) {
+        struct key_range range = key_range_parse(op->del.key, op->del.range_end);
+
+        return range.kind == KEY_SINGLE ? 1 : index_count(&m->index, &range);
+    }
+    return op->kind == OP_RANGE ? range_expected(m, &op->range)
+                                : op->kind == OP_PUT && op->put.prev_kv;
+}
+
+static bool plan_needs_search(const struct txn_op *op)
+{
+    decree_assert(op->kind != OP_TXN);
+    if (op->kind == OP_PUT) {
+        return op->put.ignore_value || op->put.ignore_lease;
+    }
+    return (op->kind == OP_RANGE ? op->range.range_end : op->del.range_end).len != 0 ||
+        (op->kind == OP_RANGE && op->range.revision > 0);
+}
+
+/* The first failure of a put is the client's answer, or else that of a read: etcd looks in this
+ * order. */
+static int plan_op(struct mvcc_work *w, const struct txn_op *op)
+{
+    struct txn_run *x = &w->txn;
     int r = 0;
 
-    decree_assert(planned->n_ops == b.n);
-    for (size_t i = 0; i < b.n && r == 0; i++) {
-        if (b.ops[i].kind == OP_TXN) {
-            r = check_ops(m, b.ops[i].txn, &planned->ops[i].txn, kind);
-        } else if (b.ops[i].kind == OP_RANGE && kind == OP_RANGE) {
-            r = range_check_revision(m, b.ops[i].range.revision);
-        } else if (b.ops[i].kind == OP_PUT && kind == OP_PUT) {
-            r = write_check_ignored(m, &b.ops[i].put);
-            r = r == 0 ? write_check_lease(m, b.ops[i].put.lease) : r;
-        }
+    decree_assert(!x->running && w->steps > 0);
+    if (++x->n_planned % PLANS_PER_STEP == 0 || plan_needs_search(op)) {
+        work_spend(w, 1);
     }
-    return r;
-}
-
-/* The expected number of keys and values in the reply. Changes by the txn itself are ignored. */
-static uint64_t expected(
-    const struct mvcc *m, const struct txn_request *t, const struct txn_reply *planned)
-{
-    struct branch b = chosen(t, planned);
-    uint64_t sum = 0;
-
-    decree_assert(planned->n_ops == b.n);
-    for (size_t i = 0; i < b.n; i++) {
-        if (b.ops[i].kind == OP_RANGE) {
-            sum += range_expected(m, &b.ops[i].range);
-        } else if (b.ops[i].kind == OP_DELETE && b.ops[i].del.prev_kv) {
-            struct key_range range = key_range_parse(b.ops[i].del.key, b.ops[i].del.range_end);
-
-            sum += range.kind == KEY_SINGLE ? 1 : index_count(&m->index, &range);
-        } else if (b.ops[i].kind == OP_PUT) {
-            sum += b.ops[i].put.prev_kv;
-        } else if (b.ops[i].kind == OP_TXN) {
-            sum += expected(m, b.ops[i].txn, &planned->ops[i].txn);
-        }
+    if (op->kind == OP_PUT) {
+        r = write_check_ignored(w->m, &op->put);
+        r = r == 0 ? write_check_lease(w->m, op->put.lease) : r;
+    } else if (op->kind == OP_RANGE && x->read_error == 0) {
+        x->read_error = range_check_revision(w->m, op->range.revision);
     }
-    return sum;
-}
-
-/* Puts before reads: the first failure is the client's answer, and etcd looks in this order. */
-static int check(struct mvcc_work *w)
-{
-    const struct txn_level *all = &w->txn.levels[0];
-    int r = check_ops(w->m, all->request, all->reply, OP_PUT);
-
-    decree_assert(!w->txn.running);
-    if (r == 0) {
-        r = check_ops(w->m, all->request, all->reply, OP_RANGE);
-    }
-    if (r == 0 && w->answer.part != NULL) {
-        w->about = expected(w->m, all->request, all->reply);
+    if (w->answer.part != NULL && x->read_error == 0) {
+        w->about += expected(w->m, op);
     }
     return r;
 }
@@ -384,17 +377,42 @@ static int step_op(struct mvcc_work *w, const struct txn_op *op, struct txn_op_r
 
     decree_assert(!w->txn.running || reply->kind == op->kind); /* as planned */
     reply->kind = op->kind;
+    if (w->steps == 0) {
+        return 1;
+    }
     if (op->kind == OP_TXN) { /* its reply's header has no revision, as in etcd */
+        work_spend(w, 1);
         txn_enter(&w->txn, op->txn, &reply->txn);
-    } else if (w->txn.running) {
-        if (w->steps == 0) {
-            return 1;
-        }
+        w->txn.levels[w->txn.depth - 1].first_parted = w->n_parted;
+    } else if (!w->txn.running) {
+        r = plan_op(w, op);
+    } else {
         r = run_op(w, op, reply);
         w->txn.n_run += r == 0;
         reply->revision = write_revision(&w->write);
     }
     return r;
+}
+
+/* Hands out the reply of a nested txn, if the whole reply is large. */
+static int leave(struct mvcc_work *w, struct txn_level *l)
+{
+    struct txn_run *x = &w->txn;
+
+    decree_assert(l->op == l->reply->n_ops && l->first_parted <= w->n_parted);
+    if (x->running && x->depth > 1 && x->n_ops > WHOLE_OPS_MAX && w->answer.part != NULL) {
+        if (w->steps == 0) {
+            return 1;
+        }
+        /* The parts within it move too. */
+        work_spend(w, 2 + l->op + (w->n_parted > l->first_parted ? w->about / WORK_PART_KEYS : 0));
+        w->answer.part(w->answer.data,
+            &(struct store_part){.txn = l->reply, .op = l->first_parted, .about = x->n_ops});
+        l->reply->in_parts = true;
+        w->n_parted = l->first_parted + 1;
+    }
+    x->depth--;
+    return 0;
 }
 
 /* Plans or runs the operations of all levels. */
@@ -408,16 +426,14 @@ static int walk(struct mvcc_work *w)
 
         decree_assert(r != 0 || l->op <= l->reply->n_ops);
         if (r == 0 && l->op == l->reply->n_ops) {
-            x->depth--;
-            continue;
-        }
-        if (r == 0) {
+            r = leave(w, l);
+        } else if (r == 0) {
             r = step_op(w, &chosen(l->request, l->reply).ops[l->op], &l->reply->ops[l->op]);
+            l->op += r == 0;
         }
         if (r != 0) {
             return r;
         }
-        l->op++;
     }
     return 0;
 }
@@ -429,7 +445,7 @@ int work_txn(struct mvcc_work *w)
 
     if (r == 0 && !x->running) {
         decree_assert(x->depth == 0 && w->write.changes == 0);
-        r = check(w);
+        r = x->read_error;
         if (r == 0) {
             x->running = true;
             txn_enter(x, x->levels[0].request, x->levels[0].reply);

@@ -6,7 +6,6 @@
  * revision, the user may be another one by now, or none. */
 #include "access.h"
 
-#include "crc32c.h"
 #include "joining.h"
 
 /* Leases count in the quota. The leases of a stolen host must end soon after its certificate. */
@@ -306,18 +305,4 @@ int access_answer(struct store *s, const struct store_call *c, struct access_sli
         decree_assert(c->kind == STORE_AUTH_STATUS);
         return 0;
     }
-}
-
-uint64_t access_hash(const struct store *s)
-{
-    _cleanup_strbuf_ struct strbuf state = {0};
-    uint32_t low;
-
-    auth_save(s->auth, &state);
-    decree_assert(state.len != 0 || !auth_is_enabled(s->auth));
-    if (state.len == 0) {
-        return 0;
-    }
-    low = crc32c(0, state.data, state.len);
-    return (uint64_t)crc32c(low, state.data, state.len) << 32 | low;
 }

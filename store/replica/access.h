@@ -43,8 +43,5 @@ struct access_slice {
  * roles must not change between the slices. */
 int access_answer(struct store *s, const struct store_call *c, struct access_slice *slice,
     struct arena *arena, struct auth_reply *ret);
-/* The hash of all users, roles and rights, for comparisons between members. 0 in a cluster that
- * never had any. */
-uint64_t access_hash(const struct store *s);
 
 #endif

@@ -123,7 +123,7 @@ static int check_txn(const struct store_call *c)
     return c->has_txn_status ? c->txn_status : txn_request_check(&c->txn);
 }
 
-static int check_write(const struct store_call *c)
+static int check_write(const struct store *s, const struct store_call *c)
 {
     decree_assert(c->kind != STORE_ALARM || c->alarm.action != STORE_ALARM_GET);
     switch (c->kind) {
@@ -137,6 +137,8 @@ static int check_write(const struct store_call *c)
         return c->lease_grant.ttl > LEASE_TTL_MAX_S ? DECREE_ELEASE_TTL_TOO_LARGE : 0;
     case STORE_ALARM:
         return c->alarm.alarm.type == STORE_ALARM_NONE ? DECREE_EBAD_REQUEST : 0;
+    case STORE_AUTH:
+        return auth_admit(s->auth, &c->auth);
     default:
         return 0;
     }
@@ -150,7 +152,7 @@ static int admit_write(struct store *s, struct store_call *c)
     int err, encoded;
 
     decree_assert(c->payload_ == NULL && c->reader_ == NULL);
-    err = check_write(c);
+    err = check_write(s, c);
     if (err == 0 && c->kind == STORE_TXN) {
         err = txn_cost_admit(s, c, true);
     }

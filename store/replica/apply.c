@@ -7,7 +7,7 @@
  *
  * During the work on an entry, the keyspace stands between two states (s->closed). No other entry
  * is applied, and reads and watchers wait. Raft's heartbeats, votes and appends go on, and so does
- * the disk. A long check of the user's rights closes the keyspace in the same way. */
+ * the disk. A long check or change of rights closes the keyspace in the same way. */
 #include "apply.h"
 
 #include "access.h"
@@ -28,10 +28,11 @@ enum {
     /* As many entries as a turn proposes. */
     SLICE_ENTRIES = 512,
     SLICE_BYTES = 1 << 20,
-    AUTH_STEPS = WORK_STEPS / 2, /* a change of rights may look at all permissions or users */
-    CHECK_STEPS_PER_KEY = 8,     /* of auth_progress, for a step of apply.steps */
-    ARENA_KEEP_BYTES = 1 << 20,  /* larger blocks are freed after their reply */
-    SLOW_MS = 100,               /* the limit of etcd_server_slow_apply_total, as in etcd */
+    AUTH_STEPS = WORK_STEPS / 2,  /* a change of rights may look at all permissions or users */
+    CHECK_STEPS_PER_KEY = 8,      /* of auth_progress, for a step of apply.steps */
+    DECODE_BYTES_PER_STEP = 1024, /* of the memory that a decoded txn takes */
+    ARENA_KEEP_BYTES = 1 << 20,   /* larger blocks are freed after their reply */
+    SLOW_MS = 100,                /* the limit of etcd_server_slow_apply_total, as in etcd */
 };
 
 /* The entry that is being applied. */
@@ -40,7 +41,7 @@ struct apply {
     struct entry entry;
     struct store_reply reply;
     struct auth_progress check;
-    bool is_checking;       /* the check of its rights goes on in the next turn */
+    bool begins_again;      /* in the next turn: a long check or change of rights goes on */
     struct mvcc_work *work; /* the work on a large entry, or NULL */
     size_t steps;           /* keys left for it in this slice */
     uint64_t begun_ms;      /* when it was begun, to the accuracy of a slice */
@@ -49,8 +50,8 @@ struct apply {
 
 static bool is_under_way(const struct apply *x)
 {
-    decree_assert(x->work == NULL || !x->is_checking);
-    return x->work != NULL || x->is_checking;
+    decree_assert(x->work == NULL || !x->begins_again);
+    return x->work != NULL || x->begins_again;
 }
 
 /* ---- replies ---- */
@@ -130,7 +131,7 @@ static void give_up(struct store *s, int status _unused_)
     if (x->work != NULL) {
         x->work = mvcc_work_close(x->work);
     }
-    x->is_checking = false;
+    x->begins_again = false;
     auth_progress_deinit(&x->check);
     arena_reset(&x->arena);
 }
@@ -212,13 +213,13 @@ static int check_rights(struct store *s)
     size_t given = access_slice_steps();
     int err;
 
-    decree_assert(x->steps > 0 && s->closed == x->is_checking);
+    decree_assert(x->steps > 0 && s->closed == x->begins_again);
     s->closed = false;
     x->check.steps = given;
     err = access_check_entry(s, &x->entry, &x->check);
     x->steps -= MIN(x->steps - 1, (given - x->check.steps) / CHECK_STEPS_PER_KEY);
-    s->closed = x->is_checking = err == AUTH_LATER;
-    if (x->is_checking) {
+    s->closed = x->begins_again = err == AUTH_LATER;
+    if (x->begins_again) {
         MARK("entry_check_takes_many_turns");
         return 1;
     }
@@ -269,6 +270,7 @@ static int apply_decoded(
     case ENTRY_AUTH:
         s->apply->steps -= MIN(s->apply->steps, (size_t)AUTH_STEPS);
         err = access_apply(s, e);
+        s->closed = s->apply->begins_again = err == AUTH_GOES_ON;
         if (err == 0 && s->env->observer != NULL) {
             s->env->observer->auth(s->env->data, s->applied + 1, e);
         }
@@ -295,7 +297,7 @@ static _noreturn_ void stop_at(const struct store *s, const struct raft_entry *r
 static void decode(struct store *s, const struct raft_entry *re)
 {
     struct entry *e = &s->apply->entry;
-    int err = entry_read(re, &s->apply->arena, e);
+    int err = entry_read(re->payload, &s->apply->arena, e);
 
     decree_assert(s->apply->work == NULL); /* work under way needs the entry before it */
     if (err == ENTRY_UNKNOWN_TYPE) {
@@ -332,15 +334,16 @@ static bool apply_normal(struct store *s, const struct raft_entry *re)
     }
     if (x->work != NULL) {
         rc = work(s);
-    } else if (x->is_checking) {
+    } else if (x->begins_again) {
         rc = apply_decoded(s, &x->entry, re->id.term, &x->reply);
     } else {
         decode(s, re);
         if (x->entry.type == ENTRY_AUTH &&
-            (auth_list_holds_back(s) || snapshot_export_holds_back(s))) {
+            (auth_list_holds_back(s) || snapshot_export_holds_back(s) || s->auth_holds > 0)) {
             arena_reset(&x->arena);
             return false;
         }
+        x->steps -= MIN(x->steps - 1, x->arena.used / DECODE_BYTES_PER_STEP);
         x->reply = (struct store_reply){0};
         rc = apply_decoded(s, &x->entry, re->id.term, &x->reply);
     }

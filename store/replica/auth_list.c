@@ -10,7 +10,7 @@
 #include "access.h"
 #include "call_queue.h"
 
-enum { LIST_SLICE_BYTES = 64 << 10 };
+enum { LIST_SLICE_BYTES = 16 << 10 /* their JSON may be six times as long */ };
 
 struct auth_list {
     struct call_queue queue;

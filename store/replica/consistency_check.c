@@ -12,8 +12,8 @@
  * The majority of the members is right. If no majority agrees, the alarm names member 0. */
 #include "consistency_check.h"
 
-#include "access.h"
 #include "alarm_rules.h"
+#include "auth.h"
 #include "compaction.h"
 #include "frame_codec.h"
 
@@ -32,7 +32,8 @@ struct consistency_check {
     uint64_t index;       /* index of the present hash; 0: none */
     uint64_t asker, term; /* the leader that asked, and its term */
     struct mvcc_hasher *hasher;
-    uint64_t users_hash; /* at the same index */
+    struct auth_hashing users; /* at the same index */
+    bool is_in_users;
     /* on the leader */
     uint64_t begun_ms, due_ms;
     uint64_t round; /* index of the present comparison; 0: none */
@@ -52,7 +53,18 @@ static void close_hasher(struct store *s)
         k->hasher = mvcc_hasher_close(k->hasher);
         compaction_go_on(s);
     }
+    replica_hold_auth(s, &k->is_in_users, false);
     k->index = 0;
+}
+
+static void hash_users(struct store *s)
+{
+    struct consistency_check *k = s->consistency_check;
+
+    decree_assert(k->hasher != NULL);
+    replica_hold_auth(
+        s, &k->is_in_users, auth_hash_slice(s->auth, &k->users, replica_auth_bytes()));
+    replica_mark(s);
 }
 
 static void abort_check(struct store *s, int status)
@@ -74,9 +86,9 @@ static void begin(struct store *s)
     err = mvcc_hasher_open(s->mvcc, MVCC_HASH_ALL, 0, &k->hasher);
     decree_assert(err == 0); /* the present revision can always be hashed */
     k->index = k->wanted;
-    k->users_hash = access_hash(s);
     k->wanted = 0;
-    replica_mark(s);
+    k->users = (struct auth_hashing){0};
+    hash_users(s);
 }
 
 void consistency_check_applied(struct store *s)
@@ -110,7 +122,8 @@ void consistency_check_on_ask(struct store *s, uint64_t from, struct bytes body)
         ask.term != s->status.term) {
         return;
     }
-    if (ask.index >= s->applied && s->consistency_check->hasher == NULL) {
+    if (ask.index >= s->applied + auth_is_changing(s->auth) &&
+        s->consistency_check->hasher == NULL) {
         want(s, from, ask.term, ask.index);
     }
 }
@@ -239,11 +252,15 @@ static bool turn(struct store *s)
         return false;
     }
     decree_assert(k->wanted == 0 && k->asker != RAFT_NONE); /* no question comes meanwhile */
+    if (k->is_in_users) {
+        hash_users(s);
+        return false;
+    }
     if (mvcc_hasher_step(k->hasher, HASH_SLICE_BYTES)) {
         replica_mark(s);
         return false;
     }
-    hash = mvcc_hasher_value(k->hasher) ^ k->users_hash;
+    hash = mvcc_hasher_value(k->hasher) ^ k->users.value;
     close_hasher(s);
     if (k->asker == s->id) {
         k->due_ms = MAX(k->due_ms, replica_now(s) + PERIOD_SHARE * (replica_now(s) - k->begun_ms));

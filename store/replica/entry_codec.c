@@ -66,29 +66,31 @@ static void describe_txn(struct wire *w, struct txn_request *t, unsigned depth);
 
 static void describe_ops(struct wire *w, struct txn_op **list, size_t *n, unsigned depth)
 {
-    struct txn_op *ops = wire_list(w, list, n, TXN_OPS_MAX, sizeof(*ops));
+    struct txn_op *ops = wire_list(w, list, n, TXN_OPS_MAX, w->only_checks ? 0 : sizeof(*ops));
 
     decree_assert(depth <= TXN_DEPTH_MAX);
     for (size_t i = 0; i < *n && !w->d.bad; i++) {
-        wire_below(w, &ops[i].kind, OP_TXN + 1);
-        switch (ops[i].kind) {
+        struct txn_op *op = w->only_checks ? &(struct txn_op){0} : &ops[i];
+
+        wire_below(w, &op->kind, OP_TXN + 1);
+        switch (op->kind) {
         case OP_NONE:
             wire_require(w, false); /* is refused before it is proposed */
             break;
         case OP_RANGE:
-            describe_range(w, &ops[i].range);
+            describe_range(w, &op->range);
             break;
         case OP_PUT:
-            describe_put(w, &ops[i].put);
+            describe_put(w, &op->put);
             break;
         case OP_DELETE:
-            describe_delete(w, &ops[i].del);
+            describe_delete(w, &op->del);
             break;
         case OP_TXN:
             if (w->reads) {
-                ops[i].txn = arena_calloc(w->arena, 1, sizeof(*ops[i].txn));
+                op->txn = arena_calloc(w->arena, 1, sizeof(*op->txn));
             }
-            describe_txn(w, ops[i].txn, depth + 1);
+            describe_txn(w, op->txn, depth + 1);
             break;
         }
     }
@@ -261,11 +263,13 @@ int entry_encode(const struct entry *e, struct buf **ret)
     return MIN(rc, 0);
 }
 
-static int decode(struct bytes b, struct buf *whole, struct arena *arena, struct entry *ret)
+/* w has the options. */
+static int decode(struct bytes b, struct wire w, struct entry *ret)
 {
-    struct wire w = {.reads = true, .d = dec_make(b), .arena = arena, .whole = whole};
     int err;
 
+    w.reads = true;
+    w.d = dec_make(b);
     memset(ret, 0, sizeof(*ret));
     describe_entry(&w, ret);
     err = dec_done(&w.d) ? 0 : DECREE_EBAD_REQUEST;
@@ -279,11 +283,20 @@ static int decode(struct bytes b, struct buf *whole, struct arena *arena, struct
 int entry_decode(struct bytes b, struct arena *arena, struct entry *ret)
 {
     decree_assert(b.data != NULL || b.len == 0);
-    return decode(b, NULL, arena, ret);
+    return decode(b, (struct wire){.arena = arena}, ret);
 }
 
-int entry_read(const struct raft_entry *e, struct arena *arena, struct entry *ret)
+int entry_read(struct buf *payload, struct arena *arena, struct entry *ret)
 {
+    decree_assert(payload->refs > 0);
+    return decode(buf_bytes(payload), (struct wire){.arena = arena, .whole = payload}, ret);
+}
+
+int entry_check(const struct raft_entry *e, struct arena *arena, struct entry_id *ret_id)
+{
+    struct entry entry;
+    int err;
+
     decree_assert(e->payload->refs > 0);
     if (e->type != RAFT_ENTRY_NORMAL) {
         _cleanup_members_ struct members members = {0};
@@ -291,5 +304,7 @@ int entry_read(const struct raft_entry *e, struct arena *arena, struct entry *re
 
         return members_decode_conf(buf_bytes(e->payload), &conf, &members);
     }
-    return decode(buf_bytes(e->payload), e->payload, arena, ret);
+    err = decode(buf_bytes(e->payload), (struct wire){.arena = arena, .only_checks = true}, &entry);
+    *ret_id = entry.id;
+    return err;
 }

@@ -82,9 +82,10 @@ enum { ENTRY_UNKNOWN_TYPE = 1 };
 /* Reads untrusted bytes. Keys and values of ret point into b, arrays lie in arena. Returns 0,
  * ENTRY_UNKNOWN_TYPE, or DECREE_EBAD_REQUEST. */
 int entry_decode(struct bytes b, struct arena *arena, struct entry *ret);
-/* Can this version read an entry of the log? Fills *ret for a normal entry, which must not be
- * empty, and only checks a configuration. Puts get the payload as `whole`. Returns the codes of
- * entry_decode. */
-int entry_read(const struct raft_entry *e, struct arena *arena, struct entry *ret);
+/* The same for an entry of the log. Puts get the payload as `whole`. */
+int entry_read(struct buf *payload, struct arena *arena, struct entry *ret);
+/* Can this version read an entry of the log? Returns the codes of entry_decode. Sets *ret_id for a
+ * normal entry, which must not be empty. */
+int entry_check(const struct raft_entry *e, struct arena *arena, struct entry_id *ret_id);
 
 #endif

@@ -1,6 +1,6 @@
 /* Answers without a call, for the node and the API servers: identity, progress, members, and the
  * figures for /metrics. */
-#include "access.h"
+#include "auth.h"
 #include "links.h"
 
 void store_metrics(struct store *s, struct store_metrics *ret)
@@ -101,8 +101,11 @@ bool replica_leads_now(const struct store *s)
 
 uint64_t replica_hash(const struct store *s)
 {
+    struct auth_hashing users = {0};
+
     decree_assert(s->applied <= s->commit);
-    return mvcc_hash(s->mvcc, MVCC_HASH_ALL) ^ access_hash(s);
+    (void)auth_hash_slice(s->auth, &users, SIZE_MAX);
+    return mvcc_hash(s->mvcc, MVCC_HASH_ALL) ^ users.value;
 }
 
 uint64_t replica_applied(const struct store *s)

@@ -15,6 +15,7 @@ struct kept {
 
 struct kept_values {
     struct call_queue queue;
+    struct kept next;  /* of the call that kept_values_fit has seen last */
     struct kept group; /* its last txn may exceed GROUP_PUTS */
     uint64_t last_id;  /* of the group's last entry */
     unsigned ticks;    /* since that entry was admitted */
@@ -26,22 +27,24 @@ static void init(struct store *s)
     call_queue_init(&s->kept_values->queue);
 }
 
-static struct kept count_in_put(const struct store *s, const struct put_request *r)
+/* m: NULL counts no bytes, which saves the searches. */
+static struct kept count_in_put(const struct mvcc *m, const struct put_request *r)
 {
-    decree_assert(s->mvcc != NULL);
-    return r->ignore_value ? (struct kept){1, mvcc_value_bytes(s->mvcc, r->key)} : (struct kept){0};
+    decree_assert(r->key.data != NULL || r->key.len == 0);
+    return (struct kept){
+        r->ignore_value, r->ignore_value && m != NULL ? mvcc_value_bytes(m, r->key) : 0};
 }
 
-static struct kept count_in_txn(const struct store *s, const struct txn_request *t);
+static struct kept count_in_txn(const struct mvcc *m, const struct txn_request *t);
 
-static struct kept count_in_ops(const struct store *s, const struct txn_op *ops, size_t n)
+static struct kept count_in_ops(const struct mvcc *m, const struct txn_op *ops, size_t n)
 {
     struct kept sum = {0};
 
     decree_assert(ops != NULL || n == 0);
     for (size_t i = 0; i < n; i++) {
-        struct kept one = ops[i].kind == OP_TXN ? count_in_txn(s, ops[i].txn)
-            : ops[i].kind == OP_PUT             ? count_in_put(s, &ops[i].put)
+        struct kept one = ops[i].kind == OP_TXN ? count_in_txn(m, ops[i].txn)
+            : ops[i].kind == OP_PUT             ? count_in_put(m, &ops[i].put)
                                                 : (struct kept){0};
 
         sum.puts += one.puts;
@@ -50,25 +53,25 @@ static struct kept count_in_ops(const struct store *s, const struct txn_op *ops,
     return sum;
 }
 
-static struct kept count_in_txn(const struct store *s, const struct txn_request *t)
+static struct kept count_in_txn(const struct mvcc *m, const struct txn_request *t)
 {
-    struct kept a = count_in_ops(s, t->success, t->n_success);
-    struct kept b = count_in_ops(s, t->failure, t->n_failure);
+    struct kept a = count_in_ops(m, t->success, t->n_success);
+    struct kept b = count_in_ops(m, t->failure, t->n_failure);
 
     decree_assert(a.puts > 0 || a.bytes == 0);
     return (struct kept){MAX(a.puts, b.puts), MAX(a.bytes, b.bytes)};
 }
 
-static struct kept count(const struct store *s, const struct store_call *c)
+static struct kept count(const struct mvcc *m, const struct store_call *c)
 {
     decree_assert(c->kind == STORE_PUT || c->kind == STORE_TXN);
-    return c->kind == STORE_PUT ? count_in_put(s, &c->put) : count_in_txn(s, &c->txn);
+    return c->kind == STORE_PUT ? count_in_put(m, &c->put) : count_in_txn(m, &c->txn);
 }
 
 bool kept_values_hold(struct store *s, struct store_call *c)
 {
     decree_assert(c->payload_ == NULL);
-    if (count(s, c).puts == 0 || calls_are_full(s)) {
+    if (count(NULL, c).puts == 0 || calls_are_full(s)) {
         return false;
     }
     call_queue_add(s, &s->kept_values->queue, c);
@@ -85,22 +88,22 @@ struct store_call *kept_values_next(struct store *s)
         : NULL;
 }
 
-bool kept_values_fit(const struct store *s, const struct store_call *c)
+bool kept_values_fit(struct store *s, const struct store_call *c)
 {
-    uint64_t bytes = count(s, c).bytes;
+    struct kept_values *k = s->kept_values;
 
-    decree_assert(s->kept_values->group.puts < GROUP_PUTS);
-    return mvcc_bytes(s->mvcc) + s->kept_values->group.bytes + bytes <= s->o.quota_bytes;
+    decree_assert(k->group.puts < GROUP_PUTS);
+    k->next = count(s->mvcc, c);
+    return mvcc_bytes(s->mvcc) + k->group.bytes + k->next.bytes <= s->o.quota_bytes;
 }
 
 void kept_values_admitted(struct store *s, const struct store_call *c)
 {
     struct kept_values *k = s->kept_values;
-    struct kept kept = count(s, c);
 
-    decree_assert(k->group.puts < GROUP_PUTS && c->id_ != 0);
-    k->group.puts += kept.puts;
-    k->group.bytes += kept.bytes;
+    decree_assert(k->group.puts < GROUP_PUTS && k->next.puts > 0 && c->id_ != 0);
+    k->group.puts += k->next.puts;
+    k->group.bytes += k->next.bytes;
     k->last_id = c->id_;
     k->ticks = 0;
 }

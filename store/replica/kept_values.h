@@ -15,8 +15,8 @@ bool kept_values_hold(struct store *s, struct store_call *c);
 struct store_call *kept_values_next(struct store *s);
 /* Does the quota leave room for the values which that call keeps? If not, only this call fails: an
  * alarm would stop all writes for a single large txn. */
-bool kept_values_fit(const struct store *s, const struct store_call *c);
-/* That call has got its entry. */
+bool kept_values_fit(struct store *s, const struct store_call *c);
+/* The call that fits has got its entry. */
 void kept_values_admitted(struct store *s, const struct store_call *c);
 /* An entry of any kind and origin was applied. */
 void kept_values_applied(struct store *s, struct entry_id id);

@@ -22,12 +22,12 @@ static size_t find_unreadable(const struct wal_recovery *rec, int *ret_err)
 
     for (*ret_err = 0; i < rec->n_entries; i++) {
         struct raft_entry e = replica_entry_of(&rec->entries[i]);
-        struct entry ignored;
+        struct entry_id ignored;
 
         if (e.type == RAFT_ENTRY_NORMAL && e.payload->len == 0) {
             continue; /* the first entry of a leadership */
         }
-        *ret_err = entry_read(&e, &arena, &ignored);
+        *ret_err = entry_check(&e, &arena, &ignored);
         if (*ret_err != 0) {
             break;
         }

@@ -421,6 +421,8 @@ bool members_url_is_any(const char *url)
 
 int members_check_urls(const char *const *urls, size_t n)
 {
+    size_t bytes = 0;
+
     decree_assert(urls != NULL || n == 0);
     if (n == 0 || n > MEMBERS_URLS_MAX) {
         return DECREE_EBAD_PEER_URLS;
@@ -428,7 +430,8 @@ int members_check_urls(const char *const *urls, size_t n)
     for (size_t i = 0; i < n; i++) {
         _cleanup_address_ struct address address = {0};
 
-        if (strlen(urls[i]) > MEMBERS_URL_BYTES_MAX ||
+        bytes += strlen(urls[i]);
+        if (bytes > MEMBERS_URL_BYTES_MAX ||
             address_parse(urls[i], ADDRESS_PEER_URL, &address, NULL) < 0 ||
             address_is_any(&address)) {
             return DECREE_EBAD_PEER_URLS;

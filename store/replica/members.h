@@ -23,7 +23,7 @@ enum {
      * given again, so a forgotten one can do no harm. They take 8 KiB in each change. */
     MEMBERS_REMOVED_MAX = 1024,
     MEMBERS_URLS_MAX = 16,        /* of each kind, of a member */
-    MEMBERS_URL_BYTES_MAX = 1024, /* of a URL or a name */
+    MEMBERS_URL_BYTES_MAX = 1024, /* of a URL or a name, and of all new peer URLs of a member */
 };
 
 void members_deinit(struct members *m);
@@ -62,7 +62,8 @@ uint64_t members_fresh_id(
 /* ---- changes, on a copy of the list for a configuration entry ---- */
 
 void members_copy(const struct members *m, struct members *ret);
-/* Returns 0 or DECREE_EBAD_PEER_URLS. */
+/* Returns 0 or DECREE_EBAD_PEER_URLS. Together the URLs have at most MEMBERS_URL_BYTES_MAX, since
+ * the list of members is copied and sent in one piece. */
 int members_check_urls(const char *const *urls, size_t n);
 /* The id must be new, and the list not full. Copies and sorts the URLs. */
 void members_add(struct members *m, uint64_t id, const char *const *urls, size_t n, bool learner);

@@ -47,12 +47,13 @@ static bool entries_are_sane(struct store *s, const struct raft_msg *m)
     decree_assert(m->to == s->id);
     for (size_t i = 0; i < m->n_entries; i++) {
         const struct raft_entry *entry = &m->entries[i];
-        struct entry e = {0};
+        struct entry_id id = {0};
 
         if (!proposed && entry->type == RAFT_ENTRY_NORMAL && entry->payload->len == 0) {
             continue;
         }
-        if ((proposed && entry->type != RAFT_ENTRY_NORMAL) || entry_read(entry, &arena, &e) != 0) {
+        if ((proposed && entry->type != RAFT_ENTRY_NORMAL) ||
+            entry_check(entry, &arena, &id) != 0) {
             log_error("refused a message from a member: this version (" DECREE_VERSION
                       ") cannot read one of its entries. Nothing was written. If that member runs "
                       "a newer version, upgrade this one member=%016" PRIx64 " index=%" PRIu64
@@ -61,7 +62,7 @@ static bool entries_are_sane(struct store *s, const struct raft_msg *m)
             return false;
         }
         if (proposed && replica_leads(s) && m->term == s->status.term &&
-            forwarded_once_is_again(s, e.id, m->term)) {
+            forwarded_once_is_again(s, id, m->term)) {
             return false;
         }
         arena_reset(&arena);

@@ -59,7 +59,7 @@ static void write_header_slice(struct store_snapshot *x)
 {
     decree_assert(x->is_in_header && x->stage == EXPORT_PIECES);
     x->is_in_header =
-        auth_save_backup_slice(x->s->auth, &x->users, SNAP_PIECE_BYTES, &x->encoder.out);
+        auth_save_backup_slice(x->s->auth, &x->users, AUTH_SLICE_BYTES, &x->encoder.out);
     if (x->is_in_header) {
         replica_mark(x->s);
     } else {
@@ -123,7 +123,8 @@ int store_snapshot_open(
     if (s->state != REPLICA_RUNNING) {
         return DECREE_ESTOPPED;
     }
-    if (n >= STORE_SNAPSHOTS_MAX || s->applied < s->snapshot_export->held_back) {
+    if (n >= STORE_SNAPSHOTS_MAX || s->applied < s->snapshot_export->held_back ||
+        auth_is_changing(s->auth)) {
         return DECREE_ETOO_MANY_REQUESTS;
     }
     if (replica_is_suspect(s, s->id)) {
@@ -143,7 +144,8 @@ int store_snapshot_open(
     x->reader = mvcc_snapshot_open(s->mvcc);
     list_add_tail(&s->snapshot_export->open, &x->link);
     snap_open_header(&x->encoder, id, s->cluster_id);
-    snapshot_header_begin_backup(s, &x->encoder.out);
+    snapshot_header_begin(s, auth_backup_bytes(s->auth), &x->encoder.out);
+    (void)strbuf_reserve(&x->encoder.out, auth_backup_bytes(s->auth) + 2 * SNAP_PIECE_ROOM);
     x->is_in_header = true;
     write_header_slice(x);
     *ret = x;

@@ -45,32 +45,15 @@ void snapshot_header_write(const struct snap_header *h, struct strbuf *out)
     }
 }
 
-/* It owns nothing. */
-static struct snap_header header_of(const struct store *s)
+void snapshot_header_begin(const struct store *s, size_t users_bytes, struct strbuf *out)
 {
     decree_assert(s->conf.n > 0); /* nobody could read it otherwise */
-    return (struct snap_header){.cluster_id = s->cluster_id,
-        .revision = mvcc_revision(s->mvcc),
-        .conf = s->conf,
-        .members = s->members,
-        .alarms = s->alarms,
-        .auth = s->auth};
-}
-
-void snapshot_header_of(const struct store *s, struct strbuf *out)
-{
-    struct snap_header h = header_of(s);
-
-    decree_assert(h.auth != NULL);
-    snapshot_header_write(&h, out);
-}
-
-void snapshot_header_begin_backup(const struct store *s, struct strbuf *out)
-{
-    struct snap_header h = header_of(s);
-
-    decree_assert(h.auth != NULL);
-    write_front(&h, auth_backup_bytes(h.auth), out);
+    write_front(&(struct snap_header){.cluster_id = s->cluster_id,
+                    .revision = mvcc_revision(s->mvcc),
+                    .conf = s->conf,
+                    .members = s->members,
+                    .alarms = s->alarms},
+        users_bytes, out);
 }
 
 int snapshot_header_read(struct bytes b, struct snap_header *ret, struct err *reterr)

@@ -21,6 +21,8 @@ enum save_state { SAVE_IDLE, SAVE_WRITING, SAVE_FINISHING };
 struct snapshot_save {
     enum save_state state;
     struct snap_writer *writer;
+    bool is_in_header;
+    struct auth_saving users;
     struct mvcc_snapshot *reader;
     struct strbuf piece; /* under way, or without memory */
     struct wal_snapshot_id id;
@@ -35,6 +37,7 @@ static void close_reader(struct store *s)
     decree_assert(x->reader != NULL);
     x->reader = mvcc_snapshot_close(x->reader);
     strbuf_deinit(&x->piece);
+    replica_hold_auth(s, &x->is_in_header, false);
     compaction_go_on(s);
 }
 
@@ -100,7 +103,7 @@ static bool is_due(const struct store *s)
 
     decree_assert(s->snap_index <= s->applied && x->applied_bytes <= s->applied_bytes);
     return s->state == REPLICA_RUNNING && x->state == SAVE_IDLE && snapshot_receive_is_idle(s) &&
-        !compaction_is_due(s) && s->applied > s->snap_index &&
+        !compaction_is_due(s) && !auth_is_changing(s->auth) && s->applied > s->snap_index &&
         (log_is_long(s) || BUGGIFY("snapshot_early")) && replica_now(s) >= x->retry_ms;
 }
 
@@ -112,7 +115,7 @@ static void begin(struct store *s)
 
     decree_assert(x->state == SAVE_IDLE && x->writer == NULL && x->reader == NULL);
     x->id = (struct wal_snapshot_id){.index = s->applied, .term = s->applied_term};
-    snapshot_header_of(s, &header);
+    snapshot_header_begin(s, auth_saved_bytes(s->auth), &header);
     if (snap_writer_open(s->wal, x->id, strbuf_bytes(&header), &x->writer, &err) < 0) {
         fail(s, err.text);
         return;
@@ -122,6 +125,21 @@ static void begin(struct store *s)
     x->begun_ms = replica_now(s);
     x->state = SAVE_WRITING;
     x->applied_bytes = s->applied_bytes;
+    x->users = (struct auth_saving){0};
+    replica_hold_auth(s, &x->is_in_header, true);
+}
+
+static void write_header_slice(struct store *s)
+{
+    struct snapshot_save *x = s->snapshot_save;
+    struct strbuf slice = strbuf_begin_buf(0);
+    bool more = auth_save_slice(s->auth, &x->users, replica_auth_bytes(), &slice);
+    _cleanup_buf_ struct buf *done = strbuf_take_buf(&slice);
+
+    decree_assert(x->is_in_header && x->writer != NULL);
+    snap_writer_extend_header(x->writer, done);
+    replica_hold_auth(s, &x->is_in_header, more);
+    replica_mark(s);
 }
 
 static void write_slice(struct store *s)
@@ -163,7 +181,10 @@ static bool turn(struct store *s)
     if (is_due(s)) {
         begin(s);
     }
-    if (x->state == SAVE_WRITING) {
+    if (x->is_in_header) {
+        write_header_slice(s);
+    }
+    if (x->state == SAVE_WRITING && !x->is_in_header) {
         write_slice(s);
     }
     return x->state == SAVE_WRITING && snap_writer_queued(x->writer) < SNAP_WINDOW_BYTES;

@@ -21,7 +21,10 @@ struct snap_send {
     struct list link;
     uint64_t to;
     enum send_state state;
-    bool full; /* the link's queue is full, until replica_stream_ready */
+    bool is_up;        /* the link */
+    bool full;         /* the link's queue is full, until replica_stream_ready */
+    bool is_in_header; /* `piece` is the first frame */
+    struct auth_saving users;
     struct mvcc_snapshot *reader;
     struct strbuf piece; /* under way, or without memory */
     struct raft_entry_id id;
@@ -58,6 +61,7 @@ static void close_reader(struct store *s, struct snap_send *x)
     if (x->reader != NULL) {
         x->reader = mvcc_snapshot_close(x->reader);
         strbuf_deinit(&x->piece);
+        replica_hold_auth(s, &x->is_in_header, false);
         compaction_go_on(s);
     }
 }
@@ -106,13 +110,24 @@ void snapshot_send_start(struct store *s, uint64_t to)
     s->env->stream_open(s->env->data, to);
 }
 
+static void write_header_slice(struct store *s, struct snap_send *x)
+{
+    decree_assert(x->state == SEND_SENDING && x->pieces == 0);
+    replica_hold_auth(
+        s, &x->is_in_header, auth_save_slice(s->auth, &x->users, replica_auth_bytes(), &x->piece));
+    if (!x->is_in_header) {
+        x->full = !s->env->stream_send(s->env->data, x->to, strbuf_take_buf(&x->piece));
+    }
+    replica_mark(s);
+}
+
 /* The reader opens only now: an unreachable member must not delay compaction. */
 static void begin(struct store *s, struct snap_send *x)
 {
     _cleanup_strbuf_ struct strbuf header = {0};
 
     decree_assert(x->state == SEND_OPENING && x->reader == NULL);
-    snapshot_header_of(s, &header);
+    snapshot_header_begin(s, auth_saved_bytes(s->auth), &header);
     x->id = (struct raft_entry_id){.term = s->applied_term, .index = s->applied};
     decree_assert(x->id.index != 0 && x->id.term <= s->status.term);
     x->reader = mvcc_snapshot_open(s->mvcc);
@@ -122,9 +137,18 @@ static void begin(struct store *s, struct snap_send *x)
     log_info("member is far behind: sending it a snapshot member=%016" PRIx64 " index=%" PRIu64
              " bytes=%" PRIu64,
         x->to, x->id.index, mvcc_snapshot_size(x->reader));
-    x->full = !s->env->stream_send(s->env->data, x->to,
-        snap_begin_encode(&(struct snap_begin){
-            .term = s->status.term, .id = x->id, .header = strbuf_bytes(&header)}));
+    x->piece = snap_begin_start(
+        &(struct snap_begin){.term = s->status.term, .id = x->id, .header = strbuf_bytes(&header)},
+        auth_saved_bytes(s->auth));
+    write_header_slice(s, x);
+}
+
+static void begin_if_due(struct store *s, struct snap_send *x)
+{
+    decree_assert(x->is_up || x->state == SEND_OPENING);
+    if (x->state == SEND_OPENING && x->is_up && !auth_is_changing(s->auth)) {
+        begin(s, x);
+    }
 }
 
 void replica_stream_ready(struct store *s, uint64_t to)
@@ -137,9 +161,8 @@ void replica_stream_ready(struct store *s, uint64_t to)
     decree_assert((x->state == SEND_OPENING) == (x->id.index == 0));
     x->progress_ms = replica_now(s);
     x->full = false;
-    if (x->state == SEND_OPENING) {
-        begin(s, x);
-    }
+    x->is_up = true;
+    begin_if_due(s, x);
     replica_mark(s);
 }
 
@@ -183,7 +206,10 @@ static bool turn(struct store *s)
         struct snap_send *x = list_entry(it, struct snap_send, link);
 
         decree_assert(x->state == SEND_SENDING || x->reader == NULL);
-        if (x->state == SEND_SENDING) {
+        begin_if_due(s, x);
+        if (x->is_in_header) {
+            write_header_slice(s, x);
+        } else if (x->state == SEND_SENDING) {
             send_slice(s, x);
         }
         more = more || (x->state == SEND_SENDING && !x->full);

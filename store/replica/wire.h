@@ -19,6 +19,7 @@ struct wire {
     struct dec d;        /* the input; d.bad also marks an object that cannot be written */
     struct arena *arena; /* reading: for lists and texts */
     struct buf *whole;   /* reading: the buffer of the input, or NULL */
+    bool only_checks;    /* reading: long lists need not be kept */
     uint8_t *out;        /* writing: has `room` bytes; further bytes are only counted */
     size_t room;
     size_t n; /* bytes counted or written */

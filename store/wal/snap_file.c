@@ -78,15 +78,6 @@ void snap_close_header(struct snap_encoder *e)
     seal_frame(e, (uint32_t)n, n);
 }
 
-void snap_encode_begin(
-    struct snap_encoder *e, struct wal_snapshot_id id, uint64_t cluster, struct bytes header)
-{
-    decree_assert(e->piece_at == 0);
-    snap_open_header(e, id, cluster);
-    strbuf_append_bytes(&e->out, header);
-    snap_close_header(e);
-}
-
 void snap_open_piece(struct snap_encoder *e)
 {
     decree_assert(e->piece_at == 0);

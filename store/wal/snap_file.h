@@ -49,9 +49,7 @@ struct snap_encoder {
     uint64_t pieces, piece_bytes;
     size_t piece_at; /* in `out`; 0: no piece is open */
 };
-void snap_encode_begin(
-    struct snap_encoder *e, struct wal_snapshot_id id, uint64_t cluster, struct bytes header);
-/* The same without a copy: the owner appends the header to `out` between the two calls. */
+/* The owner appends the header to `out` between the two calls. */
 void snap_open_header(struct snap_encoder *e, struct wal_snapshot_id id, uint64_t cluster);
 void snap_close_header(struct snap_encoder *e);
 void snap_encode_piece(struct snap_encoder *e, struct bytes piece);

@@ -26,6 +26,7 @@ enum snap_state { SNAP_WRITING, SNAP_SEALING, SNAP_ABORTING, SNAP_ENDED };
 struct snap_piece {
     struct list link;
     struct buf *buf;
+    bool extends_header;
 };
 
 struct snap_writer {
@@ -100,6 +101,15 @@ static int write_chunk(struct snap_writer *s)
     return rc;
 }
 
+/* The header stays open until something else follows. */
+static void close_header(struct snap_writer *s)
+{
+    decree_assert(s->encoder.piece_at == 0 || s->written == 0);
+    if (s->encoder.piece_at != 0) {
+        snap_close_header(&s->encoder);
+    }
+}
+
 static int seal(struct snap_writer *s)
 {
     struct wal_disk *d = s->w->disk;
@@ -107,6 +117,7 @@ static int seal(struct snap_writer *s)
     int rc;
 
     decree_assert(s->state == SNAP_SEALING && list_empty(&s->pieces));
+    close_header(s);
     snap_encode_end(&s->encoder);
     rc = write_chunk(s);
     if (rc == 0) {
@@ -147,7 +158,11 @@ static bool step(struct snap_writer *s)
         list_del(&p->link);
     }
     (void)pthread_mutex_unlock(&s->w->lock);
-    if (s->status == 0 && p != NULL) {
+    if (s->status == 0 && p != NULL && p->extends_header) {
+        decree_assert(s->encoder.piece_at != 0);
+        strbuf_append_bytes(&s->encoder.out, buf_bytes(p->buf));
+    } else if (s->status == 0 && p != NULL) {
+        close_header(s);
         snap_encode_piece(&s->encoder, buf_bytes(p->buf));
         rc = s->encoder.out.len >= WRITE_CHUNK ? write_chunk(s) : 0;
     } else if (s->status == 0) {
@@ -212,7 +227,8 @@ int snap_writer_open(struct wal *w, struct wal_snapshot_id id, struct bytes head
     list_init(&s->pieces);
     list_init(&s->spent);
     (void)pthread_cond_init(&s->cond, NULL);
-    snap_encode_begin(&s->encoder, id, w->identity.cluster_id, header);
+    snap_open_header(&s->encoder, id, w->identity.cluster_id);
+    strbuf_append_bytes(&s->encoder.out, header);
     w->snap = s;
     if (w->wake != NULL) {
         thread_start(&s->thread, snap_main, s);
@@ -221,7 +237,7 @@ int snap_writer_open(struct wal *w, struct wal_snapshot_id id, struct bytes head
     return 0;
 }
 
-void snap_writer_write(struct snap_writer *s, struct buf *piece)
+static void enqueue(struct snap_writer *s, struct buf *piece, bool extends_header)
 {
     struct snap_piece *p;
 
@@ -230,13 +246,25 @@ void snap_writer_write(struct snap_writer *s, struct buf *piece)
         return;
     }
     p = xmalloc(sizeof(*p));
-    p->buf = buf_ref(piece);
+    *p = (struct snap_piece){.buf = buf_ref(piece), .extends_header = extends_header};
     (void)pthread_mutex_lock(&s->w->lock);
     decree_assert(s->state == SNAP_WRITING);
     list_add_tail(&s->pieces, &p->link);
     s->queued += piece->len;
     (void)pthread_cond_signal(&s->cond);
     (void)pthread_mutex_unlock(&s->w->lock);
+}
+
+void snap_writer_extend_header(struct snap_writer *s, struct buf *more)
+{
+    decree_assert(s->w->snap == s);
+    enqueue(s, more, true);
+}
+
+void snap_writer_write(struct snap_writer *s, struct buf *piece)
+{
+    decree_assert(s->w->snap == s);
+    enqueue(s, piece, false);
 }
 
 size_t snap_writer_queued(const struct snap_writer *s)

@@ -166,6 +166,22 @@ class ApiDiff(api_server.SideBySide):
         two = {"request_put": {"key": b64("t2"), "value": b64("2")}}
         txn(success=[two, {"request_range": {"key": b64("t2")}}, delete])
 
+    def test_05_txn_with_hundreds_of_operations(self):
+        """Its reply is made in parts."""
+        def nested(ops):
+            return {"request_txn": {"success": ops}}
+
+        def groups(kind, **more):
+            return [nested([{kind: {"key": b64(f"n/{g}/{i}"), **more}} for i in range(g)]) for g in range(36)]
+
+        everything = {"request_range": {"key": b64("n/"), "range_end": b64("n0")}}
+        large = {"request_put": {"key": b64("n/large"), "value": b64("v" * 70_000)}}
+        puts = groups("request_put", value=b64("v" * 200), prev_kv=True)
+        for ops in (puts + [large], puts, [everything, nested(groups("request_range") + [everything])],
+                    groups("request_delete_range", prev_kv=True) + [everything]):
+            self.assertEqual(len(self.same("/v3/kv/txn", {"success": ops})["responses"]), len(ops))
+        self.same("/v3/kv/deleterange", {"key": b64("n/large")})
+
     def test_06_txn_errors(self):
         def txn(**fields):
             return self.same("/v3/kv/txn", fields)

@@ -90,6 +90,27 @@ class Grpc(api_server.SideBySide):
         self.assertEqual(theirs, ours, f"{path} {body[:50]} {options}")
         return ours
 
+    def test_a_large_nested_txn_has_the_bytes_of_etcd(self):
+        """The first test, so both servers have the same revision. The reply is made in parts."""
+        def txn(ops):
+            return b"".join(field(2, op) for op in ops)
+
+        def without_header(server, message):
+            body = self.call(server, "/etcdserverpb.KV/Txn", frame(message), seconds=20).body
+            self.assertEqual(struct.unpack(">I", body[1:5])[0], len(body) - 5)
+            return body[7 + body[6]:]
+
+        def groups(op):
+            return [field(4, txn(op(field(1, b"n/%02d/%02d" % (g, i)), i) for i in range(g % 41)))
+                    for g in range(50)]
+
+        puts = groups(lambda key, i: field(2, key + field(2, b"v" * (i ** 3 + 2000 * (i == 39))) + field(4, 1))
+                      if i > 36 or i < 9 else field(2, key + field(4, 1)))
+        everything = field(1, field(1, b"n/") + field(2, b"n0"))
+        for ops in (puts, puts, [everything, field(4, txn(groups(lambda key, _: field(1, key)) + [everything]))],
+                    groups(lambda key, _: field(3, key + field(3, 1))) + [everything]):
+            self.assertEqual(*(without_header(s, txn(ops)) for s in (self.theirs, self.ours)))
+
     def test_calls_and_errors_are_like_etcd(self):
         key = field(1, b"a")
         put = frame(key + field(2, b"value"))

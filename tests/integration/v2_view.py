@@ -354,9 +354,11 @@ class LongLists(OneMember):
 
         for i in range(5):
             self.grant(f"/long/{i}" + "k" * 20_000)
-        self.assertIn("/new", grant("/new")[1]["permissions"]["kv"]["read"])
-        for i in range(5, 60):
-            self.grant(f"/long/{i}" + "k" * 20_000)
+        patterns = grant("/new")[1]["permissions"]["kv"]["read"]
+        self.assertIn("/new", patterns)
+        self.assertIn("/long/0".ljust(8196, "k") + "...", patterns)
+        for i in range(5, 150):
+            self.grant(f"/long/{i}" + "k" * 8000)
         self.assertEqual(grant("/newer"), (200, {"role": "r"}))
 
 

@@ -286,7 +286,7 @@ TEST(reply_parts, elements_are_not_copied)
     for (size_t i = 0; i < 2; i++) {
         reply_parts_add(&p, &(struct store_part){.kvs = &kv, .n = 1, .prevs = true, .about = 2});
     }
-    assert_int_equal(segq_views(&p.elements, before, 2), 2);
+    assert_int_equal(segq_views(&p.lists[0], before, 2), 2);
     reply_parts_finish(&p, &reply, &out);
     assert_int_equal(segq_views(&out, after, 5), 3); /* nothing follows the elements */
     assert_ptr_equal(after[1].base, before[0].base);

@@ -235,6 +235,44 @@ TEST(auth, users_and_roles_together_have_a_limit)
     auth_free(a);
 }
 
+static int admit_and_apply(struct auth *a, const struct auth_change *c)
+{
+    int err = auth_admit(a, c);
+
+    return err < 0 ? err : auth_apply(a, c);
+}
+
+TEST(auth, the_number_of_users_roles_and_permissions_has_a_limit)
+{
+    static const enum auth_action actions[] = {AUTH_USER_ADD, AUTH_ROLE_ADD, AUTH_ROLE_GRANT};
+    static char long_name[AUTH_NAME_BYTES_MAX + 2];
+    struct auth *a = auth_new();
+
+    memset(long_name, 'n', sizeof(long_name) - 1);
+    for (size_t k = 0; k < ARRAY_SIZE(actions); k++) {
+        bool is_grant = actions[k] == AUTH_ROLE_GRANT;
+        int most = is_grant ? AUTH_PERMISSIONS_MAX : AUTH_NAMES_MAX;
+        char name[8] = "";
+        struct auth_change c = {.action = actions[k],
+            .name = name,
+            .role = is_grant ? "00000" : name,
+            .key = bytes_make(name, 5),
+            .rights = AUTH_READ};
+
+        assert_int_equal(
+            auth_admit(a,
+                &(struct auth_change){.action = actions[k], .name = long_name, .role = long_name}),
+            is_grant ? 0 : DECREE_EAUTH_NAME_TOO_LONG);
+        for (int i = 0; i <= most; i++) {
+            (void)snprintf(name, sizeof(name), "%05d", i);
+            assert_int_equal(admit_and_apply(a, &c), i < most ? 0 : DECREE_ETOO_MANY_AUTH_ITEMS);
+        }
+        name[0] = name[1] = '0'; /* what exists gets the answer of etcd */
+        assert_int_equal(auth_admit(a, &c), 0);
+    }
+    auth_free(a);
+}
+
 TEST(auth, secrets_of_a_plan_have_the_rights_of_their_keys)
 {
     const struct {
@@ -447,7 +485,8 @@ TEST(auth, a_diff_with_very_many_sources_needs_the_right_for_all_keys)
     auth_free(a);
 }
 
-TEST_MAIN(UNIT(auth, a_merge_goes_in_slices_and_begins_again_after_a_change),
+TEST_MAIN(UNIT(auth, the_number_of_users_roles_and_permissions_has_a_limit),
+    UNIT(auth, a_merge_goes_in_slices_and_begins_again_after_a_change),
     UNIT(auth, a_slice_looks_at_few_keys_of_a_lease),
     UNIT(auth, a_diff_with_very_many_sources_needs_the_right_for_all_keys),
     UNIT(auth, a_request_looks_at_one_key_of_a_lease_in_each_span_of_rights),

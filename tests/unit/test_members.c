@@ -74,11 +74,15 @@ TEST(members, urls_with_separators_are_refused)
     static const char *const bad[] = {"http://a\r\nX: y:1", "http://a,b:1", "http://a b:1",
         "http://a=b:1", "http://a@b:1", "http://\xc3\xa4:1", "http://:1", "http://a:0", "http://a"};
     static const char *const good[] = {"http://[fe80::1%eth0]:1", "http://a_b-c.d:65535"};
+    _cleanup_free_ char *long_one = xasprintf("http://h%0*d:1", MEMBERS_URL_BYTES_MAX / 2, 0);
+    const char *const long_ones[] = {long_one, long_one};
 
     for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
         assert_int_equal(members_check_urls(&bad[i], 1), DECREE_EBAD_PEER_URLS);
     }
     assert_int_equal(members_check_urls(good, 2), 0);
+    assert_int_equal(members_check_urls(long_ones, 1), 0);
+    assert_int_equal(members_check_urls(long_ones, 2), DECREE_EBAD_PEER_URLS);
     assert_int_equal(members_check_urls(good, 0), DECREE_EBAD_PEER_URLS);
 }
 

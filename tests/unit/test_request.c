@@ -185,9 +185,7 @@ TEST(txn_request, nested_txns_share_a_limit_of_searches)
     const struct txn_op searches[] = {
         {OP_RANGE, .range = {.key = B("a"), .range_end = B("b")}},
         {OP_RANGE, .range = {.key = B("a"), .revision = 1}},
-        {OP_DELETE, .del = {.key = B("a"), .range_end = B("b"), .prev_kv = true}},
         {OP_PUT, .put = {.key = B("z"), .ignore_value = true}},
-        {OP_PUT, .put = {.key = B("z"), .ignore_lease = true}},
     };
     _cleanup_free_ struct txn_op *gets = many_gets(TXN_OPS_MAX / 2);
     struct compare compares[TXN_OPS_MAX / 2];
@@ -210,6 +208,9 @@ TEST(txn_request, nested_txns_share_a_limit_of_searches)
         last = searches[i];
         assert_int_equal(txn_request_check(&t), DECREE_ETOO_MANY_OPS);
     }
+    last =
+        (struct txn_op){OP_PUT, .put = {.key = B("z"), .ignore_lease = true}}; /* decree import */
+    assert_int_equal(txn_request_check(&t), 0);
 }
 
 TEST(txn_request, nesting_is_bounded)

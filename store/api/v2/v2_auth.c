@@ -79,10 +79,12 @@ static struct auth_permission permission_of(struct arena *arena, const char *pat
     return p;
 }
 
-/* A range of v3 without a pattern appears as "[from, to)": no right stays unseen. */
+/* A range of v3 without a pattern appears as "[from, to)": no right stays unseen. A text that
+ * is longer than two paths of v2 is cut. */
 static void write_pattern(struct strbuf *out, const struct auth_permission *p)
 {
     _cleanup_arena_ struct arena arena = {0};
+    const size_t most = 2 * V2_PATH_BYTES_MAX + strlen("[, )");
     struct bytes text = p->key;
 
     if (bytes_eq(p->range_end, prefix_end(&arena, p->key))) {
@@ -91,7 +93,8 @@ static void write_pattern(struct strbuf *out, const struct auth_permission *p)
         text =
             v2_key(&arena, "[", p->key, (const char *)v2_key(&arena, ", ", p->range_end, ")").data);
     }
-    v2_json_string(out, text);
+    v2_json_string(
+        out, text.len <= most ? text : v2_key(&arena, "", bytes_make(text.data, most), "..."));
 }
 
 /* ---- replies: each writer returns false if it has to go on in the next slice ---- */

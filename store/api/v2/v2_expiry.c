@@ -12,7 +12,8 @@
 #include "v2_impl.h"
 
 enum {
-    JOBS_MAX = 128, /* of each kind; they share a write of the log */
+    JOBS_MAX = 128,             /* of each kind; they share a write of the log */
+    JOBS_BYTES_MAX = 32 * 1024, /* of their paths; a job has many copies of its path */
     DUE_KEY_BYTES_MAX = sizeof(V2_DUE) + V2_DIGITS + V2_PATH_BYTES_MAX,
 };
 enum { AT_KEY, AT_FILE, AT_DIR, READS };
@@ -162,11 +163,14 @@ static void on_found(struct store_call *call, int status, const struct store_rep
 {
     struct job *search = container_of(call, struct job, call);
     struct v2_expiry *x = search->x;
-    size_t n = status == 0 ? reply->range.n_kvs : 0;
+    size_t n = 0;
 
-    for (size_t i = 0; i < n; i++) {
-        if (reply->range.kvs[i].key.len <= DUE_KEY_BYTES_MAX) { /* v2 writes no longer key */
-            read_node(job_new(x), reply->range.kvs[i].key);
+    for (size_t bytes = 0; status == 0 && n < reply->range.n_kvs && bytes < JOBS_BYTES_MAX; n++) {
+        struct bytes due = reply->range.kvs[n].key;
+
+        if (due.len <= DUE_KEY_BYTES_MAX) { /* v2 writes no longer key */
+            read_node(job_new(x), due);
+            bytes += due.len;
         }
     }
     if (n != 0) {

@@ -295,10 +295,12 @@ size_t v2_json_len(struct bytes text)
     return n + json.len;
 }
 
+enum { ESCAPE_PIECE_BYTES = 16 * 1024 /* their JSON may be six times as long */ };
+
 /* A piece ends in front of the first byte of a character, or behind its last. */
 static size_t code_escapes(struct strbuf *out, struct bytes rest)
 {
-    size_t n = MIN(rest.len, (size_t)16 * 1024);
+    size_t n = MIN(rest.len, (size_t)ESCAPE_PIECE_BYTES);
 
     for (size_t i = 0; i < 3 && n < rest.len && (rest.data[n] & 0xc0) == 0x80; i++) {
         n++;
@@ -311,7 +313,8 @@ static void append_value(struct segq *before, struct strbuf *out, const struct v
 {
     _cleanup_buf_ struct buf *value = NULL;
 
-    if (n->value.len < SHARED_VALUE_BYTES) {
+    if (n->value.len <= ESCAPE_PIECE_BYTES ||
+        (n->value.len < SHARED_VALUE_BYTES && plain_len(n->value) == n->value.len)) {
         v2_json_string(out, n->value);
         return;
     }

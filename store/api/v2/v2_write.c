@@ -9,7 +9,7 @@
 #include "clock.h"
 #include "v2_impl.h"
 
-enum { CAUSE_VALUE_BYTES_MAX = 64 * 1024 /* of each value in the error of a compare */ };
+enum { CAUSE_VALUE_BYTES_MAX = 8 * 1024 /* of each value in the error of a compare */ };
 
 struct write {
     struct arena *arena;

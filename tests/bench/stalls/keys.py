@@ -2,11 +2,12 @@
 
 import json
 import re
+import resource
 
 from meter import Grpc, field
 
 # pylint: disable=wrong-import-order
-from api_websocket import WebSocket, text
+from api_websocket import TEXT, WebSocket, frame, text
 from cluster import b64, rss_mb, until
 from v2_client import V2
 
@@ -271,11 +272,18 @@ def case_nested_txns(meter):
         for name, ops in (("puts", [field(2, field(1, key)) for key in some]),
                           ("gets", [field(1, field(1, key)) for key in some]),
                           ("puts of long keys", [field(2, field(1, key.rjust(750))) for key in some[:600]]),
-                          ("puts that keep a value", [field(2, field(1, key) + field(5, 1)) for key in some[:1024]]),
-                          ("ranges", [field(1, field(1, key) + field(2, key + b"0")) for key in some[:1024]]),
-                          ("deletes", [field(3, field(1, key) + field(2, key + b"0")) for key in some])):
+                          ("puts that keep a value", [field(2, field(1, key) + field(5, 1)) for key in some[:512]]),
+                          ("puts that keep a lease", [field(2, field(1, key) + field(6, 1)) for key in some]),
+                          ("ranges", [field(1, field(1, key) + field(2, key + b"0")) for key in some[:512]]),
+                          ("deletes", [field(3, field(1, key) + field(2, key + b"0") + field(3, 1)) for key in some[:3000]])):
             with meter.step(f"a txn with {min(len(ops), 3364)} {name} at depth 7"):
                 c.call("KV/Txn", nested(ops, 6))
+        with meter.step("a txn of 7240 nested txns"):
+            c.call("KV/Txn", field(2, field(4, field(2, field(4, field(2, field(4, b"")) * 5)) * 30)) * 40)
+        gets = [{"request_range": {"key": b64(key.decode())}} for key in some]
+        txns = [{"request_txn": {"success": gets[at:at + 58]}} for at in range(0, 1700, 58)]
+        with meter.step("a txn with 1740 gets in JSON"):
+            cluster.members[0].call("/v3/kv/txn", {"success": txns})
 
 
 def case_tombstones(meter):
@@ -318,10 +326,11 @@ def case_odd_requests(meter):
     with meter.cluster(1, "--enable-v2") as cluster:
         member = cluster.members[0]
         c, v2 = Grpc(member), V2(member)
-        c.call("Auth/RoleAdd", field(1, b"\1" * 65_000))
+        names = [f"{i}".ljust(8192, "\1") for i in range(10)]
+        c.calls("Auth/RoleAdd", [field(1, name.encode()) for name in names])
         c.call("KV/Put", field(1, b"_decree/hosts/h") + field(2, b"\n".join(lines)))
-        with meter.step("a role's name of 65,000 control characters in JSON"):
-            assert member.call("/v3/auth/role/list", {})["roles"] == ["\1" * 65_000]
+        with meter.step("names of 8192 control characters in JSON"):
+            assert member.call("/v3/auth/role/list", {})["roles"] == names
         with meter.step("a body of v2 with 15,000 values"):
             assert v2.call("PUT", "/v2/auth/roles/r", a=[{}] * 15_000)[0] == 400
         with meter.step("/metrics with a record of 100 lines of 400 values"):
@@ -340,3 +349,40 @@ def case_sort_of_large_values(meter):
         with meter.step(f"a sort of {len(names)} equal values of 1.5 MB"):
             body = c.call("KV/Range", ALL + field(5, 2) + field(6, 4) + field(8, 1))
         assert re.findall(rb"d/key\d{7}", body) == names  # equal values keep the order of their keys
+
+
+def case_tiny_pieces(meter):
+    with meter.cluster() as cluster:
+        member = cluster.members[0]
+        socket, c = WebSocket(member.client_port), V2(member).connection
+        with meter.step("100,000 empty frames of a WebSocket"):
+            socket.send(frame(TEXT, b""), frame(0, b"") * 100_000)
+        socket.close()
+        body = json.dumps({"key": b64("k"), "value": b64("v" * 75_000)}).encode()
+        with meter.step("100,000 chunks of a byte"):
+            c.request("POST", "/v3/kv/put", b"".join(b"1\r\n%c\r\n" % byte for byte in body) + b"0\r\n\r\n",
+                      {"Transfer-Encoding": "chunked"})
+            assert c.getresponse().status == 200
+
+
+def case_members(meter):
+    with meter.cluster(1, "--enable-v2") as cluster:
+        member = cluster.members[0]
+        c = Grpc(member)
+        with meter.step("30 new members with long URLs"):
+            for i in range(30):
+                c.call("Cluster/MemberAdd", field(1, b"http://" + b"%d." % i + b"<" * 1000 + b":1"))
+        with meter.step("their list, through v3 and v2"):
+            assert len(member.call("/v3/cluster/member/list", {})["members"]) == 31
+            assert V2(member).call("GET", "/v2/members")[0] == 200
+
+
+def case_descriptors(meter):
+    n = meter.size(9000)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    with meter.cluster() as cluster:
+        member = cluster.members[0]
+        member.metrics()
+        connections = [Grpc(member) for _ in range(n)]
+        with meter.step(f"/metrics with {n} connections"):
+            assert 0 < member.metrics()["os_fd_used"] - len(connections) < 100

@@ -117,3 +117,23 @@ def case_large_state(meter):
             assert V2(member).call("PUT", "/v2/auth/roles/r0", role="r0", grant={"kv": {"read": patterns}})[0] == 200
         with meter.step(f"a backup with {len(all_keys)} permissions"):
             c.call("Maintenance/Snapshot", b"")
+
+
+def case_most_users(meter):
+    names = [b"%05d" % i for i in range(meter.size(16_000))]
+    with meter.cluster(1, "--bcrypt-cost=4") as cluster:
+        member = cluster.members[0]
+        c, no_password = Grpc(member), field(3, field(1, 1))
+        c.calls("Auth/RoleAdd", [field(1, name) for name in names])
+        c.calls("Auth/UserAdd", [field(1, name) + no_password for name in names])
+        c.calls("Auth/UserGrantRole", [field(1, name) + field(2, names[0]) for name in names])
+        c.calls("Auth/UserGrantRole", [field(1, names[0]) + field(2, name) for name in names[1:-1]])
+        with meter.step(f"a first user and a first role before {len(names)} others"):
+            c.call("Auth/UserAdd", field(1, b"0") + no_password)
+            c.call("Auth/RoleAdd", field(1, b"0"))
+        with meter.step(f"a grant to a user with {len(names)} roles"):
+            c.call("Auth/UserGrantRole", field(1, names[0]) + field(2, names[-1]))
+        with meter.step(f"the removal of a role of {len(names)} users"):
+            c.call("Auth/RoleDelete", field(1, names[0]))
+        with meter.step(f"the removal of a user with {len(names)} roles"):
+            c.call("Auth/UserDelete", field(1, names[0]))

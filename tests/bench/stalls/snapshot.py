@@ -42,3 +42,20 @@ def case_keys(meter):
     with meter.cluster(3, OFTEN) as cluster:
         Grpc(cluster.wait_leader()).load([b"%07d" % (i * 7919 % n) for i in range(n)])
         fall_behind(meter, cluster, a_follower(cluster), f"a snapshot replaces {n} keys")
+
+
+def case_users(meter):
+    """As many as 10,000 hosts have."""
+    n = meter.size(10_000)
+    with meter.cluster(3, OFTEN) as cluster:
+        leader, follower = cluster.wait_leader(), a_follower(cluster)
+        c, roles = Grpc(leader), [b"host:%d" % i for i in range(n)]
+        c.calls("Auth/RoleAdd", [field(1, role) for role in roles])
+        c.calls("Auth/RoleGrantPermission", [field(1, role) + field(2, field(2, b"%d" % k * 70))
+                                             for role in roles for k in range(5)])
+        with meter.step(f"snapshots with {n} roles"):
+            before = leader.log().count("snapshot written")
+            while leader.log().count("snapshot written") < before + 2:
+                c.call("KV/Put", field(1, b"k"))
+        meter.members = [leader]
+        fall_behind(meter, cluster, follower, f"a leader sends a snapshot with {n} roles")

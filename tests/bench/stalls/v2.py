@@ -8,7 +8,7 @@ from meter import END_HEADERS, END_STREAM, HEADERS, Grpc, drain, field, h2
 # pylint: disable=wrong-import-order
 from api_hostile import header
 from api_server import Stream
-from cluster import b64
+from cluster import b64, until
 from v2_client import V2
 
 VALUE_BYTES = 1_500_000
@@ -199,3 +199,32 @@ def case_medium_values(meter):
         with meter.step("the same for a wait of v2"):
             writer.call("KV/Txn", txn)
             assert [next(wait)["node"]["key"].encode() for _ in keys] == keys
+
+
+def case_escapes(meter):
+    value = "\1" * 65_535
+    with meter.cluster(1, "--enable-v2") as cluster:
+        v2 = V2(cluster.members[0])
+        v2.key("PUT", "/k", value=value)
+        with meter.step("a PUT of 65,535 control characters over as many"):
+            assert v2.key("PUT", "/k", value=value)["prevNode"]["value"] == value
+        with meter.step("a compare with as many that fails"):
+            assert v2.code("PUT", "/k", value="v", prevValue=value[1:]) == 101
+
+
+def case_many_levels(meter):
+    n = meter.size(3000)
+    with meter.cluster(1, "--enable-v2") as cluster:
+        member = cluster.members[0]
+        Grpc(member).load([b"/d/%04d" % i + b"/a" * 38 for i in range(n)])
+        with meter.step(f"a list of {n} short keys with 40 levels"):
+            assert len(V2(member).key("GET", "/d", recursive=True)["node"]["nodes"]) == n
+
+
+def case_expiry(meter):
+    with meter.cluster(1, "--enable-v2") as cluster:
+        v2 = V2(cluster.members[0])
+        for i in range(300):
+            v2.key("PUT", f"/d/{i}".ljust(4000, "a"), dir=True, ttl=2)
+        with meter.step("the expiry of 300 directories with names of 4 KB"):
+            until(20, "they are gone", lambda: "nodes" not in v2.key("GET", "/d")["node"], 3)
