@@ -92,12 +92,15 @@ static struct auth_permission need_of(const struct txn_request *t, size_t i)
 }
 
 /* The first forbidden keys of a txn. Empty if the cause is a nested txn, a lease, prev_kv, or the
- * diff of a plan, whose check is long. */
+ * diff of a plan, whose check is long; or if it comes behind 64 KiB of keys. */
 static struct auth_permission forbidden_in(const struct exchange *ex, const struct txn_request *t)
 {
-    for (size_t i = 0; i < t->n_compares + t->n_success + t->n_failure; i++) {
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < t->n_compares + t->n_success + t->n_failure && bytes < 64 << 10; i++) {
         struct auth_permission p = need_of(t, i);
 
+        bytes += p.key.len + p.range_end.len;
         if (p.key.len != 0 && !bytes_starts_with(p.key, BYTES_LITERAL(PLAN_DIFFS)) &&
             auth_check_keys(store_auth(ex->api->store), user_of(ex), p.rights, p.key,
                 p.range_end) == DECREE_EPERMISSION_DENIED) {

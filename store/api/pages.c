@@ -124,18 +124,18 @@ static void go_on(struct exchange *ex, struct scrape *x, const struct strbuf *te
             .kind = STORE_STATUS, .is_slice = true, .owner = ex->conn, .cb = on_turn, .data = x});
 }
 
-static void on_turn(struct store_call *call, int status, const struct store_reply *reply _unused_)
+/* A refusal is a turn too. */
+static void on_turn(
+    struct store_call *call, int status _unused_, const struct store_reply *reply _unused_)
 {
     struct exchange *ex = container_of(call, struct exchange, rpc.call);
     struct scrape *x = call->data;
     _cleanup_strbuf_ struct strbuf text = {0};
 
     ex->rpc.state = RPC_REPLYING;
-    while (metrics_write_part(ex->api, x->part++, &text)) {
-        if (status == 0) { /* else the store gives no turns */
-            go_on(ex, x, &text);
-            return;
-        }
+    if (metrics_write_part(ex->api, x->part++, &text)) {
+        go_on(ex, x, &text);
+        return;
     }
     exchange_page(ex, 200, "text/plain; version=0.0.4; charset=utf-8", strbuf_bytes(&text));
 }

@@ -69,7 +69,7 @@ void status_page_send(struct exchange *ex)
 /* ---- the overview ---- */
 
 /* About 500 permissions. The page makes a call for each of them, and says when the list is cut. */
-enum { RIGHTS_BYTES_MAX = 32 * 1024, ROLES_MAX = 1000 };
+enum { RIGHTS_BYTES_MAX = 32 * 1024, ROLES_MAX = 500 };
 
 static const char *boolean(bool b)
 {

@@ -307,6 +307,7 @@ void journal_add(
     struct journal *j, enum journal_section section, uint64_t index, const struct journal_record *r)
 {
     struct queue *q = &j->queues[section];
+    size_t share = (size_t)QUEUE_BYTES_MAX / 8 * sections[section].eighths;
 
     if (index != 0) {
         journal_expect(j, index);
@@ -315,7 +316,7 @@ void journal_add(
             return;
         }
     }
-    if (q->records.len < (size_t)QUEUE_BYTES_MAX / 8 * sections[section].eighths) {
+    if (q->records.len < share) {
         journal_record_encode(r, index != 0 ? j->at : nowhere, &q->records);
     } else if (!q->is_full) {
         q->is_full = true;
@@ -326,6 +327,10 @@ void journal_add(
     mark_dirty(j);
     if (q->records.len >= BATCH_BYTES) {
         begin_job(j);
+    }
+    /* The thread is still busy. A queue that grew step by step would copy megabytes at once. */
+    if (q->records.len >= BATCH_BYTES && q->records.cap < share) {
+        (void)strbuf_reserve(&q->records, share - q->records.len + 2 * JOURNAL_RECORD_BYTES_MAX);
     }
 }
 

@@ -311,7 +311,8 @@ static void begin_pass(const struct mvcc *m, struct watch_queue *q, size_t steps
 static bool tell_prepared(
     struct watch_hub *hub, const struct watch_queue *q, struct watcher *w, size_t n)
 {
-    enum watch_preparation how = q->batch.bytes > WATCH_BATCH_BYTES && w->ops->prepare != NULL
+    size_t bytes = q->batch.bytes * (w->copies ? 6 : 1); /* at most, with escapes */
+    enum watch_preparation how = bytes > WATCH_BATCH_BYTES && w->ops->prepare != NULL
         ? w->ops->prepare(w, hub->batch, n)
         : WATCH_PREPARED;
 

@@ -115,6 +115,13 @@ void write_delete_key(struct write *w, struct bytes key, enum mvcc_action action
 
 /* ---- deletes ---- */
 
+/* An observer copies the beginning of each old value. */
+static size_t observed_bytes(const struct mvcc *m, const struct version *v)
+{
+    decree_assert(!version_is_tombstone(v));
+    return m->changed != NULL ? MIN(version_kv(v).value.len, (size_t)1024) / 2 : 0;
+}
+
 /* Collects the next live keys, at most as many as a part may hold. *ret_bytes: for their tombstones
  * and their previous values. */
 static size_t collect(const struct mvcc_work *w, const struct key_range *range, bool prevs,
@@ -129,7 +136,8 @@ static size_t collect(const struct mvcc_work *w, const struct key_range *range, 
          n++) {
         found[n] = index_cursor_next_live(&w->m->index, &c);
         decree_assert(found[n] != NULL); /* the index has counted it */
-        *ret_bytes += prevs ? version_bytes(found[n]) : version_key(found[n]).len;
+        *ret_bytes += prevs ? version_bytes(found[n])
+                            : version_key(found[n]).len + observed_bytes(w->m, found[n]);
     }
     return n;
 }

@@ -284,6 +284,11 @@ void v2_json_string(struct strbuf *out, struct bytes text)
     strbuf_append_char(out, '"');
 }
 
+size_t v2_json_weight(struct bytes text)
+{
+    return text.len + 5 * (text.len - plain_len(text));
+}
+
 size_t v2_json_len(struct bytes text)
 {
     _cleanup_strbuf_ struct strbuf json = {0};

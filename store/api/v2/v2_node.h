@@ -136,6 +136,8 @@ void v2_file_mark(struct v2_node *file, const struct kv *marker);
 void v2_json_string(struct strbuf *out, struct bytes text);
 /* The length of the text in JSON, without quotes. */
 size_t v2_json_len(struct bytes text);
+/* Quicker: at least that length. All bytes from the first escape on count as escapes. */
+size_t v2_json_weight(struct bytes text);
 /* A comma, unless a list or an object has just begun. */
 void v2_json_comma(struct strbuf *out);
 void v2_json_time(struct strbuf *out, uint64_t wall_ms);

@@ -17,7 +17,7 @@ enum {
     OFFERS_MAX = 32 * 1024,
     TURN_OFFERS = 128,             /* with their replies, about half a millisecond */
     QUEUE_BYTES_MAX = 1024 * 1024, /* beyond it the feed pauses */
-    FEED_BYTES_MAX = 320 * 1024,   /* of keys and values in a call of the feed */
+    FEED_BYTES_MAX = 320 * 1024,   /* of JSON in a call of the feed */
     HEAD_CHANGES = 3,              /* an event needs at most a cause, a marker and a key */
 };
 
@@ -871,10 +871,14 @@ static enum watch_preparation on_feed_prepare(
     for (size_t i = 0; i < n && container_of(feed, struct v2_waits, feed)->v2->n_waits > 0; i++) {
         const struct watch_event *e = changes[i];
 
-        bytes += e->kv.key.len + (e->kv.shared == NULL ? e->kv.value.len : 0) +
-            (e->has_prev && e->prev.shared == NULL ? e->prev.value.len : 0);
+        bytes += v2_json_weight(e->kv.key) +
+            (e->kv.shared == NULL ? v2_json_weight(e->kv.value) : 0) +
+            (e->has_prev && e->prev.shared == NULL ? v2_json_weight(e->prev.value) : 0);
+        if (bytes > FEED_BYTES_MAX) {
+            return WATCH_IN_PARTS;
+        }
     }
-    return bytes > FEED_BYTES_MAX ? WATCH_IN_PARTS : WATCH_PREPARED;
+    return WATCH_PREPARED;
 }
 
 static const struct watch_ops feed_ops = {

@@ -386,3 +386,20 @@ def case_descriptors(meter):
         connections = [Grpc(member) for _ in range(n)]
         with meter.step(f"/metrics with {n} connections"):
             assert 0 < member.metrics()["os_fd_used"] - len(connections) < 100
+
+
+def case_journal_of_deletes(meter):
+    """Each record has a kilobyte of the old value."""
+    names = keys(meter.size(30_000))
+    with meter.cluster() as cluster:
+        c = Grpc(cluster.members[0])
+        c.load(names, bytes(1100))
+        with meter.step(f"a delete of {len(names)} values of 1 KB"):
+            c.call("KV/DeleteRange", ALL)
+        c.call("Lease/LeaseGrant", field(1, 600) + field(2, 7))
+        c.load(names, bytes(1100), 7)
+        with meter.step("the revoke of a lease with as many"):
+            c.call("Lease/LeaseRevoke", field(1, 7))
+        c.call("Lease/LeaseGrant", field(1, 600) + field(2, 8))
+        with meter.step("a campaign with a name of 128 KB and a value of 380 KB"):
+            c.call("/v3electionpb.Election/Campaign", field(1, b"n" * 131_000) + field(2, 8) + field(3, bytes(380_000)))

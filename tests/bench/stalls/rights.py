@@ -137,3 +137,18 @@ def case_most_users(meter):
             c.call("Auth/RoleDelete", field(1, names[0]))
         with meter.step(f"the removal of a user with {len(names)} roles"):
             c.call("Auth/UserDelete", field(1, names[0]))
+
+
+def case_refused_txn(meter):
+    """The journal names the forbidden key."""
+    all_keys = [b"k" * 3500 + b"%03d" % i for i in range(384)]
+    with meter.cluster(1, "--bcrypt-cost=4") as cluster:
+        _, c = secure(cluster.members[0], [b"r"], all_keys[:-1])
+        c.call("KV/Range", field(1, all_keys[0]))
+        txn = b"".join([field(1, field(3, key)) for key in all_keys[:128]] +
+                       [field(2 + i // 128, field(2, field(1, key))) for i, key in enumerate(all_keys[128:])])
+        with meter.step("a txn of 384 long keys, of which the last is forbidden"):
+            stream = c.start("KV/Txn", txn)
+            while stream not in c.ended:
+                c.take()
+            assert not c.bodies[stream]
