@@ -169,7 +169,7 @@ bool address_is_ip(const char *host)
 
 const char *address_host_name(void)
 {
-    static struct utsname system;
+    static _Thread_local struct utsname system;
 
     (void)uname(&system);
     return system.nodename;

@@ -62,7 +62,7 @@ char *address_url(const struct address *a);
 /* This host's IP addresses of a family, without link-local IPv6 addresses; the caller's.
  * only_external: also without loopback, and without interfaces that are down. */
 struct str_list address_list_own(int family, bool only_external);
-/* The name of this host. Static. */
+/* The name of this host. Static, for each thread. */
 const char *address_host_name(void);
 /* Is it an IPv4 or IPv6 address, and so no name? */
 bool address_is_ip(const char *host);

@@ -50,8 +50,9 @@ struct tls_session {
     unsigned n_updates;  /* of keys, in this call of tls_session_feed */
     const char *abuse;   /* static; why the session is over though OpenSSL would go on, or NULL */
     bool is_lean, is_ready, is_revocable;
-    unsigned n_secrets;         /* in `records` */
-    struct tls_records records; /* once started, they take the place of `ssl` */
+    bool is_just_ready, has_answered; /* start_records is due; and its argument */
+    unsigned n_secrets;               /* in `records` */
+    struct tls_records records;       /* once started, they take the place of `ssl` */
 };
 
 /* ---- context ---- */
@@ -643,7 +644,8 @@ static int shake_hands(struct tls_session *s, struct err *reterr)
     if (result == 1) {
         s->is_ready = true;
         keep_certificate(s);
-        start_records(s, s->out.len > before);
+        s->is_just_ready = true;
+        s->has_answered = s->out.len > before;
     }
     return rc;
 }
@@ -662,6 +664,19 @@ static int read_records(struct tls_session *s, struct strbuf *ret_plain, struct 
     return n > 0 ? 0 : session_error(s, n, reterr);
 }
 
+int tls_session_shake(struct tls_session *s, struct bytes *received, struct err *reterr)
+{
+    int rc;
+
+    decree_assert(!s->is_ready);
+    s->in = *received;
+    ERR_clear_error();
+    rc = shake_hands(s, reterr);
+    *received = s->in;
+    s->in = (struct bytes){0};
+    return s->abuse != NULL ? err_set(reterr, -EPROTO, "TLS: %s", s->abuse) : rc;
+}
+
 int tls_session_feed(
     struct tls_session *s, struct bytes received, struct strbuf *ret_plain, struct err *reterr)
 {
@@ -671,6 +686,10 @@ int tls_session_feed(
     s->n_updates = 0;
     ERR_clear_error();
     rc = s->is_ready ? 0 : shake_hands(s, reterr);
+    if (s->is_just_ready) {
+        s->is_just_ready = false;
+        start_records(s, s->has_answered);
+    }
     if (s->is_ready && s->abuse == NULL) {
         rc = read_records(s, ret_plain, reterr);
     }

@@ -75,8 +75,11 @@ struct tls_session *tls_session_free(struct tls_session *s);
  * tls_session_take still has an alert for the other side. */
 int tls_session_feed(
     struct tls_session *s, struct bytes received, struct strbuf *ret_plain, struct err *reterr);
-/* A worker thread may feed a session that is not ready, or make certificates (cert.h). Afterwards
- * this frees OpenSSL's memory for the thread. */
+/* The part of tls_session_feed that another thread may do, for a session that is not ready. Leaves
+ * the bytes behind the handshake in *received. If the session is ready then, the loop's thread has
+ * to feed them, even if there are none: all sessions share the ciphers of tls_record.h. */
+int tls_session_shake(struct tls_session *s, struct bytes *received, struct err *reterr);
+/* Frees OpenSSL's memory for this thread. For a worker, after each job. */
 void tls_leave_thread(void);
 /* Encrypts plain bytes. Only when the session is ready. */
 void tls_session_write(struct tls_session *s, struct bytes plain);

@@ -9,19 +9,22 @@ struct handshake_step *handshake_step_new(struct tls_session *session, struct by
     return step;
 }
 
-static void feed_in_thread(uv_work_t *work)
+static void shake_in_thread(uv_work_t *work)
 {
     struct handshake_step *step = container_of(work, struct handshake_step, work_);
 
-    step->status =
-        tls_session_feed(step->session_, strbuf_bytes(&step->received_), &step->plain, &step->err);
+    step->rest_ = strbuf_bytes(&step->received_);
+    step->status = tls_session_shake(step->session_, &step->rest_, &step->err);
     tls_leave_thread();
 }
 
-static void on_fed(uv_work_t *work, int status _unused_)
+static void on_shaken(uv_work_t *work, int status _unused_)
 {
     struct handshake_step *step = container_of(work, struct handshake_step, work_);
 
+    if (step->status == 0 && tls_session_is_ready(step->session_)) {
+        step->status = tls_session_feed(step->session_, step->rest_, &step->plain, &step->err);
+    }
     step->done_(step, step->data_);
 }
 
@@ -30,7 +33,7 @@ void handshake_step_start(struct handshake_step *step, uv_loop_t *loop,
 {
     step->done_ = done;
     step->data_ = data;
-    (void)uv_queue_work(loop, &step->work_, feed_in_thread, on_fed);
+    (void)uv_queue_work(loop, &step->work_, shake_in_thread, on_shaken);
 }
 
 struct handshake_step *handshake_step_free(struct handshake_step *step)

@@ -477,6 +477,34 @@ TEST(tls, lean_session_serves_each_kind_of_client)
     }
 }
 
+/* A worker must not use the ciphers that all sessions share. */
+TEST(tls, a_shake_leaves_the_records_to_the_next_feed)
+{
+    _cleanup_lab_ struct lab l = {0};
+    _cleanup_strbuf_ struct strbuf wire = {0}, plain = {0};
+    struct tls_context *client;
+    struct bytes rest;
+
+    set_up(&l);
+    make_client(&l, &l.ca, 1000);
+    assert_int_equal(make_context(&l, "server", "ca", NULL, true, &l.server, NULL), 0);
+    assert_int_equal(make_context(&l, "a", "ca", NULL, false, &client, NULL), 0);
+    l.s = tls_session_new_lean(l.server);
+    l.c = tls_session_new(client, "store.lab");
+    tls_context_free(client);
+    assert_int_equal(move(l.c, l.s, &plain, NULL), 0);
+    assert_int_equal(move(l.s, l.c, &plain, NULL), 0);
+    tls_session_write(l.c, BYTES_LITERAL("request"));
+    tls_session_take(l.c, &wire);
+    rest = strbuf_bytes(&wire);
+    assert_int_equal(tls_session_shake(l.s, &rest, NULL), 0);
+    assert_true(tls_session_is_ready(l.s));
+    assert_false(tls_session_trim(l.s));
+    assert_int_equal(tls_session_feed(l.s, rest, &plain, NULL), 0);
+    assert_true(bytes_eq(strbuf_bytes(&plain), BYTES_LITERAL("request")));
+    assert_true(tls_session_trim(l.s));
+}
+
 TEST(tls, trimmed_session_ends_with_the_trust_in_its_ca)
 {
     _cleanup_lab_ struct lab l = {.is_lean = true};
@@ -500,7 +528,8 @@ TEST(tls, trimmed_session_ends_with_the_trust_in_its_ca)
     drop_identity(&namesake);
 }
 
-TEST_MAIN(UNIT(tls, a_stranger_cannot_flood_with_key_updates),
+TEST_MAIN(UNIT(tls, a_shake_leaves_the_records_to_the_next_feed),
+    UNIT(tls, a_stranger_cannot_flood_with_key_updates),
     UNIT(tls, trimmed_session_ends_with_the_trust_in_its_ca),
     UNIT(tls, lean_session_serves_each_kind_of_client), UNIT(tls, bytes_arrive_in_both_directions),
     UNIT(tls, client_accepts_only_the_server_that_it_asked_for),
