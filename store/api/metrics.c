@@ -419,8 +419,9 @@ static void own_figures(struct api *api, struct strbuf *out)
 
 bool metrics_write_part(struct api *api, unsigned part, struct strbuf *out)
 {
+    /* The waiting bytes come first: later they include the text of this scrape. */
     static void (*const parts[])(struct api *, struct strbuf *) = {
-        store_figures, calls, ends, handling, own_figures};
+        own_figures, store_figures, calls, ends, handling};
 
     parts[part](api, out);
     return part + 1 < ARRAY_SIZE(parts);

@@ -118,7 +118,9 @@ static void on_turn(struct store_call *call, int status, const struct store_repl
 static void go_on(struct exchange *ex, struct scrape *x, const struct strbuf *text)
 {
     segq_append(&ex->out, text->data, text->len);
-    exchange_count(ex);
+    if (x->part > 0) {
+        exchange_count(ex);
+    }
     submit(ex,
         &(struct store_call){
             .kind = STORE_STATUS, .is_slice = true, .owner = ex->conn, .cb = on_turn, .data = x});
