@@ -62,6 +62,22 @@ static inline void list_splice_head(struct list *to, struct list *from)
     list_splice_tail(to->next, from);
 }
 
+/* Moves the nodes that match behind all others. Both groups keep their order. */
+static inline void list_send_to_back(
+    struct list *head, bool (*matches)(struct list *node, const void *data), const void *data)
+{
+    struct list moved = LIST_EMPTY_AT(moved);
+
+    for (struct list *it = head->next, *next; it != head; it = next) {
+        next = it->next;
+        if (matches(it, data)) {
+            list_del(it);
+            list_add_tail(&moved, it);
+        }
+    }
+    list_splice_tail(head, &moved);
+}
+
 static inline size_t list_count(const struct list *head)
 {
     size_t n = 0;

@@ -1,7 +1,8 @@
 /* A step of a TLS handshake, in libuv's thread pool. OpenSSL cannot pause, and a stranger decides
  * how long a step takes: a millisecond for a signature, tens of them for a chain of certificates.
  *
- * Each port runs one step at a time, so strangers keep at most one thread busy there. */
+ * The ports for clients run one step at a time, and so do the ports for members. So strangers keep
+ * at most two threads busy. Addresses take turns. */
 #ifndef DECREE_STORE_HANDSHAKE_H
 #define DECREE_STORE_HANDSHAKE_H
 

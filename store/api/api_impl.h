@@ -51,7 +51,9 @@ struct api {
     size_t n_calls, n_calling; /* calls in the store; connections with such calls */
     bool shares_calls;         /* connections share CALLS_TOTAL */
     uint64_t company_ms; /* last time when several connections had calls in the store; 0: never */
-    struct conn_turns turns; /* struct conn.turn */
+    struct conn_turns turns;    /* struct conn.turn */
+    struct budget_owner shaker; /* whose step of a handshake the worker has */
+    uint64_t shaking_since_ns;
     size_t n_unchecked; /* connections to check against changed certificate files, from the first */
     struct deadlines deadlines;
     struct deadline leader_check; /* for leader_streams */

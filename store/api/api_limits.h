@@ -76,7 +76,8 @@ enum {
     TCP_UNSENT_BYTES = 64 * 1024,
 
     /* ---- TLS ---- */
-    TLS_TURN_US = 300, /* for checks of certificates in an iteration, after a reload */
+    TLS_TURN_US = 300,       /* for checks of certificates in an iteration, after a reload */
+    HANDSHAKES_TURN_MS = 10, /* of the worker; then other addresses go first */
     /* A record costs half a microsecond, also if it contains a single byte. In the connection's
        share of an iteration it counts as much as these bytes. */
     TLS_RECORD_WEIGHT = 512,

@@ -3,6 +3,7 @@
 #include "conn_tls.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "api_impl.h"
 #include "handshake.h"
@@ -172,12 +173,22 @@ static void end_step(struct conn_tls *t, const struct handshake_step *step)
         t->conn, rc, rc != -EPROTO ? strbuf_bytes(&step->plain) : (struct bytes){0});
 }
 
+static bool has_shakers_address(struct list *link, const void *data)
+{
+    const struct api *api = data;
+    const struct conn *c = list_entry(link, struct conn, turn);
+
+    return memcmp(budget_owner(api->budgets, c->budget_id), &api->shaker, sizeof(api->shaker)) == 0;
+}
+
 static void on_step(struct handshake_step *step, void *data)
 {
     struct conn_tls *t = data;
     struct api *api = t->api;
 
-    t->is_in_step = api->turns.is_shaking = false;
+    t->is_in_step = false;
+    conn_turns_end_shaking(
+        &api->turns, uv_hrtime() - api->shaking_since_ns, has_shakers_address, api);
     if (t->conn == NULL) {
         conn_tls_free(t);
     } else if (t->conn->state == CONN_SNIFFING) {
@@ -195,6 +206,8 @@ static void begin_step(struct conn_tls *t, struct bytes received)
         set_counted(t, TLS_HANDSHAKE_BYTES);
     }
     t->is_in_step = t->api->turns.is_shaking = true;
+    t->api->shaker = *budget_owner(t->api->budgets, t->conn->budget_id);
+    t->api->shaking_since_ns = uv_hrtime();
     t->api->handles++;
     handshake_step_start(handshake_step_new(t->session, received), t->api->loop, on_step, t);
 }

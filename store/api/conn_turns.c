@@ -46,6 +46,22 @@ bool conn_turns_admit_handshake(struct conn_turns *t, struct list *link, bool ha
     return admit(&t->handshakes, has_time(t) && !t->is_shaking, link, has_begun);
 }
 
+void conn_turns_end_shaking(struct conn_turns *t, uint64_t step_ns,
+    bool (*has_same_address)(struct list *link, const void *data), const void *data)
+{
+    struct list *const lines[] = {&t->handshakes.fresh, &t->handshakes.begun};
+
+    t->is_shaking = false;
+    t->shaken_ns += step_ns;
+    if (t->shaken_ns < HANDSHAKES_TURN_MS * UINT64_C(1000000)) {
+        return;
+    }
+    t->shaken_ns = 0;
+    for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
+        list_send_to_back(lines[i], has_same_address, data);
+    }
+}
+
 static bool is_costly(uint64_t read_ns)
 {
     return read_ns > COSTLY_READ_US * UINT64_C(1000);

@@ -21,6 +21,7 @@ struct conn_queue {
 struct conn_turns {
     struct conn_queue steps, handshakes;
     bool is_shaking;    /* set by the caller while the worker has a step of a handshake */
+    uint64_t shaken_ns; /* the worker's time since an address last went to the back */
     struct list cheap;  /* wait to read, and their last read was cheap */
     uint64_t steps_ns;  /* the caller adds the time of each step */
     uint64_t cheap_ns;  /* the same for connections from `cheap` */
@@ -34,6 +35,11 @@ void conn_turns_init(struct conn_turns *t);
 bool conn_turns_admit(struct conn_turns *t, struct list *link, bool has_begun);
 /* The same for a read in a TLS handshake. */
 bool conn_turns_admit_handshake(struct conn_turns *t, struct list *link, bool has_begun);
+/* The worker has ended a step. After each HANDSHAKES_TURN_MS of steps, the handshakes that wait and
+ * have the same address as this step go behind all others. So a stranger with thousands of
+ * connections delays each step of another client by one turn. */
+void conn_turns_end_shaking(struct conn_turns *t, uint64_t step_ns,
+    bool (*has_same_address)(struct list *link, const void *data), const void *data);
 /* Takes the next connection from the queues. NULL: they are empty, or the time is used up. */
 struct list *conn_turns_next(struct conn_turns *t);
 /* The same for connections whose last read was cheap. */

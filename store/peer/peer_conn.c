@@ -188,18 +188,9 @@ static void take_decrypted(
     }
 }
 
-/* Addresses take turns: a stranger with many connections does not delay a member for long. */
-static void send_to_back(struct list *line, const char *host)
+static bool has_host(struct list *link, const void *host)
 {
-    struct list same = LIST_EMPTY_AT(same);
-
-    list_for_each_safe (it, line) {
-        if (strcmp(list_entry(it, struct peer_conn, in_line)->host, host) == 0) {
-            list_del(it);
-            list_add_tail(&same, it);
-        }
-    }
-    list_splice_tail(line, &same);
+    return strcmp(list_entry(link, struct peer_conn, in_line)->host, host) == 0;
 }
 
 static void start_next_step(struct peer_conn_count *count);
@@ -210,7 +201,8 @@ static void on_step(struct handshake_step *step, void *data)
 
     c->step = NULL;
     c->count->is_shaking = false;
-    send_to_back(&c->count->handshakes, c->host);
+    /* Addresses take turns: a stranger with many connections does not delay a member for long. */
+    list_send_to_back(&c->count->handshakes, has_host, c->host);
     start_next_step(c->count);
     if (c->state == CONN_OPEN && !c->detached && !c->aborted) {
         peer_conn_resume(c);

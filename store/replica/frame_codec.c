@@ -366,14 +366,6 @@ struct strbuf snap_begin_start(const struct snap_begin *b, size_t more)
     return frame;
 }
 
-struct buf *snap_begin_encode(const struct snap_begin *b)
-{
-    struct strbuf frame = snap_begin_start(b, 0);
-
-    decree_assert(frame.len > b->header.len);
-    return strbuf_take_buf(&frame);
-}
-
 int snap_begin_decode(struct bytes body, struct snap_begin *ret)
 {
     decree_assert(body.data != NULL || body.len == 0);

@@ -98,9 +98,8 @@ struct snap_begin {
     struct raft_entry_id id;
     struct bytes header; /* as in the snapshot file */
 };
-struct buf *snap_begin_encode(const struct snap_begin *b);
-/* The same for a header with `more` bytes behind b->header. The caller appends them, and gets the
- * frame from strbuf_take_buf. */
+/* Begins the frame for a header with `more` bytes behind b->header. The caller appends them, and
+ * gets the frame from strbuf_take_buf. */
 struct strbuf snap_begin_start(const struct snap_begin *b, size_t more);
 int snap_begin_decode(struct bytes body, struct snap_begin *ret);
 

@@ -7,6 +7,7 @@ import hmac
 import http.client
 import json
 import os
+import select
 import shutil
 import signal
 import socket
@@ -18,7 +19,7 @@ from pathlib import Path
 
 import api_server
 from api_websocket import CREATE, WebSocket, text
-from certificates import Authority, moment
+from certificates import Authority, costly_handshake, moment
 from cluster import Cluster, Member, b64, decree, environment, etcdctl, free_ports, program, until
 
 HERE = "DNS:localhost,IP:127.0.0.1"
@@ -339,6 +340,23 @@ class Clients(unittest.TestCase):
                 client.do_handshake()
                 client.sendall(b"GET /version HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
                 self.assertIn(b"200 OK", client.recv(100))
+
+    def test_costly_handshakes_of_one_address_let_another_go_first(self):
+        with Lab() as lab, contextlib.ExitStack() as stack:
+            lab.cluster.start()
+            address, context = ("127.0.0.1", lab.member.tls_port), lab.context()
+            hello, chain = costly_handshake(lab.ca, 8000)  # one read
+            strangers = [stack.enter_context(socket.create_connection(address, 20, ("127.0.0.66", 0)))
+                         for _ in range(200)]
+            for stranger in strangers:
+                stranger.sendall(hello)
+                self.assertEqual(stranger.recv(1 << 16)[0], 0x16)
+            for stranger in strangers:
+                stranger.sendall(chain)
+            with context.wrap_socket(socket.create_connection(address, 20), server_hostname="127.0.0.1") as client:
+                client.sendall(b"GET /version HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
+                self.assertIn(b"200 OK", client.recv(100))
+            self.assertLess(len(select.select(strangers, [], [], 0)[0]), 150)  # those that were refused
 
     def test_clients_that_give_up_while_they_wait_cost_no_signature(self):
         with Lab() as lab, contextlib.ExitStack() as stack:

@@ -5,7 +5,9 @@
     ca.revoke("server")                       # FOLDER/ca.crl
 """
 
+import contextlib
 import os
+import ssl
 import subprocess
 import time
 
@@ -72,3 +74,19 @@ class Authority:
 
     def list_revoked(self, *words):
         openssl("ca", "-config", f"{self.path}.cnf", "-gencrl", "-out", f"{self.path}.crl", *words)
+
+
+def costly_handshake(ca, chain_bytes):
+    """Two messages of a stranger: a hello, and a chain that repeats the CA's certificate."""
+    def sized(n, data):
+        return len(data).to_bytes(n, "big") + data
+
+    with open(f"{ca.path}.crt", encoding="ascii") as f:
+        one = sized(3, ssl.PEM_cert_to_DER_cert(f.read()))
+    context, hello = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.MemoryBIO()
+    context.check_hostname = False
+    context.maximum_version = ssl.TLSVersion.TLSv1_2  # its certificates are not encrypted
+    with contextlib.suppress(ssl.SSLWantReadError):
+        context.wrap_bio(ssl.MemoryBIO(), hello).do_handshake()
+    chain = sized(3, one * (chain_bytes // len(one)))
+    return hello.read(), b"\x16\3\3" + sized(2, b"\x0b" + sized(3, chain))

@@ -9,7 +9,7 @@ import socket
 import ssl
 import unittest
 
-from certificates import Authority, moment, openssl
+from certificates import Authority, costly_handshake, moment, openssl
 from cluster import Cluster, Member, decree, free_ports, until
 
 QUESTION = "GET /members HTTP/1.1\r\n\r\n"
@@ -22,10 +22,6 @@ def hello(to, claimed, channel="messages", incarnation="1"):
             f"Decree-Cluster: {int(to['cluster_id']):016x}\r\nDecree-From: {claimed:016x}\r\n"
             f"Decree-To: {int(to['member_id']):016x}\r\nDecree-Incarnation: {incarnation:0>16}\r\n"
             f"Decree-Channel: {channel}\r\n\r\n")
-
-
-def sized(n, data):
-    return len(data).to_bytes(n, "big") + data
 
 
 def context_of(certificate):
@@ -178,13 +174,7 @@ class Certificates(unittest.TestCase):
     def test_costly_handshakes_of_one_address_let_another_go_first(self):
         with lab(1) as (cluster, ca), contextlib.ExitStack() as stack:
             m1 = cluster.start()
-            with open(f"{ca.path}.crt", encoding="ascii") as f:
-                der = ssl.PEM_cert_to_DER_cert(f.read())
-            context, hello_bytes = context_of(None), ssl.MemoryBIO()
-            context.maximum_version = ssl.TLSVersion.TLSv1_2  # its certificates are not encrypted
-            self.assertRaises(ssl.SSLWantReadError, context.wrap_bio(ssl.MemoryBIO(), hello_bytes).do_handshake)
-            chain = sized(3, sized(3, der) * (16000 // (len(der) + 3)))
-            attack = hello_bytes.read() + b"\x16\3\3" + sized(2, b"\x0b" + sized(3, chain))
+            attack = b"".join(costly_handshake(ca, 16000))
             strangers = [stack.enter_context(socket.create_connection((m1.host, m1.peer_port), 20, ("127.0.0.66", 0)))
                          for _ in range(100)]
             for s in strangers:

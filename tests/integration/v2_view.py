@@ -348,6 +348,12 @@ class LongLists(OneMember):
         self.assertIn("decree user list", answer["message"])
         self.assertEqual(self.v2.call("GET", "/v2/auth/users/u000")[0], 200)
 
+    def test_a_name_that_is_too_long_is_the_fault_of_the_client(self):
+        name = "r" * 9000
+        status, answer = self.v2.call("PUT", f"/v2/auth/roles/{name}", role=name)
+        self.assertEqual(status, 400, answer)
+        self.assertIn("at most 8192 bytes", answer["message"])
+
     def test_a_change_of_a_large_role_succeeds(self):
         def grant(key):
             return self.v2.call("PUT", "/v2/auth/roles/r", role="r", grant={"kv": {"read": [key]}})

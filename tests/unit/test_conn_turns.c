@@ -45,6 +45,37 @@ TEST(conn_turns, begun_handshakes_go_first_and_nobody_starves)
     }
 }
 
+static bool is_not(struct list *link, const void *other)
+{
+    return link != other;
+}
+
+TEST(conn_turns, an_address_goes_to_the_back_after_its_turn_of_handshakes)
+{
+    const uint64_t half_ns = HANDSHAKES_TURN_MS * UINT64_C(500000);
+
+    for (int has_begun = 0; has_begun <= 1; has_begun++) {
+        struct list links[3];
+        struct conn_turns t;
+        const struct list *line = has_begun ? &t.handshakes.begun : &t.handshakes.fresh;
+
+        conn_turns_init(&t);
+        t.is_shaking = true;
+        for (size_t i = 0; i < ARRAY_SIZE(links); i++) {
+            list_init(&links[i]);
+            assert_false(conn_turns_admit_handshake(&t, &links[i], has_begun));
+        }
+        conn_turns_end_shaking(&t, half_ns, is_not, &links[2]);
+        assert_false(t.is_shaking);
+        assert_ptr_equal(line->next, &links[0]);
+        conn_turns_end_shaking(&t, half_ns, is_not, &links[2]);
+        conn_turns_end_shaking(&t, half_ns, is_not, &links[1]); /* a new turn has begun */
+        assert_ptr_equal(line->next, &links[2]);
+        assert_ptr_equal(line->next->next, &links[0]);
+        assert_ptr_equal(line->prev, &links[1]);
+    }
+}
+
 TEST(conn_turns, handshakes_wait_for_the_worker_and_hold_up_nobody_else)
 {
     struct list shake = LIST_EMPTY_AT(shake), other = LIST_EMPTY_AT(other);
@@ -83,6 +114,7 @@ TEST(conn_turns, cheap_and_costly_reads_wait_apart)
 }
 
 TEST_MAIN(UNIT(conn_turns, handshakes_wait_for_the_worker_and_hold_up_nobody_else),
+    UNIT(conn_turns, an_address_goes_to_the_back_after_its_turn_of_handshakes),
     UNIT(conn_turns, cheap_and_costly_reads_wait_apart),
     UNIT(conn_turns, wait_when_the_time_is_used_up_or_others_wait),
     UNIT(conn_turns, begun_handshakes_go_first_and_nobody_starves))

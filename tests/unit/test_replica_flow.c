@@ -5,6 +5,7 @@
 #include "calls.h"
 #include "frame_codec.h"
 #include "replica_scene.h"
+#include "replica_snapshot.h"
 #include "snapshot_header.h"
 #include "snapshot_receive.h"
 #include "snapshot_send.h"

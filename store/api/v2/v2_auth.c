@@ -333,6 +333,8 @@ static void on_refused(struct v2_request *r, int code)
         v2_message(r, 403, "auth: Cannot delete root user while auth is enabled.");
     } else if (code == DECREE_EINVALID_AUTH_MANAGEMENT || code == DECREE_EALWAYS_SECURE) {
         v2_message(r, 403, "auth: %s", err_text(code));
+    } else if (code == DECREE_EAUTH_NAME_TOO_LONG || code == DECREE_ETOO_MANY_AUTH_ITEMS) {
+        v2_message(r, 400, "auth: %s", err_text(code));
     } else {
         v2_fail(r, code);
     }

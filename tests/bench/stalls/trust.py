@@ -2,12 +2,14 @@
 
 import contextlib
 import os
+import resource
+import socket
 import subprocess
 
 from meter import killed_at_end
 
 # pylint: disable=wrong-import-order
-from certificates import Authority
+from certificates import Authority, costly_handshake
 from cluster import until
 from secure import Agent, Lab
 
@@ -40,6 +42,19 @@ def case_handshakes(meter):
                 with meter.step(f"a chain of {n} certificates on the {name} port"):
                     shake_hands(port, "-cert", stranger + ".crt", "-key", stranger + ".key",
                                 "-cert_chain", chain.name)
+
+
+def case_waiting_handshakes(meter):
+    n = meter.size(9000)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    with founded(meter) as (lab, member), contextlib.ExitStack() as stack:
+        hello, _ = costly_handshake(Authority(lab.folder, "stranger"), 0)
+        strangers = [stack.enter_context(socket.create_connection(
+            ("127.0.0.1", member.client_port), 20, ("127.0.0.66", 0))) for _ in range(n)]
+        for stranger in strangers:
+            stranger.sendall(hello)
+        with meter.step(f"a handshake behind {n} of another address"):
+            shake_hands(member.client_port, "-cert", member.file("own.crt"), "-key", member.file("own.key"))
 
 
 def case_calls(meter):
