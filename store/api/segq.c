@@ -185,15 +185,19 @@ void segq_append_in_text(
     segq_append_value(q, value, coder, len);
 }
 
-static void pop_front(struct segq *q)
+/* The caller gets the segment's reference. */
+static struct seg pop_front(struct segq *q)
 {
-    q->held -= seg_at(q, 0)->held;
-    q->n_estimates -= seg_at(q, 0)->is_estimate;
-    seg_unref(seg_at(q, 0));
+    struct seg first = *seg_at(q, 0);
+
+    q->bytes -= first.len;
+    q->held -= first.held;
+    q->n_estimates -= first.is_estimate;
     q->head = (q->head + 1) & (q->cap - 1);
     if (--q->n == 0) {
         q->open = NULL;
     }
+    return first;
 }
 
 void segq_consume(struct segq *q, size_t n)
@@ -209,7 +213,9 @@ void segq_consume(struct segq *q, size_t n)
         first->len -= part;
         n -= part;
         if (first->len == 0) {
-            pop_front(q);
+            struct seg done = pop_front(q);
+
+            seg_unref(&done);
         }
     }
 }
@@ -323,12 +329,12 @@ void segq_splice(struct segq *to, struct segq *from, size_t n)
         if (part < first.len) {
             decree_assert(first.value == NULL);
             segq_share(to, first.buf, first.at, first.at + part);
+            segq_consume(from, part);
         } else {
-            seg_ref(&first);
+            first = pop_front(from); /* touches no buffer: a long list is not in the cache */
             first.is_spliced = true;
             push(to, first);
         }
-        segq_consume(from, part);
         n -= part;
     }
 }
