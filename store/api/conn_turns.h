@@ -20,7 +20,7 @@ struct conn_queue {
 
 struct conn_turns {
     struct conn_queue steps, handshakes;
-    bool is_shaking;    /* set by the caller while the worker has a step of a handshake */
+    bool is_shaking;    /* the caller sets it when the worker gets a step of a handshake */
     uint64_t shaken_ns; /* the worker's time since an address last went to the back */
     struct list cheap;  /* wait to read, and their last read was cheap */
     uint64_t steps_ns;  /* the caller adds the time of each step */

@@ -118,7 +118,7 @@ static void on_turn(struct store_call *call, int status, const struct store_repl
 static void go_on(struct exchange *ex, struct scrape *x, const struct strbuf *text)
 {
     segq_append(&ex->out, text->data, text->len);
-    if (x->part > 0) {
+    if (x->part > 0) { /* the first part reports the waiting bytes, without this text */
         exchange_count(ex);
     }
     submit(ex,
