@@ -333,12 +333,13 @@ class Cluster:
         return self
 
     def __exit__(self, failure, *_):
-        codes = [(m, m.stop()) for m in self.members]
+        wrong = {m.name: code for m in self.members if (code := m.stop()) not in (None, *m.exit_codes)}
         for m in self.members:
-            if failure is not None and os.path.exists(m.log_path):
+            if m.name in wrong:  # a sanitizer's report is long
+                print(f"--- {m.name}\n" + m.log()[-20000:])
+            elif failure is not None and os.path.exists(m.log_path):
                 print(f"--- {m.name}\n" + m.log()[-4000:])
         shutil.rmtree(self.folder, ignore_errors=True)
-        wrong = [(m.name, code) for m, code in codes if code not in (None, *m.exit_codes)]
         assert failure is not None or not wrong, f"members did not end cleanly: {wrong}"
 
     def start(self, limit_s=20):
