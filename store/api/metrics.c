@@ -2,6 +2,7 @@
 #include "metrics.h"
 
 #include <dirent.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/resource.h>
@@ -288,12 +289,16 @@ static void api_server(struct api *api, struct strbuf *out)
 
 /* ---- the process ---- */
 
+/* Not with opendir: TSan sees neither its open nor libuv's close, and would report a race with the
+ * file that had the same descriptor before. */
 static uint64_t count_fds(void)
 {
-    DIR *dir = opendir("/proc/self/fd");
+    _cleanup_close_ int fd = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
     uint64_t n = 0;
 
     if (dir != NULL) {
+        fd = -1; /* closedir closes it */
         while (readdir(dir) != NULL) {
             n++;
         }
