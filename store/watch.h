@@ -67,6 +67,9 @@ struct watch_ops {
         struct watcher *w, struct watch_event *const *events, size_t n);
     /* False: history may leave out the changes of this key. NULL: it leaves out none. */
     bool (*needs)(const struct watcher *w, struct bytes key);
+    /* True: its connection has output already, so events now cost less time. Asked before `ready`.
+     * NULL: never. */
+    bool (*shares_write)(struct watcher *w);
 };
 
 enum watcher_state { WATCHER_IDLE, WATCHER_SYNCED, WATCHER_CATCHING_UP, WATCHER_FULL };

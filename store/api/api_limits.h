@@ -151,7 +151,7 @@ enum {
      */
     WRITE_TURN_BYTES = 256 * 1024,
     WRITE_TURN_BYTES_TOTAL = 768 * 1024,
-    WRITES_TURN_US = 600, /* for all connections, whatever their bytes */
+    WRITES_TURN_US = 500, /* for all connections, whatever their bytes */
     /* Connections that get a turn however long it takes. A budget learns of a reply in its
        connection's turn, so turns must keep up with the large replies that the store makes. */
     WRITES_TURN_MIN = WRITE_TURN_BYTES_TOTAL / WRITE_TURN_BYTES,

@@ -298,7 +298,15 @@ static void on_end(struct watcher *watcher, enum watch_end why)
     }
 }
 
+static bool on_shares_write(struct watcher *watcher)
+{
+    const struct watch *w = watch_of(watcher);
+
+    return has_ended(w) || !list_empty(&w->stream->ex->conn->dirty);
+}
+
 static const struct watch_ops ops = {.ready = on_ready,
+    .shares_write = on_shares_write,
     .takes = on_takes,
     .prepare = on_prepare,
     .events = on_events,

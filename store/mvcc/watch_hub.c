@@ -202,6 +202,12 @@ bool watcher_is_ready(struct watcher *w)
     return w->ops->ready == NULL || w->ops->ready(w);
 }
 
+bool watcher_shares_write(struct watcher *w)
+{
+    decree_assert(w->state == WATCHER_SYNCED || w->state == WATCHER_CATCHING_UP);
+    return w->ops->shares_write != NULL && w->ops->shares_write(w);
+}
+
 bool watcher_tell(struct watch_hub *hub, struct watcher *w, size_t n, int64_t revision)
 {
     bool more;

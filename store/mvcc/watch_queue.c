@@ -311,7 +311,7 @@ static void begin_pass(const struct mvcc *m, struct watch_queue *q, size_t steps
 static bool tell_prepared(
     struct watch_hub *hub, const struct watch_queue *q, struct watcher *w, size_t n)
 {
-    size_t bytes = q->batch.bytes * (w->copies ? 6 : 1); /* at most, with escapes */
+    size_t bytes = q->batch.bytes * (w->copies ? WATCH_ESCAPE_BYTES : 1);
     enum watch_preparation how = bytes > WATCH_BATCH_BYTES && w->ops->prepare != NULL
         ? w->ops->prepare(w, hub->batch, n)
         : WATCH_PREPARED;
@@ -356,12 +356,14 @@ static bool tell_member(
     return true;
 }
 
-static size_t steps_to_tell(const struct watcher *w, struct amount batch)
+/* The first watcher of a connection costs twice as much, since it prepares a write. */
+static size_t steps_to_tell(struct watcher *w, struct amount batch)
 {
+    size_t calls = watcher_shares_write(w) ? 1 : 2;
     size_t copied = w->copies ? batch.bytes : MIN(batch.bytes, batch.n * COPY_BYTES_MAX) / 4;
 
     decree_assert(batch.n > 0);
-    return WATCH_CALL_STEPS + batch.n / COPIES_PER_STEP + copied / WATCH_STEP_BYTES;
+    return calls * WATCH_CALL_STEPS + batch.n / COPIES_PER_STEP + copied / WATCH_STEP_BYTES;
 }
 
 /* Gives the queue a turn. Returns the steps that it took, after `spent` steps of other turns. If

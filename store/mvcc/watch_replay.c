@@ -14,7 +14,7 @@
 
 enum {
     KEY_CHANGES_MAX = 1024, /* read from the versions of a single key */
-    COPY_WEIGHT = 3,        /* of a byte for a watcher that copies: it may have to escape it */
+    WRITE_STEPS = 16,       /* for a write to a further socket, in the same iteration */
     DEBT_STEPS = 2000000,   /* about half a second */
     SCRATCH_KEPT = 16384,   /* a larger array of events is freed after the delivery */
 };
@@ -46,9 +46,22 @@ static void slice_add(
         hub->events = xgrow(hub->events, s->matched, &hub->cap_events, sizeof(*hub->events));
         e = &hub->events[s->matched++];
         *e = watch_event_make(m, v, hub->debt.revision != 0);
-        s->bytes += (w->copies ? COPY_WEIGHT : 1) *
+        s->bytes += (w->copies ? WATCH_ESCAPE_BYTES : 1) *
             (version_bytes(v) + (w->prev_kv ? e->prev.key.len + e->prev.value.len : 0));
     }
+}
+
+/* For a watcher that copies, only the first event of a slice may exceed the limit. */
+static bool has_enough_bytes(
+    const struct slice *s, const struct watcher *w, const struct version *v)
+{
+    size_t next = 0;
+
+    decree_assert(s->matched <= s->read);
+    if (w->copies && s->matched > 0) {
+        next = version_bytes(v) + (w->prev_kv && v->prev != NULL ? version_bytes(v->prev) : 0);
+    }
+    return s->bytes + WATCH_ESCAPE_BYTES * next >= WATCH_BATCH_BYTES;
 }
 
 static struct slice read_history(struct mvcc *m, const struct watcher *w, size_t changes)
@@ -60,7 +73,7 @@ static struct slice read_history(struct mvcc *m, const struct watcher *w, size_t
     decree_assert(w->state == WATCHER_CATCHING_UP && changes > 0);
     for (uint64_t i = history_find(h, w->next_revision) + w->changes_read; i < h->end; i++) {
         const struct version *v = history_at(h, i);
-        bool is_full = s.read >= changes || s.bytes >= WATCH_BATCH_BYTES;
+        bool is_full = s.read >= changes || has_enough_bytes(&s, w, v);
 
         if (s.read > 0 && v->mod != s.revision) {
             whole = s;
@@ -167,7 +180,7 @@ static bool has_room(struct mvcc *m, struct watcher *w, const struct slice *s)
 
 /* Lets the reader read a slice. Returns the steps that it took. A watcher that is owed revisions
  * reads them even without room, since they may have no event for it. */
-static size_t read_slice(struct mvcc *m, size_t steps)
+static size_t read_slice(struct mvcc *m, size_t steps, bool *ret_writes)
 {
     struct watch_hub *hub = &m->hub;
     struct watcher *w = hub->reader;
@@ -190,6 +203,7 @@ static size_t read_slice(struct mvcc *m, size_t steps)
         watcher_set_state(hub, w, WATCHER_FULL);
         return looks + s.read;
     }
+    *ret_writes = s.matched > 0 && !watcher_shares_write(w);
     if (give(hub, w, &s) && w->state == WATCHER_CATCHING_UP) {
         if (w->next_revision > m->revision) {
             watcher_set_state(hub, w, WATCHER_SYNCED);
@@ -237,10 +251,11 @@ void watch_replay(struct mvcc *m, size_t steps)
 
     decree_assert(m->delivering);
     for (size_t cost = 0; cost < steps && (hub->reader != NULL || choose_reader(m));) {
-        size_t n = WATCH_INDEX_STEPS + (hub->reader != NULL ? read_slice(m, steps) : 0);
+        bool writes = false;
+        size_t n = WATCH_INDEX_STEPS + (hub->reader != NULL ? read_slice(m, steps, &writes) : 0);
 
         hub->replayed += n;
-        cost += n;
+        cost += n + (writes ? WRITE_STEPS : 0);
     }
     if (hub->cap_events > SCRATCH_KEPT) {
         free(TAKE_PTR(hub->events));

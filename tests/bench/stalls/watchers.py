@@ -24,14 +24,15 @@ def count(connections, text):
     return n
 
 
-def fan_out(meter, name, ranges, streams, value=b""):
+def fan_out(meter, name, ranges, streams, value=b"", read_late=True):
     with meter.cluster() as cluster:
         member = cluster.members[0]
         connections, writer = watching(member, ranges, streams), Grpc(member)
         with meter.step(f"a change for {len(ranges)} watchers {name}"):
             writer.call("KV/Put", field(1, b"d/key") + field(2, value))
             connections[-1].more(1, field(3, b""))
-            meter.settle()
+            if read_late:
+                meter.settle()
             drain(connections)
             # Progress waits for the events, unless the watchers read them from history.
             assert len(set(ranges)) > 1 or connections[-1].bodies[1].endswith(field(2, 2**64 - 1))
@@ -44,12 +45,18 @@ def case_same_range(meter):
 
 def case_own_ranges(meter):
     ranges = [field(1, b"d/%d" % i) + field(2, b"d0") for i in range(meter.size(50_000))]
-    fan_out(meter, "of different ranges", ranges, 50)
+    fan_out(meter, "of different ranges", ranges, 50, read_late=False)
+    # With loopback's MTU of 64 KiB, a client that does not read acknowledges hundreds of packets at
+    # once. The kernel frees them in an interrupt, and counts that as time of the member.
+    fan_out(meter, "of different ranges, who read late", ranges, 50)
 
 
 def case_own_connections(meter):
     n = meter.size(900)
     fan_out(meter, "with a connection each, 20 KB", [PREFIX] * n, n, bytes(20_000))
+    fan_out(meter, "with a connection each, no value", [PREFIX] * n, n)
+    ranges = [field(1, b"d/%d" % i) + field(2, b"d0") for i in range(n)]
+    fan_out(meter, "with a connection and a range each", ranges, n)
 
 
 def case_observers(meter):
@@ -60,6 +67,15 @@ def case_observers(meter):
             c.start("/v3electionpb.Election/Observe", field(1, b"d"))
         with meter.step(f"a value of 500 KB for {len(connections)} observers of an election"):
             Grpc(member).call("KV/Put", field(1, b"d/key") + field(2, bytes(500_000)))
+            assert count(connections, b"d/key") == len(connections)
+        connections += (more := [Grpc(member) for _ in range(meter.size(860))])
+        Grpc(member).call("KV/Put", field(1, b"d/key"))
+        for c in more:
+            c.start("/v3electionpb.Election/Observe", field(1, b"d"))
+        count(connections, b"d/key")
+        with meter.step(f"no value for {len(connections)} observers with a connection each"):
+            Grpc(member).call("KV/Put", field(1, b"d/key"))
+            meter.settle()
             assert count(connections, b"d/key") == len(connections)
 
 
