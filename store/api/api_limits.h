@@ -38,7 +38,7 @@ enum {
     SLICE_US = 500, /* in which the requests of a connection begin (intake.h) */
     COSTLY_READS_TURN_US = 500,
     READS_TURN_US = 1500,          /* for all reads, also the cheap ones */
-    CHEAP_QUEUE_TURN_US = 750,     /* for connections with cheap reads that had to wait */
+    CHEAP_QUEUE_TURN_US = 750,     /* for queued connections with cheap reads */
     READ_BUFFER_BYTES = 64 * 1024, /* one buffer for all connections: the size of a read */
     READ_BUSY_BYTES = 8 * 1024,    /* the same, unless a large body is arriving */
     /* Requests that a connection may begin in a loop iteration. Each costs 10 to 20 microseconds

@@ -42,7 +42,7 @@ void conn_turns_end_shaking(struct conn_turns *t, uint64_t step_ns,
     bool (*has_same_address)(struct list *link, const void *data), const void *data);
 /* Takes the next connection from the queues. NULL: they are empty, or the time is used up. */
 struct list *conn_turns_next(struct conn_turns *t);
-/* The same for connections whose last read was cheap. */
+/* As conn_turns_next, but from the queue `cheap`. */
 struct list *conn_turns_next_cheap(struct conn_turns *t);
 /* Begins the time of the next iteration. Returns true if connections wait for it. */
 bool conn_turns_end_iteration(struct conn_turns *t);

@@ -5,6 +5,8 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
+
 #include <sys/resource.h>
 
 #include "api_impl.h"
@@ -293,16 +295,17 @@ static void api_server(struct api *api, struct strbuf *out)
  * file that had the same descriptor before. */
 static uint64_t count_fds(void)
 {
-    _cleanup_close_ int fd = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
     uint64_t n = 0;
 
     if (dir != NULL) {
-        fd = -1; /* closedir closes it */
         while (readdir(dir) != NULL) {
             n++;
         }
         (void)closedir(dir);
+    } else if (fd >= 0) {
+        (void)close(fd);
     }
     return n > 3 ? n - 3 : 0; /* ".", ".." and the directory itself */
 }

@@ -15,7 +15,7 @@ struct segq_value {
     struct buf *source;
     segq_coder coder;
     size_t coded;        /* bytes of the source that have become pieces */
-    struct buf **pieces; /* owned: those that were made while several queues had the value */
+    struct buf **pieces; /* owned; made while several queues had the value */
     size_t n_pieces;
     size_t measured, text_len; /* bytes of the source, and of their text */
 };

@@ -22,7 +22,7 @@ enum {
      * consumers. */
     WATCH_BATCH_BYTES = 256 * 1024,
     WATCH_STEP_BYTES = 256, /* encoded in a step */
-    WATCH_ESCAPE_BYTES = 6, /* the most that JSON makes of a byte: \u0001 */
+    WATCH_ESCAPE_BYTES = 6, /* of the longest escape in JSON, such as \u0001 */
     WATCH_CALL_STEPS = 2,   /* for a callback, and for the message that it sends */
     WATCH_INDEX_STEPS = 8,  /* for a group to leave or enter a large index */
 };

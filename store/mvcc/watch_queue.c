@@ -62,7 +62,7 @@ static int64_t revision_at(const struct watch_queue *q, size_t i)
     return q->events[i]->event.kv.mod_revision;
 }
 
-/* The first revision that is not completely in the queues. */
+/* The first revision with changes still to be queued. */
 static int64_t unmatched(const struct mvcc *m)
 {
     const struct history *h = &m->history;

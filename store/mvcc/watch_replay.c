@@ -179,7 +179,8 @@ static bool has_room(struct mvcc *m, struct watcher *w, const struct slice *s)
 }
 
 /* Lets the reader read a slice. Returns the steps that it took. A watcher that is owed revisions
- * reads them even without room, since they may have no event for it. */
+ * reads them even without room, since they may have no event for it. Sets *ret_writes if the
+ * events need a write to a further socket. */
 static size_t read_slice(struct mvcc *m, size_t steps, bool *ret_writes)
 {
     struct watch_hub *hub = &m->hub;

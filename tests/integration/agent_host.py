@@ -111,8 +111,8 @@ class Host:
         code = self.stop()
         if self.client is not None:
             self.client.close()
-        if exc[0] is not None:
-            print(f"--- agent\n{self.log()[-6000:]}")
+        if exc[0] is not None or code not in (0, None):
+            print(f"--- agent\n{self.log()[-20000:]}")
         self.cluster.__exit__(*exc)
         assert exc[0] is not None or code in (0, None), f"the agent did not end cleanly: {code}"
 

@@ -46,7 +46,7 @@ def case_same_range(meter):
 def case_own_ranges(meter):
     ranges = [field(1, b"d/%d" % i) + field(2, b"d0") for i in range(meter.size(50_000))]
     fan_out(meter, "of different ranges", ranges, 50, read_late=False)
-    # With loopback's MTU of 64 KiB, a client that does not read acknowledges hundreds of packets at
+    # With loopback's MTU of 64 KiB, a client that does not read acknowledges many packets at
     # once. The kernel frees them in an interrupt, and counts that as time of the member.
     fan_out(meter, "of different ranges, who read late", ranges, 50)
 
