@@ -360,3 +360,12 @@ bool txn_request_is_serializable(const struct txn_request *t)
     return list_is_serializable(t->success, t->n_success) &&
         list_is_serializable(t->failure, t->n_failure);
 }
+
+struct txn_summary txn_request_summarize(const struct txn_request *t)
+{
+    struct txn_summary s = {.is_known = true, .status = txn_request_check(t)};
+
+    s.is_readonly = txn_request_is_readonly(t);
+    s.is_serializable = txn_request_is_serializable(t);
+    return s;
+}

@@ -228,9 +228,8 @@ struct store_call {
      * needs by.is_checked. */
     bool is_slice;
     bool has_slow_owner; /* `part` needs microseconds for each key: it gets small parts */
-    /* STORE_TXN: the owner has run txn_request_check in another thread, with this result. */
-    bool has_txn_status;
-    int txn_status;
+    /* STORE_TXN: an owner with a large txn may set it, from another thread. */
+    struct txn_summary txn_summary;
 
     /* ---- set by the store ---- */
     struct list link_;      /* in the list for its state */
@@ -248,6 +247,13 @@ struct store_call {
     const struct call_state *state_;
     int status_;
 };
+
+/* For a call of the kind STORE_TXN. */
+static inline bool store_txn_is_readonly(const struct store_call *call)
+{
+    return call->txn_summary.is_known ? call->txn_summary.is_readonly
+                                      : txn_request_is_readonly(&call->txn);
+}
 
 /* Starts the call. cb runs exactly once, later, also if the request is invalid. A call ends after 5
  * s plus twice the election timeout, as in etcd, with the error that names the cause. */

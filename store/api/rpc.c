@@ -125,8 +125,7 @@ static void decode_in_thread(struct decode_job *job)
     /* The search for duplicates sorts the keys of all nested txns. */
     call = arena_calloc(&job->arena, 1, sizeof(*call));
     if (call != NULL && decode_request(STORE_TXN, d->message, &job->arena, call) == 0) {
-        call->txn_status = txn_request_check(&call->txn);
-        call->has_txn_status = true;
+        call->txn_summary = txn_request_summarize(&call->txn);
         d->txn = call;
     }
 }

@@ -40,7 +40,7 @@ bool rpc_call_is_read(const struct store_call *call)
     case STORE_HASH_KV:
         return true;
     case STORE_TXN:
-        return txn_request_is_readonly(&call->txn);
+        return store_txn_is_readonly(call);
     case STORE_ALARM:
         return call->alarm.action == STORE_ALARM_GET;
     default:

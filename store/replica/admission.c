@@ -117,10 +117,10 @@ static void entry_of_call(struct store *s, const struct store_call *c, struct en
     }
 }
 
-static int check_txn(const struct store_call *c)
+static struct txn_summary summary_of(const struct store_call *c)
 {
-    decree_assert(c->kind == STORE_TXN && c->txn_status <= 0);
-    return c->has_txn_status ? c->txn_status : txn_request_check(&c->txn);
+    decree_assert(c->kind == STORE_TXN && c->txn_summary.status <= 0);
+    return c->txn_summary.is_known ? c->txn_summary : txn_request_summarize(&c->txn);
 }
 
 static int check_write(const struct store *s, const struct store_call *c)
@@ -132,7 +132,7 @@ static int check_write(const struct store *s, const struct store_call *c)
     case STORE_DELETE:
         return delete_request_check(&c->del);
     case STORE_TXN:
-        return check_txn(c);
+        return summary_of(c).status;
     case STORE_LEASE_GRANT:
         return c->lease_grant.ttl > LEASE_TTL_MAX_S ? DECREE_ELEASE_TTL_TOO_LARGE : 0;
     case STORE_ALARM:
@@ -229,10 +229,11 @@ static int admit(struct store *s, struct store_call *c)
         err = range_request_check(&c->range);
         return err < 0 ? err : admit_read(s, c, c->range.serializable);
     case STORE_TXN:
-        if (txn_request_is_readonly(&c->txn)) {
-            err = check_txn(c);
-            err = err == 0 ? txn_cost_admit(s, c, false) : err;
-            return err < 0 ? err : admit_read(s, c, txn_request_is_serializable(&c->txn));
+        if (store_txn_is_readonly(c)) {
+            struct txn_summary txn = summary_of(c);
+
+            err = txn.status == 0 ? txn_cost_admit(s, c, false) : txn.status;
+            return err < 0 ? err : admit_read(s, c, txn.is_serializable);
         }
         return kept_values_hold(s, c) ? 0 : admit_write(s, c);
     case STORE_PUT:

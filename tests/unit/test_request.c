@@ -299,7 +299,10 @@ TEST(txn_request, readonly_and_serializable_consider_both_lists_and_nested_txns)
     inner.n_failure = 1;
     assert_true(txn_request_is_readonly(&t));
     assert_false(txn_request_is_serializable(&t));
+    assert_true(txn_request_summarize(&t).is_readonly);
+    assert_false(txn_request_summarize(&t).is_serializable);
     t = THEN(GET("k"), TXN(&writes));
+    assert_false(txn_request_summarize(&t).is_readonly);
     assert_false(txn_request_is_readonly(&t));
     assert_false(txn_request_is_serializable(&t));
     t = THEN(PUT("k"));
