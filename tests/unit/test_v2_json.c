@@ -34,13 +34,14 @@ TEST(v2_json, no_piece_ends_within_a_character)
     static const char *const parts[] = {
         "a", "\n", "\x01", "é", "€", "\u2028", "😀", "\x80", "\xf0\x9f", "\xe2\x80"};
 
-    for (uint64_t seed = 0; seed < 200; seed++) {
+    for (uint64_t seed = 0; seed < 400; seed++) {
         _cleanup_strbuf_ struct strbuf value = {0}, want = {0}, got = {0};
         struct v2_event e = {.node = {.kind = V2_FILE, .path = BYTES_LITERAL("/a")}};
         struct segq event = {0}, socket = {0};
         uint64_t r = seed;
 
-        while (value.len < SHARED_VALUE_BYTES + seed) {
+        /* Shorter values are escaped at once, all of them or their first part. */
+        while (value.len < (seed < 200 ? 90 * seed : SHARED_VALUE_BYTES + seed)) {
             strbuf_append_str(&value, parts[splitmix_next(&r) % ARRAY_SIZE(parts)]);
         }
         e.node.value = strbuf_bytes(&value);
@@ -60,6 +61,24 @@ TEST(v2_json, no_piece_ends_within_a_character)
     }
 }
 
+TEST(v2_json, a_value_with_many_escapes_leaves_most_of_them_for_later)
+{
+    static uint8_t value[16384];
+    struct v2_event e = {.node = {.kind = V2_FILE, .path = BYTES_LITERAL("/a")}};
+    struct segq event = {0};
+
+    e.node.value = bytes_make(value, sizeof(value));
+    v2_json_event(&event, &e, 0);
+    assert_in_range(event.held, sizeof(value), 3 * sizeof(value));
+    segq_clear(&event);
+    for (size_t i = 0; i < sizeof(value); i++) {
+        value[i] = i % 20 == 0 ? '\n' : 'x'; /* an ordinary file */
+    }
+    v2_json_event(&event, &e, 0);
+    assert_int_equal(event.n_estimates, 0);
+    segq_deinit(&event);
+}
+
 TEST(v2_path, a_hash_is_the_same_by_way_of_the_parents)
 {
     const char *const parents[] = {"/a", "/a/bc", "/a/bc/a"};
@@ -77,4 +96,5 @@ TEST(v2_path, a_hash_is_the_same_by_way_of_the_parents)
 
 TEST_MAIN(UNIT(v2_path, a_hash_is_the_same_by_way_of_the_parents),
     UNIT(v2_json, the_length_is_that_of_the_escaped_text),
+    UNIT(v2_json, a_value_with_many_escapes_leaves_most_of_them_for_later),
     UNIT(v2_json, no_piece_ends_within_a_character))

@@ -300,12 +300,18 @@ size_t v2_json_len(struct bytes text)
     return n + json.len;
 }
 
-enum { ESCAPE_PIECE_BYTES = 16 * 1024 /* their JSON may be six times as long */ };
+/* The JSON of a text may be six times as long. */
+enum {
+    ESCAPE_PIECE_BYTES = 16 * 1024,
+    /* Of a value no longer than a piece, about so much JSON is made at once, in small pieces. */
+    AT_ONCE_JSON_BYTES = 20 * 1024,
+    AT_ONCE_PIECE_BYTES = 1024,
+};
 
 /* A piece ends in front of the first byte of a character, or behind its last. */
-static size_t code_escapes(struct strbuf *out, struct bytes rest)
+static size_t append_piece(struct strbuf *out, struct bytes rest, size_t about)
 {
-    size_t n = MIN(rest.len, (size_t)ESCAPE_PIECE_BYTES);
+    size_t n = MIN(rest.len, about);
 
     for (size_t i = 0; i < 3 && n < rest.len && (rest.data[n] & 0xc0) == 0x80; i++) {
         n++;
@@ -314,18 +320,31 @@ static size_t code_escapes(struct strbuf *out, struct bytes rest)
     return n;
 }
 
+static size_t code_escapes(struct strbuf *out, struct bytes rest)
+{
+    return append_piece(out, rest, ESCAPE_PIECE_BYTES);
+}
+
 static void append_value(struct segq *before, struct strbuf *out, const struct v2_node *n)
 {
-    _cleanup_buf_ struct buf *value = NULL;
+    struct bytes rest = n->value;
+    size_t end = out->len + AT_ONCE_JSON_BYTES;
 
-    if (n->value.len <= ESCAPE_PIECE_BYTES ||
-        (n->value.len < SHARED_VALUE_BYTES && plain_len(n->value) == n->value.len)) {
-        v2_json_string(out, n->value);
-        return;
-    }
-    value = n->shared != NULL ? buf_ref(n->shared) : buf_copy(n->value);
     strbuf_append_char(out, '"');
-    segq_append_in_text(before, out, value, code_escapes, SEGQ_LEN_UNKNOWN);
+    if (rest.len <= ESCAPE_PIECE_BYTES) {
+        while (rest.len > 0 && out->len < end) {
+            rest = bytes_skip(rest, append_piece(out, rest, AT_ONCE_PIECE_BYTES));
+        }
+    } else if (rest.len < SHARED_VALUE_BYTES && plain_len(rest) == rest.len) {
+        strbuf_append_bytes(out, rest);
+        rest.len = 0;
+    }
+    if (rest.len > 0) {
+        bool is_shared = n->shared != NULL && rest.len == n->value.len;
+        _cleanup_buf_ struct buf *value = is_shared ? buf_ref(n->shared) : buf_copy(rest);
+
+        segq_append_in_text(before, out, value, code_escapes, SEGQ_LEN_UNKNOWN);
+    }
     strbuf_append_char(out, '"');
 }
 

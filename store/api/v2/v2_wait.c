@@ -1,7 +1,7 @@
 /* Waits. An event of v2 is made of the changes of a revision: a key and its markers. They lie far
  * apart, so a watcher for them sees nearly all changes. Therefore all waits share one watcher, the
  * feed, which encodes an event once and finds its groups of waits by their paths. The event then
- * joins a queue, and each turn serves some hundred waits from this queue.
+ * joins a queue, and each turn serves up to 96 waits from this queue.
  *
  *     behind: reads history with a watcher of its own --has reached the feed--> fed
  *        ^------ the client of a stream does not read, or the feed has too much to do ------'
@@ -15,7 +15,8 @@
 enum {
     /* Events times waits that the queue may owe. Each may cost a copy of a kilobyte. */
     OFFERS_MAX = 32 * 1024,
-    TURN_OFFERS = 128,             /* with their replies, about half a millisecond */
+    TURN_OFFERS = 96,              /* with their replies, about half a millisecond */
+    TURN_OFFERS_MIN = 24,          /* after the feed has used up this time */
     QUEUE_BYTES_MAX = 1024 * 1024, /* beyond it the feed pauses */
     FEED_BYTES_MAX = 320 * 1024,   /* of JSON in a call of the feed */
     HEAD_CHANGES = 3,              /* an event needs at most a cause, a marker and a key */
@@ -48,7 +49,8 @@ struct v2_waits {
     uint32_t n_groups[2][V2_PATH_BYTES_MAX + 1]; /* by `recursive` and length; saves lookups */
     struct list queue;                           /* struct task, owned */
     size_t queue_bytes;
-    size_t offers; /* since the queue was empty */
+    size_t offers;   /* since the queue was empty */
+    size_t searches; /* for groups below a deleted directory, in this iteration */
 };
 
 /* All waits with the same path and the same `recursive`. */
@@ -314,14 +316,19 @@ static bool is_measured(struct v2_waits *all)
 bool v2_turn(struct v2 *v2)
 {
     struct v2_waits *all = v2 != NULL ? v2->waits : NULL;
+    size_t offers;
 
-    if (all == NULL || list_empty(&all->queue)) {
+    if (all == NULL) {
+        return false;
+    }
+    offers = TURN_OFFERS - MIN(all->searches, (size_t)(TURN_OFFERS - TURN_OFFERS_MIN));
+    all->searches = 0;
+    if (list_empty(&all->queue)) {
         return false;
     }
     /* A step without an offer is cheap. */
-    for (size_t n = 0, end = all->offers + TURN_OFFERS;
-         n < 4 * TURN_OFFERS && all->offers < end && !list_empty(&all->queue) && is_measured(all);
-         n++) {
+    for (size_t n = 0, end = all->offers + offers;
+         n < 4 * offers && all->offers < end && !list_empty(&all->queue) && is_measured(all); n++) {
         serve(all);
     }
     if (list_empty(&all->queue)) {
@@ -393,6 +400,7 @@ static void offer_contents(struct delivery *d, struct watch_event *const *change
         for (size_t depth = 0; depth < V2_DEPTH_MAX && p.len < path.len; depth++) {
             p = v2_next_parent(path, p);
             if (is_below(p, d->event.node.path) && !is_below(last, p)) {
+                d->all->searches++;
                 add_content(d, group_find(d->all, p, &h, false));
                 add_content(d, group_find(d->all, p, &h, true));
             }

@@ -211,10 +211,11 @@ def case_escapes(meter):
         with meter.step("a compare with as many that fails"):
             assert v2.code("PUT", "/k", value="v", prevValue=value[1:]) == 101
         wait, writer = v2.wait("/d", recursive=True, stream=True), Grpc(cluster.members[0])
-        for n, which in (3, "new"), (15, "new"), (15, "changed"):
-            with meter.step(f"{n} {which} values of 16,384 control characters in a revision, for a wait"):
-                writer.load([b"/d/%d/%d" % (n, i) for i in range(n)], b"\1" * 16_384)
-                assert all(len(next(wait)["node"]["value"]) == 16_384 for _ in range(n))
+        for n, which, size in ((3, "new", 16_384), (15, "new", 16_384), (15, "changed", 16_384),
+                               (60, "new", 4000), (60, "changed", 4000)):
+            with meter.step(f"{n} {which} values of {size:,} control characters in a revision, for a wait"):
+                writer.load([b"/d/%d/%d" % (n, i) for i in range(n)], b"\1" * size)
+                assert all(next(wait)["node"]["value"] == "\1" * size for _ in range(n))
 
 
 def case_many_levels(meter):
