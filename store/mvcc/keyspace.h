@@ -117,4 +117,19 @@ struct index_cursor scan_resume(const struct scan *s);
  * s->ended. *ret_new_key: the result is the first version of its key, or a version was skipped. */
 const struct version *scan_next(struct scan *s, struct index_cursor *c, bool *ret_new_key);
 
+/* Freeing a large version counts as several records: see alloc_sort_freed. */
+static inline size_t freeing_weight(const struct version *v)
+{
+    decree_assert(v->mod > 1);
+    return 1 + MIN(version_bytes(v) / 512, (size_t)63);
+}
+
+/* The records for compaction's visit of a change. A removal from the index compares the key often.
+ */
+static inline size_t compaction_weight(const struct version *v)
+{
+    decree_assert(v->mod > 1);
+    return 1 + version_key(v).len / 128;
+}
+
 #endif

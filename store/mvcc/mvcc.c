@@ -17,18 +17,11 @@ struct mvcc *mvcc_new(void)
     return m;
 }
 
-/* A large version counts as several records: see alloc_sort_freed. */
-static size_t weight_of(const struct version *v)
-{
-    decree_assert(v->mod > 1);
-    return 1 + MIN(version_bytes(v) / 512, (size_t)63);
-}
-
 /* Frees a version or a lease, and returns its weight. 0: none was left. */
 static size_t free_record(struct mvcc *m)
 {
     struct version *v = m->unfreed != NULL ? m->unfreed : index_dismantle(&m->index);
-    size_t weight = v != NULL ? weight_of(v) : 0;
+    size_t weight = v != NULL ? freeing_weight(v) : 0;
 
     if (v == NULL) {
         return lease_table_dismantle(&m->leases);
@@ -168,7 +161,7 @@ static size_t free_older(struct mvcc *m, struct version *v)
         struct version *old = v->prev;
 
         v->prev = old->prev;
-        n += weight_of(old);
+        n += freeing_weight(old);
         free_version(m, old);
     }
     return n;
@@ -193,8 +186,7 @@ bool mvcc_compact_step(struct mvcc *m, size_t records)
         if (v->mod > floor) {
             return false;
         }
-        size_t n =
-            free_older(m, v) + 1 + version_key(v).len / 128; /* a removal compares it often */
+        size_t n = free_older(m, v) + compaction_weight(v);
 
         records -= MIN(records, n);
         m->compact_next++;

@@ -34,7 +34,8 @@ size_t mvcc_value_bytes(const struct mvcc *m, struct bytes key);
 struct mvcc_counts {
     uint64_t ranges; /* compares count as well */
     uint64_t puts, deletes;
-    uint64_t txns; /* with more than one operation */
+    uint64_t txns;    /* with more than one operation */
+    uint64_t records; /* that mvcc_compact_step will need for their changes */
 };
 struct mvcc_counts mvcc_counts(const struct mvcc *m);
 void mvcc_reset_counts(struct mvcc *m);

@@ -67,6 +67,7 @@ static void apply(struct write *w, struct version *v)
         old->superseded = 1;
     }
     m->bytes += version_cost(v);
+    m->counts.records += compaction_weight(v) + (old != NULL ? freeing_weight(old) : 0);
     history_push(&m->history, v);
     if (m->changed != NULL) {
         m->changed(m->changed_data,
@@ -132,12 +133,17 @@ static size_t collect(const struct mvcc_work *w, const struct key_range *range, 
         index_seek(&w->m->index, d->last != NULL ? version_key(d->last) : range->start);
     size_t n = 0;
 
-    for (*ret_bytes = 0; n < MIN(max, (size_t)WORK_PART_KEYS) && *ret_bytes < WORK_PART_BYTES;
-         n++) {
-        found[n] = index_cursor_next_live(&w->m->index, &c);
-        decree_assert(found[n] != NULL); /* the index has counted it */
-        *ret_bytes += prevs ? version_bytes(found[n])
-                            : version_key(found[n]).len + observed_bytes(w->m, found[n]);
+    for (*ret_bytes = 0; n < MIN(max, (size_t)WORK_PART_KEYS); n++) {
+        struct version *v = index_cursor_next_live(&w->m->index, &c);
+        size_t bytes;
+
+        decree_assert(v != NULL); /* the index has counted it */
+        bytes = prevs ? version_bytes(v) : version_key(v).len + observed_bytes(w->m, v);
+        if (n > 0 && *ret_bytes + bytes > WORK_PART_BYTES) {
+            break;
+        }
+        found[n] = v;
+        *ret_bytes += bytes;
     }
     return n;
 }

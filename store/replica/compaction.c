@@ -5,11 +5,14 @@
 
 #include "calls.h"
 
-/* An overwritten version counts twice, so a turn frees about as many as apply.c applies. */
-enum { SLICE_RECORDS = 600 };
+/* A slice is short, since glibc may need 0.1 ms to sort a large free block. Writes make the next
+ * slices longer, so that compaction keeps up with them. An overwritten version counts twice, so the
+ * longest slice frees about as many as apply.c applies. */
+enum { SLICE_RECORDS_MIN = 128, SLICE_RECORDS_MAX = 600 };
 
 struct compaction {
     bool due;
+    uint64_t paid;       /* mvcc_counts.records, as far as slices have made up for them */
     struct list waiting; /* physical compactions, until the memory is free */
 };
 
@@ -63,12 +66,20 @@ static void answer_waiting(struct store *s)
 static bool turn(struct store *s)
 {
     struct compaction *k = s->compaction;
+    uint64_t written = mvcc_counts(s->mvcc).records;
+    size_t extra;
 
     decree_assert(mvcc_compact_done(s->mvcc) <= mvcc_compacted(s->mvcc));
+    if (!k->due || k->paid > written) { /* a new keyspace counts from 0 */
+        k->paid = written;
+    }
     if (!k->due || s->closed) {
         return false;
     }
-    k->due = mvcc_compact_step(s->mvcc, BUGGIFY("compact_slice_short") ? 1 : SLICE_RECORDS);
+    extra = (size_t)MIN(written - k->paid, (uint64_t)(SLICE_RECORDS_MAX - SLICE_RECORDS_MIN));
+    k->paid += extra;
+    k->due =
+        mvcc_compact_step(s->mvcc, BUGGIFY("compact_slice_short") ? 1 : SLICE_RECORDS_MIN + extra);
     alloc_sort_freed();
     if (!k->due) {
         answer_waiting(s);

@@ -103,6 +103,24 @@ TEST(mvcc_work, a_step_uses_up_its_budget)
     drop(&f);
 }
 
+/* A tombstone copies its key to new memory. */
+TEST(mvcc_work, a_step_deletes_a_single_long_key)
+{
+    enum { LONG_KEYS = 10 };
+    struct fixture f = {.m = mvcc_new()};
+    struct mvcc_answer nobody = {.unwanted = true};
+    _cleanup_free_ char *key = xcalloc(1, KEY_BYTES_MAX);
+    struct delete_reply reply;
+
+    for (int i = 0; i < LONG_KEYS; i++) {
+        put(&f, memset(key, 'a' + i, KEY_BYTES_MAX - 1), 0);
+    }
+    assert_int_equal(
+        count_steps(mvcc_work_delete(f.m, &delete_all, &f.arena, &nobody, &reply)), LONG_KEYS);
+    assert_int_equal(mvcc_keys(f.m), 0);
+    drop(&f);
+}
+
 /* After a restart, a member may be elected while it applies a large delete again. */
 TEST(mvcc_work, a_member_may_become_leader_between_two_steps)
 {
@@ -316,7 +334,7 @@ TEST(mvcc_work, closed_after_its_first_change_its_watchers_can_move)
 
 TEST_MAIN(UNIT(mvcc_work, a_member_may_become_leader_between_two_steps),
     UNIT(mvcc_work, a_watcher_that_begins_between_steps_gets_all_changes),
-    UNIT(mvcc_work, a_step_uses_up_its_budget),
+    UNIT(mvcc_work, a_step_uses_up_its_budget), UNIT(mvcc_work, a_step_deletes_a_single_long_key),
     UNIT(mvcc_work, a_txn_hands_out_large_replies_in_parts),
     UNIT(mvcc_work, reads_without_a_waiting_client_are_skipped),
     UNIT(mvcc_work, a_snapshot_between_two_steps_shows_the_state_before),
