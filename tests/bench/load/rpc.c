@@ -94,6 +94,9 @@ static int on_frame(nghttp2_session *session _unused_, const nghttp2_frame *fram
     if (frame->hd.type == NGHTTP2_SETTINGS && (frame->hd.flags & NGHTTP2_FLAG_ACK) == 0) {
         c->ready = true;
     }
+    if (frame->hd.type == NGHTTP2_GOAWAY) { /* each new call would fail at once, without end */
+        die("lost the connection to %s: the server takes no more requests", c->authority);
+    }
     return 0;
 }
 
