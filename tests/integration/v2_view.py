@@ -292,6 +292,13 @@ class Extremes(OneMember):
         self.assertEqual(self.v2.code("GET", "/v", recursive=True), 300)
         self.assertLess(peak_kib() - before, 64 * 1024)
 
+    def test_a_large_list_without_room_gets_an_error(self):
+        self.put_all([f"/v/{i:04}" + "\1" * 3990 for i in range(2000)])
+        other = V2(self.member)
+        unread = other.open("GET", "/v")  # takes the only place beyond the budget
+        self.assertEqual(self.v2.code("GET", "/v"), 300)
+        self.assertEqual(len(json.load(unread)["node"]["nodes"]), 2000)
+
     def test_a_full_store_says_what_to_do_and_deletes_directories(self):
         v2 = V2(self.enterContext(Cluster(1, [*OPTIONS, "--quota-backend-bytes=1M"])).start())
         answers = (v2.key("POST", "/q", value="v" * 50000) for _ in range(100))

@@ -202,8 +202,8 @@ bool v2_count(struct v2_request *r)
         v2_fail(r, DECREE_ETOO_LARGE);
         return false;
     }
-    if (ex->out_counted > CONN_BYTES_HIGH && r->action == V2_GET) {
-        (void)exchange_take_oversized(r->ex);
+    if (ex->out_counted > CONN_BYTES_HIGH && r->action == V2_GET && !exchange_take_oversized(ex)) {
+        conn_mark_dirty(ex->conn); /* the budget learns of it while an error can still be sent */
     }
     return true;
 }
