@@ -15,9 +15,10 @@ struct mvcc {
     /* Every change from revision `compacted` on, and older changes not yet freed. A version leaves
      * the history before it is freed. */
     struct history history;
-    uint64_t compact_next; /* history number up to which compaction has come */
-    uint64_t bytes;        /* of all versions */
-    uint64_t live_bytes;   /* of the newest versions of live keys */
+    uint64_t compact_next;   /* history number up to which compaction has come */
+    uint64_t extra_replaced; /* extra_weight of new garbage, for which compaction makes up */
+    uint64_t bytes;          /* of all versions */
+    uint64_t live_bytes;     /* of the newest versions of live keys */
     struct mvcc_counts counts;
     size_t scans;        /* open scans: nothing is freed while there are any */
     struct list readers; /* struct mvcc_reader: versions in use by them are not freed */
@@ -40,6 +41,13 @@ static inline uint64_t version_cost(const struct version *v)
 {
     decree_assert(v->mod > 1); /* it has its revision */
     return version_size(v) + VERSION_OVERHEAD;
+}
+
+/* Freeing a large version counts as so many further records: see alloc_sort_freed. */
+static inline size_t extra_weight(const struct version *v)
+{
+    decree_assert(v->mod > 1);
+    return MIN(version_bytes(v) / 512, (size_t)63);
 }
 
 /* Checks the relations between the parts of the keyspace, in constant time, after each change. */
@@ -116,20 +124,5 @@ struct index_cursor scan_resume(const struct scan *s);
  * current key has no further version, or was too new, or the scan has ended: call again unless
  * s->ended. *ret_new_key: the result is the first version of its key, or a version was skipped. */
 const struct version *scan_next(struct scan *s, struct index_cursor *c, bool *ret_new_key);
-
-/* Freeing a large version counts as several records: see alloc_sort_freed. */
-static inline size_t freeing_weight(const struct version *v)
-{
-    decree_assert(v->mod > 1);
-    return 1 + MIN(version_bytes(v) / 512, (size_t)63);
-}
-
-/* The records for compaction's visit of a change. A removal from the index compares the key often.
- */
-static inline size_t compaction_weight(const struct version *v)
-{
-    decree_assert(v->mod > 1);
-    return 1 + version_key(v).len / 128;
-}
 
 #endif

@@ -34,8 +34,7 @@ size_t mvcc_value_bytes(const struct mvcc *m, struct bytes key);
 struct mvcc_counts {
     uint64_t ranges; /* compares count as well */
     uint64_t puts, deletes;
-    uint64_t txns;    /* with more than one operation */
-    uint64_t records; /* that mvcc_compact_step will need for their changes */
+    uint64_t txns; /* with more than one operation */
 };
 struct mvcc_counts mvcc_counts(const struct mvcc *m);
 void mvcc_reset_counts(struct mvcc *m);
@@ -121,6 +120,9 @@ int mvcc_compact(struct mvcc *m, int64_t revision);
 /* Frees about `records` small versions that compaction made unreachable; true while more are left.
  * Returns false without freeing while a snapshot or hasher is open, or while a range is read at an
  * older revision. Changes that mvcc_watch_deliver still owes to synced watchers stay.
+ *
+ * Large versions get only a fifth of the step, since glibc may need 0.1 ms to sort each free block.
+ * They get more while writes replace large versions, so that compaction keeps up.
  */
 bool mvcc_compact_step(struct mvcc *m, size_t records);
 /* The revision up to which memory has been freed. */

@@ -5,15 +5,12 @@
 
 #include "calls.h"
 
-/* A slice is short, since glibc may need 0.1 ms to sort a large free block. Writes make the next
- * slices longer, so that compaction keeps up with them. An overwritten version counts twice, so the
- * longest slice frees about as many as apply.c applies. */
-enum { SLICE_RECORDS_MIN = 128, SLICE_RECORDS_MAX = 600 };
+/* An overwritten version counts twice, so a turn frees about as many as apply.c applies. */
+enum { SLICE_RECORDS = 600 };
 
 struct compaction {
     bool due;
-    uint64_t paid;       /* mvcc_counts.records, as far as slices have made up for them */
-    struct list waiting; /* physical compactions, until the memory is free */
+    struct list waiting; /* physical compactions by revision, until the memory is free */
 };
 
 static const struct call_state compacting;
@@ -48,46 +45,41 @@ bool compaction_is_due(const struct store *s)
 static void answer_waiting(struct store *s)
 {
     struct store_call *c;
-    struct list now = LIST_EMPTY_AT(now);
 
-    decree_assert(!s->compaction->due);
-    list_splice_tail(&now, &s->compaction->waiting);
-    while ((c = call_first(&now)) != NULL) {
-        struct store_reply reply = {0};
-
-        if (mvcc_compact_done(s->mvcc) >= c->compact.revision) {
-            call_answer(s, c, 0, &reply);
-        } else {
-            compaction_wait(s, c);
-        }
+    decree_assert(!s->closed);
+    while ((c = call_first(&s->compaction->waiting)) != NULL &&
+        mvcc_compact_done(s->mvcc) >= c->compact.revision) {
+        call_answer(s, c, 0, &(struct store_reply){0});
     }
 }
 
 static bool turn(struct store *s)
 {
     struct compaction *k = s->compaction;
-    uint64_t written = mvcc_counts(s->mvcc).records;
-    size_t extra;
 
     decree_assert(mvcc_compact_done(s->mvcc) <= mvcc_compacted(s->mvcc));
-    if (!k->due || k->paid > written) { /* a new keyspace counts from 0 */
-        k->paid = written;
-    }
     if (!k->due || s->closed) {
         return false;
     }
-    extra = (size_t)MIN(written - k->paid, (uint64_t)(SLICE_RECORDS_MAX - SLICE_RECORDS_MIN));
-    k->paid += extra;
-    k->due =
-        mvcc_compact_step(s->mvcc, BUGGIFY("compact_slice_short") ? 1 : SLICE_RECORDS_MIN + extra);
+    k->due = mvcc_compact_step(s->mvcc, BUGGIFY("compact_slice_short") ? 1 : SLICE_RECORDS);
     alloc_sort_freed();
-    if (!k->due) {
-        answer_waiting(s);
-        if (mvcc_compact_done(s->mvcc) == mvcc_compacted(s->mvcc)) {
-            s->env->memory_freed(s->env->data);
-        }
+    answer_waiting(s);
+    if (!k->due && mvcc_compact_done(s->mvcc) == mvcc_compacted(s->mvcc)) {
+        s->env->memory_freed(s->env->data);
     }
     return k->due;
 }
 
-const struct replica_part compaction_part = {REPLICA_STATE(compaction), .init = init, .turn = turn};
+/* A busy member may need longer than the time limit of a call. */
+static void tick(struct store *s)
+{
+    decree_assert(mvcc_compact_done(s->mvcc) <= mvcc_compacted(s->mvcc));
+    if (s->compaction->due) {
+        list_for_each (it, &s->compaction->waiting) {
+            call_extend(s, list_entry(it, struct store_call, link_));
+        }
+    }
+}
+
+const struct replica_part compaction_part = {
+    REPLICA_STATE(compaction), .init = init, .turn = turn, .tick = tick};

@@ -1,7 +1,6 @@
 /* A member alone: which of its writes survive, what a call costs, which calls are refused. */
 #include <stdio.h>
 
-#include "replica_impl.h"
 #include "replica_scene.h"
 #include "unit.h"
 
@@ -171,42 +170,24 @@ TEST(limits, a_physical_compaction_answers_when_the_memory_is_free)
     sim_deinit(&s);
 }
 
-/* Returns the number of revisions whose memory ten turns have freed. */
-static int64_t compacted_in_ten_turns(struct store *replica)
+TEST(limits, a_physical_compaction_does_not_time_out_while_it_frees_memory)
 {
-    int64_t before = mvcc_compact_done(replica->mvcc);
-
-    for (int i = 0; i < 10; i++) {
-        int64_t done = mvcc_compact_done(replica->mvcc);
-
-        replica_disk(replica);
-        (void)replica_turn(replica);
-        assert_in_range(mvcc_compact_done(replica->mvcc) - done, 0, 300);
-    }
-    return mvcc_compact_done(replica->mvcc) - before;
-}
-
-TEST(limits, compaction_has_short_slices_but_makes_up_for_a_burst_of_writes)
-{
-    enum { PUTS = 500 };
-    struct sim_call compact = {.call = {.kind = STORE_COMPACT, .compact = {.revision = 5000}}};
-    _cleanup_free_ struct sim_call *puts = xcalloc(PUTS, sizeof(*puts));
-    struct store *replica;
+    struct sim_call c = {
+        .call = {.kind = STORE_COMPACT, .compact = {.revision = 4990, .physical = true}}};
+    uint64_t begun_ms;
     struct sim s;
 
     sim_init(&s, 1);
     sim_start(&s, 0);
-    replica = s.members[0].replica;
-    scene_put_many(&s, 0, 5000, 10);
-    sim_submit(&s, 0, &compact);
-    assert_true(compacted_in_ten_turns(replica) > 0);
-    assert_int_equal(compacted_in_ten_turns(replica), 640);
-    for (size_t i = 0; i < PUTS; i++) {
-        puts[i].call = (struct store_call){.kind = STORE_PUT, .put = {.key = BYTES_LITERAL("/k1")}};
-        sim_submit(&s, 0, &puts[i]);
+    scene_put_many(&s, 0, 5000, 2000);
+    sim_submit(&s, 0, &c);
+    for (begun_ms = s.now_ms; !c.done; s.now_ms += 100) { /* a turn in each tick */
+        replica_tick(s.members[0].replica);
+        replica_disk(s.members[0].replica);
+        (void)replica_turn(s.members[0].replica);
     }
-    assert_int_equal(compacted_in_ten_turns(replica), 640 + PUTS);
-    assert_int_equal(compacted_in_ten_turns(replica), 640);
+    assert_int_equal(c.status, 0);
+    assert_true(s.now_ms - begun_ms > 10000);
     sim_deinit(&s);
 }
 
@@ -326,7 +307,7 @@ TEST_MAIN(UNIT(replica, a_lone_member_serves_at_once),
     UNIT(replica, calls_of_one_turn_share_one_write),
     UNIT(replica, a_large_commit_is_applied_in_several_turns),
     UNIT(limits, a_physical_compaction_answers_when_the_memory_is_free),
-    UNIT(limits, compaction_has_short_slices_but_makes_up_for_a_burst_of_writes),
+    UNIT(limits, a_physical_compaction_does_not_time_out_while_it_frees_memory),
     UNIT(replica, requests_are_checked_before_they_are_proposed),
     UNIT(replica, a_txn_that_only_reads_skips_the_log),
     UNIT(replica, a_stopped_member_answers_all_waiting_calls),
