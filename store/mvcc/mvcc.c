@@ -138,7 +138,7 @@ int mvcc_compact(struct mvcc *m, int64_t revision)
         return DECREE_EFUTURE_REV;
     }
     if (mvcc_compact_done(m) == m->compacted) {
-        m->extra_replaced = 0;
+        m->extra_owed = 0;
     }
     m->compacted = revision;
     m->compact_next = m->history.begin;
@@ -182,7 +182,7 @@ bool mvcc_compact_step(struct mvcc *m, size_t records)
     if (m->scans > 0) {
         return false;
     }
-    while (m->compact_next < h->end && records > 0 && extra <= extra_own + m->extra_replaced) {
+    while (m->compact_next < h->end && records > 0 && extra <= extra_own + m->extra_owed) {
         struct version *v = history_at(h, m->compact_next);
 
         if (v->mod > m->compacted || v->mod >= watched) {
@@ -205,7 +205,7 @@ bool mvcc_compact_step(struct mvcc *m, size_t records)
             }
         }
     }
-    m->extra_replaced -= MIN(m->extra_replaced, extra - MIN(extra, extra_own));
+    m->extra_owed -= MIN(m->extra_owed, extra - MIN(extra, extra_own));
     keyspace_check(m);
     return mvcc_compact_done(m) < m->compacted;
 }

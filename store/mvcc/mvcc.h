@@ -122,7 +122,7 @@ int mvcc_compact(struct mvcc *m, int64_t revision);
  * older revision. Changes that mvcc_watch_deliver still owes to synced watchers stay.
  *
  * Large versions get only a fifth of the step, since glibc may need 0.1 ms to sort each free block.
- * They get more while writes replace large versions, so that compaction keeps up.
+ * They get more while writes add or replace large versions, so that compaction keeps up.
  */
 bool mvcc_compact_step(struct mvcc *m, size_t records);
 /* The revision up to which memory has been freed. */

@@ -140,7 +140,7 @@ static int64_t revisions_of_a_step(struct fixture *f)
     return mvcc_compact_done(f->m) - before;
 }
 
-TEST(mvcc_work, compaction_frees_few_large_values_unless_writes_replace_others)
+TEST(mvcc_work, compaction_frees_few_large_values_unless_others_are_written)
 {
     struct fixture f = {.m = mvcc_new()};
 
@@ -155,6 +155,7 @@ TEST(mvcc_work, compaction_frees_few_large_values_unless_writes_replace_others)
     overwrite(&f, 40000, 16);
     assert_int_equal(revisions_of_a_step(&f), 10);
     assert_int_equal(revisions_of_a_step(&f), 10);
+    assert_int_equal(revisions_of_a_step(&f), 6);
     assert_int_equal(revisions_of_a_step(&f), 2);
     drop(&f);
 }
@@ -373,7 +374,7 @@ TEST(mvcc_work, closed_after_its_first_change_its_watchers_can_move)
 TEST_MAIN(UNIT(mvcc_work, a_member_may_become_leader_between_two_steps),
     UNIT(mvcc_work, a_watcher_that_begins_between_steps_gets_all_changes),
     UNIT(mvcc_work, a_step_uses_up_its_budget), UNIT(mvcc_work, a_step_deletes_a_single_long_key),
-    UNIT(mvcc_work, compaction_frees_few_large_values_unless_writes_replace_others),
+    UNIT(mvcc_work, compaction_frees_few_large_values_unless_others_are_written),
     UNIT(mvcc_work, a_txn_hands_out_large_replies_in_parts),
     UNIT(mvcc_work, reads_without_a_waiting_client_are_skipped),
     UNIT(mvcc_work, a_snapshot_between_two_steps_shows_the_state_before),
