@@ -313,7 +313,8 @@ bool txn_request_is_readonly(const struct txn_request *t);
 /* True if both lists consist of serializable ranges, at any depth. */
 bool txn_request_is_serializable(const struct txn_request *t);
 
-/* The results of the three functions above. Each of them visits all nested txns. */
+/* The results of txn_request_check, _is_readonly and _is_serializable. Each visits all nested txns.
+ */
 struct txn_summary {
     bool is_known; /* false: the other members mean nothing */
     bool is_readonly, is_serializable;

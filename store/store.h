@@ -228,7 +228,7 @@ struct store_call {
      * needs by.is_checked. */
     bool is_slice;
     bool has_slow_owner; /* `part` needs microseconds for each key: it gets small parts */
-    /* STORE_TXN: an owner with a large txn may set it, from another thread. */
+    /* STORE_TXN: optional. The decoder's worker summarizes large txns. */
     struct txn_summary txn_summary;
 
     /* ---- set by the store ---- */

@@ -203,7 +203,7 @@ bool v2_count(struct v2_request *r)
         return false;
     }
     if (ex->out_counted > CONN_BYTES_HIGH && r->action == V2_GET && !exchange_take_oversized(ex)) {
-        conn_mark_dirty(ex->conn); /* the budget learns of it while an error can still be sent */
+        conn_mark_dirty(ex->conn); /* the budget must count the list while an error is possible */
     }
     return true;
 }

@@ -141,8 +141,8 @@ size_t v2_json_weight(struct bytes text);
 /* A comma, unless a list or an object has just begun. */
 void v2_json_comma(struct strbuf *out);
 void v2_json_time(struct strbuf *out, uint64_t wall_ms);
-/* A node before and after the place of its children. A value with long JSON goes to `before`, with
- * all of `out` in front of it, and is measured and escaped later (segq_measure). */
+/* A node before and after the place of its children. A value with long JSON, or its rest, goes to
+ * `before` with all of `out` in front of it, and is measured and escaped later (segq_measure). */
 void v2_json_open(struct segq *before, struct strbuf *out, const struct v2_node *n, bool with_value,
     uint64_t now_ms);
 void v2_json_close(struct strbuf *out, const struct v2_node *n);

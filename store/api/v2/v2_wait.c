@@ -1,7 +1,7 @@
 /* Waits. An event of v2 is made of the changes of a revision: a key and its markers. They lie far
  * apart, so a watcher for them sees nearly all changes. Therefore all waits share one watcher, the
  * feed, which encodes an event once and finds its groups of waits by their paths. The event then
- * joins a queue, and each turn serves up to 96 waits from this queue.
+ * joins a queue, and each turn serves TURN_OFFERS waits from this queue.
  *
  *     behind: reads history with a watcher of its own --has reached the feed--> fed
  *        ^------ the client of a stream does not read, or the feed has too much to do ------'
@@ -16,7 +16,7 @@ enum {
     /* Events times waits that the queue may owe. Each may cost a copy of a kilobyte. */
     OFFERS_MAX = 32 * 1024,
     TURN_OFFERS = 96,              /* with their replies, about half a millisecond */
-    TURN_OFFERS_MIN = 24,          /* after the feed has used up this time */
+    TURN_OFFERS_MIN = 24,          /* in a turn with many searches */
     QUEUE_BYTES_MAX = 1024 * 1024, /* beyond it the feed pauses */
     FEED_BYTES_MAX = 320 * 1024,   /* of JSON in a call of the feed */
     HEAD_CHANGES = 3,              /* an event needs at most a cause, a marker and a key */
