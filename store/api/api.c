@@ -260,7 +260,7 @@ bool api_flush(struct api *api)
     resume_waiting(api);
     note_freed(api);
     watch_streams_resume(api);
-    has_blocks = h2_turn(api);
+    has_blocks = h2_turn(api) || exchange_free_expired(api);
     return serve_turns(api) || has_blocks || !list_empty(&api->dirty) || unchecked || has_pages ||
         has_waits || !list_empty(&api->resuming) || !list_empty(&api->sweeping) ||
         !list_empty(&api->doubted) || !list_empty(&api->owing);
@@ -338,7 +338,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     api->budgets = budgets();
     api->locks = locks_new(store);
     deadlines_init(&api->deadlines, loop);
-    deadline_init(&api->pool_end, exchange_free_pool);
+    deadline_init(&api->pool_end, exchange_expire_pool);
     deadline_init(&api->leader_check, rpc_check_leader);
     deadline_init(&api->slow_login, login_resume_slow);
     deadline_init(&api->grace, on_grace);
@@ -398,7 +398,8 @@ static void close_all(struct api *api)
     deadline_drop(&api->grace);
     deadline_drop(&api->room);
     deadline_drop(&api->backlog.look);
-    exchange_free_pool(&api->pool_end);
+    exchange_expire_pool(&api->pool_end);
+    while (exchange_free_expired(api)) {}
     api->locks = locks_free(api->locks);
     api->v2 = v2_free(api->v2);
     if (api->passwords.running > 0) { /* cancelled jobs, which cannot be interrupted */

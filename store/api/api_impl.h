@@ -67,8 +67,8 @@ struct api {
     uint64_t grace_end_ms;
     struct deadline grace;    /* API_DRAINING: closes the last connections */
     struct list pool;         /* free exchanges for reuse */
-    struct deadline pool_end; /* frees them */
-    size_t n_pool, n_exchanges;
+    struct deadline pool_end; /* gives them up */
+    size_t n_pool, n_expired, n_exchanges;
     size_t held;                /* memory of all requests and replies, without `oversized` */
     struct exchange *oversized; /* its reply may exceed WAITING_BYTES_MAX; NULL: none */
     struct list room_waiting;   /* connections with reads whose replies found no room: conn.room */

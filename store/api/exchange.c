@@ -123,17 +123,25 @@ static void destroy(struct exchange *ex)
     free(ex);
 }
 
-void exchange_free_pool(struct deadline *pool_end)
+void exchange_expire_pool(struct deadline *pool_end)
 {
     struct api *api = container_of(pool_end, struct api, pool_end);
 
-    api->n_pool = 0;
-    while (!list_empty(&api->pool)) {
-        struct exchange *ex = list_entry(api->pool.next, struct exchange, link);
+    api->n_expired = api->n_pool;
+}
 
-        list_del(&ex->link);
-        destroy(ex);
+bool exchange_free_expired(struct api *api)
+{
+    api->n_expired = MIN(api->n_expired, api->n_pool);
+    if (api->n_expired > 0) {
+        struct exchange *oldest = list_entry(api->pool.prev, struct exchange, link);
+
+        list_del(&oldest->link);
+        destroy(oldest);
+        api->n_pool--;
+        api->n_expired--;
     }
+    return api->n_expired > 0;
 }
 
 void exchange_free(struct exchange *ex)

@@ -192,8 +192,10 @@ void exchange_free(struct exchange *ex);
 struct exchange *exchange_newest(struct conn *c, enum budget kind);
 /* Ends the exchange, because a budget is short. Gives back what it holds. */
 void exchange_lose(struct exchange *ex);
-/* Frees the exchanges kept for reuse. */
-void exchange_free_pool(struct deadline *pool_end);
+/* Gives up the exchanges kept for reuse. exchange_free_expired frees one of them, and returns true
+ * while more are left: their blocks lie all over the heap (see alloc_sort_freed). */
+void exchange_expire_pool(struct deadline *pool_end);
+bool exchange_free_expired(struct api *api);
 
 /* A header of the request, with its name in lower case, or HTTP/2's :method and :authority. Copies
  * what it needs. */

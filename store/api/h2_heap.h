@@ -11,9 +11,9 @@
 #include <stdbool.h>
 
 enum {
-    H2_HEAP_SIZES = 32,         /* 16 bytes apart; larger blocks are not kept */
-    H2_HEAP_SPARES_MAX = 8192,  /* enough for CALLS_TOTAL calls; 4 MiB at most */
-    H2_HEAP_SLICE_BLOCKS = 128, /* freed in an iteration */
+    H2_HEAP_SIZES = 32,        /* 16 bytes apart; larger blocks are not kept */
+    H2_HEAP_SPARES_MAX = 8192, /* enough for CALLS_TOTAL calls; 4 MiB at most */
+    H2_HEAP_SLICE_BLOCKS = 8,  /* freed in an iteration */
 };
 
 struct h2_blocks {
