@@ -16,7 +16,6 @@ struct mvcc {
      * the history before it is freed. */
     struct history history;
     uint64_t compact_next; /* history number up to which compaction has come */
-    uint64_t extra_owed;   /* extra_weight that compaction may free to keep up with writes */
     uint64_t bytes;        /* of all versions */
     uint64_t live_bytes;   /* of the newest versions of live keys */
     struct mvcc_counts counts;
@@ -41,15 +40,6 @@ static inline uint64_t version_cost(const struct version *v)
 {
     decree_assert(v->mod > 1); /* it has its revision */
     return version_size(v) + VERSION_OVERHEAD;
-}
-
-enum { RECORD_BYTES = 512 };
-
-/* Freeing a large version counts as so many further records: see alloc_sort_freed. */
-static inline size_t extra_weight(const struct version *v)
-{
-    decree_assert(v->mod > 1);
-    return MIN(version_bytes(v) / RECORD_BYTES, (size_t)63);
 }
 
 /* Checks the relations between the parts of the keyspace, in constant time, after each change. */

@@ -17,11 +17,18 @@ struct mvcc *mvcc_new(void)
     return m;
 }
 
+/* A large version counts as several records: see alloc_sort_freed. */
+static size_t weight_of(const struct version *v)
+{
+    decree_assert(v->mod > 1);
+    return 1 + MIN(version_bytes(v) / 512, (size_t)63);
+}
+
 /* Frees a version or a lease, and returns its weight. 0: none was left. */
 static size_t free_record(struct mvcc *m)
 {
     struct version *v = m->unfreed != NULL ? m->unfreed : index_dismantle(&m->index);
-    size_t weight = v != NULL ? 1 + extra_weight(v) : 0;
+    size_t weight = v != NULL ? weight_of(v) : 0;
 
     if (v == NULL) {
         return lease_table_dismantle(&m->leases);
@@ -137,9 +144,6 @@ int mvcc_compact(struct mvcc *m, int64_t revision)
     if (revision > m->revision) {
         return DECREE_EFUTURE_REV;
     }
-    if (mvcc_compact_done(m) == m->compacted) {
-        m->extra_owed = 0;
-    }
     m->compacted = revision;
     m->compact_next = m->history.begin;
     keyspace_check(m);
@@ -154,8 +158,8 @@ static void free_version(struct mvcc *m, struct version *v)
 }
 
 /* If v is a change of the compacted revision, other versions of the same revision stay. Returns the
- * weight of the freed versions, and adds their extra weight to *extra. */
-static size_t free_older(struct mvcc *m, struct version *v, size_t *extra)
+ * weight of the freed versions. */
+static size_t free_older(struct mvcc *m, struct version *v)
 {
     size_t n = 0;
 
@@ -164,8 +168,7 @@ static size_t free_older(struct mvcc *m, struct version *v, size_t *extra)
         struct version *old = v->prev;
 
         v->prev = old->prev;
-        n += 1 + extra_weight(old);
-        *extra += extra_weight(old);
+        n += weight_of(old);
         free_version(m, old);
     }
     return n;
@@ -176,13 +179,12 @@ bool mvcc_compact_step(struct mvcc *m, size_t records)
     struct history *h = &m->history;
     int64_t watched = watch_hub_floor(m);
     int64_t floor = range_readers_floor(m); /* versions hidden at that revision may go */
-    size_t extra = 0, extra_own = records / 5;
 
     decree_assert(!m->working);
     if (m->scans > 0) {
         return false;
     }
-    while (m->compact_next < h->end && records > 0 && extra <= extra_own + m->extra_owed) {
+    while (m->compact_next < h->end && records > 0) {
         struct version *v = history_at(h, m->compact_next);
 
         if (v->mod > m->compacted || v->mod >= watched) {
@@ -191,8 +193,8 @@ bool mvcc_compact_step(struct mvcc *m, size_t records)
         if (v->mod > floor) {
             return false;
         }
-        size_t n = free_older(m, v, &extra) + 1 +
-            version_key(v).len / 128; /* a removal compares it often */
+        size_t n =
+            free_older(m, v) + 1 + version_key(v).len / 128; /* a removal compares it often */
 
         records -= MIN(records, n);
         m->compact_next++;
@@ -205,7 +207,6 @@ bool mvcc_compact_step(struct mvcc *m, size_t records)
             }
         }
     }
-    m->extra_owed -= MIN(m->extra_owed, extra - MIN(extra, extra_own));
     keyspace_check(m);
     return mvcc_compact_done(m) < m->compacted;
 }

@@ -120,9 +120,6 @@ int mvcc_compact(struct mvcc *m, int64_t revision);
 /* Frees about `records` small versions that compaction made unreachable; true while more are left.
  * Returns false without freeing while a snapshot or hasher is open, or while a range is read at an
  * older revision. Changes that mvcc_watch_deliver still owes to synced watchers stay.
- *
- * Large versions get only a fifth of the step, since glibc may need 0.1 ms to sort each free block.
- * They get more while writes add or replace large versions, so that compaction keeps up.
  */
 bool mvcc_compact_step(struct mvcc *m, size_t records);
 /* The revision up to which memory has been freed. */

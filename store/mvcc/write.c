@@ -67,7 +67,6 @@ static void apply(struct write *w, struct version *v)
         old->superseded = 1;
     }
     m->bytes += version_cost(v);
-    m->extra_owed += MAX(version_bytes(v) / RECORD_BYTES, old != NULL ? extra_weight(old) : 0);
     history_push(&m->history, v);
     if (m->changed != NULL) {
         m->changed(m->changed_data,

@@ -28,6 +28,11 @@ static uint64_t env_now(void *data _unused_)
     return clock_boot_ms();
 }
 
+static uint64_t env_now_us(void *data _unused_)
+{
+    return uv_hrtime() / 1000;
+}
+
 /* Random numbers for timeouts and ids. They need not be secret. */
 static uint64_t env_random(void *data)
 {
@@ -72,6 +77,7 @@ static struct replica_env make_env(struct node *n)
 {
     struct replica_env env = {.data = n,
         .now_ms = env_now,
+        .now_us = env_now_us,
         .random = env_random,
         .wake = env_wake,
         .members_changed = env_members_changed,

@@ -5,12 +5,20 @@
 
 #include "calls.h"
 
-/* An overwritten version counts twice, so a turn frees about as many as apply.c applies. */
-enum { SLICE_RECORDS = 600 };
+enum {
+    /* An overwritten version counts twice, so a slice frees about as many as apply.c applies. */
+    SLICE_STEPS = 30,
+    STEP_RECORDS = 20,
+    /* On a fragmented heap, a single free can cost a thousand times as much as usual. So a slice
+     * also ends after this time, unless the keyspace has grown by LAG_BYTES in spite of them. */
+    SLICE_US = 200,
+    LAG_BYTES = 4 << 20,
+};
 
 struct compaction {
     bool due;
-    struct list waiting; /* physical compactions by revision, until the memory is free */
+    uint64_t least_bytes; /* of the keyspace since this work began; 0: there is no work */
+    struct list waiting;  /* physical compactions by revision, until the memory is free */
 };
 
 static const struct call_state compacting;
@@ -53,6 +61,24 @@ static void answer_waiting(struct store *s)
     }
 }
 
+/* Returns true if more can be freed now. */
+static bool free_slice(struct store *s)
+{
+    struct compaction *k = s->compaction;
+    uint64_t bytes = mvcc_bytes(s->mvcc), end_us = s->env->now_us(s->env->data) + SLICE_US;
+    bool is_short = BUGGIFY("compact_slice_short"), more;
+    int steps = is_short ? 1 : SLICE_STEPS;
+
+    decree_assert(k->due);
+    k->least_bytes = k->least_bytes != 0 ? MIN(k->least_bytes, bytes) : bytes;
+    do {
+        more = mvcc_compact_step(s->mvcc, is_short ? 1 : STEP_RECORDS);
+        alloc_sort_freed();
+    } while (more && --steps > 0 &&
+        (bytes - k->least_bytes > LAG_BYTES || s->env->now_us(s->env->data) < end_us));
+    return more;
+}
+
 static bool turn(struct store *s)
 {
     struct compaction *k = s->compaction;
@@ -61,10 +87,10 @@ static bool turn(struct store *s)
     if (!k->due || s->closed) {
         return false;
     }
-    k->due = mvcc_compact_step(s->mvcc, BUGGIFY("compact_slice_short") ? 1 : SLICE_RECORDS);
-    alloc_sort_freed();
+    k->due = free_slice(s);
     answer_waiting(s);
     if (!k->due && mvcc_compact_done(s->mvcc) == mvcc_compacted(s->mvcc)) {
+        k->least_bytes = 0;
         s->env->memory_freed(s->env->data);
     }
     return k->due;

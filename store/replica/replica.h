@@ -49,6 +49,8 @@ struct replica_env {
     /* Milliseconds of a clock that never goes back, and also runs while the machine is
      * suspended. */
     uint64_t (*now_ms)(void *data);
+    /* Microseconds since any start, to end a slice of work. No result may depend on them. */
+    uint64_t (*now_us)(void *data);
     uint64_t (*random)(void *data);
     /* There is work: call replica_turn in this iteration of the loop, after all input. */
     void (*wake)(void *data);

@@ -39,6 +39,11 @@ static uint64_t env_now(void *data)
     return ((struct member *)data)->now_ms;
 }
 
+static uint64_t env_now_us(void *data)
+{
+    return env_now(data) * 1000;
+}
+
 static uint64_t env_random(void *data)
 {
     struct member *m = data;
@@ -374,6 +379,7 @@ static void init(struct member *m)
     m->now_ms = 1000;
     m->env = (struct replica_env){.data = m,
         .now_ms = env_now,
+        .now_us = env_now_us,
         .random = env_random,
         .wake = env_nothing,
         .send = env_send,

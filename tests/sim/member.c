@@ -24,6 +24,11 @@ static uint64_t env_now(void *data)
     return (SIM_S + m->w->now_us) * m->clock_permille / 1000 / SIM_MS;
 }
 
+static uint64_t env_now_us(void *data)
+{
+    return ((const struct member *)data)->w->now_us;
+}
+
 static uint64_t env_random(void *data)
 {
     return chance_next(&((struct member *)data)->chance);
@@ -302,6 +307,7 @@ void member_init(struct world *w, uint32_t i)
     m->mem = wal_mem_new(chance_next(&m->chance));
     m->env = (struct replica_env){.data = m,
         .now_ms = env_now,
+        .now_us = env_now_us,
         .random = env_random,
         .wake = env_wake,
         .metrics = env_metrics,

@@ -13,6 +13,13 @@ static uint64_t env_now(void *data)
     return ((struct sim_member *)data)->sim->now_ms;
 }
 
+static uint64_t env_now_us(void *data)
+{
+    struct sim *s = ((struct sim_member *)data)->sim;
+
+    return s->work_us += s->step_us;
+}
+
 static uint64_t env_random(void *data)
 {
     struct sim_member *m = data;
@@ -218,6 +225,7 @@ struct replica_env sim_env_of(struct sim_member *m)
 {
     return (struct replica_env){.data = m,
         .now_ms = env_now,
+        .now_us = env_now_us,
         .random = env_random,
         .wake = env_wake,
         .send = env_send,

@@ -121,45 +121,6 @@ TEST(mvcc_work, a_step_deletes_a_single_long_key)
     drop(&f);
 }
 
-static void overwrite(struct fixture *f, size_t value_bytes, int times)
-{
-    static const uint8_t value[40000];
-    struct put_request r = {.key = BYTES_LITERAL("k"), .value = bytes_make(value, value_bytes)};
-    struct put_reply reply;
-
-    for (int i = 0; i < times; i++) {
-        assert_int_equal(mvcc_put(f->m, &r, &reply), 0);
-    }
-}
-
-static int64_t revisions_of_a_step(struct fixture *f)
-{
-    int64_t before = mvcc_compact_done(f->m);
-
-    assert_true(mvcc_compact_step(f->m, 600));
-    return mvcc_compact_done(f->m) - before;
-}
-
-TEST(mvcc_work, compaction_frees_few_large_values_unless_others_are_written)
-{
-    struct fixture f = {.m = mvcc_new()};
-
-    overwrite(&f, 10, 601);
-    overwrite(&f, 40000, 100);
-    while (mvcc_watch_deliver(f.m, 1000)) {}
-    assert_int_equal(mvcc_compact(f.m, mvcc_revision(f.m)), 0);
-    assert_in_range(revisions_of_a_step(&f), 300, 301);
-    assert_int_equal(revisions_of_a_step(&f), 300);
-    assert_in_range(revisions_of_a_step(&f), 2, 3);
-    assert_int_equal(revisions_of_a_step(&f), 2);
-    overwrite(&f, 40000, 16);
-    assert_int_equal(revisions_of_a_step(&f), 10);
-    assert_int_equal(revisions_of_a_step(&f), 10);
-    assert_int_equal(revisions_of_a_step(&f), 6);
-    assert_int_equal(revisions_of_a_step(&f), 2);
-    drop(&f);
-}
-
 /* After a restart, a member may be elected while it applies a large delete again. */
 TEST(mvcc_work, a_member_may_become_leader_between_two_steps)
 {
@@ -374,7 +335,6 @@ TEST(mvcc_work, closed_after_its_first_change_its_watchers_can_move)
 TEST_MAIN(UNIT(mvcc_work, a_member_may_become_leader_between_two_steps),
     UNIT(mvcc_work, a_watcher_that_begins_between_steps_gets_all_changes),
     UNIT(mvcc_work, a_step_uses_up_its_budget), UNIT(mvcc_work, a_step_deletes_a_single_long_key),
-    UNIT(mvcc_work, compaction_frees_few_large_values_unless_others_are_written),
     UNIT(mvcc_work, a_txn_hands_out_large_replies_in_parts),
     UNIT(mvcc_work, reads_without_a_waiting_client_are_skipped),
     UNIT(mvcc_work, a_snapshot_between_two_steps_shows_the_state_before),
