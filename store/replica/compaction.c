@@ -4,19 +4,21 @@
 #include "compaction.h"
 
 #include "calls.h"
+#include "retention.h"
 
 enum {
     /* An overwritten version counts twice, so a slice frees about as many as apply.c applies. */
     SLICE_STEPS = 30,
     STEP_RECORDS = 20,
     /* On a fragmented heap, a single free can cost a thousand times as much as usual. So a slice
-     * also ends after this time, unless the keyspace has grown by LAG_BYTES in spite of them. */
+     * also ends after this time, unless writes have outrun the compaction. */
     SLICE_US = 200,
-    LAG_BYTES = 4 << 20,
+    LAG_PARTS = 32, /* they have, once the keyspace has grown by this part of history's share */
 };
 
 struct compaction {
     bool due;
+    bool is_outrun;       /* stays until all is free: only then can the next compaction begin */
     uint64_t least_bytes; /* of the keyspace since this work began; 0: there is no work */
     struct list waiting;  /* physical compactions by revision, until the memory is free */
 };
@@ -61,21 +63,30 @@ static void answer_waiting(struct store *s)
     }
 }
 
-/* Returns true if more can be freed now. */
-static bool free_slice(struct store *s)
+static void note_lag(struct store *s)
 {
     struct compaction *k = s->compaction;
-    uint64_t bytes = mvcc_bytes(s->mvcc), end_us = s->env->now_us(s->env->data) + SLICE_US;
-    bool is_short = BUGGIFY("compact_slice_short"), more;
-    int steps = is_short ? 1 : SLICE_STEPS;
+    uint64_t bytes = mvcc_bytes(s->mvcc);
+    uint64_t share = retention_bytes_max(s->o.quota_bytes, mvcc_live_bytes(s->mvcc));
 
     decree_assert(k->due);
     k->least_bytes = k->least_bytes != 0 ? MIN(k->least_bytes, bytes) : bytes;
+    k->is_outrun |= bytes - k->least_bytes > share / LAG_PARTS;
+}
+
+/* Returns true if more can be freed now. */
+static bool free_slice(struct store *s)
+{
+    uint64_t end_us = s->env->now_us(s->env->data) + SLICE_US;
+    bool is_short = BUGGIFY("compact_slice_short"), more;
+    int steps = is_short ? 1 : SLICE_STEPS;
+
+    decree_assert(s->compaction->due);
     do {
         more = mvcc_compact_step(s->mvcc, is_short ? 1 : STEP_RECORDS);
         alloc_sort_freed();
-    } while (more && --steps > 0 &&
-        (bytes - k->least_bytes > LAG_BYTES || s->env->now_us(s->env->data) < end_us));
+    } while (
+        more && --steps > 0 && (s->compaction->is_outrun || s->env->now_us(s->env->data) < end_us));
     return more;
 }
 
@@ -87,10 +98,12 @@ static bool turn(struct store *s)
     if (!k->due || s->closed) {
         return false;
     }
+    note_lag(s);
     k->due = free_slice(s);
     answer_waiting(s);
     if (!k->due && mvcc_compact_done(s->mvcc) == mvcc_compacted(s->mvcc)) {
         k->least_bytes = 0;
+        k->is_outrun = false;
         s->env->memory_freed(s->env->data);
     }
     return k->due;

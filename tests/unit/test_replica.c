@@ -211,6 +211,7 @@ TEST(limits, compaction_ends_a_slice_by_the_clock_unless_writes_outrun_it)
     struct sim s;
 
     sim_init(&s, 1);
+    s.quota_bytes = UINT64_C(2) << 30; /* so 4 MiB count as outrun */
     sim_start(&s, 0);
     scene_put_many(&s, 0, 5000, 10);
     sim_submit(&s, 0, &c);

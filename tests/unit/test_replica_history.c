@@ -72,6 +72,31 @@ TEST(history, takes_a_steady_share_while_keys_are_rewritten)
     sim_deinit(&s);
 }
 
+/* Each turn applies 40 puts. The clock alone would let it free 10 versions. */
+TEST(history, stays_in_its_share_when_frees_are_slower_than_writes)
+{
+    enum { PUTS = 40 };
+    static struct sim_call puts[1500][PUTS];
+    struct sim s;
+
+    sim_init(&s, 1);
+    s.quota_bytes = 32000000;
+    s.step_us = 1000;
+    sim_start(&s, 0);
+    (void)sim_elect(&s);
+    for (size_t turn = 0; turn < ARRAY_SIZE(puts); turn++) {
+        for (struct sim_call *c = puts[turn]; c < puts[turn] + PUTS; c++) {
+            c->call = (struct store_call){.kind = STORE_PUT, .put = {.key = BYTES_LITERAL("k")}};
+            sim_submit(&s, 0, c);
+        }
+        replica_disk(s.members[0].replica);
+        (void)replica_turn(s.members[0].replica);
+        assert_true(mvcc_bytes(keys_of(&s, 0)) < s.quota_bytes / RETENTION_SHARE * 17 / 16);
+    }
+    assert_true(mvcc_compacted(keys_of(&s, 0)) > 30000);
+    sim_deinit(&s);
+}
+
 static void on_backup_ended(void *data, int status)
 {
     *(int *)data = status;
@@ -226,7 +251,8 @@ TEST(history, leases_fill_the_quota_too)
     sim_deinit(&s);
 }
 
-TEST_MAIN(UNIT(history, rewriting_a_key_never_fills_the_quota),
+TEST_MAIN(UNIT(history, stays_in_its_share_when_frees_are_slower_than_writes),
+    UNIT(history, rewriting_a_key_never_fills_the_quota),
     UNIT(history, takes_a_steady_share_while_keys_are_rewritten),
     UNIT(history, a_slow_backup_ends_before_the_quota_is_full),
     UNIT(history, is_given_up_by_age_also_under_a_new_leader),
