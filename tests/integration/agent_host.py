@@ -196,7 +196,8 @@ class Host:
     # results
 
     def put(self, key, value):
-        self.client.put(key, value)
+        """Returns the revision. It cannot be foreseen, since the agent writes keys too."""
+        return int(self.client.put(key, value)["header"]["revision"])
 
     def log(self):
         try:
@@ -227,6 +228,10 @@ class Host:
             s = self.status(name)
             return s if s.get("state") == state and also(s) else None
         return until(limit_s, f"status of {name} is {state}", there)
+
+    def wait_applied(self, revision, limit_s=10):
+        """Waits until the reload for this revision has ended. A file changes before its reload."""
+        return self.wait_status("ok", limit_s=limit_s, also=lambda s: s["rendered_revision"] >= revision)
 
     def wait_log(self, text, limit_s=10):
         until(limit_s, f"the log says {text!r}", lambda: text in self.log())

@@ -39,7 +39,7 @@ class Kill9(unittest.TestCase):
             for _ in range(ROUNDS):
                 for _ in range(3):
                     last += 1
-                    h.put("/app/v", str(last))
+                    revision = h.put("/app/v", str(last))
                 time.sleep(rng.uniform(0, 0.03))  # kills at a random moment
                 h.kill9()
                 text = h.read("out/app")
@@ -49,7 +49,7 @@ class Kill9(unittest.TestCase):
             h.wait_file(body(last), limit_s=20)
             until(10, "the service has the last value",
                   lambda: h.read("service") == body(last))
-            h.wait_status("ok", also=lambda s: s["rendered_revision"] > last)
+            h.wait_applied(revision)
             self.assertEqual(os.listdir(h.out), ["app"], "a staged file is left behind")
 
 

@@ -34,9 +34,8 @@ class Life(unittest.TestCase):
     def test_a_change_reaches_the_file_and_the_status(self):
         with Host() as h:
             h.begin(reload=f"touch {h.path('reloaded')}")
-            h.put("/app/v", "two")
-            h.wait_file("two\n")
-            s = h.wait_status("ok", also=lambda s: s["rendered_revision"] >= 3)
+            s = h.wait_applied(h.put("/app/v", "two"))
+            self.assertEqual(h.read("out/app"), "two\n")
             self.assertEqual((s["service"], s["dest"]), ("app", h.dest()))
             self.assertGreater(s["file_changed_ms"], 0)
             self.assertGreaterEqual(s["reloaded_ms"], s["file_changed_ms"])
@@ -334,9 +333,8 @@ class Life(unittest.TestCase):
             for i in range(20):
                 h.put(f"/app/other{i}", "x")
             h.put("/apple/v", "x")
-            h.put("/app/v", "two")
-            h.wait_file("two\n")
-            h.wait_status("ok", also=lambda s: s["rendered_revision"] >= 24)
+            h.wait_applied(h.put("/app/v", "two"))
+            self.assertEqual(h.read("out/app"), "two\n")
             self.assertEqual(h.read("reloads"), "x\nx\n")
 
     def test_changes_within_the_quiet_time_cause_a_single_reload(self):
@@ -346,9 +344,9 @@ class Life(unittest.TestCase):
             h.start()
             h.wait_status("ok")
             for i in range(30):
-                h.put("/app/v", f"n{i}")
-            h.wait_file("n29\n")
-            h.wait_status("ok", also=lambda s: s["rendered_revision"] >= 32)
+                revision = h.put("/app/v", f"n{i}")
+            h.wait_applied(revision)
+            self.assertEqual(h.read("out/app"), "n29\n")
             self.assertEqual(h.read("reloads"), "x\nx\n")
 
     def test_a_transaction_over_two_prefixes_appears_at_once(self):
