@@ -179,19 +179,35 @@ def case_memory(meter):
             until(30, "the memory has gone back", lambda: rss_mb(cluster.members[0].pid) < 100)
 
 
+def delete_every_other(c, names):
+    """Puts the keys and deletes half of them. The allocator sorts free blocks by size, and here all
+    sizes differ. Some are those which alloc_sort_freed asks for."""
+    sizes = (8000 + i * 7919 % 40_000 if i % 8 else 1950 + i // 8 % 100 for i in range(len(names)))
+    c.calls("KV/Put", [field(1, k) + field(2, bytes(size)) for k, size in zip(names, sizes)])
+    c.calls("KV/DeleteRange", [field(1, k) for k in names[::2]])
+
+
 def case_holes(meter):
-    """The allocator sorts free blocks by size, and here all sizes differ. Some are those which
-    alloc_sort_freed asks for."""
     names = keys(meter.size(30_000))
     with meter.cluster() as cluster, cluster.members[0].client(60) as client:
-        c = Grpc(cluster.members[0])
-        sizes = (8000 + i * 7919 % 40_000 if i % 8 else 1950 + i // 8 % 100 for i in range(len(names)))
-        c.calls("KV/Put", [field(1, k) + field(2, bytes(size)) for k, size in zip(names, sizes)])
-        c.calls("KV/DeleteRange", [field(1, k) for k in names[::2]])
+        delete_every_other(Grpc(cluster.members[0]), names)
         revision = client.put("k", "v")["header"]["revision"]
         with meter.step(f"a compaction of {len(names) // 2} values of 2 to 48 KB between others"):
             client.call("/v3/kv/compaction", {"revision": revision, "physical": True})
             client.put("k", "v" * 5000)
+
+
+def case_fragmented_heap(meter):
+    """Each malloc may walk a list with a free block of each size, and no cache holds that list."""
+    n, names = meter.size(100_000), [b"z%06d" % i for i in range(meter.size(30_000))]
+    with meter.cluster() as cluster, cluster.members[0].client(60) as client:
+        c = Grpc(cluster.members[0])
+        delete_every_other(c, names)
+        revision = client.put("k", "v")["header"]["revision"]
+        client.call("/v3/kv/compaction", {"revision": revision, "physical": True})
+        c.load(keys(n), b"value")
+        with meter.step(f"a range of {n} keys in JSON, on a heap with {len(names) // 2} holes"):
+            assert len(client.range("d/", "d0")["kvs"]) == n
 
 
 def case_metrics(meter):
