@@ -1,15 +1,25 @@
 /* The life of a keyspace, its compaction, and the invariants of the whole. */
 #include "mvcc.h"
 
+#include <sanitizer/asan_interface.h> /* defines __has_feature for gcc */
+
 #include "alloc.h"
 #include "err.h"
 #include "keyspace.h"
+
+/* AddressSanitizer finds a use of a freed version only in a block of malloc. */
+#if defined(__SANITIZE_ADDRESS__) || __has_feature(address_sanitizer)
+enum { PACKS_VERSIONS = false };
+#else
+enum { PACKS_VERSIONS = true };
+#endif
 
 struct mvcc *mvcc_new(void)
 {
     struct mvcc *m = xcalloc(1, sizeof(*m));
 
     m->revision = 1;
+    m->heap = fit_heap_new(PACKS_VERSIONS);
     list_init(&m->readers);
     lease_table_init(&m->leases);
     watch_hub_init(&m->hub);
@@ -35,7 +45,7 @@ static size_t free_record(struct mvcc *m)
     }
     decree_assert(v->prev == NULL || v->prev->superseded);
     m->unfreed = v->prev;
-    version_free(v);
+    version_free(m->heap, v);
     return weight;
 }
 
@@ -50,6 +60,7 @@ struct mvcc *mvcc_free_step(struct mvcc *m, size_t records)
             watch_hub_deinit(&m->hub);
             history_deinit(&m->history);
             lease_table_deinit(&m->leases);
+            fit_heap_free(m->heap);
             free(m);
             return NULL;
         }
@@ -154,7 +165,7 @@ static void free_version(struct mvcc *m, struct version *v)
 {
     decree_assert(m->scans == 0 && m->bytes >= version_cost(v));
     m->bytes -= version_cost(v);
-    version_free(v);
+    version_free(m->heap, v);
 }
 
 /* If v is a change of the compacted revision, other versions of the same revision stay. Returns the
@@ -209,6 +220,12 @@ bool mvcc_compact_step(struct mvcc *m, size_t records)
     }
     keyspace_check(m);
     return mvcc_compact_done(m) < m->compacted;
+}
+
+bool mvcc_trim_step(struct mvcc *m)
+{
+    decree_assert(!m->working);
+    return fit_heap_trim_step(m->heap);
 }
 
 int64_t mvcc_compact_done(const struct mvcc *m)

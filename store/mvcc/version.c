@@ -1,20 +1,19 @@
 /* Allocation of versions: [struct version_lease] struct version, key, value. */
 #include "version.h"
 
-#include "alloc.h"
-
 static size_t struct_size(size_t key_len, size_t value_len)
 {
     decree_assert(key_len < 1 << 24 && value_len <= UINT32_MAX);
     return MAX(sizeof(struct version), offsetof(struct version, bytes) + key_len + value_len);
 }
 
-struct version *version_new(struct bytes key, struct bytes value, struct buf *shared, int64_t lease,
-    enum mvcc_action action)
+struct version *version_new(struct fit_heap *heap, struct bytes key, struct bytes value,
+    struct buf *shared, int64_t lease, enum mvcc_action action)
 {
     bool is_large = value.len >= SHARED_VALUE_BYTES;
     size_t front = lease != 0 ? sizeof(struct version_lease) : 0;
-    uint8_t *p = xmalloc(front + struct_size(key.len, is_large ? sizeof(struct buf *) : value.len));
+    uint8_t *p = fit_heap_alloc(
+        heap, front + struct_size(key.len, is_large ? sizeof(struct buf *) : value.len));
     struct version *v = (struct version *)(void *)(p + front);
 
     decree_assert(key.len < 1 << 24 && value.len <= UINT32_MAX);
@@ -37,7 +36,7 @@ struct version *version_new(struct bytes key, struct bytes value, struct buf *sh
     return v;
 }
 
-void version_free(struct version *v)
+void version_free(struct fit_heap *heap, struct version *v)
 {
     if (v == NULL) {
         return;
@@ -45,9 +44,9 @@ void version_free(struct version *v)
     buf_unref(version_shared(v));
     if (v->leased) {
         decree_assert(version_lease(v)->id != 0);
-        free(version_lease(v));
+        fit_heap_release(heap, version_lease(v));
     } else {
-        free(v);
+        fit_heap_release(heap, v);
     }
 }
 
@@ -56,8 +55,7 @@ size_t version_size(const struct version *v)
     size_t size = v->leased * sizeof(struct version_lease) + struct_size(v->key_len, v->value_len);
 
     decree_assert(size > version_bytes(v));
-    /* malloc adds a word of its own and rounds up to 16 bytes. */
-    return (size + sizeof(size_t) + 15) & ~(size_t)15;
+    return fit_heap_cost(size);
 }
 
 struct kv version_kv(const struct version *v)

@@ -1,6 +1,7 @@
 /* An entry of the log compacts revisions at once (mvcc_compact). This part frees their memory, a
  * slice in each turn. An open reader holds all revisions after its own back, so every close of a
- * reader calls compaction_go_on. */
+ * reader calls compaction_go_on. Later the pages between the remaining versions go back to the
+ * system, also in slices. */
 #include "compaction.h"
 
 #include "calls.h"
@@ -14,13 +15,16 @@ enum {
      * also ends after this time, unless writes have outrun the compaction. */
     SLICE_US = 200,
     LAG_PARTS = 32, /* they have, once the keyspace has grown by this part of history's share */
+    TRIM_DELAY_MS = 2000, /* if compactions follow each other, writes soon use the pages again */
 };
 
 struct compaction {
     bool due;
     bool is_outrun;       /* stays until all is free: only then can the next compaction begin */
     uint64_t least_bytes; /* of the keyspace since this work began; 0: there is no work */
-    struct list waiting;  /* physical compactions by revision, until the memory is free */
+    bool trims;
+    uint64_t trim_at_ms; /* 0: no trim is planned */
+    struct list waiting; /* physical compactions by revision, until the memory is free */
 };
 
 static const struct call_state compacting;
@@ -95,26 +99,38 @@ static bool turn(struct store *s)
     struct compaction *k = s->compaction;
 
     decree_assert(mvcc_compact_done(s->mvcc) <= mvcc_compacted(s->mvcc));
-    if (!k->due || s->closed) {
+    if (s->closed) {
         return false;
+    }
+    if (!k->due) {
+        k->trims = k->trims && mvcc_trim_step(s->mvcc);
+        return k->trims;
     }
     note_lag(s);
     k->due = free_slice(s);
     answer_waiting(s);
     if (!k->due && mvcc_compact_done(s->mvcc) == mvcc_compacted(s->mvcc)) {
         k->least_bytes = 0;
-        k->is_outrun = false;
+        k->is_outrun = k->trims = false;
+        k->trim_at_ms = replica_now(s) + TRIM_DELAY_MS;
         s->env->memory_freed(s->env->data);
     }
     return k->due;
 }
 
-/* A busy member may need longer than the time limit of a call. */
 static void tick(struct store *s)
 {
+    struct compaction *k = s->compaction;
+
     decree_assert(mvcc_compact_done(s->mvcc) <= mvcc_compacted(s->mvcc));
-    if (s->compaction->due) {
-        list_for_each (it, &s->compaction->waiting) {
+    if (k->trim_at_ms != 0 && replica_now(s) >= k->trim_at_ms) {
+        k->trim_at_ms = 0;
+        k->trims = true;
+        replica_mark(s);
+    }
+    /* A busy member may need longer than the time limit of a call. */
+    if (k->due) {
+        list_for_each (it, &k->waiting) {
             call_extend(s, list_entry(it, struct store_call, link_));
         }
     }
