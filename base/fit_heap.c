@@ -39,7 +39,7 @@ struct fit_heap {
     bool packs;
     size_t n_live;
     size_t trim_list;         /* the pass goes on here */
-    uint64_t filled[WORDS];   /* a bit for each list that has a block */
+    uint64_t filled[WORDS];   /* a set bit: the list has a block */
     struct list lists[LISTS]; /* valid only with their bit: an unused head needs no page */
 };
 
@@ -76,7 +76,7 @@ static uint64_t bit_of(size_t list)
     return UINT64_C(1) << list % WORD_BITS;
 }
 
-/* Returns LISTS if all lists from this one on are empty. */
+/* Searches upwards from `list`. Returns LISTS if no list has a block. */
 static size_t first_filled(const struct fit_heap *h, size_t list)
 {
     size_t word = list / WORD_BITS;

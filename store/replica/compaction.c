@@ -11,8 +11,8 @@ enum {
     /* An overwritten version counts twice, so a slice frees about as many as apply.c applies. */
     SLICE_STEPS = 30,
     STEP_RECORDS = 20,
-    /* On a fragmented heap, a single free can cost a thousand times as much as usual. So a slice
-     * also ends after this time, unless writes have outrun the compaction. */
+    /* Freeing a shared value on glibc's fragmented heap can cost a thousand times as much as usual.
+     * So a slice also ends after this time, unless writes have outrun the compaction. */
     SLICE_US = 200,
     LAG_PARTS = 32, /* they have, once the keyspace has grown by this part of history's share */
     TRIM_DELAY_MS = 2000, /* if compactions follow each other, writes soon use the pages again */
@@ -22,9 +22,8 @@ struct compaction {
     bool due;
     bool is_outrun;       /* stays until all is free: only then can the next compaction begin */
     uint64_t least_bytes; /* of the keyspace since this work began; 0: there is no work */
-    bool trims;
-    uint64_t trim_at_ms; /* 0: no trim is planned */
-    struct list waiting; /* physical compactions by revision, until the memory is free */
+    uint64_t trim_at_ms;  /* 0: no trim is planned or under way */
+    struct list waiting;  /* physical compactions by revision, until the memory is free */
 };
 
 static const struct call_state compacting;
@@ -94,6 +93,12 @@ static bool free_slice(struct store *s)
     return more;
 }
 
+static bool trim_is_due(const struct store *s)
+{
+    decree_assert(s->mvcc != NULL);
+    return s->compaction->trim_at_ms != 0 && replica_now(s) >= s->compaction->trim_at_ms;
+}
+
 static bool turn(struct store *s)
 {
     struct compaction *k = s->compaction;
@@ -103,15 +108,17 @@ static bool turn(struct store *s)
         return false;
     }
     if (!k->due) {
-        k->trims = k->trims && mvcc_trim_step(s->mvcc);
-        return k->trims;
+        if (trim_is_due(s) && !mvcc_trim_step(s->mvcc)) {
+            k->trim_at_ms = 0;
+        }
+        return trim_is_due(s);
     }
     note_lag(s);
     k->due = free_slice(s);
     answer_waiting(s);
     if (!k->due && mvcc_compact_done(s->mvcc) == mvcc_compacted(s->mvcc)) {
         k->least_bytes = 0;
-        k->is_outrun = k->trims = false;
+        k->is_outrun = false;
         k->trim_at_ms = replica_now(s) + TRIM_DELAY_MS;
         s->env->memory_freed(s->env->data);
     }
@@ -123,9 +130,7 @@ static void tick(struct store *s)
     struct compaction *k = s->compaction;
 
     decree_assert(mvcc_compact_done(s->mvcc) <= mvcc_compacted(s->mvcc));
-    if (k->trim_at_ms != 0 && replica_now(s) >= k->trim_at_ms) {
-        k->trim_at_ms = 0;
-        k->trims = true;
+    if (trim_is_due(s)) {
         replica_mark(s);
     }
     /* A busy member may need longer than the time limit of a call. */

@@ -9,7 +9,7 @@
 #include "macros.h"
 #include "splitmix.h"
 
-/* A block that is full of its own byte, which is never 0. */
+/* Each byte of the block is `fill`. It is never 0, as a trimmed page is. */
 struct held {
     uint8_t *p;
     size_t bytes;
@@ -39,7 +39,7 @@ static void release_all(struct fit_heap *h, struct held *all, size_t n)
     for (size_t i = 0; i < n; i++) {
         check_and_release(h, &all[i]);
     }
-    fit_heap_free(h); /* the leak check finds a region that has stayed */
+    fit_heap_free(h); /* the leak check finds a forgotten region */
 }
 
 TEST(fit_heap, blocks_lie_back_to_back_at_their_cost)

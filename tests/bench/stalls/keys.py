@@ -192,9 +192,12 @@ def case_holes(meter):
     with meter.cluster() as cluster, cluster.members[0].client(60) as client:
         delete_every_other(Grpc(cluster.members[0]), names)
         revision = client.put("k", "v")["header"]["revision"]
+        pid = cluster.members[0].pid
+        wanted_mb = rss_mb(pid) - len(names) // 2 * 0.015  # a deleted value has 22 KB on average
         with meter.step(f"a compaction of {len(names) // 2} values of 2 to 48 KB between others"):
             client.call("/v3/kv/compaction", {"revision": revision, "physical": True})
             client.put("k", "v" * 5000)
+            until(30, "the pages of the holes have gone back", lambda: rss_mb(pid) < wanted_mb)
 
 
 def case_fragmented_heap(meter):
