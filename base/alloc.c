@@ -2,6 +2,7 @@
 #include "alloc.h"
 
 #include <malloc.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -13,9 +14,21 @@ static void *checked(void *p, size_t size)
     return p;
 }
 
+/* glibc walks a list with a free block of each size. If large blocks grow in steps, that list is
+ * short. A step is the same for blocks and their headers, so merged blocks have such a size too. */
+static size_t in_steps(size_t size)
+{
+    enum { LARGE_BYTES = 64 << 10, STEP_BYTES = 4096, HEADER_BYTES = sizeof(size_t) };
+
+    if (ALLOC_IS_GUARDED || size < LARGE_BYTES || size > PTRDIFF_MAX) {
+        return size;
+    }
+    return (size + HEADER_BYTES + STEP_BYTES - 1) / STEP_BYTES * STEP_BYTES - HEADER_BYTES;
+}
+
 void *xmalloc(size_t size)
 {
-    return checked(malloc(size), size);
+    return checked(malloc(in_steps(size)), size);
 }
 
 void *xcalloc(size_t n, size_t size)
@@ -25,7 +38,7 @@ void *xcalloc(size_t n, size_t size)
 
 void *xrealloc(void *p, size_t size)
 {
-    return checked(realloc(p, size), size);
+    return checked(realloc(p, in_steps(size)), size);
 }
 
 /* In the heap, realloc copies an array that grows: milliseconds for a table of 100,000 leases. In a

@@ -6,7 +6,17 @@
 #include <stdarg.h>
 #include <stddef.h>
 
+#include <sanitizer/asan_interface.h> /* defines __has_feature for gcc */
+
 #include "macros.h"
+
+/* Whether AddressSanitizer guards each block of malloc. It needs a block of the exact size for each
+ * object. */
+#if defined(__SANITIZE_ADDRESS__) || __has_feature(address_sanitizer)
+enum { ALLOC_IS_GUARDED = 1 };
+#else
+enum { ALLOC_IS_GUARDED = 0 };
+#endif
 
 void *xmalloc(size_t size);
 void *xcalloc(size_t n, size_t size);

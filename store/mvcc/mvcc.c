@@ -1,25 +1,16 @@
 /* The life of a keyspace, its compaction, and the invariants of the whole. */
 #include "mvcc.h"
 
-#include <sanitizer/asan_interface.h> /* defines __has_feature for gcc */
-
 #include "alloc.h"
 #include "err.h"
 #include "keyspace.h"
-
-/* AddressSanitizer finds a use of a freed version only in a block of malloc. */
-#if defined(__SANITIZE_ADDRESS__) || __has_feature(address_sanitizer)
-enum { PACKS_VERSIONS = false };
-#else
-enum { PACKS_VERSIONS = true };
-#endif
 
 struct mvcc *mvcc_new(void)
 {
     struct mvcc *m = xcalloc(1, sizeof(*m));
 
     m->revision = 1;
-    m->heap = fit_heap_new(PACKS_VERSIONS);
+    m->heap = fit_heap_new(!ALLOC_IS_GUARDED);
     list_init(&m->readers);
     lease_table_init(&m->leases);
     watch_hub_init(&m->hub);

@@ -213,6 +213,26 @@ def case_fragmented_heap(meter):
             assert len(client.range("d/", "d0")["kvs"]) == n
 
 
+def case_large_holes(meter):
+    """Values of 64 KiB and more are in glibc's heap."""
+    n, names = meter.size(100_000), [b"z%06d" % i for i in range(meter.size(12_000))]
+    with meter.cluster() as cluster, cluster.members[0].client(60) as client:
+        c, pid = Grpc(cluster.members[0]), cluster.members[0].pid
+        for at in range(0, len(names), 50):
+            c.calls("KV/Put", [field(1, key) + field(2, bytes(66_000 + i * 7919 % 100_000))
+                               for i, key in enumerate(names[at:at + 50], at)])
+        wanted_mb = rss_mb(pid) - len(names) // 2 * 0.09  # a value has 116 KB on average
+        with meter.step(f"a compaction of {len(names) // 2} values of 66 to 166 KB between others"):
+            for key in names[::2]:  # the member already compacts meanwhile, to bound its history
+                c.call("KV/DeleteRange", field(1, key))
+            revision = client.put("k", "v")["header"]["revision"]
+            client.call("/v3/kv/compaction", {"revision": revision, "physical": True})
+            until(30, "the pages of the holes have gone back", lambda: rss_mb(pid) < wanted_mb)
+        c.load(keys(n), b"value")
+        with meter.step(f"a range of {n} keys in JSON, on a heap with these holes"):
+            assert len(client.range("d/", "d0")["kvs"]) == n
+
+
 def case_metrics(meter):
     n = meter.size(10_000)
     record = json.dumps({"host": "h", "version": "1.0.0", "states": {"ok": 5}}).encode()
