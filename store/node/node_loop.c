@@ -94,7 +94,9 @@ static void on_trim_due(uv_timer_t *timer)
 {
     struct node *n = timer->data;
 
-    if (n->trim.data == NULL && uv_queue_work(n->loop, &n->trim, trim, on_trimmed) == 0) {
+    if (n->trim.data != NULL) {
+        node_trim_soon(n); /* the running trim has missed the newest free blocks */
+    } else if (uv_queue_work(n->loop, &n->trim, trim, on_trimmed) == 0) {
         n->trim.data = n;
         n->handles++;
     }
