@@ -333,6 +333,7 @@ class Life(unittest.TestCase):
             for i in range(20):
                 h.put(f"/app/other{i}", "x")
             h.put("/apple/v", "x")
+            h.wait_applied(h.put("/app/other", "x"))  # or a needless reload could merge with the next
             h.wait_applied(h.put("/app/v", "two"))
             self.assertEqual(h.read("out/app"), "two\n")
             self.assertEqual(h.read("reloads"), "x\nx\n")
