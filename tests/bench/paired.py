@@ -28,7 +28,7 @@ def member_of(directory):
 
 def measure(member, mode, streams, given):
     """Returns operations in a second, and microseconds of processor time for each."""
-    with killed_at_end(Cluster(given.members, parent=given.dir, member=member)) as cluster:
+    with Cluster(given.members, parent=given.dir, member=member) as cluster, killed_at_end(cluster):
         leader = cluster.start()
         if mode == "range":
             Bench("fill", "--endpoints", leader.url).result()
