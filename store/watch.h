@@ -74,6 +74,10 @@ struct watch_ops {
 
 enum watcher_state { WATCHER_IDLE, WATCHER_SYNCED, WATCHER_CATCHING_UP, WATCHER_FULL };
 
+/* The store's memory for a watcher with a range of its own and a waiting event, besides a copy of
+ * its keys: a group, a queue, their tables, and the headers of their blocks. */
+enum { WATCHER_STORE_BYTES = 384 };
+
 /* Embedded by its owner, which sets the first members before it adds the watcher. */
 struct watcher {
     struct bytes key, range_end; /* borrowed until the watcher is removed; key must not be empty */

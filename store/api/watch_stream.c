@@ -251,7 +251,7 @@ static void count(struct watch *w, bool is_there)
     size_t keys = w->watcher.key.len + w->watcher.range_end.len;
     size_t usual = MIN(keys, (size_t)WATCH_KEY_BYTES), more = keys - usual;
 
-    usual += sizeof(*w);
+    usual = 2 * usual + sizeof(*w) + WATCHER_STORE_BYTES; /* the store copies the keys */
     set_counted(s, is_there ? s->usual_bytes + usual : s->usual_bytes - usual,
         is_there ? s->more_bytes + more : s->more_bytes - more);
 }

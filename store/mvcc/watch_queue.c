@@ -56,6 +56,9 @@ struct watch_queue {
     struct watch_debt debt;    /* after the group fell behind */
 };
 
+_Static_assert(sizeof(struct watch_group) + sizeof(struct watch_queue) < WATCHER_STORE_BYTES,
+    "budgets count them");
+
 static int64_t revision_at(const struct watch_queue *q, size_t i)
 {
     decree_assert(i < q->all.n);
