@@ -235,6 +235,7 @@ void rpc_call_decoded(struct exchange *ex, const struct arena *arena, size_t byt
     rpc->call.cb = on_reply;
     rpc->call.part = on_part;
     rpc->call.owner = ex->conn;
+    rpc->call.host = budget_owner(ex->api->budgets, ex->conn->budget_id);
     if (rpc->call.kind == STORE_TXN) {
         ex->conn->turn_requests +=
             (rpc->call.txn.n_success + rpc->call.txn.n_failure) / OPS_PER_REQUEST;

@@ -22,7 +22,8 @@ enum {
     /* More open ranges would not finish sooner, and each may hold 8 MiB of pointers to sort a
        million keys. */
     OPEN_MAX = 16,
-    OPEN_FIRST_MAX = 32, /* for owners without another open range */
+    OPEN_OWNER_MAX = 24, /* for owners without another open range */
+    OPEN_FIRST_MAX = 32, /* for hosts without one */
 };
 
 struct large_read {
@@ -132,7 +133,9 @@ static bool may_open(const struct large_read *x, const struct store_call *c)
         return x->n_slicing < OPEN_MAX;
     }
     list_for_each (it, &x->slicing) {
-        if (list_entry(it, struct store_call, link_)->owner == c->owner) {
+        const struct store_call *open = list_entry(it, struct store_call, link_);
+
+        if (x->n_slicing < OPEN_OWNER_MAX ? open->owner == c->owner : open->host == c->host) {
             return false;
         }
     }

@@ -197,18 +197,53 @@ TEST(large_read, a_client_with_one_range_overtakes_a_client_with_many)
     sim_deinit(&s);
 }
 
+TEST(large_read, many_clients_at_one_address_leave_a_place_for_another_address)
+{
+    enum { MANY = 40 };
+    struct sim s;
+    struct reader *many = xcalloc(MANY, sizeof(*many)), one = {0};
+    unsigned parts = 0, first_done = UINT_MAX;
+
+    sim_init(&s, 1);
+    sim_start(&s, 0);
+    scene_fill(&s, 0, KEYS);
+    for (size_t i = 0; i < MANY; i++) {
+        many[i].order = &parts;
+        many[i].call.owner = &many[i];
+        many[i].call.host = many;
+        submit(&s, &many[i]);
+    }
+    while (parts < MANY) { /* they have taken all places that they can get */
+        replica_turn(s.members[0].replica);
+    }
+    one.order = &parts;
+    one.call.owner = one.call.host = &one;
+    submit(&s, &one);
+    while (replica_turn(s.members[0].replica)) {}
+    for (size_t i = 0; i < MANY; i++) {
+        assert_int_equal(many[i].n, KEYS);
+        first_done = MIN(first_done, many[i].done_at);
+    }
+    assert_int_equal(one.n, KEYS);
+    assert_true(one.first_at < first_done);
+    free(many);
+    sim_deinit(&s);
+}
+
 TEST(large_read, old_versions_of_a_busy_key_delay_no_other_read)
 {
     struct sim s;
     struct reader old = {0};
-    struct sim_call get = {.call = {.kind = STORE_RANGE, .range = {.key = BYTES_LITERAL("/000000")}}};
+    struct sim_call get = {
+        .call = {.kind = STORE_RANGE, .range = {.key = BYTES_LITERAL("/000000")}}};
 
     sim_init(&s, 1);
     sim_start(&s, 0);
     scene_fill(&s, 0, 100);
     old.call.range.revision = store_header(s.members[0].replica).revision;
     for (int i = 0; i < KEYS; i++) {
-        struct sim_call put = {.call = {.kind = STORE_PUT, .put = {.key = BYTES_LITERAL("/000000")}}};
+        struct sim_call put = {
+            .call = {.kind = STORE_PUT, .put = {.key = BYTES_LITERAL("/000000")}}};
 
         assert_int_equal(sim_call(&s, 0, &put), 0);
     }
@@ -317,6 +352,7 @@ TEST(large_read, a_received_snapshot_ends_unfinished_ranges)
 TEST_MAIN(UNIT(large_read, a_large_range_shows_one_revision_while_writes_go_on),
     UNIT(large_read, many_large_ranges_are_read_in_turn),
     UNIT(large_read, a_client_with_one_range_overtakes_a_client_with_many),
+    UNIT(large_read, many_clients_at_one_address_leave_a_place_for_another_address),
     UNIT(large_read, old_versions_of_a_busy_key_delay_no_other_read),
     UNIT(large_read, a_cancelled_range_is_read_no_further),
     UNIT(large_read, a_stopping_member_answers_unfinished_ranges),

@@ -247,6 +247,7 @@ void v2_call(struct v2_request *r, const struct store_call *call, bool is_checke
     c->cb = on_reply;
     c->data = r;
     c->owner = r->ex->conn;
+    c->host = budget_owner(r->ex->api->budgets, r->ex->conn->budget_id);
     r->next = next;
     r->has_written = r->has_written || !rpc_call_is_read(c);
     rpc_set_state(r->ex, RPC_CALLING);
