@@ -198,6 +198,29 @@ uint64_t index_count(const struct index *x, const struct key_range *r)
     return upto - below;
 }
 
+uint64_t index_weight(const struct index *x, uint64_t n)
+{
+    const struct index_node *node = x->root;
+    uint64_t weight = 0;
+
+    decree_assert(n <= x->live);
+    while (n > 0 && !node->is_leaf) {
+        const struct index_inner *inner = index_const_inner(node);
+        size_t child = 0;
+
+        for (; n > inner->live[child]; child++) {
+            n -= inner->live[child];
+            weight += inner->weight[child];
+        }
+        node = inner->child[child];
+    }
+    for (size_t i = 0; n > 0; i++) {
+        weight += index_const_leaf(node)->weight[i];
+        n -= ~index_const_leaf(node)->dead >> i & 1;
+    }
+    return weight;
+}
+
 /* ---- writing ---- */
 
 static struct index_leaf *descend(struct index *x, struct bytes key, struct path *p)
@@ -224,7 +247,9 @@ static void leaf_insert(struct index_leaf *l, size_t i, struct version *v)
 
     decree_assert(i <= l->node.n && l->node.n < NODE_KEYS);
     memmove(l->v + i + 1, l->v + i, (l->node.n - i) * sizeof(struct version *));
+    memmove(l->weight + i + 1, l->weight + i, (l->node.n - i) * sizeof(*l->weight));
     l->v[i] = v;
+    l->weight[i] = index_weight_of(v);
     l->dead = (l->dead & low) | (l->dead & ~low) << 1;
     l->dead |= (uint64_t)version_is_tombstone(v) << i;
     l->node.n++;
@@ -239,6 +264,7 @@ static struct index_leaf *leaf_split(struct index_leaf *l, size_t i)
     decree_assert(i > 0 && i <= l->node.n);
     right->node.n = (uint16_t)(l->node.n - i);
     memcpy(right->v, l->v + i, right->node.n * sizeof(struct version *));
+    memcpy(right->weight, l->weight + i, right->node.n * sizeof(*l->weight));
     right->dead = i < NODE_KEYS ? l->dead >> i : 0;
     right->next = l->next;
     l->next = right;
@@ -249,7 +275,7 @@ static struct index_leaf *leaf_split(struct index_leaf *l, size_t i)
     return right;
 }
 
-/* Inserts a child to the right of child[i]. The caller sets the live counts. */
+/* Inserts a child to the right of child[i]. The caller recounts both. */
 static void inner_insert(
     struct index_inner *n, size_t i, struct bytes sep_consume, struct index_node *right)
 {
@@ -259,6 +285,7 @@ static void inner_insert(
     memmove(n->sep + i + 1, n->sep + i, after * sizeof(*n->sep));
     memmove(n->child + i + 2, n->child + i + 1, after * sizeof(struct index_node *));
     memmove(n->live + i + 2, n->live + i + 1, after * sizeof(*n->live));
+    memmove(n->weight + i + 2, n->weight + i + 1, after * sizeof(*n->weight));
     n->sep[i] = sep_consume;
     n->child[i + 1] = right;
     n->node.n++;
@@ -277,6 +304,7 @@ static struct index_inner *inner_split(struct index_inner *n, size_t i, struct b
     memcpy(right->sep, n->sep + i + 1, right->node.n * sizeof(*n->sep));
     memcpy(right->child, n->child + i + 1, (right->node.n + 1u) * sizeof(struct index_node *));
     memcpy(right->live, n->live + i + 1, (right->node.n + 1u) * sizeof(*n->live));
+    memcpy(right->weight, n->weight + i + 1, (right->node.n + 1u) * sizeof(*n->weight));
     n->node.n = (uint16_t)i;
     index_node_rehead(&n->node);
     index_node_rehead(&right->node);
@@ -306,8 +334,8 @@ static void grow_up(struct index *x, struct path *p, struct index_node *left, st
             }
         }
         inner_insert(target, i, sep, right);
-        target->live[i] = index_node_live(left);
-        target->live[i + 1] = index_node_live(right);
+        index_inner_recount(target, i);
+        index_inner_recount(target, i + 1);
         if (new_right == NULL) {
             return;
         }
@@ -318,19 +346,20 @@ static void grow_up(struct index *x, struct path *p, struct index_node *left, st
     struct index_inner *root = xcalloc(1, sizeof(*root));
 
     root->child[0] = left;
-    root->live[0] = index_node_live(left);
     inner_insert(root, 0, sep, right);
-    root->live[1] = index_node_live(right);
+    index_inner_recount(root, 0);
+    index_inner_recount(root, 1);
     x->root = &root->node;
 }
 
-/* Adds delta (-1, 0 or 1 in two's complement) to the live counts along the path. */
-static void path_add_live(struct index *x, struct path *p, uint64_t delta)
+/* Adds to the counts and weights along the path. Negative numbers come in two's complement. */
+static void path_add(struct index *x, struct path *p, uint64_t live, uint64_t weight)
 {
-    x->live += delta;
+    x->live += live;
     decree_assert(x->live <= x->keys);
-    for (size_t d = 0; d < p->n && delta != 0; d++) {
-        p->at[d].inner->live[p->at[d].i] += delta;
+    for (size_t d = 0; d < p->n && (live | weight) != 0; d++) {
+        p->at[d].inner->live[p->at[d].i] += live;
+        p->at[d].inner->weight[p->at[d].i] += weight;
     }
 }
 
@@ -341,7 +370,7 @@ static void insert_new(
     size_t cut;
 
     x->keys++;
-    path_add_live(x, p, !version_is_tombstone(v));
+    path_add(x, p, !version_is_tombstone(v), index_weight_of(v));
     if (l->node.n < NODE_KEYS) {
         leaf_insert(l, i, v);
         return;
@@ -379,7 +408,9 @@ struct version *index_put(struct index *x, struct version *v)
     old = l->v[i];
     l->v[i] = v;
     l->dead = (l->dead & ~(UINT64_C(1) << i)) | (uint64_t)version_is_tombstone(v) << i;
-    path_add_live(x, &p, (uint64_t)version_is_tombstone(old) - (uint64_t)version_is_tombstone(v));
+    path_add(x, &p, (uint64_t)version_is_tombstone(old) - (uint64_t)version_is_tombstone(v),
+        (uint64_t)index_weight_of(v) - index_weight_of(old));
+    l->weight[i] = index_weight_of(v);
     decree_assert(x->live <= x->keys);
     return old;
 }
@@ -396,6 +427,7 @@ static void inner_remove(struct index_inner *n, size_t i)
     memmove(n->sep + i, n->sep + i + 1, after * sizeof(*n->sep));
     memmove(n->child + i + 1, n->child + i + 2, after * sizeof(struct index_node *));
     memmove(n->live + i + 1, n->live + i + 2, after * sizeof(*n->live));
+    memmove(n->weight + i + 1, n->weight + i + 2, after * sizeof(*n->weight));
     index_node_key_removed(&n->node, i);
 }
 
@@ -403,6 +435,7 @@ static void merge_leaves(struct index_leaf *l, struct index_leaf *right)
 {
     decree_assert(l->node.n + right->node.n <= NODE_KEYS);
     memcpy(l->v + l->node.n, right->v, right->node.n * sizeof(struct version *));
+    memcpy(l->weight + l->node.n, right->weight, right->node.n * sizeof(*l->weight));
     if (l->node.n < NODE_KEYS) {
         l->dead |= right->dead << l->node.n;
     }
@@ -420,6 +453,7 @@ static void merge_inners(struct index_inner *l, struct index_inner *right, struc
     memcpy(l->sep + at, right->sep, right->node.n * sizeof(*l->sep));
     memcpy(l->child + at, right->child, (right->node.n + 1u) * sizeof(struct index_node *));
     memcpy(l->live + at, right->live, (right->node.n + 1u) * sizeof(*l->live));
+    memcpy(l->weight + at, right->weight, (right->node.n + 1u) * sizeof(*l->weight));
     l->node.n = (uint16_t)(at + right->node.n);
     index_node_rehead(&l->node);
 }
@@ -442,6 +476,7 @@ static bool try_merge(struct index_inner *n, size_t i)
     }
     free(right);
     n->live[i] += n->live[i + 1];
+    n->weight[i] += n->weight[i + 1];
     inner_remove(n, i);
     return true;
 }
@@ -477,6 +512,7 @@ void index_remove(struct index *x, struct bytes key)
     decree_assert(equal && (l->dead >> i & 1) != 0);
     l->dead = (l->dead & low) | (l->dead >> 1 & ~low);
     memmove(l->v + i, l->v + i + 1, (l->node.n - i - 1u) * sizeof(struct version *));
+    memmove(l->weight + i, l->weight + i + 1, (l->node.n - i - 1u) * sizeof(*l->weight));
     index_node_key_removed(&l->node, i);
     x->keys--;
     shrink_up(x, &p, &l->node);

@@ -1,6 +1,6 @@
 /* The ordered index of keys: a B+tree. Its leaves point to the newest version of each key. Its
- * inner nodes count the live keys below them, so the size of any range is known in O(log n). The
- * index owns its nodes but not the versions. */
+ * inner nodes count the live keys below them and add up their weights, so the size of any range is
+ * known in O(log n). The index owns its nodes but not the versions. */
 #ifndef DECREE_STORE_MVCC_INDEX_H
 #define DECREE_STORE_MVCC_INDEX_H
 
@@ -9,7 +9,8 @@
 enum {
     NODE_KEYS = 64, /* a leaf's bit set of tombstones has 64 bits */
     INDEX_DEPTH_MAX = 16,
-    DEAD_LEAVES_MAX = 4, /* a cursor jumps over longer runs of tombstones */
+    DEAD_LEAVES_MAX = 4,      /* a cursor jumps over longer runs of tombstones */
+    INDEX_WEIGHT_BYTES = 512, /* of a live key with its value, for each unit of its weight */
 };
 
 /* The common part of leaves and inner nodes, for the search by key. All keys of a node begin with
@@ -27,6 +28,7 @@ struct index_leaf {
     uint64_t dead; /* bit i: v[i] is a tombstone */
     struct index_leaf *next;
     struct version *v[NODE_KEYS];
+    uint16_t weight[NODE_KEYS]; /* of v[i], which is rarely in the cache */
 };
 
 struct index {
@@ -48,6 +50,8 @@ void index_remove(struct index *x, struct bytes key);
 /* The number of live keys below key / in the range. */
 uint64_t index_rank(const struct index *x, struct bytes key);
 uint64_t index_count(const struct index *x, const struct key_range *r);
+/* The weight of the first n live keys. n is at most x->live. */
+uint64_t index_weight(const struct index *x, uint64_t n);
 
 /* A position in the order of keys. Valid until index_put adds a key or index_remove removes a
  * key. */

@@ -37,7 +37,7 @@ static void close_node(struct index_builder *b, size_t level)
         up->node.n++;
     }
     up->child[up->node.n] = child;
-    up->live[up->node.n] = index_node_live(child);
+    index_inner_recount(up, up->node.n);
 }
 
 void index_builder_add(struct index_builder *b, struct version *v)
@@ -53,6 +53,7 @@ void index_builder_add(struct index_builder *b, struct version *v)
     }
     b->open[0] = &leaf->node;
     leaf->dead |= (uint64_t)version_is_tombstone(v) << leaf->node.n;
+    leaf->weight[leaf->node.n] = index_weight_of(v);
     leaf->v[leaf->node.n++] = v;
     b->keys++;
     b->live += !version_is_tombstone(v);

@@ -140,3 +140,16 @@ uint64_t index_node_live(const struct index_node *n)
     }
     return live;
 }
+
+void index_inner_recount(struct index_inner *n, size_t i)
+{
+    const struct index_node *child = n->child[i];
+
+    decree_assert(i <= n->node.n);
+    n->live[i] = index_node_live(child);
+    n->weight[i] = 0;
+    for (size_t k = 0; k < child->n + (child->is_leaf ? 0u : 1u); k++) {
+        n->weight[i] += child->is_leaf ? index_const_leaf(child)->weight[k]
+                                       : index_const_inner(child)->weight[k];
+    }
+}

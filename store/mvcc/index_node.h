@@ -16,8 +16,17 @@ struct index_inner {
     struct index_node node;      /* first, as in a leaf */
     struct bytes sep[NODE_KEYS]; /* owned bytes */
     struct index_node *child[NODE_KEYS + 1];
-    uint64_t live[NODE_KEYS + 1]; /* live keys below child[i] */
+    uint64_t live[NODE_KEYS + 1];   /* live keys below child[i] */
+    uint64_t weight[NODE_KEYS + 1]; /* their weight */
 };
+
+static inline uint16_t index_weight_of(const struct version *v)
+{
+    size_t weight = version_is_tombstone(v) ? 0 : version_bytes(v) / INDEX_WEIGHT_BYTES;
+
+    decree_assert(v->key_len != 0);
+    return (uint16_t)MIN(weight, (size_t)UINT16_MAX);
+}
 
 static inline struct index_leaf *index_as_leaf(struct index_node *n)
 {
@@ -104,6 +113,8 @@ void index_node_rehead(struct index_node *n);
 struct index_leaf *index_leaf_new(void);
 /* The number of live keys in and below n. */
 uint64_t index_node_live(const struct index_node *n);
+/* Sets the count and the weight of child[i]. */
+void index_inner_recount(struct index_inner *n, size_t i);
 
 /* The shortest key above `left` and not above `right`. The caller owns it. */
 struct bytes index_sep_between(struct bytes left, struct bytes right);

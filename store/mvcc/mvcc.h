@@ -88,9 +88,12 @@ struct mvcc_work *mvcc_work_delete(struct mvcc *m, const struct delete_request *
     struct arena *arena, const struct mvcc_answer *answer, struct delete_reply *ret);
 struct mvcc_work *mvcc_work_txn(struct mvcc *m, const struct txn_request *t, struct arena *arena,
     const struct mvcc_answer *answer, struct txn_reply *ret);
-/* About how many versions a txn looks at, at most, besides the keys that it deletes. Also allowed
- * while other work is under way. */
+/* About how many versions a txn looks at, at most, besides the keys that it deletes. In a range, a
+ * live key counts once more for each 512 bytes of key and value. Also allowed while other work is
+ * under way. */
 uint64_t mvcc_txn_visits(const struct mvcc *m, const struct txn_request *t);
+/* The same for a range over all keys. */
+uint64_t mvcc_all_visits(const struct mvcc *m);
 struct mvcc_work *mvcc_work_revoke(struct mvcc *m, int64_t id, bool expired);
 /* Looks at, compares, reads or deletes about *steps keys (at least 1) and subtracts them from
  * *steps. Returns 1 if more is to be done, 0 at the end, or a code as above. */

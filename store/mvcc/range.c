@@ -528,23 +528,35 @@ uint64_t range_visits(const struct mvcc *m, const struct range_request *r)
     struct key_range range = key_range_parse(r->key, r->range_end);
     bool sorts = r->sort_target != SORT_KEY || r->sort_order == SORT_DESCEND;
     bool is_old = r->revision > 0 && r->revision < m->revision;
-    uint64_t n;
+    uint64_t n, first, weight;
 
     if (!is_old && (r->count_only || range.kind == KEY_SINGLE)) {
         return 1;
     }
     n = index_count(&m->index, &range);
     decree_assert(n <= m->index.live && m->index.live <= m->index.keys);
+    if (r->limit > 0 && !is_old && !sorts && !has_filters(r)) {
+        n = MIN(n, (uint64_t)r->limit);
+    }
+    first = index_rank(&m->index, range.start);
+    weight = index_weight(&m->index, first + n) - index_weight(&m->index, first);
     if (r->sort_target == SORT_VALUE && n > 1) { /* long equal values: assume the worst */
-        n += MIN(MIN(n * REQUEST_BYTES_MAX, m->bytes) / WORK_STEP_BYTES,
-            (uint64_t)VALUE_SORT_VISITS_MAX);
+        uint64_t worst = MIN(n * REQUEST_BYTES_MAX, m->bytes) / WORK_STEP_BYTES;
+
+        worst = MIN(worst, (uint64_t)VALUE_SORT_VISITS_MAX);
+        weight = MAX(weight, worst);
     }
     if (is_old) { /* tombstones and newer versions too */
         n += m->index.keys - m->index.live;
         n += m->history.end - history_find(&m->history, r->revision + 1);
-        return n;
     }
-    return r->limit > 0 && !sorts && !has_filters(r) ? MIN(n, (uint64_t)r->limit) : n;
+    return n + weight;
+}
+
+uint64_t mvcc_all_visits(const struct mvcc *m)
+{
+    decree_assert(m->index.live <= m->index.keys);
+    return mvcc_keys(m) + index_weight(&m->index, m->index.live);
 }
 
 int range_read(const struct mvcc *m, const struct range_request *r, int64_t now,

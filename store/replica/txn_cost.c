@@ -20,7 +20,7 @@ struct txn_cost {
 static uint64_t visits_max(const struct store *s)
 {
     decree_assert(s->mvcc != NULL);
-    return VISITS_MAX + mvcc_keys(s->mvcc);
+    return VISITS_MAX + mvcc_all_visits(s->mvcc);
 }
 
 bool txn_cost_is_high(const struct store_call *c)
@@ -35,7 +35,7 @@ int txn_cost_admit(struct store *s, struct store_call *c, bool writes)
     uint64_t visits = mvcc_txn_visits(s->mvcc, &c->txn), now;
 
     c->visits_ = visits;
-    if (visits > visits_max(s)) {
+    if (visits > VISITS_MAX && visits > visits_max(s)) {
         return DECREE_ETOO_MANY_OPS;
     }
     if (!writes || visits <= VISITS_LOW) {

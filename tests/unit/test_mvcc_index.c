@@ -46,7 +46,10 @@ static void free_keys(struct index *x)
 
 static void put(struct index *x, int i, enum mvcc_action action)
 {
-    struct version *v = version_new(heap, keys[i], (struct bytes){0}, NULL, 0, action);
+    static const uint8_t value[3 * INDEX_WEIGHT_BYTES];
+    static size_t turn;
+    size_t len = action == MVCC_ACTION_PUT ? turn++ * 331 % sizeof(value) : 0;
+    struct version *v = version_new(heap, keys[i], bytes_make(value, len), NULL, 0, action);
 
     assert_ptr_equal(index_put(x, v), held[i]);
     version_free(heap, held[i]);
@@ -80,12 +83,13 @@ static void check(const struct index *x)
 {
     struct index_cursor all = index_seek(x, (struct bytes){0});
     struct index_cursor live = all;
-    uint64_t n = 0, n_live = 0;
+    uint64_t n = 0, n_live = 0, weight = 0;
 
     for (int i = 0; i < KEYS; i++) {
         assert_ptr_equal(index_find(x, keys[i]), held[i]);
         if (i % 16 == 0) {
             assert_int_equal(index_rank(x, keys[i]), n_live);
+            assert_int_equal(index_weight(x, n_live), weight);
         }
         if (held[i] != NULL) {
             assert_ptr_equal(index_cursor_next(&all), held[i]);
@@ -94,12 +98,14 @@ static void check(const struct index *x)
         if (is_live(i)) {
             assert_ptr_equal(index_cursor_next_live(x, &live), held[i]);
             n_live++;
+            weight += version_bytes(held[i]) / INDEX_WEIGHT_BYTES;
         }
     }
     assert_null(index_cursor_next(&all));
     assert_null(index_cursor_next_live(x, &live));
     assert_int_equal(x->keys, n);
     assert_int_equal(x->live, n_live);
+    assert_int_equal(index_weight(x, n_live), weight);
 }
 
 TEST(index, equals_a_sorted_array_after_random_changes)

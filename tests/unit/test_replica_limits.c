@@ -142,6 +142,35 @@ TEST(limits, a_txn_may_look_at_each_key_a_few_times)
     sim_deinit(&s);
 }
 
+static int read_all_times(struct sim *s, size_t times, int64_t limit)
+{
+    struct txn_op ops[100];
+    struct sim_call c = {.call = {.kind = STORE_TXN, .txn = {.success = ops, .n_success = times}}};
+
+    for (size_t i = 0; i < times; i++) {
+        ops[i] = (struct txn_op){.kind = OP_RANGE,
+            .range = {.key = BYTES_LITERAL("/"), .range_end = BYTES_LITERAL("0"), .limit = limit}};
+    }
+    return sim_call(s, 0, &c);
+}
+
+TEST(limits, large_values_count_in_the_cost_of_a_txn)
+{
+    enum { VALUE = 60000 };
+    _cleanup_free_ char *value = memset(xcalloc(1, VALUE + 1), 'v', VALUE);
+    struct sim s;
+
+    sim_init(&s, 1);
+    sim_start(&s, 0);
+    for (char key[] = "/a"; key[1] <= 't'; key[1]++) {
+        assert_int_equal(sim_put(&s, 0, key, value), 0);
+    }
+    assert_int_equal(read_all_times(&s, 3, 0), 0);
+    assert_int_equal(read_all_times(&s, 100, 0), DECREE_ETOO_MANY_OPS);
+    assert_int_equal(read_all_times(&s, 100, 1), 0);
+    sim_deinit(&s);
+}
+
 /* Puts that keep a value are small, but take as much space as that value. */
 static void keep_values(bool cancels)
 {
@@ -217,4 +246,5 @@ TEST_MAIN(UNIT(limits, kept_values_count_in_the_quota),
     UNIT(limits, calls_beyond_the_limit_are_refused),
     UNIT(limits, uncommitted_writes_have_a_limit_in_bytes),
     UNIT(limits, a_txn_may_look_at_each_key_a_few_times),
+    UNIT(limits, large_values_count_in_the_cost_of_a_txn),
     UNIT(limits, a_follower_forwards_many_writes_in_batches))
