@@ -521,7 +521,7 @@ uint64_t range_expected(const struct mvcc *m, const struct range_request *r)
     return r->limit > 0 ? MIN(n, (uint64_t)r->limit) : n;
 }
 
-enum { VALUE_SORT_VISITS_MAX = 45000 }; /* a txn can afford two such sorts */
+enum { SORT_VISITS_MAX = 45000 }; /* a txn can afford two such sorts */
 
 uint64_t range_visits(const struct mvcc *m, const struct range_request *r)
 {
@@ -540,10 +540,11 @@ uint64_t range_visits(const struct mvcc *m, const struct range_request *r)
     }
     first = index_rank(&m->index, range.start);
     weight = index_weight(&m->index, first + n) - index_weight(&m->index, first);
-    if (r->sort_target == SORT_VALUE && n > 1) { /* long equal values: assume the worst */
-        uint64_t worst = MIN(n * REQUEST_BYTES_MAX, m->bytes) / WORK_STEP_BYTES;
+    /* A sort may compare long equal values, or the long keys of history: assume the worst. */
+    if (is_old ? r->sort_target != SORT_KEY : r->sort_target == SORT_VALUE && n > 1) {
+        uint64_t bytes = is_old ? m->bytes : MIN(n * REQUEST_BYTES_MAX, m->bytes);
+        uint64_t worst = MIN(bytes / WORK_STEP_BYTES, (uint64_t)SORT_VISITS_MAX);
 
-        worst = MIN(worst, (uint64_t)VALUE_SORT_VISITS_MAX);
         weight = MAX(weight, worst);
     }
     if (is_old) { /* tombstones and newer versions too */

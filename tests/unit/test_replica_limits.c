@@ -142,14 +142,15 @@ TEST(limits, a_txn_may_look_at_each_key_a_few_times)
     sim_deinit(&s);
 }
 
-static int read_all_times(struct sim *s, size_t times, int64_t limit)
+static int read_all_times(struct sim *s, size_t times, struct range_request range)
 {
     struct txn_op ops[100];
     struct sim_call c = {.call = {.kind = STORE_TXN, .txn = {.success = ops, .n_success = times}}};
 
+    range.key = BYTES_LITERAL("/");
+    range.range_end = BYTES_LITERAL("0");
     for (size_t i = 0; i < times; i++) {
-        ops[i] = (struct txn_op){.kind = OP_RANGE,
-            .range = {.key = BYTES_LITERAL("/"), .range_end = BYTES_LITERAL("0"), .limit = limit}};
+        ops[i] = (struct txn_op){.kind = OP_RANGE, .range = range};
     }
     return sim_call(s, 0, &c);
 }
@@ -157,6 +158,8 @@ static int read_all_times(struct sim *s, size_t times, int64_t limit)
 TEST(limits, large_values_count_in_the_cost_of_a_txn)
 {
     enum { VALUE = 60000 };
+    const struct range_request all = {0}, first = {.limit = 1};
+    const struct range_request old_sorted = {.revision = 21, .sort_target = SORT_VERSION};
     _cleanup_free_ char *value = memset(xcalloc(1, VALUE + 1), 'v', VALUE);
     struct sim s;
 
@@ -165,9 +168,15 @@ TEST(limits, large_values_count_in_the_cost_of_a_txn)
     for (char key[] = "/a"; key[1] <= 't'; key[1]++) {
         assert_int_equal(sim_put(&s, 0, key, value), 0);
     }
-    assert_int_equal(read_all_times(&s, 3, 0), 0);
-    assert_int_equal(read_all_times(&s, 100, 0), DECREE_ETOO_MANY_OPS);
-    assert_int_equal(read_all_times(&s, 100, 1), 0);
+    assert_int_equal(read_all_times(&s, 3, all), 0);
+    assert_int_equal(read_all_times(&s, 100, all), DECREE_ETOO_MANY_OPS);
+    assert_int_equal(read_all_times(&s, 100, first), 0);
+    for (char key[] = "/a"; key[1] <= 't'; key[1]++) {
+        assert_int_equal(sim_put(&s, 0, key, "small"), 0);
+    }
+    assert_int_equal(read_all_times(&s, 100, all), 0);
+    assert_int_equal(read_all_times(&s, 2, old_sorted), 0);
+    assert_int_equal(read_all_times(&s, 100, old_sorted), DECREE_ETOO_MANY_OPS);
     sim_deinit(&s);
 }
 
