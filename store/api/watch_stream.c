@@ -243,15 +243,31 @@ static void set_counted(struct watch_stream *s, size_t usual, size_t more)
     s->more_bytes = more;
 }
 
+/* Does it watch a single key, a prefix, or all keys? */
+static bool has_usual_range(const struct watcher *w)
+{
+    struct bytes key = w->key, end = w->range_end;
+
+    if (end.len == 0 || key.len != end.len) {
+        return end.len == 0;
+    }
+    return memcmp(key.data, end.data, end.len - 1) == 0 &&
+        (end.data[end.len - 1] == key.data[end.len - 1] + 1 ||
+            (end.len == 1 && key.data[0] == 0 && end.data[0] == 0));
+}
+
 /* Counts an idle watch among the streams. Keys which are longer than usual count as memory that the
- * connection holds: some thousand watches of 64 KiB are no normal use. */
+ * connection holds: some thousand watches of 64 KiB are no normal use. So do unusual ranges. A key
+ * has few prefixes, but may lie in any number of other ranges, and all events wait while its change
+ * visits them. */
 static void count(struct watch *w, bool is_there)
 {
     struct watch_stream *s = w->stream;
     size_t keys = w->watcher.key.len + w->watcher.range_end.len;
     size_t usual = MIN(keys, (size_t)WATCH_KEY_BYTES), more = keys - usual;
 
-    usual = 2 * usual + sizeof(*w) + WATCHER_STORE_BYTES; /* the store copies the keys */
+    usual = 2 * usual + sizeof(*w); /* the store copies the keys */
+    *(has_usual_range(&w->watcher) ? &usual : &more) += WATCHER_STORE_BYTES;
     set_counted(s, is_there ? s->usual_bytes + usual : s->usual_bytes - usual,
         is_there ? s->more_bytes + more : s->more_bytes - more);
 }

@@ -3,6 +3,7 @@ time, and so do streams without a use."""
 
 import concurrent.futures
 import contextlib
+import itertools
 import json
 import os
 import socket
@@ -184,6 +185,28 @@ class Shares(unittest.TestCase):
     def waiting(self, at_least):
         found = self.member.metrics()["decree_api_waiting_bytes"]
         return found if found >= at_least else None
+
+    def keeps_watches(self, end_of):
+        """Does the greedy client get 70,000 watches of different ranges?"""
+        with socket.create_connection(("127.0.0.1", self.port), 20, (self.GREEDY, 0)) as s:
+            s.sendall(b"POST /v3/watch HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n")
+            with s.makefile("rb") as lines, contextlib.suppress(ConnectionError):
+                for first in range(0, 70000, 500):
+                    body = "".join(
+                        json.dumps({"create_request": {"key": b64(f"{i}/"), "range_end": b64(end_of(i))}})
+                        for i in range(first, first + 500)).encode()
+                    s.sendall(b"%x\r\n%s\r\n" % (len(body), body))
+                    created = (line for line in lines if b'"created"' in line)
+                    if len(list(itertools.islice(created, 500))) < 500:
+                        return False
+                return True
+        return False
+
+    def test_ranges_that_can_overlap_are_scarcer_than_prefixes(self):
+        self.assertTrue(self.keeps_watches(lambda i: f"{i}0"))
+        self.assertFalse(self.keeps_watches(lambda i: "z"))
+        self.assertGreater(self.lost(), 0)
+        self.assert_served()
 
     def test_unfinished_bodies(self):
         held, head = [], (b"POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: 2700000\r\n\r\n"
