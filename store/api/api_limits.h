@@ -57,11 +57,13 @@ enum {
        of its headers. */
     HEADER_TIMEOUT_MS = 10 * 1000,
     /* From the headers of a unary request to its last byte, or from the first byte of a stream's
-       message to its last. */
+       message, of its HTTP/1.1 chunk or of an HTTP/2 frame to its last. */
     BODY_TIMEOUT_MS = 30 * 1000,
     IDLE_TIMEOUT_MS = 75 * 1000, /* HTTP/1.1 between two requests; common proxies wait as long */
     H2_IDLE_TIMEOUT_MS = 30 * 60 * 1000, /* clients of etcd keep a connection for hours */
     WRITE_STALL_MS = 60 * 1000, /* the client reads nothing of a reply, or of the connection */
+    /* Less of a reply in WRITE_STALL_MS counts as nothing: 70 bytes in a second. */
+    WRITE_STALL_BYTES = 4 * 1024,
     LINGER_MS = 1000, /* HTTP/2: how long a client may go on sending after it has the reply */
     /* How long a client may go on sending after the last response: 6 MB at 10 Mbit/s. */
     CLOSE_LINGER_MS = 5 * 1000,

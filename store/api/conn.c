@@ -277,6 +277,9 @@ static uint64_t limit_ms(const struct conn *c)
         (c->state == CONN_H2 && !h2_is_established(c->h2))) {
         return HEADER_TIMEOUT_MS;
     }
+    if (c->state == CONN_H2 && h2_is_in_frame(c->h2)) {
+        return BODY_TIMEOUT_MS;
+    }
     if (!list_empty(&c->exchanges)) {
         return 0; /* each exchange has a deadline of its own */
     }
@@ -287,7 +290,7 @@ void conn_update_deadline(struct conn *c)
 {
     uint64_t ms = limit_ms(c);
 
-    if (ms == HEADER_TIMEOUT_MS && c->limit_ms == ms) {
+    if ((ms == HEADER_TIMEOUT_MS || ms == BODY_TIMEOUT_MS) && c->limit_ms == ms) {
         return; /* single bytes must not extend it */
     }
     c->limit_ms = ms;
@@ -309,7 +312,7 @@ static void on_deadline(struct deadline *d)
     struct conn *c = container_of(d, struct conn, deadline);
 
     log_debug("connection timed out state=%s peer=%s", state_names[c->state], c->peer);
-    if (c->state == CONN_H2 && c->writing == 0 && h2_is_established(c->h2)) {
+    if (c->state == CONN_H2 && c->limit_ms == H2_IDLE_TIMEOUT_MS) {
         h2_drain(c->h2); /* the connection is idle; a request may be on its way */
         return;
     }

@@ -123,7 +123,7 @@ void conn_close(struct conn *c);
 void conn_drain(struct conn *c, size_t *left);
 /* Sets the deadline for the current phase of the connection. */
 void conn_update_deadline(struct conn *c);
-/* The same, but also the time for the headers begins again. */
+/* The same, but also the time for the headers or for a frame begins again. */
 void conn_renew_deadline(struct conn *c);
 
 #endif

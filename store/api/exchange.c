@@ -365,6 +365,14 @@ void exchange_input(struct exchange *ex, struct bytes b)
     ex->service->input(ex);
 }
 
+void exchange_input_part(struct exchange *ex, struct bytes b, bool is_partial)
+{
+    if (b.len != 0 || ex->in_partial != is_partial) {
+        ex->in_partial = is_partial;
+        exchange_input(ex, b);
+    }
+}
+
 void exchange_input_end(struct exchange *ex)
 {
     ex->in_done = true;
@@ -446,11 +454,17 @@ void exchange_pull(struct exchange *ex, size_t n)
     }
 }
 
-/* From now on the client has WRITE_STALL_MS to read some of the response. */
+/* From now on the client has WRITE_STALL_MS to read WRITE_STALL_BYTES of the response. */
+static void arm_stall(struct exchange *ex)
+{
+    ex->out_pulled = 0;
+    deadline_set(&ex->api->deadlines, &ex->deadline, WRITE_STALL_MS);
+}
+
 static void set_done(struct exchange *ex)
 {
     ex->done = true;
-    deadline_set(&ex->api->deadlines, &ex->deadline, WRITE_STALL_MS);
+    arm_stall(ex);
     set_in_len(ex, 0);
 }
 
@@ -469,14 +483,17 @@ void exchange_page(struct exchange *ex, int status, const char *content_type, st
     exchange_respond(ex, status, content_type);
 }
 
-void exchange_pulled(struct exchange *ex)
+void exchange_pulled(struct exchange *ex, size_t n)
 {
     exchange_count(ex);
     if (ex->is_watch && ex->out.bytes == 0) {
         segq_deinit(&ex->out); /* the next event may come in a month */
     }
     if (ex->done) {
-        deadline_set(&ex->api->deadlines, &ex->deadline, WRITE_STALL_MS);
+        ex->out_pulled += n;
+        if (ex->out_pulled >= WRITE_STALL_BYTES) {
+            arm_stall(ex);
+        }
     } else if (ex->out.bytes <= WATCH_OUTPUT_LOW && ex->service->drained != NULL) {
         ex->service->drained(ex);
     }

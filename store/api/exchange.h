@@ -157,7 +157,7 @@ struct exchange {
     bool in_begun;      /* a piece of the body has come */
     bool in_done;       /* the body is complete */
     bool is_websocket;  /* the client offers WebSocket, or uses it (websocket.h) */
-    bool in_partial;    /* WebSocket: a message is incomplete, even if `in` is empty */
+    bool in_partial;    /* a chunk or WebSocket message is incomplete, even if `in` is empty */
 
     /* response */
     bool responded, done;
@@ -169,6 +169,7 @@ struct exchange {
     int grpc_status;          /* gRPC: for the trailers */
     const char *grpc_message; /* percent-encoded, in the arena or static; NULL: none */
     struct segq out;
+    size_t out_pulled; /* after `done`: bytes taken from `out` since the deadline was set */
     size_t in_counted, out_counted; /* memory of the request, and of the reply with rpc.parts */
     size_t service_bytes;           /* memory in which the service prepares the reply */
     size_t own_bytes;               /* counts in BUDGET_STREAMS */
@@ -206,14 +207,16 @@ void exchange_target(struct exchange *ex, struct bytes target);
 void exchange_route(struct exchange *ex);
 /* Adds to the body. After the end of the response it does nothing. */
 void exchange_input(struct exchange *ex, struct bytes b);
+/* The same, and sets in_partial. With an empty b it only informs the service. */
+void exchange_input_part(struct exchange *ex, struct bytes b, bool is_partial);
 void exchange_input_end(struct exchange *ex);
 /* For transports. False: the length of ex->out is not known yet, and the connection has used its
  * turn to find it. */
 bool exchange_can_pull(struct exchange *ex);
 /* Moves n bytes of ex->out to the connection's output. */
 void exchange_pull(struct exchange *ex, size_t n);
-/* Bytes were taken from `out`. */
-void exchange_pulled(struct exchange *ex);
+/* n bytes were taken from `out`. */
+void exchange_pulled(struct exchange *ex, size_t n);
 
 /* ---- for services ---- */
 

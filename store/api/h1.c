@@ -36,7 +36,8 @@ struct h1 {
     struct exchange *ex; /* the current request, owned by the connection */
     struct h1_body body;
     struct websocket *websocket; /* owned; from H1_WEBSOCKET on */
-    size_t chunk_left; /* bytes of the response's current chunk which are still in ex->out */
+    size_t chunk_left;  /* bytes of the response's current chunk which are still in ex->out */
+    size_t empty_lines; /* since the head of the last request */
     enum h1_state state;
     bool is_1_0, keep_alive, chunked, draining, aborted;
     bool head_is_due; /* of the response */
@@ -107,7 +108,7 @@ static void pull_head(struct h1 *h)
     h->head_is_due = false;
     if (ex->verb == VERB_HEAD) {
         segq_clear(&ex->out);
-        exchange_pulled(ex);
+        exchange_pulled(ex, 0);
     }
 }
 
@@ -247,7 +248,7 @@ int h1_pull(struct h1 *h)
             } else {
                 exchange_pull(h->ex, n);
             }
-            exchange_pulled(h->ex);
+            exchange_pulled(h->ex, n);
         }
         if (h->ex->done && h->ex->out.bytes == 0) {
             answer_is_out(h);
@@ -294,7 +295,7 @@ static void begin_exchange(struct h1 *h, const struct h1_head *head, struct ws_o
     h->keep_alive = head->keeps_alive;
     h->body = head->body;
     h->chunked = false;
-    h->chunk_left = 0;
+    h->chunk_left = h->empty_lines = 0;
     exchange_header(ex, BYTES_LITERAL(":method"), head->method);
     exchange_target(ex, head->target);
     for (size_t i = 0; i < head->n_fields; i++) {
@@ -339,6 +340,7 @@ static void skip_empty_lines(struct h1 *h)
 
     while (n + 2 <= h->raw.len && memcmp(h->raw.data + n, "\r\n", 2) == 0) {
         n += 2;
+        h->empty_lines++;
     }
     if (n > 0) {
         take_raw(h, n);
@@ -368,6 +370,9 @@ static bool step_head(struct h1 *h)
     begin_exchange(h, &head, &offer);
     take_raw(h, (size_t)n);
     set_state(h, h->body.part == BODY_DONE ? H1_ANSWER : H1_BODY);
+    if (h->conn->limit_ms == HEADER_TIMEOUT_MS) {
+        conn_update_deadline(h->conn); /* no read follows the head of a pipelined request */
+    }
     exchange_route(h->ex);
     if (h->ex->is_websocket && h->ex->service == &rpc_service) {
         return begin_websocket(h, &offer);
@@ -396,7 +401,7 @@ static size_t read_body(struct h1 *h, struct bytes in)
         at += n > 0 ? (size_t)n : 0;
         if (data.len != 0) {
             h->ex->in_expected = h->body.chunked ? 0 : h->ex->in.len + data.len + h->body.left;
-            exchange_input(h->ex, data);
+            exchange_input_part(h->ex, data, h1_body_is_in_chunk(&h->body));
         }
     } while (n > 0 && h->body.part != BODY_DONE && !h->aborted);
     if (n < 0) {
@@ -404,6 +409,8 @@ static size_t read_body(struct h1 *h, struct bytes in)
     } else if (h->body.part == BODY_DONE && !h->aborted) {
         set_state(h, H1_ANSWER);
         exchange_input_end(h->ex);
+    } else if (!h->aborted) {
+        exchange_input_part(h->ex, BYTES_LITERAL(""), at < in.len || h1_body_is_in_chunk(&h->body));
     }
     return at;
 }
@@ -482,9 +489,10 @@ size_t h1_held(const struct h1 *h)
     return h->raw.cap;
 }
 
+/* Some clients send an empty line after a body. More empty lines count as the start of a head. */
 bool h1_in_headers(const struct h1 *h)
 {
-    return h->state == H1_HEAD && h->raw.len != 0;
+    return h->state == H1_HEAD && (h->raw.len != 0 || h->empty_lines > 1);
 }
 
 void h1_drain(struct h1 *h)

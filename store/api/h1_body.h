@@ -25,4 +25,11 @@ struct h1_body h1_body_make(bool chunked, uint64_t length);
  * more bytes than `in` has. -EBADMSG: this is no body. */
 ssize_t h1_body_read(struct h1_body *b, struct bytes in, struct bytes *ret_data);
 
+/* True within the data of a chunk, and from the last chunk to the end of the trailers. A client may
+ * keep the CR LF after the data until it has the next chunk. */
+static inline bool h1_body_is_in_chunk(const struct h1_body *b)
+{
+    return b->chunked && (b->part == BODY_DATA || b->part == BODY_TRAILERS);
+}
+
 #endif

@@ -88,7 +88,7 @@ static int on_send_data(nghttp2_session *session _unused_, nghttp2_frame *frame 
     h->glitches += H2_GLITCHES_DATA;
     segq_append(&h->conn->out, head, 9);
     exchange_pull(ex, n);
-    exchange_pulled(ex);
+    exchange_pulled(ex, n);
     return 0;
 }
 
@@ -696,6 +696,16 @@ bool h2_has_many_streams(const struct h2 *h)
 bool h2_is_established(const struct h2 *h)
 {
     return h->established;
+}
+
+bool h2_is_in_frame(const struct h2 *h)
+{
+    uint8_t type = h2_scan_type(&h->scan);
+
+    return h->established &&
+        (h->scan.at != h->scan.len ||
+            ((type == NGHTTP2_HEADERS || type == NGHTTP2_CONTINUATION) &&
+                (h->scan.head[4] & NGHTTP2_FLAG_END_HEADERS) == 0));
 }
 
 void h2_say_goodbye(struct h2 *h)

@@ -31,6 +31,8 @@ int h2_pull(struct h2 *h);
 void h2_room(struct conn *c);
 /* True after the client's first SETTINGS frame. */
 bool h2_is_established(const struct h2 *h);
+/* True if a later frame is incomplete, or a block of headers lacks its last frame. */
+bool h2_is_in_frame(const struct h2 *h);
 /* Sends GOAWAY: the client may open no new streams, and the connection closes after the last open
  * stream. The second call closes it at once. */
 void h2_drain(struct h2 *h);

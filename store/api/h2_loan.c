@@ -102,6 +102,7 @@ static int lend(struct h2 *h, uint8_t byte)
 
 static int feed(struct h2 *h, struct bytes b)
 {
+    size_t len = b.len;
     int rc = 0;
 
     while (rc == 0 && b.len > 0 && h2_wants_input(h)) {
@@ -114,6 +115,10 @@ static int feed(struct h2 *h, struct bytes b)
     }
     if (rc == 0) {
         strbuf_append_bytes(&h->input, b);
+    }
+    /* Each new frame gets the full time: all reads of an upload may end within frames. */
+    if (h2_is_in_frame(h) && h->scan.at <= len - b.len && h->conn->state == CONN_H2) {
+        conn_renew_deadline(h->conn);
     }
     conn_mark_dirty(h->conn);
     return rc;
@@ -140,6 +145,8 @@ void h2_serve(struct h2 *h)
     strbuf_init(&h->input);
     if (feed(h, strbuf_bytes(&input)) < 0) {
         conn_finish(h->conn);
+    } else if (h->conn->state == CONN_H2) {
+        conn_update_deadline(h->conn);
     }
     strbuf_wipe(&input); /* it may have a password */
     strbuf_deinit(&input);

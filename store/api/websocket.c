@@ -5,13 +5,6 @@
 
 #include <errno.h>
 
-/* Without any bytes this only tells the call whether a message is incomplete. */
-static void set_partial(struct exchange *ex, bool is_partial, struct bytes data)
-{
-    ex->in_partial = is_partial;
-    exchange_input(ex, data);
-}
-
 static bool ends_inside_a_value(struct websocket *w, const struct ws_part *part)
 {
     struct bytes rest = part->data;
@@ -32,7 +25,7 @@ static void take_data(struct websocket *w, struct exchange *ex, const struct ws_
     if (ex->in_done) {
         return;
     }
-    set_partial(ex, !part->ends, part->data);
+    exchange_input_part(ex, part->data, !part->ends);
     if (is_stream ? ends_inside_a_value(w, part) : part->ends) {
         exchange_input_end(ex);
     }
@@ -40,8 +33,6 @@ static void take_data(struct websocket *w, struct exchange *ex, const struct ws_
 
 int websocket_feed(struct websocket *w, struct exchange *ex, struct bytes in)
 {
-    bool is_waiting;
-
     while (in.len != 0) {
         uint8_t text[WS_PART_BYTES_MAX];
         struct ws_part part;
@@ -62,9 +53,8 @@ int websocket_feed(struct websocket *w, struct exchange *ex, struct bytes in)
             w->has_pong = true;
         }
     }
-    is_waiting = ws_reader_is_waiting(&w->reader);
-    if (!ex->in_done && ex->in_partial != is_waiting) {
-        set_partial(ex, is_waiting, BYTES_LITERAL(""));
+    if (!ex->in_done) {
+        exchange_input_part(ex, BYTES_LITERAL(""), ws_reader_is_waiting(&w->reader));
     }
     return -EAGAIN;
 }
@@ -98,7 +88,7 @@ void websocket_pull(struct websocket *w, struct exchange *ex, struct segq *out, 
         }
     }
     if (ex->out.bytes != before) {
-        exchange_pulled(ex);
+        exchange_pulled(ex, before - ex->out.bytes);
     }
 }
 

@@ -10,12 +10,13 @@ import socket
 import struct
 import subprocess
 import tempfile
+import threading
 import unittest
 
 import api_server
 from api_grpc import field, frame
-from api_hostile import (DATA, END_HEADERS, END_STREAM, GOAWAY, H2, HEADERS, PING, RST,
-                         WINDOW_UPDATE, grpc_headers, h2, header, request)
+from api_hostile import (DATA, END_HEADERS, END_STREAM, GOAWAY, H2, HEADERS, PING, PREFACE, RST,
+                         SETTINGS, WINDOW_UPDATE, grpc_headers, h2, header, request)
 from api_websocket import CREATE as CREATE_JSON, TEXT, WebSocket, text
 from api_websocket import frame as frame_of_websocket
 from cluster import Cluster, Refused, b64, program, until
@@ -33,6 +34,39 @@ def ends(connection, stream):
         if kind == GOAWAY or of == stream and (kind == RST or flags & END_STREAM):
             return f
     return None
+
+
+def read_to_end(s):
+    """Waits until the server closes the connection."""
+    with contextlib.suppress(ConnectionError):
+        while s.recv(65536):
+            pass
+
+
+@contextlib.contextmanager
+def dripping(drips):
+    """Sends drips[socket] to each socket, twice in a second."""
+    def drip():
+        while not over.wait(0.5):
+            for s, data in drips.items():
+                with contextlib.suppress(OSError):
+                    s.sendall(data)
+
+    over, thread = threading.Event(), threading.Thread(target=drip)
+    thread.start()
+    try:
+        yield
+    finally:
+        over.set()
+        thread.join()
+
+
+def window_update(stream, n):
+    return h2(WINDOW_UPDATE, 0, stream, struct.pack(">I", n))
+
+
+def setUpModule():
+    SlowReaders.begin()
 
 
 class Budgets(unittest.TestCase):
@@ -76,6 +110,7 @@ class Budgets(unittest.TestCase):
                     "a fragment": frame_of_websocket(TEXT, b""),
                     "an object": frame_of_websocket(TEXT, b"{")}
         sockets = {name: WebSocket(self.port, timeout=40) for name in messages}
+        unfinished, finished = self.begin_frames_and_chunks()
         idle = WebSocket(self.port)
         idle.send(text(b"{} \n"))
         for name, w in sockets.items():
@@ -88,10 +123,54 @@ class Budgets(unittest.TestCase):
             with self.subTest(name):
                 self.assertIsNone(w.frame())
                 w.close()
+        for name, s in unfinished.items():
+            with self.subTest(name), s:
+                read_to_end(s)
+        api_server.post(self.port, "/v3/kv/put", {"key": b64("a"), "value": b64("seen")})
+        for name, s in finished.items():
+            with self.subTest(name), s:
+                got = b""
+                while b"seen" not in got and b64("seen").encode() not in got:
+                    got += (part := s.recv(65536))
+                    self.assertTrue(part)
         idle.send(text(CREATE_JSON))
         self.assertTrue(idle.message()["result"]["created"])
         idle.close()
         until(5, "the end of each stream is counted", lambda: self.open_streams("Watch") == 0)
+
+    def begin_frames_and_chunks(self):
+        """Returns sockets by name: connections which must end, and watches which must stay."""
+        def connect(data, drip=None):
+            s = socket.create_connection(("127.0.0.1", self.port), 10)
+            s.sendall(data)
+            if drip is not None:
+                drips[s] = drip
+            return s
+
+        drips, ping = {}, h2(PING, 0, 0, bytes(8))
+        watch = PREFACE + h2(SETTINGS, 0, 0) + request(1, WATCH, CREATE, end=False)
+        get = b"GET /version HTTP/1.1\r\nHost: x\r\n\r\n"
+        post = b"POST /v3/watch HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
+        create = json.dumps({"create_request": {"key": b64("a")}}).encode()
+        chunk = b"%x\r\n%b" % (len(create), create)
+        finished = {  # first, so that a wrong deadline would expire first
+            "a watch": connect(watch),
+            "each read ends within a frame": connect(watch + ping[:12], ping[12:] + ping[:12]),
+            "a chunk": connect(post + chunk + b"\r\n"),
+            "a chunk without its CR LF": connect(post + chunk),
+            "the last chunk": connect(post + chunk + b"\r\n0\r\n\r\n"),
+            "a pipelined watch": connect(get + post + chunk + b"\r\n")}
+        unfinished = {
+            "half a frame header": connect(watch + ping[:4]),
+            "SETTINGS": connect(watch + h2(SETTINGS, 0, 0, bytes(180))[:14], b"\0"),
+            "DATA without payload": connect(watch + h2(DATA, 0, 1, CREATE)[:9]),
+            "HTTP/2 trailers": connect(watch + h2(HEADERS, END_STREAM, 1, header(b"a", b"b"))),
+            "a chunk extension": connect(post + b"2;", b"a"),
+            "HTTP/1.1 trailers": connect(post + chunk + b"\r\n0\r\n", b"A: b\r\n"),
+            "half a chunk": connect(post + b"ff\r\n "),
+            "empty lines": connect(get, b"\r\n")}
+        self.enterContext(dripping(drips))
+        return unfinished, finished
 
     def open_streams(self, method):
         """As etcd's dashboard computes them."""
@@ -350,6 +429,30 @@ class Shares(unittest.TestCase):
         self.assertGreater(self.lost(), 0)
         for c in held:
             c.close()
+
+
+class SlowReaders(unittest.TestCase):
+    """The limit is a minute, so the readers begin before the other tests of this file."""
+
+    @classmethod
+    def begin(cls):
+        port = unittest.enterModuleContext(api_server.ours()).client_port
+        api_server.post(port, "/v3/kv/put", {"key": b64("big"), "value": b64("v" * 1000000)})
+        cls.slow, cls.stalled = (H2(port, timeout=10, window=0) for _ in range(2))
+        for c in (cls.slow, cls.stalled):
+            unittest.addModuleCleanup(c.close)
+            c.send(request(1, b"/etcdserverpb.KV/Range", frame(field(1, b"big"))))
+            c.until(HEADERS)
+        unittest.enterModuleContext(dripping({cls.slow.socket: window_update(1, 100),
+                                              cls.stalled.socket: window_update(1, 1)}))
+
+    def test_single_bytes_do_not_keep_a_reply(self):
+        for _ in range(150):  # a frame for each drip
+            if (kind := self.stalled.frame()[0]) == RST:
+                break
+        self.assertEqual(kind, RST)
+        self.slow.send(window_update(0, 2 ** 20) + window_update(1, 2 ** 20))
+        self.assertEqual(ends(self.slow, 1)[0], HEADERS)  # trailers, no reset
 
 
 if __name__ == "__main__":
