@@ -61,6 +61,7 @@ static int clear_stale(const char *url, const struct sockaddr_un *address, struc
 {
     _cleanup_close_ int fd = -1;
     struct stat st;
+    int rc;
 
     if (lstat(address->sun_path, &st) < 0) {
         return errno == ENOENT ? 0 : cannot_listen(url, -errno, reterr);
@@ -72,8 +73,14 @@ static int clear_stale(const char *url, const struct sockaddr_un *address, struc
     if (fd < 0) {
         return cannot_listen(url, fd, reterr);
     }
-    if (connect(fd, (const struct sockaddr *)address, sizeof(*address)) == 0 ||
-        errno != ECONNREFUSED) {
+    rc = connect(fd, (const struct sockaddr *)address, sizeof(*address)) < 0 ? -errno : 0;
+    if (rc == -EACCES) {
+        return err_set(reterr, rc,
+            "cannot listen on %s: the file exists, and this user may not connect to it. If ss -lx "
+            "does not list it, remove it",
+            url);
+    }
+    if (rc != -ECONNREFUSED) {
         return err_set(reterr, -EADDRINUSE, "cannot listen on %s: another process serves it", url);
     }
     log_info("replaces a socket file without a process path=%s", address->sun_path);

@@ -195,7 +195,8 @@ static int check_access(int dir_fd, const char *dir, struct err *reterr)
 }
 
 /* Gives away a directory that only root can change, with its files. Leaves out the agent's state:
- * the agent stays root and must find there what root wrote. */
+ * the agent stays root and must find there what root wrote. A killed store leaves agent.sock, and
+ * the new user must connect to the socket to see that it is stale. */
 static int give_files(int dir_fd, uid_t uid, gid_t gid)
 {
     DIR *dir = dir_stream(dir_fd);
@@ -213,7 +214,7 @@ static int give_files(int dir_fd, uid_t uid, gid_t gid)
                 openat(dir_fd, e->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 
             rc = fd >= 0 ? give_files(fd, uid, gid) : -errno;
-        } else if (!is_harmless(e->d_name) &&
+        } else if ((!is_harmless(e->d_name) || strcmp(e->d_name, "agent.sock") == 0) &&
             fchownat(dir_fd, e->d_name, uid, gid, AT_SYMLINK_NOFOLLOW) < 0) {
             rc = -errno;
         }

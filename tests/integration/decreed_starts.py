@@ -120,6 +120,18 @@ class DecreedStarts(unittest.TestCase):
                 self.assertEqual((status.st_uid, status.st_mode & 0o777), (NOBODY, 0o700))
                 self.assertEqual(member.stop(), 0)
 
+    @unittest.skipIf(os.geteuid() != 0, "only root can give up root")
+    def test_the_new_user_replaces_the_socket_of_a_killed_root(self):
+        with Cluster(1) as cluster:
+            os.chmod(cluster.folder, 0o755)
+            member = self.alone(cluster)
+            member.kill9()
+            self.alone(cluster, "--user=nobody").kill9()
+            os.chown(member.data_dir + "/agent.sock", 0, 0)
+            member.start("--user=nobody")
+            self.assertNotEqual(member.wait_end(), 0)
+            self.assertIn("agent.sock: the file exists, and this user may not", member.log())
+
     def test_store_and_agent_hide_their_memory(self):
         """A process that leaves no core dump is visible: most files below /proc/PID belong to root
         instead of its user."""
