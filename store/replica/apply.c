@@ -283,15 +283,31 @@ static int apply_decoded(
     decree_fatal("log entry of type %d reached its application", (int)e->type);
 }
 
-static _noreturn_ void stop_at(const struct store *s, const struct raft_entry *re)
+int apply_refuse(
+    const struct store *s, const struct raft_entry *re, int read_err, struct err *reterr)
 {
-    decree_assert(re->id.index <= s->commit);
-    decree_fatal(
+    decree_assert(read_err != 0);
+    if (read_err == ENTRY_UNKNOWN_TYPE) {
+        return err_set(reterr, DECREE_ECORRUPT,
+            "log entry %" PRIu64 " has type %u, which this version (%s) does not know: upgrade "
+            "this member, then start it again. If no newer version ran here, replace this member",
+            re->id.index, re->payload->data[0], DECREE_VERSION);
+    }
+    return err_set(reterr, DECREE_ECORRUPT,
         "log entry %" PRIu64 " of term %" PRIu64
         " cannot be read although its checksums are right. If this version (%s) is new "
         "here, go back to the version before. Otherwise remove the entry with \"decreed log "
         "cut %s\" and start this member again. Please report this",
         re->id.index, re->id.term, DECREE_VERSION, s->o.data_dir);
+}
+
+static _noreturn_ void stop_at(const struct store *s, const struct raft_entry *re, int read_err)
+{
+    struct err why = {0};
+
+    decree_assert(re->id.index <= s->commit);
+    (void)apply_refuse(s, re, read_err, &why);
+    decree_fatal("%s", why.text);
 }
 
 static void decode(struct store *s, const struct raft_entry *re)
@@ -300,13 +316,8 @@ static void decode(struct store *s, const struct raft_entry *re)
     int err = entry_read(re->payload, &s->apply->arena, e);
 
     decree_assert(s->apply->work == NULL); /* work under way needs the entry before it */
-    if (err == ENTRY_UNKNOWN_TYPE) {
-        decree_fatal("log entry %" PRIu64 " has type %u, which this version (%s) does not know: "
-                     "upgrade this member, then start it again",
-            re->id.index, re->payload->data[0], DECREE_VERSION);
-    }
-    if (err < 0) {
-        stop_at(s, re);
+    if (err != 0) {
+        stop_at(s, re, err);
     }
 }
 
@@ -383,7 +394,7 @@ static void apply_conf(struct store *s, const struct raft_entry *re)
 
     decree_assert(re->type == RAFT_ENTRY_CONF && s->apply->work == NULL);
     if (members_decode_conf(buf_bytes(re->payload), &s->conf, &members) < 0) {
-        stop_at(s, re);
+        stop_at(s, re, DECREE_EBAD_REQUEST);
     }
     if (s->members_assumed) {
         members_deinit(&s->members); /* that list was never applied */

@@ -14,8 +14,7 @@
 #include "entry_codec.h"
 #include "snapshot_header.h"
 
-/* Returns the place of the first entry that cannot be read, or n_entries. */
-static size_t find_unreadable(const struct wal_recovery *rec, int *ret_err)
+size_t log_cut_find_unreadable(const struct wal_recovery *rec, uint64_t after, int *ret_err)
 {
     _cleanup_arena_ struct arena arena = {0};
     size_t i = 0;
@@ -24,8 +23,8 @@ static size_t find_unreadable(const struct wal_recovery *rec, int *ret_err)
         struct raft_entry e = replica_entry_of(&rec->entries[i]);
         struct entry_id ignored;
 
-        if (e.type == RAFT_ENTRY_NORMAL && e.payload->len == 0) {
-            continue; /* the first entry of a leadership */
+        if (e.id.index <= after || (e.type == RAFT_ENTRY_NORMAL && e.payload->len == 0)) {
+            continue; /* a leadership begins with an empty entry */
         }
         *ret_err = entry_check(&e, &arena, &ignored);
         if (*ret_err != 0) {
@@ -112,7 +111,7 @@ static int examine(struct wal *w, const char *dir, const struct wal_recovery *re
             "%s: %s. Start this member: it says what to do, or is repaired by the others", dir,
             rec->damage);
     }
-    at = find_unreadable(rec, &read_err);
+    at = log_cut_find_unreadable(rec, 0, &read_err);
     if (at == rec->n_entries) {
         return 0;
     }

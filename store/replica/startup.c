@@ -8,6 +8,7 @@
  * they have exchanged a message. Raft does not run before the entry is durable. After a crash
  * between identity and entry, the cluster is founded again, with the same bytes. A damaged log is
  * replaced by a new one with the intact part (disk_repair.c). */
+#include "apply.h"
 #include "calls.h"
 #include "disk_repair.h"
 #include "force_new_cluster.h"
@@ -17,6 +18,7 @@
 #include "join.h"
 #include "leadership.h"
 #include "links.h"
+#include "log_cut.h"
 #include "proposals.h"
 #include "snapshot_header.h"
 
@@ -170,6 +172,19 @@ static int go_on_alone(struct store *s, struct wal_recovery *rec, struct raft_en
     return err;
 }
 
+/* Followers refuse an entry that they cannot read, whether it is corrupt or of an unknown type. As
+ * the leader, this member would never commit the entry, nor any write behind it. Applied entries
+ * are committed, and apply.c checks them. */
+static int check_unapplied(const struct store *s, const struct wal_recovery *rec,
+    const struct raft_entry *entries, struct err *reterr)
+{
+    int read_err;
+    size_t at = log_cut_find_unreadable(rec, MAX(rec->applied, s->applied), &read_err);
+
+    decree_assert(at <= rec->n_entries);
+    return read_err != 0 ? apply_refuse(s, &entries[at], read_err, reterr) : 0;
+}
+
 static int restore(
     struct store *s, const struct replica_options *o, struct wal_recovery *rec, struct err *reterr)
 {
@@ -220,6 +235,9 @@ static int restore(
     }
     if (err == 0) {
         err = disk_repair_log(s, rec, reterr);
+    }
+    if (err == 0) { /* after the repair, since log_cut refuses a damaged log */
+        err = check_unapplied(s, rec, entries, reterr);
     }
     return err == 0 && o->force_new_cluster ? go_on_alone(s, rec, entries, n, reterr) : err;
 }

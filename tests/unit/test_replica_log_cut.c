@@ -130,6 +130,23 @@ TEST(log_cut, one_of_three_gets_the_entries_back_before_it_votes)
     sim_deinit(&s);
 }
 
+TEST(log_cut, a_member_with_an_uncommitted_unreadable_entry_does_not_start)
+{
+    _cleanup_err_ struct err corrupt = {0}, unknown = {0};
+    struct sim s;
+    uint64_t bad;
+
+    (void)scene_three_at_rest(&s);
+    sim_stop(&s, 0);
+    bad = append(&s, 0, 0, 2, BAD_PUT);
+    assert_int_equal(sim_try_start(&s, 0, "m0", NULL, &corrupt), DECREE_ECORRUPT);
+    assert_non_null(strstr(corrupt.text, "\"decreed log cut mem\""));
+    (void)append(&s, 0, bad, 2, BAD_TYPE);
+    assert_int_equal(sim_try_start(&s, 0, "m0", NULL, &unknown), DECREE_ECORRUPT);
+    assert_non_null(strstr(unknown.text, "upgrade this member"));
+    sim_deinit(&s);
+}
+
 TEST(log_cut, all_members_can_forget_an_entry_of_all)
 {
     struct sim s;
@@ -217,6 +234,7 @@ TEST(log_cut, entries_in_a_damaged_snapshot_stay)
 
 TEST_MAIN(UNIT(log_cut, a_lone_member_goes_on_before_the_entry),
     UNIT(log_cut, one_of_three_gets_the_entries_back_before_it_votes),
+    UNIT(log_cut, a_member_with_an_uncommitted_unreadable_entry_does_not_start),
     UNIT(log_cut, all_members_can_forget_an_entry_of_all),
     UNIT(log_cut, applied_entries_and_entries_of_newer_versions_stay),
     UNIT(log_cut, entries_in_a_damaged_snapshot_stay))
