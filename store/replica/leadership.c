@@ -112,13 +112,16 @@ static void tick(struct store *s)
     s->leadership->said_ms = now;
     voters = list_unreachable(s, &unreachable);
     log_warn("no leader is known: a majority of the voters must run, be connected, and have intact "
-             "data. %s term=%" PRIu64 " for_ms=%" PRIu64 " voters=%zu unreachable=%s own_url=%s",
-        unreachable.len != 0 ? "Start the unreachable ones, or repair the network"
-                             : "The others must reach this member at own_url: check "
-                               "--listen-peer-urls, and read their logs",
+             "data. %s term=%" PRIu64 " for_ms=%" PRIu64
+             " voters=%zu unreachable=%s own_url=%s advertised_url=%s",
+        unreachable.len != 0
+            ? "Start the unreachable ones, or repair the network"
+            : "The others must reach this member at own_url, or at advertised_url after a move: "
+              "check --listen-peer-urls and --initial-advertise-peer-urls, and read their logs",
         s->status.term, now - s->leadership->leaderless_since_ms, voters,
         unreachable.len != 0 ? strbuf_cstr(&unreachable) : "none",
-        self != NULL && self->n_peer_urls > 0 ? self->peer_urls[0] : "none");
+        self != NULL && self->n_peer_urls > 0 ? self->peer_urls[0] : "none",
+        s->o.n_peer_urls > 0 ? s->o.peer_urls[0] : "none");
 }
 
 static void metrics(const struct store *s, struct store_metrics *ret)

@@ -34,22 +34,28 @@ static const char *keep_str(struct store *s, const char *text)
     return (const char *)arena_copy(&s->options_arena, bytes_str(text)).data;
 }
 
+static const char *const *keep_urls(struct store *s, const char *const *urls, size_t n)
+{
+    const char **kept = arena_calloc(&s->options_arena, n + 1, sizeof(*kept));
+
+    decree_assert(kept != NULL);
+    for (size_t i = 0; i < n; i++) {
+        kept[i] = keep_str(s, urls[i]);
+    }
+    return kept;
+}
+
 static void copy_options(struct store *s, const struct replica_options *o)
 {
-    const char **urls = arena_calloc(&s->options_arena, o->n_client_urls + 1, sizeof(*urls));
-
-    decree_assert(urls != NULL && o != &s->o);
+    decree_assert(o != &s->o);
     s->o = *o;
     s->o.founders = NULL;
     s->o.token = NULL;
-    s->o.peer_urls = NULL;
     s->o.join = NULL;
     s->o.name = keep_str(s, o->name);
     s->o.data_dir = keep_str(s, o->data_dir);
-    for (size_t i = 0; i < o->n_client_urls; i++) {
-        urls[i] = keep_str(s, o->client_urls[i]);
-    }
-    s->o.client_urls = urls;
+    s->o.peer_urls = keep_urls(s, o->peer_urls, o->n_peer_urls);
+    s->o.client_urls = keep_urls(s, o->client_urls, o->n_client_urls);
 }
 
 /* ---- recovery ---- */

@@ -85,6 +85,19 @@ class MovedMembers(unittest.TestCase):
             cluster.wait_leader(30)
             wait_listed(cluster)
 
+    def test_a_member_that_advertises_a_wrong_url_names_it(self):
+        with Cluster(3) as cluster:
+            cluster.start()
+            member = cluster.members[0]
+            self.assertEqual(member.stop(), 0)
+            words, typo = member.arguments(), f"http://127.0.0.33:{member.peer_port}"
+            words[words.index("--listen-peer-urls") + 1] = f"http://127.0.0.3:{member.peer_port}"
+            words[words.index("--initial-advertise-peer-urls") + 1] = typo
+            member.start(arguments=words)
+            until(30, "it misses a leader", lambda: "no leader is known:" in member.log())
+            self.assertRegex(
+                member.log(), f"no leader .* --initial-advertise-peer-urls.* advertised_url={typo}")
+
     def test_an_operator_cannot_give_away_the_url_of_a_dead_member(self):
         with Cluster(3) as cluster:
             leader = cluster.start()
