@@ -102,8 +102,8 @@ int privileges_drop(
     struct handover h = {.user = user, .data_dir = data_dir, .check = check, .data = data};
     int rc = user != NULL ? change_user(&h, reterr) : run_check(&h, reterr);
 
-    if (user == NULL && geteuid() == 0) {
-        log_warn("the store runs as root: add --user NAME, and it gives up root");
+    if (rc == 0 && geteuid() == 0) {
+        log_warn("the store runs as root: name another user with --user, and it gives up root");
     }
     (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
     /* A limit for core dumps is not enough: the kernel ignores it when core_pattern names a program

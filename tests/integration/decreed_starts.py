@@ -46,6 +46,11 @@ class DecreedStarts(unittest.TestCase):
             # What a client does that got the URL with the slash from elsewhere.
             self.assertIn("header", member.call("//v3/kv/range", {"key": "YQ=="}))
 
+    @unittest.skipIf(os.geteuid() != 0, "only root can stay root")
+    def test_root_as_the_named_user_is_warned_of(self):
+        with Cluster(1) as cluster:
+            self.assertIn("the store runs as root", self.alone(cluster, "--user=root").log())
+
     def test_a_long_data_directory(self):
         with Cluster(1) as cluster:
             member = cluster.members[0]
