@@ -64,8 +64,11 @@ static const char *read_host_and_port(const char *host, bool slash_allowed, stru
     for (; *p >= '0' && *p <= '9' && port <= UINT16_MAX; p++) {
         port = port * 10 + (unsigned)(*p - '0');
     }
-    if (port == 0 || port > UINT16_MAX || strcmp(p, slash_allowed && *p == '/' ? "/" : "") != 0) {
+    if (port == 0 || port > UINT16_MAX || (*p != '\0' && *p != '/')) {
         return "it must end with a port from 1 to 65535";
+    }
+    if (*p == '/' && (!slash_allowed || p[1] != '\0')) {
+        return "a path cannot follow the port";
     }
     if (strchr(host, '@') != NULL) {
         return "a user or a password cannot be a part of it";

@@ -85,6 +85,9 @@ TEST(address, message_says_what_is_wrong_and_what_is_right)
         {"http://user:secret@h:1", ADDRESS_CLIENT_URL,
             "\"…@h:1\" cannot be used: a user or a password cannot be a part of it; write for "
             "example http://127.0.0.1:2379 or unix:///run/decree/client.sock"},
+        {"http://h:1/v3", ADDRESS_PEER_URL,
+            "\"http://h:1/v3\" cannot be used: a path cannot follow the port; write for example "
+            "http://10.0.0.1:2380"},
         {"http://h", ADDRESS_PEER_URL,
             "\"http://h\" cannot be used: it must end with a port from 1 to 65535; write for "
             "example http://10.0.0.1:2380"},
