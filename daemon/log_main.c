@@ -72,10 +72,12 @@ static int cut(const char *dir, bool all_members)
 
 int log_main(int argc, char **argv)
 {
-    bool all_members = argc == 4 && strcmp(argv[3], "--all-members") == 0;
+    bool option_first = argc == 4 && argv[2][0] == '-';
+    bool all_members = argc == 4 && strcmp(argv[option_first ? 2 : 3], "--all-members") == 0;
+    int dir = option_first ? 3 : 2;
 
-    if ((argc == 3 || all_members) && strcmp(argv[1], "cut") == 0 && argv[2][0] != '-') {
-        return cut(argv[2], all_members);
+    if ((argc == 3 || all_members) && strcmp(argv[1], "cut") == 0 && argv[dir][0] != '-') {
+        return cut(argv[dir], all_members);
     }
     (void)fprintf(stderr, "usage: decreed log cut DATA-DIR [--all-members]\n");
     return EXIT_USAGE;

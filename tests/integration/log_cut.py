@@ -52,6 +52,16 @@ class LogCut(unittest.TestCase):
             self.assertEqual(code, 2)
             self.assertIn(f"runuser -u nobody -- decreed log cut {member.data_dir}\n", text)
 
+    def test_the_option_may_stand_before_or_behind_the_directory(self):
+        with Cluster(2) as cluster:
+            cluster.start()
+            for member, order in zip(cluster.members, (1, -1)):
+                member.stop()
+                spoil(member)
+                words = [member.data_dir, "--all-members"][::order]
+                said = subprocess.check_output([program("decreed"), "log", "cut", *words], text=True)
+                self.assertIn("Start this member now.\n", said)
+
     def test_one_of_three_is_repaired_by_the_others(self):
         with Cluster(3) as cluster:
             leader = cluster.start()
