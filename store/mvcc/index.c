@@ -175,27 +175,33 @@ struct index_cursor index_seek_live(const struct index *x, struct bytes key)
     return (struct index_cursor){index_const_leaf(n), (size_t)__builtin_ctzll(live)};
 }
 
+static bool is_live(const struct index *x, struct bytes key)
+{
+    const struct version *v = index_find(x, key);
+
+    decree_assert(v == NULL || x->keys > 0);
+    return v != NULL && !version_is_tombstone(v);
+}
+
+struct index_span index_span(const struct index *x, const struct key_range *r)
+{
+    uint64_t first = index_rank(x, r->start), end = first;
+
+    if (r->kind == KEY_SINGLE) {
+        end += is_live(x, r->start);
+    } else if (r->kind == KEY_FROM) {
+        end = x->live;
+    } else if (!key_range_is_empty(r)) {
+        end = index_rank(x, r->end);
+    }
+    decree_assert(first <= end);
+    return (struct index_span){.first = first, .n = end - first};
+}
+
 uint64_t index_count(const struct index *x, const struct key_range *r)
 {
-    const struct version *v;
-    uint64_t below, upto;
-
-    switch (r->kind) {
-    case KEY_SINGLE:
-        v = index_find(x, r->start);
-        return v != NULL && !version_is_tombstone(v);
-    case KEY_FROM:
-        return x->live - index_rank(x, r->start);
-    case KEY_INTERVAL:
-        break;
-    }
-    if (key_range_is_empty(r)) {
-        return 0;
-    }
-    below = index_rank(x, r->start);
-    upto = index_rank(x, r->end);
-    decree_assert(below <= upto);
-    return upto - below;
+    decree_assert(x->live <= x->keys);
+    return r->kind == KEY_SINGLE ? is_live(x, r->start) : index_span(x, r).n;
 }
 
 uint64_t index_weight(const struct index *x, uint64_t n)
@@ -211,6 +217,9 @@ uint64_t index_weight(const struct index *x, uint64_t n)
         for (; n > inner->live[child]; child++) {
             n -= inner->live[child];
             weight += inner->weight[child];
+        }
+        if (inner->weight[child] == 0) {
+            return weight; /* only small keys lie below, and their nodes are rarely in the cache */
         }
         node = inner->child[child];
     }

@@ -50,6 +50,13 @@ void index_remove(struct index *x, struct bytes key);
 /* The number of live keys below key / in the range. */
 uint64_t index_rank(const struct index *x, struct bytes key);
 uint64_t index_count(const struct index *x, const struct key_range *r);
+
+/* The live keys of a range: the rank of the first key, and their number. */
+struct index_span {
+    uint64_t first, n;
+};
+
+struct index_span index_span(const struct index *x, const struct key_range *r);
 /* The weight of the first n live keys. n is at most x->live. */
 uint64_t index_weight(const struct index *x, uint64_t n);
 

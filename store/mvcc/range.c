@@ -528,18 +528,19 @@ uint64_t range_visits(const struct mvcc *m, const struct range_request *r)
     struct key_range range = key_range_parse(r->key, r->range_end);
     bool sorts = r->sort_target != SORT_KEY || r->sort_order == SORT_DESCEND;
     bool is_old = r->revision > 0 && r->revision < m->revision;
-    uint64_t n, first, weight;
+    struct index_span span;
+    uint64_t n, weight;
 
     if (!is_old && (r->count_only || range.kind == KEY_SINGLE)) {
         return 1;
     }
-    n = index_count(&m->index, &range);
+    span = index_span(&m->index, &range);
+    n = span.n;
     decree_assert(n <= m->index.live && m->index.live <= m->index.keys);
     if (r->limit > 0 && !is_old && !sorts && !has_filters(r)) {
         n = MIN(n, (uint64_t)r->limit);
     }
-    first = index_rank(&m->index, range.start);
-    weight = index_weight(&m->index, first + n) - index_weight(&m->index, first);
+    weight = index_weight(&m->index, span.first + n) - index_weight(&m->index, span.first);
     /* A sort may compare long equal values, or the long keys of history: assume the worst. */
     if (is_old ? r->sort_target != SORT_KEY : r->sort_target == SORT_VALUE && n > 1) {
         uint64_t bytes = is_old ? m->bytes : MIN(n * REQUEST_BYTES_MAX, m->bytes);

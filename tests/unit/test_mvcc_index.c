@@ -48,7 +48,8 @@ static void put(struct index *x, int i, enum mvcc_action action)
 {
     static const uint8_t value[3 * INDEX_WEIGHT_BYTES];
     static size_t turn;
-    size_t len = action == MVCC_ACTION_PUT ? turn++ * 331 % sizeof(value) : 0;
+    bool is_large = i / 300 % 2 == 0; /* so some leaves have no weight */
+    size_t len = action == MVCC_ACTION_PUT && is_large ? turn++ * 331 % sizeof(value) : 0;
     struct version *v = version_new(heap, keys[i], bytes_make(value, len), NULL, 0, action);
 
     assert_ptr_equal(index_put(x, v), held[i]);
