@@ -224,7 +224,7 @@ struct store_call {
     store_part_cb part;
     void *data;        /* for the callbacks */
     const void *owner; /* costly reads of different owners get equal shares; not dereferenced */
-    const void *host;  /* the same for all owners at one address; not dereferenced */
+    const void *host;  /* the owners of an address have the same host; not dereferenced */
     /* A read: cb does a slice of the owner's long work. A turn answers one such call. A user
      * needs by.is_checked. */
     bool is_slice;

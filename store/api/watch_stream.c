@@ -267,7 +267,11 @@ static void count(struct watch *w, bool is_there)
     size_t usual = MIN(keys, (size_t)WATCH_KEY_BYTES), more = keys - usual;
 
     usual = 2 * usual + sizeof(*w); /* the store copies the keys */
-    *(has_usual_range(&w->watcher) ? &usual : &more) += WATCHER_STORE_BYTES;
+    if (has_usual_range(&w->watcher)) {
+        usual += WATCHER_STORE_BYTES;
+    } else {
+        more += WATCHER_STORE_BYTES;
+    }
     set_counted(s, is_there ? s->usual_bytes + usual : s->usual_bytes - usual,
         is_there ? s->more_bytes + more : s->more_bytes - more);
 }

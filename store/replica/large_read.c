@@ -23,7 +23,7 @@ enum {
        million keys. */
     OPEN_MAX = 16,
     OPEN_OWNER_MAX = 24, /* for owners without another open range */
-    OPEN_FIRST_MAX = 32, /* for hosts without one */
+    OPEN_HOST_MAX = 32,  /* for hosts without an open range */
 };
 
 struct large_read {
@@ -128,8 +128,8 @@ static bool answer_few_keys(struct store *s, struct store_call *c)
 
 static bool may_open(const struct large_read *x, const struct store_call *c)
 {
-    decree_assert(x->n_slicing <= OPEN_FIRST_MAX);
-    if (x->n_slicing < OPEN_MAX || x->n_slicing == OPEN_FIRST_MAX) {
+    decree_assert(x->n_slicing <= OPEN_HOST_MAX);
+    if (x->n_slicing < OPEN_MAX || x->n_slicing == OPEN_HOST_MAX) {
         return x->n_slicing < OPEN_MAX;
     }
     list_for_each (it, &x->slicing) {
@@ -180,7 +180,7 @@ static void stay(struct store *s, struct store_call *c, const struct store_reply
 {
     struct large_read *x = s->large_read;
 
-    decree_assert(c->reader_ != NULL && x->n_slicing <= OPEN_FIRST_MAX);
+    decree_assert(c->reader_ != NULL && x->n_slicing <= OPEN_HOST_MAX);
     call_wait_forever(c);
     if (!may_open(x, c)) {
         close_reader(s, c);

@@ -14,7 +14,7 @@ enum {
 };
 
 struct txn_cost {
-    uint64_t used, at_ms; /* the allowance that was used, and when that was true */
+    uint64_t used, at_ms; /* the used allowance, and the time of its last update */
 };
 
 static uint64_t visits_max(const struct store *s)
