@@ -161,6 +161,8 @@ void rpc_fail(struct exchange *ex, int code)
             store_compacted_revision(ex->api->store));
     } else if (code == DECREE_ENO_SPACE) {
         (void)snprintf(advice, sizeof(advice), "; " NO_SPACE_ADVICE);
+    } else if (code == DECREE_ETOO_MANY_OPS) {
+        (void)snprintf(advice, sizeof(advice), "; split it, or read large ranges outside of a txn");
     } else if (code == DECREE_EUNHEALTHY) {
         (void)snprintf(advice, sizeof(advice),
             "; this member may lack data: ask another one, or wait until it has a leader");

@@ -93,8 +93,10 @@ int range_read(const struct mvcc *m, const struct range_request *r, int64_t now,
 struct mvcc_reader *range_open(const struct mvcc *m, const struct range_request *r, int64_t now);
 /* The approximate number of keys in the reply: older revisions are counted as the current one. */
 uint64_t range_expected(const struct mvcc *m, const struct range_request *r);
-/* About how many versions the read looks at, at most. */
-uint64_t range_visits(const struct mvcc *m, const struct range_request *r);
+/* As mvcc_txn_visits, without the weight of a single key. */
+struct mvcc_visits range_visits(const struct mvcc *m, const struct range_request *r);
+/* The visits that the reader has needed so far to count the keys at an older revision. */
+uint64_t range_counting_visits(const struct mvcc_reader *x);
 /* The oldest revision used by an open reader; INT64_MAX without readers. */
 int64_t range_readers_floor(const struct mvcc *m);
 

@@ -77,6 +77,9 @@ struct mvcc_answer {
      * So do nested txns with their replies, if there are hundreds of operations. NULL: the reply
      * holds everything. */
     void (*part)(void *data, const struct store_part *part);
+    /* Is told the visits (mvcc_visits) of a txn's reads in history, and the weight of what its
+     * reads copy. After false the rest of the reply is unwanted. NULL: no limit. */
+    bool (*may_read)(void *data, uint64_t visits);
     void *data;
     size_t own;
 };
@@ -88,11 +91,16 @@ struct mvcc_work *mvcc_work_delete(struct mvcc *m, const struct delete_request *
     struct arena *arena, const struct mvcc_answer *answer, struct delete_reply *ret);
 struct mvcc_work *mvcc_work_txn(struct mvcc *m, const struct txn_request *t, struct arena *arena,
     const struct mvcc_answer *answer, struct txn_reply *ret);
-/* About how many versions a txn looks at, at most, besides the keys that it deletes. In a range, a
- * live key counts once more for each 512 bytes of key and value. Also allowed while other work is
- * under way. */
-uint64_t mvcc_txn_visits(const struct mvcc *m, const struct txn_request *t);
-/* The same for a range over all keys. */
+/* About how many versions a txn looks at, besides the keys that it deletes. A key that is read has
+ * a weight: it counts once more for each 512 bytes of key and value. The weights of old versions
+ * and of single keys in nested txns are missing: finding them takes too long. */
+struct mvcc_visits {
+    uint64_t present; /* of the keys as they are now */
+    uint64_t history; /* tombstones and newer versions, if all were in each range that is read */
+};
+/* Also allowed while other work is under way. */
+struct mvcc_visits mvcc_txn_visits(const struct mvcc *m, const struct txn_request *t);
+/* The present visits of a range over all keys. */
 uint64_t mvcc_all_visits(const struct mvcc *m);
 struct mvcc_work *mvcc_work_revoke(struct mvcc *m, int64_t id, bool expired);
 /* Looks at, compares, reads or deletes about *steps keys (at least 1) and subtracts them from

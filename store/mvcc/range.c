@@ -32,6 +32,7 @@ struct mvcc_reader {
     struct strbuf after;  /* start of the next slice; empty: the start of the range */
     struct version *back; /* the way back in the versions of the last key; NULL: arrived */
     uint64_t count;       /* keys in the range */
+    uint64_t counting;    /* visits that were spent on `count` */
     uint64_t left;        /* keys of them still ahead of the walk */
     uint64_t limit, sent; /* most keys in the reply; keys returned so far */
     bool more, sorts;
@@ -228,6 +229,7 @@ static void step_count(struct mvcc_reader *x, struct slice *s)
             x->left = 0;
         }
     }
+    x->counting += s->visits - w.visits;
     s->visits = walk_end(&w);
     if (x->left == 0) {
         after_count(x);
@@ -523,21 +525,26 @@ uint64_t range_expected(const struct mvcc *m, const struct range_request *r)
 
 enum { SORT_VISITS_MAX = 45000 }; /* a txn can afford two such sorts */
 
-uint64_t range_visits(const struct mvcc *m, const struct range_request *r)
+struct mvcc_visits range_visits(const struct mvcc *m, const struct range_request *r)
 {
     struct key_range range = key_range_parse(r->key, r->range_end);
     bool sorts = r->sort_target != SORT_KEY || r->sort_order == SORT_DESCEND;
     bool is_old = r->revision > 0 && r->revision < m->revision;
+    struct mvcc_visits ret = {.present = 1};
     struct index_span span;
     uint64_t n, weight;
 
-    if (!is_old && (r->count_only || range.kind == KEY_SINGLE)) {
-        return 1;
+    if (is_old) {
+        ret.history = m->history.end - history_find(&m->history, r->revision + 1);
+        ret.history += range.kind == KEY_SINGLE ? 0 : m->index.keys - m->index.live;
+    }
+    if (range.kind == KEY_SINGLE || (r->count_only && !is_old)) {
+        return ret;
     }
     span = index_span(&m->index, &range);
     n = span.n;
     decree_assert(n <= m->index.live && m->index.live <= m->index.keys);
-    if (r->limit > 0 && !is_old && !sorts && !has_filters(r)) {
+    if (r->limit > 0 && !sorts && !has_filters(r)) {
         n = MIN(n, (uint64_t)r->limit);
     }
     weight = index_weight(&m->index, span.first + n) - index_weight(&m->index, span.first);
@@ -548,11 +555,14 @@ uint64_t range_visits(const struct mvcc *m, const struct range_request *r)
 
         weight = MAX(weight, worst);
     }
-    if (is_old) { /* tombstones and newer versions too */
-        n += m->index.keys - m->index.live;
-        n += m->history.end - history_find(&m->history, r->revision + 1);
-    }
-    return n + weight;
+    ret.present = (is_old ? span.n : n) + weight; /* an old range is counted key by key */
+    return ret;
+}
+
+uint64_t range_counting_visits(const struct mvcc_reader *x)
+{
+    decree_assert(x->counting == 0 || x->revision != 0);
+    return x->counting;
 }
 
 uint64_t mvcc_all_visits(const struct mvcc *m)

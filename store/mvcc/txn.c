@@ -186,33 +186,77 @@ static int plan_op(struct mvcc_work *w, const struct txn_op *op)
     return r;
 }
 
-static uint64_t ops_visits(const struct mvcc *m, const struct txn_op *ops, size_t n)
+/* ---- the cost ---- */
+
+/* A reply does not copy a shared value, so all of them take the same time. */
+static uint64_t copy_weight(const struct kv *kv)
 {
-    uint64_t sum = n;
+    decree_assert(kv->shared == NULL || kv->value.len >= SHARED_VALUE_BYTES);
+    return (kv->key.len + MIN(kv->value.len, (size_t)SHARED_VALUE_BYTES)) / INDEX_WEIGHT_BYTES;
+}
+
+static uint64_t get_weight(const struct mvcc *m, const struct range_request *r)
+{
+    const struct version *v = r->keys_only || r->count_only ? NULL : find_live(m, r->key);
+    struct kv kv = v != NULL ? version_kv(v) : (struct kv){0};
+
+    decree_assert(r->range_end.len == 0);
+    return copy_weight(&kv);
+}
+
+static struct mvcc_visits txn_visits(const struct mvcc *m, const struct txn_request *t, int depth);
+
+static struct mvcc_visits ops_visits(
+    const struct mvcc *m, const struct txn_op *ops, size_t n, int depth)
+{
+    struct mvcc_visits sum = {.present = n};
 
     decree_assert(ops != NULL || n == 0);
-    for (size_t i = 0; i < n; i++) {
-        if (ops[i].kind == OP_RANGE) {
-            sum += range_visits(m, &ops[i].range);
-        } else if (ops[i].kind == OP_TXN) {
-            sum += mvcc_txn_visits(m, ops[i].txn);
+    for (const struct txn_op *op = ops; n > 0; op++, n--) {
+        struct mvcc_visits one = op->kind == OP_TXN ? txn_visits(m, op->txn, depth + 1)
+            : op->kind == OP_RANGE                  ? range_visits(m, &op->range)
+                                                    : (struct mvcc_visits){0};
+
+        if (depth == 0 && op->kind == OP_RANGE && op->range.range_end.len == 0) {
+            one.present += get_weight(m, &op->range);
         }
+        sum.present += one.present;
+        sum.history += one.history;
     }
     return sum;
 }
 
-uint64_t mvcc_txn_visits(const struct mvcc *m, const struct txn_request *t)
+static struct mvcc_visits txn_visits(const struct mvcc *m, const struct txn_request *t, int depth)
 {
-    uint64_t sum = t->n_compares;
+    struct mvcc_visits a = ops_visits(m, t->success, t->n_success, depth);
+    struct mvcc_visits b = ops_visits(m, t->failure, t->n_failure, depth);
+    uint64_t compares = t->n_compares;
 
     decree_assert(t->compares != NULL || t->n_compares == 0);
     for (size_t i = 0; i < t->n_compares; i++) {
         struct key_range range = key_range_parse(t->compares[i].key, t->compares[i].range_end);
 
-        sum += range.kind == KEY_SINGLE ? 1 : index_count(&m->index, &range);
+        compares += range.kind == KEY_SINGLE ? 1 : index_count(&m->index, &range);
     }
-    return sum +
-        MAX(ops_visits(m, t->success, t->n_success), ops_visits(m, t->failure, t->n_failure));
+    return (struct mvcc_visits){
+        .present = compares + MAX(a.present, b.present), .history = MAX(a.history, b.history)};
+}
+
+struct mvcc_visits mvcc_txn_visits(const struct mvcc *m, const struct txn_request *t)
+{
+    decree_assert(t->n_success <= TXN_OPS_MAX && t->n_failure <= TXN_OPS_MAX); /* few searches */
+    return txn_visits(m, t, 0);
+}
+
+/* Tells the owner what a read has really cost. The owner may give up the rest of the reply. */
+static void report_read(struct mvcc_work *w, uint64_t visits, const struct range_reply *found)
+{
+    decree_assert(!w->answer.unwanted);
+    for (size_t i = 0; i < found->n_kvs; i++) {
+        visits += copy_weight(&found->kvs[i]);
+    }
+    w->answer.unwanted =
+        visits > 0 && w->answer.may_read != NULL && !w->answer.may_read(w->answer.data, visits);
 }
 
 /* ---- operations ---- */
@@ -275,8 +319,9 @@ static int read_slices(struct mvcc_work *w, struct range_reply *ret)
     bool more = true;
 
     decree_assert(w->txn.reader != NULL);
-    while (more) {
+    while (more && !w->answer.unwanted) {
         size_t given = MIN(w->steps, (size_t)WORK_PART_KEYS), visits = given;
+        uint64_t counting = range_counting_visits(w->txn.reader);
         struct range_reply slice;
         int r;
 
@@ -289,6 +334,7 @@ static int read_slices(struct mvcc_work *w, struct range_reply *ret)
             return r;
         }
         work_spend(w, given - visits + 1);
+        report_read(w, range_counting_visits(w->txn.reader) - counting, &slice);
         ret->count = slice.count;
         ret->more = slice.more;
     }
@@ -309,6 +355,7 @@ static int read_range(struct mvcc_work *w, const struct range_request *r, struct
         if (w->answer.part == NULL || (r->range_end.len == 0 && r->revision == 0)) {
             int err = range_read(w->m, r, write_revision(&w->write), w->arena, ret);
 
+            report_read(w, 0, ret);
             ret->in_parts = err == 0 && ret->n_kvs == 1 && gives_away(w, ret->kvs);
             ret->n_kvs -= ret->in_parts;
             return err;

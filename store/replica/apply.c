@@ -22,6 +22,7 @@
 #include "proposals.h"
 #include "read_rounds.h"
 #include "snapshot_export.h"
+#include "txn_cost.h"
 #include "watches.h"
 
 enum {
@@ -68,6 +69,9 @@ static void reply_to(struct store *s, const struct entry *e, int status, struct 
         mvcc_compact_done(s->mvcc) < e->compact.revision) {
         compaction_wait(s, c);
         return;
+    }
+    if (status == 0 && e->type == ENTRY_TXN && txn_cost_status(s) < 0) {
+        status = DECREE_EREPLY_DROPPED; /* its writes are done, as on all other members */
     }
     call_answer(s, c, status, status < 0 ? NULL : reply);
 }
@@ -143,10 +147,12 @@ static int begin_request(struct store *s, const struct entry *e, struct store_re
     struct arena *arena = &s->apply->arena;
     struct mvcc_answer answer = {.unwanted = c == NULL,
         .part = c != NULL && c->part != NULL ? on_part : NULL,
+        .may_read = txn_cost_may_read,
         .data = s,
         .own = replica_own_keys()};
 
     decree_assert(e == &s->apply->entry);
+    txn_cost_begin(s, c != NULL ? c->visits_ : 0, true);
     return begin_work(s,
         e->type == ENTRY_TXN ? mvcc_work_txn(s->mvcc, &e->txn, arena, &answer, &reply->txn)
                              : mvcc_work_delete(s->mvcc, &e->del, arena, &answer, &reply->del));

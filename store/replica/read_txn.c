@@ -6,6 +6,7 @@
 #include "read_txn.h"
 
 #include "calls.h"
+#include "txn_cost.h"
 
 struct read_txn {
     struct list call;       /* the txn's call; empty if its owner has cancelled it */
@@ -53,6 +54,7 @@ static bool turn(struct store *s)
     decree_assert(s->closed);
     replica_mark(s); /* all other work waits for the keyspace */
     rc = call_first(&x->call) != NULL ? mvcc_work_step(x->work, &steps) : 0;
+    rc = txn_cost_status(s) < 0 ? txn_cost_status(s) : rc;
     replica_count_read(s, 4 * (given - steps), 0); /* a step may be 512 bytes */
     c = call_first(&x->call); /* the owner may have cancelled the call at a part */
     if (c != NULL && rc > 0) {
@@ -71,13 +73,16 @@ static bool turn(struct store *s)
 void read_txn_serve(struct store *s, struct store_call *c)
 {
     struct read_txn *x = s->read_txn;
-    struct mvcc_answer answer = {
-        .part = c->part != NULL ? on_part : NULL, .data = s, .own = replica_own_keys()};
+    struct mvcc_answer answer = {.part = c->part != NULL ? on_part : NULL,
+        .may_read = txn_cost_may_read,
+        .data = s,
+        .own = replica_own_keys()};
 
     decree_assert(c->kind == STORE_TXN && !s->closed);
     call_move(s, c, &at_work, &x->call);
     x->reply = (struct store_reply){.header = store_header(s)};
     x->arena = (struct arena){.limit = READ_ARENA_BYTES_MAX};
+    txn_cost_begin(s, c->visits_, false);
     x->work = mvcc_work_txn(s->mvcc, &c->txn, &x->arena, &answer, &x->reply.txn);
     s->closed = true;
     (void)turn(s);

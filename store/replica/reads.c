@@ -42,6 +42,7 @@ struct reads {
     /* Left in this turn, for keepalives and long checks. They must not use up the time of reads. */
     size_t check_steps;
     bool has_closed;           /* the last read has closed the keyspace beyond its turn */
+    bool was_costly;           /* that read came from `costly` */
     uint64_t check_rest_turns; /* before the next long check */
     uint64_t rest_turns;       /* before the next large txn */
 };
@@ -282,15 +283,13 @@ static void serve_checks(struct store *s)
 static void serve_costly(struct store *s)
 {
     struct reads *r = s->reads;
-    struct store_call *c;
 
     decree_assert(!s->closed);
     if (r->rest_turns > 0) {
         r->rest_turns--;
     } else if (!call_queue_is_empty(&r->costly)) {
-        c = call_queue_next(&r->costly);
-        r->rest_turns = c->visits_ / WORK_STEPS;
-        begin_check(s, c, &r->rest_turns);
+        begin_check(s, call_queue_next(&r->costly), &r->rest_turns);
+        r->was_costly = s->closed;
     }
 }
 
@@ -303,10 +302,11 @@ static bool turn(struct store *s)
         go_on_checking(s);
     }
     if (s->closed) {
+        r->rest_turns += r->was_costly && !r->is_checking;
         return false;
     }
     if (r->has_closed) { /* it has ended in this turn: entries are applied in the next turn */
-        r->has_closed = false;
+        r->has_closed = r->was_costly = false;
         replica_mark(s);
         return false;
     }

@@ -10,4 +10,12 @@ bool txn_cost_is_high(const struct store_call *c);
  * this member's allowance; DECREE_ETOO_MANY_REQUESTS if it is used up. */
 int txn_cost_admit(struct store *s, struct store_call *c, bool writes);
 
+/* A txn begins to run; no other txn is at work. `admitted`: its call's visits_. */
+void txn_cost_begin(struct store *s, uint64_t admitted, bool writes);
+/* mvcc_answer.may_read, with the store as data. */
+bool txn_cost_may_read(void *data, uint64_t visits);
+/* 0 unless the reads of the last txn were stopped. DECREE_ETOO_MANY_OPS: they cost more than any
+ * txn may. DECREE_ETOO_MANY_REQUESTS: more than was expected, and so did other txns just before. */
+int txn_cost_status(const struct store *s);
+
 #endif

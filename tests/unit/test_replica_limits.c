@@ -180,6 +180,53 @@ TEST(limits, large_values_count_in_the_cost_of_a_txn)
     sim_deinit(&s);
 }
 
+TEST(limits, a_write_pays_for_the_bytes_that_it_has_read)
+{
+    enum { VALUE = 60000, GETS = 100 };
+    _cleanup_free_ char *value = memset(xcalloc(1, VALUE + 1), 'v', VALUE);
+    struct txn_op ops[GETS + 1] = {[GETS] = {.kind = OP_PUT, .put = {.key = BYTES_LITERAL("new")}}};
+    struct sim_call c = {
+        .call = {.kind = STORE_TXN, .txn = {.success = ops, .n_success = GETS + 1}}};
+    struct sim s;
+
+    sim_init(&s, 1);
+    sim_start(&s, 0);
+    assert_int_equal(sim_put(&s, 0, "k", value), 0);
+    for (size_t i = 0; i < GETS; i++) {
+        ops[i] = (struct txn_op){.kind = OP_RANGE, .range = {.key = BYTES_LITERAL("k")}};
+    }
+    assert_int_equal(sim_call(&s, 0, &c), 0); /* 6 MB */
+    assert_int_equal(sim_call(&s, 0, &c), 0);
+    assert_int_equal(sim_call(&s, 0, &c), DECREE_ETOO_MANY_REQUESTS);
+    sim_run(&s, 100);
+    assert_int_equal(sim_call(&s, 0, &c), 0);
+    sim_deinit(&s);
+}
+
+TEST(limits, txns_that_cost_more_than_expected_share_an_allowance)
+{
+    enum { VALUE = 60000, KEYS = 20 };
+    const struct range_request old = {.revision = 1 + KEYS};
+    _cleanup_free_ char *value = memset(xcalloc(1, VALUE + 1), 'v', VALUE);
+    struct sim s;
+
+    sim_init(&s, 1);
+    sim_start(&s, 0);
+    for (int i = 0; i < 2 * KEYS; i++) {
+        char key[] = {'/', (char)('a' + i % KEYS), '\0'};
+
+        assert_int_equal(sim_put(&s, 0, key, i < KEYS ? value : "small"), 0);
+    }
+    assert_int_equal(read_all_times(&s, 30, old), 0); /* 36 MB */
+    assert_int_equal(read_all_times(&s, 30, old), DECREE_ETOO_MANY_REQUESTS);
+    assert_int_equal(read_all_times(&s, 100, (struct range_request){0}), 0);
+    sim_run(&s, 500);
+    assert_int_equal(read_all_times(&s, 30, old), 0);
+    sim_run(&s, 500);
+    assert_int_equal(read_all_times(&s, 100, old), DECREE_ETOO_MANY_OPS);
+    sim_deinit(&s);
+}
+
 /* Puts that keep a value are small, but take as much space as that value. */
 static void keep_values(bool cancels)
 {
@@ -256,4 +303,6 @@ TEST_MAIN(UNIT(limits, kept_values_count_in_the_quota),
     UNIT(limits, uncommitted_writes_have_a_limit_in_bytes),
     UNIT(limits, a_txn_may_look_at_each_key_a_few_times),
     UNIT(limits, large_values_count_in_the_cost_of_a_txn),
+    UNIT(limits, a_write_pays_for_the_bytes_that_it_has_read),
+    UNIT(limits, txns_that_cost_more_than_expected_share_an_allowance),
     UNIT(limits, a_follower_forwards_many_writes_in_batches))

@@ -326,6 +326,20 @@ def case_nested_txns(meter):
             cluster.members[0].call("/v3/kv/txn", {"success": txns})
 
 
+def case_nested_ranges(meter):
+    """The cost of each range is looked up, which takes longer among keys with a weight."""
+    names = keys(meter.size(200_000))
+    with meter.cluster() as cluster:
+        c = Grpc(cluster.members[0])
+        c.load(names, bytes(600))
+        ops = [field(1, field(1, key) + field(2, key + b"0")) for key in names[::len(names) // 512][:512]]
+        with meter.step("a txn with 512 ranges among values of 600 bytes"):
+            c.call("KV/Txn", nested(ops, 6))
+        gets = [field(1, field(1, key)) for key in names[::len(names) // 256]]
+        with meter.step("a txn with 128 gets in each branch"):
+            c.call("KV/Txn", b"".join(field(2 + i % 2, op) for i, op in enumerate(gets[:256])))
+
+
 def case_tombstones(meter):
     names = keys(meter.size(500_000))
     with meter.cluster() as cluster:
