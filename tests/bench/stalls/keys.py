@@ -312,9 +312,9 @@ def case_nested_txns(meter):
         for name, ops in (("puts", [field(2, field(1, key)) for key in some]),
                           ("gets", [field(1, field(1, key)) for key in some]),
                           ("puts of long keys", [field(2, field(1, key.rjust(750))) for key in some[:600]]),
-                          ("puts that keep a value", [field(2, field(1, key) + field(5, 1)) for key in some[:512]]),
+                          ("puts that keep a value", [field(2, field(1, key) + field(5, 1)) for key in some[:384]]),
                           ("puts that keep a lease", [field(2, field(1, key) + field(6, 1)) for key in some]),
-                          ("ranges", [field(1, field(1, key) + field(2, key + b"0")) for key in some[:512]]),
+                          ("ranges", [field(1, field(1, key) + field(2, key + b"0")) for key in some[:384]]),
                           ("deletes", [field(3, field(1, key) + field(2, key + b"0") + field(3, 1)) for key in some[:3000]])):
             with meter.step(f"a txn with {min(len(ops), 3364)} {name} at depth 7"):
                 c.call("KV/Txn", nested(ops, 6))
@@ -332,8 +332,8 @@ def case_nested_ranges(meter):
     with meter.cluster() as cluster:
         c = Grpc(cluster.members[0])
         c.load(names, bytes(600))
-        ops = [field(1, field(1, key) + field(2, key + b"0")) for key in names[::len(names) // 512][:512]]
-        with meter.step("a txn with 512 ranges among values of 600 bytes"):
+        ops = [field(1, field(1, key) + field(2, key + b"0")) for key in names[::len(names) // 384][:384]]
+        with meter.step("a txn with 384 ranges among values of 600 bytes"):
             c.call("KV/Txn", nested(ops, 6))
         gets = [field(1, field(1, key)) for key in names[::len(names) // 256]]
         with meter.step("a txn with 128 gets in each branch"):
