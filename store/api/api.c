@@ -312,6 +312,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
         *o = *options;
     }
     o->leaderless_ms = o->leaderless_ms != 0 ? o->leaderless_ms : LEADERLESS_MS;
+    o->stream_stall_ms = o->stream_stall_ms != 0 ? o->stream_stall_ms : STREAM_STALL_MS;
     o->progress_interval_ms =
         o->progress_interval_ms != 0 ? o->progress_interval_ms : PROGRESS_INTERVAL_MS;
     o->progress_interval_ms = MAX(o->progress_interval_ms, (unsigned)PROGRESS_INTERVAL_MIN_MS);

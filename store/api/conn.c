@@ -290,8 +290,9 @@ void conn_update_deadline(struct conn *c)
 {
     uint64_t ms = limit_ms(c);
 
-    if ((ms == HEADER_TIMEOUT_MS || ms == BODY_TIMEOUT_MS) && c->limit_ms == ms) {
-        return; /* single bytes must not extend it */
+    if ((ms == HEADER_TIMEOUT_MS || ms == BODY_TIMEOUT_MS || ms == WRITE_STALL_MS) &&
+        c->limit_ms == ms) {
+        return; /* single bytes or pings must not extend it */
     }
     c->limit_ms = ms;
     if (ms != 0) {

@@ -14,6 +14,7 @@
 enum { ARENA_KEEP_MAX = 8 * 1024, IN_KEEP_MAX = 4 * 1024 };
 
 static void on_deadline(struct deadline *d);
+static void on_stream_stall(struct deadline *d);
 
 /* Clears everything except the memory, which is used again. */
 static void exchange_reset(struct exchange *ex)
@@ -36,6 +37,7 @@ static void exchange_reset(struct exchange *ex)
     list_init(&ex->rpc.queue_link);
     list_init(&ex->rpc.paused);
     deadline_init(&ex->deadline, on_deadline);
+    deadline_init(&ex->stall, on_stream_stall);
 }
 
 struct exchange *exchange_new(struct conn *conn, const struct transport *transport)
@@ -153,6 +155,7 @@ void exchange_free(struct exchange *ex)
     }
     free(ex->user);
     deadline_drop(&ex->deadline);
+    deadline_drop(&ex->stall);
     list_del(&ex->link);
     list_del(&ex->rpc.queue_link);
     list_del(&ex->guarded);
@@ -426,8 +429,37 @@ void exchange_doubt(struct exchange *ex)
     list_add_tail(&ex->api->doubted, &ex->guarded);
 }
 
+/* From now on the client has a fixed time to read WRITE_STALL_BYTES of the response. A stream needs
+ * `deadline` for its client's messages. */
+static void arm_stall(struct exchange *ex)
+{
+    struct api *api = ex->api;
+
+    ex->out_pulled = 0;
+    if (ex->done) {
+        deadline_drop(&ex->stall);
+        deadline_set(&api->deadlines, &ex->deadline, WRITE_STALL_MS);
+    } else {
+        deadline_set(&api->deadlines, &ex->stall, api->options.stream_stall_ms);
+    }
+}
+
+static void on_stream_stall(struct deadline *d)
+{
+    struct exchange *ex = container_of(d, struct exchange, stall);
+
+    if (!ex->done && ex->out.bytes > 0) { /* an abort, or a loss of rights, may have come first */
+        log_info("ends a stream which its client does not read peer=%s limit_ms=%u", ex->conn->peer,
+            ex->api->options.stream_stall_ms);
+        exchange_lose(ex);
+    }
+}
+
 void exchange_wake(struct exchange *ex)
 {
+    if (!ex->done && ex->out.bytes > 0 && list_empty(&ex->stall.link)) {
+        arm_stall(ex);
+    }
     exchange_count(ex);
     ex->transport->wake(ex);
 }
@@ -452,13 +484,6 @@ void exchange_pull(struct exchange *ex, size_t n)
         ex->conn->turn_write += 2 * coded;
         ex->conn->has_escaped = true;
     }
-}
-
-/* From now on the client has WRITE_STALL_MS to read WRITE_STALL_BYTES of the response. */
-static void arm_stall(struct exchange *ex)
-{
-    ex->out_pulled = 0;
-    deadline_set(&ex->api->deadlines, &ex->deadline, WRITE_STALL_MS);
 }
 
 static void set_done(struct exchange *ex)
@@ -489,12 +514,13 @@ void exchange_pulled(struct exchange *ex, size_t n)
     if (ex->is_watch && ex->out.bytes == 0) {
         segq_deinit(&ex->out); /* the next event may come in a month */
     }
-    if (ex->done) {
-        ex->out_pulled += n;
-        if (ex->out_pulled >= WRITE_STALL_BYTES) {
-            arm_stall(ex);
-        }
-    } else if (ex->out.bytes <= WATCH_OUTPUT_LOW && ex->service->drained != NULL) {
+    ex->out_pulled += n;
+    if (!ex->done && ex->out.bytes == 0) {
+        deadline_drop(&ex->stall);
+    } else if (ex->out_pulled >= WRITE_STALL_BYTES) {
+        arm_stall(ex);
+    }
+    if (!ex->done && ex->out.bytes <= WATCH_OUTPUT_LOW && ex->service->drained != NULL) {
         ex->service->drained(ex);
     }
 }

@@ -169,7 +169,8 @@ struct exchange {
     int grpc_status;          /* gRPC: for the trailers */
     const char *grpc_message; /* percent-encoded, in the arena or static; NULL: none */
     struct segq out;
-    size_t out_pulled; /* after `done`: bytes taken from `out` since the deadline was set */
+    struct deadline stall; /* before `done`: is set while `out` has bytes */
+    size_t out_pulled;     /* bytes taken from `out` since the client last got time to read */
     size_t in_counted, out_counted; /* memory of the request, and of the reply with rpc.parts */
     size_t service_bytes;           /* memory in which the service prepares the reply */
     size_t own_bytes;               /* counts in BUDGET_STREAMS */
@@ -191,7 +192,8 @@ void exchange_free(struct exchange *ex);
 /* The newest exchange of the connection that holds some of the budget. NULL if there is none, or
  * only such as wait for the client. */
 struct exchange *exchange_newest(struct conn *c, enum budget kind);
-/* Ends the exchange, because a budget is short. Gives back what it holds. */
+/* Ends the exchange, because a budget is short or its client does not read. Gives back what it
+ * holds. */
 void exchange_lose(struct exchange *ex);
 /* Gives up the exchanges kept for reuse. exchange_free_expired frees one of them, and returns true
  * while more are left: their blocks lie all over the heap (see alloc_sort_freed). */

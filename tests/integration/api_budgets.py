@@ -6,6 +6,7 @@ import contextlib
 import itertools
 import json
 import os
+import select
 import socket
 import struct
 import subprocess
@@ -63,6 +64,14 @@ def dripping(drips):
 
 def window_update(stream, n):
     return h2(WINDOW_UPDATE, 0, stream, struct.pack(">I", n))
+
+
+def open_streams(server, method):
+    """As etcd's dashboard computes them."""
+    metrics = server.metrics().items()
+    started, handled = (sum(n for k, n in metrics if k.startswith(
+        f'grpc_server_{what}_total{{grpc_method="{method}"')) for what in ("started", "handled"))
+    return started - handled
 
 
 def setUpModule():
@@ -136,7 +145,7 @@ class Budgets(unittest.TestCase):
         idle.send(text(CREATE_JSON))
         self.assertTrue(idle.message()["result"]["created"])
         idle.close()
-        until(5, "the end of each stream is counted", lambda: self.open_streams("Watch") == 0)
+        until(5, "the end of each stream is counted", lambda: open_streams(self.server, "Watch") == 0)
 
     def begin_frames_and_chunks(self):
         """Returns sockets by name: connections which must end, and watches which must stay."""
@@ -171,13 +180,6 @@ class Budgets(unittest.TestCase):
             "empty lines": connect(get, b"\r\n")}
         self.enterContext(dripping(drips))
         return unfinished, finished
-
-    def open_streams(self, method):
-        """As etcd's dashboard computes them."""
-        metrics = self.server.metrics().items()
-        started, handled = (sum(n for k, n in metrics if k.startswith(
-            f'grpc_server_{what}_total{{grpc_method="{method}"')) for what in ("started", "handled"))
-        return started - handled
 
     def test_a_client_that_reads_no_pages_gets_only_a_few(self):
         for path in (b"/", b"/metrics", b"/livez"):
@@ -443,8 +445,33 @@ class SlowReaders(unittest.TestCase):
             unittest.addModuleCleanup(c.close)
             c.send(request(1, b"/etcdserverpb.KV/Range", frame(field(1, b"big"))))
             c.until(HEADERS)
+        cls.deaf = H2(port, timeout=10, window=2 ** 30)
+        unittest.addModuleCleanup(cls.deaf.close)
+        cls.deaf.send(window_update(0, 2 ** 30) + request(1, WATCH, CREATE, end=False))
+        cls.deaf.until(DATA, 1)
+        api_server.post(port, "/v3/kv/put", {"key": b64("a"), "value": b64("v" * 1400000)})
         unittest.enterModuleContext(dripping({cls.slow.socket: window_update(1, 100),
+                                              cls.deaf.socket: h2(PING, 0, 0, bytes(8)),
                                               cls.stalled.socket: window_update(1, 1)}))
+
+    def test_pings_do_not_keep_a_connection_that_reads_nothing(self):
+        poll = select.poll()
+        poll.register(self.deaf.socket, select.POLLRDHUP)
+        self.assertTrue(poll.poll(75_000))
+
+    def test_a_watch_behind_a_closed_window_ends(self):
+        with api_server.ours(FAKE_STREAM_STALL_MS="3000") as server:
+            idle, slow, stalled = (H2(server.client_port, 10, window=1000) for _ in range(3))
+            for c, key in ((idle, b"b"), (slow, b"a"), (stalled, b"a")):
+                self.addCleanup(c.close)
+                c.send(request(1, WATCH, frame(field(1, field(1, key)))) + window_update(0, 2 ** 21))
+                c.until(DATA, 1)
+            with dripping({slow.socket: window_update(1, 4096), stalled.socket: window_update(1, 1)}):
+                api_server.post(server.client_port, "/v3/kv/put", {"key": b64("a"), "value": b64("v" * 200_000)})
+                until(15, "a watch ends", lambda: open_streams(server, "Watch") < 3)
+                self.assertEqual(open_streams(server, "Watch"), 2)  # both got the event at one time
+            stalled.send(window_update(1, 2 ** 20))
+            self.assertEqual(ends(stalled, 1)[0], HEADERS)  # trailers with the reason
 
     def test_single_bytes_do_not_keep_a_reply(self):
         for _ in range(150):  # a frame for each drip

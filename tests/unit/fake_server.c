@@ -59,9 +59,10 @@ static void on_signal(uv_signal_t *signal, int number)
 int main(int argc, char **argv)
 {
     static const int numbers[] = {SIGTERM, SIGINT, SIGUSR1, SIGUSR2};
-    const char *progress = getenv("FAKE_PROGRESS_MS");
+    const char *progress = getenv("FAKE_PROGRESS_MS"), *stall = getenv("FAKE_STREAM_STALL_MS");
     struct api_options options = {
         .leaderless_ms = 300,
+        .stream_stall_ms = stall != NULL ? (unsigned)strtoul(stall, NULL, 10) : 0,
         .progress_interval_ms = progress != NULL ? (unsigned)strtoul(progress, NULL, 10) : 0,
     };
     _cleanup_err_ struct err err = {0};
