@@ -529,13 +529,13 @@ struct mvcc_visits range_visits(const struct mvcc *m, const struct range_request
 {
     struct key_range range = key_range_parse(r->key, r->range_end);
     bool sorts = r->sort_target != SORT_KEY || r->sort_order == SORT_DESCEND;
-    bool is_old = r->revision > 0 && r->revision < m->revision;
+    bool is_old = r->revision > 0; /* or it may be, when the read begins */
     struct mvcc_visits ret = {.present = 1};
     struct index_span span;
     uint64_t n, weight;
 
     if (is_old) {
-        ret.history = m->history.end - history_find(&m->history, r->revision + 1);
+        ret.history = m->history.end - history_find(&m->history, MIN(r->revision, m->revision) + 1);
         ret.history += range.kind == KEY_SINGLE ? 0 : m->index.keys - m->index.live;
     }
     if (range.kind == KEY_SINGLE || (r->count_only && !is_old)) {

@@ -227,6 +227,44 @@ TEST(limits, txns_that_cost_more_than_expected_share_an_allowance)
     sim_deinit(&s);
 }
 
+static bool ignore_part(struct store_call *call, const struct store_part *part)
+{
+    (void)call;
+    (void)part;
+    return true;
+}
+
+/* As agents read their second page: a write makes the revision of the first an old one. */
+TEST(limits, a_revision_may_become_old_while_its_readers_wait)
+{
+    enum { KEYS = 20000, READERS = 8 };
+    struct txn_op page = {.kind = OP_RANGE,
+        .range = {.key = BYTES_LITERAL("/"), .range_end = BYTES_LITERAL("0"), .limit = 1000}};
+    struct sim_call put = {.call = {.kind = STORE_PUT, .put = {.key = BYTES_LITERAL("new")}}};
+    struct sim_call first, readers[READERS];
+    struct sim s;
+
+    sim_init(&s, 1);
+    sim_start(&s, 0);
+    scene_fill(&s, 0, KEYS);
+    assert_int_equal(sim_get(&s, 0, "new", &first), 0);
+    page.range.revision = first.header.revision;
+    sim_submit(&s, 0, &put);
+    for (size_t i = 0; i < READERS; i++) {
+        readers[i] = (struct sim_call){
+            .call = {
+                .kind = STORE_TXN, .txn = {.success = &page, .n_success = 1}, .part = ignore_part}};
+        sim_submit(&s, 0, &readers[i]);
+    }
+    sim_run(&s, 100);
+    for (size_t i = 0; i < READERS; i++) {
+        assert_true(readers[i].done);
+        assert_int_equal(readers[i].status, 0);
+    }
+    assert_int_equal(readers[READERS - 1].header.revision, page.range.revision + 1);
+    sim_deinit(&s);
+}
+
 /* Puts that keep a value are small, but take as much space as that value. */
 static void keep_values(bool cancels)
 {
@@ -305,4 +343,5 @@ TEST_MAIN(UNIT(limits, kept_values_count_in_the_quota),
     UNIT(limits, large_values_count_in_the_cost_of_a_txn),
     UNIT(limits, a_write_pays_for_the_bytes_that_it_has_read),
     UNIT(limits, txns_that_cost_more_than_expected_share_an_allowance),
+    UNIT(limits, a_revision_may_become_old_while_its_readers_wait),
     UNIT(limits, a_follower_forwards_many_writes_in_batches))
