@@ -312,6 +312,11 @@ static void on_deadline(struct deadline *d)
 {
     struct conn *c = container_of(d, struct conn, deadline);
 
+    if (c->writing != 0 && conn_socket_untaken(c) + WRITE_STALL_BYTES <= c->untaken) {
+        c->untaken = conn_socket_untaken(c); /* on a slow link, one write can take minutes */
+        conn_renew_deadline(c);
+        return;
+    }
     log_debug("connection timed out state=%s peer=%s", state_names[c->state], c->peer);
     if (c->state == CONN_H2 && c->limit_ms == H2_IDLE_TIMEOUT_MS) {
         h2_drain(c->h2); /* the connection is idle; a request may be on its way */
@@ -439,6 +444,7 @@ static int push(struct conn *c)
     if (rc < 0) {
         free(write);
     }
+    c->untaken = conn_socket_untaken(c);
     return rc;
 }
 

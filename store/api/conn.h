@@ -43,6 +43,7 @@ struct conn {
     struct h2 *h2;    /* owned; from CONN_H2 on */
     struct segq out;  /* HTTP bytes for the socket, or for `tls` */
     size_t writing;   /* bytes that libuv writes; 0: no write is under way */
+    size_t untaken;   /* conn_socket_untaken when the client last got time to read */
     size_t discarded; /* bytes thrown away in CONN_LINGERING */
     bool reading, has_read;
     bool has_left; /* the client has closed its side; the connection waits in api->turns */

@@ -2,7 +2,9 @@
 
 #include <stdio.h>
 
+#include <linux/sockios.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include "api_impl.h"
@@ -71,4 +73,15 @@ struct budget_owner conn_socket_prepare(struct conn *c)
         name_tcp_peer(c, &owner);
     }
     return owner;
+}
+
+size_t conn_socket_untaken(const struct conn *c)
+{
+    int in_kernel = 0;
+    uv_os_fd_t fd;
+
+    if (uv_fileno(&c->handle, &fd) == 0) {
+        (void)ioctl(fd, SIOCOUTQ, &in_kernel);
+    }
+    return uv_stream_get_write_queue_size(&c->stream) + (size_t)in_kernel;
 }

@@ -9,4 +9,7 @@
  * Returns the connection's owner in all budgets. */
 struct budget_owner conn_socket_prepare(struct conn *c);
 
+/* Bytes in libuv and in the kernel that the client has not taken yet. */
+size_t conn_socket_untaken(const struct conn *c);
+
 #endif

@@ -659,7 +659,7 @@ static void rpc_overloaded(struct exchange *ex)
     } else {
         /* If more bytes arrive behind a write in the store, the write may have happened. */
         rpc_fail(ex,
-            ex->rpc.lock != NULL ||
+            (ex->rpc.lock != NULL && !ex->is_watch) ||
                     (ex->rpc.state == RPC_CALLING && !rpc_call_is_read(&ex->rpc.call))
                 ? DECREE_EREPLY_DROPPED
                 : DECREE_ETOO_MANY_REQUESTS);

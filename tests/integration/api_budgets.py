@@ -45,13 +45,15 @@ def read_to_end(s):
 
 
 @contextlib.contextmanager
-def dripping(drips):
-    """Sends drips[socket] to each socket, twice in a second."""
+def dripping(drips, reader=None):
+    """Sends drips[socket] to each socket, and reads 256 bytes from `reader`, twice in a second."""
     def drip():
         while not over.wait(0.5):
             for s, data in drips.items():
                 with contextlib.suppress(OSError):
                     s.sendall(data)
+                    if s is reader:
+                        s.recv(256)
 
     over, thread = threading.Event(), threading.Thread(target=drip)
     thread.start()
@@ -445,19 +447,22 @@ class SlowReaders(unittest.TestCase):
             unittest.addModuleCleanup(c.close)
             c.send(request(1, b"/etcdserverpb.KV/Range", frame(field(1, b"big"))))
             c.until(HEADERS)
-        cls.deaf = H2(port, timeout=10, window=2 ** 30)
-        unittest.addModuleCleanup(cls.deaf.close)
-        cls.deaf.send(window_update(0, 2 ** 30) + request(1, WATCH, CREATE, end=False))
-        cls.deaf.until(DATA, 1)
+        cls.deaf, cls.far = (H2(port, timeout=10, window=2 ** 30, receive_bytes=2048) for _ in range(2))
+        for c in (cls.deaf, cls.far):
+            unittest.addModuleCleanup(c.close)
+            c.send(window_update(0, 2 ** 30) + request(1, WATCH, CREATE, end=False))
+            c.until(DATA, 1)
         api_server.post(port, "/v3/kv/put", {"key": b64("a"), "value": b64("v" * 1400000)})
         unittest.enterModuleContext(dripping({cls.slow.socket: window_update(1, 100),
                                               cls.deaf.socket: h2(PING, 0, 0, bytes(8)),
-                                              cls.stalled.socket: window_update(1, 1)}))
+                                              cls.far.socket: h2(PING, 0, 0, bytes(8)),
+                                              cls.stalled.socket: window_update(1, 1)}, cls.far.socket))
 
-    def test_pings_do_not_keep_a_connection_that_reads_nothing(self):
+    def test_slow_reading_keeps_a_connection_but_pings_do_not(self):
         poll = select.poll()
         poll.register(self.deaf.socket, select.POLLRDHUP)
-        self.assertTrue(poll.poll(75_000))
+        self.assertTrue(poll.poll(135_000))
+        self.assertIsNotNone(self.far.exactly(1000000))
 
     def test_a_watch_behind_a_closed_window_ends(self):
         with api_server.ours(FAKE_STREAM_STALL_MS="3000") as server:

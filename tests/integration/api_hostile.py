@@ -45,8 +45,13 @@ def request(stream, path, body, end=True):
 class H2:
     """A minimal HTTP/2 client which can send anything."""
 
-    def __init__(self, port, timeout=5, window=None, source="127.0.0.1"):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout, (source, 0))
+    def __init__(self, port, timeout=5, window=None, source="127.0.0.1", receive_bytes=None):
+        self.socket = socket.socket()
+        if receive_bytes is not None:
+            self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_bytes)
+        self.socket.settimeout(timeout)
+        self.socket.bind((source, 0))
+        self.socket.connect(("127.0.0.1", port))
         settings = b"" if window is None else struct.pack(">HI", 4, window)
         self.send(PREFACE + h2(SETTINGS, 0, 0, settings))
         self.pending = b""
