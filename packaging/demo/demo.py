@@ -261,7 +261,12 @@ class Demo:
         self.say(f"three members with their own CA, TLS and authentication "
                  f"({time.monotonic() - started:.1f} s)")
         for host in self.hosts:
+            until(20, f"the agent of {host.name} renders {host.conf}",
+                  lambda h=host: os.path.exists(h.conf))
+            host.start_nginx()
             self.say(f"  {host.name:6} member {host.url}  nginx http://127.0.0.1:{host.nginx_port}")
+        # A change that comes before nginx works fails on several hosts, and is then held.
+        until(20, "every nginx has taken its first file", lambda: self.agent_status()[0] == 0)
 
     def step_first_config(self):
         self.say("\n1. an application's upstreams and vhosts go into the store")
@@ -271,10 +276,6 @@ class Demo:
         self.put("/app/vhosts/shop.example", '{"upstream": "web"}')
         self.put("/app/vhosts/blog.example", '{"upstream": "web"}')
         started = time.monotonic()
-        for host in self.hosts:
-            until(20, f"the agent of {host.name} renders {host.conf}",
-                  lambda h=host: os.path.exists(h.conf) and "blog.example" in read_text(h.conf))
-            host.start_nginx()
         for vhost in ("shop.example", "blog.example"):
             self.served(self.hosts, vhost, "hello", 10)
         self.say(f"   all three nginx serve shop.example and blog.example "
