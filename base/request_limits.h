@@ -9,8 +9,8 @@ enum {
     KEY_BYTES_MAX = 128 * 1024,
     TXN_OPS_MAX = 128, /* in each list of a txn; nested txns share the rest */
     /* Of a txn with all nested txns: compares and reads of a range, reads of history, and puts that
-       keep a value. Each needs a search before the txn is admitted. A txn without nested txns can
-       have as many. etcd has no limit. */
+       keep a value. Each needs a search before the txn is admitted. The limit is what the three
+       lists of a single txn can hold. etcd has no limit. */
     TXN_SEARCHES_MAX = 3 * TXN_OPS_MAX,
     TXN_DEPTH_MAX = 8, /* txns within each other; etcd has no limit, ours protects the stack */
     JSON_TEXT_BYTES_MAX = 128 * 1024, /* without long strings: jansson needs a millisecond */

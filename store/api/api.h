@@ -18,7 +18,7 @@ struct api_options {
     /* Streams with the metadata `hasleader` end after this time without a leader. etcd waits for
      * three election timeouts. 0: three default election timeouts. */
     unsigned leaderless_ms;
-    unsigned stream_stall_ms; /* a stream with unread output ends after it; 0: 10 minutes */
+    unsigned stream_stall_ms; /* how long a stream's output may stay unread; 0: 10 minutes */
     unsigned
         progress_interval_ms;  /* between progress messages of watches; 0: 10 minutes, as in etcd */
     uint64_t token_ttl_s;      /* how long a login is valid without use; 0: a day */

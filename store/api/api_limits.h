@@ -62,7 +62,7 @@ enum {
     IDLE_TIMEOUT_MS = 75 * 1000, /* HTTP/1.1 between two requests; common proxies wait as long */
     H2_IDLE_TIMEOUT_MS = 30 * 60 * 1000, /* clients of etcd keep a connection for hours */
     WRITE_STALL_MS = 60 * 1000, /* the client reads nothing of a reply, or of the connection */
-    STREAM_STALL_MS = 10 * 60 * 1000, /* the same for a stream: work on an event may take long */
+    STREAM_STALL_MS = 10 * 60 * 1000, /* longer for streams: a client may work on an event */
     /* Less of a reply in WRITE_STALL_MS counts as nothing: 70 bytes in a second. */
     WRITE_STALL_BYTES = 4 * 1024,
     LINGER_MS = 1000, /* HTTP/2: how long a client may go on sending after it has the reply */

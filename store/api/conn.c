@@ -292,7 +292,7 @@ void conn_update_deadline(struct conn *c)
 
     if ((ms == HEADER_TIMEOUT_MS || ms == BODY_TIMEOUT_MS || ms == WRITE_STALL_MS) &&
         c->limit_ms == ms) {
-        return; /* single bytes or pings must not extend it */
+        return; /* single bytes or pings must not extend the deadline */
     }
     c->limit_ms = ms;
     if (ms != 0) {
@@ -304,8 +304,10 @@ void conn_update_deadline(struct conn *c)
 
 void conn_renew_deadline(struct conn *c)
 {
-    c->limit_ms = 0;
-    conn_update_deadline(c);
+    if (c->writing == 0) {
+        c->limit_ms = 0;
+        conn_update_deadline(c);
+    }
 }
 
 static void on_deadline(struct deadline *d)
@@ -314,7 +316,7 @@ static void on_deadline(struct deadline *d)
 
     if (c->writing != 0 && conn_socket_untaken(c) + WRITE_STALL_BYTES <= c->untaken) {
         c->untaken = conn_socket_untaken(c); /* on a slow link, one write can take minutes */
-        conn_renew_deadline(c);
+        deadline_set(&c->api->deadlines, &c->deadline, WRITE_STALL_MS);
         return;
     }
     log_debug("connection timed out state=%s peer=%s", state_names[c->state], c->peer);

@@ -124,7 +124,8 @@ void conn_close(struct conn *c);
 void conn_drain(struct conn *c, size_t *left);
 /* Sets the deadline for the current phase of the connection. */
 void conn_update_deadline(struct conn *c);
-/* The same, but also the time for the headers or for a frame begins again. */
+/* Gives the client the full time for the headers or for a frame again. Does nothing while a write
+ * waits: only reading extends the deadline then. */
 void conn_renew_deadline(struct conn *c);
 
 #endif

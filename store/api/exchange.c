@@ -429,8 +429,8 @@ void exchange_doubt(struct exchange *ex)
     list_add_tail(&ex->api->doubted, &ex->guarded);
 }
 
-/* From now on the client has a fixed time to read WRITE_STALL_BYTES of the response. A stream needs
- * `deadline` for its client's messages. */
+/* From now on the client has a fixed time to read WRITE_STALL_BYTES of the response. An open stream
+ * uses `stall`, because `deadline` times the messages from its client. */
 static void arm_stall(struct exchange *ex)
 {
     struct api *api = ex->api;

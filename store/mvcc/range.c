@@ -529,7 +529,7 @@ struct mvcc_visits range_visits(const struct mvcc *m, const struct range_request
 {
     struct key_range range = key_range_parse(r->key, r->range_end);
     bool sorts = r->sort_target != SORT_KEY || r->sort_order == SORT_DESCEND;
-    bool is_old = r->revision > 0; /* or it may be, when the read begins */
+    bool is_old = r->revision > 0; /* the current revision can be old when the read begins */
     struct mvcc_visits ret = {.present = 1};
     struct index_span span;
     uint64_t n, weight;

@@ -453,9 +453,11 @@ class SlowReaders(unittest.TestCase):
             c.send(window_update(0, 2 ** 30) + request(1, WATCH, CREATE, end=False))
             c.until(DATA, 1)
         api_server.post(port, "/v3/kv/put", {"key": b64("a"), "value": b64("v" * 1400000)})
+        ping = h2(PING, 0, 0, bytes(8))
+        cls.deaf.send(ping[:5])  # each drip ends a frame and begins the next
         unittest.enterModuleContext(dripping({cls.slow.socket: window_update(1, 100),
-                                              cls.deaf.socket: h2(PING, 0, 0, bytes(8)),
-                                              cls.far.socket: h2(PING, 0, 0, bytes(8)),
+                                              cls.deaf.socket: ping[5:] + ping[:5],
+                                              cls.far.socket: ping,
                                               cls.stalled.socket: window_update(1, 1)}, cls.far.socket))
 
     def test_slow_reading_keeps_a_connection_but_pings_do_not(self):
@@ -476,7 +478,9 @@ class SlowReaders(unittest.TestCase):
                 until(15, "a watch ends", lambda: open_streams(server, "Watch") < 3)
                 self.assertEqual(open_streams(server, "Watch"), 2)  # both got the event at one time
             stalled.send(window_update(1, 2 ** 20))
-            self.assertEqual(ends(stalled, 1)[0], HEADERS)  # trailers with the reason
+            self.assertEqual(ends(stalled, 1)[0], HEADERS)  # trailers, no reset
+            self.assertEqual([n for k, n in server.metrics().items() if 'grpc_method="Watch"' in k and
+                              'grpc_code="ResourceExhausted"' in k], [1])
 
     def test_single_bytes_do_not_keep_a_reply(self):
         for _ in range(150):  # a frame for each drip
