@@ -75,11 +75,20 @@ pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka>=1.1)
 
 # One static library for each directory, decree_<name>. Its users see its headers and those of its
-# LIBS, and no others: a forbidden include does not compile.
+# LIBS, and no others: a forbidden include does not compile. A directory with subdirectories lists them
+# in the variable `layers`, the lowest first. A source sees the headers of its layer and of lower layers.
+set(layers .)
 function(decree_library name)
     cmake_parse_arguments(arg "" "" "SOURCES;LIBS;PRIVATE_LIBS" ${ARGN})
     add_library(decree_${name} STATIC ${arg_SOURCES})
-    target_include_directories(decree_${name} PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+    set(visible)
+    foreach(layer IN LISTS layers)
+        get_filename_component(directory ${layer} ABSOLUTE)
+        list(APPEND visible ${directory})
+        file(GLOB sources ${directory}/*.c)
+        set_source_files_properties(${sources} PROPERTIES INCLUDE_DIRECTORIES "${visible}")
+    endforeach()
+    target_include_directories(decree_${name} INTERFACE ${visible})
     target_compile_options(decree_${name} PRIVATE ${warnings})
     target_link_libraries(decree_${name} PUBLIC ${arg_LIBS} PRIVATE ${arg_PRIVATE_LIBS})
 endfunction()

@@ -23,7 +23,7 @@ decree_library(api_codec
             proto_guard.c proto_write.c segq.c token.c ws_frame.c v2/v2_form.c v2/v2_node.c
     LIBS decree_request decree_auth decree_lock decree_proto
     PRIVATE_LIBS PkgConfig::JANSSON PkgConfig::CRYPTO ${HTTP_PARSER})
-target_include_directories(decree_api_codec PUBLIC v2)
+target_include_directories(decree_api_codec PUBLIC . v2)
 
 decree_library(api
     SOURCES api.c authority.c backlog.c budget.c conn.c conn_socket.c conn_tls.c conn_turns.c
