@@ -1,5 +1,5 @@
 /* status prints the facts of a backup as JSON, which decree shows as a table. restore reads the
- * options of the new member and makes its data directory (store/replica/backup.h). */
+ * options of the new member and makes its data directory (store/replica/snapshot/backup.h). */
 #include <stdio.h>
 #include <string.h>
 

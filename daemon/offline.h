@@ -11,7 +11,7 @@ enum { EXIT_SAID_NO = 1, EXIT_USAGE = 2, EXIT_INTERNAL = 5 };
  *
  *     snapshot status FILE               prints one line of JSON
  *     snapshot restore FILE [options]    makes a data directory
- *     log cut DATA-DIR [--all-members]   removes unreadable entries (store/replica/log_cut.h) */
+ *     log cut DATA-DIR [--all-members]   removes unreadable entries (store/replica/start/log_cut.h) */
 int backup_main(int argc, char **argv);
 int log_main(int argc, char **argv);
 

@@ -25,7 +25,7 @@ enum store_right {
     RIGHT_NONE, /* also for callers without a login */
     RIGHT_USER, /* any user */
     RIGHT_ROOT, /* the role `root` */
-    RIGHT_RULE, /* it depends on the request: store/replica/access.c has a rule for the kind */
+    RIGHT_RULE, /* it depends on the request: store/replica/rules/access.c has a rule for the kind */
 };
 
 /* X(kind, right) */
@@ -278,7 +278,7 @@ int64_t store_compacted_revision(struct store *s);
 
 /* ---- backups ----
  *
- * A store_snapshot is a stream of the bytes of a backup file (store/replica/backup.h): the complete
+ * A store_snapshot is a stream of the bytes of a backup file (store/replica/snapshot/backup.h): the complete
  * state at the revision at which it was opened. Writes go on meanwhile. Compaction frees no memory
  * that an open snapshot needs, so its owner must limit the time. */
 

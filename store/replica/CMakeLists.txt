@@ -1,14 +1,25 @@
+set(layers format core log rules cluster read snapshot start .)
+
 # One member without a loop: it runs in the simulator unchanged.
-decree_library(alarms SOURCES alarms.c wire.c LIBS decree_request)
+decree_library(alarms SOURCES format/alarms.c format/wire.c LIBS decree_request)
 decree_library(replica
-    SOURCES access.c admission.c alarm_rules.c apply.c auth_list.c auto_compaction.c backup.c base.c call_queue.c calls.c
-        client_hash.c compaction.c consistency_check.c disk_repair.c entry_codec.c figures.c force_new_cluster.c
-        forwarded_calls.c forwarded_once.c founding.c frame_codec.c hand_over.c heartbeat_stats.c identity.c
-        incarnations.c join.c large_read.c kept_values.c leadership.c lease_clock.c lease_list.c links.c
-        log_cut.c log_memory.c log_writes.c members.c
-        membership.c moved_members.c old_keyspaces.c proposals.c publication.c raft_frames.c read_rounds.c read_txn.c
-        reads.c retention.c snapshot_export.c snapshot_header.c snapshot_receive.c snapshot_save.c snapshot_send.c
-        startup.c turn.c txn_cost.c watches.c
+    SOURCES
+        format/entry_codec.c format/frame_codec.c format/members.c format/retention.c
+        core/base.c core/call_queue.c core/calls.c core/figures.c core/incarnations.c
+        core/leadership.c core/links.c
+        log/forwarded_calls.c log/forwarded_once.c log/hand_over.c log/heartbeat_stats.c
+        log/log_writes.c log/proposals.c log/raft_frames.c log/read_rounds.c
+        rules/access.c rules/alarm_rules.c rules/auto_compaction.c rules/compaction.c
+        rules/consistency_check.c rules/kept_values.c rules/txn_cost.c
+        cluster/membership.c cluster/moved_members.c cluster/publication.c
+        read/auth_list.c read/client_hash.c read/large_read.c read/lease_clock.c read/lease_list.c
+        read/read_txn.c read/reads.c read/watches.c
+        snapshot/backup.c snapshot/log_memory.c snapshot/old_keyspaces.c snapshot/snapshot_export.c
+        snapshot/snapshot_header.c snapshot/snapshot_receive.c snapshot/snapshot_save.c
+        snapshot/snapshot_send.c
+        start/disk_repair.c start/force_new_cluster.c start/founding.c start/identity.c start/join.c
+        start/log_cut.c
+        admission.c apply.c startup.c turn.c
     LIBS decree_request decree_alarms decree_auth decree_raft decree_wal decree_mvcc
     PRIVATE_LIBS PkgConfig::CRYPTO)
 
