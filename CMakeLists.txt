@@ -1,6 +1,6 @@
 # Build types: Release; Test (address and undefined-behaviour sanitizers); Tsan; Fuzz (libFuzzer, needs
 # clang); Sim (the simulator, fast); Coverage (gcov, see tests/coverage). Test, Sim and Coverage define
-# DECREE_SIM, see base/buggify.h.
+# DECREE_SIM, see base/os/buggify.h.
 cmake_minimum_required(VERSION 3.25)
 project(decree VERSION 0.1.0 LANGUAGES C)
 

@@ -1,13 +1,18 @@
+set(layers . text os tls keys)
+
 decree_library(base
-    SOURCES address.c alloc.c arena.c backoff.c base64.c bound_socket.c buf.c buggify.c bytes.c codec.c crc32c.c
-        diff.c duration.c err.c file.c fit_heap.c grpc.c hmap.c joining.c log.c log_journal.c scope.c
-        str_list.c suggest.c thread.c
+    SOURCES
+        alloc.c arena.c buf.c bytes.c err.c fit_heap.c grpc.c hmap.c log.c log_journal.c
+        text/base64.c text/codec.c text/crc32c.c text/duration.c text/str_list.c text/suggest.c
+        os/address.c os/backoff.c os/bound_socket.c os/buggify.c os/diff.c os/file.c os/thread.c
+        tls/joining.c
+        keys/scope.c
     PRIVATE_LIBS Threads::Threads)
-decree_library(notify SOURCES notify.c LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
+decree_library(notify SOURCES os/notify.c LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
 # TLS apart from the rest of base: most programs do without OpenSSL.
-decree_library(cert SOURCES cert.c LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO)
-decree_library(tls SOURCES tls.c tls_record.c LIBS decree_cert PRIVATE_LIBS PkgConfig::SSL PkgConfig::CRYPTO)
-decree_library(tree SOURCES tree.c tree_yaml.c LIBS decree_base PRIVATE_LIBS PkgConfig::YAML)
+decree_library(cert SOURCES tls/cert.c LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO)
+decree_library(tls SOURCES tls/tls.c tls/tls_record.c LIBS decree_cert PRIVATE_LIBS PkgConfig::SSL PkgConfig::CRYPTO)
+decree_library(tree SOURCES text/tree.c text/tree_yaml.c LIBS decree_base PRIVATE_LIBS PkgConfig::YAML)
 
 decree_unit_test(address LIBS decree_base)
 decree_unit_test(base LIBS decree_base)

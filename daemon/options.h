@@ -17,10 +17,10 @@ enum option_kind {
     OPTION_CHOICE,   /* hint lists what may stand there, separated by | */
     OPTION_NUMBER,   /* whole, within min and max */
     OPTION_BYTES,    /* a number, optionally with K, M or G (1024) */
-    OPTION_DURATION, /* base/duration.h; a number without a unit is milliseconds */
+    OPTION_DURATION, /* base/text/duration.h; a number without a unit is milliseconds */
     OPTION_FLAG,     /* see option_parse_flag; the flag alone means yes */
     OPTION_LIST,     /* words separated by commas, possibly none */
-    /* Addresses separated by commas, possibly none. base/address.h has the forms for each use. */
+    /* Addresses separated by commas, possibly none. base/os/address.h has the forms for each use. */
     OPTION_ENDPOINTS,
     OPTION_CLIENT_URLS,
     OPTION_PEER_URLS,

@@ -1,4 +1,4 @@
-/* TLS of a member, for clients and for other members: from the options to contexts of base/tls.h,
+/* TLS of a member, for clients and for other members: from the options to contexts of base/tls/tls.h,
  * and the certificate files while the store runs. */
 #ifndef DECREE_DAEMON_STORE_TLS_H
 #define DECREE_DAEMON_STORE_TLS_H

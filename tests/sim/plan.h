@@ -46,7 +46,7 @@ enum { SIM_LOCKERS_MAX = 5 };
     X(stream_window)   /* most bytes of a snapshot stream on their way */                          \
     X(client_ms)       /* how long a client waits for a reply */                                   \
     X(value_bytes)                                                                                 \
-    X(buggify)   /* 1 = the faults of base/buggify.h are on */                                     \
+    X(buggify)   /* 1 = the faults of base/os/buggify.h are on */                                     \
     X(core_mask) /* bits: the members healed at the end; more are added up to a quorum */          \
     X(lose_all)  /* 1 = at the very end all lose power and every unsynced byte */                  \
     X(canary)    /* 1 = a read answered after a kill counts as a violation: tests shrink.c */
