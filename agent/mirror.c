@@ -1,6 +1,6 @@
 /* The contents of the regions, and how they follow the store. */
-#include "gopath.h"
 #include "mirror_impl.h"
+#include "path_clean.h"
 
 static void pending_free(struct mirror_pending *p)
 {

@@ -4,6 +4,7 @@
 #define DECREE_AGENT_ROLLOUT_H
 
 #include "mirror.h"
+#include "rollout_rules.h"
 #include "service.h"
 #include "v3.h"
 

@@ -15,18 +15,12 @@
 #ifndef DECREE_AGENT_ROLLOUT_RULES_H
 #define DECREE_AGENT_ROLLOUT_RULES_H
 
+#include "rollout_policy.h"
 #include "rollout_record.h"
 
 /* The first host in the order may have no use for a change. So the second host takes a free turn
  * after this time, the next two hosts after twice this time, then four hosts, and so on. */
 enum { ROLLOUT_PATIENCE_MS = 1000 };
-
-enum rollout_mode { ROLLOUT_ALL, ROLLOUT_CANARY, ROLLOUT_COUNT, ROLLOUT_PERCENT };
-
-struct rollout_policy {
-    enum rollout_mode mode;
-    unsigned width; /* COUNT, PERCENT: so many hosts at a time follow the canary */
-};
 
 /* The keys of a host. All have its lease. */
 struct rollout_keys {

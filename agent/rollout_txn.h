@@ -3,6 +3,7 @@
 #ifndef DECREE_AGENT_ROLLOUT_TXN_H
 #define DECREE_AGENT_ROLLOUT_TXN_H
 
+#include "rollout_rules.h"
 #include "service.h"
 #include "v3.h"
 

@@ -31,7 +31,7 @@
 #include "command.h"
 #include "err.h"
 #include "file.h"
-#include "rollout_rules.h"
+#include "rollout_policy.h"
 
 struct template;
 

@@ -6,7 +6,7 @@ decree_library(base
         text/base64.c text/codec.c text/crc32c.c text/duration.c text/str_list.c text/suggest.c
         os/address.c os/backoff.c os/bound_socket.c os/buggify.c os/diff.c os/file.c os/thread.c
         tls/joining.c
-        keys/scope.c
+        keys/path_clean.c keys/scope.c
     PRIVATE_LIBS Threads::Threads)
 decree_library(notify SOURCES os/notify.c LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
 # TLS apart from the rest of base: most programs do without OpenSSL.

@@ -86,3 +86,18 @@ uint64_t bytes_hash(struct bytes b)
     sip_round(v);
     return v[0] ^ v[1] ^ v[2] ^ v[3];
 }
+
+size_t bytes_find(struct bytes s, struct bytes needle, size_t from)
+{
+    const uint8_t *p;
+
+    if (needle.len == 0) {
+        return from;
+    }
+    if (from >= s.len || s.len - from < needle.len) {
+        return s.len;
+    }
+    p = memmem(s.data + from, s.len - from, needle.data, needle.len);
+    decree_assert(p == NULL || p + needle.len <= s.data + s.len);
+    return p != NULL ? (size_t)(p - s.data) : s.len;
+}

@@ -78,6 +78,8 @@ static inline size_t bytes_utf8_len(struct bytes text, size_t at)
 /* Removes the text up to the first separator, and the separator. Returns the removed text. Without
  * a separator, nothing is left. */
 struct bytes bytes_cut(struct bytes *text, char separator);
+/* Returns the offset of the first needle at or behind `from`; s.len when there is none. */
+size_t bytes_find(struct bytes s, struct bytes needle, size_t from);
 /* The position of a text among n names, or -1. */
 int names_find(const char *const *names, size_t n, const char *text);
 

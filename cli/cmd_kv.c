@@ -310,6 +310,7 @@ const struct command cmd_put = {
                "for byte. To put a value that begins with a dash, write -- in front of the key.\n",
     .flags =
         FLAG(LEASE) | FLAG(PREV_KV) | FLAG(IGNORE_VALUE) | FLAG(IGNORE_LEASE) | FLAG(VALUE_FILE),
+    .traits = COMMAND_TAKES_SECRET,
     .run = run_put,
 };
 

@@ -44,11 +44,16 @@ static int flag_find_letter(flag_set allowed, char letter)
     return -1;
 }
 
+static bool takes_secret(const struct command *command)
+{
+    return command != NULL && (command->traits & COMMAND_TAKES_SECRET) != 0;
+}
+
 /* Names an unknown flag without its value, which may be a secret. In a put the whole word may be a
  * secret. The caller's. */
 static char *flag_shown(const struct command *command, const char *word, const char *name)
 {
-    if (command == &cmd_put && flag_find(~(flag_set)0, name, strlen(name)) < 0) {
+    if (takes_secret(command) && flag_find(~(flag_set)0, name, strlen(name)) < 0) {
         return xstrdup("one of these flags");
     }
     return xstrndup(word, word[1] == '-' ? strcspn(word, "= ") : strnlen(word, 2));
@@ -75,7 +80,7 @@ static int flag_unknown(
         return err_set(
             reterr, -EINVAL, "%s does not know %s; did you mean --%s?", of, shown, s.best);
     }
-    if (word[1] != '-' || command == &cmd_put) {
+    if (word[1] != '-' || takes_secret(command)) {
         return err_set(reterr, -EINVAL,
             "%s does not know %s; put -- in front of words that begin with a dash", of, shown);
     }

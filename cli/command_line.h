@@ -162,6 +162,7 @@ enum {
     COMMAND_TAKES_REST = 1,   /* the words after "--" go to args.rest */
     COMMAND_RAW = 2,          /* all words after the command are handed over unread */
     COMMAND_KEY_OPTIONAL = 4, /* a flag such as --prefix may stand for the first argument */
+    COMMAND_TAKES_SECRET = 8, /* an unknown flag may be a secret value: errors do not repeat it */
 };
 
 /* Describes a command which is a single call of the store. -o json prints the reply instead of

@@ -2,11 +2,8 @@
 #ifndef DECREE_TEMPLATES_GOPATH_H
 #define DECREE_TEMPLATES_GOPATH_H
 
-#include "buf.h"
+#include "path_clean.h"
 
-/* Appends the shortest equal path: without empty parts and ".", without ".." where possible, "."
- * when nothing is left. out must be empty. */
-void path_clean(struct strbuf *out, struct bytes path);
 /* Returns the last part: "." for an empty path, "/" for slashes alone. It points into path or to a
  * literal. */
 struct bytes path_base(struct bytes path);

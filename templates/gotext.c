@@ -277,21 +277,6 @@ size_t text_shown_len(struct bytes s)
     return n;
 }
 
-size_t bytes_find(struct bytes s, struct bytes needle, size_t from)
-{
-    const uint8_t *p;
-
-    if (needle.len == 0) {
-        return from;
-    }
-    if (from >= s.len || s.len - from < needle.len) {
-        return s.len;
-    }
-    p = memmem(s.data + from, s.len - from, needle.data, needle.len);
-    decree_assert(p == NULL || p + needle.len <= s.data + s.len);
-    return p != NULL ? (size_t)(p - s.data) : s.len;
-}
-
 size_t bytes_count_byte(struct bytes s, uint8_t c)
 {
     size_t n = 0;

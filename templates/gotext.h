@@ -38,8 +38,6 @@ static inline struct bytes bytes_from(struct bytes s, size_t i)
     decree_assert(i <= s.len);
     return i == 0 ? s : bytes_make(s.data + i, s.len - i);
 }
-/* Returns the offset of the first needle at or behind `from`; s.len when there is none. */
-size_t bytes_find(struct bytes s, struct bytes needle, size_t from);
 size_t bytes_count_byte(struct bytes s, uint8_t c);
 
 #endif
