@@ -137,7 +137,7 @@ function(decree_fuzzer name)
 endfunction()
 
 foreach(folder base store/raft store/mvcc store/auth store/wal store/peer store store/replica store/node store/api
-        store/journal store/lock templates hooks client agent cli daemon packaging tests)
+        store/journal store/lock templates hooks client client/mirror agent cli daemon packaging tests)
     if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)
         add_subdirectory(${folder})
     endif()

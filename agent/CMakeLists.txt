@@ -1,16 +1,22 @@
+set(layers files config rollout render change report .)
+
 # Also for decreed-trial, a small program that starts quickly: it needs libc only.
-decree_library(trial SOURCES path_follow.c place.c service_record.c trial.c LIBS decree_base)
+decree_library(trial SOURCES files/path_follow.c files/place.c files/service_record.c files/trial.c LIBS decree_base)
 # The agent knows the store only through the v3 protocol: nothing of store/ is linked here.
 decree_library(agent
-    SOURCES agent.c agent_client.c agent_config.c agent_rights.c agent_services.c change.c claims.c
-        confd_tree.c config_trust.c drift.c host_record.c local_values.c lookups.c mirror.c
-        mirror_entries.c mirror_plan.c mirror_saved.c preview.c readset.c reconciler.c
-        reconciler_cycle.c reconciler_step.c reconciler_turn.c reconciler_verdict.c reporter.c
-        rollout.c rollout_record.c rollout_rules.c rollout_txn.c saver.c service.c
-        service_command.c service_ini.c service_render.c services_config.c sync.c sync_probe.c
-        sync_read.c toml.c
-        change_tests.c plan_files.c plan_service.c planner.c
-    LIBS decree_client decree_hooks decree_notify decree_templates decree_trial
+    SOURCES
+        files/claims.c files/config_trust.c files/drift.c
+        config/confd_tree.c config/service.c config/service_ini.c config/services_config.c
+        config/toml.c
+        rollout/rollout.c rollout/rollout_record.c rollout/rollout_rules.c rollout/rollout_txn.c
+        render/local_values.c render/lookups.c render/preview.c render/readset.c
+        render/service_render.c
+        change/change.c change/change_tests.c change/reconciler.c change/reconciler_cycle.c
+        change/reconciler_step.c change/reconciler_turn.c change/reconciler_verdict.c
+        change/service_command.c
+        report/host_record.c report/plan_files.c report/plan_service.c report/reporter.c
+        agent.c agent_client.c agent_config.c agent_rights.c agent_services.c planner.c
+    LIBS decree_mirror decree_hooks decree_notify decree_templates decree_trial
     PRIVATE_LIBS decree_tree resolv)
 
 decree_unit_test(agent_mirror LIBS decree_agent)

@@ -8,7 +8,7 @@
  *
  * The first line has "host", "version" and "states": how many services are in each state. The
  * others have "service", "dest", "keys" (the parts of the keyspace that the service follows),
- * "state" (agent/reconciler.h), "revision" (up to which its values are known), "rendered_revision"
+ * "state" (agent/change/reconciler.h), "revision" (up to which its values are known), "rendered_revision"
  * (of its files), "since_ms", "success_ms" (when it was last ok, unless it is now),
  * "file_changed_ms", "reloaded_ms", "error", "stale" and, in a rollout, "group" and "waits_for" (a
  * host). Times are in milliseconds since 1970. No value of a key is in it. */
@@ -28,7 +28,7 @@
 /* The hosts with the same name and keys for a service share its rollouts. Their GROUP is
  * "/web/nginx@DIGEST". It begins with the first scope, so that rights can follow the keys.
  *
- *     _decree/rollouts GROUP                  the record (agent/rollout_record.h), as JSON
+ *     _decree/rollouts GROUP                  the record (agent/rollout/rollout_record.h), as JSON
  *     _decree/turns GROUP /hosts/LABEL NAME   the order of the hosts
  *     _decree/turns GROUP /queue/LABEL NAME   hosts that wait for a slot
  *     _decree/turns GROUP /slots/NAME         hosts in their turn
