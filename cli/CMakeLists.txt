@@ -1,11 +1,21 @@
+set(layers common keys trees locks fleet cluster .)
+
 # The command line: client and libcrypto, nothing of store or agent. The commands are a library
 # of their own so that unit tests can reach the parsers.
 decree_library(cli
-    SOURCES cmd_agent.c cmd_auth.c cmd_hosts.c cmd_kv.c cmd_lease.c cmd_log.c cmd_maintenance.c cmd_member.c cmd_replace.c cmd_snapshot.c
-        cmd_status.c cmd_trust.c cmd_txn.c cmd_watch.c command_line.c commands.c command_table.c fleet.c login.c member.c rpc.c table.c this_host.c txn_parse.c
-        bbolt.c changes.c changes_commit.c cmd_edit.c cmd_tree.c selection.c tree_etcd.c tree_files.c
-        tree_store.c tree_text.c cmd_plan.c plan_answers.c plan_ask.c
-        cmd_lock.c cmd_once.c cmd_rollout.c guard.c lock.c session.c slot.c
+    SOURCES
+        common/command_line.c common/commands.c common/login.c common/rpc.c common/selection.c
+        common/table.c common/this_host.c
+        keys/cmd_kv.c keys/cmd_lease.c keys/cmd_log.c keys/cmd_txn.c keys/cmd_watch.c
+        keys/txn_parse.c
+        trees/bbolt.c trees/changes.c trees/changes_commit.c trees/cmd_edit.c trees/cmd_tree.c
+        trees/tree_etcd.c trees/tree_files.c trees/tree_store.c trees/tree_text.c
+        locks/cmd_lock.c locks/cmd_once.c locks/guard.c locks/lock.c locks/session.c locks/slot.c
+        fleet/cmd_agent.c fleet/cmd_hosts.c fleet/cmd_plan.c fleet/cmd_rollout.c fleet/fleet.c
+        fleet/plan_answers.c fleet/plan_ask.c
+        cluster/cmd_auth.c cluster/cmd_maintenance.c cluster/cmd_member.c cluster/cmd_replace.c
+        cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c
+        command_table.c
     LIBS decree_client decree_tree
     PRIVATE_LIBS decree_cert PkgConfig::CRYPTO PkgConfig::INIH PkgConfig::YAML)
 decree_executable(decree SOURCES complete.c decree.c LIBS decree_cli)
