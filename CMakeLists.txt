@@ -100,19 +100,25 @@ function(decree_executable name)
     target_link_libraries(${name} PRIVATE ${arg_LIBS})
 endfunction()
 
-# tests/unit/test_<name>.c, run by ctest as unit/<name>. Each directory's CMakeLists.txt lists its tests.
+# Fakes, models and fixtures of the tests.
+set(test_support . api mvcc peer raft replica templates wal)
+list(TRANSFORM test_support PREPEND ${CMAKE_SOURCE_DIR}/tests/support/)
+
+# test_<name>.c below tests/unit, run by ctest as unit/<name>. Each directory's CMakeLists.txt lists its tests.
 function(decree_unit_test name)
     cmake_parse_arguments(arg "" "" "LIBS;ARGS" ${ARGN})
     if(NOT CMAKE_BUILD_TYPE STREQUAL "Fuzz")
-        add_executable(test_${name} ${CMAKE_SOURCE_DIR}/tests/unit/test_${name}.c)
-        target_include_directories(test_${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
+        file(GLOB_RECURSE source ${CMAKE_SOURCE_DIR}/tests/unit/test_${name}.c)
+        cmake_path(GET source PARENT_PATH directory)
+        add_executable(test_${name} ${source})
+        target_include_directories(test_${name} PRIVATE ${test_support})
         target_compile_options(test_${name} PRIVATE ${warnings})
         target_link_libraries(test_${name} PRIVATE ${arg_LIBS} PkgConfig::CMOCKA)
         add_test(NAME unit/${name} COMMAND test_${name} ${arg_ARGS}
-            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}/tests/unit)
+            WORKING_DIRECTORY ${directory})
         set_tests_properties(unit/${name} PROPERTIES TIMEOUT 300 LABELS unit)
         if(CMAKE_BUILD_TYPE STREQUAL "Tsan")
-            target_sources(test_${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/tsan_close.c)
+            target_sources(test_${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/support/tsan_close.c)
         endif()
     endif()
 endfunction()

@@ -1,5 +1,5 @@
 /* The store as its users see it: submit a call and get one reply, watch keys, read a backup. Its
- * users are the API server and the node. store/replica implements it; tests/unit/fake_store.c is a
+ * users are the API server and the node. store/replica implements it; tests/support/api/fake_store.c is a
  * second implementation, without disk and cluster, for tests of the API server.
  *
  * Everything runs in the loop's thread. No function calls back before it returns. */

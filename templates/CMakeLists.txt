@@ -7,7 +7,7 @@ decree_library(templates
 
 # Renders one template with given keys, for tests.
 decree_executable(decree-template
-    SOURCES ${CMAKE_SOURCE_DIR}/tests/unit/template_tool.c
+    SOURCES ${CMAKE_SOURCE_DIR}/tests/support/templates/template_tool.c
     LIBS decree_templates PkgConfig::JANSSON)
 
 foreach(test syntax eval builtin printf confd limits env)

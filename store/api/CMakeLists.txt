@@ -48,15 +48,15 @@ set_source_files_properties(status_page.c PROPERTIES INCLUDE_DIRECTORIES ${CMAKE
 
 # A store in memory, to test the API server alone, and a server with it.
 add_library(decree_fake_store STATIC
-    ${CMAKE_SOURCE_DIR}/tests/unit/fake_store.c ${CMAKE_SOURCE_DIR}/tests/unit/fake_parts.c)
-target_include_directories(decree_fake_store PUBLIC ${CMAKE_SOURCE_DIR}/tests/unit)
+    ${CMAKE_SOURCE_DIR}/tests/support/api/fake_store.c ${CMAKE_SOURCE_DIR}/tests/support/api/fake_parts.c)
+target_include_directories(decree_fake_store PUBLIC ${test_support})
 target_compile_options(decree_fake_store PRIVATE ${warnings})
 target_link_libraries(decree_fake_store
     PUBLIC decree_request decree_mvcc decree_alarms decree_auth PkgConfig::UV
     PRIVATE PkgConfig::CRYPTO)
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Fuzz")
     decree_executable(fake_server
-        SOURCES ${CMAKE_SOURCE_DIR}/tests/unit/fake_server.c
+        SOURCES ${CMAKE_SOURCE_DIR}/tests/support/api/fake_server.c
         LIBS decree_api decree_fake_store decree_before_sleep)
 endif()
 

@@ -8,9 +8,9 @@ decree_library(mvcc
 add_library(mvcc_model STATIC EXCLUDE_FROM_ALL)
 foreach(part mvcc_driver mvcc_driver_choice mvcc_driver_request mvcc_driver_state mvcc_driver_watch
         mvcc_model mvcc_steps)
-    target_sources(mvcc_model PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/${part}.c)
+    target_sources(mvcc_model PRIVATE ${CMAKE_SOURCE_DIR}/tests/support/mvcc/${part}.c)
 endforeach()
-target_include_directories(mvcc_model PUBLIC ${CMAKE_SOURCE_DIR}/tests/unit)
+target_include_directories(mvcc_model PUBLIC ${test_support})
 target_compile_options(mvcc_model PRIVATE ${warnings})
 target_link_libraries(mvcc_model PUBLIC decree_mvcc)
 

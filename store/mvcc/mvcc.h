@@ -2,7 +2,7 @@
  *
  * It is pure: no clock (time comes in as milliseconds), no random source, no I/O, one thread. The
  * state after a sequence of writes depends on that sequence alone, so it is equal on every member.
- * Requests and replies mean what they mean in etcd's v3 API; tests/unit/mvcc_model.c states the
+ * Requests and replies mean what they mean in etcd's v3 API; tests/support/mvcc/mvcc_model.c states the
  * same behaviour with plain arrays. */
 #ifndef DECREE_STORE_MVCC_MVCC_H
 #define DECREE_STORE_MVCC_MVCC_H

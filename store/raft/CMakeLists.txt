@@ -6,9 +6,9 @@ decree_library(raft
 # Cores in one thread, with a network and disks that the test drives.
 add_library(decree_raft_sim STATIC EXCLUDE_FROM_ALL)
 foreach(part raft_sim raft_sim_check raft_sim_disk raft_sim_trace raft_sim_update)
-    target_sources(decree_raft_sim PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/${part}.c)
+    target_sources(decree_raft_sim PRIVATE ${CMAKE_SOURCE_DIR}/tests/support/raft/${part}.c)
 endforeach()
-target_include_directories(decree_raft_sim PUBLIC ${CMAKE_SOURCE_DIR}/tests/unit)
+target_include_directories(decree_raft_sim PUBLIC ${test_support})
 target_compile_options(decree_raft_sim PRIVATE ${warnings})
 target_link_libraries(decree_raft_sim PUBLIC decree_raft)
 

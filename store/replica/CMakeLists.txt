@@ -26,9 +26,9 @@ decree_library(replica
 # Members in one thread, with virtual time and disks in memory.
 add_library(decree_replica_sim STATIC)
 foreach(part replica_scene replica_sim replica_sim_call replica_sim_net)
-    target_sources(decree_replica_sim PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/${part}.c)
+    target_sources(decree_replica_sim PRIVATE ${CMAKE_SOURCE_DIR}/tests/support/replica/${part}.c)
 endforeach()
-target_include_directories(decree_replica_sim PUBLIC ${CMAKE_SOURCE_DIR}/tests/unit)
+target_include_directories(decree_replica_sim PUBLIC ${test_support})
 target_compile_options(decree_replica_sim PRIVATE ${warnings})
 target_link_libraries(decree_replica_sim PUBLIC decree_replica decree_wal_mem PkgConfig::CMOCKA)
 decree_unit_test(replica LIBS decree_replica_sim)
@@ -43,7 +43,6 @@ decree_unit_test(members LIBS decree_replica)
 decree_fuzzer(entry_codec LIBS decree_replica)
 decree_fuzzer(members LIBS decree_replica)
 decree_fuzzer(replica_frames LIBS decree_replica decree_wal_mem)
-target_include_directories(fuzz_replica_frames PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
 decree_fuzzer(backup LIBS decree_replica decree_wal_mem PkgConfig::CRYPTO)
 
 # The files form layers. Own and received snapshots share the log's one writer and wait for each

@@ -4,8 +4,8 @@ decree_library(wal
     LIBS decree_base
     PRIVATE_LIBS Threads::Threads)
 # A disk in memory that loses power, for tests and the simulator.
-decree_library(wal_mem SOURCES ${CMAKE_SOURCE_DIR}/tests/unit/wal_disk_mem.c LIBS decree_wal)
-target_include_directories(decree_wal_mem PUBLIC ${CMAKE_SOURCE_DIR}/tests/unit)
+decree_library(wal_mem SOURCES ${CMAKE_SOURCE_DIR}/tests/support/wal/wal_disk_mem.c LIBS decree_wal)
+target_include_directories(decree_wal_mem PUBLIC ${test_support})
 
 decree_unit_test(snap LIBS decree_wal_mem)
 decree_unit_test(wal LIBS decree_wal_mem Threads::Threads)

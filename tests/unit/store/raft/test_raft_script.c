@@ -685,7 +685,7 @@ int main(int argc, char **argv)
     size_t n = (size_t)argc - 1, bad_ones = 0;
     char **paths = argv + 1;
 
-    if (argc == 1 && glob("raft/*.txt", 0, NULL, &found) == 0) {
+    if (argc == 1 && glob("scripts/*.txt", 0, NULL, &found) == 0) {
         n = found.gl_pathc;
         paths = found.gl_pathv;
     }

@@ -311,7 +311,7 @@ TEST(scope, covers_itself_and_what_is_below)
 
 /* ---- docs/SERVICES.md ---- */
 
-#define MANUAL "../../docs/SERVICES.md"
+#define MANUAL "../../../docs/SERVICES.md"
 
 /* Adds the pair to a complete service. Returns whether it may stand there. */
 static bool takes(bool in_set, const char *name, const char *value)
