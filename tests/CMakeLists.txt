@@ -4,6 +4,9 @@ add_subdirectory(bench)
 # Tests through real processes: tests/integration/<name>.py, run by ctest as integration/<name>.
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 
+file(GLOB python_path ${CMAKE_CURRENT_SOURCE_DIR}/integration/*)
+list(JOIN python_path ":" python_path)
+
 function(decree_integration_test name)
     cmake_parse_arguments(arg "" "TIMEOUT" "ENV" ${ARGN})
     if(NOT arg_TIMEOUT)
@@ -13,7 +16,7 @@ function(decree_integration_test name)
         COMMAND ${Python3_EXECUTABLE} -B -m unittest -v ${name}
         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/integration)
     set_tests_properties(integration/${name} PROPERTIES TIMEOUT ${arg_TIMEOUT} LABELS integration
-        ENVIRONMENT "DECREE_BIN=${CMAKE_BINARY_DIR}/bin;${arg_ENV}")
+        ENVIRONMENT "DECREE_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${python_path};${arg_ENV}")
 endfunction()
 
 # Tests preload these libraries into members. add_library would build them with sanitizers and as PIE,
@@ -26,10 +29,10 @@ function(decree_shim name source)
         DEPENDS ${source})
     add_custom_target(${name} ALL DEPENDS ${library})
 endfunction()
-decree_shim(disk_shim integration/disk_shim.c)
+decree_shim(disk_shim integration/lib/disk_shim.c)
 decree_shim(stall_shim bench/stalls/shim.c)
 
-decree_executable(unreadable_entry SOURCES integration/unreadable_entry.c LIBS decree_wal) # log_cut.py
+decree_executable(unreadable_entry SOURCES integration/lib/unreadable_entry.c LIBS decree_wal) # log_cut.py
 
 add_test(NAME tidy COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tidy)
 

@@ -4,6 +4,7 @@ nginx and to three members, and what clients notice when their member is upgrade
 nginx and the libraries already, and keep their files in memory."""
 
 import contextlib
+import glob
 import os
 import subprocess
 import sys
@@ -11,7 +12,7 @@ import tempfile
 import time
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration"))
+sys.path[0:0] = glob.glob(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration", "*"))
 
 from booted import ENVIRONMENT, Host, connect
 from cluster import TOP

@@ -6,6 +6,7 @@ programs are those of build/release, or of the directory DECREE_BIN.
 """
 
 import contextlib
+import glob
 import json
 import os
 import shutil
@@ -13,7 +14,7 @@ import subprocess
 import sys
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(1, os.path.join(TOP, "tests", "integration"))
+sys.path[1:1] = glob.glob(os.path.join(TOP, "tests", "integration", "*"))
 os.environ.setdefault("DECREE_BIN", os.path.join(TOP, "build", "release", "bin"))
 
 from cluster import (  # noqa: E402  pylint: disable=wrong-import-position

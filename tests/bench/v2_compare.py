@@ -8,7 +8,7 @@ import pathlib
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration", "lib"))
 from cluster import Cluster, EtcdMember, Member
 
 ROUNDS, CONNECTIONS, KEYS = 8, 64, 125  # KEYS: in each round

@@ -1,12 +1,13 @@
 """Shared by the programs of this directory: options, a working directory, and members with hosts of
 their own.
 
-The members are those of tests/integration/cluster.py; net.py gives them hosts and disk.py disks.
+The members are those of tests/integration/lib/cluster.py; net.py gives them hosts and disk.py disks.
 The programs test the release build, unless DECREE_BIN names another directory.
 """
 
 import argparse
 import contextlib
+import glob
 import os
 import random
 import shutil
@@ -14,7 +15,7 @@ import sys
 import tempfile
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path[1:1] = [os.path.join(TOP, "tests", "integration"), os.path.join(TOP, "tests", "bench")]
+sys.path[1:1] = [*glob.glob(os.path.join(TOP, "tests", "integration", "*")), os.path.join(TOP, "tests", "bench")]
 os.environ.setdefault("DECREE_BIN", os.path.join(TOP, "build", "release", "bin"))
 
 import disk  # noqa: E402  pylint: disable=wrong-import-position

@@ -18,7 +18,7 @@ import time
 
 from history import FAILED, OK, UNKNOWN, Part, change_of, now, text_of
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration"))
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration", "lib"))
 from cluster import Client, Refused, b64  # noqa: E402  pylint: disable=wrong-import-position
 
 KEYS = [f"k{i:02}" for i in range(24)]

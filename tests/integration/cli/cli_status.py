@@ -57,7 +57,7 @@ def service(name, state, error="", **more):
 
 
 class Hosts(CliTest):
-    """Records as the agents write them. tests/integration/fleet.py has real agents."""
+    """Records as the agents write them. tests/integration/agent/fleet.py has real agents."""
     members = 3
 
     def setUp(self):

@@ -6,7 +6,7 @@ import unittest
 
 from cluster import Cluster, decree, until
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "chaos"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "chaos"))
 import disk  # pylint: disable=wrong-import-position
 import net  # pylint: disable=wrong-import-position
 
