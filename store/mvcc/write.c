@@ -58,8 +58,14 @@ static void apply(struct write *w, struct version *v)
         lease_detach(&m->leases, old);
     }
     if (!version_is_tombstone(v)) {
-        v->create = was_live ? old->create : w->revision;
-        v->version = was_live ? old->version + 1 : 1;
+        v->create = w->revision;
+        v->version = 1;
+        /* No `?:` here: gcc 14.2 turns `c ? p->n + 1 : 1` into a product, and reads through NULL.
+         */
+        if (was_live) {
+            v->create = old->create;
+            v->version = old->version + 1;
+        }
         m->live_bytes += version_cost(v);
         lease_attach(&m->leases, v);
     }

@@ -89,7 +89,7 @@ static void put(struct history *h, struct mvcc *m, struct bytes key)
     decree_assert(rc == 0 && reply.has_prev == (old != NULL));
     decree_assert(old == NULL || reply.prev.mod_revision == old->revision);
     h->revision++;
-    h->list[h->n] = (struct change){key, h->revision, old != NULL ? old->version + 1 : 1, false};
+    h->list[h->n] = (struct change){key, h->revision, 1 + (old != NULL ? old->version : 0), false};
     h->n++;
 }
 

@@ -107,7 +107,7 @@ static void add(struct model *m, struct model_change c)
     c.prev = m->newest[c.key];
     if (!c.is_delete) {
         c.create = old != NULL ? old->create : c.revision;
-        c.version = old != NULL ? old->version + 1 : 1;
+        c.version = 1 + (old != NULL ? old->version : 0);
     }
     if (m->n >= m->cap) {
         m->cap = m->cap != 0 ? m->cap * 2 : 256;
