@@ -105,7 +105,9 @@ static const struct command *begin_keys(char **word, const char *value, struct a
     static const struct command keys = {.name = COMPLETE_WORD, .run = run_keys};
     static char output[1 << 20]; /* the alarm drops a partial list with this buffer */
 
-    args->flags &= global_flags & ~(FLAG(HELP) | FLAG(OUTPUT));
+    for (int i = 0; i < FLAG_END_; i++) {
+        args->flags.has[i] &= global_flags.has[i] && i != FLAG_HELP && i != FLAG_OUTPUT;
+    }
     args->words = word;
     args->values[FLAG_PREFIX] = value;
     (void)setvbuf(stdout, output, _IOFBF, sizeof(output));
@@ -119,8 +121,8 @@ static const struct command *begin_keys(char **word, const char *value, struct a
 static flag_set flags_of(const struct command *command)
 {
     return command == NULL                     ? global_flags
-        : (command->traits & COMMAND_RAW) != 0 ? FLAG(HELP)
-                                               : global_flags | command->flags;
+        : (command->traits & COMMAND_RAW) != 0 ? (flag_set){FLAG(HELP)}
+                                               : command_flags(command);
 }
 
 static void offer_flags(struct typed t, flag_set flags)
@@ -128,7 +130,7 @@ static void offer_flags(struct typed t, flag_set flags)
     for (int i = 0; i < FLAG_END_; i++) {
         _cleanup_free_ char *flag = xasprintf("--%s", flag_defs[i].name);
 
-        if ((flags >> i & 1) != 0) {
+        if (flags.has[i]) {
             offer(t, flag, flag_defs[i].help);
         }
     }

@@ -352,7 +352,7 @@ const struct command cmd_user_add = {
     .name = "user add",
     .usage = "NAME",
     .summary = "make a user, and ask for the password",
-    .flags = FLAG(NO_PASSWORD),
+    .flags = {FLAG(NO_PASSWORD)},
     .run = run_user_add,
 };
 
@@ -360,7 +360,7 @@ const struct command cmd_role_grant_permission = {
     .name = "role grant-permission",
     .usage = "ROLE read|write|readwrite KEY [RANGE_END]",
     .summary = "let a role read or write keys",
-    .flags = FLAG(PREFIX) | FLAG(FROM_KEY),
+    .flags = {FLAG(PREFIX), FLAG(FROM_KEY)},
     .run = run_grant_permission,
 };
 
@@ -368,7 +368,7 @@ const struct command cmd_role_revoke_permission = {
     .name = "role revoke-permission",
     .usage = "ROLE KEY [RANGE_END]",
     .summary = "take back a permission, named as it was given",
-    .flags = FLAG(PREFIX) | FLAG(FROM_KEY),
+    .flags = {FLAG(PREFIX), FLAG(FROM_KEY)},
     .run = run_revoke_permission,
 };
 

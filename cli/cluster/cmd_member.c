@@ -230,7 +230,7 @@ const struct command cmd_member_add = {
     .summary = "add a member, and show how to start it",
     .details = "The new member gets its vote when it runs and is in sync; a learner only by\n"
                "decree member promote. To replace a member, see decree help member replace.\n",
-    .flags = FLAG(PEER_URLS) | FLAG(LEARNER),
+    .flags = {FLAG(PEER_URLS), FLAG(LEARNER)},
     .run = run_add,
 };
 
@@ -246,7 +246,7 @@ const struct command cmd_member_update = {
     .name = "member update",
     .usage = "NAME|ID --peer-urls URLS",
     .summary = "change where a member is reached by the others",
-    .flags = FLAG(PEER_URLS),
+    .flags = {FLAG(PEER_URLS)},
     .run = run_update,
 };
 

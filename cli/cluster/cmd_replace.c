@@ -385,6 +385,6 @@ const struct command cmd_member_replace = {
                "name or an id). The command can be interrupted and run again: it continues where\n"
                "it stopped. It never puts the majority at risk. To replace a member that has\n"
                "lost its data, give the URLs that it had.\n",
-    .flags = FLAG(PEER_URLS) | FLAG(NAME) | FLAG(WAIT),
+    .flags = {FLAG(PEER_URLS), FLAG(NAME), FLAG(WAIT)},
     .run = run_replace,
 };

@@ -198,7 +198,7 @@ const struct command cmd_token_create = {
     .details = "For a cluster that was started with decreed --secure. Any number of hosts can\n"
                "join with a token until it ends; a user's token works once. The token is the\n"
                "last word of the command, and the field \"token\" of -o json.\n",
-    .flags = FLAG(AGENT) | FLAG(READ) | FLAG(FOR) | FLAG(TTL),
+    .flags = {FLAG(AGENT), FLAG(READ), FLAG(FOR), FLAG(TTL)},
     .run = run_create,
 };
 

@@ -21,13 +21,33 @@ const struct flag_def flag_defs[FLAG_END_] = {
 #undef X
 };
 
-const flag_set global_flags = FLAG(ENDPOINTS) | FLAG(USER) | FLAG(CACERT) | FLAG(CERT) | FLAG(KEY) |
-    FLAG(OUTPUT) | FLAG(TIMEOUT) | FLAG(DEBUG) | FLAG(HELP);
+const flag_set global_flags = {FLAG(ENDPOINTS), FLAG(USER), FLAG(CACERT), FLAG(CERT), FLAG(KEY),
+    FLAG(OUTPUT), FLAG(TIMEOUT), FLAG(DEBUG), FLAG(HELP)};
+
+bool args_has_any(const struct args *a, flag_set flags)
+{
+    for (int i = 0; i < FLAG_END_; i++) {
+        if (flags.has[i] && a->flags.has[i]) {
+            return true;
+        }
+    }
+    return false;
+}
+
+flag_set command_flags(const struct command *command)
+{
+    flag_set flags = command->flags;
+
+    for (int i = 0; i < FLAG_END_; i++) {
+        flags.has[i] |= global_flags.has[i];
+    }
+    return flags;
+}
 
 static int flag_find(flag_set allowed, const char *name, size_t len)
 {
     for (int i = 0; i < FLAG_END_; i++) {
-        if ((allowed >> i & 1) != 0 && bytes_is(bytes_make(name, len), flag_defs[i].name)) {
+        if (allowed.has[i] && bytes_is(bytes_make(name, len), flag_defs[i].name)) {
             return i;
         }
     }
@@ -37,7 +57,7 @@ static int flag_find(flag_set allowed, const char *name, size_t len)
 static int flag_find_letter(flag_set allowed, char letter)
 {
     for (int i = 0; i < FLAG_END_; i++) {
-        if ((allowed >> i & 1) != 0 && letter != 0 && flag_defs[i].letter == letter) {
+        if (allowed.has[i] && letter != 0 && flag_defs[i].letter == letter) {
             return i;
         }
     }
@@ -53,7 +73,9 @@ static bool takes_secret(const struct command *command)
  * secret. The caller's. */
 static char *flag_shown(const struct command *command, const char *word, const char *name)
 {
-    if (takes_secret(command) && flag_find(~(flag_set)0, name, strlen(name)) < 0) {
+    const flag_set all = {.has = {[0 ... FLAG_END_ - 1] = true}};
+
+    if (takes_secret(command) && flag_find(all, name, strlen(name)) < 0) {
         return xstrdup("one of these flags");
     }
     return xstrndup(word, word[1] == '-' ? strcspn(word, "= ") : strnlen(word, 2));
@@ -69,7 +91,7 @@ static int flag_unknown(
     const char *of = command != NULL ? command->name : "decree";
 
     for (int i = 0; i < FLAG_END_; i++) {
-        if ((allowed >> i & 1) != 0) {
+        if (allowed.has[i]) {
             suggestion_offer(&s, name, flag_defs[i].name);
         }
     }
@@ -98,13 +120,13 @@ static int flag_store(struct args *a, int id, const char *value, struct err *ret
     if (def->value != NULL) {
         a->values[id] = value;
     } else if (value != NULL && strcmp(value, "false") == 0) {
-        a->flags &= ~((flag_set)1 << id);
+        a->flags.has[id] = false;
         return 0;
     } else if (value != NULL && strcmp(value, "true") != 0) {
         return err_set(
             reterr, -EINVAL, "--%s is a switch: it takes no value but true or false", def->name);
     }
-    a->flags |= (flag_set)1 << id;
+    a->flags.has[id] = true;
     return 0;
 }
 
@@ -209,7 +231,7 @@ int command_args_parse(
         ret->n_words = n;
         return 0;
     }
-    r = words_sift(command, command->flags | global_flags, n, words, ret, reterr);
+    r = words_sift(command, command_flags(command), n, words, ret, reterr);
     return r < 0 ? r : words_check(command, ret, reterr);
 }
 
@@ -410,7 +432,7 @@ static void flags_help(flag_set flags)
     for (int i = 0; i < FLAG_END_; i++) {
         const struct flag_def *def = &flag_defs[i];
 
-        if ((flags >> i & 1) != 0) {
+        if (flags.has[i]) {
             _cleanup_free_ char *left = xasprintf("%s%c%s--%s%s%s", def->letter != 0 ? "-" : " ",
                 def->letter != 0 ? def->letter : ' ', def->letter != 0 ? ", " : "  ", def->name,
                 def->value != NULL ? " " : "", def->value != NULL ? def->value : "");
@@ -471,7 +493,7 @@ void command_help(const struct command *command)
     if (command->details != NULL) {
         (void)printf("\n%s", command->details);
     }
-    if (command->flags != 0) {
+    if (memchr(command->flags.has, true, FLAG_END_) != NULL) {
         (void)printf("\nFlags:\n");
         flags_help(command->flags);
     }

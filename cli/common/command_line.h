@@ -102,10 +102,12 @@ enum flag_id {
 #undef X
         FLAG_END_,
 };
-typedef __uint128_t flag_set;
-_Static_assert(FLAG_END_ <= 128, "a bit for each flag");
 
-#define FLAG(id) ((flag_set)1 << FLAG_##id)
+/* Written as {FLAG(PREFIX), FLAG(REV)}. */
+typedef struct {
+    bool has[FLAG_END_];
+} flag_set;
+#define FLAG(id) .has[FLAG_##id] = true
 
 struct flag_def {
     const char *name;
@@ -130,8 +132,10 @@ struct args {
 
 static inline bool args_has(const struct args *a, enum flag_id id)
 {
-    return (a->flags >> id & 1) != 0;
+    return a->flags.has[id];
 }
+
+bool args_has_any(const struct args *a, flag_set flags);
 
 struct rpc;
 
@@ -193,6 +197,8 @@ struct command {
 /* The table of commands. The last row has the name NULL. */
 extern const struct command *const commands[];
 
+/* The flags of a command, with the global flags. */
+flag_set command_flags(const struct command *command);
 /* Reads argv[1..argc), and moves its words to the front. Returns 0 with the command and its
  * arguments; *ret_command is NULL for --help alone. Returns -EINVAL with a text that names the
  * wrong word and a similar word, if there is one. */

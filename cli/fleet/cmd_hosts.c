@@ -344,7 +344,7 @@ const struct command cmd_hosts = {
                "  silent   no agent lives on the host; decree hosts forget NAME removes it\n"
                "\n"
                "decree agent status has the details. Works without a majority, and says so.\n",
-    .flags = FLAG(STATE),
+    .flags = {FLAG(STATE)},
     .run = run_hosts,
 };
 

@@ -331,7 +331,7 @@ static int run_import(struct cli *cli, const struct args *args)
     return run_plan(&p, cli, args, r);
 }
 
-#define PLAN_FLAGS (FLAG(APPLY) | FLAG(DIFF) | FLAG(PLAN_WAIT))
+#define PLAN_FLAGS FLAG(APPLY), FLAG(DIFF), FLAG(PLAN_WAIT)
 #define PLAN_DETAILS                                                                               \
     "Each host that reads the keys renders its files and runs its checks, in a trial.\n"           \
     "Nothing is written without --apply. Ends with 1 unless all hosts agree.\n"
@@ -341,7 +341,7 @@ const struct command cmd_plan_put = {
     .usage = "KEY [VALUE]",
     .summary = "try a new value on all hosts",
     .details = PLAN_DETAILS,
-    .flags = PLAN_FLAGS | FLAG(VALUE_FILE),
+    .flags = {PLAN_FLAGS, FLAG(VALUE_FILE)},
     .run = run_put,
 };
 
@@ -350,7 +350,7 @@ const struct command cmd_plan_del = {
     .usage = "KEY [RANGE_END]",
     .summary = "try the deletion of keys on all hosts",
     .details = PLAN_DETAILS,
-    .flags = PLAN_FLAGS | FLAG(PREFIX),
+    .flags = {PLAN_FLAGS, FLAG(PREFIX)},
     .run = run_del,
 };
 
@@ -359,7 +359,7 @@ const struct command cmd_plan_import = {
     .usage = "PREFIX PATH",
     .summary = "try the import of a tree on all hosts",
     .details = PLAN_DETAILS,
-    .flags = PLAN_FLAGS | FLAG(PRUNE),
+    .flags = {PLAN_FLAGS, FLAG(PRUNE)},
     .run = run_import,
 };
 
@@ -369,6 +369,6 @@ const struct command cmd_plan_txn = {
     .summary = "try a transaction on all hosts",
     .details = "Reads the text of decree txn. All compares must hold: the last block never "
                "runs.\n" PLAN_DETAILS,
-    .flags = PLAN_FLAGS,
+    .flags = {PLAN_FLAGS},
     .run = run_txn,
 };

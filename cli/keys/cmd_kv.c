@@ -258,10 +258,10 @@ static int run_put(struct cli *cli, const struct args *args)
 
 static int check_raw(const struct cli *cli, const struct args *args, struct err *reterr)
 {
-    flag_set others = FLAG(PREFIX) | FLAG(FROM_KEY) | FLAG(KEYS_ONLY) | FLAG(COUNT_ONLY);
+    flag_set others = {FLAG(PREFIX), FLAG(FROM_KEY), FLAG(KEYS_ONLY), FLAG(COUNT_ONLY)};
 
     if (args_has(args, FLAG_RAW) &&
-        ((args->flags & others) != 0 || args->n_words > 1 || cli->format == OUTPUT_JSON)) {
+        (args_has_any(args, others) || args->n_words > 1 || cli->format == OUTPUT_JSON)) {
         return err_set(reterr, -EINVAL,
             "--raw prints the value of one key and nothing else; decree export writes many keys");
     }
@@ -308,8 +308,7 @@ const struct command cmd_put = {
     .summary = "set a key",
     .details = "Without VALUE, or when it is \"-\", the value is read from standard input, byte\n"
                "for byte. To put a value that begins with a dash, write -- in front of the key.\n",
-    .flags =
-        FLAG(LEASE) | FLAG(PREV_KV) | FLAG(IGNORE_VALUE) | FLAG(IGNORE_LEASE) | FLAG(VALUE_FILE),
+    .flags = {FLAG(LEASE), FLAG(PREV_KV), FLAG(IGNORE_VALUE), FLAG(IGNORE_LEASE), FLAG(VALUE_FILE)},
     .traits = COMMAND_TAKES_SECRET,
     .run = run_put,
 };
@@ -320,9 +319,8 @@ const struct command cmd_get = {
     .summary = "show a key, or all in a range",
     .details = "RANGE_END is the first key not shown. Ends with 1 when there is no such key.\n"
                "-o json prints the reply as the v3 gateway sends it: keys and values in base64.\n",
-    .flags = FLAG(PREFIX) | FLAG(FROM_KEY) | FLAG(LIMIT) | FLAG(REV) | FLAG(SORT_BY) | FLAG(ORDER) |
-        FLAG(KEYS_ONLY) | FLAG(COUNT_ONLY) | FLAG(PRINT_VALUE_ONLY) | FLAG(SERIALIZABLE) |
-        FLAG(RAW),
+    .flags = {FLAG(PREFIX), FLAG(FROM_KEY), FLAG(LIMIT), FLAG(REV), FLAG(SORT_BY), FLAG(ORDER),
+        FLAG(KEYS_ONLY), FLAG(COUNT_ONLY), FLAG(PRINT_VALUE_ONLY), FLAG(SERIALIZABLE), FLAG(RAW)},
     .traits = COMMAND_KEY_OPTIONAL,
     .run = run_get,
 };
@@ -333,6 +331,6 @@ const struct command cmd_del = {
     .usage = "KEY [RANGE_END]",
     .summary = "delete a key, or all in a range",
     .details = "Prints how many were deleted; to delete nothing is not an error.\n",
-    .flags = FLAG(PREFIX) | FLAG(FROM_KEY) | FLAG(PREV_KV),
+    .flags = {FLAG(PREFIX), FLAG(FROM_KEY), FLAG(PREV_KV)},
     .run = run_del,
 };

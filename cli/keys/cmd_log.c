@@ -209,7 +209,7 @@ const struct command cmd_log = {
         "may be missing; another member may have them. Keys below _decree/ appear only if\n"
         "KEY begins with _decree/. -o simple shows more of long values. With -o json, keys\n"
         "and values are in base64.\n",
-    .flags = FLAG(PREFIX) | FLAG(RECORDS) | FLAG(AUDIT),
+    .flags = {FLAG(PREFIX), FLAG(RECORDS), FLAG(AUDIT)},
     .traits = COMMAND_KEY_OPTIONAL,
     .run = run_log,
 };

@@ -234,7 +234,7 @@ const struct command cmd_watch = {
                "DECREE_WATCH_EVENT_TYPE (PUT or DELETE) and DECREE_WATCH_REVISION set. Its\n"
                "standard input is the value, byte for byte; a value that an environment variable\n"
                "cannot hold (longer than 128 KiB, or with a zero byte) is there only.\n",
-    .flags = FLAG(PREFIX) | FLAG(FROM_KEY) | FLAG(START_REV) | FLAG(PREV_KV),
+    .flags = {FLAG(PREFIX), FLAG(FROM_KEY), FLAG(START_REV), FLAG(PREV_KV)},
     .traits = COMMAND_TAKES_REST | COMMAND_KEY_OPTIONAL,
     .run = run_watch,
 };

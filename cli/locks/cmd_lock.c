@@ -225,7 +225,7 @@ const struct command cmd_lock = {
                "stopped before the lease can end. DECREE_LOCK_TOKEN is the fencing token.\n"
                "Without a command it holds the lock until Ctrl-C.\n"
                "The lock of a --group stays after decree has ended, until --release or --ttl.\n",
-    .flags = FLAG(HOLDERS) | FLAG(LOCK_WAIT) | FLAG(LOCK_TTL) | FLAG(GROUP) | FLAG(RELEASE),
+    .flags = {FLAG(HOLDERS), FLAG(LOCK_WAIT), FLAG(LOCK_TTL), FLAG(GROUP), FLAG(RELEASE)},
     .traits = COMMAND_TAKES_REST,
     .run = run_lock,
 };
@@ -236,7 +236,7 @@ const struct command cmd_elect = {
     .summary = "become the leader of an election, and publish a value",
     .details =
         "Leads while the command runs, or until Ctrl-C. The rules are those of decree lock.\n",
-    .flags = FLAG(LOCK_WAIT) | FLAG(LOCK_TTL),
+    .flags = {FLAG(LOCK_WAIT), FLAG(LOCK_TTL)},
     .traits = COMMAND_TAKES_REST,
     .run = run_contender,
 };

@@ -333,7 +333,7 @@ const struct command cmd_once = {
     .details = "Put the same line into the crontab of all hosts. One host runs the command and\n"
                "ends with its exit code. The other hosts wait, take over if that host dies, and\n"
                "otherwise end with 0. Slots are counted from 1970, in UTC.\n",
-    .flags = FLAG(EVERY) | FLAG(LOCK_TTL),
+    .flags = {FLAG(EVERY), FLAG(LOCK_TTL)},
     .traits = COMMAND_TAKES_REST,
     .run = run_once,
 };

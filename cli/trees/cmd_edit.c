@@ -211,6 +211,6 @@ const struct command cmd_edit = {
         "Runs VISUAL, EDITOR or vi, and writes the changes in one transaction. Ends with 1 if\n"
         "somebody else has changed the keys meanwhile. After any failure your text stays in\n"
         "a file below TMPDIR or /var/tmp.\n",
-    .flags = FLAG(PREFIX) | FLAG(IN_PARTS),
+    .flags = {FLAG(PREFIX), FLAG(IN_PARTS)},
     .run = run_edit,
 };

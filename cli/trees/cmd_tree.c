@@ -104,7 +104,7 @@ static int read_source(
         }
         return tree_etcd_read(ret, args, s, reterr);
     }
-    if ((args->flags & (ETCD_LOGIN_FLAGS | FLAG(LEASED))) != 0) {
+    if (args_has_any(args, (flag_set){ETCD_LOGIN_FLAGS, FLAG(LEASED)})) {
         return err_set(reterr, -EINVAL, "--leased and the flags --etcd-… need --from-etcd");
     }
     if (args->n_words < 2) {
@@ -239,7 +239,7 @@ const struct command cmd_export = {
         "Reads all keys at one revision, and names them without PREFIX, which ends with a\n"
         "slash or is \"\". Without PATH it writes to standard output. Keys with a lease and\n"
         "keys below _decree/ are left out. YAML can hold any key and value.\n",
-    .flags = FLAG(FORMAT) | FLAG(REV) | FLAG(LEASED),
+    .flags = {FLAG(FORMAT), FLAG(REV), FLAG(LEASED)},
     .run = run_export,
 };
 
@@ -253,8 +253,8 @@ const struct command cmd_import = {
                "writes below PREFIX at the same time.\n"
                "For keys of the v2 API, give --from-etcd a file with etcd's reply to\n"
                "/v2/keys/?recursive=true.\n",
-    .flags = FLAG(PRUNE) | FLAG(DRY_RUN) | FLAG(IN_PARTS) | FLAG(LEASED) | FLAG(FROM_ETCD) |
-        ETCD_LOGIN_FLAGS,
+    .flags = {FLAG(PRUNE), FLAG(DRY_RUN), FLAG(IN_PARTS), FLAG(LEASED), FLAG(FROM_ETCD),
+        ETCD_LOGIN_FLAGS},
     .run = run_import,
 };
 
@@ -265,7 +265,7 @@ const struct command cmd_diff = {
     .details =
         "The old side is KEY, now or at --rev. The new side is OTHER or again KEY, now or at\n"
         "--to-rev; or it is --file. Ends with 1 if the sides differ.\n",
-    .flags = FLAG(PREFIX) | FLAG(REV) | FLAG(TO_REV) | FLAG(TO_FILE) | FLAG(KEYS_ONLY),
+    .flags = {FLAG(PREFIX), FLAG(REV), FLAG(TO_REV), FLAG(TO_FILE), FLAG(KEYS_ONLY)},
     .run = run_diff,
 };
 
@@ -277,6 +277,6 @@ const struct command cmd_revert = {
         "Writes the old values and deletes newer keys, in one transaction. To undo a change,\n"
         "name the revision before it. A compacted revision comes from the journal, unless\n"
         "the journal has a gap or has cut a needed value.\n",
-    .flags = FLAG(PREFIX) | FLAG(REV) | FLAG(DRY_RUN) | FLAG(IN_PARTS),
+    .flags = {FLAG(PREFIX), FLAG(REV), FLAG(DRY_RUN), FLAG(IN_PARTS)},
     .run = run_revert,
 };

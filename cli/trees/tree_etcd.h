@@ -6,7 +6,7 @@
 #include "selection.h"
 #include "tree.h"
 
-#define ETCD_LOGIN_FLAGS (FLAG(ETCD_CACERT) | FLAG(ETCD_CERT) | FLAG(ETCD_KEY) | FLAG(ETCD_USER))
+#define ETCD_LOGIN_FLAGS FLAG(ETCD_CACERT), FLAG(ETCD_CERT), FLAG(ETCD_KEY), FLAG(ETCD_USER)
 
 /* Reads the source in --from-etcd. etcd sees only the credentials of ETCD_LOGIN_FLAGS. Outcomes as
  * rpc_call, or a negative error; reterr must not be NULL. */
