@@ -1,7 +1,10 @@
 /* Reads a service from an INI file: sections in brackets, "name = value" below them.
  *
  * A # at the beginning of a word starts a comment, as in a shell. Quotes belong to commands only;
- * argv_split removes them. A table lists all names, with the sections that know them. */
+ * argv_split removes them. A table lists all names, with the sections that know them.
+ *
+ * [template] is [service] and [file NAME] in one section, as release de43acf has it. It keeps the
+ * syntax and the defaults of that release: see begin_template. */
 #include <ctype.h>
 #include <errno.h>
 #include <grp.h>
@@ -14,9 +17,10 @@
 #include "suggest.h"
 #include "unit_job.h"
 
-enum section { IN_NOTHING, IN_SERVICE, IN_FILE, IN_FILES, SECTIONS };
+enum section { IN_NOTHING, IN_SERVICE, IN_FILE, IN_FILES, IN_TEMPLATE, SECTIONS };
 
-static const char *const section_names[] = {"", "[service]", "[file NAME]", "[files NAME]"};
+static const char *const section_names[] = {
+    "", "[service]", "[file NAME]", "[files NAME]", "[template]"};
 _Static_assert(ARRAY_SIZE(section_names) == SECTIONS, "a name for each section");
 
 enum { VERIFY_TIMEOUT_MS = 10 * 1000, SHRINK_MAX_PERCENT = 50, LABEL_MAX = 64 };
@@ -214,6 +218,7 @@ static int set_timeout(struct parser *p, const char *value)
     bool may_be_none = p->row->offset == offsetof(struct parser, s.reload.timeout_ms);
 
     if (may_be_none && strcmp(value, "none") == 0) {
+        p->s.reload.timeout_ms = 0;
         return 0;
     }
     if (set_duration(p, value) < 0) {
@@ -290,7 +295,11 @@ static int set_drift(struct parser *p, const char *value)
 
 /* ---- the table ---- */
 
-enum { SERVICE = 1 << IN_SERVICE, FILES = 1 << IN_FILES, ANY_FILE = 1 << IN_FILE | FILES };
+enum {
+    SERVICE = 1 << IN_SERVICE | 1 << IN_TEMPLATE,
+    FILES = 1 << IN_FILES,
+    ANY_FILE = 1 << IN_FILE | 1 << IN_TEMPLATE | FILES,
+};
 
 #define AT(member) offsetof(struct parser, member)
 
@@ -374,20 +383,22 @@ static int take_pair(struct parser *p, const char *name, const char *value)
 static int end_file(struct parser *p)
 {
     struct service_file *f = p->file;
+    _cleanup_free_ char *header = p->section == IN_TEMPLATE
+        ? xstrdup("template")
+        : xasprintf("%s %s", p->section == IN_FILES ? "files" : "file", f->name);
 
     p->line = p->section_line;
     if (f->src == NULL || f->dest == NULL || (p->section == IN_FILES && f->each == NULL)) {
-        return fail(p, "the section [%s %s] has no '%s'", p->section == IN_FILES ? "files" : "file",
-            f->name,
+        return fail(p, "the section [%s] has no '%s'", header,
             f->src == NULL        ? "src"
                 : f->dest == NULL ? "dest"
                                   : "each");
     }
     if (p->n_keys == 0 && f->prefix == NULL && f->each == NULL) {
         return fail(p,
-            "the section [file %s] has neither 'keys' nor 'prefix': name the keys that "
+            "the section [%s] has neither 'keys' nor 'prefix': name the keys that "
             "the template may read",
-            f->name);
+            header);
     }
     if (f->prefix == NULL) {
         f->prefix = xstrdup("");
@@ -420,12 +431,6 @@ static int end_section(struct parser *p)
 
 static int fail_section(struct parser *p, const char *header)
 {
-    if (strcmp(header, "template") == 0) {
-        return fail(p,
-            "[template] has become two sections: [file NAME] with src, dest, keys, "
-            "prefix, owner, group and mode; [service] with check, reload, verify and all "
-            "other names");
-    }
     if (strcmp(header, "file") == 0 || strcmp(header, "files") == 0) {
         return fail(p, "the section needs a name of its own, as [%s main]", header);
     }
@@ -433,11 +438,35 @@ static int fail_section(struct parser *p, const char *header)
         p, "unknown section [%s]; there are [service], [file NAME] and [files NAME]", header);
 }
 
+/* Its lines may have ':' for '='. Its commands all know {{.dest}}, and have a time limit. It has no
+ * rollout and no guard against shrinking, unless it asks for them. */
+static int begin_template(struct parser *p, const char *header)
+{
+    if (strcmp(header, "template") != 0 ||
+        (p->section != IN_NOTHING && p->section != IN_TEMPLATE)) {
+        return fail(p,
+            "[template] is a whole service with one file, and stands alone; "
+            "for more, write [service] and [file NAME] instead");
+    }
+    if (p->section == IN_NOTHING) {
+        p->section = IN_TEMPLATE;
+        p->section_line = p->line;
+        p->file = service_add_file(&p->s, p->s.name);
+        p->s.reload.timeout_ms = p->s.verify.timeout_ms = COMMAND_TIMEOUT_MS;
+        p->s.shrink_max_percent = 100;
+        p->has_rollout = true;
+    }
+    return 0;
+}
+
 static int begin_section(struct parser *p, const char *header)
 {
     const char *name = header + strcspn(header, " \t");
     size_t len = (size_t)(name - header);
 
+    if (p->section == IN_TEMPLATE || strcmp(header, "template") == 0) {
+        return begin_template(p, header);
+    }
     if (end_section(p) < 0) {
         return -EINVAL;
     }
@@ -518,7 +547,7 @@ static int take_line(struct parser *p, char *line)
         cut(line + 1);
         return begin_section(p, line + 1 + strspn(line + 1, " \t"));
     }
-    equals = strchr(line, '=');
+    equals = strpbrk(line, p->section == IN_TEMPLATE ? "=:" : "=");
     if (equals == NULL || equals == line) {
         return fail(p, "this is neither [section] nor name = value");
     }
@@ -532,6 +561,9 @@ static int read_lines(struct parser *p, struct bytes text)
 {
     const char *next = (const char *)text.data, *end = next + text.len;
 
+    if (bytes_starts_with(text, BYTES_LITERAL("\xef\xbb\xbf"))) { /* a byte order mark */
+        next += 3;
+    }
     while (next < end) {
         const char *newline = memchr(next, '\n', (size_t)(end - next));
         size_t len = (size_t)((newline != NULL ? newline : end) - next);
@@ -551,6 +583,22 @@ static int read_lines(struct parser *p, struct bytes text)
 
 /* ---- the whole ---- */
 
+/* After the swap the new file is at dest, so {{.src}} means dest too. */
+static int expand_dest(struct parser *p, struct command *c)
+{
+    for (char **word = c->argv; *word != NULL; word++) {
+        _cleanup_strbuf_ struct strbuf out = {0};
+        _cleanup_err_ struct err e = {0};
+
+        if (command_expand(*word, p->file->dest, p->file->dest, &out, &e) < 0) {
+            return fail(p, "%s", e.text);
+        }
+        free(*word);
+        *word = strbuf_take_cstr(&out);
+    }
+    return 0;
+}
+
 static int split(struct parser *p, const struct command_line *from, struct command *to)
 {
     _cleanup_err_ struct err e = {0};
@@ -565,7 +613,7 @@ static int split(struct parser *p, const struct command_line *from, struct comma
         return fail(p, "the command cannot be split into words: %s", e.text);
     }
     if (!unit_job_is_named(to->argv[0])) {
-        return 0;
+        return p->section == IN_TEMPLATE && to != &p->s.check ? expand_dest(p, to) : 0;
     }
     if (unit_job_check(to->argv, &e) < 0) {
         return fail(p, "%s", e.text);

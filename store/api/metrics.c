@@ -279,6 +279,8 @@ static void api_server(struct api *api, struct strbuf *out)
     gauge(out, "decree_api_connections", api->n_conns, "Connections of clients.");
     gauge(out, "decree_api_requests", api->n_exchanges, "Requests under way, streams included.");
     gauge(out, "decree_api_calls", api->n_calls, "Requests in the store.");
+    gauge(out, "decree_api_calls_limit", CALLS_TOTAL,
+        "Requests in the store beyond which each connection waits for its share.");
     gauge(
         out, "decree_api_waiting_bytes", api_held(api), "Bytes of requests and replies in memory.");
     counter(out, "decree_api_refused_connections_total", api->counters.refused_connections,

@@ -46,6 +46,24 @@ static void assert_refused(const char *text, const char *expected)
     assert_starts_with(e.text, expected);
 }
 
+TEST(service, a_template_section_is_a_service_with_one_file)
+{
+    struct service *s =
+        parsed("\xef\xbb\xbf[template]\nsrc = a.tmpl\ndest: /etc/a.conf\n"
+               "keys = /a\nmode = 0640\ncheck = t {{.src}}\nreload = r -c={{.dest}} ''\n");
+
+    assert_int_equal(s->n_files, 1);
+    assert_string_equal(s->files[0].dest, "/etc/a.conf");
+    assert_int_equal(s->files[0].attrs.mode, 0640);
+    assert_string_equal(s->files[0].check.argv[1], "{{.src}}");
+    assert_string_equal(s->reload.argv[1], "-c=/etc/a.conf");
+    assert_string_equal(s->reload.argv[2], "");
+    assert_int_equal(s->reload.timeout_ms, 30000);
+    assert_int_equal(s->rollout.mode, ROLLOUT_ALL);
+    assert_int_equal(s->shrink_max_percent, 100);
+    service_free(s);
+}
+
 TEST(service, every_name_is_taken)
 {
     struct service *s =
@@ -161,8 +179,9 @@ TEST(service, errors_name_file_line_and_what_is_allowed)
         "", "a.conf:1: there is no section [file NAME]; a service has at least one file");
     assert_refused("[service]\nreload = x\n", "a.conf:2: there is no section [file NAME]");
     assert_refused("src = a\n", "a.conf:1: 'src' stands before the first section, [service]");
-    assert_refused("\n[template]\nsrc = a\n",
-        "a.conf:2: [template] has become two sections: [file NAME] with src, dest, keys, prefix");
+    assert_refused("\n[template]\nsrc = a\n", "a.conf:2: the section [template] has no 'dest'");
+    assert_refused(FILE_A "[template]\n", "a.conf:5: [template] is a whole service with one file");
+    assert_refused("[template]\n[service]\n", "a.conf:2: [template] is a whole service");
     assert_refused("[files]\n", "a.conf:1: the section needs a name of its own, as [files main]");
     assert_refused("[servic]\n", "a.conf:1: unknown section [servic]; there are [service],");
     assert_refused("[fil e]\n", "a.conf:1: unknown section [fil e]; there are [service],");
@@ -533,7 +552,8 @@ TEST(confd, a_likely_mistake_is_told)
     free(last_warning);
 }
 
-TEST_MAIN(UNIT(service, every_name_is_taken), UNIT(service, defaults_fit_most_services),
+TEST_MAIN(UNIT(service, a_template_section_is_a_service_with_one_file),
+    UNIT(service, every_name_is_taken), UNIT(service, defaults_fit_most_services),
     UNIT(service, shell_runs_the_line_as_it_stands),
     UNIT(service, a_check_with_src_belongs_to_the_single_file),
     UNIT(service, scopes_within_others_are_left_out),
