@@ -1,20 +1,24 @@
 # The target `manuals` writes BUILD/man and BUILD/completions.
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 
-add_custom_target(manuals
+add_custom_target(manuals ALL
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/man/generate
         ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${CMAKE_BINARY_DIR}/man
     COMMAND ${CMAKE_COMMAND} -E copy_directory
         ${CMAKE_CURRENT_SOURCE_DIR}/completions ${CMAKE_BINARY_DIR}/completions)
 add_dependencies(manuals decree decreed decreed-agent)
 
-# Each component is a package of build-deb. Build the target `manuals` first.
+# All that `cmake --install` needs.
+add_custom_target(programs)
+add_dependencies(programs manuals)
+
+# Each component is a package of build-deb.
 set(man ${CMAKE_BINARY_DIR}/man)
 set(completions ${CMAKE_BINARY_DIR}/completions)
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME decreed)
 install(TARGETS decreed decreed-agent decreed-trial DESTINATION sbin)
-install(DIRECTORY systemd/ DESTINATION lib/systemd/system)
+install(SCRIPT install-units.cmake)
 install(FILES decree.conf monitoring/rules.yml monitoring/dashboard.json DESTINATION share/decree)
 install(FILES ${man}/decree.conf.5 ${man}/decree-service.5 DESTINATION share/man/man5)
 install(FILES ${man}/decreed.8 ${man}/decreed-agent.8 ${man}/decreed-trial.8 DESTINATION share/man/man8)

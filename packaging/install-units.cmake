@@ -1,0 +1,15 @@
+# Installs the units with the paths of the programs. The prefix is known only now: `cmake --install`
+# may name another prefix than the build.
+get_filename_component(prefix "${CMAKE_INSTALL_PREFIX}/" ABSOLUTE)
+string(REGEX REPLACE "/$" "" prefix "${prefix}")
+string(REPLACE "%" "%%" escaped "${prefix}")
+string(REPLACE " " "\\x20" escaped "${escaped}")
+
+file(GLOB units "${CMAKE_CURRENT_LIST_DIR}/systemd/*")
+file(INSTALL ${units} DESTINATION "${prefix}/lib/systemd/system")
+foreach(unit IN LISTS units)
+    file(READ "${unit}" text)
+    string(REPLACE "=/usr/" "=${escaped}/" text "${text}")
+    cmake_path(GET unit FILENAME name)
+    file(WRITE "$ENV{DESTDIR}${prefix}/lib/systemd/system/${name}" "${text}")
+endforeach()
