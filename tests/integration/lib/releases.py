@@ -1,0 +1,31 @@
+"""The programs of earlier releases, built from the history of this clone."""
+
+import fcntl
+import os
+import subprocess
+import sys
+
+from cluster import TOP
+
+FIRST, PREVIOUS = "de43acf", "74807ed4"
+
+
+def programs_of(release):
+    """The directory with the programs. A revision is built once, in build/previous."""
+    if os.path.isfile(os.path.join(release, "decreed")):
+        return os.path.abspath(release)
+    commit = subprocess.run(["git", "-C", TOP, "rev-parse", "--verify", release + "^{commit}"],
+                            capture_output=True, text=True, check=False).stdout.strip()
+    if not commit:
+        sys.exit(f"{release} is neither a revision nor a directory with decreed; "
+                 "a shallow clone needs: git fetch --unshallow")
+    source = os.path.join(TOP, "build", "previous", commit)
+    os.makedirs(source, exist_ok=True)
+    with open(source + ".lock", "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        subprocess.run(["tar", "-x", "-C", source], check=True,
+                       input=subprocess.check_output(["git", "-C", TOP, "archive", commit]))
+        for command in ("cmake -B build/release -G Ninja",
+                        "ninja -C build/release -j2 decreed decreed-agent decree"):
+            subprocess.run(command.split(), cwd=source, check=True)
+    return os.path.join(source, "build", "release", "bin")
