@@ -19,16 +19,19 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 include(CheckCCompilerFlag)
+include(CheckSymbolExists)
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 find_program(CCACHE ccache)
-if(CCACHE)
+if(CCACHE AND DECREE_WERROR) # our own builds share the cache between clones
+    set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE})
+elseif(CCACHE)
     set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
 endif()
 enable_testing()
 
 # Codecs read and write bytes with memcpy alone. -fno-strict-aliasing protects against a slip.
-add_compile_definitions(_GNU_SOURCE DECREE_VERSION="${PROJECT_VERSION}")
+add_compile_definitions(_GNU_SOURCE _FILE_OFFSET_BITS=64 DECREE_VERSION="${PROJECT_VERSION}")
 add_compile_options(-fno-strict-aliasing -fno-delete-null-pointer-checks -fno-strict-overflow -fPIE)
 add_link_options(-pie -Wl,-z,relro,-z,now,-z,noexecstack)
 # Not -ftrivial-auto-var-init=zero: gcc 12 clears the padding of a struct that holds two arrays of
@@ -58,7 +61,11 @@ set(CMAKE_C_FLAGS_SIM "-O2 -g -DDECREE_SIM")
 set(CMAKE_C_FLAGS_COVERAGE "-O0 -g --coverage -fprofile-update=atomic -DDECREE_SIM -Wno-maybe-uninitialized")
 set(CMAKE_C_FLAGS_FUZZ "-O1 -g -fno-omit-frame-pointer -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all")
 
-set(warnings -Wall -Wextra -Wconversion -Wshadow -Wstrict-prototypes -Wformat=2 -Wvla -Werror)
+set(warnings -Wall -Wextra -Wconversion -Wshadow -Wstrict-prototypes -Wformat=2 -Wvla)
+option(DECREE_WERROR "Warnings are errors, as in tests/run" OFF)
+if(DECREE_WERROR)
+    list(APPEND warnings -Werror)
+endif()
 
 # Libraries: one imported target each, so that their headers cause no warnings.
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv>=1.44)
@@ -73,6 +80,21 @@ pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd>=247)
 pkg_check_modules(INIH REQUIRED IMPORTED_TARGET inih)
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka>=1.1)
+
+# A version number does not tell these needs: distributions add functions to older versions.
+function(decree_require symbol header libraries need)
+    set(CMAKE_REQUIRED_DEFINITIONS -D_GNU_SOURCE)
+    set(CMAKE_REQUIRED_LIBRARIES ${libraries})
+    check_symbol_exists(${symbol} ${header} has_${symbol})
+    if(NOT has_${symbol})
+        unset(has_${symbol} CACHE)
+        message(FATAL_ERROR "${header} has no ${symbol}: Decree needs ${need}")
+    endif()
+endfunction()
+decree_require(posix_spawn_file_actions_addclosefrom_np spawn.h "" "glibc 2.34 or later")
+decree_require(nghttp2_option_set_max_continuations nghttp2/nghttp2.h PkgConfig::NGHTTP2
+    "nghttp2 1.61 or later, or an earlier version with the fix for CVE-2024-28182")
+decree_require(ini_max_line ini.h PkgConfig::INIH "inih with Debian's options at run time")
 
 # One static library for each directory, decree_<name>. Its users see its headers and those of its
 # LIBS, and no others: a forbidden include does not compile. A directory with subdirectories lists them
@@ -100,6 +122,26 @@ function(decree_executable name)
     target_link_libraries(${name} PRIVATE ${arg_LIBS})
 endfunction()
 
+# Each test is added here. tests/run chooses tests by their labels, and builds what the labels name.
+#   LONG     only in `tests/run --long`     ALONE    judges a time, so nothing runs beside it
+#   NEEDS    targets of this build          RELEASE  targets of the release build
+# A test that ends with 77 is skipped.
+function(decree_test name)
+    cmake_parse_arguments(PARSE_ARGV 1 arg "LONG;ALONE" "TIMEOUT;DIRECTORY" "NEEDS;RELEASE;ENV;COMMAND")
+    list(TRANSFORM arg_NEEDS PREPEND test:)
+    list(TRANSFORM arg_RELEASE PREPEND release:)
+    set(labels ${arg_NEEDS} ${arg_RELEASE})
+    if(arg_LONG OR arg_ALONE OR arg_RELEASE)
+        list(APPEND labels long)
+    endif()
+    if(NOT arg_TIMEOUT)
+        set(arg_TIMEOUT 600)
+    endif()
+    add_test(NAME ${name} COMMAND ${arg_COMMAND} WORKING_DIRECTORY ${arg_DIRECTORY})
+    set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${arg_TIMEOUT}
+        RUN_SERIAL ${arg_ALONE} ENVIRONMENT "${arg_ENV}" SKIP_RETURN_CODE 77)
+endfunction()
+
 # Fakes, models and fixtures of the tests.
 set(test_support . api mvcc peer raft replica templates wal)
 list(TRANSFORM test_support PREPEND ${CMAKE_SOURCE_DIR}/tests/support/)
@@ -114,9 +156,7 @@ function(decree_unit_test name)
         target_include_directories(test_${name} PRIVATE ${test_support})
         target_compile_options(test_${name} PRIVATE ${warnings})
         target_link_libraries(test_${name} PRIVATE ${arg_LIBS} PkgConfig::CMOCKA)
-        add_test(NAME unit/${name} COMMAND test_${name} ${arg_ARGS}
-            WORKING_DIRECTORY ${directory})
-        set_tests_properties(unit/${name} PROPERTIES TIMEOUT 300 LABELS unit)
+        decree_test(unit/${name} NEEDS test_${name} DIRECTORY ${directory} COMMAND test_${name} ${arg_ARGS})
         if(CMAKE_BUILD_TYPE STREQUAL "Tsan")
             target_sources(test_${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/support/tsan_close.c)
         endif()
@@ -137,8 +177,8 @@ function(decree_fuzzer name)
     if(CMAKE_BUILD_TYPE STREQUAL "Fuzz")
         target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
     else()
-        add_test(NAME fuzz/${name} COMMAND fuzz_${name} ${CMAKE_SOURCE_DIR}/tests/fuzz/corpus/${name})
-        set_tests_properties(fuzz/${name} PROPERTIES TIMEOUT 120 LABELS fuzz)
+        decree_test(fuzz/${name} NEEDS fuzz_${name}
+            COMMAND fuzz_${name} ${CMAKE_SOURCE_DIR}/tests/fuzz/corpus/${name})
     endif()
 endfunction()
 

@@ -47,6 +47,6 @@ decree_fuzzer(backup LIBS decree_replica decree_wal_mem PkgConfig::CRYPTO)
 
 # The files form layers. Own and received snapshots share the log's one writer and wait for each
 # other: they are the only pair that may call each other.
-add_test(NAME replica_circles COMMAND ${CMAKE_SOURCE_DIR}/tests/circles
+decree_test(replica_circles NEEDS decree_replica COMMAND ${CMAKE_SOURCE_DIR}/tests/circles
     $<TARGET_FILE:decree_replica> ${CMAKE_CURRENT_SOURCE_DIR}
     --allow snapshot_receive.c,snapshot_save.c)

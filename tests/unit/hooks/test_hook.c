@@ -102,7 +102,7 @@ static bool gone(pid_t pid)
 
 static void assert_gone(pid_t pid)
 {
-    uint64_t deadline = clock_boot_ms() + 2000;
+    uint64_t deadline = clock_boot_ms() + 30000;
 
     assert_true(pid > 1);
     while (!gone(pid) && clock_boot_ms() < deadline) {

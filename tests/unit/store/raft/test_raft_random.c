@@ -4,7 +4,7 @@
  * stop. Within a bounded number of election timeouts there must then be a leader, a new proposal
  * must commit on all members, and all reads must be answered.
  *
- *     test_raft_random               about five seconds from seed 1
+ *     test_raft_random               300 seeds from seed 1
  *     test_raft_random COUNT [SEED]  COUNT seeds from SEED on
  *
  * RAFT_TRACE=1 prints the events of a failing seed. */
@@ -16,7 +16,7 @@
 enum {
     STEPS = 1000,
     POOL_MAX = 400, /* beyond it the oldest messages are lost, which bounds delays */
-    DEFAULT_MS = 5000,
+    DEFAULT_SEEDS = 300,
     LIVENESS_ROUNDS = 600,
 };
 
@@ -478,14 +478,14 @@ static void run_seed(struct run *x, uint64_t seed, struct strbuf *trace)
 
 int main(int argc, char **argv)
 {
-    uint64_t count = argc > 1 ? strtoull(argv[1], NULL, 10) : UINT64_MAX;
+    uint64_t count = argc > 1 ? strtoull(argv[1], NULL, 10) : DEFAULT_SEEDS;
     uint64_t first = argc > 2 ? strtoull(argv[2], NULL, 10) : 1;
-    uint64_t begin = clock_boot_ms(), end = argc > 1 ? UINT64_MAX : begin + DEFAULT_MS;
+    uint64_t begin = clock_boot_ms();
     uint64_t n = 0;
     _cleanup_strbuf_ struct strbuf trace = {0};
     _cleanup_free_ struct run *x = xmalloc(sizeof(*x));
 
-    for (; n < count && clock_boot_ms() < end; n++) {
+    for (; n < count; n++) {
         strbuf_clear(&trace);
         run_seed(x, first + n, getenv("RAFT_TRACE") != NULL ? &trace : NULL);
     }
