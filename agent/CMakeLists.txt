@@ -15,7 +15,7 @@ decree_library(agent
         change/reconciler_step.c change/reconciler_turn.c change/reconciler_verdict.c
         change/service_command.c
         report/host_record.c report/plan_files.c report/plan_service.c report/reporter.c
-        agent.c agent_client.c agent_config.c agent_rights.c agent_services.c planner.c
+        agent.c agent_client.c agent_config.c agent_rights.c agent_services.c agent_status.c planner.c
     LIBS decree_mirror decree_hooks decree_notify decree_templates decree_trial
     PRIVATE_LIBS decree_tree resolv)
 

@@ -136,4 +136,7 @@ void agent_take_config(struct agent *a, struct services_config *c_consume);
  * changes nothing, and gives false. */
 bool agent_reload(struct agent *a, void (*wake)(struct reconciler *r));
 
+/* 0 while the mirror has no values for the service. */
+int64_t agent_group_revision(const struct agent_service *as);
+
 #endif

@@ -3,53 +3,12 @@
  * changes of a revision have arrived in their group. */
 #include "agent_impl.h"
 #include "clock.h"
-#include "host_record.h"
 #include "local_values.h"
 #include "log.h"
 #include "preview.h"
 #include "service_record.h"
 
 /* ---- status ---- */
-
-/* 0 while the mirror has no values for the service. */
-static int64_t group_revision(const struct agent_service *as)
-{
-    return as->group != AGENT_NO_GROUP ? mirror_revision(as->agent->mirror, as->group) : 0;
-}
-
-char *agent_describe(void *data, const char *host)
-{
-    struct agent *a = data;
-    struct host_record record = {0};
-
-    for (size_t i = 0; i < a->n_faults; i++) {
-        const struct service_status status = {.condition = SERVICE_CONFIG_ERROR,
-            .since_ms = a->faults_since_ms,
-            .error = a->faults[i].text};
-
-        if (agent_service_named(a, a->faults[i].name) == NULL) {
-            host_record_add(&record,
-                &(struct host_record_service){
-                    .name = a->faults[i].name, .dest = "", .status = status});
-        }
-    }
-    list_for_each (it, &a->services) {
-        const struct agent_service *as = list_entry(it, struct agent_service, link);
-        const struct service *s = reconciler_service(as->reconciler);
-
-        if (!as->is_leaving) {
-            host_record_add(&record,
-                &(struct host_record_service){.name = s->name,
-                    .dest = s->files[0].dest,
-                    .keys = s->scopes,
-                    .n_keys = s->n_scopes,
-                    .status = reconciler_status(as->reconciler),
-                    .revision = as->revision != 0 ? as->revision : group_revision(as),
-                    .success_ms = as->success_ms});
-        }
-    }
-    return host_record_take(&record, host);
-}
 
 static void report(struct agent *a, bool is_urgent)
 {
@@ -95,7 +54,7 @@ static bool service_source(
     const struct agent *a = as->agent;
 
     *ret_mirror = a->mirror;
-    *ret_revision = group_revision(as);
+    *ret_revision = agent_group_revision(as);
     *ret_is_stale = a->o->values == NULL && (a->sync == NULL || !sync_current(a->sync));
     return *ret_revision != 0 && (!*ret_is_stale || a->stale_allowed) && a->n_leaving == 0;
 }
@@ -247,7 +206,7 @@ static void on_changed(void *data, size_t group, struct bytes key)
             as->has_news = true;
             if (reconciler_reads(as->reconciler, key)) {
                 as->is_dirty = true;
-                reconciler_note_change(as->reconciler, group_revision(as));
+                reconciler_note_change(as->reconciler, agent_group_revision(as));
             }
         }
     }
@@ -276,7 +235,7 @@ static void on_settled(void *data)
         if (as->has_news) {
             has_news = true;
             as->has_news = false;
-            as->revision = group_revision(as);
+            as->revision = agent_group_revision(as);
         }
         if (as->is_dirty) {
             as->is_dirty = false;

@@ -67,6 +67,22 @@ bool reconciler_set_denial(struct reconciler *r, const char *text)
     return true;
 }
 
+void reconciler_set_no_keys(struct reconciler *r, const char *text)
+{
+    if (text != NULL || r->no_keys != NULL) {
+        free(r->no_keys);
+        r->no_keys = text != NULL ? xstrdup(text) : NULL;
+        r->status.since_ms = clock_wall_ms();
+        r->env.on_status(r->env.data);
+    }
+}
+
+void reconciler_forget_store(struct reconciler *r)
+{
+    r->status.rendered_revision = 0;
+    reconciler_note_change(r, 0);
+}
+
 struct service_status reconciler_status(const struct reconciler *r)
 {
     struct service_status s = r->status;
@@ -80,6 +96,9 @@ struct service_status reconciler_status(const struct reconciler *r)
         s.condition = SERVICE_DENIED;
         s.error = r->denial;
         s.is_stale = false;
+    } else if (r->no_keys != NULL) {
+        s.condition = SERVICE_NO_KEYS;
+        s.error = r->no_keys;
     } else if (s.condition == SERVICE_OK && r->rollout != NULL &&
         rollout_denial(r->rollout) != NULL) {
         s.error = rollout_denial(r->rollout);
@@ -125,6 +144,7 @@ void reconciler_free_closed(uv_handle_t *timer)
     free(r->error);
     free(r->config_error);
     free(r->denial);
+    free(r->no_keys);
     service_free(r->s);
     service_free(r->next);
     free(r);

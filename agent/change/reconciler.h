@@ -50,6 +50,7 @@ enum {
     X(RELOAD_FAILED, "reload-failed", false) /* refused, the previous files are back */            \
     X(VERIFY_FAILED, "verify-failed", false) /* likewise */                                        \
     X(DENIED, "denied", false)               /* the host may not read the keys */                  \
+    X(NO_KEYS, "no-keys", false)             /* another store has no key of the service */         \
     X(RENDER_ERROR, "render-error", false)                                                         \
     X(WRITE_FAILED, "write-failed", false)                                                         \
     X(CONFIG_ERROR, "config-error", false)
@@ -110,6 +111,11 @@ void reconciler_set_config_error(struct reconciler *r, const char *text);
 /* Why the source has no values for the service, for log and status; NULL: it has them again.
  * Returns whether this is news. */
 bool reconciler_set_denial(struct reconciler *r, const char *text);
+/* The same for a source that withholds the values of another store: SERVICE_NO_KEYS. */
+void reconciler_set_no_keys(struct reconciler *r, const char *text);
+/* The files were made from another store, or from a history that a restore has undone. Their
+ * revisions mean nothing any more. reconciler_wake follows. */
+void reconciler_forget_store(struct reconciler *r);
 struct service_status reconciler_status(const struct reconciler *r);
 
 /* Whether the last render read key. */

@@ -120,6 +120,7 @@ struct reconciler {
     struct rollout_text awaited; /* for status.waits_for */
     char *error;                 /* owned; "" when there is none */
     char *denial;                /* owned, or NULL */
+    char *no_keys;               /* owned, or NULL */
     char *config_error;          /* owned, or NULL */
 };
 
