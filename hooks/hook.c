@@ -9,7 +9,8 @@
  *                                                            CLOSING ──handles closed──> cb, free
  *
  * The end is seen through a pidfd and the child is reaped last: until then neither its pid nor the
- * number of its group can belong to anybody else, so that a signal never hits a stranger. */
+ * number of its group can belong to anybody else, so that a signal never hits a stranger.
+ * Linux before 5.3 and some sandboxes have no pidfd: there a timer looks for the end. */
 #include "hook.h"
 
 #include <errno.h>
@@ -36,6 +37,7 @@ enum {
        writing, and must not delay the result. 1 MiB is the largest pipe an unprivileged process can
        make. */
     DRAIN_MAX = 1024 * 1024,
+    EXIT_LOOK_MS = 5, /* without a pidfd */
 };
 
 struct hook {
@@ -46,12 +48,13 @@ struct hook {
     uint64_t started_ms;
     uint64_t timeout_ms;
     pid_t pid;     /* also the number of its session and process group; 0 when not started */
-    int pidfd;     /* owned */
+    int pidfd;     /* owned; -1: exit_timer stands in for exit_poll */
     int out_fd;    /* owned: the read end of its stdout and stderr */
     char *program; /* owned */
     struct strbuf output;
     struct hook_result result;
     uv_poll_t exit_poll;
+    uv_timer_t exit_timer;
     uv_poll_t out_poll;
     uv_timer_t timer; /* the time limit, then the grace, then the wait for SIGKILL */
     int open_handles;
@@ -106,7 +109,8 @@ static void finish(struct hook *h)
     leave_output(h);
     uv_close((uv_handle_t *)&h->timer, on_closed);
     if (h->pid != 0) {
-        uv_close((uv_handle_t *)&h->exit_poll, on_closed);
+        uv_close(h->pidfd >= 0 ? (uv_handle_t *)&h->exit_poll : (uv_handle_t *)&h->exit_timer,
+            on_closed);
         uv_close((uv_handle_t *)&h->out_poll, on_closed);
     }
 }
@@ -209,6 +213,16 @@ static void on_timer(uv_timer_t *timer)
 static void on_exit_readable(uv_poll_t *poll, int status _unused_, int events _unused_)
 {
     step(poll->data, EVENT_EXITED);
+}
+
+static void on_exit_timer(uv_timer_t *timer)
+{
+    struct hook *h = timer->data;
+    siginfo_t info = {0};
+
+    if (waitid(P_PID, (id_t)h->pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid != 0) {
+        step(h, EVENT_EXITED);
+    }
 }
 
 static void on_output(uv_poll_t *poll, int status _unused_, int events _unused_)
@@ -333,29 +347,29 @@ static int spawn(struct hook *h, const struct hook_spec *spec, int out_write)
     return rc;
 }
 
-/* Without pidfd or poll, a started child would run without any limit: end it. */
-static int watch_child(struct hook *h, uv_loop_t *loop)
+static void watch_fd(struct hook *h, uv_poll_t *poll, int fd, uv_poll_cb cb)
 {
-    int rc;
+    int rc = uv_poll_init(h->timer.loop, poll, fd);
 
-    h->pidfd = pidfd_open(h->pid, 0);
-    rc = h->pidfd < 0 ? -errno : uv_poll_init(loop, &h->exit_poll, h->pidfd);
-    if (rc == 0) {
-        rc = uv_poll_init(loop, &h->out_poll, h->out_fd);
-        if (rc == 0) {
-            h->exit_poll.data = h->out_poll.data = h;
-            h->open_handles += 2;
-            rc = uv_poll_start(&h->exit_poll, UV_READABLE, on_exit_readable);
-            decree_assert(rc == 0);
-            return uv_poll_start(&h->out_poll, UV_READABLE, on_output);
-        }
-        /* Out of descriptors for epoll itself: nothing on this loop works any more. */
-        decree_fatal("cannot watch the output of a hook: %s", uv_strerror(rc));
+    poll->data = h;
+    rc = rc == 0 ? uv_poll_start(poll, UV_READABLE, cb) : rc;
+    if (rc < 0) { /* epoll itself is out of room: nothing on this loop works any more */
+        decree_fatal("cannot watch a hook: %s", uv_strerror(rc));
     }
-    kill_group(h, SIGKILL);
-    (void)waitpid(h->pid, NULL, 0);
-    h->pid = 0;
-    return rc;
+}
+
+static void watch_child(struct hook *h, uv_loop_t *loop)
+{
+    h->pidfd = pidfd_open(h->pid, 0);
+    if (h->pidfd >= 0) {
+        watch_fd(h, &h->exit_poll, h->pidfd, on_exit_readable);
+    } else {
+        (void)uv_timer_init(loop, &h->exit_timer);
+        h->exit_timer.data = h;
+        (void)uv_timer_start(&h->exit_timer, on_exit_timer, 1, EXIT_LOOK_MS);
+    }
+    watch_fd(h, &h->out_poll, h->out_fd, on_output);
+    h->open_handles += 2;
 }
 
 static int start_child(struct hook *h, uv_loop_t *loop, const struct hook_spec *spec)
@@ -377,7 +391,8 @@ static int start_child(struct hook *h, uv_loop_t *loop, const struct hook_spec *
         h->pid = 0;
         return rc;
     }
-    return watch_child(h, loop);
+    watch_child(h, loop);
+    return 0;
 }
 
 struct hook *hook_start(uv_loop_t *loop, const struct hook_spec *spec, hook_cb cb, void *data)

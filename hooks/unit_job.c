@@ -10,8 +10,10 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <uv.h>
 
+#include "argv.h"
 #include "buf.h"
 #include "manager.h"
 
@@ -299,12 +301,44 @@ static void run(struct job *j)
     }
 }
 
+/* A rename sets the ctime. A ctime from the future would cause a reload for each job. */
+static bool has_moved_since(const char *path, uint64_t time_us)
+{
+    struct stat st;
+
+    return time_us != 0 && lstat(path, &st) == 0 && st.st_ctim.tv_sec <= time(NULL) + 1 &&
+        (uint64_t)st.st_ctim.tv_sec * 1000000 + (uint64_t)st.st_ctim.tv_nsec / 1000 > time_us;
+}
+
+/* NeedDaemonReload misses three changes (unit_need_daemon_reload in systemd's src/core/unit.c): a
+ * symbolic link to an older file, a drop-in beside a drop-in from the future, and the drop-ins of a
+ * unit with a bad setting. */
+static bool has_changed(const struct job *j)
+{
+    _cleanup_free_ char *fragment = text_of(j, UNIT, "FragmentPath");
+    char **drop_ins = NULL;
+    uint64_t loaded_us = 0;
+    bool ret;
+
+    (void)sd_bus_get_property_trivial(j->bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE,
+        "UnitsLoadTimestamp", NULL, 't', &loaded_us);
+    (void)sd_bus_get_property_strv(
+        j->bus, MANAGER_NAME, j->unit_path, UNIT, "DropInPaths", NULL, &drop_ins);
+    ret = has_moved_since(fragment, loaded_us);
+    for (char **path = drop_ins; path != NULL && *path != NULL; path++) {
+        ret = ret || has_moved_since(*path, loaded_us);
+    }
+    argv_free(drop_ins);
+    return ret || number_of(j, UNIT, "NeedDaemonReload", 'b') != 0 ||
+        has(j, UNIT, "LoadState", "bad-setting");
+}
+
 /* The new files may be the unit or its drop-ins. A job would succeed with their old contents. */
 static void load_changed_unit(const struct job *j)
 {
     _cleanup_(sd_bus_error_free) sd_bus_error error = SD_BUS_ERROR_NULL;
 
-    if (number_of(j, UNIT, "NeedDaemonReload", 'b') != 0 &&
+    if (has_changed(j) &&
         sd_bus_call_method(j->bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE, "Reload", &error,
             NULL, "") < 0) {
         manager_give_up(
