@@ -1,7 +1,9 @@
 set(layers files config rollout render change report .)
 
 # Also for decreed-trial, a small program that starts quickly: it needs libc only.
-decree_library(trial SOURCES files/path_follow.c files/place.c files/service_record.c files/trial.c LIBS decree_base)
+decree_library(trial
+    SOURCES files/path_follow.c files/place.c files/service_record.c files/trial.c files/trial_mounts.c
+    LIBS decree_base)
 # The agent knows the store only through the v3 protocol: nothing of store/ is linked here.
 decree_library(agent
     SOURCES

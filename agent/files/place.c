@@ -7,9 +7,11 @@
 #include <stdio.h>
 #include <sys/syscall.h>
 #include <sys/xattr.h>
+#include <time.h>
 
 #include "path_follow.h"
 #include "service_record.h"
+#include "shell_word.h"
 
 enum {
     MODE_DEFAULT = 0644,
@@ -69,20 +71,19 @@ static int check_link(
               path);
 }
 
-/* Opens a directory unless there is a symbolic link on the way, component by component. */
-static int open_by_steps(const char *path)
+int place_open_plain(const char *path)
 {
-    int fd = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    _cleanup_close_ int fd = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
 
     while (fd >= 0 && *(path += strspn(path, "/")) != '\0') {
         size_t len = strcspn(path, "/");
         _cleanup_free_ char *name = xstrndup(path, len);
         _cleanup_close_ int parent = fd;
 
-        fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        fd = openat(parent, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         path += len;
     }
-    return fd;
+    return fd >= 0 ? openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
 }
 
 /* The same in one step. Old containers forbid this call of the kernel. */
@@ -100,18 +101,20 @@ int place_dir_open(const char *dest, struct place_dir *ret, struct err *reterr)
     struct stat st;
 
     *ret = (struct place_dir){.fd = open_without_links(path)};
-    if (ret->fd < 0 && errno == ENOENT) {
-        return err_set(reterr, -ENOENT, "the directory %s does not exist", path);
-    }
     if (ret->fd < 0) {
-        _cleanup_free_ char *plain = NULL;
-        int rc = path_follow(path, 0, check_link, &plain, reterr);
+        _cleanup_free_ char *plain = NULL, *word = NULL;
+        int rc = errno == ENOENT ? -ENOENT : path_follow(path, 0, check_link, &plain, reterr);
 
+        if (rc == -ENOENT) {
+            word = shell_word(path);
+            return err_set(reterr, rc,
+                "the directory %s does not exist. On its host, run: mkdir -p %s", path, word);
+        }
         if (rc < 0) {
             err_prefix(reterr, "cannot open the directory %s", path);
             return rc;
         }
-        ret->fd = open_by_steps(plain);
+        ret->fd = place_open_plain(plain);
     }
     if (ret->fd < 0 || fstat(ret->fd, &st) < 0) {
         return err_because(reterr, -errno, "cannot open the directory %s", path);
@@ -120,11 +123,13 @@ int place_dir_open(const char *dest, struct place_dir *ret, struct err *reterr)
         ((st.st_mode & S_IWGRP) != 0 && fgetxattr(ret->fd, access_list, NULL, 0) > 0);
     ret->uid = st.st_uid;
     if ((st.st_mode & S_IWOTH) != 0 && (st.st_mode & S_ISVTX) == 0 && geteuid() == 0) {
+        _cleanup_free_ char *word = shell_word(path);
+
         place_dir_close(ret);
         return err_set(reterr, -EPERM,
-            "everybody may write in the directory %s, and could replace the file: run chmod o-w on "
-            "it",
-            path);
+            "everybody may write in the directory %s, and could replace the file. On its host, "
+            "run: chmod o-w %s",
+            path, word);
     }
     ret->path = TAKE_PTR(path);
     return 0;
@@ -228,7 +233,7 @@ static int set_owner(int fd, const struct file_attrs *a, const struct file_attrs
 /* Copies access list and extended attributes. Without its access list a file could give its group
  * the rights of the list's mask, so that copy must succeed; other attributes may not be allowed
  * here. */
-static int copy_xattrs(int from, int to)
+int place_copy_xattrs(int from, int to)
 {
     _cleanup_free_ char *names = xmalloc(XATTR_MAX), *value = xmalloc(XATTR_MAX);
     ssize_t size = flistxattr(from, names, XATTR_MAX);
@@ -255,7 +260,7 @@ static int fill_stage(const struct place_dir *d, const char *dest, int fd, struc
         _cleanup_close_ int old =
             openat(d->fd, name_of(dest), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 
-        rc = old >= 0 && flistxattr(old, NULL, 0) > 0 ? copy_xattrs(old, fd) : 0;
+        rc = old >= 0 && flistxattr(old, NULL, 0) > 0 ? place_copy_xattrs(old, fd) : 0;
     }
     if (rc == 0 && fchmod(fd, a.mode) < 0) {
         rc = -errno;
@@ -373,13 +378,40 @@ static int exchange_links(int dir_fd, const char *hidden, const char *name)
         : 0;
 }
 
+/* A rename keeps the mtime, and many programs read a file only if its mtime has grown. systemd
+ * compares microseconds. The kernel's own stamps move only with its ticks, and the live file may be
+ * from the future. */
+static void renew_mtime(int dir_fd, const char *hidden, const char *name)
+{
+    enum { STEP_NS = 1000, SECOND_NS = 1000 * 1000 * 1000 };
+    struct timespec times[2] = {{.tv_nsec = UTIME_OMIT}}, *t = &times[1];
+    struct stat live;
+
+    (void)clock_gettime(CLOCK_REALTIME, t);
+    if (fstatat(dir_fd, name, &live, AT_SYMLINK_NOFOLLOW) == 0 &&
+        (live.st_mtim.tv_sec > t->tv_sec ||
+            (live.st_mtim.tv_sec == t->tv_sec && live.st_mtim.tv_nsec + STEP_NS > t->tv_nsec))) {
+        t->tv_nsec = (live.st_mtim.tv_nsec + STEP_NS) % SECOND_NS;
+        (void)__builtin_add_overflow(live.st_mtim.tv_sec, t->tv_nsec < STEP_NS ? 1 : 0, &t->tv_sec);
+    }
+    if (utimensat(dir_fd, hidden, times, AT_SYMLINK_NOFOLLOW) < 0 && errno == EPERM) {
+        (void)utimensat(dir_fd, hidden, NULL, AT_SYMLINK_NOFOLLOW); /* needs no ownership */
+    }
+}
+
 int place_exchange(
     const struct place_dir *d, const char *dest, bool leaves_file, struct err *reterr)
 {
     _cleanup_free_ char *hidden = hidden_name(dest);
     const char *name = name_of(dest);
-    int rc = renameat2(d->fd, hidden, d->fd, name, RENAME_EXCHANGE) == 0 ? 0 : -errno;
+    int rc;
 
+    renew_mtime(d->fd, hidden, name);
+    rc = renameat2(d->fd, hidden, d->fd, name, RENAME_EXCHANGE) == 0 ? 0 : -errno;
+    /* Sandboxes answer EPERM to a call that they do not know. */
+    if (rc == -EINVAL || rc == -ENOSYS || rc == -EOPNOTSUPP || rc == -EPERM) {
+        rc = place_inode(d, dest, true) != 0 ? exchange_links(d->fd, hidden, name) : -ENOENT;
+    }
     if (rc == -ENOENT) { /* one of them is missing */
         bool has_hidden = place_inode(d, dest, true) != 0;
 
@@ -390,10 +422,8 @@ int place_exchange(
         rc = renameat(d->fd, has_hidden ? hidden : name, d->fd, has_hidden ? name : hidden) == 0
             ? 0
             : -errno;
-    } else if (rc == -EBUSY) {
+    } else if (rc == -EBUSY || rc == -EXDEV) {
         rc = exchange_bytes(d->fd, hidden, name);
-    } else if (rc == -EINVAL || rc == -ENOSYS) {
-        rc = exchange_links(d->fd, hidden, name);
     }
     return rc == 0 ? 0 : err_because(reterr, rc, "cannot replace %s", dest);
 }

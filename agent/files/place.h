@@ -27,6 +27,10 @@ struct place_dir {
 /* Opens the directory of dest. -errno with a text for the operator. */
 int place_dir_open(const char *dest, struct place_dir *ret, struct err *reterr);
 void place_dir_close(struct place_dir *d);
+/* Opens a directory unless there is a symbolic link on the way. Returns -1 with errno. */
+int place_open_plain(const char *path);
+/* Copies access list and extended attributes of an open file. Fails only for the access list. */
+int place_copy_xattrs(int from, int to);
 
 /* What is at a destination. */
 struct place_look {
@@ -69,7 +73,8 @@ int place_check_stage(
 /* The live file and the hidden file change places, in one step. If one of the files is missing, the
  * other moves to its name; but with leaves_file the live file never goes without another in its
  * place: somebody may have removed the hidden file. A mount point cannot be renamed, so its bytes
- * are written in place. The caller syncs the directory. */
+ * are written in place. The file that goes live gets a new mtime. The caller syncs the directory.
+ */
 int place_exchange(
     const struct place_dir *d, const char *dest, bool leaves_file, struct err *reterr);
 /* Reads the hidden file, if it is a regular file. */

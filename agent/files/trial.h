@@ -1,6 +1,6 @@
 /* A trial: a command in a mount namespace of its own, in which staged files stand at their
  * destinations. A regular file is covered by a bind mount of its staged file. For a new or removed
- * file, and in place of a symbolic link, an overlay covers the directory. The live directories see
+ * file, and in place of a symbolic link, a mount covers the directory. The live directories see
  * nothing of it, and the kernel removes all mounts with the last process of the trial, also after
  * kill -9.
  *

@@ -2,8 +2,8 @@
 #include "diff.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <spawn.h>
-#include <sys/mman.h>
 #include <sys/wait.h>
 
 #include "file.h"
@@ -11,11 +11,10 @@
 /* Returns a descriptor from which a child process reads b. */
 static int inherited_fd(struct bytes b)
 {
-    int fd = memfd_create("decree-diff", 0);
+    int fd = file_in_memory(b);
 
-    if (fd >= 0 && (file_write_all(fd, b) < 0 || lseek(fd, 0, SEEK_SET) < 0)) {
-        (void)close(fd);
-        return -1;
+    if (fd >= 0) {
+        (void)fcntl(fd, F_SETFD, 0);
     }
     return fd;
 }

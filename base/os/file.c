@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 
 enum { READ_MIN = 4 * 1024, READ_MAX = 64 * 1024 };
@@ -79,6 +80,16 @@ int file_write_at(int dir_fd, const char *name, struct bytes b)
         openat(dir_fd, name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
 
     return fd >= 0 ? file_write_all(fd, b) : -errno;
+}
+
+int file_in_memory(struct bytes b)
+{
+    _cleanup_close_ int fd = memfd_create("decree", MFD_CLOEXEC);
+
+    if (fd < 0) { /* sandboxes may forbid the call */
+        fd = open("/dev/shm", O_TMPFILE | O_EXCL | O_RDWR | O_CLOEXEC, 0600);
+    }
+    return fd < 0 || file_write_all(fd, b) < 0 || lseek(fd, 0, SEEK_SET) < 0 ? -errno : TAKE_FD(fd);
 }
 
 /* Sets the owner before the mode, since chown clears set-id bits, and both before the first byte.

@@ -20,6 +20,10 @@ int file_write_all(int fd, struct bytes b);
 /* Overwrites or creates a private file, neither atomically nor synced. Returns 0 or -errno. */
 int file_write_at(int dir_fd, const char *name, struct bytes b);
 
+/* Returns the descriptor of a file in memory, without a name, from which b can be read; or -errno.
+ * The caller's; exec closes it. */
+int file_in_memory(struct bytes b);
+
 /* Owner and mode of a new file. (uid_t)-1 and (gid_t)-1 keep the owner of the process. */
 struct file_attrs {
     mode_t mode;
