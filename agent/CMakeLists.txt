@@ -19,7 +19,7 @@ decree_library(agent
         report/host_record.c report/plan_files.c report/plan_service.c report/reporter.c
         agent.c agent_client.c agent_config.c agent_rights.c agent_services.c agent_status.c planner.c
     LIBS decree_mirror decree_hooks decree_notify decree_templates decree_trial
-    PRIVATE_LIBS decree_tree resolv)
+    PRIVATE_LIBS decree_cert decree_tree resolv)
 
 decree_unit_test(agent_mirror LIBS decree_agent)
 decree_unit_test(change LIBS decree_agent)

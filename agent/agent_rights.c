@@ -9,8 +9,10 @@
  * The store announces no grants, so the survey is repeated for denied scopes. BELOW is the usual
  * state of a whole fleet, and is not asked again: each denial is a line in the audit log. */
 #include "agent_impl.h"
+#include "fleet_keys.h"
 #include "log.h"
 #include "scope.h"
+#include "shell_word.h"
 
 enum { SURVEY_DENIED_MS = 2000 /* an operator waits for the effect of a grant */ };
 
@@ -71,17 +73,21 @@ enum mirror_reach agent_reach(const void *agent, const char *scope)
 
 char *agent_denial(const struct agent *a, const struct service *s)
 {
+    _cleanup_strbuf_ struct strbuf prefixes = {0}, remedy = {0};
+
     for (size_t i = 0; i < s->n_scopes; i++) {
         if (agent_reach(a, s->scopes[i]) == MIRROR_REACH_NONE) {
             _cleanup_free_ char *prefix = scope_below(s->scopes[i]);
+            _cleanup_free_ char *host = shell_word(a->o->name), *word = shell_word(prefix);
 
-            return xasprintf("this host may not read %s. To allow it, run: decree role "
-                             "grant-permission %s%s read --prefix %s",
-                prefix, a->has_joined ? JOIN_HOST_PREFIX : "", a->has_joined ? a->o->name : "ROLE",
-                prefix);
+            strbuf_printf(&prefixes, "%s%s", prefixes.len > 0 ? ", " : "", prefix);
+            strbuf_printf(
+                &remedy, "%s" FLEET_GRANT " %s %s", remedy.len > 0 ? " && " : "", host, word);
         }
     }
-    return NULL;
+    return remedy.len == 0 ? NULL
+                           : xasprintf("this host may not read %s. To allow it, run: %s",
+                                 strbuf_cstr(&prefixes), strbuf_cstr(&remedy));
 }
 
 /* Lists the scopes of all services, with their known reach. */

@@ -46,7 +46,7 @@ void host_record_add(struct host_record *r, const struct host_record_service *s)
         (void)json_array_append_new(keys, text_json(s->keys[i]));
     }
     add_line(out,
-        json_pack("{s:o, s:o, s:o, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:b, s:s*, s:o*}",
+        json_pack("{s:o, s:o, s:o, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:b, s:s*, s:o*, s:O*}",
             "service", text_json(s->name), "dest", text_json(s->dest), "keys", keys, "state",
             service_condition_text(status->condition), "revision", (json_int_t)s->revision,
             "rendered_revision", (json_int_t)MIN(status->rendered_revision, s->revision),
@@ -54,7 +54,7 @@ void host_record_add(struct host_record *r, const struct host_record_service *s)
             "file_changed_ms", (json_int_t)status->file_changed_ms, "reloaded_ms",
             (json_int_t)status->reloaded_ms, "error", text_json(status->error), "stale",
             status->is_stale, "waits_for", status->waits_for, "group",
-            status->group != NULL ? text_json(status->group) : NULL));
+            status->group != NULL ? text_json(status->group) : NULL, "key_counts", s->key_counts));
 }
 
 /* Appends lines as long as there is room. */
@@ -82,8 +82,8 @@ char *host_record_take(struct host_record *r, const char *host)
         }
     }
     add_line(&out,
-        json_pack("{s:o, s:s, s:o}", "host", text_json(host), "version", DECREE_VERSION, "states",
-            states));
+        json_pack("{s:o, s:s, s:o, s:o*}", "host", text_json(host), "version", DECREE_VERSION,
+            "states", states, "user", r->user != NULL ? text_json(r->user) : NULL));
     add_lines(&out, strbuf_bytes(&r->wrong));
     add_lines(&out, strbuf_bytes(&r->ok));
     strbuf_deinit(&r->wrong);

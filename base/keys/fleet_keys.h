@@ -8,10 +8,14 @@
  *
  * The first line has "host", "version" and "states": how many services are in each state. The
  * others have "service", "dest", "keys" (the parts of the keyspace that the service follows),
- * "state" (agent/change/reconciler.h), "revision" (up to which its values are known), "rendered_revision"
- * (of its files), "since_ms", "success_ms" (when it was last ok, unless it is now),
- * "file_changed_ms", "reloaded_ms", "error", "stale" and, in a rollout, "group" and "waits_for" (a
- * host). Times are in milliseconds since 1970. No value of a key is in it. */
+ * "state" (agent/change/reconciler.h), "revision" (up to which its values are known),
+ * "rendered_revision" (of its files), "since_ms", "success_ms" (when it was last ok, unless it is
+ * now), "file_changed_ms", "reloaded_ms", "error", "stale" and, in a rollout, "group" and
+ * "waits_for" (a host). Times are in milliseconds since 1970. No value of a key is in it.
+ *
+ * A service that is ok with all known changes has "key_counts", as in {"/web/": 4, "/web": 0}: the
+ * number of keys below each prefix, and of each single key that the host may read. A host without a
+ * token has "user" in its first line while an error advises FLEET_GRANT. */
 #ifndef DECREE_BASE_FLEET_KEYS_H
 #define DECREE_BASE_FLEET_KEYS_H
 
@@ -24,6 +28,9 @@
 #define FLEET_HOSTS_END "_decree/hosts0"
 #define FLEET_ALIVE "_decree/alive/"
 #define FLEET_ALIVE_END "_decree/alive0"
+
+/* With a host and a prefix: the remedy for missing rights. */
+#define FLEET_GRANT "decree hosts grant"
 
 /* The hosts with the same name and keys for a service share its rollouts. Their GROUP is
  * "/web/nginx@DIGEST". It begins with the first scope, so that rights can follow the keys.

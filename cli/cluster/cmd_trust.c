@@ -115,8 +115,8 @@ static int run_create(struct cli *cli, const struct args *args)
     }
     if (kind == JOIN_AGENT && !args_has(args, FLAG_READ)) {
         (void)fprintf(stderr,
-            "Without --read PREFIX a host may read no keys, until you give it a role: decree user "
-            "grant-role " JOIN_HOST_PREFIX "NAME ROLE\n");
+            "Without --read PREFIX a host may read no keys, until you run: decree hosts grant HOST "
+            "PREFIX\n");
     }
     print_token(cli, &token, ttl_ms);
     return EXIT_DONE;

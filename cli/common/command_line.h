@@ -89,6 +89,8 @@ enum exit_code {
     X(LEARNER, "learner", 0, NULL, "as a learner, without a vote until it is promoted")            \
     X(NAME, "name", 0, "NAME", "name of the new member [the name of OLD]")                         \
     X(STATE, "state", 0, "STATES", "only hosts in these states: refused,silent")                   \
+    X(GONE_STATE, "state", 0, "STATE", "silent: all hosts without a living agent")                 \
+    X(HOST_USER, "for", 0, "USER", "the user of the host's agent, if decree cannot find it")       \
     X(NO_PASSWORD, "no-password", 0, NULL, "the user logs in by certificate only")                 \
     X(AGENT, "agent", 0, NULL, "for hosts that run only the agent [for members]")                  \
     X(READ, "read", 0, "PREFIXES", "with --agent: the hosts may read these keys, as in /web,/lb")  \

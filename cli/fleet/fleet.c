@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "commands.h"
 #include "fleet_keys.h"
+#include "shell_word.h"
 #include "table.h"
 
 /* Prefers a member with a leader. Returns false if no member has a leader. */
@@ -67,20 +68,26 @@ static json_t *parse_record(struct bytes text)
     return host;
 }
 
-static void add_host(struct fleet *f, const json_t *kv, const char *name, const json_t *alive)
+static void add_host(
+    struct fleet *f, const json_t *kv, const char *name, const json_t *alive, bool is_selected)
 {
     _cleanup_free_ char *value = NULL;
     json_t *host = parse_record(v3_bytes(kv, "value", &value));
 
-    if (host == NULL) {
+    if (host == NULL && is_selected) {
         _cleanup_free_ char *shown = text_escaped(bytes_str(name));
 
         (void)fprintf(stderr, "decree: " FLEET_HOSTS "%s is not the record of a host\n", shown);
+    }
+    if (host == NULL) {
         return;
     }
     (void)json_object_set_new(host, "host", json_string(name)); /* no change if it is not UTF-8 */
     (void)json_object_set_new(host, "alive", json_boolean(json_object_get(alive, name) != NULL));
-    (void)json_array_append_new(f->hosts, host);
+    (void)json_array_append_new(f->all, host);
+    if (is_selected) {
+        (void)json_array_append(f->hosts, host);
+    }
 }
 
 int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct err *reterr)
@@ -88,7 +95,8 @@ int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct e
     json_auto_t *records = NULL, *leases = NULL, *alive = json_object();
     int r;
 
-    *ret = (struct fleet){.hosts = json_array(), .has_majority = find_majority(cli)};
+    *ret = (struct fleet){
+        .hosts = json_array(), .all = json_array(), .has_majority = find_majority(cli)};
     r = read_keys(cli, FLEET_HOSTS, FLEET_HOSTS_END, false, &records, reterr);
     r = r == 0 ? read_keys(cli, FLEET_ALIVE, FLEET_ALIVE_END, true, &leases, reterr) : r;
     v3_for_each (kv, json_object_get(leases, "kvs")) {
@@ -99,9 +107,7 @@ int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct e
     v3_for_each (kv, json_object_get(records, "kvs")) {
         _cleanup_free_ char *name = name_of(kv, FLEET_HOSTS);
 
-        if (pattern == NULL || fnmatch(pattern, name, 0) == 0) {
-            add_host(ret, kv, name, alive);
-        }
+        add_host(ret, kv, name, alive, pattern == NULL || fnmatch(pattern, name, 0) == 0);
     }
     return r;
 }
@@ -109,7 +115,26 @@ int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct e
 void fleet_deinit(struct fleet *f)
 {
     json_decref(f->hosts);
-    f->hosts = NULL;
+    json_decref(f->all);
+    f->hosts = f->all = NULL;
+}
+
+const json_t *fleet_find(const struct fleet *f, const char *name)
+{
+    v3_for_each (host, f->all) {
+        if (strcmp(v3_text(host, "host"), name) == 0) {
+            return host;
+        }
+    }
+    return NULL;
+}
+
+char *fleet_silence_remedy(const char *name)
+{
+    _cleanup_free_ char *word = shell_word(name);
+
+    return xasprintf(
+        "start its agent, or run decree hosts forget %s%s", name[0] == '-' ? "-- " : "", word);
 }
 
 uint64_t fleet_count_services(const json_t *host)

@@ -11,6 +11,7 @@ struct fleet {
      * [...]}.
      */
     json_t *hosts;
+    json_t *all;       /* owned; the same objects, and the hosts that the pattern leaves out */
     bool has_majority; /* else these are the newest data of a single member */
 };
 
@@ -19,6 +20,10 @@ struct fleet {
 int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct err *reterr);
 void fleet_deinit(struct fleet *f);
 #define _cleanup_fleet_ _cleanup_(fleet_deinit)
+/* The host with exactly this name, whatever the pattern was; or NULL. */
+const json_t *fleet_find(const struct fleet *f, const char *name);
+/* Returns what to do about a silent host, the caller's. */
+char *fleet_silence_remedy(const char *name);
 /* The number of a host's services, by the sum of its states. */
 uint64_t fleet_count_services(const json_t *host);
 /* Warns the user if hosts may be missing. */

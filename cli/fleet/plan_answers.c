@@ -89,7 +89,9 @@ struct plan_answers plan_answers_expect(const json_t *hosts, const struct tree *
             continue;
         }
         if (!v3_bool(host, "alive")) {
-            set_result(&a, name, "silent", "start its agent, or run decree hosts forget");
+            _cleanup_free_ char *remedy = fleet_silence_remedy(name);
+
+            set_result(&a, name, "silent", remedy);
         } else if (unable != NULL) { /* an agent without any right has no watch */
             set_result(&a, name, PLAN_NOT_CHECKED, v3_text(unable, "error"));
         } else {

@@ -176,4 +176,4 @@ groups:
           summary: 'Hosts of {{ $labels.job }} without a living agent: {{ $value }}.'
           description: >-
             These hosts get no changes. "decree hosts --state silent" lists them. Start
-            decreed-agent there, or run "decree hosts forget NAME" for a host that is gone.
+            decreed-agent there, or run "decree hosts forget --state silent" if they are gone.

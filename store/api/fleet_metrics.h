@@ -9,7 +9,7 @@
 #include "request.h"
 
 enum {
-    FLEET_STATES_MAX = 16, /* the agent has 15 */
+    FLEET_STATES_MAX = 20, /* the agent has 18, and the last place is for "more" */
     FLEET_STATE_LEN_MAX = 24,
     FLEET_TROUBLES_MAX = 100, /* series with a host and a service: enough for a person to read */
 };

@@ -33,7 +33,7 @@ class Files(unittest.TestCase):
             os.utime(h.write("out/app", "old\n"), (mtime, mtime))
             self.once(str(mtime))
             self.assertEqual(h.read("out/app"), "old\n")
-            new, *_, back = (int(s.replace(".", "")) for s in h.read("stamps").split())
+            *_, new, back = (int(s.replace(".", "")) for s in h.read("stamps").split())
             self.assertGreater(new, max(mtime * 10**6, os.stat(h.path("checked")).st_mtime_ns // 1000))
             self.assertGreater(back, new)
 

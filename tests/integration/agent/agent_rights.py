@@ -10,7 +10,7 @@ from secure import LIMIT_S, Agent, Lab, read
 
 
 def remedy(prefix):
-    return f"decree role grant-permission host:web1 read --prefix {prefix}"
+    return f"decree hosts grant web1 {prefix}"
 
 
 def grant(member, prefix):
@@ -81,7 +81,7 @@ class Rights(unittest.TestCase):
             for name in "web", "db":
                 h.add(name, f"/{name}", "[service]\nreload = true\n")
             h.join().has("web", "/web/a")
-            grant(h.member, "/db/")
+            h.member.root("role", "grant-permission", "host:web1", "read", "--prefix", "/db/")
             h.has("db", "/db/a")
             for name in "web", "db":
                 h.member.root("put", f"/{name}/a", "new")

@@ -118,6 +118,18 @@ class Secured(PageTest):
         browser.click("Log out")
         browser.sees("No login yet?")
 
+    def test_the_overview_shows_a_missed_deletion_a_note_and_a_broken_service(self):
+        self.root("user add dan", "user grant-role dan root", "put /lb/a 1")
+        self.addCleanup(self.root, "del --prefix _decree/hosts/lb", "del --prefix _decree/alive/lb", "del /lb/a")
+        for host, state, n_keys in ("lb1", "ok", 1), ("lb2", "ok", 2), ("lb3", "broken", 1):
+            self.member.root("put", f"_decree/alive/{host}", "{}")
+            self.member.root("put", f"_decree/hosts/{host}", json.dumps({"host": host}) + "\n" + json.dumps(
+                {"service": "lb", "state": state, "keys": ["/lb"], "key_counts": {"/lb/": n_keys},
+                 "rendered_revision": 10**9, "error": f"note of {host}"}))
+        self.log_in("dan")
+        for text in "lb1 ok", "note of lb1", "lb2 behind", "lb3 down lb: broken":
+            browser.sees(text)
+
     def test_the_overview_shows_a_held_rollout_beside_a_forged_record(self):
         self.root("user add eve", "user grant-role eve root", "put _decree/rollouts/a null")
         self.addCleanup(self.root, "del --prefix _decree/rollouts/")

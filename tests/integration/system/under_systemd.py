@@ -269,6 +269,20 @@ class Agent(unittest.TestCase):
         self.put(h, "unit", "[Service]\nExecStart=")
         self.hear(h, "unit", "(?s)has a bad setting.*works with its previous files again")
 
+    def test_a_refused_drop_in_is_taken_back(self):
+        with Host() as h:
+            self.start(h)
+            for name, make in ("file", "cp"), ("link", "ln -s"):
+                unit = f"/etc/systemd/system/{name}.service"
+                h.write(unit, "[Unit]\nStartLimitIntervalSec=0\n")
+                h.write("/etc/good", "[Service]\nExecStart=/bin/sleep 1000\n")
+                h.run(f"mkdir {unit}.d; {make} /etc/good {unit}.d/a.conf;"
+                      f"systemctl daemon-reload; systemctl start {name}")
+                self.add(h, name, "[Service]\nExecStart=/bin/false",
+                         f"reload = systemd:restart {name}\nverify_timeout = 3s", f"dest = {unit}.d/a.conf")
+                self.hear(h, name, "works with its previous files again")
+                h.run(f"systemctl is-active {name}; grep sleep {unit}.d/a.conf")
+
     def test_a_stopped_unit_proves_nothing_and_a_deadly_change_has_one_victim(self):
         """Three agents share a systemd. Each agent has a unit of its own."""
         def wait_states(*states):

@@ -50,7 +50,7 @@ TEST(fleet_metrics, broken_records_do_no_harm)
     _cleanup_strbuf_ struct strbuf many = {0};
 
     strbuf_append_str(&many, "{\"host\":\"h\",\"states\":{\"x\":1000,\"ok\":-5,\"y\":[]");
-    for (int i = 0; i < 20; i++) {
+    for (int i = 0; i < FLEET_STATES_MAX + 4; i++) {
         strbuf_printf(&many, ",\"s%d\":1", i);
     }
     strbuf_append_str(&many, "}}\n");

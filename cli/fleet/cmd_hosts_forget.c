@@ -1,0 +1,145 @@
+/* hosts forget: removes hosts that are gone for good. A name also revokes a host that lives, as
+ * after a theft. A selection takes only silent hosts. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "commands.h"
+#include "fleet.h"
+#include "fleet_keys.h"
+#include "table.h"
+
+/* Deletes the user and the role of a host that has joined with a token; its certificate ends with
+ * the user. Returns whether there was anything to delete. */
+static bool revoke_host(struct cli *cli, const char *name, struct err *reterr)
+{
+    static const struct {
+        const char *path, *field;
+        int absent;
+    } calls[] = {{"/auth/user/delete", "name", DECREE_EUSER_NOT_FOUND},
+        {"/auth/role/delete", "role", DECREE_EROLE_NOT_FOUND}};
+    _cleanup_free_ char *user = xasprintf(JOIN_HOST_PREFIX "%s", name);
+    bool found = false;
+
+    if (rpc_call(cli->rpc, V3_READ, "/auth/ca", json_object(), NULL, NULL) == V3_REFUSED) {
+        return false;
+    }
+    for (size_t i = 0; reterr->text == NULL && i < ARRAY_SIZE(calls); i++) {
+        if (rpc_call(cli->rpc, V3_WRITE, calls[i].path, json_pack("{s:s}", calls[i].field, user),
+                NULL, reterr) == 0) {
+            found = true;
+        } else if (strstr(reterr->text, err_text(calls[i].absent)) != NULL) {
+            err_clear(reterr);
+        }
+    }
+    return found;
+}
+
+static json_t *delete_op(const char *key)
+{
+    return json_pack("{s:{s:o}}", "request_delete_range", "key", v3_from_bytes(bytes_str(key)));
+}
+
+static int forget_host(struct cli *cli, const char *name)
+{
+    _cleanup_free_ char *alive = xasprintf(FLEET_ALIVE "%s", name);
+    _cleanup_free_ char *host = xasprintf(FLEET_HOSTS "%s", name);
+    _cleanup_err_ struct err e = {0};
+    bool is_revoked = revoke_host(cli, name, &e); /* then even a living agent reports no more */
+    json_auto_t *is_dead =
+        json_pack("[o]", v3_compare_mod(v3_keys(bytes_str(alive), BYTES_LITERAL("")), "EQUAL", 0));
+    json_auto_t *reply = NULL;
+    const json_t *deleted;
+    int r = e.text != NULL
+        ? cmd_fail(e.code, &e)
+        : cmd_call(cli, V3_WRITE, "/kv/txn",
+              json_pack("{s:O*, s:[o, o]}", "compare", is_revoked ? NULL : is_dead, "success",
+                  delete_op(host), delete_op(alive)),
+              &reply);
+
+    if (is_revoked) {
+        text_printf(stderr, "The certificate of %s is revoked.\n", name);
+    }
+    if (r != 0) {
+        return r;
+    }
+    deleted = json_object_get(
+        json_array_get(json_object_get(reply, "responses"), 0), "response_delete_range");
+    if (!v3_bool(reply, "succeeded")) {
+        text_printf(stderr,
+            "decree: the agent of %s lives and would report again; stop it first. If it has just "
+            "died, wait a minute\n",
+            name);
+    } else if (v3_int(deleted, "deleted") == 0 && !is_revoked) {
+        text_printf(stderr, "decree: there is no host %s; see decree hosts\n", name);
+    } else {
+        return EXIT_DONE;
+    }
+    return EXIT_SAID_NO;
+}
+
+/* The list may be from a member that lags, and the agent may have come back since. */
+static int forget_if_silent(struct cli *cli, const char *name, size_t *n_forgotten)
+{
+    _cleanup_free_ char *alive = xasprintf(FLEET_ALIVE "%s", name);
+    _cleanup_err_ struct err e = {0};
+    json_auto_t *reply = NULL;
+    int r = rpc_call(
+        cli->rpc, V3_READ, "/kv/range", v3_keys(bytes_str(alive), BYTES_LITERAL("")), &reply, &e);
+
+    if (r != 0 || v3_int(reply, "count") > 0) {
+        return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
+    }
+    r = forget_host(cli, name);
+    if (r == EXIT_DONE) {
+        text_printf(stderr, "%s is forgotten.\n", name);
+        ++*n_forgotten;
+    }
+    return r == EXIT_SAID_NO ? EXIT_DONE : r;
+}
+
+static int run_forget(struct cli *cli, const struct args *args)
+{
+    const char *name = args->n_words > 0 ? args->words[0] : NULL;
+    bool has_state = args_has(args, FLAG_GONE_STATE);
+    _cleanup_fleet_ struct fleet fleet = {0};
+    _cleanup_err_ struct err e = {0};
+    size_t n_forgotten = 0;
+    int r;
+
+    if (has_state ? strcmp(args->values[FLAG_GONE_STATE], "silent") != 0 : name == NULL) {
+        r = err_set(&e, -EINVAL,
+            "name a host, or take all hosts without an agent: decree hosts forget --state silent");
+        return cmd_fail(r, &e);
+    }
+    if (!has_state && strpbrk(name, "*?[") == NULL) {
+        return forget_host(cli, name);
+    }
+    r = fleet_read(cli, name, &fleet, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    if (!has_state && fleet_find(&fleet, name) != NULL) {
+        return forget_host(cli, name);
+    }
+    v3_for_each (host, fleet.hosts) {
+        if (r == EXIT_DONE && !v3_bool(host, "alive")) {
+            r = forget_if_silent(cli, v3_text(host, "host"), &n_forgotten);
+        }
+    }
+    if (r == EXIT_DONE && n_forgotten == 0) {
+        (void)fputs(
+            "decree: no such host is silent. If an agent has just died, wait a minute\n", stderr);
+        return has_state ? EXIT_DONE : EXIT_SAID_NO;
+    }
+    return r;
+}
+
+const struct command cmd_hosts_forget = {
+    .name = "hosts forget",
+    .usage = "[NAME|PATTERN]",
+    .summary = "remove hosts from the list, and revoke the certificates from their tokens",
+    .details = "A PATTERN, as in 'web*', and --state silent take only silent hosts. A NAME also\n"
+               "revokes a host that lives.\n",
+    .flags = {FLAG(GONE_STATE)},
+    .run = run_forget,
+};

@@ -1,0 +1,170 @@
+/* A put leaves a key with a newer revision. A deletion leaves only fewer keys than the files were
+ * made from. That earlier number comes from the host's record, or else from the store's history.
+ *
+ * A range is written as in "key_counts" (fleet_keys.h). The scope "/web" is two ranges, since a
+ * single range would include "/web-secrets". */
+#include "lag.h"
+
+#include <inttypes.h>
+
+#include "request_limits.h"
+#include "scope.h"
+
+struct lag {
+    struct rpc *rpc;
+    json_t *now;  /* by range: the reply with its count and its newest key */
+    json_t *past; /* by "REVISION RANGE": the count, or -1 if the store lacks the revision */
+};
+
+static bool is_ok(const json_t *service)
+{
+    return strcmp(v3_text(service, "state"), "ok") == 0;
+}
+
+/* Returns an array, the caller's. */
+static json_t *ranges_of(const json_t *service)
+{
+    const json_t *counts = json_object_get(service, "key_counts");
+    json_t *ranges = json_array();
+
+    v3_for_each (key, is_ok(service) ? json_object_get(service, "keys") : NULL) {
+        const char *scope = json_string_length(key) > 0 ? json_string_value(key) : NULL;
+        _cleanup_free_ char *below = scope != NULL ? scope_below(scope) : NULL;
+
+        if (scope == NULL) {
+            continue;
+        }
+        (void)json_array_append_new(ranges, json_string(below));
+        if (strcmp(scope, below) != 0 && (counts == NULL || json_object_get(counts, scope))) {
+            (void)json_array_append(ranges, key);
+        }
+    }
+    return ranges;
+}
+
+static json_t *request_for(const char *range, json_t *options_consume)
+{
+    _cleanup_strbuf_ struct strbuf end = {0};
+
+    if (range[strlen(range) - 1] == '/') {
+        scope_end(bytes_str(range), &end);
+    }
+    (void)json_object_update_new(options_consume, v3_keys(bytes_str(range), strbuf_bytes(&end)));
+    (void)json_object_set_new(options_consume, "serializable", json_true());
+    return options_consume;
+}
+
+/* ---- the present ---- */
+
+/* Reads the next ranges of lag->now, and moves the iterator behind them. */
+static int read_batch(const struct lag *lag, void **iterator, struct err *reterr)
+{
+    json_t *operations = json_array();
+    json_auto_t *reply = NULL;
+    void *first = *iterator;
+    int r;
+
+    for (; *iterator != NULL && json_array_size(operations) < TXN_OPS_MAX;
+         *iterator = json_object_iter_next(lag->now, *iterator)) {
+        json_t *request = request_for(json_object_iter_key(*iterator),
+            json_pack("{s:s, s:s, s:i, s:b}", "sort_target", "MOD", "sort_order", "DESCEND",
+                "limit", 1, "keys_only", 1));
+
+        (void)json_array_append_new(operations, json_pack("{s:o}", "request_range", request));
+    }
+    r = rpc_call(
+        lag->rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "success", operations), &reply, reterr);
+    v3_for_each (response, json_object_get(reply, "responses")) {
+        (void)json_object_iter_set(lag->now, first, json_object_get(response, "response_range"));
+        first = json_object_iter_next(lag->now, first);
+    }
+    return r;
+}
+
+static int read_present(const struct lag *lag, const json_t *hosts, struct err *reterr)
+{
+    int r = 0;
+
+    v3_for_each (host, hosts) {
+        v3_for_each (service, json_object_get(host, "services")) {
+            json_auto_t *ranges = ranges_of(service);
+
+            v3_for_each (range, ranges) {
+                (void)json_object_set_new(lag->now, json_string_value(range), json_null());
+            }
+        }
+    }
+    for (void *iterator = json_object_iter(lag->now); iterator != NULL && r == 0;) {
+        r = read_batch(lag, &iterator, reterr);
+    }
+    return r;
+}
+
+/* ---- the past ---- */
+
+static int count_at(
+    const struct lag *lag, const char *range, int64_t revision, int64_t *ret, struct err *reterr)
+{
+    _cleanup_free_ char *name = xasprintf("%" PRId64 " %s", revision, range);
+    json_auto_t *reply = NULL;
+    int r = 0;
+
+    if (json_object_get(lag->past, name) == NULL) {
+        r = rpc_call(lag->rpc, V3_READ, "/kv/range",
+            request_for(
+                range, json_pack("{s:o, s:b}", "revision", v3_from_int(revision), "count_only", 1)),
+            &reply, reterr);
+        (void)json_object_set_new(
+            lag->past, name, json_integer(r == 0 ? v3_int(reply, "count") : -1));
+    }
+    *ret = v3_int(lag->past, name);
+    if (r == V3_REFUSED) {
+        err_clear(reterr);
+        return 0;
+    }
+    return r;
+}
+
+static int mark_service(const struct lag *lag, json_t *service, struct err *reterr)
+{
+    const json_t *counts = json_object_get(service, "key_counts");
+    int64_t rendered = v3_int(service, "rendered_revision");
+    json_auto_t *ranges = ranges_of(service);
+    uint64_t n_before = 0, n_now = 0; /* sums: an agent counts the key "/web/" as "/web" */
+    bool is_behind = false;
+    int r = 0;
+
+    for (size_t i = 0; i < json_array_size(ranges) && r == 0 && !is_behind; i++) {
+        const char *range = json_string_value(json_array_get(ranges, i));
+        const json_t *now = json_object_get(lag->now, range);
+        const json_t *newest = json_array_get(json_object_get(now, "kvs"), 0);
+        int64_t before = v3_int(counts, range);
+
+        r = counts == NULL ? count_at(lag, range, rendered, &before, reterr) : 0;
+        is_behind = v3_int(newest, "mod_revision") > rendered ||
+            (before < 0 && v3_int(service, "revision") > rendered);
+        n_before += before > 0 ? (uint64_t)before : 0;
+        n_now += v3_uint(now, "count");
+    }
+    if (is_behind || n_now < n_before) {
+        (void)json_object_set_new(service, "behind", json_true());
+    }
+    return r;
+}
+
+int lag_mark(struct rpc *rpc, const json_t *hosts, struct err *reterr)
+{
+    json_auto_t *now = json_object(), *past = json_object();
+    const struct lag lag = {rpc, now, past};
+    int r = read_present(&lag, hosts, reterr);
+
+    v3_for_each (host, hosts) {
+        v3_for_each (service, json_object_get(host, "services")) {
+            r = r == 0 ? mark_service(&lag, service, reterr) : r;
+        }
+    }
+    if (r != 0) {
+        err_prefix(reterr, "cannot read the keys of all services (decree agent status needs none)");
+    }
+    return r;
+}

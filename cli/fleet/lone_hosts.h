@@ -1,0 +1,11 @@
+/* Finds services that seem to have a canary, but share their rollout with no other host. */
+#ifndef DECREE_CLI_LONE_HOSTS_H
+#define DECREE_CLI_LONE_HOSTS_H
+
+#include <jansson.h>
+
+/* Takes all hosts (fleet.h). Adds "apart_from" to each such service: the name of another host with
+ * a service of this name and some of the same keys. */
+void lone_hosts_mark(const json_t *hosts);
+
+#endif
