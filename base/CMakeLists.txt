@@ -15,6 +15,24 @@ decree_library(cert SOURCES tls/cert.c LIBS decree_base PRIVATE_LIBS PkgConfig::
 decree_library(tls SOURCES tls/tls.c tls/tls_record.c LIBS decree_cert PRIVATE_LIBS PkgConfig::SSL PkgConfig::CRYPTO)
 decree_library(tree SOURCES text/tree.c text/tree_yaml.c LIBS decree_base PRIVATE_LIBS PkgConfig::YAML)
 
+# The messages, generated from our .proto files. The generated code gets no warnings.
+find_program(PROTOC_C protoc-c REQUIRED)
+
+set(proto_dir ${CMAKE_CURRENT_BINARY_DIR}/proto)
+set(proto_sources)
+foreach(name auth kv rpc health trust journal lock election)
+    add_custom_command(
+        OUTPUT ${proto_dir}/${name}.pb-c.c ${proto_dir}/${name}.pb-c.h
+        COMMAND ${CMAKE_COMMAND} -E make_directory ${proto_dir}
+        COMMAND ${PROTOC_C} -I ${CMAKE_CURRENT_SOURCE_DIR}/proto --c_out=${proto_dir} ${name}.proto
+        DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/proto/${name}.proto
+        VERBATIM)
+    list(APPEND proto_sources ${proto_dir}/${name}.pb-c.c ${proto_dir}/${name}.pb-c.h)
+endforeach()
+add_library(decree_proto STATIC ${proto_sources})
+target_include_directories(decree_proto SYSTEM PUBLIC ${proto_dir})
+target_link_libraries(decree_proto PUBLIC PkgConfig::PROTOBUFC)
+
 decree_unit_test(address LIBS decree_base)
 decree_unit_test(base LIBS decree_base)
 decree_unit_test(bound_socket LIBS decree_base)

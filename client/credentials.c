@@ -1,4 +1,4 @@
-/* Joining and renewal are the same errand (store/api/proto/trust.proto):
+/* Joining and renewal are the same errand (base/proto/trust.proto):
  *
  *     with a token:  ask any server for its CAs, and pick the CA with the token's digest
  *     always:        ask for a certificate, trusting only the known CA --> write the files

@@ -1,21 +1,4 @@
-# The messages, generated from our .proto files. The generated code gets no warnings.
-find_program(PROTOC_C protoc-c REQUIRED)
 find_library(HTTP_PARSER http_parser REQUIRED)
-
-set(proto_dir ${CMAKE_CURRENT_BINARY_DIR}/proto)
-set(proto_sources)
-foreach(name auth kv rpc health trust journal lock election)
-    add_custom_command(
-        OUTPUT ${proto_dir}/${name}.pb-c.c ${proto_dir}/${name}.pb-c.h
-        COMMAND ${CMAKE_COMMAND} -E make_directory ${proto_dir}
-        COMMAND ${PROTOC_C} -I ${CMAKE_CURRENT_SOURCE_DIR}/proto --c_out=${proto_dir} ${name}.proto
-        DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/proto/${name}.proto
-        VERBATIM)
-    list(APPEND proto_sources ${proto_dir}/${name}.pb-c.c ${proto_dir}/${name}.pb-c.h)
-endforeach()
-add_library(decree_proto STATIC ${proto_sources})
-target_include_directories(decree_proto SYSTEM PUBLIC ${proto_dir})
-target_link_libraries(decree_proto PUBLIC PkgConfig::PROTOBUFC)
 
 # From bytes to requests, and from replies to bytes: no sockets, no loop.
 decree_library(api_codec
