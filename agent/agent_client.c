@@ -74,6 +74,7 @@ int agent_make_client(struct agent *a, struct err *reterr)
     _cleanup_strbuf_ struct strbuf text = {0};
     struct v3_options options = {.endpoints = a->o->endpoints,
         .tls = a->o->tls,
+        .prefers_grpc = true,
         .user = a->o->user,
         .password = a->o->password,
         .on_members = a->o->values == NULL ? on_members : NULL,

@@ -10,6 +10,7 @@
 #include "clock.h"
 #include "endpoints.h"
 #include "grpc.h"
+#include "grpc_channel.h"
 #include "http.h"
 #include "list.h"
 #include "log.h"
@@ -17,6 +18,7 @@
 
 struct v3_client {
     struct v3_http *http;
+    struct grpc_channels channels;
     struct v3_options options;
     char *given; /* owned; the endpoints in the options */
     char *token; /* owned; of the client's own login */
@@ -32,10 +34,13 @@ struct v3_request {
     struct v3_client *client;
     struct list link;
     struct v3_http_request *http; /* NULL between two endpoints */
+    struct grpc_call *call;       /* in the place of `http` */
+    bool is_grpc;
+    bool has_switched; /* the protocol, at this endpoint */
     enum v3_kind kind;
     enum login login;
     const char *path;          /* the caller's; a literal */
-    char *body;                /* owned */
+    json_t *body;              /* owned */
     struct endpoint *endpoint; /* being asked; a reference */
     size_t untried;            /* endpoints that may be asked after it */
     struct strbuf why;         /* failed endpoints, each with its reason */
@@ -108,8 +113,9 @@ static void follow_members(struct v3_client *c, uv_loop_t *loop)
 }
 
 /* The endpoint did not serve. Perhaps its member was replaced, and others will be. */
-static void leave_endpoint(struct v3_client *c, const struct endpoint *endpoint)
+static void leave_endpoint(struct v3_client *c, struct endpoint *endpoint)
 {
+    endpoint->needs_other_protocol = false;
     endpoints_leave(&c->endpoints, endpoint);
     c->members_changed_ms = clock_boot_ms();
     if (c->members_timer != NULL && uv_is_active((uv_handle_t *)c->members_timer) &&
@@ -151,7 +157,7 @@ int v3_client_new(
 
     list_init(&c->requests);
     c->options = *options;
-    c->options.timeout_ms = options->timeout_ms != 0 ? options->timeout_ms : V3_TIMEOUT_MS;
+    grpc_channels_init(&c->channels, loop);
     c->options.reply_bytes_max =
         options->reply_bytes_max != 0 ? options->reply_bytes_max : V3_REPLY_BYTES_MAX;
     c->options.separator = options->separator != NULL ? options->separator : "; ";
@@ -182,6 +188,7 @@ struct v3_client *v3_client_free(struct v3_client *c)
     list_for_each_safe (it, &c->requests) {
         v3_cancel(list_entry(it, struct v3_request, link));
     }
+    grpc_channels_deinit(&c->channels);
     v3_http_free(c->http);
     if (c->members_timer != NULL) {
         uv_close((uv_handle_t *)c->members_timer, on_timer_closed);
@@ -211,7 +218,7 @@ static void request_free(struct v3_request *r)
     list_del(&r->link);
     strbuf_deinit(&r->why);
     endpoint_unref(r->endpoint);
-    free(r->body);
+    json_decref(r->body);
     free(r);
 }
 
@@ -220,6 +227,15 @@ static void finish(struct v3_request *r, struct v3_reply reply)
     list_del(&r->link);
     r->on_reply(r->data, &reply);
     request_free(r);
+}
+
+static void abort_transfer(struct v3_request *r)
+{
+    if (r->is_grpc) {
+        grpc_channels_abort(TAKE_PTR(r->call));
+    } else {
+        v3_http_abort(TAKE_PTR(r->http));
+    }
 }
 
 static void ask(struct v3_request *r);
@@ -239,6 +255,7 @@ static void pass_on(struct v3_request *r, enum verdict verdict, const char *reas
         next = endpoint_ref(endpoints_next(&c->endpoints, r->endpoint));
         endpoint_unref(r->endpoint);
         r->endpoint = next;
+        r->has_switched = false;
         ask(r);
         return;
     }
@@ -319,7 +336,7 @@ static void take_error(struct v3_request *r, enum verdict verdict, int code, con
     if (r->login == LOGIN_ASKING && strcmp(text, err_text(DECREE_EAUTH_NOT_ENABLED)) == 0) {
         end_login(r, NULL);
     } else if (r->login == LOGIN_UNTRIED && r->client->options.user != NULL &&
-        code == GRPC_UNAUTHENTICATED) {
+        (code == GRPC_UNAUTHENTICATED || strcmp(text, err_text(DECREE_EAUTH_OLD_REVISION)) == 0)) {
         r->login = LOGIN_ASKING;
         ask(r);
     } else if (verdict == REFUSED || (verdict == NOT_HERE && alone)) {
@@ -343,6 +360,13 @@ static void show(const struct v3_request *r, const char *before, struct bytes te
     }
 }
 
+static void show_json(const struct v3_request *r, const char *before, const json_t *value)
+{
+    _cleanup_free_ char *text = r->client->options.debug ? json_dumps(value, JSON_COMPACT) : NULL;
+
+    show(r, before, bytes_str(text != NULL ? text : ""));
+}
+
 /* The address of a lost member may have gone to another cluster. */
 static const char foreign[] = "it is a member of another cluster now";
 
@@ -354,24 +378,63 @@ static bool may_be_done(long status, struct bytes answer)
         (status < 300 && (answer.len == 0 || answer.data[0] == '{'));
 }
 
-static void on_done(void *data, const struct v3_http_result *result)
+static bool wants_tls(const struct v3_http_result *result)
 {
-    struct v3_request *r = data;
+    return bytes_starts_with(result->body, BYTES_LITERAL("This port speaks TLS"));
+}
+
+/* etcd answers 404 without its gateway, and 400 with a plain text to a user's certificate. Its
+ * gateway has a connection error if etcd's own certificate is not made for clients. Behind a proxy
+ * that passes on HTTP/1.1, a gRPC call is an unknown page. */
+static bool refuses_protocol(
+    const struct v3_request *r, const struct v3_http_result *result, const json_t *answer)
+{
+    if (result->error != NULL || wants_tls(result)) {
+        return result->is_other_protocol;
+    }
+    if (answer != NULL) {
+        const char *text = v3_text(answer, "message");
+
+        return !r->is_grpc && v3_int(answer, "code") == GRPC_UNAVAILABLE &&
+            (strstr(text, "connection error") != NULL ||
+                (r->kind == V3_READ && strcmp(text, "connection closed") == 0));
+    }
+    return result->status >= 400 &&
+        (!may_be_done(result->status, result->body) || (r->is_grpc && r->kind == V3_READ));
+}
+
+/* Returns whether the request goes to the same endpoint again, by the other protocol. */
+static bool switch_protocol(
+    struct v3_request *r, const struct v3_http_result *result, const json_t *answer)
+{
+    /* JSON has the last word: its answers tell more about a wrong address. */
+    if (r->begun || (r->has_switched && !r->is_grpc) || grpc_method_find(r->path) == NULL ||
+        !refuses_protocol(r, result, answer)) {
+        return false;
+    }
+    r->has_switched = true;
+    r->endpoint->needs_other_protocol = r->is_grpc == r->client->options.prefers_grpc;
+    ask(r);
+    return true;
+}
+
+static void take_end(struct v3_request *r, const struct v3_http_result *result, json_t *answer)
+{
     size_t max = r->client->options.reply_bytes_max;
     struct bytes b = result->body;
     _cleanup_free_ char *text = NULL;
     const char *reason;
-    json_auto_t *answer = NULL;
     int code = 0;
 
-    r->http = NULL;
-    show(r, "<", b);
+    if (switch_protocol(r, result, answer)) {
+        return;
+    }
     if (result->too_large) {
         text = xasprintf("the reply is longer than %zu MiB; ask for less with a limit", max >> 20);
         refuse(r, 0, text);
         return;
     }
-    if (r->begun) {
+    if (r->begun && (answer == NULL || !r->is_grpc)) {
         end_stream(r, result->error != NULL ? result->error : "the stream was closed");
         return;
     }
@@ -380,9 +443,7 @@ static void on_done(void *data, const struct v3_http_result *result)
         pass_on(r, result->sent ? UNSURE : NOTHING_DONE, result->error);
         return;
     }
-    /* "/lease/keepalive" answers with a stream; its first line is enough. */
-    answer = json_loadb((const char *)b.data, b.len, JSON_ALLOW_NUL | JSON_DISABLE_EOF_CHECK, NULL);
-    if (bytes_starts_with(b, BYTES_LITERAL("This port speaks TLS"))) {
+    if (wants_tls(result)) {
         take_error(r, NOT_HERE, 0,
             "this port speaks TLS: write https://. For a cluster with its own CA, be root on a "
             "member's host, or use decree login TOKEN");
@@ -415,10 +476,33 @@ static void on_done(void *data, const struct v3_http_result *result)
     }
 }
 
-/* Takes one line of a stream. Returns false when the request no longer uses this connection. */
-static bool take_line(struct v3_request *r, struct bytes line)
+static void on_done(void *data, const struct v3_http_result *result)
 {
-    json_auto_t *answer = json_loadb((const char *)line.data, line.len, JSON_ALLOW_NUL, NULL);
+    struct v3_request *r = data;
+    /* "/lease/keepalive" answers with a stream; its first line is enough. */
+    json_auto_t *answer = result->error != NULL
+        ? NULL
+        : json_loadb((const char *)result->body.data, result->body.len,
+              JSON_ALLOW_NUL | JSON_DISABLE_EOF_CHECK, NULL);
+
+    r->http = NULL;
+    show(r, "<", result->body);
+    take_end(r, result, answer);
+}
+
+static void on_call_done(void *data, const struct v3_http_result *result, json_t *answer)
+{
+    struct v3_request *r = data;
+
+    r->call = NULL;
+    show_json(r, "<", answer);
+    take_end(r, result, answer);
+}
+
+/* Takes a message of a stream. Returns false when the request no longer uses this transfer. */
+static bool on_message(void *data, json_t *answer)
+{
+    struct v3_request *r = data;
     json_t *result = json_object_get(answer, "result");
     const char *reason = "it sends what is not v3 JSON";
     enum verdict verdict = UNSURE;
@@ -426,7 +510,7 @@ static bool take_line(struct v3_request *r, struct bytes line)
     bool stays = json_is_object(result) && !is_foreign;
     int code = 0;
 
-    show(r, "<", line);
+    show_json(r, "<", answer);
     if (stays) {
         r->begun = true;
         r->in_callback = true;
@@ -443,10 +527,17 @@ static bool take_line(struct v3_request *r, struct bytes line)
         } else if (answer != NULL) {
             verdict = judge(answer, r->kind, &code, &reason);
         }
-        v3_http_abort(TAKE_PTR(r->http));
+        abort_transfer(r);
         take_error(r, verdict, code, reason);
     }
     return stays;
+}
+
+static bool take_line(struct v3_request *r, struct bytes line)
+{
+    json_auto_t *answer = json_loadb((const char *)line.data, line.len, JSON_ALLOW_NUL, NULL);
+
+    return on_message(r, answer);
 }
 
 static size_t on_stream_data(void *data, struct bytes arrived)
@@ -476,42 +567,6 @@ void v3_client_set_token(struct v3_client *c, const char *token)
     c->options.token = token;
 }
 
-static char *write_login(const struct v3_options *o)
-{
-    json_auto_t *body = json_pack("{ssss}", "name", o->user, "password", o->password);
-
-    return body != NULL ? json_dumps(body, JSON_COMPACT) : xstrdup("{}"); /* NULL: not UTF-8 */
-}
-
-static void ask(struct v3_request *r)
-{
-    const struct v3_client *c = r->client;
-    const struct endpoint *e = r->endpoint;
-    _cleanup_free_ char *login = r->login == LOGIN_ASKING ? write_login(&c->options) : NULL;
-    _cleanup_free_ char *url =
-        xasprintf("%s/v3%s", e->url, login != NULL ? "/auth/authenticate" : r->path);
-    const struct v3_http_spec spec = {
-        .url = url,
-        .unix_socket = e->unix_socket,
-        .tls = &c->options.tls,
-        .token = login != NULL ? NULL : c->options.token,
-        .body = login != NULL ? login : r->body,
-        .body_max = c->options.reply_bytes_max,
-        .timeout_ms = c->options.timeout_ms,
-        .once = r->kind == V3_WRITE,
-        .closes = c->options.closes,
-        .on_data = r->on_result != NULL && login == NULL ? on_stream_data : NULL,
-        .on_done = on_done,
-        .data = r,
-    };
-
-    if (c->options.debug) {
-        (void)fprintf(stderr, "> POST %s (%s)\n", url, e->text);
-        show(r, ">", bytes_str(r->body));
-    }
-    r->http = v3_http_start(c->http, &spec);
-}
-
 /* Writes one message, or each message of an array on a line of its own. */
 static char *write_body(const json_t *body)
 {
@@ -528,6 +583,54 @@ static char *write_body(const json_t *body)
     return strbuf_take_cstr(&lines);
 }
 
+static json_t *login_of(const struct v3_options *o)
+{
+    json_t *body = json_pack("{ssss}", "name", o->user, "password", o->password);
+
+    return body != NULL ? body : json_object(); /* NULL: not UTF-8 */
+}
+
+static void ask(struct v3_request *r)
+{
+    struct v3_client *c = r->client;
+    const struct endpoint *e = r->endpoint;
+    bool logs_in = r->login == LOGIN_ASKING, is_stream = r->on_result != NULL && !logs_in;
+    const char *path = logs_in ? "/auth/authenticate" : r->path;
+    const struct grpc_method *method = grpc_method_find(path);
+    json_auto_t *body = logs_in ? login_of(&c->options) : json_incref(r->body);
+    _cleanup_free_ char *url = NULL, *text = NULL;
+    struct v3_http_spec spec = {
+        .url = e->url,
+        .unix_socket = e->unix_socket,
+        .is_name = e->is_name,
+        .tls = &c->options.tls,
+        .token = logs_in ? NULL : c->options.token,
+        .body_max = c->options.reply_bytes_max,
+        .timeout_ms = c->options.timeout_ms != 0 ? c->options.timeout_ms : V3_TIMEOUT_MS,
+        .limits_silence = c->options.timeout_ms == 0,
+        .once = r->kind == V3_WRITE,
+        .closes = c->options.closes,
+        .data = r,
+    };
+
+    r->is_grpc = method != NULL && c->options.prefers_grpc != e->needs_other_protocol;
+    if (c->options.debug) {
+        (void)fprintf(stderr, "> POST %s%s%s (%s)\n", e->url, r->is_grpc ? "" : "/v3",
+            r->is_grpc ? method->path : path, e->text);
+        show_json(r, ">", body);
+    }
+    if (r->is_grpc) {
+        r->call = grpc_channels_call(&c->channels,
+            &(struct grpc_spec){spec, method, body, is_stream ? on_message : NULL, on_call_done});
+        return;
+    }
+    spec.url = url = xasprintf("%s/v3%s", e->url, path);
+    spec.body = text = write_body(body);
+    spec.on_data = is_stream ? on_stream_data : NULL;
+    spec.on_done = on_done;
+    r->http = v3_http_start(c->http, &spec);
+}
+
 static struct v3_request *start(struct v3_client *c, enum v3_kind kind, const char *path,
     json_t *body_consume, void (*on_result)(void *data, json_t *result), v3_reply_cb on_reply,
     void *data)
@@ -538,7 +641,7 @@ static struct v3_request *start(struct v3_client *c, enum v3_kind kind, const ch
         .client = c,
         .kind = kind,
         .path = path,
-        .body = write_body(body_consume),
+        .body = body_consume,
         .endpoint = endpoint_ref(c->endpoints.list[c->endpoints.current]),
         .untried = c->endpoints.n - 1,
         .on_result = on_result,
@@ -548,7 +651,6 @@ static struct v3_request *start(struct v3_client *c, enum v3_kind kind, const ch
     if (c->options.user != NULL && (c->token == NULL || on_result != NULL)) {
         r->login = LOGIN_ASKING;
     }
-    json_decref(body_consume);
     list_add_tail(&c->requests, &r->link);
     ask(r);
     return r;
@@ -571,7 +673,7 @@ struct v3_request *v3_cancel(struct v3_request *r)
     if (r != NULL && r->in_callback) {
         r->canceled = true;
     } else if (r != NULL) {
-        v3_http_abort(r->http);
+        abort_transfer(r);
         request_free(r);
     }
     return NULL;

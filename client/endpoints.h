@@ -16,7 +16,8 @@ struct endpoint {
     bool is_name;      /* the host is a name */
     bool is_loopback;
     bool is_tls;
-    uint64_t cluster; /* the id of the cluster whose member this is; 0: not known */
+    bool needs_other_protocol; /* than the client prefers; until the endpoint fails */
+    uint64_t cluster;          /* the id of the cluster whose member this is; 0: not known */
 };
 
 struct endpoints {

@@ -3,13 +3,18 @@
  *
  * libcurl's functions may not be called inside its own callbacks. These therefore only copy bytes
  * and put requests on the list `ready`; dispatch() calls the requests' owners afterwards, who may
- * start and abort requests there. */
+ * start and abort requests there.
+ *
+ * libcurl has a single limit for lookup and connection. So a request to a name has a first pass
+ * with a long limit, which ends when libcurl makes a socket. The second pass finds the name in
+ * libcurl's cache. */
 #include "http.h"
 
 #include <curl/curl.h>
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <openssl/ssl.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -25,6 +30,8 @@ struct v3_http {
     bool closing;
 };
 
+enum lookup { LOOKUP_NONE, LOOKUP_RUNNING, LOOKUP_FOUND };
+
 struct v3_http_request {
     struct v3_http *h;
     struct v3_http_spec spec; /* its strings are gone */
@@ -32,7 +39,9 @@ struct v3_http_request {
     struct list ready_link; /* linked while it is in `ready` */
     CURL *easy;
     struct curl_slist *headers; /* owned */
-    uv_timer_t *patience;       /* owned; runs until a stream's first bytes come; else NULL */
+    uv_timer_t *patience;       /* owned; for timeout_ms, once there is a connection */
+    curl_off_t progress;        /* bytes in both directions */
+    enum lookup lookup;
     struct strbuf in;
     bool done;
     bool too_large;
@@ -52,10 +61,8 @@ static void request_free(struct v3_http_request *r)
     (void)curl_multi_remove_handle(r->h->multi, r->easy);
     curl_easy_cleanup(r->easy);
     curl_slist_free_all(r->headers);
-    if (r->patience != NULL) {
-        r->patience->data = r->patience;
-        uv_close((uv_handle_t *)r->patience, on_handle_closed);
-    }
+    r->patience->data = r->patience;
+    uv_close((uv_handle_t *)r->patience, on_handle_closed);
     strbuf_deinit(&r->in);
     free(r);
 }
@@ -74,6 +81,17 @@ static void end(struct v3_http_request *r, CURLcode code)
     set_ready(r);
 }
 
+static void begin_pass(struct v3_http_request *r, enum lookup lookup)
+{
+    r->lookup = lookup;
+    (void)curl_easy_setopt(r->easy, CURLOPT_CONNECTTIMEOUT_MS,
+        lookup == LOOKUP_RUNNING ? (long)V3_HTTP_LOOKUP_MS
+                                 : (long)MIN(r->spec.timeout_ms, (uint64_t)V3_HTTP_CONNECT_MS));
+    if (curl_multi_add_handle(r->h->multi, r->easy) != CURLM_OK) {
+        decree_fatal("libcurl refuses a request");
+    }
+}
+
 static void collect_finished(struct v3_http *h)
 {
     CURLMsg *msg;
@@ -82,8 +100,14 @@ static void collect_finished(struct v3_http *h)
     while ((msg = curl_multi_info_read(h->multi, &left)) != NULL) {
         struct v3_http_request *r = NULL;
 
-        if (msg->msg == CURLMSG_DONE) {
-            (void)curl_easy_getinfo(msg->easy_handle, CURLINFO_PRIVATE, &r);
+        if (msg->msg != CURLMSG_DONE) {
+            continue;
+        }
+        (void)curl_easy_getinfo(msg->easy_handle, CURLINFO_PRIVATE, &r);
+        if (r->lookup == LOOKUP_FOUND) {
+            (void)curl_multi_remove_handle(h->multi, r->easy);
+            begin_pass(r, LOOKUP_NONE);
+        } else {
             end(r, msg->data.result);
         }
     }
@@ -134,16 +158,19 @@ static const char *error_of(const struct v3_http_request *r, bool sent)
         /* libcurl's own text names "localhost port 80" also for a unix socket. */
         return os_errno != 0 ? strerror((int)os_errno) : "cannot connect";
     }
+    if (r->code == CURLE_OPERATION_TIMEDOUT && r->lookup == LOOKUP_RUNNING && !sent) {
+        return "no name server answers in time: look at /etc/resolv.conf";
+    }
     if (r->code == CURLE_OPERATION_TIMEDOUT) {
-        return sent ? "no answer in time" : "cannot connect in time";
+        return sent ? V3_HTTP_LATE : "cannot connect in time";
     }
     if (r->code == CURLE_PARTIAL_FILE) {
-        return "the member has closed the connection";
+        return V3_HTTP_CLOSED;
     }
     return r->error[0] != '\0' ? r->error : curl_easy_strerror(r->code);
 }
 
-static void finish(struct v3_http_request *r)
+static struct v3_http_result result_of(const struct v3_http_request *r)
 {
     struct v3_http_result result = {.body = strbuf_bytes(&r->in), .too_large = r->too_large};
     const struct tls_error *tls_error = r->code != CURLE_OK ? tls_error_of(r) : NULL;
@@ -157,6 +184,21 @@ static void finish(struct v3_http_request *r)
     result.error = tls_error != NULL ? tls_error->meaning
         : r->code != CURLE_OK        ? error_of(r, result.sent)
                                      : NULL;
+    /* The SETTINGS of a server with only HTTP/2 look like HTTP/0.9. */
+    result.is_other_protocol = r->code == CURLE_UNSUPPORTED_PROTOCOL;
+    return result;
+}
+
+static void finish(struct v3_http_request *r)
+{
+    struct v3_http_result result = result_of(r);
+    curl_socket_t fd = CURL_SOCKET_BAD;
+
+    if (r->spec.on_connected != NULL && r->code == CURLE_OK) {
+        (void)curl_easy_getinfo(r->easy, CURLINFO_ACTIVESOCKET, &fd);
+        r->spec.on_connected(r->spec.data, fd);
+        return;
+    }
     r->spec.on_done(r->spec.data, &result);
     request_free(r);
 }
@@ -277,12 +319,17 @@ static int on_socket(CURL *easy _unused_, curl_socket_t fd, int what, void *data
 static size_t on_body(char *bytes, size_t size, size_t n, void *data)
 {
     struct v3_http_request *r = data;
+    long status = 0;
 
     if (r->in.len + size * n > r->spec.body_max) {
         r->too_large = true;
         return 0; /* ends the transfer */
     }
-    if (r->patience != NULL) {
+    (void)curl_easy_getinfo(r->easy, CURLINFO_RESPONSE_CODE, &status);
+    if (status != 200) {
+        r->spec.on_data = NULL; /* an error is no stream */
+    }
+    if (r->spec.on_data != NULL) {
         (void)uv_timer_stop(r->patience);
     }
     strbuf_append(&r->in, bytes, size * n);
@@ -292,10 +339,15 @@ static size_t on_body(char *bytes, size_t size, size_t n, void *data)
 
 /* Keep-alive probes find a dead host while the connection is silent, this option while data is on
  * its way. */
-static int on_socket_made(void *data _unused_, curl_socket_t fd, curlsocktype purpose _unused_)
+static int on_socket_made(void *data, curl_socket_t fd, curlsocktype purpose _unused_)
 {
+    struct v3_http_request *r = data;
     unsigned ms = V3_HTTP_DEAD_PEER_MS;
 
+    if (r->lookup != LOOKUP_NONE) {
+        r->lookup = LOOKUP_FOUND;
+        return CURL_SOCKOPT_ERROR;
+    }
     (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms));
     (void)fcntl(fd, F_SETFD, FD_CLOEXEC); /* a command must not inherit the login */
     return CURL_SOCKOPT_OK;
@@ -362,7 +414,6 @@ static void set_tls(CURL *e, const struct tls_files *tls)
 static void set_options(struct v3_http_request *r)
 {
     const struct v3_http_spec *spec = &r->spec;
-    uint64_t timeout_ms = spec->on_data == NULL ? spec->timeout_ms : 0;
     CURL *e = r->easy;
 
     /* These calls fail only for options unknown to this libcurl; the build requires 7.88. */
@@ -374,8 +425,8 @@ static void set_options(struct v3_http_request *r)
     (void)curl_easy_setopt(e, CURLOPT_PROXY, "");
     set_tls(e, spec->tls);
     (void)curl_easy_setopt(e, CURLOPT_NOSIGNAL, 1L);
-    (void)curl_easy_setopt(e, CURLOPT_FRESH_CONNECT, spec->once ? 1L : 0L);
-    (void)curl_easy_setopt(e, CURLOPT_FORBID_REUSE, spec->closes ? 1L : 0L);
+    /* Else the end of a request waits for the thread of its name lookup. */
+    (void)curl_easy_setopt(e, CURLOPT_QUICK_EXIT, 1L);
     if (spec->unix_socket != NULL) {
         (void)curl_easy_setopt(e, CURLOPT_UNIX_SOCKET_PATH, spec->unix_socket);
     } else {
@@ -384,16 +435,8 @@ static void set_options(struct v3_http_request *r)
         (void)curl_easy_setopt(e, CURLOPT_TCP_KEEPINTVL, 1L);
     }
     (void)curl_easy_setopt(e, CURLOPT_SOCKOPTFUNCTION, on_socket_made);
-    (void)curl_easy_setopt(
-        e, CURLOPT_CONNECTTIMEOUT_MS, (long)MIN(spec->timeout_ms, (uint64_t)V3_HTTP_CONNECT_MS));
-    (void)curl_easy_setopt(e, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
-    (void)curl_easy_setopt(e, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)strlen(spec->body));
-    (void)curl_easy_setopt(e, CURLOPT_COPYPOSTFIELDS, spec->body);
-    (void)curl_easy_setopt(e, CURLOPT_HTTPHEADER, r->headers);
-    (void)curl_easy_setopt(e, CURLOPT_USERAGENT, "decree/" DECREE_VERSION);
+    (void)curl_easy_setopt(e, CURLOPT_SOCKOPTDATA, r);
     (void)curl_easy_setopt(e, CURLOPT_ERRORBUFFER, r->error);
-    (void)curl_easy_setopt(e, CURLOPT_WRITEFUNCTION, on_body);
-    (void)curl_easy_setopt(e, CURLOPT_WRITEDATA, r);
 }
 
 static void on_patience_over(uv_timer_t *timer)
@@ -402,6 +445,69 @@ static void on_patience_over(uv_timer_t *timer)
 
     end(r, CURLE_OPERATION_TIMEDOUT);
     dispatch(r->h);
+}
+
+static void start_patience(struct v3_http_request *r)
+{
+    (void)uv_timer_start(r->patience, on_patience_over, r->spec.timeout_ms, 0);
+}
+
+static int on_sending(
+    void *data, char *ip _unused_, char *own_ip _unused_, int port _unused_, int own_port _unused_)
+{
+    start_patience(data);
+    return CURL_PREREQFUNC_OK;
+}
+
+static int on_progress(void *data, curl_off_t down_total _unused_, curl_off_t down,
+    curl_off_t up_total _unused_, curl_off_t up)
+{
+    struct v3_http_request *r = data;
+
+    if (down + up != r->progress && uv_is_active((uv_handle_t *)r->patience)) {
+        r->progress = down + up;
+        start_patience(r);
+    }
+    return 0;
+}
+
+static void set_request(struct v3_http_request *r)
+{
+    const struct v3_http_spec *spec = &r->spec;
+    CURL *e = r->easy;
+
+    r->headers = curl_slist_append(NULL, "Content-Type: application/json");
+    /* Without this libcurl waits for "100 Continue" before it sends a larger body. */
+    r->headers = curl_slist_append(r->headers, "Expect:");
+    if (spec->token != NULL) {
+        _cleanup_free_ char *header = xasprintf("Authorization: %s", spec->token);
+
+        r->headers = curl_slist_append(r->headers, header);
+    }
+    (void)curl_easy_setopt(e, CURLOPT_FRESH_CONNECT, spec->once ? 1L : 0L);
+    (void)curl_easy_setopt(e, CURLOPT_FORBID_REUSE, spec->closes ? 1L : 0L);
+    (void)curl_easy_setopt(e, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)strlen(spec->body));
+    (void)curl_easy_setopt(e, CURLOPT_COPYPOSTFIELDS, spec->body);
+    (void)curl_easy_setopt(e, CURLOPT_HTTPHEADER, r->headers);
+    (void)curl_easy_setopt(e, CURLOPT_USERAGENT, "decree/" DECREE_VERSION);
+    (void)curl_easy_setopt(e, CURLOPT_WRITEFUNCTION, on_body);
+    (void)curl_easy_setopt(e, CURLOPT_WRITEDATA, r);
+    (void)curl_easy_setopt(e, CURLOPT_PREREQFUNCTION, on_sending);
+    (void)curl_easy_setopt(e, CURLOPT_PREREQDATA, r);
+    (void)curl_easy_setopt(e, CURLOPT_XFERINFOFUNCTION, on_progress);
+    (void)curl_easy_setopt(e, CURLOPT_XFERINFODATA, r);
+    (void)curl_easy_setopt(e, CURLOPT_NOPROGRESS, spec->limits_silence ? 0L : 1L);
+}
+
+/* If libcurl offered HTTP/2 itself, it would also speak it. Without a common protocol a server
+ * would end the handshake, so HTTP/1.1 is offered too. */
+static CURLcode offer_http2(CURL *easy _unused_, void *context, void *data _unused_)
+{
+    static const unsigned char offered[] = "\x02h2\x08http/1.1";
+
+    return SSL_CTX_set_alpn_protos(context, offered, sizeof(offered) - 1) == 0
+        ? CURLE_OK
+        : CURLE_OUT_OF_MEMORY;
 }
 
 struct v3_http_request *v3_http_start(struct v3_http *h, const struct v3_http_spec *spec)
@@ -414,28 +520,49 @@ struct v3_http_request *v3_http_start(struct v3_http *h, const struct v3_http_sp
     list_init(&r->ready_link);
     list_add_tail(&h->requests, &r->link);
     r->easy = curl_easy_init();
-    r->headers = curl_slist_append(NULL, "Content-Type: application/json");
-    if (r->easy == NULL || r->headers == NULL) {
+    if (r->easy == NULL) {
         decree_fatal("out of memory in libcurl");
     }
-    /* Without this libcurl waits for "100 Continue" before it sends a larger body. */
-    r->headers = curl_slist_append(r->headers, "Expect:");
-    if (spec->token != NULL) {
-        _cleanup_free_ char *header = xasprintf("Authorization: %s", spec->token);
-
-        r->headers = curl_slist_append(r->headers, header);
-    }
     set_options(r);
-    if (spec->on_data != NULL) {
-        r->patience = xcalloc(1, sizeof(*r->patience));
-        (void)uv_timer_init(h->loop, r->patience);
-        r->patience->data = r;
-        (void)uv_timer_start(r->patience, on_patience_over, spec->timeout_ms, 0);
+    if (spec->on_connected != NULL) {
+        (void)curl_easy_setopt(r->easy, CURLOPT_CONNECT_ONLY, 1L);
+        (void)curl_easy_setopt(r->easy, CURLOPT_SSL_ENABLE_ALPN, 0L);
+        (void)curl_easy_setopt(r->easy, CURLOPT_SSL_CTX_FUNCTION, offer_http2);
+    } else {
+        set_request(r);
     }
-    if (curl_multi_add_handle(h->multi, r->easy) != CURLM_OK) {
-        decree_fatal("libcurl refuses a request");
-    }
+    r->patience = xcalloc(1, sizeof(*r->patience));
+    (void)uv_timer_init(h->loop, r->patience);
+    r->patience->data = r;
+    begin_pass(r, spec->is_name ? LOOKUP_RUNNING : LOOKUP_NONE);
     return r;
+}
+
+static size_t count_or_fail(
+    struct v3_http_request *r, CURLcode code, size_t n, struct v3_http_result *ret_failure)
+{
+    if (code != CURLE_OK && code != CURLE_AGAIN) {
+        r->code = code;
+        *ret_failure = result_of(r);
+    }
+    return code == CURLE_OK ? n : 0;
+}
+
+size_t v3_http_send(struct v3_http_request *r, struct bytes b, struct v3_http_result *ret_failure)
+{
+    size_t n = 0;
+    CURLcode code = curl_easy_send(r->easy, b.data, b.len, &n);
+
+    return count_or_fail(r, code, n, ret_failure);
+}
+
+size_t v3_http_receive(
+    struct v3_http_request *r, void *to, size_t room, struct v3_http_result *ret_failure)
+{
+    size_t n = 0;
+    CURLcode code = curl_easy_recv(r->easy, to, room, &n);
+
+    return count_or_fail(r, code == CURLE_OK && n == 0 ? CURLE_PARTIAL_FILE : code, n, ret_failure);
 }
 
 void v3_http_abort(struct v3_http_request *r)

@@ -1,5 +1,5 @@
-/* HTTP/1.1 requests on a libuv loop, by libcurl. Nothing blocks, and no callback runs inside a call
- * of these functions. Private to the client. */
+/* HTTP/1.1 requests, and bare connections for HTTP/2, on a libuv loop, by libcurl. Nothing blocks,
+ * and no callback runs inside a call of these functions. Private to the client. */
 #ifndef DECREE_CLIENT_HTTP_H
 #define DECREE_CLIENT_HTTP_H
 
@@ -11,20 +11,27 @@
 enum {
     /* An endpoint must not use up the time of the endpoints after it. */
     V3_HTTP_CONNECT_MS = 2000,
+    /* A name lookup counts in no other limit. The resolver waits 5 s for each dead name server,
+     * and again for each search domain. */
+    V3_HTTP_LOOKUP_MS = 30 * 1000,
     /* The kernel closes the connection when the other host has been silent for so long. */
     V3_HTTP_DEAD_PEER_MS = 10000,
 };
+
+#define V3_HTTP_LATE "no answer in time"
+#define V3_HTTP_CLOSED "the member has closed the connection"
 
 struct v3_http;
 struct v3_http_request;
 
 struct v3_http_result {
-    const char *error; /* reason why there is no complete answer; NULL when there is one */
-    bool answered;     /* a server has answered, perhaps only with an error of TLS */
-    bool sent;         /* the request left this host, at least in part */
-    bool too_large;    /* the answer was longer than body_max */
-    long status;       /* HTTP status, 0 when none came */
-    struct bytes body; /* without the bytes that on_data has used */
+    const char *error;      /* reason why there is no complete answer; NULL when there is one */
+    bool answered;          /* a server has answered, perhaps only with an error of TLS */
+    bool sent;              /* the request left this host, at least in part */
+    bool too_large;         /* the answer was longer than body_max */
+    bool is_other_protocol; /* the server does not speak this version of HTTP */
+    long status;            /* HTTP status, 0 when none came */
+    struct bytes body;      /* without the bytes that on_data has used */
 };
 
 struct v3_http_spec {
@@ -35,6 +42,8 @@ struct v3_http_spec {
     const char *body;            /* JSON, copied */
     size_t body_max;             /* of the answer, as far as it is unused */
     uint64_t timeout_ms;         /* for the whole answer; with on_data, for its first bytes */
+    bool limits_silence;         /* timeout_ms begins anew whenever bytes flow */
+    bool is_name;                /* the url's host needs a lookup */
     /* Never send the request twice. libcurl repeats a request when a kept connection turns out to
      * be dead, so this option opens a new connection. */
     bool once;
@@ -42,6 +51,9 @@ struct v3_http_spec {
     /* Gets all unused bytes of the answer so far. Returns how many it has used, or SIZE_MAX when it
      * has aborted this request. NULL keeps all for on_done. */
     size_t (*on_data)(void *data, struct bytes arrived);
+    /* If set, there is no request, and on_done runs only if connecting fails. Poll fd for
+     * v3_http_send and v3_http_receive, until v3_http_abort or v3_http_free closes it. */
+    void (*on_connected)(void *data, int fd);
     /* Runs once, unless v3_http_abort came first. The request is gone then. */
     void (*on_done)(void *data, const struct v3_http_result *result);
     void *data;
@@ -55,5 +67,11 @@ struct v3_http *v3_http_free(struct v3_http *h);
 struct v3_http_request *v3_http_start(struct v3_http *h, const struct v3_http_spec *spec);
 /* No callback follows. Allowed in any callback except on_done of the same request. */
 void v3_http_abort(struct v3_http_request *r);
+
+/* After on_connected. Both return the number of bytes. With 0, either the socket is not ready, or
+ * *ret_failure has an error, which is valid until the next call. */
+size_t v3_http_send(struct v3_http_request *r, struct bytes b, struct v3_http_result *ret_failure);
+size_t v3_http_receive(
+    struct v3_http_request *r, void *to, size_t room, struct v3_http_result *ret_failure);
 
 #endif

@@ -1,8 +1,9 @@
 /* A client of etcd's v3 protocol, for Decree and for etcd 3.4 or later, on a libuv loop.
  *
- * It speaks the JSON form of the protocol (POST /v3/kv/range …): requests and replies are jansson
- * objects with the fields of etcd's rpc.proto. The functions at the end of this file read and write
- * their numbers and bytes.
+ * Requests and replies have the JSON form of the protocol (POST /v3/kv/range …): jansson objects
+ * with the fields of etcd's rpc.proto. The functions at the end of this file read and write their
+ * numbers and bytes. They travel as JSON or as gRPC. If an endpoint does not serve the preferred
+ * protocol, the client uses the other: etcd may lack its gateway, and a proxy may lack HTTP/2.
  *
  * A client has a list of endpoints, all of one cluster. A request begins at the endpoint that
  * served last, and these rules choose the next one:
@@ -32,8 +33,8 @@
 
 enum {
     V3_ENDPOINTS_MAX = 64, /* a cluster has up to 31 members; a longer list is a mistake */
-    /* For the answer of one endpoint, or the first result of a stream. Longer than an election,
-     * since a write may wait for a new leader. */
+    /* Of silence, until an endpoint's answer or the first result of a stream is complete. Longer
+     * than an election, since a write may wait for a new leader. */
     V3_TIMEOUT_MS = 5000,
     /* Limit for one reply, and for the unread bytes of a stream. A watch may get many revisions of
      * 1.5 MiB at once, in base64. */
@@ -52,13 +53,16 @@ struct v3_client;
 /* Fields with the value 0 or NULL have their defaults. */
 struct v3_options {
     const char *endpoints;  /* separated by commas; forms as in address.h; no default */
-    uint64_t timeout_ms;    /* V3_TIMEOUT_MS */
+    uint64_t timeout_ms;    /* for a complete answer; by default V3_TIMEOUT_MS of silence */
     size_t reply_bytes_max; /* V3_REPLY_BYTES_MAX */
     struct tls_files tls;   /* read again for each connection. The client keeps the pointers */
     const char *separator;  /* between the reasons of several endpoints in an error text; "; ". The
                                client keeps the pointer: pass a literal */
     const char *token;      /* of a login, sent with each request. The client keeps the pointer */
     bool debug;             /* print requests and replies on standard error */
+    /* For daemons: all requests and watches share a connection. Commands prefer JSON, since members
+     * add advice only to errors in JSON. */
+    bool prefers_grpc;
     bool closes; /* keeps no connection for the next request: each costs the member memory */
     /* Instead of a token: the client logs in before its first request, before each stream, and when
      * its login has ended. The client keeps the pointers. */
@@ -166,7 +170,7 @@ struct v3_watch_handler {
     void (*on_end)(void *data, const char *error);
 };
 
-/* Watches n ranges over a single connection. The ranges are copied; the watch is the caller's. */
+/* Watches n ranges over a single stream. The ranges are copied; the watch is the caller's. */
 struct v3_watch *v3_watch_open(struct v3_client *c, const struct v3_range *ranges, size_t n,
     const struct v3_watch_handler *handler, void *data);
 /* No callbacks follow. Allowed in the callbacks of the watch. NULL is accepted; returns NULL. */

@@ -8,6 +8,7 @@
 
 #include "alloc.h"
 #include "codec.h"
+#include "grpc_channel.h"
 #include "http.h"
 #include "list.h"
 #include "log.h"
@@ -65,6 +66,18 @@ void v3_http_abort(struct v3_http_request *r)
         *r->aborted = true;
     }
     request_free(r);
+}
+
+/* ---- grpc_channel.h: a call is never answered. fuzz_grpc_call.c has the answers ---- */
+
+void grpc_channels_init(struct grpc_channels *all _unused_, uv_loop_t *loop _unused_) {}
+void grpc_channels_deinit(struct grpc_channels *all _unused_) {}
+void grpc_channels_abort(struct grpc_call *call _unused_) {}
+
+struct grpc_call *grpc_channels_call(
+    struct grpc_channels *all _unused_, const struct grpc_spec *spec _unused_)
+{
+    return NULL;
 }
 
 /* Answers the request. Returns false when the agent has ended it meanwhile. */

@@ -700,7 +700,7 @@ class Commands(unittest.TestCase):
 class Trouble(unittest.TestCase):
     def test_the_agent_reads_again_after_a_compaction(self):
         with Host() as h:
-            proxy = Proxy(h.store.client_port)
+            proxy = Proxy(h.store.client_port, grpc=True)
             h.endpoints = proxy.url
             h.service(template='{{range gets "/app/*"}}{{.Key}}={{.Value}} {{end}}')
             h.put("/app/a", "1")
@@ -721,7 +721,7 @@ class Trouble(unittest.TestCase):
 
     def test_events_during_a_broken_connection_are_not_lost(self):
         with Host() as h:
-            proxy = Proxy(h.store.client_port)
+            proxy = Proxy(h.store.client_port, grpc=True)
             h.endpoints = proxy.url
             h.begin()
             proxy.cut()
@@ -743,7 +743,7 @@ class Trouble(unittest.TestCase):
 
     def test_a_silent_connection_makes_the_agent_use_the_next_endpoint(self):
         with Host() as h:
-            proxy = Proxy(h.store.client_port)
+            proxy = Proxy(h.store.client_port, grpc=True)
             h.endpoints = f"{proxy.url},{h.store.url}"
             h.begin()
             proxy.silent.set()

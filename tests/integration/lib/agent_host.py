@@ -1,6 +1,6 @@
 """A host for tests of the agent: a store, a directory of configuration, and a real decreed-agent.
 
-DECREE_TEST_STORE chooses the store: decreed (default) or etcd, which has the same v3 API in JSON.
+DECREE_TEST_STORE chooses the store: decreed (default) or etcd.
 """
 
 import json
@@ -9,6 +9,7 @@ import signal
 import socket
 import subprocess
 import threading
+import time
 
 from cluster import Cluster, EtcdMember, Member, end_process, environment, program, unb64, until
 
@@ -16,10 +17,14 @@ STORE = os.environ.get("DECREE_TEST_STORE", "decreed")
 
 
 class Proxy:
-    """A TCP relay. It can cut its connections, or keep them open and silent."""
+    """A TCP relay. It can cut its connections, or keep them open and silent.
 
-    def __init__(self, target_port):
-        self.target_port = target_port
+    Unless `grpc` is set, it refuses HTTP/2, as some proxies do. The agent then sends JSON, each
+    request on a connection of its own, which `silenced` and `delayed` need."""
+
+    def __init__(self, target_port, grpc=False):
+        self.target_port, self.grpc = target_port, grpc
+        self.bytes_per_s = None
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port = self.listener.getsockname()[1]
         self.sockets, self.lock = set(), threading.Lock()
@@ -54,6 +59,11 @@ class Proxy:
     def pump(self, source, sink):
         try:
             while data := source.recv(65536):
+                if not self.grpc and data.startswith(b"PRI * HTTP/2"):
+                    source.sendall(b"HTTP/1.1 400 Bad Request\r\n\r\n")
+                    break
+                if self.bytes_per_s:
+                    time.sleep(len(data) / self.bytes_per_s)
                 if self.delayed is not None and self.delayed in data:
                     self.released.wait()
                 muted = self.silenced is not None and self.silenced in data
@@ -91,8 +101,8 @@ class Proxy:
 class Host:
     """Use it as a context, which ends all processes and removes all files."""
 
-    def __init__(self, store=True):
-        self.cluster = Cluster(1, member=EtcdMember if STORE == "etcd" else Member)
+    def __init__(self, store=True, kind=STORE, options=()):
+        self.cluster = Cluster(1, options, member=EtcdMember if kind == "etcd" else Member)
         self.folder, self.store = self.cluster.folder, self.cluster.members[0]
         self.conf, self.out, self.state, self.log_path = (
             self.path(name) for name in ("conf", "out", "state", "agent.log"))

@@ -71,6 +71,9 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf _unused_
     struct connection *c = stream->data;
 
     c->len += n > 0 ? (size_t)n : 0;
+    if (bytes_starts_with(bytes_make(c->in, c->len), BYTES_LITERAL("PRI"))) {
+        n = UV_EOF; /* no HTTP/2 here */
+    }
     if (n >= 0 && (c->len == 0 || c->in[c->len - 1] != '}')) {
         return; /* the rest of the request is on its way */
     }
