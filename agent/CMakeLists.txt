@@ -18,6 +18,7 @@ decree_library(agent
         change/service_command.c
         report/host_record.c report/plan_files.c report/plan_service.c report/reporter.c
         agent.c agent_client.c agent_config.c agent_rights.c agent_services.c agent_status.c planner.c
+        agent_origin.c witness.c
     LIBS decree_mirror decree_hooks decree_notify decree_templates decree_trial
     PRIVATE_LIBS decree_cert decree_tree resolv)
 

@@ -52,6 +52,8 @@ static void agent_stop(struct agent *a)
     notifier_stop(&a->notifier);
     (void)uv_timer_start(&a->timer, on_stop_limit, AGENT_STOP_MS, 0);
     (void)uv_timer_stop(&a->interval_timer);
+    agent_origin_note(a);
+    agent_origin_reset(a);
     a->sync = sync_free(a->sync);
     a->planner = planner_free(a->planner);
     a->rights = agent_rights_free(a->rights);
@@ -109,11 +111,14 @@ void agent_check_once_later(struct agent *a)
     }
 }
 
-/* The limit is for the store. A reload may take longer. */
+/* The limit is for the store. A reload may take longer, and so may a read on a slow link. */
 static void on_once_limit(uv_timer_t *timer)
 {
     struct agent *a = timer->data;
 
+    if (a->sync != NULL && sync_is_reading(a->sync)) {
+        return;
+    }
     list_for_each (it, &a->services) {
         if (is_waiting(list_entry(it, struct agent_service, link))) {
             log_error(
@@ -250,6 +255,11 @@ static void on_lease(void *data, int64_t lease)
     rollouts_set_lease(((struct agent *)data)->rollouts, lease);
 }
 
+static void encode_mirror(void *data, struct strbuf *out)
+{
+    mirror_save(((struct agent *)data)->mirror, out);
+}
+
 static int start(struct agent *a, struct err *reterr)
 {
     struct services_config c = {0};
@@ -277,7 +287,7 @@ static int start(struct agent *a, struct err *reterr)
             .groups_fd = a->groups_fd,
             .reach = agent_reach,
             .data = a});
-        a->saver = saver_new(&a->loop, a->state_fd, &a->mirror);
+        a->saver = saver_new(&a->loop, a->state_fd, SAVER_MIRROR, encode_mirror, a);
     }
     a->drift = !a->o->once ? drift_new(&a->loop, &agent_drift_handler, a) : NULL;
     log_info("agent starts name=%s services=%zu wrong=%zu conf_dir=%s endpoint=%s", a->o->name, c.n,
@@ -289,6 +299,9 @@ static int start(struct agent *a, struct err *reterr)
     a->mirror = agent_plan(a);
     /* A single run must fail without the store: the saved keys may be of any age. */
     a->has_saved_keys = a->saver != NULL && saver_restore(a->state_fd, a->mirror);
+    if (a->o->preview == PREVIEW_NONE && a->o->values == NULL) {
+        agent_origin_start(a);
+    }
     return 0;
 }
 
@@ -315,13 +328,14 @@ static void run(struct agent *a)
     a->state = AGENT_RUNNING;
     agent_follow(a);
     if (a->o->once) {
-        (void)uv_timer_start(&a->timer, on_once_limit, AGENT_ONCE_MS, 0);
+        (void)uv_timer_start(&a->timer, on_once_limit, AGENT_ONCE_MS, AGENT_ONCE_MS);
         agent_check_once_later(a); /* without any service, all is done */
     }
     if (a->o->interval_ms != 0) {
         (void)uv_timer_start(&a->interval_timer, on_interval, a->o->interval_ms, a->o->interval_ms);
     }
     (void)uv_run(&a->loop, UV_RUN_DEFAULT);
+    a->origin = agent_origin_free(a->origin);
     a->saver = saver_free(a->saver);
     log_info("stopped");
 }

@@ -23,7 +23,7 @@ struct agent_options {
     const char *name; /* of this agent in the store; no slash */
     const char *endpoints;
     struct tls_files tls;           /* for https:// endpoints */
-    const char *user, *password;    /* confd's login; user NULL: none */
+    const char *user, *password;    /* of the store; user NULL: no login */
     const char *login_advice;       /* for a refused host that has not joined: a sentence */
     const struct join_token *token; /* joins with it, unless it has done so; may be NULL */
     /* A host that has joined uses its own credentials, unless `tls` names files. It uses the

@@ -21,11 +21,16 @@ enum agent_state { AGENT_STARTING, AGENT_RUNNING, AGENT_STOPPING, AGENT_STOPPED 
 
 #define AGENT_NO_GROUP SIZE_MAX /* of a service whose keys may not be read */
 
+/* Where the mirror's values for a service come from: see agent_origin.c. */
+enum origin_state { ORIGIN_UNJUDGED, ORIGIN_SAVED, ORIGIN_ACCEPTED, ORIGIN_NO_KEYS };
+
 struct agent_service {
     struct list link;
     struct agent *agent;
     struct reconciler *reconciler; /* owned by itself from reconciler_stop on */
     size_t group;
+    enum origin_state origin;
+    struct v3_request *question; /* about the origin; or NULL */
     bool is_dirty;    /* a key that it reads has changed */
     bool is_touched;  /* one of its files has changed on this host */
     bool is_leaving;  /* no longer configured: ends when its cycle does */
@@ -55,6 +60,7 @@ struct agent {
     struct mirror *mirror;
     struct sync *sync;
     struct agent_rights *rights; /* NULL until the store denies a request */
+    struct agent_origin *origin; /* NULL in a preview, and with local values */
     struct reporter *reporter;   /* NULL with --once */
     struct rollouts *rollouts;   /* NULL with --once */
     struct saver *saver;         /* NULL with --once */
@@ -103,12 +109,28 @@ char *agent_describe(void *data, const char *host);
 extern const struct drift_handler agent_drift_handler;
 /* Makes a mirror for the present services, which learn their groups. */
 struct mirror *agent_plan(struct agent *a);
+/* The mirror, or a verdict on its origin, may have news: wakes the dirty services. */
+void agent_on_settled(void *data);
 /* Follows the store for a->mirror. */
 void agent_follow(struct agent *a);
 /* Services or rights may have changed: follows a new mirror if needed. Returns whether there is
  * news for any service. */
 bool agent_plan_again(struct agent *a);
 void agent_log_contact(const struct agent *a, enum sync_contact contact, const char *error);
+
+/* ---- agent_origin.c ---- */
+
+/* Makes a->origin. Needs the services, and the saved keys in the mirror. */
+void agent_origin_start(struct agent *a);
+/* Before the mirror is replaced: note takes the witnesses from it, and reset ends all verdicts. */
+void agent_origin_note(struct agent *a);
+void agent_origin_reset(struct agent *a);
+/* Judges the services without a verdict. May make them dirty. */
+void agent_origin_judge(struct agent *a);
+/* The service is no longer configured. */
+void agent_origin_drop(struct agent_service *as);
+/* Saves the witnesses, blocking. The loop must run once more. NULL is accepted; returns NULL. */
+struct agent_origin *agent_origin_free(struct agent_origin *o);
 
 /* ---- agent_rights.c ---- */
 

@@ -56,6 +56,9 @@ static bool service_source(
     *ret_mirror = a->mirror;
     *ret_revision = agent_group_revision(as);
     *ret_is_stale = a->o->values == NULL && (a->sync == NULL || !sync_current(a->sync));
+    if (a->origin != NULL && as->origin != ORIGIN_ACCEPTED && as->origin != ORIGIN_SAVED) {
+        return false;
+    }
     return *ret_revision != 0 && (!*ret_is_stale || a->stale_allowed) && a->n_leaving == 0;
 }
 
@@ -143,6 +146,7 @@ void agent_add_service(struct agent *a, struct service *s_consume)
 
 void agent_drop_service(struct agent *a, struct agent_service *as)
 {
+    agent_origin_drop(as);
     as->is_leaving = true;
     a->n_leaving++;
     reconciler_stop(as->reconciler);
@@ -219,16 +223,24 @@ static void on_loaded(void *data)
     list_for_each (it, &a->services) {
         struct agent_service *as = list_entry(it, struct agent_service, link);
 
-        as->has_news = as->is_dirty = as->group != AGENT_NO_GROUP;
-        reconciler_note_change(as->reconciler, 0);
+        if (as->origin != ORIGIN_ACCEPTED || mirror_load_differs(a->mirror, as->group)) {
+            as->has_news = as->is_dirty = as->group != AGENT_NO_GROUP;
+            reconciler_note_change(as->reconciler, 0);
+        }
+    }
+    agent_origin_note(a);
+    agent_origin_reset(a);
+    if (a->o->once) {
+        (void)uv_timer_again(&a->timer); /* the read may have used nearly all the time */
     }
 }
 
-static void on_settled(void *data)
+void agent_on_settled(void *data)
 {
     struct agent *a = data;
     bool has_news = false;
 
+    agent_origin_judge(a);
     list_for_each (it, &a->services) {
         struct agent_service *as = list_entry(it, struct agent_service, link);
 
@@ -320,16 +332,21 @@ struct mirror *agent_plan(struct agent *a)
 
 bool agent_plan_again(struct agent *a)
 {
-    struct mirror *m = agent_plan(a);
-    bool has_news = a->o->values != NULL || !mirror_same_plan(a->mirror, m);
+    struct mirror *m;
+    bool has_news;
 
+    agent_origin_note(a); /* while the services have their groups in the present mirror */
+    m = agent_plan(a);
+    has_news = a->o->values != NULL || !mirror_same_plan(a->mirror, m);
     if (has_news) {
+        agent_origin_reset(a);
         a->sync = sync_free(a->sync);
         mirror_free(a->mirror);
         a->mirror = m;
         agent_follow(a);
     } else {
         mirror_free(m);
+        agent_origin_judge(a);
     }
     list_for_each (it, &a->services) {
         struct reconciler *r = list_entry(it, struct agent_service, link)->reconciler;
@@ -349,12 +366,12 @@ static void load_local(struct agent *a)
         log_error("cannot read the values, the files stay as they are: %s", e.text);
         return;
     }
-    on_settled(a);
+    agent_on_settled(a);
 }
 
 void agent_follow(struct agent *a)
 {
-    static const struct sync_handler sync_handler = {.on_settled = on_settled,
+    static const struct sync_handler sync_handler = {.on_settled = agent_on_settled,
         .on_loaded = on_loaded,
         .on_contact = on_contact,
         .on_denied = agent_on_denied,

@@ -136,7 +136,7 @@ static bool is_usable(const char *dir)
 /* With --secure or --auto-tls, the store may have to make the files first. */
 static bool has_agents_certificates(const struct options *o)
 {
-    static const enum option_id files[] = {OPT_CACERT, OPT_CERT, OPT_KEY};
+    static const enum option_id files[] = {OPT_CACERT, OPT_CERT, OPT_KEY, OPT_PASSWORD_FILE};
 
     if (option_flag(o, OPT_SECURE) || option_flag(o, OPT_AUTO_TLS)) {
         return true;

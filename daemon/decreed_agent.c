@@ -50,7 +50,31 @@ static char *agent_name(
         name[0] != '\0' && !option_is_set(o, OPT_NAME) ? name : option_string(o, OPT_NAME));
 }
 
-static int run_agent(const struct options *o)
+/* A file, since all users see the command line, and the commands of services get the environment.
+ */
+static int read_password(const struct options *o, char **ret, struct err *reterr)
+{
+    enum { FILE_BYTES_MAX = 4096 };
+    const char *path = option_string(o, OPT_PASSWORD_FILE);
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    if ((path[0] == '\0') != (option_string(o, OPT_USERNAME)[0] == '\0')) {
+        return err_set(reterr, -EINVAL, "a login needs both --username and --password-file");
+    }
+    if (path[0] == '\0') {
+        return 0;
+    }
+    if (file_read(path, FILE_BYTES_MAX, &text, reterr) < 0) {
+        err_prefix(reterr, "%s", option_origin(o, OPT_PASSWORD_FILE));
+        return -EINVAL;
+    }
+    text.len = strcspn(strbuf_cstr(&text), "\r\n");
+    *ret = strbuf_take_cstr(&text);
+    return 0;
+}
+
+/* password is NULL without a login. */
+static int run_agent(const struct options *o, const char *password)
 {
     bool has_diff = option_flag(o, OPT_DIFF), is_preview = has_diff || option_flag(o, OPT_RENDER);
     _cleanup_free_ char *endpoints = option_endpoints(o);
@@ -63,7 +87,12 @@ static int run_agent(const struct options *o)
         .name = name,
         .endpoints = endpoints,
         .tls = option_tls_files(o),
-        .login_advice = "Start the agent with --join TOKEN (decree token create --agent)",
+        .user = password != NULL ? option_string(o, OPT_USERNAME) : NULL,
+        .password = password,
+        .login_advice = password != NULL
+            ? "Correct --username or --password-file, and start the agent again"
+            : "Start the agent with --join TOKEN (decree token create --agent), with --username "
+              "and --password-file, or with --cert and --key",
         .token = joins ? &token : NULL,
         .endpoints_are_default = !option_is_set(o, OPT_ENDPOINTS),
         .conf_dir = option_string(o, OPT_CONF_DIR),
@@ -108,18 +137,20 @@ static int check_config(const char *conf_dir)
 static int run(const struct options *o)
 {
     _cleanup_err_ struct err e = {0};
+    _cleanup_free_ char *password = NULL;
 
     log_set_tag("agent");
     log_set_limit(LOG_LINES);
     (void)umask(UMASK);
     /* Memory contains keys: no core dumps. Commands do not inherit this, unlike a limit. */
     (void)prctl(PR_SET_DUMPABLE, 0);
-    if (config_trust_check_file(option_config_file(o), &e) < 0) {
+    if (config_trust_check_file(option_config_file(o), &e) < 0 ||
+        (!option_flag(o, OPT_CHECK_CONFIG) && read_password(o, &password, &e) < 0)) {
         log_error("cannot start: %s", e.text);
         return AGENT_CANNOT_START;
     }
     return option_flag(o, OPT_CHECK_CONFIG) ? check_config(option_string(o, OPT_CONF_DIR))
-                                            : run_agent(o);
+                                            : run_agent(o, password);
 }
 
 /* For the store, see JOIN_MEMBER_WORD. */

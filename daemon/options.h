@@ -155,6 +155,10 @@ enum option_program {
     X(CERT, "cert", FOR_AGENT, STRING, "", "FILE", 0, 0,                                           \
         "the agent's certificate for https:// endpoints that ask for it (PEM)")                    \
     X(KEY, "key", FOR_AGENT, STRING, "", "FILE", 0, 0, "its key (PEM)")                            \
+    X(USERNAME, "username", FOR_AGENT, STRING, "", "NAME", 0, 0,                                   \
+        "user of the store as whom the agent logs in, with --password-file")                       \
+    X(PASSWORD_FILE, "password-file", FOR_AGENT, STRING, "", "FILE", 0, 0,                         \
+        "file with the password of --username in its first line")                                  \
     X(CONF_DIR, "conf-dir", FOR_AGENT, STRING, "/etc/decree", "DIR", 0, 0,                         \
         "the agent's configuration: conf.d/*.conf and templates/")                                 \
     X(STATE_DIR, "state-dir", FOR_AGENT, STRING, "DATA-DIR/agent", "DIR", 0, 0,                    \

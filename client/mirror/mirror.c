@@ -1,6 +1,7 @@
 /* The contents of the regions, and how they follow the store. */
 #include "mirror_impl.h"
 #include "path_clean.h"
+#include "scope.h"
 
 static void pending_free(struct mirror_pending *p)
 {
@@ -72,6 +73,30 @@ void mirror_load_add(struct mirror *m, struct bytes key, struct bytes value, int
         mirror_entries_insert(
             &r->incoming, r->incoming.n, mirror_entry_new(key, value, mod_revision));
     }
+}
+
+static bool are_equal(const struct mirror_entries *a, const struct mirror_entries *b)
+{
+    size_t i = 0;
+
+    while (i < MIN(a->n, b->n) && a->at[i]->mod_revision == b->at[i]->mod_revision &&
+        bytes_eq(mirror_key(a->at[i]), mirror_key(b->at[i])) &&
+        bytes_eq(mirror_value(a->at[i]), mirror_value(b->at[i]))) {
+        i++;
+    }
+    return i == MAX(a->n, b->n);
+}
+
+bool mirror_load_differs(const struct mirror *m, size_t group)
+{
+    for (size_t i = 0; i < m->n_regions; i++) {
+        const struct mirror_region *r = &m->regions[i];
+
+        if (r->group == group && !are_equal(&r->now, &r->incoming)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void mirror_load_commit(struct mirror *m, size_t group, int64_t revision)
@@ -205,6 +230,37 @@ const struct mirror_entry *mirror_get(const struct mirror *m, struct bytes key)
     size_t i;
 
     return r != NULL ? mirror_entries_find(visible(r), key, &i) : NULL;
+}
+
+const struct mirror_entry *mirror_get_exact(const struct mirror *m, struct bytes key)
+{
+    const struct mirror_region *r = mirror_region_of(m, key);
+    size_t i;
+
+    return r != NULL ? mirror_entries_find(&r->now, key, &i) : NULL;
+}
+
+static const struct mirror_entry *newer(const struct mirror_entry *a, const struct mirror_entry *b)
+{
+    return a == NULL || (b != NULL && b->mod_revision > a->mod_revision) ? b : a;
+}
+
+const struct mirror_entry *mirror_newest(const struct mirror *m, size_t n, char *const *scopes)
+{
+    const struct mirror_entry *newest = NULL;
+
+    for (size_t i = 0; i < n; i++) {
+        _cleanup_free_ char *text = scope_below(scopes[i]);
+        struct bytes below = bytes_str(text);
+        const struct mirror_region *r = mirror_region_of(m, below);
+        size_t at = r != NULL ? mirror_entries_lower_bound(&r->now, below) : 0;
+
+        newest = newer(newest, mirror_get_exact(m, bytes_str(scopes[i])));
+        while (r != NULL && at < r->now.n && bytes_starts_with(mirror_key(r->now.at[at]), below)) {
+            newest = newer(newest, r->now.at[at++]);
+        }
+    }
+    return newest;
 }
 
 void mirror_walk(const struct mirror *m, struct bytes from, struct bytes end,

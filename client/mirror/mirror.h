@@ -87,6 +87,8 @@ int64_t mirror_revision(const struct mirror *m, size_t group);
 void mirror_load_begin(struct mirror *m);
 void mirror_load_add(struct mirror *m, struct bytes key, struct bytes value, int64_t mod_revision);
 void mirror_load_commit(struct mirror *m, size_t group, int64_t revision);
+/* Before the commit: whether it would change a key of the group, or the revision of a key. */
+bool mirror_load_differs(const struct mirror *m, size_t group);
 
 /* One event of a region's watch; value is ignored for a deletion. Events come in the order of their
  * revisions; events at or below `received` before this batch are repetitions, and are left out. All
@@ -109,6 +111,11 @@ const struct mirror_entry *mirror_get(const struct mirror *m, struct bytes key);
 /* Calls visit for each key in [from, end), ascending, until it returns false. */
 void mirror_walk(const struct mirror *m, struct bytes from, struct bytes end,
     bool (*visit)(void *arg, const struct mirror_entry *e), void *arg);
+
+/* These two see keys as the store has them, clean or not. The second finds the key that was written
+ * last within n scopes. NULL: there is none. */
+const struct mirror_entry *mirror_get_exact(const struct mirror *m, struct bytes key);
+const struct mirror_entry *mirror_newest(const struct mirror *m, size_t n, char *const *scopes);
 
 /* All loaded groups as bytes, and back: for a start without the store. mirror_restore takes what
  * covers the keys below m's scopes, as if it had been loaded at the saved revision (a group is

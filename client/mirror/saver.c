@@ -5,12 +5,14 @@
 #include "file.h"
 #include "log.h"
 
-static const char file_name[] = "mirror";
+enum { HURRY_MS = 10 };
 
 struct saver {
     uv_loop_t *loop;
     int state_fd; /* borrowed */
-    struct mirror *const *mirror;
+    const char *name;
+    void (*encode)(void *data, struct strbuf *out);
+    void *data;
     uv_timer_t timer;
     uv_work_t work;
     bool is_busy;        /* the worker has `bytes` and `err` */
@@ -23,7 +25,7 @@ static void write_bytes(uv_work_t *work)
     struct saver *s = container_of(work, struct saver, work);
 
     (void)file_replace_at(
-        s->state_fd, file_name, strbuf_bytes(&s->bytes), &file_attrs_private, &s->err);
+        s->state_fd, s->name, strbuf_bytes(&s->bytes), &file_attrs_private, &s->err);
 }
 
 static void on_written(uv_work_t *work, int status)
@@ -38,10 +40,10 @@ static void on_written(uv_work_t *work, int status)
     }
 }
 
-static void encode(struct saver *s)
+static void take_bytes(struct saver *s)
 {
     strbuf_clear(&s->bytes);
-    mirror_save(*s->mirror, &s->bytes);
+    s->encode(s->data, &s->bytes);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -50,22 +52,25 @@ static void on_timer(uv_timer_t *timer)
     int rc;
 
     if (s->is_busy) {
-        saver_wake(s);
+        saver_hurry(s);
         return;
     }
-    encode(s);
+    take_bytes(s);
     s->is_busy = true;
     rc = uv_queue_work(s->loop, &s->work, write_bytes, on_written);
     decree_assert(rc == 0);
 }
 
-struct saver *saver_new(uv_loop_t *loop, int state_fd, struct mirror *const *mirror)
+struct saver *saver_new(uv_loop_t *loop, int state_fd, const char *name,
+    void (*encode)(void *data, struct strbuf *out), void *data)
 {
     struct saver *s = xcalloc(1, sizeof(*s));
 
     s->loop = loop;
     s->state_fd = state_fd;
-    s->mirror = mirror;
+    s->name = name;
+    s->encode = encode;
+    s->data = data;
     (void)uv_timer_init(loop, &s->timer);
     s->timer.data = s;
     return s;
@@ -76,6 +81,11 @@ void saver_wake(struct saver *s)
     if (!uv_is_active((uv_handle_t *)&s->timer)) {
         (void)uv_timer_start(&s->timer, on_timer, SAVER_COLLECT_MS, 0);
     }
+}
+
+void saver_hurry(struct saver *s)
+{
+    (void)uv_timer_start(&s->timer, on_timer, HURRY_MS, 0);
 }
 
 static void on_closed(uv_handle_t *handle)
@@ -93,7 +103,7 @@ struct saver *saver_free(struct saver *s)
         while (s->is_busy) {
             (void)uv_run(s->loop, UV_RUN_ONCE);
         }
-        encode(s);
+        take_bytes(s);
         write_bytes(&s->work);
         on_written(&s->work, 0);
         uv_close((uv_handle_t *)&s->timer, on_closed);
@@ -107,10 +117,10 @@ bool saver_restore(int state_fd, struct mirror *m)
     _cleanup_err_ struct err e = {0};
     int rc;
 
-    if (faccessat(state_fd, file_name, F_OK, 0) < 0) {
+    if (faccessat(state_fd, SAVER_MIRROR, F_OK, 0) < 0) {
         return false; /* the first start */
     }
-    rc = file_read_at(state_fd, file_name, SAVER_BYTES_MAX, &saved, &e);
+    rc = file_read_at(state_fd, SAVER_MIRROR, SAVER_BYTES_MAX, &saved, &e);
     if (rc == 0) {
         rc = mirror_restore(m, strbuf_bytes(&saved));
     }

@@ -50,7 +50,7 @@ static void on_created(void *data)
     struct sync *s = data;
 
     s->state = SYNC_FOLLOWING;
-    s->failures = 0;
+    (void)uv_timer_stop(&s->timer);
     set_contact(s, SYNC_ONLINE, NULL);
     if (watches_plans(s)) {
         s->handler.on_plan(s->data);
@@ -111,13 +111,21 @@ static void on_compacted(void *data, int64_t compact_revision)
     sync_read(data);
 }
 
+static void open_watch(struct sync *s);
+static void on_timer(uv_timer_t *timer);
+
 static void on_end(void *data, const char *error)
 {
     struct sync *s = data;
 
     /* A denial names no key. If the next watch is denied too, a region is the reason. */
     s->skips_plans = watches_plans(s) && sync_is_denial(error);
-    if (!s->skips_plans && (s->state == SYNC_OPENING || sync_is_denial(error))) {
+    if (s->skips_plans) {
+        s->watch = v3_watch_close(s->watch);
+        open_watch(s);
+        return;
+    }
+    if (s->state == SYNC_OPENING || sync_is_denial(error)) {
         sync_tell_error(s, error);
     }
     sync_pause(s, error);
@@ -146,14 +154,15 @@ static void open_watch(struct sync *s)
     }
     s->state = SYNC_OPENING;
     s->watch = v3_watch_open(s->client, ranges, n, &handler, s);
+    (void)uv_timer_start(&s->timer, on_timer, SYNC_OPENING_MS, 0);
 }
 
 static void on_timer(uv_timer_t *timer)
 {
     struct sync *s = timer->data;
 
-    if (s->has_history) {
-        open_watch(s);
+    if (s->state == SYNC_OPENING) {
+        on_end(s, "the store has not confirmed all watches; a proxy before it must pass on gRPC");
     } else {
         sync_read(s);
     }
@@ -166,13 +175,15 @@ void sync_pause(struct sync *s, const char *why)
 
     log_debug("following the store is interrupted, trying again in %" PRIu64 " ms: %s", ms, why);
     s->watch = v3_watch_close(s->watch);
+    s->probe = v3_cancel(s->probe);
+    s->pulse = v3_cancel(s->pulse);
+    s->has_history = false;
     s->state = SYNC_WAITING;
     (void)uv_timer_start(&s->timer, on_timer, ms, 0);
 }
 
 void sync_follow(struct sync *s)
 {
-    s->failures = 0;
     s->has_history = s->was_read = true;
     set_contact(s, SYNC_ONLINE, NULL);
     s->handler.on_loaded(s->data);
@@ -197,44 +208,53 @@ static int64_t newest_received(const struct sync *s)
     return newest;
 }
 
-static void on_pulse_timer(uv_timer_t *timer);
+static int64_t oldest_received(const struct sync *s)
+{
+    int64_t oldest = INT64_MAX;
+
+    for (size_t i = 0; i < mirror_n_regions(s->mirror); i++) {
+        oldest = MIN(oldest, mirror_received(s->mirror, i));
+    }
+    return oldest;
+}
 
 static void on_pulse(void *data, const struct v3_reply *reply)
 {
     struct sync *s = data;
     int64_t revision = v3_int(json_object_get(reply->body, "header"), "revision");
-    int64_t newest = newest_received(s);
 
     s->pulse = NULL;
     s->pulses++;
-    if (reply->outcome == V3_OK) {
-        set_contact(s, SYNC_ONLINE, NULL);
-    } else {
+    if (reply->outcome != V3_OK) {
         sync_tell_error(s, reply->error);
     }
-    if (reply->error != NULL && s->state == SYNC_FOLLOWING) {
+    if (reply->error != NULL) {
         /* An endpoint has not served the pulse: the watch may be open there. */
         sync_pause(s, "the store does not answer");
+        return;
     }
-    if (reply->outcome == V3_OK && s->has_history && revision < newest) {
+    s->failures = 0; /* not earlier: a watch that always ends at once must not cause a storm */
+    if (revision < s->pulse_known) {
         log_warn("the store went back in time (was a backup restored?), reading again rev=%" PRId64
                  " known=%" PRId64,
-            revision, newest);
+            revision, s->pulse_known);
         sync_read(s);
-    } else if (reply->outcome == V3_OK && s->pulses % SYNC_DEEP_PROBES == 0 && revision > newest) {
+    } else if (s->pulses % SYNC_DEEP_PROBES == 0 && revision > oldest_received(s)) {
         sync_probe(s, SIZE_MAX);
     }
-    (void)uv_timer_start(&s->pulse_timer, on_pulse_timer, SYNC_PROBE_MS, 0);
 }
 
 static void on_pulse_timer(uv_timer_t *timer)
 {
     struct sync *s = timer->data;
-    json_t *request = json_pack(
-        "{s:o, s:b}", "key", v3_from_bytes(mirror_region_start(s->mirror, 0)), "keys_only", 1);
+    struct bytes key = mirror_region_start(s->mirror, 0);
 
-    /* One key, linearizable: only a store with a quorum answers. */
-    s->pulse = v3_post(s->client, V3_READ, "/kv/range", request, on_pulse, s);
+    if (s->state == SYNC_FOLLOWING && s->pulse == NULL) {
+        s->pulse_known = newest_received(s);
+        /* One key, linearizable: only a store with a quorum answers. */
+        s->pulse = v3_post(s->client, V3_READ, "/kv/range",
+            json_pack("{s:o, s:b}", "key", v3_from_bytes(key), "keys_only", 1), on_pulse, s);
+    }
 }
 
 /* ---- life ---- */
@@ -257,6 +277,8 @@ struct sync *sync_new(uv_loop_t *loop, struct v3_client *client, struct mirror *
         .handler = *handler,
         .data = data,
         .state = SYNC_WAITING,
+        .page_keys = SYNC_PAGE_KEYS,
+        .ranges_max = SYNC_RANGES,
         .regions = xcalloc(mirror_n_regions(mirror) + 1, sizeof(*s->regions))};
     init_timer(s, &s->timer);
     init_timer(s, &s->probe_timer);
@@ -274,8 +296,8 @@ void sync_start(struct sync *s, bool follows)
     s->follows = follows;
     sync_read(s);
     (void)uv_random(NULL, NULL, &r, sizeof(r), 0, NULL);
-    (void)uv_timer_start(
-        &s->pulse_timer, on_pulse_timer, SYNC_PROBE_MS / 2 + r % (SYNC_PROBE_MS / 2), 0);
+    (void)uv_timer_start(&s->pulse_timer, on_pulse_timer,
+        SYNC_PROBE_MS / 2 + r % (SYNC_PROBE_MS / 2), SYNC_PROBE_MS);
 }
 
 void sync_start_at(struct sync *s, int64_t revision)
@@ -307,6 +329,11 @@ struct sync *sync_free(struct sync *s)
         uv_close((uv_handle_t *)&s->pulse_timer, on_closed);
     }
     return NULL;
+}
+
+bool sync_is_reading(const struct sync *s)
+{
+    return s->page != NULL && (s->contact == SYNC_UNKNOWN || s->revision != 0);
 }
 
 bool sync_current(const struct sync *s)

@@ -3,11 +3,12 @@
  *
  * What may go wrong, and what happens:
  *
- * - The watch ends or cannot be opened: it is opened again after a back-off, for each region at
- *   received + 1.
+ * - The watch ends, or is not open within SYNC_OPENING_MS: all regions are read again after a
+ *   back-off. The next answer may come from another store, where the known revisions mean nothing.
  *
- * - The history up to there is gone (compaction), or the store went back in time (a backup was
- *   restored): all regions are read again.
+ * - The watch falls behind a compaction, or the store went back in time: the same, at once.
+ *
+ * - A page is too large for the store or for the link: it is halved. Only silence limits a read.
  *
  * - Nothing is heard. Silence proves nothing, so a probe asks: every SYNC_PROBE_MS whether the
  *   store answers linearizably at all, and every SYNC_DEEP_PROBES-th time whether a region has
@@ -28,8 +29,9 @@
 enum {
     /* In one request. etcd takes up to 128 ranges. */
     SYNC_RANGES = 100,
-    SYNC_RANGE_KEYS = 100, /* of each range, if there are several: a page has some 100 KiB */
-    SYNC_PAGE_KEYS = 1000, /* of a single range; of 1.5 MiB at most each */
+    SYNC_PAGE_KEYS = 1000,             /* of a single range; several ranges get a tenth each */
+    SYNC_PAGE_BYTES = 4 * 1024 * 1024, /* after a larger page, the next is halved */
+    SYNC_OPENING_MS = 15 * 1000,
     SYNC_BACKOFF_MIN_MS = 100,
     SYNC_BACKOFF_MAX_MS = 3000, /* a restarted member is followed again within this time */
     SYNC_PROBE_MS = 5000,
@@ -50,7 +52,8 @@ enum sync_contact {
 struct sync_handler {
     /* The mirror may have news: it has told which keys changed. */
     void (*on_settled)(void *data);
-    /* All regions were read: at the start, or since their history was lost. on_settled follows. */
+    /* All regions were read: at the start, or after a lost contact. The mirror still has its
+     * previous keys. The commit and on_settled follow. */
     void (*on_loaded)(void *data);
     /* Whether the store answers; why not. Told on changes only. */
     void (*on_contact)(void *data, enum sync_contact contact, const char *error);
@@ -73,6 +76,8 @@ void sync_start_at(struct sync *s, int64_t revision);
 struct sync *sync_free(struct sync *s);
 /* All regions were read from the store at least once, and the store answers. */
 bool sync_current(const struct sync *s);
+/* A read is under way, and the store has either not failed yet, or has sent a part of it. */
+bool sync_is_reading(const struct sync *s);
 
 /* Both judge the text of an error: a canceled watch has no code. A denial means that a right for
  * some key is missing. Any other error means SYNC_SILENT or SYNC_REFUSED. */

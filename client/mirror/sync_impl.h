@@ -5,10 +5,10 @@
 #include "sync.h"
 
 /* READING ──all pages──> OPENING ──created──> FOLLOWING
- *    ^                      ^  │ end, error      │ end, error, silence
- *    │ history was lost     │  v                 │
- *    └──────back-off──── WAITING <───────────────┘
- * An error while READING leads to WAITING as well. */
+ *    ^                         │ end, too late   │ end, silence
+ *    │                         v                 │
+ *    └──────back-off──────── WAITING <───────────┘
+ * An error or silence while READING leads to WAITING as well. */
 enum sync_state { SYNC_READING, SYNC_OPENING, SYNC_FOLLOWING, SYNC_WAITING };
 
 struct sync_region {
@@ -28,16 +28,19 @@ struct sync {
     void *data;
     enum sync_state state;
     bool follows;
-    bool has_history; /* the watch can go on where the mirror ends */
+    bool has_history; /* contact was not lost since the read */
     bool was_read;    /* from the store, at least once */
     unsigned failures;
-    uv_timer_t timer; /* WAITING */
+    uv_timer_t timer; /* the end of WAITING and OPENING */
 
-    struct v3_request *page; /* of a read */
-    size_t region;           /* the first region of that page */
-    struct strbuf next_key;  /* where the page begins within a region; "" for its start */
-    int64_t revision;        /* of the whole read; 0 = not known before the first page */
-    int64_t fixed_revision;  /* of sync_start_at, else 0 */
+    struct v3_request *page;       /* of a read */
+    size_t region;                 /* the first region of that page */
+    struct strbuf next_key;        /* where the page begins within a region; "" for its start */
+    int64_t revision;              /* of the whole read; 0 = not known before the first page */
+    int64_t fixed_revision;        /* of sync_start_at, else 0 */
+    size_t page_keys, page_ranges; /* limits of the next page */
+    size_t page_bytes;             /* of the last page */
+    size_t ranges_max;             /* in a transaction of this store */
 
     struct v3_watch *watch;
     bool skips_plans; /* the watch with PLAN_OPEN as its last range was denied */
@@ -48,6 +51,7 @@ struct sync {
     uv_timer_t probe_timer;
 
     struct v3_request *pulse;
+    int64_t pulse_known; /* the newest revision when the pulse was sent */
     unsigned pulses;
     enum sync_contact contact; /* as it was last told */
     uv_timer_t pulse_timer;

@@ -114,7 +114,7 @@ static void ask(struct sync *s)
     for (size_t i = 0; i < mirror_n_regions(s->mirror) && !s->probes_again; i++) {
         struct sync_region *r = &s->regions[i];
 
-        if (r->to_ask && n == SYNC_RANGES) {
+        if (r->to_ask && n == s->ranges_max) {
             s->probes_again = true;
         } else if (r->to_ask) {
             r->to_ask = false;

@@ -716,7 +716,7 @@ class Trouble(unittest.TestCase):
             h.put("/app/d", "1")
             proxy.mend()
             h.wait_file("/app/a=19 /app/c=1 /app/d=1 ")
-            h.wait_log("the store has compacted what was missed")
+            self.assertNotIn("replaced", h.log())
             proxy.close()
 
     def test_events_during_a_broken_connection_are_not_lost(self):

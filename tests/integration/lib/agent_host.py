@@ -25,6 +25,7 @@ class Proxy:
     def __init__(self, target_port, grpc=False):
         self.target_port, self.grpc = target_port, grpc
         self.bytes_per_s = None
+        self.replaced = b"", b""  # old and new bytes
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port = self.listener.getsockname()[1]
         self.sockets, self.lock = set(), threading.Lock()
@@ -68,7 +69,7 @@ class Proxy:
                     self.released.wait()
                 muted = self.silenced is not None and self.silenced in data
                 if not muted and not self.silent.is_set():
-                    sink.sendall(data)
+                    sink.sendall(data.replace(*self.replaced))
         except OSError:
             pass
         for s in (source, sink):
