@@ -201,7 +201,22 @@ bool mirror_settle(struct mirror *m, size_t group)
 
 size_t mirror_region_count(const struct mirror *m, size_t region)
 {
-    return m->regions[region].now.n;
+    const struct mirror_region *r = &m->regions[region];
+    struct mirror_entries seen = {0};
+    size_t n = r->now.n, i;
+
+    /* Only the last pending event of a key counts. */
+    for (struct list *it = r->queue.prev; it != &r->queue; it = it->prev) {
+        const struct mirror_pending *p = list_entry(it, struct mirror_pending, link);
+        struct bytes key = mirror_key(p->e);
+
+        if (mirror_entries_find(&seen, key, &i) == NULL) {
+            mirror_entries_insert(&seen, i, mirror_entry_new(key, (struct bytes){0}, 0));
+            n = n + !p->deleted - (mirror_entries_find(&r->now, key, &i) != NULL);
+        }
+    }
+    mirror_entries_clear(&seen);
+    return n;
 }
 
 bool mirror_region_pending(const struct mirror *m, size_t region)

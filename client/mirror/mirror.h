@@ -71,7 +71,7 @@ size_t mirror_n_regions(const struct mirror *m);
 size_t mirror_region_group(const struct mirror *m, size_t region);
 struct bytes mirror_region_start(const struct mirror *m, size_t region);
 struct bytes mirror_region_end(const struct mirror *m, size_t region);
-/* The number of keys in the region, at `received` unless events are pending. */
+/* The number of keys in the region at `received`, so with its pending events. */
 size_t mirror_region_count(const struct mirror *m, size_t region);
 /* Events of the region wait for other regions. */
 bool mirror_region_pending(const struct mirror *m, size_t region);

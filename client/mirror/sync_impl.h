@@ -48,6 +48,7 @@ struct sync {
     struct sync_region *regions; /* owned */
     struct v3_request *probe;
     bool probes_again; /* news came while a probe was under way */
+    size_t probe_from; /* the region at which the next probe begins */
     uv_timer_t probe_timer;
 
     struct v3_request *pulse;

@@ -51,13 +51,7 @@ static void take_answer(struct sync *s, size_t region, const json_t *response, i
     if (mirror_received(m, region) != s->regions[region].asked_received) {
         return; /* the watch has spoken since: the answer is about an older state */
     }
-    if (!mirror_region_pending(m, region)) {
-        has_changed =
-            has_changed || v3_int(range, "count") != (int64_t)mirror_region_count(m, region);
-    } else if (!has_changed) {
-        return; /* it is ahead of other regions, and its last event is not counted yet */
-    }
-    if (has_changed) {
+    if (has_changed || v3_int(range, "count") != (int64_t)mirror_region_count(m, region)) {
         judge_watch(s, region);
     } else {
         mirror_confirm(m, region, revision);
@@ -99,10 +93,10 @@ static void on_probe(void *data, const struct v3_reply *reply)
     s->handler.on_settled(s->data);
 }
 
-/* Sends as many questions as fit in a request. */
+/* Sends as many questions as fit in a request. Regions take turns, so busy regions starve none. */
 static void ask(struct sync *s)
 {
-    size_t n = 0;
+    size_t i = s->probe_from;
     json_t *ops;
 
     if (s->probe != NULL || !s->has_history) {
@@ -110,22 +104,25 @@ static void ask(struct sync *s)
         return;
     }
     ops = json_array();
-    s->probes_again = false;
-    for (size_t i = 0; i < mirror_n_regions(s->mirror) && !s->probes_again; i++) {
+    /* A pass that begins in the middle leaves the first regions to the next pass. */
+    s->probes_again = i > 0;
+    for (; i < mirror_n_regions(s->mirror) && json_array_size(ops) < s->ranges_max; i++) {
         struct sync_region *r = &s->regions[i];
 
-        if (r->to_ask && n == s->ranges_max) {
-            s->probes_again = true;
-        } else if (r->to_ask) {
+        if (r->to_ask) {
             r->to_ask = false;
             r->is_asked = true;
             r->asked_received = mirror_received(s->mirror, i);
             (void)json_array_append_new(ops, question(s, i));
-            n++;
         }
     }
-    if (n == 0) {
+    s->probe_from = i % mirror_n_regions(s->mirror);
+    s->probes_again = s->probes_again || s->probe_from > 0;
+    if (json_array_size(ops) == 0) {
         json_decref(ops);
+        if (s->probes_again) {
+            ask(s);
+        }
         return;
     }
     s->probe =

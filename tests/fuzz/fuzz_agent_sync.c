@@ -174,7 +174,7 @@ static void check_mirror(const struct mirror *m)
         mirror_walk(m, start, end, check_entry, &last);
         n = mirror_region_count(m, i);
         /* The walk must show every key: none may lie outside the region. */
-        decree_assert((n == 0) == (last.data == NULL));
+        decree_assert(mirror_region_pending(m, i) || (n == 0) == (last.data == NULL));
         decree_assert(last.data == NULL ||
             (bytes_cmp(last, start) >= 0 && bytes_cmp(last, end) < 0 &&
                 mirror_get(m, last) != NULL));
