@@ -6,3 +6,4 @@ decree_library(client
     PRIVATE_LIBS decree_cert decree_proto PkgConfig::CURL PkgConfig::NGHTTP2 PkgConfig::SSL)
 decree_unit_test(client LIBS decree_client)
 decree_unit_test(endpoints LIBS decree_client)
+decree_fuzzer(grpc_call LIBS decree_client)
