@@ -29,6 +29,11 @@
 #define FLEET_ALIVE "_decree/alive/"
 #define FLEET_ALIVE_END "_decree/alive0"
 
+/* A token with the prefix "_decree/forget-after/3600s" lets its hosts be silent for an hour. No
+ * such key exists. Members of any release copy the prefix into the host's role, where it outlives
+ * the token, and where the host cannot change it. */
+#define FLEET_FORGET_AFTER "_decree/forget-after/"
+
 /* With a host and a prefix: the remedy for missing rights. */
 #define FLEET_GRANT "decree hosts grant"
 

@@ -8,6 +8,7 @@
 #include "cert.h"
 #include "commands.h"
 #include "duration.h"
+#include "fleet_keys.h"
 #include "joining.h"
 #include "table.h"
 
@@ -51,7 +52,8 @@ int token_create(struct rpc *rpc, enum join_kind kind, json_t *request_consume,
     return 0;
 }
 
-static int check_flags(const struct args *args, uint64_t *ret_ttl_ms, struct err *reterr)
+static int check_flags(
+    const struct args *args, uint64_t *ret_ttl_ms, uint64_t *ret_silence_ms, struct err *reterr)
 {
     static const struct duration_rule rule = {
         .min_ms = 1000, .max_ms = UINT64_C(10) * 365 * 24 * 60 * 60 * 1000};
@@ -66,6 +68,12 @@ static int check_flags(const struct args *args, uint64_t *ret_ttl_ms, struct err
     }
     if (args_has(args, FLAG_FOR) && !join_name_is_valid(args->values[FLAG_FOR])) {
         return err_set(reterr, -EINVAL, "--for: the name in a certificate has " JOIN_NAME_RULE);
+    }
+    if (args_has(args, FLAG_FORGET_AFTER) && !args_has(args, FLAG_AGENT)) {
+        return err_set(reterr, -EINVAL, "--forget-after needs --agent: members and users stay");
+    }
+    if (args_duration_within(args, FLAG_FORGET_AFTER, &rule, ret_silence_ms, reterr) < 0) {
+        return -EINVAL;
     }
     return args_duration_within(args, FLAG_TTL, &rule, ret_ttl_ms, reterr);
 }
@@ -94,16 +102,20 @@ static int run_create(struct cli *cli, const struct args *args)
     enum join_kind kind = args_has(args, FLAG_AGENT) ? JOIN_AGENT
         : args_has(args, FLAG_FOR)                   ? JOIN_USER
                                                      : JOIN_MEMBER;
-    uint64_t ttl_ms = JOIN_TOKEN_TTL_S * UINT64_C(1000);
+    uint64_t ttl_ms = JOIN_TOKEN_TTL_S * UINT64_C(1000), silence_ms = 0;
+    json_auto_t *prefixes = cmd_split(args_has(args, FLAG_READ) ? args->values[FLAG_READ] : "");
     _cleanup_join_token_ struct join_token token = {0};
     _cleanup_err_ struct err e = {0};
-    int r = check_flags(args, &ttl_ms, &e);
+    int r = check_flags(args, &ttl_ms, &silence_ms, &e);
 
+    if (silence_ms != 0) {
+        (void)json_array_append_new(
+            prefixes, json_sprintf(FLEET_FORGET_AFTER "%" PRIu64 "s", (silence_ms + 999) / 1000));
+    }
     if (r == 0) {
         r = token_create(cli->rpc, kind,
-            json_pack("{s:o, s:s, s:o}", "ttl", v3_from_uint(ttl_ms / 1000), "user",
-                kind == JOIN_USER ? args->values[FLAG_FOR] : "", "read",
-                cmd_split(args_has(args, FLAG_READ) ? args->values[FLAG_READ] : "")),
+            json_pack("{s:o, s:s, s:O}", "ttl", v3_from_uint(ttl_ms / 1000), "user",
+                kind == JOIN_USER ? args->values[FLAG_FOR] : "", "read", prefixes),
             &token, &e);
     }
     if (r != 0 && strstr(e.text, err_text(DECREE_EUSER_NOT_FOUND)) != NULL) {
@@ -198,7 +210,7 @@ const struct command cmd_token_create = {
     .details = "For a cluster that was started with decreed --secure. Any number of hosts can\n"
                "join with a token until it ends; a user's token works once. The token is the\n"
                "last word of the command, and the field \"token\" of -o json.\n",
-    .flags = {FLAG(AGENT), FLAG(READ), FLAG(FOR), FLAG(TTL)},
+    .flags = {FLAG(AGENT), FLAG(READ), FLAG(FORGET_AFTER), FLAG(FOR), FLAG(TTL)},
     .run = run_create,
 };
 

@@ -94,6 +94,8 @@ enum exit_code {
     X(NO_PASSWORD, "no-password", 0, NULL, "the user logs in by certificate only")                 \
     X(AGENT, "agent", 0, NULL, "for hosts that run only the agent [for members]")                  \
     X(READ, "read", 0, "PREFIXES", "with --agent: the hosts may read these keys, as in /web,/lb")  \
+    X(FORGET_AFTER, "forget-after", 0, "DURATION",                                                 \
+        "with --agent: forget and revoke a host that is silent for so long [never]")               \
     X(FOR, "for", 0, "USER", "for a person or a program: a certificate of this user")              \
     X(TTL, "ttl", 0, "DURATION", "how long the token is valid [1h]")                               \
     X(WAIT, "wait", 0, "DURATION", "how long to wait for the new member [10m]")

@@ -6,6 +6,7 @@
 #include "api_impl.h"
 #include "conn_tls.h"
 #include "h2.h"
+#include "host_expiry.h"
 #include "login.h"
 #include "pages.h"
 #include "rpc.h"
@@ -347,6 +348,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     h2_global_init(api);
     api->read_buffer = xmalloc(READ_BUFFER_BYTES);
     api->v2 = api->options.enable_v2 ? v2_new(api) : NULL;
+    api->expiry = api->options.has_own_ca ? host_expiry_new(api->store, &api->deadlines) : NULL;
     return api;
 }
 
@@ -403,6 +405,7 @@ static void close_all(struct api *api)
     while (exchange_free_expired(api)) {}
     api->locks = locks_free(api->locks);
     api->v2 = v2_free(api->v2);
+    api->expiry = host_expiry_free(api->expiry);
     if (api->passwords.running > 0) { /* cancelled jobs, which cannot be interrupted */
         api->handles++;
         api->passwords.idle = on_passwords_idle;

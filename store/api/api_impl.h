@@ -81,6 +81,7 @@ struct api {
     struct budgets *budgets;     /* owned */
     struct locks *locks;         /* owned */
     struct v2 *v2;               /* owned; NULL: the v2 API is off */
+    struct host_expiry *expiry;  /* owned; NULL without an own CA */
     struct backlog backlog;
     struct decoder decoder;
     struct passwords passwords;

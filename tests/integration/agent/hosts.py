@@ -123,3 +123,21 @@ class Rights(unittest.TestCase):
                 until(LIMIT_S, "a report", lambda: "web1" in m.attempt("hosts").stdout, 0.1)
                 agent.stop()
                 m.root("hosts", "forget", "--state", "silent")
+
+    def test_silent_hosts_go_by_the_age_of_their_token(self):
+        with Lab() as lab:
+            m, = lab.found()
+            plain, aging = (m.token("--agent", "--read", "/web/", *more) for more in ((), ("--forget-after=8s",)))
+            m.root("put", "/web/a", "1")
+            _, *stopped = (Agent(lab, name).start("--join", token)
+                           for name, token in (("alive", aging), ("kept", plain), ("gone", aging)))
+            until(LIMIT_S, "all report", lambda: "3 hosts, 3 ok" in m.attempt("hosts").stdout, 0.1)
+            m.root("token", "revoke", aging)
+            for agent in stopped:
+                agent.stop()
+            m.stop()
+            m.up()
+            until(LIMIT_S, "a host goes", lambda: "host:gone" not in m.root("role", "list"), 0.2)
+            self.assertEqual(m.root("user", "list").split(), ["host:alive", "host:kept", "root"])
+            self.assertNotIn("gone", m.attempt("hosts").stdout)
+            Agent(lab, "gone", "new").start("--join", plain).follows(m, "2")
