@@ -7,7 +7,6 @@
 #include <fcntl.h>
 #include <ini.h>
 #include <stdio.h>
-#include <sys/mman.h>
 
 #include "file.h"
 #include "joining.h"
@@ -150,9 +149,9 @@ static bool copy_pem(const char *data_dir, const char *name, struct copy *ret)
         strstr(strbuf_cstr(&text), "ENCRYPTED") != NULL) {
         return false;
     }
-    ret->fd = memfd_create(name, MFD_CLOEXEC);
+    ret->fd = file_in_memory(bytes_str(strbuf_cstr(&text)));
     (void)snprintf(ret->path, sizeof(ret->path), "/proc/self/fd/%d", ret->fd);
-    return ret->fd >= 0 && file_write_all(ret->fd, bytes_str(strbuf_cstr(&text))) == 0;
+    return ret->fd >= 0;
 }
 
 static bool copy_all(struct this_host *h, const char *data_dir)

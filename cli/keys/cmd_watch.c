@@ -9,7 +9,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/wait.h>
 
 #include "alloc.h"
@@ -45,14 +44,13 @@ _noreturn_ static void exec_child(
     char *const *command, struct bytes key, struct bytes value, const char *type, int64_t rev)
 {
     _cleanup_free_ char *rev_text = xasprintf("%" PRId64, rev);
-    int fd = memfd_create("decree-watch-value", MFD_CLOEXEC);
+    int fd = file_in_memory(value);
 
     set_variable("DECREE_WATCH_KEY", key);
     set_variable("DECREE_WATCH_VALUE", value);
     (void)setenv("DECREE_WATCH_EVENT_TYPE", type, 1);
     (void)setenv("DECREE_WATCH_REVISION", rev_text, 1);
-    if (fd >= 0 && file_write_all(fd, value) == 0 && lseek(fd, 0, SEEK_SET) == 0 &&
-        dup2(fd, STDIN_FILENO) >= 0) {
+    if (fd >= 0 && dup2(fd, STDIN_FILENO) >= 0) {
         cmd_exec(command);
     }
     (void)fprintf(stderr, "decree: %s: %s\n", command[0], strerror(errno));
