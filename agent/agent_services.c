@@ -238,14 +238,12 @@ static void on_loaded(void *data)
 void agent_on_settled(void *data)
 {
     struct agent *a = data;
-    bool has_news = false;
 
     agent_origin_judge(a);
     list_for_each (it, &a->services) {
         struct agent_service *as = list_entry(it, struct agent_service, link);
 
         if (as->has_news) {
-            has_news = true;
             as->has_news = false;
             as->revision = agent_group_revision(as);
         }
@@ -256,9 +254,7 @@ void agent_on_settled(void *data)
             reconciler_touch(as->reconciler);
         }
     }
-    if (has_news) {
-        report(a, false);
-    }
+    report(a, false); /* also without news: a put of the same value has a new revision */
     if (a->saver != NULL) {
         saver_wake(a->saver);
     }

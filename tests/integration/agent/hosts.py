@@ -44,6 +44,12 @@ class Listing(unittest.TestCase):
             self.assertEqual((before, after), ({"h1": "ok"}, {"h1": "behind"}))
             until(LIMIT_S, "the host follows", lambda: self.states() == before, 0.1)
 
+    def test_a_put_of_the_same_value_leaves_no_host_behind(self):
+        self.h.begin()
+        for _ in range(3):
+            self.h.put("/app/v", "one")
+            until(LIMIT_S, "the host is ok", lambda: self.states() == {"h1": "ok"}, 0.1)
+
     def test_the_history_shows_the_deletion_for_a_record_without_counts(self):
         self.report("old", {"rendered_revision": self.h.put("/lb/a", "1")})
         self.assertEqual(self.states(), {"old": "ok"})
