@@ -109,8 +109,12 @@ function(decree_library name)
         list(APPEND visible ${directory})
         file(GLOB sources ${directory}/*.c)
         set_source_files_properties(${sources} PROPERTIES INCLUDE_DIRECTORIES "${visible}")
+        if(NOT exported OR ";${arg_SOURCES}" MATCHES ";${layer}/" OR
+                (layer STREQUAL "." AND ";${arg_SOURCES};" MATCHES ";[^/;]+;"))
+            set(exported ${visible}) # up to the highest layer of this library
+        endif()
     endforeach()
-    target_include_directories(decree_${name} INTERFACE ${visible})
+    target_include_directories(decree_${name} INTERFACE ${exported})
     target_compile_options(decree_${name} PRIVATE ${warnings})
     target_link_libraries(decree_${name} PUBLIC ${arg_LIBS} PRIVATE ${arg_PRIVATE_LIBS})
 endfunction()

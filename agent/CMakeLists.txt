@@ -10,10 +10,13 @@ decree_library(agent
         files/claims.c files/config_trust.c files/drift.c
         config/confd_tree.c config/service.c config/service_ini.c config/services_config.c
         config/toml.c
-        rollout/rollout.c rollout/rollout_record.c rollout/rollout_rules.c rollout/rollout_txn.c
-        render/local_values.c render/lookups.c render/preview.c render/readset.c
+        rollout/consent.c rollout/inputs.c rollout/rollout.c rollout/rollout_change.c
+        rollout/rollout_news.c rollout/rollout_past.c rollout/rollout_record.c rollout/rollout_rules.c
+        rollout/rollout_txn.c rollout/rollout_verdicts.c rollout/rollout_wait.c rollout/service_inputs.c
+        render/local_values.c render/lookups.c render/minimums.c render/preview.c render/readset.c
         render/service_render.c
-        change/change.c change/change_tests.c change/reconciler.c change/reconciler_cycle.c
+        change/change.c change/change_tests.c change/reconciler.c change/reconciler_check.c
+        change/reconciler_cycle.c change/reconciler_shrink.c change/reconciler_values.c
         change/reconciler_step.c change/reconciler_turn.c change/reconciler_verdict.c
         change/service_command.c
         report/host_record.c report/plan_files.c report/plan_service.c report/reporter.c
@@ -34,6 +37,7 @@ decree_unit_test(trial LIBS decree_agent)
 decree_fuzzer(agent_state LIBS decree_agent)
 decree_fuzzer(agent_sync LIBS decree_agent)
 decree_fuzzer(agent_text LIBS decree_agent)
+decree_fuzzer(inputs LIBS decree_agent)
 decree_fuzzer(rollout LIBS decree_agent)
 decree_fuzzer(service LIBS decree_agent)
 decree_fuzzer(toml LIBS decree_agent)

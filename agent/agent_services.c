@@ -109,6 +109,7 @@ static void on_service_stopped(void *data)
         a->n_leaving--;
         service_record_remove(a->services_fd, name);
         (void)unlinkat(a->output_fd, name, 0);
+        reconciler_forget_values(as->reconciler);
     }
     free(as);
     report(a, true);

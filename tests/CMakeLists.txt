@@ -1,4 +1,5 @@
 add_subdirectory(sim)
+add_subdirectory(fleet)
 add_subdirectory(bench)
 
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
@@ -59,6 +60,7 @@ endforeach()
 foreach(name disk_full member_orphans status_page)
     decree_integration_test(${name} LONG NEEDS disk_shim)
 endforeach()
+decree_integration_test(rollout_waits LONG TIMEOUT 1800)
 decree_integration_test(log_cut LONG NEEDS unreadable_entry)
 decree_integration_test(v2_history LONG NEEDS history_check)
 decree_integration_test(installed RELEASE programs)

@@ -343,7 +343,7 @@ int change_stage(struct change *c, struct err *reterr)
         (c->record.revision == 0 || c->record.revision > c->revision)) {
         return CHANGE_KEPT;
     }
-    if (c->needs_turn && !c->is_refused && !c->only_drift && has_new_contents(c)) {
+    if (c->needs_turn && !c->only_drift && has_new_contents(c)) {
         return CHANGE_WAITS;
     }
     if (!c->is_refused && (!c->only_drift || c->repairs_drift)) {

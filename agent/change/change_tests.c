@@ -16,13 +16,25 @@ static bool shrinks(size_t before, size_t now, unsigned max_percent)
 
 static bool refuse_shrunk(struct err *reterr, const char *what, size_t before, size_t now)
 {
-    (void)err_set(reterr, -EINVAL,
-        "%s would go from %zu to %zu. If this is meant, set shrink_max = 100%% for the service",
-        what, before, now);
+    (void)err_set(reterr, -EINVAL, "%s would go from %zu to %zu", what, before, now);
     return true;
 }
 
-bool change_is_shrunk(const struct change *c, struct err *reterr)
+/* The file finds no key any more, or an empty list takes most of it away. A single line may depend
+ * on a key that comes and goes. */
+static bool loses_its_keys(
+    const struct change_file *f, const struct rendered_file *now, unsigned max_percent)
+{
+    size_t lost = f->lines_before > f->lines ? f->lines_before - f->lines : 0;
+
+    if (now->has_empty_list && now->n_found == 0) {
+        return lost > 0;
+    }
+    return lost > 1 && lost * 100 > f->lines_before * max_percent &&
+        (now->has_empty_list || (now->n_found == 0 && now->n_missed > 0));
+}
+
+bool change_is_shrunk(const struct change *c, const struct rendered *r, struct err *reterr)
 {
     unsigned percent = c->s->shrink_max_percent;
     size_t removed = 0;
@@ -37,7 +49,10 @@ bool change_is_shrunk(const struct change *c, struct err *reterr)
         bool is_ours = service_record_find(&c->record, f->dest) != NULL;
 
         if (f->kind == CHANGE_REPLACE &&
-            (is_emptied || (is_ours && shrinks(f->lines_before, f->lines, percent)))) {
+            (is_emptied ||
+                (is_ours &&
+                    (shrinks(f->lines_before, f->lines, percent) ||
+                        loses_its_keys(f, &r->files[i], percent))))) {
             _cleanup_free_ char *what = xasprintf("the lines of %s", f->dest);
 
             return refuse_shrunk(reterr, what, f->lines_before, f->lines);

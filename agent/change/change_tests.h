@@ -6,9 +6,10 @@
 #include "service_render.h"
 #include "trial.h"
 
-/* Whether the change takes away more than shrink_max of a file or of a set of files: somebody may
- * have deleted the keys by mistake. If so, reterr has the figures. */
-bool change_is_shrunk(const struct change *c, struct err *reterr);
+/* Whether the change takes away more than shrink_max of a file or of a set of files, or all lines
+ * that came from keys: somebody may have deleted the keys by mistake. If so, reterr has the
+ * figures. */
+bool change_is_shrunk(const struct change *c, const struct rendered *r, struct err *reterr);
 /* Returns the check of the changed file at this index. Returns NULL if an earlier file has the same
  * check, such as `nginx -t`. */
 const struct command *change_check_of(

@@ -4,6 +4,7 @@
 #include "clock.h"
 #include "log.h"
 #include "reconciler_impl.h"
+#include "scope.h"
 
 /* ---- status ---- */
 
@@ -28,6 +29,14 @@ bool service_condition_is_right(enum service_condition c)
     return conditions[c].is_right;
 }
 
+void reconciler_set_text(char **slot, const char *text)
+{
+    char *copy = text != NULL ? xstrdup(text) : NULL;
+
+    free(*slot);
+    *slot = copy;
+}
+
 void reconciler_set_condition(struct reconciler *r, enum service_condition c, const char *error)
 {
     char *text = xstrdup(error); /* error may be r->error */
@@ -45,14 +54,14 @@ void reconciler_set_condition(struct reconciler *r, enum service_condition c, co
 
 void reconciler_set_config_error(struct reconciler *r, const char *text)
 {
-    free(r->config_error);
-    r->config_error = text != NULL ? xstrdup(text) : NULL;
+    reconciler_set_text(&r->notes.config_error, text);
     r->env.on_status(r->env.data);
 }
 
 bool reconciler_set_denial(struct reconciler *r, const char *text)
 {
-    if (text == NULL || r->denial == NULL ? text == r->denial : strcmp(text, r->denial) == 0) {
+    if (text == NULL || r->notes.denial == NULL ? text == r->notes.denial
+                                                : strcmp(text, r->notes.denial) == 0) {
         return false;
     }
     if (text != NULL) {
@@ -60,8 +69,7 @@ bool reconciler_set_denial(struct reconciler *r, const char *text)
     } else {
         log_info("the keys may be read now service=%s", r->s->name);
     }
-    free(r->denial);
-    r->denial = text != NULL ? xstrdup(text) : NULL;
+    reconciler_set_text(&r->notes.denial, text);
     r->status.since_ms = clock_wall_ms();
     r->env.on_status(r->env.data);
     return true;
@@ -69,9 +77,8 @@ bool reconciler_set_denial(struct reconciler *r, const char *text)
 
 void reconciler_set_no_keys(struct reconciler *r, const char *text)
 {
-    if (text != NULL || r->no_keys != NULL) {
-        free(r->no_keys);
-        r->no_keys = text != NULL ? xstrdup(text) : NULL;
+    if (text != NULL || r->notes.no_keys != NULL) {
+        reconciler_set_text(&r->notes.no_keys, text);
         r->status.since_ms = clock_wall_ms();
         r->env.on_status(r->env.data);
     }
@@ -79,7 +86,9 @@ void reconciler_set_no_keys(struct reconciler *r, const char *text)
 
 void reconciler_forget_store(struct reconciler *r)
 {
-    r->status.rendered_revision = 0;
+    r->status.rendered_revision = r->shrink.used_revision = 0;
+    reconciler_shrink_end(r);
+    reconciler_values_forget_store(r);
     reconciler_note_change(r, 0);
 }
 
@@ -88,20 +97,26 @@ struct service_status reconciler_status(const struct reconciler *r)
     struct service_status s = r->status;
 
     s.error = r->error;
-    s.group = r->rollout != NULL ? rollout_group(r->rollout) : NULL;
-    if (r->config_error != NULL) {
+    s.group = r->rollout != NULL || r->shrink.consent != NULL ? r->group : NULL;
+    if (r->notes.config_error != NULL) {
         s.condition = SERVICE_CONFIG_ERROR;
-        s.error = r->config_error;
-    } else if (r->denial != NULL) {
+        s.error = r->notes.config_error;
+    } else if (r->notes.denial != NULL) {
         s.condition = SERVICE_DENIED;
-        s.error = r->denial;
+        s.error = r->notes.denial;
         s.is_stale = false;
-    } else if (r->no_keys != NULL) {
+    } else if (r->notes.no_keys != NULL) {
         s.condition = SERVICE_NO_KEYS;
-        s.error = r->no_keys;
+        s.error = r->notes.no_keys;
+    } else if (r->values.local_error != NULL &&
+        (s.condition == SERVICE_HELD || s.condition == SERVICE_QUEUED)) {
+        s.condition = r->values.local_failure;
+        s.error = r->values.local_error;
     } else if (s.condition == SERVICE_OK && r->rollout != NULL &&
         rollout_denial(r->rollout) != NULL) {
         s.error = rollout_denial(r->rollout);
+    } else if (s.condition == SERVICE_OK && r->notes.no_trial != NULL) {
+        s.error = r->notes.no_trial;
     }
     return s;
 }
@@ -142,9 +157,13 @@ void reconciler_free_closed(uv_handle_t *timer)
     err_clear(&r->job_err);
     free(r->why);
     free(r->error);
-    free(r->config_error);
-    free(r->denial);
-    free(r->no_keys);
+    free(r->notes.config_error);
+    free(r->notes.denial);
+    free(r->notes.no_keys);
+    free(r->notes.no_trial);
+    free(r->notes.unsound);
+    free(r->group);
+    reconciler_values_deinit(&r->values);
     service_free(r->s);
     service_free(r->next);
     free(r);
@@ -183,7 +202,14 @@ void reconciler_set_service(struct reconciler *r, struct service *s_consume)
 
 bool reconciler_reads(const struct reconciler *r, struct bytes key)
 {
-    return service_render_reads(&r->reads, key);
+    const struct service *s = r->s;
+    /* The last render may have left keys out, or a canary may have these newer values. */
+    bool is_apart = r->status.condition == SERVICE_TOO_FEW ||
+        (r->values.newest != NULL &&
+            (r->values.tried != 0 || !rollout_change_is_empty(&r->values.wish.change)));
+
+    return service_render_reads(&r->reads, key) ||
+        (is_apart && scopes_cover(s->scopes, s->n_scopes, key));
 }
 
 void reconciler_wake(struct reconciler *r)
@@ -230,10 +256,6 @@ void reconciler_touch(struct reconciler *r)
     if (r->state == STATE_IDLE && !r->is_dirty && r->status.condition == SERVICE_OK &&
         r->env.source(r->env.data, &m, &revision, &r->status.is_stale)) {
         r->status.rendered_revision = revision;
-    } else if ((r->state == STATE_ASKING || (r->state == STATE_STAGING && r->rollout != NULL)) &&
-        r->env.source(r->env.data, &m, &revision, &r->status.is_stale) && revision != r->revision &&
-        !rollout_version_same(r->version, rollout_version_of(r->s, m, revision))) {
-        reconciler_wake(r); /* the canary may have these newer values */
     }
 }
 

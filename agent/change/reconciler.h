@@ -9,8 +9,8 @@
  *   unknown   they fail with the previous files too, or there are none. The new files stay, since
  *             their check has passed, and only the reload is repeated
  *
- * A host that other hosts wait for also refuses files if its service worked before the swap, and
- * fails with all files afterwards. */
+ * A host in a rollout also refuses files if its service worked before the swap, and fails with all
+ * files afterwards. */
 #ifndef DECREE_AGENT_RECONCILER_H
 #define DECREE_AGENT_RECONCILER_H
 
@@ -33,6 +33,10 @@ enum {
      * change over. */
     RECONCILER_VERIFY_MIN_MS = 10,
     RECONCILER_VERIFY_MAX_MS = 250,
+    RECONCILER_LOOKUPS_MS = 30 * 1000, /* between two lookups of the names in templates */
+    /* Newer values end a check after this time, or after twice the time of the last check. So a
+     * slow check still ends while values change all the time. */
+    RECONCILER_CHECK_GRACE_MS = 2000,
 };
 
 /* The conditions of a service, with their texts in the store, and whether the files are as the
@@ -42,10 +46,12 @@ enum {
     X(OK, "ok", true)                        /* the service has taken the files */                 \
     X(RELOADING, "reloading", true)          /* a reload takes long and is left to finish */       \
     X(DOWN, "down", true)                    /* unknown: the service fails with all files */       \
+    X(BROKEN, "broken", false)               /* the host has failed before the change */           \
     X(QUEUED, "queued", false)               /* a change waits for its turn, or is in it */        \
     X(HELD, "held", false)                   /* another host has refused the change */             \
     X(EDITED, "edited", false)               /* somebody has changed a file on the host */         \
     X(SHRUNK, "shrunk", false)               /* a file would lose too many lines */                \
+    X(TOO_FEW, "too-few", false)             /* fewer keys than min_keys */                        \
     X(CHECK_FAILED, "check-failed", false)   /* refused before anything was touched */             \
     X(RELOAD_FAILED, "reload-failed", false) /* refused, the previous files are back */            \
     X(VERIFY_FAILED, "verify-failed", false) /* likewise */                                        \
@@ -137,6 +143,8 @@ void reconciler_touch(struct reconciler *r);
 /* A cycle has ended, and the next waits for a timer or a change. */
 bool reconciler_is_at_rest(const struct reconciler *r);
 
+/* The service has left the configuration: removes the kept values of its files from the disk. */
+void reconciler_forget_values(struct reconciler *r);
 /* Ends the reconciler: at once when nothing is under way. Checks and verifications are canceled. A
  * reload is waited for. on_stopped follows, later. */
 void reconciler_stop(struct reconciler *r);

@@ -1,4 +1,5 @@
 /* How a reconciler's cycle begins, and the ways in which it ends. */
+#include <errno.h>
 #include <inttypes.h>
 
 #include "backoff.h"
@@ -50,18 +51,24 @@ void reconciler_wait_quiet(struct reconciler *r)
     uint64_t now = clock_boot_ms();
     uint64_t ms;
 
-    if (r->state != STATE_QUIET) {
+    if (r->state != STATE_QUIET && r->state != STATE_ASKING) {
         reconciler_set_state(r, STATE_QUIET);
+    }
+    if (r->quiet_deadline_ms == 0) {
         r->quiet_deadline_ms = now + s->quiet_max_ms;
     }
     ms = r->quiet_deadline_ms > now && !r->env.is_once
         ? MIN(s->quiet_min_ms, r->quiet_deadline_ms - now)
         : 0;
     ms = MAX(ms, restart_wait_ms(r, now));
-    if (ms == 0) {
-        reconciler_begin(r);
-    } else {
+    /* An asking host spends its quiet time beside the wait, so it follows an acceptance at once. */
+    if (ms != 0) {
         reconciler_start_timer(r, ms);
+    } else if (r->state == STATE_ASKING) { /* its wish gets an answer first, or it might get none */
+        r->quiet_deadline_ms = 0;
+        rollout_wake(r->rollout);
+    } else {
+        reconciler_begin(r);
     }
 }
 
@@ -73,14 +80,44 @@ void reconciler_begin(struct reconciler *r)
         r->s = TAKE_PTR(r->next);
         reconciler_join_rollout(r);
     }
+    if (r->rollout != NULL) {
+        rollout_begin(r->rollout);
+    }
+    r->quiet_deadline_ms = 0;
     lookups_clear(r->lookups);
     reconciler_render(r);
+}
+
+/* The next cycle inherits the operator's request. */
+void reconciler_begin_again(struct reconciler *r)
+{
+    r->retries_refused = r->retries_refused || r->change.retries_refused;
+    if (r->cycle.is_obsolete && !reconciler_is_local(r)) {
+        (void)reconciler_values_split(
+            r, reconciler_values_apart(r) != 0 && r->s->live.n > 0 ? INPUT_LIVE : 0);
+    }
+    reconciler_end_cycle(r);
+    if (r->is_stopping) {
+        reconciler_end(r);
+    } else {
+        reconciler_begin(r);
+    }
+}
+
+uint64_t reconciler_again_ms(const struct reconciler *r)
+{
+    uint64_t ms = r->failures > 0 ? backoff_ms(&retry, r->failures) : UINT64_MAX;
+
+    if (lookups_are_used(r->lookups) && !r->env.is_once) {
+        ms = MIN(ms, (uint64_t)RECONCILER_LOOKUPS_MS);
+    }
+    return ms != UINT64_MAX ? ms : 0;
 }
 
 /* Leaves out the files with errors. */
 static void drop_errors(struct reconciler *r)
 {
-    struct rendered *all = &r->rendered;
+    struct rendered *all = &r->cycle.rendered;
     size_t n = 0;
 
     for (size_t i = 0; i < all->n; i++) {
@@ -92,8 +129,8 @@ static void drop_errors(struct reconciler *r)
         }
         log_warn("cannot render, left the file alone: %s file=%s service=%s rev=%" PRId64, f->error,
             f->dest, r->s->name, r->revision);
-        free(r->render_error);
-        r->render_error = f->error;
+        free(r->cycle.render_error);
+        r->cycle.render_error = f->error;
         free(f->dest);
         strbuf_deinit(&f->contents);
     }
@@ -108,17 +145,18 @@ void reconciler_start_stage(struct reconciler *r, bool needs_turn)
     *c = (struct change){.services_fd = r->env.services_fd,
         .replaced_fd = r->env.replaced_fd,
         .s = s,
-        .files = xcalloc(r->rendered.n + 1, sizeof(*c->files)),
+        .files = xcalloc(r->cycle.rendered.n + 1, sizeof(*c->files)),
         .revision = r->revision,
         .is_stale = r->status.is_stale,
         .retries_refused = r->retries_refused,
         .needs_turn = needs_turn,
-        .stays_staged = r->health == HEALTH_WANTED || r->turn != TURN_SURE,
+        .stays_staged = r->rollout != NULL,
         .is_look = r->is_look,
         .repairs_drift = s->repairs_drift || r->env.repairs_drift};
-    r->retries_refused = r->is_look = false;
-    for (size_t i = 0; i < r->rendered.n; i++) {
-        const struct rendered_file *f = &r->rendered.files[i];
+    r->retries_refused = r->retries_refused && reconciler_is_local(r);
+    r->is_look = false;
+    for (size_t i = 0; i < r->cycle.rendered.n; i++) {
+        const struct rendered_file *f = &r->cycle.rendered.files[i];
 
         c->files[c->n++] = (struct change_file){.dest = f->dest,
             .set = f->file->each != NULL ? f->file->name : NULL,
@@ -128,15 +166,28 @@ void reconciler_start_stage(struct reconciler *r, bool needs_turn)
     reconciler_start_job(r, STATE_STAGING, reconciler_stage);
 }
 
+/* Waits for news, or for the time of the next try. */
+static void idle(struct reconciler *r)
+{
+    uint64_t ms = reconciler_again_ms(r);
+
+    reconciler_set_state(r, r->failures > 0 ? STATE_BACKOFF : STATE_IDLE);
+    if (ms != 0) {
+        reconciler_start_timer(r, ms);
+    }
+}
+
 void reconciler_render(struct reconciler *r)
 {
     _cleanup_err_ struct err e = {0};
-    const struct mirror *m = r->past;
+    const struct mirror *m = NULL;
     int rc;
 
-    r->is_dirty = m != NULL; /* the present values come next */
-    if (m == NULL && !r->env.source(r->env.data, &m, &r->revision, &r->status.is_stale)) {
+    if (r->cycle.past == NULL &&
+        !r->env.source(r->env.data, &m, &r->revision, &r->status.is_stale)) {
         /* The next news wake the service. Its condition stays. */
+        r->is_dirty = false;
+        reconciler_end_cycle(r);
         reconciler_end_turn(r, SERVICE_WAITING, "");
         reconciler_set_state(r, STATE_IDLE);
         if (r->is_stopping) {
@@ -144,22 +195,33 @@ void reconciler_render(struct reconciler *r)
         }
         return;
     }
-    if (r->rollout != NULL) {
-        r->version = rollout_version_of(r->s, m, r->revision);
+    if (r->cycle.past == NULL) {
+        r->values.tried = r->is_dirty ? 0 : r->values.tried;
+        r->is_dirty = false;
+        if (!reconciler_values_choose(r, m)) {
+            if (r->rollout != NULL) {
+                rollout_rest(r->rollout, &r->values.wish, r->values.newest, r->values.kept);
+            }
+            idle(r);
+            return;
+        }
     }
-    rc = service_render(r->s, m, r->lookups, &r->reads, &r->rendered, &e);
+    rc = reconciler_values_render(r, m, &e);
     if (rc == SERVICE_RENDER_WAITS) {
         reconciler_set_state(r, STATE_RESOLVING);
         lookups_start(r->lookups);
     } else if (rc < 0) {
-        reconciler_fail(r, SERVICE_RENDER_ERROR, "cannot render, touched nothing", e.text);
+        reconciler_fail(r, rc == -ENODATA ? SERVICE_TOO_FEW : SERVICE_RENDER_ERROR,
+            "cannot render, touched nothing", e.text);
     } else if (r->env.preview != NULL) {
-        r->env.preview(r->env.data, &r->rendered);
+        r->env.preview(r->env.data, &r->cycle.rendered);
         reconciler_rest(r, SERVICE_OK, "");
     } else {
         drop_errors(r);
+        r->cycle.is_guarded = r->cycle.is_guarded && !reconciler_shrink_is_accepted(r);
         reconciler_start_stage(r,
-            r->rollout != NULL && r->past == NULL && !rollout_has_applied(r->rollout, r->version));
+            r->rollout != NULL && r->cycle.past == NULL &&
+                !rollout_change_is_empty(&r->cycle.what));
     }
 }
 
@@ -168,15 +230,12 @@ void reconciler_render(struct reconciler *r)
 void reconciler_end_cycle(struct reconciler *r)
 {
     change_deinit(&r->change);
-    rendered_deinit(&r->rendered);
-    free(TAKE_PTR(r->trial_files));
-    free(TAKE_PTR(r->render_error));
-    r->next_check = 0;
-    r->health = HEALTH_UNKNOWN;
-    r->turn = TURN_SURE;
-    r->is_swapped = r->is_told = r->is_reloaded = r->is_back = r->is_settling = r->is_unproven =
-        false;
-    r->past = mirror_free(r->past);
+    rendered_deinit(&r->cycle.rendered);
+    free(TAKE_PTR(r->cycle.trial_files));
+    free(TAKE_PTR(r->cycle.render_error));
+    (void)inputs_unref(r->cycle.past);
+    (void)inputs_unref(r->cycle.next);
+    r->cycle = (struct cycle){0};
 }
 
 void reconciler_end(struct reconciler *r)
@@ -184,33 +243,56 @@ void reconciler_end(struct reconciler *r)
     reconciler_end_cycle(r);
     reconciler_set_state(r, STATE_STOPPED);
     r->rollout = rollout_leave(r->rollout);
+    reconciler_shrink_end(r);
     r->lookups = lookups_free(r->lookups);
     uv_close((uv_handle_t *)&r->timer, reconciler_free_closed);
 }
 
-/* Goes on with the next cycle, if anything has changed. Returns whether there was a reason. */
-static bool go_on(struct reconciler *r)
+/* A cycle for some of the keys shows only its failure: the rest of the change still waits. */
+static void show(struct reconciler *r, enum service_condition c, const char *error)
 {
+    if (reconciler_is_local(r)) {
+        r->values.local_failure = c;
+        reconciler_set_text(&r->values.local_error, c != SERVICE_OK ? error : NULL);
+        r->env.on_status(r->env.data);
+    } else if (r->cycle.omits == 0 || c != SERVICE_OK) {
+        reconciler_set_text(&r->values.local_error, NULL);
+        reconciler_set_condition(r, c, error);
+    }
+}
+
+/* Ends the cycle, and goes on with the next, if there is a reason. */
+static void go_on(struct reconciler *r, enum service_condition c, const char *error)
+{
+    bool was_partial = r->cycle.omits != 0 || r->cycle.past != NULL;
+
+    show(r, c, error);
+    reconciler_end_cycle(r);
+    reconciler_set_state(r, STATE_IDLE);
     if (r->is_stopping) {
         reconciler_end(r);
-    } else if (r->is_dirty || r->next != NULL) {
+    } else if (r->values.to_try == 0 && (r->is_dirty || r->next != NULL)) {
         r->failures = 0;
         reconciler_wait_quiet(r);
+    } else if (r->values.to_try != 0 || was_partial) {
+        reconciler_begin(r);
     } else {
-        return false;
+        idle(r);
     }
-    return true;
 }
 
 void reconciler_succeed(struct reconciler *r)
 {
-    r->status.rendered_revision = r->revision;
     reconciler_end_turn(r, SERVICE_OK, "");
-    if (r->status.condition != SERVICE_OK) { /* what failed commands said is history */
+    if (r->cycle.omits == 0) {
+        r->status.rendered_revision = r->revision;
+    }
+    if (r->status.condition != SERVICE_OK &&
+        r->cycle.omits == 0) { /* what failed commands said is history */
         (void)unlinkat(r->env.output_fd, r->s->name, 0);
     }
-    if (r->render_error != NULL) {
-        reconciler_rest(r, SERVICE_RENDER_ERROR, r->render_error);
+    if (r->cycle.render_error != NULL) {
+        reconciler_rest(r, SERVICE_RENDER_ERROR, r->cycle.render_error);
     } else {
         reconciler_rest(r, SERVICE_OK, "");
     }
@@ -218,25 +300,16 @@ void reconciler_succeed(struct reconciler *r)
 
 void reconciler_rest(struct reconciler *r, enum service_condition c, const char *error)
 {
-    r->failures = 0;
-    reconciler_set_condition(r, c, error);
-    reconciler_end_cycle(r);
-    reconciler_set_state(r, STATE_IDLE);
-    (void)go_on(r);
+    r->failures = r->cycle.omits == 0 ? 0 : r->failures;
+    go_on(r, c, error);
 }
 
 void reconciler_fail(
     struct reconciler *r, enum service_condition c, const char *what, const char *why)
 {
-    uint64_t ms = backoff_ms(&retry, ++r->failures);
-
+    r->failures++;
     log_warn("%s: %s service=%s rev=%" PRId64 " retry_ms=%" PRIu64, what, why, r->s->name,
-        r->revision, ms);
+        r->revision, reconciler_again_ms(r));
     reconciler_end_turn(r, c, why);
-    reconciler_set_condition(r, c, why);
-    reconciler_end_cycle(r);
-    if (!go_on(r)) {
-        reconciler_set_state(r, STATE_BACKOFF);
-        reconciler_start_timer(r, ms);
-    }
+    go_on(r, c, why);
 }

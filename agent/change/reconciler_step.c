@@ -14,8 +14,8 @@
  *
  * In a rollout, STAGING only compares at first, and ASKING waits for the turn of this host
  * (reconciler_turn.c). Then STAGING runs again. A canary goes on as soon as it has claimed the
- * turn, and CLAIMING waits for the answer after CHECKING. If other hosts wait for the result,
- * PROBING before SWAPPING finds out whether the service is up.
+ * turn, and CLAIMING waits for the answer after CHECKING. CONTROLLING and PROBING find out
+ * whether the host works without the change (reconciler_check.c).
  *
  * Steps without a command are left out. Jobs touch files and run on a worker thread; commands are
  * processes; the loop never waits. Where checks have no mount namespace, a check that does not name
@@ -23,13 +23,14 @@
  *
  * The service with the previous files tells a wrong file from a service that is down: only if the
  * previous files work, the new ones are refused. But a service that was up in PROBING has died of
- * the new files: REFUSING then takes the place of REAPPLYING. reason_to_hold has all such cases. */
+ * the new files: REFUSING then takes the place of REAPPLYING. */
 #include <inttypes.h>
 
 #include "backoff.h"
 #include "clock.h"
 #include "log.h"
 #include "reconciler_impl.h"
+#include "shell_word.h"
 #include "unit_job.h"
 
 #define VICTIM_REMEDY "Correct or revert the keys, then start it on that host and reload the agent"
@@ -37,8 +38,8 @@
 enum { RELOAD_LONG_MS = 10 * 1000 }; /* a longer reload shows in the status */
 
 static const char *const state_names[] = {"idle", "quiet", "resolving", "staging", "asking",
-    "checking", "claiming", "probing", "swapping", "reloading", "verifying", "pausing", "accepting",
-    "restoring", "refusing", "reapplying", "backoff", "stopped"};
+    "checking", "controlling", "claiming", "probing", "swapping", "reloading", "verifying",
+    "pausing", "accepting", "restoring", "refusing", "reapplying", "backoff", "stopped"};
 _Static_assert(ARRAY_SIZE(state_names) == STATE_STOPPED + 1, "every state has a name");
 
 void reconciler_set_state(struct reconciler *r, enum reconciler_state to)
@@ -86,39 +87,9 @@ void reconciler_start_timer(struct reconciler *r, uint64_t ms)
     (void)uv_timer_start(&r->timer, on_timer, ms, 0);
 }
 
-static void on_command(struct service_command *command)
+void reconciler_on_command(struct service_command *command)
 {
     reconciler_step(container_of(command, struct reconciler, command), EVENT_COMMAND);
-}
-
-/* ---- checks ---- */
-
-/* f: the tested file, or NULL. */
-static void start_check(struct reconciler *r, const struct command *c, const struct change_file *f)
-{
-    reconciler_set_state(r, STATE_CHECKING);
-    service_command_start(&r->command, r->s, c, f != NULL ? f->stage_path : NULL,
-        f != NULL ? f->dest : NULL, r->has_trials ? &r->trial : NULL, on_command);
-}
-
-/* Starts the next check for this moment, before or after the swap. Returns false after the last
- * check. Number 0 is the check of the service, and the checks of its files follow. */
-static bool start_next_check(struct reconciler *r)
-{
-    decree_assert(r->s != NULL);
-    while (r->next_check <= r->rendered.n) {
-        size_t i = r->next_check++;
-        const struct command *c =
-            i == 0 ? &r->s->check : change_check_of(&r->change, &r->rendered, i - 1);
-
-        if (c != NULL && c->argv != NULL &&
-            r->is_swapped != (r->has_trials || command_names_src(c))) {
-            start_check(r, c, i == 0 ? NULL : &r->change.files[i - 1]);
-            return true;
-        }
-    }
-    r->next_check = 0;
-    return false;
 }
 
 /* ---- after the swap ---- */
@@ -127,8 +98,9 @@ static void start_reload(struct reconciler *r)
 {
     reconciler_set_state(r, STATE_RELOADING);
     r->reloads_ms[r->n_reloads++ % ARRAY_SIZE(r->reloads_ms)] = clock_boot_ms();
-    r->is_told = true;
-    service_command_start(&r->command, r->s, &r->s->reload, NULL, NULL, NULL, on_command);
+    r->cycle.is_told = true;
+    service_command_start(
+        &r->command, r->s, &r->s->reload, NULL, NULL, NULL, reconciler_on_command);
     reconciler_start_timer(r, RELOAD_LONG_MS);
 }
 
@@ -138,57 +110,46 @@ static void start_verify(struct reconciler *r)
     uint64_t now = clock_boot_ms();
     struct command c = r->s->verify;
 
-    if (r->verify_deadline_ms == 0) {
-        r->verify_deadline_ms = now + c.timeout_ms;
-        r->n_verifies = 0;
-        r->reload_again_ms = r->is_told && !r->is_settling ? now + c.timeout_ms / 2 : 0;
+    if (r->cycle.verify_deadline_ms == 0) {
+        r->cycle.verify_deadline_ms = now + c.timeout_ms;
+        r->cycle.n_verifies = 0;
+        r->cycle.reload_again_ms =
+            r->cycle.is_told && !r->cycle.is_settling ? now + c.timeout_ms / 2 : 0;
     }
-    c.timeout_ms = r->verify_deadline_ms > now ? r->verify_deadline_ms - now : 1;
+    c.timeout_ms = r->cycle.verify_deadline_ms > now ? r->cycle.verify_deadline_ms - now : 1;
     reconciler_set_state(r, STATE_VERIFYING);
-    service_command_start(&r->command, r->s, &c, NULL, NULL, NULL, on_command);
+    service_command_start(&r->command, r->s, &c, NULL, NULL, NULL, reconciler_on_command);
 }
 
 /* Whether the service refuses the new files, now that it works with the previous files. If nobody
  * knew before that it works with them, it may have been down, and have started only just now. */
 static bool is_proof(const struct reconciler *r)
 {
-    return !r->is_told || (!r->change.is_owed && r->change.record.taken_ms != 0);
+    if (!r->cycle.is_told) {
+        return r->failure == SERVICE_CHECK_FAILED && !r->cycle.is_obsolete;
+    }
+    return r->cycle.health == HEALTH_UP || (!r->change.is_owed && r->change.record.taken_ms != 0);
 }
 
 /* Some mistakes show only after a while. The previous files stay at hand until then. */
 static bool start_settle(struct reconciler *r)
 {
-    if (r->s->settle_ms == 0 || r->is_settling || r->is_back || r->is_unproven || r->is_stopping ||
-        r->rollout == NULL || !rollout_is_awaited(r->rollout)) {
+    if (r->s->settle_ms == 0 || r->cycle.is_settling || r->cycle.is_back || r->cycle.is_unproven ||
+        r->is_stopping || r->cycle.turn != TURN_GIVEN || !rollout_is_awaited(r->rollout)) {
         return false;
     }
-    r->is_settling = true;
-    r->verify_deadline_ms = 0;
+    r->cycle.is_settling = true;
+    r->cycle.verify_deadline_ms = 0;
     reconciler_set_state(r, STATE_PAUSING);
     reconciler_start_timer(r, r->s->settle_ms);
     reconciler_set_condition(r, SERVICE_RELOADING, "the change settles on this host");
     return true;
 }
 
-/* The service fails with all files. Returns why the change must stop at this host, or NULL. */
-static const char *reason_to_hold(const struct reconciler *r)
+/* The service fails with all files. Is a change to blame? */
+static bool blames_change(const struct reconciler *r)
 {
-    int64_t canary = r->rollout != NULL ? rollout_canary_number(r->rollout) : 0;
-
-    if (r->health == HEALTH_UP) {
-        return "the service went down with this change. " VICTIM_REMEDY;
-    }
-    if (canary > 0 && r->is_reloaded && r->failure == SERVICE_RELOAD_FAILED) {
-        return "this change breaks the reload, and verify never succeeds. Correct or revert the "
-               "keys, then check the service and its verify";
-    }
-    if (canary == ROLLOUT_CANARIES_MAX) {
-        return "several hosts fail with the new and the previous files. Check the service and its "
-               "verify, or run decree rollout resume";
-    }
-    return r->health == HEALTH_FALLEN
-        ? "the service went down with an earlier change. " VICTIM_REMEDY
-        : NULL;
+    return r->cycle.health == HEALTH_UP || r->cycle.health == HEALTH_FALLEN;
 }
 
 /* The previous files stay, so that the service can be started. A service that was dead already has
@@ -197,44 +158,40 @@ static void refuse_while_down(struct reconciler *r)
 {
     _cleanup_free_ char *cause = TAKE_PTR(r->why);
 
-    r->why = xasprintf("%s (%s)", reason_to_hold(r), cause);
-    r->change.why = r->health == HEALTH_UP ? r->why : NULL;
+    r->why = xasprintf("the service went down with %s change. " VICTIM_REMEDY " (%s)",
+        r->cycle.health == HEALTH_UP ? "this" : "an earlier", cause);
+    r->change.why = r->cycle.health == HEALTH_UP ? r->why : NULL;
     r->change.stays_down = true;
     reconciler_start_job(r, STATE_REFUSING, change_refuse);
 }
 
-static bool blames_change(const struct reconciler *r)
-{
-    return r->health == HEALTH_UP || r->health == HEALTH_FALLEN;
-}
-
-/* The service has judged its live files. */
-static void conclude(struct reconciler *r, bool works)
+void reconciler_conclude(struct reconciler *r, bool works)
 {
     /* A service cannot start without its first files, so they stay, unless their check fails. */
-    bool can_go_back = r->is_swapped && (!r->change.is_first || r->failure == SERVICE_CHECK_FAILED);
+    bool can_go_back = r->cycle.is_swapped &&
+        (!r->change.is_first || r->failure == SERVICE_CHECK_FAILED || r->cycle.health == HEALTH_UP);
 
     if (works && start_settle(r)) {
         return;
     }
     /* A reload that did not end by itself says nothing about the files. But it may hang on the next
      * host too. */
-    if (!works && reason_to_hold(r) == NULL && r->failure == SERVICE_RELOAD_FAILED &&
+    if (!works && !blames_change(r) && r->failure == SERVICE_RELOAD_FAILED &&
         (r->command.timed_out || r->command.has_no_result)) {
         can_go_back = false;
     }
 
     r->change.taken_ms = r->status.reloaded_ms;
-    r->change.why = r->is_back && !is_proof(r) ? NULL : r->why;
+    r->change.why = r->cycle.is_back && !is_proof(r) ? NULL : r->why;
     if (works) {
-        reconciler_start_job(r, r->is_back ? STATE_REFUSING : STATE_ACCEPTING,
-            r->is_back ? change_refuse : change_accept);
-    } else if (!can_go_back && !r->is_swapped) {
+        reconciler_start_job(r, r->cycle.is_back ? STATE_REFUSING : STATE_ACCEPTING,
+            r->cycle.is_back ? change_refuse : change_accept);
+    } else if (!can_go_back && !r->cycle.is_swapped) {
         reconciler_fail(r, SERVICE_DOWN, "the service has still not taken its files", r->why);
-    } else if (r->is_back && reason_to_hold(r) != NULL) {
+    } else if (r->cycle.is_back && blames_change(r)) {
         refuse_while_down(r);
-    } else if (r->is_back || !can_go_back) {
-        reconciler_start_job(r, STATE_REAPPLYING, r->is_back ? change_reapply : change_keep);
+    } else if (r->cycle.is_back || !can_go_back) {
+        reconciler_start_job(r, STATE_REAPPLYING, r->cycle.is_back ? change_reapply : change_keep);
     } else {
         log_warn("%s, putting the previous files back: %s service=%s rev=%" PRId64,
             r->failure == SERVICE_CHECK_FAILED        ? "the check refused the new files"
@@ -250,14 +207,13 @@ static void verify(struct reconciler *r)
     if (r->s->verify.argv != NULL) {
         start_verify(r);
     } else {
-        conclude(r, true);
+        reconciler_conclude(r, true);
     }
 }
 
-/* Tells the service of its live files. */
-static void tell(struct reconciler *r)
+void reconciler_tell(struct reconciler *r)
 {
-    r->verify_deadline_ms = 0;
+    r->cycle.verify_deadline_ms = 0;
     if (r->is_stopping) {
         reconciler_end(r); /* the record says that a reload is owed */
     } else if (r->s->reload.argv != NULL) {
@@ -278,78 +234,14 @@ static void note_swap(struct reconciler *r)
                 r->s->name, r->revision);
         }
     }
-    r->is_swapped = true;
+    r->cycle.is_swapped = true;
     r->status.file_changed_ms = clock_wall_ms();
-}
-
-static void swap_with_health(struct reconciler *r, bool is_up)
-{
-    r->health = is_up ? HEALTH_UP : rollout_has_fallen(r->rollout) ? HEALTH_FALLEN : HEALTH_UNKNOWN;
-    reconciler_start_job(r, STATE_SWAPPING, change_swap);
-}
-
-/* Without verify, a service counts as up if it has taken its present files. A wrong guess holds a
- * good change; the opposite guess would hand a deadly change to the next host. */
-static void probe(struct reconciler *r)
-{
-    if (r->s->verify.argv == NULL) {
-        swap_with_health(r, !r->change.is_owed);
-    } else {
-        reconciler_set_state(r, STATE_PROBING);
-        service_command_start(&r->command, r->s, &r->s->verify, NULL, NULL, NULL, on_command);
-    }
-}
-
-static void after_probe(struct reconciler *r)
-{
-    if (r->is_stopping) {
-        change_drop(&r->change);
-        reconciler_end(r);
-    } else {
-        swap_with_health(r, r->command.ok && !r->command.found_stopped);
-    }
-}
-
-/* The verdict of the checks counts only in the turn of this host. */
-static void before_swap(struct reconciler *r)
-{
-    decree_assert(!r->is_swapped);
-    if (r->is_stopping) {
-        change_drop(&r->change);
-        reconciler_end(r);
-    } else if (r->turn == TURN_CLAIMED) {
-        reconciler_set_state(r, STATE_CLAIMING);
-    } else if (r->turn == TURN_LOST) {
-        change_drop(&r->change);
-        reconciler_ask_again(r);
-    } else if (!r->is_passed) {
-        change_drop(&r->change);
-        reconciler_fail(r, SERVICE_CHECK_FAILED,
-            "the check refused the new files, kept the previous ones", r->command.error);
-    } else if (r->health == HEALTH_WANTED && !r->change.is_first) {
-        probe(r);
-    } else {
-        reconciler_start_job(r, STATE_SWAPPING, change_swap);
-    }
-}
-
-/* Starts the next check, or the step after all checks. */
-static void check(struct reconciler *r)
-{
-    if (r->turn != TURN_LOST && start_next_check(r)) {
-        return;
-    }
-    if (r->is_swapped) {
-        tell(r);
-    } else {
-        before_swap(r);
-    }
 }
 
 static void after_swap(struct reconciler *r)
 {
     note_swap(r);
-    check(r);
+    reconciler_check(r);
 }
 
 /* ---- what ends each step ---- */
@@ -390,14 +282,17 @@ static void after_stage(struct reconciler *r)
         }
         r->status.reloaded_ms = c->record.taken_ms;
     }
-    switch (r->verdict) {
+    if (r->cycle.is_shrunk) {
+        reconciler_shrink_hold(r);
+    }
+    switch (r->cycle.verdict) {
     case VERDICT_SAME:
         if (c->is_owed) {
             if (r->failures == 0) { /* a later try says how it ends */
                 log_info("the service has not taken its files yet service=%s rev=%" PRId64,
                     r->s->name, r->revision);
             }
-            tell(r);
+            reconciler_tell(r);
         } else {
             reconciler_succeed(r);
         }
@@ -414,14 +309,7 @@ static void after_stage(struct reconciler *r)
         reconciler_ask_turn(r);
         break;
     case VERDICT_STAGED:
-        r->has_trials = r->is_passed = true;
-        r->trial_files = change_trial_files(c);
-        r->trial = (struct trial){r->trial_files, c->n_changed};
-        if (r->is_stopping) {
-            before_swap(r);
-        } else {
-            check(r);
-        }
+        reconciler_begin_checks(r);
         break;
     case VERDICT_SWAPPED:
         after_swap(r);
@@ -433,59 +321,22 @@ static void after_stage(struct reconciler *r)
     }
 }
 
-static void keep_why(struct reconciler *r, enum service_condition failure)
+void reconciler_keep_why(struct reconciler *r, enum service_condition failure)
 {
     r->failure = failure;
     free(r->why);
     r->why = xstrdup(r->command.error);
 }
 
-/* The mounts of this trial failed. Checks without {{.src}} run after the swap instead. Many
- * containers allow no mounts: one warning is enough. */
-static void go_on_without_trial(struct reconciler *r)
-{
-    if (!r->is_warned) {
-        log_warn("a check cannot see the new files in their places before they are live: %s. So it "
-                 "runs between the change of the files and the reload, unless it names {{.src}} "
-                 "service=%s",
-            r->command.error, r->s->name);
-    }
-    r->is_warned = true;
-    r->has_trials = false;
-    r->next_check = 0;
-    check(r);
-}
-
-static void after_check(struct reconciler *r)
-{
-    if (r->is_stopping) {
-        if (!r->is_swapped) {
-            change_drop(&r->change);
-        }
-        reconciler_end(r);
-    } else if (r->command.is_impossible) {
-        go_on_without_trial(r);
-    } else if (r->command.ok) {
-        check(r);
-    } else if (r->is_swapped) {
-        keep_why(r, SERVICE_CHECK_FAILED);
-        conclude(r, false);
-    } else {
-        r->is_passed = false;
-        before_swap(r);
-    }
-}
-
 static void after_reload(struct reconciler *r)
 {
     (void)uv_timer_stop(&r->timer);
-    r->is_unproven = r->command.found_stopped;
+    r->cycle.is_unproven = r->command.found_stopped;
     if (r->command.ok) {
         log_info("reloaded%s service=%s rev=%" PRId64 " took_ms=%" PRIu64,
-            r->is_back ? " with the previous files" : "", r->s->name, r->revision,
+            r->cycle.is_back ? " with the previous files" : "", r->s->name, r->revision,
             r->command.took_ms);
         r->status.reloaded_ms = clock_wall_ms();
-        r->is_reloaded = true;
         if (r->is_stopping && r->s->verify.argv != NULL) {
             reconciler_end(r);
         } else {
@@ -493,10 +344,15 @@ static void after_reload(struct reconciler *r)
         }
         return;
     }
-    if (!r->is_back) {
-        keep_why(r, SERVICE_RELOAD_FAILED);
+    if (!r->cycle.is_back) {
+        reconciler_keep_why(r, SERVICE_RELOAD_FAILED);
     }
-    conclude(r, false);
+    if (r->cycle.is_back && r->cycle.health == HEALTH_UP && r->s->verify.argv != NULL &&
+        !r->is_stopping) {
+        reconciler_probe(r); /* the defect may be that of the reload */
+    } else {
+        reconciler_conclude(r, false);
+    }
 }
 
 /* systemd ends a job when the unit is ready. If the unit is not active afterwards, further tries
@@ -516,37 +372,38 @@ static void after_verify(struct reconciler *r)
         r->command.ok = false;
         r->command.error = xstrdup(UNIT_JOB_STOPPED_TEXT);
     }
-    r->is_unproven = r->is_unproven || (r->command.ok && r->command.found_stopped);
+    r->cycle.is_unproven = r->cycle.is_unproven || (r->command.ok && r->command.found_stopped);
     /* The last try gets less time than it needs. Its end says nothing that an earlier try has not
      * said better. */
-    if (!r->command.ok && !r->is_back && (r->n_verifies == 0 || !r->command.timed_out)) {
-        keep_why(r, SERVICE_VERIFY_FAILED);
+    if (!r->command.ok && !r->cycle.is_back &&
+        (r->cycle.n_verifies == 0 || !r->command.timed_out)) {
+        reconciler_keep_why(r, SERVICE_VERIFY_FAILED);
     }
     if (r->command.ok || (!r->is_stopping && has_unit_failed(r))) {
-        conclude(r, r->command.ok);
+        reconciler_conclude(r, r->command.ok);
     } else if (r->is_stopping) {
         reconciler_end(r);
-    } else if (r->reload_again_ms != 0 && clock_boot_ms() >= r->reload_again_ms) {
+    } else if (r->cycle.reload_again_ms != 0 && clock_boot_ms() >= r->cycle.reload_again_ms) {
         /* HAProxy misses a signal while it still handles the previous signal. */
-        r->reload_again_ms = 0;
+        r->cycle.reload_again_ms = 0;
         start_reload(r);
-    } else if (clock_boot_ms() < r->verify_deadline_ms) {
+    } else if (clock_boot_ms() < r->cycle.verify_deadline_ms) {
         reconciler_set_state(r, STATE_PAUSING);
-        reconciler_start_timer(r, backoff_ms(&again, ++r->n_verifies));
+        reconciler_start_timer(r, backoff_ms(&again, ++r->cycle.n_verifies));
     } else {
-        conclude(r, false);
+        reconciler_conclude(r, false);
     }
 }
 
 static void after_restore(struct reconciler *r)
 {
-    r->is_back = true;
-    r->is_settling = false;
+    r->cycle.is_back = true;
+    r->cycle.is_settling = false;
     r->status.file_changed_ms = clock_wall_ms();
-    if (r->is_told) {
-        tell(r);
+    if (r->cycle.is_told) {
+        reconciler_tell(r);
     } else {
-        conclude(r, true); /* the check refused the files before the service saw them */
+        reconciler_control_check(r);
     }
 }
 
@@ -556,17 +413,19 @@ static void after_refuse(struct reconciler *r)
         log_warn("cannot remember that the service has refused its new files: %s service=%s",
             r->job_err.text, r->s->name);
     }
-    if (r->change.why == NULL && r->change.stays_down) {
-        reconciler_fail(
-            r, SERVICE_DOWN, "cannot judge the new files, kept the previous ones", r->why);
+    if (r->change.why == NULL && (r->change.stays_down || r->failure == SERVICE_BROKEN)) {
+        reconciler_fail(r, r->change.stays_down ? SERVICE_DOWN : SERVICE_BROKEN,
+            "cannot judge the new files, kept the previous ones", r->why);
         return;
     }
     if (r->change.why == NULL) {
-        log_info("the service may only just have started, so the new files are tried once more "
-                 "service=%s rev=%" PRId64,
-            r->s->name, r->revision);
-        r->is_dirty = true;
-        reconciler_rest(r, r->status.condition, r->error);
+        if (r->cycle.is_told) {
+            log_info("the service may only just have started, so the new files are tried once more "
+                     "service=%s rev=%" PRId64,
+                r->s->name, r->revision);
+        }
+        r->values.tried = 0;
+        reconciler_begin_again(r);
         return;
     }
     log_warn(
@@ -583,10 +442,11 @@ static void after_reapply(struct reconciler *r)
 {
     log_kept(r);
     reconciler_fail(r, SERVICE_DOWN,
-        r->is_back ? "the service fails with its previous files as well, so the new ones stay and "
-                     "only the reload is repeated"
-                   : "the service cannot take its new files now, they stay and the reload is "
-                     "repeated",
+        r->cycle.is_back
+            ? "the service fails with its previous files as well, so the new ones stay and "
+              "only the reload is repeated"
+            : "the service cannot take its new files now, they stay and the reload is "
+              "repeated",
         r->why);
 }
 
@@ -607,9 +467,10 @@ static const struct {
     [STATE_RESOLVING] = {EVENT_LOOKUPS, after_lookups, NULL},
     [STATE_STAGING] = {EVENT_JOB, after_stage,
         "cannot write the new files, kept the previous ones"},
-    [STATE_CHECKING] = {EVENT_COMMAND, after_check, NULL},
-    [STATE_CLAIMING] = {EVENT_TURN, before_swap, NULL},
-    [STATE_PROBING] = {EVENT_COMMAND, after_probe, NULL},
+    [STATE_CHECKING] = {EVENT_COMMAND, reconciler_after_check, NULL},
+    [STATE_CONTROLLING] = {EVENT_COMMAND, reconciler_after_control, NULL},
+    [STATE_CLAIMING] = {EVENT_TURN, reconciler_before_swap, NULL},
+    [STATE_PROBING] = {EVENT_COMMAND, reconciler_after_probe, NULL},
     [STATE_SWAPPING] = {EVENT_JOB, after_swap, "cannot put the new files in place"},
     [STATE_RELOADING] = {EVENT_COMMAND, after_reload, NULL},
     [STATE_VERIFYING] = {EVENT_COMMAND, after_verify, NULL},
@@ -620,11 +481,28 @@ static const struct {
     [STATE_REAPPLYING] = {EVENT_JOB, after_reapply, "cannot put the new files in place again"},
 };
 
+/* A restart may take minutes, so the agent ends no reload. The operator decides. */
+static void report_long_reload(struct reconciler *r)
+{
+    _cleanup_free_ char *group = shell_word(r->group), *text = NULL;
+
+    if (r->cycle.is_back) {
+        text = xasprintf("%s; the reload with the previous files is still running", r->why);
+    } else if (r->cycle.turn == TURN_GIVEN && rollout_is_awaited(r->rollout)) {
+        text = xasprintf("the reload is still running, and the other hosts wait. To give them the "
+                         "change, run: decree rollout resume %s",
+            group);
+    }
+    reconciler_set_condition(r, r->cycle.is_back ? r->failure : SERVICE_RELOADING,
+        text != NULL ? text : "the reload is still running");
+}
+
 static void step_at_rest(struct reconciler *r, enum reconciler_event event)
 {
     if (event == EVENT_STOP) {
         reconciler_end(r);
-    } else if (event == EVENT_TIMER && r->state != STATE_IDLE) {
+    } else if (event == EVENT_TIMER) {
+        r->values.tried = 0;
         reconciler_begin(r);
     } else if (event == EVENT_WAKE) {
         r->failures = 0;
@@ -638,13 +516,13 @@ static void step_stop(struct reconciler *r)
     if (r->state == STATE_PAUSING || r->state == STATE_RESOLVING) {
         reconciler_end(r);
     } else if (r->state == STATE_CLAIMING) {
-        before_swap(r);
-    } else if (r->state == STATE_CHECKING || r->state == STATE_PROBING ||
-        r->state == STATE_VERIFYING) {
+        reconciler_before_swap(r);
+    } else if (r->state == STATE_CHECKING || r->state == STATE_CONTROLLING ||
+        r->state == STATE_PROBING || r->state == STATE_VERIFYING) {
         service_command_cancel(&r->command);
     } else if (r->state == STATE_RELOADING && r->is_abandoned) {
         service_command_abandon(&r->command);
-        conclude(r, true);
+        reconciler_conclude(r, true);
     }
 }
 
@@ -659,8 +537,11 @@ void reconciler_step(struct reconciler *r, enum reconciler_event event)
     case STATE_ASKING:
         if (event == EVENT_STOP) {
             reconciler_end(r);
+        } else if (event == EVENT_TIMER) {
+            r->values.tried = 0;
+            reconciler_begin_again(r);
         } else {
-            rollout_wake(r->rollout);
+            reconciler_wait_quiet(r);
         }
         break;
     case STATE_STOPPED:
@@ -672,10 +553,13 @@ void reconciler_step(struct reconciler *r, enum reconciler_event event)
             steps[r->state].then(r);
         } else if (event == EVENT_STOP) {
             step_stop(r);
-        } else if (event == EVENT_TURN && r->turn == TURN_LOST && r->state == STATE_CHECKING) {
+        } else if (event == EVENT_TURN && r->cycle.turn == TURN_LOST &&
+            r->state == STATE_CHECKING) {
             service_command_cancel(&r->command);
-        } else if (event == EVENT_TIMER && r->state == STATE_RELOADING && !r->is_back) {
-            reconciler_set_condition(r, SERVICE_RELOADING, "the reload is still running");
+        } else if (r->state == STATE_CHECKING) {
+            reconciler_review_check(r);
+        } else if (event == EVENT_TIMER && r->state == STATE_RELOADING) {
+            report_long_reload(r);
         }
         break;
     }

@@ -39,14 +39,19 @@ static enum verdict judge(struct reconciler *r, int staged)
         name_edited(r);
         return leave(r, SERVICE_EDITED);
     }
+    r->cycle.is_shrunk =
+        r->cycle.is_guarded && change_is_shrunk(c, &r->cycle.rendered, &r->job_err);
+    if (staged == CHANGE_WAITS) {
+        return VERDICT_WAITS;
+    }
+    if (r->cycle.is_shrunk) {
+        return leave(r, SERVICE_SHRUNK);
+    }
     if (c->is_refused) {
         (void)err_set(&r->job_err, -EINVAL, "%s", c->record.refusal);
         return leave(r, SERVICE_RELOAD_FAILED);
     }
-    if (change_is_shrunk(c, &r->job_err)) {
-        return leave(r, SERVICE_SHRUNK);
-    }
-    return staged == CHANGE_WAITS ? VERDICT_WAITS : VERDICT_STAGED;
+    return VERDICT_STAGED;
 }
 
 static bool has_check(const struct service *s)
@@ -67,15 +72,15 @@ int reconciler_stage(struct change *c, struct err *reterr)
     if (rc < 0) {
         return rc;
     }
-    r->verdict = judge(r, rc);
-    if (r->verdict == VERDICT_STAGED && !has_check(r->s) && !c->stays_staged) {
+    r->cycle.verdict = judge(r, rc);
+    if (r->cycle.verdict == VERDICT_STAGED && !has_check(r->s) && !c->stays_staged) {
         rc = change_swap(c, reterr);
-        r->verdict = VERDICT_SWAPPED;
+        r->cycle.verdict = VERDICT_SWAPPED;
         if (rc == 0 && !service_has_hooks(r->s)) {
-            r->verdict = VERDICT_ACCEPTED;
+            r->cycle.verdict = VERDICT_ACCEPTED;
             (void)change_accept(c, reterr); /* a failure is only a warning */
         }
-    } else if (r->verdict != VERDICT_STAGED && rc == CHANGE_DIFFERS) {
+    } else if (r->cycle.verdict != VERDICT_STAGED && rc == CHANGE_DIFFERS) {
         change_drop(c);
     }
     return rc;

@@ -105,6 +105,19 @@ void service_set_scopes(struct service *s)
     decree_assert(s->n_scopes > 0);
 }
 
+void service_set_host(struct service *s, const char *host)
+{
+    _cleanup_free_ char *part = xasprintf("/%s/", host);
+
+    for (size_t i = 0; i < s->named.n; i++) {
+        _cleanup_free_ char *prefix = scope_below(s->named.scopes[i]);
+
+        if (strstr(prefix, part) != NULL) {
+            LIST_ADD(s->own.scopes, s->own.n) = xstrdup(s->named.scopes[i]);
+        }
+    }
+}
+
 void command_set_shell(struct command *c, const char *line)
 {
     decree_assert(c->argv == NULL);
@@ -182,6 +195,13 @@ struct service *service_free(struct service *s)
         }
         free(s->files);
         texts_free(s->scopes, s->n_scopes);
+        texts_free(s->named.scopes, s->named.n);
+        texts_free(s->live.scopes, s->live.n);
+        texts_free(s->own.scopes, s->own.n);
+        for (size_t i = 0; i < s->n_minimums; i++) {
+            free(s->minimums[i].scope);
+        }
+        free(s->minimums);
         argv_free(s->check.argv);
         argv_free(s->reload.argv);
         argv_free(s->verify.argv);

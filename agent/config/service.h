@@ -66,12 +66,29 @@ struct service_file {
     struct template *template; /* owned; may have other owners */
 };
 
+/* Full keys. List and strings are owned. */
+struct service_scopes {
+    char **scopes;
+    size_t n;
+};
+
+/* The files stay as they are while the scope has fewer keys. */
+struct service_minimum {
+    char *scope; /* owned */
+    unsigned n_keys;
+};
+
 struct service {
     char *name; /* names the service in logs, status and the state directory; no slash in it */
     struct service_file *files; /* owned, at least one */
     size_t n_files;
     char **scopes; /* the scopes of all files and the sets' keys: sorted, none within another */
     size_t n_scopes;
+    struct service_scopes named;      /* each key of `keys` and `each`, also within another */
+    struct service_scopes live;       /* their changes skip rollouts */
+    struct service_scopes own;        /* of this host alone: `own`, and service_set_host */
+    struct service_minimum *minimums; /* owned */
+    size_t n_minimums;
     /* The words of these commands are not templates: braces stay as they are. */
     struct command check;  /* of all files together */
     struct command reload; /* timeout_ms is 0 unless configured: a restart may take minutes */
@@ -88,8 +105,9 @@ struct service {
     bool is_previewed;           /* errors go to a person on this host, not to the store */
     bool is_confd; /* commands run as with confd: with the agent's environment and directory. A file
                       with an error does not stop the rest */
-    uint64_t digest; /* of the configuration and all templates */
-    unsigned n_refs; /* of service_ref */
+    uint64_t digest;           /* of the configuration and all templates */
+    uint32_t templates_digest; /* unlike `digest`, equal on all hosts */
+    unsigned n_refs;           /* of service_ref */
 };
 
 /* Each parse function reads one file of CONFDIR/conf.d, called path in messages, and gives the
@@ -104,6 +122,9 @@ int service_parse_confd(const char *name, const char *path, struct bytes text,
 /* Merges services of confd with equal reload commands into the first of them. Frees the rest;
  * returns how many are left. */
 size_t service_merge_confd(struct service **services, size_t n);
+
+/* Each named key with this name as a part belongs to this host alone. */
+void service_set_host(struct service *s, const char *host);
 
 /* Keeps s until a further service_free. */
 struct service *service_ref(const struct service *s);

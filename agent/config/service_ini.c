@@ -13,6 +13,7 @@
 
 #include "argv.h"
 #include "duration.h"
+#include "scope.h"
 #include "service_impl.h"
 #include "suggest.h"
 #include "unit_job.h"
@@ -28,6 +29,12 @@ enum { VERIFY_TIMEOUT_MS = 10 * 1000, SHRINK_MAX_PERCENT = 50, LABEL_MAX = 64 };
 /* Waits until `shell` is known: it decides how to split the text. */
 struct command_line {
     char *text; /* owned */
+    int line;
+};
+
+/* A key of live, own or min_keys. */
+struct mark {
+    const char *scope, *name;
     int line;
 };
 
@@ -56,6 +63,8 @@ struct parser {
     bool has_rollout;
     bool is_shell;
     struct command_line check, reload, verify;
+    struct mark *marks; /* owned */
+    size_t n_marks;
 
     struct service_file *file; /* of the section */
     char **keys;               /* owned, without prefix */
@@ -117,7 +126,9 @@ static int add_key(struct parser *p, char *key_consume)
     return 0;
 }
 
-static int set_keys(struct parser *p, const char *value)
+/* Gives each key between commas to `add`. */
+static int split_keys(
+    struct parser *p, const char *value, int (*add)(struct parser *p, char *key_consume))
 {
     for (const char *end; *value != '\0'; value = end + (*end == ',')) {
         const char *last;
@@ -128,11 +139,16 @@ static int set_keys(struct parser *p, const char *value)
         if (last <= value) {
             return fail(p, "an empty key between commas; the key / stands for all keys");
         }
-        if (add_key(p, clean_key(value, (size_t)(last - value))) < 0) {
+        if (add(p, clean_key(value, (size_t)(last - value))) < 0) {
             return -EINVAL;
         }
     }
     return 0;
+}
+
+static int set_keys(struct parser *p, const char *value)
+{
+    return split_keys(p, value, add_key);
 }
 
 static int set_each(struct parser *p, const char *value)
@@ -272,6 +288,55 @@ static int set_order(struct parser *p, const char *value)
     return 0;
 }
 
+/* The scope must lie within the keys of a file, which may come later. */
+static char *note_scope(struct parser *p, const char *key)
+{
+    char *scope = xstrdup(key[0] != '\0' ? key : "/");
+
+    LIST_ADD(p->marks, p->n_marks) = (struct mark){scope, p->row->name, p->line};
+    return scope;
+}
+
+static int check_marks(struct parser *p)
+{
+    return p->n_marks <= SERVICE_KEYS_MAX
+        ? 0
+        : fail(p, "live, own and min_keys have more than %d keys together", SERVICE_KEYS_MAX);
+}
+
+static int add_scope(struct parser *p, char *key_consume)
+{
+    struct service_scopes *list = MEMBER(p, struct service_scopes);
+
+    LIST_ADD(list->scopes, list->n) = note_scope(p, key_consume);
+    free(key_consume);
+    return check_marks(p);
+}
+
+static int set_scopes(struct parser *p, const char *value)
+{
+    return split_keys(p, value, add_scope);
+}
+
+static int add_minimum(struct parser *p, char *text_consume)
+{
+    _cleanup_free_ char *text = text_consume, *key = NULL;
+    size_t len = strcspn(text, " \t");
+    unsigned n;
+
+    if (!parse_id(text + len + strspn(text + len, " \t"), &n)) {
+        return fail(p, "min_keys is a key and a number, as in: min_keys = /lb/backends 2");
+    }
+    key = clean_key(text, len);
+    LIST_ADD(p->s.minimums, p->s.n_minimums) = (struct service_minimum){note_scope(p, key), n};
+    return check_marks(p);
+}
+
+static int set_minimums(struct parser *p, const char *value)
+{
+    return split_keys(p, value, add_minimum);
+}
+
 static int set_choice(struct parser *p, const char *value, const char *no, const char *yes)
 {
     bool is_yes = strcmp(value, yes) == 0;
@@ -319,6 +384,9 @@ static const struct row rows[] = {
     {"rollout", SERVICE, set_rollout, 0},
     {"settle", SERVICE, set_duration, AT(s.settle_ms)},
     {"order", SERVICE, set_order, 0},
+    {"live", SERVICE, set_scopes, AT(s.live)},
+    {"own", SERVICE, set_scopes, AT(s.own)},
+    {"min_keys", SERVICE, set_minimums, 0},
     {"src", ANY_FILE, set_src, 0},
     {"dest", ANY_FILE, set_dest, 0},
     {"each", FILES, set_each, 0},
@@ -364,7 +432,8 @@ static int take_pair(struct parser *p, const char *name, const char *value)
     if (i == ARRAY_SIZE(rows)) {
         return fail_unknown(p, name);
     }
-    if ((p->seen & 1ull << i) != 0 && rows[i].set != set_keys) {
+    if ((p->seen & 1ull << i) != 0 && rows[i].set != set_keys && rows[i].set != set_scopes &&
+        rows[i].set != set_minimums) {
         return fail(p, "'%s' is given a second time", name);
     }
     p->seen |= 1ull << i;
@@ -413,6 +482,9 @@ static int end_file(struct parser *p)
     }
     if (p->n_keys == 0) {
         (void)add_key(p, xstrdup(""));
+    }
+    for (size_t i = 0; i < p->n_keys; i++) {
+        LIST_ADD(p->s.named.scopes, p->s.named.n) = xasprintf("%s%s", f->prefix, p->keys[i]);
     }
     service_file_set_keys(f, TAKE_PTR(p->keys), p->n_keys);
     p->n_keys = 0;
@@ -647,6 +719,44 @@ static int place_check(struct parser *p)
     return 0;
 }
 
+/* Whether the files see a key of the scope. */
+static bool overlaps(const struct service *s, const char *scope)
+{
+    for (size_t i = 0; i < s->n_scopes; i++) {
+        if (scope_covers(bytes_str(scope), bytes_str(s->scopes[i]))) {
+            return true;
+        }
+    }
+    return scopes_cover(s->scopes, s->n_scopes, bytes_str(scope));
+}
+
+static int complete_marks(struct parser *p)
+{
+    struct service *s = &p->s;
+
+    for (size_t i = 0; i < p->n_marks; i++) {
+        if (!overlaps(s, p->marks[i].scope)) {
+            p->line = p->marks[i].line;
+            return fail(p,
+                "%s names %s, which no file has in its keys; write the full key, with its prefix",
+                p->marks[i].name, p->marks[i].scope);
+        }
+    }
+    for (size_t i = 0; i < s->live.n; i++) {
+        size_t k = 0;
+
+        while (k < s->n_minimums && strcmp(s->minimums[k].scope, s->live.scopes[i]) != 0) {
+            k++;
+        }
+        if (k == s->n_minimums) {
+            LIST_ADD(s->minimums, s->n_minimums) =
+                (struct service_minimum){xstrdup(s->live.scopes[i]), 1};
+        }
+    }
+    s->live.n = s->live.n > 0 ? scopes_reduce(s->live.scopes, s->live.n) : 0;
+    return 0;
+}
+
 static int complete(struct parser *p)
 {
     struct service *s = &p->s;
@@ -677,7 +787,7 @@ static int complete(struct parser *p)
         return fail(p, "settle and order need a rollout, such as rollout = canary");
     }
     service_set_scopes(s);
-    return place_check(p);
+    return complete_marks(p) < 0 ? -EINVAL : place_check(p);
 }
 
 int service_parse_ini(const char *name, const char *path, struct bytes text,
@@ -695,6 +805,7 @@ int service_parse_ini(const char *name, const char *path, struct bytes text,
         rc = complete(&p);
     }
     texts_free(p.keys, p.n_keys);
+    free(p.marks);
     free(p.check.text);
     free(p.reload.text);
     free(p.verify.text);

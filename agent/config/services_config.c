@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "config_trust.h"
+#include "crc32c.h"
 #include "file.h"
 #include "log.h"
 #include "service_impl.h"
@@ -17,7 +18,7 @@
 struct loaded_template {
     struct hmap_node node;
     char *path;
-    uint64_t digest;
+    uint32_t digest;
     struct template *template; /* owned, as by the files */
 };
 
@@ -85,7 +86,7 @@ static int load_template(
     template_lint(parsed, warn_lint, NULL);
     *ret = xmalloc(sizeof(**ret));
     **ret = (struct loaded_template){
-        .path = xstrdup(path), .digest = bytes_hash(strbuf_bytes(&text)), .template = parsed};
+        .path = xstrdup(path), .digest = crc32c(0, text.data, text.len), .template = parsed};
     hmap_insert(&l->templates, &(*ret)->node, hash);
     return 0;
 }
@@ -100,6 +101,7 @@ static int load_templates(struct loader *l, struct service *s, struct err *reter
             return rc;
         }
         s->files[i].template = template_ref(t->template);
+        s->templates_digest += t->digest; /* in any order */
         uint64_t digests[] = {s->digest, t->digest};
         s->digest = bytes_hash(bytes_make(digests, sizeof(digests)));
     }

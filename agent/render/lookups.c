@@ -202,6 +202,11 @@ size_t lookups_resolve(
     return 0;
 }
 
+bool lookups_are_used(const struct lookups *l)
+{
+    return !list_empty(&l->list);
+}
+
 bool lookups_are_missing(const struct lookups *l)
 {
     list_for_each (it, &l->list) {

@@ -20,6 +20,8 @@ void lookups_clear(struct lookups *l);
  * nothing. The records are valid until lookups_clear. */
 size_t lookups_resolve(
     struct lookups *l, const char *name, bool is_srv, const struct template_record **ret);
+/* Whether a template has asked for any name since lookups_clear. */
+bool lookups_are_used(const struct lookups *l);
 /* Whether a name was noted: the render is worth nothing then. */
 bool lookups_are_missing(const struct lookups *l);
 /* Asks the resolver for the noted names, of which there must be any; `answered` follows. */

@@ -11,6 +11,8 @@ void readset_clear(struct readset *s)
         strbuf_deinit(&s->prefixes[i]);
     }
     s->n_prefixes = 0;
+    s->trace = 0;
+    s->is_personal = false;
 }
 
 void readset_deinit(struct readset *s)
@@ -21,13 +23,15 @@ void readset_deinit(struct readset *s)
     *s = (struct readset){0};
 }
 
-void readset_add_key(struct readset *s, struct bytes key)
+bool readset_add_key(struct readset *s, struct bytes key)
 {
     uint64_t hash = bytes_hash(key);
 
     if (hmap_first(&s->keys, hash) == NULL) {
         hmap_insert(&s->keys, xcalloc(1, sizeof(struct hmap_node)), hash);
+        return true;
     }
+    return false;
 }
 
 static bool is_below_prefix(const struct readset *s, struct bytes key)
@@ -40,14 +44,16 @@ static bool is_below_prefix(const struct readset *s, struct bytes key)
     return false;
 }
 
-void readset_add_prefix(struct readset *s, struct bytes prefix)
+bool readset_add_prefix(struct readset *s, struct bytes prefix)
 {
     if (!is_below_prefix(s, prefix)) {
         struct strbuf own = {0};
 
         strbuf_append_bytes(&own, prefix);
         LIST_ADD(s->prefixes, s->n_prefixes) = own;
+        return true;
     }
+    return false;
 }
 
 bool readset_has(const struct readset *s, struct bytes key)

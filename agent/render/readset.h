@@ -11,13 +11,16 @@ struct readset {
     struct hmap keys;        /* owned nodes without keys; their hashes count */
     struct strbuf *prefixes; /* owned, each one a prefix */
     size_t n_prefixes;
+    int64_t trace; /* both as in struct rollout_render */
+    bool is_personal;
 };
 
 void readset_deinit(struct readset *s);
 /* Forgets everything and keeps the room. */
 void readset_clear(struct readset *s);
-void readset_add_key(struct readset *s, struct bytes key);
-void readset_add_prefix(struct readset *s, struct bytes prefix);
+/* Both return whether this is news. */
+bool readset_add_key(struct readset *s, struct bytes key);
+bool readset_add_prefix(struct readset *s, struct bytes prefix);
 bool readset_has(const struct readset *s, struct bytes key);
 
 #endif

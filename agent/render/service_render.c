@@ -7,8 +7,11 @@
 #include <time.h>
 
 #include "gopath.h"
+#include "minimums.h"
+#include "rollout_change.h"
 #include "scope.h"
 #include "service_impl.h"
+#include "service_inputs.h"
 #include "template.h"
 
 struct view {
@@ -18,8 +21,12 @@ struct view {
     struct readset *reads;
     struct lookups *lookups;
     size_t prefix_len;
-    struct strbuf key; /* scratch: a full key */
+    struct strbuf key;        /* scratch: a full key */
+    size_t n_found, n_missed; /* all three as in struct rendered_file */
+    bool has_empty_list;
     /* of a walk */
+    bool begins_list; /* `ls` goes on with further walks */
+    struct bytes from;
     bool (*visit)(void *arg, struct bytes key, struct bytes value);
     void *visit_arg;
     struct bytes scope;
@@ -38,12 +45,7 @@ static struct bytes full_key(struct view *v, struct bytes key)
 
 static bool in_scope(const struct view *v, struct bytes full)
 {
-    for (size_t i = 0; i < v->f->n_scopes; i++) {
-        if (scope_covers(bytes_str(v->f->scopes[i]), full)) {
-            return true;
-        }
-    }
-    return false;
+    return scopes_cover(v->f->scopes, v->f->n_scopes, full);
 }
 
 static bool view_get(void *data, struct bytes key, struct bytes *ret_value)
@@ -54,6 +56,8 @@ static bool view_get(void *data, struct bytes key, struct bytes *ret_value)
 
     e = in_scope(v, full) ? mirror_get(v->m, full) : NULL;
     *ret_value = e != NULL ? mirror_value(e) : *ret_value;
+    v->n_found += e != NULL;
+    v->n_missed += e == NULL;
     return e != NULL;
 }
 
@@ -64,6 +68,7 @@ static bool visit_entry(void *arg, const struct mirror_entry *e)
     struct bytes key = mirror_key(e);
 
     if (scope_covers(v->scope, key) && key.len >= v->prefix_len) {
+        v->n_found += bytes_starts_with(key, v->from);
         v->is_stopped = !v->visit(v->visit_arg,
             bytes_make(key.data + v->prefix_len, key.len - v->prefix_len), mirror_value(e));
     }
@@ -75,8 +80,10 @@ static void view_walk(void *data, struct bytes from,
 {
     struct view *v = data;
     _cleanup_strbuf_ struct strbuf start = {0};
+    size_t n_before = v->n_found;
 
     strbuf_append_bytes(&start, full_key(v, from));
+    v->from = strbuf_bytes(&start);
     v->visit = visit;
     v->visit_arg = arg;
     v->is_stopped = false;
@@ -93,17 +100,41 @@ static void view_walk(void *data, struct bytes from,
             mirror_walk(v->m, begin, strbuf_bytes(&end), visit_entry, v);
         }
     }
+    v->has_empty_list = v->has_empty_list || (v->begins_list && v->n_found == n_before);
+    v->begins_list = false;
+}
+
+/* Other hosts may get another answer. */
+static void note_personal(struct view *v)
+{
+    if (v->reads != NULL) {
+        v->reads->is_personal = true;
+    }
+}
+
+static bool has_own_below(const struct service *s, struct bytes prefix)
+{
+    for (size_t i = 0; i < s->own.n; i++) {
+        if (bytes_starts_with(bytes_str(s->own.scopes[i]), prefix)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void view_read(void *data, struct bytes key, bool is_prefix)
 {
     struct view *v = data;
     struct bytes full = full_key(v, key);
+    bool is_news = is_prefix ? readset_add_prefix(v->reads, full) : readset_add_key(v->reads, full);
+    enum input_kind kind = service_kind_of(v->s, full);
 
-    if (is_prefix) {
-        readset_add_prefix(v->reads, full);
-    } else {
-        readset_add_key(v->reads, full);
+    v->begins_list = is_prefix && kind != INPUT_LIVE;
+    if (is_news && kind == INPUT_SHARED) {
+        v->reads->trace ^= rollout_hash(rollout_key_id(full), is_prefix);
+    }
+    if (kind == INPUT_OWN || (is_prefix && has_own_below(v->s, full))) {
+        note_personal(v);
     }
 }
 
@@ -117,7 +148,7 @@ static bool view_may_read(void *data, struct bytes key)
 /* Templates belong to root, so they may read the environment. */
 static const char *view_getenv(void *data, const char *name)
 {
-    (void)data;
+    note_personal(data);
     return getenv(name);
 }
 
@@ -145,7 +176,7 @@ static bool view_file_exists(void *data, const char *path)
 {
     struct stat st;
 
-    (void)data;
+    note_personal(data);
     return stat(path, &st) == 0 || errno != ENOENT;
 }
 
@@ -195,9 +226,14 @@ static int render_file(struct view *v, const char *name, const char *key, struct
         .field_names = field_names,
         .field_values = field_values};
     struct err e = {0};
-    int rc =
-        template_render(v->f->template, &env, &(struct template_limits){0}, &ret->contents, &e);
+    int rc;
 
+    v->n_found = v->n_missed = 0;
+    v->has_empty_list = false;
+    rc = template_render(v->f->template, &env, &(struct template_limits){0}, &ret->contents, &e);
+    ret->n_found = v->n_found;
+    ret->n_missed = v->n_missed;
+    ret->has_empty_list = v->has_empty_list;
     ret->error = e.text;
     return rc;
 }
@@ -349,7 +385,8 @@ int service_render(const struct service *s, const struct mirror *m, struct looku
     if (reads != NULL) {
         readset_clear(reads);
     }
-    rc = render_files(s, m, lookups, reads, ret, reterr);
+    rc = minimums_check(s, m, reterr);
+    rc = rc == 0 ? render_files(s, m, lookups, reads, ret, reterr) : rc;
     if (lookups != NULL && lookups_are_missing(lookups)) {
         rc = SERVICE_RENDER_WAITS; /* a template may have failed only for want of an answer */
     }
@@ -357,6 +394,17 @@ int service_render(const struct service *s, const struct mirror *m, struct looku
         rendered_deinit(ret);
     }
     return rc;
+}
+
+bool rendered_equal(const struct rendered *a, const struct rendered *b)
+{
+    bool ret = a->n == b->n;
+
+    for (size_t i = 0; i < a->n && ret; i++) {
+        ret = strcmp(a->files[i].dest, b->files[i].dest) == 0 &&
+            bytes_eq(strbuf_bytes(&a->files[i].contents), strbuf_bytes(&b->files[i].contents));
+    }
+    return ret;
 }
 
 void rendered_deinit(struct rendered *r)

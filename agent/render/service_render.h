@@ -12,6 +12,8 @@ struct rendered_file {
     const struct service_file *file; /* borrowed from the service */
     char *dest;                      /* owned; of a set: with the last part of its key */
     struct strbuf contents;
+    size_t n_found, n_missed; /* keys that the template has asked for */
+    bool has_empty_list;      /* it has asked for the keys below a prefix, and there were none */
     char *error; /* owned; NULL unless the file could not be rendered: "NAME:LINE:COLUMN: ..." */
 };
 
@@ -27,11 +29,12 @@ enum { SERVICE_RENDER_WAITS = 1 };
  * {{.key}}, the key as templates see it. Returns SERVICE_RENDER_WAITS when a template looked up a
  * name that `lookups` does not know yet: start the lookups, and render again when they have
  * answered. Returns -EINVAL with a text when a file could not be rendered, or when two files have
- * the same destination. For a service of confd the file's `error` says so instead, and only a
- * service without any rendered file is an error. Texts name keys, never values. reads, if not NULL,
- * gets the keys that the result depends on. */
+ * the same destination; -ENODATA when there are fewer keys than min_keys. For a service of confd
+ * the file's `error` says so instead, and only a service without any rendered file is an error.
+ * Texts name keys, never values. reads, if not NULL, gets the keys that the result depends on. */
 int service_render(const struct service *s, const struct mirror *m, struct lookups *lookups,
     struct readset *reads, struct rendered *ret, struct err *reterr);
+bool rendered_equal(const struct rendered *a, const struct rendered *b);
 void rendered_deinit(struct rendered *r);
 /* Whether a render with these reads may change with this key of the store. */
 bool service_render_reads(const struct readset *reads, struct bytes key);

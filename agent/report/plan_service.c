@@ -12,6 +12,7 @@
 #include "host_record.h"
 #include "plan_files.h"
 #include "plan_keys.h"
+#include "scope.h"
 
 enum {
     TRIES_MAX = 3,
@@ -202,14 +203,34 @@ static bool start_next_check(struct plan_service *t)
     return false;
 }
 
+/* Whether the plan changes only live keys of the service, which shrink_max does not count. */
+static bool is_live(const struct plan_service *t)
+{
+    for (size_t i = 0; i < t->env.changed->n; i++) {
+        struct bytes key = t->env.changed->entries[i].key;
+
+        if (scopes_cover(t->s->scopes, t->s->n_scopes, key) &&
+            !scopes_cover(t->s->live.scopes, t->s->live.n, key)) {
+            return false;
+        }
+    }
+    return t->s->live.n > 0;
+}
+
 static void judge_files(struct plan_service *t)
 {
     const struct change *c = &t->change;
 
     if (t->job_rc == 0 && (c->n_changed == 0 || c->only_drift)) {
         finish(t, NULL, NULL);
-    } else if (t->job_rc < 0 || change_is_shrunk(c, &t->error)) {
+    } else if (t->job_rc < 0) {
         finish(t, PLAN_REFUSED, t->error.text);
+    } else if (!is_live(t) && change_is_shrunk(c, &t->rendered, &t->error)) {
+        _cleanup_free_ char *note = xasprintf("%s, against shrink_max. If this is meant, write the "
+                                              "keys, then run: decree rollout resume",
+            t->error.text);
+
+        finish(t, PLAN_REFUSED, note);
     } else if (c->is_refused) {
         finish(t, PLAN_REFUSED, "the service has refused these files before");
     } else {

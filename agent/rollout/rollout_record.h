@@ -3,56 +3,69 @@
 #ifndef DECREE_AGENT_ROLLOUT_RECORD_H
 #define DECREE_AGENT_ROLLOUT_RECORD_H
 
-#include "buf.h"
+#include "rollout_change.h"
 
-enum {
-    ROLLOUT_TEXT_MAX = 256,          /* a full host name fits */
-    ROLLOUT_RECORD_BYTES_MAX = 4096, /* twice the longest record of an agent */
-    /* So many canaries in a row may be unable to tell. Their verify may be wrong, while the change
-     * kills their services. So the last of them holds the change. */
-    ROLLOUT_CANARIES_MAX = 3,
+enum { ROLLOUT_RECORD_BYTES_MAX = 32 * 1024 }; /* twice the longest record of an agent */
+
+/* A host with a change. There is none while change.version.revision is 0. */
+struct rollout_turn {
+    struct rollout_text host;
+    struct rollout_change change;
 };
 
-/* Printable ASCII. */
-struct rollout_text {
-    char text[ROLLOUT_TEXT_MAX];
+/* Digests. The oldest gives way, which costs a further canary at worst. */
+struct rollout_proofs {
+    int64_t list[ROLLOUT_KEYS_MAX];
+    size_t n;
 };
 
-/* The values of a service. Hosts see the same values at different revisions, so the newest key and
- * the number of keys identify them: a put raises the first, and a deletion lowers the second. A
- * digest would let readers of the record guess secrets. */
-struct rollout_version {
-    int64_t revision; /* at which the store had these values; 0: no version */
-    int64_t newest;   /* the highest mod_revision */
-    int64_t n_keys;
+/* Why a change is held. This decides whether its canary tries it again unasked. */
+enum rollout_cause {
+    ROLLOUT_BY_HARM,   /* never */
+    ROLLOUT_BY_DEATH,  /* never: the service stays down with its previous files */
+    ROLLOUT_BY_RELOAD, /* once: the service works with its previous files */
+    ROLLOUT_BY_CHECK,  /* again and again: nothing was touched */
+    ROLLOUT_CAUSE_END
 };
 
-enum rollout_state {
-    ROLLOUT_NONE, /* there is no record */
-    ROLLOUT_TRYING,
-    ROLLOUT_ACCEPTED,
-    ROLLOUT_HELD,
-    ROLLOUT_RESUMED,
-    ROLLOUT_ABORTED,
-    ROLLOUT_WITHDRAWN,
-    ROLLOUT_STATE_END
-};
+/* The last word of `decree rollout`. */
+enum rollout_order { ROLLOUT_NO_ORDER, ROLLOUT_RESUMED, ROLLOUT_RETRIED, ROLLOUT_ABORTED };
 
 struct rollout_record {
-    enum rollout_state state; /* of `change` */
-    struct rollout_version change;
-    struct rollout_version base; /* the last accepted values before `change` */
-    struct rollout_text host;    /* that tries, has accepted or has refused */
-    struct rollout_text reason;  /* of a refusal */
-    bool has_fallen;             /* the service of this host died of a change since `base` */
-    int64_t n_passed;            /* canaries before this host that gave no verdict */
-    int64_t mod_revision;        /* of its key */
+    struct rollout_version last;     /* the newest version that a host has begun with */
+    struct rollout_version accepted; /* the newest version that a canary has proven ... */
+    struct rollout_proofs stamps;    /* ... with the stamps of its canaries */
+    struct rollout_proofs keys;      /* the changed keys of all recent canaries */
+    struct rollout_version base;     /* with which the last canary worked before its turn */
+
+    struct rollout_turn trial; /* the canary at work */
+    struct rollout_turn lost;  /* a canary that has vanished before its verdict */
+    struct rollout_turn hold;  /* the refusal; after an abort, the aborted change */
+    enum rollout_cause cause;
+    int64_t n_refusals; /* of the same keys */
+    struct rollout_text reason;
+
+    enum rollout_order order;
+    struct rollout_text host; /* that has written last */
+    int64_t mod_revision;     /* of its key */
 };
 
-/* Cuts the text, and replaces all other bytes than printable ASCII. */
-struct rollout_text rollout_text_of(struct bytes b);
-bool rollout_version_same(struct rollout_version a, struct rollout_version b);
-/* Gives ROLLOUT_NONE for a text that is no record, or that names revisions after mod_revision. */
+static inline bool rollout_turn_exists(const struct rollout_turn *t)
+{
+    return t->change.version.revision != 0;
+}
+
+static inline bool rollout_record_is_open(const struct rollout_record *r)
+{
+    return rollout_turn_exists(&r->trial) || rollout_turn_exists(&r->hold);
+}
+
+bool rollout_proofs_have(const struct rollout_proofs *p, int64_t digest);
+void rollout_proofs_add(struct rollout_proofs *p, int64_t digest);
+
+/* The effect of an order. `decree rollout` writes only the order, and the parser calls this. */
+void rollout_record_obey(struct rollout_record *r, enum rollout_order order);
+/* Gives {0} for a text that is no record, or that names revisions after mod_revision. */
 struct rollout_record rollout_record_parse(struct bytes text, int64_t mod_revision);
 /* The caller's. */
 char *rollout_record_format(const struct rollout_record *r, const char *service);

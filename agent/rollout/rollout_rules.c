@@ -1,78 +1,6 @@
-/* A host that must wait for the newest change takes the last accepted change meanwhile. So a steady
- * stream of changes starves no host. */
-#include "rollout_rules.h"
-
-#include <string.h>
-
-static bool is_accepted(const struct rollout_record *r)
-{
-    return r->state == ROLLOUT_ACCEPTED || r->state == ROLLOUT_RESUMED;
-}
-
-static bool is_stopped(const struct rollout_record *r)
-{
-    return r->state == ROLLOUT_HELD || r->state == ROLLOUT_ABORTED;
-}
-
-static struct rollout_version last_accepted(const struct rollout_record *r)
-{
-    return is_accepted(r) ? r->change : r->base;
-}
-
-static bool is_older(struct rollout_version a, struct rollout_version b)
-{
-    return a.revision < b.revision && !rollout_version_same(a, b);
-}
-
-/* An abort covers all that was put before it. A version does not tell when a key was deleted, so a
- * deletion ends an abort only if it restores the accepted values. */
-static bool is_aborted(const struct rollout_record *r, struct rollout_version version)
-{
-    return r->state == ROLLOUT_ABORTED && version.newest <= r->mod_revision &&
-        !rollout_version_same(version, r->base);
-}
-
-/* Whether the record has this state and names this host. */
-static bool is_own(
-    const struct rollout_record *r, const struct rollout_host *h, enum rollout_state state)
-{
-    return r->state == state && strcmp(r->host.text, h->name.text) == 0;
-}
-
-bool rollout_is_canary(const struct rollout_record *r, const struct rollout_host *h)
-{
-    return is_own(r, h, ROLLOUT_TRYING) || is_own(r, h, ROLLOUT_HELD);
-}
-
-bool rollout_is_victim(const struct rollout_record *r, const struct rollout_host *h)
-{
-    return r->has_fallen && rollout_is_canary(r, h);
-}
-
-/* The count goes on over newer changes, or frequent writes would reach all hosts. */
-static int64_t count_passed(const struct rollout_record *r, const struct rollout_host *h)
-{
-    if (rollout_is_canary(r, h)) {
-        return r->state == ROLLOUT_TRYING || r->has_fallen ? r->n_passed : 0;
-    }
-    return r->state == ROLLOUT_TRYING ? MIN(r->n_passed + 1, (int64_t)ROLLOUT_CANARIES_MAX - 1) : 0;
-}
-
-static void set_record(struct rollout_step *s, const struct rollout_host *h,
-    enum rollout_state state, struct rollout_version change)
-{
-    /* Until a host accepts it, a newer change may still contain the mistake. */
-    bool is_suspect = state == ROLLOUT_HELD || state == ROLLOUT_TRYING;
-
-    decree_assert(state != ROLLOUT_NONE && change.revision > 0);
-    s->writes_record = true;
-    s->record = (struct rollout_record){.state = state,
-        .change = change,
-        .base = last_accepted(&s->record),
-        .host = h->name,
-        .has_fallen = is_suspect && rollout_is_victim(&s->record, h),
-        .n_passed = is_suspect ? count_passed(&s->record, h) : 0};
-}
+/* The answer to a wish. A host takes the last accepted values before it competes for the newest. So
+ * a steady stream of changes starves no host, and a refusal names only new keys. */
+#include "rollout_verdicts.h"
 
 bool rollout_step_writes(const struct rollout_step *s, const struct rollout_view *v)
 {
@@ -80,197 +8,241 @@ bool rollout_step_writes(const struct rollout_step *s, const struct rollout_view
         s->keys.is_queued != v->own.is_queued || s->keys.has_slot != v->own.has_slot;
 }
 
-struct rollout_step rollout_inherit(const struct rollout_view *v,
-    const struct rollout_record *former, struct rollout_version version)
-{
-    struct rollout_step s = {.keys = v->own, .record = *former};
-    /* A group that other hosts use has its own verdict. */
-    bool is_unused = v->record.state == ROLLOUT_NONE ||
-        (v->n_listed == 0 && v->n_slots == 0 && v->record.mod_revision < former->mod_revision);
-
-    decree_assert(version.revision > 0);
-    s.writes_record = is_stopped(former) && is_unused && version.revision <= v->revision;
-    s.record.change = version;
-    s.record.base.n_keys = -1; /* it has counted other keys: only its revision can match */
-    return s;
-}
-
-/* ---- before a change ---- */
-
 static int64_t width(const struct rollout_view *v, struct rollout_policy p)
 {
     decree_assert(p.width > 0);
     return p.mode == ROLLOUT_COUNT ? p.width : MAX((v->n_listed + 1) * p.width / 100, INT64_C(1));
 }
 
-static uint64_t patience_ms(const struct rollout_view *v, const struct rollout_host *h)
+static bool holds(const struct rollout_record *r, const struct rollout_host *h)
 {
-    uint64_t ms = 0;
-
-    decree_assert(v->n_listed >= 0 && v->n_listed_before >= 0);
-    for (int64_t n = h->is_down ? v->n_listed : v->n_listed_before; n > 0; n /= 2) {
-        ms += ROLLOUT_PATIENCE_MS;
-    }
-    return h->wish.is_first || v->own.has_slot ? 0 : ms;
+    return rollout_turn_is_own(&r->hold, h) && r->order != ROLLOUT_ABORTED;
 }
 
-/* The step takes an accepted change. With a width, it needs a slot. */
-static void follow(
-    const struct rollout_view *v, const struct rollout_host *h, struct rollout_step *s)
+/* ---- followers ---- */
+
+static bool is_covered(const struct rollout_record *r, const struct rollout_change *c)
 {
-    decree_assert(s->action == ROLLOUT_GO || s->action == ROLLOUT_PAST);
+    size_t n = 0;
+
+    if (rollout_proofs_have(&r->stamps, c->stamp) ||
+        (r->order == ROLLOUT_RESUMED && rollout_version_same(c->version, r->last))) {
+        return true;
+    }
+    for (size_t i = 0; i < c->n_keys; i++) {
+        n += rollout_proofs_have(&r->keys, rollout_hash(c->keys[i].id, c->keys[i].mod_revision));
+    }
+    return n == c->n_keys && !c->has_more && r->stamps.n > 0 &&
+        rollout_version_same(c->version, r->accepted);
+}
+
+/* With a width, a follower needs a slot. */
+static void follow(const struct rollout_view *v, const struct rollout_host *h,
+    struct rollout_step *s, enum rollout_action go)
+{
+    s->action = go;
     if (h->policy.mode == ROLLOUT_CANARY || h->wish.is_first) {
         return;
     }
-    if (!v->own.has_slot && is_accepted(&v->record) && v->n_queued_before > 0) {
+    if (!v->own.has_slot && !rollout_record_is_open(&s->record) && v->n_queued_before > 0) {
         s->action = ROLLOUT_WAIT_QUEUE;
         s->keys.is_queued = true;
     } else if (!v->own.has_slot && v->n_slots >= width(v, h->policy)) {
-        s->action = is_stopped(&v->record) ? ROLLOUT_WAIT_HELD : ROLLOUT_WAIT_SLOT;
+        s->action = rollout_turn_exists(&s->record.hold) ? ROLLOUT_WAIT_HELD : ROLLOUT_WAIT_SLOT;
         s->keys.is_queued = true;
     } else {
         s->keys.has_slot = true;
     }
 }
 
-/* No host has accepted the change: this host becomes the canary, or waits. */
-static void compete(
+/* No record can send a host back in time. After a restore, files may come from the future. */
+static bool is_behind(const struct rollout_view *v, const struct rollout_host *h, int64_t revision)
+{
+    int64_t files = h->wish.files_revision <= v->revision ? h->wish.files_revision : 0;
+
+    return revision > 0 && revision != h->failed_revision &&
+        (h->wish.is_first ? revision >= files
+                          : revision > files &&
+                    (h->kept == NULL || !rollout_proofs_have(&v->record.stamps, h->kept->stamp)));
+}
+
+/* Returns whether the step has its action. */
+static bool catch_up(
     const struct rollout_view *v, const struct rollout_host *h, struct rollout_step *s)
 {
-    const struct rollout_record *r = &v->record;
-    bool is_known = rollout_version_same(h->wish.version, r->change);
+    const struct rollout_record *r = &s->record;
+    const int64_t revisions[] = {[ROLLOUT_PAST_ACCEPTED] = r->accepted.revision,
+        [ROLLOUT_PAST_BASE] = rollout_record_is_open(r) ? r->base.revision : 0};
+    /* A hold allows no canary, and a new host needs files. The base has worked with these
+     * templates. */
+    bool trusts_base = (h->wish.is_first || h->kept == NULL) && rollout_turn_exists(&r->hold) &&
+        !r->hold.change.has_new_templates && r->hold.change.definition == h->newest->definition;
 
-    decree_assert(s->action == ROLLOUT_GO);
-    if (is_older(h->wish.version, r->change) || h->wish.version.revision > v->revision) {
-        s->action = ROLLOUT_WAIT_KEYS;
-    } else if (is_known &&
-        (is_own(r, h, ROLLOUT_HELD) || (is_own(r, h, ROLLOUT_TRYING) && v->own.has_slot))) {
-        s->keys.has_slot = true;
-    } else if (is_stopped(r) && (is_known || v->n_slots > 0 || is_aborted(r, h->wish.version))) {
-        s->action = ROLLOUT_WAIT_HELD;
-    } else if (is_accepted(r) && v->n_queued > 0) {
-        s->action = ROLLOUT_WAIT_DRAIN;
-    } else if (v->n_slots > 0) {
-        s->action = ROLLOUT_WAIT_SLOT;
-    } else if (h->free_ms < patience_ms(v, h)) {
-        s->action = ROLLOUT_WAIT_FIRST;
-        s->patience_ms = patience_ms(v, h) - h->free_ms;
-    } else {
-        s->keys.has_slot = true;
-        set_record(s, h, ROLLOUT_TRYING, h->wish.version);
-        /* The last change may be months old, and its revision compacted. */
-        if ((is_accepted(r) || r->state == ROLLOUT_WITHDRAWN) &&
-            h->applied_until < h->wish.version.revision) {
-            s->record.base.revision = MAX(s->record.base.revision, h->applied_until);
+    for (enum rollout_past_id id = 0; id < ARRAY_SIZE(revisions); id++) {
+        const struct rollout_past *past =
+            is_behind(v, h, revisions[id]) ? verdicts_past(s, h, id, revisions[id]) : NULL;
+
+        if (s->action == ROLLOUT_READ) {
+            return true;
         }
+        if (past != NULL && !rollout_change_is_empty(&past->change) &&
+            (is_covered(r, &past->change) || (id == ROLLOUT_PAST_BASE && trusts_base))) {
+            s->past = id;
+            follow(v, h, s, ROLLOUT_GO_PAST);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- canaries ---- */
+
+static uint64_t patience_ms(
+    const struct rollout_view *v, const struct rollout_host *h, bool is_listed)
+{
+    uint64_t ms = !is_listed && v->n_listed > 0 ? ROLLOUT_UNLISTED_MS : 0;
+
+    decree_assert(v->n_listed >= 0 && v->n_listed_before >= 0);
+    for (int64_t n = is_listed ? v->n_listed_before : v->n_listed; n > 0; n /= 2) {
+        ms += ROLLOUT_PATIENCE_MS;
+    }
+    return h->wish.is_first || (is_listed && (v->own.has_slot || v->own.is_queued)) ? 0 : ms;
+}
+
+static bool may_try_again(
+    const struct rollout_record *r, const struct rollout_host *h, enum correction correction)
+{
+    const struct rollout_change *held = &r->hold.change, *c = &h->wish.change;
+    /* A change without the refused keys would end the hold, and prove nothing about them. */
+    bool has_refused_keys = c->has_more || verdicts_common_keys(held, c) == held->n_keys;
+    /* A check harms nothing, and the correction may be another key. */
+    bool is_harmless = r->cause == ROLLOUT_BY_CHECK && !rollout_version_same(c->version, r->last);
+
+    return holds(r, h) &&
+        (correction != CORRECTION_NONE || (has_refused_keys && (h->wish.insists || is_harmless)));
+}
+
+static void claim(const struct rollout_host *h, struct rollout_step *s)
+{
+    const struct rollout_turn *trial = &s->record.trial;
+
+    s->action = ROLLOUT_GO;
+    s->role = holds(&s->record, h) ? ROLE_REFUSER : ROLE_CANARY;
+    s->keys.has_slot = true;
+    if (!rollout_turn_is_own(trial, h) || trial->change.stamp != h->wish.change.stamp) {
+        verdicts_claim(s, h);
+    }
+}
+
+/* The wish is not covered: this host becomes the canary, or waits. */
+static void compete(const struct rollout_view *v, const struct rollout_host *h,
+    struct rollout_step *s, enum correction correction)
+{
+    const struct rollout_record *r = &s->record;
+    bool is_held = rollout_turn_exists(&r->hold);
+    bool has_turn = v->own.has_slot && rollout_turn_is_own(&r->trial, h) &&
+        (is_held ? holds(r, h) : !h->is_broken);
+    bool is_next = holds(&v->record, h) && !h->is_broken; /* it has just ended its hold */
+    uint64_t patience = patience_ms(v, h, s->keys.is_listed);
+
+    if (rollout_version_is_older(h->wish.change.version, r->last)) {
+        s->action = is_held ? ROLLOUT_WAIT_HELD : ROLLOUT_WAIT_KEYS;
+    } else if (h->wish.is_shrunk) {
+        s->action = ROLLOUT_WAIT_CONSENT;
+    } else if (has_turn ||
+        (v->n_slots == 0 && (is_held ? may_try_again(r, h, correction) : is_next))) {
+        claim(h, s);
+    } else if (is_held || v->n_slots > 0) {
+        s->action = is_held ? ROLLOUT_WAIT_HELD : ROLLOUT_WAIT_SLOT;
+    } else if (v->own.is_queued ? v->n_queued_before > 0 : v->n_queued > 0) {
+        s->action = v->own.is_queued ? ROLLOUT_WAIT_QUEUE : ROLLOUT_WAIT_DRAIN;
+    } else if (h->free_ms < patience) {
+        s->action = ROLLOUT_WAIT_FIRST;
+        s->again_ms = patience - h->free_ms;
+    } else if (h->is_broken) {
+        s->action = ROLLOUT_GO;
+        s->role = ROLE_UNJUDGED;
+    } else {
+        claim(h, s);
+    }
+    /* With a width, the queue forms while the canary works, so it has the right order afterwards.
+     * A host that the last canary did not cover queues too, or busy canaries would starve it. */
+    s->keys.is_queued = s->keys.is_listed &&
+        (s->action == ROLLOUT_WAIT_SLOT || s->action == ROLLOUT_WAIT_QUEUE) &&
+        (v->own.is_queued || (h->policy.mode != ROLLOUT_CANARY && rollout_turn_exists(&r->trial)) ||
+            (v->n_queued == 0 && is_behind(v, h, r->accepted.revision)));
+}
+
+/* A refusal may have been chance. */
+static void plan_retry(const struct rollout_host *h, struct rollout_step *s)
+{
+    const struct rollout_record *r = &s->record;
+    uint64_t ms = 0;
+
+    if (holds(r, h) && r->cause == ROLLOUT_BY_CHECK) {
+        ms = (uint64_t)ROLLOUT_CHECK_AGAIN_MS
+            << MIN(r->n_refusals, (int64_t)ROLLOUT_CHECK_DOUBLINGS);
+    } else if (holds(r, h) && r->cause == ROLLOUT_BY_RELOAD && r->n_refusals == 1) {
+        ms = ROLLOUT_RELOAD_AGAIN_MS;
+    } else if (r->order != ROLLOUT_RETRIED || !h->has_refused) {
+        return;
+    }
+    if (h->verdict_ms < ms) {
+        s->again_ms = ms - h->verdict_ms;
+    } else if (h->retried_record != r->mod_revision) {
+        s->action = ROLLOUT_RETRY;
+    }
+}
+
+static void answer(
+    const struct rollout_view *v, const struct rollout_host *h, struct rollout_step *s)
+{
+    const struct rollout_record *r = &s->record;
+    enum correction correction = verdicts_review(s, v, h);
+
+    if (s->action == ROLLOUT_REST && (!h->wish.insists || h->phase == ROLLOUT_RESTS) &&
+        !rollout_turn_exists(&r->trial)) {
+        plan_retry(h, s);
+    }
+    if (s->action != ROLLOUT_REST || h->phase == ROLLOUT_RESTS) {
+        return;
+    }
+    if (is_covered(r, &h->wish.change) ||
+        (h->wish.is_first && r->accepted.revision == 0 && !rollout_record_is_open(r))) {
+        follow(v, h, s, ROLLOUT_GO);
+    } else if (rollout_turn_is_own(&r->trial, h) || !catch_up(v, h, s)) {
+        compete(v, h, s, correction);
     }
 }
 
 struct rollout_step rollout_decide(const struct rollout_view *v, const struct rollout_host *h)
 {
-    const struct rollout_record *r = &v->record;
-    const struct rollout_wish *w = &h->wish;
-    struct rollout_version accepted = last_accepted(r);
-    /* After a restored backup, files may come from the future. */
-    int64_t files = w->files_revision <= v->revision ? w->files_revision : 0;
-    struct rollout_step s = {.action = ROLLOUT_GO,
-        .revision = MAX(accepted.revision, files), /* no record can send a host back in time */
-        .keys = {.is_listed = !h->is_down,
-            .has_slot = v->own.has_slot && (is_own(r, h, ROLLOUT_HELD) || rollout_is_victim(r, h))},
-        .record = *r};
-    bool has_past = s.revision > 0 && s.revision != h->tried_past;
-    bool owes_accepted =
-        has_past && accepted.revision > files && !rollout_version_same(h->applied, accepted);
-
-    decree_assert(h->policy.mode != ROLLOUT_ALL && w->version.revision > 0);
-    if (rollout_version_same(w->version, accepted) || (w->is_first && r->state == ROLLOUT_NONE)) {
-        follow(v, h, &s);
-        return s;
-    }
-    /* A place in the queue of the accepted change is no claim to be the next canary. */
-    if (!(owes_accepted && is_accepted(r) && (v->own.is_queued || v->own.has_slot))) {
-        compete(v, h, &s);
-        if (s.action == ROLLOUT_GO) {
-            return s;
-        }
-    }
-    if (owes_accepted) {
-        s.action = ROLLOUT_PAST;
-        follow(v, h, &s);
-    } else if (has_past && (w->is_first || (w->needs_repair && (!h->is_down || is_stopped(r))))) {
-        s.action = ROLLOUT_PAST; /* a service that is down has more hope in a change under way */
-    } else if (w->is_first) {
-        s.action = ROLLOUT_GO; /* doubtful files are better than no files */
-    } else {
-        /* The queue forms while the canary works, so it has the right order afterwards. */
-        s.keys.is_queued = h->policy.mode != ROLLOUT_CANARY && !is_accepted(r);
-    }
-    return s;
-}
-
-/* ---- after a change ---- */
-
-static void hold(
-    const struct rollout_record *r, const struct rollout_host *h, struct rollout_step *s)
-{
-    bool is_newer = is_older(r->change, h->judged);
-
-    decree_assert(h->outcome == ROLLOUT_REFUSED || h->outcome == ROLLOUT_FELL);
-    if ((h->is_repeated && !is_own(r, h, ROLLOUT_TRYING)) ||
-        (!is_newer && (is_stopped(r) || is_own(r, h, ROLLOUT_RESUMED)))) {
-        return;
-    }
-    set_record(s, h, ROLLOUT_HELD, is_newer ? h->judged : r->change);
-    s->record.reason = h->reason;
-    if (!is_older(s->record.base, h->judged)) { /* the refused change was accepted before */
-        s->record.base = is_older(r->base, h->judged) ? r->base
-            : is_older(h->applied, h->judged)         ? h->applied
-                                                      : (struct rollout_version){0};
-    }
-}
-
-static void approve(
-    const struct rollout_view *v, const struct rollout_host *h, struct rollout_step *s)
-{
-    const struct rollout_record *r = &v->record;
-    bool is_canary = rollout_is_canary(r, h);
-    bool is_known = rollout_version_same(h->judged, r->change);
-    bool is_deserted = (r->state == ROLLOUT_TRYING || is_stopped(r)) && v->n_slots == 0;
-
-    decree_assert(h->outcome == ROLLOUT_TAKEN || h->outcome == ROLLOUT_SAME);
-    if (r->state == ROLLOUT_NONE || (is_canary && is_known && h->outcome == ROLLOUT_TAKEN)) {
-        set_record(s, h, ROLLOUT_ACCEPTED, h->judged);
-    } else if ((is_canary && is_known) ||
-        ((is_canary || is_deserted) && is_older(r->change, h->judged))) {
-        set_record(s, h, ROLLOUT_WITHDRAWN, h->judged);
-    }
-}
-
-struct rollout_step rollout_conclude(const struct rollout_view *v, const struct rollout_host *h)
-{
-    bool is_victim = rollout_is_victim(&v->record, h);
-    struct rollout_step s = {
-        .keys = {.is_listed = !h->is_down, .has_slot = is_victim}, .record = v->record};
+    /* A host that the group has overruled is no canary until it has taken a change. */
+    bool is_overruled =
+        h->has_refused && !holds(&v->record, h) && !rollout_turn_is_own(&v->record.trial, h);
+    struct rollout_step s = {.keys.is_listed = !h->is_broken && !is_overruled, .record = v->record};
 
     decree_assert(h->policy.mode != ROLLOUT_ALL);
-    if (h->judged.revision == 0 || h->judged.revision > v->revision ||
-        is_aborted(&v->record, h->judged)) {
+    if (h->verdict.outcome != ROLLOUT_NO_VERDICT) {
+        if (h->verdict.change.version.revision <= v->revision) {
+            verdicts_tell(&s, h);
+        }
+    } else if (h->phase == ROLLOUT_BUSY) {
+        s.keys.has_slot = v->own.has_slot;
+        s.keys.is_queued = v->own.is_queued;
         return s;
+    } else if (h->newest != NULL && h->newest->version.revision <= v->revision) {
+        answer(v, h, &s);
+    } else if (h->phase == ROLLOUT_ASKS) {
+        s.action = ROLLOUT_WAIT_KEYS;
     }
-    if (h->outcome == ROLLOUT_REFUSED || h->outcome == ROLLOUT_FELL) {
-        hold(&v->record, h, &s);
-    } else if (h->outcome == ROLLOUT_TAKEN || h->outcome == ROLLOUT_SAME) {
-        approve(v, h, &s);
-    } else if (h->outcome == ROLLOUT_STILL_DOWN && is_victim &&
-        is_older(v->record.change, h->judged)) {
-        /* The victim has the accepted files, so the keys are reverted. That needs no proof. */
-        set_record(&s, h, ROLLOUT_WITHDRAWN, h->judged);
+    if (s.action == ROLLOUT_READ) {
+        s.keys = v->own;
+        s.writes_record = false;
+    } else if (s.role != ROLE_CANARY && s.role != ROLE_REFUSER) {
+        verdicts_pass(&s, h);
+        s.keys.has_slot =
+            s.keys.has_slot || (holds(&s.record, h) && !h->is_broken && h->newest != NULL);
     }
-    if (h->outcome == ROLLOUT_FELL && is_own(&s.record, h, ROLLOUT_HELD) && !is_victim) {
-        s.writes_record = s.record.has_fallen = true;
-        s.record.reason = h->reason;
-    }
-    s.keys.has_slot = rollout_is_victim(&s.record, h) ||
-        (h->outcome == ROLLOUT_REFUSED && is_own(&s.record, h, ROLLOUT_HELD));
     return s;
 }

@@ -1,9 +1,8 @@
 /* Each read returns a count and at most one key, so a reply has the same size for any fleet. */
 #include "rollout_txn.h"
 
-#include "crc32c.h"
 #include "fleet_keys.h"
-#include "scope.h"
+#include "service_inputs.h"
 
 enum read {
     READ_RECORD,
@@ -31,15 +30,10 @@ void rollout_names_init(struct rollout_names *n, const struct service *s, const 
 {
     /* A blank sorts before all characters of a label, and a tilde after them. */
     _cleanup_free_ char *place = xasprintf("%s %s", s->order != NULL ? s->order : "~", host);
-    _cleanup_free_ char *group = NULL;
-    uint32_t digest = 0;
+    _cleanup_free_ char *group = service_group(s);
 
-    for (size_t i = 0; i < s->n_scopes; i++) {
-        digest = crc32c(digest, s->scopes[i], strlen(s->scopes[i]) + 1);
-    }
     n->service = xstrdup(s->name);
-    n->scope = scope_below(s->scopes[0]);
-    group = xasprintf("%s%s@%08x", n->scope, s->name, digest);
+    n->scope = service_group_prefix(s);
     n->record = xasprintf(FLEET_ROLLOUTS "%s", group);
     n->hosts = list_make(group, "hosts", place);
     n->queue = list_make(group, "queue", place);
@@ -112,7 +106,7 @@ static json_t *conditions_make(
         key_json(n->record), "mod_revision", v3_from_int(last->record_revision),
         none_created(n->slots.start, n->slots.end, revision));
 
-    if (s->writes_record && s->record.state == ROLLOUT_TRYING) { /* the view may be days old */
+    if (s->writes_record && s->role == ROLE_CANARY) { /* the view may be days old */
         (void)json_array_append_new(all, none_created(n->hosts.start, n->hosts.own, revision));
         (void)json_array_append_new(all, none_created(n->queue.start, n->queue.end, revision));
     }

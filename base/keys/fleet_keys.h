@@ -37,8 +37,9 @@
 /* With a host and a prefix: the remedy for missing rights. */
 #define FLEET_GRANT "decree hosts grant"
 
-/* The hosts with the same name and keys for a service share its rollouts. Their GROUP is
- * "/web/nginx@DIGEST". It begins with the first scope, so that rights can follow the keys.
+/* The hosts with the same name, templates and shared keys for a service share its rollouts. Their
+ * GROUP is
+ * "/web/nginx@DIGEST". It begins with the first shared scope, so that rights can follow the keys.
  *
  *     _decree/rollouts GROUP                  the record (agent/rollout/rollout_record.h), as JSON
  *     _decree/turns GROUP /hosts/LABEL NAME   the order of the hosts
@@ -48,6 +49,8 @@
  * The last three have the lease of the host, and its name as their value. */
 #define FLEET_ROLLOUTS "_decree/rollouts"
 #define FLEET_TURNS "_decree/turns"
+/* After FLEET_TURNS GROUP: a put of this key accepts a shrunk change (agent/rollout/consent.h). */
+#define FLEET_CONSENT "/consent"
 /* A record begins with this text and a revision, which automatic compaction spares; 0: none. */
 #define FLEET_KEEP "{\"keep\":"
 

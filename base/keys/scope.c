@@ -30,6 +30,16 @@ bool scope_covers(struct bytes scope, struct bytes key)
     return scope.data[scope.len - 1] == '/' || key.len == scope.len || key.data[scope.len] == '/';
 }
 
+bool scopes_cover(char *const *scopes, size_t n, struct bytes key)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (scope_covers(bytes_str(scopes[i]), key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A slash comes before all other bytes, so each scope stands directly before the scopes within it:
  * "/a", "/a/x", "/a-b". */
 static int by_tree(const void *a, const void *b)

@@ -11,6 +11,7 @@ void scope_end(struct bytes scope, struct strbuf *ret_end);
 char *scope_below(const char *scope);
 /* Returns whether the scope covers key: the key itself, or a key below it. */
 bool scope_covers(struct bytes scope, struct bytes key);
+bool scopes_cover(char *const *scopes, size_t n, struct bytes key);
 /* Sorts n scopes, and frees each scope within another. Returns how many are left. */
 size_t scopes_reduce(char **scopes, size_t n);
 

@@ -19,7 +19,7 @@ extern const struct command cmd_member_add, cmd_member_remove, cmd_member_update
 extern const struct command cmd_alarm_list, cmd_alarm_disarm, cmd_compact, cmd_defrag,
     cmd_log_level;
 extern const struct command cmd_snapshot_save, cmd_snapshot_status, cmd_snapshot_restore;
-extern const struct command cmd_rollout, cmd_rollout_resume, cmd_rollout_abort;
+extern const struct command cmd_rollout, cmd_rollout_resume, cmd_rollout_retry, cmd_rollout_abort;
 extern const struct command cmd_hosts, cmd_hosts_forget, cmd_hosts_grant;
 extern const struct command cmd_agent_status, cmd_agent_render;
 extern const struct command cmd_auth_enable, cmd_auth_disable, cmd_auth_status, cmd_auth_explain,

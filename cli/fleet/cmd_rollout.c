@@ -1,5 +1,6 @@
-/* rollout: the record of each rollout (fleet_keys.h), with the hosts in their turn. rollout resume
- * and abort: give a record another state, and free its slots.
+/* rollout: the record of each rollout (fleet_keys.h), with the hosts in their turn. rollout resume,
+ * retry and abort: give a record another state, and free its slots. A shrunk change has no record:
+ * it comes from the reports of the hosts.
  *
  * Agents write the records. So no command changes other keys because of a record: abort leaves the
  * revert to the operator. */
@@ -13,10 +14,13 @@
 #include "fleet_keys.h"
 #include "lock.h"
 #include "scope.h"
+#include "shell_word.h"
 #include "table.h"
 #include "tree_store.h"
 
 enum { CELL_WIDTH_MAX = 60, REASON_WIDTH_MAX = 400 };
+
+enum order { ORDER_RESUME, ORDER_RETRY, ORDER_ABORT };
 
 static json_t *turns_of(const json_t *rollout, const char *list)
 {
@@ -105,6 +109,42 @@ static bool find_keys(const struct fleet *f, json_t *rollout)
     return !has_moved;
 }
 
+static bool is_named(const struct args *args, const json_t *rollout)
+{
+    return args->n_words == 0 || strcmp(args->words[0], v3_text(rollout, "service")) == 0 ||
+        strcmp(args->words[0], v3_text(rollout, "group")) == 0;
+}
+
+static json_t *find_group(const json_t *all, const char *group)
+{
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        if (strcmp(v3_text(json_array_get(all, i), "group"), group) == 0) {
+            return json_array_get(all, i);
+        }
+    }
+    return NULL;
+}
+
+/* A shrunk change takes the place of its group's record: the command that a shrunk host prints must
+ * not resume a refused change. */
+static void add_shrunk(const json_t *host, const struct args *args, json_t *all)
+{
+    v3_for_each (s, json_object_get(host, "services")) {
+        const char *group = v3_text(s, "group");
+
+        if (has_state(s, "shrunk") && v3_bool(host, "alive") && group[0] == '/' &&
+            is_named(args, s) && find_group(all, group) == NULL) {
+            (void)json_array_append_new(all,
+                json_pack("{s:s, s:s, s:s, s:b, s:[Iii], s:[Iii], s:s, s:s, s:O*, s:[], s:[]}",
+                    "group", group, "service", v3_text(s, "service"), "state", "held", "shrunk",
+                    true, "change", (json_int_t)v3_int(s, "revision"), 0, 0, "base",
+                    (json_int_t)v3_int(s, "rendered_revision"), 0, 0, "host", v3_text(host, "host"),
+                    "reason", v3_text(s, "error"), "keys", json_object_get(s, "keys"), "slots",
+                    "queue"));
+        }
+    }
+}
+
 /* Appends the rollouts under way; if args has a word, only for this service or group. */
 static int read_rollouts(struct cli *cli, const struct args *args, json_t *all, struct err *reterr)
 {
@@ -116,14 +156,16 @@ static int read_rollouts(struct cli *cli, const struct args *args, json_t *all, 
 
     /* A user who may not read the reports sees deserted groups too. */
     (void)fleet_read(cli, NULL, &fleet, &ignored);
+    v3_for_each (host, fleet.hosts) {
+        add_shrunk(host, args, all);
+    }
     r = read_range(cli, lock_range(FLEET_ROLLOUTS), &reply, reterr);
     kvs = json_object_get(reply, "kvs");
     for (size_t i = 0; r == 0 && i < json_array_size(kvs); i++) {
         json_auto_t *rollout = parse_rollout(json_array_get(kvs, i));
 
-        if (rollout == NULL ||
-            (args->n_words > 0 && strcmp(args->words[0], v3_text(rollout, "service")) != 0 &&
-                strcmp(args->words[0], v3_text(rollout, "group")) != 0)) {
+        if (rollout == NULL || !is_named(args, rollout) ||
+            find_group(all, v3_text(rollout, "group")) != NULL) {
             continue;
         }
         r = read_hosts(cli, rollout, "slots", reterr);
@@ -175,6 +217,26 @@ static void print_rollouts(const json_t *all, FILE *out)
     table_print(t, out);
 }
 
+static void print_ways_out(const json_t *rollout)
+{
+    const json_t *hold = json_object_get(rollout, "hold");
+    _cleanup_free_ char *group = shell_word(v3_text(rollout, "group"));
+    const char *keys = v3_text(hold, "names");
+    bool has_templates = v3_bool(hold, "templates");
+
+    if (hold == NULL || !has_state(rollout, "held")) {
+        return;
+    }
+    text_printf(stdout, "\n%s: correct or revert %s%s%s. Or run one of:\n",
+        v3_text(rollout, "service"), has_templates ? "the templates" : "",
+        has_templates && keys[0] != '\0' ? ", " : "", keys);
+    text_printf(
+        stdout, "    decree rollout retry %s    # another host tries the present values\n", group);
+    text_printf(
+        stdout, "    decree rollout resume %s   # the change is good: all hosts take it\n", group);
+    text_printf(stdout, "    decree rollout abort %s    # prints how to revert it\n", group);
+}
+
 static int run_rollout(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
@@ -190,6 +252,9 @@ static int run_rollout(struct cli *cli, const struct args *args)
         cmd_print_json(result);
     } else if (json_array_size(all) > 0) {
         print_rollouts(all, stdout);
+        v3_for_each (rollout, all) {
+            print_ways_out(rollout);
+        }
     } else {
         (void)printf("No rollout is under way.\n");
     }
@@ -201,17 +266,28 @@ static int run_rollout(struct cli *cli, const struct args *args)
     return EXIT_DONE;
 }
 
-/* ---- resume and abort ---- */
+/* ---- orders ---- */
 
-static json_t *decision_txn(const json_t *rollout, bool is_abort)
+/* The record with the order, the caller's. The agents draw the consequences (rollout_record.c). */
+static char *record_with(const json_t *rollout, enum order order)
+{
+    static const char *const states[] = {"resumed", "withdrawn", "aborted"};
+    static const char *const kept[] = {"service", "change", "base", "host", "reason", "accepted",
+        "stamps", "proven", "trial", "hold"};
+    json_auto_t *record = json_pack("{s:I, s:s, s:b}", "keep",
+        (json_int_t)(order == ORDER_ABORT ? revision_of(rollout, "base") : 0), "state",
+        states[order], "retry", order == ORDER_RETRY);
+
+    for (size_t i = 0; i < ARRAY_SIZE(kept); i++) {
+        (void)json_object_set(record, kept[i], json_object_get(rollout, kept[i]));
+    }
+    return json_dumps(record, JSON_COMPACT);
+}
+
+static json_t *decision_txn(const json_t *rollout, enum order order)
 {
     _cleanup_free_ char *key = xasprintf(FLEET_ROLLOUTS "%s", v3_text(rollout, "group"));
-    json_auto_t *record = json_pack("{s:I, s:s, s:s, s:O*, s:O*, s:s, s:s}", "keep",
-        (json_int_t)(is_abort ? revision_of(rollout, "base") : 0), "service",
-        v3_text(rollout, "service"), "state", is_abort ? "aborted" : "resumed", "change",
-        json_object_get(rollout, "change"), "base", json_object_get(rollout, "base"), "host",
-        v3_text(rollout, "host"), "reason", v3_text(rollout, "reason"));
-    _cleanup_free_ char *text = json_dumps(record, JSON_COMPACT);
+    _cleanup_free_ char *text = record_with(rollout, order);
 
     return json_pack("{s:[{s:s, s:s, s:o, s:o}], s:[{s:{s:o, s:o}}, {s:o}, {s:o}]}", "compare",
         "target", "MOD", "result", "EQUAL", "key", v3_from_bytes(bytes_str(key)), "mod_revision",
@@ -263,8 +339,14 @@ static void print_reverts(struct cli *cli, const json_t *scopes, int64_t revisio
     }
 }
 
-static void print_decision(struct cli *cli, const json_t *rollout, bool is_abort)
+static void print_decision(struct cli *cli, const json_t *rollout, enum order order)
 {
+    bool is_abort = order == ORDER_ABORT;
+
+    if (order == ORDER_RETRY) {
+        (void)printf("The hold has ended. A single host tries the present values.\n");
+        return;
+    }
     (void)printf(is_abort
             ? "No further host takes revision %" PRId64 ", or any change made up to now.\n"
               "The next put starts a new rollout with all present values, so revert first.\n"
@@ -275,7 +357,25 @@ static void print_decision(struct cli *cli, const json_t *rollout, bool is_abort
     }
 }
 
-static int decide(struct cli *cli, const struct args *args, bool is_abort)
+static int decide_shrunk(struct cli *cli, const json_t *rollout, enum order order)
+{
+    _cleanup_free_ char *key = xasprintf(FLEET_TURNS "%s" FLEET_CONSENT, v3_text(rollout, "group"));
+
+    if (order == ORDER_RESUME) {
+        return cmd_change(cli, "/kv/txn",
+            json_pack("{s:[o]}", "success", v3_put_operation(bytes_str(key), BYTES_LITERAL(""), 0)),
+            "The hosts take the shorter files now.\n");
+    }
+    (void)fprintf(stderr,
+        "decree: no host has taken this shrunk change; put the keys back, or accept it with decree "
+        "rollout resume\n");
+    if (cli->format != OUTPUT_JSON && revision_of(rollout, "base") > 0) {
+        print_reverts(cli, json_object_get(rollout, "keys"), revision_of(rollout, "base"));
+    }
+    return EXIT_SAID_NO;
+}
+
+static int decide(struct cli *cli, const struct args *args, enum order order)
 {
     _cleanup_err_ struct err e = {0};
     json_auto_t *all = json_array(), *reply = NULL;
@@ -294,25 +394,33 @@ static int decide(struct cli *cli, const struct args *args, bool is_abort)
         print_rollouts(all, stderr);
         return EXIT_SAID_NO;
     }
-    r = cmd_call(cli, V3_WRITE, "/kv/txn", decision_txn(json_array_get(all, 0), is_abort), &reply);
+    if (v3_bool(json_array_get(all, 0), "shrunk")) {
+        return decide_shrunk(cli, json_array_get(all, 0), order);
+    }
+    r = cmd_call(cli, V3_WRITE, "/kv/txn", decision_txn(json_array_get(all, 0), order), &reply);
     if (r == 0 && !v3_bool(reply, "succeeded")) {
         (void)fprintf(stderr, "decree: the rollout has just changed; see decree rollout\n");
         return EXIT_SAID_NO;
     }
     if (r == 0 && cli->format != OUTPUT_JSON) {
-        print_decision(cli, json_array_get(all, 0), is_abort);
+        print_decision(cli, json_array_get(all, 0), order);
     }
     return r;
 }
 
 static int run_resume(struct cli *cli, const struct args *args)
 {
-    return decide(cli, args, false);
+    return decide(cli, args, ORDER_RESUME);
+}
+
+static int run_retry(struct cli *cli, const struct args *args)
+{
+    return decide(cli, args, ORDER_RETRY);
 }
 
 static int run_abort(struct cli *cli, const struct args *args)
 {
-    return decide(cli, args, true);
+    return decide(cli, args, ORDER_ABORT);
 }
 
 const struct command cmd_rollout = {
@@ -324,7 +432,7 @@ const struct command cmd_rollout = {
                "\n"
                "  trying    a single host tries the change\n"
                "  accepted  the other hosts follow\n"
-               "  held      a host has refused it; correct the keys, or resume or abort\n"
+               "  held      refused or shrunk; correct the keys, or retry, resume or abort\n"
                "  resumed   the other hosts follow in spite of a refusal\n"
                "  aborted   the hosts wait for a newer change\n",
     .run = run_rollout,
@@ -335,6 +443,13 @@ const struct command cmd_rollout_resume = {
     .usage = "[SERVICE]",
     .summary = "count a change as accepted, so that the other hosts take it",
     .run = run_resume,
+};
+
+const struct command cmd_rollout_retry = {
+    .name = "rollout retry",
+    .usage = "[SERVICE]",
+    .summary = "end a hold, so that another canary tries the present values",
+    .run = run_retry,
 };
 
 const struct command cmd_rollout_abort = {

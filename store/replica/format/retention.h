@@ -17,8 +17,8 @@ enum {
      * members write one every few seconds, so more history would cost more disk writes than the
      * log. The rest takes the writes that arrive while a snapshot holds compaction back. */
     RETENTION_SHARE = 16,
-    /* A rollout keeps its last accepted revision for so long. Ages are looked at each hour, and
-     * samples are minutes apart, so the revision goes within a day. */
+    /* A rollout without hosts keeps its last accepted revision for so long. Ages are looked at each
+     * hour, and samples are minutes apart, so the revision goes within a day. */
     RETENTION_KEEP_MS = (22 * 60 + 45) * 60 * 1000,
 };
 

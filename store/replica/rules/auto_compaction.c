@@ -11,17 +11,19 @@
  * leader count; after a restart, ages are measured anew.
  *
  * Only the first limit spares the last accepted revision of a rollout (fleet_keys.h). Agents write
- * that number, so the member measures its age by itself. */
+ * that number, so the member measures its age by itself. Beyond a day, only a rollout that still
+ * has hosts counts. */
 #include "alarm_rules.h"
 #include "fleet_keys.h"
 #include "proposals.h"
 #include "retention.h"
 
 enum {
-    SAY_MS = 60 * 1000,          /* between two lines about bytes: a busy store compacts often */
-    STEP_PARTS = 8,              /* a compaction for bytes leaves this part of the share free */
-    DIGITS_MAX = 18,             /* fit in an int64_t */
-    ROLLOUT_VISITS = 4096,       /* versions of records in one look: less than a millisecond */
+    SAY_MS = 60 * 1000,    /* between two lines about bytes: a busy store compacts often */
+    STEP_PARTS = 8,        /* a compaction for bytes leaves this part of the share free */
+    DIGITS_MAX = 18,       /* fit in an int64_t */
+    ROLLOUT_VISITS = 4096, /* versions of records in one look: less than a millisecond */
+    HOST_VISITS = 64,      /* after so many hosts that have left, a rollout counts as having more */
     ROLLOUT_LOOK_MS = 10 * 1000, /* between two looks, while a rollout holds compaction back */
 };
 
@@ -102,7 +104,26 @@ static int64_t kept_by(struct bytes record)
     return n;
 }
 
-/* Lowers the goal to the oldest revision that a rollout needs, from `oldest` on. */
+static bool has_hosts(struct store *s, struct bytes record_key)
+{
+    struct bytes group = bytes_make(
+        record_key.data + strlen(FLEET_ROLLOUTS), record_key.len - strlen(FLEET_ROLLOUTS));
+    _cleanup_free_ char *start = xasprintf(FLEET_TURNS "%.*s/hosts/", (int)group.len, group.data);
+    _cleanup_free_ char *end = xasprintf(FLEET_TURNS "%.*s/hosts0", (int)group.len, group.data);
+    const struct range_request hosts = {.key = bytes_str(start), .range_end = bytes_str(end)};
+    struct kv kvs[HOST_VISITS];
+    size_t visits = HOST_VISITS;
+    struct mvcc_reader *reader = NULL;
+    struct range_reply found = {0};
+
+    if (mvcc_reader_open(s->mvcc, &hosts, &reader) == 0) {
+        (void)mvcc_reader_next(reader, &visits, SIZE_MAX, kvs, &found);
+        (void)mvcc_reader_close(reader);
+    }
+    return found.n_kvs > 0 || visits == 0;
+}
+
+/* Lowers the goal to the oldest revision that a rollout needs. Before `oldest` it needs hosts. */
 static int64_t spare_rollouts(struct store *s, int64_t goal, int64_t oldest)
 {
     const struct range_request all = {
@@ -118,7 +139,10 @@ static int64_t spare_rollouts(struct store *s, int64_t goal, int64_t oldest)
     for (size_t i = 0; i < found.n_kvs; i++) {
         int64_t kept = kept_by(kvs[i].value);
 
-        goal = kept > 0 && kept >= oldest ? MIN(goal, kept) : goal;
+        if (kept > 0 && kept < goal &&
+            (kept >= oldest || (kept >= mvcc_compacted(s->mvcc) && has_hosts(s, kvs[i].key)))) {
+            goal = kept;
+        }
     }
     (void)mvcc_reader_close(reader);
     return goal;

@@ -244,7 +244,7 @@ class Life(unittest.TestCase):
             self.assertEqual(h.read("out/app"), "x\n" * 20)
             h.client.call("/v3/kv/deleterange", {"key": b64("/app/"), "range_end": b64("/app0")})
             s = h.wait_status("shrunk")
-            self.assertIn("shrink_max = 100%", s["error"])
+            self.assertIn("decree rollout resume", s["error"])
             self.assertEqual(h.read("out/app"), "x\n" * 20)
             h.service(template='{{range gets "/app/*"}}{{.Value}}\n{{end}}', shrink_max="100%")
             h.hup()

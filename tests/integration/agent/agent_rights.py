@@ -86,10 +86,13 @@ class Rights(unittest.TestCase):
             for name in "web", "db":
                 h.member.root("put", f"/{name}/a", "new")
                 h.has(name, "new")
-            self.assertIn("_decree/turns/db/", h.log())
-            self.assertNotIn("_decree/turns/web/", h.log())
+            self.assertIn("rollouts; run: decree hosts grant web1 /db/", h.log())
+            self.assertNotIn("decree hosts grant web1 /web/", h.log())
             until(LIMIT_S, "decree hosts tells of it",
                   lambda: "without a canary" in h.member.attempt("hosts").stdout, 0.2)
+            h.member.root("hosts", "grant", "web1", "/db/")
+            until(LIMIT_S, "the note goes without a change",
+                  lambda: "without a canary" not in h.member.attempt("hosts").stdout, 0.2)
 
     def test_narrow_regions_are_remembered_for_a_start_without_the_store(self):
         with Lab() as lab:

@@ -14,7 +14,7 @@ from agent_host import STORE, Proxy
 from cluster import Cluster, EtcdMember, Member, decree, unb64, until
 
 LIMIT_S = 60
-TURN_REQUEST = b"DESCEND"  # only the requests of a rollout have this word
+TURN_REQUEST = b"/queue0"  # only the requests of a rollout have this word
 RELOAD = """cd "$(dirname "$0")"
 read -r value <app
 echo "$value" >>reloads
@@ -25,7 +25,7 @@ while [ -e pause ]; do sleep 0.05; done
 [ ! -e down ] && [ ! -e "refuses-$value" ] && [ "${value#bad}" = "$value" ]
 """
 CHECK = "shell = yes\ncheck = cat {{.src}} >>DIR/checked; grep -qv odd {{.src}}"
-VERIFY = "shell = yes\nverify = cat DIR/app >>DIR/verified; test ! -e DIR/down"
+VERIFY = "shell = yes\nverify = cat DIR/app >>DIR/verified; test ! -e DIR/down\nverify_timeout = 3s"
 
 
 class Host(fleet.Agent):
@@ -49,7 +49,7 @@ class Host(fleet.Agent):
         self.process.send_signal(signal.SIGHUP)
 
 
-class Rollout(unittest.TestCase):
+class Fleet(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Cluster(1, member=EtcdMember if STORE == "etcd" else Member))
         self.cluster.start()
@@ -122,6 +122,8 @@ class Rollout(unittest.TestCase):
         for host in self.hosts:
             host.remove("pause")
 
+
+class Rollout(Fleet):
     def add_behind_proxy(self, more=""):
         host, proxy = Host(self.cluster, f"h{len(self.hosts) + 1}", more), Proxy(self.cluster.members[0].client_port)
         self.addCleanup(proxy.close)
@@ -207,12 +209,12 @@ class Rollout(unittest.TestCase):
         late = self.add()
         self.wait_states("reload-failed", "held")
         late.has("one")
-        late.set_template('{{getv "/app"}} and more')
-        late.has("one and more")
+        revision = self.store.put("x", "")["header"]["revision"]
+        self.store.call("/v3/kv/compaction", {"revision": revision})
         late.stop()
         late.remove("app")
         late.start()
-        late.has("one and more")
+        late.has("one")
         self.assertNotIn("bad", late.read("reloads"))
 
     def test_a_hold_follows_the_service_to_new_keys(self):
@@ -284,37 +286,21 @@ class Rollout(unittest.TestCase):
         self.wait_states("down", "down", "ok")
         self.wait_end()
 
-    def break_verify(self, n):
-        for host in self.begin(*["verify = test ! -e DIR/wrong\nverify_timeout = 1s"] * n):
-            host.write("wrong", "")
+    def test_if_all_hosts_are_broken_each_takes_the_newest(self):
+        for host in self.begin(*[VERIFY] * 4):
+            host.write("down", "")
+        self.change("cure")
+        self.wait_states(*["ok"] * 4)
 
-    def test_with_a_wrong_verify_a_failed_reload_stops_at_the_canary(self):
-        self.break_verify(2)
-        self.store.put("/app", "bad")
-        self.wait_reason("this change breaks the reload", 2)
-        self.assertEqual(len(self.reached("bad")), 1)
-        self.store.put("/app", "one")
-        self.wait_end()
-
-    def test_the_third_host_that_cannot_tell_holds_the_change(self):
-        self.break_verify(4)
-        self.store.put("/app", "deadly")
-        self.wait_reason("several hosts fail", 2)
-        self.store.put("/app", "deadly too")
-        self.wait_reached("deadly too", 1)
-        self.wait_reason("several hosts fail", 4)
-        self.assertEqual((len(self.reached("deadly")), len(self.reached("deadly too"))), (3, 1))
-        until(LIMIT_S, "resume succeeds", lambda: self.decree("rollout", "resume").stdout, 0.2)
-        self.wait_reached("deadly too", 4)
-
-    def test_only_the_canary_verifies_before_the_swap(self):
+    def test_the_control_is_a_single_verify_and_no_reload(self):
         for host in self.begin(*[VERIFY] * 3):
             host.remove("verified")
         self.change("two")
-        self.assertEqual(sum(h.read("verified").count("one") for h in self.hosts), 1)
+        for host in self.hosts:
+            self.assertEqual((host.read("verified").count("one"), host.read("reloads")), (1, "one\ntwo\n"))
 
     def kill_a_service(self, more):
-        """Returns the victim, after a further write that leaves the mistake in place."""
+        """Returns the victim, after a restart of its agent."""
         self.begin(*[more] * 3)
         self.store.put("/app", "deadly")
         self.wait_states("reload-failed", "held", "held")
@@ -323,9 +309,6 @@ class Rollout(unittest.TestCase):
         self.assertRegex(self.decree("rollout").stdout, f"{victim.name} refused: .* then start it")
         victim.kill9()
         victim.start()
-        self.store.put("/app", "deadly too")
-        self.wait_reason("went down with an earlier change", 3)
-        self.assertEqual(self.reached("deadly too"), [victim])
         return victim
 
     def test_a_deadly_change_has_one_victim_and_a_revert_needs_no_proof(self):
@@ -334,15 +317,13 @@ class Rollout(unittest.TestCase):
         self.wait_end()
         self.change("two")
         self.wait_states("down", "ok", "ok")
-        self.assertEqual(self.reached("deadly") + self.reached("deadly too"), [victim, victim])
+        self.assertEqual(self.reached("deadly"), [victim])
 
-    def test_the_victim_proves_a_correction_when_it_runs_again(self):
+    def test_another_host_proves_a_correction_while_the_victim_is_down(self):
         victim = self.kill_a_service("")
-        self.store.put("/app", "two")
-        self.assertEqual(self.wait_reached("two", 1), [victim])
+        self.change("two")
         victim.remove("down")
         self.wait_states("ok", "ok", "ok")
-        self.wait_reached("two", 3)
 
     def test_a_correction_that_starts_the_service_needs_no_operator(self):
         self.kill_a_service(VERIFY)

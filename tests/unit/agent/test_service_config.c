@@ -64,6 +64,25 @@ TEST(service, a_template_section_is_a_service_with_one_file)
     service_free(s);
 }
 
+TEST(service, live_and_own_keys_lie_within_the_keys_of_its_files)
+{
+    struct service *s =
+        parsed("[service]\nlive = /app/a/, app/b\nmin_keys = /app/b/ 3\nown = /app/me\n" FILE_A
+               "keys = /app/web1/x, /web10\n");
+
+    service_set_host(s, "web1");
+    assert_int_equal(s->own.n, 2);
+    assert_string_equal(s->own.scopes[1], "/app/web1/x");
+    assert_int_equal(s->n_minimums, 2);
+    assert_int_equal(s->minimums[0].n_keys, 3);
+    assert_string_equal(s->minimums[1].scope, "/app/a");
+    assert_int_equal(s->minimums[1].n_keys, 1);
+    service_free(s);
+    assert_refused(
+        "[service]\nlive = /apple\n" FILE_A, "a.conf:2: live names /apple, which no file");
+    assert_refused("[service]\nmin_keys = 2\n" FILE_A, "a.conf:2: min_keys is a key and a number");
+}
+
 TEST(service, every_name_is_taken)
 {
     struct service *s =
@@ -552,7 +571,8 @@ TEST(confd, a_likely_mistake_is_told)
     free(last_warning);
 }
 
-TEST_MAIN(UNIT(service, a_template_section_is_a_service_with_one_file),
+TEST_MAIN(UNIT(service, live_and_own_keys_lie_within_the_keys_of_its_files),
+    UNIT(service, a_template_section_is_a_service_with_one_file),
     UNIT(service, every_name_is_taken), UNIT(service, defaults_fit_most_services),
     UNIT(service, shell_runs_the_line_as_it_stands),
     UNIT(service, a_check_with_src_belongs_to_the_single_file),

@@ -180,6 +180,20 @@ TEST(history, a_rollout_keeps_its_revision_for_a_day)
     sim_deinit(&s);
 }
 
+TEST(history, a_rollout_with_hosts_keeps_its_revision_for_longer)
+{
+    struct sim s;
+
+    hold_rollout(&s);
+    assert_int_equal(sim_put(&s, 0, "_decree/turns/a/hosts/~ web1", "web1"), 0);
+    for (int minutes = 5; minutes <= 3 * 24 * 60; minutes += 5) {
+        s.now_ms += 5 * 60 * 1000 - 500;
+        sim_run(&s, 500);
+    }
+    assert_int_equal(mvcc_compacted(keys_of(&s, 0)), 3);
+    sim_deinit(&s);
+}
+
 TEST(history, a_rollout_keeps_nothing_beyond_the_share)
 {
     struct sim s;
@@ -257,5 +271,6 @@ TEST_MAIN(UNIT(history, stays_in_its_share_when_frees_are_slower_than_writes),
     UNIT(history, a_slow_backup_ends_before_the_quota_is_full),
     UNIT(history, is_given_up_by_age_also_under_a_new_leader),
     UNIT(history, a_rollout_keeps_its_revision_for_a_day),
+    UNIT(history, a_rollout_with_hosts_keeps_its_revision_for_longer),
     UNIT(history, a_rollout_keeps_nothing_beyond_the_share),
     UNIT(history, a_member_with_a_smaller_quota_keeps_it), UNIT(history, leases_fill_the_quota_too))

@@ -1,0 +1,270 @@
+/* A refusal needs a control: a host that failed before the change cannot judge it. So a failed
+ * check runs again with the present files, and verify runs once before the swap. Neither costs a
+ * reload. Only a service with a rollout runs controls. */
+#include <inttypes.h>
+
+#include "clock.h"
+#include "log.h"
+#include "reconciler_impl.h"
+
+/* ---- checks ---- */
+
+/* f: the tested file, or NULL. */
+static void start_check(struct reconciler *r, const struct command *c, const struct change_file *f)
+{
+    reconciler_set_state(r, STATE_CHECKING);
+    service_command_start(&r->command, r->s, c, f != NULL ? f->stage_path : NULL,
+        f != NULL ? f->dest : NULL, r->cycle.has_trials ? &r->cycle.trial : NULL,
+        reconciler_on_command);
+}
+
+/* Starts the next check for this moment, before or after the swap. Returns false after the last
+ * check. Number 0 is the check of the service, and the checks of its files follow. */
+static bool start_next_check(struct reconciler *r)
+{
+    decree_assert(r->s != NULL);
+    while (r->cycle.next_check <= r->cycle.rendered.n) {
+        size_t i = r->cycle.next_check++;
+        const struct command *c =
+            i == 0 ? &r->s->check : change_check_of(&r->change, &r->cycle.rendered, i - 1);
+
+        if (c != NULL && c->argv != NULL &&
+            r->cycle.is_swapped != (r->cycle.has_trials || command_names_src(c))) {
+            start_check(r, c, i == 0 ? NULL : &r->change.files[i - 1]);
+            return true;
+        }
+    }
+    r->cycle.next_check = 0;
+    return false;
+}
+
+void reconciler_check(struct reconciler *r)
+{
+    if (r->cycle.turn != TURN_LOST && start_next_check(r)) {
+        reconciler_review_check(r);
+    } else if (r->cycle.is_swapped) {
+        reconciler_tell(r);
+    } else {
+        reconciler_before_swap(r);
+    }
+}
+
+void reconciler_begin_checks(struct reconciler *r)
+{
+    r->cycle.has_trials = true;
+    r->cycle.trial_files = change_trial_files(&r->change);
+    r->cycle.trial = (struct trial){r->cycle.trial_files, r->change.n_changed};
+    r->cycle.checks_began_ms = clock_boot_ms();
+    if (r->is_stopping) {
+        reconciler_before_swap(r);
+    } else {
+        reconciler_check(r);
+    }
+}
+
+static bool has_other_files(struct reconciler *r)
+{
+    _cleanup_(rendered_deinit) struct rendered newest = {0};
+    const struct mirror *m;
+    int64_t revision;
+    bool is_stale;
+
+    return r->next != NULL ||
+        (r->env.source(r->env.data, &m, &revision, &is_stale) &&
+            service_render(r->s, m, r->lookups, NULL, &newest, NULL) >= 0 &&
+            !rendered_equal(&newest, &r->cycle.rendered));
+}
+
+void reconciler_review_check(struct reconciler *r)
+{
+    uint64_t grace_ms = MAX(2 * r->check_took_ms, (uint64_t)RECONCILER_CHECK_GRACE_MS);
+    uint64_t took_ms = clock_boot_ms() - r->cycle.checks_began_ms;
+
+    if (!r->is_dirty || r->cycle.is_obsolete) {
+        return;
+    }
+    if (took_ms < grace_ms) {
+        reconciler_start_timer(r, grace_ms - took_ms);
+    } else if (has_other_files(r)) {
+        log_info("newer values end the check service=%s rev=%" PRId64, r->s->name, r->revision);
+        r->cycle.is_obsolete = true;
+        service_command_cancel(&r->command);
+    }
+}
+
+/* The mounts of this trial failed. Checks without {{.src}} run after the swap instead. Many
+ * containers allow no mounts: one warning is enough. */
+static void go_on_without_trial(struct reconciler *r)
+{
+    if (r->notes.no_trial == NULL) {
+        r->notes.no_trial = xasprintf(
+            "no trial: a check cannot see the new files in their places before they are live: %s. "
+            "So it "
+            "runs between the change of the files and the reload, unless it names {{.src}}",
+            r->command.error);
+        log_warn("%s service=%s", r->notes.no_trial, r->s->name);
+    }
+    r->cycle.has_trials = false;
+    r->cycle.next_check = 0;
+    reconciler_check(r);
+}
+
+/* Returns whether the reconciler has ended. */
+static bool ends(struct reconciler *r)
+{
+    if (!r->is_stopping) {
+        return false;
+    }
+    if (!r->cycle.is_swapped) {
+        change_drop(&r->change);
+    }
+    reconciler_end(r);
+    return true;
+}
+
+void reconciler_after_check(struct reconciler *r)
+{
+    (void)uv_timer_stop(&r->timer);
+    r->check_took_ms = r->command.timed_out ? 0 : clock_boot_ms() - r->cycle.checks_began_ms;
+    if (ends(r)) {
+        return;
+    }
+    if (r->command.is_impossible) {
+        go_on_without_trial(r);
+        return;
+    }
+    if (r->cycle.has_trials) {
+        reconciler_set_text(&r->notes.no_trial, NULL);
+    }
+    if (r->command.ok) {
+        r->cycle.is_obsolete = false;
+        reconciler_check(r);
+        return;
+    }
+    reconciler_keep_why(r, SERVICE_CHECK_FAILED);
+    r->cycle.failed_check = r->cycle.next_check;
+    if (r->cycle.is_swapped) {
+        reconciler_conclude(r, false);
+    } else {
+        reconciler_before_swap(r);
+    }
+}
+
+/* ---- the control of a check ---- */
+
+static void refuse(struct reconciler *r)
+{
+    if (r->cycle.is_swapped) {
+        reconciler_conclude(r, true); /* the service has not seen the files */
+    } else if (r->cycle.is_obsolete) {
+        reconciler_begin_again(r);
+    } else {
+        reconciler_fail(
+            r, r->failure, "the check refused the new files, kept the previous ones", r->why);
+    }
+}
+
+void reconciler_control_check(struct reconciler *r)
+{
+    size_t i = r->cycle.failed_check - 1;
+    const char *dest = i > 0 ? r->change.files[i - 1].dest : NULL;
+
+    if (r->cycle.turn != TURN_GIVEN || r->change.is_first || r->cycle.is_obsolete ||
+        r->is_stopping) {
+        refuse(r);
+        return;
+    }
+    reconciler_set_state(r, STATE_CONTROLLING);
+    service_command_start(&r->command, r->s,
+        i > 0 ? &r->cycle.rendered.files[i - 1].file->check : &r->s->check, dest, dest, NULL,
+        reconciler_on_command);
+}
+
+void reconciler_after_control(struct reconciler *r)
+{
+    if (ends(r)) {
+        return;
+    }
+    if (!r->command.ok) {
+        r->failure = SERVICE_BROKEN;
+        free(r->why);
+        r->why = xasprintf("the check fails with the present files too: %s", r->command.error);
+    }
+    refuse(r);
+}
+
+/* ---- the control of the service ---- */
+
+static void swap_with_health(struct reconciler *r, bool is_up)
+{
+    enum rollout_role role = r->cycle.role;
+
+    rollout_set_broken(r->rollout, !is_up);
+    if (is_up ? role == ROLE_UNJUDGED : role == ROLE_CANARY && !r->change.is_first) {
+        change_drop(&r->change);
+        reconciler_begin_again(r);
+        return;
+    }
+    /* Without verify, "up" is a guess. It counts only if other hosts wait: a wrong guess then holds
+     * a good change, and the opposite guess would hand a deadly change to the next host. */
+    if (is_up && (r->s->verify.argv != NULL || rollout_is_awaited(r->rollout))) {
+        r->cycle.health = HEALTH_UP;
+    } else if (role == ROLE_REFUSER) {
+        r->cycle.health = HEALTH_FALLEN;
+    }
+    reconciler_start_job(r, STATE_SWAPPING, change_swap);
+}
+
+void reconciler_probe(struct reconciler *r)
+{
+    reconciler_set_state(r, STATE_PROBING);
+    service_command_start(
+        &r->command, r->s, &r->s->verify, NULL, NULL, NULL, reconciler_on_command);
+}
+
+void reconciler_after_probe(struct reconciler *r)
+{
+    bool is_up = r->command.ok && !r->command.found_stopped;
+
+    if (ends(r)) {
+        return;
+    }
+    if (r->cycle.is_back) {
+        r->cycle.health = is_up ? HEALTH_DEAF : r->cycle.health;
+        reconciler_conclude(r, false);
+        return;
+    }
+    free(r->notes.unsound);
+    r->notes.unsound = r->command.ok
+        ? NULL
+        : xasprintf("verify fails with the present files: %s", r->command.error);
+    swap_with_health(r, is_up);
+}
+
+/* The verdict of the checks counts only in the turn of this host. */
+void reconciler_before_swap(struct reconciler *r)
+{
+    bool has_verify = r->s->verify.argv != NULL;
+
+    decree_assert(!r->cycle.is_swapped);
+    if (ends(r)) {
+        return;
+    }
+    if (r->cycle.turn == TURN_CLAIMED) {
+        reconciler_set_state(r, STATE_CLAIMING);
+    } else if (r->cycle.turn == TURN_LOST) {
+        change_drop(&r->change);
+        reconciler_begin_again(r);
+    } else if (r->cycle.failed_check != 0) {
+        change_drop(&r->change);
+        reconciler_control_check(r);
+    } else if (r->rollout == NULL || (r->change.is_first && !has_verify)) {
+        reconciler_start_job(r, STATE_SWAPPING, change_swap);
+    } else if (has_verify) {
+        reconciler_probe(r);
+    } else {
+        /* A canary has not been seen down. It owes a reload only if a crash has cut its turn. */
+        swap_with_health(r,
+            !r->change.is_owed || (r->cycle.role == ROLE_CANARY && r->change.record.taken_ms != 0));
+    }
+}

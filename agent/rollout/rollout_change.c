@@ -1,0 +1,181 @@
+/* To read a key is not yet to use it: `getv "/own/mode" (getv "/mode")` reads /mode even on a host
+ * with an override. So a personal render is repeated with old values. A changed key whose old value
+ * gives the same files is idle. Halving finds the idle keys. */
+#include "rollout_change.h"
+
+#include "crc32c.h"
+#include "splitmix.h"
+
+enum {
+    /* Changed keys times all keys. The search for idle keys then stops the loop for some 0.3 s. */
+    SEARCH_KEYS_MAX = 200 * 1000,
+    NAMES_MAX = 4,
+};
+
+enum use { USE_NONE, USE_IDLE, USE_FULL };
+
+struct row {
+    struct input_pair pair;
+    enum use use;
+};
+
+struct table {
+    const struct inputs *wanted;
+    const struct rollout_render *render;
+    struct row *rows; /* owned; a row for each key of either side */
+    size_t n;
+};
+
+int64_t rollout_hash(int64_t a, int64_t b)
+{
+    return (int64_t)(splitmix_mix(splitmix_mix((uint64_t)a + 1) ^ (uint64_t)b) >> 16);
+}
+
+int64_t rollout_key_id(struct bytes key)
+{
+    return crc32c(0, key.data, key.len);
+}
+
+struct rollout_text rollout_text_of(struct bytes b)
+{
+    struct rollout_text ret = {""};
+
+    for (size_t i = 0; i < b.len && i < sizeof(ret.text) - 1; i++) {
+        ret.text[i] = (char)(b.data[i] >= ' ' && b.data[i] <= '~' ? b.data[i] : '?');
+    }
+    return ret;
+}
+
+bool rollout_version_same(struct rollout_version a, struct rollout_version b)
+{
+    return a.revision != 0 && b.revision != 0 &&
+        (a.revision == b.revision || (a.newest == b.newest && a.n_keys == b.n_keys));
+}
+
+bool rollout_version_is_older(struct rollout_version a, struct rollout_version b)
+{
+    return a.revision < b.revision && !rollout_version_same(a, b);
+}
+
+void rollout_change_find(const struct rollout_change *c, const struct inputs *all,
+    const struct input *ret[ROLLOUT_KEYS_MAX])
+{
+    memset(ret, 0, c->n_keys * sizeof(*ret));
+    for (size_t i = 0; all != NULL && i < all->n; i++) {
+        int64_t id = rollout_key_id(all->list[i].key);
+
+        for (size_t k = 0; k < c->n_keys; k++) {
+            ret[k] = c->keys[k].id == id ? &all->list[i] : ret[k];
+        }
+    }
+}
+
+/* New values for the used keys, old values for the rest. An unread key goes when it is deleted. */
+static struct inputs *gather(const struct table *t)
+{
+    struct inputs *all = inputs_new(t->wanted);
+
+    for (const struct row *row = t->rows; row != NULL && row < t->rows + t->n; row++) {
+        const struct input *from = row->use == USE_FULL ? row->pair.after : row->pair.before;
+
+        if (from != NULL && (row->use != USE_NONE || row->pair.after != NULL)) {
+            struct input input = *from;
+
+            input.is_used = row->use == USE_FULL || (row->use == USE_IDLE && from->is_used);
+            inputs_add(all, input);
+        }
+    }
+    return all;
+}
+
+static void set_use(struct table *t, const size_t *rows, size_t n, enum use use)
+{
+    for (size_t i = 0; i < n; i++) {
+        t->rows[rows[i]].use = use;
+    }
+}
+
+static void find_idle(struct table *t, const size_t *rows, size_t n)
+{
+    struct inputs *other;
+    bool is_same;
+
+    set_use(t, rows, n, USE_IDLE);
+    other = gather(t);
+    is_same = t->render->is_same(t->render->data, other);
+    (void)inputs_unref(other);
+    if (!is_same) {
+        set_use(t, rows, n, USE_FULL);
+    }
+    if (!is_same && n > 1) {
+        find_idle(t, rows, n / 2);
+        find_idle(t, rows + n / 2, n - n / 2);
+    }
+}
+
+static void sum_up(const struct table *t, struct rollout_change *c)
+{
+    _cleanup_strbuf_ struct strbuf names = {0};
+
+    for (size_t i = 0; i < t->n; i++) {
+        const struct input_pair *p = &t->rows[i].pair;
+        const struct input *input = input_of(p);
+        struct rollout_key key;
+
+        if (input->kind != INPUT_SHARED || t->rows[i].use != USE_FULL) {
+            /* The trace has the name of an idle key. Without a mark it would pass for absent. */
+            c->stamp ^=
+                t->rows[i].use == USE_IDLE ? rollout_hash(rollout_key_id(input->key), 0) : 0;
+            continue;
+        }
+        key.id = rollout_key_id(input->key);
+        key.mod_revision = p->after != NULL ? input->mod_revision : -input->mod_revision;
+        c->stamp ^= p->after != NULL ? rollout_hash(key.id, key.mod_revision) : 0;
+        if (!input_differs(p->before, p->after) && p->before->is_used) {
+            continue;
+        }
+        if (c->n_keys <= NAMES_MAX) {
+            strbuf_append_str(&names, c->n_keys > 0 ? ", " : "");
+            strbuf_append_bytes(&names, c->n_keys < NAMES_MAX ? input->key : BYTES_LITERAL("..."));
+        }
+        if (c->n_keys < ROLLOUT_KEYS_MAX) {
+            c->keys[c->n_keys++] = key;
+        } else {
+            c->has_more = true;
+        }
+    }
+    c->names = rollout_text_of(strbuf_bytes(&names));
+}
+
+struct inputs *rollout_change_describe(const struct inputs *kept, const struct inputs *wanted,
+    const struct rollout_render *render, struct rollout_change *ret)
+{
+    struct table t = {.wanted = wanted, .render = render};
+    _cleanup_free_ size_t *changed = NULL;
+    size_t n_changed = 0;
+    struct inputs *next;
+
+    for (struct input_pair p = {0}; inputs_next(kept, wanted, &p);) {
+        bool is_shared = input_of(&p)->kind == INPUT_SHARED;
+        bool is_read = is_shared && render->reads(render->data, input_of(&p)->key);
+
+        if (is_read && kept != NULL && render->is_personal && input_differs(p.before, p.after)) {
+            LIST_ADD(changed, n_changed) = t.n;
+        }
+        LIST_ADD(t.rows, t.n) = (struct row){p, is_read || !is_shared ? USE_FULL : USE_NONE};
+    }
+    *ret = (struct rollout_change){.version = wanted->version,
+        .definition = wanted->definition,
+        .stamp = rollout_hash(wanted->definition, render->trace),
+        .has_new_templates = kept == NULL || kept->definition != wanted->definition,
+        .is_personal = render->is_personal,
+        .is_vague = n_changed > 1 && n_changed > SEARCH_KEYS_MAX / t.n};
+    if (n_changed > 0 && !ret->is_vague) {
+        find_idle(&t, changed, n_changed);
+    }
+    sum_up(&t, ret);
+    next = gather(&t);
+    next->stamp = ret->stamp;
+    free(t.rows);
+    return next;
+}

@@ -1,0 +1,73 @@
+/* What a host would change: the shared keys that its templates use, and that differ from the values
+ * of its files. Other hosts read this description, so it has no values, and no digests of values:
+ * a digest would let them guess secrets. Pure. */
+#ifndef DECREE_AGENT_ROLLOUT_CHANGE_H
+#define DECREE_AGENT_ROLLOUT_CHANGE_H
+
+#include "inputs.h"
+
+enum {
+    ROLLOUT_TEXT_MAX = 256, /* a full host name fits */
+    ROLLOUT_KEYS_MAX = 64,  /* of a change in a record, which each waiting host reads */
+};
+
+/* Printable ASCII. */
+struct rollout_text {
+    char text[ROLLOUT_TEXT_MAX];
+};
+
+struct rollout_key {
+    int64_t id;           /* rollout_key_id */
+    int64_t mod_revision; /* of a deleted key: minus its last mod_revision */
+};
+
+struct rollout_change {
+    struct rollout_version version;
+    int64_t definition; /* as in struct inputs */
+    /* A digest of names and revisions of all shared keys that the render has used, changed or not.
+     * Hosts with equal stamps make the same use of the same values. */
+    int64_t stamp;
+    struct rollout_key keys[ROLLOUT_KEYS_MAX];
+    size_t n_keys;
+    bool has_more;             /* keys than the list takes */
+    bool has_new_templates;    /* or new scopes; or the values of the files are unknown */
+    bool is_personal;          /* as in struct rollout_render */
+    bool is_vague;             /* some keys may have no effect on this host, so it proves nothing */
+    struct rollout_text names; /* of the first keys, for people */
+};
+
+/* What is known of a finished render. */
+struct rollout_render {
+    bool (*reads)(void *data, struct bytes key);
+    /* Do these other inputs give the same files? Only asked if is_personal. */
+    bool (*is_same)(void *data, const struct inputs *other);
+    void *data;
+    int64_t trace;    /* a digest of the shared names that it has asked for, present or not */
+    bool is_personal; /* it has read own keys, the environment or the like: hosts may differ */
+};
+
+/* Describes the step from `kept` (NULL: unknown) to `wanted`. Returns the inputs to keep after this
+ * step. A shared key that the render has not used keeps its old value there, so it needs a canary
+ * when it comes into use. */
+struct inputs *rollout_change_describe(const struct inputs *kept, const struct inputs *wanted,
+    const struct rollout_render *render, struct rollout_change *ret);
+
+/* A change without shared keys and templates concerns this host alone. */
+static inline bool rollout_change_is_empty(const struct rollout_change *c)
+{
+    return c->n_keys == 0 && !c->has_new_templates;
+}
+
+/* Equal on all hosts. 48 bits, which any reader of JSON keeps exact. */
+int64_t rollout_hash(int64_t a, int64_t b);
+int64_t rollout_key_id(struct bytes key);
+/* Finds the keys of the change in `all`, which may be NULL. An absent key gives NULL. */
+void rollout_change_find(const struct rollout_change *c, const struct inputs *all,
+    const struct input *ret[ROLLOUT_KEYS_MAX]);
+
+/* Cuts the text, and replaces all other bytes than printable ASCII. */
+struct rollout_text rollout_text_of(struct bytes b);
+bool rollout_version_same(struct rollout_version a, struct rollout_version b);
+bool rollout_version_is_older(struct rollout_version a, struct rollout_version b);
+
+#endif
