@@ -59,8 +59,10 @@ static void follow(const struct rollout_view *v, const struct rollout_host *h,
 static bool is_behind(const struct rollout_view *v, const struct rollout_host *h, int64_t revision)
 {
     int64_t files = h->wish.files_revision <= v->revision ? h->wish.files_revision : 0;
+    bool has_failed = revision <= h->failed_revision &&
+        (h->has_refused || h->verdict_ms < ROLLOUT_RELOAD_AGAIN_MS);
 
-    return revision > 0 && revision != h->failed_revision &&
+    return revision > 0 && !has_failed &&
         (h->wish.is_first ? revision >= files
                           : revision > files &&
                     (h->kept == NULL || !rollout_proofs_have(&v->record.stamps, h->kept->stamp)));

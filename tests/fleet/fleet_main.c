@@ -20,7 +20,7 @@ int main(int argc, char **argv)
         n_failed += !world_run(first + n, count == 1);
     }
     (void)printf("%" PRIu64 " seeds, %" PRIu64 " violations; %" PRIu64 " steps, %" PRIu64
-                 " changes taken (%" PRIu64 " of earlier values), %" PRIu64 " holds, %" PRIu64
+                 " changes taken, %" PRIu64 " tries of earlier values, %" PRIu64 " holds, %" PRIu64
                  " harms (%" PRIu64 " after a vanished canary)\n",
         n, n_failed, totals.steps, totals.taken, totals.pasts, totals.holds, totals.harmed,
         totals.second_victims);
