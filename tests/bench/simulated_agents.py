@@ -1,15 +1,30 @@
 """Agents without files: the connections, watches and requests of decreed-agent, many in a process."""
 
 import asyncio
-import json
 import random
 import selectors
+import struct
 
-from cluster import b64
 
+def varint(n):
+    return bytes([n]) if n < 128 else bytes([n & 127 | 128]) + varint(n >> 7)
+
+
+def field(number, value):
+    if isinstance(value, int):
+        return varint(number << 3) + varint(value)
+    value = value.encode() if isinstance(value, str) else value
+    return varint(number << 3 | 2) + varint(len(value)) + value
+
+
+def put(key, value, lease=0):
+    return field(1, key) + field(2, value) + field(3, lease)
+
+
+DATA, HEADERS, SETTINGS, WINDOW_UPDATE, END_STREAM, ACK, END_HEADERS = 0, 1, 4, 8, 1, 1, 4
 SERVICES = [f"s{i}" for i in range(5)]
-RANGES = [{"key": b64(f"/{name}"), "range_end": b64(f"/{name}0")} for name in SERVICES]
-PLAN = {"key": b64("_decree/plan/open")}
+RANGES = [field(1, f"/{name}") + field(2, f"/{name}0") for name in SERVICES]
+PLAN = field(1, "_decree/plan/open")
 WATCHES = [*RANGES, PLAN]
 PULSE_S = 5
 asyncio.sslproto.SSLProtocol.max_size = 16 * 1024  # else 4,000 connections clear a gigabyte
@@ -28,42 +43,66 @@ def run(coroutine):
         runner.run(coroutine)
 
 
+async def next_message(replies):
+    return await replies.readexactly(*struct.unpack(">xI", await replies.readexactly(5)))
+
+
 class Connection:
-    """JSON over HTTP/1.1."""
+    """gRPC over HTTP/2. A run uses up no window."""
 
     def __init__(self, port, tls):
-        self.port, self.tls, self.reader, self.writer = port, tls, None, None
+        self.port, self.tls, self.writer, self.reading = port, tls, None, None
+        self.streams, self.last = {}, -1
 
-    async def post(self, path, *messages):
-        """Returns the head of the response."""
+    def send(self, kind, flags, stream, payload=b""):
+        self.writer.write(struct.pack(">IBBI", len(payload), kind, flags, stream)[1:] + payload)
+
+    async def read(self, reader):
+        try:
+            while True:
+                size, kind, flags, stream = struct.unpack(">IBBI", b"\0" + await reader.readexactly(9))
+                payload = await reader.readexactly(size)
+                if kind == SETTINGS and not flags & ACK:
+                    self.send(SETTINGS, ACK, 0)
+                elif kind == DATA:
+                    self.streams[stream].feed_data(payload)
+                elif kind == HEADERS and flags & END_STREAM:
+                    self.streams.pop(stream).feed_eof()
+        except (ConnectionError, asyncio.IncompleteReadError):
+            for replies in self.streams.values():
+                replies.feed_eof()
+
+    async def post(self, method, *messages):
+        """Returns the stream of the replies."""
         if self.writer is None:
-            self.reader, self.writer = await asyncio.open_connection("127.0.0.1", self.port, ssl=self.tls)
-        body = "\n".join(json.dumps(m, separators=",:") for m in messages)
-        self.writer.write(f"POST /v3{path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json"
-                          f"\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
-        head = (await self.reader.readuntil(b"\r\n\r\n")).lower()
-        assert head.split()[1] == b"200", head + await self.reader.read(1000)
-        return head
+            reader, self.writer = await asyncio.open_connection("127.0.0.1", self.port, ssl=self.tls)
+            self.writer.write(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+            self.send(SETTINGS, 0, 0)
+            self.send(WINDOW_UPDATE, 0, 0, struct.pack(">I", 1 << 30))
+            self.reading = asyncio.create_task(self.read(reader))
+        if self.reading.done():
+            raise ConnectionError
+        self.last += 2
+        headers = {":method": "POST", ":scheme": "http", ":authority": "store",
+                   ":path": "/etcdserverpb." + method, "content-type": "application/grpc"}
+        self.send(HEADERS, END_HEADERS, self.last,
+                  "".join(f"\0{len(k):c}{k}{len(v):c}{v}" for k, v in headers.items()).encode())
+        self.send(DATA, END_STREAM, self.last, b"".join(struct.pack(">xI", len(m)) + m for m in messages))
+        return self.streams.setdefault(self.last, asyncio.StreamReader())
 
-    async def chunks(self):
-        while size := int(await self.reader.readline(), 16):
-            yield (await self.reader.readexactly(size + 2))[:-2]
-        await self.reader.readline()
-
-    async def call(self, path, body):
-        length = (await self.post(path, body)).partition(b"content-length:")[2].split()
-        return json.loads(await self.reader.readexactly(int(length[0])) if length
-                          else b"".join([chunk async for chunk in self.chunks()]))
+    async def call(self, method, message):
+        return await next_message(await self.post(method, message))
 
     def close(self):
         if self.writer is not None:
+            self.reading.cancel()
             self.writer.transport.abort()
         self.writer = None
 
 
 class Agent:
     def __init__(self, name, port, tls):
-        self.name, self.calls, self.watch = name, Connection(port, tls), Connection(port, tls)
+        self.name, self.calls, self.watch = name, Connection(port, tls), None
         self.idling = None
 
     async def start(self):
@@ -73,23 +112,21 @@ class Agent:
                 return await self.begin()
             except (ConnectionError, asyncio.IncompleteReadError):
                 self.calls.close()
-                self.watch.close()
                 await asyncio.sleep(random.uniform(0.1, 3))
 
     async def begin(self):
-        await self.watch.call("/kv/txn", {"success": [{"request_range": r} for r in RANGES]})
-        await self.watch.post("/watch", *({"create_request": {**w, "progress_notify": True}} for w in WATCHES))
-        await self.hear(b'"created"', len(WATCHES))
-        lease = (await self.calls.call("/lease/grant", {"TTL": 60}))["ID"]
-        alive = {"key": b64(f"_decree/alive/{self.name}")}
-        for key in PLAN, alive:
-            await self.calls.call("/kv/range", key)
-        record = {"key": b64(f"_decree/hosts/{self.name}"), "value": b64("x" * 1300)}  # of 5 services
-        await self.calls.call("/kv/txn", {"success": [
-            {"request_put": record}, {"request_put": {**alive, "value": b64("x" * 51), "lease": lease}}]})
-        await self.calls.call("/kv/put", {  # a service with a canary
-            "key": b64(f"_decree/turns/s1/s1@00000000/hosts/{self.name}"), "value": b64(self.name),
-            "lease": lease})
+        await self.calls.call("KV/Txn", b"".join(field(2, field(1, r)) for r in RANGES))
+        self.watch = await self.calls.post("Watch/Watch", *(field(1, w + field(4, 1)) for w in WATCHES))
+        for _ in WATCHES:
+            await next_message(self.watch)
+        lease, alive = random.getrandbits(62), f"_decree/alive/{self.name}"
+        await self.calls.call("Lease/LeaseGrant", field(1, 60) + field(2, lease))
+        for key in PLAN, field(1, alive):
+            await self.calls.call("KV/Range", key)
+        puts = put(f"_decree/hosts/{self.name}", "x" * 1300), put(alive, "x" * 51, lease)  # of 5 services
+        await self.calls.call("KV/Txn", b"".join(field(2, field(2, p)) for p in puts))
+        await self.calls.call(  # a service with a canary
+            "KV/Put", put(f"_decree/turns/s1/s1@00000000/hosts/{self.name}", self.name, lease))
         self.idling = asyncio.create_task(self.idle(lease))
         return self
 
@@ -97,21 +134,19 @@ class Agent:
         await asyncio.sleep(random.uniform(0, PULSE_S))
         while True:
             for pulse in range(4):
-                await self.calls.call("/kv/range", {"key": RANGES[0]["key"], "keys_only": True})
+                await self.calls.call("KV/Range", field(1, "/s0") + field(8, 1))
                 await asyncio.sleep(PULSE_S)
                 if pulse % 2:
-                    await self.calls.call("/cluster/member/list", {})
-            await self.calls.call("/lease/keepalive", {"ID": lease})
+                    await self.calls.call("Cluster/MemberList", b"")
+            await self.calls.call("Lease/LeaseKeepAlive", field(1, lease))
 
-    async def hear(self, text, times=1):
+    async def hear(self, text):
         """Reads the watch until the text has come. Returns all that it has read."""
         heard = b""
-        async for chunk in self.watch.chunks():
-            if (heard := heard + chunk).count(text) >= times:
-                return heard
-        raise AssertionError("the watch has ended")
+        while text not in heard:
+            heard += await next_message(self.watch)
+        return heard
 
     def kill(self):
         assert self.idling.cancel(), self.idling.exception()
         self.calls.close()
-        self.watch.close()

@@ -1,5 +1,8 @@
 """The agent on etcd as people run it, and on bad links."""
 
+import socket
+import subprocess
+import sys
 import unittest
 
 from agent_host import Host, Proxy
@@ -102,3 +105,27 @@ class BadLinks(Linked):
             link.replaced = b'"watch_id":"1","created":true', b'"watch_id":"1","created":null'
             h.begin()
             h.wait_log("has not confirmed all watches", 60)
+
+    def test_a_dead_name_server_stops_nothing(self):
+        apart = ["unshare", "--map-root-user", "--mount", "--net"]
+        if subprocess.run([*apart, "true"], check=False).returncode != 0:
+            self.skipTest("no namespaces")
+        subprocess.run([*apart, sys.executable, "-Bc", "import store_links; store_links.dead_name_server()"],
+                       check=True)
+
+
+def dead_name_server():
+    """Runs in namespaces of its own. Each lookup takes longer than the limit of a call."""
+    subprocess.run("ip link set lo up".split(), check=True)
+    with Host() as h, socket.socket(type=socket.SOCK_DGRAM) as dead:
+        dead.bind(("127.0.0.1", 53))
+        for name, text in (("resolv.conf", "nameserver 127.0.0.1\noptions timeout:6 attempts:1\n"),
+                           ("nsswitch.conf", "hosts: dns files\n"), ("hosts", "127.0.0.1 store.test\n")):
+            subprocess.run(["mount", "--bind", h.write(name, text), f"/etc/{name}"], check=True)
+        h.endpoints = h.store.url.replace("127.0.0.1", "store.test")
+        h.service()
+        h.start()
+        done = decree("put", "/app/v", "one", endpoints=h.endpoints)
+        assert done.returncode == 0, done.stderr
+        h.wait_file("one\n", limit_s=60)
+        assert "does not answer" not in h.log()
