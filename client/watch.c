@@ -78,9 +78,9 @@ static void on_result(void *data, json_t *result)
         w->handler.on_end(w->data, "a result of an unknown watch");
     } else if (json_array_size(events) == 0) {
         w->handler.on_progress(
-            w->data, range, v3_int(json_object_get(result, "header"), "revision"));
+            w->data, (size_t)range, v3_int(json_object_get(result, "header"), "revision"));
     } else {
-        hand_out_events(w, range, events);
+        hand_out_events(w, (size_t)range, events);
     }
 }
 
