@@ -77,7 +77,6 @@ pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto>=3.0)
 pkg_check_modules(CRYPT REQUIRED IMPORTED_TARGET libcrypt>=4.4)
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl>=3.0)
 pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd>=247)
-pkg_check_modules(INIH REQUIRED IMPORTED_TARGET inih)
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka>=1.1)
 
@@ -94,7 +93,6 @@ endfunction()
 decree_require(posix_spawn_file_actions_addclosefrom_np spawn.h "" "glibc 2.34 or later")
 decree_require(nghttp2_option_set_max_continuations nghttp2/nghttp2.h PkgConfig::NGHTTP2
     "nghttp2 1.61 or later, or an earlier version with the fix for CVE-2024-28182")
-decree_require(ini_max_line ini.h PkgConfig::INIH "inih with Debian's options at run time")
 
 # One static library for each directory, decree_<name>. Its users see its headers and those of its
 # LIBS, and no others: a forbidden include does not compile. A directory with subdirectories lists them

@@ -4,6 +4,7 @@ decree_library(base
     SOURCES
         alloc.c arena.c buf.c bytes.c err.c fit_heap.c grpc.c hmap.c log.c log_journal.c
         text/base64.c text/codec.c text/crc32c.c text/duration.c text/str_list.c text/suggest.c
+        text/ini_file.c text/saved_text.c
         os/address.c os/backoff.c os/bound_socket.c os/buggify.c os/diff.c os/file.c
         os/shell_word.c os/thread.c
         tls/joining.c

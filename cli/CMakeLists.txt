@@ -18,7 +18,7 @@ decree_library(cli
         cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c
         command_table.c
     LIBS decree_client decree_tree
-    PRIVATE_LIBS decree_cert PkgConfig::CRYPTO PkgConfig::INIH PkgConfig::YAML)
+    PRIVATE_LIBS decree_cert PkgConfig::CRYPTO PkgConfig::YAML)
 decree_executable(decree SOURCES complete.c decree.c LIBS decree_cli)
 
 decree_unit_test(cli LIBS decree_cli)

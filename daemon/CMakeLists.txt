@@ -1,6 +1,6 @@
 # The options of both daemons.
 decree_library(options SOURCES etcd_options.c options.c options_read.c
-    LIBS decree_base PRIVATE_LIBS PkgConfig::INIH)
+    LIBS decree_base)
 decree_unit_test(options LIBS decree_options)
 decree_fuzzer(options LIBS decree_options)
 

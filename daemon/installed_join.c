@@ -21,10 +21,12 @@
 
 #include "cert.h"
 #include "file.h"
+#include "ini_file.h"
 #include "log.h"
 #include "node_notes.h"
 #include "offline.h"
 #include "privileges.h"
+#include "saved_text.h"
 #include "secure.h"
 #include "store_unused.h"
 #include "wal_disk.h"
@@ -38,7 +40,6 @@
     offline_run((const char *const[]){"systemctl", "--quiet", __VA_ARGS__, NULL}, reterr)
 
 enum {
-    CONF_BYTES_MAX = 1 << 20,
     PATIENCE_MS = 60 * 1000, /* for the cluster's data; the store itself waits without a limit */
 };
 
@@ -105,8 +106,13 @@ bool installed_join_is_meant(const struct options *o, char *const *argv)
 
 static bool is_overruled(const struct host *h, const char *line)
 {
+    _cleanup_ini_ struct ini ini;
+
+    if (ini_init(&ini, "", bytes_str(line), NULL) < 0 || ini_next(&ini, NULL) != INI_PAIR) {
+        return false;
+    }
     for (enum option_id id = 0; id < OPT_END; id++) {
-        if (begins_with_flag(line + strspn(line, " \t"), id) && is_given(h->o, h->argv, id)) {
+        if (ini_name_is(&ini, key_of(id)) && is_given(h->o, h->argv, id)) {
             return true;
         }
     }
@@ -118,13 +124,14 @@ static int keep_flags(const struct host *h, struct err *reterr)
 {
     _cleanup_free_ char *real = realpath(option_config_file(h->o), NULL);
     _cleanup_free_ char *dir = xstrdup(real != NULL ? real : option_config_file(h->o));
-    _cleanup_strbuf_ struct strbuf old = {0}, new = {0};
+    _cleanup_strbuf_ struct strbuf saved = {0}, old = {0}, new = {0};
     _cleanup_free_ char *text = NULL;
     _cleanup_close_ int fd = -1;
     char *slash = strrchr(dir, '/');
     struct stat st = {.st_mode = 0644};
-    int rc = stat(dir, &st) == 0 ? file_read(dir, CONF_BYTES_MAX, &old, reterr) : 0;
+    int rc = stat(dir, &st) == 0 ? file_read(dir, INI_BYTES_MAX, &saved, reterr) : 0;
 
+    rc = rc == 0 ? saved_text_decode(strbuf_bytes(&saved), dir, &old, reterr) : rc;
     text = xstrdup(strbuf_cstr(&old));
     for (char *rest = text; rest != NULL && *rest != '\0';) {
         const char *line = strsep(&rest, "\n");
@@ -135,7 +142,7 @@ static int keep_flags(const struct host *h, struct err *reterr)
     }
     for (enum option_id id = 0; id < OPT_END; id++) {
         if (id != OPT_JOIN && is_given(h->o, h->argv, id)) {
-            strbuf_printf(&new, "%s = %s\n", key_of(id), option_string(h->o, id));
+            ini_append_pair(&new, key_of(id), option_string(h->o, id));
         }
     }
     if (h->is_member && !option_is_set(h->o, OPT_INITIAL_CLUSTER_STATE)) {

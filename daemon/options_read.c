@@ -3,7 +3,6 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ini.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,6 +11,7 @@
 #include "buf.h"
 #include "etcd_options.h"
 #include "file.h"
+#include "ini_file.h"
 #include "joining.h"
 #include "log.h"
 #include "options_impl.h"
@@ -20,8 +20,6 @@
 /* The beginnings of variables. */
 #define OURS "DECREE_"
 #define ETCDS "ETCD_"
-
-enum { LINE_BYTES_MAX = 8192 /* in the file: a token or --initial-cluster for 31 members */ };
 
 /* Finds an option also by its name in etcd 3.5, which calls some options experimental. */
 static enum option_id find_option(const char *name, size_t len)
@@ -279,67 +277,81 @@ static int read_etcds_environment(struct options *o, struct err *reterr)
     return MIN(rc, 0);
 }
 
-struct file_reader {
-    struct options *o;
-    FILE *f;
-    const char *path;
-    int line; /* line number of the present key; inih asks for a single line */
-    struct err *reterr;
-    int rc;
-};
-
-static char *next_line(char *line, int size, void *data)
+static int set_from_pair(struct options *o, enum option_id id, struct ini *ini, struct err *reterr)
 {
-    struct file_reader *r = data;
+    _cleanup_free_ char *origin = xasprintf("%s:%d", ini->path, ini->line), *text = NULL;
+    enum option_kind kind = option_rows[id].kind;
+    struct ini_value v;
 
-    r->line++;
-    return r->rc == 0 ? fgets(line, size, r->f) : NULL; /* inih would go on after a mistake */
+    if (ini_value(ini, &v, reterr) < 0) {
+        return -EINVAL;
+    }
+    if (kind == OPTION_FLAG && ini_boolean(v.text) >= 0) {
+        v.text = ini_boolean(v.text) == 1 ? "yes" : "no";
+    } else if (kind == OPTION_CHOICE) {
+        v.text = text = xstrdup(v.text);
+        for (char *c = text; *c != '\0'; c++) {
+            *c = (char)tolower((unsigned char)*c);
+        }
+    } else if (kind == OPTION_STRING && (text = ini_former_path(ini, v)) != NULL) {
+        log_warn("%s: the path '%s' exists and stays in use; put quotes around all of it, or move "
+                 "it to %s while Decree is stopped",
+            origin, text, v.text);
+        v.text = text;
+    } else if ((kind == OPTION_STRING || kind == OPTION_NAME) &&
+        ini_check_comment(ini, v, '#', reterr) < 0) {
+        return -EINVAL;
+    }
+    return option_set(o, id, v.text, origin, reterr);
 }
 
-/* inih calls this for each key; 0 reports a mistake. */
-static int on_ini_key(void *data, const char *section, const char *key, const char *value)
+static int read_ini(struct options *o, const char *path, struct bytes saved, struct err *reterr)
 {
-    struct file_reader *r = data;
-    _cleanup_free_ char *origin = xasprintf("%s:%d", r->path, r->line);
-    enum option_id id = find_option(key, strlen(key));
+    _cleanup_ini_ struct ini ini;
+    int first_lines[OPT_END] = {0};
+    const char *section = "";
+    int rc = ini_init(&ini, path, saved, reterr);
 
-    if (section[0] != '\0') {
-        r->rc = err_set(
-            r->reterr, -EINVAL, "%s: sections are not used here, found [%s]", origin, section);
-    } else if (id == OPT_END || id == OPT_CONFIG_FILE) {
-        r->rc = err_set(
-            r->reterr, -EINVAL, "%s: unknown key \"%s\" (decreed --help lists all)", origin, key);
-    } else {
-        r->rc = option_set(r->o, id, value, origin, r->reterr);
+    while (rc >= 0 && (rc = ini_next(&ini, reterr)) > 0) {
+        _cleanup_free_ char *key = flag_name(ini.name);
+        enum option_id id = find_option(key, strlen(key));
+
+        if (rc == INI_SECTION) {
+            section = ini.name;
+        } else if (section[0] != '\0') {
+            rc = err_set(reterr, -EINVAL, "%s:%d: sections are not used here, found [%s]", path,
+                ini.line, section);
+        } else if (id == OPT_END || id == OPT_CONFIG_FILE) {
+            rc = err_set(reterr, -EINVAL, "%s:%d: unknown key \"%s\" (decreed --help lists all)",
+                path, ini.line, ini.name);
+        } else {
+            if (first_lines[id] != 0) {
+                log_warn("%s:%d: %s is ignored, since line %d sets it; remove one of the lines",
+                    path, ini.line, key, first_lines[id]);
+            } else {
+                first_lines[id] = ini.line;
+            }
+            rc = set_from_pair(o, id, &ini, reterr);
+        }
     }
-    return r->rc == 0;
+    return rc;
 }
 
 static int read_file(struct options *o, struct err *reterr)
 {
-    bool named = o->values[OPT_CONFIG_FILE] != NULL;
-    struct file_reader r = {.o = o, .reterr = reterr};
-    int line;
+    const char *path = option_config_file(o);
+    _cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
+    _cleanup_strbuf_ struct strbuf saved = {0};
+    int rc = fd < 0 ? -errno : file_read_fd(fd, INI_BYTES_MAX, &saved);
 
-    r.path = option_config_file(o);
-    r.f = fopen(r.path, "re");
-    if (r.f == NULL) {
-        return errno == ENOENT && !named ? 0
-                                         : err_because(reterr, -errno, "cannot read %s", r.path);
+    if (rc == -ENOENT && !option_is_set(o, OPT_CONFIG_FILE)) {
+        return 0;
     }
-    ini_max_line = LINE_BYTES_MAX;
-    line = ini_parse_stream(next_line, &r, on_ini_key, &r);
-    if (ferror(r.f)) {
-        r.rc = err_set(reterr, -EIO, "cannot read %s: %s", r.path, strerror(errno));
+    if (rc == -EFBIG) {
+        return err_set(reterr, rc, "%s has more than %d bytes; shorten it", path, INI_BYTES_MAX);
     }
-    (void)fclose(r.f);
-    if (r.rc != 0) {
-        return r.rc;
-    }
-    if (line != 0) {
-        return err_set(reterr, -EINVAL, "%s:%d: not a \"key = value\" line", r.path, line);
-    }
-    return 0;
+    return rc < 0 ? err_because(reterr, rc, "cannot read %s", path)
+                  : read_ini(o, path, strbuf_bytes(&saved), reterr);
 }
 
 /* ---- --secure and --join ---- */

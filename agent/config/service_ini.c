@@ -1,10 +1,9 @@
 /* Reads a service from an INI file: sections in brackets, "name = value" below them.
  *
- * A # at the beginning of a word starts a comment, as in a shell. Quotes belong to commands only;
- * argv_split removes them. A table lists all names, with the sections that know them.
+ * ini_file.h has the syntax. A table lists all names, with the sections that know them.
  *
  * [template] is [service] and [file NAME] in one section, as release de43acf has it. It keeps the
- * syntax and the defaults of that release: see begin_template. */
+ * defaults of that release: see begin_template. */
 #include <ctype.h>
 #include <errno.h>
 #include <grp.h>
@@ -13,6 +12,7 @@
 
 #include "argv.h"
 #include "duration.h"
+#include "ini_file.h"
 #include "scope.h"
 #include "service_impl.h"
 #include "suggest.h"
@@ -59,6 +59,7 @@ struct parser {
     int section_line;
     const struct row *row; /* whose value is being read */
     uint64_t seen;         /* bit i: row i of the table was given in this section */
+    bool is_quoted;        /* the value */
     bool has_service;
     bool has_rollout;
     bool is_shell;
@@ -126,6 +127,20 @@ static int add_key(struct parser *p, char *key_consume)
     return 0;
 }
 
+/* "/a /b", "a b" and "/a; b" may be two keys. "/my app" is a key with a blank. */
+static bool may_be_two_keys(const char *key, const char *end)
+{
+    for (const char *c = key; c < end; c++) {
+        if ((isblank((unsigned char)*c) && (key[0] != '/' || c[1] == '/')) ||
+            (*c == ';' && (c + 1 == end || strchr("/ \t", c[1]) != NULL))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int add_minimum(struct parser *p, char *text_consume);
+
 /* Gives each key between commas to `add`. */
 static int split_keys(
     struct parser *p, const char *value, int (*add)(struct parser *p, char *key_consume))
@@ -138,6 +153,12 @@ static int split_keys(
         for (last = end; last > value && isblank((unsigned char)last[-1]); last--) {}
         if (last <= value) {
             return fail(p, "an empty key between commas; the key / stands for all keys");
+        }
+        if (add != add_minimum && !p->is_quoted && may_be_two_keys(value, last)) {
+            return fail(p,
+                "'%.*s' may be one key or several; put commas between keys, or quotes "
+                "around a key with a blank or a semicolon",
+                (int)(last - value), value);
         }
         if (add(p, clean_key(value, (size_t)(last - value))) < 0) {
             return -EINVAL;
@@ -233,7 +254,7 @@ static int set_timeout(struct parser *p, const char *value)
 {
     bool may_be_none = p->row->offset == offsetof(struct parser, s.reload.timeout_ms);
 
-    if (may_be_none && strcmp(value, "none") == 0) {
+    if (may_be_none && strcasecmp(value, "none") == 0) {
         p->s.reload.timeout_ms = 0;
         return 0;
     }
@@ -262,8 +283,8 @@ static int set_rollout(struct parser *p, const char *value)
     bool is_percent = strcmp(end, "%") == 0;
 
     p->has_rollout = true;
-    if (strcmp(value, "all") == 0 || strcmp(value, "canary") == 0) {
-        p->s.rollout.mode = value[0] == 'a' ? ROLLOUT_ALL : ROLLOUT_CANARY;
+    if (strcasecmp(value, "all") == 0 || strcasecmp(value, "canary") == 0) {
+        p->s.rollout.mode = strcasecmp(value, "all") == 0 ? ROLLOUT_ALL : ROLLOUT_CANARY;
     } else if (isdigit((unsigned char)value[0]) && n > 0 &&
         (is_percent ? n <= 100 : *end == '\0' && n <= INT32_MAX)) {
         p->s.rollout =
@@ -339,9 +360,9 @@ static int set_minimums(struct parser *p, const char *value)
 
 static int set_choice(struct parser *p, const char *value, const char *no, const char *yes)
 {
-    bool is_yes = strcmp(value, yes) == 0;
+    bool is_yes = strcasecmp(value, yes) == 0;
 
-    if (!is_yes && strcmp(value, no) != 0) {
+    if (!is_yes && strcasecmp(value, no) != 0) {
         return fail(p, "%s is %s or %s; this is '%s'", p->row->name, yes, no, value);
     }
     *MEMBER(p, bool) = is_yes;
@@ -350,7 +371,9 @@ static int set_choice(struct parser *p, const char *value, const char *no, const
 
 static int set_yes(struct parser *p, const char *value)
 {
-    return set_choice(p, value, "no", "yes");
+    int meaning = ini_boolean(value);
+
+    return set_choice(p, meaning < 0 ? value : meaning == 1 ? "yes" : "no", "no", "yes");
 }
 
 static int set_drift(struct parser *p, const char *value)
@@ -418,15 +441,34 @@ static int fail_unknown(struct parser *p, const char *name)
         near.best != NULL ? "'?" : "", section_names[p->section], strbuf_cstr(&known));
 }
 
-static int take_pair(struct parser *p, const char *name, const char *value)
+static int take_value(struct parser *p, struct ini *ini)
 {
+    bool is_text = p->row->set == set_scopes ||
+        (p->row->sections != SERVICE && p->row->set != set_mode && p->row->set != set_id);
+    struct ini_value v = {0};
+
+    if (p->row->set == set_command) {
+        v.text = ini_command(ini);
+    } else if (ini->raw[strspn(ini->raw, " \t")] == '[') {
+        return fail(p, "remove the brackets around the value of '%s'", ini->name);
+    } else if (ini_value(ini, &v, p->reterr) < 0 ||
+        (is_text && ini_check_comment(ini, v, ';', p->reterr) < 0)) {
+        return -EINVAL;
+    }
+    p->is_quoted = v.is_quoted;
+    return v.text[0] != '\0' ? p->row->set(p, v.text) : fail(p, "'%s' has no value", ini->name);
+}
+
+static int take_pair(struct parser *p, struct ini *ini)
+{
+    const char *name = ini->name;
     size_t i = 0;
 
     if (p->section == IN_NOTHING) {
         return fail(p, "'%s' stands before the first section, [service]", name);
     }
     while (i < ARRAY_SIZE(rows) &&
-        ((rows[i].sections & 1 << p->section) == 0 || strcmp(rows[i].name, name) != 0)) {
+        ((rows[i].sections & 1 << p->section) == 0 || !ini_name_is(ini, rows[i].name))) {
         i++;
     }
     if (i == ARRAY_SIZE(rows)) {
@@ -437,14 +479,8 @@ static int take_pair(struct parser *p, const char *name, const char *value)
         return fail(p, "'%s' is given a second time", name);
     }
     p->seen |= 1ull << i;
-    if (value[0] == '\0') {
-        return fail(p, "'%s' has no value", name);
-    }
-    if (rows[i].sections != SERVICE && strchr("\"'[", value[0]) != NULL) {
-        return fail(p, "the value of '%s' has neither quotes nor brackets around it", name);
-    }
     p->row = &rows[i];
-    return rows[i].set(p, value);
+    return take_value(p, ini);
 }
 
 /* ---- sections ---- */
@@ -510,7 +546,7 @@ static int fail_section(struct parser *p, const char *header)
         p, "unknown section [%s]; there are [service], [file NAME] and [files NAME]", header);
 }
 
-/* Its lines may have ':' for '='. Its commands all know {{.dest}}, and have a time limit. It has no
+/* Its commands all know {{.dest}}, and have a time limit. It has no
  * rollout and no guard against shrinking, unless it asks for them. */
 static int begin_template(struct parser *p, const char *header)
 {
@@ -571,86 +607,16 @@ static int begin_section(struct parser *p, const char *header)
     return 0;
 }
 
-/* ---- lines ---- */
-
-/* Cuts off a comment: a # at the beginning of a word, outside quotes. Cuts off blanks at the end.
- */
-static void cut(char *text)
-{
-    char quote = '\0', *end = text;
-
-    for (char *c = text; *c != '\0'; c++) {
-        if (quote == '\0' && *c == '#' && (c == text || isspace((unsigned char)c[-1]))) {
-            break;
-        }
-        if (*c == '\\' && quote != '\'' && c[1] != '\0') {
-            c++;
-        } else if (quote == *c) {
-            quote = '\0';
-        } else if (quote == '\0' && (*c == '"' || *c == '\'')) {
-            quote = *c;
-        }
-        if (!isspace((unsigned char)*c)) {
-            end = c + 1;
-        }
-    }
-    *end = '\0';
-}
-
-static int take_line(struct parser *p, char *line)
-{
-    char *equals, *value;
-
-    line += strspn(line, " \t");
-    if (line[0] == ';') {
-        return 0;
-    }
-    cut(line);
-    if (line[0] == '\0') {
-        return 0;
-    }
-    if (line[0] == '[') {
-        char *end = strchr(line, ']');
-
-        if (end == NULL || end[1] != '\0') {
-            return fail(p, "a section is a line with [service], [file NAME] or [files NAME] alone");
-        }
-        *end = '\0';
-        cut(line + 1);
-        return begin_section(p, line + 1 + strspn(line + 1, " \t"));
-    }
-    equals = strpbrk(line, p->section == IN_TEMPLATE ? "=:" : "=");
-    if (equals == NULL || equals == line) {
-        return fail(p, "this is neither [section] nor name = value");
-    }
-    value = equals + 1 + strspn(equals + 1, " \t");
-    *equals = '\0';
-    cut(line);
-    return take_pair(p, line, value);
-}
-
 static int read_lines(struct parser *p, struct bytes text)
 {
-    const char *next = (const char *)text.data, *end = next + text.len;
+    _cleanup_ini_ struct ini ini;
+    int rc = ini_init(&ini, p->path, text, p->reterr);
 
-    if (bytes_starts_with(text, BYTES_LITERAL("\xef\xbb\xbf"))) { /* a byte order mark */
-        next += 3;
+    while (rc == 0 && (rc = ini_next(&ini, p->reterr)) > 0) {
+        p->line = ini.line;
+        rc = rc == INI_SECTION ? begin_section(p, ini.name) : take_pair(p, &ini);
     }
-    while (next < end) {
-        const char *newline = memchr(next, '\n', (size_t)(end - next));
-        size_t len = (size_t)((newline != NULL ? newline : end) - next);
-        _cleanup_free_ char *line = xstrndup(next, len);
-
-        p->line++;
-        if (strlen(line) != len) {
-            return fail(p, "this is not a text file: it contains NUL bytes");
-        }
-        if (take_line(p, line) < 0) {
-            return -EINVAL;
-        }
-        next += len + (newline != NULL);
-    }
-    return end_section(p);
+    return rc < 0 ? rc : end_section(p);
 }
 
 /* ---- the whole ---- */
@@ -671,6 +637,23 @@ static int expand_dest(struct parser *p, struct command *c)
     return 0;
 }
 
+/* Tells "nginx -s reload" and "/bin/kill 1" from "/opt/my app/reload", which may not exist yet. */
+static bool is_quoted_whole(const char *command)
+{
+    size_t len = strlen(command);
+    _cleanup_free_ char *inner = NULL, *first = NULL;
+    struct stat st;
+
+    if (strchr("\"'", command[0]) == NULL || strchr(command + 1, command[0]) != command + len - 1) {
+        return false;
+    }
+    inner = xstrndup(command + 1, len - 2);
+    first = xstrndup(inner, strcspn(inner, " \t"));
+    return strcmp(first, inner) != 0 && access(inner, X_OK) < 0 &&
+        (strpbrk(first, "/$`") == NULL || strstr(inner, " -") != NULL ||
+            strstr(inner, " /") != NULL || (stat(first, &st) == 0 && S_ISREG(st.st_mode)));
+}
+
 static int split(struct parser *p, const struct command_line *from, struct command *to)
 {
     _cleanup_err_ struct err e = {0};
@@ -679,6 +662,9 @@ static int split(struct parser *p, const struct command_line *from, struct comma
         return 0;
     }
     p->line = from->line;
+    if (is_quoted_whole(from->text)) {
+        return fail(p, "quotes make the whole command the name of a program; remove the quotes");
+    }
     if (p->is_shell && !unit_job_is_named(from->text)) {
         command_set_shell(to, from->text);
     } else if (argv_split(from->text, &to->argv, &e) < 0) {

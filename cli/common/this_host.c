@@ -5,13 +5,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <ini.h>
 #include <stdio.h>
 
 #include "file.h"
+#include "ini_file.h"
 #include "joining.h"
 
-enum { LINE_BYTES_MAX = 8192 /* as in the daemon */, PEM_BYTES_MAX = 1 << 20 };
+enum { PEM_BYTES_MAX = 1 << 20 };
 
 enum setting { DATA_DIR, STATE_DIR, SOCKET, CLIENT_URLS, ENDPOINTS, CA, CERT, KEY, SETTING_END };
 static const char *const keys[SETTING_END] = {"data-dir", "state-dir", "agent-socket",
@@ -42,14 +42,25 @@ static void offer(struct this_host *h, enum setting id, char *value_consume)
     }
 }
 
-static int on_key(void *data, const char *section _unused_, const char *key, const char *value)
+/* The daemon reports mistakes. They must not keep an operator from a store that still runs. */
+static void read_settings(struct this_host *h, const char *path)
 {
-    for (enum setting id = 0; id < SETTING_END; id++) {
-        if (strcmp(key, keys[id]) == 0 && value[0] != '\0') {
-            offer(data, id, xstrdup(value));
+    _cleanup_strbuf_ struct strbuf saved = {0};
+    _cleanup_ini_ struct ini ini = {0};
+    struct ini_value v;
+
+    if (file_read(path, INI_BYTES_MAX, &saved, NULL) == 0) {
+        (void)ini_init(&ini, path, strbuf_bytes(&saved), NULL);
+    }
+    for (int item; (item = ini_next(&ini, NULL)) != INI_END;) {
+        for (enum setting id = 0; item == INI_PAIR && id < SETTING_END; id++) {
+            if (ini_name_is(&ini, keys[id]) && ini_value(&ini, &v, NULL) == 0 &&
+                v.text[0] != '\0') {
+                offer(h, id, ini_former_path(&ini, v));
+                offer(h, id, xstrdup(v.text));
+            }
         }
     }
-    return 1;
 }
 
 /* The agent keeps no state in a directory of another user. */
@@ -68,8 +79,7 @@ struct this_host *this_host_new(void)
     struct this_host *h = xcalloc(1, sizeof(*h));
     const char *file = getenv("DECREE_CONFIG_FILE");
 
-    ini_max_line = LINE_BYTES_MAX;
-    (void)ini_parse(file != NULL && file[0] != '\0' ? file : "/etc/decree/decree.conf", on_key, h);
+    read_settings(h, file != NULL && file[0] != '\0' ? file : "/etc/decree/decree.conf");
     offer(h, DATA_DIR, xstrdup(DATA_DIR_DEFAULT));
     offer(h, STATE_DIR, default_state_dir(h->values[DATA_DIR]));
     offer(h, SOCKET, xasprintf("%s/agent.sock", h->values[DATA_DIR]));

@@ -204,8 +204,8 @@ TEST(service, errors_name_file_line_and_what_is_allowed)
     assert_refused("[files]\n", "a.conf:1: the section needs a name of its own, as [files main]");
     assert_refused("[servic]\n", "a.conf:1: unknown section [servic]; there are [service],");
     assert_refused("[fil e]\n", "a.conf:1: unknown section [fil e]; there are [service],");
-    assert_refused("[service\n", "a.conf:1: a section is a line with [service]");
-    assert_refused("[service] x\n", "a.conf:1: a section is a line with [service]");
+    assert_refused("[service\n", "a.conf:1: a section is a line with its name");
+    assert_refused("[service] x\n", "a.conf:1: a section is a line with its name");
     assert_refused("[service]\n[service]\n", "a.conf:2: there is a second section [service]");
     assert_refused("[service]\nrelaod = x\n",
         "a.conf:2: unknown name 'relaod', did you mean 'reload'? [service] knows check, reload,");
@@ -238,9 +238,13 @@ TEST(service, wrong_values_are_refused)
     assert_refused(FILE_A "owner = 4294967295\n", "a.conf:5: owner is the name of a user");
     assert_refused(FILE_A "group = no-such-group\n", "a.conf:5: group is the name of a group");
     assert_refused(FILE_A "keys = /a,,/b\n", "a.conf:5: an empty key between commas");
-    assert_refused(
-        FILE_A "keys = \"/a\"\n", "a.conf:5: the value of 'keys' has neither quotes nor");
-    assert_refused(FILE_A "keys = [/a]\n", "a.conf:5: the value of 'keys' has neither quotes nor");
+    assert_refused(FILE_A "keys = \"/a\n", "a.conf:5: a quote is not closed");
+    assert_refused(FILE_A "keys = /a /b\n", "a.conf:5: '/a /b' may be one key or several");
+    assert_refused(FILE_A "keys = /a; b\n", "a.conf:5: '/a; b' may be one key or several");
+    assert_refused(FILE_A "keys = /a ;b\n", "a.conf:5: the ; may begin a comment");
+    assert_refused("[service]\nreload = \"a b\"\n" FILE_A, "a.conf:2: quotes make the whole");
+    assert_refused("[service]\ncheck = '/bin/sh b'\n" FILE_A, "a.conf:2: quotes make the whole");
+    assert_refused(FILE_A "keys = [/a]\n", "a.conf:5: remove the brackets");
     assert_refused("[service]\ncheck = a 'b\n" FILE_A,
         "a.conf:2: the command cannot be split into words: column 3");
     assert_refused(
@@ -249,7 +253,7 @@ TEST(service, wrong_values_are_refused)
         "a.conf:3: systemd:reload takes the name of one unit");
     assert_refused("[service]\ncheck = systemd:restart a\n" FILE_A,
         "a.conf:2: systemd:restart belongs to reload");
-    assert_refused("[service]\nshell = true\n", "a.conf:2: shell is yes or no; this is 'true'");
+    assert_refused("[service]\nshell = sure\n", "a.conf:2: shell is yes or no; this is 'sure'");
     assert_refused(
         "[service]\ndrift = fix\n", "a.conf:2: drift is repair or report; this is 'fix'");
     assert_refused(
@@ -319,7 +323,8 @@ TEST(service, its_text_has_limits)
     }
     assert_refused(strbuf_cstr(&files), "a.conf:40001: more than 10000 files of one service");
     assert_true(service_parse_ini("a", "a", BYTES_LITERAL("[service]\n\0"), "/t", &s, &e) < 0);
-    assert_string_equal(e.text, "a:2: this is not a text file: it contains NUL bytes");
+    assert_string_equal(
+        e.text, "a:2: this is not a text file: it contains NUL bytes; save it as UTF-8");
 }
 
 TEST(service, the_dest_of_a_set_holds_the_name_of_the_key)

@@ -1,0 +1,17 @@
+/* Text as editors save it. Each reader of a file that people write begins here. Templates and the
+ * contents of imported files are data, and do not pass through it. */
+#ifndef DECREE_BASE_SAVED_TEXT_H
+#define DECREE_BASE_SAVED_TEXT_H
+
+#include "buf.h"
+#include "err.h"
+
+/* Fills the empty `ret` with the text: UTF-16 becomes UTF-8, a byte order mark goes, and lines end
+ * with LF. Other bytes stay, also if they are no UTF-8. The result has no NUL, but a NUL follows
+ * it. Returns 0, or -EINVAL with "NAME:LINE: reason". */
+int saved_text_decode(struct bytes saved, const char *name, struct strbuf *ret, struct err *reterr);
+
+/* The number of the line with the byte at `offset`, from 1. */
+size_t saved_text_line(struct bytes text, size_t offset);
+
+#endif
