@@ -152,6 +152,7 @@ void inputs_encode(const struct inputs *all, struct strbuf *out)
         enc_bytes(out, all->list[i].value);
         enc_varint(out, (uint64_t)all->list[i].mod_revision);
         enc_u8(out, all->list[i].is_used);
+        enc_u8(out, all->list[i].is_blind);
     }
     put_u32(out->data, crc32c(0, out->data + CRC_BYTES, out->len - CRC_BYTES));
 }
@@ -181,6 +182,7 @@ struct inputs *inputs_decode(struct bytes bytes)
         input.value = dec_bytes(&d);
         input.mod_revision = dec_number(&d);
         input.is_used = dec_u8(&d) != 0;
+        input.is_blind = dec_u8(&d) != 0;
         if (d.bad || (all->n > 0 && by_key(&all->list[all->n - 1], &input) >= 0)) {
             return NULL;
         }

@@ -22,7 +22,8 @@ struct input {
     struct bytes key, value;
     int64_t mod_revision;
     enum input_kind kind;
-    bool is_used; /* shared: the files were made with this value */
+    bool is_used;  /* shared: the files were made with this value */
+    bool is_blind; /* ... but another value would have made the same files */
 };
 
 struct inputs {

@@ -1,18 +1,22 @@
 /* To read a key is not yet to use it: `getv "/own/mode" (getv "/mode")` reads /mode even on a host
  * with an override. So a personal render is repeated with old values. A changed key whose old value
- * gives the same files is idle. Halving finds the idle keys. */
+ * gives the same files is idle: the host neither needs nor proves it.
+ *
+ * A key that comes into use has no old value to try, so it is tried with a made-up value. If that
+ * gives the same files, the host is blind to the key. It may still depend on the key, as with
+ * `exists`, so it needs a canary, but proves nothing. Halving finds both kinds of keys. */
 #include "rollout_change.h"
 
 #include "crc32c.h"
 #include "splitmix.h"
 
 enum {
-    /* Changed keys times all keys. The search for idle keys then stops the loop for some 0.3 s. */
+    /* Changed keys times all keys. A search then stops the loop for some 0.3 s. */
     SEARCH_KEYS_MAX = 200 * 1000,
     NAMES_MAX = 4,
 };
 
-enum use { USE_NONE, USE_IDLE, USE_FULL };
+enum use { USE_NONE, USE_IDLE, USE_BLIND, USE_FULL };
 
 struct row {
     struct input_pair pair;
@@ -70,18 +74,35 @@ void rollout_change_find(const struct rollout_change *c, const struct inputs *al
     }
 }
 
+/* Have the files been made with the wanted value already? */
+static bool is_in_use(const struct input_pair *p)
+{
+    return !input_differs(p->before, p->after) && p->before->is_used;
+}
+
+static bool is_blind(const struct row *row)
+{
+    return row->use == USE_BLIND ||
+        ((row->use == USE_IDLE || is_in_use(&row->pair)) && row->pair.before->is_blind);
+}
+
 /* New values for the used keys, old values for the rest. An unread key goes when it is deleted. */
-static struct inputs *gather(const struct table *t)
+static struct inputs *gather(const struct table *t, bool makes_up)
 {
     struct inputs *all = inputs_new(t->wanted);
 
-    for (const struct row *row = t->rows; row != NULL && row < t->rows + t->n; row++) {
-        const struct input *from = row->use == USE_FULL ? row->pair.after : row->pair.before;
+    for (size_t i = 0; i < t->n; i++) {
+        const struct row *row = &t->rows[i];
+        const struct input *from = row->use >= USE_BLIND ? row->pair.after : row->pair.before;
 
         if (from != NULL && (row->use != USE_NONE || row->pair.after != NULL)) {
             struct input input = *from;
 
-            input.is_used = row->use == USE_FULL || (row->use == USE_IDLE && from->is_used);
+            input.is_used = row->use >= USE_BLIND || (row->use == USE_IDLE && from->is_used);
+            input.is_blind = is_blind(row);
+            if (makes_up && row->use == USE_BLIND) {
+                input.value = bytes_str(bytes_is(input.value, "1") ? "0" : "1");
+            }
             inputs_add(all, input);
         }
     }
@@ -95,22 +116,47 @@ static void set_use(struct table *t, const size_t *rows, size_t n, enum use use)
     }
 }
 
-static void find_idle(struct table *t, const size_t *rows, size_t n)
+/* Gives the lesser use to each of these rows for which the files stay the same. */
+static void halve(struct table *t, const size_t *rows, size_t n, enum use lesser)
 {
     struct inputs *other;
     bool is_same;
 
-    set_use(t, rows, n, USE_IDLE);
-    other = gather(t);
+    set_use(t, rows, n, lesser);
+    other = gather(t, true);
     is_same = t->render->is_same(t->render->data, other);
     (void)inputs_unref(other);
     if (!is_same) {
         set_use(t, rows, n, USE_FULL);
     }
     if (!is_same && n > 1) {
-        find_idle(t, rows, n / 2);
-        find_idle(t, rows + n / 2, n - n / 2);
+        halve(t, rows, n / 2, lesser);
+        halve(t, rows + n / 2, n - n / 2, lesser);
     }
+}
+
+/* Finds the idle keys, or the blind keys. Returns false if that would take too long. */
+static bool search(struct table *t, enum use lesser)
+{
+    _cleanup_free_ size_t *rows = NULL;
+    size_t n = 0;
+
+    for (size_t i = 0; i < t->n; i++) {
+        const struct input_pair *p = &t->rows[i].pair;
+        bool differs = input_differs(p->before, p->after);
+
+        if (t->rows[i].use == USE_FULL && input_of(p)->kind == INPUT_SHARED &&
+            (lesser == USE_IDLE ? differs : p->before == NULL || (!differs && !is_in_use(p)))) {
+            LIST_ADD(rows, n) = i;
+        }
+    }
+    if (n > 1 && n > SEARCH_KEYS_MAX / t->n) {
+        return false;
+    }
+    if (n > 0) {
+        halve(t, rows, n, lesser);
+    }
+    return true;
 }
 
 static void sum_up(const struct table *t, struct rollout_change *c)
@@ -122,7 +168,7 @@ static void sum_up(const struct table *t, struct rollout_change *c)
         const struct input *input = input_of(p);
         struct rollout_key key;
 
-        if (input->kind != INPUT_SHARED || t->rows[i].use != USE_FULL) {
+        if (input->kind != INPUT_SHARED || t->rows[i].use < USE_BLIND) {
             /* The trace has the name of an idle key. Without a mark it would pass for absent. */
             c->stamp ^=
                 t->rows[i].use == USE_IDLE ? rollout_hash(rollout_key_id(input->key), 0) : 0;
@@ -130,8 +176,11 @@ static void sum_up(const struct table *t, struct rollout_change *c)
         }
         key.id = rollout_key_id(input->key);
         key.mod_revision = p->after != NULL ? input->mod_revision : -input->mod_revision;
-        c->stamp ^= p->after != NULL ? rollout_hash(key.id, key.mod_revision) : 0;
-        if (!input_differs(p->before, p->after) && p->before->is_used) {
+        key.is_blind = is_blind(&t->rows[i]);
+        c->stamp ^= p->after != NULL
+            ? rollout_hash(key.id, key.is_blind ? -key.mod_revision : key.mod_revision)
+            : 0;
+        if (is_in_use(p)) {
             continue;
         }
         if (c->n_keys <= NAMES_MAX) {
@@ -151,30 +200,25 @@ struct inputs *rollout_change_describe(const struct inputs *kept, const struct i
     const struct rollout_render *render, struct rollout_change *ret)
 {
     struct table t = {.wanted = wanted, .render = render};
-    _cleanup_free_ size_t *changed = NULL;
-    size_t n_changed = 0;
     struct inputs *next;
 
     for (struct input_pair p = {0}; inputs_next(kept, wanted, &p);) {
         bool is_shared = input_of(&p)->kind == INPUT_SHARED;
         bool is_read = is_shared && render->reads(render->data, input_of(&p)->key);
 
-        if (is_read && kept != NULL && render->is_personal && input_differs(p.before, p.after)) {
-            LIST_ADD(changed, n_changed) = t.n;
-        }
         LIST_ADD(t.rows, t.n) = (struct row){p, is_read || !is_shared ? USE_FULL : USE_NONE};
     }
     *ret = (struct rollout_change){.version = wanted->version,
         .definition = wanted->definition,
         .stamp = rollout_hash(wanted->definition, render->trace),
         .has_new_templates = kept == NULL || kept->definition != wanted->definition,
-        .is_personal = render->is_personal,
-        .is_vague = n_changed > 1 && n_changed > SEARCH_KEYS_MAX / t.n};
-    if (n_changed > 0 && !ret->is_vague) {
-        find_idle(&t, changed, n_changed);
+        .is_personal = render->is_personal};
+    if (render->is_personal) {
+        ret->is_vague = kept != NULL && !search(&t, USE_IDLE);
+        (void)search(&t, USE_BLIND); /* or each new host of a large service would need a turn */
     }
     sum_up(&t, ret);
-    next = gather(&t);
+    next = gather(&t, false);
     next->stamp = ret->stamp;
     free(t.rows);
     return next;

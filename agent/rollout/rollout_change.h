@@ -19,6 +19,7 @@ struct rollout_text {
 struct rollout_key {
     int64_t id;           /* rollout_key_id */
     int64_t mod_revision; /* of a deleted key: minus its last mod_revision */
+    bool is_blind;        /* as in struct input: the host does not prove this key */
 };
 
 struct rollout_change {

@@ -93,7 +93,8 @@ static struct rollout_turn turn_parse(const json_t *json, int64_t now)
             .names = text_parse(json, "names")}};
 
     for (size_t i = 0; i < t.change.n_keys; i++) {
-        t.change.keys[i] = (struct rollout_key){number_at(keys, 2 * i), number_at(keys, 2 * i + 1)};
+        t.change.keys[i] =
+            (struct rollout_key){number_at(keys, 2 * i), number_at(keys, 2 * i + 1), false};
     }
     return t;
 }

@@ -155,7 +155,9 @@ static void accept(struct rollout_step *s, const struct rollout_host *h,
         rollout_proofs_add(&r->stamps, c->stamp);
     }
     for (size_t i = 0; i < c->n_keys && is_proof; i++) {
-        rollout_proofs_add(&r->keys, rollout_hash(c->keys[i].id, c->keys[i].mod_revision));
+        if (!c->keys[i].is_blind) {
+            rollout_proofs_add(&r->keys, rollout_hash(c->keys[i].id, c->keys[i].mod_revision));
+        }
     }
 }
 
@@ -223,12 +225,13 @@ void rollout_verdict_told(struct rollout_host *h)
     h->verdict.outcome = ROLLOUT_NO_VERDICT;
 }
 
-static size_t count_corrected_keys(struct rollout_step *s, const struct rollout_host *h)
+/* *ret_may_be_more: a key was put again, and its refused value is unknown. */
+static size_t count_corrected_keys(
+    struct rollout_step *s, const struct rollout_host *h, bool *ret_may_be_more)
 {
     const struct rollout_change *held = &s->record.hold.change;
     const struct input *now[ROLLOUT_KEYS_MAX], *then[ROLLOUT_KEYS_MAX], *kept[ROLLOUT_KEYS_MAX];
     const struct rollout_past *past = NULL;
-    bool is_own = rollout_turn_is_own(&s->record.hold, h);
     size_t n = 0;
 
     rollout_change_find(held, h->newest, now);
@@ -250,8 +253,10 @@ static size_t count_corrected_keys(struct rollout_step *s, const struct rollout_
         }
         if (past->inputs != NULL) {
             n += input_differs(then[i], now[i]);
-        } else { /* a harmed host risks nothing, and a value in use is harmless */
-            n += (is_own || !input_differs(kept[i], now[i])) && !h->is_broken;
+        } else { /* a value that a sound host uses is harmless */
+            n += !input_differs(kept[i], now[i]) && kept[i]->is_used && !kept[i]->is_blind &&
+                !h->is_broken;
+            *ret_may_be_more = true;
         }
     }
     return n;
@@ -269,6 +274,7 @@ static enum correction correction_of(struct rollout_step *s, const struct rollou
     struct rollout_version now = h->newest->version;
     bool has_other_templates = held->definition != h->newest->definition;
     bool has_other_keys = !rollout_version_same(now, held->version);
+    bool may_be_more = held->has_more && has_other_keys;
     size_t n;
 
     /* An abort covers all that was put before it. A version does not tell when a key was deleted,
@@ -280,13 +286,12 @@ static enum correction correction_of(struct rollout_step *s, const struct rollou
             ? CORRECTION_ALL
             : CORRECTION_NONE;
     }
-    n = count_corrected_keys(s, h);
+    n = count_corrected_keys(s, h, &may_be_more);
     if (n == held->n_keys && (!held->has_new_templates || has_other_templates) &&
         (!held->has_more || (has_other_keys && is_current(h)))) {
         return CORRECTION_ALL;
     }
-    return n > 0 || has_other_templates || (held->has_more && has_other_keys) ? CORRECTION_SOME
-                                                                              : CORRECTION_NONE;
+    return n > 0 || has_other_templates || may_be_more ? CORRECTION_SOME : CORRECTION_NONE;
 }
 
 enum correction verdicts_review(

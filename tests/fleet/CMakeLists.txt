@@ -25,5 +25,5 @@ planted_bug(losses_are_not_counted harm rollout_verdicts.c "s/!rollout_turn_exis
 planted_bug(first_loss_is_a_hold progress rollout_verdicts.c "s/!rollout_turn_exists(&r->lost)/false/")
 planted_bug(acceptance_covers_unread_keys harm rollout_rules.c "s/return n == c->n_keys/return true/")
 planted_bug(first_host_is_awaited_for_ever progress rollout_rules.c "s/h->free_ms < patience/patience > 0/")
-planted_bug(override_proves_a_key harm rollout_change.c "s/if (n_changed > 0/if (false/")
+planted_bug(override_proves_a_key harm rollout_change.c "s/if (render->is_personal/if (false/")
 planted_bug(template_needs_no_canary harm rollout_change.c "s/kept->definition != wanted->definition/false/")

@@ -192,6 +192,29 @@ static void count_harm(struct world *w, const struct host *h, uint8_t value)
     }
 }
 
+/* The rules give a host without files the newest values if its group has accepted none, and the
+ * accepted values during a hold. There it may be the first host to use a wrong key. But it must
+ * never get a refused key. */
+static bool is_protected(const struct world *w, const struct host *h)
+{
+    const struct rollout_record *r = &h->view.record;
+    const struct input *refused[ROLLOUT_KEYS_MAX];
+
+    if (!h->rules.wish.is_first) {
+        return true;
+    }
+    if (!h->is_past || !rollout_turn_exists(&r->hold) || !w->has_own_keys) {
+        return r->accepted.revision != 0 || rollout_record_is_open(r);
+    }
+    rollout_change_find(&r->hold.change, h->next, refused);
+    for (size_t i = 0; i < r->hold.change.n_keys; i++) {
+        if (refused[i] != NULL && refused[i]->mod_revision == r->hold.change.keys[i].mod_revision) {
+            return true;
+        }
+    }
+    return w->mistakes[h->wanted.template] != MISTAKE_NONE;
+}
+
 /* The checks, the controls and the swap. */
 static void control(struct world *w, struct host *h)
 {
@@ -210,10 +233,7 @@ static void control(struct world *w, struct host *h)
         h->is_dirty = true;
         return;
     }
-    /* First files in a group that has accepted nothing have no claim to a canary. */
-    if (h->is_up &&
-        (!is_first || h->view.record.accepted.revision != 0 ||
-            rollout_record_is_open(&h->view.record))) {
+    if (h->is_up && is_protected(w, h)) {
         count_harm(w, h, h->wanted.template);
         for (unsigned k = 0; k < KEYS; k++) {
             count_harm(w, h, h->wanted.values[k]);

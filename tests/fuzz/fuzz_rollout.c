@@ -32,7 +32,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct rollout_view v = {.revision = NOW,
         .record = rollout_record_parse(bytes_make(data, size), NOW),
         .n_slots = (int64_t)(size % 2)};
-    const struct rollout_change change = {.version = {50, 50, 1}, .keys = {{7, 50}}, .n_keys = 1};
+    const struct rollout_change change = {
+        .version = {50, 50, 1}, .keys = {{7, 50, false}}, .n_keys = 1};
     struct inputs newest = {.version = change.version};
     struct rollout_host h = {.name = {"a"},
         .policy = {ROLLOUT_COUNT, 2},

@@ -134,7 +134,7 @@ class Life(unittest.TestCase):
     def test_a_verification_says_why_it_failed_and_not_how_its_time_ended(self):
         with Host() as h:
             tries = h.path("tries")
-            verify = h.script("verify", f"grep -q one {h.dest()} && exit 0\necho x >>{tries}\n"
+            verify = h.script("verify", f"grep -qs other {h.dest()} || exit 0\necho x >>{tries}\n"
                                         f"[ $(wc -l <{tries}) -gt 1 ] && exec sleep 60\nexit 3\n")
             h.begin(reload="true", verify=verify, verify_timeout="1s")
             h.put("/app/v", "other")

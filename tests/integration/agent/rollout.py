@@ -14,7 +14,7 @@ from agent_host import STORE, Proxy
 from cluster import Cluster, EtcdMember, Member, decree, unb64, until
 
 LIMIT_S = 60
-TURN_REQUEST = b"/queue0"  # only the requests of a rollout have this word
+TURN_REQUEST = b"DESCEND"  # only the requests of a rollout have this word
 RELOAD = """cd "$(dirname "$0")"
 read -r value <app
 echo "$value" >>reloads

@@ -20,7 +20,10 @@ static void begin(void)
         .phase = ROLLOUT_ASKS,
         .kept = &kept,
         .newest = &newest,
-        .wish = {.change = {.version = newest.version, .stamp = 20, .keys = {{1, -5}}, .n_keys = 1},
+        .wish = {.change = {.version = newest.version,
+                     .stamp = 20,
+                     .keys = {{1, -5, false}},
+                     .n_keys = 1},
             .files_revision = 10}};
 }
 
