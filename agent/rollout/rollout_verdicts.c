@@ -179,6 +179,8 @@ static void refuse(struct rollout_step *s, const struct rollout_host *h)
 {
     const struct rollout_change *c = &h->verdict.change;
     struct rollout_record *r = edit(s, h, c->version);
+    bool is_repeated = rollout_turn_exists(&r->hold) && h->verdict.cause == r->cause &&
+        repeats(c, &r->hold.change);
 
     if (!rollout_turn_is_own(&r->trial, h)) { /* a follower takes the acceptance back */
         r->accepted = r->base = base_of(h, c);
@@ -187,13 +189,11 @@ static void refuse(struct rollout_step *s, const struct rollout_host *h)
     if (base_of(h, c).revision > 0 && !c->has_new_templates) {
         rollout_proofs_add(&r->stamps, h->kept->stamp);
     }
-    /* Keys that came after the first refusal are not to blame for the second. */
-    if (!rollout_turn_exists(&r->hold) || h->verdict.cause != r->cause ||
-        !repeats(c, &r->hold.change)) {
+    /* Newer keys may be wrong too. Only after a failed check can another host safely find out. */
+    if (!is_repeated || r->cause != ROLLOUT_BY_CHECK) {
         r->hold = (struct rollout_turn){h->name, *c};
-        r->n_refusals = 0;
     }
-    r->n_refusals++;
+    r->n_refusals = is_repeated ? r->n_refusals + 1 : 1;
     r->cause = h->verdict.cause;
     r->reason = h->verdict.reason;
 }

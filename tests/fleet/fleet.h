@@ -80,6 +80,7 @@ struct world {
     struct chance chance;
     bool is_traced, has_failed;
     bool has_own_keys;
+    bool ends_hosts; /* a deadly mistake takes the whole host along */
     struct rollout_policy policy;
     enum mistake mistakes[VALUES_MAX];
     unsigned n_values, n_templates, n_mistakes, n_vanished;

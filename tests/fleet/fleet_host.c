@@ -248,6 +248,10 @@ static void control(struct world *w, struct host *h)
 
 static void after_reload(struct world *w, struct host *h)
 {
+    if (w->ends_hosts && h->was_up && !h->is_up) {
+        host_kill(w, h);
+        return;
+    }
     h->rules.is_broken = !h->is_up;
     if (h->was_up && mistake_of(w, &h->wanted) != MISTAKE_NONE) {
         end(w, h, ROLLOUT_REFUSED, h->is_up ? ROLLOUT_BY_RELOAD : ROLLOUT_BY_DEATH);

@@ -4,7 +4,7 @@
 
 #include "fleet.h"
 
-enum { FAILURES_MAX = 10, SEEDS_FOR_ALL_EVENTS = 1000 };
+enum { FAILURES_MAX = 3, SEEDS_FOR_ALL_EVENTS = 1000 };
 
 int main(int argc, char **argv)
 {

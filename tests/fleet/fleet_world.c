@@ -295,6 +295,7 @@ bool world_run(uint64_t seed, bool is_traced)
     w->is_traced = is_traced;
     w->policy = policies[below(w, ARRAY_SIZE(policies))];
     w->has_own_keys = below(w, 2) == 0;
+    w->ends_hosts = seed % 5 == 0;
     w->n_values = GROUPS_MAX;
     w->n_templates = 1;
     absent = below(w, 1U << EVENT_END) & ~(1U << EVENT_PUT);
