@@ -12,7 +12,7 @@ void hmap_deinit(struct hmap *m)
 
 static struct hmap_node **bucket(const struct hmap *m, uint64_t hash)
 {
-    size_t i = hash & (m->cap - 1);
+    size_t i = (size_t)hash & (m->cap - 1);
 
     return &m->buckets[i < m->n_buckets ? i : i - m->cap / 2];
 }

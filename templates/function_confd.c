@@ -224,7 +224,7 @@ static bool function_seq(struct render *r, const struct call *c, struct value *r
     if (n > SIZE_MAX / sizeof(struct value)) {
         return call_fail_memory(r);
     }
-    if (!return_list(r, VALUE_ANYS, n, ret)) {
+    if (!return_list(r, VALUE_ANYS, (size_t)n, ret)) {
         return false;
     }
     decree_assert(n == 0 || first + (int64_t)(n - 1) == last);

@@ -163,7 +163,7 @@ static int64_t view_now_ns(void *data)
 
 static void view_local_zone(void *data, int64_t unix_s, int32_t *ret_offset_s, char ret_name[16])
 {
-    time_t t = unix_s;
+    time_t t = (time_t)unix_s;
     struct tm tm = {0};
 
     (void)data;

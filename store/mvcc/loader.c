@@ -399,7 +399,7 @@ static const char *begin_sort(struct mvcc_loader *l)
     if (n_revisions == 0 ? l->n_log != 0 : n_revisions > l->n_log + empty_max) {
         return "revisions are missing";
     }
-    l->begin = xreallocarray(NULL, n_revisions + 1, sizeof(*l->begin));
+    l->begin = xreallocarray(NULL, (size_t)n_revisions + 1, sizeof(*l->begin));
     l->begin[0] = l->begin[n_revisions] = 0;
     l->sorted = xreallocarray(NULL, l->n_log + 1, sizeof(struct version *));
     return NULL;

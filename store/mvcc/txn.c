@@ -452,7 +452,8 @@ static int leave(struct mvcc_work *w, struct txn_level *l)
             return 1;
         }
         /* The parts within it move too. */
-        work_spend(w, 2 + l->op + (w->n_parted > l->first_parted ? w->about / WORK_PART_KEYS : 0));
+        work_spend(w,
+            2 + l->op + (w->n_parted > l->first_parted ? (size_t)(w->about / WORK_PART_KEYS) : 0));
         w->answer.part(w->answer.data,
             &(struct store_part){.txn = l->reply, .op = l->first_parted, .about = x->n_ops});
         l->reply->in_parts = true;

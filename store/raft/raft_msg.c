@@ -79,12 +79,14 @@ bool raft_entries_are_sane(
 
 bool raft_msg_is_sane(const struct raft *r, const struct raft_msg *m)
 {
+    uint64_t n_entries = m->n_entries;
+
     decree_assert(r->options.id != RAFT_NONE);
     if (m->type < RAFT_MSG_VOTE || m->type >= RAFT_MSG_TYPE_END || m->to != r->options.id ||
         m->from == RAFT_NONE || m->from == r->options.id || m->term == 0 || m->term > COUNT_MAX) {
         return false;
     }
-    if (m->prev.index > COUNT_MAX || m->prev.term > m->term || m->n_entries > COUNT_MAX / 2 ||
+    if (m->prev.index > COUNT_MAX || m->prev.term > m->term || n_entries > COUNT_MAX / 2 ||
         (m->prev.index == 0) != (m->prev.term == 0) || m->index > COUNT_MAX) {
         return false;
     }
