@@ -46,7 +46,12 @@ static bool read_size(struct bytes line, uint64_t *ret)
         } else if (lower >= 'a' && lower <= 'f') {
             *ret = *ret << 4 | (uint64_t)(lower - 'a' + 10);
         } else {
-            return i > 0 && (c == '\r' || c == ';');
+            size_t next = i; /* blanks may precede an extension: RFC 9112, section 7.1.1 */
+
+            while (line.data[next] == ' ' || line.data[next] == '\t') {
+                next++;
+            }
+            return i > 0 && (c == '\r' || line.data[next] == ';');
         }
     }
     return false;

@@ -56,17 +56,44 @@ static struct bytes trim(struct bytes b)
     return b;
 }
 
-static const char *read_request_line(struct bytes line, struct h1_head *h)
+static bool is_word(struct bytes b, const char *word)
+{
+    return b.len == strlen(word) && strncasecmp((const char *)b.data, word, b.len) == 0;
+}
+
+/* Cuts "http://host" off the target, and returns the host (RFC 9112, section 3.2.2). Leaves other
+ * targets alone. The page at "/" takes no query. */
+static struct bytes cut_authority(struct bytes *target)
+{
+    struct bytes rest = *target, scheme = bytes_cut(&rest, ':');
+    size_t n = 2;
+
+    if ((!is_word(scheme, "http") && !is_word(scheme, "https")) ||
+        !bytes_starts_with(rest, BYTES_LITERAL("//"))) {
+        return (struct bytes){0};
+    }
+    while (n < rest.len && strchr("/?#@\t", rest.data[n]) == NULL) {
+        n++;
+    }
+    if (n > 2) {
+        *target = n == rest.len || rest.data[n] == '?' ? BYTES_LITERAL("/") : bytes_skip(rest, n);
+    }
+    return bytes_make(rest.data + 2, n - 2);
+}
+
+static const char *read_request_line(struct bytes line, struct h1_head *h, struct bytes *ret_host)
 {
     bool is_token = true;
 
     h->method = bytes_cut(&line, ' ');
     h->target = bytes_cut(&line, ' ');
+    *ret_host = bytes_starts_with(h->target, BYTES_LITERAL("/")) ? (struct bytes){0}
+                                                                 : cut_authority(&h->target);
     h->is_1_0 = bytes_is(line, "HTTP/1.0");
     for (size_t i = 0; i < h->method.len; i++) {
         is_token = is_token && token_chars[h->method.data[i]] != 0;
     }
-    /* CONNECT, absolute URLs and "*" are for proxies. */
+    /* CONNECT and "*" are for proxies. */
     if (!is_token || h->method.len == 0 || bytes_is(h->method, "CONNECT") ||
         !bytes_starts_with(h->target, BYTES_LITERAL("/")) ||
         memchr(h->target.data, '\t', h->target.len) != NULL ||
@@ -95,11 +122,6 @@ static const char *read_field(uint8_t *line, size_t len, struct h1_head *h)
     return NULL;
 }
 
-static bool is_word(struct bytes b, const char *word)
-{
-    return b.len == strlen(word) && strncasecmp((const char *)b.data, word, b.len) == 0;
-}
-
 static bool lists(struct bytes list, const char *word)
 {
     bool found = false;
@@ -120,16 +142,18 @@ static bool read_length(struct bytes digits, uint64_t *ret)
     return i == digits.len && i > 0 && i <= LENGTH_DIGITS_MAX;
 }
 
-static const char *read_framing(struct h1_head *h)
+/* The host of an absolute target replaces the value of the Host header. */
+static const char *read_framing(struct h1_head *h, struct bytes host)
 {
     bool is_valid = true, is_chunked = false, closes = false, stays = !h->is_1_0;
     unsigned n_hosts = 0, n_lengths = 0;
     uint64_t length = 0;
 
     h->asks_upgrade = false;
-    for (const struct h1_field *f = h->fields; f < h->fields + h->n_fields; f++) {
+    for (struct h1_field *f = h->fields; f < h->fields + h->n_fields; f++) {
         if (bytes_is(f->name, "host")) {
             n_hosts++;
+            f->value = host.len > 0 ? host : f->value;
         } else if (bytes_is(f->name, "content-length")) {
             is_valid = ++n_lengths == 1 && read_length(f->value, &length);
         } else if (bytes_is(f->name, "transfer-encoding")) {
@@ -151,6 +175,7 @@ static const char *read_framing(struct h1_head *h)
 
 ssize_t h1_head_read(uint8_t *text, size_t len, struct h1_head *ret)
 {
+    struct bytes host = {0};
     ret->n_fields = 0;
     ret->error = NULL;
     for (size_t at = 0, n; ret->error == NULL; at += n + 2) {
@@ -161,10 +186,10 @@ ssize_t h1_head_read(uint8_t *text, size_t len, struct h1_head *ret)
         if (text[at + n] != '\r' || text[at + n + 1] != '\n') {
             ret->error = "a line must end with CR LF, and have no other control characters";
         } else if (at == 0) {
-            ret->error = read_request_line(bytes_make(text, n), ret);
+            ret->error = read_request_line(bytes_make(text, n), ret, &host);
         } else if (n > 0) {
             ret->error = read_field(text + at, n, ret);
-        } else if ((ret->error = read_framing(ret)) == NULL) {
+        } else if ((ret->error = read_framing(ret, host)) == NULL) {
             return (ssize_t)at + 2;
         }
     }

@@ -31,15 +31,28 @@ TEST(h1_head, is_complete_only_with_its_empty_line)
     assert_true(head.n_fields == 3 && head.fields[1].value.len == 0 && head.body.left == 4);
 }
 
+TEST(h1_head, takes_absolute_targets_and_blanks_before_extensions)
+{
+    struct h1_body body = h1_body_make(true, 0);
+    struct bytes data;
+
+    assert_true(read_bytes(bytes_str("GET HTTP://y:1/a?b HTTP/1.1\r\nHost: x\r\n\r\n")) > 0);
+    assert_true(bytes_is(head.target, "/a?b") && bytes_is(head.fields[0].value, "y:1"));
+    assert_true(read_bytes(bytes_str("GET https://[::1] HTTP/1.0\r\n\r\n")) > 0);
+    assert_true(bytes_is(head.target, "/"));
+    assert_int_equal(h1_body_read(&body, bytes_str("a \t;x\r\n"), &data), 7);
+    assert_int_equal(body.left, 10);
+}
+
 TEST(h1_head, only_strict_heads_pass)
 {
     static const char *const bad[] = {"GET / HTTP/1.0\n", GET "A: b\n", GET "A: b\r\n c",
         GET "A: b\r\n\tc", GET "A: b\rc", GET "A : b", GET "A b", GET "A\r\nB: c", GET ": b",
         GET "Host: x", "GET / HTTP/1.1", "GET / HTTP/2.0", "GET /", "GET  / HTTP/1.0",
-        " / HTTP/1.0", "GET / HTTP/1.0 ", "GET /\t HTTP/1.0", "GET http://x/ HTTP/1.0",
-        "CONNECT / HTTP/1.0", "G(T / HTTP/1.0", GET "Content-Length:", GET "Content-Length: +1",
-        GET "Content-Length: 1 1", GET "Content-Length: 18446744073709551617",
-        GET "Content-Length: 1\r\nContent-Length: 1",
+        " / HTTP/1.0", "GET / HTTP/1.0 ", "GET /\t HTTP/1.0", "GET ftp://x/ HTTP/1.0",
+        "GET http:/// HTTP/1.0", "GET http://u@x/ HTTP/1.0", "CONNECT / HTTP/1.0", "G(T / HTTP/1.0",
+        GET "Content-Length:", GET "Content-Length: +1", GET "Content-Length: 1 1",
+        GET "Content-Length: 18446744073709551617", GET "Content-Length: 1\r\nContent-Length: 1",
         GET "Content-Length: 1\r\nTransfer-Encoding: chunked",
         GET "Transfer-Encoding: chunked\r\nContent-Length: 1",
         GET "Transfer-Encoding: gzip, chunked", "GET / HTTP/1.0\r\nTransfer-Encoding: chunked"};
@@ -92,7 +105,8 @@ TEST(h1_head, headers_are_limited)
     assert_int_equal(read_bytes(strbuf_bytes(&text)), -EBADMSG);
 }
 
-TEST_MAIN(UNIT(h1_head, is_complete_only_with_its_empty_line),
-    UNIT(h1_head, only_strict_heads_pass), UNIT(h1_head, each_byte_is_judged_at_each_place),
+TEST_MAIN(UNIT(h1_head, takes_absolute_targets_and_blanks_before_extensions),
+    UNIT(h1_head, is_complete_only_with_its_empty_line), UNIT(h1_head, only_strict_heads_pass),
+    UNIT(h1_head, each_byte_is_judged_at_each_place),
     UNIT(h1_head, version_and_options_decide_about_the_connection),
     UNIT(h1_head, headers_are_limited))
