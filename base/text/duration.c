@@ -13,7 +13,8 @@
 static const struct unit {
     const char *name;
     uint64_t ms;
-} units[] = {{"ms", 1}, {"s", 1000}, {"m", 60 * 1000}, {"h", 60 * 60 * 1000}};
+} units[] = {
+    {"ms", 1}, {"s", 1000}, {"m", 60 * 1000}, {"h", 60 * 60 * 1000}, {"d", 24 * 60 * 60 * 1000}};
 
 /* The milliseconds of the unit name[0..len), 0 when there is no such unit. */
 static uint64_t unit_ms(const char *name, size_t len)
@@ -62,10 +63,10 @@ static bool take_part(const char **p, uint64_t *total)
     return unit != 0;
 }
 
-/* Writes ms in the largest unit without a remainder: "10m". */
+/* Writes ms in the largest unit up to hours without a remainder: "10m". */
 static const char *write_plainly(uint64_t ms, char *buf, size_t size)
 {
-    size_t i = ARRAY_SIZE(units) - 1;
+    size_t i = ARRAY_SIZE(units) - 2;
 
     while (ms % units[i].ms != 0) {
         i--;

@@ -2,9 +2,9 @@
  * "1.5h".
  *
  * The rule is the same everywhere, and comes from Go's time.ParseDuration: one or more numbers,
- * each with its unit (ms, s, m or h), in any order; the sum counts. "0" needs no unit. A caller may
- * define a unit for numbers without a unit where etcd does so: etcd's --heartbeat-interval=100
- * means 100 ms. Everywhere else such a number is an error. */
+ * each with its unit (ms, s, m, h, and here d for 24h), in any order; the sum counts. "0" needs no
+ * unit. A caller may define a unit for numbers without a unit where etcd does so: etcd's
+ * --heartbeat-interval=100 means 100 ms. Everywhere else such a number is an error. */
 #ifndef DECREE_BASE_DURATION_H
 #define DECREE_BASE_DURATION_H
 

@@ -106,9 +106,9 @@ TEST(options, history_is_kept_for_hours_or_a_number_of_revisions)
     assert_retention(
         0, 1000, ARGS("--auto-compaction-mode=revision", "--auto-compaction-retention=1000"));
     assert_retention(0, 0, ARGS("--auto-compaction-mode=revision"));
-    assert_refused("--auto-compaction-retention: \"1d\" is not a duration: write hours, as in 24h "
+    assert_refused("--auto-compaction-retention: \"1w\" is not a duration: write hours, as in 24h "
                    "for a day, or minutes, as in 30m",
-        ARGS("--auto-compaction-retention=1d"));
+        ARGS("--auto-compaction-retention=1w"));
     assert_refused("--auto-compaction-retention: \"1h\" is not a number of revisions, which "
                    "auto-compaction-mode revision needs",
         ARGS("--auto-compaction-mode=revision", "--auto-compaction-retention=1h"));
