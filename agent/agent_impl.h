@@ -31,9 +31,9 @@ struct agent_service {
     size_t group;
     enum origin_state origin;
     struct v3_request *question; /* about the origin; or NULL */
-    bool is_dirty;    /* a key that it reads has changed */
-    bool is_touched;  /* one of its files has changed on this host */
-    bool is_leaving;  /* no longer configured: ends when its cycle does */
+    bool is_dirty;               /* a key that it reads has changed */
+    bool is_touched;             /* one of its files has changed on this host */
+    bool is_leaving;             /* no longer configured: ends when its cycle does */
     bool has_news;    /* keys of its group have changed since the last settled revision */
     int64_t revision; /* of the last such change */
     enum service_condition condition; /* as it was last reported */
@@ -73,7 +73,7 @@ struct agent {
     uint64_t faults_since_ms; /* wall time */
     bool stale_allowed;       /* the store did not answer: the remembered values have to do */
     bool has_saved_keys;      /* the mirror began with the keys of an earlier run */
-    bool is_refused;          /* the store does not accept the certificate or the login */
+    bool is_refused;          /* the store refuses the login, or a file of values has a mistake */
     bool has_joined;          /* it uses `credentials` */
     bool is_online;           /* the store answers */
     bool has_followed;        /* the store has answered since the start of this process */

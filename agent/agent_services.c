@@ -361,6 +361,7 @@ static void load_local(struct agent *a)
 
     if (local_values_load(a->o->values, a->mirror, ++a->local_revision, &e) < 0) {
         log_error("cannot read the values, the files stay as they are: %s", e.text);
+        a->is_refused = true;
         return;
     }
     agent_on_settled(a);

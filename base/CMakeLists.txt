@@ -4,7 +4,7 @@ decree_library(base
     SOURCES
         alloc.c arena.c buf.c bytes.c err.c fit_heap.c grpc.c hmap.c log.c log_journal.c
         text/base64.c text/codec.c text/crc32c.c text/duration.c text/str_list.c text/suggest.c
-        text/ini_file.c text/saved_text.c
+        text/escape.c text/ini_file.c text/numbering.c text/saved_text.c
         os/address.c os/backoff.c os/bound_socket.c os/buggify.c os/diff.c os/file.c
         os/shell_word.c os/thread.c
         tls/joining.c
@@ -14,7 +14,8 @@ decree_library(notify SOURCES os/notify.c LIBS decree_base PkgConfig::UV PkgConf
 # TLS apart from the rest of base: most programs do without OpenSSL.
 decree_library(cert SOURCES tls/cert.c LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO)
 decree_library(tls SOURCES tls/tls.c tls/tls_record.c LIBS decree_cert PRIVATE_LIBS PkgConfig::SSL PkgConfig::CRYPTO)
-decree_library(tree SOURCES text/tree.c text/tree_yaml.c LIBS decree_base PRIVATE_LIBS PkgConfig::YAML)
+decree_library(tree SOURCES text/tree.c text/tree_yaml.c text/yaml_nodes.c text/yaml_number.c
+    LIBS decree_base PRIVATE_LIBS PkgConfig::YAML)
 
 # The messages, generated from our .proto files. The generated code gets no warnings.
 find_program(PROTOC_C protoc-c REQUIRED)
@@ -43,4 +44,5 @@ decree_unit_test(log LIBS decree_base)
 decree_unit_test(tls LIBS decree_tls PkgConfig::SSL PkgConfig::CRYPTO)
 decree_unit_test(tls_record LIBS decree_base PkgConfig::SSL PkgConfig::CRYPTO)
 decree_fuzzer(address LIBS decree_base)
+decree_fuzzer(ini_file LIBS decree_base)
 decree_fuzzer(tls_record LIBS decree_base PkgConfig::SSL PkgConfig::CRYPTO)

@@ -7,10 +7,12 @@ decree_library(cli
         common/command_line.c common/commands.c common/login.c common/rpc.c common/selection.c
         common/table.c common/this_host.c
         keys/cmd_kv.c keys/cmd_lease.c keys/cmd_log.c keys/cmd_txn.c keys/cmd_watch.c
-        keys/txn_parse.c
+        keys/txn_parse.c keys/txn_text.c
         trees/bbolt.c trees/changes.c trees/changes_commit.c trees/cmd_edit.c trees/cmd_tree.c
         trees/tree_etcd.c trees/tree_files.c trees/tree_store.c trees/tree_text.c
-        locks/cmd_lock.c locks/cmd_once.c locks/guard.c locks/lock.c locks/session.c locks/slot.c
+        trees/leftovers.c
+        locks/cmd_lock.c locks/cmd_locks.c
+        locks/cmd_once.c locks/guard.c locks/lock.c locks/session.c locks/slot.c
         fleet/cmd_agent.c fleet/cmd_hosts.c fleet/cmd_plan.c fleet/cmd_rollout.c fleet/fleet.c
         fleet/cmd_hosts_forget.c fleet/cmd_hosts_grant.c fleet/lag.c fleet/lone_hosts.c
         fleet/plan_answers.c fleet/plan_ask.c

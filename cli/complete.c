@@ -1,6 +1,6 @@
 /* Reads the words as the command line does, to learn the role of the last word: a part of a
  * command's name, a flag, or a value. The value's name in the help (KEY, FILE, read|write) chooses
- * the offers, so a new command needs nothing here. */
+ * the offers, and NAME means a thing of the command's group. */
 #include "complete.h"
 
 #include <ctype.h>
@@ -95,14 +95,73 @@ static int run_keys(struct cli *cli, const struct args *args)
     return EXIT_DONE;
 }
 
+/* ---- names ---- */
+
+static const struct kind {
+    const char *name;  /* in a usage */
+    const char *group; /* the beginning of its commands */
+    const char *path, *list;
+} kinds[] = {
+    {"HOST", "hosts ", "/kv/range", "kvs"},
+    {"OLD", "member ", "/cluster/member/list", "members"},
+    {"MEMBER", "move-leader", "/cluster/member/list", "members"},
+    {"USER", "user ", "/auth/user/list", "users"},
+    {"ROLE", "role ", "/auth/role/list", "roles"},
+};
+
+/* command: its name, or "" for the value of a flag. */
+static const struct kind *kind_of(const char *command, const char *name)
+{
+    bool exists = strcmp(name, "NAME") == 0 && strstr(command, " add") == NULL;
+
+    for (const struct kind *k = kinds; k < kinds + ARRAY_SIZE(kinds); k++) {
+        if (strcmp(name, k->name) == 0 ||
+            (exists && strncmp(command, k->group, strlen(k->group)) == 0)) {
+            return k;
+        }
+    }
+    return NULL;
+}
+
+static int run_names(struct cli *cli, const struct args *args)
+{
+    const struct typed t = {args->words[0], args->values[FLAG_PREFIX]};
+    const struct kind *kind = kind_of("", args->values[FLAG_NAME]);
+    const struct selection hosts = {FLEET_HOSTS, true};
+    json_auto_t *request = json_object(), *reply = NULL;
+    int r;
+
+    if (strcmp(kind->list, "kvs") == 0) {
+        json_object_update_new(request, selection_keys(hosts));
+        json_object_set_new(request, "keys_only", json_true());
+    }
+    r = cmd_call(cli, V3_READ, kind->path, TAKE_PTR(request), &reply);
+    v3_for_each (item, json_object_get(reply, kind->list)) {
+        _cleanup_free_ char *memory = NULL;
+        struct bytes name;
+
+        if (!selection_has(hosts, v3_bytes(item, "key", &memory), &name)) {
+            name =
+                bytes_str(json_is_string(item) ? json_string_value(item) : v3_text(item, "name"));
+        }
+        offer_key(t, name);
+    }
+    return r;
+}
+
+/* ---- asking the store ---- */
+
 static void on_alarm(int number _unused_)
 {
     _exit(EXIT_UNREACHABLE);
 }
 
-static const struct command *begin_keys(char **word, const char *value, struct args *args)
+/* kind: NULL for keys. */
+static const struct command *begin_asking(
+    const struct kind *kind, char **word, const char *value, struct args *args)
 {
     static const struct command keys = {.name = COMPLETE_WORD, .run = run_keys};
+    static const struct command names = {.name = COMPLETE_WORD, .run = run_names};
     static char output[1 << 20]; /* the alarm drops a partial list with this buffer */
 
     for (int i = 0; i < FLAG_END_; i++) {
@@ -110,10 +169,11 @@ static const struct command *begin_keys(char **word, const char *value, struct a
     }
     args->words = word;
     args->values[FLAG_PREFIX] = value;
+    args->values[FLAG_NAME] = kind != NULL ? kind->name : NULL;
     (void)setvbuf(stdout, output, _IOFBF, sizeof(output));
     (void)signal(SIGALRM, on_alarm);
     (void)alarm(WAIT_S);
-    return &keys;
+    return kind != NULL ? &names : &keys;
 }
 
 /* ---- the tables ---- */
@@ -220,9 +280,12 @@ int complete(int n, char **words, const struct command **ret_command, struct arg
             : NULL;
     }
     for (char *rest = names; (name = strsep(&rest, "[]|, ")) != NULL;) {
-        if (strcmp(name, "KEY") == 0 || strcmp(name, "RANGE_END") == 0 ||
+        const struct kind *kind =
+            kind_of(flag == FLAG_END_ && command != NULL ? command->name : "", name);
+
+        if (kind != NULL || strcmp(name, "KEY") == 0 || strcmp(name, "RANGE_END") == 0 ||
             strcmp(name, "OTHER") == 0 || strstr(name, "PREFIX") != NULL) {
-            *ret_command = begin_keys(&words[n - 1], t.value, ret);
+            *ret_command = begin_asking(kind, &words[n - 1], t.value, ret);
             break;
         }
         if (strcmp(name, "FILE") == 0 || strcmp(name, "DIR") == 0 || strcmp(name, "PATH") == 0) {

@@ -2,6 +2,7 @@
  * or two; a value follows a blank or "=". */
 #include "confd_main.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,6 +16,7 @@
 #include "config_trust.h"
 #include "crc32c.h"
 #include "file.h"
+#include "ini_file.h"
 #include "log.h"
 #include "options.h"
 #include "preview.h"
@@ -47,6 +49,8 @@ enum kind {
     X(SYNC_ONLY, "sync-only", "sync-only", BOOL, "run no check_cmd and no reload_cmd")             \
     X(LOG_LEVEL, "log-level", "log-level", TEXT, "debug, info, warn or error")                     \
     X(VERSION, "version", NULL, BOOL, "print the version")                                         \
+    X(HELP, "help", NULL, BOOL, "")                                                                \
+    X(H, "h", NULL, BOOL, "")                                                                      \
     X(KEEP_STAGE, "keep-stage-file", "keep-stage-file", BOOL, "")                                  \
     X(SCHEME, "scheme", "scheme", TEXT, "")                                                        \
     X(FILTER, "filter", "filter", TEXT, "")                                                        \
@@ -109,6 +113,7 @@ static int set(struct confd *c, enum flag_id id, const char *text, const char *o
 
     switch (flags[id].kind) {
     case KIND_BOOL:
+        text = ini_boolean(text) < 0 ? text : ini_boolean(text) == 1 ? "true" : "false";
         if (option_parse_flag(text) < 0) {
             return err_set(c->reterr, -EINVAL, "%s is true or false, not %s", origin, text);
         }
@@ -280,9 +285,12 @@ static char *endpoints_of(const struct confd *c, const struct tls_files *tls)
 
 static void set_log_level(const struct confd *c)
 {
-    const char *text = value(c, FLAG_LOG_LEVEL, "info");
+    _cleanup_free_ char *text = xstrdup(value(c, FLAG_LOG_LEVEL, "info"));
     enum log_level level = LOG_LEVEL_ERROR; /* also for confd's fatal and panic */
 
+    for (char *p = text; *p != '\0'; p++) {
+        *p = (char)tolower((unsigned char)*p);
+    }
     (void)log_level_parse(strcmp(text, "warning") == 0 ? "warn" : text, &level);
     log_set_level(level);
 }
@@ -341,11 +349,11 @@ int confd_main(int argc, char **argv)
     log_set_tag("confd");
     (void)umask(UMASK);
     (void)prctl(PR_SET_DUMPABLE, 0); /* memory contains keys: no core dumps */
-    if (argc > 1 && strcmp(argv[1] + strspn(argv[1], "-"), "help") == 0) {
+    code = read_flags(&c, argc, argv);
+    if (is_on(&c, FLAG_HELP) || is_on(&c, FLAG_H) || (argc > 1 && strcmp(argv[1], "help") == 0)) {
         print_help();
-        return 0;
-    }
-    if (read_flags(&c, argc, argv) < 0 || read_settings(&c) < 0 || find_values(&c, &values) < 0) {
+        code = 0;
+    } else if (code < 0 || read_settings(&c) < 0 || find_values(&c, &values) < 0) {
         (void)fprintf(stderr, "confd: %s\n", e.text);
         code = EXIT_USAGE;
     } else if (is_on(&c, FLAG_VERSION)) {

@@ -9,6 +9,8 @@ set(programs decreed decreed-agent decree)
 set(DECREE_RELEASE_DIR ${CMAKE_SOURCE_DIR}/build/release CACHE PATH "The build for tests of time and memory")
 set(release_bin ${DECREE_RELEASE_DIR}/bin)
 
+decree_unit_test(saved_forms LIBS decree_agent decree_cli)
+
 decree_test(tidy COMMAND ${here}/tidy)
 decree_test(lint NEEDS decree_proto COMMAND ${here}/lint/run ${CMAKE_BINARY_DIR})
 
@@ -45,7 +47,7 @@ endfunction()
 file(GLOB main_job CONFIGURE_DEPENDS integration/agent/*.py)
 list(TRANSFORM main_job REPLACE ".*/(.*)[.]py" "\\1")
 foreach(name ${main_job} cli_errors cli_kv cli_status cli_this_host cli_trees cli_watch decreed_refuses
-        journal kill9_cluster linters newer_formats secure)
+        journal kill9_cluster linters newer_formats saved_files secure)
     decree_integration_test(${name})
 endforeach()
 

@@ -174,11 +174,11 @@ static void load_file(struct loader *l, const char *file)
 /* ---- the directory ---- */
 
 /* Kubernetes mounts files as links into a directory "..DATE", which is not read a second time.
- * Emacs locks a file with a link ".#NAME". */
+ * Emacs locks a file with a link ".#NAME". macOS keeps attributes in "._NAME". */
 static int is_config(const struct dirent *d)
 {
     return strncmp(d->d_name, "..", 2) != 0 && strncmp(d->d_name, ".#", 2) != 0 &&
-        strcmp(d->d_name, ".") != 0;
+        strncmp(d->d_name, "._", 2) != 0 && strcmp(d->d_name, ".") != 0;
 }
 
 /* Some file systems do not tell the type of a directory's entries. */

@@ -10,8 +10,11 @@
 
 #include "buf.h"
 #include "gotext.h"
+#include "ini_file.h"
+#include "saved_text.h"
 
 struct parser {
+    const char *start; /* of the text */
     const char *file;
     const char *p, *end;
     int line;
@@ -125,7 +128,7 @@ static void skip_blanks(struct parser *s)
 
 static bool take_newline(struct parser *s)
 {
-    if (take(s, "\n") || take(s, "\r\n")) {
+    if (take(s, "\n")) {
         s->line++;
         return true;
     }
@@ -136,7 +139,8 @@ static bool take_newline(struct parser *s)
 static void skip_comment(struct parser *s)
 {
     skip_blanks(s);
-    if (peek(s) == '#') {
+    if (peek(s) == '#' ||
+        (peek(s) == ';' && (s->p == s->start || isspace((unsigned char)s->p[-1])))) {
         while (s->p < s->end && *s->p != '\n') {
             s->p++;
         }
@@ -289,7 +293,7 @@ static int parse_word(struct parser *s, struct toml **ret)
         s->p -= 11;
     }
     word = xstrndup(s->p, n);
-    is_bool = strcmp(word, "true") == 0 || strcmp(word, "false") == 0;
+    is_bool = isalpha((unsigned char)word[0]) && ini_boolean(word) >= 0;
     is_number = !is_bool && is_integer(word, &number);
     if (n == 0) {
         return fail(s, "a value is missing");
@@ -300,7 +304,7 @@ static int parse_word(struct parser *s, struct toml **ret)
         return fail(s, "a text needs quotes: \"%s\"", word);
     }
     *ret = new_value(s, is_bool ? TOML_BOOL : is_number ? TOML_INTEGER : TOML_OTHER);
-    (*ret)->number = is_bool ? word[0] == 't' : number;
+    (*ret)->number = is_bool ? ini_boolean(word) : number;
     (*ret)->text = is_bool || is_number ? NULL : TAKE_PTR(word);
     s->p += n;
     return 0;
@@ -514,18 +518,14 @@ static int parse_header(struct parser *s, struct toml *root, struct toml **ret)
     return open_table(s, table, &name, is_list, ret);
 }
 
-int toml_parse(const char *file, struct bytes text, struct toml **ret, struct err *reterr)
+static int parse_text(const char *file, struct bytes text, struct toml **ret, struct err *reterr)
 {
     const char *p = text.len > 0 ? (const char *)text.data : "";
-    struct parser s = {.file = file, .p = p, .end = p + text.len, .line = 1, .reterr = reterr};
+    struct parser s = {
+        .file = file, .start = p, .p = p, .end = p + text.len, .line = 1, .reterr = reterr};
     _cleanup_toml_ struct toml *root = new_value(&s, TOML_TABLE);
     struct toml *table = root;
 
-    if (text.len > TOML_TEXT_MAX || (memchr(p, '\0', text.len) != NULL)) {
-        return fail(&s, "this is no TOML: %s",
-            text.len > TOML_TEXT_MAX ? "the file is too large" : "it contains NUL bytes");
-    }
-    (void)take(&s, "\xef\xbb\xbf"); /* the byte order mark of some editors */
     for (skip_lines(&s); s.p < s.end; skip_lines(&s)) {
         int rc = peek(&s) == '[' ? parse_header(&s, root, &table) : parse_pair(&s, table, 0);
 
@@ -540,4 +540,17 @@ int toml_parse(const char *file, struct bytes text, struct toml **ret, struct er
     }
     *ret = TAKE_PTR(root);
     return 0;
+}
+
+int toml_parse(const char *file, struct bytes text, struct toml **ret, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf decoded = {0};
+
+    if (text.len > TOML_TEXT_MAX) {
+        return err_set(reterr, -EINVAL, "%s:1: the file is too large; shorten it to %d KiB", file,
+            TOML_TEXT_MAX / 1024);
+    }
+    return saved_text_decode(text, file, &decoded, reterr) < 0
+        ? -EINVAL
+        : parse_text(file, strbuf_bytes(&decoded), ret, reterr);
 }

@@ -1,7 +1,8 @@
 /* Reads TOML 1.0, for the configuration of confd: its conf.d directory and its confd.toml.
  *
  * All of TOML's forms are read. Floats and dates have no use in confd's files: they are kept as
- * texts, so unknown names with such values cannot stop a file. */
+ * texts, so unknown names with such values cannot stop a file. Comments and booleans may also have
+ * the forms of ini_file.h. */
 #ifndef DECREE_AGENT_TOML_H
 #define DECREE_AGENT_TOML_H
 

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "file.h"
+#include "path_clean.h"
 #include "tree_yaml.h"
 
 static void read_environment(struct tree *t)
@@ -25,7 +26,15 @@ static int read_file(const char *path, struct tree *t, struct err *reterr)
     _cleanup_strbuf_ struct strbuf text = {0};
     int rc = file_read(path, LOCAL_VALUES_FILE_MAX, &text, reterr);
 
-    return rc < 0 ? rc : tree_yaml_read(t, strbuf_bytes(&text), path, TREE_YAML_CONFD, reterr);
+    rc = rc < 0 ? rc : tree_yaml_read(t, strbuf_bytes(&text), path, TREE_YAML_CONFD, reterr);
+    for (size_t i = 0; i < t->n; i++) { /* confd joins the names with path.Join */
+        strbuf_clear(&text);
+        path_clean(&text, t->entries[i].key);
+        if (text.len != t->entries[i].key.len) {
+            t->entries[i].key = arena_copy(&t->memory, strbuf_bytes(&text));
+        }
+    }
+    return rc;
 }
 
 static void load(const struct tree *t, struct mirror *m, int64_t revision)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "diff.h"
+#include "escape.h"
 #include "place.h"
 
 /* A file as it is and as it would be. */
@@ -19,8 +20,8 @@ static void print_attrs(const struct comparison *c)
     struct file_attrs want = place_wanted_attrs(&c->now, &c->f->file->attrs);
     const struct stat *st = &c->now.st;
 
-    (void)printf("# %s: mode %04o, owner %u:%u would be mode %04o, owner %u:%u\n", c->f->dest,
-        st->st_mode & 07777, st->st_uid, st->st_gid, want.mode, want.uid, want.gid);
+    text_printf(stdout, "# %s: mode %04o, owner %u:%u would be mode %04o, owner %u:%u\n",
+        c->f->dest, st->st_mode & 07777, st->st_uid, st->st_gid, want.mode, want.uid, want.gid);
 }
 
 static int print_diff(const struct comparison *c, struct err *reterr)
@@ -30,7 +31,7 @@ static int print_diff(const struct comparison *c, struct err *reterr)
     _cleanup_strbuf_ struct strbuf out = {0};
     int rc = diff_unified(before, after, &out, reterr);
 
-    (void)fwrite(strbuf_cstr(&out), 1, out.len, stdout);
+    text_print(strbuf_bytes(&out), isatty(STDOUT_FILENO) == 1);
     return rc;
 }
 
@@ -59,8 +60,8 @@ static int show_file(const struct rendered_file *f, bool diffs)
         attrs_differ = c.now.is_file && !place_attrs_match(&c.now, &f->file->attrs);
     }
     if (rc == 0 && !diffs) {
-        (void)printf("# %s%s\n", f->dest, bytes_differ ? " (would change)" : "");
-        (void)fwrite(f->contents.data, 1, f->contents.len, stdout);
+        text_printf(stdout, "# %s%s\n", f->dest, bytes_differ ? " (would change)" : "");
+        text_print(strbuf_bytes(&f->contents), isatty(STDOUT_FILENO) == 1);
     } else if (bytes_differ) {
         rc = print_diff(&c, &e);
     }
@@ -69,7 +70,7 @@ static int show_file(const struct rendered_file *f, bool diffs)
     }
     strbuf_deinit(&c.bytes);
     if (rc < 0) {
-        (void)fprintf(stderr, "decreed-agent: %s\n", e.text);
+        text_printf(stderr, "decreed-agent: %s\n", e.text);
         return PREVIEW_FAILED;
     }
     return bytes_differ || attrs_differ ? PREVIEW_CHANGES : PREVIEW_SAME;

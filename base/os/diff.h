@@ -1,4 +1,4 @@
-/* The difference of two texts, from the program diff. */
+/* The difference of two texts. */
 #ifndef DECREE_BASE_DIFF_H
 #define DECREE_BASE_DIFF_H
 
@@ -10,7 +10,7 @@ struct diff_side {
     struct bytes text;
 };
 
-/* Appends the output of `diff -u`. Blocks until diff has ended. */
+/* Appends it in the form of `diff -u`; nothing for equal texts. Returns 0. */
 int diff_unified(
     struct diff_side before, struct diff_side after, struct strbuf *out, struct err *reterr);
 

@@ -11,8 +11,11 @@ struct tree_entry {
     struct bytes key, value; /* in a tree, a NUL follows each */
     int64_t revision;        /* of the last change; 0: not from a store */
     bool is_leased;
-    bool is_deleted; /* cancels earlier entries with this key */
-    size_t order;    /* for tree_sort, since qsort is not stable */
+    bool is_deleted;  /* cancels earlier entries with this key */
+    bool is_skipped;  /* an editor's leftover: its key is neither written nor deleted */
+    bool is_absolute; /* its outermost name in a text begins with a slash */
+    uint32_t line;    /* in a text; 0: unknown */
+    size_t order;     /* for tree_sort, since qsort is not stable */
 };
 
 struct tree {

@@ -1,4 +1,4 @@
-/* libyaml loads the document, and a walk over its nodes joins the names on the way to each value.
+/* A walk over the nodes of the document joins the names on the way to each value.
  * Each step of the walk returns NULL, or the reason for a refusal. */
 #include "tree_yaml.h"
 
@@ -7,17 +7,22 @@
 #include <yaml.h>
 
 #include "base64.h"
+#include "log.h"
+#include "numbering.h"
+#include "yaml_nodes.h"
+#include "yaml_number.h"
 
 /* Aliases can multiply a small text. So the walk pays for each node and each byte, from a budget
  * that grows with the text. */
 enum { NODE_COST = 64, BUDGET_MIN = 64 << 20, BUDGET_PER_BYTE = 64 };
 
 struct reader {
-    yaml_document_t doc;
+    bool is_absolute;        /* the outermost name */
+    uint32_t respelled_line; /* of a number that confd writes in another way, or 0 */
     bool is_exact;
     struct tree *tree;
     struct strbuf key; /* a slash before each name */
-    size_t line;       /* of the last node, from 0 */
+    uint32_t line;     /* of the last node */
     uint64_t cost, budget;
 };
 
@@ -35,26 +40,35 @@ const char *tree_yaml_meaning(const char *word)
     return strcmp(word, "~") == 0 || strcasecmp(word, "null") == 0 ? NULL : word;
 }
 
-static bool is_binary(const yaml_node_t *node)
+static bool has_tag(const struct ynode *node, const char *tag)
 {
-    return strcmp((const char *)node->tag, TREE_YAML_BINARY) == 0;
+    return strcmp(node->tag, tag) == 0;
 }
 
-/* The text of a scalar without quotes, else "". */
-static const char *plain_word(const yaml_node_t *node)
+/* Do quotes or a tag make the scalar a text, whatever it looks like? */
+static bool is_text(const struct ynode *node)
 {
-    return node->data.scalar.style == YAML_PLAIN_SCALAR_STYLE && !is_binary(node)
-        ? (const char *)node->data.scalar.value
-        : "";
+    return !node->is_plain || has_tag(node, YAML_STR_TAG) || has_tag(node, "!") ||
+        has_tag(node, TREE_YAML_BINARY);
 }
 
-static const char *append_scalar(struct reader *r, const yaml_node_t *node, struct strbuf *out)
+static bool begins_plainly(const struct ynode *node, const char *start)
 {
-    struct bytes text = bytes_make(node->data.scalar.value, node->data.scalar.length);
+    return !is_text(node) && bytes_starts_with(node->text, bytes_str(start));
+}
+
+static bool is_merge(const struct ynode *name)
+{
+    return !is_text(name) && bytes_is(name->text, "<<");
+}
+
+static const char *append_scalar(struct reader *r, const struct ynode *node, struct strbuf *out)
+{
+    struct bytes text = node->text;
     _cleanup_strbuf_ struct strbuf packed = {0};
 
     r->cost += text.len;
-    if (!is_binary(node)) {
+    if (!has_tag(node, TREE_YAML_BINARY)) {
         strbuf_append_bytes(out, text);
         return NULL;
     }
@@ -66,94 +80,143 @@ static const char *append_scalar(struct reader *r, const yaml_node_t *node, stru
     return base64_decode(out, strbuf_bytes(&packed)) < 0 ? "!!binary needs base64" : NULL;
 }
 
-static const char *add_value(struct reader *r, const yaml_node_t *node)
+static const char *add_value(struct reader *r, const struct ynode *node)
 {
-    const char *meaning = tree_yaml_meaning(plain_word(node));
-    _cleanup_strbuf_ struct strbuf value = {0};
+    const char *meaning = is_text(node) ? "" : tree_yaml_meaning((const char *)node->text.data);
+    _cleanup_strbuf_ struct strbuf value = {0}, number = {0};
     const char *wrong = append_scalar(r, node, &value);
-    struct tree_entry e = {.key = strbuf_bytes(&r->key), .value = strbuf_bytes(&value)};
+    struct tree_entry e = {
+        .value = strbuf_bytes(&value), .line = node->line, .is_absolute = r->is_absolute};
 
-    if (wrong != NULL || meaning == NULL) {
+    if (wrong != NULL || meaning == NULL || has_tag(node, YAML_NULL_TAG) ||
+        (!r->is_exact && !is_text(node) && value.len == 0)) {
         return wrong;
     }
-    if (r->is_exact && e.key.len == 0) {
+    if (r->key.len == 0) {
         return "this is a value without a name; write NAME: VALUE";
     }
     if (r->is_exact) {
-        e.key = bytes_make(e.key.data + 1, e.key.len - 1);
-    } else if (meaning[0] != '\0') {
-        e.value = bytes_str(meaning);
+        e.key = bytes_skip(strbuf_bytes(&r->key), 1);
+    } else {
+        e.key = strbuf_bytes(&r->key);
+        if (yaml_number_append(&number, meaning) && !bytes_is(strbuf_bytes(&number), meaning)) {
+            r->respelled_line = node->line;
+            meaning = strbuf_cstr(&number);
+        }
+        e.value = meaning[0] != '\0' ? bytes_str(meaning) : e.value;
     }
-    r->cost += e.key.len;
+    r->cost += r->key.len + number.len;
     tree_add(r->tree, e);
     return NULL;
 }
 
-static const char *append_name(struct reader *r, const yaml_node_t *node)
+static const char *visit(struct reader *r, const struct ynode *node, int depth)
 {
-    r->line = node->start_mark.line;
-    if (node->type != YAML_SCALAR_NODE) {
-        return "a map or a list cannot be a name; put quotes around text with { or [";
-    }
-    if (r->is_exact && strcmp(plain_word(node), "<<") == 0) {
-        return "maps cannot be merged with <<; write their values here";
-    }
-    strbuf_append_char(&r->key, '/');
-    return append_scalar(r, node, &r->key);
-}
-
-static const char *walk(struct reader *r, const yaml_node_t *node, int depth)
-{
-    size_t key_len = r->key.len;
-    const char *wrong = NULL;
-
-    r->line = node->start_mark.line;
+    r->line = node->line;
     r->cost += NODE_COST;
     if (depth >= TREE_DEPTH_MAX || r->cost > r->budget) {
         return "maps and lists nest too deeply, or aliases repeat too many values";
     }
-    if (r->is_exact && node->tag[0] == '!') {
+    if (r->is_exact && node->tag[0] == '!' && node->tag[1] != '\0') {
         return "the tag is unknown; put quotes around a value that begins with !";
     }
-    if (node->type == YAML_SCALAR_NODE) {
-        return add_value(r, node);
-    }
-    if (node->type == YAML_SEQUENCE_NODE) {
-        const yaml_node_item_t *items = node->data.sequence.items.start;
+    return NULL;
+}
 
-        for (size_t i = 0; items + i < node->data.sequence.items.top && wrong == NULL; i++) {
-            r->key.len = key_len;
-            strbuf_printf(&r->key, "/%zu", i);
-            wrong = walk(r, yaml_document_get_node(&r->doc, items[i]), depth + 1);
-        }
-        return wrong;
+static const char *walk(struct reader *r, const struct ynode *node, int depth);
+
+static const char *walk_pair(struct reader *r, const struct ynode *const *pair, int depth)
+{
+    size_t key_len = r->key.len;
+    const char *wrong;
+
+    r->line = pair[0]->line;
+    if (pair[0]->type != YNODE_SCALAR) {
+        return "a map or a list cannot be a name; put quotes around text with { or [";
     }
-    for (const yaml_node_pair_t *p = node->data.mapping.pairs.start;
-         p < node->data.mapping.pairs.top && wrong == NULL; p++) {
-        r->key.len = key_len;
-        wrong = append_name(r, yaml_document_get_node(&r->doc, p->key));
-        if (wrong == NULL) {
-            wrong = walk(r, yaml_document_get_node(&r->doc, p->value), depth + 1);
+    if (is_merge(pair[0])) {
+        return "maps cannot be merged with <<; write their values here";
+    }
+    if (begins_plainly(pair[0], "\xc2\xa0")) {
+        return "the name begins with a no-break space; indent with blanks";
+    }
+    if (begins_plainly(pair[0], "// ") || begins_plainly(pair[0], "/* ")) {
+        return "this comment would be part of a name; begin a comment with #";
+    }
+    if (depth == 0) {
+        r->is_absolute = bytes_starts_with(pair[0]->text, BYTES_LITERAL("/"));
+    }
+    strbuf_append_char(&r->key, '/');
+    wrong = append_scalar(r, pair[0], &r->key);
+    wrong = wrong != NULL ? wrong : walk(r, pair[1], depth + 1);
+    r->key.len = key_len;
+    return wrong;
+}
+
+/* The pairs of a map after its merges. */
+struct merged {
+    struct numbering names;
+    const struct ynode ***pairs; /* owned; by the number of the name */
+    size_t n;
+};
+
+/* As go-yaml v2: a later pair or merge replaces a whole value, but the first map of a list wins. */
+static const char *merge(struct reader *r, struct merged *m, const struct ynode *node, int depth)
+{
+    const char *wrong =
+        node->type == YNODE_SCALAR ? "<< needs a map, or a list of maps" : visit(r, node, depth);
+
+    for (size_t i = node->n; node->type == YNODE_LIST && i > 0 && wrong == NULL; i--) {
+        wrong = merge(r, m, node->at[i - 1], depth + 1);
+    }
+    for (size_t i = 0; node->type == YNODE_MAP && i < node->n && wrong == NULL; i += 2) {
+        size_t number;
+
+        r->cost += node->at[i]->text.len;
+        wrong = visit(r, node->at[i], depth);
+        if (wrong == NULL && is_merge(node->at[i])) {
+            wrong = merge(r, m, node->at[i + 1], depth + 1);
+        } else if ((number = numbering_get(&m->names, node->at[i]->text)) < m->n) {
+            m->pairs[number] = &node->at[i];
+        } else {
+            LIST_ADD(m->pairs, m->n) = &node->at[i];
         }
     }
     return wrong;
 }
 
-static const char *read_document(struct reader *r, yaml_parser_t *parser, bool is_first)
+static const char *walk_merged(struct reader *r, const struct ynode *node, int depth)
 {
-    const yaml_node_t *root;
-    const char *wrong = NULL;
+    struct merged m = {0};
+    const char *wrong = merge(r, &m, node, depth);
 
-    if (yaml_parser_load(parser, &r->doc) == 0) {
-        r->line = parser->problem_mark.line;
-        return parser->problem != NULL ? parser->problem : "unreadable";
+    numbering_deinit(&m.names);
+    for (size_t i = 0; i < m.n && wrong == NULL; i++) {
+        wrong = walk_pair(r, m.pairs[i], depth);
     }
-    root = yaml_document_get_root_node(&r->doc);
-    if (root != NULL) {
-        r->line = root->start_mark.line;
-        wrong = is_first ? walk(r, root, 0) : "a second document begins; give each its own file";
+    free(m.pairs);
+    return wrong;
+}
+
+static const char *walk(struct reader *r, const struct ynode *node, int depth)
+{
+    size_t key_len = r->key.len;
+    const char *wrong = visit(r, node, depth);
+
+    if (wrong != NULL || node->type == YNODE_SCALAR) {
+        return wrong != NULL ? wrong : add_value(r, node);
     }
-    yaml_document_delete(&r->doc);
+    if (node->type == YNODE_MAP && !r->is_exact) {
+        return walk_merged(r, node, depth);
+    }
+    for (size_t i = 0; node->type == YNODE_MAP && i < node->n && wrong == NULL; i += 2) {
+        wrong = walk_pair(r, &node->at[i], depth);
+    }
+    for (size_t i = 0; node->type == YNODE_LIST && i < node->n && wrong == NULL; i++) {
+        r->key.len = key_len;
+        strbuf_printf(&r->key, "/%zu", i);
+        wrong = walk(r, node->at[i], depth + 1);
+    }
     return wrong;
 }
 
@@ -163,24 +226,16 @@ int tree_yaml_read(struct tree *t, struct bytes text, const char *name,
     struct reader r = {.is_exact = dialect == TREE_YAML_EXACT,
         .tree = t,
         .budget = BUDGET_MIN + (uint64_t)text.len * BUDGET_PER_BYTE};
-    yaml_parser_t parser;
-    const char *wrong;
-    int rc = 0;
+    _cleanup_arena_ struct arena memory = {0};
+    const struct ynode *root;
+    int rc = ynode_read(text, name, r.is_exact, &memory, &root, reterr);
+    const char *wrong = rc == 0 && root != NULL ? walk(&r, root, 0) : NULL;
 
-    if (yaml_parser_initialize(&parser) == 0) {
-        decree_fatal("out of memory");
-    }
-    yaml_parser_set_input_string(
-        &parser, text.len != 0 ? text.data : (const uint8_t *)"", text.len);
-    wrong = read_document(&r, &parser, true);
-    if (wrong == NULL && r.is_exact) {
-        wrong = read_document(&r, &parser, false);
-    }
-    if (wrong != NULL) {
-        rc = err_set(reterr, -EINVAL, "%s:%zu: %s%s", name, r.line + 1,
-            parser.error != YAML_NO_ERROR ? "this is neither YAML nor JSON: " : "", wrong);
-    }
-    yaml_parser_delete(&parser);
     strbuf_deinit(&r.key);
-    return rc;
+    if (wrong == NULL && r.respelled_line != 0) {
+        log_warn("%s:%u: as in confd, a number loses its spelling (010 is 8, 1.10 is 1.1); put "
+                 "quotes around it to keep it",
+            name, r.respelled_line);
+    }
+    return wrong != NULL ? err_set(reterr, -EINVAL, "%s:%u: %s", name, r.line, wrong) : rc;
 }

@@ -12,7 +12,8 @@ enum tree_yaml_dialect {
     /* Values stay as they are written. Refuses YAML with a meaning that a tree would lose: several
      * documents, merges with <<, tags of applications, a lone value. */
     TREE_YAML_EXACT,
-    /* As confd's file backend: keys begin with a slash, "yes" and "on" become "true". */
+    /* As confd's file backend: keys begin with a slash, "yes" and "on" become "true", numbers
+     * follow yaml_number.h, << merges maps, and "a:" makes no key. */
     TREE_YAML_CONFD,
 };
 

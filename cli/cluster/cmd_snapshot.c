@@ -243,6 +243,9 @@ static void print_status(const struct cli *cli, const json_t *info)
         strbuf_printf(&members, "%s%s", i != 0 ? "," : "", v3_text(member, "name"));
     }
     if (!cmd_wants_table(cli)) {
+        if (isatty(STDERR_FILENO) == 1) {
+            (void)fprintf(stderr, "hash, revision, keys, size\n");
+        }
         (void)printf("%08" PRIx64 ", %" PRId64 ", %" PRIu64 ", %s\n", v3_uint(info, "hash"),
             v3_int(info, "revision"), v3_uint(info, "totalKey"),
             text_size(v3_uint(info, "totalSize")).text);
@@ -292,8 +295,10 @@ const struct command cmd_snapshot_status = {
     .name = "snapshot status",
     .usage = "FILE",
     .summary = "check a saved file and show what is in it",
-    .details = "Checks all checksums. Ends with 1 when the file is corrupt or cut short. HASH is\n"
-               "the answer of HashKV at REVISION.\n",
+    .details =
+        "Checks all checksums. Ends with 1 when the file is corrupt or cut short. HASH is\n"
+        "the answer of HashKV at REVISION. A pipe gets hash, revision, keys and size, as from\n"
+        "etcdctl; -o table and -o json add their names.\n",
     .run = run_status,
 };
 

@@ -44,7 +44,15 @@ int cmd_fail(int outcome, const struct err *e)
 
 int cmd_read_input(const char *path, struct strbuf *ret, struct err *reterr)
 {
-    if (strcmp(path, "-") != 0) {
+    bool is_file = strcmp(path, "-") != 0;
+    struct stat st;
+
+    if ((is_file ? stat(path, &st) : fstat(STDIN_FILENO, &st)) == 0 &&
+        st.st_size > INPUT_BYTES_MAX) {
+        return err_set(reterr, -EINVAL, "%s is longer than %d MiB",
+            is_file ? path : "standard input", INPUT_BYTES_MAX >> 20);
+    }
+    if (is_file) {
         return file_read(path, INPUT_BYTES_MAX, ret, reterr) < 0 ? -EINVAL : 0;
     }
     if (isatty(STDIN_FILENO) == 1) {

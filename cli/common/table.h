@@ -8,6 +8,7 @@
 
 #include "buf.h"
 #include "err.h"
+#include "escape.h"
 
 struct table;
 
@@ -23,17 +24,8 @@ _printf_(2, 3) void table_addf(struct table *t, const char *fmt, ...);
 void table_add_time(struct table *t, uint64_t time_ms);
 void table_print(const struct table *t, FILE *out);
 
-/* Appends b, with control bytes and broken UTF-8 as \n, \t or \x1b: a stored value must not control
- * the terminal. */
-void text_escape(struct strbuf *out, struct bytes b);
-/* The same as a string, the caller's. */
-char *text_escaped(struct bytes b);
 /* Sets the error `"KEY": why`, with the key escaped. Returns -EINVAL. */
 int text_refuse_key(struct err *reterr, struct bytes key, const char *why);
-/* b as it is, or escaped when terminal is set. */
-void text_print(struct bytes b, bool terminal);
-/* Like fprintf, for texts of a server or a host: escapes all that could control a terminal. */
-_printf_(2, 3) void text_printf(FILE *to, const char *fmt, ...);
 struct quantity {
     char text[32];
 };

@@ -299,8 +299,13 @@ static int run_del(struct cli *cli, const struct args *args)
 static int run_txn(struct cli *cli, const struct args *args)
 {
     _cleanup_(plan_deinit) struct plan p = {.txn = json_object()};
+    int r = txn_read(p.txn, &p.error);
 
-    return run_plan(&p, cli, args, txn_read(p.txn, &p.error));
+    if (r == 0 && json_array_size(json_object_get(p.txn, "failure")) > 0) {
+        (void)fprintf(
+            stderr, "decree: a plan never runs the requests behind the second empty line\n");
+    }
+    return run_plan(&p, cli, args, r);
 }
 
 static int run_import(struct cli *cli, const struct args *args)
@@ -311,7 +316,7 @@ static int run_import(struct cli *cli, const struct args *args)
     int r = selection_check_directory(s, &p.error);
     size_t parts; /* 1 within the limits of a plan */
 
-    r = r != 0 ? r : tree_files_read(&p.after, args->words[1], &p.error);
+    r = r != 0 ? r : tree_files_read(&p.after, s.key, args->words[1], &p.error);
     if (r == 0 && p.after.n == 0) {
         r = err_set(&p.error, -EINVAL, "the source has no keys; see decree plan del --prefix");
     }

@@ -285,7 +285,7 @@ static int run_get(struct cli *cli, const struct args *args)
         /* printed already */
     } else if (r == EXIT_DONE) {
         kv_print_range(cli, args, reply);
-    } else if (cli->terminal) {
+    } else if (cli->terminal || isatty(STDERR_FILENO) == 1) {
         (void)fprintf(stderr, "decree: no such key\n");
     }
     return r;

@@ -3,76 +3,71 @@
 #include "commands.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "txn_parse.h"
+#include "txn_text.h"
 
-typedef int (*line_parser)(const char *line, json_t **ret, struct err *reterr);
+/* A program may keep its pipe open behind the third block, and wait for the answer. */
+enum { SILENCE_MS = 1000 };
 
-struct reader {
-    char *line; /* owned; getline's */
-    size_t cap;
-    int number; /* of the line, from 1 */
-    bool prompts;
-};
-
-/* Reads lines up to an empty line, and appends them to an array. */
-static int read_block(
-    struct reader *in, const char *title, line_parser parse, json_t *block, struct err *reterr)
+/* Uses stdio: after a line with a password, its buffer holds the next bytes. */
+static void read_blocks(struct strbuf *text, bool prompts)
 {
-    if (in->prompts) {
-        (void)printf("%s\n", title);
-        (void)fflush(stdout);
-    }
-    for (;;) {
-        ssize_t len = getline(&in->line, &in->cap, stdin);
-        json_t *item = NULL;
-        int err;
+    static const char *const titles[TXN_BLOCKS] = {
+        "compares:", "success requests (get, put, del):", "failure requests (get, put, del):"};
 
-        in->number++;
-        if (len > 0 && in->line[len - 1] == '\n') {
-            in->line[--len] = 0;
+    for (size_t i = 0; i < TXN_BLOCKS; i++) {
+        bool is_empty = true;
+
+        if (prompts) {
+            (void)puts(titles[i]);
+            (void)fflush(stdout);
         }
-        if (len <= 0 || in->line[strspn(in->line, " \t\r")] == 0) {
-            break;
+        for (int c; text->len <= TXN_TEXT_BYTES_MAX && (c = getchar_unlocked()) != EOF;) {
+            strbuf_append_char(text, (char)c);
+            if (c == '\n' && is_empty) {
+                break;
+            }
+            is_empty = c == '\n' || (is_empty && (c == ' ' || c == '\t' || c == '\r'));
         }
-        err = parse(in->line, &item, reterr);
-        if (err < 0) {
-            err_prefix(reterr, "standard input, line %d", in->number);
-            return err;
-        }
-        json_array_append_new(block, item);
     }
-    return 0;
+}
+
+static void read_rest(struct strbuf *text)
+{
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+    int flags = fcntl(STDIN_FILENO, F_GETFL);
+
+    (void)fcntl(STDIN_FILENO, F_SETFL, flags | O_NONBLOCK);
+    while (text->len <= TXN_TEXT_BYTES_MAX && !feof(stdin) && !ferror(stdin)) {
+        uint8_t *room = strbuf_reserve(text, BUFSIZ);
+
+        text->len += fread(room, 1, BUFSIZ, stdin);
+        if (ferror(stdin) && errno == EAGAIN) {
+            clearerr(stdin);
+            if (poll(&input, 1, text->data[text->len - 1] == '\n' ? SILENCE_MS : -1) == 0) {
+                break;
+            }
+        }
+    }
+    (void)fcntl(STDIN_FILENO, F_SETFL, flags);
 }
 
 int txn_read(json_t *request, struct err *reterr)
 {
-    static const struct {
-        const char *field, *title;
-        line_parser parse;
-    } blocks[] = {
-        {"compare", "compares:", txn_parse_compare},
-        {"success", "success requests (get, put, del):", txn_parse_request},
-        {"failure", "failure requests (get, put, del):", txn_parse_request},
-    };
-    struct reader in = {.prompts = isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1};
-    size_t lines = 0;
-    int r = 0;
+    _cleanup_strbuf_ struct strbuf text = {0};
+    bool is_typed = isatty(STDIN_FILENO) == 1;
 
-    for (size_t i = 0; i < ARRAY_SIZE(blocks) && r == 0; i++) {
-        json_t *block = json_array();
-
-        json_object_set_new(request, blocks[i].field, block);
-        r = read_block(&in, blocks[i].title, blocks[i].parse, block, reterr);
-        lines += json_array_size(block);
+    read_blocks(&text, is_typed && isatty(STDOUT_FILENO) == 1);
+    if (!is_typed) {
+        read_rest(&text);
     }
-    free(in.line);
-    if (r == 0 && lines == 0) {
-        r = err_set(reterr, -EINVAL, "nothing to do: standard input is empty; see decree help txn");
-    }
-    return r;
+    return ferror(stdin)
+        ? err_set(reterr, -EINVAL, "cannot read standard input: %s", strerror(errno))
+        : txn_text_read(request, strbuf_bytes(&text), reterr);
 }
 
 void txn_add_nested(json_t *list, json_t *operation_consume)
@@ -143,6 +138,7 @@ const struct command cmd_txn = {
                "  get /app/lock\n"
                "\n"
                "Compares: create, mod, version, value, lease of a key with =, !=, < or >. Prints\n"
-               "SUCCESS or FAILURE and the replies. Ends with 1 when a compare does not hold.\n",
+               "SUCCESS or FAILURE and the replies. Ends with 1 when a compare does not hold.\n"
+               "Without compares, begin with an empty line. # begins a comment.\n",
     .run = run_txn,
 };

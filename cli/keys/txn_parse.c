@@ -118,12 +118,14 @@ static const struct target targets[] = {
     {"lease", "l", "LEASE", "lease"},
 };
 
-static const struct target *target_find(struct bytes name)
+static const struct target *target_find(struct bytes word)
 {
+    _cleanup_free_ char *name = xstrndup((const char *)word.data, word.len);
+
     for (size_t i = 0; i < ARRAY_SIZE(targets); i++) {
         const struct target *t = &targets[i];
 
-        if (bytes_is(name, t->name) || bytes_is(name, t->brief)) {
+        if (strcasecmp(name, t->name) == 0 || strcasecmp(name, t->brief) == 0) {
             return t;
         }
     }
@@ -198,7 +200,7 @@ int txn_parse_compare(const char *line, json_t **ret, struct err *reterr)
     if (r < 0) {
         return r;
     }
-    if (*skip_blanks(p) != 0) {
+    if (*skip_blanks(p) != 0 && *skip_blanks(p) != '#') {
         return err_set(reterr, -EINVAL,
             "unexpected text after the compare; put quotes around a value with blanks");
     }
@@ -234,7 +236,7 @@ static int request_build(
     return r;
 }
 
-int txn_parse_request(const char *line, json_t **ret, struct err *reterr)
+static int parse_request(const char *line, json_t **ret, struct err *reterr)
 {
     const struct command *command;
     struct args args = {0};
@@ -244,6 +246,9 @@ int txn_parse_request(const char *line, json_t **ret, struct err *reterr)
     r = txn_split(line, &words, &n, reterr);
     if (r < 0) {
         return r;
+    }
+    for (char *c = words[0]; c != NULL && *c != 0; c++) {
+        *c = (char)tolower((unsigned char)*c);
     }
     command = n > 0 ? command_find(n, words, &used) : NULL;
     if (command != &cmd_put && command != &cmd_get && command != &cmd_del) {
@@ -258,4 +263,28 @@ int txn_parse_request(const char *line, json_t **ret, struct err *reterr)
     }
     txn_words_free(words);
     return r;
+}
+
+/* A # begins a comment only behind a complete request: "put /color #fff" has a value. "#z" can also
+ * be the end of a range, if a word before it sorts below it. */
+int txn_parse_request(const char *line, json_t **ret, struct err *reterr)
+{
+    const char *p = skip_blanks(line);
+    bool is_put = strncasecmp(p, "put", 3) == 0, may_end_range = false;
+
+    for (int n = 0; *p != 0 && n < WORDS_MAX; n++, p = skip_blanks(p)) {
+        _cleanup_free_ char *word = NULL, *before = NULL;
+
+        if (*p == '#' && (!may_end_range || p[1] == ' ')) {
+            before = xstrndup(line, (size_t)(p - line));
+            if (parse_request(before, ret, NULL) == 0) {
+                return 0;
+            }
+        }
+        if (word_read(&p, "", &word, NULL) < 0) {
+            break;
+        }
+        may_end_range = may_end_range || (!is_put && (uint8_t)word[0] <= '#');
+    }
+    return parse_request(line, ret, reterr);
 }

@@ -172,6 +172,11 @@ static int run_lock(struct cli *cli, const struct args *args)
     if (!is_group && args_has(args, FLAG_RELEASE)) {
         return cmd_fail(err_set(&e, -EINVAL, "--release needs --group"), &e);
     }
+    if (!is_group && args->n_rest == 0 && strcmp(args->words[0], "list") == 0) {
+        (void)fprintf(stderr,
+            "decree: this takes a lock named \"list\" until Ctrl-C; decree locks lists the "
+            "locks\n");
+    }
     return is_group ? run_group(cli, args) : run_contender(cli, args);
 }
 

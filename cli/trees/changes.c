@@ -11,7 +11,8 @@ static bool is_wanted(struct key_change k, bool prune)
     if (k.after == NULL) {
         return prune && !k.before->is_leased;
     }
-    return !k.after->is_leased && (k.before == NULL || !bytes_eq(k.before->value, k.after->value));
+    return !k.after->is_leased && !k.after->is_skipped &&
+        (k.before == NULL || !bytes_eq(k.before->value, k.after->value));
 }
 
 struct changes changes_between(

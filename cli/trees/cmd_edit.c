@@ -89,6 +89,7 @@ static int draft_parse(const struct edit *x, struct tree *ret, struct err *reter
         return 0;
     }
     r = tree_text_read(ret, strbuf_bytes(&x->saved), x->path, reterr);
+    r = r != 0 ? r : tree_text_place(ret, x->selection.key, x->path, reterr);
     return r != 0 || ret->n != 0
         ? r
         : err_set(reterr, -EINVAL,

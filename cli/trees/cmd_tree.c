@@ -112,7 +112,7 @@ static int read_source(
             "not enough arguments: decree import PREFIX PATH; the path - is standard input");
     }
     r = selection_check_directory(s, reterr);
-    return r != 0 ? r : tree_files_read(ret, args->words[1], reterr);
+    return r != 0 ? r : tree_files_read(ret, s.key, args->words[1], reterr);
 }
 
 static int run_import(struct cli *cli, const struct args *args)
@@ -151,7 +151,7 @@ static int read_compared_file(
 
     if (s.is_prefix) {
         r = selection_check_directory(s, reterr);
-        return r != 0 ? r : tree_files_read(ret, path, reterr);
+        return r != 0 ? r : tree_files_read(ret, s.key, path, reterr);
     }
     r = cmd_read_input(path, &value, reterr);
     tree_add(ret, (struct tree_entry){.value = strbuf_bytes(&value)});

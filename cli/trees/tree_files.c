@@ -11,6 +11,7 @@
 
 #include "commands.h"
 #include "file.h"
+#include "leftovers.h"
 #include "table.h"
 #include "tree_text.h"
 
@@ -34,6 +35,10 @@ static int read_entry(struct tree *t, int dir_fd, const char *key, int depth, st
     struct stat st;
     int r;
 
+    if (leftover_by_name(key) && (fd < 0 || fstat(fd, &st) < 0 || !S_ISDIR(st.st_mode))) {
+        tree_add(t, (struct tree_entry){.key = bytes_str(key)});
+        return 0;
+    }
     if (fd < 0 || fstat(fd, &st) < 0) {
         return text_refuse_key(reterr, bytes_str(key),
             errno == ELOOP ? "a symbolic link is not followed; put a copy there" : strerror(errno));
@@ -46,6 +51,10 @@ static int read_entry(struct tree *t, int dir_fd, const char *key, int depth, st
     if (!S_ISREG(st.st_mode)) {
         return text_refuse_key(reterr, bytes_str(key),
             S_ISDIR(st.st_mode) ? "directories nest too deeply" : "this is not a regular file");
+    }
+    if ((uint64_t)st.st_size + t->memory.used > INPUT_BYTES_MAX) {
+        return text_refuse_key(
+            reterr, bytes_str(key), "the files have more than 1 GiB; import fewer");
     }
     r = file_read_fd(fd, INPUT_BYTES_MAX, &value);
     if (r < 0) {
@@ -74,23 +83,44 @@ static int read_directory(
     return r;
 }
 
-int tree_files_read(struct tree *ret, const char *path, struct err *reterr)
+static void skip_leftovers(struct tree *t, const char *path)
+{
+    size_t skipped = 0;
+
+    for (size_t i = 0; i < t->n; i++) {
+        const char *key = (const char *)t->entries[i].key.data;
+
+        if (leftover_in_tree(t, key)) {
+            text_printf(
+                stderr, "decree: %s: skipped %s, a leftover of an editor or a tool\n", path, key);
+            t->entries[i].is_skipped = true;
+            skipped++;
+        }
+    }
+    if (skipped == t->n) { /* a source without keys must not prune */
+        t->n = 0;
+    }
+}
+
+int tree_files_read(struct tree *ret, const char *prefix, const char *path, struct err *reterr)
 {
     bool is_stdin = strcmp(path, "-") == 0;
     int r, fd = is_stdin ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     _cleanup_strbuf_ struct strbuf text = {0};
 
     if (fd < 0) {
+        const char *name = is_stdin ? "standard input" : path;
+
         r = cmd_read_input(path, &text, reterr);
-        return r < 0
-            ? r
-            : tree_text_read(ret, strbuf_bytes(&text), is_stdin ? "standard input" : path, reterr);
+        r = r < 0 ? r : tree_text_read(ret, strbuf_bytes(&text), name, reterr);
+        return r < 0 ? r : tree_text_place(ret, prefix, name, reterr);
     }
     r = read_directory(ret, fd, "", 0, reterr);
     if (r < 0) {
         err_prefix(reterr, "%s", path);
     }
     (void)tree_sort(ret);
+    skip_leftovers(ret, path);
     return r;
 }
 
@@ -102,6 +132,10 @@ static int check_path(const struct tree *t, struct bytes key, struct err *reterr
     bool is_valid = strlen(path) == key.len && key.len < PATH_MAX;
     char *rest = path;
 
+    if (leftover_in_tree(t, path)) {
+        return text_refuse_key(reterr, key,
+            "an import would skip this file as an editor's leftover; use --format yaml");
+    }
     for (int depth = 0; is_valid && rest != NULL; depth++) {
         const char *name = strsep(&rest, "/");
         struct bytes so_far = bytes_make(key.data, (size_t)(name - path) + strlen(name));

@@ -8,9 +8,9 @@
 
 enum tree_format { TREE_FORMAT_YAML, TREE_FORMAT_JSON, TREE_FORMAT_DIR };
 
-/* Reads any format into a sorted tree. In a directory it skips .git, and refuses symbolic links and
- * special files. */
-int tree_files_read(struct tree *ret, const char *path, struct err *reterr);
+/* Reads any format into a sorted tree. In a directory it skips .git, marks and names leftovers, and
+ * refuses symbolic links and special files. */
+int tree_files_read(struct tree *ret, const char *prefix, const char *path, struct err *reterr);
 
 /* Writes everything or nothing, readable by the owner alone. Replaces a file or an empty directory.
  * Refuses a tree that would not come back exactly. */

@@ -13,6 +13,7 @@
 #include <yaml.h>
 
 #include "base64.h"
+#include "saved_text.h"
 #include "table.h"
 #include "tree_yaml.h"
 
@@ -82,8 +83,9 @@ static yaml_scalar_style_t style_of(const char *text)
     size_t digits = strspn(text, DIGITS);
     bool is_number =
         digits > 0 && digits < 16 && text[digits] == '\0' && (text[0] != '0' || digits == 1);
-    bool is_word = (isalpha((unsigned char)text[0]) != 0 || text[0] == '/') && meaning != NULL &&
-        strcmp(meaning, text) == 0;
+    bool is_word = (isalpha((unsigned char)text[0]) != 0 ||
+                       (text[0] == '/' && text[1] != '/' && text[1] != '*')) &&
+        meaning != NULL && strcmp(meaning, text) == 0;
 
     if (strchr(text, '\n') != NULL) {
         return YAML_LITERAL_SCALAR_STYLE;
@@ -184,7 +186,18 @@ int tree_text_json(const struct tree *t, struct strbuf *out, struct err *reterr)
 
 /* ---- reading ---- */
 
-/* Puts quotes around the numbers in JSON, so that 1.10 keeps its digits. */
+/* The place behind a comment at text[i], or i. Without a blank, it may be a path in YAML. */
+static size_t skip_comment(struct bytes text, size_t i)
+{
+    if (bytes_starts_with(bytes_skip(text, i), BYTES_LITERAL("// "))) {
+        return bytes_find(text, BYTES_LITERAL("\n"), i);
+    }
+    return bytes_starts_with(bytes_skip(text, i), BYTES_LITERAL("/* "))
+        ? bytes_find(text, BYTES_LITERAL("*/"), i) + 2
+        : i;
+}
+
+/* Puts quotes around the numbers in JSON, so that 1.10 keeps its digits. Drops comments. */
 static void quote_numbers(struct bytes text, struct strbuf *out)
 {
     bool in_string = false, in_number = false, is_escaped = false;
@@ -193,7 +206,12 @@ static void quote_numbers(struct bytes text, struct strbuf *out)
         char c = (char)text.data[i];
         bool is_number =
             !in_string && c != '\0' && strchr(in_number ? DIGITS "-+.eE" : DIGITS "-", c) != NULL;
+        size_t end = c == '/' && !in_string ? skip_comment(text, i) : i;
 
+        if (end > i) {
+            c = ' ';
+            i = end - 1;
+        }
         if (is_number != in_number) {
             strbuf_append_char(out, '"');
         }
@@ -232,17 +250,25 @@ static void add_json(struct tree *t, json_t *node, struct strbuf *key, size_t by
     {
         key->len = key_len;
         strbuf_printf(key, "/%s", name);
+        i = t->n;
         add_json(t, child, key, bytes_max);
+        for (; key_len == 0 && i < t->n; i++) {
+            t->entries[i].is_absolute = name[0] == '/';
+        }
     }
 }
 
 /* Leaves the errors to the reader of YAML: jansson's messages quote the text. */
 static bool read_json(struct tree *t, struct bytes text, size_t bytes_max)
 {
-    _cleanup_strbuf_ struct strbuf quoted = {0}, key = {0};
+    _cleanup_strbuf_ struct strbuf decoded = {0}, quoted = {0}, key = {0};
     json_auto_t *root = NULL;
 
-    quote_numbers(text, &quoted);
+    if (saved_text_decode(text, "", &decoded, NULL) < 0) {
+        return false;
+    }
+    quote_numbers(strbuf_bytes(&decoded), &quoted);
+    free(strbuf_take_cstr(&decoded));
     root =
         json_loadb(strbuf_cstr(&quoted), quoted.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL);
     if (root != NULL) {
@@ -251,20 +277,53 @@ static bool read_json(struct tree *t, struct bytes text, size_t bytes_max)
     return root != NULL;
 }
 
+static int refuse_entry(
+    const struct tree_entry *e, const char *name, const char *why, struct err *reterr)
+{
+    (void)text_refuse_key(reterr, e->key, why);
+    err_prefix(reterr, "%s%s%.0u", name, e->line != 0 ? ":" : "", e->line);
+    return -EINVAL;
+}
+
+static int sort_unique(struct tree *t, const char *name, struct err *reterr)
+{
+    struct bytes twice = tree_sort(t);
+
+    return twice.data == NULL
+        ? 0
+        : refuse_entry(tree_find(t, twice), name, "the key appears twice", reterr);
+}
+
 int tree_text_read(struct tree *ret, struct bytes text, const char *name, struct err *reterr)
 {
-    size_t bytes_max = TREE_BYTES_MIN + text.len * TREE_BYTES_PER_BYTE;
+    size_t bytes_max =
+        (size_t)MIN(TREE_BYTES_MIN + (uint64_t)text.len * TREE_BYTES_PER_BYTE, (uint64_t)SIZE_MAX);
     int r = read_json(ret, text, bytes_max)
         ? 0
         : tree_yaml_read(ret, text, name, TREE_YAML_EXACT, reterr);
-    struct bytes twice = tree_sort(ret);
 
     if (r == 0 && ret->memory.used > bytes_max) {
         return err_set(reterr, -EINVAL, "%s: too many keys repeat a long name; shorten it", name);
     }
-    if (r == 0 && twice.data != NULL) {
-        r = text_refuse_key(reterr, twice, "the key appears twice");
-        err_prefix(reterr, "%s", name);
+    return r != 0 ? r : sort_unique(ret, name, reterr);
+}
+
+int tree_text_place(struct tree *t, const char *prefix, const char *name, struct err *reterr)
+{
+    /* An export has such names only beside a value with the empty name, and means both slashes. */
+    if (prefix[0] == '\0' || tree_find(t, BYTES_LITERAL("")) != NULL) {
+        return 0;
     }
-    return r;
+    for (size_t i = 0; i < t->n; i++) {
+        struct tree_entry *e = &t->entries[i];
+
+        if (e->is_absolute && strcmp(prefix, "/") != 0) {
+            return refuse_entry(e, name,
+                "this may be a full key, or a key below the prefix; remove its first slash, or use "
+                "the prefix /",
+                reterr);
+        }
+        e->key = bytes_skip(e->key, e->is_absolute);
+    }
+    return sort_unique(t, name, reterr);
 }

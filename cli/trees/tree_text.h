@@ -10,6 +10,9 @@
 /* Reads either format into a sorted tree, by the rules of tree_yaml.h. Refuses a key that appears
  * twice. name: of the text, for errors. */
 int tree_text_read(struct tree *ret, struct bytes text, const char *name, struct err *reterr);
+/* Prepares a read tree for its prefix. Below "/", the name "/a" is the key /a, not //a. Below a
+ * longer prefix it is refused. */
+int tree_text_place(struct tree *t, const char *prefix, const char *name, struct err *reterr);
 
 /* Each appends a sorted tree. YAML can hold any bytes; JSON refuses binary keys and values. */
 void tree_text_yaml(const struct tree *t, struct strbuf *out);

@@ -7,6 +7,7 @@
 
 #include "alloc.h"
 #include "txn_parse.h"
+#include "txn_text.h"
 
 static void check(int rc, json_t *object, const struct err *e)
 {
@@ -47,7 +48,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     _cleanup_free_ char *line = xstrndup((const char *)data, size);
 
     if (strstr(line, "--file") == NULL) { /* it would read the files of this host */
+        json_auto_t *txn = json_object();
+
         try_line(line);
+        (void)txn_text_read(txn, bytes_str(line), NULL);
     }
     return 0;
 }

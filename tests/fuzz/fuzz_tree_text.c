@@ -3,7 +3,9 @@
 #include "fuzz.h"
 
 #include "changes.h"
+#include "log.h"
 #include "tree_text.h"
+#include "tree_yaml.h"
 
 static void check_text(const struct tree *t, const struct strbuf *text)
 {
@@ -39,9 +41,11 @@ static struct bytes next_field(struct bytes *rest)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    _cleanup_tree_ struct tree parsed = {0}, pairs = {0};
+    _cleanup_tree_ struct tree parsed = {0}, pairs = {0}, values = {0};
     struct bytes rest = bytes_make(data, size);
 
+    log_set_level(LOG_LEVEL_ERROR);
+    (void)tree_yaml_read(&values, rest, "input", TREE_YAML_CONFD, NULL);
     if (tree_text_read(&parsed, rest, "input", NULL) == 0) {
         check_round_trip(&parsed);
     }

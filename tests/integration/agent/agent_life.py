@@ -682,9 +682,7 @@ class Commands(unittest.TestCase):
             self.assertEqual(code, 1)
             self.assertEqual(out, f"--- {h.dest()}\n+++ {h.dest()}\n@@ -1 +1 @@\n-one\n+two\n")
             with unittest.mock.patch.dict(os.environ, PATH="/nowhere"):
-                code, out, err = h.run("--render", "--diff")
-            self.assertEqual((code, out), (2, ""))
-            self.assertIn("Install the package diffutils", err)
+                self.assertEqual(h.run("--render", "--diff")[:2], (1, out))
             os.chmod(h.dest(), 0o600)
             self.assertIn("mode 0600, owner 0:0 would be mode 0644", h.run("--render", "--diff")[1])
             after = os.stat(h.dest())

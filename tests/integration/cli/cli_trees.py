@@ -118,16 +118,22 @@ class Trees(TreeTest):
         (self.dir / "confd").symlink_to(program("decreed-agent"))
         self.put("/confd/", {b"a": b"on", b"a/b": b"\xff"})
         for name, text in (
-                ("values", self.ok("export", "/confd/") + "list: [on]\n"),
+                ("values", self.ok("export", "/confd/") + "/list: [on]\n"),
                 ("templates/t", '{{getv "/a"}} {{getv "/a/b"}} {{getv "/list/0"}}'),
                 ("conf.d/t.toml", f'[template]\nsrc="t"\ndest="{self.dir}/out"\nkeys=["/"]\n')):
             (self.dir / name).parent.mkdir(mode=0o700, exist_ok=True)
             (self.dir / name).touch(0o600)
             (self.dir / name).write_text(text)
-        subprocess.run([*private, self.dir / "confd", "-onetime", "-backend", "file", "-file",
-                        self.dir / "values", "-confdir", self.dir], check=True,
-                       env=environment(), timeout=60)
+        confd = [*private, self.dir / "confd", "-onetime", "-backend", "file", "-file",
+                 self.dir / "values", "-confdir", self.dir]
+        subprocess.run(confd, check=True, env=environment(), timeout=60)
         self.assertEqual((self.dir / "out").read_bytes(), b"on \xff true")
+        self.assertIn(b"Usage", subprocess.check_output([*confd, "-h"], env=environment()))
+        (self.dir / "values").write_text("a: 1\n\tb: 2\n")
+        done = subprocess.run(confd, check=False, env=environment(), timeout=60, capture_output=True)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(b"values:2: ", done.stderr)
+        self.assertNotIn(b"gave no values", done.stderr)
 
     def test_doubtful_input_is_refused(self):
         for text, wanted in ((b"", "no keys"), (b"a/b: 1\na: {b: 2}", "appears twice"),

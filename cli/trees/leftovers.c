@@ -1,0 +1,30 @@
+/* People also choose names such as "db.bak" for keys. So these endings mark a leftover only beside
+ * the original file. */
+#include "leftovers.h"
+
+#include <fnmatch.h>
+
+bool leftover_by_name(const char *path)
+{
+    static const char *const patterns[] = {"?*~", ".*.sw[a-px]", "#*#", ".#*", "._*", ".DS_Store",
+        "Thumbs.db", "desktop.ini", "*:Zone.Identifier", ".*.kate-swp", ".~lock.*#", "*___jb_*___",
+        "*.dpkg-*", "*.ucf-*", "*.rpmnew", "*.rpmsave"};
+    const char *slash = strrchr(path, '/');
+
+    for (size_t i = 0; i < ARRAY_SIZE(patterns); i++) {
+        if (fnmatch(patterns[i], slash != NULL ? slash + 1 : path, 0) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool leftover_in_tree(const struct tree *t, const char *path)
+{
+    static const char *const endings[] = {".bak", ".orig", ".rej", ".save", ".swp"};
+    const char *dot = strrchr(path, '.');
+
+    return leftover_by_name(path) ||
+        (dot != NULL && names_find(endings, ARRAY_SIZE(endings), dot) >= 0 &&
+            tree_find(t, bytes_make(path, (size_t)(dot - path))) != NULL);
+}

@@ -1,0 +1,12 @@
+/* The files that editors, patch, package managers and file managers leave in a directory. */
+#ifndef DECREE_CLI_LEFTOVERS_H
+#define DECREE_CLI_LEFTOVERS_H
+
+#include "tree.h"
+
+/* Does the name alone tell it, as "shop~" does? */
+bool leftover_by_name(const char *path);
+/* Also "shop.bak", if the sorted tree has "shop". */
+bool leftover_in_tree(const struct tree *t, const char *path);
+
+#endif
