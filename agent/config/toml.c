@@ -121,9 +121,7 @@ static char peek(const struct parser *s)
 
 static void skip_blanks(struct parser *s)
 {
-    while (peek(s) == ' ' || peek(s) == '\t') {
-        s->p++;
-    }
+    while (take(s, " ") || take(s, "\t") || take(s, "\xc2\xa0" /* a no-break space */)) {}
 }
 
 static bool take_newline(struct parser *s)

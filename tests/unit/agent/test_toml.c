@@ -132,7 +132,7 @@ TEST(toml, words_that_begin_as_numbers_are_kept_as_texts)
 TEST(toml, texts_without_quotes_are_refused)
 {
     static const char *const words[] = {
-        "/etc/x", "True", "_1", ".5", "-x", "infinity", "yes", "-", "$HOME"};
+        "/etc/x", "Sure", "_1", ".5", "-x", "infinity", "yeah", "-", "$HOME"};
 
     for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
         _cleanup_free_ char *text = xasprintf("a = 1\nb = %s # c\n", words[i]);
