@@ -179,8 +179,33 @@ int ini_value(struct ini *ini, struct ini_value *ret, struct err *reterr)
     return 0;
 }
 
+/* The value as inih read it, if it differs from v, and names a file with this suffix. */
+static char *former_value(const struct ini *ini, struct ini_value v, const char *suffix)
+{
+    struct bytes raw = bytes_str(ini->raw);
+    size_t len =
+        MIN(bytes_find(raw, BYTES_LITERAL(" ;"), 0), bytes_find(raw, BYTES_LITERAL("\t;"), 0));
+    _cleanup_free_ char *copy = xstrndup(ini->raw, len);
+    const char *value = trim(copy);
+    _cleanup_free_ char *path = xasprintf("%s%s", value, suffix);
+
+    return strcmp(value, v.text) != 0 && access(path, F_OK) == 0 ? xstrdup(value) : NULL;
+}
+
+char *ini_former_path(const struct ini *ini, struct ini_value v)
+{
+    return former_value(ini, v, "");
+}
+
 int ini_check_comment(const struct ini *ini, struct ini_value v, char sign, struct err *reterr)
 {
+    _cleanup_free_ char *member = ini_name_is(ini, "name") ? former_value(ini, v, ".decree") : NULL;
+
+    if (member != NULL) {
+        return err_set(reterr, -EINVAL,
+            "%s:%d: the store in '%s.decree' has all of this value as its name; write name = '%s'",
+            ini->path, ini->line, member, member);
+    }
     if (v.is_quoted || v.comment[0] != sign || is_end(v.comment + 1) ||
         blanks_at(v.comment + 1) > 0) {
         return 0;
@@ -189,17 +214,6 @@ int ini_check_comment(const struct ini *ini, struct ini_value v, char sign, stru
         "%s:%d: the %c may begin a comment, or belong to the value of '%s'; put a blank behind it, "
         "or quotes around the value",
         ini->path, ini->line, sign, ini->name);
-}
-
-char *ini_former_path(const struct ini *ini, struct ini_value v)
-{
-    struct bytes raw = bytes_str(ini->raw);
-    size_t len =
-        MIN(bytes_find(raw, BYTES_LITERAL(" ;"), 0), bytes_find(raw, BYTES_LITERAL("\t;"), 0));
-    _cleanup_free_ char *copy = xstrndup(ini->raw, len);
-    const char *path = trim(copy);
-
-    return strcmp(path, v.text) != 0 && access(path, F_OK) == 0 ? xstrdup(path) : NULL;
 }
 
 const char *ini_command(struct ini *ini)

@@ -43,7 +43,8 @@ int ini_next(struct ini *ini, struct err *reterr);
 bool ini_name_is(const struct ini *ini, const char *name);
 
 int ini_value(struct ini *ini, struct ini_value *ret, struct err *reterr);
-/* For free text, in which earlier releases kept `sign`: refuses "rack #2", but not "rack # 2". */
+/* For free text, in which earlier releases kept `sign`: refuses "rack #2", but not "rack # 2".
+ * Also refuses a name whose earlier reading has a store: a new store would be founded beside it. */
 int ini_check_comment(const struct ini *ini, struct ini_value v, char sign, struct err *reterr);
 /* Earlier releases took quotes and # in decree.conf for parts of a path, and a store may live in
  * such a directory. Returns this reading of the pair, the caller's, if it differs from v and the

@@ -97,6 +97,13 @@ class SavedFiles(TreeTest):
                               capture_output=True, text=True, timeout=60, check=False)
         self.assertIn("data # note' exists and stays in use", done.stderr)
 
+    def test_a_member_named_with_a_comment_founds_no_second_store(self):
+        (self.dir / "m1 # note.decree").mkdir()
+        conf = self.write("conf", "name = m1 # note\nstop = here\n")
+        done = subprocess.run([program("decreed"), "--config-file", conf], env=environment(),
+                              cwd=self.dir, capture_output=True, text=True, timeout=60, check=False)
+        self.assertIn("write name = 'm1 # note'", done.stderr)
+
 
 class Lists(TreeTest):
     def test_locks_have_holders_and_waiters(self):
