@@ -1,6 +1,8 @@
 # The options of both daemons.
-decree_library(options SOURCES etcd_options.c options.c options_read.c
-    LIBS decree_base)
+decree_library(options SOURCES etcd_file.c etcd_options.c listen_urls.c options.c options_read.c
+    LIBS decree_base PRIVATE_LIBS decree_tree)
+decree_unit_test(etcd_file LIBS decree_options)
+decree_fuzzer(etcd_file LIBS decree_options)
 decree_unit_test(options LIBS decree_options)
 decree_fuzzer(options LIBS decree_options)
 

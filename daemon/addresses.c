@@ -11,6 +11,7 @@
 
 #include "alloc.h"
 #include "kept_sockets.h"
+#include "listen_urls.h"
 #include "log.h"
 
 /* ---- what others are told ---- */
@@ -100,6 +101,7 @@ static void check_scheme(const struct address *a, const char *url, const struct 
 
         if (address_parse(listened->items[i], ADDRESS_CLIENT_URL, &own, NULL) == 0 &&
             own.path == NULL && own.port == a->port && own.is_tls != a->is_tls &&
+            !listen_urls_have_both_schemes(listened, listened->items[i]) &&
             (address_is_any(&own) || strcmp(own.host, a->host) == 0)) {
             log_warn("advertises %s, but listens on %s: write both with http:// or with https://",
                 url, listened->items[i]);
@@ -199,6 +201,11 @@ static int bind_all(const struct options *o, bool inside, struct addresses *a, s
 
             if (!inside) {
                 a->sockets[a->n_sockets++].fd = -1;
+            }
+            if (ids[k] == OPT_LISTEN_CLIENT_URLS && !address_is_tls(urls->items[i]) &&
+                listen_urls_have_both_schemes(urls, urls->items[i])) {
+                next++; /* the socket of the https:// URL serves both */
+                continue;
             }
             rc = bind_one(o, urls->items[i], inside, next++, reterr);
             if (rc < 0) {

@@ -10,7 +10,6 @@
 
 enum handling {
     UNNEEDED,
-    FIXED,   /* a limit that cannot be changed here */
     REFUSED, /* ignoring it would endanger data or lock clients out: only "off" is accepted */
 };
 
@@ -30,13 +29,8 @@ static const struct etcd_option table[] = {
     {"self-signed-cert-validity", "the certificate of --auto-tls is valid for ten years", UNNEEDED},
     {"discovery-fallback", "it belongs to --discovery", UNNEEDED},
     {"discovery*", "list the members with --initial-cluster instead", REFUSED},
-    {"config-file", "etcd's file is YAML. Name a file of Decree with --config-file", REFUSED},
     {"proxy", "a proxy is not needed: each member takes all requests", REFUSED},
-    {"listen-client-http-urls",
-        "add these URLs to --listen-client-urls, where each URL serves HTTP and gRPC", REFUSED},
     {"proxy-*", "there is no proxy", UNNEEDED},
-    {"max-request-bytes", "requests above 1.5 MiB are refused", FIXED},
-    {"max-txn-ops", "transactions with more than 128 operations are refused", FIXED},
     {"max-concurrent-streams", "the limits adapt to the number of clients", UNNEEDED},
     {"max-snapshots", "old snapshots are removed", UNNEEDED},
     {"max-wals", "old parts of the log are removed", UNNEEDED},
@@ -87,10 +81,7 @@ int etcd_option_check(const char *name, const char *value, const char *origin, s
         if (table[i].handling == REFUSED) {
             return is_off(value) ? 1 : err_set(reterr, -EINVAL, "%s: %s", origin, table[i].why);
         }
-        log_warn("%s %s: %s", origin,
-            table[i].handling == FIXED ? "is ignored, and a fixed limit applies"
-                                       : "is not needed and has no effect",
-            table[i].why);
+        log_warn("%s is not needed and has no effect: %s", origin, table[i].why);
         return 1;
     }
     return 0;

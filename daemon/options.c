@@ -12,6 +12,7 @@
 #include "bytes.h"
 #include "duration.h"
 #include "joining.h"
+#include "listen_urls.h"
 #include "options_impl.h"
 
 #define DEFAULT_CONFIG_FILE "/etc/decree/decree.conf"
@@ -65,6 +66,48 @@ static bool is_choice(const char *hint, const char *value)
     return false;
 }
 
+enum option_id option_find(const char *name, size_t len)
+{
+    static const char experimental[] = "experimental-";
+    const size_t prefix = sizeof(experimental) - 1;
+
+    if (len > prefix && strncmp(name, experimental, prefix) == 0) {
+        name += prefix;
+        len -= prefix;
+    }
+    for (int i = 0; i < OPT_END; i++) {
+        if (bytes_is(bytes_make(name, len), option_rows[i].flag)) {
+            return (enum option_id)i;
+        }
+    }
+    return OPT_END;
+}
+
+char *option_flag_of(const char *variable)
+{
+    char *flag = xstrndup(variable, strcspn(variable, "="));
+
+    for (char *p = flag; *p != '\0'; p++) {
+        *p = *p == '_' ? '-' : (char)tolower((unsigned char)*p);
+    }
+    return flag;
+}
+
+char *option_respell(enum option_id id, const char *value)
+{
+    struct bytes rest = bytes_str(option_rows[id].hint);
+
+    while (option_rows[id].kind == OPTION_CHOICE && rest.len > 0) {
+        struct bytes choice = bytes_cut(&rest, '|');
+
+        if (strlen(value) == choice.len &&
+            strncasecmp(value, (const char *)choice.data, choice.len) == 0) {
+            return xstrndup((const char *)choice.data, choice.len);
+        }
+    }
+    return xstrdup(value);
+}
+
 int option_parse_flag(const char *text)
 {
     return is_choice("yes|1|t|T|true|True|TRUE", text)  ? 1
@@ -111,8 +154,9 @@ static int check_addresses(
 
     for (size_t i = 0; i < urls.n; i++) {
         _cleanup_address_ struct address a;
+        _cleanup_free_ char *url = listen_url_with_port(urls.items[i], use != ADDRESS_ENDPOINT);
 
-        if (address_parse(urls.items[i], use, &a, reterr) < 0) {
+        if (address_parse(url, use, &a, reterr) < 0) {
             err_prefix(reterr, "%s", origin);
             return -EINVAL;
         }
@@ -364,6 +408,9 @@ struct tls_files option_tls_files(const struct options *o)
 
 int options_split_lists(struct options *o, struct err *reterr)
 {
+    if (o->program == FOR_BOTH && options_have_store(o)) {
+        listen_urls_complete(o);
+    }
     for (enum option_id id = 0; id < OPT_END; id++) {
         enum option_kind kind = option_rows[id].kind;
 

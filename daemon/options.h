@@ -20,7 +20,8 @@ enum option_kind {
     OPTION_DURATION, /* base/text/duration.h; a number without a unit is milliseconds */
     OPTION_FLAG,     /* see option_parse_flag; the flag alone means yes */
     OPTION_LIST,     /* words separated by commas, possibly none */
-    /* Addresses separated by commas, possibly none. base/os/address.h has the forms for each use. */
+    /* Addresses separated by commas, possibly none. base/os/address.h has the forms for each use.
+     */
     OPTION_ENDPOINTS,
     OPTION_CLIENT_URLS,
     OPTION_PEER_URLS,
@@ -46,7 +47,7 @@ enum option_program {
     X(DATA_DIR, "data-dir", FOR_BOTH | FOR_RESTORE, STRING, "NAME.decree", "DIR", 0, 0,            \
         "directory of the log, the snapshots and the agent's state; made with mode 0700")          \
     X(CONFIG_FILE, "config-file", FOR_BOTH | FOR_RESTORE, STRING, "", "FILE", 0, 0,                \
-        "INI file with these options as keys, without the dashes")                                 \
+        "INI file with these options as keys, without the dashes; or etcd's YAML file")            \
     X(LOG_LEVEL, "log-level", FOR_BOTH | FOR_RESTORE, CHOICE, "info", "error|warn|info|debug", 0,  \
         0, "detail of the log on standard error")                                                  \
     X(SECURE, "secure", FOR_STORE, FLAG, "no", "yes|no", 0, 0,                                     \
@@ -58,6 +59,8 @@ enum option_program {
     X(LISTEN_CLIENT_URLS, "listen-client-urls", FOR_STORE, CLIENT_URLS, "http://127.0.0.1:2379",   \
         "URLS", 0, 0,                                                                              \
         "URLs to listen on for clients: https://HOST:PORT, http://HOST:PORT or unix:///PATH")      \
+    X(LISTEN_CLIENT_HTTP_URLS, "listen-client-http-urls", FOR_STORE, CLIENT_URLS, "", "URLS", 0,   \
+        0, "more URLs to listen on for clients; they are not advertised")                          \
     X(ADVERTISE_CLIENT_URLS, "advertise-client-urls", FOR_STORE, CLIENT_URLS, "", "URLS", 0, 0,    \
         "client URLs that the cluster announces [the URLs listened on]")                           \
     X(LISTEN_METRICS_URLS, "listen-metrics-urls", FOR_STORE, CLIENT_URLS, "", "URLS", 0, 0,        \
@@ -72,7 +75,7 @@ enum option_program {
     X(AUTO_TLS, "auto-tls", FOR_STORE, FLAG, "no", "yes|no", 0, 0,                                 \
         "make a certificate for https:// client URLs: DATA-DIR/auto-tls.crt")                      \
     X(CLIENT_CERT_AUTH, "client-cert-auth", FOR_STORE, FLAG, "no", "yes|no", 0, 0,                 \
-        "clients of https:// URLs need a certificate; needs --trusted-ca-file")                    \
+        "the common name of a client's certificate is its user; needs --trusted-ca-file")          \
     X(TRUSTED_CA_FILE, "trusted-ca-file", FOR_STORE, STRING, "", "FILE", 0, 0,                     \
         "CAs for certificates of clients (PEM); with this option all clients need one")            \
     X(CLIENT_CRL_FILE, "client-crl-file", FOR_STORE, STRING, "", "FILE", 0, 0,                     \
@@ -127,11 +130,15 @@ enum option_program {
         "log entries between two snapshots; 0 for 100000, and more in a large store")              \
     X(QUOTA_BACKEND_BYTES, "quota-backend-bytes", FOR_STORE, BYTES, "2G", "BYTES", 0, INT64_MAX,   \
         "size of the keyspace above which writes are refused (NOSPACE); 0 for 2G, -1 for none")    \
+    X(MAX_TXN_OPS, "max-txn-ops", FOR_STORE, NUMBER, "128", "N", 0, INT64_MAX,                     \
+        "operations in a txn, up to 10000; a write of over 128 ends the way back to 0.1.0")        \
+    X(MAX_REQUEST_BYTES, "max-request-bytes", FOR_STORE, BYTES, "1536K", "BYTES", 0, INT64_MAX,    \
+        "size of a write, up to 10M; a write of over 1536K ends the way back to 0.1.0")            \
     X(AUTO_COMPACTION_MODE, "auto-compaction-mode", FOR_STORE, CHOICE, "periodic",                 \
         "periodic|revision", 0, 0, "whether history is kept by age or by number of revisions")     \
     X(AUTO_COMPACTION_RETENTION, "auto-compaction-retention", FOR_STORE, STRING, "",               \
         "HOURS|30m|N", 0, 0,                                                                       \
-        "history to keep, at most 1/16 of the free quota; 0 for no other limit [1 hour]")          \
+        "history to keep, within 3/4 of the free quota; 0 for all [1 hour, within 1/16]")          \
     X(JOURNAL_BYTES, "journal-bytes", FOR_STORE, BYTES, "64M", "BYTES", 0, 1 << 30,                \
         "disk space for the journal of decree log, raised to 1M; 0 for no journal")                \
     X(WATCH_PROGRESS_NOTIFY_INTERVAL, "watch-progress-notify-interval", FOR_STORE, DURATION,       \
@@ -139,7 +146,7 @@ enum option_program {
     X(AUTH_TOKEN, "auth-token", FOR_STORE, LIST, "simple", "simple|jwt,ttl=10m", 0, 0,             \
         "as in etcd, but only ttl counts: tokens are always signed with the cluster's own key")    \
     X(AUTH_TOKEN_TTL, "auth-token-ttl", FOR_STORE, NUMBER, "86400", "SECONDS", 1, 315360000,       \
-        "how long a login is valid; on a connection, each use makes it last longer")               \
+        "how long a login is valid after its last use at this member")                             \
     X(BCRYPT_COST, "bcrypt-cost", FOR_STORE, NUMBER, "10", "N", 4, 31,                             \
         "work to hash a new password, and to check it: one more doubles the time")                 \
     X(PASSWORD_MIN_LENGTH, "password-min-length", FOR_STORE, NUMBER, "1", "BYTES", 1, 72,          \

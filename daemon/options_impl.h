@@ -16,6 +16,12 @@ struct option_row {
 
 extern const struct option_row option_rows[OPT_END];
 
+/* Finds an option also by its name in etcd 3.5, which calls some options experimental. */
+enum option_id option_find(const char *name, size_t len);
+/* Makes "data-dir" of "DATA_DIR=/data". The result is the caller's. */
+char *option_flag_of(const char *variable);
+/* A copy of a value from a file; a choice gets the capitals of the table. */
+char *option_respell(enum option_id id, const char *value);
 /* Translates the other spellings that etcd takes for a value. The result is the caller's. */
 char *option_normalize(enum option_id id, const char *value);
 /* Checks a value, and keeps a copy unless the option has a value already. Returns 0, or -EINVAL

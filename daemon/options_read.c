@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 
 #include "buf.h"
+#include "etcd_file.h"
 #include "etcd_options.h"
 #include "file.h"
 #include "ini_file.h"
@@ -20,24 +21,6 @@
 /* The beginnings of variables. */
 #define OURS "DECREE_"
 #define ETCDS "ETCD_"
-
-/* Finds an option also by its name in etcd 3.5, which calls some options experimental. */
-static enum option_id find_option(const char *name, size_t len)
-{
-    static const char experimental[] = "experimental-";
-    const size_t prefix = sizeof(experimental) - 1;
-
-    if (len > prefix && strncmp(name, experimental, prefix) == 0) {
-        name += prefix;
-        len -= prefix;
-    }
-    for (int i = 0; i < OPT_END; i++) {
-        if (bytes_is(bytes_make(name, len), option_rows[i].flag)) {
-            return (enum option_id)i;
-        }
-    }
-    return OPT_END;
-}
 
 /* ---- flags ---- */
 
@@ -106,7 +89,7 @@ static int set_from_flag(
 /* An empty variable of a shell leaves an option in the place of a value. */
 static bool is_option(const char *arg)
 {
-    return strncmp(arg, "--", 2) == 0 && find_option(arg + 2, strcspn(arg + 2, "=")) != OPT_END;
+    return strncmp(arg, "--", 2) == 0 && option_find(arg + 2, strcspn(arg + 2, "=")) != OPT_END;
 }
 
 static int read_flags(struct options *o, int argc, char *const *argv, struct err *reterr)
@@ -132,7 +115,7 @@ static int read_flags(struct options *o, int argc, char *const *argv, struct err
         name += name[1] == '-' ? 2 : 1; /* etcd accepts its flags with one dash, too */
         value = strchr(name, '=');
         len = value != NULL ? (size_t)(value - name) : strlen(name);
-        id = find_option(name, len);
+        id = option_find(name, len);
         if (id == OPT_END) {
             rc = read_etcds_flag(name, len, argv, &i, reterr);
             if (rc > 0) {
@@ -174,24 +157,13 @@ static char *env_name(const char *prefix, const char *flag)
     return name;
 }
 
-/* Makes "data-dir" of "DATA_DIR=/data". */
-static char *flag_name(const char *variable)
-{
-    char *flag = xstrndup(variable, strcspn(variable, "="));
-
-    for (char *p = flag; *p != '\0'; p++) {
-        *p = *p == '_' ? '-' : (char)tolower((unsigned char)*p);
-    }
-    return flag;
-}
-
 /* Scripts and Kubernetes have variables with our prefix too, so only a name near an option gets a
  * warning. The names in `meant` are near, but come from the agent, from Kubernetes or from tests.
  */
 static void warn_if_mistyped(enum option_program program, const char *prefix, const char *variable)
 {
     static const char *const meant[] = {"bin", "dest", "host", "port", "service"};
-    _cleanup_free_ char *flag = flag_name(variable + strlen(prefix)), *nearest = NULL;
+    _cleanup_free_ char *flag = option_flag_of(variable + strlen(prefix)), *nearest = NULL;
     struct suggestion s = {0};
 
     for (size_t i = 0; i < ARRAY_SIZE(meant); i++) {
@@ -200,7 +172,7 @@ static void warn_if_mistyped(enum option_program program, const char *prefix, co
         }
     }
     offer_options(&s, program, flag);
-    if (s.best != NULL && find_option(flag, strlen(flag)) == OPT_END) {
+    if (s.best != NULL && option_find(flag, strlen(flag)) == OPT_END) {
         nearest = env_name(prefix, s.best);
         log_warn("the unknown variable %.*s is ignored; did you mean %s?",
             (int)strcspn(variable, "="), variable, nearest);
@@ -233,8 +205,7 @@ static int read_environment(struct options *o, struct err *reterr)
 static bool is_etcds(enum option_id id)
 {
     return id != OPT_END && (option_rows[id].program & FOR_STORE) != 0 && id != OPT_ROLE &&
-        id != OPT_CONFIG_FILE && id != OPT_AGENT_SOCKET && id != OPT_USER && id != OPT_SECURE &&
-        id != OPT_JOIN;
+        id != OPT_AGENT_SOCKET && id != OPT_USER && id != OPT_SECURE && id != OPT_JOIN;
 }
 
 /* Reads "ETCD_DATA_DIR=/data". Containers and charts set such variables. Kubernetes also adds
@@ -250,9 +221,9 @@ static int read_etcds_variable(struct options *o, const char *variable, struct e
         return 0;
     }
     origin = xstrndup(variable, (size_t)(value - variable));
-    flag = flag_name(variable + strlen(ETCDS));
-    id = find_option(flag, strlen(flag));
-    if (is_etcds(id)) {
+    flag = option_flag_of(variable + strlen(ETCDS));
+    id = option_find(flag, strlen(flag));
+    if (is_etcds(id) && (id != OPT_CONFIG_FILE || (o->program & FOR_STORE) != 0)) {
         return option_set(o, id, value + 1, origin, reterr);
     }
     if ((o->program & FOR_STORE) == 0) {
@@ -289,10 +260,7 @@ static int set_from_pair(struct options *o, enum option_id id, struct ini *ini, 
     if (kind == OPTION_FLAG && ini_boolean(v.text) >= 0) {
         v.text = ini_boolean(v.text) == 1 ? "yes" : "no";
     } else if (kind == OPTION_CHOICE) {
-        v.text = text = xstrdup(v.text);
-        for (char *c = text; *c != '\0'; c++) {
-            *c = (char)tolower((unsigned char)*c);
-        }
+        v.text = text = option_respell(id, v.text);
     } else if (kind == OPTION_STRING && (text = ini_former_path(ini, v)) != NULL) {
         log_warn("%s: the path '%s' exists and stays in use; put quotes around all of it, or move "
                  "it to %s while Decree is stopped",
@@ -313,8 +281,8 @@ static int read_ini(struct options *o, const char *path, struct bytes saved, str
     int rc = ini_init(&ini, path, saved, reterr);
 
     while (rc >= 0 && (rc = ini_next(&ini, reterr)) > 0) {
-        _cleanup_free_ char *key = flag_name(ini.name);
-        enum option_id id = find_option(key, strlen(key));
+        _cleanup_free_ char *key = option_flag_of(ini.name);
+        enum option_id id = option_find(key, strlen(key));
 
         if (rc == INI_SECTION) {
             section = ini.name;
@@ -350,8 +318,11 @@ static int read_file(struct options *o, struct err *reterr)
     if (rc == -EFBIG) {
         return err_set(reterr, rc, "%s has more than %d bytes; shorten it", path, INI_BYTES_MAX);
     }
-    return rc < 0 ? err_because(reterr, rc, "cannot read %s", path)
-                  : read_ini(o, path, strbuf_bytes(&saved), reterr);
+    if (rc < 0) {
+        return err_because(reterr, rc, "cannot read %s", path);
+    }
+    rc = etcd_file_read(o, path, strbuf_bytes(&saved), reterr);
+    return rc == ETCD_FILE_IS_INI ? read_ini(o, path, strbuf_bytes(&saved), reterr) : rc;
 }
 
 /* ---- --secure and --join ---- */

@@ -18,6 +18,7 @@
 #include "before_sleep.h"
 #include "file.h"
 #include "kept_sockets.h"
+#include "listen_urls.h"
 #include "log.h"
 #include "node.h"
 #include "notify.h"
@@ -189,6 +190,7 @@ static struct node_options node_options_of(struct store_process *p, const char *
         .snapshot_by_size = option_number(o, OPT_SNAPSHOT_COUNT) == 0,
         .quota_bytes = option_number(o, OPT_QUOTA_BACKEND_BYTES),
         .journal_bytes = option_number(o, OPT_JOURNAL_BYTES),
+        .is_history_stated = option_string(o, OPT_AUTO_COMPACTION_RETENTION)[0] != '\0',
         .ended = on_ended,
         .ended_data = p,
     };
@@ -261,12 +263,16 @@ static int serve_clients(struct store_process *p, struct err *reterr)
 {
     _cleanup_free_ char *data_dir = option_data_dir(p->o);
     struct addresses *a = &p->addresses;
-    size_t n_clients = option_list(p->o, OPT_LISTEN_CLIENT_URLS)->n;
+    const struct str_list *clients = option_list(p->o, OPT_LISTEN_CLIENT_URLS);
     size_t n_metrics = option_list(p->o, OPT_LISTEN_METRICS_URLS)->n;
     int rc = 0;
 
-    for (size_t i = 0; rc == 0 && i < n_clients + n_metrics; i++) {
-        rc = listen_on(p, &a->sockets[i], i < n_clients ? API_ALL : API_PAGES, reterr);
+    for (size_t i = 0; rc == 0 && i < clients->n + n_metrics; i++) {
+        enum api_part part = i >= clients->n                            ? API_PAGES
+            : listen_urls_have_both_schemes(clients, clients->items[i]) ? API_ALL_SCHEMES
+                                                                        : API_ALL;
+
+        rc = a->sockets[i].fd >= 0 ? listen_on(p, &a->sockets[i], part, reterr) : 0;
     }
     rc = rc == 0 && a->agent.fd >= 0 ? listen_on(p, &a->agent, API_ALL, reterr) : rc;
     if (rc == 0) {
@@ -302,6 +308,17 @@ static int make_certificates(struct store_process *p, struct err *reterr)
         : err_set(reterr, DECREE_EINVALID_CONFIG, "this cluster has a CA of its own: add --secure");
 }
 
+/* People give etcd huge numbers for "no limit", so a number above the ceiling stops no start. */
+static size_t limit_of(const struct options *o, enum option_id id, size_t ceiling)
+{
+    if (option_number(o, id) <= ceiling) {
+        return (size_t)option_number(o, id);
+    }
+    log_warn("%s: %s is above the ceiling of %s, so the limit is %zu", option_origin(o, id),
+        option_string(o, id), option_name(id), ceiling);
+    return ceiling;
+}
+
 static int open_api(
     struct store_process *p, const struct options *o, struct addresses *a, struct err *reterr)
 {
@@ -318,6 +335,10 @@ static int open_api(
         .n_host_whitelist = option_list(o, OPT_HOST_WHITELIST)->n,
         .client_urls = option_list(o, OPT_ADVERTISE_CLIENT_URLS)->items,
         .n_client_urls = option_list(o, OPT_ADVERTISE_CLIENT_URLS)->n,
+        .txn_ops_max = limit_of(o, OPT_MAX_TXN_OPS, TXN_OPS_CEILING),
+        .request_bytes_max = limit_of(o, OPT_MAX_REQUEST_BYTES, REQUEST_BYTES_CEILING),
+        .ignores_common_names = p->secure == NULL && !option_flag(o, OPT_CLIENT_CERT_AUTH),
+        .has_fixed_ttl = strncmp(option_string(o, OPT_AUTH_TOKEN), "jwt", 3) == 0,
         .has_own_ca = p->secure != NULL,
         .cert_ttl_s = option_number(o, OPT_CERT_TTL) / 1000,
     };
@@ -326,7 +347,7 @@ static int open_api(
     rc = rc == 0 ? make_certificates(p, reterr) : rc;
     options.tls = p->tls.clients;
     (void)option_token_ttl(o, &options.token_ttl_s, NULL);
-    if (strncmp(option_string(o, OPT_AUTH_TOKEN), "jwt", 3) == 0) {
+    if (options.has_fixed_ttl) {
         log_warn(
             "%s: only ttl has an effect. Logins work, but Decree signs tokens with its own key: "
             "they are no JWTs, and JWTs of other issuers are refused",

@@ -249,7 +249,8 @@ int store_tls_open(struct store_tls *t, const struct options *o, struct err *ret
     }
     client_url = client_url != NULL ? client_url : first_tls_url(o, OPT_LISTEN_METRICS_URLS);
     if (client_url == NULL && peer_url == NULL && given(o, OPT_CIPHER_SUITES) != NULL) {
-        return err_set(reterr, -EINVAL, "%s protects nothing, since no URL begins with https://",
+        /* No error: etcd's sample file has ciphers and no TLS. */
+        log_warn("%s protects nothing, since no URL begins with https://",
             option_origin(o, OPT_CIPHER_SUITES));
     }
     if (peer_url == NULL &&
@@ -261,6 +262,11 @@ int store_tls_open(struct store_tls *t, const struct options *o, struct err *ret
     }
     rc = check_port(o, &client_port, client_url, reterr);
     rc = rc == 0 ? check_port(o, &peer_port, peer_url, reterr) : rc;
+    if (rc == 0 && given(o, OPT_TRUSTED_CA_FILE) != NULL &&
+        !option_is_set(o, OPT_CLIENT_CERT_AUTH)) {
+        log_info(
+            "a client's certificate is no login: --client-cert-auth makes its common name a user");
+    }
     if (rc == 0 && client_url != NULL) {
         rc = open_clients(t, o, given(o, OPT_CERT_FILE), given(o, OPT_KEY_FILE), reterr);
     }
@@ -280,6 +286,9 @@ int store_tls_open_own(
     t->peers.has_ca = true;
     rc = rc == 0 ? make(&t->peers.client, CLIENT, o, files, reterr) : rc;
     files.is_proof_optional = true;
+    /* Many programs read their certificate only once. Its end would keep no thief out: a registered
+     * key gets a new certificate without a login, and any other key is refused (trust.h). */
+    files.ignores_expiry = true;
     return rc == 0 ? make(&t->clients, SERVER, o, files, reterr) : rc;
 }
 

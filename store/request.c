@@ -212,7 +212,8 @@ static int touch_cmp(const void *a, const void *b)
  * i. A put conflicts with all open deletes below its bound. */
 static int sweep(struct touch *v, size_t n, size_t n_ops)
 {
-    uint32_t open[TXN_OPS_MAX + 1];
+    uint32_t open[TXN_OPS_CEILING + 1];
+    size_t n_open = 0;
 
     decree_assert(n_ops < ARRAY_SIZE(open));
     memset(open, 0, (n_ops + 1) * sizeof(*open));
@@ -226,17 +227,19 @@ static int sweep(struct touch *v, size_t n, size_t n_ops)
         switch ((enum touch_kind)t->kind) {
         case TOUCH_BEGIN:
             open[slot]++;
+            n_open++;
             break;
         case TOUCH_END:
         case TOUCH_END_AFTER:
             open[slot]--;
+            n_open--;
             break;
         case TOUCH_PUT:
             if (i > 0 && v[i - 1].kind == TOUCH_PUT && v[i - 1].item != t->item &&
                 bytes_eq(v[i - 1].key, t->key)) {
                 return DECREE_EDUPLICATE_KEY;
             }
-            for (size_t s = 0; s < bound; s++) {
+            for (size_t s = 0; n_open > 0 && s < bound; s++) {
                 if (open[s] != 0) {
                     return DECREE_EDUPLICATE_KEY;
                 }
@@ -315,13 +318,39 @@ static int check_conflicts(const struct txn_op *ops, size_t n)
     return r;
 }
 
-int txn_request_check(const struct txn_request *t)
+/* The longest sum of lists from a txn down to a nested txn, as check_shape counts. */
+static size_t ops_in_txn(const struct txn_request *t)
 {
-    int r = check_shape(t, TXN_OPS_MAX, 0);
+    size_t nested = 0;
 
-    r = r == 0 && searches_in_txn(t) > TXN_SEARCHES_MAX ? DECREE_ETOO_MANY_OPS : r;
+    for (size_t i = 0; i < t->n_success + t->n_failure; i++) {
+        const struct txn_op *op = i < t->n_success ? &t->success[i] : &t->failure[i - t->n_success];
+        size_t n = op->kind == OP_TXN ? ops_in_txn(op->txn) : 0;
+
+        nested = MAX(nested, n);
+    }
+    return nested + MAX(t->n_compares, MAX(t->n_success, t->n_failure));
+}
+
+static size_t ops_needed(const struct txn_request *t)
+{
+    size_t ops = ops_in_txn(t), searches = searches_in_txn(t);
+
+    return searches > TXN_SEARCHES_MAX ? MAX(ops, searches) : ops;
+}
+
+static int check_txn(const struct txn_request *t, size_t ops_max)
+{
+    int r = check_shape(t, ops_max, 0);
+
+    r = r == 0 && ops_needed(t) > ops_max ? DECREE_ETOO_MANY_OPS : r;
     r = r == 0 ? check_conflicts(t->success, t->n_success) : r;
     return r == 0 ? check_conflicts(t->failure, t->n_failure) : r;
+}
+
+int txn_request_check(const struct txn_request *t)
+{
+    return check_txn(t, TXN_OPS_MAX);
 }
 
 /* ---- kinds of txns ---- */
@@ -363,7 +392,8 @@ bool txn_request_is_serializable(const struct txn_request *t)
 
 struct txn_summary txn_request_summarize(const struct txn_request *t)
 {
-    struct txn_summary s = {.is_known = true, .status = txn_request_check(t)};
+    struct txn_summary s = {
+        .is_known = true, .status = check_txn(t, TXN_OPS_CEILING), .ops = ops_needed(t)};
 
     s.is_readonly = txn_request_is_readonly(t);
     s.is_serializable = txn_request_is_serializable(t);

@@ -14,6 +14,12 @@
 #include "buf.h"
 #include "request_limits.h"
 
+/* --max-txn-ops and --max-request-bytes raise the limits of request_limits.h up to here. */
+enum {
+    TXN_OPS_CEILING = 10000,
+    REQUEST_BYTES_CEILING = 10 << 20, /* the largest size that etcd recommends */
+};
+
 /* ---- sets of keys ----
  *
  * Requests name their keys by (key, range_end), as in etcd:
@@ -133,6 +139,7 @@ struct txn_op {
 struct compact_request {
     int64_t revision; /* older versions of keys are removed */
     bool physical;    /* the reply waits until their memory is free */
+    bool raises;      /* `revision` lies in the future, and the store jumps there: mvcc_raise */
 };
 
 struct lease_grant_request {
@@ -314,11 +321,12 @@ bool txn_request_is_readonly(const struct txn_request *t);
 bool txn_request_is_serializable(const struct txn_request *t);
 
 /* The results of txn_request_check, _is_readonly and _is_serializable. Each visits all nested txns.
- */
+ * The limit for `status` is TXN_OPS_CEILING; the caller compares `ops` with its own limit. */
 struct txn_summary {
     bool is_known; /* false: the other members mean nothing */
     bool is_readonly, is_serializable;
     int status;
+    size_t ops; /* the smallest --max-txn-ops that allows the txn */
 };
 
 struct txn_summary txn_request_summarize(const struct txn_request *t);

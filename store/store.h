@@ -1,10 +1,13 @@
 /* The store as its users see it: submit a call and get one reply, watch keys, read a backup. Its
- * users are the API server and the node. store/replica implements it; tests/support/api/fake_store.c is a
- * second implementation, without disk and cluster, for tests of the API server.
+ * users are the API server and the node. store/replica implements it;
+ * tests/support/api/fake_store.c is a second implementation, without disk and cluster, for tests of
+ * the API server.
  *
  * Everything runs in the loop's thread. No function calls back before it returns. */
 #ifndef DECREE_STORE_STORE_H
 #define DECREE_STORE_STORE_H
+
+#include <errno.h>
 
 #include "buf.h"
 #include "err.h"
@@ -25,7 +28,8 @@ enum store_right {
     RIGHT_NONE, /* also for callers without a login */
     RIGHT_USER, /* any user */
     RIGHT_ROOT, /* the role `root` */
-    RIGHT_RULE, /* it depends on the request: store/replica/rules/access.c has a rule for the kind */
+    RIGHT_RULE, /* it depends on the request: store/replica/rules/access.c has a rule for the kind
+                 */
 };
 
 /* X(kind, right) */
@@ -135,8 +139,8 @@ struct store_members_reply { /* the members after the call */
 /* ---- status ---- */
 
 /* The etcd version in /version, /health and Status. Clients parse it to find out which calls exist.
- */
-#define STORE_ETCD_VERSION "3.5.21"
+ * kubeadm refuses old patch releases: check its minimum before each release. */
+#define STORE_ETCD_VERSION "3.5.24"
 
 struct store_status_reply {
     uint64_t db_size; /* bytes of the keyspace, history included */
@@ -231,6 +235,7 @@ struct store_call {
     bool has_slow_owner; /* `part` needs microseconds for each key: it gets small parts */
     /* STORE_TXN: optional. The decoder's worker summarizes large txns. */
     struct txn_summary txn_summary;
+    size_t bytes_max; /* of its entry in the log; 0: REQUEST_BYTES_MAX */
 
     /* ---- set by the store ---- */
     struct list link_;      /* in the list for its state */
@@ -256,6 +261,9 @@ static inline bool store_txn_is_readonly(const struct store_call *call)
                                       : txn_request_is_readonly(&call->txn);
 }
 
+/* A call needs entries of format 2 (entry_codec.h), and a member may not know this format. */
+enum { STORE_EOLD_MEMBER = -EPROTONOSUPPORT };
+
 /* Starts the call. cb runs exactly once, later, also if the request is invalid. A call ends after 5
  * s plus twice the election timeout, as in etcd, with the error that names the cause. */
 void store_submit(struct store *s, struct store_call *call);
@@ -278,9 +286,9 @@ int64_t store_compacted_revision(struct store *s);
 
 /* ---- backups ----
  *
- * A store_snapshot is a stream of the bytes of a backup file (store/replica/snapshot/backup.h): the complete
- * state at the revision at which it was opened. Writes go on meanwhile. Compaction frees no memory
- * that an open snapshot needs, so its owner must limit the time. */
+ * A store_snapshot is a stream of the bytes of a backup file (store/replica/snapshot/backup.h): the
+ * complete state at the revision at which it was opened. Writes go on meanwhile. Compaction frees
+ * no memory that an open snapshot needs, so its owner must limit the time. */
 
 /* Open at a time. A cluster makes one or two backups at once. The API server ends one of them when
  * the last place is taken, so that the next client finds room. */
@@ -324,6 +332,8 @@ bool store_alarm_is_active(struct store *s, enum store_alarm_type type);
 struct store_header store_header(struct store *s);
 bool store_member_was_removed(struct store *s, uint64_t id);
 bool store_has_leader(struct store *s);
+/* Has this member started a moment ago, and not had a leader yet? */
+bool store_is_starting(struct store *s);
 /* False after a start, as long as keys and rights may be older than those that this member has
  * shown before, or than the member itself. Serializable reads of keys are linearizable then.
  * Nothing else may show keys. Any linearizable read makes it true. */
@@ -345,6 +355,7 @@ struct store_vitals { /* a member's report about itself, for the status page */
     uint64_t db_bytes, quota_bytes;
     uint64_t disk_bytes, disk_free_bytes; /* of the data directory's file system; both 0: unknown */
     bool repairing, disk_full;
+    uint64_t format_known, format_used; /* of entries; 0 from version 0.1.0 */
 };
 
 struct store_peer_metrics { /* the link to another member */

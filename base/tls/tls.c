@@ -35,7 +35,7 @@ struct tls_context {
     struct source files[FILES];
     char *client_names, *ciphers; /* owned, or NULL */
     enum tls_version version_min;
-    bool is_server, is_proof_optional;
+    bool is_server, is_proof_optional, ignores_expiry;
 };
 
 struct tls_session {
@@ -49,7 +49,7 @@ struct tls_session {
     size_t n_records;    /* that OpenSSL has read */
     unsigned n_updates;  /* of keys, in this call of tls_session_feed */
     const char *abuse;   /* static; why the session is over though OpenSSL would go on, or NULL */
-    bool is_lean, is_ready, is_revocable;
+    bool is_lean, is_ready, is_revocable, ignores_expiry;
     bool is_just_ready, has_answered; /* start_records is due; and its argument */
     unsigned n_secrets;               /* in `records` */
     struct tls_records records;       /* once started, they take the place of `ssl` */
@@ -99,11 +99,16 @@ static int load_own(struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
     return 0;
 }
 
-/* Many CAs publish only a list of revoked end certificates, and none for intermediate CAs. */
+/* A CA without a list has revoked nothing, as in etcd. A list with a wrong signature is that of
+ * another CA with the same name; its serial numbers still count. */
 static int on_verified(int ok, X509_STORE_CTX *check)
 {
-    if (X509_STORE_CTX_get_error(check) == X509_V_ERR_UNABLE_TO_GET_CRL &&
-        X509_STORE_CTX_get_error_depth(check) > 0) {
+    bool ignores_expiry = X509_STORE_get_ex_data(X509_STORE_CTX_get0_store(check), 0) != NULL;
+    int error = X509_STORE_CTX_get_error(check);
+
+    if (error == X509_V_ERR_UNABLE_TO_GET_CRL || error == X509_V_ERR_CRL_SIGNATURE_FAILURE ||
+        (error == X509_V_ERR_CERT_HAS_EXPIRED && ignores_expiry &&
+            X509_STORE_CTX_get_error_depth(check) == 0)) {
         X509_STORE_CTX_set_error(check, X509_V_OK);
         return 1;
     }
@@ -115,6 +120,22 @@ static int on_verified(int ok, X509_STORE_CTX *check)
 static int on_verified_again(int ok, X509_STORE_CTX *check)
 {
     return X509_STORE_CTX_get_error(check) == X509_V_ERR_CRL_HAS_EXPIRED || on_verified(ok, check);
+}
+
+static void warn_of_expired_lists(const X509_STORE *store, const char *path)
+{
+    STACK_OF(X509_OBJECT) *all = X509_STORE_get0_objects(store);
+
+    for (int i = 0; i < sk_X509_OBJECT_num(all); i++) {
+        const X509_CRL *crl = X509_OBJECT_get0_X509_CRL(sk_X509_OBJECT_value(all, i));
+        const ASN1_TIME *end = crl != NULL ? X509_CRL_get0_nextUpdate(crl) : NULL;
+
+        if (end != NULL && X509_cmp_current_time(end) < 0) {
+            log_warn(
+                "a CRL in %s is out of date, and shuts out all certificates of its CA: renew it",
+                path);
+        }
+    }
 }
 
 static int load_trust(struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
@@ -137,6 +158,7 @@ static int load_trust(struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
         return fail(reterr, "cannot use the CA file", ca);
     }
     (void)X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN); /* an intermediate CA will do */
+    (void)X509_STORE_set_ex_data(store, 0, c->ignores_expiry ? store : NULL); /* a flag */
     X509_STORE_set_verify_cb(store, on_verified);
     names = SSL_load_client_CA_file(ca);
     SSL_CTX_set_client_CA_list(ssl, names);
@@ -150,6 +172,7 @@ static int load_trust(struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
             return fail(reterr, "cannot use the list of revoked certificates", crl);
         }
         (void)X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+        warn_of_expired_lists(store, crl);
     }
     return 0;
 }
@@ -301,6 +324,7 @@ static int context_new(
 
     c->is_server = is_server;
     c->is_proof_optional = o->is_proof_optional;
+    c->ignores_expiry = o->ignores_expiry;
     c->version_min = o->version_min;
     c->ciphers = o->ciphers != NULL ? xstrdup(o->ciphers) : NULL;
     c->client_names = o->client_names != NULL ? xstrdup(o->client_names) : NULL;
@@ -469,6 +493,7 @@ struct tls_session *tls_session_new(const struct tls_context *c, const char *nam
     decree_assert(c->is_server == (name == NULL));
     s->ssl = SSL_new(c->ssl);
     s->files = c->ssl;
+    s->ignores_expiry = c->ignores_expiry;
     s->is_revocable = c->files[CRL].path != NULL;
     if (s->ssl == NULL || bio == NULL || SSL_CTX_up_ref(s->files) != 1) {
         decree_fatal("out of memory for TLS");
@@ -793,8 +818,9 @@ bool tls_session_peer_is(const struct tls_session *s, const char *host)
 
 uint64_t tls_session_expires_s(const struct tls_session *s)
 {
-    return s->chain.len > 0 || s->issuer != NULL ? (uint64_t)MAX(s->expiry - time(NULL), (time_t)0)
-                                                 : UINT64_MAX;
+    return !s->ignores_expiry && (s->chain.len > 0 || s->issuer != NULL)
+        ? (uint64_t)MAX(s->expiry - time(NULL), (time_t)0)
+        : UINT64_MAX;
 }
 
 /* Only the same certificate counts: a new certificate for its key may have new constraints. */

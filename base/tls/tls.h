@@ -24,9 +24,11 @@ struct tls_options {
     /* The CAs that sign the certificates of the other side; may hold several. NULL: a server asks
      * for no certificate, a client trusts the CAs of the host. */
     const char *ca_file;
-    /* Revoked certificates of all CAs in ca_file; NULL: none. A missing or expired list refuses
-     * every certificate. */
+    /* Revoked certificates of all CAs in ca_file; NULL: none. A CA without a list has revoked
+     * nothing. An expired list refuses every certificate of its CA. */
     const char *crl_file;
+    /* The other side's own certificate may have expired: the caller checks its key. */
+    bool ignores_expiry;
     /* For servers: host names with commas between them. A client's certificate must be valid for
      * one of them. NULL: each certificate of these CAs will do. */
     const char *client_names;

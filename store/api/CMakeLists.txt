@@ -13,7 +13,7 @@ decree_library(api
             deadline.c decoder.c exchange.c fleet_metrics.c h1.c h1_body.c h1_head.c h2.c h2_heap.c h2_loan.c
             h2_scan.c intake.c listener.c login.c metrics.c pages.c password.c reply_parts.c route.c
             rpc.c rpc_call.c rpc_reply.c snapshot_stream.c trust_calls.c watch_stream.c websocket.c
-            audit.c host_expiry.c journal_call.c lock_call.c
+            audit.c host_expiry.c journal_call.c lock_call.c probes.c token_uses.c
             v2/v2.c v2/v2_auth.c v2/v2_cluster.c v2/v2_expiry.c v2/v2_keys.c v2/v2_list.c
             v2/v2_login.c v2/v2_wait.c v2/v2_write.c
     LIBS decree_api_codec decree_journal PkgConfig::UV

@@ -318,6 +318,8 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
         o->progress_interval_ms != 0 ? o->progress_interval_ms : PROGRESS_INTERVAL_MS;
     o->progress_interval_ms = MAX(o->progress_interval_ms, (unsigned)PROGRESS_INTERVAL_MIN_MS);
     o->token_ttl_s = o->token_ttl_s != 0 ? o->token_ttl_s : TOKEN_TTL_S;
+    o->txn_ops_max = o->txn_ops_max != 0 ? o->txn_ops_max : (size_t)TXN_OPS_MAX;
+    token_uses_init(&api->token_uses);
     passwords_init(&api->passwords, loop, o->bcrypt_cost != 0 ? o->bcrypt_cost : BCRYPT_COST);
     list_init(&api->listeners);
     list_init(&api->conns);
@@ -368,6 +370,7 @@ void api_handle_closed(struct api *api)
 
         h2_global_deinit(api);
         (void)budgets_free(api->budgets);
+        token_uses_deinit(&api->token_uses);
         free(api->read_buffer);
         strbuf_deinit(&api->plain);
         free(api);

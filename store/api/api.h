@@ -15,6 +15,9 @@ struct tls_context;
 
 struct api_options {
     bool enable_v2;
+    size_t txn_ops_max, request_bytes_max; /* up to the ceilings of request.h; 0: the defaults */
+    bool ignores_common_names;             /* a client's certificate is no login */
+    bool has_fixed_ttl;                    /* a use prolongs a token only on its connection */
     /* Streams with the metadata `hasleader` end after this time without a leader. etcd waits for
      * three election timeouts. 0: three default election timeouts. */
     unsigned leaderless_ms;
@@ -44,8 +47,9 @@ struct api_options {
 /* The store must live until api_stop's callback, and so must the result. options may be NULL. */
 struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_options *options);
 
-/* What a listener serves: everything, or only pages such as /metrics and /health. */
-enum api_part { API_ALL, API_PAGES };
+/* What a listener serves: everything, or only pages such as /metrics and /health.
+ * API_ALL_SCHEMES serves everything, and also plain HTTP on a port with TLS. */
+enum api_part { API_ALL, API_ALL_SCHEMES, API_PAGES };
 
 /* Listens on a socket of bound_socket_open, with TLS if its URL begins with https://. Returns 0 or
  * -errno with a text; the socket is taken over in both cases. api_stop removes the file of a unix

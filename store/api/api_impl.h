@@ -19,6 +19,7 @@
 #include "log.h"
 #include "metrics.h"
 #include "password.h"
+#include "token_uses.h"
 
 /* Counters for /metrics. */
 struct method_counters {
@@ -87,6 +88,7 @@ struct api {
     struct passwords passwords;
     struct fd_count fds;
     struct guesses guesses;
+    struct token_uses token_uses;
     struct deadline slow_login; /* for passwords.held */
     uint64_t signing_period;    /* trust_calls.c limits its work in each period */
     unsigned n_signings;
@@ -104,6 +106,19 @@ struct api {
     void (*stop_cb)(void *data);
     void *stop_data;
 };
+
+/* MESSAGE_BYTES_MAX under a raised --max-request-bytes. */
+static inline size_t api_message_bytes_max(const struct api *api)
+{
+    return MAX(api->options.request_bytes_max, (size_t)REQUEST_BYTES_MAX) +
+        (MESSAGE_BYTES_MAX - REQUEST_BYTES_MAX);
+}
+
+/* A raised --max-txn-ops multiplies the limits of the decoders by this number. */
+static inline unsigned api_txn_scale(const struct api *api)
+{
+    return (unsigned)((api->options.txn_ops_max + TXN_OPS_MAX - 1) / TXN_OPS_MAX);
+}
 
 /* Share of each connection in an iteration, when `busy` connections have many requests. */
 static inline size_t api_turn_share(size_t busy)

@@ -1,6 +1,6 @@
 /* All limits of the API server: how much memory, time and work a client can cost. They answer the
- * threats T8 to T15 in docs/FAULTS.md. tests/integration/api/api_hostile.py and api_budgets.py try them
- * out. HTTP/2 figures without a reason are nghttp2's defaults. */
+ * threats T8 to T15 in docs/FAULTS.md. tests/integration/api/api_hostile.py and api_budgets.py try
+ * them out. HTTP/2 figures without a reason are nghttp2's defaults. */
 #ifndef DECREE_STORE_API_LIMITS_H
 #define DECREE_STORE_API_LIMITS_H
 
@@ -146,6 +146,7 @@ enum {
     /* A txn that needs more than 8 times its size and these bytes counts as a waiting reply. */
     DECODE_BYTES_FREE = 128 * 1024,
     DECODE_BYTES_EXTRA = 4 * 1024 * 1024, /* memory for decoding, besides the message */
+    DECODE_BYTES_PER_OP = 2048,           /* more for a raised --max-txn-ops: three lists */
 
     /* ---- replies ---- */
     WRITE_CHUNK_BYTES = 128 * 1024, /* taken from HTTP/2 before each write */

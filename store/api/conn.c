@@ -701,6 +701,9 @@ static void take_read(struct conn *c, ssize_t n)
         }
         return;
     }
+    if (c->part == API_ALL_SCHEMES && c->tls != NULL && !conn_tls_understands(c->tls, b)) {
+        c->tls = conn_tls_free(c->tls);
+    }
     if (c->tls != NULL && !conn_tls_understands(c->tls, b)) {
         refuse_plain(c);
         conn_finish(c);

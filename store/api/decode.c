@@ -274,6 +274,10 @@ int decode_request(
     case STORE_COMPACT:
         call->compact.revision = AS(CompactionRequest)->revision;
         call->compact.physical = AS(CompactionRequest)->physical;
+        if (AS(CompactionRequest)->raise_to != 0) {
+            call->compact = (struct compact_request){
+                .revision = AS(CompactionRequest)->raise_to, .raises = true};
+        }
         break;
     case STORE_LEASE_GRANT:
         call->lease_grant.id = AS(LeaseGrantRequest)->id;

@@ -52,7 +52,9 @@ struct exchange *exchange_new(struct conn *conn, const struct transport *transpo
     } else {
         ex = xcalloc(1, sizeof(*ex));
         exchange_reset(ex);
-        arena_init(&ex->arena, MESSAGE_BYTES_MAX + DECODE_BYTES_EXTRA);
+        arena_init(&ex->arena,
+            api_message_bytes_max(api) + DECODE_BYTES_EXTRA +
+                DECODE_BYTES_PER_OP * api->options.txn_ops_max);
     }
     ex->conn = conn;
     ex->api = api;
@@ -345,7 +347,7 @@ static void count_piece(struct exchange *ex)
 /* A growing buffer is copied. Before that takes too long, the body gets room for all its bytes. */
 static void reserve_rest(struct exchange *ex, size_t more)
 {
-    size_t len = ex->in.len + more, all = JSON_BODY_BYTES_MAX;
+    size_t len = ex->in.len + more, all = api_message_bytes_max(ex->api) / 3 * 4;
 
     if (len > ex->in.cap && len > NEW_MEMORY_SLICE_BYTES) {
         all = ex->in_expected >= len ? MIN(ex->in_expected, all) : all;

@@ -19,6 +19,7 @@ struct reader {
     struct arena *arena;
     struct err *err;
     unsigned fields;
+    unsigned fields_max;
     struct strbuf values; /* long values, from json_shorten */
 };
 
@@ -194,8 +195,8 @@ static int list_in(struct reader *r, const ProtobufCFieldDescriptor *f, json_t *
     if (n == 0) {
         return 0;
     }
-    r->fields += (unsigned)MIN(n, (size_t)PROTO_FIELDS_MAX);
-    if (r->fields > PROTO_FIELDS_MAX) {
+    r->fields += (unsigned)MIN(n, (size_t)r->fields_max);
+    if (r->fields > r->fields_max) {
         return DECREE_ETOO_MANY_OPS;
     }
     slots = arena_calloc(r->arena, n, size);
@@ -219,7 +220,7 @@ static int field_in(
 {
     int ret;
 
-    if (++r->fields > PROTO_FIELDS_MAX) {
+    if (++r->fields > r->fields_max) {
         return DECREE_ETOO_MANY_OPS;
     }
     if (f->label == PROTOBUF_C_LABEL_REPEATED) {
@@ -305,17 +306,17 @@ static int parse(struct bytes text, size_t flags, struct reader *r,
     return result;
 }
 
-int json_to_proto(const ProtobufCMessageDescriptor *type, struct bytes text, struct arena *arena,
-    ProtobufCMessage **ret, struct err *reterr)
+int json_to_proto(const ProtobufCMessageDescriptor *type, struct bytes text, unsigned scale,
+    struct arena *arena, ProtobufCMessage **ret, struct err *reterr)
 {
     _cleanup_strbuf_ struct strbuf rest = {0};
-    struct reader r = {.arena = arena, .err = reterr};
-    int result = MIN(json_check(text, JSON_VALUES_MAX, reterr), 0);
+    struct reader r = {.arena = arena, .err = reterr, .fields_max = scale * PROTO_FIELDS_MAX};
+    int result = MIN(json_check(text, scale * JSON_VALUES_MAX, reterr), 0);
 
     if (result == 0 && text.len <= SMALL_MESSAGE_BYTES_MAX) {
         result = parse(text, 0, &r, type, ret);
     } else if (result == 0) {
-        result = json_shorten(text, &rest, &r.values, reterr);
+        result = json_shorten(text, scale, &rest, &r.values, reterr);
         if (result == 0) {
             result = parse(strbuf_bytes(&rest), JSON_ALLOW_NUL, &r, type, ret);
         }

@@ -18,9 +18,10 @@
 #include "proto_write.h"
 
 /* Parses text into a message of this type, in memory from arena. Empty text gives an empty message.
- * DECREE_EBAD_REQUEST with a text for the client, DECREE_ETOO_LARGE if the arena is full. */
-int json_to_proto(const ProtobufCMessageDescriptor *type, struct bytes text, struct arena *arena,
-    ProtobufCMessage **ret, struct err *reterr);
+ * DECREE_EBAD_REQUEST with a text for the client, DECREE_ETOO_LARGE if the arena is full.
+ * `scale` multiplies the limits on values and fields. */
+int json_to_proto(const ProtobufCMessageDescriptor *type, struct bytes text, unsigned scale,
+    struct arena *arena, ProtobufCMessage **ret, struct err *reterr);
 
 /* Appends a message as JSON. wire must come from our own encoder (encode.h). */
 void json_from_proto(const ProtobufCMessageDescriptor *type, struct bytes wire, struct strbuf *out);

@@ -69,11 +69,11 @@ static bool is_escaped(const uint8_t *begin, const uint8_t *quote)
 }
 
 /* Returns the string that begins behind the quote at `at`. Quotes in it count as values. */
-static struct bytes string_at(struct bytes text, size_t at, unsigned *values)
+static struct bytes string_at(struct bytes text, size_t at, unsigned *values, unsigned values_max)
 {
     const uint8_t *begin = text.data + at + 1, *end = text.data + text.len, *p = begin;
 
-    while (p < end && *values <= JSON_VALUES_MAX) {
+    while (p < end && *values <= values_max) {
         const uint8_t *quote = memchr(p, '"', (size_t)(end - p));
 
         if (quote == NULL || !is_escaped(begin, quote)) {
@@ -93,7 +93,7 @@ int json_check(struct bytes text, unsigned values_max, struct err *reterr)
     for (size_t i = 0; i < text.len; i++) {
         switch (text.data[i]) {
         case '"':
-            i += string_at(text, i, &values).len + 1;
+            i += string_at(text, i, &values, values_max).len + 1;
             break;
         case '{':
         case '[':
@@ -174,8 +174,8 @@ static bool decode(struct bytes s, struct strbuf *values)
             base64_decode(values, strbuf_bytes(&plain)) == 0);
 }
 
-int json_shorten(
-    struct bytes text, struct strbuf *ret_text, struct strbuf *ret_values, struct err *reterr)
+int json_shorten(struct bytes text, unsigned scale, struct strbuf *ret_text,
+    struct strbuf *ret_values, struct err *reterr)
 {
     unsigned n = 0;
     size_t copied = 0;
@@ -184,7 +184,8 @@ int json_shorten(
         const uint8_t *quote = memchr(text.data + i, '"', text.len - i);
         size_t at = quote != NULL ? (size_t)(quote - text.data) : text.len;
         size_t before = ret_values->len;
-        struct bytes s = quote != NULL ? string_at(text, at, &n) : (struct bytes){0};
+        struct bytes s =
+            quote != NULL ? string_at(text, at, &n, scale * JSON_VALUES_MAX) : (struct bytes){0};
 
         if (s.len >= JSON_LONG_STRING && decode(s, ret_values)) {
             strbuf_append(ret_text, text.data + copied, at + 1 - copied);
@@ -192,10 +193,10 @@ int json_shorten(
             copied = at + 1 + s.len;
         }
         i = MIN(at + s.len + 2, text.len);
-        if (i - copied + ret_text->len > JSON_TEXT_BYTES_MAX) {
+        if (i - copied + ret_text->len > (size_t)scale * JSON_TEXT_BYTES_MAX) {
             return err_set(reterr, DECREE_ETOO_LARGE,
-                "%s: more than %d KiB of JSON beside keys and values in base64",
-                err_text(DECREE_ETOO_LARGE), JSON_TEXT_BYTES_MAX / 1024);
+                "%s: more than %u KiB of JSON beside keys and values in base64",
+                err_text(DECREE_ETOO_LARGE), scale * JSON_TEXT_BYTES_MAX / 1024);
         }
         if (copied <= at && s.len != 0 && memmem(s.data, s.len, "\\u0000", 6) != NULL) {
             return err_set(reterr, DECREE_EBAD_REQUEST, "\\u0000 is not allowed");

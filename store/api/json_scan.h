@@ -23,15 +23,15 @@ enum json_scan_result json_scan(struct json_scan *s, struct bytes b, size_t *ret
 /* True if there is nothing but white space. */
 bool json_is_blank(struct bytes text);
 
-/* Checks the depth and the number of values; values_max is JSON_VALUES_MAX or less. Returns their
+/* Checks the depth and the number of values. Returns their
  * number, DECREE_EBAD_REQUEST or DECREE_ETOO_MANY_OPS. */
 int json_check(struct bytes text, unsigned values_max, struct err *reterr);
 
 /* Appends text to ret_text, but decodes its long base64 strings to ret_values. In ret_text there is
  * a reference instead. Errors: DECREE_EBAD_REQUEST if text contains "\u0000", with which references
- * begin; DECREE_ETOO_LARGE if more than JSON_TEXT_BYTES_MAX are left. */
-int json_shorten(
-    struct bytes text, struct strbuf *ret_text, struct strbuf *ret_values, struct err *reterr);
+ * begin; DECREE_ETOO_LARGE if more than scale * JSON_TEXT_BYTES_MAX are left. */
+int json_shorten(struct bytes text, unsigned scale, struct strbuf *ret_text,
+    struct strbuf *ret_values, struct err *reterr);
 /* Returns the value for a string of the short text, or a value without data if it is no reference.
  * It points into values. */
 struct bytes json_reference(const char *string, size_t len, const struct strbuf *values);

@@ -41,15 +41,20 @@ void login_take_token(struct exchange *ex, struct bytes value)
     ex->token = arena_copy(&ex->arena, value);
 }
 
-/* A token that is used goes on being valid on its connection, as etcd's tokens do: old clients log
- * in only once. */
+/* A token that is used goes on being valid, as etcd's tokens do: some clients log in only once.
+ * The connection has a note of its own, which no flood of other tokens can push out. */
 static bool is_in_use(struct conn *c, struct bytes token, uint64_t end_s)
 {
     uint64_t now = clock_wall_s(), ttl = c->api->options.token_ttl_s;
     bool is_same = c->token != NULL && bytes_eq(bytes_str(c->token), token);
+    uint64_t used_s = is_same ? c->token_used_s : 0;
 
-    if (now >= end_s && !(is_same && now < c->token_used_s + ttl)) {
+    if (now >= end_s && now >= used_s + ttl &&
+        now >= token_uses_last_s(&c->api->token_uses, token) + ttl) {
         return false;
+    }
+    if (used_s != now && !c->api->options.has_fixed_ttl) {
+        token_uses_note(&c->api->token_uses, token, now);
     }
     if (!is_same) {
         free(c->token);
@@ -89,7 +94,9 @@ int login_identify(struct exchange *ex, struct requester *ret)
         conn_tls_is_revoked(ex->conn->tls)) {
         return DECREE_ECERT_REVOKED;
     }
-    ret->user = ex->user != NULL ? ex->user : ex->conn->user;
+    if (ex->user != NULL || (ex->conn->tls != NULL && ex->api->options.ignores_common_names)) {
+        ret->user = ex->user;
+    }
     ret->auth_revision = auth_revision(auth_of(ex));
     return err < 0 ? err : ex->login_error;
 }

@@ -4,7 +4,7 @@
  *   1. the user of its token: metadata `token` or `authorization`, with or without "Bearer ", or a
  *      browser's WebSocket subprotocol; a wrong token is an error, whatever else there is;
  *   2. the user of its connection (struct conn.user): root for a process of root on a unix socket,
- *      or the common name of the client's certificate.
+ *      or the common name of the client's certificate, with --client-cert-auth or --secure.
  * gRPC and JSON follow the same order. */
 #ifndef DECREE_STORE_API_LOGIN_H
 #define DECREE_STORE_API_LOGIN_H

@@ -10,6 +10,7 @@
 #include "fleet_metrics.h"
 #include "login.h"
 #include "metrics.h"
+#include "probes.h"
 #include "route.h"
 #include "status_page.h"
 #include "v2.h"
@@ -200,16 +201,11 @@ static void on_health(struct store_call *call, int status, const struct store_re
 static void on_probe(struct store_call *call, int status, const struct store_reply *reply _unused_)
 {
     struct exchange *ex = call->data;
-    char text[192];
+    _cleanup_strbuf_ struct strbuf text = {0};
+    int http_status = probes_answer(ex, status, &text);
 
     ex->rpc.state = RPC_REPLYING;
-    if (status == 0) {
-        page(ex, 200, text_type, "ok\n");
-        return;
-    }
-    (void)snprintf(text, sizeof(text), "[-]%s failed: %s\n",
-        call->range.serializable ? "serializable_read" : "linearizable_read", err_text(status));
-    page(ex, 503, text_type, text);
+    page(ex, http_status, text_type, strbuf_cstr(&text));
 }
 
 /* The same key as in etcd; it need not exist. The store ends the call after its own timeout. */
@@ -222,28 +218,17 @@ static void read_store(struct exchange *ex, bool serializable, store_cb cb)
             .data = ex});
 }
 
-/* Is this one of the parameters, which & separates? */
-static bool query_has(struct bytes query, const char *parameter)
-{
-    while (query.len > 0) {
-        if (bytes_is(bytes_cut(&query, '&'), parameter)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Kubernetes asks for /health?exclude=NOSPACE&serializable=true, and kills a member without health.
  */
 static void health(struct exchange *ex)
 {
-    bool serializable = query_has(ex->query, "serializable=true");
+    bool serializable = probes_query_has(ex->query, "serializable", "true");
 
     if (store_alarm_is_active(ex->api->store, STORE_ALARM_NOSPACE) &&
-        !query_has(ex->query, "exclude=NOSPACE")) {
+        !probes_query_has(ex->query, "exclude", "NOSPACE")) {
         answer_health(ex, "ALARM NOSPACE");
     } else if (store_alarm_is_active(ex->api->store, STORE_ALARM_CORRUPT) &&
-        !query_has(ex->query, "exclude=CORRUPT")) {
+        !probes_query_has(ex->query, "exclude", "CORRUPT")) {
         answer_health(ex, "ALARM CORRUPT");
     } else if (!serializable && !store_has_leader(ex->api->store)) {
         answer_health(ex, "RAFT NO LEADER");
@@ -255,22 +240,9 @@ static void health(struct exchange *ex)
     }
 }
 
-static void livez(struct exchange *ex)
+static void probe(struct exchange *ex)
 {
-    read_store(ex, true, on_probe);
-}
-
-static void readyz(struct exchange *ex)
-{
-    if (store_alarm_is_active(ex->api->store, STORE_ALARM_CORRUPT)) {
-        page(ex, 503, text_type, "[-]data_corruption failed: alarm CORRUPT is active\n");
-        return;
-    }
-    if (!store_urls_are_known(ex->api->store)) {
-        page(ex, 503, text_type, "[-]client_urls failed: not all members have published theirs\n");
-        return;
-    }
-    read_store(ex, false, on_probe);
+    read_store(ex, !probes_need_majority(ex), on_probe);
 }
 
 /* ---- the service ---- */
@@ -285,8 +257,8 @@ static const struct page {
     /* Without names of fields, so the compiler complains if a page lacks its right. */
     {"/version", version, RIGHT_NONE, false, false},
     {"/health", health, RIGHT_NONE, false, true},
-    {"/livez", livez, RIGHT_NONE, false, true},
-    {"/readyz", readyz, RIGHT_NONE, false, true},
+    {"/livez", probe, RIGHT_NONE, false, true},
+    {"/readyz", probe, RIGHT_NONE, false, true},
     {"/metrics", metrics, RIGHT_NONE, true, false},
     {"/", status_page, RIGHT_NONE, false, true}, /* other sites may link to it */
     {"/overview", status_page, RIGHT_RULE, false, false},
@@ -295,7 +267,7 @@ static const struct page {
 static const struct page *find_page(struct bytes path)
 {
     for (size_t i = 0; i < ARRAY_SIZE(pages); i++) {
-        if (bytes_eq(path, bytes_str(pages[i].path))) {
+        if (bytes_is(path, pages[i].path) || (pages[i].make == probe && probes_have_path(path))) {
             return &pages[i];
         }
     }
@@ -311,7 +283,7 @@ static void make(struct exchange *ex)
     } else if (p != NULL && login_check(ex, p->right) < 0) {
         audit_refusal(ex, DECREE_EPERMISSION_DENIED, ex->path, (struct bytes){0});
         page(ex, 403, text_type, "This page needs a login with more rights.\n");
-    } else if (p != NULL && (p->any_verb || ex->verb == VERB_GET)) {
+    } else if (p != NULL && (p->any_verb || ex->verb == VERB_GET || ex->verb == VERB_HEAD)) {
         p->make(ex);
     } else if (p != NULL || method_by_json_path(route_json_path(ex->path)) != NULL) {
         not_allowed(ex);

@@ -85,10 +85,10 @@ static void free_to_arena(void *arena, void *p)
 }
 
 enum proto_guard_result proto_decode(const ProtobufCMessageDescriptor *type, struct bytes b,
-    struct arena *arena, ProtobufCMessage **ret)
+    unsigned scale, struct arena *arena, ProtobufCMessage **ret)
 {
     ProtobufCAllocator allocator = {alloc_from_arena, free_to_arena, arena};
-    enum proto_guard_result result = proto_guard(type, b, PROTO_FIELDS_MAX);
+    enum proto_guard_result result = proto_guard(type, b, scale * PROTO_FIELDS_MAX);
     ProtobufCMessage *m;
 
     if (result != PROTO_OK) {

@@ -12,7 +12,7 @@ enum proto_guard_result {
     PROTO_OK,
     PROTO_MALFORMED, /* not a protobuf message: cut off, with groups, or with field number 0 */
     PROTO_TOO_DEEP,  /* more than PROTO_DEPTH_MAX nested messages */
-    PROTO_TOO_MANY,  /* more fields than allowed; proto_decode allows PROTO_FIELDS_MAX */
+    PROTO_TOO_MANY,  /* more fields than allowed; proto_decode allows scale * PROTO_FIELDS_MAX */
 };
 
 /* Checks b as a message of this type. Counts unknown fields, but does not look into them. */
@@ -22,6 +22,6 @@ enum proto_guard_result proto_guard(
 /* Checks b and decodes it into *ret, with memory from arena only; free the arena, not the message.
  * PROTO_MALFORMED also if the arena is full. */
 enum proto_guard_result proto_decode(const ProtobufCMessageDescriptor *type, struct bytes b,
-    struct arena *arena, ProtobufCMessage **ret);
+    unsigned scale, struct arena *arena, ProtobufCMessage **ret);
 
 #endif

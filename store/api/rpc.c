@@ -72,6 +72,7 @@ static void answer_called_url(struct exchange *ex)
 struct decoding {
     const struct method *method;
     bool is_json;
+    unsigned scale; /* api_txn_scale */
     struct bytes bytes;
     ProtobufCMessage *message; /* NULL: the bytes are wrong */
     struct store_call *txn;    /* a txn that the worker has converted and checked too, or NULL */
@@ -91,14 +92,14 @@ static void decode(struct decoding *d, struct arena *arena)
 {
     if (d->is_json) {
         _cleanup_err_ struct err err = {0};
-        int r = json_to_proto(d->method->request, d->bytes, arena, &d->message, &err);
+        int r = json_to_proto(d->method->request, d->bytes, d->scale, arena, &d->message, &err);
 
         if (r < 0) {
             reject(d, err_grpc_status(r), err.text != NULL ? err.text : err_text(r));
         }
         return;
     }
-    switch (proto_decode(d->method->request, d->bytes, arena, &d->message)) {
+    switch (proto_decode(d->method->request, d->bytes, d->scale, arena, &d->message)) {
     case PROTO_OK:
         break;
     case PROTO_MALFORMED:
@@ -149,6 +150,7 @@ static bool decode_now(
     ex->api->counters.received_bytes += b.len;
     ret->method = ex->rpc.method;
     ret->is_json = ex->rpc.json;
+    ret->scale = api_txn_scale(ex->api);
     ret->bytes = b;
     ret->message = NULL;
     ret->txn = NULL;
@@ -166,11 +168,13 @@ static bool decode_now(
 
 enum next { NEXT_MORE, NEXT_MESSAGE, NEXT_ENDED };
 
-static size_t message_max(const struct rpc *rpc)
+static size_t message_max(const struct exchange *ex)
 {
-    return !rpc->method->takes_values ? SMALL_MESSAGE_BYTES_MAX
-        : rpc->json                   ? JSON_BODY_BYTES_MAX
-                                      : MESSAGE_BYTES_MAX;
+    size_t bytes = api_message_bytes_max(ex->api);
+
+    return !ex->rpc.method->takes_values ? SMALL_MESSAGE_BYTES_MAX
+        : ex->rpc.json                   ? bytes / 3 * 4
+                                         : bytes;
 }
 
 static enum next too_large(struct exchange *ex, size_t bytes, size_t max)
@@ -197,8 +201,8 @@ static enum next next_grpc(struct exchange *ex, struct bytes b, struct bytes *re
                            : "grpc: unexpected payload format");
         return NEXT_ENDED;
     }
-    if (len > message_max(&ex->rpc)) {
-        return too_large(ex, len, message_max(&ex->rpc));
+    if (len > message_max(ex)) {
+        return too_large(ex, len, message_max(ex));
     }
     if (b.len - GRPC_PREFIX_BYTES < len) {
         ex->in_expected = GRPC_PREFIX_BYTES + len;
@@ -216,8 +220,8 @@ static enum next next_json(struct exchange *ex, struct bytes b, struct bytes *re
     enum json_scan_result result;
     size_t used;
 
-    if (!method_is_stream(rpc->method) && b.len > message_max(rpc)) {
-        return too_large(ex, b.len, message_max(rpc));
+    if (!method_is_stream(rpc->method) && b.len > message_max(ex)) {
+        return too_large(ex, b.len, message_max(ex));
     }
     if (!method_is_stream(rpc->method)) {
         *ret = b;
@@ -226,8 +230,8 @@ static enum next next_json(struct exchange *ex, struct bytes b, struct bytes *re
     }
     result = json_scan(&rpc->scan, bytes_make(b.data + rpc->scanned, b.len - rpc->scanned), &used);
     rpc->scanned = result == JSON_SCAN_VALUE ? rpc->scanned + used : b.len;
-    if (rpc->scanned > message_max(rpc)) {
-        return too_large(ex, rpc->scanned, message_max(rpc));
+    if (rpc->scanned > message_max(ex)) {
+        return too_large(ex, rpc->scanned, message_max(ex));
     }
     if (result == JSON_SCAN_VALUE) {
         *ret = bytes_make(b.data, rpc->scanned);
@@ -333,8 +337,8 @@ static void run_unary(struct exchange *ex, struct bytes message)
         return;
     }
     job = decoder_new_job(ex, &ex->arena, sizeof(d));
-    *(struct decoding *)job->task =
-        (struct decoding){.method = d.method, .is_json = d.is_json, .bytes = d.bytes};
+    *(struct decoding *)job->task = (struct decoding){
+        .method = d.method, .is_json = d.is_json, .scale = d.scale, .bytes = d.bytes};
     decoder_start(job, decode_in_thread, run_decoded);
 }
 
@@ -559,6 +563,7 @@ static void rpc_start(struct exchange *ex)
 {
     struct rpc *rpc = &ex->rpc;
     int64_t timeout_ms;
+    bool lacks_leader;
 
     rpc->json = !ex->is_grpc;
     rpc->method =
@@ -583,11 +588,13 @@ static void rpc_start(struct exchange *ex)
         refuse(ex, err_grpc_status(DECREE_ELEARNER), err_text(DECREE_ELEARNER));
         return;
     }
-    if (ex->has_leader && !store_has_leader(ex->api->store)) {
+    /* Go's client gives a watch up at "no leader". etcd answers nobody before its first leader. */
+    lacks_leader = ex->has_leader && !store_has_leader(ex->api->store);
+    if (lacks_leader && !store_is_starting(ex->api->store)) {
         refuse(ex, err_grpc_status(DECREE_ENO_LEADER), err_text(DECREE_ENO_LEADER));
         return;
     }
-    if (method_is_stream(rpc->method) && store_has_caught_up(ex->api->store)) {
+    if (method_is_stream(rpc->method) && !lacks_leader && store_has_caught_up(ex->api->store)) {
         rpc_start_stream(ex);
     } else if (method_is_stream(rpc->method)) {
         start_stream_later(ex);

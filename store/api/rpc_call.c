@@ -165,6 +165,12 @@ static void on_reply(struct store_call *call, int status, const struct store_rep
         rpc_fail_silent(ex, reply->silent);
         return;
     }
+    if (status == STORE_EOLD_MEMBER) {
+        rpc_end(ex, GRPC_FAILED_PRECONDITION,
+            "a member is down or runs version 0.1.0, which cannot raise the revision or take "
+            "requests beyond the default limits: upgrade and start all members");
+        return;
+    }
     if (status < 0) {
         rpc_fail(ex, status);
         return;
@@ -236,7 +242,14 @@ void rpc_call_decoded(struct exchange *ex, const struct arena *arena, size_t byt
     rpc->call.part = on_part;
     rpc->call.owner = ex->conn;
     rpc->call.host = budget_owner(ex->api->budgets, ex->conn->budget_id);
+    rpc->call.bytes_max = ex->api->options.request_bytes_max;
     if (rpc->call.kind == STORE_TXN) {
+        if (!rpc->call.txn_summary.is_known) {
+            rpc->call.txn_summary = txn_request_summarize(&rpc->call.txn);
+        }
+        if (rpc->call.txn_summary.ops > ex->api->options.txn_ops_max) {
+            rpc->call.txn_summary.status = DECREE_ETOO_MANY_OPS;
+        }
         ex->conn->turn_requests +=
             (rpc->call.txn.n_success + rpc->call.txn.n_failure) / OPS_PER_REQUEST;
         ex->service_bytes = arena->used - MIN(arena->used, 8 * bytes + DECODE_BYTES_FREE);

@@ -12,7 +12,7 @@
 enum stage { STAGE_HEAD, STAGE_LEASES, STAGE_KEYS, STAGE_DONE };
 enum pass { PASS_BEGIN, PASS_CLEAR, PASS_COUNT, PASS_SUM, PASS_PLACE, PASS_PUSH, PASS_DONE };
 
-enum { RECORD_MAX = 2 * REQUEST_BYTES_MAX + 128 /* a key, a value and the integers */ };
+enum { RECORD_MAX = 2 * REQUEST_BYTES_CEILING + 128 /* a key, a value and the integers */ };
 
 #define NUMBER_MAX ((uint64_t)MVCC_REVISION_MAX)
 
@@ -163,7 +163,7 @@ static const char *check_record(const struct mvcc_loader *l, const struct record
         (r->create < 2 || r->create > r->mod || r->version < 1 || r->version > NUMBER_MAX)) {
         return "the version of a key is out of range";
     }
-    if (r->value.len > REQUEST_BYTES_MAX || (leased && r->lease == 0)) {
+    if (r->value.len > REQUEST_BYTES_CEILING || (leased && r->lease == 0)) {
         return "a value is too long, or a lease has no id";
     }
     return NULL;
@@ -237,7 +237,7 @@ static int read_key(struct mvcc_loader *l, struct dec *d, struct err *reterr)
     if (d->bad) {
         return 0;
     }
-    if (key.len == 0 || key.len > REQUEST_BYTES_MAX || !in_order) {
+    if (key.len == 0 || key.len > REQUEST_BYTES_CEILING || !in_order) {
         wrong = "keys are out of order, empty or too long";
     }
     if (wrong == NULL && r.lease != 0 && lease_find(&l->m->leases, r.lease) == NULL) {

@@ -245,6 +245,18 @@ int64_t mvcc_compact_goal(const struct mvcc *m, uint64_t bytes)
     return at < h->end ? MAX(history_at(h, at)->mod, m->compacted + 1) : m->revision;
 }
 
+int mvcc_raise(struct mvcc *m, int64_t revision)
+{
+    if (revision <= m->revision) {
+        return DECREE_ECOMPACTED;
+    }
+    if (revision > MVCC_REVISION_MAX / 2) {
+        return DECREE_EFUTURE_REV;
+    }
+    m->revision = revision;
+    return mvcc_compact(m, revision);
+}
+
 int mvcc_advance(struct mvcc *m, int64_t by)
 {
     decree_assert(by > 0 && m->scans == 0 && mvcc_watch_count(m) == 0);

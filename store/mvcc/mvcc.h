@@ -2,8 +2,8 @@
  *
  * It is pure: no clock (time comes in as milliseconds), no random source, no I/O, one thread. The
  * state after a sequence of writes depends on that sequence alone, so it is equal on every member.
- * Requests and replies mean what they mean in etcd's v3 API; tests/support/mvcc/mvcc_model.c states the
- * same behaviour with plain arrays. */
+ * Requests and replies mean what they mean in etcd's v3 API; tests/support/mvcc/mvcc_model.c states
+ * the same behaviour with plain arrays. */
 #ifndef DECREE_STORE_MVCC_MVCC_H
 #define DECREE_STORE_MVCC_MVCC_H
 
@@ -278,7 +278,11 @@ struct mvcc_hasher *mvcc_hasher_close(struct mvcc_hasher *h);
 /* A hash of the current revision, without slices. */
 uint64_t mvcc_hash(struct mvcc *m, enum mvcc_hash_of of);
 
-/* ---- after a restore ---- */
+/* ---- after a restore or an import ---- */
+
+/* Jumps to a later revision, and compacts there as mvcc_compact does. DECREE_ECOMPACTED if the
+ * store has reached the revision already, DECREE_EFUTURE_REV if too few revisions would be left. */
+int mvcc_raise(struct mvcc *m, int64_t revision);
 
 /* Raises the revision by `by` and compacts there. A client that saw a later state than the restored
  * backup then gets "compacted" and reads again, instead of waiting for revisions with other

@@ -244,7 +244,8 @@ static struct mvcc_visits txn_visits(const struct mvcc *m, const struct txn_requ
 
 struct mvcc_visits mvcc_txn_visits(const struct mvcc *m, const struct txn_request *t)
 {
-    decree_assert(t->n_success <= TXN_OPS_MAX && t->n_failure <= TXN_OPS_MAX); /* few searches */
+    decree_assert(
+        t->n_success <= TXN_OPS_CEILING && t->n_failure <= TXN_OPS_CEILING); /* few searches */
     return txn_visits(m, t, 0);
 }
 

@@ -27,7 +27,7 @@ struct version {
     int64_t create;       /* 0 for a tombstone, and so is version */
     int64_t version;
     uint32_t value_len;
-    uint32_t key_len : 24;   /* REQUEST_BYTES_MAX fits */
+    uint32_t key_len : 24;   /* REQUEST_BYTES_CEILING fits */
     uint32_t action : 4;     /* enum mvcc_action */
     uint32_t superseded : 1; /* a newer version of the key exists */
     uint32_t leased : 1;     /* a struct version_lease lies in front of this struct */
@@ -41,7 +41,7 @@ struct version_lease {
     struct version *left, *right; /* lease_keys.h, while this version is the newest of its key */
 };
 
-_Static_assert(REQUEST_BYTES_MAX < 1 << 24, "a key length must fit into its bits");
+_Static_assert(REQUEST_BYTES_CEILING < 1 << 24, "a key length must fit into its bits");
 _Static_assert(offsetof(struct version, bytes) == 44, "1,000,000 keys pay for every byte here");
 _Static_assert(sizeof(struct version_lease) % _Alignof(struct version) == 0, "no gap between them");
 

@@ -223,6 +223,7 @@ static int open_replica(struct node *n, const struct node_options *o, struct err
         .quota_bytes = o->quota_bytes,
         .retention = {.ms = o->history_ms,
             .revisions = o->history_revisions,
+            .is_stated = o->is_history_stated,
             .revisions_min = o->history_revisions_min},
         .disk_wake = node_wake_disk,
         .disk_wake_data = n};

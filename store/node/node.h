@@ -49,6 +49,7 @@ struct node_options {
     /* History to keep, by age or by number of revisions; at most one is set, 0 = no such limit. */
     uint64_t history_ms, history_revisions;
     uint64_t history_revisions_min; /* the limit by age leaves so many */
+    bool is_history_stated;         /* retention_rule.is_stated */
     uint64_t journal_bytes;         /* 0: no journal */
     /* ---- the end of a membership ---- */
     /* The cluster has removed or refused this member: stop it with node_stop and do not start it

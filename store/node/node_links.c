@@ -10,10 +10,12 @@
 #include "clock.h"
 #include "frame_codec.h"
 #include "log.h"
+#include "node_format.h"
 #include "node_impl.h"
 
 static_assert(AUTH_BYTES_MAX + (2 << 20) <= PEER_FRAME_BYTES_MAX,
     "a snapshot's header fits into a frame, with the members and the CA");
+static_assert(REQUEST_BYTES_CEILING + (1 << 20) <= PEER_FRAME_BYTES_MAX, "an entry fits too");
 
 enum {
     /* How long a new connection may take. After a storm of resets the other end may have forgotten
@@ -166,6 +168,7 @@ void node_links_env(struct replica_env *env)
     env->stream_close = env_stream_close;
     env->stream_answer = env_stream_answer;
     env->stream_resume = env_stream_resume;
+    env->use_format_2 = node_format_use;
     env->metrics = env_metrics;
 }
 
@@ -275,6 +278,7 @@ static void on_unreachable(void *data, uint64_t peer)
 
 static void on_link_lost(void *data, uint64_t from)
 {
+    node_vitals_forget(data, from);
     replica_link_lost(node_store(data), from);
 }
 
@@ -405,6 +409,7 @@ int node_links_open(
         .hello_ms = MAX(2 * o->election_ms, HELLO_MS_MIN)};
 
     n->peers = peers_new(n->loop, &options, &peers_ops, n);
+    node_format_load(n);
     list_init(&n->joiners);
     n->joiner_ticks = MIN(2 * o->election_ms, (unsigned)JOINER_MS_MAX) / o->heartbeat_ms;
     for (size_t i = 0; i < o->n_peer_sockets; i++) {

@@ -7,6 +7,7 @@
 
 #include "clock.h"
 #include "frame_codec.h"
+#include "node_format.h"
 #include "node_impl.h"
 
 enum {
@@ -41,15 +42,29 @@ static void report(struct node *n)
     buf_unref(frame);
 }
 
+static bool has_new_link(struct node *n)
+{
+    const struct members *links = replica_links(n->replica);
+
+    for (size_t i = 0; i < links->n; i++) {
+        if (peers_connected_since(n->peers, links->list[i].id, uv_now(n->loop)) &&
+            !peers_connected_since(n->peers, links->list[i].id, n->vitals.sent_ms)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void node_vitals_tick(struct node *n)
 {
     struct node_vitals *v = &n->vitals;
     uint64_t now_ms = clock_boot_ms();
 
-    if (n->state != NODE_RUNNING || now_ms < v->due_ms) {
+    if (n->state != NODE_RUNNING || (now_ms < v->due_ms && !has_new_link(n))) {
         return;
     }
     v->due_ms = now_ms + REPORT_MS;
+    v->sent_ms = uv_now(n->loop) - 1; /* a link may come up later in this millisecond */
     report(n);
     if (v->statfs.data == NULL &&
         uv_fs_statfs(n->loop, &v->statfs, n->data_dir, on_measured) == 0) {
@@ -78,22 +93,44 @@ void node_vitals_take(struct node *n, uint64_t from, struct bytes body)
 
     if (vitals_decode(body, &r.vitals) == 0) {
         *place_for(&n->vitals, from) = r;
+        if (r.vitals.format_used >= NODE_FORMAT) {
+            node_format_note_use(n);
+        }
     }
+}
+
+void node_vitals_forget(struct node *n, uint64_t from)
+{
+    struct node_report *r = place_for(&n->vitals, from);
+
+    if (r->from == from) {
+        *r = (struct node_report){0};
+    }
+}
+
+const struct store_vitals *node_vitals_of(const struct node *n, uint64_t id)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(n->vitals.reports); i++) {
+        const struct node_report *r = &n->vitals.reports[i];
+
+        if (r->from == id && clock_boot_ms() - r->heard_ms < FORGET_MS) {
+            return &r->vitals;
+        }
+    }
+    return NULL;
 }
 
 void node_vitals_fill(const struct node *n, struct store_metrics *m)
 {
-    uint64_t now_ms = clock_boot_ms(), commit = MAX(m->proposals_committed, m->proposals_applied);
+    uint64_t commit = MAX(m->proposals_committed, m->proposals_applied);
 
     for (struct store_peer_metrics *p = m->peers; p < m->peers + m->n_peers; p++) {
-        for (size_t i = 0; i < ARRAY_SIZE(n->vitals.reports); i++) {
-            const struct node_report *r = &n->vitals.reports[i];
+        const struct store_vitals *v = node_vitals_of(n, p->id);
 
-            if (r->from == p->id && now_ms - r->heard_ms < FORGET_MS) {
-                p->has_vitals = true;
-                p->vitals = r->vitals;
-                commit = MAX(commit, r->vitals.commit);
-            }
+        if (v != NULL) {
+            p->has_vitals = true;
+            p->vitals = *v;
+            commit = MAX(commit, v->commit);
         }
     }
     m->vitals = (struct store_vitals){.commit = m->proposals_committed,
@@ -102,6 +139,8 @@ void node_vitals_fill(const struct node *n, struct store_metrics *m)
         .quota_bytes = m->quota_bytes,
         .disk_bytes = n->vitals.disk_bytes,
         .disk_free_bytes = n->vitals.disk_free_bytes,
+        .format_known = NODE_FORMAT,
+        .format_used = n->vitals.uses_format_2 ? NODE_FORMAT : 1,
         .repairing = m->repairing,
         .disk_full = m->disk_full};
 }

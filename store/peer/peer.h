@@ -17,11 +17,10 @@
 #include "tls.h"
 
 enum {
-    /* The largest message is a snapshot's header: 4 MiB of users and roles, and 1 MiB of members.
-     */
-    PEER_FRAME_BYTES_MAX = 6 << 20,
-    /* Twice the window of a follower. With more than this queued, the follower does not read. */
-    PEER_QUEUE_BYTES_MAX = 8 << 20,
+    /* The largest message has an entry of 10 MiB, behind some small entries. */
+    PEER_FRAME_BYTES_MAX = 11 << 20,
+    /* The window of a follower, and the largest message. With more, the follower does not read. */
+    PEER_QUEUE_BYTES_MAX = 14 << 20,
     /* Bytes on their way in a stream: enough for a fast network, and few enough for a slow network.
      */
     PEER_STREAM_WINDOW_BYTES = 1 << 20,

@@ -35,7 +35,7 @@ static bool txn_takes_space(const struct txn_request *t);
 
 static bool ops_take_space(const struct txn_op *ops, size_t n)
 {
-    decree_assert(n <= TXN_OPS_MAX); /* check_write comes first */
+    decree_assert(n <= TXN_OPS_CEILING); /* check_write comes first */
     for (size_t i = 0; i < n; i++) {
         if (ops[i].kind == OP_PUT || (ops[i].kind == OP_TXN && txn_takes_space(ops[i].txn))) {
             return true;
@@ -46,7 +46,7 @@ static bool ops_take_space(const struct txn_op *ops, size_t n)
 
 static bool txn_takes_space(const struct txn_request *t)
 {
-    decree_assert(t->n_success <= TXN_OPS_MAX && t->n_failure <= TXN_OPS_MAX);
+    decree_assert(t->n_success <= TXN_OPS_CEILING && t->n_failure <= TXN_OPS_CEILING);
     return ops_take_space(t->success, t->n_success) || ops_take_space(t->failure, t->n_failure);
 }
 
@@ -93,7 +93,7 @@ static void entry_of_call(struct store *s, const struct store_call *c, struct en
         ret->txn = c->txn;
         break;
     case STORE_COMPACT:
-        ret->type = ENTRY_COMPACT;
+        ret->type = c->compact.raises ? ENTRY_RAISE : ENTRY_COMPACT;
         ret->compact = c->compact;
         break;
     case STORE_ALARM:
@@ -144,6 +144,26 @@ static int check_write(const struct store *s, const struct store_call *c)
     }
 }
 
+/* As entry_begin, within the call's limit. Takes format 2 only if the entry needs it. */
+static int begin_entry(const struct store_call *c, struct entry *e, struct buf **ret)
+{
+    size_t bytes_max = c->bytes_max != 0 ? c->bytes_max : (size_t)REQUEST_BYTES_MAX;
+    int rc;
+
+    e->is_format_2 =
+        e->type == ENTRY_RAISE || (e->type == ENTRY_TXN && summary_of(c).ops > TXN_OPS_MAX);
+    rc = entry_begin(e, ret);
+    if (rc == DECREE_ETOO_LARGE && bytes_max > REQUEST_BYTES_MAX) {
+        e->is_format_2 = true;
+        rc = entry_begin(e, ret);
+    }
+    if (rc >= 0 && (*ret)->len > bytes_max) {
+        buf_unref(TAKE_PTR(*ret));
+        return DECREE_ETOO_LARGE;
+    }
+    return rc;
+}
+
 /* Checks in etcd's order: the request, its size, the quota, then the load of this member. */
 static int admit_write(struct store *s, struct store_call *c)
 {
@@ -161,7 +181,7 @@ static int admit_write(struct store *s, struct store_call *c)
     }
     call_ensure_id(s, c);
     entry_of_call(s, c, &e);
-    encoded = entry_begin(&e, &payload);
+    encoded = begin_entry(c, &e, &payload);
     if (encoded < 0) {
         return encoded;
     }
@@ -174,6 +194,9 @@ static int admit_write(struct store *s, struct store_call *c)
     } else if (s->commit > s->applied + APPLY_GAP_MAX || calls_are_full(s) ||
         calls_payload_bytes(s) + payload->len > PROPOSALS_BYTES_MAX) {
         err = DECREE_ETOO_MANY_REQUESTS;
+    } else if (e.is_format_2 && s->env->use_format_2 != NULL &&
+        !s->env->use_format_2(s->env->data)) {
+        err = STORE_EOLD_MEMBER;
     }
     if (err < 0) {
         buf_unref(payload);

@@ -200,7 +200,7 @@ static void apply_publish(struct store *s, const struct entry *e)
 
 static int apply_compact(struct store *s, const struct entry *e)
 {
-    int err = mvcc_compact(s->mvcc, e->compact.revision);
+    int err = (e->type == ENTRY_RAISE ? mvcc_raise : mvcc_compact)(s->mvcc, e->compact.revision);
 
     if (err == 0) {
         decree_assert(mvcc_compacted(s->mvcc) == e->compact.revision);
@@ -256,6 +256,7 @@ static int apply_decoded(
     case ENTRY_TXN:
         return begin_request(s, e, reply);
     case ENTRY_COMPACT:
+    case ENTRY_RAISE:
         return apply_compact(s, e);
     case ENTRY_LEASE_GRANT:
         reply->lease = (struct lease_reply){.id = e->lease_grant.id, .ttl = e->lease_grant.ttl};
@@ -283,6 +284,7 @@ static int apply_decoded(
         return err;
     case ENTRY_BY_USER:
     case ENTRY_STAMPED:
+    case ENTRY_FORMAT_2:
     case ENTRY_TYPE_END:
         break;
     }

@@ -43,8 +43,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     method = &methods[(data[0] & 0x7f) % METHOD_COUNT];
     b = bytes_make(data + 1, size - 1);
-    ok = (data[0] & 0x80) != 0 ? json_to_proto(method->request, b, &arena, &m, NULL) == 0
-                               : proto_decode(method->request, b, &arena, &m) == PROTO_OK;
+    ok = (data[0] & 0x80) != 0 ? json_to_proto(method->request, b, 1, &arena, &m, NULL) == 0
+                               : proto_decode(method->request, b, 1, &arena, &m) == PROTO_OK;
     if (ok && (method->kind == METHOD_STORE || method->kind == METHOD_KEEPALIVE) &&
         decode_request(method->call, m, &arena, &call) == 0) {
         check(&call);

@@ -165,7 +165,7 @@ static struct buf *dec_payload(struct member *m, struct dec *d)
         break;
     case 4:
         e.type = ENTRY_COMPACT;
-        e.compact = (struct compact_request){dec_u8(d), true};
+        e.compact = (struct compact_request){.revision = dec_u8(d), .physical = true};
         break;
     case 5:
         e.type = ENTRY_PUBLISH;
@@ -329,7 +329,7 @@ static void step_call(struct member *m, struct dec *d)
     } else if (c->kind == STORE_LEASE_KEEPALIVE) {
         c->lease_id = (struct lease_id_request){.id = 1 + (what >> 6)};
     } else if (c->kind == STORE_COMPACT) {
-        c->compact = (struct compact_request){what >> 3, (what & 1) != 0};
+        c->compact = (struct compact_request){what >> 3, (what & 1) != 0, what % 7 == 0};
     }
     store_submit(m->replica, c);
 }

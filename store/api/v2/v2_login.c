@@ -1,5 +1,5 @@
 /* The user of a v2 request is that of its Basic authentication, or else that of v3 (login.h). A
- * request without a user has the rights of the role `guest`.
+ * request without a known user has the rights of the role `guest`.
  *
  * The txn of a request touches markers and parents, on which its user has no rights. So the rights
  * on the path are checked here, and the store only makes sure that they have not changed since
@@ -85,7 +85,8 @@ int v2_identify(struct v2_request *r)
         return identify_basic(r);
     }
     err = login_identify(r->ex, &r->by);
-    r->is_guest = is_enabled && r->by.user == NULL;
+    r->is_guest =
+        is_enabled && (r->by.user == NULL || auth_find_user(auth_of(r), r->by.user) == NULL);
     if (r->is_guest) {
         r->by.user = "(" V2_GUEST ")";
     }

@@ -2,6 +2,7 @@
 #include "leadership.h"
 
 enum { SAY_MS = 10000 };
+enum { STARTING_ELECTIONS = 10 }; /* later, clients should try another member at once */
 
 struct leadership {
     uint64_t since_ms, changes;
@@ -45,6 +46,12 @@ uint64_t store_leaderless_ms(struct store *s)
 {
     decree_assert(s->leadership->leaderless_since_ms <= s->leadership->said_ms);
     return store_has_leader(s) ? 0 : replica_now(s) - s->leadership->leaderless_since_ms;
+}
+
+bool store_is_starting(struct store *s)
+{
+    return s->leadership->changes == 0 && !store_has_leader(s) &&
+        store_leaderless_ms(s) < STARTING_ELECTIONS * replica_election_ms(s);
 }
 
 static void on_leader_changed(struct store *s, uint64_t leader_before)

@@ -78,6 +78,8 @@ struct replica_env {
 
     /* Fills in the figures of the node: peers, vitals and loop_iterations. */
     void (*metrics)(void *data, struct store_metrics *ret);
+    /* May this member propose an entry of format 2 now? NULL: all members know the format. */
+    bool (*use_format_2)(void *data);
     /* replica_links has changed. */
     void (*members_changed)(void *data);
     /* Much memory was freed. Later is a good time to return it to the system. */

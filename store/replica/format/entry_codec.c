@@ -66,7 +66,7 @@ static void describe_txn(struct wire *w, struct txn_request *t, unsigned depth);
 
 static void describe_ops(struct wire *w, struct txn_op **list, size_t *n, unsigned depth)
 {
-    struct txn_op *ops = wire_list(w, list, n, TXN_OPS_MAX, w->only_checks ? 0 : sizeof(*ops));
+    struct txn_op *ops = wire_list(w, list, n, TXN_OPS_CEILING, w->only_checks ? 0 : sizeof(*ops));
 
     decree_assert(depth <= TXN_DEPTH_MAX);
     for (size_t i = 0; i < *n && !w->d.bad; i++) {
@@ -104,7 +104,7 @@ static void describe_txn(struct wire *w, struct txn_request *t, unsigned depth)
         w->d.bad = true;
         return;
     }
-    (void)wire_list(w, &t->compares, &t->n_compares, TXN_OPS_MAX, sizeof(*t->compares));
+    (void)wire_list(w, &t->compares, &t->n_compares, TXN_OPS_CEILING, sizeof(*t->compares));
     for (size_t i = 0; i < t->n_compares && !w->d.bad; i++) {
         describe_compare(w, &t->compares[i]);
     }
@@ -159,6 +159,10 @@ static void describe_body(struct wire *w, struct entry *e)
         wire_int(w, &e->compact.revision);
         wire_bool(w, &e->compact.physical);
         break;
+    case ENTRY_RAISE:
+        wire_require(w, e->is_format_2);
+        wire_int(w, &e->compact.revision);
+        break;
     case ENTRY_LEASE_GRANT:
         wire_int(w, &e->lease_grant.id);
         wire_int(w, &e->lease_grant.ttl);
@@ -185,6 +189,7 @@ static void describe_body(struct wire *w, struct entry *e)
         break;
     case ENTRY_BY_USER:
     case ENTRY_STAMPED:
+    case ENTRY_FORMAT_2:
     case ENTRY_TYPE_END:
         decree_assert(w->reads);
         wire_require(w, false);
@@ -197,12 +202,20 @@ static void describe_entry(struct wire *w, void *object)
 {
     struct entry *e = object;
     unsigned unstamped = e->by.user != NULL ? ENTRY_BY_USER : e->type;
-    unsigned type = e->time_ms != 0 ? ENTRY_STAMPED : unstamped;
+    unsigned stamped = e->time_ms != 0 ? ENTRY_STAMPED : unstamped;
+    unsigned type = e->is_format_2 ? ENTRY_FORMAT_2 : stamped;
 
     decree_assert(w->reads == (e->type == 0));
     wire_below(w, &type, ENTRY_TYPE_END);
     wire_u64(w, &e->id.origin);
     wire_u64(w, &e->id.sequence);
+    if (type == ENTRY_FORMAT_2) {
+        if (w->reads) {
+            e->is_format_2 = true;
+        }
+        type = stamped;
+        wire_below(w, &type, ENTRY_TYPE_END);
+    }
     if (type == ENTRY_STAMPED) {
         wire_varint(w, &e->time_ms);
         wire_bytes(w, &e->author);
@@ -222,6 +235,11 @@ static void describe_entry(struct wire *w, void *object)
     describe_body(w, e);
 }
 
+static size_t bytes_max(const struct entry *e)
+{
+    return e->is_format_2 ? (size_t)REQUEST_BYTES_CEILING : (size_t)REQUEST_BYTES_MAX;
+}
+
 int entry_begin(const struct entry *e, struct buf **ret)
 {
     uint8_t small[1024]; /* to copy a small entry is quicker than to describe it again */
@@ -229,7 +247,7 @@ int entry_begin(const struct entry *e, struct buf **ret)
 
     decree_assert(e->type != 0 && e->type < ENTRY_TYPE_END);
     describe_entry(&count, (void *)(uintptr_t)e);
-    if (count.d.bad || count.n > REQUEST_BYTES_MAX) {
+    if (count.d.bad || count.n > bytes_max(e)) {
         return count.d.bad ? DECREE_EBAD_REQUEST : DECREE_ETOO_LARGE;
     }
     if (count.n <= sizeof(small)) {
@@ -274,7 +292,7 @@ static int decode(struct bytes b, struct wire w, struct entry *ret)
     describe_entry(&w, ret);
     err = dec_done(&w.d) ? 0 : DECREE_EBAD_REQUEST;
     decree_assert(err < 0 || (ret->type != 0 && ret->type < ENTRY_TYPE_END));
-    if (b.len > REQUEST_BYTES_MAX) {
+    if (b.len > bytes_max(ret)) {
         return DECREE_EBAD_REQUEST; /* no snapshot with such a key could be loaded */
     }
     return b.len != 0 && b.data[0] >= ENTRY_TYPE_END ? ENTRY_UNKNOWN_TYPE : err;

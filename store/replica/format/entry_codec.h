@@ -31,6 +31,10 @@ enum entry_type {
     /* Varint time_ms | bytes author | u8 type | body of this type, which may be ENTRY_BY_USER. */
     ENTRY_STAMPED = 12,
     ENTRY_LEASE_DROP = 13, /* a revoke that spares a lease with keys */
+    /* u8 type | body of this type, which may be ENTRY_STAMPED. Wraps each entry that version 0.1.0
+     * cannot apply: ENTRY_RAISE, and requests beyond the limits of request_limits.h. */
+    ENTRY_FORMAT_2 = 14,
+    ENTRY_RAISE = 15, /* the revision jumps to compact.revision */
     ENTRY_TYPE_END,
 };
 
@@ -43,6 +47,7 @@ struct entry_id {
 
 struct entry {
     enum entry_type type;
+    bool is_format_2;
     struct entry_id id;
     struct requester by; /* user and auth_revision; NULL: authentication was off, or a member */
     /* For the journal alone. They never decide the effect of an entry. */
@@ -66,7 +71,8 @@ struct entry {
 };
 
 /* Encodes e in two passes into a buffer of its exact size, which the caller owns. Returns
- * DECREE_ETOO_LARGE beyond REQUEST_BYTES_MAX, and DECREE_EBAD_REQUEST if a txn nests too deeply. */
+ * DECREE_ETOO_LARGE beyond REQUEST_BYTES_MAX (format 2: REQUEST_BYTES_CEILING), and
+ * DECREE_EBAD_REQUEST if a txn nests too deeply. */
 int entry_encode(const struct entry *e, struct buf **ret);
 
 enum { ENTRY_NOT_FILLED = 1 };

@@ -319,6 +319,10 @@ static void describe_vitals(struct wire *w, void *object)
     wire_varint(w, &v->disk_free_bytes);
     wire_bool(w, &v->repairing);
     wire_bool(w, &v->disk_full);
+    if (!w->reads || dec_left(&w->d) > 0) {
+        wire_varint(w, &v->format_known);
+        wire_varint(w, &v->format_used);
+    }
     w->d.p = w->d.end; /* skips the figures of a newer version */
 }
 

@@ -6,6 +6,7 @@
 #ifndef DECREE_STORE_REPLICA_RETENTION_H
 #define DECREE_STORE_REPLICA_RETENTION_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum {
@@ -17,6 +18,8 @@ enum {
      * members write one every few seconds, so more history would cost more disk writes than the
      * log. The rest takes the writes that arrive while a snapshot holds compaction back. */
     RETENTION_SHARE = 16,
+    /* A retention that the operator has stated may take so many shares: three quarters. */
+    RETENTION_STATED_SHARES = 12,
     /* A rollout without hosts keeps its last accepted revision for so long. Ages are looked at each
      * hour, and samples are minutes apart, so the revision goes within a day. */
     RETENTION_KEEP_MS = (22 * 60 + 45) * 60 * 1000,
@@ -27,6 +30,7 @@ struct retention_rule {
     uint64_t ms;            /* keep revisions that were current within this time (mode periodic) */
     uint64_t revisions;     /* keep so many revisions before the current revision (mode revision) */
     uint64_t revisions_min; /* the limit by age leaves so many revisions */
+    bool is_stated;         /* by the operator */
 };
 
 struct retention {
@@ -46,10 +50,16 @@ void retention_init(struct retention *r, struct retention_rule rule, uint64_t no
  * falls. */
 int64_t retention_goal(struct retention *r, uint64_t now_ms, int64_t revision);
 
-/* A compaction is due when history takes more bytes. */
+/* A share of history, in bytes. */
 static inline uint64_t retention_bytes_max(uint64_t quota_bytes, uint64_t live_bytes)
 {
     return live_bytes < quota_bytes ? (quota_bytes - live_bytes) / RETENTION_SHARE : 0;
+}
+
+/* How many times retention_bytes_max the rule may take. */
+static inline uint64_t retention_shares(const struct retention_rule *rule)
+{
+    return rule->is_stated ? RETENTION_STATED_SHARES : 1;
 }
 
 #endif

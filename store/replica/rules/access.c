@@ -181,6 +181,7 @@ static bool call_of_entry(const struct entry *e, struct store_call *ret)
     /* Members compact and raise alarms without a user. A client's entry without a user was accepted
      * before authentication was switched on, and counts as if it had been applied then. */
     case ENTRY_COMPACT:
+    case ENTRY_RAISE:
         ret->kind = STORE_COMPACT;
         return e->by.user != NULL;
     case ENTRY_ALARM:
@@ -191,6 +192,7 @@ static bool call_of_entry(const struct entry *e, struct store_call *ret)
     case ENTRY_PUBLISH:
     case ENTRY_BY_USER:
     case ENTRY_STAMPED:
+    case ENTRY_FORMAT_2:
     case ENTRY_TYPE_END:
         break;
     }

@@ -103,6 +103,7 @@ bool alarm_rules_stop(const struct store *s, enum entry_type type)
     case ENTRY_DELETE:
     case ENTRY_TXN:
     case ENTRY_COMPACT:
+    case ENTRY_RAISE:
     case ENTRY_LEASE_GRANT:
     case ENTRY_LEASE_REVOKE:
     case ENTRY_LEASE_DROP:
@@ -113,6 +114,7 @@ bool alarm_rules_stop(const struct store *s, enum entry_type type)
     case ENTRY_AUTH: /* an operator must be able to shut somebody out */
     case ENTRY_BY_USER:
     case ENTRY_STAMPED:
+    case ENTRY_FORMAT_2:
     case ENTRY_TYPE_END:
         break;
     }

@@ -189,7 +189,8 @@ static bool turn(struct store *s)
 {
     struct auto_compaction *x = s->auto_compaction;
     uint64_t history = history_bytes(s);
-    uint64_t max = retention_bytes_max(s->o.quota_bytes, mvcc_live_bytes(s->mvcc));
+    uint64_t max = retention_shares(&s->o.retention) *
+        retention_bytes_max(s->o.quota_bytes, mvcc_live_bytes(s->mvcc));
 
     decree_assert(history <= mvcc_bytes(s->mvcc));
     if (history <= max || !may_compact(s)) {
@@ -198,8 +199,12 @@ static bool turn(struct store *s)
     MARK("history_fills_its_share");
     if (replica_now(s) >= x->say_ms) {
         x->say_ms = replica_now(s) + SAY_MS;
-        log_info("history has filled its share of the quota: compacting its oldest part, now "
-                 "and whenever it is full again bytes=%" PRIu64 " share=%" PRIu64 " quota=%" PRIu64,
+        log_at(s->o.retention.is_stated ? LOG_LEVEL_WARN : LOG_LEVEL_INFO,
+            "history has filled its share of the quota: compacting its oldest part, now "
+            "and whenever it is full again%s bytes=%" PRIu64 " share=%" PRIu64 " quota=%" PRIu64,
+            s->o.retention.is_stated ? ". To keep all that --auto-compaction-retention asks for, "
+                                       "raise --quota-backend-bytes"
+                                     : "",
             history, max, s->o.quota_bytes);
     }
     compact(s, mvcc_compact_goal(s->mvcc, history - max + max / STEP_PARTS));

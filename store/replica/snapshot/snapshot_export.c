@@ -256,11 +256,12 @@ static bool turn(struct store *s)
         write_header_slice(x);
     }
     if (!list_empty(&s->snapshot_export->open) &&
-        history > RETENTION_SHARE / 2 * retention_bytes_max(s->o.quota_bytes, live) &&
+        history > (RETENTION_SHARE + retention_shares(&s->o.retention)) / 2 *
+                retention_bytes_max(s->o.quota_bytes, live) &&
         mvcc_compact_done(s->mvcc) < mvcc_compacted(s->mvcc)) {
         log_warn(
             "ending the backups that clients read: they hold back compaction, and history fills "
-            "half of the free quota. Save backups when less is written, or give the store a "
+            "most of the free quota. Save backups when less is written, or give the store a "
             "larger --quota-backend-bytes bytes=%" PRIu64 " quota=%" PRIu64,
             history, s->o.quota_bytes);
         end_all(s, DECREE_ENO_SPACE);

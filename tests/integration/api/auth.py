@@ -520,7 +520,7 @@ class ShortLogins(unittest.TestCase):
             self.assertIn("events", watch.line()["result"])
 
     def test_a_token_expires_unless_its_connection_uses_it(self):
-        with Cluster(1, [CHEAP, "--auth-token-ttl=2"]) as cluster:
+        with Cluster(1, [CHEAP, "--auth-token=jwt,ttl=2s"]) as cluster:
             m = cluster.start()
             secure(m)
             token = login(m, "u", "pw")

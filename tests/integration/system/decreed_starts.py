@@ -202,12 +202,12 @@ class DecreedStarts(unittest.TestCase):
             member = cluster.members[0]
             wanted = os.path.join(cluster.folder, "volume")
             self.alone(cluster, "--data-dir=", "--name=", ETCD_DATA_DIR=wanted, ETCD_NAME="e1",
-                       ETCD_MAX_WALS="5", ETCD_MAX_TXN_OPS="1000", ETCD_QUOTA_BACKEND_BYTES="-1",
+                       ETCD_MAX_WALS="5", ETCD_MAX_TXN_OPS="99999", ETCD_QUOTA_BACKEND_BYTES="-1",
                        ETCD_AUTO_TLS="False", ETCD_SNAPSHOT_COUNT="1")
             self.assertTrue(os.path.isdir(os.path.join(wanted, "wal")))
             self.assertEqual(self.listed(cluster)["name"], "e1")
             self.assertIn("ETCD_MAX_WALS is not needed", member.log())
-            self.assertRegex(member.log(), "ETCD_MAX_TXN_OPS is ignored.*128 operations")
+            self.assertRegex(member.log(), "ETCD_MAX_TXN_OPS: 99999 is above.*limit is 10000")
 
     def test_a_mistyped_variable_gets_a_warning(self):
         with Cluster(1) as cluster:

@@ -454,6 +454,11 @@ bool store_has_leader(struct store *s)
     return s->leaderless_since_ms == 0;
 }
 
+bool store_is_starting(struct store *s _unused_)
+{
+    return false;
+}
+
 uint64_t store_leaderless_ms(struct store *s)
 {
     return s->leaderless_since_ms == 0 ? 0 : clock_boot_ms() - s->leaderless_since_ms;

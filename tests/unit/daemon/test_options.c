@@ -183,9 +183,6 @@ TEST(options, unneeded_options_of_etcd_are_passed_over)
     assert_false(option_flag(&o, OPT_FORCE_NEW_CLUSTER));
     assert_refused("--discovery: list the members with --initial-cluster instead",
         ARGS("--discovery=https://discovery.etcd.io/x"));
-    assert_refused("--listen-client-http-urls: add these URLs to --listen-client-urls, where each "
-                   "URL serves HTTP and gRPC",
-        ARGS("--listen-client-http-urls=http://127.0.0.1:1"));
 }
 
 TEST(options, flag_wins_over_environment_over_file)

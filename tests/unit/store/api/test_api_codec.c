@@ -91,7 +91,7 @@ TEST(proto_guard, decoder_stays_within_the_arena)
     for (int i = 0; i < 1000; i++) {
         strbuf_append(&s, "\x12\x00", 2);
     }
-    assert_int_equal(proto_decode(txn_type, strbuf_bytes(&s), &arena, &m), PROTO_MALFORMED);
+    assert_int_equal(proto_decode(txn_type, strbuf_bytes(&s), 1, &arena, &m), PROTO_MALFORMED);
     assert_null(m);
 }
 
@@ -118,7 +118,7 @@ TEST(proto_write, bytes_equal_those_of_protobuf_c)
         pbw_init(&w, 0); /* the buffer has to grow */
         encode_reply(&w, STORE_RANGE, &reply);
         assert_int_equal(
-            proto_decode(&etcdserverpb__range_response__descriptor, pbw_view(&w), &arena, &m),
+            proto_decode(&etcdserverpb__range_response__descriptor, pbw_view(&w), 1, &arena, &m),
             PROTO_OK);
         r = (const Etcdserverpb__RangeResponse *)m;
         assert_true(r->header->cluster_id == 1 && r->header->member_id == 2 &&
@@ -178,7 +178,7 @@ TEST(encode, event_is_an_element_of_the_response)
 
 static int parse(const char *text, struct arena *arena, Etcdserverpb__RangeRequest **ret)
 {
-    return json_to_proto(&etcdserverpb__range_request__descriptor, bytes_str(text), arena,
+    return json_to_proto(&etcdserverpb__range_request__descriptor, bytes_str(text), 1, arena,
         (ProtobufCMessage **)ret, NULL);
 }
 
@@ -235,7 +235,7 @@ TEST(json, a_oneof_has_one_member)
     ProtobufCMessage *m = NULL;
 
     assert_int_equal(
-        json_to_proto(&etcdserverpb__request_op__descriptor, bytes_str(text), &arena, &m, NULL),
+        json_to_proto(&etcdserverpb__request_op__descriptor, bytes_str(text), 1, &arena, &m, NULL),
         DECREE_EBAD_REQUEST);
 }
 
@@ -276,7 +276,7 @@ TEST(json, number_of_elements_is_bounded)
     }
     strbuf_append_str(&text, "]}");
     assert_int_equal(
-        json_to_proto(txn_type, strbuf_bytes(&text), &arena, &m, NULL), DECREE_ETOO_MANY_OPS);
+        json_to_proto(txn_type, strbuf_bytes(&text), 1, &arena, &m, NULL), DECREE_ETOO_MANY_OPS);
 }
 
 /* A put of a value of 3 x 30000 bytes. Its base64 has a slash in every four characters, and the
@@ -293,7 +293,7 @@ static int put_large(const char *slash, const char *end, struct arena *arena, Pr
     }
     strbuf_append_str(&text, end);
     return json_to_proto(
-        &etcdserverpb__put_request__descriptor, strbuf_bytes(&text), arena, m, &err);
+        &etcdserverpb__put_request__descriptor, strbuf_bytes(&text), 1, arena, m, &err);
 }
 
 TEST(json, a_large_value_may_have_the_escapes_of_any_encoder)
@@ -346,10 +346,10 @@ TEST(json, text_beside_the_values_is_bounded)
     while (text.len < JSON_TEXT_BYTES_MAX) {
         strbuf_append_char(&text, ' ');
     }
-    assert_int_equal(json_to_proto(txn_type, strbuf_bytes(&text), &arena, &m, NULL), 0);
+    assert_int_equal(json_to_proto(txn_type, strbuf_bytes(&text), 1, &arena, &m, NULL), 0);
     strbuf_append_char(&text, ' ');
     assert_int_equal(
-        json_to_proto(txn_type, strbuf_bytes(&text), &arena, &m, NULL), DECREE_ETOO_LARGE);
+        json_to_proto(txn_type, strbuf_bytes(&text), 1, &arena, &m, NULL), DECREE_ETOO_LARGE);
 }
 
 TEST(json, scan_finds_the_end_of_each_value_at_any_split)
@@ -390,7 +390,7 @@ static int decode_json(
     const struct method *m, const char *text, struct arena *arena, struct store_call *call)
 {
     ProtobufCMessage *message = NULL;
-    int r = json_to_proto(m->request, bytes_str(text), arena, &message, NULL);
+    int r = json_to_proto(m->request, bytes_str(text), 1, arena, &message, NULL);
 
     return r < 0 ? r : decode_request(m->call, message, arena, call);
 }
@@ -411,9 +411,10 @@ TEST(decode, json_and_protobuf_give_the_same_request)
     size_t n;
 
     assert_int_equal(decode_json(txn, text, &arena, &a), 0);
-    assert_int_equal(json_to_proto(txn->request, bytes_str(text), &arena, &m, NULL), 0);
+    assert_int_equal(json_to_proto(txn->request, bytes_str(text), 1, &arena, &m, NULL), 0);
     n = protobuf_c_message_pack(m, packed);
-    assert_int_equal(proto_decode(txn->request, bytes_make(packed, n), &arena, &again), PROTO_OK);
+    assert_int_equal(
+        proto_decode(txn->request, bytes_make(packed, n), 1, &arena, &again), PROTO_OK);
     assert_int_equal(decode_request(STORE_TXN, again, &arena, &b), 0);
     for (int i = 0; i < 2; i++) {
         const struct txn_request *t = i == 0 ? &a.txn : &b.txn;

@@ -242,7 +242,7 @@ TEST(entry, a_request_beyond_the_limit_is_too_large)
 
 TEST(entry, an_unknown_type_has_a_result_of_its_own)
 {
-    struct entry d, e = {.type = ENTRY_COMPACT, .compact = {5, true}};
+    struct entry d, e = {.type = ENTRY_COMPACT, .compact = {5, true, false}};
     _cleanup_buf_ struct buf *b = encode(&e);
     _cleanup_arena_ struct arena arena = {0};
 
@@ -266,7 +266,7 @@ TEST(entry, time_and_author_travel_with_and_without_a_user)
                 .by.user = has_user ? "u" : NULL,
                 .time_ms = 1700000000000,
                 .author = BYTES_LITERAL("web1"),
-                .compact = {5, true}};
+                .compact = {5, true, false}};
         _cleanup_buf_ struct buf *b = encode(&e);
         _cleanup_arena_ struct arena arena = {0};
 
