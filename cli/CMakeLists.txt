@@ -18,6 +18,7 @@ decree_library(cli
         fleet/plan_answers.c fleet/plan_ask.c
         cluster/cmd_auth.c cluster/cmd_maintenance.c cluster/cmd_member.c cluster/cmd_replace.c
         cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c
+        cluster/cmd_program.c cluster/program_lines.c trees/revision_raise.c
         command_table.c
     LIBS decree_client decree_tree
     PRIVATE_LIBS decree_cert PkgConfig::CRYPTO PkgConfig::YAML)

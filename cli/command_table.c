@@ -11,8 +11,8 @@ const struct command *const commands[] = {&cmd_put, &cmd_get, &cmd_del, &cmd_wat
     &cmd_log_level, &cmd_snapshot_save, &cmd_snapshot_status, &cmd_snapshot_restore,
     &cmd_hosts_forget, &cmd_hosts_grant, &cmd_hosts, &cmd_rollout_resume, &cmd_rollout_retry,
     &cmd_rollout_abort, &cmd_rollout, &cmd_agent_status, &cmd_agent_render, &cmd_token_create,
-    &cmd_token_list, &cmd_token_revoke, &cmd_ca_show, &cmd_ca_rotate, &cmd_login, &cmd_auth_enable,
-    &cmd_auth_disable, &cmd_auth_status, &cmd_auth_explain, &cmd_user_add, &cmd_user_delete,
-    &cmd_user_get, &cmd_user_list, &cmd_user_passwd, &cmd_user_grant_role, &cmd_user_revoke_role,
-    &cmd_role_add, &cmd_role_delete, &cmd_role_get, &cmd_role_list, &cmd_role_grant_permission,
-    &cmd_role_revoke_permission, &cmd_version, &cmd_help, NULL};
+    &cmd_token_list, &cmd_token_revoke, &cmd_ca_show, &cmd_ca_rotate, &cmd_program_add, &cmd_login,
+    &cmd_auth_enable, &cmd_auth_disable, &cmd_auth_status, &cmd_auth_explain, &cmd_user_add,
+    &cmd_user_delete, &cmd_user_get, &cmd_user_list, &cmd_user_passwd, &cmd_user_grant_role,
+    &cmd_user_revoke_role, &cmd_role_add, &cmd_role_delete, &cmd_role_get, &cmd_role_list,
+    &cmd_role_grant_permission, &cmd_role_revoke_permission, &cmd_version, &cmd_help, NULL};

@@ -68,6 +68,7 @@ enum exit_code {
     X(IN_PARTS, "in-parts", 0, NULL,                                                               \
         "allow several transactions if the changes do not fit into one")                           \
     X(FROM_ETCD, "from-etcd", 0, "URL|FILE", "read a running etcd, or a snapshot of etcd")         \
+    X(KEEP_REVISION, "keep-revision", 0, NULL, "do not raise the revision above that of etcd")     \
     X(ETCD_CACERT, "etcd-cacert", 0, "FILE", "CAs of etcd [the CAs of this host]")                 \
     X(ETCD_CERT, "etcd-cert", 0, "FILE", "your certificate for etcd")                              \
     X(ETCD_KEY, "etcd-key", 0, "FILE", "its key")                                                  \
@@ -93,7 +94,8 @@ enum exit_code {
     X(HOST_USER, "for", 0, "USER", "the user of the host's agent, if decree cannot find it")       \
     X(NO_PASSWORD, "no-password", 0, NULL, "the user logs in by certificate only")                 \
     X(AGENT, "agent", 0, NULL, "for hosts that run only the agent [for members]")                  \
-    X(READ, "read", 0, "PREFIXES", "with --agent: the hosts may read these keys, as in /web,/lb")  \
+    X(READ, "read", 0, "PREFIXES", "the agents or the program may read these keys: /web,/lb")      \
+    X(WRITE, "write", 0, "PREFIXES", "the program may read and write these keys")                  \
     X(FORGET_AFTER, "forget-after", 0, "DURATION",                                                 \
         "with --agent: forget and revoke a host that is silent for so long [never]")               \
     X(FOR, "for", 0, "USER", "for a person or a program: a certificate of this user")              \

@@ -109,7 +109,7 @@ struct log_walk {
 int log_walk(struct rpc *rpc, json_t *request, struct log_walk *w, struct err *reterr);
 
 extern const struct command cmd_token_create, cmd_token_list, cmd_token_revoke, cmd_ca_show,
-    cmd_ca_rotate;
+    cmd_ca_rotate, cmd_program_add;
 /* Tells the user what the removal of a member means, if the cluster has its own CA. */
 void ca_explain_removal(struct cli *cli);
 /* Makes a token for joining. The request is a JoinToken of trust.proto without kind and digest.

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "changes.h"
+#include "revision_raise.h"
 #include "tree_etcd.h"
 #include "tree_files.h"
 #include "tree_store.h"
@@ -135,7 +136,8 @@ static int run_import(struct cli *cli, const struct args *args)
         _cleanup_changes_ struct changes c =
             changes_between(s, &now, &wanted, args_has(args, FLAG_PRUNE));
 
-        r = changes_apply(&c, cli, args, &e);
+        r = args_has(args, FLAG_FROM_ETCD) ? revision_raise(&c, wanted.revision, cli, args, &e) : 0;
+        r = r != 0 ? r : changes_apply(&c, cli, args, &e);
     }
     return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
 }
@@ -251,10 +253,12 @@ const struct command cmd_import = {
                "standard input. With --from-etcd it copies all keys, or the keys with PREFIX.\n"
                "Only differences are written, in one transaction. Ends with 1 if somebody else\n"
                "writes below PREFIX at the same time.\n"
+               "--from-etcd first raises the revision above that of etcd, so that watchers read\n"
+               "again. This compacts history, and ends the way back to version 0.1.0.\n"
                "For keys of the v2 API, give --from-etcd a file with etcd's reply to\n"
                "/v2/keys/?recursive=true.\n",
     .flags = {FLAG(PRUNE), FLAG(DRY_RUN), FLAG(IN_PARTS), FLAG(LEASED), FLAG(FROM_ETCD),
-        ETCD_LOGIN_FLAGS},
+        FLAG(KEEP_REVISION), ETCD_LOGIN_FLAGS},
     .run = run_import,
 };
 

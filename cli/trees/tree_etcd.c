@@ -9,6 +9,7 @@
  * A running etcd gets a client of its own, which knows nothing of the login to Decree. */
 #include "tree_etcd.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/sha.h>
@@ -29,6 +30,14 @@ struct replay {
     struct tree *tree;
     struct selection selection;
 };
+
+static int64_t main_revision(struct bytes revision)
+{
+    uint64_t big_endian;
+
+    memcpy(&big_endian, revision.data, sizeof(big_endian));
+    return (int64_t)(be64toh(big_endian) & INT64_MAX);
+}
 
 static bool replay_change(void *data, struct bytes revision, struct bytes message)
 {
@@ -57,6 +66,7 @@ static bool replay_change(void *data, struct bytes revision, struct bytes messag
     if (d.bad || key.len == 0 || (revision.len != REVISION_BYTES && !e.is_deleted)) {
         return false;
     }
+    r->tree->revision = MAX(r->tree->revision, main_revision(revision));
     if (selection_has(r->selection, key, &e.key)) {
         tree_add(r->tree, e);
     }
@@ -99,7 +109,9 @@ static bool add_node(struct tree *t, struct selection s, const json_t *node, boo
     const json_t *children = json_object_get(node, "nodes");
     struct tree_entry e = {.is_leased = has_ttl || json_object_get(node, "expiration") != NULL};
     bool is_valid = v3_bool(node, "dir");
+    int64_t index = json_integer_value(json_object_get(node, "modifiedIndex"));
 
+    t->revision = MAX(t->revision, index);
     if (json_string_length(key) > 0 && json_is_string(value)) {
         e.value = bytes_make(json_string_value(value), json_string_length(value));
         if (selection_has(s, bytes_make(json_string_value(key), json_string_length(key)), &e.key)) {
