@@ -62,6 +62,13 @@ endforeach()
 foreach(name disk_full member_orphans status_page)
     decree_integration_test(${name} LONG NEEDS disk_shim)
 endforeach()
+foreach(name as_in_etcd program_logins)
+    decree_integration_test(${name} LONG)
+endforeach()
+decree_integration_test(etcd_move LONG TIMEOUT 1800) # builds the previous release
+decree_test(integration/kube_apiserver LONG NEEDS ${programs} TIMEOUT 900
+    ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin PYTHONPATH=${python_path}
+    COMMAND ${python} ${here}/integration/cluster/kube_apiserver.py)
 decree_integration_test(rollout_waits LONG TIMEOUT 1800)
 decree_integration_test(log_cut LONG NEEDS unreadable_entry)
 decree_integration_test(v2_history LONG NEEDS history_check)
