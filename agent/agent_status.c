@@ -54,6 +54,8 @@ static void add_service(struct host_record *record, const struct agent_service *
         .dest = s->files[0].dest,
         .keys = s->scopes,
         .n_keys = s->n_scopes,
+        .live = s->live,
+        .own = s->own,
         .status = reconciler_status(as->reconciler),
         .revision = as->revision != 0 ? as->revision : agent_group_revision(as),
         .success_ms = as->success_ms};

@@ -7,6 +7,9 @@
 #include "log.h"
 #include "reconciler_impl.h"
 
+/* Before a change without a turn. Verify may hang on the dead backend that the change removes. */
+enum { LOCAL_PROBE_MS = 700 };
+
 /* ---- checks ---- */
 
 /* f: the tested file, or NULL. */
@@ -42,7 +45,13 @@ void reconciler_check(struct reconciler *r)
 {
     if (r->cycle.turn != TURN_LOST && start_next_check(r)) {
         reconciler_review_check(r);
-    } else if (r->cycle.is_swapped) {
+        return;
+    }
+    if (r->cycle.checks_began_ms != 0 &&
+        r->cycle.is_swapped != r->cycle.has_trials) { /* the last check */
+        r->check_took_ms = clock_boot_ms() - r->cycle.checks_began_ms;
+    }
+    if (r->cycle.is_swapped) {
         reconciler_tell(r);
     } else {
         reconciler_before_swap(r);
@@ -125,7 +134,6 @@ static bool ends(struct reconciler *r)
 void reconciler_after_check(struct reconciler *r)
 {
     (void)uv_timer_stop(&r->timer);
-    r->check_took_ms = r->command.timed_out ? 0 : clock_boot_ms() - r->cycle.checks_began_ms;
     if (ends(r)) {
         return;
     }
@@ -136,7 +144,9 @@ void reconciler_after_check(struct reconciler *r)
     if (r->cycle.has_trials) {
         reconciler_set_text(&r->notes.no_trial, NULL);
     }
-    if (r->command.ok) {
+    if (!r->command.ok) {
+        r->check_took_ms = r->command.timed_out ? 0 : clock_boot_ms() - r->cycle.checks_began_ms;
+    } else {
         r->cycle.is_obsolete = false;
         reconciler_check(r);
         return;
@@ -195,19 +205,28 @@ void reconciler_after_control(struct reconciler *r)
 
 /* ---- the control of the service ---- */
 
+/* A service cannot run before its first files, unless new templates have brought new paths. */
+static bool is_unstarted(const struct reconciler *r)
+{
+    return r->change.is_first && (r->values.kept == NULL || !r->cycle.what.has_new_templates);
+}
+
 static void swap_with_health(struct reconciler *r, bool is_up)
 {
     enum rollout_role role = r->cycle.role;
 
     rollout_set_broken(r->rollout, !is_up);
-    if (is_up ? role == ROLE_UNJUDGED : role == ROLE_CANARY && !r->change.is_first) {
+    if (is_up ? role == ROLE_UNJUDGED : role == ROLE_CANARY && !is_unstarted(r)) {
         change_drop(&r->change);
         reconciler_begin_again(r);
         return;
     }
-    /* Without verify, "up" is a guess. It counts only if other hosts wait: a wrong guess then holds
-     * a good change, and the opposite guess would hand a deadly change to the next host. */
-    if (is_up && (r->s->verify.argv != NULL || rollout_is_awaited(r->rollout))) {
+    /* Without verify, "up" is a guess. It counts only if other hosts wait, or just after another
+     * cycle: a wrong guess then holds a good change, and the opposite guess would hand a deadly
+     * change to the next host. */
+    if (is_up &&
+        (r->s->verify.argv != NULL || rollout_is_awaited(r->rollout) ||
+            (role == ROLE_CANARY && r->values.tried != 0))) {
         r->cycle.health = HEALTH_UP;
     } else if (role == ROLE_REFUSER) {
         r->cycle.health = HEALTH_FALLEN;
@@ -217,9 +236,13 @@ static void swap_with_health(struct reconciler *r, bool is_up)
 
 void reconciler_probe(struct reconciler *r)
 {
+    struct command verify = r->s->verify;
+
+    if (r->cycle.turn != TURN_GIVEN && !r->cycle.is_back) {
+        verify.timeout_ms = MIN(verify.timeout_ms, (uint64_t)LOCAL_PROBE_MS);
+    }
     reconciler_set_state(r, STATE_PROBING);
-    service_command_start(
-        &r->command, r->s, &r->s->verify, NULL, NULL, NULL, reconciler_on_command);
+    service_command_start(&r->command, r->s, &verify, NULL, NULL, NULL, reconciler_on_command);
 }
 
 void reconciler_after_probe(struct reconciler *r)
@@ -232,6 +255,10 @@ void reconciler_after_probe(struct reconciler *r)
     if (r->cycle.is_back) {
         r->cycle.health = is_up ? HEALTH_DEAF : r->cycle.health;
         reconciler_conclude(r, false);
+        return;
+    }
+    if (r->command.timed_out && r->cycle.turn != TURN_GIVEN) {
+        reconciler_start_job(r, STATE_SWAPPING, change_swap);
         return;
     }
     free(r->notes.unsound);
@@ -258,7 +285,7 @@ void reconciler_before_swap(struct reconciler *r)
     } else if (r->cycle.failed_check != 0) {
         change_drop(&r->change);
         reconciler_control_check(r);
-    } else if (r->rollout == NULL || (r->change.is_first && !has_verify)) {
+    } else if (r->rollout == NULL || (is_unstarted(r) && !has_verify)) {
         reconciler_start_job(r, STATE_SWAPPING, change_swap);
     } else if (has_verify) {
         reconciler_probe(r);

@@ -251,6 +251,9 @@ void reconciler_end(struct reconciler *r)
 /* A cycle for some of the keys shows only its failure: the rest of the change still waits. */
 static void show(struct reconciler *r, enum service_condition c, const char *error)
 {
+    if (r->cycle.omits == INPUT_ALL) {
+        return; /* the failure of the other live keys stands */
+    }
     if (reconciler_is_local(r)) {
         r->values.local_failure = c;
         reconciler_set_text(&r->values.local_error, c != SERVICE_OK ? error : NULL);

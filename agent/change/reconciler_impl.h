@@ -247,6 +247,11 @@ void reconciler_values_keep(struct reconciler *r);
 unsigned reconciler_values_apart(const struct reconciler *r);
 /* Asks for a cycle for each of these kinds. Returns false if all have had their cycle. */
 bool reconciler_values_split(struct reconciler *r, unsigned kinds);
+/* The cycle has failed. If live keys are to blame, their deletions get a cycle: a bad new backend
+ * must not keep dead backends in the files. */
+void reconciler_values_split_removals(struct reconciler *r);
+/* Can a cycle take some kinds of keys, and keep the rest? */
+bool reconciler_values_can_blend(const struct reconciler *r);
 void reconciler_values_forget_store(struct reconciler *r);
 void reconciler_values_deinit(struct values *v);
 

@@ -190,6 +190,11 @@ void reconciler_conclude(struct reconciler *r, bool works)
         reconciler_fail(r, SERVICE_DOWN, "the service has still not taken its files", r->why);
     } else if (r->cycle.is_back && blames_change(r)) {
         refuse_while_down(r);
+    } else if (r->cycle.health == HEALTH_DEAF && !r->change.is_owed &&
+        rollout_is_awaited(r->rollout)) {
+        r->change.why = NULL; /* the next canary decides; until then the previous files stay */
+        r->change.stays_down = true;
+        reconciler_start_job(r, STATE_REFUSING, change_refuse);
     } else if (r->cycle.is_back || !can_go_back) {
         reconciler_start_job(r, STATE_REAPPLYING, r->cycle.is_back ? change_reapply : change_keep);
     } else {
@@ -214,7 +219,7 @@ static void verify(struct reconciler *r)
 void reconciler_tell(struct reconciler *r)
 {
     r->cycle.verify_deadline_ms = 0;
-    if (r->is_stopping) {
+    if (r->is_stopping && (!r->cycle.is_back || r->is_abandoned || r->s->reload.argv == NULL)) {
         reconciler_end(r); /* the record says that a reload is owed */
     } else if (r->s->reload.argv != NULL) {
         start_reload(r);
@@ -328,6 +333,17 @@ void reconciler_keep_why(struct reconciler *r, enum service_condition failure)
     r->why = xstrdup(r->command.error);
 }
 
+/* A stop cuts the verification short. Files that have failed so far do not stay live. */
+static void stop_verifying(struct reconciler *r)
+{
+    if (r->cycle.health == HEALTH_UP && r->cycle.n_verifies > 0 && !r->cycle.is_back &&
+        !r->cycle.is_settling) {
+        reconciler_conclude(r, false);
+    } else {
+        reconciler_end(r);
+    }
+}
+
 static void after_reload(struct reconciler *r)
 {
     (void)uv_timer_stop(&r->timer);
@@ -338,7 +354,7 @@ static void after_reload(struct reconciler *r)
             r->command.took_ms);
         r->status.reloaded_ms = clock_wall_ms();
         if (r->is_stopping && r->s->verify.argv != NULL) {
-            reconciler_end(r);
+            stop_verifying(r);
         } else {
             verify(r);
         }
@@ -382,7 +398,7 @@ static void after_verify(struct reconciler *r)
     if (r->command.ok || (!r->is_stopping && has_unit_failed(r))) {
         reconciler_conclude(r, r->command.ok);
     } else if (r->is_stopping) {
-        reconciler_end(r);
+        stop_verifying(r);
     } else if (r->cycle.reload_again_ms != 0 && clock_boot_ms() >= r->cycle.reload_again_ms) {
         /* HAProxy misses a signal while it still handles the previous signal. */
         r->cycle.reload_again_ms = 0;
@@ -513,7 +529,10 @@ static void step_at_rest(struct reconciler *r, enum reconciler_event event)
 /* A stop waits for the end of the step, and for as little as possible. */
 static void step_stop(struct reconciler *r)
 {
-    if (r->state == STATE_PAUSING || r->state == STATE_RESOLVING) {
+    if (r->state == STATE_PAUSING) {
+        (void)uv_timer_stop(&r->timer);
+        stop_verifying(r);
+    } else if (r->state == STATE_RESOLVING) {
         reconciler_end(r);
     } else if (r->state == STATE_CLAIMING) {
         reconciler_before_swap(r);

@@ -47,9 +47,11 @@ static void on_go(void *data, enum rollout_role role)
     struct reconciler *r = data;
     bool is_staged = r->cycle.turn == TURN_CLAIMED;
 
-    /* Without verify, only a reload of the present files shows that the service is still down. */
-    if (!is_staged && role == ROLE_UNJUDGED && r->s->verify.argv == NULL && r->change.is_owed &&
-        reconciler_values_split(r, INPUT_LIVE)) {
+    /* Without verify, only a reload of the present files shows that the service is still down.
+     * After a crash in its turn, a canary needs this reload too: its service runs the untested
+     * files. */
+    if (!is_staged && role == (r->s->verify.argv == NULL ? ROLE_UNJUDGED : ROLE_CANARY) &&
+        r->change.is_owed && reconciler_values_split(r, INPUT_LIVE)) {
         reconciler_begin_again(r);
         return;
     }
@@ -98,6 +100,7 @@ static void show_wait(struct reconciler *r, const struct rollout_wait *wait)
 {
     enum service_condition c = wait->action == ROLLOUT_WAIT_HELD ? SERVICE_HELD : SERVICE_QUEUED;
     const char *why = wait->why;
+    _cleanup_free_ char *both = NULL;
 
     if (wait->action == ROLLOUT_WAIT_CONSENT) {
         c = SERVICE_SHRUNK;
@@ -107,6 +110,8 @@ static void show_wait(struct reconciler *r, const struct rollout_wait *wait)
     } else if (r->notes.unsound != NULL) {
         c = SERVICE_BROKEN;
         why = r->notes.unsound;
+    } else if (r->s->live.n > 0 && r->values.kept != NULL && !reconciler_values_can_blend(r)) {
+        why = both = xasprintf("live keys wait too; %s", why);
     }
     if (strcmp(why, r->error) != 0) {
         log_info("the %s is %s: %s service=%s rev=%" PRId64,
@@ -211,10 +216,11 @@ static void note_health(struct reconciler *r, enum service_condition c, const ch
 {
     bool is_broken = c == SERVICE_DOWN || c == SERVICE_BROKEN || c == SERVICE_WRITE_FAILED ||
         r->change.stays_down || r->cycle.is_unproven || (r->change.is_first && is_refusal(c));
-    /* Without its control, a failed check says nothing about the host. */
+    /* Without its control, a failed check says nothing about the host. A host with all its files
+     * counts as sound, until the next control. */
     bool is_tested = r->cycle.failed_check != 0
         ? r->cycle.turn == TURN_GIVEN
-        : r->cycle.is_swapped || (c == SERVICE_OK && r->change.is_owed);
+        : r->cycle.is_swapped || (c == SERVICE_OK && (r->change.is_owed || r->cycle.omits == 0));
 
     if (is_broken || is_tested) {
         rollout_set_broken(r->rollout, is_broken);
@@ -291,6 +297,9 @@ void reconciler_end_turn(struct reconciler *r, enum service_condition c, const c
     }
     if (has_files) {
         reconciler_values_keep(r);
+    }
+    if (!has_files && (is_refusal(c) || c == SERVICE_RENDER_ERROR) && !r->change.stays_down) {
+        reconciler_values_split_removals(r);
     }
     if (reconciler_is_local(r) || (!has_files && c != SERVICE_WAITING && split(r, c))) {
         return;

@@ -9,12 +9,21 @@
 #include "scope.h"
 #include "service_inputs.h"
 
+/* Like a kind of keys: only the deletions of live keys. Its cycle omits INPUT_ALL. */
+enum { REMOVALS = INPUT_ALL + 1 };
+
 static bool has_values(const struct reconciler *r)
 {
     return r->rollout != NULL || (r->env.rollouts != NULL && r->s->live.n > 0);
 }
 
 /* ---- kept values ---- */
+
+/* Then no cycle blends them with the newest values, and the guard counts live keys too. */
+static bool is_of_other_store(const struct values *v)
+{
+    return v->kept != NULL && v->kept->version.revision == 0;
+}
 
 static int directory_of(const struct reconciler *r)
 {
@@ -58,13 +67,16 @@ static void keep_service(struct values *v, const struct service *s)
     (void)service_free(old);
 }
 
-/* Can the templates of `old` still make the files of s? */
+/* Can the templates of `old` still make their files for s? */
 static bool fits(const struct service *old, const struct service *s)
 {
-    bool ret = old->n_files == s->n_files;
+    bool ret = true;
 
     for (size_t i = 0; i < old->n_files && ret; i++) {
-        ret = strcmp(old->files[i].dest, s->files[i].dest) == 0;
+        ret = false;
+        for (size_t k = 0; k < s->n_files && !ret; k++) { /* mostly it has kept its place */
+            ret = strcmp(old->files[i].dest, s->files[(i + k) % s->n_files].dest) == 0;
+        }
     }
     for (size_t i = 0; i < old->n_scopes && ret; i++) {
         ret = scopes_cover(s->scopes, s->n_scopes, bytes_str(old->scopes[i]));
@@ -93,6 +105,7 @@ void reconciler_values_configure(struct reconciler *r)
     if (v->kept == NULL) {
         return;
     }
+    r->status.rendered_revision = MAX(r->status.rendered_revision, v->kept->version.revision);
     inputs_replace(&v->kept, service_adopt_inputs(r->s, v->kept));
     if (v->kept->definition == service_definition(r->s)) {
         keep_service(v, r->s);
@@ -134,6 +147,7 @@ void reconciler_values_forget_store(struct reconciler *r)
         }
     }
     inputs_replace(&r->values.refused, NULL);
+    r->values.to_try = 0;
 }
 
 void reconciler_values_deinit(struct values *v)
@@ -148,12 +162,17 @@ void reconciler_values_deinit(struct values *v)
 
 /* ---- the choice ---- */
 
+bool reconciler_values_can_blend(const struct reconciler *r)
+{
+    return r->values.kept_service != NULL && !is_of_other_store(&r->values);
+}
+
 unsigned reconciler_values_apart(const struct reconciler *r)
 {
     const struct values *v = &r->values;
     unsigned kinds;
 
-    if (v->kept_service == NULL || v->newest == NULL) {
+    if (!reconciler_values_can_blend(r) || v->newest == NULL) {
         return 0;
     }
     kinds = inputs_differ(v->kept, v->newest) & ~(unsigned)INPUT_SHARED;
@@ -165,13 +184,27 @@ unsigned reconciler_values_apart(const struct reconciler *r)
 
 bool reconciler_values_split(struct reconciler *r, unsigned kinds)
 {
-    r->values.to_try |= r->values.kept_service != NULL ? kinds & ~r->values.tried : 0;
+    r->values.to_try |= reconciler_values_can_blend(r) ? kinds & ~r->values.tried : 0;
     return r->values.to_try != 0;
+}
+
+void reconciler_values_split_removals(struct reconciler *r)
+{
+    const struct values *v = &r->values;
+    unsigned kinds = reconciler_values_apart(r);
+
+    if ((kinds & ~r->cycle.omits) == INPUT_LIVE) {
+        _cleanup_inputs_ struct inputs *fewer = inputs_prune(v->kept, v->newest);
+
+        if (fewer->n < v->kept->n && (inputs_differ(fewer, v->newest) & INPUT_LIVE) != 0) {
+            (void)reconciler_values_split(r, REMOVALS);
+        }
+    }
 }
 
 bool reconciler_values_choose(struct reconciler *r, const struct mirror *m)
 {
-    static const enum input_kind order[] = {INPUT_SHARED, INPUT_LIVE, INPUT_OWN};
+    static const unsigned order[] = {INPUT_SHARED, INPUT_LIVE, REMOVALS, INPUT_OWN};
     struct values *v = &r->values;
 
     if (!has_values(r)) {
@@ -248,6 +281,9 @@ static struct inputs *blend(const struct reconciler *r, const struct inputs *pas
         ? inputs_blend(past, INPUT_SHARED | (is_tied ? INPUT_OWN : 0), v->newest)
         : inputs_ref(v->newest);
 
+    if (omits == INPUT_ALL) {
+        return inputs_prune(v->kept, v->newest);
+    }
     return omits != 0 ? inputs_blend(v->kept, omits, all) : TAKE_PTR(all);
 }
 
@@ -289,7 +325,7 @@ int reconciler_values_render(struct reconciler *r, const struct mirror *m, struc
     if (!is_local && c->past == NULL) {
         v->wish.change = c->what;
     }
-    if (r->s->live.n > 0 && rollout_change_is_empty(&c->what) &&
+    if (r->s->live.n > 0 && !is_of_other_store(v) && rollout_change_is_empty(&c->what) &&
         (inputs_differ(v->kept, wanted) & INPUT_OWN) == 0) {
         c->is_guarded = false;
     }

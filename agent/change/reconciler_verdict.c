@@ -49,7 +49,7 @@ static enum verdict judge(struct reconciler *r, int staged)
     }
     if (c->is_refused) {
         (void)err_set(&r->job_err, -EINVAL, "%s", c->record.refusal);
-        return leave(r, SERVICE_RELOAD_FAILED);
+        return leave(r, r->failure == SERVICE_VERIFY_FAILED ? r->failure : SERVICE_RELOAD_FAILED);
     }
     return VERDICT_STAGED;
 }

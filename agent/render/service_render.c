@@ -104,7 +104,7 @@ static void view_walk(void *data, struct bytes from,
     v->begins_list = false;
 }
 
-/* Other hosts may get another answer. */
+/* Other hosts may get another answer, or this host later, without a canary. */
 static void note_personal(struct view *v)
 {
     if (v->reads != NULL) {
@@ -112,10 +112,10 @@ static void note_personal(struct view *v)
     }
 }
 
-static bool has_own_below(const struct service *s, struct bytes prefix)
+static bool has_scope_below(const struct service_scopes *list, struct bytes prefix)
 {
-    for (size_t i = 0; i < s->own.n; i++) {
-        if (bytes_starts_with(bytes_str(s->own.scopes[i]), prefix)) {
+    for (size_t i = 0; i < list->n; i++) {
+        if (bytes_starts_with(bytes_str(list->scopes[i]), prefix)) {
             return true;
         }
     }
@@ -133,7 +133,8 @@ static void view_read(void *data, struct bytes key, bool is_prefix)
     if (is_news && kind == INPUT_SHARED) {
         v->reads->trace ^= rollout_hash(rollout_key_id(full), is_prefix);
     }
-    if (kind == INPUT_OWN || (is_prefix && has_own_below(v->s, full))) {
+    if (kind != INPUT_SHARED ||
+        (is_prefix && (has_scope_below(&v->s->own, full) || has_scope_below(&v->s->live, full)))) {
         note_personal(v);
     }
 }

@@ -30,31 +30,40 @@ static void add_line(struct strbuf *out, json_t *object_consume)
     json_decref(object_consume);
 }
 
+static json_t *texts_json(char *const *texts, size_t n)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < n; i++) {
+        (void)json_array_append_new(array, text_json(texts[i]));
+    }
+    return array;
+}
+
 void host_record_add(struct host_record *r, const struct host_record_service *s)
 {
     const struct service_status *status = &s->status;
     bool is_ok = status->condition == SERVICE_OK;
     struct strbuf *out = is_ok ? &r->ok : &r->wrong;
-    json_t *keys;
 
     r->counts[status->condition]++;
     if (out->len > HOST_RECORD_BYTES_MAX) {
         return;
     }
-    keys = json_array();
-    for (size_t i = 0; i < s->n_keys; i++) {
-        (void)json_array_append_new(keys, text_json(s->keys[i]));
-    }
     add_line(out,
-        json_pack("{s:o, s:o, s:o, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:b, s:s*, s:o*, s:O*}",
-            "service", text_json(s->name), "dest", text_json(s->dest), "keys", keys, "state",
-            service_condition_text(status->condition), "revision", (json_int_t)s->revision,
-            "rendered_revision", (json_int_t)MIN(status->rendered_revision, s->revision),
-            "since_ms", (json_int_t)status->since_ms, "success_ms", (json_int_t)s->success_ms,
+        json_pack("{s:o, s:o, s:o, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:b, s:s*, s:o*, s:O*, "
+                  "s:o*, s:o*}",
+            "service", text_json(s->name), "dest", text_json(s->dest), "keys",
+            texts_json(s->keys, s->n_keys), "state", service_condition_text(status->condition),
+            "revision", (json_int_t)s->revision, "rendered_revision",
+            (json_int_t)MIN(status->rendered_revision, s->revision), "since_ms",
+            (json_int_t)status->since_ms, "success_ms", (json_int_t)s->success_ms,
             "file_changed_ms", (json_int_t)status->file_changed_ms, "reloaded_ms",
             (json_int_t)status->reloaded_ms, "error", text_json(status->error), "stale",
             status->is_stale, "waits_for", status->waits_for, "group",
-            status->group != NULL ? text_json(status->group) : NULL, "key_counts", s->key_counts));
+            status->group != NULL ? text_json(status->group) : NULL, "key_counts", s->key_counts,
+            "live", s->live.n > 0 ? texts_json(s->live.scopes, s->live.n) : NULL, "own",
+            s->own.n > 0 ? texts_json(s->own.scopes, s->own.n) : NULL));
 }
 
 /* Appends lines as long as there is room. */

@@ -25,7 +25,8 @@ struct host_record_service {
     const char *dest; /* of its first file; "" when the configuration is wrong */
     char *const *keys;
     size_t n_keys;
-    json_t *key_counts; /* borrowed; may be NULL */
+    struct service_scopes live, own; /* borrowed */
+    json_t *key_counts;              /* borrowed; may be NULL */
     struct service_status status;
     int64_t revision;    /* up to which the values are known */
     uint64_t success_ms; /* wall time when it was last ok; 0: unknown */

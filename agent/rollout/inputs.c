@@ -134,6 +134,18 @@ struct inputs *inputs_blend(const struct inputs *chosen, unsigned kinds, const s
     return all;
 }
 
+struct inputs *inputs_prune(const struct inputs *kept, const struct inputs *newest)
+{
+    struct inputs *all = inputs_new(kept);
+
+    for (struct input_pair p = {0}; inputs_next(kept, newest, &p);) {
+        if (p.before != NULL && (p.after != NULL || p.before->kind != INPUT_LIVE)) {
+            inputs_add(all, *p.before);
+        }
+    }
+    return all;
+}
+
 /* ---- on disk ---- */
 
 void inputs_encode(const struct inputs *all, struct strbuf *out)

@@ -72,6 +72,8 @@ unsigned inputs_differ(const struct inputs *before, const struct inputs *after);
 bool inputs_are_tied(const struct inputs *before, const struct inputs *after);
 /* The keys of these kinds from `chosen`, and all other keys from `rest`. */
 struct inputs *inputs_blend(const struct inputs *chosen, unsigned kinds, const struct inputs *rest);
+/* A copy of `kept` without the live keys that `newest` lacks. */
+struct inputs *inputs_prune(const struct inputs *kept, const struct inputs *newest);
 
 void inputs_encode(const struct inputs *all, struct strbuf *out);
 /* NULL if the bytes are corrupt or of another format. All keys are INPUT_SHARED. */

@@ -28,6 +28,7 @@ struct table {
     const struct rollout_render *render;
     struct row *rows; /* owned; a row for each key of either side */
     size_t n;
+    bool is_first; /* there are no old values */
 };
 
 int64_t rollout_hash(int64_t a, int64_t b)
@@ -93,7 +94,8 @@ static struct inputs *gather(const struct table *t, bool makes_up)
 
     for (size_t i = 0; i < t->n; i++) {
         const struct row *row = &t->rows[i];
-        const struct input *from = row->use >= USE_BLIND ? row->pair.after : row->pair.before;
+        const struct input *from =
+            row->use >= USE_BLIND || t->is_first ? row->pair.after : row->pair.before;
 
         if (from != NULL && (row->use != USE_NONE || row->pair.after != NULL)) {
             struct input input = *from;
@@ -199,7 +201,7 @@ static void sum_up(const struct table *t, struct rollout_change *c)
 struct inputs *rollout_change_describe(const struct inputs *kept, const struct inputs *wanted,
     const struct rollout_render *render, struct rollout_change *ret)
 {
-    struct table t = {.wanted = wanted, .render = render};
+    struct table t = {.wanted = wanted, .render = render, .is_first = kept == NULL};
     struct inputs *next;
 
     for (struct input_pair p = {0}; inputs_next(kept, wanted, &p);) {

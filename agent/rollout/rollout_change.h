@@ -44,7 +44,7 @@ struct rollout_render {
     bool (*is_same)(void *data, const struct inputs *other);
     void *data;
     int64_t trace;    /* a digest of the shared names that it has asked for, present or not */
-    bool is_personal; /* it has read own keys, the environment or the like: hosts may differ */
+    bool is_personal; /* it has read own or live keys, the environment or the like */
 };
 
 /* Describes the step from `kept` (NULL: unknown) to `wanted`. Returns the inputs to keep after this

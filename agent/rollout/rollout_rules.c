@@ -87,6 +87,9 @@ static bool catch_up(
         if (s->action == ROLLOUT_READ) {
             return true;
         }
+        if (past != NULL && h->has_refused && past->change.stamp == h->verdict.change.stamp) {
+            continue;
+        }
         if (past != NULL && !rollout_change_is_empty(&past->change) &&
             (is_covered(r, &past->change) || (id == ROLLOUT_PAST_BASE && trusts_base))) {
             s->past = id;
@@ -210,7 +213,8 @@ static void answer(
         return;
     }
     if (is_covered(r, &h->wish.change) ||
-        (h->wish.is_first && r->accepted.revision == 0 && !rollout_record_is_open(r))) {
+        (h->wish.is_first && h->kept == NULL && r->accepted.revision == 0 &&
+            !rollout_record_is_open(r))) {
         follow(v, h, s, ROLLOUT_GO);
     } else if (rollout_turn_is_own(&r->trial, h) || !catch_up(v, h, s)) {
         compete(v, h, s, correction);

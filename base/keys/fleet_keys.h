@@ -13,6 +13,8 @@
  * now), "file_changed_ms", "reloaded_ms", "error", "stale" and, in a rollout, "group" and
  * "waits_for" (a host). Times are in milliseconds since 1970. No value of a key is in it.
  *
+ * "live" and "own" list such scopes of a service, if it has any.
+ *
  * A service that is ok with all known changes has "key_counts", as in {"/web/": 4, "/web": 0}: the
  * number of keys below each prefix, and of each single key that the host may read. A host without a
  * token has "user" in its first line while an error advises FLEET_GRANT. */

@@ -26,7 +26,13 @@ static bool revoke_host(struct cli *cli, const char *name, struct err *reterr)
     for (size_t i = 0; reterr->text == NULL && i < ARRAY_SIZE(calls); i++) {
         if (rpc_call(cli->rpc, V3_WRITE, calls[i].path, json_pack("{s:s}", calls[i].field, user),
                 NULL, reterr) == 0) {
-            found = true;
+            found = found || i == 0;
+            if (!found) {
+                text_printf(stderr,
+                    "%s has lost its role, but its login is no certificate of a token. To end it, "
+                    "see: decree user list\n",
+                    name);
+            }
         } else if (strstr(reterr->text, err_text(calls[i].absent)) != NULL) {
             err_clear(reterr);
         }

@@ -99,6 +99,8 @@ static bool find_keys(const struct fleet *f, json_t *rollout)
 
             if (strcmp(v3_text(s, "group"), v3_text(rollout, "group")) == 0) {
                 (void)json_object_set(rollout, "keys", json_object_get(s, "keys"));
+                (void)json_object_set(rollout, "own", json_object_get(s, "own"));
+                (void)json_object_set(rollout, "live", json_object_get(s, "live"));
                 return true;
             }
             has_moved = has_moved ||
@@ -135,12 +137,13 @@ static void add_shrunk(const json_t *host, const struct args *args, json_t *all)
         if (has_state(s, "shrunk") && v3_bool(host, "alive") && group[0] == '/' &&
             is_named(args, s) && find_group(all, group) == NULL) {
             (void)json_array_append_new(all,
-                json_pack("{s:s, s:s, s:s, s:b, s:[Iii], s:[Iii], s:s, s:s, s:O*, s:[], s:[]}",
+                json_pack(
+                    "{s:s, s:s, s:s, s:b, s:[Iii], s:[Iii], s:s, s:s, s:O*, s:O*, s:[], s:[]}",
                     "group", group, "service", v3_text(s, "service"), "state", "held", "shrunk",
                     true, "change", (json_int_t)v3_int(s, "revision"), 0, 0, "base",
                     (json_int_t)v3_int(s, "rendered_revision"), 0, 0, "host", v3_text(host, "host"),
-                    "reason", v3_text(s, "error"), "keys", json_object_get(s, "keys"), "slots",
-                    "queue"));
+                    "reason", v3_text(s, "error"), "keys", json_object_get(s, "keys"), "live",
+                    json_object_get(s, "live"), "slots", "queue"));
         }
     }
 }
@@ -233,7 +236,7 @@ static void print_ways_out(const json_t *rollout)
     text_printf(
         stdout, "    decree rollout retry %s    # another host tries the present values\n", group);
     text_printf(
-        stdout, "    decree rollout resume %s   # the change is good: all hosts take it\n", group);
+        stdout, "    decree rollout resume %s   # the change is good: the others take it\n", group);
     text_printf(stdout, "    decree rollout abort %s    # prints how to revert it\n", group);
 }
 
@@ -297,9 +300,35 @@ static json_t *decision_txn(const json_t *rollout, enum order order)
         turns_of(rollout, "queue"));
 }
 
+static bool is_within(const json_t *scopes, const char *key)
+{
+    v3_for_each (scope, scopes) {
+        if (json_string_length(scope) > 0 &&
+            scope_covers(bytes_str(json_string_value(scope)), bytes_str(key))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Prints the command for each key that `other` lacks, or has with an older value. */
+static void print_changed(const char *prefix, const struct tree *t, const struct tree *other,
+    const json_t *live, int64_t revision)
+{
+    for (size_t i = 0; i < t->n; i++) {
+        const struct tree_entry *e = &t->entries[i], *same = tree_find(other, e->key);
+        _cleanup_free_ char *key = xasprintf("%s%s", prefix, e->key.data), *word = shell_word(key);
+
+        if (!is_within(live, key) &&
+            (same == NULL || (same->revision < e->revision && !bytes_eq(same->value, e->value)))) {
+            text_printf(stdout, "    decree revert %s --rev %" PRId64 "\n", word, revision);
+        }
+    }
+}
+
 /* Prints the command for a selection that has keys, now or at the revision. The key comes from the
  * report of a host, and the operator pastes it into a shell. */
-static bool print_revert(struct cli *cli, struct selection s, int64_t revision)
+static bool print_revert(struct cli *cli, struct selection s, const json_t *live, int64_t revision)
 {
     static const char plain[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/-_.:@+=";
@@ -311,7 +340,10 @@ static bool print_revert(struct cli *cli, struct selection s, int64_t revision)
     }
     (void)tree_store_read(&now, cli->rpc, s, 0, &e);
     (void)tree_store_read(&then, cli->rpc, s, revision, &e);
-    if (now.n + then.n > 0) {
+    if (live != NULL) { /* a revert of the prefix would bring dead backends back */
+        print_changed(s.key, &now, &then, live, revision);
+        print_changed(s.key, &then, &now, live, revision);
+    } else if (now.n + then.n > 0) {
         (void)printf("    decree revert %s%s --rev %" PRId64 "\n", s.is_prefix ? "--prefix " : "",
             s.key, revision);
     }
@@ -319,8 +351,10 @@ static bool print_revert(struct cli *cli, struct selection s, int64_t revision)
 }
 
 /* A scope is a key and the keys below it: the prefix /app would revert /apple too. */
-static void print_reverts(struct cli *cli, const json_t *scopes, int64_t revision)
+static void print_reverts(struct cli *cli, const json_t *rollout, int64_t revision)
 {
+    const json_t *scopes = json_object_get(rollout, "keys"),
+                 *live = json_object_get(rollout, "live");
     size_t n_named = 0;
 
     (void)printf("The keys still have the change. To take it back (a host has reported keys and "
@@ -329,8 +363,12 @@ static void print_reverts(struct cli *cli, const json_t *scopes, int64_t revisio
         const char *scope = json_string_value(json_array_get(scopes, i));
         _cleanup_free_ char *below = scope_below(scope);
 
-        n_named += print_revert(cli, (struct selection){scope, false}, revision) &&
-            print_revert(cli, (struct selection){below, true}, revision);
+        if (is_within(json_object_get(rollout, "own"), scope)) {
+            n_named++;
+            continue;
+        }
+        n_named += print_revert(cli, (struct selection){scope, false}, live, revision) &&
+            print_revert(cli, (struct selection){below, true}, live, revision);
     }
     if (n_named == 0 || n_named < json_array_size(scopes)) {
         (void)printf("    run decree revert with --rev %" PRId64
@@ -341,6 +379,8 @@ static void print_reverts(struct cli *cli, const json_t *scopes, int64_t revisio
 
 static void print_decision(struct cli *cli, const json_t *rollout, enum order order)
 {
+    const json_t *turn =
+        json_object_get(rollout, json_object_get(rollout, "hold") != NULL ? "hold" : "trial");
     bool is_abort = order == ORDER_ABORT;
 
     if (order == ORDER_RETRY) {
@@ -352,8 +392,13 @@ static void print_decision(struct cli *cli, const json_t *rollout, enum order or
               "The next put starts a new rollout with all present values, so revert first.\n"
             : "The other hosts take revision %" PRId64 " now.\n",
         revision_of(rollout, "change"));
-    if (is_abort && revision_of(rollout, "base") > 0) {
-        print_reverts(cli, json_object_get(rollout, "keys"), revision_of(rollout, "base"));
+    if (is_abort && v3_bool(turn, "templates")) {
+        (void)printf(
+            "The change has new templates: put the previous templates back on the hosts.\n");
+    }
+    if (is_abort && revision_of(rollout, "base") > 0 &&
+        (turn == NULL || v3_text(turn, "names")[0] != '\0' || v3_bool(turn, "more"))) {
+        print_reverts(cli, rollout, revision_of(rollout, "base"));
     }
 }
 
@@ -370,7 +415,7 @@ static int decide_shrunk(struct cli *cli, const json_t *rollout, enum order orde
         "decree: no host has taken this shrunk change; put the keys back, or accept it with decree "
         "rollout resume\n");
     if (cli->format != OUTPUT_JSON && revision_of(rollout, "base") > 0) {
-        print_reverts(cli, json_object_get(rollout, "keys"), revision_of(rollout, "base"));
+        print_reverts(cli, rollout, revision_of(rollout, "base"));
     }
     return EXIT_SAID_NO;
 }

@@ -199,7 +199,9 @@ static void on_pause_over(struct deadline *pause)
     const struct auth_role *roles = auth_roles(store_auth(x->store), &n_roles);
     struct silence *silences = NULL;
 
-    if (!store_has_leader(x->store)) {
+    /* Then a living agent cannot say that it lives. */
+    if (!store_has_leader(x->store) || store_alarm_is_active(x->store, STORE_ALARM_NOSPACE) ||
+        store_alarm_is_active(x->store, STORE_ALARM_CORRUPT)) {
         pause_for(x, PAUSE_MS);
         return;
     }

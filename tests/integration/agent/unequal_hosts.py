@@ -5,6 +5,7 @@ each backend. A test that expects nothing to happen sends a live key after it, a
 
 import re
 import shlex
+import shutil
 
 import rollout
 from cluster import b64, until
@@ -88,6 +89,23 @@ class Canaries(Balancers):
         first.remove("defect")
         self.wait_files("three b0 b1 b2")
 
+    def test_hosts_that_were_all_broken_have_a_canary_again(self):
+        for host in self.begin(*["check = test ! -e DIR/defect"] * 3):
+            host.write("defect", "")
+        self.put({"/app/mode": "two"})
+        self.wait_states(*["broken"] * 3)
+        self.put({"/app/mode": "one"})
+        for host in self.begin():
+            host.remove("defect")
+        self.refuse({"/app/mode": "deadly"})
+
+    def test_a_template_with_a_new_path_has_a_canary(self):
+        for host in self.begin(*[VERIFY] * 3):
+            host.write("reload", host.read("reload").replace("<app", "<moved"))
+            host.write("conf.d/app.conf", host.read("conf.d/app.conf").replace("/app\nkeys", "/moved\nkeys", 1))
+            host.set_template("deadly")
+        self.wait_states("reload-failed", "held", "held")
+
     def test_a_host_whose_reload_always_fails_holds_nobody_back(self):
         first, *others = self.begin(*[VERIFY] * 3)
         first.write("reload", "exit 1\n")
@@ -128,6 +146,18 @@ class Canaries(Balancers):
         self.run_advice("retry", "rollout")
         self.wait_files("two b0 b1 b2 b3", others)
 
+    def test_a_canary_that_is_stopped_or_killed_in_its_verify_leaves_no_bad_file(self):
+        self.begin(*["shell = yes\nverify_timeout = 1h\nverify = tail -1 DIR/reloads | tee -a DIR/seen | grep one"] * 2)
+        self.put({"/app/mode": "two"})
+        canary, = self.wait_reached("two", 1)
+        canary.kill9()
+        canary.start()
+        until(LIMIT_S, "it has kept its turn", lambda: canary.read("reloads") == "one\ntwo\none\ntwo\n")
+        until(LIMIT_S, "verify has failed", lambda: canary.read("seen").endswith("two\n" * 3))
+        self.assertEqual(self.reached("two"), [canary])
+        canary.stop()
+        self.assertEqual((canary.read("app").split()[0], canary.read("reloads").split()[-1]), ("one", "one"))
+
     def test_a_newer_value_ends_a_hanging_check(self):
         self.begin(*["shell = yes\ncheck_timeout = 1h\n"
                      "check = ! grep -q slow {{.src}} || { echo x >DIR/hangs; sleep 600; }"] * 2)
@@ -156,8 +186,38 @@ class LiveKeys(Balancers):
         self.wait_files("two b0 b1 b2")
         self.wait_states("check-failed", "check-failed")
         self.wait_end()
+        self.store.call("/v3/kv/deleterange", {"key": b64("/app/backends/0")})
+        self.wait_files("two b1 b2")
         self.remove_backends(3)
         self.wait_states("ok", "ok")
+
+    def test_the_reverts_of_an_abort_spare_them(self):
+        self.begin(LIVE, LIVE)
+        self.refuse({"/app/mode": "bad"})
+        self.remove_backends(2)
+        self.assertEqual(re.findall(r"decree revert (.*) --rev", self.decree("rollout", "abort").stdout),
+                         ["/app/mode"])
+
+    def test_they_carry_no_unproven_value_to_all_hosts(self):
+        self.template = '{{$m := getv "/app/mode"}}{{if exists "/app/backends/3"}}{{$m}}{{end}}\n' + BACKENDS
+        self.begin(*[LIVE] * 3)
+        self.put({"/app/mode": "deadly"})
+        self.remove_backends(2)
+        self.wait_files("b0 b1")
+        self.put({"/app/backends/3": "b3"})
+        self.wait_reason("refused", 2)
+        self.assertEqual(len(self.reached("deadly")), 1)
+
+    def test_another_store_with_a_single_backend_is_a_shrunk_change(self):
+        self.template = "one\n" + BACKENDS
+        self.put({f"/app/backends/3{i}": "more" for i in range(20)})
+        self.begin(LIVE, LIVE)
+        self.cluster.members[0].kill9()
+        shutil.rmtree(self.cluster.members[0].data_dir)
+        self.cluster.start()
+        self.store.close()
+        self.put({"/app/backends/0": "b0"})
+        self.wait_states("shrunk", "shrunk")
 
     def test_only_the_least_number_stops_them(self):
         self.put({f"/app/backends/3{i}": "more" for i in range(20)})
