@@ -24,15 +24,14 @@ static void print_attrs(const struct comparison *c)
         c->f->dest, st->st_mode & 07777, st->st_uid, st->st_gid, want.mode, want.uid, want.gid);
 }
 
-static int print_diff(const struct comparison *c, struct err *reterr)
+static void print_diff(const struct comparison *c)
 {
     struct diff_side before = {c->now.exists ? c->f->dest : "/dev/null", strbuf_bytes(&c->bytes)};
     struct diff_side after = {c->f->dest, strbuf_bytes(&c->f->contents)};
     _cleanup_strbuf_ struct strbuf out = {0};
-    int rc = diff_unified(before, after, &out, reterr);
 
+    diff_unified(before, after, &out);
     text_print(strbuf_bytes(&out), isatty(STDOUT_FILENO) == 1);
-    return rc;
 }
 
 static int look(struct comparison *c, struct err *reterr)
@@ -63,7 +62,7 @@ static int show_file(const struct rendered_file *f, bool diffs)
         text_printf(stdout, "# %s%s\n", f->dest, bytes_differ ? " (would change)" : "");
         text_print(strbuf_bytes(&f->contents), isatty(STDOUT_FILENO) == 1);
     } else if (bytes_differ) {
-        rc = print_diff(&c, &e);
+        print_diff(&c);
     }
     if (attrs_differ) {
         print_attrs(&c);

@@ -1,4 +1,4 @@
-/* Lines are counted without the program diff, so a line that only moves does not count. */
+/* Lines are counted without a diff, so a line that only moves does not count. */
 #include "plan_files.h"
 
 #include "diff.h"
@@ -52,12 +52,11 @@ static void append_diff(const struct change_file *f, struct bytes present, struc
 {
     struct diff_side before = {f->kind == CHANGE_CREATE ? "/dev/null" : f->dest, present};
     struct diff_side after = {f->kind == CHANGE_REMOVE ? "/dev/null" : f->dest, f->contents};
-    _cleanup_err_ struct err e = {0};
 
     if (MAX(present.len, f->contents.len) > DIFF_INPUT_MAX) {
         strbuf_printf(out, "# %s is too large for a diff\n", f->dest);
-    } else if (diff_unified(before, after, out, &e) < 0) {
-        strbuf_printf(out, "# %s: %s\n", f->dest, e.text);
+    } else {
+        diff_unified(before, after, out);
     }
     if (out->len > DIFF_BYTES_MAX) {
         out->len = DIFF_BYTES_MAX;

@@ -177,14 +177,13 @@ static void print_hunks(struct strbuf *out, const struct side *a, const struct s
     }
 }
 
-int diff_unified(struct diff_side before, struct diff_side after, struct strbuf *out,
-    struct err *reterr _unused_)
+void diff_unified(struct diff_side before, struct diff_side after, struct strbuf *out)
 {
     _cleanup_(side_deinit) struct side a = {0}, b = {0};
     _cleanup_numbering_ struct numbering numbers = {0};
 
     if (bytes_eq(before.text, after.text)) {
-        return 0;
+        return;
     }
     split(&a, before.text, &numbers);
     split(&b, after.text, &numbers);
@@ -195,5 +194,4 @@ int diff_unified(struct diff_side before, struct diff_side after, struct strbuf 
     }
     strbuf_printf(out, "--- %s\n+++ %s\n", before.label, after.label);
     print_hunks(out, &a, &b);
-    return 0;
 }

@@ -10,8 +10,7 @@ struct diff_side {
     struct bytes text;
 };
 
-/* Appends it in the form of `diff -u`; nothing for equal texts. Returns 0. */
-int diff_unified(
-    struct diff_side before, struct diff_side after, struct strbuf *out, struct err *reterr);
+/* Appends it in the form of `diff -u`; nothing for equal texts. */
+void diff_unified(struct diff_side before, struct diff_side after, struct strbuf *out);
 
 #endif

@@ -102,12 +102,9 @@ static struct diff_side side_of(
     return (struct diff_side){label, strbuf_bytes(memory)};
 }
 
-int changes_print_diff(
-    const struct changes *c, const struct cli *cli, struct selection other, struct err *reterr)
+void changes_print_diff(const struct changes *c, const struct cli *cli, struct selection other)
 {
-    int r = 0;
-
-    for (size_t i = 0; i < c->n && r == 0; i++) {
+    for (size_t i = 0; i < c->n; i++) {
         const struct key_change *k = &c->list[i];
         _cleanup_free_ char *old_label = label_of(c->where, k->key),
                             *new_label = label_of(other, k->key);
@@ -120,9 +117,8 @@ int changes_print_diff(
         if (is_binary(k->before) || is_binary(k->after)) {
             strbuf_printf(&out, "Binary values %s and %s differ\n", before.label, after.label);
         } else {
-            r = diff_unified(before, after, &out, reterr);
+            diff_unified(before, after, &out);
         }
         text_print(strbuf_bytes(&out), cli->terminal);
     }
-    return r;
 }

@@ -29,8 +29,7 @@ void changes_deinit(struct changes *c);
 /* Prints the keys without values, as lines or as JSON. revision: of their commit, or 0. */
 void changes_print(const struct changes *c, const struct cli *cli, int64_t revision);
 /* Prints `diff -u` of each value. other: the place of the second tree. */
-int changes_print_diff(
-    const struct changes *c, const struct cli *cli, struct selection other, struct err *reterr);
+void changes_print_diff(const struct changes *c, const struct cli *cli, struct selection other);
 
 /* Can a store take the changes? Returns 0 with the number of transactions, or -EINVAL. */
 int changes_check(const struct changes *c, size_t *ret_parts, struct err *reterr);

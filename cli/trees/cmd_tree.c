@@ -201,9 +201,9 @@ static int run_diff(struct cli *cli, const struct args *args)
     if (args_has(args, FLAG_KEYS_ONLY) || cli->format == OUTPUT_JSON) {
         changes_print(&c, cli, 0);
     } else {
-        r = changes_print_diff(&c, cli, other, &e);
+        changes_print_diff(&c, cli, other);
     }
-    return r != 0 ? cmd_fail(r, &e) : c.n != 0 ? EXIT_SAID_NO : EXIT_DONE;
+    return c.n != 0 ? EXIT_SAID_NO : EXIT_DONE;
 }
 
 /* ---- revert ---- */
