@@ -12,7 +12,7 @@
 #include "agent_impl.h"
 #include "file.h"
 #include "log.h"
-#include "scope.h"
+#include "service_inputs.h"
 #include "witness.h"
 
 static const char file_name[] = "witnesses";
@@ -69,11 +69,11 @@ void agent_origin_note(struct agent *a)
 static void withhold(struct agent_service *as, enum witness_verdict verdict)
 {
     const struct service *s = service_of(as);
-    _cleanup_free_ char *below = scope_below(s->scopes[0]);
-    _cleanup_free_ char *text = xasprintf(
-        "the store has no key below %s, and %s replaced or restored. The files stay until a key "
-        "is there: decree import %s FILE",
-        below, verdict == WITNESS_OTHER ? "was" : "may have been", below);
+    _cleanup_free_ char *below = service_group_prefix(s);
+    _cleanup_free_ char *text = xasprintf("the store has no key of this service, and %s replaced "
+                                          "or restored. The files stay until a key "
+                                          "is there: decree import %s FILE",
+        verdict == WITNESS_OTHER ? "was" : "may have been", below);
 
     log_error("%s service=%s", text, s->name);
     as->origin = ORIGIN_NO_KEYS;

@@ -110,7 +110,7 @@ class Host:
             text = read_text(os.path.join(HERE, source))
             text = text.replace("FOLDER", nginx).replace("PORT", str(self.nginx_port))
             with open(os.path.join(self.folder, "agent", dest), "w", encoding="utf-8") as f:
-                f.write(text.replace("HOST", self.name))
+                f.write(text)
 
     def first_start(self, *words):
         self.prepare()
@@ -127,6 +127,8 @@ class Host:
                  "--data-dir", os.path.join(self.folder, "data"),
                  "--conf-dir", os.path.join(self.folder, "agent"),
                  "--listen-client-urls", self.url, "--listen-peer-urls", peer, *words],
+                env={**os.environ, "demo_dir": os.path.join(self.folder, "nginx"),
+                     "demo_port": str(self.nginx_port), "demo_host": self.name},
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
     def start_nginx(self):
