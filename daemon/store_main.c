@@ -325,7 +325,7 @@ static int open_api(
     struct api_options options = {
         .leaderless_ms = 3 * (unsigned)option_number(o, OPT_ELECTION_TIMEOUT),
         .progress_interval_ms = (unsigned)option_number(o, OPT_WATCH_PROGRESS_NOTIFY_INTERVAL),
-        .password_bytes_min = option_number(o, OPT_PASSWORD_MIN_LENGTH),
+        .password_bytes_min = (size_t)option_number(o, OPT_PASSWORD_MIN_LENGTH),
         .bcrypt_cost = (unsigned)option_number(o, OPT_BCRYPT_COST),
         .journal = node_journal(p->node),
         .memory_freed = node_memory_freed,

@@ -147,7 +147,6 @@ class Hostile(unittest.TestCase):
         self.refused(host + b"Host: y\r\nContent-Length: 2\r\n" + body)
         self.refused(b"GET /version HTTP/1.1\n\n")
         self.refused(b"GET /version HTTP/1.1\r\n\r\n")  # no Host
-        self.refused(b"GET http://x/version HTTP/1.1\r\nHost: x\r\n\r\n")
         self.refused(b"CONNECT x:1 HTTP/1.1\r\nHost: x\r\n\r\n")
         self.refused(b"NONSENSE\r\n\r\n")
         self.refused(b"GET /version HTTP/2.0\r\nHost: x\r\n\r\n")

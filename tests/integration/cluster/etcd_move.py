@@ -84,7 +84,7 @@ class Import(unittest.TestCase):
 
 
 class Limits(unittest.TestCase):
-    def test_the_ceilings_reach_each_member_by_log_and_by_snapshot(self):
+    def test_the_ceilings_reach_each_member_and_survive_a_restart(self):
         with Cluster(3, [*RAISED, "--snapshot-count=3"]) as cluster:
             leader = cluster.start()
             follower, away = (m for m in cluster.members if m is not leader)
