@@ -9,7 +9,7 @@ decree_library(agent
     SOURCES
         files/claims.c files/config_trust.c files/drift.c
         config/confd_tree.c config/service.c config/service_ini.c config/services_config.c
-        config/toml.c
+        config/service_ini_names.c config/toml.c
         rollout/consent.c rollout/inputs.c rollout/rollout.c rollout/rollout_change.c
         rollout/rollout_news.c rollout/rollout_past.c rollout/rollout_record.c rollout/rollout_rules.c
         rollout/rollout_txn.c rollout/rollout_verdicts.c rollout/rollout_wait.c rollout/service_inputs.c

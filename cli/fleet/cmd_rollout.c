@@ -13,10 +13,9 @@
 #include "fleet.h"
 #include "fleet_keys.h"
 #include "lock.h"
-#include "scope.h"
+#include "reverts.h"
 #include "shell_word.h"
 #include "table.h"
-#include "tree_store.h"
 
 enum { CELL_WIDTH_MAX = 60, REASON_WIDTH_MAX = 400 };
 
@@ -300,83 +299,6 @@ static json_t *decision_txn(const json_t *rollout, enum order order)
         turns_of(rollout, "queue"));
 }
 
-static bool is_within(const json_t *scopes, const char *key)
-{
-    v3_for_each (scope, scopes) {
-        if (json_string_length(scope) > 0 &&
-            scope_covers(bytes_str(json_string_value(scope)), bytes_str(key))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Prints the command for each key that `other` lacks, or has with an older value. */
-static void print_changed(const char *prefix, const struct tree *t, const struct tree *other,
-    const json_t *live, int64_t revision)
-{
-    for (size_t i = 0; i < t->n; i++) {
-        const struct tree_entry *e = &t->entries[i], *same = tree_find(other, e->key);
-        _cleanup_free_ char *key = xasprintf("%s%s", prefix, e->key.data), *word = shell_word(key);
-
-        if (!is_within(live, key) &&
-            (same == NULL || (same->revision < e->revision && !bytes_eq(same->value, e->value)))) {
-            text_printf(stdout, "    decree revert %s --rev %" PRId64 "\n", word, revision);
-        }
-    }
-}
-
-/* Prints the command for a selection that has keys, now or at the revision. The key comes from the
- * report of a host, and the operator pastes it into a shell. */
-static bool print_revert(struct cli *cli, struct selection s, const json_t *live, int64_t revision)
-{
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/-_.:@+=";
-    _cleanup_tree_ struct tree now = {0}, then = {0};
-    _cleanup_err_ struct err e = {0};
-
-    if (s.key[0] != '/' || s.key[strspn(s.key, plain)] != '\0') {
-        return false;
-    }
-    (void)tree_store_read(&now, cli->rpc, s, 0, &e);
-    (void)tree_store_read(&then, cli->rpc, s, revision, &e);
-    if (live != NULL) { /* a revert of the prefix would bring dead backends back */
-        print_changed(s.key, &now, &then, live, revision);
-        print_changed(s.key, &then, &now, live, revision);
-    } else if (now.n + then.n > 0) {
-        (void)printf("    decree revert %s%s --rev %" PRId64 "\n", s.is_prefix ? "--prefix " : "",
-            s.key, revision);
-    }
-    return true;
-}
-
-/* A scope is a key and the keys below it: the prefix /app would revert /apple too. */
-static void print_reverts(struct cli *cli, const json_t *rollout, int64_t revision)
-{
-    const json_t *scopes = json_object_get(rollout, "keys"),
-                 *live = json_object_get(rollout, "live");
-    size_t n_named = 0;
-
-    (void)printf("The keys still have the change. To take it back (a host has reported keys and "
-                 "revision, so check them):\n");
-    for (size_t i = 0; json_is_string(json_array_get(scopes, i)); i++) {
-        const char *scope = json_string_value(json_array_get(scopes, i));
-        _cleanup_free_ char *below = scope_below(scope);
-
-        if (is_within(json_object_get(rollout, "own"), scope)) {
-            n_named++;
-            continue;
-        }
-        n_named += print_revert(cli, (struct selection){scope, false}, live, revision) &&
-            print_revert(cli, (struct selection){below, true}, live, revision);
-    }
-    if (n_named == 0 || n_named < json_array_size(scopes)) {
-        (void)printf("    run decree revert with --rev %" PRId64
-                     " for all 'keys' in the file of the service\n",
-            revision);
-    }
-}
-
 static void print_decision(struct cli *cli, const json_t *rollout, enum order order)
 {
     const json_t *turn =
@@ -398,7 +320,7 @@ static void print_decision(struct cli *cli, const json_t *rollout, enum order or
     }
     if (is_abort && revision_of(rollout, "base") > 0 &&
         (turn == NULL || v3_text(turn, "names")[0] != '\0' || v3_bool(turn, "more"))) {
-        print_reverts(cli, rollout, revision_of(rollout, "base"));
+        reverts_print(cli, rollout, revision_of(rollout, "base"));
     }
 }
 
@@ -415,7 +337,7 @@ static int decide_shrunk(struct cli *cli, const json_t *rollout, enum order orde
         "decree: no host has taken this shrunk change; put the keys back, or accept it with decree "
         "rollout resume\n");
     if (cli->format != OUTPUT_JSON && revision_of(rollout, "base") > 0) {
-        print_reverts(cli, rollout, revision_of(rollout, "base"));
+        reverts_print(cli, rollout, revision_of(rollout, "base"));
     }
     return EXIT_SAID_NO;
 }

@@ -1,0 +1,64 @@
+/* Shared by the sections of a service file (service_ini.c) and their names (service_ini_names.c).
+ */
+#ifndef DECREE_AGENT_SERVICE_INI_H
+#define DECREE_AGENT_SERVICE_INI_H
+
+#include "ini_file.h"
+#include "service_impl.h"
+
+enum section { IN_NOTHING, IN_SERVICE, IN_FILE, IN_FILES, IN_TEMPLATE, SECTIONS };
+
+/* Waits until `shell` is known: it decides how to split the text. */
+struct command_line {
+    char *text; /* owned */
+    int line;
+};
+
+/* A key of live, own or min_keys. */
+struct mark {
+    const char *scope, *name;
+    int line;
+};
+
+struct parser;
+
+/* A name and its sections. */
+struct row {
+    const char *name;
+    int sections; /* bits */
+    int (*set)(struct parser *p, const char *value);
+    size_t offset; /* of its member in struct parser; some setters need none */
+};
+
+struct parser {
+    struct service s; /* becomes the result */
+    const char *path;
+    const char *template_dir;
+    struct err *reterr;
+    int line; /* being read, from 1 */
+
+    enum section section;
+    int section_line;
+    const struct row *row; /* whose value is being read */
+    uint64_t seen;         /* bit i: row i of the table was given in this section */
+    bool is_quoted;        /* the value */
+    bool has_service;
+    bool has_rollout;
+    bool is_shell;
+    struct command_line check, reload, verify;
+    struct mark *marks; /* owned */
+    size_t n_marks;
+
+    struct service_file *file; /* of the section */
+    char **keys;               /* owned, without prefix */
+    size_t n_keys;
+};
+
+#define fail(p, fmt, ...)                                                                          \
+    err_set((p)->reterr, -EINVAL, "%s:%d: " fmt, (p)->path, (p)->line, ##__VA_ARGS__)
+
+int service_ini_take_pair(struct parser *p, struct ini *ini);
+/* Adds a key to the file of the section. */
+int service_ini_add_key(struct parser *p, char *key_consume);
+
+#endif

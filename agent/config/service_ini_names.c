@@ -1,0 +1,425 @@
+/* The names of a service file. A table lists each name with the sections that know it, and with the
+ * function that checks and takes its value. */
+#include <ctype.h>
+#include <errno.h>
+#include <grp.h>
+#include <pwd.h>
+#include <string.h>
+
+#include "duration.h"
+#include "service_ini.h"
+#include "suggest.h"
+
+static const char *const section_names[] = {
+    "", "[service]", "[file NAME]", "[files NAME]", "[template]"};
+_Static_assert(ARRAY_SIZE(section_names) == SECTIONS, "a name for each section");
+
+enum { LABEL_MAX = 64 };
+
+/* ---- values of files ---- */
+
+static int set_src(struct parser *p, const char *value)
+{
+    service_file_set_src(p->file, p->template_dir, value);
+    return 0;
+}
+
+/* In the dest of a set, the last component holds {{.name}} once, and there are no other braces. */
+static int check_braces(struct parser *p, const char *value)
+{
+    const char *braces = strstr(value, "{{"), *name = strrchr(value, '/');
+
+    if (p->section == IN_FILE && braces != NULL) {
+        return fail(p, "a dest with {{...}} stands for many files and belongs below [files NAME]");
+    }
+    if (p->section == IN_FILES &&
+        (braces == NULL || braces < name ||
+            strncmp(braces, SERVICE_SET_NAME, strlen(SERVICE_SET_NAME)) != 0 ||
+            strstr(braces + 1, "{{") != NULL)) {
+        return fail(p,
+            "the dest of a set has " SERVICE_SET_NAME
+            " once in its file name, as /etc/app/" SERVICE_SET_NAME ".conf; this is '%s'",
+            value);
+    }
+    return 0;
+}
+
+static int set_dest(struct parser *p, const char *value)
+{
+    if (value[0] != '/' || service_file_set_dest(p->file, value) < 0) {
+        return fail(p, "dest is the absolute path of a file; this is '%s'", value);
+    }
+    return check_braces(p, p->file->dest);
+}
+
+static int set_prefix(struct parser *p, const char *value)
+{
+    p->file->prefix = clean_key(value, strlen(value));
+    return 0;
+}
+
+int service_ini_add_key(struct parser *p, char *key_consume)
+{
+    if (p->n_keys == SERVICE_KEYS_MAX) {
+        free(key_consume);
+        return fail(p, "more than %d keys", SERVICE_KEYS_MAX);
+    }
+    LIST_ADD(p->keys, p->n_keys) = key_consume;
+    return 0;
+}
+
+/* "/a /b", "a b" and "/a; b" may be two keys. "/my app" is a key with a blank. */
+static bool may_be_two_keys(const char *key, const char *end)
+{
+    for (const char *c = key; c < end; c++) {
+        if ((isblank((unsigned char)*c) && (key[0] != '/' || c[1] == '/')) ||
+            (*c == ';' && (c + 1 == end || strchr("/ \t", c[1]) != NULL))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int add_minimum(struct parser *p, char *text_consume);
+
+/* Gives each key between commas to `add`. */
+static int split_keys(
+    struct parser *p, const char *value, int (*add)(struct parser *p, char *key_consume))
+{
+    for (const char *end; *value != '\0'; value = end + (*end == ',')) {
+        const char *last;
+
+        end = value + strcspn(value, ",");
+        value += strspn(value, " \t");
+        for (last = end; last > value && isblank((unsigned char)last[-1]); last--) {}
+        if (last <= value) {
+            return fail(p, "an empty key between commas; the key / stands for all keys");
+        }
+        if (add != add_minimum && !p->is_quoted && may_be_two_keys(value, last)) {
+            return fail(p,
+                "'%.*s' may be one key or several; put commas between keys, or quotes "
+                "around a key with a blank or a semicolon",
+                (int)(last - value), value);
+        }
+        if (add(p, clean_key(value, (size_t)(last - value))) < 0) {
+            return -EINVAL;
+        }
+    }
+    return 0;
+}
+
+static int set_keys(struct parser *p, const char *value)
+{
+    return split_keys(p, value, service_ini_add_key);
+}
+
+static int set_each(struct parser *p, const char *value)
+{
+    p->file->each = clean_key(value, strlen(value));
+    return 0;
+}
+
+/* A whole number below 2^32 - 1, which chown takes for "leave as it is". */
+static bool parse_id(const char *value, unsigned *ret)
+{
+    char *end;
+    unsigned long n = strtoul(value, &end, 10);
+
+    *ret = (unsigned)n;
+    return isdigit((unsigned char)value[0]) && *end == '\0' && n < UINT32_MAX;
+}
+
+/* Sets owner or group. */
+static int set_id(struct parser *p, const char *value)
+{
+    bool is_group = strcmp(p->row->name, "group") == 0;
+    unsigned *id = is_group ? &p->file->attrs.gid : &p->file->attrs.uid;
+    const struct passwd *pw;
+    const struct group *gr;
+
+    if (parse_id(value, id)) {
+        return 0;
+    }
+    pw = is_group ? NULL : getpwnam(value);
+    gr = is_group ? getgrnam(value) : NULL;
+    if (pw == NULL && gr == NULL) {
+        const char *what = is_group ? "group" : "user";
+
+        return fail(p, "%s is the name of a %s or a number; there is no %s '%s'", p->row->name,
+            what, what, value);
+    }
+    *id = is_group ? gr->gr_gid : pw->pw_uid;
+    return 0;
+}
+
+static int set_mode(struct parser *p, const char *value)
+{
+    char *end;
+    unsigned long mode = strtoul(value, &end, 8);
+
+    if (!isdigit((unsigned char)value[0]) || *end != '\0' || mode > 07777) {
+        return fail(p, "mode is octal, 0000 to 0777; this is '%s'", value);
+    }
+    if (mode > 0777) {
+        return fail(p, "mode is octal, 0000 to 0777; a configuration file has no set-id bits");
+    }
+    p->file->attrs.mode = (mode_t)mode;
+    return 0;
+}
+
+/* ---- values of the service ---- */
+
+/* The member of the parser for the present row. */
+#define MEMBER(p, type) ((type *)(void *)((char *)(p) + (p)->row->offset))
+
+static int set_command(struct parser *p, const char *value)
+{
+    *MEMBER(p, struct command_line) =
+        (struct command_line){.text = xstrdup(value), .line = p->line};
+    return 0;
+}
+
+static int set_duration(struct parser *p, const char *value)
+{
+    const struct duration_rule rule = {.max_ms = 24 * 60 * 60 * 1000};
+    _cleanup_err_ struct err e = {0};
+
+    if (duration_parse(value, &rule, MEMBER(p, uint64_t), &e) < 0) {
+        return fail(p, "%s: %s", p->row->name, e.text);
+    }
+    return 0;
+}
+
+/* 0 stands for "no limit", which only a reload may have. */
+static int set_timeout(struct parser *p, const char *value)
+{
+    bool may_be_none = p->row->offset == offsetof(struct parser, s.reload.timeout_ms);
+
+    if (may_be_none && strcasecmp(value, "none") == 0) {
+        p->s.reload.timeout_ms = 0;
+        return 0;
+    }
+    if (set_duration(p, value) < 0) {
+        return -EINVAL;
+    }
+    return *MEMBER(p, uint64_t) > 0 ? 0 : fail(p, "%s is more than 0", p->row->name);
+}
+
+static int set_shrink_max(struct parser *p, const char *value)
+{
+    char *end;
+    unsigned long percent = strtoul(value, &end, 10);
+
+    if (!isdigit((unsigned char)value[0]) || strcmp(end, "%") != 0 || percent > 100) {
+        return fail(p, "%s is a share from 0%% to 100%%; this is '%s'", p->row->name, value);
+    }
+    p->s.shrink_max_percent = (unsigned)percent;
+    return 0;
+}
+
+static int set_rollout(struct parser *p, const char *value)
+{
+    char *end;
+    unsigned long n = strtoul(value, &end, 10);
+    bool is_percent = strcmp(end, "%") == 0;
+
+    p->has_rollout = true;
+    if (strcasecmp(value, "all") == 0 || strcasecmp(value, "canary") == 0) {
+        p->s.rollout.mode = strcasecmp(value, "all") == 0 ? ROLLOUT_ALL : ROLLOUT_CANARY;
+    } else if (isdigit((unsigned char)value[0]) && n > 0 &&
+        (is_percent ? n <= 100 : *end == '\0' && n <= INT32_MAX)) {
+        p->s.rollout =
+            (struct rollout_policy){is_percent ? ROLLOUT_PERCENT : ROLLOUT_COUNT, (unsigned)n};
+    } else {
+        return fail(p,
+            "rollout is canary, all, a number of hosts or a share such as 25%%; this is '%s'",
+            value);
+    }
+    return 0;
+}
+
+static int set_order(struct parser *p, const char *value)
+{
+    for (const char *c = value; *c != '\0'; c++) {
+        if ((!isalnum((unsigned char)*c) && strchr("-_.", *c) == NULL) || c - value >= LABEL_MAX) {
+            return fail(p, "order is a label of up to %d letters, digits and -_. ; this is '%s'",
+                LABEL_MAX, value);
+        }
+    }
+    p->s.order = xstrdup(value);
+    return 0;
+}
+
+/* The scope must lie within the keys of a file, which may come later. */
+static char *note_scope(struct parser *p, const char *key)
+{
+    char *scope = xstrdup(key[0] != '\0' ? key : "/");
+
+    LIST_ADD(p->marks, p->n_marks) = (struct mark){scope, p->row->name, p->line};
+    return scope;
+}
+
+static int check_marks(struct parser *p)
+{
+    return p->n_marks <= SERVICE_KEYS_MAX
+        ? 0
+        : fail(p, "live, own and min_keys have more than %d keys together", SERVICE_KEYS_MAX);
+}
+
+static int add_scope(struct parser *p, char *key_consume)
+{
+    struct service_scopes *list = MEMBER(p, struct service_scopes);
+
+    LIST_ADD(list->scopes, list->n) = note_scope(p, key_consume);
+    free(key_consume);
+    return check_marks(p);
+}
+
+static int set_scopes(struct parser *p, const char *value)
+{
+    return split_keys(p, value, add_scope);
+}
+
+static int add_minimum(struct parser *p, char *text_consume)
+{
+    _cleanup_free_ char *text = text_consume, *key = NULL;
+    size_t len = strcspn(text, " \t");
+    unsigned n;
+
+    if (!parse_id(text + len + strspn(text + len, " \t"), &n)) {
+        return fail(p, "min_keys is a key and a number, as in: min_keys = /lb/backends 2");
+    }
+    key = clean_key(text, len);
+    LIST_ADD(p->s.minimums, p->s.n_minimums) = (struct service_minimum){note_scope(p, key), n};
+    return check_marks(p);
+}
+
+static int set_minimums(struct parser *p, const char *value)
+{
+    return split_keys(p, value, add_minimum);
+}
+
+static int set_choice(struct parser *p, const char *value, const char *no, const char *yes)
+{
+    bool is_yes = strcasecmp(value, yes) == 0;
+
+    if (!is_yes && strcasecmp(value, no) != 0) {
+        return fail(p, "%s is %s or %s; this is '%s'", p->row->name, yes, no, value);
+    }
+    *MEMBER(p, bool) = is_yes;
+    return 0;
+}
+
+static int set_yes(struct parser *p, const char *value)
+{
+    int meaning = ini_boolean(value);
+
+    return set_choice(p, meaning < 0 ? value : meaning == 1 ? "yes" : "no", "no", "yes");
+}
+
+static int set_drift(struct parser *p, const char *value)
+{
+    return set_choice(p, value, "report", "repair");
+}
+
+/* ---- the table ---- */
+
+enum {
+    SERVICE = 1 << IN_SERVICE | 1 << IN_TEMPLATE,
+    FILES = 1 << IN_FILES,
+    ANY_FILE = 1 << IN_FILE | 1 << IN_TEMPLATE | FILES,
+};
+
+#define AT(member) offsetof(struct parser, member)
+
+static const struct row rows[] = {
+    {"check", SERVICE, set_command, AT(check)},
+    {"reload", SERVICE, set_command, AT(reload)},
+    {"verify", SERVICE, set_command, AT(verify)},
+    {"check_timeout", SERVICE, set_timeout, AT(s.check.timeout_ms)},
+    {"reload_timeout", SERVICE, set_timeout, AT(s.reload.timeout_ms)},
+    {"verify_timeout", SERVICE, set_timeout, AT(s.verify.timeout_ms)},
+    {"shell", SERVICE, set_yes, AT(is_shell)},
+    {"quiet_min", SERVICE, set_duration, AT(s.quiet_min_ms)},
+    {"quiet_max", SERVICE, set_duration, AT(s.quiet_max_ms)},
+    {"shrink_max", SERVICE, set_shrink_max, 0},
+    {"drift", SERVICE, set_drift, AT(s.repairs_drift)},
+    {"report_output", SERVICE, set_yes, AT(s.reports_output)},
+    {"rollout", SERVICE, set_rollout, 0},
+    {"settle", SERVICE, set_duration, AT(s.settle_ms)},
+    {"order", SERVICE, set_order, 0},
+    {"live", SERVICE, set_scopes, AT(s.live)},
+    {"own", SERVICE, set_scopes, AT(s.own)},
+    {"min_keys", SERVICE, set_minimums, 0},
+    {"src", ANY_FILE, set_src, 0},
+    {"dest", ANY_FILE, set_dest, 0},
+    {"each", FILES, set_each, 0},
+    {"keys", ANY_FILE, set_keys, 0},
+    {"prefix", ANY_FILE, set_prefix, 0},
+    {"owner", ANY_FILE, set_id, 0},
+    {"group", ANY_FILE, set_id, 0},
+    {"mode", ANY_FILE, set_mode, 0},
+};
+_Static_assert(ARRAY_SIZE(rows) <= 64, "one bit of `seen` for each row");
+
+static int fail_unknown(struct parser *p, const char *name)
+{
+    _cleanup_strbuf_ struct strbuf known = {0};
+    struct suggestion near = {0};
+
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        if ((rows[i].sections & 1 << p->section) != 0) {
+            strbuf_printf(&known, "%s%s", known.len > 0 ? ", " : "", rows[i].name);
+            suggestion_offer(&near, name, rows[i].name);
+        } else if (strcmp(rows[i].name, name) == 0) {
+            int first = __builtin_ctz((unsigned)rows[i].sections);
+
+            return fail(p, "'%s' belongs below %s", name, section_names[first]);
+        }
+    }
+    return fail(p, "unknown name '%s'%s%s%s %s knows %s", name,
+        near.best != NULL ? ", did you mean '" : ";", near.best != NULL ? near.best : "",
+        near.best != NULL ? "'?" : "", section_names[p->section], strbuf_cstr(&known));
+}
+
+static int take_value(struct parser *p, struct ini *ini)
+{
+    bool is_text = p->row->set == set_scopes ||
+        (p->row->sections != SERVICE && p->row->set != set_mode && p->row->set != set_id);
+    struct ini_value v = {0};
+
+    if (p->row->set == set_command) {
+        v.text = ini_command(ini);
+    } else if (ini->raw[strspn(ini->raw, " \t")] == '[') {
+        return fail(p, "remove the brackets around the value of '%s'", ini->name);
+    } else if (ini_value(ini, &v, p->reterr) < 0 ||
+        (is_text && ini_check_comment(ini, v, ';', p->reterr) < 0)) {
+        return -EINVAL;
+    }
+    p->is_quoted = v.is_quoted;
+    return v.text[0] != '\0' ? p->row->set(p, v.text) : fail(p, "'%s' has no value", ini->name);
+}
+
+int service_ini_take_pair(struct parser *p, struct ini *ini)
+{
+    const char *name = ini->name;
+    size_t i = 0;
+
+    if (p->section == IN_NOTHING) {
+        return fail(p, "'%s' stands before the first section, [service]", name);
+    }
+    while (i < ARRAY_SIZE(rows) &&
+        ((rows[i].sections & 1 << p->section) == 0 || !ini_name_is(ini, rows[i].name))) {
+        i++;
+    }
+    if (i == ARRAY_SIZE(rows)) {
+        return fail_unknown(p, name);
+    }
+    if ((p->seen & 1ull << i) != 0 && rows[i].set != set_keys && rows[i].set != set_scopes &&
+        rows[i].set != set_minimums) {
+        return fail(p, "'%s' is given a second time", name);
+    }
+    p->seen |= 1ull << i;
+    p->row = &rows[i];
+    return take_value(p, ini);
+}
