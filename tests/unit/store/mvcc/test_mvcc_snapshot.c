@@ -424,7 +424,7 @@ TEST(mvcc_snapshot, a_record_without_an_end_is_refused)
         r = mvcc_loader_feed(l, bytes_make(zeros, 1 << 16), NULL);
     }
     assert_int_equal(r, DECREE_ECORRUPT);
-    assert_true(fed < 4u << 20);
+    assert_true(fed < 3 * (size_t)REQUEST_BYTES_CEILING);
     assert_int_equal(mvcc_loader_feed(l, B(""), NULL), DECREE_ECORRUPT);
     mvcc_loader_free(l);
 }
