@@ -10,10 +10,9 @@
 
 #include <errno.h>
 #include <fnmatch.h>
-#include <unistd.h>
 
 #include "etcd_options.h"
-#include "log.h"
+#include "ini_file.h"
 #include "options_impl.h"
 #include "saved_text.h"
 #include "tree_yaml.h"
@@ -105,24 +104,8 @@ static char *flag_of(const char *path)
     return xstrdup(path);
 }
 
-/* Version 0.1.0 kept the quotes, and a store may live in such a directory. */
-static char *data_dir_of(const char *value, const char *origin)
-{
-    for (const char *quote = "\"'"; *quote != '\0'; quote++) {
-        _cleanup_free_ char *former = xasprintf("%c%s%c", *quote, value, *quote);
-
-        if (access(former, F_OK) == 0) {
-            log_warn("%s: the path %s exists with its quotes, and stays in use; move it to %s "
-                     "while Decree is stopped",
-                origin, former, value);
-            return TAKE_PTR(former);
-        }
-    }
-    return xstrdup(value);
-}
-
 /* The value as a flag would have it. NULL leaves the default. */
-static char *translate(enum option_id id, const char *value, const char *origin)
+static char *translate(enum option_id id, const char *value)
 {
     size_t digits = strspn(value, DIGITS);
 
@@ -133,7 +116,7 @@ static char *translate(enum option_id id, const char *value, const char *origin)
     if (option_rows[id].kind == OPTION_FLAG && tree_yaml_meaning(value) != NULL) {
         return xstrdup(tree_yaml_meaning(value));
     }
-    return id == OPT_DATA_DIR ? data_dir_of(value, origin) : option_respell(id, value);
+    return option_respell(id, value);
 }
 
 /* Blocks with | or > leave blanks and line ends around the commas. */
@@ -184,7 +167,7 @@ static int set(struct options *o, const struct tree_entry *items, size_t n, cons
                   "%s: unknown key; check its name and its indentation (decreed --help lists all)",
                   origin);
     }
-    translated = translate(id, strbuf_cstr(&value), origin);
+    translated = translate(id, strbuf_cstr(&value));
     return translated != NULL ? option_set(o, id, translated, origin, reterr) : 0;
 }
 
@@ -223,6 +206,23 @@ static int parse(struct tree *t, const char *path, const char *text, struct err 
     return 0;
 }
 
+/* Version 0.1.0 read each file as INI, and kept quotes and comments in values. A store may live in
+ * such a directory. The reader of INI knows how to keep it. */
+static bool names_former_store(const char *path, struct bytes saved)
+{
+    _cleanup_ini_ struct ini ini;
+    int item = ini_init(&ini, path, saved, NULL) == 0 ? ini_next(&ini, NULL) : INI_END;
+
+    for (; item != INI_END; item = ini_next(&ini, NULL)) {
+        struct ini_value v;
+
+        if (item == INI_PAIR && ini_value(&ini, &v, NULL) == 0 && ini_names_former_store(&ini, v)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int etcd_file_read(struct options *o, const char *path, struct bytes saved, struct err *reterr)
 {
     bool is_named_yaml = fnmatch("*.y*ml", basename(path), FNM_CASEFOLD) == 0 ||
@@ -235,7 +235,7 @@ int etcd_file_read(struct options *o, const char *path, struct bytes saved, stru
         return rc;
     }
     /* The command line reads decree.conf too, and --join writes into it. */
-    if (strcmp(basename(path), "decree.conf") == 0 ||
+    if (strcmp(basename(path), "decree.conf") == 0 || names_former_store(path, saved) ||
         has_ini_line(strbuf_cstr(&text), is_named_yaml)) {
         return ETCD_FILE_IS_INI;
     }

@@ -101,6 +101,10 @@ static int split_keys(
                 "around a key with a blank or a semicolon",
                 (int)(last - value), value);
         }
+        if (!p->is_quoted && last - value >= 2 && memcmp(last - 2, "/*", 2) == 0) {
+            return fail(
+                p, "a key stands for all keys below it, and is no pattern; remove the star");
+        }
         if (add(p, clean_key(value, (size_t)(last - value))) < 0) {
             return -EINVAL;
         }

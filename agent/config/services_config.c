@@ -4,6 +4,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -217,6 +218,10 @@ static int load_dir(struct loader *l, const char *below, struct err *reterr)
             }
         } else if ((is_ini || ends_with(name, "toml")) && l->n_files++ < CONFIG_FILES_MAX) {
             load_file(l, file);
+        } else if (below[0] == '\0' &&
+            (fnmatch("[!.]*.conf", name, FNM_CASEFOLD) == 0 || ends_with(name, ".conf.txt")) &&
+            !is_ini) {
+            log_warn("not a service: %s; rename it so that it ends in .conf", whole);
         } else if (name[0] != '.' && !ends_with(name, "~") &&
             (below[0] == '\0' || ends_with(name, ".conf"))) { /* not each file of a .git */
             log_info(

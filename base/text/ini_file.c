@@ -5,6 +5,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <fnmatch.h>
 
 #include "saved_text.h"
 
@@ -197,14 +198,40 @@ char *ini_former_path(const struct ini *ini, struct ini_value v)
     return former_value(ini, v, "");
 }
 
+bool ini_names_former_store(const struct ini *ini, struct ini_value v)
+{
+    bool is_name = ini_name_is(ini, "name");
+    _cleanup_free_ char *former = is_name || ini_name_is(ini, "data-dir")
+        ? former_value(ini, v, is_name ? ".decree" : "")
+        : NULL;
+
+    return former != NULL;
+}
+
+/* As in "/srv/data# note", or with the signs of another language. */
+static bool has_glued_comment(const char *text)
+{
+    return fnmatch("*[#;][[:blank:]][!/]*", text, 0) == 0 ||
+        fnmatch("*[!,][[:blank:]]//[[:blank:]]*", text, 0) == 0 || fnmatch("*;", text, 0) == 0;
+}
+
 int ini_check_comment(const struct ini *ini, struct ini_value v, char sign, struct err *reterr)
 {
     _cleanup_free_ char *member = ini_name_is(ini, "name") ? former_value(ini, v, ".decree") : NULL;
 
     if (member != NULL) {
+        char quote = strchr(member, '\'') != NULL ? '"' : '\'';
+
         return err_set(reterr, -EINVAL,
-            "%s:%d: the store in '%s.decree' has all of this value as its name; write name = '%s'",
-            ini->path, ini->line, member, member);
+            "%s:%d: the store in '%s.decree' has all of this value as its name; write name = "
+            "%c%s%c",
+            ini->path, ini->line, member, quote, member, quote);
+    }
+    if (!v.is_quoted && has_glued_comment(v.text) && access(v.text, F_OK) < 0) {
+        return err_set(reterr, -EINVAL,
+            "%s:%d: the value of '%s' seems to end in a comment; write a comment as ' # text', or "
+            "put quotes around the value",
+            ini->path, ini->line, ini->name);
     }
     if (v.is_quoted || v.comment[0] != sign || is_end(v.comment + 1) ||
         blanks_at(v.comment + 1) > 0) {

@@ -44,12 +44,15 @@ bool ini_name_is(const struct ini *ini, const char *name);
 
 int ini_value(struct ini *ini, struct ini_value *ret, struct err *reterr);
 /* For free text, in which earlier releases kept `sign`: refuses "rack #2", but not "rack # 2".
- * Also refuses a name whose earlier reading has a store: a new store would be founded beside it. */
+ * Refuses "rack# 2" too, unless this is an existing path. Also refuses a name whose earlier reading
+ * has a store: a new store would be founded beside it. */
 int ini_check_comment(const struct ini *ini, struct ini_value v, char sign, struct err *reterr);
 /* Earlier releases took quotes and # in decree.conf for parts of a path, and a store may live in
  * such a directory. Returns this reading of the pair, the caller's, if it differs from v and the
  * path exists; else NULL. */
 char *ini_former_path(const struct ini *ini, struct ini_value v);
+/* Is the pair a data-dir or a name whose earlier reading has a store? */
+bool ini_names_former_store(const struct ini *ini, struct ini_value v);
 /* The pair's value as a command. Valid until the next value or command is read. */
 const char *ini_command(struct ini *ini);
 /* 1 for yes, true, on and 1; 0 for their opposites; else -EINVAL. Capitals do not count. */

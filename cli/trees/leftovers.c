@@ -8,7 +8,7 @@ bool leftover_by_name(const char *path)
 {
     static const char *const patterns[] = {"?*~", ".*.sw[a-px]", "#*#", ".#*", "._*", ".DS_Store",
         "Thumbs.db", "desktop.ini", "*:Zone.Identifier", ".*.kate-swp", ".~lock.*#", "*___jb_*___",
-        "*.dpkg-*", "*.ucf-*", "*.rpmnew", "*.rpmsave"};
+        "*.save.[0-9]", "*.dpkg-*", "*.ucf-*", "*.rpmnew", "*.rpmsave"};
     const char *slash = strrchr(path, '/');
 
     for (size_t i = 0; i < ARRAY_SIZE(patterns); i++) {
@@ -21,7 +21,7 @@ bool leftover_by_name(const char *path)
 
 bool leftover_in_tree(const struct tree *t, const char *path)
 {
-    static const char *const endings[] = {".bak", ".orig", ".rej", ".save", ".swp"};
+    static const char *const endings[] = {".bak", ".BAK", ".orig", ".rej", ".save", ".swp"};
     const char *dot = strrchr(path, '.');
 
     return leftover_by_name(path) ||

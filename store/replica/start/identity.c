@@ -94,6 +94,23 @@ static int check_other_founders(
     return 0;
 }
 
+/* Version 0.1.0 stored a value of its file of options with the quotes and the comment around it. */
+static bool is_same_option(const char *stored, const char *given)
+{
+    bool is_quoted = stored[0] == '"' || stored[0] == '\'';
+    size_t end = is_quoted + strlen(given), blanks;
+
+    if (strcmp(stored, given) == 0) {
+        return true;
+    }
+    if (strncmp(stored + is_quoted, given, strlen(given)) != 0 ||
+        (is_quoted && stored[end++] != stored[0])) {
+        return false;
+    }
+    blanks = strspn(stored + end, " \t");
+    return stored[end] == '\0' || (blanks > 0 && stored[end + blanks] == '#');
+}
+
 /* Options for the founding are ignored later, as in etcd. But the directory must not belong to
  * another member. */
 int identity_check_owner(const struct store *s, const struct replica_options *o, struct err *reterr)
@@ -101,7 +118,7 @@ int identity_check_owner(const struct store *s, const struct replica_options *o,
     const struct store_member *self = members_find(&s->members, s->id);
 
     decree_assert(s->id != 0 && s->raft != NULL); /* the links are complete */
-    if (o->token != NULL && strcmp(o->token, s->members.token) != 0) {
+    if (o->token != NULL && !is_same_option(s->members.token, o->token)) {
         return err_set(reterr, DECREE_EINVALID_CONFIG,
             "%s belongs to cluster %016" PRIx64
             " with token \"%s\", but this process was started with token \"%s\": give it its own "
@@ -118,7 +135,7 @@ int identity_check_owner(const struct store *s, const struct replica_options *o,
                   o->data_dir, s->id)
             : 0;
     }
-    if (self->name[0] != 0 && strcmp(self->name, o->name) != 0) {
+    if (self->name[0] != 0 && !is_same_option(self->name, o->name)) {
         return err_set(reterr, DECREE_EINVALID_CONFIG,
             "%s belongs to member %016" PRIx64 " \"%s\" of cluster %016" PRIx64
             ", but this process was started as \"%s\": give it its own name or its own data "

@@ -92,10 +92,11 @@ class SavedFiles(TreeTest):
 
     def test_a_directory_named_with_a_comment_stays_in_use(self):
         (self.dir / "data # note").mkdir()
-        conf = self.write("conf", f"data-dir = {self.dir}/data # note\nstop = here\n")
-        done = subprocess.run([program("decreed"), "--config-file", conf], env=environment(),
-                              capture_output=True, text=True, timeout=60, check=False)
-        self.assertIn("data # note' exists and stays in use", done.stderr)
+        for name, sign in ("conf", " ="), ("etcd.yml", ":"):
+            conf = self.write(name, f"data-dir{sign} {self.dir}/data # note\nstop{sign} here\n")
+            done = subprocess.run([program("decreed"), "--config-file", conf], env=environment(),
+                                  capture_output=True, text=True, timeout=60, check=False)
+            self.assertIn("data # note' exists and stays in use", done.stderr)
 
     def test_a_member_named_with_a_comment_founds_no_second_store(self):
         (self.dir / "m1 # note.decree").mkdir()

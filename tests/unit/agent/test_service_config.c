@@ -80,6 +80,10 @@ TEST(service, live_and_own_keys_lie_within_the_keys_of_its_files)
     service_free(s);
     assert_refused(
         "[service]\nlive = /apple\n" FILE_A, "a.conf:2: live names /apple, which no file");
+    assert_refused(
+        FILE_A "keys = /web# note\n", "a.conf:5: the value of 'keys' seems to end in a comment");
+    assert_refused("[file a]\ndest = /etc/a; note\n", "a.conf:2: the value of 'dest' seems to end");
+    assert_refused(FILE_A "keys = /web/*\n", "a.conf:5: a key stands for all keys below it");
     assert_refused("[service]\nmin_keys = 2\n" FILE_A, "a.conf:2: min_keys is a key and a number");
 }
 
@@ -240,7 +244,7 @@ TEST(service, wrong_values_are_refused)
     assert_refused(FILE_A "keys = /a,,/b\n", "a.conf:5: an empty key between commas");
     assert_refused(FILE_A "keys = \"/a\n", "a.conf:5: a quote is not closed");
     assert_refused(FILE_A "keys = /a /b\n", "a.conf:5: '/a /b' may be one key or several");
-    assert_refused(FILE_A "keys = /a; b\n", "a.conf:5: '/a; b' may be one key or several");
+    assert_refused(FILE_A "keys = /a; /b\n", "a.conf:5: '/a; /b' may be one key or several");
     assert_refused(FILE_A "keys = /a ;b\n", "a.conf:5: the ; may begin a comment");
     assert_refused("[service]\nreload = \"a b\"\n" FILE_A, "a.conf:2: quotes make the whole");
     assert_refused("[service]\ncheck = '/bin/sh b'\n" FILE_A, "a.conf:2: quotes make the whole");
