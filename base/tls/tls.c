@@ -122,7 +122,19 @@ static int on_verified_again(int ok, X509_STORE_CTX *check)
     return X509_STORE_CTX_get_error(check) == X509_V_ERR_CRL_HAS_EXPIRED || on_verified(ok, check);
 }
 
-static void warn_of_expired_lists(const X509_STORE *store, const char *path)
+static bool has_ca_named(const STACK_OF(X509_OBJECT) * all, const X509_NAME *name)
+{
+    for (int i = 0; i < sk_X509_OBJECT_num(all); i++) {
+        const X509 *ca = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(all, i));
+
+        if (ca != NULL && X509_NAME_cmp(X509_get_subject_name(ca), name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void warn_of_lists(const X509_STORE *store, const char *path)
 {
     STACK_OF(X509_OBJECT) *all = X509_STORE_get0_objects(store);
 
@@ -130,6 +142,11 @@ static void warn_of_expired_lists(const X509_STORE *store, const char *path)
         const X509_CRL *crl = X509_OBJECT_get0_X509_CRL(sk_X509_OBJECT_value(all, i));
         const ASN1_TIME *end = crl != NULL ? X509_CRL_get0_nextUpdate(crl) : NULL;
 
+        if (crl != NULL && !has_ca_named(all, X509_CRL_get_issuer(crl))) {
+            log_warn("the issuer of a CRL in %s is not in the CA file. The list revokes only "
+                     "certificates of its own issuer: check the file",
+                path);
+        }
         if (end != NULL && X509_cmp_current_time(end) < 0) {
             log_warn(
                 "a CRL in %s is out of date, and shuts out all certificates of its CA: renew it",
@@ -172,7 +189,7 @@ static int load_trust(struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
             return fail(reterr, "cannot use the list of revoked certificates", crl);
         }
         (void)X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
-        warn_of_expired_lists(store, crl);
+        warn_of_lists(store, crl);
     }
     return 0;
 }

@@ -153,9 +153,13 @@ static int run_add(struct cli *cli, const struct args *args)
     _cleanup_err_ struct err e = {0};
     json_auto_t *login = json_pack("{s:s}", "user", args->words[0]);
     struct program p = {.cli = cli, .name = args->words[0], .login = login, .err = &e};
-    int r = join_name_is_valid(p.name)
+    /* These roles have a meaning: all rights, and the rights of v2 clients without a login. */
+    bool is_special = strcmp(p.name, "root") == 0 || strcmp(p.name, "guest") == 0;
+    json_auto_t *status = NULL;
+    int r = join_name_is_valid(p.name) && !is_special
         ? rpc_call(cli->rpc, V3_READ, "/auth/ca", json_object(), NULL, &e)
-        : err_set(&e, -EINVAL, "the name of a program has " JOIN_NAME_RULE);
+        : err_set(&e, -EINVAL,
+              "the name of a program is neither root nor guest, and has " JOIN_NAME_RULE);
 
     if (r == 0) {
         r = add_with_certificate(&p, args);
@@ -166,6 +170,11 @@ static int run_add(struct cli *cli, const struct args *args)
     if (r != 0) {
         undo(&p);
         return cmd_fail(r, &e);
+    }
+    if (rpc_call(cli->rpc, V3_READ, "/auth/status", json_object(), &status, NULL) == 0 &&
+        !v3_bool(status, "enabled")) {
+        (void)fprintf(
+            stderr, "Authentication is off, so its rights limit nothing: see decree auth enable\n");
     }
     (void)fprintf(stderr, "The login works until: decree user delete %s\n", p.name);
     if (cli->format == OUTPUT_JSON) {

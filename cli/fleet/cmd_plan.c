@@ -323,7 +323,7 @@ static int run_import(struct cli *cli, const struct args *args)
     r = r != 0 ? r : tree_store_read(&p.before, cli->rpc, s, 0, &p.error);
     if (r == 0) {
         p.changes = changes_between(s, &p.before, &p.after, args_has(args, FLAG_PRUNE));
-        r = changes_check(&p.changes, &parts, &p.error);
+        r = changes_check(&p.changes, false, &parts, &p.error);
     }
     for (size_t i = 0; i < p.changes.n; i++) {
         const struct key_change *k = &p.changes.list[i];

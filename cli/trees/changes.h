@@ -31,8 +31,9 @@ void changes_print(const struct changes *c, const struct cli *cli, int64_t revis
 /* Prints `diff -u` of each value. other: the place of the second tree. */
 void changes_print_diff(const struct changes *c, const struct cli *cli, struct selection other);
 
-/* Can a store take the changes? Returns 0 with the number of transactions, or -EINVAL. */
-int changes_check(const struct changes *c, size_t *ret_parts, struct err *reterr);
+/* Can a store take the changes? Returns 0 with the number of transactions, or -EINVAL.
+ * in_parts: a large value is a part of its own, since the store may have a raised limit. */
+int changes_check(const struct changes *c, bool in_parts, size_t *ret_parts, struct err *reterr);
 /* Writes checked changes; a changed key keeps its lease. Returns CMD_SAID_NO if somebody has put a
  * selected key after c->revision; other outcomes as rpc_call. The error says how much is written.
  */

@@ -61,7 +61,7 @@ static size_t part_end(const struct changes *c, size_t first)
     return i;
 }
 
-int changes_check(const struct changes *c, size_t *ret_parts, struct err *reterr)
+int changes_check(const struct changes *c, bool in_parts, size_t *ret_parts, struct err *reterr)
 {
     _cleanup_strbuf_ struct strbuf memory = {0};
 
@@ -79,10 +79,12 @@ int changes_check(const struct changes *c, size_t *ret_parts, struct err *reterr
         if (i == end) {
             end = part_end(c, i);
             ++*ret_parts;
-            if (end == i) {
-                return text_refuse_key(
-                    reterr, key, "the value does not fit into a request of 1.5 MiB");
+            if (end == i && !in_parts) {
+                return text_refuse_key(reterr, key,
+                    "the value does not fit into a request of 1.5 MiB; if the members have a "
+                    "larger --max-request-bytes, add --in-parts");
             }
+            end = MAX(end, i + 1);
         }
     }
     return 0;
@@ -147,7 +149,7 @@ int changes_commit(
         int r;
 
         next = part_end(c, first);
-        decree_assert(next > first);
+        next += next == first;
         r = rpc_call(rpc, V3_WRITE, "/kv/txn", transaction(c, first, next), &reply, reterr);
         if (r == 0 && !v3_bool(reply, "succeeded")) {
             r = err_set(reterr, CMD_SAID_NO,
@@ -190,7 +192,7 @@ int changes_apply(
     bool is_dry = args_has(args, FLAG_DRY_RUN);
     int64_t revision = 0;
     size_t parts;
-    int r = changes_check(c, &parts, reterr);
+    int r = changes_check(c, args_has(args, FLAG_IN_PARTS), &parts, reterr);
 
     if (r == 0 && parts > 1 && !args_has(args, FLAG_IN_PARTS)) {
         return err_set(reterr, -EINVAL,

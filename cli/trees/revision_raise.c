@@ -54,10 +54,18 @@ int revision_raise(const struct changes *c, int64_t source_revision, const struc
     size_t parts = 0;
     int r;
 
+    if (c->revision > source_revision && c->revision < goal - MARGIN / 2 &&
+        !args_has(args, FLAG_KEEP_REVISION)) {
+        (void)fprintf(stderr,
+            "decree: the revision, %" PRId64 ", is above etcd's %" PRId64
+            " already, and is not raised. Restart the clients of etcd when they move here\n",
+            c->revision, source_revision);
+    }
     if (is_level || c->revision > source_revision || args_has(args, FLAG_KEEP_REVISION)) {
         return 0;
     }
-    if (changes_check(c, &parts, &e) != 0 || (parts > 1 && !args_has(args, FLAG_IN_PARTS))) {
+    if (changes_check(c, args_has(args, FLAG_IN_PARTS), &parts, &e) != 0 ||
+        (parts > 1 && !args_has(args, FLAG_IN_PARTS))) {
         return 0; /* changes_apply refuses the import */
     }
     r = is_dry ? 0 : jump(cli->rpc, goal, &e);

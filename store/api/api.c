@@ -92,8 +92,8 @@ void api_make_room(struct api *api)
 
 static size_t room_limit(const struct conn *c)
 {
-    return c->has_waited || owner_holds(c) <= CONN_BYTES_LOW ? WAITING_BYTES_MAX
-                                                             : WAITING_BYTES_MAX / 2;
+    return c->has_waited || owner_holds(c) <= CONN_BYTES_LOW ? api_waiting_bytes_max(c->api)
+                                                             : api_waiting_bytes_max(c->api) / 2;
 }
 
 bool api_has_room(const struct conn *c, size_t bytes)
@@ -123,7 +123,7 @@ static bool fits_now(const struct conn *c)
 
 static bool fits_after_losses(const struct conn *c)
 {
-    return c->room_bytes <= WAITING_BYTES_MAX;
+    return c->room_bytes <= api_waiting_bytes_max(c->api);
 }
 
 /* The next connection with a reply that fits, or NULL. */
@@ -289,11 +289,11 @@ static size_t connections_max(void)
     return MIN((size_t)CONNECTIONS_MAX, (size_t)(files.rlim_cur - others));
 }
 
-static struct budgets *budgets(void)
+static struct budgets *budgets(const struct api *api)
 {
     const size_t limits[BUDGETS] = {
         [BUDGET_CONNECTIONS] = connections_max(),
-        [BUDGET_WAITING] = WAITING_BYTES_MAX,
+        [BUDGET_WAITING] = api_waiting_bytes_max(api),
         [BUDGET_STREAMS] = STREAM_BYTES_TOTAL_MAX,
         [BUDGET_SNAPSHOTS] = STORE_SNAPSHOTS_MAX - 1,
         [BUDGET_PASSWORDS] = PASSWORDS_MAX,
@@ -339,7 +339,7 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
     backlog_init(&api->backlog);
     conn_turns_init(&api->turns);
     api->turn_share = REQUESTS_TURN_MAX;
-    api->budgets = budgets();
+    api->budgets = budgets(api);
     api->locks = locks_new(store);
     deadlines_init(&api->deadlines, loop);
     deadline_init(&api->pool_end, exchange_expire_pool);

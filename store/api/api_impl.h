@@ -114,6 +114,13 @@ static inline size_t api_message_bytes_max(const struct api *api)
         (MESSAGE_BYTES_MAX - REQUEST_BYTES_MAX);
 }
 
+/* WAITING_BYTES_MAX, or room for as many of the largest messages after --max-request-bytes. */
+static inline size_t api_waiting_bytes_max(const struct api *api)
+{
+    return MAX(api_message_bytes_max(api) * (WAITING_BYTES_MAX / MESSAGE_BYTES_MAX),
+        (size_t)WAITING_BYTES_MAX);
+}
+
 /* A raised --max-txn-ops multiplies the limits of the decoders by this number. */
 static inline unsigned api_txn_scale(const struct api *api)
 {
@@ -140,7 +147,7 @@ static inline size_t api_calls_share(const struct api *api)
 /* How much of a kind a connection may hold before it gets nothing more. */
 static inline size_t api_conn_high(const struct api *api)
 {
-    return api->held > WAITING_BYTES_MAX / 2 ? CONN_BYTES_LOW : CONN_BYTES_HIGH;
+    return api->held > api_waiting_bytes_max(api) / 2 ? CONN_BYTES_LOW : CONN_BYTES_HIGH;
 }
 
 /* Changes with users and rights. auth_enable keeps their revision. */

@@ -11,7 +11,7 @@ enum {
 /* The output of its own connection has other limits. */
 static bool has_room(const struct conn *c)
 {
-    return c->api->held <= WAITING_BYTES_MAX / 2 ||
+    return c->api->held <= api_waiting_bytes_max(c->api) / 2 ||
         budget_held_by_owner(c->api->budgets, c->budget_id, BUDGET_WAITING) <=
         c->counted + CONN_BYTES_LOW;
 }

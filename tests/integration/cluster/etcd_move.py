@@ -3,7 +3,6 @@
 import contextlib
 import http.client
 import json
-import os
 import unittest
 
 from cluster import Cluster, EtcdMember, Member, Refused, b64, decree, etcdctl, until
@@ -84,6 +83,15 @@ class Import(unittest.TestCase):
 
 
 class Limits(unittest.TestCase):
+    def test_a_large_value_is_imported_in_a_part_of_its_own(self):
+        with Cluster(1, RAISED) as old, Cluster(1, RAISED) as new:
+            values = {"/a": "1", "/b": "x" * 2000000, "/c": "3"}
+            with old.start().client() as client:
+                for key, value in values.items():
+                    client.put(key, value)
+            copy(new.start(), old.endpoints(), "--in-parts")
+            self.assertTrue([kv["value"] for kv in new.check_equal()] == list(map(b64, values.values())))
+
     def test_the_ceilings_reach_each_member_and_survive_a_restart(self):
         with Cluster(3, [*RAISED, "--snapshot-count=3"]) as cluster:
             leader = cluster.start()
@@ -132,7 +140,7 @@ class Limits(unittest.TestCase):
 
 class OldMember(Member):
     def command(self):
-        programs = programs_of(os.environ.get("DECREE_PREVIOUS", PREVIOUS))
+        programs = programs_of(PREVIOUS)
         return [programs + "/decreed", "--role=store"]
 
 
