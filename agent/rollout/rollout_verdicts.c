@@ -15,14 +15,14 @@ bool rollout_turn_is_own(const struct rollout_turn *t, const struct rollout_host
     return rollout_turn_exists(t) && strcmp(t->host.text, h->name.text) == 0;
 }
 
-static bool has_key(const struct rollout_change *c, int64_t id)
+static const struct rollout_key *find_key(const struct rollout_change *c, int64_t id)
 {
     for (size_t i = 0; i < c->n_keys; i++) {
         if (c->keys[i].id == id) {
-            return true;
+            return &c->keys[i];
         }
     }
-    return false;
+    return NULL;
 }
 
 size_t verdicts_common_keys(const struct rollout_change *c, const struct rollout_change *other)
@@ -30,7 +30,7 @@ size_t verdicts_common_keys(const struct rollout_change *c, const struct rollout
     size_t n = 0;
 
     for (size_t i = 0; i < c->n_keys; i++) {
-        n += has_key(other, c->keys[i].id);
+        n += find_key(other, c->keys[i].id) != NULL;
     }
     return n;
 }
@@ -123,7 +123,8 @@ void verdicts_pass(struct rollout_step *s, const struct rollout_host *h)
     }
 }
 
-/* Does the accepted change settle each key of the lost trial? */
+/* Does the accepted change settle each key of the lost trial? A put does not: it may repeat the
+ * value. */
 static bool settles(
     const struct rollout_change *c, const struct rollout_change *lost, const struct inputs *newest)
 {
@@ -131,7 +132,10 @@ static bool settles(
 
     rollout_change_find(lost, newest, now);
     for (size_t i = 0; i < lost->n_keys && c->is_personal; i++) {
-        if (!has_key(c, lost->keys[i].id) && !is_rewritten(lost->keys[i], now[i])) {
+        const struct rollout_key *key = find_key(c, lost->keys[i].id);
+        bool is_deleted = now[i] == NULL && lost->keys[i].mod_revision > 0;
+
+        if ((key == NULL || key->is_blind) && !is_deleted) {
             return false;
         }
     }
@@ -323,10 +327,11 @@ enum correction verdicts_review(
             edit(s, h, h->newest->version)->hold = (struct rollout_turn){0};
         }
     }
-    /* A new group begins with the files that a host has already. */
+    /* A new group begins with the files that a host has already. They prove nothing: its unit may
+     * be stopped. */
     if (r->accepted.revision == 0 && !rollout_record_is_open(r) && r->order == ROLLOUT_NO_ORDER &&
         is_current(h) && !h->is_broken) {
-        accept(s, h, &h->wish.change, !h->wish.change.is_personal);
+        accept(s, h, &h->wish.change, false);
     }
     return correction;
 }
