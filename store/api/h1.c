@@ -400,7 +400,8 @@ static size_t read_body(struct h1 *h, struct bytes in)
         n = h1_body_read(&h->body, bytes_skip(in, at), &data);
         at += n > 0 ? (size_t)n : 0;
         if (data.len != 0) {
-            h->ex->in_expected = h->body.chunked ? 0 : h->ex->in.len + data.len + h->body.left;
+            h->ex->in_expected =
+                h->body.chunked ? 0 : h->ex->in.len + data.len + (size_t)h->body.left;
             exchange_input_part(h->ex, data, h1_body_is_in_chunk(&h->body));
         }
     } while (n > 0 && h->body.part != BODY_DONE && !h->aborted);

@@ -4,6 +4,7 @@ import pathlib
 import subprocess
 import unittest
 
+from agent_host import Proxy
 from cluster import Cluster, EtcdMember, end_process, environment, program, until
 from v2_client import V2
 
@@ -134,6 +135,8 @@ class Programs(unittest.TestCase):
             1, ["--enable-v2", "--enable-grpc-gateway=false"], member=EtcdMember)).members
         old.start()
         until(60, "etcd serves", lambda: run("etcdctl", "-C", old.url, "ls").returncode == 0)
-        done = run(*self.confd(old), "-onetime")
+        without_grpc = Proxy(old.client_port)
+        self.addCleanup(without_grpc.close)
+        done = run(*self.confd(without_grpc), "-onetime")
         self.assertEqual(done.returncode, 1)
         self.assertIn("only the v2 API", done.stdout)
