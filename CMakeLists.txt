@@ -78,6 +78,9 @@ pkg_check_modules(CRYPT REQUIRED IMPORTED_TARGET libcrypt>=4.4)
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl>=3.0)
 pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd>=247)
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
+pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc>=5.2)
+pkg_check_modules(LDNS REQUIRED IMPORTED_TARGET ldns>=1.7)
+pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8>=10.34)
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka>=1.1)
 
 # A version number does not tell these needs: distributions add functions to older versions.
@@ -184,8 +187,9 @@ function(decree_fuzzer name)
     endif()
 endfunction()
 
-foreach(folder base store/raft store/mvcc store/auth store/wal store/peer store store/replica store/node store/api
-        store/journal store/lock templates hooks client client/mirror agent cli daemon packaging tests)
+foreach(folder base store/raft store/mvcc store/auth store/wal store/peer store store/replica store/node store/http
+        store/api store/api/consul store/journal store/lock templates hooks client client/mirror client/catalog
+        agent cli daemon gateways/common gateways/dns gateways/consul gateways/zookeeper packaging tests)
     if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)
         add_subdirectory(${folder})
     endif()

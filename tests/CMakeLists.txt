@@ -79,6 +79,12 @@ decree_integration_test(api_fair ALONE NEEDS decree-bench)
 decree_integration_test(disk_faults ALONE NEEDS disk_shim)
 decree_integration_test(watch_memory ALONE)
 
+# A directory may list its own tests.
+file(GLOB own_lists CONFIGURE_DEPENDS integration/*/tests.cmake)
+foreach(list ${own_lists})
+    include(${list})
+endforeach()
+
 # What packaging/quickstart shows on real nginx.
 decree_test(quickstart NEEDS ${programs} COMMAND ${python} ${CMAKE_SOURCE_DIR}/packaging/demo/demo.py
     --once --bin ${CMAKE_BINARY_DIR}/bin --folder ${CMAKE_BINARY_DIR}/quickstart)

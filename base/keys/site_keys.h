@@ -1,0 +1,40 @@
+/* The keys and roles of groups and of `decree apply` (docs/SITE.md).
+ *
+ * Values are ordinary keys. A service from the store that reads /web/port gets the first of
+ *
+ *     /_host/NAME/web/port      /_group/GROUP/web/port, in the order of the groups      /web/port
+ *
+ * Services run commands as root. So no range of keys grants the right to write below SITE_KEYS:
+ * only the roles `root` and SITE_DEPLOY_ROLE do (store/auth/auth_check.c).
+ *
+ *     SITE_HOSTS NAME                  JSON: "groups", a list in their order. Only root writes it
+ *     SITE_GROUPS GROUP SITE_CURRENT   the digest of the group's present bundle
+ *     SITE_GROUPS GROUP SITE_BUNDLES DIGEST   a bundle: the service files and templates of a group
+ *     SITE_GROUPS GROUP SITE_PROPOSED …       the same for the open plan, with its lease
+ *     SITE_VERSIONS …                  the last versions, with the values of all groups and hosts
+ *
+ * A transaction that changes SITE_CURRENT, or the groups of a host, also puts SITE_NOTICE among the
+ * values of this group or host. So an agent learns of the change in step with the values. It trusts
+ * nothing in a notice, and only reads the keys above again. */
+#ifndef DECREE_BASE_SITE_KEYS_H
+#define DECREE_BASE_SITE_KEYS_H
+
+#define SITE_HOST_VALUES "/_host/"
+#define SITE_GROUP_VALUES "/_group/"
+#define SITE_NOTICE "/.notice"
+
+#define SITE_KEYS "_decree/site/"
+#define SITE_KEYS_END "_decree/site0"
+#define SITE_HOSTS SITE_KEYS "hosts/"
+#define SITE_GROUPS SITE_KEYS "groups/"
+#define SITE_VERSIONS SITE_KEYS "versions/"
+#define SITE_CURRENT "/current"
+#define SITE_BUNDLES "/bundles/"
+#define SITE_PROPOSED "/proposed/"
+
+#define SITE_GROUP_ROLE "_group:" /* with the name of a group: the role of its hosts */
+#define SITE_DEPLOY_ROLE "_deploy"
+
+enum { SITE_HOST_GROUPS_MAX = 16 /* each group costs its hosts a watch */ };
+
+#endif
