@@ -37,6 +37,7 @@ struct agent_options {
                               files  again; 0: never */
     bool sync_only;        /* confd's -sync-only: runs no commands */
     bool is_sandboxed;     /* by systemd: commands run outside (outside.h) */
+    bool takes_site;       /* the host allows services from the store (site_keys.h) */
     bool once;
     enum agent_preview preview; /* with `once` */
 };

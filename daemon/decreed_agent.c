@@ -99,6 +99,7 @@ static int run_agent(const struct options *o, const char *password)
         .state_dir = state_dir,
         .prefix = "",
         .is_sandboxed = getenv(UNIT_VARIABLE) != NULL && geteuid() == 0,
+        .takes_site = option_flag(o, OPT_SERVICES_FROM_STORE),
         .once = is_preview || option_flag(o, OPT_ONCE),
         .preview = has_diff ? PREVIEW_DIFFS
             : is_preview    ? PREVIEW_FILES

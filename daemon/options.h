@@ -168,6 +168,8 @@ enum option_program {
         "file with the password of --username in its first line")                                  \
     X(CONF_DIR, "conf-dir", FOR_AGENT, STRING, "/etc/decree", "DIR", 0, 0,                         \
         "the agent's configuration: conf.d/*.conf and templates/")                                 \
+    X(SERVICES_FROM_STORE, "services-from-store", FOR_AGENT, FLAG, "no", "yes|no", 0, 0,           \
+        "take the services of this host's groups; whoever may deploy can run commands here")       \
     X(STATE_DIR, "state-dir", FOR_AGENT, STRING, "DATA-DIR/agent", "DIR", 0, 0,                    \
         "directory of the agent's state; with --user, DATA-DIR-agent")                             \
     X(ONCE, "once", FOR_AGENT_TOOL, FLAG, "no", "yes|no", 0, 0,                                    \

@@ -1,0 +1,31 @@
+/* Groups of hosts (docs/GROUPS.md). A group exists while its role exists; site_keys.h has the keys.
+ * Functions that call the store have the outcomes of rpc_call. */
+#ifndef DECREE_CLI_GROUPS_H
+#define DECREE_CLI_GROUPS_H
+
+#include "rpc.h"
+
+/* Returns 0, or -EINVAL with the rule for names. */
+int groups_check_name(const char *group, struct err *reterr);
+
+/* Makes the group's role and SITE_DEPLOY_ROLE, and adds the rights that they lack. Writes nothing
+ * if both are complete, and then also succeeds for a deployer; else it needs root. Fails on a store
+ * without authentication. The first call in a cluster deletes all keys below SITE_KEYS. */
+int groups_ensure(struct rpc *rpc, const char *group, struct err *reterr);
+
+/* Reads the names of all groups into a sorted array, the caller's. For root and deployers. */
+int groups_read_names(struct rpc *rpc, json_t **ret, struct err *reterr);
+/* Reads {HOST: [GROUP, …]}, the caller's. A host that has left all groups has an empty list. */
+int groups_read_hosts(struct rpc *rpc, json_t **ret, struct err *reterr);
+/* Reads {GROUP: the value of its SITE_CURRENT}, the caller's. Groups without this key are absent.
+ */
+int groups_read_current(struct rpc *rpc, json_t **ret, struct err *reterr);
+
+/* Takes objects of the two forms above. Returns 0, or CMD_SAID_NO with a text if two groups of a
+ * host have the same service or dest. */
+int groups_check_overlap(const json_t *hosts, const json_t *current, struct err *reterr);
+
+/* The index of a name in an array of names, or -1. */
+int groups_index(const json_t *names, const char *name);
+
+#endif
