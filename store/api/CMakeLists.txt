@@ -2,18 +2,18 @@ find_library(HTTP_PARSER http_parser REQUIRED)
 
 # From bytes to requests, and from replies to bytes: no sockets, no loop.
 decree_library(api_codec
-    SOURCES decode.c encode.c event_pieces.c grpc_text.c guesses.c json_proto.c json_scan.c method.c
-            proto_guard.c proto_write.c segq.c token.c ws_frame.c v2/v2_form.c v2/v2_node.c
+    SOURCES codec/decode.c codec/encode.c codec/event_pieces.c codec/grpc_text.c login/guesses.c codec/json_proto.c codec/json_scan.c codec/method.c
+            codec/proto_guard.c codec/proto_write.c ../http/wire/segq.c login/token.c ../http/wire/ws_frame.c v2/v2_form.c v2/v2_node.c
     LIBS decree_request decree_auth decree_lock decree_proto
     PRIVATE_LIBS PkgConfig::JANSSON PkgConfig::CRYPTO ${HTTP_PARSER})
-target_include_directories(decree_api_codec PUBLIC . v2)
+target_include_directories(decree_api_codec PUBLIC . codec login pages v2 v3 ../http ../http/limits ../http/wire)
 
 decree_library(api
-    SOURCES api.c authority.c backlog.c budget.c conn.c conn_socket.c conn_tls.c conn_turns.c
-            deadline.c decoder.c exchange.c fleet_metrics.c h1.c h1_body.c h1_head.c h2.c h2_heap.c h2_loan.c
-            h2_scan.c intake.c listener.c login.c metrics.c pages.c password.c reply_parts.c route.c
-            rpc.c rpc_call.c rpc_reply.c snapshot_stream.c trust_calls.c watch_stream.c websocket.c
-            audit.c host_expiry.c journal_call.c lock_call.c probes.c token_uses.c
+    SOURCES api.c v3/authority.c v3/backlog.c ../http/limits/budget.c ../http/conn.c ../http/conn_socket.c ../http/conn_tls.c ../http/conn_turns.c
+            ../http/limits/deadline.c ../http/decoder.c ../http/exchange.c pages/fleet_metrics.c ../http/h1.c ../http/wire/h1_body.c ../http/wire/h1_head.c ../http/h2.c ../http/wire/h2_heap.c ../http/h2_loan.c
+            ../http/wire/h2_scan.c ../http/intake.c ../http/listener.c login/login.c pages/metrics.c pages/pages.c login/password.c codec/reply_parts.c route.c
+            v3/rpc.c v3/rpc_call.c v3/rpc_reply.c v3/snapshot_stream.c v3/trust_calls.c v3/watch_stream.c ../http/websocket.c
+            login/audit.c v3/host_expiry.c v3/journal_call.c v3/lock_call.c pages/probes.c login/token_uses.c
             v2/v2.c v2/v2_auth.c v2/v2_cluster.c v2/v2_expiry.c v2/v2_keys.c v2/v2_list.c
             v2/v2_login.c v2/v2_wait.c v2/v2_write.c
     LIBS decree_api_codec decree_journal PkgConfig::UV
@@ -22,12 +22,12 @@ decree_library(api
 
 # The status page is part of the program: its bytes as a list of numbers.
 add_custom_command(OUTPUT status_page.inc
-    COMMAND od -An -v -tu1 ${CMAKE_CURRENT_SOURCE_DIR}/status_page.html
+    COMMAND od -An -v -tu1 ${CMAKE_CURRENT_SOURCE_DIR}/pages/status_page.html
         | sed -E "s/[0-9]+/&,/g" > status_page.inc
-    DEPENDS status_page.html
+    DEPENDS pages/status_page.html
     VERBATIM)
-target_sources(decree_api PRIVATE status_page.c status_page.inc)
-set_source_files_properties(status_page.c PROPERTIES INCLUDE_DIRECTORIES ${CMAKE_CURRENT_BINARY_DIR})
+target_sources(decree_api PRIVATE pages/status_page.c status_page.inc)
+set_source_files_properties(pages/status_page.c PROPERTIES INCLUDE_DIRECTORIES ${CMAKE_CURRENT_BINARY_DIR})
 
 # A store in memory, to test the API server alone, and a server with it.
 add_library(decree_fake_store STATIC

@@ -101,7 +101,7 @@ static void on_auth(void *data, uint64_t index, const struct entry *e)
 }
 
 /* Such an entry has neither time nor user. The member that took the call records both
- * (store/api/audit.c). */
+ * (store/api/login/audit.c). */
 static void on_members(void *data, uint64_t index, const struct members *now)
 {
     _cleanup_strbuf_ struct strbuf detail = {0};

@@ -1,6 +1,6 @@
 /* Keeps s->auth: entries of the log change it, and snapshots replace it.
  *
- * A user is recognized where the call arrives (store/api/login.c). What the user may do is decided
+ * A user is recognized where the call arrives (store/api/login/login.c). What the user may do is decided
  * here: for a read when it is answered, for a write when its entry is applied. Both name the
  * revision of users and rights under which the user was recognized. If it is not the present
  * revision, the user may be another one by now, or none. */

@@ -130,7 +130,7 @@ class Secured(unittest.TestCase):
         self.assertEqual(len(answers), 1)
 
     def test_each_call_without_fields_and_login_is_refused(self):
-        with open(os.path.join(TOP, "store/api/method.c"), encoding="utf-8") as f:
+        with open(os.path.join(TOP, "store/api/codec/method.c"), encoding="utf-8") as f:
             paths = set(re.findall(r'(?:json_(?:path|alias) =|ETCD\("\w+", "\w+",) "(.*?)"', f.read()))
         self.assertGreater(len(paths), 40)
         for m in self.members:
