@@ -39,6 +39,7 @@ struct v3_http_request {
     struct list ready_link; /* linked while it is in `ready` */
     CURL *easy;
     struct curl_slist *headers; /* owned */
+    struct curl_slist *route;   /* owned; for connect_to */
     uv_timer_t *patience;       /* owned; for timeout_ms, once there is a connection */
     curl_off_t progress;        /* bytes in both directions */
     enum lookup lookup;
@@ -61,6 +62,7 @@ static void request_free(struct v3_http_request *r)
     (void)curl_multi_remove_handle(r->h->multi, r->easy);
     curl_easy_cleanup(r->easy);
     curl_slist_free_all(r->headers);
+    curl_slist_free_all(r->route);
     r->patience->data = r->patience;
     uv_close((uv_handle_t *)r->patience, on_handle_closed);
     strbuf_deinit(&r->in);
@@ -186,7 +188,17 @@ static struct v3_http_result result_of(const struct v3_http_request *r)
                                      : NULL;
     /* The SETTINGS of a server with only HTTP/2 look like HTTP/0.9. */
     result.is_other_protocol = r->code == CURLE_UNSUPPORTED_PROTOCOL;
+    result.request = r;
     return result;
+}
+
+const char *v3_http_header(const struct v3_http_result *result, const char *name)
+{
+    struct curl_header *header;
+
+    return curl_easy_header(result->request->easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK
+        ? header->value
+        : NULL;
 }
 
 static void finish(struct v3_http_request *r)
@@ -424,6 +436,16 @@ static void set_options(struct v3_http_request *r)
     /* http_proxy in the environment must not redirect the store. */
     (void)curl_easy_setopt(e, CURLOPT_PROXY, "");
     set_tls(e, spec->tls);
+    if (spec->ca_dir != NULL) {
+        (void)curl_easy_setopt(e, CURLOPT_CAINFO, spec->tls->ca);
+        (void)curl_easy_setopt(e, CURLOPT_CAPATH, spec->ca_dir);
+    }
+    if (spec->connect_to != NULL) {
+        _cleanup_free_ char *route = xasprintf("::%s", spec->connect_to);
+
+        r->route = curl_slist_append(NULL, route);
+        (void)curl_easy_setopt(e, CURLOPT_CONNECT_TO, r->route);
+    }
     (void)curl_easy_setopt(e, CURLOPT_NOSIGNAL, 1L);
     /* Else the end of a request waits for the thread of its name lookup. */
     (void)curl_easy_setopt(e, CURLOPT_QUICK_EXIT, 1L);
@@ -476,7 +498,14 @@ static void set_request(struct v3_http_request *r)
     const struct v3_http_spec *spec = &r->spec;
     CURL *e = r->easy;
 
-    r->headers = curl_slist_append(NULL, "Content-Type: application/json");
+    if (spec->body != NULL) {
+        r->headers = curl_slist_append(NULL, "Content-Type: application/json");
+        (void)curl_easy_setopt(e, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)strlen(spec->body));
+        (void)curl_easy_setopt(e, CURLOPT_COPYPOSTFIELDS, spec->body);
+    }
+    for (size_t i = 0; spec->headers != NULL && spec->headers[i] != NULL; i++) {
+        r->headers = curl_slist_append(r->headers, spec->headers[i]);
+    }
     /* Without this libcurl waits for "100 Continue" before it sends a larger body. */
     r->headers = curl_slist_append(r->headers, "Expect:");
     if (spec->token != NULL) {
@@ -486,8 +515,7 @@ static void set_request(struct v3_http_request *r)
     }
     (void)curl_easy_setopt(e, CURLOPT_FRESH_CONNECT, spec->once ? 1L : 0L);
     (void)curl_easy_setopt(e, CURLOPT_FORBID_REUSE, spec->closes ? 1L : 0L);
-    (void)curl_easy_setopt(e, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)strlen(spec->body));
-    (void)curl_easy_setopt(e, CURLOPT_COPYPOSTFIELDS, spec->body);
+    (void)curl_easy_setopt(e, CURLOPT_CUSTOMREQUEST, spec->method);
     (void)curl_easy_setopt(e, CURLOPT_HTTPHEADER, r->headers);
     (void)curl_easy_setopt(e, CURLOPT_USERAGENT, "decree/" DECREE_VERSION);
     (void)curl_easy_setopt(e, CURLOPT_WRITEFUNCTION, on_body);

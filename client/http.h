@@ -1,5 +1,5 @@
 /* HTTP/1.1 requests, and bare connections for HTTP/2, on a libuv loop, by libcurl. Nothing blocks,
- * and no callback runs inside a call of these functions. Private to the client. */
+ * and no callback runs inside a call of these functions. */
 #ifndef DECREE_CLIENT_HTTP_H
 #define DECREE_CLIENT_HTTP_H
 
@@ -32,14 +32,22 @@ struct v3_http_result {
     bool is_other_protocol; /* the server does not speak this version of HTTP */
     long status;            /* HTTP status, 0 when none came */
     struct bytes body;      /* without the bytes that on_data has used */
+    const struct v3_http_request *request;
 };
+
+/* A header of the answer, or NULL. Valid until the next call, or the end of on_done. */
+const char *v3_http_header(const struct v3_http_result *result, const char *name);
 
 struct v3_http_spec {
     const char *url;         /* http://host:port/path */
     const char *unix_socket; /* connect to this socket instead of the url's host; NULL = do not */
     const struct tls_files *tls; /* for https:// */
     const char *token;           /* for the header Authorization, copied; NULL = none */
-    const char *body;            /* JSON, copied */
+    const char *ca_dir;          /* further CAs, as `openssl rehash` names them; or NULL */
+    const char *connect_to;      /* HOST:PORT instead of the url's, which TLS verifies; or NULL */
+    const char *method;          /* NULL: POST with a body, else GET */
+    const char *const *headers;  /* further "Name: value", NULL-ended, copied; or NULL */
+    const char *body;            /* JSON, copied; or NULL */
     size_t body_max;             /* of the answer, as far as it is unused */
     uint64_t timeout_ms;         /* for the whole answer; with on_data, for its first bytes */
     bool limits_silence;         /* timeout_ms begins anew whenever bytes flow */
