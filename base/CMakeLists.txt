@@ -17,6 +17,9 @@ decree_library(tls SOURCES tls/tls.c tls/tls_record.c LIBS decree_cert PRIVATE_L
 decree_library(tree SOURCES text/tree.c text/tree_yaml.c text/yaml_nodes.c text/yaml_number.c
     LIBS decree_base PRIVATE_LIBS PkgConfig::YAML)
 
+decree_library(catalog SOURCES keys/catalog_record.c keys/catalog_rules.c keys/catalog_view.c
+    LIBS decree_base PRIVATE_LIBS PkgConfig::JANSSON)
+
 # The messages, generated from our .proto files. The generated code gets no warnings.
 find_program(PROTOC_C protoc-c REQUIRED)
 
