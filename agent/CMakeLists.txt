@@ -4,12 +4,17 @@ set(layers files config rollout render change report .)
 decree_library(trial
     SOURCES files/path_follow.c files/place.c files/service_record.c files/trial.c files/trial_mounts.c
     LIBS decree_base)
+# Reads services and templates. Also for the `decree` command.
+decree_library(services
+    SOURCES files/claims.c files/config_trust.c
+        config/confd_tree.c config/config_conflicts.c config/config_templates.c config/host_facts.c
+        config/service.c config/service_ini.c config/service_ini_names.c config/service_ini_site.c
+        config/services_config.c config/toml.c
+    LIBS decree_hooks decree_templates decree_trial)
 # The agent knows the store only through the v3 protocol: nothing of store/ is linked here.
 decree_library(agent
     SOURCES
-        files/claims.c files/config_trust.c files/drift.c
-        config/confd_tree.c config/service.c config/service_ini.c config/services_config.c
-        config/service_ini_names.c config/toml.c
+        files/drift.c
         rollout/consent.c rollout/inputs.c rollout/rollout.c rollout/rollout_change.c
         rollout/rollout_news.c rollout/rollout_past.c rollout/rollout_record.c rollout/rollout_rules.c
         rollout/rollout_txn.c rollout/rollout_verdicts.c rollout/rollout_wait.c rollout/service_inputs.c
@@ -22,17 +27,17 @@ decree_library(agent
         report/host_record.c report/plan_files.c report/plan_service.c report/reporter.c
         agent.c agent_client.c agent_config.c agent_rights.c agent_services.c agent_status.c planner.c
         agent_origin.c witness.c
-    LIBS decree_mirror decree_hooks decree_notify decree_templates decree_trial
+    LIBS decree_mirror decree_notify decree_services
     PRIVATE_LIBS decree_cert decree_tree resolv)
 
 decree_unit_test(agent_mirror LIBS decree_agent)
 decree_unit_test(change LIBS decree_agent)
 decree_unit_test(host_record LIBS decree_agent)
 decree_unit_test(rollout_rules LIBS decree_agent)
-decree_unit_test(service_config LIBS decree_agent)
-decree_unit_test(services_config LIBS decree_agent)
+decree_unit_test(service_config LIBS decree_services)
+decree_unit_test(services_config LIBS decree_services)
 decree_unit_test(service_render LIBS decree_agent)
-decree_unit_test(toml LIBS decree_agent)
+decree_unit_test(toml LIBS decree_services)
 decree_unit_test(trial LIBS decree_agent)
 decree_fuzzer(agent_state LIBS decree_agent)
 decree_fuzzer(agent_sync LIBS decree_agent)

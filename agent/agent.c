@@ -269,7 +269,10 @@ static int start(struct agent *a, struct err *reterr)
         return err_set(
             reterr, -EINVAL, "the agent's name '%s' is part of a key: no slash in it", a->o->name);
     }
-    rc = services_config_load(a->o->conf_dir, a->o->prefix, &c, reterr);
+    rc = services_config_load(
+        &(struct config_sources){
+            .conf_dir = a->o->conf_dir, .prefix = a->o->prefix, .host.name = a->o->name},
+        &c, reterr);
     if (rc < 0) {
         return rc;
     }

@@ -137,7 +137,10 @@ bool agent_reload(struct agent *a, void (*wake)(struct reconciler *r))
     struct services_config c = {0};
     _cleanup_err_ struct err e = {0};
 
-    if (services_config_load(a->o->conf_dir, a->o->prefix, &c, &e) < 0) {
+    if (services_config_load(
+            &(struct config_sources){
+                .conf_dir = a->o->conf_dir, .prefix = a->o->prefix, .host.name = a->o->name},
+            &c, &e) < 0) {
         log_error("cannot read the configuration again, the previous one stays in use: %s", e.text);
         return false;
     }

@@ -125,7 +125,7 @@ static int check_config(const char *conf_dir)
     _cleanup_(services_config_deinit) struct services_config c = {0};
     _cleanup_err_ struct err e = {0};
 
-    if (services_config_load(conf_dir, "", &c, &e) < 0) {
+    if (services_config_load(&(struct config_sources){.conf_dir = conf_dir}, &c, &e) < 0) {
         log_error("%s", e.text);
         return 1;
     }

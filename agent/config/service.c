@@ -79,7 +79,7 @@ char *clean_key(const char *text, size_t len)
 
 void service_file_set_keys(struct service_file *f, char **keys_consume, size_t n)
 {
-    decree_assert(n > 0 && f->prefix != NULL);
+    decree_assert(f->prefix != NULL);
     for (size_t i = 0; i < n; i++) {
         char *key = keys_consume[i];
 
@@ -87,7 +87,7 @@ void service_file_set_keys(struct service_file *f, char **keys_consume, size_t n
         free(key);
     }
     f->scopes = keys_consume;
-    f->n_scopes = scopes_reduce(keys_consume, n);
+    f->n_scopes = n > 0 ? scopes_reduce(keys_consume, n) : 0;
 }
 
 void service_set_scopes(struct service *s)
@@ -100,6 +100,9 @@ void service_set_scopes(struct service *s)
         for (size_t j = 0; j < f->n_scopes; j++) {
             LIST_ADD(s->scopes, s->n_scopes) = xstrdup(f->scopes[j]);
         }
+    }
+    for (size_t i = 0; i < s->layers.n; i++) {
+        LIST_ADD(s->scopes, s->n_scopes) = xstrdup(s->layers.scopes[i]);
     }
     s->n_scopes = scopes_reduce(s->scopes, s->n_scopes);
     decree_assert(s->n_scopes > 0);
@@ -205,6 +208,10 @@ struct service *service_free(struct service *s)
         argv_free(s->check.argv);
         argv_free(s->reload.argv);
         argv_free(s->verify.argv);
+        texts_free(s->layers.scopes, s->layers.n);
+        free(s->group);
+        free(s->overrides);
+        free(s->host);
         free(s->order);
         free(s->name);
         free(s);

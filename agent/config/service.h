@@ -31,6 +31,7 @@
 #include "command.h"
 #include "err.h"
 #include "file.h"
+#include "host_facts.h"
 #include "rollout_policy.h"
 
 struct template;
@@ -45,6 +46,8 @@ enum {
 
 /* Stands for the last part of the key in the dest of a set. */
 #define SERVICE_SET_NAME "{{.name}}"
+/* Stands for the name of the host in keys and in dest. */
+#define SERVICE_HOST_NAME "{{.host}}"
 
 /* A section [file NAME] or [files NAME], or a file of confd. */
 struct service_file {
@@ -79,11 +82,19 @@ struct service_minimum {
 };
 
 struct service {
-    char *name; /* names the service in logs, status and the state directory; no slash in it */
+    char *name;      /* names the service in logs, status and the state directory; no slash in it */
+    char *group;     /* owned; of a service from the store, else NULL */
+    char *overrides; /* owned; services from the store that lose against this local service, as
+                        "GROUP/NAME, GROUP/NAME"; or NULL */
+    struct host_facts *host;    /* owned; may be NULL */
     struct service_file *files; /* owned, at least one */
     size_t n_files;
-    char **scopes; /* the scopes of all files and the sets' keys: sorted, none within another */
+    char **scopes; /* the scopes of all files, the sets' keys and the layers: sorted, none within
+                      another */
     size_t n_scopes;
+    /* Of a service from the store: "/_host/NAME/", then "/_group/GROUP/" for each group of the
+     * host. Their keys hide the keys for all hosts (site_keys.h). */
+    struct service_scopes layers;
     struct service_scopes named;      /* each key of `keys` and `each`, also within another */
     struct service_scopes live;       /* their changes skip rollouts */
     struct service_scopes own;        /* of this host alone: `own`, and service_set_host */
@@ -106,15 +117,23 @@ struct service {
     bool is_confd; /* commands run as with confd: with the agent's environment and directory. A file
                       with an error does not stop the rest */
     uint64_t digest;           /* of the configuration and all templates */
-    uint32_t templates_digest; /* unlike `digest`, equal on all hosts */
+    uint32_t templates_digest; /* unlike `digest`, equal on all hosts. With `group`: also of the
+                                  definition as written */
     unsigned n_refs;           /* of service_ref */
+};
+
+struct service_origin {
+    const char *template_dir;
+    const char *group;             /* NULL: a local file */
+    const struct host_facts *host; /* may be NULL */
+    bool is_elsewhere;             /* the users and programs of this machine say nothing */
 };
 
 /* Each parse function reads one file of CONFDIR/conf.d, called path in messages, and gives the
  * service NAME without its templates. Returns 0, or -EINVAL with "PATH:LINE: what is wrong". Looks
  * up users and groups, reads no other file. */
 int service_parse_ini(const char *name, const char *path, struct bytes text,
-    const char *template_dir, struct service **ret, struct err *reterr);
+    const struct service_origin *origin, struct service **ret, struct err *reterr);
 /* The service has a single file. prefix: "", or confd's option -prefix; it replaces the file's own.
  */
 int service_parse_confd(const char *name, const char *path, struct bytes text,

@@ -19,6 +19,7 @@ enum { VERIFY_TIMEOUT_MS = 10 * 1000, SHRINK_MAX_PERCENT = 50 };
 static int end_file(struct parser *p)
 {
     struct service_file *f = p->file;
+    bool has_keys = p->n_keys > 0 || f->prefix != NULL || f->each != NULL;
     _cleanup_free_ char *header = p->section == IN_TEMPLATE
         ? xstrdup("template")
         : xasprintf("%s %s", p->section == IN_FILES ? "files" : "file", f->name);
@@ -30,7 +31,7 @@ static int end_file(struct parser *p)
                 : f->dest == NULL ? "dest"
                                   : "each");
     }
-    if (p->n_keys == 0 && f->prefix == NULL && f->each == NULL) {
+    if (!has_keys && p->s.group == NULL) {
         return fail(p,
             "the section [%s] has neither 'keys' nor 'prefix': name the keys that "
             "the template may read",
@@ -47,11 +48,11 @@ static int end_file(struct parser *p)
             return -EINVAL;
         }
     }
-    if (p->n_keys == 0) {
+    if (p->n_keys == 0 && has_keys) {
         (void)service_ini_add_key(p, xstrdup(""));
     }
-    for (size_t i = 0; i < p->n_keys; i++) {
-        LIST_ADD(p->s.named.scopes, p->s.named.n) = xasprintf("%s%s", f->prefix, p->keys[i]);
+    if (service_ini_name_keys(p) < 0) {
+        return -EINVAL;
     }
     service_file_set_keys(f, TAKE_PTR(p->keys), p->n_keys);
     p->n_keys = 0;
@@ -169,7 +170,7 @@ static int expand_dest(struct parser *p, struct command *c)
 }
 
 /* Tells "nginx -s reload" and "/bin/kill 1" from "/opt/my app/reload", which may not exist yet. */
-static bool is_quoted_whole(const char *command)
+static bool is_quoted_whole(const char *command, bool is_elsewhere)
 {
     size_t len = strlen(command);
     _cleanup_free_ char *inner = NULL, *first = NULL;
@@ -180,9 +181,10 @@ static bool is_quoted_whole(const char *command)
     }
     inner = xstrndup(command + 1, len - 2);
     first = xstrndup(inner, strcspn(inner, " \t"));
-    return strcmp(first, inner) != 0 && access(inner, X_OK) < 0 &&
+    return strcmp(first, inner) != 0 && (is_elsewhere || access(inner, X_OK) < 0) &&
         (strpbrk(first, "/$`") == NULL || strstr(inner, " -") != NULL ||
-            strstr(inner, " /") != NULL || (stat(first, &st) == 0 && S_ISREG(st.st_mode)));
+            strstr(inner, " /") != NULL ||
+            (!is_elsewhere && stat(first, &st) == 0 && S_ISREG(st.st_mode)));
 }
 
 static int split(struct parser *p, const struct command_line *from, struct command *to)
@@ -193,7 +195,7 @@ static int split(struct parser *p, const struct command_line *from, struct comma
         return 0;
     }
     p->line = from->line;
-    if (is_quoted_whole(from->text)) {
+    if (is_quoted_whole(from->text, p->origin->is_elsewhere)) {
         return fail(p, "quotes make the whole command the name of a program; remove the quotes");
     }
     if (p->is_shell && !unit_job_is_named(from->text)) {
@@ -308,15 +310,16 @@ static int complete(struct parser *p)
 }
 
 int service_parse_ini(const char *name, const char *path, struct bytes text,
-    const char *template_dir, struct service **ret, struct err *reterr)
+    const struct service_origin *origin, struct service **ret, struct err *reterr)
 {
     struct service *s = service_new(name, text);
-    struct parser p = {.s = *s, .path = path, .template_dir = template_dir, .reterr = reterr};
+    struct parser p = {.s = *s, .path = path, .origin = origin, .reterr = reterr};
     int rc;
 
     p.s.verify.timeout_ms = VERIFY_TIMEOUT_MS;
     p.s.shrink_max_percent = SHRINK_MAX_PERCENT;
     p.s.quiet_max_ms = UINT64_MAX;
+    service_ini_set_group(&p, text);
     rc = read_lines(&p, text);
     if (rc == 0) {
         rc = complete(&p);

@@ -33,7 +33,7 @@ struct row {
 struct parser {
     struct service s; /* becomes the result */
     const char *path;
-    const char *template_dir;
+    const struct service_origin *origin;
     struct err *reterr;
     int line; /* being read, from 1 */
 
@@ -60,5 +60,17 @@ struct parser {
 int service_ini_take_pair(struct parser *p, struct ini *ini);
 /* Adds a key to the file of the section. */
 int service_ini_add_key(struct parser *p, char *key_consume);
+
+/* service_ini_site.c */
+
+/* Makes p->s a service of its origin's group, if there is a group. */
+void service_ini_set_group(struct parser *p, struct bytes text);
+/* Yields the value, the caller's, with SERVICE_HOST_NAME for each of its spellings. Fails if the
+ * name of this host cannot stand there. */
+int service_ini_mark_host(struct parser *p, const char *value, char **ret);
+/* Replaces SERVICE_HOST_NAME in *text, which may be NULL. Returns whether it was there. */
+bool service_ini_fill_host(const struct parser *p, char **text);
+/* Fills the host into the keys of the section, checks them, and adds them to `named`. */
+int service_ini_name_keys(struct parser *p);
 
 #endif

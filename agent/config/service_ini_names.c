@@ -20,7 +20,7 @@ enum { LABEL_MAX = 64 };
 
 static int set_src(struct parser *p, const char *value)
 {
-    service_file_set_src(p->file, p->template_dir, value);
+    service_file_set_src(p->file, p->origin->template_dir, value);
     return 0;
 }
 
@@ -46,7 +46,10 @@ static int check_braces(struct parser *p, const char *value)
 
 static int set_dest(struct parser *p, const char *value)
 {
-    if (value[0] != '/' || service_file_set_dest(p->file, value) < 0) {
+    _cleanup_free_ char *dest = xstrdup(value);
+
+    (void)service_ini_fill_host(p, &dest);
+    if (value[0] != '/' || service_file_set_dest(p->file, dest) < 0) {
         return fail(p, "dest is the absolute path of a file; this is '%s'", value);
     }
     return check_braces(p, p->file->dest);
@@ -144,6 +147,10 @@ static int set_id(struct parser *p, const char *value)
     if (parse_id(value, id)) {
         return 0;
     }
+    if (p->origin->is_elsewhere) {
+        *id = UINT32_MAX;
+        return 0;
+    }
     pw = is_group ? NULL : getpwnam(value);
     gr = is_group ? getgrnam(value) : NULL;
     if (pw == NULL && gr == NULL) {
@@ -176,10 +183,19 @@ static int set_mode(struct parser *p, const char *value)
 /* The member of the parser for the present row. */
 #define MEMBER(p, type) ((type *)(void *)((char *)(p) + (p)->row->offset))
 
+/* Local files have always passed braces in reload and verify on to the program. */
 static int set_command(struct parser *p, const char *value)
 {
-    *MEMBER(p, struct command_line) =
-        (struct command_line){.text = xstrdup(value), .line = p->line};
+    struct command_line *c = MEMBER(p, struct command_line);
+
+    c->line = p->line;
+    if (p->s.group == NULL && c != &p->check) {
+        c->text = xstrdup(value);
+    } else if (service_ini_mark_host(p, value, &c->text) < 0) {
+        return -EINVAL;
+    } else {
+        (void)service_ini_fill_host(p, &c->text);
+    }
     return 0;
 }
 
@@ -259,6 +275,7 @@ static char *note_scope(struct parser *p, const char *key)
 {
     char *scope = xstrdup(key[0] != '\0' ? key : "/");
 
+    (void)service_ini_fill_host(p, &scope);
     LIST_ADD(p->marks, p->n_marks) = (struct mark){scope, p->row->name, p->line};
     return scope;
 }
@@ -391,6 +408,7 @@ static int take_value(struct parser *p, struct ini *ini)
     bool is_text = p->row->set == set_scopes ||
         (p->row->sections != SERVICE && p->row->set != set_mode && p->row->set != set_id);
     struct ini_value v = {0};
+    _cleanup_free_ char *marked = NULL;
 
     if (p->row->set == set_command) {
         v.text = ini_command(ini);
@@ -399,6 +417,12 @@ static int take_value(struct parser *p, struct ini *ini)
     } else if (ini_value(ini, &v, p->reterr) < 0 ||
         (is_text && ini_check_comment(ini, v, ';', p->reterr) < 0)) {
         return -EINVAL;
+    }
+    if (is_text || p->row->set == set_minimums) {
+        if (service_ini_mark_host(p, v.text, &marked) < 0) {
+            return -EINVAL;
+        }
+        v.text = marked;
     }
     p->is_quoted = v.is_quoted;
     return v.text[0] != '\0' ? p->row->set(p, v.text) : fail(p, "'%s' has no value", ini->name);

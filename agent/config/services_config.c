@@ -1,5 +1,4 @@
-/* Reads all files of conf.d in the order of their names. Then the services, in the order of theirs,
- * claim their files: two services with the same file would overwrite each other. */
+/* Reads all files of conf.d in the order of their names, and then the bundles. */
 #include "services_config.h"
 
 #include <dirent.h>
@@ -8,32 +7,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "config_trust.h"
-#include "crc32c.h"
-#include "file.h"
+#include "config_loader.h"
 #include "log.h"
-#include "service_impl.h"
-#include "template.h"
-
-/* Read once for all files that use it. */
-struct loaded_template {
-    struct hmap_node node;
-    char *path;
-    uint32_t digest;
-    struct template *template; /* owned, as by the files */
-};
-
-struct loader {
-    char *conf_dir; /* owned, absolute */
-    char *template_dir;
-    const char *prefix;
-    struct config_trust trust;
-    struct hmap templates;
-    struct services_config *c;
-    struct service **confd; /* owned: services of a single file each, before they are merged */
-    size_t n_confd;
-    size_t n_files;
-};
 
 static bool ends_with(const char *name, const char *end)
 {
@@ -42,86 +17,7 @@ static bool ends_with(const char *name, const char *end)
     return n >= m && strcmp(name + n - m, end) == 0;
 }
 
-static void add_fault(struct services_config *c, const char *name, const char *text)
-{
-    LIST_ADD(c->faults, c->n_faults) = (struct service_fault){xstrdup(name), xstrdup(text)};
-}
-
 /* ---- one file ---- */
-
-static int read_safely(
-    struct loader *l, const char *path, size_t size_max, struct strbuf *ret, struct err *reterr)
-{
-    int rc = config_trust_check(&l->trust, path, reterr);
-
-    return rc < 0 ? rc : file_read(path, size_max, ret, reterr);
-}
-
-static void warn_lint(void *data, const char *text)
-{
-    (void)data;
-    log_warn("template does what may surprise: %s", text);
-}
-
-static int load_template(
-    struct loader *l, const char *path, struct loaded_template **ret, struct err *reterr)
-{
-    uint64_t hash = bytes_hash(bytes_str(path));
-    _cleanup_strbuf_ struct strbuf text = {0};
-    struct template *parsed;
-    int rc;
-
-    for (struct hmap_node *n = hmap_first(&l->templates, hash); n; n = hmap_next_same(n)) {
-        *ret = container_of(n, struct loaded_template, node);
-        if (strcmp((*ret)->path, path) == 0) {
-            return 0;
-        }
-    }
-    rc = read_safely(l, path, CONFIG_TEMPLATE_MAX, &text, reterr);
-    if (rc == 0) {
-        rc = template_parse(strrchr(path, '/') + 1, strbuf_bytes(&text), &parsed, reterr);
-    }
-    if (rc < 0) {
-        return rc;
-    }
-    template_lint(parsed, warn_lint, NULL);
-    *ret = xmalloc(sizeof(**ret));
-    **ret = (struct loaded_template){
-        .path = xstrdup(path), .digest = crc32c(0, text.data, text.len), .template = parsed};
-    hmap_insert(&l->templates, &(*ret)->node, hash);
-    return 0;
-}
-
-static int load_templates(struct loader *l, struct service *s, struct err *reterr)
-{
-    for (size_t i = 0; i < s->n_files; i++) {
-        struct loaded_template *t;
-        int rc = load_template(l, s->files[i].src, &t, reterr);
-
-        if (rc < 0) {
-            return rc;
-        }
-        s->files[i].template = template_ref(t->template);
-        s->templates_digest += t->digest; /* in any order */
-        uint64_t digests[] = {s->digest, t->digest};
-        s->digest = bytes_hash(bytes_make(digests, sizeof(digests)));
-    }
-    return 0;
-}
-
-static void free_templates(struct loader *l)
-{
-    struct hmap_node *n;
-
-    while ((n = hmap_pop(&l->templates)) != NULL) {
-        struct loaded_template *t = container_of(n, struct loaded_template, node);
-
-        template_free(t->template);
-        free(t->path);
-        free(t);
-    }
-    hmap_deinit(&l->templates);
-}
 
 /* The name of a service cannot contain slashes: "web/app.toml" makes "web:app". */
 static char *name_of(const char *file)
@@ -144,26 +40,32 @@ static void load_file(struct loader *l, const char *file)
     _cleanup_free_ char *name = name_of(file);
     _cleanup_strbuf_ struct strbuf text = {0};
     _cleanup_err_ struct err e = {0};
+    const struct service_origin origin = {.template_dir = l->template_dir,
+        .group = l->bundle != NULL ? l->bundle->group : NULL,
+        .host = &l->from->host,
+        .is_elsewhere = l->from->is_elsewhere};
+    const char *prefix = l->from->prefix != NULL ? l->from->prefix : "";
     struct service *s = NULL;
     int rc = strlen(name) <= CONFIG_SERVICE_NAME_MAX
-        ? read_safely(l, path, SERVICE_TEXT_MAX, &text, &e)
+        ? loader_read(l, path, SERVICE_TEXT_MAX, &text, &e)
         : err_set(&e, -ENAMETOOLONG, "%s: the name is longer than %d bytes", path,
               CONFIG_SERVICE_NAME_MAX);
 
     if (rc == 0) {
         rc = ends_with(file, ".conf")
-            ? service_parse_ini(name, path, strbuf_bytes(&text), l->template_dir, &s, &e)
-            : service_parse_confd(
-                  name, path, strbuf_bytes(&text), l->template_dir, l->prefix, &s, &e);
+            ? service_parse_ini(name, path, strbuf_bytes(&text), &origin, &s, &e)
+            : service_parse_confd(name, path, strbuf_bytes(&text), l->template_dir, prefix, &s, &e);
     }
     if (rc == 0) {
-        rc = load_templates(l, s, &e);
+        s->host = host_facts_copy(&l->from->host);
+        s->digest += host_facts_hash(s->host);
+        rc = loader_add_templates(l, s, &e);
         if (rc < 0) {
             err_prefix(&e, "%s", path);
         }
     }
     if (rc < 0) {
-        add_fault(l->c, name, e.text);
+        config_add_fault(l->c, origin.group, name, e.text);
         service_free(s);
     } else if (s->is_confd) {
         LIST_ADD(l->confd, l->n_confd) = s;
@@ -214,7 +116,7 @@ static int load_dir(struct loader *l, const char *below, struct err *reterr)
             _cleanup_err_ struct err e = {0};
 
             if (load_dir(l, deeper, &e) < 0) {
-                add_fault(l->c, fault, e.text);
+                config_add_fault(l->c, NULL, fault, e.text);
             }
         } else if ((is_ini || ends_with(name, "toml")) && l->n_files++ < CONFIG_FILES_MAX) {
             load_file(l, file);
@@ -235,127 +137,78 @@ static int load_dir(struct loader *l, const char *below, struct err *reterr)
     return rc;
 }
 
-/* ---- destinations ---- */
-
-/* Returns -EEXIST for a file with a claim, be it of the same service. */
-static int claim(struct services_config *c, const struct service *s, const struct service_file *f,
-    struct err *reterr)
+static void loader_deinit(struct loader *l)
 {
-    const struct claim *first = claims_find(&c->claims, f->dest);
-    bool is_same_path = first != NULL && strcmp(first->path, f->dest) == 0;
+    free(l->confd);
+    free(l->conf_dir);
+    free(l->template_dir);
+    loader_free_templates(l);
+    config_trust_deinit(&l->trust);
+}
 
-    if (first == NULL) {
-        claims_add(&c->claims, f->dest, s->name);
+static int load_local(
+    const struct config_sources *from, struct services_config *c, struct err *reterr)
+{
+    _cleanup_free_ char *cwd = from->conf_dir[0] != '/' ? getcwd(NULL, 0) : NULL;
+    _cleanup_(loader_deinit) struct loader l = {
+        .from = from,
+        .conf_dir =
+            xasprintf("%s%s%s", cwd != NULL ? cwd : "", cwd != NULL ? "/" : "", from->conf_dir),
+        .c = c,
+    };
+    _cleanup_free_ char *conf_d = xasprintf("%s/conf.d", l.conf_dir);
+    struct stat st;
+    int rc;
+
+    if (from->may_lack_conf_d && lstat(conf_d, &st) < 0 && errno == ENOENT) {
         return 0;
     }
-    return err_set(reterr, -EEXIST, "%s%s: dest %s belongs to the service %s already%s%s",
-        s->is_confd ? f->name : s->name, s->is_confd ? "" : ".conf", f->dest, first->service,
-        is_same_path ? "" : "; a link or a mount makes it the same file as ",
-        is_same_path ? "" : first->path);
+    l.template_dir = xasprintf("%s/templates", l.conf_dir);
+    rc = load_dir(&l, "", reterr);
+    if (l.n_files > CONFIG_FILES_MAX) {
+        rc = err_set(reterr, -E2BIG, "%s has more than %d files", conf_d, CONFIG_FILES_MAX);
+    }
+    l.n_confd = service_merge_confd(l.confd, l.n_confd);
+    for (size_t i = 0; i < l.n_confd; i++) {
+        LIST_ADD(c->services, c->n) = l.confd[i];
+    }
+    return rc;
 }
 
-/* confd's files are independent of each other, so a conflict costs a single file. */
-static bool claim_all(struct services_config *c, struct service *s)
+static void load_bundle(
+    const struct config_sources *from, const struct config_bundle *b, struct services_config *c)
 {
-    size_t kept = 0;
+    _cleanup_(loader_deinit) struct loader l = {.from = from,
+        .bundle = b,
+        .conf_dir = xstrdup(b->group),
+        .template_dir = xasprintf("%s/templates", b->group),
+        .c = c};
 
-    for (size_t i = 0; i < s->n_files; i++) {
-        _cleanup_err_ struct err e = {0};
+    for (size_t i = 0; i < b->n; i++) {
+        const char *path = b->files[i].path;
 
-        if (claim(c, s, &s->files[i], &e) == 0) {
-            s->files[kept++] = s->files[i];
-            continue;
+        if (fnmatch("conf.d/*.conf", path, FNM_PATHNAME | FNM_PERIOD) == 0) {
+            load_file(&l, path + strlen("conf.d/"));
+        } else if (fnmatch("conf.d/[!.]*[!~]", path, 0) == 0) {
+            loader_warn(&l,
+                xasprintf("not a service: %s/%s; a group's services are the files NAME.conf "
+                          "directly in conf.d",
+                    b->group, path));
         }
-        add_fault(c, s->name, e.text);
-        if (!s->is_confd) {
-            return false;
-        }
-        service_file_deinit(&s->files[i]);
-    }
-    if (kept > 0 && kept < s->n_files) {
-        s->n_files = kept;
-        service_set_scopes(s);
-    }
-    s->n_files = kept;
-    return kept > 0;
-}
-
-/* Whoever writes the keys of a set must not choose the contents of other files. */
-static void find_taken_names(const struct claims *claims, struct service *s)
-{
-    for (size_t i = 0; i < s->n_files; i++) {
-        struct service_file *f = &s->files[i];
-
-        if (f->each != NULL) {
-            f->taken_names =
-                claims_find_names(claims, f->dest, SERVICE_SET_NAME, &f->n_taken_names);
-        }
-        for (size_t k = 0; k < f->n_taken_names; k++) {
-            s->digest += bytes_hash(bytes_str(f->taken_names[k])); /* they come in any order */
-        }
-    }
-}
-
-static int by_name(const void *a, const void *b)
-{
-    return strcmp((*(struct service *const *)a)->name, (*(struct service *const *)b)->name);
-}
-
-static void settle(struct services_config *c)
-{
-    size_t kept = 0;
-
-    qsort(c->services, c->n, sizeof(*c->services), by_name);
-    for (size_t i = 0; i < c->n; i++) {
-        struct service *s = c->services[i];
-
-        if (kept > 0 && strcmp(c->services[kept - 1]->name, s->name) == 0) {
-            _cleanup_free_ char *text = xasprintf(
-                "two files of conf.d make a service called %s: rename one of them", s->name);
-
-            add_fault(c, s->name, text);
-            service_free(s);
-        } else if (claim_all(c, s)) {
-            c->services[kept++] = s;
-        } else {
-            service_free(s);
-        }
-    }
-    c->n = kept;
-    for (size_t i = 0; i < c->n; i++) {
-        find_taken_names(&c->claims, c->services[i]);
     }
 }
 
 int services_config_load(
-    const char *conf_dir, const char *prefix, struct services_config *ret, struct err *reterr)
+    const struct config_sources *from, struct services_config *ret, struct err *reterr)
 {
-    _cleanup_free_ char *cwd = conf_dir[0] != '/' ? getcwd(NULL, 0) : NULL;
-    struct loader l = {
-        .conf_dir = xasprintf("%s%s%s", cwd != NULL ? cwd : "", cwd != NULL ? "/" : "", conf_dir),
-        .prefix = prefix,
-        .c = ret,
-    };
     int rc;
 
-    *ret = (struct services_config){0};
-    l.template_dir = xasprintf("%s/templates", l.conf_dir);
-    rc = load_dir(&l, "", reterr);
-    if (l.n_files > CONFIG_FILES_MAX) {
-        rc = err_set(
-            reterr, -E2BIG, "%s/conf.d has more than %d files", l.conf_dir, CONFIG_FILES_MAX);
+    *ret = (struct services_config){.claims.is_elsewhere = from->is_elsewhere};
+    rc = from->conf_dir != NULL ? load_local(from, ret, reterr) : 0;
+    for (size_t i = 0; i < from->n_bundles; i++) {
+        load_bundle(from, &from->bundles[i], ret);
     }
-    l.n_confd = service_merge_confd(l.confd, l.n_confd);
-    ret->services = xreallocarray(ret->services, ret->n + l.n_confd + 1, sizeof(*ret->services));
-    for (size_t i = 0; i < l.n_confd; i++) {
-        ret->services[ret->n++] = l.confd[i];
-    }
-    settle(ret);
-    free(l.confd);
-    free(l.conf_dir);
-    free(l.template_dir);
-    free_templates(&l);
-    config_trust_deinit(&l.trust);
+    config_settle(ret);
     if (rc < 0) {
         services_config_deinit(ret);
     }
@@ -367,6 +220,7 @@ void service_faults_free(struct service_fault *faults, size_t n)
     for (size_t i = 0; i < n; i++) {
         free(faults[i].name);
         free(faults[i].text);
+        free(faults[i].group);
     }
     free(faults);
 }
@@ -377,6 +231,7 @@ void services_config_deinit(struct services_config *c)
         service_free(c->services[i]);
     }
     service_faults_free(c->faults, c->n_faults);
+    texts_free(c->warnings, c->n_warnings);
     claims_deinit(&c->claims);
     free(c->services);
     *c = (struct services_config){0};

@@ -1,5 +1,6 @@
 /* All services of a host: CONFDIR/conf.d/NAME.conf, and confd's files that end in "toml" in and
- * below CONFDIR/conf.d, with their templates. A fault of a file never stops the other services. */
+ * below CONFDIR/conf.d, with their templates; and the services of its groups. A fault of a file
+ * never stops the other services. */
 #ifndef DECREE_AGENT_SERVICES_CONFIG_H
 #define DECREE_AGENT_SERVICES_CONFIG_H
 
@@ -12,11 +13,38 @@ enum {
     CONFIG_TEMPLATE_MAX = 4 << 20,
 };
 
+struct config_text {
+    const char *path; /* "conf.d/x.conf", "templates/a/b.tmpl" */
+    struct bytes text;
+};
+
+/* The files of a group. */
+struct config_bundle {
+    const char *group;
+    const struct config_text *files;
+    size_t n;
+};
+
+/* Nothing in here needs to outlive services_config_load. */
+struct config_sources {
+    const char *conf_dir; /* NULL: no local services */
+    bool may_lack_conf_d;
+    const char
+        *prefix; /* confd's option -prefix, which replaces the prefix of confd's files; or NULL */
+    struct host_facts host;
+    const struct config_bundle *bundles;
+    size_t n_bundles;
+    /* The services are for another machine: looks up no users, groups or paths, and logs nothing.
+     */
+    bool is_elsewhere;
+};
+
 /* A file of conf.d without effect, because of a mistake. */
 struct service_fault {
-    char *name; /* of the service. A broken file of confd counts as a service of its own. A service
-                   with this name may exist: without the file, or from a different file */
-    char *text; /* what is wrong, with file and line */
+    char *name;  /* of the service. A broken file of confd counts as a service of its own. A service
+                    with this name may exist: without the file, or from a different file */
+    char *text;  /* what is wrong, with file and line */
+    char *group; /* NULL for a local file */
 };
 
 struct services_config {
@@ -24,14 +52,17 @@ struct services_config {
     size_t n;
     struct service_fault *faults; /* owned */
     size_t n_faults;
+    char **warnings; /* owned; logged already, unless is_elsewhere */
+    size_t n_warnings;
     struct claims claims; /* Ask them before a service with a fault goes on in its former form: its
                              files may belong to a different service now. */
 };
 
-/* prefix: confd's option -prefix, which replaces the prefix of confd's files; "" for none. Returns
- * -errno with a text when conf.d cannot be read, or when strangers can write it. */
+/* A local service wins over a group's service with the same name or dest. Between two groups, the
+ * later service is a fault. Returns -errno with a text when conf.d cannot be read, or when
+ * strangers can write it. */
 int services_config_load(
-    const char *conf_dir, const char *prefix, struct services_config *ret, struct err *reterr);
+    const struct config_sources *from, struct services_config *ret, struct err *reterr);
 void services_config_deinit(struct services_config *c);
 void service_faults_free(struct service_fault *faults, size_t n);
 

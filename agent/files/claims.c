@@ -9,13 +9,13 @@ static const char *name_of(const char *path)
 }
 
 /* Looks the file up on the host. path is borrowed. */
-static struct claim describe(const char *path)
+static struct claim describe(const struct claims *claims, const char *path)
 {
     _cleanup_free_ char *dir = xstrndup(path, (size_t)(name_of(path) - path));
     struct claim c = {.path = (char *)(uintptr_t)path};
     struct stat st;
 
-    if (stat(dir, &st) == 0) {
+    if (!claims->is_elsewhere && stat(dir, &st) == 0) {
         c.has_dir = true;
         c.dev = st.st_dev;
         c.ino = st.st_ino;
@@ -40,7 +40,7 @@ static const struct claim *find(const struct claims *claims, const struct claim 
 
 const struct claim *claims_find(const struct claims *claims, const char *path)
 {
-    struct claim c = describe(path);
+    struct claim c = describe(claims, path);
 
     return find(claims, &c);
 }
@@ -49,7 +49,7 @@ void claims_add(struct claims *claims, const char *path, const char *service)
 {
     struct claim *c = xmalloc(sizeof(*c));
 
-    *c = describe(path);
+    *c = describe(claims, path);
     decree_assert(find(claims, c) == NULL);
     c->path = xstrdup(path);
     c->service = xstrdup(service);
@@ -67,7 +67,7 @@ static bool same_directory(const struct claim *a, const struct claim *b)
 char **claims_find_names(
     const struct claims *claims, const char *dest, const char *mark, size_t *ret_n)
 {
-    const struct claim set = describe(dest);
+    const struct claim set = describe(claims, dest);
     const char *at = strstr(name_of(dest), mark), *after = at + strlen(mark);
     size_t before_len = (size_t)(at - name_of(dest)), after_len = strlen(after);
     char **names = NULL;

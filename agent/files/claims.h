@@ -18,6 +18,7 @@ struct claim {
 
 struct claims {
     struct hmap all;
+    bool is_elsewhere; /* the files belong to another machine: their paths alone count */
 };
 
 /* Returns the claim of the file at path, or NULL. */

@@ -6,6 +6,8 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+static const struct service_origin origin = {.template_dir = "/t"};
+
 static void check_file(const struct service_file *f)
 {
     const char *name = strstr(f->dest, SERVICE_SET_NAME);
@@ -29,7 +31,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size > SERVICE_TEXT_MAX) {
         return 0;
     }
-    if (service_parse_ini("fuzz", "fuzz.conf", bytes_make(data, size), "/t", &s, &e) < 0) {
+    if (service_parse_ini("fuzz", "fuzz.conf", bytes_make(data, size), &origin, &s, &e) < 0) {
         decree_assert(e.text != NULL && s == NULL);
         return 0;
     }

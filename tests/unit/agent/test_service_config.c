@@ -16,6 +16,8 @@
 #define SET "[files s]\neach = /certs\nsrc = a.tmpl\n"
 #define TOML "[template]\nsrc = \"a.tmpl\"\ndest = \"/etc/a.conf\"\n"
 
+static const struct service_origin origin = {.template_dir = "/t"};
+
 static void assert_starts_with(const char *text, const char *expected)
 {
     if (strncmp(text, expected, strlen(expected)) != 0) {
@@ -28,7 +30,7 @@ static struct service *parsed(const char *text)
     _cleanup_err_ struct err e = {0};
     struct service *s = NULL;
 
-    if (service_parse_ini("a", "a.conf", bytes_str(text), "/t", &s, &e) < 0) {
+    if (service_parse_ini("a", "a.conf", bytes_str(text), &origin, &s, &e) < 0) {
         fail_msg("%s", e.text);
     }
     return s;
@@ -39,7 +41,7 @@ static void assert_refused(const char *text, const char *expected)
     _cleanup_err_ struct err e = {0};
     struct service *s = NULL;
 
-    if (service_parse_ini("a", "a.conf", bytes_str(text), "/t", &s, &e) == 0) {
+    if (service_parse_ini("a", "a.conf", bytes_str(text), &origin, &s, &e) == 0) {
         fail_msg("accepted: %s", text);
     }
     assert_null(s);
@@ -326,7 +328,7 @@ TEST(service, its_text_has_limits)
         strbuf_printf(&files, "[file %d]\nsrc=a\ndest=/%d\nkeys=/%d\n", i, i, i);
     }
     assert_refused(strbuf_cstr(&files), "a.conf:40001: more than 10000 files of one service");
-    assert_true(service_parse_ini("a", "a", BYTES_LITERAL("[service]\n\0"), "/t", &s, &e) < 0);
+    assert_true(service_parse_ini("a", "a", BYTES_LITERAL("[service]\n\0"), &origin, &s, &e) < 0);
     assert_string_equal(
         e.text, "a:2: this is not a text file: it contains NUL bytes; save it as UTF-8");
 }
@@ -378,12 +380,12 @@ static bool takes(bool in_set, const char *name, const char *value)
         }
     }
     strbuf_printf(&text, "%s = %s\n", name, value);
-    (void)service_parse_ini("a", "a.conf", strbuf_bytes(&text), "/t", &s, NULL);
+    (void)service_parse_ini("a", "a.conf", strbuf_bytes(&text), &origin, &s, NULL);
     if (s == NULL) { /* "quiet_max" is at least "quiet_min": it stands behind the files */
         _cleanup_free_ char *whole = xasprintf(FILE_A "[service]\n%s = %s\n%s", name, value,
             strcmp(name, "reload") != 0 ? "reload = true\n" : "");
 
-        (void)service_parse_ini("a", "a.conf", bytes_str(whole), "/t", &s, NULL);
+        (void)service_parse_ini("a", "a.conf", bytes_str(whole), &origin, &s, NULL);
     }
     service_free(s);
     return s != NULL;
@@ -401,7 +403,7 @@ TEST(manual, each_name_has_a_row_with_an_example_that_works)
         struct service *s;
         char *known, *next;
 
-        assert_true(service_parse_ini("a", "a", bytes_str(sections[i]), "/t", &s, &e) < 0);
+        assert_true(service_parse_ini("a", "a", bytes_str(sections[i]), &origin, &s, &e) < 0);
         known = strstr(e.text, " knows ") + strlen(" knows ");
         for (char *name = strtok_r(known, ", ", &next); name; name = strtok_r(NULL, ", ", &next)) {
             _cleanup_free_ char *row = xasprintf("\n| `%s` | `", name), *example = NULL;

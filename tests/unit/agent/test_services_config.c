@@ -81,7 +81,7 @@ static struct services_config loaded(void)
     _cleanup_err_ struct err e = {0};
     struct services_config c;
 
-    if (services_config_load(root, "", &c, &e) < 0) {
+    if (services_config_load(&(struct config_sources){.conf_dir = root}, &c, &e) < 0) {
         fail_msg("%s", e.text);
     }
     return c;
@@ -230,7 +230,7 @@ static void assert_unsafe(const char *path, const char *advice)
     _cleanup_err_ struct err e = {0};
     struct services_config c;
 
-    if (services_config_load(root, "", &c, &e) == 0) {
+    if (services_config_load(&(struct config_sources){.conf_dir = root}, &c, &e) == 0) {
         assert_int_equal(c.n_faults, 1);
         assert_int_equal(c.n, 0);
         assert_non_null(strstr(c.faults[0].text, expected));
@@ -361,7 +361,9 @@ TEST(config, a_missing_directory_is_an_error)
     _cleanup_err_ struct err e = {0};
     struct services_config c;
 
-    assert_int_equal(services_config_load("/nonexistent", "", &c, &e), -ENOENT);
+    assert_int_equal(
+        services_config_load(&(struct config_sources){.conf_dir = "/nonexistent"}, &c, &e),
+        -ENOENT);
     assert_starts_with(e.text, "cannot read /nonexistent/conf.d");
 }
 

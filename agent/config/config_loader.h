@@ -1,0 +1,35 @@
+/* Shared by the steps of services_config_load. */
+#ifndef DECREE_AGENT_CONFIG_LOADER_H
+#define DECREE_AGENT_CONFIG_LOADER_H
+
+#include "config_trust.h"
+#include "service_impl.h"
+#include "services_config.h"
+
+struct loader {
+    const struct config_sources *from;
+    const struct config_bundle *bundle; /* being read; NULL: the local files */
+    char *conf_dir;                     /* owned; absolute, or the group of the bundle */
+    char *template_dir;                 /* owned */
+    struct config_trust trust;
+    struct hmap templates;
+    struct services_config *c;
+    struct service **confd; /* owned: services of a single file each, before they are merged */
+    size_t n_confd;
+    size_t n_files;
+};
+
+/* config_templates.c */
+int loader_read(
+    struct loader *l, const char *path, size_t size_max, struct strbuf *ret, struct err *reterr);
+void loader_warn(struct loader *l, char *text_consume);
+int loader_add_templates(struct loader *l, struct service *s, struct err *reterr);
+void loader_free_templates(struct loader *l);
+
+/* config_conflicts.c */
+void config_add_fault(
+    struct services_config *c, const char *group, const char *name, const char *text);
+/* Sorts the services, and removes each service whose name or file is taken. */
+void config_settle(struct services_config *c);
+
+#endif

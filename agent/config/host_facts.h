@@ -1,0 +1,22 @@
+/* What services and templates know about their host. */
+#ifndef DECREE_AGENT_HOST_FACTS_H
+#define DECREE_AGENT_HOST_FACTS_H
+
+#include "bytes.h"
+#include "err.h"
+
+/* A NULL text counts as empty. */
+struct host_facts {
+    const char *name;
+    const char *address;
+    const char *labels;        /* "a=b,c=d" */
+    const char *const *groups; /* in the order in which their values count */
+    size_t n_groups;
+};
+
+/* Returns a single block for free(), without NULL texts. */
+struct host_facts *host_facts_copy(const struct host_facts *h);
+/* Of a copy. Valid within this process. */
+uint64_t host_facts_hash(const struct host_facts *h);
+
+#endif

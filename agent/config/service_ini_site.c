@@ -1,0 +1,117 @@
+/* The parts of a service file that depend on its host and its group.
+ *
+ * Keys keep SERVICE_HOST_NAME until their section ends: only then is their prefix known, and a key
+ * with the host's name is the host's own. */
+#include <errno.h>
+
+#include "crc32c.h"
+#include "scope.h"
+#include "service_ini.h"
+#include "site_keys.h"
+
+static const char *host_name(const struct parser *p)
+{
+    const struct host_facts *h = p->origin->host;
+
+    return h != NULL && h->name != NULL && h->name[0] != '\0' ? h->name : "HOST";
+}
+
+void service_ini_set_group(struct parser *p, struct bytes text)
+{
+    const struct host_facts *h = p->origin->host;
+    struct service *s = &p->s;
+    bool is_member = false;
+
+    if (p->origin->group == NULL) {
+        return;
+    }
+    s->group = xstrdup(p->origin->group);
+    s->digest += bytes_hash(bytes_str(s->group));
+    s->templates_digest = crc32c(0, text.data, text.len);
+    LIST_ADD(s->layers.scopes, s->layers.n) = xasprintf(SITE_HOST_VALUES "%s/", host_name(p));
+    LIST_ADD(s->own.scopes, s->own.n) = xstrdup(s->layers.scopes[0]);
+    for (size_t i = 0; h != NULL && i < h->n_groups; i++) {
+        LIST_ADD(s->layers.scopes, s->layers.n) = xasprintf(SITE_GROUP_VALUES "%s/", h->groups[i]);
+        is_member = is_member || strcmp(h->groups[i], s->group) == 0;
+    }
+    if (!is_member) {
+        LIST_ADD(s->layers.scopes, s->layers.n) = xasprintf(SITE_GROUP_VALUES "%s/", s->group);
+    }
+}
+
+static bool replace(char **text, const char *from, const char *to)
+{
+    struct strbuf out = {0};
+    const char *rest = *text;
+
+    if (rest == NULL || strstr(rest, from) == NULL) {
+        return false;
+    }
+    for (const char *at; (at = strstr(rest, from)) != NULL; rest = at + strlen(from)) {
+        strbuf_printf(&out, "%.*s%s", (int)(at - rest), rest, to);
+    }
+    strbuf_append_str(&out, rest);
+    free(*text);
+    *text = strbuf_take_cstr(&out);
+    return true;
+}
+
+int service_ini_mark_host(struct parser *p, const char *value, char **ret)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
+    const char *name = host_name(p);
+
+    *ret = xstrdup(value);
+    (void)replace(ret, "{{ .host }}", SERVICE_HOST_NAME);
+    if (strstr(*ret, SERVICE_HOST_NAME) != NULL &&
+        (name[strspn(name, plain)] != '\0' || name[0] == '.' || name[0] == '-')) {
+        return fail(p,
+            SERVICE_HOST_NAME " needs a name of letters, digits and -_. that begins with neither "
+                              "dot nor hyphen; this host is '%s'. Give the agent another --name",
+            name);
+    }
+    return 0;
+}
+
+bool service_ini_fill_host(const struct parser *p, char **text)
+{
+    return replace(text, SERVICE_HOST_NAME, host_name(p));
+}
+
+/* The hosts of a group get the right to read the named keys. */
+static bool reaches_layers(const char *key)
+{
+    _cleanup_free_ char *below = scope_below(key);
+
+    return key[0] == '\0' || bytes_starts_with(bytes_str(below), BYTES_LITERAL(SITE_HOST_VALUES)) ||
+        bytes_starts_with(bytes_str(below), BYTES_LITERAL(SITE_GROUP_VALUES)) ||
+        strcmp(key, SITE_NOTICE) == 0;
+}
+
+int service_ini_name_keys(struct parser *p)
+{
+    struct service *s = &p->s;
+    bool is_prefix_own = service_ini_fill_host(p, &p->file->prefix);
+
+    (void)service_ini_fill_host(p, &p->file->each);
+    for (size_t i = 0; i < p->n_keys; i++) {
+        bool is_own = service_ini_fill_host(p, &p->keys[i]) || is_prefix_own;
+        char *key = xasprintf("%s%s", p->file->prefix, p->keys[i]);
+
+        LIST_ADD(s->named.scopes, s->named.n) = key;
+        if (s->group != NULL && reaches_layers(key)) {
+            return fail(p,
+                "a service of a group may not name the key %s, since its hosts could read the "
+                "values of other hosts. Name a key such as /web: it includes the values for the "
+                "host and its groups",
+                key[0] != '\0' ? key : "/");
+        }
+        if (s->group != NULL && strstr(key, "{{") != NULL) {
+            return fail(p, "a key knows only " SERVICE_HOST_NAME "; this is '%s'", key);
+        }
+        if (is_own) {
+            LIST_ADD(s->own.scopes, s->own.n) = xstrdup(key);
+        }
+    }
+    return 0;
+}
