@@ -8,7 +8,7 @@ decree_library(base
         os/address.c os/backoff.c os/bound_socket.c os/buggify.c os/diff.c os/file.c
         os/shell_word.c os/thread.c
         tls/joining.c
-        keys/path_clean.c keys/scope.c
+        keys/path_clean.c keys/scope.c keys/secret_keys.c
     PRIVATE_LIBS Threads::Threads)
 decree_library(notify SOURCES os/notify.c LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
 # TLS apart from the rest of base: most programs do without OpenSSL.

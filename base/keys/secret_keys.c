@@ -1,0 +1,55 @@
+/* Members, agents and commands all decide here whether a key is secret. The marks are searched as
+ * the text that they are: most stores have none, and the rest have a few lines. */
+#include "secret_keys.h"
+
+#include "plan_keys.h"
+
+/* Takes `top` and the following name from the key. Returns the name, or nothing. */
+static struct bytes cut_layer(struct bytes *key, struct bytes top)
+{
+    size_t end = top.len;
+    struct bytes name;
+
+    if (!bytes_starts_with(*key, top)) {
+        return (struct bytes){0};
+    }
+    while (end < key->len && key->data[end] != '/') {
+        end++;
+    }
+    name = bytes_make(key->data + top.len, end - top.len);
+    *key = bytes_skip(*key, name.len > 0 ? end : 0);
+    return name;
+}
+
+struct layered_key layered_key_parse(struct bytes key)
+{
+    struct layered_key k = {.setting = key};
+
+    k.host = cut_layer(&k.setting, BYTES_LITERAL(SITE_HOST_VALUES));
+    if (k.host.len == 0) {
+        k.group = cut_layer(&k.setting, BYTES_LITERAL(SITE_GROUP_VALUES));
+    }
+    return k;
+}
+
+bool secret_is_marked(struct bytes marks, struct bytes key)
+{
+    struct bytes setting = marks.len > 0 ? layered_key_parse(key).setting : key;
+
+    while (marks.len > 0) {
+        struct bytes mark = bytes_cut(&marks, '\n');
+
+        if (mark.len > 0 && (bytes_starts_with(key, mark) || bytes_starts_with(setting, mark))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool secret_is_hidden(struct bytes marks, struct bytes key)
+{
+    if (bytes_starts_with(key, BYTES_LITERAL(SITE_KEYS))) {
+        return !bytes_eq(key, BYTES_LITERAL(SECRET_MARKS));
+    }
+    return bytes_starts_with(key, BYTES_LITERAL(PLAN_SECRETS)) || secret_is_marked(marks, key);
+}
