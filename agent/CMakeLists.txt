@@ -19,16 +19,16 @@ decree_library(agent
         rollout/rollout_news.c rollout/rollout_past.c rollout/rollout_record.c rollout/rollout_rules.c
         rollout/rollout_txn.c rollout/rollout_verdicts.c rollout/rollout_wait.c rollout/service_inputs.c
         render/local_values.c render/lookups.c render/minimums.c render/preview.c render/readset.c
-        render/service_render.c
+        render/marks.c render/mask.c render/service_render.c
         change/change.c change/change_tests.c change/reconciler.c change/reconciler_check.c
         change/reconciler_cycle.c change/reconciler_shrink.c change/reconciler_values.c
         change/reconciler_step.c change/reconciler_turn.c change/reconciler_verdict.c
-        change/service_command.c
-        report/host_record.c report/plan_files.c report/plan_service.c report/reporter.c
+        change/reconciler_secrets.c change/service_command.c
+        report/host_record.c report/pace.c report/plan_files.c report/plan_service.c report/reporter.c
         agent.c agent_client.c agent_config.c agent_rights.c agent_services.c agent_status.c planner.c
         agent_origin.c witness.c
-    LIBS decree_mirror decree_notify decree_services
-    PRIVATE_LIBS decree_cert decree_tree resolv)
+    LIBS decree_mirror decree_notify decree_services decree_tree
+    PRIVATE_LIBS decree_cert resolv)
 
 decree_unit_test(agent_mirror LIBS decree_agent)
 decree_unit_test(change LIBS decree_agent)

@@ -282,6 +282,9 @@ static int start(struct agent *a, struct err *reterr)
         services_config_deinit(&c);
         return rc;
     }
+    if (a->o->preview == PREVIEW_NONE && a->o->values == NULL) {
+        a->marks = marks_new(a->client, a->o->state_dir);
+    }
     if (!a->o->once && a->o->values == NULL) {
         a->reporter = reporter_new(&a->loop, a->client, a->o->name, agent_describe, on_lease, a);
         a->rollouts = rollouts_new(&(struct rollouts_env){.loop = &a->loop,
@@ -353,6 +356,7 @@ static void close_handles(struct agent *a)
     uv_close((uv_handle_t *)&a->interval_timer, NULL);
     a->drift = drift_free(a->drift);
     a->rollouts = rollouts_free(a->rollouts);
+    a->marks = marks_free(a->marks);
     v3_client_free(a->client);
     credentials_renewer_free(a->renewer);
     (void)uv_run(&a->loop, UV_RUN_DEFAULT);

@@ -34,8 +34,10 @@ struct agent_service {
     bool is_dirty;               /* a key that it reads has changed */
     bool is_touched;             /* one of its files has changed on this host */
     bool is_leaving;             /* no longer configured: ends when its cycle does */
-    bool has_news;    /* keys of its group have changed since the last settled revision */
-    int64_t revision; /* of the last such change */
+    bool has_news;       /* keys of its group have changed since the last settled revision */
+    int64_t revision;    /* of the last such change */
+    int64_t awaited;     /* of a rare change (pace.h) without an outcome; 0: none */
+    bool was_redefining; /* a new configuration had no outcome at the last report */
     enum service_condition condition; /* as it was last reported */
     uint64_t success_ms;              /* wall time when it was last ok; 0: it is, or it never was */
 };
@@ -66,6 +68,8 @@ struct agent {
     struct saver *saver;         /* NULL with --once */
     struct drift *drift;         /* NULL with --once */
     struct planner *planner;     /* NULL until the store is watched */
+    struct marks *marks;         /* NULL in a preview, and with local values */
+    struct why *why;             /* NULL until it is needed */
     struct list services;
     size_t n_leaving;             /* of these */
     struct service_fault *faults; /* owned; wrong files of the configuration */
@@ -106,6 +110,8 @@ void agent_drop_service(struct agent *a, struct agent_service *as);
 void agent_wake_all(struct agent *a, void (*wake)(struct reconciler *r));
 /* For reporter.h. A fault without a service has a line of its own. */
 char *agent_describe(void *data, const char *host);
+/* Adds the present and the earlier values of the service. */
+void agent_fill_mask(const struct agent_service *as, struct mask *mask);
 extern const struct drift_handler agent_drift_handler;
 /* Makes a mirror for the present services, which learn their groups. */
 struct mirror *agent_plan(struct agent *a);
@@ -149,6 +155,17 @@ struct agent_rights *agent_rights_free(struct agent_rights *r);
 void agent_on_plan(void *agent);
 /* The loop must run until a check has ended. NULL is accepted; returns NULL. */
 struct planner *planner_free(struct planner *p);
+
+/* ---- agent_why.c ---- */
+
+/* PLAN_OPEN has a new value, or none: answers if `decree why` asks this host. */
+void agent_why_ask(struct agent *a, int64_t number, struct bytes question);
+/* Call it after a plan has tried s with these values. Keeps the output of a failed check for
+ * `decree why --plan`, and appends the diff with its secrets masked. */
+void agent_why_note_plan(struct agent *a, const struct service *s, const struct mirror *values,
+    struct bytes marks, struct bytes diff, struct strbuf *ret_diff);
+/* NULL is accepted; returns NULL. */
+struct why *why_free(struct why *w);
 
 /* ---- agent_config.c ---- */
 

@@ -6,6 +6,7 @@
 #include "local_values.h"
 #include "log.h"
 #include "preview.h"
+#include "secret_keys.h"
 #include "service_record.h"
 
 /* ---- status ---- */
@@ -15,6 +16,22 @@ static void report(struct agent *a, bool is_urgent)
     if (a->reporter != NULL && a->state != AGENT_STOPPING) {
         reporter_wake(a->reporter, is_urgent);
     }
+}
+
+/* Whether a change has got its outcome, for which a command may wait. */
+static bool take_outcome(struct agent_service *as)
+{
+    struct service_status s = reconciler_status(as->reconciler);
+    bool is_redefining = s.is_redefined && !s.is_settled && s.condition == SERVICE_OK;
+    bool ret = as->was_redefining && !is_redefining;
+
+    as->was_redefining = is_redefining;
+    if (as->awaited != 0 && !as->has_news && !as->is_dirty && !is_redefining &&
+        (s.is_settled || s.rendered_revision >= as->awaited)) {
+        as->awaited = 0;
+        return true;
+    }
+    return ret;
 }
 
 static void report_service(struct agent *a, struct agent_service *as)
@@ -28,7 +45,7 @@ static void report_service(struct agent *a, struct agent_service *as)
         as->success_ms = 0;
     }
     as->condition = s.condition;
-    report(a, is_new);
+    report(a, take_outcome(as) || is_new);
 }
 
 /* ---- services ---- */
@@ -125,6 +142,7 @@ void agent_add_service(struct agent *a, struct service *s_consume)
     const struct reconciler_env env = {
         .loop = &a->loop,
         .rollouts = a->rollouts,
+        .marks = a->marks,
         .services_fd = a->services_fd,
         .replaced_fd = a->replaced_fd,
         .output_fd = a->output_fd,
@@ -203,12 +221,17 @@ const struct drift_handler agent_drift_handler = {on_file_changed, on_files_sett
 static void on_changed(void *data, size_t group, struct bytes key)
 {
     struct agent *a = data;
+    int64_t revision = mirror_revision(a->mirror, group);
+    bool is_rare = a->reporter != NULL &&
+        (bytes_is(layered_key_parse(key).setting, SITE_NOTICE) ||
+            reporter_note_change(a->reporter, revision, key));
 
     list_for_each (it, &a->services) {
         struct agent_service *as = list_entry(it, struct agent_service, link);
 
         if (as->group == group) {
             as->has_news = true;
+            as->awaited = is_rare ? MAX(as->awaited, revision) : as->awaited;
             if (reconciler_reads(as->reconciler, key)) {
                 as->is_dirty = true;
                 reconciler_note_change(as->reconciler, agent_group_revision(as));
@@ -239,6 +262,7 @@ static void on_loaded(void *data)
 void agent_on_settled(void *data)
 {
     struct agent *a = data;
+    bool is_urgent = false;
 
     agent_origin_judge(a);
     list_for_each (it, &a->services) {
@@ -254,8 +278,9 @@ void agent_on_settled(void *data)
         } else {
             reconciler_touch(as->reconciler);
         }
+        is_urgent = take_outcome(as) || is_urgent;
     }
-    report(a, false); /* also without news: a put of the same value has a new revision */
+    report(a, is_urgent); /* also without news: a put of the same value has a new revision */
     if (a->saver != NULL) {
         saver_wake(a->saver);
     }

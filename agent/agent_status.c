@@ -47,11 +47,36 @@ static void add_count(
     line->status.rendered_revision = line->revision;
 }
 
+void agent_fill_mask(const struct agent_service *as, struct mask *mask)
+{
+    mask_add_service(mask, reconciler_service(as->reconciler), as->agent->mirror);
+    reconciler_fill_mask(as->reconciler, mask);
+}
+
+/* For commands that wait for a change. */
+static void add_progress(const struct agent_service *as, struct host_record_service *line)
+{
+    struct service_status *status = &line->status;
+
+    status->is_settled = status->is_settled && !as->has_news && !as->is_dirty;
+    if (!status->is_settled || as->group == AGENT_NO_GROUP) {
+        return;
+    }
+    if (status->condition == SERVICE_OK) { /* an unused key may have changed during the cycle */
+        status->rendered_revision = MAX(status->rendered_revision, line->revision);
+    } else {
+        line->revision = MAX(line->revision, mirror_last_event(as->agent->mirror, as->group));
+        line->taken_kinds = reconciler_taken_kinds(as->reconciler);
+    }
+}
+
 static void add_service(struct host_record *record, const struct agent_service *as, json_t *known)
 {
     const struct service *s = reconciler_service(as->reconciler);
     struct host_record_service line = {.name = s->name,
         .dest = s->files[0].dest,
+        .from = s->group,
+        .overrides = s->overrides,
         .keys = s->scopes,
         .n_keys = s->n_scopes,
         .live = s->live,
@@ -59,10 +84,18 @@ static void add_service(struct host_record *record, const struct agent_service *
         .status = reconciler_status(as->reconciler),
         .revision = as->revision != 0 ? as->revision : agent_group_revision(as),
         .success_ms = as->success_ms};
+    _cleanup_mask_ struct mask mask = {.marks = marks_known(as->agent->marks)};
+    _cleanup_strbuf_ struct strbuf error = {0};
 
+    add_progress(as, &line);
+    if (s->reports_output && line.status.error[0] != '\0') {
+        agent_fill_mask(as, &mask);
+        mask_apply(&mask, bytes_str(line.status.error), &error);
+        line.status.error = strbuf_cstr(&error);
+    }
     /* Only then the mirror has the keys from which the files were made. */
     if (line.status.condition == SERVICE_OK && !as->has_news && agent_group_revision(as) != 0 &&
-        line.status.rendered_revision >= line.revision) {
+        !line.status.is_redefined && line.status.rendered_revision >= line.revision) {
         line.key_counts = json_object();
     }
     for (size_t i = 0; i < s->n_scopes && line.key_counts != NULL; i++) {

@@ -137,6 +137,9 @@ static int look(struct change *c, struct change_file *f, struct err *reterr)
     }
     f->dir = (size_t)MAX(dir, 0);
     rc = dir >= 0 ? place_look(&c->dirs[dir], f->dest, f->attrs.uid, &f->now, &bytes, reterr) : dir;
+    if (f->is_secret && f->attrs.mode == (mode_t)-1 && !(f->now.is_file && f->now.is_trusted)) {
+        f->attrs.mode = file_attrs_private.mode;
+    }
     if (rc < 0) {
         return rc;
     }

@@ -30,6 +30,7 @@ struct change_file {
     const char *dest;
     const char *set; /* the section of a set of files, else NULL */
     struct bytes contents;
+    bool is_secret; /* a new file is private, unless attrs has a mode */
     struct file_attrs attrs;
 
     /* Found by change_stage. */

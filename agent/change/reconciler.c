@@ -86,7 +86,7 @@ void reconciler_set_no_keys(struct reconciler *r, const char *text)
 
 void reconciler_forget_store(struct reconciler *r)
 {
-    r->status.rendered_revision = r->shrink.used_revision = 0;
+    r->status.rendered_revision = r->status.tried_revision = r->shrink.used_revision = 0;
     reconciler_shrink_end(r);
     reconciler_values_forget_store(r);
     reconciler_note_change(r, 0);
@@ -97,6 +97,9 @@ struct service_status reconciler_status(const struct reconciler *r)
     struct service_status s = r->status;
 
     s.error = r->error;
+    s.is_settled = !r->is_dirty && r->next == NULL && !r->lacks_values &&
+        (r->state == STATE_IDLE || r->state == STATE_BACKOFF ||
+            (r->state == STATE_ASKING && r->cycle.is_held));
     s.group = r->rollout != NULL || r->shrink.consent != NULL ? r->group : NULL;
     if (r->notes.config_error != NULL) {
         s.condition = SERVICE_CONFIG_ERROR;
@@ -119,6 +122,14 @@ struct service_status reconciler_status(const struct reconciler *r)
         s.error = r->notes.no_trial;
     }
     return s;
+}
+
+unsigned reconciler_taken_kinds(const struct reconciler *r)
+{
+    const struct values *v = &r->values;
+
+    return v->kept != NULL && v->newest != NULL ? INPUT_ALL & ~inputs_differ(v->kept, v->newest)
+                                                : 0;
 }
 
 /* ---- life ---- */
@@ -196,6 +207,8 @@ void reconciler_set_service(struct reconciler *r, struct service *s_consume)
     decree_assert(strcmp(s_consume->name, r->s->name) == 0);
     service_free(r->next);
     r->next = s_consume;
+    r->status.is_redefined = true;
+    r->status.tried_revision = 0;
     r->retries_refused = true;
     reconciler_set_config_error(r, NULL);
 }
@@ -253,8 +266,13 @@ void reconciler_touch(struct reconciler *r)
     const struct mirror *m;
     int64_t revision;
 
-    if (r->state == STATE_IDLE && !r->is_dirty && r->status.condition == SERVICE_OK &&
-        r->env.source(r->env.data, &m, &revision, &r->status.is_stale)) {
+    if (r->state != STATE_IDLE || r->is_dirty || r->status.condition != SERVICE_OK ||
+        !r->env.source(r->env.data, &m, &revision, &r->status.is_stale)) {
+        return;
+    }
+    if (r->lacks_values) { /* the last news have not reached the files */
+        reconciler_wake(r);
+    } else if (!r->status.is_redefined) {
         r->status.rendered_revision = revision;
     }
 }

@@ -16,6 +16,8 @@
 
 #include <uv.h>
 
+#include "marks.h"
+#include "mask.h"
 #include "mirror.h"
 #include "rollout.h"
 #include "service.h"
@@ -81,6 +83,9 @@ struct service_status {
     const char *waits_for;     /* the reconciler's; a host in the rollout, or NULL */
     const char *group;         /* the reconciler's; of the rollout, or NULL */
     bool is_stale;             /* rendered from remembered values, not from the store's */
+    int64_t tried_revision;    /* of the values in the last cycle that has ended; 0: none */
+    bool is_settled;           /* the known values cause no further work, except for retries */
+    bool is_redefined;         /* the files are not yet those of the newest configuration */
 };
 
 struct reconciler;
@@ -88,6 +93,7 @@ struct reconciler;
 struct reconciler_env {
     uv_loop_t *loop;
     struct rollouts *rollouts;               /* NULL: no change waits for other hosts */
+    struct marks *marks;                     /* NULL: no key is secret */
     int services_fd, replaced_fd, output_fd; /* STATEDIR/services, .../replaced, .../output */
     const char *state_dir;                   /* for messages */
     bool repairs_drift;                      /* of all services */
@@ -123,6 +129,10 @@ void reconciler_set_no_keys(struct reconciler *r, const char *text);
  * revisions mean nothing any more. reconciler_wake follows. */
 void reconciler_forget_store(struct reconciler *r);
 struct service_status reconciler_status(const struct reconciler *r);
+/* The kinds of keys (inputs.h) with the same values in the files as at the last render. */
+unsigned reconciler_taken_kinds(const struct reconciler *r);
+/* Adds the earlier values that the files, or the output of a command, may hold. */
+void reconciler_fill_mask(const struct reconciler *r, struct mask *mask);
 
 /* Whether the last render read key. */
 bool reconciler_reads(const struct reconciler *r, struct bytes key);

@@ -161,6 +161,7 @@ void reconciler_start_stage(struct reconciler *r, bool needs_turn)
         c->files[c->n++] = (struct change_file){.dest = f->dest,
             .set = f->file->each != NULL ? f->file->name : NULL,
             .contents = strbuf_bytes(&f->contents),
+            .is_secret = f->is_secret,
             .attrs = f->file->attrs};
     }
     reconciler_start_job(r, STATE_STAGING, reconciler_stage);
@@ -175,6 +176,16 @@ static void idle(struct reconciler *r)
     if (ms != 0) {
         reconciler_start_timer(r, ms);
     }
+    if (r->status.condition != SERVICE_OK) {
+        r->env.on_status(r->env.data); /* it is settled now */
+    }
+}
+
+void reconciler_stage_rendered(struct reconciler *r)
+{
+    r->cycle.is_guarded = r->cycle.is_guarded && !reconciler_shrink_is_accepted(r);
+    reconciler_start_stage(
+        r, r->rollout != NULL && r->cycle.past == NULL && !rollout_change_is_empty(&r->cycle.what));
 }
 
 void reconciler_render(struct reconciler *r)
@@ -183,8 +194,9 @@ void reconciler_render(struct reconciler *r)
     const struct mirror *m = NULL;
     int rc;
 
-    if (r->cycle.past == NULL &&
-        !r->env.source(r->env.data, &m, &r->revision, &r->status.is_stale)) {
+    r->lacks_values =
+        r->cycle.past == NULL && !r->env.source(r->env.data, &m, &r->revision, &r->status.is_stale);
+    if (r->lacks_values) {
         /* The next news wake the service. Its condition stays. */
         r->is_dirty = false;
         reconciler_end_cycle(r);
@@ -206,6 +218,7 @@ void reconciler_render(struct reconciler *r)
             return;
         }
     }
+    r->reads.marks = marks_known(r->env.marks);
     rc = reconciler_values_render(r, m, &e);
     if (rc == SERVICE_RENDER_WAITS) {
         reconciler_set_state(r, STATE_RESOLVING);
@@ -218,10 +231,7 @@ void reconciler_render(struct reconciler *r)
         reconciler_rest(r, SERVICE_OK, "");
     } else {
         drop_errors(r);
-        r->cycle.is_guarded = r->cycle.is_guarded && !reconciler_shrink_is_accepted(r);
-        reconciler_start_stage(r,
-            r->rollout != NULL && r->cycle.past == NULL &&
-                !rollout_change_is_empty(&r->cycle.what));
+        reconciler_read_marks(r);
     }
 }
 
@@ -229,6 +239,7 @@ void reconciler_render(struct reconciler *r)
 
 void reconciler_end_cycle(struct reconciler *r)
 {
+    marks_cancel(&r->cycle.marks_waiter);
     change_deinit(&r->change);
     rendered_deinit(&r->cycle.rendered);
     free(TAKE_PTR(r->cycle.trial_files));
@@ -260,6 +271,7 @@ static void show(struct reconciler *r, enum service_condition c, const char *err
         r->env.on_status(r->env.data);
     } else if (r->cycle.omits == 0 || c != SERVICE_OK) {
         reconciler_set_text(&r->values.local_error, NULL);
+        r->status.tried_revision = r->next == NULL ? r->revision : 0;
         reconciler_set_condition(r, c, error);
     }
 }
@@ -289,6 +301,7 @@ void reconciler_succeed(struct reconciler *r)
     reconciler_end_turn(r, SERVICE_OK, "");
     if (r->cycle.omits == 0) {
         r->status.rendered_revision = r->revision;
+        r->status.is_redefined = r->next != NULL;
     }
     if (r->status.condition != SERVICE_OK &&
         r->cycle.omits == 0) { /* what failed commands said is history */

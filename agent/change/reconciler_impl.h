@@ -11,6 +11,7 @@ enum reconciler_state {
     STATE_IDLE,
     STATE_QUIET,     /* more changes may follow */
     STATE_RESOLVING, /* templates need host names */
+    STATE_MARKING,   /* a new file needs the marks of secrets */
     STATE_STAGING,
     STATE_ASKING, /* for a turn */
     STATE_CHECKING,
@@ -95,6 +96,7 @@ struct cycle {
     enum rollout_role role; /* of TURN_GIVEN */
     bool is_guarded;        /* against shrinking */
     bool is_shrunk;
+    bool is_held;     /* the wait for a turn needs an operator, or other values */
     bool is_obsolete; /* newer values have ended the check */
     bool is_swapped;  /* the new files are live */
     bool is_told;     /* a reload has begun since the swap */
@@ -110,6 +112,8 @@ struct cycle {
     uint64_t verify_deadline_ms; /* 0: verify has not begun */
     unsigned n_verifies;         /* failed tries */
     uint64_t reload_again_ms;    /* when a failing verify repeats the reload; 0: not again */
+    struct marks_waiter marks_waiter;
+    uint64_t marks_hash; /* at the render */
 };
 
 /* Texts that status.error may show. All are owned, or NULL. */
@@ -126,7 +130,8 @@ struct reconciler {
     struct rollout *rollout; /* owned until rollout_leave, or NULL */
     char *group;             /* owned; as in fleet_keys.h */
     enum reconciler_state state;
-    bool is_dirty; /* something has changed since the last render */
+    bool is_dirty;     /* something has changed since the last render */
+    bool lacks_values; /* the source had none for the last cycle */
     bool is_stopping;
     bool is_abandoned;
     bool retries_refused; /* an operator asks */
@@ -195,6 +200,8 @@ void reconciler_wait_quiet(struct reconciler *r);
 void reconciler_begin(struct reconciler *r);
 /* Renders again after lookups. */
 void reconciler_render(struct reconciler *r);
+/* The first staging after a render. */
+void reconciler_stage_rendered(struct reconciler *r);
 /* Stages the rendered files. */
 void reconciler_start_stage(struct reconciler *r, bool needs_turn);
 /* The files have the present values and are in use. */
@@ -271,6 +278,11 @@ bool reconciler_shrink_is_accepted(const struct reconciler *r);
 /* Waits for the consent, and adds the remedy to job_err. */
 void reconciler_shrink_hold(struct reconciler *r);
 void reconciler_shrink_end(struct reconciler *r);
+
+/* ---- reconciler_secrets.c: between render and staging ---- */
+
+void reconciler_read_marks(struct reconciler *r);
+void reconciler_after_marks(struct reconciler *r);
 
 /* ---- reconciler_verdict.c ---- */
 

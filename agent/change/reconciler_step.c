@@ -12,6 +12,8 @@
  *   refused: IDLE <── REFUSING <──ok── RELOADING, VERIFYING <── RESTORING <─────┘             IDLE
  *   unknown: BACKOFF <── REAPPLYING <──failed──┘
  *
+ * MARKING comes before STAGING if a file is new (reconciler_secrets.c).
+ *
  * In a rollout, STAGING only compares at first, and ASKING waits for the turn of this host
  * (reconciler_turn.c). Then STAGING runs again. A canary goes on as soon as it has claimed the
  * turn, and CLAIMING waits for the answer after CHECKING. CONTROLLING and PROBING find out
@@ -37,9 +39,10 @@
 
 enum { RELOAD_LONG_MS = 10 * 1000 }; /* a longer reload shows in the status */
 
-static const char *const state_names[] = {"idle", "quiet", "resolving", "staging", "asking",
-    "checking", "controlling", "claiming", "probing", "swapping", "reloading", "verifying",
-    "pausing", "accepting", "restoring", "refusing", "reapplying", "backoff", "stopped"};
+static const char *const state_names[] = {"idle", "quiet", "resolving", "marking", "staging",
+    "asking", "checking", "controlling", "claiming", "probing", "swapping", "reloading",
+    "verifying", "pausing", "accepting", "restoring", "refusing", "reapplying", "backoff",
+    "stopped"};
 _Static_assert(ARRAY_SIZE(state_names) == STATE_STOPPED + 1, "every state has a name");
 
 void reconciler_set_state(struct reconciler *r, enum reconciler_state to)
@@ -481,6 +484,7 @@ static const struct {
     const char *failure; /* of a job, for the log; NULL: `then` has to know */
 } steps[] = {
     [STATE_RESOLVING] = {EVENT_LOOKUPS, after_lookups, NULL},
+    [STATE_MARKING] = {EVENT_LOOKUPS, reconciler_after_marks, NULL},
     [STATE_STAGING] = {EVENT_JOB, after_stage,
         "cannot write the new files, kept the previous ones"},
     [STATE_CHECKING] = {EVENT_COMMAND, reconciler_after_check, NULL},
@@ -532,7 +536,7 @@ static void step_stop(struct reconciler *r)
     if (r->state == STATE_PAUSING) {
         (void)uv_timer_stop(&r->timer);
         stop_verifying(r);
-    } else if (r->state == STATE_RESOLVING) {
+    } else if (r->state == STATE_RESOLVING || r->state == STATE_MARKING) {
         reconciler_end(r);
     } else if (r->state == STATE_CLAIMING) {
         reconciler_before_swap(r);

@@ -139,7 +139,13 @@ static void on_wait(void *data, const struct rollout_wait *wait)
     struct reconciler *r = data;
     unsigned kinds =
         reconciler_values_apart(r) & (wait != NULL ? INPUT_LIVE | INPUT_OWN : INPUT_LIVE);
+    bool is_held =
+        wait != NULL && (wait->action == ROLLOUT_WAIT_HELD || wait->action == ROLLOUT_WAIT_CONSENT);
 
+    if (is_held != r->cycle.is_held) {
+        r->cycle.is_held = is_held;
+        r->env.on_status(r->env.data);
+    }
     if (wait != NULL) {
         kinds |= needs_repair(r) ? INPUT_LIVE : 0;
         if (kinds == 0 && r->values.local_error != NULL) { /* the failed keys are reverted */

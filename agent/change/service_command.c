@@ -41,6 +41,8 @@ static char *describe(const struct service_command *c, const struct hook_result 
     rc = file_write_at(c->output_fd, name, r->output);
     if (rc == 0) {
         strbuf_printf(&text, "; see %s/output/%s on this host", c->state_dir, name);
+        strbuf_printf(&text, ", or run decree why%s%s", c->is_plan ? " --plan HOST " : "",
+            c->is_plan ? c->s->name : "");
     } else {
         log_warn("cannot write the output of a command to %s/output/%s: %s", c->state_dir, name,
             strerror(-rc));

@@ -13,6 +13,7 @@ struct readset {
     size_t n_prefixes;
     int64_t trace; /* both as in struct rollout_render */
     bool is_personal;
+    struct bytes marks; /* of secrets; given, and borrowed for the next render */
 };
 
 void readset_deinit(struct readset *s);

@@ -10,6 +10,7 @@
 #include "minimums.h"
 #include "rollout_change.h"
 #include "scope.h"
+#include "secret_keys.h"
 #include "service_impl.h"
 #include "service_inputs.h"
 #include "template.h"
@@ -22,8 +23,8 @@ struct view {
     struct lookups *lookups;
     size_t prefix_len;
     struct strbuf key;        /* scratch: a full key */
-    size_t n_found, n_missed; /* all three as in struct rendered_file */
-    bool has_empty_list;
+    size_t n_found, n_missed; /* all four as in struct rendered_file */
+    bool has_empty_list, is_secret;
     /* of a walk */
     bool begins_list; /* `ls` goes on with further walks */
     struct bytes from;
@@ -48,6 +49,12 @@ static bool in_scope(const struct view *v, struct bytes full)
     return scopes_cover(v->f->scopes, v->f->n_scopes, full);
 }
 
+static void note_found(struct view *v, struct bytes full)
+{
+    v->n_found++;
+    v->is_secret = v->is_secret || (v->reads != NULL && secret_is_marked(v->reads->marks, full));
+}
+
 static bool view_get(void *data, struct bytes key, struct bytes *ret_value)
 {
     struct view *v = data;
@@ -56,7 +63,9 @@ static bool view_get(void *data, struct bytes key, struct bytes *ret_value)
 
     e = in_scope(v, full) ? mirror_get(v->m, full) : NULL;
     *ret_value = e != NULL ? mirror_value(e) : *ret_value;
-    v->n_found += e != NULL;
+    if (e != NULL) {
+        note_found(v, full);
+    }
     v->n_missed += e == NULL;
     return e != NULL;
 }
@@ -68,7 +77,9 @@ static bool visit_entry(void *arg, const struct mirror_entry *e)
     struct bytes key = mirror_key(e);
 
     if (scope_covers(v->scope, key) && key.len >= v->prefix_len) {
-        v->n_found += bytes_starts_with(key, v->from);
+        if (bytes_starts_with(key, v->from)) {
+            note_found(v, key);
+        }
         v->is_stopped = !v->visit(v->visit_arg,
             bytes_make(key.data + v->prefix_len, key.len - v->prefix_len), mirror_value(e));
     }
@@ -230,11 +241,12 @@ static int render_file(struct view *v, const char *name, const char *key, struct
     int rc;
 
     v->n_found = v->n_missed = 0;
-    v->has_empty_list = false;
+    v->has_empty_list = v->is_secret = false;
     rc = template_render(v->f->template, &env, &(struct template_limits){0}, &ret->contents, &e);
     ret->n_found = v->n_found;
     ret->n_missed = v->n_missed;
     ret->has_empty_list = v->has_empty_list;
+    ret->is_secret = v->is_secret;
     ret->error = e.text;
     return rc;
 }

@@ -14,6 +14,7 @@ struct rendered_file {
     struct strbuf contents;
     size_t n_found, n_missed; /* keys that the template has asked for */
     bool has_empty_list;      /* it has asked for the keys below a prefix, and there were none */
+    bool is_secret;           /* it has found a key with a mark in reads->marks */
     char *error; /* owned; NULL unless the file could not be rendered: "NAME:LINE:COLUMN: ..." */
 };
 

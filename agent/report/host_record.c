@@ -40,17 +40,38 @@ static json_t *texts_json(char *const *texts, size_t n)
     return array;
 }
 
+/* Adds the origin of the service, and its progress. Returns the line. */
+static json_t *with_details(const struct host_record_service *s, json_t *line)
+{
+    bool has_live = s->live.n > 0 && (s->taken_kinds & INPUT_LIVE) != 0;
+    bool has_own = s->own.n > 0 && (s->taken_kinds & INPUT_OWN) != 0;
+    bool is_ok = s->status.condition == SERVICE_OK;
+    /* An ok service that only looks at its files must not cause a write. */
+    bool is_settled = is_ok ? s->key_counts != NULL : s->status.is_settled;
+
+    (void)json_object_update_new(line,
+        json_pack("{s:o*, s:o*, s:b, s:o*, s:o*, s:o*, s:o*}", "from",
+            s->from != NULL ? text_json(s->from) : NULL, "overrides",
+            s->overrides != NULL ? text_json(s->overrides) : NULL, "settled", is_settled,
+            "tried_revision",
+            is_ok ? NULL : json_integer(MIN(s->status.tried_revision, s->revision)), "redefined",
+            s->status.is_redefined ? json_true() : NULL, "live_taken",
+            has_live ? json_true() : NULL, "own_taken", has_own ? json_true() : NULL));
+    return line;
+}
+
 void host_record_add(struct host_record *r, const struct host_record_service *s)
 {
     const struct service_status *status = &s->status;
     bool is_ok = status->condition == SERVICE_OK;
     struct strbuf *out = is_ok ? &r->ok : &r->wrong;
+    json_t *line;
 
     r->counts[status->condition]++;
     if (out->len > HOST_RECORD_BYTES_MAX) {
         return;
     }
-    add_line(out,
+    line =
         json_pack("{s:o, s:o, s:o, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:b, s:s*, s:o*, s:O*, "
                   "s:o*, s:o*}",
             "service", text_json(s->name), "dest", text_json(s->dest), "keys",
@@ -63,7 +84,8 @@ void host_record_add(struct host_record *r, const struct host_record_service *s)
             status->is_stale, "waits_for", status->waits_for, "group",
             status->group != NULL ? text_json(status->group) : NULL, "key_counts", s->key_counts,
             "live", s->live.n > 0 ? texts_json(s->live.scopes, s->live.n) : NULL, "own",
-            s->own.n > 0 ? texts_json(s->own.scopes, s->own.n) : NULL));
+            s->own.n > 0 ? texts_json(s->own.scopes, s->own.n) : NULL);
+    add_line(out, with_details(s, line));
 }
 
 /* Appends lines as long as there is room. */

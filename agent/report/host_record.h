@@ -22,14 +22,16 @@ struct host_record {
 
 struct host_record_service {
     const char *name;
-    const char *dest; /* of its first file; "" when the configuration is wrong */
+    const char *dest;             /* of its first file; "" when the configuration is wrong */
+    const char *from, *overrides; /* may be NULL */
     char *const *keys;
     size_t n_keys;
     struct service_scopes live, own; /* borrowed */
     json_t *key_counts;              /* borrowed; may be NULL */
     struct service_status status;
-    int64_t revision;    /* up to which the values are known */
-    uint64_t success_ms; /* wall time when it was last ok; 0: unknown */
+    unsigned taken_kinds; /* see reconciler_taken_kinds */
+    int64_t revision;     /* up to which the values are known */
+    uint64_t success_ms;  /* wall time when it was last ok; 0: unknown */
 };
 
 void host_record_add(struct host_record *r, const struct host_record_service *s);

@@ -16,6 +16,7 @@
 #include "fleet_keys.h"
 #include "grpc.h"
 #include "log.h"
+#include "pace.h"
 
 static const struct backoff retry = {1000, 10 * 1000};
 
@@ -52,7 +53,7 @@ struct reporter {
     uint64_t sent,
         written;        /* hashes of the last record, and of the record in the store; 0: unknown */
     uint64_t rested_ms; /* not before this time, because of the size of the record */
-    uint64_t paid_ms;   /* grows by REPORTER_PAUSE_MS with each write */
+    struct pace pace;
 
     void (*stopped)(void *data);
     void *stopped_data;
@@ -281,7 +282,7 @@ static void write_record(struct reporter *r)
     r->sent = hash;
     r->written = 0;
     r->rested_ms = clock_boot_ms() + strlen(text) / REPORTER_BYTES_PER_MS;
-    r->paid_ms = MAX(r->paid_ms, clock_boot_ms()) + REPORTER_PAUSE_MS;
+    pace_note_write(&r->pace, clock_boot_ms());
     condition = json_pack("{s:s, s:s, s:o, s:o}", "target", "MOD", "result", "EQUAL", "key",
         v3_from_bytes(bytes_str(alive)), "mod_revision", v3_from_int(r->name_revision));
     puts = json_pack("[o]", v3_put_operation(bytes_str(host), bytes_str(text), 0));
@@ -296,13 +297,18 @@ static void write_record(struct reporter *r)
         r, "/kv/txn", json_pack("{s:[o], s:o}", "compare", condition, "success", puts), on_written);
 }
 
+bool reporter_note_change(struct reporter *r, int64_t revision, struct bytes key)
+{
+    return pace_note_change(&r->pace, revision, key, clock_boot_ms());
+}
+
 void reporter_wake(struct reporter *r, bool is_urgent)
 {
     uint64_t at = clock_boot_ms() + REPORTER_COLLECT_MS;
 
     at = MAX(at, r->rested_ms);
-    if (!is_urgent && r->paid_ms > REPORTER_FREE * REPORTER_PAUSE_MS) {
-        at = MAX(at, r->paid_ms - REPORTER_FREE * REPORTER_PAUSE_MS);
+    if (!is_urgent) {
+        at = MAX(at, pace_next_write_ms(&r->pace));
     }
     if (r->failures == 0 && r->in_use_since_ms == 0) { /* else it is not yet time to try again */
         r->write_at_ms = MIN(r->write_at_ms, at);

@@ -11,13 +11,9 @@
 #include "v3.h"
 
 enum {
-    REPORTER_TTL_S = 60,          /* so long a dead agent counts as alive */
-    REPORTER_COLLECT_MS = 50,     /* short enough to look immediate to a person */
-    REPORTER_BYTES_PER_MS = 1000, /* a record with a thousand services is written less often */
-    /* As long as no service changes its state, a few writes in a row are free, and the others have
-     * this distance: if keys change all the time, a thousand hosts cause 200 writes in a second. */
-    REPORTER_PAUSE_MS = 5000,
-    REPORTER_FREE = 5,
+    REPORTER_TTL_S = 60,           /* so long a dead agent counts as alive */
+    REPORTER_COLLECT_MS = 50,      /* short enough to look immediate to a person */
+    REPORTER_BYTES_PER_MS = 1000,  /* a record with a thousand services is written less often */
     REPORTER_LOOK_AGAIN_MS = 5000, /* at a name in use */
     REPORTER_REVOKE_MS = 1000,     /* how long a clean stop may wait for the store */
 };
@@ -29,8 +25,10 @@ struct reporter;
 struct reporter *reporter_new(uv_loop_t *loop, struct v3_client *client, const char *name,
     char *(*describe)(void *data, const char *name), void (*on_lease)(void *data, int64_t lease),
     void *data);
-/* The record may have changed. is_urgent: the state of a service has. */
+/* The record may have changed. is_urgent: the write does not wait for its pace (pace.h). */
 void reporter_wake(struct reporter *r, bool is_urgent);
+/* As pace_note_change. */
+bool reporter_note_change(struct reporter *r, int64_t revision, struct bytes key);
 /* The name of the record; NULL unless this agent holds the name. */
 const char *reporter_held_name(const struct reporter *r);
 /* Gives the name back, so that the host counts as silent at once, and calls stopped, later. */

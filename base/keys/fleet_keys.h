@@ -15,6 +15,14 @@
  *
  * "live" and "own" list such scopes of a service, if it has any.
  *
+ * "from" is the group of a service from the store; "overrides" names such services that lose
+ * against this local service. For commands that wait (agents of 0.1.0 lack all these):
+ *
+ *     "settled"          the state is the outcome of "revision", not a step on the way
+ *     "tried_revision"   unless it is ok: of the values in the last try
+ *     "redefined"        the files are not yet those of the newest definition, whatever the state
+ *     "live_taken", "own_taken"   it is not ok, but the files have these keys as of "revision"
+ *
  * A service that is ok with all known changes has "key_counts", as in {"/web/": 4, "/web": 0}: the
  * number of keys below each prefix, and of each single key that the host may read. A host without a
  * token has "user" in its first line while an error advises FLEET_GRANT. */

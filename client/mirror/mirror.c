@@ -116,6 +116,7 @@ void mirror_load_commit(struct mirror *m, size_t group, int64_t revision)
         clean_keys(r);
     }
     m->regions[group].group_revision = revision;
+    m->regions[group].last_event = 0;
 }
 
 /* ---- events ---- */
@@ -153,6 +154,7 @@ static void apply(struct mirror *m, struct mirror_region *r, struct mirror_pendi
     bool changed =
         p->deleted ? old != NULL : old == NULL || !bytes_eq(mirror_value(old), mirror_value(p->e));
 
+    m->regions[r->group].last_event = MAX(m->regions[r->group].last_event, p->e->mod_revision);
     if (changed) {
         m->regions[r->group].group_revision = p->e->mod_revision;
         m->changed(m->data, r->group, mirror_key(p->e));
@@ -227,6 +229,11 @@ bool mirror_region_pending(const struct mirror *m, size_t region)
 int64_t mirror_received(const struct mirror *m, size_t region)
 {
     return m->regions[region].received;
+}
+
+int64_t mirror_last_event(const struct mirror *m, size_t group)
+{
+    return m->regions[group].last_event;
 }
 
 int64_t mirror_revision(const struct mirror *m, size_t group)

@@ -79,6 +79,8 @@ bool mirror_region_pending(const struct mirror *m, size_t region);
 int64_t mirror_received(const struct mirror *m, size_t region);
 /* 0 until the group was loaded. In a mirror_changed_cb: the revision of the change. */
 int64_t mirror_revision(const struct mirror *m, size_t group);
+/* The revision of the last event since the load, even a put of the same value; or 0. */
+int64_t mirror_last_event(const struct mirror *m, size_t group);
 
 /* A consistent read replaces a group's contents: begin, add the keys in ascending order,
  * commit with the revision of the read. Keys outside of all regions

@@ -17,6 +17,7 @@ struct mirror_region {
     struct bytes start, end; /* owned by the mirror */
     char *below;             /* owned; the lowest scope_below of its scopes */
     size_t group;            /* the number of its first region */
+    int64_t last_event;      /* see mirror_last_event; of a group, as the next member */
     int64_t group_revision;  /* of the group with this region's number; 0: not loaded */
     struct mirror_entries now;
     struct mirror_entries clean;    /* of `now` as templates see it, if that has unclean keys */

@@ -1,0 +1,172 @@
+/* A template may indent a value, quote it, encode or decode it as base64, or take a field of its
+ * JSON. So each line of each such form is a piece to hide. Pieces may overlap in a text: all their
+ * bytes are covered first, and then each covered run becomes a mask. */
+#include "mask.h"
+
+#include <ctype.h>
+#include <jansson.h>
+
+#include "base64.h"
+#include "scope.h"
+#include "secret_keys.h"
+
+enum {
+    PART_BYTES_MIN = 4, /* a shorter part of a value, such as "}", occurs everywhere */
+    CUT_BYTES_MIN = 8, /* so much of a piece's beginning is hidden too: programs cut their quotes */
+};
+
+void mask_deinit(struct mask *m)
+{
+    tree_deinit(&m->pieces);
+}
+
+/* ---- pieces ---- */
+
+static struct bytes trimmed(struct bytes b)
+{
+    while (b.len > 0 && isspace(b.data[0])) {
+        b = bytes_skip(b, 1);
+    }
+    while (b.len > 0 && isspace(b.data[b.len - 1])) {
+        b.len--;
+    }
+    return b;
+}
+
+static void add_lines(struct mask *m, struct bytes text, size_t bytes_min)
+{
+    while (text.len > 0) {
+        struct bytes line = trimmed(bytes_cut(&text, '\n'));
+
+        if (line.len >= bytes_min) {
+            tree_add(&m->pieces, (struct tree_entry){.key = line});
+        }
+    }
+}
+
+/* As between the quotes of JSON; toJson also escapes the characters of HTML. */
+static void add_quoted(struct mask *m, struct bytes value)
+{
+    json_auto_t *string = json_stringn((const char *)value.data, value.len);
+    _cleanup_free_ char *text = string != NULL ? json_dumps(string, JSON_ENCODE_ANY) : NULL;
+    _cleanup_strbuf_ struct strbuf html = {0};
+    struct bytes inner = text != NULL ? bytes_make(text + 1, strlen(text) - 2) : (struct bytes){0};
+
+    for (size_t i = 0; i < inner.len; i++) {
+        if (strchr("<>&", inner.data[i]) != NULL) {
+            strbuf_printf(&html, "\\u%04x", inner.data[i]);
+        } else {
+            strbuf_append(&html, inner.data + i, 1);
+        }
+    }
+    add_lines(m, inner, PART_BYTES_MIN);
+    add_lines(m, strbuf_bytes(&html), PART_BYTES_MIN);
+}
+
+/* jansson limits the depth. */
+static void add_fields(struct mask *m, json_t *node)
+{
+    if (json_is_string(node)) {
+        add_lines(m, bytes_str(json_string_value(node)), PART_BYTES_MIN);
+    }
+    for (size_t i = 0; i < json_array_size(node); i++) {
+        add_fields(m, json_array_get(node, i));
+    }
+    for (void *it = json_object_iter(node); it != NULL; it = json_object_iter_next(node, it)) {
+        add_fields(m, json_object_iter_value(it));
+    }
+}
+
+void mask_add(struct mask *m, struct bytes key, struct bytes value)
+{
+    _cleanup_strbuf_ struct strbuf encoded = {0}, decoded = {0};
+    json_auto_t *fields = NULL;
+    struct bytes core = trimmed(value);
+
+    if (core.len == 0 || !secret_is_marked(m->marks, key)) {
+        return;
+    }
+    add_lines(m, core, MIN(core.len, (size_t)PART_BYTES_MIN));
+    add_quoted(m, core);
+    base64_encode(&encoded, value);
+    add_lines(m, strbuf_bytes(&encoded), PART_BYTES_MIN);
+    if (base64_decode(&decoded, core) == 0) {
+        add_lines(m, strbuf_bytes(&decoded), PART_BYTES_MIN);
+    }
+    fields = json_loadb((const char *)core.data, core.len, 0, NULL);
+    add_fields(m, fields);
+}
+
+static bool add_entry(void *mask, const struct mirror_entry *e)
+{
+    mask_add(mask, mirror_key(e), mirror_value(e));
+    return true;
+}
+
+void mask_add_service(struct mask *m, const struct service *s, const struct mirror *values)
+{
+    for (size_t i = 0; i < s->n_scopes && m->marks.len > 0; i++) {
+        _cleanup_strbuf_ struct strbuf end = {0};
+
+        scope_end(bytes_str(s->scopes[i]), &end);
+        mirror_walk(values, bytes_str(s->scopes[i]), strbuf_bytes(&end), add_entry, m);
+    }
+}
+
+/* ---- texts ---- */
+
+static size_t common_bytes(struct bytes a, struct bytes b)
+{
+    size_t n = 0;
+
+    while (n < a.len && n < b.len && a.data[n] == b.data[n]) {
+        n++;
+    }
+    return n;
+}
+
+/* The number of bytes to hide at the beginning of the text. Of sorted pieces, a neighbour of the
+ * text has the longest common beginning with it, and a binary search meets both neighbours. */
+static size_t secret_bytes(const struct tree *pieces, struct bytes text)
+{
+    size_t low = 0, high = pieces->n, n = 0;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        size_t common = common_bytes(pieces->entries[middle].key, text);
+
+        n = MAX(n, common);
+        if (bytes_cmp(pieces->entries[middle].key, text) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    while (n > 0 && n < CUT_BYTES_MIN && tree_find(pieces, bytes_make(text.data, n)) == NULL) {
+        n--;
+    }
+    return n;
+}
+
+void mask_apply(struct mask *m, struct bytes text, struct strbuf *out)
+{
+    /* Only the last bytes of a run are searched for further pieces, or a long run of equal bytes
+     * would take quadratic time. */
+    enum { OVERLAP_BYTES_MAX = 256 };
+    size_t hidden_to = 0;
+
+    (void)tree_sort(&m->pieces);
+    for (size_t i = 0; i < text.len; i++) {
+        size_t n =
+            i + OVERLAP_BYTES_MAX >= hidden_to ? secret_bytes(&m->pieces, bytes_skip(text, i)) : 0;
+
+        if (n > 0 && (i == 0 || i > hidden_to)) {
+            strbuf_append_str(out, SECRET_MASK);
+        }
+        if (n > 0) {
+            hidden_to = MAX(hidden_to, i + n);
+        } else if (i >= hidden_to) {
+            strbuf_append(out, text.data + i, 1);
+        }
+    }
+}

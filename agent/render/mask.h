@@ -1,0 +1,24 @@
+/* Hides secret values in a text for people: a diff of files, or the output of a command. */
+#ifndef DECREE_AGENT_MASK_H
+#define DECREE_AGENT_MASK_H
+
+#include "mirror.h"
+#include "service.h"
+#include "tree.h"
+
+/* Begin with the marks, add keys, then apply it. */
+struct mask {
+    struct bytes marks; /* borrowed */
+    struct tree pieces; /* its keys are the texts to hide */
+};
+
+void mask_deinit(struct mask *m);
+#define _cleanup_mask_ _cleanup_(mask_deinit)
+
+/* Both ignore the keys that are not secret. */
+void mask_add(struct mask *m, struct bytes key, struct bytes value);
+void mask_add_service(struct mask *m, const struct service *s, const struct mirror *values);
+/* Appends the text with SECRET_MASK in place of each secret. The number of lines stays. */
+void mask_apply(struct mask *m, struct bytes text, struct strbuf *out);
+
+#endif
