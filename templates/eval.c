@@ -6,6 +6,8 @@
 
 enum flow { FLOW_NEXT, FLOW_BREAK, FLOW_CONTINUE, FLOW_FAILED };
 
+static const struct node start = {.kind = NODE_TEXT};
+
 static enum flow walk_list(struct render *r, const struct value *dot, const struct node_list *list);
 
 /* ---- output ---- */
@@ -156,37 +158,49 @@ static enum flow walk_range(struct render *r, const struct value *dot, const str
 
 /* ---- calls ---- */
 
+bool eval_definition(
+    struct render *r, const struct template *t, const struct definition *d, const struct value *dot)
+{
+    const struct template *caller = r->t;
+    const struct node *at = r->at;
+    size_t base = r->vars_base, scope = r->n_vars;
+    enum flow flow;
+
+    if (r->template_depth == TEMPLATE_DEPTH_MAX) {
+        return render_fail(r, "templates call each other more than %d deep", TEMPLATE_DEPTH_MAX);
+    }
+    r->at = t == caller ? at : &start;
+    r->t = t;
+    r->vars_base = scope;
+    r->template_depth++;
+    eval_push(r, BYTES_LITERAL("$"), dot);
+    flow = walk_list(r, dot, &d->body);
+    decree_assert(r->vars_base == scope && r->n_vars > scope);
+    r->template_depth--;
+    r->vars_base = base;
+    r->n_vars = scope;
+    r->t = caller;
+    r->at = at;
+    return flow == FLOW_NEXT;
+}
+
 /* {{template "name" pipeline}}: the callee sees the pipeline as its dot, and no variable of the
  * caller. */
 static enum flow walk_call(struct render *r, const struct value *dot, const struct node *n)
 {
     const struct definition *callee = template_lookup(r->t, n->u.call.name);
-    size_t base = r->vars_base, scope;
     struct value v = value_none();
-    enum flow flow;
 
     r->at = n;
     if (callee == NULL) {
         (void)render_fail(r, "this file defines no template with this name");
         return FLOW_FAILED;
     }
-    if (r->template_depth == TEMPLATE_DEPTH_MAX) {
-        (void)render_fail(r, "templates call each other more than %d deep", TEMPLATE_DEPTH_MAX);
-        return FLOW_FAILED;
-    }
     if (n->u.call.pipe != NULL && !eval_pipe(r, dot, n->u.call.pipe, &v)) {
         return FLOW_FAILED;
     }
-    scope = r->n_vars;
-    r->vars_base = scope;
-    r->template_depth++;
-    eval_push(r, BYTES_LITERAL("$"), &v);
-    flow = walk_list(r, &v, &callee->body);
-    decree_assert(r->vars_base == scope && r->n_vars > scope);
-    r->template_depth--;
-    r->vars_base = base;
-    r->n_vars = scope;
-    return flow;
+    r->at = n;
+    return eval_definition(r, r->t, callee, &v) ? FLOW_NEXT : FLOW_FAILED;
 }
 
 /* ---- lists ---- */
@@ -227,7 +241,6 @@ static enum flow walk_list(struct render *r, const struct value *dot, const stru
 
 bool eval_template(struct render *r, const struct value *dot)
 {
-    static const struct node start = {.kind = NODE_TEXT};
     enum flow flow;
 
     r->at = &start;

@@ -8,6 +8,10 @@
 /* Renders r->t with the given dot. */
 bool eval_template(struct render *r, const struct value *dot);
 
+/* Renders a definition of t, which sees no variable of the caller. */
+bool eval_definition(struct render *r, const struct template *t, const struct definition *d,
+    const struct value *dot);
+
 /* Yields the value of a pipeline. Its variables stay on the stack: the caller pops them. */
 bool eval_pipe(
     struct render *r, const struct value *dot, const struct node *pipe, struct value *ret);

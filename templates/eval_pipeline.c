@@ -207,12 +207,34 @@ static bool has_operands(const struct operands *ops)
     return ops->n > 0 || ops->piped != NULL;
 }
 
+static bool eval_entry(
+    struct render *r, const struct value_map *m, struct bytes name, struct value *ret)
+{
+    const struct value *found = value_map_get(m, name);
+
+    if (found != NULL) {
+        *ret = *found;
+        return true;
+    }
+    if (m->record != NULL) {
+        strbuf_clear(&r->scratch);
+        for (size_t i = 0; i < m->len; i++) {
+            strbuf_printf(&r->scratch, " .%.*s", TEXT_ARG(m->entries[i].key));
+        }
+        return render_fail(
+            r, "%s has no .%.*s; it has%s", m->record, TEXT_ARG(name), strbuf_cstr(&r->scratch));
+    }
+    if (r->t->syntax.fails_on_missing_field) {
+        return render_fail(r, "the map has no entry %.*s", TEXT_ARG(name));
+    }
+    return return_missing(r, m, ret) || render_fail(r, "%s", strbuf_cstr(&r->call_error));
+}
+
 /* Yields v.name: a method of a time, a half of a pair, or an entry of a map. n: the whole path. */
 static bool eval_field(struct render *r, const struct value *dot, const struct value *v,
     struct bytes name, const struct node *n, const struct operands *ops, struct value *ret)
 {
-    const struct function *method = v->type == VALUE_TIME ? function_find_method(name) : NULL;
-    const struct value *found;
+    const struct function *method = function_find_method(r, v, name);
 
     decree_assert(name.len > 0 && v != ret);
     if (method != NULL) {
@@ -226,9 +248,7 @@ static bool eval_field(struct render *r, const struct value *dot, const struct v
         *ret = value_none(); /* as in Go, a path through a missing value is missing */
         return true;
     case VALUE_MAP:
-        found = value_map_get(v->u.map, name);
-        *ret = found != NULL ? *found : value_none();
-        return true;
+        return eval_entry(r, v->u.map, name, ret);
     case VALUE_PAIR:
         if (bytes_eq(name, BYTES_LITERAL("Key"))) {
             *ret = value_string(v->u.pair->key);

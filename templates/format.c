@@ -250,6 +250,16 @@ static void write_map(struct formatter *f, const struct value *v, char verb)
     put_str(f, "]");
 }
 
+static void write_record(struct formatter *f, const struct value *v, char verb)
+{
+    put_str(f, "{");
+    for (size_t i = 0; i < v->u.map->len && !f->failed; i++) {
+        put_str(f, i > 0 ? " " : "");
+        write_element(f, &v->u.map->entries[i].value, verb);
+    }
+    put_str(f, "}");
+}
+
 static void write_pair(struct formatter *f, const struct value *v, char verb)
 {
     const struct value key = value_string(v->u.pair->key), value = value_string(v->u.pair->value);
@@ -316,7 +326,7 @@ static void write_value(struct formatter *f, const struct value *v, char verb)
         write_list(f, v, verb);
         break;
     case KIND_MAP:
-        write_map(f, v, verb);
+        (value_is_plain_map(v) ? write_map : write_record)(f, v, verb);
         break;
     case KIND_STRUCT:
         write_pair(f, v, verb);

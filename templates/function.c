@@ -2,7 +2,9 @@
  * enough: only the parser looks for functions, and a method is one of ten. */
 #include "function.h"
 
-static const struct function *find_in(const struct function *table, struct bytes name)
+#include <fnmatch.h>
+
+const struct function *function_find_in(const struct function *table, struct bytes name)
 {
     for (const struct function *f = table; f->name != NULL; f++) {
         if (bytes_eq(name, bytes_str(f->name))) {
@@ -16,39 +18,83 @@ static const struct function *find_in(const struct function *table, struct bytes
 const struct function *function_find_builtin(struct bytes name)
 {
     decree_assert(name.len > 0);
-    return find_in(functions_builtin, name);
+    return function_find_in(functions_builtin, name);
+}
+
+static const struct function *find_in_dialect(
+    const struct function *const own[3], struct bytes name)
+{
+    const struct function *const tables[] = {
+        own[0], own[1], own[2], functions_builtin, functions_catalog, functions_host};
+    const struct function *f = NULL;
+
+    for (size_t i = 0; i < ARRAY_SIZE(tables) && f == NULL; i++) {
+        f = function_find_in(tables[i], name);
+    }
+    return f;
 }
 
 const struct function *function_find_confd(struct bytes name)
 {
-    const struct function *f = find_in(functions_confd, name);
+    static const struct function *const own[] = {functions_keys, functions_confd, functions_text};
 
-    decree_assert(name.len > 0);
-    if (f == NULL) {
-        f = find_in(functions_keys, name);
+    return find_in_dialect(own, name);
+}
+
+const struct function *function_find_consul(struct bytes name)
+{
+    static const struct function *const own[] = {
+        functions_consul_keys, functions_consul, functions_consul_lists};
+
+    return find_in_dialect(own, name);
+}
+
+const struct function *function_find_method(
+    const struct render *r, const struct value *v, struct bytes name)
+{
+    if (v->type == VALUE_MAP && r->pad.type == VALUE_MAP && v->u.map == r->pad.u.map) {
+        return function_find_in(methods_scratch, name);
     }
-    return f != NULL ? f : function_find_builtin(name);
+    if (v->type == VALUE_STRINGS) {
+        return function_find_in(methods_strings, name);
+    }
+    return v->type == VALUE_TIME ? function_find_in(methods_time, name) : NULL;
 }
 
-const struct function *function_find_method(struct bytes name)
+const char *function_substitute(enum template_dialect dialect, struct bytes name)
 {
-    decree_assert(name.len > 0);
-    return find_in(methods_time, name);
-}
-
-const char *function_substitute(struct bytes name)
-{
+    static const char vault[] = "key, or Vault Agent for this file: Decree does not read Vault";
+    static const char mesh[] = "service, and keys for certificates: Decree has no Consul Connect";
     static const struct {
-        const char *name, *substitute;
+        bool is_of_consul;
+        const char *pattern, *substitute;
     } lacking[] = {
-        {"call", "the name of the function itself"},
-        {"js", "printf \"%q\""},
-        {"slice", "printf \"%.5s\" for the first 5 characters, or split and index"},
+        {false, "call", "the name of the function itself"},
+        {false, "js", "printf \"%q\""},
+        {false, "slice", "printf \"%.5s\" for the first 5 characters, or split and index"},
+        {true, "secret", vault},
+        {true, "secrets", vault},
+        {true, "vault", vault},
+        {true, "pkiCert", vault},
+        {true, "nomad*", "service or key: Decree does not read Nomad"},
+        {true, "connect", mesh},
+        {true, "caLeaf", mesh},
+        {true, "caRoots", mesh},
+        {true, "plugin", "key or file for the program's output: a template runs no programs"},
+        {true, "writeToFile", "a template for each file, or a set of files"},
+        {true, "sockaddr", "hostAddress"},
+        {true, "sprig_*", "consul-template's own functions"},
+        {true, "spew_*", "toJSONPretty"},
+        {true, "parseYAML", "parseJSON, or tree and explode"},
+        {true, "toTOML", "range"},
+        {true, "byMeta", "scratch.MapSet"},
+        {true, "byPort", "scratch.MapSet"},
     };
+    _cleanup_free_ char *text = xstrndup((const char *)name.data, name.len);
 
-    decree_assert(name.len > 0);
     for (size_t i = 0; i < ARRAY_SIZE(lacking); i++) {
-        if (bytes_eq(name, bytes_str(lacking[i].name))) {
+        if ((!lacking[i].is_of_consul || dialect == TEMPLATE_CONSUL) &&
+            fnmatch(lacking[i].pattern, text, 0) == 0) {
             return lacking[i].substitute;
         }
     }

@@ -1,5 +1,5 @@
-/* The functions that templates call: those of Go's text/template, those of confd, and the methods
- * of a time. A signature has one letter for each parameter:
+/* The functions that templates call: those of Go's text/template, those of each dialect, and
+ * methods. A signature has one letter for each parameter:
  *     s  string            i  int                a  any value
  *     S  list of strings   L  list of any kind   v  any value, or no value
  *     P  list of pairs     .  (at the end) the last parameter takes any number of values, or none
@@ -10,7 +10,7 @@
 #include "render.h"
 
 struct call {
-    const struct value *self; /* the time of a method, else NULL */
+    const struct value *self; /* of a method, else NULL */
     const struct value *args; /* checked against the signature */
     size_t n;
     int variant; /* of the function */
@@ -26,20 +26,32 @@ struct function {
 };
 
 /* A table ends with a row without a name. */
-extern const struct function functions_builtin[]; /* function_builtin.c */
-extern const struct function functions_confd[];   /* function_confd.c */
-extern const struct function functions_keys[];    /* function_keys.c */
-extern const struct function methods_time[];      /* method_time.c */
+extern const struct function functions_builtin[];      /* function_builtin.c */
+extern const struct function functions_confd[];        /* function_confd.c */
+extern const struct function functions_keys[];         /* function_keys.c */
+extern const struct function functions_text[];         /* function_text.c */
+extern const struct function functions_host[];         /* both dialects; function_host.c */
+extern const struct function functions_catalog[];      /* both dialects; function_catalog.c */
+extern const struct function functions_consul[];       /* consul_text.c */
+extern const struct function functions_consul_keys[];  /* consul_keys.c */
+extern const struct function functions_consul_lists[]; /* consul_lists.c */
+extern const struct function methods_scratch[];        /* consul_lists.c */
+extern const struct function methods_strings[];        /* consul_lists.c */
+extern const struct function methods_time[];           /* method_time.c */
 
 /* Returns a function of a configuration template; NULL when there is none of this name. */
 const struct function *function_find_confd(struct bytes name);
+const struct function *function_find_consul(struct bytes name);
+/* Likewise, in a table. */
+const struct function *function_find_in(const struct function *table, struct bytes name);
 /* Likewise, among the functions of the language: they reach neither the store nor the host. */
 const struct function *function_find_builtin(struct bytes name);
-/* Likewise, among the methods of a time. */
-const struct function *function_find_method(struct bytes name);
-/* Some functions of Go are missing here. Returns the text to write instead of such a function;
- * NULL for other names. */
-const char *function_substitute(struct bytes name);
+/* Likewise, among the methods of v. */
+const struct function *function_find_method(
+    const struct render *r, const struct value *v, struct bytes name);
+/* Some functions of Go and of consul-template are missing here. Returns the text to write instead
+ * of such a function; NULL for other names. */
+const char *function_substitute(enum template_dialect dialect, struct bytes name);
 
 /* Returns the name of a parameter's type, for messages. */
 const char *param_type_name(char letter);
@@ -53,5 +65,47 @@ bool function_order(struct render *r, const struct call *c, struct value *ret);
 
 /* function_json.c */
 bool function_json(struct render *r, const struct call *c, struct value *ret);
+
+/* function_confd.c */
+bool function_split(struct render *r, const struct call *c, struct value *ret);
+bool function_join(struct render *r, const struct call *c, struct value *ret);
+bool function_case(struct render *r, const struct call *c, struct value *ret);
+bool function_replace(struct render *r, const struct call *c, struct value *ret);
+bool function_trim_suffix(struct render *r, const struct call *c, struct value *ret);
+bool function_parse_bool(struct render *r, const struct call *c, struct value *ret);
+bool function_atoi(struct render *r, const struct call *c, struct value *ret);
+bool function_compute(struct render *r, const struct call *c, struct value *ret);
+bool function_divide(struct render *r, const struct call *c, struct value *ret);
+bool function_seq(struct render *r, const struct call *c, struct value *ret);
+bool function_base64_encode(struct render *r, const struct call *c, struct value *ret);
+bool function_base64_decode(struct render *r, const struct call *c, struct value *ret);
+bool function_datetime(struct render *r, const struct call *c, struct value *ret);
+
+/* function_text.c */
+enum { TRIM_LEFT = 1, TRIM_RIGHT = 2, TRIM_BOTH = 3 };
+bool function_trim(struct render *r, const struct call *c, struct value *ret);
+bool function_trim_prefix(struct render *r, const struct call *c, struct value *ret);
+bool function_indent(struct render *r, const struct call *c, struct value *ret);
+bool function_digest(struct render *r, const struct call *c, struct value *ret);
+
+/* function_regex.c */
+bool function_regex_find(struct render *r, const struct call *c, struct value *ret);
+bool function_regex_replace(struct render *r, const struct call *c, struct value *ret);
+
+/* function_encode.c */
+enum { ENCODE_PRETTY = 1, ENCODE_FOR_HTML = 2 };
+bool function_to_json(struct render *r, const struct call *c, struct value *ret);
+bool function_to_yaml(struct render *r, const struct call *c, struct value *ret);
+
+/* template_needs.c */
+bool function_include(struct render *r, const struct call *c, struct value *ret);
+
+/* consul_lists.c */
+bool function_by_tag(struct render *r, const struct call *c, struct value *ret);
+
+/* function_host.c */
+struct template_host render_host(struct render *r);
+/* Yields the map of a text such as "a=b,c=d". The call has both separators, then the text. */
+bool function_split_to_map(struct render *r, const struct call *c, struct value *ret);
 
 #endif

@@ -64,6 +64,9 @@ static bool index_value(
     }
     if (is_map) {
         found = value_map_get(v->u.map, by->u.s);
+        if (found == NULL && v->u.map->missing != VALUE_NONE) {
+            return return_missing(r, v->u.map, ret);
+        }
         *ret = found != NULL ? *found : (struct value){.type = VALUE_NIL};
         return true;
     }

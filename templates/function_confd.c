@@ -42,7 +42,7 @@ static size_t count_parts(struct bytes s, struct bytes separator)
     return n;
 }
 
-static bool function_split(struct render *r, const struct call *c, struct value *ret)
+bool function_split(struct render *r, const struct call *c, struct value *ret)
 {
     struct bytes s = c->args[0].u.s, separator = c->args[1].u.s;
     size_t n = count_parts(s, separator), at = 0;
@@ -66,7 +66,7 @@ static bool function_split(struct render *r, const struct call *c, struct value 
     return true;
 }
 
-static bool function_join(struct render *r, const struct call *c, struct value *ret)
+bool function_join(struct render *r, const struct call *c, struct value *ret)
 {
     const struct value_list *list = c->args[0].u.list;
     struct bytes separator = c->args[1].u.s;
@@ -86,7 +86,7 @@ static bool function_join(struct render *r, const struct call *c, struct value *
 }
 
 /* Variant: true for upper case. */
-static bool function_case(struct render *r, const struct call *c, struct value *ret)
+bool function_case(struct render *r, const struct call *c, struct value *ret)
 {
     decree_assert(r->scratch.len == 0);
     text_map(&r->scratch, c->args[0].u.s, c->variant ? rune_to_upper : rune_to_lower);
@@ -119,7 +119,7 @@ static size_t next_match(struct bytes s, struct bytes old, size_t at, bool first
     return at + width;
 }
 
-static bool function_replace(struct render *r, const struct call *c, struct value *ret)
+bool function_replace(struct render *r, const struct call *c, struct value *ret)
 {
     struct bytes s = c->args[0].u.s, old = c->args[1].u.s, by = c->args[2].u.s;
     int64_t limit = c->args[3].u.i;
@@ -143,7 +143,7 @@ static bool function_replace(struct render *r, const struct call *c, struct valu
     return return_scratch(r, true, ret);
 }
 
-static bool function_trim_suffix(struct render *r _unused_, const struct call *c, struct value *ret)
+bool function_trim_suffix(struct render *r _unused_, const struct call *c, struct value *ret)
 {
     struct bytes s = c->args[0].u.s, suffix = c->args[1].u.s;
 
@@ -156,7 +156,7 @@ static bool function_trim_suffix(struct render *r _unused_, const struct call *c
     return true;
 }
 
-static bool function_parse_bool(struct render *r, const struct call *c, struct value *ret)
+bool function_parse_bool(struct render *r, const struct call *c, struct value *ret)
 {
     static const char *const words[] = {
         "1", "t", "T", "TRUE", "true", "True", "0", "f", "F", "FALSE", "false", "False"};
@@ -174,7 +174,7 @@ static bool function_parse_bool(struct render *r, const struct call *c, struct v
 
 /* ---- numbers ---- */
 
-static bool function_atoi(struct render *r, const struct call *c, struct value *ret)
+bool function_atoi(struct render *r, const struct call *c, struct value *ret)
 {
     bool range = false;
     int64_t i;
@@ -189,7 +189,7 @@ static bool function_atoi(struct render *r, const struct call *c, struct value *
 }
 
 /* Variant: the operator + - or *. Results wrap around, as in Go. */
-static bool function_compute(struct render *r _unused_, const struct call *c, struct value *ret)
+bool function_compute(struct render *r _unused_, const struct call *c, struct value *ret)
 {
     uint64_t a = (uint64_t)c->args[0].u.i, b = (uint64_t)c->args[1].u.i;
 
@@ -199,7 +199,7 @@ static bool function_compute(struct render *r _unused_, const struct call *c, st
 }
 
 /* Variant: the operator / or %. The smallest int divided by -1 wraps around. */
-static bool function_divide(struct render *r, const struct call *c, struct value *ret)
+bool function_divide(struct render *r, const struct call *c, struct value *ret)
 {
     int64_t a = c->args[0].u.i, b = c->args[1].u.i;
 
@@ -212,7 +212,7 @@ static bool function_divide(struct render *r, const struct call *c, struct value
     return true;
 }
 
-static bool function_seq(struct render *r, const struct call *c, struct value *ret)
+bool function_seq(struct render *r, const struct call *c, struct value *ret)
 {
     int64_t first = c->args[0].u.i, last = c->args[1].u.i;
     uint64_t n = first > last ? 0 : (uint64_t)last - (uint64_t)first;
@@ -328,14 +328,14 @@ static bool sort_by_length(struct render *r, const struct call *c, struct value 
 
 /* ---- base64 ---- */
 
-static bool function_base64_encode(struct render *r, const struct call *c, struct value *ret)
+bool function_base64_encode(struct render *r, const struct call *c, struct value *ret)
 {
     decree_assert(c->n == 1 && c->args[0].type == VALUE_STRING);
     base64_encode(&r->scratch, c->args[0].u.s);
     return return_scratch(r, true, ret);
 }
 
-static bool function_base64_decode(struct render *r, const struct call *c, struct value *ret)
+bool function_base64_decode(struct render *r, const struct call *c, struct value *ret)
 {
     _cleanup_strbuf_ struct strbuf text = {0};
     struct bytes s = c->args[0].u.s;
@@ -371,7 +371,7 @@ static bool function_getenv(struct render *r, const struct call *c, struct value
     return true;
 }
 
-static bool function_datetime(struct render *r, const struct call *c _unused_, struct value *ret)
+bool function_datetime(struct render *r, const struct call *c _unused_, struct value *ret)
 {
     const struct template_env *env = r->env;
     int64_t now_ns = env->now_ns != NULL ? env->now_ns(env->data) : 0;

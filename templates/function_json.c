@@ -119,7 +119,8 @@ static bool fail_syntax(struct render *r, const json_error_t *error)
         (int)len, error->text);
 }
 
-/* Variant: VALUE_MAP for an object, VALUE_ANYS for an array. null counts as empty. */
+/* Variant: VALUE_MAP for an object, VALUE_ANYS for an array. null counts as empty. VALUE_NONE for
+ * any value; an empty text counts as an empty object. */
 bool function_json(struct render *r, const struct call *c, struct value *ret)
 {
     struct bytes s = c->args[0].u.s;
@@ -128,7 +129,9 @@ bool function_json(struct render *r, const struct call *c, struct value *ret)
     json_error_t error;
     json_t *j;
 
-    decree_assert(want_map || c->variant == VALUE_ANYS);
+    if (c->variant == VALUE_NONE && s.len == 0) {
+        return return_map(r, VALUE_NONE, ret);
+    }
     survey(s, &depth, &values);
     if (depth > JSON_DEPTH_MAX) {
         return call_fail(r, "the text nests more than %d deep", JSON_DEPTH_MAX);
@@ -146,11 +149,11 @@ bool function_json(struct render *r, const struct call *c, struct value *ret)
     if (j == NULL) {
         return fail_syntax(r, &error);
     }
-    if (json_is_null(j)) {
+    if (json_is_null(j) && c->variant != VALUE_NONE) {
         json_decref(j);
         j = want_map ? json_object() : json_array();
     }
-    ok = (want_map ? json_is_object(j) : json_is_array(j))
+    ok = c->variant == VALUE_NONE || (want_map ? json_is_object(j) : json_is_array(j))
         ? convert(r, j, ret)
         : call_fail(r,
               want_map ? "expected a JSON object {…}; jsonArray reads an array"

@@ -330,6 +330,7 @@ const struct function functions_keys[] = {
     {"get", "s", function_get, 0},
     {"gets", "s", function_gets, 0},
     {"getv", "ss.", function_getv, 0},
+    {"setting", "ss.", function_getv, 0},
     {"getvs", "s", function_getvs, 0},
     {"ls", "s", function_ls, false},
     {"lsdir", "s", function_ls, true},

@@ -90,6 +90,16 @@ void text_map(struct strbuf *out, struct bytes s, uint32_t (*map)(uint32_t rune)
     }
 }
 
+bool text_is_valid(struct bytes s)
+{
+    size_t width = 1;
+
+    for (size_t at = 0; at < s.len && width > 0; at += width) {
+        width = bytes_utf8_len(s, at);
+    }
+    return width > 0;
+}
+
 size_t text_rune_count(struct bytes s)
 {
     size_t n = 0, width;

@@ -11,6 +11,7 @@ enum { RUNE_ERROR = 0xfffd, RUNE_MAX = 0x10ffff };
 uint32_t text_decode(struct bytes s, size_t *ret_width);
 /* rune must be a valid rune: at most RUNE_MAX, and no surrogate. */
 void text_append_rune(struct strbuf *s, uint32_t rune);
+bool text_is_valid(struct bytes s);
 size_t text_rune_count(struct bytes s);
 /* Appends s as valid UTF-8. map changes each rune, unless it is NULL. */
 void text_map(struct strbuf *out, struct bytes s, uint32_t (*map)(uint32_t rune));

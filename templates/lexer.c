@@ -4,9 +4,6 @@
 
 #include "gotext.h"
 
-static const struct bytes left_delim = {(const uint8_t *)"{{", 2};
-static const struct bytes right_delim = {(const uint8_t *)"}}", 2};
-
 static bool is_space(uint8_t c)
 {
     return c == ' ' || c == '\t' || c == '\r' || c == '\n';
@@ -64,6 +61,11 @@ static struct token fail(const struct lexer *l, size_t n, const char *error)
     return t;
 }
 
+static bool is_trimming_end(const struct lexer *l, struct bytes s)
+{
+    return s.len > 0 && s.data[0] == '-' && bytes_starts_with(bytes_from(s, 1), l->right);
+}
+
 /* ---- text ---- */
 
 /* Skips a comment, which begins at pos with {{, and its trimming. mark: the length of the beginning
@@ -77,10 +79,9 @@ static bool skip_comment(struct lexer *l, size_t mark)
     if (end <= l->input.len) {
         struct bytes s = bytes_from(l->input, end);
 
-        trim = s.len > 0 && is_space(s.data[0]) &&
-            bytes_starts_with(bytes_from(s, 1), BYTES_LITERAL("-}}"));
-        if (trim || bytes_starts_with(s, right_delim)) {
-            skip(l, end + (trim ? 4 : 2) - l->pos);
+        trim = s.len > 0 && is_space(s.data[0]) && is_trimming_end(l, bytes_from(s, 1));
+        if (trim || bytes_starts_with(s, l->right)) {
+            skip(l, end + l->right.len + (trim ? 2 : 0) - l->pos);
             (void)(trim && skip_spaces(l));
             return true;
         }
@@ -92,9 +93,9 @@ static struct token lex_text(struct lexer *l)
 {
     decree_assert(!l->in_action);
     for (;;) {
-        size_t len = bytes_find(l->input, left_delim, l->pos) - l->pos, kept = len;
-        bool trim = peek(l, len + 2) == '-' && is_space(peek(l, len + 3));
-        size_t mark = trim ? 4 : 2; /* "{{- " */
+        size_t len = bytes_find(l->input, l->left, l->pos) - l->pos, kept = len;
+        bool trim = peek(l, len + l->left.len) == '-' && is_space(peek(l, len + l->left.len + 1));
+        size_t mark = l->left.len + (trim ? 2 : 0); /* "{{- " */
         struct token t;
 
         while (trim && kept > 0 && is_space(peek(l, kept - 1))) {
@@ -113,7 +114,7 @@ static struct token lex_text(struct lexer *l)
             l->in_action = true;
             l->action_pos = l->pos;
             l->action_line = l->line;
-            t = take(l, TOKEN_LEFT_DELIM, left_delim.len);
+            t = take(l, TOKEN_LEFT_DELIM, l->left.len);
             skip(l, trim ? 1 : 0);
             return t;
         }
@@ -167,7 +168,7 @@ static struct token lex_word(struct lexer *l, enum token_kind kind, size_t n)
 
     decree_assert(n > 0);
     if (next != 0 && !is_space(next) && strchr(".,|:)(", next) == NULL &&
-        !bytes_starts_with(bytes_from(l->input, l->pos + n), right_delim)) {
+        !bytes_starts_with(bytes_from(l->input, l->pos + n), l->right)) {
         size_t width;
 
         skip(l, n);
@@ -275,12 +276,12 @@ static struct token lex_token(struct lexer *l)
 static struct token lex_action(struct lexer *l)
 {
     bool spaced = skip_spaces(l);
-    bool trim = spaced && bytes_starts_with(rest(l), BYTES_LITERAL("-}}"));
+    bool trim = spaced && is_trimming_end(l, rest(l));
     struct token t;
 
     decree_assert(l->action_pos < l->pos);
-    if (trim || bytes_starts_with(rest(l), right_delim)) {
-        t = take(l, TOKEN_RIGHT_DELIM, right_delim.len + (trim ? 1 : 0));
+    if (trim || bytes_starts_with(rest(l), l->right)) {
+        t = take(l, TOKEN_RIGHT_DELIM, l->right.len + (trim ? 1 : 0));
         l->in_action = false;
         (void)(trim && skip_spaces(l));
         return t;

@@ -49,7 +49,8 @@ struct token {
 };
 
 struct lexer {
-    struct bytes input; /* borrowed */
+    struct bytes input;       /* borrowed */
+    struct bytes left, right; /* the delimiters; borrowed */
     size_t pos;
     uint32_t line;
     bool in_action;

@@ -48,6 +48,9 @@ static void lint_command(const struct lint *l, const struct node *cmd, const str
     struct bytes text = literal ? arg->u.string : (struct bytes){0};
 
     decree_assert(cmd->kind == NODE_COMMAND && cmd->u.args.n > 0);
+    if (l->t->syntax.dialect != TEMPLATE_DECREE) {
+        return;
+    }
     if (calls(cmd, "ls") && literal && bytes_eq(text, BYTES_LITERAL("/"))) {
         warn(l, arg, "ls \"/\" lists the keys directly under the root, but no directories");
     }

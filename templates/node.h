@@ -72,10 +72,11 @@ struct node {
         struct {
             struct bytes name;
             const struct function *function;
-        } ident;                   /* IDENTIFIER */
-        bool truth;                /* BOOL */
-        struct num_literal number; /* NUMBER */
-        struct bytes string;       /* STRING */
+            struct node *next_call; /* see struct template */
+        } ident;                    /* IDENTIFIER */
+        bool truth;                 /* BOOL */
+        struct num_literal number;  /* NUMBER */
+        struct bytes string;        /* STRING */
     } u;
 };
 
@@ -87,6 +88,11 @@ struct definition {
     struct node_list body;
 };
 
+struct include {
+    struct bytes name;
+    struct template *template; /* owned */
+};
+
 struct template
 {
     struct arena arena; /* holds the whole template except this struct */
@@ -95,10 +101,19 @@ struct template
     struct bytes source;     /* arena */
     struct hmap definitions; /* struct definition by name */
     struct definition *first;
-    struct definition *root; /* where a render starts */
+    struct definition *root;       /* where a render starts */
+    struct template_syntax syntax; /* with both delimiters, in the arena */
+    struct node *calls;            /* all identifiers, the last first */
+    struct include *includes;      /* owned */
+    size_t n_includes;
+    const struct template *
+        *reached; /* owned list: each template that it includes at any depth, once */
+    size_t n_reached;
 };
 
 /* Returns NULL when there is no such definition. */
 struct definition *template_lookup(const struct template *t, struct bytes name);
+/* Likewise. */
+const struct template *template_included(const struct template *t, struct bytes name);
 
 #endif

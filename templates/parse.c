@@ -286,7 +286,10 @@ int parse_template(struct template *t, parse_find_function find, struct err *ret
         return err_set(
             reterr, -EINVAL, "%s: the template is larger than %d bytes", t->name, SOURCE_BYTES_MAX);
     }
-    p.lexer = (struct lexer){.input = t->source, .line = 1};
+    p.lexer = (struct lexer){.input = t->source,
+        .left = bytes_str(t->syntax.left_delimiter),
+        .right = bytes_str(t->syntax.right_delimiter),
+        .line = 1};
     p.token = lexer_next(&p.lexer);
     ok = parse_file(&p);
     free(p.vars);

@@ -64,14 +64,23 @@ static struct node *parse_variable(struct parser *p, const struct token *t)
 
 static struct node *parse_function(struct parser *p, const struct token *t)
 {
-    const char *substitute = function_substitute(t->text);
+    const char *substitute = function_substitute(p->t->syntax.dialect, t->text);
     struct node *n = parser_node(p, NODE_IDENTIFIER, t);
 
     decree_assert(t->kind == TOKEN_IDENTIFIER);
     n->u.ident.name = t->text;
     n->u.ident.function = p->find(t->text);
     if (n->u.ident.function != NULL) {
+        n->u.ident.next_call = p->t->calls;
+        p->t->calls = n;
         return n;
+    }
+    if (substitute == NULL && p->find == function_find_confd &&
+        function_find_consul(t->text) != NULL) {
+        return parser_fail(p, t->line,
+            "there is no function %.*s; for a template of consul-template, set dialect = "
+            "consul-template",
+            TEXT_ARG(t->text));
     }
     return substitute != NULL
         ? parser_fail(p, t->line, "the function %.*s is not supported; use %s", TEXT_ARG(t->text),

@@ -7,11 +7,10 @@
 
 #include "gotext.h"
 
-static const struct bytes left_delim = {(const uint8_t *)"{{", 2};
-
 /* Appends "in {{…}}: " with the action around pos, up to the end of its line. */
-static void append_action(struct strbuf *out, struct bytes source, size_t pos)
+static void append_action(struct strbuf *out, const struct template *t, size_t pos)
 {
+    const struct bytes source = t->source, left_delim = bytes_str(t->syntax.left_delimiter);
     enum { SHOWN_BYTES_MAX = 200 };
     size_t start = pos, end;
     struct bytes text;
@@ -20,12 +19,12 @@ static void append_action(struct strbuf *out, struct bytes source, size_t pos)
     while (start > 0 && !bytes_starts_with(bytes_from(source, start), left_delim)) {
         start--;
     }
-    end = MIN(
-        bytes_find(source, BYTES_LITERAL("}}"), pos), bytes_find(source, BYTES_LITERAL("\n"), pos));
+    end = MIN(bytes_find(source, bytes_str(t->syntax.right_delimiter), pos),
+        bytes_find(source, BYTES_LITERAL("\n"), pos));
     text = bytes_make(source.data + start, MIN(end - start, (size_t)SHOWN_BYTES_MAX));
     strbuf_append_str(out, "in ");
     strbuf_append_bytes(out, text);
-    strbuf_append_str(out, start + text.len == end ? "}}: " : "…: ");
+    strbuf_printf(out, "%s: ", start + text.len == end ? t->syntax.right_delimiter : "…");
 }
 
 bool render_fail(struct render *r, const char *fmt, ...)
@@ -39,9 +38,13 @@ bool render_fail(struct render *r, const char *fmt, ...)
     va_list ap;
 
     decree_assert(r->at->pos <= r->t->source.len);
+    if (r->has_failed) {
+        return false;
+    }
+    r->has_failed = true;
     strbuf_printf(&text, "%s:%zu:%zu: ", r->t->name, line, col);
     if (r->at->kind != NODE_TEXT) {
-        append_action(&text, r->t->source, r->at->pos);
+        append_action(&text, r->t, r->at->pos);
     }
     va_start(ap, fmt);
     strbuf_vprintf(&text, fmt, ap);

@@ -37,6 +37,9 @@ struct render {
     const struct node *at;    /* the node being evaluated, for messages */
     struct strbuf call_error; /* the text of call_fail */
     struct err *err;          /* the caller's, may be NULL */
+    bool has_failed;  /* the first message stays: it names the place in an included template */
+    int failure;      /* the result of a failed render */
+    struct value pad; /* the map of consul-template's `scratch`, once it is used */
 };
 
 /* Ends the render with "NAME:LINE:COL: in {{…}}: message". Returns false. */
@@ -62,5 +65,25 @@ bool return_copy(struct render *r, struct bytes s, struct value *ret);
 bool return_scratch(struct render *r, bool complete, struct value *ret);
 /* Yields a list of n zeroed items. type is a type of lists. */
 bool return_list(struct render *r, enum value_type type, size_t n, struct value *ret);
+
+/* collection.c */
+
+/* Yields an empty map. `missing` is as in struct value_map. */
+bool return_map(struct render *r, enum value_type missing, struct value *ret);
+/* Yields a record with a copy of the fields, which FIELD makes. */
+bool return_record(struct render *r, const char *name, const struct value_map_entry *fields,
+    size_t n, struct value *ret);
+#define FIELD(name, v)                                                                             \
+    {                                                                                              \
+        .key = BYTES_INIT(name), .value = (v)                                                      \
+    }
+/* Yields the value of a key that the map lacks. */
+bool return_missing(struct render *r, const struct value_map *m, struct value *ret);
+/* Adds or replaces an entry. m is no record. */
+bool map_put(struct render *r, struct value_map *m, struct bytes key, struct value v);
+/* Yields the map below this key, which is added if needed. Fails if the key has another value. */
+bool map_descend(struct render *r, struct value_map *m, struct bytes key, struct value_map **ret);
+/* For a list that began empty, and that no template has seen yet. */
+bool list_append(struct render *r, struct value_list *list, struct value v);
 
 #endif

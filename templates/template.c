@@ -15,8 +15,15 @@ enum {
     STEPS_MAX = 100000000,
 };
 
-static int parse(const char *name, struct bytes source, parse_find_function find,
-    struct template **ret, struct err *reterr)
+static const char *copy_delimiter(struct template *t, const char *given, const char *usual)
+{
+    return given != NULL && given[0] != 0
+        ? (const char *)arena_copy(&t->arena, bytes_str(given)).data
+        : usual;
+}
+
+static int parse(const char *name, struct bytes source, const struct template_syntax *syntax,
+    parse_find_function find, struct template **ret, struct err *reterr)
 {
     struct template *t = xcalloc(1, sizeof(*t));
     int rc;
@@ -25,6 +32,9 @@ static int parse(const char *name, struct bytes source, parse_find_function find
     arena_init(&t->arena, 0);
     t->name = (const char *)arena_copy(&t->arena, bytes_str(name)).data;
     t->source = arena_copy(&t->arena, source);
+    t->syntax = *syntax;
+    t->syntax.left_delimiter = copy_delimiter(t, syntax->left_delimiter, "{{");
+    t->syntax.right_delimiter = copy_delimiter(t, syntax->right_delimiter, "}}");
     rc = parse_template(t, find, reterr);
     if (rc < 0) {
         template_free(t);
@@ -38,7 +48,20 @@ static int parse(const char *name, struct bytes source, parse_find_function find
 int template_parse(const char *name, struct bytes source, struct template **ret, struct err *reterr)
 {
     decree_assert(source.data != NULL || source.len == 0);
-    return parse(name, source, function_find_confd, ret, reterr);
+    return template_parse_as(name, source, &(struct template_syntax){0}, ret, reterr);
+}
+
+int template_parse_as(const char *name, struct bytes source, const struct template_syntax *syntax,
+    struct template **ret, struct err *reterr)
+{
+    return parse(name, source, syntax,
+        syntax->dialect == TEMPLATE_CONSUL ? function_find_consul : function_find_confd, ret,
+        reterr);
+}
+
+enum template_dialect template_dialect(const struct template *t)
+{
+    return t->syntax.dialect;
 }
 
 struct template *template_ref(struct template *t)
@@ -52,6 +75,11 @@ struct template *template_free(struct template *t)
 {
     decree_assert(t == NULL || t->refs > 0);
     if (t != NULL && --t->refs == 0) {
+        for (size_t i = 0; i < t->n_includes; i++) {
+            template_free(t->includes[i].template);
+        }
+        free(t->includes);
+        free(t->reached);
         hmap_deinit(&t->definitions);
         arena_deinit(&t->arena);
         free(t);
@@ -106,8 +134,12 @@ int template_render(const struct template *t, const struct template_env *env,
     struct value dot = env->n_fields > 0
         ? make_fields(&arena, env->n_fields, env->field_names, env->field_values)
         : value_none();
-    struct render r = {
-        .t = t, .env = env, .limits = full_limits(limits), .out = out, .err = reterr};
+    struct render r = {.t = t,
+        .env = env,
+        .limits = full_limits(limits),
+        .out = out,
+        .err = reterr,
+        .failure = -EINVAL};
     bool ok;
 
     decree_assert(t->root != NULL);
@@ -118,7 +150,7 @@ int template_render(const struct template *t, const struct template_env *env,
     strbuf_deinit(&r.scratch);
     strbuf_deinit(&r.call_error);
     free(r.vars);
-    return ok ? 0 : -EINVAL;
+    return ok ? 0 : r.failure;
 }
 
 int template_expand(const char *name, struct bytes source, size_t n, const char *const *names,
@@ -127,7 +159,7 @@ int template_expand(const char *name, struct bytes source, size_t n, const char 
     /* The functions of the language use no callback. */
     const struct template_env env = {.n_fields = n, .field_names = names, .field_values = values};
     struct template *t;
-    int rc = parse(name, source, function_find_builtin, &t, reterr);
+    int rc = parse(name, source, &(struct template_syntax){0}, function_find_builtin, &t, reterr);
 
     decree_assert(n == 0 || (names != NULL && values != NULL));
     if (rc == 0) {

@@ -1,6 +1,6 @@
-/* Go's text/template language with confd's functions, as a pure library. It does no I/O and reads
- * neither clock nor environment: keys, time and variables come through the callbacks of a
- * template_env. Equal input gives equal bytes. */
+/* Go's text/template language with the functions of confd or of consul-template, as a pure library.
+ * It does no I/O and reads neither clock nor environment: keys, time and variables come through the
+ * callbacks of a template_env. Equal input gives equal bytes. */
 #ifndef DECREE_TEMPLATES_TEMPLATE_H
 #define DECREE_TEMPLATES_TEMPLATE_H
 
@@ -17,6 +17,36 @@ struct template;
  * caller to free, or -EINVAL with "NAME:LINE: what is wrong". source need not stay. */
 int template_parse(
     const char *name, struct bytes source, struct template **ret, struct err *reterr);
+
+/* The dialects give the same names to different functions. */
+enum template_dialect { TEMPLATE_DECREE, TEMPLATE_CONSUL };
+
+struct template_syntax {
+    enum template_dialect dialect;
+    const char *left_delimiter, *right_delimiter; /* NULL or "": two braces */
+    bool fails_on_missing_field;                  /* of a map */
+};
+
+/* As template_parse. The template keeps a copy of the syntax. */
+int template_parse_as(const char *name, struct bytes source, const struct template_syntax *syntax,
+    struct template **ret, struct err *reterr);
+enum template_dialect template_dialect(const struct template *t);
+
+/* Calls `load` with the name of each included file. It yields a template whose own includes are
+ * loaded, and t takes a reference. Returns 0, or an error with "NAME:LINE: " in front. */
+int template_load_includes(struct template *t,
+    int (*load)(void *data, const char *name, struct template **ret, struct err *reterr),
+    void *data, struct err *reterr);
+
+/* What the source of a template and of its includes tells before a render. */
+enum template_need {
+    TEMPLATE_NEEDS_KEYS,    /* it calls a function that reads keys; the name is "" */
+    TEMPLATE_NEEDS_KEY,     /* TEMPLATE_CONSUL: this key, or with a slash at its end this prefix */
+    TEMPLATE_NEEDS_CATALOG, /* this prefix of catalog_keys.h */
+};
+void template_each_need(const struct template *t,
+    void (*visit)(void *data, enum template_need need, const char *name), void *data);
+
 /* Returns t, which has another owner now. Each owner calls template_free. */
 struct template *template_ref(struct template *t);
 /* The last owner frees the template. NULL is accepted; returns NULL. */
@@ -27,6 +57,14 @@ struct template *template_free(struct template *t);
 struct template_record {
     const char *target;
     uint16_t port, priority, weight; /* of SRV records */
+};
+
+/* No text is NULL. */
+struct template_host {
+    const char *name, *address;
+    const char *labels; /* "a=b,c=d" */
+    const char *const *groups;
+    size_t n_groups;
 };
 
 /* The world of a render. The bytes that callbacks yield must stay valid until template_render
@@ -59,6 +97,21 @@ struct template_env {
      * name, sorted as text; none if the name is unknown. NULL: all names are unknown. */
     size_t (*resolve)(
         void *data, const char *name, bool is_srv, const struct template_record **ret);
+    /* NULL: nothing is known of the host. */
+    void (*host)(void *data, struct template_host *ret);
+    /* Calls visit for this key of the catalog, or for each key with this prefix, ascending. NULL:
+     * the catalog is empty. */
+    void (*catalog)(void *data, struct bytes key, bool is_prefix,
+        bool (*visit)(void *arg, struct bytes key, struct bytes value), void *arg);
+    /* For `service` with a bare name in quotes: fewer healthy instances fail with -ENODATA. */
+    unsigned instances_min;
+    const char *datacenter; /* NULL: "dc1" */
+    /* TEMPLATE_CONSUL asks before each read whether get and walk know this key or prefix yet. If
+     * not, the render goes on with an empty value, and the caller discards its result. NULL:
+     * always. */
+    bool (*knows)(void *data, struct bytes key, bool is_prefix);
+    /* For `file`. Appends the contents, or returns -errno. May be NULL. */
+    int (*read_file)(void *data, const char *path, size_t size_max, struct strbuf *out);
     /* Fields of the template's data, such as {{.name}}; without fields there is no data. */
     size_t n_fields;
     const char *const *field_names;
@@ -75,7 +128,7 @@ struct template_limits {
 
 /* Appends the output to out. Returns 0, or -EINVAL with "NAME:LINE:COLUMN: in {{…}}: what is
  * wrong"; out then holds the output up to the error, for the caller to throw away. A render ends at
- * its first missing key. */
+ * its first missing key; in TEMPLATE_CONSUL with -ENOKEY. */
 int template_render(const struct template *t, const struct template_env *env,
     const struct template_limits *limits, struct strbuf *out, struct err *reterr);
 

@@ -88,6 +88,14 @@ const struct value *value_map_get(const struct value_map *m, struct bytes key)
     const struct value_map_entry *e;
 
     decree_assert(m->entries != NULL);
+    if (m->record != NULL) {
+        for (size_t i = 0; i < m->len; i++) {
+            if (bytes_eq(m->entries[i].key, key)) {
+                return &m->entries[i].value;
+            }
+        }
+        return NULL;
+    }
     e = bsearch(&key, m->entries, m->len, sizeof(*e), compare_with_key);
     return e != NULL ? &e->value : NULL;
 }

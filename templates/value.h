@@ -55,7 +55,7 @@ struct value {
         double f;
         struct bytes s;
         struct value_list *list;
-        const struct value_map *map;
+        struct value_map *map;
         const struct value_pair *pair;
         const struct gotime *time;
     } u;
@@ -76,6 +76,11 @@ struct value_map_entry {
 struct value_map {
     struct value_map_entry *entries; /* ascending by key; all keys differ */
     size_t len;
+    size_t cap;              /* of map_put */
+    enum value_type missing; /* a missing key gives the empty value of this type, as in Go */
+    /* Not NULL: the map stands for a struct of Go, with this name in messages. Its entries have the
+     * order of the fields, and any other name is an error. */
+    const char *record;
 };
 
 struct value_pair {
@@ -115,6 +120,11 @@ static inline bool value_is_nil(const struct value *v)
 {
     decree_assert(v->type <= VALUE_TIME);
     return v->type == VALUE_NONE || v->type == VALUE_NIL;
+}
+
+static inline bool value_is_plain_map(const struct value *v)
+{
+    return v->type == VALUE_MAP && v->u.map->record == NULL;
 }
 
 /* Makes a map of n entries, whose order must be set; the map keeps them. Returns NULL when the
