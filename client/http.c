@@ -499,8 +499,12 @@ static void set_request(struct v3_http_request *r)
     CURL *e = r->easy;
 
     if (spec->body != NULL) {
-        r->headers = curl_slist_append(NULL, "Content-Type: application/json");
-        (void)curl_easy_setopt(e, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)strlen(spec->body));
+        bool is_json = spec->body_len == 0;
+
+        r->headers =
+            curl_slist_append(NULL, is_json ? "Content-Type: application/json" : "Content-Type:");
+        (void)curl_easy_setopt(e, CURLOPT_POSTFIELDSIZE_LARGE,
+            (curl_off_t)(is_json ? strlen(spec->body) : spec->body_len));
         (void)curl_easy_setopt(e, CURLOPT_COPYPOSTFIELDS, spec->body);
     }
     for (size_t i = 0; spec->headers != NULL && spec->headers[i] != NULL; i++) {
@@ -516,6 +520,10 @@ static void set_request(struct v3_http_request *r)
     (void)curl_easy_setopt(e, CURLOPT_FRESH_CONNECT, spec->once ? 1L : 0L);
     (void)curl_easy_setopt(e, CURLOPT_FORBID_REUSE, spec->closes ? 1L : 0L);
     (void)curl_easy_setopt(e, CURLOPT_CUSTOMREQUEST, spec->method);
+    if (spec->method != NULL && strcmp(spec->method, "HEAD") == 0) {
+        (void)curl_easy_setopt(e, CURLOPT_NOBODY, 1L);
+    }
+    (void)curl_easy_setopt(e, CURLOPT_PATH_AS_IS, 1L);
     (void)curl_easy_setopt(e, CURLOPT_HTTPHEADER, r->headers);
     (void)curl_easy_setopt(e, CURLOPT_USERAGENT, "decree/" DECREE_VERSION);
     (void)curl_easy_setopt(e, CURLOPT_WRITEFUNCTION, on_body);

@@ -48,6 +48,7 @@ struct v3_http_spec {
     const char *method;          /* NULL: POST with a body, else GET */
     const char *const *headers;  /* further "Name: value", NULL-ended, copied; or NULL */
     const char *body;            /* JSON, copied; or NULL */
+    size_t body_len;             /* if it is not 0, the body is any bytes, of no stated type */
     size_t body_max;             /* of the answer, as far as it is unused */
     uint64_t timeout_ms;         /* for the whole answer; with on_data, for its first bytes */
     bool limits_silence;         /* timeout_ms begins anew whenever bytes flow */

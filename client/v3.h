@@ -144,6 +144,7 @@ struct v3_event {
     bool deleted;
     struct bytes key, value;
     int64_t mod_revision;
+    int64_t lease;
 };
 
 /* The keys in [start, end), from a revision on. */

@@ -23,6 +23,7 @@ static int read_event(const json_t *event, struct strbuf *bytes, struct v3_event
 
     ret->deleted = strcmp(v3_text(event, "type"), "DELETE") == 0 || json_integer_value(type) == 1;
     ret->mod_revision = v3_int(kv, "mod_revision");
+    ret->lease = v3_int(kv, "lease");
     if (v3_append_bytes(kv, "key", bytes) < 0) {
         return -EBADMSG;
     }

@@ -304,3 +304,15 @@ void mirror_walk(const struct mirror *m, struct bytes from, struct bytes end,
         }
     }
 }
+
+void mirror_walk_exact(const struct mirror *m, struct bytes prefix,
+    bool (*visit)(void *arg, const struct mirror_entry *e), void *arg)
+{
+    const struct mirror_region *r = mirror_region_of(m, prefix);
+    size_t at = r != NULL ? mirror_entries_lower_bound(&r->now, prefix) : 0;
+
+    while (r != NULL && at < r->now.n && bytes_starts_with(mirror_key(r->now.at[at]), prefix) &&
+        visit(arg, r->now.at[at])) {
+        at++;
+    }
+}

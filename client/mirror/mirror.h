@@ -118,6 +118,9 @@ void mirror_walk(const struct mirror *m, struct bytes from, struct bytes end,
  * last within n scopes. NULL: there is none. */
 const struct mirror_entry *mirror_get_exact(const struct mirror *m, struct bytes key);
 const struct mirror_entry *mirror_newest(const struct mirror *m, size_t n, char *const *scopes);
+/* As mirror_walk, for such keys with this prefix, which lies in a single region. */
+void mirror_walk_exact(const struct mirror *m, struct bytes prefix,
+    bool (*visit)(void *arg, const struct mirror_entry *e), void *arg);
 
 /* All loaded groups as bytes, and back: for a start without the store. mirror_restore takes what
  * covers the keys below m's scopes, as if it had been loaded at the saved revision (a group is

@@ -89,6 +89,9 @@ static void on_events(void *data, size_t region, const struct v3_event *events, 
     for (size_t i = 0; i < n; i++) {
         mirror_push(
             m, region, events[i].deleted, events[i].key, events[i].value, events[i].mod_revision);
+        if (s->handler.on_lease != NULL) {
+            s->handler.on_lease(s->data, events[i].key, events[i].lease);
+        }
     }
     s->regions[region].owed_received = 0;
     settle(s, region);

@@ -62,6 +62,8 @@ struct sync_handler {
     /* PLAN_OPEN may have changed. It shares the watch, since each connection costs the member
      * memory. May be NULL. */
     void (*on_plan)(void *data);
+    /* Tells the lease of each key that arrives, or 0: the mirror has no leases. May be NULL. */
+    void (*on_lease)(void *data, struct bytes key, int64_t lease);
 };
 
 /* client and mirror must outlive it; the mirror has been built. */

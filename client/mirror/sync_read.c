@@ -27,6 +27,9 @@ static int take_keys(struct sync *s, const json_t *kvs)
             return -EBADMSG;
         }
         mirror_load_add(m, strbuf_bytes(&key), strbuf_bytes(&value), v3_int(kv, "mod_revision"));
+        if (s->handler.on_lease != NULL) {
+            s->handler.on_lease(s->data, strbuf_bytes(&key), v3_int(kv, "lease"));
+        }
         s->page_bytes += key.len + value.len;
         strbuf_clear(&s->next_key);
         strbuf_append_bytes(&s->next_key, strbuf_bytes(&key));
