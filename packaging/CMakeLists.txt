@@ -16,9 +16,13 @@ add_dependencies(programs manuals)
 set(man ${CMAKE_BINARY_DIR}/man)
 set(completions ${CMAKE_BINARY_DIR}/completions)
 
+function(install_units pattern)
+    install(CODE "set(unit_pattern ${pattern})" SCRIPT install-units.cmake)
+endfunction()
+
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME decreed)
 install(TARGETS decreed decreed-agent decreed-trial DESTINATION sbin)
-install(SCRIPT install-units.cmake)
+install_units(systemd/*)
 install(FILES decree.conf monitoring/rules.yml monitoring/dashboard.json DESTINATION share/decree)
 install(FILES ${man}/decree.conf.5 ${man}/decree-service.5 DESTINATION share/man/man5)
 install(FILES ${man}/decreed.8 ${man}/decreed-agent.8 ${man}/decreed-trial.8 DESTINATION share/man/man8)
@@ -29,6 +33,18 @@ install(FILES ${man}/decree.1 DESTINATION share/man/man1)
 install(FILES ${completions}/decree.bash DESTINATION share/bash-completion/completions RENAME decree)
 install(FILES ${completions}/_decree DESTINATION share/zsh/vendor-completions)
 install(FILES ${completions}/decree.fish DESTINATION share/fish/vendor_completions.d)
+
+# A gateway has its units and its configuration file in gateways/.
+file(GLOB gateway_units CONFIGURE_DEPENDS gateways/*.service)
+foreach(unit IN LISTS gateway_units)
+    cmake_path(GET unit STEM gateway)
+    set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME ${gateway})
+    add_dependencies(manuals ${gateway})
+    install(TARGETS ${gateway} DESTINATION sbin)
+    install_units(gateways/${gateway}.s*)
+    install(FILES gateways/${gateway}.conf DESTINATION share/decree)
+    install(FILES ${man}/${gateway}.8 DESTINATION share/man/man8)
+endforeach()
 
 # Only on request, since it takes the place of confd. A copy: its package needs no store.
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME decree-confd)

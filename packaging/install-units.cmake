@@ -5,7 +5,7 @@ string(REGEX REPLACE "/$" "" prefix "${prefix}")
 string(REPLACE "%" "%%" escaped "${prefix}")
 string(REPLACE " " "\\x20" escaped "${escaped}")
 
-file(GLOB units "${CMAKE_CURRENT_LIST_DIR}/systemd/*")
+file(GLOB units "${CMAKE_CURRENT_LIST_DIR}/${unit_pattern}")
 file(INSTALL ${units} DESTINATION "${prefix}/lib/systemd/system")
 foreach(unit IN LISTS units)
     file(READ "${unit}" text)

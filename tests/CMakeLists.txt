@@ -52,7 +52,7 @@ foreach(name ${main_job} cli_errors cli_kv cli_status cli_this_host cli_trees cl
     decree_integration_test(${name})
 endforeach()
 
-foreach(name auth cli_locks decreed_starts history_bounded large_values lock_service many_rights manuals
+foreach(name auth cli_locks decreed_starts history_bounded large_values lock_service many_rights
         member_changes monitoring moved_members peer_tls reboots snapshot_restore txn_cost under_systemd
         v2_diff_etcd v2_programs v2_view)
     decree_integration_test(${name} LONG)
@@ -71,6 +71,7 @@ decree_test(integration/kube_apiserver LONG NEEDS ${programs} TIMEOUT 900
     ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin PYTHONPATH=${python_path}
     COMMAND ${python} ${here}/integration/cluster/kube_apiserver.py)
 decree_integration_test(rollout_waits LONG TIMEOUT 1800)
+decree_integration_test(manuals LONG NEEDS manuals)
 decree_integration_test(log_cut LONG NEEDS unreadable_entry)
 decree_integration_test(v2_history LONG NEEDS history_check)
 decree_integration_test(installed RELEASE programs)
