@@ -668,6 +668,16 @@ struct v3_request *v3_post(struct v3_client *c, enum v3_kind kind, const char *p
     return start(c, kind, path, body_consume, NULL, on_reply, data);
 }
 
+bool v3_send(struct v3_request *r, json_t *message_consume)
+{
+    decree_assert(r->begun);
+    if (r->is_grpc) {
+        grpc_channels_send(r->call, message_consume);
+    }
+    json_decref(message_consume);
+    return r->is_grpc;
+}
+
 struct v3_request *v3_cancel(struct v3_request *r)
 {
     if (r != NULL && r->in_callback) {

@@ -8,6 +8,7 @@
 #include "grpc_channel.h"
 
 #include "grpc_call.h"
+#include "grpc_message.h"
 
 enum {
     CHUNK_BYTES = 16 * 1024, /* a TLS record */
@@ -298,6 +299,17 @@ struct grpc_call *grpc_channels_call(struct grpc_channels *all, const struct grp
     }
     found = found != NULL ? found : channel_new(all, spec->http, name);
     return grpc_call_new(&found->session, spec);
+}
+
+void grpc_channels_send(struct grpc_call *call, json_t *message)
+{
+    decree_assert(call->spec.method->stays_open);
+    if (call->out_done == call->out.len) {
+        call->out_done = call->out.len = 0;
+    }
+    grpc_message_write(call->spec.method->request, message, &call->out);
+    (void)nghttp2_session_resume_data(call->session->h2, call->stream);
+    wake(container_of(call->session, struct channel, session));
 }
 
 void grpc_channels_abort(struct grpc_call *call)

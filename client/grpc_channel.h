@@ -34,6 +34,8 @@ void grpc_channels_init(struct grpc_channels *all, uv_loop_t *loop);
 void grpc_channels_deinit(struct grpc_channels *all);
 
 struct grpc_call *grpc_channels_call(struct grpc_channels *all, const struct grpc_spec *spec);
+/* For a method that stays open. */
+void grpc_channels_send(struct grpc_call *call, json_t *message);
 /* No callback follows. Allowed in any callback except on_done of the same call. */
 void grpc_channels_abort(struct grpc_call *call);
 
