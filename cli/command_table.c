@@ -1,4 +1,5 @@
 /* All commands, in the order of `decree help`. */
+#include "cmd_group.h"
 #include "commands.h"
 
 const struct command *const commands[] = {&cmd_put, &cmd_get, &cmd_del, &cmd_watch, &cmd_txn,
@@ -9,6 +10,7 @@ const struct command *const commands[] = {&cmd_put, &cmd_get, &cmd_del, &cmd_wat
     &cmd_member_remove, &cmd_member_update, &cmd_member_promote, &cmd_member_replace,
     &cmd_move_leader, &cmd_status, &cmd_alarm_list, &cmd_alarm_disarm, &cmd_compact, &cmd_defrag,
     &cmd_log_level, &cmd_snapshot_save, &cmd_snapshot_status, &cmd_snapshot_restore,
+    &cmd_group_show, &cmd_group_add, &cmd_group_remove, &cmd_group_delete, &cmd_group,
     &cmd_hosts_forget, &cmd_hosts_grant, &cmd_hosts, &cmd_rollout_resume, &cmd_rollout_retry,
     &cmd_rollout_abort, &cmd_rollout, &cmd_agent_status, &cmd_agent_render, &cmd_token_create,
     &cmd_token_list, &cmd_token_revoke, &cmd_ca_show, &cmd_ca_rotate, &cmd_program_add, &cmd_login,

@@ -5,9 +5,10 @@
  *     /_host/NAME/web/port      /_group/GROUP/web/port, in the order of the groups      /web/port
  *
  * Services run commands as root. So no range of keys grants the right to write below SITE_KEYS:
- * only the roles `root` and SITE_DEPLOY_ROLE do (store/auth/auth_check.c).
+ * only the roles `root` and SITE_DEPLOY_ROLE do (store/auth/site_rights.h).
  *
- *     SITE_HOSTS NAME                  JSON: "groups", a list in their order. Only root writes it
+ *     SITE_HOSTS NAME                  JSON: "groups", a list in their order. Only root writes it.
+ *                                      "token": the groups of its join. "user": unless host:NAME
  *     SITE_GROUPS GROUP SITE_CURRENT   the digest of the group's present bundle
  *     SITE_GROUPS GROUP SITE_BUNDLES DIGEST   a bundle: the service files and templates of a group
  *     SITE_GROUPS GROUP SITE_PROPOSED …       the same for the open plan, with its lease
@@ -32,7 +33,12 @@
 #define SITE_BUNDLES "/bundles/"
 #define SITE_PROPOSED "/proposed/"
 
-#define SITE_GROUP_ROLE "_group:" /* with the name of a group: the role of its hosts */
+/* With the name of a group: the role of its hosts. A token lists these roles among its prefixes. */
+#define SITE_GROUP_ROLE "_group:"
+/* This role comes before the first group, switches the rules for SITE_KEYS on, and stays. */
+#define SITE_GUARD_ROLE SITE_GROUP_ROLE
+/* In a group's permission to read, it stands for the name of each host. */
+#define SITE_HOST_WORD "{{.host}}"
 #define SITE_DEPLOY_ROLE "_deploy"
 
 enum { SITE_HOST_GROUPS_MAX = 16 /* each group costs its hosts a watch */ };

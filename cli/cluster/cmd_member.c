@@ -120,10 +120,11 @@ static int change(
 
 static int run_remove(struct cli *cli, const struct args *args)
 {
+    json_auto_t *before = ca_before_removal(cli);
     int code = change(cli, args, "/cluster/member/remove", NULL, "removed from");
 
     if (code == EXIT_DONE) {
-        ca_explain_removal(cli);
+        ca_explain_removal(before);
     }
     return code;
 }

@@ -210,11 +210,12 @@ static int change_member(struct replace *x, const char *path, uint64_t id)
 
 static int remove_old(struct replace *x)
 {
+    json_auto_t *before = ca_before_removal(x->cli);
     int r = change_member(x, "/cluster/member/remove", x->old_id);
 
     if (r == 0) {
         say(x, "removed %s (%" PRIx64 ")\n", x->old_word, x->old_id);
-        ca_explain_removal(x->cli);
+        ca_explain_removal(before);
     }
     return r;
 }

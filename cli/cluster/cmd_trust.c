@@ -9,7 +9,9 @@
 #include "commands.h"
 #include "duration.h"
 #include "fleet_keys.h"
+#include "groups.h"
 #include "joining.h"
+#include "site_keys.h"
 #include "table.h"
 
 /* ---- tokens ---- */
@@ -69,6 +71,9 @@ static int check_flags(
     if (args_has(args, FLAG_FOR) && !join_name_is_valid(args->values[FLAG_FOR])) {
         return err_set(reterr, -EINVAL, "--for: the name in a certificate has " JOIN_NAME_RULE);
     }
+    if (args_has(args, FLAG_HOST_GROUPS) && args_has(args, FLAG_FOR)) {
+        return err_set(reterr, -EINVAL, "--group is for agents and members: a user has its roles");
+    }
     if (args_has(args, FLAG_FORGET_AFTER) && !args_has(args, FLAG_AGENT)) {
         return err_set(reterr, -EINVAL, "--forget-after needs --agent: members and users stay");
     }
@@ -78,14 +83,61 @@ static int check_flags(
     return args_duration_within(args, FLAG_TTL, &rule, ret_ttl_ms, reterr);
 }
 
+static int check_groups(const json_t *groups, struct err *reterr)
+{
+    if (json_array_size(groups) == 0 || json_array_size(groups) > SITE_HOST_GROUPS_MAX) {
+        return err_set(
+            reterr, -EINVAL, "--group takes 1 to %d names, as in web,lb", SITE_HOST_GROUPS_MAX);
+    }
+    for (size_t i = 0; i < json_array_size(groups); i++) {
+        const char *name = json_string_value(json_array_get(groups, i));
+
+        if (groups_check_name(name, reterr) < 0) {
+            return -EINVAL;
+        }
+        if (groups_index(groups, name) != (int)i) {
+            return err_set(reterr, -EINVAL, "--group names %s twice", name);
+        }
+    }
+    return 0;
+}
+
+/* Makes the groups of a list, and adds their roles to the prefixes of a token. */
+static int add_groups(struct rpc *rpc, const char *list, json_t *prefixes, struct err *reterr)
+{
+    json_auto_t *groups = cmd_split(list), *hosts = json_pack("{s:O}", "--group", groups);
+    json_auto_t *current = NULL;
+    int r = check_groups(groups, reterr);
+
+    r = r != 0 ? r : rpc_call(rpc, V3_READ, "/auth/ca", json_object(), NULL, reterr);
+    v3_for_each (group, groups) {
+        r = r != 0 ? r : groups_ensure(rpc, json_string_value(group), reterr);
+        (void)json_array_append_new(
+            prefixes, json_sprintf(SITE_GROUP_ROLE "%s", json_string_value(group)));
+    }
+    r = r != 0 ? r : groups_read_current(rpc, &current, reterr);
+    return r != 0 ? r : groups_check_overlap(hosts, current, reterr);
+}
+
+/* The token stays the last word. */
+static char *command_of(const struct join_token *t, bool has_groups)
+{
+    _cleanup_free_ char *plain = join_token_command(t);
+    const char *join = strstr(plain, "--join");
+
+    return has_groups ? xasprintf("%.*s--services-from-store %s", (int)(join - plain), plain, join)
+                      : TAKE_PTR(plain);
+}
+
 /* Only the command goes to standard output, so that a script can run it. */
-static void print_token(const struct cli *cli, const struct join_token *t, uint64_t ttl_ms)
+static void print_token(
+    const struct cli *cli, const struct join_token *t, uint64_t ttl_ms, bool has_groups)
 {
     static const char *const advice[JOIN_KIND_END] = {
         "Run this on each new member. Keep it secret: a member may do everything.",
         "Run this on each new host.",
         "The user runs this once. It ends the user's previous certificate."};
-    _cleanup_free_ char *text = join_token_format(t), *command = join_token_command(t);
+    _cleanup_free_ char *text = join_token_format(t), *command = command_of(t, has_groups);
     json_auto_t *object = json_pack("{s:s, s:s}", "token", text, "command", command);
 
     if (cli->format == OUTPUT_JSON) {
@@ -106,8 +158,12 @@ static int run_create(struct cli *cli, const struct args *args)
     json_auto_t *prefixes = cmd_split(args_has(args, FLAG_READ) ? args->values[FLAG_READ] : "");
     _cleanup_join_token_ struct join_token token = {0};
     _cleanup_err_ struct err e = {0};
+    bool has_groups = args_has(args, FLAG_HOST_GROUPS);
     int r = check_flags(args, &ttl_ms, &silence_ms, &e);
 
+    if (r == 0 && has_groups) {
+        r = add_groups(cli->rpc, args->values[FLAG_HOST_GROUPS], prefixes, &e);
+    }
     if (silence_ms != 0) {
         (void)json_array_append_new(
             prefixes, json_sprintf(FLEET_FORGET_AFTER "%" PRIu64 "s", (silence_ms + 999) / 1000));
@@ -125,28 +181,83 @@ static int run_create(struct cli *cli, const struct args *args)
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    if (kind == JOIN_AGENT && !args_has(args, FLAG_READ)) {
+    if (kind == JOIN_AGENT && !args_has(args, FLAG_READ) && !has_groups) {
         (void)fprintf(stderr,
             "Without --read PREFIX a host may read no keys, until you run: decree hosts grant HOST "
             "PREFIX\n");
     }
-    print_token(cli, &token, ttl_ms);
+    print_token(cli, &token, ttl_ms, has_groups);
     return EXIT_DONE;
 }
 
-static void print_tokens(const struct cli *cli _unused_, const json_t *reply)
+/* Moves the roles of groups from "read" to "groups". */
+static void separate_groups(json_t *token)
 {
-    _cleanup_table_ struct table *table = table_new("ID|KIND|ENDS IN|USER OR PREFIXES");
+    json_auto_t *groups = json_array(), *prefixes = json_array();
+
+    v3_for_each (prefix, json_object_get(token, "read")) {
+        if (groups_of_role(prefix)[0] != '\0') {
+            (void)json_array_append_new(groups, json_string(groups_of_role(prefix)));
+        } else {
+            (void)json_array_append(prefixes, prefix);
+        }
+    }
+    if (json_array_size(groups) > 0) {
+        (void)json_object_set(token, "groups", groups);
+        (void)json_object_set(token, "read", prefixes);
+    }
+}
+
+static int token_list(struct rpc *rpc, json_t **ret, struct err *reterr)
+{
+    int r = rpc_call(rpc, V3_READ, "/auth/token/list", json_object(), ret, reterr);
+
+    v3_for_each (token, r == 0 ? json_object_get(*ret, "tokens") : NULL) {
+        separate_groups(token);
+    }
+    return r;
+}
+
+static void print_tokens(const json_t *reply, FILE *out)
+{
+    _cleanup_table_ struct table *table = NULL;
+    bool has_groups = false;
 
     v3_for_each (token, json_object_get(reply, "tokens")) {
+        has_groups = has_groups || json_object_get(token, "groups") != NULL;
+    }
+    table = table_new(has_groups ? "ID|KIND|ENDS IN|USER OR PREFIXES|GROUPS"
+                                 : "ID|KIND|ENDS IN|USER OR PREFIXES");
+    v3_for_each (token, json_object_get(reply, "tokens")) {
         _cleanup_free_ char *prefixes = cmd_join(json_object_get(token, "read"), ",");
+        _cleanup_free_ char *groups = cmd_join(json_object_get(token, "groups"), ",");
 
         table_addf(table, "%s", v3_text(token, "id"));
         table_addf(table, "%s", v3_text(token, "kind"));
         table_addf(table, "%s", text_age((int64_t)(v3_uint(token, "ttl") * 1000)).text);
         table_addf(table, "%s%s", v3_text(token, "user"), prefixes);
+        if (has_groups) {
+            table_addf(table, "%s", groups);
+        }
     }
-    table_print(table, stdout);
+    table_print(table, out);
+}
+
+static int run_list(struct cli *cli, const struct args *args _unused_)
+{
+    _cleanup_err_ struct err e = {0};
+    json_auto_t *reply = NULL;
+    int r = token_list(cli->rpc, &reply, &e);
+
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    if (cli->format == OUTPUT_JSON) {
+        cmd_print_json(reply);
+    } else {
+        print_tokens(reply, stdout);
+    }
+    return EXIT_DONE;
 }
 
 static int run_revoke(struct cli *cli, const struct args *args)
@@ -182,12 +293,24 @@ static void print_rotated(const struct cli *cli _unused_, const json_t *reply)
     (void)fputs(AFTER_ROTATION, stdout);
 }
 
-void ca_explain_removal(struct cli *cli)
+json_t *ca_before_removal(struct cli *cli)
 {
-    if (cli->tls.ca != NULL &&
-        rpc_call(cli->rpc, V3_READ, "/auth/ca", json_object(), NULL, NULL) == 0) {
+    json_t *tokens = NULL;
+
+    (void)token_list(cli->rpc, &tokens, NULL);
+    return tokens;
+}
+
+void ca_explain_removal(const json_t *before)
+{
+    if (before != NULL) {
         (void)fputs(
             "The cluster replaces its CA if the member had the key.\n" AFTER_ROTATION, stderr);
+    }
+    if (json_array_size(json_object_get(before, "tokens")) > 0) {
+        (void)fputs("These tokens end. Give each autoscaler a new token (decree token create):\n",
+            stderr);
+        print_tokens(before, stderr);
     }
 }
 
@@ -210,14 +333,14 @@ const struct command cmd_token_create = {
     .details = "For a cluster that was started with decreed --secure. Any number of hosts can\n"
                "join with a token until it ends; a user's token works once. The token is the\n"
                "last word of the command, and the field \"token\" of -o json.\n",
-    .flags = {FLAG(AGENT), FLAG(READ), FLAG(FORGET_AFTER), FLAG(FOR), FLAG(TTL)},
+    .flags = {FLAG(AGENT), FLAG(HOST_GROUPS), FLAG(READ), FLAG(FORGET_AFTER), FLAG(FOR), FLAG(TTL)},
     .run = run_create,
 };
 
 const struct command cmd_token_list = {
     .name = "token list",
     .summary = "list the valid tokens for joining, without their secrets",
-    .call = {V3_READ, "/auth/token/list", .print = print_tokens},
+    .run = run_list,
 };
 
 const struct command cmd_token_revoke = {

@@ -212,6 +212,7 @@ static int words_check(const struct command *command, const struct args *a, stru
 
         min += word.data[0] != '[';
         max += !bytes_is(word, "["); /* the beginning of "[-- COMMAND]" */
+        max += memmem(word.data, word.len, "...", 3) != NULL ? a->n_words : 0;
     }
     if (args_has(a, FLAG_HELP) || (a->n_words >= min && a->n_words <= max)) {
         return 0;

@@ -94,6 +94,7 @@ enum exit_code {
     X(HOST_USER, "for", 0, "USER", "the user of the host's agent, if decree cannot find it")       \
     X(NO_PASSWORD, "no-password", 0, NULL, "the user logs in by certificate only")                 \
     X(AGENT, "agent", 0, NULL, "for hosts that run only the agent [for members]")                  \
+    X(HOST_GROUPS, "group", 0, "GROUPS", "the hosts join these groups, in this order: web,lb")     \
     X(READ, "read", 0, "PREFIXES", "the agents or the program may read these keys: /web,/lb")      \
     X(WRITE, "write", 0, "PREFIXES", "the program may read and write these keys")                  \
     X(FORGET_AFTER, "forget-after", 0, "DURATION",                                                 \

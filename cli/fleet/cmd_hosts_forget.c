@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "commands.h"
+#include "cmd_group.h"
 #include "fleet.h"
 #include "fleet_keys.h"
 #include "table.h"
@@ -55,6 +55,7 @@ static int forget_host(struct cli *cli, const char *name)
         json_pack("[o]", v3_compare_mod(v3_keys(bytes_str(alive), BYTES_LITERAL("")), "EQUAL", 0));
     json_auto_t *reply = NULL;
     const json_t *deleted;
+    bool had_groups = false;
     int r = e.text != NULL
         ? cmd_fail(e.code, &e)
         : cmd_call(cli, V3_WRITE, "/kv/txn",
@@ -68,6 +69,11 @@ static int forget_host(struct cli *cli, const char *name)
     if (r != 0) {
         return r;
     }
+    r = v3_bool(reply, "succeeded") ? group_forget_host(cli, name, &had_groups, &e) : 0;
+    if (r != 0) {
+        err_prefix(&e, "%s stays in its groups", name);
+        return cmd_fail(r, &e);
+    }
     deleted = json_object_get(
         json_array_get(json_object_get(reply, "responses"), 0), "response_delete_range");
     if (!v3_bool(reply, "succeeded")) {
@@ -75,7 +81,7 @@ static int forget_host(struct cli *cli, const char *name)
             "decree: the agent of %s lives and would report again; stop it first. If it has just "
             "died, wait a minute\n",
             name);
-    } else if (v3_int(deleted, "deleted") == 0 && !is_revoked) {
+    } else if (v3_int(deleted, "deleted") == 0 && !is_revoked && !had_groups) {
         text_printf(stderr, "decree: there is no host %s; see decree hosts\n", name);
     } else {
         return EXIT_DONE;

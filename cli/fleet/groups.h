@@ -7,14 +7,19 @@
 
 /* Returns 0, or -EINVAL with the rule for names. */
 int groups_check_name(const char *group, struct err *reterr);
+/* Fails unless the store is Decree's, and has authentication. */
+int groups_check_store(struct rpc *rpc, struct err *reterr);
 
 /* Makes the group's role and SITE_DEPLOY_ROLE, and adds the rights that they lack. Writes nothing
  * if both are complete, and then also succeeds for a deployer; else it needs root. Fails on a store
  * without authentication. The first call in a cluster deletes all keys below SITE_KEYS. */
 int groups_ensure(struct rpc *rpc, const char *group, struct err *reterr);
 
-/* Reads the names of all groups into a sorted array, the caller's. For root and deployers. */
+/* Reads the names of all groups into a sorted array, the caller's. Only root sees groups without
+ * hosts and services. */
 int groups_read_names(struct rpc *rpc, json_t **ret, struct err *reterr);
+/* Reads {HOST: the value of its key, with its "revision"}, the caller's. */
+int groups_read_memberships(struct rpc *rpc, json_t **ret, struct err *reterr);
 /* Reads {HOST: [GROUP, …]}, the caller's. A host that has left all groups has an empty list. */
 int groups_read_hosts(struct rpc *rpc, json_t **ret, struct err *reterr);
 /* Reads {GROUP: the value of its SITE_CURRENT}, the caller's. Groups without this key are absent.
@@ -27,5 +32,7 @@ int groups_check_overlap(const json_t *hosts, const json_t *current, struct err 
 
 /* The index of a name in an array of names, or -1. */
 int groups_index(const json_t *names, const char *name);
+/* The group of a role, or of a token's prefix; "" if it has none. */
+const char *groups_of_role(const json_t *role);
 
 #endif

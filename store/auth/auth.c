@@ -4,6 +4,8 @@
 #include "auth.h"
 
 #include "auth_internal.h"
+#include "site_keys.h"
+#include "site_rights.h"
 #include "trust.h"
 
 enum {
@@ -680,6 +682,9 @@ int auth_admit(const struct auth *a, const struct auth_change *c)
             strlen(name), auth_find_user(a, name) != NULL, a->n_users, AUTH_NAMES_MAX);
     case AUTH_ROLE_ADD:
         return admit_item(strlen(role), r != NULL, a->n_roles, AUTH_NAMES_MAX);
+    case AUTH_ROLE_DELETE:
+    case AUTH_ROLE_REVOKE:
+        return strcmp(role, SITE_GUARD_ROLE) == 0 ? DECREE_EINVALID_AUTH_MANAGEMENT : 0;
     case AUTH_ROLE_GRANT:
         if (r != NULL) {
             (void)auth_permission_find(r, c->key, c->range_end, &exists);
@@ -802,6 +807,11 @@ static const struct rights *merge(
             role->is_in_rights_ = true;
         }
         rights_take(r, role);
+        if (r->n_taken == n_roles) {
+            struct auth_role derived = site_fill_in_hosts(a, roles, n_roles, &r->derived);
+
+            rights_take_derived(r, &derived);
+        }
         *steps -= MIN(*steps, (size_t)ROLE_STEPS);
     }
     if (r->n_taken == n_roles) {

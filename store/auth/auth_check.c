@@ -3,6 +3,8 @@
 #include "auth_internal.h"
 #include "plan_keys.h"
 #include "scope.h"
+#include "site_keys.h"
+#include "site_rights.h"
 
 enum {
     PREPARE_STEPS = 250,
@@ -13,6 +15,8 @@ enum {
 };
 
 struct check {
+    const struct auth *auth;
+    const char *user;            /* NULL for a guest */
     const struct rights *rights; /* NULL: everything is allowed, or status is AUTH_LATER */
     const struct auth_keyspace *keyspace;
     struct auth_progress *progress; /* NULL for a single range */
@@ -21,7 +25,7 @@ struct check {
 
 static struct check begin(struct auth *a, const char *user, size_t *steps)
 {
-    struct check c = {0};
+    struct check c = {.auth = a, .user = user};
 
     decree_assert(user != NULL || !auth_is_enabled(a));
     if (auth_is_enabled(a) && !auth_is_root(a, user)) {
@@ -137,6 +141,12 @@ static void need_range(struct check *c, unsigned rights, struct bytes key, struc
     if ((rights & AUTH_READ) != 0) {
         need_secrets(c, &range, key);
     }
+    if ((rights & AUTH_READ) != 0 && site_hides(c->auth, c->user, &span)) {
+        need_range(c, AUTH_READ, BYTES_LITERAL("/"), BYTES_LITERAL("0"));
+    }
+    if ((rights & AUTH_WRITE) != 0 && !site_may_write(c->auth, c->user, &span)) {
+        c->status = DECREE_EPERMISSION_DENIED;
+    }
     if ((rights & AUTH_WRITE) != 0 && overlaps_markers(&span)) {
         /* A new marker can give any directory a TTL, and so delete its keys. A deleted marker takes
          * an empty directory or a TTL with it. */
@@ -162,12 +172,15 @@ static bool next_in_doubt(
         prefix = BYTES_LITERAL(PLAN_VALUES);
         key = real_key(key);
         limit = BYTES_LITERAL("0");
-    } else if (bytes_starts_with(key, special)) {
+    } else if (bytes_starts_with(key, special) ||
+        bytes_starts_with(key, BYTES_LITERAL(SITE_KEYS))) {
         strbuf_append_bytes(ret_next, key);
         strbuf_append_char(ret_next, '\0');
         return true;
     } else if (bytes_cmp(key, special) < 0) {
         limit = special;
+    } else if (bytes_cmp(key, BYTES_LITERAL(SITE_KEYS)) < 0) {
+        limit = BYTES_LITERAL(SITE_KEYS);
     }
     span = spans_around(spans, key);
     if (!span.is_open && (limit.len == 0 || bytes_cmp(span.end, limit) < 0)) {
@@ -361,7 +374,7 @@ bool auth_prepare_role(struct auth *a, const char *role)
 int auth_check_role(
     struct auth *a, const char *role, unsigned rights, struct bytes key, struct bytes range_end)
 {
-    struct check c = {.rights = auth_role_rights(a, role, &(size_t){0})};
+    struct check c = {.auth = a, .rights = auth_role_rights(a, role, &(size_t){0})};
 
     decree_assert(rights != 0); /* else everybody would pass */
     c.status = c.rights != NULL ? 0 : AUTH_LATER;

@@ -10,14 +10,15 @@ struct rights *rights_new(size_t n_roles)
 
     decree_assert(n_roles <= AUTH_BYTES_MAX);
     r->n_roles = n_roles;
-    r->heap = n_roles > 0 ? xreallocarray(NULL, n_roles, sizeof(*r->heap)) : NULL;
+    r->heap = n_roles > 0 ? xreallocarray(NULL, n_roles + 1, sizeof(*r->heap)) : NULL;
     return r;
 }
 
 struct rights *rights_free(struct rights *r)
 {
     if (r != NULL) {
-        decree_assert(r->n_heap <= r->n_taken);
+        decree_assert(r->n_heap <= r->n_taken + 1);
+        arena_deinit(&r->derived);
         spans_deinit(&r->read);
         spans_deinit(&r->write);
         free(r->heap);
@@ -32,13 +33,11 @@ static bool is_before(const struct cursor *a, const struct cursor *b)
     return bytes_cmp(a->at->key, b->at->key) < 0;
 }
 
-void rights_take(struct rights *r, const struct auth_role *role)
+static void push(struct rights *r, const struct auth_role *role)
 {
     struct cursor taken;
     size_t i;
 
-    decree_assert(r->n_taken < r->n_roles);
-    r->n_taken++;
     if (role == NULL || role->n_permissions == 0) {
         return;
     }
@@ -48,6 +47,19 @@ void rights_take(struct rights *r, const struct auth_role *role)
         r->heap[i] = r->heap[(i - 1) / 2];
     }
     r->heap[i] = taken;
+}
+
+void rights_take(struct rights *r, const struct auth_role *role)
+{
+    decree_assert(r->n_taken < r->n_roles);
+    r->n_taken++;
+    push(r, role);
+}
+
+void rights_take_derived(struct rights *r, const struct auth_role *derived)
+{
+    decree_assert(r->n_taken == r->n_roles && r->read.list == NULL);
+    push(r, derived);
 }
 
 /* Repairs a heap whose top may be too large. */

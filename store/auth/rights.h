@@ -4,6 +4,7 @@
 #ifndef DECREE_STORE_AUTH_RIGHTS_H
 #define DECREE_STORE_AUTH_RIGHTS_H
 
+#include "arena.h"
 #include "auth.h"
 
 struct cursor;
@@ -14,6 +15,7 @@ struct rights {
     size_t n_roles, n_taken, n_permissions;
     struct cursor *heap; /* owned: what is left of each taken role, with the least key on top */
     size_t n_heap;
+    struct arena derived;    /* the permissions for rights_take_derived */
     struct rights *next_old; /* in auth.old_rights */
 };
 
@@ -22,6 +24,8 @@ struct rights *rights_new(size_t n_roles);
 struct rights *rights_free(struct rights *r);
 /* Gives the next of the n_roles. NULL: a role without permissions. */
 void rights_take(struct rights *r, const struct auth_role *role);
+/* Once, after the last role: gives further permissions, which belong to no role. */
+void rights_take_derived(struct rights *r, const struct auth_role *derived);
 /* Once all roles are taken: merges, and takes the work off *steps. */
 void rights_merge(struct rights *r, size_t *steps);
 bool rights_are_merged(const struct rights *r);

@@ -9,6 +9,8 @@
 #include "codec.h"
 #include "fleet_keys.h"
 #include "plan_keys.h"
+#include "site_keys.h"
+#include "site_rights.h"
 
 enum {
     FORMAT = 1,
@@ -219,6 +221,18 @@ static void allow_plans(struct auth *a, const char *role)
     allow(a, role, AUTH_WRITE, diffs, diffs_end);
 }
 
+static void add_to_group(struct auth *a, const char *user, const char *group_role)
+{
+    const char *host = user + strlen(JOIN_HOST_PREFIX);
+    _cleanup_free_ char *membership = xasprintf(SITE_HOSTS "%s", host);
+    _cleanup_free_ char *values = xasprintf(SITE_HOST_VALUES "%s/", host);
+    _cleanup_free_ char *values_end = xasprintf(SITE_HOST_VALUES "%s0", host);
+
+    (void)auth_user_grant(a, user, group_role);
+    allow(a, user, AUTH_READ, membership, "");
+    allow(a, user, AUTH_READ, values, values_end);
+}
+
 static void add_agent(struct auth *a, const char *name, const struct trust_token *t)
 {
     static const char *const records[] = {FLEET_HOSTS, FLEET_ALIVE};
@@ -234,6 +248,10 @@ static void add_agent(struct auth *a, const char *name, const struct trust_token
     for (size_t i = 0; i < t->n_prefixes; i++) {
         _cleanup_free_ char *end = xstrdup(t->prefixes[i]);
 
+        if (site_group_of_role(t->prefixes[i]) != NULL && site_is_guarded(a)) {
+            add_to_group(a, name, t->prefixes[i]);
+            continue;
+        }
         ((uint8_t *)end)[strlen(end) - 1]++;
         allow_rollouts(a, name, t->prefixes[i], end);
         allow(a, name, AUTH_READ, t->prefixes[i], end);

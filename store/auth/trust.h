@@ -54,7 +54,7 @@ struct trust_token {
     enum join_kind kind;
     uint64_t end_s;                           /* since 1970; the callers have the clock */
     const char *user;                         /* JOIN_USER; else "" */
-    const char *prefixes[TRUST_PREFIXES_MAX]; /* JOIN_AGENT: the host may read these keys */
+    const char *prefixes[TRUST_PREFIXES_MAX]; /* keys for an agent, and roles of groups */
     size_t n_prefixes;
 };
 

@@ -22,6 +22,7 @@
 #include "proposals.h"
 #include "read_rounds.h"
 #include "reads.h"
+#include "site_rights.h"
 #include "txn_cost.h"
 
 enum {
@@ -144,14 +145,21 @@ static int check_write(const struct store *s, const struct store_call *c)
     }
 }
 
+/* Such a role changes the rights for later entries (site_rights.h). */
+static bool adds_group(const struct entry *e)
+{
+    return e->type == ENTRY_AUTH && e->auth.action == AUTH_ROLE_ADD && e->auth.role != NULL &&
+        site_group_of_role(e->auth.role) != NULL;
+}
+
 /* As entry_begin, within the call's limit. Takes format 2 only if the entry needs it. */
 static int begin_entry(const struct store_call *c, struct entry *e, struct buf **ret)
 {
     size_t bytes_max = c->bytes_max != 0 ? c->bytes_max : (size_t)REQUEST_BYTES_MAX;
     int rc;
 
-    e->is_format_2 =
-        e->type == ENTRY_RAISE || (e->type == ENTRY_TXN && summary_of(c).ops > TXN_OPS_MAX);
+    e->is_format_2 = e->type == ENTRY_RAISE || adds_group(e) ||
+        (e->type == ENTRY_TXN && summary_of(c).ops > TXN_OPS_MAX);
     rc = entry_begin(e, ret);
     if (rc == DECREE_ETOO_LARGE && bytes_max > REQUEST_BYTES_MAX) {
         e->is_format_2 = true;

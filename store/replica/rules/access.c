@@ -7,6 +7,9 @@
 #include "access.h"
 
 #include "joining.h"
+#include "secret_keys.h"
+#include "site_keys.h"
+#include "site_rights.h"
 
 /* Leases count in the quota. The leases of a stolen host must end soon after its certificate. */
 enum { HOST_TTL_S_MAX = 10 * 60 };
@@ -33,6 +36,13 @@ static int refuse_hosts(const struct auth *a, const char *user)
                                                                                : 0;
 }
 
+/* `decree apply` shows a deployer the rights that a group lacks. */
+static bool may_see_role(const struct auth *a, const char *user, const char *role)
+{
+    return auth_has_role(a, user, role) ||
+        (site_group_of_role(role) != NULL && auth_has_role(a, user, SITE_DEPLOY_ROLE));
+}
+
 /* The rules for each kind with RIGHT_RULE. */
 static int check_rule(struct store *s, const struct store_call *c, struct auth_progress *p)
 {
@@ -44,6 +54,9 @@ static int check_rule(struct store *s, const struct store_call *c, struct auth_p
     decree_assert(user != NULL && !c->by.is_checked);
     switch (c->kind) {
     case STORE_RANGE:
+        if (c->range.range_end.len == 0 && bytes_eq(c->range.key, BYTES_LITERAL(SECRET_MARKS))) {
+            return 0; /* each user must know which values to mask */
+        }
         return auth_check_op(a, user, (struct txn_op){OP_RANGE, .range = c->range}, &keyspace, p);
     case STORE_PUT:
         return auth_check_op(a, user, (struct txn_op){OP_PUT, .put = c->put}, &keyspace, p);
@@ -70,7 +83,7 @@ static int check_rule(struct store *s, const struct store_call *c, struct auth_p
     case STORE_USER_GET:
         return strcmp(c->auth.name, user) == 0 ? 0 : need_root(a, user);
     case STORE_ROLE_GET:
-        return auth_has_role(a, user, c->auth.role) ? 0 : need_root(a, user);
+        return may_see_role(a, user, c->auth.role) ? 0 : need_root(a, user);
     default:
         return DECREE_EPERMISSION_DENIED;
     }

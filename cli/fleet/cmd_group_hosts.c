@@ -1,0 +1,304 @@
+/* group add, group remove: the key SITE_HOSTS NAME tells an agent its groups, and their roles let
+ * it read them. The role comes before the key and goes after it, so an agent never has a group that
+ * it may not read. A repeated command completes an interrupted command. */
+#include <errno.h>
+
+#include "cmd_group.h"
+#include "fleet.h"
+#include "grant.h"
+#include "groups.h"
+#include "site_keys.h"
+#include "table.h"
+
+struct change {
+    struct cli *cli;
+    struct grant calls;
+    json_t *memberships; /* owned; as from groups_read_memberships, with the changes so far */
+};
+
+static struct change change_begin(struct cli *cli)
+{
+    struct change c = {.cli = cli, .calls.rpc = cli->rpc};
+
+    c.calls.outcome = groups_read_memberships(cli->rpc, &c.memberships, &c.calls.err);
+    return c;
+}
+
+static void change_deinit(struct change *c)
+{
+    grant_deinit(&c->calls);
+    json_decref(c->memberships);
+}
+
+static json_t *groups_of(const struct change *c, const char *host)
+{
+    return json_object_get(json_object_get(c->memberships, host), "groups");
+}
+
+/* Writes the host's key, unless somebody else has changed it. */
+static void save(struct change *c, const char *host)
+{
+    _cleanup_free_ char *key = xasprintf(SITE_HOSTS "%s", host);
+    _cleanup_free_ char *notice = xasprintf(SITE_HOST_VALUES "%s" SITE_NOTICE, host), *text = NULL;
+    json_t *membership = json_object_get(c->memberships, host);
+    int64_t revision = v3_int(membership, "revision");
+    json_auto_t *reply = NULL;
+
+    (void)json_object_del(membership, "revision");
+    text = json_dumps(membership, JSON_COMPACT);
+    if (grant_call(&c->calls, "/kv/txn",
+            json_pack("{s:[o], s:[o, o]}", "compare",
+                v3_compare_mod(grant_keys(GRANT_KEY, key, ""), "EQUAL", revision), "success",
+                v3_put_operation(bytes_str(key), bytes_str(text), 0),
+                v3_put_operation(bytes_str(notice), bytes_str(text), 0)),
+            0, &reply) &&
+        !v3_bool(reply, "succeeded")) {
+        c->calls.outcome = err_set(&c->calls.err, CMD_SAID_NO,
+            "the groups of %s have changed meanwhile: repeat the command", host);
+    }
+}
+
+/* The words after the group, each of them once; the caller's. */
+static json_t *named_hosts(struct grant *g, const struct args *args)
+{
+    json_t *hosts = json_array();
+
+    g->outcome = g->outcome != 0 ? g->outcome : groups_check_name(args->words[0], &g->err);
+    for (int i = 1; i < args->n_words && g->outcome == 0; i++) {
+        if (!join_name_is_valid(args->words[i])) {
+            g->outcome = err_set(&g->err, -EINVAL,
+                "\"%s\": the name of a host in a group has " JOIN_NAME_RULE, args->words[i]);
+        } else if (groups_index(hosts, args->words[i]) < 0) {
+            (void)json_array_append_new(hosts, json_string(args->words[i]));
+        }
+    }
+    return hosts;
+}
+
+/* ---- add ---- */
+
+/* Only in a cluster with its own CA is the agent of a member root. */
+static bool is_root_already(struct grant *g, const char *host)
+{
+    json_auto_t *reply = NULL;
+
+    (void)grant_call(g, "/cluster/member/list", json_object(), 0, &reply);
+    v3_for_each (member, json_object_get(reply, "members")) {
+        if (strcmp(v3_text(member, "name"), host) == 0) {
+            return grant_call(g, "/auth/ca", json_object(), DECREE_ENO_CA, NULL);
+        }
+    }
+    return false;
+}
+
+/* Returns {HOST: USER}, the caller's, without the hosts that need no role. */
+static json_t *find_users(struct change *c, const json_t *hosts, const struct args *args)
+{
+    struct grant *g = &c->calls;
+    json_t *users = json_object();
+
+    v3_for_each (name, hosts) {
+        const char *host = json_string_value(name), *named = args->values[FLAG_HOST_USER];
+        const char *known =
+            json_string_value(json_object_get(json_object_get(c->memberships, host), "user"));
+        bool needs_role = named != NULL || !is_root_already(g, host);
+        _cleanup_free_ char *user =
+            needs_role ? grant_find_user(g, c->cli, host, named != NULL ? named : known) : NULL;
+
+        if (user != NULL) {
+            (void)json_object_set_new(users, host, json_string(user));
+        } else if (needs_role && g->outcome == 0) {
+            g->outcome = err_set(&g->err, CMD_SAID_NO,
+                "found no user of the host %s; see decree hosts. If its agent has a user from "
+                "decree user list, run: decree group add %s %s --for USER",
+                host, args->words[0], host);
+        }
+    }
+    return users;
+}
+
+/* Changes c->memberships alone, so that a refusal leaves all hosts as they are. */
+static void plan_addition(struct change *c, const json_t *hosts, const char *group)
+{
+    json_auto_t *current = NULL, *afterwards = json_object();
+    struct grant *g = &c->calls;
+
+    v3_for_each (name, hosts) {
+        const char *host = json_string_value(name);
+
+        if (groups_of(c, host) == NULL) {
+            (void)json_object_set_new(c->memberships, host, json_pack("{s:[]}", "groups"));
+        }
+        if (groups_index(groups_of(c, host), group) < 0) {
+            (void)json_array_append_new(groups_of(c, host), json_string(group));
+        }
+        if (json_array_size(groups_of(c, host)) > SITE_HOST_GROUPS_MAX && g->outcome == 0) {
+            g->outcome = err_set(&g->err, CMD_SAID_NO,
+                "%s is in %d groups, which is the limit: see decree group remove", host,
+                SITE_HOST_GROUPS_MAX);
+        }
+        (void)json_object_set(afterwards, host, groups_of(c, host));
+    }
+    g->outcome = g->outcome != 0 ? g->outcome : groups_read_current(g->rpc, &current, &g->err);
+    g->outcome = g->outcome != 0 ? g->outcome : groups_check_overlap(afterwards, current, &g->err);
+}
+
+static void give_rights(struct change *c, const char *host, const char *user, const char *group)
+{
+    _cleanup_free_ char *below = xasprintf("%s/", host);
+
+    grant_host_role(&c->calls, host, user);
+    (void)grant_call(&c->calls, "/auth/user/grant",
+        json_pack("{s:s, s:s+}", "user", user, "role", SITE_GROUP_ROLE, group), 0, NULL);
+    grant_allow(&c->calls, "READ", GRANT_PREFIX, SITE_HOST_VALUES, below);
+    grant_allow(&c->calls, "READ", GRANT_KEY, SITE_HOSTS, host);
+    if (strcmp(user, c->calls.role) != 0) {
+        (void)json_object_set_new(json_object_get(c->memberships, host), "user", json_string(user));
+        if (c->calls.outcome == 0) {
+            text_printf(stderr, "The user %s has the rights of %s.\n", user, host);
+        }
+    }
+}
+
+/* Before the first group the memberships may be from anybody. Returns false then. */
+static bool is_guarded(struct grant *g)
+{
+    json_auto_t *role = NULL;
+
+    return grant_call(g, "/auth/role/get", json_pack("{s:s}", "role", SITE_GUARD_ROLE),
+               DECREE_EROLE_NOT_FOUND, &role) &&
+        json_array_size(json_object_get(role, "perm")) > 0;
+}
+
+static int run_add(struct cli *cli, const struct args *args)
+{
+    const char *group = args->words[0];
+    _cleanup_(change_deinit) struct change c = change_begin(cli);
+    struct grant *g = &c.calls;
+    json_auto_t *hosts = named_hosts(g, args), *users = NULL;
+    _cleanup_free_ char *names = cmd_join(hosts, ", ");
+    _cleanup_fleet_ struct fleet fleet = {0};
+
+    if (!is_guarded(g)) {
+        (void)json_object_clear(c.memberships);
+        g->outcome = g->outcome != 0 ? g->outcome : groups_check_store(cli->rpc, &g->err);
+    }
+    users = find_users(&c, hosts, args);
+    plan_addition(&c, hosts, group);
+    g->outcome = g->outcome != 0 ? g->outcome : groups_ensure(cli->rpc, group, &g->err);
+    v3_for_each (name, hosts) {
+        const char *host = json_string_value(name);
+
+        if (json_object_get(users, host) != NULL) {
+            give_rights(&c, host, v3_text(users, host), group);
+        }
+        save(&c, host);
+    }
+    if (g->outcome != 0) {
+        return cmd_fail(g->outcome, &g->err);
+    }
+    (void)fleet_read(cli, NULL, &fleet, NULL);
+    v3_for_each (name, hosts) {
+        group_advise_consent(fleet_find(&fleet, json_string_value(name)));
+    }
+    return cmd_say(cli, json_pack("{s:s, s:O}", "group", group, "hosts", hosts),
+        "Now in the group %s: %s\n", group, names);
+}
+
+/* ---- remove ---- */
+
+/* Hosts that share a user keep the role until the last of them leaves. */
+static void take_role(struct change *c, const char *host, const char *group)
+{
+    _cleanup_free_ char *joined = xasprintf(JOIN_HOST_PREFIX "%s", host);
+    const char *named = v3_text(json_object_get(c->memberships, host), "user"), *other;
+    const char *user = named[0] != '\0' ? named : joined;
+    json_t *membership;
+
+    json_object_foreach(c->memberships, other, membership)
+    {
+        if (strcmp(other, host) != 0 && strcmp(v3_text(membership, "user"), user) == 0 &&
+            groups_index(groups_of(c, other), group) >= 0) {
+            return;
+        }
+    }
+    if (grant_call(&c->calls, "/auth/user/get", json_pack("{s:s}", "name", user),
+            DECREE_EUSER_NOT_FOUND, NULL)) {
+        (void)grant_call(&c->calls, "/auth/user/revoke",
+            json_pack("{s:s, s:s+}", "name", user, "role", SITE_GROUP_ROLE, group),
+            DECREE_EROLE_NOT_GRANTED, NULL);
+    }
+}
+
+static int run_remove(struct cli *cli, const struct args *args)
+{
+    const char *group = args->words[0];
+    _cleanup_(change_deinit) struct change c = change_begin(cli);
+    json_auto_t *hosts = named_hosts(&c.calls, args), *left = json_array();
+    _cleanup_free_ char *names = NULL;
+
+    v3_for_each (name, hosts) {
+        const char *host = json_string_value(name);
+        int i = groups_index(groups_of(&c, host), group);
+
+        if (i >= 0) {
+            (void)json_array_remove(groups_of(&c, host), (size_t)i);
+            (void)json_array_append(left, name);
+            save(&c, host);
+        } else if (c.calls.outcome == 0) {
+            text_printf(
+                stderr, "decree: %s is not in the group %s; see decree group\n", host, group);
+        }
+        take_role(&c, host, group);
+    }
+    if (c.calls.outcome != 0) {
+        return cmd_fail(c.calls.outcome, &c.calls.err);
+    }
+    names = cmd_join(left, ", ");
+    if (names[0] != '\0' || cli->format == OUTPUT_JSON) {
+        (void)cmd_say(cli, json_pack("{s:s, s:O}", "group", group, "hosts", left),
+            "No longer in the group %s: %s\nThe files of its services stay where they are.\n",
+            group, names);
+    }
+    return json_equal(left, hosts) ? EXIT_DONE : EXIT_SAID_NO;
+}
+
+int group_forget_host(struct cli *cli, const char *host, bool *ret_found, struct err *reterr)
+{
+    _cleanup_(change_deinit) struct change c = change_begin(cli);
+    _cleanup_free_ char *values = xasprintf(SITE_HOST_VALUES "%s", host);
+
+    *ret_found = groups_of(&c, host) != NULL;
+    if (!*ret_found) { /* a user with rights on records alone may still delete a record */
+        return c.calls.outcome == V3_REFUSED ? 0 : grant_outcome(&c.calls, reterr);
+    }
+    v3_for_each (group, groups_of(&c, host)) {
+        take_role(&c, host, json_string_value(group));
+    }
+    (void)grant_call(&c.calls, "/auth/role/delete",
+        json_pack("{s:s+}", "role", JOIN_HOST_PREFIX, host), DECREE_EROLE_NOT_FOUND, NULL);
+    (void)grant_call(&c.calls, "/kv/txn",
+        json_pack("{s:[{s:o}, {s:o}]}", "success", "request_delete_range",
+            grant_keys(GRANT_KEY, SITE_HOSTS, host), "request_delete_range",
+            grant_keys(GRANT_KEY, values, SITE_NOTICE)),
+        0, NULL);
+    return grant_outcome(&c.calls, reterr);
+}
+
+const struct command cmd_group_add = {
+    .name = "group add",
+    .usage = "GROUP HOST...",
+    .summary = "put hosts into a group, and make the group if it is new",
+    .details = "The hosts get the group's rights, values and services at once, without a plan.\n"
+               "A host takes services only with services-from-store = yes in its decree.conf.\n"
+               "The values of its earlier groups win. Needs root.\n",
+    .flags = {FLAG(HOST_USER)},
+    .run = run_add,
+};
+
+const struct command cmd_group_remove = {
+    .name = "group remove",
+    .usage = "GROUP HOST...",
+    .summary = "take hosts out of a group; they keep their files",
+    .run = run_remove,
+};

@@ -1,0 +1,134 @@
+/* Each change of a role makes the writes under way start again, and agents ask for their rights
+ * anew. So a role is read first, and gets only the rights that it lacks. */
+#include "grant.h"
+
+#include "fleet.h"
+#include "fleet_keys.h"
+#include "plan_keys.h"
+
+void grant_deinit(struct grant *g)
+{
+    free(g->role);
+    json_decref(g->present);
+    err_clear(&g->err);
+}
+
+int grant_outcome(const struct grant *g, struct err *reterr)
+{
+    return g->outcome != 0
+        ? err_set(reterr, g->outcome, "%s", g->err.text != NULL ? g->err.text : "interrupted")
+        : 0;
+}
+
+bool grant_call(
+    struct grant *g, const char *path, json_t *request_consume, int harmless, json_t **ret)
+{
+    if (g->outcome != 0) {
+        json_decref(request_consume);
+        return false;
+    }
+    g->outcome = rpc_call(g->rpc, V3_READ, path, request_consume, ret, &g->err);
+    if (g->outcome == V3_REFUSED && harmless != 0 && strstr(g->err.text, err_text(harmless))) {
+        g->outcome = 0;
+        err_clear(&g->err);
+        return false;
+    }
+    return g->outcome == 0;
+}
+
+/* ---- rights ---- */
+
+json_t *grant_keys(enum grant_extent extent, const char *top, const char *rest)
+{
+    _cleanup_free_ char *key = xasprintf("%s%s", top, rest);
+    _cleanup_free_ char *end = xstrdup(extent == GRANT_PREFIX ? key : "");
+
+    if (extent == GRANT_PREFIX) {
+        ((uint8_t *)end)[strlen(end) - 1]++;
+    }
+    return v3_keys(bytes_str(key), bytes_str(end));
+}
+
+void grant_role(struct grant *g, const char *role)
+{
+    free(g->role);
+    g->role = xstrdup(role);
+    json_decref(TAKE_PTR(g->present));
+    if (!grant_call(g, "/auth/role/get", json_pack("{s:s}", "role", role), DECREE_EROLE_NOT_FOUND,
+            &g->present)) {
+        (void)grant_call(
+            g, "/auth/role/add", json_pack("{s:s}", "name", role), DECREE_EROLE_EXISTS, NULL);
+    }
+}
+
+/* NULL if the role has no permission for exactly these keys. */
+static const char *present_rights(const struct grant *g, const json_t *keys)
+{
+    v3_for_each (old, json_object_get(g->present, "perm")) {
+        if (strcmp(v3_text(old, "key"), v3_text(keys, "key")) == 0 &&
+            strcmp(v3_text(old, "range_end"), v3_text(keys, "range_end")) == 0) {
+            return v3_text(old, "permType")[0] != '\0' ? v3_text(old, "permType") : "READ";
+        }
+    }
+    return NULL;
+}
+
+void grant_allow(struct grant *g, const char *rights, enum grant_extent extent, const char *top,
+    const char *rest)
+{
+    json_auto_t *keys = grant_keys(extent, top, rest);
+    const char *had = present_rights(g, keys);
+
+    if (had == NULL || strstr(had, rights) == NULL) {
+        /* A grant replaces the permission for the same keys. */
+        (void)json_object_set_new(
+            keys, "permType", json_string(had != NULL ? "READWRITE" : rights));
+        (void)grant_call(
+            g, "/auth/role/grant", json_pack("{s:s, s:O}", "name", g->role, "perm", keys), 0, NULL);
+    }
+}
+
+/* ---- hosts ---- */
+
+static char *try_user(struct grant *g, const char *name)
+{
+    return name[0] != '\0' &&
+            grant_call(
+                g, "/auth/user/get", json_pack("{s:s}", "name", name), DECREE_EUSER_NOT_FOUND, NULL)
+        ? xstrdup(name)
+        : NULL;
+}
+
+/* The record comes last, since a host may write anything into it. */
+char *grant_find_user(struct grant *g, struct cli *cli, const char *host, const char *named)
+{
+    _cleanup_free_ char *joined = xasprintf(JOIN_HOST_PREFIX "%s", host);
+    _cleanup_fleet_ struct fleet fleet = {0};
+    char *user;
+
+    if (named != NULL) {
+        return try_user(g, named);
+    }
+    user = try_user(g, joined);
+    user = user != NULL ? user : try_user(g, host);
+    if (user == NULL && g->outcome == 0) {
+        g->outcome = fleet_read(cli, NULL, &fleet, &g->err);
+        user = try_user(g, v3_text(fleet_find(&fleet, host), "user"));
+    }
+    return user;
+}
+
+void grant_host_role(struct grant *g, const char *host, const char *user)
+{
+    _cleanup_free_ char *role = xasprintf(JOIN_HOST_PREFIX "%s", host);
+    _cleanup_free_ char *below = xasprintf("%s/", host);
+
+    grant_role(g, role);
+    (void)grant_call(
+        g, "/auth/user/grant", json_pack("{s:s, s:s}", "user", user, "role", role), 0, NULL);
+    grant_allow(g, "READWRITE", GRANT_KEY, FLEET_HOSTS, host);
+    grant_allow(g, "READWRITE", GRANT_KEY, FLEET_ALIVE, host);
+    grant_allow(g, "READ", GRANT_KEY, PLAN_OPEN, "");
+    grant_allow(g, "WRITE", GRANT_KEY, PLAN_ANSWERS, host);
+    grant_allow(g, "WRITE", GRANT_PREFIX, PLAN_DIFFS, below);
+}

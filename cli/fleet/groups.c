@@ -1,0 +1,338 @@
+/* The first group of a cluster takes these steps, and any later call completes them:
+ *
+ *     add SITE_GUARD_ROLE --> delete SITE_KEYS --> mark this role --> add the other roles
+ *
+ * Before the first step, any user with a wide range could write services. So the role of a group
+ * proves to an agent that the keys of the site are from root or a deployer. */
+#include "groups.h"
+
+#include <ctype.h>
+#include <errno.h>
+
+#include "commands.h"
+#include "fleet_keys.h"
+#include "grant.h"
+#include "lock.h"
+#include "site_keys.h"
+
+enum { NAME_BYTES_MAX = 64 };
+
+/* Without a dot, so that the jobs GROUP.NAME of two groups share no prefix. */
+int groups_check_name(const char *group, struct err *reterr)
+{
+    size_t n = strspn(group, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-");
+
+    if (strcmp(group, "hosts") == 0) {
+        return err_set(reterr, -EINVAL,
+            "a site keeps the values of single hosts in \"hosts\": give the group another name");
+    }
+    if (!isalnum((unsigned char)group[0]) || n > NAME_BYTES_MAX || group[n] != '\0') {
+        return err_set(reterr, -EINVAL,
+            "\"%s\" is no name for a group: use up to %d letters, digits, - and _, and begin with "
+            "a letter or a digit",
+            group, NAME_BYTES_MAX);
+    }
+    return 0;
+}
+
+int groups_index(const json_t *names, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *text = json_string_value(json_array_get(names, i));
+
+        if (text != NULL && strcmp(text, name) == 0) {
+            return (int)i;
+        }
+    }
+    return -1;
+}
+
+/* ---- roles ---- */
+
+static bool is_guard_marked(struct grant *g)
+{
+    grant_role(g, SITE_GUARD_ROLE);
+    return json_array_size(json_object_get(g->present, "perm")) > 0;
+}
+
+/* Another command may be ahead, and write a site already. The compare spares its keys. */
+static void ensure_guard(struct grant *g)
+{
+    json_auto_t *all = grant_keys(GRANT_PREFIX, SITE_KEYS, "");
+
+    while (!is_guard_marked(g) && g->outcome == 0) {
+        json_auto_t *now = NULL, *reply = NULL;
+
+        if (grant_call(g, "/kv/range", grant_keys(GRANT_KEY, SITE_KEYS, ""), 0, &now) &&
+            !is_guard_marked(g) &&
+            grant_call(g, "/kv/txn",
+                json_pack("{s:[o], s:[{s:O}]}", "compare",
+                    v3_compare_mod(json_copy(all), "LESS",
+                        v3_int(json_object_get(now, "header"), "revision") + 1),
+                    "success", "request_delete_range", all),
+                0, &reply) &&
+            v3_bool(reply, "succeeded")) {
+            grant_allow(g, "READ", GRANT_KEY, SITE_KEYS, "");
+            (void)fputs(
+                "With its first group the cluster cannot go back to version 0.1.0.\n", stderr);
+        }
+    }
+}
+
+static void ensure_deploy_role(struct grant *g)
+{
+    static const char *const written[] = {SITE_KEYS, SITE_GROUP_VALUES, SITE_HOST_VALUES,
+        OWN_KEYS "plan/", FLEET_ROLLOUTS "/", FLEET_TURNS "/"};
+
+    grant_role(g, SITE_DEPLOY_ROLE);
+    for (size_t i = 0; i < ARRAY_SIZE(written); i++) {
+        grant_allow(g, "READWRITE", GRANT_PREFIX, written[i], "");
+    }
+    grant_allow(g, "READ", GRANT_PREFIX, OWN_KEYS, "");
+}
+
+static void ensure_group_role(struct grant *g, const char *group)
+{
+    _cleanup_free_ char *role = xasprintf(SITE_GROUP_ROLE "%s", group);
+    _cleanup_free_ char *below = xasprintf("%s/", group), *locks = xasprintf("%s.", group);
+
+    grant_role(g, role);
+    grant_allow(g, "READWRITE", GRANT_PREFIX, FLEET_ROLLOUTS SITE_GROUP_VALUES, below);
+    grant_allow(g, "READWRITE", GRANT_PREFIX, FLEET_TURNS SITE_GROUP_VALUES, below);
+    grant_allow(g, "READWRITE", GRANT_PREFIX, LOCK_JOBS, locks);
+    grant_allow(g, "READWRITE", GRANT_PREFIX, LOCK_GROUPS, locks);
+    grant_allow(g, "READWRITE", GRANT_PREFIX, OWN_KEYS "locks/", locks);
+    grant_allow(g, "READ", GRANT_PREFIX, SITE_GROUP_VALUES, below);
+    grant_allow(g, "READ", GRANT_PREFIX, SITE_GROUPS, below);
+}
+
+int groups_check_store(struct rpc *rpc, struct err *reterr)
+{
+    _cleanup_grant_ struct grant g = {.rpc = rpc};
+    json_auto_t *status = NULL;
+
+    if (grant_call(&g, "/auth/status", json_object(), 0, &status) && !v3_bool(status, "enabled")) {
+        return err_set(reterr, V3_REFUSED,
+            "groups need a store with authentication, since their services run commands as root. "
+            "Start the store with decreed --secure, or run decree auth enable");
+    }
+    /* etcd would take the roles, and guard nothing. It does not know this call. */
+    if (g.outcome == 0 && !grant_call(&g, "/auth/ca", json_object(), DECREE_ENO_CA, NULL) &&
+        g.outcome != 0) {
+        err_prefix(&g.err, "groups need a store of Decree");
+    }
+    return grant_outcome(&g, reterr);
+}
+
+int groups_ensure(struct rpc *rpc, const char *group, struct err *reterr)
+{
+    _cleanup_grant_ struct grant g = {.rpc = rpc};
+
+    g.outcome = groups_check_name(group, &g.err);
+    g.outcome = g.outcome != 0 ? g.outcome : groups_check_store(rpc, &g.err);
+    ensure_guard(&g);
+    ensure_deploy_role(&g);
+    ensure_group_role(&g, group);
+    if (g.outcome == V3_REFUSED && strstr(g.err.text, err_text(DECREE_EPERMISSION_DENIED))) {
+        err_prefix(&g.err, "only root can set up the group %s", group);
+    }
+    return grant_outcome(&g, reterr);
+}
+
+/* ---- reading ---- */
+
+/* The caller's; NULL if it is no JSON. */
+static json_t *value_of(const json_t *kv)
+{
+    _cleanup_free_ char *memory = NULL;
+    struct bytes value = v3_bytes(kv, "value", &memory);
+
+    return json_loadb((const char *)value.data, value.len, 0, NULL);
+}
+
+static char *name_of(const json_t *kv, const char *prefix)
+{
+    _cleanup_free_ char *key = NULL;
+
+    return xstrdup(v3_bytes(kv, "key", &key).len > strlen(prefix) ? key + strlen(prefix) : "");
+}
+
+int groups_read_memberships(struct rpc *rpc, json_t **ret, struct err *reterr)
+{
+    json_auto_t *reply = NULL;
+    int r = rpc_call(
+        rpc, V3_READ, "/kv/range", grant_keys(GRANT_PREFIX, SITE_HOSTS, ""), &reply, reterr);
+
+    *ret = json_object();
+    v3_for_each (kv, json_object_get(reply, "kvs")) {
+        _cleanup_free_ char *host = name_of(kv, SITE_HOSTS);
+        json_auto_t *value = value_of(kv), *groups = json_array();
+        json_t *membership = json_is_object(value) ? json_incref(value) : json_object();
+
+        v3_for_each (group, json_object_get(value, "groups")) {
+            if (json_is_string(group)) {
+                (void)json_array_append(groups, group);
+            }
+        }
+        (void)json_object_set(membership, "groups", groups);
+        (void)json_object_set(membership, "revision", json_object_get(kv, "mod_revision"));
+        (void)json_object_set_new(*ret, host, membership);
+    }
+    return r;
+}
+
+int groups_read_hosts(struct rpc *rpc, json_t **ret, struct err *reterr)
+{
+    json_auto_t *memberships = NULL;
+    int r = groups_read_memberships(rpc, &memberships, reterr);
+    const char *host;
+    json_t *membership;
+
+    *ret = json_object();
+    json_object_foreach(memberships, host, membership)
+    {
+        (void)json_object_set(*ret, host, json_object_get(membership, "groups"));
+    }
+    return r;
+}
+
+/* Lists the keys first, since large bundles lie between them. */
+int groups_read_current(struct rpc *rpc, json_t **ret, struct err *reterr)
+{
+    _cleanup_grant_ struct grant g = {.rpc = rpc};
+    json_t *request = grant_keys(GRANT_PREFIX, SITE_GROUPS, "");
+    json_auto_t *keys = NULL;
+
+    *ret = json_object();
+    (void)json_object_set_new(request, "keys_only", json_true());
+    (void)grant_call(&g, "/kv/range", request, 0, &keys);
+    v3_for_each (kv, json_object_get(keys, "kvs")) {
+        _cleanup_free_ char *name = name_of(kv, SITE_GROUPS);
+        char *slash = strchrnul(name, '/');
+        json_auto_t *reply = NULL;
+
+        if (strcmp(slash, SITE_CURRENT) == 0 &&
+            grant_call(&g, "/kv/range", grant_keys(GRANT_KEY, SITE_GROUPS, name), 0, &reply)) {
+            *slash = '\0';
+            (void)json_object_set_new(
+                *ret, name, value_of(json_array_get(json_object_get(reply, "kvs"), 0)));
+        }
+    }
+    return grant_outcome(&g, reterr);
+}
+
+static void insert_sorted(json_t *names, const char *name)
+{
+    size_t i = json_array_size(names);
+
+    while (i > 0 && strcmp(json_string_value(json_array_get(names, i - 1)), name) > 0) {
+        i--;
+    }
+    if (name[0] != '\0' && groups_index(names, name) < 0) {
+        (void)json_array_insert_new(names, i, json_string(name));
+    }
+}
+
+static int add_used_names(struct rpc *rpc, json_t *names, struct err *reterr)
+{
+    json_auto_t *hosts = NULL, *current = NULL;
+    int r = groups_read_hosts(rpc, &hosts, reterr);
+    const char *name;
+    json_t *value;
+
+    r = r != 0 ? r : groups_read_current(rpc, &current, reterr);
+    json_object_foreach(current, name, value)
+    {
+        if (json_object_size(json_object_get(value, "services")) > 0) {
+            insert_sorted(names, name);
+        }
+    }
+    json_object_foreach(hosts, name, value)
+    {
+        v3_for_each (group, value) {
+            insert_sorted(names, json_string_value(group));
+        }
+    }
+    return r;
+}
+
+int groups_read_names(struct rpc *rpc, json_t **ret, struct err *reterr)
+{
+    _cleanup_grant_ struct grant g = {.rpc = rpc};
+    json_auto_t *reply = NULL;
+
+    *ret = json_array();
+    if (!grant_call(&g, "/auth/role/list", json_object(), DECREE_EPERMISSION_DENIED, &reply)) {
+        return g.outcome != 0 ? grant_outcome(&g, reterr) : add_used_names(rpc, *ret, reterr);
+    }
+    v3_for_each (role, json_object_get(reply, "roles")) {
+        insert_sorted(*ret, groups_of_role(role));
+    }
+    return 0;
+}
+
+const char *groups_of_role(const json_t *role)
+{
+    const char *text = json_string_value(role);
+    size_t n = strlen(SITE_GROUP_ROLE);
+
+    return text != NULL && strncmp(text, SITE_GROUP_ROLE, n) == 0 ? text + n : "";
+}
+
+/* ---- overlaps ---- */
+
+/* owners: {"service nginx": GROUP, "dest /etc/motd": GROUP} */
+static int claim(
+    json_t *owners, json_t *group, const char *kind, const char *name, struct err *reterr)
+{
+    _cleanup_free_ char *item = xasprintf("%s %s", kind, name);
+    const json_t *owner = json_object_get(owners, item);
+
+    if (owner != NULL && !json_equal(owner, group)) {
+        return err_set(reterr, CMD_SAID_NO,
+            "the groups %s and %s both have the %s. Change it in a group, or keep the groups on "
+            "different hosts",
+            json_string_value(owner), json_string_value(group), item);
+    }
+    (void)json_object_set(owners, item, group);
+    return 0;
+}
+
+static int check_groups(const json_t *groups, const json_t *current, struct err *reterr)
+{
+    json_auto_t *owners = json_object();
+    const char *name;
+    json_t *dests;
+    int r = 0;
+
+    v3_for_each (group, groups) {
+        json_t *services =
+            json_object_get(json_object_get(current, json_string_value(group)), "services");
+
+        json_object_foreach(services, name, dests)
+        {
+            r = r != 0 ? r : claim(owners, group, "service", name, reterr);
+            v3_for_each (dest, dests) {
+                if (r == 0 && json_is_string(dest)) {
+                    r = claim(owners, group, "dest", json_string_value(dest), reterr);
+                }
+            }
+        }
+    }
+    return r;
+}
+
+int groups_check_overlap(const json_t *hosts, const json_t *current, struct err *reterr)
+{
+    const char *host;
+    json_t *groups;
+
+    json_object_foreach((json_t *)(uintptr_t)hosts, host, groups)
+    {
+        if (json_array_size(groups) > 1 && check_groups(groups, current, reterr) != 0) {
+            err_prefix(reterr, "%s", host);
+            return CMD_SAID_NO;
+        }
+    }
+    return 0;
+}
