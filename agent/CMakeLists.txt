@@ -1,4 +1,4 @@
-set(layers files config rollout render change report .)
+set(layers files config rollout render change report site .)
 
 # Also for decreed-trial, a small program that starts quickly: it needs libc only.
 decree_library(trial
@@ -26,7 +26,8 @@ decree_library(agent
         change/reconciler_secrets.c change/service_command.c
         report/host_record.c report/pace.c report/plan_files.c report/plan_service.c report/reporter.c
         agent.c agent_client.c agent_config.c agent_rights.c agent_services.c agent_status.c planner.c
-        agent_origin.c witness.c
+        site/host_site.c site/site_proposal.c site/site_read.c
+        agent_origin.c agent_site.c witness.c
     LIBS decree_mirror decree_notify decree_services decree_tree
     PRIVATE_LIBS decree_cert resolv)
 

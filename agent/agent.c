@@ -55,6 +55,7 @@ static void agent_stop(struct agent *a)
     agent_origin_note(a);
     agent_origin_reset(a);
     a->sync = sync_free(a->sync);
+    agent_site_stop(a->site);
     a->planner = planner_free(a->planner);
     a->rights = agent_rights_free(a->rights);
     a->drift = drift_free(a->drift);
@@ -89,6 +90,9 @@ static void on_look(uv_timer_t *timer)
         agent_stop(a);
         return;
     }
+    if (agent_site_is_unread(a)) {
+        return;
+    }
     a->exit_code = a->n_faults > 0;
     list_for_each (it, &a->services) {
         struct agent_service *as = list_entry(it, struct agent_service, link);
@@ -115,18 +119,19 @@ void agent_check_once_later(struct agent *a)
 static void on_once_limit(uv_timer_t *timer)
 {
     struct agent *a = timer->data;
+    bool waits = agent_site_is_unread(a);
 
     if (a->sync != NULL && sync_is_reading(a->sync)) {
         return;
     }
     list_for_each (it, &a->services) {
-        if (is_waiting(list_entry(it, struct agent_service, link))) {
-            log_error(
-                "the store gave no values within %d ms, the files stay as they are", AGENT_ONCE_MS);
-            a->exit_code = 1;
-            agent_stop(a);
-            return;
-        }
+        waits = waits || is_waiting(list_entry(it, struct agent_service, link));
+    }
+    if (waits) {
+        log_error(
+            "the store gave no values within %d ms, the files stay as they are", AGENT_ONCE_MS);
+        a->exit_code = 1;
+        agent_stop(a);
     }
 }
 
@@ -269,15 +274,16 @@ static int start(struct agent *a, struct err *reterr)
         return err_set(
             reterr, -EINVAL, "the agent's name '%s' is part of a key: no slash in it", a->o->name);
     }
-    rc = services_config_load(
-        &(struct config_sources){
-            .conf_dir = a->o->conf_dir, .prefix = a->o->prefix, .host.name = a->o->name},
-        &c, reterr);
+    rc = a->o->takes_site ? 0 : agent_load_config(a, agent_site(a), &c, reterr);
     if (rc < 0) {
         return rc;
     }
     rc = a->o->preview == PREVIEW_NONE ? open_state(a, reterr) : 0;
     rc = rc == 0 ? agent_make_client(a, reterr) : rc;
+    if (rc == 0 && a->o->takes_site) { /* its services are in the state directory */
+        agent_site_start(a);
+        rc = agent_load_config(a, agent_site(a), &c, reterr);
+    }
     if (rc < 0) {
         services_config_deinit(&c);
         return rc;
@@ -333,6 +339,7 @@ static void run(struct agent *a)
     notifier_start(&a->notifier, &a->loop, describe, a);
     a->state = AGENT_RUNNING;
     agent_follow(a);
+    agent_site_read(a);
     if (a->o->once) {
         (void)uv_timer_start(&a->timer, on_once_limit, AGENT_ONCE_MS, AGENT_ONCE_MS);
         agent_check_once_later(a); /* without any service, all is done */
@@ -348,6 +355,7 @@ static void run(struct agent *a)
 
 static void close_handles(struct agent *a)
 {
+    a->site = agent_site_free(a->site);
     for (size_t i = 0; i < ARRAY_SIZE(a->signals); i++) {
         uv_close((uv_handle_t *)&a->signals[i], NULL);
     }

@@ -35,9 +35,10 @@ struct agent_options {
     const char *prefix;    /* confd's -prefix, or "" */
     uint64_t interval_ms;  /* confd's -interval: reads the configuration again, and writes edited
                               files  again; 0: never */
-    bool sync_only;        /* confd's -sync-only: runs no commands */
-    bool is_sandboxed;     /* by systemd: commands run outside (outside.h) */
-    bool takes_site;       /* the host allows services from the store (site_keys.h) */
+    const char *address, *labels; /* see host_facts.h */
+    bool sync_only;               /* confd's -sync-only: runs no commands */
+    bool is_sandboxed;            /* by systemd: commands run outside (outside.h) */
+    bool takes_site;              /* the host allows services from the store (site_keys.h) */
     bool once;
     enum agent_preview preview; /* with `once` */
 };

@@ -126,10 +126,23 @@ void agent_take_config(struct agent *a, struct services_config *c_consume)
     if (a->reporter != NULL) {
         reporter_wake(a->reporter, true);
     }
-    if (!a->o->once) { /* a single run may use another configuration with the same state */
+    /* A single run may use another configuration with the same state. */
+    if (!a->o->once && !agent_site_is_unread(a)) {
         service_record_remove_unused(a->services_fd, has_service, a);
         service_record_remove_unused(a->groups_fd, has_service, a);
     }
+}
+
+int agent_load_config(const struct agent *a, const struct host_site *site,
+    struct services_config *ret, struct err *reterr)
+{
+    const struct agent_options *o = a->o;
+    const struct config_sources local = {.conf_dir = o->conf_dir,
+        .may_lack_conf_d = o->takes_site,
+        .prefix = o->prefix,
+        .host = {.name = o->name, .address = o->address, .labels = o->labels}};
+
+    return host_site_load(site, local, ret, reterr);
 }
 
 bool agent_reload(struct agent *a, void (*wake)(struct reconciler *r))
@@ -137,10 +150,7 @@ bool agent_reload(struct agent *a, void (*wake)(struct reconciler *r))
     struct services_config c = {0};
     _cleanup_err_ struct err e = {0};
 
-    if (services_config_load(
-            &(struct config_sources){
-                .conf_dir = a->o->conf_dir, .prefix = a->o->prefix, .host.name = a->o->name},
-            &c, &e) < 0) {
+    if (agent_load_config(a, agent_site(a), &c, &e) < 0) {
         log_error("cannot read the configuration again, the previous one stays in use: %s", e.text);
         return false;
     }

@@ -8,6 +8,7 @@
 #include "agent.h"
 #include "credentials.h"
 #include "drift.h"
+#include "host_site.h"
 #include "list.h"
 #include "notify.h"
 #include "reconciler.h"
@@ -70,6 +71,7 @@ struct agent {
     struct planner *planner;     /* NULL until the store is watched */
     struct marks *marks;         /* NULL in a preview, and with local values */
     struct why *why;             /* NULL until it is needed */
+    struct agent_site *site;     /* NULL unless the host takes services from the store */
     struct list services;
     size_t n_leaving;             /* of these */
     struct service_fault *faults; /* owned; wrong files of the configuration */
@@ -149,6 +151,24 @@ char *agent_denial(const struct agent *a, const struct service *s);
 /* The loop must run once more. NULL is accepted; returns NULL. */
 struct agent_rights *agent_rights_free(struct agent_rights *r);
 
+/* ---- agent_site.c ---- */
+
+/* Makes a->site, with the saved site. All other functions also work without a->site. */
+void agent_site_start(struct agent *a);
+const struct host_site *agent_site(const struct agent *a);
+bool agent_site_is_unread(const struct agent *a);
+/* Are the definition of the service and the mirror of different versions? */
+bool agent_site_withholds(const struct agent_service *as);
+/* Adds the notices to a mirror before its build. */
+void agent_site_plan(const struct agent *a, struct mirror *m);
+void agent_site_read(struct agent *a);
+void agent_site_on_loaded(struct agent *a);
+/* May make services dirty. */
+void agent_site_on_settled(struct agent *a);
+void agent_site_stop(struct agent_site *s);
+/* Saves the site, blocking. The loop must run once more. Returns NULL. */
+struct agent_site *agent_site_free(struct agent_site *s);
+
 /* ---- planner.c ---- */
 
 /* For sync.h: answers the open plan of `decree plan`, if there is any. */
@@ -169,6 +189,9 @@ struct why *why_free(struct why *w);
 
 /* ---- agent_config.c ---- */
 
+/* Reads the local services, and adds the services of this site. */
+int agent_load_config(const struct agent *a, const struct host_site *site,
+    struct services_config *ret, struct err *reterr);
 /* Makes services from the configuration. Unchanged services do not notice. Takes c. */
 void agent_take_config(struct agent *a, struct services_config *c_consume);
 /* Reads the configuration again, and then calls wake for each service. An unreadable configuration

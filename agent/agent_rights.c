@@ -68,7 +68,13 @@ enum mirror_reach agent_reach(const void *agent, const char *scope)
         ? bsearch(scope, r->known.at, r->known.n, sizeof(*right), compare_scope)
         : NULL;
 
-    return right != NULL ? right->reach : MIRROR_REACH_RANGE;
+    if (right != NULL) {
+        return right->reach;
+    }
+    /* `decree apply` grants no more than this. */
+    return agent_site(agent)->n > 0 && scope[0] == '/' && scope[strlen(scope) - 1] != '/'
+        ? MIRROR_REACH_KEY_AND_BELOW
+        : MIRROR_REACH_RANGE;
 }
 
 char *agent_denial(const struct agent *a, const struct service *s)
@@ -230,6 +236,7 @@ void agent_on_denied(void *agent)
     }
     if (!r->doubts_all) {
         r->doubts_all = true;
+        agent_site_read(a); /* the host may have left a group */
         r->request = v3_cancel(r->request);
         (void)uv_timer_start(&r->timer, on_timer, 0, 0);
     }

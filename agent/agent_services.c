@@ -76,7 +76,8 @@ static bool service_source(
     if (a->origin != NULL && as->origin != ORIGIN_ACCEPTED && as->origin != ORIGIN_SAVED) {
         return false;
     }
-    return *ret_revision != 0 && (!*ret_is_stale || a->stale_allowed) && a->n_leaving == 0;
+    return *ret_revision != 0 && (!*ret_is_stale || a->stale_allowed) && a->n_leaving == 0 &&
+        !agent_site_withholds(as);
 }
 
 static void on_service_status(void *data)
@@ -101,7 +102,7 @@ void agent_wake_all(struct agent *a, void (*wake)(struct reconciler *r))
         struct agent_service *as = list_entry(it, struct agent_service, link);
 
         if (!as->is_leaving) {
-            as->is_dirty = false;
+            as->is_dirty = agent_site_withholds(as);
             wake(as->reconciler);
         }
     }
@@ -254,6 +255,7 @@ static void on_loaded(void *data)
     }
     agent_origin_note(a);
     agent_origin_reset(a);
+    agent_site_on_loaded(a);
     if (a->o->once) {
         (void)uv_timer_again(&a->timer); /* the read may have used nearly all the time */
     }
@@ -265,9 +267,13 @@ void agent_on_settled(void *data)
     bool is_urgent = false;
 
     agent_origin_judge(a);
+    agent_site_on_settled(a);
     list_for_each (it, &a->services) {
         struct agent_service *as = list_entry(it, struct agent_service, link);
 
+        if (agent_site_withholds(as)) {
+            continue;
+        }
         if (as->has_news) {
             as->has_news = false;
             as->revision = agent_group_revision(as);
@@ -340,6 +346,7 @@ struct mirror *agent_plan(struct agent *a)
         /* Until the build, this is the number of the service. */
         as->group = denial == NULL ? mirror_add_service(m, s->n_scopes, s->scopes) : AGENT_NO_GROUP;
     }
+    agent_site_plan(a, m);
     mirror_set_reach(m, agent_reach);
     mirror_build(m);
     list_for_each (it, &a->services) {

@@ -58,7 +58,8 @@ static void add_progress(const struct agent_service *as, struct host_record_serv
 {
     struct service_status *status = &line->status;
 
-    status->is_settled = status->is_settled && !as->has_news && !as->is_dirty;
+    status->is_settled =
+        status->is_settled && !as->has_news && !as->is_dirty && !agent_site_withholds(as);
     if (!status->is_settled || as->group == AGENT_NO_GROUP) {
         return;
     }
@@ -94,8 +95,9 @@ static void add_service(struct host_record *record, const struct agent_service *
         line.status.error = strbuf_cstr(&error);
     }
     /* Only then the mirror has the keys from which the files were made. */
-    if (line.status.condition == SERVICE_OK && !as->has_news && agent_group_revision(as) != 0 &&
-        !line.status.is_redefined && line.status.rendered_revision >= line.revision) {
+    if (line.status.condition == SERVICE_OK && !agent_site_withholds(as) && !as->has_news &&
+        agent_group_revision(as) != 0 && !line.status.is_redefined &&
+        line.status.rendered_revision >= line.revision) {
         line.key_counts = json_object();
     }
     for (size_t i = 0; i < s->n_scopes && line.key_counts != NULL; i++) {
@@ -129,7 +131,10 @@ static char *user_of(const struct agent_options *o)
 char *agent_describe(void *data, const char *host)
 {
     struct agent *a = data;
-    struct host_record record = {0};
+    struct host_record record = {.takes_site = a->o->takes_site,
+        .groups = agent_site(a)->groups,
+        .n_groups = agent_site(a)->n,
+        .site_revision = agent_site(a)->read_revision};
     json_auto_t *known = json_object();
     _cleanup_free_ char *user = NULL;
     bool lacks_rights = false;
@@ -141,8 +146,10 @@ char *agent_describe(void *data, const char *host)
 
         if (agent_service_named(a, a->faults[i].name) == NULL) {
             host_record_add(&record,
-                &(struct host_record_service){
-                    .name = a->faults[i].name, .dest = "", .status = status});
+                &(struct host_record_service){.name = a->faults[i].name,
+                    .dest = "",
+                    .from = a->faults[i].group,
+                    .status = status});
         }
     }
     list_for_each (it, &a->services) {

@@ -4,19 +4,24 @@
  *            the real    the proposed   service    a lease
  *            values      values         by service
  *
+ * A plan of `decree apply` begins in FETCHING, with the proposed services.
+ *
  * A plan has a mirror of its own, read anew: the agent's mirror may lag behind the plan, and must
  * never hold a proposed value. The end of the plan, or of its time, ends each state. A failed
  * request is repeated until then. */
 #include <inttypes.h>
 
 #include "agent_impl.h"
+#include "host_record.h"
 #include "log.h"
 #include "plan_keys.h"
 #include "plan_service.h"
 #include "scope.h"
+#include "site_proposal.h"
 
 enum {
     RETRY_MS = 1000,
+    SITE_LOOK_MS = 20,
     /* With these, an answer fits into a request. */
     ANSWER_BYTES_MAX = 256 * 1024,
     DIFFS_MAX = 10,
@@ -24,6 +29,7 @@ enum {
 
 enum planner_state {
     PLANNER_IDLE,
+    PLANNER_FETCHING,
     PLANNER_READING,
     PLANNER_OVERLAYING,
     PLANNER_TRYING,
@@ -37,6 +43,9 @@ struct round {
     json_t *question;          /* the value of PLAN_OPEN */
     struct service **services; /* references to the asked services */
     size_t n_services, n_tried;
+    int64_t plan_lease;
+    int64_t site_revision; /* of the site for which the proposal is fetched */
+    struct tree supplied;  /* see site_proposal.h */
     struct mirror *mirror;
     struct sync *sync;
     size_t n_overlaid;   /* regions */
@@ -59,6 +68,7 @@ struct planner {
 };
 
 static void step(struct planner *p);
+static void fetch_site(struct planner *p);
 
 static void on_step_timer(uv_timer_t *timer)
 {
@@ -98,6 +108,7 @@ static void end_round(struct planner *p)
     json_decref(r->answers);
     tree_deinit(&r->changed);
     tree_deinit(&r->diffs);
+    tree_deinit(&r->supplied);
     *r = (struct round){0};
 }
 
@@ -143,12 +154,22 @@ static void read_values(struct planner *p)
         .on_contact = ignore_contact,
         .on_denied = ignore};
     struct round *r = &p->round;
+    _cleanup_free_ char **scopes = NULL;
+    size_t n = 0;
 
     r->mirror = mirror_new(on_changed, p->agent);
     mirror_set_reach(r->mirror, agent_reach);
     for (size_t i = 0; i < r->n_services; i++) {
-        (void)mirror_add_service(r->mirror, r->services[i]->n_scopes, r->services[i]->scopes);
+        const struct service *s = r->services[i];
+
+        for (size_t j = 0; j < s->n_scopes; j++) {
+            if (s->group == NULL ||
+                !site_proposal_supplies(&r->supplied, p->agent->o->name, s->scopes[j])) {
+                LIST_ADD(scopes, n) = s->scopes[j];
+            }
+        }
     }
+    (void)mirror_add_service(r->mirror, n, scopes);
     mirror_build(r->mirror);
     r->state = PLANNER_READING;
     r->sync = sync_new(&p->agent->loop, p->agent->client, r->mirror, &handler, p);
@@ -182,6 +203,11 @@ static void on_proposed(void *data, const struct v3_reply *reply)
     (void)mirror_settle(m, mirror_region_group(m, region));
     step_later(
         p, ++p->round.n_overlaid < mirror_n_regions(m) ? PLANNER_OVERLAYING : PLANNER_TRYING, 0);
+    if (p->round.state == PLANNER_TRYING && p->round.supplied.n > 0) {
+        p->round.mirror = site_proposal_merge(
+            &p->round.supplied, m, p->agent->o->name, p->round.services, p->round.n_services);
+        mirror_free(m);
+    }
 }
 
 static json_t *proposed_key(struct bytes key)
@@ -229,14 +255,16 @@ static void add_diff(struct round *r, const struct service *s, json_t *answer, s
     (void)json_object_set_new(answer, "diff_key", v3_from_bytes(strbuf_bytes(&key)));
 }
 
-static void add_answer(struct round *r, const struct service *s, json_t *answer)
+static void add_answer(struct round *r, json_t *answer)
 {
     if (r->answer_bytes <= ANSWER_BYTES_MAX) {
         r->answer_bytes += json_dumpb(answer, NULL, 0, JSON_COMPACT);
         (void)json_array_append_new(r->answers,
             r->answer_bytes <= ANSWER_BYTES_MAX
                 ? json_incref(answer)
-                : plan_service_untried(s, "the answer is full; further services are left out"));
+                : json_pack("{s:O, s:s, s:s}", "service", json_object_get(answer, "service"),
+                      "result", PLAN_NOT_CHECKED, "note",
+                      "the answer is full; further services are left out"));
     }
 }
 
@@ -250,7 +278,7 @@ static void on_tried(void *data, json_t *answer, struct bytes diff)
         if (diff.len > 0) {
             add_diff(r, r->services[r->n_tried - 1], answer, diff);
         }
-        add_answer(r, r->services[r->n_tried - 1], answer);
+        add_answer(r, answer);
     }
     if (r->state == PLANNER_TRYING) {
         step_later(p, PLANNER_TRYING, 0);
@@ -270,18 +298,28 @@ static bool sees_changes(const struct round *r, const struct service *s)
     return false;
 }
 
+static bool is_new(struct agent *a, const struct service *s)
+{
+    const struct agent_service *as = s->group != NULL ? agent_service_named(a, s->name) : NULL;
+
+    return s->group != NULL &&
+        (as == NULL || !service_equal(reconciler_service(as->reconciler), s));
+}
+
 static void try_next(struct planner *p, const char *host)
 {
     struct agent *a = p->agent;
     struct round *r = &p->round;
-    const struct plan_service_env env = {.command = {.loop = &a->loop,
-                                             .output_fd = a->output_fd,
-                                             .state_dir = a->o->state_dir,
-                                             .is_sandboxed = a->o->is_sandboxed},
+    struct plan_service_env env = {.command = {.loop = &a->loop,
+                                       .output_fd = a->output_fd,
+                                       .state_dir = a->o->state_dir,
+                                       .is_sandboxed = a->o->is_sandboxed},
         .services_fd = a->services_fd,
         .values = r->mirror,
         .changed = &r->changed,
         .wants_diff = strcmp(v3_text(r->question, "diff"), host) == 0 && r->diffs.n < DIFFS_MAX,
+        .marks = bytes_str(v3_text(r->question, "secrets")),
+        .wants_control = v3_bool(r->question, "control"),
         .done = on_tried,
         .data = p};
 
@@ -289,7 +327,8 @@ static void try_next(struct planner *p, const char *host)
     while (r->n_tried < r->n_services) {
         const struct service *s = r->services[r->n_tried++];
 
-        if (sees_changes(r, s)) {
+        env.is_new = is_new(a, s);
+        if (env.is_new || sees_changes(r, s)) {
             p->n_refs++;
             p->trying = plan_service_start(&env, s);
             return;
@@ -346,6 +385,8 @@ static void step(struct planner *p)
 
     if (host == NULL) {
         step_later(p, r->state, RETRY_MS);
+    } else if (r->state == PLANNER_FETCHING) {
+        fetch_site(p);
     } else if (r->state == PLANNER_OVERLAYING) {
         read_proposed(p);
     } else if (r->state == PLANNER_TRYING && p->trying == NULL) {
@@ -375,6 +416,106 @@ static void on_limit(uv_timer_t *timer)
     end_round(timer->data);
 }
 
+static void add_service(struct planner *p, const struct service *s)
+{
+    struct round *r = &p->round;
+    _cleanup_free_ char *denial = agent_denial(p->agent, s);
+
+    if (!is_new(p->agent, s) && !is_asked(json_object_get(r->question, "scopes"), s)) {
+        return;
+    }
+    if (denial != NULL) {
+        json_auto_t *answer = plan_service_untried(s, denial);
+
+        add_answer(r, answer);
+    } else {
+        LIST_ADD(r->services, r->n_services) = service_ref(s);
+    }
+}
+
+/* A proposed site takes the place of the present services from the store. */
+static void add_present_services(struct planner *p, bool has_site)
+{
+    list_for_each (it, &p->agent->services) {
+        const struct agent_service *as = list_entry(it, struct agent_service, link);
+        const struct service *s = reconciler_service(as->reconciler);
+
+        if (!as->is_leaving && (!has_site || s->group == NULL)) {
+            add_service(p, s);
+        }
+    }
+    if (p->round.n_services > 0) {
+        read_values(p);
+    } else if (p->round.answer_bytes > 0 || has_site) {
+        step_later(p, PLANNER_GRANTING, 0);
+    }
+}
+
+static void add_fault(struct round *r, const char *name, const char *result, const char *text)
+{
+    json_auto_t *answer = json_pack(
+        "{s:o, s:s, s:o}", "service", text_json(name), "result", result, "note", text_json(text));
+
+    add_answer(r, answer);
+}
+
+static bool is_new_fault(const struct agent *a, const struct service_fault *f)
+{
+    for (size_t i = 0; i < a->n_faults; i++) {
+        if (strcmp(a->faults[i].text, f->text) == 0) {
+            return false;
+        }
+    }
+    return f->group != NULL;
+}
+
+static void on_site(void *data, const struct v3_reply *reply)
+{
+    struct planner *p = data;
+    _cleanup_(host_site_deinit) struct host_site site = {0};
+    _cleanup_(services_config_deinit) struct services_config c = {0};
+    _cleanup_err_ struct err e = {0};
+
+    if (!take_reply(p, reply, PLANNER_FETCHING)) {
+        return;
+    }
+    if (p->round.site_revision != agent_site(p->agent)->read_revision) {
+        fetch_site(p);
+        return;
+    }
+    site_proposal_take(agent_site(p->agent), reply->body, &site, &p->round.supplied);
+    if (agent_load_config(p->agent, &site, &c, &e) < 0) {
+        add_fault(&p->round, "", PLAN_NOT_CHECKED, e.text);
+    }
+    for (size_t i = 0; i < c.n_faults; i++) {
+        if (is_new_fault(p->agent, &c.faults[i])) {
+            add_fault(&p->round, c.faults[i].name, PLAN_REFUSED, c.faults[i].text);
+        }
+    }
+    for (size_t i = 0; i < c.n; i++) {
+        if (c.services[i]->group != NULL) {
+            add_service(p, c.services[i]);
+        }
+    }
+    add_present_services(p, true);
+}
+
+/* A proposed check runs as root. So the site is read again first, which proves that the store still
+ * guards the keys of these groups. */
+static void fetch_site(struct planner *p)
+{
+    const struct host_site *site = agent_site(p->agent);
+    struct round *r = &p->round;
+
+    r->site_revision = site->read_revision;
+    if (site->read_revision < p->number) {
+        step_later(p, PLANNER_FETCHING, SITE_LOOK_MS);
+    } else {
+        r->request = v3_post(p->agent->client, V3_READ, "/kv/txn",
+            site_proposal_request(site, r->plan_lease), on_site, p);
+    }
+}
+
 static void begin_round(struct planner *p, struct bytes question)
 {
     struct round *r = &p->round;
@@ -382,26 +523,11 @@ static void begin_round(struct planner *p, struct bytes question)
     r->question = json_loadb((const char *)question.data, question.len, 0, NULL);
     r->answers = json_array();
     (void)uv_timer_start(&p->limit_timer, on_limit, PLAN_TIME_MAX_MS, 0);
-    list_for_each (it, &p->agent->services) {
-        const struct agent_service *as = list_entry(it, struct agent_service, link);
-        const struct service *s = reconciler_service(as->reconciler);
-        _cleanup_free_ char *denial = agent_denial(p->agent, s);
-
-        if (as->is_leaving || !is_asked(json_object_get(r->question, "scopes"), s)) {
-            continue;
-        }
-        if (denial != NULL) {
-            json_auto_t *answer = plan_service_untried(s, denial);
-
-            add_answer(r, s, answer);
-        } else {
-            LIST_ADD(r->services, r->n_services) = service_ref(s);
-        }
-    }
-    if (r->n_services > 0) {
-        read_values(p);
-    } else if (r->answer_bytes > 0) {
-        step_later(p, PLANNER_GRANTING, 0);
+    if (v3_bool(r->question, "site") && agent_site(p->agent)->read_revision > 0) {
+        agent_site_read(p->agent);
+        step_later(p, PLANNER_FETCHING, SITE_LOOK_MS);
+    } else {
+        add_present_services(p, false);
     }
 }
 
@@ -423,6 +549,7 @@ static void on_look(void *data, const struct v3_reply *reply)
         end_round(p);
         p->number = v3_int(kv, "mod_revision");
         if (p->number != 0) {
+            p->round.plan_lease = v3_int(kv, "lease");
             begin_round(p, v3_bytes(kv, "value", &memory));
         }
     }

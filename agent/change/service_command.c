@@ -30,7 +30,7 @@ static char *describe(const struct service_command *c, const struct hook_result 
         return strbuf_take_cstr(&text);
     }
     hook_describe(r, &text);
-    if (output.len == 0) {
+    if (output.len == 0 || c->output_fd < 0) {
         return strbuf_take_cstr(&text);
     }
     if (c->s->reports_output) {

@@ -113,8 +113,11 @@ char *host_record_take(struct host_record *r, const char *host)
         }
     }
     add_line(&out,
-        json_pack("{s:o, s:s, s:o, s:o*}", "host", text_json(host), "version", DECREE_VERSION,
-            "states", states, "user", r->user != NULL ? text_json(r->user) : NULL));
+        json_pack("{s:o, s:s, s:o, s:o*, s:o*, s:o*, s:o*}", "host", text_json(host), "version",
+            DECREE_VERSION, "states", states, "user", r->user != NULL ? text_json(r->user) : NULL,
+            "groups", r->takes_site ? texts_json(r->groups, r->n_groups) : NULL, "takes_site",
+            r->takes_site ? json_true() : NULL, "site_revision",
+            r->takes_site ? json_integer(r->site_revision) : NULL));
     add_lines(&out, strbuf_bytes(&r->wrong));
     add_lines(&out, strbuf_bytes(&r->ok));
     strbuf_deinit(&r->wrong);

@@ -18,6 +18,10 @@ struct host_record {
     struct strbuf wrong, ok; /* lines */
     size_t counts[SERVICE_CONDITION_END_];
     const char *user; /* borrowed; may be NULL */
+    bool takes_site;
+    char *const *groups;
+    size_t n_groups;
+    int64_t site_revision;
 };
 
 struct host_record_service {

@@ -1,4 +1,4 @@
-/* RENDERING ──> COMPARING ──> CHECKING ──> CONFIRMING ──> done
+/* RENDERING ──> COMPARING ──> CHECKING ──> CONFIRMING ──> (CONTROLLING) ──> done
  *     ^                                         │ a real change has swapped a file
  *     └─────────────────────────────────────────┘
  *
@@ -19,7 +19,7 @@ enum {
     TEXT_MAX = 1024, /* of a note or a command in the answer */
 };
 
-enum try_state { TRY_RENDERING, TRY_COMPARING, TRY_CHECKING, TRY_CONFIRMING };
+enum try_state { TRY_RENDERING, TRY_COMPARING, TRY_CHECKING, TRY_CONFIRMING, TRY_CONTROLLING };
 
 struct plan_service {
     struct plan_service_env env;
@@ -37,6 +37,7 @@ struct plan_service {
     struct trial_file *trial_files;
     struct trial trial;
     size_t next_check; /* 0 is the check of the service, and the checks of its files follow */
+    struct service_command control;
     json_t *answer;
     struct strbuf diff;
     int job_rc;
@@ -68,6 +69,7 @@ static void on_closed(uv_handle_t *timer)
     end_try(t);
     strbuf_deinit(&t->diff);
     service_command_deinit(&t->env.command);
+    service_command_deinit(&t->control);
     service_free(t->s);
     free(t);
 }
@@ -150,16 +152,18 @@ static void compare(struct plan_service *t)
             finish(t, PLAN_REFUSED, f->error);
             return;
         }
-        c->files[c->n++] = (struct change_file){
-            .dest = f->dest, .contents = strbuf_bytes(&f->contents), .attrs = f->file->attrs};
+        c->files[c->n++] = (struct change_file){.dest = f->dest,
+            .contents = strbuf_bytes(&f->contents),
+            .attrs = f->file->attrs,
+            .is_secret = f->is_secret};
     }
     start_job(t, TRY_COMPARING);
 }
 
 static void render(struct plan_service *t)
 {
-    _cleanup_(readset_deinit) struct readset reads = {0};
-    bool reads_plan = false;
+    _cleanup_(readset_deinit) struct readset reads = {.marks = t->env.marks};
+    bool reads_plan = t->env.is_new;
     int rc;
 
     end_try(t);
@@ -214,7 +218,7 @@ static bool is_live(const struct plan_service *t)
             return false;
         }
     }
-    return t->s->live.n > 0;
+    return t->s->live.n > 0 && !t->env.is_new;
 }
 
 static void judge_files(struct plan_service *t)
@@ -261,6 +265,22 @@ static void judge_check(struct plan_service *t)
     }
 }
 
+static void on_control(struct service_command *command)
+{
+    step(container_of(command, struct plan_service, control));
+}
+
+static void start_control(struct plan_service *t)
+{
+    const struct rendered_file *f =
+        t->next_check > 1 ? &t->rendered.files[t->next_check - 2] : NULL;
+    const char *dest = f != NULL ? f->dest : NULL;
+
+    t->state = TRY_CONTROLLING;
+    service_command_start(&t->control, t->s, f != NULL ? &f->file->check : &t->s->check, dest, dest,
+        NULL, on_control);
+}
+
 static void step(struct plan_service *t)
 {
     if (t->is_canceled) {
@@ -279,8 +299,14 @@ static void step(struct plan_service *t)
             start_job(t, TRY_CONFIRMING);
         }
         break;
+    case TRY_CONTROLLING:
+        (void)json_object_set_new(t->answer, "broken", json_boolean(!t->control.ok));
+        judge_check(t);
+        break;
     case TRY_CONFIRMING:
-        if (t->job_rc == 0) {
+        if (t->job_rc == 0 && t->env.wants_control && !t->env.command.ok) {
+            start_control(t);
+        } else if (t->job_rc == 0) {
             judge_check(t);
         } else if (++t->tries < TRIES_MAX) {
             render(t);
@@ -309,6 +335,8 @@ struct plan_service *plan_service_start(const struct plan_service_env *env, cons
 
     *t = (struct plan_service){.env = *env, .s = service_ref(s)};
     t->env.command.is_plan = true;
+    t->control = t->env.command;
+    t->control.output_fd = -1; /* the output of the check stays */
     t->lookups = lookups_new(env->command.loop, step_soon, t);
     (void)uv_timer_init(env->command.loop, &t->timer);
     t->timer.data = t;
@@ -321,5 +349,6 @@ void plan_service_cancel(struct plan_service *t)
     if (!t->is_canceled) {
         t->is_canceled = true;
         service_command_cancel(&t->env.command);
+        service_command_cancel(&t->control);
     }
 }

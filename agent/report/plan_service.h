@@ -17,7 +17,10 @@ struct plan_service_env {
     /* Borrowed until done, or until the cancel. */
     const struct mirror *values; /* with the proposed values */
     const struct tree *changed;  /* their keys */
+    struct bytes marks;          /* of secret keys */
     bool wants_diff;
+    bool wants_control; /* see plan_keys.h */
+    bool is_new;        /* the definition is proposed too */
     /* Called once, later. answer: an element of "services" (plan_keys.h), borrowed; NULL if no file
      * would change. */
     void (*done)(void *data, json_t *answer, struct bytes diff);

@@ -4,7 +4,9 @@
  *
  *     PLAN_OPEN           JSON. "scopes": the services with a scope in this object are asked; all
  *                         services without it. "diff": the host that shall send diffs. This key is
- *                         also the lock that allows one plan at a time
+ *                         also the lock that allows one plan at a time. "site": there are proposed
+ *                         bundles (site_keys.h). "control": a host runs a failed check again with
+ *                         its present files, and answers "broken" if it fails too
  *     PLAN_VALUES KEY     PLAN_PUT and the proposed value, or PLAN_DELETE. It has the rights of KEY
  *
  * Each asked agent answers in a single transaction:
@@ -29,6 +31,12 @@
 
 #define PLAN_PUT "+"
 #define PLAN_DELETE "-"
+
+/* After SITE_PROPOSED, and before the number of the lease. See agent/site/site_proposal.h. */
+#define SITE_PROPOSED_BUNDLE "bundle/"
+#define SITE_PROPOSED_VALUES "values/"
+#define SITE_SUPPLIED_SCOPE "#"        /* before a scope; sorts before all keys */
+#define SITE_SUPPLIED_OWN "/.supplied" /* a proposed value of a host: the keys with its name */
 
 /* Results. The first two agree to the plan. */
 #define PLAN_PASSED "passed"

@@ -9,6 +9,7 @@
 #include <sys/signalfd.h>
 
 #include "clock.h"
+#include "request_limits.h"
 
 /* A longer reply is not for printing. */
 #define REPLY_BYTES_MAX ((size_t)1 << 30)
@@ -66,6 +67,7 @@ int rpc_new(const struct v3_options *options, struct rpc **ret, struct err *rete
     }
     c->options = (struct v3_options){.reply_bytes_max = REPLY_BYTES_MAX,
         .separator = "\n  ",
+        .timeout_ms = options->timeout_ms,
         .debug = options->debug,
         .token = options->token,
         .tls = options->tls};
@@ -252,6 +254,23 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
         *ret = TAKE_PTR(a.reply);
     }
     return outcome_of(&a, reterr);
+}
+
+int rpc_write_large(struct rpc *c, json_t *txn_consume, json_t **ret, struct err *reterr)
+{
+    struct v3_client *usual = c->client;
+    int r;
+
+    if (json_dumpb(txn_consume, NULL, 0, JSON_COMPACT) <= JSON_TEXT_BYTES_MAX) {
+        return rpc_call(c, V3_WRITE, "/kv/txn", txn_consume, ret, reterr);
+    }
+    c->options.prefers_grpc = true;
+    c->client = rpc_new_client(c, c->options.timeout_ms);
+    c->options.prefers_grpc = false;
+    r = rpc_call(c, V3_WRITE, "/kv/txn", txn_consume, ret, reterr);
+    v3_client_free(c->client);
+    c->client = usual;
+    return r;
 }
 
 const char *rpc_endpoint(const struct rpc *c)

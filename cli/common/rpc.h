@@ -43,6 +43,8 @@ void rpc_turn(struct rpc *c, int fd);
  * the request NULL, which json_pack makes of a string with broken UTF-8. */
 int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume,
     json_t **ret, struct err *reterr);
+/* The same for a txn that writes. It travels as gRPC if its JSON may exceed JSON_TEXT_BYTES_MAX. */
+int rpc_write_large(struct rpc *c, json_t *txn_consume, json_t **ret, struct err *reterr);
 
 /* The endpoint that has answered the last call. */
 const char *rpc_endpoint(const struct rpc *c);

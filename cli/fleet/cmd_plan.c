@@ -11,10 +11,9 @@
 #include "plan_ask.h"
 #include "plan_keys.h"
 #include "request_limits.h"
+#include "secret_marks.h"
 #include "tree_files.h"
 #include "tree_store.h"
-
-enum { WAIT_MS = 40 * 1000 }; /* a check has 30 s by default */
 
 /* All owned. */
 struct plan {
@@ -149,7 +148,9 @@ static int check_proposal(struct plan *p)
 
 static int ask(struct plan *p, struct cli *cli, const struct args *args)
 {
-    struct plan_question q = {&p->proposal, args->values[FLAG_DIFF], WAIT_MS};
+    struct plan_question q = {
+        .proposal = &p->proposal, .diff_host = args->values[FLAG_DIFF], .wait_ms = PLAN_WAIT_MS};
+    _cleanup_strbuf_ struct strbuf marks = {0};
     _cleanup_fleet_ struct fleet fleet = {0};
     int r = args_duration(args, FLAG_PLAN_WAIT, &q.wait_ms, &p->error);
 
@@ -163,6 +164,11 @@ static int ask(struct plan *p, struct cli *cli, const struct args *args)
         err_prefix(&p->error, "cannot read the hosts below " OWN_KEYS);
         return r;
     }
+    r = secret_marks_read(cli->rpc, &marks, &p->error);
+    if (r != 0) {
+        return r;
+    }
+    q.marks = strbuf_bytes(&marks);
     p->answers = plan_answers_expect(fleet.hosts, &p->proposal);
     if (q.diff_host != NULL && p->proposal.n > 0 &&
         json_object_get(p->answers.hosts, q.diff_host) == NULL) {

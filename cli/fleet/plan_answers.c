@@ -102,6 +102,20 @@ struct plan_answers plan_answers_expect(const json_t *hosts, const struct tree *
     return a;
 }
 
+void plan_answers_expect_site(struct plan_answers *a, const char *name, const json_t *host)
+{
+    _cleanup_free_ char *remedy = fleet_silence_remedy(name);
+
+    if (!v3_bool(host, "alive")) {
+        set_result(a, name, "silent", remedy);
+    } else if (v3_bool(host, "takes_site")) {
+        set_result(a, name, "no answer", "read the log of its agent");
+        json_object_set_new(a->awaited, name, json_true());
+    } else if (json_object_get(a->hosts, name) == NULL) {
+        set_result(a, name, PLAN_NOT_CHECKED, "its decree.conf lacks services-from-store = yes");
+    }
+}
+
 void plan_answers_deinit(struct plan_answers *a)
 {
     json_decref(a->hosts);

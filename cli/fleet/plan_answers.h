@@ -16,6 +16,8 @@ struct plan_answers {
 
 /* Finds the hosts that must agree. hosts: of struct fleet. */
 struct plan_answers plan_answers_expect(const json_t *hosts, const struct tree *proposal);
+/* Adds a host of a group with proposed services. host: its record, or NULL. */
+void plan_answers_expect_site(struct plan_answers *a, const char *name, const json_t *host);
 void plan_answers_deinit(struct plan_answers *a);
 /* Takes any text that a host has written. Returns whether it is the host's first answer to the plan
  * with this number. */

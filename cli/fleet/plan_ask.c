@@ -3,9 +3,12 @@
  * another member when they break. */
 #include "plan_ask.h"
 
+#include <inttypes.h>
+
 #include "clock.h"
 #include "commands.h"
 #include "plan_keys.h"
+#include "site_keys.h"
 
 enum {
     RENEW_MS = PLAN_TTL_S * 1000 / 4,
@@ -87,8 +90,10 @@ static json_t *propose(const struct tree_entry *e, int64_t lease)
 
 static json_t *opening(const struct asking *a)
 {
-    json_auto_t *question =
-        json_pack("{s:O*, s:s*}", "scopes", a->answers->scopes, "diff", a->q->diff_host);
+    json_auto_t *question = json_pack("{s:O*, s:s*, s:o*, s:b, s:b}", "scopes", a->answers->scopes,
+        "diff", a->q->diff_host, "secrets",
+        json_stringn((const char *)a->q->marks.data, a->q->marks.len), "control",
+        a->q->site_parts != NULL, "site", a->q->site_parts != NULL && a->q->site_parts->n > 0);
     _cleanup_free_ char *text = json_dumps(question, JSON_COMPACT);
     json_t *all =
         json_pack("[o]", v3_put_operation(BYTES_LITERAL(PLAN_OPEN), bytes_str(text), a->lease));
@@ -105,12 +110,34 @@ static json_t *opening(const struct asking *a)
         "EQUAL", "key", v3_from_bytes(BYTES_LITERAL(PLAN_OPEN)), "lease", 0, "success", all);
 }
 
+static int put_site_parts(struct asking *a, struct err *reterr)
+{
+    const struct tree *parts = a->q->site_parts;
+    int r = 0;
+
+    for (size_t i = 0; parts != NULL && i < parts->n && r == 0; i++) {
+        _cleanup_free_ char *key =
+            xasprintf("%s%" PRId64, (const char *)parts->entries[i].key.data, a->lease);
+
+        r = rpc_call(a->rpc, V3_READ, "/kv/txn",
+            json_pack("{s:[o]}", "success",
+                v3_put_operation(bytes_str(key), parts->entries[i].value, a->lease)),
+            NULL, reterr);
+        r = r == 0 && clock_boot_ms() >= a->renew_at_ms ? renew(a, reterr) : r;
+    }
+    if (r != 0) {
+        err_prefix(
+            reterr, "cannot propose services (it needs the role root or " SITE_DEPLOY_ROLE ")");
+    }
+    return r;
+}
+
 static int open_plan(struct asking *a, struct err *reterr)
 {
     a->deadline_ms = clock_boot_ms() + a->q->wait_ms;
     for (;;) {
         json_auto_t *reply = NULL, *events = NULL;
-        int r = rpc_call(a->rpc, V3_WRITE, "/kv/txn", opening(a), &reply, reterr);
+        int r = rpc_write_large(a->rpc, opening(a), &reply, reterr);
 
         if (r != 0) {
             err_prefix(reterr,
@@ -216,7 +243,8 @@ int plan_ask(struct rpc *rpc, const struct plan_question *q, struct plan_answers
         return r;
     }
     a.lease = v3_int(lease, "ID");
-    r = open_plan(&a, reterr);
+    r = put_site_parts(&a, reterr);
+    r = r != 0 ? r : open_plan(&a, reterr);
     r = r != 0 ? r : collect(&a, reterr);
     (void)rpc_call(
         rpc, V3_WRITE, "/lease/revoke", json_pack("{s:o}", "ID", v3_from_int(a.lease)), NULL, NULL);

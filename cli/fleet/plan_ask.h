@@ -7,11 +7,16 @@
 
 /* A proposal fits into a single request, with its longer keys and its lease. */
 enum { PLAN_KEYS_MAX = 500, PLAN_BYTES_MAX = 1024 * 1024 };
+enum { PLAN_WAIT_MS = 40 * 1000 }; /* a check has 30 s by default */
 
 struct plan_question {
     const struct tree *proposal; /* complete keys, not sorted; is_deleted proposes a deletion */
     const char *diff_host;       /* or NULL */
     uint64_t wait_ms;            /* for an earlier plan to end, and again for the answers */
+    struct bytes marks;          /* of secret keys */
+    /* Of `decree apply`, else NULL: keys that are put first, with the number of the lease appended.
+     */
+    const struct tree *site_parts;
 };
 
 /* Waits until all awaited hosts have answered or the time is over, and withdraws the proposal.

@@ -19,12 +19,17 @@ bool leftover_by_name(const char *path)
     return false;
 }
 
-bool leftover_in_tree(const struct tree *t, const char *path)
+bool leftover_by_ending(const char *path)
 {
     static const char *const endings[] = {".bak", ".BAK", ".orig", ".rej", ".save", ".swp"};
     const char *dot = strrchr(path, '.');
 
+    return dot != NULL && names_find(endings, ARRAY_SIZE(endings), dot) >= 0;
+}
+
+bool leftover_in_tree(const struct tree *t, const char *path)
+{
     return leftover_by_name(path) ||
-        (dot != NULL && names_find(endings, ARRAY_SIZE(endings), dot) >= 0 &&
-            tree_find(t, bytes_make(path, (size_t)(dot - path))) != NULL);
+        (leftover_by_ending(path) &&
+            tree_find(t, bytes_make(path, (size_t)(strrchr(path, '.') - path))) != NULL);
 }

@@ -6,6 +6,8 @@
 
 /* Does the name alone tell it, as "shop~" does? */
 bool leftover_by_name(const char *path);
+/* Has it an ending such as ".bak"? */
+bool leftover_by_ending(const char *path);
 /* Also "shop.bak", if the sorted tree has "shop". */
 bool leftover_in_tree(const struct tree *t, const char *path);
 

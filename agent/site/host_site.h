@@ -1,0 +1,29 @@
+/* The share of a host in the site: its groups, each with its bundle (site_keys.h). Begin with {0}.
+ */
+#ifndef DECREE_AGENT_HOST_SITE_H
+#define DECREE_AGENT_HOST_SITE_H
+
+#include "services_config.h"
+#include "site_keys.h"
+
+struct host_site {
+    size_t n;
+    char *groups[SITE_HOST_GROUPS_MAX];        /* owned */
+    struct buf *bundles[SITE_HOST_GROUPS_MAX]; /* references; NULL: the group has no services */
+    int64_t read_revision;                     /* at which the store had this site; 0: never read */
+    int64_t written_revision; /* of the newest bundle: older values do not fit it */
+};
+
+void host_site_deinit(struct host_site *s);
+/* The same groups with the same bundles? */
+bool host_site_equal(const struct host_site *a, const struct host_site *b);
+
+void host_site_encode(const struct host_site *s, struct strbuf *out);
+/* Returns false for corrupt bytes, and leaves *ret empty. */
+bool host_site_decode(struct bytes saved, struct host_site *ret);
+
+/* services_config_load, with the groups and bundles of s added to `from`. */
+int host_site_load(const struct host_site *s, struct config_sources from,
+    struct services_config *ret, struct err *reterr);
+
+#endif

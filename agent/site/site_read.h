@@ -1,0 +1,35 @@
+/* Reads the site of a host from the store, at one revision. */
+#ifndef DECREE_AGENT_SITE_READ_H
+#define DECREE_AGENT_SITE_READ_H
+
+#include "host_site.h"
+#include "v3.h"
+
+struct site_read;
+
+struct site_result {
+    struct host_site site; /* the callback may take it */
+    const char *failure;   /* not NULL: there is no result */
+    bool may_watch;        /* the host may read its own values, and so gets notices */
+    const char *lack; /* not NULL: why groups are left out. No notice tells the end of a lack */
+};
+
+struct site_read_env {
+    struct v3_client *client;
+    const char *host;
+    const struct host_site *present; /* its bundles are not fetched again */
+    /* Called once, later. The read is freed afterwards. */
+    void (*done)(void *data, struct site_result *result);
+    void *data;
+};
+
+struct site_read *site_read_start(const struct site_read_env *env);
+/* No callback follows. NULL is accepted; returns NULL. */
+struct site_read *site_read_cancel(struct site_read *r);
+
+/* A read of a single key, for the list of a txn. */
+_printf_(1, 2) json_t *site_get_operation(const char *format, ...);
+/* The pair that the i-th of these reads has found, or NULL. */
+const json_t *site_get_result(const json_t *reply, size_t i);
+
+#endif

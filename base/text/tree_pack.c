@@ -1,0 +1,32 @@
+/* The store keeps sites in this form, and so do the disks of hosts: a change needs a new FORMAT. */
+#include "tree_pack.h"
+
+#include "codec.h"
+
+enum { FORMAT = 1 };
+
+void tree_pack(const struct tree *t, struct strbuf *out)
+{
+    enc_u8(out, FORMAT);
+    for (size_t i = 0; i < t->n; i++) {
+        enc_bytes(out, t->entries[i].key);
+        enc_bytes(out, t->entries[i].value);
+    }
+}
+
+bool tree_unpack(struct tree *t, struct bytes packed)
+{
+    struct dec d = dec_make(packed);
+
+    d.bad = dec_u8(&d) != FORMAT;
+    while (!d.bad && dec_left(&d) > 0) {
+        struct tree_entry e = {.key = dec_bytes(&d)};
+
+        e.value = dec_bytes(&d);
+        if (!d.bad) {
+            tree_add(t, e);
+        }
+    }
+    (void)tree_sort(t);
+    return !d.bad;
+}
