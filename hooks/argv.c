@@ -115,6 +115,30 @@ int argv_split(const char *line, char ***ret, struct err *reterr)
     return 0;
 }
 
+char **argv_copy(char *const *argv)
+{
+    char **copy = NULL;
+    size_t n = 0;
+
+    if (argv == NULL) {
+        return NULL;
+    }
+    for (; *argv != NULL; argv++) {
+        LIST_ADD(copy, n) = xstrdup(*argv);
+    }
+    LIST_ADD(copy, n) = NULL;
+    return copy;
+}
+
+bool argv_equal(char *const *a, char *const *b)
+{
+    if (a == NULL || b == NULL) {
+        return a == b;
+    }
+    for (; *a != NULL && *b != NULL && strcmp(*a, *b) == 0; a++, b++) {}
+    return *a == NULL && *b == NULL;
+}
+
 char **argv_free(char **argv)
 {
     for (size_t i = 0; argv != NULL && argv[i] != NULL; i++) {

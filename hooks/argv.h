@@ -9,11 +9,16 @@
 #ifndef DECREE_HOOKS_ARGV_H
 #define DECREE_HOOKS_ARGV_H
 
+#include <stdbool.h>
+
 #include "err.h"
 
 /* Splits line into at least one and at most HOOK_ARGV_MAX words. Returns 0 and a NULL-ended list,
  * the caller's (argv_free), or -EINVAL with a text and the column, from 1. */
 int argv_split(const char *line, char ***ret, struct err *reterr);
+/* Both accept NULL. */
+char **argv_copy(char *const *argv);
+bool argv_equal(char *const *a, char *const *b);
 /* NULL is accepted; returns NULL. */
 char **argv_free(char **argv);
 
