@@ -2,3 +2,7 @@
 decree_library(mirror
     SOURCES mirror.c mirror_entries.c mirror_plan.c mirror_saved.c saver.c sync.c sync_probe.c sync_read.c
     LIBS decree_client)
+# The same from a Consul.
+decree_library(consul_mirror
+    SOURCES consul_source.c consul_answer.c consul_link.c consul_plan.c consul_publish.c
+    LIBS decree_mirror PRIVATE_LIBS decree_catalog)

@@ -1,0 +1,105 @@
+/* What the parts of consul_source.h share. */
+#ifndef DECREE_CLIENT_CONSUL_IMPL_H
+#define DECREE_CLIENT_CONSUL_IMPL_H
+
+#include "arena.h"
+#include "consul_source.h"
+#include "http.h"
+#include "list.h"
+#include "mirror_entries.h"
+
+enum query_kind {
+    QUERY_KEYS,
+    QUERY_NODES,
+    QUERY_NAMES, /* its entries are the prefixes of all services, and stay out of the mirror */
+    QUERY_INSTANCES,
+};
+
+/* No two queries have entries with the same key. */
+struct query {
+    struct consul *c;
+    enum query_kind kind;
+    char *prefix; /* owned; of its keys in the mirror */
+    struct mirror_entries entries;
+    bool is_known;    /* it has its entries */
+    bool is_withheld; /* another Consul has none of them */
+
+    /* Tied queries get their entries from a transaction. Their own answers only ask for it. */
+    size_t tie;    /* equal for queries that fill a group together; 0: none */
+    bool is_ahead; /* an answer has news for the next transaction */
+    bool is_in_txn;
+
+    struct v3_http_request *request; /* NULL: it is in the list `idle` */
+    struct list link;
+    uint64_t due_ms, sent_ms; /* time of the loop */
+    uint64_t index;           /* of the last answer */
+    unsigned failures;
+};
+
+/* How requests reach Consul. */
+struct consul_link {
+    struct arena arena;       /* owns all that spec points to */
+    struct v3_http_spec spec; /* with a URL without a path */
+    const char *shown;
+    uint64_t wait_ms;
+};
+
+struct consul {
+    struct sync_handler handler;
+    void *data;
+    struct v3_http *http;
+    struct consul_link link;
+    uv_timer_t timer;
+    enum sync_contact contact;
+
+    struct query **queries; /* owned; ascending by prefix */
+    size_t n_queries, n_running;
+    struct list idle;
+    bool needs_plan;
+    struct v3_http_request *txn;
+    uint64_t txn_due_ms; /* after a failure, else 0 */
+    size_t txn_cursor;   /* ties take turns */
+
+    struct mirror *mirror;
+    struct consul_group {
+        bool is_loaded, has_news;
+    } * groups;      /* owned; by the numbers of the mirror */
+    bool needs_load; /* some group may be complete now */
+    int64_t revision;
+};
+
+/* ---- consul_source.c ---- */
+
+/* Ends the request without a callback; the query is idle afterwards. */
+void consul_abort(struct query *q);
+
+/* ---- consul_link.c ---- */
+
+int consul_link_init(struct consul_link *l, const struct consul_options *o, struct err *reterr);
+/* The caller's. */
+char *consul_link_url(const struct consul_link *l, const struct query *q, uint64_t wait_ms);
+
+/* ---- consul_plan.c ---- */
+
+/* Makes the queries that the mirror needs, and frees the rest. */
+void consul_plan(struct consul *c);
+void consul_free_query(struct query *q);
+/* Can the query have keys of this region? */
+bool consul_fills(const struct query *q, size_t region);
+
+/* ---- consul_answer.c ---- */
+
+/* NULL if it is no JSON. */
+json_t *consul_parse(struct bytes body);
+/* Fills the empty `ret`, also with the results of a transaction. Or returns -EBADMSG. */
+int consul_decode(const struct query *q, json_t *answer, struct mirror_entries *ret);
+
+/* ---- consul_publish.c ---- */
+
+bool consul_has_entries(const struct query *q, const struct mirror_entries *entries);
+/* Takes the entries, and queues their changes in the mirror. */
+void consul_set_entries(struct query *q, struct mirror_entries *entries_consume);
+/* Applies queued changes, loads complete groups, and tells the handler. */
+void consul_publish(struct consul *c);
+
+#endif

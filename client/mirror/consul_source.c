@@ -1,0 +1,325 @@
+/* The requests to Consul. Each query is repeated for ever, with the index of its last answer. An
+ * answer has all entries of the query; any failure keeps the previous entries. Callbacks store
+ * their result and call `step`, which plans, publishes, and starts the requests that are due. */
+#include <inttypes.h>
+
+#include "backoff.h"
+#include "clock.h"
+#include "consul_impl.h"
+#include "log.h"
+
+enum {
+    PAUSE_MS =
+        100, /* between answers without news: each write wakes the readers of a missing key */
+    TXN_AGAIN_MS = 1000,
+    ERROR_BYTES_MAX = 200,
+};
+
+static void step(struct consul *c);
+
+/* ---- contact ---- */
+
+static void set_contact(struct consul *c, enum sync_contact contact, const char *error)
+{
+    if (c->contact != contact) {
+        c->contact = contact;
+        c->handler.on_contact(c->data, contact, error);
+    }
+}
+
+static void tell_failure(struct consul *c, const char *subject, const struct v3_http_result *r)
+{
+    struct bytes body = r->body, line = bytes_cut(&body, '\n');
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    strbuf_printf(&text, "%s, asked for %s: ", c->link.shown, subject);
+    if (r->too_large) {
+        strbuf_printf(&text, "the answer has more than %d bytes", CONSUL_ANSWER_BYTES_MAX);
+    } else if (r->error != NULL) {
+        strbuf_append_str(&text, r->error);
+    } else if (r->status == 200 || r->status == 404) {
+        strbuf_append_str(&text, "this is no answer of Consul's API; is the port right?");
+    } else {
+        strbuf_printf(&text, "status %ld ", r->status);
+        strbuf_append(&text, line.data, MIN(line.len, (size_t)ERROR_BYTES_MAX));
+    }
+    set_contact(
+        c, r->status == 401 || r->status == 403 ? SYNC_REFUSED : SYNC_SILENT, strbuf_cstr(&text));
+}
+
+static void tell_success(struct consul *c)
+{
+    bool is_whole = c->txn_due_ms == 0;
+
+    for (size_t i = 0; i < c->n_queries; i++) {
+        is_whole = is_whole && c->queries[i]->failures == 0;
+    }
+    if (is_whole) {
+        set_contact(c, SYNC_ONLINE, NULL);
+    }
+}
+
+/* ---- queries ---- */
+
+static void make_idle(struct query *q)
+{
+    q->request = NULL;
+    q->c->n_running--;
+    list_add_tail(&q->c->idle, &q->link);
+}
+
+void consul_abort(struct query *q)
+{
+    if (q->request != NULL) {
+        v3_http_abort(q->request);
+        make_idle(q);
+    }
+}
+
+static void take_answer(struct query *q, uint64_t index, struct mirror_entries *entries)
+{
+    bool is_lost = q->kind == QUERY_KEYS && index < q->index && q->entries.n > 0;
+
+    if (is_lost && entries->n == 0 && !q->is_withheld) {
+        log_error("Consul was replaced or restored, and has no key with this prefix. The previous "
+                  "keys count until it has any: consul kv import prefix=%s",
+            q->prefix + 1);
+    }
+    q->is_withheld = entries->n == 0 && (q->is_withheld || is_lost);
+    q->index = MAX(index, UINT64_C(1));
+    q->failures = 0;
+    if (q->is_withheld || (!q->is_in_txn && consul_has_entries(q, entries))) {
+        q->due_ms = q->sent_ms + PAUSE_MS;
+    } else if (q->tie == 0 && !q->is_in_txn) {
+        consul_set_entries(q, entries);
+    } else {
+        q->is_ahead = true;
+    }
+}
+
+static void on_answer(void *data, const struct v3_http_result *r)
+{
+    static const struct backoff again = {SYNC_BACKOFF_MIN_MS, SYNC_BACKOFF_MAX_MS};
+    struct query *q = data;
+    struct consul *c = q->c;
+    const char *index = r->error == NULL ? v3_http_header(r, "X-Consul-Index") : NULL;
+    _cleanup_(mirror_entries_clear) struct mirror_entries entries = {0};
+    json_auto_t *answer = r->status == 200 ? consul_parse(r->body) : NULL;
+
+    make_idle(q);
+    if (index != NULL &&
+        ((r->status == 404 && q->kind == QUERY_KEYS) || consul_decode(q, answer, &entries) == 0)) {
+        take_answer(q, strtoull(index, NULL, 10), &entries);
+        tell_success(c);
+    } else {
+        q->due_ms = uv_now(c->timer.loop) + backoff_ms(&again, ++q->failures);
+        tell_failure(c, q->kind == QUERY_KEYS ? q->prefix : "the catalog", r);
+    }
+    step(c);
+}
+
+/* After a failure another Consul may answer, where the index means nothing: the query does not
+ * wait then. */
+static void ask(struct query *q)
+{
+    struct consul *c = q->c;
+    uint64_t wait_ms = q->index == 0 || q->failures > 0 ? 0
+        : c->n_queries > CONSUL_CONNECTIONS_MAX         ? CONSUL_TURN_MS
+                                                        : c->link.wait_ms;
+    _cleanup_free_ char *url = consul_link_url(&c->link, q, wait_ms);
+    struct v3_http_spec spec = c->link.spec;
+
+    spec.url = url;
+    spec.timeout_ms += wait_ms + wait_ms / 16; /* Consul adds up to so much */
+    spec.on_done = on_answer;
+    spec.data = q;
+    list_del(&q->link);
+    c->n_running++;
+    q->sent_ms = uv_now(c->timer.loop);
+    q->request = v3_http_start(c->http, &spec);
+}
+
+/* ---- tied queries ---- */
+
+static void on_txn(void *data, const struct v3_http_result *r)
+{
+    struct consul *c = data;
+    json_auto_t *answer = r->error == NULL && r->status == 200 ? consul_parse(r->body) : NULL;
+    bool ok = true;
+
+    c->txn = NULL;
+    for (size_t i = 0; i < c->n_queries; i++) {
+        _cleanup_(mirror_entries_clear) struct mirror_entries entries = {0};
+        struct query *q = c->queries[i];
+
+        if (!q->is_in_txn) {
+            continue;
+        }
+        q->is_in_txn = false;
+        ok = ok && consul_decode(q, json_object_get(answer, "Results"), &entries) == 0;
+        q->is_ahead = q->is_ahead || !ok;
+        if (ok && (entries.n > 0 || !q->is_withheld)) {
+            consul_set_entries(q, &entries);
+        }
+    }
+    c->txn_due_ms = ok ? 0 : uv_now(c->timer.loop) + TXN_AGAIN_MS;
+    if (ok) {
+        tell_success(c);
+    } else {
+        tell_failure(c, "a transaction that reads keys", r);
+    }
+    step(c);
+}
+
+/* Leaves out a query without an answer of its own: its right may be missing. */
+static void reread(struct consul *c, const struct query *first)
+{
+    json_auto_t *operations = json_array();
+    _cleanup_free_ char *url = xasprintf("%s/v1/txn", c->link.spec.url), *body = NULL;
+    struct v3_http_spec spec = c->link.spec;
+
+    for (size_t i = 0; i < c->n_queries; i++) {
+        struct query *q = c->queries[i];
+
+        if (q == first || (q->tie != 0 && q->tie == first->tie && q->index != 0)) {
+            q->is_ahead = false;
+            q->is_in_txn = true;
+            (void)json_array_append_new(operations,
+                json_pack("{s:{s:s, s:s}}", "KV", "Verb", "get-tree", "Key", q->prefix + 1));
+        }
+    }
+    spec.url = url;
+    spec.method = "PUT";
+    spec.body = body = json_dumps(operations, JSON_COMPACT);
+    spec.on_done = on_txn;
+    spec.data = c;
+    c->txn = v3_http_start(c->http, &spec);
+}
+
+static bool has_failing_partner(const struct query *q)
+{
+    for (size_t i = 0; i < q->c->n_queries && q->tie != 0; i++) {
+        const struct query *other = q->c->queries[i];
+
+        if (other->tie == q->tie && other->index != 0 && other->failures > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- life ---- */
+
+static void on_timer(uv_timer_t *timer)
+{
+    step(timer->data);
+}
+
+static void abort_all(struct consul *c)
+{
+    for (size_t i = 0; i < c->n_queries; i++) {
+        consul_abort(c->queries[i]);
+    }
+}
+
+static void step(struct consul *c)
+{
+    uint64_t now = uv_now(c->timer.loop), next = c->txn_due_ms > now ? c->txn_due_ms : UINT64_MAX;
+
+    if (c->needs_plan) {
+        bool had_room = c->n_queries <= CONSUL_CONNECTIONS_MAX;
+
+        c->needs_plan = false;
+        consul_plan(c);
+        if (had_room && c->n_queries > CONSUL_CONNECTIONS_MAX) {
+            abort_all(c); /* they would keep their connections for too long */
+        }
+    }
+    consul_publish(c);
+    for (size_t i = 0; i < c->n_queries && c->txn == NULL && c->txn_due_ms <= now; i++) {
+        const struct query *q = c->queries[c->txn_cursor++ % c->n_queries];
+
+        if (q->is_ahead && !has_failing_partner(q)) {
+            reread(c, q);
+        }
+    }
+    list_for_each_safe (it, &c->idle) {
+        struct query *q = list_entry(it, struct query, link);
+
+        if (q->due_ms > now) {
+            next = MIN(next, q->due_ms);
+        } else if (c->n_running < CONSUL_CONNECTIONS_MAX) {
+            ask(q);
+        }
+    }
+    if (next != UINT64_MAX && !c->needs_plan) {
+        (void)uv_timer_start(&c->timer, on_timer, next - now, 0);
+    }
+}
+
+struct consul *consul_new(uv_loop_t *loop, const struct sync_handler *handler, void *data)
+{
+    struct consul *c = xcalloc(1, sizeof(*c));
+
+    *c = (struct consul){.handler = *handler,
+        .data = data,
+        .http = v3_http_new(loop),
+        .revision = (int64_t)clock_wall_ms()};
+    list_init(&c->idle);
+    (void)uv_timer_init(loop, &c->timer);
+    c->timer.data = c;
+    return c;
+}
+
+int consul_configure(struct consul *c, const struct consul_options *o, struct err *reterr)
+{
+    struct consul_link link;
+    int rc = consul_link_init(&link, o, reterr);
+
+    if (rc < 0) {
+        return rc;
+    }
+    arena_deinit(&c->link.arena);
+    c->link = link;
+    abort_all(c);
+    for (size_t i = 0; i < c->n_queries; i++) {
+        c->queries[i]->failures = 1; /* another address or token may show other keys */
+        (void)uv_timer_start(&c->timer, on_timer, 0, 0);
+    }
+    return 0;
+}
+
+void consul_follow(struct consul *c, struct mirror *m)
+{
+    free(c->groups);
+    c->groups = xcalloc(mirror_n_regions(m) + 1, sizeof(*c->groups));
+    c->mirror = m;
+    c->needs_plan = c->needs_load = true;
+    c->txn_due_ms = 0;
+    (void)uv_timer_start(&c->timer, on_timer, 0, 0);
+}
+
+const char *consul_url(const struct consul *c)
+{
+    return c->link.shown;
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+    free(timer->data);
+}
+
+struct consul *consul_free(struct consul *c)
+{
+    if (c != NULL) {
+        for (size_t i = 0; i < c->n_queries; i++) {
+            consul_free_query(c->queries[i]);
+        }
+        free(c->queries);
+        free(c->groups);
+        v3_http_free(c->http);
+        arena_deinit(&c->link.arena);
+        uv_close((uv_handle_t *)&c->timer, on_closed);
+    }
+    return NULL;
+}

@@ -1,0 +1,51 @@
+/* Keeps a mirror equal to a Consul, by blocking queries. Consul's key app/a becomes /app/a, and its
+ * catalog becomes the records of catalog_keys.h. Other regions stay empty.
+ *
+ * The keys of a group are of one moment, if they lie below at most CONSUL_TXN_MAX prefixes. Keys
+ * and services have no common moment. Revisions are this module's own; they begin with the wall
+ * time, so they also rise from one process to the next. */
+#ifndef DECREE_CLIENT_CONSUL_SOURCE_H
+#define DECREE_CLIENT_CONSUL_SOURCE_H
+
+#include "address.h"
+#include "sync.h"
+
+#define CONSUL_ADDRESS "127.0.0.1:8500"
+
+enum {
+    /* Consul takes 200 connections from an address, and a waiting query holds one. More queries
+     * take turns of CONSUL_TURN_MS. */
+    CONSUL_CONNECTIONS_MAX = 128,
+    CONSUL_TURN_MS = 1000,
+    CONSUL_PREFIXES_MAX = 100, /* more prefixes are joined into shorter prefixes */
+    CONSUL_TXN_MAX = 64,       /* Consul's limit */
+    CONSUL_WAIT_MS = 60 * 1000,
+    CONSUL_ANSWER_BYTES_MAX = 256 << 20,
+};
+
+/* NULL stands for none. */
+struct consul_options {
+    const char *address; /* [SCHEME://]HOST[:PORT] or unix:///PATH */
+    bool uses_tls;       /* for an address without a scheme */
+    struct tls_files tls;
+    const char *ca_dir, *server_name;
+    const char *token, *token_file; /* the file wins */
+    const char *user, *password;
+    const char *name_space;
+    uint64_t wait_ms; /* of a query; 0: CONSUL_WAIT_MS */
+};
+
+struct consul;
+
+/* Calls on_loaded, on_settled and on_contact, never inside a call of these functions. */
+struct consul *consul_new(uv_loop_t *loop, const struct sync_handler *handler, void *data);
+/* Copies o. After a failure, the previous options stay. */
+int consul_configure(struct consul *c, const struct consul_options *o, struct err *reterr);
+/* Fills this built mirror from now on. Queries that the previous mirror needed too go on. */
+void consul_follow(struct consul *c, struct mirror *m);
+/* For messages. */
+const char *consul_url(const struct consul *c);
+/* The loop must run once more. NULL is accepted; returns NULL. */
+struct consul *consul_free(struct consul *c);
+
+#endif
