@@ -6,43 +6,11 @@
 
 #include <uv.h>
 
+#include "api_options.h"
 #include "bound_socket.h"
 #include "store.h"
 
 struct api;
-struct journal;
-struct tls_context;
-
-struct api_options {
-    bool enable_v2;
-    size_t txn_ops_max, request_bytes_max; /* up to the ceilings of request.h; 0: the defaults */
-    bool ignores_common_names;             /* a client's certificate is no login */
-    bool has_fixed_ttl;                    /* a use prolongs a token only on its connection */
-    /* Streams with the metadata `hasleader` end after this time without a leader. etcd waits for
-     * three election timeouts. 0: three default election timeouts. */
-    unsigned leaderless_ms;
-    unsigned stream_stall_ms; /* how long a stream's output may stay unread; 0: 10 minutes */
-    unsigned
-        progress_interval_ms;  /* between progress messages of watches; 0: 10 minutes, as in etcd */
-    uint64_t token_ttl_s;      /* how long a login is valid without use; 0: a day */
-    unsigned bcrypt_cost;      /* of new passwords; 0: 10 */
-    size_t password_bytes_min; /* of new passwords */
-    struct journal *journal;   /* NULL: off. Borrowed */
-    /* Host names which browsers may use in addition to IP addresses and localhost. "*" allows all
-     * names. Borrowed until api_stop's callback. */
-    const char *const *host_whitelist;
-    size_t n_host_whitelist;
-    /* The client URLs that this member advertises. Browsers may use their host names. Borrowed. */
-    const char *const *client_urls;
-    size_t n_client_urls;
-    struct tls_context *tls; /* for https:// listeners; NULL: there are none. Borrowed */
-    /* `tls` trusts the cluster's own CA (trust.h), which signs certificates for so long. */
-    bool has_own_ca;
-    uint64_t cert_ttl_s;
-    /* Many streams, handshakes or replies have ended: it pays to give memory back. May be NULL. */
-    void (*memory_freed)(void *data);
-    void *data;
-};
 
 /* The store must live until api_stop's callback, and so must the result. options may be NULL. */
 struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_options *options);
@@ -56,6 +24,9 @@ enum api_part { API_ALL, API_ALL_SCHEMES, API_PAGES };
  * socket. */
 int api_listen(
     struct api *api, struct bound_socket *socket_consume, enum api_part part, struct err *reterr);
+
+/* For tests. */
+struct http_server *api_http(struct api *api);
 
 /* options.tls has read its files again: ends connections whose certificates are no longer valid,
  * during the next iterations. */

@@ -14,18 +14,16 @@
 
 #include <sys/socket.h>
 
-#include "api_impl.h"
 #include "conn_socket.h"
 #include "conn_tls.h"
 #include "h1.h"
 #include "h2.h"
+#include "http_server.h"
 #include "intake.h"
-#include "rpc.h"
-#include "watch_stream.h"
 
 enum {
-    VIEWS_MAX = 64,    /* segments in a call of writev */
-    STEP_STREAMS = 16, /* of a closed connection, freed in a step */
+    VIEWS_MAX = 64,     /* segments in a call of writev */
+    STEP_STREAMS = 256, /* of a closed connection, freed in a step */
     STREAMS_MAX = STREAM_BYTES_TOTAL_MAX / STREAM_OWN_BYTES,
 };
 
@@ -61,39 +59,48 @@ static void set_state(struct conn *c, enum conn_state state)
 
 void conn_hold(struct conn *c, size_t *part, size_t from, size_t to)
 {
-    decree_assert(*part >= from && c->api->held >= from);
+    decree_assert(*part >= from && c->server->room.held >= from);
     *part += to - from;
-    c->api->held += to - from;
+    c->server->room.held += to - from;
 }
 
 static void set_waiting(struct conn *c, size_t bytes)
 {
-    bool holds = bytes > c->keys + CONN_BYTES_LOW; /* keys do not wait for the client */
+    bool holds = bytes > c->room.keys + CONN_BYTES_LOW; /* keys do not wait for the client */
 
-    budget_resize(c->api->budgets, c->budget_id, BUDGET_WAITING, c->counted, bytes);
-    c->counted = bytes;
-    if (!holds || c->moved >= CONN_BYTES_LOW) {
-        list_del(&c->holding);
+    budget_resize(c->server->budgets, c->budget_id, BUDGET_WAITING, c->room.counted, bytes);
+    c->room.counted = bytes;
+    if (!holds || c->room.moved >= CONN_BYTES_LOW) {
+        list_del(&c->room.holding);
     }
-    if (holds && list_empty(&c->holding) && c->state != CONN_CLOSED &&
-        !budget_owner(c->api->budgets, c->budget_id)->is_host) {
-        list_add_tail(&c->api->holding, &c->holding);
-        c->holding_ms = uv_now(c->api->loop);
-        c->moved = 0;
+    if (holds && list_empty(&c->room.holding) && c->state != CONN_CLOSED &&
+        !budget_owner(c->server->budgets, c->budget_id)->is_host) {
+        list_add_tail(&c->server->room.holding, &c->room.holding);
+        c->room.holding_ms = uv_now(c->server->loop);
+        c->room.moved = 0;
     }
 }
 
 bool conn_is_stuck(const struct conn *c)
 {
-    return !list_empty(&c->holding) && c->moved < CONN_BYTES_LOW &&
-        uv_now(c->api->loop) >= c->holding_ms + ROOM_WAIT_MS;
+    return !list_empty(&c->room.holding) && c->room.moved < CONN_BYTES_LOW &&
+        uv_now(c->server->loop) >= c->room.holding_ms + ROOM_WAIT_MS;
 }
 
 static void count_waiting(struct conn *c)
 {
     set_waiting(c,
-        c->bodies + c->replies + c->events + c->keys + segq_memory(&c->out) + c->sniffed.cap +
-            (c->h1 != NULL ? h1_held(c->h1) : 0) + (c->tls != NULL ? conn_tls_waiting(c->tls) : 0));
+        c->room.bodies + c->room.replies + c->room.events + c->room.keys + segq_memory(&c->out) +
+            c->sniffed.cap + (c->h1 != NULL ? h1_held(c->h1) : 0) +
+            (c->tls != NULL ? conn_tls_waiting(c->tls) : 0));
+}
+
+static void resume_events(struct conn *c)
+{
+    if (!list_empty(&c->full_watches) &&
+        (c->room.events <= room_conn_high(c->server) / 2 || c->state >= CONN_LINGERING)) {
+        c->server->config.hooks->events_drained(c);
+    }
 }
 
 /* ---- start and end ---- */
@@ -102,8 +109,8 @@ static void count_waiting(struct conn *c)
  * same connection. Frees more while closed connections hold memory beyond the budget. */
 static void free_exchanges(struct conn *c, size_t n)
 {
-    for (size_t i = 0; !list_empty(&c->exchanges) && (i < n || c->api->n_exchanges > STREAMS_MAX);
-         i++) {
+    for (size_t i = 0;
+         !list_empty(&c->exchanges) && (i < n || c->server->n_exchanges > STREAMS_MAX); i++) {
         exchange_free(list_entry(c->exchanges.prev, struct exchange, link));
     }
 }
@@ -111,25 +118,26 @@ static void free_exchanges(struct conn *c, size_t n)
 /* After the socket has closed. A connection with many streams needs several turns. */
 static void conn_free(struct conn *c)
 {
-    struct api *api = c->api;
+    struct http_server *server = c->server;
 
     free_exchanges(c, STEP_STREAMS);
     if (!list_empty(&c->exchanges)) {
-        list_add_tail(&api->turns.steps.begun, &c->turn);
+        job_list_add(&server->turns, &c->turn);
         return;
     }
-    watch_streams_drained(c); /* watches of ended streams may live longer than c */
+    resume_events(c); /* watches of ended streams may live longer than c */
     deadline_drop(&c->deadline);
-    list_del(&c->room);
+    list_del(&c->room.link);
     list_del(&c->link);
-    api->n_conns--;
+    server->n_conns--;
     conn_tls_free(c->tls);
     segq_deinit(&c->out);
     strbuf_deinit(&c->sniffed);
-    free(c->token);
-    free(c->user);
+    free(c->login.token);
+    free(c->login.user);
+    free(c->login.cert_name);
     free(c);
-    api_conn_gone(api);
+    http_server_conn_gone(server);
 }
 
 static void on_closed(uv_handle_t *handle)
@@ -155,12 +163,12 @@ void conn_close(struct conn *c)
     set_state(c, CONN_CLOSED);
     deadline_drop(&c->deadline);
     list_del(&c->dirty);
-    list_del(&c->room);
-    list_del(&c->holding);
+    list_del(&c->room.link);
+    list_del(&c->room.holding);
     list_del(&c->turn);
     end_requests(c);
     if (c->budget_id != BUDGET_NOBODY) {
-        budget_leave(c->api->budgets, c->budget_id);
+        budget_leave(c->server->budgets, c->budget_id);
         c->budget_id = BUDGET_NOBODY;
     }
     uv_close(&c->handle, on_closed);
@@ -168,7 +176,7 @@ void conn_close(struct conn *c)
 
 bool conn_is_full(const struct conn *c)
 {
-    return c->replies > api_conn_high(c->api);
+    return c->room.replies > room_conn_high(c->server);
 }
 
 static void note_loss(struct conn *c, enum budget kind)
@@ -177,14 +185,14 @@ static void note_loss(struct conn *c, enum budget kind)
         "connections", "bytes waiting for clients", "bytes of streams", "snapshots", "passwords"};
 
     static_assert(ARRAY_SIZE(names) == BUDGETS, "a name for every budget");
-    c->api->counters.refused_connections += kind == BUDGET_CONNECTIONS;
-    c->api->counters.refused_requests += kind != BUDGET_CONNECTIONS;
-    if (!c->has_lost) {
-        c->has_lost = true;
+    c->server->counters.refused_connections += kind == BUDGET_CONNECTIONS;
+    c->server->counters.refused_requests += kind != BUDGET_CONNECTIONS;
+    if (!c->room.has_lost) {
+        c->room.has_lost = true;
         log_warn(
             "too many %s: ends requests or connections of the client that holds most, or is stuck "
             "held=%zu peer=%s",
-            names[kind], budget_held(c->api->budgets, c->budget_id, kind), c->peer);
+            names[kind], budget_held(c->server->budgets, c->budget_id, kind), c->peer);
     }
 }
 
@@ -193,7 +201,7 @@ void conn_lose(struct conn *c, enum budget kind)
     struct exchange *ex = kind != BUDGET_CONNECTIONS ? exchange_newest(c, kind) : NULL;
 
     note_loss(c, kind);
-    if (ex != NULL && c->n_lost < LOST_REQUESTS_MAX) {
+    if (ex != NULL && c->room.n_lost < LOST_REQUESTS_MAX) {
         exchange_lose(ex);
         count_waiting(c);
     } else {
@@ -226,7 +234,7 @@ static bool expects_request(const struct conn *c)
     uint64_t patience_ms = c->state == CONN_SNIFFING ? STOP_HANDSHAKE_MS : STOP_QUIET_MS;
 
     return (c->state == CONN_SNIFFING || c->state == CONN_H1 || c->state == CONN_LINGERING) &&
-        list_empty(&c->exchanges) && uv_now(c->api->loop) < quiet_since_ms + patience_ms;
+        list_empty(&c->exchanges) && uv_now(c->server->loop) < quiet_since_ms + patience_ms;
 }
 
 /* Ends up to *left streams, and subtracts them. */
@@ -243,7 +251,7 @@ static void stop_streams(struct conn *c, size_t *left)
             *left -= ex->done;
         }
     }
-    c->drained_ms = uv_now(c->api->loop);
+    c->drained_ms = uv_now(c->server->loop);
 }
 
 void conn_drain(struct conn *c, size_t *left)
@@ -251,7 +259,7 @@ void conn_drain(struct conn *c, size_t *left)
     /* Each visit of many streams takes time, also that of nghttp2 for a GOAWAY. */
     if (expects_request(c) ||
         (h2_has_many_streams(c->h2) &&
-            (*left == 0 || uv_now(c->api->loop) < c->drained_ms + STOP_QUIET_MS))) {
+            (*left == 0 || uv_now(c->server->loop) < c->drained_ms + STOP_QUIET_MS))) {
         return;
     }
     stop_streams(c, left);
@@ -296,7 +304,7 @@ void conn_update_deadline(struct conn *c)
     }
     c->limit_ms = ms;
     if (ms != 0) {
-        deadline_set(&c->api->deadlines, &c->deadline, ms);
+        deadline_set(&c->server->deadlines, &c->deadline, ms);
     } else {
         deadline_drop(&c->deadline);
     }
@@ -316,7 +324,7 @@ static void on_deadline(struct deadline *d)
 
     if (c->writing != 0 && conn_socket_untaken(c) + WRITE_STALL_BYTES <= c->untaken) {
         c->untaken = conn_socket_untaken(c); /* on a slow link, one write can take minutes */
-        deadline_set(&c->api->deadlines, &c->deadline, WRITE_STALL_MS);
+        deadline_set(&c->server->deadlines, &c->deadline, WRITE_STALL_MS);
         return;
     }
     log_debug("connection timed out state=%s peer=%s", state_names[c->state], c->peer);
@@ -349,7 +357,7 @@ static bool has_output(const struct conn *c)
 
 static void drop_sent(struct conn *c, size_t n)
 {
-    c->moved += n;
+    c->room.moved += n;
     if (c->tls == NULL) {
         segq_consume(&c->out, n);
     } else {
@@ -360,7 +368,7 @@ static void drop_sent(struct conn *c, size_t n)
 void conn_mark_dirty(struct conn *c)
 {
     if (c->state != CONN_CLOSED && list_empty(&c->dirty)) {
-        list_add_tail(&c->api->dirty, &c->dirty);
+        list_add_tail(&c->server->dirty, &c->dirty);
     }
 }
 
@@ -457,7 +465,7 @@ static void linger(struct conn *c)
 {
     uv_os_fd_t fd;
 
-    if (c->api->state != API_RUNNING || h2_has_many_streams(c->h2) ||
+    if (c->server->state != HTTP_RUNNING || h2_has_many_streams(c->h2) ||
         uv_fileno(&c->handle, &fd) < 0 || shutdown(fd, SHUT_WR) < 0) {
         conn_close(c);
         return;
@@ -465,36 +473,45 @@ static void linger(struct conn *c)
     set_state(c, CONN_LINGERING);
     end_requests(c);
     c->limit_ms = CLOSE_LINGER_MS;
-    deadline_set(&c->api->deadlines, &c->deadline, CLOSE_LINGER_MS);
+    deadline_set(&c->server->deadlines, &c->deadline, CLOSE_LINGER_MS);
+}
+
+/* Returns true if the connection may begin a slice now. Otherwise it waits for conn_take_turn. Busy
+ * connections never pass the queue, so they leave the time for reads to light clients. */
+static bool admit(struct conn *c)
+{
+    bool is_busy = c->intake.slice_ns > COSTLY_READ_US * UINT64_C(1000);
+
+    if (c->server->intake.used_ns < JOBS_RUN_NS &&
+        (!is_busy || list_empty(&c->server->turns.items))) {
+        return true;
+    }
+    job_list_add(&c->server->turns, &c->turn);
+    return false;
 }
 
 /* Waiting requests get the same time as a read with the same requests would. */
 static void catch_up(struct conn *c)
 {
-    struct conn_turns *n = &c->api->turns;
-
-    if (intake_is_behind(c) && list_empty(&c->turn) &&
-        conn_turns_let_read(n, &c->turn, c->slice_ns)) {
+    if (intake_is_behind(c) && list_empty(&c->turn) && admit(c)) {
         intake_begin_slice(c);
         intake_catch_up(c);
-        conn_turns_count_read(n, intake_end_slice(c), false);
+        intake_end_slice(c);
     }
 }
 
 /* Starts the next share of reading and writing. */
-static size_t end_turn(struct conn *c)
+static void end_turn(struct conn *c)
 {
-    size_t written = c->turn_write;
-    bool is_fast = written >= WRITE_TURN_BYTES && !c->has_escaped;
+    bool is_fast = c->turn_write >= WRITE_TURN_BYTES;
     bool has_had_slice = c->turn_read > 0 && !intake_wants_input(c);
 
-    c->has_escaped = false;
     c->turn_requests = c->turn_read = c->turn_write = 0;
     if (c->out.bytes == 0) {
         segq_deinit(&c->out); /* the connection may be idle for long */
     }
     if (c->state < CONN_FLUSHING) {
-        watch_streams_drained(c);
+        resume_events(c);
         intake_retry_reads(c);
         if (!has_had_slice) {
             catch_up(c);
@@ -507,17 +524,14 @@ static size_t end_turn(struct conn *c)
     if (c->state != CONN_CLOSED && (c->writing != 0 || !is_fast)) {
         count_waiting(c); /* otherwise the client reads as fast as this process writes */
     }
-    return written;
 }
 
-size_t conn_flush(struct conn *c)
+void conn_flush(struct conn *c)
 {
     if (c->h1 != NULL && h1_is_aborted(c->h1)) {
         conn_close(c); /* its response is incomplete for ever */
     } else if (c->h1 != NULL && c->state == CONN_H1) {
         h1_serve(c->h1);
-    } else if (c->state == CONN_H2) {
-        h2_serve(c->h2);
     }
     while (c->writing == 0 && c->state < CONN_LINGERING) {
         bool empty;
@@ -544,7 +558,7 @@ size_t conn_flush(struct conn *c)
             break;
         }
     }
-    return end_turn(c);
+    end_turn(c);
 }
 
 /* ---- reading ---- */
@@ -600,17 +614,11 @@ static unsigned read_size(const struct conn *c)
     return c->tls != NULL ? READ_TLS_BYTES : READ_BUFFER_BYTES;
 }
 
-/* False: the connection waits in api->turns. */
 static bool admit_read(struct conn *c)
 {
-    struct conn_turns *t = &c->api->turns;
-
-    if (c->state != CONN_SNIFFING) {
-        return conn_turns_let_read(t, &c->turn, c->slice_ns);
-    }
-    return c->tls != NULL && !conn_tls_is_ready(c->tls)
-        ? conn_turns_admit_handshake(t, &c->turn, c->has_read)
-        : conn_turns_admit(t, &c->turn, c->has_read);
+    return c->state == CONN_SNIFFING && c->tls != NULL && !conn_tls_is_ready(c->tls)
+        ? handshake_queue_admit(&c->server->handshakes, &c->turn, c->has_read)
+        : admit(c);
 }
 
 /* Without a buffer, on_read gets UV_ENOBUFS. */
@@ -618,7 +626,7 @@ static void on_alloc(uv_handle_t *handle, size_t suggested _unused_, uv_buf_t *r
 {
     struct conn *c = container_of(handle, struct conn, handle);
 
-    *ret = admit_read(c) ? uv_buf_init((char *)c->api->read_buffer, read_size(c))
+    *ret = admit_read(c) ? uv_buf_init((char *)c->server->read_buffer, read_size(c))
                          : uv_buf_init(NULL, 0);
 }
 
@@ -633,21 +641,6 @@ static void refuse_plain(struct conn *c)
         "This port speaks TLS: use https:// in the URL.\n");
 }
 
-/* Thousands of clients may also leave at once, so they take turns. */
-static void close_in_turn(struct conn *c)
-{
-    uint64_t begin_ns = uv_hrtime();
-
-    if (c->state >= CONN_FLUSHING || c->state == CONN_SNIFFING ||
-        conn_turns_admit(&c->api->turns, &c->turn, true)) {
-        conn_close(c);
-        c->api->turns.steps_ns += uv_hrtime() - begin_ns;
-    } else {
-        c->has_left = true;
-        stop_reading(c);
-    }
-}
-
 /* Gives bytes to the protocol. status: 0; -EPIPE if the client has ended its side behind them; or
  * -EPROTO: the connection has to finish. */
 static void take_plain(struct conn *c, int status, struct bytes plain, bool is_short)
@@ -659,11 +652,11 @@ static void take_plain(struct conn *c, int status, struct bytes plain, bool is_s
         return;
     }
     if (status == -EPIPE) {
-        close_in_turn(c); /* the end of a TLS session is the same as the end of the connection */
+        conn_close(c); /* the end of a TLS session is the same as the end of the connection */
         return;
     }
     c->busy = c->turn_requests - before >= REQUESTS_BUSY || is_short;
-    api_make_room(c->api);
+    room_make(c->server);
     if (c->state < CONN_FLUSHING) {
         update_reading(c);
         conn_update_deadline(c);
@@ -673,25 +666,18 @@ static void take_plain(struct conn *c, int status, struct bytes plain, bool is_s
 /* n: the result of a read into the server's buffer. */
 static void take_read(struct conn *c, ssize_t n)
 {
-    struct bytes b = bytes_make(c->api->read_buffer, (size_t)MAX(n, (ssize_t)0));
+    struct bytes b = bytes_make(c->server->read_buffer, (size_t)MAX(n, (ssize_t)0));
     int rc;
 
-    if (n == 0) {
-        return;
-    }
-    if (n == UV_ENOBUFS) {
-        stop_reading(c); /* until conn_take_turn */
-        return;
-    }
     if (n < 0) {
         /* A client which closes its side gets no more responses, as with etcd. No known HTTP client
          * half-closes. */
-        close_in_turn(c);
+        conn_close(c);
         return;
     }
     c->has_read = true;
     c->turn_read += (size_t)n;
-    c->moved += (size_t)n;
+    c->room.moved += (size_t)n;
     if (c->state == CONN_LINGERING) {
         c->discarded += (size_t)n;
         if (c->discarded > CLOSE_LINGER_BYTES) {
@@ -701,7 +687,7 @@ static void take_read(struct conn *c, ssize_t n)
         }
         return;
     }
-    if (c->part == API_ALL_SCHEMES && c->tls != NULL && !conn_tls_understands(c->tls, b)) {
+    if (c->port.allows_plain && c->tls != NULL && !conn_tls_understands(c->tls, b)) {
         c->tls = conn_tls_free(c->tls);
     }
     if (c->tls != NULL && !conn_tls_understands(c->tls, b)) {
@@ -711,9 +697,9 @@ static void take_read(struct conn *c, ssize_t n)
     }
     rc = c->tls != NULL ? conn_tls_receive(c->tls, b, &b) : 0;
     take_plain(c, rc, b, n < READ_BUSY_BYTES);
-    if (c->has_password) {
-        explicit_bzero(c->api->read_buffer, (size_t)n);
-        strbuf_wipe(&c->api->plain);
+    if (c->login.has_password) {
+        explicit_bzero(c->server->read_buffer, (size_t)n);
+        strbuf_wipe(&c->server->plain);
     }
 }
 
@@ -721,27 +707,29 @@ void conn_end_handshake_step(struct conn *c, int status, struct bytes plain)
 {
     intake_begin_slice(c);
     take_plain(c, status, plain, true);
-    conn_turns_count_read(&c->api->turns, intake_end_slice(c), true);
+    intake_end_slice(c);
     conn_mark_dirty(c); /* conn_flush sends the answer */
 }
 
 static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf _unused_)
 {
     struct conn *c = container_of(stream, struct conn, stream);
-    bool is_new = c->state == CONN_SNIFFING;
 
-    if (n <= 0) {
-        take_read(c, n);
+    if (n == 0) {
+        return;
+    }
+    if (n == UV_ENOBUFS) {
+        stop_reading(c); /* until conn_take_turn */
         return;
     }
     intake_begin_slice(c);
     take_read(c, n);
-    conn_turns_count_read(&c->api->turns, intake_end_slice(c), is_new);
+    intake_end_slice(c);
 }
 
 static bool wants_input(const struct conn *c)
 {
-    return (c->h1 == NULL || h1_wants_input(c->h1)) && (c->h2 == NULL || h2_wants_input(c->h2)) &&
+    return (c->h1 == NULL || h1_wants_input(c->h1)) &&
         (c->tls == NULL || conn_tls_wants_input(c->tls));
 }
 
@@ -758,38 +746,35 @@ static void read_now(struct conn *c)
     }
     /* A client that has given up meanwhile is not worth a signature. */
     if (c->has_read || c->tls == NULL || poll(&end, 1, 0) <= 0) {
-        n = recv(end.fd, c->api->read_buffer, read_size(c), MSG_DONTWAIT);
+        n = recv(end.fd, c->server->read_buffer, read_size(c), MSG_DONTWAIT);
     }
     if (n >= 0 || errno != EAGAIN) {
         take_read(c, n > 0 ? n : UV_EOF);
     }
 }
 
-uint64_t conn_take_turn(struct conn *c)
+void conn_take_turn(struct list *turn)
 {
-    uint64_t begin_ns = uv_hrtime();
+    struct conn *c = list_entry(turn, struct conn, turn);
 
     if (c->state == CONN_CLOSED) {
         conn_free(c);
-    } else if (c->has_left) {
-        conn_close(c);
-    } else {
-        intake_begin_slice(c);
-        if (c->state < CONN_FLUSHING && intake_is_behind(c)) {
-            intake_catch_up(c);
-        } else if (c->state < CONN_FLUSHING && wants_input(c)) {
-            read_now(c);
-        }
-        (void)intake_end_slice(c);
-        conn_mark_dirty(c); /* conn_flush starts reading again */
+        return;
     }
-    return uv_hrtime() - begin_ns;
+    intake_begin_slice(c);
+    if (c->state < CONN_FLUSHING && intake_is_behind(c)) {
+        intake_catch_up(c);
+    } else if (c->state != CONN_FLUSHING && wants_input(c)) {
+        read_now(c);
+    }
+    intake_end_slice(c);
+    conn_mark_dirty(c); /* conn_flush starts reading again */
 }
 
 /* Beyond its share of an iteration, a client's data stays in the socket until the next. */
 static bool has_turn(const struct conn *c)
 {
-    return c->turn_requests < c->api->turn_share && c->turn_read < READ_TURN_BYTES &&
+    return c->turn_requests < REQUESTS_TURN_MAX && c->turn_read < READ_TURN_BYTES &&
         intake_wants_input(c);
 }
 
@@ -804,7 +789,6 @@ static void update_reading(struct conn *c)
         return;
     }
     if (!want) {
-        c->api->turn_busy += !has_turn(c);
         stop_reading(c);
         conn_mark_dirty(c); /* conn_flush starts reading again */
     } else if (uv_read_start(&c->stream, on_alloc, on_read) == 0) {
@@ -816,50 +800,51 @@ static void update_reading(struct conn *c)
 
 /* ---- accepting ---- */
 
-static struct conn *conn_new(struct api *api, bool is_unix)
+static struct conn *conn_new(struct http_server *server, bool is_unix)
 {
     struct conn *c = xcalloc(1, sizeof(*c));
     int r;
 
-    c->api = api;
+    c->server = server;
     c->budget_id = BUDGET_NOBODY;
     c->busy = true; /* the first read is small, since nothing is known about the client */
     list_init(&c->link);
     list_init(&c->dirty);
     list_init(&c->exchanges);
-    list_init(&c->queued);
-    list_init(&c->waiting);
-    list_init(&c->paused);
-    list_init(&c->room);
-    list_init(&c->holding);
+    list_init(&c->intake.queued);
+    list_init(&c->intake.waiting);
+    list_init(&c->intake.paused);
+    list_init(&c->room.link);
+    list_init(&c->room.holding);
     list_init(&c->turn);
     list_init(&c->full_watches);
     deadline_init(&c->deadline, on_deadline);
-    list_add_tail(&api->conns, &c->link);
-    api->n_conns++;
-    r = is_unix ? uv_pipe_init(api->loop, &c->pipe, 0) : uv_tcp_init(api->loop, &c->tcp);
+    list_add_tail(&server->conns, &c->link);
+    server->n_conns++;
+    r = is_unix ? uv_pipe_init(server->loop, &c->pipe, 0) : uv_tcp_init(server->loop, &c->tcp);
     decree_assert(r == 0);
     return c;
 }
 
-void conn_accept(struct api *api, uv_stream_t *listener, enum api_part part, bool is_tls)
+void conn_accept(
+    struct http_server *server, uv_stream_t *listener, struct http_port port, bool is_tls)
 {
-    struct conn *c = conn_new(api, listener->type == UV_NAMED_PIPE);
+    struct conn *c = conn_new(server, listener->type == UV_NAMED_PIPE);
     struct budget_owner owner;
 
-    c->part = part;
+    c->port = port;
     if (uv_accept(listener, &c->stream) < 0) {
         conn_close(c);
         return;
     }
-    if (api->state != API_RUNNING) {
+    if (server->state != HTTP_RUNNING) {
         conn_close(c);
         return;
     }
     owner = conn_socket_prepare(c);
-    c->budget_id = budget_join(api->budgets, &owner, c);
+    c->budget_id = budget_join(server->budgets, &owner, c);
     c->tls = is_tls ? conn_tls_new(c) : NULL;
-    api_make_room(api);
+    room_make(server);
     if (c->state != CONN_CLOSED) {
         conn_update_deadline(c);
         update_reading(c);

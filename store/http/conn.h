@@ -1,13 +1,12 @@
 /* A client's connection. It finds out whether the client speaks HTTP/1.1 or HTTP/2, reads from the
  * socket, and writes the responses of all its requests once in each loop iteration. */
-#ifndef DECREE_STORE_API_CONN_H
-#define DECREE_STORE_API_CONN_H
+#ifndef DECREE_STORE_HTTP_CONN_H
+#define DECREE_STORE_HTTP_CONN_H
 
-#include "api.h"
-#include "api_limits.h"
 #include "budget.h"
+#include "digest.h"
 #include "exchange.h"
-#include "password.h"
+#include "http_limits.h"
 
 struct conn_tls;
 struct h1;
@@ -24,11 +23,56 @@ enum conn_state {
     CONN_STATES
 };
 
+/* The properties of a listener. */
+struct http_port {
+    bool allows_plain;    /* also serves plain HTTP, if it has TLS */
+    bool is_for_monitors; /* for http_hooks.route */
+};
+
+enum { PASSWORD_PROOF_BYTES = 32 /* SHA-256 */ };
+
+/* The logins of a connection. The server's owner sets them; the connection frees the strings. */
+struct conn_login {
+    char *user;             /* proven by the unix socket or by a certificate; NULL: none */
+    char *cert_name;        /* in a certificate that may be revoked, else NULL */
+    struct digest cert_key; /* in the same certificate */
+    char *token;            /* the last valid token, used at this time */
+    uint64_t token_used_s;
+    bool has_password; /* a request with a password has come: what was read is wiped */
+    uint8_t password_proof[PASSWORD_PROOF_BYTES]; /* of Basic authentication */
+};
+
+/* Its memory (room.h). */
+struct conn_room {
+    size_t bodies, replies, events; /* memory of its exchanges */
+    size_t keys;                    /* memory of long keys of its watches */
+    size_t counted;                 /* their sum in BUDGET_WAITING, at the last conn_flush */
+    size_t n_lost;                  /* requests that have lost in a budget and are not freed yet */
+    bool has_lost;                  /* has lost something in a budget, which is logged once */
+    struct exchange *large; /* the request with a reply in parts; other large reads wait for it */
+    size_t postponed_bytes; /* the largest reply without room so far */
+    struct list link;       /* in room.waiting */
+    size_t wanted_bytes;    /* the size of the reply that waits there */
+    bool has_waited;        /* for ROOM_WAIT_MS: its replies may use the whole budget */
+    struct list holding;    /* in room.holding */
+    uint64_t holding_ms;    /* since when; uv_now */
+    size_t moved;           /* bytes read and written since then */
+};
+
+/* Its requests that wait or run (intake.h). */
+struct conn_intake {
+    size_t n_calls, call_bytes;  /* calls in the store, and the size of their requests */
+    size_t n_decoding;           /* requests in the decoder */
+    struct list queued, waiting; /* exchange.intake.link: PHASE_QUEUED and PHASE_POSTPONED */
+    struct list paused; /* exchange.intake.paused: streams with input that waits for time */
+    uint64_t slice_ns;  /* duration of its last slice */
+};
+
 struct conn {
-    struct list link;  /* in api->conns */
-    struct list dirty; /* in api->dirty until the next conn_flush */
-    struct list turn;  /* in api->turns until its turn */
-    struct api *api;
+    struct list link;  /* in server->conns */
+    struct list dirty; /* in server->dirty until the next conn_flush */
+    struct list turn;  /* in server->turns or server->handshakes */
+    struct http_server *server;
     union {
         uv_handle_t handle;
         uv_stream_t stream;
@@ -36,7 +80,7 @@ struct conn {
         uv_pipe_t pipe;
     };
     enum conn_state state;
-    enum api_part part;
+    struct http_port port;
     struct conn_tls *tls; /* owned; NULL: plain HTTP */
     struct strbuf sniffed;
     struct h1 *h1;    /* owned; from CONN_H1 on */
@@ -46,63 +90,35 @@ struct conn {
     size_t untaken;   /* conn_socket_untaken when the client last got time to read */
     size_t discarded; /* bytes thrown away in CONN_LINGERING */
     bool reading, has_read;
-    bool has_left; /* the client has closed its side; the connection waits in api->turns */
     bool is_draining;
     uint64_t drained_ms;  /* uv_now at the end of the last visit of all streams by conn_drain */
-    bool has_lost;        /* has lost something in a budget, which is logged once */
     bool busy;            /* the last read shows no large body: the next may bring many requests */
     size_t turn_requests; /* requests begun in this iteration */
-    size_t pieces;        /* pieces of bodies, besides the first of each */
     size_t turn_read, turn_write; /* bytes read and written in this iteration */
-    bool has_escaped;  /* turn_write includes work of v2, and says nothing about the client */
-    uint64_t slice_ns; /* duration of its last slice (intake.h) */
     struct deadline deadline;
     uint64_t limit_ms; /* the time for which `deadline` was set; 0: none */
     struct list exchanges;
     unsigned budget_id; /* for what the connection holds; BUDGET_NOBODY after conn_close */
-    size_t bodies, replies, events; /* memory of its exchanges */
-    size_t keys;                    /* memory of long keys of its watches */
-    size_t counted;                 /* their sum in BUDGET_WAITING, at the last conn_flush */
-    size_t n_lost;                  /* requests that have lost in a budget and are not freed yet */
-    size_t n_pages;                 /* exchanges of page_service */
-    struct list full_watches;       /* struct watch.full: they resume when fewer events wait */
-    size_t n_calls, call_bytes;     /* calls in the store, and the size of their requests */
-    /* struct exchange.rpc.queue_link: complete requests which wait for their turn in the store, and
-     * reads which wait for room for their replies. */
-    struct list queued, waiting;
-    size_t n_decoding;      /* requests in the decoder */
-    struct list paused;     /* struct exchange.rpc.paused: streams with input that waits for time */
-    struct exchange *large; /* the request with a reply in parts; other large reads wait for it */
-    size_t postponed_bytes; /* the largest reply without room so far */
-    struct list room;       /* in api->room_waiting */
-    size_t room_bytes;      /* the size of the reply that waits there */
-    bool has_waited;        /* for ROOM_WAIT_MS: its replies may use the whole budget */
-    struct list holding;    /* in api->holding */
-    uint64_t holding_ms;    /* since when; uv_now */
-    size_t moved;           /* bytes read and written since then */
-    char peer[64];          /* address or process, for the log */
-    /* The user that the connection itself proves: root on a unix socket, or the common name of the
-     * client's certificate. Owned; NULL: none. */
-    char *user;
-    char *token; /* owned; the last valid token, used at this time */
-    uint64_t token_used_s;
-    bool has_password; /* a request with a password has come: what was read is wiped */
-    uint8_t password_proof[PASSWORD_PROOF_BYTES]; /* of Basic authentication (v2_login.c) */
+    struct conn_room room;
+    struct conn_intake intake;
+    struct conn_login login;
+    size_t n_pages;           /* requests that need no login; their service counts them */
+    struct list full_watches; /* senders that wait for http_hooks.events_drained */
+    char peer[64];            /* address or process, for the log */
 };
 
-/* Accepts a connection from the listener, which serves this part, with TLS or without. Closes it at
+/* Accepts a connection from the listener,  with TLS or without. Closes it at
  * once if there are too many. */
-void conn_accept(struct api *api, uv_stream_t *listener, enum api_part part, bool is_tls);
-/* The connection has waited in api->turns: catches up, reads once, or closes. Returns the
- * nanoseconds for that. */
-uint64_t conn_take_turn(struct conn *c);
+void conn_accept(
+    struct http_server *server, uv_stream_t *listener, struct http_port port, bool is_tls);
+/* The connection has waited with its link `turn`: catches up, reads once, or frees streams. */
+void conn_take_turn(struct list *turn);
 /* The worker has done a step of the TLS handshake. The arguments are as from conn_tls_receive. */
 void conn_end_handshake_step(struct conn *c, int status, struct bytes plain);
 /* There is something to write or to submit: conn_flush runs before the loop sleeps. */
 void conn_mark_dirty(struct conn *c);
-/* Writes responses and submits waiting requests, up to the connection's share of an iteration.
- * Returns the number of written bytes. */
-size_t conn_flush(struct conn *c);
+/* Writes responses and submits waiting requests, up to the connection's share of an iteration. */
+void conn_flush(struct conn *c);
 /* A part of the connection's memory (bodies, replies or events) changes its size. */
 void conn_hold(struct conn *c, size_t *part, size_t from, size_t to);
 /* A budget is short, and this connection has to give something back: ends the newest request that

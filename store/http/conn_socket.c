@@ -7,17 +7,7 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
-#include "api_impl.h"
-#include "auth.h"
-
-/* These users can read the data directory, and with it a member's certificate. A user namespace
- * shows all foreign users as nobody. */
-static bool is_root(const struct api *api, uid_t uid)
-{
-    enum { NOBODY = 65534 };
-
-    return uid == 0 || (api->options.has_own_ca && uid == geteuid() && uid != NOBODY);
-}
+#include "http_server.h"
 
 static void name_unix_peer(struct conn *c, struct budget_owner *owner)
 {
@@ -29,7 +19,7 @@ static void name_unix_peer(struct conn *c, struct budget_owner *owner)
         getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &cred, &len) == 0) {
         (void)snprintf(c->peer, sizeof(c->peer), "unix,pid=%d,uid=%u", (int)cred.pid, cred.uid);
         memcpy(owner->address, &cred.uid, sizeof(cred.uid));
-        c->user = is_root(c->api, cred.uid) ? xstrdup(AUTH_ROOT) : NULL;
+        c->server->config.hooks->unix_peer(c, cred.uid);
     }
     owner->is_host = true;
 }

@@ -1,11 +1,11 @@
 /* The socket of a client's connection: its options, and who is at its other end. */
-#ifndef DECREE_STORE_API_CONN_SOCKET_H
-#define DECREE_STORE_API_CONN_SOCKET_H
+#ifndef DECREE_STORE_HTTP_CONN_SOCKET_H
+#define DECREE_STORE_HTTP_CONN_SOCKET_H
 
 #include "budget.h"
 #include "conn.h"
 
-/* For a socket that has just been accepted. Sets c->peer, and c->user for root on a unix socket.
+/* For a socket that has just been accepted. Sets c->peer, and calls http_hooks.unix_peer.
  * Returns the connection's owner in all budgets. */
 struct budget_owner conn_socket_prepare(struct conn *c);
 

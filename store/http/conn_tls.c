@@ -5,14 +5,13 @@
 #include <errno.h>
 #include <string.h>
 
-#include "api_impl.h"
 #include "handshake.h"
-#include "trust.h"
+#include "http_server.h"
 
 enum { RECORD_BYTES = 16 * 1024 /* the largest record of TLS */ };
 
 struct conn_tls {
-    struct api *api;
+    struct http_server *server;
     struct conn *conn;           /* NULL: freed during a step */
     struct tls_session *session; /* owned; NULL before the first bytes */
     struct strbuf wire;          /* for the socket */
@@ -20,10 +19,11 @@ struct conn_tls {
     bool ready;                  /* the handshake is complete */
     bool is_in_step;             /* the worker has the session */
     bool ended;
-    size_t counted;         /* in BUDGET_STREAMS */
-    struct deadline expiry; /* of the client's certificate */
-    char *name;             /* owned; in a certificate of the cluster's own CA, else NULL */
-    struct digest key;      /* in the same certificate */
+    size_t counted;            /* in BUDGET_STREAMS */
+    struct deadline expiry;    /* of the client's certificate */
+    struct list unchecked;     /* in server->certificates */
+    struct budget_owner owner; /* of the connection, at the begin of the step */
+    uint64_t step_begin_ns;
 };
 
 static void on_expiry(struct deadline *d);
@@ -32,15 +32,16 @@ struct conn_tls *conn_tls_new(struct conn *c)
 {
     struct conn_tls *t = xcalloc(1, sizeof(*t));
 
-    t->api = c->api;
+    t->server = c->server;
     t->conn = c;
+    list_init(&t->unchecked);
     deadline_init(&t->expiry, on_expiry);
     return t;
 }
 
 static void set_counted(struct conn_tls *t, size_t bytes)
 {
-    budget_resize(t->api->budgets, t->conn->budget_id, BUDGET_STREAMS, t->counted, bytes);
+    budget_resize(t->server->budgets, t->conn->budget_id, BUDGET_STREAMS, t->counted, bytes);
     t->counted = bytes;
 }
 
@@ -49,12 +50,12 @@ struct conn_tls *conn_tls_free(struct conn_tls *t)
     if (t != NULL && t->conn != NULL) {
         set_counted(t, 0);
         deadline_drop(&t->expiry);
+        list_del(&t->unchecked);
         t->conn = NULL;
     }
     if (t != NULL && !t->is_in_step) {
         tls_session_free(t->session);
         strbuf_deinit(&t->wire);
-        free(t->name);
         free(t);
     }
     return NULL;
@@ -62,27 +63,10 @@ struct conn_tls *conn_tls_free(struct conn_tls *t)
 
 /* ---- certificates of clients ---- */
 
-/* A member is root: it has all data, and can propose any entry. */
-static void take_user(struct conn_tls *t)
-{
-    t->conn->user = tls_session_peer_name(t->session);
-    if (t->conn->user != NULL && t->api->options.has_own_ca) {
-        t->name = t->conn->user;
-        t->key = tls_session_peer_key(t->session);
-        t->conn->user = xstrdup(join_member_id(t->name) != 0 ? AUTH_ROOT : t->name);
-    }
-}
-
-bool conn_tls_is_revoked(const struct conn_tls *t)
-{
-    return t->name != NULL &&
-        trust_standing(store_auth(t->api->store), t->name, &t->key) != TRUST_REGISTERED;
-}
-
 /* Logs the reason if the certificate is no longer valid. */
 static bool check_certificate(const struct conn_tls *t)
 {
-    bool ok = tls_session_recheck(t->session, t->api->options.tls);
+    bool ok = tls_session_recheck(t->session, t->server->config.tls);
 
     if (!ok) {
         log_warn("ends a connection: the client's certificate has expired or is revoked, or its CA "
@@ -99,7 +83,7 @@ static void await_expiry(struct conn_tls *t)
     uint64_t left_s = tls_session_expires_s(t->session);
 
     if (left_s != UINT64_MAX) {
-        deadline_set(&t->api->deadlines, &t->expiry, (MIN(left_s, day_s) + 1) * UINT64_C(1000));
+        deadline_set(&t->server->deadlines, &t->expiry, (MIN(left_s, day_s) + 1) * UINT64_C(1000));
     }
 }
 
@@ -114,21 +98,24 @@ static void on_expiry(struct deadline *d)
     }
 }
 
-bool conn_tls_recheck(struct api *api)
+void conn_tls_recheck(struct list *unchecked)
 {
-    uint64_t end_ns = uv_hrtime() + TLS_TURN_US * UINT64_C(1000);
+    struct conn_tls *t = list_entry(unchecked, struct conn_tls, unchecked);
 
-    while (api->n_unchecked > 0 && !list_empty(&api->conns) && uv_hrtime() < end_ns) {
-        struct conn *c = list_entry(api->conns.next, struct conn, link);
+    if (!check_certificate(t)) {
+        conn_close(t->conn);
+    }
+}
 
-        api->n_unchecked--;
-        list_del(&c->link);
-        list_add_tail(&api->conns, &c->link);
-        if (c->tls != NULL && c->tls->ready && !check_certificate(c->tls)) {
-            conn_close(c);
+void conn_tls_recheck_all(struct http_server *server)
+{
+    list_for_each (it, &server->conns) {
+        struct conn_tls *t = list_entry(it, struct conn, link)->tls;
+
+        if (t != NULL && t->ready) {
+            job_list_add(&server->certificates, &t->unchecked);
         }
     }
-    return api->n_unchecked > 0 && !list_empty(&api->conns);
 }
 
 /* ---- reading ---- */
@@ -163,8 +150,7 @@ static void end_step(struct conn_tls *t, const struct handshake_step *step)
     if (rc != -EPROTO && tls_session_is_ready(t->session)) {
         t->ready = true;
         conn_renew_deadline(t->conn);
-        take_user(t);
-        (void)tls_session_trim(t->session);
+        t->server->config.hooks->tls_peer(t->conn, t->session);
         set_counted(t, TLS_SESSION_BYTES);
         await_expiry(t);
         rc = check_certificate(t) ? rc : -EPROTO; /* files may have changed meanwhile */
@@ -173,50 +159,50 @@ static void end_step(struct conn_tls *t, const struct handshake_step *step)
         t->conn, rc, rc != -EPROTO ? strbuf_bytes(&step->plain) : (struct bytes){0});
 }
 
-static bool has_shakers_address(struct list *link, const void *data)
+static bool has_owner(struct list *link, const void *owner)
 {
-    const struct api *api = data;
     const struct conn *c = list_entry(link, struct conn, turn);
 
-    return memcmp(budget_owner(api->budgets, c->budget_id), &api->shaker, sizeof(api->shaker)) == 0;
+    return memcmp(budget_owner(c->server->budgets, c->budget_id), owner,
+               sizeof(struct budget_owner)) == 0;
 }
 
 static void on_step(struct handshake_step *step, void *data)
 {
     struct conn_tls *t = data;
-    struct api *api = t->api;
+    struct http_server *server = t->server;
 
     t->is_in_step = false;
-    conn_turns_end_shaking(
-        &api->turns, uv_hrtime() - api->shaking_since_ns, has_shakers_address, api);
+    handshake_queue_end_step(
+        &server->handshakes, uv_hrtime() - t->step_begin_ns, has_owner, &t->owner);
+    job_start(&server->jobs, &server->next_handshake);
     if (t->conn == NULL) {
         conn_tls_free(t);
     } else if (t->conn->state == CONN_SNIFFING) {
         end_step(t, step);
     }
     handshake_step_free(step);
-    api_handle_closed(api); /* may free the server */
+    http_server_unref(server); /* may free the server */
 }
 
 static void begin_step(struct conn_tls *t, struct bytes received)
 {
-    decree_assert(!t->api->turns.is_shaking);
+    decree_assert(!t->server->handshakes.is_working);
     if (t->session == NULL) {
-        t->session = tls_session_new_lean(t->api->options.tls);
+        t->session = tls_session_new_lean(t->server->config.tls);
         set_counted(t, TLS_HANDSHAKE_BYTES);
     }
-    t->is_in_step = t->api->turns.is_shaking = true;
-    t->api->shaker = *budget_owner(t->api->budgets, t->conn->budget_id);
-    t->api->shaking_since_ns = uv_hrtime();
-    t->api->handles++;
-    handshake_step_start(handshake_step_new(t->session, received), t->api->loop, on_step, t);
+    t->is_in_step = t->server->handshakes.is_working = true;
+    t->owner = *budget_owner(t->server->budgets, t->conn->budget_id);
+    t->step_begin_ns = uv_hrtime();
+    http_server_ref(t->server);
+    handshake_step_start(handshake_step_new(t->session, received), t->server->loop, on_step, t);
 }
 
 int conn_tls_receive(struct conn_tls *t, struct bytes received, struct bytes *ret_plain)
 {
-    struct strbuf *plain = &t->api->plain;
+    struct strbuf *plain = &t->server->plain;
     _cleanup_err_ struct err e = {0};
-    size_t records;
     int rc;
 
     *ret_plain = (struct bytes){0};
@@ -224,10 +210,8 @@ int conn_tls_receive(struct conn_tls *t, struct bytes received, struct bytes *re
         begin_step(t, received);
         return 0;
     }
-    records = tls_session_records(t->session);
     strbuf_clear(plain);
     rc = tls_session_feed(t->session, received, plain, &e);
-    t->conn->turn_read += (tls_session_records(t->session) - records) * TLS_RECORD_WEIGHT;
     log_refusal(t, rc, &e);
     if (rc != -EPROTO) {
         *ret_plain = strbuf_bytes(plain);

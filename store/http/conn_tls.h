@@ -1,6 +1,6 @@
 /* TLS between the socket and the protocol of a client's connection. */
-#ifndef DECREE_STORE_API_CONN_TLS_H
-#define DECREE_STORE_API_CONN_TLS_H
+#ifndef DECREE_STORE_HTTP_CONN_TLS_H
+#define DECREE_STORE_HTTP_CONN_TLS_H
 
 #include "conn.h"
 #include "tls.h"
@@ -18,8 +18,8 @@ bool conn_tls_understands(const struct conn_tls *t, struct bytes received);
 /* Decrypts bytes from the socket. *ret_plain is valid until the next call. Returns 0; -EPIPE when
  * the client has ended its side; or -EPROTO after a logged error: the connection has to finish.
  *
- * Until the session is ready, the bytes go to the worker, which must be free (conn_turns.h). The
- * connection then wants no input until conn_end_handshake_step. */
+ * Until the session is ready, the bytes go to the worker, which must be free (handshake_queue.h).
+ * The connection then wants no input until conn_end_handshake_step. */
 int conn_tls_receive(struct conn_tls *t, struct bytes received, struct bytes *ret_plain);
 bool conn_tls_is_ready(const struct conn_tls *t);
 bool conn_tls_wants_input(const struct conn_tls *t);
@@ -36,11 +36,9 @@ bool conn_tls_end(struct conn_tls *t);
 /* Memory that waits for the client, for the connection's budget. */
 size_t conn_tls_waiting(const struct conn_tls *t);
 
-/* Has the client shown a certificate of the cluster's own CA with a key that is not registered
- * (trust.h)? The answer may change with each entry of the log. */
-bool conn_tls_is_revoked(const struct conn_tls *t);
-/* The certificate files have changed: ends connections with certificates that are no longer valid,
- * some in each iteration. Returns true if there are connections left to check. */
-bool conn_tls_recheck(struct api *api);
+/* The certificate files have changed: a job ends connections with certificates that are no longer
+ * valid. conn_tls_recheck is its step. */
+void conn_tls_recheck_all(struct http_server *server);
+void conn_tls_recheck(struct list *unchecked);
 
 #endif

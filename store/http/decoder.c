@@ -3,8 +3,7 @@
  * A cancelled job that is running goes on without its exchange. */
 #include "decoder.h"
 
-#include "api_impl.h"
-#include "rpc_impl.h"
+#include "http_server.h"
 
 struct decode_job *decoder_new_job(struct exchange *ex, struct arena *heir, size_t task_bytes)
 {
@@ -14,7 +13,7 @@ struct decode_job *decoder_new_job(struct exchange *ex, struct arena *heir, size
         .body = ex->in, .arena = {.limit = heir->limit}, .ex = ex, .heir = heir};
     job->task = arena_calloc(&job->arena, 1, task_bytes);
     strbuf_init(&ex->in);
-    ex->service_bytes = job->body.len;
+    ex->memory.service = job->body.len;
     exchange_count(ex);
     conn_mark_dirty(ex->conn); /* conn_flush opens the windows for further bodies */
     return job;
@@ -32,9 +31,9 @@ static void detach(struct decode_job *job)
 {
     struct exchange *ex = TAKE_PTR(job->ex);
 
-    ex->rpc.decoding = NULL;
-    ex->conn->n_decoding--;
-    ex->service_bytes = 0;
+    ex->intake.decoding = NULL;
+    ex->conn->intake.n_decoding--;
+    ex->memory.service = 0;
     exchange_count(ex);
     conn_mark_dirty(ex->conn); /* conn_flush begins the next request */
 }
@@ -48,12 +47,12 @@ static void run_job(uv_work_t *work)
     strbuf_deinit(&job->body);
 }
 
-static void start_next(struct api *api);
+static void start_next(struct http_server *server);
 
 static void on_decoded(uv_work_t *work, int status _unused_)
 {
-    struct api *api = work->data;
-    struct decode_job *job = TAKE_PTR(api->decoder.running);
+    struct http_server *server = work->data;
+    struct decode_job *job = TAKE_PTR(server->decoder.running);
     struct exchange *ex = job->ex;
 
     if (ex != NULL) {
@@ -62,20 +61,20 @@ static void on_decoded(uv_work_t *work, int status _unused_)
         job->done(ex, job->task);
     }
     job_free(job);
-    start_next(api);
-    api_handle_closed(api); /* may free the server */
+    start_next(server);
+    http_server_unref(server); /* may free the server */
 }
 
-static void start_next(struct api *api)
+static void start_next(struct http_server *server)
 {
-    struct decoder *d = &api->decoder;
+    struct decoder *d = &server->decoder;
 
     if (d->running == NULL && !list_empty(&d->waiting)) {
         d->running = list_entry(d->waiting.next, struct decode_job, link);
         list_del(&d->running->link);
-        d->running->work.data = api;
-        api->handles++;
-        (void)uv_queue_work(api->loop, &d->running->work, run_job, on_decoded);
+        d->running->work.data = server;
+        http_server_ref(server);
+        (void)uv_queue_work(server->loop, &d->running->work, run_job, on_decoded);
     }
 }
 
@@ -84,23 +83,23 @@ void decoder_start(struct decode_job *job_consume, void (*run)(struct decode_job
 {
     struct exchange *ex = job_consume->ex;
 
-    decree_assert(ex->rpc.decoding == NULL);
+    decree_assert(ex->intake.decoding == NULL);
     job_consume->run = run;
     job_consume->done = done;
-    ex->rpc.decoding = job_consume;
-    ex->conn->n_decoding++;
-    list_add_tail(&ex->api->decoder.waiting, &job_consume->link);
-    rpc_set_state(ex, RPC_DECODING);
-    start_next(ex->api);
+    ex->intake.decoding = job_consume;
+    ex->conn->intake.n_decoding++;
+    list_add_tail(&ex->server->decoder.waiting, &job_consume->link);
+    intake_set_phase(ex, PHASE_DECODING);
+    start_next(ex->server);
 }
 
 void decoder_cancel(struct exchange *ex)
 {
-    struct decode_job *job = ex->rpc.decoding;
+    struct decode_job *job = ex->intake.decoding;
 
     if (job != NULL) {
         detach(job);
-        if (job != ex->api->decoder.running) {
+        if (job != ex->server->decoder.running) {
             job_free(job);
         }
     }

@@ -4,8 +4,8 @@
  *
  * One request is decoded at a time. Later requests of its connection do not begin meanwhile
  * (intake.h). So connections take turns, and requests keep their order. */
-#ifndef DECREE_STORE_API_DECODER_H
-#define DECREE_STORE_API_DECODER_H
+#ifndef DECREE_STORE_HTTP_DECODER_H
+#define DECREE_STORE_HTTP_DECODER_H
 
 #include <uv.h>
 
@@ -38,7 +38,8 @@ struct decoder {
 /* Takes ex->in, which counts as memory of the exchange until the job ends. The task has so many
  * zero bytes. heir: an arena of the exchange, which takes over the job's arena before `done`. */
 struct decode_job *decoder_new_job(struct exchange *ex, struct arena *heir, size_t task_bytes);
-/* Sets the state RPC_DECODING. Later calls `run` in another thread, and then `done` in the loop. */
+/* Sets the state PHASE_DECODING. Later calls `run` in another thread, and then `done` in the loop.
+ */
 void decoder_start(struct decode_job *job_consume, void (*run)(struct decode_job *job),
     void (*done)(struct exchange *ex, void *task));
 /* If the exchange has a job, `done` is never called. */

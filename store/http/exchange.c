@@ -4,12 +4,13 @@
  * newest exchange of the largest connection ends. */
 #include "exchange.h"
 
-#include "api_impl.h"
-#include "login.h"
-#include "route.h"
-#include "v2.h"
+#include "http_server.h"
 
-#define METADATA_PREFIX "grpc-metadata-" /* etcd's JSON gateway passes such headers on to gRPC */
+struct kept_header {
+    struct kept_header *next;
+    const char *name;
+    struct bytes value;
+};
 
 enum { ARENA_KEEP_MAX = 8 * 1024, IN_KEEP_MAX = 4 * 1024 };
 
@@ -22,45 +23,39 @@ static void exchange_reset(struct exchange *ex)
     struct arena arena = ex->arena;
     struct strbuf in = ex->in;
     struct segq out = ex->out;
-    struct v2_request *v2 = ex->v2;
 
     memset(ex, 0, sizeof(*ex));
     ex->arena = arena;
     ex->in = in;
     ex->out = out;
-    ex->v2 = v2;
     list_init(&ex->link);
     list_init(&ex->guarded);
-    list_init(&ex->throttled);
-    list_init(&ex->measuring);
-    list_init(&ex->backlog_link);
-    list_init(&ex->rpc.queue_link);
-    list_init(&ex->rpc.paused);
+    list_init(&ex->h2.throttled);
+    list_init(&ex->intake.link);
+    list_init(&ex->intake.paused);
     deadline_init(&ex->deadline, on_deadline);
     deadline_init(&ex->stall, on_stream_stall);
 }
 
 struct exchange *exchange_new(struct conn *conn, const struct transport *transport)
 {
-    struct api *api = conn->api;
+    struct http_server *server = conn->server;
     struct exchange *ex;
 
-    if (!list_empty(&api->pool)) {
-        ex = list_entry(api->pool.next, struct exchange, link);
+    if (!list_empty(&server->pool)) {
+        ex = list_entry(server->pool.next, struct exchange, link);
         list_del(&ex->link);
-        api->n_pool--;
+        server->n_pool--;
     } else {
         ex = xcalloc(1, sizeof(*ex));
         exchange_reset(ex);
-        arena_init(&ex->arena,
-            api_message_bytes_max(api) + DECODE_BYTES_EXTRA +
-                DECODE_BYTES_PER_OP * api->options.txn_ops_max);
+        arena_init(&ex->arena, server->config.arena_bytes_max);
     }
     ex->conn = conn;
-    ex->api = api;
+    ex->server = server;
     ex->transport = transport;
     exchange_own(ex, STREAM_OWN_BYTES);
-    api->n_exchanges++;
+    server->n_exchanges++;
     conn->turn_requests++;
     list_add_tail(&conn->exchanges, &ex->link);
     return ex;
@@ -68,33 +63,41 @@ struct exchange *exchange_new(struct conn *conn, const struct transport *transpo
 
 void exchange_own(struct exchange *ex, size_t bytes)
 {
-    budget_resize(ex->api->budgets, ex->conn->budget_id, BUDGET_STREAMS, 0, bytes);
-    ex->own_bytes += bytes;
+    budget_resize(ex->server->budgets, ex->conn->budget_id, BUDGET_STREAMS, 0, bytes);
+    ex->memory.own += bytes;
+}
+
+void exchange_hold_place(struct exchange *ex, enum budget kind, bool holds)
+{
+    unsigned bit = 1u << kind, places = ex->memory.places;
+
+    budget_resize(ex->server->budgets, ex->conn->budget_id, kind, (places & bit) != 0, holds);
+    ex->memory.places = holds ? places | bit : places & ~bit;
 }
 
 void exchange_count(struct exchange *ex)
 {
     struct conn *c = ex->conn;
-    size_t in = ex->in.len > NEW_MEMORY_SLICE_BYTES ? MAX(ex->in.len, ex->in.cap / 2) : ex->in.len;
-    size_t out = ex->out.held + ex->rpc.parts.held + ex->service_bytes;
+    size_t in = ex->in.len;
+    size_t out = ex->out.held + ex->memory.service;
 
-    conn_hold(c, &c->bodies, ex->in_counted, in);
-    ex->in_counted = in;
-    if (ex->api->oversized != ex) {
-        conn_hold(c, ex->is_watch ? &c->events : &c->replies, ex->out_counted, out);
+    conn_hold(c, &c->room.bodies, ex->memory.in, in);
+    ex->memory.in = in;
+    if (ex->server->room.oversized != ex) {
+        conn_hold(c, ex->is_watch ? &c->room.events : &c->room.replies, ex->memory.out, out);
     }
-    ex->out_counted = out;
+    ex->memory.out = out;
 }
 
 bool exchange_take_oversized(struct exchange *ex)
 {
     struct conn *c = ex->conn;
 
-    if (ex->api->oversized == NULL) {
-        conn_hold(c, ex->is_watch ? &c->events : &c->replies, ex->out_counted, 0);
-        ex->api->oversized = ex;
+    if (ex->server->room.oversized == NULL) {
+        conn_hold(c, ex->is_watch ? &c->room.events : &c->room.replies, ex->memory.out, 0);
+        ex->server->room.oversized = ex;
     }
-    return ex->api->oversized == ex;
+    return ex->server->room.oversized == ex;
 }
 
 static void set_in_len(struct exchange *ex, size_t len)
@@ -114,8 +117,8 @@ static void set_in_len(struct exchange *ex, size_t len)
 
 static void give_back_own(struct exchange *ex)
 {
-    budget_resize(ex->api->budgets, ex->conn->budget_id, BUDGET_STREAMS, ex->own_bytes, 0);
-    ex->own_bytes = 0;
+    budget_resize(ex->server->budgets, ex->conn->budget_id, BUDGET_STREAMS, ex->memory.own, 0);
+    ex->memory.own = 0;
 }
 
 static void destroy(struct exchange *ex)
@@ -123,64 +126,52 @@ static void destroy(struct exchange *ex)
     arena_deinit(&ex->arena);
     strbuf_deinit(&ex->in);
     segq_deinit(&ex->out);
-    v2_request_free(ex->v2);
     free(ex);
 }
 
-void exchange_expire_pool(struct deadline *pool_end)
+void exchange_free_pool(struct deadline *pool_end)
 {
-    struct api *api = container_of(pool_end, struct api, pool_end);
+    struct http_server *server = container_of(pool_end, struct http_server, pool_end);
 
-    api->n_expired = api->n_pool;
-}
-
-bool exchange_free_expired(struct api *api)
-{
-    api->n_expired = MIN(api->n_expired, api->n_pool);
-    if (api->n_expired > 0) {
-        struct exchange *oldest = list_entry(api->pool.prev, struct exchange, link);
-
-        list_del(&oldest->link);
-        destroy(oldest);
-        api->n_pool--;
-        api->n_expired--;
+    list_for_each_safe (it, &server->pool) {
+        destroy(list_entry(it, struct exchange, link));
     }
-    return api->n_expired > 0;
+    list_init(&server->pool);
+    server->n_pool = 0;
 }
 
 void exchange_free(struct exchange *ex)
 {
-    struct api *api = ex->api;
+    struct http_server *server = ex->server;
 
     if (ex->service != NULL) {
         ex->service->gone(ex);
     }
-    free(ex->user);
+    intake_release(ex);
+    free(ex->state);
+    free(ex->login.user);
     deadline_drop(&ex->deadline);
     deadline_drop(&ex->stall);
     list_del(&ex->link);
-    list_del(&ex->rpc.queue_link);
     list_del(&ex->guarded);
-    list_del(&ex->throttled);
-    list_del(&ex->measuring);
-    list_del(&ex->backlog_link);
+    list_del(&ex->h2.throttled);
     segq_clear(&ex->out);
     exchange_count(ex);
     set_in_len(ex, 0);
     give_back_own(ex);
-    api->oversized = api->oversized != ex ? api->oversized : NULL;
-    ex->conn->n_lost -= ex->has_lost;
-    api->n_exchanges--;
-    if (api->n_pool >= REQUESTS_POOLED_MAX || api->state == API_CLOSING) {
+    server->room.oversized = server->room.oversized != ex ? server->room.oversized : NULL;
+    ex->conn->room.n_lost -= ex->memory.has_lost;
+    server->n_exchanges--;
+    if (server->n_pool >= REQUESTS_POOLED_MAX || server->state == HTTP_CLOSING) {
         destroy(ex);
         return;
     }
     arena_recycle(&ex->arena, ARENA_KEEP_MAX);
     exchange_reset(ex);
-    list_add_head(&api->pool, &ex->link);
-    api->n_pool++;
-    if (list_empty(&api->pool_end.link)) {
-        deadline_set(&api->deadlines, &api->pool_end, REQUESTS_POOLED_MS);
+    list_add_head(&server->pool, &ex->link);
+    server->n_pool++;
+    if (list_empty(&server->pool_end.link)) {
+        deadline_set(&server->deadlines, &server->pool_end, REQUESTS_POOLED_MS);
     }
 }
 
@@ -202,11 +193,10 @@ static bool holds(const struct exchange *ex, enum budget kind)
 {
     switch (kind) {
     case BUDGET_WAITING:
-        return ex->in_counted + ex->out_counted != 0;
+        return ex->memory.in + ex->memory.out != 0;
     case BUDGET_SNAPSHOTS:
-        return ex->rpc.snapshot != NULL;
     case BUDGET_PASSWORDS:
-        return ex->rpc.job != NULL;
+        return (ex->memory.places & 1u << kind) != 0;
     default:
         return ex->service != NULL && !ex->done;
     }
@@ -240,8 +230,8 @@ void exchange_lose(struct exchange *ex)
     }
     set_in_len(ex, 0);
     give_back_own(ex);
-    ex->conn->n_lost += !ex->has_lost;
-    ex->has_lost = true;
+    ex->conn->room.n_lost += !ex->memory.has_lost;
+    ex->memory.has_lost = true;
 }
 
 /* ---- request ---- */
@@ -258,46 +248,61 @@ static enum http_verb verb_of(struct bytes method)
     return verb;
 }
 
+void exchange_take_token(struct exchange *ex, struct bytes value)
+{
+    struct bytes bearer = BYTES_LITERAL("Bearer ");
+
+    if (value.len >= bearer.len &&
+        strncasecmp((const char *)value.data, (const char *)bearer.data, bearer.len) == 0) {
+        value = bytes_make(value.data + bearer.len, value.len - bearer.len);
+    }
+    if (ex->login.token.len != 0 && !bytes_eq(ex->login.token, value)) {
+        value = BYTES_LITERAL("two"); /* no valid token: nobody can tell which user is meant */
+    }
+    ex->login.token = arena_copy(&ex->arena, value);
+}
+
+void exchange_keep_header(struct exchange *ex, const char *name, struct bytes value)
+{
+    struct kept_header *h = arena_alloc(&ex->arena, sizeof(*h));
+
+    decree_assert(h != NULL); /* HEADER_BYTES_MAX is far below the arena's limit */
+    *h = (struct kept_header){
+        ex->kept, name, value.len != 0 ? arena_copy(&ex->arena, value) : BYTES_LITERAL("")};
+    ex->kept = h;
+}
+
+struct bytes exchange_kept_header(const struct exchange *ex, const char *name)
+{
+    for (const struct kept_header *h = ex->kept; h != NULL; h = h->next) {
+        if (strcmp(h->name, name) == 0) {
+            return h->value;
+        }
+    }
+    return (struct bytes){0};
+}
+
+void exchange_forget_head(struct exchange *ex)
+{
+    ex->path = ex->query = ex->host = ex->content_type = ex->login.token = (struct bytes){0};
+    ex->kept = NULL;
+    arena_deinit(&ex->arena);
+}
+
 void exchange_header(struct exchange *ex, struct bytes name, struct bytes value)
 {
-    struct bytes *slot = NULL;
-    struct bytes metadata = bytes_starts_with(name, BYTES_LITERAL(METADATA_PREFIX))
-        ? bytes_skip(name, strlen(METADATA_PREFIX))
-        : name;
-
     if (bytes_eq(name, BYTES_LITERAL(":method"))) {
         ex->verb = verb_of(value);
     } else if (bytes_eq(name, BYTES_LITERAL("content-type"))) {
-        slot = &ex->content_type;
+        ex->content_type = arena_copy(&ex->arena, value);
     } else if (bytes_eq(name, BYTES_LITERAL(":authority")) ||
         bytes_eq(name, BYTES_LITERAL("host"))) {
-        slot = &ex->host;
-    } else if (bytes_eq(name, BYTES_LITERAL("origin"))) {
-        ex->is_browser = true;
-        slot = &ex->origin;
-    } else if (bytes_eq(name, BYTES_LITERAL("sec-fetch-site"))) {
-        ex->is_browser = true;
-        slot = &ex->fetch_site;
-    } else if (bytes_eq(name, BYTES_LITERAL("accept-language"))) {
-        ex->is_browser = true;
-    } else if (bytes_eq(name, BYTES_LITERAL("user-agent"))) {
-        ex->is_browser = ex->is_browser || bytes_starts_with(value, BYTES_LITERAL("Mozilla/"));
-        ex->is_patroni = bytes_starts_with(value, BYTES_LITERAL("Patroni/"));
-    } else if (bytes_eq(name, BYTES_LITERAL("grpc-timeout"))) {
-        slot = &ex->grpc_timeout;
-    } else if (bytes_eq(name, BYTES_LITERAL("grpc-encoding"))) {
-        slot = &ex->grpc_encoding;
-    } else if (bytes_eq(metadata, BYTES_LITERAL("hasleader"))) {
-        ex->has_leader = bytes_eq(value, BYTES_LITERAL("true"));
-    } else if (bytes_eq(metadata, BYTES_LITERAL("token")) ||
-        bytes_eq(metadata, BYTES_LITERAL("authorization"))) {
-        login_take_token(ex, value);
+        ex->host = arena_copy(&ex->arena, value);
     } else if (bytes_eq(name, BYTES_LITERAL("expect"))) {
         ex->expects_continue =
             value.len == 12 && strncasecmp((const char *)value.data, "100-continue", 12) == 0;
-    }
-    if (slot != NULL) {
-        *slot = arena_copy(&ex->arena, value);
+    } else {
+        ex->server->config.hooks->header(ex, name, value);
     }
 }
 
@@ -319,52 +324,27 @@ void exchange_route(struct exchange *ex)
 
     /* "application/grpc", also with "+proto" or ";…" after it. "application/grpc-web" is another
      * protocol. */
-    ex->is_grpc = ex->stream_id != 0 && bytes_starts_with(ex->content_type, bytes_str(type)) &&
+    ex->is_grpc = ex->h2.stream_id != 0 && bytes_starts_with(ex->content_type, bytes_str(type)) &&
         (ex->content_type.len == strlen(type) ||
             strchr("+; ", ex->content_type.data[strlen(type)]) != NULL);
-    deadline_set(&ex->api->deadlines, &ex->deadline, BODY_TIMEOUT_MS);
-    ex->service = route(ex);
-    if (ex->service != &v2_service) {
-        v2_request_free(TAKE_PTR(ex->v2)); /* a watch would keep it, and count it nowhere */
-    }
+    deadline_set(&ex->server->deadlines, &ex->deadline, BODY_TIMEOUT_MS);
+    ex->service = ex->server->config.hooks->route(ex);
+    ex->state = xcalloc(1, ex->service->state_bytes);
+    ex->begun_ns = uv_hrtime();
     if (ex->service->rights_changed != NULL) {
-        list_add_tail(&ex->api->guarded, &ex->guarded);
+        list_add_tail(&ex->server->guarded, &ex->guarded);
     }
     ex->service->start(ex);
 }
 
-/* A body in single bytes costs as much time as many requests. */
-static void count_piece(struct exchange *ex)
-{
-    struct conn *c = ex->conn;
-
-    if (ex->in_begun && ++c->pieces % PIECES_PER_REQUEST == 0) {
-        c->turn_requests++;
-    }
-    ex->in_begun = true;
-}
-
-/* A growing buffer is copied. Before that takes too long, the body gets room for all its bytes. */
-static void reserve_rest(struct exchange *ex, size_t more)
-{
-    size_t len = ex->in.len + more, all = api_message_bytes_max(ex->api) / 3 * 4;
-
-    if (len > ex->in.cap && len > NEW_MEMORY_SLICE_BYTES) {
-        all = ex->in_expected >= len ? MIN(ex->in_expected, all) : all;
-        (void)strbuf_reserve(&ex->in, MAX(all, len) - ex->in.len);
-    }
-}
-
 void exchange_input(struct exchange *ex, struct bytes b)
 {
-    count_piece(ex);
     if (ex->done || ex->service == NULL) {
         return;
     }
     if (ex->in.len == 0) {
         to_tail(ex);
     }
-    reserve_rest(ex, b.len);
     strbuf_append_bytes(&ex->in, b);
     exchange_count(ex);
     ex->service->input(ex);
@@ -395,8 +375,8 @@ void exchange_take(struct exchange *ex, size_t n)
     set_in_len(ex, ex->in.len - n);
 }
 
-/* The request is not complete in time. After the last byte rpc.c uses the deadline for the call's
- * own timeout. */
+/* The request is not complete in time. After the last byte the service may use the deadline for the
+ * call's own timeout. */
 static void on_deadline(struct deadline *d)
 {
     struct exchange *ex = container_of(d, struct exchange, deadline);
@@ -425,24 +405,23 @@ void exchange_respond(struct exchange *ex, int status, const char *content_type)
     ex->transport->respond(ex);
 }
 
-void exchange_doubt(struct exchange *ex)
+void exchange_recheck(struct exchange *ex)
 {
-    list_del(&ex->guarded);
-    list_add_tail(&ex->api->doubted, &ex->guarded);
+    job_list_add(&ex->server->to_recheck, &ex->guarded);
 }
 
 /* From now on the client has a fixed time to read WRITE_STALL_BYTES of the response. An open stream
  * uses `stall`, because `deadline` times the messages from its client. */
 static void arm_stall(struct exchange *ex)
 {
-    struct api *api = ex->api;
+    struct http_server *server = ex->server;
 
     ex->out_pulled = 0;
     if (ex->done) {
         deadline_drop(&ex->stall);
-        deadline_set(&api->deadlines, &ex->deadline, WRITE_STALL_MS);
+        deadline_set(&server->deadlines, &ex->deadline, WRITE_STALL_MS);
     } else {
-        deadline_set(&api->deadlines, &ex->stall, api->options.stream_stall_ms);
+        deadline_set(&server->deadlines, &ex->stall, server->config.stream_stall_ms);
     }
 }
 
@@ -452,7 +431,7 @@ static void on_stream_stall(struct deadline *d)
 
     if (!ex->done && ex->out.bytes > 0) { /* an abort, or a loss of rights, may have come first */
         log_info("ends a stream which its client does not read peer=%s limit_ms=%u", ex->conn->peer,
-            ex->api->options.stream_stall_ms);
+            ex->server->config.stream_stall_ms);
         exchange_lose(ex);
     }
 }
@@ -464,28 +443,6 @@ void exchange_wake(struct exchange *ex)
     }
     exchange_count(ex);
     ex->transport->wake(ex);
-}
-
-bool exchange_can_pull(struct exchange *ex)
-{
-    if (ex->out.n_estimates == 0) {
-        return true;
-    }
-    ex->conn->turn_write = WRITE_TURN_BYTES; /* conn_flush comes back in the next iteration */
-    ex->conn->has_escaped = true;
-    conn_mark_dirty(ex->conn);
-    (void)segq_measure(&ex->out);
-    return false;
-}
-
-void exchange_pull(struct exchange *ex, size_t n)
-{
-    size_t coded = segq_move(&ex->conn->out, &ex->out, n);
-
-    if (coded != 0 && ex->service == &v2_service) { /* its escapes take longer than their write */
-        ex->conn->turn_write += 2 * coded;
-        ex->conn->has_escaped = true;
-    }
 }
 
 static void set_done(struct exchange *ex)

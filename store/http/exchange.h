@@ -1,33 +1,24 @@
 /* An HTTP request and its response, over HTTP/1.1 or HTTP/2.
  *
  * The transport (h1.c, h2.c) creates an exchange for the headers of a request, calls exchange_route
- * when they are complete, and adds the body with exchange_input. The service (rpc.c, pages.c) reads
+ * when they are complete, and adds the body with exchange_input. The service reads
  * the body from `in`, begins the response with exchange_respond and appends to `out`. The transport
  * takes the response from there as fast as the client reads it.
  *
  * The transport frees the exchange when the response is sent or the client is gone. Freed exchanges
  * are used again, with their memory. */
-#ifndef DECREE_STORE_API_EXCHANGE_H
-#define DECREE_STORE_API_EXCHANGE_H
+#ifndef DECREE_STORE_HTTP_EXCHANGE_H
+#define DECREE_STORE_HTTP_EXCHANGE_H
 
 #include "arena.h"
 #include "budget.h"
 #include "deadline.h"
-#include "json_scan.h"
 #include "list.h"
-#include "method.h"
-#include "reply_parts.h"
 #include "segq.h"
 
-struct api;
+struct http_server;
 struct conn;
 struct exchange;
-struct journal_query;
-struct lock_call;
-struct password_job;
-struct watch_stream;
-struct snapshot_stream;
-struct v2_request;
 
 enum http_verb { VERB_GET, VERB_POST, VERB_HEAD, VERB_PUT, VERB_DELETE, VERB_OTHER };
 extern const char *const http_verb_names[VERB_OTHER];
@@ -35,7 +26,7 @@ extern const char *const http_verb_names[VERB_OTHER];
 struct header {
     struct bytes name, value;
 };
-enum { EXTRA_HEADERS_MAX = 4 };
+enum { EXTRA_HEADERS_MAX = 8 };
 
 /* What an exchange asks of HTTP. */
 struct transport {
@@ -49,12 +40,14 @@ struct transport {
     void (*abort)(struct exchange *ex);
 };
 
-/* What answers the requests. `start` is the first call and `gone` the last; no call interrupts
+/* An API, as the server sees it. The API embeds it in its own state, and finds this state again
+ * from ex->service. `start` is the first call for a request and `gone` the last; no call interrupts
  * another. Optional functions may be NULL. */
 struct service {
+    size_t state_bytes;                 /* of ex->state */
     void (*start)(struct exchange *ex); /* the headers are complete */
     void (*input)(struct exchange *ex); /* `in` has grown, or is complete (in_done) */
-    /* Optional: the client has read `out` down to WATCH_OUTPUT_LOW, or the backlog has room. */
+    /* Optional: the client has read `out` down to WATCH_OUTPUT_LOW. */
     void (*drained)(struct exchange *ex);
     /* Optional: the deadline has expired. Returns false if the request is not complete, which
      * aborts the exchange. */
@@ -62,102 +55,96 @@ struct service {
     /* Optional: ends a request whose connection holds more than all others. Without it the exchange
      * is aborted. */
     void (*overloaded)(struct exchange *ex);
-    /* Optional: goes on with a request that the service has put into conn->queued or conn->waiting.
-     */
+    /* Optional: goes on after PHASE_QUEUED (intake.h) or PHASE_POSTPONED (room.h). */
     void (*resume)(struct exchange *ex);
     /* Optional: the process stops. Ends a stream, which has no end of its own. */
     void (*stop)(struct exchange *ex);
-    /* Optional: users or rights have changed, or exchange_doubt was called. Ends waits that are
+    /* Optional: users or rights have changed, or exchange_recheck was called. Ends waits that are
      * not allowed any more. */
     void (*rights_changed)(struct exchange *ex);
+    /* Optional: the service accepts WebSocket. Does this piece of a message end the request? */
+    bool (*websocket_ends)(struct exchange *ex, struct bytes piece, bool ends_message);
     /* The response is sent or the client is gone. Frees everything that works for the request. */
     void (*gone)(struct exchange *ex);
 };
 
-/* States of a call. A unary call goes through them in this order, but from RPC_POSTPONED back to
- * RPC_CALLING, and a login may go around in the last states. A keepalive stream alternates between
- * RPC_CALLING and RPC_REPLYING, and a watch stays in RPC_RECEIVING. */
-enum rpc_state {
-    RPC_RECEIVING, /* the request is not complete */
-    RPC_REFUSED,   /* the headers are wrong: the response is `refusal`, after the request's end */
-    RPC_QUEUED,    /* the request is complete and waits in conn->queued for its turn */
-    RPC_DECODING,  /* a worker decodes the request, or will (decoder.h) */
-    RPC_HASHING,   /* a worker hashes the request's password (login.c) */
-    RPC_CALLING,   /* `call` is in the store */
-    RPC_POSTPONED, /* the reply to a read found no room: `call` will be submitted again */
-    RPC_REPLYING,
-    RPC_STATES
+/* A request goes through these phases in this order, but may go around in the last four. */
+enum phase {
+    PHASE_RECEIVING, /* the request is not complete; a watch stays here */
+    PHASE_REFUSED,   /* the headers are wrong: the service answers after the request's end */
+    PHASE_QUEUED,    /* the request is complete and waits for its turn (intake.h) */
+    PHASE_DECODING,  /* a worker decodes the request, or will (decoder.h) */
+    PHASE_HASHING,   /* a worker hashes the request's password */
+    PHASE_CALLING,   /* a call is in the store, and counts in the share of the connection */
+    PHASE_POSTPONED, /* the reply to a read found no room (room.h) */
+    PHASE_REPLYING,
+    PHASES
 };
 
-/* A call of the gRPC or JSON API (rpc.c). */
-struct rpc {
-    enum rpc_state state;
-    bool json; /* false: gRPC */
-    uint64_t begun_ns;
-    const struct method *method; /* NULL: unknown, the call is refused */
-    struct store_call call;
-    /* The client's call while this member catches up with its token; in the exchange's arena. */
-    struct store_call *put_aside;
-    size_t call_bytes;             /* size of the request, which counts in conn->call_bytes */
-    unsigned tries;                /* submissions that met new users or rights */
-    ProtobufCMessage *request;     /* of a call with several steps, in the exchange's arena */
-    const struct trust_work *work; /* the last of trust_calls.c, in the same arena; or NULL */
-    struct decode_job *decoding;   /* RPC_DECODING */
-    struct password_job *job;      /* RPC_HASHING */
-    uint64_t end_ms;               /* end of the client's own timeout, in uv_now; 0: none */
-    bool half_message;             /* a stream: exchange.deadline is for the rest of a message */
-    bool awaits_rights;            /* service.rights_changed goes on with the request */
-    int refusal;                   /* RPC_REFUSED: gRPC status and text, in the exchange's arena */
-    const char *refusal_text;
-    struct json_scan scan;
-    size_t scanned;                   /* bytes of `in` which scan has seen */
-    struct watch_stream *watch;       /* owned; METHOD_WATCH */
-    struct snapshot_stream *snapshot; /* owned; METHOD_SNAPSHOT */
-    struct journal_query *query;      /* owned; METHOD_JOURNAL and METHOD_AUDIT */
-    struct lock_call *lock;           /* owned; METHOD_LOCK */
-    struct arena message;             /* streams: memory of the current message */
-    bool large;                       /* the reply comes in `parts` */
-    struct reply_parts parts;
-    size_t parts_expected; /* estimated size of the complete reply */
-    /* In api->leader_streams for a stream with `hasleader`, in conn->queued for RPC_QUEUED, in
-     * conn->waiting for RPC_POSTPONED. */
-    struct list queue_link;
-    struct list paused; /* in conn->paused */
+struct exchange_intake {
+    enum phase phase;  /* intake_set_phase changes it */
+    size_t call_bytes; /* size of the request; the service sets it before PHASE_CALLING */
+    /* In the connection's lists for PHASE_QUEUED and PHASE_POSTPONED. In other phases the service
+     * may use it. */
+    struct list link;
+    struct list paused;
+    struct decode_job *decoding; /* PHASE_DECODING */
+};
+
+struct exchange_h2 {
+    int32_t stream_id;        /* 0: HTTP/1.1 */
+    size_t header_bytes;      /* size of the headers so far */
+    size_t unconsumed;        /* body bytes without a window update */
+    struct list throttled;    /* in h2->throttled while the client may not send more */
+    size_t unwanted_bytes;    /* body bytes after the response */
+    int grpc_status;          /* gRPC: for the trailers */
+    const char *grpc_message; /* percent-encoded, in the arena or static; NULL: none */
+};
+
+/* The server sets only the token, and frees the user. */
+struct exchange_login {
+    struct bytes token;                /* exchange_take_token */
+    char *user;                        /* of the token; NULL: none, or authentication is off */
+    int error;                         /* a stream's token was wrong */
+    struct password_job *job;          /* PHASE_HASHING */
+    const char *action, *claimed_user; /* for the audit trail; borrowed, or NULL */
+};
+
+struct exchange_memory {
+    size_t in, out;  /* of the request, and of the reply with `service`: exchange_count */
+    size_t service;  /* in which the service prepares the reply; the service sets it */
+    size_t own;      /* counts in BUDGET_STREAMS */
+    unsigned places; /* a bit for each budget: exchange_hold_place */
+    bool has_lost;   /* a budget was short */
 };
 
 struct exchange {
-    struct list link; /* in conn->exchanges or api->pool */
+    struct list link; /* in conn->exchanges or server->pool */
     struct conn *conn;
-    struct api *api;
+    struct http_server *server;
     const struct transport *transport;
-    const struct service *service; /* NULL until the headers are complete */
-    struct arena arena;            /* memory of the request */
+    struct service *service; /* NULL until the headers are complete */
+    void *state;             /* of the service: zeros at `start`, freed after `gone` */
+    struct arena arena;      /* memory of the request */
     struct deadline deadline;
 
-    /* HTTP/2 */
-    int32_t stream_id;     /* 0: HTTP/1.1 */
-    size_t header_bytes;   /* size of the headers so far */
-    size_t unconsumed;     /* body bytes without a window update */
-    struct list throttled; /* in h2->throttled while the client may not send more */
-    struct list measuring; /* HTTP/2: in the list of streams that wait for segq_measure */
-    size_t unwanted_bytes; /* body bytes after the response */
+    struct exchange_h2 h2;
+    struct exchange_intake intake;
+    struct exchange_login login;
+    struct exchange_memory memory;
+    struct list guarded; /* in server->guarded or server->to_recheck */
 
     /* request */
+    uint64_t begun_ns; /* uv_hrtime at the end of the headers */
     enum http_verb verb;
     bool is_grpc, expects_continue;
-    bool has_leader; /* metadata `hasleader: true` */
-    bool is_browser; /* a header says so; a page cannot remove them all */
-    bool is_patroni; /* by its User-Agent, which gives no right */
-    struct bytes path, query, host, content_type, origin, fetch_site, grpc_timeout, grpc_encoding;
-    struct bytes token; /* login.h */
-    char *user;         /* of the token; owned; NULL: none, or authentication is off */
-    int login_error;    /* a stream's token was wrong: DECREE_EINVALID_TOKEN */
-    struct strbuf in;   /* body bytes for the service */
-    size_t in_expected; /* the length that `in` is going to have; 0: unknown */
-    bool in_begun;      /* a piece of the body has come */
-    bool in_done;       /* the body is complete */
-    bool is_websocket;  /* the client offers WebSocket, or uses it (websocket.h) */
-    bool in_partial;    /* a chunk or WebSocket message is incomplete, even if `in` is empty */
+    struct bytes path, query, host, content_type;
+    struct kept_header *kept;
+    bool needs_whole_body; /* the service sets it in `start`, unless it takes `in` as it comes */
+    struct strbuf in;      /* body bytes for the service */
+    bool in_done;          /* the body is complete */
+    bool is_websocket;     /* the client offers WebSocket, or uses it (websocket.h) */
+    bool in_partial;       /* a chunk or WebSocket message is incomplete, even if `in` is empty */
 
     /* response */
     bool responded, done;
@@ -166,22 +153,10 @@ struct exchange {
     const char *allow;            /* static; NULL: no such header */
     const struct header *headers; /* up to EXTRA_HEADERS_MAX more; the service owns them */
     size_t n_headers;
-    int grpc_status;          /* gRPC: for the trailers */
-    const char *grpc_message; /* percent-encoded, in the arena or static; NULL: none */
     struct segq out;
     struct deadline stall; /* before `done`: is set while `out` has bytes */
     size_t out_pulled;     /* bytes taken from `out` since the client last got time to read */
-    size_t in_counted, out_counted; /* memory of the request, and of the reply with rpc.parts */
-    size_t service_bytes;           /* memory in which the service prepares the reply */
-    size_t own_bytes;               /* counts in BUDGET_STREAMS */
-    bool is_watch;                  /* `out` counts in conn->events, not in conn->replies */
-    bool has_lost;                  /* a budget was short: counts in conn->n_lost */
-    bool has_pass;                  /* the backlog has admitted it */
-    struct list guarded;            /* in api->guarded */
-    struct list backlog_link;       /* backlog.h */
-
-    struct rpc rpc;
-    struct v2_request *v2; /* owned; in use only with v2_service */
+    bool is_watch;         /* `out` counts as events of the connection, not as replies */
 };
 
 /* ---- for transports ---- */
@@ -195,10 +170,8 @@ struct exchange *exchange_newest(struct conn *c, enum budget kind);
 /* Ends the exchange, because a budget is short or its client does not read. Gives back what it
  * holds. */
 void exchange_lose(struct exchange *ex);
-/* Gives up the exchanges kept for reuse. exchange_free_expired frees one of them, and returns true
- * while more are left: their blocks lie all over the heap (see alloc_sort_freed). */
-void exchange_expire_pool(struct deadline *pool_end);
-bool exchange_free_expired(struct api *api);
+/* Frees the exchanges that are kept for reuse. */
+void exchange_free_pool(struct deadline *pool_end);
 
 /* A header of the request, with its name in lower case, or HTTP/2's :method and :authority. Copies
  * what it needs. */
@@ -212,15 +185,25 @@ void exchange_input(struct exchange *ex, struct bytes b);
 /* The same, and sets in_partial. With an empty b it only informs the service. */
 void exchange_input_part(struct exchange *ex, struct bytes b, bool is_partial);
 void exchange_input_end(struct exchange *ex);
-/* For transports. False: the length of ex->out is not known yet, and the connection has used its
- * turn to find it. */
-bool exchange_can_pull(struct exchange *ex);
-/* Moves n bytes of ex->out to the connection's output. */
-void exchange_pull(struct exchange *ex, size_t n);
 /* n bytes were taken from `out`. */
 void exchange_pulled(struct exchange *ex, size_t n);
 
+/* ---- for http_hooks.header ---- */
+
+/* Copies the value. The name must be static. */
+void exchange_keep_header(struct exchange *ex, const char *name, struct bytes value);
+/* Sets login.token, without "Bearer ". Two different tokens make an invalid token. */
+void exchange_take_token(struct exchange *ex, struct bytes value);
+
 /* ---- for services ---- */
+
+/* The last value of a kept header. Its data is NULL if the request has no such header. */
+struct bytes exchange_kept_header(const struct exchange *ex, const char *name);
+/* For a request that lives long: frees ex->arena, with path, headers and token. */
+void exchange_forget_head(struct exchange *ex);
+/* Takes or gives back a place in BUDGET_SNAPSHOTS or BUDGET_PASSWORDS. service.overloaded must give
+ * it back. */
+void exchange_hold_place(struct exchange *ex, enum budget kind, bool holds);
 
 /* The request holds so much more until its end. It counts in BUDGET_STREAMS. */
 void exchange_own(struct exchange *ex, size_t bytes);
@@ -230,14 +213,14 @@ void exchange_take(struct exchange *ex, size_t n);
 void exchange_page(struct exchange *ex, int status, const char *content_type, struct bytes body);
 /* Begins a response of unknown length. */
 void exchange_respond(struct exchange *ex, int status, const char *content_type);
-/* Asks for a call of service.rights_changed, in a slice for such calls. Not for watch streams. */
-void exchange_doubt(struct exchange *ex);
+/* Asks for a call of service.rights_changed, from a job. */
+void exchange_recheck(struct exchange *ex);
 /* `out` has grown. */
 void exchange_wake(struct exchange *ex);
 /* `out` is complete. */
 void exchange_done(struct exchange *ex);
-/* Counts the memory after a change of `in`, `out` or rpc.parts. Starts nothing: api_flush goes on
- * with requests which wait for room. */
+/* Counts the memory after a change of `in`, `out` or memory.service. Starts nothing: the server
+ * goes on with requests which wait for room. */
 void exchange_count(struct exchange *ex);
 /* Makes the response the one that may exceed the budget. False: another response has that place. */
 bool exchange_take_oversized(struct exchange *ex);

@@ -6,14 +6,10 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include <http_parser.h>
-
-#include "api_impl.h"
 #include "digits.h"
-#include "grpc_text.h"
 #include "h1_head.h"
-#include "login.h"
-#include "rpc.h"
+#include "http_server.h"
+#include "http_status.h"
 #include "websocket.h"
 
 enum h1_state {
@@ -83,7 +79,7 @@ static void pull_head(struct h1 *h)
     strbuf_append_str(&head, "HTTP/1.1 ");
     strbuf_append_bytes(&head, digits_of(&room, (uint64_t)ex->status, 10));
     strbuf_append_char(&head, ' ');
-    strbuf_append_str(&head, http_status_str((enum http_status)ex->status));
+    strbuf_append_str(&head, http_status_text(ex->status));
     strbuf_append_str(&head, "\r\n");
     if (ex->content_type_out != NULL) {
         append_header(&head, BYTES_LITERAL("Content-Type"), bytes_str(ex->content_type_out));
@@ -121,8 +117,8 @@ static void respond(struct exchange *ex)
         h->head_is_due = true;
         h->chunked = !ex->done && !h->is_1_0;
         /* A stream of HTTP/1.0 ends with the connection. */
-        h->keep_alive = h->keep_alive && c->api->state == API_RUNNING && h->state == H1_ANSWER &&
-            (ex->done || h->chunked);
+        h->keep_alive = h->keep_alive && c->server->state == HTTP_RUNNING &&
+            h->state == H1_ANSWER && (ex->done || h->chunked);
     }
     conn_mark_dirty(c);
 }
@@ -143,9 +139,9 @@ static const struct transport transport = {
     .respond = respond, .wake = wake, .abort = abort_exchange};
 
 /* Answers a request which cannot be read. */
-static void refuse(struct h1 *h, enum http_status status, const char *why)
+static void refuse(struct h1 *h, int status, const char *why)
 {
-    const char *reason = http_status_str(status);
+    const char *reason = http_status_text(status);
     char text[512];
     int n;
 
@@ -182,7 +178,7 @@ static void move_chunks(struct h1 *h, size_t room)
             begin_chunk(h);
         }
         n = MIN(room, h->chunk_left);
-        exchange_pull(h->ex, n);
+        segq_move(&h->conn->out, &h->ex->out, n);
         h->chunk_left -= n;
         if (h->chunk_left == 0) {
             segq_append_str(to, "\r\n");
@@ -231,9 +227,6 @@ int h1_pull(struct h1 *h)
     if (h->aborted) {
         return -ECONNABORTED;
     }
-    if (h->ex != NULL && h->ex->responded && !exchange_can_pull(h->ex)) {
-        return 0;
-    }
     if (h->head_is_due) {
         pull_head(h);
     }
@@ -246,7 +239,7 @@ int h1_pull(struct h1 *h)
             if (h->chunked) {
                 move_chunks(h, n);
             } else {
-                exchange_pull(h->ex, n);
+                segq_move(&h->conn->out, &h->ex->out, n);
             }
             exchange_pulled(h->ex, n);
         }
@@ -266,7 +259,7 @@ static void take_raw(struct h1 *h, size_t n)
 {
     memmove(h->raw.data, h->raw.data + n, h->raw.len - n);
     h->raw.len -= n;
-    if (h->conn->has_password || (h->ex != NULL && h->ex->token.len != 0)) {
+    if (h->conn->login.has_password || (h->ex != NULL && h->ex->login.token.len != 0)) {
         explicit_bzero(h->raw.data + h->raw.len, n);
     }
     if (h->raw.len == 0) {
@@ -307,7 +300,7 @@ static void begin_exchange(struct h1 *h, const struct h1_head *head, struct ws_o
     /* Offers of other protocols, such as h2c, are ignored. */
     ex->is_websocket = ret_offer->is_websocket && ex->verb == VERB_GET && h->body.part == BODY_DONE;
     if (ex->is_websocket && ret_offer->token.len != 0) {
-        login_take_token(ex, ret_offer->token);
+        exchange_take_token(ex, ret_offer->token);
     }
 }
 
@@ -374,7 +367,7 @@ static bool step_head(struct h1 *h)
         conn_update_deadline(h->conn); /* no read follows the head of a pipelined request */
     }
     exchange_route(h->ex);
-    if (h->ex->is_websocket && h->ex->service == &rpc_service) {
+    if (h->ex->is_websocket && h->ex->service->websocket_ends != NULL) {
         return begin_websocket(h, &offer);
     }
     if (h->state == H1_ANSWER) {
@@ -400,8 +393,6 @@ static size_t read_body(struct h1 *h, struct bytes in)
         n = h1_body_read(&h->body, bytes_skip(in, at), &data);
         at += n > 0 ? (size_t)n : 0;
         if (data.len != 0) {
-            h->ex->in_expected =
-                h->body.chunked ? 0 : h->ex->in.len + data.len + (size_t)h->body.left;
             exchange_input_part(h->ex, data, h1_body_is_in_chunk(&h->body));
         }
     } while (n > 0 && h->body.part != BODY_DONE && !h->aborted);

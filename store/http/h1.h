@@ -1,8 +1,8 @@
 /* HTTP/1.1 on a connection: one request after the other. Requests which a proxy might read in
  * another way are refused (request smuggling, T12), such as bare line feeds, folded headers, or a
  * length together with chunks. After any error the connection closes. */
-#ifndef DECREE_STORE_API_H1_H
-#define DECREE_STORE_API_H1_H
+#ifndef DECREE_STORE_HTTP_H1_H
+#define DECREE_STORE_HTTP_H1_H
 
 #include "conn.h"
 

@@ -1,15 +1,40 @@
 /* HTTP/2 with nghttp2's memory interface: h2_feed turns frames into exchanges, h2_pull turns their
  * responses into frames. Windows limit the request bodies in memory, and a token bucket limits
- * frames which only cost time. h2_loan.c gives the bytes to nghttp2. */
+ * frames which only cost time. */
 #include "h2.h"
 
 #include <errno.h>
 #include <stdio.h>
 
-#include "h2_impl.h"
-#include "v2.h"
+#include <nghttp2/nghttp2.h>
 
-enum { NV_MAX = 4 };
+#include "grpc.h"
+#include "http_server.h"
+
+enum { NV_MAX = 4, HEAD_BYTES = 9 /* of a frame */ };
+
+struct h2 {
+    struct conn *conn;
+    nghttp2_session *session; /* owned */
+    bool established, draining;
+    bool flooded;            /* the bucket was empty: the session ends */
+    struct list throttled;   /* exchange.throttled: no window updates; the oldest first */
+    struct exchange *upload; /* the stream which may send nevertheless */
+    double glitches;         /* tokens in the bucket for useless frames */
+    uint64_t glitches_ms;
+    size_t n_streams, n_streams_peak;
+    unsigned sweeps;            /* in the last read: on_sweep */
+    uint8_t head[HEAD_BYTES];   /* of the client's current frame */
+    size_t frame_at, frame_len; /* its bytes with the head: seen, and all */
+    struct http_server *server; /* for `work`, when the connection is gone */
+    uv_work_t work;             /* frees a session with many streams */
+};
+
+/* NULL: the stream is refused, or has ended. */
+static struct exchange *h2_exchange_of(struct h2 *h, int32_t stream_id)
+{
+    return nghttp2_session_get_stream_user_data(h->session, stream_id);
+}
 
 /* ---- responses ---- Streams of a closed connection have no session, and may still respond. */
 
@@ -31,9 +56,9 @@ static nghttp2_nv nv(const char *name, const char *value)
 
 static size_t add_trailers(const struct exchange *ex, nghttp2_nv *list, size_t n)
 {
-    list[n] = nv("grpc-status", grpc_statuses[ex->grpc_status].number);
+    list[n] = nv("grpc-status", grpc_statuses[ex->h2.grpc_status].number);
     list[n++].flags |= NGHTTP2_NV_FLAG_NO_COPY_VALUE;
-    list[n++] = nv("grpc-message", ex->grpc_message != NULL ? ex->grpc_message : "");
+    list[n++] = nv("grpc-message", ex->h2.grpc_message != NULL ? ex->h2.grpc_message : "");
     return n;
 }
 
@@ -44,12 +69,6 @@ static ssize_t on_data_source(nghttp2_session *session, int32_t stream_id, uint8
     size_t n = MIN(ex->out.bytes, max);
 
     if (n == 0 && !ex->done) {
-        return NGHTTP2_ERR_DEFERRED;
-    }
-    if (ex->out.n_estimates != 0) {
-        if (list_empty(&ex->measuring)) {
-            list_add_tail(&ex->conn->h2->measuring, &ex->measuring);
-        }
         return NGHTTP2_ERR_DEFERRED;
     }
     *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
@@ -87,7 +106,7 @@ static int on_send_data(nghttp2_session *session _unused_, nghttp2_frame *frame 
     }
     h->glitches += H2_GLITCHES_DATA;
     segq_append(&h->conn->out, head, 9);
-    exchange_pull(ex, n);
+    segq_move(&h->conn->out, &ex->out, n);
     exchange_pulled(ex, n);
     return 0;
 }
@@ -97,12 +116,12 @@ static void respond(struct exchange *ex)
 {
     struct h2 *h = ex->conn->h2;
     nghttp2_data_provider provider = {.source.ptr = ex, .read_callback = on_data_source};
-    bool trailers_only = ex->is_grpc && ex->grpc_status != 0 && ex->out.bytes == 0;
+    bool trailers_only = ex->is_grpc && ex->h2.grpc_status != 0 && ex->out.bytes == 0;
     char status[4] = "200", length[24];
     nghttp2_nv list[NV_MAX + 1 + EXTRA_HEADERS_MAX];
     size_t n = 0;
 
-    if (h2_is_put_off(ex, respond)) {
+    if (ex->conn->h2 == NULL) {
         return;
     }
     if (ex->status != 200) {
@@ -119,10 +138,8 @@ static void respond(struct exchange *ex)
     if (trailers_only) {
         n = add_trailers(ex, list, n);
     } else if (ex->done) {
-        if (ex->out.n_estimates == 0) {
-            (void)snprintf(length, sizeof(length), "%zu", ex->out.bytes);
-            list[n++] = nv("content-length", length);
-        }
+        (void)snprintf(length, sizeof(length), "%zu", ex->out.bytes);
+        list[n++] = nv("content-length", length);
         if (ex->allow != NULL) {
             list[n++] = nv("allow", ex->allow);
         }
@@ -130,9 +147,9 @@ static void respond(struct exchange *ex)
     if (ex->verb == VERB_HEAD) {
         segq_clear(&ex->out);
     }
-    if (nghttp2_submit_response(h->session, ex->stream_id, list, n,
+    if (nghttp2_submit_response(h->session, ex->h2.stream_id, list, n,
             trailers_only || ex->verb == VERB_HEAD ? NULL : &provider) < 0) {
-        log_debug("drops a response: its stream has ended stream=%d peer=%s", ex->stream_id,
+        log_debug("drops a response: its stream has ended stream=%d peer=%s", ex->h2.stream_id,
             ex->conn->peer);
     }
     conn_mark_dirty(ex->conn);
@@ -140,11 +157,11 @@ static void respond(struct exchange *ex)
 
 static void wake(struct exchange *ex)
 {
-    if (h2_is_put_off(ex, wake)) {
+    if (ex->conn->h2 == NULL) {
         return;
     }
     /* If the stream is not deferred, this fails and nghttp2 asks for the data anyway. */
-    (void)nghttp2_session_resume_data(ex->conn->h2->session, ex->stream_id);
+    (void)nghttp2_session_resume_data(ex->conn->h2->session, ex->h2.stream_id);
     conn_mark_dirty(ex->conn);
 }
 
@@ -160,11 +177,11 @@ static void abort_exchange(struct exchange *ex)
     uint32_t code = NGHTTP2_ENHANCE_YOUR_CALM;
 
     ex->done = true;
-    if (h2_is_put_off(ex, abort_exchange)) {
+    if (ex->conn->h2 == NULL) {
         return;
     }
     /* NO_ERROR says that the response is complete (RFC 9113, section 8.1). */
-    if (nghttp2_session_get_stream_local_close(ex->conn->h2->session, ex->stream_id) == 1) {
+    if (nghttp2_session_get_stream_local_close(ex->conn->h2->session, ex->h2.stream_id) == 1) {
         code = NGHTTP2_NO_ERROR;
     }
     if (ex->service == NULL) {
@@ -172,7 +189,7 @@ static void abort_exchange(struct exchange *ex)
         conn_mark_dirty(ex->conn);
         return;
     }
-    reset(ex->conn->h2, ex->stream_id, code);
+    reset(ex->conn->h2, ex->h2.stream_id, code);
 }
 
 /* ---- windows ----
@@ -183,31 +200,30 @@ static void abort_exchange(struct exchange *ex)
 
 static bool waits_for_body(const struct exchange *ex)
 {
-    return !ex->in_done && !ex->done &&
-        (ex->service == &v2_service ||
-            (ex->rpc.method != NULL && !method_is_stream(ex->rpc.method)));
+    return !ex->in_done && !ex->done && ex->needs_whole_body;
 }
 
 static void grant(struct h2 *h, struct exchange *ex)
 {
-    if (!list_empty(&ex->throttled) && waits_for_body(ex)) {
-        deadline_set(&ex->api->deadlines, &ex->deadline, BODY_TIMEOUT_MS);
+    if (!list_empty(&ex->h2.throttled) && waits_for_body(ex)) {
+        deadline_set(&ex->server->deadlines, &ex->deadline, BODY_TIMEOUT_MS);
     }
-    list_del(&ex->throttled);
-    (void)nghttp2_session_consume_stream(h->session, ex->stream_id, ex->unconsumed);
-    ex->unconsumed = 0;
+    list_del(&ex->h2.throttled);
+    (void)nghttp2_session_consume_stream(h->session, ex->h2.stream_id, ex->h2.unconsumed);
+    ex->h2.unconsumed = 0;
     conn_mark_dirty(h->conn);
 }
 
 static bool may_have_more(const struct h2 *h, const struct exchange *ex)
 {
-    return h->conn->bodies <= api_conn_high(h->conn->api) ||
-        (h->upload == ex && list_empty(&h->conn->queued) && list_empty(&h->conn->waiting));
+    return h->conn->room.bodies <= room_conn_high(h->conn->server) ||
+        (h->upload == ex && list_empty(&h->conn->intake.queued) &&
+            list_empty(&h->conn->intake.waiting));
 }
 
 static void throttle(struct h2 *h, struct exchange *ex, size_t n)
 {
-    ex->unconsumed += n;
+    ex->h2.unconsumed += n;
     if (!waits_for_body(ex)) {
         grant(h, ex); /* a watch stream may never end: as the upload it would stop all others */
         return;
@@ -217,8 +233,8 @@ static void throttle(struct h2 *h, struct exchange *ex, size_t n)
     }
     if (may_have_more(h, ex)) {
         grant(h, ex);
-    } else if (list_empty(&ex->throttled)) {
-        list_add_tail(&h->throttled, &ex->throttled);
+    } else if (list_empty(&ex->h2.throttled)) {
+        list_add_tail(&h->throttled, &ex->h2.throttled);
         deadline_drop(&ex->deadline); /* the client is not to blame for the wait */
     }
 }
@@ -227,13 +243,13 @@ void h2_room(struct conn *c)
 {
     struct h2 *h = c->h2;
 
-    if (h == NULL || h->loan != NULL) {
-        return; /* conn_flush asks again after the loan */
+    if (h == NULL) {
+        return;
     }
-    while (!list_empty(&h->throttled) && c->bodies <= api_conn_high(c->api)) {
-        grant(h, list_entry(h->throttled.next, struct exchange, throttled));
+    while (!list_empty(&h->throttled) && c->room.bodies <= room_conn_high(c->server)) {
+        grant(h, list_entry(h->throttled.next, struct exchange, h2.throttled));
     }
-    if (h->upload != NULL && !list_empty(&h->upload->throttled) && may_have_more(h, h->upload)) {
+    if (h->upload != NULL && !list_empty(&h->upload->h2.throttled) && may_have_more(h, h->upload)) {
         grant(h, h->upload);
     }
 }
@@ -244,7 +260,7 @@ static void upload_ends(struct h2 *h, const struct exchange *ex)
     if (h->upload == ex) {
         h->upload = list_empty(&h->throttled)
             ? NULL
-            : list_entry(h->throttled.next, struct exchange, throttled);
+            : list_entry(h->throttled.next, struct exchange, h2.throttled);
         h2_room(h->conn);
     }
 }
@@ -261,7 +277,7 @@ static const struct transport transport = {
  * the session: nghttp2 reads no further frame. */
 static int take(struct h2 *h, double tokens)
 {
-    uint64_t now = uv_now(h->conn->api->loop);
+    uint64_t now = uv_now(h->conn->server->loop);
 
     h->glitches += (double)(now - h->glitches_ms) * H2_GLITCHES_PER_S / 1000;
     h->glitches = MIN(h->glitches, (double)H2_GLITCHES_BURST);
@@ -276,9 +292,9 @@ static int take(struct h2 *h, double tokens)
     return NGHTTP2_ERR_CALLBACK_FAILURE;
 }
 
-int h2_glitch(struct h2 *h)
+static int h2_glitch(struct h2 *h)
 {
-    h->conn->api->counters.glitches++;
+    h->conn->server->counters.glitches++;
     return take(h, 1);
 }
 
@@ -287,7 +303,7 @@ int h2_glitch(struct h2 *h)
 static int on_reset(struct h2 *h, int32_t stream_id)
 {
     const struct exchange *ex = h2_exchange_of(h, stream_id);
-    uint64_t begun_ns = ex != NULL ? ex->rpc.begun_ns : 0;
+    uint64_t begun_ns = ex != NULL ? ex->begun_ns : 0;
     bool is_late = begun_ns != 0 && uv_hrtime() - begun_ns > H2_RESET_SOON_MS * (uint64_t)1000000;
 
     return is_late ? 0 : take(h, 1.0 / H2_RESETS_PER_GLITCH);
@@ -295,65 +311,52 @@ static int on_reset(struct h2 *h, int32_t stream_id)
 
 /* nghttp2 visits all streams for a SETTINGS or GOAWAY frame. Clients send such frames rarely, and
  * at least a round trip apart. */
-static int on_sweep(struct h2 *h)
+static int on_sweep(struct h2 *h, bool is_ack)
 {
-    bool is_flood = h->n_streams > H2_STREAMS_PER_GLITCH && ++h->sweeps > H2_SWEEPS_READ_MAX;
+    bool is_flood = h->n_streams > H2_STREAMS_PER_GLITCH && !is_ack && ++h->sweeps > 1;
 
     return take(h, is_flood ? H2_GLITCHES_BURST + 1 : (double)h->n_streams / H2_STREAMS_PER_GLITCH);
 }
-
-int h2_count_frame(struct h2 *h, uint8_t type, int32_t stream_id)
-{
-    switch (type) {
-    case NGHTTP2_HEADERS:
-    case NGHTTP2_DATA:
-        return 0; /* requests need no other frames */
-    case NGHTTP2_RST_STREAM:
-        return on_reset(h, stream_id);
-    case NGHTTP2_SETTINGS:
-    case NGHTTP2_GOAWAY:
-        return on_sweep(h) < 0 ? NGHTTP2_ERR_CALLBACK_FAILURE : h2_glitch(h);
-    default:
-        return h2_glitch(h);
-    }
-}
-
-/* ---- callbacks ---- During a loan they run in the worker, and must leave the connection alone. */
 
 static int on_begin_frame(
     nghttp2_session *session _unused_, const nghttp2_frame_hd *hd, void *user_data)
 {
     struct h2 *h = user_data;
 
-    return h->loan != NULL ? 0 : h2_count_frame(h, hd->type, hd->stream_id);
-}
-
-void h2_begin_exchange(struct h2 *h, int32_t stream_id)
-{
-    struct exchange *ex = exchange_new(h->conn, &transport);
-
-    if (++h->n_streams > h->n_streams_peak) { /* counts until the connection ends */
-        h->n_streams_peak++;
-        budget_resize(h->api->budgets, h->conn->budget_id, BUDGET_STREAMS, 0, H2_TABLE_BYTES);
+    switch (hd->type) {
+    case NGHTTP2_HEADERS:
+    case NGHTTP2_DATA:
+        return 0; /* requests need no other frames */
+    case NGHTTP2_RST_STREAM:
+        return on_reset(h, hd->stream_id);
+    case NGHTTP2_SETTINGS:
+    case NGHTTP2_GOAWAY:
+        return on_sweep(h, hd->type == NGHTTP2_SETTINGS && (hd->flags & NGHTTP2_FLAG_ACK) != 0) < 0
+            ? NGHTTP2_ERR_CALLBACK_FAILURE
+            : h2_glitch(h);
+    default:
+        return h2_glitch(h);
     }
-    ex->stream_id = stream_id;
-    deadline_set(&ex->api->deadlines, &ex->deadline, HEADER_TIMEOUT_MS);
-    (void)nghttp2_session_set_stream_user_data(h->session, stream_id, ex);
 }
 
-static int on_begin_headers(
-    nghttp2_session *session _unused_, const nghttp2_frame *frame, void *user_data)
+/* ---- callbacks ---- */
+
+static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame, void *user_data)
 {
     struct h2 *h = user_data;
+    struct exchange *ex;
 
     if (frame->hd.type != NGHTTP2_HEADERS || frame->headers.cat != NGHTTP2_HCAT_REQUEST) {
         return 0;
     }
-    if (h->loan != NULL) {
-        h->opened = frame->hd.stream_id;
-    } else {
-        h2_begin_exchange(h, frame->hd.stream_id);
+    ex = exchange_new(h->conn, &transport);
+    if (++h->n_streams > h->n_streams_peak) { /* counts until the connection ends */
+        h->n_streams_peak++;
+        budget_resize(h->server->budgets, h->conn->budget_id, BUDGET_STREAMS, 0, H2_TABLE_BYTES);
     }
+    ex->h2.stream_id = frame->hd.stream_id;
+    deadline_set(&ex->server->deadlines, &ex->deadline, HEADER_TIMEOUT_MS);
+    (void)nghttp2_session_set_stream_user_data(session, ex->h2.stream_id, ex);
     return 0;
 }
 
@@ -368,8 +371,8 @@ static int on_header(nghttp2_session *session _unused_, const nghttp2_frame *fra
     if (ex == NULL || ex->service != NULL) {
         return 0; /* a refused stream, or trailers, which have no meaning here */
     }
-    ex->header_bytes += name_len + value_len + 32; /* as in RFC 9113, section 6.5.2 */
-    if (ex->header_bytes > HEADER_BYTES_MAX) {
+    ex->h2.header_bytes += name_len + value_len + 32; /* as in RFC 9113, section 6.5.2 */
+    if (ex->h2.header_bytes > HEADER_BYTES_MAX) {
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     }
     if (bytes_eq(n, BYTES_LITERAL(":path"))) {
@@ -377,8 +380,6 @@ static int on_header(nghttp2_session *session _unused_, const nghttp2_frame *fra
             return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
         }
         exchange_target(ex, v);
-    } else if (bytes_eq(n, BYTES_LITERAL("content-length"))) {
-        ex->in_expected = strtoul((const char *)value, NULL, 10); /* nghttp2 adds a NUL */
     } else {
         exchange_header(ex, n, v);
     }
@@ -391,13 +392,6 @@ static int on_frame(nghttp2_session *session _unused_, const nghttp2_frame *fram
     bool is_glitch = false;
     struct exchange *ex;
 
-    if (h->loan != NULL) {
-        /* The first SETTINGS comes before all streams. HEADERS that end here have no path. */
-        return frame->hd.type != NGHTTP2_HEADERS
-            ? 0
-            : nghttp2_submit_rst_stream(
-                  h->session, NGHTTP2_FLAG_NONE, frame->hd.stream_id, NGHTTP2_PROTOCOL_ERROR);
-    }
     switch (frame->hd.type) {
     case NGHTTP2_HEADERS:
         ex = h2_exchange_of(h, frame->hd.stream_id);
@@ -421,7 +415,7 @@ static int on_frame(nghttp2_session *session _unused_, const nghttp2_frame *fram
     }
     if (ex != NULL && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
         exchange_input_end(ex);
-        list_del(&ex->throttled); /* it needs no more window updates */
+        list_del(&ex->h2.throttled); /* it needs no more window updates */
         upload_ends(h, ex);
     }
     return is_glitch ? h2_glitch(h) : 0;
@@ -438,8 +432,8 @@ static int on_data(nghttp2_session *session, uint8_t flags _unused_, int32_t str
         return 0;
     }
     if (ex->done) {
-        ex->unwanted_bytes += n;
-        if (ex->unwanted_bytes > H2_STREAM_WINDOW) {
+        ex->h2.unwanted_bytes += n;
+        if (ex->h2.unwanted_bytes > H2_STREAM_WINDOW) {
             reset(user_data, stream_id, NGHTTP2_NO_ERROR);
         }
     } else {
@@ -465,7 +459,7 @@ static int on_frame_sent(
     }
     ex = h2_exchange_of(h, frame->hd.stream_id);
     if (ex != NULL && !ex->in_done) {
-        deadline_set(&ex->api->deadlines, &ex->deadline, LINGER_MS);
+        deadline_set(&ex->server->deadlines, &ex->deadline, LINGER_MS);
     }
     return 0;
 }
@@ -476,10 +470,9 @@ static int on_stream_close(
     struct h2 *h = user_data;
     struct exchange *ex = h2_exchange_of(h, stream_id);
 
-    decree_assert(h->loan == NULL); /* no byte of a loan belongs to an older stream */
     if (ex != NULL) {
         (void)nghttp2_session_set_stream_user_data(session, stream_id, NULL);
-        list_del(&ex->throttled);
+        list_del(&ex->h2.throttled);
         upload_ends(h, ex);
         exchange_free(ex);
         h->n_streams--;
@@ -493,47 +486,14 @@ static int on_stream_close(
 static int on_invalid_frame(nghttp2_session *session _unused_, const nghttp2_frame *frame _unused_,
     int error _unused_, void *user_data)
 {
-    return ((struct h2 *)user_data)->loan != NULL ? 0 : h2_glitch(user_data);
-}
-
-/* nghttp2 would visit all streams after it has sent a GOAWAY. After an error there is no need. */
-static int before_frame_sent(
-    nghttp2_session *session _unused_, const nghttp2_frame *frame, void *user_data)
-{
-    struct h2 *h = user_data;
-    uint32_t payload[2];
-
-    if (frame->hd.type != NGHTTP2_GOAWAY || frame->goaway.error_code == NGHTTP2_NO_ERROR ||
-        h->n_streams <= h->api->h2_streams_loop) {
-        return 0;
-    }
-    payload[0] = htonl((uint32_t)frame->goaway.last_stream_id);
-    payload[1] = htonl(frame->goaway.error_code);
-    segq_append(&h->conn->out, (uint8_t[H2_HEAD_BYTES]){0, 0, sizeof(payload), NGHTTP2_GOAWAY},
-        H2_HEAD_BYTES);
-    segq_append(&h->conn->out, payload, sizeof(payload));
-    h->is_over = true;
-    return NGHTTP2_ERR_CALLBACK_FAILURE;
+    return h2_glitch(user_data);
 }
 
 /* ---- session ---- */
 
-static void drop_spares(struct deadline *end)
+static void begin_session(struct h2 *h)
 {
-    h2_heap_drop_spares(&container_of(end, struct api, h2_spares_end)->h2_heap);
-}
-
-bool h2_turn(struct api *api)
-{
-    if (api->h2_heap.n_spares != 0 && list_empty(&api->h2_spares_end.link) &&
-        api->state != API_CLOSING) {
-        deadline_set(&api->deadlines, &api->h2_spares_end, REQUESTS_POOLED_MS);
-    }
-    return h2_heap_turn(&api->h2_heap);
-}
-
-void h2_global_init(struct api *api)
-{
+    nghttp2_option *option;
     nghttp2_session_callbacks *cb;
     int r = nghttp2_session_callbacks_new(&cb);
 
@@ -545,31 +505,24 @@ void h2_global_init(struct api *api)
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(cb, on_data);
     nghttp2_session_callbacks_set_on_stream_close_callback(cb, on_stream_close);
     nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(cb, on_invalid_frame);
-    nghttp2_session_callbacks_set_before_frame_send_callback(cb, before_frame_sent);
     nghttp2_session_callbacks_set_on_frame_send_callback(cb, on_frame_sent);
     nghttp2_session_callbacks_set_send_data_callback(cb, on_send_data);
-    api->h2_callbacks = cb;
-    api->h2_streams_loop = H2_STREAMS_LOOP;
-    deadline_init(&api->h2_spares_end, drop_spares);
-    r = nghttp2_option_new(&api->h2_option);
+    r = nghttp2_option_new(&option);
     decree_assert(r == 0);
-    nghttp2_option_set_no_closed_streams(api->h2_option, 1);
-    nghttp2_option_set_no_auto_window_update(api->h2_option, 1);
+    nghttp2_option_set_no_closed_streams(option, 1);
+    nghttp2_option_set_no_auto_window_update(option, 1);
     /* nghttp2's own checks refuse the ":authority: http://host:port" of etcdctl 3.4. They protect
      * proxies against requests with two meanings. That danger does not exist here: requests are not
-     * passed on, content-length is a hint, and on_header takes each pseudo-header only once. */
-    nghttp2_option_set_no_http_messaging(api->h2_option, 1);
-    nghttp2_option_set_max_outbound_ack(api->h2_option, H2_OUTBOUND_ACKS_MAX);
-    nghttp2_option_set_max_settings(api->h2_option, H2_SETTINGS_MAX);
-    nghttp2_option_set_max_continuations(api->h2_option, H2_CONTINUATIONS_MAX);
-    nghttp2_option_set_stream_reset_rate_limit(api->h2_option, UINT64_MAX, 0); /* on_reset counts */
-}
-
-void h2_global_deinit(struct api *api)
-{
-    nghttp2_session_callbacks_del(api->h2_callbacks);
-    nghttp2_option_del(api->h2_option);
-    h2_heap_deinit(&api->h2_heap);
+     * passed on, content-length is ignored, and on_header takes each pseudo-header only once. */
+    nghttp2_option_set_no_http_messaging(option, 1);
+    nghttp2_option_set_max_outbound_ack(option, H2_OUTBOUND_ACKS_MAX);
+    nghttp2_option_set_max_settings(option, H2_SETTINGS_MAX);
+    nghttp2_option_set_max_continuations(option, H2_CONTINUATIONS_MAX);
+    nghttp2_option_set_stream_reset_rate_limit(option, UINT64_MAX, 0); /* on_reset counts */
+    r = nghttp2_session_server_new2(&h->session, cb, h, option);
+    decree_assert(r == 0);
+    nghttp2_session_callbacks_del(cb);
+    nghttp2_option_del(option);
 }
 
 struct h2 *h2_new(struct conn *c)
@@ -581,18 +534,16 @@ struct h2 *h2_new(struct conn *c)
         {NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1},
     };
     struct h2 *h = xcalloc(1, sizeof(*h));
-    nghttp2_mem mem = h2_memory_init(&h->memory, &c->api->h2_heap);
     int r;
 
     h->conn = c;
-    h->api = c->api;
-    h->scan = h2_scan_make(c->api->h2_streams_loop);
+    h->server = c->server;
     list_init(&h->throttled);
-    list_init(&h->measuring);
     h->glitches = H2_GLITCHES_BURST;
-    h->glitches_ms = uv_now(c->api->loop);
-    r = nghttp2_session_server_new3(&h->session, c->api->h2_callbacks, h, c->api->h2_option, &mem);
-    decree_assert(r == 0);
+    h->glitches_ms = uv_now(c->server->loop);
+    h->frame_at = HEAD_BYTES; /* the preface counts as the rest of a frame */
+    h->frame_len = HEAD_BYTES + NGHTTP2_CLIENT_MAGIC_LEN;
+    begin_session(h);
     r = nghttp2_submit_settings(h->session, NGHTTP2_FLAG_NONE, settings, ARRAY_SIZE(settings));
     decree_assert(r == 0);
     r = nghttp2_session_set_local_window_size(
@@ -611,16 +562,8 @@ static void on_session_freed(uv_work_t *work, int status _unused_)
 {
     struct h2 *h = container_of(work, struct h2, work);
 
-    h2_memory_take_back(&h->memory);
-    api_handle_closed(h->api);
+    http_server_unref(h->server);
     free(h);
-}
-
-void h2_start_work(struct h2 *h, uv_work_cb run, uv_after_work_cb done)
-{
-    h2_memory_lend(&h->memory);
-    h->api->handles++;
-    (void)uv_queue_work(h->api->loop, &h->work, run, done);
 }
 
 struct h2 *h2_free(struct h2 *h)
@@ -629,15 +572,10 @@ struct h2 *h2_free(struct h2 *h)
         return NULL;
     }
     list_del(&h->throttled); /* the exchanges live longer than the session */
-    list_del(&h->measuring);
-    strbuf_wipe(&h->input);
-    strbuf_deinit(&h->input);
     h->conn = NULL;
-    if (h->loan != NULL) {
-        return NULL; /* on_loan_over calls again */
-    }
     if (h2_has_many_streams(h)) { /* nghttp2 frees them in one piece */
-        h2_start_work(h, free_session, on_session_freed);
+        http_server_ref(h->server);
+        (void)uv_queue_work(h->server->loop, &h->work, free_session, on_session_freed);
     } else {
         nghttp2_session_del(h->session);
         free(h);
@@ -645,31 +583,50 @@ struct h2 *h2_free(struct h2 *h)
     return NULL;
 }
 
-/* ---- output ---- */
+/* ---- input and output ---- */
 
-/* One slice for the first stream. The streams take turns. */
-static void measure(struct h2 *h)
+/* A frame has a deadline, and nghttp2 does not tell whether it waits for the rest of a frame. */
+static void follow_frames(struct h2 *h, struct bytes b)
 {
-    struct exchange *ex = list_entry(h->measuring.next, struct exchange, measuring);
+    while (b.len > 0) {
+        size_t at = h->frame_at == h->frame_len ? 0 : h->frame_at;
+        size_t n = MIN(b.len, (at < HEAD_BYTES ? (size_t)HEAD_BYTES : h->frame_len) - at);
 
-    list_del(&ex->measuring);
-    (void)exchange_can_pull(ex);
-    wake(ex);
+        if (at < HEAD_BYTES) {
+            memcpy(h->head + at, b.data, n);
+            h->frame_len =
+                HEAD_BYTES + ((size_t)h->head[0] << 16 | (size_t)h->head[1] << 8 | h->head[2]);
+        }
+        h->frame_at = at + n;
+        b = bytes_skip(b, n);
+    }
+}
+
+int h2_feed(struct h2 *h, struct bytes b)
+{
+    ssize_t n;
+
+    h->sweeps = 0;
+    follow_frames(h, b);
+    n = nghttp2_session_mem_recv(h->session, b.data, b.len);
+    if (n < 0 && !h->flooded) {
+        log_info("closes a connection: broken HTTP/2: %s peer=%s", nghttp2_strerror((int)n),
+            h->conn->peer);
+    }
+    /* Each new frame gets the full time: all reads of an upload may end within frames. */
+    if (h2_is_in_frame(h) && h->frame_at <= b.len && h->conn->state == CONN_H2) {
+        conn_renew_deadline(h->conn);
+    }
+    conn_mark_dirty(h->conn);
+    return n < 0 || h->flooded ? -EPROTO : 0;
 }
 
 int h2_pull(struct h2 *h)
 {
-    if (h->loan != NULL || h->is_over) {
-        return 0;
-    }
     while (may_send(h->conn)) {
         const uint8_t *data;
         ssize_t n = nghttp2_session_mem_send(h->session, &data);
 
-        if (h->is_over) {
-            conn_finish(h->conn);
-            return 0;
-        }
         if (n < 0) {
             return -EPROTO;
         }
@@ -677,9 +634,6 @@ int h2_pull(struct h2 *h)
             break;
         }
         segq_append(&h->conn->out, data, (size_t)n);
-    }
-    if (!list_empty(&h->measuring)) {
-        measure(h);
     }
     if (h->conn->state == CONN_H2 && nghttp2_session_want_read(h->session) == 0 &&
         nghttp2_session_want_write(h->session) == 0) {
@@ -700,19 +654,12 @@ bool h2_is_established(const struct h2 *h)
 
 bool h2_is_in_frame(const struct h2 *h)
 {
-    uint8_t type = h2_scan_type(&h->scan);
+    uint8_t type = h->head[3];
 
     return h->established &&
-        (h->scan.at != h->scan.len ||
+        (h->frame_at != h->frame_len ||
             ((type == NGHTTP2_HEADERS || type == NGHTTP2_CONTINUATION) &&
-                (h->scan.head[4] & NGHTTP2_FLAG_END_HEADERS) == 0));
-}
-
-void h2_say_goodbye(struct h2 *h)
-{
-    (void)nghttp2_submit_goaway(h->session, NGHTTP2_FLAG_NONE,
-        nghttp2_session_get_last_proc_stream_id(h->session), NGHTTP2_NO_ERROR, NULL, 0);
-    conn_mark_dirty(h->conn);
+                (h->head[4] & NGHTTP2_FLAG_END_HEADERS) == 0));
 }
 
 void h2_drain(struct h2 *h)
@@ -722,7 +669,7 @@ void h2_drain(struct h2 *h)
         return;
     }
     h->draining = true;
-    if (h->loan == NULL) {
-        h2_say_goodbye(h);
-    }
+    (void)nghttp2_submit_goaway(h->session, NGHTTP2_FLAG_NONE,
+        nghttp2_session_get_last_proc_stream_id(h->session), NGHTTP2_NO_ERROR, NULL, 0);
+    conn_mark_dirty(h->conn);
 }

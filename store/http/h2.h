@@ -1,17 +1,11 @@
 /* HTTP/2 on a connection, with nghttp2. Frames are produced only when the socket takes them.
  * Responses to a slow client wait in their exchanges, where they are counted. */
-#ifndef DECREE_STORE_API_H2_H
-#define DECREE_STORE_API_H2_H
+#ifndef DECREE_STORE_HTTP_H2_H
+#define DECREE_STORE_HTTP_H2_H
 
 #include "conn.h"
 
 struct h2;
-
-/* Objects shared by all connections: api_new creates them, the end of api_stop frees them. */
-void h2_global_init(struct api *api);
-void h2_global_deinit(struct api *api);
-/* Frees some memory that no session needs. True: call it again in the next iteration. */
-bool h2_turn(struct api *api);
 
 struct h2 *h2_new(struct conn *c);
 /* Returns NULL. The connection frees the exchanges. */
@@ -21,9 +15,6 @@ bool h2_has_many_streams(const struct h2 *h);
 /* Takes bytes from the socket. Negative: the connection has to close after the queued output, which
  * ends with a GOAWAY. */
 int h2_feed(struct h2 *h, struct bytes b);
-/* False while a worker has the session, and until h2_serve has taken the bytes that have waited. */
-bool h2_wants_input(const struct h2 *h);
-void h2_serve(struct h2 *h);
 /* Moves about a write's worth of frames to conn->out. Negative: the connection has to close now. */
 int h2_pull(struct h2 *h);
 /* The request bodies of the connection need less memory, or fewer requests wait: the client may

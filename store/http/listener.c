@@ -1,12 +1,12 @@
 /* Listening on TCP ports and unix sockets. */
 #include "acceptor.h"
-#include "api_impl.h"
+#include "http_server.h"
 
 struct listener {
     struct list link;
-    struct api *api;
+    struct http_server *server;
     struct acceptor acceptor;
-    enum api_part part;
+    struct http_port port;
     bool is_tls;
     char *path; /* of a socket file to remove at the end, or NULL. Owned */
 };
@@ -15,33 +15,33 @@ static void on_connection(struct acceptor *a)
 {
     struct listener *l = container_of(a, struct listener, acceptor);
 
-    conn_accept(l->api, &a->stream, l->part, l->is_tls);
+    conn_accept(l->server, &a->stream, l->port, l->is_tls);
 }
 
 static void on_closed(struct acceptor *a)
 {
     struct listener *l = container_of(a, struct listener, acceptor);
-    struct api *api = l->api;
+    struct http_server *server = l->server;
 
     free(l->path);
     free(l);
-    api_handle_closed(api);
+    http_server_unref(server);
 }
 
-int api_listen(
-    struct api *api, struct bound_socket *socket_consume, enum api_part part, struct err *reterr)
+int http_server_listen(struct http_server *server, struct bound_socket *socket_consume,
+    struct http_port port, struct err *reterr)
 {
     struct listener *l = xcalloc(1, sizeof(*l));
     int r;
 
-    l->api = api;
-    l->part = part;
+    l->server = server;
+    l->port = port;
     l->is_tls = address_is_tls(socket_consume->url);
-    decree_assert(!l->is_tls || api->options.tls != NULL);
+    decree_assert(!l->is_tls || server->config.tls != NULL);
     l->path = TAKE_PTR(socket_consume->path);
-    list_add_tail(&api->listeners, &l->link);
+    list_add_tail(&server->listeners, &l->link);
     l->acceptor = (struct acceptor){.accept = on_connection, .closed = on_closed};
-    r = acceptor_start(&l->acceptor, api->loop, socket_consume);
+    r = acceptor_start(&l->acceptor, server->loop, socket_consume);
     if (r < 0) {
         (void)err_set(reterr, r, "cannot listen on %s: %s", socket_consume->url, uv_strerror(r));
     } else {
@@ -51,16 +51,16 @@ int api_listen(
     return r;
 }
 
-void listeners_close(struct api *api)
+void listeners_close(struct http_server *server)
 {
-    while (!list_empty(&api->listeners)) {
-        struct listener *l = list_entry(api->listeners.next, struct listener, link);
+    while (!list_empty(&server->listeners)) {
+        struct listener *l = list_entry(server->listeners.next, struct listener, link);
 
         list_del(&l->link);
         if (l->path != NULL) {
             (void)unlink(l->path);
         }
-        api->handles++;
+        http_server_ref(server);
         acceptor_close(&l->acceptor);
     }
 }

@@ -5,28 +5,13 @@
 
 #include <errno.h>
 
-static bool ends_inside_a_value(struct websocket *w, const struct ws_part *part)
+static void take_data(struct exchange *ex, const struct ws_part *part)
 {
-    struct bytes rest = part->data;
-    size_t used;
-
-    while (rest.len > 0 && json_scan(&w->scan, rest, &used) == JSON_SCAN_VALUE) {
-        rest = bytes_skip(rest, used);
-    }
-    return part->ends && w->scan.started;
-}
-
-/* A unary request is complete with its first message. What comes behind it has no meaning. A
- * refused stream gets its error then, and so does a stream after a message with half a value. */
-static void take_data(struct websocket *w, struct exchange *ex, const struct ws_part *part)
-{
-    bool is_stream = ex->rpc.state != RPC_REFUSED && method_is_stream(ex->rpc.method);
-
     if (ex->in_done) {
         return;
     }
     exchange_input_part(ex, part->data, !part->ends);
-    if (is_stream ? ends_inside_a_value(w, part) : part->ends) {
+    if (ex->service->websocket_ends(ex, part->data, part->ends)) {
         exchange_input_end(ex);
     }
 }
@@ -46,7 +31,7 @@ int websocket_feed(struct websocket *w, struct exchange *ex, struct bytes in)
             return (int)ws_close_answer(part.data);
         }
         if (part.kind == WS_TEXT) {
-            take_data(w, ex, &part);
+            take_data(ex, &part);
         } else if (part.kind == WS_PING) {
             memcpy(w->pong, part.data.data, part.data.len);
             w->n_pong = part.data.len;

@@ -1,15 +1,14 @@
-/* A WebSocket on an HTTP/1.1 connection, for any call of the JSON gateway, as in etcd. The client's
+/* A WebSocket on an HTTP/1.1 connection, for a service with `websocket_ends`. The client's
  * messages are the body of the request, and each line of the response is a message. So the call
  * does not know of it, and all its limits hold. */
-#ifndef DECREE_STORE_API_WEBSOCKET_H
-#define DECREE_STORE_API_WEBSOCKET_H
+#ifndef DECREE_STORE_HTTP_WEBSOCKET_H
+#define DECREE_STORE_HTTP_WEBSOCKET_H
 
 #include "exchange.h"
 #include "ws_frame.h"
 
 struct websocket {
     struct ws_reader reader;
-    struct json_scan scan;              /* of a stream's messages */
     uint8_t pong[WS_CONTROL_BYTES_MAX]; /* for the client's last ping */
     size_t n_pong;
     bool has_pong;

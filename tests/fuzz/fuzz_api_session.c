@@ -9,10 +9,12 @@
 #include <sys/un.h>
 
 #include "api.h"
-#include "api_impl.h"
+#include "api_env.h"
 #include "before_sleep.h"
 #include "fake_store.h"
+#include "grpc.h"
 #include "log.h"
+#include "method.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -54,7 +56,7 @@ static void start(void)
     url = xasprintf("unix://%s", address.sun_path);
     decree_assert(bound_socket_open(url, ADDRESS_CLIENT_URL, &socket, &err) == 0);
     decree_assert(api_listen(api, &socket, API_ALL, &err) == 0);
-    idle_handles = api->handles;
+    idle_handles = api_http(api)->refs;
     (void)atexit(remove_socket);
 }
 
@@ -87,7 +89,7 @@ static size_t next_piece(uint64_t *seed)
 static void turn(void)
 {
     (void)uv_run(&loop, UV_RUN_NOWAIT);
-    while (api->decoder.running != NULL || api->handles > idle_handles) {
+    while (api_http(api)->decoder.running != NULL || api_http(api)->refs > idle_handles) {
         (void)uv_run(&loop, UV_RUN_ONCE);
     }
 }
@@ -100,7 +102,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (api == NULL) {
         start();
     }
-    api->h2_streams_loop = seed >> 63 != 0 ? H2_STREAMS_LOOP : 0;
     fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     decree_assert(connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0);
     for (size_t at = 0; at < size;) {
@@ -119,10 +120,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         drop(fd);
     }
     (void)close(fd);
-    for (int i = 0; i < TURNS_MAX && (api->n_conns > 0 || locks_are_leaving(api->locks)); i++) {
+    for (int i = 0; i < TURNS_MAX &&
+         (api_http(api)->n_conns > 0 || api_http(api)->config.hooks->is_busy(api_http(api)));
+         i++) {
         turn();
     }
-    decree_assert(api->n_conns == 0 && api->n_exchanges == 0 && api->n_large == 0 &&
-        api->large_bytes == 0 && fake_store_calls(store) == 0);
+    decree_assert(api_http(api)->n_conns == 0 && api_http(api)->n_exchanges == 0 &&
+        api_http(api)->room.large_bytes == 0 && fake_store_calls(store) == 0);
     return 0;
 }

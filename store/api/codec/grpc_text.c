@@ -3,9 +3,8 @@
 
 #include <errno.h>
 
-#include <http_parser.h>
-
 #include "grpc.h"
+#include "http_status.h"
 #include "json_proto.h"
 
 enum { TIMEOUT_DIGITS_MAX = 8 /* according to gRPC's specification */ };
@@ -67,6 +66,6 @@ void json_stream_error(struct strbuf *out, int grpc_status, const char *text)
     strbuf_printf(
         out, "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,\"message\":", grpc_status, http);
     json_quote(out, bytes_str(text));
-    strbuf_printf(out, ",\"http_status\":\"%s\",\"code\":%d}}\n",
-        http_status_str((enum http_status)http), grpc_status);
+    strbuf_printf(
+        out, ",\"http_status\":\"%s\",\"code\":%d}}\n", http_status_text(http), grpc_status);
 }

@@ -156,3 +156,20 @@ const char *method_absent(struct bytes path)
 {
     return is(path, "/maintenance/downgrade") ? "/etcdserverpb.Maintenance/Downgrade" : NULL;
 }
+
+struct bytes method_json_path(struct bytes path)
+{
+    /* the second for clients of etcd 3.3 */
+    static const struct bytes bases[] = {BYTES_INIT("/v3/"), BYTES_INIT("/v3beta/")};
+
+    /* Clients append "/v3/…" to the URL, also if it ends with a slash. */
+    if (bytes_starts_with(path, BYTES_LITERAL("//"))) {
+        path = bytes_skip(path, 1);
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(bases); i++) {
+        if (bytes_starts_with(path, bases[i])) {
+            return bytes_skip(path, bases[i].len - 1);
+        }
+    }
+    return (struct bytes){0};
+}

@@ -19,7 +19,7 @@
     X(HEALTH, NONE)   /* needs no call of the store */                                             \
     X(JOIN, NONE)     /* trust_calls.c asks for a token or a registered key */                     \
     X(TRUST, ROOT)    /* the other calls of trust_calls.c */                                       \
-    X(PASSWORD, RULE) /* as STORE, with a password to hash (login.c) */
+    X(PASSWORD, RULE) /* as STORE, with a password to hash (password_calls.c) */
 
 enum method_kind {
 #define X(kind, right) METHOD_##kind,
@@ -53,6 +53,8 @@ enum { METHOD_COUNT = 56 };
 extern const struct method methods[METHOD_COUNT];
 
 const struct method *method_by_grpc_path(struct bytes path);
+/* "/v3/kv/range" becomes "/kv/range". Empty for paths outside the JSON gateway. */
+struct bytes method_json_path(struct bytes path);
 /* path is without "/v3". */
 const struct method *method_by_json_path(struct bytes path);
 bool method_service_exists(struct bytes service);

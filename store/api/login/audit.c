@@ -2,22 +2,21 @@
  * passwords are. */
 #include "audit.h"
 
-#include "api_impl.h"
+#include "api_env.h"
 #include "auth_check.h"
 #include "clock.h"
 #include "journal.h"
 #include "plan_keys.h"
-#include "rpc.pb-c.h"
 
 /* For a login, the name that the client claims. "": nobody. */
 static const char *user_of(const struct exchange *ex)
 {
-    const ProtobufCMessage *m = ex->rpc.request;
-
-    if (m != NULL && m->descriptor == &etcdserverpb__authenticate_request__descriptor) {
-        return ((const Etcdserverpb__AuthenticateRequest *)m)->name;
+    if (ex->login.claimed_user != NULL) {
+        return ex->login.claimed_user;
     }
-    return ex->user != NULL ? ex->user : ex->conn->user != NULL ? ex->conn->user : "";
+    return ex->login.user != NULL      ? ex->login.user
+        : ex->conn->login.user != NULL ? ex->conn->login.user
+                                       : "";
 }
 
 static struct journal_record record_of(const struct exchange *ex, const char *detail)
@@ -25,7 +24,7 @@ static struct journal_record record_of(const struct exchange *ex, const char *de
     struct journal_record r = {.time_ms = clock_wall_ms()};
 
     journal_record_set(
-        &r, JOURNAL_ACTION, bytes_str(ex->rpc.method != NULL ? ex->rpc.method->name : "HTTP"));
+        &r, JOURNAL_ACTION, bytes_str(ex->login.action != NULL ? ex->login.action : "HTTP"));
     journal_record_set(&r, JOURNAL_USER, bytes_str(user_of(ex)));
     journal_record_set(&r, JOURNAL_ADDRESS, bytes_str(ex->conn->peer));
     journal_record_set(&r, JOURNAL_DETAIL, bytes_str(detail));
@@ -35,7 +34,7 @@ static struct journal_record record_of(const struct exchange *ex, const char *de
 /* NULL if the failure gets no record. */
 static const char *reason_of(const struct exchange *ex, int code)
 {
-    if (ex->api->options.journal == NULL || !auth_is_enabled(store_auth(ex->api->store))) {
+    if (api_options(ex)->journal == NULL || !auth_is_enabled(store_auth(api_store(ex)))) {
         return NULL;
     }
     switch (code) {
@@ -65,7 +64,7 @@ void audit_refusal(struct exchange *ex, int code, struct bytes key, struct bytes
 
         journal_record_set(&r, JOURNAL_KEY, key);
         journal_record_set(&r, JOURNAL_RANGE_END, range_end);
-        journal_add(ex->api->options.journal, JOURNAL_REFUSALS, 0, &r);
+        journal_add(api_options(ex)->journal, JOURNAL_REFUSALS, 0, &r);
     }
 }
 
@@ -102,17 +101,16 @@ static struct auth_permission forbidden_in(const struct exchange *ex, const stru
 
         bytes += p.key.len + p.range_end.len;
         if (p.key.len != 0 && !bytes_starts_with(p.key, BYTES_LITERAL(PLAN_DIFFS)) &&
-            auth_check_keys(store_auth(ex->api->store), user_of(ex), p.rights, p.key,
-                p.range_end) == DECREE_EPERMISSION_DENIED) {
+            auth_check_keys(store_auth(api_store(ex)), user_of(ex), p.rights, p.key, p.range_end) ==
+                DECREE_EPERMISSION_DENIED) {
             return p;
         }
     }
     return (struct auth_permission){0};
 }
 
-void audit_failed_call(struct exchange *ex, int code)
+void audit_failed_call(struct exchange *ex, const struct store_call *c, int code)
 {
-    const struct store_call *c = &ex->rpc.call;
     struct auth_permission p = {0};
 
     if (reason_of(ex, code) == NULL) {
@@ -130,17 +128,15 @@ void audit_failed_call(struct exchange *ex, int code)
     audit_refusal(ex, code, p.key, p.range_end);
 }
 
-void audit_reply(struct exchange *ex, const struct store_reply *reply)
+void audit_reply(struct exchange *ex, const struct store_call *c, const struct store_reply *reply)
 {
-    const struct store_call *c = &ex->rpc.call;
-
     if ((c->kind == STORE_MEMBER_ADD || c->kind == STORE_MEMBER_REMOVE ||
             c->kind == STORE_MEMBER_UPDATE || c->kind == STORE_MEMBER_PROMOTE) &&
-        ex->api->options.journal != NULL) {
+        api_options(ex)->journal != NULL) {
         _cleanup_free_ char *detail = xasprintf("member=%016" PRIx64,
             reply->members.added != NULL ? reply->members.added->id : c->member.id);
         struct journal_record r = record_of(ex, detail);
 
-        journal_add(ex->api->options.journal, JOURNAL_ADMIN, 0, &r);
+        journal_add(api_options(ex)->journal, JOURNAL_ADMIN, 0, &r);
     }
 }

@@ -4,12 +4,13 @@
 #define DECREE_STORE_API_AUDIT_H
 
 #include "exchange.h"
+#include "store.h"
 
 /* A request for these keys fails. Records it if the code is about a login or about rights. */
 void audit_refusal(struct exchange *ex, int code, struct bytes key, struct bytes range_end);
-/* The same with the keys of ex->rpc.call. */
-void audit_failed_call(struct exchange *ex, int code);
-/* ex->rpc.call has succeeded. Records it if it has changed the members. */
-void audit_reply(struct exchange *ex, const struct store_reply *reply);
+/* The same with the keys of the call. */
+void audit_failed_call(struct exchange *ex, const struct store_call *c, int code);
+/* The call has succeeded. Records it if it has changed the members. */
+void audit_reply(struct exchange *ex, const struct store_call *c, const struct store_reply *reply);
 
 #endif

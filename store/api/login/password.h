@@ -9,9 +9,8 @@
 #include "macros.h"
 
 enum {
-    PASSWORD_BYTES_MAX = 72,   /* bcrypt ignores everything behind */
-    PASSWORD_PROOF_BYTES = 32, /* SHA-256 */
-    BCRYPT_COST = 10,          /* as in etcd */
+    PASSWORD_BYTES_MAX = 72, /* bcrypt ignores everything behind */
+    BCRYPT_COST = 10,        /* as in etcd */
 };
 
 /* All jobs of an API server. They wait in the order of their arrival. */

@@ -9,8 +9,6 @@
 
 #include <sys/resource.h>
 
-#include "api_impl.h"
-
 enum { FSYNC_BUCKETS = 16 };
 
 static void head(struct strbuf *out, const char *name, const char *type, const char *help)
@@ -207,26 +205,26 @@ static void method_labels(struct strbuf *out, const struct method *m)
 
 /* One of the counters in struct method_counters, for each method. */
 static void per_method(
-    struct api *api, struct strbuf *out, const char *name, const char *help, size_t offset)
+    struct metrics *x, struct strbuf *out, const char *name, const char *help, size_t offset)
 {
     head(out, name, "counter", help);
     for (size_t i = 0; i < METHOD_COUNT; i++) {
         uint64_t value;
 
-        memcpy(&value, (const char *)&api->counters.methods[i] + offset, sizeof(value));
+        memcpy(&value, (const char *)&x->calls->methods[i] + offset, sizeof(value));
         strbuf_printf(out, "%s{", name);
         method_labels(out, &methods[i]);
         strbuf_printf(out, "} %" PRIu64 "\n", value);
     }
 }
 
-static void handling(struct api *api, struct strbuf *out)
+static void handling(struct metrics *x, struct strbuf *out)
 {
     static const char name[] = "grpc_server_handling_seconds";
 
     head(out, name, "histogram", "Time from the start of a call to its end.");
     for (size_t i = 0; i < METHOD_COUNT; i++) {
-        const struct store_histogram *t = &api->counters.methods[i].handling;
+        const struct store_histogram *t = &x->calls->methods[i].handling;
         _cleanup_strbuf_ struct strbuf of = {0};
 
         /* Hashing a password is slow on purpose, and would raise etcd's alert for slow calls. */
@@ -237,28 +235,28 @@ static void handling(struct api *api, struct strbuf *out)
     }
 }
 
-static void calls(struct api *api, struct strbuf *out)
+static void calls(struct metrics *x, struct strbuf *out)
 {
-    per_method(api, out, "grpc_server_started_total", "Calls started.",
+    per_method(x, out, "grpc_server_started_total", "Calls started.",
         offsetof(struct method_counters, started));
-    per_method(api, out, "grpc_server_msg_received_total", "Messages received.",
+    per_method(x, out, "grpc_server_msg_received_total", "Messages received.",
         offsetof(struct method_counters, received));
-    per_method(api, out, "grpc_server_msg_sent_total", "Messages sent.",
+    per_method(x, out, "grpc_server_msg_sent_total", "Messages sent.",
         offsetof(struct method_counters, sent));
-    counter(out, "etcd_network_client_grpc_received_bytes_total", api->counters.received_bytes,
+    counter(out, "etcd_network_client_grpc_received_bytes_total", x->calls->received_bytes,
         "Bytes received from clients.");
-    counter(out, "etcd_network_client_grpc_sent_bytes_total", api->counters.sent_bytes,
+    counter(out, "etcd_network_client_grpc_sent_bytes_total", x->calls->sent_bytes,
         "Bytes sent to clients.");
 }
 
-static void ends(struct api *api, struct strbuf *out)
+static void ends(struct metrics *x, struct strbuf *out)
 {
     static const char handled[] = "grpc_server_handled_total";
 
     head(out, handled, "counter", "Calls that have ended, by their status.");
     for (size_t i = 0; i < METHOD_COUNT; i++) {
         for (size_t code = 0; code < GRPC_CODES; code++) {
-            uint64_t n = api->counters.methods[i].handled[code];
+            uint64_t n = x->calls->methods[i].handled[code];
 
             /* Without any series of a failure, a graph of failures is empty instead of 0. */
             if (n != 0 || code == GRPC_OK || code == GRPC_UNAVAILABLE) {
@@ -270,24 +268,24 @@ static void ends(struct api *api, struct strbuf *out)
     }
 }
 
-static void api_server(struct api *api, struct strbuf *out)
+static void api_server(struct metrics *x, struct strbuf *out)
 {
-    counter(out, "etcd_server_health_success", api->counters.healthy,
-        "Answers of /health which said true.");
-    counter(out, "etcd_server_health_failures", api->counters.unhealthy,
-        "Answers of /health which said false.");
-    gauge(out, "decree_api_connections", api->n_conns, "Connections of clients.");
-    gauge(out, "decree_api_requests", api->n_exchanges, "Requests under way, streams included.");
-    gauge(out, "decree_api_calls", api->n_calls, "Requests in the store.");
+    counter(out, "etcd_server_health_success", x->healthy, "Answers of /health which said true.");
+    counter(
+        out, "etcd_server_health_failures", x->unhealthy, "Answers of /health which said false.");
+    gauge(out, "decree_api_connections", x->env->http.n_conns, "Connections of clients.");
+    gauge(out, "decree_api_requests", x->env->http.n_exchanges,
+        "Requests under way, streams included.");
+    gauge(out, "decree_api_calls", x->env->http.intake.n_calls, "Requests in the store.");
     gauge(out, "decree_api_calls_limit", CALLS_TOTAL,
         "Requests in the store beyond which each connection waits for its share.");
-    gauge(
-        out, "decree_api_waiting_bytes", api_held(api), "Bytes of requests and replies in memory.");
-    counter(out, "decree_api_refused_connections_total", api->counters.refused_connections,
+    gauge(out, "decree_api_waiting_bytes", room_held(&x->env->http.room),
+        "Bytes of requests and replies in memory.");
+    counter(out, "decree_api_refused_connections_total", x->env->http.counters.refused_connections,
         "Connections refused because there were too many.");
-    counter(out, "decree_api_refused_requests_total", api->counters.refused_requests,
+    counter(out, "decree_api_refused_requests_total", x->env->http.counters.refused_requests,
         "Requests refused because there were too many, or too many bytes.");
-    counter(out, "decree_api_glitches_total", api->counters.glitches,
+    counter(out, "decree_api_glitches_total", x->env->http.counters.glitches,
         "Resets, empty and broken HTTP/2 frames.");
 }
 
@@ -312,40 +310,20 @@ static uint64_t count_fds(void)
     return n > 3 ? n - 3 : 0; /* ".", ".." and the directory itself */
 }
 
-static void count_in_thread(uv_work_t *work)
+/* The kernel needs up to 3 microseconds to list a descriptor, and strangers may scrape. So many
+ * descriptors are counted only from time to time. */
+static uint64_t open_fds(struct metrics *x)
 {
-    container_of(work, struct fd_count, work)->found = count_fds();
-}
+    enum { FEW = 100, RECOUNT_MS = 10 * 1000 };
+    uint64_t conns = x->env->http.n_conns, now_ms = uv_now(x->env->http.loop);
 
-static void on_counted(uv_work_t *work, int status _unused_)
-{
-    struct api *api = container_of(work, struct api, fds.work);
-
-    api->fds.is_counting = false;
-    api->fds.others = api->fds.found - MIN(api->fds.found, (uint64_t)api->n_conns);
-    api_handle_closed(api); /* may free the server */
-}
-
-/* The kernel needs up to 3 microseconds to list a descriptor. If there are many, the figure
- * consists of the present connections, and of all others as a worker has counted them at the last
- * scrape. */
-static uint64_t open_fds(struct api *api)
-{
-    enum { FEW = 100 };
-    struct fd_count *f = &api->fds;
-
-    if (f->others + api->n_conns <= FEW) {
+    if (conns <= FEW || now_ms >= x->counted_ms + RECOUNT_MS) {
         uint64_t n = count_fds();
 
-        f->others = n - MIN(n, (uint64_t)api->n_conns);
-        return n;
+        x->other_fds = n - MIN(n, conns);
+        x->counted_ms = now_ms;
     }
-    if (!f->is_counting) {
-        f->is_counting = true;
-        api->handles++;
-        (void)uv_queue_work(api->loop, &f->work, count_in_thread, on_counted);
-    }
-    return f->others + api->n_conns;
+    return x->other_fds + conns;
 }
 
 /* In seconds since 1970: the current time, minus the time since the process has started. */
@@ -371,10 +349,10 @@ static double start_time(void)
         (double)ticks / (double)sysconf(_SC_CLK_TCK);
 }
 
-static void process(struct api *api, struct strbuf *out)
+static void process(struct metrics *x, struct strbuf *out)
 {
     struct rlimit limit = {0};
-    uint64_t fds = open_fds(api);
+    uint64_t fds = open_fds(x);
     size_t resident = 0;
     struct timespec cpu = {0};
 
@@ -393,7 +371,7 @@ static void process(struct api *api, struct strbuf *out)
     strbuf_printf(out, "process_start_time_seconds %.2f\n", start_time());
 }
 
-static void versions(struct api *api, struct strbuf *out)
+static void versions(struct metrics *x, struct strbuf *out)
 {
     head(out, "etcd_server_version", "gauge", "The etcd version that clients see.");
     strbuf_printf(out, "etcd_server_version{server_version=\"%s\"} 1\n", STORE_ETCD_VERSION);
@@ -403,36 +381,30 @@ static void versions(struct api *api, struct strbuf *out)
     head(out, "decree_version", "gauge", "The version of Decree.");
     strbuf_printf(out, "decree_version{version=\"%s\"} 1\n", DECREE_VERSION);
     head(out, "etcd_server_id", "gauge", "This member's id.");
-    strbuf_printf(
-        out, "etcd_server_id{server_id=\"%" PRIx64 "\"} 1\n", store_header(api->store).member_id);
+    strbuf_printf(out, "etcd_server_id{server_id=\"%" PRIx64 "\"} 1\n",
+        store_header(x->env->store).member_id);
 }
 
-static void store_figures(struct api *api, struct strbuf *out)
+static void store_figures(struct metrics *x, struct strbuf *out)
 {
     struct store_metrics m;
 
     memset(&m, 0, sizeof(m));
-    store_metrics(api->store, &m);
+    store_metrics(x->env->store, &m);
     server(&m, out);
     keyspace(&m, out);
     disk(&m, out);
     beats(&m, out);
     peers(&m, out);
-    versions(api, out);
+    versions(x, out);
 }
 
-static void own_figures(struct api *api, struct strbuf *out)
+void metrics_write(struct metrics *x, struct strbuf *out)
 {
-    api_server(api, out);
-    process(api, out);
-}
-
-bool metrics_write_part(struct api *api, unsigned part, struct strbuf *out)
-{
-    /* The waiting bytes come first: later they include the text of this scrape. */
-    static void (*const parts[])(struct api *, struct strbuf *) = {
-        own_figures, store_figures, calls, ends, handling};
-
-    parts[part](api, out);
-    return part + 1 < ARRAY_SIZE(parts);
+    api_server(x, out);
+    process(x, out);
+    store_figures(x, out);
+    calls(x, out);
+    ends(x, out);
+    handling(x, out);
 }

@@ -3,22 +3,16 @@
 #ifndef DECREE_STORE_API_METRICS_H
 #define DECREE_STORE_API_METRICS_H
 
-#include <uv.h>
+#include "v3.h"
 
-#include "buf.h"
-
-struct api;
-
-/* The open file descriptors of the process. Begins with zeros. */
-struct fd_count {
-    uint64_t others; /* besides those of clients' connections */
-    uint64_t found;  /* by the worker */
-    bool is_counting;
-    uv_work_t work;
+struct metrics {
+    const struct api_env *env;
+    const struct v3_counters *calls;
+    uint64_t healthy, unhealthy; /* answers of /health */
+    uint64_t other_fds;          /* besides the connections of clients, at this uv_now */
+    uint64_t counted_ms;
 };
 
-/* Appends a part of the text, from 0 on. Each takes some hundred microseconds. Returns true if
- * there is another part. */
-bool metrics_write_part(struct api *api, unsigned part, struct strbuf *out);
+void metrics_write(struct metrics *x, struct strbuf *out);
 
 #endif

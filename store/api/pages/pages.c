@@ -4,19 +4,42 @@
 
 #include <stdio.h>
 
-#include "api_impl.h"
 #include "audit.h"
+#include "browser.h"
 #include "clock.h"
 #include "fleet_metrics.h"
 #include "login.h"
 #include "metrics.h"
 #include "probes.h"
-#include "route.h"
 #include "status_page.h"
 #include "v2.h"
 
 static const char text_type[] = "text/plain; charset=utf-8";
 static const char json_type[] = "application/json";
+
+struct pages {
+    struct service service;
+    struct metrics metrics;
+    struct list large; /* exchange.intake.link: they wait for `next_large` */
+    struct job next_large;
+};
+
+/* exchange.state */
+struct page_request {
+    struct store_call call;
+    bool is_calling;             /* not PHASE_CALLING: checks and scrapes do not count as load */
+    struct fleet_metrics *fleet; /* of a scrape that has begun; in the exchange's arena */
+};
+
+static struct pages *pages_of(const struct exchange *ex)
+{
+    return container_of(ex->service, struct pages, service);
+}
+
+static struct page_request *request_of(const struct exchange *ex)
+{
+    return ex->state;
+}
 
 static void page(struct exchange *ex, int status, const char *type, const char *body)
 {
@@ -25,29 +48,29 @@ static void page(struct exchange *ex, int status, const char *type, const char *
 
 static void submit(struct exchange *ex, const struct store_call *call)
 {
-    ex->rpc.call = *call;
-    /* Not through rpc_set_state: checks and scrapes do not count as load. */
-    ex->rpc.state = RPC_CALLING;
+    request_of(ex)->call = *call;
+    request_of(ex)->call.data = ex;
+    request_of(ex)->is_calling = true;
     deadline_drop(&ex->deadline);
-    ex->rpc.call.by.is_member = true; /* the rights on a page are its own (struct page) */
-    store_submit(ex->api->store, &ex->rpc.call);
+    request_of(ex)->call.by.is_member = true; /* the rights on a page are its own (struct page) */
+    store_submit(api_store(ex), &request_of(ex)->call);
 }
 
 /* ---- errors and simple pages ---- */
 
 static void not_found(struct exchange *ex)
 {
-    if (ex->api->v2 == NULL && v2_has_path(ex->path)) {
+    if (!api_options(ex)->enable_v2 && v2_has_path(ex->path)) {
         page(ex, 404, text_type, "The v2 API is off. Start decreed with --enable-v2.\n");
         return;
     }
     page(ex, 404, text_type,
-        route_json_path(ex->path).len != 0 ? "Not Found\n" : "404 page not found\n");
+        method_json_path(ex->path).len != 0 ? "Not Found\n" : "404 page not found\n");
 }
 
 static void not_allowed(struct exchange *ex)
 {
-    if (method_by_json_path(route_json_path(ex->path)) == NULL) {
+    if (method_by_json_path(method_json_path(ex->path)) == NULL) {
         ex->allow = "GET";
     }
     page(ex, 405, text_type, "Method Not Allowed\n");
@@ -55,11 +78,12 @@ static void not_allowed(struct exchange *ex)
 
 static void refusal(struct exchange *ex)
 {
-    int status = route_browser_check(ex);
+    struct bytes origin = exchange_kept_header(ex, "origin");
+    int status = browser_check(ex);
 
     log_info("refuses a web page from another site status=%d origin=%.*s host=%.*s peer=%s", status,
-        (int)ex->origin.len, (const char *)ex->origin.data, (int)ex->host.len,
-        (const char *)ex->host.data, ex->conn->peer);
+        (int)origin.len, (const char *)origin.data, (int)ex->host.len, (const char *)ex->host.data,
+        ex->conn->peer);
     page(ex, status, text_type,
         status == 421
             ? "This store does not know that it has this host name. Use its address, or add "
@@ -82,7 +106,7 @@ static void version(struct exchange *ex)
 /* A port for monitors has no JSON gateway, so the status page would not work there. */
 static void status_page(struct exchange *ex)
 {
-    if (ex->conn->part == API_PAGES) {
+    if (ex->conn->port.is_for_monitors) {
         not_found(ex);
     } else if (bytes_eq(ex->path, BYTES_LITERAL("/"))) {
         status_page_send(ex);
@@ -93,86 +117,60 @@ static void status_page(struct exchange *ex)
 
 /* ---- metrics ---- */
 
-struct scrape {
-    struct fleet_metrics fleet;
-    unsigned part; /* the next for metrics_write_part */
-};
-
 static void add_hosts(struct exchange *ex, const struct kv *kvs, size_t n)
 {
-    struct scrape *x = ex->rpc.call.data;
     _cleanup_strbuf_ struct strbuf series = {0};
 
-    fleet_metrics_add(&x->fleet, kvs, n, &series);
+    fleet_metrics_add(request_of(ex)->fleet, kvs, n, &series);
     segq_append(&ex->out, series.data, series.len);
 }
 
 static bool on_hosts(struct store_call *call, const struct store_part *part)
 {
-    add_hosts(container_of(call, struct exchange, rpc.call), part->kvs, part->n);
+    add_hosts(call->data, part->kvs, part->n);
     return true;
-}
-
-static void on_turn(struct store_call *call, int status, const struct store_reply *reply);
-
-/* Writes the text, and waits for another turn. */
-static void go_on(struct exchange *ex, struct scrape *x, const struct strbuf *text)
-{
-    segq_append(&ex->out, text->data, text->len);
-    if (x->part > 0) { /* the first part reports the waiting bytes, without this text */
-        exchange_count(ex);
-    }
-    submit(ex,
-        &(struct store_call){
-            .kind = STORE_STATUS, .is_slice = true, .owner = ex->conn, .cb = on_turn, .data = x});
-}
-
-/* A refusal is a turn too. */
-static void on_turn(
-    struct store_call *call, int status _unused_, const struct store_reply *reply _unused_)
-{
-    struct exchange *ex = container_of(call, struct exchange, rpc.call);
-    struct scrape *x = call->data;
-    _cleanup_strbuf_ struct strbuf text = {0};
-
-    ex->rpc.state = RPC_REPLYING;
-    if (metrics_write_part(ex->api, x->part++, &text)) {
-        go_on(ex, x, &text);
-        return;
-    }
-    exchange_page(ex, 200, "text/plain; version=0.0.4; charset=utf-8", strbuf_bytes(&text));
 }
 
 /* Without an answer of the store, the figures of the hosts are left out. */
 static void on_all_hosts(struct store_call *call, int status, const struct store_reply *reply)
 {
-    struct exchange *ex = container_of(call, struct exchange, rpc.call);
-    struct scrape *x = call->data;
+    struct exchange *ex = call->data;
     _cleanup_strbuf_ struct strbuf text = {0};
 
     if (status == 0) {
         add_hosts(ex, reply->range.kvs, reply->range.n_kvs);
-        fleet_metrics_write(&x->fleet, &text);
+        fleet_metrics_write(request_of(ex)->fleet, &text);
     }
-    go_on(ex, x, &text);
+    segq_append(&ex->out, text.data, text.len);
+    request_of(ex)->is_calling = false;
+    list_add_head(&pages_of(ex)->large, &ex->intake.link);
+    job_defer(&ex->server->jobs, &pages_of(ex)->next_large);
+}
+
+static void end_scrape(struct exchange *ex)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    metrics_write(&pages_of(ex)->metrics, &text);
+    exchange_page(ex, 200, "text/plain; version=0.0.4; charset=utf-8", strbuf_bytes(&text));
 }
 
 static void metrics(struct exchange *ex)
 {
-    struct scrape *x = arena_calloc(&ex->arena, 1, sizeof(*x));
+    struct fleet_metrics *x = arena_calloc(&ex->arena, 1, sizeof(*x));
 
     if (x == NULL) {
         page(ex, 431, text_type, "The request has too many headers.\n");
         return;
     }
-    x->fleet.now_ms = clock_wall_ms();
+    x->now_ms = clock_wall_ms();
+    request_of(ex)->fleet = x;
     submit(ex,
         &(struct store_call){.kind = STORE_RANGE,
             .range = fleet_metrics_range(),
             .cb = on_all_hosts,
             .part = on_hosts,
-            .has_slow_owner = true,
-            .data = x});
+            .has_slow_owner = true});
 }
 
 /* ---- health ---- */
@@ -181,8 +179,8 @@ static void answer_health(struct exchange *ex, const char *reason)
 {
     char body[256];
 
-    ex->api->counters.healthy += reason == NULL;
-    ex->api->counters.unhealthy += reason != NULL;
+    pages_of(ex)->metrics.healthy += reason == NULL;
+    pages_of(ex)->metrics.unhealthy += reason != NULL;
     (void)snprintf(body, sizeof(body), "{\"health\":\"%s\",\"reason\":\"%s\"}",
         reason == NULL ? "true" : "false", reason == NULL ? "" : reason);
     page(ex, reason == NULL ? 200 : 503, json_type, body);
@@ -193,7 +191,7 @@ static void on_health(struct store_call *call, int status, const struct store_re
     struct exchange *ex = call->data;
     char reason[160];
 
-    ex->rpc.state = RPC_REPLYING;
+    request_of(ex)->is_calling = false;
     (void)snprintf(reason, sizeof(reason), "RANGE ERROR:%s", err_text(status));
     answer_health(ex, status < 0 ? reason : NULL);
 }
@@ -202,9 +200,9 @@ static void on_probe(struct store_call *call, int status, const struct store_rep
 {
     struct exchange *ex = call->data;
     _cleanup_strbuf_ struct strbuf text = {0};
-    int http_status = probes_answer(ex, status, &text);
+    int http_status = probes_answer(ex, call->range.serializable, status, &text);
 
-    ex->rpc.state = RPC_REPLYING;
+    request_of(ex)->is_calling = false;
     page(ex, http_status, text_type, strbuf_cstr(&text));
 }
 
@@ -214,8 +212,7 @@ static void read_store(struct exchange *ex, bool serializable, store_cb cb)
     submit(ex,
         &(struct store_call){.kind = STORE_RANGE,
             .range = {.key = BYTES_LITERAL("health"), .limit = 1, .serializable = serializable},
-            .cb = cb,
-            .data = ex});
+            .cb = cb});
 }
 
 /* Kubernetes asks for /health?exclude=NOSPACE&serializable=true, and kills a member without health.
@@ -224,19 +221,19 @@ static void health(struct exchange *ex)
 {
     bool serializable = probes_query_has(ex->query, "serializable", "true");
 
-    if (store_alarm_is_active(ex->api->store, STORE_ALARM_NOSPACE) &&
+    if (store_alarm_is_active(api_store(ex), STORE_ALARM_NOSPACE) &&
         !probes_query_has(ex->query, "exclude", "NOSPACE")) {
         answer_health(ex, "ALARM NOSPACE");
-    } else if (store_alarm_is_active(ex->api->store, STORE_ALARM_CORRUPT) &&
+    } else if (store_alarm_is_active(api_store(ex), STORE_ALARM_CORRUPT) &&
         !probes_query_has(ex->query, "exclude", "CORRUPT")) {
         answer_health(ex, "ALARM CORRUPT");
-    } else if (!serializable && !store_has_leader(ex->api->store)) {
+    } else if (!serializable && !store_has_leader(api_store(ex))) {
         answer_health(ex, "RAFT NO LEADER");
-    } else if (!serializable && !store_urls_are_known(ex->api->store)) {
+    } else if (!serializable && !store_urls_are_known(api_store(ex))) {
         answer_health(ex, "CLIENT URLS NOT PUBLISHED YET");
     } else {
         /* A learner answers only serializable reads, and is healthy if it does. */
-        read_store(ex, serializable || store_is_learner(ex->api->store), on_health);
+        read_store(ex, serializable || store_is_learner(api_store(ex)), on_health);
     }
 }
 
@@ -278,33 +275,36 @@ static void make(struct exchange *ex)
 {
     const struct page *p = find_page(ex->path);
 
-    if ((p == NULL || !p->any_host) && route_browser_check(ex) != 0) {
+    if ((p == NULL || !p->any_host) && browser_check(ex) != 0) {
         refusal(ex);
     } else if (p != NULL && login_check(ex, p->right) < 0) {
         audit_refusal(ex, DECREE_EPERMISSION_DENIED, ex->path, (struct bytes){0});
         page(ex, 403, text_type, "This page needs a login with more rights.\n");
     } else if (p != NULL && (p->any_verb || ex->verb == VERB_GET || ex->verb == VERB_HEAD)) {
         p->make(ex);
-    } else if (p != NULL || method_by_json_path(route_json_path(ex->path)) != NULL) {
+    } else if (p != NULL || method_by_json_path(method_json_path(ex->path)) != NULL) {
         not_allowed(ex);
     } else {
         not_found(ex);
     }
 }
 
-bool pages_turn(struct api *api)
+/* One in each iteration: the store would read the hosts for many scrapes in one piece. */
+static bool make_large(struct job *job)
 {
+    struct pages *p = container_of(job, struct pages, next_large);
     struct exchange *ex;
 
-    if (list_empty(&api->large_pages)) {
+    if (list_empty(&p->large)) {
         return false;
     }
-    ex = list_entry(api->large_pages.next, struct exchange, rpc.queue_link);
-    list_del(&ex->rpc.queue_link);
+    ex = list_entry(p->large.next, struct exchange, intake.link);
+    list_del(&ex->intake.link);
+    job_defer(&ex->server->jobs, job);
     if (!ex->done) { /* its deadline or a budget may have ended it */
-        make(ex);
+        (request_of(ex)->fleet != NULL ? end_scrape : make)(ex);
     }
-    return true;
+    return false;
 }
 
 static void start(struct exchange *ex)
@@ -327,7 +327,8 @@ static void input(struct exchange *ex)
     if (ex->conn->n_pages > PAGES_CONN_MAX) {
         page(ex, 429, text_type, "Too many pages at once. Read the earlier pages first.\n");
     } else if (is_large(ex->path)) {
-        list_add_tail(&ex->api->large_pages, &ex->rpc.queue_link);
+        list_add_tail(&pages_of(ex)->large, &ex->intake.link);
+        job_defer(&ex->server->jobs, &pages_of(ex)->next_large);
     } else {
         make(ex);
     }
@@ -336,10 +337,31 @@ static void input(struct exchange *ex)
 static void gone(struct exchange *ex)
 {
     ex->conn->n_pages--;
-    if (ex->rpc.state == RPC_CALLING) {
-        ex->rpc.state = RPC_REPLYING;
-        store_cancel(ex->api->store, &ex->rpc.call);
+    if (request_of(ex)->is_calling) {
+        store_cancel(api_store(ex), &request_of(ex)->call);
     }
 }
 
-const struct service page_service = {.start = start, .input = input, .gone = gone};
+struct pages *pages_new(struct api_env *env, const struct v3_counters *calls)
+{
+    struct pages *p = xcalloc(1, sizeof(*p));
+
+    p->service = (struct service){
+        .state_bytes = sizeof(struct page_request), .start = start, .input = input, .gone = gone};
+    p->metrics = (struct metrics){.env = env, .calls = calls};
+    list_init(&p->large);
+    job_init(&p->next_large, make_large);
+    return p;
+}
+
+struct pages *pages_free(struct pages *p)
+{
+    job_cancel(&p->next_large);
+    free(p);
+    return NULL;
+}
+
+struct service *pages_service(struct pages *p)
+{
+    return &p->service;
+}

@@ -3,13 +3,15 @@
 #ifndef DECREE_STORE_API_PAGES_H
 #define DECREE_STORE_API_PAGES_H
 
-#include "exchange.h"
+#include "v3.h"
 
-/* Also answers with 403, 404, 405 and 421. */
-extern const struct service page_service;
+struct pages;
 
-/* Begins one large page in each loop iteration, so strangers cannot hold the loop with many.
- * Returns false if no page has waited. */
-bool pages_turn(struct api *api);
+/* Borrows the counters. */
+struct pages *pages_new(struct api_env *env, const struct v3_counters *calls);
+/* All requests must be gone. Returns NULL. */
+struct pages *pages_free(struct pages *p);
+/* Takes any request. Also answers with 403, 404, 405 and 421. */
+struct service *pages_service(struct pages *p);
 
 #endif

@@ -8,7 +8,7 @@
  * /livez has only serializable_read. */
 #include "probes.h"
 
-#include "api_impl.h"
+#include "api_env.h"
 
 enum { HTTP_OK = 200, HTTP_UNAVAILABLE = 503 };
 enum check { DATA_CORRUPTION, SERIALIZABLE_READ, LINEARIZABLE_READ, CHECK_END };
@@ -50,18 +50,16 @@ bool probes_have_path(struct bytes path)
 
 bool probes_need_majority(const struct exchange *ex)
 {
-    return is_asked(ex->path, ex->query, LINEARIZABLE_READ) && store_urls_are_known(ex->api->store);
+    return is_asked(ex->path, ex->query, LINEARIZABLE_READ) && store_urls_are_known(api_store(ex));
 }
 
 /* NULL: the check has passed. A missing majority does not keep a member from its own keys. */
-static const char *failure_of(const struct exchange *ex, enum check check, int read_status)
+static const char *failure_of(
+    const struct exchange *ex, enum check check, bool was_serializable, int read_status)
 {
-    bool was_serializable = ex->rpc.call.range.serializable;
-
     if (check == DATA_CORRUPTION) {
-        return store_alarm_is_active(ex->api->store, STORE_ALARM_CORRUPT)
-            ? "alarm CORRUPT is active"
-            : NULL;
+        return store_alarm_is_active(api_store(ex), STORE_ALARM_CORRUPT) ? "alarm CORRUPT is active"
+                                                                         : NULL;
     }
     if (check == LINEARIZABLE_READ && was_serializable) {
         return "not all members have published their client_urls";
@@ -71,12 +69,13 @@ static const char *failure_of(const struct exchange *ex, enum check check, int r
         : NULL;
 }
 
-int probes_answer(const struct exchange *ex, int read_status, struct strbuf *out)
+int probes_answer(
+    const struct exchange *ex, bool was_serializable, int read_status, struct strbuf *out)
 {
     bool has_failed = false;
 
     for (enum check check = 0; check < CHECK_END; check++) {
-        const char *failure = failure_of(ex, check, read_status);
+        const char *failure = failure_of(ex, check, was_serializable, read_status);
 
         if (!is_asked(ex->path, ex->query, check)) {
             continue;

@@ -12,6 +12,7 @@ bool probes_have_path(struct bytes path);
 /* Must the read be linearizable? */
 bool probes_need_majority(const struct exchange *ex);
 /* Appends the page, and returns its HTTP status. */
-int probes_answer(const struct exchange *ex, int read_status, struct strbuf *out);
+int probes_answer(
+    const struct exchange *ex, bool was_serializable, int read_status, struct strbuf *out);
 
 #endif

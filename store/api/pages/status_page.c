@@ -5,9 +5,10 @@
  * turns text into markup (Trusted Types). */
 #include "status_page.h"
 
+#include <assert.h>
 #include <inttypes.h>
 
-#include "api_impl.h"
+#include "api_env.h"
 #include "audit.h"
 #include "auth.h"
 #include "base64.h"
@@ -149,7 +150,7 @@ static void add_members(struct strbuf *out, struct store *store)
 void status_page_overview(struct exchange *ex)
 {
     static const struct header no_store = {BYTES_INIT("Cache-Control"), BYTES_INIT("no-store")};
-    const struct auth *a = store_auth(ex->api->store);
+    const struct auth *a = store_auth(api_store(ex));
     _cleanup_strbuf_ struct strbuf out = {0};
     struct requester by;
     int err = login_identify(ex, &by);
@@ -161,7 +162,7 @@ void status_page_overview(struct exchange *ex)
         audit_refusal(ex, err, ex->path, (struct bytes){0});
     }
     strbuf_printf(&out, "{\"needs_login\":%s,\"own_ca\":%s", boolean(needs_login),
-        boolean(ex->api->options.has_own_ca));
+        boolean(api_options(ex)->has_own_ca));
     if (user != NULL) {
         add_bytes(&out, "user", bytes_str(user->name));
         if (!auth_is_root(a, user->name)) {
@@ -169,7 +170,7 @@ void status_page_overview(struct exchange *ex)
         }
     }
     if (!needs_login) {
-        add_members(&out, ex->api->store);
+        add_members(&out, api_store(ex));
     }
     strbuf_append_char(&out, '}');
     ex->headers = &no_store;

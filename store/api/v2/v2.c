@@ -4,7 +4,6 @@
  *                                 ^--- the password is right; rights or keys have changed ---'
  *
  * The first attempt leaves a large form to a worker (decoder.h), and then begins again.
- * It uses the states of struct rpc, so its calls count in the connection's share as those of v3 do.
  * route() has checked the browser's origin before. */
 #include <jansson.h>
 #include <stdio.h>
@@ -13,10 +12,8 @@
 #include "clock.h"
 #include "intake.h"
 #include "json_scan.h"
-#include "rpc_impl.h"
+#include "login.h"
 #include "v2_impl.h"
-
-enum { ARENA_KEEP_MAX = 1536 /* for the next request: enough to set a small file */ };
 
 struct v2_path {
     const char *path;
@@ -78,13 +75,15 @@ static void release(struct v2_request *r)
         r->v2->n_numbered--;
         r->is_numbered = false;
     }
-    r->ex->service_bytes = 0;
     if (r->path->handle == v2_auth_users) {
         strbuf_wipe(&r->ex->in);
     }
-    rpc_release(r->ex);
-    arena_recycle(&r->arena, ARENA_KEEP_MAX);
-    arena_recycle(&r->attempt, ARENA_KEEP_MAX);
+    r->awaits_rights = false;
+    api_call_release(r->ex, &r->call);
+    login_release(r->ex);
+    exchange_count(r->ex);
+    arena_deinit(&r->arena);
+    arena_deinit(&r->attempt);
 }
 
 static inline void add_header(struct v2_request *r, const char *name, uint64_t value, unsigned base)
@@ -96,7 +95,7 @@ static inline void add_header(struct v2_request *r, const char *name, uint64_t v
 
 void v2_set_headers(struct v2_request *r, int status)
 {
-    struct store *store = r->ex->api->store;
+    struct store *store = api_store(r->ex);
     struct store_header header = store_header(store);
 
     r->ex->headers = r->headers;
@@ -196,13 +195,13 @@ bool v2_count(struct v2_request *r)
 {
     struct exchange *ex = r->ex;
 
-    ex->service_bytes = r->arena.used + r->attempt.used + r->values.held;
+    ex->memory.service = r->arena.used + r->attempt.used + r->values.held;
     exchange_count(ex);
-    if (ex->out_counted > LARGE_REPLY_BYTES_MAX) {
+    if (ex->memory.out > LARGE_REPLY_BYTES_MAX) {
         v2_fail(r, DECREE_ETOO_LARGE);
         return false;
     }
-    if (ex->out_counted > CONN_BYTES_HIGH && r->action == V2_GET && !exchange_take_oversized(ex)) {
+    if (ex->memory.out > CONN_BYTES_HIGH && r->action == V2_GET && !exchange_take_oversized(ex)) {
         conn_mark_dirty(ex->conn); /* the budget must count the list while an error is possible */
     }
     return true;
@@ -214,9 +213,9 @@ static void on_reply(struct store_call *call, int status, const struct store_rep
     void (*refused)(struct v2_request * r, int code) = r->refused;
 
     r->refused = NULL;
-    rpc_set_state(r->ex, RPC_REPLYING);
+    intake_set_phase(r->ex, PHASE_REPLYING);
     if (status == 0) {
-        audit_reply(r->ex, reply);
+        audit_reply(r->ex, call, reply);
         r->next(r, reply);
     } else if (refused != NULL) {
         refused(r, status);
@@ -236,7 +235,7 @@ static void on_reply(struct store_call *call, int status, const struct store_rep
 
 void v2_call(struct v2_request *r, const struct store_call *call, bool is_checked, v2_step next)
 {
-    struct store_call *c = &r->ex->rpc.call;
+    struct store_call *c = &r->call;
 
     if (!v2_count(r)) {
         return;
@@ -246,21 +245,29 @@ void v2_call(struct v2_request *r, const struct store_call *call, bool is_checke
     c->by.is_checked = is_checked;
     c->cb = on_reply;
     c->data = r;
-    c->owner = r->ex->conn;
-    c->host = budget_owner(r->ex->api->budgets, r->ex->conn->budget_id);
     r->next = next;
-    r->has_written = r->has_written || !rpc_call_is_read(c);
-    rpc_set_state(r->ex, RPC_CALLING);
-    store_submit(r->ex->api->store, c);
+    r->has_written = r->has_written || !api_call_is_read(c);
+    api_call_submit(r->ex, c);
 }
 
 void v2_yield(struct v2_request *r, v2_step next)
 {
-    struct store_call call = {.kind = STORE_RANGE,
-        .range = {.key = BYTES_LITERAL("/"), .serializable = true},
-        .is_slice = true};
+    if (v2_count(r)) {
+        r->next = next;
+        job_list_add(&r->v2->yielded, &r->ex->intake.link);
+    }
+}
 
-    v2_call(r, &call, true, next);
+static void go_on(struct list *link)
+{
+    struct v2_request *r = list_entry(link, struct exchange, intake.link)->state;
+    const struct auth *a = store_auth(api_store(r->ex));
+
+    if (auth_is_enabled(a) && r->by.auth_revision != auth_revision(a)) {
+        v2_begin(r);
+    } else {
+        r->next(r, NULL);
+    }
 }
 
 void v2_begin(struct v2_request *r)
@@ -272,7 +279,7 @@ void v2_begin(struct v2_request *r)
     arena_reset(&r->attempt);
     segq_clear(&r->values);
     segq_clear(&ex->out);
-    if (uv_now(ex->api->loop) > r->give_up_ms) {
+    if (uv_now(ex->server->loop) > r->give_up_ms) {
         v2_fail(r, DECREE_ETIMEOUT);
     } else if (rc == V2_LOGIN_NEEDED) {
         v2_login(r);
@@ -304,41 +311,39 @@ struct json_t *v2_body(struct v2_request *r)
 
 static void start(struct exchange *ex)
 {
-    struct v2_request *r = ex->v2 != NULL ? ex->v2 : xcalloc(1, sizeof(*r));
+    struct v2_request *r = ex->state;
 
-    *r = (struct v2_request){.ex = ex,
-        .v2 = ex->api->v2,
-        .path = find_path(ex->path),
-        .arena = r->arena,
-        .attempt = r->attempt};
+    r->ex = ex;
+    r->v2 = container_of(ex->service, struct v2, service);
+    r->path = find_path(ex->path);
     r->rest = bytes_skip(ex->path, strlen(r->path->path));
-    ex->v2 = r;
+    ex->needs_whole_body = true;
     exchange_own(ex, sizeof(*r));
-    if (ex->token.len != 0 || r->path->handle == v2_auth_users) {
-        ex->conn->has_password = true;
+    if (ex->login.token.len != 0 || r->path->handle == v2_auth_users) {
+        ex->conn->login.has_password = true;
     }
 }
 
 static void resume(struct exchange *ex)
 {
-    struct v2_request *r = ex->v2;
+    struct v2_request *r = v2_request_of(ex);
 
-    list_del(&ex->rpc.queue_link);
-    rpc_set_state(ex, RPC_REPLYING);
+    intake_set_phase(ex, PHASE_REPLYING);
     if (ex->verb == VERB_OTHER || strstr(r->path->verbs, http_verb_names[ex->verb]) == NULL) {
         v2_not_allowed(r, r->path->verbs);
         return;
     }
-    r->give_up_ms = uv_now(ex->api->loop) + V2_ATTEMPTS_MS;
+    r->give_up_ms = uv_now(ex->server->loop) + V2_ATTEMPTS_MS;
     v2_begin(r);
 }
 
 static void input(struct exchange *ex)
 {
-    if (ex->in.len > (is_for_keys(ex->v2) ? JSON_BODY_BYTES_MAX : SMALL_MESSAGE_BYTES_MAX)) {
-        v2_fail(ex->v2, DECREE_ETOO_LARGE);
-    } else if (ex->in_done && ex->rpc.state == RPC_RECEIVING) {
-        ex->rpc.call_bytes = ex->in.len;
+    if (ex->in.len >
+        (is_for_keys(v2_request_of(ex)) ? JSON_BODY_BYTES_MAX : SMALL_MESSAGE_BYTES_MAX)) {
+        v2_fail(v2_request_of(ex), DECREE_ETOO_LARGE);
+    } else if (ex->in_done && ex->intake.phase == PHASE_RECEIVING) {
+        ex->intake.call_bytes = ex->in.len;
         deadline_drop(&ex->deadline); /* the store limits the time of each call */
         if (intake_admits_request(ex)) {
             resume(ex);
@@ -348,62 +353,55 @@ static void input(struct exchange *ex)
 
 static void drained(struct exchange *ex)
 {
-    if (ex->v2->wait != NULL) {
-        v2_wait_drained(ex->v2->wait);
+    if (v2_request_of(ex)->wait != NULL) {
+        v2_wait_drained(v2_request_of(ex)->wait);
     }
 }
 
 static void overloaded(struct exchange *ex)
 {
-    v2_fail(ex->v2, ex->v2->has_written ? DECREE_EREPLY_DROPPED : DECREE_ETOO_MANY_REQUESTS);
+    v2_fail(v2_request_of(ex),
+        v2_request_of(ex)->has_written ? DECREE_EREPLY_DROPPED : DECREE_ETOO_MANY_REQUESTS);
 }
 
 /* After an empty response clients wait again. */
 static void stop(struct exchange *ex)
 {
-    if (ex->v2->wait != NULL) {
-        v2_reply(ex->v2, 200, (struct bytes){0});
+    if (v2_request_of(ex)->wait != NULL) {
+        v2_reply(v2_request_of(ex), 200, (struct bytes){0});
     }
 }
 
 static void rights_changed(struct exchange *ex)
 {
-    struct v2_request *r = ex->v2;
+    struct v2_request *r = v2_request_of(ex);
     int err = r->wait != NULL ? v2_wait_check(r->wait) : 0;
 
     if (err == AUTH_LATER && v2_prepare_rights(r)) {
         err = v2_wait_check(r->wait);
     }
     if (err == AUTH_LATER) {
-        exchange_doubt(ex);
+        exchange_recheck(ex);
     } else if (err < 0) {
         v2_fail(r, err);
     } else if (r->wait != NULL) {
         drained(ex); /* its watcher may have waited for the check */
-    } else if (ex->rpc.awaits_rights) {
-        ex->rpc.awaits_rights = false;
+    } else if (r->awaits_rights) {
+        r->awaits_rights = false;
         v2_begin(r);
     }
 }
 
 static void gone(struct exchange *ex)
 {
-    release(ex->v2);
-    if (ex->token.len != 0) {
-        explicit_bzero((void *)(uintptr_t)ex->token.data, ex->token.len);
+    release(v2_request_of(ex));
+    if (ex->login.token.len != 0) {
+        explicit_bzero((void *)(uintptr_t)ex->login.token.data, ex->login.token.len);
     }
 }
 
-void v2_request_free(struct v2_request *r)
-{
-    if (r != NULL) {
-        arena_deinit(&r->arena);
-        arena_deinit(&r->attempt);
-        free(r);
-    }
-}
-
-const struct service v2_service = {
+static const struct service service = {
+    .state_bytes = sizeof(struct v2_request),
     .start = start,
     .input = input,
     .resume = resume,
@@ -414,26 +412,39 @@ const struct service v2_service = {
     .gone = gone,
 };
 
-struct v2 *v2_new(struct api *api)
+struct service *v2_route(struct v2 *v2, const struct exchange *ex)
+{
+    bool is_known =
+        v2->env->options.enable_v2 ? v2_has_path(ex->path) : bytes_is(ex->path, LOG_LEVEL_PATH);
+
+    return is_known && !ex->is_websocket ? &v2->service : NULL;
+}
+
+struct v2 *v2_new(struct api_env *env)
 {
     struct v2 *v2 = xcalloc(1, sizeof(*v2));
 
-    v2->api = api;
-    v2->started_ms = clock_wall_ms();
-    v2->waits = v2_waits_new(v2);
-    v2->expiry = v2_expiry_new(v2);
-    deadline_init(&v2->sample, v2_stats_sample);
-    v2_stats_sample(&v2->sample);
+    v2->service = service;
+    v2->env = env;
+    if (env->options.enable_v2) {
+        v2->started_ms = clock_wall_ms();
+        v2->waits = v2_waits_new(v2);
+        v2->expiry = v2_expiry_new(v2);
+        job_list_init(&v2->yielded, &env->http.jobs, go_on);
+        deadline_init(&v2->sample, v2_stats_sample);
+        v2_stats_sample(&v2->sample);
+    }
     return v2;
 }
 
 struct v2 *v2_free(struct v2 *v2)
 {
-    if (v2 != NULL) {
+    if (v2->env->options.enable_v2) {
+        job_cancel(&v2->yielded.job);
         deadline_drop(&v2->sample);
         v2_waits_free(v2->waits);
         v2_expiry_free(v2->expiry);
-        free(v2);
     }
+    free(v2);
     return NULL;
 }

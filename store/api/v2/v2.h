@@ -9,27 +9,22 @@
 #ifndef DECREE_STORE_API_V2_H
 #define DECREE_STORE_API_V2_H
 
-#include "exchange.h"
+#include "api_env.h"
 
-/* /config/local/log in the form of the JSON gateway, for `decree log-level`. v2_service serves it
- * also while the v2 API is off. */
+/* /config/local/log in the form of the JSON gateway, for `decree log-level`. This API serves it
+ * also while it is off. */
 #define LOG_LEVEL_PATH "/v3/maintenance/log-level"
 
 struct v2;
 
-extern const struct service v2_service;
-
-struct v2 *v2_new(struct api *api);
-/* All requests must be gone, and api->deadlines still open. Accepts NULL, returns NULL. */
+struct v2 *v2_new(struct api_env *env);
+/* All requests must be gone. Returns NULL. */
 struct v2 *v2_free(struct v2 *v2);
+/* NULL: the request is not for this API. */
+struct service *v2_route(struct v2 *v2, const struct exchange *ex);
 /* Call it after each change of rights. Logs when the role `guest` begins or ends to let strangers
- * in. Accepts NULL. */
+ * in. */
 void v2_check_guests(struct v2 *v2);
-/* Gives events to some waits, once in each loop iteration. Returns true if more waits have an event
- * due. Accepts NULL. */
-bool v2_turn(struct v2 *v2);
 bool v2_has_path(struct bytes path);
-/* An exchange in the pool keeps the memory of its last v2 request. Accepts NULL. */
-void v2_request_free(struct v2_request *r);
 
 #endif

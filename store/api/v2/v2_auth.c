@@ -10,7 +10,6 @@
 #include <jansson.h>
 
 #include "login.h"
-#include "rpc_impl.h"
 #include "v2_impl.h"
 
 enum {
@@ -46,7 +45,7 @@ static const char *const right_names[] = {[AUTH_READ] = "read", [AUTH_WRITE] = "
 
 static const struct auth *auth_of(const struct v2_request *r)
 {
-    return store_auth(r->ex->api->store);
+    return store_auth(api_store(r->ex));
 }
 
 /* ---- patterns ---- */
@@ -277,7 +276,7 @@ static bool on_visit(struct store_call *call, const struct store_part *part _unu
         return false;
     }
     if (!is_valid) {
-        rpc_release(r->ex);
+        api_call_release(r->ex, &r->call);
         v2_begin(r);
         return false;
     }
@@ -327,7 +326,7 @@ static void run(struct v2_request *r, const struct store_reply *reply);
 
 static void on_refused(struct v2_request *r, int code)
 {
-    if (code == DECREE_EAUTH_OLD_REVISION && uv_now(r->ex->api->loop) <= r->give_up_ms) {
+    if (code == DECREE_EAUTH_OLD_REVISION && uv_now(r->ex->server->loop) <= r->give_up_ms) {
         run(r, NULL);
     } else if (code == DECREE_EINVALID_AUTH_MANAGEMENT && r->ex->verb == VERB_DELETE) {
         v2_message(r, 403, "auth: Cannot delete root user while auth is enabled.");
@@ -444,10 +443,10 @@ static bool plan_roles(struct v2_request *r, const json_t *list, enum auth_actio
 
 static void on_hashed(void *data, const char *hash)
 {
-    struct v2_request *r = ((struct exchange *)data)->v2;
+    struct v2_request *r = v2_request_of(data);
 
-    login_set_job(r->ex, NULL);
-    rpc_set_state(r->ex, RPC_REPLYING);
+    login_hashed(r->ex);
+    intake_set_phase(r->ex, PHASE_REPLYING);
     if (hash == NULL) {
         v2_message(r, 500, "the password could not be hashed");
         return;
@@ -473,8 +472,7 @@ static void plan_user(struct v2_request *r, const json_t *body, bool exists)
     }
     if (*password != '\0') { /* a new password comes last: it may end the login of this request */
         p->needs_hash = exists ? plan_add(r, AUTH_USER_SET_HASH, "") : p->needs_hash;
-        rpc_set_state(r->ex, RPC_HASHING);
-        login_set_job(r->ex, password_hash(&r->ex->api->passwords, password, on_hashed, r->ex));
+        login_hash(r->ex, password, on_hashed);
     } else if (check_change(r, "User")) {
         run(r, NULL);
     }
@@ -484,7 +482,7 @@ static void put_user(struct v2_request *r, const json_t *body, bool exists)
 {
     struct plan *p = r->work;
     const char *password = text_of(json_object_get(body, "password"));
-    size_t len = strlen(password), len_min = r->ex->api->options.password_bytes_min;
+    size_t len = strlen(password), len_min = api_options(r->ex)->password_bytes_min;
     bool has_roles = json_array_size(json_object_get(body, "roles")) != 0;
     bool updates = json_array_size(json_object_get(body, "grant")) +
             json_array_size(json_object_get(body, "revoke")) !=

@@ -3,7 +3,6 @@
 #include <jansson.h>
 
 #include "clock.h"
-#include "trust_calls.h"
 #include "v2_impl.h"
 
 static void reply_line(struct v2_request *r, int status, struct strbuf *body)
@@ -89,7 +88,7 @@ static void on_changed(struct v2_request *r, const struct store_reply *reply)
 static void on_refused(struct v2_request *r, int code)
 {
     if (code == DECREE_EMEMBER_NOT_FOUND && r->ex->verb == VERB_DELETE &&
-        store_member_was_removed(r->ex->api->store, strtoull(r->work, NULL, 16))) {
+        store_member_was_removed(api_store(r->ex), strtoull(r->work, NULL, 16))) {
         v2_message(r, 410, "Member permanently removed: %s", (const char *)r->work);
     } else if (code == DECREE_EMEMBER_NOT_FOUND) {
         v2_message(r, 404, "No such member: %s", (const char *)r->work);
@@ -142,7 +141,7 @@ static void change_member(struct v2_request *r, const char *id)
     } else if (id[strspn(id, "0123456789abcdefABCDEF")] != '\0') {
         on_refused(r, DECREE_EMEMBER_NOT_FOUND);
     } else if (verb == VERB_DELETE || read_urls(r, &call.member)) {
-        int err = trust_check_urls(r->ex->api, &call);
+        int err = api_call_check_urls(r->ex, &call);
 
         if (err < 0) {
             on_refused(r, err);
@@ -212,14 +211,15 @@ void v2_stats_sample(struct deadline *sample)
 {
     enum { SAMPLE_MS = 1000 };
     struct v2 *v2 = container_of(sample, struct v2, sample);
-    uint64_t now_ms = uv_now(v2->api->loop), ms = MAX(now_ms - v2->sampled_ms, (uint64_t)SAMPLE_MS);
+    uint64_t now_ms = uv_now(v2->env->http.loop),
+             ms = MAX(now_ms - v2->sampled_ms, (uint64_t)SAMPLE_MS);
     struct store_metrics m;
 
-    store_metrics(v2->api->store, &m);
+    store_metrics(v2->env->store, &m);
     update_rate(&v2->sent, m.appends_sent, ms);
     update_rate(&v2->received, m.appends_received, ms);
     v2->sampled_ms = now_ms;
-    deadline_set(&v2->api->deadlines, sample, SAMPLE_MS);
+    deadline_set(&v2->env->http.deadlines, sample, SAMPLE_MS);
 }
 
 static void write_appends(
@@ -262,7 +262,7 @@ static void on_self(struct v2_request *r, const struct store_reply *reply)
     _cleanup_strbuf_ struct strbuf body = {0};
     struct store_metrics m;
 
-    store_metrics(r->ex->api->store, &m);
+    store_metrics(api_store(r->ex), &m);
     strbuf_append_str(&body, "{\"name\":");
     v2_json_string(&body, bytes_str(self != NULL ? self->name : ""));
     strbuf_printf(&body,
@@ -290,13 +290,13 @@ void v2_stats_leader(struct v2_request *r)
     _cleanup_strbuf_ struct strbuf body = {0};
     struct store_metrics m;
 
-    store_metrics(r->ex->api->store, &m);
+    store_metrics(api_store(r->ex), &m);
     if (!m.is_leader) {
         v2_message(r, 403, "not current leader");
         return;
     }
     strbuf_printf(&body, "{\"leader\":\"%" PRIx64 "\",\"followers\":{",
-        store_header(r->ex->api->store).member_id);
+        store_header(api_store(r->ex)).member_id);
     for (size_t i = 0; i < m.n_peers; i++) {
         const struct store_histogram *trips = &m.peers[i].round_trips;
 

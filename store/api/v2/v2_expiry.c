@@ -19,7 +19,7 @@ enum {
 enum { AT_KEY, AT_FILE, AT_DIR, READS };
 
 struct v2_expiry {
-    struct api *api;
+    struct api_env *env;
     struct deadline pause;
     struct list jobs;     /* owned; empty during the pause */
     struct strbuf from;   /* the next search begins at this key */
@@ -27,7 +27,7 @@ struct v2_expiry {
 };
 
 /* Its call is in the store. */
-struct job {
+struct expiry_call {
     struct v2_expiry *x;
     struct list link;
     struct store_call call;
@@ -41,45 +41,45 @@ static void find_due(struct v2_expiry *x);
 
 static bool leads(const struct v2_expiry *x)
 {
-    struct store_header header = store_header(x->api->store);
+    struct store_header header = store_header(x->env->store);
 
     return header.leader == header.member_id;
 }
 
 /* ---- jobs ---- */
 
-static struct job *job_new(struct v2_expiry *x)
+static struct expiry_call *job_new(struct v2_expiry *x)
 {
-    struct job *j = xcalloc(1, sizeof(*j));
+    struct expiry_call *j = xcalloc(1, sizeof(*j));
 
     j->x = x;
     list_add_tail(&x->jobs, &j->link);
     return j;
 }
 
-static void job_free(struct job *j)
+static void job_free(struct expiry_call *j)
 {
     list_del(&j->link);
     arena_deinit(&j->arena);
     free(j);
 }
 
-static void submit(struct job *j, const struct store_call *call)
+static void submit(struct expiry_call *j, const struct store_call *call)
 {
-    const struct auth *a = store_auth(j->x->api->store);
+    const struct auth *a = store_auth(j->x->env->store);
 
     j->call = *call;
     if (auth_is_enabled(a)) { /* the user who set the TTL had the right to delete */
         j->call.by = (struct requester){
             .user = "(ttl)", .auth_revision = auth_revision(a), .is_checked = true};
     }
-    store_submit(j->x->api->store, &j->call);
+    store_submit(j->x->env->store, &j->call);
 }
 
 static void on_job_done(
     struct store_call *call, int status _unused_, const struct store_reply *reply _unused_)
 {
-    struct job *j = container_of(call, struct job, call);
+    struct expiry_call *j = container_of(call, struct expiry_call, call);
     struct v2_expiry *x = j->x;
 
     job_free(j);
@@ -91,7 +91,7 @@ static void on_job_done(
 /* The node may be gone, or have another TTL. Then only its V2_DUE key goes. */
 static void on_node(struct store_call *call, int status, const struct store_reply *reply)
 {
-    struct job *j = container_of(call, struct job, call);
+    struct expiry_call *j = container_of(call, struct expiry_call, call);
     struct txn_request txn = {.compares = j->unchanged, .n_compares = READS, .success = j->ops};
     struct v2_node nodes[2];
 
@@ -112,14 +112,14 @@ static void on_node(struct store_call *call, int status, const struct store_repl
         if (nodes[i].end_ms != 0 &&
             bytes_eq(j->due, v2_due_key(&j->arena, nodes[i].end_ms, j->path))) {
             v2_add_delete(&j->arena, &txn, &nodes[i], V2_EXPIRE,
-                store_alarm_is_active(j->x->api->store, STORE_ALARM_NOSPACE));
+                store_alarm_is_active(j->x->env->store, STORE_ALARM_NOSPACE));
         }
     }
     txn.success[txn.n_success++] = (struct txn_op){.kind = OP_DELETE, .del = {.key = j->due}};
     submit(j, &(struct store_call){.kind = STORE_TXN, .txn = txn, .cb = on_job_done});
 }
 
-static void read_node(struct job *j, struct bytes due)
+static void read_node(struct expiry_call *j, struct bytes due)
 {
     j->due = arena_copy(&j->arena, due);
     j->path = bytes_skip(j->due, MIN(due.len - 1, strlen(V2_DUE) + V2_DIGITS));
@@ -161,7 +161,7 @@ void v2_expiry_drop_lease(struct v2_expiry *x, int64_t lease)
 
 static void on_found(struct store_call *call, int status, const struct store_reply *reply)
 {
-    struct job *search = container_of(call, struct job, call);
+    struct expiry_call *search = container_of(call, struct expiry_call, call);
     struct v2_expiry *x = search->x;
     size_t n = 0;
 
@@ -178,7 +178,7 @@ static void on_found(struct store_call *call, int status, const struct store_rep
         strbuf_append_bytes(&x->from, reply->range.kvs[n - 1].key);
         strbuf_append_char(&x->from, '\0');
     }
-    if (status == 0 && store_has_leader(x->api->store)) {
+    if (status == 0 && store_has_leader(x->env->store)) {
         drop_leases(x);
     }
     if (n != 0 || x->jobs.prev != &search->link) {
@@ -186,12 +186,12 @@ static void on_found(struct store_call *call, int status, const struct store_rep
         return;
     }
     job_free(search);
-    deadline_set(&x->api->deadlines, &x->pause, V2_EXPIRY_PAUSE_MS);
+    deadline_set(&x->env->http.deadlines, &x->pause, V2_EXPIRY_PAUSE_MS);
 }
 
 static void find_due(struct v2_expiry *x)
 {
-    struct job *j = job_new(x);
+    struct expiry_call *j = job_new(x);
     /* A former leader only finishes its leases. */
     uint64_t now_ms = leads(x) ? clock_wall_ms() : 0;
 
@@ -213,7 +213,7 @@ static void on_pause_over(struct deadline *pause)
         strbuf_append_str(&x->from, V2_DUE);
         find_due(x);
     } else {
-        deadline_set(&x->api->deadlines, pause, V2_EXPIRY_PAUSE_MS);
+        deadline_set(&x->env->http.deadlines, pause, V2_EXPIRY_PAUSE_MS);
     }
 }
 
@@ -221,19 +221,19 @@ struct v2_expiry *v2_expiry_new(struct v2 *v2)
 {
     struct v2_expiry *x = xcalloc(1, sizeof(*x));
 
-    x->api = v2->api;
+    x->env = v2->env;
     list_init(&x->jobs);
     deadline_init(&x->pause, on_pause_over);
-    deadline_set(&x->api->deadlines, &x->pause, V2_EXPIRY_PAUSE_MS);
+    deadline_set(&x->env->http.deadlines, &x->pause, V2_EXPIRY_PAUSE_MS);
     return x;
 }
 
 struct v2_expiry *v2_expiry_free(struct v2_expiry *x)
 {
     list_for_each_safe (it, &x->jobs) {
-        struct job *j = list_entry(it, struct job, link);
+        struct expiry_call *j = list_entry(it, struct expiry_call, link);
 
-        store_cancel(x->api->store, &j->call);
+        store_cancel(x->env->store, &j->call);
         job_free(j);
     }
     deadline_drop(&x->pause);

@@ -2,7 +2,7 @@
 #ifndef DECREE_STORE_API_V2_IMPL_H
 #define DECREE_STORE_API_V2_IMPL_H
 
-#include "api_impl.h"
+#include "api_call.h"
 #include "auth_check.h"
 #include "digits.h"
 #include "v2.h"
@@ -15,8 +15,10 @@ struct v2_rate {
 };
 
 struct v2 {
-    struct api *api;
-    struct v2_waits *waits;   /* owned */
+    struct service service;
+    struct api_env *env;
+    struct job_list yielded;  /* exchange.intake.link: v2_yield */
+    struct v2_waits *waits;   /* owned; NULL while the API is off */
     struct v2_expiry *expiry; /* owned */
     uint64_t last_number;     /* of the in-order keys under way */
     size_t n_numbered;        /* requests with such a key */
@@ -34,26 +36,28 @@ struct v2_request;
 /* The next step of a request, after a call of the store. */
 typedef void (*v2_step)(struct v2_request *r, const struct store_reply *reply);
 
-enum { V2_ATTEMPTS_MS = 7000 /* etcd's time for a request */ };
+enum { V2_HEADERS_MAX = 4, V2_ATTEMPTS_MS = 7000 /* etcd's time for a request */ };
 
 struct v2_request {
     struct exchange *ex; /* its owner */
-    struct v2 *v2;       /* may be NULL for LOG_LEVEL_PATH */
+    struct v2 *v2;
     const struct v2_path *path;
     struct bytes rest;    /* of the URL's path, behind the path in the table */
     struct arena arena;   /* without a limit; counts in BUDGET_WAITING */
     struct arena attempt; /* the same, until v2_begin runs again */
     struct segq values;   /* references to the large values of a list, for as long */
     uint64_t give_up_ms;  /* no attempt begins later; uv_now */
+    struct store_call call;
     v2_step next;
+    bool awaits_rights; /* service.rights_changed begins another attempt */
     /* Optional, for the next call: handles its error. By default a change of rights begins another
      * attempt, and other errors end the request. */
     void (*refused)(struct v2_request *r, int code);
     void *work;       /* state of the steps, in `attempt` */
     bool has_written; /* a write went to the store, and may have happened */
     int64_t index;    /* for X-Etcd-Index */
-    struct header headers[EXTRA_HEADERS_MAX];
-    struct digits header_texts[EXTRA_HEADERS_MAX];
+    struct header headers[V2_HEADERS_MAX];
+    struct digits header_texts[V2_HEADERS_MAX];
 
     /* v2_login.c */
     uint8_t proof[PASSWORD_PROOF_BYTES]; /* of its password */
@@ -72,13 +76,18 @@ struct v2_request {
     struct v2_wait *wait;       /* owned */
 };
 
+static inline struct v2_request *v2_request_of(const struct exchange *ex)
+{
+    return ex->state;
+}
+
 /* ---- v2.c ---- */
 
 /* Begins an attempt: finds the user, checks the right of the path, and runs its handler. */
 void v2_begin(struct v2_request *r);
 /* Submits the call for the user. With is_checked the caller has checked the rights itself. */
 void v2_call(struct v2_request *r, const struct store_call *call, bool is_checked, v2_step next);
-/* Goes on in a later turn. Only one request does so in each turn. */
+/* Goes on in a step of a job, without a reply. */
 void v2_yield(struct v2_request *r, v2_step next);
 /* Counts the request's memory. False: it was too much, and the request has ended. */
 bool v2_count(struct v2_request *r);

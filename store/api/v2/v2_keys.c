@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "clock.h"
-#include "rpc_impl.h"
 #include "v2_impl.h"
 
 /* The operations of a look: these for the path, then those for each parent, the nearest first. */
@@ -93,8 +92,8 @@ static void answer_get(struct v2_request *r, const struct v2_look *look)
 static void use_look(struct v2_request *r, const struct v2_look *look, int64_t revision)
 {
     r->index = revision;
-    if (!api_has_room(r->ex->conn, look->node.value.len) && !exchange_take_oversized(r->ex)) {
-        rpc_postpone(r->ex, look->node.value.len, false);
+    if (!room_take(r->ex, look->node.value.len)) {
+        room_postpone(r->ex, look->node.value.len, false);
     } else if (r->action == V2_GET) {
         answer_get(r, look);
     } else {
@@ -141,7 +140,7 @@ static void start_look(struct v2_request *r)
         add_read(r, txn, v2_below(arena, "", p))->count_only = true;
     }
     for (size_t i = 0; i < ARRAY_SIZE(numbered_spaces) && r->ex->verb == VERB_POST; i++) {
-        uint64_t revision = (uint64_t)store_header(r->ex->api->store).revision;
+        uint64_t revision = (uint64_t)store_header(api_store(r->ex)).revision;
 
         r->numbers_end = revision + 2 * (uint64_t)V2_NUMBERS_AHEAD_MAX;
         add_read(r, txn,
@@ -156,7 +155,7 @@ static void start_look(struct v2_request *r)
 /* False: the request needs a look. */
 static bool glance(struct v2_request *r)
 {
-    struct store *store = r->ex->api->store;
+    struct store *store = api_store(r->ex);
     struct arena *arena = &r->attempt;
     struct bytes path = r->form.path;
     const struct kv *key, *marker = NULL;
@@ -164,7 +163,7 @@ static bool glance(struct v2_request *r)
 
     if (path.len == 0 || r->action == V2_CREATE || r->needs_quorum ||
         !store_peek(store, path, arena, &key) || key == NULL ||
-        !api_has_room(r->ex->conn, key->value.len)) {
+        !room_fits(r->ex->conn, key->value.len)) {
         return false;
     }
     /* A set needs the marker only for the end of the old TTL. */
@@ -240,9 +239,9 @@ static void read_in_thread(struct decode_job *job)
 
 static void on_read(struct exchange *ex, void *reading)
 {
-    rpc_set_state(ex, RPC_REPLYING);
-    if (take_form(ex->v2, reading)) {
-        v2_begin(ex->v2); /* rights may have changed meanwhile */
+    intake_set_phase(ex, PHASE_REPLYING);
+    if (take_form(v2_request_of(ex), reading)) {
+        v2_begin(v2_request_of(ex)); /* rights may have changed meanwhile */
     }
 }
 
@@ -276,11 +275,11 @@ void v2_keys(struct v2_request *r)
     }
     /* Only the look tells whether the path is a file or a directory. The exact check follows it. */
     if (!v2_prepare_rights(r) || !v2_find_rights(r, r->form.path)) {
-        r->ex->rpc.awaits_rights = true;
-        exchange_doubt(r->ex);
+        r->awaits_rights = true;
+        exchange_recheck(r->ex);
     } else if (((r->on_key | r->on_tree) & (r->action == V2_GET ? AUTH_READ : AUTH_WRITE)) == 0) {
         v2_deny(r, DECREE_EPERMISSION_DENIED);
-    } else if (!store_has_caught_up(r->ex->api->store)) {
+    } else if (!store_has_caught_up(api_store(r->ex))) {
         v2_catch_up(r);
     } else if (r->form.wait) {
         v2_wait_start(r);

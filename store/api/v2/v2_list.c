@@ -273,7 +273,7 @@ static void write_slice(struct v2_request *r, const struct store_reply *reply _u
         if (needs_lease && n->lease == l->lease) {
             n->end_ms = l->lease_end_ms;
         } else if (needs_lease && l->n_leases++ < LEASES_MAX &&
-            store_has_leader(r->ex->api->store)) {
+            store_has_leader(api_store(r->ex))) {
             lease = l->lease = n->lease;
             break;
         }

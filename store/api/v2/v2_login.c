@@ -12,22 +12,22 @@
 
 #include "base64.h"
 #include "login.h"
-#include "rpc_impl.h"
 #include "v2_impl.h"
 
 #define BASIC "Basic "
 
 static struct auth *auth_of(const struct v2_request *r)
 {
-    return store_auth(r->ex->api->store);
+    return store_auth(api_store(r->ex));
 }
 
-/* Sets ex->user, and returns the password, which lies in `plain`. NULL: the header is wrong. */
+/* Sets ex->login.user, and returns the password, which lies in `plain`. NULL: the header is wrong.
+ */
 static const char *read_basic(struct exchange *ex, struct strbuf *plain)
 {
     const char *text, *colon;
 
-    if (base64_decode(plain, bytes_skip(ex->token, strlen(BASIC))) < 0) {
+    if (base64_decode(plain, bytes_skip(ex->login.token, strlen(BASIC))) < 0) {
         return NULL;
     }
     text = strbuf_cstr(plain);
@@ -35,8 +35,8 @@ static const char *read_basic(struct exchange *ex, struct strbuf *plain)
     if (colon == NULL || strlen(text) != plain->len) {
         return NULL;
     }
-    if (ex->user == NULL) {
-        ex->user = xstrndup(text, (size_t)(colon - text));
+    if (ex->login.user == NULL) {
+        ex->login.user = xstrndup(text, (size_t)(colon - text));
     }
     return colon + 1;
 }
@@ -47,7 +47,7 @@ static void make_proof(
     _cleanup_strbuf_ struct strbuf text = {0};
 
     strbuf_append(&text, hash, strlen(hash) + 1);
-    strbuf_append_bytes(&text, ex->token);
+    strbuf_append_bytes(&text, ex->login.token);
     (void)SHA256(text.data, text.len, ret);
     strbuf_wipe(&text);
 }
@@ -63,20 +63,21 @@ static int identify_basic(struct v2_request *r)
     if (is_wrong) {
         return DECREE_EAUTH_FAILED;
     }
-    u = auth_find_user(auth_of(r), r->ex->user);
+    u = auth_find_user(auth_of(r), r->ex->login.user);
     make_proof(r->ex, u != NULL ? u->hash : "", proof);
     if (CRYPTO_memcmp(proof, r->proof, sizeof(proof)) != 0 &&
-        CRYPTO_memcmp(proof, r->ex->conn->password_proof, sizeof(proof)) != 0) {
+        CRYPTO_memcmp(proof, r->ex->conn->login.password_proof, sizeof(proof)) != 0) {
         return V2_LOGIN_NEEDED;
     }
     memcpy(r->proof, proof, sizeof(proof)); /* other users may share the connection */
-    r->by = (struct requester){.user = r->ex->user, .auth_revision = auth_revision(auth_of(r))};
+    r->by =
+        (struct requester){.user = r->ex->login.user, .auth_revision = auth_revision(auth_of(r))};
     return 0;
 }
 
 int v2_identify(struct v2_request *r)
 {
-    struct bytes token = r->ex->token;
+    struct bytes token = r->ex->login.token;
     bool is_enabled = auth_is_enabled(auth_of(r));
     int err;
 
@@ -97,15 +98,16 @@ static void on_compared(void *data, const char *hash)
 {
     struct exchange *ex = data;
 
-    login_compared(ex, ex->user, hash != NULL);
-    rpc_set_state(ex, RPC_REPLYING);
+    login_compared(ex, ex->login.user, hash != NULL);
+    intake_set_phase(ex, PHASE_REPLYING);
     if (hash == NULL) {
-        v2_fail(ex->v2, DECREE_EAUTH_FAILED);
+        v2_fail(v2_request_of(ex), DECREE_EAUTH_FAILED);
         return;
     }
-    make_proof(ex, hash, ex->conn->password_proof);
-    ex->v2->give_up_ms = uv_now(ex->api->loop) + V2_ATTEMPTS_MS; /* a login may be slowed down */
-    v2_begin(ex->v2);
+    make_proof(ex, hash, ex->conn->login.password_proof);
+    v2_request_of(ex)->give_up_ms =
+        uv_now(ex->server->loop) + V2_ATTEMPTS_MS; /* a login may be slowed down */
+    v2_begin(v2_request_of(ex));
 }
 
 static void compare(struct v2_request *r, const struct store_reply *reply _unused_)
@@ -113,7 +115,7 @@ static void compare(struct v2_request *r, const struct store_reply *reply _unuse
     _cleanup_strbuf_ struct strbuf plain = {0};
     const char *password = read_basic(r->ex, &plain);
 
-    login_compare(r->ex, r->ex->user, password, on_compared);
+    login_compare(r->ex, r->ex->login.user, password, on_compared);
     strbuf_wipe(&plain);
 }
 
@@ -126,7 +128,7 @@ static void catch_up(struct v2_request *r, v2_step next)
 
 static bool can_catch_up(const struct v2_request *r)
 {
-    struct store *store = r->ex->api->store;
+    struct store *store = api_store(r->ex);
 
     return !r->has_caught_up && store_has_leader(store) && !store_is_learner(store);
 }
@@ -161,9 +163,9 @@ void v2_deny(struct v2_request *r, int code)
 
 void v2_check_guests(struct v2 *v2)
 {
-    const struct auth *a = v2 != NULL ? store_auth(v2->api->store) : NULL;
+    const struct auth *a = store_auth(v2->env->store);
 
-    if (a == NULL ||
+    if (!v2->env->options.enable_v2 ||
         v2->has_guests == (auth_is_enabled(a) && auth_find_role(a, V2_GUEST) != NULL)) {
         return;
     }

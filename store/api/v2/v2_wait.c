@@ -1,7 +1,7 @@
 /* Waits. An event of v2 is made of the changes of a revision: a key and its markers. They lie far
  * apart, so a watcher for them sees nearly all changes. Therefore all waits share one watcher, the
  * feed, which encodes an event once and finds its groups of waits by their paths. The event then
- * joins a queue, and each turn serves TURN_OFFERS waits from this queue.
+ * joins a queue, and a job serves the waits from this queue.
  *
  *     behind: reads history with a watcher of its own --has reached the feed--> fed
  *        ^------ the client of a stream does not read, or the feed has too much to do ------'
@@ -15,8 +15,6 @@
 enum {
     /* Events times waits that the queue may owe. Each may cost a copy of a kilobyte. */
     OFFERS_MAX = 32 * 1024,
-    TURN_OFFERS = 96,              /* with their replies, about half a millisecond */
-    TURN_OFFERS_MIN = 24,          /* in a turn with many searches */
     QUEUE_BYTES_MAX = 1024 * 1024, /* beyond it the feed pauses */
     FEED_BYTES_MAX = 320 * 1024,   /* of JSON in a call of the feed */
     HEAD_CHANGES = 3,              /* an event needs at most a cause, a marker and a key */
@@ -49,8 +47,8 @@ struct v2_waits {
     uint32_t n_groups[2][V2_PATH_BYTES_MAX + 1]; /* by `recursive` and length; saves lookups */
     struct list queue;                           /* struct task, owned */
     size_t queue_bytes;
-    size_t offers;   /* since the queue was empty */
-    size_t searches; /* for groups below a deleted directory, in this iteration */
+    size_t offers; /* since the queue was empty */
+    struct job serving;
 };
 
 /* All waits with the same path and the same `recursive`. */
@@ -102,7 +100,7 @@ static const struct watch_ops own_ops, feed_ops;
 
 static struct store *store_of(const struct v2_waits *all)
 {
-    return all->v2->api->store;
+    return all->v2->env->store;
 }
 
 static struct group *group_find(
@@ -299,51 +297,26 @@ static void serve(struct v2_waits *all)
     list_splice_tail(&g->due, &g->fed);
 }
 
-/* Waits share the size of an event, so it must be known first. False: this turn went into that. */
-static bool is_measured(struct v2_waits *all)
+static bool serve_step(struct job *job)
 {
-    struct task *t = list_entry(all->queue.next, struct task, link);
+    struct v2_waits *all = container_of(job, struct v2_waits, serving);
 
-    if (t->json.n_estimates == 0) {
+    serve(all);
+    if (!list_empty(&all->queue)) {
         return true;
     }
-    all->queue_bytes -= t->json.bytes;
-    (void)segq_measure(&t->json);
-    all->queue_bytes += t->json.bytes;
-    return false;
-}
-
-bool v2_turn(struct v2 *v2)
-{
-    struct v2_waits *all = v2 != NULL ? v2->waits : NULL;
-    size_t offers;
-
-    if (all == NULL) {
-        return false;
-    }
-    offers = TURN_OFFERS - MIN(all->searches, (size_t)(TURN_OFFERS - TURN_OFFERS_MIN));
-    all->searches = 0;
-    if (list_empty(&all->queue)) {
-        return false;
-    }
-    /* A step without an offer is cheap. */
-    for (size_t n = 0, end = all->offers + offers;
-         n < 4 * offers && all->offers < end && !list_empty(&all->queue) && is_measured(all); n++) {
-        serve(all);
-    }
-    if (list_empty(&all->queue)) {
-        all->offers = 0;
-    }
-    if (list_empty(&all->queue) && all->feed.state == WATCHER_FULL) {
+    all->offers = 0;
+    if (all->feed.state == WATCHER_FULL) {
         store_watch_resume(store_of(all), &all->feed);
     }
-    return !list_empty(&all->queue);
+    return false;
 }
 
 static void enqueue(struct v2_waits *all, struct task *t_consume)
 {
     list_add_tail(&all->queue, &t_consume->link);
     all->queue_bytes += task_bytes(t_consume);
+    job_start(&all->v2->env->http.jobs, &all->serving);
 }
 
 /* Adds the group, which may be NULL, to the task of the event. */
@@ -400,7 +373,6 @@ static void offer_contents(struct delivery *d, struct watch_event *const *change
         for (size_t depth = 0; depth < V2_DEPTH_MAX && p.len < path.len; depth++) {
             p = v2_next_parent(path, p);
             if (is_below(p, d->event.node.path) && !is_below(last, p)) {
-                d->all->searches++;
                 add_content(d, group_find(d->all, p, &h, false));
                 add_content(d, group_find(d->all, p, &h, true));
             }
@@ -619,9 +591,9 @@ static void fail_compacted(struct v2_request *r, int64_t from)
 {
     _cleanup_strbuf_ struct strbuf cause = {0};
 
-    r->index = store_header(r->ex->api->store).revision;
+    r->index = store_header(api_store(r->ex)).revision;
     strbuf_printf(&cause, "the requested history has been cleared [%" PRId64 "/%" PRId64 "]",
-        store_compacted_revision(r->ex->api->store), from);
+        store_compacted_revision(api_store(r->ex)), from);
     v2_error(r, V2_INDEX_CLEARED, strbuf_bytes(&cause));
 }
 
@@ -637,7 +609,7 @@ static bool tell_own(
         return false;
     }
     r->wait->split = s;
-    r->ex->service_bytes = s != NULL ? sizeof(*s) + s->arena.used : 0;
+    r->ex->memory.service = s != NULL ? sizeof(*s) + s->arena.used : 0;
     exchange_count(r->ex);
     return true;
 }
@@ -669,26 +641,10 @@ static bool on_own_ready(struct watcher *own)
     struct v2_wait *w = container_of(own, struct v2_wait, own);
 
     if (v2_wait_check(w) < 0) {
-        exchange_doubt(w->r->ex);
+        exchange_recheck(w->r->ex);
         return false;
     }
     return has_room(w);
-}
-
-static bool on_own_takes(
-    struct watcher *own, const struct watch_event *changes, size_t n, bool is_part)
-{
-    const struct v2_wait *w = container_of(own, struct v2_wait, own);
-    size_t bytes = 0;
-
-    for (size_t i = 0; i < n; i++) {
-        struct bytes key = changes[i].kv.key;
-
-        if (bytes_eq(key, w->path) || (w->r->form.recursive && is_below(key, w->path))) {
-            bytes += backlog_weight(&changes[i], true);
-        }
-    }
-    return backlog_admits(w->r->ex, is_part ? SIZE_MAX : bytes);
 }
 
 static bool on_own_needs(const struct watcher *own, struct bytes key)
@@ -710,13 +666,12 @@ static const struct watch_ops own_ops = {.events = on_own_events,
     .part = on_own_part,
     .end = on_own_end,
     .ready = on_own_ready,
-    .takes = on_own_takes,
     .needs = on_own_needs};
 
 void v2_wait_drained(struct v2_wait *w)
 {
     if (w->own.state == WATCHER_FULL) {
-        store_watch_resume(w->r->ex->api->store, &w->own);
+        store_watch_resume(api_store(w->r->ex), &w->own);
     }
 }
 
@@ -728,7 +683,7 @@ static bool may_wait(const struct v2_request *r)
 int v2_wait_check(struct v2_wait *w)
 {
     struct v2_request *r = w->r;
-    const struct auth *a = store_auth(r->ex->api->store);
+    const struct auth *a = store_auth(api_store(r->ex));
     unsigned on_key = r->on_key;
     int err = DECREE_EPERMISSION_DENIED;
 
@@ -788,7 +743,7 @@ void v2_wait_start(struct v2_request *r)
 struct v2_wait *v2_wait_free(struct v2_wait *w)
 {
     if (w != NULL) {
-        store_watch_remove(w->r->ex->api->store, &w->own);
+        store_watch_remove(api_store(w->r->ex), &w->own);
         list_del(&w->link);
         group_unref(w->r->v2->waits, w->group);
         w->r->v2->n_waits--;
@@ -899,6 +854,7 @@ struct v2_waits *v2_waits_new(struct v2 *v2)
     all->v2 = v2;
     list_init(&all->ring);
     list_init(&all->queue);
+    job_init(&all->serving, serve_step);
     start_feed(all);
     return all;
 }
@@ -911,6 +867,7 @@ struct v2_waits *v2_waits_free(struct v2_waits *all)
         serve(all);
     }
     split_free(all->split);
+    job_cancel(&all->serving);
     hmap_deinit(&all->groups);
     free(all);
     return NULL;

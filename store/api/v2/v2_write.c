@@ -272,7 +272,7 @@ static void share_written(struct v2_request *r, struct v2_node *n)
     const struct kv *kv;
 
     if (n->kind == V2_FILE && n->value.len >= SHARED_VALUE_BYTES &&
-        store_peek(r->ex->api->store, n->path, &r->attempt, &kv) && kv != NULL &&
+        store_peek(api_store(r->ex), n->path, &r->attempt, &kv) && kv != NULL &&
         kv->mod_revision == n->modified) {
         n->value = kv->value;
         n->shared = kv->shared;

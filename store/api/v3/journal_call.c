@@ -13,11 +13,11 @@ enum { SEARCH_TIMEOUT_MS = 10000 /* the disk may hang */ };
 
 static struct journal_filter filter_of(const struct exchange *ex)
 {
-    const Decreepb__LogRequest *log = ex->rpc.call.data;
-    const Decreepb__AuditRequest *audit = ex->rpc.call.data;
+    const Decreepb__LogRequest *log = rpc_of(ex)->call.data;
+    const Decreepb__AuditRequest *audit = rpc_of(ex)->call.data;
     struct bytes key;
 
-    if (ex->rpc.method->kind == METHOD_AUDIT) {
+    if (rpc_of(ex)->method->kind == METHOD_AUDIT) {
         return (struct journal_filter){
             .section = audit->refusals ? JOURNAL_REFUSALS : JOURNAL_ADMIN,
             .limit = audit->limit,
@@ -35,14 +35,14 @@ static struct journal_filter filter_of(const struct exchange *ex)
 static bool check(struct exchange *ex)
 {
     struct journal_filter f = filter_of(ex);
-    int err = login_check(ex, method_right(ex->rpc.method));
+    int err = login_check(ex, method_right(rpc_of(ex)->method));
 
-    ex->rpc.awaits_rights = err == 0 && !login_prepare(ex);
-    if (ex->rpc.awaits_rights) {
-        exchange_doubt(ex);
+    rpc_of(ex)->awaits_rights = err == 0 && !login_prepare(ex);
+    if (rpc_of(ex)->awaits_rights) {
+        exchange_recheck(ex);
         return false;
     }
-    if (err == 0 && ex->rpc.method->kind == METHOD_JOURNAL) {
+    if (err == 0 && rpc_of(ex)->method->kind == METHOD_JOURNAL) {
         err = f.key.len != 0 ? login_may_read(ex, f.key, f.range_end) : DECREE_EEMPTY_KEY;
     }
     if (err < 0) {
@@ -92,7 +92,7 @@ static void on_found(void *data, struct bytes records, uint64_t cursor)
     size_t n = 0;
     struct pbw w;
 
-    ex->rpc.query = NULL;
+    rpc_of(ex)->query = NULL;
     if (!check(ex)) {
         return;
     }
@@ -104,7 +104,7 @@ static void on_found(void *data, struct bytes records, uint64_t cursor)
     while (n > 0) {
         encode_record(&w, &list[--n]);
     }
-    pbw_u64(&w, 1, store_header(ex->api->store).member_id);
+    pbw_u64(&w, 1, store_header(api_store(ex)).member_id);
     rpc_send(ex, &w);
 }
 
@@ -115,25 +115,25 @@ void journal_call_search(struct exchange *ex)
     if (!check(ex)) {
         return;
     }
-    ex->rpc.query = journal_ask(ex->api->options.journal, &filter, ex->conn, on_found, ex);
-    if (ex->rpc.query == NULL) {
+    rpc_of(ex)->query = journal_ask(api_options(ex)->journal, &filter, ex->conn, on_found, ex);
+    if (rpc_of(ex)->query == NULL) {
         rpc_fail(ex, DECREE_ETOO_MANY_REQUESTS);
     }
 }
 
 static void begin_search(struct exchange *ex)
 {
-    if (ex->rpc.end_ms == 0) {
-        deadline_set(&ex->api->deadlines, &ex->deadline, SEARCH_TIMEOUT_MS);
+    if (rpc_of(ex)->end_ms == 0) {
+        deadline_set(&ex->server->deadlines, &ex->deadline, SEARCH_TIMEOUT_MS);
     }
     journal_call_search(ex);
 }
 
 static void on_ready(struct store_call *call, int status, const struct store_reply *reply _unused_)
 {
-    struct exchange *ex = container_of(call, struct exchange, rpc.call);
+    struct exchange *ex = rpc_exchange(call);
 
-    rpc_set_state(ex, RPC_REPLYING);
+    intake_set_phase(ex, PHASE_REPLYING);
     if (status < 0) {
         rpc_fail(ex, status);
     } else {
@@ -143,20 +143,20 @@ static void on_ready(struct store_call *call, int status, const struct store_rep
 
 void journal_call(struct exchange *ex, const ProtobufCMessage *m)
 {
-    struct store *store = ex->api->store;
+    struct store *store = api_store(ex);
 
     /* The cheapest linearizable read. */
-    ex->rpc.call = (struct store_call){
+    rpc_of(ex)->call = (struct store_call){
         .kind = STORE_AUTH_STATUS, .cb = on_ready, .data = (void *)(uintptr_t)m};
-    if (ex->api->options.journal == NULL) {
+    if (api_options(ex)->journal == NULL) {
         rpc_end(ex, GRPC_FAILED_PRECONDITION,
             "this member keeps no journal: start it with --journal-bytes above 0");
     } else if ((!store_has_leader(store) || store_is_learner(store)) &&
         store_has_caught_up(store)) {
-        rpc_set_state(ex, RPC_REPLYING);
+        intake_set_phase(ex, PHASE_REPLYING);
         begin_search(ex);
     } else {
-        rpc_set_state(ex, RPC_CALLING);
-        store_submit(store, &ex->rpc.call);
+        intake_set_phase(ex, PHASE_CALLING);
+        store_submit(store, &rpc_of(ex)->call);
     }
 }

@@ -3,6 +3,7 @@
 #define DECREE_STORE_API_JOURNAL_CALL_H
 
 #include "exchange.h"
+#include "method.h"
 
 /* Executes Log or Audit. The request lies in ex->arena. */
 void journal_call(struct exchange *ex, const ProtobufCMessage *m);

@@ -20,7 +20,7 @@ struct lock_call {
     struct exchange *ex;
     struct lock_op *op; /* owned; NULL after its end */
     bool waits;
-    size_t long_key_bytes; /* counts in conn->keys */
+    size_t long_key_bytes; /* counts in conn->room.keys */
 };
 
 /* ---- messages ---- */
@@ -67,10 +67,10 @@ static bool decode(const void *m, struct lock_request *r)
 static void send_reply(void *data, const struct lock_reply *reply)
 {
     struct exchange *ex = ((struct lock_call *)data)->ex;
-    enum lock_verb verb = ex->rpc.method->lock;
+    enum lock_verb verb = rpc_of(ex)->method->lock;
     struct pbw w;
 
-    pbw_init_sharing(&w, 0, ex->rpc.json);
+    pbw_init_sharing(&w, 0, rpc_of(ex)->json);
     if (verb == LOCK_LOCK) {
         pbw_bytes(&w, 2, reply->kv.key);
     } else if (verb == LOCK_CAMPAIGN) {
@@ -108,8 +108,8 @@ static void on_done(void *data, int status, const struct lock_reply *reply)
         rpc_end(c->ex, GRPC_UNKNOWN, "election: no leader");
     } else {
         rpc_end(c->ex, GRPC_UNKNOWN,
-            c->ex->rpc.method->lock == LOCK_LOCK ? "mutex: session is expired"
-                                                 : "election: not leader");
+            rpc_of(c->ex)->method->lock == LOCK_LOCK ? "mutex: session is expired"
+                                                     : "election: not leader");
     }
 }
 
@@ -121,9 +121,9 @@ static void count_as_waiting(void *data, size_t key_bytes)
 
     if (!c->waits) {
         c->waits = true;
-        intake_call_ends(conn, c->ex->rpc.call_bytes);
+        intake_call_ends(conn, c->ex->intake.call_bytes);
     }
-    conn_hold(conn, &conn->keys, c->long_key_bytes, more);
+    conn_hold(conn, &conn->room.keys, c->long_key_bytes, more);
     c->long_key_bytes = more;
     conn_mark_dirty(conn); /* conn_flush counts the keys, and submits queued requests */
 }
@@ -137,7 +137,7 @@ static bool has_room(void *data)
         return false;
     }
     if (lock_call_check_rights(c) < 0) {
-        exchange_doubt(c->ex);
+        exchange_recheck(c->ex);
         return false;
     }
     return true;
@@ -148,13 +148,13 @@ static void begin(struct exchange *ex)
     static const struct lock_callbacks callbacks = {
         .done = on_done, .waits = count_as_waiting, .leader = send_reply, .has_room = has_room};
     struct lock_request request = {
-        .verb = ex->rpc.method->lock, .value_memory = &ex->arena, .owner = ex->conn};
+        .verb = rpc_of(ex)->method->lock, .value_memory = &ex->arena, .owner = ex->conn};
     struct requester by;
     int err = login_identify(ex, &by);
     struct lock_call *c;
 
-    rpc_set_state(ex, RPC_REPLYING);
-    if (!decode(TAKE_PTR(ex->rpc.request), &request)) {
+    intake_set_phase(ex, PHASE_REPLYING);
+    if (!decode(TAKE_PTR(rpc_of(ex)->request), &request)) {
         rpc_end(ex, GRPC_UNKNOWN, "\"leader\" field must be provided");
         return;
     }
@@ -167,10 +167,10 @@ static void begin(struct exchange *ex)
         return;
     }
     request.user = by.user;
-    c = ex->rpc.lock = xcalloc(1, sizeof(*c));
+    c = rpc_of(ex)->lock = xcalloc(1, sizeof(*c));
     c->ex = ex;
-    c->op = lock_op_start(ex->api->locks, &request, &callbacks, c);
-    intake_call_begins(ex->conn, ex->rpc.call_bytes);
+    c->op = lock_op_start(v3_of(ex)->locks, &request, &callbacks, c);
+    intake_call_begins(ex->conn, ex->intake.call_bytes);
     exchange_own(ex, sizeof(*c) + LOCK_OP_BYTES + USUAL_KEY_BYTES);
     ex->is_watch = request.verb == LOCK_OBSERVE;
     rpc_start_stream(ex);
@@ -179,23 +179,22 @@ static void begin(struct exchange *ex)
 static void on_caught_up(
     struct store_call *call, int status _unused_, const struct store_reply *reply _unused_)
 {
-    begin(container_of(call, struct exchange, rpc.call));
+    begin(rpc_exchange(call));
 }
 
 void lock_call_start(struct exchange *ex, ProtobufCMessage *m, size_t bytes)
 {
     struct requester by;
 
-    ex->rpc.request = m;
-    ex->rpc.call_bytes = bytes;
-    if (store_is_learner(ex->api->store)) {
+    rpc_of(ex)->request = m;
+    ex->intake.call_bytes = bytes;
+    if (store_is_learner(api_store(ex))) {
         rpc_fail(ex, DECREE_ELEARNER);
-    } else if (store_has_caught_up(ex->api->store) && login_identify(ex, &by) == 0) {
+    } else if (store_has_caught_up(api_store(ex)) && login_identify(ex, &by) == 0) {
         begin(ex);
     } else { /* the token may be newer than this member's users */
-        ex->rpc.call = (struct store_call){.kind = STORE_AUTH_STATUS, .cb = on_caught_up};
-        rpc_set_state(ex, RPC_CALLING);
-        store_submit(ex->api->store, &ex->rpc.call);
+        rpc_of(ex)->call = (struct store_call){.kind = STORE_AUTH_STATUS, .cb = on_caught_up};
+        api_call_submit(ex, &rpc_of(ex)->call);
     }
 }
 
@@ -208,9 +207,9 @@ struct lock_call *lock_call_free(struct lock_call *c)
         (void)lock_op_cancel(c->op);
     }
     if (!c->waits) {
-        intake_call_ends(c->ex->conn, c->ex->rpc.call_bytes);
+        intake_call_ends(c->ex->conn, c->ex->intake.call_bytes);
     }
-    conn_hold(c->ex->conn, &c->ex->conn->keys, c->long_key_bytes, 0);
+    conn_hold(c->ex->conn, &c->ex->conn->room.keys, c->long_key_bytes, 0);
     free(c);
     return NULL;
 }

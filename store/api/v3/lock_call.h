@@ -3,6 +3,7 @@
 #define DECREE_STORE_API_LOCK_CALL_H
 
 #include "exchange.h"
+#include "method.h"
 
 /* Executes the request, which lies in ex->arena. bytes: its encoded size. */
 void lock_call_start(struct exchange *ex, ProtobufCMessage *m, size_t bytes);

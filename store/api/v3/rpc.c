@@ -1,8 +1,8 @@
 /* Calls of the gRPC and JSON APIs: from the bytes of a request to its message.
  *
  * A unary request is complete when its last byte is there. It then goes to the store, or waits in
- * conn->queued until the connection may submit it. A stream handles each message as it comes.
- * Errors in the headers are answered after the request's end (RPC_REFUSED). */
+ * conn->intake.queued until the connection may submit it. A stream handles each message as it
+ * comes. Errors in the headers are answered after the request's end (PHASE_REFUSED). */
 #include <stdio.h>
 
 #include "auth.h"
@@ -15,8 +15,8 @@
 #include "json_proto.h"
 #include "lock_call.h"
 #include "login.h"
+#include "password_calls.h"
 #include "proto_guard.h"
-#include "route.h"
 #include "rpc_impl.h"
 #include "snapshot_stream.h"
 #include "trust_calls.h"
@@ -34,7 +34,7 @@ static void answer_health(struct exchange *ex, const ProtobufCMessage *m)
     }
     pbw_init(&w, 0);
     pbw_u64(&w, 1,
-        store_has_leader(ex->api->store)
+        store_has_leader(api_store(ex))
             ? GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVING
             : GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__NOT_SERVING);
     rpc_send(ex, &w);
@@ -45,11 +45,12 @@ static void answer_health(struct exchange *ex, const ProtobufCMessage *m)
  * called. */
 static bool is_patroni_before_login(struct exchange *ex)
 {
-    const struct auth *auth = store_auth(ex->api->store);
+    const struct auth *auth = store_auth(api_store(ex));
     struct requester by;
 
-    return ex->is_patroni && ex->rpc.method->call == STORE_MEMBER_LIST && ex->host.len != 0 &&
-        auth_is_enabled(auth) &&
+    return rpc_of(ex)->method->call == STORE_MEMBER_LIST &&
+        bytes_starts_with(exchange_kept_header(ex, "user-agent"), BYTES_LITERAL(PATRONI)) &&
+        ex->host.len != 0 && auth_is_enabled(auth) &&
         (login_identify(ex, &by) < 0 || by.user == NULL || auth_find_user(auth, by.user) == NULL);
 }
 
@@ -72,7 +73,7 @@ static void answer_called_url(struct exchange *ex)
 struct decoding {
     const struct method *method;
     bool is_json;
-    unsigned scale; /* api_txn_scale */
+    unsigned scale; /* a raised --max-txn-ops multiplies the decoders' limits by it */
     struct bytes bytes;
     ProtobufCMessage *message; /* NULL: the bytes are wrong */
     struct store_call *txn;    /* a txn that the worker has converted and checked too, or NULL */
@@ -144,13 +145,13 @@ static bool has_many_fields(const struct decoding *d)
 static bool decode_now(
     struct exchange *ex, struct bytes b, struct arena *arena, struct decoding *ret)
 {
-    bool may_wait = ex->rpc.method->takes_values && !method_is_stream(ex->rpc.method);
+    bool may_wait = rpc_of(ex)->method->takes_values && !method_is_stream(rpc_of(ex)->method);
 
     rpc_counters(ex)->received++;
-    ex->api->counters.received_bytes += b.len;
-    ret->method = ex->rpc.method;
-    ret->is_json = ex->rpc.json;
-    ret->scale = api_txn_scale(ex->api);
+    v3_of(ex)->counters.received_bytes += b.len;
+    ret->method = rpc_of(ex)->method;
+    ret->is_json = rpc_of(ex)->json;
+    ret->scale = (unsigned)((api_options(ex)->txn_ops_max + TXN_OPS_MAX - 1) / TXN_OPS_MAX);
     ret->bytes = b;
     ret->message = NULL;
     ret->txn = NULL;
@@ -170,11 +171,11 @@ enum next { NEXT_MORE, NEXT_MESSAGE, NEXT_ENDED };
 
 static size_t message_max(const struct exchange *ex)
 {
-    size_t bytes = api_message_bytes_max(ex->api);
+    size_t bytes = api_message_bytes_max(api_options(ex));
 
-    return !ex->rpc.method->takes_values ? SMALL_MESSAGE_BYTES_MAX
-        : ex->rpc.json                   ? bytes / 3 * 4
-                                         : bytes;
+    return !rpc_of(ex)->method->takes_values ? SMALL_MESSAGE_BYTES_MAX
+        : rpc_of(ex)->json                   ? bytes / 3 * 4
+                                             : bytes;
 }
 
 static enum next too_large(struct exchange *ex, size_t bytes, size_t max)
@@ -205,7 +206,6 @@ static enum next next_grpc(struct exchange *ex, struct bytes b, struct bytes *re
         return too_large(ex, len, message_max(ex));
     }
     if (b.len - GRPC_PREFIX_BYTES < len) {
-        ex->in_expected = GRPC_PREFIX_BYTES + len;
         return NEXT_MORE;
     }
     *ret = bytes_make(b.data + GRPC_PREFIX_BYTES, len);
@@ -216,7 +216,7 @@ static enum next next_grpc(struct exchange *ex, struct bytes b, struct bytes *re
 /* A stream has one JSON value after the other. A unary request is the complete body. */
 static enum next next_json(struct exchange *ex, struct bytes b, struct bytes *ret, size_t *ret_used)
 {
-    struct rpc *rpc = &ex->rpc;
+    struct rpc *rpc = rpc_of(ex);
     enum json_scan_result result;
     size_t used;
 
@@ -256,27 +256,27 @@ static enum next next_message(struct exchange *ex, size_t from, struct bytes *re
 {
     struct bytes b = bytes_make(ex->in.data + from, ex->in.len - from);
 
-    return ex->rpc.json ? next_json(ex, b, ret, ret_used) : next_grpc(ex, b, ret, ret_used);
+    return rpc_of(ex)->json ? next_json(ex, b, ret, ret_used) : next_grpc(ex, b, ret, ret_used);
 }
 
 /* No byte of a request is missing. Until the next only the client's own timeout limits the call. */
 static void arm_timeout(struct exchange *ex)
 {
-    uint64_t now = uv_now(ex->api->loop), end = ex->rpc.end_ms;
+    uint64_t now = uv_now(ex->server->loop), end = rpc_of(ex)->end_ms;
 
-    ex->rpc.half_message = false;
+    rpc_of(ex)->half_message = false;
     deadline_drop(&ex->deadline);
     if (end != 0) {
-        deadline_set(&ex->api->deadlines, &ex->deadline, end > now ? end - now : 0);
+        deadline_set(&ex->server->deadlines, &ex->deadline, end > now ? end - now : 0);
     }
 }
 
 /* Single bytes must not extend the time for a message, so only its first byte sets the deadline. */
 static void arm_half_message(struct exchange *ex)
 {
-    if (!ex->rpc.half_message) {
-        ex->rpc.half_message = true;
-        deadline_set(&ex->api->deadlines, &ex->deadline, BODY_TIMEOUT_MS);
+    if (!rpc_of(ex)->half_message) {
+        rpc_of(ex)->half_message = true;
+        deadline_set(&ex->server->deadlines, &ex->deadline, BODY_TIMEOUT_MS);
     }
 }
 
@@ -293,31 +293,33 @@ static void run_decoded(struct exchange *ex, void *decoding)
         return;
     }
     exchange_take(ex, ex->in.len);
-    err = login_check(ex, method_right(ex->rpc.method));
+    err = login_check(ex, method_right(rpc_of(ex)->method));
     if (err < 0) {
         rpc_fail(ex, err);
-    } else if (ex->rpc.method->kind == METHOD_HEALTH) {
-        rpc_set_state(ex, RPC_REPLYING);
+    } else if (rpc_of(ex)->method->kind == METHOD_HEALTH) {
+        intake_set_phase(ex, PHASE_REPLYING);
         answer_health(ex, m);
-    } else if (ex->rpc.method->kind == METHOD_JOURNAL || ex->rpc.method->kind == METHOD_AUDIT) {
+    } else if (rpc_of(ex)->method->kind == METHOD_JOURNAL ||
+        rpc_of(ex)->method->kind == METHOD_AUDIT) {
         journal_call(ex, m);
-    } else if (ex->rpc.method->kind == METHOD_LOCK) {
+    } else if (rpc_of(ex)->method->kind == METHOD_LOCK) {
         lock_call_start(ex, m, bytes);
-    } else if (ex->rpc.method->kind == METHOD_SNAPSHOT) {
-        rpc_set_state(ex, RPC_REPLYING);
+    } else if (rpc_of(ex)->method->kind == METHOD_SNAPSHOT) {
+        intake_set_phase(ex, PHASE_REPLYING);
         snapshot_stream_start(ex);
-    } else if (ex->rpc.method->kind == METHOD_PASSWORD) {
-        login_call(ex, m, bytes);
-    } else if (ex->rpc.method->kind == METHOD_JOIN || ex->rpc.method->kind == METHOD_TRUST) {
+    } else if (rpc_of(ex)->method->kind == METHOD_PASSWORD) {
+        password_call(ex, m, bytes);
+    } else if (rpc_of(ex)->method->kind == METHOD_JOIN ||
+        rpc_of(ex)->method->kind == METHOD_TRUST) {
         trust_call(ex, m, bytes);
     } else if (is_patroni_before_login(ex)) {
-        rpc_set_state(ex, RPC_REPLYING);
+        intake_set_phase(ex, PHASE_REPLYING);
         answer_called_url(ex);
-    } else if (login_would_lock_root_out(ex, m)) {
+    } else if (password_call_would_lock_root_out(ex, m)) {
         rpc_end(ex, GRPC_FAILED_PRECONDITION,
             "root has no password, and could not log in: run decree user passwd root");
     } else if (d->txn != NULL) {
-        ex->rpc.call = *d->txn;
+        rpc_of(ex)->call = *d->txn;
         rpc_call_decoded(ex, &ex->arena, bytes);
     } else {
         rpc_call_store(ex, m, &ex->arena, bytes);
@@ -330,7 +332,7 @@ static void run_unary(struct exchange *ex, struct bytes message)
     struct decoding d;
 
     if (decode_now(ex, message, &ex->arena, &d)) {
-        if (ex->rpc.method->kind == METHOD_PASSWORD) {
+        if (rpc_of(ex)->method->kind == METHOD_PASSWORD) {
             strbuf_wipe(&ex->in);
         }
         run_decoded(ex, &d);
@@ -344,12 +346,11 @@ static void run_unary(struct exchange *ex, struct bytes message)
 
 static void serve_unary(struct exchange *ex)
 {
-    struct rpc *rpc = &ex->rpc;
     struct bytes message;
     size_t used;
 
-    if (rpc->state != RPC_RECEIVING) {
-        if (rpc->state != RPC_QUEUED) {
+    if (ex->intake.phase != PHASE_RECEIVING) {
+        if (ex->intake.phase != PHASE_QUEUED) {
             exchange_take(ex, ex->in.len); /* ignore everything after the message */
         }
         return;
@@ -372,14 +373,13 @@ static void serve_unary(struct exchange *ex)
     }
 }
 
-void rpc_resume(struct exchange *ex)
+static void rpc_resume(struct exchange *ex)
 {
     struct bytes message;
     size_t used;
 
-    decree_assert(!list_empty(&ex->rpc.queue_link) && !ex->done);
-    list_del(&ex->rpc.queue_link);
-    if (ex->rpc.state == RPC_POSTPONED) {
+    decree_assert(!ex->done);
+    if (ex->intake.phase == PHASE_POSTPONED) {
         rpc_submit(ex);
     } else if (next_message(ex, 0, &message, &used) == NEXT_MESSAGE) {
         run_unary(ex, message);
@@ -388,7 +388,7 @@ void rpc_resume(struct exchange *ex)
 
 static void serve_message(struct exchange *ex, struct bytes message)
 {
-    struct rpc *rpc = &ex->rpc;
+    struct rpc *rpc = rpc_of(ex);
     struct decoding d;
 
     arena_deinit(&rpc->message);
@@ -408,7 +408,7 @@ static void serve_message(struct exchange *ex, struct bytes message)
  * send a single request and then only read rely on it. */
 static bool is_over(const struct exchange *ex)
 {
-    return ex->in_done && (ex->rpc.watch == NULL || watch_stream_is_empty(ex->rpc.watch));
+    return ex->in_done && (rpc_of(ex)->watch == NULL || watch_stream_is_empty(rpc_of(ex)->watch));
 }
 
 /* Handles all complete messages. A keepalive waits for the reply to the previous message. All
@@ -418,16 +418,16 @@ static void serve_stream(struct exchange *ex)
     size_t used = 0;
     bool waits_for_client = false;
 
-    while (!ex->done && ex->rpc.state != RPC_CALLING && ex->out.bytes <= WATCH_OUTPUT_HIGH) {
+    while (!ex->done && ex->intake.phase != PHASE_CALLING && ex->out.bytes <= WATCH_OUTPUT_HIGH) {
         struct bytes message;
         size_t n = 0;
         enum next next;
 
         if (used < ex->in.len && !intake_admits_message(ex)) {
-            waits_for_client = used == 0 && ex->rpc.half_message; /* its deadline stays */
+            waits_for_client = used == 0 && rpc_of(ex)->half_message; /* its deadline stays */
             break;
         }
-        if (used < ex->in.len && ex->rpc.watch != NULL && !login_prepare(ex)) {
+        if (used < ex->in.len && rpc_of(ex)->watch != NULL && !login_prepare(ex)) {
             continue; /* for a new watch */
         }
         next = next_message(ex, used, &message, &n);
@@ -450,7 +450,7 @@ static void serve_stream(struct exchange *ex)
         (void)too_large(ex, ex->in.len, MESSAGE_BYTES_MAX);
     } else if (waits_for_client && (ex->in.len != 0 || ex->in_partial)) {
         arm_half_message(ex);
-    } else if (ex->rpc.half_message) {
+    } else if (rpc_of(ex)->half_message) {
         arm_timeout(ex);
     }
 }
@@ -463,10 +463,10 @@ static void refuse(struct exchange *ex, int status, const char *text)
 {
     struct bytes copy = arena_copy(&ex->arena, bytes_str(text));
 
-    rpc_set_state(ex, RPC_REFUSED);
-    ex->rpc.refusal = status;
-    ex->rpc.refusal_text = copy.data != NULL ? (const char *)copy.data : "";
-    deadline_set(&ex->api->deadlines, &ex->deadline, LINGER_MS);
+    intake_set_phase(ex, PHASE_REFUSED);
+    rpc_of(ex)->refusal = status;
+    rpc_of(ex)->refusal_text = copy.data != NULL ? (const char *)copy.data : "";
+    deadline_set(&ex->server->deadlines, &ex->deadline, LINGER_MS);
 }
 
 /* Refuses an unknown path, with the errors of grpc-go. */
@@ -500,47 +500,47 @@ static void refuse_path(struct exchange *ex, struct bytes path)
 /* Returns false if the call is refused. */
 static bool check_encoding(struct exchange *ex)
 {
+    struct bytes encoding = exchange_kept_header(ex, "grpc-encoding");
     _cleanup_strbuf_ struct strbuf text = {0};
 
-    if (ex->grpc_encoding.len == 0 || bytes_eq(ex->grpc_encoding, BYTES_LITERAL("identity"))) {
+    if (encoding.len == 0 || bytes_eq(encoding, BYTES_LITERAL("identity"))) {
         return true;
     }
     strbuf_printf(&text, "grpc: Decompressor is not installed for grpc-encoding \"%.*s\"",
-        (int)ex->grpc_encoding.len, (const char *)ex->grpc_encoding.data);
+        (int)encoding.len, (const char *)encoding.data);
     refuse(ex, GRPC_UNIMPLEMENTED, strbuf_cstr(&text));
     return false;
 }
 
 void rpc_start_stream(struct exchange *ex)
 {
-    struct rpc *rpc = &ex->rpc;
+    struct rpc *rpc = rpc_of(ex);
 
     arm_timeout(ex);
     login_keep(ex);
     if (rpc->method->kind == METHOD_WATCH) {
-        list_del(&ex->guarded); /* watch_streams_check takes over */
+        list_del(&ex->guarded); /* v3_check_watches takes over */
         ex->is_watch = true;
         rpc->watch = watch_stream_new(ex);
     }
-    if (ex->has_leader) {
-        struct api *api = ex->api;
+    if (rpc->needs_leader) {
+        struct v3 *v3 = v3_of(ex);
 
-        list_add_tail(&api->leader_streams, &rpc->queue_link);
-        if (list_empty(&api->leader_check.link)) {
-            deadline_set(&api->deadlines, &api->leader_check, api->options.leaderless_ms / 3);
+        list_add_tail(&v3->leader_streams, &ex->intake.link);
+        if (list_empty(&v3->leader_check.link)) {
+            deadline_set(
+                &ex->server->deadlines, &v3->leader_check, api_options(ex)->leaderless_ms / 3);
         }
     }
-    ex->path = ex->query = ex->host = ex->content_type = ex->origin = ex->fetch_site =
-        ex->grpc_timeout = ex->grpc_encoding = (struct bytes){0};
-    arena_deinit(&ex->arena);
+    exchange_forget_head(ex);
 }
 
 static void on_caught_up(
     struct store_call *call, int status, const struct store_reply *reply _unused_)
 {
-    struct exchange *ex = container_of(call, struct exchange, rpc.call);
+    struct exchange *ex = rpc_exchange(call);
 
-    rpc_set_state(ex, RPC_RECEIVING);
+    intake_set_phase(ex, PHASE_RECEIVING);
     if (status < 0) {
         rpc_fail(ex, status);
         return;
@@ -553,48 +553,52 @@ static void on_caught_up(
 static void start_stream_later(struct exchange *ex)
 {
     arm_timeout(ex);
-    ex->rpc.call =
-        (struct store_call){.kind = STORE_AUTH_STATUS, .cb = on_caught_up, .owner = ex->conn};
-    rpc_set_state(ex, RPC_CALLING);
-    store_submit(ex->api->store, &ex->rpc.call);
+    rpc_of(ex)->call = (struct store_call){.kind = STORE_AUTH_STATUS, .cb = on_caught_up};
+    api_call_submit(ex, &rpc_of(ex)->call);
 }
 
 static void rpc_start(struct exchange *ex)
 {
-    struct rpc *rpc = &ex->rpc;
+    struct rpc *rpc = rpc_of(ex);
+    struct bytes timeout = exchange_kept_header(ex, "grpc-timeout");
     int64_t timeout_ms;
     bool lacks_leader;
 
+    rpc->ex = ex;
     rpc->json = !ex->is_grpc;
+    rpc->needs_leader = bytes_is(exchange_kept_header(ex, "hasleader"), "true");
     rpc->method =
-        rpc->json ? method_by_json_path(route_json_path(ex->path)) : method_by_grpc_path(ex->path);
+        rpc->json ? method_by_json_path(method_json_path(ex->path)) : method_by_grpc_path(ex->path);
     if (rpc->method == NULL) {
-        refuse_path(ex, rpc->json ? bytes_str(method_absent(route_json_path(ex->path))) : ex->path);
+        refuse_path(
+            ex, rpc->json ? bytes_str(method_absent(method_json_path(ex->path))) : ex->path);
         return;
     }
     rpc_counters(ex)->started++;
-    rpc->begun_ns = uv_hrtime();
-    ex->conn->has_password = ex->conn->has_password || rpc->method->kind == METHOD_PASSWORD;
+    ex->login.action = rpc->method->name;
+    ex->needs_whole_body = !method_is_stream(rpc->method);
+    ex->conn->login.has_password =
+        ex->conn->login.has_password || rpc->method->kind == METHOD_PASSWORD;
     if (!check_encoding(ex)) {
         return;
     }
-    timeout_ms = ex->grpc_timeout.len != 0 ? grpc_timeout_ms(ex->grpc_timeout) : 0;
+    timeout_ms = timeout.len != 0 ? grpc_timeout_ms(timeout) : 0;
     if (timeout_ms < 0) {
         refuse(ex, GRPC_INTERNAL, "malformed grpc-timeout");
         return;
     }
-    rpc->end_ms = timeout_ms != 0 ? uv_now(ex->api->loop) + (uint64_t)timeout_ms : 0;
-    if (method_is_stream(rpc->method) && store_is_learner(ex->api->store)) {
+    rpc->end_ms = timeout_ms != 0 ? uv_now(ex->server->loop) + (uint64_t)timeout_ms : 0;
+    if (method_is_stream(rpc->method) && store_is_learner(api_store(ex))) {
         refuse(ex, err_grpc_status(DECREE_ELEARNER), err_text(DECREE_ELEARNER));
         return;
     }
     /* Go's client gives a watch up at "no leader". etcd answers nobody before its first leader. */
-    lacks_leader = ex->has_leader && !store_has_leader(ex->api->store);
-    if (lacks_leader && !store_is_starting(ex->api->store)) {
+    lacks_leader = rpc->needs_leader && !store_has_leader(api_store(ex));
+    if (lacks_leader && !store_is_starting(api_store(ex))) {
         refuse(ex, err_grpc_status(DECREE_ENO_LEADER), err_text(DECREE_ENO_LEADER));
         return;
     }
-    if (method_is_stream(rpc->method) && !lacks_leader && store_has_caught_up(ex->api->store)) {
+    if (method_is_stream(rpc->method) && !lacks_leader && store_has_caught_up(api_store(ex))) {
         rpc_start_stream(ex);
     } else if (method_is_stream(rpc->method)) {
         start_stream_later(ex);
@@ -603,14 +607,14 @@ static void rpc_start(struct exchange *ex)
 
 static void rpc_input(struct exchange *ex)
 {
-    if (ex->rpc.state == RPC_REFUSED) {
+    if (ex->intake.phase == PHASE_REFUSED) {
         exchange_take(ex, ex->in.len);
         if (ex->in_done) {
-            rpc_end(ex, ex->rpc.refusal, ex->rpc.refusal_text);
+            rpc_end(ex, rpc_of(ex)->refusal, rpc_of(ex)->refusal_text);
         }
         return;
     }
-    if (method_is_stream(ex->rpc.method)) {
+    if (method_is_stream(rpc_of(ex)->method)) {
         serve_stream(ex);
     } else {
         serve_unary(ex);
@@ -619,30 +623,30 @@ static void rpc_input(struct exchange *ex)
 
 static void rpc_drained(struct exchange *ex)
 {
-    if (ex->rpc.watch != NULL) {
-        watch_stream_drained(ex->rpc.watch);
+    if (rpc_of(ex)->watch != NULL) {
+        watch_stream_drained(rpc_of(ex)->watch);
     }
-    if (ex->rpc.lock != NULL) {
-        lock_call_drained(ex->rpc.lock);
+    if (rpc_of(ex)->lock != NULL) {
+        lock_call_drained(rpc_of(ex)->lock);
     }
-    if (ex->rpc.snapshot != NULL) {
-        snapshot_stream_drained(ex->rpc.snapshot);
+    if (rpc_of(ex)->snapshot != NULL) {
+        snapshot_stream_drained(rpc_of(ex)->snapshot);
         return;
     }
-    if ((ex->in.len != 0 || ex->in_done) && ex->rpc.state != RPC_REFUSED &&
-        method_is_stream(ex->rpc.method)) {
+    if ((ex->in.len != 0 || ex->in_done) && ex->intake.phase != PHASE_REFUSED &&
+        method_is_stream(rpc_of(ex)->method)) {
         serve_stream(ex);
     }
 }
 
 static bool rpc_expired(struct exchange *ex)
 {
-    if (ex->rpc.state == RPC_REFUSED) {
-        rpc_end(ex, ex->rpc.refusal, ex->rpc.refusal_text);
+    if (ex->intake.phase == PHASE_REFUSED) {
+        rpc_end(ex, rpc_of(ex)->refusal, rpc_of(ex)->refusal_text);
         return true;
     }
-    if (ex->rpc.state == RPC_RECEIVING &&
-        (ex->rpc.half_message || !method_is_stream(ex->rpc.method))) {
+    if (ex->intake.phase == PHASE_RECEIVING &&
+        (rpc_of(ex)->half_message || !method_is_stream(rpc_of(ex)->method))) {
         rpc_release(ex); /* the stream closes later, and its watches must not send until then */
         rpc_count_end(ex, GRPC_CANCELED);
         return false;
@@ -661,13 +665,13 @@ static void rpc_gone(struct exchange *ex)
 
 static void rpc_overloaded(struct exchange *ex)
 {
-    if (ex->rpc.state == RPC_REFUSED) {
-        rpc_end(ex, ex->rpc.refusal, ex->rpc.refusal_text);
+    if (ex->intake.phase == PHASE_REFUSED) {
+        rpc_end(ex, rpc_of(ex)->refusal, rpc_of(ex)->refusal_text);
     } else {
         /* If more bytes arrive behind a write in the store, the write may have happened. */
         rpc_fail(ex,
-            (ex->rpc.lock != NULL && !ex->is_watch) ||
-                    (ex->rpc.state == RPC_CALLING && !rpc_call_is_read(&ex->rpc.call))
+            (rpc_of(ex)->lock != NULL && !ex->is_watch) ||
+                    (ex->intake.phase == PHASE_CALLING && !api_call_is_read(&rpc_of(ex)->call))
                 ? DECREE_EREPLY_DROPPED
                 : DECREE_ETOO_MANY_REQUESTS);
     }
@@ -676,29 +680,46 @@ static void rpc_overloaded(struct exchange *ex)
 /* Ends a waiter or observer that is not allowed any more. */
 static void check_lock(struct exchange *ex)
 {
-    int err = login_prepare(ex) ? lock_call_check_rights(ex->rpc.lock) : AUTH_LATER;
+    int err = login_prepare(ex) ? lock_call_check_rights(rpc_of(ex)->lock) : AUTH_LATER;
 
     if (err == AUTH_LATER) {
-        exchange_doubt(ex);
+        exchange_recheck(ex);
     } else if (err < 0 && ex->out.bytes == 0) {
         rpc_fail(ex, err);
     } else if (err < 0) {
         rpc_cut_off(ex);
     } else {
-        lock_call_drained(ex->rpc.lock); /* its right may have been gone for a moment */
+        lock_call_drained(rpc_of(ex)->lock); /* its right may have been gone for a moment */
     }
 }
 
 static void rights_changed(struct exchange *ex)
 {
-    if (ex->rpc.awaits_rights) {
+    if (rpc_of(ex)->awaits_rights) {
         journal_call_search(ex);
-    } else if (lock_call_waits(ex->rpc.lock)) {
+    } else if (lock_call_waits(rpc_of(ex)->lock)) {
         check_lock(ex);
     }
 }
 
+/* A unary request is complete with its first message. What comes behind it has no meaning. A
+ * refused stream gets its error then, and so does a stream after a message with half a value. */
+static bool websocket_ends(struct exchange *ex, struct bytes piece, bool ends_message)
+{
+    struct json_scan *scan = &rpc_of(ex)->websocket_scan;
+    size_t used;
+
+    if (ex->intake.phase == PHASE_REFUSED || !method_is_stream(rpc_of(ex)->method)) {
+        return ends_message;
+    }
+    while (piece.len > 0 && json_scan(scan, piece, &used) == JSON_SCAN_VALUE) {
+        piece = bytes_skip(piece, used);
+    }
+    return ends_message && scan->started;
+}
+
 const struct service rpc_service = {
+    .state_bytes = sizeof(struct rpc),
     .start = rpc_start,
     .input = rpc_input,
     .drained = rpc_drained,
@@ -707,13 +728,14 @@ const struct service rpc_service = {
     .resume = rpc_resume,
     .stop = rpc_stop_stream,
     .rights_changed = rights_changed,
+    .websocket_ends = websocket_ends,
     .gone = rpc_gone,
 };
 
 void rpc_stop_stream(struct exchange *ex)
 {
-    if (!ex->done && ex->rpc.method != NULL &&
-        (method_is_stream(ex->rpc.method) || lock_call_waits(ex->rpc.lock))) {
+    if (!ex->done && rpc_of(ex)->method != NULL &&
+        (method_is_stream(rpc_of(ex)->method) || lock_call_waits(rpc_of(ex)->lock))) {
         rpc_fail(ex, DECREE_ESTOPPED);
     }
 }
@@ -725,20 +747,4 @@ void rpc_cut_off(struct exchange *ex)
     segq_clear(&ex->out);
     exchange_count(ex);
     ex->transport->abort(ex);
-}
-
-void rpc_check_leader(struct deadline *leader_check)
-{
-    struct api *api = container_of(leader_check, struct api, leader_check);
-    bool ends = store_leaderless_ms(api->store) >= api->options.leaderless_ms;
-    uint64_t end_ns = uv_hrtime() + SWEEP_TURN_US * UINT64_C(1000);
-
-    while (ends && !list_empty(&api->leader_streams) && uv_hrtime() < end_ns) {
-        /* rpc_fail removes the stream from the list. */
-        rpc_fail(list_entry(api->leader_streams.next, struct exchange, rpc.queue_link),
-            DECREE_ENO_LEADER);
-    }
-    if (!list_empty(&api->leader_streams)) {
-        deadline_set(&api->deadlines, leader_check, ends ? 1 : api->options.leaderless_ms / 3);
-    }
 }

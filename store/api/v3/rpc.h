@@ -8,9 +8,6 @@
 
 extern const struct service rpc_service;
 
-/* Submits a request of conn->queued or conn->waiting. */
-void rpc_resume(struct exchange *ex);
-
 /* Sends a response message and frees w. Ends the call, unless the method streams its replies. */
 void rpc_send(struct exchange *ex, struct pbw *w);
 /* The same for a watch response with events. w has all other fields. Between the two calls the
@@ -30,7 +27,5 @@ void rpc_stop_stream(struct exchange *ex);
 /* Ends a stream and drops its output, which may contain events that the user may not see any more.
  * The client watches again what it still may. */
 void rpc_cut_off(struct exchange *ex);
-/* Ends the streams in api->leader_streams if there has been no leader for too long. */
-void rpc_check_leader(struct deadline *leader_check);
 
 #endif

@@ -3,10 +3,73 @@
 #ifndef DECREE_STORE_API_RPC_IMPL_H
 #define DECREE_STORE_API_RPC_IMPL_H
 
-#include "api_impl.h"
+#include "api_call.h"
+#include "json_scan.h"
+#include "reply_parts.h"
 #include "rpc.h"
+#include "v3.h"
+#include "watch_stream.h"
 
-#define NO_SPACE_ADVICE "run `decree compact`, and delete keys if that is not enough"
+#define PATRONI "Patroni/" /* its User-Agent, which gives no right */
+
+struct v3 {
+    struct service service;
+    struct api_env *env;
+    struct locks *locks;        /* owned */
+    struct host_expiry *expiry; /* owned; NULL without an own CA */
+    struct watch_streams watches;
+    struct list leader_streams; /* exchange.intake.link: streams with `hasleader` */
+    struct deadline leader_check;
+    struct job_list leaderless; /* the same streams, when they have to end */
+    uint64_t signing_period;    /* trust_calls.c limits its work in each period */
+    unsigned n_signings;
+    uint64_t next_signing_ms[256]; /* for each key, by a hash */
+    struct v3_counters counters;
+};
+
+/* A call: exchange.state. */
+struct rpc {
+    struct exchange *ex;
+    bool json;                   /* false: gRPC */
+    bool needs_leader;           /* metadata `hasleader: true` */
+    const struct method *method; /* NULL: unknown, the call is refused */
+    struct store_call call;
+    /* The client's call while this member catches up with its token; in the exchange's arena. */
+    struct store_call *put_aside;
+    unsigned tries;                /* submissions that met new users or rights */
+    ProtobufCMessage *request;     /* of a call with several steps, in the exchange's arena */
+    const struct trust_work *work; /* the last of trust_calls.c, in the same arena; or NULL */
+    uint64_t end_ms;               /* end of the client's own timeout, in uv_now; 0: none */
+    bool half_message;             /* a stream: exchange.deadline is for the rest of a message */
+    bool awaits_rights;            /* service.rights_changed goes on with the request */
+    int refusal; /* PHASE_REFUSED: gRPC status and text, in the exchange's arena */
+    const char *refusal_text;
+    struct json_scan scan, websocket_scan;
+    size_t scanned;                   /* bytes of `in` which scan has seen */
+    struct watch_stream *watch;       /* owned; METHOD_WATCH */
+    struct snapshot_stream *snapshot; /* owned; METHOD_SNAPSHOT */
+    struct journal_query *query;      /* owned; METHOD_JOURNAL and METHOD_AUDIT */
+    struct lock_call *lock;           /* owned; METHOD_LOCK */
+    struct arena message;             /* streams: memory of the current message */
+    bool large;                       /* the reply comes in `parts` */
+    struct reply_parts parts;
+    size_t parts_expected; /* estimated size of the complete reply */
+};
+
+static inline struct v3 *v3_of(const struct exchange *ex)
+{
+    return container_of(ex->service, struct v3, service);
+}
+
+static inline struct rpc *rpc_of(const struct exchange *ex)
+{
+    return ex->state;
+}
+
+static inline struct exchange *rpc_exchange(struct store_call *call)
+{
+    return container_of(call, struct rpc, call)->ex;
+}
 
 /* ---- rpc.c ---- */
 
@@ -15,24 +78,17 @@ void rpc_start_stream(struct exchange *ex);
 
 /* ---- rpc_call.c ---- */
 
-/* Submits ex->rpc.call, which decode_request has filled in from this arena. */
+/* Submits rpc.call, which decode_request has filled in from this arena. */
 void rpc_call_decoded(struct exchange *ex, const struct arena *arena, size_t bytes);
 /* Submits the request m to the store, and later sends the reply. The call borrows m, and memory
  * from arena. bytes: size of the encoded request. */
 void rpc_call_store(
     struct exchange *ex, const ProtobufCMessage *m, struct arena *arena, size_t bytes);
-/* Submits ex->rpc.call on behalf of its user. */
+/* Submits rpc.call on behalf of its user. */
 void rpc_submit(struct exchange *ex);
-/* The reply found no room: the service resumes the request later. The store must have ended or
- * cancelled the call. */
-void rpc_postpone(struct exchange *ex, size_t bytes, bool conn_is_full);
-/* True for a call without effect, which may be repeated or refused at any time. */
-bool rpc_call_is_read(const struct store_call *call);
 
 /* ---- rpc_reply.c ---- */
 
-/* Moves the call to its next state. Calls in RPC_CALLING are counted by the connection. */
-void rpc_set_state(struct exchange *ex, enum rpc_state state);
 /* Frees everything which works for the call: the store call, watches, a snapshot, waiting parts. */
 void rpc_release(struct exchange *ex);
 /* Counts the end of the call with this gRPC status, for /metrics. */
@@ -49,7 +105,7 @@ void rpc_parts_send(struct exchange *ex, const struct store_reply *reply);
 /* The counters of the call's method, for /metrics. The method must be known. */
 static inline struct method_counters *rpc_counters(const struct exchange *ex)
 {
-    return &ex->api->counters.methods[ex->rpc.method - methods];
+    return &v3_of(ex)->counters.methods[rpc_of(ex)->method - methods];
 }
 
 #endif

@@ -1,5 +1,4 @@
 /* Replies of calls, and the end of calls. */
-#include <assert.h>
 #include <stdio.h>
 
 #include "audit.h"
@@ -8,7 +7,7 @@
 #include "journal.h"
 #include "json_proto.h"
 #include "lock_call.h"
-#include "login.h"
+#include "password_calls.h"
 #include "rpc_impl.h"
 #include "snapshot_stream.h"
 #include "watch_stream.h"
@@ -22,12 +21,12 @@ static const uint64_t handling_bounds_us[STORE_HISTOGRAM_BUCKETS] = {250, 500, 1
 void rpc_count_end(struct exchange *ex, int status)
 {
     decree_assert(status >= 0 && status < GRPC_CODES);
-    if (ex->rpc.method != NULL) {
+    if (rpc_of(ex)->method != NULL) {
         struct method_counters *m = rpc_counters(ex);
 
         m->handled[status]++;
         m->handling.bounds_us = handling_bounds_us;
-        store_histogram_add(&m->handling, (uv_hrtime() - ex->rpc.begun_ns) / 1000);
+        store_histogram_add(&m->handling, (uv_hrtime() - ex->begun_ns) / 1000);
     }
 }
 
@@ -42,10 +41,10 @@ static void end_grpc(struct exchange *ex, int status, const char *text)
 {
     _cleanup_strbuf_ struct strbuf message = {0};
 
-    ex->grpc_status = status;
+    ex->h2.grpc_status = status;
     if (text != NULL && *text != '\0') {
         grpc_percent_encode(&message, bytes_str(text));
-        ex->grpc_message = arena_text(ex, &message);
+        ex->h2.grpc_message = arena_text(ex, &message);
     }
     if (!ex->responded) {
         exchange_respond(ex, 200, "application/grpc");
@@ -73,63 +72,37 @@ static void end_json(struct exchange *ex, int status, const char *text, const ch
     exchange_done(ex);
 }
 
-void rpc_set_state(struct exchange *ex, enum rpc_state state)
-{
-    static const char *const names[] = {"receiving", "refused", "queued", "decoding", "hashing",
-        "calling", "postponed", "replying"};
-    struct rpc *rpc = &ex->rpc;
-
-    static_assert(ARRAY_SIZE(names) == RPC_STATES, "a name for every state");
-    decree_assert(rpc->state != state);
-    log_debug("call is %s was=%s method=%s peer=%s", names[state], names[rpc->state],
-        rpc->method != NULL ? rpc->method->name : "unknown", ex->conn->peer);
-    if (rpc->state == RPC_CALLING) {
-        intake_call_ends(ex->conn, rpc->call_bytes);
-    }
-    rpc->state = state;
-    if (state == RPC_CALLING) {
-        intake_call_begins(ex->conn, rpc->call_bytes);
-    }
-}
-
 void rpc_parts_drop(struct exchange *ex)
 {
-    struct rpc *rpc = &ex->rpc;
+    struct rpc *rpc = rpc_of(ex);
 
     if (rpc->large) {
         rpc->large = false;
-        ex->api->large_bytes -= rpc->parts_expected;
-        ex->api->n_large--;
+        ex->server->room.large_bytes -= rpc->parts_expected;
         conn_mark_dirty(ex->conn); /* conn_flush begins the next large reply */
     }
-    if (ex->conn->large == ex) {
-        ex->conn->large = NULL;
+    if (ex->conn->room.large == ex) {
+        ex->conn->room.large = NULL;
     }
     reply_parts_deinit(&rpc->parts);
+    ex->memory.service = 0;
     exchange_count(ex);
 }
 
 void rpc_release(struct exchange *ex)
 {
-    struct rpc *rpc = &ex->rpc;
+    struct rpc *rpc = rpc_of(ex);
 
-    if (rpc->state == RPC_CALLING) {
-        rpc_set_state(ex, RPC_REPLYING);
-        store_cancel(ex->api->store, &rpc->call);
-    }
+    api_call_release(ex, &rpc->call);
     if (rpc->watch != NULL) {
         rpc->watch = watch_stream_free(rpc->watch);
     }
     rpc->snapshot = snapshot_stream_free(rpc->snapshot);
     rpc->query = journal_cancel(rpc->query);
     rpc->lock = lock_call_free(rpc->lock);
-    decoder_cancel(ex);
-    login_release(ex);
-    list_del(&rpc->queue_link);
-    list_del(&rpc->paused);
+    password_call_release(ex);
     rpc->awaits_rights = false;
     arena_deinit(&rpc->message);
-    ex->service_bytes = 0;
     rpc_parts_drop(ex);
 }
 
@@ -138,7 +111,7 @@ static void end(struct exchange *ex, int grpc_status, const char *text, const ch
     decree_assert(!ex->done);
     rpc_release(ex);
     rpc_count_end(ex, grpc_status);
-    if (ex->rpc.json) {
+    if (rpc_of(ex)->json) {
         end_json(ex, grpc_status, text, advice);
     } else {
         end_grpc(ex, grpc_status, text);
@@ -155,10 +128,10 @@ void rpc_fail(struct exchange *ex, int code)
 {
     char advice[96] = "";
 
-    audit_failed_call(ex, code);
+    audit_failed_call(ex, &rpc_of(ex)->call, code);
     if (code == DECREE_ECOMPACTED) {
         (void)snprintf(advice, sizeof(advice), "; the oldest revision left is %" PRId64,
-            store_compacted_revision(ex->api->store));
+            store_compacted_revision(api_store(ex)));
     } else if (code == DECREE_ENO_SPACE) {
         (void)snprintf(advice, sizeof(advice), "; " NO_SPACE_ADVICE);
     } else if (code == DECREE_ETOO_MANY_OPS) {
@@ -187,7 +160,7 @@ enum { SMALL_MESSAGE_BYTES = 1024 };
 static void count_sent(struct exchange *ex, size_t bytes)
 {
     rpc_counters(ex)->sent++;
-    ex->api->counters.sent_bytes += bytes;
+    v3_of(ex)->counters.sent_bytes += bytes;
 }
 
 static void send_grpc(struct exchange *ex, struct pbw *w, size_t list_bytes)
@@ -208,7 +181,7 @@ static void send_grpc(struct exchange *ex, struct pbw *w, size_t list_bytes)
 
 static void send_json(struct exchange *ex, struct pbw *w, const char *end)
 {
-    const struct method *m = ex->rpc.method;
+    const struct method *m = rpc_of(ex)->method;
     _cleanup_strbuf_ struct strbuf text = {0};
     size_t before = ex->out.bytes;
 
@@ -224,14 +197,14 @@ static void respond(struct exchange *ex)
 {
     decree_assert(!ex->done);
     if (!ex->responded) {
-        exchange_respond(ex, 200, ex->rpc.json ? "application/json" : "application/grpc");
+        exchange_respond(ex, 200, rpc_of(ex)->json ? "application/json" : "application/grpc");
     }
 }
 
 /* ex->out has the only reply of the call. */
 static void end_unary(struct exchange *ex)
 {
-    if (ex->rpc.json) {
+    if (rpc_of(ex)->json) {
         rpc_count_end(ex, GRPC_OK);
         rpc_release(ex);
         exchange_page(ex, 200, "application/json", (struct bytes){0});
@@ -243,10 +216,10 @@ static void end_unary(struct exchange *ex)
 
 void rpc_send(struct exchange *ex, struct pbw *w)
 {
-    bool is_stream = method_streams_replies(ex->rpc.method);
+    bool is_stream = method_streams_replies(rpc_of(ex)->method);
 
     decree_assert(!ex->done);
-    if (ex->rpc.json) {
+    if (rpc_of(ex)->json) {
         send_json(ex, w, is_stream ? "}}\n" : "}");
     } else {
         send_grpc(ex, w, 0);
@@ -262,7 +235,7 @@ void rpc_send(struct exchange *ex, struct pbw *w)
 void rpc_begin_events(struct exchange *ex, struct pbw *w, size_t bytes)
 {
     respond(ex);
-    if (ex->rpc.json) {
+    if (rpc_of(ex)->json) {
         send_json(ex, w, ",\"events\":[");
     } else {
         send_grpc(ex, w, bytes);
@@ -271,7 +244,7 @@ void rpc_begin_events(struct exchange *ex, struct pbw *w, size_t bytes)
 
 void rpc_end_events(struct exchange *ex)
 {
-    if (ex->rpc.json) {
+    if (rpc_of(ex)->json) {
         segq_append_str(&ex->out, "]}}\n");
     }
     exchange_wake(ex);
@@ -281,22 +254,22 @@ void rpc_end_events(struct exchange *ex)
 
 void rpc_parts_begin(struct exchange *ex, size_t expected)
 {
-    struct rpc *rpc = &ex->rpc;
+    struct rpc *rpc = rpc_of(ex);
 
     decree_assert(!rpc->large);
     reply_parts_init(&rpc->parts, rpc->call.kind, rpc->json ? rpc->method->response : NULL);
     rpc->large = true;
     rpc->parts_expected = expected;
-    ex->api->large_bytes += expected;
-    ex->api->n_large++;
-    if (ex->conn->large == NULL) {
-        ex->conn->large = ex;
+    ex->server->room.large_bytes += expected;
+    if (ex->conn->room.large == NULL) {
+        ex->conn->room.large = ex;
     }
 }
 
 void rpc_parts_add(struct exchange *ex, const struct store_part *part)
 {
-    reply_parts_add(&ex->rpc.parts, part);
+    reply_parts_add(&rpc_of(ex)->parts, part);
+    ex->memory.service = rpc_of(ex)->parts.held;
     exchange_count(ex);
     conn_mark_dirty(ex->conn); /* conn_flush counts it in the budget */
 }
@@ -305,7 +278,8 @@ void rpc_parts_send(struct exchange *ex, const struct store_reply *reply)
 {
     size_t before = ex->out.bytes;
 
-    reply_parts_finish(&ex->rpc.parts, reply, &ex->out);
+    reply_parts_finish(&rpc_of(ex)->parts, reply, &ex->out);
+    ex->memory.service = 0;
     exchange_count(ex);
     count_sent(ex, ex->out.bytes - before);
     end_unary(ex);

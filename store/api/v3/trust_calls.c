@@ -64,30 +64,18 @@ _printf_(3, 4) static void refuse(const struct view *v, int grpc_status, const c
 
 /* ---- changes ---- */
 
-int trust_check_urls(const struct api *api, const struct store_call *call)
-{
-    bool has_urls = call->kind == STORE_MEMBER_ADD || call->kind == STORE_MEMBER_UPDATE;
-
-    for (size_t i = 0; has_urls && api->options.has_own_ca && i < call->member.n_peer_urls; i++) {
-        if (!address_is_tls(call->member.peer_urls[i])) {
-            return DECREE_EBAD_PEER_URLS;
-        }
-    }
-    return 0;
-}
-
 static void on_changed(struct store_call *call, int status, const struct store_reply *reply)
 {
-    struct exchange *ex = container_of(call, struct exchange, rpc.call);
+    struct exchange *ex = rpc_exchange(call);
 
-    rpc_set_state(ex, RPC_REPLYING);
+    intake_set_phase(ex, PHASE_REPLYING);
     if (status == DECREE_EUNHEALTHY && reply != NULL && reply->silent.len != 0) {
         rpc_fail_silent(ex, reply->silent);
     } else if (status < 0 && status != DECREE_EAUTH_OLD_REVISION) {
         rpc_fail(ex, status);
     } else {
         if (status == 0) {
-            audit_reply(ex, reply);
+            audit_reply(ex, call, reply);
         }
         look(ex);
     }
@@ -97,21 +85,21 @@ static void on_changed(struct store_call *call, int status, const struct store_r
 static void submit(const struct view *v, const struct store_call *call)
 {
     struct exchange *ex = v->ex;
-    int err = ++ex->rpc.tries <= CHANGES_MAX ? trust_check_urls(ex->api, call)
-                                             : DECREE_ETOO_MANY_REQUESTS;
+    int err = ++rpc_of(ex)->tries <= CHANGES_MAX ? api_call_check_urls(ex, call)
+                                                 : DECREE_ETOO_MANY_REQUESTS;
 
-    ex->rpc.call = *call;
-    ex->rpc.call.cb = on_changed;
-    ex->rpc.call.by = authority_requester(v->auth);
-    if (err == 0 && ex->rpc.method->kind == METHOD_TRUST) {
-        err = login_identify(ex, &ex->rpc.call.by);
+    rpc_of(ex)->call = *call;
+    rpc_of(ex)->call.cb = on_changed;
+    rpc_of(ex)->call.by = authority_requester(v->auth);
+    if (err == 0 && rpc_of(ex)->method->kind == METHOD_TRUST) {
+        err = login_identify(ex, &rpc_of(ex)->call.by);
     }
     if (err < 0) {
         rpc_fail(ex, err);
         return;
     }
-    rpc_set_state(ex, RPC_CALLING);
-    store_submit(ex->api->store, &ex->rpc.call);
+    intake_set_phase(ex, PHASE_CALLING);
+    store_submit(api_store(ex), &rpc_of(ex)->call);
 }
 
 static void change(const struct view *v, enum auth_action action, const char *name,
@@ -164,7 +152,7 @@ static void work_in_thread(struct decode_job *job)
 
 static void on_worked(struct exchange *ex, void *task)
 {
-    ex->rpc.work = task;
+    rpc_of(ex)->work = task;
     look(ex);
 }
 
@@ -185,7 +173,7 @@ static void start_work(const struct view *v, enum trust_task task, struct cert_s
 /* The call's last work, if it had this task and name, and the present CA. Else NULL. */
 static const struct trust_work *worked(const struct view *v, enum trust_task task, const char *name)
 {
-    const struct trust_work *w = v->ex->rpc.work;
+    const struct trust_work *w = rpc_of(v->ex)->work;
 
     return w != NULL && w->task == task && w->ca.generation == v->ca.generation &&
             strcmp(w->spec.name, name) == 0
@@ -243,15 +231,15 @@ static void send_tokens(const struct view *v)
 /* Ends the call if OpenSSL has had its share of the worker. */
 static bool may_sign(const struct view *v)
 {
-    struct api *api = v->ex->api;
-    uint64_t period = uv_now(api->loop) / SIGNING_PERIOD_MS;
+    struct v3 *v3 = v3_of(v->ex);
+    uint64_t period = uv_now(v->ex->server->loop) / SIGNING_PERIOD_MS;
 
-    api->n_signings = period == api->signing_period ? api->n_signings + 1 : 1;
-    api->signing_period = period;
-    if (api->n_signings > SIGNINGS_MAX) {
+    v3->n_signings = period == v3->signing_period ? v3->n_signings + 1 : 1;
+    v3->signing_period = period;
+    if (v3->n_signings > SIGNINGS_MAX) {
         rpc_fail(v->ex, DECREE_ETOO_MANY_REQUESTS);
     }
-    return api->n_signings <= SIGNINGS_MAX;
+    return v3->n_signings <= SIGNINGS_MAX;
 }
 
 /* Other members stand in the list by their ids, since their names may be missing or equal. */
@@ -274,18 +262,18 @@ static void write_initial_cluster(
 /* A new member's certificate names no hosts. It makes its own as soon as it has the CA. */
 static void sign(const struct view *v, struct bytes key, const char *common_name)
 {
-    struct api *api = v->ex->api;
-    uint64_t *next_ms = &api->next_signing_ms[bytes_hash(key) % ARRAY_SIZE(api->next_signing_ms)];
+    struct v3 *v3 = v3_of(v->ex);
+    uint64_t *next_ms = &v3->next_signing_ms[bytes_hash(key) % ARRAY_SIZE(v3->next_signing_ms)];
 
-    if (uv_now(api->loop) < *next_ms) {
+    if (uv_now(v->ex->server->loop) < *next_ms) {
         rpc_fail(v->ex, DECREE_ETOO_MANY_REQUESTS);
     } else if (may_sign(v)) {
-        *next_ms = uv_now(api->loop) + SAME_KEY_MS;
+        *next_ms = uv_now(v->ex->server->loop) + SAME_KEY_MS;
         start_work(v, SIGN,
             (struct cert_spec){.use = join_member_id(common_name) != 0 ? CERT_SERVER : CERT_CLIENT,
                 .name = common_name,
                 .public_key = key,
-                .valid_s = api->options.cert_ttl_s});
+                .valid_s = api_options(v->ex)->cert_ttl_s});
     }
 }
 
@@ -445,7 +433,7 @@ static void certify(const struct view *v, const Decreepb__CertifyRequest *r)
     struct digest secret = cert_digest(decode_bytes(r->secret));
     struct trust_token t;
     bool has_token = trust_token_find(v->auth, &secret, &t) && v->now_s < t.end_s;
-    const struct trust_work *work = v->ex->rpc.work;
+    const struct trust_work *work = rpc_of(v->ex)->work;
     const char *user;
 
     if (r->secret.len == 0) {
@@ -538,7 +526,7 @@ static void add_token(const struct view *v, const Decreepb__JoinToken *r)
 
 static void revoke_token(const struct view *v, const Decreepb__JoinToken *r)
 {
-    if (v->ex->rpc.tries > 0 && auth_record(v->auth, AUTH_TOKENS, r->id).len == 0) {
+    if (rpc_of(v->ex)->tries > 0 && auth_record(v->auth, AUTH_TOKENS, r->id).len == 0) {
         send_cas(v, true);
     } else {
         change(v, AUTH_TOKEN_DELETE, r->id, "", (struct bytes){0});
@@ -552,7 +540,7 @@ static void replace_ca(const struct view *v, const char *removed)
     if (next == NULL) {
         start_work(v, NEXT_CA, (struct cert_spec){.name = ""});
     } else {
-        v->ex->rpc.work = NULL; /* a CA is proposed only once */
+        rpc_of(v->ex)->work = NULL; /* a CA is proposed only once */
         change(v, AUTH_CA_SET, removed, "", next->result);
     }
 }
@@ -570,12 +558,12 @@ static void rotate(const struct view *v, const Decreepb__RotateRequest *r)
 
 static void decide(const struct view *v)
 {
-    const void *request = v->ex->rpc.request;
+    const void *request = rpc_of(v->ex)->request;
     /* The removal of a member ends CA and tokens a moment later. Neither is used in between. */
     const char *removed = authority_removed_member(
-        v->auth, store_header(v->ex->api->store).member_id, v->members->list, v->members->n);
+        v->auth, store_header(api_store(v->ex)).member_id, v->members->list, v->members->n);
 
-    switch (v->ex->rpc.method->trust) {
+    switch (rpc_of(v->ex)->method->trust) {
     case TRUST_CALL_AUTHORITY:
         send_cas(v, false);
         break;
@@ -607,12 +595,12 @@ static void decide(const struct view *v)
 
 static void on_members(struct store_call *call, int status, const struct store_reply *reply)
 {
-    struct exchange *ex = container_of(call, struct exchange, rpc.call);
-    const struct auth *a = store_auth(ex->api->store);
+    struct exchange *ex = rpc_exchange(call);
+    const struct auth *a = store_auth(api_store(ex));
     struct view v = {.ex = ex, .auth = a, .ca = trust_ca(a), .now_s = clock_wall_s()};
 
-    rpc_set_state(ex, RPC_REPLYING);
-    status = status < 0 ? status : login_check(ex, method_right(ex->rpc.method));
+    intake_set_phase(ex, PHASE_REPLYING);
+    status = status < 0 ? status : login_check(ex, method_right(rpc_of(ex)->method));
     if (status < 0 || v.ca.generation == 0) {
         rpc_fail(ex, status < 0 ? status : DECREE_ENO_CA);
         return;
@@ -623,21 +611,21 @@ static void on_members(struct store_call *call, int status, const struct store_r
 
 static void look(struct exchange *ex)
 {
-    ex->rpc.call = (struct store_call){.kind = STORE_MEMBER_LIST,
+    rpc_of(ex)->call = (struct store_call){.kind = STORE_MEMBER_LIST,
         .member_list.linearizable = true,
         .by.is_member = true,
         .is_slice = true, /* a decision may look at the keys of all hosts */
         .owner = ex->conn,
         .cb = on_members};
-    rpc_set_state(ex, RPC_CALLING);
-    store_submit(ex->api->store, &ex->rpc.call);
+    intake_set_phase(ex, PHASE_CALLING);
+    store_submit(api_store(ex), &rpc_of(ex)->call);
 }
 
 void trust_call(struct exchange *ex, ProtobufCMessage *m, size_t bytes)
 {
-    ex->rpc.request = m;
-    ex->rpc.call_bytes = bytes;
-    ex->rpc.tries = 0;
-    ex->rpc.work = NULL;
+    rpc_of(ex)->request = m;
+    ex->intake.call_bytes = bytes;
+    rpc_of(ex)->tries = 0;
+    rpc_of(ex)->work = NULL;
     look(ex);
 }

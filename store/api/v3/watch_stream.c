@@ -1,28 +1,26 @@
 /* The watches of a stream: requests, events, and progress messages.
  *
- * A stream may have 100,000 watches. Work on all of them is a sweep, which visits some watches in
- * each loop iteration: to check their rights, to prove progress, or to free them. */
+ * A stream may have 100,000 watches. Work on all of them is a sweep, a job that visits some watches
+ * in each step: to check their rights, to prove progress, or to free them. */
 #include "watch_stream.h"
 
-#include "api_impl.h"
 #include "audit.h"
 #include "encode.h"
 #include "event_pieces.h"
 #include "hmap.h"
 #include "login.h"
-#include "rpc.h"
+#include "rpc_impl.h"
 
 enum {
     ID_NONE = -1,     /* the watch id of responses which concern no single watch */
     FEW_WATCHES = 32, /* they need no sweep */
-    RESUMED_TURN_MAX = 2000,
-    OWING_TURN_MAX = 200,
+    PROGRESS_STEP_STREAMS = 2000,
 };
 
 struct watch {
     struct hmap_node node; /* in stream->watches by id */
     struct list link;      /* in stream->swept or stream->unswept */
-    struct list full;      /* without room: in stream->full, conn->full_watches or api->resuming */
+    struct list full;      /* without room: in stream->full, conn->full_watches or all->resuming */
     struct watch_stream *stream;
     struct watcher watcher;
     int64_t id;
@@ -34,9 +32,10 @@ struct watch {
 };
 
 struct watch_stream {
-    struct api *api;
+    struct api_env *env;
+    struct watch_streams *all;
     struct exchange *ex; /* NULL: the stream has ended, and a sweep frees its watches */
-    struct list link;    /* in api->watch_streams or api->sweeping */
+    struct list link;    /* in all->streams or all->sweeping */
     struct hmap watches;
     struct list swept, unswept;
     int64_t next_id;
@@ -47,7 +46,7 @@ struct watch_stream {
     bool has_old_output;   /* from before the change of rights */
     bool wants_progress;   /* a request waits for the sweep */
     int64_t held_revision; /* the progress that the sweep proves; later events wait. 0: none */
-    struct list owing;     /* in api->owing: a request for progress waits for events on their way */
+    struct list owing;     /* in all->progress_pending */
     int64_t awaited_id;    /* of many watches, the watch that lacks them */
     int64_t told_revision; /* the greatest in a response or a request; progress must not be less */
 };
@@ -71,7 +70,7 @@ static void answer(struct watch_stream *s, struct watch_response r)
 
 static struct watch_response response(struct watch_stream *s, int64_t id)
 {
-    return (struct watch_response){.header = store_header(s->api->store), .watch_id = id};
+    return (struct watch_response){.header = store_header(s->env->store), .watch_id = id};
 }
 
 /* ---- rights ---- */
@@ -93,7 +92,7 @@ static bool is_held(const struct watch *w)
     const struct watch_stream *s = w->stream;
 
     return has_ended(w) || s->held_revision != 0 ||
-        ((!s->rights_checked || s->rights_seen != api_rights(s->api)) && check(w) < 0);
+        ((!s->rights_checked || s->rights_seen != api_rights(s->env)) && check(w) < 0);
 }
 
 /* ---- events ---- */
@@ -114,7 +113,7 @@ static void begin_events(struct watch *w, size_t bytes, int64_t revision, bool m
 /* False if all streams of the connection together hold too much. */
 static bool conn_has_room(const struct watch_stream *s)
 {
-    return s->ex->conn->events <= api_conn_high(s->api);
+    return s->ex->conn->room.events <= room_conn_high(s->ex->server);
 }
 
 /* If there is no room, puts the watch into the list of the limit it has reached. */
@@ -134,26 +133,11 @@ static bool on_ready(struct watcher *watcher)
     return false;
 }
 
-static bool on_takes(
-    struct watcher *watcher, const struct watch_event *events, size_t n, bool is_part)
-{
-    struct watch *w = watch_of(watcher);
-    size_t bytes = 0;
-
-    for (size_t i = 0; i < n; i++) {
-        bytes += backlog_weight(&events[i], watcher->prev_kv);
-    }
-    if (backlog_admits(w->stream->ex, is_part ? SIZE_MAX : bytes)) {
-        return true;
-    }
-    list_add_tail(&w->stream->full, &w->full);
-    return false;
-}
-
 static enum watch_preparation on_prepare(
     struct watcher *watcher, struct watch_event *const *events, size_t n)
 {
-    return events_encode_some(events, n, watch_of(watcher)->stream->ex->rpc.json, watcher->prev_kv)
+    return events_encode_some(
+               events, n, rpc_of(watch_of(watcher)->stream->ex)->json, watcher->prev_kv)
         ? WATCH_PREPARED
         : WATCH_PREPARING;
 }
@@ -166,7 +150,7 @@ static bool on_part(struct watcher *watcher, struct watch_event *const *events, 
         return false;
     }
     if (w->pieces == NULL) {
-        w->pieces = event_pieces_new(w->stream->ex->rpc.json, watcher->prev_kv,
+        w->pieces = event_pieces_new(rpc_of(w->stream->ex)->json, watcher->prev_kv,
             w->fragment ? WATCH_FRAGMENT_BYTES : SIZE_MAX);
     }
     for (size_t i = 0; i < n; i++) {
@@ -199,16 +183,16 @@ static bool send_small(
         if (event_is_large(events[i], w->watcher.prev_kv)) {
             return false;
         }
-        bytes += event_encoded(events[i], ex->rpc.json, w->watcher.prev_kv)->len;
+        bytes += event_encoded(events[i], rpc_of(ex)->json, w->watcher.prev_kv)->len;
     }
     if (w->fragment && bytes > WATCH_FRAGMENT_BYTES) {
         return false;
     }
     begin_events(w, bytes, revision, false);
     for (size_t i = 0; i < n; i++) {
-        struct buf *event = event_encoded(events[i], ex->rpc.json, w->watcher.prev_kv);
+        struct buf *event = event_encoded(events[i], rpc_of(ex)->json, w->watcher.prev_kv);
 
-        if (i > 0 && ex->rpc.json) {
+        if (i > 0 && rpc_of(ex)->json) {
             segq_append_str(&ex->out, ",");
         }
         segq_share_in_line(&ex->out, event);
@@ -237,8 +221,8 @@ static void set_counted(struct watch_stream *s, size_t usual, size_t more)
 {
     struct conn *c = s->ex->conn;
 
-    budget_resize(s->api->budgets, c->budget_id, BUDGET_STREAMS, s->usual_bytes, usual);
-    conn_hold(c, &c->keys, s->more_bytes, more);
+    budget_resize(s->env->http.budgets, c->budget_id, BUDGET_STREAMS, s->usual_bytes, usual);
+    conn_hold(c, &c->room.keys, s->more_bytes, more);
     s->usual_bytes = usual;
     s->more_bytes = more;
 }
@@ -278,7 +262,7 @@ static void count(struct watch *w, bool is_there)
 
 static void watch_free(struct watch *w)
 {
-    store_watch_remove(w->stream->api->store, &w->watcher);
+    store_watch_remove(w->stream->env->store, &w->watcher);
     list_del(&w->link);
     list_del(&w->full);
     deadline_drop(&w->tick);
@@ -299,7 +283,7 @@ static void on_end(struct watcher *watcher, enum watch_end why)
     struct watch *w = watch_of(watcher);
     struct watch_response r = response(w->stream, w->id);
     struct exchange *ex = w->stream->ex;
-    int64_t oldest = store_compacted_revision(w->stream->api->store);
+    int64_t oldest = store_compacted_revision(w->stream->env->store);
     _cleanup_free_ char *text =
         xasprintf("%s; the oldest revision left is %" PRId64, err_text(DECREE_ECOMPACTED), oldest);
 
@@ -313,7 +297,7 @@ static void on_end(struct watcher *watcher, enum watch_end why)
     r.cancel_reason = text;
     answer(w->stream, r);
     forget(w);
-    if (ex->in_done && ex->in.len == 0 && watch_stream_is_empty(ex->rpc.watch)) {
+    if (ex->in_done && ex->in.len == 0 && watch_stream_is_empty(rpc_of(ex)->watch)) {
         rpc_end(ex, GRPC_OK, NULL); /* the client has ended its side: no other watch can come */
     }
 }
@@ -327,7 +311,6 @@ static bool on_shares_write(struct watcher *watcher)
 
 static const struct watch_ops ops = {.ready = on_ready,
     .shares_write = on_shares_write,
-    .takes = on_takes,
     .prepare = on_prepare,
     .events = on_events,
     .part = on_part,
@@ -338,7 +321,7 @@ static const struct watch_ops ops = {.ready = on_ready,
 /* As in etcd, a watch makes no progress before its start revision. */
 static int64_t progress_of(struct watch *w)
 {
-    struct store *store = w->stream->api->store;
+    struct store *store = w->stream->env->store;
 
     return w->watcher.start_revision <= store_header(store).revision
         ? store_watch_progress(store, &w->watcher)
@@ -348,17 +331,17 @@ static int64_t progress_of(struct watch *w)
 static bool is_synced(struct watch *w, int64_t revision)
 {
     return w->watcher.start_revision <= revision &&
-        progress_of(w) == store_header(w->stream->api->store).revision;
+        progress_of(w) == store_header(w->stream->env->store).revision;
 }
 
 /* Adds up to a tenth of the interval, so watches do not all tick together after a restart. */
 static void arm_tick(struct watch *w)
 {
-    struct api *api = w->stream->api;
-    uint64_t interval = api->options.progress_interval_ms;
+    struct api_env *env = w->stream->env;
+    uint64_t interval = env->options.progress_interval_ms;
     uint64_t jitter = hmap_hash_u64(uv_hrtime() ^ (uint64_t)w->id) % (interval / 10 + 1);
 
-    deadline_set(&api->deadlines, &w->tick, interval + jitter);
+    deadline_set(&env->http.deadlines, &w->tick, interval + jitter);
 }
 
 static void on_tick(struct deadline *tick)
@@ -378,14 +361,13 @@ static void on_tick(struct deadline *tick)
 static void begin_sweep(struct watch_stream *s)
 {
     list_splice_tail(&s->unswept, &s->swept);
-    list_del(&s->link);
-    list_add_tail(&s->api->sweeping, &s->link);
+    job_list_add(&s->all->sweeping, &s->link);
 }
 
 static void note_rights(struct watch_stream *s)
 {
-    if (s->rights_seen != api_rights(s->api)) {
-        s->rights_seen = api_rights(s->api);
+    if (s->rights_seen != api_rights(s->env)) {
+        s->rights_seen = api_rights(s->env);
         s->rights_checked = false;
         s->has_old_output = s->ex->out.bytes != 0;
         begin_sweep(s);
@@ -410,7 +392,8 @@ static int64_t least_progress(const struct list *watches, int64_t least)
 static void owe_progress(struct watch_stream *s)
 {
     list_del(&s->owing);
-    list_add_tail(&s->api->owing, &s->owing);
+    list_add_tail(&s->all->progress_pending, &s->owing);
+    job_defer(&s->env->http.jobs, &s->all->progress);
 }
 
 /* Progress must never overtake events. It waits for events that are on their way. If a watch of the
@@ -437,7 +420,7 @@ static void answer_progress(struct watch_stream *s)
 static void progress(struct watch_stream *s)
 {
     if (!s->wants_progress && list_empty(&s->owing)) {
-        s->told_revision = store_header(s->api->store).revision;
+        s->told_revision = store_header(s->env->store).revision;
         answer_progress(s);
     }
 }
@@ -588,7 +571,7 @@ static void create(struct watch_stream *s, const Etcdserverpb__WatchCreateReques
     if (w->progress_notify) {
         arm_tick(w);
     }
-    store_watch_add(s->api->store, &w->watcher);
+    store_watch_add(s->env->store, &w->watcher);
 }
 
 static void cancel(struct watch_stream *s, int64_t id)
@@ -628,15 +611,16 @@ struct watch_stream *watch_stream_new(struct exchange *ex)
 {
     struct watch_stream *s = xcalloc(1, sizeof(*s));
 
-    s->api = ex->api;
+    s->env = v3_of(ex)->env;
+    s->all = &v3_of(ex)->watches;
     s->ex = ex;
-    s->rights_seen = api_rights(s->api);
+    s->rights_seen = api_rights(s->env);
     s->rights_checked = true;
     list_init(&s->owing);
     list_init(&s->swept);
     list_init(&s->unswept);
     list_init(&s->full);
-    list_add_tail(&s->api->watch_streams, &s->link);
+    list_add_tail(&s->all->streams, &s->link);
     return s;
 }
 
@@ -648,14 +632,7 @@ bool watch_stream_is_empty(const struct watch_stream *s)
 void watch_stream_drained(struct watch_stream *s)
 {
     if (s->held_revision == 0) {
-        list_splice_tail(&s->api->resuming, &s->full);
-    }
-}
-
-void watch_streams_drained(struct conn *c)
-{
-    if (c->events <= api_conn_high(c->api) / 2 || c->state >= CONN_LINGERING) {
-        list_splice_tail(&c->api->resuming, &c->full_watches);
+        job_list_take(&s->all->resuming, &s->full);
     }
 }
 
@@ -704,7 +681,7 @@ static void end_sweep(struct watch_stream *s)
     release_events(s);
     s->rights_checked = true;
     list_del(&s->link);
-    list_add_tail(&s->api->watch_streams, &s->link);
+    list_add_tail(&s->all->streams, &s->link);
 }
 
 /* Goes on with the sweep of a stream that has not ended. */
@@ -716,7 +693,7 @@ static void sweep(struct watch_stream *s)
         return;
     }
     if (s->wants_progress && s->held_revision == 0) {
-        s->held_revision = store_header(s->api->store).revision;
+        s->held_revision = store_header(s->env->store).revision;
     }
     for (size_t i = 0; i < FEW_WATCHES && !list_empty(&s->unswept); i++) {
         if (!visit(list_entry(s->unswept.next, struct watch, link))) {
@@ -751,55 +728,61 @@ struct watch_stream *watch_stream_free(struct watch_stream *s)
     return NULL;
 }
 
-void watch_streams_check(struct api *api)
+static bool pay_progress(struct job *job)
 {
-    list_splice_tail(&api->sweeping, &api->watch_streams);
-}
+    struct watch_streams *all = container_of(job, struct watch_streams, progress);
+    const struct list *last = all->progress_pending.prev;
+    bool more = !list_empty(&all->progress_pending);
 
-static void pay_progress(struct api *api)
-{
-    const struct list *last = api->owing.prev;
-    bool more = !list_empty(&api->owing);
-
-    for (size_t i = 0; more && i < OWING_TURN_MAX; i++) {
-        struct watch_stream *s = list_entry(api->owing.next, struct watch_stream, owing);
+    for (size_t i = 0; more && i < PROGRESS_STEP_STREAMS; i++) {
+        struct watch_stream *s = list_entry(all->progress_pending.next, struct watch_stream, owing);
         struct watch *w = s->watches.count > FEW_WATCHES ? find(s, s->awaited_id) : NULL;
 
         more = &s->owing != last;
         if (w != NULL && progress_of(w) != 0 &&
-            progress_of(w) < store_header(api->store).revision) {
+            progress_of(w) < store_header(s->env->store).revision) {
             owe_progress(s);
         } else {
             answer_progress(s);
         }
     }
+    return more;
 }
 
-void watch_streams_sweep(struct api *api)
+static void sweep_next(struct list *link)
 {
-    uint64_t end_ns;
+    struct watch_stream *s = list_entry(link, struct watch_stream, link);
 
-    pay_progress(api);
-    end_ns = list_empty(&api->sweeping) ? 0 : uv_hrtime() + SWEEP_TURN_US * UINT64_C(1000);
-    while (!list_empty(&api->sweeping) && uv_hrtime() < end_ns) {
-        struct watch_stream *s = list_entry(api->sweeping.next, struct watch_stream, link);
-
-        list_del(&s->link);
-        list_add_tail(&api->sweeping, &s->link); /* streams take turns */
-        if (s->ex != NULL) {
-            sweep(s);
-        } else {
-            sweep_ended(s);
-        }
+    job_list_add(&s->all->sweeping, link); /* until its sweep ends */
+    if (s->ex != NULL) {
+        sweep(s);
+    } else {
+        sweep_ended(s);
     }
 }
 
-void watch_streams_resume(struct api *api)
+static void resume(struct list *full)
 {
-    for (size_t i = 0; i < RESUMED_TURN_MAX && !list_empty(&api->resuming); i++) {
-        struct watch *w = list_entry(api->resuming.next, struct watch, full);
+    struct watch *w = list_entry(full, struct watch, full);
 
-        list_del(&w->full);
-        store_watch_resume(api->store, &w->watcher);
+    store_watch_resume(w->stream->env->store, &w->watcher);
+}
+
+void watch_streams_init(struct watch_streams *all, struct jobs *jobs)
+{
+    list_init(&all->streams);
+    list_init(&all->progress_pending);
+    job_list_init(&all->sweeping, jobs, sweep_next);
+    job_list_init(&all->resuming, jobs, resume);
+    job_init(&all->progress, pay_progress);
+}
+
+void watch_streams_deinit(struct watch_streams *all)
+{
+    while (!list_empty(&all->sweeping.items)) {
+        sweep_next(all->sweeping.items.next);
     }
+    job_cancel(&all->sweeping.job);
+    job_cancel(&all->resuming.job);
+    job_cancel(&all->progress);
 }

@@ -8,9 +8,24 @@
 #define DECREE_STORE_API_WATCH_STREAM_H
 
 #include "exchange.h"
+#include "job.h"
 #include "rpc.pb-c.h"
 
 struct watch_stream;
+
+/* All streams of the API. */
+struct watch_streams {
+    struct list streams;      /* without a sweep */
+    struct job_list sweeping; /* with a sweep */
+    struct job_list resuming; /* watches that have room again */
+    struct list
+        progress_pending; /* streams: a request for progress waits for events on their way */
+    struct job progress;
+};
+
+void watch_streams_init(struct watch_streams *all, struct jobs *jobs);
+/* All streams must have ended. */
+void watch_streams_deinit(struct watch_streams *all);
 
 struct watch_stream *watch_stream_new(struct exchange *ex);
 /* The stream sends nothing more. If it has many watchers, sweeps remove them. Returns NULL. */
@@ -22,14 +37,5 @@ bool watch_stream_is_empty(const struct watch_stream *s);
 void watch_stream_request(struct watch_stream *s, const Etcdserverpb__WatchRequest *m);
 /* The client has read most of ex->out: resumes the stream's watchers. */
 void watch_stream_drained(struct watch_stream *s);
-/* Resumes watchers which the limit of their connection has stopped, if it has room again. */
-void watch_streams_drained(struct conn *c);
-
-/* Users or rights have changed. Sweeps will end the watches that are not allowed any more, which
- * get no events until then. */
-void watch_streams_check(struct api *api);
-/* Do the work of a loop iteration on api->sweeping, and on api->resuming. */
-void watch_streams_sweep(struct api *api);
-void watch_streams_resume(struct api *api);
 
 #endif

@@ -4,12 +4,12 @@
  * address, or a user of this host. There is no limit for one connection: while a budget is not
  * short, each may take what it needs. When it is short, the owner that holds most loses, and of its
  * connections the one that holds most. So a client that holds little is always served, and no
- * client can shut out the others. For waiting bytes, a stuck client may lose first (api.c).
+ * client can shut out the others. For waiting bytes, a stuck client may lose first (room.c).
  *
  * The reserve: clients on unix sockets, such as the host's agent, lose only if they hold
  * BUDGET_HOST_WEIGHT times as much as any other owner. */
-#ifndef DECREE_STORE_API_BUDGET_H
-#define DECREE_STORE_API_BUDGET_H
+#ifndef DECREE_STORE_HTTP_BUDGET_H
+#define DECREE_STORE_HTTP_BUDGET_H
 
 #include <stdbool.h>
 #include <sys/socket.h>

@@ -4,7 +4,7 @@
  * however often it fires for other deadlines. */
 #include "deadline.h"
 
-enum { TURN_NS = 500 * 1000 };
+#include "job.h"
 
 void deadlines_init(struct deadlines *ds, uv_loop_t *loop)
 {
@@ -58,7 +58,7 @@ static void place(struct deadlines *ds, struct deadline *d, uint64_t in_ms)
 static void on_timer(uv_timer_t *timer)
 {
     struct deadlines *ds = timer->data;
-    uint64_t now = uv_now(timer->loop), next = UINT64_MAX, end_ns = uv_hrtime() + TURN_NS;
+    uint64_t now = uv_now(timer->loop), next = UINT64_MAX, end_ns = uv_hrtime() + JOBS_RUN_NS;
 
     for (struct deadline_level *l = ds->levels; l < ds->levels + DEADLINE_LEVELS; l++) {
         if (l->first_ms <= now) {

@@ -2,8 +2,8 @@
  * so both are cheap: a few pointers change. The timer fires for the earliest
  * deadline set so far and then looks for the next, so it may fire for nothing. A deadline is late
  * by at most DEADLINE_SLACK_MS, unless thousands are due: they take turns with the loop. */
-#ifndef DECREE_STORE_API_DEADLINE_H
-#define DECREE_STORE_API_DEADLINE_H
+#ifndef DECREE_STORE_HTTP_DEADLINE_H
+#define DECREE_STORE_HTTP_DEADLINE_H
 
 #include <uv.h>
 

@@ -1,6 +1,6 @@
 /* Numbers as text, for each response. printf costs several times as much. */
-#ifndef DECREE_STORE_API_DIGITS_H
-#define DECREE_STORE_API_DIGITS_H
+#ifndef DECREE_STORE_HTTP_DIGITS_H
+#define DECREE_STORE_HTTP_DIGITS_H
 
 #include "bytes.h"
 

@@ -2,7 +2,8 @@
 
 #include <errno.h>
 
-#include "api_limits.h"
+#include "http_limits.h"
+#include "macros.h"
 
 enum { LINE_BYTES_MAX = 4096, SIZE_DIGITS_MAX = 15 };
 

@@ -1,8 +1,8 @@
 /* Finds the end of an HTTP/1.1 body. Another parser on the way must not see another end (request
  * smuggling, T12), so lines between chunks are read as strictly as RFC 9112 section 7.1 says.
  * Chunk extensions and trailers are ignored. */
-#ifndef DECREE_STORE_API_H1_BODY_H
-#define DECREE_STORE_API_H1_BODY_H
+#ifndef DECREE_STORE_HTTP_H1_BODY_H
+#define DECREE_STORE_HTTP_H1_BODY_H
 
 #include <stdbool.h>
 #include <sys/types.h>

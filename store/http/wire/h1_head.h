@@ -3,11 +3,11 @@
  * A proxy must not find another meaning in it (request smuggling, T12). So each liberty that the
  * RFC leaves to a server is refused: bare line feeds, folded headers, a space before a colon,
  * repeated lengths, a length together with chunks. */
-#ifndef DECREE_STORE_API_H1_HEAD_H
-#define DECREE_STORE_API_H1_HEAD_H
+#ifndef DECREE_STORE_HTTP_H1_HEAD_H
+#define DECREE_STORE_HTTP_H1_HEAD_H
 
-#include "api_limits.h"
 #include "h1_body.h"
+#include "http_limits.h"
 
 /* All bytes point into the text of the head. */
 struct h1_field {

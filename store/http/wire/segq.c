@@ -6,7 +6,6 @@ enum {
     COPY_MAX = 1024,       /* up to this size a copy is cheaper than a segment */
     CHUNK_MIN = 1024,      /* the first common buffer of a run: malloc is quick up to this size */
     CHUNK_MAX = 16 * 1024, /* further buffers of the run grow up to this size */
-    MEASURE_SLICE_BYTES = 96 * 1024, /* of text: up to half a millisecond */
 };
 
 /* A large value, in a form of its own for each reply or event. */
@@ -17,7 +16,6 @@ struct segq_value {
     size_t coded;        /* bytes of the source that have become pieces */
     struct buf **pieces; /* owned; made while several queues had the value */
     size_t n_pieces;
-    size_t measured, text_len; /* bytes of the source, and of their text */
 };
 
 static void seg_ref(const struct seg *s)
@@ -72,7 +70,6 @@ static void count_in(struct segq *q, const struct seg *seg)
         q->head = 0;
     }
     q->n++;
-    q->n_estimates += seg->is_estimate;
     q->bytes += seg->len;
     q->held += seg->held;
 }
@@ -90,7 +87,7 @@ void segq_clear(struct segq *q)
         seg_unref(seg_at(q, --q->n));
     }
     q->open = NULL;
-    q->bytes = q->held = q->n_estimates = 0;
+    q->bytes = q->held = 0;
 }
 
 void segq_deinit(struct segq *q)
@@ -137,6 +134,19 @@ void segq_append_buf(struct segq *q, struct buf *buf_consume, size_t at)
     }
 }
 
+static size_t text_len(struct bytes rest, segq_coder coder)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+    size_t len = 0;
+
+    while (rest.len > 0) {
+        rest = bytes_skip(rest, coder(&text, rest));
+        len += text.len;
+        strbuf_clear(&text);
+    }
+    return len;
+}
+
 void segq_append_value(struct segq *q, struct buf *value, segq_coder coder, size_t len)
 {
     struct segq_value *v = xmalloc(sizeof(*v));
@@ -144,37 +154,8 @@ void segq_append_value(struct segq *q, struct buf *value, segq_coder coder, size
 
     decree_assert(value->len > 0 && (coder != NULL || len == value->len));
     *v = (struct segq_value){.refs = 1, .source = buf_ref(value), .coder = coder};
-    push(q,
-        (struct seg){
-            .value = v, .len = at_least, .held = at_least, .is_estimate = len == SEGQ_LEN_UNKNOWN});
-}
-
-bool segq_measure(struct segq *q)
-{
-    _cleanup_strbuf_ struct strbuf text = {0};
-    size_t work = 0;
-
-    for (size_t i = 0; q->n_estimates > 0; i++) {
-        struct seg *s = seg_at(q, i);
-        struct segq_value *v = s->value;
-
-        while (s->is_estimate && v->measured < v->source->len) {
-            if (work >= MEASURE_SLICE_BYTES) {
-                return false;
-            }
-            v->measured += v->coder(&text, bytes_skip(buf_bytes(v->source), v->measured));
-            v->text_len += text.len;
-            work += text.len;
-            strbuf_clear(&text);
-        }
-        if (s->is_estimate) {
-            q->bytes += v->text_len - s->len;
-            s->len = v->text_len;
-            s->is_estimate = false;
-            q->n_estimates--;
-        }
-    }
-    return true;
+    len = len != SEGQ_LEN_UNKNOWN ? len : text_len(buf_bytes(value), coder);
+    push(q, (struct seg){.value = v, .len = len, .held = at_least});
 }
 
 void segq_append_in_text(
@@ -192,7 +173,6 @@ static struct seg pop_front(struct segq *q)
 
     q->bytes -= first.len;
     q->held -= first.held;
-    q->n_estimates -= first.is_estimate;
     q->head = (q->head + 1) & (q->cap - 1);
     if (--q->n == 0) {
         q->open = NULL;
@@ -279,7 +259,7 @@ static void code_front(struct segq *q)
     struct seg *rest = seg_at(q, 0), piece = {.buf = piece_of(rest->value, rest->at)};
 
     piece.len = piece.buf->len;
-    decree_assert(!rest->is_estimate && piece.len > 0 && piece.len <= rest->len);
+    decree_assert(piece.len > 0 && piece.len <= rest->len);
     if (piece.len == rest->len) {
         piece.held = rest->held;
         seg_unref(rest);
@@ -294,21 +274,15 @@ static void code_front(struct segq *q)
     *seg_at(q, 0) = piece;
 }
 
-size_t segq_move(struct segq *to, struct segq *from, size_t n)
+void segq_move(struct segq *to, struct segq *from, size_t n)
 {
-    size_t coded = 0;
-
     decree_assert(n <= from->bytes);
     while (n > 0) {
         const struct seg *first;
         size_t part;
 
         if (seg_at(from, 0)->value != NULL) {
-            const struct segq_value *v = seg_at(from, 0)->value;
-            bool is_new = v->coder != NULL && seg_at(from, 0)->at >= v->n_pieces;
-
             code_front(from);
-            coded += is_new ? seg_at(from, 0)->len : 0;
         }
         first = seg_at(from, 0);
         part = MIN(n, first->len);
@@ -316,7 +290,6 @@ size_t segq_move(struct segq *to, struct segq *from, size_t n)
         segq_consume(from, part);
         n -= part;
     }
-    return coded;
 }
 
 void segq_splice(struct segq *to, struct segq *from, size_t n)

@@ -1,8 +1,8 @@
 /* A queue of bytes to send. It copies small pieces into common buffers. Large pieces stay in their
  * buffers, which it shares with other queues until the socket has taken them. A large value
  * that JSON needs in another form is coded piece by piece, when it moves on to the socket. */
-#ifndef DECREE_STORE_API_SEGQ_H
-#define DECREE_STORE_API_SEGQ_H
+#ifndef DECREE_STORE_HTTP_SEGQ_H
+#define DECREE_STORE_HTTP_SEGQ_H
 
 #include <uv.h>
 
@@ -17,17 +17,15 @@ struct seg {
     struct buf *buf;          /* a reference of the queue, or NULL */
     struct segq_value *value; /* the same */
     size_t at, len;
-    size_t held;      /* the part of their memory that this queue answers for */
-    bool is_spliced;  /* segq_line need not search it */
-    bool is_estimate; /* len is that of the value, not yet of its text: segq_measure */
+    size_t held;     /* the part of their memory that this queue answers for */
+    bool is_spliced; /* segq_line need not search it */
 };
 
 struct segq {
     struct seg *segs; /* ring of `cap` elements, a power of two or 0 */
     size_t head, n, cap;
-    size_t bytes; /* total size */
-    size_t held;  /* memory of the buffers, each of which lives until its last byte is gone */
-    size_t n_estimates;
+    size_t bytes;     /* total size */
+    size_t held;      /* memory of the buffers, each of which lives until its last byte is gone */
     struct buf *open; /* buffer of the last segment if more fits behind it, else NULL */
 };
 
@@ -46,13 +44,10 @@ void segq_append_buf(struct segq *q, struct buf *buf_consume, size_t at);
 void segq_share(struct segq *q, struct buf *buf, size_t at, size_t end);
 /* The same for a whole buffer without a line feed that segq_line should find. */
 void segq_share_in_line(struct segq *q, struct buf *buf);
-enum { SEGQ_LEN_UNKNOWN = 0 };
+enum { SEGQ_LEN_UNKNOWN = 0 /* the queue runs the coder once to find the length */ };
 /* Appends all bytes of `value`, and takes a reference. With a coder it appends their text instead,
  * whose length is len. The queue answers for len bytes, since the value may outlive its key. */
 void segq_append_value(struct segq *q, struct buf *value, segq_coder coder, size_t len);
-/* Works for a slice on the lengths of values that came with SEGQ_LEN_UNKNOWN. Until it returns
- * true, `bytes` is too small and segq_move is not allowed. `held` does not grow. */
-bool segq_measure(struct segq *q);
 /* segq_append_value in the middle of a text: first moves the text so far to the queue. */
 void segq_append_in_text(
     struct segq *q, struct strbuf *text, struct buf *value, segq_coder coder, size_t len);
@@ -65,8 +60,8 @@ size_t segq_line(const struct segq *q, size_t *ret_text);
 /* The same as `held` for a short queue, but exact also after other queues have dropped a buffer. */
 size_t segq_memory(const struct segq *q);
 /* Moves the first n bytes of `from` to the end of `to`, and codes them. There must be so many.
- * Returns the bytes of text that it had to make. */
-size_t segq_move(struct segq *to, struct segq *from, size_t n);
+ */
+void segq_move(struct segq *to, struct segq *from, size_t n);
 /* The same, but values stay as they are. The n bytes must not end within a value, and must have no
  * line feed that segq_line should find. */
 void segq_splice(struct segq *to, struct segq *from, size_t n);

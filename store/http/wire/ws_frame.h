@@ -1,6 +1,6 @@
 /* The bytes of WebSocket (RFC 6455): the handshake, and frames in both directions. Pure. */
-#ifndef DECREE_STORE_API_WS_FRAME_H
-#define DECREE_STORE_API_WS_FRAME_H
+#ifndef DECREE_STORE_HTTP_WS_FRAME_H
+#define DECREE_STORE_HTTP_WS_FRAME_H
 
 #include <stdbool.h>
 #include <sys/types.h>

@@ -7,9 +7,11 @@
 #include <unistd.h>
 
 #include "api.h"
-#include "api_impl.h"
+#include "api_env.h"
 #include "before_sleep.h"
 #include "fake_store.h"
+#include "grpc.h"
+#include "method.h"
 
 enum { KEYS = 20, PART_KVS = 3, TURNS_MAX = 1000, LARGE_VALUE = 80000 };
 
@@ -55,7 +57,7 @@ static const char *answer_of(int fd, int status, struct strbuf *answer)
     const char *body;
 
     for (int i = 0; i < TURNS_MAX && take(fd, answer); i++) {
-        (void)uv_run(&loop, api->decoder.running != NULL ? UV_RUN_ONCE : UV_RUN_NOWAIT);
+        (void)uv_run(&loop, api_http(api)->decoder.running != NULL ? UV_RUN_ONCE : UV_RUN_NOWAIT);
     }
     (void)close(fd);
     body = strstr(strbuf_cstr(answer), "\r\n\r\n");
@@ -131,7 +133,7 @@ static int stop(void **state)
 {
     (void)state;
     turns(10);
-    assert_int_equal(api->n_exchanges + api->n_large + api->large_bytes, 0);
+    assert_int_equal(api_http(api)->n_exchanges + api_http(api)->room.large_bytes, 0);
     api_stop(api, on_stopped, NULL);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     (void)unlink(address.sun_path);
@@ -195,15 +197,15 @@ TEST(large, a_client_that_disconnects_leaves_nothing_behind)
     int fd = connect_to_it();
 
     ask(fd, "/v3/kv/txn", DELETING_TXN);
-    for (int i = 0; i < TURNS_MAX && api->n_large == 0; i++) {
+    for (int i = 0; i < TURNS_MAX && api_http(api)->room.large_bytes == 0; i++) {
         turns(1);
     }
-    assert_int_equal(api->n_large, 1);
-    assert_true(api->large_bytes > 0 && api->held > 0);
+    assert_true(api_http(api)->room.large_bytes > 0 && api_http(api)->room.held > 0);
     (void)close(fd);
     turns(3);
-    assert_int_equal(api->n_large + api->large_bytes, 0);
-    assert_int_equal(api->held + budget_total(api->budgets, BUDGET_WAITING), 0);
+    assert_int_equal(api_http(api)->room.large_bytes, 0);
+    assert_int_equal(
+        api_http(api)->room.held + budget_total(api_http(api)->budgets, BUDGET_WAITING), 0);
     assert_int_equal(fake_store_calls(store), 0);
     assert_false(keys_are_there());
 }
@@ -215,8 +217,8 @@ static struct exchange other;
 
 static void others(bool hold)
 {
-    api->oversized = hold ? &other : NULL;
-    api->large_bytes = hold ? WAITING_BYTES_MAX : 0;
+    api_http(api)->room.oversized = hold ? &other : NULL;
+    api_http(api)->room.large_bytes = hold ? WAITING_BYTES_MAX : 0;
 }
 
 /* Makes the reply to READING_TXN large enough to need room. */
@@ -240,14 +242,14 @@ TEST(large, a_large_read_is_postponed_and_repeated)
     fd = connect_to_it();
     others(true);
     ask(fd, "/v3/kv/txn", READING_TXN);
-    for (int i = 0; i < TURNS_MAX && list_empty(&api->room_waiting); i++) {
+    for (int i = 0; i < TURNS_MAX && list_empty(&api_http(api)->room.waiting); i++) {
         turns(1);
     }
-    assert_false(list_empty(&api->room_waiting));
+    assert_false(list_empty(&api_http(api)->room.waiting));
     assert_int_equal(fake_store_calls(store), 0);
     /* A small reply always finds room. */
     (void)call("/v3/kv/range", "{\"key\":\"YWFB\"}", 200, &second);
-    assert_false(list_empty(&api->room_waiting));
+    assert_false(list_empty(&api_http(api)->room.waiting));
     others(false);
     assert_int_equal(count(answer_of(fd, 200, &answer), "\"key\""), KEYS + 1 + 7);
 }
@@ -276,12 +278,12 @@ static const char *call_squeezed(
 
     put_large_value();
     turns(10);
-    assert_int_equal(api->n_conns, 0);
-    (void)budgets_free(api->budgets);
-    api->budgets = budgets_new(limits);
+    assert_int_equal(api_http(api)->n_conns, 0);
+    (void)budgets_free(api_http(api)->budgets);
+    api_http(api)->budgets = budgets_new(limits);
     got = call(path, body, status, answer);
-    assert_int_equal(api->n_large + api->large_bytes, 0);
-    assert_int_equal(api->counters.refused_requests, 1);
+    assert_int_equal(api_http(api)->room.large_bytes, 0);
+    assert_int_equal(api_http(api)->counters.refused_requests, 1);
     return got;
 }
 

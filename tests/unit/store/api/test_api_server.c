@@ -3,10 +3,11 @@
 
 #include <errno.h>
 
-#include "api_impl.h"
+#include "api_env.h"
+#include "browser.h"
 #include "deadline.h"
 #include "h1_body.h"
-#include "route.h"
+#include "method.h"
 #include "segq.h"
 
 /* ---- segq ---- */
@@ -281,34 +282,34 @@ TEST(deadline, many_due_deadlines_take_turns_with_the_loop)
 TEST(route, json_paths_lose_their_version)
 {
     assert_true(
-        bytes_eq(route_json_path(BYTES_LITERAL("/v3/kv/range")), BYTES_LITERAL("/kv/range")));
-    assert_true(bytes_eq(route_json_path(BYTES_LITERAL("/v3beta/x")), BYTES_LITERAL("/x")));
-    assert_int_equal(route_json_path(BYTES_LITERAL("/v3")).len, 0);
-    assert_int_equal(route_json_path(BYTES_LITERAL("/v3x/kv/range")).len, 0);
-    assert_int_equal(route_json_path(BYTES_LITERAL("/v2/keys")).len, 0);
+        bytes_eq(method_json_path(BYTES_LITERAL("/v3/kv/range")), BYTES_LITERAL("/kv/range")));
+    assert_true(bytes_eq(method_json_path(BYTES_LITERAL("/v3beta/x")), BYTES_LITERAL("/x")));
+    assert_int_equal(method_json_path(BYTES_LITERAL("/v3")).len, 0);
+    assert_int_equal(method_json_path(BYTES_LITERAL("/v3x/kv/range")).len, 0);
+    assert_int_equal(method_json_path(BYTES_LITERAL("/v2/keys")).len, 0);
 }
 
-static int browser(struct api *api, const char *host, const char *origin, const char *site)
+static int browser(struct api_env *api, const char *host, const char *origin, const char *site)
 {
     struct conn plain = {0};
-    const struct exchange ex = {.api = api,
-        .conn = &plain,
-        .is_browser = true,
-        .host = bytes_str(host),
-        .origin = bytes_str(origin),
-        .fetch_site = bytes_str(site)};
+    struct exchange ex = {.server = &api->http, .conn = &plain, .host = bytes_str(host)};
+    int status;
 
-    return route_browser_check(&ex);
+    browser_take_header(&ex, BYTES_LITERAL("origin"), bytes_str(origin));
+    browser_take_header(&ex, BYTES_LITERAL("sec-fetch-site"), bytes_str(site));
+    status = browser_check(&ex);
+    exchange_forget_head(&ex);
+    return status;
 }
 
 TEST(route, browsers_must_come_from_the_same_site)
 {
     static const char *const names[] = {"store.example"}, *const any[] = {"*"};
     static const char *const urls[] = {"http://n1.example:2379"};
-    struct api api = {.options = {.client_urls = urls, .n_client_urls = 1}};
-    const struct exchange scraper = {.api = &api, .host = BYTES_LITERAL("store.example")};
+    struct api_env api = {.options = {.client_urls = urls, .n_client_urls = 1}};
+    const struct exchange scraper = {.server = &api.http, .host = BYTES_LITERAL("store.example")};
 
-    assert_int_equal(route_browser_check(&scraper), 0);
+    assert_int_equal(browser_check(&scraper), 0);
     assert_int_equal(browser(&api, "10.0.0.1:2379", "", "same-origin"), 0);
     assert_int_equal(browser(&api, "[::1]:1", "", "same-origin"), 0);
     assert_int_equal(browser(&api, "localhost", "", ""), 0);
@@ -330,25 +331,28 @@ TEST(route, browsers_must_come_from_the_same_site)
 
 TEST(route, pages_of_other_sites_cannot_use_a_browsers_certificate)
 {
-    struct api api = {0};
+    struct api_env api = {0};
     struct conn c = {.tls = (struct conn_tls *)&api /* any */};
-    struct exchange ex = {.api = &api,
+    struct exchange ex = {.server = &api.http,
         .conn = &c,
-        .is_browser = true,
         .verb = VERB_POST,
         .content_type = BYTES_LITERAL("application/json"),
         .host = BYTES_LITERAL("10.0.0.1:2379")};
 
-    assert_int_equal(route_browser_check(&ex), 0);
+    browser_take_header(&ex, BYTES_LITERAL("user-agent"), BYTES_LITERAL("Mozilla/5.0"));
+    assert_int_equal(browser_check(&ex), 0);
     ex.content_type = BYTES_LITERAL("text/plain"); /* a form, sent by any page */
-    assert_int_equal(route_browser_check(&ex), 403);
-    ex.origin = BYTES_LITERAL("https://10.0.0.1:2379");
-    assert_int_equal(route_browser_check(&ex), 0);
-    ex.origin = BYTES_LITERAL("http://10.0.0.1:2379"); /* anybody on the way may have written it */
-    assert_int_equal(route_browser_check(&ex), 403);
+    assert_int_equal(browser_check(&ex), 403);
+    browser_take_header(&ex, BYTES_LITERAL("origin"), BYTES_LITERAL("https://10.0.0.1:2379"));
+    assert_int_equal(browser_check(&ex), 0);
+    browser_take_header(&ex, BYTES_LITERAL("origin"),
+        BYTES_LITERAL("http://10.0.0.1:2379")); /* anybody on the way may have written it */
+    assert_int_equal(browser_check(&ex), 403);
     c.tls = NULL;
-    ex.origin = BYTES_LITERAL("https://10.0.0.1:2379"); /* through a proxy with TLS */
-    assert_int_equal(route_browser_check(&ex), 0);
+    browser_take_header(&ex, BYTES_LITERAL("origin"),
+        BYTES_LITERAL("https://10.0.0.1:2379")); /* through a proxy with TLS */
+    assert_int_equal(browser_check(&ex), 0);
+    exchange_forget_head(&ex);
 }
 
 /* ---- the end of a body ---- */
@@ -411,46 +415,20 @@ TEST(h1_body, ambiguous_chunks_are_refused)
 
 /* ---- shares of connections ---- */
 
-TEST(share, busy_connections_share_an_iteration)
-{
-    assert_int_equal(api_turn_share(0), REQUESTS_TURN_MAX);
-    assert_int_equal(api_turn_share(1), REQUESTS_TURN_MAX);
-    for (size_t busy = 1; busy * REQUESTS_TURN_MIN <= REQUESTS_TURN_TOTAL; busy++) {
-        assert_true(busy * api_turn_share(busy) <= REQUESTS_TURN_TOTAL);
-        assert_true(api_turn_share(busy + 1) <= api_turn_share(busy));
-    }
-    assert_int_equal(api_turn_share(10), REQUESTS_TURN_TOTAL / 10);
-    assert_int_equal(
-        api_turn_share(CONNECTIONS_MAX), REQUESTS_TURN_MIN); /* every connection makes progress */
-}
-
-TEST(share, a_body_in_single_bytes_counts_as_many_requests)
-{
-    struct conn c = {0};
-    struct exchange whole = {.conn = &c}, bytes = {.conn = &c};
-
-    exchange_input(&whole, BYTES_LITERAL("a complete body"));
-    assert_int_equal(c.turn_requests, 0);
-    for (int i = 0; i <= 10 * PIECES_PER_REQUEST; i++) {
-        exchange_input(&bytes, BYTES_LITERAL("x"));
-    }
-    assert_int_equal(c.turn_requests, 10);
-}
-
 TEST(share, greedy_connections_leave_room_for_the_next)
 {
-    struct api api = {.shares_calls = true};
+    struct intake intake = {.shares_calls = true};
 
-    for (api.n_calling = 1; api.n_calling < CALLS_TOTAL; api.n_calling++) {
-        size_t share = api_calls_share(&api);
+    for (intake.n_calling = 1; intake.n_calling < CALLS_TOTAL; intake.n_calling++) {
+        size_t share = intake_calls_share(&intake);
 
         assert_true(share >= 1);
-        assert_true((api.n_calling + 1) * share <= CALLS_TOTAL);
+        assert_true((intake.n_calling + 1) * share <= CALLS_TOTAL);
     }
-    api.n_calling = CONNECTIONS_MAX;
-    assert_int_equal(api_calls_share(&api), 1); /* every connection makes progress */
-    api.shares_calls = false;
-    assert_int_equal(api_calls_share(&api), SIZE_MAX);
+    intake.n_calling = CONNECTIONS_MAX;
+    assert_int_equal(intake_calls_share(&intake), 1); /* every connection makes progress */
+    intake.shares_calls = false;
+    assert_int_equal(intake_calls_share(&intake), SIZE_MAX);
 }
 
 TEST_MAIN(UNIT(segq, bytes_come_out_in_order), UNIT(segq, a_large_buffer_is_shared_not_copied),
@@ -462,6 +440,5 @@ TEST_MAIN(UNIT(segq, bytes_come_out_in_order), UNIT(segq, a_large_buffer_is_shar
     UNIT(route, json_paths_lose_their_version), UNIT(route, browsers_must_come_from_the_same_site),
     UNIT(route, pages_of_other_sites_cannot_use_a_browsers_certificate),
     UNIT(h1_body, chunks_end_at_the_same_place_in_any_pieces),
-    UNIT(h1_body, ambiguous_chunks_are_refused), UNIT(share, busy_connections_share_an_iteration),
-    UNIT(share, a_body_in_single_bytes_counts_as_many_requests),
+    UNIT(h1_body, ambiguous_chunks_are_refused),
     UNIT(share, greedy_connections_leave_room_for_the_next))

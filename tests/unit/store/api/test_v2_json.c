@@ -49,7 +49,6 @@ TEST(v2_json, no_piece_ends_within_a_character)
         v2_json_string(&want, e.node.value);
         strbuf_append_str(&want, "}}\n");
         v2_json_event(&event, &e, 0);
-        while (!segq_measure(&event)) {}
         assert_int_equal(event.bytes, want.len);
         segq_move(&socket, &event, event.bytes);
         for (uv_buf_t view; segq_views(&socket, &view, 1) != 0; segq_consume(&socket, view.len)) {
@@ -75,7 +74,6 @@ TEST(v2_json, a_value_with_many_escapes_leaves_most_of_them_for_later)
         value[i] = i % 20 == 0 ? '\n' : 'x'; /* an ordinary file */
     }
     v2_json_event(&event, &e, 0);
-    assert_int_equal(event.n_estimates, 0);
     segq_deinit(&event);
 }
 

@@ -1,0 +1,4 @@
+decree_library(api_v3
+    SOURCES authority.c host_expiry.c journal_call.c lock_call.c password_calls.c rpc.c rpc_call.c
+            rpc_reply.c snapshot_stream.c trust_calls.c v3.c watch_stream.c
+    LIBS decree_api_login)
