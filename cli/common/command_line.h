@@ -65,6 +65,13 @@ enum exit_code {
     X(APPLY, "apply", 0, NULL, "write the change if all hosts agree")                              \
     X(DIFF, "diff", 0, "HOST", "show the changed lines of this host's files")                      \
     X(PLAN_WAIT, "wait", 0, "DURATION", "how long to wait for the hosts, up to 5m [40s]")          \
+    X(YES, "yes", 'y', NULL, "do not ask")                                                         \
+    X(PRUNE_SITE, "prune", 0, NULL, "remove the services that have left the directory")            \
+    X(OVERWRITE, "overwrite", 0, NULL, "also write keys that have changed since the last apply")   \
+    X(NO_PLAN, "no-plan", 0, NULL, "do not try the version first; the canary still does")          \
+    X(SECRETS_FROM, "secrets", 0, "PATH",                                                          \
+        "secret values: YAML, a directory, or - for standard input")                               \
+    X(MESSAGE, "message", 'm', "TEXT", "a line for decree site log, such as a commit")             \
     X(IN_PARTS, "in-parts", 0, NULL,                                                               \
         "allow several transactions if the changes do not fit into one")                           \
     X(FROM_ETCD, "from-etcd", 0, "URL|FILE", "read a running etcd, or a snapshot of etcd")         \

@@ -28,6 +28,8 @@ extern const struct command cmd_user_add, cmd_user_delete, cmd_user_get, cmd_use
     cmd_user_passwd, cmd_user_grant_role, cmd_user_revoke_role;
 extern const struct command cmd_role_add, cmd_role_delete, cmd_role_get, cmd_role_list,
     cmd_role_grant_permission, cmd_role_revoke_permission;
+extern const struct command cmd_apply, cmd_site_log, cmd_site_diff, cmd_site_revert,
+    cmd_site_export;
 extern const struct command cmd_version, cmd_help;
 
 /* Beside the outcomes of rpc_call: keys are missing, or somebody else has changed them. */
