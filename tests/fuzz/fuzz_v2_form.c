@@ -32,8 +32,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct segq event = {0}, coded = {0};
 
         decree_assert(dir.data[0] == '/' && memmem(dir.data, dir.len, "/../", 4) == NULL);
-        v2_json_string(&out, form.value);
-        decree_assert(out.len == v2_json_len(form.value) + 2);
+        json_text_string(&out, form.value);
+        decree_assert(out.len == json_text_len(form.value) + 2);
         strbuf_clear(&out);
         v2_json_event(&event, &e, form.wait_index);
         segq_move(&coded, &event, event.bytes);

@@ -152,7 +152,7 @@ void v2_message(struct v2_request *r, int status, const char *fmt, ...)
     strbuf_vprintf(&text, fmt, ap);
     va_end(ap);
     strbuf_append_str(&body, "{\"message\":");
-    v2_json_string(&body, strbuf_bytes(&text));
+    json_text_string(&body, strbuf_bytes(&text));
     strbuf_append_char(&body, '}');
     v2_reply(r, status, strbuf_bytes(&body));
 }
@@ -281,7 +281,7 @@ void v2_begin(struct v2_request *r)
     segq_clear(&ex->out);
     if (uv_now(ex->server->loop) > r->give_up_ms) {
         v2_fail(r, DECREE_ETIMEOUT);
-    } else if (rc == V2_LOGIN_NEEDED) {
+    } else if (rc == LOGIN_PASSWORD_NEEDED) {
         v2_login(r);
     } else if (rc < 0 || !v2_has_right(r, right)) {
         v2_deny(r, rc < 0 ? rc : DECREE_EPERMISSION_DENIED);

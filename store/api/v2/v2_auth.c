@@ -92,7 +92,7 @@ static void write_pattern(struct strbuf *out, const struct auth_permission *p)
         text =
             v2_key(&arena, "[", p->key, (const char *)v2_key(&arena, ", ", p->range_end, ")").data);
     }
-    v2_json_string(
+    json_text_string(
         out, text.len <= most ? text : v2_key(&arena, "", bytes_make(text.data, most), "..."));
 }
 
@@ -114,7 +114,7 @@ static bool write_role(struct writer *w, const char *name)
     if (w->pattern == 0) {
         v2_json_comma(w->out);
         strbuf_append_str(w->out, "{\"role\":");
-        v2_json_string(w->out, bytes_str(name));
+        json_text_string(w->out, bytes_str(name));
         strbuf_append_str(w->out, ",\"permissions\":{\"kv\":{\"read\":[");
     }
     if (n == 0) {
@@ -140,7 +140,7 @@ static bool write_role(struct writer *w, const char *name)
 static bool write_name(struct writer *w, const char *name)
 {
     v2_json_comma(w->out);
-    v2_json_string(w->out, bytes_str(name));
+    json_text_string(w->out, bytes_str(name));
     return true;
 }
 
@@ -151,7 +151,7 @@ static bool write_user_as(struct writer *w, const char *name, bool in_full)
     if (w->role == 0 && w->pattern == 0) {
         v2_json_comma(w->out);
         strbuf_append_str(w->out, "{\"user\":");
-        v2_json_string(w->out, bytes_str(name));
+        json_text_string(w->out, bytes_str(name));
         strbuf_append_str(w->out, ",\"roles\":[");
     }
     while (u != NULL && w->role < u->n_roles) {
@@ -258,7 +258,7 @@ static void reply_with_name(struct v2_request *r, int code _unused_)
     _cleanup_strbuf_ struct strbuf body = {0};
 
     strbuf_append_str(&body, p->write == write_role ? "{\"role\":" : "{\"user\":");
-    v2_json_string(&body, bytes_str(p->name));
+    json_text_string(&body, bytes_str(p->name));
     strbuf_append_str(&body, "}\n");
     segq_clear(&r->ex->out);
     v2_reply(r, p->status, strbuf_bytes(&body));
@@ -346,7 +346,8 @@ static void run(struct v2_request *r, const struct store_reply *reply)
 
     p->done += reply != NULL;
     if (p->done < p->n) {
-        if (v2_identify(r) != 0 || r->is_guest) { /* each change makes a new revision of rights */
+        if (v2_identify(r) != 0 ||
+            r->login.is_guest) { /* each change makes a new revision of rights */
             v2_fail(r, DECREE_EPERMISSION_DENIED);
             return;
         }
@@ -367,7 +368,7 @@ static void begin(struct v2_request *r, enum store_kind read, v2_step next)
     struct plan *p = arena_calloc(&r->attempt, 1, sizeof(*p));
     struct bytes name;
 
-    if (!v2_unescape(bytes_skip(r->rest, r->rest.len != 0), false, &r->attempt, &name) ||
+    if (!url_unescape(bytes_skip(r->rest, r->rest.len != 0), false, &r->attempt, &name) ||
         strcspn((const char *)name.data, "/") != name.len) {
         v2_message(r, 400, "Invalid path");
     } else if (read != STORE_AUTH_STATUS && name.len == 0 && r->ex->verb != VERB_GET) {
@@ -671,9 +672,9 @@ static void on_enable(struct v2_request *r, const struct store_reply *reply)
     } else if (enables && !auth_is_root(auth_of(r), AUTH_ROOT)) {
         v2_message(r, 409, "auth: No root user available, please create one");
     } else {
-        if (enables && !role_exists(r, V2_GUEST)) {
-            (void)plan_add(r, AUTH_ROLE_ADD, V2_GUEST);
-            plan_rights(r, V2_GUEST, permission_of(&r->attempt, "*"), AUTH_READ | AUTH_WRITE);
+        if (enables && !role_exists(r, LOGIN_GUEST)) {
+            (void)plan_add(r, AUTH_ROLE_ADD, LOGIN_GUEST);
+            plan_rights(r, LOGIN_GUEST, permission_of(&r->attempt, "*"), AUTH_READ | AUTH_WRITE);
         }
         (void)plan_add(r, enables ? AUTH_ENABLE : AUTH_DISABLE, "");
         run(r, NULL);

@@ -33,7 +33,7 @@ static void write_urls(struct strbuf *out, const char *field, const char *const 
     strbuf_printf(out, ",\"%s\":[", field);
     for (size_t i = 0; i < n; i++) {
         v2_json_comma(out);
-        v2_json_string(out, bytes_str(urls[i]));
+        json_text_string(out, bytes_str(urls[i]));
     }
     strbuf_append_char(out, ']');
 }
@@ -41,7 +41,7 @@ static void write_urls(struct strbuf *out, const char *field, const char *const 
 static void write_member(struct strbuf *out, const struct store_member *m)
 {
     strbuf_printf(out, "{\"id\":\"%" PRIx64 "\",\"name\":", m->id);
-    v2_json_string(out, bytes_str(m->name));
+    json_text_string(out, bytes_str(m->name));
     write_urls(out, "peerURLs", m->peer_urls, m->n_peer_urls);
     write_urls(out, "clientURLs", m->client_urls, m->n_client_urls);
     strbuf_append_char(out, '}');
@@ -264,7 +264,7 @@ static void on_self(struct v2_request *r, const struct store_reply *reply)
 
     store_metrics(api_store(r->ex), &m);
     strbuf_append_str(&body, "{\"name\":");
-    v2_json_string(&body, bytes_str(self != NULL ? self->name : ""));
+    json_text_string(&body, bytes_str(self != NULL ? self->name : ""));
     strbuf_printf(&body,
         ",\"id\":\"%" PRIx64 "\",\"state\":\"State%s\",\"startTime\":", h->member_id,
         h->leader == h->member_id ? "Leader" : "Follower");

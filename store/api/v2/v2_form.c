@@ -48,85 +48,6 @@ static void need(struct reader *x, bool holds, enum v2_error error, const char *
     }
 }
 
-/* The value of each hexadecimal digit, plus 16. */
-static const uint8_t hex_digits[256] = {['0'] = 16,
-    17,
-    18,
-    19,
-    20,
-    21,
-    22,
-    23,
-    24,
-    25,
-    ['A'] = 26,
-    27,
-    28,
-    29,
-    30,
-    31,
-    ['a'] = 26,
-    27,
-    28,
-    29,
-    30,
-    31};
-
-/* Copies 16 bytes, and turns each + into `plus`. False: they contain an escape. */
-static bool copy_block(uint8_t *to, const uint8_t *from, uint8_t plus)
-{
-    uint8_t block __attribute__((vector_size(16)));
-    uint64_t halves __attribute__((vector_size(16)));
-
-    memcpy(&block, from, sizeof(block));
-    halves = (__typeof__(halves))(block == '%');
-    block ^= (__typeof__(block))(block == '+') & (uint8_t)(plus ^ '+');
-    memcpy(to, &block, sizeof(block));
-    return (halves[0] | halves[1]) == 0;
-}
-
-bool v2_unescape(struct bytes text, bool is_form, struct arena *arena, struct bytes *ret)
-{
-    uint8_t *out = arena_alloc(arena, text.len + 1), plus = is_form ? ' ' : '+';
-    size_t n = 0;
-
-    for (size_t i = 0; i < text.len;) {
-        size_t end = MIN(i + 16, text.len);
-
-        if (end - i == 16 && copy_block(out + n, text.data + i, plus)) {
-            n += 16;
-            i = end;
-        }
-        while (i < end) {
-            const uint8_t *p = text.data + i++;
-
-            if (*p != '%') {
-                out[n++] = *p == '+' ? plus : *p;
-            } else if (i + 1 < text.len && (hex_digits[p[1]] & hex_digits[p[2]]) != 0) {
-                out[n++] = (uint8_t)(hex_digits[p[1]] << 4 | (hex_digits[p[2]] & 15));
-                i += 2;
-            } else {
-                return false;
-            }
-        }
-    }
-    out[n] = '\0';
-    *ret = bytes_make(out, n);
-    return true;
-}
-
-bool v2_number(struct bytes text, uint64_t *ret)
-{
-    *ret = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        if (!isdigit(text.data[i]) || __builtin_mul_overflow(*ret, 10, ret) ||
-            __builtin_add_overflow(*ret, text.data[i] - '0', ret)) {
-            return false;
-        }
-    }
-    return text.len != 0;
-}
-
 static void read_fields(struct reader *x, struct bytes text)
 {
     for (size_t n = 0; text.len != 0 && x->error == V2_OK; n++) {
@@ -134,7 +55,8 @@ static void read_fields(struct reader *x, struct bytes text)
 
         need(x, n < V2_FIELDS_MAX, V2_INVALID_FORM, "too many fields");
         need(x,
-            v2_unescape(name, true, x->arena, &name) && v2_unescape(value, true, x->arena, &value),
+            url_unescape(name, true, x->arena, &name) &&
+                url_unescape(value, true, x->arena, &value),
             V2_INVALID_FORM, "invalid URL escape");
         for (size_t i = 0; i < FIELD_END; i++) {
             if (x->values[i].data == NULL && bytes_eq(name, fields[i].name)) {
@@ -150,7 +72,7 @@ static struct bytes read_path(struct reader *x, struct bytes text)
     uint8_t *out = arena_alloc(x->arena, text.len + 1);
     size_t n = 0;
 
-    need(x, v2_unescape(text, false, x->arena, &text), V2_INVALID_FORM, "invalid URL escape");
+    need(x, url_unescape(text, false, x->arena, &text), V2_INVALID_FORM, "invalid URL escape");
     while (text.len != 0) {
         struct bytes name = bytes_cut(&text, '/');
 
@@ -170,7 +92,7 @@ static uint64_t read_number(struct reader *x, enum field id, enum v2_error error
 {
     uint64_t n = 0;
 
-    need(x, x->values[id].data == NULL || v2_number(x->values[id], &n), error, fields[id].invalid);
+    need(x, x->values[id].data == NULL || url_number(x->values[id], &n), error, fields[id].invalid);
     return n;
 }
 

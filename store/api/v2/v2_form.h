@@ -2,6 +2,7 @@
 #ifndef DECREE_STORE_API_V2_FORM_H
 #define DECREE_STORE_API_V2_FORM_H
 
+#include "url_text.h"
 #include "v2_node.h"
 
 enum { V2_FIELDS_MAX = 256 /* of a query or a form; 14 have a meaning */ };
@@ -24,9 +25,5 @@ struct v2_form_text {
  * limit. */
 enum v2_error v2_form_read(const struct v2_form_text *text, struct arena *arena,
     struct v2_form *ret, const char **ret_cause);
-/* Decodes %XX, and in a form also +. The result ends with a NUL. False: an escape is wrong. */
-bool v2_unescape(struct bytes text, bool is_form, struct arena *arena, struct bytes *ret);
-/* False if the text is no decimal number of 64 bits. */
-bool v2_number(struct bytes text, uint64_t *ret);
 
 #endif

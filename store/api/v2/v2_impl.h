@@ -5,10 +5,9 @@
 #include "api_call.h"
 #include "auth_check.h"
 #include "digits.h"
+#include "login_basic.h"
 #include "v2.h"
 #include "v2_form.h"
-
-#define V2_GUEST "guest" /* the role of requests without a user */
 
 struct v2_rate {
     struct store_appends total, per_s; /* at the last sample, and in the time before it */
@@ -60,9 +59,9 @@ struct v2_request {
     struct digits header_texts[V2_HEADERS_MAX];
 
     /* v2_login.c */
-    uint8_t proof[PASSWORD_PROOF_BYTES]; /* of its password */
+    struct login_state login;
     struct requester by;
-    bool is_guest, has_caught_up;
+    bool has_caught_up;
 
     /* /v2/keys */
     struct v2_form form;
@@ -103,8 +102,8 @@ void v2_fail(struct v2_request *r, int code); /* of err.h */
 
 /* ---- v2_login.c ---- */
 
-enum { V2_LOGIN_NEEDED = 1 };
-/* Sets r->by. Returns 0, a code, or V2_LOGIN_NEEDED if a password has not been compared yet. */
+/* Sets r->by. Returns 0, a code, or LOGIN_PASSWORD_NEEDED if a password has not been compared yet.
+ */
 int v2_identify(struct v2_request *r);
 /* Compares the password. Then begins another attempt, or ends the request. */
 void v2_login(struct v2_request *r);

@@ -62,7 +62,7 @@ static struct v2_look read_look(struct bytes path, const struct store_reply *rep
         uint64_t number;
 
         if (last != NULL && last->key.len >= name + V2_DIGITS &&
-            v2_number(bytes_make(last->key.data + name, V2_DIGITS), &number)) {
+            url_number(bytes_make(last->key.data + name, V2_DIGITS), &number)) {
             look.last_number = MAX(look.last_number, number);
         }
     }

@@ -148,7 +148,7 @@ static struct entry *add_child(struct v2_request *r, struct entry *dir, const st
 
     entry_init(e, dir, node, r);
     e->path_json =
-        dir->path_json + (uint32_t)v2_json_len(bytes_skip(node->path, dir->node.path.len));
+        dir->path_json + (uint32_t)json_text_len(bytes_skip(node->path, dir->node.path.len));
     ((struct listing *)r->work)->json_bytes += e->path_json + node->value.len;
     list_add_head(at, &e->link);
     if (++dir->n_children % LANDMARK_GAP == 0) {
@@ -343,7 +343,7 @@ void v2_list(struct v2_request *r, const struct v2_node *top)
 
     entry_init(&l->top, NULL, top, r);
     l->top.node.path = r->form.path;
-    l->top.path_json = (uint32_t)v2_json_len(top->path);
+    l->top.path_json = (uint32_t)json_text_len(top->path);
     l->next = &l->top;
     list_init(&l->moving);
     list_init(&l->ordered);

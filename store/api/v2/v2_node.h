@@ -11,6 +11,7 @@
 #ifndef DECREE_STORE_API_V2_NODE_H
 #define DECREE_STORE_API_V2_NODE_H
 
+#include "json_text.h"
 #include "request.h"
 #include "segq.h"
 
@@ -133,9 +134,6 @@ void v2_file_mark(struct v2_node *file, const struct kv *marker);
 
 /* ---- JSON, byte for byte as Go writes it ---- */
 
-void v2_json_string(struct strbuf *out, struct bytes text);
-/* The length of the text in JSON, without quotes. */
-size_t v2_json_len(struct bytes text);
 /* Quicker: at least that length. All bytes from the first escape on count as escapes. */
 size_t v2_json_weight(struct bytes text);
 /* A comma, unless a list or an object has just begun. */

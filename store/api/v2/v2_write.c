@@ -403,7 +403,7 @@ void v2_write(struct v2_request *r, const struct v2_look *look)
         v2_call(r,
             &(struct store_call){
                 .kind = STORE_LEASE_GRANT, .lease_grant = {.ttl = (int64_t)r->form.ttl_s}},
-            r->is_guest, on_granted);
+            r->login.is_guest, on_granted);
     } else {
         submit(w, r, &target);
     }

@@ -255,7 +255,7 @@ static size_t n_expired;
 static void on_slow_item(struct deadline *d _unused_)
 {
     n_expired++;
-    uv_sleep(1);
+    uv_sleep(JOBS_RUN_NS / 1000000);
 }
 
 TEST(deadline, many_due_deadlines_take_turns_with_the_loop)

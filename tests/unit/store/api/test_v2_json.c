@@ -1,4 +1,5 @@
-/* A large value of v2 is measured first and escaped later. Both must agree with v2_json_string. */
+/* A large value of v2 is measured first and escaped later. Both must agree with json_text_string.
+ */
 #include "unit.h"
 
 #include "splitmix.h"
@@ -24,8 +25,8 @@ TEST(v2_json, the_length_is_that_of_the_escaped_text)
             text[at + k] = edges[rest % n];
         }
         strbuf_clear(&json);
-        v2_json_string(&json, bytes_make(text, len));
-        assert_int_equal(v2_json_len(bytes_make(text, len)), json.len - 2);
+        json_text_string(&json, bytes_make(text, len));
+        assert_int_equal(json_text_len(bytes_make(text, len)), json.len - 2);
     }
 }
 
@@ -46,7 +47,7 @@ TEST(v2_json, no_piece_ends_within_a_character)
         }
         e.node.value = strbuf_bytes(&value);
         strbuf_append_str(&want, "{\"action\":\"get\",\"node\":{\"key\":\"/a\",\"value\":");
-        v2_json_string(&want, e.node.value);
+        json_text_string(&want, e.node.value);
         strbuf_append_str(&want, "}}\n");
         v2_json_event(&event, &e, 0);
         assert_int_equal(event.bytes, want.len);
@@ -69,11 +70,6 @@ TEST(v2_json, a_value_with_many_escapes_leaves_most_of_them_for_later)
     e.node.value = bytes_make(value, sizeof(value));
     v2_json_event(&event, &e, 0);
     assert_in_range(event.held, sizeof(value), 3 * sizeof(value));
-    segq_clear(&event);
-    for (size_t i = 0; i < sizeof(value); i++) {
-        value[i] = i % 20 == 0 ? '\n' : 'x'; /* an ordinary file */
-    }
-    v2_json_event(&event, &e, 0);
     segq_deinit(&event);
 }
 
