@@ -13,6 +13,7 @@
 #include "fleet_keys.h"
 #include "grant.h"
 #include "lock.h"
+#include "secret_keys.h"
 #include "site_keys.h"
 
 enum { NAME_BYTES_MAX = 64 };
@@ -55,7 +56,8 @@ static bool is_guard_marked(struct grant *g)
     return json_array_size(json_object_get(g->present, "perm")) > 0;
 }
 
-/* Another command may be ahead, and write a site already. The compare spares its keys. */
+/* Another command may be ahead, and write a site already. The compare spares its keys. The marks
+ * of secrets stay too, since they can only hide values. */
 static void ensure_guard(struct grant *g)
 {
     json_auto_t *all = grant_keys(GRANT_PREFIX, SITE_KEYS, "");
@@ -66,10 +68,13 @@ static void ensure_guard(struct grant *g)
         if (grant_call(g, "/kv/range", grant_keys(GRANT_KEY, SITE_KEYS, ""), 0, &now) &&
             !is_guard_marked(g) &&
             grant_call(g, "/kv/txn",
-                json_pack("{s:[o], s:[{s:O}]}", "compare",
+                json_pack("{s:[o], s:[{s:o}, {s:o}]}", "compare",
                     v3_compare_mod(json_copy(all), "LESS",
                         v3_int(json_object_get(now, "header"), "revision") + 1),
-                    "success", "request_delete_range", all),
+                    "success", "request_delete_range",
+                    v3_keys(BYTES_LITERAL(SITE_KEYS), BYTES_LITERAL(SECRET_MARKS)),
+                    "request_delete_range",
+                    v3_keys(BYTES_LITERAL(SECRET_MARKS "\0"), BYTES_LITERAL(SITE_KEYS_END))),
                 0, &reply) &&
             v3_bool(reply, "succeeded")) {
             grant_allow(g, "READ", GRANT_KEY, SITE_KEYS, "");

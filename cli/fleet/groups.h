@@ -12,7 +12,7 @@ int groups_check_store(struct rpc *rpc, struct err *reterr);
 
 /* Makes the group's role and SITE_DEPLOY_ROLE, and adds the rights that they lack. Writes nothing
  * if both are complete, and then also succeeds for a deployer; else it needs root. Fails on a store
- * without authentication. The first call in a cluster deletes all keys below SITE_KEYS. */
+ * without authentication. The first call in a cluster clears SITE_KEYS, except SECRET_MARKS. */
 int groups_ensure(struct rpc *rpc, const char *group, struct err *reterr);
 
 /* Reads the names of all groups into a sorted array, the caller's. Only root sees groups without

@@ -12,6 +12,7 @@
 
 #include "authority.h"
 #include "fleet_keys.h"
+#include "host_groups.h"
 #include "log.h"
 
 enum {
@@ -38,7 +39,8 @@ struct host_expiry {
     enum step step;
     struct silence *due; /* in silences; the steps work on this host */
     struct arena arena;  /* for keys */
-    struct txn_op deletes[2];
+    struct txn_op deletes[3];
+    struct txn_request leave_groups;
     struct store_call call;
 };
 
@@ -85,8 +87,14 @@ static void next_step(struct host_expiry *x)
                 .kind = STORE_AUTH, .auth = {.action = AUTH_USER_DELETE, .name = role}});
         break;
     case STEP_USER:
+        if (host_groups_expire(
+                x->store, role + strlen(JOIN_HOST_PREFIX), &x->arena, &x->leave_groups) < 0) {
+            pause_for(x, PAUSE_MS);
+            break;
+        }
         x->deletes[0] = (struct txn_op){.kind = OP_DELETE, .del.key = key_of(x, FLEET_HOSTS, role)};
         x->deletes[1] = (struct txn_op){.kind = OP_DELETE, .del.key = key_of(x, FLEET_ALIVE, role)};
+        x->deletes[2] = (struct txn_op){.kind = OP_TXN, .txn = &x->leave_groups};
         submit(x, STEP_KEYS,
             &(struct store_call){.kind = STORE_TXN,
                 .txn = {.success = x->deletes, .n_success = ARRAY_SIZE(x->deletes)}});

@@ -20,6 +20,7 @@
 #include "authority.h"
 #include "clock.h"
 #include "decode.h"
+#include "host_groups.h"
 #include "login.h"
 #include "rpc_impl.h"
 #include "tls.h"
@@ -323,6 +324,25 @@ static void register_key(const struct view *v, const struct trust_token *t, cons
     change(v, AUTH_REGISTER, common_name, digest_id(&t->secret).text, digest_bytes(key));
 }
 
+/* Returns false if the call has ended, or goes around with a write. */
+static bool settle_groups(
+    const struct view *v, const struct trust_token *t, const char *host, bool is_registered)
+{
+    struct store_call write = {.kind = STORE_TXN};
+    _cleanup_err_ struct err e = {0};
+    int rc =
+        host_groups_join(api_store(v->ex), t, host, is_registered, &v->ex->arena, &write.txn, &e);
+
+    if (rc == HOST_GROUPS_WRITE) {
+        submit(v, &write);
+    } else if (rc == HOST_GROUPS_REFUSED) {
+        refuse(v, GRPC_FAILED_PRECONDITION, "%s", e.text);
+    } else if (rc < 0) {
+        rpc_fail(v->ex, rc);
+    }
+    return rc == 0;
+}
+
 static const struct store_member *member_at(const struct view *v, const char *url)
 {
     for (size_t i = 0; i < v->members->n; i++) {
@@ -381,7 +401,9 @@ static void admit_member(const struct view *v, const Decreepb__CertifyRequest *r
     enum trust_standing standing = trust_standing(v->auth, name.text, key);
 
     if (m == NULL) {
-        add_member(v, r);
+        if (settle_groups(v, t, r->name, false)) {
+            add_member(v, r);
+        }
     } else if (m->name[0] != '\0' || standing == TRUST_OTHER_KEY) {
         refuse(v, GRPC_FAILED_PRECONDITION,
             "the cluster has a member at %s. If this host has lost its data, remove the member "
@@ -389,7 +411,7 @@ static void admit_member(const struct view *v, const Decreepb__CertifyRequest *r
             r->peer_urls[0], m->id);
     } else if (standing == TRUST_UNKNOWN) {
         register_key(v, t, name.text, key);
-    } else {
+    } else if (settle_groups(v, t, r->name, true)) {
         send_certificate(v, r, name.text);
     }
 }
@@ -400,7 +422,9 @@ static void admit_agent(const struct view *v, const Decreepb__CertifyRequest *r,
     _cleanup_free_ char *name = xasprintf(JOIN_HOST_PREFIX "%s", r->name);
 
     if (trust_standing(v->auth, name, key) == TRUST_REGISTERED) {
-        send_certificate(v, r, name);
+        if (settle_groups(v, t, r->name, true)) {
+            send_certificate(v, r, name);
+        }
     } else if (is_member_name(v, r->name)) {
         refuse(v, GRPC_FAILED_PRECONDITION, NAME_OF_A_MEMBER, r->name);
     } else if (trust_is_taken(v->auth, name)) {
@@ -408,7 +432,7 @@ static void admit_agent(const struct view *v, const Decreepb__CertifyRequest *r,
             "another host has joined as %s: choose another --name, or remove the other host first "
             "(decree hosts forget %s)",
             r->name, r->name);
-    } else {
+    } else if (settle_groups(v, t, r->name, false)) {
         register_key(v, t, name, key);
     }
 }

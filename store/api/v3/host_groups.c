@@ -1,0 +1,221 @@
+/* The registration of an agent gives it the roles of its token (store/auth/trust.c). The key with
+ * its groups follows in a second entry, before the host gets its certificate. So a host that failed
+ * in between asks again.
+ *
+ * The key also keeps the name taken: a new machine chooses its own name, and must not get the
+ * values or groups of another machine by it. */
+#include "host_groups.h"
+
+#include <jansson.h>
+
+#include "fleet_keys.h"
+#include "site_keys.h"
+#include "site_rights.h"
+
+struct membership {
+    struct bytes key, notice; /* in the arena */
+    int64_t revision;         /* 0: the key is absent */
+    json_t *value;            /* owned; NULL if it is absent or no JSON */
+};
+
+static void membership_deinit(struct membership *m)
+{
+    json_decref(m->value);
+}
+
+/* Empty if the arena is full. A zero byte follows the key. */
+static struct bytes key_of(struct arena *arena, const char *top, const char *host, const char *rest)
+{
+    _cleanup_free_ char *key = xasprintf("%s%s%s", top, host, rest);
+
+    return arena_copy(arena, bytes_str(key));
+}
+
+static int membership_read(
+    struct store *store, const char *host, struct arena *arena, struct membership *ret)
+{
+    const struct kv *kv;
+
+    ret->key = key_of(arena, SITE_HOSTS, host, "");
+    ret->notice = key_of(arena, SITE_HOST_VALUES, host, SITE_NOTICE);
+    if (ret->key.data == NULL || ret->notice.data == NULL) {
+        return DECREE_ETOO_LARGE;
+    }
+    if (!store_peek(store, ret->key, arena, &kv)) {
+        return DECREE_ETOO_MANY_REQUESTS;
+    }
+    if (kv != NULL) {
+        ret->revision = kv->mod_revision;
+        ret->value = json_loadb((const char *)kv->value.data, kv->value.len, 0, NULL);
+    }
+    return 0;
+}
+
+static struct compare is_unchanged(const struct membership *m)
+{
+    return (struct compare){
+        .result = COMPARE_EQUAL, .target = COMPARE_MOD, .key = m->key, .number = m->revision};
+}
+
+/* ---- joining ---- */
+
+static int write_groups(
+    const struct membership *m, json_t *groups, struct arena *arena, struct txn_request *ret)
+{
+    json_auto_t *object = json_pack("{s:O, s:O}", "groups", groups, "token", groups);
+    size_t size = json_dumpb(object, NULL, 0, JSON_COMPACT);
+    char *text = arena_alloc(arena, size);
+    struct compare *compare = arena_alloc(arena, sizeof(*compare));
+    struct txn_op *puts = arena_calloc(arena, 2, sizeof(*puts));
+    struct bytes value;
+
+    if (text == NULL || compare == NULL || puts == NULL) {
+        return DECREE_ETOO_LARGE;
+    }
+    value = bytes_make(text, json_dumpb(object, text, size, JSON_COMPACT));
+    *compare = is_unchanged(m);
+    puts[0] = (struct txn_op){.kind = OP_PUT, .put = {.key = m->key, .value = value}};
+    puts[1] = (struct txn_op){.kind = OP_PUT, .put = {.key = m->notice, .value = value}};
+    *ret =
+        (struct txn_request){.compares = compare, .n_compares = 1, .success = puts, .n_success = 2};
+    return HOST_GROUPS_WRITE;
+}
+
+/* A public key is no secret, so a token adds no group to a registered agent. */
+static int list_groups(const struct auth *a, const struct trust_token *t, const char *host,
+    bool is_registered, json_t *out, struct err *reterr)
+{
+    _cleanup_free_ char *user = xasprintf(JOIN_HOST_PREFIX "%s", host);
+
+    for (size_t i = 0; i < t->n_prefixes; i++) {
+        const char *role = t->prefixes[i], *group = site_group_of_role(role);
+
+        if (group == NULL) {
+            continue;
+        }
+        if (auth_find_role(a, role) == NULL) {
+            return err_set(reterr, HOST_GROUPS_REFUSED,
+                "the token's group %s is deleted: make a new token (decree token create)", group);
+        }
+        if (t->kind == JOIN_AGENT && is_registered && !auth_has_role(a, user, role)) {
+            return err_set(reterr, HOST_GROUPS_REFUSED,
+                "%s has joined before, and is not in the group %s: add it first (decree group add "
+                "%s %s)",
+                host, group, group, host);
+        }
+        (void)json_array_append_new(out, json_string(group));
+    }
+    return 0;
+}
+
+static int refuse_name(const char *host, struct err *reterr)
+{
+    return err_set(reterr, HOST_GROUPS_REFUSED,
+        "another host has had the name %s, which may have groups or values: choose another --name, "
+        "or free the name first (decree hosts forget %s)",
+        host, host);
+}
+
+/* A removed member or an agent with a password may have values, but only a record. */
+static int refuse_reported_name(
+    struct store *store, const char *host, struct arena *arena, struct err *reterr)
+{
+    _cleanup_free_ char *key = xasprintf(FLEET_HOSTS "%s", host);
+    const struct kv *record;
+
+    if (!store_peek(store, bytes_str(key), arena, &record)) {
+        return DECREE_ETOO_MANY_REQUESTS;
+    }
+    return record != NULL ? refuse_name(host, reterr) : 0;
+}
+
+int host_groups_join(struct store *store, const struct trust_token *t, const char *host,
+    bool is_registered, struct arena *arena, struct txn_request *ret, struct err *reterr)
+{
+    const struct auth *a = store_auth(store);
+    _cleanup_free_ char *agent = xasprintf(JOIN_HOST_PREFIX "%s", host);
+    _cleanup_(membership_deinit) struct membership m = {0};
+    json_auto_t *groups = json_array();
+    int err;
+
+    if (!site_is_guarded(a)) {
+        return 0;
+    }
+    err = list_groups(a, t, host, is_registered, groups, reterr);
+    err = err != 0 ? err : membership_read(store, host, arena, &m);
+    if (err != 0) {
+        return err;
+    }
+    if (t->kind == JOIN_AGENT && !is_registered && m.revision != 0) {
+        return refuse_name(host, reterr);
+    }
+    if (json_array_size(groups) == 0) {
+        return 0;
+    }
+    if (t->kind == JOIN_AGENT) {
+        return !is_registered ? refuse_reported_name(store, host, arena, reterr)
+            : m.revision == 0 ? write_groups(&m, groups, arena, ret)
+                              : 0;
+    }
+    /* A member is root, and may take the name of an earlier member. */
+    if (trust_is_taken(a, agent)) {
+        return refuse_name(host, reterr);
+    }
+    return is_registered && !json_equal(json_object_get(m.value, "groups"), groups)
+        ? write_groups(&m, groups, arena, ret)
+        : 0;
+}
+
+/* ---- expiry ---- */
+
+/* Also true for the key that an earlier expiry has left. */
+static bool has_further_groups(const struct membership *m)
+{
+    const json_t *groups = json_object_get(m->value, "groups");
+    const json_t *of_token = json_object_get(m->value, "token");
+    size_t n_known = 0;
+
+    for (size_t i = 0; i < json_array_size(groups); i++) {
+        for (size_t k = 0; k < json_array_size(of_token); k++) {
+            n_known += json_equal(json_array_get(groups, i), json_array_get(of_token, k)) != 0;
+        }
+    }
+    return m->revision != 0 && (of_token == NULL || n_known < json_array_size(groups));
+}
+
+static struct compare has_no_keys(struct bytes from, struct bytes end)
+{
+    return (struct compare){
+        .result = COMPARE_EQUAL, .target = COMPARE_MOD, .key = from, .range_end = end};
+}
+
+int host_groups_expire(
+    struct store *store, const char *host, struct arena *arena, struct txn_request *ret)
+{
+    _cleanup_(membership_deinit) struct membership m = {0};
+    struct compare *compares = arena_calloc(arena, 3, sizeof(*compares));
+    struct txn_op *ops = arena_calloc(arena, 3, sizeof(*ops));
+    int err = membership_read(store, host, arena, &m);
+
+    decree_assert(arena->limit == 0);
+    *ret = (struct txn_request){0};
+    if (err < 0 || !site_is_guarded(store_auth(store))) {
+        return err;
+    }
+    compares[0] = is_unchanged(&m);
+    compares[1] = has_no_keys(key_of(arena, SITE_HOST_VALUES, host, "/"), m.notice);
+    compares[2] = has_no_keys(
+        bytes_make(m.notice.data, m.notice.len + 1), key_of(arena, SITE_HOST_VALUES, host, "0"));
+    /* The first two free the name, the last two keep it taken. */
+    ops[0] = (struct txn_op){.kind = OP_DELETE, .del.key = m.key};
+    ops[1] = (struct txn_op){.kind = OP_DELETE, .del.key = m.notice};
+    ops[2] = (struct txn_op){
+        .kind = OP_PUT, .put = {.key = m.key, .value = BYTES_LITERAL("{\"groups\":[]}")}};
+    *ret = (struct txn_request){.compares = compares,
+        .n_compares = 3,
+        .success = has_further_groups(&m) ? ops + 1 : ops,
+        .n_success = 2,
+        .failure = ops + 1,
+        .n_failure = 2};
+    return 0;
+}

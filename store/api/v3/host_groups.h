@@ -1,0 +1,26 @@
+/* The key SITE_HOSTS NAME (site_keys.h), as members write it when a host joins or expires. */
+#ifndef DECREE_STORE_API_HOST_GROUPS_H
+#define DECREE_STORE_API_HOST_GROUPS_H
+
+#include "arena.h"
+#include "store.h"
+#include "trust.h"
+
+enum { HOST_GROUPS_WRITE = 1, HOST_GROUPS_REFUSED };
+
+/* Decides on a host with the token of an agent or a member, after a linearizable read. Returns
+ *
+ *     0                    the join goes on
+ *     HOST_GROUPS_WRITE    only if is_registered: submit *ret, which is in the arena, and ask again
+ *     HOST_GROUPS_REFUSED  with a text for the host
+ *
+ * or a negative code. */
+int host_groups_join(struct store *store, const struct trust_token *t, const char *host,
+    bool is_registered, struct arena *arena, struct txn_request *ret, struct err *reterr);
+
+/* Makes the txn that takes a silent host out of its groups; it may be empty. The name of a host
+ * with values or further groups stays taken. Returns 0, or a negative code: ask again later. */
+int host_groups_expire(
+    struct store *store, const char *host, struct arena *arena, struct txn_request *ret);
+
+#endif
