@@ -3,11 +3,16 @@ decree_library(api_pages
     LIBS decree_api_v3 decree_api_v2
     PRIVATE_LIBS PkgConfig::JANSSON)
 
-# The status page is part of the program: its bytes as a list of numbers.
+# The status page is part of the program: a single file with its style and its scripts in this order,
+# and its bytes as a list of numbers.
+set(browser ${CMAKE_CURRENT_SOURCE_DIR}/browser)
+set(scripts text store differences editor changes keys hosts groups rollouts reverts catalog members main)
+list(TRANSFORM scripts REPLACE ".+" "${browser}/\\0.js")
 add_custom_command(OUTPUT status_page.inc
-    COMMAND od -An -v -tu1 ${CMAKE_CURRENT_SOURCE_DIR}/status_page.html
-        | sed -E "s/[0-9]+/&,/g" > status_page.inc
-    DEPENDS status_page.html
+    COMMAND cat ${scripts}
+        | sed -e "/^<style>/r ${browser}/style.css" -e "/^<script>/r /dev/stdin" ${browser}/page.html
+        | od -An -v -tu1 | sed -E "s/[0-9]+/&,/g" > status_page.inc
+    DEPENDS browser/page.html browser/style.css ${scripts}
     VERBATIM)
 target_sources(decree_api_pages PRIVATE status_page.inc)
 set_source_files_properties(status_page.c PROPERTIES INCLUDE_DIRECTORIES ${CMAKE_CURRENT_BINARY_DIR})

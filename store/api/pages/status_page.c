@@ -18,7 +18,7 @@
 /* ---- the page ---- */
 
 static const uint8_t html[] = {
-#include "status_page.inc" /* the bytes of status_page.html */
+#include "status_page.inc" /* the bytes of the files in browser/ */
     0};
 
 /* Appends the hash of the text between two tags, as a source in a policy. */

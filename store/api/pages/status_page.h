@@ -4,7 +4,7 @@
 
 #include "exchange.h"
 
-/* GET /: status_page.html, the same bytes for everybody. */
+/* GET /: the page in browser/, the same bytes for everybody. */
 void status_page_send(struct exchange *ex);
 /* GET /overview: the facts for the page which etcd's protocol lacks, as JSON: the caller's name and
  * rights, and the vitals of all members. A stranger learns only how to log in. */

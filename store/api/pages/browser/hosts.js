@@ -1,0 +1,113 @@
+// ---- hosts: base/keys/fleet_keys.h has the format, cmd_hosts.c and lag.c in cli/fleet the same rules ----
+
+const HOSTS = "_decree/hosts/", ALIVE = "_decree/alive/";
+const TONES = {silent: "warn", refused: "bad", down: "bad", held: "warn", edited: "warn", behind: "warn", ok: "good"};
+const STATES = Object.keys(TONES); // the worst first
+
+// A host may write anything into its record, and must not break the list of all hosts.
+function parseServices(record) {
+  const bothEnds = error => clip(error.slice(0, -LINE_BYTES_MAX), 3 * LINE_BYTES_MAX) +
+    readable(error.slice(-LINE_BYTES_MAX)); // the remedy comes last
+  try {
+    const [host, ...services] = decoder.decode(toArray(record)).trim().split("\n").map(line => JSON.parse(line));
+    if (!host.host) throw new TypeError();
+    return services.map(s => ({name: clip(textOf(s.service)), condition: clip(textOf(s.state)),
+      error: bothEnds(textOf(s.error)), since: integerOf(s.since_ms),
+      rendered: integerOf(s.rendered_revision), known: integerOf(s.revision), group: textOf(s.group),
+      counts: s.key_counts && new Map(Object.entries(s.key_counts).map(([key, n]) => [textOf(key), integerOf(n)])),
+      scopes: textsOf(s.keys), unshared: [...textsOf(s.own), ...textsOf(s.live)], from: textOf(s.from)}));
+  } catch {
+    return [{name: "report", condition: "unreadable", error: "This is not the record of a host.", scopes: []}];
+  }
+}
+
+// The prefixes and single keys of a service, as in "key_counts".
+const partsOf = ({scopes, counts}) => scopes.flatMap(scope => scope.endsWith("/") ? [scope] : [scope + "/", scope])
+  .filter(part => !counts || counts.has(part));
+
+// Maps such parts to the revision of their newest key, and the number of their keys.
+async function newestChanges(allScopes) {
+  const rangeOf = scope => scope.endsWith("/") ? below(scope) : only(scope);
+  const scopes = [...new Set(allScopes)].filter(s => s.length <= SCOPE_BYTES_MAX && may("read", rangeOf(s)))
+    .slice(0, 2 * SCOPES_MAX);
+  const newest = new Map();
+  while (scopes.length) {
+    const batch = scopes.splice(0, TXN_OPERATIONS);
+    const reply = await call("v3/kv/txn", {success: batch.map(scope => ({request_range: {...packRange(rangeOf(scope)),
+      sort_target: "MOD", sort_order: "DESCEND", limit: 1, keys_only: true, serializable: true}}))});
+    reply.responses.forEach(({response_range: r}, i) =>
+      newest.set(batch[i], {revision: Number(r.kvs?.[0].mod_revision ?? 0), count: Number(r.count ?? 0)}));
+  }
+  return newest;
+}
+
+// A deletion leaves no revision, only fewer keys.
+function isBehind(service, newest) {
+  const {counts, known, rendered} = service, parts = partsOf(service).filter(part => newest.has(part));
+  return parts.some(part => newest.get(part).revision > rendered) ||
+    (counts ? parts.reduce((lost, part) => lost + counts.get(part) - newest.get(part).count, 0) > 0 : known > rendered);
+}
+
+function serviceState(service, newest) {
+  const {condition} = service;
+  if (condition === "ok") return isBehind(service, newest) ? "behind" : "ok";
+  if (condition === "broken") return "down";
+  if (["waiting", "reloading", "queued"].includes(condition)) return "behind";
+  return ["down", "edited", "held"].includes(condition) ? condition : "refused";
+}
+
+const mayReadHosts = () => may("read", below(HOSTS)) && may("read", below(ALIVE));
+
+async function readHosts() {
+  const [records, leases] = await Promise.all([read(below(HOSTS)), read(below(ALIVE), {keys_only: true})]);
+  const alive = new Set(leases.kvs.map(kv => kv.key.slice(ALIVE.length)));
+  const hosts = records.kvs.map(kv => ({name: kv.key.slice(HOSTS.length), services: parseServices(kv.value),
+    takesSite: recordOf(kv.value.split("\n", 1)[0]).takes_site === true}));
+  const newest = await newestChanges(hosts.flatMap(host => host.services.flatMap(partsOf)));
+  for (const host of hosts) {
+    for (const service of host.services) service.state = serviceState(service, newest);
+    const worst = STATES.find(state => host.services.some(s => s.state === state)) ?? "ok";
+    host.state = alive.has(host.name) ? worst : "silent";
+  }
+  return STATES.flatMap(state => hosts.filter(host => host.state === state));
+}
+
+function hostRow({name, state, services}) {
+  const wrong = services.filter(s => s.state !== "ok"), fine = services.filter(s => s.state === "ok");
+  const reason = s => s.condition === "ok" ? h("p", `${s.name} has not applied the newest change`) : [
+    h("p", `${s.name}: ${s.condition} `, s.since && h("small", `since ${time(s.since)}`)),
+    s.error && h(`pre.note.scroll.${TONES[s.state]}`, s.error)];
+  return h("div.host", h("b", keyText(name)), h(`span.state.${TONES[state]}`, state), h("div.stack",
+    state === "silent" && h("p", "No agent reports from this host. Its last report:"),
+    wrong.slice(0, ROWS).map(reason),
+    wrong.length > ROWS && h("p", `The command decree agent status shows ${number(wrong.length - ROWS)} more.`),
+    fine.length && h("p.quiet", fine.length > 5 ? count(fine.length, "service") : fine.map(s => s.name).join(", "),
+      ": up to date"),
+    fine.filter(s => s.error).slice(0, ROWS).map(s => h("pre.note.scroll.warn", `${s.name}: ${s.error}`)),
+    !services.length && h("p.quiet", "no services")));
+}
+
+function hostsPanel() {
+  if (!mayReadHosts()) return notAllowed("Hosts", "the reports of hosts");
+  let hosts, rollouts, chosen = "all", wanted = ROWS;
+  const inState = state => hosts.filter(host => state === "all" || host.state === state);
+  const choose = (state, rows) => {
+    [chosen, wanted] = [state, rows];
+    draw(panel.element, content());
+  };
+  const filter = state => (inState(state).length || state === chosen) && set(
+    button(`${state} ${number(inState(state).length)}`, () => choose(state, ROWS)),
+    {value: state, ariaPressed: String(state === chosen)});
+  const content = () => [
+    rollouts.length && h("div.bar", h("h2", "Rollouts")),
+    rollouts.length && card(rollouts.slice(0, ROWS).map(rolloutRow)),
+    h("div.bar", h("h2", "Hosts"), hosts.length && h("div.bar.end", ["all", ...STATES].map(filter))),
+    card(inState(chosen).slice(0, wanted).map(hostRow), hosts.length ? "None." : "No agent has reported yet."),
+    inState(chosen).length > wanted && h("p", button("More hosts", () => choose(chosen, 2 * wanted)))];
+  const panel = new Panel(below(""), async () => { // any change may leave a host behind
+    hosts = await readHosts();
+    rollouts = await readRollouts(hosts);
+    return content();
+  });
+  return panel.element;
+}

@@ -1,0 +1,76 @@
+// ---- keys ----
+
+// Lists up to ROWS + 1 keys and directories. It jumps over the content of each directory, so the
+// work does not grow with the number of keys.
+async function listKeys(prefix, start) {
+  const entries = [];
+  for (const part of readableParts(below(prefix))) {
+    for (let more = true; more && start < part.to;) {
+      const reply = await read({from: start > part.from ? start : part.from, to: part.to},
+        {keys_only: true, limit: ROWS + 1});
+      for (const kv of reply.kvs) {
+        if (kv.key < start) continue;
+        const directory = kv.key.slice(0, kv.key.indexOf("/", prefix.length || 1) + 1);
+        if (entries.push({...kv, directory}) > ROWS) return entries;
+        start = (directory ? below(directory) : only(kv.key)).to;
+      }
+      more = reply.more;
+    }
+  }
+  return entries;
+}
+
+// A heading with a link to each directory above the key.
+function pathHeading(path) {
+  let prefix = "";
+  const steps = path.length > LINE_BYTES_MAX ? [path] : path.match(/.[^/]*\/?/gs) ?? [];
+  return h("h1", path ? [link("Keys", "#keys"), h("span.quiet", " › ")] : "Keys", steps.map(step => {
+    prefix += step;
+    return prefix === path ? keyText(step) : link(keyText(step), address("keys", {prefix}));
+  }));
+}
+
+function listView({prefix = "", start = ""}) {
+  const name = key => keyText(key.slice(prefix.lastIndexOf("/") + 1) || key);
+  const row = ({key, directory, mod_revision}) => h("div.bar", directory
+    ? h("code", h("b", link(name(directory), address("keys", {prefix: directory}))))
+    : [h("code", link(name(key), address("keys", {key}))), h("small.end", `revision ${mod_revision}`)]);
+  const list = new Panel(below(prefix), async () => {
+    const entries = await listKeys(prefix, start);
+    let total = 0;
+    for (const part of readableParts(below(prefix))) total += (await read(part, {count_only: true})).count;
+    return [h("small", count(total, "key"), !may("read", below(prefix)) && " that you may read"),
+      card(entries.slice(0, ROWS).map(row), "Nothing here."),
+      h("p.bar", start && link("First page", address("keys", {prefix})),
+        entries[ROWS] && h("span.end", link("Next page", address("keys", {prefix, start: entries[ROWS].key}))))];
+  });
+  const create = () => openEditor("New key", "Save", {key: prefix, value: "", isNew: true});
+  return [h("div.stack", pathHeading(prefix),
+    prefixForm("keys", prefix, rights.write.length && button("New key", create))), list.element];
+}
+
+function download({key, value}) {
+  const url = URL.createObjectURL(new Blob([toArray(value)], {type: "application/octet-stream"}));
+  set(link("", url), {download: quoteKey(key.split("/").at(-1)) || "value"}).click();
+  URL.revokeObjectURL(url);
+}
+
+function keyView({key}) {
+  if (!may("read", only(key))) return [pathHeading(key), card([], "You may not read this key.")];
+  const value = new Panel(only(key), async () => {
+    const base = await readKey(key);
+    if (!base) return card([], "This key does not exist.");
+    await readMarks();
+    const edit = isSecret(key)
+      ? button("Replace", () => openEditor("Replace the secret", "Save", {key, base, value: "", isReplacement: true}))
+      : button("Edit", () => openEditor("Edit the value", "Save", {key, base, value: base.value}));
+    return card([
+      h("div.bar",
+        h("small.grow", !isSecret(key) && `${size(base.value.length)} · `, `revision ${base.mod_revision}`,
+          base.lease && ` · ends with lease ${BigInt(base.lease).toString(16)}`),
+        button("Download", () => download(base)),
+        mayEdit(key) && [button("Delete", () => openEditor("Delete the key", "Delete", {key, base})), edit]),
+      isSecret(key) ? mask() : h("pre.scroll", clip(base.value, shownBytesMax(base.value)) || h("i.quiet", "empty"))]);
+  });
+  return [pathHeading(key), value.element, changesPanel("History", only(key), 10)];
+}

@@ -1,0 +1,140 @@
+// ---- views ----
+
+function showView() {
+  const [name, query] = location.hash.slice(1).split("?");
+  const parameters = Object.fromEntries([...new URLSearchParams(query)].map(([k, v]) => [k, unquote(v)]));
+  const view = ["groups", "catalog", "changes", "keys"].includes(name) ? name : "overview";
+  panels.splice(0).forEach(panel => panel.unwatch());
+  for (const tab of $("nav").children) tab.ariaCurrent = String(tab.hash === "#" + view);
+  $("view").replaceChildren(...(!cluster ? []
+    : view === "overview" ? [membersSection, hostsPanel(), changesPanel("Latest changes", below(""), 5)]
+    : view === "groups" ? groupsView()
+    : view === "catalog" ? catalogView(parameters)
+    : view === "changes" ? changesView(parameters)
+    : parameters.key ? keyView(parameters) : listView(parameters)));
+}
+
+window.onhashchange = () => {
+  showView();
+  $("view").focus({preventScroll: true});
+};
+
+document.onkeydown = event => {
+  if (event.key === "Enter" && (event.ctrlKey || event.metaKey) && $("editor").open) {
+    event.preventDefault();
+    $("editor-save").click();
+  } else if (event.key === "/" && $("search") && !event.target.matches("input, textarea")) {
+    event.preventDefault();
+    $("search").select();
+    $("search").focus();
+  }
+};
+
+// ---- the pulse, and the login ----
+
+let failure = ""; // why the last pulse has failed
+let identity;     // the user and the rights for which the view was made
+
+// Returns [tone, text, explanation]: how far the user can trust the page.
+function linkState() {
+  if (failure) {
+    return ["bad", "offline", `${failure} ${cluster ? `You see the state of ${time(cluster.at)}. ` : ""}Trying again.`];
+  }
+  if (!cluster) return ["", "", ""];
+  if (!cluster.status.leader) {
+    return ["bad", "no leader", "This member has no leader. Its data may be old, and it cannot take changes."];
+  }
+  const notes = [...cluster.status.errors ?? []];
+  if (cluster.status.isLearner) notes.push("This member is a learner and answers few calls. Open another member.");
+  if (cluster.overview.more_rights) notes.push("You have more permissions than this page can show.");
+  return [...isLive() ? ["good", "live"] : ["warn", "polling"], notes.join(" · ")];
+}
+
+function drawLink() {
+  const [tone, text, explanation] = linkState();
+  $("link").className = tone && `state ${tone}`;
+  say($("link"), text);
+  say($("banner"), explanation);
+  document.body.classList.toggle("stale", Boolean(failure));
+}
+
+// Starts anew when the user or the rights have changed.
+function adopt(overview) {
+  const now = JSON.stringify([overview.needs_login, overview.user, overview.rights]);
+  if (now === identity) return;
+  identity = now;
+  rights = {read: rangesWith("read", overview.rights), write: rangesWith("write", overview.rights)};
+  disconnect();
+  set($("user"), {textContent: readable(unpack(overview.user)), hidden: !overview.user});
+  $("logout").hidden = !overview.user || !sessionStorage.token; // a certificate cannot log out
+  $("nav").hidden = $("view").hidden = overview.needs_login;
+  $("login").hidden = !overview.needs_login;
+  $("login-ca").hidden = !overview.own_ca;
+  $("login-plain").hidden = isSecureContext;
+  showView();
+  if (overview.needs_login) {
+    say($("login-error"), sessionStorage.token ? "Your login has ended. Log in again." : "");
+    sessionStorage.removeItem("token");
+    $("editor").close();
+    $("question").close();
+    $("login-user").focus();
+  }
+}
+
+async function readCluster(overview) {
+  const status = await call("v3/maintenance/status", {}, PULSE_TIMEOUT_MS);
+  const {members} = status.isLearner
+    ? {members: Object.keys(overview.vitals).map(ID => ({ID, name: "", isLearner: ID === status.header.member_id}))}
+    : await call("v3/cluster/member/list", {}, PULSE_TIMEOUT_MS);
+  return {overview, status, members, at: Date.now()};
+}
+
+// A watch says nothing about members, and a dead connection is as quiet as an idle store.
+async function pulse() {
+  try {
+    const overview = await call("overview", undefined, PULSE_TIMEOUT_MS);
+    cluster = overview.needs_login ? null : await readCluster(overview);
+    failure = "";
+    adopt(overview);
+    if (cluster) {
+      drawMembers();
+      if (!socket) connect();
+      panels.filter(panel => panel.state === "failed" || !isLive()).forEach(panel => panel.refresh());
+    }
+  } catch (error) {
+    failure = error.message;
+    disconnect();
+  }
+  drawLink();
+}
+
+let wake; // ends the pause between two pulses
+
+$("login-form").onsubmit = async event => {
+  event.preventDefault();
+  try {
+    const request = {name: $("login-user").value, password: $("login-password").value};
+    sessionStorage.token = (await call("v3/auth/authenticate", request)).token;
+    event.target.reset();
+    wake();
+  } catch (error) {
+    say($("login-error"), error.message);
+  }
+};
+
+$("logout").onclick = () => {
+  sessionStorage.removeItem("token");
+  location.reload();
+};
+
+// A tab in the background costs the store nothing.
+document.onvisibilitychange = () => document.hidden ? disconnect() : wake?.();
+
+document.title = `Decree · ${location.host}`;
+
+(async () => {
+  for (;;) {
+    if (!document.hidden) await pulse();
+    await new Promise(done => setTimeout(wake = done, PULSE_MS));
+  }
+})();

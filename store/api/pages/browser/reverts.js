@@ -1,0 +1,104 @@
+// ---- the revert of a rollout ----
+// After a put, the keys get their earlier values. After `decree apply`, its own txn brings the previous
+// version back. Hosts name the keys and the revision, so the user sees each key before it is written.
+
+const SITE_HEAD = SITE + "versions/head", SITE_UNDO = SITE + "versions/undo";
+const REVERT_KEYS_MAX = 5000; // in a scope: the page reads them twice, with their values
+
+const belowScope = scope => below(scope.endsWith("/") ? scope : scope + "/");
+const covers = (scope, key) => key === scope || key.startsWith(belowScope(scope).from);
+const isValue = key => key.startsWith("/") && settingOf(key) !== "/.notice";
+const readIfAllowed = (key, options) => may("read", only(key)) ? readKey(key, options) : undefined;
+
+// The scopes of the service, also among the values of its groups.
+async function scopesOf(parts) {
+  const memberships = may("read", below(SITE_HOSTS)) ? await readMemberships() : new Map();
+  const scopes = new Set(parts.flatMap(s => {
+    const groups = s.from ? memberships.get(s.host.name) ?? [s.from] : [];
+    return s.scopes.filter(scope => scope.startsWith("/") && !s.unshared.includes(scope))
+      .flatMap(scope => [scope, ...groups.map(group => `/_group/${group}${settingOf(scope)}`)]);
+  }));
+  if (scopes.size > SCOPES_MAX) throw new Error("This service has too many keys for the page. Use decree revert.");
+  return [...scopes];
+}
+
+async function readValues(scopes, atRevision) {
+  const kvs = [];
+  for (const range of scopes.flatMap(scope => [only(scope), belowScope(scope)]).flatMap(readableParts)) {
+    const reply = await read(range, {revision: atRevision, limit: REVERT_KEYS_MAX});
+    if (reply.more) throw new Error("This service has too many keys for the page. Use decree revert.");
+    kvs.push(...reply.kvs);
+  }
+  return new Map(kvs.map(kv => [kv.key, kv]));
+}
+
+// Returns [{key, now, value}]. Live and leased keys stay: a revert would bring dead backends back.
+async function changesSince(parts, scopes, since) {
+  const then = await readValues(scopes, since), now = await readValues(scopes, 0);
+  const unshared = [...new Set(parts.flatMap(s => s.unshared))];
+  return [...new Set([...then.keys(), ...now.keys()])].sort()
+    .filter(key => isValue(key) && then.get(key)?.value !== now.get(key)?.value && !then.get(key)?.lease &&
+      !now.get(key)?.lease && !unshared.some(scope => covers(scope, key) || covers(scope, settingOf(key))))
+    .map(key => ({key, now: now.get(key), value: then.get(key)?.value}));
+}
+
+// Returns [{key, value}]. Throws unless the txn only writes single keys of values and of the site.
+function writesIn(txn) {
+  const hasOnly = (object, ...names) => object && Object.keys(object).every(name => names.includes(name));
+  const refusal = new Error("The page cannot undo this version. Run: decree site revert");
+  if (!hasOnly(txn, "compare", "success", "failure") || txn.failure?.length) throw refusal;
+  return (txn.success ?? []).flatMap(operation => {
+    if (hasOnly(operation, "request_txn")) return writesIn(operation.request_txn);
+    const write = operation.request_put ?? operation.request_delete_range, key = unpack(write?.key);
+    if (Object.keys(operation).length !== 1 || !hasOnly(write, "key", "value", "lease", "range_end") || write.range_end ||
+      Number(write.lease ?? 0) !== 0 || !["/", SITE_GROUPS, SITE + "versions/"].some(top => key.startsWith(top))) {
+      throw refusal;
+    }
+    return [{key, value: operation.request_put && unpack(write.value)}];
+  });
+}
+
+const revertRow = ({key, now, value}) => h("div",
+  h("p", h("code", keyText(key)), value === undefined && h("small", " is deleted")), keyDifference(key, now?.value, value));
+
+async function undoOf(txn, applied) {
+  const writes = writesIn(txn), values = writes.filter(w => isValue(w.key)), shown = values.slice(0, ROWS);
+  const groups = writes.map(w => groupOfCurrent(w.key)).filter(Boolean);
+  for (const write of shown) write.now = await readIfAllowed(write.key);
+  await readMarks();
+  return {txn, body: [h("p", `The whole site goes back to its version before the apply at revision ${applied}. ` +
+      "Correct the site's directory too, or the next apply brings the change again."),
+    groups.length && h("p", "These groups get their previous services and templates: ", h("b", groups.map(keyText).join(", "))),
+    shown.map(revertRow), values.length > ROWS && h("pre", values.slice(ROWS).map(w => keyText(w.key)).join("\n"))]};
+}
+
+async function keysRevertOf(changes, since) {
+  if (changes.length > TXN_OPERATIONS) {
+    throw new Error(`${count(changes.length, "key")} have changed. Use decree revert --prefix with --rev ${since}.`);
+  }
+  await readMarks();
+  return {txn: {compare: changes.map(c => isUnchanged(c.key, c.now)), success: changes.map(c => writeOf(c.key, c.value))},
+    body: [h("p", `These keys go back to revision ${since}. A host has named keys and revision, so check them.`),
+      changes.map(revertRow)]};
+}
+
+// Takes the newest cause back: the puts since the last apply, else that apply, else the puts before it.
+async function revertOf({parts, base}) {
+  const scopes = await scopesOf(parts);
+  const revisionOf = async key => Number((await readIfAllowed(key, {keys_only: true}))?.mod_revision ?? 0);
+  const applied = await revisionOf(SITE_HEAD);
+  if (applied > base) {
+    const later = await changesSince(parts, scopes, applied);
+    if (later.length) return keysRevertOf(later, applied);
+    const undo = recordOf((await readKey(SITE_UNDO))?.value);
+    const txn = Number(undo.revision) === applied ? undo.txn : undefined;
+    const concerns = ({key}) => isValue(key) ? scopes.some(scope => covers(scope, key) || covers(scope, settingOf(key)))
+      : parts.some(s => s.from && s.from === groupOfCurrent(key));
+    if (writesIn(txn).some(concerns)) return undoOf(txn, applied);
+  }
+  const changes = base > 0 ? await changesSince(parts, scopes, base) : [];
+  if (changes.length) return keysRevertOf(changes, base);
+  throw new Error("No key that you may read has an earlier value. " + (parts.some(s => s.from)
+    ? "For services and templates, see decree site log, and run: decree site revert"
+    : "If the templates have changed, put the previous templates back on the hosts."));
+}

@@ -1,0 +1,127 @@
+"use strict";
+// The address behind # names a view. A view consists of panels. A panel reads its data, draws it,
+// and does so again when a watch reports a change. A pulse asks for members, leader and login.
+//
+// Keys and values are "bytes": strings with a character for each byte, so they sort as in the store.
+// They reach the document only as text nodes, through h().
+
+const PULSE_MS = 2000;
+const PULSE_TIMEOUT_MS = 5000;
+const CALL_TIMEOUT_MS = 15000;       // longer than the store's own timeout, which names a cause
+const PAUSE_MS = 500;                // between two reads of a panel, however busy the store is
+const ROWS = 50;                     // of a list, before "more"
+const CHIPS_MAX = 200;               // hosts of a rollout or a group, the worst first
+const CHANGES_MAX = 1000;            // each change reads the list again
+const SCOPES_MAX = 1000;             // of all services: each costs the store a walk through its keys
+const SCOPE_BYTES_MAX = 256;         // a txn with longer keys would be too large
+const TXN_OPERATIONS = 100;          // below the protocol's limit of 128
+const VALUE_BYTES_MAX = 1536 * 1024; // the store's limit for a request
+const TEXT_BYTES_MAX = 128 * 1024;   // to show or edit: browsers lay out longer texts slowly
+const BINARY_BYTES_MAX = 4096;       // the same for binary values
+const LINE_BYTES_MAX = 1000;
+const DIFF_LINES_MAX = 300;
+const DIFF_CELLS_MAX = 4e6;          // old lines times new lines; beyond it, all lines count as changed
+
+// ---- bytes and text ----
+
+const unpack = base64 => atob(base64 ?? "");
+const toArray = bytes => Uint8Array.from(bytes, c => c.charCodeAt(0));
+const fromArray = array => Array.from(array, n => String.fromCharCode(n)).join("");
+const utf8 = text => fromArray(new TextEncoder().encode(text));
+const hex = bytes => bytes.replace(/./gs, c => "\\x" + c.charCodeAt(0).toString(16).padStart(2, "0"));
+
+const isBinary = bytes => bytes.includes("\0");
+const shownBytesMax = bytes => isBinary(bytes) ? BINARY_BYTES_MAX : TEXT_BYTES_MAX;
+
+const NOT_ASCII = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^\t\n -~]/g;
+const decoder = new TextDecoder("utf-8", {ignoreBOM: true});
+
+// Decodes UTF-8. Other bytes, and characters which hide or reorder text, become \xNN.
+function readable(bytes) {
+  if (isBinary(bytes)) return bytes.replace(/[^ -~]+/g, hex);
+  return bytes.replace(NOT_ASCII, sequence => {
+    const character = decoder.decode(toArray(sequence));
+    return /[\p{C}\p{Zl}\p{Zp}\ufffd]/u.test(character) ? hex(sequence) : character;
+  });
+}
+
+// unquote(quote(bytes)) gives the same bytes.
+const quote = bytes => readable(bytes.replaceAll("\\", "\\\\"));
+const quoteKey = bytes => quote(bytes).replace(/[\t\n]/g, hex);
+const unquote = text => utf8(text).replace(/\\\\|\\x([0-9a-fA-F]{2})/g,
+  (_, digits) => digits ? String.fromCharCode(parseInt(digits, 16)) : "\\");
+
+const number = n => Number(n).toLocaleString("en");
+const count = (n, noun, plural = noun + "s") => `${number(n)} ${n === 1 ? noun : plural}`;
+
+function size(bytes) {
+  const power = Math.min(4, Math.floor(Math.log2(bytes || 1) / 10));
+  return power ? `${+(bytes / 1024 ** power).toFixed(1)} ${" KMGT"[power]}iB` : count(bytes, "byte");
+}
+
+function clip(bytes, max = LINE_BYTES_MAX, show = readable) {
+  return show(bytes.slice(0, max)) + (bytes.length > max ? ` … ${size(bytes.length - max)} more` : "");
+}
+
+const keyText = key => clip(key, LINE_BYTES_MAX, quoteKey);
+const time = ms => new Date(ms).toLocaleString(undefined, {dateStyle: "medium", timeStyle: "medium"});
+
+// Hosts write records of JSON, and may write anything. These functions give each field its type.
+const textOf = field => typeof field === "string" ? utf8(field) : "";
+const integerOf = field => Number.isSafeInteger(field) ? field : 0;
+const listOf = field => Array.isArray(field) ? field : [];
+const textsOf = field => listOf(field).map(textOf).filter(Boolean);
+
+function recordOf(bytes) {
+  try {
+    return JSON.parse(decoder.decode(toArray(bytes))) ?? {};
+  } catch {
+    return {};
+  }
+}
+
+// ---- elements ----
+
+const $ = id => document.getElementById(id);
+
+// h("p.quiet", "text", [more]) makes an element. It leaves out children which are false or empty.
+function h(name, ...children) {
+  const [tag, ...classes] = name.split(".");
+  const element = document.createElement(tag);
+  element.classList.add(...classes);
+  element.append(...children.flat(Infinity).filter(Boolean));
+  return element;
+}
+
+const set = Object.assign;
+const button = (label, onclick) => set(h("button", label), {type: "button", onclick});
+const link = (label, href) => set(h("a", label), {href});
+const card = (rows, ifEmpty) => h("div.card", rows.length ? rows : h("p.quiet", ifEmpty));
+const chip = (name, tone, state) => h(`span.chip.${tone}`, keyText(name), " ", h("span.state", state));
+const notAllowed = (title, what) => h("section.stack", h("h2", title), card([],
+  [`You may not read ${what}. Root can allow it: `, h("code", "decree role grant-permission ROLE read --prefix _decree/")]));
+
+// The first `max` items of a list as elements, and the number of the rest.
+const firstOf = (items, max, show) => [...items.slice(0, max).map(show),
+  ...items.length > max ? [h("p.quiet", `and ${number(items.length - max)} more`)] : []];
+
+// A screen reader repeats an alert at each assignment.
+function say(element, text) {
+  if (element.textContent !== text) element.textContent = text;
+}
+
+// Replaces the content unless it is equal, and keeps the keyboard's focus on the same control.
+function draw(parent, ...children) {
+  const fresh = h("div.stack", children);
+  if (fresh.isEqualNode(parent.firstChild)) return;
+  const name = control => control.value || control.href || control.textContent;
+  const focused = parent.contains(document.activeElement) && name(document.activeElement);
+  parent.replaceChildren(fresh);
+  [...fresh.querySelectorAll("a, button")].find(c => name(c) === focused)?.focus({preventScroll: true});
+}
+
+// address("keys", {prefix: "/a/"}) is "#keys?prefix=/a/".
+function address(view, parameters) {
+  const query = new URLSearchParams(Object.entries(parameters).map(([name, v]) => [name, quoteKey(v)]));
+  return `#${view}?${query}`.replaceAll("%2F", "/");
+}

@@ -1,0 +1,148 @@
+"""Rollouts, groups, the catalog and secrets on the status page, in Chromium.
+
+With DECREE_PICTURES=DIRECTORY it also makes pictures."""
+
+import json
+import os
+import pathlib
+import unittest
+
+from browser import CONTROL, ENTER, LIMIT_S, TAB, Browser, leave_host_network
+from cluster import until
+from secure import Agent, Lab, read
+
+MARKUP = "<img src=x onerror=alert(1)>"
+lab = member = browser = None
+
+
+def setUpModule():
+    global lab, member, browser
+    leave_host_network()
+    lab = unittest.enterModuleContext(Lab(1, ["--bcrypt-cost=4"]))
+    member, = lab.found()
+    browser = unittest.enterModuleContext(Browser(member.root("ca", "show")))
+    for line in ("user add ann:secret", "user grant-role ann root", "user add bob:secret", "role add viewer",
+                 "role grant-permission viewer read --prefix _decree/", "user grant-role bob viewer"):
+        member.root(*line.split())
+
+
+def log_in(user, view=""):
+    browser.open(member.url + "/version")
+    browser.run("sessionStorage.clear()")
+    browser.open(f"{member.url}/#{view}")
+    browser.sees("Log in", "#login")
+    browser.type(user + TAB + "secret" + ENTER, "#login-user")
+    browser.sees("live", "#link")
+
+
+def confirm(verb):
+    browser.click(verb, "#question")
+    browser.wait("the dialog closes", lambda: not browser.text("dialog"))
+
+
+def value(key):
+    return member.root("get", key, "--raw")
+
+
+class Page(unittest.TestCase):
+    def tearDown(self):
+        log = browser.call("/se/log", type="browser")
+        self.assertEqual([line for line in log if "Uncaught" in line["message"]], [])
+        while lab.agents:
+            agent = lab.agents.pop()
+            agent.stop()
+            member.root("hosts", "forget", agent.name)
+        member.root("del", "--prefix", "_decree/rollouts/")
+
+    def fits(self, name):
+        for suffix, width, height, scheme in ("-phone", 390, 844, "dark"), ("", 1100, 757, "light"):
+            browser.screen(width, height, scheme)
+            self.assertEqual(browser.run("return document.documentElement.scrollWidth"), width)
+            if "DECREE_PICTURES" in os.environ:
+                browser.picture(f"{os.environ['DECREE_PICTURES']}/{name}{suffix}.png")
+
+    def test_the_buttons_abort_revert_and_resume_a_held_rollout(self):
+        member.root("put", "/web/a", "good")
+        token = member.token("--agent", "--read", "/web/")
+        agents = [Agent(lab, f"web{i}") for i in (1, 2, 3)]
+        for agent in agents:  # only the first host with a bad value refuses it
+            check = pathlib.Path(agent.dir, "check")
+            check.write_text(f'v=$(cat "$1"); [ $v = good ] && exit\n'
+                             f'ln -sn {agent.name} {lab.folder}/$v; [ $(readlink {lab.folder}/$v) != {agent.name} ]\n')
+            pathlib.Path(agent.dir, "conf.d/a.conf").write_text(
+                f"[service]\nreload = /bin/sh {check} {agent.dir}/a\n"
+                f"[file a]\nsrc = a\ndest = {agent.dir}/a\nkeys = /web/\n")
+            agent.start("--join", token)
+        log_in("bob")
+        browser.sees("ok 3")
+        member.root("put", "/web/a", "bad")
+        browser.wait("two hosts wait", lambda: browser.text(".chip").count("held") == 2)
+        self.assertEqual(browser.text(".rollout button"), "")
+
+        log_in("ann")
+        browser.sees("Revert Resume Abort", ".rollout")
+        self.fits("rollout")
+        key = member.root("get", "--prefix", "_decree/rollouts/", "--keys-only").strip()
+        browser.click("Abort", ".rollout")
+        browser.sees("No further host", "#question")
+        before = value(key)
+        member.root("put", key, before.replace("reload", "RELOAD"))
+        browser.click("Abort", "#question")
+        browser.sees("Not written", "#question")
+        browser.click("Cancel", "#question")
+        browser.sees("RELOAD", ".rollout")
+        browser.click("Abort", ".rollout")
+        confirm("Abort")
+        after = json.loads(value(key))
+        self.assertEqual((after["state"], after["hold"]), ("aborted", json.loads(before)["hold"]))
+
+        browser.click("Revert", ".rollout")
+        browser.sees("/web/a bad good", "#question")
+        self.fits("revert")
+        self.assertEqual(value("/web/a"), "bad")
+        confirm("Revert")
+        browser.sees("ok 3")
+
+        member.root("put", "/web/a", "doubtful")
+        browser.sees("a held", ".rollout")
+        browser.click("Resume", ".rollout")
+        confirm("Resume")
+        until(LIMIT_S, "two hosts follow",
+              lambda: sorted(read(a.dir, "a") for a in agents) == ["doubtful", "doubtful", "good"])
+
+    def test_the_catalog_shows_the_health_of_each_instance_as_text(self):
+        for key, record in {
+            "nodes/db1": {"address": "10.0.0.1"}, "nodes/db2": {"address": "fd00::2"}, "alive/db1": {},
+            "services/db/db1/db": {"service": "db", "port": 5432, "tags": ["primary", MARKUP]},
+            "services/db/db2/db": {"service": "db", "port": 5432},
+            "services/db/db1/forged": None,
+            "services/shop/web1/shop-1": {"service": "shop", "address": "10.0.1.1", "port": 80, "leased": True,
+                                          "checks": [{"id": "http", "status": "warning", "output": "429"}]},
+        }.items():
+            member.root("put", "_decree/catalog/" + key, json.dumps(record))
+        log_in("bob", "catalog")
+        browser.sees("db 1 of 2 passing db2 critical [fd00::2]:5432 The host is silent. "
+                     f"db1 passing 10.0.0.1:5432 primary {MARKUP}")
+        browser.sees("web1 warning 10.0.1.1:80 shop-1 http: 429")
+        self.fits("catalog")
+        member.root("put", "_decree/catalog/alive/db2", "")
+        browser.sees("2 of 2 passing")
+
+    def test_secrets_are_masked_also_in_older_changes_and_dialogs(self):
+        key = "/_group/web/db/password"
+        member.root("put", key, "hunter1")
+        member.root("put", "_decree/site/secrets", "/db/\n")
+        member.root("put", key, "hunter2")
+        log_in("ann", "keys?key=" + key)
+        browser.wait("value and history are masked", lambda: browser.text().count("(secret)") == 3)
+        for verb in "Delete", "Replace":
+            browser.click(verb)
+            self.assertNotIn("hunter", browser.run("return document.body.innerHTML + $('editor-value').value"))
+            browser.click("Cancel")
+        browser.click("Replace")
+        browser.type("hunter3" + CONTROL + ENTER)
+        until(LIMIT_S, "the secret is replaced", lambda: value(key) == "hunter3")
+
+
+if __name__ == "__main__":
+    unittest.main()

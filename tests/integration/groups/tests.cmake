@@ -1,0 +1,2 @@
+decree_integration_test(groups)
+decree_integration_test(fleet_page LONG)
