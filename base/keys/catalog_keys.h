@@ -16,6 +16,8 @@
 #ifndef DECREE_BASE_CATALOG_KEYS_H
 #define DECREE_BASE_CATALOG_KEYS_H
 
+#include "bytes.h"
+
 #define CATALOG_KEYS "_decree/catalog/"
 #define CATALOG_KEYS_END "_decree/catalog0"
 #define CATALOG_ALIVE CATALOG_KEYS "alive/"
@@ -28,5 +30,21 @@
 #define CATALOG_ANNOUNCE "_decree/announce/"
 
 enum { CATALOG_ALIVE_TTL_S = 10 };
+
+/* The NODE of a key of the catalog; empty for any other key. */
+static inline struct bytes catalog_key_node(struct bytes key)
+{
+    if (bytes_starts_with(key, BYTES_LITERAL(CATALOG_SERVICES))) {
+        key = bytes_skip(key, strlen(CATALOG_SERVICES));
+        (void)bytes_cut(&key, '/');
+        return bytes_cut(&key, '/');
+    }
+    if (bytes_starts_with(key, BYTES_LITERAL(CATALOG_NODES))) {
+        return bytes_skip(key, strlen(CATALOG_NODES));
+    }
+    return bytes_starts_with(key, BYTES_LITERAL(CATALOG_ALIVE))
+        ? bytes_skip(key, strlen(CATALOG_ALIVE))
+        : (struct bytes){0};
+}
 
 #endif

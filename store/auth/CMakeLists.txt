@@ -1,5 +1,5 @@
 decree_library(auth
-    SOURCES auth.c auth_check.c auth_codec.c rights.c site_rights.c spans.c trust.c
+    SOURCES auth.c auth_check.c auth_codec.c catalog_rights.c rights.c site_rights.c spans.c trust.c
     LIBS decree_base decree_request)
 
 decree_unit_test(auth LIBS decree_auth)

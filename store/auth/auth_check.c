@@ -1,6 +1,8 @@
 #include "auth_check.h"
 
 #include "auth_internal.h"
+#include "catalog_keys.h"
+#include "catalog_rights.h"
 #include "plan_keys.h"
 #include "scope.h"
 #include "site_keys.h"
@@ -134,8 +136,11 @@ static void need_range(struct check *c, unsigned rights, struct bytes key, struc
     }
     range = key_range_parse(key, range_end);
     span = span_of(&range);
-    if (((rights & AUTH_READ) != 0 && !spans_cover(&c->rights->read, &span)) ||
-        ((rights & AUTH_WRITE) != 0 && !spans_cover(&c->rights->write, &span))) {
+    if (((rights & AUTH_READ) != 0 && !spans_cover(&c->rights->read, &span) &&
+            !catalog_host_may_read(
+                c->auth, c->user, &span, c->progress != NULL && c->progress->is_entry)) ||
+        ((rights & AUTH_WRITE) != 0 && !spans_cover(&c->rights->write, &span) &&
+            !catalog_host_may_write(c->auth, c->user, &span))) {
         c->status = DECREE_EPERMISSION_DENIED;
     }
     if ((rights & AUTH_READ) != 0) {
@@ -173,6 +178,7 @@ static bool next_in_doubt(
         key = real_key(key);
         limit = BYTES_LITERAL("0");
     } else if (bytes_starts_with(key, special) ||
+        bytes_starts_with(key, BYTES_LITERAL(CATALOG_KEYS)) ||
         bytes_starts_with(key, BYTES_LITERAL(SITE_KEYS))) {
         strbuf_append_bytes(ret_next, key);
         strbuf_append_char(ret_next, '\0');

@@ -49,7 +49,8 @@ int auth_check_role(
 /* How far a check has come. Begin with {0}, and set `steps` for each slice. After AUTH_LATER, call
  * again with the same request; users, roles and the keys of leases must not change in between. */
 struct auth_progress {
-    size_t steps; /* left in this slice; a step takes about 0.1 microseconds */
+    size_t steps;  /* left in this slice; a step takes about 0.1 microseconds */
+    bool is_entry; /* of the log: set it for each slice too */
 
     size_t done_[TXN_DEPTH_MAX + 1]; /* compares and operations of the open txn at each depth */
     struct strbuf lease_from_;       /* the next key of the open lease */

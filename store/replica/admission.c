@@ -11,6 +11,7 @@
 #include "access.h"
 #include "alarm_rules.h"
 #include "calls.h"
+#include "catalog_rights.h"
 #include "client_hash.h"
 #include "forwarded_calls.h"
 #include "hand_over.h"
@@ -159,6 +160,7 @@ static int begin_entry(const struct store_call *c, struct entry *e, struct buf *
     int rc;
 
     e->is_format_2 = e->type == ENTRY_RAISE || adds_group(e) ||
+        (e->type == ENTRY_AUTH && catalog_is_opened_by(&e->auth)) ||
         (e->type == ENTRY_TXN && summary_of(c).ops > TXN_OPS_MAX);
     rc = entry_begin(e, ret);
     if (rc == DECREE_ETOO_LARGE && bytes_max > REQUEST_BYTES_MAX) {

@@ -6,6 +6,7 @@
  * revision, the user may be another one by now, or none. */
 #include "access.h"
 
+#include "catalog_rights.h"
 #include "joining.h"
 #include "secret_keys.h"
 #include "site_keys.h"
@@ -133,11 +134,25 @@ static int check(struct store *s, const struct store_call *c, struct auth_progre
 
 /* ---- calls ---- */
 
+static bool puts_side_key(const struct store_call *c)
+{
+    struct txn_request txn;
+
+    if (c->kind == STORE_TXN) {
+        txn = c->txn;
+        return consul_side_key_is_put(&(struct txn_op){OP_TXN, .txn = &txn});
+    }
+    return c->kind == STORE_PUT && consul_side_key_is_put(&(struct txn_op){OP_PUT, .put = c->put});
+}
+
 int access_admit(struct store *s, const struct store_call *c)
 {
     decree_assert(s->state != REPLICA_STOPPED);
     if (is_free(s, c)) {
         return 0;
+    }
+    if (!c->by.is_checked && puts_side_key(c) && check_user(s->auth, &c->by) == 0) {
+        return need_root(s->auth, c->by.user);
     }
     return right_of(c->kind) == RIGHT_RULE ? check_user(s->auth, &c->by) : check(s, c, NULL);
 }
@@ -221,6 +236,7 @@ int access_check_entry(struct store *s, const struct entry *e, struct auth_progr
         return 0;
     }
     decree_assert(!s->closed);
+    p->is_entry = true;
     err = check(s, &c, p);
     if (err < 0 && err != AUTH_LATER) {
         MARK("entry_refused_by_rights");
@@ -240,6 +256,9 @@ int access_apply(struct store *s, const struct entry *e)
         return DECREE_EBAD_REQUEST; /* another key could take the place of this member's key */
     }
     err = auth_apply(s->auth, &e->auth);
+    if (err == 0 && e->is_format_2 && catalog_is_opened_by(&e->auth)) {
+        catalog_open(s->auth);
+    }
     if (auth_is_enabled(s->auth) != was_enabled) {
         log_info("authentication is %s", was_enabled ? "off" : "on");
     }
