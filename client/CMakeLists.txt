@@ -7,3 +7,4 @@ decree_library(client
 decree_unit_test(client LIBS decree_client)
 decree_unit_test(endpoints LIBS decree_client)
 decree_fuzzer(grpc_call LIBS decree_client)
+add_subdirectory(zookeeper)

@@ -132,6 +132,8 @@ struct v3_request *v3_post(struct v3_client *c, enum v3_kind kind, const char *p
  * runs at the end, and never with V3_OK. */
 struct v3_request *v3_post_stream(struct v3_client *c, const char *path, json_t *body_consume,
     void (*on_result)(void *data, json_t *result), v3_reply_cb on_reply, void *data);
+/* Sends a further message on a "/watch" that has begun. False: this needs gRPC. */
+bool v3_send(struct v3_request *r, json_t *message_consume);
 /* Ends the request without further callbacks; allowed in its own on_result, not in its on_reply.
  * The server may carry it out all the same. NULL is accepted; returns NULL. */
 struct v3_request *v3_cancel(struct v3_request *r);
