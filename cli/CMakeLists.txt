@@ -10,7 +10,7 @@ decree_library(cli
         keys/txn_parse.c keys/txn_text.c
         trees/bbolt.c trees/changes.c trees/changes_commit.c trees/cmd_edit.c trees/cmd_tree.c
         trees/tree_etcd.c trees/tree_files.c trees/tree_store.c trees/tree_text.c
-        trees/leftovers.c
+        trees/import_zookeeper.c trees/leftovers.c
         locks/cmd_lock.c locks/cmd_locks.c
         locks/cmd_once.c locks/guard.c locks/lock.c locks/session.c locks/slot.c
         fleet/cmd_agent.c fleet/cmd_hosts.c fleet/cmd_plan.c fleet/cmd_rollout.c fleet/fleet.c
@@ -22,7 +22,7 @@ decree_library(cli
         cluster/cmd_program.c cluster/program_lines.c trees/revision_raise.c
         command_table.c
     LIBS decree_client decree_tree
-    PRIVATE_LIBS decree_cert PkgConfig::CRYPTO PkgConfig::YAML)
+    PRIVATE_LIBS decree_cert decree_zk_format PkgConfig::CRYPTO PkgConfig::YAML)
 decree_executable(decree SOURCES complete.c decree.c LIBS decree_cli)
 
 decree_unit_test(cli LIBS decree_cli)

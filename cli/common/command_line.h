@@ -75,6 +75,8 @@ enum exit_code {
     X(IN_PARTS, "in-parts", 0, NULL,                                                               \
         "allow several transactions if the changes do not fit into one")                           \
     X(FROM_ETCD, "from-etcd", 0, "URL|FILE", "read a running etcd, or a snapshot of etcd")         \
+    X(FROM_ZOOKEEPER, "from-zookeeper", 0, "HOST:PORT", "read a running ZooKeeper")                \
+    X(ZOOKEEPER_USER, "zookeeper-user", 0, "NAME[:PASSWORD]", "your digest login at ZooKeeper")    \
     X(KEEP_REVISION, "keep-revision", 0, NULL, "do not raise the revision above that of etcd")     \
     X(ETCD_CACERT, "etcd-cacert", 0, "FILE", "CAs of etcd [the CAs of this host]")                 \
     X(ETCD_CERT, "etcd-cert", 0, "FILE", "your certificate for etcd")                              \
