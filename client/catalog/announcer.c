@@ -1,0 +1,221 @@
+/* An instance is first written with the first result of its check: so a restart of the announcer
+ * does not take a healthy instance from the proxies. Later it is written when its health changes. */
+#include "announcer.h"
+
+#include "catalog_writer.h"
+#include "health_probe.h"
+#include "list.h"
+#include "log.h"
+#include "own_address.h"
+
+enum { INTERVAL_DEFAULT_MS = 2000, TIMEOUT_MIN_MS = 2000, NO_STATUS = -1 };
+
+struct instance {
+    struct list link;
+    struct announcer *announcer;
+    struct announce_spec spec;
+    char *address, *url, *key;  /* owned */
+    struct health_probe *probe; /* owned; or NULL */
+    int status;
+    bool is_wanted;
+};
+
+struct announcer {
+    uv_loop_t *loop;
+    struct v3_client *client;
+    struct v3_http *http;          /* owned; NULL until it is needed */
+    struct catalog_writer *writer; /* owned */
+    char *node;                    /* owned */
+    struct list instances;         /* owned */
+    enum v3_outcome logged;
+    bool has_written, was_refused;
+};
+
+static void log_denial(const struct announcer *a, const char *key)
+{
+    const char *service = key + strlen(CATALOG_SERVICES);
+
+    log_error("may not announce %s. A user needs the right for this key. For a host, run: decree "
+              "role grant-permission host:%s read " CATALOG_ANNOUNCE "%.*s/ --prefix",
+        key, a->node, (int)strcspn(service, "/"), service);
+}
+
+static void on_reply(void *data, const char *key, const struct v3_reply *reply)
+{
+    struct announcer *a = data;
+
+    a->has_written |= key != NULL && reply->outcome == V3_OK;
+    a->was_refused |= reply->outcome == V3_REFUSED;
+    if (reply->outcome == a->logged ||
+        (reply->outcome == V3_OK && catalog_writer_trouble(a->writer) != NULL)) {
+        return;
+    }
+    a->logged = reply->outcome;
+    if (reply->outcome == V3_OK) {
+        log_info("the store takes announcements again");
+    } else if (key != NULL && strstr(reply->error, err_text(DECREE_EPERMISSION_DENIED)) != NULL) {
+        log_denial(a, key);
+    } else if (reply->outcome == V3_REFUSED) {
+        log_error("cannot announce: %s", reply->error);
+    } else {
+        log_warn("cannot announce, and tries again: %s", reply->error);
+    }
+}
+
+static int encode(struct instance *x, const struct catalog_check *check, struct strbuf *out)
+{
+    _cleanup_err_ struct err e = {0};
+
+    free(TAKE_PTR(x->key));
+    if (announce_spec_encode(&x->spec, x->announcer->node, x->address, check, &x->key, out, &e) < 0) {
+        log_error("cannot announce %s: %s", x->spec.texts[ANNOUNCE_SERVICE], e.text);
+        x->announcer->was_refused = true;
+    }
+    return e.code;
+}
+
+static void on_result(void *data, enum catalog_status status, const char *output)
+{
+    struct instance *x = data;
+    _cleanup_free_ char *id = xasprintf("service:%s", strrchr(x->key, '/') + 1);
+    const struct catalog_check check = {.id = id,
+        .name = "announced check",
+        .type = x->url != NULL && x->url[0] == 't' ? "tcp" : "http",
+        .output = output,
+        .status = status};
+    _cleanup_strbuf_ struct strbuf record = {0};
+
+    if ((int)status == x->status) {
+        return;
+    }
+    x->status = (int)status;
+    log_info("announces %s as %s: %s address=%s port=%u", x->spec.texts[ANNOUNCE_SERVICE],
+        catalog_status_name(status), output, x->address, x->spec.port);
+    if (encode(x, x->url != NULL ? &check : NULL, &record) == 0) {
+        catalog_writer_put(x->announcer->writer, x->key, strbuf_cstr(&record), true);
+    }
+}
+
+static void instance_start(struct instance *x)
+{
+    struct announcer *a = x->announcer;
+    const char *address = x->spec.texts[ANNOUNCE_ADDRESS], *check = x->spec.texts[ANNOUNCE_CHECK];
+    uint64_t interval_ms = x->spec.interval_ms != 0 ? x->spec.interval_ms : INTERVAL_DEFAULT_MS;
+    _cleanup_strbuf_ struct strbuf record = {0};
+
+    x->address = address != NULL ? xstrdup(address) : own_address(v3_client_endpoint(a->client));
+    if (encode(x, NULL, &record) < 0) {
+        return;
+    }
+    if (check == NULL) {
+        on_result(x, CATALOG_PASSING, "no check");
+        return;
+    }
+    x->url = announce_check_url(check, x->address, x->spec.port);
+    a->http = a->http != NULL ? a->http : v3_http_new(a->loop);
+    x->probe = health_probe_new(a->loop, a->http,
+        &(struct health_probe_spec){.url = x->url,
+            .interval_ms = interval_ms,
+            .timeout_ms = MAX(interval_ms, (uint64_t)TIMEOUT_MIN_MS),
+            .on_result = on_result,
+            .data = x});
+}
+
+static void instance_free(struct instance *x)
+{
+    list_del(&x->link);
+    health_probe_free(x->probe);
+    announce_spec_deinit(&x->spec);
+    free(x->address);
+    free(x->url);
+    free(x->key);
+    free(x);
+}
+
+void announcer_want(struct announcer *a, const struct announce_spec *spec)
+{
+    struct instance *x;
+
+    if (spec->texts[ANNOUNCE_SERVICE] == NULL) {
+        return;
+    }
+    list_for_each (it, &a->instances) {
+        x = list_entry(it, struct instance, link);
+        if (announce_spec_equal(&x->spec, spec)) {
+            x->is_wanted = true;
+            return;
+        }
+    }
+    x = xmalloc(sizeof(*x));
+    *x = (struct instance){
+        .announcer = a, .spec = announce_spec_copy(spec), .status = NO_STATUS, .is_wanted = true};
+    list_add_tail(&a->instances, &x->link);
+    instance_start(x);
+}
+
+/* Returns whether another instance has the same key. It writes the key with its next result. */
+static bool hand_over(struct instance *x)
+{
+    list_for_each (it, &x->announcer->instances) {
+        struct instance *other = list_entry(it, struct instance, link);
+
+        if (other != x && strcmp(other->key, x->key) == 0) {
+            other->status = NO_STATUS;
+            return true;
+        }
+    }
+    return false;
+}
+
+void announcer_commit(struct announcer *a)
+{
+    list_for_each_safe (it, &a->instances) {
+        struct instance *x = list_entry(it, struct instance, link);
+
+        if (x->is_wanted) {
+            x->is_wanted = false;
+            continue;
+        }
+        if (!hand_over(x) && catalog_writer_has(a->writer, x->key)) {
+            catalog_writer_delete(a->writer, x->key);
+        }
+        instance_free(x);
+    }
+}
+
+void announcer_leave(struct announcer *a)
+{
+    announcer_commit(a);
+    catalog_writer_leave(a->writer);
+}
+
+bool announcer_is_refused(const struct announcer *a)
+{
+    return a->was_refused && !a->has_written;
+}
+
+struct announcer *announcer_new(uv_loop_t *loop, struct v3_client *client, const char *node)
+{
+    struct announcer *a = xmalloc(sizeof(*a));
+
+    *a = (struct announcer){.loop = loop,
+        .client = client,
+        .writer = catalog_writer_new(loop, client, on_reply, a),
+        .node = xstrdup(node)};
+    list_init(&a->instances);
+    return a;
+}
+
+struct announcer *announcer_free(struct announcer *a)
+{
+    if (a != NULL) {
+        list_for_each_safe (it, &a->instances) {
+            instance_free(list_entry(it, struct instance, link));
+        }
+        catalog_writer_free(a->writer);
+        v3_http_free(a->http);
+        free(a->node);
+        free(a);
+    }
+    return NULL;
+}

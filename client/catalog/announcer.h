@@ -1,0 +1,26 @@
+/* Keeps instances of this host in the catalog, with the results of their checks, on a single lease.
+ * Logs each change of health, and trouble with the store. */
+#ifndef DECREE_CLIENT_ANNOUNCER_H
+#define DECREE_CLIENT_ANNOUNCER_H
+
+#include "announce_spec.h"
+#include "v3.h"
+
+struct announcer;
+
+/* Costs nothing while it has no instance. */
+struct announcer *announcer_new(uv_loop_t *loop, struct v3_client *client, const char *node);
+/* The instances stay until the lease ends, so a successor takes them over without a gap. The loop
+ * must run once more. NULL is accepted; returns NULL. */
+struct announcer *announcer_free(struct announcer *a);
+
+/* Name all wanted instances, then commit: all other instances leave. Unchanged instances notice
+ * nothing. A spec without a service is ignored. */
+void announcer_want(struct announcer *a, const struct announce_spec *spec);
+void announcer_commit(struct announcer *a);
+/* Removes all instances at once. Runs the loop meanwhile, for a few seconds at most. */
+void announcer_leave(struct announcer *a);
+/* Has it been refused, without any success before? */
+bool announcer_is_refused(const struct announcer *a);
+
+#endif

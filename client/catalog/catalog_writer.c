@@ -1,0 +1,266 @@
+/* One request at a time: the lease if it is due, else the first changed key. A put compares first,
+ * so that a repetition wakes no watcher. All keys are put again from time to time: somebody may
+ * have deleted them, or restored a backup. A refused key is put aside until the next renewal, and
+ * holds up no other key. */
+#include "catalog_writer.h"
+
+#include "catalog_keys.h"
+#include "list.h"
+
+enum {
+    RENEW_MS = 2000, /* leaves time for a member that is silent for V3_TIMEOUT_MS */
+    RETRY_MS = 250,
+    REPEAT_MS = 60 * 1000,
+    LEAVE_MS = 3000,
+};
+
+struct entry {
+    struct list link, queue_link;
+    char *key, *value; /* owned; a value of NULL deletes the key */
+    char *refusal;     /* owned; or NULL */
+    bool is_leased;
+};
+
+struct catalog_writer {
+    uv_timer_t timer;
+    struct v3_client *client;
+    catalog_writer_cb on_reply;
+    void *data;
+    struct list entries; /* owned; leased keys come last, since they vouch for the other keys */
+    struct list changed, refused;
+    struct v3_request *request;
+    struct entry *sent; /* in the request; it is in no queue unless it has changed since */
+    int64_t lease;
+    uint64_t renew_ms, repeat_ms; /* by the loop's clock */
+    char *failure;                /* owned; of the last request, or NULL */
+};
+
+static void step(uv_timer_t *timer);
+
+static void enqueue(struct catalog_writer *w, struct entry *e)
+{
+    list_del(&e->queue_link);
+    list_add_tail(&w->changed, &e->queue_link);
+    (void)uv_timer_start(&w->timer, step, 0, RETRY_MS);
+}
+
+static void entry_free(struct entry *e)
+{
+    list_del(&e->link);
+    list_del(&e->queue_link);
+    free(e->key);
+    free(e->value);
+    free(e->refusal);
+    free(e);
+}
+
+static void end_request(struct catalog_writer *w, const char *failure)
+{
+    w->request = NULL;
+    free(w->failure);
+    w->failure = failure != NULL ? xstrdup(failure) : NULL;
+    (void)uv_timer_start(&w->timer, step, failure != NULL ? RETRY_MS : 0, RETRY_MS);
+}
+
+static void on_lease(void *data, const struct v3_reply *reply)
+{
+    struct catalog_writer *w = data;
+    const json_t *result = json_object_get(reply->body, "result");
+
+    end_request(w, reply->outcome != V3_OK ? reply->error : NULL);
+    if (reply->outcome != V3_OK) {
+        w->renew_ms = 0;
+    } else if (w->lease == 0) {
+        w->lease = v3_int(reply->body, "ID");
+        w->repeat_ms = 0;
+    } else if (v3_int(result != NULL ? result : reply->body, "TTL") <= 0) {
+        w->lease = 0;
+    }
+    if (reply->outcome == V3_REFUSED) {
+        w->lease = 0; /* rights for a key on it may be gone */
+        (void)uv_timer_start(&w->timer, step, RENEW_MS, RETRY_MS);
+    }
+    list_splice_tail(&w->changed, &w->refused);
+    w->on_reply(w->data, NULL, reply);
+}
+
+static void on_written(void *data, const struct v3_reply *reply)
+{
+    struct catalog_writer *w = data;
+    struct entry *e = TAKE_PTR(w->sent);
+    _cleanup_free_ char *key = xstrdup(e->key);
+    struct v3_reply told = *reply;
+
+    if (told.outcome == V3_REFUSED && strstr(told.error, err_text(DECREE_ELEASE_NOT_FOUND))) {
+        w->lease = 0;
+        told.outcome = V3_UNREACHABLE;
+    }
+    end_request(w, told.outcome == V3_UNREACHABLE ? told.error : NULL);
+    free(e->refusal);
+    e->refusal = told.outcome == V3_REFUSED ? xasprintf("%s: %s", key, told.reason) : NULL;
+    if (list_empty(&e->queue_link)) {
+        if (told.outcome == V3_UNREACHABLE) {
+            list_add_head(&w->changed, &e->queue_link);
+        } else if (e->value == NULL) {
+            entry_free(e);
+        } else if (told.outcome == V3_REFUSED) {
+            list_add_tail(&w->refused, &e->queue_link);
+        }
+    }
+    w->on_reply(w->data, told.outcome == V3_UNREACHABLE ? NULL : key, &told);
+}
+
+static json_t *txn_of(const struct catalog_writer *w, const struct entry *e)
+{
+    json_auto_t *key = v3_from_bytes(bytes_str(e->key));
+    int64_t lease = e->is_leased ? w->lease : 0;
+    json_t *same_lease =
+        json_pack("{s:O, s:s, s:o}", "key", key, "target", "LEASE", "lease", v3_from_int(lease));
+
+    if (e->value == NULL) { /* a successor may have put the key on its own lease */
+        return json_pack("{s:[o], s:[{s:{s:O}}]}", "compare", same_lease, "success",
+            "request_delete_range", "key", key);
+    }
+    return json_pack("{s:[o, {s:O, s:s, s:o}], s:[o]}", "compare", same_lease, "key", key, "target",
+        "VALUE", "value", v3_from_bytes(bytes_str(e->value)), "failure",
+        v3_put_operation(bytes_str(e->key), bytes_str(e->value), lease));
+}
+
+static void step(uv_timer_t *timer)
+{
+    struct catalog_writer *w = timer->data;
+    uint64_t now_ms = uv_now(timer->loop);
+
+    if (w->request != NULL) {
+        return;
+    }
+    if (list_empty(&w->entries)) {
+        (void)uv_timer_stop(timer);
+    } else if (w->lease == 0 || now_ms >= w->renew_ms) {
+        w->renew_ms = now_ms + RENEW_MS;
+        w->request = v3_post(w->client, V3_READ, w->lease == 0 ? "/lease/grant" : "/lease/keepalive",
+            w->lease == 0 ? json_pack("{s:i}", "TTL", CATALOG_ALIVE_TTL_S)
+                          : json_pack("{s:o}", "ID", v3_from_int(w->lease)),
+            on_lease, w);
+    } else if (now_ms >= w->repeat_ms) {
+        w->repeat_ms = now_ms + REPEAT_MS;
+        list_for_each (it, &w->entries) {
+            enqueue(w, list_entry(it, struct entry, link));
+        }
+    } else if (!list_empty(&w->changed)) {
+        w->sent = list_entry(w->changed.next, struct entry, queue_link);
+        list_del(&w->sent->queue_link);
+        w->request = v3_post(w->client, V3_READ, "/kv/txn", txn_of(w, w->sent), on_written, w);
+    } else {
+        (void)uv_timer_start(timer, step, w->renew_ms - now_ms, RETRY_MS);
+    }
+}
+
+/* ---- the owner's side ---- */
+
+static struct entry *find(const struct catalog_writer *w, const char *key)
+{
+    list_for_each (it, &w->entries) {
+        if (strcmp(list_entry(it, struct entry, link)->key, key) == 0) {
+            return list_entry(it, struct entry, link);
+        }
+    }
+    return NULL;
+}
+
+static struct entry *find_or_add(struct catalog_writer *w, const char *key, bool is_leased)
+{
+    struct entry *e = find(w, key);
+
+    if (e == NULL) {
+        e = xmalloc(sizeof(*e));
+        *e = (struct entry){.key = xstrdup(key), .is_leased = is_leased};
+        list_init(&e->queue_link);
+        (is_leased ? list_add_tail : list_add_head)(&w->entries, &e->link);
+    }
+    return e;
+}
+
+void catalog_writer_put(struct catalog_writer *w, const char *key, const char *value, bool is_leased)
+{
+    struct entry *e = find_or_add(w, key, is_leased);
+
+    e->is_leased = is_leased;
+    if (e->value == NULL || e->refusal != NULL || strcmp(e->value, value) != 0) {
+        free(e->value);
+        e->value = xstrdup(value);
+        enqueue(w, e);
+    }
+}
+
+void catalog_writer_delete(struct catalog_writer *w, const char *key)
+{
+    struct entry *e = find_or_add(w, key, false);
+
+    free(TAKE_PTR(e->value));
+    enqueue(w, e);
+}
+
+bool catalog_writer_has(const struct catalog_writer *w, const char *key)
+{
+    return find(w, key) != NULL;
+}
+
+bool catalog_writer_is_busy(const struct catalog_writer *w)
+{
+    return w->sent != NULL || !list_empty(&w->changed);
+}
+
+const char *catalog_writer_trouble(const struct catalog_writer *w)
+{
+    const char *trouble = w->failure;
+
+    list_for_each (it, &w->entries) {
+        trouble = trouble != NULL ? trouble : list_entry(it, struct entry, link)->refusal;
+    }
+    return trouble;
+}
+
+void catalog_writer_leave(struct catalog_writer *w)
+{
+    uint64_t end_ms = uv_now(w->timer.loop) + LEAVE_MS;
+
+    list_for_each (it, &w->entries) {
+        catalog_writer_delete(w, list_entry(it, struct entry, link)->key);
+    }
+    while (w->lease != 0 && !list_empty(&w->entries) && uv_now(w->timer.loop) < end_ms) {
+        (void)uv_run(w->timer.loop, UV_RUN_ONCE); /* the timer repeats, and so wakes the loop */
+    }
+}
+
+struct catalog_writer *catalog_writer_new(
+    uv_loop_t *loop, struct v3_client *client, catalog_writer_cb on_reply, void *data)
+{
+    struct catalog_writer *w = xmalloc(sizeof(*w));
+
+    *w = (struct catalog_writer){.client = client, .on_reply = on_reply, .data = data};
+    list_init(&w->entries);
+    list_init(&w->changed);
+    list_init(&w->refused);
+    (void)uv_timer_init(loop, &w->timer);
+    w->timer.data = w;
+    return w;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    free(handle->data);
+}
+
+struct catalog_writer *catalog_writer_free(struct catalog_writer *w)
+{
+    if (w != NULL) {
+        list_for_each_safe (it, &w->entries) {
+            entry_free(list_entry(it, struct entry, link));
+        }
+        v3_cancel(w->request);
+        free(w->failure);
+        uv_close((uv_handle_t *)&w->timer, on_closed);
+    }
+    return NULL;
+}

@@ -1,0 +1,36 @@
+/* A health check that repeats. Over HTTP, 2xx is passing, 429 is a warning, and all else is
+ * critical, also a redirect. Over TCP, a connection is passing. */
+#ifndef DECREE_CLIENT_HEALTH_PROBE_H
+#define DECREE_CLIENT_HEALTH_PROBE_H
+
+#include "catalog.h"
+#include "http.h"
+
+struct health_probe;
+
+/* The strings must outlive the probe. */
+struct health_probe_spec {
+    const char *url;            /* http://, https:// or tcp://HOST:PORT */
+    const char *method, *body;  /* optional */
+    const char *const *headers; /* as in http.h */
+    const char *server_name;    /* optional; for TLS, instead of the URL's host */
+    bool skips_verify;
+    bool shows_body; /* the output has the beginning of the answer */
+    uint64_t interval_ms, timeout_ms;
+    /* Must not free the probe. */
+    void (*on_result)(void *data, enum catalog_status status, const char *output);
+    void *data;
+};
+
+/* The host that a probe of this URL would contact, the caller's; NULL if the URL is not valid. */
+char *health_probe_host(const char *url);
+/* Makes any bytes fit for the output of a check. The caller's. */
+char *health_probe_output(struct bytes text);
+
+/* The URL must be valid. The first try begins at once. */
+struct health_probe *health_probe_new(
+    uv_loop_t *loop, struct v3_http *http, const struct health_probe_spec *spec);
+/* The loop must run once more. NULL is accepted; returns NULL. */
+struct health_probe *health_probe_free(struct health_probe *p);
+
+#endif
