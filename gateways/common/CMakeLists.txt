@@ -1,6 +1,5 @@
 # What all gateways share: options, login, sockets, and the port for metrics.
-find_library(HTTP_PARSER http_parser REQUIRED)
 decree_library(gateway
     SOURCES gateway.c gateway_http.c gateway_login.c gateway_options.c gateway_socket.c gateway_stream.c
     LIBS decree_client
-    PRIVATE_LIBS decree_notify ${HTTP_PARSER})
+    PRIVATE_LIBS decree_notify decree_http_wire)

@@ -1,14 +1,14 @@
-/* http-parser reads each request twice. The first pass follows the input as it arrives, and only
- * finds the end: the bytes stay in the stream, which limits the memory. The second pass sees the
- * whole request, and copies its parts. */
+/* A body is read twice. The first pass follows the input as it arrives, and only finds the end: the
+ * bytes stay in the stream, which limits the memory. The second pass joins the chunks. */
 #include "gateway_http.h"
 
-#include <http_parser.h>
 #include <strings.h>
 
+#include "h1_head.h"
+#include "http_status.h"
+
 enum {
-    HEAD_BYTES_MAX = 32 * 1024,
-    WAITING_BYTES_MAX = 64 << 20, /* of all requests that wait for their replies */
+    HELD_BYTES_MAX = 64 << 20, /* of all requests that wait for their replies */
     IDLE_MS = 2 * 60 * 1000,      /* Go's clients drop an idle connection after 90 s */
 };
 
@@ -23,10 +23,11 @@ struct message {
     struct gateway_request request;
     struct gateway_http *server;
     struct gateway_stream *stream;
-    http_parser parser;
-    size_t scanned, counted;
-    bool has_head, keeps_alive;
-    struct strbuf head; /* the target, then names and values, with a NUL between them */
+    struct h1_body body_start, body_rest;
+    size_t head_len, scanned; /* of the input */
+    size_t counted;           /* in waiting_bytes */
+    bool keeps_alive;
+    struct strbuf head; /* method and target, then names and values, each with a NUL */
     struct strbuf body;
 };
 
@@ -46,6 +47,7 @@ const char *gateway_request_header(struct gateway_request *r, const char *name)
     struct bytes rest = strbuf_bytes(&m->head);
 
     (void)bytes_cut(&rest, '\0');
+    (void)bytes_cut(&rest, '\0');
     while (rest.len > 0) {
         struct bytes field = bytes_cut(&rest, '\0'), value = bytes_cut(&rest, '\0');
 
@@ -62,9 +64,8 @@ void gateway_reply(struct gateway_request *r, int status, const char *headers, s
     struct strbuf *out = gateway_stream_output(m->stream);
 
     strbuf_printf(out, "HTTP/1.1 %d %s\r\n%sContent-Length: %zu\r\n%s\r\n", status,
-        http_status_str((enum http_status)status), headers, body.len,
-        m->keeps_alive ? "" : "Connection: close\r\n");
-    if (m->parser.method != HTTP_HEAD) {
+        http_status_text(status), headers, body.len, m->keeps_alive ? "" : "Connection: close\r\n");
+    if (r->method == NULL || strcmp(r->method, "HEAD") != 0) {
         strbuf_append_bytes(out, body);
     }
     if (!m->keeps_alive) {
@@ -89,130 +90,109 @@ void gateway_reply_text(struct gateway_request *r, int status, const char *fmt, 
         strbuf_bytes(&text));
 }
 
-/* ---- the second pass ---- */
+/* ---- requests ---- */
 
-static int on_text(http_parser *parser, const char *at, size_t len)
+static void add_text(struct message *m, struct bytes text)
 {
-    struct message *m = parser->data;
+    strbuf_append_bytes(&m->head, text);
+    strbuf_append_char(&m->head, '\0');
+}
 
-    for (size_t i = 0; i < len; i++) {
-        strbuf_append_char(&m->head, (char)((unsigned char)at[i] < ' ' ? ' ' : at[i]));
+/* Both readers return whether their part is complete. They reply to a mistake. */
+static bool read_head(struct message *m, struct bytes input)
+{
+    size_t len = MIN(input.len, (size_t)HEADER_BYTES_MAX);
+    _cleanup_free_ uint8_t *text = xmemdup(input.data, len);
+    struct h1_head head;
+    ssize_t used = h1_head_read(text, len, &head);
+
+    if (used < 0) {
+        gateway_reply_text(&m->request, 400, "%s", head.error);
+    } else if (used == 0 && len == HEADER_BYTES_MAX) {
+        gateway_reply_text(&m->request, 431, "headers may have %d bytes", HEADER_BYTES_MAX);
     }
-    return 0;
+    if (used <= 0) {
+        return false;
+    }
+    add_text(m, head.method);
+    add_text(m, head.target);
+    for (size_t i = 0; i < head.n_fields; i++) {
+        add_text(m, head.fields[i].name);
+        add_text(m, head.fields[i].value);
+    }
+    m->request.method = (const char *)m->head.data;
+    m->request.target = m->request.method + head.method.len + 1;
+    m->scanned = m->head_len = (size_t)used;
+    m->body_start = m->body_rest = head.body;
+    m->keeps_alive = head.keeps_alive && !head.is_1_0;
+    if (gateway_request_header(&m->request, "Expect") != NULL && !head.is_1_0 &&
+        head.body.left <= m->server->spec.body_bytes_max) {
+        strbuf_append_str(gateway_stream_output(m->stream), "HTTP/1.1 100 Continue\r\n\r\n");
+    }
+    return true;
 }
 
-static int on_field(http_parser *parser, const char *at, size_t len)
+static bool scan_body(struct message *m, struct bytes input)
 {
-    struct message *m = parser->data;
+    size_t max = m->server->spec.body_bytes_max;
+    struct bytes data;
+    ssize_t used = 1;
 
-    strbuf_append_char(&m->head, '\0');
-    (void)on_text(parser, at, len);
-    strbuf_append_char(&m->head, '\0');
-    return 0;
+    while (used > 0 && m->body_rest.part != BODY_DONE) {
+        used = h1_body_read(&m->body_rest, bytes_skip(input, m->scanned), &data);
+        m->scanned += used > 0 ? (size_t)used : 0;
+    }
+    if (used >= 0 && m->body_rest.left <= max &&
+        m->scanned - m->head_len + m->body_rest.left <= max) {
+        return m->body_rest.part == BODY_DONE;
+    }
+    m->keeps_alive = false;
+    if (used < 0) {
+        gateway_reply_text(&m->request, 400, "the chunks of the body are malformed");
+    } else {
+        gateway_reply_text(&m->request, 413, "a body may have %zu bytes", max);
+    }
+    return false;
 }
 
-static int on_body(http_parser *parser, const char *at, size_t len)
+static void copy_body(struct message *m, struct bytes input)
 {
-    struct message *m = parser->data;
+    for (input = bytes_skip(input, m->head_len); m->body_start.part != BODY_DONE;) {
+        struct bytes data;
+        ssize_t used = h1_body_read(&m->body_start, input, &data);
 
-    strbuf_append(&m->body, at, len);
-    return 0;
-}
-
-static void copy_parts(struct message *m, struct bytes input)
-{
-    static const http_parser_settings settings = {.on_url = on_text,
-        .on_header_field = on_field,
-        .on_header_value = on_text,
-        .on_body = on_body};
-    http_parser parser = {.data = m};
-
-    http_parser_init(&parser, HTTP_REQUEST);
-    (void)http_parser_execute(&parser, &settings, (const char *)input.data, m->scanned);
-    m->request.method = http_method_str((enum http_method)m->parser.method);
-    m->request.target = strbuf_cstr(&m->head);
+        decree_assert(used > 0);
+        strbuf_append_bytes(&m->body, data);
+        input = bytes_skip(input, (size_t)used);
+    }
     m->request.body = strbuf_bytes(&m->body);
 }
 
-/* ---- the first pass ---- */
-
-static int on_head(http_parser *parser)
+static size_t on_input(void *data, struct gateway_stream *s, struct bytes input)
 {
-    struct message *m = parser->data;
-    bool has_length = (parser->flags & F_CONTENTLENGTH) != 0;
+    struct gateway_http *h = data;
+    struct message *m = gateway_stream_state(s);
+    size_t len;
 
-    m->has_head = true;
-    return has_length && parser->content_length > m->server->spec.body_bytes_max ? -1 : 0;
-}
-
-static int on_complete(http_parser *parser)
-{
-    http_parser_pause(parser, 1);
-    return 0;
-}
-
-static void invite_body(struct message *m, struct bytes input)
-{
-    copy_parts(m, input);
-    if (gateway_request_header(&m->request, "Expect") != NULL) {
-        strbuf_append_str(gateway_stream_output(m->stream), "HTTP/1.1 100 Continue\r\n\r\n");
+    m->server = h;
+    m->stream = s;
+    if ((m->head_len == 0 && !read_head(m, input)) || !scan_body(m, input)) {
+        return 0;
     }
-    strbuf_deinit(&m->head);
-    strbuf_deinit(&m->body);
-}
-
-static size_t dispatch(struct gateway_http *h, struct message *m, struct bytes input)
-{
-    size_t len = m->scanned;
-
-    m->keeps_alive = http_should_keep_alive(&m->parser) && m->parser.http_minor > 0;
-    if (h->waiting_bytes + len > WAITING_BYTES_MAX) {
+    len = m->scanned;
+    if (h->waiting_bytes + len > HELD_BYTES_MAX) {
         gateway_reply_text(&m->request, 429, "too many requests wait: try again later");
         return len;
     }
-    copy_parts(m, input);
+    copy_body(m, input);
     h->spec.on_request(h->spec.data, &m->request);
     if (m->stream != NULL) { /* no reply yet */
         decree_assert(m->request.on_abort != NULL);
         m->counted = len;
         h->waiting_bytes += len;
-        gateway_stream_hold(m->stream);
+        gateway_stream_hold(s);
     }
     return len;
-}
-
-static size_t on_input(void *data, struct gateway_stream *s, struct bytes input)
-{
-    static const http_parser_settings settings = {
-        .on_headers_complete = on_head, .on_message_complete = on_complete};
-    struct gateway_http *h = data;
-    struct message *m = gateway_stream_state(s);
-    bool had_head = m->has_head;
-    enum http_errno error;
-
-    if (m->stream == NULL) {
-        *m = (struct message){.server = h, .stream = s, .parser.data = m};
-        http_parser_init(&m->parser, HTTP_REQUEST);
-    }
-    if (m->scanned == input.len) {
-        return 0; /* the parser would take this for the end of the connection */
-    }
-    m->scanned += http_parser_execute(
-        &m->parser, &settings, (const char *)input.data + m->scanned, input.len - m->scanned);
-    error = HTTP_PARSER_ERRNO(&m->parser);
-    if (!m->has_head && m->scanned >= HEAD_BYTES_MAX) {
-        gateway_reply_text(&m->request, 431, "headers may have %d bytes", HEAD_BYTES_MAX);
-    } else if (error == HPE_CB_headers_complete ||
-        m->scanned > HEAD_BYTES_MAX + h->spec.body_bytes_max) {
-        gateway_reply_text(&m->request, 413, "a body may have %zu bytes", h->spec.body_bytes_max);
-    } else if (error == HPE_PAUSED) {
-        return dispatch(h, m, input);
-    } else if (error != HPE_OK) {
-        gateway_reply_text(&m->request, 400, "no HTTP/1.1: %s", http_errno_description(error));
-    } else if (m->has_head && !had_head) {
-        invite_body(m, input);
-    }
-    return 0;
 }
 
 static void on_close(struct gateway_stream *s)
