@@ -12,8 +12,8 @@
 #include "cert.h"
 #include "commands.h"
 #include "file.h"
-#include "log.h"
 #include "guard.h"
+#include "log.h"
 
 static int read_spec(const struct args *args, struct announce_spec *ret, struct err *reterr)
 {
@@ -162,7 +162,8 @@ const struct command cmd_announce = {
                "with the command's exit code. If decree or its host dies, the instance leaves\n"
                "within 10 s. While the store is away, decree tries again.\n\n"
                "  decree announce web --port 8080 --check /health -- ./server\n",
-    .flags = {FLAG(PORT), FLAG(ADDRESS), FLAG(TAGS), FLAG(HEALTH_CHECK), FLAG(INTERVAL), FLAG(NODE)},
+    .flags = {FLAG(PORT), FLAG(ADDRESS), FLAG(TAGS), FLAG(HEALTH_CHECK), FLAG(INTERVAL),
+        FLAG(NODE)},
     .traits = COMMAND_TAKES_REST,
     .run = run_announce,
 };

@@ -213,7 +213,7 @@ static _noreturn_ void become_guard(struct guard *g, char *const *argv)
 /* ---- in decree ---- */
 
 /* Each process reads its own signals from the result, so the guard uses it too. */
-static int catch_signals(void)
+int guard_catch_signals(void)
 {
     static const int numbers[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGCHLD};
     sigset_t set;
@@ -256,7 +256,7 @@ static bool read_answer(int fd, int *ret)
 int guard_run(struct rpc *rpc, const struct session *session, char *const *argv,
     struct guard_result *ret, struct err *reterr)
 {
-    _cleanup_close_ int signal_fd = catch_signals(), fd = -1;
+    _cleanup_close_ int signal_fd = guard_catch_signals(), fd = -1;
     _cleanup_close_ int timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
     struct guard g = {.timer_fd = timer_fd,
         .signal_fd = signal_fd,

@@ -21,5 +21,7 @@ struct guard_result {
  * was stopped; or -errno. Passes signals on to the command, and leaves them blocked. */
 int guard_run(struct rpc *rpc, const struct session *session, char *const *argv,
     struct guard_result *ret, struct err *reterr);
+/* Blocks SIGCHLD and the signals for a command. Returns a signalfd for them, or -1. */
+int guard_catch_signals(void);
 
 #endif

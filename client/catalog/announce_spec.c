@@ -43,7 +43,8 @@ static struct str_list split_tags(const char *text)
 int announce_spec_encode(const struct announce_spec *s, const char *node, const char *address,
     const struct catalog_check *check, char **ret_key, struct strbuf *out, struct err *reterr)
 {
-    const char *service = s->texts[ANNOUNCE_SERVICE] != NULL ? s->texts[ANNOUNCE_SERVICE] : STAND_IN;
+    const char *service =
+        s->texts[ANNOUNCE_SERVICE] != NULL ? s->texts[ANNOUNCE_SERVICE] : STAND_IN;
     const char *given = s->texts[ANNOUNCE_ADDRESS];
     _cleanup_str_list_ struct str_list tags = split_tags(s->texts[ANNOUNCE_TAGS]);
     _cleanup_free_ char *id = given != NULL && catalog_address_is_valid(given)
@@ -107,6 +108,17 @@ int announce_spec_set(
     default:
         return announce_spec_encode(s, STAND_IN, STAND_IN, NULL, &key, &record, reterr);
     }
+}
+
+bool announce_spec_complete(struct announce_spec *s)
+{
+    if (s->texts[ANNOUNCE_SERVICE] == NULL || s->port == 0) {
+        return announce_spec_equal(s, &(struct announce_spec){0});
+    }
+    if (s->texts[ANNOUNCE_CHECK] == NULL) {
+        s->texts[ANNOUNCE_CHECK] = xstrdup("tcp");
+    }
+    return true;
 }
 
 bool announce_spec_equal(const struct announce_spec *a, const struct announce_spec *b)

@@ -26,6 +26,9 @@ struct announce_spec {
 /* Returns 0, or an error with a text that does not name the field. */
 int announce_spec_set(
     struct announce_spec *s, enum announce_field field, const char *text, struct err *reterr);
+/* For a service file: returns whether it announces nothing, or has all that is needed. Its default
+ * check is tcp, since a living agent says nothing about the program. */
+bool announce_spec_complete(struct announce_spec *s);
 bool announce_spec_equal(const struct announce_spec *a, const struct announce_spec *b);
 struct announce_spec announce_spec_copy(const struct announce_spec *s);
 void announce_spec_deinit(struct announce_spec *s);

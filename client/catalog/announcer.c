@@ -1,5 +1,6 @@
 /* An instance is first written with the first result of its check: so a restart of the announcer
- * does not take a healthy instance from the proxies. Later it is written when its health changes. */
+ * does not take a healthy instance from the proxies. Later it is written when its health changes.
+ */
 #include "announcer.h"
 
 #include "catalog_writer.h"
@@ -67,7 +68,8 @@ static int encode(struct instance *x, const struct catalog_check *check, struct 
     _cleanup_err_ struct err e = {0};
 
     free(TAKE_PTR(x->key));
-    if (announce_spec_encode(&x->spec, x->announcer->node, x->address, check, &x->key, out, &e) < 0) {
+    if (announce_spec_encode(&x->spec, x->announcer->node, x->address, check, &x->key, out, &e) <
+        0) {
         log_error("cannot announce %s: %s", x->spec.texts[ANNOUNCE_SERVICE], e.text);
         x->announcer->was_refused = true;
     }

@@ -138,10 +138,11 @@ static void step(uv_timer_t *timer)
         (void)uv_timer_stop(timer);
     } else if (w->lease == 0 || now_ms >= w->renew_ms) {
         w->renew_ms = now_ms + RENEW_MS;
-        w->request = v3_post(w->client, V3_READ, w->lease == 0 ? "/lease/grant" : "/lease/keepalive",
-            w->lease == 0 ? json_pack("{s:i}", "TTL", CATALOG_ALIVE_TTL_S)
-                          : json_pack("{s:o}", "ID", v3_from_int(w->lease)),
-            on_lease, w);
+        w->request =
+            v3_post(w->client, V3_READ, w->lease == 0 ? "/lease/grant" : "/lease/keepalive",
+                w->lease == 0 ? json_pack("{s:i}", "TTL", CATALOG_ALIVE_TTL_S)
+                              : json_pack("{s:o}", "ID", v3_from_int(w->lease)),
+                on_lease, w);
     } else if (now_ms >= w->repeat_ms) {
         w->repeat_ms = now_ms + REPEAT_MS;
         list_for_each (it, &w->entries) {
@@ -181,7 +182,8 @@ static struct entry *find_or_add(struct catalog_writer *w, const char *key, bool
     return e;
 }
 
-void catalog_writer_put(struct catalog_writer *w, const char *key, const char *value, bool is_leased)
+void catalog_writer_put(
+    struct catalog_writer *w, const char *key, const char *value, bool is_leased)
 {
     struct entry *e = find_or_add(w, key, is_leased);
 

@@ -109,8 +109,8 @@ static void on_done(void *data, const struct v3_http_result *result)
         strbuf_append_str(&text, " Output: ");
         strbuf_append_bytes(&text, result->body);
     }
-    finish(p, result->status == HTTP_TOO_MANY_REQUESTS ? CATALOG_WARNING : status,
-        strbuf_cstr(&text));
+    finish(
+        p, result->status == HTTP_TOO_MANY_REQUESTS ? CATALOG_WARNING : status, strbuf_cstr(&text));
 }
 
 static void on_timer(uv_timer_t *timer)

@@ -18,7 +18,8 @@ static char *source_towards(const char *host)
     fd = socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     is_known = fd >= 0 && connect(fd, found->ai_addr, found->ai_addrlen) == 0 &&
         getsockname(fd, found->ai_addr, &found->ai_addrlen) == 0 &&
-        getnameinfo(found->ai_addr, found->ai_addrlen, text, sizeof(text), NULL, 0, NI_NUMERICHOST) == 0;
+        getnameinfo(
+            found->ai_addr, found->ai_addrlen, text, sizeof(text), NULL, 0, NI_NUMERICHOST) == 0;
     freeaddrinfo(found);
     return is_known ? xstrdup(text) : NULL;
 }
