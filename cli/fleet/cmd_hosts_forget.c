@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "catalog_keys.h"
 #include "cmd_group.h"
 #include "fleet.h"
 #include "fleet_keys.h"
@@ -45,6 +46,36 @@ static json_t *delete_op(const char *key)
     return json_pack("{s:{s:o}}", "request_delete_range", "key", v3_from_bytes(bytes_str(key)));
 }
 
+/* Deletes the host's keys in the catalog, unless its decree-consul lives. Keys with a lease end by
+ * themselves. A user without a right for the catalog may still forget hosts. */
+static int forget_instances(struct cli *cli, const char *name, bool *ret_found, struct err *reterr)
+{
+    json_t *range = v3_keys(BYTES_LITERAL(CATALOG_KEYS), BYTES_LITERAL(CATALOG_KEYS_END));
+    json_auto_t *reply = NULL;
+    int r;
+
+    (void)json_object_set_new(range, "keys_only", json_true());
+    r = rpc_call(cli->rpc, V3_READ, "/kv/range", range, &reply, reterr);
+    r = r == V3_REFUSED ? 0 : r;
+    v3_for_each (kv, json_object_get(reply, "kvs")) {
+        _cleanup_free_ char *memory = NULL;
+        struct bytes key = v3_bytes(kv, "key", &memory);
+
+        if (r != 0 || name[0] == '\0' || !bytes_is(catalog_key_node(key), name)) {
+            continue;
+        }
+        if (bytes_starts_with(key, BYTES_LITERAL(CATALOG_ALIVE))) { /* it sorts first */
+            return 0;
+        }
+        if (v3_int(kv, "lease") == 0) {
+            *ret_found = true;
+            r = rpc_call(cli->rpc, V3_WRITE, "/kv/deleterange", v3_keys(key, BYTES_LITERAL("")),
+                NULL, reterr);
+        }
+    }
+    return r;
+}
+
 static int forget_host(struct cli *cli, const char *name)
 {
     _cleanup_free_ char *alive = xasprintf(FLEET_ALIVE "%s", name);
@@ -55,7 +86,7 @@ static int forget_host(struct cli *cli, const char *name)
         json_pack("[o]", v3_compare_mod(v3_keys(bytes_str(alive), BYTES_LITERAL("")), "EQUAL", 0));
     json_auto_t *reply = NULL;
     const json_t *deleted;
-    bool had_groups = false;
+    bool had_groups = false, had_instances = false;
     int r = e.text != NULL
         ? cmd_fail(e.code, &e)
         : cmd_call(cli, V3_WRITE, "/kv/txn",
@@ -74,6 +105,11 @@ static int forget_host(struct cli *cli, const char *name)
         err_prefix(&e, "%s stays in its groups", name);
         return cmd_fail(r, &e);
     }
+    r = v3_bool(reply, "succeeded") ? forget_instances(cli, name, &had_instances, &e) : 0;
+    if (r != 0) {
+        err_prefix(&e, "%s stays in the catalog", name);
+        return cmd_fail(r, &e);
+    }
     deleted = json_object_get(
         json_array_get(json_object_get(reply, "responses"), 0), "response_delete_range");
     if (!v3_bool(reply, "succeeded")) {
@@ -81,7 +117,7 @@ static int forget_host(struct cli *cli, const char *name)
             "decree: the agent of %s lives and would report again; stop it first. If it has just "
             "died, wait a minute\n",
             name);
-    } else if (v3_int(deleted, "deleted") == 0 && !is_revoked && !had_groups) {
+    } else if (v3_int(deleted, "deleted") == 0 && !is_revoked && !had_groups && !had_instances) {
         text_printf(stderr, "decree: there is no host %s; see decree hosts\n", name);
     } else {
         return EXIT_DONE;
