@@ -144,7 +144,7 @@ static int run_announce(struct cli *cli, const struct args *args)
     }
     log_open();
     client = rpc_new_client(cli->rpc, cli->timeout_ms);
-    a = announcer_new(rpc_loop(cli->rpc), client, node);
+    a = announcer_new(rpc_loop(cli->rpc), client, node, NULL);
     announcer_want(a, &spec);
     announcer_commit(a);
     code = child != 0 ? follow_command(cli, a, signal_fd, child) : await_signal(cli, a, signal_fd);

@@ -26,7 +26,7 @@ struct announcer {
     struct v3_client *client;
     struct v3_http *http;          /* owned; NULL until it is needed */
     struct catalog_writer *writer; /* owned */
-    char *node;                    /* owned */
+    char *node, *address;          /* owned */
     struct list instances;         /* owned */
     enum v3_outcome logged;
     bool has_written, was_refused;
@@ -37,8 +37,8 @@ static void log_denial(const struct announcer *a, const char *key)
     const char *service = key + strlen(CATALOG_SERVICES);
 
     log_error("may not announce %s. A user needs the right for this key. For a host, run: decree "
-              "role grant-permission host:%s read " CATALOG_ANNOUNCE "%.*s/ --prefix",
-        key, a->node, (int)strcspn(service, "/"), service);
+              "catalog allow %.*s %s",
+        key, (int)strcspn(service, "/"), service, a->node);
 }
 
 static void on_reply(void *data, const char *key, const struct v3_reply *reply)
@@ -105,7 +105,8 @@ static void instance_start(struct instance *x)
     uint64_t interval_ms = x->spec.interval_ms != 0 ? x->spec.interval_ms : INTERVAL_DEFAULT_MS;
     _cleanup_strbuf_ struct strbuf record = {0};
 
-    x->address = address != NULL ? xstrdup(address) : own_address(v3_client_endpoint(a->client));
+    address = address != NULL ? address : a->address;
+    x->address = address[0] != '\0' ? xstrdup(address) : own_address(v3_client_endpoint(a->client));
     if (encode(x, NULL, &record) < 0) {
         return;
     }
@@ -196,14 +197,16 @@ bool announcer_is_refused(const struct announcer *a)
     return a->was_refused && !a->has_written;
 }
 
-struct announcer *announcer_new(uv_loop_t *loop, struct v3_client *client, const char *node)
+struct announcer *announcer_new(
+    uv_loop_t *loop, struct v3_client *client, const char *node, const char *address)
 {
     struct announcer *a = xmalloc(sizeof(*a));
 
     *a = (struct announcer){.loop = loop,
         .client = client,
         .writer = catalog_writer_new(loop, client, on_reply, a),
-        .node = xstrdup(node)};
+        .node = xstrdup(node),
+        .address = xstrdup(address != NULL ? address : "")};
     list_init(&a->instances);
     return a;
 }
@@ -217,6 +220,7 @@ struct announcer *announcer_free(struct announcer *a)
         catalog_writer_free(a->writer);
         v3_http_free(a->http);
         free(a->node);
+        free(a->address);
         free(a);
     }
     return NULL;

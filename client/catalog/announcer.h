@@ -8,8 +8,10 @@
 
 struct announcer;
 
-/* Costs nothing while it has no instance. */
-struct announcer *announcer_new(uv_loop_t *loop, struct v3_client *client, const char *node);
+/* Costs nothing while it has no instance. address: of instances without their own; NULL or "": see
+ * own_address.h. */
+struct announcer *announcer_new(
+    uv_loop_t *loop, struct v3_client *client, const char *node, const char *address);
 /* The instances stay until the lease ends, so a successor takes them over without a gap. The loop
  * must run once more. NULL is accepted; returns NULL. */
 struct announcer *announcer_free(struct announcer *a);

@@ -9,7 +9,7 @@
 
 enum {
     HELD_BYTES_MAX = 64 << 20, /* of all requests that wait for their replies */
-    IDLE_MS = 2 * 60 * 1000,      /* Go's clients drop an idle connection after 90 s */
+    IDLE_MS = 2 * 60 * 1000,   /* Go's clients drop an idle connection after 90 s */
 };
 
 struct gateway_http {

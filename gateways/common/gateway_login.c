@@ -63,11 +63,11 @@ static int read_password(
 }
 
 /* Returns whether the gateway has credentials, or an error. */
-static int join(struct gateway_login *l, const char *text, struct err *reterr)
+static int join(struct gateway_login *l, const char *text, const char *node, struct err *reterr)
 {
     _cleanup_join_token_ struct join_token token = {0};
     _cleanup_err_ struct err e = {0};
-    const struct credentials_request request = {.token = &token, .name = ""};
+    struct credentials_request request = {.token = &token, .name = ""};
     bool has_joined = credentials_init(&l->credentials, l->state_dir);
     int rc;
 
@@ -77,7 +77,9 @@ static int join(struct gateway_login *l, const char *text, struct err *reterr)
     if (join_token_parse(text, &token, reterr) < 0) {
         return -EINVAL;
     }
-    if (token.kind != JOIN_USER) {
+    if (token.kind == JOIN_AGENT && node != NULL) {
+        request.name = node;
+    } else if (token.kind != JOIN_USER) {
         return err_set(
             reterr, -EINVAL, "a gateway needs a token of decree token create --for USER");
     }
@@ -108,7 +110,7 @@ int gateway_login_init(
         return -EINVAL;
     }
     if (tls.ca == NULL && tls.cert == NULL) {
-        rc = join(l, token, reterr);
+        rc = join(l, token, gateway_option_node(o), reterr);
     } else if (token[0] != '\0') {
         rc =
             err_set(reterr, -EINVAL, "a token brings its own certificates: remove cacert and cert");

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "address.h"
 #include "file.h"
 #include "ini_file.h"
 #include "suggest.h"
@@ -237,6 +238,13 @@ const char *gateway_option(const struct gateway_options *o, const char *name)
 bool gateway_option_is_set(const struct gateway_options *o, const char *name)
 {
     return get(o, name)->origin != NULL;
+}
+
+const char *gateway_option_node(const struct gateway_options *o)
+{
+    const struct gateway_setting *s = find(o, "node");
+
+    return s == NULL ? NULL : s->origin != NULL ? s->value : address_host_name();
 }
 
 int gateway_option_blame(const struct gateway_options *o, const char *name, struct err *reterr)

@@ -36,6 +36,8 @@ int gateway_options_read(struct gateway_options *o, int argc, char **argv, struc
 /* The option must exist. Never NULL. */
 const char *gateway_option(const struct gateway_options *o, const char *name);
 bool gateway_option_is_set(const struct gateway_options *o, const char *name);
+/* The option node, or else the name of this host. NULL if the gateway has no such option. */
+const char *gateway_option_node(const struct gateway_options *o);
 /* Puts the place of the option before the text in reterr. Returns the error's code. */
 int gateway_option_blame(const struct gateway_options *o, const char *name, struct err *reterr);
 /* Returns a whole number from min to max, which are not negative; or an error with its place. */

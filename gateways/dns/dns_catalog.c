@@ -62,12 +62,8 @@ static void read_service(struct lookup *l, const char *service)
 static bool take_if_of_node(void *data, const struct mirror_entry *e)
 {
     struct lookup *l = data;
-    struct bytes rest = bytes_skip(mirror_key(e), strlen(CATALOG_KEYS)), node;
+    struct bytes node = catalog_key_node(mirror_key(e));
 
-    if (bytes_is(bytes_cut(&rest, '/'), "services")) {
-        (void)bytes_cut(&rest, '/');
-    }
-    node = bytes_cut(&rest, '/');
     if (node.len == strlen(l->node) &&
         strncasecmp((const char *)node.data, l->node, node.len) == 0) {
         (void)take(l, e);
