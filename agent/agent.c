@@ -57,6 +57,7 @@ static void agent_stop(struct agent *a)
     a->sync = sync_free(a->sync);
     agent_site_stop(a->site);
     a->planner = planner_free(a->planner);
+    a->why = why_free(a->why);
     a->rights = agent_rights_free(a->rights);
     a->drift = drift_free(a->drift);
     list_for_each_safe (it, &a->services) {

@@ -180,10 +180,8 @@ struct planner *planner_free(struct planner *p);
 
 /* PLAN_OPEN has a new value, or none: answers if `decree why` asks this host. */
 void agent_why_ask(struct agent *a, int64_t number, struct bytes question);
-/* Call it after a plan has tried s with these values. Keeps the output of a failed check for
- * `decree why --plan`, and appends the diff with its secrets masked. */
-void agent_why_note_plan(struct agent *a, const struct service *s, const struct mirror *values,
-    struct bytes marks, struct bytes diff, struct strbuf *ret_diff);
+/* A plan has tried s: keeps the output of a failed check for `decree why --plan`. */
+void agent_why_note_plan(struct agent *a, const struct service *s, struct mask *mask);
 /* NULL is accepted; returns NULL. */
 struct why *why_free(struct why *w);
 

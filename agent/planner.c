@@ -25,6 +25,7 @@ enum {
     /* With these, an answer fits into a request. */
     ANSWER_BYTES_MAX = 256 * 1024,
     DIFFS_MAX = 10,
+    MASKED_DIFF_BYTES_MAX = 96 * 1024,
 };
 
 enum planner_state {
@@ -275,8 +276,24 @@ static void on_tried(void *data, json_t *answer, struct bytes diff)
 
     p->trying = NULL;
     if (answer != NULL) {
+        const struct service *s = r->services[r->n_tried - 1];
+        _cleanup_mask_ struct mask mask = {.marks = bytes_str(v3_text(r->question, "secrets"))};
+        _cleanup_strbuf_ struct strbuf masked = {0}, note = {0};
+        const struct agent_service *present = agent_service_named(p->agent, s->name);
+
+        mask_add_service(&mask, s, r->mirror);
+        if (present != NULL) {
+            agent_fill_mask(present, &mask);
+        }
+        agent_why_note_plan(p->agent, s, &mask);
+        if (s->reports_output && json_object_get(answer, "note") != NULL) {
+            mask_apply(&mask, bytes_str(v3_text(answer, "note")), &note);
+            (void)json_object_set_new(answer, "note", text_json(strbuf_cstr(&note)));
+        }
         if (diff.len > 0) {
-            add_diff(r, r->services[r->n_tried - 1], answer, diff);
+            mask_apply(&mask, diff, &masked);
+            masked.len = MIN(masked.len, (size_t)MASKED_DIFF_BYTES_MAX);
+            add_diff(r, s, answer, strbuf_bytes(&masked));
         }
         add_answer(r, answer);
     }
@@ -541,6 +558,7 @@ static void on_look(void *data, const struct v3_reply *reply)
     struct planner *p = data;
     const json_t *kv = json_array_get(json_object_get(reply->body, "kvs"), 0);
     _cleanup_free_ char *memory = NULL;
+    struct bytes question = v3_bytes(kv, "value", &memory);
 
     p->look = NULL;
     if (reply->outcome != V3_OK && !sync_is_denial(reply->error)) {
@@ -548,9 +566,10 @@ static void on_look(void *data, const struct v3_reply *reply)
     } else if (v3_int(kv, "mod_revision") != p->number) {
         end_round(p);
         p->number = v3_int(kv, "mod_revision");
+        agent_why_ask(p->agent, p->number, question);
         if (p->number != 0) {
             p->round.plan_lease = v3_int(kv, "lease");
-            begin_round(p, v3_bytes(kv, "value", &memory));
+            begin_round(p, question);
         }
     }
 }

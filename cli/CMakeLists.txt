@@ -1,21 +1,22 @@
-set(layers common keys trees locks fleet cluster .)
+set(layers common wait keys trees locks fleet cluster .)
 
 # The command line: client and libcrypto, nothing of store or agent. The commands are a library
 # of their own so that unit tests can reach the parsers.
 decree_library(cli
     SOURCES
         common/command_line.c common/commands.c common/login.c common/rpc.c common/selection.c
-        common/table.c common/this_host.c
+        common/table.c common/this_host.c common/secret_marks.c
+        wait/arrival.c wait/arrival_rules.c wait/awaited_write.c wait/host_watch.c
         keys/cmd_kv.c keys/cmd_lease.c keys/cmd_log.c keys/cmd_txn.c keys/cmd_watch.c
-        keys/txn_parse.c keys/txn_text.c
+        keys/cmd_secret.c keys/txn_parse.c keys/txn_text.c
         trees/bbolt.c trees/changes.c trees/changes_commit.c trees/cmd_edit.c trees/cmd_tree.c
         trees/tree_etcd.c trees/tree_files.c trees/tree_store.c trees/tree_text.c
-        trees/import_zookeeper.c trees/leftovers.c
+        trees/import_zookeeper.c trees/leftovers.c trees/tree_secrets.c
         locks/cmd_lock.c locks/cmd_locks.c
         locks/cmd_once.c locks/guard.c locks/lock.c locks/session.c locks/slot.c
         fleet/cmd_agent.c fleet/cmd_hosts.c fleet/cmd_plan.c fleet/cmd_rollout.c fleet/fleet.c
         fleet/cmd_hosts_forget.c fleet/cmd_hosts_grant.c fleet/lag.c fleet/lone_hosts.c
-        fleet/plan_answers.c fleet/plan_ask.c fleet/reverts.c
+        fleet/plan_answers.c fleet/plan_ask.c fleet/reverts.c fleet/cmd_why.c fleet/why_ask.c
         fleet/cmd_group.c fleet/cmd_group_hosts.c fleet/grant.c fleet/groups.c
         cluster/cmd_auth.c cluster/cmd_maintenance.c cluster/cmd_member.c cluster/cmd_replace.c
         cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c

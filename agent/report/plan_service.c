@@ -332,7 +332,9 @@ static void step_soon(void *data)
 struct plan_service *plan_service_start(const struct plan_service_env *env, const struct service *s)
 {
     struct plan_service *t = xcalloc(1, sizeof(*t));
+    _cleanup_free_ char *output = xasprintf("%s.plan", s->name);
 
+    (void)unlinkat(env->command.output_fd, output, 0); /* it may quote secrets of an earlier plan */
     *t = (struct plan_service){.env = *env, .s = service_ref(s)};
     t->env.command.is_plan = true;
     t->control = t->env.command;

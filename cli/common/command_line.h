@@ -20,6 +20,8 @@ enum exit_code {
         3,             /* no endpoint could serve the request: unreachable, timed out, no leader */
     EXIT_REFUSED = 4,  /* the server understood and refused */
     EXIT_INTERNAL = 5, /* something on this host: no memory, no such program */
+    EXIT_HOST_REFUSED = 6, /* the change is written, but a host has refused it, or it is held */
+    EXIT_WAIT_OVER = 7,    /* the change is written, but has not reached all hosts in time */
 };
 
 /* id, name, letter or 0, the name of its value or NULL for a switch, help */
@@ -72,6 +74,13 @@ enum exit_code {
     X(SECRETS_FROM, "secrets", 0, "PATH",                                                          \
         "secret values: YAML, a directory, or - for standard input")                               \
     X(MESSAGE, "message", 'm', "TEXT", "a line for decree site log, such as a commit")             \
+    X(WAIT_HOSTS, "wait", 0, NULL,                                                                 \
+        "wait until the hosts have the change; 6: refused, 7: too late")                           \
+    X(WAIT_TIMEOUT, "wait-timeout", 0, "DURATION",                                                 \
+        "how long the change may take to all hosts [5m]")                                          \
+    X(STRICT, "strict", 0, NULL, "wait for silent and broken hosts too")                           \
+    X(WITH_SECRETS, "with-secrets", 0, NULL, "treat secret keys like all other keys")              \
+    X(OF_PLAN, "plan", 0, NULL, "the failed check of the last plan")                               \
     X(IN_PARTS, "in-parts", 0, NULL,                                                               \
         "allow several transactions if the changes do not fit into one")                           \
     X(FROM_ETCD, "from-etcd", 0, "URL|FILE", "read a running etcd, or a snapshot of etcd")         \

@@ -9,6 +9,7 @@
 
 extern const struct command cmd_put, cmd_get, cmd_del, cmd_watch, cmd_txn, cmd_log;
 extern const struct command cmd_export, cmd_import, cmd_edit, cmd_diff, cmd_revert;
+extern const struct command cmd_secret_add, cmd_secret_remove, cmd_secret_list, cmd_why;
 extern const struct command cmd_plan_put, cmd_plan_del, cmd_plan_import, cmd_plan_txn;
 extern const struct command cmd_lease_grant, cmd_lease_revoke, cmd_lease_keep_alive,
     cmd_lease_timetolive, cmd_lease_list;

@@ -48,6 +48,18 @@ static bool reason_is_long(const char *reason)
     return strlen(reason) > REASON_WIDTH_MAX || strchr(reason, '\n') != NULL;
 }
 
+static void add_name(struct table *t, const json_t *report)
+{
+    const char *relation = *v3_text(report, "from") != '\0' ? "from" : "overrides";
+    const char *name = v3_text(report, "service"), *other = v3_text(report, relation);
+
+    if (*other != '\0') {
+        table_addf(t, "%s (%s %s)", name, relation, other);
+    } else {
+        table_add(t, bytes_str(name), 0);
+    }
+}
+
 static void print_report(struct table *t, const json_t *report, int64_t now_ms)
 {
     int64_t rendered = v3_int(report, "rendered_revision"), seen = v3_int(report, "revision");
@@ -58,7 +70,7 @@ static void print_report(struct table *t, const json_t *report, int64_t now_ms)
                                                  : "";
 
     table_add(t, bytes_str(v3_text(report, "host")), 0);
-    table_add(t, bytes_str(v3_text(report, "service")), 0);
+    add_name(t, report);
     table_addf(t, "%s%s", mark, v3_text(report, "state"));
     table_addf(t, "%s", since_ms != 0 ? text_age(now_ms - since_ms).text : "-");
     /* In a healthy state, newer revisions only changed keys that the service does not read. */

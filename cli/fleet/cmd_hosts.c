@@ -68,6 +68,10 @@ static void add_notes(json_t *notes, const json_t *service)
     if (strcmp(v3_text(service, "state"), "ok") == 0 && *error != '\0') {
         (void)json_array_append_new(notes, json_sprintf("%s: ok: %s", name, error));
     }
+    if (*v3_text(service, "overrides") != '\0') {
+        (void)json_array_append_new(notes,
+            json_sprintf("%s: a local file overrides %s", name, v3_text(service, "overrides")));
+    }
     if (*other != '\0') {
         (void)json_array_append_new(notes,
             json_sprintf("%s: no canary: its keys, templates or rollout differ from those of %s",
@@ -149,6 +153,24 @@ static void add_reason(struct table *t, const json_t *host)
     table_add(t, strbuf_bytes(&cell), 0);
 }
 
+/* Such as "3 of 3 ok, from lb, web". */
+static void add_services(struct table *t, const json_t *host)
+{
+    _cleanup_strbuf_ struct strbuf groups = {0};
+    json_auto_t *seen = json_object();
+
+    v3_for_each (service, json_object_get(host, "services")) {
+        const char *from = v3_text(service, "from");
+
+        if (*from != '\0' && json_object_get(seen, from) == NULL) {
+            (void)json_object_set_new(seen, from, json_true());
+            strbuf_printf(&groups, ", %s%s", groups.len == 0 ? "from " : "", from);
+        }
+    }
+    table_addf(t, "%" PRId64 " of %" PRIu64 " ok%s", v3_int(json_object_get(host, "states"), "ok"),
+        fleet_count_services(host), strbuf_cstr(&groups));
+}
+
 static void print_hosts(const json_t *hosts)
 {
     _cleanup_table_ struct table *t = table_new("HOST|STATE|SERVICES|REASON");
@@ -160,8 +182,7 @@ static void print_hosts(const json_t *hosts)
         counts[state_find(state)]++;
         table_add(t, bytes_str(v3_text(host, "host")), 0);
         table_add(t, bytes_str(state), 0);
-        table_addf(t, "%" PRId64 " of %" PRIu64 " ok",
-            v3_int(json_object_get(host, "states"), "ok"), fleet_count_services(host));
+        add_services(t, host);
         add_reason(t, host);
     }
     table_print(t, stdout);
@@ -246,18 +267,20 @@ const struct command cmd_hosts = {
     .name = "hosts",
     .usage = "[PATTERN]",
     .summary = "show which hosts are ok, behind, edited, held, down, refused or silent",
-    .details = "Ends with 1 unless all hosts in the list are ok. PATTERN selects names, as in\n"
-               "'web*'.\n"
-               "\n"
-               "  ok       all services use the files that the store wants\n"
-               "  behind   a newer change is not applied yet\n"
-               "  edited   somebody has changed a file on the host\n"
-               "  held     another host has refused the newest change; see decree rollout\n"
-               "  down     a service does not run, or is broken, whatever its files are\n"
-               "  refused  a service did not take the newest files, or they could not be made\n"
-               "  silent   no agent lives on the host; decree hosts forget NAME removes it\n"
-               "\n"
-               "decree agent status has the details. Works without a majority, and says so.\n",
+    .details =
+        "Ends with 1 unless all hosts in the list are ok. PATTERN selects names, as in\n"
+        "'web*'.\n"
+        "\n"
+        "  ok       all services use the files that the store wants\n"
+        "  behind   a newer change is not applied yet\n"
+        "  edited   somebody has changed a file on the host\n"
+        "  held     another host has refused the newest change; see decree rollout\n"
+        "  down     a service does not run, or is broken, whatever its files are\n"
+        "  refused  a service did not take the newest files, or they could not be made\n"
+        "  silent   no agent lives on the host; decree hosts forget NAME removes it\n"
+        "\n"
+        "decree agent status has the details, and decree why the output of failed commands.\n"
+        "Works without a majority, and says so.\n",
     .flags = {FLAG(STATE)},
     .run = run_hosts,
 };

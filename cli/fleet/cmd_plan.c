@@ -327,6 +327,12 @@ static int run_import(struct cli *cli, const struct args *args)
         r = err_set(&p.error, -EINVAL, "the source has no keys; see decree plan del --prefix");
     }
     r = r != 0 ? r : tree_store_read(&p.before, cli->rpc, s, 0, &p.error);
+    if (r == 0 && args_has(args, FLAG_PRUNE)) {
+        _cleanup_tree_secrets_ struct tree_secrets secrets = {0};
+
+        r = tree_secrets_read(&secrets, cli->rpc, args, &p.error);
+        tree_secrets_spare(&secrets, s, &p.before, &p.after);
+    }
     if (r == 0) {
         p.changes = changes_between(s, &p.before, &p.after, args_has(args, FLAG_PRUNE));
         r = changes_check(&p.changes, false, &parts, &p.error);
@@ -370,7 +376,7 @@ const struct command cmd_plan_import = {
     .usage = "PREFIX PATH",
     .summary = "try the import of a tree on all hosts",
     .details = PLAN_DETAILS,
-    .flags = {PLAN_FLAGS, FLAG(PRUNE)},
+    .flags = {PLAN_FLAGS, FLAG(PRUNE), FLAG(WITH_SECRETS)},
     .run = run_import,
 };
 

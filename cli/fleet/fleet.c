@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "commands.h"
 #include "fleet_keys.h"
+#include "host_watch.h"
 #include "shell_word.h"
 #include "table.h"
 
@@ -46,33 +47,10 @@ static char *name_of(const json_t *kv, const char *prefix)
     return xstrdup(b.len > strlen(prefix) ? key + strlen(prefix) : "");
 }
 
-/* Reads the lines of a record. Returns the host, the caller's, or NULL if this is no record. */
-static json_t *parse_record(struct bytes text)
-{
-    json_auto_t *services = json_array();
-    json_t *host = NULL;
-
-    while (text.len > 0) {
-        struct bytes part = bytes_cut(&text, '\n');
-        json_auto_t *line = json_loadb((const char *)part.data, part.len, 0, NULL);
-
-        if (host == NULL && json_is_object(line) && v3_text(line, "host")[0] != '\0') {
-            host = json_incref(line);
-        } else if (host != NULL && json_is_object(line) && v3_text(line, "state")[0] != '\0') {
-            (void)json_array_append(services, line);
-        }
-    }
-    if (host != NULL) {
-        (void)json_object_set(host, "services", services);
-    }
-    return host;
-}
-
 static void add_host(
     struct fleet *f, const json_t *kv, const char *name, const json_t *alive, bool is_selected)
 {
-    _cleanup_free_ char *value = NULL;
-    json_t *host = parse_record(v3_bytes(kv, "value", &value));
+    json_t *host = host_parse(kv);
 
     if (host == NULL && is_selected) {
         _cleanup_free_ char *shown = text_escaped(bytes_str(name));

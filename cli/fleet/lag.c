@@ -131,7 +131,7 @@ static int mark_service(const struct lag *lag, json_t *service, struct err *rete
     int64_t rendered = v3_int(service, "rendered_revision");
     json_auto_t *ranges = ranges_of(service);
     uint64_t n_before = 0, n_now = 0; /* sums: an agent counts the key "/web/" as "/web" */
-    bool is_behind = false;
+    bool is_behind = is_ok(service) && v3_bool(service, "redefined");
     int r = 0;
 
     for (size_t i = 0; i < json_array_size(ranges) && r == 0 && !is_behind; i++) {

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "awaited_write.h"
 #include "buf.h"
 #include "selection.h"
 #include "table.h"
@@ -252,8 +253,7 @@ static int run_put(struct cli *cli, const struct args *args)
     json_auto_t *request = json_object();
     int r = kv_put_request(request, args, true, &e);
 
-    return r != 0 ? cmd_fail(r, &e)
-                  : cmd_call_print(cli, V3_WRITE, "/kv/put", TAKE_PTR(request), kv_print_put);
+    return r != 0 ? cmd_fail(r, &e) : awaited_write(cli, args, WRITE_PUT, request, kv_print_put);
 }
 
 static int check_raw(const struct cli *cli, const struct args *args, struct err *reterr)
@@ -297,9 +297,7 @@ static int run_del(struct cli *cli, const struct args *args)
     json_auto_t *request = json_object();
     int r = kv_set_range(request, args, &e);
 
-    return r != 0
-        ? cmd_fail(r, &e)
-        : cmd_call_print(cli, V3_WRITE, "/kv/deleterange", TAKE_PTR(request), kv_print_del);
+    return r != 0 ? cmd_fail(r, &e) : awaited_write(cli, args, WRITE_DELETE, request, kv_print_del);
 }
 
 const struct command cmd_put = {
@@ -308,7 +306,8 @@ const struct command cmd_put = {
     .summary = "set a key",
     .details = "Without VALUE, or when it is \"-\", the value is read from standard input, byte\n"
                "for byte. To put a value that begins with a dash, write -- in front of the key.\n",
-    .flags = {FLAG(LEASE), FLAG(PREV_KV), FLAG(IGNORE_VALUE), FLAG(IGNORE_LEASE), FLAG(VALUE_FILE)},
+    .flags = {FLAG(LEASE), FLAG(PREV_KV), FLAG(IGNORE_VALUE), FLAG(IGNORE_LEASE), FLAG(VALUE_FILE),
+        ARRIVAL_FLAGS},
     .traits = COMMAND_TAKES_SECRET,
     .run = run_put,
 };
@@ -331,6 +330,6 @@ const struct command cmd_del = {
     .usage = "KEY [RANGE_END]",
     .summary = "delete a key, or all in a range",
     .details = "Prints how many were deleted; to delete nothing is not an error.\n",
-    .flags = {FLAG(PREFIX), FLAG(FROM_KEY), FLAG(PREV_KV)},
+    .flags = {FLAG(PREFIX), FLAG(FROM_KEY), FLAG(PREV_KV), ARRIVAL_FLAGS},
     .run = run_del,
 };

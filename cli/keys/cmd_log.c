@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "secret_marks.h"
 #include "table.h"
 
 enum { LIMIT_DEFAULT = 50, VALUE_COLUMNS = 40 };
@@ -71,6 +72,29 @@ static int fetch(struct cli *cli, const char *path, json_t *request, int64_t lim
     return r;
 }
 
+/* The journal has the values from before a mark. */
+static int mask_secrets(
+    struct cli *cli, const struct args *args, const json_t *records, struct err *reterr)
+{
+    static const char *const fields[] = {"old_value", "value"};
+    _cleanup_strbuf_ struct strbuf marks = {0};
+    bool hides = !args_has(args, FLAG_WITH_SECRETS);
+    int r = hides ? secret_marks_read(cli->rpc, &marks, reterr) : 0;
+
+    v3_for_each (record, records) {
+        _cleanup_free_ char *memory = NULL;
+        bool is_secret = strcmp(v3_text(record, "detail"), SECRET_DETAIL) == 0 ||
+            (hides && secret_is_hidden(strbuf_bytes(&marks), v3_bytes(record, "key", &memory)));
+
+        for (size_t i = 0; i < ARRAY_SIZE(fields) && is_secret; i++) {
+            (void)json_object_update_existing_new(
+                record, json_pack("{s:{s:b}}", fields[i], "secret", true));
+            (void)json_object_del(record, "detail");
+        }
+    }
+    return r;
+}
+
 /* ---- cells ---- */
 
 static void add_text(struct table *t, const json_t *record, const char *field)
@@ -102,6 +126,10 @@ static void add_value(struct table *t, const json_t *value, size_t width_max)
     struct bytes data = v3_bytes(value, "data", &memory);
     bool is_cut = v3_uint(value, "size") > data.len;
 
+    if (v3_bool(value, "secret")) {
+        table_add(t, BYTES_LITERAL(SECRET_MASK), 0);
+        return;
+    }
     if (is_cut) {
         strbuf_printf(&text, "(%" PRIu64 " bytes) ", v3_uint(value, "size"));
     }
@@ -163,7 +191,8 @@ static int read_journal(
     limit = limit > 0 ? limit : INT64_MAX;
     if (!args_has(args, FLAG_AUDIT)) {
         r = kv_set_range(request, args, reterr);
-        return r < 0 ? r : fetch(cli, "/journal/log", request, limit, result, "changes", reterr);
+        r = r != 0 ? r : fetch(cli, "/journal/log", request, limit, result, "changes", reterr);
+        return r != 0 ? r : mask_secrets(cli, args, json_object_get(result, "changes"), reterr);
     }
     if (args->n_words > 0 || args_has(args, FLAG_PREFIX)) {
         return err_set(reterr, -EINVAL, "--audit takes no key");
@@ -209,7 +238,7 @@ const struct command cmd_log = {
         "may be missing; another member may have them. Keys below _decree/ appear only if\n"
         "KEY begins with _decree/. -o simple shows more of long values. With -o json, keys\n"
         "and values are in base64.\n",
-    .flags = {FLAG(PREFIX), FLAG(RECORDS), FLAG(AUDIT)},
+    .flags = {FLAG(PREFIX), FLAG(RECORDS), FLAG(AUDIT), FLAG(WITH_SECRETS)},
     .traits = COMMAND_KEY_OPTIONAL,
     .run = run_log,
 };

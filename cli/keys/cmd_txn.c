@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "awaited_write.h"
 #include "txn_text.h"
 
 /* A program may keep its pipe open behind the third block, and wait for the answer. */
@@ -98,28 +99,21 @@ static void print_response(const struct cli *cli, const json_t *response)
     }
 }
 
-static int run_txn(struct cli *cli, const struct args *args _unused_)
+static void print_reply(const struct cli *cli, const json_t *reply)
 {
-    json_auto_t *request = json_object(), *reply = NULL;
+    (void)printf("%s\n", v3_bool(reply, "succeeded") ? "SUCCESS" : "FAILURE");
+    v3_for_each (response, json_object_get(reply, "responses")) {
+        print_response(cli, response);
+    }
+}
+
+static int run_txn(struct cli *cli, const struct args *args)
+{
+    json_auto_t *request = json_object();
     _cleanup_err_ struct err e = {0};
-    bool succeeded;
     int r = txn_read(request, &e);
 
-    if (r != 0) {
-        return cmd_fail(r, &e);
-    }
-    r = cmd_call(cli, V3_WRITE, "/kv/txn", TAKE_PTR(request), &reply);
-    if (r != 0) {
-        return r;
-    }
-    succeeded = v3_bool(reply, "succeeded");
-    if (cli->format != OUTPUT_JSON) {
-        (void)printf("%s\n", succeeded ? "SUCCESS" : "FAILURE");
-        v3_for_each (response, json_object_get(reply, "responses")) {
-            print_response(cli, response);
-        }
-    }
-    return succeeded ? EXIT_DONE : EXIT_SAID_NO;
+    return r != 0 ? cmd_fail(r, &e) : awaited_write(cli, args, WRITE_TXN, request, print_reply);
 }
 
 const struct command cmd_txn = {
@@ -140,5 +134,6 @@ const struct command cmd_txn = {
                "Compares: create, mod, version, value, lease of a key with =, !=, < or >. Prints\n"
                "SUCCESS or FAILURE and the replies. Ends with 1 when a compare does not hold.\n"
                "Without compares, begin with an empty line. # begins a comment.\n",
+    .flags = {ARRIVAL_FLAGS},
     .run = run_txn,
 };

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "arrival.h"
 #include "buf.h"
 #include "commands.h"
 #include "v3.h"
@@ -220,6 +221,9 @@ static int request_build(
     const char *field;
     int r;
 
+    if (args_has_any(args, (flag_set){ARRIVAL_FLAGS})) {
+        return err_set(reterr, -EINVAL, "only the whole txn can wait: decree txn --wait");
+    }
     if (command == &cmd_put) {
         field = "request_put";
         r = kv_put_request(request, args, false, reterr);

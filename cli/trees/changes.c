@@ -53,11 +53,11 @@ static char *label_of(struct selection s, struct bytes rest)
     return text_escaped(selection_join(s, rest, &key));
 }
 
-static void print_json(const struct changes *c, int64_t revision)
+json_t *changes_json(const struct changes *c, int64_t revision)
 {
     _cleanup_strbuf_ struct strbuf key = {0};
     json_t *list = json_array();
-    json_auto_t *all = json_pack(
+    json_t *all = json_pack(
         "{s:o, s:o*}", "changes", list, "revision", revision != 0 ? v3_from_int(revision) : NULL);
 
     for (size_t i = 0; i < c->n; i++) {
@@ -65,13 +65,15 @@ static void print_json(const struct changes *c, int64_t revision)
             json_pack("{s:s, s:o}", "action", action_of(&c->list[i]), "key",
                 v3_from_bytes(selection_join(c->where, c->list[i].key, &key))));
     }
-    cmd_print_json(all);
+    return all;
 }
 
 void changes_print(const struct changes *c, const struct cli *cli, int64_t revision)
 {
     if (cli->format == OUTPUT_JSON) {
-        print_json(c, revision);
+        json_auto_t *all = changes_json(c, revision);
+
+        cmd_print_json(all);
         return;
     }
     for (size_t i = 0; i < c->n; i++) {
@@ -102,7 +104,8 @@ static struct diff_side side_of(
     return (struct diff_side){label, strbuf_bytes(memory)};
 }
 
-void changes_print_diff(const struct changes *c, const struct cli *cli, struct selection other)
+void changes_print_diff(const struct changes *c, const struct cli *cli, struct selection other,
+    const struct tree_secrets *secrets)
 {
     for (size_t i = 0; i < c->n; i++) {
         const struct key_change *k = &c->list[i];
@@ -114,7 +117,10 @@ void changes_print_diff(const struct changes *c, const struct cli *cli, struct s
         struct diff_side before = side_of(k->before, old_label, ending, &old_text);
         struct diff_side after = side_of(k->after, new_label, ending, &new_text);
 
-        if (is_binary(k->before) || is_binary(k->after)) {
+        if (tree_secrets_hide(secrets, c->where, k->key) ||
+            tree_secrets_hide(secrets, other, k->key)) {
+            strbuf_printf(&out, "Secret values %s and %s differ\n", before.label, after.label);
+        } else if (is_binary(k->before) || is_binary(k->after)) {
             strbuf_printf(&out, "Binary values %s and %s differ\n", before.label, after.label);
         } else {
             diff_unified(before, after, &out);

@@ -2,14 +2,15 @@
 #ifndef DECREE_CLI_CHANGES_H
 #define DECREE_CLI_CHANGES_H
 
-#include "command_line.h"
+#include "arrival.h"
 #include "selection.h"
-#include "tree.h"
+#include "tree_secrets.h"
 
 struct key_change {
     struct bytes key;                /* in the trees */
     const struct tree_entry *before; /* NULL: the key is added */
     const struct tree_entry *after;  /* NULL: the key is deleted */
+    int64_t written;                 /* the revision, after changes_commit */
 };
 
 struct changes {
@@ -28,8 +29,11 @@ void changes_deinit(struct changes *c);
 
 /* Prints the keys without values, as lines or as JSON. revision: of their commit, or 0. */
 void changes_print(const struct changes *c, const struct cli *cli, int64_t revision);
+/* That JSON, the caller's. */
+json_t *changes_json(const struct changes *c, int64_t revision);
 /* Prints `diff -u` of each value. other: the place of the second tree. */
-void changes_print_diff(const struct changes *c, const struct cli *cli, struct selection other);
+void changes_print_diff(const struct changes *c, const struct cli *cli, struct selection other,
+    const struct tree_secrets *secrets);
 
 /* Can a store take the changes? Returns 0 with the number of transactions, or -EINVAL.
  * in_parts: a large value is a part of its own, since the store may have a raised limit. */
@@ -42,5 +46,9 @@ int changes_commit(
 /* Checks, commits and prints, as --dry-run and --in-parts ask. */
 int changes_apply(
     const struct changes *c, const struct cli *cli, const struct args *args, struct err *reterr);
+/* The same, and then waits for the changes; without changes, for the keys of `wanted`. Prints
+ * errors, and returns the exit code. */
+int changes_apply_and_wait(const struct changes *c, const struct tree *now,
+    const struct tree *wanted, struct arrival *a, const struct cli *cli, const struct args *args);
 
 #endif

@@ -165,6 +165,9 @@ int changes_commit(
             return r;
         }
         *ret_revision = v3_revision(reply);
+        for (size_t i = first; i < next; i++) {
+            c->list[i].written = *ret_revision;
+        }
     }
     return 0;
 }
@@ -186,8 +189,9 @@ static void print_summary(const struct changes *c, size_t parts, int64_t revisio
     }
 }
 
-int changes_apply(
-    const struct changes *c, const struct cli *cli, const struct args *args, struct err *reterr)
+/* With -o json, *ret_json is the output, the caller's. */
+static int apply(const struct changes *c, const struct cli *cli, const struct args *args,
+    json_t **ret_json, struct err *reterr)
 {
     bool is_dry = args_has(args, FLAG_DRY_RUN);
     int64_t revision = 0;
@@ -204,9 +208,52 @@ int changes_apply(
     if (r != 0) {
         return r;
     }
-    changes_print(c, cli, revision);
-    if (cli->format != OUTPUT_JSON) {
+    if (cli->format == OUTPUT_JSON) {
+        *ret_json = changes_json(c, revision);
+    } else {
+        changes_print(c, cli, revision);
         print_summary(c, parts, revision);
     }
     return 0;
+}
+
+int changes_apply(
+    const struct changes *c, const struct cli *cli, const struct args *args, struct err *reterr)
+{
+    json_auto_t *result = NULL;
+    int r = apply(c, cli, args, &result, reterr);
+
+    if (result != NULL) {
+        cmd_print_json(result);
+    }
+    return r;
+}
+
+int changes_apply_and_wait(const struct changes *c, const struct tree *now,
+    const struct tree *wanted, struct arrival *a, const struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    _cleanup_strbuf_ struct strbuf key = {0};
+    json_auto_t *result = NULL;
+    int r = apply(c, cli, args, &result, &e);
+
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    a->revision = c->n > 0 ? c->list[c->n - 1].written : c->revision;
+    for (size_t i = 0; i < c->n; i++) {
+        arrival_add_changed(a, selection_join(c->where, c->list[i].key, &key), c->list[i].written);
+    }
+    for (size_t i = 0; i < now->n && c->n == 0; i++) {
+        const struct tree_entry *same = &now->entries[i];
+
+        if (tree_find(wanted, same->key) != NULL) {
+            arrival_add_unchanged(a, selection_join(c->where, same->key, &key), same->revision);
+        }
+    }
+    r = arrival_wait(a, cli, result);
+    if (result != NULL) {
+        cmd_print_json(result);
+    }
+    return r;
 }

@@ -16,14 +16,16 @@
 struct edit {
     struct selection selection;
     struct tree before;
-    struct strbuf shown, saved; /* the draft before and after the editor */
-    bool has_added_newline;     /* editors end the last line, but most values do not */
-    char *directory, *path;     /* owned */
+    struct tree_secrets secrets; /* of a tree; a single key is asked for by name */
+    struct strbuf shown, saved;  /* the draft before and after the editor */
+    bool has_added_newline;      /* editors end the last line, but most values do not */
+    char *directory, *path;      /* owned */
 };
 
 static void edit_deinit(struct edit *x)
 {
     tree_deinit(&x->before);
+    tree_secrets_deinit(&x->secrets);
     strbuf_deinit(&x->shown);
     strbuf_deinit(&x->saved);
     free(x->directory);
@@ -41,6 +43,7 @@ static int draft_write(struct edit *x, struct err *reterr)
 
     if (x->selection.is_prefix) {
         (void)tree_drop_leased(&x->before);
+        tree_secrets_drop(&x->secrets, x->selection, &x->before);
         tree_text_yaml(&x->before, &x->shown);
     } else if (x->before.n != 0) {
         strbuf_append_bytes(&x->shown, x->before.entries[0].value);
@@ -108,7 +111,7 @@ static bool is_current(const struct edit *x, const struct tree *now)
         if (now->entries[i].revision > x->before.revision) {
             return false;
         }
-        shown++;
+        shown += !tree_secrets_hide(&x->secrets, x->selection, now->entries[i].key);
     }
     return shown == x->before.n;
 }
@@ -129,6 +132,7 @@ static int draft_commit(
             "somebody has changed \"%s\" since revision %" PRId64 ", so nothing is written",
             x->selection.key, x->before.revision);
     }
+    tree_secrets_spare(&x->secrets, x->selection, &now, &wanted);
     c = changes_between(x->selection, &now, &wanted, true);
     return changes_apply(&c, cli, args, reterr);
 }
@@ -181,6 +185,7 @@ static int run_edit(struct cli *cli, const struct args *args)
     int exit_code, r = selection_check_directory(x.selection, &e);
 
     r = r != 0 ? r : tree_store_read(&x.before, cli->rpc, x.selection, 0, &e);
+    r = r != 0 || !x.selection.is_prefix ? r : tree_secrets_read(&x.secrets, cli->rpc, args, &e);
     r = r != 0 ? r : draft_write(&x, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
@@ -212,6 +217,6 @@ const struct command cmd_edit = {
         "Runs VISUAL, EDITOR or vi, and writes the changes in one transaction. Ends with 1 if\n"
         "somebody else has changed the keys meanwhile. After any failure your text stays in\n"
         "a file below TMPDIR or /var/tmp.\n",
-    .flags = {FLAG(PREFIX), FLAG(IN_PARTS)},
+    .flags = {FLAG(PREFIX), FLAG(IN_PARTS), FLAG(WITH_SECRETS)},
     .run = run_edit,
 };

@@ -72,6 +72,7 @@ static int run_export(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
     _cleanup_tree_ struct tree t = {0};
+    _cleanup_tree_secrets_ struct tree_secrets secrets = {0};
     struct selection s = {args->words[0], true};
     const char *path = args->n_words > 1 ? args->words[1] : "-";
     enum tree_format format = TREE_FORMAT_YAML;
@@ -82,8 +83,10 @@ static int run_export(struct cli *cli, const struct args *args)
     r = r != 0 ? r : read_revision(args, FLAG_REV, &revision, &e);
     r = r != 0 ? r : tree_store_read(&t, cli->rpc, s, revision, &e);
     r = r != 0 ? r : check_found(s, t.n, &e);
+    r = r != 0 ? r : tree_secrets_read(&secrets, cli->rpc, args, &e);
     if (r == 0) {
         settle_leases(&t, args);
+        tree_secrets_drop(&secrets, s, &t);
         r = tree_files_write(&t, path, format, &e);
     }
     return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
@@ -120,6 +123,8 @@ static int run_import(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
     _cleanup_tree_ struct tree now = {0}, wanted = {0};
+    _cleanup_tree_secrets_ struct tree_secrets secrets = {0};
+    _cleanup_arrival_ struct arrival arrival = {0};
     struct selection s = {args->n_words > 0 ? args->words[0] : "", true};
     int r = read_source(&wanted, args, s, &e);
 
@@ -131,15 +136,22 @@ static int run_import(struct cli *cli, const struct args *args)
             args_has(args, FLAG_FROM_ETCD) ? "for keys of the v2 API see decree import --help"
                                            : "decree del --prefix deletes a tree");
     }
+    r = r != 0 ? r : arrival_prepare_if_asked(&arrival, cli, args, &e);
     r = r != 0 ? r : tree_store_read(&now, cli->rpc, s, 0, &e);
+    if (r == 0 && args_has(args, FLAG_PRUNE)) {
+        r = tree_secrets_read(&secrets, cli->rpc, args, &e);
+        tree_secrets_spare(&secrets, s, &now, &wanted);
+    }
     if (r == 0) {
         _cleanup_changes_ struct changes c =
             changes_between(s, &now, &wanted, args_has(args, FLAG_PRUNE));
 
         r = args_has(args, FLAG_FROM_ETCD) ? revision_raise(&c, wanted.revision, cli, args, &e) : 0;
-        r = r != 0 ? r : changes_apply(&c, cli, args, &e);
+        if (r == 0) {
+            return changes_apply_and_wait(&c, &now, &wanted, &arrival, cli, args);
+        }
     }
-    return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
+    return cmd_fail(r, &e);
 }
 
 /* ---- diff ---- */
@@ -176,6 +188,7 @@ static int run_diff(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
     _cleanup_tree_ struct tree before = {0}, after = {0};
+    _cleanup_tree_secrets_ struct tree_secrets secrets = {0};
     _cleanup_changes_ struct changes c = {0};
     struct selection s = {args->words[0], args_has(args, FLAG_PREFIX)};
     struct selection other = {args->words[args->n_words - 1], s.is_prefix};
@@ -194,14 +207,18 @@ static int run_diff(struct cli *cli, const struct args *args)
         tree_forget_leases(&after);
     }
     r = r != 0 ? r : check_found(s, before.n + after.n, &e);
+    r = r != 0 ? r : tree_secrets_read(&secrets, cli->rpc, args, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
+    }
+    if (args_has(args, FLAG_TO_FILE)) {
+        tree_secrets_spare(&secrets, s, &before, &after);
     }
     c = changes_between(s, &before, &after, true);
     if (args_has(args, FLAG_KEYS_ONLY) || cli->format == OUTPUT_JSON) {
         changes_print(&c, cli, 0);
     } else {
-        changes_print_diff(&c, cli, other);
+        changes_print_diff(&c, cli, other, &secrets);
     }
     return c.n != 0 ? EXIT_SAID_NO : EXIT_DONE;
 }
@@ -212,6 +229,8 @@ static int run_revert(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
     _cleanup_tree_ struct tree now = {0}, then = {0};
+    _cleanup_changes_ struct changes c = {0};
+    _cleanup_arrival_ struct arrival arrival = {0};
     struct selection s = {args->words[0], args_has(args, FLAG_PREFIX)};
     int64_t revision = 0;
     int r = read_revision(args, FLAG_REV, &revision, &e);
@@ -219,18 +238,19 @@ static int run_revert(struct cli *cli, const struct args *args)
     if (r == 0 && revision == 0) {
         r = err_set(&e, -EINVAL, "revert needs --rev REVISION; decree log shows the revisions");
     }
+    r = r != 0 ? r : arrival_prepare_if_asked(&arrival, cli, args, &e);
     r = r != 0 ? r : tree_store_read(&then, cli->rpc, s, revision, &e);
     r = r != 0 ? r : tree_store_read(&now, cli->rpc, s, 0, &e);
     r = r != 0 ? r : check_found(s, now.n + then.n, &e);
-    if (r == 0) {
-        _cleanup_changes_ struct changes c = changes_between(s, &now, &then, true);
-
-        r = changes_apply(&c, cli, args, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
     }
-    if (r == 0 && tree_drop_leased(&now) + tree_drop_leased(&then) != 0) {
+    c = changes_between(s, &now, &then, true);
+    r = changes_apply_and_wait(&c, &now, &then, &arrival, cli, args);
+    if (r == EXIT_DONE && tree_drop_leased(&now) + tree_drop_leased(&then) != 0) {
         (void)fprintf(stderr, "decree: keys with a lease are neither brought back nor deleted\n");
     }
-    return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
+    return r;
 }
 
 const struct command cmd_export = {
@@ -239,9 +259,9 @@ const struct command cmd_export = {
     .summary = "write a tree of keys as YAML, as JSON or as a directory",
     .details =
         "Reads all keys at one revision, and names them without PREFIX, which ends with a\n"
-        "slash or is \"\". Without PATH it writes to standard output. Keys with a lease and\n"
-        "keys below _decree/ are left out. YAML can hold any key and value.\n",
-    .flags = {FLAG(FORMAT), FLAG(REV), FLAG(LEASED)},
+        "slash or is \"\". Without PATH it writes to standard output. Keys with a lease,\n"
+        "secret keys and keys below _decree/ are left out. YAML can hold any key and value.\n",
+    .flags = {FLAG(FORMAT), FLAG(REV), FLAG(LEASED), FLAG(WITH_SECRETS)},
     .run = run_export,
 };
 
@@ -258,7 +278,7 @@ const struct command cmd_import = {
                "For keys of the v2 API, give --from-etcd a file with etcd's reply to\n"
                "/v2/keys/?recursive=true.\n",
     .flags = {FLAG(PRUNE), FLAG(DRY_RUN), FLAG(IN_PARTS), FLAG(LEASED), FLAG(FROM_ETCD),
-        FLAG(KEEP_REVISION), ETCD_LOGIN_FLAGS},
+        FLAG(KEEP_REVISION), FLAG(WITH_SECRETS), ETCD_LOGIN_FLAGS, ARRIVAL_FLAGS},
     .run = run_import,
 };
 
@@ -269,7 +289,8 @@ const struct command cmd_diff = {
     .details =
         "The old side is KEY, now or at --rev. The new side is OTHER or again KEY, now or at\n"
         "--to-rev; or it is --file. Ends with 1 if the sides differ.\n",
-    .flags = {FLAG(PREFIX), FLAG(REV), FLAG(TO_REV), FLAG(TO_FILE), FLAG(KEYS_ONLY)},
+    .flags = {FLAG(PREFIX), FLAG(REV), FLAG(TO_REV), FLAG(TO_FILE), FLAG(KEYS_ONLY),
+        FLAG(WITH_SECRETS)},
     .run = run_diff,
 };
 
@@ -281,6 +302,6 @@ const struct command cmd_revert = {
         "Writes the old values and deletes newer keys, in one transaction. To undo a change,\n"
         "name the revision before it. A compacted revision comes from the journal, unless\n"
         "the journal has a gap or has cut a needed value.\n",
-    .flags = {FLAG(PREFIX), FLAG(REV), FLAG(DRY_RUN), FLAG(IN_PARTS)},
+    .flags = {FLAG(PREFIX), FLAG(REV), FLAG(DRY_RUN), FLAG(IN_PARTS), ARRIVAL_FLAGS},
     .run = run_revert,
 };

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "commands.h"
+#include "secret_keys.h"
 #include "table.h"
 
 enum {
@@ -81,7 +82,7 @@ struct rewind {
     int64_t revision; /* the goal */
     const struct tree *now;
     struct tree old;   /* the present entries, and then the old value of each record */
-    struct tree cut;   /* keys with an old value that is incomplete */
+    struct tree cut;   /* keys with an old value that is incomplete; is_skipped: it is secret */
     struct tree lives; /* is_leased: the key has a lease now, or has ended with its lease */
     char *gap;         /* owned; its reason, if the walk has ended at a gap */
 };
@@ -102,7 +103,8 @@ static bool undo_record(void *data, json_t *record)
     _cleanup_free_ char *key_memory = NULL, *value_memory = NULL;
     struct bytes key, value = v3_bytes(old, "data", &value_memory);
     int64_t revision = v3_int(record, "revision");
-    bool is_cut = v3_uint(old, "size") > value.len || v3_uint(record, "key_size") != 0;
+    bool is_secret = old != NULL && strcmp(v3_text(record, "detail"), SECRET_DETAIL) == 0;
+    bool is_cut = is_secret || v3_uint(old, "size") > value.len || v3_uint(record, "key_size") != 0;
 
     if (strcmp(action, "gap") == 0) {
         w->gap = xstrdup(v3_text(record, "detail"));
@@ -115,7 +117,8 @@ static bool undo_record(void *data, json_t *record)
         selection_has(w->selection, v3_bytes(record, "key", &key_memory), &key)) {
         tree_add(
             &w->old, (struct tree_entry){.key = key, .value = value, .is_deleted = old == NULL});
-        tree_add(&w->cut, (struct tree_entry){.key = key, .is_deleted = !is_cut});
+        tree_add(&w->cut,
+            (struct tree_entry){.key = key, .is_deleted = !is_cut, .is_skipped = is_secret});
         if (strcmp(action, "put") != 0) {
             tree_add(&w->lives,
                 (struct tree_entry){.key = key, .is_leased = strcmp(action, "delete") != 0});
@@ -166,7 +169,9 @@ static int rewind_finish(struct rewind *w, struct err *reterr)
     (void)tree_sort(&w->lives);
     if (w->cut.n != 0) {
         return text_refuse_key(reterr, selection_join(w->selection, w->cut.entries[0].key, &key),
-            "its record is cut; choose keys without it, or use a backup");
+            w->cut.entries[0].is_skipped
+                ? "the journal keeps no secret value; choose keys without it, or use a backup"
+                : "its record is cut; choose keys without it, or use a backup");
     }
     for (size_t i = 0; i < w->old.n; i++) {
         struct tree_entry *e = &w->old.entries[i];

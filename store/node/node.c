@@ -116,6 +116,7 @@ static void on_peers_closed(void *data)
 
     n->peers = NULL;
     n->env.observer = NULL;
+    strbuf_deinit(&n->marks.text);
     n->journal = journal_close(n->journal); /* while the data directory is locked */
     n->replica = replica_close(n->replica);
     node_loop_close(n);

@@ -27,6 +27,11 @@ struct node {
     struct peers *peers; /* NULL until the replica is open, and after the links are closed */
     const struct peer_tls *peer_tls;
     struct replica_env env;
+    struct {
+        struct strbuf text; /* the value of SECRET_MARKS, after old_bytes of earlier values */
+        size_t old_bytes;
+        uint64_t next_index; /* the text is valid before this entry */
+    } marks;
     struct journal *journal; /* owned; NULL: off */
     struct list joiners;     /* owned; their reads of the members are under way */
     unsigned n_joiners;

@@ -8,6 +8,7 @@
 #include "journal.h"
 #include "mvcc.h"
 #include "node_impl.h"
+#include "secret_keys.h"
 
 static uint64_t wall_ms(void *data _unused_)
 {
@@ -28,10 +29,51 @@ static void record_init(struct journal_record *r, const struct entry *e, struct 
     }
 }
 
+static void keep_marks(struct node *n, struct bytes marks)
+{
+    strbuf_clear(&n->marks.text);
+    strbuf_append_bytes(&n->marks.text, marks);
+}
+
+/* on_key does not see the marks that come with a snapshot. */
+static void on_begin(void *data, uint64_t index, struct mvcc *keyspace)
+{
+    struct node *n = data;
+
+    if (index != n->marks.next_index) {
+        const struct range_request request = {.key = BYTES_LITERAL(SECRET_MARKS)};
+        struct range_reply reply = {0};
+        struct arena arena = {0};
+
+        (void)mvcc_range(keyspace, &request, &arena, &reply);
+        keep_marks(n, reply.n_kvs > 0 ? reply.kvs[0].value : (struct bytes){0});
+        n->marks.old_bytes = 0;
+        arena_deinit(&arena);
+    }
+}
+
+/* `decree revert` of 0.1.0 would write any old value back, except a value that is cut. It never
+ * writes Decree's own keys. */
+static struct bytes stand_in_for_old_value(struct bytes key)
+{
+    static const uint8_t too_long[JOURNAL_FIELD_BYTES_MAX + 1];
+
+    return bytes_make(too_long, journal_section_of(key) == JOURNAL_KEYS ? sizeof(too_long) : 0);
+}
+
 static void on_key(void *data, uint64_t index, const struct entry *e, const struct mvcc_change *c)
 {
+    struct node *n = data;
+    bool is_secret = secret_is_hidden(strbuf_bytes(&n->marks.text), c->key);
     struct journal_record r;
 
+    /* Old and new marks both count until the entry ends: a deletion of all keys removes the marks
+     * before some of the secrets. */
+    if (bytes_eq(c->key, BYTES_LITERAL(SECRET_MARKS))) {
+        strbuf_append_char(&n->marks.text, '\n');
+        n->marks.old_bytes = n->marks.text.len;
+        strbuf_append_bytes(&n->marks.text, c->exists ? c->value : (struct bytes){0});
+    }
     record_init(&r, e,
         c->exists                           ? BYTES_LITERAL("put")
             : e->type == ENTRY_LEASE_EXPIRE ? BYTES_LITERAL("expire")
@@ -40,10 +82,14 @@ static void on_key(void *data, uint64_t index, const struct entry *e, const stru
     r.revision = c->revision;
     journal_record_set(&r, JOURNAL_KEY, c->key);
     if (c->existed) {
-        journal_record_set(&r, JOURNAL_OLD_VALUE, c->old_value);
+        journal_record_set(
+            &r, JOURNAL_OLD_VALUE, is_secret ? stand_in_for_old_value(c->key) : c->old_value);
     }
     if (c->exists) {
-        journal_record_set(&r, JOURNAL_VALUE, c->value);
+        journal_record_set(&r, JOURNAL_VALUE, is_secret ? BYTES_LITERAL("") : c->value);
+    }
+    if (is_secret) {
+        journal_record_set(&r, JOURNAL_DETAIL, BYTES_LITERAL(SECRET_DETAIL));
     }
     journal_add(node_journal(data), journal_section_of(c->key), index, &r);
 }
@@ -120,12 +166,23 @@ static void on_members(void *data, uint64_t index, const struct members *now)
 
 static void on_applied(void *data, uint64_t index)
 {
+    struct node *n = data;
+
+    if (n->marks.old_bytes != 0) {
+        _cleanup_strbuf_ struct strbuf both = n->marks.text;
+
+        n->marks.text = (struct strbuf){0};
+        keep_marks(n, bytes_skip(strbuf_bytes(&both), n->marks.old_bytes));
+        n->marks.old_bytes = 0;
+    }
+    n->marks.next_index = index + 1;
     journal_applied(node_journal(data), index);
 }
 
 void node_journal_open(struct node *n, uint64_t bytes)
 {
     static const struct replica_observer observer = {.wall_ms = wall_ms,
+        .begin = on_begin,
         .key = on_key,
         .auth = on_auth,
         .members = on_members,

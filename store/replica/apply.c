@@ -476,6 +476,9 @@ void apply_committed(struct store *s)
         return;
     }
     mvcc_observe(s->mvcc, s->env->observer != NULL ? on_change : NULL, s); /* it may be new */
+    if (s->env->observer != NULL && !has_waited) {
+        s->env->observer->begin(s->env->data, first, s->mvcc);
+    }
     entries = raft_entries(s->raft, first, to);
     x->steps = replica_work_steps();
     if (!has_waited) {

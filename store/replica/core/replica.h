@@ -20,6 +20,7 @@
 #include "store.h"
 
 struct entry;
+struct mvcc;
 struct mvcc_change;
 struct wal_disk;
 
@@ -35,6 +36,8 @@ struct replica_place {
 struct replica_observer {
     /* Milliseconds since 1970. New entries carry this time to all members. */
     uint64_t (*wall_ms)(void *data);
+    /* Entries from this index on follow. Only here the observer may read the keyspace. */
+    void (*begin)(void *data, uint64_t index, struct mvcc *keyspace);
     /* The entry at this index changes a key, or has changed users and rights, or the members. */
     void (*key)(void *data, uint64_t index, const struct entry *e, const struct mvcc_change *c);
     void (*auth)(void *data, uint64_t index, const struct entry *e);

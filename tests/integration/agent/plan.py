@@ -265,7 +265,7 @@ class Rights(Case):
 
             self.says(m.attempt("plan", "txn", stdin=None, input="\nput /web/a 3\nput /db/key hidden"), 0)
             proposed = SECRET + "values/db/key"
-            until(LIMIT_S, "the journal has it", lambda: "hidden" in m.root("log", proposed))
+            until(LIMIT_S, "the journal has it", lambda: "(secret)" in m.root("log", proposed))
             for user in ann, host:
                 for words in (("get", proposed), ("log", proposed), ("watch", "--rev=1", proposed),
                               ("get", "--prefix", "_decree/"), ("get", "--prefix", SECRET + "diffs/"),

@@ -1,0 +1,40 @@
+/* `decree why` asks through the keys of plans (plan_keys.h), for which hosts have rights already.
+ *
+ * The command writes in a single transaction, with a lease:
+ *
+ *     PLAN_OPEN   JSON. "scopes" is empty, so no host plans. "why" has "hosts" (an object),
+ *                 "service", "of_plan", and "seal_key" (seal.h)
+ *     proofs      keys that only a user may write who may write the service:
+ *                     SITE_GROUPS GROUP SITE_PROPOSED WHY_PROOF   for a service from the store
+ *                     PLAN_VALUES SCOPE/ WHY_PROOF                for each scope of a local service
+ *
+ * A host sends output only if each proof has the revision of the question:
+ *
+ *     PLAN_ANSWERS HOST   JSON. "plan": that revision; "note" if there is no output, else
+ * "diff_key" diff_key            below PLAN_DIFFS, with the scopes of a local service as its
+ * sources. The output is sealed, since users who only read could watch this key */
+#ifndef DECREE_BASE_WHY_KEYS_H
+#define DECREE_BASE_WHY_KEYS_H
+
+#include "plan_keys.h"
+#include "scope.h"
+#include "site_keys.h"
+
+#define WHY_PROOF ".why"
+
+enum { WHY_OUTPUT_BYTES_MAX = 64 * 1024 /* as much as the agent keeps of a command */ };
+
+/* Both return a key, the caller's. */
+static inline char *why_proof_of_group(const char *group)
+{
+    return xasprintf(SITE_GROUPS "%s" SITE_PROPOSED WHY_PROOF, group);
+}
+
+static inline char *why_proof_of_scope(const char *scope)
+{
+    _cleanup_free_ char *below = scope_below(scope);
+
+    return xasprintf(PLAN_VALUES "%s" WHY_PROOF, below);
+}
+
+#endif

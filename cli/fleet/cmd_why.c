@@ -1,0 +1,204 @@
+/* why: a row for each failed service, from the records. If a reason points to the output of a
+ * command, the host is asked for it. Hosts with the same service and the same needed rights share a
+ * question, so a missing right for one service does not hide the output of another. */
+#include <errno.h>
+
+#include "commands.h"
+#include "fleet.h"
+#include "host_watch.h"
+#include "table.h"
+#include "why_ask.h"
+#include "why_keys.h"
+
+enum { ASKED_MAX = 50 /* each answer is a write of up to 64 KiB */ };
+
+struct inquiry {
+    bool is_of_plan;
+    json_t *rows;
+    json_t *questions; /* by a text of service and proofs: {"service", "proofs", "rows"} */
+    size_t n_asked;
+};
+
+static void add_proof(json_t *proofs, char *(*proof_of)(const char *name), const json_t *name)
+{
+    if (json_string_length(name) > 0) {
+        _cleanup_free_ char *key = proof_of(json_string_value(name));
+
+        (void)json_object_set_new(proofs, key, json_true());
+    }
+}
+
+/* A service without a line is new in a plan, and comes from any group of the host. */
+static json_t *proofs_for(const json_t *host, const json_t *line)
+{
+    json_t *proofs = json_object();
+    bool is_local = line != NULL && *v3_text(line, "from") == '\0';
+
+    add_proof(proofs, why_proof_of_group, json_object_get(line, "from"));
+    v3_for_each (name, is_local ? json_object_get(line, "keys") : json_object_get(host, "groups")) {
+        add_proof(proofs, is_local ? why_proof_of_scope : why_proof_of_group, name);
+    }
+    return proofs;
+}
+
+static void add_question(struct inquiry *x, json_t *row, json_t *proofs_consume)
+{
+    json_auto_t *question = json_pack(
+        "{s:s, s:o, s:{}}", "service", v3_text(row, "service"), "proofs", proofs_consume, "rows");
+    _cleanup_free_ char *id = json_dumps(question, JSON_COMPACT);
+
+    if (json_object_get(x->questions, id) == NULL) {
+        (void)json_object_set(x->questions, id, question);
+    }
+    (void)json_object_set(
+        json_object_get(json_object_get(x->questions, id), "rows"), v3_text(row, "host"), row);
+    x->n_asked++;
+}
+
+static void add_row(struct inquiry *x, const json_t *host, const char *service)
+{
+    const json_t *line = host_service(host, service);
+    const char *reason = x->is_of_plan ? "" : v3_text(line, "error");
+    const char *state = x->is_of_plan ? "the last plan" : v3_text(line, "state");
+    json_t *row = json_pack("{s:s, s:s, s:s, s:s}", "host", v3_text(host, "host"), "service",
+        service, "state", state, "reason", reason);
+    const char *note = NULL;
+
+    /* The file of an earlier failure may still be there. A held host quotes another host. */
+    if (json_array_append_new(x->rows, row) < 0 ||
+        (!x->is_of_plan && (strstr(reason, "; see ") == NULL || strcmp(state, "held") == 0))) {
+        return;
+    }
+    if (!v3_bool(host, "alive")) {
+        note = "no agent runs there, so the output is only on the host";
+    } else if (line != NULL && json_object_get(line, "settled") == NULL) {
+        note = "the agent is too old to send the output: upgrade it, or look on the host";
+    } else if (x->n_asked == ASKED_MAX) {
+        note = "too many hosts fail; name this host for its output";
+    } else {
+        add_question(x, row, proofs_for(host, line));
+    }
+    (void)json_object_set_new(row, "note", json_string(note));
+}
+
+static void add_host(struct inquiry *x, const json_t *host, const struct args *args)
+{
+    static const char *const calm[] = {"ok", "waiting", "queued", "reloading", "held"};
+
+    if (args->n_words > 1) {
+        if (x->is_of_plan || host_service(host, args->words[1]) != NULL) {
+            add_row(x, host, args->words[1]);
+        }
+        return;
+    }
+    v3_for_each (line, json_object_get(host, "services")) {
+        /* A named host also tells what it waits for. */
+        if (names_find(calm, args->n_words > 0 ? 1 : ARRAY_SIZE(calm), v3_text(line, "state")) <
+            0) {
+            add_row(x, host, v3_text(line, "service"));
+        }
+    }
+}
+
+/* Returns the outcome of the first question that has failed. */
+static int ask_all(const struct inquiry *x, struct rpc *rpc, struct err *reterr)
+{
+    json_t *all = x->questions;
+    int first = 0, r = 0;
+
+    for (void *it = json_object_iter(all); it != NULL && r != RPC_INTERRUPTED && r != CMD_SAID_NO;
+         it = json_object_iter_next(all, it)) {
+        const json_t *question = json_object_iter_value(it);
+        const struct why_question q = {v3_text(question, "service"), x->is_of_plan,
+            json_object_get(question, "proofs"), json_object_get(question, "rows")};
+        bool is_of_site = json_object_size(q.proofs) > 0 &&
+            strstr(json_object_iter_key(json_object_iter(q.proofs)), SITE_KEYS) != NULL;
+        _cleanup_err_ struct err e = {0};
+
+        r = why_ask(rpc, &q, &e);
+        if (r != 0 && first == 0) {
+            first = err_set(reterr, r, "cannot fetch each output of %s%s: %s", q.service,
+                r != V3_REFUSED ? ""
+                    : is_of_site
+                    ? " (it needs the role root or " SITE_DEPLOY_ROLE ")"
+                    : " (it needs the right to read and write its keys and _decree/plan/)",
+                e.text != NULL ? e.text : "interrupted");
+        }
+    }
+    return first;
+}
+
+static void print_rows(const json_t *rows)
+{
+    const char *previous = NULL;
+
+    v3_for_each (row, rows) {
+        const char *reason = v3_text(row, "reason"), *output = v3_text(row, "output");
+        const char *advice = strstr(reason, *output != '\0' ? "; see " : ", or run decree why");
+
+        text_printf(stdout, "%s%s, %s: %s%s%.*s\n", previous != NULL ? "\n" : "",
+            v3_text(row, "host"), v3_text(row, "service"), v3_text(row, "state"),
+            *reason != '\0' ? ": " : "",
+            (int)(advice != NULL ? (size_t)(advice - reason) : strlen(reason)), reason);
+        for (struct bytes rest =
+                 bytes_str(*output != '\0' && previous != NULL && strcmp(previous, output) == 0
+                         ? "(the same output)"
+                         : output);
+             rest.len > 0;) {
+            struct bytes line = bytes_cut(&rest, '\n');
+
+            (void)printf("    %.*s\n", (int)line.len, (const char *)line.data);
+        }
+        if (*v3_text(row, "note") != '\0') {
+            text_printf(stdout, "    (%s)\n", v3_text(row, "note"));
+        }
+        previous = output;
+    }
+    if (previous == NULL) {
+        (void)printf("No service has failed\n");
+    }
+}
+
+static int run_why(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    _cleanup_fleet_ struct fleet fleet = {0};
+    json_auto_t *rows = json_array(), *questions = json_object();
+    struct inquiry x = {args_has(args, FLAG_OF_PLAN), rows, questions, 0};
+    const char *pattern = args->n_words > 0 ? args->words[0] : NULL;
+    int r = x.is_of_plan && args->n_words < 2
+        ? err_set(&e, -EINVAL, "--plan needs HOST and SERVICE, as the plan has named them")
+        : fleet_read(cli, pattern, &fleet, &e);
+
+    v3_for_each (host, fleet.hosts) {
+        add_host(&x, host, args);
+    }
+    if (r == 0 && pattern != NULL && json_array_size(fleet.hosts) == 0) {
+        r = err_set(&e, CMD_SAID_NO, "there is no host \"%s\"; see decree hosts", pattern);
+    } else if (r == 0 && args->n_words > 1 && json_array_size(rows) == 0) {
+        r = err_set(&e, CMD_SAID_NO, "%s has no service \"%s\"; see decree agent status", pattern,
+            args->words[1]);
+    }
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    rpc_catch_interrupts(cli->rpc); /* an open question would keep plans waiting */
+    r = ask_all(&x, cli->rpc, &e);
+    if (cli->format == OUTPUT_JSON) {
+        cmd_print_json(rows);
+    } else {
+        print_rows(rows);
+    }
+    return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
+}
+
+const struct command cmd_why = {
+    .name = "why",
+    .usage = "[HOST] [SERVICE]",
+    .summary = "show why hosts refuse a change, with the output of the failed command",
+    .details = "Without HOST it shows all failed services. HOST may be a pattern, as in 'web*'.\n"
+               "The output of a service from the store needs the role root or _deploy. That of a\n"
+               "local service needs the right to read and write its keys. Secrets are masked.\n",
+    .flags = {FLAG(OF_PLAN)},
+    .run = run_why,
+};

@@ -1,0 +1,70 @@
+/* secret add, secret remove and secret list: the marks of secret keys (docs/SECRETS.md). */
+#include "commands.h"
+#include "secret_marks.h"
+#include "table.h"
+
+static int run_add(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    const char *prefix = args->words[0];
+    int r = secret_marks_add(cli->rpc, prefix, &e);
+
+    return r != 0 ? cmd_fail(r, &e)
+                  : cmd_say(cli, json_pack("{s:s}", "prefix", prefix),
+                        "Keys that begin with %s are secret. Earlier values stay in the journal's "
+                        "files, and\n"
+                        "existing files keep their modes.\n",
+                        prefix);
+}
+
+static int run_remove(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    _cleanup_free_ char *shown = text_escaped(bytes_str(args->words[0]));
+    int r = secret_marks_remove(cli->rpc, args->words[0], &e);
+
+    return r != 0
+        ? cmd_fail(r, &e)
+        : cmd_say(cli, json_pack("{s:s}", "prefix", shown), "Removed the mark %s\n", shown);
+}
+
+static int run_list(struct cli *cli, const struct args *args _unused_)
+{
+    _cleanup_err_ struct err e = {0};
+    _cleanup_strbuf_ struct strbuf marks = {0}, lines = {0};
+    json_auto_t *list = json_array();
+    int r = secret_marks_read(cli->rpc, &marks, &e);
+
+    for (struct bytes rest = strbuf_bytes(&marks); rest.len > 0;) {
+        _cleanup_free_ char *shown = text_escaped(bytes_cut(&rest, '\n'));
+
+        (void)json_array_append_new(list, json_string(shown));
+        strbuf_printf(&lines, "%s\n", shown);
+    }
+    return r != 0 ? cmd_fail(r, &e)
+                  : cmd_say(cli, json_pack("{s:O}", "prefixes", list), "%s", strbuf_cstr(&lines));
+}
+
+const struct command cmd_secret_add = {
+    .name = "secret add",
+    .usage = "PREFIX",
+    .summary = "mark the keys with a prefix as secret",
+    .details = "Mark first, then put the values. They stay out of the journal and of exports, and\n"
+               "are masked in log, diff, plan and why. New files with them get the mode 0600.\n"
+               "A mark encrypts nothing, and changes no right: decree get shows the values.\n",
+    .run = run_add,
+};
+
+const struct command cmd_secret_remove = {
+    .name = "secret remove",
+    .usage = "PREFIX",
+    .summary = "remove a mark; the keys stay",
+    .details = "The next change of such a key brings its old value into the journal.\n",
+    .run = run_remove,
+};
+
+const struct command cmd_secret_list = {
+    .name = "secret list",
+    .summary = "list the prefixes of secret keys",
+    .run = run_list,
+};

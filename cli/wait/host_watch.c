@@ -1,0 +1,141 @@
+/* One read, then one stream with two watches: the records, and the signs of life. Whatever ends the
+ * stream, the next step begins again with the read. */
+#include "host_watch.h"
+
+#include "clock.h"
+#include "fleet_keys.h"
+
+enum {
+    SILENCE_MS = 15 * 1000, /* a member that is cut off from the leader keeps its watches open */
+    REOPEN_MS = 200,
+};
+
+json_t *host_parse(const json_t *kv)
+{
+    _cleanup_free_ char *memory = NULL;
+    struct bytes text = v3_bytes(kv, "value", &memory);
+    json_auto_t *services = json_array();
+    json_t *host = NULL;
+
+    while (text.len > 0) {
+        struct bytes part = bytes_cut(&text, '\n');
+        json_auto_t *line = json_loadb((const char *)part.data, part.len, 0, NULL);
+
+        if (host == NULL && json_is_object(line) && v3_text(line, "host")[0] != '\0') {
+            host = json_incref(line);
+        } else if (host != NULL && json_is_object(line) && v3_text(line, "state")[0] != '\0') {
+            (void)json_array_append(services, line);
+        }
+    }
+    if (host != NULL) {
+        (void)json_object_set(host, "services", services);
+    }
+    return host;
+}
+
+const json_t *host_service(const json_t *host, const char *name)
+{
+    v3_for_each (line, json_object_get(host, "services")) {
+        if (strcmp(v3_text(line, "service"), name) == 0) {
+            return line;
+        }
+    }
+    return NULL;
+}
+
+void host_watch_deinit(struct host_watch *w)
+{
+    json_decref(w->hosts);
+    json_decref(w->alive);
+    json_decref(w->news);
+    rpc_stream_free(w->stream);
+}
+
+/* Returns [{verb: the records}, {verb: the signs of life}], each with these options. */
+static json_t *for_both_ranges(const char *verb, json_t *options_consume)
+{
+    json_t *hosts = v3_keys(BYTES_LITERAL(FLEET_HOSTS), BYTES_LITERAL(FLEET_HOSTS_END));
+    json_t *alive = v3_keys(BYTES_LITERAL(FLEET_ALIVE), BYTES_LITERAL(FLEET_ALIVE_END));
+
+    (void)json_object_update(hosts, options_consume);
+    (void)json_object_update_new(alive, options_consume);
+    return json_pack("[{s:o}, {s:o}]", verb, hosts, verb, alive);
+}
+
+static int read_ranges(struct rpc *rpc, json_t **ret, struct err *reterr)
+{
+    json_t *reads = for_both_ranges("request_range", json_pack("{s:b}", "count_only", ret == NULL));
+
+    return rpc_call(rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "success", reads), ret, reterr);
+}
+
+int host_watch_try(struct rpc *rpc, struct err *reterr)
+{
+    return read_ranges(rpc, NULL, reterr);
+}
+
+static void take_pair(struct host_watch *w, const json_t *kv, bool exists)
+{
+    _cleanup_free_ char *memory = NULL;
+    struct bytes key = v3_bytes(kv, "key", &memory);
+    bool is_record = bytes_starts_with(key, BYTES_LITERAL(FLEET_HOSTS));
+    size_t skip = strlen(is_record ? FLEET_HOSTS : FLEET_ALIVE);
+    const char *name = key.len > skip ? memory + skip : "";
+    json_t *all = is_record ? w->hosts : w->alive;
+
+    (void)json_object_del(all, name);
+    if (exists) {
+        (void)json_object_set_new(all, name, is_record ? host_parse(kv) : json_true());
+    }
+    (void)json_object_set_new(w->news, name, json_true());
+}
+
+static int begin(struct host_watch *w, struct err *reterr)
+{
+    json_auto_t *reply = NULL;
+    int r = read_ranges(w->rpc, &reply, reterr);
+
+    if (r != 0) {
+        return r;
+    }
+    if (w->hosts == NULL) {
+        w->hosts = json_object();
+        w->alive = json_object();
+        w->news = json_object();
+    }
+    (void)json_object_update(w->news, w->hosts);
+    (void)json_object_clear(w->hosts);
+    (void)json_object_clear(w->alive);
+    v3_for_each (response, json_object_get(reply, "responses")) {
+        v3_for_each (kv, json_object_get(json_object_get(response, "response_range"), "kvs")) {
+            take_pair(w, kv, true);
+        }
+    }
+    w->heard_ms = clock_boot_ms();
+    return rpc_stream_open(w->rpc, "/watch",
+        for_both_ranges("create_request",
+            json_pack("{s:o}", "start_revision", v3_from_int(v3_revision(reply) + 1))),
+        &w->stream, reterr);
+}
+
+int host_watch_step(struct host_watch *w, int wait_ms, struct err *reterr)
+{
+    json_auto_t *result = NULL;
+    int r;
+
+    if (w->stream == NULL) {
+        r = w->heard_ms != 0 ? rpc_pause(w->rpc, REOPEN_MS) : 0;
+        w->heard_ms = clock_boot_ms();
+        return r != 0 ? r : begin(w, reterr);
+    }
+    r = rpc_stream_next(w->stream, wait_ms, &result, NULL);
+    v3_for_each (event, json_object_get(result, "events")) {
+        take_pair(w, json_object_get(event, "kv"), strcmp(v3_text(event, "type"), "DELETE") != 0);
+        w->heard_ms = clock_boot_ms();
+    }
+    if (r == V3_ENDED || r == V3_REFUSED || v3_bool(result, "canceled") ||
+        clock_boot_ms() - w->heard_ms > SILENCE_MS) {
+        w->stream = rpc_stream_free(w->stream);
+    }
+    return r == RPC_INTERRUPTED ? r : 0;
+}
