@@ -1,0 +1,186 @@
+"""--wait and decree why, with real agents."""
+
+import contextlib
+import json
+import os
+import pty
+import signal
+import subprocess
+
+from agent_host import Host
+from cluster import decree, end_process, environment, program, unb64, until
+from plan import ANSWERS, OPEN, SECRET, Case, keys, needs_trials, run
+from secure import LIMIT_S, Agent, Lab
+
+REFUSED, TOO_LATE = 6, 7
+
+
+def wait(h, *words, text=""):
+    return run(h, *words, "--wait", f"--wait-timeout={LIMIT_S}s", text=text)
+
+
+@contextlib.contextmanager
+def two_hosts(agent=None, hook="reload", more=""):
+    """The service of h1 and h2 fails with a file that has "bad", and prints that line."""
+    with Host() as h, contextlib.ExitStack() as stack:
+        h.put("/app/v", "one")
+        h.put("/app/up/1", "first")
+        h.agents = {}
+        for name in "h1", "h2":
+            for part in "conf.d", "templates":
+                os.makedirs(h.path(name, part))
+            test = h.script(f"{name}/test", f"while test -e {h.path('gate')}; do sleep 0.05; done\n"
+                                            f"! grep -a bad {h.dest(name)}")
+            hooks = {"reload": "true", hook: test}
+            h.write(f"{name}/conf.d/app.conf", "[service]\n" + more
+                    + "".join(f"{key} = {value}\n" for key, value in hooks.items())
+                    + f"[file a]\nsrc = a\ndest = {h.dest(name)}\nkeys = /app\n")
+            h.write(f"{name}/templates/a",
+                    '{{getv "/app/v"}} {{getv "/app/w" "-"}}{{range getvs "/app/up/*"}} {{.}}{{end}}')
+            with open(h.log_path, "ab") as log:
+                h.agents[name] = subprocess.Popen(
+                    [agent or program("decreed-agent"), "--name", name, "--endpoints", h.endpoints,
+                     "--conf-dir", h.path(name), "--state-dir", h.path(name, "state")],
+                    stdout=log, stderr=log, env=environment())
+            stack.callback(end_process, h.agents[name])
+        until(LIMIT_S, "both are ok", lambda: "2 hosts, 2 ok" in run(h, "hosts").stdout)
+        h.files = lambda: {h.read(f"out/{name}") for name in h.agents}
+        yield h
+    assert all(p.returncode == 0 for p in h.agents.values())
+
+
+class Waiting(Case):
+    def arrives(self, h, contents, *words, text=""):
+        self.says(wait(h, *words, text=text), 0, "is live on 2 of 2 hosts")
+        self.assertEqual(h.files(), {contents})
+
+    def test_each_command_returns_when_the_files_are_live(self):
+        with two_hosts() as h:
+            first = h.put("/other/a", "1")
+            self.arrives(h, "two - first", "put", "/app/v", "two")
+            self.arrives(h, "two - first", "put", "/app/v", "two")
+            self.arrives(h, "two - first", "put", "/app/unused", "x")
+            self.arrives(h, "3 w first", "txn", text="\nput /app/v 3\nput /app/w w\ndel /none\n")
+            self.arrives(h, "3 - first", "del", "--prefix", "/app/w")
+            self.arrives(h, "4 - first", "import", "/app/", "-", text="v: 4\n")
+            self.arrives(h, "one - first", "revert", "--prefix", "/app/", f"--rev={first}")
+            parts = json.dumps({"app": {"v": "5"}, "z": {str(i): "" for i in range(1001)}})
+            self.arrives(h, "5 - first", "import", "/", "-", "--in-parts", text=parts)
+            for words in ("put", "/app-x", "1"), ("del", "/app/none"), ("del", "/app/x", "/p"):
+                self.says(wait(h, *words), 0, "concerns no host")
+            self.says(wait(h, "txn", text='value("/app/v") = "x"\n\nput /app/v 6\n'), 1, "FAILURE")
+            result = json.loads(wait(h, "put", "/app/v", "7", "-o", "json").stdout)
+            self.assertEqual(result["arrival"]["revision"], result["header"]["revision"])
+            self.assertEqual([(row["host"], row["state"]) for row in result["arrival"]["hosts"]],
+                             [("h1", "arrived"), ("h2", "arrived")])
+            self.says(run(h, "put", "/app/v", "8", "--strict"), 2, "need --wait")
+            self.says(run(h, "put", "/app/v", "8", "--wait", "--wait-timeout=soon"), 2, "soon")
+            self.says(run(h, "txn", text="\nput /app/v 8 --wait\n"), 2, "txn --wait")
+            self.assertEqual(run(h, "get", "--raw", "/app/v").stdout, "7")
+
+    def test_a_refusal_a_hold_and_the_correction(self):
+        with two_hosts(more="live = /app/up\n") as h:
+            out = self.says(wait(h, "put", "/app/v", "bad\x1b[2J"), REFUSED, "refused +h.: app: reload-f")
+            self.says(run(h, *out.split("run: decree ")[-1].split()), 0, r"    bad\\x1b\[2J - first\n")
+            self.says(wait(h, "put", "/app/w", "w"), REFUSED, "It is held")
+            self.says(wait(h, "import", "/app/", "-", text="w: w"), REFUSED, "Nothing to.*It is held")
+            self.arrives(h, "one - first second", "put", "/app/up/2", "second")
+            self.says(wait(h, "put", "/app/v", "bad again"), REFUSED, "A host has refused")
+            row, = json.loads(run(h, "why", "-o", "json").stdout)
+            self.assertEqual(row["output"], "bad again w first second\n")
+            self.arrives(h, "good w first second", "put", "/app/v", "good")
+            self.says(run(h, "why"), 0, "No service has failed")
+            self.says(wait(h, "put", "/app/up/3", "bad"), REFUSED, "A host has refused")
+            self.arrives(h, "good w first second", "del", "/app/up/3")
+            self.says(run(h, "why", "h3"), 1, "no host")
+            self.says(run(h, "why", "h1", "../LOCK"), 1, "no service")
+
+    @needs_trials
+    def test_an_old_refusal_is_no_answer_while_the_check_runs(self):
+        with two_hosts(hook="check") as h:
+            self.says(wait(h, "put", "/app/v", "bad"), REFUSED, "check-failed")
+            gate = h.write("gate", "")
+            self.says(run(h, "put", "/app/v", "good", "--wait", "--wait-timeout=1500ms"), TOO_LATE)
+            os.remove(gate)
+            self.arrives(h, "good - first", "put", "/app/v", "good")
+
+    def test_frozen_silent_and_broken_hosts(self):
+        short = "--wait", "--wait-timeout=500ms"
+        with two_hosts(more="rollout = all\n") as h:
+            h.agents["h2"].send_signal(signal.SIGSTOP)
+            self.says(run(h, "put", "/app/v", "2", *short), TOO_LATE, "waiting +h2.*decree hosts")
+            h.agents["h2"].send_signal(signal.SIGCONT)
+            h.script("h2/test", "false")
+            self.says(wait(h, "put", "/app/v", "3"), 0, "broken +h2: app: down.*1 of 2")
+            self.says(run(h, "put", "/app/v", "4", "--strict", *short), TOO_LATE)
+            end_process(h.agents["h2"])
+            self.says(wait(h, "put", "/app/v", "5"), 0, "silent +h2.*1 of 2")
+            self.says(run(h, "put", "/app/v", "6", "--strict", *short), TOO_LATE, "silent +h2")
+
+    def test_a_terminal_shows_progress_and_the_wait_outlives_the_store(self):
+        with two_hosts(more="rollout = all\n") as h:
+            gate, (ours, theirs), shown = h.write("gate", ""), pty.openpty(), b""
+            with subprocess.Popen([program("decree"), "put", "/app/v", "2", "--wait", "--wait-timeout=60s",
+                                   "--endpoints", h.endpoints], stdout=theirs, stderr=theirs,
+                                  env=environment(TERM="xterm")) as p, open(ours, "rb", 0) as terminal:
+                os.close(theirs)
+                while b"....] 0 of 2 hosts" not in shown:
+                    shown += terminal.read(4096)
+                h.store.stop()
+                while b"the store does not answer" not in shown:
+                    shown += terminal.read(4096)
+                os.remove(gate)
+                h.start_store()
+                while b"is live on 2 of 2" not in shown:
+                    shown += terminal.read(4096)
+                self.assertEqual(p.wait(), 0)
+
+
+class Rights(Case):
+    def test_the_output_needs_the_right_to_write_the_service(self):
+        with Lab() as lab:
+            m, = lab.found()
+            m.root("put", "/web/a", "1")
+            web1 = Agent(lab, "web1")
+            with open(f"{web1.dir}/conf.d/a.conf", "a", encoding="ascii") as f:
+                f.write(f"[service]\nreload = awk '/bad/ {{ print \"private\"; exit 1 }}' {web1.dir}/a\n")
+            web1.start("--join", m.token("--agent", "--read", "/web/"))
+            until(LIMIT_S, "it is ok", lambda: "1 host, 1 ok" in m.attempt("hosts").stdout)
+            m.root("user", "add", "ann", "--no-password")
+            m.root("role", "add", "ann")
+            m.root("user", "grant-role", "ann", "ann")
+
+            def ann(*words):
+                return decree(*words, env=environment(HOME=lab.folder, XDG_CONFIG_HOME=lab.folder))
+
+            def grant(*words):
+                m.root("role", "grant-permission", "ann", *words)
+
+            self.says(ann("login", m.token("--for", "ann")), 0)
+            self.says(ann("put", "/web/a", "2", "--wait"), 4, "nothing is written.*_decree/hosts/")
+            m.root("secret", "add", "/db/")
+            self.says(ann("secret", "list"), 0, "^/db/\n$")
+            self.says(ann("secret", "remove", "/db/"), 4, "_deploy")
+            self.says(m.attempt("put", "/web/a", "bad", "--wait"), REFUSED)
+            self.says(m.attempt("why"), 0, "    private")
+            grant("read", "--prefix", "_decree/")
+            grant("write", OPEN)
+            for right in "read", "write":
+                grant(right, "--prefix", "/web/")
+                self.assertNotIn("private", self.says(ann("why", "web1"), 4, "read and write its keys"))
+            grant("readwrite", "--prefix", "/web/")
+            self.says(ann("why", "web1", "a"), 0, "    private")
+
+            sealed = json.loads(m.root("get", "--prefix", SECRET + "diffs/", "-o", "json"))["kvs"]
+            self.assertNotIn(b"private", unb64(sealed[0]["value"]))
+            question = {"hosts": {"web1": True}, "service": "a", "seal_key": "B" * 42 + "A="}
+            self.says(ann("put", OPEN, json.dumps({"scopes": {}, "why": question})), 0)
+            until(LIMIT_S, "the host refuses", lambda: "not prove" in ann("get", ANSWERS + "web1").stdout)
+
+    def test_long_output_is_cut(self):
+        with Host() as h:
+            h.begin(reload=h.script("reload", f"grep -q one {h.dest()} || ! seq 100000"))
+            self.says(wait(h, "put", "/app/v", "two"), REFUSED)
+            row, = json.loads(run(h, "why", "-o", "json").stdout)
+            self.assertEqual((len(row["output"]) // 1024, row["note"]), (64, "the rest is left out"))
+            self.assertEqual(keys(h, OPEN), [])
