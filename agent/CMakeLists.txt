@@ -10,7 +10,7 @@ decree_library(services
         config/confd_tree.c config/config_conflicts.c config/config_templates.c config/host_facts.c
         config/service.c config/service_ini.c config/service_ini_names.c config/service_ini_site.c
         config/services_config.c config/toml.c
-    LIBS decree_hooks decree_templates decree_trial)
+    LIBS decree_announce decree_hooks decree_templates decree_trial)
 # The agent knows the store only through the v3 protocol: nothing of store/ is linked here.
 decree_library(agent
     SOURCES
