@@ -1,4 +1,4 @@
-set(layers common wait keys trees locks fleet cluster .)
+set(layers common wait keys trees locks catalog fleet cluster .)
 
 # The command line: client and libcrypto, nothing of store or agent. The commands are a library
 # of their own so that unit tests can reach the parsers.
@@ -14,6 +14,7 @@ decree_library(cli
         trees/import_zookeeper.c trees/leftovers.c trees/tree_secrets.c
         locks/cmd_lock.c locks/cmd_locks.c
         locks/cmd_once.c locks/guard.c locks/lock.c locks/session.c locks/slot.c
+        catalog/cmd_announce.c catalog/cmd_catalog.c
         fleet/cmd_agent.c fleet/cmd_hosts.c fleet/cmd_plan.c fleet/cmd_rollout.c fleet/fleet.c
         fleet/cmd_hosts_forget.c fleet/cmd_hosts_grant.c fleet/lag.c fleet/lone_hosts.c
         fleet/plan_answers.c fleet/plan_ask.c fleet/reverts.c fleet/cmd_why.c fleet/why_ask.c
@@ -23,7 +24,7 @@ decree_library(cli
         cluster/cmd_program.c cluster/program_lines.c trees/revision_raise.c
         command_table.c
     LIBS decree_client decree_tree
-    PRIVATE_LIBS decree_cert decree_zk_format PkgConfig::CRYPTO PkgConfig::YAML)
+    PRIVATE_LIBS decree_announce decree_cert decree_zk_format PkgConfig::CRYPTO PkgConfig::YAML)
 decree_executable(decree SOURCES complete.c decree.c LIBS decree_cli)
 
 decree_unit_test(cli LIBS decree_cli)

@@ -103,6 +103,12 @@ enum exit_code {
     X(GROUP, "group", 0, "NAME", "a lock of this host, which outlives decree and a reboot")        \
     X(RELEASE, "release", 0, NULL, "give the lock of the group back, if the command succeeds")     \
     X(EVERY, "every", 0, "DURATION", "the length of a slot, like 5m or 24h")                       \
+    X(PORT, "port", 0, "PORT", "the port of the instance")                                         \
+    X(ADDRESS, "address", 0, "ADDRESS", "where other hosts reach it [an address of this host]")    \
+    X(TAGS, "tags", 0, "TAGS", "words for choosing among instances: primary,eu")                   \
+    X(HEALTH_CHECK, "check", 0, "CHECK", "tcp, a path as /health, or a URL [always passing]")      \
+    X(INTERVAL, "interval", 0, "DURATION", "the time between two checks [2s]")                     \
+    X(NODE, "node", 0, "NAME", "this host in the catalog [the name of its agent, or its own]")     \
     X(PEER_URLS, "peer-urls", 0, "URLS",                                                           \
         "where the other members reach it: http://HOST:2380, several with commas")                 \
     X(LEARNER, "learner", 0, NULL, "as a learner, without a vote until it is promoted")            \

@@ -14,6 +14,7 @@ extern const struct command cmd_plan_put, cmd_plan_del, cmd_plan_import, cmd_pla
 extern const struct command cmd_lease_grant, cmd_lease_revoke, cmd_lease_keep_alive,
     cmd_lease_timetolive, cmd_lease_list;
 extern const struct command cmd_lock, cmd_locks, cmd_elect, cmd_observe, cmd_once, cmd_jobs;
+extern const struct command cmd_announce, cmd_catalog;
 extern const struct command cmd_member_list, cmd_status;
 extern const struct command cmd_member_add, cmd_member_remove, cmd_member_update,
     cmd_member_promote, cmd_member_replace, cmd_move_leader;
