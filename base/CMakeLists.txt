@@ -4,7 +4,7 @@ decree_library(base
     SOURCES
         alloc.c arena.c buf.c bytes.c err.c fit_heap.c grpc.c hmap.c log.c log_journal.c
         text/base64.c text/codec.c text/crc32c.c text/duration.c text/str_list.c text/suggest.c
-        text/escape.c text/ini_file.c text/numbering.c text/saved_text.c
+        text/escape.c text/ini_file.c text/long_numbers.c text/numbering.c text/saved_text.c
         os/address.c os/backoff.c os/bound_socket.c os/buggify.c os/diff.c os/file.c
         os/shell_word.c os/thread.c
         tls/joining.c
@@ -41,11 +41,13 @@ target_link_libraries(decree_proto PUBLIC PkgConfig::PROTOBUFC)
 decree_unit_test(address LIBS decree_base)
 decree_unit_test(base LIBS decree_base)
 decree_unit_test(bound_socket LIBS decree_base)
+decree_unit_test(catalog_records LIBS decree_catalog)
 decree_unit_test(duration LIBS decree_base)
 decree_unit_test(fit_heap LIBS decree_base)
 decree_unit_test(log LIBS decree_base)
 decree_unit_test(tls LIBS decree_tls PkgConfig::SSL PkgConfig::CRYPTO)
 decree_unit_test(tls_record LIBS decree_base PkgConfig::SSL PkgConfig::CRYPTO)
 decree_fuzzer(address LIBS decree_base)
+decree_fuzzer(catalog_record LIBS decree_catalog)
 decree_fuzzer(ini_file LIBS decree_base)
 decree_fuzzer(tls_record LIBS decree_base PkgConfig::SSL PkgConfig::CRYPTO)

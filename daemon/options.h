@@ -67,6 +67,10 @@ enum option_program {
         "more URLs to listen on, for /metrics and /health only")                                   \
     X(ENABLE_V2, "enable-v2", FOR_STORE, FLAG, "no", "yes|no", 0, 0,                               \
         "also serve etcd's v2 API, on the same keys")                                              \
+    X(ENABLE_CONSUL, "enable-consul", FOR_STORE, FLAG, "no", "yes|no", 0, 0,                       \
+        "also serve Consul's HTTP API, on the same keys and URLs")                                 \
+    X(CONSUL_DATACENTER, "consul-datacenter", FOR_STORE, STRING, "dc1", "NAME", 0, 0,              \
+        "the name of this cluster for Consul's clients")                                           \
     X(HOST_WHITELIST, "host-whitelist", FOR_STORE, LIST, "", "NAMES", 0, 0,                        \
         "names for browsers, besides addresses, localhost and advertised names; * for any")        \
     X(CERT_FILE, "cert-file", FOR_STORE, STRING, "", "FILE", 0, 0,                                 \
