@@ -329,10 +329,11 @@ static int check_groups(const json_t *groups, const json_t *current, struct err 
 
 int groups_check_overlap(const json_t *hosts, const json_t *current, struct err *reterr)
 {
+    json_auto_t *all = json_deep_copy(hosts); /* jansson walks no constant object */
     const char *host;
     json_t *groups;
 
-    json_object_foreach((json_t *)(uintptr_t)hosts, host, groups)
+    json_object_foreach(all, host, groups)
     {
         if (json_array_size(groups) > 1 && check_groups(groups, current, reterr) != 0) {
             err_prefix(reterr, "%s", host);

@@ -65,6 +65,8 @@ class Secured(Case):
     def test_no_range_of_keys_lets_a_user_or_a_host_write_the_site(self):
         wide = self.user("wide", "readwrite", "", "--prefix")
         self.allowed(wide("put", SITE + "hosts/m1", '{"groups":["web"]}'))
+        self.refused(wide("role", "add", "_group:"))
+        self.assertNotIn("go back to version", self.m.log())
         self.root("put", SITE + "secrets", "/db/")
         host = self.join("web1", self.m.token("--agent", "--group", "web"))
         self.assertEqual(self.groups(), {"web": ["web1"]})
