@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "changes.h"
+#include "import_zookeeper.h"
 #include "revision_raise.h"
 #include "tree_etcd.h"
 #include "tree_files.h"
@@ -126,8 +127,12 @@ static int run_import(struct cli *cli, const struct args *args)
     _cleanup_tree_secrets_ struct tree_secrets secrets = {0};
     _cleanup_arrival_ struct arrival arrival = {0};
     struct selection s = {args->n_words > 0 ? args->words[0] : "", true};
-    int r = read_source(&wanted, args, s, &e);
+    int r;
 
+    if (args_has_any(args, (flag_set){ZOOKEEPER_FLAGS})) {
+        return import_zookeeper(cli, args);
+    }
+    r = read_source(&wanted, args, s, &e);
     if (r == 0) {
         settle_leases(&wanted, args);
     }
@@ -268,7 +273,7 @@ const struct command cmd_export = {
 const struct command cmd_import = {
     .name = "import",
     .usage = "[PREFIX] [PATH]",
-    .summary = "set a tree of keys from a file, a directory or etcd",
+    .summary = "set a tree of keys from a file, a directory, etcd or ZooKeeper",
     .details = "Puts the tree in PATH below PREFIX. PATH is YAML, JSON, a directory, or - for\n"
                "standard input. With --from-etcd it copies all keys, or the keys with PREFIX.\n"
                "Only differences are written, in one transaction. Ends with 1 if somebody else\n"
@@ -276,9 +281,11 @@ const struct command cmd_import = {
                "--from-etcd first raises the revision above that of etcd, so that watchers read\n"
                "again. This compacts history, and ends the way back to version 0.1.0.\n"
                "For keys of the v2 API, give --from-etcd a file with etcd's reply to\n"
-               "/v2/keys/?recursive=true.\n",
+               "/v2/keys/?recursive=true.\n"
+               "--from-zookeeper copies all lasting znodes with their ACLs, in many transactions;\n"
+               "HOST:PORT/app copies only /app. PREFIX is the prefix of decree-zk, by default /.\n",
     .flags = {FLAG(PRUNE), FLAG(DRY_RUN), FLAG(IN_PARTS), FLAG(LEASED), FLAG(FROM_ETCD),
-        FLAG(KEEP_REVISION), FLAG(WITH_SECRETS), ETCD_LOGIN_FLAGS, ARRIVAL_FLAGS},
+        FLAG(KEEP_REVISION), FLAG(WITH_SECRETS), ETCD_LOGIN_FLAGS, ARRIVAL_FLAGS, ZOOKEEPER_FLAGS},
     .run = run_import,
 };
 
