@@ -86,6 +86,7 @@ enum exit_code {
     X(FROM_ETCD, "from-etcd", 0, "URL|FILE", "read a running etcd, or a snapshot of etcd")         \
     X(FROM_ZOOKEEPER, "from-zookeeper", 0, "HOST:PORT", "read a running ZooKeeper")                \
     X(ZOOKEEPER_USER, "zookeeper-user", 0, "NAME[:PASSWORD]", "your digest login at ZooKeeper")    \
+    X(FROM_CONSUL, "from-consul", 0, "URL|FILE", "read a running Consul, or consul kv export")     \
     X(KEEP_REVISION, "keep-revision", 0, NULL, "do not raise the revision above that of etcd")     \
     X(ETCD_CACERT, "etcd-cacert", 0, "FILE", "CAs of etcd [the CAs of this host]")                 \
     X(ETCD_CERT, "etcd-cert", 0, "FILE", "your certificate for etcd")                              \
@@ -120,6 +121,7 @@ enum exit_code {
     X(AGENT, "agent", 0, NULL, "for hosts that run only the agent [for members]")                  \
     X(HOST_GROUPS, "group", 0, "GROUPS", "the hosts join these groups, in this order: web,lb")     \
     X(READ, "read", 0, "PREFIXES", "the agents or the program may read these keys: /web,/lb")      \
+    X(MAY_ANNOUNCE, "announce", 0, "SERVICES", "the hosts may announce these: web,api or '*'")     \
     X(WRITE, "write", 0, "PREFIXES", "the program may read and write these keys")                  \
     X(FORGET_AFTER, "forget-after", 0, "DURATION",                                                 \
         "with --agent: forget and revoke a host that is silent for so long [never]")               \
