@@ -22,6 +22,7 @@ decree_library(cli
         cluster/cmd_auth.c cluster/cmd_maintenance.c cluster/cmd_member.c cluster/cmd_replace.c
         cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c
         cluster/cmd_program.c cluster/program_lines.c trees/revision_raise.c
+        cluster/cmd_consul_token.c fleet/cmd_catalog_allow.c trees/tree_consul.c
         command_table.c
     LIBS decree_client decree_tree
     PRIVATE_LIBS decree_announce decree_cert decree_zk_format PkgConfig::CRYPTO PkgConfig::YAML)
@@ -30,6 +31,7 @@ decree_executable(decree SOURCES complete.c decree.c LIBS decree_cli)
 decree_unit_test(cli LIBS decree_cli)
 decree_unit_test(slot LIBS decree_cli)
 decree_fuzzer(cli_txn LIBS decree_cli)
+decree_fuzzer(consul_export LIBS decree_cli)
 decree_fuzzer(etcd_snapshot LIBS decree_cli)
 decree_fuzzer(plan_answer LIBS decree_cli)
 decree_fuzzer(tree_text LIBS decree_cli)
