@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "cert.h"
+#include "cmd_catalog_allow.h"
 #include "commands.h"
 #include "duration.h"
 #include "fleet_keys.h"
@@ -163,6 +164,11 @@ static int run_create(struct cli *cli, const struct args *args)
 
     if (r == 0 && has_groups) {
         r = add_groups(cli->rpc, args->values[FLAG_HOST_GROUPS], prefixes, &e);
+    }
+    if (r == 0 && args_has(args, FLAG_MAY_ANNOUNCE)) {
+        r = kind == JOIN_AGENT
+            ? catalog_allow_prefixes(args->values[FLAG_MAY_ANNOUNCE], prefixes, &e)
+            : err_set(&e, -EINVAL, "--announce needs --agent: a member may announce any service");
     }
     if (silence_ms != 0) {
         (void)json_array_append_new(
@@ -333,7 +339,8 @@ const struct command cmd_token_create = {
     .details = "For a cluster that was started with decreed --secure. Any number of hosts can\n"
                "join with a token until it ends; a user's token works once. The token is the\n"
                "last word of the command, and the field \"token\" of -o json.\n",
-    .flags = {FLAG(AGENT), FLAG(HOST_GROUPS), FLAG(READ), FLAG(FORGET_AFTER), FLAG(FOR), FLAG(TTL)},
+    .flags = {FLAG(AGENT), FLAG(HOST_GROUPS), FLAG(READ), FLAG(MAY_ANNOUNCE), FLAG(FORGET_AFTER),
+        FLAG(FOR), FLAG(TTL)},
     .run = run_create,
 };
 

@@ -7,6 +7,7 @@
 #include "changes.h"
 #include "import_zookeeper.h"
 #include "revision_raise.h"
+#include "tree_consul.h"
 #include "tree_etcd.h"
 #include "tree_files.h"
 #include "tree_store.h"
@@ -129,6 +130,9 @@ static int run_import(struct cli *cli, const struct args *args)
     struct selection s = {args->n_words > 0 ? args->words[0] : "", true};
     int r;
 
+    if (args_has(args, FLAG_FROM_CONSUL)) {
+        return tree_consul_import(cli, args);
+    }
     if (args_has_any(args, (flag_set){ZOOKEEPER_FLAGS})) {
         return import_zookeeper(cli, args);
     }
@@ -273,7 +277,7 @@ const struct command cmd_export = {
 const struct command cmd_import = {
     .name = "import",
     .usage = "[PREFIX] [PATH]",
-    .summary = "set a tree of keys from a file, a directory, etcd or ZooKeeper",
+    .summary = "set a tree of keys from a file, a directory, etcd, Consul or ZooKeeper",
     .details = "Puts the tree in PATH below PREFIX. PATH is YAML, JSON, a directory, or - for\n"
                "standard input. With --from-etcd it copies all keys, or the keys with PREFIX.\n"
                "Only differences are written, in one transaction. Ends with 1 if somebody else\n"
@@ -282,10 +286,13 @@ const struct command cmd_import = {
                "again. This compacts history, and ends the way back to version 0.1.0.\n"
                "For keys of the v2 API, give --from-etcd a file with etcd's reply to\n"
                "/v2/keys/?recursive=true.\n"
+               "--from-consul makes /app/a of Consul's key app/a, and keeps its flags. It uses\n"
+               "CONSUL_HTTP_TOKEN, CONSUL_CACERT, CONSUL_CLIENT_CERT and CONSUL_CLIENT_KEY.\n"
                "--from-zookeeper copies all lasting znodes with their ACLs, in many transactions;\n"
                "HOST:PORT/app copies only /app. PREFIX is the prefix of decree-zk, by default /.\n",
     .flags = {FLAG(PRUNE), FLAG(DRY_RUN), FLAG(IN_PARTS), FLAG(LEASED), FLAG(FROM_ETCD),
-        FLAG(KEEP_REVISION), FLAG(WITH_SECRETS), ETCD_LOGIN_FLAGS, ARRIVAL_FLAGS, ZOOKEEPER_FLAGS},
+        FLAG(KEEP_REVISION), FLAG(WITH_SECRETS), ETCD_LOGIN_FLAGS, ARRIVAL_FLAGS, FLAG(FROM_CONSUL),
+        ZOOKEEPER_FLAGS},
     .run = run_import,
 };
 

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 
+#include "arrival.h"
 #include "base64.h"
 #include "changes.h"
 #include "commands.h"
@@ -252,8 +253,13 @@ static int read_source(struct consul_trees *ret, struct cli *cli, const struct a
     _cleanup_strbuf_ struct strbuf text = {0};
     int r;
 
-    if (args->n_words > 1 || args_has(args, FLAG_FROM_ETCD)) {
-        return err_set(reterr, -EINVAL, "choose one of PATH, --from-etcd and --from-consul");
+    if (args->n_words > 1 ||
+        args_has_any(args, (flag_set){FLAG(FROM_ETCD), FLAG(FROM_ZOOKEEPER)})) {
+        return err_set(reterr, -EINVAL, "choose one source: PATH, or one of the flags --from-…");
+    }
+    if (args_has_any(args, (flag_set){ARRIVAL_FLAGS})) {
+        return err_set(
+            reterr, -EINVAL, "--from-consul cannot wait for hosts: see decree hosts afterwards");
     }
     if (s.key[0] != '/') {
         return err_set(reterr, -EINVAL, "Consul's keys get a leading slash: write /%s", s.key);
