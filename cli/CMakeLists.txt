@@ -1,7 +1,7 @@
-set(layers common wait keys trees locks catalog fleet cluster .)
+set(layers common wait keys trees locks catalog fleet site cluster .)
 
-# The command line: client and libcrypto, nothing of store or agent. The commands are a library
-# of their own so that unit tests can reach the parsers.
+# The command line: the client, and of the agent only its reader of services. The commands are a
+# library of their own so that unit tests can reach the parsers.
 decree_library(cli
     SOURCES
         common/command_line.c common/commands.c common/login.c common/rpc.c common/selection.c
@@ -23,9 +23,12 @@ decree_library(cli
         cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c
         cluster/cmd_program.c cluster/program_lines.c trees/revision_raise.c
         cluster/cmd_consul_token.c fleet/cmd_catalog_allow.c trees/tree_consul.c
+        site/apply_commit.c site/apply_plan.c site/apply_rights.c site/apply_values.c site/cmd_apply.c
+        site/cmd_site.c site/site.c site/site_diff.c site/site_directory.c site/site_keep.c
+        site/site_values.c site/versions.c
         command_table.c
     LIBS decree_client decree_tree
-    PRIVATE_LIBS decree_announce decree_cert decree_zk_format PkgConfig::CRYPTO PkgConfig::YAML)
+    PRIVATE_LIBS decree_services decree_announce decree_cert decree_zk_format PkgConfig::CRYPTO PkgConfig::YAML)
 decree_executable(decree SOURCES complete.c decree.c LIBS decree_cli)
 
 decree_unit_test(cli LIBS decree_cli)
@@ -34,4 +37,5 @@ decree_fuzzer(cli_txn LIBS decree_cli)
 decree_fuzzer(consul_export LIBS decree_cli)
 decree_fuzzer(etcd_snapshot LIBS decree_cli)
 decree_fuzzer(plan_answer LIBS decree_cli)
+decree_fuzzer(site LIBS decree_cli decree_agent)
 decree_fuzzer(tree_text LIBS decree_cli)

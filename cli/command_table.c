@@ -4,7 +4,8 @@
 #include "cmd_group.h"
 #include "commands.h"
 
-const struct command *const commands[] = {&cmd_put, &cmd_get, &cmd_del, &cmd_watch, &cmd_txn,
+const struct command *const commands[] = {&cmd_apply, &cmd_site_log, &cmd_site_diff,
+    &cmd_site_revert, &cmd_site_export, &cmd_put, &cmd_get, &cmd_del, &cmd_watch, &cmd_txn,
     &cmd_log, &cmd_edit, &cmd_diff, &cmd_revert, &cmd_export, &cmd_import, &cmd_secret_add,
     &cmd_secret_remove, &cmd_secret_list, &cmd_plan_put, &cmd_plan_del, &cmd_plan_import,
     &cmd_plan_txn, &cmd_lease_grant, &cmd_lease_revoke, &cmd_lease_keep_alive,

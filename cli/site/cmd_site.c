@@ -1,0 +1,161 @@
+/* site log, site diff and site export. They only read versions. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "commands.h"
+#include "secret_marks.h"
+#include "site_diff.h"
+#include "table.h"
+#include "tree_files.h"
+#include "versions.h"
+
+static const char *word_or_null(const struct args *args, int i)
+{
+    return i < args->n_words ? args->words[i] : NULL;
+}
+
+static int run_log(struct cli *cli, const struct args *args _unused_)
+{
+    _cleanup_err_ struct err e = {0};
+    _cleanup_table_ struct table *t = table_new("VERSION|TIME|REVISION|AUTHOR|MESSAGE");
+    json_auto_t *records = NULL;
+    int r = versions_read(cli->rpc, &records, &e);
+
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    v3_for_each (record, records) {
+        (void)json_object_del(record, "secrets");
+        table_addf(t, "%" PRId64, v3_int(record, "version"));
+        table_add_time(t, v3_uint(record, "time_ms"));
+        table_addf(t, "%" PRId64, v3_int(record, "revision"));
+        table_add(t, bytes_str(v3_text(record, "author")), 0);
+        table_add(t, bytes_str(v3_text(record, "message")), 0);
+    }
+    if (cli->format != OUTPUT_JSON) {
+        table_print(t, stdout);
+    }
+    return cmd_say(cli, json_pack("{s:O}", "versions", records), "%s", "");
+}
+
+/* word: a version, a directory, or NULL. */
+static int read_side(struct cli *cli, const json_t *records, const char *word, size_t back,
+    struct site *ret, struct err *reterr)
+{
+    const json_t *record = NULL;
+    int r;
+
+    if (word != NULL && number_parse(word, 10, &(int64_t){0}) < 0) {
+        r = site_read_directory(ret, word, reterr);
+        return r != 0 ? r : site_parse(ret, reterr);
+    }
+    r = word == NULL && back == json_array_size(records)
+        ? 0
+        : versions_find(records, word, back, &record, reterr);
+    return r != 0 ? r : versions_load(cli->rpc, record, ret, reterr);
+}
+
+static int run_diff(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    _cleanup_site_ struct site before = {0}, after = {0};
+    _cleanup_strbuf_ struct strbuf marks = {0}, text = {0};
+    _cleanup_changes_ struct changes c = {0};
+    json_auto_t *records = NULL, *all = json_pack("{s:[], s:[]}", "files", "values");
+    /* A lone directory is the new side. */
+    const bool is_lone = args->n_words == 1 && number_parse(args->words[0], 10, &(int64_t){0}) < 0;
+    int r = versions_read(cli->rpc, &records, &e);
+
+    r = r != 0 ? r : secret_marks_read(cli->rpc, &marks, &e);
+    r = r != 0 ? r : read_side(cli, records, word_or_null(args, is_lone), !is_lone, &before, &e);
+    r = r != 0 ? r : read_side(cli, records, word_or_null(args, !is_lone), 0, &after, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    strbuf_printf(&marks, "\n%s%s", strbuf_cstr(&before.marks), strbuf_cstr(&after.marks));
+    site_diff_files(&before, &after, json_object_get(all, "files"), &text);
+    c = changes_between((struct selection){"", true}, &before.values, &after.values, true);
+    for (size_t i = 0; i < c.n; i++) {
+        site_diff_value(
+            c.list[i], NULL, strbuf_bytes(&marks), json_object_get(all, "values"), &text);
+    }
+    if (cli->format == OUTPUT_JSON) {
+        cmd_print_json(all);
+    } else {
+        text_print(strbuf_bytes(&text), true);
+    }
+    return text.len > 0 ? EXIT_SAID_NO : EXIT_DONE;
+}
+
+/* Finds the edits that take all secrets out of the files, or that add those of --secrets. */
+static int edit_secrets(struct cli *cli, const struct site *s, const json_t *record,
+    bool are_wanted, struct tree *ret, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf marks = {0};
+    _cleanup_tree_ struct tree outside = {0};
+    int r;
+
+    v3_for_each (secret, json_object_get(record, "secrets")) {
+        _cleanup_free_ char *key = NULL;
+
+        tree_add(&outside, (struct tree_entry){.key = v3_bytes(secret, "key", &key)});
+    }
+    if (are_wanted) {
+        return values_read(cli->rpc, &outside, ret, reterr);
+    }
+    r = secret_marks_read(cli->rpc, &marks, reterr);
+    for (size_t i = 0; i < s->values.n; i++) {
+        if (secret_is_marked(strbuf_bytes(&marks), s->values.entries[i].key)) {
+            tree_add(ret, (struct tree_entry){.key = s->values.entries[i].key, .is_deleted = true});
+        }
+    }
+    if (ret->n + outside.n > 0) {
+        (void)fprintf(stderr,
+            "decree: secret values are left out (%zu); --with-secrets adds them\n",
+            ret->n + outside.n);
+    }
+    return r;
+}
+
+static int run_export(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    _cleanup_site_ struct site s = {0};
+    _cleanup_tree_ struct tree edits = {0};
+    json_auto_t *records = NULL;
+    const json_t *record = NULL;
+    int r = versions_read(cli->rpc, &records, &e);
+
+    r = r != 0 ? r : versions_find(records, word_or_null(args, 1), 0, &record, &e);
+    r = r != 0 ? r : versions_load(cli->rpc, record, &s, &e);
+    r = r != 0 ? r : edit_secrets(cli, &s, record, args_has(args, FLAG_WITH_SECRETS), &edits, &e);
+    if (r == 0) {
+        site_values_edit(&s, &edits);
+        r = tree_files_write(&s.files, args->words[0], TREE_FORMAT_DIR, &e);
+    }
+    return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
+}
+
+const struct command cmd_site_log = {
+    .name = "site log",
+    .summary = "list the last 20 versions of the site",
+    .run = run_log,
+};
+
+const struct command cmd_site_diff = {
+    .name = "site diff",
+    .usage = "[OLD] [NEW]",
+    .summary = "compare versions of the site, or a version and a directory",
+    .details =
+        "Each side is the number of a version, or a directory. A missing side is the present\n"
+        "version. Without both it shows the last apply. Ends with 1 if the sides differ.\n",
+    .run = run_diff,
+};
+
+const struct command cmd_site_export = {
+    .name = "site export",
+    .usage = "DIRECTORY [VERSION]",
+    .summary = "write the files of the site into a new directory",
+    .flags = {FLAG(WITH_SECRETS)},
+    .run = run_export,
+};

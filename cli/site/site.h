@@ -1,0 +1,75 @@
+/* A site (docs/SITE.md): the files of an operator's directory, and their meaning. Begin with {0},
+ * fill `files`, then parse. Errors are -EINVAL with a text that names the file. */
+#ifndef DECREE_CLI_SITE_H
+#define DECREE_CLI_SITE_H
+
+#include <jansson.h>
+
+#include "digest.h"
+#include "err.h"
+#include "secret_keys.h"
+#include "tree.h"
+
+#define SITE_VALUES_FILE "values.yaml"
+#define SITE_CONF_FILE "site.conf"
+#define SITE_HOSTS_DIRECTORY "hosts"
+
+enum {
+    SITE_BYTES_MAX = 8 << 20,      /* the members keep 20 versions in memory */
+    SITE_PART_BYTES_MAX = 1 << 20, /* of a bundle, and of a part of a version: one request each */
+    SITE_VALUES_MAX = 50000,       /* each apply reads them all */
+    SITE_GROUPS_MAX = 100,         /* a version has some writes for each group in its txn */
+};
+
+struct site_group {
+    char *name;
+    struct strbuf bundle; /* conf.d and templates, packed */
+    json_t *current;      /* the value of SITE_CURRENT */
+    json_t *keys;         /* {SERVICE: [KEY, …]}, as the files name them: also with {{.host}} */
+};
+
+/* All owned. */
+struct site {
+    struct tree files;   /* by their paths in the directory */
+    struct tree values;  /* by their keys in the store */
+    struct strbuf marks; /* as SECRET_MARKS */
+    struct site_group *groups;
+    size_t n_groups;
+    struct strbuf faults, warnings; /* lines about services and templates */
+};
+
+void site_deinit(struct site *s);
+#define _cleanup_site_ _cleanup_(site_deinit)
+
+/* Makes the rest anew from `files`. Faults are no error, so that an old version stays readable. */
+int site_parse(struct site *s, struct err *reterr);
+const struct site_group *site_find_group(const struct site *s, const char *name);
+/* Returns {GROUP: its `current`}, the caller's. */
+json_t *site_currents(const struct site *s);
+/* Names a bundle or a packed site in its keys. */
+struct digest_id site_digest(struct bytes packed);
+
+/* ---- site_directory.c ---- */
+
+/* Fills `files`. Names the files that it leaves out on standard error. */
+int site_read_directory(struct site *s, const char *path, struct err *reterr);
+
+/* ---- site_values.c ---- */
+
+bool site_is_values_file(const char *path);
+/* Makes `values`. */
+int site_values_parse(struct site *s, struct err *reterr);
+/* Gives s these values, or takes them away where is_deleted is set. Writes the concerned files
+ * anew, without their comments. */
+void site_values_edit(struct site *s, const struct tree *edits);
+/* Reads a file or directory of values, each of which needs a mark. */
+int site_secrets_read(struct tree *ret, const char *path, struct bytes marks, struct err *reterr);
+
+/* ---- site_keep.c ---- */
+
+/* Copies the services that only `last` has into s, with the templates and values that they may
+ * need. Appends "GROUP/SERVICE" for each to the array. */
+int site_keep_services(
+    struct site *s, const struct site *last, json_t *ret_kept, struct err *reterr);
+
+#endif

@@ -1,0 +1,97 @@
+/* Files of values may hold secrets, so values are compared key by key. A new service is shown
+ * whole, since its commands will run as root. */
+#include "site_diff.h"
+
+#include "diff.h"
+#include "table.h"
+
+enum { SHORT_VALUE_BYTES = 60 };
+
+static void add_row(
+    struct key_change k, const char *action, const char *field, json_t *rows, struct strbuf *text)
+{
+    _cleanup_free_ char *name = text_escaped(k.key);
+
+    action = action != NULL ? action
+        : k.before == NULL  ? "add"
+        : k.after == NULL   ? "delete"
+                            : "change";
+    json_array_append_new(rows, json_pack("{s:s, s:s}", "action", action, field, name));
+    strbuf_printf(text, "%-8s %s", action, name);
+}
+
+static struct bytes value_of(const struct tree_entry *e)
+{
+    return e != NULL ? e->value : (struct bytes){0};
+}
+
+/* Indented, so that no line can pose as a row. */
+static void add_lines(struct key_change k, struct strbuf *text)
+{
+    _cleanup_strbuf_ struct strbuf diff = {0};
+    struct bytes rest;
+
+    diff_unified((struct diff_side){"", value_of(k.before)},
+        (struct diff_side){"", value_of(k.after)}, &diff);
+    rest = strbuf_bytes(&diff);
+    for (size_t i = 0; rest.len > 0; i++) {
+        struct bytes line = bytes_cut(&rest, '\n');
+
+        if (i >= 2) { /* after the labels */
+            strbuf_append_str(text, "\n    ");
+            strbuf_append_bytes(text, line);
+        }
+    }
+}
+
+void site_diff_files(
+    const struct site *before, const struct site *after, json_t *rows, struct strbuf *text)
+{
+    _cleanup_changes_ struct changes c =
+        changes_between((struct selection){"", true}, &before->files, &after->files, true);
+
+    for (size_t i = 0; i < c.n; i++) {
+        struct key_change k = c.list[i];
+        const char *path = (const char *)k.key.data;
+
+        if (!site_is_values_file(path)) {
+            add_row(k, NULL, "path", rows, text);
+            if (k.after != NULL && (k.before != NULL || strstr(path, "/templates/") == NULL)) {
+                add_lines(k, text);
+            }
+            strbuf_append_char(text, '\n');
+        }
+    }
+}
+
+static void add_short(const struct tree_entry *e, struct strbuf *text)
+{
+    if (e == NULL || e->value.len > SHORT_VALUE_BYTES) {
+        strbuf_printf(text, "(%s)", e == NULL ? "absent" : text_size(e->value.len).text);
+    } else {
+        strbuf_append_char(text, '"');
+        text_escape(text, e->value);
+        strbuf_append_char(text, '"');
+    }
+}
+
+void site_diff_value(
+    struct key_change k, const char *action, struct bytes marks, json_t *rows, struct strbuf *text)
+{
+    add_row(k, action, "key", rows, text);
+    strbuf_append_str(text, "  ");
+    if (secret_is_marked(marks, k.key)) {
+        strbuf_append_str(text, SECRET_MASK);
+    } else if (action == NULL && (k.before == NULL || k.after == NULL)) {
+        add_short(k.before != NULL ? k.before : k.after, text);
+    } else {
+        add_short(k.before, text);
+        strbuf_append_str(text, action == NULL ? " -> " : " in the store, ");
+        add_short(k.after, text);
+        strbuf_append_str(text, action == NULL ? "" : " in the site");
+        if (action == NULL && MAX(k.before->value.len, k.after->value.len) > SHORT_VALUE_BYTES) {
+            add_lines(k, text);
+        }
+    }
+    strbuf_append_char(text, '\n');
+}

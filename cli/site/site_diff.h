@@ -1,0 +1,16 @@
+/* Shows how two sites differ. Each function appends rows with "action" to an array, for -o json,
+ * and lines for people to `text`. Secret values appear in neither. */
+#ifndef DECREE_CLI_SITE_DIFF_H
+#define DECREE_CLI_SITE_DIFF_H
+
+#include "changes.h"
+#include "site.h"
+
+/* All files but those of values. A row has "path". */
+void site_diff_files(
+    const struct site *before, const struct site *after, json_t *rows, struct strbuf *text);
+/* A row has "key", escaped as for a terminal. action NULL: add, change or delete. */
+void site_diff_value(
+    struct key_change k, const char *action, struct bytes marks, json_t *rows, struct strbuf *text);
+
+#endif

@@ -1,0 +1,38 @@
+/* The versions of the site in the store. Functions have the outcomes of rpc_call.
+ *
+ *     VERSIONS_HEAD              the number of the present version. Each apply compares it
+ *     VERSIONS_LOG NUMBER        the record of each kept version
+ *     VERSIONS_PARTS DIGEST/N    its packed files (tree_pack.h), written before the version
+ *     VERSIONS_UNDO              for the page: JSON with the "txn" that takes the present version
+ * back
+ *
+ * A record is JSON: "version", "time_ms", "author", "message", "digest", and "secrets": "key" and
+ * "revision" of each value from --secrets; 0 stands for the revision of the record. */
+#ifndef DECREE_CLI_VERSIONS_H
+#define DECREE_CLI_VERSIONS_H
+
+#include "rpc.h"
+#include "site.h"
+
+#define VERSIONS_HEAD SITE_VERSIONS "head"
+#define VERSIONS_LOG SITE_VERSIONS "log/"
+#define VERSIONS_PARTS SITE_VERSIONS "parts/"
+#define VERSIONS_UNDO SITE_VERSIONS "undo"
+
+enum { VERSIONS_KEPT = 20 };
+
+/* Reads the records into an array, the caller's, the newest first. Adds "revision" to each. */
+int versions_read(struct rpc *rpc, json_t **ret, struct err *reterr);
+/* Finds the version that a user has named. word NULL: so many versions before the present version.
+ * Returns 0, -EINVAL or CMD_SAID_NO. */
+int versions_find(
+    const json_t *records, const char *word, size_t back, const json_t **ret, struct err *reterr);
+/* Reads and parses the files of a version. record NULL: leaves the site empty. */
+int versions_load(struct rpc *rpc, const json_t *record, struct site *ret, struct err *reterr);
+
+/* Reads the keys of the entries, as far as they exist. No value is older than ret->revision. */
+int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, struct err *reterr);
+/* A put that may be repeated. */
+int part_put(struct rpc *rpc, const char *key, struct bytes value, struct err *reterr);
+
+#endif

@@ -1,0 +1,3 @@
+# For the host web3 alone.
+web:
+  greeting: good day

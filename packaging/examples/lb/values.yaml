@@ -1,0 +1,2 @@
+lb:
+  balance: roundrobin

@@ -1,0 +1,5 @@
+# For all hosts.
+web:
+  greeting: hello
+heartbeat:
+  seconds: 3600

@@ -1,0 +1,46 @@
+/* Takes any bytes as a packed site, as a host's saved site, and as the files of a site with NULs
+ * between them. Packing and saving must give back what they were given. */
+#include "fuzz.h"
+
+#include "host_site.h"
+#include "site.h"
+#include "tree_pack.h"
+
+static void check_round_trip(const struct tree *t)
+{
+    _cleanup_strbuf_ struct strbuf packed = {0}, again = {0}, saved = {0};
+    _cleanup_tree_ struct tree copy = {0};
+    _cleanup_(host_site_deinit) struct host_site host = {.n = 1, .groups = {xstrdup("web")}},
+                                                 read = {0};
+
+    tree_pack(t, &packed);
+    decree_assert(tree_unpack(&copy, strbuf_bytes(&packed)) && copy.n == t->n);
+    tree_pack(&copy, &again);
+    decree_assert(bytes_eq(strbuf_bytes(&packed), strbuf_bytes(&again)));
+    host.bundles[0] = buf_copy(strbuf_bytes(&packed));
+    host_site_encode(&host, &saved);
+    decree_assert(!host_site_decode(bytes_make(saved.data, saved.len - 1), &read));
+    decree_assert(host_site_decode(strbuf_bytes(&saved), &read) && host_site_equal(&host, &read));
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static const char *const paths[] = {
+        "site.conf", "values.yaml", "hosts/a.yaml", "web/conf.d/a.conf", "web/templates/a"};
+    _cleanup_site_ struct site s = {0}, unpacked = {0};
+    _cleanup_(host_site_deinit) struct host_site host = {0};
+    _cleanup_err_ struct err e = {0};
+    struct bytes rest = bytes_make(data, size);
+
+    (void)host_site_decode(rest, &host);
+    (void)tree_unpack(&unpacked.files, rest);
+    (void)site_parse(&unpacked, &e);
+    err_clear(&e);
+    for (size_t i = 0; i < ARRAY_SIZE(paths) && rest.len > 0; i++) {
+        tree_add(&s.files,
+            (struct tree_entry){.key = bytes_str(paths[i]), .value = bytes_cut(&rest, '\0')});
+    }
+    decree_assert(site_parse(&s, &e) == 0 || e.text != NULL);
+    check_round_trip(&s.files);
+    return 0;
+}

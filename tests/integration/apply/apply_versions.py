@@ -1,0 +1,117 @@
+"""`decree apply` and `decree site` between a directory and the store."""
+
+import json
+import os
+import pty
+import subprocess
+import unittest
+
+from cluster import environment, program
+from site_lab import SiteLab
+
+
+class Versions(unittest.TestCase):
+    def setUp(self):
+        self.lab = self.enterContext(SiteLab())
+
+    def revision(self):
+        return json.loads(self.lab.root("get", "/web/a", "-o", "json"))["header"]["revision"]
+
+    def asking(self):
+        """Runs an apply up to its question. Returns a function that answers, and gives the outcome."""
+        ours, theirs = pty.openpty()
+        process = self.enterContext(subprocess.Popen(
+            [program("decree"), "apply", self.lab.site], stdin=theirs, stdout=subprocess.DEVNULL,
+            stderr=subprocess.PIPE, env=environment(DECREE_ENDPOINTS=f"unix://{self.lab.store.data_dir}/agent.sock")))
+        os.close(theirs)
+        self.addCleanup(os.close, ours)
+        self.assertIn(b"[y/N]", process.stderr.read1())
+        return lambda answer: os.write(ours, answer) and (process.stderr.read().decode(), process.wait())
+
+    def test_mistakes_are_named_before_anything_is_written(self):
+        lab = self.lab
+        for path, text, said in (
+                ("web/conf.d/x.conf", "[service]\nrelaod = true", "web/conf.d/x.conf:2"),
+                ("web/conf.d/x.conf", lab.service("x"), "templates/x"),
+                ("web/conf.d/x.conf", lab.service("app"), "belongs to the service app"),
+                ("web/values.yaml", "a: 1\na: 2", "web/values.yaml:2"),
+                ("web/values.yaml", "_host/a/b: 1", "hosts/NAME.yaml"),
+                ("web/values.yml", "a: 1", "rename it"), ("hosts/a.YAML", "a: 1", "rename it"),
+                ("conf.d/x.conf", "", "belong to a group"), ("my web/values.yaml", "a: 1", "my web/"),
+                ("site.conf", "secrets = /a/", "site.conf:1"), ("web/templates/x", "x" * (9 << 20), "8 MiB"),
+                ("web/templates/x", "x" * (1 << 20), "1 MiB"), ("web/templates/app", "\n{{if}}", "app:2")):
+            lab.write({path: text})
+            self.assertIn(said, lab.apply(code=2))
+            lab.write({path: None})
+        (lab.site / "web/templates/app").symlink_to("/etc/hostname")
+        self.assertIn("a link", lab.apply(code=2))
+        self.assertEqual(lab.versions(), [])
+
+    def test_an_unchanged_site_writes_nothing(self):
+        lab = self.lab
+        self.assertIn("--yes", lab.run("apply", str(lab.site), code=2))
+        self.assertEqual(self.asking()(b"\n")[1], 1)
+        self.assertEqual(self.asking()(b"y\n")[1], 0)
+        before = self.revision()
+        lab.write({path: "junk" for path in ("README.md", ".git/conf.d/a.conf", "values.yaml~", "values.yaml.bak",
+                                             "web/conf.d/.app.conf.swp", "web/templates/.DS_Store")})
+        self.assertFalse(lab.report()["written"])
+        self.assertEqual(self.revision(), before)
+        lab.write({"values.yaml": "web:\r\n  a: one\r\n".encode("utf-16"), "web/values.yaml": "# none yet\n"})
+        self.assertEqual(lab.report()["values"], [])
+
+    def test_keys_of_others_stay(self):
+        lab = self.lab
+        lab.write({"values.yaml": "web: {a: one, b: one, c: one, d: one}"})
+        lab.apply()
+        for key in ("a", "c", "backend"):
+            lab.root("put", f"/web/{key}", "by hand")
+        lab.write({"values.yaml": "web: {a: one, b: two}"})
+        self.assertEqual([v["action"] for v in lab.report("--prune")["values"]], ["keep", "change", "keep", "delete"])
+        lab.write({"values.yaml": "web: {a: three, b: three}"})
+        self.assertRegex(lab.apply(code=1), "conflict /web/a")
+        self.assertEqual([lab.value(f"/web/{key}") for key in "abcd"], ["by hand", "two", "by hand", None])
+        lab.apply("--overwrite", "--prune")
+        self.assertEqual([lab.value("/web/a"), lab.value("/web/backend")], ["three", "by hand"])
+
+    def test_a_service_that_left_keeps_its_template_and_values(self):
+        lab = self.lab
+        lab.apply()
+        lab.write({"values.yaml": "other: 1", "web/conf.d/app.conf": None, "web/templates/app": None})
+        self.assertEqual([lab.report()["changed"] for _ in range(2)], [True, False])
+        self.assertEqual(lab.value("/web/a"), "one")
+        self.assertEqual([f["action"] for f in lab.report("--prune")["files"]], ["delete"] * 2)
+        self.assertIsNone(lab.value("/web/a"))
+
+    def test_two_applies_do_not_mix(self):
+        lab = self.lab
+        lab.apply()
+        lab.write({"values.yaml": "web: {a: one, slow: 1}"})
+        slow = self.asking()
+        lab.write({"values.yaml": "web: {a: quick}"})
+        lab.apply()
+        self.assertIn("another apply", slow(b"y\n")[0])
+        lab.write({"values.yaml": "web: {a: late, slow: 1}"})
+        late = self.asking()
+        lab.root("put", "/web/a", "by hand")
+        self.assertIn("has just changed /web/a", late(b"y\n")[0])
+        self.assertEqual((lab.versions(), lab.value("/web/slow")), ([2, 1], None))
+
+    def test_twenty_versions_outlast_compaction(self):
+        lab = self.lab
+        for n in range(1, 23):
+            lab.write({"values.yaml": f"web/a: {n} # why\n", "web/templates/app": f"text {n}\n"})
+            lab.apply("-m", f"commit {n}\033")
+        lab.root("compact", str(self.revision()))
+        self.assertEqual(lab.versions(), list(range(22, 2, -1)))
+        self.assertIn("commit 22\\", lab.root("site", "log"))
+        keys = lab.root("get", "--prefix", "--keys-only", "_decree/site/")
+        self.assertEqual((keys.count("/parts/"), keys.count("/bundles/")), (20, 2))
+        self.assertRegex(lab.run("site", "diff", "3", "4", code=1), r'-text 3\n +\+text 4\nchange +/web/a +"3" -> "4"')
+        self.assertEqual(lab.run("site", "diff", str(lab.site)), "")
+        lab.run("site", "export", f"{lab.folder}/copy")
+        subprocess.run(["diff", "-r", lab.site, f"{lab.folder}/copy"], check=True)
+        self.assertIn("no version 2", lab.run("site", "revert", "2", code=1))
+        lab.run("site", "revert", "3")
+        self.assertEqual((lab.value("/web/a"), lab.run("site", "diff", "22", str(lab.site))), ("3", ""))
+        self.assertIn("+text 3", lab.run("site", "diff", code=1))

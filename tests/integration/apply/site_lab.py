@@ -1,0 +1,80 @@
+"""A secured member, a site's directory, and agents that have no file of their own."""
+
+import json
+import pathlib
+import shutil
+
+from cluster import decree, until
+from secure import Agent, Lab, flags, read
+
+LIMIT_S = 60
+REFUSED, TIME_IS_OVER = 6, 7
+
+
+class SiteLab(Lab):
+    def __enter__(self):
+        super().__enter__()
+        self.store = self.found()[0]
+        self.site = pathlib.Path(self.folder, "site")
+        self.root = self.store.root
+        self.write({"values.yaml": "web:\n  a: one\n", "web/conf.d/app.conf": self.service("app"),
+                    "web/templates/app": 'v1 {{getv "/web/a"}}\n'})
+        return self
+
+    def service(self, name, keys="/web", more=""):
+        """Its check refuses the word "bad", its reload the word "deadly". NAME.seen lists all reloads."""
+        file = f"{self.folder}/{{{{.host}}}}/{name}"
+        return (f"[service]\nshell = yes\ncheck = test ! -e {file}.broken && ! grep -s bad {file}\n"
+                f"reload = cat {file} >>{file}.seen; ! grep deadly {file}\n{more}\n"
+                f"[file main]\nsrc = {name}\ndest = {file}\nkeys = {keys}\n")
+
+    def write(self, files):
+        for path, text in files.items():
+            file = self.site / path
+            file.parent.mkdir(parents=True, exist_ok=True)
+            if text is None:
+                file.unlink()
+            else:
+                file.write_bytes(text.encode() if isinstance(text, str) else text)
+
+    def join(self, *names, groups="web", allows=("--services-from-store",)):
+        printed = self.root("token", "create", "--agent", "--group", groups).split()
+        agents = [Agent(self, name) for name in names]
+        for agent in agents:
+            shutil.rmtree(f"{agent.dir}/conf.d")
+            if not allows:
+                pathlib.Path(agent.dir, "conf.d").mkdir()
+            agent.start("--join", printed[printed.index("--join") + 1], *allows)
+        until(LIMIT_S, "the hosts report", lambda: all(
+            f'"{name}"' in self.store.attempt("get", "--prefix", "_decree/hosts/").stdout for name in names), 0.1)
+        return agents
+
+    def login(self, name, *roles):
+        """Flags of a new user, who may write all keys."""
+        self.root("program", "add", name, f"{self.folder}/{name}", "--write", "/")
+        self.root("role", "add", f"{name}-all")
+        self.root("role", "grant-permission", f"{name}-all", "readwrite", "--prefix", "")
+        for role in (f"{name}-all", *roles):
+            self.root("user", "grant-role", name, role)
+        return flags(f"{self.folder}/{name}/credentials")
+
+    def run(self, *words, code=0, user=None, **more):
+        done = decree(*words, *user, endpoints=self.store.url) if user else self.store.attempt(*words, **more)
+        assert done.returncode == code, f"{words}: {done.returncode}\n{done.stdout}{done.stderr}"
+        return done.stdout + ("" if "json" in words else done.stderr)
+
+    def apply(self, *words, **more):
+        return self.run("apply", str(self.site), "--yes", "--wait-timeout=40s", *words, **more)
+
+    def report(self, *words, **more):
+        return json.loads(self.apply("-o", "json", *words, **more))
+
+    def versions(self):
+        return [v["version"] for v in json.loads(self.root("site", "log", "-o", "json"))["versions"]]
+
+    def value(self, key):
+        done = self.store.attempt("get", "--raw", key)
+        return done.stdout if done.returncode == 0 else None
+
+    def files(self, name="app"):
+        return [read(agent.dir, name).strip() for agent in self.agents]
