@@ -14,7 +14,6 @@
 #include "plan_keys.h"
 #include "replace.h"
 #include "scope.h"
-#include "service.h"
 #include "tree_pack.h"
 #include "tree_store.h"
 
@@ -48,8 +47,7 @@ static int supply_keys(struct apply *a, const char *key, struct tree *ret)
 
 static int supply_scope(struct apply *a, const char *scope, const char *host, struct tree *ret)
 {
-    _cleanup_free_ char *key = text_replace(scope, SERVICE_HOST_NAME, host),
-                        *below = scope_below(key);
+    _cleanup_free_ char *key = text_replace(scope, SITE_HOST_NAME, host), *below = scope_below(key);
     int r = supply_keys(a, key, ret);
 
     return r != 0 ? r : supply_keys(a, below, ret);
@@ -73,7 +71,7 @@ static int supply_group(struct apply *a, const char *group, const char *host, st
         if (host == NULL) {
             tree_add(ret, (struct tree_entry){.key = bytes_str(mark)});
         }
-        if (r == 0 && (strstr(scope, SERVICE_HOST_NAME) != NULL) == (host != NULL)) {
+        if (r == 0 && (strstr(scope, SITE_HOST_NAME) != NULL) == (host != NULL)) {
             r = supply_scope(a, scope, host != NULL ? host : "", ret);
         }
     }
