@@ -42,7 +42,7 @@ static bool has_lost_all_keys(const struct agent_service *as)
     const struct service *s = service_of(as);
 
     return witness_has_key(witness_of(as), s) &&
-        mirror_newest(as->agent->mirror, s->n_scopes, s->scopes) == NULL;
+        mirror_newest(as->agent->mirror, s->parts.values.n, s->parts.values.scopes) == NULL;
 }
 
 static void note_witness(const struct agent_service *as)

@@ -12,7 +12,7 @@ static json_int_t crc_of(struct bytes value)
 
 json_t *witness_new(const struct service *s, const struct mirror *m, int64_t revision)
 {
-    const struct mirror_entry *e = mirror_newest(m, s->n_scopes, s->scopes);
+    const struct mirror_entry *e = mirror_newest(m, s->parts.values.n, s->parts.values.scopes);
 
     if (e == NULL) {
         return json_pack("{s:o}", "revision", v3_from_int(revision));
@@ -27,8 +27,8 @@ bool witness_has_key(const json_t *witness, const struct service *s)
     _cleanup_free_ char *memory = NULL;
     struct bytes key = v3_bytes(witness, "key", &memory);
 
-    for (size_t i = 0; i < s->n_scopes; i++) {
-        if (scope_covers(bytes_str(s->scopes[i]), key)) {
+    for (size_t i = 0; i < s->parts.values.n; i++) {
+        if (scope_covers(bytes_str(s->parts.values.scopes[i]), key)) {
             return true;
         }
     }

@@ -17,20 +17,23 @@
 
 /* Returns the number of the opened directory of dest, or -errno. Files are sorted, so the last
  * directory is tried first. */
-static int dir_of(struct change *c, const char *dest, struct err *reterr)
+static int dir_of(struct change *c, const char *dest, bool may_lack, struct err *reterr)
 {
+_cleanup_err_ struct err e = {0};
     size_t len = (size_t)(strrchr(dest, '/') + 1 - dest);
     struct place_dir d;
     int rc;
 
     for (size_t i = c->n_dirs; i > 0; i--) {
-        if (strlen(c->dirs[i - 1].path) == len && memcmp(c->dirs[i - 1].path, dest, len) == 0) {
+        if (strlen(c->dirs[i - 1].path) == len && memcmp(c->dirs[i - 1].path, dest, len) == 0 && (may_lack || c->dirs[i - 1].fd >= 0)) {
             return (int)(i - 1);
         }
     }
-    rc = place_dir_open(dest, &d, reterr);
-    if (rc < 0) {
-        return rc;
+    rc = place_dir_open(dest, &d, &e);
+if (rc == -ENOENT && may_lack) {
+d = (struct place_dir){.path = xstrndup(dest, len), .fd = -1};
+} else if (rc < 0) {
+return err_set(reterr, rc, "%s", e.text);
     }
     LIST_ADD(c->dirs, c->n_dirs) = d;
     return (int)(c->n_dirs - 1);
@@ -41,7 +44,7 @@ static int sync_dirs(const struct change *c, struct err *reterr)
     int rc = 0;
 
     for (size_t i = 0; i < c->n_dirs && rc == 0; i++) {
-        rc = dir_sync_fd(c->dirs[i].fd);
+        rc = c->dirs[i].fd >= 0 ? dir_sync_fd(c->dirs[i].fd) : 0;
     }
     return rc == 0 ? 0 : err_because(reterr, rc, "cannot sync a directory of %s", c->s->name);
 }
@@ -51,7 +54,7 @@ static int sync_dirs(const struct change *c, struct err *reterr)
 /* Takes the move back, unless its end is sure, and removes the hidden file. */
 static int end_move(struct change *c, const struct record_move *m, struct err *reterr)
 {
-    int i = dir_of(c, m->dest, reterr);
+    int i = dir_of(c, m->dest, false, reterr);
     const struct place_dir *d = &c->dirs[MAX(i, 0)];
     bool has_moved;
     int rc = 0;
@@ -129,7 +132,7 @@ static int look(struct change *c, struct change_file *f, struct err *reterr)
 {
     const struct record_file *left = service_record_find(&c->record, f->dest);
     _cleanup_strbuf_ struct strbuf bytes = {0};
-    int dir = dir_of(c, f->dest, reterr);
+    int dir = dir_of(c, f->dest, f->makes_dir, reterr);
     int rc;
 
     if (dir == -ENOENT && f->is_lost) {
@@ -143,6 +146,9 @@ static int look(struct change *c, struct change_file *f, struct err *reterr)
     if (rc < 0) {
         return rc;
     }
+if (f->is_left_out) {
+return 0;
+}
     f->is_edited = left != NULL && (!f->now.is_file || f->now.digest != left->digest);
     f->lines_before = f->is_edited ? left->lines : f->now.lines;
     if (f->is_lost) {
@@ -198,6 +204,9 @@ static void sum_up(struct change *c)
     for (size_t i = 0; i < c->s->n_files; i++) {
         append_command(&all, &c->s->files[i].check);
     }
+if (c->s->group != NULL) { /* any new definition may be the correction */
+strbuf_append(&all, &c->s->templates_digest, sizeof(c->s->templates_digest));
+}
     c->digest = digest_of(strbuf_bytes(&all));
     c->is_refused = c->n_changed > 0 && !c->retries_refused && c->record.refused == c->digest;
     c->is_owed = service_has_hooks(c->s) &&
@@ -254,8 +263,11 @@ static int remember(struct change *c, bool is_owed, struct err *reterr)
 
     for (size_t i = 0; i < c->n; i++) {
         const struct change_file *f = &c->files[i];
+const struct record_file *old = f->is_left_out ? service_record_find(r, f->dest) : NULL;
 
-        if (!f->is_lost) {
+if (old != NULL) {
+service_record_add_file(&next, f->dest, f->set, old->digest, old->lines);
+} else if (!f->is_lost && !f->is_left_out) {
             service_record_add_file(&next, f->dest, f->set, f->digest, f->lines);
         }
     }
@@ -283,7 +295,7 @@ static int finish_same(struct change *c, struct err *reterr)
         struct change_file *f = &c->files[i];
 
         is_known = is_known && !f->is_edited && is_remembered(c, f);
-        if (f->now.is_file && !place_attrs_match(&f->now, &f->attrs)) {
+        if (f->now.is_file && !f->is_left_out && !place_attrs_match(&f->now, &f->attrs)) {
             rc = place_rewrite(&c->dirs[f->dir], f->dest, f->contents, &f->attrs, &f->now, reterr);
             is_known = is_known && f->digest == digest_of(f->contents);
             f->digest = digest_of(f->contents);
@@ -302,7 +314,10 @@ static int stage_files(struct change *c, struct err *reterr)
     for (size_t i = 0; i < c->n && rc == 0; i++) {
         struct change_file *f = &c->files[i];
 
-        if (f->kind == CHANGE_REPLACE || f->kind == CHANGE_CREATE) {
+if (f->kind == CHANGE_CREATE && c->dirs[f->dir].fd < 0) {
+rc = place_dir_make(&c->dirs[f->dir], reterr);
+}
+if (rc == 0 && (f->kind == CHANGE_REPLACE || f->kind == CHANGE_CREATE)) {
             rc = place_stage(
                 &c->dirs[f->dir], f->dest, f->contents, &f->attrs, &f->now, &f->staged, reterr);
             f->stage_path = place_stage_path(f->dest);
@@ -360,6 +375,20 @@ void change_drop(struct change *c)
     for (size_t i = 0; i < c->n; i++) {
         if (c->files[i].stage_path != NULL) {
             place_clear(&c->dirs[c->files[i].dir], c->files[i].dest);
+        }
+    }
+}
+
+void change_drop_left_out(struct change *c)
+{
+    for (struct change_file *f = c->files; f < c->files + c->n; f++) {
+        if (f->is_left_out && f->stage_path != NULL) {
+            place_clear(&c->dirs[f->dir], f->dest);
+            free(TAKE_PTR(f->stage_path));
+        }
+        if (f->is_left_out && f->kind != CHANGE_NONE) {
+            f->kind = CHANGE_NONE;
+            c->n_changed--;
         }
     }
 }
@@ -515,8 +544,9 @@ void change_deinit(struct change *c)
         free(c->files[i].kept_as);
     }
     free(c->files);
-    for (size_t i = 0; i < c->n_dirs; i++) {
-        place_dir_close(&c->dirs[i]);
+    for (size_t i = c->n_dirs; i > 0; i--) {
+place_dir_unmake(&c->dirs[i - 1]);
+place_dir_close(&c->dirs[i - 1]);
     }
     free(c->dirs);
     service_record_deinit(&c->record);

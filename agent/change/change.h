@@ -32,6 +32,8 @@ struct change_file {
     struct bytes contents;
     bool is_secret; /* a new file is private, unless attrs has a mode */
     struct file_attrs attrs;
+    bool makes_dir;
+    bool is_left_out; /* the file stays as it is, or absent */
 
     /* Found by change_stage. */
     enum change_kind kind;
@@ -99,6 +101,8 @@ int change_stage(struct change *c, struct err *reterr);
 int change_compare(struct change *c, struct err *reterr);
 /* Gives the staged files up. Quick enough for the loop. */
 void change_drop(struct change *c);
+/* The same for the files that have become is_left_out since they were compared. */
+void change_drop_left_out(struct change *c);
 /* Puts all new files in place, or none. -ESTALE when a staged file is no longer what change_stage
  * wrote. From now on a reload is owed, if the service has hooks. */
 int change_swap(struct change *c, struct err *reterr);

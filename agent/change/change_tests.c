@@ -111,7 +111,7 @@ struct trial_file *change_trial_files(const struct change *c)
         const struct change_file *f = &c->files[i];
         bool is_in_memory = f->kind != CHANGE_REMOVE && f->stage_path == NULL;
 
-        if (f->kind != CHANGE_NONE) {
+        if (f->kind != CHANGE_NONE && !f->is_left_out) {
             LIST_ADD(files, n) = (struct trial_file){.dest = f->dest,
                 .staged = is_in_memory ? TRIAL_IN_MEMORY : f->stage_path,
                 .contents = f->contents,
@@ -119,4 +119,9 @@ struct trial_file *change_trial_files(const struct change *c)
         }
     }
     return files;
+}
+
+struct change_file change_file_of(const struct rendered_file *f)
+{
+    return (struct change_file){.dest = f->dest, .set = f->file->each != NULL ? f->file->name : NULL, .contents = strbuf_bytes(&f->contents), .is_secret = f->is_secret, .attrs = f->file->attrs, .makes_dir = f->file->makes_dir, .is_left_out = f->is_left_out};
 }

@@ -18,5 +18,7 @@ const struct command *change_check_of(
  * caller's. */
 struct trial_file *change_trial_files(const struct change *c);
 bool command_names_src(const struct command *c);
+/* The wanted file; it borrows from f. */
+struct change_file change_file_of(const struct rendered_file *f);
 
 #endif

@@ -36,6 +36,7 @@ enum {
     RECONCILER_VERIFY_MIN_MS = 10,
     RECONCILER_VERIFY_MAX_MS = 250,
     RECONCILER_LOOKUPS_MS = 30 * 1000, /* between two lookups of the names in templates */
+    RECONCILER_PATHS_MS = 2000, /* between two looks at the files that templates read */
     /* Newer values end a check after this time, or after twice the time of the last check. So a
      * slow check still ends while values change all the time. */
     RECONCILER_CHECK_GRACE_MS = 2000,
@@ -59,6 +60,8 @@ enum {
     X(VERIFY_FAILED, "verify-failed", false) /* likewise */                                        \
     X(DENIED, "denied", false)               /* the host may not read the keys */                  \
     X(NO_KEYS, "no-keys", false)             /* another store has no key of the service */         \
+    X(MISSING_KEY, "missing-key", false) /* a template waits for a key */ \
+    X(PARTIAL, "partial", false) /* members of a set are left out, the rest is taken */ \
     X(RENDER_ERROR, "render-error", false)                                                         \
     X(WRITE_FAILED, "write-failed", false)                                                         \
     X(CONFIG_ERROR, "config-error", false)
@@ -104,6 +107,8 @@ struct reconciler_env {
         void *data, const struct mirror **ret_mirror, int64_t *ret_revision, bool *ret_is_stale);
     /* Shows the files, which are not written then. Or NULL. */
     void (*preview)(void *data, const struct rendered *rendered);
+    /* The service has other scopes: plan the mirror again, and call reconciler_set_denial. */
+    void (*on_growth)(void *data);
     /* The status has changed. */
     void (*on_status)(void *data);
     /* reconciler_stop is complete. The reconciler is freed when this returns. */
@@ -121,7 +126,7 @@ void reconciler_set_service(struct reconciler *r, struct service *s_consume);
  * reconciler_set_service, or until text is NULL. */
 void reconciler_set_config_error(struct reconciler *r, const char *text);
 /* Why the source has no values for the service, for log and status; NULL: it has them again.
- * Returns whether this is news. */
+ * Call it after each plan of the mirror. Returns whether this is news. */
 bool reconciler_set_denial(struct reconciler *r, const char *text);
 /* The same for a source that withholds the values of another store: SERVICE_NO_KEYS. */
 void reconciler_set_no_keys(struct reconciler *r, const char *text);

@@ -6,11 +6,13 @@
 #include "reconciler.h"
 #include "service_command.h"
 #include "service_render.h"
+#include "sieve.h"
 
 enum reconciler_state {
     STATE_IDLE,
     STATE_QUIET,     /* more changes may follow */
     STATE_RESOLVING, /* templates need host names */
+    STATE_GROWING, /* templates need further keys */
     STATE_MARKING,   /* a new file needs the marks of secrets */
     STATE_STAGING,
     STATE_ASKING, /* for a turn */
@@ -82,6 +84,12 @@ struct shrink {
     int64_t used_revision; /* of the last consent */
 };
 
+struct growth {
+unsigned n_passes; /* since the last render that had all its keys */
+bool is_unplanned; /* the mirror lacks the new scopes */
+uint64_t forget_at_ms;
+};
+
 /* From a render to its outcome. */
 struct cycle {
     unsigned omits;             /* kinds of keys that keep the values of the present files */
@@ -109,6 +117,8 @@ struct cycle {
     bool has_trials;                /* checks run in a mount namespace; false if its mounts fail */
     struct trial_file *trial_files; /* owned */
     struct trial trial;
+struct sieve sieve;
+bool awaits_key; /* the reason for render_error */
     uint64_t verify_deadline_ms; /* 0: verify has not begun */
     unsigned n_verifies;         /* failed tries */
     uint64_t reload_again_ms;    /* when a failing verify repeats the reload; 0: not again */
@@ -146,6 +156,7 @@ struct reconciler {
 
     struct values values;
     struct shrink shrink;
+struct growth growth;
     struct cycle cycle;
     int64_t revision;
     struct lookups *lookups; /* owned */
@@ -283,6 +294,14 @@ void reconciler_shrink_end(struct reconciler *r);
 
 void reconciler_read_marks(struct reconciler *r);
 void reconciler_after_marks(struct reconciler *r);
+
+/* ---- reconciler_growth.c: keys with computed names ---- */
+
+/* After a render with -EAGAIN. */
+void reconciler_grow(struct reconciler *r);
+void reconciler_after_growth(struct reconciler *r);
+/* The reconciler is idle for want of values. */
+void reconciler_review_growth(struct reconciler *r);
 
 /* ---- reconciler_verdict.c ---- */
 

@@ -101,6 +101,9 @@ void reconciler_values_configure(struct reconciler *r)
         return;
     }
     v->to_try = v->tried = 0;
+if (r->s->group != NULL) { /* the record of the service still knows refused files */
+inputs_replace(&v->refused, NULL);
+}
     v->kept = v->kept != NULL ? v->kept : load(r);
     if (v->kept == NULL) {
         return;
@@ -313,7 +316,7 @@ int reconciler_values_render(struct reconciler *r, const struct mirror *m, struc
 
     /* The guard does not count live keys, and never judges what the group has accepted. */
     c->is_guarded = c->past == NULL && (r->s->live.n == 0 || v->kept != NULL);
-    if (wanted == NULL || rc == SERVICE_RENDER_WAITS) {
+    if (wanted == NULL || rc == SERVICE_RENDER_WAITS || rc == -EAGAIN) {
         return rc;
     }
     r->revision = MAX(wanted->version.revision, INT64_C(1));

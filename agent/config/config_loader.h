@@ -23,7 +23,8 @@ struct loader {
 int loader_read(
     struct loader *l, const char *path, size_t size_max, struct strbuf *ret, struct err *reterr);
 void loader_warn(struct loader *l, char *text_consume);
-int loader_add_templates(struct loader *l, struct service *s, struct err *reterr);
+/* path: of the service's file. */
+int loader_add_templates(struct loader *l, const char *path, struct service *s, struct err *reterr);
 void loader_free_templates(struct loader *l);
 
 /* config_conflicts.c */

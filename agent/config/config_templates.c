@@ -5,13 +5,15 @@
 #include "config_loader.h"
 #include "crc32c.h"
 #include "log.h"
-#include "template.h"
+#include "path_clean.h"
+
+enum { INCLUDE_DEPTH_MAX = 16 };
 
 /* Read once for all files that use it. */
 struct loaded_template {
     struct hmap_node node;
-    char *path;
-    uint32_t digest;
+    char *id; /* its syntax and its path */
+    uint32_t digest; /* also of its includes */
     struct template *template; /* owned, as by the files */
 };
 
@@ -65,52 +67,132 @@ static void warn_lint(void *data, const char *text)
     loader_warn(data, xasprintf("template does what may surprise: %s", text));
 }
 
-static int load_template(
-    struct loader *l, const char *path, struct loaded_template **ret, struct err *reterr)
-{
-    uint64_t hash = bytes_hash(bytes_str(path));
-    _cleanup_strbuf_ struct strbuf text = {0};
-    struct template *parsed;
-    int rc;
+/* A template that is being loaded. An included file has the syntax of the outer file. */
+struct loading {
+    struct loader *l;
+    const struct template_syntax *syntax;
+    const char *path;
+    const struct loading *outer; /* includes it; or NULL */
+    uint32_t digest;
+};
 
-    for (struct hmap_node *n = hmap_first(&l->templates, hash); n; n = hmap_next_same(n)) {
-        *ret = container_of(n, struct loaded_template, node);
-        if (strcmp((*ret)->path, path) == 0) {
-            return 0;
+static int load_template(struct loading *x, struct template **ret, struct err *reterr);
+
+static int load_included(void *data, const char *name, struct template **ret, struct err *reterr)
+{
+    struct loading *outer = data, x = {.l = outer->l, .syntax = outer->syntax, .outer = outer};
+    _cleanup_free_ char *whole = xasprintf("%s/%s", x.l->template_dir, name);
+    _cleanup_strbuf_ struct strbuf path = {0};
+    int depth = 0, rc;
+
+    if (name[0] == '/' || strstr(whole + strlen(x.l->template_dir), "/../") != NULL) {
+        return err_set(reterr, -EINVAL, "include takes a path below %s, without ..; this is '%s'", x.l->template_dir, name);
+    }
+    path_clean(&path, bytes_str(whole));
+    x.path = strbuf_cstr(&path);
+    for (const struct loading *o = outer; o != NULL; o = o->outer) {
+        if (strcmp(o->path, x.path) == 0) {
+            return err_set(reterr, -ELOOP, "%s includes itself; for a recursion use {{define}}", name);
+        }
+        if (++depth > INCLUDE_DEPTH_MAX) {
+            return err_set(reterr, -ELOOP, "includes nest more than %d deep", INCLUDE_DEPTH_MAX);
         }
     }
-    rc = loader_read(l, path, CONFIG_TEMPLATE_MAX, &text, reterr);
-    if (rc == 0) {
-        rc = template_parse(l->bundle != NULL ? path : strrchr(path, '/') + 1, strbuf_bytes(&text),
-            &parsed, reterr);
-    }
+    rc = load_template(&x, ret, reterr);
+    outer->digest = outer->digest * 31 + x.digest;
+    return rc;
+}
+
+static int parse(struct loading *x, struct template **ret, struct err *reterr)
+{
+    const char *name = x->l->bundle != NULL || x->outer != NULL ? x->path : strrchr(x->path, '/') + 1;
+    _cleanup_strbuf_ struct strbuf text = {0};
+    int rc = loader_read(x->l, x->path, CONFIG_TEMPLATE_MAX, &text, reterr);
+
+    rc = rc == 0 ? template_parse_as(name, strbuf_bytes(&text), x->syntax, ret, reterr) : rc;
     if (rc < 0) {
         return rc;
     }
-    template_lint(parsed, warn_lint, l);
-    *ret = xmalloc(sizeof(**ret));
-    **ret = (struct loaded_template){
-        .path = xstrdup(path), .digest = crc32c(0, text.data, text.len), .template = parsed};
-    hmap_insert(&l->templates, &(*ret)->node, hash);
+    x->digest = crc32c(x->digest, text.data, text.len);
+    template_lint(*ret, warn_lint, x->l);
+    rc = template_load_includes(*ret, load_included, x, reterr);
+    *ret = rc == 0 ? *ret : template_free(*ret);
+    return rc;
+}
+
+/* Sets x->digest. The template belongs to the loader. */
+static int load_template(struct loading *x, struct template **ret, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf id = {0};
+    struct loaded_template *t;
+    uint64_t hash;
+    int rc;
+
+    strbuf_append_str(&id, x->syntax->dialect == TEMPLATE_CONSUL ? "consul\n" : "");
+    if (x->syntax->left_delimiter != NULL) {
+        strbuf_printf(&id, "%s %s\n", x->syntax->left_delimiter, x->syntax->right_delimiter);
+    }
+    x->digest = id.len > 0 ? crc32c(0, id.data, id.len) : 0;
+    strbuf_append_str(&id, x->path);
+    hash = bytes_hash(strbuf_bytes(&id));
+    for (struct hmap_node *n = hmap_first(&x->l->templates, hash); n; n = hmap_next_same(n)) {
+        t = container_of(n, struct loaded_template, node);
+        if (bytes_is(strbuf_bytes(&id), t->id)) {
+            x->digest = t->digest;
+            *ret = t->template;
+            return 0;
+        }
+    }
+    rc = parse(x, ret, reterr);
+    if (rc == 0) {
+        t = xmalloc(sizeof(*t));
+        *t = (struct loaded_template){.id = strbuf_take_cstr(&id), .digest = x->digest, .template = *ret};
+        hmap_insert(&x->l->templates, &t->node, hash);
+    }
+    return rc;
+}
+
+static void note_keys(void *reads_keys, enum template_need need, const char *name _unused_)
+{
+    *(bool *)reads_keys = *(bool *)reads_keys || need == TEMPLATE_NEEDS_KEYS;
+}
+
+/* Without keys, each list of the template would be empty in silence. */
+static int check_keys(const char *path, const struct service *s, struct err *reterr)
+{
+    for (const struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        bool reads_keys = false;
+
+        if (f->n_scopes == 0 && !f->finds_keys) {
+            template_each_need(f->template, note_keys, &reads_keys);
+        }
+        if (reads_keys) {
+            return err_set(reterr, -EINVAL, "%s:%d: the section [file %s] has neither 'keys' nor 'prefix': name the keys that the template may read", path, f->line, f->name);
+        }
+    }
     return 0;
 }
 
-int loader_add_templates(struct loader *l, struct service *s, struct err *reterr)
+int loader_add_templates(struct loader *l, const char *path, struct service *s, struct err *reterr)
 {
-    for (size_t i = 0; i < s->n_files; i++) {
-        struct loaded_template *t;
-        int rc = load_template(l, s->files[i].src, &t, reterr);
+    for (struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        const struct template_syntax syntax = {.dialect = f->dialect, .left_delimiter = f->left_delimiter, .right_delimiter = f->right_delimiter};
+        struct loading x = {.l = l, .syntax = &syntax, .path = f->src};
+        struct template *t = NULL;
+        int rc = load_template(&x, &t, reterr);
+        const uint64_t digests[] = {s->digest, x.digest};
 
         if (rc < 0) {
+            err_prefix(reterr, "%s", path);
             return rc;
         }
-        s->files[i].template = template_ref(t->template);
+        f->template = template_ref(t);
         /* The sections of local files may have any order. */
-        s->templates_digest = s->templates_digest * (s->group != NULL ? 31 : 1) + t->digest;
-        uint64_t digests[] = {s->digest, t->digest};
+        s->templates_digest = s->templates_digest * (s->group != NULL ? 31 : 1) + x.digest;
         s->digest = bytes_hash(bytes_make(digests, sizeof(digests)));
     }
-    return 0;
+    service_set_scopes(s);
+    return check_keys(path, s, reterr);
 }
 
 void loader_free_templates(struct loader *l)
@@ -121,7 +203,7 @@ void loader_free_templates(struct loader *l)
         struct loaded_template *t = container_of(n, struct loaded_template, node);
 
         template_free(t->template);
-        free(t->path);
+        free(t->id);
         free(t);
     }
     hmap_deinit(&l->templates);

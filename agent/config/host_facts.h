@@ -12,6 +12,7 @@ struct host_facts {
     const char *labels;        /* "a=b,c=d" */
     const char *const *groups; /* in the order in which their values count */
     size_t n_groups;
+    const char *datacenter; /* of a Consul; empty: "dc1" */
 };
 
 /* Returns a single block for free(), without NULL texts. */

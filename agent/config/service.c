@@ -16,6 +16,7 @@ struct service *service_new(const char *name, struct bytes text)
     *s = (struct service){
         .name = xstrdup(name),
         .check.timeout_ms = COMMAND_TIMEOUT_MS,
+.instances_min = -1,
         .digest = bytes_hash(text),
     };
     return s;
@@ -90,32 +91,14 @@ void service_file_set_keys(struct service_file *f, char **keys_consume, size_t n
     f->n_scopes = n > 0 ? scopes_reduce(keys_consume, n) : 0;
 }
 
-void service_set_scopes(struct service *s)
-{
-    texts_free(TAKE_PTR(s->scopes), s->n_scopes);
-    s->n_scopes = 0;
-    for (size_t i = 0; i < s->n_files; i++) {
-        const struct service_file *f = &s->files[i];
-
-        for (size_t j = 0; j < f->n_scopes; j++) {
-            LIST_ADD(s->scopes, s->n_scopes) = xstrdup(f->scopes[j]);
-        }
-    }
-    for (size_t i = 0; i < s->layers.n; i++) {
-        LIST_ADD(s->scopes, s->n_scopes) = xstrdup(s->layers.scopes[i]);
-    }
-    s->n_scopes = scopes_reduce(s->scopes, s->n_scopes);
-    decree_assert(s->n_scopes > 0);
-}
-
 void service_set_host(struct service *s, const char *host)
 {
     _cleanup_free_ char *part = xasprintf("/%s/", host);
 
-    for (size_t i = 0; i < s->named.n; i++) {
+    for (size_t i = 0; i < s->named.n && s->group == NULL; i++) {
         _cleanup_free_ char *prefix = scope_below(s->named.scopes[i]);
 
-        if (strstr(prefix, part) != NULL) {
+        if (strstr(prefix, part) != NULL && !scopes_cover(s->own.scopes, s->own.n, bytes_str(s->named.scopes[i]))) {
             LIST_ADD(s->own.scopes, s->own.n) = xstrdup(s->named.scopes[i]);
         }
     }
@@ -173,6 +156,8 @@ void service_file_deinit(struct service_file *f)
     free(f->src);
     free(f->dest);
     free(f->each);
+free(f->left_delimiter);
+free(f->right_delimiter);
     texts_free(f->taken_names, f->n_taken_names);
     free(f->prefix);
     texts_free(f->scopes, f->n_scopes);
@@ -209,6 +194,10 @@ struct service *service_free(struct service *s)
         argv_free(s->reload.argv);
         argv_free(s->verify.argv);
         texts_free(s->layers.scopes, s->layers.n);
+service_scopes_clear(&s->parts.fixed);
+service_scopes_clear(&s->parts.grown);
+service_scopes_clear(&s->parts.values);
+service_scopes_clear(&s->parts.catalog);
         free(s->group);
         free(s->overrides);
         free(s->host);

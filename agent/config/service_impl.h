@@ -15,8 +15,6 @@ void service_file_set_src(struct service_file *f, const char *template_dir, cons
 int service_file_set_dest(struct service_file *f, const char *dest);
 /* Takes the keys of a file, without its prefix; frees the list and its strings. */
 void service_file_set_keys(struct service_file *f, char **keys_consume, size_t n);
-/* Fills s->scopes when all files are known. */
-void service_set_scopes(struct service *s);
 
 /* Frees n strings and their list. */
 void texts_free(char **texts, size_t n);

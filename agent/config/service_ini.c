@@ -31,12 +31,7 @@ static int end_file(struct parser *p)
                 : f->dest == NULL ? "dest"
                                   : "each");
     }
-    if (!has_keys && p->s.group == NULL) {
-        return fail(p,
-            "the section [%s] has neither 'keys' nor 'prefix': name the keys that "
-            "the template may read",
-            header);
-    }
+f->line = p->line;
     if (f->prefix == NULL) {
         f->prefix = xstrdup("");
     }
@@ -241,12 +236,19 @@ static int place_check(struct parser *p)
 /* Whether the files see a key of the scope. */
 static bool overlaps(const struct service *s, const char *scope)
 {
-    for (size_t i = 0; i < s->n_scopes; i++) {
-        if (scope_covers(bytes_str(scope), bytes_str(s->scopes[i]))) {
-            return true;
-        }
-    }
-    return scopes_cover(s->scopes, s->n_scopes, bytes_str(scope));
+const struct service_scopes *all = &s->parts.fixed;
+
+for (size_t i = 0; i < s->n_files; i++) {
+if (s->files[i].dialect == TEMPLATE_CONSUL && s->files[i].n_scopes == 0) {
+return true;
+}
+}
+for (size_t i = 0; i < all->n; i++) {
+if (scope_covers(bytes_str(scope), bytes_str(all->scopes[i]))) {
+return true;
+}
+}
+return scopes_cover(all->scopes, all->n, bytes_str(scope));
 }
 
 static int complete_marks(struct parser *p)

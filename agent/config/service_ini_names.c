@@ -320,27 +320,75 @@ static int set_minimums(struct parser *p, const char *value)
     return split_keys(p, value, add_minimum);
 }
 
-static int set_choice(struct parser *p, const char *value, const char *no, const char *yes)
+static int set_choice(struct parser *p, const char *value, const char *no, const char *yes, bool *ret)
 {
     bool is_yes = strcasecmp(value, yes) == 0;
 
     if (!is_yes && strcasecmp(value, no) != 0) {
         return fail(p, "%s is %s or %s; this is '%s'", p->row->name, yes, no, value);
     }
-    *MEMBER(p, bool) = is_yes;
+    *ret = is_yes;
     return 0;
+}
+
+static int take_yes(struct parser *p, const char *value, bool *ret)
+{
+    int meaning = ini_boolean(value);
+
+    return set_choice(p, meaning < 0 ? value : meaning == 1 ? "yes" : "no", "no", "yes", ret);
 }
 
 static int set_yes(struct parser *p, const char *value)
 {
-    int meaning = ini_boolean(value);
+    return take_yes(p, value, MEMBER(p, bool));
+}
 
-    return set_choice(p, meaning < 0 ? value : meaning == 1 ? "yes" : "no", "no", "yes");
+static int set_mkdir(struct parser *p, const char *value)
+{
+    return take_yes(p, value, &p->file->makes_dir);
+}
+
+static int set_on_error(struct parser *p, const char *value)
+{
+    return set_choice(p, value, "stop", "skip", &p->file->skips_failed);
+}
+
+static int set_dialect(struct parser *p, const char *value)
+{
+    bool is_consul = false;
+    int rc = set_choice(p, value, "decree", "consul-template", &is_consul);
+
+    p->file->dialect = is_consul ? TEMPLATE_CONSUL : TEMPLATE_DECREE;
+    return rc;
+}
+
+static int set_delimiters(struct parser *p, const char *value)
+{
+    size_t len = strcspn(value, " \t");
+    const char *right = value + len + strspn(value + len, " \t");
+
+    if (len == 0 || right[0] == '\0' || strpbrk(right, " \t") != NULL) {
+        return fail(p, "delimiters are two words, as in: delimiters = [[ ]]");
+    }
+    p->file->left_delimiter = xstrndup(value, len);
+    p->file->right_delimiter = xstrdup(right);
+    return 0;
+}
+
+static int set_instances_min(struct parser *p, const char *value)
+{
+    unsigned n;
+
+    if (!parse_id(value, &n) || n > INT32_MAX) {
+        return fail(p, "min_instances is a number; this is '%s'", value);
+    }
+    p->s.instances_min = (int)n;
+    return 0;
 }
 
 static int set_drift(struct parser *p, const char *value)
 {
-    return set_choice(p, value, "report", "repair");
+    return set_choice(p, value, "report", "repair", MEMBER(p, bool));
 }
 
 /* ---- the table ---- */
@@ -372,6 +420,7 @@ static const struct row rows[] = {
     {"live", SERVICE, set_scopes, AT(s.live)},
     {"own", SERVICE, set_scopes, AT(s.own)},
     {"min_keys", SERVICE, set_minimums, 0},
+    {"min_instances", SERVICE, set_instances_min, 0},
     {"src", ANY_FILE, set_src, 0},
     {"dest", ANY_FILE, set_dest, 0},
     {"each", FILES, set_each, 0},
@@ -380,6 +429,10 @@ static const struct row rows[] = {
     {"owner", ANY_FILE, set_id, 0},
     {"group", ANY_FILE, set_id, 0},
     {"mode", ANY_FILE, set_mode, 0},
+{"mkdir", ANY_FILE, set_mkdir, 0},
+{"dialect", ANY_FILE, set_dialect, 0},
+{"delimiters", ANY_FILE, set_delimiters, 0},
+{"on_error", FILES, set_on_error, 0},
 };
 _Static_assert(ARRAY_SIZE(rows) <= 64, "one bit of `seen` for each row");
 
@@ -406,13 +459,13 @@ static int fail_unknown(struct parser *p, const char *name)
 static int take_value(struct parser *p, struct ini *ini)
 {
     bool is_text = p->row->set == set_scopes ||
-        (p->row->sections != SERVICE && p->row->set != set_mode && p->row->set != set_id);
+p->row->set == set_keys || p->row->set == set_src || p->row->set == set_dest || p->row->set == set_each || p->row->set == set_prefix;
     struct ini_value v = {0};
     _cleanup_free_ char *marked = NULL;
 
     if (p->row->set == set_command) {
         v.text = ini_command(ini);
-    } else if (ini->raw[strspn(ini->raw, " \t")] == '[') {
+    } else if (ini->raw[strspn(ini->raw, " \t")] == '[' && p->row->set != set_delimiters) {
         return fail(p, "remove the brackets around the value of '%s'", ini->name);
     } else if (ini_value(ini, &v, p->reterr) < 0 ||
         (is_text && ini_check_comment(ini, v, ';', p->reterr) < 0)) {

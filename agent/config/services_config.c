@@ -59,10 +59,7 @@ static void load_file(struct loader *l, const char *file)
     if (rc == 0) {
         s->host = host_facts_copy(&l->from->host);
         s->digest += host_facts_hash(s->host);
-        rc = loader_add_templates(l, s, &e);
-        if (rc < 0) {
-            err_prefix(&e, "%s", path);
-        }
+rc = loader_add_templates(l, path, s, &e);
     }
     if (rc < 0) {
         config_add_fault(l->c, origin.group, name, e.text);

@@ -62,16 +62,16 @@ static int by_directory(const void *a, const void *b)
         ((const struct trial_place *)a)->directory, ((const struct trial_place *)b)->directory);
 }
 
-/* Returns the path of the directory of dest, where no component is a symbolic link. The caller's.
+/* Returns the path of the nearest directory of dest that exists, where no component is a symbolic link. The caller's.
  * NULL after a line on standard error. */
-static char *find_directory(const char *dest)
+static char *find_directory(const char *dest, const char **ret_rest)
 {
     _cleanup_err_ struct err e = {0};
     _cleanup_free_ char *link = NULL;
     struct place_dir d;
     char path[PATH_MAX];
     ssize_t len;
-    int rc = place_dir_open(dest, &d, &e);
+    int rc = place_dir_open_nearest(dest, &d, &e);
 
     if (rc < 0) {
         (void)fail(rc, "%s", e.text);
@@ -79,6 +79,7 @@ static char *find_directory(const char *dest)
     }
     link = xasprintf("/proc/self/fd/%d", d.fd);
     len = readlink(link, path, sizeof(path));
+*ret_rest = dest + strlen(d.path);
     place_dir_close(&d);
     return xstrndup(path, (size_t)MAX(len, 0));
 }
@@ -107,17 +108,18 @@ static int read_list(struct plan *p)
     }
     while (rc == 0 && at < end) {
         const char *staged = at + strlen(at) + 1;
-        char *directory;
+const char *name;
+char *directory;
 
         if (staged >= end || at[0] != '/') {
             rc = -EINVAL;
             break;
         }
-        directory = find_directory(at);
+        directory = find_directory(at, &name);
         if (directory == NULL) {
             return -EPERM;
         }
-        LIST_ADD(p->places, p->n) = (struct trial_place){.name = strrchr(at, '/') + 1,
+        LIST_ADD(p->places, p->n) = (struct trial_place){.name = name,
             .staged = staged[0] != '\0' ? strrchr(staged, '/') + 1 : NULL,
             .directory = directory};
         at = staged + strlen(staged) + 1;

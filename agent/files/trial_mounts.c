@@ -222,6 +222,25 @@ static int open_cover(struct mounter *m, struct directory *d)
     return d->cover >= 0 ? rc : -errno;
 }
 
+static const char *last_name(const struct trial_place *f)
+{
+    return strchr(f->name, '/') != NULL ? strrchr(f->name, '/') + 1 : f->name;
+}
+
+/* In a plan the name may begin with directories that are missing. Only the cover gets them. */
+static int cover_file(const struct directory *d, const struct trial_place *f)
+{
+    _cleanup_close_ int parent = place_make_parents(d->cover, f->name);
+
+    if (parent < 0) {
+        return parent;
+    }
+    if (unlinkat(parent, last_name(f), 0) < 0 && errno != ENOENT) {
+        return -errno;
+    }
+    return f->staged != NULL ? make_empty_file(parent, last_name(f)) : 0;
+}
+
 /* In the cover, each changed file is an empty file, or is missing. */
 static int cover_directory(struct mounter *m, struct directory *d)
 {
@@ -229,11 +248,7 @@ static int cover_directory(struct mounter *m, struct directory *d)
     int rc = strcmp(d->places->directory, "/") == 0 ? -EOPNOTSUPP : open_cover(m, d);
 
     for (size_t i = 0; i < d->n && rc == 0; i++) {
-        if (unlinkat(d->cover, d->places[i].name, 0) < 0 && errno != ENOENT) {
-            rc = -errno;
-        } else if (d->places[i].staged != NULL) {
-            rc = make_empty_file(d->cover, d->places[i].name);
-        }
+rc = cover_file(d, &d->places[i]);
     }
     rc = rc == 0 && d->is_overlay ? show_mounted_files(d) : rc;
     rc = rc == 0 ? show_entries(d) : rc;
@@ -245,7 +260,7 @@ static bool needs_cover(const struct directory *d)
     struct stat st;
 
     for (const struct trial_place *f = d->places; f < d->places + d->n; f++) {
-        if (f->staged == NULL || fstatat(d->fd, f->name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
+        if (f->staged == NULL || last_name(f) != f->name || fstatat(d->fd, f->name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
             !S_ISREG(st.st_mode)) {
             return true;
         }
@@ -274,12 +289,17 @@ static int place_file(struct mounter *m, const struct directory *d, const struct
 {
     _cleanup_close_ int staged =
         f->staged[0] == '\0' ? stage_from_memory(m, f) : open_entry(d->fd, f->staged);
+_cleanup_close_ int parent = -1;
     struct stat st;
 
     if (staged < 0 || fstat(staged, &st) < 0) {
         return -errno;
     }
-    return S_ISREG(st.st_mode) ? bind_entry(staged, d->cover >= 0 ? d->cover : d->fd, f->name)
+parent = place_make_parents(d->cover >= 0 ? d->cover : d->fd, f->name);
+if (parent < 0) {
+return parent;
+}
+return S_ISREG(st.st_mode) ? bind_entry(staged, parent, last_name(f))
                                : -EINVAL;
 }
 

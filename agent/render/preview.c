@@ -43,7 +43,7 @@ static int look(struct comparison *c, struct err *reterr)
         rc = place_look(&d, c->f->dest, c->f->file->attrs.uid, &c->now, &c->bytes, reterr);
         place_dir_close(&d);
     }
-    return rc;
+    return rc == -ENOENT && c->f->file->makes_dir ? 0 : rc;
 }
 
 static int show_file(const struct rendered_file *f, bool diffs)
@@ -77,10 +77,14 @@ static int show_file(const struct rendered_file *f, bool diffs)
 
 int preview_show(const struct rendered *r, bool diffs)
 {
-    int worst = PREVIEW_SAME;
+_cleanup_free_ char *left_out = rendered_describe_left_out(r);
+int worst = left_out != NULL ? PREVIEW_FAILED : PREVIEW_SAME;
 
+if (left_out != NULL) {
+text_printf(stderr, "decreed-agent: %s\n", left_out);
+}
     for (size_t i = 0; i < r->n; i++) {
-        int outcome = show_file(&r->files[i], diffs);
+        int outcome = r->files[i].is_left_out ? PREVIEW_SAME : show_file(&r->files[i], diffs);
 
         worst = MAX(worst, outcome);
     }

@@ -1,5 +1,7 @@
 #include "readset.h"
 
+#include <sys/stat.h>
+
 void readset_clear(struct readset *s)
 {
     struct hmap_node *n;
@@ -12,6 +14,9 @@ void readset_clear(struct readset *s)
     }
     s->n_prefixes = 0;
     s->trace = 0;
+service_scopes_clear(&s->wanted);
+strbuf_clear(&s->paths);
+s->paths_state = 0;
     s->is_personal = false;
 }
 
@@ -20,6 +25,7 @@ void readset_deinit(struct readset *s)
     readset_clear(s);
     hmap_deinit(&s->keys);
     free(s->prefixes);
+strbuf_deinit(&s->paths);
     *s = (struct readset){0};
 }
 
@@ -59,4 +65,29 @@ bool readset_add_prefix(struct readset *s, struct bytes prefix)
 bool readset_has(const struct readset *s, struct bytes key)
 {
     return hmap_first(&s->keys, bytes_hash(key)) != NULL || is_below_prefix(s, key);
+}
+
+static uint64_t state_of(const char *path)
+{
+    struct stat st = {0};
+    int rc = stat(path, &st);
+    const int64_t facts[] = {rc, (int64_t)st.st_ino, st.st_size, st.st_ctim.tv_sec, st.st_ctim.tv_nsec};
+
+    return bytes_hash(bytes_make(facts, sizeof(facts)));
+}
+
+void readset_add_path(struct readset *s, const char *path)
+{
+    strbuf_append(&s->paths, path, strlen(path) + 1);
+    s->paths_state += state_of(path);
+}
+
+bool readset_paths_differ(const struct readset *s)
+{
+    uint64_t state = 0;
+
+    for (struct bytes rest = strbuf_bytes(&s->paths); rest.len > 0;) {
+        state += state_of((const char *)bytes_cut(&rest, '\0').data);
+    }
+    return state != s->paths_state;
 }

@@ -6,6 +6,7 @@
 
 #include "buf.h"
 #include "hmap.h"
+#include "service.h"
 
 struct readset {
     struct hmap keys;        /* owned nodes without keys; their hashes count */
@@ -13,6 +14,9 @@ struct readset {
     size_t n_prefixes;
     int64_t trace; /* both as in struct rollout_render */
     bool is_personal;
+    struct service_scopes wanted; /* by files with finds_keys, beyond the fixed scopes */
+    struct strbuf paths; /* of the files that templates have read, each with its NUL */
+    uint64_t paths_state;
     struct bytes marks; /* of secrets; given, and borrowed for the next render */
 };
 
@@ -23,5 +27,8 @@ void readset_clear(struct readset *s);
 bool readset_add_key(struct readset *s, struct bytes key);
 bool readset_add_prefix(struct readset *s, struct bytes prefix);
 bool readset_has(const struct readset *s, struct bytes key);
+/* Call it before the file is read. */
+void readset_add_path(struct readset *s, const char *path);
+bool readset_paths_differ(const struct readset *s);
 
 #endif

@@ -24,6 +24,7 @@ struct input {
     enum input_kind kind;
     bool is_used;  /* shared: the files were made with this value */
     bool is_blind; /* ... but another value would have made the same files */
+    bool is_extra; /* shared, but only some hosts of the rollout follow it; no version counts it */
 };
 
 struct inputs {
@@ -32,6 +33,7 @@ struct inputs {
     struct rollout_version version; /* of the shared keys */
     int64_t definition;             /* the digest of templates and shared scopes */
     int64_t stamp;                  /* see rollout_change.h; 0 before a render */
+    int64_t extras; /* a digest of the scopes with extra keys; not kept on disk */
     struct arena arena;
     unsigned n_refs;
 };

@@ -28,6 +28,7 @@ struct rollout_change {
     /* A digest of names and revisions of all shared keys that the render has used, changed or not.
      * Hosts with equal stamps make the same use of the same values. */
     int64_t stamp;
+    int64_t extras; /* as in struct inputs if the change has an extra key; else 0 */
     struct rollout_key keys[ROLLOUT_KEYS_MAX];
     size_t n_keys;
     bool has_more;             /* keys than the list takes */

@@ -21,12 +21,24 @@ static bool holds(const struct rollout_record *r, const struct rollout_host *h)
 
 /* ---- followers ---- */
 
+/* An extra key may change after the order without a new version. */
+static bool is_resumed(const struct rollout_record *r, const struct rollout_change *c)
+{
+    bool ret = r->order == ROLLOUT_RESUMED && rollout_version_same(c->version, r->last);
+
+    for (size_t i = 0; i < c->n_keys && c->extras != 0; i++) {
+        int64_t put = c->keys[i].mod_revision;
+
+        ret = ret && (put > 0 ? put : c->version.revision) <= r->mod_revision;
+    }
+    return ret;
+}
+
 static bool is_covered(const struct rollout_record *r, const struct rollout_change *c)
 {
     size_t n = 0;
 
-    if (rollout_proofs_have(&r->stamps, c->stamp) ||
-        (r->order == ROLLOUT_RESUMED && rollout_version_same(c->version, r->last))) {
+if (rollout_proofs_have(&r->stamps, c->stamp) || is_resumed(r, c)) {
         return true;
     }
     for (size_t i = 0; i < c->n_keys; i++) {

@@ -7,18 +7,48 @@
 #include "crc32c.h"
 #include "rollout_change.h"
 #include "scope.h"
+#include "secret_keys.h"
+
+/* The rollouts of services without a fixed scope. Rights for rollouts follow a prefix. */
+#define KEYLESS_PREFIX "/_service/"
+
+static bool covers(const struct service_scopes *list, struct bytes key)
+{
+    return scopes_cover(list->scopes, list->n, key);
+}
 
 static bool is_own(const struct service *s, struct bytes key)
 {
-    return scopes_cover(s->own.scopes, s->own.n, key);
+    return covers(&s->own, key) || (s->layers.n > 0 && covers(&s->own, service_setting_of(s, key)));
+}
+
+static bool may_see(const struct service *s, struct bytes key)
+{
+    return s->parts.grows || covers(&s->parts.fixed, service_setting_of(s, key));
 }
 
 enum input_kind service_kind_of(const struct service *s, struct bytes key)
 {
-    if (scopes_cover(s->live.scopes, s->live.n, key)) {
+    if (covers(&s->live, service_setting_of(s, key))) {
         return INPUT_LIVE;
     }
-    return is_own(s, key) || !scopes_cover(s->scopes, s->n_scopes, key) ? INPUT_OWN : INPUT_SHARED;
+    return is_own(s, key) || !may_see(s, key) ? INPUT_OWN : INPUT_SHARED;
+}
+
+bool service_is_extra(const struct service *s, struct bytes key)
+{
+    if (s->group != NULL) {
+        struct bytes group = layered_key_parse(key).group;
+
+        return group.len > 0 && !bytes_is(group, s->group);
+    }
+    return s->parts.grows && !covers(&s->parts.fixed, key);
+}
+
+static void classify(const struct service *s, struct input *input)
+{
+    input->kind = service_kind_of(s, input->key);
+    input->is_extra = input->kind == INPUT_SHARED && service_is_extra(s, input->key);
 }
 
 static uint32_t digest_shared(const struct service *s, char *const *scopes, size_t n)
@@ -36,19 +66,25 @@ static uint32_t digest_shared(const struct service *s, char *const *scopes, size
 int64_t service_definition(const struct service *s)
 {
     int64_t keys = rollout_hash(
-        digest_shared(s, s->scopes, s->n_scopes), digest_shared(s, s->live.scopes, s->live.n));
+        digest_shared(s, s->parts.fixed.scopes, s->parts.fixed.n), digest_shared(s, s->live.scopes, s->live.n));
 
-    return rollout_hash(keys, s->templates_digest) & UINT32_MAX;
+    /* The digest of a group's service has its keys as they are written. */
+    return rollout_hash(s->group != NULL ? 0 : keys, s->templates_digest) & UINT32_MAX;
 }
 
 char *service_group_prefix(const struct service *s)
 {
-    for (size_t i = 0; i < s->n_scopes; i++) {
-        if (!is_own(s, bytes_str(s->scopes[i]))) {
-            return scope_below(s->scopes[i]);
-        }
-    }
-    return scope_below(s->scopes[0]);
+const struct service_scopes *all = &s->parts.fixed;
+
+if (s->group != NULL) {
+return xasprintf(SITE_GROUP_VALUES "%s/", s->group);
+}
+for (size_t i = 0; i < all->n; i++) {
+if (!is_own(s, bytes_str(all->scopes[i]))) {
+return scope_below(all->scopes[i]);
+}
+}
+return scope_below(all->n > 0 ? all->scopes[0] : KEYLESS_PREFIX);
 }
 
 char *service_group(const struct service *s)
@@ -72,14 +108,25 @@ static bool add_entry(void *arg, const struct mirror_entry *e)
         .key = mirror_key(e), .value = mirror_value(e), .mod_revision = e->mod_revision};
 
     if (scope_covers(w->scope, input.key)) {
-        input.kind = service_kind_of(w->s, input.key);
+        classify(w->s, &input);
         inputs_add(w->all, input);
-        if (input.kind != INPUT_LIVE && !is_own(w->s, w->scope)) {
+        if (input.kind != INPUT_LIVE && !is_own(w->s, w->scope) && !service_is_extra(w->s, input.key)) {
             version->newest = MAX(version->newest, e->mod_revision);
             version->n_keys++;
         }
     }
     return true;
+}
+
+static void add_scopes(struct walk *w, const struct mirror *m, const struct service_scopes *list, bool is_exact)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        _cleanup_strbuf_ struct strbuf end = {0};
+
+        w->scope = bytes_str(list->scopes[i]);
+        scope_end(w->scope, &end);
+        (is_exact ? mirror_walk_exact : mirror_walk)(m, w->scope, strbuf_bytes(&end), add_entry, w);
+    }
 }
 
 struct inputs *service_inputs(const struct service *s, const struct mirror *m, int64_t revision)
@@ -88,13 +135,9 @@ struct inputs *service_inputs(const struct service *s, const struct mirror *m, i
 
     w.all->version.revision = revision;
     w.all->definition = service_definition(s);
-    for (size_t i = 0; i < s->n_scopes; i++) {
-        _cleanup_strbuf_ struct strbuf end = {0};
-
-        w.scope = bytes_str(s->scopes[i]);
-        scope_end(w.scope, &end);
-        mirror_walk(m, w.scope, strbuf_bytes(&end), add_entry, &w);
-    }
+w.all->extras = 1 + (int64_t)digest_shared(s, s->scopes, s->n_scopes);
+add_scopes(&w, m, &s->parts.values, s->parts.has_folders);
+add_scopes(&w, m, &s->parts.catalog, true);
     inputs_sort(w.all);
     return w.all;
 }
@@ -106,8 +149,8 @@ struct inputs *service_adopt_inputs(const struct service *s, const struct inputs
     for (size_t i = 0; i < all->n; i++) {
         struct input input = all->list[i];
 
-        input.kind = service_kind_of(s, input.key);
-        if (scopes_cover(s->scopes, s->n_scopes, input.key)) {
+        classify(s, &input);
+        if (may_see(s, input.key) || covers(&s->parts.catalog, input.key)) {
             inputs_add(copy, input);
         }
     }
@@ -117,8 +160,12 @@ struct inputs *service_adopt_inputs(const struct service *s, const struct inputs
 struct mirror *service_mirror(const struct service *s, const struct inputs *all)
 {
     struct mirror *m = mirror_new(NULL, NULL);
-    size_t service = mirror_add_service(m, s->n_scopes, s->scopes);
+size_t service;
 
+if (s->n_scopes == 0) {
+return m;
+}
+service = mirror_add_service(m, s->n_scopes, s->scopes);
     mirror_build(m);
     mirror_load_begin(m);
     for (size_t i = 0; i < all->n; i++) {

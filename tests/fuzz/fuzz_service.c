@@ -14,7 +14,7 @@ static void check_file(const struct service_file *f)
 
     decree_assert(f->dest[0] == '/' && f->src[0] == '/' &&
         (f->attrs.mode <= 0777 || f->attrs.mode == (mode_t)-1));
-    decree_assert(f->n_scopes > 0 && f->prefix != NULL);
+    decree_assert(f->prefix != NULL);
     decree_assert((f->each != NULL) == (name != NULL));
     for (size_t i = 0; i < f->n_scopes; i++) {
         decree_assert(f->scopes[i][0] == '/');
@@ -35,7 +35,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         decree_assert(e.text != NULL && s == NULL);
         return 0;
     }
-    decree_assert(s->n_files > 0 && s->n_scopes > 0 && s->quiet_min_ms <= s->quiet_max_ms);
+    decree_assert(s->n_files > 0 && s->quiet_min_ms <= s->quiet_max_ms);
     decree_assert(s->shrink_max_percent <= 100);
     for (size_t i = 0; i < s->n_files; i++) {
         check_file(&s->files[i]);

@@ -231,8 +231,6 @@ TEST(service, errors_name_file_line_and_what_is_allowed)
         "a.conf:1: the section [file a] has no 'dest'");
     assert_refused(
         "[files a]\nsrc = a\ndest = /{{.name}}\n", "a.conf:1: the section [files a] has no 'each'");
-    assert_refused("[file a]\nsrc = a\ndest = /b\n",
-        "a.conf:1: the section [file a] has neither 'keys' nor 'prefix'");
 }
 
 TEST(service, wrong_values_are_refused)

@@ -1,0 +1,255 @@
+/* A template sees the settings of its file's scopes, without the prefix. Each read is noted, also in the layers that lack the key. A key that an earlier layer hides is not read: so this host proves nothing about it in a rollout. */
+#include "view.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#include "rollout_change.h"
+#include "scope.h"
+#include "secret_keys.h"
+#include "service_inputs.h"
+
+enum { WANTED_MAX = 100 * 1000 }; /* names of one pass; the next pass asks for the rest */
+
+struct walk {
+    struct view *v;
+    struct bytes from;
+    bool (*visit)(void *arg, struct bytes key, struct bytes value);
+    void *arg;
+};
+
+/* ---- keys ---- */
+
+static struct bytes full_key(struct view *v, struct bytes key)
+{
+    strbuf_clear(&v->key);
+    strbuf_append(&v->key, v->f->prefix, v->prefix_len);
+    strbuf_append_bytes(&v->key, key);
+    return strbuf_bytes(&v->key);
+}
+
+static void note_found(struct view *v, const struct mirror_entry *e)
+{
+    v->n_found++;
+    v->is_secret = v->is_secret || (v->reads != NULL && secret_is_marked(v->reads->marks, mirror_key(e)));
+}
+
+static bool view_get(void *data, struct bytes key, struct bytes *ret_value)
+{
+    struct view *v = data;
+    const struct mirror_entry *e = settings_get(&v->settings, full_key(v, key));
+
+    if (e != NULL) {
+        *ret_value = mirror_value(e);
+        note_found(v, e);
+    }
+    v->n_missed += e == NULL;
+    return e != NULL;
+}
+
+static bool visit_setting(void *arg, struct bytes setting, const struct mirror_entry *e)
+{
+    struct walk *w = arg;
+
+    if (bytes_starts_with(setting, w->from)) {
+        note_found(w->v, e);
+    }
+    return setting.len < w->v->prefix_len || w->visit(w->arg, bytes_skip(setting, w->v->prefix_len), mirror_value(e));
+}
+
+static void view_walk(void *data, struct bytes from, bool (*visit)(void *arg, struct bytes key, struct bytes value), void *arg)
+{
+    struct view *v = data;
+    struct walk w = {v, full_key(v, from), visit, arg};
+    size_t n_before = v->n_found;
+
+    settings_walk(&v->settings, w.from, visit_setting, &w);
+    v->has_empty_list = v->has_empty_list || (v->begins_list && v->n_found == n_before);
+    v->begins_list = false;
+}
+
+static bool view_may_read(void *data, struct bytes key)
+{
+    struct view *v = data;
+
+    return scopes_cover(v->settings.scopes.scopes, v->settings.scopes.n, full_key(v, key)) || v->f->finds_keys;
+}
+
+/* ---- reads ---- */
+
+/* Other hosts may get another answer, or this host later, without a canary. */
+static void note_personal(struct view *v)
+{
+    if (v->reads != NULL) {
+        v->reads->is_personal = true;
+    }
+}
+
+static bool has_scope_below(const struct service_scopes *list, struct bytes prefix)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        if (bytes_starts_with(bytes_str(list->scopes[i]), prefix)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Further groups leave no trace, so a host without values in them shares the stamp of the rest. */
+static void note_read(struct view *v, struct bytes key, bool is_prefix)
+{
+    bool is_news = is_prefix ? readset_add_prefix(v->reads, key) : readset_add_key(v->reads, key);
+    enum input_kind kind = service_kind_of(v->s, key);
+
+    v->begins_list = is_prefix && kind != INPUT_LIVE;
+    if (is_news && kind == INPUT_SHARED && (v->s->group == NULL || !service_is_extra(v->s, key))) {
+        v->reads->trace ^= rollout_hash(rollout_key_id(key), is_prefix);
+    }
+    if (kind != INPUT_SHARED || (is_prefix && (has_scope_below(&v->s->own, key) || has_scope_below(&v->s->live, key)))) {
+        note_personal(v);
+    }
+}
+
+static void view_read(void *data, struct bytes key, bool is_prefix)
+{
+    struct view *v = data;
+    struct bytes full = full_key(v, key);
+    const struct mirror_entry *e = !is_prefix && v->s->layers.n > 0 ? settings_get(&v->settings, full) : NULL;
+    size_t last = e != NULL ? service_layer_of(v->s, mirror_key(e)) : v->s->layers.n;
+
+    for (size_t i = 0; i <= last; i++) {
+        note_read(v, settings_key(v->s, i, full, &v->layered), is_prefix);
+    }
+}
+
+static bool view_knows(void *data, struct bytes key, bool is_prefix)
+{
+    struct view *v = data;
+    const struct service_parts *p = &v->s->parts;
+    _cleanup_free_ char *scope = service_scope_for(v->s, key, is_prefix);
+    bool is_known = scopes_cover(p->values.scopes, p->values.n, bytes_str(scope));
+
+    if (v->reads != NULL && !scopes_cover(p->fixed.scopes, p->fixed.n, bytes_str(scope))) {
+        struct service_scopes *all = &v->reads->wanted;
+
+        if (all->n < WANTED_MAX && (all->n == 0 || strcmp(all->scopes[all->n - 1], scope) != 0)) {
+            LIST_ADD(all->scopes, all->n) = TAKE_PTR(scope);
+        }
+    }
+    v->lacks_scopes = v->lacks_scopes || !is_known;
+    return is_known;
+}
+
+/* ---- the catalog ---- */
+
+static bool visit_record(void *arg, const struct mirror_entry *e)
+{
+    struct walk *w = arg;
+
+    return w->visit(w->arg, mirror_key(e), mirror_value(e));
+}
+
+/* Keys are not cleaned: an id with ".." must not pass for an instance of another host. */
+static void view_catalog(void *data, struct bytes key, bool is_prefix, bool (*visit)(void *arg, struct bytes key, struct bytes value), void *arg)
+{
+    struct view *v = data;
+    _cleanup_strbuf_ struct strbuf end = {0};
+
+    if (v->reads != NULL) {
+        note_read(v, key, is_prefix);
+    }
+    if (is_prefix) {
+        scope_end(key, &end);
+    } else {
+        strbuf_append_bytes(&end, key);
+        strbuf_append_char(&end, '\0');
+    }
+    mirror_walk_exact(v->m, key, strbuf_bytes(&end), visit_record, &(struct walk){v, key, visit, arg});
+}
+
+/* ---- the host ---- */
+
+static void view_host(void *data, struct template_host *ret)
+{
+    const struct host_facts *h = ((struct view *)data)->s->host;
+
+    note_personal(data);
+    *ret = (struct template_host){h->name, h->address, h->labels, h->groups, h->n_groups};
+}
+
+static int view_read_file(void *data, const char *path, size_t size_max, struct strbuf *out)
+{
+    struct view *v = data;
+    struct stat st;
+
+    note_personal(v);
+    if (v->reads != NULL) {
+        readset_add_path(v->reads, path);
+    }
+    if (stat(path, &st) == 0 && !S_ISREG(st.st_mode)) {
+        return S_ISDIR(st.st_mode) ? -EISDIR : -EINVAL; /* a FIFO would stop the loop */
+    }
+    return file_read(path, size_max, out, NULL);
+}
+
+/* Templates belong to root, so they may read the environment. */
+static const char *view_getenv(void *data, const char *name)
+{
+    note_personal(data);
+    return getenv(name);
+}
+
+static int64_t view_now_ns(void *data)
+{
+    struct timespec t;
+
+    (void)data;
+    (void)clock_gettime(CLOCK_REALTIME, &t);
+    return (int64_t)t.tv_sec * 1000000000 + t.tv_nsec;
+}
+
+static void view_local_zone(void *data, int64_t unix_s, int32_t *ret_offset_s, char ret_name[16])
+{
+    time_t t = (time_t)unix_s;
+    struct tm tm = {0};
+
+    (void)data;
+    (void)localtime_r(&t, &tm);
+    *ret_offset_s = (int32_t)tm.tm_gmtoff;
+    (void)snprintf(ret_name, 16, "%s", tm.tm_zone != NULL ? tm.tm_zone : "");
+}
+
+static bool view_file_exists(void *data, const char *path)
+{
+    struct stat st;
+
+    note_personal(data);
+    return stat(path, &st) == 0 || errno != ENOENT;
+}
+
+static size_t view_resolve(
+    void *data, const char *name, bool is_srv, const struct template_record **ret)
+{
+    return lookups_resolve(((struct view *)data)->lookups, name, is_srv, ret);
+}
+
+struct template_env view_env(struct view *v)
+{
+    const struct service *s = v->s;
+    bool is_consul = template_dialect(v->f->template) == TEMPLATE_CONSUL;
+
+    v->prefix_len = strlen(v->f->prefix);
+    v->settings = (struct settings){s, v->m, {v->f->scopes, v->f->n_scopes}, is_consul};
+    if (v->f->finds_keys) {
+        v->settings.scopes = s->parts.values;
+    }
+    return (struct template_env){.data = v, .get = view_get, .walk = view_walk, .read = v->reads != NULL ? view_read : NULL, .may_read = view_may_read, .knows = v->f->finds_keys ? view_knows : NULL, .hides_built_keys = !s->is_previewed, .catalog = view_catalog, .instances_min = s->instances_min >= 0 ? (unsigned)s->instances_min : !is_consul, .datacenter = s->host != NULL && s->host->datacenter[0] != '\0' ? s->host->datacenter : NULL, .host = s->host != NULL ? view_host : NULL, .getenv = view_getenv, .now_ns = view_now_ns, .file_exists = view_file_exists, .read_file = view_read_file, .local_zone = view_local_zone, .resolve = v->lookups != NULL ? view_resolve : NULL};
+}
+
+void view_deinit(struct view *v)
+{
+    strbuf_deinit(&v->key);
+    strbuf_deinit(&v->layered);
+}
