@@ -4,6 +4,8 @@
 
 #include "service.h"
 
+enum { VERIFY_TIMEOUT_MS = 10 * 1000 };
+
 struct service *service_new(const char *name, struct bytes text);
 /* Appends a file without values to s. It is valid until the next file is added. */
 struct service_file *service_add_file(struct service *s, const char *name);
@@ -15,6 +17,10 @@ void service_file_set_src(struct service_file *f, const char *template_dir, cons
 int service_file_set_dest(struct service_file *f, const char *dest);
 /* Takes the keys of a file, without its prefix; frees the list and its strings. */
 void service_file_set_keys(struct service_file *f, char **keys_consume, size_t n);
+
+/* A number, or the name of a user or group of this machine. */
+bool service_find_id(const char *name, bool is_group, unsigned *ret);
+bool rollout_policy_parse(const char *value, struct rollout_policy *ret);
 
 /* Frees n strings and their list. */
 void texts_free(char **texts, size_t n);

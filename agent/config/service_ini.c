@@ -12,7 +12,7 @@
 #include "service_ini.h"
 #include "unit_job.h"
 
-enum { VERIFY_TIMEOUT_MS = 10 * 1000, SHRINK_MAX_PERCENT = 50 };
+enum { SHRINK_MAX_PERCENT = 50 };
 
 /* ---- sections ---- */
 

@@ -136,30 +136,33 @@ static bool parse_id(const char *value, unsigned *ret)
     return isdigit((unsigned char)value[0]) && *end == '\0' && n < UINT32_MAX;
 }
 
+bool service_find_id(const char *name, bool is_group, unsigned *ret)
+{
+    const struct passwd *pw;
+    const struct group *gr;
+
+    if (parse_id(name, ret)) {
+        return true;
+    }
+    pw = is_group ? NULL : getpwnam(name);
+    gr = is_group ? getgrnam(name) : NULL;
+    *ret = gr != NULL ? gr->gr_gid : pw != NULL ? pw->pw_uid : UINT32_MAX;
+    return pw != NULL || gr != NULL;
+}
+
 /* Sets owner or group. */
 static int set_id(struct parser *p, const char *value)
 {
     bool is_group = strcmp(p->row->name, "group") == 0;
     unsigned *id = is_group ? &p->file->attrs.gid : &p->file->attrs.uid;
-    const struct passwd *pw;
-    const struct group *gr;
+    const char *what = is_group ? "group" : "user";
 
-    if (parse_id(value, id)) {
-        return 0;
-    }
-    if (p->origin->is_elsewhere) {
+    if (p->origin->is_elsewhere && !parse_id(value, id)) {
         *id = UINT32_MAX;
-        return 0;
-    }
-    pw = is_group ? NULL : getpwnam(value);
-    gr = is_group ? getgrnam(value) : NULL;
-    if (pw == NULL && gr == NULL) {
-        const char *what = is_group ? "group" : "user";
-
+    } else if (!service_find_id(value, is_group, id)) {
         return fail(p, "%s is the name of a %s or a number; there is no %s '%s'", p->row->name,
             what, what, value);
     }
-    *id = is_group ? gr->gr_gid : pw->pw_uid;
     return 0;
 }
 
@@ -237,20 +240,27 @@ static int set_shrink_max(struct parser *p, const char *value)
     return 0;
 }
 
-static int set_rollout(struct parser *p, const char *value)
+bool rollout_policy_parse(const char *value, struct rollout_policy *ret)
 {
     char *end;
     unsigned long n = strtoul(value, &end, 10);
     bool is_percent = strcmp(end, "%") == 0;
 
-    p->has_rollout = true;
     if (strcasecmp(value, "all") == 0 || strcasecmp(value, "canary") == 0) {
-        p->s.rollout.mode = strcasecmp(value, "all") == 0 ? ROLLOUT_ALL : ROLLOUT_CANARY;
+        ret->mode = strcasecmp(value, "all") == 0 ? ROLLOUT_ALL : ROLLOUT_CANARY;
     } else if (isdigit((unsigned char)value[0]) && n > 0 &&
         (is_percent ? n <= 100 : *end == '\0' && n <= INT32_MAX)) {
-        p->s.rollout =
-            (struct rollout_policy){is_percent ? ROLLOUT_PERCENT : ROLLOUT_COUNT, (unsigned)n};
+        *ret = (struct rollout_policy){is_percent ? ROLLOUT_PERCENT : ROLLOUT_COUNT, (unsigned)n};
     } else {
+        return false;
+    }
+    return true;
+}
+
+static int set_rollout(struct parser *p, const char *value)
+{
+    p->has_rollout = true;
+    if (!rollout_policy_parse(value, &p->s.rollout)) {
         return fail(p,
             "rollout is canary, all, a number of hosts or a share such as 25%%; this is '%s'",
             value);
