@@ -3,13 +3,14 @@ set(layers files config rollout render change report site .)
 # Also for decreed-trial, a small program that starts quickly: it needs libc only.
 decree_library(trial
     SOURCES files/path_follow.c files/place.c files/service_record.c files/trial.c files/trial_mounts.c
+        files/place_make.c
     LIBS decree_base)
 # Reads services and templates. Also for the `decree` command.
 decree_library(services
     SOURCES files/claims.c files/config_trust.c
         config/confd_tree.c config/config_conflicts.c config/config_templates.c config/host_facts.c
         config/service.c config/service_ini.c config/service_ini_names.c config/service_ini_site.c
-        config/services_config.c config/toml.c
+        config/service_scopes.c config/services_config.c config/toml.c
     LIBS decree_announce decree_hooks decree_templates decree_trial)
 # The agent knows the store only through the v3 protocol: nothing of store/ is linked here.
 decree_library(agent
@@ -24,6 +25,7 @@ decree_library(agent
         change/reconciler_cycle.c change/reconciler_shrink.c change/reconciler_values.c
         change/reconciler_step.c change/reconciler_turn.c change/reconciler_verdict.c
         change/reconciler_secrets.c change/service_command.c
+        render/settings.c render/view.c change/reconciler_growth.c change/sieve.c
         report/host_record.c report/pace.c report/plan_files.c report/plan_service.c report/reporter.c
         agent.c agent_client.c agent_config.c agent_rights.c agent_services.c agent_status.c planner.c
         site/host_site.c site/site_proposal.c site/site_read.c
@@ -32,6 +34,7 @@ decree_library(agent
     PRIVATE_LIBS decree_cert resolv)
 
 decree_unit_test(agent_mirror LIBS decree_agent)
+decree_unit_test(bundles LIBS decree_agent)
 decree_unit_test(change LIBS decree_agent)
 decree_unit_test(host_record LIBS decree_agent)
 decree_unit_test(rollout_rules LIBS decree_agent)

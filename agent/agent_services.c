@@ -71,6 +71,11 @@ static bool service_source(
     const struct agent *a = as->agent;
 
     *ret_mirror = a->mirror;
+    if (reconciler_service(as->reconciler)->n_scopes == 0) {
+        *ret_revision = 1;
+        *ret_is_stale = false;
+        return a->n_leaving == 0;
+    }
     *ret_revision = agent_group_revision(as);
     *ret_is_stale = a->o->values == NULL && (a->sync == NULL || !sync_current(a->sync));
     if (a->origin != NULL && as->origin != ORIGIN_ACCEPTED && as->origin != ORIGIN_SAVED) {
@@ -116,6 +121,11 @@ static void preview(void *data, const struct rendered *rendered)
     a->preview_outcome = MAX(a->preview_outcome, outcome);
 }
 
+static void on_service_growth(void *data)
+{
+    (void)agent_plan_again(((struct agent_service *)data)->agent);
+}
+
 static void on_service_stopped(void *data)
 {
     struct agent_service *as = data;
@@ -153,6 +163,7 @@ void agent_add_service(struct agent *a, struct service *s_consume)
         .is_once = a->o->once,
         .source = service_source,
         .preview = a->o->preview != PREVIEW_NONE ? preview : NULL,
+        .on_growth = on_service_growth,
         .on_status = on_service_status,
         .on_stopped = on_service_stopped,
         .data = as,
@@ -344,7 +355,9 @@ struct mirror *agent_plan(struct agent *a)
         _cleanup_free_ char *denial = agent_denial(a, s);
 
         /* Until the build, this is the number of the service. */
-        as->group = denial == NULL ? mirror_add_service(m, s->n_scopes, s->scopes) : AGENT_NO_GROUP;
+        as->group = denial == NULL && s->n_scopes > 0
+            ? mirror_add_service(m, s->n_scopes, s->scopes)
+            : AGENT_NO_GROUP;
     }
     agent_site_plan(a, m);
     mirror_set_reach(m, agent_reach);
@@ -399,6 +412,19 @@ static void load_local(struct agent *a)
     agent_on_settled(a);
 }
 
+/* No news of the store would wake a new service without keys. */
+static void wake_keyless(struct agent *a)
+{
+    list_for_each (it, &a->services) {
+        struct agent_service *as = list_entry(it, struct agent_service, link);
+
+        if (as->is_dirty && reconciler_service(as->reconciler)->n_scopes == 0) {
+            as->is_dirty = false;
+            reconciler_wake(as->reconciler);
+        }
+    }
+}
+
 void agent_follow(struct agent *a)
 {
     static const struct sync_handler sync_handler = {.on_settled = agent_on_settled,
@@ -411,6 +437,7 @@ void agent_follow(struct agent *a)
         load_local(a);
         return;
     }
+    wake_keyless(a);
     a->sync = sync_new(&a->loop, a->client, a->mirror, &sync_handler, a);
     sync_start(a->sync, !a->o->once);
 }

@@ -38,6 +38,9 @@ int template_load_includes(struct template *t,
     int (*load)(void *data, const char *name, struct template **ret, struct err *reterr),
     void *data, struct err *reterr);
 
+/* Whether t or an included template names a function that matches the pattern of fnmatch. */
+bool template_calls(const struct template *t, const char *pattern);
+
 /* What the source of a template and of its includes tells before a render. */
 enum template_need {
     TEMPLATE_NEEDS_KEYS,    /* it calls a function that reads keys; the name is "" */

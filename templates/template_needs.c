@@ -2,6 +2,7 @@
  * calls, and their arguments in quotes tell the names. Files are included by such names only, so a
  * rollout knows all its templates before a render. */
 #include <errno.h>
+#include <fnmatch.h>
 
 #include "catalog_keys.h"
 #include "eval.h"
@@ -158,4 +159,18 @@ void template_each_need(const struct template *t,
     for (size_t i = 0; i < t->n_reached; i++) {
         visit_calls(&v, t->reached[i]);
     }
+}
+
+bool template_calls(const struct template *t, const char *pattern)
+{
+    for (size_t i = 0; i <= t->n_reached; i++) {
+        const struct template *file = i < t->n_reached ? t->reached[i] : t;
+
+        for (const struct node *n = file->calls; n != NULL; n = n->u.ident.next_call) {
+            if (fnmatch(pattern, n->u.ident.function->name, 0) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
 }

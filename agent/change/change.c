@@ -19,21 +19,22 @@
  * directory is tried first. */
 static int dir_of(struct change *c, const char *dest, bool may_lack, struct err *reterr)
 {
-_cleanup_err_ struct err e = {0};
+    _cleanup_err_ struct err e = {0};
     size_t len = (size_t)(strrchr(dest, '/') + 1 - dest);
     struct place_dir d;
     int rc;
 
     for (size_t i = c->n_dirs; i > 0; i--) {
-        if (strlen(c->dirs[i - 1].path) == len && memcmp(c->dirs[i - 1].path, dest, len) == 0 && (may_lack || c->dirs[i - 1].fd >= 0)) {
+        if (strlen(c->dirs[i - 1].path) == len && memcmp(c->dirs[i - 1].path, dest, len) == 0 &&
+            (may_lack || c->dirs[i - 1].fd >= 0)) {
             return (int)(i - 1);
         }
     }
     rc = place_dir_open(dest, &d, &e);
-if (rc == -ENOENT && may_lack) {
-d = (struct place_dir){.path = xstrndup(dest, len), .fd = -1};
-} else if (rc < 0) {
-return err_set(reterr, rc, "%s", e.text);
+    if (rc == -ENOENT && may_lack) {
+        d = (struct place_dir){.path = xstrndup(dest, len), .fd = -1};
+    } else if (rc < 0) {
+        return err_set(reterr, rc, "%s", e.text);
     }
     LIST_ADD(c->dirs, c->n_dirs) = d;
     return (int)(c->n_dirs - 1);
@@ -146,9 +147,9 @@ static int look(struct change *c, struct change_file *f, struct err *reterr)
     if (rc < 0) {
         return rc;
     }
-if (f->is_left_out) {
-return 0;
-}
+    if (f->is_left_out) {
+        return 0;
+    }
     f->is_edited = left != NULL && (!f->now.is_file || f->now.digest != left->digest);
     f->lines_before = f->is_edited ? left->lines : f->now.lines;
     if (f->is_lost) {
@@ -204,9 +205,9 @@ static void sum_up(struct change *c)
     for (size_t i = 0; i < c->s->n_files; i++) {
         append_command(&all, &c->s->files[i].check);
     }
-if (c->s->group != NULL) { /* any new definition may be the correction */
-strbuf_append(&all, &c->s->templates_digest, sizeof(c->s->templates_digest));
-}
+    if (c->s->group != NULL) { /* any new definition may be the correction */
+        strbuf_append(&all, &c->s->templates_digest, sizeof(c->s->templates_digest));
+    }
     c->digest = digest_of(strbuf_bytes(&all));
     c->is_refused = c->n_changed > 0 && !c->retries_refused && c->record.refused == c->digest;
     c->is_owed = service_has_hooks(c->s) &&
@@ -263,11 +264,11 @@ static int remember(struct change *c, bool is_owed, struct err *reterr)
 
     for (size_t i = 0; i < c->n; i++) {
         const struct change_file *f = &c->files[i];
-const struct record_file *old = f->is_left_out ? service_record_find(r, f->dest) : NULL;
+        const struct record_file *old = f->is_left_out ? service_record_find(r, f->dest) : NULL;
 
-if (old != NULL) {
-service_record_add_file(&next, f->dest, f->set, old->digest, old->lines);
-} else if (!f->is_lost && !f->is_left_out) {
+        if (old != NULL) {
+            service_record_add_file(&next, f->dest, f->set, old->digest, old->lines);
+        } else if (!f->is_lost && !f->is_left_out) {
             service_record_add_file(&next, f->dest, f->set, f->digest, f->lines);
         }
     }
@@ -314,10 +315,10 @@ static int stage_files(struct change *c, struct err *reterr)
     for (size_t i = 0; i < c->n && rc == 0; i++) {
         struct change_file *f = &c->files[i];
 
-if (f->kind == CHANGE_CREATE && c->dirs[f->dir].fd < 0) {
-rc = place_dir_make(&c->dirs[f->dir], reterr);
-}
-if (rc == 0 && (f->kind == CHANGE_REPLACE || f->kind == CHANGE_CREATE)) {
+        if (f->kind == CHANGE_CREATE && c->dirs[f->dir].fd < 0) {
+            rc = place_dir_make(&c->dirs[f->dir], reterr);
+        }
+        if (rc == 0 && (f->kind == CHANGE_REPLACE || f->kind == CHANGE_CREATE)) {
             rc = place_stage(
                 &c->dirs[f->dir], f->dest, f->contents, &f->attrs, &f->now, &f->staged, reterr);
             f->stage_path = place_stage_path(f->dest);
@@ -545,8 +546,8 @@ void change_deinit(struct change *c)
     }
     free(c->files);
     for (size_t i = c->n_dirs; i > 0; i--) {
-place_dir_unmake(&c->dirs[i - 1]);
-place_dir_close(&c->dirs[i - 1]);
+        place_dir_unmake(&c->dirs[i - 1]);
+        place_dir_close(&c->dirs[i - 1]);
     }
     free(c->dirs);
     service_record_deinit(&c->record);

@@ -123,5 +123,11 @@ struct trial_file *change_trial_files(const struct change *c)
 
 struct change_file change_file_of(const struct rendered_file *f)
 {
-    return (struct change_file){.dest = f->dest, .set = f->file->each != NULL ? f->file->name : NULL, .contents = strbuf_bytes(&f->contents), .is_secret = f->is_secret, .attrs = f->file->attrs, .makes_dir = f->file->makes_dir, .is_left_out = f->is_left_out};
+    return (struct change_file){.dest = f->dest,
+        .set = f->file->each != NULL ? f->file->name : NULL,
+        .contents = strbuf_bytes(&f->contents),
+        .is_secret = f->is_secret,
+        .attrs = f->file->attrs,
+        .makes_dir = f->file->makes_dir,
+        .is_left_out = f->is_left_out};
 }

@@ -60,7 +60,7 @@ void reconciler_set_config_error(struct reconciler *r, const char *text)
 
 bool reconciler_set_denial(struct reconciler *r, const char *text)
 {
-r->growth.is_unplanned = false;
+    r->growth.is_unplanned = false;
     if (text == NULL || r->notes.denial == NULL ? text == r->notes.denial
                                                 : strcmp(text, r->notes.denial) == 0) {
         return false;
@@ -210,9 +210,9 @@ void reconciler_set_service(struct reconciler *r, struct service *s_consume)
     r->next = s_consume;
     r->status.is_redefined = true;
     r->status.tried_revision = 0;
-r->growth.n_passes = 0;
-/* A refused definition from the store stays refused when it is applied again. */
-r->retries_refused = r->retries_refused || s_consume->group == NULL;
+    r->growth.n_passes = 0;
+    /* A refused definition from the store stays refused when it is applied again. */
+    r->retries_refused = r->retries_refused || s_consume->group == NULL;
     reconciler_set_config_error(r, NULL);
 }
 
@@ -225,7 +225,9 @@ bool reconciler_reads(const struct reconciler *r, struct bytes key)
             (r->values.tried != 0 || !rollout_change_is_empty(&r->values.wish.change)));
 
     return service_render_reads(&r->reads, key) ||
-        (is_apart && (scopes_cover(s->parts.values.scopes, s->parts.values.n, key) || scopes_cover(s->parts.catalog.scopes, s->parts.catalog.n, key)));
+        (is_apart &&
+            (scopes_cover(s->parts.values.scopes, s->parts.values.n, key) ||
+                scopes_cover(s->parts.catalog.scopes, s->parts.catalog.n, key)));
 }
 
 void reconciler_wake(struct reconciler *r)
@@ -247,13 +249,14 @@ void reconciler_look(struct reconciler *r)
 void reconciler_look_for_edits(struct reconciler *r)
 {
     enum service_condition c = r->status.condition;
-    bool is_refused =
-        c == SERVICE_CHECK_FAILED || c == SERVICE_RELOAD_FAILED || c == SERVICE_VERIFY_FAILED || c == SERVICE_PARTIAL;
+    bool is_refused = c == SERVICE_CHECK_FAILED || c == SERVICE_RELOAD_FAILED ||
+        c == SERVICE_VERIFY_FAILED || c == SERVICE_PARTIAL;
 
     if (r->state == STATE_ASKING) {
         reconciler_wake(r);
     } else if (r->state == STATE_IDLE && !is_refused) {
-        r->is_look = c == SERVICE_OK || c == SERVICE_EDITED || c == SERVICE_RENDER_ERROR || c == SERVICE_MISSING_KEY;
+        r->is_look = c == SERVICE_OK || c == SERVICE_EDITED || c == SERVICE_RENDER_ERROR ||
+            c == SERVICE_MISSING_KEY;
         reconciler_look(r);
     }
 }

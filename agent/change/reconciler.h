@@ -36,7 +36,7 @@ enum {
     RECONCILER_VERIFY_MIN_MS = 10,
     RECONCILER_VERIFY_MAX_MS = 250,
     RECONCILER_LOOKUPS_MS = 30 * 1000, /* between two lookups of the names in templates */
-    RECONCILER_PATHS_MS = 2000, /* between two looks at the files that templates read */
+    RECONCILER_PATHS_MS = 2000,        /* between two looks at the files that templates read */
     /* Newer values end a check after this time, or after twice the time of the last check. So a
      * slow check still ends while values change all the time. */
     RECONCILER_CHECK_GRACE_MS = 2000,
@@ -60,8 +60,8 @@ enum {
     X(VERIFY_FAILED, "verify-failed", false) /* likewise */                                        \
     X(DENIED, "denied", false)               /* the host may not read the keys */                  \
     X(NO_KEYS, "no-keys", false)             /* another store has no key of the service */         \
-    X(MISSING_KEY, "missing-key", false) /* a template waits for a key */ \
-    X(PARTIAL, "partial", false) /* members of a set are left out, the rest is taken */ \
+    X(MISSING_KEY, "missing-key", false)     /* a template waits for a key */                      \
+    X(PARTIAL, "partial", false) /* members of a set are left out, the rest is taken */            \
     X(RENDER_ERROR, "render-error", false)                                                         \
     X(WRITE_FAILED, "write-failed", false)                                                         \
     X(CONFIG_ERROR, "config-error", false)

@@ -139,7 +139,9 @@ static enum sieve_step sift(struct reconciler *r)
     if (!r->cycle.has_trials) {
         return c->ok ? SIEVE_PASSED : SIEVE_FAILED;
     }
-    if (!c->ok && (c->timed_out || c->is_impossible || c->has_no_result || r->cycle.is_obsolete || r->cycle.turn == TURN_LOST)) {
+    if (!c->ok &&
+        (c->timed_out || c->is_impossible || c->has_no_result || r->cycle.is_obsolete ||
+            r->cycle.turn == TURN_LOST)) {
         return SIEVE_FAILED;
     }
     return sieve_step(&r->cycle.sieve, &r->change, &r->cycle.rendered, c->ok ? NULL : c->error);
@@ -147,7 +149,7 @@ static enum sieve_step sift(struct reconciler *r)
 
 void reconciler_after_check(struct reconciler *r)
 {
-enum sieve_step step;
+    enum sieve_step step;
 
     (void)uv_timer_stop(&r->timer);
     if (ends(r)) {
@@ -160,15 +162,15 @@ enum sieve_step step;
     if (r->cycle.has_trials) {
         reconciler_set_text(&r->notes.no_trial, NULL);
     }
-step = sift(r);
-if (step == SIEVE_AGAIN) {
-r->cycle.trial = r->cycle.sieve.trial;
-r->cycle.next_check = 0;
-r->cycle.is_obsolete = false;
-reconciler_check(r);
-return;
-}
-if (step == SIEVE_FAILED) {
+    step = sift(r);
+    if (step == SIEVE_AGAIN) {
+        r->cycle.trial = r->cycle.sieve.trial;
+        r->cycle.next_check = 0;
+        r->cycle.is_obsolete = false;
+        reconciler_check(r);
+        return;
+    }
+    if (step == SIEVE_FAILED) {
         r->check_took_ms = r->command.timed_out ? 0 : clock_boot_ms() - r->cycle.checks_began_ms;
     } else {
         r->cycle.is_obsolete = false;
@@ -309,8 +311,8 @@ void reconciler_before_swap(struct reconciler *r)
     } else if (r->cycle.failed_check != 0) {
         change_drop(&r->change);
         reconciler_control_check(r);
-} else if (r->change.n_changed == 0) { /* each changed member is left out */
-(r->change.is_owed ? reconciler_tell : reconciler_succeed)(r);
+    } else if (r->change.n_changed == 0) { /* each changed member is left out */
+        (r->change.is_owed ? reconciler_tell : reconciler_succeed)(r);
     } else if (r->rollout == NULL || (is_unstarted(r) && !has_verify)) {
         reconciler_start_job(r, STATE_SWAPPING, change_swap);
     } else if (has_verify) {

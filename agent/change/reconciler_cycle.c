@@ -111,9 +111,9 @@ uint64_t reconciler_again_ms(const struct reconciler *r)
     if (lookups_are_used(r->lookups) && !r->env.is_once) {
         ms = MIN(ms, (uint64_t)RECONCILER_LOOKUPS_MS);
     }
-if (r->reads.paths.len > 0 && r->failures == 0 && !r->env.is_once) {
-ms = MIN(ms, (uint64_t)RECONCILER_PATHS_MS);
-}
+    if (r->reads.paths.len > 0 && r->failures == 0 && !r->env.is_once) {
+        ms = MIN(ms, (uint64_t)RECONCILER_PATHS_MS);
+    }
     return ms != UINT64_MAX ? ms : 0;
 }
 
@@ -132,11 +132,11 @@ static void drop_errors(struct reconciler *r)
         }
         log_warn("cannot render, left the file alone: %s file=%s service=%s rev=%" PRId64, f->error,
             f->dest, r->s->name, r->revision);
-if (r->cycle.render_error == NULL || !f->awaits_key) {
-reconciler_set_text(&r->cycle.render_error, f->error);
-r->cycle.awaits_key = f->awaits_key;
-}
-rendered_file_deinit(f);
+        if (r->cycle.render_error == NULL || !f->awaits_key) {
+            reconciler_set_text(&r->cycle.render_error, f->error);
+            r->cycle.awaits_key = f->awaits_key;
+        }
+        rendered_file_deinit(f);
     }
     all->n = n;
 }
@@ -160,7 +160,7 @@ void reconciler_start_stage(struct reconciler *r, bool needs_turn)
     r->retries_refused = r->retries_refused && reconciler_is_local(r);
     r->is_look = false;
     for (size_t i = 0; i < r->cycle.rendered.n; i++) {
-c->files[c->n++] = change_file_of(&r->cycle.rendered.files[i]);
+        c->files[c->n++] = change_file_of(&r->cycle.rendered.files[i]);
     }
     reconciler_start_job(r, STATE_STAGING, reconciler_stage);
 }
@@ -201,11 +201,11 @@ void reconciler_render(struct reconciler *r)
         reconciler_end_turn(r, SERVICE_WAITING, "");
         reconciler_set_state(r, STATE_IDLE);
         if (r->is_stopping) {
-reconciler_end(r);
-} else {
-reconciler_review_growth(r);
-}
-return;
+            reconciler_end(r);
+        } else {
+            reconciler_review_growth(r);
+        }
+        return;
     }
     if (r->cycle.past == NULL) {
         r->values.tried = r->is_dirty ? 0 : r->values.tried;
@@ -220,14 +220,17 @@ return;
     }
     r->reads.marks = marks_known(r->env.marks);
     rc = reconciler_values_render(r, m, &e);
-r->growth.n_passes = rc == -EAGAIN ? r->growth.n_passes : 0;
+    r->growth.n_passes = rc == -EAGAIN ? r->growth.n_passes : 0;
     if (rc == SERVICE_RENDER_WAITS) {
         reconciler_set_state(r, STATE_RESOLVING);
         lookups_start(r->lookups);
-} else if (rc == -EAGAIN) {
-reconciler_grow(r);
-} else if (rc < 0) {
-        reconciler_fail(r, rc == -ENODATA ? SERVICE_TOO_FEW : rc == -ENOKEY ? SERVICE_MISSING_KEY : SERVICE_RENDER_ERROR,
+    } else if (rc == -EAGAIN) {
+        reconciler_grow(r);
+    } else if (rc < 0) {
+        reconciler_fail(r,
+            rc == -ENODATA      ? SERVICE_TOO_FEW
+                : rc == -ENOKEY ? SERVICE_MISSING_KEY
+                                : SERVICE_RENDER_ERROR,
             "cannot render, touched nothing", e.text);
     } else if (r->env.preview != NULL) {
         r->env.preview(r->env.data, &r->cycle.rendered);
@@ -243,7 +246,7 @@ reconciler_grow(r);
 void reconciler_end_cycle(struct reconciler *r)
 {
     marks_cancel(&r->cycle.marks_waiter);
-sieve_deinit(&r->cycle.sieve);
+    sieve_deinit(&r->cycle.sieve);
     change_deinit(&r->change);
     rendered_deinit(&r->cycle.rendered);
     free(TAKE_PTR(r->cycle.trial_files));
@@ -302,7 +305,7 @@ static void go_on(struct reconciler *r, enum service_condition c, const char *er
 
 void reconciler_succeed(struct reconciler *r)
 {
-_cleanup_free_ char *left_out = rendered_describe_left_out(&r->cycle.rendered);
+    _cleanup_free_ char *left_out = rendered_describe_left_out(&r->cycle.rendered);
 
     reconciler_end_turn(r, SERVICE_OK, "");
     if (r->cycle.omits == 0) {
@@ -314,10 +317,11 @@ _cleanup_free_ char *left_out = rendered_describe_left_out(&r->cycle.rendered);
         (void)unlinkat(r->env.output_fd, r->s->name, 0);
     }
     if (r->cycle.render_error != NULL) {
-        reconciler_rest(r, r->cycle.awaits_key ? SERVICE_MISSING_KEY : SERVICE_RENDER_ERROR, r->cycle.render_error);
-} else if (left_out != NULL) {
-log_warn("%s service=%s rev=%" PRId64, left_out, r->s->name, r->revision);
-reconciler_rest(r, SERVICE_PARTIAL, left_out);
+        reconciler_rest(r, r->cycle.awaits_key ? SERVICE_MISSING_KEY : SERVICE_RENDER_ERROR,
+            r->cycle.render_error);
+    } else if (left_out != NULL) {
+        log_warn("%s service=%s rev=%" PRId64, left_out, r->s->name, r->revision);
+        reconciler_rest(r, SERVICE_PARTIAL, left_out);
     } else {
         reconciler_rest(r, SERVICE_OK, "");
     }

@@ -1,6 +1,10 @@
-/* A template of consul-template may compute the names of its keys. A render that lacks keys adds their scopes to the service. After a turn of the loop the agent reads the store anew, once for all services that have grown, and the render is repeated. So the files still come from one revision.
+/* A template of consul-template may compute the names of its keys. A render that lacks keys adds
+ * their scopes to the service. After a turn of the loop the agent reads the store anew, once for
+ * all services that have grown, and the render is repeated. So the files still come from one
+ * revision.
  *
- * A denied scope stops the service, and with it the key that has led there. So the service forgets its grown scopes from time to time, and finds them anew. */
+ * A denied scope stops the service, and with it the key that has led there. So the service forgets
+ * its grown scopes from time to time, and finds them anew. */
 #include "clock.h"
 #include "reconciler_impl.h"
 
@@ -22,7 +26,10 @@ void reconciler_grow(struct reconciler *r)
     struct service *kept = r->values.kept_service;
 
     if (r->growth.n_passes >= PASSES_MAX || !service_grow(r->s, wanted->scopes, wanted->n)) {
-        _cleanup_free_ char *why = xasprintf("the templates name keys in more than %d directories, or find them in more than %d passes. Keep these keys below one prefix that the host may read", SERVICE_KEYS_MAX, PASSES_MAX);
+        _cleanup_free_ char *why =
+            xasprintf("the templates name keys in more than %d directories, or find them in more "
+                      "than %d passes. Keep these keys below one prefix that the host may read",
+                SERVICE_KEYS_MAX, PASSES_MAX);
 
         reconciler_fail(r, SERVICE_RENDER_ERROR, "cannot render, touched nothing", why);
         return;

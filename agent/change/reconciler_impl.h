@@ -12,7 +12,7 @@ enum reconciler_state {
     STATE_IDLE,
     STATE_QUIET,     /* more changes may follow */
     STATE_RESOLVING, /* templates need host names */
-    STATE_GROWING, /* templates need further keys */
+    STATE_GROWING,   /* templates need further keys */
     STATE_MARKING,   /* a new file needs the marks of secrets */
     STATE_STAGING,
     STATE_ASKING, /* for a turn */
@@ -85,9 +85,9 @@ struct shrink {
 };
 
 struct growth {
-unsigned n_passes; /* since the last render that had all its keys */
-bool is_unplanned; /* the mirror lacks the new scopes */
-uint64_t forget_at_ms;
+    unsigned n_passes; /* since the last render that had all its keys */
+    bool is_unplanned; /* the mirror lacks the new scopes */
+    uint64_t forget_at_ms;
 };
 
 /* From a render to its outcome. */
@@ -117,8 +117,8 @@ struct cycle {
     bool has_trials;                /* checks run in a mount namespace; false if its mounts fail */
     struct trial_file *trial_files; /* owned */
     struct trial trial;
-struct sieve sieve;
-bool awaits_key; /* the reason for render_error */
+    struct sieve sieve;
+    bool awaits_key;             /* the reason for render_error */
     uint64_t verify_deadline_ms; /* 0: verify has not begun */
     unsigned n_verifies;         /* failed tries */
     uint64_t reload_again_ms;    /* when a failing verify repeats the reload; 0: not again */
@@ -156,7 +156,7 @@ struct reconciler {
 
     struct values values;
     struct shrink shrink;
-struct growth growth;
+    struct growth growth;
     struct cycle cycle;
     int64_t revision;
     struct lookups *lookups; /* owned */

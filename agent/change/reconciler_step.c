@@ -12,7 +12,8 @@
  *   refused: IDLE <── REFUSING <──ok── RELOADING, VERIFYING <── RESTORING <─────┘             IDLE
  *   unknown: BACKOFF <── REAPPLYING <──failed──┘
  *
- * MARKING comes before STAGING if a file is new (reconciler_secrets.c). GROWING is like RESOLVING, for keys with computed names (reconciler_growth.c).
+ * MARKING comes before STAGING if a file is new (reconciler_secrets.c). GROWING is like RESOLVING,
+ * for keys with computed names (reconciler_growth.c).
  *
  * In a rollout, STAGING only compares at first, and ASKING waits for the turn of this host
  * (reconciler_turn.c). Then STAGING runs again. A canary goes on as soon as it has claimed the
@@ -39,8 +40,8 @@
 
 enum { RELOAD_LONG_MS = 10 * 1000 }; /* a longer reload shows in the status */
 
-static const char *const state_names[] = {"idle", "quiet", "resolving", "growing", "marking", "staging",
-    "asking", "checking", "controlling", "claiming", "probing", "swapping", "reloading",
+static const char *const state_names[] = {"idle", "quiet", "resolving", "growing", "marking",
+    "staging", "asking", "checking", "controlling", "claiming", "probing", "swapping", "reloading",
     "verifying", "pausing", "accepting", "restoring", "refusing", "reapplying", "backoff",
     "stopped"};
 _Static_assert(ARRAY_SIZE(state_names) == STATE_STOPPED + 1, "every state has a name");
@@ -484,7 +485,7 @@ static const struct {
     const char *failure; /* of a job, for the log; NULL: `then` has to know */
 } steps[] = {
     [STATE_RESOLVING] = {EVENT_LOOKUPS, after_lookups, NULL},
-[STATE_GROWING] = {EVENT_TIMER, reconciler_after_growth, NULL},
+    [STATE_GROWING] = {EVENT_TIMER, reconciler_after_growth, NULL},
     [STATE_MARKING] = {EVENT_LOOKUPS, reconciler_after_marks, NULL},
     [STATE_STAGING] = {EVENT_JOB, after_stage,
         "cannot write the new files, kept the previous ones"},
@@ -521,15 +522,16 @@ static void report_long_reload(struct reconciler *r)
 /* A needless render would change a file that shows the time. */
 static bool has_same_paths(const struct reconciler *r)
 {
-    return r->state == STATE_IDLE && !r->lacks_values && r->reads.paths.len > 0 && !lookups_are_used(r->lookups) && !readset_paths_differ(&r->reads);
+    return r->state == STATE_IDLE && !r->lacks_values && r->reads.paths.len > 0 &&
+        !lookups_are_used(r->lookups) && !readset_paths_differ(&r->reads);
 }
 
 static void step_at_rest(struct reconciler *r, enum reconciler_event event)
 {
     if (event == EVENT_STOP) {
         reconciler_end(r);
-} else if (event == EVENT_TIMER && has_same_paths(r)) {
-reconciler_start_timer(r, RECONCILER_PATHS_MS);
+    } else if (event == EVENT_TIMER && has_same_paths(r)) {
+        reconciler_start_timer(r, RECONCILER_PATHS_MS);
     } else if (event == EVENT_TIMER) {
         r->values.tried = 0;
         reconciler_begin(r);

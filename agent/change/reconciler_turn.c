@@ -304,7 +304,8 @@ void reconciler_end_turn(struct reconciler *r, enum service_condition c, const c
     if (has_files) {
         reconciler_values_keep(r);
     }
-    if (!has_files && (is_refusal(c) || c == SERVICE_RENDER_ERROR || c == SERVICE_MISSING_KEY) && !r->change.stays_down) {
+    if (!has_files && (is_refusal(c) || c == SERVICE_RENDER_ERROR || c == SERVICE_MISSING_KEY) &&
+        !r->change.stays_down) {
         reconciler_values_split_removals(r);
     }
     if (reconciler_is_local(r) || (!has_files && c != SERVICE_WAITING && split(r, c))) {

@@ -101,9 +101,9 @@ void reconciler_values_configure(struct reconciler *r)
         return;
     }
     v->to_try = v->tried = 0;
-if (r->s->group != NULL) { /* the record of the service still knows refused files */
-inputs_replace(&v->refused, NULL);
-}
+    if (r->s->group != NULL) { /* the record of the service still knows refused files */
+        inputs_replace(&v->refused, NULL);
+    }
     v->kept = v->kept != NULL ? v->kept : load(r);
     if (v->kept == NULL) {
         return;

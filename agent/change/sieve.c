@@ -1,4 +1,6 @@
-/* The first check has no changed member: if it fails, no member is to blame. Then members join in runs, which double after a success and halve after a failure. So the files that stay have passed a check together, and of two members in conflict the first stays. */
+/* The first check has no changed member: if it fails, no member is to blame. Then members join in
+ * runs, which double after a success and halve after a failure. So the files that stay have passed
+ * a check together, and of two members in conflict the first stays. */
 #include "sieve.h"
 
 struct sieve_member {
@@ -36,7 +38,8 @@ static void find_members(struct sieve *s, const struct change *c, const struct r
 
 static const struct sieve_member *find(const struct sieve *s, const char *name)
 {
-    return bsearch(&(struct sieve_member){.name = name}, s->members, s->n, sizeof(*s->members), by_name);
+    return bsearch(
+        &(struct sieve_member){.name = name}, s->members, s->n, sizeof(*s->members), by_name);
 }
 
 /* If each of several members fails, the template is to blame. */
@@ -71,7 +74,8 @@ static void make_trial(struct sieve *s, struct change *c, const struct rendered 
     s->trial = (struct trial){s->files, n};
 }
 
-enum sieve_step sieve_step(struct sieve *s, struct change *c, struct rendered *r, const char *failure)
+enum sieve_step sieve_step(
+    struct sieve *s, struct change *c, struct rendered *r, const char *failure)
 {
     if (s->n == 0) {
         if (failure == NULL) {

@@ -8,8 +8,8 @@ enum { SIEVE_CHECKS_MAX = 200 }; /* finds some ten bad members among a thousand 
 
 /* Begin with {0}. */
 struct sieve {
-    struct trial trial; /* for the next check */
-    struct trial_file *files; /* owned; of the trial */
+    struct trial trial;           /* for the next check */
+    struct trial_file *files;     /* owned; of the trial */
     struct sieve_member *members; /* owned: the changed members, by name */
     size_t n;
     size_t next, width; /* the members that the present check adds */
@@ -19,11 +19,13 @@ struct sieve {
 enum sieve_step {
     SIEVE_PASSED, /* the change has lost its bad members, if any, and `r` names them */
     SIEVE_FAILED, /* the change fails as a whole */
-    SIEVE_AGAIN, /* run the service's check with the sieve's trial */
+    SIEVE_AGAIN,  /* run the service's check with the sieve's trial */
 };
 
-/* Takes the result of a check: first of the whole change. `failure` is NULL if the check has passed. */
-enum sieve_step sieve_step(struct sieve *s, struct change *c, struct rendered *r, const char *failure);
+/* Takes the result of a check: first of the whole change. `failure` is NULL if the check has
+ * passed. */
+enum sieve_step sieve_step(
+    struct sieve *s, struct change *c, struct rendered *r, const char *failure);
 void sieve_deinit(struct sieve *s);
 
 #endif

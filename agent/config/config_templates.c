@@ -12,8 +12,8 @@ enum { INCLUDE_DEPTH_MAX = 16 };
 /* Read once for all files that use it. */
 struct loaded_template {
     struct hmap_node node;
-    char *id; /* its syntax and its path */
-    uint32_t digest; /* also of its includes */
+    char *id;                  /* its syntax and its path */
+    uint32_t digest;           /* also of its includes */
     struct template *template; /* owned, as by the files */
 };
 
@@ -86,13 +86,15 @@ static int load_included(void *data, const char *name, struct template **ret, st
     int depth = 0, rc;
 
     if (name[0] == '/' || strstr(whole + strlen(x.l->template_dir), "/../") != NULL) {
-        return err_set(reterr, -EINVAL, "include takes a path below %s, without ..; this is '%s'", x.l->template_dir, name);
+        return err_set(reterr, -EINVAL, "include takes a path below %s, without ..; this is '%s'",
+            x.l->template_dir, name);
     }
     path_clean(&path, bytes_str(whole));
     x.path = strbuf_cstr(&path);
     for (const struct loading *o = outer; o != NULL; o = o->outer) {
         if (strcmp(o->path, x.path) == 0) {
-            return err_set(reterr, -ELOOP, "%s includes itself; for a recursion use {{define}}", name);
+            return err_set(
+                reterr, -ELOOP, "%s includes itself; for a recursion use {{define}}", name);
         }
         if (++depth > INCLUDE_DEPTH_MAX) {
             return err_set(reterr, -ELOOP, "includes nest more than %d deep", INCLUDE_DEPTH_MAX);
@@ -105,7 +107,8 @@ static int load_included(void *data, const char *name, struct template **ret, st
 
 static int parse(struct loading *x, struct template **ret, struct err *reterr)
 {
-    const char *name = x->l->bundle != NULL || x->outer != NULL ? x->path : strrchr(x->path, '/') + 1;
+    const char *name =
+        x->l->bundle != NULL || x->outer != NULL ? x->path : strrchr(x->path, '/') + 1;
     _cleanup_strbuf_ struct strbuf text = {0};
     int rc = loader_read(x->l, x->path, CONFIG_TEMPLATE_MAX, &text, reterr);
 
@@ -146,7 +149,8 @@ static int load_template(struct loading *x, struct template **ret, struct err *r
     rc = parse(x, ret, reterr);
     if (rc == 0) {
         t = xmalloc(sizeof(*t));
-        *t = (struct loaded_template){.id = strbuf_take_cstr(&id), .digest = x->digest, .template = *ret};
+        *t = (struct loaded_template){
+            .id = strbuf_take_cstr(&id), .digest = x->digest, .template = *ret};
         hmap_insert(&x->l->templates, &t->node, hash);
     }
     return rc;
@@ -167,7 +171,10 @@ static int check_keys(const char *path, const struct service *s, struct err *ret
             template_each_need(f->template, note_keys, &reads_keys);
         }
         if (reads_keys) {
-            return err_set(reterr, -EINVAL, "%s:%d: the section [file %s] has neither 'keys' nor 'prefix': name the keys that the template may read", path, f->line, f->name);
+            return err_set(reterr, -EINVAL,
+                "%s:%d: the section [file %s] has neither 'keys' nor 'prefix': name the keys that "
+                "the template may read",
+                path, f->line, f->name);
         }
     }
     return 0;
@@ -176,7 +183,9 @@ static int check_keys(const char *path, const struct service *s, struct err *ret
 int loader_add_templates(struct loader *l, const char *path, struct service *s, struct err *reterr)
 {
     for (struct service_file *f = s->files; f < s->files + s->n_files; f++) {
-        const struct template_syntax syntax = {.dialect = f->dialect, .left_delimiter = f->left_delimiter, .right_delimiter = f->right_delimiter};
+        const struct template_syntax syntax = {.dialect = f->dialect,
+            .left_delimiter = f->left_delimiter,
+            .right_delimiter = f->right_delimiter};
         struct loading x = {.l = l, .syntax = &syntax, .path = f->src};
         struct template *t = NULL;
         int rc = load_template(&x, &t, reterr);

@@ -10,8 +10,8 @@ static const char *or_empty(const char *text)
 
 static size_t texts_size(const struct host_facts *h)
 {
-    size_t size =
-        strlen(or_empty(h->name)) + strlen(or_empty(h->address)) + strlen(or_empty(h->labels)) + strlen(or_empty(h->datacenter)) + 4;
+    size_t size = strlen(or_empty(h->name)) + strlen(or_empty(h->address)) +
+        strlen(or_empty(h->labels)) + strlen(or_empty(h->datacenter)) + 4;
 
     for (size_t i = 0; i < h->n_groups; i++) {
         size += strlen(h->groups[i]) + 1;
@@ -36,7 +36,7 @@ struct host_facts *host_facts_copy(const struct host_facts *h)
     copy->name = append(&at, h->name);
     copy->address = append(&at, h->address);
     copy->labels = append(&at, h->labels);
-copy->datacenter = append(&at, h->datacenter);
+    copy->datacenter = append(&at, h->datacenter);
     for (size_t i = 0; i < h->n_groups; i++) {
         groups[i] = append(&at, h->groups[i]);
     }

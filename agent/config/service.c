@@ -16,7 +16,7 @@ struct service *service_new(const char *name, struct bytes text)
     *s = (struct service){
         .name = xstrdup(name),
         .check.timeout_ms = COMMAND_TIMEOUT_MS,
-.instances_min = -1,
+        .instances_min = -1,
         .digest = bytes_hash(text),
     };
     return s;
@@ -98,7 +98,8 @@ void service_set_host(struct service *s, const char *host)
     for (size_t i = 0; i < s->named.n && s->group == NULL; i++) {
         _cleanup_free_ char *prefix = scope_below(s->named.scopes[i]);
 
-        if (strstr(prefix, part) != NULL && !scopes_cover(s->own.scopes, s->own.n, bytes_str(s->named.scopes[i]))) {
+        if (strstr(prefix, part) != NULL &&
+            !scopes_cover(s->own.scopes, s->own.n, bytes_str(s->named.scopes[i]))) {
             LIST_ADD(s->own.scopes, s->own.n) = xstrdup(s->named.scopes[i]);
         }
     }
@@ -156,8 +157,8 @@ void service_file_deinit(struct service_file *f)
     free(f->src);
     free(f->dest);
     free(f->each);
-free(f->left_delimiter);
-free(f->right_delimiter);
+    free(f->left_delimiter);
+    free(f->right_delimiter);
     texts_free(f->taken_names, f->n_taken_names);
     free(f->prefix);
     texts_free(f->scopes, f->n_scopes);
@@ -194,10 +195,10 @@ struct service *service_free(struct service *s)
         argv_free(s->reload.argv);
         argv_free(s->verify.argv);
         texts_free(s->layers.scopes, s->layers.n);
-service_scopes_clear(&s->parts.fixed);
-service_scopes_clear(&s->parts.grown);
-service_scopes_clear(&s->parts.values);
-service_scopes_clear(&s->parts.catalog);
+        service_scopes_clear(&s->parts.fixed);
+        service_scopes_clear(&s->parts.grown);
+        service_scopes_clear(&s->parts.values);
+        service_scopes_clear(&s->parts.catalog);
         free(s->group);
         free(s->overrides);
         free(s->host);

@@ -65,12 +65,12 @@ struct service_file {
                                 mode: at most 0777 */
     struct command check; /* of this file alone: its words are templates with {{.src}}, the staged
                              file, and {{.dest}} */
-    struct template *template; /* owned; may have other owners */
-    enum template_dialect dialect; /* the loader parses the template with these three */
+    struct template *template;              /* owned; may have other owners */
+    enum template_dialect dialect;          /* the loader parses the template with these three */
     char *left_delimiter, *right_delimiter; /* owned, or NULL */
-    int line; /* of the section */
-    bool makes_dir; /* a missing directory of dest is made */
-    bool skips_failed; /* of a set: a member that fails is left out */
+    int line;                               /* of the section */
+    bool makes_dir;                         /* a missing directory of dest is made */
+    bool skips_failed;                      /* of a set: a member that fails is left out */
     bool finds_keys; /* it lists no keys: its template names them, also while it renders */
 };
 
@@ -90,11 +90,13 @@ struct service_minimum {
 struct service_parts {
     struct service_scopes fixed; /* of all files */
     struct service_scopes grown; /* that renders have asked for */
-    struct service_scopes values; /* both, also within each layer: all keys that templates can see */
+    struct service_scopes
+        values; /* both, also within each layer: all keys that templates can see */
     struct service_scopes catalog; /* prefixes of catalog_keys.h, which each joined host may read */
-    bool grows; /* a file has finds_keys */
-    bool is_narrow; /* the host was denied a grown scope, so it asks for no more than it must */
-    bool has_folders; /* a template takes "a/" for a folder, as Consul does, and not for the key "a" */
+    bool grows;                    /* a file has finds_keys */
+    bool is_narrow;   /* the host was denied a grown scope, so it asks for no more than it must */
+    bool has_folders; /* a template takes "a/" for a folder, as Consul does, and not for the key "a"
+                       */
 };
 
 struct service {
@@ -107,7 +109,7 @@ struct service {
     size_t n_files;
     char **scopes; /* all that the agent follows for it: sorted, none within another; may be none */
     size_t n_scopes;
-struct service_parts parts;
+    struct service_parts parts;
     /* Of a service from the store: "/_host/NAME/", then "/_group/GROUP/" for each group of the
      * host. Their keys hide the keys for all hosts (site_keys.h). */
     struct service_scopes layers;
@@ -159,14 +161,16 @@ int service_parse_confd(const char *name, const char *path, struct bytes text,
  * returns how many are left. */
 size_t service_merge_confd(struct service **services, size_t n);
 
-/* Each named key with this name as a part belongs to this host alone. Not in a service of a group, which says SERVICE_HOST_NAME. */
+/* Each named key with this name as a part belongs to this host alone. Not in a service of a group,
+ * which says SERVICE_HOST_NAME. */
 void service_set_host(struct service *s, const char *host);
 
 /* Fills scopes and parts from the files and their templates. May be repeated. */
 void service_set_scopes(struct service *s);
 /* The scope that a file with finds_keys follows for a full key or prefix. The caller's. */
 char *service_scope_for(const struct service *s, struct bytes key, bool is_prefix);
-/* Makes the service follow the n scopes too, and may drop other grown scopes. Returns false, and changes nothing, if they are too many. */
+/* Makes the service follow the n scopes too, and may drop other grown scopes. Returns false, and
+ * changes nothing, if they are too many. */
 bool service_grow(struct service *s, char *const *scopes, size_t n);
 /* Drops the grown scopes. */
 void service_narrow(struct service *s);

@@ -31,7 +31,7 @@ static int end_file(struct parser *p)
                 : f->dest == NULL ? "dest"
                                   : "each");
     }
-f->line = p->line;
+    f->line = p->line;
     if (f->prefix == NULL) {
         f->prefix = xstrdup("");
     }
@@ -236,19 +236,19 @@ static int place_check(struct parser *p)
 /* Whether the files see a key of the scope. */
 static bool overlaps(const struct service *s, const char *scope)
 {
-const struct service_scopes *all = &s->parts.fixed;
+    const struct service_scopes *all = &s->parts.fixed;
 
-for (size_t i = 0; i < s->n_files; i++) {
-if (s->files[i].dialect == TEMPLATE_CONSUL && s->files[i].n_scopes == 0) {
-return true;
-}
-}
-for (size_t i = 0; i < all->n; i++) {
-if (scope_covers(bytes_str(scope), bytes_str(all->scopes[i]))) {
-return true;
-}
-}
-return scopes_cover(all->scopes, all->n, bytes_str(scope));
+    for (size_t i = 0; i < s->n_files; i++) {
+        if (s->files[i].dialect == TEMPLATE_CONSUL && s->files[i].n_scopes == 0) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < all->n; i++) {
+        if (scope_covers(bytes_str(scope), bytes_str(all->scopes[i]))) {
+            return true;
+        }
+    }
+    return scopes_cover(all->scopes, all->n, bytes_str(scope));
 }
 
 static int complete_marks(struct parser *p)

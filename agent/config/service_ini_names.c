@@ -330,7 +330,8 @@ static int set_minimums(struct parser *p, const char *value)
     return split_keys(p, value, add_minimum);
 }
 
-static int set_choice(struct parser *p, const char *value, const char *no, const char *yes, bool *ret)
+static int set_choice(
+    struct parser *p, const char *value, const char *no, const char *yes, bool *ret)
 {
     bool is_yes = strcasecmp(value, yes) == 0;
 
@@ -439,10 +440,10 @@ static const struct row rows[] = {
     {"owner", ANY_FILE, set_id, 0},
     {"group", ANY_FILE, set_id, 0},
     {"mode", ANY_FILE, set_mode, 0},
-{"mkdir", ANY_FILE, set_mkdir, 0},
-{"dialect", ANY_FILE, set_dialect, 0},
-{"delimiters", ANY_FILE, set_delimiters, 0},
-{"on_error", FILES, set_on_error, 0},
+    {"mkdir", ANY_FILE, set_mkdir, 0},
+    {"dialect", ANY_FILE, set_dialect, 0},
+    {"delimiters", ANY_FILE, set_delimiters, 0},
+    {"on_error", FILES, set_on_error, 0},
 };
 _Static_assert(ARRAY_SIZE(rows) <= 64, "one bit of `seen` for each row");
 
@@ -468,8 +469,8 @@ static int fail_unknown(struct parser *p, const char *name)
 
 static int take_value(struct parser *p, struct ini *ini)
 {
-    bool is_text = p->row->set == set_scopes ||
-p->row->set == set_keys || p->row->set == set_src || p->row->set == set_dest || p->row->set == set_each || p->row->set == set_prefix;
+    bool is_text = p->row->set == set_scopes || p->row->set == set_keys || p->row->set == set_src ||
+        p->row->set == set_dest || p->row->set == set_each || p->row->set == set_prefix;
     struct ini_value v = {0};
     _cleanup_free_ char *marked = NULL;
 

@@ -1,6 +1,8 @@
-/* Which keys a service follows: the keys of its files, the layers of its host, the parts of the catalog that its templates read, and keys that a template of consul-template names itself.
+/* Which keys a service follows: the keys of its files, the layers of its host, the parts of the
+ * catalog that its templates read, and keys that a template of consul-template names itself.
  *
- * For such a key the service follows the whole directory. Rights are given for prefixes, and one watch then serves all keys in it. */
+ * For such a key the service follows the whole directory. Rights are given for prefixes, and one
+ * watch then serves all keys in it. */
 #include "catalog_keys.h"
 #include "scope.h"
 #include "service_impl.h"
@@ -115,7 +117,8 @@ void service_set_scopes(struct service *s)
     add_all(&p->values, p->grown.scopes, p->grown.n);
     for (size_t i = 0; i < s->layers.n; i++) {
         for (size_t k = 0; k < p->fixed.n; k++) {
-            LIST_ADD(p->values.scopes, p->values.n) = xasprintf("%s%s", s->layers.scopes[i], p->fixed.scopes[k] + 1);
+            LIST_ADD(p->values.scopes, p->values.n) =
+                xasprintf("%s%s", s->layers.scopes[i], p->fixed.scopes[k] + 1);
         }
     }
     reduce(&p->values);
@@ -152,7 +155,8 @@ static void join_siblings(struct service_scopes *list)
         size_t deepest = 0;
 
         for (size_t i = 0; i + SIBLINGS_MAX < list->n; i++) {
-            deepest = MAX(deepest, common_directory_len(list->scopes[i], list->scopes[i + SIBLINGS_MAX]));
+            deepest =
+                MAX(deepest, common_directory_len(list->scopes[i], list->scopes[i + SIBLINGS_MAX]));
         }
         if (deepest <= 1 && list->n <= SERVICE_KEYS_MAX) {
             return;
@@ -166,7 +170,8 @@ static void join_siblings(struct service_scopes *list)
     }
 }
 
-/* Earlier scopes stay while there is room: a name may come back, and each new scope costs a read of the store. */
+/* Earlier scopes stay while there is room: a name may come back, and each new scope costs a read of
+ * the store. */
 bool service_grow(struct service *s, char *const *scopes, size_t n)
 {
     struct service_scopes list = {0}, *grown = &s->parts.grown;

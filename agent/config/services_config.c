@@ -59,7 +59,7 @@ static void load_file(struct loader *l, const char *file)
     if (rc == 0) {
         s->host = host_facts_copy(&l->from->host);
         s->digest += host_facts_hash(s->host);
-rc = loader_add_templates(l, path, s, &e);
+        rc = loader_add_templates(l, path, s, &e);
     }
     if (rc < 0) {
         config_add_fault(l->c, origin.group, name, e.text);

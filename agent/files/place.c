@@ -160,14 +160,15 @@ int place_look(const struct place_dir *d, const char *dest, uid_t owner, struct 
     struct strbuf *ret_bytes, struct err *reterr)
 {
     /* O_NONBLOCK: a FIFO must not hold the open up. */
-    _cleanup_close_ int fd =
-d->fd < 0 ? -1 : openat(d->fd, name_of(dest), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    _cleanup_close_ int fd = d->fd < 0
+        ? -1
+        : openat(d->fd, name_of(dest), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     int rc;
 
     *ret = (struct place_look){0};
-if (d->fd < 0) {
-return 0;
-}
+    if (d->fd < 0) {
+        return 0;
+    }
     if (fd < 0) {
         rc = errno == ENOENT || errno == ELOOP
             ? 0

@@ -18,11 +18,11 @@
 enum { PLACE_FILE_MAX = 64 * 1024 * 1024 }; /* the largest file that is read or rendered */
 
 struct place_dir {
-    char *path;     /* owned; as configured, with a slash at its end */
-    int fd; /* owned; -1: the directory is missing, and place_look finds nothing */
+    char *path;      /* owned; as configured, with a slash at its end */
+    int fd;          /* owned; -1: the directory is missing, and place_look finds nothing */
     unsigned n_made; /* by place_dir_make: the directory, and so many less one above it */
-    bool is_shared; /* strangers can put files there */
-    uid_t uid;      /* its owner */
+    bool is_shared;  /* strangers can put files there */
+    uid_t uid;       /* its owner */
 };
 
 /* Opens the directory of dest. -errno with a text for the operator. */
@@ -30,7 +30,8 @@ int place_dir_open(const char *dest, struct place_dir *ret, struct err *reterr);
 void place_dir_close(struct place_dir *d);
 /* Opens the nearest directory above dest that exists. */
 int place_dir_open_nearest(const char *dest, struct place_dir *ret, struct err *reterr);
-/* Makes the directories of the relative path of a file, with mode 0755, and follows no links. Returns a descriptor of the last directory, or -errno. */
+/* Makes the directories of the relative path of a file, with mode 0755, and follows no links.
+ * Returns a descriptor of the last directory, or -errno. */
 int place_make_parents(int directory, const char *path);
 /* Makes and opens the missing directory d->path. */
 int place_dir_make(struct place_dir *d, struct err *reterr);

@@ -1,4 +1,5 @@
-/* mkdir = yes. Each step works within an opened directory, as in place.c. A change that is refused leaves its new directories empty, and so they go again. */
+/* mkdir = yes. Each step works within an opened directory, as in place.c. A change that is refused
+ * leaves its new directories empty, and so they go again. */
 #include <errno.h>
 #include <fcntl.h>
 
@@ -48,7 +49,8 @@ int place_dir_make(struct place_dir *d, struct err *reterr)
         d->n_made += *c == '/';
     }
     fd = place_make_parents(top.fd, d->path + strlen(top.path));
-    rc = fd >= 0 ? place_dir_open(d->path, &made, reterr) : err_because(reterr, fd, "cannot make the directory %s", d->path);
+    rc = fd >= 0 ? place_dir_open(d->path, &made, reterr)
+                 : err_because(reterr, fd, "cannot make the directory %s", d->path);
     if (fd >= 0 && rc == 0) {
         made.n_made = d->n_made;
         place_dir_close(d);

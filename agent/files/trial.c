@@ -62,8 +62,8 @@ static int by_directory(const void *a, const void *b)
         ((const struct trial_place *)a)->directory, ((const struct trial_place *)b)->directory);
 }
 
-/* Returns the path of the nearest directory of dest that exists, where no component is a symbolic link. The caller's.
- * NULL after a line on standard error. */
+/* Returns the path of the nearest directory of dest that exists, where no component is a symbolic
+ * link. The caller's. NULL after a line on standard error. */
 static char *find_directory(const char *dest, const char **ret_rest)
 {
     _cleanup_err_ struct err e = {0};
@@ -79,7 +79,7 @@ static char *find_directory(const char *dest, const char **ret_rest)
     }
     link = xasprintf("/proc/self/fd/%d", d.fd);
     len = readlink(link, path, sizeof(path));
-*ret_rest = dest + strlen(d.path);
+    *ret_rest = dest + strlen(d.path);
     place_dir_close(&d);
     return xstrndup(path, (size_t)MAX(len, 0));
 }
@@ -108,8 +108,8 @@ static int read_list(struct plan *p)
     }
     while (rc == 0 && at < end) {
         const char *staged = at + strlen(at) + 1;
-const char *name;
-char *directory;
+        const char *name;
+        char *directory;
 
         if (staged >= end || at[0] != '/') {
             rc = -EINVAL;

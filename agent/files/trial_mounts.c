@@ -248,7 +248,7 @@ static int cover_directory(struct mounter *m, struct directory *d)
     int rc = strcmp(d->places->directory, "/") == 0 ? -EOPNOTSUPP : open_cover(m, d);
 
     for (size_t i = 0; i < d->n && rc == 0; i++) {
-rc = cover_file(d, &d->places[i]);
+        rc = cover_file(d, &d->places[i]);
     }
     rc = rc == 0 && d->is_overlay ? show_mounted_files(d) : rc;
     rc = rc == 0 ? show_entries(d) : rc;
@@ -260,8 +260,8 @@ static bool needs_cover(const struct directory *d)
     struct stat st;
 
     for (const struct trial_place *f = d->places; f < d->places + d->n; f++) {
-        if (f->staged == NULL || last_name(f) != f->name || fstatat(d->fd, f->name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
-            !S_ISREG(st.st_mode)) {
+        if (f->staged == NULL || last_name(f) != f->name ||
+            fstatat(d->fd, f->name, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode)) {
             return true;
         }
     }
@@ -289,18 +289,17 @@ static int place_file(struct mounter *m, const struct directory *d, const struct
 {
     _cleanup_close_ int staged =
         f->staged[0] == '\0' ? stage_from_memory(m, f) : open_entry(d->fd, f->staged);
-_cleanup_close_ int parent = -1;
+    _cleanup_close_ int parent = -1;
     struct stat st;
 
     if (staged < 0 || fstat(staged, &st) < 0) {
         return -errno;
     }
-parent = place_make_parents(d->cover >= 0 ? d->cover : d->fd, f->name);
-if (parent < 0) {
-return parent;
-}
-return S_ISREG(st.st_mode) ? bind_entry(staged, parent, last_name(f))
-                               : -EINVAL;
+    parent = place_make_parents(d->cover >= 0 ? d->cover : d->fd, f->name);
+    if (parent < 0) {
+        return parent;
+    }
+    return S_ISREG(st.st_mode) ? bind_entry(staged, parent, last_name(f)) : -EINVAL;
 }
 
 static int place_files(struct mounter *m, struct directory *d, struct err *reterr)

@@ -17,7 +17,7 @@ static bool count_key(void *arg, struct bytes setting, const struct mirror_entry
 {
     struct count *c = arg;
 
-c->n += scopes_cover(c->s->scopes, c->s->n_scopes, setting);
+    c->n += scopes_cover(c->s->scopes, c->s->n_scopes, setting);
     return c->n < c->minimum->n_keys;
 }
 
@@ -28,7 +28,7 @@ int minimums_check(const struct service *s, const struct mirror *m, struct err *
         struct count c = {s, &s->minimums[i], 0};
         const char *scope = c.minimum->scope;
 
-settings_walk(&all, bytes_str(scope), count_key, &c);
+        settings_walk(&all, bytes_str(scope), count_key, &c);
         if (c.n < c.minimum->n_keys) {
             return err_set(reterr, -ENODATA,
                 "keys below %s: %u, and the service needs %u. Put the keys, or set min_keys = %s "

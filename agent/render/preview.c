@@ -77,12 +77,12 @@ static int show_file(const struct rendered_file *f, bool diffs)
 
 int preview_show(const struct rendered *r, bool diffs)
 {
-_cleanup_free_ char *left_out = rendered_describe_left_out(r);
-int worst = left_out != NULL ? PREVIEW_FAILED : PREVIEW_SAME;
+    _cleanup_free_ char *left_out = rendered_describe_left_out(r);
+    int worst = left_out != NULL ? PREVIEW_FAILED : PREVIEW_SAME;
 
-if (left_out != NULL) {
-text_printf(stderr, "decreed-agent: %s\n", left_out);
-}
+    if (left_out != NULL) {
+        text_printf(stderr, "decreed-agent: %s\n", left_out);
+    }
     for (size_t i = 0; i < r->n; i++) {
         int outcome = r->files[i].is_left_out ? PREVIEW_SAME : show_file(&r->files[i], diffs);
 

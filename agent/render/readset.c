@@ -14,9 +14,9 @@ void readset_clear(struct readset *s)
     }
     s->n_prefixes = 0;
     s->trace = 0;
-service_scopes_clear(&s->wanted);
-strbuf_clear(&s->paths);
-s->paths_state = 0;
+    service_scopes_clear(&s->wanted);
+    strbuf_clear(&s->paths);
+    s->paths_state = 0;
     s->is_personal = false;
 }
 
@@ -25,7 +25,7 @@ void readset_deinit(struct readset *s)
     readset_clear(s);
     hmap_deinit(&s->keys);
     free(s->prefixes);
-strbuf_deinit(&s->paths);
+    strbuf_deinit(&s->paths);
     *s = (struct readset){0};
 }
 
@@ -71,7 +71,8 @@ static uint64_t state_of(const char *path)
 {
     struct stat st = {0};
     int rc = stat(path, &st);
-    const int64_t facts[] = {rc, (int64_t)st.st_ino, st.st_size, st.st_ctim.tv_sec, st.st_ctim.tv_nsec};
+    const int64_t facts[] = {
+        rc, (int64_t)st.st_ino, st.st_size, st.st_ctim.tv_sec, st.st_ctim.tv_nsec};
 
     return bytes_hash(bytes_make(facts, sizeof(facts)));
 }

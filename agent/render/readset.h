@@ -15,7 +15,7 @@ struct readset {
     int64_t trace; /* both as in struct rollout_render */
     bool is_personal;
     struct service_scopes wanted; /* by files with finds_keys, beyond the fixed scopes */
-    struct strbuf paths; /* of the files that templates have read, each with its NUL */
+    struct strbuf paths;          /* of the files that templates have read, each with its NUL */
     uint64_t paths_state;
     struct bytes marks; /* of secrets; given, and borrowed for the next render */
 };

@@ -31,23 +31,23 @@ static struct rendered_file *add_file(
 /* name and key belong to a file of a set, else they are NULL. */
 static int render_file(struct view *v, const char *name, const char *key, struct rendered_file *ret)
 {
-const char *names[3], *values[3];
-struct template_env env = view_env(v);
-struct err e = {0};
-int rc;
+    const char *names[3], *values[3];
+    struct template_env env = view_env(v);
+    struct err e = {0};
+    int rc;
 
-env.field_names = names;
-env.field_values = values;
-if (name != NULL) {
-names[env.n_fields] = "name";
-values[env.n_fields++] = name;
-names[env.n_fields] = "key";
-values[env.n_fields++] = key;
-}
-if (v->s->group != NULL) {
-names[env.n_fields] = "host";
-values[env.n_fields++] = v->s->host->name;
-}
+    env.field_names = names;
+    env.field_values = values;
+    if (name != NULL) {
+        names[env.n_fields] = "name";
+        values[env.n_fields++] = name;
+        names[env.n_fields] = "key";
+        values[env.n_fields++] = key;
+    }
+    if (v->s->group != NULL) {
+        names[env.n_fields] = "host";
+        values[env.n_fields++] = v->s->host->name;
+    }
     v->n_found = v->n_missed = 0;
     v->has_empty_list = v->is_secret = false;
     rc = template_render(v->f->template, &env, &(struct template_limits){0}, &ret->contents, &e);
@@ -55,8 +55,8 @@ values[env.n_fields++] = v->s->host->name;
     ret->n_missed = v->n_missed;
     ret->has_empty_list = v->has_empty_list;
     ret->is_secret = v->is_secret;
-ret->error = e.text;
-ret->awaits_key = rc == -ENOKEY;
+    ret->error = e.text;
+    ret->awaits_key = rc == -ENOKEY;
     return rc;
 }
 
@@ -130,13 +130,15 @@ static int check_name(const struct service_file *f, const char *key, struct rend
 
     if (!is_file_name(ret->member, SERVICE_FILE_NAME_MAX - MIN(fixed, SERVICE_FILE_NAME_MAX))) {
         ret->error = xasprintf(
-                "the last part of the key %s cannot be a part of a file name: it is empty, too "
-                "long, begins with a dot or a hyphen, or has control characters. Delete the key", key);
+            "the last part of the key %s cannot be a part of a file name: it is empty, too "
+            "long, begins with a dot or a hyphen, or has control characters. Delete the key",
+            key);
         return -EINVAL;
     }
     if (is_taken(f, ret->member)) {
         ret->error = xasprintf("the key %s would replace %s, which another section of the "
-                                 "configuration makes: delete the key", key, ret->dest);
+                               "configuration makes: delete the key",
+            key, ret->dest);
         return -EEXIST;
     }
     return 0;
@@ -146,7 +148,8 @@ static int check_name(const struct service_file *f, const char *key, struct rend
 static int render_member(struct view *v, const char *name, bool may_skip, struct rendered *ret)
 {
     const char *dest = v->f->dest, *at = strstr(dest, SERVICE_SET_NAME);
-    _cleanup_free_ char *path = xasprintf("%.*s%s%s", (int)(at - dest), dest, name, at + strlen(SERVICE_SET_NAME));
+    _cleanup_free_ char *path =
+        xasprintf("%.*s%s%s", (int)(at - dest), dest, name, at + strlen(SERVICE_SET_NAME));
     _cleanup_free_ char *key = xasprintf("%s/%s", v->f->each + strlen(v->f->prefix), name);
     struct rendered_file *f = add_file(ret, v->f, path);
     bool has_place;
@@ -211,7 +214,8 @@ static void mark_left_out(struct rendered *r)
     for (size_t i = 0; i < r->n && r->n_left_out > 0; i++) {
         struct rendered_file *f = &r->files[i];
 
-        f->is_left_out = f->file->skips_failed && bsearch(&f->member, r->left_out, r->n_left_out, sizeof(char *), by_text) != NULL;
+        f->is_left_out = f->file->skips_failed &&
+            bsearch(&f->member, r->left_out, r->n_left_out, sizeof(char *), by_text) != NULL;
         if (f->is_left_out) {
             strbuf_clear(&f->contents);
         }
@@ -229,7 +233,8 @@ char *rendered_describe_left_out(const struct rendered *r)
     }
     for (; i < r->n_left_out && text.len < NAMES_BYTES_MAX; i++) {
         if (i == 0 || strcmp(r->left_out[i - 1], r->left_out[i]) != 0) {
-            strbuf_printf(&text, "%s%.*s", i == 0 ? "left out " : ", ", SERVICE_FILE_NAME_MAX, r->left_out[i]);
+            strbuf_printf(&text, "%s%.*s", i == 0 ? "left out " : ", ", SERVICE_FILE_NAME_MAX,
+                r->left_out[i]);
         }
     }
     strbuf_printf(&text, "%s (%s)", i < r->n_left_out ? " and more" : "", r->why_left_out);
@@ -261,25 +266,27 @@ static int sort_files(struct rendered *r, struct err *reterr)
 static int render_files(const struct service *s, const struct mirror *m, struct lookups *lookups,
     struct readset *reads, struct rendered *ret, struct err *reterr)
 {
-size_t n_failed = 0;
-bool lacks_scopes = false;
+    size_t n_failed = 0;
+    bool lacks_scopes = false;
 
-for (size_t i = 0; i < s->n_files; i++) {
-const struct service_file *f = &s->files[i];
-_cleanup_(view_deinit) struct view v = {.s = s, .f = f, .m = m, .lookups = lookups, .reads = reads};
-int rc = f->each != NULL ? render_set(&v, ret) : render_file(&v, NULL, NULL, add_file(ret, f, f->dest));
+    for (size_t i = 0; i < s->n_files; i++) {
+        const struct service_file *f = &s->files[i];
+        _cleanup_(view_deinit) struct view v = {
+            .s = s, .f = f, .m = m, .lookups = lookups, .reads = reads};
+        int rc = f->each != NULL ? render_set(&v, ret)
+                                 : render_file(&v, NULL, NULL, add_file(ret, f, f->dest));
 
-lacks_scopes = lacks_scopes || v.lacks_scopes; /* an error may come from the empty values */
-n_failed += rc < 0;
-if (rc < 0 && !lacks_scopes && (!s->is_confd || n_failed == s->n_files)) {
-return err_set(reterr, rc, "%s", ret->files[ret->n - 1].error);
-}
-}
-if (lacks_scopes) {
-return err_set(reterr, -EAGAIN, "a template names keys that the host does not follow yet");
-}
-mark_left_out(ret);
-return sort_files(ret, reterr);
+        lacks_scopes = lacks_scopes || v.lacks_scopes; /* an error may come from the empty values */
+        n_failed += rc < 0;
+        if (rc < 0 && !lacks_scopes && (!s->is_confd || n_failed == s->n_files)) {
+            return err_set(reterr, rc, "%s", ret->files[ret->n - 1].error);
+        }
+    }
+    if (lacks_scopes) {
+        return err_set(reterr, -EAGAIN, "a template names keys that the host does not follow yet");
+    }
+    mark_left_out(ret);
+    return sort_files(ret, reterr);
 }
 
 int service_render(const struct service *s, const struct mirror *m, struct lookups *lookups,
@@ -291,9 +298,9 @@ int service_render(const struct service *s, const struct mirror *m, struct looku
     if (reads != NULL) {
         readset_clear(reads);
     }
-rc = s->parts.grows ? 0 : minimums_check(s, m, reterr); /* it needs all scopes */
+    rc = s->parts.grows ? 0 : minimums_check(s, m, reterr); /* it needs all scopes */
     rc = rc == 0 ? render_files(s, m, lookups, reads, ret, reterr) : rc;
-rc = rc == 0 && s->parts.grows ? minimums_check(s, m, reterr) : rc;
+    rc = rc == 0 && s->parts.grows ? minimums_check(s, m, reterr) : rc;
     if (lookups != NULL && lookups_are_missing(lookups)) {
         rc = SERVICE_RENDER_WAITS; /* a template may have failed only for want of an answer */
     }
@@ -316,19 +323,19 @@ bool rendered_equal(const struct rendered *a, const struct rendered *b)
 
 void rendered_file_deinit(struct rendered_file *f)
 {
-free(f->dest);
-free(f->member);
-free(f->error);
-strbuf_deinit(&f->contents);
+    free(f->dest);
+    free(f->member);
+    free(f->error);
+    strbuf_deinit(&f->contents);
 }
 
 void rendered_deinit(struct rendered *r)
 {
-for (size_t i = 0; i < r->n; i++) {
-rendered_file_deinit(&r->files[i]);
-}
-texts_free(r->left_out, r->n_left_out);
-free(r->why_left_out);
+    for (size_t i = 0; i < r->n; i++) {
+        rendered_file_deinit(&r->files[i]);
+    }
+    texts_free(r->left_out, r->n_left_out);
+    free(r->why_left_out);
     free(r->files);
     *r = (struct rendered){0};
 }

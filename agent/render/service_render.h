@@ -12,9 +12,9 @@ struct rendered_file {
     const struct service_file *file; /* borrowed from the service */
     char *dest;                      /* owned; of a set: with the last part of its key */
     struct strbuf contents;
-    char *member; /* owned; of a set: the last part of its key */
-    bool is_left_out; /* a failed member: its file stays as it is, or absent */
-    bool awaits_key; /* the reason for `error` */
+    char *member;             /* owned; of a set: the last part of its key */
+    bool is_left_out;         /* a failed member: its file stays as it is, or absent */
+    bool awaits_key;          /* the reason for `error` */
     size_t n_found, n_missed; /* keys that the template has asked for */
     bool has_empty_list;      /* it has asked for the keys below a prefix, and there were none */
     bool is_secret;           /* it has found a key with a mark in reads->marks */
@@ -36,9 +36,11 @@ enum { SERVICE_RENDER_WAITS = 1 };
  * {{.key}}, the key as templates see it. Returns SERVICE_RENDER_WAITS when a template looked up a
  * name that `lookups` does not know yet: start the lookups, and render again when they have
  * answered. Returns -EINVAL with a text when a file could not be rendered, or when two files have
- * the same destination; -ENODATA when there are fewer keys than min_keys; -ENOKEY when a template waits for a key; -EAGAIN when the service must grow by reads->wanted first. For a service of confd
- * the file's `error` says so instead, and only a service without any rendered file is an error.
- * Texts name keys, never values. reads, if not NULL, gets the keys that the result depends on. */
+ * the same destination; -ENODATA when there are fewer keys than min_keys; -ENOKEY when a template
+ * waits for a key; -EAGAIN when the service must grow by reads->wanted first. For a service of
+ * confd the file's `error` says so instead, and only a service without any rendered file is an
+ * error. Texts name keys, never values. reads, if not NULL, gets the keys that the result depends
+ * on. */
 int service_render(const struct service *s, const struct mirror *m, struct lookups *lookups,
     struct readset *reads, struct rendered *ret, struct err *reterr);
 bool rendered_equal(const struct rendered *a, const struct rendered *b);

@@ -1,6 +1,7 @@
 /* A walk keeps the next entry of each layer, and takes the smallest.
  *
- * The scope "/a-b" lies between the key "/a" and the keys below "/a/". So a walk takes such scopes together, as one range. */
+ * The scope "/a-b" lies between the key "/a" and the keys below "/a/". So a walk takes such scopes
+ * together, as one range. */
 #include "settings.h"
 
 #include "scope.h"
@@ -18,7 +19,8 @@ struct head {
     struct bytes setting; /* of next */
 };
 
-struct bytes settings_key(const struct service *s, size_t layer, struct bytes setting, struct strbuf *out)
+struct bytes settings_key(
+    const struct service *s, size_t layer, struct bytes setting, struct strbuf *out)
 {
     strbuf_clear(out);
     if (layer < s->layers.n) {
@@ -49,7 +51,8 @@ static bool offer(void *arg, const struct mirror_entry *e)
     struct walk *w = arg;
     struct bytes setting = service_setting_of(w->all.s, mirror_key(e));
 
-    w->is_stopped = scopes_cover(w->all.scopes.scopes, w->all.scopes.n, setting) && !w->visit(w->arg, setting, e);
+    w->is_stopped = scopes_cover(w->all.scopes.scopes, w->all.scopes.n, setting) &&
+        !w->visit(w->arg, setting, e);
     return !w->is_stopped;
 }
 
@@ -67,7 +70,9 @@ static void advance(const struct walk *w, size_t layer, struct bytes from, struc
     const struct service *s = w->all.s;
 
     *h = (struct head){.passed = h->next};
-    (w->all.is_exact ? mirror_walk_exact : mirror_walk)(w->all.m, settings_key(s, layer, from, &start), settings_key(s, layer, strbuf_bytes(&w->end), &end), take_next, h);
+    (w->all.is_exact ? mirror_walk_exact : mirror_walk)(w->all.m,
+        settings_key(s, layer, from, &start), settings_key(s, layer, strbuf_bytes(&w->end), &end),
+        take_next, h);
     if (h->next != NULL) {
         h->setting = bytes_skip(mirror_key(h->next), start.len - from.len);
     }
@@ -85,7 +90,8 @@ static void merge(struct walk *w, struct bytes from)
         struct head first = {0};
 
         for (size_t i = 0; i < n; i++) {
-            if (heads[i].next != NULL && (first.next == NULL || bytes_cmp(heads[i].setting, first.setting) < 0)) {
+            if (heads[i].next != NULL &&
+                (first.next == NULL || bytes_cmp(heads[i].setting, first.setting) < 0)) {
                 first = heads[i];
             }
         }
@@ -100,7 +106,8 @@ static void merge(struct walk *w, struct bytes from)
     }
 }
 
-void settings_walk(const struct settings *all, struct bytes from, bool (*visit)(void *arg, struct bytes setting, const struct mirror_entry *e), void *arg)
+void settings_walk(const struct settings *all, struct bytes from,
+    bool (*visit)(void *arg, struct bytes setting, const struct mirror_entry *e), void *arg)
 {
     struct walk w = {.all = *all, .visit = visit, .arg = arg};
 
@@ -110,7 +117,9 @@ void settings_walk(const struct settings *all, struct bytes from, bool (*visit)(
         strbuf_clear(&w.end);
         scope_end(start, &w.end);
         w.all.scopes = (struct service_scopes){&all->scopes.scopes[i], 0};
-        for (; i < all->scopes.n && bytes_cmp(bytes_str(all->scopes.scopes[i]), strbuf_bytes(&w.end)) < 0; i++) {
+        for (; i < all->scopes.n &&
+             bytes_cmp(bytes_str(all->scopes.scopes[i]), strbuf_bytes(&w.end)) < 0;
+             i++) {
             w.all.scopes.n++;
         }
         start = bytes_cmp(start, from) < 0 ? from : start;
@@ -120,7 +129,8 @@ void settings_walk(const struct settings *all, struct bytes from, bool (*visit)(
         if (all->s->layers.n > 0) {
             merge(&w, start);
         } else {
-            (all->is_exact ? mirror_walk_exact : mirror_walk)(all->m, start, strbuf_bytes(&w.end), offer, &w);
+            (all->is_exact ? mirror_walk_exact : mirror_walk)(
+                all->m, start, strbuf_bytes(&w.end), offer, &w);
         }
     }
     strbuf_deinit(&w.end);

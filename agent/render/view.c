@@ -1,4 +1,6 @@
-/* A template sees the settings of its file's scopes, without the prefix. Each read is noted, also in the layers that lack the key. A key that an earlier layer hides is not read: so this host proves nothing about it in a rollout. */
+/* A template sees the settings of its file's scopes, without the prefix. Each read is noted, also
+ * in the layers that lack the key. A key that an earlier layer hides is not read: so this host
+ * proves nothing about it in a rollout. */
 #include "view.h"
 
 #include <errno.h>
@@ -33,7 +35,8 @@ static struct bytes full_key(struct view *v, struct bytes key)
 static void note_found(struct view *v, const struct mirror_entry *e)
 {
     v->n_found++;
-    v->is_secret = v->is_secret || (v->reads != NULL && secret_is_marked(v->reads->marks, mirror_key(e)));
+    v->is_secret =
+        v->is_secret || (v->reads != NULL && secret_is_marked(v->reads->marks, mirror_key(e)));
 }
 
 static bool view_get(void *data, struct bytes key, struct bytes *ret_value)
@@ -56,10 +59,12 @@ static bool visit_setting(void *arg, struct bytes setting, const struct mirror_e
     if (bytes_starts_with(setting, w->from)) {
         note_found(w->v, e);
     }
-    return setting.len < w->v->prefix_len || w->visit(w->arg, bytes_skip(setting, w->v->prefix_len), mirror_value(e));
+    return setting.len < w->v->prefix_len ||
+        w->visit(w->arg, bytes_skip(setting, w->v->prefix_len), mirror_value(e));
 }
 
-static void view_walk(void *data, struct bytes from, bool (*visit)(void *arg, struct bytes key, struct bytes value), void *arg)
+static void view_walk(void *data, struct bytes from,
+    bool (*visit)(void *arg, struct bytes key, struct bytes value), void *arg)
 {
     struct view *v = data;
     struct walk w = {v, full_key(v, from), visit, arg};
@@ -74,7 +79,8 @@ static bool view_may_read(void *data, struct bytes key)
 {
     struct view *v = data;
 
-    return scopes_cover(v->settings.scopes.scopes, v->settings.scopes.n, full_key(v, key)) || v->f->finds_keys;
+    return scopes_cover(v->settings.scopes.scopes, v->settings.scopes.n, full_key(v, key)) ||
+        v->f->finds_keys;
 }
 
 /* ---- reads ---- */
@@ -107,7 +113,8 @@ static void note_read(struct view *v, struct bytes key, bool is_prefix)
     if (is_news && kind == INPUT_SHARED && (v->s->group == NULL || !service_is_extra(v->s, key))) {
         v->reads->trace ^= rollout_hash(rollout_key_id(key), is_prefix);
     }
-    if (kind != INPUT_SHARED || (is_prefix && (has_scope_below(&v->s->own, key) || has_scope_below(&v->s->live, key)))) {
+    if (kind != INPUT_SHARED ||
+        (is_prefix && (has_scope_below(&v->s->own, key) || has_scope_below(&v->s->live, key)))) {
         note_personal(v);
     }
 }
@@ -116,7 +123,8 @@ static void view_read(void *data, struct bytes key, bool is_prefix)
 {
     struct view *v = data;
     struct bytes full = full_key(v, key);
-    const struct mirror_entry *e = !is_prefix && v->s->layers.n > 0 ? settings_get(&v->settings, full) : NULL;
+    const struct mirror_entry *e =
+        !is_prefix && v->s->layers.n > 0 ? settings_get(&v->settings, full) : NULL;
     size_t last = e != NULL ? service_layer_of(v->s, mirror_key(e)) : v->s->layers.n;
 
     for (size_t i = 0; i <= last; i++) {
@@ -152,7 +160,8 @@ static bool visit_record(void *arg, const struct mirror_entry *e)
 }
 
 /* Keys are not cleaned: an id with ".." must not pass for an instance of another host. */
-static void view_catalog(void *data, struct bytes key, bool is_prefix, bool (*visit)(void *arg, struct bytes key, struct bytes value), void *arg)
+static void view_catalog(void *data, struct bytes key, bool is_prefix,
+    bool (*visit)(void *arg, struct bytes key, struct bytes value), void *arg)
 {
     struct view *v = data;
     _cleanup_strbuf_ struct strbuf end = {0};
@@ -166,7 +175,8 @@ static void view_catalog(void *data, struct bytes key, bool is_prefix, bool (*vi
         strbuf_append_bytes(&end, key);
         strbuf_append_char(&end, '\0');
     }
-    mirror_walk_exact(v->m, key, strbuf_bytes(&end), visit_record, &(struct walk){v, key, visit, arg});
+    mirror_walk_exact(
+        v->m, key, strbuf_bytes(&end), visit_record, &(struct walk){v, key, visit, arg});
 }
 
 /* ---- the host ---- */
@@ -245,7 +255,24 @@ struct template_env view_env(struct view *v)
     if (v->f->finds_keys) {
         v->settings.scopes = s->parts.values;
     }
-    return (struct template_env){.data = v, .get = view_get, .walk = view_walk, .read = v->reads != NULL ? view_read : NULL, .may_read = view_may_read, .knows = v->f->finds_keys ? view_knows : NULL, .hides_built_keys = !s->is_previewed, .catalog = view_catalog, .instances_min = s->instances_min >= 0 ? (unsigned)s->instances_min : !is_consul, .datacenter = s->host != NULL && s->host->datacenter[0] != '\0' ? s->host->datacenter : NULL, .host = s->host != NULL ? view_host : NULL, .getenv = view_getenv, .now_ns = view_now_ns, .file_exists = view_file_exists, .read_file = view_read_file, .local_zone = view_local_zone, .resolve = v->lookups != NULL ? view_resolve : NULL};
+    return (struct template_env){.data = v,
+        .get = view_get,
+        .walk = view_walk,
+        .read = v->reads != NULL ? view_read : NULL,
+        .may_read = view_may_read,
+        .knows = v->f->finds_keys ? view_knows : NULL,
+        .hides_built_keys = !s->is_previewed,
+        .catalog = view_catalog,
+        .instances_min = s->instances_min >= 0 ? (unsigned)s->instances_min : !is_consul,
+        .datacenter =
+            s->host != NULL && s->host->datacenter[0] != '\0' ? s->host->datacenter : NULL,
+        .host = s->host != NULL ? view_host : NULL,
+        .getenv = view_getenv,
+        .now_ns = view_now_ns,
+        .file_exists = view_file_exists,
+        .read_file = view_read_file,
+        .local_zone = view_local_zone,
+        .resolve = v->lookups != NULL ? view_resolve : NULL};
 }
 
 void view_deinit(struct view *v)

@@ -10,7 +10,7 @@ struct view {
     const struct service *s;
     const struct service_file *f;
     const struct mirror *m;
-    struct readset *reads; /* may be NULL */
+    struct readset *reads;   /* may be NULL */
     struct lookups *lookups; /* may be NULL */
 
     size_t n_found, n_missed; /* all four as in struct rendered_file */
@@ -21,7 +21,7 @@ struct view {
     struct settings settings;
     size_t prefix_len;
     struct strbuf key, layered; /* scratch: a full key, and the same in a layer */
-    bool begins_list; /* `ls` goes on with further walks */
+    bool begins_list;           /* `ls` goes on with further walks */
 };
 
 /* Needs the first five members. The environment has no fields yet. */

@@ -13,6 +13,7 @@
 #include "plan_files.h"
 #include "plan_keys.h"
 #include "scope.h"
+#include "sieve.h"
 
 enum {
     TRIES_MAX = 3,
@@ -36,6 +37,8 @@ struct plan_service {
     struct change change;
     struct trial_file *trial_files;
     struct trial trial;
+    struct sieve sieve;
+    bool has_passed;   /* the last check, without the members that are left out */
     size_t next_check; /* 0 is the check of the service, and the checks of its files follow */
     struct service_command control;
     json_t *answer;
@@ -50,6 +53,7 @@ static void step(struct plan_service *t);
 
 static void end_try(struct plan_service *t)
 {
+    sieve_deinit(&t->sieve);
     change_deinit(&t->change);
     rendered_deinit(&t->rendered);
     free(TAKE_PTR(t->trial_files));
@@ -100,7 +104,10 @@ json_t *plan_service_untried(const struct service *s, const char *why)
 /* result is NULL if there is nothing to tell. */
 static void finish(struct plan_service *t, const char *result, const char *note)
 {
+    _cleanup_free_ char *left_out = rendered_describe_left_out(&t->rendered);
+
     if (result != NULL) {
+        note = note[0] == '\0' && left_out != NULL ? left_out : note;
         (void)json_object_update_new(t->answer, describe(t->s, result, note));
     }
     t->lookups = lookups_free(t->lookups);
@@ -152,10 +159,7 @@ static void compare(struct plan_service *t)
             finish(t, PLAN_REFUSED, f->error);
             return;
         }
-        c->files[c->n++] = (struct change_file){.dest = f->dest,
-            .contents = strbuf_bytes(&f->contents),
-            .attrs = f->file->attrs,
-            .is_secret = f->is_secret};
+        c->files[c->n++] = change_file_of(f);
     }
     start_job(t, TRY_COMPARING);
 }
@@ -176,7 +180,7 @@ static void render(struct plan_service *t)
     if (rc == SERVICE_RENDER_WAITS) {
         lookups_start(t->lookups);
     } else if (rc < 0) {
-        finish(t, PLAN_REFUSED, t->error.text);
+        finish(t, rc == -EAGAIN ? PLAN_NOT_CHECKED : PLAN_REFUSED, t->error.text);
     } else if (reads_plan) {
         compare(t);
     } else {
@@ -213,8 +217,8 @@ static bool is_live(const struct plan_service *t)
     for (size_t i = 0; i < t->env.changed->n; i++) {
         struct bytes key = t->env.changed->entries[i].key;
 
-        if (scopes_cover(t->s->scopes, t->s->n_scopes, key) &&
-            !scopes_cover(t->s->live.scopes, t->s->live.n, key)) {
+        if (scopes_cover(t->s->parts.values.scopes, t->s->parts.values.n, key) &&
+            !scopes_cover(t->s->live.scopes, t->s->live.n, service_setting_of(t->s, key))) {
             return false;
         }
     }
@@ -226,7 +230,7 @@ static void judge_files(struct plan_service *t)
     const struct change *c = &t->change;
 
     if (t->job_rc == 0 && (c->n_changed == 0 || c->only_drift)) {
-        finish(t, NULL, NULL);
+        finish(t, t->rendered.n_left_out > 0 ? PLAN_NO_CHECK : NULL, "");
     } else if (t->job_rc < 0) {
         finish(t, PLAN_REFUSED, t->error.text);
     } else if (!is_live(t) && change_is_shrunk(c, &t->rendered, &t->error)) {
@@ -246,12 +250,28 @@ static void judge_files(struct plan_service *t)
     }
 }
 
+/* After a check. The output of a command may quote proposed values, so the sieve gets none. */
+static bool goes_on(struct plan_service *t)
+{
+    const struct service_command *c = &t->env.command;
+    enum sieve_step next = c->is_impossible || c->has_no_result || c->timed_out
+        ? SIEVE_FAILED
+        : sieve_step(&t->sieve, &t->change, &t->rendered, c->ok ? NULL : "failed");
+
+    t->has_passed = next == SIEVE_PASSED;
+    if (next == SIEVE_AGAIN) {
+        t->trial = t->sieve.trial;
+        t->next_check = 0;
+    }
+    return next != SIEVE_FAILED;
+}
+
 static void judge_check(struct plan_service *t)
 {
     const struct service_command *c = &t->env.command;
     _cleanup_free_ char *note = c->ok ? NULL : xasprintf("the check %s", c->error);
 
-    if (c->ok) {
+    if (t->has_passed) {
         finish(t, PLAN_PASSED, "");
     } else if (c->is_impossible || c->has_no_result) {
         finish(t, PLAN_NOT_CHECKED, c->error);
@@ -295,7 +315,7 @@ static void step(struct plan_service *t)
         judge_files(t);
         break;
     case TRY_CHECKING:
-        if (!t->env.command.ok || !start_next_check(t)) {
+        if (!goes_on(t) || !start_next_check(t)) {
             start_job(t, TRY_CONFIRMING);
         }
         break;
@@ -304,7 +324,7 @@ static void step(struct plan_service *t)
         judge_check(t);
         break;
     case TRY_CONFIRMING:
-        if (t->job_rc == 0 && t->env.wants_control && !t->env.command.ok) {
+        if (t->job_rc == 0 && t->env.wants_control && !t->has_passed) {
             start_control(t);
         } else if (t->job_rc == 0) {
             judge_check(t);

@@ -16,7 +16,7 @@ struct inputs *inputs_new(const struct inputs *like)
         all->version = like->version;
         all->definition = like->definition;
         all->stamp = like->stamp;
-all->extras = like->extras;
+        all->extras = like->extras;
     }
     return inputs_ref(all);
 }

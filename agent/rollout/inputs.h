@@ -33,7 +33,7 @@ struct inputs {
     struct rollout_version version; /* of the shared keys */
     int64_t definition;             /* the digest of templates and shared scopes */
     int64_t stamp;                  /* see rollout_change.h; 0 before a render */
-    int64_t extras; /* a digest of the scopes with extra keys; not kept on disk */
+    int64_t extras;                 /* a digest of the scopes with extra keys; not kept on disk */
     struct arena arena;
     unsigned n_refs;
 };

@@ -185,7 +185,7 @@ static void sum_up(const struct table *t, struct rollout_change *c)
         if (is_in_use(p)) {
             continue;
         }
-c->extras = input->is_extra ? t->wanted->extras : c->extras;
+        c->extras = input->is_extra ? t->wanted->extras : c->extras;
         if (c->n_keys <= NAMES_MAX) {
             strbuf_append_str(&names, c->n_keys > 0 ? ", " : "");
             strbuf_append_bytes(&names, c->n_keys < NAMES_MAX ? input->key : BYTES_LITERAL("..."));

@@ -48,10 +48,10 @@ void rollout_past_start(struct rollout *r, enum rollout_past_id id, int64_t revi
     }
     r->past_id = id;
     r->past_revision = revision;
-if (r->s->n_scopes == 0) {
-on_past_contact(r, SYNC_REFUSED, "the service has no keys");
-return;
-}
+    if (r->s->n_scopes == 0) {
+        on_past_contact(r, SYNC_REFUSED, "the service has no keys");
+        return;
+    }
     for (size_t i = 0; i < r->s->n_scopes; i++) {
         if (env->reach(env->data, r->s->scopes[i]) == MIRROR_REACH_NONE) {
             on_past_denied(r);

@@ -87,7 +87,7 @@ static struct rollout_turn turn_parse(const json_t *json, int64_t now)
         {.version = version_parse(json, "change", now),
             .definition = v3_int(json, "definition"),
             .stamp = v3_int(json, "stamp"),
-.extras = v3_int(json, "extras"),
+            .extras = v3_int(json, "extras"),
             .n_keys = MIN(json_array_size(keys) / 2, (size_t)ROLLOUT_KEYS_MAX),
             .has_more = v3_bool(json, "more"),
             .has_new_templates = v3_bool(json, "templates"),
@@ -165,8 +165,8 @@ static json_t *turn_json(const struct rollout_turn *t)
         (void)json_array_append_new(keys, json_integer(c->keys[i].id));
         (void)json_array_append_new(keys, json_integer(c->keys[i].mod_revision));
     }
-    return json_pack("{s:s, s:o, s:I, s:I, s:o, s:b, s:b, s:s, s:o*}", "host", t->host.text, "change",
-        version_json(c->version), "definition", (json_int_t)c->definition, "stamp",
+    return json_pack("{s:s, s:o, s:I, s:I, s:o, s:b, s:b, s:s, s:o*}", "host", t->host.text,
+        "change", version_json(c->version), "definition", (json_int_t)c->definition, "stamp",
         (json_int_t)c->stamp, "keys", keys, "more", c->has_more, "templates", c->has_new_templates,
         "names", c->names.text, "extras", c->extras != 0 ? json_integer(c->extras) : NULL);
 }

@@ -38,7 +38,7 @@ static bool is_covered(const struct rollout_record *r, const struct rollout_chan
 {
     size_t n = 0;
 
-if (rollout_proofs_have(&r->stamps, c->stamp) || is_resumed(r, c)) {
+    if (rollout_proofs_have(&r->stamps, c->stamp) || is_resumed(r, c)) {
         return true;
     }
     for (size_t i = 0; i < c->n_keys; i++) {

@@ -133,7 +133,8 @@ static bool settles(
     rollout_change_find(lost, newest, now);
     for (size_t i = 0; i < lost->n_keys && c->is_personal; i++) {
         const struct rollout_key *key = find_key(c, lost->keys[i].id);
-        bool is_deleted = now[i] == NULL && lost->keys[i].mod_revision > 0 && (lost->extras == 0 || (newest != NULL && lost->extras == newest->extras));
+        bool is_deleted = now[i] == NULL && lost->keys[i].mod_revision > 0 &&
+            (lost->extras == 0 || (newest != NULL && lost->extras == newest->extras));
 
         if ((key == NULL || key->is_blind) && !is_deleted) {
             return false;
@@ -271,11 +272,13 @@ static bool is_current(const struct rollout_host *h)
     return h->phase == ROLLOUT_RESTS && rollout_change_is_empty(&h->wish.change);
 }
 
-/* To a host of other groups, a refused extra key looks deleted. No version tells whether a host lags behind such a key, so its revision must. */
+/* To a host of other groups, a refused extra key looks deleted. No version tells whether a host
+ * lags behind such a key, so its revision must. */
 static bool sees_held_keys(const struct rollout_turn *hold, const struct rollout_host *h)
 {
     return hold->change.extras == 0 || rollout_turn_is_own(hold, h) ||
-        (hold->change.extras == h->newest->extras && h->newest->version.revision >= hold->change.version.revision);
+        (hold->change.extras == h->newest->extras &&
+            h->newest->version.revision >= hold->change.version.revision);
 }
 
 static bool has_extra_put(const struct inputs *all, int64_t after)
@@ -298,15 +301,17 @@ static enum correction correction_of(struct rollout_step *s, const struct rollou
     bool may_be_more = held->has_more && has_other_keys;
     size_t n;
 
-if (!sees_held_keys(&r->hold, h)) {
-return CORRECTION_NONE;
-}
+    if (!sees_held_keys(&r->hold, h)) {
+        return CORRECTION_NONE;
+    }
     /* An abort covers all that was put before it. A version does not tell when a key was deleted,
      * so a deletion ends an abort only if it restores the accepted values. */
     if (r->order == ROLLOUT_ABORTED) {
-        return now.newest > r->mod_revision || (held->extras != 0 && has_extra_put(h->newest, r->mod_revision)) ||
+        return now.newest > r->mod_revision ||
+                (held->extras != 0 && has_extra_put(h->newest, r->mod_revision)) ||
                 (held->has_new_templates ? has_other_templates && held->n_keys == 0
-                                         : rollout_version_same(now, r->base) && (held->extras == 0 || is_current(h)))
+                                         : rollout_version_same(now, r->base) &&
+                            (held->extras == 0 || is_current(h)))
             ? CORRECTION_ALL
             : CORRECTION_NONE;
     }

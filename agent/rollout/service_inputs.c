@@ -65,8 +65,8 @@ static uint32_t digest_shared(const struct service *s, char *const *scopes, size
 
 int64_t service_definition(const struct service *s)
 {
-    int64_t keys = rollout_hash(
-        digest_shared(s, s->parts.fixed.scopes, s->parts.fixed.n), digest_shared(s, s->live.scopes, s->live.n));
+    int64_t keys = rollout_hash(digest_shared(s, s->parts.fixed.scopes, s->parts.fixed.n),
+        digest_shared(s, s->live.scopes, s->live.n));
 
     /* The digest of a group's service has its keys as they are written. */
     return rollout_hash(s->group != NULL ? 0 : keys, s->templates_digest) & UINT32_MAX;
@@ -74,17 +74,17 @@ int64_t service_definition(const struct service *s)
 
 char *service_group_prefix(const struct service *s)
 {
-const struct service_scopes *all = &s->parts.fixed;
+    const struct service_scopes *all = &s->parts.fixed;
 
-if (s->group != NULL) {
-return xasprintf(SITE_GROUP_VALUES "%s/", s->group);
-}
-for (size_t i = 0; i < all->n; i++) {
-if (!is_own(s, bytes_str(all->scopes[i]))) {
-return scope_below(all->scopes[i]);
-}
-}
-return scope_below(all->n > 0 ? all->scopes[0] : KEYLESS_PREFIX);
+    if (s->group != NULL) {
+        return xasprintf(SITE_GROUP_VALUES "%s/", s->group);
+    }
+    for (size_t i = 0; i < all->n; i++) {
+        if (!is_own(s, bytes_str(all->scopes[i]))) {
+            return scope_below(all->scopes[i]);
+        }
+    }
+    return scope_below(all->n > 0 ? all->scopes[0] : KEYLESS_PREFIX);
 }
 
 char *service_group(const struct service *s)
@@ -110,7 +110,8 @@ static bool add_entry(void *arg, const struct mirror_entry *e)
     if (scope_covers(w->scope, input.key)) {
         classify(w->s, &input);
         inputs_add(w->all, input);
-        if (input.kind != INPUT_LIVE && !is_own(w->s, w->scope) && !service_is_extra(w->s, input.key)) {
+        if (input.kind != INPUT_LIVE && !is_own(w->s, w->scope) &&
+            !service_is_extra(w->s, input.key)) {
             version->newest = MAX(version->newest, e->mod_revision);
             version->n_keys++;
         }
@@ -118,7 +119,8 @@ static bool add_entry(void *arg, const struct mirror_entry *e)
     return true;
 }
 
-static void add_scopes(struct walk *w, const struct mirror *m, const struct service_scopes *list, bool is_exact)
+static void add_scopes(
+    struct walk *w, const struct mirror *m, const struct service_scopes *list, bool is_exact)
 {
     for (size_t i = 0; i < list->n; i++) {
         _cleanup_strbuf_ struct strbuf end = {0};
@@ -135,9 +137,9 @@ struct inputs *service_inputs(const struct service *s, const struct mirror *m, i
 
     w.all->version.revision = revision;
     w.all->definition = service_definition(s);
-w.all->extras = 1 + (int64_t)digest_shared(s, s->scopes, s->n_scopes);
-add_scopes(&w, m, &s->parts.values, s->parts.has_folders);
-add_scopes(&w, m, &s->parts.catalog, true);
+    w.all->extras = 1 + (int64_t)digest_shared(s, s->scopes, s->n_scopes);
+    add_scopes(&w, m, &s->parts.values, s->parts.has_folders);
+    add_scopes(&w, m, &s->parts.catalog, true);
     inputs_sort(w.all);
     return w.all;
 }
@@ -160,12 +162,12 @@ struct inputs *service_adopt_inputs(const struct service *s, const struct inputs
 struct mirror *service_mirror(const struct service *s, const struct inputs *all)
 {
     struct mirror *m = mirror_new(NULL, NULL);
-size_t service;
+    size_t service;
 
-if (s->n_scopes == 0) {
-return m;
-}
-service = mirror_add_service(m, s->n_scopes, s->scopes);
+    if (s->n_scopes == 0) {
+        return m;
+    }
+    service = mirror_add_service(m, s->n_scopes, s->scopes);
     mirror_build(m);
     mirror_load_begin(m);
     for (size_t i = 0; i < all->n; i++) {

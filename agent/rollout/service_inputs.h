@@ -8,11 +8,13 @@
 
 /* A key outside the scopes counts as INPUT_OWN: it may belong to another host. */
 enum input_kind service_kind_of(const struct service *s, struct bytes key);
-/* Whether other hosts of the rollout may not follow the key: it belongs to a further group of this host, or a render has computed its name. */
+/* Whether other hosts of the rollout may not follow the key: it belongs to a further group of this
+ * host, or a render has computed its name. */
 bool service_is_extra(const struct service *s, struct bytes key);
 /* The digest of the templates and of the shared and live scopes. Equal on all hosts of a group. */
 int64_t service_definition(const struct service *s);
-/* The prefix below the first shared scope, or that of the group's values; and the GROUP of fleet_keys.h. The caller's. */
+/* The prefix below the first shared scope, or that of the group's values; and the GROUP of
+ * fleet_keys.h. The caller's. */
 char *service_group_prefix(const struct service *s);
 char *service_group(const struct service *s);
 
