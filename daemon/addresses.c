@@ -16,36 +16,6 @@
 
 /* ---- what others are told ---- */
 
-/* Returns the address from which this host reaches hosts outside its own networks, or NULL without
- * a default route. etcd advertises the same address. Connecting a datagram socket sends nothing. */
-static char *routed_address(void)
-{
-    /* For documentation (RFC 5737, RFC 3849), so usually behind the default route. */
-    static const char *const outside[] = {"192.0.2.1", "2001:db8::1"};
-    char *host = NULL;
-
-    for (size_t i = 0; host == NULL && i < ARRAY_SIZE(outside); i++) {
-        struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = AI_NUMERICHOST}, *to;
-        struct sockaddr_storage own;
-        socklen_t len = sizeof(own);
-        char text[NI_MAXHOST];
-        _cleanup_close_ int fd = -1;
-
-        if (getaddrinfo(outside[i], "9", &hints, &to) != 0) {
-            continue;
-        }
-        fd = socket(to->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-        if (fd >= 0 && connect(fd, to->ai_addr, to->ai_addrlen) == 0 &&
-            getsockname(fd, (struct sockaddr *)&own, &len) == 0 &&
-            getnameinfo(
-                (struct sockaddr *)&own, len, text, sizeof(text), NULL, 0, NI_NUMERICHOST) == 0) {
-            host = xstrdup(text);
-        }
-        freeaddrinfo(to);
-    }
-    return host;
-}
-
 /* Returns the host on which this member listens at a port, if possible not a loopback address. NULL
  * if it listens there on all addresses, or not at all. */
 static char *listened_host(const struct str_list *listened, unsigned port)
@@ -77,7 +47,7 @@ static int replace_any(struct address *a, const char *url, const struct str_list
     _cleanup_str_list_ struct str_list own = address_list_own(AF_INET, true);
     char *host = listened_host(listened, a->port);
 
-    host = host != NULL ? host : routed_address();
+    host = host != NULL ? host : address_routed();
     if (host == NULL && own.n == 1) {
         host = xstrdup(own.items[0]);
     }

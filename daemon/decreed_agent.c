@@ -98,6 +98,8 @@ static int run_agent(const struct options *o, const char *password)
         .conf_dir = option_string(o, OPT_CONF_DIR),
         .state_dir = state_dir,
         .prefix = "",
+        .address = option_string(o, OPT_ADDRESS),
+        .labels = option_string(o, OPT_LABELS),
         .is_sandboxed = getenv(UNIT_VARIABLE) != NULL && geteuid() == 0,
         .takes_site = option_flag(o, OPT_SERVICES_FROM_STORE),
         .once = is_preview || option_flag(o, OPT_ONCE),

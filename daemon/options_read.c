@@ -398,6 +398,32 @@ static void set_secure_defaults(struct options *o)
         is_ipv6 ? "https://[::]:2380" : "https://0.0.0.0:2380", "--listen-peer-urls", NULL);
 }
 
+/* Both go into the files of services as they are. */
+static int check_host_facts(const struct options *o, struct err *reterr)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:/";
+    const char *address = option_string(o, OPT_ADDRESS), *at = option_string(o, OPT_LABELS);
+    const char *colon = strchr(address, ':');
+
+    if (address[strspn(address, plain)] != '\0' || strchr(address, '/') != NULL ||
+        (colon != NULL && colon == strrchr(address, ':'))) {
+        return err_set(reterr, -EINVAL, "%s: expected an IP address or a host name, without a port",
+            option_origin(o, OPT_ADDRESS));
+    }
+    for (; *at != '\0'; at += strspn(at, ", ")) {
+        size_t len = strspn(at, plain);
+
+        if (len == 0 || at[len] != '=') {
+            return err_set(reterr, -EINVAL,
+                "%s: expected labels such as zone=a,rack=7, of letters, digits and -_.:/",
+                option_origin(o, OPT_LABELS));
+        }
+        at += len + 1 + strspn(at + len + 1, plain);
+    }
+    return 0;
+}
+
 /* ---- all options ---- */
 
 int options_read(
@@ -420,6 +446,7 @@ int options_read(
         (void)option_set(o, OPT_DATA_DIR, DATA_DIR_DEFAULT, UNIT_VARIABLE, NULL);
         (void)option_set(o, OPT_STATE_DIR, DATA_DIR_DEFAULT "-agent", UNIT_VARIABLE, NULL);
     }
+    rc = rc == 0 ? check_host_facts(o, reterr) : rc;
     if (rc == 0 && option_is_set(o, OPT_JOIN) && program != FOR_RESTORE) {
         rc = check_token(o, reterr);
     }

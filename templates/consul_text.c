@@ -27,6 +27,26 @@ static bool split(struct render *r, const struct call *c, struct value *ret)
                            : CALL(function_split, 0, ret, text, c->args[0]));
 }
 
+static bool split_to_map(struct render *r, const struct call *c, struct value *ret)
+{
+    struct value args[] = {value_none(), c->args[0]}, items;
+    struct bytes sign = c->args[1].u.s;
+    bool ok = function_trim(
+                  r, &(struct call){.args = &c->args[2], .n = 1, .variant = TRIM_BOTH}, &args[0]) &&
+        function_split(r, &(struct call){.args = args, .n = 2}, &items) &&
+        return_map(r, VALUE_STRING, ret);
+
+    for (size_t i = 0; ok && i < items.u.list->len; i++) {
+        struct bytes item = items.u.list->items[i].u.s;
+        size_t at = sign.len > 0 ? bytes_find(item, sign, 0) : 0;
+
+        ok = at == item.len ||
+            map_put(r, ret->u.map, bytes_make(item.data, at),
+                value_string(bytes_skip(item, at + sign.len)));
+    }
+    return ok;
+}
+
 static bool join(struct render *r, const struct call *c, struct value *ret)
 {
     return CALL(function_join, 0, ret, c->args[1], c->args[0]);
@@ -239,7 +259,7 @@ static bool datacenters(struct render *r, const struct call *c _unused_, struct 
 
 const struct function functions_consul[] = {
     {"split", "ss", split, 0},
-    {"splitToMap", "sss", function_split_to_map, 0},
+    {"splitToMap", "sss", split_to_map, 0},
     {"join", "sL", join, 0},
     {"replaceAll", "sss", replace_all, 0},
     {"regexReplaceAll", "sss", function_regex_replace, 2},

@@ -105,7 +105,6 @@ bool function_by_tag(struct render *r, const struct call *c, struct value *ret);
 
 /* function_host.c */
 struct template_host render_host(struct render *r);
-/* Yields the map of a text such as "a=b,c=d". The call has both separators, then the text. */
-bool function_split_to_map(struct render *r, const struct call *c, struct value *ret);
+const char *render_address(struct render *r);
 
 #endif

@@ -199,13 +199,17 @@ static bool node(struct render *r, const struct call *c, struct value *ret)
 {
     _cleanup_(reading_deinit) struct reading g = {.m = {r, true}};
     const struct template_host host = render_host(r);
-    const struct catalog_node own = {.name = host.name, .address = host.address, .id = ""};
+    struct catalog_node own = {.name = host.name, .id = ""};
     struct bytes given = read_all(&g, c);
     _cleanup_free_ char *name =
         given.len > 0 ? xstrndup((const char *)given.data, given.len) : xstrdup(host.name);
     const struct catalog_node *found = catalog_view_node(&g.view, name);
 
-    *ret = make_node_services(&g.m, &g.view, found == NULL && given.len == 0 ? &own : found);
+    if (found == NULL && given.len == 0) {
+        own.address = render_address(r);
+        found = &own;
+    }
+    *ret = make_node_services(&g.m, &g.view, found);
     return g.m.ok;
 }
 

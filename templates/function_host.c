@@ -3,12 +3,17 @@
 
 struct template_host render_host(struct render *r)
 {
-    struct template_host h = {.name = "", .address = "", .labels = ""};
+    struct template_host h = {.name = "", .labels = ""};
 
     if (r->env->host != NULL) {
         r->env->host(r->env->data, &h);
     }
     return h;
+}
+
+const char *render_address(struct render *r)
+{
+    return r->env->address != NULL ? r->env->address(r->env->data) : "";
 }
 
 static bool host_name(struct render *r, const struct call *c _unused_, struct value *ret)
@@ -19,37 +24,23 @@ static bool host_name(struct render *r, const struct call *c _unused_, struct va
 
 static bool host_address(struct render *r, const struct call *c _unused_, struct value *ret)
 {
-    *ret = value_string(bytes_str(render_host(r).address));
+    *ret = value_string(bytes_str(render_address(r)));
     return ret->u.s.len > 0 ||
         call_fail(r, "this host has no default route; give the agent an --address");
 }
 
-bool function_split_to_map(struct render *r, const struct call *c, struct value *ret)
-{
-    struct value args[] = {value_none(), c->args[0]}, items;
-    struct bytes sign = c->args[1].u.s;
-    bool ok = function_trim(
-                  r, &(struct call){.args = &c->args[2], .n = 1, .variant = TRIM_BOTH}, &args[0]) &&
-        function_split(r, &(struct call){.args = args, .n = 2}, &items) &&
-        return_map(r, VALUE_STRING, ret);
-
-    for (size_t i = 0; ok && i < items.u.list->len; i++) {
-        struct bytes item = items.u.list->items[i].u.s;
-        size_t at = sign.len > 0 ? bytes_find(item, sign, 0) : 0;
-
-        ok = at == item.len ||
-            map_put(r, ret->u.map, bytes_make(item.data, at),
-                value_string(bytes_skip(item, at + sign.len)));
-    }
-    return ok;
-}
-
 static bool host_labels(struct render *r, const struct call *c _unused_, struct value *ret)
 {
-    const struct value args[] = {value_string(BYTES_LITERAL(",")), value_string(BYTES_LITERAL("=")),
-        value_string(bytes_str(render_host(r).labels))};
+    bool ok = return_map(r, VALUE_STRING, ret);
 
-    return function_split_to_map(r, &(struct call){.args = args, .n = ARRAY_SIZE(args)}, ret);
+    for (const char *at = render_host(r).labels; ok && *at != 0; at += strspn(at, ", ")) {
+        struct bytes value = bytes_make(at, strcspn(at, ", ")), name;
+
+        at += value.len;
+        name = bytes_cut(&value, '=');
+        ok = map_put(r, ret->u.map, name, value_string(value));
+    }
+    return ok;
 }
 
 static bool host_label(struct render *r, const struct call *c, struct value *ret)

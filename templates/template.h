@@ -64,7 +64,7 @@ struct template_record {
 
 /* No text is NULL. */
 struct template_host {
-    const char *name, *address;
+    const char *name;
     const char *labels; /* "a=b,c=d" */
     const char *const *groups;
     size_t n_groups;
@@ -102,6 +102,7 @@ struct template_env {
         void *data, const char *name, bool is_srv, const struct template_record **ret);
     /* NULL: nothing is known of the host. */
     void (*host)(void *data, struct template_host *ret);
+    const char *(*address)(void *data); /* "" if the host has none */
     /* Calls visit for this key of the catalog, or for each key with this prefix, ascending. NULL:
      * the catalog is empty. */
     void (*catalog)(void *data, struct bytes key, bool is_prefix,

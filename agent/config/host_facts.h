@@ -8,7 +8,7 @@
 /* A NULL text counts as empty. */
 struct host_facts {
     const char *name;
-    const char *address;
+    const char *address;       /* empty: that of the default route */
     const char *labels;        /* "a=b,c=d" */
     const char *const *groups; /* in the order in which their values count */
     size_t n_groups;

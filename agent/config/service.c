@@ -203,6 +203,7 @@ struct service *service_free(struct service *s)
         free(s->overrides);
         free(s->host);
         free(s->order);
+        announce_spec_deinit(&s->announce);
         free(s->name);
         free(s);
     }

@@ -27,6 +27,7 @@
 
 #include <sys/types.h>
 
+#include "announce_spec.h"
 #include "buf.h"
 #include "command.h"
 #include "err.h"
@@ -125,6 +126,7 @@ struct service {
     struct command verify; /* repeated after the reload until it succeeds or timeout_ms is over */
     uint64_t quiet_min_ms; /* a change waits until keys have been quiet for so long ... */
     uint64_t quiet_max_ms; /* ... but not longer than this */
+    struct announce_spec announce;
     struct rollout_policy rollout;
     uint64_t settle_ms; /* a host in its turn verifies again after this time */
     char *order;        /* owned; the label of this host in the order of a rollout, or NULL */

@@ -307,6 +307,9 @@ static int complete(struct parser *p)
     if (s->rollout.mode == ROLLOUT_ALL && (s->settle_ms != 0 || s->order != NULL)) {
         return fail(p, "settle and order need a rollout, such as rollout = canary");
     }
+    if (!announce_spec_complete(&s->announce)) {
+        return fail(p, "an announcement needs both announce = NAME and announce_port = PORT");
+    }
     service_set_scopes(s);
     return complete_marks(p) < 0 ? -EINVAL : place_check(p);
 }

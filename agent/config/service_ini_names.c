@@ -402,6 +402,17 @@ static int set_drift(struct parser *p, const char *value)
     return set_choice(p, value, "report", "repair", MEMBER(p, bool));
 }
 
+/* The offset of these rows is the field. */
+static int set_announce(struct parser *p, const char *value)
+{
+    _cleanup_err_ struct err e = {0};
+
+    if (announce_spec_set(&p->s.announce, (enum announce_field)p->row->offset, value, &e) < 0) {
+        return fail(p, "%s: %s", p->row->name, e.text);
+    }
+    return 0;
+}
+
 /* ---- the table ---- */
 
 enum {
@@ -432,6 +443,12 @@ static const struct row rows[] = {
     {"own", SERVICE, set_scopes, AT(s.own)},
     {"min_keys", SERVICE, set_minimums, 0},
     {"min_instances", SERVICE, set_instances_min, 0},
+    {"announce", SERVICE, set_announce, ANNOUNCE_SERVICE},
+    {"announce_port", SERVICE, set_announce, ANNOUNCE_PORT},
+    {"announce_address", SERVICE, set_announce, ANNOUNCE_ADDRESS},
+    {"announce_tags", SERVICE, set_announce, ANNOUNCE_TAGS},
+    {"announce_check", SERVICE, set_announce, ANNOUNCE_CHECK},
+    {"announce_interval", SERVICE, set_announce, ANNOUNCE_INTERVAL},
     {"src", ANY_FILE, set_src, 0},
     {"dest", ANY_FILE, set_dest, 0},
     {"each", FILES, set_each, 0},

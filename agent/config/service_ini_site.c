@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "crc32c.h"
+#include "replace.h"
 #include "scope.h"
 #include "service_ini.h"
 #include "site_keys.h"
@@ -39,30 +40,12 @@ void service_ini_set_group(struct parser *p, struct bytes text)
     }
 }
 
-static bool replace(char **text, const char *from, const char *to)
-{
-    struct strbuf out = {0};
-    const char *rest = *text;
-
-    if (rest == NULL || strstr(rest, from) == NULL) {
-        return false;
-    }
-    for (const char *at; (at = strstr(rest, from)) != NULL; rest = at + strlen(from)) {
-        strbuf_printf(&out, "%.*s%s", (int)(at - rest), rest, to);
-    }
-    strbuf_append_str(&out, rest);
-    free(*text);
-    *text = strbuf_take_cstr(&out);
-    return true;
-}
-
 int service_ini_mark_host(struct parser *p, const char *value, char **ret)
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
     const char *name = host_name(p);
 
-    *ret = xstrdup(value);
-    (void)replace(ret, "{{ .host }}", SERVICE_HOST_NAME);
+    *ret = text_replace(value, "{{ .host }}", SERVICE_HOST_NAME);
     if (strstr(*ret, SERVICE_HOST_NAME) != NULL &&
         (name[strspn(name, plain)] != '\0' || name[0] == '.' || name[0] == '-')) {
         return fail(p,
@@ -75,7 +58,13 @@ int service_ini_mark_host(struct parser *p, const char *value, char **ret)
 
 bool service_ini_fill_host(const struct parser *p, char **text)
 {
-    return replace(text, SERVICE_HOST_NAME, host_name(p));
+    _cleanup_free_ char *marked =
+        *text != NULL && strstr(*text, SERVICE_HOST_NAME) != NULL ? *text : NULL;
+
+    if (marked != NULL) {
+        *text = text_replace(marked, SERVICE_HOST_NAME, host_name(p));
+    }
+    return marked != NULL;
 }
 
 /* The hosts of a group get the right to read the named keys. */

@@ -70,9 +70,8 @@ static void advance(const struct walk *w, size_t layer, struct bytes from, struc
     const struct service *s = w->all.s;
 
     *h = (struct head){.passed = h->next};
-    (w->all.is_exact ? mirror_walk_exact : mirror_walk)(w->all.m,
-        settings_key(s, layer, from, &start), settings_key(s, layer, strbuf_bytes(&w->end), &end),
-        take_next, h);
+    mirror_walk_as(w->all.m, w->all.is_exact, settings_key(s, layer, from, &start),
+        settings_key(s, layer, strbuf_bytes(&w->end), &end), take_next, h);
     if (h->next != NULL) {
         h->setting = bytes_skip(mirror_key(h->next), start.len - from.len);
     }
@@ -129,8 +128,7 @@ void settings_walk(const struct settings *all, struct bytes from,
         if (all->s->layers.n > 0) {
             merge(&w, start);
         } else {
-            (all->is_exact ? mirror_walk_exact : mirror_walk)(
-                all->m, start, strbuf_bytes(&w.end), offer, &w);
+            mirror_walk_as(all->m, all->is_exact, start, strbuf_bytes(&w.end), offer, &w);
         }
     }
     strbuf_deinit(&w.end);

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "address.h"
 #include "rollout_change.h"
 #include "scope.h"
 #include "secret_keys.h"
@@ -175,8 +176,8 @@ static void view_catalog(void *data, struct bytes key, bool is_prefix,
         strbuf_append_bytes(&end, key);
         strbuf_append_char(&end, '\0');
     }
-    mirror_walk_exact(
-        v->m, key, strbuf_bytes(&end), visit_record, &(struct walk){v, key, visit, arg});
+    mirror_walk_as(
+        v->m, true, key, strbuf_bytes(&end), visit_record, &(struct walk){v, key, visit, arg});
 }
 
 /* ---- the host ---- */
@@ -186,7 +187,20 @@ static void view_host(void *data, struct template_host *ret)
     const struct host_facts *h = ((struct view *)data)->s->host;
 
     note_personal(data);
-    *ret = (struct template_host){h->name, h->address, h->labels, h->groups, h->n_groups};
+    *ret = (struct template_host){h->name, h->labels, h->groups, h->n_groups};
+}
+
+/* Each render asks anew: the network may come up after the agent. */
+static const char *view_address(void *data)
+{
+    struct view *v = data;
+
+    note_personal(v);
+    if (v->s->host != NULL && v->s->host->address[0] != '\0') {
+        return v->s->host->address;
+    }
+    v->address = v->address != NULL ? v->address : address_routed();
+    return v->address != NULL ? v->address : "";
 }
 
 static int view_read_file(void *data, const char *path, size_t size_max, struct strbuf *out)
@@ -267,6 +281,7 @@ struct template_env view_env(struct view *v)
         .datacenter =
             s->host != NULL && s->host->datacenter[0] != '\0' ? s->host->datacenter : NULL,
         .host = s->host != NULL ? view_host : NULL,
+        .address = view_address,
         .getenv = view_getenv,
         .now_ns = view_now_ns,
         .file_exists = view_file_exists,
@@ -279,4 +294,5 @@ void view_deinit(struct view *v)
 {
     strbuf_deinit(&v->key);
     strbuf_deinit(&v->layered);
+    free(v->address);
 }

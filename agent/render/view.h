@@ -20,6 +20,7 @@ struct view {
     /* Private. */
     struct settings settings;
     size_t prefix_len;
+    char *address;              /* owned; of the default route, once a template has asked */
     struct strbuf key, layered; /* scratch: a full key, and the same in a layer */
     bool begins_list;           /* `ls` goes on with further walks */
 };

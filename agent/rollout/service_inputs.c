@@ -127,7 +127,7 @@ static void add_scopes(
 
         w->scope = bytes_str(list->scopes[i]);
         scope_end(w->scope, &end);
-        (is_exact ? mirror_walk_exact : mirror_walk)(m, w->scope, strbuf_bytes(&end), add_entry, w);
+        mirror_walk_as(m, is_exact, w->scope, strbuf_bytes(&end), add_entry, w);
     }
 }
 

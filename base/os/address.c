@@ -204,3 +204,32 @@ void address_deinit(struct address *a)
     free(a->path);
     *a = (struct address){0};
 }
+
+/* Connecting a datagram socket sends nothing. */
+char *address_routed(void)
+{
+    /* For documentation (RFC 5737, RFC 3849), so usually behind the default route. */
+    static const char *const outside[] = {"192.0.2.1", "2001:db8::1"};
+    char *host = NULL;
+
+    for (size_t i = 0; host == NULL && i < ARRAY_SIZE(outside); i++) {
+        struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = AI_NUMERICHOST}, *to;
+        struct sockaddr_storage own;
+        socklen_t len = sizeof(own);
+        char text[NI_MAXHOST];
+        _cleanup_close_ int fd = -1;
+
+        if (getaddrinfo(outside[i], "9", &hints, &to) != 0) {
+            continue;
+        }
+        fd = socket(to->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+        if (fd >= 0 && connect(fd, to->ai_addr, to->ai_addrlen) == 0 &&
+            getsockname(fd, (struct sockaddr *)&own, &len) == 0 &&
+            getnameinfo(
+                (struct sockaddr *)&own, len, text, sizeof(text), NULL, 0, NI_NUMERICHOST) == 0) {
+            host = xstrdup(text);
+        }
+        freeaddrinfo(to);
+    }
+    return host;
+}

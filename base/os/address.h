@@ -68,5 +68,8 @@ const char *address_host_name(void);
 bool address_is_ip(const char *host);
 void address_deinit(struct address *a);
 #define _cleanup_address_ _cleanup_(address_deinit)
+/* The address from which this host reaches hosts outside its own networks, the caller's; NULL
+ * without a default route. etcd advertises the same address. */
+char *address_routed(void);
 
 #endif

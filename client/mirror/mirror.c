@@ -285,13 +285,13 @@ const struct mirror_entry *mirror_newest(const struct mirror *m, size_t n, char 
     return newest;
 }
 
-void mirror_walk(const struct mirror *m, struct bytes from, struct bytes end,
+void mirror_walk_as(const struct mirror *m, bool is_exact, struct bytes from, struct bytes end,
     bool (*visit)(void *arg, const struct mirror_entry *e), void *arg)
 {
     for (size_t i = mirror_region_from(m, from);
          i < m->n_regions && bytes_cmp(m->regions[i].start, end) < 0; i++) {
         const struct mirror_region *r = &m->regions[i];
-        const struct mirror_entries *es = visible(r);
+        const struct mirror_entries *es = is_exact ? &r->now : visible(r);
         /* The clean form of a key may lie outside of its region. */
         size_t first =
             mirror_entries_lower_bound(es, bytes_cmp(from, r->start) > 0 ? from : r->start);
@@ -303,6 +303,12 @@ void mirror_walk(const struct mirror *m, struct bytes from, struct bytes end,
             }
         }
     }
+}
+
+void mirror_walk(const struct mirror *m, struct bytes from, struct bytes end,
+    bool (*visit)(void *arg, const struct mirror_entry *e), void *arg)
+{
+    mirror_walk_as(m, false, from, end, visit, arg);
 }
 
 void mirror_walk_exact(const struct mirror *m, struct bytes prefix,

@@ -113,6 +113,9 @@ const struct mirror_entry *mirror_get(const struct mirror *m, struct bytes key);
 /* Calls visit for each key in [from, end), ascending, until it returns false. */
 void mirror_walk(const struct mirror *m, struct bytes from, struct bytes end,
     bool (*visit)(void *arg, const struct mirror_entry *e), void *arg);
+/* The same. With is_exact it sees keys as the store has them. */
+void mirror_walk_as(const struct mirror *m, bool is_exact, struct bytes from, struct bytes end,
+    bool (*visit)(void *arg, const struct mirror_entry *e), void *arg);
 
 /* These two see keys as the store has them, clean or not. The second finds the key that was written
  * last within n scopes. NULL: there is none. */

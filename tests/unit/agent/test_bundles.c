@@ -219,3 +219,10 @@ TEST(bundles, sieve_leaves_out_exactly_the_bad_members)
         }
     }
 }
+
+TEST_MAIN(UNIT(bundles, first_layer_with_a_key_wins_for_any_keys),
+    UNIT(bundles, sets_and_minimums_count_a_setting_once), UNIT(bundles, templates_know_their_host),
+    UNIT(bundles, mistakes_have_their_place),
+    UNIT(bundles, rollout_is_of_the_definition_as_written),
+    UNIT(bundles, two_groups_share_neither_a_name_nor_a_file),
+    UNIT(bundles, sieve_leaves_out_exactly_the_bad_members))
