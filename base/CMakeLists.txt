@@ -2,7 +2,7 @@ set(layers . text os tls keys)
 
 decree_library(base
     SOURCES
-        alloc.c arena.c buf.c bytes.c err.c fit_heap.c grpc.c hmap.c log.c log_journal.c
+        alloc.c arena.c buf.c bytes.c err.c grpc.c hmap.c log.c log_journal.c
         text/base64.c text/codec.c text/crc32c.c text/duration.c text/str_list.c text/suggest.c
         text/escape.c text/ini_file.c text/long_numbers.c text/numbering.c text/saved_text.c
         os/address.c os/backoff.c os/bound_socket.c os/buggify.c os/diff.c os/file.c
@@ -13,7 +13,7 @@ decree_library(base
 decree_library(notify SOURCES os/notify.c LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
 # TLS apart from the rest of base: most programs do without OpenSSL.
 decree_library(cert SOURCES tls/cert.c tls/seal.c LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO)
-decree_library(tls SOURCES tls/tls.c tls/tls_record.c LIBS decree_cert PRIVATE_LIBS PkgConfig::SSL PkgConfig::CRYPTO)
+decree_library(tls SOURCES tls/tls.c LIBS decree_cert PRIVATE_LIBS PkgConfig::SSL PkgConfig::CRYPTO)
 decree_library(tree SOURCES text/tree.c text/tree_pack.c text/tree_yaml.c text/yaml_nodes.c text/yaml_number.c
     LIBS decree_base PRIVATE_LIBS PkgConfig::YAML)
 
@@ -43,11 +43,8 @@ decree_unit_test(base LIBS decree_base)
 decree_unit_test(bound_socket LIBS decree_base)
 decree_unit_test(catalog_records LIBS decree_catalog)
 decree_unit_test(duration LIBS decree_base)
-decree_unit_test(fit_heap LIBS decree_base)
 decree_unit_test(log LIBS decree_base)
 decree_unit_test(tls LIBS decree_tls PkgConfig::SSL PkgConfig::CRYPTO)
-decree_unit_test(tls_record LIBS decree_base PkgConfig::SSL PkgConfig::CRYPTO)
 decree_fuzzer(address LIBS decree_base)
 decree_fuzzer(catalog_record LIBS decree_catalog)
 decree_fuzzer(ini_file LIBS decree_base)
-decree_fuzzer(tls_record LIBS decree_base PkgConfig::SSL PkgConfig::CRYPTO)

@@ -6,17 +6,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 
-#include <sanitizer/asan_interface.h> /* defines __has_feature for gcc */
-
 #include "macros.h"
-
-/* Whether AddressSanitizer guards each block of malloc. It needs a block of the exact size for each
- * object. */
-#if defined(__SANITIZE_ADDRESS__) || __has_feature(address_sanitizer)
-enum { ALLOC_IS_GUARDED = 1 };
-#else
-enum { ALLOC_IS_GUARDED = 0 };
-#endif
 
 void *xmalloc(size_t size);
 void *xcalloc(size_t n, size_t size);
@@ -36,9 +26,5 @@ void *xmemdup(const void *p, size_t n);
 /* The caller frees the string. */
 _printf_(1, 2) char *xasprintf(const char *fmt, ...);
 _printf_(1, 0) char *xvasprintf(const char *fmt, va_list ap);
-/* For code that frees much and allocates nothing: call it after each slice. glibc sorts freed
- * blocks by size only in the next malloc, up to 10,000 at once, and each may take 10 microseconds.
- */
-void alloc_sort_freed(void);
 
 #endif

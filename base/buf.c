@@ -55,17 +55,6 @@ struct buf *buf_main_part(struct buf *whole, struct bytes part)
     return whole != NULL && part.len > whole_of(whole)->len / 5 * 4 ? buf_part(whole, part) : NULL;
 }
 
-bool buf_touch(struct buf *b, size_t *done)
-{
-    enum { PAGE_BYTES_MIN = 4096 };
-    size_t from = *done;
-
-    for (; *done < MIN(from + NEW_MEMORY_SLICE_BYTES, (size_t)b->len); *done += PAGE_BYTES_MIN) {
-        b->data[*done] = 0;
-    }
-    return *done > from;
-}
-
 struct buf *buf_unref(struct buf *b)
 {
     if (b != NULL) {

@@ -20,10 +20,6 @@ struct buf {
     uint8_t *data; /* right behind this struct, or within another buffer: buf_part */
 };
 
-/* The first use of a page costs a fault: a megabyte of new memory takes up to 1.5 ms on a virtual
- * machine, five times as long as its copy. A slice of work uses at most so much. */
-enum { NEW_MEMORY_SLICE_BYTES = 256 * 1024 };
-
 /* Returns len uninitialised bytes with a reference for the caller. len must be below 4 GiB. */
 struct buf *buf_new(size_t len);
 struct buf *buf_copy(struct bytes b);
@@ -32,9 +28,6 @@ struct buf *buf_part(struct buf *whole, struct bytes part);
 /* For bytes that stay long. Returns a part of `whole` if that wastes at most a fifth of the memory,
  * else NULL. whole may be NULL. */
 struct buf *buf_main_part(struct buf *whole, struct bytes part);
-/* Uses the next NEW_MEMORY_SLICE_BYTES of an uninitialised buffer for the first time, so that it
- * can be filled quickly later. *done begins with 0. Returns false if nothing was left to do. */
-bool buf_touch(struct buf *b, size_t *done);
 static inline struct buf *buf_ref(struct buf *b)
 {
     b->refs++;

@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <malloc.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -17,6 +16,7 @@
 #include "api.h"
 #include "before_sleep.h"
 #include "file.h"
+#include "heap.h"
 #include "kept_sockets.h"
 #include "listen_urls.h"
 #include "log.h"
@@ -71,7 +71,6 @@ static bool before_sleep(void *data)
     /* Then the API server. The replies of this turn leave at once, in a single write for each
      * connection, and requests which waited for room go to the store. */
     api_has_more = p->api != NULL && api_flush(p->api);
-    alloc_sort_freed(); /* each iteration pays for the blocks that it has freed */
     /* They need another turn: the loop looks for new input without waiting, and comes back. */
     return api_has_more || node_turn_is_due(p->node);
 }
@@ -328,8 +327,6 @@ static int open_api(
         .password_bytes_min = (size_t)option_number(o, OPT_PASSWORD_MIN_LENGTH),
         .bcrypt_cost = (unsigned)option_number(o, OPT_BCRYPT_COST),
         .journal = node_journal(p->node),
-        .memory_freed = node_memory_freed,
-        .data = p->node,
         .enable_v2 = option_flag(o, OPT_ENABLE_V2),
         .host_whitelist = option_list(o, OPT_HOST_WHITELIST)->items,
         .n_host_whitelist = option_list(o, OPT_HOST_WHITELIST)->n,
@@ -353,6 +350,7 @@ static int open_api(
             "they are no JWTs, and JWTs of other issuers are refused",
             option_origin(o, OPT_AUTH_TOKEN));
     }
+    heap_start_returning();
     p->api = api_new(&p->loop, node_store(p->node), &options);
     store_tls_watch(&p->tls, &p->loop, p->api, p->node);
     return rc == 0 && p->secure == NULL ? serve_clients(p, reterr) : rc;
@@ -432,16 +430,6 @@ int store_main(const struct options *o, int checked_fd)
     /* Passwords, handshakes, large requests and certificates each use a thread or two. Lookups of
      * names may hang in half of all threads. */
     (void)setenv("UV_THREADPOOL_SIZE", "12", 0);
-    /* A second malloc arena would keep memory that heap_trim cannot give back. */
-    (void)mallopt(M_ARENA_MAX, 1);
-    /* Freed small blocks merge at once. Otherwise a later malloc merges them all, for milliseconds.
-     */
-    (void)mallopt(M_MXFAST, 0);
-    /* Otherwise the last free of a large reply gives all of its pages back, for milliseconds.
-     * heap_trim does that beside the loop. The memory of large batches is used again,
-     * since each new page costs a fault. */
-    (void)mallopt(M_TRIM_THRESHOLD, -1);
-    (void)mallopt(M_MMAP_THRESHOLD, 16 << 20);
     raise_file_limit();
     if (uv_loop_init(&p.loop) != 0) {
         log_error("cannot make an event loop");

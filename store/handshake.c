@@ -13,8 +13,8 @@ static void shake_in_thread(uv_work_t *work)
 {
     struct handshake_step *step = container_of(work, struct handshake_step, work_);
 
-    step->rest_ = strbuf_bytes(&step->received_);
-    step->status = tls_session_shake(step->session_, &step->rest_, &step->err);
+    step->status =
+        tls_session_feed(step->session_, strbuf_bytes(&step->received_), &step->plain, &step->err);
     tls_leave_thread();
 }
 
@@ -22,9 +22,6 @@ static void on_shaken(uv_work_t *work, int status _unused_)
 {
     struct handshake_step *step = container_of(work, struct handshake_step, work_);
 
-    if (step->status == 0 && tls_session_is_ready(step->session_)) {
-        step->status = tls_session_feed(step->session_, step->rest_, &step->plain, &step->err);
-    }
     step->done_(step, step->data_);
 }
 

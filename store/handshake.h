@@ -18,7 +18,6 @@ struct handshake_step {
 
     struct tls_session *session_;
     struct strbuf received_;
-    struct bytes rest_; /* of them, behind the handshake */
     void (*done_)(struct handshake_step *step, void *data);
     void *data_;
     uv_work_t work_;
@@ -26,7 +25,7 @@ struct handshake_step {
 
 /* Copies the bytes. The step borrows the session: nobody may use or free it before `done`. */
 struct handshake_step *handshake_step_new(struct tls_session *session, struct bytes received);
-/* Feeds the bytes to the session, those of the handshake in another thread. Then calls `done`. */
+/* Feeds the bytes to the session in another thread. Then calls `done`. */
 void handshake_step_start(struct handshake_step *step, uv_loop_t *loop,
     void (*done)(struct handshake_step *step, void *data), void *data);
 /* Before its start, or from `done` on. NULL is accepted; returns NULL. */

@@ -232,7 +232,6 @@ struct store_call {
     /* A read: cb does a slice of the owner's long work. A turn answers one such call. A user
      * needs by.is_checked. */
     bool is_slice;
-    bool has_slow_owner; /* `part` needs microseconds for each key: it gets small parts */
     /* STORE_TXN: optional. The decoder's worker summarizes large txns. */
     struct txn_summary txn_summary;
     size_t bytes_max; /* of its entry in the log; 0: REQUEST_BYTES_MAX */
@@ -245,7 +244,6 @@ struct store_call {
     uint64_t deadline_ms_;
     uint64_t term_;              /* of the leader to which it was proposed */
     struct buf *payload_;        /* its encoded entry */
-    struct unfilled *unfilled_;  /* while a large payload_ is being prepared */
     struct mvcc_reader *reader_; /* while a large range is read in slices */
     uint64_t visits_;            /* of a txn, at its admission */
     int64_t revision_;           /* the current revision when that began */

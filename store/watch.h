@@ -32,12 +32,6 @@ enum watch_end {
     WATCH_COMPACTED = 1, /* compaction has removed revisions before the watcher saw them */
 };
 
-enum watch_preparation {
-    WATCH_PREPARED,
-    WATCH_PREPARING, /* ask again in the next turn */
-    WATCH_IN_PARTS,  /* the watcher reads these events from history instead */
-};
-
 struct mvcc;
 struct watcher;
 
@@ -59,17 +53,8 @@ struct watch_ops {
     /* Asked before events are prepared. False: the watcher has no room, as above. NULL: there is
      * always room. Not asked between the parts of a revision. May be asked again after false. */
     bool (*ready)(struct watcher *w);
-    /* The same, when the next events from history are known. is_part: any number may follow. */
-    bool (*takes)(struct watcher *w, const struct watch_event *events, size_t n, bool is_part);
-    /* Asked after `ready`, before a call of `events` with very many bytes. May do a slice of their
-     * encoding. NULL: always prepared. */
-    enum watch_preparation (*prepare)(
-        struct watcher *w, struct watch_event *const *events, size_t n);
     /* False: history may leave out the changes of this key. NULL: it leaves out none. */
     bool (*needs)(const struct watcher *w, struct bytes key);
-    /* True: its connection has output already, so events now cost less time. Asked before `ready`.
-     * NULL: never. */
-    bool (*shares_write)(struct watcher *w);
 };
 
 enum watcher_state { WATCHER_IDLE, WATCHER_SYNCED, WATCHER_CATCHING_UP, WATCHER_FULL };
@@ -85,11 +70,9 @@ struct watcher {
     const struct watch_ops *ops;
     bool no_put, no_delete; /* leave out these events */
     bool prev_kv;           /* the watcher needs watch_event.prev */
-    bool copies;            /* it shares no encoded form: each byte of an event costs it time */
 
     /* ---- set by the keyspace ---- */
     bool has_parts; /* it has got a part of next_revision */
-    bool is_dense;  /* much of the history that it has last read was for it */
     enum watcher_state state;
     struct mvcc *keyspace;     /* after a snapshot, the old one until the watcher has moved */
     int64_t next_revision;     /* all earlier revisions are delivered */

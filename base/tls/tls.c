@@ -1,5 +1,4 @@
-/* A context holds the files. A session does its handshake with OpenSSL; afterwards OpenSSL or
- * tls_record.c has its records.
+/* A context holds the files. A session wraps OpenSSL's, which handles all records.
  *
  * The file is long because a session is checked again whenever its context has new files: both
  * parts need both structs. */
@@ -16,11 +15,12 @@
 
 #include "cert.h"
 #include "log.h"
-#include "tls_record.h"
 
 enum { CERT, KEY, CA, CRL, FILES, CHUNK = 16 * 1024 };
 /* A client's certificates. OpenSSL parses them all before it checks any: 90 KB in 140 ms. */
 enum { CLIENT_CHAIN_BYTES_MAX = 32 * 1024 };
+
+enum { TLS_KEY_UPDATES_MAX = 16 /* in a call of tls_session_feed: each derives three keys */ };
 
 /* A file as it was when it was read. */
 struct source {
@@ -39,20 +39,13 @@ struct tls_context {
 };
 
 struct tls_session {
-    SSL *ssl;            /* owned, with its BIO; NULL after tls_session_trim */
-    SSL_CTX *files;      /* a reference: the handshake has used these files */
-    struct bytes in;     /* from the socket, during tls_session_feed */
-    struct strbuf out;   /* for the socket */
-    struct strbuf chain; /* DER: the other side's verified certificate, and the CAs sent with it */
-    X509 *issuer;        /* a reference, in place of `chain`: see keep_certificate */
-    time_t expiry;       /* of the other side's certificate */
-    size_t n_records;    /* that OpenSSL has read */
-    unsigned n_updates;  /* of keys, in this call of tls_session_feed */
-    const char *abuse;   /* static; why the session is over though OpenSSL would go on, or NULL */
-    bool is_lean, is_ready, is_revocable, ignores_expiry;
-    bool is_just_ready, has_answered; /* start_records is due; and its argument */
-    unsigned n_secrets;               /* in `records` */
-    struct tls_records records;       /* once started, they take the place of `ssl` */
+    SSL *ssl;           /* owned, with its BIO */
+    SSL_CTX *files;     /* a reference: the handshake has used these files */
+    struct bytes in;    /* from the socket, during tls_session_feed */
+    struct strbuf out;  /* for the socket */
+    unsigned n_updates; /* of keys, in this call of tls_session_feed */
+    const char *abuse;  /* static; why the session is over though OpenSSL would go on, or NULL */
+    bool is_ready, ignores_expiry;
 };
 
 /* ---- context ---- */
@@ -208,19 +201,6 @@ static int choose_protocol(SSL *ssl, const unsigned char **ret, unsigned char *r
         : SSL_TLSEXT_ERR_NOACK;
 }
 
-/* OpenSSL hands out secrets only as lines of a key log: label, client random, secret. */
-static void on_secret(const SSL *ssl, const char *line)
-{
-    struct tls_session *s = BIO_get_data(SSL_get_rbio(ssl));
-    struct bytes label = bytes_make(line, strcspn(line, " "));
-    bool is_in = bytes_eq(label, BYTES_LITERAL("CLIENT_TRAFFIC_SECRET_0"));
-
-    if (s->is_lean && (is_in || bytes_eq(label, BYTES_LITERAL("SERVER_TRAFFIC_SECRET_0")))) {
-        s->n_secrets += OPENSSL_hexstr2buf_ex(is_in ? s->records.in.secret : s->records.out.secret,
-                            TLS_SECRET_MAX, NULL, strrchr(line, ' ') + 1, '\0') == 1;
-    }
-}
-
 static int set_rules(const struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
 {
     static const unsigned char offered[] = "\x02h2";
@@ -234,7 +214,6 @@ static int set_rules(const struct tls_context *c, SSL_CTX *ssl, struct err *rete
     (void)SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
     if (c->is_server) {
         SSL_CTX_set_alpn_select_cb(ssl, choose_protocol, NULL);
-        SSL_CTX_set_keylog_callback(ssl, on_secret);
         (void)SSL_CTX_set_max_cert_list(ssl, CLIENT_CHAIN_BYTES_MAX);
     } else {
         (void)SSL_CTX_set_alpn_protos(ssl, offered, sizeof(offered) - 1);
@@ -460,7 +439,6 @@ static void on_message(int is_sent, int version _unused_, int type, const void *
 {
     struct tls_session *s = data;
 
-    s->n_records += !is_sent && type == SSL3_RT_HEADER;
     if (!is_sent && type == SSL3_RT_HANDSHAKE && n > 0 &&
         *(const uint8_t *)bytes == SSL3_MT_KEY_UPDATE && ++s->n_updates > TLS_KEY_UPDATES_MAX) {
         s->abuse = "too many key updates";
@@ -511,7 +489,6 @@ struct tls_session *tls_session_new(const struct tls_context *c, const char *nam
     s->ssl = SSL_new(c->ssl);
     s->files = c->ssl;
     s->ignores_expiry = c->ignores_expiry;
-    s->is_revocable = c->files[CRL].path != NULL;
     if (s->ssl == NULL || bio == NULL || SSL_CTX_up_ref(s->files) != 1) {
         decree_fatal("out of memory for TLS");
     }
@@ -528,36 +505,12 @@ struct tls_session *tls_session_new(const struct tls_context *c, const char *nam
     return s;
 }
 
-struct tls_session *tls_session_new_lean(const struct tls_context *c)
-{
-    struct tls_session *s = tls_session_new(c, NULL);
-
-    s->is_lean = true;
-    return s;
-}
-
-static bool has_records(const struct tls_session *s)
-{
-    return s->records.suite != NULL;
-}
-
-bool tls_session_trim(struct tls_session *s)
-{
-    if (has_records(s)) {
-        SSL_free(TAKE_PTR(s->ssl));
-    }
-    return s->ssl == NULL;
-}
-
 struct tls_session *tls_session_free(struct tls_session *s)
 {
     if (s != NULL) {
         SSL_free(s->ssl);
         SSL_CTX_free(s->files);
-        X509_free(s->issuer);
-        tls_records_deinit(&s->records);
         strbuf_deinit(&s->out);
-        strbuf_deinit(&s->chain);
         free(s);
     }
     return NULL;
@@ -598,84 +551,9 @@ static X509 *peer_certificate(const struct tls_session *s)
         : NULL;
 }
 
-static void pack_certificate(struct tls_session *s, const X509 *x)
-{
-    uint8_t *der = NULL;
-    int n = i2d_X509(x, &der);
-
-    if (n <= 0) {
-        s->abuse = "the other side has sent a certificate that cannot be kept";
-        return;
-    }
-    strbuf_append(&s->chain, der, (size_t)n);
-    OPENSSL_free(der);
-}
-
-/* Keeps as much as tls_session_recheck needs. A parsed certificate takes ten times the memory of
- * its bytes. Not even the bytes are needed if no list can revoke it and a trusted root has signed
- * it. */
-static void keep_certificate(struct tls_session *s)
-{
-    STACK_OF(X509) *sent = SSL_get_peer_cert_chain(s->ssl);
-    STACK_OF(X509) *verified = SSL_get0_verified_chain(s->ssl);
-    X509 *peer = peer_certificate(s), *x;
-    struct tm end;
-
-    if (peer == NULL) {
-        return;
-    }
-    s->expiry = ASN1_TIME_to_tm(X509_get0_notAfter(peer), &end) == 1 ? timegm(&end) : 0;
-    if (s->is_lean && !s->is_revocable && sk_X509_num(verified) == 2 &&
-        X509_self_signed(sk_X509_value(verified, 1), 0) == 1 &&
-        X509_up_ref(sk_X509_value(verified, 1)) == 1) {
-        s->issuer = sk_X509_value(verified, 1);
-    } else {
-        pack_certificate(s, peer);
-    }
-    while ((x = sk_X509_shift(sent)) != NULL) {
-        if (s->issuer == NULL && x != peer &&
-            X509_self_signed(x, 0) != 1) { /* a root proves nothing */
-            pack_certificate(s, x);
-        }
-        X509_free(x);
-    }
-}
-
-static STACK_OF(X509) * unpack_chain(const struct tls_session *s)
-{
-    STACK_OF(X509) *chain = sk_X509_new_null();
-    const uint8_t *at = s->chain.data;
-    X509 *x;
-
-    while (at != NULL && (x = d2i_X509(NULL, &at, s->chain.data + s->chain.len - at)) != NULL) {
-        if (sk_X509_push(chain, x) <= 0) {
-            decree_fatal("out of memory for TLS");
-        }
-    }
-    return chain;
-}
-
-/* Both sequence numbers must be 0, or a nonce would repeat. OpenSSL has read nothing beyond the
- * client's Finished, and it has not answered this message, for example with a ticket. */
-static void start_records(struct tls_session *s, bool has_answered)
-{
-    const SSL_SESSION *agreed = SSL_get_session(s->ssl);
-    uint8_t limit = SSL_SESSION_get_max_fragment_length(agreed);
-    bool has_short_records =
-        limit >= TLSEXT_max_fragment_length_512 && limit <= TLSEXT_max_fragment_length_4096;
-
-    if (s->n_secrets != 2 || has_answered || SSL_has_pending(s->ssl) == 1 || has_short_records ||
-        peer_certificate(s) == NULL ||
-        !tls_records_start(
-            &s->records, SSL_CIPHER_get_protocol_id(SSL_SESSION_get0_cipher(agreed)))) {
-        tls_records_deinit(&s->records);
-    }
-}
-
 /* Leaves the bytes after the handshake in s->in. */
 static int shake_hands(struct tls_session *s, struct err *reterr)
 {
-    size_t before = s->out.len;
     int result = SSL_do_handshake(s->ssl), rc = result == 1 ? 0 : session_error(s, result, reterr);
 
     /* 32 KiB, while the other side may take its time. Before 3.0.14, OpenSSL would also free the
@@ -683,12 +561,7 @@ static int shake_hands(struct tls_session *s, struct err *reterr)
     if (strcmp(SSL_rstate_string(s->ssl), "RH") == 0 && SSL_has_pending(s->ssl) == 0) {
         (void)SSL_free_buffers(s->ssl);
     }
-    if (result == 1) {
-        s->is_ready = true;
-        keep_certificate(s);
-        s->is_just_ready = true;
-        s->has_answered = s->out.len > before;
-    }
+    s->is_ready = result == 1;
     return rc;
 }
 
@@ -696,27 +569,11 @@ static int read_records(struct tls_session *s, struct strbuf *ret_plain, struct 
 {
     int n;
 
-    if (has_records(s)) {
-        return tls_records_feed(&s->records, s->in, ret_plain, &s->out, reterr);
-    }
     do {
         n = SSL_read(s->ssl, strbuf_reserve(ret_plain, CHUNK), CHUNK);
         ret_plain->len += (size_t)MAX(n, 0);
     } while (n > 0 && (s->in.len > 0 || SSL_has_pending(s->ssl) == 1));
     return n > 0 ? 0 : session_error(s, n, reterr);
-}
-
-int tls_session_shake(struct tls_session *s, struct bytes *received, struct err *reterr)
-{
-    int rc;
-
-    decree_assert(!s->is_ready);
-    s->in = *received;
-    ERR_clear_error();
-    rc = shake_hands(s, reterr);
-    *received = s->in;
-    s->in = (struct bytes){0};
-    return s->abuse != NULL ? err_set(reterr, -EPROTO, "TLS: %s", s->abuse) : rc;
 }
 
 int tls_session_feed(
@@ -728,10 +585,6 @@ int tls_session_feed(
     s->n_updates = 0;
     ERR_clear_error();
     rc = s->is_ready ? 0 : shake_hands(s, reterr);
-    if (s->is_just_ready) {
-        s->is_just_ready = false;
-        start_records(s, s->has_answered);
-    }
     if (s->is_ready && s->abuse == NULL) {
         rc = read_records(s, ret_plain, reterr);
     }
@@ -747,10 +600,6 @@ void tls_leave_thread(void)
 void tls_session_write(struct tls_session *s, struct bytes plain)
 {
     decree_assert(s->is_ready);
-    if (has_records(s)) {
-        tls_records_write(&s->records, plain, &s->out);
-        return;
-    }
     ERR_clear_error();
     for (size_t at = 0; at < plain.len && s->abuse == NULL;) {
         int n = SSL_write(s->ssl, plain.data + at, (int)MIN(plain.len - at, (size_t)CHUNK));
@@ -781,17 +630,8 @@ void tls_session_take(struct tls_session *s, struct strbuf *out)
 
 void tls_session_end(struct tls_session *s)
 {
-    if (has_records(s)) {
-        tls_records_end(&s->records, &s->out);
-        return;
-    }
     (void)SSL_shutdown(s->ssl);
     ERR_clear_error();
-}
-
-size_t tls_session_records(const struct tls_session *s)
-{
-    return s->n_records + s->records.n_received;
 }
 
 bool tls_session_is_ready(const struct tls_session *s)
@@ -833,54 +673,43 @@ bool tls_session_peer_is(const struct tls_session *s, const char *host)
             X509_check_ip_asc(x, host, 0) == 1);
 }
 
-uint64_t tls_session_expires_s(const struct tls_session *s)
+size_t tls_session_chain_bytes(const struct tls_session *s)
 {
-    return !s->ignores_expiry && (s->chain.len > 0 || s->issuer != NULL)
-        ? (uint64_t)MAX(s->expiry - time(NULL), (time_t)0)
-        : UINT64_MAX;
+    enum { PARSED_TIMES = 10 /* a parsed certificate, against its bytes */ };
+    STACK_OF(X509) *sent = SSL_get_peer_cert_chain(s->ssl);
+    size_t bytes = 0;
+
+    for (int i = 0; i < sk_X509_num(sent); i++) {
+        bytes += (size_t)MAX(i2d_X509(sk_X509_value(sent, i), NULL), 0);
+    }
+    return PARSED_TIMES * bytes;
 }
 
-/* Only the same certificate counts: a new certificate for its key may have new constraints. */
-static bool trusts(const struct tls_context *c, const X509 *issuer)
+uint64_t tls_session_expires_s(const struct tls_session *s)
 {
-    STACK_OF(X509) *all = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(c->ssl));
-    bool found = false;
-
-    for (int i = 0; i < sk_X509_num(all) && !found; i++) {
-        X509 *x = sk_X509_value(all, i);
-
-        found = X509_cmp(x, issuer) == 0 && expires_s(x) > 0 &&
-            X509_check_trust(x, X509_TRUST_SSL_CLIENT, 0) != X509_TRUST_REJECTED;
-    }
-    sk_X509_pop_free(all, X509_free);
-    return found;
+    return expires_s(s->ignores_expiry ? NULL : peer_certificate(s));
 }
 
 bool tls_session_recheck(const struct tls_session *s, const struct tls_context *c)
 {
-    STACK_OF(X509) * chain;
+    X509 *peer = peer_certificate(s);
     X509_STORE_CTX *check;
     bool ret;
 
-    if (s->issuer != NULL && s->files != c->ssl && !trusts(c, s->issuer)) {
-        return false;
-    }
     /* OpenSSL has verified it against the present files. */
-    if (s->chain.len == 0 || s->files == c->ssl) {
+    if (peer == NULL || s->files == c->ssl) {
         return tls_session_expires_s(s) > 0;
     }
     check = X509_STORE_CTX_new();
     if (check == NULL) {
         decree_fatal("out of memory for TLS");
     }
-    chain = unpack_chain(s);
     ret = X509_STORE_CTX_init(
-              check, SSL_CTX_get_cert_store(c->ssl), sk_X509_value(chain, 0), chain) == 1 &&
+              check, SSL_CTX_get_cert_store(c->ssl), peer, SSL_get_peer_cert_chain(s->ssl)) == 1 &&
         X509_STORE_CTX_set_default(check, c->is_server ? "ssl_client" : "ssl_server") == 1;
     X509_STORE_CTX_set_verify_cb(check, on_verified_again);
     ret = ret && X509_verify_cert(check) == 1;
     X509_STORE_CTX_free(check);
-    sk_X509_pop_free(chain, X509_free);
     ERR_clear_error();
     return ret;
 }

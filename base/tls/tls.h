@@ -62,13 +62,6 @@ uint64_t tls_context_expires_s(const struct tls_context *c);
 /* A client's session checks that the certificate of the server is valid for `name`, a host name or
  * an IP address; "" leaves the check to the caller. name is NULL for a server's session. */
 struct tls_session *tls_session_new(const struct tls_context *c, const char *name);
-/* A server's session for thousands of clients. If the client proves a certificate with TLS 1.3,
- * tls_record.h takes over after the handshake. So strangers only ever talk to OpenSSL. */
-struct tls_session *tls_session_new_lean(const struct tls_context *c);
-/* Such a session then shrinks from 19 KB to 1 KB. Only tls_session_expires_s and
- * tls_session_recheck may ask about the certificate afterwards. Returns false for other sessions.
- */
-bool tls_session_trim(struct tls_session *s);
 /* NULL is accepted; returns NULL. */
 struct tls_session *tls_session_free(struct tls_session *s);
 
@@ -77,10 +70,6 @@ struct tls_session *tls_session_free(struct tls_session *s);
  * tls_session_take still has an alert for the other side. */
 int tls_session_feed(
     struct tls_session *s, struct bytes received, struct strbuf *ret_plain, struct err *reterr);
-/* The part of tls_session_feed that another thread may do, for a session that is not ready. Leaves
- * the bytes behind the handshake in *received. If the session is ready then, the loop's thread has
- * to feed them, even if there are none: all sessions share the ciphers of tls_record.h. */
-int tls_session_shake(struct tls_session *s, struct bytes *received, struct err *reterr);
 /* Frees OpenSSL's memory for this thread. For a worker, after each job. */
 void tls_leave_thread(void);
 /* Encrypts plain bytes. Only when the session is ready. */
@@ -93,9 +82,6 @@ void tls_session_take(struct tls_session *s, struct strbuf *out);
 /* Tells the other side that no more bytes follow. */
 void tls_session_end(struct tls_session *s);
 
-/* The number of records that the other side has sent. Each costs time, also if it
- * contains a single byte. */
-size_t tls_session_records(const struct tls_session *s);
 /* The handshake is complete. */
 bool tls_session_is_ready(const struct tls_session *s);
 /* The common name of the other side's verified certificate. The caller's; NULL: no certificate. */
@@ -106,6 +92,8 @@ bool tls_session_peer_is(const struct tls_session *s, const char *host);
  * its chain. Only if there is a certificate. */
 struct digest tls_session_peer_key(const struct tls_session *s);
 struct digest tls_session_ca_key(const struct tls_session *s);
+/* An estimate of the memory for the CAs that the other side has sent with its certificate. */
+size_t tls_session_chain_bytes(const struct tls_session *s);
 /* Seconds until the other side's certificate expires. UINT64_MAX without a certificate. */
 uint64_t tls_session_expires_s(const struct tls_session *s);
 /* Whether the other side's certificate is still valid: not expired, not revoked in the present

@@ -157,7 +157,6 @@ bool auth_free_old(struct auth *a)
     decree_assert(a->old_roles != NULL || a->n_old_roles == 0);
     while (a->old_rights != NULL || a->n_old_users > 0 || a->n_old_roles > 0) {
         if (bytes >= FREE_SLICE_BYTES) {
-            alloc_sort_freed();
             return true;
         }
         bytes += free_old_item(a);

@@ -151,7 +151,7 @@ static void end_step(struct conn_tls *t, const struct handshake_step *step)
         t->ready = true;
         conn_renew_deadline(t->conn);
         t->server->config.hooks->tls_peer(t->conn, t->session);
-        set_counted(t, TLS_SESSION_BYTES);
+        set_counted(t, TLS_SESSION_BYTES + tls_session_chain_bytes(t->session));
         await_expiry(t);
         rc = check_certificate(t) ? rc : -EPROTO; /* files may have changed meanwhile */
     }
@@ -189,7 +189,7 @@ static void begin_step(struct conn_tls *t, struct bytes received)
 {
     decree_assert(!t->server->handshakes.is_working);
     if (t->session == NULL) {
-        t->session = tls_session_new_lean(t->server->config.tls);
+        t->session = tls_session_new(t->server->config.tls, NULL);
         set_counted(t, TLS_HANDSHAKE_BYTES);
     }
     t->is_in_step = t->server->handshakes.is_working = true;

@@ -11,8 +11,7 @@
 struct mvcc {
     int64_t revision;
     int64_t compacted;
-    struct fit_heap *heap; /* owned; holds the versions */
-    struct index index;    /* owns the versions */
+    struct index index; /* owns the versions */
     /* Every change from revision `compacted` on, and older changes not yet freed. A version leaves
      * the history before it is freed. */
     struct history history;

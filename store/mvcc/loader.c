@@ -201,8 +201,8 @@ static const char *check_succession(
 static struct version *add_version(struct mvcc_loader *l, struct bytes key, const struct record *r)
 {
     struct mvcc *m = l->m;
-    struct version *v = version_new(
-        m->heap, key, r->value, NULL, r->lease, (enum mvcc_action)(r->flags & SNAPSHOT_ACTION));
+    struct version *v =
+        version_new(key, r->value, NULL, r->lease, (enum mvcc_action)(r->flags & SNAPSHOT_ACTION));
 
     decree_assert(r->mod <= (uint64_t)m->revision && r->sub <= UINT32_MAX);
     v->mod = (int64_t)r->mod;

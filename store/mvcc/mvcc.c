@@ -10,7 +10,6 @@ struct mvcc *mvcc_new(void)
     struct mvcc *m = xcalloc(1, sizeof(*m));
 
     m->revision = 1;
-    m->heap = fit_heap_new(!ALLOC_IS_GUARDED);
     list_init(&m->readers);
     lease_table_init(&m->leases);
     watch_hub_init(&m->hub);
@@ -18,40 +17,31 @@ struct mvcc *mvcc_new(void)
     return m;
 }
 
-/* A large version counts as several records: see alloc_sort_freed. */
-static size_t weight_of(const struct version *v)
-{
-    decree_assert(v->mod > 1);
-    return 1 + MIN(version_bytes(v) / 512, (size_t)63);
-}
-
-/* Frees a version or a lease, and returns its weight. 0: none was left. */
-static size_t free_record(struct mvcc *m)
+/* Frees a version or a lease. False: none was left. */
+static bool free_record(struct mvcc *m)
 {
     struct version *v = m->unfreed != NULL ? m->unfreed : index_dismantle(&m->index);
-    size_t weight = v != NULL ? weight_of(v) : 0;
 
     if (v == NULL) {
         return lease_table_dismantle(&m->leases);
     }
     decree_assert(v->prev == NULL || v->prev->superseded);
     m->unfreed = v->prev;
-    version_free(m->heap, v);
-    return weight;
+    version_free(v);
+    return true;
 }
 
 struct mvcc *mvcc_free_step(struct mvcc *m, size_t records)
 {
     decree_assert(m->scans == 0 && list_empty(&m->readers));
-    for (size_t weight = 0; records > 0; records -= MIN(records, weight)) {
+    for (; records > 0; records--) {
         if (m->history.begin < m->history.end) {
             history_pop(&m->history);
         }
-        if ((weight = free_record(m)) == 0) {
+        if (!free_record(m)) {
             watch_hub_deinit(&m->hub);
             history_deinit(&m->history);
             lease_table_deinit(&m->leases);
-            fit_heap_free(m->heap);
             free(m);
             return NULL;
         }
@@ -156,11 +146,11 @@ static void free_version(struct mvcc *m, struct version *v)
 {
     decree_assert(m->scans == 0 && m->bytes >= version_cost(v));
     m->bytes -= version_cost(v);
-    version_free(m->heap, v);
+    version_free(v);
 }
 
 /* If v is a change of the compacted revision, other versions of the same revision stay. Returns the
- * weight of the freed versions. */
+ * number of freed versions. */
 static size_t free_older(struct mvcc *m, struct version *v)
 {
     size_t n = 0;
@@ -170,7 +160,7 @@ static size_t free_older(struct mvcc *m, struct version *v)
         struct version *old = v->prev;
 
         v->prev = old->prev;
-        n += weight_of(old);
+        n++;
         free_version(m, old);
     }
     return n;
@@ -211,12 +201,6 @@ bool mvcc_compact_step(struct mvcc *m, size_t records)
     }
     keyspace_check(m);
     return mvcc_compact_done(m) < m->compacted;
-}
-
-bool mvcc_trim_step(struct mvcc *m)
-{
-    decree_assert(!m->working);
-    return fit_heap_trim_step(m->heap);
 }
 
 int64_t mvcc_compact_done(const struct mvcc *m)

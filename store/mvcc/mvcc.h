@@ -133,8 +133,6 @@ int mvcc_compact(struct mvcc *m, int64_t revision);
  * older revision. Changes that mvcc_watch_deliver still owes to synced watchers stay.
  */
 bool mvcc_compact_step(struct mvcc *m, size_t records);
-/* Gives a slice of the pages between the versions back to the system; true while more are left. */
-bool mvcc_trim_step(struct mvcc *m);
 /* The revision up to which memory has been freed. */
 int64_t mvcc_compact_done(const struct mvcc *m);
 /* The revision at which a compaction gives up about `bytes` of history, and at least one revision;

@@ -366,36 +366,10 @@ static int read_range(struct mvcc_work *w, const struct range_request *r, struct
     return read_slices(w, ret);
 }
 
-/* A large value that cannot stay in its entry gets new memory, a slice in each step. Returns false
- * until the put has it. */
-static bool place_value(struct txn_run *x, struct put_request *r)
-{
-    decree_assert(r->value.len > NEW_MEMORY_SLICE_BYTES);
-    if (x->value == NULL) {
-        x->value = buf_main_part(r->whole, r->value);
-        if (x->value != NULL) {
-            return true;
-        }
-        x->value = buf_new(r->value.len);
-        x->touched = 0;
-    }
-    if (buf_touch(x->value, &x->touched)) {
-        return false;
-    }
-    r->value.data = memcpy(x->value->data, r->value.data, r->value.len);
-    r->whole = x->value;
-    return true;
-}
-
 static int run_put(struct mvcc_work *w, struct put_request r, struct put_reply *ret)
 {
     decree_assert(w->steps > 0);
-    if (r.value.len > NEW_MEMORY_SLICE_BYTES && !place_value(&w->txn, &r)) {
-        w->steps = 0;
-        return 1;
-    }
     work_spend(w, 1 + write_put(&w->write, &r, ret) / WORK_COPY_BYTES);
-    w->txn.value = buf_unref(w->txn.value);
     ret->in_parts = ret->has_prev && gives_away(w, &ret->prev);
     return 0;
 }

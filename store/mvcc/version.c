@@ -7,13 +7,12 @@ static size_t struct_size(size_t key_len, size_t value_len)
     return MAX(sizeof(struct version), offsetof(struct version, bytes) + key_len + value_len);
 }
 
-struct version *version_new(struct fit_heap *heap, struct bytes key, struct bytes value,
-    struct buf *shared, int64_t lease, enum mvcc_action action)
+struct version *version_new(struct bytes key, struct bytes value, struct buf *shared, int64_t lease,
+    enum mvcc_action action)
 {
     bool is_large = value.len >= SHARED_VALUE_BYTES;
     size_t front = lease != 0 ? sizeof(struct version_lease) : 0;
-    uint8_t *p = fit_heap_alloc(
-        heap, front + struct_size(key.len, is_large ? sizeof(struct buf *) : value.len));
+    uint8_t *p = xmalloc(front + struct_size(key.len, is_large ? sizeof(struct buf *) : value.len));
     struct version *v = (struct version *)(void *)(p + front);
 
     decree_assert(key.len < 1 << 24 && value.len <= UINT32_MAX);
@@ -36,7 +35,7 @@ struct version *version_new(struct fit_heap *heap, struct bytes key, struct byte
     return v;
 }
 
-void version_free(struct fit_heap *heap, struct version *v)
+void version_free(struct version *v)
 {
     if (v == NULL) {
         return;
@@ -44,9 +43,9 @@ void version_free(struct fit_heap *heap, struct version *v)
     buf_unref(version_shared(v));
     if (v->leased) {
         decree_assert(version_lease(v)->id != 0);
-        fit_heap_release(heap, version_lease(v));
+        free(version_lease(v));
     } else {
-        fit_heap_release(heap, v);
+        free(v);
     }
 }
 
@@ -55,7 +54,8 @@ size_t version_size(const struct version *v)
     size_t size = v->leased * sizeof(struct version_lease) + struct_size(v->key_len, v->value_len);
 
     decree_assert(size > version_bytes(v));
-    return fit_heap_cost(size);
+    /* All members must count alike, whatever their release and their malloc. */
+    return (size + 8 + 15) / 16 * 16;
 }
 
 struct kv version_kv(const struct version *v)

@@ -6,7 +6,6 @@
 #define DECREE_STORE_MVCC_VERSION_H
 
 #include "bytes.h"
-#include "fit_heap.h"
 #include "list.h"
 #include "watch.h"
 
@@ -47,10 +46,10 @@ _Static_assert(sizeof(struct version_lease) % _Alignof(struct version) == 0, "no
 
 /* Creates a put or a tombstone (empty value, lease 0). The caller sets mod, sub, prev, create and
  * version. shared: the value's buffer as in struct kv, or NULL. */
-struct version *version_new(struct fit_heap *heap, struct bytes key, struct bytes value,
-    struct buf *shared, int64_t lease, enum mvcc_action action);
-void version_free(struct fit_heap *heap, struct version *v);
-/* Allocated bytes, those of the allocator included. A shared value counts in full. */
+struct version *version_new(struct bytes key, struct bytes value, struct buf *shared, int64_t lease,
+    enum mvcc_action action);
+void version_free(struct version *v);
+/* Its bytes for the quota, with an allowance for the allocator. A shared value counts in full. */
 size_t version_size(const struct version *v);
 
 static inline bool action_is_delete(enum mvcc_action action)

@@ -81,7 +81,6 @@ static void enter(struct mvcc *m, struct watcher *w, bool is_full)
     }
     w->state = WATCHER_IDLE;
     w->keyspace = m;
-    w->is_dense = false;
     w->group = NULL;
     list_init(&w->link);
     hub->n_watchers++;
@@ -200,12 +199,6 @@ bool watcher_is_ready(struct watcher *w)
 {
     decree_assert(w->state == WATCHER_SYNCED || w->state == WATCHER_CATCHING_UP);
     return w->ops->ready == NULL || w->ops->ready(w);
-}
-
-bool watcher_shares_write(struct watcher *w)
-{
-    decree_assert(w->state == WATCHER_SYNCED || w->state == WATCHER_CATCHING_UP);
-    return w->ops->shares_write != NULL && w->ops->shares_write(w);
 }
 
 bool watcher_tell(struct watch_hub *hub, struct watcher *w, size_t n, int64_t revision)

@@ -22,7 +22,6 @@ enum {
      * consumers. */
     WATCH_BATCH_BYTES = 256 * 1024,
     WATCH_STEP_BYTES = 256, /* encoded in a step */
-    WATCH_ESCAPE_BYTES = 6, /* of the longest escape in JSON, such as \u0001 */
     WATCH_CALL_STEPS = 2,   /* for a callback, and for the message that it sends */
     WATCH_INDEX_STEPS = 8,  /* for a group to leave or enter a large index */
 };
@@ -78,7 +77,6 @@ void watch_hub_reserve(struct watch_hub *hub, size_t n);
 void watcher_set_state(struct watch_hub *hub, struct watcher *w, enum watcher_state state);
 bool watcher_wants(const struct watcher *w, int64_t revision, bool is_delete);
 bool watcher_is_ready(struct watcher *w);
-bool watcher_shares_write(struct watcher *w);
 /* Gives w the first n events of hub->batch, which complete `revision`; or, for revision 0, are a
  * part. False: w has been removed. */
 bool watcher_tell(struct watch_hub *hub, struct watcher *w, size_t n, int64_t revision);

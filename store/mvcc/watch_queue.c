@@ -310,26 +310,7 @@ static void begin_pass(const struct mvcc *m, struct watch_queue *q, size_t steps
     q->next = b.n > 0 ? q->group->members.next : &q->group->members;
 }
 
-/* For a member that is ready. False: it needs another turn. */
-static bool tell_prepared(
-    struct watch_hub *hub, const struct watch_queue *q, struct watcher *w, size_t n)
-{
-    size_t bytes = q->batch.bytes * (w->copies ? WATCH_ESCAPE_BYTES : 1);
-    enum watch_preparation how = bytes > WATCH_BATCH_BYTES && w->ops->prepare != NULL
-        ? w->ops->prepare(w, hub->batch, n)
-        : WATCH_PREPARED;
-
-    decree_assert(n > 0 && w->state == WATCHER_SYNCED);
-    if (how == WATCH_PREPARED) {
-        (void)watcher_tell(hub, w, n, q->revision);
-    } else if (how == WATCH_IN_PARTS) {
-        w->next_revision = hub->batch[0]->kv.mod_revision;
-        watcher_set_state(hub, w, WATCHER_CATCHING_UP);
-    }
-    return how != WATCH_PREPARING;
-}
-
-/* False: ask the member again in the next delivery. It prepares, or has no room until the output
+/* False: ask the member again in the next delivery. It has no room until the output
  * has been sent. */
 static bool tell_member(
     struct watch_hub *hub, const struct watch_queue *q, struct watcher *w, bool may_wait)
@@ -346,7 +327,8 @@ static bool tell_member(
         }
     }
     if (n > 0 && watcher_is_ready(w)) {
-        return tell_prepared(hub, q, w, n);
+        (void)watcher_tell(hub, w, n, q->revision);
+        return true;
     }
     if (n > 0 && may_wait) {
         return false;
@@ -359,14 +341,11 @@ static bool tell_member(
     return true;
 }
 
-/* The first watcher of a connection costs twice as much, since it prepares a write. */
-static size_t steps_to_tell(struct watcher *w, struct amount batch)
+static size_t steps_to_tell(struct amount batch)
 {
-    size_t calls = watcher_shares_write(w) ? 1 : 2;
-    size_t copied = w->copies ? batch.bytes : MIN(batch.bytes, batch.n * COPY_BYTES_MAX) / 4;
+    size_t copied = MIN(batch.bytes, batch.n * COPY_BYTES_MAX) / 4;
 
-    decree_assert(batch.n > 0);
-    return calls * WATCH_CALL_STEPS + batch.n / COPIES_PER_STEP + copied / WATCH_STEP_BYTES;
+    return WATCH_CALL_STEPS + batch.n / COPIES_PER_STEP + copied / WATCH_STEP_BYTES;
 }
 
 /* Gives the queue a turn. Returns the steps that it took, after `spent` steps of other turns. If
@@ -386,7 +365,7 @@ static size_t serve(struct mvcc *m, struct watch_queue *q, size_t steps, size_t 
         bool may_wait = spent + cost > steps / QUEUE_TURNS / 2;
 
         q->next = q->next->next;
-        cost += steps_to_tell(w, q->batch);
+        cost += steps_to_tell(q->batch);
         if (!tell_member(&m->hub, q, w, may_wait)) {
             q->next = &w->link;
             list_del(&q->link);

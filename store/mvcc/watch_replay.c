@@ -14,7 +14,6 @@
 
 enum {
     KEY_CHANGES_MAX = 1024, /* read from the versions of a single key */
-    WRITE_STEPS = 16,       /* for a write to a further socket, in the same iteration */
     DEBT_STEPS = 2000000,   /* about half a second */
     SCRATCH_KEPT = 16384,   /* a larger array of events is freed after the delivery */
 };
@@ -46,22 +45,8 @@ static void slice_add(
         hub->events = xgrow(hub->events, s->matched, &hub->cap_events, sizeof(*hub->events));
         e = &hub->events[s->matched++];
         *e = watch_event_make(m, v, hub->debt.revision != 0);
-        s->bytes += (w->copies ? WATCH_ESCAPE_BYTES : 1) *
-            (version_bytes(v) + (w->prev_kv ? e->prev.key.len + e->prev.value.len : 0));
+        s->bytes += version_bytes(v) + (w->prev_kv ? e->prev.key.len + e->prev.value.len : 0);
     }
-}
-
-/* For a watcher that copies, only the first event of a slice may exceed the limit. */
-static bool has_enough_bytes(
-    const struct slice *s, const struct watcher *w, const struct version *v)
-{
-    size_t next = 0;
-
-    decree_assert(s->matched <= s->read);
-    if (w->copies && s->matched > 0) {
-        next = version_bytes(v) + (w->prev_kv && v->prev != NULL ? version_bytes(v->prev) : 0);
-    }
-    return s->bytes + WATCH_ESCAPE_BYTES * next >= WATCH_BATCH_BYTES;
 }
 
 static struct slice read_history(struct mvcc *m, const struct watcher *w, size_t changes)
@@ -73,7 +58,7 @@ static struct slice read_history(struct mvcc *m, const struct watcher *w, size_t
     decree_assert(w->state == WATCHER_CATCHING_UP && changes > 0);
     for (uint64_t i = history_find(h, w->next_revision) + w->changes_read; i < h->end; i++) {
         const struct version *v = history_at(h, i);
-        bool is_full = s.read >= changes || has_enough_bytes(&s, w, v);
+        bool is_full = s.read >= changes || s.bytes >= WATCH_BATCH_BYTES;
 
         if (s.read > 0 && v->mod != s.revision) {
             whole = s;
@@ -170,18 +155,9 @@ static bool give(struct watch_hub *hub, struct watcher *w, const struct slice *s
     return alive;
 }
 
-/* Asks a consumer that is not in the middle of a revision. */
-static bool has_room(struct mvcc *m, struct watcher *w, const struct slice *s)
-{
-    decree_assert(!w->has_parts);
-    return (!has_debt(&m->hub) || watcher_is_ready(w)) &&
-        (w->ops->takes == NULL || w->ops->takes(w, m->hub.events, s->matched, s->is_part));
-}
-
 /* Lets the reader read a slice. Returns the steps that it took. A watcher that is owed revisions
- * reads them even without room, since they may have no event for it. Sets *ret_writes if the
- * events need a write to a further socket. */
-static size_t read_slice(struct mvcc *m, size_t steps, bool *ret_writes)
+ * reads them even without room, since they may have no event for it. */
+static size_t read_slice(struct mvcc *m, size_t steps)
 {
     struct watch_hub *hub = &m->hub;
     struct watcher *w = hub->reader;
@@ -195,16 +171,14 @@ static size_t read_slice(struct mvcc *m, size_t steps, bool *ret_writes)
         return 0;
     }
     if (w->changes_read > 0 || w->range_end.len != 0 || !read_key(m, w, changes, &s)) {
-        looks = w->changes_read == 0 && !w->is_dense ? skip_to_change(m, w, changes) : 0;
+        looks = w->changes_read == 0 ? skip_to_change(m, w, changes) : 0;
         s = read_history(m, w, changes);
-        w->is_dense = 8 * s.matched > s.read;
     }
-    if (!w->has_parts && s.matched > 0 && !has_room(m, w, &s)) {
+    if (!w->has_parts && s.matched > 0 && has_debt(hub) && !watcher_is_ready(w)) {
         w->next_revision = hub->events[0].kv.mod_revision; /* older revisions may be compacted */
         watcher_set_state(hub, w, WATCHER_FULL);
         return looks + s.read;
     }
-    *ret_writes = s.matched > 0 && !watcher_shares_write(w);
     if (give(hub, w, &s) && w->state == WATCHER_CATCHING_UP) {
         if (w->next_revision > m->revision) {
             watcher_set_state(hub, w, WATCHER_SYNCED);
@@ -252,11 +226,10 @@ void watch_replay(struct mvcc *m, size_t steps)
 
     decree_assert(m->delivering);
     for (size_t cost = 0; cost < steps && (hub->reader != NULL || choose_reader(m));) {
-        bool writes = false;
-        size_t n = WATCH_INDEX_STEPS + (hub->reader != NULL ? read_slice(m, steps, &writes) : 0);
+        size_t n = WATCH_INDEX_STEPS + (hub->reader != NULL ? read_slice(m, steps) : 0);
 
         hub->replayed += n;
-        cost += n + (writes ? WRITE_STEPS : 0);
+        cost += n;
     }
     if (hub->cap_events > SCRATCH_KEPT) {
         free(TAKE_PTR(hub->events));

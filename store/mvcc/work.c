@@ -6,7 +6,7 @@
 
 static struct mvcc_work *work_new(struct mvcc *m, int (*step)(struct mvcc_work *w), bool in_txn)
 {
-    struct mvcc_work *w = xmalloc(sizeof(*w)); /* calloc skips glibc's cache of free blocks */
+    struct mvcc_work *w = xmalloc(sizeof(*w));
 
     decree_assert(!m->working);
     m->working = true;
@@ -84,7 +84,6 @@ struct mvcc_work *mvcc_work_close(struct mvcc_work *w)
         /* Given up after its first change, the keyspace stays between two states. */
         w->m->working = w->m->working && w->write.changes != 0;
         mvcc_reader_close(w->txn.reader);
-        buf_unref(w->txn.value);
         free(w->kvs);
         free(w);
     }

@@ -48,8 +48,6 @@ struct txn_run {
     struct index_cursor compare; /* next key of a compare over a range ... */
     uint64_t compare_left;       /* ... and the number of keys left; 0 = no such compare */
     struct mvcc_reader *reader;  /* the range that is being read; NULL: none */
-    struct buf *value;           /* owned: the memory for a put's large value; NULL: none */
-    size_t touched;              /* of `value` */
 };
 
 struct lease_end {

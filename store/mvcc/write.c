@@ -104,8 +104,8 @@ size_t write_put(struct write *w, const struct put_request *r, struct put_reply 
         lease = old != NULL ? version_lease_id(old) : 0;
     }
     w->m->counts.puts++;
-    v = version_new(w->m->heap, r->key, from.value, from.shared, lease,
-        w->in_txn ? MVCC_ACTION_TXN_PUT : MVCC_ACTION_PUT);
+    v = version_new(
+        r->key, from.value, from.shared, lease, w->in_txn ? MVCC_ACTION_TXN_PUT : MVCC_ACTION_PUT);
     apply(w, v);
     ret->has_prev = r->prev_kv && v->prev != NULL && !version_is_tombstone(v->prev);
     ret->prev = ret->has_prev ? version_kv(v->prev) : (struct kv){0};
@@ -116,7 +116,7 @@ size_t write_put(struct write *w, const struct put_request *r, struct put_reply 
 void write_delete_key(struct write *w, struct bytes key, enum mvcc_action action)
 {
     decree_assert(action_is_delete(action) && w->m->working);
-    apply(w, version_new(w->m->heap, key, (struct bytes){0}, NULL, 0, action));
+    apply(w, version_new(key, (struct bytes){0}, NULL, 0, action));
 }
 
 /* ---- deletes ---- */

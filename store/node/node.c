@@ -28,11 +28,6 @@ static uint64_t env_now(void *data _unused_)
     return clock_boot_ms();
 }
 
-static uint64_t env_now_us(void *data _unused_)
-{
-    return uv_hrtime() / 1000;
-}
-
 /* Random numbers for timeouts and ids. They need not be secret. */
 static uint64_t env_random(void *data)
 {
@@ -64,24 +59,13 @@ static void env_members_changed(void *data)
     node_links_update(n);
 }
 
-void node_memory_freed(void *data)
-{
-    struct node *n = data;
-
-    if (n->state == NODE_RUNNING) {
-        node_trim_soon(n);
-    }
-}
-
 static struct replica_env make_env(struct node *n)
 {
     struct replica_env env = {.data = n,
         .now_ms = env_now,
-        .now_us = env_now_us,
         .random = env_random,
         .wake = env_wake,
-        .members_changed = env_members_changed,
-        .memory_freed = node_memory_freed};
+        .members_changed = env_members_changed};
 
     node_links_env(&env);
     return env;
@@ -126,7 +110,6 @@ static void begin_stop(struct node *n)
 {
     n->state = NODE_STOPPING;
     (void)uv_timer_stop(&n->limit);
-    (void)uv_timer_stop(&n->trim_delay);
     if (n->replica != NULL) {
         replica_stop(n->replica);
     }

@@ -85,8 +85,6 @@ void node_recheck_certificates(struct node *n);
 /* The store, for the API server and other callers in this process. Valid until node_stop's
  * callback. */
 struct store *node_store(struct node *n);
-/* Gives freed memory back to the system soon. data: the node. */
-void node_memory_freed(void *data);
 /* The journal, or NULL if it is off. Valid until node_stop. */
 struct journal *node_journal(struct node *n);
 

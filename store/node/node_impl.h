@@ -47,11 +47,9 @@ struct node {
     uint64_t turn_ns,
         slept_ns; /* when node_turn ran last, and how long the loop had slept until then */
     uv_timer_t tick;
-    uv_timer_t limit; /* LEAVING: ends the wait for another leader */
-    uv_poll_t disk;   /* of disk_fd */
-    int disk_fd;      /* an eventfd, which the log's threads write */
-    uv_timer_t trim_delay;
-    uv_work_t trim;          /* under way while `data` is set; it counts in `handles` then */
+    uv_timer_t limit;        /* LEAVING: ends the wait for another leader */
+    uv_poll_t disk;          /* of disk_fd */
+    int disk_fd;             /* an eventfd, which the log's threads write */
     char *data_dir, *name;   /* owned */
     struct members founders; /* in the options */
     char *advertised_urls;   /* owned; peer URLs from the options, with commas */
@@ -84,8 +82,6 @@ void node_release(struct node *n);
 void node_loop_init(struct node *n);
 /* Starts the clock: one tick of the replica every tick_ms. */
 void node_loop_start(struct node *n, unsigned tick_ms);
-/* Gives freed memory back to the system, after two seconds without a further call. */
-void node_trim_soon(struct node *n);
 /* Closes the handles; each calls node_release later. */
 void node_loop_close(struct node *n);
 /* Makes the loop read the results of the log's thread. Callable from any thread. */

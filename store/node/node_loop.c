@@ -4,14 +4,10 @@
  *
  * A uv_async_t would be slower. If the woken loop takes the waker's processor, libuv 1.44 spins and
  * calls sched_yield until uv_async_send has returned. On a busy machine that takes milliseconds. */
-#include "heap_trim.h"
-
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "node_impl.h"
-
-enum { TRIM_DELAY_MS = 2000 }; /* so several compactions in a row cost a single trim */
 
 /* Most iterations take less than a millisecond, since the replica cuts long work into slices. */
 static const uint64_t iteration_bounds_us[STORE_HISTOGRAM_BUCKETS] = {100, 200, 500, 1000, 2000,
@@ -77,36 +73,6 @@ static void on_tick(uv_timer_t *timer)
     node_vitals_tick(n);
 }
 
-/* ---- giving memory back ---- */
-
-/* Runs in libuv's thread pool. */
-static void trim(uv_work_t *work _unused_)
-{
-    heap_trim();
-}
-
-static void on_trimmed(uv_work_t *work, int status _unused_)
-{
-    node_release(TAKE_PTR(work->data));
-}
-
-static void on_trim_due(uv_timer_t *timer)
-{
-    struct node *n = timer->data;
-
-    if (n->trim.data != NULL) {
-        node_trim_soon(n); /* the running trim has missed the newest free blocks */
-    } else if (uv_queue_work(n->loop, &n->trim, trim, on_trimmed) == 0) {
-        n->trim.data = n;
-        n->handles++;
-    }
-}
-
-void node_trim_soon(struct node *n)
-{
-    (void)uv_timer_start(&n->trim_delay, on_trim_due, TRIM_DELAY_MS, 0);
-}
-
 /* ---- handles ---- */
 
 void node_loop_init(struct node *n)
@@ -114,14 +80,13 @@ void node_loop_init(struct node *n)
     (void)uv_loop_configure(n->loop, UV_METRICS_IDLE_TIME);
     (void)uv_timer_init(n->loop, &n->tick);
     (void)uv_timer_init(n->loop, &n->limit);
-    (void)uv_timer_init(n->loop, &n->trim_delay);
     n->disk_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (n->disk_fd < 0 || uv_poll_init(n->loop, &n->disk, n->disk_fd) < 0 ||
         uv_poll_start(&n->disk, UV_READABLE, on_disk) < 0) {
         decree_fatal("no descriptor is left for waking the loop");
     }
-    n->tick.data = n->limit.data = n->trim_delay.data = n->disk.data = n;
-    n->handles = 4;
+    n->tick.data = n->limit.data = n->disk.data = n;
+    n->handles = 3;
 }
 
 void node_loop_start(struct node *n, unsigned tick_ms)
@@ -142,7 +107,6 @@ void node_loop_close(struct node *n)
 {
     uv_close((uv_handle_t *)&n->tick, on_handle_closed);
     uv_close((uv_handle_t *)&n->limit, on_handle_closed);
-    uv_close((uv_handle_t *)&n->trim_delay, on_handle_closed);
     uv_close((uv_handle_t *)&n->disk, on_handle_closed);
     close(n->disk_fd); /* the log's threads have ended */
 }

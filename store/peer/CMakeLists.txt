@@ -1,8 +1,7 @@
-# Links between members. http-parser has no pkg-config file in Debian.
-find_library(HTTP_PARSER_LIBRARY http_parser REQUIRED)
+# Links between members.
 decree_library(peer
     SOURCES peers.c peer_conn.c peer_fetch.c peer_frame.c peer_hello.c peer_in.c peer_link.c peer_tls.c
-    LIBS decree_acceptor decree_handshake PkgConfig::UV ${HTTP_PARSER_LIBRARY})
+    LIBS decree_acceptor decree_handshake decree_http_wire PkgConfig::UV)
 
 add_library(decree_peer_end STATIC EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/tests/support/peer/peer_end.c)
 target_include_directories(decree_peer_end PUBLIC ${test_support})

@@ -27,18 +27,17 @@ int peer_fetch_parse(struct bytes b, struct strbuf *ret, struct err *reterr)
     if (!r.done) {
         return err_set(reterr, DECREE_EBAD_REQUEST, "its answer is no HTTP, or incomplete");
     }
-    if (r.parser.status_code == PEER_STATUS_JOINING) {
+    if (r.status == PEER_STATUS_JOINING) {
         return err_set(reterr, DECREE_EBAD_REQUEST, "it has not joined the cluster itself yet");
     }
-    if (r.parser.status_code == PEER_STATUS_CERTIFICATE) {
+    if (r.status == PEER_STATUS_CERTIFICATE) {
         return err_set(reterr, DECREE_EBAD_REQUEST,
             "it knows no member with this certificate: add this member first (decree member add), "
             "at a host for which the certificate is valid");
     }
-    if (r.parser.status_code != 200) {
+    if (r.status != 200) {
         return err_set(reterr, DECREE_EBAD_REQUEST,
-            "it answered with HTTP status %u: is this the port for other members?",
-            r.parser.status_code);
+            "it answered with HTTP status %u: is this the port for other members?", r.status);
     }
     strbuf_append_bytes(ret, strbuf_bytes(&r.body));
     return 0;

@@ -1,9 +1,10 @@
-/* Writes the upgrade of a link, and reads it with http_parser; peer_hello.h shows it. */
+/* Writes the upgrade of a link, and reads it; peer_hello.h shows it. */
 #include "peer_hello.h"
 
 #include <inttypes.h>
 
 #include "err.h"
+#include "h1_head.h"
 
 enum field {
     FIELD_PROTOCOL,
@@ -172,84 +173,52 @@ static bool take_field(struct peer_hello_reader *r, enum field f, const char *va
     }
 }
 
-static int finish_field(struct peer_hello_reader *r)
+static bool take_head(struct peer_hello_reader *r, const struct h1_head *head)
 {
-    const char *name = strbuf_cstr(&r->name);
     bool ok = true;
 
-    for (int f = 0; f < FIELD_END; f++) {
-        if (strcasecmp(name, field_names[f]) == 0) {
-            ok = take_field(r, (enum field)f, strbuf_cstr(&r->value));
+    for (const struct h1_field *h = head->fields; h < head->fields + head->n_fields; h++) {
+        _cleanup_free_ char *name = xstrndup((const char *)h->name.data, h->name.len);
+        _cleanup_free_ char *value = xstrndup((const char *)h->value.data, h->value.len);
+
+        for (enum field f = 0; f < FIELD_END && ok; f++) {
+            ok = strcasecmp(name, field_names[f]) != 0 || take_field(r, f, value);
         }
+        r->upgrades = r->upgrades || (head->asks_upgrade && bytes_is(h->name, "upgrade"));
     }
-    strbuf_clear(&r->name);
-    strbuf_clear(&r->value);
-    r->in_value = false;
-    return ok ? 0 : -1;
+    strbuf_append_bytes(&r->url, head->target);
+    r->is_get = bytes_is(head->method, "GET");
+    r->status = head->status;
+    r->framing = head->body;
+    return ok;
 }
 
-static int on_name(http_parser *parser, const char *at, size_t len)
+/* Reads the head, or a piece of the body. Returns its length, 0 if it is incomplete, or an error.
+ */
+static ssize_t read_next(struct peer_hello_reader *r)
 {
-    struct peer_hello_reader *r = parser->data;
+    struct bytes data = {0};
+    struct h1_head head;
+    ssize_t n;
 
-    if (r->in_value && finish_field(r) < 0) {
-        return -1;
+    if (r->at > 0) {
+        n = h1_body_read(&r->framing, bytes_skip(strbuf_bytes(&r->raw), r->at), &data);
+        strbuf_append_bytes(&r->body, data);
+        return n;
     }
-    strbuf_append(&r->name, at, len);
-    return 0;
-}
-
-static int on_value(http_parser *parser, const char *at, size_t len)
-{
-    struct peer_hello_reader *r = parser->data;
-
-    r->in_value = true;
-    strbuf_append(&r->value, at, len);
-    return 0;
-}
-
-static int on_url(http_parser *parser, const char *at, size_t len)
-{
-    struct peer_hello_reader *r = parser->data;
-
-    strbuf_append(&r->url, at, len);
-    return 0;
-}
-
-static int on_headers(http_parser *parser)
-{
-    return finish_field(parser->data);
-}
-
-static int on_body(http_parser *parser, const char *at, size_t len)
-{
-    struct peer_hello_reader *r = parser->data;
-
-    strbuf_append(&r->body, at, len);
-    return 0;
-}
-
-/* Stops the parser: frames follow. */
-static int on_done(http_parser *parser)
-{
-    struct peer_hello_reader *r = parser->data;
-
-    r->done = true;
-    http_parser_pause(parser, 1);
-    return 0;
+    n = h1_head_read_peer(r->raw.data, r->raw.len, r->is_request, &head);
+    return n > 0 && !take_head(r, &head) ? DECREE_EBAD_REQUEST : n;
 }
 
 void peer_hello_reader_init(struct peer_hello_reader *r, bool request)
 {
-    *r = (struct peer_hello_reader){.room = PEER_HELLO_BYTES_MAX, .hello.urls = ""};
-    http_parser_init(&r->parser, request ? HTTP_REQUEST : HTTP_RESPONSE);
-    r->parser.data = r;
+    *r = (struct peer_hello_reader){
+        .room = PEER_HELLO_BYTES_MAX, .hello.urls = "", .is_request = request};
 }
 
 void peer_hello_reader_deinit(struct peer_hello_reader *r)
 {
-    strbuf_deinit(&r->name);
-    strbuf_deinit(&r->value);
+    strbuf_deinit(&r->raw);
     strbuf_deinit(&r->url);
     strbuf_deinit(&r->body);
     strbuf_deinit(&r->urls);
@@ -257,22 +226,21 @@ void peer_hello_reader_deinit(struct peer_hello_reader *r)
 
 int peer_hello_feed(struct peer_hello_reader *r, struct bytes b, size_t *ret_used)
 {
-    static const http_parser_settings settings = {.on_url = on_url,
-        .on_header_field = on_name,
-        .on_header_value = on_value,
-        .on_headers_complete = on_headers,
-        .on_body = on_body,
-        .on_message_complete = on_done};
     size_t len = MIN(b.len, r->room);
+    ssize_t n = 0;
 
     decree_assert(!r->done);
-    r->parser.data = r; /* its owner may have moved it */
-    *ret_used = http_parser_execute(&r->parser, &settings, (const char *)b.data, len);
+    strbuf_append(&r->raw, b.data, len);
+    while (!r->done && r->at < r->raw.len && (n = read_next(r)) > 0) {
+        r->at += (size_t)n;
+        r->done = r->framing.part == BODY_DONE;
+    }
+    *ret_used = r->done ? len - (r->raw.len - r->at) : len;
     r->room -= *ret_used;
     if (r->done) {
         return PEER_HELLO_DONE;
     }
-    if (HTTP_PARSER_ERRNO(&r->parser) != HPE_OK || r->room == 0) {
+    if (n < 0 || r->room == 0) {
         return DECREE_EBAD_REQUEST;
     }
     return PEER_HELLO_MORE;
@@ -280,8 +248,7 @@ int peer_hello_feed(struct peer_hello_reader *r, struct bytes b, size_t *ret_use
 
 bool peer_hello_is_question(const struct peer_hello_reader *r)
 {
-    return r->parser.method == HTTP_GET && !r->parser.upgrade &&
-        bytes_eq(strbuf_bytes(&r->url), bytes_str(members_path));
+    return r->is_get && !r->upgrades && bytes_eq(strbuf_bytes(&r->url), bytes_str(members_path));
 }
 
 int peer_hello_check(const struct peer_hello_reader *r, const char **ret_text)
@@ -290,7 +257,7 @@ int peer_hello_check(const struct peer_hello_reader *r, const char **ret_text)
         *ret_text = "nothing is served here: this is the port for other members";
         return 404;
     }
-    if (r->parser.method != HTTP_GET || !r->parser.upgrade) {
+    if (!r->is_get || !r->upgrades) {
         *ret_text = "a link begins with GET and an upgrade";
         return 400;
     }
@@ -308,9 +275,9 @@ int peer_hello_check(const struct peer_hello_reader *r, const char **ret_text)
 
 int peer_hello_status(struct peer_hello_reader *r, char **ret_text)
 {
-    int status = r->parser.status_code;
+    int status = r->status;
 
-    if (status == 101 && r->parser.upgrade) {
+    if (status == 101 && r->upgrades) {
         return status;
     }
     for (size_t i = 0; i < r->body.len; i++) {

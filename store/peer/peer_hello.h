@@ -28,9 +28,8 @@
 #ifndef DECREE_STORE_PEER_PEER_HELLO_H
 #define DECREE_STORE_PEER_PEER_HELLO_H
 
-#include <http_parser.h>
-
 #include "buf.h"
+#include "h1_body.h"
 
 enum { PEER_PROTOCOL = 1 };
 enum peer_channel { PEER_MESSAGES, PEER_SNAPSHOT, PEER_CHANNEL_END };
@@ -61,10 +60,12 @@ void peer_hello_members(struct bytes table, struct strbuf *out);
 enum { PEER_HELLO_BYTES_MAX = 8192 };
 
 struct peer_hello_reader {
-    http_parser parser;
     size_t room; /* for further bytes; may be raised before the first feed */
-    bool done, in_value;
-    struct strbuf name, value, url, body, urls;
+    bool is_request, is_get, upgrades, done;
+    int status; /* of a response */
+    struct strbuf raw, url, body, urls;
+    size_t at; /* bytes of `raw` that are read; 0 until the head is complete */
+    struct h1_body framing;
     struct peer_hello hello; /* its urls point into `urls` */
     unsigned seen;           /* a bit for each enum field */
 };

@@ -153,8 +153,8 @@ static bool adds_group(const struct entry *e)
         site_group_of_role(e->auth.role) != NULL;
 }
 
-/* As entry_begin, within the call's limit. Takes format 2 only if the entry needs it. */
-static int begin_entry(const struct store_call *c, struct entry *e, struct buf **ret)
+/* As entry_encode, within the call's limit. Takes format 2 only if the entry needs it. */
+static int encode_entry(const struct store_call *c, struct entry *e, struct buf **ret)
 {
     size_t bytes_max = c->bytes_max != 0 ? c->bytes_max : (size_t)REQUEST_BYTES_MAX;
     int rc;
@@ -162,10 +162,10 @@ static int begin_entry(const struct store_call *c, struct entry *e, struct buf *
     e->is_format_2 = e->type == ENTRY_RAISE || adds_group(e) ||
         (e->type == ENTRY_AUTH && catalog_is_opened_by(&e->auth)) ||
         (e->type == ENTRY_TXN && summary_of(c).ops > TXN_OPS_MAX);
-    rc = entry_begin(e, ret);
+    rc = entry_encode(e, ret);
     if (rc == DECREE_ETOO_LARGE && bytes_max > REQUEST_BYTES_MAX) {
         e->is_format_2 = true;
-        rc = entry_begin(e, ret);
+        rc = entry_encode(e, ret);
     }
     if (rc >= 0 && (*ret)->len > bytes_max) {
         buf_unref(TAKE_PTR(*ret));
@@ -191,7 +191,7 @@ static int admit_write(struct store *s, struct store_call *c)
     }
     call_ensure_id(s, c);
     entry_of_call(s, c, &e);
-    encoded = begin_entry(c, &e, &payload);
+    encoded = encode_entry(c, &e, &payload);
     if (encoded < 0) {
         return encoded;
     }
@@ -215,7 +215,7 @@ static int admit_write(struct store *s, struct store_call *c)
         buf_unref(payload);
         return err;
     }
-    proposals_add(s, c, payload, encoded == ENTRY_NOT_FILLED ? &e : NULL);
+    proposals_add(s, c, payload);
     return 0;
 }
 

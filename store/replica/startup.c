@@ -129,7 +129,7 @@ static int start_raft(struct store *s, const struct wal_recovery *rec,
         .inflight_msgs_max = 512,
         .inflight_bytes_max = 1 << 20,
         .entry_bytes_min = 256, /* a member decodes 4,096 entries in a millisecond or two */
-        .append_bytes_max = NEW_MEMORY_SLICE_BYTES,
+        .append_bytes_max = PROPOSALS_BATCH_BYTES,
         .uncommitted_bytes_max = PROPOSALS_BYTES_MAX};
     struct raft_restore restore = {0};
     int err;

@@ -39,11 +39,6 @@ static uint64_t env_now(void *data)
     return ((struct member *)data)->now_ms;
 }
 
-static uint64_t env_now_us(void *data)
-{
-    return env_now(data) * 1000;
-}
-
 static uint64_t env_random(void *data)
 {
     struct member *m = data;
@@ -379,7 +374,6 @@ static void init(struct member *m)
     m->now_ms = 1000;
     m->env = (struct replica_env){.data = m,
         .now_ms = env_now,
-        .now_us = env_now_us,
         .random = env_random,
         .wake = env_nothing,
         .send = env_send,
@@ -392,8 +386,7 @@ static void init(struct member *m)
         .stream_answer = env_stream_answer,
         .stream_resume = env_peer,
         .metrics = env_metrics,
-        .members_changed = env_nothing,
-        .memory_freed = env_nothing};
+        .members_changed = env_nothing};
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -24,11 +24,6 @@ static uint64_t env_now(void *data)
     return (SIM_S + m->w->now_us) * m->clock_permille / 1000 / SIM_MS;
 }
 
-static uint64_t env_now_us(void *data)
-{
-    return ((const struct member *)data)->w->now_us;
-}
-
 static uint64_t env_random(void *data)
 {
     return chance_next(&((struct member *)data)->chance);
@@ -64,8 +59,6 @@ static void env_metrics(void *data _unused_, struct store_metrics *ret)
 }
 
 static void env_members_changed(void *data _unused_) {}
-
-static void env_memory_freed(void *data _unused_) {}
 
 /* ---- the disk ---- */
 
@@ -307,12 +300,10 @@ void member_init(struct world *w, uint32_t i)
     m->mem = wal_mem_new(chance_next(&m->chance));
     m->env = (struct replica_env){.data = m,
         .now_ms = env_now,
-        .now_us = env_now_us,
         .random = env_random,
         .wake = env_wake,
         .metrics = env_metrics,
-        .members_changed = env_members_changed,
-        .memory_freed = env_memory_freed};
+        .members_changed = env_members_changed};
     net_bind(m);
 }
 

@@ -8,7 +8,6 @@
 
 enum {
     COPY_BYTES_MAX = 4096, /* a comma behind a shared event takes a buffer of 1 KiB */
-    ENCODE_SLICE_BYTES = 128 * 1024,
 };
 
 bool event_is_large(const struct watch_event *e, bool prev_kv)
@@ -45,24 +44,6 @@ struct buf *event_encoded(struct watch_event *e, bool is_json, bool prev_kv)
         e->encoded[json] = strbuf_take_buf(&text);
     }
     return e->encoded[json];
-}
-
-bool events_encode_some(struct watch_event *const *events, size_t n, bool is_json, bool prev_kv)
-{
-    size_t bytes = 0;
-
-    for (size_t i = 0; i < n; i++) {
-        struct watch_event *e = events[i];
-
-        if (event_is_large(e, prev_kv) || e->encoded[form_of(e, is_json, prev_kv)] != NULL) {
-            continue;
-        }
-        if (bytes >= ENCODE_SLICE_BYTES) {
-            return false;
-        }
-        bytes += event_encoded(e, is_json, prev_kv)->len;
-    }
-    return true;
 }
 
 struct event_pieces *event_pieces_new(bool is_json, bool prev_kv, size_t fragment_max)

@@ -19,8 +19,6 @@ bool event_is_large(const struct watch_event *e, bool prev_kv);
 /* An element of WatchResponse.events, for an event that is not large. It is encoded once for all
  * watchers, and lives as long as the event. */
 struct buf *event_encoded(struct watch_event *e, bool is_json, bool prev_kv);
-/* Encodes a slice of the events that are not large. Returns true if all are encoded. */
-bool events_encode_some(struct watch_event *const *events, size_t n, bool is_json, bool prev_kv);
 
 struct event_pieces *event_pieces_new(bool is_json, bool prev_kv, size_t fragment_max);
 /* NULL is accepted. Returns NULL. */

@@ -35,9 +35,6 @@ struct api_options {
     /* `tls` trusts the cluster's own CA (trust.h), which signs certificates for so long. */
     bool has_own_ca;
     uint64_t cert_ttl_s;
-    /* Many streams, handshakes or replies have ended: it pays to give memory back. May be NULL. */
-    void (*memory_freed)(void *data);
-    void *data;
 };
 
 #endif

@@ -169,8 +169,7 @@ static void metrics(struct exchange *ex)
         &(struct store_call){.kind = STORE_RANGE,
             .range = fleet_metrics_range(),
             .cb = on_all_hosts,
-            .part = on_hosts,
-            .has_slow_owner = true});
+            .part = on_hosts});
 }
 
 /* ---- health ---- */

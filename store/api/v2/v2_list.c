@@ -333,7 +333,6 @@ static void read_pass(struct v2_request *r)
     call.range = v2_below(&r->attempt, spaces[l->pass], r->form.path);
     call.range.revision = r->index;
     call.range.serializable = true;
-    call.has_slow_owner = r->form.recursive; /* each key may bring dozens of directories */
     v2_call(r, &call, true, on_pass);
 }
 

@@ -154,11 +154,6 @@ struct v2_node v2_dir(struct bytes path, const struct kv *marker)
 
 /* ---- JSON ---- */
 
-size_t v2_json_weight(struct bytes text)
-{
-    return text.len + 5 * (text.len - json_text_plain_len(text));
-}
-
 /* The JSON of a text may be six times as long. */
 enum {
     ESCAPE_PIECE_BYTES = 16 * 1024,

@@ -134,8 +134,6 @@ void v2_file_mark(struct v2_node *file, const struct kv *marker);
 
 /* ---- JSON, byte for byte as Go writes it ---- */
 
-/* Quicker: at least that length. All bytes from the first escape on count as escapes. */
-size_t v2_json_weight(struct bytes text);
 /* A comma, unless a list or an object has just begun. */
 void v2_json_comma(struct strbuf *out);
 void v2_json_time(struct strbuf *out, uint64_t wall_ms);

@@ -16,7 +16,6 @@ enum {
     /* Events times waits that the queue may owe. Each may cost a copy of a kilobyte. */
     OFFERS_MAX = 32 * 1024,
     QUEUE_BYTES_MAX = 1024 * 1024, /* beyond it the feed pauses */
-    FEED_BYTES_MAX = 320 * 1024,   /* of JSON in a call of the feed */
     HEAD_CHANGES = 3,              /* an event needs at most a cause, a marker and a key */
 };
 
@@ -165,7 +164,6 @@ static void watch(
         .range_end = BYTES_LITERAL(V2_MARKERS_END),
         .start_revision = from,
         .prev_kv = true,
-        .copies = true,
         .ops = ops};
     store_watch_add(store_of(all), w);
 }
@@ -825,27 +823,8 @@ static void on_feed_end(struct watcher *feed, enum watch_end why _unused_)
     enqueue(all, t);
 }
 
-/* The feed makes the JSON of all values that have no buffer of their own. */
-static enum watch_preparation on_feed_prepare(
-    struct watcher *feed, struct watch_event *const *changes, size_t n)
-{
-    size_t bytes = 0;
-
-    for (size_t i = 0; i < n && container_of(feed, struct v2_waits, feed)->v2->n_waits > 0; i++) {
-        const struct watch_event *e = changes[i];
-
-        bytes += v2_json_weight(e->kv.key) +
-            (e->kv.shared == NULL ? v2_json_weight(e->kv.value) : 0) +
-            (e->has_prev && e->prev.shared == NULL ? v2_json_weight(e->prev.value) : 0);
-        if (bytes > FEED_BYTES_MAX) {
-            return WATCH_IN_PARTS;
-        }
-    }
-    return WATCH_PREPARED;
-}
-
 static const struct watch_ops feed_ops = {
-    .prepare = on_feed_prepare, .events = on_feed_events, .part = on_feed_part, .end = on_feed_end};
+    .events = on_feed_events, .part = on_feed_part, .end = on_feed_end};
 
 struct v2_waits *v2_waits_new(struct v2 *v2)
 {

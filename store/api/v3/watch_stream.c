@@ -133,15 +133,6 @@ static bool on_ready(struct watcher *watcher)
     return false;
 }
 
-static enum watch_preparation on_prepare(
-    struct watcher *watcher, struct watch_event *const *events, size_t n)
-{
-    return events_encode_some(
-               events, n, rpc_of(watch_of(watcher)->stream->ex)->json, watcher->prev_kv)
-        ? WATCH_PREPARED
-        : WATCH_PREPARING;
-}
-
 static bool on_part(struct watcher *watcher, struct watch_event *const *events, size_t n)
 {
     struct watch *w = watch_of(watcher);
@@ -302,19 +293,8 @@ static void on_end(struct watcher *watcher, enum watch_end why)
     }
 }
 
-static bool on_shares_write(struct watcher *watcher)
-{
-    const struct watch *w = watch_of(watcher);
-
-    return has_ended(w) || !list_empty(&w->stream->ex->conn->dirty);
-}
-
-static const struct watch_ops ops = {.ready = on_ready,
-    .shares_write = on_shares_write,
-    .prepare = on_prepare,
-    .events = on_events,
-    .part = on_part,
-    .end = on_end};
+static const struct watch_ops ops = {
+    .ready = on_ready, .events = on_events, .part = on_part, .end = on_end};
 
 /* ---- progress ---- */
 

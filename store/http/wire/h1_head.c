@@ -142,8 +142,23 @@ static bool read_length(struct bytes digits, uint64_t *ret)
     return i == digits.len && i > 0 && i <= LENGTH_DIGITS_MAX;
 }
 
+static const char *read_status_line(struct bytes line, struct h1_head *h)
+{
+    struct bytes version = bytes_cut(&line, ' ');
+    uint64_t status;
+
+    h->method = h->target = (struct bytes){0};
+    h->is_1_0 = bytes_is(version, "HTTP/1.0");
+    if (!(h->is_1_0 || bytes_is(version, "HTTP/1.1")) ||
+        !read_length(bytes_cut(&line, ' '), &status) || status < 100 || status > 999) {
+        return "the first line needs HTTP 1.0 or 1.1, and a status";
+    }
+    h->status = (int)status;
+    return NULL;
+}
+
 /* The host of an absolute target replaces the value of the Host header. */
-static const char *read_framing(struct h1_head *h, struct bytes host)
+static const char *read_framing(struct h1_head *h, struct bytes host, bool needs_host)
 {
     bool is_valid = true, is_chunked = false, closes = false, stays = !h->is_1_0;
     unsigned n_hosts = 0, n_lengths = 0;
@@ -170,12 +185,17 @@ static const char *read_framing(struct h1_head *h, struct bytes host)
     if (!is_valid) {
         return "a body needs either a single Content-Length or Transfer-Encoding: chunked";
     }
-    return n_hosts == 1 || (n_hosts == 0 && h->is_1_0) ? NULL : "a single Host header is needed";
+    return !needs_host || n_hosts == 1 || (n_hosts == 0 && h->is_1_0)
+        ? NULL
+        : "a single Host header is needed";
 }
 
-ssize_t h1_head_read(uint8_t *text, size_t len, struct h1_head *ret)
+static ssize_t read_head(
+    uint8_t *text, size_t len, bool is_request, bool needs_host, struct h1_head *ret)
 {
     struct bytes host = {0};
+
+    ret->status = 0;
     ret->n_fields = 0;
     ret->error = NULL;
     for (size_t at = 0, n; ret->error == NULL; at += n + 2) {
@@ -186,12 +206,23 @@ ssize_t h1_head_read(uint8_t *text, size_t len, struct h1_head *ret)
         if (text[at + n] != '\r' || text[at + n + 1] != '\n') {
             ret->error = "a line must end with CR LF, and have no other control characters";
         } else if (at == 0) {
-            ret->error = read_request_line(bytes_make(text, n), ret, &host);
+            ret->error = is_request ? read_request_line(bytes_make(text, n), ret, &host)
+                                    : read_status_line(bytes_make(text, n), ret);
         } else if (n > 0) {
             ret->error = read_field(text + at, n, ret);
-        } else if ((ret->error = read_framing(ret, host)) == NULL) {
+        } else if ((ret->error = read_framing(ret, host, needs_host)) == NULL) {
             return (ssize_t)at + 2;
         }
     }
     return -EBADMSG;
+}
+
+ssize_t h1_head_read(uint8_t *text, size_t len, struct h1_head *ret)
+{
+    return read_head(text, len, true, true, ret);
+}
+
+ssize_t h1_head_read_peer(uint8_t *text, size_t len, bool is_request, struct h1_head *ret)
+{
+    return read_head(text, len, is_request, false, ret);
 }

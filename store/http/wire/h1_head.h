@@ -15,7 +15,8 @@ struct h1_field {
 };
 
 struct h1_head {
-    struct bytes method, target;
+    struct bytes method, target; /* of a request */
+    int status;                  /* of a response */
     bool is_1_0, keeps_alive, asks_upgrade;
     struct h1_body body;
     const char *error; /* static; after -EBADMSG */
@@ -26,5 +27,9 @@ struct h1_head {
 /* Returns the length of the head at the start of the text, 0 if it is incomplete, or -EBADMSG.
  * Turns the names of headers in the text into lower case. */
 ssize_t h1_head_read(uint8_t *text, size_t len, struct h1_head *ret);
+
+/* The same between members: for a request, which needs no Host, or for a response. Without a length
+ * or chunks, the body of a response counts as empty. */
+ssize_t h1_head_read_peer(uint8_t *text, size_t len, bool is_request, struct h1_head *ret);
 
 #endif

@@ -52,8 +52,6 @@ struct replica_env {
     /* Milliseconds of a clock that never goes back, and also runs while the machine is
      * suspended. */
     uint64_t (*now_ms)(void *data);
-    /* Microseconds since any start, to end a slice of work. No result may depend on them. */
-    uint64_t (*now_us)(void *data);
     uint64_t (*random)(void *data);
     /* There is work: call replica_turn in this iteration of the loop, after all input. */
     void (*wake)(void *data);
@@ -85,8 +83,6 @@ struct replica_env {
     bool (*use_format_2)(void *data);
     /* replica_links has changed. */
     void (*members_changed)(void *data);
-    /* Much memory was freed. Later is a good time to return it to the system. */
-    void (*memory_freed)(void *data);
     const struct replica_observer *observer; /* NULL: none, and entries carry no time */
 };
 

@@ -240,10 +240,10 @@ static size_t bytes_max(const struct entry *e)
     return e->is_format_2 ? (size_t)REQUEST_BYTES_CEILING : (size_t)REQUEST_BYTES_MAX;
 }
 
-int entry_begin(const struct entry *e, struct buf **ret)
+int entry_encode(const struct entry *e, struct buf **ret)
 {
     uint8_t small[1024]; /* to copy a small entry is quicker than to describe it again */
-    struct wire count = {.out = small, .room = sizeof(small)};
+    struct wire count = {.out = small, .room = sizeof(small)}, fill;
 
     decree_assert(e->type != 0 && e->type < ENTRY_TYPE_END);
     describe_entry(&count, (void *)(uintptr_t)e);
@@ -255,30 +255,10 @@ int entry_begin(const struct entry *e, struct buf **ret)
         return 0;
     }
     *ret = buf_new(count.n);
-    if (count.n > NEW_MEMORY_SLICE_BYTES) {
-        return ENTRY_NOT_FILLED;
-    }
-    entry_fill(e, *ret);
-    return 0;
-}
-
-void entry_fill(const struct entry *e, struct buf *payload)
-{
-    struct wire fill = {.out = payload->data, .room = payload->len};
-
+    fill = (struct wire){.out = (*ret)->data, .room = count.n};
     describe_entry(&fill, (void *)(uintptr_t)e);
-    decree_assert(fill.n == payload->len);
-}
-
-int entry_encode(const struct entry *e, struct buf **ret)
-{
-    int rc = entry_begin(e, ret);
-
-    decree_assert(rc < 0 || (*ret)->len > 0);
-    if (rc == ENTRY_NOT_FILLED) {
-        entry_fill(e, *ret);
-    }
-    return MIN(rc, 0);
+    decree_assert(fill.n == count.n);
+    return 0;
 }
 
 /* w has the options. */

@@ -75,14 +75,6 @@ struct entry {
  * DECREE_EBAD_REQUEST if a txn nests too deeply. */
 int entry_encode(const struct entry *e, struct buf **ret);
 
-enum { ENTRY_NOT_FILLED = 1 };
-
-/* The same, but returns ENTRY_NOT_FILLED and an uninitialised buffer for an entry of more than
- * NEW_MEMORY_SLICE_BYTES. The caller then runs buf_touch in slices, and entry_fill with the same e.
- */
-int entry_begin(const struct entry *e, struct buf **ret);
-void entry_fill(const struct entry *e, struct buf *payload);
-
 enum { ENTRY_UNKNOWN_TYPE = 1 };
 
 /* Reads untrusted bytes. Keys and values of ret point into b, arrays lie in arena. Returns 0,

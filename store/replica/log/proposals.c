@@ -21,7 +21,6 @@
 
 enum {
     BATCH_ENTRIES = 512,
-    BATCH_BYTES = NEW_MEMORY_SLICE_BYTES, /* its receiver copies it */
     /* Forwarded entries without an application here. Half of a link's queue: a full queue drops
      * frames, and their loss shows only by a timeout. */
     FORWARD_BYTES_MAX = 4 << 20,
@@ -31,23 +30,11 @@ struct proposals {
     struct list waiting;  /* until there is a leader */
     struct list proposed; /* taken by raft in term_ */
     size_t proposed_bytes;
-    bool has_worked; /* on a batch or on a large entry, in this turn */
+    bool has_worked; /* on a batch  in this turn */
     /* Entries forwarded in this term, up to this id, are in doubt. */
     uint64_t doubt_id, doubt_term;
     unsigned doubt_ticks; /* until their answer; 0: no doubt */
 };
-
-/* A large entry is encoded when it is the next in line, in several turns. */
-struct unfilled {
-    struct entry entry; /* borrows from the call */
-    size_t touched;
-};
-
-static void leave_waiting(struct store *s _unused_, struct store_call *c)
-{
-    decree_assert(c->payload_ != NULL);
-    free(TAKE_PTR(c->unfilled_));
-}
 
 static void leave_proposed(struct store *s, struct store_call *c)
 {
@@ -55,7 +42,7 @@ static void leave_proposed(struct store *s, struct store_call *c)
     s->proposals->proposed_bytes -= c->payload_->len;
 }
 
-static const struct call_state waiting = {.leave = leave_waiting};
+static const struct call_state waiting;
 static const struct call_state proposed = {.leave = leave_proposed};
 
 static void init(struct store *s)
@@ -65,15 +52,11 @@ static void init(struct store *s)
     list_init(&s->proposals->proposed);
 }
 
-void proposals_add(
-    struct store *s, struct store_call *c, struct buf *payload_consume, const struct entry *to_fill)
+void proposals_add(struct store *s, struct store_call *c, struct buf *payload_consume)
 {
     decree_assert(c->id_ != 0);
     call_take_payload(s, c, payload_consume);
     call_move(s, c, &waiting, &s->proposals->waiting);
-    c->unfilled_ = to_fill != NULL
-        ? xmemdup(&(struct unfilled){.entry = *to_fill}, sizeof(struct unfilled))
-        : NULL;
 }
 
 struct store_call *proposals_find(struct store *s, struct entry_id id)
@@ -109,15 +92,6 @@ static void take_batch(struct store *s, size_t n)
     }
 }
 
-static void encode_slice(struct store_call *c)
-{
-    decree_assert(c->state_ == &waiting);
-    if (!buf_touch(c->payload_, &c->unfilled_->touched)) {
-        entry_fill(&c->unfilled_->entry, c->payload_);
-        free(TAKE_PTR(c->unfilled_));
-    }
-}
-
 /* Fills the next message with entries, and returns their bytes. */
 static size_t fill_batch(
     const struct store *s, struct raft_entry batch[BATCH_ENTRIES], size_t *ret_n)
@@ -128,8 +102,9 @@ static size_t fill_batch(
         const struct store_call *c = list_entry(it, struct store_call, link_);
         struct buf *payload = c->payload_;
 
-        if (n == BATCH_ENTRIES || c->unfilled_ != NULL ||
-            (bytes != 0 && (bytes + payload->len > BATCH_BYTES || BUGGIFY("proposal_alone")))) {
+        if (n == BATCH_ENTRIES ||
+            (bytes != 0 &&
+                (bytes + payload->len > PROPOSALS_BATCH_BYTES || BUGGIFY("proposal_alone")))) {
             break;
         }
         batch[n++] = (struct raft_entry){.type = RAFT_ENTRY_NORMAL, .payload = payload};
@@ -157,15 +132,9 @@ void proposals_step(struct store *s)
     while (!s->proposals->has_worked && !list_empty(&s->proposals->waiting) &&
         s->status.leader != RAFT_NONE) {
         struct raft_event event = {.type = RAFT_EV_PROPOSE, .propose = {.list = batch}};
-        struct store_call *first = call_first(&s->proposals->waiting);
         size_t bytes;
         int rc;
 
-        if (first->unfilled_ != NULL) {
-            encode_slice(first);
-            s->proposals->has_worked = true;
-            return;
-        }
         bytes = fill_batch(s, batch, &event.propose.n);
         decree_assert(event.propose.n > 0);
         if (!replica_leads(s) && !can_forward(s, bytes)) {

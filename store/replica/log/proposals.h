@@ -9,15 +9,14 @@
 enum {
     /* Bytes of encoded entries without a commit. Raft has the same limit on uncommitted bytes. */
     PROPOSALS_BYTES_MAX = 64 << 20,
+    PROPOSALS_BATCH_BYTES = 256 << 10, /* of a message with several entries */
 };
 
 /* ---- for calls ---- */
 
 /* Proposes the entry of c as soon as there is a leader. The entry's id must hold this member and
- * the id of c (call_ensure_id): the application of the entry finds the call by it. to_fill: NULL,
- * or the entry of a payload that entry_begin has not filled. */
-void proposals_add(struct store *s, struct store_call *c, struct buf *payload_consume,
-    const struct entry *to_fill);
+ * the id of c (call_ensure_id): the application of the entry finds the call by it. */
+void proposals_add(struct store *s, struct store_call *c, struct buf *payload_consume);
 /* Hands raft waiting entries: one batch in each turn. */
 void proposals_step(struct store *s);
 /* The call with this entry; NULL if no call waits for it. */

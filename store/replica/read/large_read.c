@@ -16,7 +16,6 @@
 
 enum {
     SLICE_BYTES = 96 << 10, /* half a millisecond to find and to encode */
-    SLOW_OWNER_PARTS = 16,  /* a slow owner gets this part of a slice */
     FEW_KEYS = 5000,        /* of a lease: listed in half a millisecond */
     OLD_KEYS_MAX = 100000,
     /* More open ranges would not finish sooner, and each may hold 8 MiB of pointers to sort a
@@ -59,8 +58,7 @@ static void init(struct store *s)
 static bool next_slice(struct store *s, struct store_call *c, struct store_reply *ret)
 {
     struct large_read *x = s->large_read;
-    size_t parts = c->has_slow_owner ? SLOW_OWNER_PARTS : 1;
-    size_t given = BUGGIFY("next_slice") ? 1 : RANGE_SLICE_KEYS / parts, visits = given;
+    size_t given = BUGGIFY("next_slice") ? 1 : RANGE_SLICE_KEYS, visits = given;
     bool more;
 
     decree_assert(c->reader_ != NULL && !s->closed);
@@ -69,7 +67,7 @@ static bool next_slice(struct store *s, struct store_call *c, struct store_reply
     }
     ret->header = store_header(s);
     ret->header.revision = c->revision_;
-    more = mvcc_reader_next(c->reader_, &visits, SLICE_BYTES / parts, x->kvs, &ret->range);
+    more = mvcc_reader_next(c->reader_, &visits, SLICE_BYTES, x->kvs, &ret->range);
     replica_count_read(s, given - visits, kvs_bytes(ret->range.kvs, ret->range.n_kvs));
     return more;
 }

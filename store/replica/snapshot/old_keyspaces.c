@@ -36,9 +36,7 @@ static bool turn(struct store *s)
     } else if (x->n > 0) {
         if (mvcc_free_step(x->all[x->n - 1], FREE_SLICE_RECORDS) == NULL) {
             x->n_deserted = --x->n;
-            s->env->memory_freed(s->env->data);
         }
-        alloc_sort_freed();
     }
     return x->n > 0;
 }

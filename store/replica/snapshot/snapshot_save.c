@@ -72,7 +72,6 @@ static void on_finish(void *data, int status, const char *text)
         x->state = SAVE_IDLE;
         wal_compact(s->wal, x->id, x->id.index + 1);
         s->snap_index = x->id.index;
-        s->env->memory_freed(s->env->data);
     }
     snapshot_receive_retry(s);
 }

@@ -181,7 +181,7 @@ def case_memory(meter):
 
 def delete_every_other(c, names):
     """Puts the keys and deletes half of them. The allocator sorts free blocks by size, and here all
-    sizes differ. Some are those which alloc_sort_freed asks for."""
+    sizes differ."""
     sizes = (8000 + i * 7919 % 40_000 if i % 8 else 1950 + i // 8 % 100 for i in range(len(names)))
     c.calls("KV/Put", [field(1, k) + field(2, bytes(size)) for k, size in zip(names, sizes)])
     c.calls("KV/DeleteRange", [field(1, k) for k in names[::2]])

@@ -1,13 +1,11 @@
 /* A library for LD_PRELOAD. It notes the most CPU time that the main thread has spent between two
  * waits for events. Unlike the time on the clock, that figure does not grow on a busy machine.
- * A malloc_trim in any thread counts as such a time, since it locks the heap.
  *
  * The file STALL_FILE holds the figure as a 64-bit number of nanoseconds. Its reader may reset it.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
-#include <malloc.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -50,16 +48,6 @@ static void note(uint64_t since_ns)
     if (spent_ns > *longest_ns) {
         *longest_ns = spent_ns;
     }
-}
-
-int malloc_trim(size_t pad)
-{
-    __typeof__(malloc_trim) *real = dlsym(RTLD_NEXT, "malloc_trim");
-    uint64_t begin_ns = cpu_ns();
-    int r = real(pad);
-
-    note(begin_ns);
-    return r;
 }
 
 int epoll_wait(int fd, struct epoll_event *events, int n, int timeout_ms)

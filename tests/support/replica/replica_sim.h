@@ -48,8 +48,6 @@ struct sim {
     size_t on_way[SIM_MEMBERS_MAX][SIM_MEMBERS_MAX]; /* bytes in the stream */
     bool full[SIM_MEMBERS_MAX][SIM_MEMBERS_MAX];
     bool replay;               /* every frame arrives again, after all other frames */
-    uint64_t freed;            /* calls of env->memory_freed */
-    uint64_t work_us, step_us; /* env->now_us, and how much each call adds */
     uint64_t stream_cut_after; /* bytes after which the stream breaks, once; 0: never */
     /* options of all members; set them before sim_start */
     uint64_t snapshot_count, snapshot_keep, quota_bytes;

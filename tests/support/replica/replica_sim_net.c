@@ -13,13 +13,6 @@ static uint64_t env_now(void *data)
     return ((struct sim_member *)data)->sim->now_ms;
 }
 
-static uint64_t env_now_us(void *data)
-{
-    struct sim *s = ((struct sim_member *)data)->sim;
-
-    return s->work_us += s->step_us;
-}
-
 static uint64_t env_random(void *data)
 {
     struct sim_member *m = data;
@@ -216,16 +209,10 @@ static void env_members_changed(void *data)
     (void)data;
 }
 
-static void env_memory_freed(void *data)
-{
-    ((struct sim_member *)data)->sim->freed++;
-}
-
 struct replica_env sim_env_of(struct sim_member *m)
 {
     return (struct replica_env){.data = m,
         .now_ms = env_now,
-        .now_us = env_now_us,
         .random = env_random,
         .wake = env_wake,
         .send = env_send,
@@ -238,8 +225,7 @@ struct replica_env sim_env_of(struct sim_member *m)
         .stream_answer = env_stream_answer,
         .stream_resume = env_stream_resume,
         .metrics = env_metrics,
-        .members_changed = env_members_changed,
-        .memory_freed = env_memory_freed};
+        .members_changed = env_members_changed};
 }
 
 /* ---- delivery ---- */

@@ -23,7 +23,6 @@ struct lab {
     char dir[64];
     struct identity ca, other_ca;
     long serial;
-    bool is_lean;
     struct tls_context *server;
     struct tls_session *s, *c; /* of the last connection */
     struct err server_error, client_error;
@@ -171,7 +170,7 @@ static bool connects(struct lab *l, const char *cert, const char *ca, const char
     err_clear(&l->server_error);
     err_clear(&l->client_error);
     assert_int_equal(make_context(l, cert, ca, NULL, false, &client, NULL), 0);
-    l->s = l->is_lean ? tls_session_new_lean(l->server) : tls_session_new(l->server, NULL);
+    l->s = tls_session_new(l->server, NULL);
     l->c = tls_session_new(client, name);
     tls_context_free(client);
     for (int i = 0; i < 4 && rc == 0; i++) {
@@ -378,7 +377,7 @@ static void assert_echo(struct lab *l, SSL *client, size_t len)
 
 struct client_kind {
     const char *suite; /* NULL: TLS 1.2 */
-    bool has_certificate, is_lean;
+    bool has_certificate;
     uint8_t fragment_limit;
 };
 
@@ -410,13 +409,12 @@ static void talk_to(const struct client_kind *kind)
     assert_int_equal(make_context(&l, "server", kind->has_certificate ? "ca" : NULL, "crl", true,
                          &l.server, NULL),
         0);
-    l.s = tls_session_new_lean(l.server);
+    l.s = tls_session_new(l.server, NULL);
     client = client_new(kind, &a);
     for (int i = 0; i < 3 && SSL_connect(client) != 1; i++) {
         assert_int_equal(relay(&l, client, &plain), 0);
     }
     assert_echo(&l, client, 1); /* arrives together with the end of the handshake */
-    assert_int_equal(tls_session_trim(l.s), kind->is_lean);
     for (size_t len = 1; len < 600; len++) {
         assert_echo(&l, client, len);
     }
@@ -447,7 +445,7 @@ TEST(tls, a_stranger_cannot_flood_with_key_updates)
 
     set_up(&l);
     assert_int_equal(make_context(&l, "server", NULL, NULL, true, &l.server, NULL), 0);
-    l.s = tls_session_new_lean(l.server);
+    l.s = tls_session_new(l.server, NULL);
     client = client_new(&(struct client_kind){.suite = "TLS_AES_128_GCM_SHA256"}, &l.ca);
     for (int i = 0; i < 3 && SSL_connect(client) != 1; i++) {
         assert_int_equal(relay(&l, client, &plain), 0);
@@ -456,16 +454,15 @@ TEST(tls, a_stranger_cannot_flood_with_key_updates)
         assert_true(SSL_key_update(client, 0) == 1 && SSL_do_handshake(client) == 1);
     }
     assert_int_equal(relay(&l, client, &plain), -EPROTO);
-    assert_in_range(tls_session_records(l.s), 17, 25);
     SSL_free(client);
 }
 
-TEST(tls, lean_session_serves_each_kind_of_client)
+TEST(tls, a_session_serves_each_kind_of_client)
 {
     static const struct client_kind kinds[] = {
-        {"TLS_AES_128_GCM_SHA256", .has_certificate = true, .is_lean = true},
-        {"TLS_AES_256_GCM_SHA384", .has_certificate = true, .is_lean = true},
-        {"TLS_CHACHA20_POLY1305_SHA256", .has_certificate = true, .is_lean = true},
+        {"TLS_AES_128_GCM_SHA256", .has_certificate = true},
+        {"TLS_AES_256_GCM_SHA384", .has_certificate = true},
+        {"TLS_CHACHA20_POLY1305_SHA256", .has_certificate = true},
         {"TLS_AES_256_GCM_SHA384", .has_certificate = true,
             .fragment_limit = TLSEXT_max_fragment_length_512},
         {"TLS_AES_256_GCM_SHA384", .has_certificate = false},
@@ -477,44 +474,15 @@ TEST(tls, lean_session_serves_each_kind_of_client)
     }
 }
 
-/* A worker must not use the ciphers that all sessions share. */
-TEST(tls, a_shake_leaves_the_records_to_the_next_feed)
+TEST(tls, a_session_ends_with_the_trust_in_its_ca)
 {
     _cleanup_lab_ struct lab l = {0};
-    _cleanup_strbuf_ struct strbuf wire = {0}, plain = {0};
-    struct tls_context *client;
-    struct bytes rest;
-
-    set_up(&l);
-    make_client(&l, &l.ca, 1000);
-    assert_int_equal(make_context(&l, "server", "ca", NULL, true, &l.server, NULL), 0);
-    assert_int_equal(make_context(&l, "a", "ca", NULL, false, &client, NULL), 0);
-    l.s = tls_session_new_lean(l.server);
-    l.c = tls_session_new(client, "store.lab");
-    tls_context_free(client);
-    assert_int_equal(move(l.c, l.s, &plain, NULL), 0);
-    assert_int_equal(move(l.s, l.c, &plain, NULL), 0);
-    tls_session_write(l.c, BYTES_LITERAL("request"));
-    tls_session_take(l.c, &wire);
-    rest = strbuf_bytes(&wire);
-    assert_int_equal(tls_session_shake(l.s, &rest, NULL), 0);
-    assert_true(tls_session_is_ready(l.s));
-    assert_false(tls_session_trim(l.s));
-    assert_int_equal(tls_session_feed(l.s, rest, &plain, NULL), 0);
-    assert_true(bytes_eq(strbuf_bytes(&plain), BYTES_LITERAL("request")));
-    assert_true(tls_session_trim(l.s));
-}
-
-TEST(tls, trimmed_session_ends_with_the_trust_in_its_ca)
-{
-    _cleanup_lab_ struct lab l = {.is_lean = true};
     struct identity namesake;
 
     set_up(&l);
     make_client(&l, &l.ca, 1000);
     assert_int_equal(make_context(&l, "server", "ca", NULL, true, &l.server, NULL), 0);
     assert_true(connects(&l, "a", "ca", "store.lab"));
-    assert_true(tls_session_trim(l.s));
     assert_in_range(tls_session_expires_s(l.s), 900, 1000);
     namesake = make(&l, "ca", NULL, 86400);
     add_extension(namesake.cert, NID_subject_alt_name, "DNS:a.file.of.another.size");
@@ -528,10 +496,9 @@ TEST(tls, trimmed_session_ends_with_the_trust_in_its_ca)
     drop_identity(&namesake);
 }
 
-TEST_MAIN(UNIT(tls, a_shake_leaves_the_records_to_the_next_feed),
-    UNIT(tls, a_stranger_cannot_flood_with_key_updates),
-    UNIT(tls, trimmed_session_ends_with_the_trust_in_its_ca),
-    UNIT(tls, lean_session_serves_each_kind_of_client), UNIT(tls, bytes_arrive_in_both_directions),
+TEST_MAIN(UNIT(tls, a_stranger_cannot_flood_with_key_updates),
+    UNIT(tls, a_session_ends_with_the_trust_in_its_ca),
+    UNIT(tls, a_session_serves_each_kind_of_client), UNIT(tls, bytes_arrive_in_both_directions),
     UNIT(tls, client_accepts_only_the_server_that_it_asked_for),
     UNIT(tls, server_accepts_only_valid_certificates_of_its_ca),
     UNIT(tls, revoked_certificate_is_refused_and_open_sessions_are_found),

@@ -12,7 +12,6 @@ enum { KEYS = 30000 };
 /* All possible keys in order, and the version of each in the index. */
 static struct bytes keys[KEYS];
 static struct version *held[KEYS];
-static struct fit_heap *heap;
 
 static int cmp(const void *a, const void *b)
 {
@@ -22,7 +21,6 @@ static int cmp(const void *a, const void *b)
 /* A third each: dense numbers, long common prefixes, and short ones with much in common. */
 static void make_keys(void)
 {
-    heap = fit_heap_new(false);
     for (int i = 0; i < KEYS; i++) {
         char *text = i % 3 == 0 ? xasprintf("%08d", i)
             : i % 3 == 1        ? xasprintf("/registry/services/endpoints/%05d/x", i)
@@ -38,10 +36,9 @@ static void free_keys(struct index *x)
 {
     while (index_dismantle(x) != NULL) {}
     for (int i = 0; i < KEYS; i++) {
-        version_free(heap, held[i]);
+        version_free(held[i]);
         free((void *)(uintptr_t)keys[i].data);
     }
-    fit_heap_free(heap);
 }
 
 static void put(struct index *x, int i, enum mvcc_action action)
@@ -50,10 +47,10 @@ static void put(struct index *x, int i, enum mvcc_action action)
     static size_t turn;
     bool is_large = i / 300 % 2 == 0; /* so some leaves have no weight */
     size_t len = action == MVCC_ACTION_PUT && is_large ? turn++ * 331 % sizeof(value) : 0;
-    struct version *v = version_new(heap, keys[i], bytes_make(value, len), NULL, 0, action);
+    struct version *v = version_new(keys[i], bytes_make(value, len), NULL, 0, action);
 
     assert_ptr_equal(index_put(x, v), held[i]);
-    version_free(heap, held[i]);
+    version_free(held[i]);
     held[i] = v;
 }
 
@@ -61,7 +58,7 @@ static void remove_key(struct index *x, int i)
 {
     put(x, i, MVCC_ACTION_DELETE);
     index_remove(x, keys[i]);
-    version_free(heap, held[i]);
+    version_free(held[i]);
     held[i] = NULL;
 }
 
@@ -192,7 +189,7 @@ TEST(index, a_built_index_equals_a_grown_index)
     make_keys();
     for (int i = 0; i < KEYS; i++) {
         if (i % 5 != 0) {
-            held[i] = version_new(heap, keys[i], (struct bytes){0}, NULL, 0,
+            held[i] = version_new(keys[i], (struct bytes){0}, NULL, 0,
                 i % 7 == 0 ? MVCC_ACTION_DELETE : MVCC_ACTION_PUT);
             index_builder_add(&b, held[i]);
         }

@@ -434,64 +434,6 @@ TEST(watch, a_batch_is_cut_by_bytes)
     assert_string_equal(told(&f, &full), "k4@5 k5@6 k6@7 |k7@8 |");
 }
 
-TEST(watch, history_for_a_watcher_that_copies_leaves_room_for_escapes)
-{
-    static const char *const keys[] = {"k1", "k2", "k3", "k4", "k5"};
-    _fixture_ f = setup();
-    _diary_ d = diary("k", B("l"), 2);
-    char value[16384 + 1] = {0}; /* two have less than 256 KiB in JSON, three may have more */
-
-    memset(value, 'x', sizeof(value) - 1);
-    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
-        put(&f, keys[i], value);
-    }
-    d.w.copies = true;
-    mvcc_watch_add(f.m, &d.w);
-    deliver_all(&f);
-    assert_string_equal(told(&f, &d), "k1@2 k2@3 |k3@4 k4@5 |k5@6 |");
-}
-
-static bool always(struct watcher *w _unused_)
-{
-    return true;
-}
-
-/* How many of many watchers get a change in the first delivery. */
-static size_t told_at_once(const struct watch_ops *with, bool is_from_history)
-{
-    _fixture_ f = setup();
-    _cleanup_free_ struct diary *all = xcalloc(STEPS, sizeof(*all));
-    size_t n = 0;
-
-    put(&f, "k", "1");
-    deliver_all(&f);
-    for (size_t i = 0; i < STEPS; i++) {
-        all[i] = diary("k", (struct bytes){0}, is_from_history ? 2 : 0);
-        all[i].w.ops = with;
-        mvcc_watch_add(f.m, &all[i].w);
-    }
-    if (!is_from_history) {
-        deliver_all(&f);
-        put(&f, "k", "2");
-    }
-    assert_true(mvcc_watch_deliver(f.m, STEPS));
-    for (size_t i = 0; i < STEPS; i++) {
-        n += all[i].text.len != 0;
-        mvcc_watch_remove(&all[i].w);
-        diary_deinit(&all[i]);
-    }
-    return n;
-}
-
-TEST(watch, a_delivery_reaches_fewer_watchers_if_each_needs_a_write)
-{
-    static const struct watch_ops sharing = {
-        .events = on_events, .end = on_end, .shares_write = always};
-
-    assert_in_range(told_at_once(&ops, false), 1, told_at_once(&sharing, false) * 2 / 3);
-    assert_in_range(told_at_once(&ops, true), 1, told_at_once(&sharing, true) * 2 / 3);
-}
-
 TEST(watch, a_batch_for_one_key_is_cut_by_bytes_and_values_before_count)
 {
     _fixture_ f = setup();
@@ -1102,8 +1044,6 @@ TEST_MAIN(UNIT(watch, watchers_move_in_slices_while_writes_and_their_owners_go_o
     UNIT(watch, a_full_consumer_overtaken_by_compaction_ends_when_resumed),
     UNIT(watch, watchers_catch_up_in_slices_and_in_turn), UNIT(watch, a_batch_is_cut_by_bytes),
     UNIT(watch, a_batch_for_one_key_is_cut_by_bytes_and_values_before_count),
-    UNIT(watch, history_for_a_watcher_that_copies_leaves_room_for_escapes),
-    UNIT(watch, a_delivery_reaches_fewer_watchers_if_each_needs_a_write),
     UNIT(watch, a_large_revision_is_not_split),
     UNIT(watch, a_callback_may_remove_its_watcher_and_others), UNIT(watch, watchers_share_an_event),
     UNIT(watch, each_interval_gets_exactly_its_keys),

@@ -425,23 +425,6 @@ TEST(node, a_write_without_a_majority_times_out)
     world_deinit(&w);
 }
 
-TEST(node, calls_go_on_while_freed_memory_is_trimmed)
-{
-    struct answer a = {.call = {.kind = STORE_COMPACT, .compact = {.physical = true}}};
-    struct world w;
-
-    world_init(&w, 1);
-    start(&w, 0);
-    for (int i = 0; i < 50; i++) {
-        assert_int_equal(put(&w, 0, "/a", "1"), 0);
-    }
-    a.call.compact.revision = 50;
-    assert_int_equal(call(&w, 0, &a), 0);
-    run_for(&w, 2500);
-    assert_value(&w, 0, "/a", "1");
-    world_deinit(&w);
-}
-
 /* ---- options ---- */
 
 TEST(node, without_options_a_node_is_a_cluster_of_one)
@@ -517,7 +500,6 @@ TEST(node, a_missing_incarnation_file_is_written_again)
 TEST_MAIN(UNIT(node, a_member_far_behind_gets_a_snapshot),
     UNIT(node, metrics_show_links_and_loop_iterations),
     UNIT(node, a_write_without_a_majority_times_out),
-    UNIT(node, calls_go_on_while_freed_memory_is_trimmed),
     UNIT(node, without_options_a_node_is_a_cluster_of_one),
     UNIT(node, a_lone_member_may_have_several_urls),
     UNIT(node, an_election_timeout_of_too_few_heartbeats_is_refused),

@@ -181,56 +181,14 @@ TEST(limits, a_physical_compaction_does_not_time_out_while_it_frees_memory)
     sim_init(&s, 1);
     sim_start(&s, 0);
     scene_put_many(&s, 0, 5000, 2000);
-    s.step_us = 1000; /* each step fills a slice */
     sim_submit(&s, 0, &c);
-    for (begun_ms = s.now_ms; !c.done; s.now_ms += 100) { /* a turn in each tick */
+    for (begun_ms = s.now_ms; !c.done; s.now_ms += 1500) { /* a turn in each tick */
         replica_tick(s.members[0].replica);
         replica_disk(s.members[0].replica);
         (void)replica_turn(s.members[0].replica);
     }
     assert_int_equal(c.status, 0);
     assert_true(s.now_ms - begun_ms > 10000);
-    sim_deinit(&s);
-}
-
-static int64_t revisions_of_a_turn(struct sim *s)
-{
-    const struct mvcc *m = s->members[0].replica->mvcc;
-    int64_t before = mvcc_compact_done(m);
-
-    replica_disk(s->members[0].replica);
-    (void)replica_turn(s->members[0].replica);
-    return mvcc_compact_done(m) - before;
-}
-
-TEST(limits, compaction_ends_a_slice_by_the_clock_unless_writes_outrun_it)
-{
-    static const uint8_t value[1 << 20];
-    struct sim_call c = {.call = {.kind = STORE_COMPACT, .compact = {.revision = 4990}}};
-    struct sim_call puts[5];
-    struct sim s;
-
-    sim_init(&s, 1);
-    s.quota_bytes = UINT64_C(2) << 30; /* so 4 MiB count as outrun */
-    sim_start(&s, 0);
-    scene_put_many(&s, 0, 5000, 10);
-    sim_submit(&s, 0, &c);
-    while (revisions_of_a_turn(&s) == 0) {}
-    assert_int_equal(revisions_of_a_turn(&s), 300);
-    s.step_us = 100;
-    assert_int_equal(revisions_of_a_turn(&s), 20);
-    s.step_us = 1000;
-    for (size_t i = 0; i < ARRAY_SIZE(puts); i++) {
-        assert_int_equal(revisions_of_a_turn(&s), 10);
-        puts[i] = (struct sim_call){.call = {.kind = STORE_PUT}};
-        puts[i].call.put.key = BYTES_LITERAL("large");
-        puts[i].call.put.value = bytes_make(value, 1000000);
-        sim_submit(&s, 0, &puts[i]);
-        while (!puts[i].done) {
-            (void)revisions_of_a_turn(&s);
-        }
-    }
-    assert_int_equal(revisions_of_a_turn(&s), 300);
     sim_deinit(&s);
 }
 
@@ -350,7 +308,6 @@ TEST_MAIN(UNIT(replica, a_lone_member_serves_at_once),
     UNIT(replica, calls_of_one_turn_share_one_write),
     UNIT(replica, a_large_commit_is_applied_in_several_turns),
     UNIT(limits, a_physical_compaction_answers_when_the_memory_is_free),
-    UNIT(limits, compaction_ends_a_slice_by_the_clock_unless_writes_outrun_it),
     UNIT(limits, a_physical_compaction_does_not_time_out_while_it_frees_memory),
     UNIT(replica, requests_are_checked_before_they_are_proposed),
     UNIT(replica, a_txn_that_only_reads_skips_the_log),

@@ -34,7 +34,6 @@ TEST(full, a_full_quota_refuses_writes_until_keys_are_deleted)
     assert_int_equal(sim_call(&s, 0, &c), 0);
     assert_int_equal(c.deleted, puts - 1);
     sim_run(&s, 1000); /* the leader compacts by itself */
-    assert_true(s.freed > 0);
     assert_int_equal(sim_put(&s, 0, "/again", value), 0);
     sim_deinit(&s);
 }
