@@ -1,0 +1,1 @@
+decree_integration_test(wait_previous LONG)
