@@ -33,6 +33,7 @@ decree_executable(decree SOURCES complete.c decree.c LIBS decree_cli)
 
 decree_unit_test(cli LIBS decree_cli)
 decree_unit_test(slot LIBS decree_cli)
+decree_fuzzer(arrival LIBS decree_cli)
 decree_fuzzer(cli_txn LIBS decree_cli)
 decree_fuzzer(consul_export LIBS decree_cli)
 decree_fuzzer(etcd_snapshot LIBS decree_cli)
