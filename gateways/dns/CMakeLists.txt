@@ -5,3 +5,5 @@ decree_library(dns
     LIBS decree_gateway decree_mirror PkgConfig::LDNS
     PRIVATE_LIBS decree_catalog)
 decree_executable(decree-dns SOURCES decree_dns.c LIBS decree_dns)
+
+decree_fuzzer(dns_query LIBS decree_dns)
