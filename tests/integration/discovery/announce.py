@@ -1,0 +1,118 @@
+"""decree announce, announcements in service files, decree catalog, and their names in DNS."""
+
+import json
+import signal
+import subprocess
+import unittest
+
+from agent_host import Host
+from cluster import Cluster, b64, decree, end_process, program, until
+from gateway_process import LIMIT_S, Backend, Gateway, query, running
+
+
+def instances(url, service):
+    return json.loads(decree("catalog", service, "-o", "json", endpoints=url).stdout)["instances"]
+
+
+def key_of(member, service):
+    prefix = f"_decree/catalog/services/{service}"
+    with member.client() as client:
+        return client.range(prefix + "/", prefix + "0").get("kvs", [{}])[0]
+
+
+class Command(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.member = cls.enterClassContext(Cluster()).start()
+        cls.dns = cls.enterClassContext(Gateway(cls.member.url, "--catalog-domains=d"))
+
+    def announce(self, service, *words, **more):
+        return self.enterContext(running(
+            program("decree"), "announce", service, "--endpoints", self.member.url, "--node=N1",
+            "--address=127.0.0.1", *words, stderr=subprocess.DEVNULL, **more))
+
+    def test_health_follows_the_check(self):
+        backend = self.enterContext(Backend())
+        process = self.announce("Web", "--port", backend.port, "--check=/health", "--interval=100ms",
+                                "--tags=v1.2, eu")
+        self.dns.await_answer("web.service.d", ["127.0.0.1"])
+        for name in "v1.2.web.service.dc1.d", "7f000001.addr.d", "n1.node.d", "_web._eu.service.d":
+            self.assertEqual(self.dns.lookup(name), ["127.0.0.1"], name)
+        for name in "us.web.service.d", "web.service.dc2.d", "n2.node.d", "7f.addr.d", "web.d":
+            self.assertEqual(self.dns.lookup(name), "NXDOMAIN", name)
+        self.assertEqual([self.dns.lookup("web.service.d", "AAAA"), self.dns.lookup("service.d")], [[], []])
+        reply = query(self.dns.dns_port, "_web._tcp.service.d", "SRV")
+        self.assertEqual(str(reply.answer[0][0]), f"1 1 {backend.port} 7f000001.addr.dc1.d.")
+        self.assertEqual(str(reply.additional[0]), "7f000001.addr.dc1.d. 0 IN A 127.0.0.1")
+
+        backend.status = 503
+        self.dns.await_answer("web.service.d", "NXDOMAIN")
+        done = decree("catalog", "web", endpoints=self.member.url)
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stdout, r"Web +N1 +127.0.0.1 +\d+ +critical +v1.2,eu +HTTP GET .*: 503")
+        backend.status = 429
+        self.dns.await_answer("web.service.d", ["127.0.0.1"])
+        self.assertEqual(instances(self.member.url, "web")[0]["health"], "warning")
+        self.assertEqual(end_process(process), 0)
+        self.assertEqual(instances(self.member.url, "web"), [])
+
+    def test_an_instance_returns_after_its_lease_was_lost(self):
+        self.announce("lost", "--port=1")
+        lease = until(LIMIT_S, "the instance", lambda: key_of(self.member, "lost"))["lease"]
+        self.member.call("/v3/lease/revoke", {"ID": lease})
+        self.assertNotEqual(until(LIMIT_S, "its return", lambda: key_of(self.member, "lost"), 0.2)["lease"], lease)
+
+    def test_the_instance_leaves_before_its_command_is_stopped(self):
+        script = (f"trap '{program('decree')} catalog job -o json --endpoints {self.member.url}; exit 7' TERM;"
+                  "echo ready; while sleep 0.1; do :; done")
+        process = self.announce("job", "--port=1", "--", "sh", "-c", script, stdout=subprocess.PIPE)
+        process.stdout.readline()
+        self.dns.await_answer("job.service.d", ["127.0.0.1"])
+        process.send_signal(signal.SIGTERM)
+        self.assertEqual(json.loads(process.communicate(timeout=LIMIT_S)[0]), {"instances": []})
+        self.assertEqual(process.returncode, 7)
+
+    def test_a_key_cannot_pose_as_another_service(self):
+        record = {"service": "db", "address": "127.0.0.1", "port": 1, "leased": True}
+        for path, service in ("a/n/../../db/n/1", "db"), ("last/n/1", "last"):
+            self.member.call("/v3/kv/put", {"key": b64("_decree/catalog/services/" + path),
+                                            "value": b64(json.dumps({**record, "service": service}))})
+        self.dns.await_answer("last.service.d", ["127.0.0.1"])
+        self.assertEqual(self.dns.lookup("db.service.d"), "NXDOMAIN")
+
+    def test_mistakes(self):
+        for words, message in (("web", "name the port"), ("a;b --port=1", "invalid service name"),
+                               ("web --port=70000", '--port: "70000" is no port'),
+                               ("web --port=1 --address=a:80", "--address: invalid address"),
+                               ("web --port=1 --check=health", '--check: "health" is no check')):
+            done = decree("announce", *words.split(), endpoints=self.member.url)
+            self.assertEqual(done.returncode, 2, done.stderr)
+            self.assertIn(message, done.stderr)
+
+
+class ServiceFile(unittest.TestCase):
+    def test_the_agent_announces_the_program_of_a_service(self):
+        def await_instances(*wanted):
+            until(LIMIT_S, wanted, lambda: tuple(
+                (x["node"], x["health"], *x["tags"]) for x in instances(h.endpoints, "app")) == wanted, 0.2)
+
+        with Host() as h:
+            with Backend() as backend:
+                names = {"announce": "app", "announce_port": backend.port,
+                         "announce_address": "127.0.0.1", "announce_interval": "100ms"}
+                h.begin(**names)
+                await_instances(("h1", "passing"))
+                before = key_of(h.store, "app")
+                h.service(**names, announce_tags="new")
+                h.hup()
+                await_instances(("h1", "passing", "new"))
+                self.assertEqual(h.stop(), 0)
+                self.assertEqual(key_of(h.store, "app")["create_revision"], before["create_revision"])
+                h.start()
+            await_instances(("h1", "critical", "new"))
+            h.service(announce="app")
+            h.hup()
+            h.wait_log("needs both announce = NAME and announce_port")
+            h.service()
+            h.hup()
+            await_instances()

@@ -1,0 +1,172 @@
+"""decree-consul on a real member: registration, checks, its disk, and bad requests."""
+
+import http.client
+import random
+import socket
+import unittest
+
+from cluster import Cluster, b64, decree, until
+from gateway_process import LIMIT_S, Backend, ConsulGateway, request
+
+REGISTER = "agent/service/register"
+
+
+def statuses(gateway, service):
+    return {c["CheckID"]: c["Status"] for c in gateway.get(f"health/checks/{service}")}
+
+
+class Lab(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Cluster(1, ["--enable-consul"]))
+        cls.member = cls.cluster.start()
+        cls.g = cls.enterClassContext(ConsulGateway(cls.member.url, "--node=n1"))
+
+    def await_statuses(self, service, *wanted):
+        until(LIMIT_S, wanted, lambda: tuple(statuses(self.g, service).values()) == wanted, 0.1)
+
+
+class Registration(Lab):
+    def test_a_ttl_check_and_maintenance(self):
+        g, service = self.g, {"name": "db", "id": "pg/1", "port": 5432, "check": {"ttl": "1h"},
+                              "weights": {"passing": 9, "warning": 2}, "Checks": None}
+        g.put(REGISTER, service)
+        self.assertEqual(statuses(g, "db"), {"service:pg/1": "critical"})
+        g.put("agent/check/warn/service:pg%2F1?note=a+b%ff")
+        g.await_answer("db.service.consul", ["1 2 5432 n1.node.dc1.consul."], "SRV")
+        self.assertEqual(g.lookup("1.0.0.127.in-addr.arpa", "PTR"), ["n1.node.dc1.consul."])
+        self.assertEqual(g.get("agent/checks")["service:pg/1"]["Output"], "a b?")
+        g.put("agent/check/update/service:pg/1", {"Status": "passing"})
+        before = g.get("health/service/db?passing")
+        g.put(REGISTER, service)
+        g.put("agent/check/pass/service:pg/1?note=new")
+        self.assertEqual((len(before), g.get("health/service/db")), (1, before))
+        for path in "agent/maintenance", "agent/service/maintenance/pg/1":
+            for enable, n_passing in ("true", 0), ("false", 1):
+                g.put(f"{path}?enable={enable}&reason=disk")
+                self.assertEqual(len(g.get("health/service/db?passing")), n_passing)
+        g.put(REGISTER, {**service, "check": {"ttl": "100ms"}})
+        self.await_statuses("db", "critical")
+        g.put(REGISTER + "?replace-existing-checks=true", {"Name": "db2", "ID": "pg/1"})
+        self.assertEqual((g.get("catalog/service/db"), statuses(g, "db2")), ([], {}))
+        g.put("agent/service/deregister/pg/1")
+        self.assertEqual((g.get("catalog/service/db2"), g.call("GET", "agent/service/pg/1")[0]), ([], 404))
+
+    def test_http_and_tcp_checks(self):
+        with Backend() as backend:
+            self.g.put(REGISTER, {"Name": "web", "Checks": [
+                {"HTTP": f"http://127.0.0.1:{backend.port}/", "Interval": "1s", "Method": "POST",
+                 "Header": {"X-A": ["b"]}, "Body": "ping"},
+                {"TCP": f"127.0.0.1:{backend.port}", "Interval": 10**9}]})
+            self.await_statuses("web", "passing", "passing")
+            method, headers, body = backend.last
+            self.assertEqual((method, headers["X-A"], body), ("POST", "b", b"ping"))
+            backend.status = 429
+            self.await_statuses("web", "warning", "passing")
+        self.await_statuses("web", "critical", "critical")
+        self.g.put("agent/check/deregister/service:web:1")
+        self.assertEqual(list(statuses(self.g, "web")), ["service:web:2"])
+        self.g.put("agent/service/deregister/web")
+
+    def test_random_services_come_back_in_any_spelling(self):
+        rng = random.Random(1)
+        for _ in range(20):
+            fields = {"Port": rng.randrange(65536), "EnableTagOverride": rng.random() < 0.5,
+                      "Tags": ["".join(rng.choices('a "\\ü`<', k=5)) for _ in range(rng.randrange(3))],
+                      "Meta": {"k": str(rng.random())}}
+            self.g.put(REGISTER, {"Name": "any", **{
+                rng.choice([name, name.lower(), name.replace("Tag", "_tag_")]): value
+                for name, value in fields.items()}})
+            for found in self.g.get("agent/service/any"), self.g.get("health/service/any")[0]["Service"]:
+                self.assertEqual({name: found[name] for name in fields}, fields)
+
+    def test_other_requests_go_to_a_member(self):
+        g = self.g
+        self.assertEqual(g.get("agent/self")["Config"]["NodeName"], "n1")
+        self.assertEqual(g.get("session/info/" + g.put("session/create")["ID"])[0]["Node"], "n1")
+        g.put("kv/a%20b", b"1")
+        index = request(g.port, "GET", "/v1/kv/a%20b")[2]["X-Consul-Index"]
+        waiting, leaving = (http.client.HTTPConnection("127.0.0.1", g.port, LIMIT_S) for _ in range(2))
+        for connection in waiting, leaving:
+            connection.request("GET", f"/v1/kv/a%20b?raw&index={index}")
+        leaving.close()
+        value = random.Random(1).randbytes(300000)
+        g.put("kv/a%20b", iter([value[:7], value[7:]]))  # in chunks
+        self.assertEqual(waiting.getresponse().read(), value)
+        waiting.close()
+
+    def test_a_refused_registration_changes_nothing(self):
+        before = self.g.get("agent/services")
+        own = f"http://127.0.0.1:{self.g.metrics_port}/"
+        for fields, status, text in (
+                ({"Name": ""}, 400, "Missing service name"), ({"Port": "80"}, 400, "Port must be"),
+                ({"Name": "a b"}, 400, "invalid service name"), ({"Tags": ["a\nb"]}, 400, "invalid tag"),
+                ({"Address": "0.0.0.0"}, 400, "Invalid service address"),
+                ({"Check": {"HTTP": own}}, 400, "Invalid check: Interval"),
+                ({"Check": {"HTTP": own, "Interval": "1s", "Header": {"A": ["b\r\nC: d"]}}}, 400, "Header"),
+                ({"Check": {"TTL": "1s", "Status": "fine"}}, 400, "Status for checks"),
+                ({"Check": {"Args": ["true"], "Interval": "1s"}}, 501, "Args"),
+                ({"Connect": {"SidecarService": {}}}, 501, "Connect"), ({"x": "x" * 70000}, 413, "too large")):
+            reply = self.g.call("PUT", REGISTER, {"Name": "bad", **fields})
+            self.assertEqual((reply[0], text in reply[1]), (status, True), reply)
+        self.assertEqual(self.g.get("agent/services"), before)
+
+    def test_bad_requests(self):
+        for text, status in (("GET /v1/agent/services?filter=a HTTP/1.1", 501), ("\x16\3\1", 400),
+                             ("GET /v1/agent/service/register HTTP/1.1", 405),
+                             ("PUT /v1/agent/check/pass/none HTTP/1.1", 500),
+                             ("PUT /v1/agent/service/register HTTP/1.1", 400),
+                             ("PUT /v1/agent/service/maintenance/?enable=true HTTP/1.1", 400),
+                             ("POST /v3/kv/range HTTP/1.1", 404), ("GET /v1/kv/a%00 HTTP/1.1", 400),
+                             ("GET /v1/kv/a HTTP/1.1\r\nUser-Agent: Mozilla/5.0", 403),
+                             ("PUT /v1/kv/a HTTP/1.1\r\nContent-Length: 99999999", 413),
+                             ("GET /" + "a" * 20000, 431)):
+            with socket.create_connection(("127.0.0.1", self.g.port), LIMIT_S) as s:
+                s.sendall(f"{text}\r\nHost: page.example\r\n\r\n".encode())
+                self.assertEqual(s.recv(12).decode(), f"HTTP/1.1 {status}", text[:80])
+
+    def test_requests_in_random_pieces_are_answered_in_order(self):
+        rng = random.Random(1)
+        stream = b"".join(b"PUT /v1/kv/p HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n%d\r\n0\r\n\r\n"
+                          b"GET /v1/kv/p?raw HTTP/1.1\r\nHost: a\r\n\r\n" % i for i in range(10))
+        with socket.create_connection(("127.0.0.1", self.g.port), LIMIT_S) as s, s.makefile("rb") as f:
+            s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while stream:
+                stream = stream[s.send(stream[:rng.randint(1, 30)]):]
+            for i in range(20):
+                self.assertIn(b"200", f.readline())
+                body = f.read(int(http.client.parse_headers(f)["Content-Length"]))
+                self.assertEqual(body, b"%d" % (i // 2) if i % 2 else b"true")
+
+
+class Life(Lab):
+    def keys(self):
+        with self.member.client() as client:
+            return client.range("_decree/catalog/", "_decree/catalog0").get("kvs", [])
+
+    def test_stop_outage_and_death(self):
+        g = self.g
+        g.put(REGISTER, {"Name": "db", "Check": {"TTL": "1h"}})
+        g.put("agent/check/pass/service:db")
+        g.stop()
+        self.assertEqual(self.keys(), [])
+        self.member.call("/v3/kv/put", {"key": b64("_decree/catalog/services/old/n1/old"),
+                                        "value": b64('{"service": "old"}')})
+        g.start()
+        self.await_statuses("db", "passing")
+        until(LIMIT_S, "the forgotten instance is gone", lambda: not g.get("catalog/service/old"))
+        g.put("agent/check/pass/service:db")
+        g.await_answer("db.service.consul", ["127.0.0.1"])
+
+        self.member.stop()
+        g.put("agent/check/warn/service:db")
+        self.assertEqual(g.call("PUT", "agent/check/fail/service:db", token="unknown")[0], 500)
+        self.assertEqual(g.lookup("db.service.consul"), ["127.0.0.1"])
+        self.cluster.start()
+        self.await_statuses("db", "warning")
+
+        g.kill9()
+        self.member.call("/v3/lease/revoke", {"ID": self.keys()[0]["lease"]})
+        self.assertIn("the host is silent", decree("catalog", endpoints=self.member.url).stdout)
+        self.assertEqual(decree("hosts", "forget", "n1", endpoints=self.member.url).returncode, 0)
+        self.assertEqual(self.keys(), [])
