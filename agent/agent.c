@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "agent_impl.h"
+#include "announcer.h"
 #include "file.h"
 #include "log.h"
 #include "notify.h"
@@ -294,6 +295,7 @@ static int start(struct agent *a, struct err *reterr)
     }
     if (!a->o->once && a->o->values == NULL) {
         a->reporter = reporter_new(&a->loop, a->client, a->o->name, agent_describe, on_lease, a);
+        a->announcer = announcer_new(&a->loop, a->client, a->o->name, a->o->address);
         a->rollouts = rollouts_new(&(struct rollouts_env){.loop = &a->loop,
             .client = a->client,
             .host = a->o->name,
@@ -364,6 +366,7 @@ static void close_handles(struct agent *a)
     uv_close((uv_handle_t *)&a->look_timer, NULL);
     uv_close((uv_handle_t *)&a->interval_timer, NULL);
     a->drift = drift_free(a->drift);
+    a->announcer = announcer_free(a->announcer);
     a->rollouts = rollouts_free(a->rollouts);
     a->marks = marks_free(a->marks);
     v3_client_free(a->client);

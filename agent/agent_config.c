@@ -1,5 +1,6 @@
 /* The configuration becomes services, and changes them. */
 #include "agent_impl.h"
+#include "announcer.h"
 #include "argv.h"
 #include "clock.h"
 #include "log.h"
@@ -117,12 +118,27 @@ static bool has_service(const void *data, const char *name)
     return false;
 }
 
+static void announce_services(struct agent *a)
+{
+    list_for_each (it, &a->services) {
+        const struct agent_service *as = list_entry(it, struct agent_service, link);
+
+        if (!as->is_leaving) {
+            announcer_want(a->announcer, &reconciler_service(as->reconciler)->announce);
+        }
+    }
+    announcer_commit(a->announcer);
+}
+
 void agent_take_config(struct agent *a, struct services_config *c_consume)
 {
     drop_services(a, c_consume);
     take_services(a, c_consume);
     take_faults(a, c_consume);
     services_config_deinit(c_consume);
+    if (a->announcer != NULL) {
+        announce_services(a);
+    }
     if (a->reporter != NULL) {
         reporter_wake(a->reporter, true);
     }

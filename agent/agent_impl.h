@@ -67,6 +67,7 @@ struct agent {
     struct reporter *reporter;   /* NULL with --once */
     struct rollouts *rollouts;   /* NULL with --once */
     struct saver *saver;         /* NULL with --once */
+    struct announcer *announcer; /* NULL with --once */
     struct drift *drift;         /* NULL with --once */
     struct planner *planner;     /* NULL until the store is watched */
     struct marks *marks;         /* NULL in a preview, and with local values */
