@@ -316,9 +316,9 @@ bool program_is_unstarted(const struct program *p)
     return p->state == UNSTARTED;
 }
 
-bool program_is_dead(const struct program *p)
+bool program_recovers(const struct program *p)
 {
-    return p->has_died && p->process == NULL;
+    return p->has_died;
 }
 
 bool program_has_ended(const struct program *p)

@@ -55,8 +55,8 @@ void program_stop(struct program *p, int number);
 struct program *program_free(struct program *p);
 
 bool program_is_unstarted(const struct program *p);
-/* It has died of a change, and waits for the previous files. */
-bool program_is_dead(const struct program *p);
+/* It has died of a change, and has not settled with the previous files yet. */
+bool program_recovers(const struct program *p);
 bool program_has_ended(const struct program *p);
 /* Of the last end, as in a shell: 128 plus a signal, 126 or 127 for a failed start. */
 int program_exit_code(const struct program *p);

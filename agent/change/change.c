@@ -438,6 +438,9 @@ int change_swap(struct change *c, struct err *reterr)
         if (f->stage_path != NULL) {
             rc = place_check_stage(&c->dirs[f->dir], f->dest, &f->staged, reterr);
         }
+        if (rc == 0 && f->keeps_backup && f->kind == CHANGE_REPLACE && f->now.is_file) {
+            rc = place_back_up(&c->dirs[f->dir], f->dest, &f->now, reterr);
+        }
     }
     add_moves(c, r);
     if (rc == 0) {

@@ -34,6 +34,7 @@ struct change_file {
     struct file_attrs attrs;
     bool makes_dir;
     bool is_left_out; /* the file stays as it is, or absent */
+    bool keeps_backup;
 
     /* Found by change_stage. */
     enum change_kind kind;

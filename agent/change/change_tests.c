@@ -128,6 +128,7 @@ struct change_file change_file_of(const struct rendered_file *f)
         .contents = strbuf_bytes(&f->contents),
         .is_secret = f->is_secret,
         .attrs = f->file->attrs,
+        .keeps_backup = f->file->keeps_backup,
         .makes_dir = f->file->makes_dir,
         .is_left_out = f->is_left_out};
 }

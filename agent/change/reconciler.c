@@ -151,6 +151,8 @@ struct reconciler *reconciler_new(const struct reconciler_env *env, struct servi
     r->command.loop = env->loop;
     r->command.output_fd = env->output_fd;
     r->command.is_sandboxed = env->is_sandboxed;
+    r->command.program = env->program;
+    r->command.always_signals = env->always_signals;
     r->command.state_dir = env->state_dir;
     r->lookups = lookups_new(env->loop, on_lookups, r);
     (void)uv_timer_init(env->loop, &r->timer);
@@ -281,6 +283,17 @@ void reconciler_touch(struct reconciler *r)
     } else if (!r->status.is_redefined) {
         r->status.rendered_revision = revision;
     }
+}
+
+bool reconciler_is_writing(const struct reconciler *r)
+{
+    return r->state == STATE_MARKING || r->state == STATE_STAGING || r->state == STATE_CHECKING ||
+        r->state == STATE_SWAPPING;
+}
+
+bool reconciler_can_go_back(const struct reconciler *r)
+{
+    return r->cycle.is_swapped && !r->cycle.is_back && r->state != STATE_ACCEPTING;
 }
 
 bool reconciler_is_at_rest(const struct reconciler *r)

@@ -109,6 +109,10 @@ struct reconciler_env {
     void (*preview)(void *data, const struct rendered *rendered);
     /* The service has other scopes: plan the mirror again, and call reconciler_set_denial. */
     void (*on_growth)(void *data);
+    struct program *program; /* of exec mode, or NULL */
+    bool always_signals;     /* see service_command.h */
+    /* While it returns true, a reload waits a moment for the files of other services. Or NULL. */
+    bool (*others_write)(void *data);
     /* The status has changed. */
     void (*on_status)(void *data);
     /* reconciler_stop is complete. The reconciler is freed when this returns. */
@@ -157,6 +161,10 @@ void reconciler_retry(struct reconciler *r);
 void reconciler_touch(struct reconciler *r);
 /* A cycle has ended, and the next waits for a timer or a change. */
 bool reconciler_is_at_rest(const struct reconciler *r);
+/* New files are on their way to their places. */
+bool reconciler_is_writing(const struct reconciler *r);
+/* New files are live, and the service has not judged them yet. */
+bool reconciler_can_go_back(const struct reconciler *r);
 
 /* The service has left the configuration: removes the kept values of its files from the disk. */
 void reconciler_forget_values(struct reconciler *r);

@@ -49,6 +49,7 @@ void reconciler_wait_quiet(struct reconciler *r)
 {
     const struct service *s = reconciler_service(r);
     uint64_t now = clock_boot_ms();
+    bool is_first = s->is_confd && r->status.file_changed_ms == 0; /* as in consul-template */
     uint64_t ms;
 
     if (r->state != STATE_QUIET && r->state != STATE_ASKING) {
@@ -57,7 +58,7 @@ void reconciler_wait_quiet(struct reconciler *r)
     if (r->quiet_deadline_ms == 0) {
         r->quiet_deadline_ms = now + s->quiet_max_ms;
     }
-    ms = r->quiet_deadline_ms > now && !r->env.is_once
+    ms = r->quiet_deadline_ms > now && !r->env.is_once && !is_first
         ? MIN(s->quiet_min_ms, r->quiet_deadline_ms - now)
         : 0;
     ms = MAX(ms, restart_wait_ms(r, now));

@@ -21,6 +21,7 @@ enum reconciler_state {
     STATE_CLAIMING,    /* the checks have ended before the answer to the claim */
     STATE_PROBING,     /* verify runs before the swap, or after two failed reloads */
     STATE_SWAPPING,
+    STATE_YIELDING, /* other services still write their files */
     STATE_RELOADING,
     STATE_VERIFYING,
     STATE_PAUSING, /* until verify is tried again */
@@ -111,6 +112,7 @@ struct cycle {
     bool is_back;     /* the previous files are live again; reload and verify judge them */
     bool is_settling; /* verify has succeeded, and runs again after `settle` */
     bool is_unproven; /* the unit is stopped, and has not read the live files */
+    unsigned n_yields;
     size_t next_check;
     size_t failed_check; /* as next_check after it; 0: none */
     uint64_t checks_began_ms;

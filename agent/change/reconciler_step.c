@@ -39,11 +39,12 @@
 #define VICTIM_REMEDY "Correct or revert the keys, then start it on that host and reload the agent"
 
 enum { RELOAD_LONG_MS = 10 * 1000 }; /* a longer reload shows in the status */
+enum { YIELD_MS = 5, YIELDS_MAX = 400 };
 
 static const char *const state_names[] = {"idle", "quiet", "resolving", "growing", "marking",
-    "staging", "asking", "checking", "controlling", "claiming", "probing", "swapping", "reloading",
-    "verifying", "pausing", "accepting", "restoring", "refusing", "reapplying", "backoff",
-    "stopped"};
+    "staging", "asking", "checking", "controlling", "claiming", "probing", "swapping", "yielding",
+    "reloading", "verifying", "pausing", "accepting", "restoring", "refusing", "reapplying",
+    "backoff", "stopped"};
 _Static_assert(ARRAY_SIZE(state_names) == STATE_STOPPED + 1, "every state has a name");
 
 void reconciler_set_state(struct reconciler *r, enum reconciler_state to)
@@ -103,6 +104,7 @@ static void start_reload(struct reconciler *r)
     reconciler_set_state(r, STATE_RELOADING);
     r->reloads_ms[r->n_reloads++ % ARRAY_SIZE(r->reloads_ms)] = clock_boot_ms();
     r->cycle.is_told = true;
+    r->command.request.is_back = r->cycle.is_back;
     service_command_start(
         &r->command, r->s, &r->s->reload, NULL, NULL, NULL, reconciler_on_command);
     reconciler_start_timer(r, RELOAD_LONG_MS);
@@ -220,11 +222,19 @@ static void verify(struct reconciler *r)
     }
 }
 
+static bool yields(struct reconciler *r)
+{
+    reconciler_set_state(r, STATE_YIELDING); /* this service has written its files */
+    return r->env.others_write(r->env.data);
+}
+
 void reconciler_tell(struct reconciler *r)
 {
     r->cycle.verify_deadline_ms = 0;
     if (r->is_stopping && (!r->cycle.is_back || r->is_abandoned || r->s->reload.argv == NULL)) {
         reconciler_end(r); /* the record says that a reload is owed */
+    } else if (r->env.others_write != NULL && r->cycle.n_yields++ < YIELDS_MAX && yields(r)) {
+        reconciler_start_timer(r, YIELD_MS);
     } else if (r->s->reload.argv != NULL) {
         start_reload(r);
     } else {
@@ -399,7 +409,8 @@ static void after_verify(struct reconciler *r)
         (r->cycle.n_verifies == 0 || !r->command.timed_out)) {
         reconciler_keep_why(r, SERVICE_VERIFY_FAILED);
     }
-    if (r->command.ok || (!r->is_stopping && has_unit_failed(r))) {
+    if (r->command.ok || (!r->is_stopping && has_unit_failed(r)) ||
+        (r->env.program != NULL && program_recovers(r->env.program))) {
         reconciler_conclude(r, r->command.ok);
     } else if (r->is_stopping) {
         stop_verifying(r);
@@ -494,6 +505,7 @@ static const struct {
     [STATE_CLAIMING] = {EVENT_TURN, reconciler_before_swap, NULL},
     [STATE_PROBING] = {EVENT_COMMAND, reconciler_after_probe, NULL},
     [STATE_SWAPPING] = {EVENT_JOB, after_swap, "cannot put the new files in place"},
+    [STATE_YIELDING] = {EVENT_TIMER, reconciler_tell, NULL},
     [STATE_RELOADING] = {EVENT_COMMAND, after_reload, NULL},
     [STATE_VERIFYING] = {EVENT_COMMAND, after_verify, NULL},
     [STATE_PAUSING] = {EVENT_TIMER, verify, NULL},

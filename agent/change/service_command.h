@@ -10,10 +10,15 @@
 #include <uv.h>
 
 #include "hook.h"
+#include "program.h"
 #include "service.h"
 #include "trial.h"
 
 enum { SERVICE_COMMAND_TEXT_MAX = 4096 }; /* of the output in a result: enough for the reason */
+
+/* In exec mode, the reload of a service that has no other: a signal to the program, or a restart.
+ */
+#define SERVICE_COMMAND_PROGRAM "exec:reload"
 
 struct service_command {
     /* Given, borrowed. */
@@ -22,6 +27,9 @@ struct service_command {
     const char *state_dir; /* for messages */
     bool is_sandboxed;     /* commands run outside the agent's unit (outside.h) */
     bool is_plan; /* the output goes to SERVICE.plan: the real status may point to SERVICE */
+    struct program *program; /* of exec mode, or NULL. A reload succeeds only if it lives on */
+    bool always_signals;     /* the program, also after a reload command */
+    struct program_request request; /* is_back is given */
 
     /* Found, until the next start. */
     bool ok;
@@ -36,6 +44,7 @@ struct service_command {
     const struct service *s;
     const struct trial *trial;
     bool is_job; /* of systemd (unit_job.h) */
+    bool is_reload, awaits_program;
     struct hook *running;
     void (*done)(struct service_command *c);
 };

@@ -72,7 +72,8 @@ struct service_file {
     int line;                               /* of the section */
     bool makes_dir;                         /* a missing directory of dest is made */
     bool skips_failed;                      /* of a set: a member that fails is left out */
-    bool finds_keys; /* it lists no keys: its template names them, also while it renders */
+    bool finds_keys;   /* it lists no keys: its template names them, also while it renders */
+    bool keeps_backup; /* the previous file stays as DEST.bak */
 };
 
 /* Full keys. List and strings are owned. */

@@ -432,6 +432,23 @@ int place_exchange(
     return rc == 0 ? 0 : err_because(reterr, rc, "cannot replace %s", dest);
 }
 
+/* A mount point cannot be linked, and gets a copy for the agent's user alone. */
+int place_back_up(
+    const struct place_dir *d, const char *dest, const struct place_look *look, struct err *reterr)
+{
+    _cleanup_free_ char *name = xasprintf("%s.bak", name_of(dest));
+    _cleanup_strbuf_ struct strbuf bytes = {0};
+    int rc;
+
+    (void)unlinkat(d->fd, name, 0);
+    if (look->is_trusted && linkat(d->fd, name_of(dest), d->fd, name, 0) == 0) {
+        return 0;
+    }
+    rc = read_regular(d->fd, name_of(dest), &bytes);
+    return rc < 0 ? err_because(reterr, rc, "cannot read %s for its backup", dest)
+                  : file_replace_at(d->fd, name, strbuf_bytes(&bytes), &file_attrs_private, reterr);
+}
+
 int place_read_hidden(const struct place_dir *d, const char *dest, struct strbuf *ret)
 {
     _cleanup_free_ char *hidden = hidden_name(dest);

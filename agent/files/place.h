@@ -87,6 +87,9 @@ int place_check_stage(
  */
 int place_exchange(
     const struct place_dir *d, const char *dest, bool leaves_file, struct err *reterr);
+/* Keeps the live file as DEST.bak too. */
+int place_back_up(
+    const struct place_dir *d, const char *dest, const struct place_look *look, struct err *reterr);
 /* Reads the hidden file, if it is a regular file. */
 int place_read_hidden(const struct place_dir *d, const char *dest, struct strbuf *ret);
 /* Removes the hidden file, if there is one. */

@@ -90,3 +90,18 @@ int preview_show(const struct rendered *r, bool diffs)
     }
     return fflush(stdout) == 0 ? worst : PREVIEW_FAILED;
 }
+
+int preview_show_dry(const struct rendered *r)
+{
+    for (size_t i = 0; i < r->n; i++) {
+        struct comparison c = {.f = &r->files[i]};
+        struct bytes contents = strbuf_bytes(&c.f->contents);
+
+        if (look(&c, NULL) < 0 || !c.now.is_file || !bytes_eq(strbuf_bytes(&c.bytes), contents)) {
+            text_printf(stdout, "> %s\n", c.f->file->name);
+            text_print(contents, isatty(STDOUT_FILENO) == 1);
+        }
+        strbuf_deinit(&c.bytes);
+    }
+    return fflush(stdout) == 0 ? PREVIEW_SAME : PREVIEW_FAILED;
+}

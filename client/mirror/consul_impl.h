@@ -51,6 +51,10 @@ struct consul {
     struct consul_link link;
     uv_timer_t timer;
     enum sync_contact contact;
+    json_t *facts; /* owned; NULL until Consul has answered */
+    struct v3_http_request *facts_request;
+    uint64_t facts_due_ms;
+    bool wants_facts; /* also without queries */
 
     struct query **queries; /* owned; ascending by prefix */
     size_t n_queries, n_running;

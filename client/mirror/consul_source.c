@@ -11,11 +11,12 @@
 enum {
     PAUSE_MS =
         100, /* between answers without news: each write wakes the readers of a missing key */
-    TXN_AGAIN_MS = 1000,
+    AGAIN_MS = 1000,
     ERROR_BYTES_MAX = 200,
 };
 
 static void step(struct consul *c);
+static void on_timer(uv_timer_t *timer);
 
 /* ---- contact ---- */
 
@@ -57,6 +58,51 @@ static void tell_success(struct consul *c)
     if (is_whole) {
         set_contact(c, SYNC_ONLINE, NULL);
     }
+}
+
+/* Any answer will do, since few tokens have this right. */
+static void on_facts(void *data, const struct v3_http_result *r)
+{
+    struct consul *c = data;
+    json_auto_t *answer = consul_parse(r->body);
+
+    c->facts_request = NULL;
+    if (r->error != NULL) {
+        c->facts_due_ms = uv_now(c->timer.loop) + AGAIN_MS;
+        tell_failure(c, "its name", r);
+    } else {
+        c->facts = json_object();
+        (void)json_object_update(c->facts, json_object_get(answer, "Config"));
+        if (c->n_queries == 0) {
+            tell_success(c);
+        }
+    }
+    step(c);
+}
+
+static void ask_facts(struct consul *c)
+{
+    _cleanup_free_ char *url = xasprintf("%s/v1/agent/self", c->link.spec.url);
+    struct v3_http_spec spec = c->link.spec;
+
+    spec.url = url;
+    spec.on_done = on_facts;
+    spec.data = c;
+    c->facts_request = v3_http_start(c->http, &spec);
+}
+
+bool consul_want_facts(struct consul *c)
+{
+    if (!c->wants_facts) {
+        c->wants_facts = true;
+        (void)uv_timer_start(&c->timer, on_timer, 0, 0);
+    }
+    return c->facts != NULL;
+}
+
+const char *consul_fact(const struct consul *c, const char *name)
+{
+    return json_string_value(json_object_get(c->facts, name));
 }
 
 /* ---- queries ---- */
@@ -162,7 +208,7 @@ static void on_txn(void *data, const struct v3_http_result *r)
             consul_set_entries(q, &entries);
         }
     }
-    c->txn_due_ms = ok ? 0 : uv_now(c->timer.loop) + TXN_AGAIN_MS;
+    c->txn_due_ms = ok ? 0 : uv_now(c->timer.loop) + AGAIN_MS;
     if (ok) {
         tell_success(c);
     } else {
@@ -234,6 +280,14 @@ static void step(struct consul *c)
         if (had_room && c->n_queries > CONSUL_CONNECTIONS_MAX) {
             abort_all(c); /* they would keep their connections for too long */
         }
+    }
+    if (c->facts == NULL) {
+        if (c->facts_due_ms > now) {
+            (void)uv_timer_start(&c->timer, on_timer, c->facts_due_ms - now, 0);
+        } else if (c->facts_request == NULL && (c->n_queries > 0 || c->wants_facts)) {
+            ask_facts(c);
+        }
+        return;
     }
     consul_publish(c);
     for (size_t i = 0; i < c->n_queries && c->txn == NULL && c->txn_due_ms <= now; i++) {
@@ -317,6 +371,7 @@ struct consul *consul_free(struct consul *c)
         }
         free(c->queries);
         free(c->groups);
+        json_decref(c->facts);
         v3_http_free(c->http);
         arena_deinit(&c->link.arena);
         uv_close((uv_handle_t *)&c->timer, on_closed);

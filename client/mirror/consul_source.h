@@ -43,6 +43,11 @@ struct consul *consul_new(uv_loop_t *loop, const struct sync_handler *handler, v
 int consul_configure(struct consul *c, const struct consul_options *o, struct err *reterr);
 /* Fills this built mirror from now on. Queries that the previous mirror needed too go on. */
 void consul_follow(struct consul *c, struct mirror *m);
+/* Has Consul told its name? If not, on_contact follows when it has. */
+bool consul_want_facts(struct consul *c);
+/* "NodeName" or "Datacenter" of the asked Consul, known by the first on_loaded. NULL if it does not
+ * tell. */
+const char *consul_fact(const struct consul *c, const char *name);
 /* For messages. */
 const char *consul_url(const struct consul *c);
 /* The loop must run once more. NULL is accepted; returns NULL. */
