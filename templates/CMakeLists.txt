@@ -12,7 +12,7 @@ decree_executable(decree-template
     SOURCES ${CMAKE_SOURCE_DIR}/tests/support/templates/template_tool.c
     LIBS decree_templates PkgConfig::JANSSON)
 
-foreach(test syntax eval builtin printf confd limits env)
+foreach(test syntax eval builtin printf confd dialects limits env)
     decree_unit_test(template_${test} LIBS decree_templates)
 endforeach()
 

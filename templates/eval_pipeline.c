@@ -246,7 +246,8 @@ static bool eval_field(struct render *r, const struct value *dot, const struct v
     switch (v->type) {
     case VALUE_NONE:
         *ret = value_none(); /* as in Go, a path through a missing value is missing */
-        return true;
+        return !r->t->syntax.fails_on_missing_field ||
+            render_fail(r, "a missing value has no .%.*s", TEXT_ARG(name));
     case VALUE_MAP:
         return eval_entry(r, v->u.map, name, ret);
     case VALUE_PAIR:

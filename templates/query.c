@@ -24,11 +24,12 @@ bool query_parse_service(struct bytes text, struct query *ret)
     const uint8_t *dot = name.len > 0 ? memrchr(name.data, '.', name.len) : NULL;
 
     *ret = (struct query){.name = name, .datacenter = datacenter, .statuses = text};
-    if (dot != NULL) {
+    /* A name of the catalog may end with a dot, and must not break a loop over all services. */
+    if (dot != NULL && dot + 1 < name.data + name.len) {
         ret->tag = bytes_make(name.data, (size_t)(dot - name.data));
         ret->name = bytes_skip(name, ret->tag.len + 1);
     }
-    return ret->name.len > 0 && is_word(ret->name, "_-") && is_word(ret->tag, "_-.=:") &&
+    return ret->name.len > 0 && is_word(ret->name, "_-.") && is_word(ret->tag, "_-.=:") &&
         is_word(datacenter, "_-.") && is_word(near, "_-.") && is_word(text, ",");
 }
 

@@ -72,7 +72,7 @@ static bool env_file_exists(void *data _unused_, const char *path)
     return path[0] == '/';
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void render(struct bytes source, struct template_syntax syntax)
 {
     static const struct template_env env = {.get = env_get,
         .walk = env_walk,
@@ -86,12 +86,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct template *t;
     int rc;
 
-    if (template_parse("fuzz", bytes_make(data, size), &t, NULL) < 0) {
-        return 0;
+    if (template_parse_as("fuzz", source, &syntax, &t, NULL) < 0) {
+        return;
     }
     rc = template_render(t, &env, &limits, &out, &err);
     decree_assert((rc < 0) == (err.text != NULL));
     decree_assert(out.len <= OUTPUT_BYTES);
     template_free(t);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    render(bytes_make(data, size), (struct template_syntax){0});
+    render(bytes_make(data, size), (struct template_syntax){.dialect = TEMPLATE_CONSUL});
+    render(bytes_make(data, size), (struct template_syntax){TEMPLATE_CONSUL, "(", ")}}", true});
     return 0;
 }

@@ -380,7 +380,9 @@ static bool takes(bool in_set, const char *name, const char *value)
     strbuf_printf(&text, "%s = %s\n", name, value);
     (void)service_parse_ini("a", "a.conf", strbuf_bytes(&text), &origin, &s, NULL);
     if (s == NULL) { /* "quiet_max" is at least "quiet_min": it stands behind the files */
-        _cleanup_free_ char *whole = xasprintf(FILE_A "[service]\n%s = %s\n%s", name, value,
+        _cleanup_free_ char *whole = xasprintf(FILE_A "[service]\n%s = %s\n%s%s%s", name, value,
+            strcmp(name, "announce") != 0 ? "announce = a\n" : "",
+            strcmp(name, "announce_port") != 0 ? "announce_port = 1\n" : "",
             strcmp(name, "reload") != 0 ? "reload = true\n" : "");
 
         (void)service_parse_ini("a", "a.conf", bytes_str(whole), &origin, &s, NULL);
