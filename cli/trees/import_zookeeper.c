@@ -5,11 +5,13 @@
 
 #include <errno.h>
 
+#include "arrival.h"
 #include "changes.h"
 #include "commands.h"
 #include "login.h"
 #include "request_limits.h"
 #include "table.h"
+#include "tree_etcd.h"
 #include "zk_marker.h"
 #include "zk_source.h"
 
@@ -203,9 +205,11 @@ static int read_source(struct zk_source *ret, const struct args *args, struct er
         return err_set(reterr, -EINVAL, "--zookeeper-user needs --from-zookeeper");
     }
     if (args->n_words > 1 ||
-        args_has_any(args, (flag_set){FLAG(FROM_ETCD), FLAG(PRUNE), FLAG(LEASED)})) {
-        return err_set(
-            reterr, -EINVAL, "--from-zookeeper takes no PATH, --from-etcd, --prune or --leased");
+        args_has_any(args,
+            (flag_set){
+                FLAG(FROM_ETCD), FLAG(PRUNE), FLAG(LEASED), ARRIVAL_FLAGS, ETCD_LOGIN_FLAGS})) {
+        return err_set(reterr, -EINVAL,
+            "--from-zookeeper takes no PATH, --prune, --leased, --wait, or flags for etcd");
     }
     if (args_has(args, FLAG_ZOOKEEPER_USER)) {
         r = login_read(args->values[FLAG_ZOOKEEPER_USER], false, &name, &password, reterr);

@@ -9,6 +9,7 @@
  * watch is opened again if the tree does not move towards that revision. */
 #include "zk_feed.h"
 
+#include "backoff.h"
 #include "clock.h"
 #include "grpc.h"
 #include "log.h"
@@ -18,9 +19,8 @@ enum { KEYS, MARKERS, RANGES };
 enum {
     PAGE_KEYS_MAX = 1024,
     PAGE_BYTES = 4 * 1024 * 1024, /* after a larger page, the next is halved */
-    RETRY_MS = 250,
-    STALL_MS = 3000,    /* doubles with each stall in a row: the link may only be slow */
-    ASK_BEHIND_MS = 2,  /* the member has answered with an older revision */
+    STALL_MS = 3000,              /* doubles with each stall in a row: the link may only be slow */
+    ASK_BEHIND_MS = 2,            /* the member has answered with an older revision */
     ASK_SILENT_MS = 20, /* a member ignores the question before the watch's first revision */
 };
 
@@ -53,7 +53,7 @@ struct zk_feed {
 
     int64_t wanted;
     uv_timer_t ask_timer;
-    unsigned n_created, stalls;
+    unsigned n_created, stalls, failures;
 
     struct v3_request *pulse;
     int64_t pulse_known, pulse_found; /* revisions: of the tree before, of the store */
@@ -99,6 +99,7 @@ static void end_requests(struct zk_feed *f)
 
 static void interrupt(struct zk_feed *f, const char *why)
 {
+    static const struct backoff backoff = {50, 1000}; /* short, since sessions wait */
     _cleanup_free_ char *before = f->trouble;
 
     if (strstr(why, err_text(DECREE_EPERMISSION_DENIED)) != NULL) {
@@ -111,7 +112,7 @@ static void interrupt(struct zk_feed *f, const char *why)
         log_warn("%s; trying again", f->trouble);
     }
     end_requests(f);
-    f->retry_ms = clock_boot_ms() + RETRY_MS;
+    f->retry_ms = clock_boot_ms() + backoff_ms(&backoff, ++f->failures);
 }
 
 static void start_over(struct zk_feed *f, const char *why)
@@ -149,7 +150,7 @@ static void pursue_wanted(struct zk_feed *f, uint64_t delay_ms)
         }
         free(TAKE_PTR(f->trouble));
         f->pulse_found = 0;
-        f->stalls = 0;
+        f->stalls = f->failures = 0;
         f->current_ms = f->pulse_ms;
     }
 }

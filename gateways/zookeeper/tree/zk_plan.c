@@ -113,14 +113,13 @@ static struct zk_view new_view(const struct planner *p, const struct zk_op *op, 
 
 static enum zk_error plan_create(struct planner *p, const struct zk_op *op)
 {
-    _cleanup_strbuf_ struct strbuf memory = {0};
     struct bytes acl = resolve_acl(p, op);
     struct zk_draft *parent;
     struct zk_draft *d;
     enum zk_error error;
 
     if (op->mode < 0 || op->mode > MODE_CONTAINER ||
-        !zk_path_is_valid(path_to_create(op, (uint32_t)INT32_MIN, &memory))) {
+        !bytes_starts_with(op->path, BYTES_LITERAL("/"))) {
         return ZK_BAD_ARGUMENTS;
     }
     parent = zk_draft_of(&p->drafts, zk_path_parent(op->path));
@@ -129,6 +128,9 @@ static enum zk_error plan_create(struct planner *p, const struct zk_op *op)
         return error;
     }
     d = child_to_create(p, op, parent);
+    if (!zk_path_is_valid(d->path)) {
+        return ZK_BAD_ARGUMENTS;
+    }
     if (d->exists || parent->view.stat.owner != 0) {
         return d->exists ? ZK_NODE_EXISTS : ZK_EPHEMERAL_PARENT;
     }

@@ -76,6 +76,7 @@ static enum zk_error read_many(struct zk_caller *by, struct bytes multi, struct 
         size_t begin = out->len;
         enum zk_error error;
 
+        op.watches = false; /* as in ZooKeeper */
         zk_multi_put_head(out, op.code);
         error = read_node(by, &op, out);
         if (error != ZK_OK) {

@@ -109,6 +109,9 @@ static void move_to(struct list *list, struct zk_node *n)
 static struct zk_node *touch(struct zk_tree *t, struct zk_node *n)
 {
     if (!n->is_touched) {
+        struct bytes acl = marker_of(n).acl;
+
+        n->old_acl = bytes_eq(acl, ZK_OPEN_ACL) ? NULL : buf_copy(acl);
         n->is_touched = true;
         n->existed = n->exists;
         n->had_key = n->key_created != 0;
@@ -205,20 +208,30 @@ static void settle(struct zk_tree *t, struct zk_node *n, struct list *events)
     }
 }
 
+static void tell_event(
+    const struct zk_node *n, enum zk_event event, zk_event_cb on_event, void *data)
+{
+    struct bytes old_acl = n->old_acl != NULL ? buf_bytes(n->old_acl) : ZK_OPEN_ACL;
+    bool is_gone = event == ZK_DELETED || !n->exists;
+
+    on_event(
+        data, &(struct zk_notice){event, zk_node_path(n), is_gone ? old_acl : marker_of(n).acl});
+    if ((event == ZK_CREATED || event == ZK_DELETED) && n->parent != NULL) {
+        tell_event(n->parent, ZK_CHILDREN_CHANGED, on_event, data);
+    }
+}
+
 static void tell(const struct zk_tree *t, const struct zk_node *n, zk_event_cb on_event, void *data)
 {
-    struct bytes path = zk_node_path(n);
     bool is_replaced = n->had_key && marker_of(n).czxid == t->revision; /* by a multi */
 
     if (n->existed && (!n->exists || is_replaced)) {
-        on_event(data, ZK_DELETED, path);
-        on_event(data, ZK_CHILDREN_CHANGED, zk_path_parent(path));
+        tell_event(n, ZK_DELETED, on_event, data);
     }
     if (n->exists && (!n->existed || is_replaced)) {
-        on_event(data, ZK_CREATED, path);
-        on_event(data, ZK_CHILDREN_CHANGED, zk_path_parent(path));
+        tell_event(n, ZK_CREATED, on_event, data);
     } else if (n->exists && n->has_new_data) {
-        on_event(data, ZK_DATA_CHANGED, path);
+        tell_event(n, ZK_DATA_CHANGED, on_event, data);
     }
 }
 
@@ -268,6 +281,7 @@ void zk_tree_commit(struct zk_tree *t, int64_t revision, zk_event_cb on_event, v
             tell(t, n, on_event, data);
         }
         n->is_touched = false;
+        n->old_acl = buf_unref(n->old_acl);
         list_del(&n->link);
         if (is_litter(n)) {
             list_add_tail(&t->litter, &n->link);

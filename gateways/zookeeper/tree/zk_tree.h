@@ -26,6 +26,7 @@ struct zk_node {
     int64_t revisions[ZK_KEY_KINDS]; /* of the last put; 0: there is no such key */
     int64_t key_created, lease, mtime;
     struct buf *data, *marker; /* owned; NULL: empty */
+    struct buf *old_acl;       /* owned; within a revision. NULL: open to all */
     uint32_t key_version, creates;
 
     int64_t children_changed; /* since the load */
@@ -57,7 +58,13 @@ struct zk_tree {
     size_t n_ephemerals;
 };
 
-typedef void (*zk_event_cb)(void *data, enum zk_event event, struct bytes path);
+struct zk_notice {
+    enum zk_event event;
+    struct bytes path;
+    struct bytes acl; /* only a client that may read the znode gets the event (CVE-2024-23944) */
+};
+
+typedef void (*zk_event_cb)(void *data, const struct zk_notice *notice);
 
 void zk_tree_init(struct zk_tree *t, const char *prefix);
 void zk_tree_deinit(struct zk_tree *t);

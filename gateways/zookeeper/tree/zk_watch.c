@@ -140,7 +140,7 @@ void zk_watch_remove_all(struct zk_watches *all, struct zk_watcher *by)
 }
 
 static void fire_at(
-    struct zk_watches *all, struct bytes at, unsigned kinds, enum zk_event event, struct bytes path)
+    struct zk_watches *all, struct bytes at, unsigned kinds, const struct zk_notice *notice)
 {
     struct watched_path *p = find_path(all, at);
 
@@ -152,14 +152,14 @@ static void fire_at(
 
         if ((w->kinds & kinds) != 0 && w->watcher->last_event != all->events) {
             w->watcher->last_event = all->events;
-            all->notify(w->watcher, event, path);
+            all->notify(w->watcher, notice);
         }
         end_kinds(all, w, kinds & (ZK_WATCH_DATA | ZK_WATCH_CHILD));
     }
     free_if_unused(all, p);
 }
 
-void zk_watches_fire(void *watches, enum zk_event event, struct bytes path)
+void zk_watches_fire(void *watches, const struct zk_notice *notice)
 {
     static const unsigned kinds[] = {
         [ZK_CREATED] = ZK_WATCH_DATA | ZK_WATCH_RECURSIVE,
@@ -170,10 +170,11 @@ void zk_watches_fire(void *watches, enum zk_event event, struct bytes path)
     struct zk_watches *all = watches;
 
     all->events++;
-    fire_at(all, path, kinds[event] | ZK_WATCH_PERSISTENT, event, path);
-    for (struct bytes above = path; above.len > 1 && event != ZK_CHILDREN_CHANGED;) {
+    fire_at(all, notice->path, kinds[notice->event] | ZK_WATCH_PERSISTENT, notice);
+    for (struct bytes above = notice->path;
+         above.len > 1 && notice->event != ZK_CHILDREN_CHANGED;) {
         above = zk_path_parent(above);
-        fire_at(all, above, ZK_WATCH_RECURSIVE, event, path);
+        fire_at(all, above, ZK_WATCH_RECURSIVE, notice);
     }
 }
 

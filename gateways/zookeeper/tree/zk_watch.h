@@ -17,7 +17,7 @@ struct zk_watches {
     struct hmap paths, watches;
     uint64_t events;
     /* Must not change any watch. */
-    void (*notify)(struct zk_watcher *watcher, enum zk_event event, struct bytes path);
+    void (*notify)(struct zk_watcher *watcher, const struct zk_notice *notice);
 };
 
 void zk_watch_add(struct zk_watches *all, struct zk_watcher *by, struct bytes path, unsigned kind);
@@ -28,7 +28,7 @@ void zk_watch_remove(
     struct zk_watches *all, const struct zk_watcher *by, struct bytes path, unsigned kinds);
 void zk_watch_remove_all(struct zk_watches *all, struct zk_watcher *by);
 /* Notifies each matching watcher once, and ends the one-time watches. A zk_event_cb. */
-void zk_watches_fire(void *watches, enum zk_event event, struct bytes path);
+void zk_watches_fire(void *watches, const struct zk_notice *notice);
 /* No watch may be left. */
 void zk_watches_deinit(struct zk_watches *all);
 
