@@ -1,4 +1,4 @@
-"""Debian's clients of ZooKeeper, unchanged, on two gateways."""
+"""Debian's clients of ZooKeeper, unchanged, on two gateways; and the steps of the manual."""
 
 import glob
 import json
@@ -10,8 +10,10 @@ import tempfile
 import unittest
 
 import zk_raw as z
+from agent_host import Host
 from cluster import Cluster, b64, end_process, free_ports, unb64, until
-from zk_servers import JAVA, Gateway, class_path, need
+from secure import Lab
+from zk_servers import JAVA, Gateway, class_path, kazoo, need
 
 
 class Clients(unittest.TestCase):
@@ -59,7 +61,7 @@ class Clients(unittest.TestCase):
         log = self.enterContext(tempfile.NamedTemporaryFile())
         cli = self.spawn(path, "--host", self.a.address, stdout=log, stderr=log)
         step("", "Got a new session id")
-        step("create -e /c\n", "name = /c")
+        step("create +e /c\n", "name = /c")
         step("get /c\n", "value_len = 3")
         self.a.kill9()
         with z.Raw(self.b) as session:
@@ -117,3 +119,27 @@ class Clients(unittest.TestCase):
         self.a.kill9()
         until(180, "the second leads", lambda: self.value("/service/pg/leader") == "second", 0.3)
         until(180, "the second takes writes", lambda: on_second("insert into t values (1)") == "INSERT 0 1", 0.5)
+
+
+class Manual(unittest.TestCase):
+    def test_the_set_up_on_a_secure_cluster(self):
+        with Lab(1) as lab:
+            member, = lab.found()
+            gateway = Gateway(lab, "zk")
+            member.root("program", "add", "zk", gateway.data_dir, "--write", "/,_decree/zk/")
+            with gateway, z.Raw(gateway) as session:
+                session.create("/a", b"closed", acl=[(31, "digest", "lost:password")])
+                self.assertEqual(session.call(z.GET, "/a", False), -102)
+                member.root("del", "_decree/zk/node/a")
+                session.news()
+                self.assertEqual(session.call(z.GET, "/a", False)[0], b"closed")
+
+    def test_a_template_renders_what_a_client_has_registered(self):
+        with Host() as host, Gateway(host.cluster, "zk") as gateway:
+            host.put("/app/fixed", "a")
+            host.service(template='servers{{range getvs "/app/*"}} {{.}}{{end}}\n')
+            host.start()
+            with kazoo(gateway) as client:
+                client.create("/app/instance", b"b", ephemeral=True, sequence=True)
+                host.wait_file("servers a b\n", limit_s=60)
+            host.wait_file("servers a\n", limit_s=60)

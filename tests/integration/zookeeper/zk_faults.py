@@ -13,8 +13,8 @@ from zk_servers import Gateway
 
 
 class Faults(unittest.TestCase):
-    def start(self, members):
-        self.cluster = self.enterContext(Cluster(members))
+    def start(self, members, *options):
+        self.cluster = self.enterContext(Cluster(members, options))
         self.leader = self.cluster.start()
         self.gateway = self.enterContext(Gateway(self.cluster, "zk", endpoints=self.leader.url))
 
@@ -89,3 +89,10 @@ class Faults(unittest.TestCase):
         until(120, "the connection ends", lambda: self.leader.call("/v3/kv/txn", puts)
               and other.news() == [] and self.gateway.metric("watches") == 0)
         self.assertIn("no room for its unread events", self.gateway.log())
+
+    def test_a_full_store_refuses_writes_and_still_ends_sessions(self):
+        self.start(1, "--quota-backend-bytes=8M")
+        session = self.session()
+        results = [session.create(f"/{i}", bytes(1000000)) for i in range(12)]
+        self.assertEqual([results[0], results[-1]], ["/0", -1])
+        self.assertEqual([session.call(z.DELETE, "/0", -1), session.call(z.CLOSE)], [-1, ()])
