@@ -328,6 +328,8 @@ static int open_api(
         .bcrypt_cost = (unsigned)option_number(o, OPT_BCRYPT_COST),
         .journal = node_journal(p->node),
         .enable_v2 = option_flag(o, OPT_ENABLE_V2),
+        .consul_datacenter =
+            option_flag(o, OPT_ENABLE_CONSUL) ? option_string(o, OPT_CONSUL_DATACENTER) : NULL,
         .host_whitelist = option_list(o, OPT_HOST_WHITELIST)->items,
         .n_host_whitelist = option_list(o, OPT_HOST_WHITELIST)->n,
         .client_urls = option_list(o, OPT_ADVERTISE_CLIENT_URLS)->items,

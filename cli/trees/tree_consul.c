@@ -14,6 +14,7 @@
 #include "http.h"
 #include "long_numbers.h"
 #include "saved_text.h"
+#include "tree_secrets.h"
 #include "tree_store.h"
 
 enum { SILENCE_MS = 30 * 1000, SHOWN_BYTES_MAX = 200, FLAGS_IN_TXN = 32 };
@@ -179,7 +180,7 @@ static int download(
     (void)v3_http_start(d.http,
         &(struct v3_http_spec){.url = url,
             .unix_socket = address.path,
-            .tls = address.is_tls ? &tls : NULL,
+            .tls = &tls,
             .headers = (const char *const[]){header, NULL},
             .body_max = INPUT_BYTES_MAX,
             .timeout_ms = cli->timeout_ms != 0 ? cli->timeout_ms : SILENCE_MS,
@@ -294,6 +295,12 @@ int tree_consul_import(struct cli *cli, const struct args *args)
     int r = read_source(&wanted, cli, args, s, &e);
 
     r = r != 0 ? r : tree_store_read(&now, cli->rpc, s, 0, &e);
+    if (r == 0 && args_has(args, FLAG_PRUNE)) {
+        _cleanup_tree_secrets_ struct tree_secrets secrets = {0};
+
+        r = tree_secrets_read(&secrets, cli->rpc, args, &e);
+        tree_secrets_spare(&secrets, s, &now, &wanted.values);
+    }
     if (r == 0) {
         _cleanup_changes_ struct changes c =
             changes_between(s, &now, &wanted.values, args_has(args, FLAG_PRUNE));

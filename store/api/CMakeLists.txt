@@ -3,7 +3,7 @@ foreach(directory codec core login v3 v2 pages)
     add_subdirectory(${directory})
 endforeach()
 
-decree_library(api SOURCES api.c LIBS decree_api_v3 decree_api_v2 decree_api_pages)
+decree_library(api SOURCES api.c LIBS decree_api_v3 decree_api_v2 decree_api_consul decree_api_pages)
 
 # A store in memory, to test the API server alone, and a server with it.
 add_library(decree_fake_store STATIC

@@ -4,6 +4,7 @@
 
 #include "browser.h"
 #include "conn_tls.h"
+#include "consul_api.h"
 #include "login.h"
 #include "pages.h"
 #include "v2.h"
@@ -18,6 +19,7 @@ struct api {
     struct api_env env;
     struct v3 *v3; /* owned, like the other APIs */
     struct v2 *v2;
+    struct consul_api *consul;
     struct pages *pages;
     uint64_t rights_seen; /* api_rights */
     void (*stop_cb)(void *data);
@@ -36,6 +38,7 @@ static void open_apis(struct api *api)
     api->env.logins = logins_new(&api->env);
     api->v3 = v3_new(&api->env);
     api->v2 = v2_new(&api->env);
+    api->consul = consul_api_new(&api->env);
     api->pages = pages_new(&api->env, v3_counters(api->v3));
 }
 
@@ -44,6 +47,7 @@ static void close_apis(struct http_server *server)
     struct api *api = api_of(server);
 
     api->pages = pages_free(api->pages);
+    api->consul = consul_api_free(api->consul);
     api->v2 = v2_free(api->v2);
     api->v3 = v3_free(api->v3);
     logins_close(TAKE_PTR(api->env.logins));
@@ -53,6 +57,7 @@ static void take_header(struct exchange *ex, struct bytes name, struct bytes val
 {
     browser_take_header(ex, name, value);
     v3_take_header(ex, name, value);
+    consul_api_take_header(ex, name, value);
 }
 
 /* Everything else is a page, errors included. A web page cannot send gRPC. */
@@ -65,6 +70,7 @@ static struct service *route(const struct exchange *ex)
     if (!ex->conn->port.is_for_monitors && (is_grpc || browser_check(ex) == 0)) {
         found = v3_route(api->v3, ex);
         found = found != NULL ? found : v2_route(api->v2, ex);
+        found = found != NULL ? found : consul_api_route(api->consul, ex);
     }
     return found != NULL ? found : pages_service(api->pages);
 }
