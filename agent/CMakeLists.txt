@@ -29,8 +29,8 @@ decree_library(agent
         report/host_record.c report/pace.c report/plan_files.c report/plan_service.c report/reporter.c
         agent.c agent_client.c agent_config.c agent_rights.c agent_services.c agent_status.c planner.c
         site/host_site.c site/site_proposal.c site/site_read.c
-        agent_origin.c agent_site.c agent_why.c witness.c
-    LIBS decree_mirror decree_notify decree_services decree_tree
+        agent_origin.c agent_site.c agent_why.c agent_consul.c agent_exec.c agent_signals.c witness.c
+    LIBS decree_consul_mirror decree_notify decree_services decree_tree
     PRIVATE_LIBS decree_cert resolv)
 
 decree_unit_test(agent_mirror LIBS decree_agent)

@@ -14,13 +14,12 @@
 #include "notify.h"
 #include "preview.h"
 
-static const int handled_signals[] = {SIGTERM, SIGINT, SIGHUP};
-
 /* ---- stop ---- */
 
 void agent_stop_if_idle(struct agent *a)
 {
-    if (a->state == AGENT_STOPPING && list_empty(&a->services) && a->reporter == NULL) {
+    if (a->state == AGENT_STOPPING && list_empty(&a->services) && a->reporter == NULL &&
+        (a->program == NULL || program_is_unstarted(a->program) || program_has_ended(a->program))) {
         a->state = AGENT_STOPPED;
         uv_stop(&a->loop);
     }
@@ -47,7 +46,7 @@ static void on_stop_limit(uv_timer_t *timer)
     }
 }
 
-static void agent_stop(struct agent *a)
+void agent_stop(struct agent *a)
 {
     a->state = AGENT_STOPPING;
     notifier_stop(&a->notifier);
@@ -56,6 +55,7 @@ static void agent_stop(struct agent *a)
     agent_origin_note(a);
     agent_origin_reset(a);
     a->sync = sync_free(a->sync);
+    a->consul = consul_free(a->consul);
     agent_site_stop(a->site);
     a->planner = planner_free(a->planner);
     a->why = why_free(a->why);
@@ -72,6 +72,12 @@ static void agent_stop(struct agent *a)
 
 /* ---- --once ---- */
 
+static void fail(struct agent *a)
+{
+    a->exit_code = a->o->ct != NULL ? AGENT_CT_FAILED : 1;
+    agent_stop(a);
+}
+
 /* Nothing is known of the store yet. */
 static bool is_waiting(const struct agent_service *as)
 {
@@ -83,36 +89,48 @@ static bool is_waiting(const struct agent_service *as)
 static void on_look(uv_timer_t *timer)
 {
     struct agent *a = timer->data;
+    bool has_failed = a->n_faults > 0;
 
     if (a->state != AGENT_RUNNING) {
         return;
     }
-    if (a->is_refused) { /* waiting would not help */
-        a->exit_code = 1;
-        agent_stop(a);
+    if (a->is_refused && a->o->once) { /* waiting would not help */
+        fail(a);
         return;
     }
     if (agent_site_is_unread(a)) {
         return;
     }
-    a->exit_code = a->n_faults > 0;
+    if (!a->o->once) {
+        agent_exec_start_if_ready(a);
+        return;
+    }
     list_for_each (it, &a->services) {
         struct agent_service *as = list_entry(it, struct agent_service, link);
         struct service_status s = reconciler_status(as->reconciler);
 
-        if (!reconciler_is_at_rest(as->reconciler) || as->is_dirty || is_waiting(as)) {
+        if (!reconciler_is_at_rest(as->reconciler) || as->is_dirty || is_waiting(as) ||
+            (a->o->ct != NULL && s.condition == SERVICE_MISSING_KEY)) {
             return;
         }
-        if (!service_condition_is_right(s.condition) || s.is_stale) {
-            a->exit_code = 1;
+        if (!service_condition_is_right(s.condition) || s.is_stale ||
+            (a->o->ct != NULL && s.condition != SERVICE_OK)) {
+            has_failed = true;
         }
+    }
+    if (has_failed) {
+        fail(a);
+        return;
+    }
+    if (a->program != NULL) {
+        program_start(a->program);
     }
     agent_stop(a);
 }
 
 void agent_check_once_later(struct agent *a)
 {
-    if (a->o->once && a->state == AGENT_RUNNING) {
+    if ((a->o->once || a->program != NULL) && a->state == AGENT_RUNNING) {
         (void)uv_timer_start(&a->look_timer, on_look, 0, 0);
     }
 }
@@ -132,8 +150,7 @@ static void on_once_limit(uv_timer_t *timer)
     if (waits) {
         log_error(
             "the store gave no values within %d ms, the files stay as they are", AGENT_ONCE_MS);
-        a->exit_code = 1;
-        agent_stop(a);
+        fail(a);
     }
 }
 
@@ -198,22 +215,6 @@ static int open_state(struct agent *a, struct err *reterr)
     return rc == 0 ? open_directory(a, "output", &a->output_fd, reterr) : rc;
 }
 
-static void on_signal(uv_signal_t *handle, int number)
-{
-    struct agent *a = handle->data;
-
-    if (a->state != AGENT_RUNNING) {
-        log_info("still stopping: a running command may take up to %d s", AGENT_STOP_MS / 1000);
-    } else if (number == SIGHUP) {
-        if (agent_reload(a, reconciler_retry)) {
-            log_info("configuration read again wrong=%zu", a->n_faults);
-        }
-    } else {
-        log_info("stopping on signal %d", number);
-        agent_stop(a);
-    }
-}
-
 static void on_interval(uv_timer_t *timer)
 {
     (void)agent_reload(timer->data, reconciler_look);
@@ -250,11 +251,8 @@ static void init_handles(struct agent *a)
     (void)uv_timer_init(&a->loop, &a->look_timer);
     (void)uv_timer_init(&a->loop, &a->interval_timer);
     a->timer.data = a->look_timer.data = a->interval_timer.data = a;
-    for (size_t i = 0; i < ARRAY_SIZE(handled_signals); i++) {
-        (void)uv_signal_init(&a->loop, &a->signals[i]);
-        a->signals[i].data = a;
-        (void)uv_signal_start(&a->signals[i], on_signal, handled_signals[i]);
-    }
+    agent_signals_start(a);
+    agent_exec_init(a);
 }
 
 static void on_lease(void *data, int64_t lease)
@@ -270,6 +268,7 @@ static void encode_mirror(void *data, struct strbuf *out)
 static int start(struct agent *a, struct err *reterr)
 {
     struct services_config c = {0};
+    bool has_store = a->o->preview == PREVIEW_NONE && a->o->values == NULL && a->o->consul == NULL;
     int rc = 0;
 
     if (strchr(a->o->name, '/') != NULL || a->o->name[0] == '\0') {
@@ -281,19 +280,24 @@ static int start(struct agent *a, struct err *reterr)
         return rc;
     }
     rc = a->o->preview == PREVIEW_NONE ? open_state(a, reterr) : 0;
-    rc = rc == 0 ? agent_make_client(a, reterr) : rc;
+    if (rc == 0) {
+        rc = a->o->consul != NULL ? agent_consul_start(a, reterr) : agent_make_client(a, reterr);
+    }
     if (rc == 0 && a->o->takes_site) { /* its services are in the state directory */
         agent_site_start(a);
         rc = agent_load_config(a, agent_site(a), &c, reterr);
+    }
+    if (rc == 0 && a->program != NULL && c.n_faults > 0 && c.faults[0].group == NULL) {
+        rc = err_set(reterr, -EINVAL, "%s", c.faults[0].text); /* the program would lack files */
     }
     if (rc < 0) {
         services_config_deinit(&c);
         return rc;
     }
-    if (a->o->preview == PREVIEW_NONE && a->o->values == NULL) {
+    if (has_store) {
         a->marks = marks_new(a->client, a->o->state_dir);
     }
-    if (!a->o->once && a->o->values == NULL) {
+    if (!a->o->once && has_store) {
         a->reporter = reporter_new(&a->loop, a->client, a->o->name, agent_describe, on_lease, a);
         a->announcer = announcer_new(&a->loop, a->client, a->o->name, a->o->address);
         a->rollouts = rollouts_new(&(struct rollouts_env){.loop = &a->loop,
@@ -302,9 +306,12 @@ static int start(struct agent *a, struct err *reterr)
             .groups_fd = a->groups_fd,
             .reach = agent_reach,
             .data = a});
+    }
+    if (!a->o->once && a->o->preview == PREVIEW_NONE && a->o->values == NULL) {
         a->saver = saver_new(&a->loop, a->state_fd, SAVER_MIRROR, encode_mirror, a);
     }
-    a->drift = !a->o->once ? drift_new(&a->loop, &agent_drift_handler, a) : NULL;
+    a->drift =
+        !a->o->once && a->o->ct == NULL ? drift_new(&a->loop, &agent_drift_handler, a) : NULL;
     log_info("agent starts name=%s services=%zu wrong=%zu conf_dir=%s endpoint=%s", a->o->name, c.n,
         c.n_faults, a->o->conf_dir, v3_client_endpoint(a->client));
     notify_ready();
@@ -314,7 +321,7 @@ static int start(struct agent *a, struct err *reterr)
     a->mirror = agent_plan(a);
     /* A single run must fail without the store: the saved keys may be of any age. */
     a->has_saved_keys = a->saver != NULL && saver_restore(a->state_fd, a->mirror);
-    if (a->o->preview == PREVIEW_NONE && a->o->values == NULL) {
+    if (has_store) {
         agent_origin_start(a);
     }
     return 0;
@@ -345,8 +352,8 @@ static void run(struct agent *a)
     agent_site_read(a);
     if (a->o->once) {
         (void)uv_timer_start(&a->timer, on_once_limit, AGENT_ONCE_MS, AGENT_ONCE_MS);
-        agent_check_once_later(a); /* without any service, all is done */
     }
+    agent_check_once_later(a); /* without any service, all is done */
     if (a->o->interval_ms != 0) {
         (void)uv_timer_start(&a->interval_timer, on_interval, a->o->interval_ms, a->o->interval_ms);
     }
@@ -367,6 +374,8 @@ static void close_handles(struct agent *a)
     uv_close((uv_handle_t *)&a->interval_timer, NULL);
     a->drift = drift_free(a->drift);
     a->announcer = announcer_free(a->announcer);
+    a->program = program_free(a->program);
+    a->consul = consul_free(a->consul);
     a->rollouts = rollouts_free(a->rollouts);
     a->marks = marks_free(a->marks);
     v3_client_free(a->client);
@@ -392,7 +401,8 @@ int agent_run(const struct agent_options *o)
     rc = start(&a, &e);
     if (rc < 0) {
         log_error("cannot start: %s", e.text);
-        a.exit_code = notify_failure(rc, e.text, AGENT_CANNOT_START);
+        a.exit_code =
+            notify_failure(rc, e.text, o->ct != NULL ? AGENT_CT_FAILED : AGENT_CANNOT_START);
     } else {
         run(&a);
     }
@@ -407,7 +417,7 @@ int agent_run(const struct agent_options *o)
     cleanup_close_(&a.services_fd);
     cleanup_close_(&a.lock_fd);
     cleanup_close_(&a.state_fd);
-    return o->preview == PREVIEW_NONE ? a.exit_code
-        : a.exit_code != 0            ? PREVIEW_FAILED
-                                      : a.preview_outcome;
+    return o->preview == PREVIEW_NONE || o->ct != NULL ? a.exit_code
+        : a.exit_code != 0                             ? PREVIEW_FAILED
+                                                       : a.preview_outcome;
 }

@@ -10,13 +10,27 @@ enum {
                                   alone; containers are killed after 10 s */
     AGENT_ONCE_MS = 15 * 1000, /* --once waits so long for the store */
     AGENT_CANNOT_START =
-        2, /* exit code: options, configuration or state directory are not usable */
+        2,                /* exit code: options, configuration or state directory are not usable */
+    AGENT_CT_KILLED = 12, /* the exit codes of consul-template */
+    AGENT_CT_FAILED = 14,
 };
 
 enum agent_preview {
     PREVIEW_NONE,
     PREVIEW_FILES, /* print the files of this host instead of writing them; run no commands */
     PREVIEW_DIFFS, /* print their differences */
+    PREVIEW_DRY,   /* consul-template's -dry; also without `once` */
+};
+
+struct services_config;
+
+/* The agent as consul-template. It does not watch its files, since commands may move or edit them.
+ */
+struct agent_ct {
+    /* Instead of conf_dir. May change what the options `consul` and `program` point to. */
+    int (*load)(void *data, struct services_config *ret, struct err *reterr);
+    void *data;
+    int reload_signal, kill_signal; /* 0: none */
 };
 
 struct agent_options {
@@ -41,6 +55,10 @@ struct agent_options {
     bool takes_site;              /* the host allows services from the store (site_keys.h) */
     bool once;
     enum agent_preview preview; /* with `once` */
+
+    const struct consul_options *consul; /* a Consul instead of `endpoints`; or NULL */
+    const struct program_spec *program;  /* exec mode, which ends with its exit code; or NULL */
+    const struct agent_ct *ct;           /* or NULL */
 };
 
 /* Runs until SIGTERM or SIGINT, or with `once` until each service was brought up to date. SIGHUP

@@ -59,6 +59,7 @@ static void take_services(struct agent *a, struct services_config *c)
         if (a->o->sync_only) {
             drop_commands(c->services[i]);
         }
+        agent_exec_adopt(a, c->services[i]);
         if (as == NULL) {
             agent_add_service(a, TAKE_PTR(c->services[i]));
         } else if (service_equal(reconciler_service(as->reconciler), c->services[i])) {
@@ -158,7 +159,8 @@ int agent_load_config(const struct agent *a, const struct host_site *site,
         .prefix = o->prefix,
         .host = {.name = o->name, .address = o->address, .labels = o->labels}};
 
-    return host_site_load(site, local, ret, reterr);
+    return o->ct != NULL ? o->ct->load(o->ct->data, ret, reterr)
+                         : host_site_load(site, local, ret, reterr);
 }
 
 bool agent_reload(struct agent *a, void (*wake)(struct reconciler *r))

@@ -6,11 +6,13 @@
 #define DECREE_AGENT_AGENT_IMPL_H
 
 #include "agent.h"
+#include "consul_source.h"
 #include "credentials.h"
 #include "drift.h"
 #include "host_site.h"
 #include "list.h"
 #include "notify.h"
+#include "program.h"
 #include "reconciler.h"
 #include "reporter.h"
 #include "saver.h"
@@ -48,9 +50,9 @@ struct agent {
     enum agent_state state;
     uv_loop_t loop;
     uv_work_t first_job;
-    uv_signal_t signals[3];
-    uv_timer_t timer;      /* the time limit of a stop, or of --once */
-    uv_timer_t look_timer; /* --once: are all at rest? */
+    uv_signal_t signals[SIGSYS]; /* by their numbers, from 1 */
+    uv_timer_t timer;            /* the time limit of a stop, or of --once */
+    uv_timer_t look_timer;       /* --once: are all at rest? */
     uv_timer_t interval_timer;
     struct notifier notifier;
     int state_fd; /* owned; STATEDIR */
@@ -62,6 +64,8 @@ struct agent {
     struct v3_client *client;
     struct mirror *mirror;
     struct sync *sync;
+    struct consul *consul;       /* instead of `sync`; or NULL */
+    struct program *program;     /* of exec mode, or NULL */
     struct agent_rights *rights; /* NULL until the store denies a request */
     struct agent_origin *origin; /* NULL in a preview, and with local values */
     struct reporter *reporter;   /* NULL with --once */
@@ -91,11 +95,34 @@ struct agent {
 
 /* ---- agent.c ---- */
 
+/* Leaves the program of exec mode running. */
+void agent_stop(struct agent *a);
 /* Ends the loop when a stop waits for nothing any more. */
 void agent_stop_if_idle(struct agent *a);
-/* --once: ends the agent when each service is at rest. Looks when the loop has nothing else to do,
- * since a service may still be on its way to rest. */
+/* Ends --once, or starts the program, when each service is at rest. Looks when the loop has nothing
+ * else to do, since a service may still be on its way to rest. */
 void agent_check_once_later(struct agent *a);
+
+/* ---- agent_consul.c ---- */
+
+/* Instead of agent_make_client. */
+int agent_consul_start(struct agent *a, struct err *reterr);
+/* Gives the service Consul's node and datacenter. Returns false if it must wait for them. */
+bool agent_consul_inform(const struct agent_service *as);
+
+/* ---- agent_signals.c ---- */
+
+void agent_signals_start(struct agent *a);
+
+/* ---- agent_exec.c ---- */
+
+/* Makes a->program, if the options have any. */
+void agent_exec_init(struct agent *a);
+/* Gives a service without a reload the program's reload. */
+void agent_exec_adopt(const struct agent *a, struct service *s);
+void agent_exec_start_if_ready(struct agent *a);
+/* For struct reconciler_env. */
+bool agent_is_writing(void *service);
 
 /* ---- agent_client.c ---- */
 
@@ -115,6 +142,7 @@ void agent_wake_all(struct agent *a, void (*wake)(struct reconciler *r));
 char *agent_describe(void *data, const char *host);
 /* Adds the present and the earlier values of the service. */
 void agent_fill_mask(const struct agent_service *as, struct mask *mask);
+extern const struct sync_handler agent_sync_handler;
 extern const struct drift_handler agent_drift_handler;
 /* Makes a mirror for the present services, which learn their groups. */
 struct mirror *agent_plan(struct agent *a);

@@ -70,6 +70,9 @@ static bool service_source(
     const struct agent_service *as = data;
     const struct agent *a = as->agent;
 
+    if (a->consul != NULL && !agent_consul_inform(as)) {
+        return false;
+    }
     *ret_mirror = a->mirror;
     if (reconciler_service(as->reconciler)->n_scopes == 0) {
         *ret_revision = 1;
@@ -77,7 +80,8 @@ static bool service_source(
         return a->n_leaving == 0;
     }
     *ret_revision = agent_group_revision(as);
-    *ret_is_stale = a->o->values == NULL && (a->sync == NULL || !sync_current(a->sync));
+    *ret_is_stale = a->o->values == NULL &&
+        (a->consul != NULL ? !a->is_online : a->sync == NULL || !sync_current(a->sync));
     if (a->origin != NULL && as->origin != ORIGIN_ACCEPTED && as->origin != ORIGIN_SAVED) {
         return false;
     }
@@ -116,7 +120,9 @@ void agent_wake_all(struct agent *a, void (*wake)(struct reconciler *r))
 static void preview(void *data, const struct rendered *rendered)
 {
     struct agent *a = ((struct agent_service *)data)->agent;
-    int outcome = preview_show(rendered, a->o->preview == PREVIEW_DIFFS);
+    int outcome = a->o->preview == PREVIEW_DRY
+        ? preview_show_dry(rendered)
+        : preview_show(rendered, a->o->preview == PREVIEW_DIFFS);
 
     a->preview_outcome = MAX(a->preview_outcome, outcome);
 }
@@ -164,6 +170,9 @@ void agent_add_service(struct agent *a, struct service *s_consume)
         .source = service_source,
         .preview = a->o->preview != PREVIEW_NONE ? preview : NULL,
         .on_growth = on_service_growth,
+        .program = a->program,
+        .always_signals = a->o->ct != NULL,
+        .others_write = a->o->ct != NULL || a->program != NULL ? agent_is_writing : NULL,
         .on_status = on_service_status,
         .on_stopped = on_service_stopped,
         .data = as,
@@ -335,6 +344,8 @@ static void on_contact(void *data, enum sync_contact contact, const char *error)
     if (!online && !a->stale_allowed) {
         a->stale_allowed = true;
         agent_wake_all(a, reconciler_wake);
+    } else if (online && a->consul != NULL) { /* a load may not follow */
+        agent_wake_all(a, reconciler_wake);
     }
     list_for_each (it, &a->services) {
         struct agent_service *as = list_entry(it, struct agent_service, link);
@@ -425,19 +436,31 @@ static void wake_keyless(struct agent *a)
     }
 }
 
+/* consul-template's -once and -dry follow the store too, but are no host in it. */
+static void on_plan(void *data)
+{
+    if (((struct agent *)data)->reporter != NULL) {
+        agent_on_plan(data);
+    }
+}
+
+const struct sync_handler agent_sync_handler = {.on_settled = agent_on_settled,
+    .on_loaded = on_loaded,
+    .on_contact = on_contact,
+    .on_denied = agent_on_denied,
+    .on_plan = on_plan};
+
 void agent_follow(struct agent *a)
 {
-    static const struct sync_handler sync_handler = {.on_settled = agent_on_settled,
-        .on_loaded = on_loaded,
-        .on_contact = on_contact,
-        .on_denied = agent_on_denied,
-        .on_plan = agent_on_plan};
-
     if (a->o->values != NULL) {
         load_local(a);
         return;
     }
     wake_keyless(a);
-    a->sync = sync_new(&a->loop, a->client, a->mirror, &sync_handler, a);
-    sync_start(a->sync, !a->o->once);
+    if (a->consul != NULL) {
+        consul_follow(a->consul, a->mirror);
+        return;
+    }
+    a->sync = sync_new(&a->loop, a->client, a->mirror, &agent_sync_handler, a);
+    sync_start(a->sync, !a->o->once || a->o->ct != NULL);
 }

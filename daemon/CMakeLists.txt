@@ -16,9 +16,10 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release") # sanitizers bring their own malloc
     target_compile_definitions(decreed PRIVATE DECREE_JEMALLOC)
     target_link_libraries(decreed PRIVATE PkgConfig::JEMALLOC)
 endif()
+add_subdirectory(consul_template)
 # A program of its own: the process that runs hooks maps no code of the store.
 decree_executable(decreed-agent
-    SOURCES confd_main.c decreed_agent.c first_process.c store_unused.c
-    LIBS decree_agent decree_options)
+    SOURCES confd_main.c consul_template_main.c stand_in.c decreed_agent.c first_process.c store_unused.c
+    LIBS decree_agent decree_consul_template decree_options)
 decree_executable(decreed-trial SOURCES decreed_trial.c LIBS decree_trial)
 add_dependencies(decreed-agent decreed-trial)

@@ -7,24 +7,22 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent.h"
 #include "buf.h"
 #include "config_trust.h"
-#include "crc32c.h"
 #include "file.h"
 #include "ini_file.h"
 #include "log.h"
 #include "options.h"
 #include "preview.h"
+#include "stand_in.h"
 #include "toml.h"
 
 #define CONF_DIR "/etc/confd"
 
-enum { EXIT_USAGE = 2, INTERVAL_DEFAULT_S = 600, INTERVAL_MAX_S = 365 * 24 * 60 * 60, UMASK = 022 };
+enum { EXIT_USAGE = 2, INTERVAL_DEFAULT_S = 600, INTERVAL_MAX_S = 365 * 24 * 60 * 60 };
 
 enum kind {
     KIND_TEXT,
@@ -36,7 +34,7 @@ enum kind {
 /* id, flag, name in confd.toml, kind, help. A flag without help is for other backends, or has no
  * meaning here. */
 #define CONFD_FLAGS(X)                                                                             \
-    X(BACKEND, "backend", "backend", TEXT, "etcdv3, etcd (the same), env or file")                 \
+    X(BACKEND, "backend", "backend", TEXT, "etcdv3, etcd (the same), consul, env or file")         \
     X(NODE, "node", "nodes", LIST, "address of the store; may be repeated [127.0.0.1:2379]")       \
     X(FILE, "file", "file", LIST, "YAML or JSON file with the values, for -backend file")          \
     X(CONFDIR, "confdir", "confdir", TEXT, "directory with conf.d and templates [/etc/confd]")     \
@@ -52,7 +50,7 @@ enum kind {
     X(HELP, "help", NULL, BOOL, "")                                                                \
     X(H, "h", NULL, BOOL, "")                                                                      \
     X(KEEP_STAGE, "keep-stage-file", "keep-stage-file", BOOL, "")                                  \
-    X(SCHEME, "scheme", "scheme", TEXT, "")                                                        \
+    X(SCHEME, "scheme", "scheme", TEXT, "http or https, for -backend consul")                      \
     X(FILTER, "filter", "filter", TEXT, "")                                                        \
     X(SEPARATOR, "separator", "separator", TEXT, "")                                               \
     X(SRV_DOMAIN, "srv-domain", "srv_domain", TEXT, "")                                            \
@@ -86,7 +84,8 @@ static const struct {
 };
 
 struct confd {
-    char *values[FLAG_END]; /* owned; NULL: the default holds. A list is separated by commas */
+    char *values[FLAG_END];    /* owned; NULL: the default holds. A list is separated by commas */
+    struct ct_settings consul; /* from the environment */
     struct err *reterr;
 };
 
@@ -228,11 +227,14 @@ static int read_settings(struct confd *c)
 /* ---- the agent ---- */
 
 /* Yields "" for the environment, the path of a file, or NULL for the store. */
-static int find_values(const struct confd *c, const char **ret)
+static int find_values(struct confd *c, const char **ret)
 {
     const char *backend = value(c, FLAG_BACKEND, "etcd");
 
     *ret = NULL;
+    if (strcmp(backend, "consul") == 0) {
+        return ct_read_environment(&c->consul, environ, c->reterr);
+    }
     if (strcmp(backend, "env") == 0) {
         *ret = "";
     } else if (strcmp(backend, "file") == 0) {
@@ -242,29 +244,40 @@ static int find_values(const struct confd *c, const char **ret)
         }
     } else if (strcmp(backend, "etcd") != 0 && strcmp(backend, "etcdv3") != 0) {
         return err_set(c->reterr, -EINVAL,
-            "there is no backend %s here: it is etcdv3, etcd (the same), env or file", backend);
+            "there is no backend %s here: it is etcdv3, etcd (the same), consul, env or file",
+            backend);
     }
     return 0;
 }
 
-/* Containers often run confd as a user who may not write in /var/lib, or with a read-only root, in
- * which only /dev/shm can be written. The agent checks the owner. Each -confdir has its own state:
- * it may follow another store, and several may run at once. */
+/* Each -confdir has its own state: it may follow another store. */
 static char *find_state_dir(const char *conf_dir)
 {
-    static const char *const parents[] = {"/var/lib/decree-confd", "/tmp", "/dev/shm"};
     _cleanup_free_ char *real = realpath(conf_dir, NULL);
-    bool is_usual = real == NULL || strcmp(real, CONF_DIR) == 0;
-    _cleanup_free_ char *suffix =
-        is_usual ? xstrdup("") : xasprintf("-%08" PRIx32, crc32c(0, real, strlen(real)));
-    char *dir = xasprintf("%s%s", parents[0], suffix);
 
-    for (size_t i = 1;
-         i < ARRAY_SIZE(parents) && (dir_make(dir, NULL) < 0 || access(dir, W_OK) < 0); i++) {
-        free(dir);
-        dir = xasprintf("%s/decree-confd-%u%s", parents[i], geteuid(), suffix);
+    return stand_in_state_dir("confd", real != NULL && strcmp(real, CONF_DIR) != 0 ? real : NULL);
+}
+
+static bool reads_consul(const struct confd *c)
+{
+    return strcmp(value(c, FLAG_BACKEND, ""), "consul") == 0;
+}
+
+/* The flags win over Consul's variables. As with confd, only the first node counts. */
+static struct consul_options consul_of(
+    const struct confd *c, const struct tls_files *tls, const char *node)
+{
+    struct consul_options o = stand_in_consul(&c->consul.top);
+
+    o.address = node[0] != '\0' ? node : o.address;
+    o.uses_tls = o.uses_tls || strcmp(value(c, FLAG_SCHEME, ""), "https") == 0;
+    o.tls = tls->ca != NULL || tls->cert != NULL ? *tls : o.tls;
+    o.token = value(c, FLAG_AUTH_TOKEN, o.token);
+    if (is_on(c, FLAG_BASIC_AUTH)) {
+        o.user = value(c, FLAG_USERNAME, "");
+        o.password = value(c, FLAG_PASSWORD, "");
     }
-    return dir;
+    return o;
 }
 
 /* As with confd, these files mean TLS for addresses without a scheme. */
@@ -301,14 +314,20 @@ static int run(const struct confd *c, const char *values)
     const struct tls_files tls = tls_files_of(
         c->values[FLAG_CLIENT_CA_KEYS], c->values[FLAG_CLIENT_CERT], c->values[FLAG_CLIENT_KEY]);
     _cleanup_free_ char *endpoints = endpoints_of(c, &tls);
+    const char *nodes = value(c, FLAG_NODE, "");
+    _cleanup_free_ char *node = xstrndup(nodes, strcspn(nodes, ","));
+    const struct consul_options consul = consul_of(c, &tls, node);
     bool is_noop = is_on(c, FLAG_NOOP), is_once = is_noop || is_on(c, FLAG_ONETIME);
     const struct agent_options a = {.name = address_host_name(),
         .endpoints = endpoints,
         .tls = tls,
         .user = is_on(c, FLAG_BASIC_AUTH) ? value(c, FLAG_USERNAME, "") : NULL,
         .password = value(c, FLAG_PASSWORD, ""),
-        .login_advice = "Log in with -basic-auth -username NAME -password PASSWORD, or with "
-                        "-client-cert and -client-key",
+        .login_advice = reads_consul(c)
+            ? "Give a token with these rights in CONSUL_HTTP_TOKEN"
+            : "Log in with -basic-auth -username NAME -password PASSWORD, or with "
+              "-client-cert and -client-key",
+        .consul = reads_consul(c) ? &consul : NULL,
         .values = values,
         .conf_dir = value(c, FLAG_CONFDIR, CONF_DIR),
         .state_dir = state_dir,
@@ -345,10 +364,7 @@ int confd_main(int argc, char **argv)
     const char *values = NULL;
     int code;
 
-    log_open();
-    log_set_tag("confd");
-    (void)umask(UMASK);
-    (void)prctl(PR_SET_DUMPABLE, 0); /* memory contains keys: no core dumps */
+    stand_in_begin("confd");
     code = read_flags(&c, argc, argv);
     if (is_on(&c, FLAG_HELP) || is_on(&c, FLAG_H) || (argc > 1 && strcmp(argv[1], "help") == 0)) {
         print_help();
@@ -366,5 +382,6 @@ int confd_main(int argc, char **argv)
     for (size_t i = 0; i < FLAG_END; i++) {
         free(c.values[i]);
     }
+    ct_settings_deinit(&c.consul);
     return code;
 }

@@ -13,12 +13,14 @@
 #include "cert.h"
 #include "confd_main.h"
 #include "config_trust.h"
+#include "consul_template_main.h"
 #include "credentials.h"
 #include "file.h"
 #include "first_process.h"
 #include "log.h"
 #include "options.h"
 #include "outside.h"
+#include "program.h"
 #include "services_config.h"
 #include "store_unused.h"
 #include "trial.h"
@@ -73,8 +75,32 @@ static int read_password(const struct options *o, char **ret, struct err *reterr
     return 0;
 }
 
+static int read_signal(const struct options *o, enum option_id id, int *ret, struct err *reterr)
+{
+    *ret = program_parse_signal(option_string(o, id));
+    return *ret >= 0 ? 0
+                     : err_set(reterr, -EINVAL, "%s: \"%s\" is not a signal, such as HUP",
+                           option_origin(o, id), option_string(o, id));
+}
+
+/* words follow "--", and may be none. */
+static int read_program(
+    const struct options *o, char **words, struct program_spec *ret, struct err *reterr)
+{
+    *ret = (struct program_spec){.argv = words,
+        .kill_timeout_ms = option_number(o, OPT_EXEC_KILL_TIMEOUT),
+        .settle_ms = option_number(o, OPT_EXEC_SETTLE)};
+    if (option_flag(o, OPT_EXEC) != (words[0] != NULL)) {
+        return err_set(reterr, -EINVAL, "to run a program, write: --exec -- PROGRAM [ARGUMENT]...");
+    }
+    return read_signal(o, OPT_EXEC_RELOAD_SIGNAL, &ret->reload_signal, reterr) < 0
+        ? -EINVAL
+        : read_signal(o, OPT_EXEC_KILL_SIGNAL, &ret->kill_signal, reterr);
+}
+
 /* password is NULL without a login. */
-static int run_agent(const struct options *o, const char *password)
+static int run_agent(
+    const struct options *o, const char *password, const struct program_spec *program)
 {
     bool has_diff = option_flag(o, OPT_DIFF), is_preview = has_diff || option_flag(o, OPT_RENDER);
     _cleanup_free_ char *endpoints = option_endpoints(o);
@@ -98,6 +124,7 @@ static int run_agent(const struct options *o, const char *password)
         .conf_dir = option_string(o, OPT_CONF_DIR),
         .state_dir = state_dir,
         .prefix = "",
+        .program = option_flag(o, OPT_EXEC) && !is_preview ? program : NULL,
         .address = option_string(o, OPT_ADDRESS),
         .labels = option_string(o, OPT_LABELS),
         .is_sandboxed = getenv(UNIT_VARIABLE) != NULL && geteuid() == 0,
@@ -137,8 +164,9 @@ static int check_config(const char *conf_dir)
     return c.n_faults > 0;
 }
 
-static int run(const struct options *o)
+static int run(const struct options *o, char **program_words)
 {
+    struct program_spec program;
     _cleanup_err_ struct err e = {0};
     _cleanup_free_ char *password = NULL;
 
@@ -148,12 +176,13 @@ static int run(const struct options *o)
     /* Memory contains keys: no core dumps. Commands do not inherit this, unlike a limit. */
     (void)prctl(PR_SET_DUMPABLE, 0);
     if (config_trust_check_file(option_config_file(o), &e) < 0 ||
+        read_program(o, program_words, &program, &e) < 0 ||
         (!option_flag(o, OPT_CHECK_CONFIG) && read_password(o, &password, &e) < 0)) {
         log_error("cannot start: %s", e.text);
         return AGENT_CANNOT_START;
     }
     return option_flag(o, OPT_CHECK_CONFIG) ? check_config(option_string(o, OPT_CONF_DIR))
-                                            : run_agent(o, password);
+                                            : run_agent(o, password, &program);
 }
 
 /* For the store, see JOIN_MEMBER_WORD. */
@@ -184,7 +213,7 @@ static int join_member(int argc, char **argv)
 int main(int argc, char **argv)
 {
     _cleanup_(options_deinit) struct options o = {0};
-    int code;
+    int code, n_own = 1;
 
     if (argc > 1 && strcmp(argv[1], TRIAL_WORD) == 0) {
         return trial_main(argv);
@@ -208,7 +237,13 @@ int main(int argc, char **argv)
     if (strcmp(program_invocation_short_name, "confd") == 0) {
         return confd_main(argc, argv);
     }
+    if (strcmp(program_invocation_short_name, "consul-template") == 0) {
+        return consul_template_main(argv);
+    }
+    while (n_own < argc && strcmp(argv[n_own], "--") != 0) {
+        n_own++;
+    }
     log_open();
-    code = options_begin(&o, FOR_AGENT_PROGRAM, "decreed-agent", argc, argv);
-    return code == OPTIONS_RUN ? run(&o) : code;
+    code = options_begin(&o, FOR_AGENT_PROGRAM, "decreed-agent", n_own, argv);
+    return code == OPTIONS_RUN ? run(&o, argv + MIN(n_own + 1, argc)) : code;
 }

@@ -182,6 +182,16 @@ enum option_program {
         "directory of the agent's state; with --user, DATA-DIR-agent")                             \
     X(ONCE, "once", FOR_AGENT_TOOL, FLAG, "no", "yes|no", 0, 0,                                    \
         "bring all files up to date and exit, with 0 if this succeeded for all")                   \
+    X(EXEC, "exec", FOR_AGENT_TOOL, FLAG, "no", "yes|no", 0, 0,                                    \
+        "write all files, then run the program after --, and end with its exit code")              \
+    X(EXEC_RELOAD_SIGNAL, "exec-reload-signal", FOR_AGENT_TOOL, STRING, "", "SIGNAL", 0, 0,        \
+        "tells the program of changed files; without it, the program is restarted")                \
+    X(EXEC_KILL_SIGNAL, "exec-kill-signal", FOR_AGENT_TOOL, STRING, "TERM", "SIGNAL", 0, 0,        \
+        "ends the program for a restart")                                                          \
+    X(EXEC_KILL_TIMEOUT, "exec-kill-timeout", FOR_AGENT_TOOL, DURATION, "30s", "30s", 100,         \
+        86400000, "time that the program has to end, before SIGKILL")                              \
+    X(EXEC_SETTLE, "exec-settle", FOR_AGENT_TOOL, DURATION, "1s", "1s", 100, 3600000,              \
+        "a program that ends so soon after a change gets its previous files back")                 \
     X(CHECK_CONFIG, "check-config", FOR_AGENT_TOOL, FLAG, "no", "yes|no", 0, 0,                    \
         "read conf.d and the templates, change nothing; exit 1 if they have a mistake")            \
     X(RENDER, "render", FOR_AGENT_TOOL, FLAG, "no", "yes|no", 0, 0,                                \

@@ -59,6 +59,28 @@ static bool is_impossible(const struct service_command *c, const struct hook_res
                 bytes_starts_with(r->output, bytes_str(TRIAL_IMPOSSIBLE_TEXT))));
 }
 
+/* A program that has not started yet counts as a stopped unit does. */
+static void on_program(struct program_request *request, enum program_answer answer)
+{
+    struct service_command *c = container_of(request, struct service_command, request);
+
+    c->awaits_program = c->timed_out = c->has_no_result = c->is_impossible = false;
+    c->ok = answer != PROGRAM_DIED;
+    c->found_stopped = answer == PROGRAM_NOT_RUNNING;
+    free(c->error);
+    c->error =
+        c->ok ? NULL : xasprintf("the program ended with code %d", program_exit_code(c->program));
+    c->done(c);
+}
+
+static void ask_program(struct service_command *c, bool only_watches)
+{
+    c->awaits_program = true;
+    c->request.only_watches = only_watches;
+    c->request.done = on_program;
+    program_tell(c->program, &c->request);
+}
+
 static void on_hook(void *data, const struct hook_result *r)
 {
     struct service_command *c = data;
@@ -73,7 +95,11 @@ static void on_hook(void *data, const struct hook_result *r)
     c->took_ms = r->took_ms;
     free(c->error);
     c->error = c->ok ? NULL : describe(c, r);
-    c->done(c);
+    if (c->program != NULL && c->is_reload && (c->ok || program_recovers(c->program))) {
+        ask_program(c, !c->always_signals || !c->ok);
+    } else {
+        c->done(c);
+    }
 }
 
 /* ---- the command line ---- */
@@ -139,6 +165,14 @@ void service_command_start(struct service_command *c, const struct service *s,
     c->s = s;
     c->trial = trial;
     c->done = done;
+    c->is_reload = command->argv == s->reload.argv;
+    if (c->program != NULL &&
+        (strcmp(command->argv[0], SERVICE_COMMAND_PROGRAM) == 0 ||
+            (command->argv == s->verify.argv && program_is_unstarted(c->program)))) {
+        c->took_ms = 0;
+        ask_program(c, false);
+        return;
+    }
     c->is_job = unit_job_is_named(command->argv[0]);
     argv = make_argv(c, command, src, dest);
     spec.argv = (const char *const *)argv;
@@ -155,6 +189,10 @@ void service_command_cancel(struct service_command *c)
 
 void service_command_abandon(struct service_command *c)
 {
+    if (c->awaits_program) {
+        c->awaits_program = false;
+        list_del(&c->request.link);
+    }
     if (c->running != NULL) {
         hook_abandon(c->running);
         c->running = NULL;

@@ -1,0 +1,85 @@
+"""The agent under the name consul-template, on Decree's store."""
+
+import os
+import signal
+import unittest
+
+from ct_host import TemplateHost, end_of
+from exec_mode import PROGRAM, wait_events
+
+
+class CommandLine(unittest.TestCase):
+    def setUp(self):
+        self.host = self.enterContext(TemplateHost())
+        self.host.put("/app/v", "one")
+
+    def test_a_command_runs_once_after_all_files(self):
+        h = self.host
+        command = f"cd {h.out}; cat app new/b c >>seen; echo $A$HOME >>seen"
+        env = 'exec { env { custom = ["A=1"], blacklist = ["HO*"] } }'
+        h.write("out/app", "old")
+        h.template('{{key "app/v"}}', command=command, perms="0600", backup=True, wait="1h", more=env)
+        h.template('{{[[key "app/v"]]', "new/b", command=command, left_delimiter="[[", right_delimiter="]]", more=env)
+        flag = "-template=" + h.write("c.tpl", '-{{key "app/v"}}-') + ":" + h.dest("c")
+        self.assertIn(f"> {h.dest('c')}\n-one-", h.run("-once", "-dry", flag)[1])
+        self.assertEqual(os.listdir(h.out), ["app"])
+        for _ in range(2):
+            code, _, said = h.run("-once", flag)
+            self.assertEqual((code, h.read("out/seen")), (0, "one{{one-one-1\n"), said)
+        self.assertEqual((h.read("out/app.bak"), os.stat(h.dest()).st_mode & 0o777), ("old", 0o600))
+        self.assertEqual(h.run("-once", "-dry", flag)[:2], (0, ""))
+
+    def test_exit_codes(self):
+        h = self.host
+        for code, text, contents, settings, flag in (
+                (13, "did you mean -once", "x", {}, "-onse"),
+                (15, "app.hcl:4: comand", "x", {"comand": "x"}, "-once"),
+                (14, "Vault", '{{secret "a"}}', {}, "-parse-only"),
+                (14, "parseInt", '{{key "app/v" | parseInt}}', {}, "-once"),
+                (14, "status 1", "x", {"command": "false"}, "-once"),
+                (5, "has ended", "x", {}, "-exec=exit 5")):
+            h.template(contents, **settings)
+            got, _, said = h.run(flag)
+            self.assertEqual((got, text in said), (code, True), said)
+
+    def test_once_waits_for_a_key(self):
+        h = self.host
+        h.template('{{key "late"}}')
+        h.start("-once")
+        h.wait_log("/late")
+        h.put("/late", "here")
+        self.assertEqual((end_of(h), h.read("out/app")), (0, "here"))
+
+    def test_check_verify_and_rollout_guard_a_template(self):
+        h = self.host
+        h.template('{{key "app/v"}}', check="! grep wrong {{.src}}", command="true", rollout="canary",
+                   verify=f"! grep bad {h.dest()}", verify_timeout="2s")
+        h.start()
+        h.wait_status("ok")
+        for value, state in ("wrong", "check-failed"), ("bad", "verify-failed"):
+            h.put("/app/v", value)
+            self.assertIn("group", h.wait_status(state, limit_s=30))
+            self.assertEqual(h.read("out/app"), "one")
+
+    def test_a_reload_keeps_the_program_unless_exec_has_changed(self):
+        h = self.host
+        block = 'exec { command = "%s", reload_signal = "SIGHUP", kill_signal = "SIGTERM", settle = "0" }'
+        program = h.script("program", PROGRAM)
+        h.write("conf/exec", block % f"{program} 'a;'")
+        h.template('{{key "app/v"}}', wait="1h")
+        h.start("-pid-file", h.path("pid"))
+        wait_events(h, "start:one")
+        self.assertEqual(h.read("pid"), str(h.agent.pid))
+        h.template("{{")
+        h.hup()
+        h.wait_log("the previous one stays in use")
+        h.template('{{key "app/v"}}!')
+        h.hup()
+        wait_events(h, "start:one hup:one!")
+        h.write("conf/exec", block % f"cd / && {program}")
+        h.hup()
+        wait_events(h, "start:one hup:one! start:one!")
+        h.wait_applied(h.put("/app/v", "two"))
+        wait_events(h, "start:one hup:one! start:one! hup:two!")
+        h.agent.send_signal(signal.SIGINT)
+        self.assertEqual((end_of(h), h.read("pid")), (12, None))

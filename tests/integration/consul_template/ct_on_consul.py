@@ -1,0 +1,136 @@
+"""The agent on a real Consul, as consul-template and as confd."""
+
+import glob
+import os
+import shutil
+import subprocess
+import tempfile
+import time
+import unittest
+
+from certificates import Authority
+from cluster import b64, program
+from ct_host import Consul, TemplateHost
+
+
+def put_together(consul, pairs):
+    consul.call("txn", [{"KV": {"Verb": "set", "Key": k, "Value": b64(v)}} for k, v in pairs.items()])
+
+
+class OnConsul(unittest.TestCase):
+    def begin(self, **config):
+        consul = self.enterContext(Consul(**config))
+        return consul, self.enterContext(TemplateHost(consul))
+
+    def test_keys_come_change_and_go(self):
+        consul, h = self.begin()
+        consul.put("/app/folder/", "")
+        consul.put("/ü ?#/k", "odd")
+        consul.call(f"kv/app/a?flags={2**64 - 1}", "ü ?#/k".encode())
+        h.template('{{range ls "app"}}{{.Key}}={{keyOrDefault .Value "-"}};{{end}}')
+        h.start()
+        h.wait_file("a=odd;")
+        self.assertIn("need Decree's store", h.log())
+        consul.put("/app/b", "late")
+        h.wait_file("a=odd;b=-;")
+        consul.put("/late", "here")
+        h.wait_file("a=odd;b=here;")
+        consul.call("kv/app?recurse", method="DELETE")
+        h.wait_file("")
+
+    def test_keys_of_a_transaction_change_together(self):
+        consul, h = self.begin()
+        put_together(consul, {"a/v": "0", "b/v": "0"})
+        h.template('{{key "a/v"}} {{key "b/v"}}\n', command=f"cat {h.dest()} >>{h.path('seen')}")
+        h.start()
+        h.wait_file("0 0\n")
+        for i in range(1, 41):
+            put_together(consul, {"a/v": str(i), "b/v": str(i)})
+            time.sleep(i % 5 / 100)
+        h.wait_file("40 40\n")
+        self.assertEqual({len(set(line.split())) for line in h.read("seen").splitlines()}, {1})
+
+    def test_the_catalog_has_consuls_node_datacenter_and_health(self):
+        consul, h = self.begin(datacenter="west")
+        consul.call("agent/service/register", {"Name": "Web", "Tags": ["z", "a"], "Meta": {"m": "1"}})
+        h.template('{{with node}}{{.Node.Node}}{{end}} {{datacenters}}{{range service "web@west|any"}} '
+                   "{{.Name}} {{.Address}} {{.Tags}} {{.ServiceMeta.m}} {{.Status}} {{len .Checks}}{{end}}")
+        h.start()
+        h.wait_file("server [west] Web 127.0.0.1 [a z] 1 passing 1")
+        consul.call("agent/maintenance?enable=true")
+        h.wait_file("server [west] Web 127.0.0.1 [a z] 1 maintenance 2")
+        consul.call("agent/service/deregister/Web")
+        h.wait_file("server [west]")
+
+    def test_more_queries_than_consul_takes_connections(self):
+        consul, h = self.begin()
+        for i in range(220):
+            consul.register(f"s{i}", "n", 1)
+            h.template('{{keyOrDefault "k%03d/v" "-"}}' % i, f"k{i}")
+        h.template('{{range services}}{{range service .Name}}{{if eq .Port 2}}{{.Name}}{{end}}{{end}}{{end}}')
+        h.start()
+        h.wait_file("", limit_s=60)
+        consul.register("s99", "n", 2)
+        consul.put("/k219/v", "x")
+        h.wait_file("s99", limit_s=60)
+        h.wait_file("x", "k219", limit_s=60)
+        self.assertNotIn("does not answer", h.log())
+
+    def test_files_outlive_a_consul_that_has_lost_its_keys(self):
+        consul, h = self.begin()
+        for i in range(30):
+            consul.put("/app/v", str(i))
+        h.template('{{range ls "app"}}{{.Value}}{{end}}')
+        h.start()
+        h.wait_file("29")
+        consul.stop()
+        h.wait_log("does not answer")
+        consul.start()
+        h.wait_log("Consul was replaced", 30)
+        consul.put("/app/w", "new")
+        h.wait_file("new")
+        h.stop()
+        self.assertEqual(h.log().count("wrote file="), 2)
+
+    def test_tls_and_tokens(self):
+        ca = Authority(self.enterContext(tempfile.TemporaryDirectory()), "ca")
+        server, client = ca.issue("server", "DNS:consul.test"), ca.issue("client", "DNS:client.test")
+        consul, h = self.begin(
+            ca_file=f"{ca.path}.crt", cert_file=f"{server}.crt", key_file=f"{server}.key",
+            verify_incoming_https=True, primary_datacenter="dc1",
+            acl={"enabled": True, "default_policy": "deny", "tokens": {"master": Consul.TOKEN}})
+        put_together(consul, {"a/v": "1", "b/v": "2"})
+        consul.call("acl/policy", {"Name": "p", "Rules": 'key_prefix "a/" { policy = "read" }\n'
+                                                         'key "b/v" { policy = "read" }'})
+        token = consul.call("acl/token", {"Policies": [{"Name": "p"}]})["SecretID"]
+        h.source = [f"-consul-addr=127.0.0.1:{consul.tls_port}", f"-consul-ssl-ca-cert={ca.path}.crt",
+                    f"-consul-ssl-cert={client}.crt", f"-consul-ssl-key={client}.key",
+                    "-consul-token-file", h.write("token", "unknown\n")]
+        h.template('{{key "a/v"}}{{key "b/v"}}')
+        h.start()
+        h.wait_log("not valid for this host name")
+        h.write("conf/ssl", 'consul { ssl { server_name = "consul.test" } }')
+        h.hup()
+        h.wait_log("ACL not found")
+        h.write("token", token + "\r\n")
+        h.hup()
+        h.wait_file("12")
+        self.assertNotIn(token, h.log())
+
+    def test_confd_has_the_backend(self):
+        consul, h = self.begin()
+        consul.put("/site/app/v", "one")
+        consul.put("/site/apple", "other")
+        h.write("conf/templates/t", '{{range gets "/*/*"}}{{.Key}}={{.Value}}{{end}}')
+        h.write("conf/conf.d/t.toml", f'[template]\nsrc = "t"\ndest = "{h.dest()}"\nkeys = ["/app"]\n')
+        os.symlink(os.path.abspath(program("decreed-agent")), h.path("confd"))
+        h.arguments = lambda *more: [h.path("confd"), "-backend", "consul", "-node", consul.address,
+                                     "-confdir", h.conf, "-prefix", "/site", *more]
+        self.assertEqual((h.run("-onetime")[0], h.read("out/app")), (0, "/app/v=one"))
+        h.start("-watch")
+        consul.put("/site/app/v", "two")
+        h.wait_file("/app/v=two")
+        h.stop()
+        for record in glob.glob("/var/lib/decree-confd-*/services/t") + glob.glob("/tmp/decree-confd-*/services/t"):
+            if subprocess.call(["grep", "-qsF", h.dest(), record]) == 0:
+                shutil.rmtree(record.removesuffix("/services/t"))

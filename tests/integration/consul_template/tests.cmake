@@ -1,0 +1,5 @@
+decree_integration_test(ct_command_line)
+decree_integration_test(exec_mode)
+decree_integration_test(ct_on_consul LONG)
+decree_integration_test(ct_recipes LONG)
+decree_integration_test(image RELEASE programs TIMEOUT 1800)
