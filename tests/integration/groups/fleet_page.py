@@ -110,6 +110,43 @@ class Page(unittest.TestCase):
         until(LIMIT_S, "two hosts follow",
               lambda: sorted(read(a.dir, "a") for a in agents) == ["doubtful", "doubtful", "good"])
 
+    def test_groups_are_shown_and_a_deployer_reverts_an_apply(self):
+        site = pathlib.Path(lab.folder, "site")
+        for directory in "conf.d", "templates":
+            (site / "lb" / directory).mkdir(parents=True)
+        (site / "lb/conf.d/haproxy.conf").write_text(
+            f"[service]\nshell = yes\nreload = ! grep -q broken {lab.folder}/*.cfg\n"
+            f"[file a]\nsrc = a\ndest = {lab.folder}/{{{{.host}}}}.cfg\nkeys = /lb\n")
+
+        def apply(template, port):
+            (site / "lb/templates/a").write_text(template + ' {{getv "/lb/port"}}')
+            (site / "lb/values.yaml").write_text(f"lb:\n  port: {port}\n")
+            return member.attempt("apply", "--yes", str(site))
+        for name, group, consent in ("lb1", "lb", "yes"), ("lb2", "lb", "yes"), ("db1", "db", "no"):
+            agent = Agent(lab, name)
+            pathlib.Path(agent.dir, "conf.d/a.conf").unlink()
+            agent.start("--services-from-store", consent, "--join", member.token("--agent", "--group", group))
+        log_in("bob", "groups")
+        browser.sees("lb 2 hosts Services: none lb1 ok lb2 ok")
+        done = apply("listen", 80)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        browser.sees("Services: haproxy lb1 ok lb2 ok")
+        browser.sees("take no services from the store: db1.")
+        self.fits("groups")
+
+        member.root("user", "add", "ci:secret")
+        member.root("user", "grant-role", "ci", "_deploy")
+        log_in("ci")
+        self.assertNotEqual(apply("broken", 81).returncode, 0)
+        browser.sees("haproxy held", ".rollout")
+        browser.click("Revert", ".rollout")
+        browser.sees("previous services and templates: lb /_group/lb/lb/port 81 80", "#question")
+        self.fits("undo")
+        confirm("Revert")
+        browser.sees("ok 3")
+        self.assertEqual([read(lab.folder, f"lb{i}.cfg") for i in (1, 2)], ["listen 80"] * 2)
+        self.assertIn("back to version 1", member.root("site", "log"))
+
     def test_the_catalog_shows_the_health_of_each_instance_as_text(self):
         for key, record in {
             "nodes/db1": {"address": "10.0.0.1"}, "nodes/db2": {"address": "fd00::2"}, "alive/db1": {},
