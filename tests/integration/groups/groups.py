@@ -165,6 +165,7 @@ class Secured(Case):
         self.assertEqual(self.groups(), {"db": ["m2"]})
         token, = [t for t in json.loads(self.root("token", "list", "-o", "json"))["tokens"] if "groups" in t]
         self.assertRegex(self.allowed(self.m.attempt("member", "remove", "m2")).stderr, token["id"] + ".* db")
+        self.lab.members[1].wait_end(LIMIT_S)
         self.cannot_join("m2", self.m.token("--agent"), "decree hosts forget m2")
 
 

@@ -12,7 +12,7 @@ function parseServices(record) {
     const [host, ...services] = decoder.decode(toArray(record)).trim().split("\n").map(line => JSON.parse(line));
     if (!host.host) throw new TypeError();
     return services.map(s => ({name: clip(textOf(s.service)), condition: clip(textOf(s.state)),
-      error: bothEnds(textOf(s.error)), since: integerOf(s.since_ms),
+      error: bothEnds(textOf(s.error)), since: integerOf(s.since_ms), isRedefined: s.redefined === true,
       rendered: integerOf(s.rendered_revision), known: integerOf(s.revision), group: textOf(s.group),
       counts: s.key_counts && new Map(Object.entries(s.key_counts).map(([key, n]) => [textOf(key), integerOf(n)])),
       scopes: textsOf(s.keys), unshared: [...textsOf(s.own), ...textsOf(s.live)], from: textOf(s.from)}));
@@ -50,7 +50,7 @@ function isBehind(service, newest) {
 
 function serviceState(service, newest) {
   const {condition} = service;
-  if (condition === "ok") return isBehind(service, newest) ? "behind" : "ok";
+  if (condition === "ok") return service.isRedefined || isBehind(service, newest) ? "behind" : "ok";
   if (condition === "broken") return "down";
   if (["waiting", "reloading", "queued"].includes(condition)) return "behind";
   return ["down", "edited", "held"].includes(condition) ? condition : "refused";
