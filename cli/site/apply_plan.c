@@ -47,7 +47,7 @@ static int supply_keys(struct apply *a, const char *key, struct tree *ret)
 
 static int supply_scope(struct apply *a, const char *scope, const char *host, struct tree *ret)
 {
-    _cleanup_free_ char *key = text_replace(scope, SITE_HOST_NAME, host), *below = scope_below(key);
+    _cleanup_free_ char *key = text_replace(scope, SITE_HOST_WORD, host), *below = scope_below(key);
     int r = supply_keys(a, key, ret);
 
     return r != 0 ? r : supply_keys(a, below, ret);
@@ -71,7 +71,7 @@ static int supply_group(struct apply *a, const char *group, const char *host, st
         if (host == NULL) {
             tree_add(ret, (struct tree_entry){.key = bytes_str(mark)});
         }
-        if (r == 0 && (strstr(scope, SITE_HOST_NAME) != NULL) == (host != NULL)) {
+        if (r == 0 && (strstr(scope, SITE_HOST_WORD) != NULL) == (host != NULL)) {
             r = supply_scope(a, scope, host != NULL ? host : "", ret);
         }
     }

@@ -12,7 +12,7 @@
 #include "services_config.h"
 #include "tree_pack.h"
 
-/* The loader needs a valid name. It becomes SITE_HOST_NAME again in the results. */
+/* The loader needs a valid name. It becomes SITE_HOST_WORD again in the results. */
 #define ANY_HOST "NAME-OF-THE-HOST"
 
 static void forget_meaning(struct site *s)
@@ -68,7 +68,7 @@ struct digest_id site_digest(struct bytes packed)
 
 static int append_for_any_host(json_t *list, const char *text)
 {
-    _cleanup_free_ char *as_written = text_replace(text, ANY_HOST, SITE_HOST_NAME);
+    _cleanup_free_ char *as_written = text_replace(text, ANY_HOST, SITE_HOST_WORD);
 
     return json_array_append_new(list, json_string(as_written));
 }

@@ -12,7 +12,6 @@
 
 #define SITE_VALUES_FILE "values.yaml"
 #define SITE_CONF_FILE "site.conf"
-#define SITE_HOST_NAME "{{.host}}"
 #define SITE_HOSTS_DIRECTORY "hosts"
 
 enum {

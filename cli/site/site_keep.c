@@ -23,7 +23,7 @@ static void keep_templates(
 static void keep_values(
     struct tree *ret, const struct site *s, const struct site *last, const char *scope)
 {
-    _cleanup_free_ char *pattern = text_replace(scope, SITE_HOST_NAME, "*");
+    _cleanup_free_ char *pattern = text_replace(scope, SITE_HOST_WORD, "*");
 
     for (size_t i = 0; i < last->values.n; i++) {
         const struct tree_entry *e = &last->values.entries[i];

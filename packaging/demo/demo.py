@@ -59,6 +59,12 @@ def read_text(path):
         return f.read()
 
 
+def write_text(path: str, text: str) -> None:
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    with open(path, "w", encoding="utf-8") as f:
+        f.write(text)
+
+
 class Backend:
     """An application server that answers with its own name."""
 
@@ -103,14 +109,9 @@ class Host:
     def prepare(self):
         nginx = os.path.join(self.folder, "nginx")
         os.makedirs(os.path.join(nginx, "tmp"))
-        for sub in ("conf.d", "templates"):
-            os.makedirs(os.path.join(self.folder, "agent", sub))
-        for source, dest in (("nginx.conf.tmpl", "templates/nginx.conf.tmpl"),
-                             ("nginx.service.conf", "conf.d/nginx.conf")):
-            text = read_text(os.path.join(HERE, source))
-            text = text.replace("FOLDER", nginx).replace("PORT", str(self.nginx_port))
-            with open(os.path.join(self.folder, "agent", dest), "w", encoding="utf-8") as f:
-                f.write(text)
+        write_text(self.conf, f"pid {nginx}/nginx.pid; error_log {nginx}/error.log; events {{}}\n")
+        self.start_nginx()
+        until(20, "nginx runs", lambda: os.path.exists(os.path.join(nginx, "nginx.pid")))
 
     def first_start(self, *words):
         self.prepare()
@@ -125,10 +126,8 @@ class Host:
             self.decreed = subprocess.Popen(
                 [self.demo.program("decreed"), "--name", self.name,
                  "--data-dir", os.path.join(self.folder, "data"),
-                 "--conf-dir", os.path.join(self.folder, "agent"),
+                 "--conf-dir", os.path.join(self.folder, "agent"), "--services-from-store",
                  "--listen-client-urls", self.url, "--listen-peer-urls", peer, *words],
-                env={**os.environ, "demo_dir": os.path.join(self.folder, "nginx"),
-                     "demo_port": str(self.nginx_port), "demo_host": self.name},
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
     def start_nginx(self):
@@ -241,6 +240,29 @@ class Demo:
             self.say("    " + line)
         return code
 
+    def show(self, *words: str, code: int = 0) -> None:
+        """Runs the command line in the demo's directory, and shows its output."""
+        self.say(f"    $ decree {' '.join(words)}")
+        done = subprocess.run(
+            [self.program("decree"), *words], env={**os.environ, **self.variables}, cwd=self.folder,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
+        for line in done.stdout.replace(self.folder, "…").rstrip().splitlines():
+            self.say("    " + line)
+        if done.returncode != code:
+            raise Failed(f"decree {words[0]} has ended with {done.returncode}")
+
+    def write_site(self, word: str = "events") -> None:
+        """Another word makes a mistake in the template."""
+        files = {
+            "web/conf.d/nginx.conf": read_text(os.path.join(HERE, "nginx.service.conf")),
+            "web/templates/nginx.conf.tmpl":
+                read_text(os.path.join(HERE, "nginx.conf.tmpl")).replace("events", word),
+            "web/templates/url.tmpl": 'url = http://127.0.0.1:{{getv "/app/port"}}/\n',
+            "values.yaml": "app:\n  motd: hello\n  vhosts:\n    shop.example: web\n    blog.example: web\n",
+            **{f"hosts/{h.name}.yaml": f"app:\n  port: {h.nginx_port}\n" for h in self.hosts}}
+        for path, text in files.items():
+            write_text(os.path.join(self.folder, "site", path), text.replace("FOLDER", self.folder))
+
     def served(self, hosts, vhost, motd, limit_s):
         until(limit_s, f"nginx of {', '.join(h.name for h in hosts)} serves {vhost} with "
               f"X-Motd {motd}",
@@ -263,21 +285,18 @@ class Demo:
         self.say(f"three members with their own CA, TLS and authentication "
                  f"({time.monotonic() - started:.1f} s)")
         for host in self.hosts:
-            until(20, f"the agent of {host.name} renders {host.conf}",
-                  lambda h=host: os.path.exists(h.conf))
-            host.start_nginx()
             self.say(f"  {host.name:6} member {host.url}  nginx http://127.0.0.1:{host.nginx_port}")
-        # A change that comes before nginx works fails on several hosts, and is then held.
-        until(20, "every nginx has taken its first file", lambda: self.agent_status()[0] == 0)
+        until(20, "all agents report", lambda: (founder.api("/v3/kv/range", {
+            "key": b64("_decree/alive/"), "range_end": b64("_decree/alive0")}) or {}).get("count") == "3")
+        self.show("group", "add", "web", *HOSTS)
 
     def step_first_config(self):
-        self.say("\n1. an application's upstreams and vhosts go into the store")
+        self.say("\n1. a directory has the service, its template and its values; backends register themselves")
         for i, backend in enumerate(self.backends, 1):
             self.put(f"/app/upstreams/web/{i}", backend.address)
-        self.put("/app/motd", "hello")
-        self.put("/app/vhosts/shop.example", '{"upstream": "web"}')
-        self.put("/app/vhosts/blog.example", '{"upstream": "web"}')
+        self.write_site()
         started = time.monotonic()
+        self.show("apply", "site", "--yes")
         for vhost in ("shop.example", "blog.example"):
             self.served(self.hosts, vhost, "hello", 10)
         self.say(f"   all three nginx serve shop.example and blog.example "
@@ -312,8 +331,13 @@ class Demo:
                 f"{h.name}: file {renamed[h]:.1f}, nginx {answered[h]:.1f}" for h in self.hosts))
 
     def step_broken(self):
-        self.say("\n3. a broken value comes: the canary refuses it, and the other hosts never try it")
+        self.say("\n3. a broken template fails in the plan, and reaches no host")
         before = {h: (read_text(h.conf), os.stat(h.conf).st_ino) for h in self.hosts}
+        self.write_site("evnets")
+        self.show("apply", "site", "--yes", code=6)
+        self.show("why", "--plan", HOSTS[0], "nginx")
+        self.write_site()
+        self.say("\n   a broken value comes without a plan: the canary refuses it, and the other hosts never try it")
         self.put("/app/upstreams/web/1", "127.0.0.1:not-a-port")
 
         def held():
@@ -403,7 +427,8 @@ class Demo:
         self.say("\nThe cluster goes on until Ctrl-C. Try it from another terminal:")
         for line in (f"export PATH={os.path.dirname(self.program('decree'))}:$PATH",
                      *(f"export {name}={value}" for name, value in self.variables.items()),
-                     "decree put /app/motd 'my own'",
+                     f"decree apply {self.folder}/site    # after an edit in this directory",
+                     "decree put /app/motd 'my own' --wait",
                      "decree agent status",
                      "decree rollout",
                      "decree status",

@@ -3,9 +3,10 @@
 import os
 import pathlib
 import shutil
+import subprocess
 import unittest
 
-from cluster import until
+from cluster import environment, program, until
 from secure import flags
 from site_lab import LIMIT_S, REFUSED, TIME_IS_OVER, SiteLab
 
@@ -107,7 +108,8 @@ class Hosts(unittest.TestCase):
         until(LIMIT_S, "the service is back", lambda: lab.files() == ["v1 two"])
         a.stop()
         lab.root("put", "/web/a", "once")
-        self.assertEqual(a.start("--services-from-store", "--once").process.wait(LIMIT_S), 0)
+        subprocess.run([program("decreed-agent"), "--once", "--services-from-store", "--name=a", "--conf-dir", a.dir,
+                        "--state-dir", f"{a.dir}/state"], env=environment(), timeout=LIMIT_S, check=True)
         self.assertEqual(lab.files(), ["v1 once"])
 
     def test_services_need_a_deployer_and_the_consent_of_the_host(self):

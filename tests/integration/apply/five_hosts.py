@@ -59,7 +59,7 @@ class FiveHosts(unittest.TestCase):
             before = times("/etc/nginx/conf.d/decree.conf")
             done = first.run(f"sed -i s/listen/lisen/ /root/site/web/templates/nginx*; {APPLY}", check=False)
             self.assertEqual((done.returncode, times("/etc/nginx/conf.d/decree.conf")), (REFUSED, before))
-            self.assertIn("lisen", first.run("decree why web2", check=False).stdout)
+            self.assertIn("lisen", first.run("decree why --plan web2 nginx", check=False).stdout)
 
             before = times("/etc/systemd/system/heartbeat.service")
             done = first.run(f"sed -i 's/lisen/listen/; s,/bin/sh,/bin/false,' /root/site/web/templates/*; {APPLY}",

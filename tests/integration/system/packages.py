@@ -36,8 +36,10 @@ def bring(host, debs):
 
 
 def nginx_commands():
-    """As docs/START.md has them."""
-    return "umask 022\n" + commands("START.md", "cat >")
+    """The service of docs/START.md, as files of the host."""
+    files = commands("START.md", "mkdir -p site").split("echo ")[0].replace("site/web/", "/etc/decree/")
+    return ("umask 022\n" + files.replace(" from {{hostname}}", "") +
+            "decree put /web/greeting hello; systemctl reload decreed-agent\n")
 
 
 def commands(page, first_words):
