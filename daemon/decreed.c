@@ -120,7 +120,8 @@ static bool has_agent(const void *options)
 {
     _cleanup_free_ char *dir = xasprintf("%s/conf.d", option_string(options, OPT_CONF_DIR));
 
-    return access(dir, R_OK | X_OK) == 0;
+    return access(dir, R_OK | X_OK) == 0 ||
+        (errno == ENOENT && option_flag(options, OPT_SERVICES_FROM_STORE));
 }
 
 /* Can the directory be written, or be made? Sets errno if not. */

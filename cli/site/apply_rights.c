@@ -2,6 +2,7 @@
  * no keys, so they cannot change in the txn of a version: they are granted before it, and revoked
  * after its rollout. Each apply compares them anew, and so mends an interrupted apply. */
 #include "apply.h"
+#include "catalog_keys.h"
 #include "groups.h"
 #include "scope.h"
 #include "secret_marks.h"
@@ -41,7 +42,9 @@ static json_t *needed_by(const struct site_group *g)
     return ret;
 }
 
-static void take_permission(const json_t *permission, json_t *missing, json_t *surplus)
+/* `decree catalog allow` also grants rights to announce, so only those of the last version end. */
+static void take_permission(
+    const json_t *permission, const json_t *needed_last, json_t *missing, json_t *surplus)
 {
     _cleanup_free_ char *key = NULL;
     struct bytes start = v3_bytes(permission, "key", &key);
@@ -50,7 +53,8 @@ static void take_permission(const json_t *permission, json_t *missing, json_t *s
 
     if (strcmp(v3_text(range, "range_end"), v3_text(permission, "range_end")) == 0 &&
         strcmp(type, "WRITE") != 0 && json_object_del(missing, key) < 0 &&
-        strcmp(type, "READWRITE") != 0 && key[0] == '/' &&
+        strcmp(type, "READWRITE") != 0 &&
+        (key[0] == '/' || json_object_get(needed_last, key) != NULL) &&
         !bytes_starts_with(start, BYTES_LITERAL(SITE_GROUP_VALUES))) {
         json_object_set_new(surplus, key, json_true());
     }
@@ -65,12 +69,17 @@ static void add_rights(
     json_object_foreach(keys, key, unused)
     {
         _cleanup_free_ char *below = scope_below(key);
+        const bool announces = bytes_starts_with(bytes_str(key), BYTES_LITERAL(CATALOG_ANNOUNCE));
+        const char *right = announces ? "announce" : "read";
+        _cleanup_free_ char *name = announces
+            ? xstrndup(key + strlen(CATALOG_ANNOUNCE), strlen(key) - strlen(CATALOG_ANNOUNCE "/"))
+            : xstrdup(key);
 
         json_object_set(all, group, keys);
         if (is_prefix(key) || json_object_get(keys, below) == NULL) { /* one row for both */
             json_array_append_new(apply_rows(a, "rights"),
-                json_pack("{s:s, s:s, s:s}", "action", action, "group", group, "read", key));
-            strbuf_printf(&a->text, "%-8s group %s: read %s\n", action, group, key);
+                json_pack("{s:s, s:s, s:s}", "action", action, "group", group, right, name));
+            strbuf_printf(&a->text, "%-8s group %s: %s %s\n", action, group, right, name);
         }
     }
 }
@@ -79,6 +88,7 @@ static int compare_group(struct apply *a, const char *group)
 {
     json_auto_t *role = NULL, *missing = needed_by(site_find_group(&a->site, group)),
                 *surplus = json_object();
+    json_auto_t *needed_last = needed_by(site_find_group(&a->last, group));
 
     if (groups_index(a->groups, group) >= 0) {
         int r = rpc_call(a->cli->rpc, V3_READ, "/auth/role/get",
@@ -89,7 +99,7 @@ static int compare_group(struct apply *a, const char *group)
         }
     }
     v3_for_each (permission, json_object_get(role, "perm")) {
-        take_permission(permission, missing, surplus);
+        take_permission(permission, needed_last, missing, surplus);
     }
     a->needs_root = a->needs_root || role == NULL || json_object_size(missing) > 0;
     add_rights(a, a->grants, "grant", group, missing);

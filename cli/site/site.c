@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "catalog.h"
 #include "cert.h"
 #include "groups.h"
 #include "ini_file.h"
@@ -83,6 +84,13 @@ static void add_service(struct site *s, struct site_group *g, const struct servi
     }
     for (size_t i = 0; i < service->named.n; i++) {
         rc |= append_for_any_host(keys, service->named.scopes[i]);
+    }
+    if (service->announce.texts[ANNOUNCE_SERVICE] != NULL) {
+        _cleanup_free_ char *prefix =
+            catalog_service_prefix(service->announce.texts[ANNOUNCE_SERVICE]);
+
+        json_array_append_new(
+            keys, json_sprintf(CATALOG_ANNOUNCE "%s", prefix + strlen(CATALOG_SERVICES)));
     }
     rc |= json_object_set_new(json_object_get(g->current, "services"), service->name, dests);
     rc |= json_object_set_new(g->keys, service->name, keys);

@@ -25,7 +25,7 @@ struct site_group {
     char *name;
     struct strbuf bundle; /* conf.d and templates, packed */
     json_t *current;      /* the value of SITE_CURRENT */
-    json_t *keys;         /* {SERVICE: [KEY, …]}, as the files name them: also with {{.host}} */
+    json_t *keys; /* {SERVICE: [KEY, …]}, also with {{.host}}, or below CATALOG_ANNOUNCE */
 };
 
 /* All owned. */
