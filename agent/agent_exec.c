@@ -58,9 +58,12 @@ static bool lacks_files(const struct reconciler *r)
 {
     struct service_status s = reconciler_status(r);
 
-    return !reconciler_is_at_rest(r) ||
-        (!service_condition_is_right(s.condition) &&
-            (s.reloaded_ms == 0 || s.file_changed_ms == 0));
+    if (!reconciler_is_at_rest(r) || s.condition == SERVICE_MISSING_KEY ||
+        s.condition == SERVICE_RENDER_ERROR) {
+        return true; /* also if its other files are written */
+    }
+    return !service_condition_is_right(s.condition) &&
+        (s.reloaded_ms == 0 || s.file_changed_ms == 0);
 }
 
 void agent_exec_start_if_ready(struct agent *a)

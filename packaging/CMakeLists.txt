@@ -51,3 +51,7 @@ endforeach()
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME decree-confd)
 install(PROGRAMS $<TARGET_FILE:decreed-agent> DESTINATION bin RENAME confd EXCLUDE_FROM_ALL)
 install(FILES ${man}/confd.1 DESTINATION share/man/man1 EXCLUDE_FROM_ALL)
+
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME decree-consul-template)
+install(PROGRAMS $<TARGET_FILE:decreed-agent> DESTINATION bin RENAME consul-template EXCLUDE_FROM_ALL)
+install(FILES ${man}/consul-template.1 DESTINATION share/man/man1 EXCLUDE_FROM_ALL)

@@ -42,13 +42,16 @@ class CommandLine(unittest.TestCase):
             got, _, said = h.run(flag)
             self.assertEqual((got, text in said), (code, True), said)
 
-    def test_once_waits_for_a_key(self):
+    def test_a_missing_key_holds_back_once_and_the_program_but_no_other_file(self):
         h = self.host
-        h.template('{{key "late"}}')
-        h.start("-once")
-        h.wait_log("/late")
-        h.put("/late", "here")
-        self.assertEqual((end_of(h), h.read("out/app")), (0, "here"))
+        for key, flag in ("late", "-once"), ("later", "-once=false"):
+            h.template('{{key "%s"}}' % key)
+            h.template(key, "other")
+            h.start(flag, "-exec", f"cp {h.dest()} {h.dest('seen')}")
+            h.wait_log(f"/{key}")
+            h.wait_file(key, "other")
+            h.put(f"/{key}", key)
+            self.assertEqual((end_of(h), h.read("out/seen")), (0, key))
 
     def test_check_verify_and_rollout_guard_a_template(self):
         h = self.host

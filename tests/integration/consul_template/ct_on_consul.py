@@ -25,8 +25,8 @@ class OnConsul(unittest.TestCase):
     def test_keys_come_change_and_go(self):
         consul, h = self.begin()
         consul.put("/app/folder/", "")
-        consul.put("/ü ?#/k", "odd")
-        consul.call(f"kv/app/a?flags={2**64 - 1}", "ü ?#/k".encode())
+        consul.put("/ü %#/k", "odd")
+        consul.call(f"kv/app/a?flags={2**64 - 1}", "ü %#/k".encode())
         h.template('{{range ls "app"}}{{.Key}}={{keyOrDefault .Value "-"}};{{end}}')
         h.start()
         h.wait_file("a=odd;")

@@ -111,6 +111,12 @@ class OnDecree(unittest.TestCase):
         self.assertEqual(h.stop(), 143)  # HAProxy's own code
 
 
+class OnConsulsApiOfDecree(OnDecree):
+    def make_host(self):
+        self.host = self.store = self.enterContext(TemplateHost(options=["--enable-consul"]))
+        self.host.source = ["-consul-addr", self.host.endpoints]
+
+
 class OnConsul(OnDecree):
     def make_host(self):
         self.store = self.enterContext(Consul())

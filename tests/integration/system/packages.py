@@ -124,6 +124,9 @@ class Packages(unittest.TestCase):
             host.write("/etc/confd/conf.d/a.toml",
                        """[template]\nsrc = "a"\ndest = "/etc/a"\nkeys = ["/home"]\n""")
             host.run("dpkg -i /tmp/decree-confd_*.deb; confd -onetime -backend env; grep /root /etc/a")
+            host.write("/etc/b.tpl", '{{env "HOME"}}')
+            host.run("dpkg -i /tmp/decree-consul-template_*.deb; "
+                     "consul-template -once -template /etc/b.tpl:/etc/b; grep /root /etc/b")
             said = host.run(f"unshare -m sh -ec 'mount -t tmpfs none /run; dpkg -i {BOTH}'")
             self.assertIn("was not started", said.stdout + said.stderr)
             host.run("systemd-run --socket-property=ListenStream=0.0.0.0:2379 true")
