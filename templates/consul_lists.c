@@ -1,5 +1,4 @@
-/* consul-template's functions that search and regroup lists and maps, and its `scratch`: a map that
- * lives for one render. */
+/* consul-template's functions on lists and maps, and its `scratch`: a map for a single render. */
 #include "format.h"
 #include "function.h"
 #include "gotext.h"

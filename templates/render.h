@@ -83,7 +83,7 @@ bool return_missing(struct render *r, const struct value_map *m, struct value *r
 bool map_put(struct render *r, struct value_map *m, struct bytes key, struct value v);
 /* Yields the map below this key, which is added if needed. Fails if the key has another value. */
 bool map_descend(struct render *r, struct value_map *m, struct bytes key, struct value_map **ret);
-/* For a list that began empty, and that no template has seen yet. */
+/* The list must have begun empty, and no template may have seen it yet. */
 bool list_append(struct render *r, struct value_list *list, struct value v);
 
 #endif

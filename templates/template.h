@@ -43,7 +43,7 @@ bool template_calls(const struct template *t, const char *pattern);
 
 /* What the source of a template and of its includes tells before a render. */
 enum template_need {
-    TEMPLATE_NEEDS_KEYS,    /* it calls a function that reads keys; the name is "" */
+    TEMPLATE_NEEDS_KEYS,    /* it reads keys; the name is "" */
     TEMPLATE_NEEDS_KEY,     /* TEMPLATE_CONSUL: this key, or with a slash at its end this prefix */
     TEMPLATE_NEEDS_CATALOG, /* this prefix of catalog_keys.h */
 };

@@ -125,6 +125,24 @@ TEST(config, confd_files_with_one_reload_command_are_one_service)
     remove_root(&c);
 }
 
+TEST(config, a_local_service_wins_by_name_and_by_dest)
+{
+    const struct config_text files[] = {{"templates/t", {0}},
+        {"conf.d/a.conf", BYTES_INIT("[file f]\nsrc = t\ndest = /nowhere/local\n")},
+        {"conf.d/b.conf", BYTES_INIT("[file f]\nsrc = t\ndest = /nowhere/b\n")},
+        {"conf.d/z.conf", BYTES_INIT("[file f]\nsrc = t\ndest = /nowhere/z\n")}};
+    const struct config_bundle web = {"web", files, ARRAY_SIZE(files)};
+    const struct config_sources from = {.conf_dir = root, .bundles = &web, .n_bundles = 1};
+    struct services_config c;
+
+    make_root();
+    put("conf.d/z.conf", "[file f]\nsrc = t\ndest = /nowhere/local\n");
+    assert_int_equal(services_config_load(&from, &c, NULL), 0);
+    assert_names(&c, "b:1 z:1");
+    assert_string_equal(c.services[1]->overrides, "web/a, web/z");
+    remove_root(&c);
+}
+
 TEST(config, a_wrong_file_stops_no_other)
 {
     struct services_config c;
@@ -368,6 +386,7 @@ TEST(config, a_missing_directory_is_an_error)
 }
 
 TEST_MAIN(UNIT(config, confd_files_with_one_reload_command_are_one_service),
+    UNIT(config, a_local_service_wins_by_name_and_by_dest),
     UNIT(config, a_wrong_file_stops_no_other), UNIT(config, equal_texts_are_equal_services),
     UNIT(config, each_file_belongs_to_one_service),
     UNIT(config, files_that_others_can_change_are_refused),
