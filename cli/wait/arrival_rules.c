@@ -99,14 +99,15 @@ static bool has_arrived(const json_t *line, struct goal g)
         (v3_bool(line, "live_taken") ? KIND_LIVE : 0) | (v3_bool(line, "own_taken") ? KIND_OWN : 0);
 
     /* In these states a service may have new files, and yet not run with all of them. */
-    if (is_in(line, "waiting down denied no-keys") || (g.is_of_site && !is_in(line, "ok"))) {
+    if (is_in(line, "waiting down denied no-keys partial") ||
+        (g.is_of_site && !is_in(line, "ok"))) {
         return false;
     }
     if ((g.kinds & ~taken) == 0 && v3_int(line, "revision") >= g.revision) {
         return true;
     }
     return !v3_bool(line, "redefined") && v3_int(line, "rendered_revision") >= g.revision &&
-        !(is_in(line, "render-error") &&
+        !(is_in(line, "render-error missing-key") &&
             v3_int(line, "rendered_revision") == v3_int(line, "revision"));
 }
 
@@ -166,6 +167,57 @@ static enum arrival_state judge_service(
             (has_tried && (g.kinds & KIND_SHARED) != 0 && !is_in(line, "held"))
         ? blame(host, line, has_tried)
         : ARRIVAL_WAITING;
+}
+
+/* ---- sets of files ---- */
+
+/* The names in "left out a, b (why)", each with a space before it and commas between. */
+static struct bytes left_out(const json_t *line)
+{
+    static const struct bytes start = BYTES_INIT("left out");
+    const char *text = v3_text(line, "error"), *end = strstr(text, " (");
+
+    return end != NULL && bytes_starts_with(bytes_str(text), start)
+        ? bytes_skip(bytes_make(text, (size_t)(end - text)), start.len)
+        : (struct bytes){0};
+}
+
+static bool has_part(struct bytes text, char separator, struct bytes part)
+{
+    while (text.len > 0) {
+        if (bytes_eq(bytes_cut(&text, separator), part)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool names_member(const struct tree *keys, struct bytes member)
+{
+    for (size_t i = 0; i < keys->n; i++) {
+        if (has_part(keys->entries[i].key, '/', member)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* One bad member must not fail each later change of the other members. */
+static enum arrival_state blame_partial(
+    const struct arrival *a, const struct arrival_host *host, const json_t *line)
+{
+    const json_t *before =
+        host_service(host->record_before(host->data, host->name), v3_text(line, "service"));
+
+    for (struct bytes rest = left_out(line); rest.len > 0;) {
+        struct bytes listed = bytes_cut(&rest, ','), member = bytes_skip(listed, listed.len > 0);
+
+        if (!has_part(left_out(before), ',', listed) || names_member(&a->changed, member) ||
+            names_member(&a->unchanged, member)) {
+            return ARRIVAL_REFUSED;
+        }
+    }
+    return ARRIVAL_BROKEN;
 }
 
 /* ---- hosts ---- */
@@ -236,6 +288,9 @@ json_t *arrival_judge(const struct arrival *a, const struct arrival_host *host, 
             continue;
         }
         state = judge_service(host, line, g);
+        if (state != ARRIVAL_WAITING && is_in(line, "partial")) {
+            state = blame_partial(a, host, line);
+        }
         if (row == NULL || state > arrival_state_of(row)) {
             json_decref(row);
             row = row_of_service(host, state, line);

@@ -57,7 +57,7 @@ class Life(unittest.TestCase):
             h.put("/app/v", "bad")
             s = h.wait_status("check-failed")
             output = os.path.join(h.state, "output", "app")
-            self.assertEqual(s["error"], f"exited with status 3; see {output} on this host")
+            self.assertEqual(s["error"], f"exited with status 3; see {output} on this host, or run decree why")
             self.assertEqual(h.read(output), "line 1: bad directive\n")
             self.assertEqual(stat.S_IMODE(os.stat(output).st_mode), 0o600)
             after = os.stat(h.dest())

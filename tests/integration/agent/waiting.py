@@ -11,6 +11,7 @@ from agent_host import Host
 from cluster import decree, end_process, environment, program, unb64, until
 from plan import ANSWERS, OPEN, SECRET, Case, keys, needs_trials, run
 from secure import LIMIT_S, Agent, Lab
+from site_lab import SiteLab
 
 REFUSED, TOO_LATE = 6, 7
 
@@ -104,6 +105,20 @@ class Waiting(Case):
             os.remove(gate)
             self.arrives(h, "good - first", "put", "/app/v", "good")
 
+    @needs_trials
+    def test_a_member_that_is_left_out_refuses_only_its_own_changes(self):
+        with Host() as h:
+            h.write("conf/conf.d/set.conf", f"[files s]\nsrc = s\ndest = {h.out}/{{{{.name}}}}\n"
+                    f"each = /set\non_error = skip\n[service]\nshell = yes\ncheck = ! grep -hs bad {h.out}/*\n")
+            h.write("conf/templates/s", "{{getv .key}}")
+            h.put("/set/a", "one")
+            h.begin()
+            for value in "bad", "bad too":
+                self.says(wait(h, "put", "/set/b", value), REFUSED, "left out b")
+            self.says(run(h, "why"), 0, "    bad too")
+            self.says(wait(h, "put", "/set/a", "two"), 0, "left out b")
+            self.assertEqual(h.read("out/a"), "two")
+
     def test_frozen_silent_and_broken_hosts(self):
         short = "--wait", "--wait-timeout=500ms"
         with two_hosts(more="rollout = all\n") as h:
@@ -176,6 +191,29 @@ class Rights(Case):
             question = {"hosts": {"web1": True}, "service": "a", "seal_key": "B" * 42 + "A="}
             self.says(ann("put", OPEN, json.dumps({"scopes": {}, "why": question})), 0)
             until(LIMIT_S, "the host refuses", lambda: "not prove" in ann("get", ANSWERS + "web1").stdout)
+
+    @needs_trials
+    def test_a_service_from_the_store_needs_the_role_deploy(self):
+        with SiteLab() as lab:
+            lab.join("a", "b")
+            lab.apply()
+            self.assertIn("1 of 1 ok, from web", lab.run("hosts"))
+            self.assertIn("app (from web)", lab.run("agent", "status"))
+            for key, text in (("/_host/b/web/a", "1 of 1"), ("/_group/web/web/a", "2 of 2"),
+                              ("/_group/web/other", "no host"), ("/_group/db/web/a", "no host")):
+                self.assertIn(text, lab.run("put", key, key, "--wait"))
+            self.assertEqual(lab.files(), ["v1 /_group/web/web/a", "v1 /_host/b/web/a"])
+
+            lab.root("secret", "add", "/web/a")
+            lab.write({"values.yaml": None, "web/conf.d/new.conf": lab.service("new"),
+                       "web/templates/new": 'bad {{getv "/web/a"}}'})
+            lab.apply(code=REFUSED)
+            lab.run("put", "/_host/b/web/a", "deadly", "--wait", code=REFUSED)
+            writer, deployer = lab.login("writer"), lab.login("deployer", "_deploy")
+            for words, text in (("b",), "v1 (secret)"), (("--plan", "a", "new"), "bad (secret)"):
+                self.assertNotIn(text, lab.run("why", *words, user=writer, code=4))
+                self.assertIn(text, lab.run("why", *words, user=deployer))
+            lab.run("secret", "remove", "/web/a", user=writer, code=4)
 
     def test_long_output_is_cut(self):
         with Host() as h:

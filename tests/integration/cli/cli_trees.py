@@ -185,7 +185,7 @@ class Trees(TreeTest):
 
     def test_all_pages_of_an_export_have_the_same_revision(self):
         self.put("/pages/", {b"%d" % i: b"" for i in range(600)})
-        values = iter((b"first", b"second"))
+        values = iter((b"first", b"second", b"at the read of the marks"))
         proxy = self.proxy(lambda _: self.put("/pages/", {b"z": next(values)}))
         tree = json.loads(self.ok("export", "/pages/", "--format=json", endpoints=proxy))
         self.assertEqual((len(tree), tree["z"], list(values)), (601, "first", []))
