@@ -92,7 +92,7 @@ static void add_host(struct inquiry *x, const json_t *host, const struct args *a
         return;
     }
     v3_for_each (line, json_object_get(host, "services")) {
-        /* A named host also tells what it waits for. */
+        /* A named host also shows its waiting services. */
         if (names_find(calm, args->n_words > 0 ? 1 : ARRAY_SIZE(calm), v3_text(line, "state")) <
             0) {
             add_row(x, host, v3_text(line, "service"));
