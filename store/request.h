@@ -277,7 +277,6 @@ struct auth_reply {
     size_t n_names;
     const struct auth_permission *permissions; /* of a role */
     size_t n_permissions;
-    bool in_parts; /* the list came in parts, and is empty here */
 };
 
 struct lease_list_reply {
@@ -292,13 +291,11 @@ struct lease_list_reply {
  *   - of a txn: the kvs, prev or prevs of each reply with in_parts set;
  *   - of a txn with hundreds of operations: also each nested txn, in place of the lists within it;
  *   - of a time to live: all keys of the lease, as kvs without values;
- *   - of a list of leases: all its ids;
- *   - of a list of users, roles or permissions: all of them. */
+ *   - of a list of leases: all its ids. */
 struct store_part {
     const struct kv *kvs;
-    const int64_t *ids;            /* instead of kvs */
-    const struct auth_reply *auth; /* the same: n names or permissions */
-    const struct txn_reply *txn;   /* the same, with n = 0 */
+    const int64_t *ids;          /* instead of kvs */
+    const struct txn_reply *txn; /* the same, with n = 0 */
     size_t n;
     bool prevs;   /* the list is a delete's prevs, not a range's kvs */
     size_t op;    /* txn: index of the list among all lists with in_parts, depth first; else 0 */

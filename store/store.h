@@ -297,9 +297,9 @@ struct store_snapshot;
 /* `ended` runs at most once, later, if the stream cannot go on: DECREE_ESTOPPED,
  * DECREE_ELEADER_CHANGED if the leader has sent a newer state, or DECREE_ENO_SPACE if the snapshot
  * holds back a compaction and the quota is getting short. Only store_snapshot_close is allowed
- * then. Errors: DECREE_ETOO_MANY_REQUESTS, also while a change of users or roles waits for another
- * backup or a role is being deleted, DECREE_ESTOPPED, DECREE_EUNHEALTHY for a member under repair,
- * or without a leader since its start, DECREE_ECORRUPT_CLUSTER for a member with a CORRUPT alarm.
+ * then. Errors: DECREE_ETOO_MANY_REQUESTS, DECREE_ESTOPPED, DECREE_EUNHEALTHY for a member under
+ * repair, or without a leader since its start, DECREE_ECORRUPT_CLUSTER for a member with a CORRUPT
+ * alarm.
  */
 int store_snapshot_open(struct store *s, void (*ended)(void *data, int status), void *data,
     struct store_snapshot **ret);

@@ -9,10 +9,7 @@
 #include "trust.h"
 
 enum {
-    ROLE_STEPS = 3,     /* of a merge, to find a role */
-    SLICE_USERS = 1000, /* that lose a deleted role */
-    FREE_SLICE_BYTES = 512 * 1024,
-    FREE_BYTES_MIN = 512, /* a small block takes as long as so many bytes of a large block */
+    ROLE_STEPS = 3, /* of a merge, to find a role */
 };
 
 /* ---- sorted arrays ---- */
@@ -115,55 +112,6 @@ static void record_deinit(struct auth_record *r)
     free((void *)(uintptr_t)r->value.data);
 }
 
-/* Returns the cost, in bytes. */
-static size_t free_old_item(struct auth *a)
-{
-    struct rights *r = a->old_rights;
-    struct auth_role *role;
-
-    if (r != NULL) {
-        size_t bytes = (r->read.n + r->write.n) * sizeof(struct span_ref);
-
-        a->old_rights = r->next_old;
-        rights_free(r);
-        return FREE_BYTES_MIN + bytes;
-    }
-    if (a->n_old_users > 0) {
-        struct auth_user *user = &a->old_users[a->n_old_users - 1];
-
-        if (user->n_roles > 0) {
-            free(user->roles[--user->n_roles]);
-        } else {
-            user_deinit(user);
-            a->n_old_users--;
-        }
-        return FREE_BYTES_MIN;
-    }
-    decree_assert(a->n_old_roles > 0);
-    role = &a->old_roles[a->n_old_roles - 1];
-    if (role->n_permissions > 0) {
-        permission_deinit(&role->permissions[--role->n_permissions]);
-    } else {
-        role_deinit(role);
-        a->n_old_roles--;
-    }
-    return FREE_BYTES_MIN;
-}
-
-bool auth_free_old(struct auth *a)
-{
-    size_t bytes = 0;
-
-    decree_assert(a->old_roles != NULL || a->n_old_roles == 0);
-    while (a->old_rights != NULL || a->n_old_users > 0 || a->n_old_roles > 0) {
-        if (bytes >= FREE_SLICE_BYTES) {
-            return true;
-        }
-        bytes += free_old_item(a);
-    }
-    return false;
-}
-
 struct auth *auth_free(struct auth *a)
 {
     decree_assert(a == NULL || a->secret_len <= sizeof(a->secret));
@@ -180,9 +128,6 @@ struct auth *auth_free(struct auth *a)
             }
             free(t->records);
         }
-        while (auth_free_old(a)) {}
-        free(a->old_roles);
-        free(a->old_users);
         free(a->users);
         free(a->roles);
         explicit_bzero(a->secret, sizeof(a->secret));
@@ -218,20 +163,16 @@ static int changed(struct auth *a)
     return 0;
 }
 
-static void forget_rights(struct auth *a, struct auth_user *u)
+static void forget_rights(struct auth_user *u)
 {
-    if (u->rights_ != NULL) {
-        decree_assert(u->rights_->next_old == NULL);
-        u->rights_->next_old = a->old_rights;
-        a->old_rights = TAKE_PTR(u->rights_);
-    }
+    u->rights_ = rights_free(u->rights_);
 }
 
 static void user_will_change(struct auth *a, struct auth_user *u)
 {
     decree_assert(a->items_bytes >= auth_user_bytes(u));
     a->items_bytes -= auth_user_bytes(u);
-    forget_rights(a, u);
+    forget_rights(u);
 }
 
 static int user_changed(struct auth *a, const struct auth_user *u)
@@ -253,7 +194,7 @@ static void role_will_change(struct auth *a, struct auth_role *r)
     a->items_bytes -= auth_role_bytes(r);
     for (size_t i = 0; r->is_in_rights_ && i < a->n_users; i++) {
         if (a->users[i].rights_ != NULL && has_role(&a->users[i], r->name)) {
-            forget_rights(a, &a->users[i]);
+            forget_rights(&a->users[i]);
         }
     }
     r->is_in_rights_ = false;
@@ -356,7 +297,7 @@ int auth_user_delete(struct auth *a, const char *name)
     }
     decree_assert(a->n_users > (a->is_enabled ? 1u : 0u)); /* root stays */
     user_will_change(a, u);
-    LIST_ADD(a->old_users, a->n_old_users) = *u;
+    user_deinit(u);
     take_out(a->users, a->n_users, sizeof(*a->users), (size_t)(u - a->users));
     a->n_users--;
     return changed(a);
@@ -409,7 +350,7 @@ static char *drop_role(struct auth *a, struct auth_user *u, const char *role)
 
     decree_assert(found ? i < u->n_roles : i <= u->n_roles);
     if (found) {
-        forget_rights(a, u);
+        forget_rights(u);
         a->items_bytes -= auth_grants_bytes(u);
         take_out(u->roles, u->n_roles--, sizeof(*u->roles), i);
         u->roles_bytes_ -= auth_name_bytes(role);
@@ -455,31 +396,6 @@ int auth_role_add(struct auth *a, const char *name)
     return role_changed(a, &a->roles[i]);
 }
 
-/* Takes a role from the next slice of the users. Returns true if more follow. */
-static bool drop_from_users(struct auth *a, const char *role)
-{
-    size_t end = MIN(a->n_users, a->next_user + SLICE_USERS);
-    struct auth_user grants = {0};
-
-    decree_assert(a->next_user <= a->n_users);
-    for (; a->next_user < end; a->next_user++) {
-        char *copy = drop_role(a, &a->users[a->next_user], role);
-
-        if (copy != NULL) {
-            LIST_ADD(grants.roles, grants.n_roles) = copy;
-        }
-    }
-    LIST_ADD(a->old_users, a->n_old_users) = grants;
-    a->next_user = end < a->n_users ? end : 0;
-    return auth_is_changing(a);
-}
-
-bool auth_is_changing(const struct auth *a)
-{
-    decree_assert(a->next_user == 0 || a->next_user < a->n_users);
-    return a->next_user > 0;
-}
-
 int auth_role_delete(struct auth *a, const char *name)
 {
     struct auth_role *r = named(a->roles, a->n_roles, sizeof(*r), name);
@@ -491,12 +407,12 @@ int auth_role_delete(struct auth *a, const char *name)
     if (r == NULL) {
         return DECREE_EROLE_NOT_FOUND;
     }
-    if (drop_from_users(a, name)) {
-        return AUTH_GOES_ON;
+    for (size_t i = 0; i < a->n_users; i++) {
+        free(drop_role(a, &a->users[i], name));
     }
     r->is_in_rights_ = false; /* all its users have forgotten theirs */
     role_will_change(a, r);
-    LIST_ADD(a->old_roles, a->n_old_roles) = *r;
+    role_deinit(r);
     take_out(a->roles, a->n_roles, sizeof(*a->roles), (size_t)(r - a->roles));
     a->n_roles--;
     return changed(a);
@@ -699,7 +615,6 @@ int auth_apply(struct auth *a, const struct auth_change *c)
     const char *name = text(c->name), *role = text(c->role);
 
     decree_assert(auth_is_manageable(a));
-    decree_assert(!auth_is_changing(a) || c->action == AUTH_ROLE_DELETE);
     if (takes_room(c->action) && !has_room(a, c)) {
         return DECREE_ENO_SPACE;
     }

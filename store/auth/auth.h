@@ -50,11 +50,7 @@ int auth_user_grant(struct auth *a, const char *name, const char *role);
 int auth_user_revoke(struct auth *a, const char *name, const char *role);
 
 int auth_role_add(struct auth *a, const char *name);
-/* With very many users it returns AUTH_GOES_ON, and must be called again. Meanwhile some users have
- * lost the role already, and the state must neither be saved nor changed otherwise. */
-enum { AUTH_GOES_ON = 1 };
 int auth_role_delete(struct auth *a, const char *name);
-bool auth_is_changing(const struct auth *a);
 /* Replaces the rights of a permission with the same key and range_end. */
 int auth_role_grant(struct auth *a, const char *name, const struct auth_permission *p);
 int auth_role_revoke(struct auth *a, const char *name, struct bytes key, struct bytes range_end);
@@ -71,10 +67,6 @@ int auth_admit(const struct auth *a, const struct auth_change *c);
 /* The change of a log entry: calls one of the functions above. DECREE_ENO_SPACE beyond
  * AUTH_BYTES_MAX. */
 int auth_apply(struct auth *a, const struct auth_change *c);
-
-/* A change of a role ends the merged rights of all its users, which may be many megabytes. This
- * frees a slice of them and of deleted users and roles, and returns true if more is left. */
-bool auth_free_old(struct auth *a);
 
 /* ---- questions ---- */
 
@@ -141,29 +133,10 @@ void auth_save(const struct auth *a, struct strbuf *out);
 /* The bytes that auth_save appends, in constant time. */
 size_t auth_saved_bytes(const struct auth *a);
 
-/* The same in slices. Begin with {0}; the state must not change until the end. */
-struct auth_saving {
-    unsigned list_;
-    size_t item_, part_; /* 0: the head of the list, or of the item, comes next */
-};
-/* Appends about so many bytes. Returns true if more follow. */
-bool auth_save_slice(const struct auth *a, struct auth_saving *x, size_t bytes, struct strbuf *out);
-
-/* The same for a backup: without the secret, the tokens for joining and the CA. */
-size_t auth_backup_bytes(const struct auth *a);
-bool auth_save_backup_slice(
-    const struct auth *a, struct auth_saving *x, size_t bytes, struct strbuf *out);
-
-/* The hash of the saved state, for comparisons between members; 0 for the state of auth_new. Begin
- * with {0}; the state must not change until the end. */
-struct auth_hashing {
-    uint64_t value; /* valid at the end */
-    struct auth_saving at_;
-    unsigned pass_;
-    uint32_t crc_;
-};
-/* Looks at about so many bytes. Returns true if more follow. */
-bool auth_hash_slice(const struct auth *a, struct auth_hashing *x, size_t bytes);
+/* For a backup: without the secret, the tokens for joining and the CA. */
+void auth_save_backup(const struct auth *a, struct strbuf *out);
+/* The hash of the saved state, for comparisons between members; 0 for the state of auth_new. */
+uint64_t auth_hash(const struct auth *a);
 
 /* Returns the state, or NULL if the bytes are corrupt. */
 struct auth *auth_load(struct bytes saved);

@@ -13,9 +13,6 @@ enum { FORMAT_USERS = 1, FORMAT_RECORDS = 2 };
 
 /* ---- saving ---- */
 
-enum { PART_BYTES = 32 /* each part of an item takes as long as so many further bytes */ };
-enum { LIST_USERS, LIST_ROLES, LIST_TABLES /* and one for each further table */ };
-
 static bool has_records(const struct auth *a)
 {
     size_t n = a->tables[AUTH_KEYS].n + a->tables[AUTH_TOKENS].n + a->tables[AUTH_CA].n;
@@ -24,113 +21,72 @@ static bool has_records(const struct auth *a)
     return n > 0;
 }
 
-/* Each appends a part of an item, and returns true if more follow. Part 0 is the head. */
-
-static bool save_user(const struct auth_user *u, size_t part, struct strbuf *out)
+static void save_user(const struct auth_user *u, struct strbuf *out)
 {
-    decree_assert(part <= u->n_roles);
-    if (part == 0) {
-        enc_bytes(out, bytes_str(u->name));
-        enc_bytes(out, bytes_str(u->hash));
-        enc_varint(out, u->n_roles);
-    } else {
-        enc_bytes(out, bytes_str(u->roles[part - 1]));
+    enc_bytes(out, bytes_str(u->name));
+    enc_bytes(out, bytes_str(u->hash));
+    enc_varint(out, u->n_roles);
+    for (size_t i = 0; i < u->n_roles; i++) {
+        enc_bytes(out, bytes_str(u->roles[i]));
     }
-    return part < u->n_roles;
 }
 
-static bool save_role(const struct auth_role *r, size_t part, struct strbuf *out)
+static void save_role(const struct auth_role *r, struct strbuf *out)
 {
-    decree_assert(part <= r->n_permissions);
-    if (part == 0) {
-        enc_bytes(out, bytes_str(r->name));
-        enc_varint(out, r->n_permissions);
-    } else {
-        enc_u8(out, (uint8_t)r->permissions[part - 1].rights);
-        enc_bytes(out, r->permissions[part - 1].key);
-        enc_bytes(out, r->permissions[part - 1].range_end);
-    }
-    return part < r->n_permissions;
-}
-
-static bool save_record(const struct auth_record *r, struct strbuf *out)
-{
-    decree_assert(r->value.len > 0);
     enc_bytes(out, bytes_str(r->name));
-    enc_bytes(out, r->value);
-    return false;
-}
-
-static void save_next(const struct auth *a, struct auth_saving *x, struct strbuf *out)
-{
-    const struct table *t = x->list_ >= LIST_TABLES ? &a->tables[x->list_ - LIST_TABLES] : NULL;
-    size_t n = t != NULL ? t->n : x->list_ == LIST_USERS ? a->n_users : a->n_roles;
-    bool has_more_parts = false;
-
-    decree_assert(x->item_ <= n);
-    if (x->item_ == 0) {
-        enc_varint(out, n);
-    } else if (t != NULL) {
-        has_more_parts = save_record(&t->records[x->item_ - 1], out);
-    } else if (x->list_ == LIST_USERS) {
-        has_more_parts = save_user(&a->users[x->item_ - 1], x->part_, out);
-    } else {
-        has_more_parts = save_role(&a->roles[x->item_ - 1], x->part_, out);
-    }
-    x->part_ = has_more_parts ? x->part_ + 1 : 0;
-    if (!has_more_parts && x->item_++ == n) {
-        *x = (struct auth_saving){.list_ = x->list_ + 1};
+    enc_varint(out, r->n_permissions);
+    for (size_t i = 0; i < r->n_permissions; i++) {
+        enc_u8(out, (uint8_t)r->permissions[i].rights);
+        enc_bytes(out, r->permissions[i].key);
+        enc_bytes(out, r->permissions[i].range_end);
     }
 }
 
-bool auth_save_slice(const struct auth *a, struct auth_saving *x, size_t bytes, struct strbuf *out)
+static void save_table(const struct table *t, struct strbuf *out)
 {
-    unsigned n_lists = LIST_TABLES + (has_records(a) ? AUTH_TABLE_END : 0);
-    size_t from = out->len, parts = 0;
-
-    decree_assert(auth_is_manageable(a)); /* else auth_load refuses the bytes */
-    decree_assert(!auth_is_changing(a));
-    if (auth_saved_bytes(a) == 0) {
-        return false; /* the state of auth_new */
+    enc_varint(out, t->n);
+    for (size_t i = 0; i < t->n; i++) {
+        enc_bytes(out, bytes_str(t->records[i].name));
+        enc_bytes(out, t->records[i].value);
     }
-    if (x->list_ == LIST_USERS && x->item_ == 0) {
-        enc_u8(out, has_records(a) ? FORMAT_RECORDS : FORMAT_USERS);
-        enc_u8(out, a->is_enabled);
-        enc_u64(out, a->revision);
-        enc_bytes(out, auth_secret(a));
-    }
-    do {
-        save_next(a, x, out);
-    } while (x->list_ < n_lists && out->len - from + ++parts * PART_BYTES < bytes);
-    return x->list_ < n_lists;
 }
 
 void auth_save(const struct auth *a, struct strbuf *out)
 {
-    size_t end = out->len + auth_saved_bytes(a);
+    size_t bytes = auth_saved_bytes(a), end = out->len + bytes;
 
-    (void)auth_save_slice(a, &(struct auth_saving){0}, SIZE_MAX, out);
+    decree_assert(auth_is_manageable(a)); /* else auth_load refuses the bytes */
+    if (bytes == 0) {
+        return; /* the state of auth_new */
+    }
+    (void)strbuf_reserve(out, bytes);
+    enc_u8(out, has_records(a) ? FORMAT_RECORDS : FORMAT_USERS);
+    enc_u8(out, a->is_enabled);
+    enc_u64(out, a->revision);
+    enc_bytes(out, auth_secret(a));
+    enc_varint(out, a->n_users);
+    for (size_t i = 0; i < a->n_users; i++) {
+        save_user(&a->users[i], out);
+    }
+    enc_varint(out, a->n_roles);
+    for (size_t i = 0; i < a->n_roles; i++) {
+        save_role(&a->roles[i], out);
+    }
+    for (size_t i = 0; has_records(a) && i < AUTH_TABLE_END; i++) {
+        save_table(&a->tables[i], out);
+    }
     decree_assert(out->len == end); /* else members could differ about AUTH_BYTES_MAX */
 }
 
-/* Two passes, each with a CRC of all bytes. The second begins with the result of the first. */
-bool auth_hash_slice(const struct auth *a, struct auth_hashing *x, size_t bytes)
+/* Two CRCs of all bytes. The second begins with the result of the first. */
+uint64_t auth_hash(const struct auth *a)
 {
-    _cleanup_strbuf_ struct strbuf slice = {0};
+    _cleanup_strbuf_ struct strbuf saved = {0};
+    uint32_t low;
 
-    decree_assert(x->pass_ < 2);
-    while (x->pass_ < 2) {
-        bool more = auth_save_slice(a, &x->at_, bytes, &slice);
-
-        x->crc_ = crc32c(x->crc_, slice.data, slice.len);
-        if (more) {
-            return true;
-        }
-        x->value |= (uint64_t)x->crc_ << 32 * x->pass_++;
-        x->at_ = (struct auth_saving){0};
-        strbuf_clear(&slice);
-    }
-    return false;
+    auth_save(a, &saved);
+    low = crc32c(0, saved.data, saved.len);
+    return (uint64_t)crc32c(low, saved.data, saved.len) << 32 | low;
 }
 
 static void omit_table(struct auth *copy, enum auth_table table)
@@ -141,33 +97,15 @@ static void omit_table(struct auth *copy, enum auth_table table)
     decree_assert(copy->items_bytes >= copy->n_users + copy->n_roles);
 }
 
-/* A view of the state, which owns nothing. */
-static struct auth without_secrets(const struct auth *a)
+void auth_save_backup(const struct auth *a, struct strbuf *out)
 {
-    struct auth harmless = *a;
+    struct auth harmless = *a; /* a view, which owns nothing */
 
     auth_forget_secret(&harmless);
     omit_table(&harmless, AUTH_TOKENS);
     omit_table(&harmless, AUTH_CA);
     decree_assert(harmless.items_bytes <= a->items_bytes);
-    return harmless;
-}
-
-size_t auth_backup_bytes(const struct auth *a)
-{
-    struct auth harmless = without_secrets(a);
-
-    decree_assert(auth_secret(&harmless).len == 0);
-    return auth_saved_bytes(&harmless);
-}
-
-bool auth_save_backup_slice(
-    const struct auth *a, struct auth_saving *x, size_t bytes, struct strbuf *out)
-{
-    struct auth harmless = without_secrets(a);
-
-    decree_assert(auth_secret(&harmless).len == 0);
-    return auth_save_slice(&harmless, x, bytes, out);
+    auth_save(&harmless, out);
 }
 
 /* ---- sizes ---- */

@@ -21,12 +21,6 @@ struct auth {
     struct auth_role *roles; /* likewise */
     size_t n_roles;
     struct table tables[AUTH_TABLE_END];
-    struct rights *old_rights;   /* owned: a list for auth_free_old */
-    struct auth_role *old_roles; /* likewise */
-    size_t n_old_roles;
-    struct auth_user *old_users; /* likewise; one without a name has the grants of a deleted role */
-    size_t n_old_users;
-    size_t next_user;   /* who loses the role that is being deleted; 0: none is */
     size_t items_bytes; /* of all users, roles and records in the saved state */
 };
 

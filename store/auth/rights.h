@@ -15,8 +15,7 @@ struct rights {
     size_t n_roles, n_taken, n_permissions;
     struct cursor *heap; /* owned: what is left of each taken role, with the least key on top */
     size_t n_heap;
-    struct arena derived;    /* the permissions for rights_take_derived */
-    struct rights *next_old; /* in auth.old_rights */
+    struct arena derived; /* the permissions for rights_take_derived */
 };
 
 struct rights *rights_new(size_t n_roles);

@@ -222,9 +222,6 @@ struct mvcc_snapshot *mvcc_snapshot_open(struct mvcc *m);
 /* Appends about `bytes` to out, or fewer, even none, while it sorts leases or skips keys. The last
  * piece comes with true; false: nothing was left. */
 bool mvcc_snapshot_next(struct mvcc_snapshot *s, size_t bytes, struct strbuf *out);
-/* A value beyond SHARED_VALUE_BYTES may take several calls. The loader needs whole records, so go
- * on with the same piece while this is true. */
-bool mvcc_snapshot_is_within_record(const struct mvcc_snapshot *s);
 /* The approximate size of the whole snapshot, for progress bars. */
 uint64_t mvcc_snapshot_size(const struct mvcc_snapshot *s);
 struct mvcc_snapshot *mvcc_snapshot_close(struct mvcc_snapshot *s);

@@ -19,7 +19,6 @@ struct mvcc_snapshot {
     enum stage stage;
     struct mvcc_lister *leases; /* owned; NULL from STAGE_KEYS on */
     uint64_t n_leases, n_keys, n_versions;
-    struct bytes rest; /* of the last record's value */
 };
 
 struct mvcc_snapshot *mvcc_snapshot_open(struct mvcc *m)
@@ -74,7 +73,6 @@ static bool put_leases(struct mvcc_snapshot *s, size_t until, size_t steps, stru
     return mvcc_lister_left(s->leases) == 0;
 }
 
-/* Without the bytes of its value. */
 static void put_version(const struct version *v, struct strbuf *out)
 {
     decree_assert(v->mod > 1 && version_is_tombstone(v) == (v->version == 0));
@@ -87,18 +85,8 @@ static void put_version(const struct version *v, struct strbuf *out)
         if (v->leased) {
             enc_u64(out, (uint64_t)version_lease_id(v));
         }
-        enc_varint(out, v->value_len);
+        enc_bytes(out, version_value(v));
     }
-}
-
-static void put_rest(struct mvcc_snapshot *s, size_t most, struct strbuf *out)
-{
-    size_t n = MIN(s->rest.len, MAX(most, (size_t)SHARED_VALUE_BYTES));
-
-    decree_assert(s->stage == STAGE_KEYS);
-    (void)strbuf_reserve(out, s->rest.len); /* a growing piece would be copied */
-    strbuf_append(out, s->rest.data, n);
-    s->rest = bytes_skip(s->rest, n);
 }
 
 /* Looks at `visits` versions at most: small and skipped ones add few bytes or none, but take
@@ -124,10 +112,8 @@ static bool put_keys(struct mvcc_snapshot *s, size_t until, size_t visits, struc
         }
         put_version(v, out);
         s->n_versions++;
-        s->rest = version_value(v);
-        put_rest(s, until - MIN(until, out->len), out);
     }
-    return s->scan.ended && s->rest.len == 0;
+    return s->scan.ended;
 }
 
 static void put_end(const struct mvcc_snapshot *s, struct strbuf *out)
@@ -139,12 +125,6 @@ static void put_end(const struct mvcc_snapshot *s, struct strbuf *out)
     enc_varint(out, s->n_versions);
 }
 
-bool mvcc_snapshot_is_within_record(const struct mvcc_snapshot *s)
-{
-    decree_assert(s->rest.len == 0 || s->stage == STAGE_KEYS);
-    return s->rest.len != 0;
-}
-
 bool mvcc_snapshot_next(struct mvcc_snapshot *s, size_t bytes, struct strbuf *out)
 {
     size_t until = out->len + MAX(bytes, (size_t)1);
@@ -152,10 +132,6 @@ bool mvcc_snapshot_next(struct mvcc_snapshot *s, size_t bytes, struct strbuf *ou
     decree_assert(s->scan.m->scans > 0); /* so no version is freed */
     if (s->stage == STAGE_DONE) {
         return false;
-    }
-    if (s->rest.len != 0) {
-        put_rest(s, bytes, out);
-        return true;
     }
     if (s->stage == STAGE_HEAD) {
         put_head(s, out);

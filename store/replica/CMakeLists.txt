@@ -7,14 +7,14 @@ decree_library(replica
         format/entry_codec.c format/frame_codec.c format/members.c format/retention.c
         core/base.c core/call_queue.c core/calls.c core/figures.c core/incarnations.c
         core/leadership.c core/links.c
-        log/forwarded_calls.c log/forwarded_once.c log/hand_over.c log/heartbeat_stats.c
+        log/forwarded_calls.c log/forwarded_once.c log/hand_over.c
         log/log_writes.c log/proposals.c log/raft_frames.c log/read_rounds.c
         rules/access.c rules/alarm_rules.c rules/auto_compaction.c rules/compaction.c
         rules/consistency_check.c rules/kept_values.c rules/txn_cost.c
         cluster/membership.c cluster/moved_members.c cluster/publication.c
         read/auth_list.c read/client_hash.c read/large_read.c read/lease_clock.c read/lease_list.c
         read/read_txn.c read/reads.c read/watches.c
-        snapshot/backup.c snapshot/log_memory.c snapshot/old_keyspaces.c snapshot/snapshot_export.c
+        snapshot/backup.c snapshot/snapshot_export.c
         snapshot/snapshot_header.c snapshot/snapshot_receive.c snapshot/snapshot_save.c
         snapshot/snapshot_send.c
         start/disk_repair.c start/force_new_cluster.c start/founding.c start/identity.c start/join.c

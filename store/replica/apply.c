@@ -7,7 +7,7 @@
  *
  * During the work on an entry, the keyspace stands between two states (s->closed). No other entry
  * is applied, and reads and watchers wait. Raft's heartbeats, votes and appends go on, and so does
- * the disk. A long check or change of rights closes the keyspace in the same way. */
+ * the disk. A long check of rights closes the keyspace in the same way. */
 #include "apply.h"
 
 #include "access.h"
@@ -21,7 +21,6 @@
 #include "membership.h"
 #include "proposals.h"
 #include "read_rounds.h"
-#include "snapshot_export.h"
 #include "txn_cost.h"
 #include "watches.h"
 
@@ -42,7 +41,7 @@ struct apply {
     struct entry entry;
     struct store_reply reply;
     struct auth_progress check;
-    bool begins_again;      /* in the next turn: a long check or change of rights goes on */
+    bool begins_again;      /* in the next turn: a long check of rights goes on */
     struct mvcc_work *work; /* the work on a large entry, or NULL */
     size_t steps;           /* keys left for it in this slice */
     uint64_t begun_ms;      /* when it was begun, to the accuracy of a slice */
@@ -277,7 +276,6 @@ static int apply_decoded(
     case ENTRY_AUTH:
         s->apply->steps -= MIN(s->apply->steps, (size_t)AUTH_STEPS);
         err = access_apply(s, e);
-        s->closed = s->apply->begins_again = err == AUTH_GOES_ON;
         if (err == 0 && s->env->observer != NULL) {
             s->env->observer->auth(s->env->data, s->applied + 1, e);
         }
@@ -357,8 +355,7 @@ static bool apply_normal(struct store *s, const struct raft_entry *re)
         rc = apply_decoded(s, &x->entry, re->id.term, &x->reply);
     } else {
         decode(s, re);
-        if (x->entry.type == ENTRY_AUTH &&
-            (auth_list_holds_back(s) || snapshot_export_holds_back(s) || s->auth_holds > 0)) {
+        if (x->entry.type == ENTRY_AUTH && auth_list_holds_back(s)) {
             arena_reset(&x->arena);
             return false;
         }
@@ -501,12 +498,6 @@ void apply_committed(struct store *s)
     }
 }
 
-static bool turn(struct store *s)
-{
-    decree_assert(s->auth != NULL);
-    return auth_free_old(s->auth);
-}
-
 static void metrics(const struct store *s, struct store_metrics *ret)
 {
     decree_assert(s->apply->slow <= s->applied);
@@ -520,4 +511,4 @@ static void deinit(struct store *s)
 }
 
 const struct replica_part apply_part = {
-    REPLICA_STATE(apply), .turn = turn, .abort = give_up, .metrics = metrics, .deinit = deinit};
+    REPLICA_STATE(apply), .abort = give_up, .metrics = metrics, .deinit = deinit};

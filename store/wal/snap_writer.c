@@ -26,7 +26,6 @@ enum snap_state { SNAP_WRITING, SNAP_SEALING, SNAP_ABORTING, SNAP_ENDED };
 struct snap_piece {
     struct list link;
     struct buf *buf;
-    bool extends_header;
 };
 
 struct snap_writer {
@@ -101,15 +100,6 @@ static int write_chunk(struct snap_writer *s)
     return rc;
 }
 
-/* The header stays open until something else follows. */
-static void close_header(struct snap_writer *s)
-{
-    decree_assert(s->encoder.piece_at == 0 || s->written == 0);
-    if (s->encoder.piece_at != 0) {
-        snap_close_header(&s->encoder);
-    }
-}
-
 static int seal(struct snap_writer *s)
 {
     struct wal_disk *d = s->w->disk;
@@ -117,7 +107,6 @@ static int seal(struct snap_writer *s)
     int rc;
 
     decree_assert(s->state == SNAP_SEALING && list_empty(&s->pieces));
-    close_header(s);
     snap_encode_end(&s->encoder);
     rc = write_chunk(s);
     if (rc == 0) {
@@ -158,11 +147,7 @@ static bool step(struct snap_writer *s)
         list_del(&p->link);
     }
     (void)pthread_mutex_unlock(&s->w->lock);
-    if (s->status == 0 && p != NULL && p->extends_header) {
-        decree_assert(s->encoder.piece_at != 0);
-        strbuf_append_bytes(&s->encoder.out, buf_bytes(p->buf));
-    } else if (s->status == 0 && p != NULL) {
-        close_header(s);
+    if (s->status == 0 && p != NULL) {
         snap_encode_piece(&s->encoder, buf_bytes(p->buf));
         rc = s->encoder.out.len >= WRITE_CHUNK ? write_chunk(s) : 0;
     } else if (s->status == 0) {
@@ -229,6 +214,7 @@ int snap_writer_open(struct wal *w, struct wal_snapshot_id id, struct bytes head
     (void)pthread_cond_init(&s->cond, NULL);
     snap_open_header(&s->encoder, id, w->identity.cluster_id);
     strbuf_append_bytes(&s->encoder.out, header);
+    snap_close_header(&s->encoder);
     w->snap = s;
     if (w->wake != NULL) {
         thread_start(&s->thread, snap_main, s);
@@ -237,7 +223,7 @@ int snap_writer_open(struct wal *w, struct wal_snapshot_id id, struct bytes head
     return 0;
 }
 
-static void enqueue(struct snap_writer *s, struct buf *piece, bool extends_header)
+void snap_writer_write(struct snap_writer *s, struct buf *piece)
 {
     struct snap_piece *p;
 
@@ -246,25 +232,13 @@ static void enqueue(struct snap_writer *s, struct buf *piece, bool extends_heade
         return;
     }
     p = xmalloc(sizeof(*p));
-    *p = (struct snap_piece){.buf = buf_ref(piece), .extends_header = extends_header};
+    *p = (struct snap_piece){.buf = buf_ref(piece)};
     (void)pthread_mutex_lock(&s->w->lock);
     decree_assert(s->state == SNAP_WRITING);
     list_add_tail(&s->pieces, &p->link);
     s->queued += piece->len;
     (void)pthread_cond_signal(&s->cond);
     (void)pthread_mutex_unlock(&s->w->lock);
-}
-
-void snap_writer_extend_header(struct snap_writer *s, struct buf *more)
-{
-    decree_assert(s->w->snap == s);
-    enqueue(s, more, true);
-}
-
-void snap_writer_write(struct snap_writer *s, struct buf *piece)
-{
-    decree_assert(s->w->snap == s);
-    enqueue(s, piece, false);
 }
 
 size_t snap_writer_queued(const struct snap_writer *s)

@@ -156,8 +156,6 @@ typedef void (*snap_writer_cb)(void *data, int status, const char *text);
  * another writer is open (F17). */
 int snap_writer_open(struct wal *w, struct wal_snapshot_id id, struct bytes header,
     struct snap_writer **ret, struct err *reterr);
-/* Adds bytes to the header and takes a reference on them. Only before the first piece. */
-void snap_writer_extend_header(struct snap_writer *s, struct buf *more);
 /* Queues a piece of at most 64 MiB and takes a reference on it. Skips an empty piece. */
 void snap_writer_write(struct snap_writer *s, struct buf *piece);
 /* Returns the number of queued bytes. A producer pauses at SNAP_WINDOW_BYTES, and goes on when

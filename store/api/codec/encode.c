@@ -251,9 +251,6 @@ static void permissions(struct pbw *w, const struct auth_reply *r)
 /* A list has either names or permissions. */
 static void auth_list_fields(struct pbw *w, const struct auth_reply *r)
 {
-    if (r->in_parts) {
-        pbw_gap(w, ENCODE_AUTH_ITEMS);
-    }
     strings(w, ENCODE_AUTH_ITEMS, r->names, r->n_names);
     permissions(w, r);
 }
@@ -356,9 +353,7 @@ size_t encode_kvs_estimate(const struct kv *list, size_t n)
 
 void encode_part(struct pbw *w, enum store_kind kind, unsigned field, const struct store_part *part)
 {
-    if (part->auth != NULL) {
-        auth_list_fields(w, part->auth);
-    } else if (kind == STORE_LEASE_LIST) {
+    if (kind == STORE_LEASE_LIST) {
         lease_ids(w, part->ids, part->n);
     } else if (kind == STORE_LEASE_TTL) {
         for (size_t i = part->n; i > 0; i--) {
@@ -373,9 +368,6 @@ static size_t txn_estimate(const struct txn_reply *r);
 
 size_t encode_part_estimate(const struct store_part *part, size_t about)
 {
-    if (part->auth != NULL) {
-        return auth_list_estimate(part->auth) * about / part->n;
-    }
     if (part->txn != NULL) {
         return txn_estimate(part->txn) * about / MAX(part->txn->n_ops, (size_t)1);
     }
@@ -413,11 +405,6 @@ size_t encode_gaps(enum store_kind kind, const struct store_reply *reply)
         return reply->lease.in_parts;
     case STORE_LEASE_LIST:
         return reply->lease_list.in_parts;
-    case STORE_USER_GET:
-    case STORE_USER_LIST:
-    case STORE_ROLE_GET:
-    case STORE_ROLE_LIST:
-        return reply->auth.in_parts;
     default:
         return 0;
     }
@@ -477,6 +464,11 @@ size_t encode_reply_estimate(enum store_kind kind, const struct store_reply *rep
         return REPLY_OVERHEAD + lease_keys_estimate(&reply->lease);
     case STORE_LEASE_LIST:
         return REPLY_OVERHEAD + reply->lease_list.n * LEASE_ID_BYTES;
+    case STORE_USER_GET:
+    case STORE_USER_LIST:
+    case STORE_ROLE_GET:
+    case STORE_ROLE_LIST:
+        return REPLY_OVERHEAD + auth_list_estimate(&reply->auth);
     default:
         return REPLY_OVERHEAD;
     }

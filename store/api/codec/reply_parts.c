@@ -43,9 +43,6 @@ static void reserve(struct reply_parts *p, size_t n)
 
 static unsigned field_of(enum store_kind kind, const struct store_part *part)
 {
-    if (part->auth != NULL) {
-        return ENCODE_AUTH_ITEMS;
-    }
     if (kind == STORE_LEASE_TTL || kind == STORE_LEASE_LIST) {
         return kind == STORE_LEASE_TTL ? ENCODE_LEASE_KEYS : ENCODE_LEASES;
     }

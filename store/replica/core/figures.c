@@ -101,11 +101,8 @@ bool replica_leads_now(const struct store *s)
 
 uint64_t replica_hash(const struct store *s)
 {
-    struct auth_hashing users = {0};
-
     decree_assert(s->applied <= s->commit);
-    (void)auth_hash_slice(s->auth, &users, SIZE_MAX);
-    return mvcc_hash(s->mvcc, MVCC_HASH_ALL) ^ users.value;
+    return mvcc_hash(s->mvcc, MVCC_HASH_ALL) ^ auth_hash(s->auth);
 }
 
 uint64_t replica_applied(const struct store *s)

@@ -1,13 +1,24 @@
-/* Without a leader, a warning every ten seconds lists the unreachable voters. */
+/* Without a leader, a warning every ten seconds lists the unreachable voters. The figures of
+ * heartbeats and appends decide nothing: raft counts ticks. */
 #include "leadership.h"
 
 enum { SAY_MS = 10000 };
 enum { STARTING_ELECTIONS = 10 }; /* later, clients should try another member at once */
 
+/* With default timeouts, the bounds are dense around one heartbeat and up to an election
+ * timeout. */
+static const uint64_t gap_bounds_us[STORE_HISTOGRAM_BUCKETS] = {10000, 20000, 50000, 90000, 110000,
+    125000, 150000, 200000, 250000, 300000, 400000, 500000, 750000, 1000000, 2000000, 5000000};
+
 struct leadership {
     uint64_t since_ms, changes;
     uint64_t leaderless_since_ms;
-    uint64_t said_ms; /* the last such warning */
+    uint64_t said_ms;              /* the last such warning */
+    uint64_t sent_ms;              /* last heartbeats of this leadership; 0: none yet */
+    uint64_t late;                 /* heartbeats sent too late */
+    uint64_t heard_from, heard_ms; /* last message of the leader; RAFT_NONE: none yet */
+    struct store_histogram gaps;
+    struct store_appends sent, received;
 };
 
 uint64_t leadership_since_ms(const struct store *s)
@@ -54,6 +65,101 @@ bool store_is_starting(struct store *s)
         store_leaderless_ms(s) < STARTING_ELECTIONS * replica_election_ms(s);
 }
 
+/* ---- figures ---- */
+
+static void init(struct store *s)
+{
+    s->leadership->gaps.bounds_us = gap_bounds_us;
+}
+
+static void count_append(struct store_appends *sum, const struct raft_msg *m)
+{
+    decree_assert(m->n_entries == 0 || m->entries != NULL);
+    if (m->type == RAFT_MSG_APPEND) {
+        sum->n++;
+        for (size_t i = 0; i < m->n_entries; i++) {
+            sum->bytes += m->entries[i].payload->len;
+        }
+    }
+}
+
+/* As in etcd, a heartbeat is late if it leaves more than two intervals after the last one, received
+ * or not. */
+void leadership_sent(struct store *s, const struct raft_update *u)
+{
+    struct leadership *x = s->leadership;
+    uint64_t now, took, n = 0;
+
+    for (size_t i = 0; i < u->n_msgs; i++) {
+        n += u->msgs[i].type == RAFT_MSG_HEARTBEAT;
+        count_append(&x->sent, &u->msgs[i]);
+    }
+    if (n == 0) {
+        if (s->links.n < 2) {
+            x->sent_ms = 0; /* there are no followers */
+        }
+        return;
+    }
+    now = replica_now(s);
+    decree_assert(x->sent_ms <= now);
+    took = x->sent_ms != 0 ? now - x->sent_ms : 0;
+    x->sent_ms = now;
+    if (took > 2 * (uint64_t)s->o.heartbeat_ms) {
+        x->late += n;
+        log_warn("heartbeats left late: this host or its disk is overloaded members=%" PRIu64
+                 " took_ms=%" PRIu64,
+            n, took);
+    }
+}
+
+static bool is_word_of_leader(const struct store *s, const struct raft_msg *m)
+{
+    decree_assert(m->to == s->id);
+    return (m->type == RAFT_MSG_APPEND || m->type == RAFT_MSG_HEARTBEAT) &&
+        m->from == s->status.leader && m->term == s->status.term;
+}
+
+static void end_gap(struct store *s, uint64_t now)
+{
+    decree_assert(s->leadership->heard_from != RAFT_NONE && now >= s->leadership->heard_ms);
+    store_histogram_add(&s->leadership->gaps, (now - s->leadership->heard_ms) * 1000);
+}
+
+void leadership_heard(struct store *s, const struct raft_msg *m)
+{
+    struct leadership *x = s->leadership;
+    uint64_t now;
+
+    decree_assert(m->to == s->id);
+    count_append(&x->received, m);
+    if (!is_word_of_leader(s, m)) {
+        return;
+    }
+    now = replica_now(s);
+    if (x->heard_from == m->from) {
+        end_gap(s, now);
+    }
+    x->heard_from = m->from;
+    x->heard_ms = now;
+}
+
+/* Counts the silence before a new election too: it is the most interesting gap. */
+static void restart_figures(struct store *s)
+{
+    struct leadership *x = s->leadership;
+
+    decree_assert(x->sent_ms <= replica_now(s));
+    if (x->heard_from != RAFT_NONE && x->heard_from != s->status.leader) {
+        end_gap(s, replica_now(s));
+        x->heard_from = RAFT_NONE;
+    }
+    if (!replica_leads(s)) {
+        x->sent_ms = 0;
+    }
+}
+
+/* ---- the log ---- */
+
 static void on_leader_changed(struct store *s, uint64_t leader_before)
 {
     struct leadership *x = s->leadership;
@@ -85,6 +191,7 @@ static void status(struct store *s, const struct raft_status *before)
     if (before->leader != s->status.leader) {
         on_leader_changed(s, before->leader);
     }
+    restart_figures(s);
 }
 
 /* Lists all unreachable voters in *out, and returns the number of all voters. */
@@ -137,7 +244,11 @@ static void metrics(const struct store *s, struct store_metrics *ret)
     /* The first leader after a start is no change: a rolling restart must not look like unrest. */
     ret->leader_changes = s->leadership->changes > 0 ? s->leadership->changes - 1 : 0;
     ret->leader_age_ms = ret->has_leader ? replica_now(s) - s->leadership->since_ms : 0;
+    ret->heartbeats_late = s->leadership->late;
+    ret->heartbeat_gaps = s->leadership->gaps;
+    ret->appends_sent = s->leadership->sent;
+    ret->appends_received = s->leadership->received;
 }
 
 const struct replica_part leadership_part = {
-    REPLICA_STATE(leadership), .tick = tick, .status = status, .metrics = metrics};
+    REPLICA_STATE(leadership), .init = init, .tick = tick, .status = status, .metrics = metrics};

@@ -12,7 +12,7 @@
     X(proposals)                                                                                   \
     X(membership)                                                                                  \
     X(read_rounds)                                                                                 \
-    X(apply) /* its slice only frees old rights */                                                 \
+    X(apply)                                                                                       \
     X(hand_over)                                                                                   \
     X(links_state)                                                                                 \
     X(incarnations)                                                                                \
@@ -22,9 +22,7 @@
     X(moved_members)                                                                               \
     X(disk_repair)                                                                                 \
     X(alarm_rules)                                                                                 \
-    X(heartbeat_stats)                                                                             \
     X(snapshot_receive)                                                                            \
-    X(old_keyspaces) /* after snapshot_receive, whose deinit may add one */                        \
     X(kept_values)                                                                                 \
     X(txn_cost)                                                                                    \
     /* Reads first: clients wait for them. */                                                      \
@@ -39,7 +37,6 @@
     X(compaction) /* before snapshot_save, which waits while a compaction is due */                \
     X(snapshot_save)                                                                               \
     X(snapshot_send)                                                                               \
-    X(log_memory) /* after snapshot_send, which needs entries */                                   \
     X(snapshot_export)                                                                             \
     X(client_hash)                                                                                 \
     X(consistency_check)                                                                           \

@@ -31,7 +31,6 @@ enum {
     /* Keys to read in a slice of a large range. Smaller replies leave in a single piece. */
     RANGE_SLICE_KEYS = 600,
     HASH_SLICE_BYTES = 256 << 10, /* its keys are seldom in the processor's cache */
-    AUTH_SLICE_BYTES = 64 << 10,
     /* A reply's own arrays; keys and values stay in the keyspace. A million keys take 72 MiB. */
     READ_ARENA_BYTES_MAX = 256 << 20,
 };
@@ -88,7 +87,6 @@ struct store {
     /* A large entry or txn is at work, over several turns. The keyspace is between two states, or
      * must not change: do not read, write or compact it. */
     bool closed;
-    unsigned auth_holds;   /* see replica_hold_auth */
     size_t read_keys_left; /* budget for the reads of this turn */
     size_t released_left;  /* calls that read rounds may still release in this turn */
 
@@ -177,21 +175,6 @@ static inline size_t replica_work_steps(void)
 static inline size_t replica_slice_calls(void)
 {
     return BUGGIFY("call_slice_short") ? 1 : SLICE_CALLS;
-}
-
-/* Bytes of users and roles to save or to hash in a slice. */
-static inline size_t replica_auth_bytes(void)
-{
-    return BUGGIFY("auth_slice_short") ? 1 : AUTH_SLICE_BYTES;
-}
-
-/* Sets *is_held. While such a flag is set, a change of users or roles waits, and so do the entries
- * behind it. So the holder must do a slice in each turn, and may wait for no disk or network. */
-static inline void replica_hold_auth(struct store *s, bool *is_held, bool holds)
-{
-    decree_assert(s->auth_holds >= *is_held);
-    s->auth_holds = s->auth_holds - *is_held + holds;
-    *is_held = holds;
 }
 
 /* Keys and values in the final reply to a call with parts; all other keys leave before it. */

@@ -340,7 +340,7 @@ int vitals_decode(struct bytes body, struct store_vitals *ret)
 
 /* ---- snapshot streams ---- */
 
-static void describe_before_header(struct wire *w, void *object)
+static void describe_begin(struct wire *w, void *object)
 {
     struct snap_begin *b = object;
 
@@ -349,25 +349,12 @@ static void describe_before_header(struct wire *w, void *object)
     wire_varint(w, &b->term);
     wire_varint(w, &b->id.term);
     wire_varint(w, &b->id.index);
+    wire_bytes(w, &b->header);
 }
 
-static void describe_begin(struct wire *w, void *object)
+struct buf *snap_begin_encode(const struct snap_begin *b)
 {
-    decree_assert(w->reads);
-    describe_before_header(w, object);
-    wire_bytes(w, &((struct snap_begin *)object)->header);
-}
-
-struct strbuf snap_begin_start(const struct snap_begin *b, size_t more)
-{
-    enum { NUMBERS_BYTES_MAX = 1 + 4 * 10 };
-    struct strbuf frame = strbuf_begin_buf(NUMBERS_BYTES_MAX + b->header.len + more);
-
-    decree_assert(b->header.data != NULL || b->header.len == 0);
-    wire_append(describe_before_header, b, &frame);
-    enc_varint(&frame, b->header.len + more);
-    strbuf_append_bytes(&frame, b->header);
-    return frame;
+    return wire_encode(describe_begin, b);
 }
 
 int snap_begin_decode(struct bytes body, struct snap_begin *ret)

@@ -98,9 +98,7 @@ struct snap_begin {
     struct raft_entry_id id;
     struct bytes header; /* as in the snapshot file */
 };
-/* Begins the frame for a header with `more` bytes behind b->header. The caller appends them, and
- * gets the frame from strbuf_take_buf. */
-struct strbuf snap_begin_start(const struct snap_begin *b, size_t more);
+struct buf *snap_begin_encode(const struct snap_begin *b);
 int snap_begin_decode(struct bytes body, struct snap_begin *ret);
 
 /* A FRAME_SNAP_PIECE is the kind byte and the piece. */

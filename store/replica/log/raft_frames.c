@@ -7,7 +7,7 @@
 #include "forwarded_calls.h"
 #include "forwarded_once.h"
 #include "frame_codec.h"
-#include "heartbeat_stats.h"
+#include "leadership.h"
 #include "log_writes.h"
 
 void raft_frames_send(struct store *s, const struct raft_update *u)
@@ -23,7 +23,7 @@ void raft_frames_send(struct store *s, const struct raft_update *u)
     if (u->n_msgs != 0) {
         s->env->flush(s->env->data);
     }
-    heartbeat_stats_sent(s, u);
+    leadership_sent(s, u);
 }
 
 static size_t entries_bytes(const struct raft_msg *m)
@@ -75,7 +75,7 @@ static void step(struct store *s, uint64_t from, const struct raft_msg *m)
     int rc;
 
     decree_assert(m->from == from && m->to == s->id);
-    heartbeat_stats_heard(s, m);
+    leadership_heard(s, m);
     if (m->n_entries != 0 && !log_writes_have_room(s, m->n_entries, entries_bytes(m))) {
         log_debug("entries dropped: the log has no room from=%016" PRIx64, from);
         if (m->type == RAFT_MSG_PROPOSE && replica_leads(s) && m->term == s->status.term) {

@@ -1,21 +1,16 @@
 /* Lists of users, of roles, or of a role's permissions. Each may have megabytes.
+ * So a turn answers only one, and the owners of the calls take turns.
  *
- *     queued --one at a time--> listing --a slice in each turn--> answered
- *
- * The owners of the calls take turns. A list that fits into its first slice leaves without parts.
- * An entry that changes users or roles waits for the open list. The next list then waits for all
+ * An entry that changes users or roles waits for an open visit. The next call then waits for all
  * entries that were committed meanwhile. */
 #include "auth_list.h"
 
 #include "access.h"
 #include "call_queue.h"
 
-enum { LIST_SLICE_BYTES = 16 << 10 /* their JSON may be six times as long */ };
-
 struct auth_list {
     struct call_queue queue;
     struct list open;   /* at most one call */
-    size_t listed;      /* items of the open call */
     uint64_t held_back; /* entries up to this index have waited for a list */
 };
 
@@ -43,31 +38,14 @@ bool auth_list_holds_back(struct store *s)
     return !list_empty(&x->open);
 }
 
-static void next_slice(struct store *s, struct store_call *c)
+static void answer(struct store *s, struct store_call *c)
 {
-    struct auth_list *x = s->auth_list;
-    struct access_slice slice = {.from = x->listed,
-        .items = c->part != NULL ? replica_work_steps() : SIZE_MAX,
-        .bytes = c->part != NULL ? LIST_SLICE_BYTES : SIZE_MAX};
     struct store_reply reply = {0};
-    struct store_part part = {.auth = &reply.auth};
     _cleanup_arena_ struct arena arena = {0};
-    int err = x->listed == 0 ? access_check_read(s, c, NULL) : 0;
+    int err = access_check_read(s, c, NULL);
 
-    decree_assert(c->state_ == &listing);
-    err = err < 0 ? err : access_answer(s, c, &slice, &arena, &reply.auth);
-    if (err < 0 || (x->listed == 0 && slice.from == slice.all)) {
-        call_answer(s, c, err, err < 0 ? NULL : &reply);
-        return;
-    }
-    part.n = slice.from - x->listed;
-    part.about = slice.all;
-    x->listed = slice.from;
-    if (c->part(c, &part) && slice.from == slice.all) {
-        reply.auth.n_names = reply.auth.n_permissions = 0;
-        reply.auth.in_parts = true;
-        call_answer(s, c, 0, &reply);
-    }
+    err = err < 0 ? err : access_answer(s, c, &arena, &reply.auth);
+    call_answer(s, c, err, err < 0 ? NULL : &reply);
 }
 
 static bool turn(struct store *s)
@@ -81,13 +59,12 @@ static bool turn(struct store *s)
     }
     if (list_empty(&x->open) && s->applied >= x->held_back && !call_queue_is_empty(&x->queue)) {
         call_move(s, call_queue_next(&x->queue), &listing, &x->open);
-        x->listed = 0;
     }
     c = call_first(&x->open);
     if (c != NULL && c->kind == STORE_AUTH_VISIT) {
         (void)c->part(c, &(struct store_part){0});
     } else if (c != NULL) {
-        next_slice(s, c);
+        answer(s, c);
     }
     return !list_empty(&x->open) || !call_queue_is_empty(&x->queue);
 }

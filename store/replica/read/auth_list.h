@@ -5,7 +5,7 @@
 #include "replica_impl.h"
 
 void auth_list_add(struct store *s, struct store_call *c);
-/* Ask before a change of users or roles is applied. True: a long list is under way, for some turns.
+/* Ask before a change of users or roles is applied. True: a visit is under way, for some turns.
  */
 bool auth_list_holds_back(struct store *s);
 

@@ -95,7 +95,7 @@ static int answer(
     case STORE_DEFRAGMENT:
         return 0;
     case STORE_AUTH_STATUS:
-        return access_answer(s, c, NULL, arena, &ret->auth);
+        return access_answer(s, c, arena, &ret->auth);
     default:
         decree_assert(c->kind == STORE_STATUS);
         answer_status(s, &ret->status);

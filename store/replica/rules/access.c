@@ -1,8 +1,8 @@
 /* Keeps s->auth: entries of the log change it, and snapshots replace it.
  *
- * A user is recognized where the call arrives (store/api/login/login.c). What the user may do is decided
- * here: for a read when it is answered, for a write when its entry is applied. Both name the
- * revision of users and rights under which the user was recognized. If it is not the present
+ * A user is recognized where the call arrives (store/api/login/login.c). What the user may do is
+ * decided here: for a read when it is answered, for a write when its entry is applied. Both name
+ * the revision of users and rights under which the user was recognized. If it is not the present
  * revision, the user may be another one by now, or none. */
 #include "access.h"
 
@@ -273,43 +273,24 @@ struct auth *store_auth(struct store *s)
     return s->auth;
 }
 
-/* Takes a slice of n items of a size, each of which begins with its name. */
-static int list_names(const void *items, size_t n, size_t size, struct access_slice *slice,
-    struct arena *arena, struct auth_reply *ret)
+/* Takes n items of a size, each of which begins with its name. */
+static int list_names(
+    const void *items, size_t n, size_t size, struct arena *arena, struct auth_reply *ret)
 {
-    size_t most = MIN(n - slice->from, slice->items), bytes = 0;
-    const char **names = arena_calloc(arena, most + 1, sizeof(*names));
+    const char **names = arena_calloc(arena, n + 1, sizeof(*names));
 
-    decree_assert(size >= sizeof(char *) && slice->from <= n);
     if (names == NULL) {
         return DECREE_ETOO_LARGE;
     }
-    for (; ret->n_names < most && bytes < slice->bytes; ret->n_names++) {
-        names[ret->n_names] = *(char *const *)((const char *)items + slice->from++ * size);
-        bytes += strlen(names[ret->n_names]);
+    for (; ret->n_names < n; ret->n_names++) {
+        names[ret->n_names] = *(char *const *)((const char *)items + ret->n_names * size);
     }
     ret->names = names;
-    slice->all = n;
     return 0;
 }
 
-static void list_permissions(
-    const struct auth_role *r, struct access_slice *slice, struct auth_reply *ret)
-{
-    size_t most = MIN(r->n_permissions - slice->from, slice->items), bytes = 0;
-
-    decree_assert(slice->from <= r->n_permissions);
-    ret->permissions = most != 0 ? r->permissions + slice->from : NULL;
-    for (; ret->n_permissions < most && bytes < slice->bytes; ret->n_permissions++) {
-        const struct auth_permission *p = &r->permissions[slice->from++];
-
-        bytes += p->key.len + p->range_end.len;
-    }
-    slice->all = r->n_permissions;
-}
-
-int access_answer(struct store *s, const struct store_call *c, struct access_slice *slice,
-    struct arena *arena, struct auth_reply *ret)
+int access_answer(
+    struct store *s, const struct store_call *c, struct arena *arena, struct auth_reply *ret)
 {
     const struct auth_user *u;
     const struct auth_role *r;
@@ -320,21 +301,22 @@ int access_answer(struct store *s, const struct store_call *c, struct access_sli
     switch (c->kind) {
     case STORE_USER_GET:
         u = auth_find_user(s->auth, c->auth.name);
-        return u != NULL ? list_names(u->roles, u->n_roles, sizeof(*u->roles), slice, arena, ret)
+        return u != NULL ? list_names(u->roles, u->n_roles, sizeof(*u->roles), arena, ret)
                          : DECREE_EUSER_NOT_FOUND;
     case STORE_ROLE_GET:
         r = auth_find_role(s->auth, c->auth.role);
         if (r == NULL) {
             return DECREE_EROLE_NOT_FOUND;
         }
-        list_permissions(r, slice, ret);
+        ret->permissions = r->permissions;
+        ret->n_permissions = r->n_permissions;
         return 0;
     case STORE_USER_LIST:
         u = auth_users(s->auth, &n);
-        return list_names(u, n, sizeof(*u), slice, arena, ret);
+        return list_names(u, n, sizeof(*u), arena, ret);
     case STORE_ROLE_LIST:
         r = auth_roles(s->auth, &n);
-        return list_names(r, n, sizeof(*r), slice, arena, ret);
+        return list_names(r, n, sizeof(*r), arena, ret);
     default:
         decree_assert(c->kind == STORE_AUTH_STATUS);
         return 0;

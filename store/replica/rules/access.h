@@ -33,15 +33,8 @@ int access_check_entry(struct store *s, const struct entry *e, struct auth_progr
 
 /* Applies an ENTRY_AUTH. Returns the code of the answer. */
 int access_apply(struct store *s, const struct entry *e);
-/* Some items of a list of users, roles or permissions. */
-struct access_slice {
-    size_t from;         /* the first; set to the first of the next slice */
-    size_t items, bytes; /* limits; the last item may exceed the bytes */
-    size_t all;          /* set to the length of the list */
-};
-/* Answers STORE_AUTH_STATUS, or STORE_USER_… and STORE_ROLE_… with a slice of the list. Users and
- * roles must not change between the slices. */
-int access_answer(struct store *s, const struct store_call *c, struct access_slice *slice,
-    struct arena *arena, struct auth_reply *ret);
+/* Answers STORE_AUTH_STATUS, STORE_USER_… and STORE_ROLE_…. */
+int access_answer(
+    struct store *s, const struct store_call *c, struct arena *arena, struct auth_reply *ret);
 
 #endif

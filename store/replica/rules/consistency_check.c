@@ -32,8 +32,7 @@ struct consistency_check {
     uint64_t index;       /* index of the present hash; 0: none */
     uint64_t asker, term; /* the leader that asked, and its term */
     struct mvcc_hasher *hasher;
-    struct auth_hashing users; /* at the same index */
-    bool is_in_users;
+    uint64_t users; /* their hash, at the same index */
     /* on the leader */
     uint64_t begun_ms, due_ms;
     uint64_t round; /* index of the present comparison; 0: none */
@@ -53,18 +52,7 @@ static void close_hasher(struct store *s)
         k->hasher = mvcc_hasher_close(k->hasher);
         compaction_go_on(s);
     }
-    replica_hold_auth(s, &k->is_in_users, false);
     k->index = 0;
-}
-
-static void hash_users(struct store *s)
-{
-    struct consistency_check *k = s->consistency_check;
-
-    decree_assert(k->hasher != NULL);
-    replica_hold_auth(
-        s, &k->is_in_users, auth_hash_slice(s->auth, &k->users, replica_auth_bytes()));
-    replica_mark(s);
 }
 
 static void abort_check(struct store *s, int status)
@@ -87,8 +75,8 @@ static void begin(struct store *s)
     decree_assert(err == 0); /* the present revision can always be hashed */
     k->index = k->wanted;
     k->wanted = 0;
-    k->users = (struct auth_hashing){0};
-    hash_users(s);
+    k->users = auth_hash(s->auth);
+    replica_mark(s);
 }
 
 void consistency_check_applied(struct store *s)
@@ -122,8 +110,7 @@ void consistency_check_on_ask(struct store *s, uint64_t from, struct bytes body)
         ask.term != s->status.term) {
         return;
     }
-    if (ask.index >= s->applied + auth_is_changing(s->auth) &&
-        s->consistency_check->hasher == NULL) {
+    if (ask.index >= s->applied && s->consistency_check->hasher == NULL) {
         want(s, from, ask.term, ask.index);
     }
 }
@@ -252,15 +239,11 @@ static bool turn(struct store *s)
         return false;
     }
     decree_assert(k->wanted == 0 && k->asker != RAFT_NONE); /* no question comes meanwhile */
-    if (k->is_in_users) {
-        hash_users(s);
-        return false;
-    }
     if (mvcc_hasher_step(k->hasher, HASH_SLICE_BYTES)) {
         replica_mark(s);
         return false;
     }
-    hash = mvcc_hasher_value(k->hasher) ^ k->users.value;
+    hash = mvcc_hasher_value(k->hasher) ^ k->users;
     close_hasher(s);
     if (k->asker == s->id) {
         k->due_ms = MAX(k->due_ms, replica_now(s) + PERIOD_SHARE * (replica_now(s) - k->begun_ms));

@@ -240,9 +240,7 @@ static int write_snapshot(
     reader = mvcc_snapshot_open(m);
     do {
         strbuf_clear(&piece);
-        do {
-            more = mvcc_snapshot_next(reader, SNAP_PIECE_BYTES, &piece);
-        } while (mvcc_snapshot_is_within_record(reader));
+        more = mvcc_snapshot_next(reader, SNAP_PIECE_BYTES, &piece);
         snapshot_write(writer, strbuf_bytes(&piece));
         while (snap_writer_queued(writer) >= SNAP_WINDOW_BYTES) {
             wal_poll(w);

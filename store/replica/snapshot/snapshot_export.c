@@ -4,13 +4,8 @@
  *     PIECES --all pieces, end and padding written--> DIGEST
  *       `------ keyspace replaced, member stopped --> ENDED
  *
- * The header comes first. Its users and roles may have megabytes: each turn writes a slice of them,
- * whether the client reads or not.
- *
  * The keyspace goes away when a received snapshot replaces it or the member stops. Then the
  * client's stream is notified, and gets no more bytes. */
-#include "snapshot_export.h"
-
 #include <openssl/evp.h>
 
 #include "backup.h"
@@ -27,17 +22,14 @@ struct store_snapshot {
     void *data;
     enum export_stage stage;
     struct mvcc_snapshot *reader; /* NULL after the last piece */
-    bool is_in_header;
-    struct auth_saving users;
-    EVP_MD_CTX *sha; /* owned */
+    EVP_MD_CTX *sha;              /* owned */
     struct snap_encoder encoder;
     size_t taken;     /* of encoder.out */
     uint64_t dropped; /* bytes of the file before encoder.out */
 };
 
 struct snapshot_export {
-    struct list open;   /* struct store_snapshot */
-    uint64_t held_back; /* entries up to this index have waited for a header */
+    struct list open; /* struct store_snapshot */
 };
 
 static void init(struct store *s)
@@ -55,53 +47,14 @@ static void close_reader(struct store_snapshot *x)
     }
 }
 
-static void write_header_slice(struct store_snapshot *x)
-{
-    decree_assert(x->is_in_header && x->stage == EXPORT_PIECES);
-    x->is_in_header =
-        auth_save_backup_slice(x->s->auth, &x->users, AUTH_SLICE_BYTES, &x->encoder.out);
-    if (x->is_in_header) {
-        replica_mark(x->s);
-    } else {
-        snap_close_header(&x->encoder);
-    }
-}
-
-static struct store_snapshot *first_in_header(const struct store *s)
-{
-    list_for_each (it, &s->snapshot_export->open) {
-        struct store_snapshot *x = list_entry(it, struct store_snapshot, link);
-
-        decree_assert(x->stage != EXPORT_ENDED);
-        if (x->is_in_header) {
-            return x;
-        }
-    }
-    return NULL;
-}
-
-bool snapshot_export_holds_back(struct store *s)
-{
-    decree_assert(s->applied < s->commit);
-    if (first_in_header(s) == NULL) {
-        return false;
-    }
-    s->snapshot_export->held_back = s->commit;
-    return true;
-}
-
 static void write_piece(struct store_snapshot *x)
 {
     bool more;
 
     decree_assert(x->stage == EXPORT_PIECES && x->reader != NULL);
-    if (x->encoder.piece_at == 0) {
-        snap_open_piece(&x->encoder);
-    }
+    snap_open_piece(&x->encoder);
     more = mvcc_snapshot_next(x->reader, SNAP_PIECE_BYTES, &x->encoder.out);
-    if (!mvcc_snapshot_is_within_record(x->reader)) {
-        snap_close_piece(&x->encoder);
-    }
+    snap_close_piece(&x->encoder);
     if (!more) {
         close_reader(x);
         snap_encode_end(&x->encoder);
@@ -123,8 +76,7 @@ int store_snapshot_open(
     if (s->state != REPLICA_RUNNING) {
         return DECREE_ESTOPPED;
     }
-    if (n >= STORE_SNAPSHOTS_MAX || s->applied < s->snapshot_export->held_back ||
-        auth_is_changing(s->auth)) {
+    if (n >= STORE_SNAPSHOTS_MAX) {
         return DECREE_ETOO_MANY_REQUESTS;
     }
     if (replica_is_suspect(s, s->id)) {
@@ -144,18 +96,15 @@ int store_snapshot_open(
     x->reader = mvcc_snapshot_open(s->mvcc);
     list_add_tail(&s->snapshot_export->open, &x->link);
     snap_open_header(&x->encoder, id, s->cluster_id);
-    snapshot_header_begin(s, auth_backup_bytes(s->auth), &x->encoder.out);
-    (void)strbuf_reserve(&x->encoder.out, auth_backup_bytes(s->auth) + 2 * SNAP_PIECE_ROOM);
-    x->is_in_header = true;
-    write_header_slice(x);
+    snapshot_header_now(s, true, &x->encoder.out);
+    snap_close_header(&x->encoder);
     *ret = x;
     return 0;
 }
 
 static bool has_ready(const struct store_snapshot *x, size_t bytes)
 {
-    decree_assert(x->encoder.piece_at == 0 || x->taken == 0);
-    return x->encoder.piece_at == 0 && x->encoder.out.len - x->taken >= bytes;
+    return x->encoder.out.len - x->taken >= bytes;
 }
 
 static void fill(struct store_snapshot *x, size_t bytes)
@@ -179,7 +128,7 @@ bool store_snapshot_next(struct store_snapshot *x, size_t bytes, struct strbuf *
     size_t n;
 
     decree_assert(x->stage != EXPORT_ENDED);
-    if (!has_ready(x, bytes) && !x->is_in_header) {
+    if (!has_ready(x, bytes)) {
         fill(x, bytes);
     }
     if (!has_ready(x, bytes) && x->stage == EXPORT_PIECES) {
@@ -249,12 +198,8 @@ static void end_all(struct store *s, int status)
 static bool turn(struct store *s)
 {
     uint64_t live = mvcc_live_bytes(s->mvcc), history = mvcc_bytes(s->mvcc) - live;
-    struct store_snapshot *x = first_in_header(s);
 
     decree_assert(live <= mvcc_bytes(s->mvcc));
-    if (x != NULL) {
-        write_header_slice(x);
-    }
     if (!list_empty(&s->snapshot_export->open) &&
         history > (RETENTION_SHARE + retention_shares(&s->o.retention)) / 2 *
                 retention_bytes_max(s->o.quota_bytes, live) &&
@@ -266,7 +211,7 @@ static bool turn(struct store *s)
             history, s->o.quota_bytes);
         end_all(s, DECREE_ENO_SPACE);
     }
-    return x != NULL;
+    return false;
 }
 
 static void deinit(struct store *s)

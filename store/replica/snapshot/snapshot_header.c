@@ -45,15 +45,19 @@ void snapshot_header_write(const struct snap_header *h, struct strbuf *out)
     }
 }
 
-void snapshot_header_begin(const struct store *s, size_t users_bytes, struct strbuf *out)
+void snapshot_header_now(const struct store *s, bool is_backup, struct strbuf *out)
 {
+    _cleanup_strbuf_ struct strbuf users = {0};
+
     decree_assert(s->conf.n > 0); /* nobody could read it otherwise */
+    (is_backup ? auth_save_backup : auth_save)(s->auth, &users);
     write_front(&(struct snap_header){.cluster_id = s->cluster_id,
                     .revision = mvcc_revision(s->mvcc),
                     .conf = s->conf,
                     .members = s->members,
                     .alarms = s->alarms},
-        users_bytes, out);
+        users.len, out);
+    strbuf_append_bytes(out, strbuf_bytes(&users));
 }
 
 int snapshot_header_read(struct bytes b, struct snap_header *ret, struct err *reterr)

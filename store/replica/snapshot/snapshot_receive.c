@@ -15,9 +15,9 @@
 #include "compaction.h"
 #include "frame_codec.h"
 #include "log_writes.h"
-#include "old_keyspaces.h"
 #include "snapshot_header.h"
 #include "snapshot_save.h"
+#include "watches.h"
 
 enum { SORT_SLICE_VERSIONS = 2500 };
 
@@ -49,7 +49,7 @@ static void clear(struct store *s)
     if (r->writer != NULL) {
         snap_writer_abort(r->writer);
     }
-    old_keyspaces_add(s, r->loader != NULL ? mvcc_loader_abandon(r->loader) : r->built);
+    watches_leave_keyspace(s, r->loader != NULL ? mvcc_loader_abandon(r->loader) : r->built);
     strbuf_deinit(&r->header);
     *r = (struct snapshot_receive){0};
 }
@@ -223,7 +223,7 @@ static void swap_state(struct store *s, struct snap_header *h)
     decree_assert(r->built != NULL && r->id.index > s->commit);
     replica_abort(s, DECREE_ELEADER_CHANGED);
     s->mvcc = TAKE_PTR(r->built);
-    old_keyspaces_add(s, old);
+    watches_leave_keyspace(s, old);
     snapshot_header_take(s, h, disk_id(r));
     compaction_go_on(s);
 }

@@ -13,21 +13,26 @@
 #include "compaction.h"
 #include "snapshot_header.h"
 #include "snapshot_receive.h"
+#include "snapshot_send.h"
 
 enum { LOG_BYTES = 64 << 20 /* of entries, after which a snapshot is due: a restart reads them */ };
+
+enum {
+    MEMORY_BYTES_MAX = 32 << 20,
+    SLICE_ENTRIES = 20000, /* in a turn: more than apply.c applies in it */
+};
 
 enum save_state { SAVE_IDLE, SAVE_WRITING, SAVE_FINISHING };
 
 struct snapshot_save {
     enum save_state state;
     struct snap_writer *writer;
-    bool is_in_header;
-    struct auth_saving users;
     struct mvcc_snapshot *reader;
-    struct strbuf piece; /* under way, or without memory */
     struct wal_snapshot_id id;
     uint64_t begun_ms, retry_ms;
     uint64_t applied_bytes; /* s->applied_bytes at the beginning of the last snapshot */
+    uint64_t applied;    /* after the last turn: the simulator looks at new entries between turns */
+    uint64_t gone_bytes; /* of s->applied_bytes, those of entries that left memory */
 };
 
 static void close_reader(struct store *s)
@@ -36,8 +41,6 @@ static void close_reader(struct store *s)
 
     decree_assert(x->reader != NULL);
     x->reader = mvcc_snapshot_close(x->reader);
-    strbuf_deinit(&x->piece);
-    replica_hold_auth(s, &x->is_in_header, false);
     compaction_go_on(s);
 }
 
@@ -102,7 +105,7 @@ static bool is_due(const struct store *s)
 
     decree_assert(s->snap_index <= s->applied && x->applied_bytes <= s->applied_bytes);
     return s->state == REPLICA_RUNNING && x->state == SAVE_IDLE && snapshot_receive_is_idle(s) &&
-        !compaction_is_due(s) && !auth_is_changing(s->auth) && s->applied > s->snap_index &&
+        !compaction_is_due(s) && s->applied > s->snap_index &&
         (log_is_long(s) || BUGGIFY("snapshot_early")) && replica_now(s) >= x->retry_ms;
 }
 
@@ -114,7 +117,7 @@ static void begin(struct store *s)
 
     decree_assert(x->state == SAVE_IDLE && x->writer == NULL && x->reader == NULL);
     x->id = (struct wal_snapshot_id){.index = s->applied, .term = s->applied_term};
-    snapshot_header_begin(s, auth_saved_bytes(s->auth), &header);
+    snapshot_header_now(s, false, &header);
     if (snap_writer_open(s->wal, x->id, strbuf_bytes(&header), &x->writer, &err) < 0) {
         fail(s, err.text);
         return;
@@ -124,21 +127,6 @@ static void begin(struct store *s)
     x->begun_ms = replica_now(s);
     x->state = SAVE_WRITING;
     x->applied_bytes = s->applied_bytes;
-    x->users = (struct auth_saving){0};
-    replica_hold_auth(s, &x->is_in_header, true);
-}
-
-static void write_header_slice(struct store *s)
-{
-    struct snapshot_save *x = s->snapshot_save;
-    struct strbuf slice = strbuf_begin_buf(0);
-    bool more = auth_save_slice(s->auth, &x->users, replica_auth_bytes(), &slice);
-    _cleanup_buf_ struct buf *done = strbuf_take_buf(&slice);
-
-    decree_assert(x->is_in_header && x->writer != NULL);
-    snap_writer_extend_header(x->writer, done);
-    replica_hold_auth(s, &x->is_in_header, more);
-    replica_mark(s);
 }
 
 static void write_slice(struct store *s)
@@ -148,20 +136,16 @@ static void write_slice(struct store *s)
     decree_assert(x->writer != NULL && x->reader != NULL);
     for (int i = 0; i < SNAP_SLICE_PIECES; i++) {
         _cleanup_buf_ struct buf *done = NULL;
+        struct strbuf piece;
         bool more;
 
         if (snap_writer_queued(x->writer) >= SNAP_WINDOW_BYTES || BUGGIFY("save_slice_none")) {
             return; /* on_drain continues when there is room */
         }
-        if (x->piece.data == NULL) {
-            x->piece = strbuf_begin_buf(SNAP_PIECE_ROOM);
-        }
+        piece = strbuf_begin_buf(SNAP_PIECE_ROOM);
         more = mvcc_snapshot_next(
-            x->reader, BUGGIFY("save_piece_small") ? 1 : SNAP_PIECE_BYTES, &x->piece);
-        if (mvcc_snapshot_is_within_record(x->reader)) {
-            continue;
-        }
-        done = strbuf_take_buf(&x->piece);
+            x->reader, BUGGIFY("save_piece_small") ? 1 : SNAP_PIECE_BYTES, &piece);
+        done = strbuf_take_buf(&piece);
         snap_writer_write(x->writer, done);
         if (!more) {
             close_reader(s);
@@ -172,6 +156,38 @@ static void write_slice(struct store *s)
     }
 }
 
+/* A member without others keeps some entries for the first member that will join it. */
+static uint64_t entries_max(const struct store *s)
+{
+    decree_assert(s->o.snapshot_count > 0);
+    return s->o.snapshot_keep + (s->members.n > 1 ? s->o.snapshot_count : 0);
+}
+
+/* Limits the log in memory. Its entries serve members that are a little behind; a member that is
+ * further behind gets a snapshot. Nothing else reads applied entries, and a restart reads them from
+ * disk. So this limit does not depend on the snapshots on disk. */
+static void limit_memory(struct store *s)
+{
+    struct snapshot_save *x = s->snapshot_save;
+    struct raft_status now = replica_raft_now(s);
+    /* Members that are being sent a snapshot need all entries after theirs. */
+    uint64_t end = MIN(MIN(x->applied, now.stable), snapshot_send_floor(s));
+    uint64_t keep = now.first_index;
+
+    decree_assert(x->gone_bytes <= s->applied_bytes);
+    end = MIN(end, keep + SLICE_ENTRIES - 1);
+    while (keep <= end &&
+        (s->applied - keep >= entries_max(s) ||
+            s->applied_bytes - x->gone_bytes > MEMORY_BYTES_MAX)) {
+        x->gone_bytes += raft_entry_bytes(raft_entries(s->raft, keep, keep));
+        keep++;
+    }
+    if (keep > now.first_index) {
+        raft_compact(s->raft, s->applied, keep);
+    }
+    x->applied = s->applied;
+}
+
 static bool turn(struct store *s)
 {
     struct snapshot_save *x = s->snapshot_save;
@@ -180,12 +196,10 @@ static bool turn(struct store *s)
     if (is_due(s)) {
         begin(s);
     }
-    if (x->is_in_header) {
-        write_header_slice(s);
-    }
-    if (x->state == SAVE_WRITING && !x->is_in_header) {
+    if (x->state == SAVE_WRITING) {
         write_slice(s);
     }
+    limit_memory(s);
     return x->state == SAVE_WRITING && snap_writer_queued(x->writer) < SNAP_WINDOW_BYTES;
 }
 
@@ -206,7 +220,7 @@ static void abort_save(struct store *s, int status)
 {
     snapshot_save_abort(s);
     /* the received snapshot contains everything applied */
-    s->snapshot_save->applied_bytes = s->applied_bytes;
+    s->snapshot_save->applied_bytes = s->snapshot_save->gone_bytes = s->applied_bytes;
     decree_assert(status < 0 && s->snapshot_save->reader == NULL);
 }
 

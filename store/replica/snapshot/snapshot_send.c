@@ -21,12 +21,8 @@ struct snap_send {
     struct list link;
     uint64_t to;
     enum send_state state;
-    bool is_up;        /* the link */
-    bool full;         /* the link's queue is full, until replica_stream_ready */
-    bool is_in_header; /* `piece` is the first frame */
-    struct auth_saving users;
+    bool full; /* the link's queue is full, until replica_stream_ready */
     struct mvcc_snapshot *reader;
-    struct strbuf piece; /* under way, or without memory */
     struct raft_entry_id id;
     uint64_t pieces, bytes, begun_ms, progress_ms;
     uint64_t applied_bytes; /* s->applied_bytes at the opening of the reader */
@@ -60,8 +56,6 @@ static void close_reader(struct store *s, struct snap_send *x)
     decree_assert((x->reader != NULL) == (x->state == SEND_SENDING));
     if (x->reader != NULL) {
         x->reader = mvcc_snapshot_close(x->reader);
-        strbuf_deinit(&x->piece);
-        replica_hold_auth(s, &x->is_in_header, false);
         compaction_go_on(s);
     }
 }
@@ -110,24 +104,13 @@ void snapshot_send_start(struct store *s, uint64_t to)
     s->env->stream_open(s->env->data, to);
 }
 
-static void write_header_slice(struct store *s, struct snap_send *x)
-{
-    decree_assert(x->state == SEND_SENDING && x->pieces == 0);
-    replica_hold_auth(
-        s, &x->is_in_header, auth_save_slice(s->auth, &x->users, replica_auth_bytes(), &x->piece));
-    if (!x->is_in_header) {
-        x->full = !s->env->stream_send(s->env->data, x->to, strbuf_take_buf(&x->piece));
-    }
-    replica_mark(s);
-}
-
 /* The reader opens only now: an unreachable member must not delay compaction. */
 static void begin(struct store *s, struct snap_send *x)
 {
     _cleanup_strbuf_ struct strbuf header = {0};
 
     decree_assert(x->state == SEND_OPENING && x->reader == NULL);
-    snapshot_header_begin(s, auth_saved_bytes(s->auth), &header);
+    snapshot_header_now(s, false, &header);
     x->id = (struct raft_entry_id){.term = s->applied_term, .index = s->applied};
     decree_assert(x->id.index != 0 && x->id.term <= s->status.term);
     x->reader = mvcc_snapshot_open(s->mvcc);
@@ -137,18 +120,9 @@ static void begin(struct store *s, struct snap_send *x)
     log_info("member is far behind: sending it a snapshot member=%016" PRIx64 " index=%" PRIu64
              " bytes=%" PRIu64,
         x->to, x->id.index, mvcc_snapshot_size(x->reader));
-    x->piece = snap_begin_start(
-        &(struct snap_begin){.term = s->status.term, .id = x->id, .header = strbuf_bytes(&header)},
-        auth_saved_bytes(s->auth));
-    write_header_slice(s, x);
-}
-
-static void begin_if_due(struct store *s, struct snap_send *x)
-{
-    decree_assert(x->is_up || x->state == SEND_OPENING);
-    if (x->state == SEND_OPENING && x->is_up && !auth_is_changing(s->auth)) {
-        begin(s, x);
-    }
+    x->full = !s->env->stream_send(s->env->data, x->to,
+        snap_begin_encode(&(struct snap_begin){
+            .term = s->status.term, .id = x->id, .header = strbuf_bytes(&header)}));
 }
 
 void replica_stream_ready(struct store *s, uint64_t to)
@@ -161,8 +135,9 @@ void replica_stream_ready(struct store *s, uint64_t to)
     decree_assert((x->state == SEND_OPENING) == (x->id.index == 0));
     x->progress_ms = replica_now(s);
     x->full = false;
-    x->is_up = true;
-    begin_if_due(s, x);
+    if (x->state == SEND_OPENING) {
+        begin(s, x);
+    }
     replica_mark(s);
 }
 
@@ -171,18 +146,13 @@ static void send_slice(struct store *s, struct snap_send *x)
     decree_assert(x->state == SEND_SENDING && x->reader != NULL);
     for (int i = 0; i < SNAP_SLICE_PIECES && !x->full; i++) {
         _cleanup_buf_ struct buf *frame = NULL;
+        struct strbuf piece = strbuf_begin_buf(SNAP_PIECE_ROOM);
         bool more;
 
-        if (x->piece.data == NULL) {
-            x->piece = strbuf_begin_buf(SNAP_PIECE_ROOM);
-            strbuf_append_char(&x->piece, (char)FRAME_SNAP_PIECE);
-        }
+        strbuf_append_char(&piece, (char)FRAME_SNAP_PIECE);
         more = mvcc_snapshot_next(
-            x->reader, BUGGIFY("send_piece_small") ? 1 : SNAP_PIECE_BYTES, &x->piece);
-        if (mvcc_snapshot_is_within_record(x->reader)) {
-            continue;
-        }
-        frame = strbuf_take_buf(&x->piece);
+            x->reader, BUGGIFY("send_piece_small") ? 1 : SNAP_PIECE_BYTES, &piece);
+        frame = strbuf_take_buf(&piece);
         if (frame->len > 1) {
             x->pieces++;
             x->bytes += frame->len - 1;
@@ -206,10 +176,7 @@ static bool turn(struct store *s)
         struct snap_send *x = list_entry(it, struct snap_send, link);
 
         decree_assert(x->state == SEND_SENDING || x->reader == NULL);
-        begin_if_due(s, x);
-        if (x->is_in_header) {
-            write_header_slice(s, x);
-        } else if (x->state == SEND_SENDING) {
+        if (x->state == SEND_SENDING) {
             send_slice(s, x);
         }
         more = more || (x->state == SEND_SENDING && !x->full);

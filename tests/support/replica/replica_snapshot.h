@@ -8,14 +8,6 @@
 #include "raft.h"
 #include "replica.h"
 
-/* The first frame of a stream. The caller owns it. */
-static inline struct buf *snap_begin_encode(const struct snap_begin *b)
-{
-    struct strbuf frame = snap_begin_start(b, 0);
-
-    return strbuf_take_buf(&frame);
-}
-
 /* Appends the header: all members of s are voters. */
 static inline void replica_snapshot_header(
     const struct store *s, uint64_t cluster_id, struct strbuf *out)

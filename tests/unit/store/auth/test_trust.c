@@ -149,11 +149,8 @@ TEST(trust, a_snapshot_has_everything_and_a_backup_only_public_keys)
         _cleanup_strbuf_ struct strbuf saved = {0};
         struct auth *b;
 
-        struct auth_saving saving = {0};
-
         if (is_backup) {
-            while (auth_save_backup_slice(a, &saving, 1, &saved)) {}
-            assert_int_equal(saved.len, auth_backup_bytes(a));
+            auth_save_backup(a, &saved);
         } else {
             auth_save(a, &saved);
         }

@@ -30,16 +30,12 @@ static const struct auth *users_of(struct sim *s, size_t i)
 
 static uint64_t hash_of(struct sim *s, size_t i)
 {
-    struct auth_hashing x = {0};
-
-    assert_false(auth_hash_slice(users_of(s, i), &x, SIZE_MAX));
-    return x.value;
+    return auth_hash(users_of(s, i));
 }
 
 static void header_of(struct sim *s, size_t i, struct strbuf *out)
 {
-    snapshot_header_begin(s->members[i].replica, auth_saved_bytes(users_of(s, i)), out);
-    auth_save(users_of(s, i), out);
+    snapshot_header_now(s->members[i].replica, false, out);
 }
 
 TEST(access, a_user_reaches_all_members_and_survives_restarts_and_snapshots)
@@ -85,7 +81,7 @@ static void add_large_users(struct sim *s, size_t i)
 }
 
 /* Members of the release before compute it in this way. */
-TEST(access, the_hash_of_users_is_the_same_in_slices_of_any_size)
+TEST(access, the_hash_of_users_is_that_of_older_releases)
 {
     _cleanup_strbuf_ struct strbuf saved = {0};
     struct sim s;
@@ -95,27 +91,18 @@ TEST(access, the_hash_of_users_is_the_same_in_slices_of_any_size)
     add_large_users(&s, leader);
     auth_save(users_of(&s, leader), &saved);
     low = crc32c(0, saved.data, saved.len);
-    for (size_t bytes = 1; bytes < 10 * saved.len; bytes *= 10) {
-        struct auth_hashing x = {0};
-
-        while (auth_hash_slice(users_of(&s, leader), &x, bytes)) {}
-        assert_int_equal(x.value, (uint64_t)crc32c(low, saved.data, saved.len) << 32 | low);
-    }
+    assert_int_equal(hash_of(&s, leader), (uint64_t)crc32c(low, saved.data, saved.len) << 32 | low);
     sim_deinit(&s);
 }
 
-/* Adds and deletes the first user, many times without a pause. Returns the number of rounds in
- * which a committed change has waited at member i. */
-static size_t change_without_pause(struct sim *s, size_t i, uint64_t ms)
+/* Adds and deletes the first user, many times without a pause. */
+static void change_without_pause(struct sim *s, size_t i, uint64_t ms)
 {
-    size_t waited = 0;
-
     for (uint64_t end = s->now_ms + ms, n = 0; s->now_ms < end || n % 2 != 0; n++) {
         struct sim_call c = {.call = {.kind = STORE_AUTH,
                                  .auth = {.action = n % 2 == 0 ? AUTH_USER_ADD : AUTH_USER_DELETE,
                                      .name = "a",
                                      .hash = "h"}}};
-        const struct store *r = s->members[i].replica;
 
         s->now_ms += SIM_HEARTBEAT_MS;
         for (size_t k = 0; k < s->n; k++) {
@@ -124,15 +111,13 @@ static size_t change_without_pause(struct sim *s, size_t i, uint64_t ms)
         sim_submit(s, i, &c);
         while (!c.done) {
             assert_true(sim_round(s));
-            waited += r->auth_holds > 0 && r->commit > r->applied;
         }
         assert_int_equal(c.status, 0);
     }
     sim_settle(s);
-    return waited;
 }
 
-TEST(access, changes_of_users_wait_for_the_slices_of_snapshots_and_comparisons)
+TEST(access, changes_of_users_do_not_disturb_snapshots_and_comparisons)
 {
     struct sim s;
     size_t behind, leader = scene_leave_behind(&s, 200, 10, &behind);
@@ -141,13 +126,12 @@ TEST(access, changes_of_users_wait_for_the_slices_of_snapshots_and_comparisons)
     add_large_users(&s, leader);
     scene_put_many(&s, leader, 200, 10);
     sim_start(&s, behind); /* gets a snapshot */
-    assert_int_not_equal(change_without_pause(&s, leader, CONSISTENCY_CHECK_MS + 5000), 0);
+    change_without_pause(&s, leader, CONSISTENCY_CHECK_MS + 5000);
     store_metrics(s.members[leader].replica, &m);
     assert_int_not_equal(m.hash_checks, 0);
     assert_int_equal(m.hash_differences, 0);
     sim_assert_equal(&s);
     for (size_t i = 0; i < 3; i++) {
-        assert_int_equal(s.members[i].replica->auth_holds, 0);
         sim_kill(&s, i);
     }
     scene_start_all(&s); /* from their own snapshots */
@@ -155,52 +139,6 @@ TEST(access, changes_of_users_wait_for_the_slices_of_snapshots_and_comparisons)
     sim_run(&s, 500);
     sim_assert_equal(&s);
     assert_null(auth_find_user(users_of(&s, behind), "a"));
-    sim_deinit(&s);
-}
-
-static void on_backup_end(void *data _unused_, int status _unused_) {}
-
-TEST(access, a_role_of_many_users_is_deleted_in_slices_and_no_snapshot_sees_half_of_it)
-{
-    enum { USERS = 2500 };
-    struct sim_call del = {
-        .call = {.kind = STORE_AUTH, .auth = {.action = AUTH_ROLE_DELETE, .role = "r"}}};
-    struct sim s;
-    size_t behind, leader = scene_leave_behind(&s, 200, 10, &behind), changing = 0;
-    struct store_snapshot *backup;
-    char name[8];
-
-    assert_int_equal(
-        change(&s, leader, (struct auth_change){.action = AUTH_ROLE_ADD, .role = "r"}), 0);
-    for (int i = 0; i < USERS; i++) {
-        (void)snprintf(name, sizeof(name), "%04d", i);
-        add_user(&s, leader, name);
-        if (i % 100 == 99) {
-            struct auth_change grant = {.action = AUTH_USER_GRANT, .name = name, .role = "r"};
-
-            assert_int_equal(change(&s, leader, grant), 0);
-        }
-    }
-    sim_submit(&s, leader, &del);
-    while (!del.done) {
-        struct store *r = s.members[leader].replica;
-
-        assert_true(sim_round(&s));
-        if (auth_is_changing(r->auth) && changing++ == 0) {
-            assert_int_equal(
-                store_snapshot_open(r, on_backup_end, NULL, &backup), DECREE_ETOO_MANY_REQUESTS);
-            sim_start(&s, behind);
-            snapshot_send_start(r, s.members[behind].id);
-            replica_stream_ready(r, s.members[behind].id);
-        }
-    }
-    assert_int_equal(del.status, 0);
-    assert_int_not_equal(changing, 0);
-    sim_run(&s, 3000);
-    sim_assert_equal(&s);
-    assert_null(auth_find_role(users_of(&s, behind), "r"));
-    assert_false(auth_has_role(users_of(&s, behind), "0099", "r"));
-    assert_false(auth_has_role(users_of(&s, behind), name, "r"));
     sim_deinit(&s);
 }
 
@@ -236,9 +174,7 @@ TEST(access, a_backup_has_the_users_but_not_the_secret_of_tokens)
             (struct auth_change){.action = AUTH_SET_SECRET, .secret = BYTES_LITERAL("secret!")}),
         0);
     header_of(&s, 0, &header);
-    snapshot_header_begin(s.members[0].replica, auth_backup_bytes(users_of(&s, 0)), &backup);
-    assert_false(
-        auth_save_backup_slice(users_of(&s, 0), &(struct auth_saving){0}, SIZE_MAX, &backup));
+    snapshot_header_now(s.members[0].replica, true, &backup);
     assert_non_null(memmem(header.data, header.len, "secret!", 7));
     assert_null(memmem(backup.data, backup.len, "secret!", 7));
     assert_int_equal(snapshot_header_read(strbuf_bytes(&backup), &h, NULL), 0);
@@ -653,12 +589,11 @@ TEST(access, large_txns_with_long_checks_leave_time_for_keepalives)
     sim_deinit(&s);
 }
 
-TEST_MAIN(UNIT(access, a_role_of_many_users_is_deleted_in_slices_and_no_snapshot_sees_half_of_it),
-    UNIT(access, keepalives_with_long_checks_leave_time_for_reads),
+TEST_MAIN(UNIT(access, keepalives_with_long_checks_leave_time_for_reads),
     UNIT(access, large_txns_with_long_checks_leave_time_for_keepalives),
     UNIT(access, a_user_reaches_all_members_and_survives_restarts_and_snapshots),
-    UNIT(access, the_hash_of_users_is_the_same_in_slices_of_any_size),
-    UNIT(access, changes_of_users_wait_for_the_slices_of_snapshots_and_comparisons),
+    UNIT(access, the_hash_of_users_is_that_of_older_releases),
+    UNIT(access, changes_of_users_do_not_disturb_snapshots_and_comparisons),
     UNIT(access, an_impossible_change_is_refused_with_the_reason_and_changes_nothing),
     UNIT(access, a_backup_has_the_users_but_not_the_secret_of_tokens),
     UNIT(access, without_users_a_snapshot_keeps_its_old_format),
