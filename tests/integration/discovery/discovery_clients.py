@@ -22,7 +22,7 @@ class Clients(unittest.TestCase):
         self.leader, self.root, self.third = self.lab.found()
 
     def kill_leader(self):
-        self.assertRegex(self.root.root("status", "-o", "table"), r"m1 .*leader")
+        self.assertRegex(self.root.root("status", "-o", "table"), r" m1 .* self ")
         self.leader.kill9()
         until(LIMIT_S, "a new leader", lambda: self.root.attempt("put", "/a", "1").returncode == 0, 0.2)
 
