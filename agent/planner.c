@@ -12,6 +12,7 @@
 #include <inttypes.h>
 
 #include "agent_impl.h"
+#include "catalog_keys.h"
 #include "host_record.h"
 #include "log.h"
 #include "plan_keys.h"
@@ -226,6 +227,12 @@ static void read_proposed(struct planner *p)
     struct round *r = &p->round;
 
     r->sync = sync_free(r->sync);
+    /* A plan proposes no instances, and a host may not read their place in it. */
+    if (bytes_starts_with(
+            mirror_region_start(r->mirror, r->n_overlaid), BYTES_LITERAL(CATALOG_KEYS))) {
+        on_proposed(p, &(struct v3_reply){.outcome = V3_OK});
+        return;
+    }
     r->request = v3_post(p->agent->client, V3_READ, "/kv/range",
         json_pack("{s:o, s:o, s:o, s:o}", "key",
             proposed_key(mirror_region_start(r->mirror, r->n_overlaid)), "range_end",
