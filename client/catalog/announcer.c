@@ -4,6 +4,7 @@
 #include "announcer.h"
 
 #include "catalog_writer.h"
+#include "grpc.h"
 #include "health_probe.h"
 #include "list.h"
 #include "log.h"
@@ -29,7 +30,7 @@ struct announcer {
     char *node, *address;          /* owned */
     struct list instances;         /* owned */
     enum v3_outcome logged;
-    bool has_written, was_refused;
+    bool is_refused;
 };
 
 static void log_denial(const struct announcer *a, const char *key)
@@ -45,8 +46,7 @@ static void on_reply(void *data, const char *key, const struct v3_reply *reply)
 {
     struct announcer *a = data;
 
-    a->has_written |= key != NULL && reply->outcome == V3_OK;
-    a->was_refused |= reply->outcome == V3_REFUSED;
+    a->is_refused |= reply->outcome == V3_REFUSED && reply->grpc_code != GRPC_RESOURCE_EXHAUSTED;
     if (reply->outcome == a->logged ||
         (reply->outcome == V3_OK && catalog_writer_trouble(a->writer) != NULL)) {
         return;
@@ -71,7 +71,7 @@ static int encode(struct instance *x, const struct catalog_check *check, struct 
     if (announce_spec_encode(&x->spec, x->announcer->node, x->address, check, &x->key, out, &e) <
         0) {
         log_error("cannot announce %s: %s", x->spec.texts[ANNOUNCE_SERVICE], e.text);
-        x->announcer->was_refused = true;
+        x->announcer->is_refused = true;
     }
     return e.code;
 }
@@ -194,7 +194,7 @@ void announcer_leave(struct announcer *a)
 
 bool announcer_is_refused(const struct announcer *a)
 {
-    return a->was_refused && !a->has_written;
+    return a->is_refused;
 }
 
 struct announcer *announcer_new(

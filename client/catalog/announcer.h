@@ -22,7 +22,7 @@ void announcer_want(struct announcer *a, const struct announce_spec *spec);
 void announcer_commit(struct announcer *a);
 /* Removes all instances at once. Runs the loop meanwhile, for a few seconds at most. */
 void announcer_leave(struct announcer *a);
-/* Has it been refused, without any success before? */
+/* Has the store ever refused its login or its rights? */
 bool announcer_is_refused(const struct announcer *a);
 
 #endif

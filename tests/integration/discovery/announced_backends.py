@@ -22,11 +22,11 @@ class Example(unittest.TestCase):
         install_gateway(first, "decree-dns")
         first.run("systemctl start decreed")
         follow_manual(first, "decree-dns")
-        for hosts, words in (fronts, "--group front"), (apps, "--group app --announce app"):
+        for hosts, words in (fronts, "--group front"), (apps, "--group app"):
             for host in hosts:
                 host.run("mkdir -p /etc/decree/conf.d; " + join_command(first, f"--agent {words}"))
                 wait(first, f"decree get _decree/hosts/{host.name} | grep takes_site")
-        for path in *EXAMPLES.glob("app/**/*.*"), *EXAMPLES.glob("front/**/*.*"):
+        for path in EXAMPLES.rglob("*"):
             if path.is_file():
                 first.copy(path, f"/root/site/{path.relative_to(EXAMPLES)}")
         first.run("decree apply /root/site --yes --strict")

@@ -1,2 +1,8 @@
 decree_integration_test(dns_records NEEDS decree-dns)
 decree_integration_test(dns_diff_coredns LONG NEEDS decree-dns)
+decree_integration_test(announce NEEDS decree-dns)
+decree_integration_test(consul_gateway NEEDS decree-consul)
+decree_integration_test(announced_backends LONG NEEDS decree-dns)
+decree_integration_test(discovery_clients LONG NEEDS decree-dns decree-consul)
+decree_integration_test(gateway_units LONG NEEDS decree-dns decree-consul)
+decree_integration_test(gateway_packages RELEASE programs)
