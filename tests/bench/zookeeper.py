@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Debian's ZooKeeper with Java's defaults, beside one member with decree-zk: processor time for each
 request, and resident memory. 8 sessions each keep 8 requests under way, on 1,000 znodes of 100 bytes.
-The sides take turns. The first round warms Java up; the table has the medians of the other rounds."""
+The sides take turns. The first half of the rounds warms Java up; the table has the medians of the rest."""
 
 import argparse
 import contextlib
@@ -52,7 +52,7 @@ def row(name, theirs, gateway, store):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--requests", type=int, default=30000, help="in each round")
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--rounds", type=int, default=6)
     given = parser.parse_args()
     with Cluster(parent="/var/tmp") as cluster:
         member = cluster.start()
@@ -64,8 +64,8 @@ def main():
                     session.call(*z.multi(*(z.create(f"/n{i}", DATA) for i in range(NODES))))
             for name, op_of in LOADS.items():
                 rounds = [measure([original], op_of, given.requests) + measure([gateway, member], op_of, given.requests)
-                          for _ in range(given.rounds + 1)]
-                row(name, *map(statistics.median, zip(*rounds[1:])))
+                          for _ in range(given.rounds)]
+                row(name, *map(statistics.median, zip(*rounds[given.rounds // 2:])))
             row("after the load, MB", *(rss_mb(s.pid) for s in (original, gateway, member)))
 
 
