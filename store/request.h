@@ -247,7 +247,6 @@ struct txn_reply {
     bool succeeded;           /* all compares held */
     struct txn_op_reply *ops; /* the replies of the list's operations, in order */
     size_t n_ops;
-    bool in_parts; /* a nested txn: it came as a part */
 };
 
 struct txn_op_reply {
@@ -289,17 +288,15 @@ struct lease_list_reply {
  *   - of a range: its first kvs; the reply has the rest;
  *   - of a delete: all its prevs;
  *   - of a txn: the kvs, prev or prevs of each reply with in_parts set;
- *   - of a txn with hundreds of operations: also each nested txn, in place of the lists within it;
  *   - of a time to live: all keys of the lease, as kvs without values;
  *   - of a list of leases: all its ids. */
 struct store_part {
     const struct kv *kvs;
-    const int64_t *ids;          /* instead of kvs */
-    const struct txn_reply *txn; /* the same, with n = 0 */
+    const int64_t *ids; /* instead of kvs */
     size_t n;
     bool prevs;   /* the list is a delete's prevs, not a range's kvs */
     size_t op;    /* txn: index of the list among all lists with in_parts, depth first; else 0 */
-    size_t about; /* estimated number of kvs in all parts, or of operations for `txn`; at least 1 */
+    size_t about; /* estimated number of kvs in all parts; at least 1 */
 };
 
 /* ---- checks ----

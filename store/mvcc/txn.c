@@ -12,11 +12,6 @@
 
 #include "err.h"
 
-enum {
-    PLANS_PER_STEP = 4,  /* of operations without a search */
-    WHOLE_OPS_MAX = 256, /* of a reply that is encoded in one piece */
-};
-
 void txn_enter(struct txn_run *x, const struct txn_request *t, struct txn_reply *reply)
 {
     decree_assert(x->depth < ARRAY_SIZE(x->levels));
@@ -133,8 +128,6 @@ static int choose(struct mvcc_work *w, struct txn_level *l)
     l->reply->n_ops = chosen(t, l->reply).n;
     l->reply->ops = arena_calloc(w->arena, l->reply->n_ops, sizeof(*l->reply->ops));
     l->chosen = true;
-    w->txn.n_ops += l->reply->n_ops;
-    w->steps -= MIN(w->steps, l->reply->n_ops / PLANS_PER_STEP); /* for the new memory */
     return l->reply->ops != NULL ? 0 : DECREE_ETOO_LARGE;
 }
 
@@ -153,16 +146,6 @@ static uint64_t expected(const struct mvcc *m, const struct txn_op *op)
                                 : op->kind == OP_PUT && op->put.prev_kv;
 }
 
-static bool plan_needs_search(const struct txn_op *op)
-{
-    decree_assert(op->kind != OP_TXN);
-    if (op->kind == OP_PUT) {
-        return op->put.ignore_value || op->put.ignore_lease;
-    }
-    return (op->kind == OP_RANGE ? op->range.range_end : op->del.range_end).len != 0 ||
-        (op->kind == OP_RANGE && op->range.revision > 0);
-}
-
 /* The first failure of a put is the client's answer, or else that of a read: etcd looks in this
  * order. */
 static int plan_op(struct mvcc_work *w, const struct txn_op *op)
@@ -171,9 +154,6 @@ static int plan_op(struct mvcc_work *w, const struct txn_op *op)
     int r = 0;
 
     decree_assert(!x->running && w->steps > 0);
-    if (++x->n_planned % PLANS_PER_STEP == 0 || plan_needs_search(op)) {
-        work_spend(w, 1);
-    }
     if (op->kind == OP_PUT) {
         r = write_check_ignored(w->m, &op->put);
         r = r == 0 ? write_check_lease(w->m, op->put.lease) : r;
@@ -405,7 +385,6 @@ static int step_op(struct mvcc_work *w, const struct txn_op *op, struct txn_op_r
     if (op->kind == OP_TXN) { /* its reply's header has no revision, as in etcd */
         work_spend(w, 1);
         txn_enter(&w->txn, op->txn, &reply->txn);
-        w->txn.levels[w->txn.depth - 1].first_parted = w->n_parted;
     } else if (!w->txn.running) {
         r = plan_op(w, op);
     } else {
@@ -414,28 +393,6 @@ static int step_op(struct mvcc_work *w, const struct txn_op *op, struct txn_op_r
         reply->revision = write_revision(&w->write);
     }
     return r;
-}
-
-/* Hands out the reply of a nested txn, if the whole reply is large. */
-static int leave(struct mvcc_work *w, struct txn_level *l)
-{
-    struct txn_run *x = &w->txn;
-
-    decree_assert(l->op == l->reply->n_ops && l->first_parted <= w->n_parted);
-    if (x->running && x->depth > 1 && x->n_ops > WHOLE_OPS_MAX && w->answer.part != NULL) {
-        if (w->steps == 0) {
-            return 1;
-        }
-        /* The parts within it move too. */
-        work_spend(w,
-            2 + l->op + (w->n_parted > l->first_parted ? (size_t)(w->about / WORK_PART_KEYS) : 0));
-        w->answer.part(w->answer.data,
-            &(struct store_part){.txn = l->reply, .op = l->first_parted, .about = x->n_ops});
-        l->reply->in_parts = true;
-        w->n_parted = l->first_parted + 1;
-    }
-    x->depth--;
-    return 0;
 }
 
 /* Plans or runs the operations of all levels. */
@@ -449,7 +406,7 @@ static int walk(struct mvcc_work *w)
 
         decree_assert(r != 0 || l->op <= l->reply->n_ops);
         if (r == 0 && l->op == l->reply->n_ops) {
-            r = leave(w, l);
+            x->depth--;
         } else if (r == 0) {
             r = step_op(w, &chosen(l->request, l->reply).ops[l->op], &l->reply->ops[l->op]);
             l->op += r == 0;

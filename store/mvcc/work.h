@@ -32,18 +32,16 @@ struct deletion {
 struct txn_level {
     const struct txn_request *request;
     struct txn_reply *reply;
-    size_t compares;     /* number of compares that were checked and hold */
-    bool chosen;         /* reply->succeeded names the branch */
-    size_t op;           /* next operation of that branch */
-    size_t first_parted; /* n_parted when it began to run */
+    size_t compares; /* number of compares that were checked and hold */
+    bool chosen;     /* reply->succeeded names the branch */
+    size_t op;       /* next operation of that branch */
 };
 
 struct txn_run {
     bool running;                               /* the plan is complete and checked */
     struct txn_level levels[TXN_DEPTH_MAX + 1]; /* levels[depth - 1] is the innermost */
     size_t depth;
-    size_t n_ops;                /* in the chosen branches, with the nested txns themselves */
-    size_t n_planned, n_run;     /* operations without them */
+    size_t n_run;                /* operations, without nested txns */
     int read_error;              /* of the first read that the plan refuses */
     struct index_cursor compare; /* next key of a compare over a range ... */
     uint64_t compare_left;       /* ... and the number of keys left; 0 = no such compare */

@@ -99,11 +99,6 @@ static void op(struct pbw *w, const struct txn_op_reply *o)
         delete_fields(w, &o->del);
         break;
     case OP_TXN:
-        if (o->txn.in_parts) {
-            pbw_gap(w, ENCODE_NESTED_TXN);
-            pbw_message(w, 3, item);
-            return;
-        }
         txn_fields(w, &o->txn);
         break;
     case OP_NONE:
@@ -364,13 +359,8 @@ void encode_part(struct pbw *w, enum store_kind kind, unsigned field, const stru
     }
 }
 
-static size_t txn_estimate(const struct txn_reply *r);
-
 size_t encode_part_estimate(const struct store_part *part, size_t about)
 {
-    if (part->txn != NULL) {
-        return txn_estimate(part->txn) * about / MAX(part->txn->n_ops, (size_t)1);
-    }
     if (part->ids != NULL) {
         return about * LEASE_ID_BYTES;
     }
@@ -384,7 +374,7 @@ static size_t txn_gaps(const struct txn_reply *r)
     for (size_t i = 0; i < r->n_ops; i++) {
         const struct txn_op_reply *o = &r->ops[i];
 
-        n += o->kind != OP_TXN ? 0 : o->txn.in_parts ? 1 : txn_gaps(&o->txn);
+        n += o->kind != OP_TXN ? 0 : txn_gaps(&o->txn);
         n += o->kind == OP_RANGE && o->range.in_parts;
         n += o->kind == OP_PUT && o->put.in_parts;
         n += o->kind == OP_DELETE && o->del.in_parts;
@@ -429,7 +419,7 @@ static size_t txn_estimate(const struct txn_reply *r)
             sum += encode_kvs_estimate(o->del.prevs, o->del.n_prevs);
             break;
         case OP_TXN:
-            sum += o->txn.in_parts ? 0 : txn_estimate(&o->txn);
+            sum += txn_estimate(&o->txn);
             break;
         case OP_NONE:
             break;

@@ -19,7 +19,6 @@ void encode_header(struct pbw *w, const struct store_header *h);
 enum {
     ENCODE_KVS = 2,        /* of RangeResponse */
     ENCODE_PREV_KVS = 3,   /* of DeleteRangeResponse */
-    ENCODE_NESTED_TXN = 4, /* of ResponseOp */
     ENCODE_LEASE_KEYS = 5, /* of LeaseTimeToLiveResponse */
     ENCODE_LEASES = 2,     /* of LeaseLeasesResponse */
     ENCODE_AUTH_ITEMS = 2, /* of the responses with users, roles or permissions */

@@ -72,7 +72,7 @@ static void add_json(struct reply_parts *p, const struct store_part *part, const
     segq_deinit(&list);
 }
 
-static void add_elements(struct reply_parts *p, const struct store_part *part)
+void reply_parts_add(struct reply_parts *p, const struct store_part *part)
 {
     struct pbw_gap *gap;
     struct segq *list;
@@ -102,18 +102,17 @@ static void add_elements(struct reply_parts *p, const struct store_part *part)
 
 /* ---- the message around the elements ---- */
 
-/* Encodes the reply with the gaps from `first` on, and sets their places. */
-static void encode_around(struct reply_parts *p, size_t first, const struct store_reply *reply,
-    bool is_nested, struct segq *out)
+/* Encodes the reply with its gaps, and sets their places. */
+static void encode_around(struct reply_parts *p, const struct store_reply *reply, struct segq *out)
 {
     size_t n = encode_gaps(p->kind, reply), at = 0;
     struct buf *b;
     struct pbw w;
 
-    decree_assert(p->n_gaps <= first + n);
-    reserve(p, first + n);
+    decree_assert(p->n_gaps <= n);
+    reserve(p, n);
     pbw_init(&w, encode_reply_estimate(p->kind, reply));
-    pbw_set_gaps(&w, p->gaps + first, n, p->json != NULL);
+    pbw_set_gaps(&w, p->gaps, n, p->json != NULL);
     encode_reply(&w, p->kind, reply);
     if (p->json != NULL) {
         _cleanup_strbuf_ struct strbuf text = {0};
@@ -124,26 +123,21 @@ static void encode_around(struct reply_parts *p, size_t first, const struct stor
         pbw_deinit(&w);
         b = buf_copy(strbuf_bytes(&text));
     } else {
-        if (is_nested) {
-            pbw_message(&w, ENCODE_NESTED_TXN, 0);
-        } else {
-            pbw_grpc_prefix(&w, pbw_size(&w));
-        }
-        pbw_place_gaps(&w, p->gaps + first, n);
+        pbw_grpc_prefix(&w, pbw_size(&w));
+        pbw_place_gaps(&w, p->gaps, n);
         b = pbw_take(&w, &at);
     }
     segq_append_buf(out, b, at);
 }
 
-/* Appends the reply with the lists from `first` on, and forgets these lists. */
-static void put_together(struct reply_parts *p, size_t first, const struct store_reply *reply,
-    bool is_nested, struct segq *out)
+/* Appends the reply with its lists, and forgets these lists. */
+static void put_together(struct reply_parts *p, const struct store_reply *reply, struct segq *out)
 {
     struct segq around = {0};
     size_t done = 0;
 
-    encode_around(p, first, reply, is_nested, &around);
-    for (size_t i = first; i < p->n_gaps; i++) {
+    encode_around(p, reply, &around);
+    for (size_t i = 0; i < p->n_gaps; i++) {
         struct segq *list = &p->lists[i];
 
         p->held -= list->held;
@@ -160,28 +154,7 @@ static void put_together(struct reply_parts *p, size_t first, const struct store
     }
     segq_move(out, &around, around.bytes);
     segq_deinit(&around);
-    p->n_gaps = first;
-}
-
-/* Its header is empty, as in etcd. */
-static void add_txn(struct reply_parts *p, const struct store_part *part)
-{
-    struct segq whole = {0};
-
-    put_together(p, part->op, &(struct store_reply){.txn = *part->txn}, true, &whole);
-    reserve(p, part->op + 1);
-    p->lists[part->op] = whole;
-    p->gaps[part->op] = (struct pbw_gap){.field = ENCODE_NESTED_TXN, .bytes = whole.bytes};
-    p->held += whole.held;
-}
-
-void reply_parts_add(struct reply_parts *p, const struct store_part *part)
-{
-    if (part->txn != NULL) {
-        add_txn(p, part);
-    } else {
-        add_elements(p, part);
-    }
+    p->n_gaps = 0;
 }
 
 void reply_parts_finish(struct reply_parts *p, const struct store_reply *reply, struct segq *out)
@@ -189,10 +162,10 @@ void reply_parts_finish(struct reply_parts *p, const struct store_reply *reply, 
     struct store_reply around = *reply;
 
     if (p->kind == STORE_RANGE) {
-        add_elements(p, &(struct store_part){.kvs = reply->range.kvs, .n = reply->range.n_kvs});
+        reply_parts_add(p, &(struct store_part){.kvs = reply->range.kvs, .n = reply->range.n_kvs});
         around.range.in_parts = true;
         around.range.n_kvs = 0;
     }
-    put_together(p, 0, &around, false, out);
+    put_together(p, &around, out);
     decree_assert(p->held == 0);
 }

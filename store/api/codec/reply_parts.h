@@ -1,7 +1,6 @@
 /* Encodes a large reply which the store delivers in parts (store_part_cb). The elements of long
  * lists are encoded as they come. The message around them needs their total size, so it is encoded
  * at the end, with gaps (proto_write.h), and the elements are moved into the gaps without a copy.
- * A nested txn that comes as a part is put together in the same way, and becomes a single element.
  */
 #ifndef DECREE_STORE_API_REPLY_PARTS_H
 #define DECREE_STORE_API_REPLY_PARTS_H

@@ -326,6 +326,17 @@ def case_nested_txns(meter):
             cluster.members[0].call("/v3/kv/txn", {"success": txns})
 
 
+def case_raised_txn_limit(meter):
+    names = keys(meter.size(200_000))
+    with meter.cluster(1, "--max-txn-ops=10000") as cluster:
+        c = Grpc(cluster.members[0])
+        c.load(names)
+        gets = [field(2, field(1, field(1, key))) for key in names[::5]]
+        with meter.step(f"a txn with {len(gets)} nested gets"):
+            c.call("KV/Txn", b"".join(field(2, field(4, b"".join(gets[at:at + 200])))
+                                      for at in range(0, len(gets), 200)))
+
+
 def case_nested_ranges(meter):
     """The cost of each range is looked up, which takes longer among keys with a weight."""
     names = keys(meter.size(200_000))
