@@ -63,7 +63,7 @@ enum ct_kind {
     X(EXEC_SETTLE, DURATION, "exec.settle", "exec-settle", "", "an end so soon after a change undoes the change [1s]") \
     X(CONFIG, LIST, "", "config", "", "a file of HCL or JSON, or a directory of them; may be repeated") \
     X(TEMPLATE, LIST, "template", "template", "", "SOURCE:DESTINATION[:COMMAND]; may be repeated") \
-    X(ONCE, BOOL, "", "once", "", "write all files, run their commands, and end") \
+    X(ONCE, BOOL, "once", "once", "", "write all files, run their commands, and end") \
     X(DRY, BOOL, "", "dry", "", "print the files that would change, and run nothing") \
     X(PARSE_ONLY, BOOL, "", "parse-only", "", "only read configuration and templates") \
     X(ADDRESS, TEXT, "consul.address consul", "consul-addr consul", "CONSUL_HTTP_ADDR", "Consul, or Decree's address for Consul's API [127.0.0.1:8500]") \

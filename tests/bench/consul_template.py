@@ -32,7 +32,7 @@ def prepare(host, consul, templates, keys):
         if consul:
             consul.call("txn", [{"KV": {"Verb": "set", "Key": n, "Value": b64("10.0.0.1:80")}} for n in names])
         else:
-            host.client.call("/kv/txn", {"success": [
+            host.client.call("/v3/kv/txn", {"success": [
                 {"request_put": {"key": b64(f"/{n}"), "value": b64("10.0.0.1:80")}} for n in names]})
 
 

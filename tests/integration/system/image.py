@@ -15,7 +15,14 @@ import unittest
 import packages
 from cluster import TOP, program, until
 
-ENTER = """ip link set lo up
+# An address and a default route, as a runtime gives them. The route leads nowhere.
+NETWORK = """ip link add eth0 type veth peer end
+for link in lo eth0 end; do ip link set $link up; done
+ip address add 10.88.0.2/24 dev eth0
+ip route add default via 10.88.0.1
+exec "$@"
+"""
+ENTER = """
 for name in null urandom; do mount --bind /dev/$name "$0/dev/$name"; done
 mount -t proc proc "$0/proc"
 exec chroot "$0" "$@"
@@ -56,7 +63,8 @@ class Image(unittest.TestCase):
         return outer, int(until(30, "the container starts", lambda: run("pgrep", "-P", str(outer.pid)).stdout))
 
     def test_a_store_and_a_program_under_the_agent(self):
-        store, store_pid = self.start(["unshare", "--net"], *self.config["process"]["args"])
+        store, store_pid = self.start(["unshare", "--net", "sh", "-ec", NETWORK, "sh"],
+                                      *self.config["process"]["args"])
         until(60, "the store has its CA", (self.root / "var/lib/decree/credentials").exists)
         decree = ["nsenter", "-t", str(store_pid), "-m", "-n", "-p", "-r", "decree"]
         until(60, "the store serves", lambda: run(*decree, "put", "/app/v", "one", env=self.env).returncode == 0)
@@ -78,7 +86,8 @@ class Image(unittest.TestCase):
 
     def test_the_agent_has_its_other_names(self):
         for name in "confd", "consul-template":
-            self.assertRegex(must("chroot", self.root, name, "-version", env=self.env), f"^{name} .*Decree")
+            said = must("unshare", "--mount", "sh", "-ec", ENTER, self.root, name, "-version", env=self.env)
+            self.assertRegex(said, f"^{name} .*Decree")
 
     def test_a_runtime_takes_it(self):
         process = {**self.config["process"], "terminal": False, "args": ["decreed", "--version"]}
