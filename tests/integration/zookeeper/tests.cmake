@@ -1,5 +1,5 @@
 decree_integration_test(zk_gateway NEEDS decree-zk)
-foreach(name zk_clients zk_diff zk_faults)
+foreach(name zk_clients zk_diff zk_faults zk_unit)
     decree_integration_test(${name} LONG NEEDS decree-zk)
 endforeach()
 decree_test(integration/zk_locks LONG NEEDS decreed decree-zk ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin
