@@ -230,7 +230,7 @@ static void on_permit(struct upstream *u, const struct v3_http_result *result)
         (void)json_object_clear(permits);
     }
     (void)json_object_setn_new_nocheck(permits, c->permit, sizeof(struct digest),
-        json_integer((json_int_t)(uv_now(u->gateway->loop) + PERMIT_MS)));
+        json_integer((json_int_t)uv_now(u->gateway->loop) + PERMIT_MS));
     local_api_serve(c);
 }
 

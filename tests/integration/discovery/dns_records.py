@@ -38,6 +38,7 @@ STORE = {
     "one.ns.dns": {"host": "10.7.0.1"},
     "one.apex.dns": {"host": "10.7.0.2"},
     **{f"s{i}.many": {"host": f"10.8.0.{i}", "port": 80} for i in range(100)},
+    **{f"to{i}.maze{k}": {"host": f"maze{i}.{DOMAIN}"} for i in range(10) for k in range(10)},
 }
 SHOP = "shop 10.1.0.1, shop 10.1.0.2"
 # The question, the answer, and the additional section.
@@ -103,6 +104,7 @@ class Answers(unittest.TestCase):
         self.assertEqual(self.gateway.lookup(DOMAIN), ["10.7.0.2"])
         self.assertEqual(self.gateway.lookup(DOMAIN, "NS"), [f"one.ns.dns.{DOMAIN}."])
         self.assertEqual(self.gateway.lookup("example.net"), "REFUSED")
+        self.assertEqual(self.gateway.lookup(f"maze0.{DOMAIN}"), "SERVFAIL")
         self.assertEqual(self.gateway.lookup(DOMAIN, "AXFR"), "REFUSED")
         self.assertEqual(self.gateway.log().count("port must be a whole number"), 1)
         self.assertEqual(self.gateway.metrics()["decree_dns_broken_records"], 1)
