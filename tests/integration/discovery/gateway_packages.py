@@ -4,7 +4,7 @@ import tempfile
 import unittest
 
 from booted import Host
-from gateway_units import SOURCES, try_gateways
+from gateway_units import SOURCES, follow_manual, try_gateways
 from packages import BOTH, bring, build
 from under_systemd import wait_show
 
@@ -28,7 +28,7 @@ class Packages(unittest.TestCase):
                 self.assertIn(f"man8/{name}.8.gz", host.run(f"dpkg -L {name}").stdout)
             try_gateways(self, host)
             for name in set(NAMES) - {"decree-dns", "decree-consul"}:
-                host.run(f"decree program add {name} /var/lib/{name} --write /,_decree/; systemctl start {name}")
+                follow_manual(host, name)
 
             before = pids()
             host.run(f"echo '# mine' >>/etc/decree/decree-dns.conf; dpkg -i {DEBS}\n"
