@@ -24,6 +24,7 @@ struct apply {
     struct tree secrets;
     struct strbuf marks; /* of the store and of the site */
     char *message;
+    bool is_revert;
 
     /* in the store */
     json_t *records;

@@ -69,11 +69,25 @@ static void decide(struct apply *a, struct states s)
     site_diff_value(s.k, action, strbuf_bytes(&a->marks), apply_rows(a, "values"), &a->text);
 }
 
+/* A version may name a key that was there already, with the same value. Its revert must leave it.
+ */
+static bool is_from_version(const struct apply *a, const struct tree_entry *now)
+{
+    v3_for_each (record, a->records) {
+        if (v3_int(record, "revision") == now->revision) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int compare_key(struct apply *a, struct bytes key, const struct tree_entry *last_secret)
 {
     const struct tree_entry *last = tree_find(&a->last.values, key), *now = tree_find(&a->now, key);
     const struct tree_entry *wanted = tree_find(&a->site.values, key),
                             *secret = tree_find(&a->secrets, key);
+    const bool is_foreign =
+        a->is_revert && wanted == NULL && now != NULL && !is_from_version(a, now);
 
     if (secret != NULL && wanted != NULL) {
         return text_refuse_key(
@@ -98,7 +112,7 @@ static int compare_key(struct apply *a, struct bytes key, const struct tree_entr
         (struct states){.k = {.key = key, .before = now, .after = wanted},
             .is_untouched = last_secret != NULL
                 ? now == NULL || now->revision == last_secret->revision
-                : is_same(now, last),
+                : is_same(now, last) && !is_foreign,
             .has_new_value = wanted != NULL && (secret != NULL || !is_same(last, wanted))});
     return 0;
 }

@@ -289,6 +289,7 @@ static int run_revert(struct cli *cli, const struct args *args)
         ? r
         : versions_find(a.records, args->n_words > 0 ? args->words[0] : NULL, 1, &record, &a.error);
     r = r != 0 ? r : versions_load(cli->rpc, record, &a.site, &a.error);
+    a.is_revert = true;
     a.message = xasprintf("back to version %" PRId64, v3_int(record, "version"));
     return run(&a, r != 0 ? r : check_faults(&a, ""), false);
 }

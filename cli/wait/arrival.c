@@ -290,6 +290,45 @@ static void judge(struct waiting *w, const char *name)
     }
 }
 
+static bool is_ok(const json_t *record, const char *service)
+{
+    return strcmp(v3_text(host_service(record, service), "state"), "ok") == 0;
+}
+
+static bool works_somewhere(const struct waiting *w, const char *service)
+{
+    const json_t *unused;
+    const char *name;
+
+    json_object_foreach(w->watch.alive, name, unused)
+    {
+        if (is_ok(json_object_get(w->watch.hosts, name), service)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A service that was in order before the write, and is so on no host now, is no success. */
+static void refuse_lost_services(struct waiting *w)
+{
+    const char *name;
+    json_t *row;
+
+    json_object_foreach(w->rows, name, row)
+    {
+        const char *service = v3_text(row, "service");
+
+        if (arrival_state_of(row) == ARRIVAL_BROKEN && !works_somewhere(w, service) &&
+            is_ok(record_before(w, name), service)) {
+            (void)json_object_set_new(
+                row, "state", json_string(arrival_state_names[ARRIVAL_REFUSED]));
+            w->counts[ARRIVAL_BROKEN]--;
+            w->counts[ARRIVAL_REFUSED]++;
+        }
+    }
+}
+
 static enum outcome outcome_at(const struct waiting *w, uint64_t now)
 {
     const size_t *n = w->counts;
@@ -325,6 +364,10 @@ static int follow(struct waiting *w, enum outcome *ret, struct err *reterr)
         news = w->watch.news;
         for (void *it = json_object_iter(news); it != NULL; it = json_object_iter_next(news, it)) {
             judge(w, json_object_iter_key(it));
+        }
+        if (json_object_size(news) > 0 &&
+            w->counts[ARRIVAL_WAITING] + w->counts[ARRIVAL_HELD] == 0) {
+            refuse_lost_services(w);
         }
         (void)json_object_clear(news);
         *ret = outcome_at(w, clock_boot_ms());

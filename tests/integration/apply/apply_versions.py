@@ -74,6 +74,15 @@ class Versions(unittest.TestCase):
         lab.apply("--overwrite", "--prune")
         self.assertEqual([lab.value("/web/a"), lab.value("/web/backend")], ["three", "by hand"])
 
+    def test_a_revert_deletes_only_keys_that_a_version_wrote(self):
+        lab = self.lab
+        lab.apply()
+        lab.root("put", "/db/host", "db1")
+        lab.write({"values.yaml": "web/a: one\ndb: {host: db1, port: 5432}"})
+        lab.apply()
+        lab.run("site", "revert")
+        self.assertEqual([lab.value("/db/host"), lab.value("/db/port")], ["db1", None])
+
     def test_a_service_that_left_keeps_its_template_and_values(self):
         lab = self.lab
         lab.apply()
