@@ -180,6 +180,7 @@ void reconciler_free_closed(uv_handle_t *timer)
     reconciler_values_deinit(&r->values);
     service_free(r->s);
     service_free(r->next);
+    service_free(r->former);
     free(r);
 }
 

@@ -237,6 +237,15 @@ static bool is_unstarted(const struct reconciler *r)
     return r->change.is_first && (r->values.kept == NULL || !r->cycle.what.has_new_templates);
 }
 
+/* A version may bring files and their verify together, as with a new port. With this verify as the
+ * control all hosts would look broken, and would take the files without a canary. */
+const struct command *reconciler_verify_command(const struct reconciler *r)
+{
+    bool has_new_files = r->cycle.is_swapped && !r->cycle.is_back && r->cycle.turn == TURN_GIVEN;
+
+    return r->cycle.asks_former && !has_new_files ? &r->former->verify : &r->s->verify;
+}
+
 static void swap_with_health(struct reconciler *r, bool is_up)
 {
     enum rollout_role role = r->cycle.role;
@@ -251,7 +260,7 @@ static void swap_with_health(struct reconciler *r, bool is_up)
      * cycle: a wrong guess then holds a good change, and the opposite guess would hand a deadly
      * change to the next host. */
     if (is_up &&
-        (r->s->verify.argv != NULL || rollout_is_awaited(r->rollout) ||
+        (reconciler_verify_command(r)->argv != NULL || rollout_is_awaited(r->rollout) ||
             (role == ROLE_CANARY && r->values.tried != 0))) {
         r->cycle.health = HEALTH_UP;
     } else if (role == ROLE_REFUSER) {
@@ -260,9 +269,28 @@ static void swap_with_health(struct reconciler *r, bool is_up)
     reconciler_start_job(r, STATE_SWAPPING, change_swap);
 }
 
+static void control_service(struct reconciler *r)
+{
+    if (reconciler_verify_command(r)->argv != NULL) {
+        reconciler_probe(r);
+    } else {
+        /* A canary has not been seen down. It owes a reload only if a crash has cut its turn. */
+        swap_with_health(r,
+            !r->change.is_owed || (r->cycle.role == ROLE_CANARY && r->change.record.taken_ms != 0));
+    }
+}
+
+/* After the first probe. A follower needs no guess: its canary has proven the new verify. */
+static bool needs_former(const struct reconciler *r)
+{
+    return r->former != NULL && !r->command.ok && !is_unstarted(r) &&
+        (r->former->verify.argv != NULL || r->cycle.turn != TURN_GIVEN ||
+            r->cycle.role != ROLE_FOLLOWER);
+}
+
 void reconciler_probe(struct reconciler *r)
 {
-    struct command verify = r->s->verify;
+    struct command verify = *reconciler_verify_command(r);
 
     if (r->cycle.turn != TURN_GIVEN && !r->cycle.is_back) {
         verify.timeout_ms = MIN(verify.timeout_ms, (uint64_t)LOCAL_PROBE_MS);
@@ -282,6 +310,14 @@ void reconciler_after_probe(struct reconciler *r)
         r->cycle.health = is_up ? HEALTH_DEAF : r->cycle.health;
         reconciler_conclude(r, false);
         return;
+    }
+    if (!r->cycle.asks_former) {
+        r->cycle.asks_former = needs_former(r);
+        if (r->cycle.asks_former) {
+            control_service(r);
+            return;
+        }
+        r->former = service_free(r->former);
     }
     if (r->command.timed_out && r->cycle.turn != TURN_GIVEN) {
         reconciler_start_job(r, STATE_SWAPPING, change_swap);
@@ -315,11 +351,7 @@ void reconciler_before_swap(struct reconciler *r)
         (r->change.is_owed ? reconciler_tell : reconciler_succeed)(r);
     } else if (r->rollout == NULL || (is_unstarted(r) && !has_verify)) {
         reconciler_start_job(r, STATE_SWAPPING, change_swap);
-    } else if (has_verify) {
-        reconciler_probe(r);
     } else {
-        /* A canary has not been seen down. It owes a reload only if a crash has cut its turn. */
-        swap_with_health(r,
-            !r->change.is_owed || (r->cycle.role == ROLE_CANARY && r->change.record.taken_ms != 0));
+        control_service(r);
     }
 }

@@ -77,6 +77,9 @@ void reconciler_begin(struct reconciler *r)
 {
     (void)uv_timer_stop(&r->timer);
     if (r->next != NULL) {
+        if (r->former == NULL && r->next->group != NULL) {
+            r->former = service_ref(r->s);
+        }
         service_free(r->s);
         r->s = TAKE_PTR(r->next);
         reconciler_join_rollout(r);

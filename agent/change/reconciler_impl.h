@@ -112,6 +112,7 @@ struct cycle {
     bool is_back;     /* the previous files are live again; reload and verify judge them */
     bool is_settling; /* verify has succeeded, and runs again after `settle` */
     bool is_unproven; /* the unit is stopped, and has not read the live files */
+    bool asks_former; /* a new verify has failed with the previous files */
     unsigned n_yields;
     size_t next_check;
     size_t failed_check; /* as next_check after it; 0: none */
@@ -139,6 +140,7 @@ struct reconciler {
     struct reconciler_env env;
     struct service *s;       /* owned */
     struct service *next;    /* owned: to use from the next cycle on, or NULL */
+    struct service *former;  /* owned: replaced from the store, until the new verify has passed */
     struct rollout *rollout; /* owned until rollout_leave, or NULL */
     char *group;             /* owned; as in fleet_keys.h */
     enum reconciler_state state;
@@ -248,6 +250,8 @@ void reconciler_before_swap(struct reconciler *r);
 /* A check has failed, and the previous files are live. */
 void reconciler_control_check(struct reconciler *r);
 void reconciler_after_control(struct reconciler *r);
+/* The verify for the live files; its argv may be NULL. */
+const struct command *reconciler_verify_command(const struct reconciler *r);
 void reconciler_probe(struct reconciler *r);
 void reconciler_after_probe(struct reconciler *r);
 

@@ -114,7 +114,7 @@ static void start_reload(struct reconciler *r)
 static void start_verify(struct reconciler *r)
 {
     uint64_t now = clock_boot_ms();
-    struct command c = r->s->verify;
+    struct command c = *reconciler_verify_command(r);
 
     if (r->cycle.verify_deadline_ms == 0) {
         r->cycle.verify_deadline_ms = now + c.timeout_ms;
@@ -215,7 +215,7 @@ void reconciler_conclude(struct reconciler *r, bool works)
 
 static void verify(struct reconciler *r)
 {
-    if (r->s->verify.argv != NULL) {
+    if (reconciler_verify_command(r)->argv != NULL) {
         start_verify(r);
     } else {
         reconciler_conclude(r, true);
@@ -286,6 +286,9 @@ static void after_accept(struct reconciler *r)
         /* The files are in use. The next start will reload the service once more. */
         log_warn("cannot remember that the service has taken its files: %s service=%s",
             r->job_err.text, r->s->name);
+    }
+    if (reconciler_verify_command(r) == &r->s->verify) {
+        r->former = service_free(r->former);
     }
     reconciler_succeed(r);
 }
@@ -367,7 +370,7 @@ static void after_reload(struct reconciler *r)
             r->cycle.is_back ? " with the previous files" : "", r->s->name, r->revision,
             r->command.took_ms);
         r->status.reloaded_ms = clock_wall_ms();
-        if (r->is_stopping && r->s->verify.argv != NULL) {
+        if (r->is_stopping && reconciler_verify_command(r)->argv != NULL) {
             stop_verifying(r);
         } else {
             verify(r);
@@ -377,8 +380,8 @@ static void after_reload(struct reconciler *r)
     if (!r->cycle.is_back) {
         reconciler_keep_why(r, SERVICE_RELOAD_FAILED);
     }
-    if (r->cycle.is_back && r->cycle.health == HEALTH_UP && r->s->verify.argv != NULL &&
-        !r->is_stopping) {
+    if (r->cycle.is_back && r->cycle.health == HEALTH_UP &&
+        reconciler_verify_command(r)->argv != NULL && !r->is_stopping) {
         reconciler_probe(r); /* the defect may be that of the reload */
     } else {
         reconciler_conclude(r, false);
@@ -390,7 +393,7 @@ static void after_reload(struct reconciler *r)
 static bool has_unit_failed(const struct reconciler *r)
 {
     return r->s->reload.argv != NULL && unit_job_is_named(r->s->reload.argv[0]) &&
-        unit_job_only_asks(r->s->verify.argv) && !r->command.has_no_result;
+        unit_job_only_asks(reconciler_verify_command(r)->argv) && !r->command.has_no_result;
 }
 
 static void after_verify(struct reconciler *r)

@@ -74,7 +74,11 @@ void rollout_note_change(struct rollout *r, int64_t revision)
 
 bool rollout_is_awaited(const struct rollout *r)
 {
-    return r->reading.view.own.has_slot && r->reading.view.n_listed > 0;
+    /* A new definition from the store has a new group. Its canary may be there before the rest. */
+    bool others_come =
+        r->s->group != NULL && r->host.kept != NULL && r->host.wish.change.has_new_templates;
+
+    return r->reading.view.own.has_slot && (r->reading.view.n_listed > 0 || others_come);
 }
 
 const char *rollout_denial(const struct rollout *r)

@@ -1,4 +1,5 @@
 foreach(name apply_hosts apply_layers apply_versions)
     decree_integration_test(${name})
 endforeach()
+decree_integration_test(apply_commands LONG)
 decree_integration_test(five_hosts RELEASE programs)
