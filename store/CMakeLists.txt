@@ -11,3 +11,7 @@ decree_library(handshake SOURCES handshake.c LIBS decree_tls PkgConfig::UV)
 
 # The order of a loop iteration.
 decree_library(before_sleep SOURCES before_sleep.c LIBS PkgConfig::UV)
+
+# Work that takes several iterations.
+decree_library(job SOURCES job.c LIBS decree_base PkgConfig::UV)
+decree_unit_test(job LIBS decree_job)

@@ -53,6 +53,8 @@ struct watch_ops {
     /* Asked before events are prepared. False: the watcher has no room, as above. NULL: there is
      * always room. Not asked between the parts of a revision. May be asked again after false. */
     bool (*ready)(struct watcher *w);
+    /* The same, when the next events from history are known. is_part: any number may follow. */
+    bool (*takes)(struct watcher *w, const struct watch_event *events, size_t n, bool is_part);
     /* False: history may leave out the changes of this key. NULL: it leaves out none. */
     bool (*needs)(const struct watcher *w, struct bytes key);
 };

@@ -8,7 +8,7 @@ decree_library(http_wire
 
 decree_library(http
     SOURCES limits/budget.c limits/deadline.c conn.c conn_socket.c conn_tls.c decoder.c exchange.c h1.c h2.c
-            handshake_queue.c http_server.c intake.c listener.c room.c websocket.c
+            backlog.c handshake_queue.c http_server.c intake.c listener.c room.c websocket.c
     LIBS decree_http_wire decree_job decree_tls
     PRIVATE_LIBS decree_acceptor decree_handshake PkgConfig::NGHTTP2)
 
@@ -21,7 +21,3 @@ find_library(HTTP_PARSER http_parser) # plays a proxy
 if(HTTP_PARSER)
     decree_fuzzer(h1_head LIBS decree_http_wire ${HTTP_PARSER})
 endif()
-
-# Work that takes several iterations.
-decree_library(job SOURCES ../job.c LIBS decree_request PkgConfig::UV)
-decree_unit_test(job LIBS decree_job)

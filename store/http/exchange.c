@@ -31,6 +31,7 @@ static void exchange_reset(struct exchange *ex)
     list_init(&ex->link);
     list_init(&ex->guarded);
     list_init(&ex->h2.throttled);
+    list_init(&ex->memory.backlog_link);
     list_init(&ex->intake.link);
     list_init(&ex->intake.paused);
     deadline_init(&ex->deadline, on_deadline);
@@ -155,6 +156,7 @@ void exchange_free(struct exchange *ex)
     list_del(&ex->link);
     list_del(&ex->guarded);
     list_del(&ex->h2.throttled);
+    list_del(&ex->memory.backlog_link);
     segq_clear(&ex->out);
     exchange_count(ex);
     set_in_len(ex, 0);

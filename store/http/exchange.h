@@ -47,7 +47,7 @@ struct service {
     size_t state_bytes;                 /* of ex->state */
     void (*start)(struct exchange *ex); /* the headers are complete */
     void (*input)(struct exchange *ex); /* `in` has grown, or is complete (in_done) */
-    /* Optional: the client has read `out` down to WATCH_OUTPUT_LOW. */
+    /* Optional: the client has read `out` down to WATCH_OUTPUT_LOW, or the backlog has room. */
     void (*drained)(struct exchange *ex);
     /* Optional: the deadline has expired. Returns false if the request is not complete, which
      * aborts the exchange. */
@@ -111,11 +111,13 @@ struct exchange_login {
 };
 
 struct exchange_memory {
-    size_t in, out;  /* of the request, and of the reply with `service`: exchange_count */
-    size_t service;  /* in which the service prepares the reply; the service sets it */
-    size_t own;      /* counts in BUDGET_STREAMS */
-    unsigned places; /* a bit for each budget: exchange_hold_place */
-    bool has_lost;   /* a budget was short */
+    size_t in, out;           /* of the request, and of the reply with `service`: exchange_count */
+    size_t service;           /* in which the service prepares the reply; the service sets it */
+    size_t own;               /* counts in BUDGET_STREAMS */
+    unsigned places;          /* a bit for each budget: exchange_hold_place */
+    bool has_lost;            /* a budget was short */
+    bool has_pass;            /* the backlog has admitted it */
+    struct list backlog_link; /* backlog.h */
 };
 
 struct exchange {

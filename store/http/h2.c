@@ -311,9 +311,9 @@ static int on_reset(struct h2 *h, int32_t stream_id)
 
 /* nghttp2 visits all streams for a SETTINGS or GOAWAY frame. Clients send such frames rarely, and
  * at least a round trip apart. */
-static int on_sweep(struct h2 *h, bool is_ack)
+static int on_sweep(struct h2 *h)
 {
-    bool is_flood = h->n_streams > H2_STREAMS_PER_GLITCH && !is_ack && ++h->sweeps > 1;
+    bool is_flood = h->n_streams > H2_STREAMS_PER_GLITCH && ++h->sweeps > H2_SWEEPS_READ_MAX;
 
     return take(h, is_flood ? H2_GLITCHES_BURST + 1 : (double)h->n_streams / H2_STREAMS_PER_GLITCH);
 }
@@ -331,9 +331,7 @@ static int on_begin_frame(
         return on_reset(h, hd->stream_id);
     case NGHTTP2_SETTINGS:
     case NGHTTP2_GOAWAY:
-        return on_sweep(h, hd->type == NGHTTP2_SETTINGS && (hd->flags & NGHTTP2_FLAG_ACK) != 0) < 0
-            ? NGHTTP2_ERR_CALLBACK_FAILURE
-            : h2_glitch(h);
+        return on_sweep(h) < 0 ? NGHTTP2_ERR_CALLBACK_FAILURE : h2_glitch(h);
     default:
         return h2_glitch(h);
     }

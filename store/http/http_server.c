@@ -92,6 +92,7 @@ static void close_all(struct http_server *server)
     deadline_drop(&server->pool_end);
     deadline_drop(&server->grace);
     deadline_drop(&server->room.wait);
+    deadline_drop(&server->backlog.look);
     exchange_free_pool(&server->pool_end);
     deadlines_close(&server->deadlines, on_timer_closed);
 }
@@ -180,6 +181,7 @@ void http_server_init(struct http_server *server, uv_loop_t *loop, const struct 
     list_init(&server->pool);
     list_init(&server->decoder.waiting);
     room_init(&server->room);
+    backlog_init(&server->backlog);
     handshake_queue_init(&server->handshakes);
     jobs_init(&server->jobs);
     job_init(&server->next_handshake, begin_handshake);

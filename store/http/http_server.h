@@ -3,6 +3,7 @@
 #ifndef DECREE_STORE_HTTP_HTTP_SERVER_H
 #define DECREE_STORE_HTTP_HTTP_SERVER_H
 
+#include "backlog.h"
 #include "bound_socket.h"
 #include "conn.h"
 #include "decoder.h"
@@ -74,6 +75,7 @@ struct http_server {
     size_t n_pool;
     struct deadline pool_end;
     struct decoder decoder;
+    struct backlog backlog;
     uint8_t *read_buffer; /* READ_BUFFER_BYTES, owned; valid during a read */
     struct strbuf plain;  /* the same after decryption */
     struct deadline grace;

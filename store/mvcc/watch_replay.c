@@ -155,6 +155,14 @@ static bool give(struct watch_hub *hub, struct watcher *w, const struct slice *s
     return alive;
 }
 
+/* Asks a consumer that is not in the middle of a revision. */
+static bool has_room(struct mvcc *m, struct watcher *w, const struct slice *s)
+{
+    decree_assert(!w->has_parts);
+    return (!has_debt(&m->hub) || watcher_is_ready(w)) &&
+        (w->ops->takes == NULL || w->ops->takes(w, m->hub.events, s->matched, s->is_part));
+}
+
 /* Lets the reader read a slice. Returns the steps that it took. A watcher that is owed revisions
  * reads them even without room, since they may have no event for it. */
 static size_t read_slice(struct mvcc *m, size_t steps)
@@ -174,7 +182,7 @@ static size_t read_slice(struct mvcc *m, size_t steps)
         looks = w->changes_read == 0 ? skip_to_change(m, w, changes) : 0;
         s = read_history(m, w, changes);
     }
-    if (!w->has_parts && s.matched > 0 && has_debt(hub) && !watcher_is_ready(w)) {
+    if (!w->has_parts && s.matched > 0 && !has_room(m, w, &s)) {
         w->next_revision = hub->events[0].kv.mod_revision; /* older revisions may be compacted */
         watcher_set_state(hub, w, WATCHER_FULL);
         return looks + s.read;

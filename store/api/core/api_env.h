@@ -45,4 +45,10 @@ static inline uint64_t api_rights(const struct api_env *env)
     return auth_revision(a) << 1 | auth_is_enabled(a);
 }
 
+/* The bytes of keys and values in an event, for backlog_admits. */
+static inline size_t backlog_weight(const struct watch_event *e, bool with_prev)
+{
+    return e->kv.key.len + e->kv.value.len + (with_prev ? e->prev.key.len + e->prev.value.len : 0);
+}
+
 #endif

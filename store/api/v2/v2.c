@@ -4,7 +4,7 @@
  *                                 ^--- the password is right; rights or keys have changed ---'
  *
  * The first attempt leaves a large form to a worker (decoder.h), and then begins again.
- * route() has checked the browser's origin before. */
+ * api.c has checked the browser's origin before. */
 #include <jansson.h>
 #include <stdio.h>
 

@@ -645,6 +645,22 @@ static bool on_own_ready(struct watcher *own)
     return has_room(w);
 }
 
+static bool on_own_takes(
+    struct watcher *own, const struct watch_event *changes, size_t n, bool is_part)
+{
+    const struct v2_wait *w = container_of(own, struct v2_wait, own);
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        struct bytes key = changes[i].kv.key;
+
+        if (bytes_eq(key, w->path) || (w->r->form.recursive && is_below(key, w->path))) {
+            bytes += backlog_weight(&changes[i], true);
+        }
+    }
+    return backlog_admits(w->r->ex, is_part ? SIZE_MAX : bytes);
+}
+
 static bool on_own_needs(const struct watcher *own, struct bytes key)
 {
     const struct group *g = container_of(own, const struct v2_wait, own)->group;
@@ -664,6 +680,7 @@ static const struct watch_ops own_ops = {.events = on_own_events,
     .part = on_own_part,
     .end = on_own_end,
     .ready = on_own_ready,
+    .takes = on_own_takes,
     .needs = on_own_needs};
 
 void v2_wait_drained(struct v2_wait *w)

@@ -6,7 +6,7 @@
 
 #include "exchange.h"
 
-/* Sets rpc_of(ex)->snapshot, or ends the call with an error. */
+/* Sets rpc.snapshot, or ends the call with an error. */
 void snapshot_stream_start(struct exchange *ex);
 /* s may be NULL. Returns NULL. */
 struct snapshot_stream *snapshot_stream_free(struct snapshot_stream *s);

@@ -133,6 +133,22 @@ static bool on_ready(struct watcher *watcher)
     return false;
 }
 
+static bool on_takes(
+    struct watcher *watcher, const struct watch_event *events, size_t n, bool is_part)
+{
+    struct watch *w = watch_of(watcher);
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        bytes += backlog_weight(&events[i], watcher->prev_kv);
+    }
+    if (backlog_admits(w->stream->ex, is_part ? SIZE_MAX : bytes)) {
+        return true;
+    }
+    list_add_tail(&w->stream->full, &w->full);
+    return false;
+}
+
 static bool on_part(struct watcher *watcher, struct watch_event *const *events, size_t n)
 {
     struct watch *w = watch_of(watcher);
@@ -294,7 +310,7 @@ static void on_end(struct watcher *watcher, enum watch_end why)
 }
 
 static const struct watch_ops ops = {
-    .ready = on_ready, .events = on_events, .part = on_part, .end = on_end};
+    .ready = on_ready, .takes = on_takes, .events = on_events, .part = on_part, .end = on_end};
 
 /* ---- progress ---- */
 

@@ -84,7 +84,8 @@ enum {
     H2_GLITCHES_DATA = 3,  /* for a DATA frame of ours: two WINDOW_UPDATEs and a PING answer it */
     H2_STREAMS_FEW = 1000, /* freed in one piece */
     H2_TABLE_BYTES = 64,   /* of a stream in nghttp2's tables, which never shrink */
-    H2_STREAMS_PER_GLITCH = 1000,
+    H2_STREAMS_PER_GLITCH = 1000, /* nghttp2 visits them all for a SETTINGS or GOAWAY frame */
+    H2_SWEEPS_READ_MAX = 3,       /* such frames in a read, beyond H2_STREAMS_PER_GLITCH streams */
     HEADER_BYTES_MAX = 16 * 1024,
     HEADERS_MAX = 100,
 

@@ -636,8 +636,7 @@ class Hostile(unittest.TestCase):
                         for s in streams))
         return streams
 
-    def test_events_are_complete_while_a_worker_has_the_session(self):
-        """A worker takes each SETTINGS, and the 3,073rd stream."""
+    def test_events_are_complete_while_settings_change(self):
         c = H2(self.port, 30)
         c.send(h2(WINDOW_UPDATE, 0, 0, struct.pack(">I", 1 << 30)))
         bodies = dict.fromkeys(self.watch_streams(c, 1, 3100), b"")

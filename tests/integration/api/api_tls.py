@@ -300,7 +300,7 @@ class Clients(unittest.TestCase):
                 wire.sendall(out.read())
                 received.write(wire.recv(1 << 16))
                 self.assertIn(b" 200 OK", tls.read(1000))
-                self.assertGreater(lab.member.metrics()[turns] - before, 100)
+                self.assertGreater(lab.member.metrics()[turns] - before, 8)  # 2.3 MB, at READ_TURN_BYTES each
 
     def test_half_a_key_update_while_a_reply_is_due(self):
         for cert in "client", None:
@@ -317,7 +317,7 @@ class Clients(unittest.TestCase):
                     secret = bytes.fromhex(words[words.index("CLIENT_TRAFFIC_SECRET_0") + 2])
                     os.write(s.fileno(), sealed(secret, 0, b"GET /version HTTP/1.1\r\nHost: x\r\n\r\n\x17") +
                              sealed(secret, 1, b"\x18\0\0\1\x16"))  # without its last byte
-                    self.assertEqual(s.recv(12), b"HTTP/1.1 200" if cert else b"")
+                    self.assertEqual(s.recv(12), b"")  # OpenSSL writes nothing within a message
                 self.assertTrue(lab.member.serves())
 
     def test_many_clients_at_once_are_all_served(self):
