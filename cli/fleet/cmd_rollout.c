@@ -14,6 +14,7 @@
 #include "fleet_keys.h"
 #include "lock.h"
 #include "reverts.h"
+#include "secret_keys.h"
 #include "shell_word.h"
 #include "table.h"
 
@@ -85,10 +86,13 @@ static json_t *parse_rollout(const json_t *kv)
 }
 
 /* Adds the "keys" of the service to the rollout, from the report of a host. Returns false if the
- * group is deserted: all hosts of the service report other groups. */
+ * group is deserted: all hosts of the service report other groups, or no host has the service of a
+ * site any more. */
 static bool find_keys(const struct fleet *f, json_t *rollout)
 {
     bool has_moved = false;
+    bool has_left_site = json_array_size(f->hosts) > 0 &&
+        layered_key_parse(bytes_str(v3_text(rollout, "group"))).group.len > 0;
 
     for (size_t i = 0; i < json_array_size(f->hosts); i++) {
         const json_t *services = json_object_get(json_array_get(f->hosts, i), "services");
@@ -107,7 +111,7 @@ static bool find_keys(const struct fleet *f, json_t *rollout)
                     strcmp(v3_text(s, "service"), v3_text(rollout, "service")) == 0);
         }
     }
-    return !has_moved;
+    return !has_moved && !has_left_site;
 }
 
 static bool is_named(const struct args *args, const json_t *rollout)

@@ -136,10 +136,11 @@ static void print_rows(const json_t *rows)
         const char *reason = v3_text(row, "reason"), *output = v3_text(row, "output");
         const char *advice = strstr(reason, *output != '\0' ? "; see " : ", or run decree why");
 
-        text_printf(stdout, "%s%s, %s: %s%s%.*s\n", previous != NULL ? "\n" : "",
+        text_printf(stdout, "%s%s, %s: %s%s%.*s%s\n", previous != NULL ? "\n" : "",
             v3_text(row, "host"), v3_text(row, "service"), v3_text(row, "state"),
             *reason != '\0' ? ": " : "",
-            (int)(advice != NULL ? (size_t)(advice - reason) : strlen(reason)), reason);
+            (int)(advice != NULL ? (size_t)(advice - reason) : strlen(reason)), reason,
+            advice != NULL && advice[strlen(advice) - 1] == ')' ? ")" : "");
         for (struct bytes rest =
                  bytes_str(*output != '\0' && previous != NULL && strcmp(previous, output) == 0
                          ? "(the same output)"

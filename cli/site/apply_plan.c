@@ -8,8 +8,10 @@
 #include <inttypes.h>
 
 #include "apply.h"
+#include "arrival_rules.h"
 #include "fleet.h"
 #include "groups.h"
+#include "host_watch.h"
 #include "plan_ask.h"
 #include "plan_keys.h"
 #include "replace.h"
@@ -175,7 +177,8 @@ static bool has_result(const json_t *row, const char *result)
     return strcmp(v3_text(row, "result"), result) == 0;
 }
 
-static size_t count_refusals(struct plan_answers *answers)
+static size_t count_refusals(
+    const struct apply *a, const struct fleet *fleet, struct plan_answers *answers)
 {
     json_auto_t *passed = json_object();
     const json_t *rows;
@@ -192,12 +195,16 @@ static size_t count_refusals(struct plan_answers *answers)
     }
     json_object_foreach(answers->hosts, host, rows)
     {
+        const json_t *record = fleet_find(fleet, host);
         bool refuses = false;
 
         v3_for_each (row, rows) {
             if (v3_bool(row, "broken") && has_result(row, PLAN_REFUSED) &&
                 v3_bool(passed, v3_text(row, "service"))) {
                 json_object_set_new(row, "result", json_string("broken"));
+            } else if (arrival_blames_member(&a->writes,
+                           host_service(record, v3_text(row, "service")), v3_text(row, "note"))) {
+                json_object_set_new(row, "result", json_string(PLAN_REFUSED));
             }
             refuses = refuses || has_result(row, PLAN_REFUSED);
         }
@@ -235,7 +242,7 @@ int apply_plan(struct apply *a, size_t *ret_against)
     if (r != 0) {
         return r;
     }
-    *ret_against = count_refusals(&answers);
+    *ret_against = count_refusals(a, &fleet, &answers);
     if (args_has(a->args, FLAG_STRICT)) {
         *ret_against = plan_answers_count_against(&answers);
     }

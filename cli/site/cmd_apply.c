@@ -109,10 +109,9 @@ static void add_marks(struct apply *a)
     }
 }
 
-/* Returns the hosts of the site's groups, the caller's. Names the groups without hosts. */
+/* Returns the hosts of the site's groups, the caller's. */
 static json_t *list_members(struct apply *a)
 {
-    json_auto_t *empty = site_currents(&a->site);
     json_t *ret = json_array(), *value;
     const char *name;
 
@@ -121,7 +120,6 @@ static json_t *list_members(struct apply *a)
         bool is_member = false;
 
         v3_for_each (group, value) {
-            (void)json_object_del(empty, json_string_value(group));
             is_member = is_member || site_find_group(&a->site, json_string_value(group)) != NULL ||
                 json_object_get(a->current, json_string_value(group)) != NULL;
         }
@@ -129,12 +127,38 @@ static json_t *list_members(struct apply *a)
             json_array_append_new(ret, json_string(name));
         }
     }
+    return ret;
+}
+
+/* Their names may be misspelt, so this comes before the question. */
+static void name_parts_without_hosts(struct apply *a)
+{
+    json_auto_t *empty = site_currents(&a->site);
+    struct bytes previous = {0};
+    const json_t *value;
+    const char *name;
+
+    json_object_foreach(a->hosts, name, value)
+    {
+        v3_for_each (group, value) {
+            (void)json_object_del(empty, json_string_value(group));
+        }
+    }
     json_object_foreach(empty, name, value)
     {
         say(a, "The group %s has no host yet: decree token create --agent --group %s\n", name,
             name);
     }
-    return ret;
+    for (size_t i = 0; i < a->site.values.n; i++) {
+        struct bytes host = layered_key_parse(a->site.values.entries[i].key).host;
+
+        if (host.len > 0 && !bytes_eq(host, previous) &&
+            json_array_size(json_object_getn(a->hosts, (const char *)host.data, host.len)) == 0) {
+            say(a, "No group has a host %.*s yet, so its values are unused.\n", (int)host.len,
+                host.data);
+        }
+        previous = host;
+    }
 }
 
 static int compare(struct apply *a)
@@ -142,6 +166,9 @@ static int compare(struct apply *a)
     json_auto_t *current = site_currents(&a->site);
     int r = groups_check_overlap(a->hosts, current, &a->error);
 
+    if (r != 0 && json_array_size(apply_rows(a, "kept_services")) > 0) {
+        err_prefix(&a->error, "a service that has moved stays in its old group without --prune");
+    }
     add_marks(a);
     if (r == 0 && args_has(a->args, FLAG_SECRETS_FROM)) {
         r = site_secrets_read(
@@ -160,6 +187,7 @@ static int compare(struct apply *a)
         return r;
     }
     say(a, "%s", a->text.len > 0 ? "\n" : "");
+    name_parts_without_hosts(a);
     tree_pack(&a->site.files, &a->packed);
     json_object_set_new(a->report, "changed",
         json_boolean(a->writes.n > 0 || a->needs_root || json_array_size(a->new_marks) > 0 ||

@@ -90,12 +90,27 @@ static void add_found(struct tree *t, const json_t *response)
     }
 }
 
+/* The store does not say which key of a txn it denies. */
+static void name_denied_key(struct rpc *rpc, const json_t *reads, struct err *reterr)
+{
+    v3_for_each (operation, reads) {
+        json_t *range = json_object_get(operation, "request_range");
+        _cleanup_free_ char *key = NULL;
+
+        if (rpc_call(rpc, V3_READ, "/kv/range", json_incref(range), NULL, NULL) != 0) {
+            (void)v3_bytes(range, "key", &key);
+            err_prefix(reterr, "%s", key);
+            return;
+        }
+    }
+}
+
 /* Key by key: a range around them may hold millions of keys, and need further rights. */
 int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, struct err *reterr)
 {
     for (size_t i = 0; i < keys->n;) {
         json_auto_t *reply = NULL;
-        json_t *reads = json_array();
+        json_auto_t *reads = json_array();
         int r;
 
         for (; i < keys->n && json_array_size(reads) < TXN_OPS_MAX; i++) {
@@ -103,11 +118,14 @@ int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, stru
                 json_pack(
                     "{s:{s:o}}", "request_range", "key", v3_from_bytes(keys->entries[i].key)));
         }
-        r = rpc_call(rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "success", reads), &reply, reterr);
+        r = rpc_call(rpc, V3_READ, "/kv/txn", json_pack("{s:O}", "success", reads), &reply, reterr);
+        if (r == V3_REFUSED) {
+            name_denied_key(rpc, reads, reterr);
+        }
         if (r != 0) {
             err_prefix(reterr,
                 "cannot read the values of the site (it needs the right to read and write their "
-                "keys)");
+                "keys; see decree role grant-permission)");
             return r;
         }
         ret->revision = ret->revision != 0 ? ret->revision : v3_revision(reply);

@@ -172,10 +172,10 @@ static enum arrival_state judge_service(
 /* ---- sets of files ---- */
 
 /* The names in "left out a, b (why)", each with a space before it and commas between. */
-static struct bytes left_out(const json_t *line)
+static struct bytes left_out(const char *text)
 {
     static const struct bytes start = BYTES_INIT("left out");
-    const char *text = v3_text(line, "error"), *end = strstr(text, " (");
+    const char *end = strstr(text, " (");
 
     return end != NULL && bytes_starts_with(bytes_str(text), start)
         ? bytes_skip(bytes_make(text, (size_t)(end - text)), start.len)
@@ -202,22 +202,31 @@ static bool names_member(const struct tree *keys, struct bytes member)
     return false;
 }
 
+bool arrival_blames_member(const struct tree *keys, const json_t *before, const char *reason)
+{
+    for (struct bytes rest = left_out(reason); rest.len > 0;) {
+        struct bytes listed = bytes_cut(&rest, ','), member = bytes_skip(listed, listed.len > 0);
+
+        if (!has_part(left_out(v3_text(before, "error")), ',', listed) ||
+            names_member(keys, member)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* One bad member must not fail each later change of the other members. */
 static enum arrival_state blame_partial(
     const struct arrival *a, const struct arrival_host *host, const json_t *line)
 {
     const json_t *before =
         host_service(host->record_before(host->data, host->name), v3_text(line, "service"));
+    const char *reason = v3_text(line, "error");
 
-    for (struct bytes rest = left_out(line); rest.len > 0;) {
-        struct bytes listed = bytes_cut(&rest, ','), member = bytes_skip(listed, listed.len > 0);
-
-        if (!has_part(left_out(before), ',', listed) || names_member(&a->changed, member) ||
-            names_member(&a->unchanged, member)) {
-            return ARRIVAL_REFUSED;
-        }
-    }
-    return ARRIVAL_BROKEN;
+    return arrival_blames_member(&a->changed, before, reason) ||
+            arrival_blames_member(&a->unchanged, before, reason)
+        ? ARRIVAL_REFUSED
+        : ARRIVAL_BROKEN;
 }
 
 /* ---- hosts ---- */
@@ -257,6 +266,22 @@ static bool is_listed(const json_t *names, const char *name)
     return false;
 }
 
+/* No other host can prove a host's own value. */
+static bool has_fallen_with_own_value(
+    const struct arrival *a, const struct arrival_host *host, const json_t *line)
+{
+    for (size_t i = 0; i < a->changed.n && is_in(line, "down"); i++) {
+        struct layered_key key = layered_key_parse(a->changed.entries[i].key);
+
+        if (bytes_is(key.host, host->name) && covers(line, "keys", key.setting)) {
+            const json_t *record = host->record_before(host->data, host->name);
+
+            return is_in(host_service(record, v3_text(line, "service")), "ok");
+        }
+    }
+    return false;
+}
+
 static json_t *judge_site(const struct arrival *a, const struct arrival_host *host)
 {
     if (host->record == NULL) {
@@ -265,16 +290,25 @@ static json_t *judge_site(const struct arrival *a, const struct arrival_host *ho
     if (!v3_bool(host->record, "takes_site")) {
         return row_new(host, ARRIVAL_SILENT, "its agent takes no services from the store");
     }
-    return v3_int(host->record, "site_revision") < a->revision
-        ? row_new(host, ARRIVAL_WAITING, "has not read the site yet")
-        : row_new(host, ARRIVAL_ARRIVED, "");
+    if (v3_int(host->record, "site_revision") < a->revision) {
+        return row_new(host, ARRIVAL_WAITING, "has not read the site yet");
+    }
+    v3_for_each (line, json_object_get(host->record, "services")) {
+        if (*v3_text(line, "overrides") != '\0') {
+            _cleanup_free_ char *reason = xasprintf("its local service %s overrides %s",
+                v3_text(line, "service"), v3_text(line, "overrides"));
+
+            return row_new(host, ARRIVAL_SILENT, reason);
+        }
+    }
+    return row_new(host, ARRIVAL_ARRIVED, "");
 }
 
 json_t *arrival_judge(const struct arrival *a, const struct arrival_host *host, json_t *cache)
 {
     bool needs_site = is_listed(a->site_hosts, host->name);
     json_auto_t *row = needs_site ? judge_site(a, host) : NULL;
-    /* Until then, the lines are those of the previous definitions. */
+    /* Until then, the lines describe the previous definitions. */
     bool lacks_site = row != NULL && arrival_state_of(row) == ARRIVAL_WAITING;
 
     v3_for_each (line, lacks_site ? NULL : json_object_get(host->record, "services")) {
@@ -290,6 +324,8 @@ json_t *arrival_judge(const struct arrival *a, const struct arrival_host *host, 
         state = judge_service(host, line, g);
         if (state != ARRIVAL_WAITING && is_in(line, "partial")) {
             state = blame_partial(a, host, line);
+        } else if (state == ARRIVAL_BROKEN && has_fallen_with_own_value(a, host, line)) {
+            state = ARRIVAL_REFUSED;
         }
         if (row == NULL || state > arrival_state_of(row)) {
             json_decref(row);

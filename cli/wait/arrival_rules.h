@@ -30,5 +30,8 @@ struct arrival_host {
  * concern the host. cache: an object that the caller keeps between the calls for a change. */
 json_t *arrival_judge(const struct arrival *a, const struct arrival_host *host, json_t *cache);
 enum arrival_state arrival_state_of(const json_t *row);
+/* Whether the reason leaves out a member of a set: newly since the line `before`, or with its name
+ * in the keys. */
+bool arrival_blames_member(const struct tree *keys, const json_t *before, const char *reason);
 
 #endif

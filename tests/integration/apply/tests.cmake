@@ -1,4 +1,4 @@
-foreach(name apply_hosts apply_layers apply_versions)
+foreach(name apply_hosts apply_layers apply_outcomes apply_versions)
     decree_integration_test(${name})
 endforeach()
 decree_integration_test(apply_commands LONG)
