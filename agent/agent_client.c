@@ -62,6 +62,7 @@ static int use_credentials(struct agent *a, struct v3_options *options, struct e
     }
     if (a->o->endpoints_are_default && c->endpoints != NULL) {
         options->endpoints = c->endpoints;
+        options->relays = c->relays;
     }
     a->has_joined = true;
     options->tls = credentials_files(c);

@@ -26,6 +26,11 @@ struct v3_client {
     uv_timer_t *members_timer;   /* owned; NULL unless the client follows them */
     uint64_t members_changed_ms; /* or may have */
     struct list requests;
+    struct endpoints relays;
+    uv_timer_t *relays_timer; /* owned; NULL without relays. Ends a pause, or tries a relay */
+    bool has_been_served;     /* since the last pause: several dead relays cost a single pause */
+    bool is_pausing;          /* between a failed relay and the next endpoint */
+    struct v3_request *probe; /* asks a relay, while a member serves */
 };
 
 enum login { LOGIN_UNTRIED, LOGIN_ASKING, LOGIN_DONE }; /* a request logs in at most once */
@@ -36,6 +41,7 @@ struct v3_request {
     struct v3_http_request *http; /* NULL between two endpoints */
     struct grpc_call *call;       /* in the place of `http` */
     bool is_grpc;
+    bool is_paused;    /* has no transfer, until the pause of the client ends */
     bool has_switched; /* the protocol, at this endpoint */
     enum v3_kind kind;
     enum login login;
@@ -62,6 +68,8 @@ enum verdict {
 
 /* ---- the members ---- */
 
+static void pause_requests(struct v3_client *c);
+static void prefer_relays(struct v3_client *c, uv_loop_t *loop);
 static void on_members_timer(uv_timer_t *timer);
 
 static void on_members(void *data, const struct v3_reply *reply)
@@ -115,6 +123,9 @@ static void follow_members(struct v3_client *c, uv_loop_t *loop)
 /* The endpoint did not serve. Perhaps its member was replaced, and others will be. */
 static void leave_endpoint(struct v3_client *c, struct endpoint *endpoint)
 {
+    if (endpoint->is_relay && endpoint == c->endpoints.list[c->endpoints.current]) {
+        pause_requests(c);
+    }
     endpoint->needs_other_protocol = false;
     endpoints_leave(&c->endpoints, endpoint);
     c->members_changed_ms = clock_boot_ms();
@@ -167,6 +178,9 @@ int v3_client_new(
     if (rc == 0 && c->endpoints.n == 0) {
         rc = address_parse("", ADDRESS_ENDPOINT, &(struct address){0}, reterr);
     }
+    if (rc == 0 && options->relays != NULL && options->on_members != NULL) {
+        rc = endpoints_add(&c->relays, options->relays, reterr);
+    }
     rc = rc == 0 ? check_files(&options->tls, reterr) : rc;
     if (rc < 0) {
         v3_client_free(c);
@@ -174,6 +188,9 @@ int v3_client_new(
     }
     if (options->on_members != NULL) {
         follow_members(c, loop);
+    }
+    if (c->relays.n > 0) {
+        prefer_relays(c, loop);
     }
     c->http = v3_http_new(loop);
     *ret = c;
@@ -193,6 +210,10 @@ struct v3_client *v3_client_free(struct v3_client *c)
     if (c->members_timer != NULL) {
         uv_close((uv_handle_t *)c->members_timer, on_timer_closed);
     }
+    if (c->relays_timer != NULL) {
+        uv_close((uv_handle_t *)c->relays_timer, on_timer_closed);
+    }
+    endpoints_deinit(&c->relays);
     endpoints_deinit(&c->endpoints);
     free(c->token);
     free(c->given);
@@ -224,6 +245,7 @@ static void request_free(struct v3_request *r)
 
 static void finish(struct v3_request *r, struct v3_reply reply)
 {
+    r->client->has_been_served |= reply.outcome == V3_OK;
     list_del(&r->link);
     r->on_reply(r->data, &reply);
     request_free(r);
@@ -231,6 +253,9 @@ static void finish(struct v3_request *r, struct v3_reply reply)
 
 static void abort_transfer(struct v3_request *r)
 {
+    if (r->is_paused) {
+        return;
+    }
     if (r->is_grpc) {
         grpc_channels_abort(TAKE_PTR(r->call));
     } else {
@@ -249,7 +274,9 @@ static void pass_on(struct v3_request *r, enum verdict verdict, const char *reas
     strbuf_printf(
         &r->why, "%s%s: %s", r->why.len > 0 ? c->options.separator : "", r->endpoint->text, reason);
     r->maybe_done = r->maybe_done || verdict == UNSURE;
-    leave_endpoint(c, r->endpoint);
+    if (r != c->probe) {
+        leave_endpoint(c, r->endpoint);
+    }
     if (r->untried > 0 && (verdict != UNSURE || r->kind == V3_READ)) {
         r->untried--;
         next = endpoint_ref(endpoints_next(&c->endpoints, r->endpoint));
@@ -613,6 +640,10 @@ static void ask(struct v3_request *r)
         .data = r,
     };
 
+    r->is_paused = c->is_pausing;
+    if (r->is_paused) {
+        return;
+    }
     r->is_grpc = method != NULL && c->options.prefers_grpc != e->needs_other_protocol;
     if (c->options.debug) {
         (void)fprintf(stderr, "> POST %s%s%s (%s)\n", e->url, r->is_grpc ? "" : "/v3",
@@ -687,4 +718,107 @@ struct v3_request *v3_cancel(struct v3_request *r)
         request_free(r);
     }
     return NULL;
+}
+
+/* ---- relays ---- */
+
+static void on_relays_timer(uv_timer_t *timer);
+
+static uint32_t random_below(uint32_t end)
+{
+    uint32_t chance = 0;
+
+    (void)uv_random(NULL, NULL, &chance, sizeof(chance), 0, NULL);
+    return chance % end;
+}
+
+static void plan_probe(struct v3_client *c)
+{
+    (void)uv_timer_start(
+        c->relays_timer, on_relays_timer, V3_MOVE_MS + random_below(V3_RETURN_MS - V3_MOVE_MS), 0);
+}
+
+static void prefer_relays(struct v3_client *c, uv_loop_t *loop)
+{
+    endpoints_prefer(&c->endpoints, &c->relays, random_below(UINT32_MAX));
+    c->relays_timer = xcalloc(1, sizeof(*c->relays_timer));
+    (void)uv_timer_init(loop, c->relays_timer);
+    c->relays_timer->data = c;
+    plan_probe(c);
+}
+
+/* All hosts of a relay lose it in the same moment, and each costs the next server a handshake. */
+static void pause_requests(struct v3_client *c)
+{
+    uint32_t pause_ms = random_below(V3_MOVE_MS);
+
+    if (c->has_been_served) {
+        log_info("leaves its relay endpoint=%s pause_ms=%u", v3_client_endpoint(c), pause_ms);
+        c->has_been_served = false;
+        c->is_pausing = true;
+        (void)uv_timer_start(c->relays_timer, on_relays_timer, pause_ms, 0);
+    }
+}
+
+static struct v3_request *stream_elsewhere(const struct v3_client *c)
+{
+    list_for_each (it, &c->requests) {
+        struct v3_request *r = list_entry(it, struct v3_request, link);
+
+        if (r->begun && r->endpoint != c->endpoints.list[c->endpoints.current]) {
+            return r;
+        }
+    }
+    return NULL;
+}
+
+static void on_probed(void *data, const struct v3_reply *reply)
+{
+    struct v3_client *c = data;
+    const struct v3_request *probe = TAKE_PTR(c->probe);
+
+    for (size_t i = 0; reply->outcome == V3_OK && !c->is_pausing && i < c->relays.n; i++) {
+        if (c->endpoints.list[i] == probe->endpoint) {
+            log_info("returns to its relay endpoint=%s", probe->endpoint->text);
+            c->endpoints.current = i;
+            (void)uv_timer_start(c->relays_timer, on_relays_timer, 0, 0);
+        }
+    }
+}
+
+/* Only a relay that has caught up with a leader answers a linearizable read. */
+static void probe_relays(struct v3_client *c)
+{
+    size_t current = c->endpoints.current;
+
+    c->endpoints.current = 0;
+    c->probe = v3_post(
+        c, V3_READ, "/cluster/member/list", json_pack("{s:b}", "linearizable", 1), on_probed, c);
+    c->probe->untried = c->relays.n - 1;
+    c->endpoints.current = current;
+}
+
+static void on_relays_timer(uv_timer_t *timer)
+{
+    struct v3_client *c = timer->data;
+    struct v3_request *r;
+
+    plan_probe(c);
+    if (c->is_pausing) {
+        c->is_pausing = false;
+        list_for_each (it, &c->requests) {
+            r = list_entry(it, struct v3_request, link);
+            if (r->is_paused) {
+                ask(r);
+            }
+        }
+    } else if (c->endpoints.current >= c->relays.n && c->probe == NULL) {
+        probe_relays(c);
+    }
+    /* A callback may cancel any request, so each search begins anew. */
+    while ((r = stream_elsewhere(c)) != NULL) {
+        abort_transfer(r);
+        end_stream(r, "this host has moved to another endpoint");
+    }
+    grpc_channels_close_idle(&c->channels);
 }

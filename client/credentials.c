@@ -17,6 +17,7 @@
 #include "log.h"
 
 #define ENDPOINTS_FILE "endpoints" /* its time of change is the time of the last question */
+#define RELAYS_FILE "relays"
 #define TOKEN_FILE "token-digest"
 
 /* A removed member can pose as a member until the host has learnt the next CA. */
@@ -29,6 +30,7 @@ static const struct backoff after_failure = {.min_ms = 1000, .max_ms = ASK_EVERY
 struct credentials_renewer {
     struct credentials *c;
     const struct credentials_request *request; /* NULL: a renewal */
+    const struct credentials_relay *relay;     /* NULL unless a relay renews */
     bool repeats;
     uv_timer_t timer;
     struct v3_client *client; /* owned; of the last request */
@@ -51,6 +53,7 @@ bool credentials_init(struct credentials *c, const char *parent)
     if (c->endpoints != NULL) {
         c->endpoints[strcspn(c->endpoints, "\n")] = '\0';
     }
+    c->relays = file_load(c->dir, RELAYS_FILE);
     return access(c->ca, R_OK) == 0;
 }
 
@@ -61,6 +64,7 @@ void credentials_deinit(struct credentials *c)
     free(c->cert);
     free(c->key);
     free(c->endpoints);
+    free(c->relays);
     *c = (struct credentials){0};
 }
 
@@ -125,6 +129,19 @@ static int save(struct credentials_renewer *r, const json_t *body)
     }
     (void)utimensat(AT_FDCWD, stamp, NULL, 0);
     return rc;
+}
+
+/* The newest token decides. */
+static int save_relays(struct credentials_renewer *r)
+{
+    const char *relays = r->request->token->relays;
+
+    if (relays == NULL && r->c->relays == NULL) {
+        return 0;
+    }
+    free(r->c->relays);
+    r->c->relays = xstrdup(relays != NULL ? relays : "");
+    return file_save(r->c->dir, RELAYS_FILE, bytes_str(r->c->relays), &r->error);
 }
 
 /* ---- the errand ---- */
@@ -194,12 +211,22 @@ static void on_certificate(void *data, const struct v3_reply *reply)
         fail(r, reply);
         return;
     }
-    if (save(r, reply->body) == 0 && r->request != NULL) {
+    if (save(r, reply->body) == 0 && r->request != NULL && save_relays(r) == 0) {
         struct digest digest = cert_token_digest(r->request->token);
 
         (void)file_save(r->c->dir, TOKEN_FILE, digest_bytes(&digest), &r->error);
     }
     plan_next(r, false);
+}
+
+static json_t *array_of(const char *const *texts, size_t n)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < n; i++) {
+        (void)json_array_append_new(array, json_string(texts[i]));
+    }
+    return array;
 }
 
 static json_t *certify_request(const struct credentials_renewer *r)
@@ -216,17 +243,18 @@ static json_t *certify_request(const struct credentials_renewer *r)
             fresh_s(r->c, &facts) > 0 ? file_load(r->c->dir, CREDENTIALS_CA) : NULL;
 
         (void)json_object_set_new(body, "name", json_string(facts.name));
-        (void)json_object_set_new(body, "unless_ca", json_string(ca != NULL ? ca : ""));
+        if (r->relay != NULL) {
+            (void)json_object_set_new(body, "proof", json_string(r->relay->proof));
+            (void)json_object_set_new(body, "hosts", array_of(r->relay->hosts, r->relay->n_hosts));
+        } else {
+            (void)json_object_set_new(body, "unless_ca", json_string(ca != NULL ? ca : ""));
+        }
         return body;
     }
     (void)json_object_set_new(body, "name", json_string(q->name));
     (void)json_object_set_new(
         body, "secret", v3_from_bytes(bytes_make(q->token->secret, sizeof(q->token->secret))));
-    (void)json_object_set_new(body, "peer_urls", json_array());
-    for (size_t i = 0; i < q->n_peer_urls; i++) {
-        (void)json_array_append_new(
-            json_object_get(body, "peer_urls"), json_string(q->peer_urls[i]));
-    }
+    (void)json_object_set_new(body, "peer_urls", array_of(q->peer_urls, q->n_peer_urls));
     return body;
 }
 
@@ -284,8 +312,8 @@ struct credentials_renewer *credentials_renewer_free(struct credentials_renewer 
     return NULL;
 }
 
-static int run_once(
-    struct credentials *c, const struct credentials_request *request, struct err *reterr)
+static int run_once(struct credentials *c, const struct credentials_request *request,
+    const struct credentials_relay *relay, struct err *reterr)
 {
     struct credentials_renewer *r;
     uv_loop_t loop;
@@ -297,6 +325,7 @@ static int run_once(
     r = credentials_renewer_new(&loop, c);
     r->repeats = false;
     r->request = request;
+    r->relay = relay;
     r->give_up_ms = uv_now(&loop) + (request != NULL ? PATIENCE_MS : 0);
     /* A person's new key ends the copies of the previous key. */
     if (request != NULL && request->token->kind == JOIN_USER) {
@@ -320,7 +349,13 @@ int credentials_join(
     int rc = dir_make(c->dir, reterr);
 
     rc = rc == 0 ? cert_key_keep(c->dir, CREDENTIALS_KEY, NULL, reterr) : rc;
-    return rc == 0 ? run_once(c, request, reterr) : rc;
+    return rc == 0 ? run_once(c, request, NULL, reterr) : rc;
+}
+
+int credentials_renew_relay(
+    struct credentials *c, const struct credentials_relay *relay, struct err *reterr)
+{
+    return run_once(c, NULL, relay, reterr);
 }
 
 int credentials_refresh(struct credentials *c, struct err *reterr)
@@ -333,5 +368,5 @@ int credentials_refresh(struct credentials *c, struct err *reterr)
         return 0;
     }
     (void)utimensat(AT_FDCWD, stamp, NULL, 0); /* without a leader, not each command waits for it */
-    return run_once(c, NULL, reterr);
+    return run_once(c, NULL, NULL, reterr);
 }

@@ -10,6 +10,7 @@
 struct credentials {
     char *dir, *ca, *cert, *key; /* owned paths */
     char *endpoints;             /* owned; NULL: not known */
+    char *relays;                /* owned; those of the host's token, or NULL */
 };
 
 /* Looks into PARENT/credentials, and sets all paths. Returns whether the host has joined. */
@@ -37,6 +38,15 @@ bool credentials_are_from(const struct credentials *c, const struct join_token *
 /* For commands: asks for a new certificate, CA or list of endpoints if it is time, and blocks.
  * Results as credentials_join. */
 int credentials_refresh(struct credentials *c, struct err *reterr);
+
+struct credentials_relay {
+    const char *proof;
+    const char *const *hosts;
+    size_t n_hosts;
+};
+/* Gets a new certificate for a relay, and blocks. Results as credentials_join. */
+int credentials_renew_relay(
+    struct credentials *c, const struct credentials_relay *relay, struct err *reterr);
 
 /* For daemons: does the same on the loop, at once and then regularly, and logs failures. Borrows c.
  * Clients with credentials_files use the new files for their next connection. */

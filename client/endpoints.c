@@ -4,6 +4,7 @@
 
 #include "address.h"
 #include "log.h"
+#include "splitmix.h"
 
 struct endpoint *endpoint_unref(struct endpoint *e)
 {
@@ -109,6 +110,36 @@ static size_t find(const struct endpoints *e, const struct endpoint *endpoint)
     return i;
 }
 
+static void shuffle(struct endpoint **list, size_t n, uint64_t chance)
+{
+    for (; n > 1; n--) {
+        size_t other = (size_t)(splitmix_mix(chance + n) % n);
+        struct endpoint *last = list[n - 1];
+
+        list[n - 1] = list[other];
+        list[other] = last;
+    }
+}
+
+void endpoints_prefer(struct endpoints *e, const struct endpoints *relays, uint32_t chance)
+{
+    struct endpoints all = {.relays = relays, .chance = chance};
+
+    for (; all.n < relays->n; all.n++) {
+        all.list[all.n] = endpoint_ref(relays->list[all.n]);
+        all.list[all.n]->is_relay = true;
+    }
+    for (size_t i = 0; i < e->n && all.n < V3_ENDPOINTS_MAX; i++) {
+        if (find(&all, e->list[i]) == all.n) {
+            all.list[all.n++] = endpoint_ref(e->list[i]);
+        }
+    }
+    shuffle(all.list, relays->n, chance);
+    shuffle(all.list + relays->n, all.n - relays->n, ~chance);
+    endpoints_deinit(e);
+    *e = all;
+}
+
 /* A member that was not told its address announces the loopback address, which leads every other
  * host to itself. And nobody may lead a client with TLS to a server that proves nothing. */
 static bool is_of_use(const struct endpoint *e, const struct endpoint *current)
@@ -194,8 +225,11 @@ char *endpoints_follow(struct endpoints *e, const json_t *reply, const char *giv
         }
     }
     text = list_text(&new);
-    if (find(&new, current) < new.n || current->is_name) {
+    if (find(&new, current) < new.n || current->is_name || current->is_relay) {
         add_given(&new, given);
+        if (e->relays != NULL) {
+            endpoints_prefer(&new, e->relays, e->chance);
+        }
         new.current = find(&new, current);
         if (new.current < new.n && !is_equal(e, &new)) {
             current->cluster = new.list[new.current]->cluster;

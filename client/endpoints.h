@@ -16,6 +16,7 @@ struct endpoint {
     bool is_name;      /* the host is a name */
     bool is_loopback;
     bool is_tls;
+    bool is_relay;
     bool needs_other_protocol; /* than the client prefers; until the endpoint fails */
     uint64_t cluster;          /* the id of the cluster whose member this is; 0: not known */
 };
@@ -23,7 +24,9 @@ struct endpoint {
 struct endpoints {
     struct endpoint *list[V3_ENDPOINTS_MAX]; /* owned */
     size_t n;
-    size_t current; /* the next request begins here */
+    size_t current;                 /* the next request begins here */
+    const struct endpoints *relays; /* borrowed; of endpoints_prefer, or NULL */
+    uint32_t chance;
 };
 
 static inline struct endpoint *endpoint_ref(struct endpoint *e)
@@ -42,6 +45,11 @@ void endpoints_deinit(struct endpoints *e);
 struct endpoint *endpoints_next(const struct endpoints *e, const struct endpoint *after);
 /* The endpoint did not serve. The first such request makes the next endpoint the current one. */
 void endpoints_leave(struct endpoints *e, const struct endpoint *endpoint);
+
+/* Puts the relays in front of the endpoints. Chance orders both groups, so the hosts of a
+ * failed relay go to different servers. The first relay becomes the current endpoint. The order
+ * outlasts endpoints_follow. */
+void endpoints_prefer(struct endpoints *e, const struct endpoints *relays, uint32_t chance);
 
 /* Replaces the endpoints by the client URLs of the members in this reply, followed by the endpoints
  * in `given`. The current endpoint stays. Nothing changes if the current endpoint is an address

@@ -91,6 +91,17 @@ static void channel_close(struct channel *c)
     free(c->url);
 }
 
+void grpc_channels_close_idle(struct grpc_channels *all)
+{
+    list_for_each_safe (it, &all->all) {
+        struct channel *c = list_entry(it, struct channel, link);
+
+        if (list_empty(&c->session.calls)) {
+            channel_close(c);
+        }
+    }
+}
+
 /* ---- bytes ---- */
 
 static bool is_connected(const struct channel *c)

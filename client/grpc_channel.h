@@ -32,6 +32,8 @@ struct grpc_spec {
 void grpc_channels_init(struct grpc_channels *all, uv_loop_t *loop);
 /* No call may be left. The loop must run once more. */
 void grpc_channels_deinit(struct grpc_channels *all);
+/* Closes the channels without calls. Not allowed in a callback. */
+void grpc_channels_close_idle(struct grpc_channels *all);
 
 struct grpc_call *grpc_channels_call(struct grpc_channels *all, const struct grpc_spec *spec);
 /* For a method that stays open. */

@@ -44,6 +44,10 @@ enum {
      * knows are replaced within one distance. */
     V3_MEMBERS_MIN_MS = 500,
     V3_MEMBERS_MAX_MS = 10 * 1000,
+    /* The hosts of a failed relay arrive elsewhere within this time. A lease of 10 s outlasts it.
+     */
+    V3_MOVE_MS = 3000,
+    V3_RETURN_MS = 20 * 1000, /* at most, between two attempts to return to a relay */
 };
 
 /* ---- the client ---- */
@@ -75,6 +79,10 @@ struct v3_options {
     void (*on_members)(void *data, const char *members);
     void *data;
     const char *members;
+    /* With on_members: endpoints to prefer, separated by commas. When a relay fails, all requests
+     * pause for up to V3_MOVE_MS, and go to the next relay or to a member. The client returns when
+     * a relay serves again: its streams end then. */
+    const char *relays;
 };
 
 /* Makes *ret, the caller's. Connects to nothing yet. Returns DECREE_EINVALID_CONFIG, with a text

@@ -210,6 +210,29 @@ static int join_member(int argc, char **argv)
     return 0;
 }
 
+/* For the store, see RENEW_RELAY_WORD. The saved endpoints may be newer than the store's list. */
+static int renew_relay(int argc, char **argv)
+{
+    _cleanup_credentials_ struct credentials c = {0};
+    _cleanup_err_ struct err e = {0};
+    _cleanup_free_ char *saved = NULL;
+    const struct credentials_relay relay = {
+        .proof = argv[4], .hosts = (const char *const *)argv + 5, .n_hosts = (size_t)argc - 5};
+
+    log_open();
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    (void)credentials_init(&c, argv[2]);
+    if (c.endpoints == NULL || strcmp(c.endpoints, argv[3]) != 0) {
+        saved = c.endpoints;
+        c.endpoints = xasprintf("%s,%s", saved != NULL ? saved : "", argv[3]);
+    }
+    if (credentials_renew_relay(&c, &relay, &e) != 0) {
+        log_warn("the relay gets no certificate from the client port of a voter: %s", e.text);
+        return EX_TEMPFAIL;
+    }
+    return 0;
+}
+
 int main(int argc, char **argv)
 {
     _cleanup_(options_deinit) struct options o = {0};
@@ -229,6 +252,9 @@ int main(int argc, char **argv)
     }
     if (argc > 3 && strcmp(argv[1], JOIN_MEMBER_WORD) == 0) {
         return join_member(argc, argv);
+    }
+    if (argc > 4 && strcmp(argv[1], RENEW_RELAY_WORD) == 0) {
+        return renew_relay(argc, argv);
     }
     if (argc == 4 && strcmp(argv[1], STORE_UNUSED_WORD) == 0) {
         return store_unused_main(argv[2], argv[3]);

@@ -370,7 +370,9 @@ static int finish(const struct host *h, struct err *reterr)
 
     if (rc == 0) {
         (void)printf("This host is %s of the cluster, also after a reboot. See: decree status\n",
-            h->is_member ? "a member" : "an agent");
+            h->token.kind == JOIN_RELAY ? "a relay"
+                : h->is_member          ? "a member"
+                                        : "an agent");
     }
     return rc;
 }
@@ -417,7 +419,7 @@ int installed_join_main(const struct options *o, char *const *argv)
 
     log_set_level(LOG_LEVEL_WARN);
     (void)join_token_parse(option_string(o, OPT_JOIN), &h.token, NULL);
-    h.is_member = h.token.kind == JOIN_MEMBER;
+    h.is_member = join_kind_has_store(h.token.kind);
     rc = geteuid() == 0
         ? join(&h, &e)
         : err_set(&e, -EPERM, "only root can let this host join: run the command with sudo");

@@ -226,6 +226,9 @@ enum {
 #define JOIN_VARIABLE "DECREE_JOIN"
 /* decreed-agent JOIN_MEMBER_WORD DATA-DIR NAME PEER-URL…: gets the credentials of a new member. */
 #define JOIN_MEMBER_WORD "--internal-join"
+/* decreed-agent RENEW_RELAY_WORD DATA-DIR ENDPOINTS PROOF HOST…: gets the certificate of a relay.
+ */
+#define RENEW_RELAY_WORD "--internal-renew"
 
 enum { OPTIONS_HELP = 1, OPTIONS_VERSION = 2 };
 

@@ -333,7 +333,8 @@ static int check_token(const struct options *o, struct err *reterr)
         "for a member: leave out --role=agent (on the host of an agent, add --role=both), or get "
         "another token with decree token create "
         "--agent",
-        "for an agent: add --role=agent", "for a user: run decree login TOKEN"};
+        "for an agent: add --role=agent", "for a user: run decree login TOKEN",
+        "for a relay: leave out --role=agent (on the host of an agent, add --role=both)"};
     _cleanup_join_token_ struct join_token t = {0};
 
     if (join_token_parse(option_string(o, OPT_JOIN), &t, reterr) < 0) {
@@ -341,8 +342,8 @@ static int check_token(const struct options *o, struct err *reterr)
         return -EINVAL;
     }
     /* The agent beside a member reads the same file of options. */
-    if (t.kind == (options_have_store(o) ? JOIN_MEMBER : JOIN_AGENT) ||
-        (t.kind == JOIN_MEMBER && o->program == FOR_AGENT_PROGRAM)) {
+    if ((options_have_store(o) ? join_kind_has_store(t.kind) : t.kind == JOIN_AGENT) ||
+        (join_kind_has_store(t.kind) && o->program == FOR_AGENT_PROGRAM)) {
         return 0;
     }
     return err_set(

@@ -4,6 +4,7 @@
  *
  *     each member   copies a newer CA into its files, and signs its own certificate
  *                   gives its CA to a cluster without a CA, and registers its own key
+ *     a relay       copies the CA without its key, and asks a voter for its certificate
  *     the leader    replaces the CA when a removed member knows its key
  *                   deletes expired tokens
  *
@@ -32,7 +33,8 @@ enum {
     LOOK_MS = 200,
     /* The host may have got another address, its clock may have been set, or a write has failed. */
     FILES_S = 15,
-    HINT_S = 10, /* between two messages of a member that waits for the cluster */
+    ASK_AGAIN_S = 3, /* of a relay: hosts that know a new CA refuse its old certificate */
+    HINT_S = 10,     /* between two messages of a member that waits for the cluster */
     AUTHORITY_BYTES_MAX = 1 << 20,
 };
 
@@ -51,6 +53,8 @@ struct secure {
     struct join_member_name name;
     char *dir;               /* owned */
     char *initial_cluster;   /* owned */
+    struct strbuf signers;   /* of a relay: the client URLs of the voters, for the worker */
+    char *proof;             /* owned; see authority_relay_proof */
     struct strbuf key;       /* the own public key */
     struct strbuf authority; /* the newest known CA, encoded; empty while the member joins */
     struct cert_facts ca;    /* of this CA; a joining member knows them too */
@@ -98,8 +102,29 @@ static bool has_key(void *data, uint64_t id, const struct tls_session *session)
 
 /* ---- files ---- */
 
+/* For a relay. Replaces the file of the certificate, and blocks. */
+static int ask_for_certificate(struct secure *s, const struct str_list *hosts, struct err *reterr)
+{
+    _cleanup_free_ char *program = program_path("decreed-agent"), *dir = option_data_dir(s->o);
+    const char *head[] = {program, RENEW_RELAY_WORD, dir, strbuf_cstr(&s->signers), s->proof};
+    _cleanup_free_ const char **argv = xcalloc(ARRAY_SIZE(head) + hosts->n + 1, sizeof(*argv));
+    int rc;
+
+    memcpy(argv, head, sizeof(head));
+    memcpy(argv + ARRAY_SIZE(head), hosts->items, hosts->n * sizeof(*argv));
+    rc = offline_run(argv, reterr);
+    if (rc > 0) {
+        s->written.due_s = uptime_s() + ASK_AGAIN_S;
+        return err_set(reterr, -EHOSTUNREACH,
+            "no voter has signed it, and %s/" AUTHORITY_FILE
+            " is a relay's file, without the CA's key",
+            s->dir);
+    }
+    return rc;
+}
+
 /* Returns the certificate from the file if it is still good, or else a new certificate. */
-static int own_certificate(const struct secure *s, char **ret, struct err *reterr)
+static int own_certificate(struct secure *s, char **ret, struct err *reterr)
 {
     const struct trust_ca ca = own_ca(s);
     _cleanup_str_list_ struct str_list hosts = host_names_of(s->o);
@@ -116,6 +141,13 @@ static int own_certificate(const struct secure *s, char **ret, struct err *reter
     if (cert_fits(present, &spec) && cert_read(present, &facts) && clock_wall_s() < facts.renew_s) {
         *ret = TAKE_PTR(present);
         return 0;
+    }
+    if (trust_ca_key_is_hidden(&ca)) {
+        int rc = ask_for_certificate(s, &hosts, reterr);
+
+        *ret = file_load(s->dir, CREDENTIALS_CERT);
+        return rc == 0 && *ret == NULL ? err_set(reterr, -ENOENT, "it is gone from %s", s->dir)
+                                       : rc;
     }
     log_info("signs its own certificate name=%s ca=%" PRIu64, s->name.text, ca.generation);
     *ret = authority_issue(&ca, &spec);
@@ -134,9 +166,10 @@ static int write_files(struct secure *s, struct err *reterr)
     struct written *w = &s->written;
     struct cert_facts facts;
     uint64_t now = clock_wall_s();
-    int rc = own_certificate(s, &cert, reterr);
+    int rc;
 
     *w = (struct written){.due_s = uptime_s() + FILES_S};
+    rc = own_certificate(s, &cert, reterr);
     rc = rc == 0 ? file_save(s->dir, AUTHORITY_FILE, strbuf_bytes(&s->authority), reterr) : rc;
     rc = rc == 0
         ? file_save(s->dir, KEPT_NAME_FILE, bytes_str(option_string(s->o, OPT_NAME)), reterr)
@@ -209,6 +242,10 @@ static void keep_files(struct secure *s)
 {
     take_newer_ca(s);
     if (own_ca(s).generation != 0 && uptime_s() >= s->files_due_s) {
+        const struct members *members = replica_members(s->store);
+
+        strbuf_clear(&s->signers);
+        authority_endpoints(members->list, members->n, &s->signers);
         start_work(s, write_in_thread, on_written);
     }
 }
@@ -343,9 +380,10 @@ static void keep_state(struct secure *s)
     const struct auth *a = store_auth(s->store);
     struct digest key;
 
-    /* A joining member has nothing to add. A removed leader must not make the next CA. */
+    /* A joining member or a relay has nothing to add. A removed leader must not make the next CA.
+     */
     if (s->is_calling || s->initial_cluster != NULL || !s->has_files || self == NULL ||
-        !store_has_leader(s->store)) {
+        self->relay || !store_has_leader(s->store)) {
         return;
     }
     if (trust_ca(a).generation == 0) {
@@ -568,6 +606,24 @@ static int load_key(struct secure *s, struct err *reterr)
     return rc;
 }
 
+/* A relay with a valid certificate starts without the voters. The timer renews it if it is due. */
+static int write_first_files(struct secure *s, struct err *reterr)
+{
+    const struct trust_ca ca = own_ca(s);
+    _cleanup_free_ char *cert = file_load(s->dir, CREDENTIALS_CERT);
+    struct cert_facts facts;
+    int rc;
+
+    if (trust_ca_key_is_hidden(&ca) && cert_read(cert, &facts) &&
+        strcmp(facts.name, s->name.text) == 0 && clock_wall_s() < facts.end_s) {
+        s->has_files = true;
+        return 0;
+    }
+    rc = write_files(s, reterr);
+    take_written(s);
+    return rc;
+}
+
 int secure_start(struct secure *s, uv_loop_t *loop, struct store *store, void (*ready)(void *data),
     void *data, struct err *reterr)
 {
@@ -575,6 +631,7 @@ int secure_start(struct secure *s, uv_loop_t *loop, struct store *store, void (*
 
     s->store = store;
     s->name = join_member_name(replica_id(store));
+    s->proof = authority_relay_proof(replica_incarnation(store));
     s->ready = ready;
     s->ready_data = data;
     s->hint_s = clock_wall_s() + HINT_S;
@@ -583,8 +640,7 @@ int secure_start(struct secure *s, uv_loop_t *loop, struct store *store, void (*
         rc = own_ca(s).generation == 0 && s->ca.end_s == 0 ? found(s, reterr) : 0;
     }
     rc = rc == 0 ? load_key(s, reterr) : rc;
-    rc = rc == 0 && own_ca(s).generation != 0 ? write_files(s, reterr) : rc;
-    take_written(s);
+    rc = rc == 0 && own_ca(s).generation != 0 ? write_first_files(s, reterr) : rc;
     rc = rc == 0 ? store_tls_open_own(s->tls, s->o, s->dir, reterr) : rc;
     if (rc == 0) {
         s->is_running = true;
@@ -611,6 +667,8 @@ struct secure *secure_free(struct secure *s)
     if (s != NULL) {
         free(s->dir);
         free(s->initial_cluster);
+        free(s->proof);
+        strbuf_deinit(&s->signers);
         strbuf_deinit(&s->key);
         strbuf_deinit(&s->authority);
         strbuf_deinit(&s->next_ca);

@@ -118,6 +118,7 @@ struct store_member {
     size_t n_client_urls;
     bool learner;         /* as clients see it */
     bool joining;         /* a voter for clients, a learner for raft until the leader promotes it */
+    bool relay;           /* a learner that serves all calls, and is never promoted */
     uint64_t incarnation; /* of its data directory (store/node/node_notes.h); 0: not started yet */
 };
 
@@ -128,6 +129,7 @@ struct store_member_request {
     const char *const *peer_urls;
     size_t n_peer_urls;
     bool learner;
+    bool relay; /* counts as a learner too */
 };
 
 struct store_members_reply { /* the members after the call */
@@ -339,7 +341,7 @@ bool store_has_caught_up(struct store *s);
 /* Milliseconds since the last leader was lost, 0 while there is a leader. */
 uint64_t store_leaderless_ms(struct store *s);
 /* A learner has no vote. It answers only STORE_STATUS and serializable STORE_RANGE, and all other
- * calls with DECREE_ELEARNER. Ask before you add a watcher. */
+ * calls with DECREE_ELEARNER. Ask before you add a watcher. False for a relay. */
 bool store_is_learner(struct store *s);
 /* False after a start until the table of members has the client URLs of this member and of all
  * members linked to it. Clients ask a healthy member for them. */
@@ -360,7 +362,7 @@ struct store_peer_metrics { /* the link to another member */
     uint64_t id;
     uint64_t sent_bytes, received_bytes, sent_failures;
     struct store_histogram round_trips; /* a value in each second */
-    bool active;
+    bool active, is_relay;
     bool has_vitals; /* a report came in the last seconds */
     struct store_vitals vitals;
 };
@@ -370,7 +372,7 @@ struct store_appends { /* raft's append messages, and the bytes of their entries
 };
 
 struct store_metrics {
-    bool has_leader, is_leader, is_learner, repairing, disk_full;
+    bool has_leader, is_leader, is_learner, is_relay, repairing, disk_full;
     uint64_t leader_changes, proposals_committed, proposals_applied, proposals_pending,
         proposals_failed;
     uint64_t db_bytes, db_live_bytes, quota_bytes, keys, leases, watchers, slow_watchers;

@@ -48,7 +48,7 @@ endfunction()
 file(GLOB main_job CONFIGURE_DEPENDS integration/agent/*.py)
 list(TRANSFORM main_job REPLACE ".*/(.*)[.]py" "\\1")
 foreach(name ${main_job} cli_errors cli_kv cli_status cli_this_host cli_trees cli_watch decreed_refuses
-        journal kill9_cluster linters newer_formats saved_files secure)
+        journal kill9_cluster linters newer_formats relays saved_files secure)
     decree_integration_test(${name})
 endforeach()
 
@@ -63,7 +63,7 @@ endforeach()
 foreach(name disk_full member_orphans status_page)
     decree_integration_test(${name} LONG NEEDS disk_shim)
 endforeach()
-foreach(name as_in_etcd program_logins)
+foreach(name as_in_etcd program_logins relay_faults)
     decree_integration_test(${name} LONG)
 endforeach()
 decree_integration_test(etcd_move LONG TIMEOUT 1800) # builds the previous release

@@ -18,7 +18,7 @@ enum {
     NAME_BYTES_MAX = 128,
 };
 
-const char *const join_kind_names[JOIN_KIND_END] = {"member", "agent", "user"};
+const char *const join_kind_names[JOIN_KIND_END] = {"member", "agent", "user", "relay"};
 
 /* ---- tokens ---- */
 
@@ -33,6 +33,7 @@ void join_token_init(struct join_token *t, enum join_kind kind)
 void join_token_deinit(struct join_token *t)
 {
     free(t->endpoints);
+    free(t->relays);
     explicit_bzero(t, sizeof(*t));
 }
 
@@ -68,10 +69,10 @@ static bool read_head(struct bytes head, struct join_token *ret)
     return false;
 }
 
-static bool read_endpoints(const char *text, struct join_token *ret)
+static bool read_urls(const char *text, size_t len, char **ret)
 {
     _cleanup_strbuf_ struct strbuf urls = {0};
-    _cleanup_free_ char *copy = xstrdup(text);
+    _cleanup_free_ char *copy = xstrndup(text, len);
 
     for (char *rest = copy; rest != NULL;) {
         _cleanup_free_ char *url = xasprintf(SCHEME "%s", strsep(&rest, ","));
@@ -82,7 +83,20 @@ static bool read_endpoints(const char *text, struct join_token *ret)
         }
         strbuf_printf(&urls, "%s%s", urls.len > 0 ? "," : "", url);
     }
-    ret->endpoints = strbuf_take_cstr(&urls);
+    *ret = strbuf_take_cstr(&urls);
+    return true;
+}
+
+static bool read_endpoints(const char *text, struct join_token *ret)
+{
+    size_t n = strcspn(text, "+");
+    _cleanup_free_ char *relays = NULL;
+
+    if ((text[n] == '+' && !read_urls(text + n + 1, strlen(text + n + 1), &relays)) ||
+        !read_urls(text, n, &ret->endpoints)) {
+        return false;
+    }
+    ret->relays = TAKE_PTR(relays);
     return true;
 }
 
@@ -100,6 +114,17 @@ int join_token_parse(const char *text, struct join_token *ret, struct err *reter
     return 0;
 }
 
+static void write_urls(const char *urls, struct strbuf *out)
+{
+    for (const char *p = urls; *p != '\0'; p++) {
+        if (strncmp(p, SCHEME, strlen(SCHEME)) == 0) {
+            p += strlen(SCHEME) - 1;
+        } else {
+            strbuf_append_char(out, *p);
+        }
+    }
+}
+
 char *join_token_format(const struct join_token *t)
 {
     struct strbuf text = {0};
@@ -109,12 +134,10 @@ char *join_token_format(const struct join_token *t)
     strbuf_printf(&text, "decree-%s-", join_kind_names[t->kind]);
     base64_encode(&text, bytes_make(blob, sizeof(blob)));
     strbuf_append_char(&text, '@');
-    for (const char *p = t->endpoints; *p != '\0';) {
-        if (strncmp(p, SCHEME, strlen(SCHEME)) == 0) {
-            p += strlen(SCHEME);
-        } else {
-            strbuf_append_char(&text, *p++);
-        }
+    write_urls(t->endpoints, &text);
+    if (t->relays != NULL) {
+        strbuf_append_char(&text, '+');
+        write_urls(t->relays, &text);
     }
     return strbuf_take_cstr(&text);
 }
@@ -122,7 +145,7 @@ char *join_token_format(const struct join_token *t)
 char *join_token_command(const struct join_token *t)
 {
     static const char *const commands[JOIN_KIND_END] = {
-        "decreed --join", "decreed --role=agent --join", "decree login"};
+        "decreed --join", "decreed --role=agent --join", "decree login", "decreed --join"};
     _cleanup_free_ char *text = join_token_format(t);
 
     /* A shell takes the brackets of an IPv6 address for a pattern. */

@@ -8,13 +8,19 @@
 
 /* ---- tokens ----
  *
- *     decree-KIND-BASE64@HOST:PORT,HOST:PORT
+ *     decree-KIND-BASE64@HOST:PORT,HOST:PORT[+HOST:PORT,HOST:PORT]
  *
  * BASE64 holds the digest of the CA's key, the secret, and a checksum against typing errors. The
- * addresses are client ports of members. They prove nothing, so people may change them. */
+ * addresses are client ports of members, and behind the plus of an agent's relays. They prove
+ * nothing, so people may change them. */
 
-enum join_kind { JOIN_MEMBER, JOIN_AGENT, JOIN_USER, JOIN_KIND_END };
+enum join_kind { JOIN_MEMBER, JOIN_AGENT, JOIN_USER, JOIN_RELAY, JOIN_KIND_END };
 extern const char *const join_kind_names[JOIN_KIND_END];
+
+static inline bool join_kind_has_store(enum join_kind kind)
+{
+    return kind == JOIN_MEMBER || kind == JOIN_RELAY;
+}
 
 enum { JOIN_SECRET_BYTES = 32, JOIN_TOKEN_TTL_S = 60 * 60 /* the default */ };
 
@@ -23,6 +29,7 @@ struct join_token {
     struct digest ca;
     uint8_t secret[JOIN_SECRET_BYTES];
     char *endpoints; /* owned; https:// URLs with commas */
+    char *relays;    /* the same, or NULL */
 };
 
 /* Makes a token with a new secret, and without CA and endpoints. */

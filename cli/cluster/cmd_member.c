@@ -31,7 +31,7 @@ static void add_member(const struct cli *cli, struct table *t, const json_t *mem
     table_add(t, bytes_str(name[0] != 0 ? name : "(not started)"), 0);
     table_add(t, bytes_str(peers), 0);
     table_add(t, bytes_str(clients), 0);
-    table_addf(t, "%s", learner ? "learner" : "voter");
+    table_addf(t, "%s", member_is_relay(member) ? "relay" : learner ? "learner" : "voter");
 }
 
 static void print_members(const struct cli *cli, const json_t *reply)
@@ -69,6 +69,7 @@ static int run_add(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
     json_auto_t *urls = NULL, *reply = NULL;
+    bool is_relay = args_has(args, FLAG_RELAY);
     int r = member_urls(args, &urls, &e);
 
     if (r == 0) {
@@ -76,9 +77,15 @@ static int run_add(struct cli *cli, const struct args *args)
     }
     if (r == 0) {
         r = rpc_call(cli->rpc, V3_WRITE, "/cluster/member/add",
-            json_pack(
-                "{s:O, s:b}", "peerURLs", urls, "isLearner", args_has(args, FLAG_LEARNER) ? 1 : 0),
+            json_pack("{s:O, s:b, s:o*}", "peerURLs", urls, "isLearner",
+                is_relay || args_has(args, FLAG_LEARNER), "isRelay", is_relay ? json_true() : NULL),
             &reply, &e);
+    }
+    if (r == 0 && is_relay && !member_is_relay(json_object_get(reply, "member"))) {
+        r = err_set(&e, V3_REFUSED,
+            "this server knows no relays, and has added a learner: run decree member remove "
+            "%" PRIx64 ", and upgrade all members",
+            v3_uint(json_object_get(reply, "member"), "ID"));
     }
     if (r != 0) {
         return member_fail(r, &e);
@@ -230,8 +237,9 @@ const struct command cmd_member_add = {
     .usage = "NAME --peer-urls URLS",
     .summary = "add a member, and show how to start it",
     .details = "The new member gets its vote when it runs and is in sync; a learner only by\n"
-               "decree member promote. To replace a member, see decree help member replace.\n",
-    .flags = {FLAG(PEER_URLS), FLAG(LEARNER)},
+               "decree member promote. To replace a member, see decree help member replace.\n"
+               "After the first relay, no member can go back to version 0.1.0.\n",
+    .flags = {FLAG(PEER_URLS), FLAG(LEARNER), FLAG(RELAY)},
     .run = run_add,
 };
 

@@ -99,6 +99,11 @@ static void note_ids(struct replace *x)
  * operator has mistyped a URL, and going on would only remove OLD. */
 static int check_new(struct replace *x)
 {
+    if (member_is_relay(x->old) || member_is_relay(x->new)) {
+        return err_set(&x->e, -EINVAL,
+            "%s is a relay: remove it with decree member remove, and let the new relay join",
+            v3_text(member_is_relay(x->old) ? x->old : x->new, "name"));
+    }
     if (x->old == NULL || x->new == NULL || x->new == x->old || !member_is_started(x->new) ||
         strcmp(v3_text(x->new, "name"), x->name) == 0) {
         return 0;
@@ -152,8 +157,12 @@ static struct census probe(struct replace *x)
     struct census c = {0};
 
     v3_for_each (member, x->members) {
-        bool ok = answers(x, member);
+        bool ok;
 
+        if (member_is_relay(member)) {
+            continue;
+        }
+        ok = answers(x, member);
         if (member == x->old) {
             c.old_answers = ok;
         } else if (member != x->new && !member_is_learner(member)) {

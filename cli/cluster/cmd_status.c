@@ -62,8 +62,8 @@ static void survey_ask_others(struct survey *s, struct cli *cli)
     json_array_extend(s->rows, rows);
 }
 
-/* A member's name: by its id when it has answered, else by its URL. */
-static const char *row_name(const struct survey *s, const json_t *row)
+/* A row's member: by its id when it has answered, else by its URL. */
+static const json_t *row_member(const struct survey *s, const json_t *row)
 {
     const json_t *found = member_by_id(s->members, row_member_id(row));
 
@@ -73,7 +73,29 @@ static const char *row_name(const struct survey *s, const json_t *row)
             found = member;
         }
     }
-    return v3_text(found, "name");
+    return found;
+}
+
+/* Adds "relay" to the rows of relays, and "lag": the entries that another member had applied, and
+ * the relay had not. */
+static void survey_mark_relays(const struct survey *s)
+{
+    uint64_t newest = 0;
+
+    v3_for_each (row, s->rows) {
+        newest = MAX(newest, v3_uint(json_object_get(row, "status"), "raftAppliedIndex"));
+    }
+    for (size_t i = 0; i < json_array_size(s->rows); i++) {
+        json_t *row = json_array_get(s->rows, i), *status = json_object_get(row, "status");
+
+        if (member_is_relay(row_member(s, row))) {
+            (void)json_object_set_new(row, "relay", json_true());
+            if (status != NULL) {
+                (void)json_object_set_new(
+                    row, "lag", v3_from_uint(newest - v3_uint(status, "raftAppliedIndex")));
+            }
+        }
+    }
 }
 
 /* etcd reports an alarm as "memberID:123 alarm:NOSPACE ", and leaves out the member 0. */
@@ -113,9 +135,10 @@ static bool print_row(const struct survey *s, struct table *t, const json_t *row
     _cleanup_strbuf_ struct strbuf trouble = {0};
     const json_t *leader;
     uint64_t leader_id;
+    bool is_well;
 
     table_add(t, bytes_str(v3_text(row, "endpoint")), 0);
-    table_add(t, bytes_str(row_name(s, row)), 0);
+    table_add(t, bytes_str(v3_text(row_member(s, row), "name")), 0);
     if (status == NULL) {
         if (row_member_id(row) != 0) {
             table_addf(t, "%" PRIx64, row_member_id(row));
@@ -125,7 +148,8 @@ static bool print_row(const struct survey *s, struct table *t, const json_t *row
         for (int i = 0; i < 5; i++) {
             table_addf(t, "-");
         }
-        strbuf_printf(&trouble, "down: %s", v3_text(row, "error"));
+        strbuf_printf(
+            &trouble, "down: %s%s", v3_text(row, "error"), v3_bool(row, "relay") ? " (relay)" : "");
         table_add(t, strbuf_bytes(&trouble), 0);
         return false;
     }
@@ -142,8 +166,13 @@ static bool print_row(const struct survey *s, struct table *t, const json_t *row
                                         : "elsewhere");
     table_addf(t, "%" PRIu64, v3_uint(status, "raftTerm"));
     table_addf(t, "%" PRIu64, v3_uint(status, "raftIndex"));
-    table_add(t, trouble.len != 0 ? strbuf_bytes(&trouble) : bytes_str("ok"), 0);
-    return trouble.len == 0;
+    is_well = trouble.len == 0;
+    strbuf_append_str(&trouble, is_well ? "ok" : "");
+    if (v3_bool(row, "relay")) {
+        strbuf_printf(&trouble, " (relay, lag %" PRIu64 ")", v3_uint(row, "lag"));
+    }
+    table_add(t, strbuf_bytes(&trouble), 0);
+    return is_well;
 }
 
 static int print_survey(const struct cli *cli, const struct survey *s)
@@ -182,6 +211,7 @@ static int run_status(struct cli *cli, const struct args *args _unused_)
     (void)rpc_call(cli->rpc, V3_READ, "/cluster/member/list", json_object(), &list, NULL);
     s.members = json_object_get(list, "members");
     survey_ask_others(&s, cli);
+    survey_mark_relays(&s);
     return print_survey(cli, &s);
 }
 

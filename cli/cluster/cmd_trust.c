@@ -12,6 +12,7 @@
 #include "fleet_keys.h"
 #include "groups.h"
 #include "joining.h"
+#include "member.h"
 #include "site_keys.h"
 #include "table.h"
 
@@ -64,6 +65,13 @@ static int check_flags(
     if (args_has(args, FLAG_AGENT) && args_has(args, FLAG_FOR)) {
         return err_set(
             reterr, -EINVAL, "a token is for agents or for a user: choose --agent or --for");
+    }
+    if (args_has(args, FLAG_RELAY) && (args_has(args, FLAG_AGENT) || args_has(args, FLAG_FOR))) {
+        return err_set(reterr, -EINVAL,
+            "--relay is for the relays themselves. For their hosts, write --agent --via RELAYS");
+    }
+    if (args_has(args, FLAG_VIA) && !args_has(args, FLAG_AGENT)) {
+        return err_set(reterr, -EINVAL, "--via needs --agent: only agents prefer relays");
     }
     if (args_has(args, FLAG_READ) && !args_has(args, FLAG_AGENT)) {
         return err_set(reterr, -EINVAL,
@@ -120,6 +128,49 @@ static int add_groups(struct rpc *rpc, const char *list, json_t *prefixes, struc
     return r != 0 ? r : groups_check_overlap(hosts, current, reterr);
 }
 
+static const char *relay_url(const json_t *member)
+{
+    const char *found = NULL;
+
+    v3_for_each (url, json_object_get(member, "clientURLs")) {
+        const char *text = json_string_value(url);
+        _cleanup_address_ struct address a = {0};
+
+        if (text != NULL && has_only_addresses(text) &&
+            address_parse(text, ADDRESS_ENDPOINT, &a, NULL) == 0 && a.is_tls) {
+            if (!address_is_loopback(&a)) {
+                return text;
+            }
+            found = text;
+        }
+    }
+    return found;
+}
+
+/* Makes the list of URLs for the relays with these names. */
+static int find_relays(struct rpc *rpc, const char *list, char **ret, struct err *reterr)
+{
+    json_auto_t *names = cmd_split(list), *members = NULL, *urls = json_array();
+    int r = json_array_size(names) > 0
+        ? member_list(rpc, &members, reterr)
+        : err_set(reterr, -EINVAL, "--via takes the names of relays, as in fra1,fra2");
+
+    v3_for_each (name, names) {
+        const json_t *member = NULL;
+
+        r = r != 0 ? r : member_resolve(members, json_string_value(name), NULL, &member, reterr);
+        if (r == 0 && (!member_is_relay(member) || relay_url(member) == NULL)) {
+            r = err_set(reterr, -EINVAL,
+                "--via: %s is no relay with an https:// client URL: see decree member list",
+                json_string_value(name));
+        } else if (r == 0 && groups_index(urls, relay_url(member)) < 0) {
+            (void)json_array_append_new(urls, json_string(relay_url(member)));
+        }
+    }
+    *ret = cmd_join(urls, ",");
+    return r;
+}
+
 /* The token stays the last word. */
 static char *command_of(const struct join_token *t, bool has_groups)
 {
@@ -137,7 +188,9 @@ static void print_token(
     static const char *const advice[JOIN_KIND_END] = {
         "Run this on each new member. Keep it secret: a member may do everything.",
         "Run this on each new host.",
-        "The user runs this once. It ends the user's previous certificate."};
+        "The user runs this once. It ends the user's previous certificate.",
+        ("Run this on each new relay. Keep it secret: a relay may do everything. No member can go "
+         "back to version 0.1.0 now.")};
     _cleanup_free_ char *text = join_token_format(t), *command = command_of(t, has_groups);
     json_auto_t *object = json_pack("{s:s, s:s}", "token", text, "command", command);
 
@@ -154,14 +207,19 @@ static int run_create(struct cli *cli, const struct args *args)
 {
     enum join_kind kind = args_has(args, FLAG_AGENT) ? JOIN_AGENT
         : args_has(args, FLAG_FOR)                   ? JOIN_USER
+        : args_has(args, FLAG_RELAY)                 ? JOIN_RELAY
                                                      : JOIN_MEMBER;
     uint64_t ttl_ms = JOIN_TOKEN_TTL_S * UINT64_C(1000), silence_ms = 0;
     json_auto_t *prefixes = cmd_split(args_has(args, FLAG_READ) ? args->values[FLAG_READ] : "");
     _cleanup_join_token_ struct join_token token = {0};
     _cleanup_err_ struct err e = {0};
+    _cleanup_free_ char *relays = NULL;
     bool has_groups = args_has(args, FLAG_HOST_GROUPS);
     int r = check_flags(args, &ttl_ms, &silence_ms, &e);
 
+    if (r == 0 && args_has(args, FLAG_VIA)) {
+        r = find_relays(cli->rpc, args->values[FLAG_VIA], &relays, &e);
+    }
     if (r == 0 && has_groups) {
         r = add_groups(cli->rpc, args->values[FLAG_HOST_GROUPS], prefixes, &e);
     }
@@ -192,6 +250,7 @@ static int run_create(struct cli *cli, const struct args *args)
             "Without --read PREFIX a host may read no keys, until you run: decree hosts grant HOST "
             "PREFIX\n");
     }
+    token.relays = TAKE_PTR(relays);
     print_token(cli, &token, ttl_ms, has_groups);
     return EXIT_DONE;
 }
@@ -314,8 +373,8 @@ void ca_explain_removal(const json_t *before)
             "The cluster replaces its CA if the member had the key.\n" AFTER_ROTATION, stderr);
     }
     if (json_array_size(json_object_get(before, "tokens")) > 0) {
-        (void)fputs("These tokens end. Give each autoscaler a new token (decree token create):\n",
-            stderr);
+        (void)fputs(
+            "These tokens end. Give each autoscaler a new token (decree token create):\n", stderr);
         print_tokens(before, stderr);
     }
 }
@@ -335,12 +394,12 @@ static int run_rotate(struct cli *cli, const struct args *args _unused_)
 
 const struct command cmd_token_create = {
     .name = "token create",
-    .summary = "print the command with which a member, an agent or a user joins",
+    .summary = "print the command with which a member, relay, agent or user joins",
     .details = "For a cluster that was started with decreed --secure. Any number of hosts can\n"
                "join with a token until it ends; a user's token works once. The token is the\n"
                "last word of the command, and the field \"token\" of -o json.\n",
     .flags = {FLAG(AGENT), FLAG(HOST_GROUPS), FLAG(READ), FLAG(MAY_ANNOUNCE), FLAG(FORGET_AFTER),
-        FLAG(FOR), FLAG(TTL)},
+        FLAG(VIA), FLAG(RELAY), FLAG(FOR), FLAG(TTL)},
     .run = run_create,
 };
 

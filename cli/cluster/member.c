@@ -119,13 +119,13 @@ static void add_pairs(struct strbuf *out, const char *name, const json_t *urls)
 }
 
 /* Returns false unless the cluster has its own CA. */
-static bool print_join(struct rpc *rpc, const char *name, const char *urls, FILE *out)
+static bool print_join(
+    struct rpc *rpc, enum join_kind kind, const char *name, const char *urls, FILE *out)
 {
     _cleanup_join_token_ struct join_token token = {0};
     _cleanup_free_ char *command = NULL;
 
-    if (token_create(rpc, JOIN_MEMBER, json_pack("{s:i}", "ttl", JOIN_TOKEN_TTL_S), &token, NULL) !=
-        0) {
+    if (token_create(rpc, kind, json_pack("{s:i}", "ttl", JOIN_TOKEN_TTL_S), &token, NULL) != 0) {
         return false;
     }
     command = join_token_command(&token);
@@ -142,18 +142,23 @@ void member_print_start(
     _cleanup_strbuf_ struct strbuf cluster = {0};
     _cleanup_free_ char *own = cmd_join(urls, ",");
     const char *first = json_string_value(json_array_get(urls, 0));
+    enum join_kind kind = JOIN_MEMBER;
     int host_len;
 
     add_pairs(&cluster, name, urls);
     v3_for_each (member, members) {
         const json_t *theirs = json_object_get(member, "peerURLs");
 
+        if (member_is_relay(member)) {
+            kind = member_has_url(member, "peerURLs", json_array_get(urls, 0)) ? JOIN_RELAY : kind;
+            continue; /* a new member would wait for a dead relay */
+        }
         /* An unstarted member cannot answer the new member. */
         if (member_is_started(member) && !json_equal(theirs, urls)) {
             add_pairs(&cluster, v3_text(member, "name"), theirs);
         }
     }
-    if (print_join(rpc, name, own, out)) {
+    if (print_join(rpc, kind, name, own, out)) {
         return;
     }
     host_len = (int)(strrchr(first, ':') - first); /* "http://HOST" */
@@ -189,7 +194,7 @@ static const char *advice(const char *text)
         {DECREE_ELEARNER_NOT_READY,
             "the learner is not started, does not answer, or is behind (decree status): repeat the "
             "command later"},
-        {DECREE_ENOT_LEARNER, "this member is a voter already"},
+        {DECREE_ENOT_LEARNER, "this member is a voter already, or a relay, which never votes"},
         {DECREE_ETOO_MANY_LEARNERS, "promote or remove the learner in decree member list first"},
     };
 

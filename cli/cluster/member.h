@@ -15,6 +15,12 @@ int member_resolve(const json_t *members, const char *word, const json_t *withou
 bool member_has_url(const json_t *member, const char *field, const json_t *url);
 /* Finds a member by any of these peer URLs, or returns NULL. */
 const json_t *member_by_urls(const json_t *members, const json_t *urls);
+static inline bool member_is_relay(const json_t *member)
+{
+    return v3_bool(member, "isRelay");
+}
+
+/* True for a relay too. */
 static inline bool member_is_learner(const json_t *member)
 {
     return v3_bool(member, "isLearner");

@@ -119,6 +119,8 @@ enum exit_code {
     X(HOST_USER, "for", 0, "USER", "the user of the host's agent, if decree cannot find it")       \
     X(NO_PASSWORD, "no-password", 0, NULL, "the user logs in by certificate only")                 \
     X(AGENT, "agent", 0, NULL, "for hosts that run only the agent [for members]")                  \
+    X(RELAY, "relay", 0, NULL, "a relay: it serves the hosts of a site, and never votes")          \
+    X(VIA, "via", 0, "RELAYS", "the agents prefer these relays: fra1,fra2")                        \
     X(HOST_GROUPS, "group", 0, "GROUPS", "the hosts join these groups, in this order: web,lb")     \
     X(READ, "read", 0, "PREFIXES", "the agents or the program may read these keys: /web,/lb")      \
     X(MAY_ANNOUNCE, "announce", 0, "SERVICES", "the hosts may announce these: web,api or '*'")     \

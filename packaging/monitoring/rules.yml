@@ -36,6 +36,7 @@ groups:
         expr: |
           etcd_network_active_peers{job=~"decree.*"} == 0
           and on (job, instance) etcd_server_is_leader == 1
+          unless decree_relay_up
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -43,6 +44,29 @@ groups:
           description: >-
             Run "decree status". If this member runs, check the firewall of its peer port, and its
             peer URL in "decree member list".
+
+      - alert: DecreeRelayDown
+        expr: |
+          max without (instance) (decree_relay_up{job=~"decree.*"}
+            and on (job, instance) etcd_server_is_leader == 1) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Relay {{ $labels.Remote }} does not report to the leader.'
+          description: >-
+            Its hosts use another relay or the members. Run "decree status". Start the relay, check
+            the firewall of its peer port, or run "decree member remove".
+
+      - alert: DecreeRelayBehind
+        expr: |
+          max without (instance) (decree_relay_lag_entries{job=~"decree.*"}) > 5000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Relay {{ $labels.Remote }} is {{ $value }} entries behind.'
+          description: >-
+            Its hosts get changes late. Check its disk, its processor time, and its line to the
+            leader. If you stop it, its hosts move away.
 
       - alert: DecreeLeaderChangesOften
         expr: |

@@ -50,6 +50,30 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: decree_relay_up{job="decree",instance="a",Remote="b"}
+        values: 1x28 0 1 0x29
+      - series: etcd_server_is_leader{job="decree",instance="a"}
+        values: 1x60
+    alert_rule_test: [{alertname: DecreeRelayDown, eval_time: 29m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="DecreeRelayDown",alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - series: decree_relay_lag_entries{job="decree",instance="a",Remote="b"}
+        values: 10x28 9000 10 9000x29
+      - series: etcd_server_is_leader{job="decree",instance="a"}
+        values: 1x60
+    alert_rule_test: [{alertname: DecreeRelayBehind, eval_time: 29m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="DecreeRelayBehind",alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{}', value: 1}]
+
+  - interval: 1m
+    input_series:
       - series: etcd_server_leader_changes_seen_total{job="decree",instance="a"}
         values: 0x15 1+1x2 3x10 4+1x30
     alert_rule_test: [{alertname: DecreeLeaderChangesOften, eval_time: 29m, exp_alerts: []}]

@@ -137,6 +137,10 @@ size_t auth_saved_bytes(const struct auth *a);
 void auth_save_backup(const struct auth *a, struct strbuf *out);
 /* The hash of the saved state, for comparisons between members; 0 for the state of auth_new. */
 uint64_t auth_hash(const struct auth *a);
+/* Both for the state as a relay has it (trust_ca_hide_key). */
+void auth_save_keyless(const struct auth *a, struct strbuf *out);
+uint64_t auth_hash_keyless(const struct auth *a);
+typedef void auth_saver(const struct auth *a, struct strbuf *out);
 
 /* Returns the state, or NULL if the bytes are corrupt. */
 struct auth *auth_load(struct bytes saved);

@@ -7,6 +7,7 @@
 #include "auth_internal.h"
 #include "codec.h"
 #include "crc32c.h"
+#include "trust.h"
 
 /* A state without records keeps the first format. */
 enum { FORMAT_USERS = 1, FORMAT_RECORDS = 2 };
@@ -78,15 +79,38 @@ void auth_save(const struct auth *a, struct strbuf *out)
     decree_assert(out->len == end); /* else members could differ about AUTH_BYTES_MAX */
 }
 
+void auth_save_keyless(const struct auth *a, struct strbuf *out)
+{
+    _cleanup_buf_ struct buf *ca = buf_copy(auth_record(a, AUTH_CA, ""));
+    struct auth_record record = {.name = (char[]){""}, .value = buf_bytes(ca)};
+    struct auth keyless = *a; /* a view, which owns nothing */
+
+    if (ca->len > 0 && a->tables[AUTH_CA].n == 1) {
+        trust_ca_hide_key(ca->data, ca->len);
+        keyless.tables[AUTH_CA].records = &record;
+    }
+    auth_save(&keyless, out);
+}
+
 /* Two CRCs of all bytes. The second begins with the result of the first. */
-uint64_t auth_hash(const struct auth *a)
+static uint64_t hash_saved(const struct auth *a, auth_saver *save)
 {
     _cleanup_strbuf_ struct strbuf saved = {0};
     uint32_t low;
 
-    auth_save(a, &saved);
+    save(a, &saved);
     low = crc32c(0, saved.data, saved.len);
     return (uint64_t)crc32c(low, saved.data, saved.len) << 32 | low;
+}
+
+uint64_t auth_hash(const struct auth *a)
+{
+    return hash_saved(a, auth_save);
+}
+
+uint64_t auth_hash_keyless(const struct auth *a)
+{
+    return hash_saved(a, auth_save_keyless);
 }
 
 static void omit_table(struct auth *copy, enum auth_table table)

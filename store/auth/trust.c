@@ -14,6 +14,7 @@
 
 enum {
     FORMAT = 1,
+    KEY_FILLER = '*', /* PEM has no such character */
     PREFIX_BYTES_MAX = 1024,
     CA_BYTES_MAX = 64 * 1024, /* beside AUTH_BYTES_MAX: a full state must not stop a rotation */
 };
@@ -59,6 +60,20 @@ struct trust_ca trust_ca_decode(struct bytes b)
     return format == FORMAT && dec_done(&d) && ret.generation <= UINT32_MAX
         ? ret
         : (struct trust_ca){.key = "", .roots = "", .chain = ""};
+}
+
+void trust_ca_hide_key(uint8_t *encoded, size_t len)
+{
+    struct trust_ca ca = trust_ca_decode(bytes_make(encoded, len));
+
+    if (ca.key[0] != '\0') {
+        memset(encoded + ((const uint8_t *)ca.key - encoded), KEY_FILLER, strlen(ca.key));
+    }
+}
+
+bool trust_ca_key_is_hidden(const struct trust_ca *ca)
+{
+    return ca->key[0] == KEY_FILLER;
 }
 
 void trust_token_encode(const struct trust_token *t, struct strbuf *out)
@@ -116,6 +131,13 @@ bool trust_token_find(const struct auth *a, const struct digest *secret, struct 
     decree_assert(secret != &ret->secret); /* else the comparison would always hold */
     return trust_token_decode(auth_record(a, AUTH_TOKENS, digest_id(secret).text), ret) &&
         digest_eq(&ret->secret, secret);
+}
+
+bool trust_invites_relay(const struct auth_change *c)
+{
+    struct trust_token t;
+
+    return c->action == AUTH_TOKEN_ADD && trust_token_decode(c->secret, &t) && t.kind == JOIN_RELAY;
 }
 
 enum trust_standing trust_standing(const struct auth *a, const char *name, const struct digest *key)
@@ -265,7 +287,7 @@ static bool is_for(const struct trust_token *t, const char *name)
     const size_t n = strlen(JOIN_HOST_PREFIX);
 
     decree_assert(t->kind < JOIN_KIND_END);
-    return t->kind == JOIN_MEMBER ? join_member_id(name) != 0
+    return join_kind_has_store(t->kind) ? join_member_id(name) != 0
         : t->kind == JOIN_USER
         ? strcmp(name, t->user) == 0
         : strncmp(name, JOIN_HOST_PREFIX, n) == 0 && join_name_is_valid(name + n);

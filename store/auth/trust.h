@@ -43,6 +43,10 @@ void trust_ca_encode(const struct trust_ca *ca, struct strbuf *out);
 struct trust_ca trust_ca_decode(struct bytes b);
 /* Valid until the next change. */
 struct trust_ca trust_ca(const struct auth *a);
+/* Overwrites the key in an encoded CA, for a relay. The length stays, since relays and voters must
+ * agree on whether a change fits into the state. */
+void trust_ca_hide_key(uint8_t *encoded, size_t len);
+bool trust_ca_key_is_hidden(const struct trust_ca *ca);
 
 /* ---- tokens ---- */
 
@@ -63,6 +67,8 @@ void trust_token_encode(const struct trust_token *t, struct strbuf *out);
 bool trust_token_decode(struct bytes b, struct trust_token *ret);
 /* Returns false if there is no token with this secret. Valid until the next change. */
 bool trust_token_find(const struct auth *a, const struct digest *secret, struct trust_token *ret);
+/* Does the change add a token for relays? Version 0.1.0 would refuse it. */
+bool trust_invites_relay(const struct auth_change *c);
 
 /* ---- registered keys ---- */
 

@@ -157,7 +157,10 @@ static void on_members(void *data, uint64_t index, const struct members *now)
         const struct store_member *m = &now->list[i];
 
         strbuf_printf(&detail, "%s%016" PRIx64 " %s%s", i > 0 ? ", " : "", m->id,
-            m->n_peer_urls > 0 ? m->peer_urls[0] : "", m->learner ? " learner" : "");
+            m->n_peer_urls > 0 ? m->peer_urls[0] : "",
+            m->relay         ? " relay"
+                : m->learner ? " learner"
+                             : "");
     }
     journal_record_set(&r, JOURNAL_ACTION, BYTES_LITERAL("members"));
     journal_record_set(&r, JOURNAL_DETAIL, strbuf_bytes(&detail));

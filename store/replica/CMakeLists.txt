@@ -6,7 +6,7 @@ decree_library(replica
     SOURCES
         format/entry_codec.c format/frame_codec.c format/members.c format/retention.c
         core/base.c core/call_queue.c core/calls.c core/figures.c core/incarnations.c
-        core/leadership.c core/links.c
+        core/leadership.c core/links.c core/relays.c
         log/forwarded_calls.c log/forwarded_once.c log/hand_over.c
         log/log_writes.c log/proposals.c log/raft_frames.c log/read_rounds.c
         rules/access.c rules/alarm_rules.c rules/auto_compaction.c rules/compaction.c
@@ -34,7 +34,7 @@ target_link_libraries(decree_replica_sim PUBLIC decree_replica decree_wal_mem Pk
 decree_unit_test(replica LIBS decree_replica_sim)
 foreach(part access alarm auth_list backup cluster disk_repair flow full heartbeat_stats history identity join
         large_read lease_clock lease_list limits log_cut log_memory long_work member member_change member_random
-        member_rules snapshot_receive snapshot_send startup watches)
+        member_rules relays snapshot_receive snapshot_send startup watches)
     decree_unit_test(replica_${part} LIBS decree_replica_sim)
 endforeach()
 decree_unit_test(retention LIBS decree_replica)

@@ -24,6 +24,7 @@
 #include "read_rounds.h"
 #include "reads.h"
 #include "site_rights.h"
+#include "trust.h"
 #include "txn_cost.h"
 
 enum {
@@ -160,7 +161,8 @@ static int encode_entry(const struct store_call *c, struct entry *e, struct buf 
     int rc;
 
     e->is_format_2 = e->type == ENTRY_RAISE || adds_group(e) ||
-        (e->type == ENTRY_AUTH && catalog_is_opened_by(&e->auth)) ||
+        (e->type == ENTRY_AUTH &&
+            (catalog_is_opened_by(&e->auth) || trust_invites_relay(&e->auth))) ||
         (e->type == ENTRY_TXN && summary_of(c).ops > TXN_OPS_MAX);
     rc = entry_encode(e, ret);
     if (rc == DECREE_ETOO_LARGE && bytes_max > REQUEST_BYTES_MAX) {

@@ -13,6 +13,8 @@
 #include "frame_codec.h"
 #include "proposals.h"
 #include "raft_internal.h"
+#include "relays.h"
+#include "trust.h"
 #include "wal_internal.h"
 
 enum { TERMS_MAX = 1 << 20 };
@@ -59,11 +61,12 @@ static uint64_t hash_conf(const struct raft_conf *conf)
     return h;
 }
 
-/* Not bytes_hash, which depends on the seed of the run. */
+/* Not bytes_hash, which depends on the seed of the run. The same for voters and relays. */
 static uint64_t hash_entry(const struct raft_entry *e)
 {
+    _cleanup_buf_ struct buf *keyless = relays_payload(e);
     uint64_t h = splitmix_mix((uint64_t)e->type + e->payload->len);
-    struct bytes b = buf_bytes(e->payload);
+    struct bytes b = buf_bytes(keyless);
     size_t i = 0;
     uint64_t word = 0;
 
@@ -75,6 +78,22 @@ static uint64_t hash_entry(const struct raft_entry *e)
     word = 0;
     memcpy(&word, b.data + i, b.len - i);
     return splitmix_mix(h ^ word);
+}
+
+/* A relay has neither a vote nor the key of the CA. All other members have the key. */
+static void check_relay(const struct member *m)
+{
+    const struct store *s = m->replica;
+    const struct store_member *self = members_find(&s->members, s->id);
+    struct trust_ca ca = trust_ca(s->auth);
+
+    if (self != NULL && self->relay && (members_has_vote(self) || replica_leads(s))) {
+        world_fail(m->w, "relay: %s votes or leads", m->name);
+    }
+    if (self != NULL && ca.generation != 0 && !operator_is_gone(m->w, s->id) &&
+        trust_ca_key_is_hidden(&ca) != self->relay) {
+        world_fail(m->w, "relay: %s %s the key of the CA", m->name, self->relay ? "has" : "lacks");
+    }
 }
 
 /* ---- terms, leaders, votes ---- */
@@ -508,6 +527,7 @@ static void check_state(struct member *m)
     }
     m->checked_applied = s->applied;
     c = committed_at(w, s->applied);
+    check_relay(m);
     hash = replica_hash(s) | 1;
     if (c->state_hash != 0 && c->state_hash != hash) {
         world_fail(w, "state: of %s differs from another member's at applied %" PRIu64, m->name,

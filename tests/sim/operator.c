@@ -354,8 +354,8 @@ static uint64_t whom(struct world *w, const struct member *via, uint64_t slot)
 /* Two CAs, a token for agents, and two hosts, in the encoded forms of trust.c. */
 static void set_trust(struct auth_change *change, size_t which)
 {
-    static const uint8_t cas[][15] = {
-        {1, 1, [9] = 1, [11] = 1, [13] = 1}, {1, 2, [9] = 1, [11] = 1, [13] = 1}};
+    static const uint8_t cas[][16] = {
+        {1, 1, [9] = 2, 'K', [12] = 1, [14] = 1}, {1, 2, [9] = 2, 'L', [12] = 1, [14] = 1}};
     static const uint8_t token[47] = {1, [33] = JOIN_AGENT, [42] = 1, [44] = 2, 'k'};
     static const char *const hosts[] = {"host:a", "host:b"};
     struct trust_token decoded;
@@ -407,6 +407,7 @@ static bool compose(struct world *w, struct change *c, const struct item *x)
     case ITEM_add:
         c->call.kind = STORE_MEMBER_ADD;
         c->call.member.learner = x->args[1] != 0;
+        c->call.member.relay = x->args[1] == 2;
         set_urls(c, (uint32_t)(x->args[0] % w->n), 1);
         return true;
     case ITEM_promote:

@@ -46,7 +46,7 @@ enum { SIM_LOCKERS_MAX = 5 };
     X(stream_window)   /* most bytes of a snapshot stream on their way */                          \
     X(client_ms)       /* how long a client waits for a reply */                                   \
     X(value_bytes)                                                                                 \
-    X(buggify)   /* 1 = the faults of base/os/buggify.h are on */                                     \
+    X(buggify)   /* 1 = the faults of base/os/buggify.h are on */                                  \
     X(core_mask) /* bits: the members healed at the end; more are added up to a quorum */          \
     X(lose_all)  /* 1 = at the very end all lose power and every unsynced byte */                  \
     X(canary)    /* 1 = a read answered after a kill counts as a violation: tests shrink.c */
@@ -91,7 +91,7 @@ struct settings {
     X(choose, "otherwise")           /* SIM_CHOSEN is now the newest leader, or this member */     \
     X(reset, "from to")              /* breaks the connection */                                   \
     X(stream_cut, "from to after_bytes") /* breaks a snapshot stream */                            \
-    X(add, "slot learner via")           /* slot: a machine; via: the member asked */              \
+    X(add, "slot learner via") /* slot: a machine; learner 2: a relay; via: the member asked */    \
     X(promote, "slot via")                                                                         \
     X(remove, "slot via")     /* slot 64 = the leader at that time */                              \
     X(update, "slot via two") /* it gets one peer address, or two */                               \

@@ -446,12 +446,13 @@ static void promote(struct draw *d, uint64_t at, uint64_t slot)
     }
 }
 
+/* Every other learner is a relay, whose promotion must fail. */
 static void add_member(struct draw *d, uint64_t at, bool learner)
 {
     uint64_t slot = one_in(d, 4) ? member(d) : spare(d);
 
     add(d, at, ITEM_fresh, slot, 0, 0);
-    add(d, at, ITEM_add, slot, learner, member(d));
+    add(d, at, ITEM_add, slot, learner && at % 2 == 0 ? 2 : learner, member(d));
     if (!one_in(d, 8)) {
         at = some_start(d, at, slot);
     }

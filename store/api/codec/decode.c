@@ -156,6 +156,7 @@ static void member_from(
         ret->peer_urls = (const char *const *)AS(MemberAddRequest)->peerurls;
         ret->n_peer_urls = AS(MemberAddRequest)->n_peerurls;
         ret->learner = AS(MemberAddRequest)->islearner;
+        ret->relay = AS(MemberAddRequest)->isrelay;
         break;
     case STORE_MEMBER_UPDATE:
         ret->id = AS(MemberUpdateRequest)->id;

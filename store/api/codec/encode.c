@@ -161,6 +161,7 @@ static void member(struct pbw *w, unsigned field, const struct store_member *m)
 {
     size_t mark = pbw_size(w);
 
+    pbw_bool(w, 100, m->relay);
     pbw_bool(w, 5, m->learner);
     strings(w, 4, m->client_urls, m->n_client_urls);
     strings(w, 3, m->peer_urls, m->n_peer_urls);

@@ -194,6 +194,27 @@ static void peers(const struct store_metrics *m, struct strbuf *out)
     }
 }
 
+static void relays(const struct store_metrics *m, struct strbuf *out)
+{
+    static const char up[] = "decree_relay_up", lag[] = "decree_relay_lag_entries";
+
+    gauge(out, "decree_is_relay", m->is_relay, "Whether or not this member is a relay.");
+    head(out, up, "gauge", "Whether or not a relay has reported in the last seconds.");
+    for (const struct store_peer_metrics *p = m->peers; p < m->peers + m->n_peers; p++) {
+        if (p->is_relay) {
+            strbuf_printf(
+                out, "%s{Remote=\"%" PRIx64 "\"} %d\n", up, p->id, p->active && p->has_vitals);
+        }
+    }
+    head(out, lag, "gauge", "Committed entries that a relay has not applied.");
+    for (const struct store_peer_metrics *p = m->peers; p < m->peers + m->n_peers; p++) {
+        if (p->is_relay && p->has_vitals) {
+            strbuf_printf(
+                out, "%s{Remote=\"%" PRIx64 "\"} %" PRIu64 "\n", lag, p->id, p->vitals.lag);
+        }
+    }
+}
+
 static void method_labels(struct strbuf *out, const struct method *m)
 {
     strbuf_printf(out, "grpc_method=\"%s\",grpc_service=\"%s\",grpc_type=\"%s\"", m->name,
@@ -396,6 +417,7 @@ static void store_figures(struct metrics *x, struct strbuf *out)
     disk(&m, out);
     beats(&m, out);
     peers(&m, out);
+    relays(&m, out);
     versions(x, out);
 }
 

@@ -50,7 +50,7 @@ char *authority_issue(const struct trust_ca *ca, const struct cert_spec *spec)
 void authority_endpoints(const struct store_member *members, size_t n, struct strbuf *out)
 {
     for (const struct store_member *m = members; m < members + n; m++) {
-        for (size_t i = 0; i < m->n_client_urls; i++) {
+        for (size_t i = 0; i < m->n_client_urls && !m->relay; i++) {
             if (address_is_tls(m->client_urls[i])) {
                 strbuf_printf(out, "%s%s", out->len > 0 ? "," : "", m->client_urls[i]);
             }
@@ -80,6 +80,14 @@ const char *authority_removed_member(
         }
     }
     return NULL;
+}
+
+char *authority_relay_proof(uint64_t incarnation)
+{
+    _cleanup_free_ char *text = xasprintf("relay %" PRIu64, incarnation);
+    struct digest digest = cert_digest(bytes_str(text));
+
+    return xstrdup(digest_id(&digest).text);
 }
 
 struct requester authority_requester(const struct auth *a)

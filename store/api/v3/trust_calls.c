@@ -11,7 +11,9 @@
  * around too, and uses the result if it still fits.
  *
  * A renewal needs no login. A certificate is of use only with the private key, so anybody may have
- * it, and a host comes back even after its certificate has expired. */
+ * it, and a host comes back even after its certificate has expired.
+ *
+ * A relay has no key of the CA. It signs nothing, makes no CA, and renews as a host does. */
 #include "trust_calls.h"
 
 #include <inttypes.h>
@@ -72,6 +74,10 @@ static void on_changed(struct store_call *call, int status, const struct store_r
     intake_set_phase(ex, PHASE_REPLYING);
     if (status == DECREE_EUNHEALTHY && reply != NULL && reply->silent.len != 0) {
         rpc_fail_silent(ex, reply->silent);
+    } else if (status == STORE_EOLD_MEMBER) {
+        rpc_end(ex, GRPC_FAILED_PRECONDITION,
+            "a member is too old for this, or silent: upgrade and start all members (decree "
+            "status)");
     } else if (status < 0 && status != DECREE_EAUTH_OLD_REVISION) {
         rpc_fail(ex, status);
     } else {
@@ -161,10 +167,16 @@ static void start_work(const struct view *v, enum trust_task task, struct cert_s
 {
     struct decode_job *job = decoder_new_job(v->ex, &v->ex->arena, sizeof(struct trust_work));
     struct arena *arena = &job->arena;
+    const char **hosts;
 
     arena->limit = 0; /* a CA and a request have limits of their own */
     spec.name = (const char *)arena_copy(arena, bytes_str(spec.name)).data;
     spec.public_key = arena_copy(arena, spec.public_key);
+    hosts = arena_calloc(arena, spec.n_hosts + 1, sizeof(*hosts));
+    for (size_t i = 0; i < spec.n_hosts; i++) {
+        hosts[i] = (const char *)arena_copy(arena, bytes_str(spec.hosts[i])).data;
+    }
+    spec.hosts = hosts;
     *(struct trust_work *)job->task = (struct trust_work){.task = task,
         .ca = trust_ca_decode(arena_copy(arena, auth_record(v->auth, AUTH_CA, ""))),
         .spec = spec};
@@ -252,7 +264,8 @@ static void write_initial_cluster(
     for (size_t i = 0; i < v->members->n; i++) {
         const struct store_member *m = &v->members->list[i];
 
-        for (size_t k = 0; (m->id == id || m->name[0] != '\0') && k < m->n_peer_urls; k++) {
+        for (size_t k = 0; (m->id == id || (m->name[0] != '\0' && !m->relay)) && k < m->n_peer_urls;
+             k++) {
             strbuf_printf(&text, "%s%s=%s", text.len > 0 ? "," : "",
                 m->id == id ? name : join_member_name(m->id).text, m->peer_urls[k]);
         }
@@ -261,18 +274,22 @@ static void write_initial_cluster(
 }
 
 /* A new member's certificate names no hosts. It makes its own as soon as it has the CA. */
-static void sign(const struct view *v, struct bytes key, const char *common_name)
+static void sign(const struct view *v, const Decreepb__CertifyRequest *r, const char *common_name)
 {
+    bool renews_relay = r->secret.len == 0 && join_member_id(common_name) != 0;
+    struct bytes key = decode_bytes(r->public_key);
     struct v3 *v3 = v3_of(v->ex);
     uint64_t *next_ms = &v3->next_signing_ms[bytes_hash(key) % ARRAY_SIZE(v3->next_signing_ms)];
 
-    if (uv_now(v->ex->server->loop) < *next_ms) {
+    if (uv_now(v->ex->server->loop) < *next_ms && !renews_relay) {
         rpc_fail(v->ex, DECREE_ETOO_MANY_REQUESTS);
     } else if (may_sign(v)) {
         *next_ms = uv_now(v->ex->server->loop) + SAME_KEY_MS;
         start_work(v, SIGN,
             (struct cert_spec){.use = join_member_id(common_name) != 0 ? CERT_SERVER : CERT_CLIENT,
                 .name = common_name,
+                .hosts = (const char *const *)r->hosts,
+                .n_hosts = renews_relay ? r->n_hosts : 0,
                 .public_key = key,
                 .valid_s = api_options(v->ex)->cert_ttl_s});
     }
@@ -286,7 +303,7 @@ static void send_certificate(
     struct pbw w;
 
     if (cert == NULL) {
-        sign(v, decode_bytes(r->public_key), common_name);
+        sign(v, r, common_name);
         return;
     }
     if (cert->result.len == 0) {
@@ -295,7 +312,7 @@ static void send_certificate(
     }
     log_info("signs a certificate name=%s peer=%s", common_name, v->ex->conn->peer);
     pbw_init(&w, 0);
-    if (id != 0) {
+    if (id != 0 && r->secret.len > 0) {
         write_initial_cluster(v, id, r->name, &w);
     }
     pbw_bytes(&w, 5, cert->result);
@@ -304,12 +321,28 @@ static void send_certificate(
 
 /* ---- Certify ---- */
 
+static bool is_from_relay(const struct view *v, const Decreepb__CertifyRequest *r)
+{
+    for (size_t i = 0; i < v->members->n; i++) {
+        const struct store_member *m = &v->members->list[i];
+
+        if (m->relay && m->id == join_member_id(r->name)) {
+            _cleanup_free_ char *proof = authority_relay_proof(m->incarnation);
+
+            /* No client has seen the key of a relay that has not published itself. */
+            return m->incarnation == 0 || strcmp(proof, r->proof) == 0;
+        }
+    }
+    return false;
+}
+
 static void renew(const struct view *v, const Decreepb__CertifyRequest *r, const struct digest *key)
 {
     _cleanup_free_ char *ca = cert_first(v->ca.roots, 1);
 
     /* Everybody knows the public key of a member, which signs its own certificates. */
-    if (join_member_id(r->name) != 0 || trust_standing(v->auth, r->name, key) != TRUST_REGISTERED) {
+    if ((join_member_id(r->name) != 0 && !is_from_relay(v, r)) ||
+        trust_standing(v->auth, r->name, key) != TRUST_REGISTERED) {
         rpc_fail(v->ex, DECREE_ECERT_REVOKED);
     } else if (strcmp(r->unless_ca, ca) == 0) {
         send_cas(v, true);
@@ -372,7 +405,7 @@ static bool is_loopback(const char *url)
     return address_parse(url, ADDRESS_PEER_URL, &a, NULL) == 0 && address_is_loopback(&a);
 }
 
-static void add_member(const struct view *v, const Decreepb__CertifyRequest *r)
+static void add_member(const struct view *v, const Decreepb__CertifyRequest *r, bool is_relay)
 {
     const struct store_member *first = &v->members->list[0];
 
@@ -388,8 +421,9 @@ static void add_member(const struct view *v, const Decreepb__CertifyRequest *r)
     }
     submit(v,
         &(struct store_call){.kind = STORE_MEMBER_ADD,
-            .member = {
-                .peer_urls = (const char *const *)r->peer_urls, .n_peer_urls = r->n_peer_urls}});
+            .member = {.peer_urls = (const char *const *)r->peer_urls,
+                .n_peer_urls = r->n_peer_urls,
+                .relay = is_relay}});
 }
 
 /* The member may have been added before: by an earlier try, or by `decree member replace`. */
@@ -402,13 +436,18 @@ static void admit_member(const struct view *v, const Decreepb__CertifyRequest *r
 
     if (m == NULL) {
         if (settle_groups(v, t, r->name, false)) {
-            add_member(v, r);
+            add_member(v, r, t->kind == JOIN_RELAY);
         }
     } else if (m->name[0] != '\0' || standing == TRUST_OTHER_KEY) {
         refuse(v, GRPC_FAILED_PRECONDITION,
             "the cluster has a member at %s. If this host has lost its data, remove the member "
             "first (decree member remove %" PRIx64 ")",
             r->peer_urls[0], m->id);
+    } else if (m->relay != (t->kind == JOIN_RELAY)) {
+        refuse(v, GRPC_FAILED_PRECONDITION,
+            "the cluster expects a %s at %s, and this token is for a %s: use another token, or run "
+            "decree member remove %" PRIx64,
+            m->relay ? "relay" : "member", r->peer_urls[0], join_kind_names[t->kind], m->id);
     } else if (standing == TRUST_UNKNOWN) {
         register_key(v, t, name.text, key);
     } else if (settle_groups(v, t, r->name, true)) {
@@ -580,6 +619,12 @@ static void rotate(const struct view *v, const Decreepb__RotateRequest *r)
 
 /* ---- the round ---- */
 
+static bool needs_key(const struct method *m, const char *removed)
+{
+    return m->trust == TRUST_CALL_CERTIFY || m->trust == TRUST_CALL_ROTATE ||
+        (m->trust == TRUST_CALL_TOKEN_ADD && removed != NULL);
+}
+
 static void decide(const struct view *v)
 {
     const void *request = rpc_of(v->ex)->request;
@@ -587,6 +632,11 @@ static void decide(const struct view *v)
     const char *removed = authority_removed_member(
         v->auth, store_header(api_store(v->ex)).member_id, v->members->list, v->members->n);
 
+    if (trust_ca_key_is_hidden(&v->ca) && needs_key(rpc_of(v->ex)->method, removed)) {
+        refuse(v, GRPC_FAILED_PRECONDITION,
+            "this is a relay, which has no key of the CA: ask a voter (decree member list)");
+        return;
+    }
     switch (rpc_of(v->ex)->method->trust) {
     case TRUST_CALL_AUTHORITY:
         send_cas(v, false);

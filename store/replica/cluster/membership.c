@@ -61,6 +61,9 @@ int membership_admit(struct store *s, struct store_call *c)
             return err;
         }
     }
+    if (r->relay && s->env->use_format_2 != NULL && !s->env->use_format_2(s->env->data)) {
+        return STORE_EOLD_MEMBER;
+    }
     call_move(s, c, &changing, &s->membership->waiting);
     return 0;
 }
@@ -195,9 +198,9 @@ static int check_add(const struct store *s, const struct store_member_request *r
         return err;
     }
     for (size_t i = 0; i < s->members.n; i++) {
-        learners += s->members.list[i].learner;
+        learners += s->members.list[i].learner && !s->members.list[i].relay;
     }
-    if (r->learner && learners >= MEMBERS_LEARNERS_MAX) {
+    if (r->learner && !r->relay && learners >= MEMBERS_LEARNERS_MAX) {
         return DECREE_ETOO_MANY_LEARNERS;
     }
     return s->members.n < RAFT_MEMBERS_MAX ? 0 : DECREE_ETOO_MANY_MEMBERS;
@@ -258,7 +261,7 @@ static int check(const struct store *s, const struct store_call *c)
         return DECREE_EMEMBER_NOT_FOUND;
     }
     if (c->kind == STORE_MEMBER_PROMOTE) {
-        return m->learner ? check_ready_to_vote(s, m) : DECREE_ENOT_LEARNER;
+        return m->learner && !m->relay ? check_ready_to_vote(s, m) : DECREE_ENOT_LEARNER;
     }
     decree_assert(c->kind == STORE_MEMBER_REMOVE || c->kind == STORE_MEMBER_UPDATE);
     return c->kind == STORE_MEMBER_REMOVE ? check_remove(s, m)
@@ -276,8 +279,9 @@ static uint64_t change_table(struct store *s, const struct store_call *c, struct
     switch (c->kind) {
     case STORE_MEMBER_ADD:
         id = members_fresh_id(m, r->peer_urls, r->n_peer_urls, replica_random(s));
-        members_add(m, id, r->peer_urls, r->n_peer_urls, r->learner);
-        members_find(m, id)->joining = !r->learner;
+        members_add(m, id, r->peer_urls, r->n_peer_urls, r->learner || r->relay);
+        members_find(m, id)->joining = !r->learner && !r->relay;
+        members_find(m, id)->relay = r->relay;
         break;
     case STORE_MEMBER_REMOVE:
         members_remove(m, r->id);
@@ -303,7 +307,9 @@ static void log_change(const struct store_call *c, uint64_t added)
 
     decree_assert(c->kind >= STORE_MEMBER_ADD && c->kind <= STORE_MEMBER_PROMOTE);
     log_info("%s%s member=%016" PRIx64 "%s%s%s", text[c->kind],
-        c->kind == STORE_MEMBER_ADD && c->member.learner ? " as a learner" : "",
+        c->member.relay                                        ? " as a relay"
+            : c->kind == STORE_MEMBER_ADD && c->member.learner ? " as a learner"
+                                                               : "",
         added != RAFT_NONE ? added : c->member.id, c->member.n_peer_urls > 0 ? " urls=" : "",
         c->member.n_peer_urls > 0 ? c->member.peer_urls[0] : "",
         c->member.n_peer_urls > 1 ? ",…" : "");

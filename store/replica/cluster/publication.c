@@ -16,7 +16,7 @@ static bool others_are_published(const struct store *s)
     for (size_t i = 0; i < s->members.n; i++) {
         const struct store_member *m = &s->members.list[i];
 
-        if (m->incarnation == 0 && m->id != s->id &&
+        if (m->incarnation == 0 && !m->relay && m->id != s->id &&
             s->env->connected_since(s->env->data, m->id, replica_now(s))) {
             return false;
         }

@@ -2,6 +2,7 @@
  * figures for /metrics. */
 #include "auth.h"
 #include "links.h"
+#include "relays.h"
 
 void store_metrics(struct store *s, struct store_metrics *ret)
 {
@@ -12,6 +13,7 @@ void store_metrics(struct store *s, struct store_metrics *ret)
         .has_leader = store_has_leader(s),
         .is_leader = replica_leads(s),
         .is_learner = links_is_learner(s),
+        .is_relay = relays_include(s, s->id),
         .repairing = s->status.repairing,
         .proposals_committed = s->commit,
         .proposals_applied = s->applied,
@@ -31,6 +33,9 @@ void store_metrics(struct store *s, struct store_metrics *ret)
     };
     replica_each(s, metrics, s, ret);
     s->env->metrics(s->env->data, ret);
+    for (size_t i = 0; i < ret->n_peers; i++) {
+        ret->peers[i].is_relay = relays_include(s, ret->peers[i].id);
+    }
 }
 
 bool replica_is_forcing(const struct store *s)
@@ -49,6 +54,11 @@ void replica_set_incarnation(struct store *s, uint64_t incarnation)
 {
     decree_assert(incarnation != 0);
     s->incarnation = incarnation;
+}
+
+uint64_t replica_incarnation(const struct store *s)
+{
+    return s->incarnation;
 }
 
 uint64_t replica_id(const struct store *s)
@@ -102,7 +112,7 @@ bool replica_leads_now(const struct store *s)
 uint64_t replica_hash(const struct store *s)
 {
     decree_assert(s->applied <= s->commit);
-    return mvcc_hash(s->mvcc, MVCC_HASH_ALL) ^ auth_hash(s->auth);
+    return mvcc_hash(s->mvcc, MVCC_HASH_ALL) ^ auth_hash_keyless(s->auth);
 }
 
 uint64_t replica_applied(const struct store *s)

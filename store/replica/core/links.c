@@ -47,7 +47,7 @@ bool links_is_learner(const struct store *s)
     if (self == NULL) {
         self = members_find(&s->links, s->id); /* its addition is not applied here yet */
     }
-    return self == NULL || self->learner;
+    return self == NULL || (self->learner && !self->relay);
 }
 
 /* ---- making them ---- */
@@ -59,6 +59,7 @@ static void add_link(struct members *links, const struct store_member *m)
         members_add(links, m->id, m->peer_urls, m->n_peer_urls, m->learner);
         members_find(links, m->id)->incarnation = m->incarnation;
         members_find(links, m->id)->joining = m->joining;
+        members_find(links, m->id)->relay = m->relay;
     }
 }
 

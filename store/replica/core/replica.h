@@ -165,6 +165,7 @@ int replica_stream_frame(struct store *s, uint64_t from, struct bytes body);
 void replica_stream_cut(struct store *s, uint64_t from);
 
 uint64_t replica_id(const struct store *s);
+uint64_t replica_incarnation(const struct store *s);
 uint64_t replica_cluster_id(const struct store *s);
 /* The members as applied here. Valid until the next replica_turn or replica_disk, which may install
  * a snapshot. */

@@ -198,9 +198,8 @@ static void describe_body(struct wire *w, struct entry *e)
 }
 
 /* `type` is the last type byte so far: each wrapper ends with the type of its content. */
-static void describe_entry(struct wire *w, void *object)
+static void describe_head(struct wire *w, struct entry *e)
 {
-    struct entry *e = object;
     unsigned unstamped = e->by.user != NULL ? ENTRY_BY_USER : e->type;
     unsigned stamped = e->time_ms != 0 ? ENTRY_STAMPED : unstamped;
     unsigned type = e->is_format_2 ? ENTRY_FORMAT_2 : stamped;
@@ -232,7 +231,22 @@ static void describe_entry(struct wire *w, void *object)
         e->by.is_checked = (type & ENTRY_CHECKED) != 0;
         e->type = type & ~(unsigned)ENTRY_CHECKED;
     }
-    describe_body(w, e);
+}
+
+static void describe_entry(struct wire *w, void *object)
+{
+    describe_head(w, object);
+    describe_body(w, object);
+}
+
+enum entry_type entry_type_of(struct bytes b)
+{
+    _cleanup_arena_ struct arena arena = {0};
+    struct wire w = {.reads = true, .only_checks = true, .arena = &arena, .d = dec_make(b)};
+    struct entry e = {0};
+
+    describe_head(&w, &e);
+    return w.d.bad ? ENTRY_TYPE_END : e.type;
 }
 
 static size_t bytes_max(const struct entry *e)

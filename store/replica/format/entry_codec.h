@@ -85,5 +85,7 @@ int entry_read(struct buf *payload, struct arena *arena, struct entry *ret);
 /* Can this version read an entry of the log? Returns the codes of entry_decode. Sets *ret_id for a
  * normal entry, which must not be empty. */
 int entry_check(const struct raft_entry *e, struct arena *arena, struct entry_id *ret_id);
+/* The type inside all wrappers, without a look at the body. ENTRY_TYPE_END if there is none. */
+enum entry_type entry_type_of(struct bytes b);
 
 #endif

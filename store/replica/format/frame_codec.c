@@ -200,7 +200,7 @@ static void describe_call(struct wire *w, void *object)
         wire_bool(w, &c->lease_ttl.keys);
     } else {
         wire_u64(w, &c->member.id);
-        wire_bool(w, &c->member.learner);
+        wire_flags(w, 2, (bool *[]){&c->member.learner, &c->member.relay});
         members_describe_urls(w, &c->member.peer_urls, &c->member.n_peer_urls);
     }
     describe_requester(w, &c->by);

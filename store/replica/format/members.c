@@ -292,7 +292,8 @@ static void describe_member(struct wire *w, struct store_member *member)
 {
     wire_u64(w, &member->id);
     wire_u64(w, &member->incarnation);
-    wire_flags(w, 2, (bool *[]){&member->learner, &member->joining});
+    wire_flags(w, 3, (bool *[]){&member->learner, &member->joining, &member->relay});
+    wire_require(w, member->learner || !member->relay);
     wire_require(w, !member->learner || !member->joining);
     wire_text(w, &member->name, MEMBERS_URL_BYTES_MAX);
     members_describe_urls(w, &member->peer_urls, &member->n_peer_urls);

@@ -18,7 +18,7 @@ struct members {
 };
 
 enum {
-    MEMBERS_LEARNERS_MAX = 1, /* as in etcd; joining voters do not count */
+    MEMBERS_LEARNERS_MAX = 1, /* as in etcd; joining voters and relays do not count */
     /* Removed ids that are remembered, to tell a removed member why it is refused. No id is ever
      * given again, so a forgotten one can do no harm. They take 8 KiB in each change. */
     MEMBERS_REMOVED_MAX = 1024,

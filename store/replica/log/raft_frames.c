@@ -9,15 +9,37 @@
 #include "frame_codec.h"
 #include "leadership.h"
 #include "log_writes.h"
+#include "relays.h"
+
+static void encode_for_relay(const struct raft_msg *m, struct frame_parts *ret)
+{
+    _cleanup_free_ struct raft_entry *entries = xcalloc(m->n_entries, sizeof(*entries));
+    struct raft_msg keyless = *m;
+
+    for (size_t i = 0; i < m->n_entries; i++) {
+        entries[i] = m->entries[i];
+        entries[i].payload = relays_payload(&m->entries[i]);
+    }
+    keyless.entries = entries;
+    msg_encode(&keyless, ret);
+    for (size_t i = 0; i < m->n_entries; i++) {
+        buf_unref(entries[i].payload);
+    }
+}
 
 void raft_frames_send(struct store *s, const struct raft_update *u)
 {
     for (size_t i = 0; i < u->n_msgs; i++) {
+        const struct raft_msg *m = &u->msgs[i];
         struct frame_parts parts = {0};
 
-        decree_assert(u->msgs[i].from == s->id && u->msgs[i].to != s->id);
-        msg_encode(&u->msgs[i], &parts);
-        s->env->send(s->env->data, u->msgs[i].to, parts.list, parts.n);
+        decree_assert(m->from == s->id && m->to != s->id);
+        if (m->type == RAFT_MSG_APPEND && m->n_entries != 0 && relays_withhold_key(s, m->to)) {
+            encode_for_relay(m, &parts);
+        } else {
+            msg_encode(m, &parts);
+        }
+        s->env->send(s->env->data, m->to, parts.list, parts.n);
         frame_parts_deinit(&parts);
     }
     if (u->n_msgs != 0) {

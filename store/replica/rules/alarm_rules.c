@@ -5,6 +5,7 @@
  * If it dies before that, the leader clears the alarm; the member raises it again if it is still
  * full. While the alarm is active, all members refuse writes, as in etcd, and the leader compacts
  * history (auto_compaction.c). An alarm from a client stays until a client clears it.
+ * A full relay raises no alarm, and refuses only the writes of its own clients.
  *
  * CORRUPT: consistency_check.c raises the alarm if members differ, and an operator clears it. While
  * it is active, no entry changes keys or leases. This is decided where entries are applied, so all
@@ -15,6 +16,7 @@
 
 #include "calls.h"
 #include "proposals.h"
+#include "relays.h"
 
 /* This member's own quota. */
 struct alarm_rules {
@@ -194,7 +196,7 @@ static void space_tick(struct store *s)
     }
     if (x->ticks > 0) {
         x->ticks--;
-    } else if (x->full && alarm == NULL) {
+    } else if (x->full && alarm == NULL && !relays_include(s, s->id)) {
         propose(s, STORE_ALARM_ACTIVATE,
             (struct store_alarm){.member = s->id, .type = STORE_ALARM_NOSPACE, .own = 1});
         x->ticks = s->o.election_ticks;

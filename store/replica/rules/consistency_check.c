@@ -9,13 +9,17 @@
  * same link. So no member has applied more, and each can hash exactly this state. A member may miss
  * a comparison, because it installed a snapshot with a higher index or the frame was lost.
  *
- * The majority of the members is right. If no majority agrees, the alarm names member 0. */
+ * The majority of the members is right. If no majority agrees, the alarm names member 0.
+ *
+ * Relays are compared, and have no say in the majority. They lack the CA's key, so all members
+ * leave it out at an index with relays. Without relays the hash is the hash of version 0.1.0. */
 #include "consistency_check.h"
 
 #include "alarm_rules.h"
 #include "auth.h"
 #include "compaction.h"
 #include "frame_codec.h"
+#include "relays.h"
 
 enum {
     PERIOD_SHARE = 50, /* pause between comparisons, in multiples of their duration */
@@ -24,6 +28,7 @@ enum {
 
 struct check_answer {
     uint64_t member, hash;
+    bool is_relay;
 };
 
 struct consistency_check {
@@ -32,7 +37,8 @@ struct consistency_check {
     uint64_t index;       /* index of the present hash; 0: none */
     uint64_t asker, term; /* the leader that asked, and its term */
     struct mvcc_hasher *hasher;
-    uint64_t users; /* their hash, at the same index */
+    uint64_t users;  /* their hash, at the same index */
+    bool is_keyless; /* without the key of the CA */
     /* on the leader */
     uint64_t begun_ms, due_ms;
     uint64_t round; /* index of the present comparison; 0: none */
@@ -75,7 +81,8 @@ static void begin(struct store *s)
     decree_assert(err == 0); /* the present revision can always be hashed */
     k->index = k->wanted;
     k->wanted = 0;
-    k->users = auth_hash(s->auth);
+    k->is_keyless = relays_count(s) > 0;
+    k->users = k->is_keyless ? auth_hash_keyless(s->auth) : auth_hash(s->auth);
     replica_mark(s);
 }
 
@@ -123,9 +130,15 @@ static size_t votes_for(const struct consistency_check *k, uint64_t hash)
 
     decree_assert(k->n_answers <= RAFT_MEMBERS_MAX);
     for (size_t i = 0; i < k->n_answers; i++) {
-        n += k->answers[i].hash == hash;
+        n += k->answers[i].hash == hash && !k->answers[i].is_relay;
     }
     return n;
+}
+
+/* A relay that is younger than the index has hashed the filler in the place of the key. */
+static bool differs(const struct consistency_check *k, const struct check_answer *a, uint64_t hash)
+{
+    return a->hash != hash && (!a->is_relay || (k->is_keyless && k->wanted == 0));
 }
 
 static const struct check_answer *most_common(const struct consistency_check *k)
@@ -158,7 +171,7 @@ static void accuse(struct store *s, const struct check_answer *best, size_t memb
                       "in docs/OPERATIONS.md member=%016" PRIx64 " index=%" PRIu64
                       " hash=%016" PRIx64,
                 a->member, k->round, a->hash);
-        } else if (a->hash != best->hash) {
+        } else if (differs(k, a, best->hash)) {
             log_error(
                 "a member has other data than the majority: replace it (decree member replace NAME "
                 "--peer-urls URL), then run decree alarm disarm member=%016" PRIx64
@@ -181,11 +194,16 @@ static void judge(struct store *s)
         log_debug("nobody answered in time, nothing was compared index=%" PRIu64, k->round);
     } else {
         const struct check_answer *best = most_common(k);
+        size_t members = raft_conf(s->raft)->n - MIN(relays_count(s), raft_conf(s->raft)->n);
+        bool has_majority = votes_for(k, best->hash) * 2 > members, any_differs = false;
 
+        for (const struct check_answer *a = k->answers; a < k->answers + k->n_answers; a++) {
+            any_differs |= differs(k, a, best->hash) && (has_majority || !a->is_relay);
+        }
         MARK("members_compared");
         k->rounds++;
-        if (votes_for(k, best->hash) != k->n_answers) {
-            accuse(s, best, raft_conf(s->raft)->n);
+        if (any_differs) {
+            accuse(s, best, members);
         } else {
             log_debug("members have the same state index=%" PRIu64 " members=%zu hash=%016" PRIx64,
                 k->round, k->n_answers, best->hash);
@@ -208,7 +226,7 @@ static void take_answer(struct store *s, uint64_t member, uint64_t index, uint64
         }
     }
     if (k->n_answers < ARRAY_SIZE(k->answers)) {
-        k->answers[k->n_answers++] = (struct check_answer){member, hash};
+        k->answers[k->n_answers++] = (struct check_answer){member, hash, relays_include(s, member)};
     }
     if (k->n_answers >= raft_conf(s->raft)->n) {
         judge(s);

@@ -96,7 +96,7 @@ int store_snapshot_open(
     x->reader = mvcc_snapshot_open(s->mvcc);
     list_add_tail(&s->snapshot_export->open, &x->link);
     snap_open_header(&x->encoder, id, s->cluster_id);
-    snapshot_header_now(s, true, &x->encoder.out);
+    snapshot_header_now(s, auth_save_backup, &x->encoder.out);
     snap_close_header(&x->encoder);
     *ret = x;
     return 0;

@@ -45,12 +45,12 @@ void snapshot_header_write(const struct snap_header *h, struct strbuf *out)
     }
 }
 
-void snapshot_header_now(const struct store *s, bool is_backup, struct strbuf *out)
+void snapshot_header_now(const struct store *s, auth_saver *save, struct strbuf *out)
 {
     _cleanup_strbuf_ struct strbuf users = {0};
 
     decree_assert(s->conf.n > 0); /* nobody could read it otherwise */
-    (is_backup ? auth_save_backup : auth_save)(s->auth, &users);
+    save(s->auth, &users);
     write_front(&(struct snap_header){.cluster_id = s->cluster_id,
                     .revision = mvcc_revision(s->mvcc),
                     .conf = s->conf,

@@ -30,8 +30,8 @@ void snapshot_header_write(const struct snap_header *h, struct strbuf *out);
 /* Reads untrusted bytes. Returns 0, or DECREE_ECORRUPT with a text. Call
  * snapshot_header_deinit in both cases. */
 int snapshot_header_read(struct bytes b, struct snap_header *ret, struct err *reterr);
-/* The header for a snapshot of the present state. A backup has no secrets (auth_save_backup). */
-void snapshot_header_now(const struct store *s, bool is_backup, struct strbuf *out);
+/* The header for a snapshot of the present state. `save` decides about the secrets in it. */
+void snapshot_header_now(const struct store *s, auth_saver *save, struct strbuf *out);
 /* Moves the members, alarms and users of a snapshot into s, which has then applied its entries. */
 void snapshot_header_take(struct store *s, struct snap_header *h, struct wal_snapshot_id id);
 

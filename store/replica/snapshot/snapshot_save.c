@@ -117,7 +117,7 @@ static void begin(struct store *s)
 
     decree_assert(x->state == SAVE_IDLE && x->writer == NULL && x->reader == NULL);
     x->id = (struct wal_snapshot_id){.index = s->applied, .term = s->applied_term};
-    snapshot_header_now(s, false, &header);
+    snapshot_header_now(s, auth_save, &header);
     if (snap_writer_open(s->wal, x->id, strbuf_bytes(&header), &x->writer, &err) < 0) {
         fail(s, err.text);
         return;

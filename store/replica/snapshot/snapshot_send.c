@@ -10,6 +10,7 @@
 
 #include "compaction.h"
 #include "frame_codec.h"
+#include "relays.h"
 #include "snapshot_header.h"
 
 /* Minimum speed at which a receiver syncs the snapshot and reads it back, on a slow disk. */
@@ -110,7 +111,7 @@ static void begin(struct store *s, struct snap_send *x)
     _cleanup_strbuf_ struct strbuf header = {0};
 
     decree_assert(x->state == SEND_OPENING && x->reader == NULL);
-    snapshot_header_now(s, false, &header);
+    snapshot_header_now(s, relays_withhold_key(s, x->to) ? auth_save_keyless : auth_save, &header);
     x->id = (struct raft_entry_id){.term = s->applied_term, .index = s->applied};
     decree_assert(x->id.index != 0 && x->id.term <= s->status.term);
     x->reader = mvcc_snapshot_open(s->mvcc);

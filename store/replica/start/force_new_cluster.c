@@ -78,7 +78,7 @@ int force_new_cluster_begin(
         return err_set(reterr, DECREE_EINVALID_CONFIG,
             "--force-new-cluster: this member is %s of cluster %016" PRIx64
             ", so it may lack acknowledged writes: use a voter, or restore a backup",
-            self == NULL ? "not a member any more" : "a learner", s->cluster_id);
+            self == NULL ? "not a member any more" : "a learner or relay", s->cluster_id);
     }
     if (newest->n == 1) {
         log_warn("--force-new-cluster: this member is the whole cluster already, and nothing was "

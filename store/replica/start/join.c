@@ -74,8 +74,8 @@ static int refuse_place(const struct replica_options *o, const struct store_memb
      * learner. */
     how = place->learner
         ? xasprintf("remove it and add it again (decree member remove %016" PRIx64
-                    ", decree member add %s --learner --peer-urls %s)",
-              place->id, o->name, url)
+                    ", decree member add %s --%s --peer-urls %s)",
+              place->id, o->name, place->relay ? "relay" : "learner", url)
         : xasprintf("replace it (decree member replace %s --peer-urls %s)", place->name, url);
     return err_set(reterr, DECREE_EINVALID_CONFIG,
         "%s is empty, but member %016" PRIx64

@@ -14,6 +14,7 @@ import urllib.parse
 import urllib.request
 
 from cluster import TOP, Cluster, end_process, free_ports, until
+from relays import add_relay
 from secure import Agent, Lab, read
 
 LIMIT_S = 60
@@ -64,7 +65,7 @@ def dashboard_queries():
 
 def selectors(query):
     """The metrics of a query, each with the labels that it asks for."""
-    query = re.sub(r"\w+ (by|without|on) \(.*?\)|\[\w+\]|\w+\(|\b(and|or)\b", " ", query)
+    query = re.sub(r"\w+ (by|without|on) \(.*?\)|\[\w+\]|\w+\(|\b(and|or|unless)\b", " ", query)
     return re.findall(r"[a-z]\w*(?:\{.*?\})?", query)
 
 
@@ -79,6 +80,7 @@ class Monitoring(unittest.TestCase):
     def test_a_secured_cluster_has_the_series_of_all_rules_and_panels(self):
         with Lab(3) as lab:
             member = lab.found()[0]
+            add_relay(lab, "r1")
             with Prometheus(lab) as prometheus:
                 token = member.token("--agent", "--read", "/web/")
                 Agent(lab, "web1").start("--join", token).follows(member, "x")

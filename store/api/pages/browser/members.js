@@ -14,6 +14,7 @@ function memberState(member, v) {
   if (v.disk_full) return ["bad", "disk full"];
   if (v.repairing) return ["warn", "under repair"];
   if (!cluster.status.leader) return ["warn", "reachable"];
+  if (member.isRelay) return v.lag > LAG_WARNING ? ["warn", "behind"] : ["good", "serving"];
   return ["good", member.ID === cluster.status.leader ? "leader" : member.isLearner ? "learner" : "follower"];
 }
 
@@ -25,6 +26,7 @@ function memberTile(member) {
   return h("div.card.member",
     h("div",
       h("div.bar", h("b", member.name || BigInt(member.ID).toString(16)),
+        member.isRelay && h("small", "relay"),
         member.ID === cluster.status.header.member_id && h("small", "serves this page"),
         h(`span.end.state.${tone}`, state)),
       h("small", (member.clientURLs ?? member.peerURLs)?.[0])),
@@ -37,7 +39,8 @@ function memberTile(member) {
 }
 
 function drawMembers() {
-  const members = cluster.members.sort((a, b) => (a.name ?? "").localeCompare(b.name ?? ""));
+  const members = cluster.members.sort((a, b) =>
+    Boolean(a.isRelay) - Boolean(b.isRelay) || (a.name ?? "").localeCompare(b.name ?? ""));
   draw(membersSection,
     h("div.bar", h("h2", "Members"), h("small.end", `revision ${cluster.status.header.revision}`)),
     h("div.tiles", members.map(memberTile)));

@@ -35,7 +35,7 @@ static uint64_t hash_of(struct sim *s, size_t i)
 
 static void header_of(struct sim *s, size_t i, struct strbuf *out)
 {
-    snapshot_header_now(s->members[i].replica, false, out);
+    snapshot_header_now(s->members[i].replica, auth_save, out);
 }
 
 TEST(access, a_user_reaches_all_members_and_survives_restarts_and_snapshots)
@@ -174,7 +174,7 @@ TEST(access, a_backup_has_the_users_but_not_the_secret_of_tokens)
             (struct auth_change){.action = AUTH_SET_SECRET, .secret = BYTES_LITERAL("secret!")}),
         0);
     header_of(&s, 0, &header);
-    snapshot_header_now(s.members[0].replica, true, &backup);
+    snapshot_header_now(s.members[0].replica, auth_save_backup, &backup);
     assert_non_null(memmem(header.data, header.len, "secret!", 7));
     assert_null(memmem(backup.data, backup.len, "secret!", 7));
     assert_int_equal(snapshot_header_read(strbuf_bytes(&backup), &h, NULL), 0);

@@ -239,7 +239,7 @@ TEST(snapshot, headers_of_version_1_are_read_and_newer_versions_refused)
 
     sim_init(&s, 1);
     sim_start(&s, 0);
-    snapshot_header_now(s.members[0].replica, false, &header);
+    snapshot_header_now(s.members[0].replica, auth_save, &header);
     assert_int_equal(header.data[0], 2);
     assert_int_equal(snapshot_header_read(strbuf_bytes(&header), &h, NULL), 0);
     snapshot_header_deinit(&h);

@@ -155,7 +155,7 @@ TEST(flow, a_received_snapshot_that_is_too_slow_is_given_up)
 
         assert_int_equal(mvcc_put(m, &put, &reply), 0);
     }
-    snapshot_header_now(replica, false, &header);
+    snapshot_header_now(replica, auth_save, &header);
     begin = snap_begin_encode(&(struct snap_begin){.term = replica->status.term,
         .id = {.term = replica->status.term, .index = replica_applied(replica) + 1000},
         .header = strbuf_bytes(&header)});

@@ -1,0 +1,114 @@
+/* Relays cost the voters neither time nor unbounded memory, and are compared without the CA's key.
+ */
+#include "consistency_check.h"
+#include "replica_impl.h"
+#include "replica_scene.h"
+#include "trust.h"
+#include "unit.h"
+
+static int ask_for_relay(struct sim *s, size_t at, size_t m)
+{
+    _cleanup_free_ char *url = xasprintf("http://h%zu:2380", m);
+    const char *urls[] = {url};
+    struct sim_call c = {.call = {.kind = STORE_MEMBER_ADD,
+                             .member = {.peer_urls = urls, .n_peer_urls = 1, .relay = true}}};
+    int rc = sim_call(s, at, &c);
+
+    s->members[m].id = c.added;
+    return rc;
+}
+
+static size_t add_relay(struct sim *s, size_t at)
+{
+    size_t m = sim_grow(s);
+
+    assert_int_equal(ask_for_relay(s, at, m), 0);
+    sim_start(s, m);
+    sim_run(s, 2000);
+    return m;
+}
+
+static bool has_old_member(void *data _unused_)
+{
+    return false;
+}
+
+TEST(relays, an_old_member_stops_the_first_relay)
+{
+    struct sim s;
+    size_t leader = scene_three_at_rest(&s), m = sim_grow(&s);
+
+    s.members[leader].env.use_format_2 = has_old_member;
+    assert_int_equal(ask_for_relay(&s, leader, m), STORE_EOLD_MEMBER);
+    assert_int_equal(ask_for_relay(&s, (leader + 1) % 3, m), STORE_EOLD_MEMBER);
+    assert_int_equal(scene_count_members(&s, leader), 3);
+    sim_deinit(&s);
+}
+
+TEST(relays, a_silent_relay_delays_nothing_and_pins_no_log)
+{
+    struct sim s;
+    size_t leader, relay, voter;
+    struct raft_status now;
+    struct sim_call got = {0};
+    uint64_t before_ms;
+
+    sim_init(&s, 1);
+    s.snapshot_count = s.snapshot_keep = 20;
+    sim_start(&s, 0);
+    leader = sim_elect(&s);
+    relay = add_relay(&s, leader);
+    voter = scene_grow(&s, relay);
+    assert_int_equal(
+        sim_change(&s, leader, STORE_MEMBER_PROMOTE, s.members[relay].id), DECREE_ENOT_LEARNER);
+    s.members[relay].cut = true;
+    before_ms = s.now_ms;
+    scene_put_many(&s, leader, 500, 10);
+    assert_int_equal(sim_change(&s, leader, STORE_MEMBER_REMOVE, s.members[voter].id), 0);
+    assert_int_equal(s.now_ms, before_ms);
+    now = replica_raft_now(s.members[leader].replica);
+    assert_in_range(now.applied - now.first_index, 0, 50);
+    s.members[relay].cut = false;
+    sim_run(&s, 5000);
+    assert_int_equal(sim_put(&s, relay, "/a", "1"), 0);
+    assert_int_equal(sim_get(&s, relay, "/a", &got), 0);
+    assert_string_equal(got.value, "1");
+    sim_deinit(&s);
+}
+
+TEST(relays, the_comparison_ignores_the_key_and_relays_outvote_no_voter)
+{
+    _cleanup_strbuf_ struct strbuf ca = {0};
+    struct sim s;
+    size_t leader = scene_cluster(&s, 1);
+    struct store *voter = s.members[leader].replica;
+    struct sim_call set = {.call = {.kind = STORE_AUTH, .auth.action = AUTH_CA_SET}};
+    struct store_metrics m;
+
+    (void)add_relay(&s, leader);
+    (void)add_relay(&s, leader);
+    trust_ca_encode(&(struct trust_ca){1, "key", "roots", ""}, &ca);
+    set.call.auth.secret = strbuf_bytes(&ca);
+    assert_int_equal(sim_call(&s, leader, &set), 0);
+    sim_run(&s, CONSISTENCY_CHECK_MS + 1000);
+    store_metrics(voter, &m);
+    assert_int_not_equal(m.hash_checks, 0);
+    assert_int_equal(m.hash_differences, 0);
+    assert_string_equal(trust_ca(voter->auth).key, "key");
+    for (size_t i = 1; i <= 2; i++) {
+        struct auth *a = s.members[i].replica->auth;
+
+        assert_string_equal(trust_ca(a).key, "***");
+        assert_int_equal(
+            auth_apply(a, &(struct auth_change){.action = AUTH_ROLE_ADD, .role = "stray"}), 0);
+    }
+    sim_run(&s, CONSISTENCY_CHECK_MS + 1000);
+    assert_false(replica_is_suspect(voter, voter->id));
+    assert_true(replica_is_suspect(voter, s.members[1].id));
+    assert_true(replica_is_suspect(voter, s.members[2].id));
+    sim_deinit(&s);
+}
+
+TEST_MAIN(UNIT(relays, an_old_member_stops_the_first_relay),
+    UNIT(relays, a_silent_relay_delays_nothing_and_pins_no_log),
+    UNIT(relays, the_comparison_ignores_the_key_and_relays_outvote_no_voter))
