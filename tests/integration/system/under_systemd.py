@@ -165,6 +165,18 @@ class Store(unittest.TestCase):
             clone.run(re.search(r"decreed --join \S+", a.run("decree token create").stdout)[0])
             wait(a, "decree member list | grep ', b,'")
 
+    def test_a_relay_joins_and_gets_its_certificate_in_the_sandbox(self):
+        with Host("a") as a, Host("b") as b:
+            connect(a, b)
+            for h in a, b:
+                install(h)
+                h.run("systemctl start decreed")
+            self.assertIn("is a relay", b.run(a.run("decree token create --relay").stdout).stdout)
+            wait(b, "decree put /a 1")
+            a.run("decree ca rotate")
+            b.run("systemctl restart decreed")
+            wait(a, "decree status | grep 'ok (relay'")
+
     def test_hosts_join_and_start_without_a_majority(self):
         with Host("a") as a, Host("b") as b:
             def token(kind):
