@@ -116,8 +116,8 @@ static int ask_for_certificate(struct secure *s, const struct str_list *hosts, s
     if (rc > 0) {
         s->written.due_s = uptime_s() + ASK_AGAIN_S;
         return err_set(reterr, -EHOSTUNREACH,
-            "no voter has signed it, and %s/" AUTHORITY_FILE
-            " is a relay's file, without the CA's key",
+            "%s/" AUTHORITY_FILE " is the file of a relay, so a voter must sign the certificate: "
+                                 "start a voter, and open its client port to this host",
             s->dir);
     }
     return rc;

@@ -18,6 +18,8 @@ static void read_texts(const char *text)
         written = join_token_format(&token);
         decree_assert(join_token_parse(written, &again, NULL) == 0);
         decree_assert(strcmp(again.endpoints, token.endpoints) == 0);
+        decree_assert(
+            token.relays == NULL ? again.relays == NULL : strcmp(again.relays, token.relays) == 0);
     }
     decree_assert(
         id == 0 || (strcmp(join_member_name(id).text, text) == 0 && !join_name_is_valid(text)));

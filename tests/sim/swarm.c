@@ -449,10 +449,15 @@ static void promote(struct draw *d, uint64_t at, uint64_t slot)
 /* Every other learner is a relay, whose promotion must fail. */
 static void add_member(struct draw *d, uint64_t at, bool learner)
 {
+    bool is_relay = learner && one_in(d, 2);
     uint64_t slot = one_in(d, 4) ? member(d) : spare(d);
 
     add(d, at, ITEM_fresh, slot, 0, 0);
-    add(d, at, ITEM_add, slot, learner && at % 2 == 0 ? 2 : learner, member(d));
+    add(d, at, ITEM_add, slot, is_relay ? 2 : learner, member(d));
+    if (is_relay) { /* a CA for its snapshot, and the next CA for its log */
+        add(d, at / 2, ITEM_users, AUTH_CA_SET, member(d), 0);
+        add(d, moment(d), ITEM_users, AUTH_ACTION_END + AUTH_CA_SET, member(d), 0);
+    }
     if (!one_in(d, 8)) {
         at = some_start(d, at, slot);
     }

@@ -73,8 +73,7 @@ class RelayFaults(unittest.TestCase):
                 ["openssl", "x509", "-checkend", "0", "-in", r1.file("own.crt")],
                 capture_output=True, check=False).returncode != 0, 0.5)
             m1.stop()
-            r1.start()
-            self.assertNotIn(r1.wait_end(LIMIT_S), (0, 2))  # systemd starts it again
+            self.assertIn("start a voter", r1.refusal())
             m1.up()
             r1.up()
             wait_serves(r1, m1)

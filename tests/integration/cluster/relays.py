@@ -67,8 +67,12 @@ class Relays(unittest.TestCase):
         with Lab() as lab:
             m1, = lab.found()
             m2 = lab.newcomer("m2")
+            token = m1.token("--relay")
             m1.root("member", "add", "m2", "--peer-urls", m2.peer_url)
-            self.assertIn("expects a member", m2.refusal("--join", m1.token("--relay")))
+            self.assertIn("expects a member", m2.refusal("--join", token))
+            r1 = lab.newcomer("r1")
+            advice = m1.root("member", "add", "r1", "--relay", "--peer-urls", r1.peer_url)
+            r1.up("--join", re.search(r"decree-relay-\S+", advice)[0])
 
     def test_no_key_of_the_ca_reaches_a_relay(self):
         with Lab(1, ["--snapshot-count=20"]) as lab:

@@ -105,7 +105,41 @@ TEST(endpoints, an_endpoint_stays_for_the_requests_that_use_it)
     endpoints_deinit(&e);
 }
 
-TEST_MAIN(UNIT(endpoints, members_come_first_and_the_given_ones_stay),
+TEST(endpoints, the_hosts_of_failed_relays_go_to_all_members)
+{
+    static const char *const urls[] = {
+        "http://10.0.0.1:1", "http://10.0.0.2:1", "http://10.0.0.3:1"};
+    json_auto_t *reply = members(urls, ARRAY_SIZE(urls));
+    struct endpoints relays = {0};
+    size_t at_first_relay = 0, at_member[ARRAY_SIZE(urls)] = {0};
+
+    assert_int_equal(endpoints_add(&relays, "http://10.1.0.1:1,http://10.1.0.2:1", NULL), 0);
+    for (uint32_t host = 0; host < 600; host++) {
+        struct endpoints e = {0};
+
+        assert_int_equal(endpoints_add(&e, urls[0], NULL), 0);
+        endpoints_prefer(&e, &relays, host);
+        free(endpoints_follow(&e, reply, urls[0]));
+        assert_null(endpoints_follow(&e, reply, urls[0]));
+        at_first_relay += e.list[e.current] == relays.list[0];
+        for (size_t i = 0; i < relays.n; i++) {
+            assert_true(e.list[e.current]->is_relay);
+            endpoints_leave(&e, e.list[e.current]);
+        }
+        for (size_t i = 0; i < ARRAY_SIZE(urls); i++) {
+            at_member[i] += strcmp(e.list[e.current]->text, urls[i]) == 0;
+        }
+        endpoints_deinit(&e);
+    }
+    assert_in_range(at_first_relay, 250, 350);
+    for (size_t i = 0; i < ARRAY_SIZE(urls); i++) {
+        assert_in_range(at_member[i], 150, 250);
+    }
+    endpoints_deinit(&relays);
+}
+
+TEST_MAIN(UNIT(endpoints, the_hosts_of_failed_relays_go_to_all_members),
+    UNIT(endpoints, members_come_first_and_the_given_ones_stay),
     UNIT(endpoints, a_proxy_and_a_socket_are_not_left),
     UNIT(endpoints, loopback_addresses_are_for_this_host_only),
     UNIT(endpoints, tls_is_neither_left_nor_begun),
