@@ -286,6 +286,24 @@ class Open(PageTest):
 
 
 class Faults(PageTest):
+    def test_the_page_of_a_relay_shows_its_lag(self):
+        with Cluster(2) as cluster:
+            relay = cluster.members.pop()
+            voter, disk = cluster.start(), Shim(relay)
+            voter.call("/v3/cluster/member/add", {"peerURLs": [relay.peer_url], "isRelay": True})
+            cluster.members.append(relay)
+            cluster.options.append("--initial-cluster-state=existing")
+            disk.start()
+            cluster.wait_published(LIMIT_S)
+            browser.open(relay.url)
+            browser.sees("m2 relay serves this page serving")
+            browser.open(voter.url)
+            disk.set(HANG, FDATASYNC)
+            voter.call("/v3/kv/put", {"key": b64("/a")})
+            browser.wait("m2 lags", lambda: re.search(r"m2 relay serving \S+ Lag \d", browser.text()))
+            relay.kill9()
+            browser.sees("m2 relay unreachable")
+
     def test_the_page_shows_lag_and_a_lost_leader_or_connection_and_recovers(self):
         with Cluster(3) as cluster:
             ours, other, slow = cluster.members
