@@ -83,10 +83,11 @@ TEST(trust, a_token_registers_only_names_of_its_kind)
     for (enum join_kind kind = 0; kind < JOIN_KIND_END; kind++) {
         for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
             struct auth *a = make_cluster();
+            bool fits = i == (kind == JOIN_RELAY ? JOIN_MEMBER : kind);
 
-            assert_int_equal(join(a, kind, names[i], &key1), i == kind ? 0 : DECREE_EBAD_REQUEST);
+            assert_int_equal(join(a, kind, names[i], &key1), fits ? 0 : DECREE_EBAD_REQUEST);
             assert_int_equal(
-                trust_standing(a, names[i], &key1), i == kind ? TRUST_REGISTERED : TRUST_UNKNOWN);
+                trust_standing(a, names[i], &key1), fits ? TRUST_REGISTERED : TRUST_UNKNOWN);
             auth_free(a);
         }
     }
