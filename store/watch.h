@@ -72,6 +72,9 @@ struct watcher {
     const struct watch_ops *ops;
     bool no_put, no_delete; /* leave out these events */
     bool prev_kv;           /* the watcher needs watch_event.prev */
+    /* It shares no encoded form. Only few such watchers get large events in a turn, so that the
+     * budgets count their copies in time. */
+    bool copies;
 
     /* ---- set by the keyspace ---- */
     bool has_parts; /* it has got a part of next_revision */

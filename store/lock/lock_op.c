@@ -261,6 +261,7 @@ static void watch_after(struct lock_op *op, enum state state, int64_t revision)
     op->watcher.range_end = is_empty ? strbuf_bytes(&op->prefix_end) : (struct bytes){0};
     op->watcher.start_revision = revision + 1;
     op->watcher.no_put = state == WAITING;
+    op->watcher.copies = state == OBSERVING;
     store_watch_add(op->locks->store, &op->watcher);
     kv_drop_value(&op->found);
     op->found_value = buf_unref(op->found_value);

@@ -341,9 +341,9 @@ static bool tell_member(
     return true;
 }
 
-static size_t steps_to_tell(struct amount batch)
+static size_t steps_to_tell(const struct watcher *w, struct amount batch)
 {
-    size_t copied = MIN(batch.bytes, batch.n * COPY_BYTES_MAX) / 4;
+    size_t copied = w->copies ? batch.bytes : MIN(batch.bytes, batch.n * COPY_BYTES_MAX) / 4;
 
     return WATCH_CALL_STEPS + batch.n / COPIES_PER_STEP + copied / WATCH_STEP_BYTES;
 }
@@ -365,7 +365,7 @@ static size_t serve(struct mvcc *m, struct watch_queue *q, size_t steps, size_t 
         bool may_wait = spent + cost > steps / QUEUE_TURNS / 2;
 
         q->next = q->next->next;
-        cost += steps_to_tell(q->batch);
+        cost += steps_to_tell(w, q->batch);
         if (!tell_member(&m->hub, q, w, may_wait)) {
             q->next = &w->link;
             list_del(&q->link);

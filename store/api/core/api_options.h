@@ -11,7 +11,7 @@ struct tls_context;
 
 struct api_options {
     bool enable_v2;
-    const char *consul_datacenter; /* NULL: Consul's API is off. Borrowed */
+    const char *consul_datacenter;         /* NULL: Consul's API is off. Borrowed */
     size_t txn_ops_max, request_bytes_max; /* up to the ceilings of request.h; 0: the defaults */
     bool ignores_common_names;             /* a client's certificate is no login */
     bool has_fixed_ttl;                    /* a use prolongs a token only on its connection */

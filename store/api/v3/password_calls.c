@@ -97,7 +97,7 @@ static void on_hashed(void *data, const char *hash)
         rpc_fail(ex, DECREE_ETOO_LARGE);
         return;
     }
-    *f.hash = (char *)(uintptr_t)copy.data;
+    *f.hash = (char *)copy.data;
     rpc_call_store(ex, rpc_of(ex)->request, &ex->arena, ex->intake.call_bytes);
 }
 
@@ -108,7 +108,7 @@ static void set_password(struct exchange *ex)
     int err = login_check(
         ex, RIGHT_ROOT); /* the store asks again; strangers shall not keep workers busy */
 
-    *f.hash = (char *)(uintptr_t) ""; /* only this member makes hashes, as in etcd */
+    *f.hash = (char *)""; /* only this member makes hashes, as in etcd */
     if (err < 0) {
         rpc_fail(ex, err);
     } else if (f.no_password || (*f.password)[0] == '\0') {
