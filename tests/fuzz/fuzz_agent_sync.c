@@ -201,7 +201,10 @@ static void answer(struct dec *d)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const struct sync_handler handler = {on_settled, on_loaded, on_contact, on_denied, NULL};
+    static const struct sync_handler handler = {.on_settled = on_settled,
+        .on_loaded = on_loaded,
+        .on_contact = on_contact,
+        .on_denied = on_denied};
     static const struct v3_options options = {.endpoints = "http://a:1,http://b:2"};
     char *one[] = {"/a/", "/c/"}, *two[] = {"/x/"};
     struct dec d = dec_make(bytes_make(data, size));
