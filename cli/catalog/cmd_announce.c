@@ -143,6 +143,7 @@ static int run_announce(struct cli *cli, const struct args *args)
         return cmd_fail(err_because(&e, -errno, "cannot start"), &e);
     }
     log_open();
+    log_set_level(LOG_LEVEL_INFO);
     client = rpc_new_client(cli->rpc, cli->timeout_ms);
     a = announcer_new(rpc_loop(cli->rpc), client, node, NULL);
     announcer_want(a, &spec);

@@ -113,9 +113,12 @@ static int run_catalog(struct cli *cli, const struct args *args)
         cmd_print_json(all);
     } else if (view.n_instances > 0) {
         print_table(instances);
+    } else if (service != NULL) {
+        text_printf(
+            stderr, "There is no instance of \"%s\". To list all: decree catalog\n", service);
     } else {
-        text_printf(stderr, "There is no instance. To add one: decree announce %s --port PORT\n",
-            service != NULL ? service : "SERVICE");
+        text_printf(
+            stderr, "There is no instance. To add one: decree announce SERVICE --port PORT\n");
     }
     return is_well ? EXIT_DONE : EXIT_SAID_NO;
 }

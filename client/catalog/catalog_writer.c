@@ -12,6 +12,7 @@ enum {
     RETRY_MS = 250,
     REPEAT_MS = 60 * 1000,
     LEAVE_MS = 3000,
+    COMPARES_MAX = 128, /* of a txn */
 };
 
 struct entry {
@@ -33,6 +34,7 @@ struct catalog_writer {
     int64_t lease;
     uint64_t renew_ms, repeat_ms; /* by the loop's clock */
     char *failure;                /* owned; of the last request, or NULL */
+    bool is_look_due;
 };
 
 static void step(uv_timer_t *timer);
@@ -75,6 +77,8 @@ static void on_lease(void *data, const struct v3_reply *reply)
         w->repeat_ms = 0;
     } else if (v3_int(result != NULL ? result : reply->body, "TTL") <= 0) {
         w->lease = 0;
+    } else {
+        w->is_look_due = true;
     }
     if (reply->outcome == V3_REFUSED) {
         w->lease = 0; /* rights for a key on it may be gone */
@@ -126,6 +130,35 @@ static json_t *txn_of(const struct catalog_writer *w, const struct entry *e)
         v3_put_operation(bytes_str(e->key), bytes_str(e->value), lease));
 }
 
+static void on_looked(void *data, const struct v3_reply *reply)
+{
+    struct catalog_writer *w = data;
+
+    end_request(w, NULL); /* the next renewal reports a failure */
+    if (reply->outcome == V3_OK && !json_is_true(json_object_get(reply->body, "succeeded"))) {
+        w->repeat_ms = 0;
+    }
+}
+
+/* A program that is started twice takes over the key, and deletes it when it ends. */
+static void look_for_leased_keys(struct catalog_writer *w)
+{
+    json_t *compares = json_array();
+
+    list_for_each (it, &w->entries) {
+        const struct entry *e = list_entry(it, struct entry, link);
+
+        if (e->is_leased && e->refusal == NULL && json_array_size(compares) < COMPARES_MAX) {
+            (void)json_array_append_new(compares,
+                json_pack("{s:o, s:s, s:s, s:o}", "key", v3_from_bytes(bytes_str(e->key)), "target",
+                    "VERSION", "result", "GREATER", "version", v3_from_int(0)));
+        }
+    }
+    w->is_look_due = false;
+    w->request = v3_post(
+        w->client, V3_READ, "/kv/txn", json_pack("{s:o}", "compare", compares), on_looked, w);
+}
+
 static void step(uv_timer_t *timer)
 {
     struct catalog_writer *w = timer->data;
@@ -152,6 +185,8 @@ static void step(uv_timer_t *timer)
         w->sent = list_entry(w->changed.next, struct entry, queue_link);
         list_del(&w->sent->queue_link);
         w->request = v3_post(w->client, V3_READ, "/kv/txn", txn_of(w, w->sent), on_written, w);
+    } else if (w->is_look_due) {
+        look_for_leased_keys(w);
     } else {
         (void)uv_timer_start(timer, step, w->renew_ms - now_ms, RETRY_MS);
     }

@@ -1,12 +1,14 @@
 """decree announce, announcements in service files, decree catalog, and their names in DNS."""
 
 import json
+import pathlib
 import signal
 import subprocess
+import tempfile
 import unittest
 
 from agent_host import Host
-from cluster import Cluster, b64, decree, end_process, program, until
+from cluster import Cluster, b64, decree, end_process, free_ports, program, until
 from gateway_process import LIMIT_S, Backend, Gateway, query, running
 
 
@@ -61,6 +63,22 @@ class Command(unittest.TestCase):
         lease = until(LIMIT_S, "the instance", lambda: key_of(self.member, "lost"))["lease"]
         self.member.call("/v3/lease/revoke", {"ID": lease})
         self.assertNotEqual(until(LIMIT_S, "its return", lambda: key_of(self.member, "lost"), 0.2)["lease"], lease)
+
+    def test_an_instance_outlives_a_second_start(self):
+        self.announce("twice", "--port=1")
+        lease = until(LIMIT_S, "the instance", lambda: key_of(self.member, "twice"))["lease"]
+        second = self.announce("twice", "--port=1")
+        until(LIMIT_S, "the takeover", lambda: key_of(self.member, "twice")["lease"] != lease, 0.1)
+        self.assertEqual(end_process(second), 0)
+        until(30, "its return, before all keys are put again", lambda: key_of(self.member, "twice"), 0.2)
+
+    def test_a_failing_check_and_an_absent_store_are_told(self):
+        port = free_ports(1)[0]
+        with tempfile.NamedTemporaryFile() as log, running(
+                program("decree"), "announce", "web", "--port", port, "--address=127.0.0.1",
+                "--check=tcp", f"--endpoints=http://127.0.0.1:{port}", stderr=log):
+            for text in "announces web as critical", "cannot announce, and tries again":
+                until(LIMIT_S, text, lambda text=text: text in pathlib.Path(log.name).read_text(), 0.1)
 
     def test_the_instance_leaves_before_its_command_is_stopped(self):
         script = (f"trap '{program('decree')} catalog job -o json --endpoints {self.member.url}; exit 7' TERM;"
