@@ -88,6 +88,11 @@ static int join(struct gateway_login *l, const char *text, const char *node, str
     }
     rc = credentials_join(&l->credentials, &request, &e);
     if (rc != 0 && !has_joined) {
+        char *flag = strstr(e.text, "--name"); /* the store names the flag of an agent */
+
+        if (flag != NULL) {
+            memcpy(flag, "--node", sizeof("--node") - 1);
+        }
         return err_set(reterr, rc == V3_UNREACHABLE ? -EHOSTUNREACH : -EACCES, "%s", e.text);
     }
     if (rc != 0) {

@@ -10,6 +10,12 @@ static bool may_repeat(const struct upstream *u)
         bytes_starts_with(bytes_str(u->target), BYTES_LITERAL("/v1/session/renew/"));
 }
 
+/* A client would take this 404 for a missing key. */
+static bool lacks_api(const struct v3_http_result *result)
+{
+    return result->status == 404 && bytes_is(result->body, "404 page not found\n");
+}
+
 static void ask_next(struct upstream *u);
 
 static void on_done(void *data, const struct v3_http_result *result)
@@ -19,7 +25,8 @@ static void on_done(void *data, const struct v3_http_result *result)
         (result->status == 500 && bytes_is(result->body, "No cluster leader"));
 
     u->request = NULL;
-    if (has_failed && u->members.n > 0 && (!result->sent || may_repeat(u))) {
+    if (u->members.n > 0 &&
+        (lacks_api(result) || (has_failed && (!result->sent || may_repeat(u))))) {
         ask_next(u);
     } else {
         upstream_cancel(u);
@@ -120,6 +127,11 @@ void upstream_relay(struct gateway_request *r, const struct v3_http_result *resu
     if (result->too_large) {
         gateway_reply_text(
             r, 500, "The answer has more than %d bytes: ask a member", ANSWER_BYTES_MAX);
+        return;
+    }
+    if (lacks_api(result)) {
+        gateway_reply_text(
+            r, 500, "No member serves Consul's API: start each with --enable-consul");
         return;
     }
     if (result->error != NULL) {

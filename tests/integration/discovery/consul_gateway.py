@@ -26,6 +26,14 @@ class Lab(unittest.TestCase):
         until(LIMIT_S, wanted, lambda: tuple(statuses(self.g, service).values()) == wanted, 0.1)
 
 
+class ForgottenFlag(unittest.TestCase):
+    def test_a_member_without_the_api_is_no_empty_store(self):
+        with Cluster() as cluster, ConsulGateway(cluster.start().url) as g:
+            for status, text in g.call("GET", "kv/a"), g.call("PUT", REGISTER, {"Name": "web"}):
+                self.assertEqual(status, 500)
+                self.assertIn("--enable-consul", text)
+
+
 class Registration(Lab):
     def test_a_ttl_check_and_maintenance(self):
         g, service = self.g, {"name": "db", "id": "pg/1", "port": 5432, "check": {"ttl": "1h"},
