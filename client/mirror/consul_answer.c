@@ -65,8 +65,10 @@ static struct catalog_pair *meta_of(const json_t *object, struct arena *a, size_
     return pairs;
 }
 
-static int add_node(const json_t *item, struct mirror_entries *to)
+static int add_node(const json_t *node_or_instance, struct mirror_entries *to)
 {
+    const json_t *inner = json_object_get(node_or_instance, "Node");
+    const json_t *item = json_is_object(inner) ? inner : node_or_instance;
     _cleanup_arena_ struct arena a = {0};
     _cleanup_strbuf_ struct strbuf record = {0};
     _cleanup_err_ struct err e = {0};

@@ -21,6 +21,8 @@ struct query {
     enum query_kind kind;
     char *prefix; /* owned; of its keys in the mirror */
     struct mirror_entries entries;
+    /* The nodes in its last answer. Those of all queries are the entries of QUERY_NODES. */
+    struct mirror_entries nodes;
     bool is_known;    /* it has its entries */
     bool is_withheld; /* another Consul has none of them */
 
@@ -69,6 +71,7 @@ struct consul {
         bool is_loaded, has_news;
     } * groups;      /* owned; by the numbers of the mirror */
     bool needs_load; /* some group may be complete now */
+    bool has_node_news;
     int64_t revision;
 };
 
@@ -103,6 +106,8 @@ int consul_decode(const struct query *q, json_t *answer, struct mirror_entries *
 bool consul_has_entries(const struct query *q, const struct mirror_entries *entries);
 /* Takes the entries, and queues their changes in the mirror. */
 void consul_set_entries(struct query *q, struct mirror_entries *entries_consume);
+/* Keeps the nodes of an answer for the next consul_publish. Returns whether they have changed. */
+bool consul_set_nodes(struct query *q, json_t *answer);
 /* Applies queued changes, loads complete groups, and tells the handler. */
 void consul_publish(struct consul *c);
 

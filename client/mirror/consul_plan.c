@@ -218,6 +218,7 @@ void consul_free_query(struct query *q)
     consul_abort(q);
     list_del(&q->link);
     mirror_entries_clear(&q->entries);
+    mirror_entries_clear(&q->nodes);
     free(q->prefix);
     free(q);
 }
@@ -227,6 +228,7 @@ static void drop(struct query *q)
 {
     if (q->kind == QUERY_INSTANCES) {
         consul_set_entries(q, &(struct mirror_entries){0});
+        q->c->has_node_news = true;
     }
     consul_free_query(q);
 }

@@ -9,14 +9,19 @@ static bool are_equal(const struct mirror_entry *a, const struct mirror_entry *b
     return bytes_eq(mirror_key(a), mirror_key(b)) && bytes_eq(mirror_value(a), mirror_value(b));
 }
 
-bool consul_has_entries(const struct query *q, const struct mirror_entries *entries)
+static bool are_all_equal(const struct mirror_entries *a, const struct mirror_entries *b)
 {
-    bool ret = q->is_known && q->entries.n == entries->n;
+    bool ret = a->n == b->n;
 
-    for (size_t i = 0; i < entries->n && ret; i++) {
-        ret = are_equal(q->entries.at[i], entries->at[i]);
+    for (size_t i = 0; i < a->n && ret; i++) {
+        ret = are_equal(a->at[i], b->at[i]);
     }
     return ret;
+}
+
+bool consul_has_entries(const struct query *q, const struct mirror_entries *entries)
+{
+    return q->is_known && are_all_equal(&q->entries, entries);
 }
 
 static void push(const struct query *q, const struct mirror_entry *e, bool is_deleted)
@@ -61,6 +66,49 @@ void consul_set_entries(struct query *q, struct mirror_entries *entries_consume)
         push(q, old.at[at++], true);
     }
     mirror_entries_clear(&old);
+}
+
+bool consul_set_nodes(struct query *q, json_t *answer)
+{
+    _cleanup_(mirror_entries_clear) struct mirror_entries old = q->nodes;
+    bool is_news;
+
+    q->nodes = (struct mirror_entries){0};
+    (void)consul_decode(&(struct query){.kind = QUERY_NODES}, answer, &q->nodes);
+    is_news = !q->is_known || !are_all_equal(&old, &q->nodes);
+    q->c->has_node_news = q->c->has_node_news || is_news;
+    return is_news;
+}
+
+static void add_missing(struct mirror_entries *to, const struct mirror_entries *from)
+{
+    for (size_t i = 0; i < from->n; i++) {
+        const struct mirror_entry *e = from->at[i];
+        size_t at;
+
+        if (mirror_entries_find(to, mirror_key(e), &at) == NULL) {
+            mirror_entries_insert(to, at, mirror_entry_new(mirror_key(e), mirror_value(e), 0));
+        }
+    }
+}
+
+/* The list of nodes comes before or after that of instances, and an instance without its node would
+ * drop out of the files. So a node counts while any answer names it. */
+static void join_nodes(struct consul *c)
+{
+    for (size_t i = 0; i < c->n_queries; i++) {
+        struct query *q = c->queries[i];
+        struct mirror_entries all = {0};
+
+        if (q->kind == QUERY_NODES && q->index != 0) {
+            add_missing(&all, &q->nodes);
+            for (size_t k = 0; k < c->n_queries; k++) {
+                add_missing(&all, &c->queries[k]->nodes);
+            }
+            consul_set_entries(q, &all);
+        }
+    }
+    c->has_node_news = false;
 }
 
 static bool settle(struct consul *c)
@@ -135,8 +183,12 @@ static bool load(struct consul *c)
 
 void consul_publish(struct consul *c)
 {
-    bool has_news = settle(c);
+    bool has_news;
 
+    if (c->has_node_news) {
+        join_nodes(c);
+    }
+    has_news = settle(c);
     if ((c->needs_load && !c->needs_plan && load(c)) || has_news) {
         c->handler.on_settled(c->data);
     }

@@ -122,7 +122,8 @@ void consul_abort(struct query *q)
     }
 }
 
-static void take_answer(struct query *q, uint64_t index, struct mirror_entries *entries)
+static void take_answer(
+    struct query *q, uint64_t index, json_t *answer, struct mirror_entries *entries)
 {
     bool is_lost = q->kind == QUERY_KEYS && index < q->index && q->entries.n > 0;
 
@@ -134,7 +135,12 @@ static void take_answer(struct query *q, uint64_t index, struct mirror_entries *
     q->is_withheld = entries->n == 0 && (q->is_withheld || is_lost);
     q->index = MAX(index, UINT64_C(1));
     q->failures = 0;
-    if (q->is_withheld || (!q->is_in_txn && consul_has_entries(q, entries))) {
+    if (q->kind == QUERY_INSTANCES) {
+        (void)consul_set_nodes(q, answer);
+    }
+    if (q->kind == QUERY_NODES) {
+        q->due_ms = consul_set_nodes(q, answer) ? 0 : q->sent_ms + PAUSE_MS;
+    } else if (q->is_withheld || (!q->is_in_txn && consul_has_entries(q, entries))) {
         q->due_ms = q->sent_ms + PAUSE_MS;
     } else if (q->tie == 0 && !q->is_in_txn) {
         consul_set_entries(q, entries);
@@ -155,7 +161,7 @@ static void on_answer(void *data, const struct v3_http_result *r)
     make_idle(q);
     if (index != NULL &&
         ((r->status == 404 && q->kind == QUERY_KEYS) || consul_decode(q, answer, &entries) == 0)) {
-        take_answer(q, strtoull(index, NULL, 10), &entries);
+        take_answer(q, strtoull(index, NULL, 10), answer, &entries);
         tell_success(c);
     } else {
         q->due_ms = uv_now(c->timer.loop) + backoff_ms(&again, ++q->failures);

@@ -62,6 +62,21 @@ class OnConsul(unittest.TestCase):
         consul.call("agent/service/deregister/Web")
         h.wait_file("server [west]")
 
+    def test_a_service_that_moves_to_a_new_node_is_never_empty(self):
+        consul, h = self.begin()
+        consul.register("w", "n0", 1)
+        h.template('{{range service "w"}}{{.Node}}={{.Address}}{{end}};', command=f"cat {h.dest()} >>{h.path('seen')}")
+        h.template("{{range nodes}}{{.Node}} {{end}}", "nodes")
+        h.start()
+        for i in range(10):
+            h.wait_file(f"n{i}=127.0.0.1;")
+            consul.call("txn", [
+                {"Node": {"Verb": "set", "Node": {"Node": f"n{i + 1}", "Address": "127.0.0.1"}}},
+                {"Service": {"Verb": "set", "Node": f"n{i + 1}", "Service": {"ID": "w", "Service": "w"}}},
+                {"Node": {"Verb": "delete", "Node": {"Node": f"n{i}"}}}])
+        h.wait_file("n10 server ", "nodes")
+        self.assertRegex(h.read("seen"), r"^(n\d+=127.0.0.1;)+$")
+
     def test_more_queries_than_consul_takes_connections(self):
         consul, h = self.begin()
         for i in range(220):
