@@ -10,7 +10,9 @@
 #include "program.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <strings.h>
+#include <sys/prctl.h>
 
 #include "argv.h"
 #include "buf.h"
@@ -91,6 +93,8 @@ static void on_process_exit(uv_process_t *process, int64_t status, int signal_nu
     }
     if (p->state != STOPPING) {
         send_signal(p, SIGKILL); /* its workers would keep the ports */
+    } else if (!is_wanted || p->exit_code != 0) {
+        (void)kill(-process->pid, SIGTERM); /* jobs of a shell, for one, ignore SIGINT */
     }
     uv_close((uv_handle_t *)TAKE_PTR(p->process), free_handle);
 }
@@ -111,6 +115,29 @@ static char *find_file(const char *name)
     return xstrdup(name);
 }
 
+static _Thread_local bool is_spawning;
+
+static void after_fork(void)
+{
+    if (is_spawning) {
+        (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
+    }
+}
+
+/* The program must not outlive a killed agent: the next agent would start a second one. libuv has
+ * no hook of its own between fork and exec. */
+static int spawn_bound(struct program *p, const uv_process_options_t *options)
+{
+    static bool has_hook;
+    int rc;
+
+    has_hook = has_hook || pthread_atfork(NULL, NULL, after_fork) == 0;
+    is_spawning = true;
+    rc = uv_spawn(p->timer.loop, p->process, options);
+    is_spawning = false;
+    return rc;
+}
+
 static void spawn(struct program *p)
 {
     _cleanup_free_ char *file = find_file(p->spec.argv[0]);
@@ -127,7 +154,7 @@ static void spawn(struct program *p)
 
     p->process = xcalloc(1, sizeof(*p->process));
     p->process->data = p;
-    rc = uv_spawn(p->timer.loop, p->process, &options);
+    rc = spawn_bound(p, &options);
     if (rc < 0) {
         log_error("cannot start the program %s: %s", file, uv_strerror(rc));
         p->exit_code = rc == UV_ENOENT ? EXIT_NOT_FOUND : EXIT_CANNOT_RUN;

@@ -91,6 +91,19 @@ class Exec(unittest.TestCase):
         h.wait_log("deaf\n")
         self.assertEqual(h.stop(), 128 + signal.SIGKILL)
 
+    def test_nothing_outlives_the_agent(self):
+        h = self.host
+        h.put("/app/v", "one")
+        worker = h.script("worker", f"exec >{h.path('events')}; trap 'echo term; kill $!; exit' TERM\n"
+                                    "sleep 60 & echo up; wait")
+        for line, number in ((f"exec {worker}", signal.SIGKILL), (f"{worker} & wait", signal.SIGTERM),
+                             (f"{worker} & wait", signal.SIGUSR1)):
+            h.start("--exec", "--", "sh", "-c", line)
+            wait_events(h, "up")
+            h.agent.send_signal(number)
+            end_of(h)
+            wait_events(h, "up term")
+
     def test_a_single_run_and_mistakes(self):
         h = self.host
         self.assertEqual(h.run("--once", "--exec", "--", "echo", "ran")[:2], (1, ""))
