@@ -58,6 +58,9 @@ static bool lacks_files(const struct reconciler *r)
 {
     struct service_status s = reconciler_status(r);
 
+    if (reconciler_is_quiet(r) && s.condition == SERVICE_OK && s.rendered_revision != 0) {
+        return false; /* busy keys may never let all services rest together */
+    }
     if (!reconciler_is_at_rest(r) || s.condition == SERVICE_MISSING_KEY ||
         s.condition == SERVICE_RENDER_ERROR) {
         return true; /* also if its other files are written */

@@ -297,6 +297,11 @@ bool reconciler_can_go_back(const struct reconciler *r)
     return r->cycle.is_swapped && !r->cycle.is_back && r->state != STATE_ACCEPTING;
 }
 
+bool reconciler_is_quiet(const struct reconciler *r)
+{
+    return r->state == STATE_QUIET;
+}
+
 bool reconciler_is_at_rest(const struct reconciler *r)
 {
     return (r->state == STATE_IDLE && !r->is_dirty) || r->state == STATE_BACKOFF ||

@@ -161,6 +161,8 @@ void reconciler_retry(struct reconciler *r);
 void reconciler_touch(struct reconciler *r);
 /* A cycle has ended, and the next waits for a timer or a change. */
 bool reconciler_is_at_rest(const struct reconciler *r);
+/* A change waits for its quiet time. */
+bool reconciler_is_quiet(const struct reconciler *r);
 /* New files are on their way to their places. */
 bool reconciler_is_writing(const struct reconciler *r);
 /* New files are live, and the service has not judged them yet. */

@@ -38,6 +38,10 @@ static int read_flag(struct ct_settings *s, char *const *words, struct err *rete
     while (id < CT_END && !ct_is_spelling(ct_names[id].flags, name)) {
         id++;
     }
+    if (strchr(flag, ' ') != NULL) {
+        return err_set(reterr, -EINVAL, "%.*s and its value are one argument; put = between them",
+            (int)strcspn(flag, " "), flag);
+    }
     if (id == CT_END) {
         _cleanup_free_ char *near = ct_suggest(name, CT_TOP_BEGIN, CT_END, true);
 
@@ -60,13 +64,15 @@ static int read_flag(struct ct_settings *s, char *const *words, struct err *rete
 
 int ct_read_flags(struct ct_settings *s, char *const *argv, struct err *reterr)
 {
+    char *const *first = argv; /* a stray word may be a token, so the message has its number */
+
     for (argv++; *argv != NULL;) {
         int n = (*argv)[0] == '-'
             ? read_flag(s, argv, reterr)
             : err_set(reterr, -EINVAL,
-                  "\"%s\" is not a flag; put quotes around a value with blanks, and = before true "
-                  "or false",
-                  *argv);
+                  "argument %td is not a flag; put quotes around a value with blanks, and = before "
+                  "true or false",
+                  argv - first);
 
         if (n < 0) {
             return n;

@@ -53,6 +53,21 @@ class CommandLine(unittest.TestCase):
             h.put(f"/{key}", key)
             self.assertEqual((end_of(h), h.read("out/seen")), (0, key))
 
+    def test_a_misplaced_token_is_not_shown(self):
+        for words in ["-consul-token=", "s3cret"], ["-consul-token s3cret"]:
+            code, _, said = self.host.run(*words)
+            self.assertEqual((code, "s3cret" in said), (13, False), said)
+
+    def test_a_change_in_its_quiet_time_does_not_hold_back_the_program(self):
+        h = self.host
+        h.template('{{key "app/v"}}', command="true", wait="1h")
+        h.template('{{key "app/late"}}', "other")
+        h.start("-exec", "exit 5")
+        h.wait_file("one")
+        h.put("/app/v", "two")
+        h.put("/app/late", "here")
+        self.assertEqual(end_of(h), 5)
+
     def test_check_verify_and_rollout_guard_a_template(self):
         h = self.host
         h.template('{{key "app/v"}}', check="! grep wrong {{.src}}", command="true", rollout="canary",
