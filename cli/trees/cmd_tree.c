@@ -289,7 +289,7 @@ const struct command cmd_import = {
                "--from-consul makes /app/a of Consul's key app/a, and keeps its flags. It uses\n"
                "CONSUL_HTTP_TOKEN, CONSUL_CACERT, CONSUL_CLIENT_CERT and CONSUL_CLIENT_KEY.\n"
                "--from-zookeeper copies all lasting znodes with their ACLs, in many transactions;\n"
-               "HOST:PORT/app copies only /app. PREFIX is the prefix of decree-zk, by default /.\n",
+               "HOST:PORT/app copies only /app. PREFIX is that of decree-zk, by default /zk/.\n",
     .flags = {FLAG(PRUNE), FLAG(DRY_RUN), FLAG(IN_PARTS), FLAG(LEASED), FLAG(FROM_ETCD),
         FLAG(KEEP_REVISION), FLAG(WITH_SECRETS), ETCD_LOGIN_FLAGS, ARRIVAL_FLAGS, FLAG(FROM_CONSUL),
         ZOOKEEPER_FLAGS},

@@ -229,7 +229,7 @@ int import_zookeeper(const struct cli *cli, const struct args *args)
 {
     _cleanup_(zk_source_deinit) struct zk_source source = {0};
     _cleanup_err_ struct err e = {0};
-    const char *prefix = args->n_words > 0 ? args->words[0] : "/";
+    const char *prefix = args->n_words > 0 ? args->words[0] : ZK_DEFAULT_PREFIX;
     struct import x = {.cli = cli,
         .prefix = prefix,
         .is_dry = args_has(args, FLAG_DRY_RUN),

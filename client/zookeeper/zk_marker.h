@@ -13,6 +13,9 @@
 #include "v3.h"
 #include "zk_wire.h"
 
+/* Not "/": the port has no login, and hosts render their files from the other keys. */
+#define ZK_DEFAULT_PREFIX "/zk/"
+
 #define ZK_MARKERS "_decree/zk/"
 /* With the id in 16 hex digits: a hash of the session's password, on the session's lease. */
 #define ZK_SESSIONS ZK_MARKERS "session/"

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "gateway.h"
+#include "log.h"
 #include "zk_report.h"
 #include "zk_session.h"
 #include "zk_sweep.h"
@@ -18,7 +19,8 @@ struct program {
 static const struct gateway_option options[] = {
     {"listen", "HOST:PORT,...", "127.0.0.1:2181",
         "where ZooKeeper's clients connect, without login"},
-    {"prefix", "PREFIX", "/", "the keys to serve: with /zk/, the znode /a is the key /zk/a"},
+    {"prefix", "PREFIX", ZK_DEFAULT_PREFIX,
+        "the keys to serve: with /zk/, the znode /a is the key /zk/a"},
     {"min-session-timeout", "SECONDS", "4", "the shortest timeout that a client gets"},
     {"max-session-timeout", "SECONDS", "40", "the longest timeout that a client gets"},
     {"max-connections", "N", "4096", "further clients are refused"},
@@ -88,6 +90,10 @@ static int start(struct gateway *g, struct err *reterr)
     if (sockets.n == 0) {
         (void)err_set(reterr, -EINVAL, "name an address, such as 127.0.0.1:2181");
         return gateway_option_blame(g->options, "listen", reterr);
+    }
+    if (strcmp(prefix, "/") == 0) {
+        log_warn("the prefix is /: whoever reaches the port can read and write the values of all "
+                 "hosts, with secret keys, /_host/ and /_group/");
     }
     z->client = g->client;
     zk_tree_init(&z->tree, prefix);

@@ -175,10 +175,16 @@ void zk_conn_flush(struct zk_conn *c)
 
 /* ---- steps ---- */
 
+/* A buffer keeps its memory when most of its content has gone. */
+static size_t held_by(const struct strbuf *s)
+{
+    return s->cap > IDLE_BUFFER_BYTES_MAX ? MAX(s->len, s->cap / 2) : s->len;
+}
+
 static void count_bytes(struct zk_conn *c)
 {
     c->all->bytes -= c->counted_bytes;
-    c->counted_bytes = c->in.len + c->out.len + c->writing.len + c->owner_bytes;
+    c->counted_bytes = held_by(&c->in) + held_by(&c->out) + held_by(&c->writing) + c->owner_bytes;
     c->all->bytes += c->counted_bytes;
 }
 

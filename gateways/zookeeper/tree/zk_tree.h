@@ -61,7 +61,7 @@ struct zk_tree {
 struct zk_notice {
     enum zk_event event;
     struct bytes path;
-    struct bytes acl; /* only a client that may read the znode gets the event (CVE-2024-23944) */
+    struct bytes acl; /* a lasting watch needs the right to read the znode (CVE-2024-23944) */
 };
 
 typedef void (*zk_event_cb)(void *data, const struct zk_notice *notice);

@@ -74,6 +74,31 @@ class TwoGateways(OnStore):
         self.two.news()
         self.assertEqual(self.two.call(z.GET, "/acl", False)[0], b"open")
 
+    def test_by_default_clients_and_imports_reach_no_values_of_hosts(self):
+        self.v3.put("/_host/web1/password", "secret")
+        session = self.session(self.gateway(serves_all=False))
+        self.assertEqual(session.call(z.SET, "/_host/web1/password", b"x", -1), -101)
+        self.assertEqual(session.call(z.CHILDREN, "/", False), ["zookeeper"])
+        self.one.create("/default", b"1")
+        self.assertIn("/zk/default", self.decree("import", "--from-zookeeper", self.a.address + "/default").stdout)
+        session.news()
+        self.assertEqual(session.call(z.GET, "/default", False)[0], b"1")
+        self.assertIn("/_host/", self.a.log())
+
+    def test_a_watch_of_exists_needs_no_right(self):
+        self.one.call(z.EXISTS, "/closed", True)
+        self.two.create("/closed", acl=[(31, "digest", z.digest("ann:a"))])
+        self.assertEqual(self.one.news(), [(z.CREATED, "/closed")])
+        self.one.call(z.EXISTS, "/closed", True)
+        self.two.call(z.DELETE, "/closed", -1)
+        self.assertEqual(self.one.news(), [(z.DELETED, "/closed")])
+
+    def test_a_large_buffer_with_a_small_rest_counts(self):
+        self.one.sent.append((0, z.PING))
+        self.one.socket.sendall(z.pack(z.pack((0, z.PING, bytes(1000000)))) + b"\0")
+        self.one.reply()
+        self.assertGreater(self.a.metric("client_bytes"), 500000)
+
     def test_a_pipeline_keeps_its_order_and_events_precede_replies(self):
         self.one.send((z.EXISTS, "/p", True), z.create("/p"), (z.SET, "/p", b"x", 0), (z.GET, "/p", False))
         self.assertEqual((self.one.reply(), self.one.events), (-101, []))

@@ -64,9 +64,10 @@ class Server(Member):
 
 
 class Gateway(Server):
-    def __init__(self, cluster, name, *options, endpoints=None):
+    def __init__(self, cluster, name, *options, endpoints=None, serves_all=True):
         super().__init__(cluster, name)
-        self.options = options
+        has_prefix = any(option.startswith("--prefix") for option in options)
+        self.options = (*options, "--prefix=/") if serves_all and not has_prefix else options
         self.endpoints = endpoints or ",".join(m.url for m in cluster.members)
 
     def arguments(self):

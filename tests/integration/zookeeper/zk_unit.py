@@ -19,5 +19,5 @@ class Unit(unittest.TestCase):
             self.assertEqual(re.findall(r"\S+:2181", host.run("ss -ltn").stdout), ["127.0.0.1:2181"])
             self.assertRegex(host.run(f"cat /proc/{host.show('decree-zk', 'MainPID')}/status").stdout,
                              r"(?s)Uid:\t[1-9].*CapBnd:\t0+\n")
-            host.run("decree put /a hello; decree import /copy/ --from-zookeeper 127.0.0.1:2181/a")
+            host.run("decree put /zk/a hello; decree import /copy/ --from-zookeeper 127.0.0.1:2181/a")
             self.assertIn("hello", host.run("decree get /copy/a").stdout)
