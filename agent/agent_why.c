@@ -220,7 +220,8 @@ static void on_proof(void *data, const struct v3_reply *reply)
 
     if (!take_reply(w, reply) || v3_int(kv, "mod_revision") != w->number) {
         answer(w, "the question does not prove the right to write this service");
-    } else if (s->group == NULL && ++w->n_proven < s->n_scopes) {
+    } else if (s->group == NULL && ++w->n_proven < s->n_scopes &&
+        why_scope_needs_proof(s->scopes[w->n_proven], w->n_proven)) {
         read_proof(w);
     } else {
         answer(w, NULL);

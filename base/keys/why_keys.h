@@ -24,6 +24,13 @@
 
 enum { WHY_OUTPUT_BYTES_MAX = 64 * 1024 /* as much as the agent keeps of a command */ };
 
+/* Nobody writes a service through the catalog. Its scopes come last, and need no proof if the
+ * service has any other scope. */
+static inline bool why_scope_needs_proof(const char *scope, size_t n_before)
+{
+    return n_before == 0 || scope[0] == '/';
+}
+
 /* Both return a key, the caller's. */
 static inline char *why_proof_of_group(const char *group)
 {

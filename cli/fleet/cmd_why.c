@@ -36,7 +36,12 @@ static json_t *proofs_for(const json_t *host, const json_t *line)
 
     add_proof(proofs, why_proof_of_group, json_object_get(line, "from"));
     v3_for_each (name, is_local ? json_object_get(line, "keys") : json_object_get(host, "groups")) {
-        add_proof(proofs, is_local ? why_proof_of_scope : why_proof_of_group, name);
+        if (!is_local) {
+            add_proof(proofs, why_proof_of_group, name);
+        } else if (json_is_string(name) &&
+            why_scope_needs_proof(json_string_value(name), json_object_size(proofs))) {
+            add_proof(proofs, why_proof_of_scope, name);
+        }
     }
     return proofs;
 }

@@ -75,6 +75,14 @@ static struct bytes real_key(struct bytes proposed)
     return proposed.len > n ? bytes_make(proposed.data + n, proposed.len - n) : proposed;
 }
 
+/* Version 0.1.0 refuses the catalog here, and an entry must have the same effect on all members. */
+static bool is_source(const struct check *c, struct bytes key)
+{
+    return bytes_starts_with(key, BYTES_LITERAL("/")) ||
+        (bytes_starts_with(key, BYTES_LITERAL(CATALOG_KEYS)) &&
+            (c->progress == NULL || !c->progress->is_entry));
+}
+
 /* The key of a diff names the keys that the diff may show. */
 static void need_sources(struct check *c, struct bytes key)
 {
@@ -93,7 +101,7 @@ static void need_sources(struct check *c, struct bytes key)
         if (stop[-1] == '/') {
             scope_end(source, &source_end);
         }
-        c->status = bytes_starts_with(source, BYTES_LITERAL("/")) ? 0 : DECREE_EPERMISSION_DENIED;
+        c->status = is_source(c, source) ? 0 : DECREE_EPERMISSION_DENIED;
         need_range(c, AUTH_READ, source, strbuf_bytes(&source_end));
         stop = nul;
     }
