@@ -138,7 +138,7 @@ static void list(struct consul_request *r)
     x->range.keys_only = consul_param(r, "keys") != NULL;
     x->separator = bytes_str(separator != NULL ? separator : "");
     x->may_read_all = consul_may_all(&r->caller, AUTH_READ, x->range);
-    if (!consul_may_read_some(&r->caller, x->range)) {
+    if (!consul_may_some(&r->caller, AUTH_READ, x->range)) {
         consul_deny(r, DECREE_EPERMISSION_DENIED);
     } else if (consul_wait(r, &x->range, 1, 0)) {
         return;

@@ -229,7 +229,7 @@ static bool is_allowed(struct consul_request *r, const struct consul_op *op)
 {
     switch (op->verb) {
     case KV_GET_TREE:
-        return consul_may_read_some(&r->caller, consul_below(r, "", op->key));
+        return consul_may_some(&r->caller, AUTH_READ, consul_below(r, "", op->key));
     case KV_DELETE_TREE:
         return consul_may_all(&r->caller, AUTH_WRITE, consul_below(r, "", op->key));
     default:

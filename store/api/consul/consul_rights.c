@@ -79,8 +79,8 @@ bool consul_may(const struct consul_caller *c, unsigned rights, struct bytes key
     return consul_may_all(c, rights, (struct range_request){.key = key});
 }
 
-/* Does a permission to read begin within the range? */
-static bool reads_within(const struct auth_role *role, struct range_request range)
+/* Does a permission with this right begin within the range? */
+static bool begins_within(const struct auth_role *role, unsigned right, struct range_request range)
 {
     bool found;
 
@@ -89,27 +89,27 @@ static bool reads_within(const struct auth_role *role, struct range_request rang
     }
     for (size_t i = auth_permission_find(role, range.key, (struct bytes){0}, &found);
          i < role->n_permissions && bytes_cmp(role->permissions[i].key, range.range_end) < 0; i++) {
-        if ((role->permissions[i].rights & AUTH_READ) != 0) {
+        if ((role->permissions[i].rights & right) != 0) {
             return true;
         }
     }
     return false;
 }
 
-bool consul_may_read_some(const struct consul_caller *c, struct range_request range)
+bool consul_may_some(const struct consul_caller *c, unsigned right, struct range_request range)
 {
     const struct auth *a = store_auth(c->store);
     const struct auth_user *user;
 
-    if (consul_may(c, AUTH_READ, range.key)) {
+    if (consul_may(c, right, range.key)) {
         return true;
     }
     if (c->is_guest) {
-        return reads_within(auth_find_role(a, GUEST_ROLE), range);
+        return begins_within(auth_find_role(a, GUEST_ROLE), right, range);
     }
     user = auth_find_user(a, c->by.user);
     for (size_t i = 0; user != NULL && i < user->n_roles; i++) {
-        if (reads_within(auth_find_role(a, user->roles[i]), range)) {
+        if (begins_within(auth_find_role(a, user->roles[i]), right, range)) {
             return true;
         }
     }

@@ -25,6 +25,6 @@ bool consul_caller_acts_for(const struct consul_caller *c, const char *user);
 
 bool consul_may(const struct consul_caller *c, unsigned rights, struct bytes key);
 bool consul_may_all(const struct consul_caller *c, unsigned rights, struct range_request range);
-bool consul_may_read_some(const struct consul_caller *c, struct range_request range);
+bool consul_may_some(const struct consul_caller *c, unsigned right, struct range_request range);
 
 #endif

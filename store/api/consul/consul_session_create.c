@@ -255,6 +255,11 @@ void consul_session_create(struct consul_request *r)
 {
     struct creation *x = consul_state_new(r, sizeof(*x));
 
+    /* A session may stay for ever, so a mere reader could fill the store. */
+    if (!consul_may_some(&r->caller, AUTH_WRITE, consul_below(r, "/", (struct bytes){0}))) {
+        consul_deny(r, DECREE_EPERMISSION_DENIED);
+        return;
+    }
     if (!read_body(r, x)) {
         return;
     }

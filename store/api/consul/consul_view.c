@@ -162,7 +162,7 @@ void consul_view_read(struct consul_request *r, const struct consul_view *wanted
 
     *(struct consul_view *)consul_state_new(r, sizeof(*wanted)) = *wanted;
     r->state_deinit = view_deinit;
-    if (!consul_may_read_some(&r->caller, ranges[0])) {
+    if (!consul_may_some(&r->caller, AUTH_READ, ranges[0])) {
         consul_deny(r, DECREE_EPERMISSION_DENIED);
     } else if (consul_wait(r, ranges, ARRAY_SIZE(ranges), 0)) {
         return;

@@ -166,6 +166,7 @@ class Rights(OnMember):
         for service in "web", "db":
             cls.announce(service, "h")
         cls.token = add_user(cls.member, "app", readwrite=["/app/", CATALOG + "services/web/", "_decree/consul/"])
+        cls.reader = Api(cls.member, add_user(cls.member, "reader", read=["/"]))
         cls.app, cls.root = Api(cls.member, cls.token), Api(cls.member, enable_auth(cls.member))
 
     def test_each_form_of_a_login_counts(self):
@@ -176,6 +177,9 @@ class Rights(OnMember):
             self.assertRegex(Api(self.member, headers=headers).get("kv/app/a?raw&" + query).body.decode(), "^" + expected)
         self.assertEqual(self.api.get("status/leader").json, f"127.0.0.1:{self.member.peer_port}")
         self.assertEqual(self.api.put("session/create").status, 403)
+
+    def test_a_session_needs_the_right_to_write_some_key(self):
+        self.assertEqual([api.put("session/create").status for api in (self.reader, self.app)], [403, 200])
 
     def test_lists_are_filtered_and_foreign_keys_refused(self):
         self.assertEqual(self.app.get("kv/?keys&separator=/").json, ["app/"])
