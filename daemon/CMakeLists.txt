@@ -16,6 +16,14 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release") # sanitizers bring their own malloc
     target_compile_definitions(decreed PRIVATE DECREE_JEMALLOC)
     target_link_libraries(decreed PRIVATE PkgConfig::JEMALLOC)
 endif()
+if(CMAKE_BUILD_TYPE STREQUAL "Test")
+    # Without sanitizers, so without base: the linker drops the code that logs.
+    decree_unit_test(heap LIBS PkgConfig::JEMALLOC)
+    target_sources(test_heap PRIVATE heap.c)
+    target_include_directories(test_heap PRIVATE . ../base)
+    target_compile_options(test_heap PRIVATE -DDECREE_JEMALLOC -fno-sanitize=all -ffunction-sections)
+    target_link_options(test_heap PRIVATE -fno-sanitize=all -Wl,--gc-sections)
+endif()
 add_subdirectory(consul_template)
 # A program of its own: the process that runs hooks maps no code of the store.
 decree_executable(decreed-agent

@@ -11,6 +11,7 @@
 
 #include "alloc.h"
 #include "file.h"
+#include "heap.h"
 #include "installed_join.h"
 #include "joining.h"
 #include "log.h"
@@ -207,6 +208,7 @@ int main(int argc, char **argv)
     _cleanup_(options_deinit) struct options o = {0};
     int code;
 
+    heap_init();
     log_open();
     if (argc > 1 && strcmp(argv[1], "snapshot") == 0) {
         return backup_main(argc - 1, argv + 1);

@@ -13,6 +13,22 @@
 /* The loop does nearly all allocations, and each further arena would keep pages of its own. */
 const char *malloc_conf = "narenas:1,dirty_decay_ms:2000";
 
+/* If the kernel does not overcommit, or a sandbox hides /proc/sys, jemalloc "decommits" free pages:
+ * each hole becomes a mapping. At vm.max_map_count, malloc fails. Without this hook it uses
+ * madvise. Blocks from 8 MiB on have another arena, but they are few. */
+void heap_init(void)
+{
+    static extent_hooks_t hooks;
+    extent_hooks_t *usual, *ours = &hooks;
+    size_t size = sizeof(extent_hooks_t *);
+
+    if (mallctl("arena.0.extent_hooks", &usual, &size, NULL, 0) == 0) {
+        hooks = *usual;
+        hooks.decommit = NULL;
+        (void)mallctl("arena.0.extent_hooks", NULL, NULL, &ours, size);
+    }
+}
+
 void heap_start_returning(void)
 {
     bool is_on = true;
@@ -26,6 +42,8 @@ void heap_start_returning(void)
 }
 
 #else
+
+void heap_init(void) {}
 
 void heap_start_returning(void) {}
 

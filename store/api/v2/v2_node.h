@@ -138,7 +138,7 @@ void v2_file_mark(struct v2_node *file, const struct kv *marker);
 void v2_json_comma(struct strbuf *out);
 void v2_json_time(struct strbuf *out, uint64_t wall_ms);
 /* A node before and after the place of its children. A value with long JSON, or its rest, goes to
- * `before` with all of `out` in front of it, and is measured and escaped later (segq_measure). */
+ * `before` with all of `out` in front of it, and is escaped as the client reads. */
 void v2_json_open(struct segq *before, struct strbuf *out, const struct v2_node *n, bool with_value,
     uint64_t now_ms);
 void v2_json_close(struct strbuf *out, const struct v2_node *n);
