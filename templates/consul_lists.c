@@ -1,4 +1,6 @@
 /* consul-template's functions on lists and maps, and its `scratch`: a map for a single render. */
+#include <ctype.h>
+
 #include "format.h"
 #include "function.h"
 #include "gotext.h"
@@ -64,7 +66,9 @@ static const struct value *field_of(struct render *r, const struct value *v, con
 
     if (found == NULL) {
         (void)call_fail(r, "expected the result of %s",
-            strcmp(name, "Tags") == 0 ? "service or services" : "tree or ls");
+            strcmp(name, "Tags") == 0                                    ? "service or services"
+                : strcmp(name, "Key") == 0 || strcmp(name, "Value") == 0 ? "tree or ls"
+                                                                         : "service");
     }
     return found != NULL && render_steps_left(r, 1) ? found : NULL;
 }
@@ -93,6 +97,85 @@ bool function_by_tag(struct render *r, const struct call *c, struct value *ret)
         }
     }
     return ok;
+}
+
+/* Appends a part of a group's name to r->scratch. `name` may end in |int. */
+static bool append_meta(struct render *r, const struct value_map *meta, struct bytes name)
+{
+    bool is_int = bytes_ends_with(name, BYTES_LITERAL("|int"));
+    const struct value *found =
+        value_map_get(meta, bytes_make(name.data, name.len - (is_int ? 4 : 0)));
+    bool is_set = found != NULL && found->u.s.len > 0;
+    struct bytes text = is_set ? found->u.s : name;
+    struct value number = value_int(0);
+
+    if (is_int) {
+        if (is_set && !function_atoi(r, &(struct call){.args = found, .n = 1}, &number)) {
+            return false;
+        }
+        strbuf_printf(&r->scratch, "%05lld", (long long)number.u.i);
+    } else {
+        strbuf_append_str(&r->scratch, is_set ? "" : "_no_");
+        for (size_t at = 0, width; at < text.len; at += width) {
+            uint32_t c = text_decode(bytes_from(text, at), &width);
+
+            strbuf_append_char(
+                &r->scratch, (char)(c == '-' || (c < 128 && isalnum((int)c)) ? c : '_'));
+        }
+        strbuf_append_str(&r->scratch, is_set ? "" : "_");
+    }
+    return render_steps_left(r, 8 + text.len);
+}
+
+static bool by_meta(struct render *r, const struct call *c, struct value *ret)
+{
+    const struct value_list *all = c->args[1].u.list;
+    bool ok = return_map(r, VALUE_ANYS, ret);
+
+    for (size_t i = 0; ok && i < all->len; i++) {
+        const struct value *meta = field_of(r, &all->items[i], "ServiceMeta");
+        struct bytes names = c->args[0].u.s;
+        struct value key;
+
+        ok = meta != NULL;
+        strbuf_clear(&r->scratch);
+        for (size_t n = bytes_count_byte(names, ',') + 1; ok && n > 0; n--) {
+            ok = append_meta(r, meta->u.map, bytes_cut(&names, ','));
+            strbuf_append_str(&r->scratch, n > 1 ? "_" : "");
+        }
+        ok = ok && return_scratch(r, true, &key) &&
+            add_to_list(r, ret->u.map, key.u.s, all->items[i]);
+    }
+    return ok;
+}
+
+/* While the map grows, blanks before the ports sort them as numbers. */
+static bool by_port(struct render *r, const struct call *c, struct value *ret)
+{
+    const struct value_list *all = c->args[0].u.list;
+    bool ok = return_map(r, VALUE_ANYS, ret);
+
+    for (size_t i = 0; ok && i < all->len; i++) {
+        const struct value *port = field_of(r, &all->items[i], "Port");
+        struct value key;
+
+        if (port == NULL) {
+            return false;
+        }
+        strbuf_clear(&r->scratch);
+        strbuf_printf(&r->scratch, "%5lld", (long long)port->u.i);
+        ok = return_scratch(r, true, &key) && add_to_list(r, ret->u.map, key.u.s, all->items[i]);
+    }
+    if (!ok) {
+        return false;
+    }
+    for (size_t i = 0; i < ret->u.map->len; i++) {
+        struct bytes *key = &ret->u.map->entries[i].key;
+
+        *key = bytes_from(*key, bytes_count_byte(*key, ' '));
+    }
+    ret->u.map->has_int_keys = true;
+    return true;
 }
 
 /* The copy of the pair has its key without the first part. */
@@ -242,6 +325,8 @@ const struct function functions_consul_lists[] = {
     {"containsNone", "La", contains_some, NEGATES},
     {"containsNotAll", "La", contains_some, WANTS_ALL | NEGATES},
     {"byKey", "L", nest_pairs, false},
+    {"byMeta", "sL", by_meta, 0},
+    {"byPort", "L", by_port, 0},
     {"explode", "L", nest_pairs, true},
     {"explodeMap", "a", explode_map, 0},
     {"mergeMap", "aa", merge_map, false},

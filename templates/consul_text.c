@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <math.h>
+#include <openssl/hmac.h>
 
 #include "function.h"
 #include "gotext.h"
@@ -105,6 +106,23 @@ static bool base64_url(struct render *r, const struct call *c, struct value *ret
     return c->variant
         ? function_base64_encode(r, c, &text) && swap_alphabet(r, text.u.s, ret)
         : swap_alphabet(r, c->args[0].u.s, &text) && CALL(function_base64_decode, 0, ret, text);
+}
+
+/* MESSAGE KEY */
+static bool hmac_sha256(struct render *r, const struct call *c, struct value *ret)
+{
+    struct bytes text = c->args[0].u.s,
+                 key = c->args[1].u.s.len > 0 ? c->args[1].u.s : BYTES_LITERAL("");
+    uint8_t sum[EVP_MAX_MD_SIZE];
+    unsigned len;
+
+    if (HMAC(EVP_sha256(), key.data, (int)key.len, text.data, text.len, sum, &len) == NULL) {
+        return call_fail(r, "OpenSSL on this host does not offer this digest");
+    }
+    for (unsigned i = 0; i < len; i++) {
+        strbuf_printf(&r->scratch, "%02x", sum[i]);
+    }
+    return render_steps_left(r, len + (text.len + key.len) / 16) && return_scratch(r, true, ret);
 }
 
 /* ---- numbers ---- */
@@ -274,12 +292,14 @@ const struct function functions_consul[] = {
     {"base64URLEncode", "s", base64_url, true},
     {"base64URLDecode", "s", base64_url, false},
     {"sha256Hex", "s", function_digest, false},
+    {"hmacSHA256Hex", "ss", hmac_sha256, 0},
     {"md5sum", "s", function_digest, true},
     {"parseBool", "s", parse_bool, 0},
     {"parseInt", "s", parse_int, true},
     {"parseUint", "s", parse_int, false},
     {"parseFloat", "s", parse_float, 0},
     {"parseJSON", "s", function_json, VALUE_NONE},
+    {"parseYAML", "s", function_yaml, 0},
     {"toJSON", "a", function_to_json, ENCODE_FOR_HTML},
     {"toJSONPretty", "a", function_to_json, ENCODE_FOR_HTML | ENCODE_PRETTY},
     {"toUnescapedJSON", "a", function_to_json, 0},

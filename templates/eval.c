@@ -134,7 +134,7 @@ static enum flow walk_elements(
             decree_assert((size_t)i < v->u.list->len); /* no function changes the length */
             element = v->u.list->items[i];
         } else if (value_kind(v) == KIND_MAP) {
-            index = value_string(v->u.map->entries[i].key);
+            index = value_map_key(v->u.map, (size_t)i);
             element = v->u.map->entries[i].value;
         }
         flow = walk_element(r, n, &index, &element, scope);

@@ -85,10 +85,7 @@ const char *function_substitute(enum template_dialect dialect, struct bytes name
         {true, "sockaddr", "hostAddress"},
         {true, "sprig_*", "consul-template's own functions"},
         {true, "spew_*", "toJSONPretty"},
-        {true, "parseYAML", "parseJSON, or tree and explode"},
         {true, "toTOML", "range"},
-        {true, "byMeta", "scratch.MapSet"},
-        {true, "byPort", "scratch.MapSet"},
     };
     _cleanup_free_ char *text = xstrndup((const char *)name.data, name.len);
 

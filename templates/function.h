@@ -97,6 +97,9 @@ enum { ENCODE_PRETTY = 1, ENCODE_FOR_HTML = 2 };
 bool function_to_json(struct render *r, const struct call *c, struct value *ret);
 bool function_to_yaml(struct render *r, const struct call *c, struct value *ret);
 
+/* function_yaml.c */
+bool function_yaml(struct render *r, const struct call *c, struct value *ret);
+
 /* template_needs.c */
 bool function_include(struct render *r, const struct call *c, struct value *ret);
 

@@ -58,6 +58,14 @@ static bool index_value(
     if (!is_map && !is_string && value_kind(v) != KIND_LIST) {
         return call_fail(r, "expected a list or a map, got %s", value_type_name(v->type));
     }
+    if (is_map && v->u.map->has_int_keys && by->type == VALUE_INT) {
+        struct value digits;
+
+        strbuf_clear(&r->scratch);
+        strbuf_printf(&r->scratch, "%lld", (long long)by->u.i);
+        digits = value_string(strbuf_bytes(&r->scratch));
+        return render_steps_left(r, v->u.map->len) && index_value(r, v, &digits, ret);
+    }
     if (by->type != (is_map ? VALUE_STRING : VALUE_INT)) {
         return call_fail(r, "the index of a %s is %s, got %s", value_type_name(v->type),
             is_map ? "a string" : "an int", value_type_name(by->type));

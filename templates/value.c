@@ -77,6 +77,17 @@ struct value_map *value_map_new(struct arena *a, struct value_map_entry *entries
     return m;
 }
 
+struct value value_map_key(const struct value_map *m, size_t i)
+{
+    struct bytes key = m->entries[i].key;
+    uint32_t number = 0;
+
+    for (size_t k = 0; m->has_int_keys && k < key.len; k++) {
+        number = 10 * number + (uint32_t)(key.data[k] - '0');
+    }
+    return m->has_int_keys ? value_int(number) : value_string(key);
+}
+
 static int compare_with_key(const void *key, const void *entry)
 {
     decree_assert(((const struct value_map_entry *)entry)->value.type != VALUE_NONE);
@@ -88,7 +99,7 @@ const struct value *value_map_get(const struct value_map *m, struct bytes key)
     const struct value_map_entry *e;
 
     decree_assert(m->entries != NULL);
-    if (m->record != NULL) {
+    if (m->record != NULL || m->has_int_keys) {
         for (size_t i = 0; i < m->len; i++) {
             if (bytes_eq(m->entries[i].key, key)) {
                 return &m->entries[i].value;

@@ -81,6 +81,7 @@ struct value_map {
     /* Not NULL: the map stands for a struct of Go, with this name in messages. Its entries have the
      * order of the fields, and any other name is an error. */
     const char *record;
+    bool has_int_keys; /* keys are digits, and ascend as numbers */
 };
 
 struct value_pair {
@@ -130,6 +131,8 @@ static inline bool value_is_plain_map(const struct value *v)
 /* Makes a map of n entries, whose order must be set; the map keeps them. Returns NULL when the
  * arena's ceiling is reached. */
 struct value_map *value_map_new(struct arena *a, struct value_map_entry *entries, size_t n);
+/* The key of entry i, as a template sees it. */
+struct value value_map_key(const struct value_map *m, size_t i);
 /* Returns NULL when there is no such key. */
 const struct value *value_map_get(const struct value_map *m, struct bytes key);
 
