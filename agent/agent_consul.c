@@ -9,6 +9,9 @@ int agent_consul_start(struct agent *a, struct err *reterr)
     if (consul_configure(a->consul, a->o->consul, reterr) < 0) {
         return -EINVAL;
     }
+    if (a->o->once && a->o->program == NULL) {
+        consul_be_brief(a->consul);
+    }
     log_at(a->o->once ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
         "reading Consul's API: check, verify and the way back to previous files work; rollouts, "
         "decree plan and decree hosts need Decree's store");

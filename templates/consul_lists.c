@@ -102,7 +102,7 @@ bool function_by_tag(struct render *r, const struct call *c, struct value *ret)
 /* Appends a part of a group's name to r->scratch. `name` may end in |int. */
 static bool append_meta(struct render *r, const struct value_map *meta, struct bytes name)
 {
-    bool is_int = bytes_ends_with(name, BYTES_LITERAL("|int"));
+    bool is_int = name.len >= 4 && bytes_is(bytes_from(name, name.len - 4), "|int");
     const struct value *found =
         value_map_get(meta, bytes_make(name.data, name.len - (is_int ? 4 : 0)));
     bool is_set = found != NULL && found->u.s.len > 0;

@@ -56,6 +56,7 @@ struct consul {
     json_t *facts; /* owned; NULL until Consul has answered */
     struct v3_http_request *facts_request;
     uint64_t facts_due_ms;
+    bool is_brief;
     bool wants_facts; /* also without queries */
 
     struct query **queries; /* owned; ascending by prefix */

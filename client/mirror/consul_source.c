@@ -147,6 +147,9 @@ static void take_answer(
     } else {
         q->is_ahead = true;
     }
+    if (q->c->is_brief) {
+        q->due_ms = q->sent_ms + AGAIN_MS;
+    }
 }
 
 static void on_answer(void *data, const struct v3_http_result *r)
@@ -175,9 +178,9 @@ static void on_answer(void *data, const struct v3_http_result *r)
 static void ask(struct query *q)
 {
     struct consul *c = q->c;
-    uint64_t wait_ms = q->index == 0 || q->failures > 0 ? 0
-        : c->n_queries > CONSUL_CONNECTIONS_MAX         ? CONSUL_TURN_MS
-                                                        : c->link.wait_ms;
+    uint64_t wait_ms = q->index == 0 || q->failures > 0 || c->is_brief ? 0
+        : c->n_queries > CONSUL_CONNECTIONS_MAX                        ? CONSUL_TURN_MS
+                                                                       : c->link.wait_ms;
     _cleanup_free_ char *url = consul_link_url(&c->link, q, wait_ms);
     struct v3_http_spec spec = c->link.spec;
 
@@ -347,6 +350,11 @@ int consul_configure(struct consul *c, const struct consul_options *o, struct er
         (void)uv_timer_start(&c->timer, on_timer, 0, 0);
     }
     return 0;
+}
+
+void consul_be_brief(struct consul *c)
+{
+    c->is_brief = true;
 }
 
 void consul_follow(struct consul *c, struct mirror *m)

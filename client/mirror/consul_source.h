@@ -41,6 +41,9 @@ struct consul;
 struct consul *consul_new(uv_loop_t *loop, const struct sync_handler *handler, void *data);
 /* Copies o. After a failure, the previous options stay. */
 int consul_configure(struct consul *c, const struct consul_options *o, struct err *reterr);
+/* For a program that ends soon: queries are repeated, and never wait in Consul. Consul would count
+ * a waiting query among the connections of the address, also after the program's end. */
+void consul_be_brief(struct consul *c);
 /* Fills this built mirror from now on. Queries that the previous mirror needed too go on. */
 void consul_follow(struct consul *c, struct mirror *m);
 /* Has Consul told its name? If not, on_contact follows when it has. */

@@ -77,6 +77,20 @@ class OnConsul(unittest.TestCase):
         h.wait_file("n10 server ", "nodes")
         self.assertRegex(h.read("seen"), r"^(n\d+=127.0.0.1;)+$")
 
+    def test_single_runs_leave_no_connections_behind(self):
+        consul, h = self.begin(limits={"http_max_conns_per_client": 40})
+        for i in range(15):
+            consul.register(f"s{i}", "n", 1)
+        h.template('{{range loop 15}}{{service (print "s" .)}}{{end}}{{key "a/late"}}', command="sleep 0.2")
+        with subprocess.Popen(["timeout", "60", *h.arguments("-once")], stderr=subprocess.PIPE, text=True) as first:
+            self.assertTrue(any("a/late" in line for line in first.stderr))
+            consul.put("/a/late", "x")
+            self.assertEqual(first.wait(), 0)
+        for i in range(5):
+            consul.put("/a/late", str(i))
+            run = subprocess.run(h.arguments("-once"), capture_output=True, text=True, timeout=60, check=True)
+            self.assertNotIn("does not answer", run.stderr)
+
     def test_more_queries_than_consul_takes_connections(self):
         consul, h = self.begin()
         for i in range(220):
