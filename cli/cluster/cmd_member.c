@@ -219,7 +219,7 @@ static int run_move_leader(struct cli *cli, const struct args *args)
         r = transfer(cli, args, url, id, &e);
     }
     if (r != 0) {
-        return cmd_fail(r, &e);
+        return member_fail(r, &e);
     }
     return cmd_say(cli, json_pack("{s:o, s:o}", "from", v3_from_uint(from), "to", v3_from_uint(id)),
         "Leadership transferred from %" PRIx64 " to %" PRIx64 "\n", from, id);

@@ -195,6 +195,7 @@ static const char *advice(const char *text)
             "the learner is not started, does not answer, or is behind (decree status): repeat the "
             "command later"},
         {DECREE_ENOT_LEARNER, "this member is a voter already, or a relay, which never votes"},
+        {DECREE_EBAD_TRANSFEREE, "only a voter can lead: see decree member list -o table"},
         {DECREE_ETOO_MANY_LEARNERS, "promote or remove the learner in decree member list first"},
     };
 

@@ -210,7 +210,8 @@ static int walk(struct link *l, struct zk_source *s, struct err *reterr)
         if (error == ZK_NO_AUTH) {
             return err_set(reterr, -EACCES,
                 "the ACL of %s hides its data or its digests: add --zookeeper-user with a user who "
-                "has the rights read and admin, or with ZooKeeper's super user",
+                "has the rights read and admin, or with ZooKeeper's super user. A wrong password "
+                "has the same effect",
                 path);
         }
         if (error == ZK_BAD_ARGUMENTS || (error == ZK_NO_NODE && i == 0)) {

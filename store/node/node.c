@@ -161,7 +161,8 @@ void node_removed(struct node *n, uint64_t by)
     node_mark_removed(n->data_dir, replica_id(n->replica), replica_cluster_id(n->replica));
     node_end_for_good(n,
         xasprintf("member %016" PRIx64 " \"%s\" has been removed from the cluster%s. To add it "
-                  "again, remove %s, then run: decree member add %s --peer-urls URL",
+                  "again, remove %s, then run: decree member add %s --peer-urls URL (with "
+                  "--secure: decree token create). For a relay, add --relay",
             replica_id(n->replica), n->name, source, n->data_dir, n->name));
 }
 

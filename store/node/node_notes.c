@@ -87,7 +87,8 @@ int node_check_removed(const char *data_dir, const char *name, struct err *reter
     }
     return err_set(reterr, DECREE_EINVALID_CONFIG,
         "%s belongs to %s, which has been removed from the cluster. To add it again, remove %s, "
-        "then run: decree member add %s --peer-urls URL",
+        "then run: decree member add %s --peer-urls URL (with --secure: decree token create). "
+        "For a relay, add --relay",
         data_dir, text, data_dir, name);
 }
 

@@ -50,6 +50,7 @@ class Relays(unittest.TestCase):
             self.assertNotIn(f":{r1.client_port}", r1.token("--agent"))
             for at, words, reason in (
                     (m1, ["member", "promote", "r1"], "never votes"),
+                    (m1, ["move-leader", "r1"], "only a voter"),
                     (m1, ["member", "replace", "r1", "--peer-urls", r1.peer_url], "is a relay"),
                     (m1, ["token", "create", "--agent", "--via", "m1"], "m1 is no relay"),
                     (m1, ["token", "create", "--agent", "--relay"], "--via"),
