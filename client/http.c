@@ -20,12 +20,15 @@
 
 #include "list.h"
 
+enum { SHORT_BODY_BYTES = 16 * 1024 };
+
 struct v3_http {
     CURLM *multi;
     uv_loop_t *loop;
     uv_timer_t timer;
     struct list requests;
     struct list ready; /* requests with news (bytes, or the end) for their owners */
+    size_t body_bytes; /* that all requests hold */
     bool in_timer;     /* inside on_timer */
     bool closing;
 };
@@ -65,6 +68,7 @@ static void request_free(struct v3_http_request *r)
     curl_slist_free_all(r->route);
     r->patience->data = r->patience;
     uv_close((uv_handle_t *)r->patience, on_handle_closed);
+    r->h->body_bytes -= r->in.len;
     strbuf_deinit(&r->in);
     free(r);
 }
@@ -226,6 +230,7 @@ static bool hand_out(struct v3_http_request *r)
     decree_assert(used <= r->in.len);
     memmove(r->in.data, r->in.data + used, r->in.len - used);
     r->in.len -= used;
+    r->h->body_bytes -= used;
     return true;
 }
 
@@ -331,9 +336,10 @@ static int on_socket(CURL *easy _unused_, curl_socket_t fd, int what, void *data
 static size_t on_body(char *bytes, size_t size, size_t n, void *data)
 {
     struct v3_http_request *r = data;
+    bool shares = r->spec.shares_body_max && r->in.len + size * n > SHORT_BODY_BYTES;
     long status = 0;
 
-    if (r->in.len + size * n > r->spec.body_max) {
+    if ((shares ? r->h->body_bytes : r->in.len) + size * n > r->spec.body_max) {
         r->too_large = true;
         return 0; /* ends the transfer */
     }
@@ -345,6 +351,7 @@ static size_t on_body(char *bytes, size_t size, size_t n, void *data)
         (void)uv_timer_stop(r->patience);
     }
     strbuf_append(&r->in, bytes, size * n);
+    r->h->body_bytes += size * n;
     set_ready(r);
     return size * n;
 }

@@ -50,6 +50,7 @@ struct v3_http_spec {
     const char *body;            /* JSON, copied; or NULL */
     size_t body_len;             /* if it is not 0, the body is any bytes, of no stated type */
     size_t body_max;             /* of the answer, as far as it is unused */
+    bool shares_body_max;        /* with all answers under way; a short answer always fits */
     uint64_t timeout_ms;         /* for the whole answer; with on_data, for its first bytes */
     bool limits_silence;         /* timeout_ms begins anew whenever bytes flow */
     bool is_name;                /* the url's host needs a lookup */

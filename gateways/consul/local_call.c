@@ -1,6 +1,6 @@
 /* The gateway writes with its own rights, so it asks a member whether the caller may do the same. A
- * permit counts for 30 s, and for as long as no member answers: else a store without a leader would
- * let all TTL checks expire. Consul treats its tokens in the same way. */
+ * permit counts for 30 s. While no member answers, a permit in use is prolonged: else an outage
+ * would let all TTL checks expire. Its token may be revoked by now, so this has limits. */
 #include "local_call.h"
 
 #include <curl/curl.h>
@@ -11,6 +11,8 @@
 
 enum {
     PERMIT_MS = 30 * 1000,
+    PERMIT_IDLE_MS = 2 * 60 * 1000, /* from its end to a prolongation */
+    PERMIT_AGE_MS = 60 * 60 * 1000, /* from a member's yes to a prolongation */
     PERMITS_MAX = 4 * REGISTRY_SERVICES_MAX,
     PERMIT_TIMEOUT_MS = 2000,
     ANSWER_MS = 15 * 1000, /* a write may wait for an election */
@@ -218,19 +220,23 @@ static void on_permit(struct upstream *u, const struct v3_http_result *result)
 {
     struct local_call *c = container_of(u, struct local_call, upstream);
     json_t *permits = c->api->permits;
-    bool is_away = result->error != NULL || result->status == 500 || result->status == 503;
+    const json_t *old = json_object_getn(permits, c->permit, sizeof(struct digest));
+    bool is_away = (result->error != NULL && !result->too_large) || result->status == 500 ||
+        result->status == 503;
+    uint64_t now = uv_now(u->gateway->loop), granted = is_away ? v3_uint(old, "granted") : now;
+    bool may_prolong =
+        old != NULL && now < v3_uint(old, "end") + PERMIT_IDLE_MS && now < granted + PERMIT_AGE_MS;
 
-    if (is_away ? json_object_getn(permits, c->permit, sizeof(struct digest)) == NULL
-                : result->status != 200) {
+    if (is_away ? !may_prolong : result->status != 200) {
         (void)json_object_deln(permits, c->permit, sizeof(struct digest));
         local_call_relay(u, result);
         return;
     }
-    if (json_object_size(permits) >= PERMITS_MAX) {
+    if (old == NULL && json_object_size(permits) >= PERMITS_MAX) {
         (void)json_object_clear(permits);
     }
     (void)json_object_setn_new_nocheck(permits, c->permit, sizeof(struct digest),
-        json_integer((json_int_t)uv_now(u->gateway->loop) + PERMIT_MS));
+        json_pack("{sIsI}", "granted", (json_int_t)granted, "end", (json_int_t)now + PERMIT_MS));
     local_api_serve(c);
 }
 
@@ -249,7 +255,7 @@ bool local_call_may(struct local_call *c, const char *fmt, ...)
     strbuf_printf(&text, "\n%s\n%s", header(c, "X-Consul-Token"), header(c, "Authorization"));
     digest = cert_digest(strbuf_bytes(&text));
     c->permit = keep(c, bytes_make(&digest, sizeof(digest)));
-    if ((uint64_t)json_integer_value(json_object_getn(c->api->permits, c->permit, sizeof(digest))) >
+    if (v3_uint(json_object_getn(c->api->permits, c->permit, sizeof(digest)), "end") >
         uv_now(c->api->gateway->loop)) {
         return true;
     }

@@ -11,7 +11,7 @@ struct local_api {
     const struct gateway *gateway;
     struct local_host host;
     struct v3_http *http; /* owned */
-    json_t *permits;      /* owned; the end of each permit, by its digest */
+    json_t *permits;      /* owned; the times "granted" and "end" of each permit, by its digest */
     struct list writing;  /* calls that wait for the store */
     bool allows_any_host;
     bool had_trouble; /* with the store, as last logged */

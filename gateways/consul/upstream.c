@@ -70,6 +70,7 @@ static void ask_next(struct upstream *u)
             .body = u->body.len > 0 ? (const char *)u->body.data : NULL,
             .body_len = u->body.len,
             .body_max = ANSWER_BYTES_MAX,
+            .shares_body_max = true,
             .timeout_ms = u->timeout_ms,
             .is_name = !address_is_ip(a.host),
             .once = !may_repeat(u),
@@ -125,8 +126,9 @@ void upstream_relay(struct gateway_request *r, const struct v3_http_result *resu
     _cleanup_strbuf_ struct strbuf headers = {0};
 
     if (result->too_large) {
-        gateway_reply_text(
-            r, 500, "The answer has more than %d bytes: ask a member", ANSWER_BYTES_MAX);
+        gateway_reply_text(r, 500,
+            "The answers under way have more than %d bytes: try again, or ask a member",
+            ANSWER_BYTES_MAX);
         return;
     }
     if (lacks_api(result)) {

@@ -1,12 +1,17 @@
 """decree-consul on a real member: registration, checks, its disk, and bad requests."""
 
+import concurrent.futures
+import glob
 import http.client
+import os
 import random
 import socket
+import threading
 import unittest
+import unittest.mock
 
 from cluster import Cluster, b64, decree, until
-from gateway_process import LIMIT_S, Backend, ConsulGateway, request
+from gateway_process import LIMIT_S, Backend, ConsulGateway, listens, request
 
 REGISTER = "agent/service/register"
 
@@ -32,6 +37,57 @@ class ForgottenFlag(unittest.TestCase):
             for status, text in g.call("GET", "kv/a"), g.call("PUT", REGISTER, {"Name": "web"}):
                 self.assertEqual(status, 500)
                 self.assertIn("--enable-consul", text)
+
+
+class Limits(unittest.TestCase):
+    def test_an_outage_prolongs_only_permits_in_use_and_not_for_ever(self):
+        libraries = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")
+        if not libraries:
+            self.skipTest("needs libfaketime")
+        member = self.enterContext(Cluster(1, ["--enable-consul"])).start()
+        g = ConsulGateway(member.url)
+
+        def set_clock(minutes):
+            (g.path / "next").write_text(f"+{minutes}m")
+            (g.path / "next").rename(g.path / "clock")
+
+        def status_at(minutes, token):
+            set_clock(minutes)
+            return g.call("GET", "agent/services", token=token)[0]
+
+        set_clock(0)
+        with unittest.mock.patch.dict(
+                os.environ, LD_PRELOAD=libraries[0], FAKETIME_TIMESTAMP_FILE=str(g.path / "clock"),
+                FAKETIME_NO_CACHE="1", ASAN_OPTIONS="verify_asan_link_order=0:detect_leaks=0"), g:
+            self.assertEqual([status_at(0, "busy"), status_at(0, "idle")], [200, 200])
+            member.stop()
+            self.assertEqual({status_at(minutes, "busy") for minutes in range(1, 58)}, {200})
+            self.assertEqual(status_at(57, "idle"), 500)
+            self.assertEqual([status_at(minutes, "busy") for minutes in range(58, 62)][-1], 500)
+
+    def test_answers_under_way_share_a_limit(self):
+        release = threading.Event()
+
+        class Member(Backend.Handler):
+            def do_GET(self):
+                self.send_response(200)
+                self.end_headers()
+                self.wfile.write(bytes(33 << 20))
+                release.wait(LIMIT_S)
+
+        with Backend() as member, concurrent.futures.ThreadPoolExecutor() as pool:
+            member.RequestHandlerClass = Member
+            g = ConsulGateway(f"http://127.0.0.1:{member.port}")
+            self.addCleanup(g.__exit__)
+            g.start(healthy=False)
+            until(LIMIT_S, "it listens", lambda: listens(g.port))
+            replies = concurrent.futures.as_completed(
+                [pool.submit(g.call, "GET", "kv/a") for _ in range(2)])
+            first = next(replies).result()
+            release.set()
+            self.assertIn("answers under way", first[1][:200])
+            self.assertEqual(next(replies).result()[0], 200)
+            self.assertEqual(g.call("GET", "kv/a")[0], 200)
 
 
 class Registration(Lab):
