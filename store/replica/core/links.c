@@ -39,6 +39,7 @@ bool links_pending(const struct store *s, struct members *ret)
         0;
 }
 
+/* A relay with the alarm CORRUPT answers as a learner does, so its hosts move away. */
 bool links_is_learner(const struct store *s)
 {
     const struct store_member *self = members_find(&s->members, s->id);
@@ -47,7 +48,7 @@ bool links_is_learner(const struct store *s)
     if (self == NULL) {
         self = members_find(&s->links, s->id); /* its addition is not applied here yet */
     }
-    return self == NULL || (self->learner && !self->relay);
+    return self == NULL || (self->relay ? replica_is_suspect(s, s->id) : self->learner);
 }
 
 /* ---- making them ---- */

@@ -26,10 +26,24 @@ struct alarm_rules {
     unsigned silent_ticks; /* leader: so long a member with a NOSPACE alarm has had no link */
 };
 
+/* A relay with wrong data stops only itself (links_is_learner). */
+static bool is_cluster_corrupt(const struct store *s)
+{
+    for (size_t i = 0; i < s->alarms.n; i++) {
+        const struct store_alarm *a = &s->alarms.list[i];
+
+        if (a->type == STORE_ALARM_CORRUPT && !relays_include(s, a->member)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool store_alarm_is_active(struct store *s, enum store_alarm_type type)
 {
     decree_assert(type > STORE_ALARM_NONE && type < STORE_ALARM_TYPE_END);
-    return alarms_count(&s->alarms, type) != 0;
+    return type == STORE_ALARM_CORRUPT ? is_cluster_corrupt(s) || replica_is_suspect(s, s->id)
+                                       : alarms_count(&s->alarms, type) != 0;
 }
 
 /* ---- proposals ---- */
@@ -110,7 +124,7 @@ bool alarm_rules_stop(const struct store *s, enum entry_type type)
     case ENTRY_LEASE_REVOKE:
     case ENTRY_LEASE_DROP:
     case ENTRY_LEASE_EXPIRE:
-        return alarms_count(&s->alarms, STORE_ALARM_CORRUPT) != 0;
+        return is_cluster_corrupt(s);
     case ENTRY_PUBLISH:
     case ENTRY_ALARM:
     case ENTRY_AUTH: /* an operator must be able to shut somebody out */

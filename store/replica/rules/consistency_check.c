@@ -171,6 +171,12 @@ static void accuse(struct store *s, const struct check_answer *best, size_t memb
                       "in docs/OPERATIONS.md member=%016" PRIx64 " index=%" PRIu64
                       " hash=%016" PRIx64,
                 a->member, k->round, a->hash);
+        } else if (a->is_relay && differs(k, a, best->hash)) {
+            log_error("a relay has other data than the voters, and stops serving: remove it "
+                      "(decree member remove), and let it join with an empty data directory "
+                      "member=%016" PRIx64 " index=%" PRIu64,
+                a->member, k->round);
+            alarm_rules_raise_corrupt(s, a->member);
         } else if (differs(k, a, best->hash)) {
             log_error(
                 "a member has other data than the majority: replace it (decree member replace NAME "

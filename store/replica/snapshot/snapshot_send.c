@@ -26,6 +26,7 @@ struct snap_send {
     struct mvcc_snapshot *reader;
     struct raft_entry_id id;
     uint64_t pieces, bytes, begun_ms, progress_ms;
+    uint64_t header_bytes;  /* a single frame, with all users: it shows no progress on its way */
     uint64_t applied_bytes; /* s->applied_bytes at the opening of the reader */
 };
 
@@ -115,6 +116,7 @@ static void begin(struct store *s, struct snap_send *x)
     x->id = (struct raft_entry_id){.term = s->applied_term, .index = s->applied};
     decree_assert(x->id.index != 0 && x->id.term <= s->status.term);
     x->reader = mvcc_snapshot_open(s->mvcc);
+    x->header_bytes = header.len;
     x->applied_bytes = s->applied_bytes;
     x->begun_ms = replica_now(s);
     x->state = SEND_SENDING;
@@ -229,6 +231,15 @@ void replica_stream_down(struct store *s, uint64_t to, const char *why)
     decree_assert(find(s, to) == NULL);
 }
 
+/* Do readers hold a compaction back, while history takes three quarters of the quota's rest? */
+static bool is_short_of_room(const struct store *s)
+{
+    uint64_t bytes = mvcc_bytes(s->mvcc), history = bytes - mvcc_live_bytes(s->mvcc);
+
+    return mvcc_compact_done(s->mvcc) < mvcc_compacted(s->mvcc) &&
+        bytes + history / 3 > s->o.quota_bytes;
+}
+
 /* Returns the reason to give up a stream, or NULL. */
 static const char *is_hopeless(const struct store *s, const struct snap_send *x)
 {
@@ -240,14 +251,19 @@ static const char *is_hopeless(const struct store *s, const struct snap_send *x)
             ? "it has the complete snapshot and does not answer"
             : NULL;
     }
-    if (idle_ms > SNAP_STALL_MS || (idle_ms > 0 && BUGGIFY("stream_impatient"))) {
+    if (idle_ms > snapshot_limit_ms(x->pieces == 0 ? x->header_bytes : 0, SNAP_RATE_MIN) ||
+        (idle_ms > 0 && BUGGIFY("stream_impatient"))) {
         return "no progress for 30 s";
     }
     if (x->state == SEND_OPENING) {
         return NULL;
     }
-    if (replica_now(s) - x->begun_ms > snapshot_limit_ms(x->bytes, SNAP_RATE_MIN)) {
+    if (replica_now(s) - x->begun_ms >
+        snapshot_limit_ms(x->header_bytes + x->bytes, SNAP_RATE_MIN)) {
         return "it takes less than 64 KiB a second";
+    }
+    if (relays_include(s, x->to) && is_short_of_room(s)) {
+        return "the writes meanwhile would fill the quota: raise --quota-backend-bytes";
     }
     return s->applied_bytes - x->applied_bytes > SNAP_PIN_BYTES_MAX
         ? "too much was written meanwhile"

@@ -43,6 +43,19 @@ int disk_repair_members(struct store *s, const struct replica_options *o, struct
     return 0;
 }
 
+/* A relay never leads, so it repairs nobody. A learner may have a vote by now. */
+static bool has_helper(const struct store *s, const struct raft_conf *conf)
+{
+    for (size_t i = 0; i < conf->n; i++) {
+        const struct store_member *m = members_find(&s->links, conf->members[i].id);
+
+        if (conf->members[i].id != s->id && (m == NULL || !m->relay)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int disk_repair_log(struct store *s, const struct wal_recovery *saved, struct err *reterr)
 {
     const struct raft_conf *conf = raft_conf(s->raft); /* the newest one in the intact part */
@@ -52,7 +65,7 @@ int disk_repair_log(struct store *s, const struct wal_recovery *saved, struct er
     if (saved->damage == NULL) {
         return 0;
     }
-    if (conf->n == 0 || (conf->n == 1 && conf->members[0].id == s->id)) {
+    if (!has_helper(s, conf)) {
         return err_set(reterr, DECREE_ECORRUPT,
             "%s: %s. Nothing was changed, since no other member has the lost data: restore a "
             "backup into a new data directory (decree snapshot restore)",

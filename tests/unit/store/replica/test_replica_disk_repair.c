@@ -292,6 +292,24 @@ TEST(repair, a_corrupt_lone_member_does_not_start_and_names_the_place)
     sim_deinit(&s);
 }
 
+TEST(repair, a_relay_repairs_nobody)
+{
+    const char *urls[] = {"http://h1:2380"};
+    struct sim_call add = {.call = {.kind = STORE_MEMBER_ADD,
+                               .member = {.peer_urls = urls, .n_peer_urls = 1, .relay = true}}};
+    _cleanup_err_ struct err err = {0};
+    struct sim s;
+
+    start_all(&s, 1);
+    assert_int_equal(sim_call(&s, sim_elect(&s), &add), 0);
+    put_some(&s, 0, 0, 10);
+    sim_stop(&s, 0);
+    damage_last_entry(&s, 0);
+    assert_int_equal(sim_try_start(&s, 0, "m0", "t", &err), DECREE_ECORRUPT);
+    assert_non_null(strstr(err.text, "Nothing was changed"));
+    sim_deinit(&s);
+}
+
 /* The two may have lost writes that they had acknowledged as a majority. */
 TEST(repair, with_two_of_three_under_repair_no_write_is_served)
 {
@@ -362,5 +380,6 @@ TEST_MAIN(UNIT(repair, a_flipped_bit_is_repaired_by_the_other_members),
     UNIT(repair, a_log_of_zeros_is_corrupt),
     UNIT(repair, a_member_with_an_old_copy_of_its_disk_is_repaired),
     UNIT(repair, a_corrupt_lone_member_does_not_start_and_names_the_place),
+    UNIT(repair, a_relay_repairs_nobody),
     UNIT(repair, with_two_of_three_under_repair_no_write_is_served),
     UNIT(repair, a_corrupt_member_is_not_forced_to_go_on_alone))

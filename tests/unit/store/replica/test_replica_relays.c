@@ -1,8 +1,11 @@
 /* Relays cost the voters neither time nor unbounded memory, and are compared without the CA's key.
  */
+#include <stdio.h>
+
 #include "consistency_check.h"
 #include "replica_impl.h"
 #include "replica_scene.h"
+#include "snapshot_send.h"
 #include "trust.h"
 #include "unit.h"
 
@@ -106,9 +109,71 @@ TEST(relays, the_comparison_ignores_the_key_and_relays_outvote_no_voter)
     assert_false(replica_is_suspect(voter, voter->id));
     assert_true(replica_is_suspect(voter, s.members[1].id));
     assert_true(replica_is_suspect(voter, s.members[2].id));
+    set = (struct sim_call){.call = {.kind = STORE_PUT,
+                                .put.key = BYTES_LITERAL("/a"),
+                                .by = {.user = AUTH_ROOT}}};
+    set.call.by.auth_revision = auth_revision(voter->auth);
+    assert_int_equal(sim_call(&s, leader, &set), 0);
+    assert_false(store_alarm_is_active(voter, STORE_ALARM_CORRUPT));
+    assert_true(store_alarm_is_active(s.members[1].replica, STORE_ALARM_CORRUPT));
+    assert_int_equal(sim_put(&s, 1, "/a", "2"), DECREE_ELEARNER);
+    sim_deinit(&s);
+}
+
+/* The voter 0 has begun a snapshot for the relay 1, which reads nothing. Calls sim_init. */
+static void stall_snapshot(struct sim *s, int n_long_roles)
+{
+    char role[AUTH_NAME_BYTES_MAX];
+
+    sim_init(s, 1);
+    s->snapshot_count = s->snapshot_keep = 20;
+    s->quota_bytes = 8 << 20;
+    sim_start(s, 0);
+    sim_stop(s, add_relay(s, sim_elect(s)));
+    for (int i = 0; i < n_long_roles; i++) {
+        struct sim_call add = {
+            .call = {.kind = STORE_AUTH, .auth = {.action = AUTH_ROLE_ADD, .role = role}}};
+
+        (void)snprintf(role, sizeof(role), "%08000d", i);
+        assert_int_equal(sim_call(s, 0, &add), 0);
+    }
+    scene_put_many(s, 0, 100, 50000);
+    sim_start(s, 1);
+    s->paused[0][1] = true;
+    for (int i = 0; i < 300 && !s->full[0][1]; i++) {
+        sim_run(s, 10);
+        s->paused[0][1] = true;
+    }
+    assert_true(s->full[0][1]);
+}
+
+TEST(relays, a_slow_snapshot_does_not_fill_the_quota_of_the_leader)
+{
+    struct sim s;
+
+    stall_snapshot(&s, 0);
+    for (int i = 0; i < 40; i++) {
+        scene_put_many(&s, 0, 5, 50000);
+        sim_run(&s, SIM_HEARTBEAT_MS);
+    }
+    sim_deinit(&s);
+}
+
+TEST(relays, many_users_get_time_on_a_slow_line)
+{
+    struct sim s;
+    uint64_t index;
+
+    stall_snapshot(&s, 300);
+    index = snapshot_send_floor(s.members[0].replica);
+    assert_int_equal(sim_put(&s, 0, "/a", "1"), 0);
+    sim_run(&s, 40000);
+    assert_int_equal(snapshot_send_floor(s.members[0].replica), index);
     sim_deinit(&s);
 }
 
 TEST_MAIN(UNIT(relays, an_old_member_stops_the_first_relay),
+    UNIT(relays, a_slow_snapshot_does_not_fill_the_quota_of_the_leader),
+    UNIT(relays, many_users_get_time_on_a_slow_line),
     UNIT(relays, a_silent_relay_delays_nothing_and_pins_no_log),
     UNIT(relays, the_comparison_ignores_the_key_and_relays_outvote_no_voter))
