@@ -1,5 +1,6 @@
 decree_library(auth
-    SOURCES auth.c auth_check.c auth_codec.c catalog_rights.c rights.c site_rights.c spans.c trust.c
+    SOURCES auth.c auth_check.c auth_codec.c catalog_rights.c host_role.c rights.c site_rights.c
+        spans.c trust.c
     LIBS decree_base decree_request)
 
 decree_unit_test(auth LIBS decree_auth)

@@ -4,12 +4,14 @@
 #include "auth.h"
 
 #include "auth_internal.h"
+#include "host_role.h"
 #include "site_keys.h"
 #include "site_rights.h"
 #include "trust.h"
 
 enum {
-    ROLE_STEPS = 3, /* of a merge, to find a role */
+    ROLE_STEPS = 3,             /* of a merge, to find a role */
+    JOINING_BYTES = 256 * 1024, /* room for the hosts whose entries are under way */
 };
 
 /* ---- sorted arrays ---- */
@@ -62,6 +64,17 @@ static void *named(void *items, size_t n, size_t size, const char *name)
 
     decree_assert(i + found <= n);
     return found ? (char *)items + i * size : NULL;
+}
+
+/* Returns the role with its permissions, or NULL. */
+static struct auth_role *role_named(const struct auth *a, const char *name)
+{
+    struct auth_role *r = named(a->roles, a->n_roles, sizeof(*r), name);
+
+    if (r != NULL) {
+        host_role_expand(a, r);
+    }
+    return r;
 }
 
 /* ---- life ---- */
@@ -192,6 +205,7 @@ static void role_will_change(struct auth *a, struct auth_role *r)
 {
     decree_assert(r >= a->roles && r < a->roles + a->n_roles);
     a->items_bytes -= auth_role_bytes(r);
+    host_role_drop_profile(a, r);
     for (size_t i = 0; r->is_in_rights_ && i < a->n_users; i++) {
         if (a->users[i].rights_ != NULL && has_role(&a->users[i], r->name)) {
             forget_rights(&a->users[i]);
@@ -462,7 +476,7 @@ bool auth_permission_is_empty(const struct auth_permission *p)
 
 int auth_role_grant(struct auth *a, const char *name, const struct auth_permission *p)
 {
-    struct auth_role *r = named(a->roles, a->n_roles, sizeof(*r), name);
+    struct auth_role *r = role_named(a, name);
     bool found;
     size_t i;
 
@@ -490,7 +504,7 @@ int auth_role_grant(struct auth *a, const char *name, const struct auth_permissi
 
 int auth_role_revoke(struct auth *a, const char *name, struct bytes key, struct bytes range_end)
 {
-    struct auth_role *r = named(a->roles, a->n_roles, sizeof(*r), name);
+    struct auth_role *r = role_named(a, name);
     bool found;
     size_t i;
 
@@ -561,7 +575,28 @@ static bool has_room(const struct auth *a, const struct auth_change *c)
         c->key.len + c->range_end.len + c->secret.len;
 
     decree_assert(c->action != AUTH_CA_SET); /* a full state must not stop a rotation */
-    return auth_saved_bytes(a) + more <= AUTH_BYTES_MAX;
+    return auth_saved_bytes(a) + more <=
+        (size_t)(a->is_large ? AUTH_LARGE_BYTES_MAX : AUTH_BYTES_MAX);
+}
+
+bool auth_needs_enlarging(const struct auth *a, const struct auth_change *c)
+{
+    return !a->is_large && c->action == AUTH_REGISTER &&
+        bytes_starts_with(bytes_str(text(c->name)), BYTES_LITERAL(JOIN_HOST_PREFIX)) &&
+        auth_saved_bytes(a) > AUTH_BYTES_MAX - JOINING_BYTES;
+}
+
+void auth_enlarge(struct auth *a)
+{
+    a->is_large = true;
+}
+
+/* Such a role grows even by a revocation. */
+static bool leaves_profile(const struct auth *a, const struct auth_change *c)
+{
+    const struct auth_role *r = c->action == AUTH_ROLE_REVOKE ? role_named(a, text(c->role)) : NULL;
+
+    return r != NULL && r->profile_ != 0;
 }
 
 static bool takes_room(enum auth_action action)
@@ -588,15 +623,15 @@ int auth_admit(const struct auth *a, const struct auth_change *c)
 {
     const char *name = text(c->name), *role = text(c->role);
     const struct auth_role *r = auth_find_role(a, role);
+    size_t names_max = AUTH_NAMES_MAX + a->tables[AUTH_KEYS].n; /* hosts do not count */
     bool exists = false;
 
     decree_assert(c->action <= AUTH_ACTION_END);
     switch (c->action) {
     case AUTH_USER_ADD:
-        return admit_item(
-            strlen(name), auth_find_user(a, name) != NULL, a->n_users, AUTH_NAMES_MAX);
+        return admit_item(strlen(name), auth_find_user(a, name) != NULL, a->n_users, names_max);
     case AUTH_ROLE_ADD:
-        return admit_item(strlen(role), r != NULL, a->n_roles, AUTH_NAMES_MAX);
+        return admit_item(strlen(role), r != NULL, a->n_roles, names_max);
     case AUTH_ROLE_DELETE:
     case AUTH_ROLE_REVOKE:
         return strcmp(role, SITE_GUARD_ROLE) == 0 ? DECREE_EINVALID_AUTH_MANAGEMENT : 0;
@@ -615,7 +650,7 @@ int auth_apply(struct auth *a, const struct auth_change *c)
     const char *name = text(c->name), *role = text(c->role);
 
     decree_assert(auth_is_manageable(a));
-    if (takes_room(c->action) && !has_room(a, c)) {
+    if ((takes_room(c->action) || leaves_profile(a, c)) && !has_room(a, c)) {
         return DECREE_ENO_SPACE;
     }
     switch (c->action) {
@@ -683,7 +718,7 @@ const struct auth_user *auth_find_user(const struct auth *a, const char *name)
 const struct auth_role *auth_find_role(const struct auth *a, const char *name)
 {
     decree_assert(name != NULL || a->n_roles == 0);
-    return named(a->roles, a->n_roles, sizeof(*a->roles), name);
+    return role_named(a, name);
 }
 
 bool auth_has_role(const struct auth *a, const char *user, const char *role)
@@ -715,7 +750,7 @@ static const struct rights *merge(
         return r;
     }
     while (*steps != 0 && r->n_taken != n_roles) {
-        struct auth_role *role = named(a->roles, a->n_roles, sizeof(*role), roles[r->n_taken]);
+        struct auth_role *role = role_named(a, roles[r->n_taken]);
 
         if (role != NULL) {
             role->is_in_rights_ = true;

@@ -57,7 +57,12 @@ int auth_role_revoke(struct auth *a, const char *name, struct bytes key, struct 
 
 /* All users, roles and records together. A snapshot sends them to a member in one frame,
  * with the members. A joined host takes 0.4 KB; with a long name and five prefixes, 1.1 KB. */
-enum { AUTH_BYTES_MAX = 4 << 20 };
+enum { AUTH_BYTES_MAX = 4 << 20, AUTH_LARGE_BYTES_MAX = 16 << 20 };
+/* Does a host join a state that is nearly full, and not yet large? */
+bool auth_needs_enlarging(const struct auth *a, const struct auth_change *c);
+/* Makes the state large for good, which version 0.1.0 cannot load. The larger limit holds, and a
+ * further host takes about 70 bytes and four times its name (host_role.c). */
+void auth_enlarge(struct auth *a);
 /* A change moves a list in one piece, and the JSON of a name is made in one piece. err.h repeats
  * these numbers. */
 enum { AUTH_NAME_BYTES_MAX = 8192, AUTH_NAMES_MAX = 16384, AUTH_PERMISSIONS_MAX = 32768 };
@@ -89,9 +94,11 @@ struct auth_role {
     size_t permissions_bytes_; /* in the saved state */
     struct rights *rights_;    /* of this role alone; NULL: nobody has asked yet */
     bool is_in_rights_;        /* the rights_ of a user may point into the permissions */
+    uint32_t profile_;         /* host_role.c; 0: none */
 };
 
-/* All users and roles, ascending by name. Valid until the next change. */
+/* All users and roles, ascending by name. Valid until the next change. The role of a host may lack
+ * its permissions here; auth_find_role has them. */
 const struct auth_user *auth_users(const struct auth *a, size_t *ret_n);
 const struct auth_role *auth_roles(const struct auth *a, size_t *ret_n);
 /* NULL if there is none. */
@@ -109,7 +116,8 @@ bool auth_is_root(const struct auth *a, const char *user);
 enum auth_table {
     AUTH_KEYS, /* by common name; a user's record is deleted with the user */
     AUTH_TOKENS,
-    AUTH_CA, /* while it has a record, authentication stays on */
+    AUTH_CA,       /* while it has a record, authentication stays on */
+    AUTH_PROFILES, /* only in a large state */
     AUTH_TABLE_END,
 };
 

@@ -10,7 +10,9 @@
 #include "trust.h"
 
 /* A state without records keeps the first format. */
-enum { FORMAT_USERS = 1, FORMAT_RECORDS = 2 };
+enum { FORMAT_USERS = 1, FORMAT_RECORDS = 2, FORMAT_LARGE = 3 };
+/* In place of a number of permissions, which is never so high: a u32 with the profile follows. */
+enum { HAS_PROFILE = AUTH_LARGE_BYTES_MAX };
 
 /* ---- saving ---- */
 
@@ -20,6 +22,16 @@ static bool has_records(const struct auth *a)
 
     decree_assert(n <= a->items_bytes);
     return n > 0;
+}
+
+static uint8_t format_of(const struct auth *a)
+{
+    return a->is_large ? FORMAT_LARGE : has_records(a) ? FORMAT_RECORDS : FORMAT_USERS;
+}
+
+static size_t tables_in(uint8_t format)
+{
+    return format == FORMAT_LARGE ? AUTH_TABLE_END : format == FORMAT_RECORDS ? AUTH_PROFILES : 0;
 }
 
 static void save_user(const struct auth_user *u, struct strbuf *out)
@@ -35,6 +47,11 @@ static void save_user(const struct auth_user *u, struct strbuf *out)
 static void save_role(const struct auth_role *r, struct strbuf *out)
 {
     enc_bytes(out, bytes_str(r->name));
+    if (r->profile_ != 0) {
+        enc_varint(out, HAS_PROFILE);
+        enc_u32(out, r->profile_);
+        return;
+    }
     enc_varint(out, r->n_permissions);
     for (size_t i = 0; i < r->n_permissions; i++) {
         enc_u8(out, (uint8_t)r->permissions[i].rights);
@@ -61,7 +78,7 @@ void auth_save(const struct auth *a, struct strbuf *out)
         return; /* the state of auth_new */
     }
     (void)strbuf_reserve(out, bytes);
-    enc_u8(out, has_records(a) ? FORMAT_RECORDS : FORMAT_USERS);
+    enc_u8(out, format_of(a));
     enc_u8(out, a->is_enabled);
     enc_u64(out, a->revision);
     enc_bytes(out, auth_secret(a));
@@ -73,7 +90,7 @@ void auth_save(const struct auth *a, struct strbuf *out)
     for (size_t i = 0; i < a->n_roles; i++) {
         save_role(&a->roles[i], out);
     }
-    for (size_t i = 0; has_records(a) && i < AUTH_TABLE_END; i++) {
+    for (size_t i = 0; i < tables_in(format_of(a)); i++) {
         save_table(&a->tables[i], out);
     }
     decree_assert(out->len == end); /* else members could differ about AUTH_BYTES_MAX */
@@ -173,7 +190,9 @@ size_t auth_permission_bytes(const struct auth_permission *p)
 size_t auth_role_bytes(const struct auth_role *r)
 {
     decree_assert(r->permissions != NULL || r->n_permissions == 0);
-    return field_bytes(strlen(r->name)) + varint_bytes(r->n_permissions) + r->permissions_bytes_;
+    return field_bytes(strlen(r->name)) +
+        (r->profile_ != 0 ? varint_bytes(HAS_PROFILE) + sizeof(r->profile_)
+                          : varint_bytes(r->n_permissions) + r->permissions_bytes_);
 }
 
 size_t auth_record_bytes(const struct auth_record *r)
@@ -188,7 +207,7 @@ size_t auth_saved_bytes(const struct auth *a)
         varint_bytes(a->n_roles);
 
     decree_assert(a->items_bytes >= a->n_users + a->n_roles);
-    for (size_t i = 0; has_records(a) && i < AUTH_TABLE_END; i++) {
+    for (size_t i = 0; i < tables_in(format_of(a)); i++) {
         n += varint_bytes(a->tables[i].n);
     }
     return a->revision == 1 && !a->is_enabled && a->secret_len == 0 ? 0 : n + a->items_bytes;
@@ -229,6 +248,11 @@ static void load_role(struct dec *d, struct auth *a)
     struct auth_role r = {.name = load_name(d, last)};
     uint64_t n = dec_varint(d);
 
+    if (a->is_large && n == HAS_PROFILE) {
+        r.profile_ = dec_u32(d);
+        d->bad = d->bad || r.profile_ == 0;
+        n = 0;
+    }
     while (r.n_permissions < n && !d->bad) {
         struct auth_permission p = {.rights = dec_u8(d)};
         bool found;
@@ -252,7 +276,7 @@ static void load_role(struct dec *d, struct auth *a)
 
 static void load_table(struct dec *d, struct auth *a, enum auth_table table)
 {
-    const struct table *t = &a->tables[table];
+    struct table *t = &a->tables[table];
     uint64_t n = dec_varint(d);
 
     decree_assert(t->n == 0);
@@ -261,7 +285,11 @@ static void load_table(struct dec *d, struct auth *a, enum auth_table table)
         struct bytes value = dec_bytes(d);
 
         d->bad = d->bad || value.len == 0;
-        auth_record_set(a, table, name, value);
+        if (!d->bad) {
+            LIST_ADD(t->records, t->n) =
+                (struct auth_record){TAKE_PTR(name), auth_bytes_copy(value)};
+            a->items_bytes += auth_record_bytes(&t->records[t->n - 1]);
+        }
     }
 }
 
@@ -276,7 +304,8 @@ struct auth *auth_load(struct bytes saved)
     if (saved.len == 0) {
         return a;
     }
-    d.bad = format != FORMAT_USERS && format != FORMAT_RECORDS;
+    d.bad = format < FORMAT_USERS || format > FORMAT_LARGE;
+    a->is_large = format == FORMAT_LARGE;
     a->is_enabled = dec_u8(&d) != 0;
     a->revision = dec_u64(&d);
     secret = dec_bytes(&d);
@@ -290,7 +319,7 @@ struct auth *auth_load(struct bytes saved)
     while (a->n_roles < n && !d.bad) {
         load_role(&d, a);
     }
-    for (int i = 0; format == FORMAT_RECORDS && i < AUTH_TABLE_END; i++) {
+    for (size_t i = 0; i < tables_in(format); i++) {
         load_table(&d, a, (enum auth_table)i);
     }
     return dec_done(&d) && a->revision > 0 && auth_is_manageable(a) ? a : auth_free(a);

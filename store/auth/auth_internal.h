@@ -13,6 +13,7 @@ struct table {
 
 struct auth {
     bool is_enabled;
+    bool is_large; /* auth_enlarge */
     uint64_t revision;
     uint8_t secret[SECRET_BYTES_MAX];
     size_t secret_len;       /* 0: none */

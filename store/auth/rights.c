@@ -8,7 +8,7 @@ struct rights *rights_new(size_t n_roles)
 {
     struct rights *r = xcalloc(1, sizeof(*r));
 
-    decree_assert(n_roles <= AUTH_BYTES_MAX);
+    decree_assert(n_roles <= AUTH_LARGE_BYTES_MAX);
     r->n_roles = n_roles;
     r->heap = n_roles > 0 ? xreallocarray(NULL, n_roles + 1, sizeof(*r->heap)) : NULL;
     return r;

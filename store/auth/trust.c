@@ -7,10 +7,7 @@
 
 #include "auth_internal.h"
 #include "codec.h"
-#include "fleet_keys.h"
-#include "plan_keys.h"
-#include "site_keys.h"
-#include "site_rights.h"
+#include "host_role.h"
 
 enum {
     FORMAT = 1,
@@ -205,80 +202,13 @@ static int set_ca(struct auth *a, const struct auth_change *c)
     return auth_enable(a);
 }
 
-/* An empty end stands for the single key. */
-static void allow(
-    struct auth *a, const char *role, unsigned rights, const char *key, const char *end)
-{
-    struct auth_permission p = {
-        .rights = rights, .key = bytes_str(key), .range_end = bytes_str(end)};
-
-    decree_assert(rights != 0 && p.key.len != 0);
-    (void)auth_role_grant(a, role, &p);
-}
-
-/* A host takes part only in the rollouts of keys that it reads. */
-static void allow_rollouts(struct auth *a, const char *role, const char *prefix, const char *end)
-{
-    static const char *const tops[] = {FLEET_ROLLOUTS, FLEET_TURNS};
-
-    decree_assert(strlen(prefix) >= strlen(end));
-    for (size_t i = 0; i < ARRAY_SIZE(tops) && prefix[0] == '/'; i++) {
-        _cleanup_free_ char *from = xasprintf("%s%s", tops[i], prefix);
-        _cleanup_free_ char *to = xasprintf("%s%s", tops[i], end);
-
-        allow(a, role, AUTH_READ | AUTH_WRITE, from, to);
-    }
-}
-
-static void allow_plans(struct auth *a, const char *role)
-{
-    const char *host = role + strlen(JOIN_HOST_PREFIX);
-    _cleanup_free_ char *answer = xasprintf(PLAN_ANSWERS "%s", host);
-    _cleanup_free_ char *diffs = xasprintf(PLAN_DIFFS "%s/", host);
-    _cleanup_free_ char *diffs_end = xasprintf(PLAN_DIFFS "%s0", host);
-
-    decree_assert(strchr(host, '/') == NULL);
-    allow(a, role, AUTH_READ, PLAN_OPEN, "");
-    allow(a, role, AUTH_WRITE, answer, "");
-    allow(a, role, AUTH_WRITE, diffs, diffs_end);
-}
-
-static void add_to_group(struct auth *a, const char *user, const char *group_role)
-{
-    const char *host = user + strlen(JOIN_HOST_PREFIX);
-    _cleanup_free_ char *membership = xasprintf(SITE_HOSTS "%s", host);
-    _cleanup_free_ char *values = xasprintf(SITE_HOST_VALUES "%s/", host);
-    _cleanup_free_ char *values_end = xasprintf(SITE_HOST_VALUES "%s0", host);
-
-    (void)auth_user_grant(a, user, group_role);
-    allow(a, user, AUTH_READ, membership, "");
-    allow(a, user, AUTH_READ, values, values_end);
-}
-
 static void add_agent(struct auth *a, const char *name, const struct trust_token *t)
 {
-    static const char *const records[] = {FLEET_HOSTS, FLEET_ALIVE};
     uint64_t revision = auth_revision(a);
 
     decree_assert(t->kind == JOIN_AGENT);
     add_user_with_role(a, name);
-    for (size_t i = 0; i < ARRAY_SIZE(records); i++) {
-        _cleanup_free_ char *key = xasprintf("%s%s", records[i], name + strlen(JOIN_HOST_PREFIX));
-
-        allow(a, name, AUTH_READ | AUTH_WRITE, key, "");
-    }
-    for (size_t i = 0; i < t->n_prefixes; i++) {
-        _cleanup_free_ char *end = xstrdup(t->prefixes[i]);
-
-        if (site_group_of_role(t->prefixes[i]) != NULL && site_is_guarded(a)) {
-            add_to_group(a, name, t->prefixes[i]);
-            continue;
-        }
-        ((uint8_t *)end)[strlen(end) - 1]++;
-        allow_rollouts(a, name, t->prefixes[i], end);
-        allow(a, name, AUTH_READ, t->prefixes[i], end);
-    }
-    allow_plans(a, name);
+    host_role_fill(a, name, t);
     a->revision = revision;
 }
 

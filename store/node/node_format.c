@@ -24,8 +24,8 @@ void node_format_note_use(struct node *n)
         n->vitals.uses_format_2 = true;
         n->vitals.due_ms = 0;
         log_warn(
-            "the cluster has a group, a relay, a raised revision or a request beyond the default "
-            "limits now: no member can go back to version 0.1.0");
+            "the cluster has a group, a relay, thousands of hosts, a raised revision or a request "
+            "beyond the default limits now: no member can go back to version 0.1.0");
         (void)file_save(
             n->data_dir, NOTE_FILE, BYTES_LITERAL("Version 0.1.0 cannot read this log.\n"), NULL);
     }

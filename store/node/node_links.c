@@ -13,7 +13,7 @@
 #include "node_format.h"
 #include "node_impl.h"
 
-static_assert(AUTH_BYTES_MAX + (2 << 20) <= PEER_FRAME_BYTES_MAX,
+static_assert(AUTH_LARGE_BYTES_MAX + (2 << 20) <= PEER_FRAME_BYTES_MAX,
     "a snapshot's header fits into a frame, with the members and the CA");
 static_assert(REQUEST_BYTES_CEILING + (1 << 20) <= PEER_FRAME_BYTES_MAX, "an entry fits too");
 

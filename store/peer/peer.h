@@ -17,8 +17,9 @@
 #include "tls.h"
 
 enum {
-    /* The largest message has an entry of 10 MiB, behind some small entries. */
-    PEER_FRAME_BYTES_MAX = 11 << 20,
+    /* The largest message has an entry of 10 MiB, behind some small entries. The header of a
+     * snapshot is larger, with 16 MiB of users and roles. */
+    PEER_FRAME_BYTES_MAX = 18 << 20,
     /* The window of a follower, and the largest message. With more, the follower does not read. */
     PEER_QUEUE_BYTES_MAX = 14 << 20,
     /* Bytes on their way in a stream: enough for a fast network, and few enough for a slow network.

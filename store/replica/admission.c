@@ -155,14 +155,16 @@ static bool adds_group(const struct entry *e)
 }
 
 /* As entry_encode, within the call's limit. Takes format 2 only if the entry needs it. */
-static int encode_entry(const struct store_call *c, struct entry *e, struct buf **ret)
+static int encode_entry(
+    const struct store *s, const struct store_call *c, struct entry *e, struct buf **ret)
 {
     size_t bytes_max = c->bytes_max != 0 ? c->bytes_max : (size_t)REQUEST_BYTES_MAX;
     int rc;
 
     e->is_format_2 = e->type == ENTRY_RAISE || adds_group(e) ||
         (e->type == ENTRY_AUTH &&
-            (catalog_is_opened_by(&e->auth) || trust_invites_relay(&e->auth))) ||
+            (catalog_is_opened_by(&e->auth) || trust_invites_relay(&e->auth) ||
+                auth_needs_enlarging(s->auth, &e->auth))) ||
         (e->type == ENTRY_TXN && summary_of(c).ops > TXN_OPS_MAX);
     rc = entry_encode(e, ret);
     if (rc == DECREE_ETOO_LARGE && bytes_max > REQUEST_BYTES_MAX) {
@@ -193,7 +195,7 @@ static int admit_write(struct store *s, struct store_call *c)
     }
     call_ensure_id(s, c);
     entry_of_call(s, c, &e);
-    encoded = encode_entry(c, &e, &payload);
+    encoded = encode_entry(s, c, &e, &payload);
     if (encoded < 0) {
         return encoded;
     }

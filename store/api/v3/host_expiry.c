@@ -13,6 +13,7 @@
 #include "authority.h"
 #include "fleet_keys.h"
 #include "host_groups.h"
+#include "host_role.h"
 #include "log.h"
 
 enum {
@@ -148,15 +149,13 @@ static uint64_t seconds_in(struct bytes prefix)
 }
 
 /* 0: the role is no host's, or its host stays. */
-static uint64_t age_ms_of(const struct auth_role *r)
+static uint64_t age_ms_of(const struct host_expiry *x, const struct auth_role *r)
 {
-    bool found;
-    size_t i =
-        auth_permission_find(r, BYTES_LITERAL(FLEET_FORGET_AFTER), (struct bytes){0}, &found);
+    struct bytes marker =
+        host_role_marker_from(store_auth(x->store), r, BYTES_LITERAL(FLEET_FORGET_AFTER));
 
-    return i < r->n_permissions &&
-            bytes_starts_with(bytes_str(r->name), BYTES_LITERAL(JOIN_HOST_PREFIX))
-        ? seconds_in(r->permissions[i].key) * 1000
+    return marker.len != 0 && bytes_starts_with(bytes_str(r->name), BYTES_LITERAL(JOIN_HOST_PREFIX))
+        ? seconds_in(marker) * 1000
         : 0;
 }
 
@@ -188,7 +187,7 @@ static struct silence measure(struct host_expiry *x, const struct auth_role *r)
     return (struct silence){.role = xstrdup(r->name),
         .reported = reported,
         .ms = before != NULL && before->reported == reported ? before->ms + x->pause_ms : 0,
-        .ms_max = age_ms_of(r)};
+        .ms_max = age_ms_of(x, r)};
 }
 
 static void free_silences(struct host_expiry *x)
@@ -214,7 +213,7 @@ static void on_pause_over(struct deadline *pause)
         return;
     }
     for (size_t i = 0; i < n_roles; i++) {
-        if (age_ms_of(&roles[i]) != 0 && revision_of(x, FLEET_ALIVE, roles[i].name) == 0) {
+        if (age_ms_of(x, &roles[i]) != 0 && revision_of(x, FLEET_ALIVE, roles[i].name) == 0) {
             LIST_ADD(silences, n) = measure(x, &roles[i]);
         }
     }

@@ -277,13 +277,15 @@ static void write_initial_cluster(
 static void sign(const struct view *v, const Decreepb__CertifyRequest *r, const char *common_name)
 {
     bool renews_relay = r->secret.len == 0 && join_member_id(common_name) != 0;
+    /* Else the checks of a crowd of new hosts use up the limit, and no host gets its signature. */
+    bool has_passed_limit = rpc_of(v->ex)->work != NULL && rpc_of(v->ex)->work->task == CHECK_KEY;
     struct bytes key = decode_bytes(r->public_key);
     struct v3 *v3 = v3_of(v->ex);
     uint64_t *next_ms = &v3->next_signing_ms[bytes_hash(key) % ARRAY_SIZE(v3->next_signing_ms)];
 
     if (uv_now(v->ex->server->loop) < *next_ms && !renews_relay) {
         rpc_fail(v->ex, DECREE_ETOO_MANY_REQUESTS);
-    } else if (may_sign(v)) {
+    } else if (has_passed_limit || may_sign(v)) {
         *next_ms = uv_now(v->ex->server->loop) + SAME_KEY_MS;
         start_work(v, SIGN,
             (struct cert_spec){.use = join_member_id(common_name) != 0 ? CERT_SERVER : CERT_CLIENT,

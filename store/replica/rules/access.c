@@ -255,6 +255,9 @@ int access_apply(struct store *s, const struct entry *e)
         members_find(&s->members, join_member_id(e->auth.name)) != NULL) {
         return DECREE_EBAD_REQUEST; /* another key could take the place of this member's key */
     }
+    if (e->is_format_2 && e->auth.action == AUTH_REGISTER) {
+        auth_enlarge(s->auth);
+    }
     err = auth_apply(s->auth, &e->auth);
     if (err == 0 && e->is_format_2 && catalog_is_opened_by(&e->auth)) {
         catalog_open(s->auth);

@@ -25,7 +25,11 @@ const DIFF_CELLS_MAX = 4e6;          // old lines times new lines; beyond it, al
 // ---- bytes and text ----
 
 const unpack = base64 => atob(base64 ?? "");
-const toArray = bytes => Uint8Array.from(bytes, c => c.charCodeAt(0));
+const toArray = bytes => { // Uint8Array.from is too slow for the records of a fleet
+  const array = new Uint8Array(bytes.length);
+  for (let i = 0; i < bytes.length; i++) array[i] = bytes.charCodeAt(i);
+  return array;
+};
 const fromArray = array => Array.from(array, n => String.fromCharCode(n)).join("");
 const utf8 = text => fromArray(new TextEncoder().encode(text));
 const hex = bytes => bytes.replace(/./gs, c => "\\x" + c.charCodeAt(0).toString(16).padStart(2, "0"));

@@ -1,7 +1,7 @@
 #include "unit.h"
 
 #include "auth_whole.h"
-#include "trust.h"
+#include "host_role.h"
 
 #define MEMBER "member:00000000000000a1"
 
@@ -205,7 +205,74 @@ TEST(trust, thousands_of_hosts_join_and_a_host_keeps_its_merged_rights)
     auth_free(a);
 }
 
-TEST_MAIN(UNIT(trust, the_first_ca_switches_authentication_on_for_good),
+static struct auth *reloaded(struct auth *a_consume, auth_saver *save)
+{
+    _cleanup_strbuf_ struct strbuf saved = {0};
+    struct auth *a;
+
+    save(a_consume, &saved);
+    auth_free(a_consume);
+    a = auth_load(strbuf_bytes(&saved));
+    assert_non_null(a);
+    return a;
+}
+
+TEST(trust, fifty_thousand_hosts_fit_and_leave_room_for_users)
+{
+    const struct auth_change host = {.action = AUTH_REGISTER, .name = "host:x"};
+    struct auth *a = make_cluster();
+    uint64_t hash;
+
+    for (int i = 0; i < 50000; i++) {
+        _cleanup_free_ char *name = xasprintf("host:web%05d.rack-17.frankfurt.prod.example.com", i);
+
+        if (auth_needs_enlarging(a, &host)) {
+            assert_in_range(i, 3500, 10000);
+            auth_enlarge(a);
+        }
+        assert_int_equal(join(a, JOIN_AGENT, name, &key2), 0);
+    }
+    assert_int_equal(auth_admit(a, &(struct auth_change){.action = AUTH_USER_ADD, .name = "b"}), 0);
+    assert_int_equal(join(a, JOIN_AGENT, "host:web1", &key1), 0);
+    hash = auth_hash(a);
+    a = reloaded(a, auth_save);
+    assert_true(may(a, AUTH_READ, "/web/a"));
+    assert_int_equal(auth_hash(a), hash);
+    auth_free(a);
+}
+
+TEST(trust, a_role_with_a_profile_acts_as_an_ordinary_role)
+{
+    uint64_t hashes[2];
+
+    for (int has_profile = 0; has_profile < 2; has_profile++) {
+        struct auth *a = make_cluster();
+        size_t n;
+
+        if (has_profile) {
+            auth_enlarge(a);
+        }
+        assert_int_equal(join(a, JOIN_AGENT, "host:web1", &key1), 0);
+        assert_int_equal(join(a, JOIN_AGENT, "host:web2", &key2), 0);
+        assert_int_equal(auth_role_delete(a, "host:web2"), 0);
+        a = reloaded(a, auth_save_backup);
+        (void)auth_records(a, AUTH_PROFILES, &n);
+        assert_int_equal(n, has_profile);
+        assert_true(bytes_is(host_role_marker_from(a, auth_roles(a, &n), bytes_str("/")), "/web/"));
+        assert_true(may(a, AUTH_READ, "/web/a") && !may(a, AUTH_WRITE, "_decree/hosts/web2"));
+        assert_int_equal(
+            auth_role_revoke(a, "host:web1", bytes_str("/web/"), bytes_str("/web0")), 0);
+        assert_false(may(a, AUTH_READ, "/web/a"));
+        auth_enlarge(a);
+        hashes[has_profile] = auth_hash(a);
+        auth_free(a);
+    }
+    assert_int_equal(hashes[0], hashes[1]);
+}
+
+TEST_MAIN(UNIT(trust, fifty_thousand_hosts_fit_and_leave_room_for_users),
+    UNIT(trust, a_role_with_a_profile_acts_as_an_ordinary_role),
+    UNIT(trust, the_first_ca_switches_authentication_on_for_good),
     UNIT(trust, a_token_registers_only_names_of_its_kind),
     UNIT(trust, an_agent_gets_its_own_rights_and_disturbs_no_write),
     UNIT(trust, the_key_of_a_member_ends_only_with_the_ca),
