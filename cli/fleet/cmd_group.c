@@ -6,6 +6,7 @@
 #include "fleet_keys.h"
 #include "grant.h"
 #include "groups.h"
+#include "overview.h"
 #include "site_keys.h"
 #include "table.h"
 
@@ -141,13 +142,32 @@ static json_t *describe_right(const json_t *permission)
         "key", from, "range_end", to, "prefix", is_prefix);
 }
 
+/* NULL if all is well. */
+static const char *trouble_of(const json_t *host)
+{
+    if (!v3_bool(host, "alive")) {
+        return "silent";
+    }
+    v3_for_each (service, json_object_get(host, "services")) {
+        if (strcmp(v3_text(service, "state"), "ok") != 0) {
+            return "not ok";
+        }
+    }
+    return NULL;
+}
+
 static void print_hosts(const json_t *hosts)
 {
     _cleanup_table_ struct table *table = table_new("HOST|AGENT|GROUPS|SERVICES");
+    _cleanup_overview_ struct overview o = overview_make(stdout, json_array_size(hosts));
 
     v3_for_each (host, hosts) {
         json_auto_t *states = json_array();
+        const char *trouble = trouble_of(host);
 
+        if (!overview_add(&o, trouble != NULL ? trouble : "ok", trouble != NULL)) {
+            continue;
+        }
         v3_for_each (service, json_object_get(host, "services")) {
             (void)json_array_append_new(states,
                 json_sprintf("%s: %s", v3_text(service, "service"), v3_text(service, "state")));
@@ -157,7 +177,7 @@ static void print_hosts(const json_t *hosts)
         add_names(table, json_object_get(host, "groups"), 0);
         add_names(table, states, 0);
     }
-    table_print(table, stdout);
+    overview_print(&o, table);
 }
 
 static void print_group(const json_t *group)
@@ -190,6 +210,8 @@ static int run_show(struct cli *cli, const struct args *args)
     json_auto_t *group = summary_of(&v, name), *role = NULL;
     json_auto_t *hosts = json_array(), *rights = json_array();
     _cleanup_fleet_ struct fleet fleet = {0};
+    _cleanup_overview_ struct overview advice =
+        overview_make(stderr, json_array_size(json_object_get(group, "hosts")));
 
     if (grant_call(&v.calls, "/auth/role/get", json_pack("{s:s+}", "role", SITE_GROUP_ROLE, name),
             0, &role)) {
@@ -203,7 +225,9 @@ static int run_show(struct cli *cli, const struct args *args)
 
         (void)json_array_append_new(
             hosts, describe_host(&v, name, json_string_value(host), record));
-        group_advise_consent(record);
+        if (record != NULL && !v3_bool(record, "takes_site") && overview_add(&advice, "", true)) {
+            group_advise_consent(record);
+        }
     }
     v3_for_each (permission, json_object_get(role, "perm")) {
         (void)json_array_append_new(rights, describe_right(permission));

@@ -10,6 +10,7 @@
 #include "fleet.h"
 #include "lag.h"
 #include "lone_hosts.h"
+#include "overview.h"
 #include "table.h"
 
 enum {
@@ -174,18 +175,25 @@ static void add_services(struct table *t, const json_t *host)
 static void print_hosts(const json_t *hosts)
 {
     _cleanup_table_ struct table *t = table_new("HOST|STATE|SERVICES|REASON");
+    _cleanup_overview_ struct overview o = overview_make(stdout, json_array_size(hosts));
     size_t counts[ARRAY_SIZE(state_names)] = {0};
 
     v3_for_each (host, hosts) {
         const char *state = v3_text(host, "state");
 
         counts[state_find(state)]++;
+        if (!overview_add(&o, state, *v3_text(host, "reason") != '\0')) {
+            continue;
+        }
         table_add(t, bytes_str(v3_text(host, "host")), 0);
         table_add(t, bytes_str(state), 0);
         add_services(t, host);
         add_reason(t, host);
     }
-    table_print(t, stdout);
+    overview_print(&o, t);
+    if (o.is_brief) {
+        return;
+    }
     (void)printf("\n%zu host%s", json_array_size(hosts), json_array_size(hosts) == 1 ? "" : "s");
     for (size_t i = 0; i < ARRAY_SIZE(state_names); i++) {
         if (counts[i] > 0) {
@@ -269,7 +277,7 @@ const struct command cmd_hosts = {
     .summary = "show which hosts are ok, behind, edited, held, down, refused or silent",
     .details =
         "Ends with 1 unless all hosts in the list are ok. PATTERN selects names, as in\n"
-        "'web*'.\n"
+        "'web*'. Of more than 50 hosts, a terminal shows the sums and some troubled hosts.\n"
         "\n"
         "  ok       all services use the files that the store wants\n"
         "  behind   a newer change is not applied yet\n"

@@ -63,6 +63,7 @@ static void add_host(
     (void)json_object_set_new(host, "host", json_string(name)); /* no change if it is not UTF-8 */
     (void)json_object_set_new(host, "alive", json_boolean(json_object_get(alive, name) != NULL));
     (void)json_array_append_new(f->all, host);
+    (void)json_object_set(f->by_name, name, host);
     if (is_selected) {
         (void)json_array_append(f->hosts, host);
     }
@@ -73,8 +74,10 @@ int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct e
     json_auto_t *records = NULL, *leases = NULL, *alive = json_object();
     int r;
 
-    *ret = (struct fleet){
-        .hosts = json_array(), .all = json_array(), .has_majority = find_majority(cli)};
+    *ret = (struct fleet){.hosts = json_array(),
+        .all = json_array(),
+        .by_name = json_object(),
+        .has_majority = find_majority(cli)};
     r = read_keys(cli, FLEET_HOSTS, FLEET_HOSTS_END, false, &records, reterr);
     r = r == 0 ? read_keys(cli, FLEET_ALIVE, FLEET_ALIVE_END, true, &leases, reterr) : r;
     v3_for_each (kv, json_object_get(leases, "kvs")) {
@@ -94,17 +97,13 @@ void fleet_deinit(struct fleet *f)
 {
     json_decref(f->hosts);
     json_decref(f->all);
-    f->hosts = f->all = NULL;
+    json_decref(f->by_name);
+    f->hosts = f->by_name = f->all = NULL;
 }
 
 const json_t *fleet_find(const struct fleet *f, const char *name)
 {
-    v3_for_each (host, f->all) {
-        if (strcmp(v3_text(host, "host"), name) == 0) {
-            return host;
-        }
-    }
-    return NULL;
+    return json_object_get(f->by_name, name);
 }
 
 char *fleet_silence_remedy(const char *name)

@@ -12,6 +12,7 @@ struct fleet {
      */
     json_t *hosts;
     json_t *all;       /* owned; the same objects, and the hosts that the pattern leaves out */
+    json_t *by_name;   /* owned; an index of all */
     bool has_majority; /* else these are the newest data of a single member */
 };
 

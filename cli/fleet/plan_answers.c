@@ -3,6 +3,7 @@
 #include "plan_answers.h"
 
 #include "fleet.h"
+#include "overview.h"
 #include "plan_keys.h"
 #include "scope.h"
 #include "v3.h"
@@ -202,20 +203,40 @@ static void add_note(struct strbuf *out, const char *host, const json_t *row)
     }
 }
 
+/* The worst result of a host. */
+static const char *result_of(const json_t *rows)
+{
+    static const char *const results[] = {PLAN_REFUSED, "broken", "silent", "no answer",
+        PLAN_NOT_CHECKED, PLAN_NO_CHECK, PLAN_PASSED};
+    size_t worst = ARRAY_SIZE(results);
+
+    v3_for_each (row, rows) {
+        int i = names_find(results, ARRAY_SIZE(results), v3_text(row, "result"));
+
+        worst = MIN(worst, i < 0 ? 0 : (size_t)i);
+    }
+    return worst < ARRAY_SIZE(results) ? results[worst] : "unchanged";
+}
+
 void plan_answers_print(const struct plan_answers *a, FILE *out)
 {
     _cleanup_table_ struct table *t = table_new("HOST|SERVICE|RESULT|LINES|FILES|RELOAD");
     _cleanup_strbuf_ struct strbuf notes = {0};
+    _cleanup_overview_ struct overview o = overview_make(out, json_object_size(a->hosts));
     const json_t *rows;
     const char *host;
 
     json_object_foreach(a->hosts, host, rows)
     {
+        /* Some agreeing hosts show what the plan changes. */
+        if (!overview_add(&o, result_of(rows), json_array_size(rows) > 0)) {
+            continue;
+        }
         for (size_t i = 0; i == 0 || i < json_array_size(rows); i++) {
             add_row(t, host, json_array_get(rows, i));
             add_note(&notes, host, json_array_get(rows, i));
         }
     }
-    table_print(t, out);
+    overview_print(&o, t);
     (void)fprintf(out, "\n%s", strbuf_cstr(&notes));
 }

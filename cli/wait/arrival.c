@@ -146,17 +146,32 @@ static void print_row(const json_t *row)
     (void)printf("%s\n", text);
 }
 
+/* The first host by name in the highest state, without the cost of sorting; or NULL. */
+static const json_t *most_awaited(const struct waiting *w)
+{
+    enum arrival_state state = ARRIVAL_WAITING;
+    json_t *row, *first = NULL;
+    const char *name;
+
+    while (state > ARRIVAL_ARRIVED && w->counts[state] == 0) {
+        state--;
+    }
+    json_object_foreach(state != ARRIVAL_ARRIVED ? w->rows : NULL, name, row)
+    {
+        if (arrival_state_of(row) == state && (first == NULL || by_host(&row, &first) < 0)) {
+            first = row;
+        }
+    }
+    return first;
+}
+
 static void show_progress(struct waiting *w, uint64_t now)
 {
     size_t n = json_object_size(w->rows), done = w->counts[ARRIVAL_ARRIVED];
-    json_auto_t *rows = sorted_rows(w);
-    const json_t *row = NULL;
+    const json_t *row = most_awaited(w);
     _cleanup_free_ char *text = NULL;
     char bar[BAR_COLUMNS + 1] = "";
 
-    for (enum arrival_state s = ARRIVAL_WAITING; s > ARRIVAL_ARRIVED && row == NULL; s--) {
-        row = first_in(rows, s);
-    }
     text = w->watch.stream == NULL ? xstrdup("the store does not answer") : row_text(row);
     for (size_t i = 0; i < BAR_COLUMNS; i++) {
         bar[i] = (i + 1) * n <= done * BAR_COLUMNS && n > 0 ? '#' : '.';

@@ -2,8 +2,11 @@
 
 import unittest
 
-from cluster import Cluster, decree, until
+from cluster import Cluster, Refused, decree, until
 from etcd_move import OldMember
+from host_keys import join_hosts
+from many_hosts import LONG_PREFIXES, trust
+from secure import Lab
 
 KEY = "_decree/site/hosts/h1"
 
@@ -30,6 +33,24 @@ class Upgrade(unittest.TestCase):
         for member in cluster.members:
             self.assertEqual(run(f"--user root:a get {KEY} --rev 2 --raw", member).stdout, "early")
             self.assertIn("permission denied", run(f"--user h1:b put {KEY} late", member).stderr)
+
+    def test_a_large_state_waits_for_all_members(self):
+        lab = self.enterContext(Lab(2))
+        new, old = lab.members
+        old.command = OldMember(lab, old.name).command
+        lab.found()
+        token = trust(new).token("--agent", "--read", LONG_PREFIXES)
+        join_hosts([new], token, [f"h{i}" for i in range(22)])
+        with self.assertRaises(Refused):
+            join_hosts([new], token, ["later0"])
+        self.assertIn("upgrade the old member", new.log())
+        self.assertEqual(old.root("user", "list").count("host:"), 22)
+        old.kill9()
+        del old.command
+        old.up()
+        until(60, "all members are new", lambda: new.attempt("token", "create", "--relay").returncode == 0, 1)
+        join_hosts([new], token, [f"later{i}" for i in range(10)])
+        self.assertEqual(old.root("user", "list").count("host:"), 32)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,88 @@
+"""More hosts than 4 MiB of ordinary roles hold, and long lists of hosts on a terminal."""
+
+import contextlib
+import json
+import os
+import pathlib
+import pty
+import shutil
+import ssl
+import unittest
+
+from cluster import decree, until
+from host_keys import join_hosts
+from secure import LIMIT_S, Agent, Lab
+
+LONG_PREFIXES = ",".join(f"/{i}{'x' * 1000}/" for i in range(30))  # 180 KB in a role
+
+
+def trust(member):
+    member.client_tls = ssl.create_default_context(cafile=member.file("ca.crt"))
+    member.client_tls.load_cert_chain(member.file("own.crt"), member.file("own.key"))
+    return member
+
+
+def on_terminal(member, *words):
+    ours, theirs = pty.openpty()
+    member.attempt(*words, stdout=theirs)
+    os.close(theirs)
+    shown = b""
+    with open(ours, "rb", 0) as screen, contextlib.suppress(OSError):
+        while more := screen.read(4096):
+            shown += more
+    return shown.decode()
+
+
+class ManyHosts(unittest.TestCase):
+    def test_a_large_state_goes_through_log_snapshot_and_backup(self):
+        lab = self.enterContext(Lab(1, ["--snapshot-count=50"]))
+        m1 = trust(*lab.found())
+        names = [f"h{i:02}" for i in range(85)]
+        token, note = m1.token("--agent", "--read", LONG_PREFIXES), pathlib.Path(m1.data_dir, "format-2")
+        join_hosts([m1], token, ["early"])
+        self.assertFalse(note.exists())
+        join_hosts([m1], token, names)
+        self.assertTrue(note.exists())
+        for name in names[30:-1]:  # ordinary roles again: 14 MB in all
+            m1.root("role", "grant-permission", f"host:{name}", "read", "/more")
+        Agent(lab, "web1").start("--join", m1.token("--agent", "--read", "/web/")).follows(m1, "one")
+        expected = m1.root("role", "get", "host:h00").replace("h00", "h84")
+        backup = os.path.join(lab.folder, "backup")
+        m1.root("snapshot", "save", backup)
+        m1.stop()
+        m1.up()
+        m2 = lab.newcomer("m2")
+        m2.up("--join", m1.token())
+        self.assertIn("channel=snapshot", m1.log())
+        self.assertTrue(m2.root("role", "get", "host:h84") == expected)
+        join_hosts([m1], m1.token("--agent", "--read", "/web/", "--forget-after", "1s"), ["brief"])
+        until(LIMIT_S, "the host is forgotten", lambda: "host:brief" not in m1.root("role", "list"), 0.5)
+        m2.kill9()
+        m1.kill9()
+        shutil.rmtree(m1.data_dir)
+        decree("snapshot", "restore", backup, "--name", "m1", "--data-dir", m1.data_dir,
+               "--initial-advertise-peer-urls", m1.peer_url).check_returncode()
+        m1.up("--secure")
+        self.assertTrue(m1.root("role", "get", "host:h84") == expected)
+
+    def test_a_terminal_gets_sums_and_troubled_hosts_and_a_pipe_gets_all(self):
+        m1 = trust(*self.enterContext(Lab()).found())
+        names = [f"h{i:02}" for i in range(60)]
+        join_hosts([m1], m1.token("--agent", "--group", "web"), names)
+        with m1.client() as client:
+            for name in names:
+                service = {"service": "a", "from": "web", "keys": ["/a"], "key_counts": {},
+                           "state": "denied" if name == "h59" else "ok"}
+                client.put(f"_decree/hosts/{name}", json.dumps({"host": name}) + "\n" + json.dumps(service))
+                if name >= "h20":
+                    client.put(f"_decree/alive/{name}", "1")
+        for line, sums in (("hosts", "39 ok, 1 refused"), ("group show web", "39 ok, 1 not ok"),
+                           ("plan put /a 1 --wait 1s", "39 no answer, 1 not checked")):
+            shown, piped = on_terminal(m1, *line.split()), m1.attempt(*line.split()).stdout
+            self.assertRegex(shown, f"(?s)60 hosts, 20 silent, {sums}.*h09.*h59.*hosts are not listed")
+            self.assertNotRegex(shown, "h10|h40")
+            self.assertEqual([name for name in names if name not in piped], [])
+
+
+if __name__ == "__main__":
+    unittest.main()
