@@ -87,7 +87,7 @@ static int run_diff(struct cli *cli, const struct args *args)
     return text.len > 0 ? EXIT_SAID_NO : EXIT_DONE;
 }
 
-/* Finds the edits that take all secrets out of the files, or that add those of --secrets. */
+/* Finds the edits to take all secrets out of the files, or to add the values of --secrets. */
 static int edit_secrets(struct cli *cli, const struct site *s, const json_t *record,
     bool are_wanted, struct tree *ret, struct err *reterr)
 {
