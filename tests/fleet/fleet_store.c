@@ -46,7 +46,7 @@ struct inputs *store_inputs(const struct world *w, const struct host *h, int64_t
         if (at->values[k] != 0) {
             inputs_add(all,
                 (struct input){bytes_make(&name, 1), bytes_make(&at->values[k], 1),
-                    at->mod_revisions[k], k < SHARED_KEYS ? INPUT_SHARED : INPUT_LIVE, false,
+                    at->mod_revisions[k], k < SHARED_KEYS ? INPUT_SHARED : INPUT_LIVE, false, false,
                     false});
         }
         if (at->values[k] != 0 && k < SHARED_KEYS) {

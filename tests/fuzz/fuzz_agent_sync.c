@@ -68,10 +68,17 @@ void v3_http_abort(struct v3_http_request *r)
     request_free(r);
 }
 
+const char *v3_http_header(const struct v3_http_result *result _unused_, const char *name _unused_)
+{
+    return NULL;
+}
+
 /* ---- grpc_channel.h: a call is never answered. fuzz_grpc_call.c has the answers ---- */
 
 void grpc_channels_init(struct grpc_channels *all _unused_, uv_loop_t *loop _unused_) {}
 void grpc_channels_deinit(struct grpc_channels *all _unused_) {}
+void grpc_channels_close_idle(struct grpc_channels *all _unused_) {}
+void grpc_channels_send(struct grpc_call *call _unused_, json_t *message _unused_) {}
 void grpc_channels_abort(struct grpc_call *call _unused_) {}
 
 struct grpc_call *grpc_channels_call(
