@@ -9,6 +9,7 @@
 #include "consul_source.h"
 #include "credentials.h"
 #include "drift.h"
+#include "host_record.h"
 #include "host_site.h"
 #include "list.h"
 #include "notify.h"
@@ -43,6 +44,7 @@ struct agent_service {
     bool was_redefining; /* a new configuration had no outcome at the last report */
     enum service_condition condition; /* as it was last reported */
     uint64_t success_ms;              /* wall time when it was last ok; 0: it is, or it never was */
+    struct host_record_memo memo;
 };
 
 struct agent {

@@ -145,6 +145,7 @@ static void on_service_stopped(void *data)
         (void)unlinkat(a->output_fd, name, 0);
         reconciler_forget_values(as->reconciler);
     }
+    host_record_memo_deinit(&as->memo);
     free(as);
     report(a, true);
     if (a->state == AGENT_RUNNING) {

@@ -71,7 +71,7 @@ static void add_progress(const struct agent_service *as, struct host_record_serv
     }
 }
 
-static void add_service(struct host_record *record, const struct agent_service *as, json_t *known)
+static void add_service(struct host_record *record, struct agent_service *as, json_t *known)
 {
     const struct service *s = reconciler_service(as->reconciler);
     struct host_record_service line = {.name = s->name,
@@ -108,7 +108,7 @@ static void add_service(struct host_record *record, const struct agent_service *
             add_count(as->agent, s->scopes[i], known, &line);
         }
     }
-    host_record_add(record, &line);
+    host_record_add(record, &line, &as->memo);
     json_decref(line.key_counts);
 }
 
@@ -149,11 +149,12 @@ char *agent_describe(void *data, const char *host)
                 &(struct host_record_service){.name = a->faults[i].name,
                     .dest = "",
                     .from = a->faults[i].group,
-                    .status = status});
+                    .status = status},
+                NULL);
         }
     }
     list_for_each (it, &a->services) {
-        const struct agent_service *as = list_entry(it, struct agent_service, link);
+        struct agent_service *as = list_entry(it, struct agent_service, link);
 
         if (!as->is_leaving) {
             add_service(&record, as, known);

@@ -63,7 +63,7 @@ json_t *v3_from_bytes(struct bytes b)
     _cleanup_strbuf_ struct strbuf text = {0};
 
     base64_encode(&text, b);
-    return json_string(strbuf_cstr(&text));
+    return json_string_nocheck(strbuf_cstr(&text));
 }
 
 json_t *v3_from_int(int64_t v)

@@ -60,18 +60,11 @@ static json_t *with_details(const struct host_record_service *s, json_t *line)
     return line;
 }
 
-void host_record_add(struct host_record *r, const struct host_record_service *s)
+/* Whatever this reads must be in list_facts too. */
+static json_t *service_json(const struct host_record_service *s)
 {
     const struct service_status *status = &s->status;
-    bool is_ok = status->condition == SERVICE_OK;
-    struct strbuf *out = is_ok ? &r->ok : &r->wrong;
-    json_t *line;
-
-    r->counts[status->condition]++;
-    if (out->len > HOST_RECORD_BYTES_MAX) {
-        return;
-    }
-    line =
+    json_t *line =
         json_pack("{s:o, s:o, s:o, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:b, s:s*, s:o*, s:O*, "
                   "s:o*, s:o*}",
             "service", text_json(s->name), "dest", text_json(s->dest), "keys",
@@ -85,7 +78,88 @@ void host_record_add(struct host_record *r, const struct host_record_service *s)
             status->group != NULL ? text_json(status->group) : NULL, "key_counts", s->key_counts,
             "live", s->live.n > 0 ? texts_json(s->live.scopes, s->live.n) : NULL, "own",
             s->own.n > 0 ? texts_json(s->own.scopes, s->own.n) : NULL);
-    add_line(out, with_details(s, line));
+
+    return with_details(s, line);
+}
+
+static void list_text(struct strbuf *out, const char *text)
+{
+    strbuf_append_char(out, text != NULL ? '+' : '-');
+    if (text != NULL) {
+        strbuf_append(out, text, strlen(text) + 1);
+    }
+}
+
+static void list_texts(struct strbuf *out, char *const *texts, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        list_text(out, texts[i]);
+    }
+    list_text(out, NULL);
+}
+
+/* Equal facts give equal lines. */
+static void list_facts(struct strbuf *out, const struct host_record_service *s)
+{
+    const struct service_status *t = &s->status;
+    const int64_t numbers[] = {t->condition, s->revision, t->rendered_revision, t->tried_revision,
+        t->is_stale, t->is_settled, t->is_redefined, s->taken_kinds, s->key_counts != NULL};
+    const uint64_t times[] = {s->success_ms, t->since_ms, t->file_changed_ms, t->reloaded_ms};
+    const char *const texts[] = {
+        s->name, s->dest, s->from, s->overrides, t->error, t->waits_for, t->group};
+    const char *range;
+    json_t *count;
+
+    strbuf_append(out, numbers, sizeof(numbers));
+    strbuf_append(out, times, sizeof(times));
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+        list_text(out, texts[i]);
+    }
+    list_texts(out, s->keys, s->n_keys);
+    list_texts(out, s->live.scopes, s->live.n);
+    list_texts(out, s->own.scopes, s->own.n);
+    json_object_foreach (s->key_counts, range, count) {
+        json_int_t n = json_integer_value(count);
+
+        list_text(out, range);
+        strbuf_append(out, &n, sizeof(n));
+    }
+}
+
+void host_record_memo_deinit(struct host_record_memo *memo)
+{
+    strbuf_deinit(&memo->facts);
+    strbuf_deinit(&memo->line);
+}
+
+static struct bytes line_of(const struct host_record_service *s, struct host_record_memo *memo)
+{
+    _cleanup_strbuf_ struct strbuf facts = {0};
+
+    list_facts(&facts, s);
+    if (!bytes_eq(strbuf_bytes(&facts), strbuf_bytes(&memo->facts))) {
+        strbuf_clear(&memo->facts);
+        strbuf_append_bytes(&memo->facts, strbuf_bytes(&facts));
+        strbuf_clear(&memo->line);
+        add_line(&memo->line, service_json(s));
+    }
+    return strbuf_bytes(&memo->line);
+}
+
+void host_record_add(
+    struct host_record *r, const struct host_record_service *s, struct host_record_memo *memo)
+{
+    struct strbuf *out = s->status.condition == SERVICE_OK ? &r->ok : &r->wrong;
+
+    r->counts[s->status.condition]++;
+    if (out->len > HOST_RECORD_BYTES_MAX) {
+        return;
+    }
+    if (memo != NULL) {
+        strbuf_append_bytes(out, line_of(s, memo));
+    } else {
+        add_line(out, service_json(s));
+    }
 }
 
 /* Appends lines as long as there is room. */

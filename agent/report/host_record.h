@@ -24,6 +24,11 @@ struct host_record {
     int64_t site_revision;
 };
 
+/* The last line of a service, and what it was made from. Start with {0}. */
+struct host_record_memo {
+    struct strbuf facts, line;
+};
+
 struct host_record_service {
     const char *name;
     const char *dest;             /* of its first file; "" when the configuration is wrong */
@@ -38,7 +43,10 @@ struct host_record_service {
     uint64_t success_ms;  /* wall time when it was last ok; 0: unknown */
 };
 
-void host_record_add(struct host_record *r, const struct host_record_service *s);
+/* Most lines are as in the previous record, and come from the memo. It may be NULL. */
+void host_record_add(
+    struct host_record *r, const struct host_record_service *s, struct host_record_memo *memo);
+void host_record_memo_deinit(struct host_record_memo *memo);
 /* Returns the record, the caller's, and frees what r holds. */
 char *host_record_take(struct host_record *r, const char *host);
 

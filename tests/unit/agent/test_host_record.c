@@ -17,7 +17,8 @@ static void add(
             .keys = keys,
             .n_keys = 1,
             .status = {.condition = c, .rendered_revision = 9, .error = error},
-            .revision = 7});
+            .revision = 7},
+        NULL);
 }
 
 /* Takes the next line of the text. */
@@ -101,6 +102,61 @@ TEST(host_record, a_record_has_a_limit_and_whole_lines)
     expect(next_line(&rest), "service", "bad");
 }
 
-TEST_MAIN(UNIT(host_record, services_with_trouble_come_first),
+static void expect_fresh_line(const struct host_record_service *s, struct host_record_memo *memo)
+{
+    struct host_record with = {0}, without = {0};
+    _cleanup_free_ char *got = NULL, *wanted = NULL;
+
+    for (int i = 0; i < 2; i++) {
+        host_record_add(&with, s, memo);
+        host_record_add(&without, s, NULL);
+    }
+    got = host_record_take(&with, "h1");
+    wanted = host_record_take(&without, "h1");
+    assert_string_equal(got, wanted);
+}
+
+TEST(host_record, a_memo_follows_each_field)
+{
+    static char key[] = "/app";
+    char *keys[] = {key};
+    json_auto_t *counts = json_object();
+    struct host_record_memo memo = {0};
+    struct host_record_service s = {.name = "", .dest = "", .keys = keys, .status.error = ""};
+
+#define AFTER(change) ((void)(change), expect_fresh_line(&s, &memo))
+    AFTER(s.live.scopes = s.own.scopes = keys);
+    AFTER(s.name = "a");
+    AFTER(s.dest = "a");
+    AFTER(s.from = "");
+    AFTER(s.overrides = "");
+    AFTER(s.n_keys = 1);
+    AFTER(s.live.n = 1);
+    AFTER(s.own.n = 1);
+    AFTER(key[1] = 'b');
+    AFTER(s.key_counts = counts);
+    AFTER(json_object_set_new(counts, key, json_integer(1)));
+    AFTER(json_object_set_new(counts, key, json_integer(2)));
+    AFTER(s.taken_kinds = INPUT_LIVE);
+    AFTER(s.revision = 9);
+    AFTER(s.success_ms = 1);
+    AFTER(s.status.condition = SERVICE_DOWN);
+    AFTER(s.status.rendered_revision = 1);
+    AFTER(s.status.tried_revision = 1);
+    AFTER(s.status.file_changed_ms = 1);
+    AFTER(s.status.reloaded_ms = 1);
+    AFTER(s.status.since_ms = 1);
+    AFTER(s.status.error = "a");
+    AFTER(s.status.waits_for = "");
+    AFTER(s.status.group = "");
+    AFTER(s.status.is_stale = true);
+    AFTER(s.status.is_settled = true);
+    AFTER(s.status.is_redefined = true);
+#undef AFTER
+    host_record_memo_deinit(&memo);
+}
+
+TEST_MAIN(UNIT(host_record, a_memo_follows_each_field),
+    UNIT(host_record, services_with_trouble_come_first),
     UNIT(host_record, text_that_is_not_utf8_is_readable),
     UNIT(host_record, a_record_has_a_limit_and_whole_lines))
