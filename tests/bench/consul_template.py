@@ -3,7 +3,9 @@
 agent's processor time for each change. Each template reads the keys of its own prefix.
 
 Needs the program consul on PATH, which keeps its log on disk. The column "put" is the store's own
-answer to the same puts. --original measures HashiCorp's program in the same run.
+answer to the same puts. --original measures HashiCorp's program in the same run, and --confd a confd.
+A single key changes, and soon counts as busy. With --rare each change has its own key, and an agent
+on Decree reports the first 40 at once.
 """
 
 import argparse
@@ -36,6 +38,15 @@ def prepare(host, consul, templates, keys):
                 {"request_put": {"key": b64(f"/{n}"), "value": b64("10.0.0.1:80")}} for n in names]})
 
 
+def confd_arguments(confd, host, templates):
+    """Gives confd the same files to render. On Consul it watches all of `prefix`, whatever `keys` says."""
+    for i in range(templates):
+        host.write(f"conf/templates/{i}", '{{range gets "/*"}}{{base .Key}} {{.Value}}\n{{end}}')
+        host.write(f"conf/conf.d/{i}.toml",
+                   f'[template]\nsrc = "{i}"\ndest = "{host.out}/file{i}"\nprefix = "/app/{i}"\nkeys = ["/"]\n')
+    return [confd, "-backend=consul", "-node", host.source[1], "-confdir", host.conf, "-watch", "-log-level=error"]
+
+
 def change(store, renames, key, value):
     """Milliseconds until the answer, and until the file."""
     renames.drain()
@@ -46,23 +57,24 @@ def change(store, renames, key, value):
         return (time.monotonic() - began) * 1000, (renamed.result() - began) * 1000
 
 
-def measure(consul, original, templates, changes):
+def measure(consul, arguments, templates, changes, is_rare):
     with TemplateHost(consul) as host:
         prepare(host, consul, templates, 1 if templates == 1 else 10)
-        words = [original, *host.source, "-config", host.conf] if original else host.arguments("-log-level=err")
+        words = arguments(host, templates)
         began, agent = time.monotonic(), subprocess.Popen(words)
         try:
             until(300, "all files exist", lambda: len(glob.glob(f"{host.out}/*")) == templates)
             first_s = time.monotonic() - began
-            time.sleep(3)
+            time.sleep(6)  # the agent saves its keys after 5 s
             renames, before, times = Renames(host.out, f"file{templates - 1}"), cpu_ms(agent.pid), []
             for i in range(changes):
-                times.append(change(consul or host, renames, f"/app/{templates - 1}/0", str(i)))
-                time.sleep(0.15)  # the original pauses for up to 100 ms between two answers
+                key = f"/app/{templates - 1}/{i if is_rare else 0}"
+                times.append(change(consul or host, renames, key, str(i)))
+                time.sleep(0.5 if is_rare else 0.15)  # the original pauses for up to 100 ms between two answers
             put, file = map(statistics.median, zip(*times))
             os.close(renames.fd)
             return (f"{put:6.2f} {file:7.2f} {file / put:8.2f} {(cpu_ms(agent.pid) - before) / changes:7.2f} "
-                    f"{first_s:7.2f} {rss_mb(agent.pid):6.0f}")
+                    f"{first_s:7.2f} {before / 1000:6.2f} {rss_mb(agent.pid):6.0f}")
         finally:
             end_process(agent, 2)
 
@@ -72,14 +84,21 @@ def main():
     parser.add_argument("--templates", type=int, nargs="+", default=[1, 1000])
     parser.add_argument("--changes", type=int, default=50)
     parser.add_argument("--original", metavar="PROGRAM")
+    parser.add_argument("--confd", metavar="PROGRAM")
+    parser.add_argument("--rare", action="store_true")
     args = parser.parse_args()
-    sides.say("templates                    put ms file ms file/put  CPU ms start s RSS MB")
+    sides.say("templates                    put ms file ms file/put  CPU ms start s  CPU s RSS MB")
     with Consul(on_disk=True, limits={"http_max_conns_per_client": 2 * max(args.templates) + 200}) as consul:
-        rows = [("agent on Consul", consul, None), ("agent on Decree", None, None)]
-        rows += [("original on Consul", consul, args.original)] if args.original else []
+        rows = [(f"agent on {name}", store, lambda host, _: host.arguments("-log-level=err"))
+                for name, store in (("Consul", consul), ("Decree", None))]
+        if args.original:
+            rows.append(("original on Consul", consul,
+                         lambda host, _: [args.original, *host.source, "-config", host.conf]))
+        if args.confd:
+            rows.append(("confd on Consul", consul, lambda host, n: confd_arguments(args.confd, host, n)))
         for templates in args.templates:
-            for name, store, original in rows:
-                sides.say(f"{templates:9} {name:18} {measure(store, original, templates, args.changes)}")
+            for name, store, arguments in rows:
+                sides.say(f"{templates:9} {name:18} {measure(store, arguments, templates, args.changes, args.rare)}")
 
 
 if __name__ == "__main__":
