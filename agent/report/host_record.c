@@ -118,7 +118,8 @@ static void list_facts(struct strbuf *out, const struct host_record_service *s)
     list_texts(out, s->keys, s->n_keys);
     list_texts(out, s->live.scopes, s->live.n);
     list_texts(out, s->own.scopes, s->own.n);
-    json_object_foreach (s->key_counts, range, count) {
+    json_object_foreach(s->key_counts, range, count)
+    {
         json_int_t n = json_integer_value(count);
 
         list_text(out, range);
