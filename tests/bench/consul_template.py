@@ -63,13 +63,13 @@ def measure(consul, arguments, templates, changes, is_rare):
         words = arguments(host, templates)
         began, agent = time.monotonic(), subprocess.Popen(words)
         try:
-            until(300, "all files exist", lambda: len(glob.glob(f"{host.out}/*")) == templates)
+            until(300, "all files exist", lambda: len(glob.glob(f"{host.out}/*")) == templates, 0.05)
             first_s = time.monotonic() - began
             time.sleep(6)  # the agent saves its keys after 5 s
             renames, before, times = Renames(host.out, f"file{templates - 1}"), cpu_ms(agent.pid), []
             for i in range(changes):
                 key = f"/app/{templates - 1}/{i if is_rare else 0}"
-                times.append(change(consul or host, renames, key, str(i)))
+                times.append(change(consul or host, renames, key, str(time.time())))
                 time.sleep(0.5 if is_rare else 0.15)  # the original pauses for up to 100 ms between two answers
             put, file = map(statistics.median, zip(*times))
             os.close(renames.fd)
