@@ -32,10 +32,13 @@ static bool find_majority(struct cli *cli)
 static int read_keys(struct cli *cli, const char *start, const char *end, bool keys_only,
     json_t **ret, struct err *reterr)
 {
-    return rpc_call(cli->rpc, V3_READ, "/kv/range",
-        json_pack("{s:o, s:o, s:b, s:b}", "key", v3_from_bytes(bytes_str(start)), "range_end",
-            v3_from_bytes(bytes_str(end)), "serializable", 1, "keys_only", keys_only),
+    int r = rpc_call(cli->rpc, V3_READ, "/kv/range",
+        json_pack("{s:o, s:o, s:b, s:b, s:i}", "key", v3_from_bytes(bytes_str(start)), "range_end",
+            v3_from_bytes(bytes_str(end)), "serializable", 1, "keys_only", keys_only, "limit",
+            HOST_PAGE_KEYS),
         ret, reterr);
+
+    return r != 0 ? r : host_pages_read(cli->rpc, *ret, end, true, reterr);
 }
 
 /* The name behind the prefix of the key; the caller's. */

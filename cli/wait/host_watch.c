@@ -43,6 +43,30 @@ const json_t *host_service(const json_t *host, const char *name)
     return NULL;
 }
 
+int host_pages_read(
+    struct rpc *rpc, json_t *first, const char *end, bool is_serializable, struct err *reterr)
+{
+    json_t *kvs = json_object_get(first, "kvs");
+    int r = 0;
+
+    for (bool more = v3_bool(first, "more"); more && r == 0;) {
+        _cleanup_free_ char *memory = NULL;
+        _cleanup_strbuf_ struct strbuf next = {0};
+        json_auto_t *page = NULL;
+
+        strbuf_append_bytes(
+            &next, v3_bytes(json_array_get(kvs, json_array_size(kvs) - 1), "key", &memory));
+        strbuf_append_char(&next, '\0');
+        r = rpc_call(rpc, V3_READ, "/kv/range",
+            json_pack("{s:o, s:o, s:i, s:b}", "key", v3_from_bytes(strbuf_bytes(&next)),
+                "range_end", v3_from_bytes(bytes_str(end)), "limit", HOST_PAGE_KEYS, "serializable",
+                is_serializable),
+            &page, reterr);
+        more = json_array_extend(kvs, json_object_get(page, "kvs")) == 0 && v3_bool(page, "more");
+    }
+    return r;
+}
+
 void host_watch_deinit(struct host_watch *w)
 {
     json_decref(w->hosts);
@@ -64,7 +88,8 @@ static json_t *for_both_ranges(const char *verb, json_t *options_consume)
 
 static int read_ranges(struct rpc *rpc, json_t **ret, struct err *reterr)
 {
-    json_t *reads = for_both_ranges("request_range", json_pack("{s:b}", "count_only", ret == NULL));
+    json_t *reads = for_both_ranges("request_range",
+        json_pack("{s:b, s:i}", "count_only", ret == NULL, "limit", HOST_PAGE_KEYS));
 
     return rpc_call(rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "success", reads), ret, reterr);
 }
@@ -95,6 +120,12 @@ static int begin(struct host_watch *w, struct err *reterr)
     json_auto_t *reply = NULL;
     int r = read_ranges(w->rpc, &reply, reterr);
 
+    for (size_t i = 0; i < 2 && r == 0; i++) {
+        const json_t *response = json_array_get(json_object_get(reply, "responses"), i);
+
+        r = host_pages_read(w->rpc, json_object_get(response, "response_range"),
+            i == 0 ? FLEET_HOSTS_END : FLEET_ALIVE_END, false, reterr);
+    }
     if (r != 0) {
         return r;
     }

@@ -27,4 +27,11 @@ json_t *host_parse(const json_t *kv);
 /* The line of a service, or NULL. host may be NULL. */
 const json_t *host_service(const json_t *host, const char *name);
 
+/* The limit of a read. The records of a large fleet would not arrive within a single timeout. */
+enum { HOST_PAGE_KEYS = 2000 };
+/* Appends the further pages, up to the key `end`, to the reply of such a read. They may be newer
+ * than the first page. Outcomes as rpc_call. */
+int host_pages_read(
+    struct rpc *rpc, json_t *first, const char *end, bool is_serializable, struct err *reterr);
+
 #endif

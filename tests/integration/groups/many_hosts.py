@@ -9,7 +9,7 @@ import shutil
 import ssl
 import unittest
 
-from cluster import decree, until
+from cluster import b64, decree, until
 from host_keys import join_hosts
 from secure import LIMIT_S, Agent, Lab
 
@@ -82,6 +82,18 @@ class ManyHosts(unittest.TestCase):
             self.assertRegex(shown, f"(?s)60 hosts, 20 silent, {sums}.*h09.*h59.*hosts are not listed")
             self.assertNotRegex(shown, "h10|h40")
             self.assertEqual([name for name in names if name not in piped], [])
+
+    def test_hosts_beyond_the_first_page_are_listed_and_awaited(self):
+        m1 = trust(*self.enterContext(Lab()).found())
+        names = [f"h{i:04}" for i in range(4100)]
+        record = b64('{"host": "h"}\n{"service": "a", "keys": ["/a"], "key_counts": {}, "state": "ok"}')
+        for first in range(0, len(names), 64):
+            m1.call("/v3/kv/txn", {"success": [{"request_put": {"key": b64(f"_decree/{top}/{name}"), "value": record}}
+                                               for name in names[first:first + 64] for top in ("hosts", "alive")]})
+        self.assertIn("4100 hosts, 4100 ok", m1.root("hosts")[-100:])
+        done = m1.attempt("put", "/a", "1", "--wait", "--wait-timeout", "1s", "-o", "json")
+        rows = json.loads(done.stdout)["arrival"]["hosts"]
+        self.assertTrue([row["host"] for row in rows if row["state"] == "waiting"] == names)
 
 
 if __name__ == "__main__":
