@@ -478,7 +478,7 @@ static void program_help(void)
         "  3  no endpoint could serve the request: unreachable, timed out or without a leader\n"
         "  4  refused by the server\n"
         "  5  a failure on this host\n"
-        "  6  the change is written, but a host has refused it, or it is held\n"
+        "  6  a host has refused the written change or the plan of an apply, or it is held\n"
         "  7  the change is written, but has not reached all hosts in time\n"
         "\n"
         "\"decree help COMMAND\" explains a command.\n");

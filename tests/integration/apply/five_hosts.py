@@ -43,7 +43,7 @@ class FiveHosts(unittest.TestCase):
                       f"decree put /lb/backends/web3 {webs[2].address}:8080")
             until(LIMIT_S, "all hosts report", lambda: first.run(
                 "decree get --prefix _decree/hosts/").stdout.count('"takes_site"') == 4, 0.1)
-            print(first.run(APPLY).stdout)
+            first.run(APPLY)
             await_greeting(webs[0], "hello from web1")
             until(LIMIT_S, "HAProxy has seen its backend", lambda: first.run(
                 f"curl -sk https://{lb.address}:8443/").stdout == "good day from web3\n", 0.1)
