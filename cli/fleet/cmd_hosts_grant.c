@@ -61,8 +61,7 @@ static int run_grant(struct cli *cli, const struct args *args)
         return cmd_fail(g.outcome, &g.err);
     }
     user = text_escaped(bytes_str(found));
-    return cmd_say(cli,
-        json_pack("{s:s, s:s, s:O}", "user", found, "role", g.role, "prefix", utf8),
+    return cmd_say(cli, json_pack("{s:s, s:s, s:O}", "user", found, "role", g.role, "prefix", utf8),
         "The user %s may read %s and take part in its rollouts, by the role %s.\n", user, prefix,
         g.role);
 }

@@ -109,9 +109,8 @@ TEST(relays, the_comparison_ignores_the_key_and_relays_outvote_no_voter)
     assert_false(replica_is_suspect(voter, voter->id));
     assert_true(replica_is_suspect(voter, s.members[1].id));
     assert_true(replica_is_suspect(voter, s.members[2].id));
-    set = (struct sim_call){.call = {.kind = STORE_PUT,
-                                .put.key = BYTES_LITERAL("/a"),
-                                .by = {.user = AUTH_ROOT}}};
+    set = (struct sim_call){
+        .call = {.kind = STORE_PUT, .put.key = BYTES_LITERAL("/a"), .by = {.user = AUTH_ROOT}}};
     set.call.by.auth_revision = auth_revision(voter->auth);
     assert_int_equal(sim_call(&s, leader, &set), 0);
     assert_false(store_alarm_is_active(voter, STORE_ALARM_CORRUPT));
