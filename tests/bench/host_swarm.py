@@ -21,7 +21,7 @@ import time
 from simulated_agents import (ACK, DATA, END_HEADERS, END_STREAM, HEADERS, PLAN, PULSE_S, RANGES, SETTINGS,
                               WATCHES, WINDOW_UPDATE, field, put)
 
-RST_STREAM, CANCEL, TASKS_PER_POLL, MOVE_S = 3, 8, 50, 3
+RST_STREAM, CANCEL, TASKS_PER_POLL, MOVE_S, RENEWAL_S = 3, 8, 50, 3, 20
 VARINT = rb"[\x80-\xff]*[\0-\x7f]"
 REVISION = re.compile(rb"\n.\x08%s\x10%s\x18(%s)" % (VARINT, VARINT, VARINT), re.DOTALL)
 READ_ALL = b"".join(field(2, field(1, keys)) for keys in RANGES)
@@ -164,7 +164,7 @@ class SwarmHost:
             yield self.report(link, revision_of(news), lease)
             yield link.post("KV/Put", put(f"_decree/turns{self.swarm.group}/hosts/~ {self.name}", self.name, lease))
             self.lease = lease
-        self.swarm.ready.append((link, self.idle(link), None))
+        self.swarm.ready.extend((link, task(link), None) for task in (self.idle, self.renew))
         self.swarm.connected[self] = time.monotonic()
         while True:
             value = self.swarm.value
@@ -197,15 +197,19 @@ class SwarmHost:
             link.cancel(stream)
         return stream.heard_at
 
+    def renew(self, link):
+        """Waits for no reply: in a busy swarm each wait takes seconds, and the lease would end."""
+        yield random.uniform(0, RENEWAL_S)
+        while True:
+            link.post("Lease/LeaseKeepAlive", field(1, self.lease))
+            yield RENEWAL_S
+
     def idle(self, link):
-        renewal = field(1, self.lease)
         yield random.uniform(0, PULSE_S)
-        for pulse in itertools.count(random.randrange(4)):
+        for pulse in itertools.count(random.randrange(2)):
             yield link.post("KV/Range", PULSE)
             if pulse % 2:
                 yield link.post("Cluster/MemberList", b"")
-            if pulse % 4 == 0:
-                yield link.post("Lease/LeaseKeepAlive", renewal)
             yield PULSE_S
 
 
