@@ -103,6 +103,7 @@ static int on_verified(int ok, X509_STORE_CTX *check)
         (error == X509_V_ERR_CERT_HAS_EXPIRED && ignores_expiry &&
             X509_STORE_CTX_get_error_depth(check) == 0)) {
         X509_STORE_CTX_set_error(check, X509_V_OK);
+        ERR_clear_error(); /* SSL_get_error would take it for a failure of the next read */
         return 1;
     }
     return ok;

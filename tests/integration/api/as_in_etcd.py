@@ -77,8 +77,8 @@ class Logins(unittest.TestCase):
                 (second / "both").write_bytes(b"".join(cas))
                 trust = f"--trusted-ca-file={second}/both"
                 port = serve_tls(cluster, old, trust, f"--client-crl-file={old.path}.crl")
-                answers = [ask(port, "GET /version", None, tls)[0] for tls in clients]
-                self.assertEqual(answers, [200, 200, 0])
+                answers = [ask(port, "GET /version", None, tls)[0] for tls in clients * 10]
+                self.assertEqual(answers, [200, 200, 0] * 10)  # a request may come with its handshake, or later
 
     def test_a_token_in_use_outlives_a_later_unused_token(self):
         with Cluster(1, ["--auth-token-ttl=4", "--enable-v2", "--bcrypt-cost=4"]) as cluster:
