@@ -8,7 +8,8 @@ import pathlib
 import unittest
 
 from browser import CONTROL, ENTER, LIMIT_S, TAB, Browser, leave_host_network
-from cluster import until
+from cluster import b64, until
+from many_hosts import trust
 from secure import Agent, Lab, read
 
 MARKUP = "<img src=x onerror=alert(1)>"
@@ -179,6 +180,23 @@ class Page(unittest.TestCase):
         browser.click("Replace")
         browser.type("hunter3" + CONTROL + ENTER)
         until(LIMIT_S, "the secret is replaced", lambda: value(key) == "hunter3")
+
+    def test_a_troubled_host_beyond_the_first_page_comes_first(self):
+        n = int(os.environ.get("DECREE_HOSTS", 2100))
+        for top in ("hosts", "alive"):
+            self.addCleanup(member.root, "del", "--prefix", f"_decree/{top}/")
+        line = json.dumps({"service": "a", "keys": ["/a"], "key_counts": {}, "state": "ok", "dest": "x" * 240})
+        values = {"hosts": b64('{"host": "h"}' + f"\n{line}" * 5), "alive": b64("1")}
+        with trust(member).client() as client:
+            for first in range(0, n, 50):
+                client.call("/v3/kv/txn", {"success": [
+                    {"request_put": {"key": b64(f"_decree/{top}/h{i:05}"), "value": values[top]}}
+                    for i in range(first, first + 50) for top in values]})
+        member.root("del", f"_decree/alive/h{n - 1:05}")
+        log_in("ann")
+        browser.sees(f"h{n - 1:05}")
+        self.assertRegex(browser.text("body"), f"(?s)h{n - 1:05}.*h00000.*More hosts")
+        self.assertNotIn("h02000", browser.text("body"))
 
 
 if __name__ == "__main__":

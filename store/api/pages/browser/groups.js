@@ -4,7 +4,7 @@ const SITE_HOSTS = SITE + "hosts/", SITE_GROUPS = SITE + "groups/";
 const groupOfCurrent = key => key.match(/^_decree\/site\/groups\/([^/]+)\/current$/)?.[1];
 
 // Maps each host to its groups.
-const readMemberships = async () => new Map((await read(below(SITE_HOSTS))).kvs
+const readMemberships = async () => new Map((await readAll(below(SITE_HOSTS))).kvs
   .map(kv => [kv.key.slice(SITE_HOSTS.length), textsOf(recordOf(kv.value).groups)]));
 
 // Maps each group to the names of its services, if the user may read them.

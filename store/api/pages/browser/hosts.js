@@ -59,7 +59,7 @@ function serviceState(service, newest) {
 const mayReadHosts = () => may("read", below(HOSTS)) && may("read", below(ALIVE));
 
 async function readHosts() {
-  const [records, leases] = await Promise.all([read(below(HOSTS)), read(below(ALIVE), {keys_only: true})]);
+  const [records, leases] = await Promise.all([readAll(below(HOSTS)), readAll(below(ALIVE), {keys_only: true})]);
   const alive = new Set(leases.kvs.map(kv => kv.key.slice(ALIVE.length)));
   const hosts = records.kvs.map(kv => ({name: kv.key.slice(HOSTS.length), services: parseServices(kv.value),
     takesSite: recordOf(kv.value.split("\n", 1)[0]).takes_site === true}));

@@ -75,6 +75,18 @@ async function read(range, options) {
   return {kvs, more: reply.more, count: Number(reply.count ?? 0)};
 }
 
+// In pages, since a single reply with all hosts of a large fleet takes longer than a call may.
+async function readAll({from, to}, options) {
+  const kvs = [];
+  for (let more = true; more;) {
+    const page = await read({from, to}, {limit: 2000, ...options});
+    kvs.push(...page.kvs);
+    more = page.more;
+    from = kvs.at(-1)?.key + "\0";
+  }
+  return {kvs};
+}
+
 const readKey = async (key, options) => (await read(only(key), options)).kvs[0];
 
 const isUnchanged = (key, kv) => ({key: btoa(key), target: "MOD", result: "EQUAL", mod_revision: kv?.mod_revision ?? 0});

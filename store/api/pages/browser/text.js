@@ -31,7 +31,7 @@ const toArray = bytes => { // Uint8Array.from is too slow for the records of a f
   return array;
 };
 const fromArray = array => Array.from(array, n => String.fromCharCode(n)).join("");
-const utf8 = text => fromArray(new TextEncoder().encode(text));
+const utf8 = text => /[^\0-\x7f]/.test(text) ? fromArray(new TextEncoder().encode(text)) : text;
 const hex = bytes => bytes.replace(/./gs, c => "\\x" + c.charCodeAt(0).toString(16).padStart(2, "0"));
 
 const isBinary = bytes => bytes.includes("\0");
