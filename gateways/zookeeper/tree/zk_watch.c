@@ -143,9 +143,6 @@ static void fire_at(
     struct zk_watches *all, struct bytes at, unsigned kinds, const struct zk_notice *notice)
 {
     struct watched_path *p = find_path(all, at);
-    unsigned once = kinds & (ZK_WATCH_DATA | ZK_WATCH_CHILD);
-    /* A one-time watch tells no more than exists, which needs no right. */
-    const struct zk_notice for_all = {notice->event, notice->path, ZK_OPEN_ACL};
 
     if (p == NULL) {
         return;
@@ -155,9 +152,9 @@ static void fire_at(
 
         if ((w->kinds & kinds) != 0 && w->watcher->last_event != all->events) {
             w->watcher->last_event = all->events;
-            all->notify(w->watcher, (w->kinds & once) != 0 ? &for_all : notice);
+            all->notify(w->watcher, notice);
         }
-        end_kinds(all, w, once);
+        end_kinds(all, w, kinds & (ZK_WATCH_DATA | ZK_WATCH_CHILD));
     }
     free_if_unused(all, p);
 }

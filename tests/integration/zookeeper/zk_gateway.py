@@ -85,13 +85,13 @@ class TwoGateways(OnStore):
         self.assertEqual(session.call(z.GET, "/default", False)[0], b"1")
         self.assertIn("/_host/", self.a.log())
 
-    def test_a_watch_of_exists_needs_no_right(self):
+    def test_events_need_the_right_to_read(self):
         self.one.call(z.EXISTS, "/closed", True)
         self.two.create("/closed", acl=[(31, "digest", z.digest("ann:a"))])
-        self.assertEqual(self.one.news(), [(z.CREATED, "/closed")])
+        self.assertEqual(self.one.news(), [])
         self.one.call(z.EXISTS, "/closed", True)
         self.two.call(z.DELETE, "/closed", -1)
-        self.assertEqual(self.one.news(), [(z.DELETED, "/closed")])
+        self.assertEqual(self.one.news(), [])
 
     def test_a_large_buffer_with_a_small_rest_counts(self):
         self.one.sent.append((0, z.PING))
