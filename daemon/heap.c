@@ -4,28 +4,31 @@
 
 #ifdef DECREE_JEMALLOC
 
+#include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <jemalloc/jemalloc.h>
 
+#include "alloc.h"
 #include "log.h"
 
 /* The loop does nearly all allocations, and each further arena would keep pages of its own. */
 const char *malloc_conf = "narenas:1,dirty_decay_ms:2000";
 
 /* If the kernel does not overcommit, or a sandbox hides /proc/sys, jemalloc "decommits" free pages:
- * each hole becomes a mapping. At vm.max_map_count, malloc fails. Without this hook it uses
- * madvise. Blocks from 8 MiB on have another arena, but they are few. */
+ * each hole becomes a mapping. At vm.max_map_count, malloc fails. There the pages only get
+ * MADV_FREE. Blocks from 8 MiB on have another arena, but they are few.
+ *
+ * Do not set extent hooks instead: with them, jemalloc 5.3 deadlocks in its background thread. */
 void heap_init(void)
 {
-    static extent_hooks_t hooks;
-    extent_hooks_t *usual, *ours = &hooks;
-    size_t size = sizeof(extent_hooks_t *);
+    _cleanup_close_ int fd = open("/proc/sys/vm/overcommit_memory", O_RDONLY | O_CLOEXEC);
+    ssize_t never = -1;
+    char mode = 0;
 
-    if (mallctl("arena.0.extent_hooks", &usual, &size, NULL, 0) == 0) {
-        hooks = *usual;
-        hooks.decommit = NULL;
-        (void)mallctl("arena.0.extent_hooks", NULL, NULL, &ours, size);
+    if (read(fd, &mode, 1) != 1 || mode == '2') {
+        (void)mallctl("arena.0.muzzy_decay_ms", NULL, NULL, &never, sizeof(never));
     }
 }
 
