@@ -5,7 +5,9 @@
 #include "fleet.h"
 #include "overview.h"
 #include "plan_keys.h"
+#include "replace.h"
 #include "scope.h"
+#include "shell_word.h"
 #include "v3.h"
 
 enum {
@@ -198,7 +200,10 @@ static void add_note(struct strbuf *out, const char *host, const json_t *row)
         CELL_WIDTH_MAX, service, NOTE_BYTES_MAX, note);
 
     if (note[0] != '\0') {
-        text_escape(out, bytes_str(line));
+        _cleanup_free_ char *word = shell_word(host), *named = xasprintf("--plan %s ", word);
+        _cleanup_free_ char *filled = text_replace(line, "--plan HOST ", named);
+
+        text_escape(out, bytes_str(filled));
         strbuf_append_char(out, '\n');
     }
 }
