@@ -38,7 +38,8 @@ def wait_listed(cluster):
         table = member.ask("/v3/cluster/member/list", {})
         return table and urls == {m["name"]: m["peerURLs"] for m in table["members"]}
     for member in cluster.members:
-        until(20, f"{member.name} lists {urls}", lambda m=member: listed(m))
+        # After a refused update, a follower has waited for four election timeouts.
+        until(60, f"{member.name} lists {urls}", lambda m=member: listed(m))
 
 
 class MovedMembers(unittest.TestCase):
