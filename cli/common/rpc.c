@@ -234,7 +234,7 @@ static int outcome_of(const struct rpc_answer *a, struct err *reterr)
 
 /* ---- calls ---- */
 
-int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume,
+static int call_once(struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume,
     json_t **ret, struct err *reterr)
 {
     _cleanup_(rpc_answer_deinit) struct rpc_answer a = {.kind = kind, .is_foreign = c->is_foreign};
@@ -254,6 +254,25 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
         *ret = TAKE_PTR(a.reply);
     }
     return outcome_of(&a, reterr);
+}
+
+/* A member that has just joined or started tells its version within a second. Until then the other
+ * members refuse new formats (store/node/node_format.c), and write nothing. */
+int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume,
+    json_t **ret, struct err *reterr)
+{
+    enum { PAUSE_MS = 250, PAUSES_MAX = 6 };
+    json_auto_t *request = request_consume;
+
+    for (unsigned pauses = 0;; pauses++) {
+        _cleanup_err_ struct err e = {0};
+        int r = call_once(c, kind, path, json_incref(request), ret, &e);
+
+        if (r != V3_REFUSED || strstr(e.text, "a member is down or runs version") == NULL ||
+            pauses == PAUSES_MAX || rpc_idle(c, PAUSE_MS) != 0) {
+            return r != 0 ? err_set(reterr, r, "%s", e.text) : 0;
+        }
+    }
 }
 
 int rpc_write_large(struct rpc *c, json_t *txn_consume, json_t **ret, struct err *reterr)

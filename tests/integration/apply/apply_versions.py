@@ -7,6 +7,7 @@ import subprocess
 import unittest
 
 from cluster import environment, program
+from secure import Lab
 from site_lab import SiteLab
 
 
@@ -124,3 +125,11 @@ class Versions(unittest.TestCase):
         lab.run("site", "revert", "3")
         self.assertEqual((lab.value("/web/a"), lab.run("site", "diff", "22", str(lab.site))), ("3", ""))
         self.assertIn("+text 3", lab.run("site", "diff", code=1))
+
+
+class NewCluster(unittest.TestCase):
+    def test_the_first_group_may_follow_a_join_at_once(self):
+        with Lab() as lab:
+            first, = lab.found()
+            lab.newcomer("m2").up("--join", first.token(), "--heartbeat-interval=1000", "--election-timeout=5000")
+            self.assertIn("--services-from-store", first.root("token", "create", "--agent", "--group", "web"))

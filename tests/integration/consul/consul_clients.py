@@ -10,6 +10,7 @@ import pathlib
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import types
 import unittest
@@ -18,6 +19,7 @@ import urllib.request
 from cluster import NO_ANSWER, Cluster, end_process, environment, free_ports, program, until
 from consul_lab import ENABLED, LIMIT_S, Api, add_user, enable_auth, needs, run
 
+sys.path.append("/usr/lib/python3/dist-packages")  # consul2, also for another Python than Debian's
 POSTGRES = max(glob.glob("/usr/lib/postgresql/*/bin"), default="/usr/lib/postgresql")
 
 
