@@ -41,9 +41,12 @@ class Upgrade(unittest.TestCase):
         lab.found()
         token = trust(new).token("--agent", "--read", LONG_PREFIXES)
         join_hosts([new], token, [f"h{i}" for i in range(22)])
-        with self.assertRaises(Refused):
-            join_hosts([new], token, ["later0"])
-        self.assertIn("upgrade the old member", new.log())
+
+        def names_the_old_member():  # it counts as silent until its first report
+            with self.assertRaises(Refused):
+                join_hosts([new], token, ["later0"])
+            return "upgrade the old member" in new.log()
+        until(60, "the refusal names its cause", names_the_old_member, 0.5)
         self.assertEqual(old.root("user", "list").count("host:"), 22)
         old.kill9()
         del old.command
