@@ -9,7 +9,7 @@ decree_library(base
         os/shell_word.c os/thread.c
         tls/joining.c
         keys/path_clean.c keys/scope.c keys/secret_keys.c
-    PRIVATE_LIBS Threads::Threads)
+    PRIVATE_LIBS Threads::Threads PkgConfig::INIH)
 decree_library(notify SOURCES os/notify.c LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
 # TLS apart from the rest of base: most programs do without OpenSSL.
 decree_library(cert SOURCES tls/cert.c tls/seal.c LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO)

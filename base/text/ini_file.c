@@ -1,11 +1,13 @@
-/* The reader cuts its copy of the text into lines and names. It leaves each value as written, since
- * only the caller knows whether it is a command. inih cannot make this difference, and its options
- * at run time exist only in Debian's build. */
+/* inih reads the pairs. Each value stays as written, since only the caller knows whether it is a
+ * command. Headers are read here: inih cuts them at 49 bytes, and reports no empty section.
+ *
+ * Only Debian's inih has options at run time, so this file needs none. */
 #include "ini_file.h"
 
 #include <ctype.h>
 #include <errno.h>
 #include <fnmatch.h>
+#include <ini.h>
 
 #include "saved_text.h"
 
@@ -79,16 +81,58 @@ static int read_section(struct ini *ini, char *line, struct err *reterr)
     return INI_SECTION;
 }
 
+/* A line on its way through inih, whose buffer may be shorter. */
+struct feed {
+    char *piece, *next; /* in the line */
+    const char *copy;   /* of the piece, in the buffer */
+    char *value;        /* in the line, once it is found */
+};
+
+/* A letter stands before each piece, and for each semicolon. So inih sees no header, no comment and
+ * no continued value in it. */
+static char *give_piece(char *buffer, int room, void *data)
+{
+    struct feed *f = data;
+    size_t len = strnlen(f->next, (size_t)room - 4);
+
+    if (len == 0 || f->value != NULL) {
+        return NULL;
+    }
+    f->piece = f->next;
+    f->next += len;
+    f->copy = buffer + 1;
+    (void)snprintf(buffer, (size_t)room, "x%.*s", (int)len, f->piece);
+    for (char *c = strchr(buffer, ';'); c != NULL; c = strchr(c, ';')) {
+        *c = 'x';
+    }
+    return buffer;
+}
+
+static int take_pair(
+    void *data, const char *section _unused_, const char *name _unused_, const char *value)
+{
+    struct feed *f = data;
+
+    f->value = value != NULL ? f->piece + (value - f->copy) : NULL;
+    return 1;
+}
+
 static int read_pair(struct ini *ini, char *line, struct err *reterr)
 {
-    bool is_url = strncmp(line + strcspn(line, "=:"), "://", 3) == 0;
+    struct feed f = {.next = line};
 
-    ini->name = trim(strsep(&line, "=:"));
-    ini->raw = line;
-    return line != NULL && ini->name[0] != '\0' && !is_url
-        ? INI_PAIR
-        : refuse(ini, "this is neither [section] nor name = value; write each value in one line",
-              reterr);
+    (void)ini_parse_stream(give_piece, &f, take_pair, &f); /* fails for a piece of a long name */
+    while (f.value != NULL && isspace((unsigned char)f.value[-1])) {
+        f.value--; /* a blank before # makes it a comment */
+    }
+    if (f.value == NULL || f.value - 1 == line || strncmp(f.value - 1, "://", 3) == 0) {
+        return refuse(ini,
+            "this is neither [section] nor name = value; write each value in one line", reterr);
+    }
+    f.value[-1] = '\0';
+    ini->name = trim(line);
+    ini->raw = f.value;
+    return INI_PAIR;
 }
 
 int ini_next(struct ini *ini, struct err *reterr)
@@ -180,7 +224,8 @@ int ini_value(struct ini *ini, struct ini_value *ret, struct err *reterr)
     return 0;
 }
 
-/* The value as inih read it, if it differs from v, and names a file with this suffix. */
+/* The value as earlier releases read it, if it differs from v, and names a file with this suffix.
+ */
 static char *former_value(const struct ini *ini, struct ini_value v, const char *suffix)
 {
     struct bytes raw = bytes_str(ini->raw);
