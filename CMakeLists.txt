@@ -188,7 +188,7 @@ function(decree_fuzzer name)
     endif()
 endfunction()
 
-foreach(folder base store/raft store/mvcc store/auth store/wal store/peer store store/replica store/node store/http
+foreach(folder base fleet store/raft store/mvcc store/auth store/wal store/peer store store/replica store/node store/http
         store/api store/api/consul store/journal store/lock templates hooks client client/mirror client/catalog
         agent cli daemon gateways/common gateways/dns gateways/consul gateways/zookeeper packaging tests)
     if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)

@@ -1,4 +1,4 @@
-set(layers files config rollout render change report site .)
+set(layers files config rollout cycle render site source change report plan .)
 
 # Also for decreed-trial, a small program that starts quickly: it needs libc only.
 decree_library(trial
@@ -15,28 +15,30 @@ decree_library(services
 # The agent knows the store only through the v3 protocol: nothing of store/ is linked here.
 decree_library(agent
     SOURCES
-        files/drift.c
+        files/drift.c files/state_dir.c
         rollout/consent.c rollout/inputs.c rollout/rollout.c rollout/rollout_change.c
-        rollout/rollout_news.c rollout/rollout_past.c rollout/rollout_record.c rollout/rollout_rules.c
+        rollout/rollout_host.c rollout/rollout_news.c rollout/rollout_past.c rollout/rollout_rules.c
         rollout/rollout_txn.c rollout/rollout_verdicts.c rollout/rollout_wait.c rollout/service_inputs.c
-        render/local_values.c render/lookups.c render/minimums.c render/preview.c render/readset.c
-        render/marks.c render/mask.c render/service_render.c
-        change/change.c change/change_tests.c change/reconciler.c change/reconciler_check.c
-        change/reconciler_cycle.c change/reconciler_shrink.c change/reconciler_values.c
-        change/reconciler_step.c change/reconciler_turn.c change/reconciler_verdict.c
-        change/reconciler_secrets.c change/service_command.c
-        render/settings.c render/view.c change/reconciler_growth.c change/sieve.c
-        report/host_record.c report/pace.c report/plan_files.c report/plan_service.c report/reporter.c
-        agent.c agent_client.c agent_config.c agent_rights.c agent_services.c agent_status.c planner.c
+        cycle/attempt.c cycle/cycle.c cycle/cycle_status.c cycle/cycle_values.c cycle/finding.c
+        cycle/recheck.c cycle/turn.c
+        render/local_values.c render/lookups.c render/marks.c render/mask.c render/minimums.c
+        render/preview.c render/readset.c render/service_render.c render/settings.c render/view.c
         site/host_site.c site/site_proposal.c site/site_read.c
-        agent_origin.c agent_site.c agent_why.c agent_consul.c agent_exec.c agent_signals.c witness.c
-    LIBS decree_consul_mirror decree_notify decree_services decree_tree
+        source/feed.c source/origins.c source/rights.c source/site_follower.c source/source.c
+        source/store_link.c source/witness.c
+        change/change.c change/change_tests.c change/check_run.c change/file_job.c
+        change/instance_check.c change/kept_values.c change/renderer.c change/runner.c
+        change/service_command.c change/service_facts.c change/service_set.c change/shrink_guard.c
+        change/sieve.c
+        report/host_status.c report/pace.c report/reporter.c
+        plan/plan_files.c plan/plan_service.c plan/planner.c plan/why.c
+        agent_life.c readiness.c signals.c
+    LIBS decree_consul_mirror decree_fleet decree_notify decree_services
     PRIVATE_LIBS decree_cert resolv)
 
 decree_unit_test(agent_mirror LIBS decree_agent)
 decree_unit_test(bundles LIBS decree_agent)
 decree_unit_test(change LIBS decree_agent)
-decree_unit_test(host_record LIBS decree_agent)
 decree_unit_test(mask LIBS decree_agent)
 decree_unit_test(pace LIBS decree_agent)
 decree_unit_test(rollout_rules LIBS decree_agent)
@@ -52,3 +54,8 @@ decree_fuzzer(inputs LIBS decree_agent)
 decree_fuzzer(rollout LIBS decree_agent)
 decree_fuzzer(service LIBS decree_agent)
 decree_fuzzer(toml LIBS decree_agent)
+
+decree_test(agent_layout DIRECTORY ${CMAKE_SOURCE_DIR} COMMAND ${CMAKE_SOURCE_DIR}/tests/layout agent fleet)
+decree_test(agent_circles NEEDS decree_agent COMMAND ${CMAKE_SOURCE_DIR}/tests/circles
+    $<TARGET_FILE:decree_agent> ${CMAKE_CURRENT_SOURCE_DIR}
+    --allow rollout.c,rollout_news.c,rollout_past.c,rollout_wait.c)

@@ -97,4 +97,9 @@ static inline size_t list_count(const struct list *head)
     for (struct list *it = (head)->next, *it##_next = it->next; it != (head);                      \
          it = it##_next, it##_next = it->next)
 
+/* Declares `type *x` for each entry with the member `link`. The body must not remove it. */
+#define list_for_each_entry(x, head, type)                                                         \
+    for (struct type *x = list_entry((head)->next, struct type, link); &x->link != (head);         \
+         x = list_entry(x->link.next, struct type, link))
+
 #endif

@@ -6,7 +6,7 @@ decree_library(cli
     SOURCES
         common/command_line.c common/commands.c common/login.c common/rpc.c common/selection.c
         common/table.c common/this_host.c common/secret_marks.c
-        wait/arrival.c wait/arrival_rules.c wait/awaited_write.c wait/host_watch.c
+        wait/arrival.c wait/awaited_write.c wait/host_watch.c
         keys/cmd_kv.c keys/cmd_lease.c keys/cmd_log.c keys/cmd_txn.c keys/cmd_watch.c
         keys/cmd_secret.c keys/txn_parse.c keys/txn_text.c
         trees/bbolt.c trees/changes.c trees/changes_commit.c trees/cmd_edit.c trees/cmd_tree.c
@@ -17,7 +17,7 @@ decree_library(cli
         catalog/cmd_announce.c catalog/cmd_catalog.c
         fleet/cmd_agent.c fleet/cmd_hosts.c fleet/cmd_plan.c fleet/cmd_rollout.c fleet/fleet.c
         fleet/cmd_hosts_forget.c fleet/cmd_hosts_grant.c fleet/lag.c fleet/lone_hosts.c
-        fleet/plan_answers.c fleet/plan_ask.c fleet/reverts.c fleet/cmd_why.c fleet/why_ask.c
+        fleet/plan_answers.c fleet/plan_ask.c fleet/reverts.c fleet/rollouts.c fleet/cmd_why.c fleet/why_ask.c
         fleet/cmd_group.c fleet/cmd_group_hosts.c fleet/grant.c fleet/groups.c fleet/overview.c
         cluster/cmd_auth.c cluster/cmd_maintenance.c cluster/cmd_member.c cluster/cmd_replace.c
         cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c
@@ -27,13 +27,12 @@ decree_library(cli
         site/cmd_site.c site/site.c site/site_diff.c site/site_directory.c site/site_keep.c
         site/site_values.c site/versions.c
         command_table.c
-    LIBS decree_client decree_tree
+    LIBS decree_client decree_fleet
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_zk_format PkgConfig::CRYPTO PkgConfig::YAML)
 decree_executable(decree SOURCES complete.c decree.c LIBS decree_cli)
 
 decree_unit_test(cli LIBS decree_cli)
 decree_unit_test(slot LIBS decree_cli)
-decree_fuzzer(arrival LIBS decree_cli)
 decree_fuzzer(cli_txn LIBS decree_cli)
 decree_fuzzer(consul_export LIBS decree_cli)
 decree_fuzzer(etcd_snapshot LIBS decree_cli)

@@ -82,6 +82,12 @@ static bool in_group(struct render *r, const struct call *c, struct value *ret)
     return true;
 }
 
+static bool stamp(struct render *r, const struct call *c _unused_, struct value *ret)
+{
+    *ret = value_string(bytes_str(r->env->stamp != NULL ? r->env->stamp : "{{stamp}}"));
+    return true;
+}
+
 const struct function functions_host[] = {
     {"hostname", "", host_name, 0},
     {"hostAddress", "", host_address, 0},
@@ -89,6 +95,7 @@ const struct function functions_host[] = {
     {"hostLabels", "", host_labels, 0},
     {"hostGroups", "", host_groups, 0},
     {"inGroup", "s", in_group, 0},
+    {"stamp", "", stamp, 0},
     {"include", "sv.", function_include, true},
     {"byTag", "L", function_by_tag, 0},
     {"indent", "is", function_indent, false},

@@ -110,6 +110,7 @@ struct template_env {
     /* For `service` with a bare name in quotes: fewer healthy instances fail with -ENODATA. */
     unsigned instances_min;
     const char *datacenter; /* NULL: "dc1" */
+    const char *stamp;      /* NULL: the call stays as it is written, for a later replacement */
     /* TEMPLATE_CONSUL asks before each read whether get and walk know this key or prefix yet. If
      * not, the render goes on with an empty value, and the caller discards its result. NULL:
      * always. */

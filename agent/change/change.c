@@ -259,6 +259,7 @@ static int remember(struct change *c, bool is_owed, struct err *reterr)
     struct service_record next = {.revision = c->revision,
         .taken_ms = r->taken_ms,
         .is_owed = is_owed,
+        .stamp = c->stamp,
         .refusal = xstrdup("")};
     int rc;
 
@@ -289,7 +290,8 @@ static bool is_remembered(const struct change *c, const struct change_file *f)
 
 static int finish_same(struct change *c, struct err *reterr)
 {
-    bool is_known = c->record.n_files == c->n && c->record.revision != 0;
+    bool is_known = c->record.n_files == c->n && c->record.revision != 0 &&
+        strcmp(c->record.stamp.text, c->stamp.text) == 0;
     int rc = 0;
 
     for (size_t i = 0; i < c->n && rc == 0; i++) {
@@ -354,6 +356,9 @@ int change_stage(struct change *c, struct err *reterr)
     rc = rc == 0 ? compare(c, reterr) : rc;
     if (rc < 0) {
         return rc;
+    }
+    if (c->is_look && c->record.stamp.text[0] != '\0') { /* unedited files stay as they are */
+        c->stamp = c->record.stamp;
     }
     if (c->n_changed == 0) {
         return finish_same(c, reterr);

@@ -59,6 +59,7 @@ struct change {
     const struct service *s;      /* borrowed: its name, its sets and whether it has commands */
     struct change_file *files;    /* owned, sorted by dest; change_stage appends files to remove */
     size_t n;
+    struct digest_id stamp; /* of the files; empty if they have none */
     int64_t revision;     /* of the store, from which the files were rendered */
     bool is_stale;        /* rendered from what is remembered of the store */
     bool retries_refused; /* an operator asks: is_refused stays false */
@@ -78,7 +79,7 @@ struct change {
     bool is_refused;  /* the same commands have refused exactly these files before */
     bool is_first;    /* the service lacks all its files, so there is nothing to restore */
 
-    /* Private, but for `taken_ms` and `refusal`. */
+    /* Private, but for `taken_ms`, `refusal` and `stamp`. */
     struct service_record record;
     struct place_dir *dirs; /* owned */
     size_t n_dirs;

@@ -121,7 +121,7 @@ struct trial_file *change_trial_files(const struct change *c)
     return files;
 }
 
-struct change_file change_file_of(const struct rendered_file *f)
+static struct change_file change_file_of(const struct rendered_file *f)
 {
     return (struct change_file){.dest = f->dest,
         .set = f->file->each != NULL ? f->file->name : NULL,
@@ -131,4 +131,19 @@ struct change_file change_file_of(const struct rendered_file *f)
         .keeps_backup = f->file->keeps_backup,
         .makes_dir = f->file->makes_dir,
         .is_left_out = f->is_left_out};
+}
+
+struct change change_of(
+    const struct service *s, const struct rendered *r, const struct state_dir *dir)
+{
+    struct change c = {.services_fd = dir->services_fd,
+        .replaced_fd = dir->replaced_fd,
+        .s = s,
+        .files = xcalloc(r->n + 1, sizeof(*c.files)),
+        .stamp = r->stamp};
+
+    for (size_t i = 0; i < r->n; i++) {
+        c.files[c.n++] = change_file_of(&r->files[i]);
+    }
+    return c;
 }

@@ -4,6 +4,7 @@
 
 #include "change.h"
 #include "service_render.h"
+#include "state_dir.h"
 #include "trial.h"
 
 /* Whether the change takes away more than shrink_max of a file or of a set of files, or all lines
@@ -18,7 +19,8 @@ const struct command *change_check_of(
  * caller's. */
 struct trial_file *change_trial_files(const struct change *c);
 bool command_names_src(const struct command *c);
-/* The wanted file; it borrows from f. */
-struct change_file change_file_of(const struct rendered_file *f);
+/* A change to these files; it borrows from them. */
+struct change change_of(
+    const struct service *s, const struct rendered *r, const struct state_dir *dir);
 
 #endif

@@ -7,12 +7,13 @@
 #include "log.h"
 #include "manager.h"
 #include "outside.h"
+#include "replace.h"
 #include "service_impl.h"
 #include "unit_job.h"
 
 /* ---- the result ---- */
 
-static char *describe(const struct service_command *c, const struct hook_result *r)
+static char *describe(struct service_command *c, const struct hook_result *r)
 {
     _cleanup_free_ char *name = xasprintf("%s%s", c->s->name, c->is_plan ? ".plan" : "");
     struct strbuf text = {0};
@@ -40,9 +41,7 @@ static char *describe(const struct service_command *c, const struct hook_result 
     }
     rc = file_write_at(c->output_fd, name, r->output);
     if (rc == 0) {
-        strbuf_printf(&text, "; see %s/output/%s on this host", c->state_dir, name);
-        strbuf_printf(&text, ", or run decree why%s%s", c->is_plan ? " --plan HOST " : "",
-            c->is_plan ? c->s->name : "");
+        c->output_path = xasprintf("%s/output/%s", c->state_dir, name);
     } else {
         log_warn("cannot write the output of a command to %s/output/%s: %s", c->state_dir, name,
             strerror(-rc));
@@ -112,6 +111,12 @@ static char *helper_path(const char *name)
     return path[0] == '/' ? TAKE_PTR(path) : xstrdup("/proc/self/exe");
 }
 
+/* No service has the placeholder, so verify fails with files of an unknown stamp. */
+static const char *stamp_of(const struct service_command *c)
+{
+    return c->stamp.text[0] != '\0' ? c->stamp.text : SERVICE_STAMP_PLACEHOLDER;
+}
+
 /* The words of the command, after the words of the helpers that it needs. */
 static char **make_argv(const struct service_command *c, const struct command *command,
     const char *src, const char *dest)
@@ -132,12 +137,14 @@ static char **make_argv(const struct service_command *c, const struct command *c
         LIST_ADD(argv, n) = xstrdup(TRIAL_WORD);
     }
     for (char *const *words = command->argv; *words != NULL; words++) {
+        _cleanup_free_ char *text =
+            c->s->has_stamp ? text_replace(*words, SERVICE_STAMP, stamp_of(c)) : xstrdup(*words);
         struct strbuf word = {0};
 
-        if (src == NULL || strstr(*words, "{{") == NULL) {
-            strbuf_append_str(&word, *words);
+        if (src == NULL || strstr(text, "{{") == NULL) {
+            strbuf_append_str(&word, text);
         } else { /* was tried when the configuration was read */
-            (void)command_expand(*words, src, dest, &word, NULL);
+            (void)command_expand(text, src, dest, &word, NULL);
         }
         LIST_ADD(argv, n) = strbuf_take_cstr(&word);
     }
@@ -152,9 +159,10 @@ void service_command_start(struct service_command *c, const struct service *s,
     _cleanup_free_ char *name_var = xasprintf("DECREE_SERVICE=%s", s->name);
     _cleanup_free_ char *src_var = xasprintf("DECREE_SRC=%s", src != NULL ? src : "");
     _cleanup_free_ char *dest_var = xasprintf("DECREE_DEST=%s", dest != NULL ? dest : "");
-    const char *const env[] = {name_var, src != NULL ? src_var : NULL, dest_var, NULL};
+    _cleanup_free_ char *stamp_var = xasprintf("DECREE_STAMP=%s", stamp_of(c));
+    const char *const env[] = {stamp_var, name_var, src != NULL ? src_var : NULL, dest_var, NULL};
     _cleanup_close_ int list = trial != NULL ? trial_list(trial) : -1;
-    struct hook_spec spec = {.env = env,
+    struct hook_spec spec = {.env = s->has_stamp ? env : env + 1,
         .inherits = s->is_confd,
         .in_fd = MAX(list, 0), /* without a list the trial says so, and fails */
         .timeout_ms = command->timeout_ms,
@@ -162,7 +170,9 @@ void service_command_start(struct service_command *c, const struct service *s,
     char **argv;
 
     decree_assert(c->running == NULL && command->argv != NULL);
-    c->s = s;
+    service_command_deinit(c);
+    c->s = service_ref(s);
+    c->only_asks = unit_job_only_asks(command->argv);
     c->trial = trial;
     c->done = done;
     c->is_reload = command->argv == s->reload.argv;
@@ -178,6 +188,26 @@ void service_command_start(struct service_command *c, const struct service *s,
     spec.argv = (const char *const *)argv;
     c->running = hook_start(c->loop, &spec, on_hook, c);
     argv_free(argv);
+}
+
+bool service_command_is_running(const struct service_command *c)
+{
+    return c->running != NULL;
+}
+
+struct reason service_command_reason(const struct service_command *c)
+{
+    return (struct reason){.cause = c->found_stopped ? UNIT_JOB_STOPPED_TEXT : c->error,
+        .output_path = c->output_path};
+}
+
+/* systemd ends a job when the unit is ready. If the unit is not active afterwards, further tries
+ * would only keep it down for longer. */
+bool service_command_is_final(const struct service_command *c, const struct service *s)
+{
+    return (s->reload.argv != NULL && unit_job_is_named(s->reload.argv[0]) && c->only_asks &&
+               !c->has_no_result) ||
+        (c->program != NULL && program_recovers(c->program));
 }
 
 void service_command_cancel(struct service_command *c)
@@ -204,4 +234,6 @@ void service_command_deinit(struct service_command *c)
     decree_assert(c->running == NULL);
     free(c->error);
     c->error = NULL;
+    free(TAKE_PTR(c->output_path));
+    c->s = service_free(c->s);
 }

@@ -9,8 +9,10 @@
 
 #include <uv.h>
 
+#include "digest.h"
 #include "hook.h"
 #include "program.h"
+#include "reason.h"
 #include "service.h"
 #include "trial.h"
 
@@ -30,6 +32,7 @@ struct service_command {
     struct program *program; /* of exec mode, or NULL. A reload succeeds only if it lives on */
     bool always_signals;     /* the program, also after a reload command */
     struct program_request request; /* is_back is given */
+    struct digest_id stamp;         /* of the files that the command meets; may be empty */
 
     /* Found, until the next start. */
     bool ok;
@@ -38,23 +41,29 @@ struct service_command {
     bool found_stopped; /* ok, but only because the job spares a stopped unit */
     bool is_impossible; /* the trial's mounts could not be made; the command did not run */
     char *error;        /* owned; "exited with status 1"; NULL when ok */
+    char *output_path;  /* owned; where its output is, or NULL */
     uint64_t took_ms;
 
     /* Private. */
-    const struct service *s;
+    struct service *s; /* a reference */
     const struct trial *trial;
     bool is_job; /* of systemd (unit_job.h) */
-    bool is_reload, awaits_program;
+    bool is_reload, only_asks, awaits_program;
     struct hook *running;
     void (*done)(struct service_command *c);
 };
 
 /* Starts a command of s; done is called once, later, and never inside this call. src and dest are
  * the values of {{.src}} and {{.dest}}; NULL: braces stay as they are. trial: files that the
- * command shall see in their places; NULL: none. s and trial are borrowed until done. */
+ * command shall see in their places; NULL: none. trial is borrowed until done. */
 void service_command_start(struct service_command *c, const struct service *s,
     const struct command *command, const char *src, const char *dest, const struct trial *trial,
     void (*done)(struct service_command *c));
+bool service_command_is_running(const struct service_command *c);
+/* Why it has failed, or found_stopped. Borrowed until the next start. */
+struct reason service_command_reason(const struct service_command *c);
+/* After a failed verify of s: whether a repetition is useless. */
+bool service_command_is_final(const struct service_command *c, const struct service *s);
 /* Ends a check or a verification; done follows. Does nothing when none runs. */
 void service_command_cancel(struct service_command *c);
 /* Leaves a reload to itself, also beyond the end of this process. No done follows. */

@@ -180,6 +180,19 @@ static int check_keys(const char *path, const struct service *s, struct err *ret
     return 0;
 }
 
+static int check_stamp(const char *path, const struct service *s, struct err *reterr)
+{
+    for (char **word = s->verify.argv; !s->has_stamp && word != NULL && *word != NULL; word++) {
+        if (strstr(*word, SERVICE_STAMP) != NULL) {
+            return err_set(reterr, -EINVAL,
+                "%s: verify waits for " SERVICE_STAMP ", but no template of the service prints it; "
+                "let the program answer with " SERVICE_STAMP,
+                path);
+        }
+    }
+    return 0;
+}
+
 int loader_add_templates(struct loader *l, const char *path, struct service *s, struct err *reterr)
 {
     for (struct service_file *f = s->files; f < s->files + s->n_files; f++) {
@@ -201,7 +214,8 @@ int loader_add_templates(struct loader *l, const char *path, struct service *s, 
         s->digest = bytes_hash(bytes_make(digests, sizeof(digests)));
     }
     service_set_scopes(s);
-    return check_keys(path, s, reterr);
+    s->has_stamp = service_calls(s, "stamp");
+    return check_stamp(path, s, reterr) < 0 ? -EINVAL : check_keys(path, s, reterr);
 }
 
 void loader_free_templates(struct loader *l)

@@ -40,6 +40,7 @@ struct host_facts *host_facts_copy(const struct host_facts *h)
     for (size_t i = 0; i < h->n_groups; i++) {
         groups[i] = append(&at, h->groups[i]);
     }
+    copy->stamp_key = or_empty(h->stamp_key);
     copy->groups = groups;
     copy->n_groups = h->n_groups;
     return copy;

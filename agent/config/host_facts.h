@@ -13,6 +13,7 @@ struct host_facts {
     const char *const *groups; /* in the order in which their values count */
     size_t n_groups;
     const char *datacenter; /* of a Consul; empty: "dc1" */
+    const char *stamp_key;  /* state_dir.h; borrowed also by a copy, since it may be filled later */
 };
 
 /* Returns a single block for free(), without NULL texts. */

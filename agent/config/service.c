@@ -214,3 +214,13 @@ bool service_equal(const struct service *a, const struct service *b)
 {
     return strcmp(a->name, b->name) == 0 && a->digest == b->digest;
 }
+
+bool service_calls(const struct service *s, const char *function)
+{
+    for (size_t i = 0; i < s->n_files; i++) {
+        if (template_calls(s->files[i].template, function)) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -49,6 +49,11 @@ enum {
 /* Stands for the name of the host in keys and in dest. */
 #define SERVICE_HOST_NAME "{{.host}}"
 
+/* Stands for the stamp of the files in a command. */
+#define SERVICE_STAMP "{{stamp}}"
+/* The stamp where its key is unknown, as in a preview by another user. */
+#define SERVICE_STAMP_PLACEHOLDER "0000000000000000"
+
 /* A section [file NAME] or [files NAME], or a file of confd. */
 struct service_file {
     char *name; /* of the section, or the path of confd's file; no two of a service are equal */
@@ -129,7 +134,10 @@ struct service {
     uint64_t quiet_max_ms; /* ... but not longer than this */
     struct announce_spec announce;
     struct rollout_policy rollout;
-    uint64_t settle_ms; /* a host in its turn verifies again after this time */
+    uint64_t settle_ms; /* a host in its turn verifies again after this time; 0: as other hosts */
+    uint64_t second_verify_ms;   /* other hosts verify again after this time; 0: they do not */
+    uint64_t verify_interval_ms; /* the longest time between two later runs; 0: there are none */
+    bool has_stamp;              /* a template prints it */
     char *order;        /* owned; the label of this host in the order of a rollout, or NULL */
     unsigned shrink_max_percent; /* refuses a file with a larger loss of lines; 100:
                                     never refused */
@@ -182,6 +190,9 @@ size_t service_layer_of(const struct service *s, struct bytes key);
 /* The key without its layer. */
 struct bytes service_setting_of(const struct service *s, struct bytes key);
 void service_scopes_clear(struct service_scopes *list);
+
+/* Whether a template of the service names this function. */
+bool service_calls(const struct service *s, const char *function);
 
 /* Keeps s until a further service_free. */
 struct service *service_ref(const struct service *s);

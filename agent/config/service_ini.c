@@ -12,7 +12,7 @@
 #include "service_ini.h"
 #include "unit_job.h"
 
-enum { SHRINK_MAX_PERCENT = 50 };
+enum { SHRINK_MAX_PERCENT = 50, SECOND_VERIFY_MS = 1000, VERIFY_INTERVAL_MS = 60 * 1000 };
 
 /* ---- sections ---- */
 
@@ -322,6 +322,8 @@ int service_parse_ini(const char *name, const char *path, struct bytes text,
     int rc;
 
     p.s.verify.timeout_ms = VERIFY_TIMEOUT_MS;
+    p.s.second_verify_ms = SECOND_VERIFY_MS;
+    p.s.verify_interval_ms = VERIFY_INTERVAL_MS;
     p.s.shrink_max_percent = SHRINK_MAX_PERCENT;
     p.s.quiet_max_ms = UINT64_MAX;
     service_ini_set_group(&p, text);

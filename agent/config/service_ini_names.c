@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "duration.h"
+#include "replace.h"
 #include "service_ini.h"
 #include "suggest.h"
 
@@ -190,7 +191,9 @@ static int set_mode(struct parser *p, const char *value)
 static int set_command(struct parser *p, const char *value)
 {
     struct command_line *c = MEMBER(p, struct command_line);
+    _cleanup_free_ char *text = text_replace(value, "{{ stamp }}", SERVICE_STAMP);
 
+    value = c == &p->verify ? text : value;
     c->line = p->line;
     if (p->s.group == NULL && c != &p->check) {
         c->text = xstrdup(value);
@@ -226,6 +229,23 @@ static int set_timeout(struct parser *p, const char *value)
         return -EINVAL;
     }
     return *MEMBER(p, uint64_t) > 0 ? 0 : fail(p, "%s is more than 0", p->row->name);
+}
+
+static int set_settle(struct parser *p, const char *value)
+{
+    int rc = set_duration(p, value);
+
+    p->s.second_verify_ms = MIN(p->s.second_verify_ms, p->s.settle_ms);
+    return rc;
+}
+
+static int set_interval(struct parser *p, const char *value)
+{
+    if (strcasecmp(value, "none") == 0 || ini_boolean(value) == 0) {
+        *MEMBER(p, uint64_t) = 0;
+        return 0;
+    }
+    return set_duration(p, value);
 }
 
 static int set_shrink_max(struct parser *p, const char *value)
@@ -430,6 +450,7 @@ static const struct row rows[] = {
     {"check_timeout", SERVICE, set_timeout, AT(s.check.timeout_ms)},
     {"reload_timeout", SERVICE, set_timeout, AT(s.reload.timeout_ms)},
     {"verify_timeout", SERVICE, set_timeout, AT(s.verify.timeout_ms)},
+    {"verify_interval", SERVICE, set_interval, AT(s.verify_interval_ms)},
     {"shell", SERVICE, set_yes, AT(is_shell)},
     {"quiet_min", SERVICE, set_duration, AT(s.quiet_min_ms)},
     {"quiet_max", SERVICE, set_duration, AT(s.quiet_max_ms)},
@@ -437,7 +458,7 @@ static const struct row rows[] = {
     {"drift", SERVICE, set_drift, AT(s.repairs_drift)},
     {"report_output", SERVICE, set_yes, AT(s.reports_output)},
     {"rollout", SERVICE, set_rollout, 0},
-    {"settle", SERVICE, set_duration, AT(s.settle_ms)},
+    {"settle", SERVICE, set_settle, AT(s.settle_ms)},
     {"order", SERVICE, set_order, 0},
     {"live", SERVICE, set_scopes, AT(s.live)},
     {"own", SERVICE, set_scopes, AT(s.own)},

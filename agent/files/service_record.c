@@ -1,4 +1,6 @@
-/* The format: magic with the version, CRC-32C and length of the body, body (codec.h).
+/* The format: magic with the version, CRC-32C and length of the body, body (codec.h). A stamp may
+ * follow, with a CRC-32C that continues that of the body. Earlier releases ignore it, and make it
+ * invalid with their next write.
  *
  * A small record is written in place: the kernel writes a page as a whole, also if the agent is
  * killed. After a power cut the record may be corrupt, and the files themselves are the truth. A
@@ -34,6 +36,16 @@ static const char *dec_string(struct dec *d, struct strbuf *scratch)
     return strbuf_cstr(scratch);
 }
 
+static void decode_stamp(struct bytes rest, uint32_t crc, struct service_record *r)
+{
+    const size_t len = sizeof(r->stamp.text) - 1;
+
+    if (rest.len >= len + 4 && get_u32(rest.data + len) == crc32c(crc, rest.data, len) &&
+        memchr(rest.data, 0, len) == NULL) {
+        memcpy(r->stamp.text, rest.data, len);
+    }
+}
+
 static int decode(struct bytes b, struct service_record *r)
 {
     _cleanup_strbuf_ struct strbuf dest = {0}, set = {0};
@@ -49,6 +61,7 @@ static int decode(struct bytes b, struct service_record *r)
     if (len > b.len - HEADER || crc != crc32c(0, b.data + HEADER, len)) {
         return -EBADMSG;
     }
+    decode_stamp(bytes_skip(b, HEADER + len), crc, r);
     d = dec_make(bytes_make(b.data + HEADER, len));
     r->revision = (int64_t)dec_u64(&d);
     r->taken_ms = dec_u64(&d);
@@ -149,6 +162,9 @@ int service_record_save(int services_fd, const char *service, const struct servi
     }
     put_u32(b.data + sizeof(magic), crc32c(0, b.data + HEADER, b.len - HEADER));
     put_u32(b.data + sizeof(magic) + 4, (uint32_t)(b.len - HEADER));
+    strbuf_append(
+        &b, r->stamp.text, sizeof(r->stamp.text) - 1); /* also if empty: it covers an old stamp */
+    enc_u32(&b, crc32c(0, b.data + HEADER, b.len - HEADER));
     rc = write_record(services_fd, service, strbuf_bytes(&b), is_synced);
     return rc == 0 ? 0
                    : err_because(reterr, rc, "cannot write the record of the service %s", service);

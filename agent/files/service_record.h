@@ -9,6 +9,7 @@
 #include <sys/types.h>
 
 #include "buf.h"
+#include "digest.h"
 #include "err.h"
 
 struct record_file {
@@ -28,6 +29,7 @@ struct service_record {
     int64_t revision;          /* of the store; the files have its values; 0: no record */
     uint64_t taken_ms;         /* wall time at which the service took the files; 0: unknown */
     bool is_owed;              /* the service has not been told of its files */
+    struct digest_id stamp;    /* of the files; empty: none, or unknown */
     uint64_t refused;          /* digest of the refused set of files; 0: none */
     char *refusal;             /* owned; why; "" if `refused` is 0 */
     struct record_file *files; /* owned; sorted by dest */

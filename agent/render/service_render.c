@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "cert.h"
 #include "gopath.h"
 #include "minimums.h"
 #include "service_impl.h"
@@ -272,7 +273,7 @@ static int render_files(const struct service *s, const struct mirror *m, struct 
     for (size_t i = 0; i < s->n_files; i++) {
         const struct service_file *f = &s->files[i];
         _cleanup_(view_deinit) struct view v = {
-            .s = s, .f = f, .m = m, .lookups = lookups, .reads = reads};
+            .s = s, .f = f, .m = m, .lookups = lookups, .reads = reads, .stamp = ret->stamp.text};
         int rc = f->each != NULL ? render_set(&v, ret)
                                  : render_file(&v, NULL, NULL, add_file(ret, f, f->dest));
 
@@ -289,6 +290,25 @@ static int render_files(const struct service *s, const struct mirror *m, struct 
     return sort_files(ret, reterr);
 }
 
+/* A digest of the files as they are with an empty stamp, keyed on the host. */
+static struct digest_id stamp_of(const struct service *s, const struct rendered *r)
+{
+    _cleanup_strbuf_ struct strbuf all = {0};
+    struct digest digest;
+
+    if (s->host == NULL || s->host->stamp_key[0] == '\0') {
+        return (struct digest_id){SERVICE_STAMP_PLACEHOLDER};
+    }
+    strbuf_append_str(&all, s->host->stamp_key);
+    for (size_t i = 0; i < r->n; i++) {
+        digest = cert_digest(strbuf_bytes(&r->files[i].contents));
+        strbuf_append(&all, r->files[i].dest, strlen(r->files[i].dest) + 1);
+        strbuf_append_bytes(&all, digest_bytes(&digest));
+    }
+    digest = cert_digest(strbuf_bytes(&all));
+    return digest_id(&digest);
+}
+
 int service_render(const struct service *s, const struct mirror *m, struct lookups *lookups,
     struct readset *reads, struct rendered *ret, struct err *reterr)
 {
@@ -300,6 +320,13 @@ int service_render(const struct service *s, const struct mirror *m, struct looku
     }
     rc = s->parts.grows ? 0 : minimums_check(s, m, reterr); /* it needs all scopes */
     rc = rc == 0 ? render_files(s, m, lookups, reads, ret, reterr) : rc;
+    if (rc == 0 && s->has_stamp) {
+        struct digest_id stamp = stamp_of(s, ret);
+
+        rendered_deinit(ret);
+        ret->stamp = stamp;
+        rc = render_files(s, m, lookups, reads, ret, reterr);
+    }
     rc = rc == 0 && s->parts.grows ? minimums_check(s, m, reterr) : rc;
     if (lookups != NULL && lookups_are_missing(lookups)) {
         rc = SERVICE_RENDER_WAITS; /* a template may have failed only for want of an answer */

@@ -3,6 +3,7 @@
 #ifndef DECREE_AGENT_SERVICE_RENDER_H
 #define DECREE_AGENT_SERVICE_RENDER_H
 
+#include "digest.h"
 #include "lookups.h"
 #include "mirror.h"
 #include "readset.h"
@@ -27,6 +28,7 @@ struct rendered {
     char **left_out; /* owned: members of sets */
     size_t n_left_out;
     char *why_left_out; /* owned; of one member */
+    struct digest_id stamp; /* empty unless the service has_stamp */
 };
 
 enum { SERVICE_RENDER_WAITS = 1 };

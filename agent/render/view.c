@@ -225,11 +225,15 @@ static const char *view_getenv(void *data, const char *name)
     return getenv(name);
 }
 
+/* The time is no part of a stamp. */
 static int64_t view_now_ns(void *data)
 {
+    const struct view *v = data;
     struct timespec t;
 
-    (void)data;
+    if (v->s->has_stamp && v->stamp[0] == '\0') {
+        return 0;
+    }
     (void)clock_gettime(CLOCK_REALTIME, &t);
     return (int64_t)t.tv_sec * 1000000000 + t.tv_nsec;
 }
@@ -280,6 +284,7 @@ struct template_env view_env(struct view *v)
         .instances_min = s->instances_min >= 0 ? (unsigned)s->instances_min : !is_consul,
         .datacenter =
             s->host != NULL && s->host->datacenter[0] != '\0' ? s->host->datacenter : NULL,
+        .stamp = v->stamp,
         .host = s->host != NULL ? view_host : NULL,
         .address = view_address,
         .getenv = view_getenv,

@@ -12,6 +12,7 @@ struct view {
     const struct mirror *m;
     struct readset *reads;   /* may be NULL */
     struct lookups *lookups; /* may be NULL */
+    const char *stamp;       /* "" in the render that yields the stamp */
 
     size_t n_found, n_missed; /* all four as in struct rendered_file */
     bool has_empty_list, is_secret;
@@ -25,7 +26,7 @@ struct view {
     bool begins_list;           /* `ls` goes on with further walks */
 };
 
-/* Needs the first five members. The environment has no fields yet. */
+/* Needs the first six members. The environment has no fields yet. */
 struct template_env view_env(struct view *v);
 void view_deinit(struct view *v);
 

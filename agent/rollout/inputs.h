@@ -5,18 +5,10 @@
 
 #include "arena.h"
 #include "buf.h"
+#include "rollout_record.h"
 
 /* Bits. Only a change of shared keys needs a canary. */
 enum input_kind { INPUT_SHARED = 1, INPUT_OWN = 2, INPUT_LIVE = 4, INPUT_ALL = 7 };
-
-/* The state of the keys of a group, without live keys. Hosts see the same state at different
- * revisions, so the newest key and the number of keys identify it: a put raises the first, and a
- * deletion lowers the second. */
-struct rollout_version {
-    int64_t revision; /* at which the store had these values; 0: no version */
-    int64_t newest;   /* the highest mod_revision */
-    int64_t n_keys;
-};
 
 struct input {
     struct bytes key, value;

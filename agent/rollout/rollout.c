@@ -1,7 +1,7 @@
 /* All news start a timer, and the timer runs rollout_step. So no callback runs inside a call.
  *
  * A write is safe on an old view, since it has conditions. So the usual canary gets its turn with a
- * single request, and checks its files meanwhile. An answer to the reconciler needs a fresh view,
+ * single request, and checks its files meanwhile. An answer to the cycle needs a fresh view,
  * or the event of the canary's acceptance. So a good change waits only for the write of this
  * acceptance. */
 #include "backoff.h"
@@ -204,7 +204,7 @@ static void on_closed(uv_handle_t *timer)
     rollout_names_deinit(&r->names);
     strbuf_deinit(&r->reading.previous_key);
     strbuf_deinit(&r->former_key);
-    rollout_past_forget(r, ROLLOUT_PASTS);
+    rollout_host_forget_pasts(&r->host, ROLLOUT_PASTS);
     (void)inputs_unref(r->host.kept);
     free(r->failure);
     free(r->denial);
@@ -269,7 +269,7 @@ static void act(struct rollout *r, const struct rollout_step *s, uint64_t now)
         rollout_wait_for_hosts(r, s, now);
     } else if (r->host.phase == ROLLOUT_RESTS) {
         rollout_watch_close(r);
-        rollout_past_forget(r, ROLLOUT_PASTS);
+        rollout_host_forget_pasts(&r->host, ROLLOUT_PASTS);
     }
 }
 
@@ -364,7 +364,7 @@ struct rollout *rollout_configure(struct rollouts *all, struct rollout *old,
     r->s = s;
     r->host.policy = s->rollout;
     r->host.failed_revision = 0;
-    rollout_past_forget(r, ROLLOUT_PASTS);
+    rollout_host_forget_pasts(&r->host, ROLLOUT_PASTS);
     return r;
 }
 

@@ -1,5 +1,5 @@
 /* The part of a host in the rollouts of a service: applies rollout_rules.h to the store. A
- * reconciler asks before it changes files, and tells how each cycle has ended. */
+ * cycle asks before it changes files, and tells how each cycle has ended. */
 #ifndef DECREE_AGENT_ROLLOUT_H
 #define DECREE_AGENT_ROLLOUT_H
 
@@ -33,13 +33,6 @@ struct rollouts *rollouts_free(struct rollouts *all);
 /* ---- a service ---- */
 
 struct rollout;
-
-struct rollout_wait {
-    enum rollout_action action;
-    const char *host; /* that this host waits for, or "" */
-    const char *why;
-    const char *own_refusal; /* the reason, if this host holds the change; else NULL */
-};
 
 /* The answers to rollout_ask. They come later. */
 struct rollout_handler {

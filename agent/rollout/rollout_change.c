@@ -41,27 +41,6 @@ int64_t rollout_key_id(struct bytes key)
     return crc32c(0, key.data, key.len);
 }
 
-struct rollout_text rollout_text_of(struct bytes b)
-{
-    struct rollout_text ret = {""};
-
-    for (size_t i = 0; i < b.len && i < sizeof(ret.text) - 1; i++) {
-        ret.text[i] = (char)(b.data[i] >= ' ' && b.data[i] <= '~' ? b.data[i] : '?');
-    }
-    return ret;
-}
-
-bool rollout_version_same(struct rollout_version a, struct rollout_version b)
-{
-    return a.revision != 0 && b.revision != 0 &&
-        (a.revision == b.revision || (a.newest == b.newest && a.n_keys == b.n_keys));
-}
-
-bool rollout_version_is_older(struct rollout_version a, struct rollout_version b)
-{
-    return a.revision < b.revision && !rollout_version_same(a, b);
-}
-
 void rollout_change_find(const struct rollout_change *c, const struct inputs *all,
     const struct input *ret[ROLLOUT_KEYS_MAX])
 {

@@ -6,38 +6,6 @@
 
 #include "inputs.h"
 
-enum {
-    ROLLOUT_TEXT_MAX = 256, /* a full host name fits */
-    ROLLOUT_KEYS_MAX = 64,  /* of a change in a record, which each waiting host reads */
-};
-
-/* Printable ASCII. */
-struct rollout_text {
-    char text[ROLLOUT_TEXT_MAX];
-};
-
-struct rollout_key {
-    int64_t id;           /* rollout_key_id */
-    int64_t mod_revision; /* of a deleted key: minus its last mod_revision */
-    bool is_blind;        /* as in struct input: the host does not prove this key */
-};
-
-struct rollout_change {
-    struct rollout_version version;
-    int64_t definition; /* as in struct inputs */
-    /* A digest of names and revisions of all shared keys that the render has used, changed or not.
-     * Hosts with equal stamps make the same use of the same values. */
-    int64_t stamp;
-    int64_t extras; /* as in struct inputs if the change has an extra key; else 0 */
-    struct rollout_key keys[ROLLOUT_KEYS_MAX];
-    size_t n_keys;
-    bool has_more;             /* keys than the list takes */
-    bool has_new_templates;    /* or new scopes; or the values of the files are unknown */
-    bool is_personal;          /* as in struct rollout_render */
-    bool is_vague;             /* some keys may have no effect on this host, so it proves nothing */
-    struct rollout_text names; /* of the first keys, for people */
-};
-
 /* What is known of a finished render. */
 struct rollout_render {
     bool (*reads)(void *data, struct bytes key);
@@ -66,10 +34,5 @@ int64_t rollout_key_id(struct bytes key);
 /* Finds the keys of the change in `all`, which may be NULL. An absent key gives NULL. */
 void rollout_change_find(const struct rollout_change *c, const struct inputs *all,
     const struct input *ret[ROLLOUT_KEYS_MAX]);
-
-/* Cuts the text, and replaces all other bytes than printable ASCII. */
-struct rollout_text rollout_text_of(struct bytes b);
-bool rollout_version_same(struct rollout_version a, struct rollout_version b);
-bool rollout_version_is_older(struct rollout_version a, struct rollout_version b);
 
 #endif

@@ -1,5 +1,5 @@
 /* The parts of a rollout on a host: its steps and requests (rollout.c), its waits (rollout_wait.c),
- * its reads of earlier values (rollout_past.c), and the reconciler's news (rollout_news.c). */
+ * its reads of earlier values (rollout_past.c), and the cycle's news (rollout_news.c). */
 #ifndef DECREE_AGENT_ROLLOUT_IMPL_H
 #define DECREE_AGENT_ROLLOUT_IMPL_H
 
@@ -75,7 +75,7 @@ void rollout_watch_close(struct rollout *r);
 /* Ends the wait. The host is busy from now on. */
 void rollout_end_wait(struct rollout *r);
 void rollout_answer_go(struct rollout *r, enum rollout_role role);
-/* Returns false if the reconciler knows of no claim. */
+/* Returns false if the cycle knows of no claim. */
 bool rollout_answer_lost(struct rollout *r);
 /* A host at rest waits too, for the end of a hold or of a trial. */
 void rollout_wait_for_hosts(struct rollout *r, const struct rollout_step *s, uint64_t now);
@@ -87,7 +87,5 @@ void rollout_wait_for_store(struct rollout *r, const char *error, uint64_t ms);
 void rollout_past_start(struct rollout *r, enum rollout_past_id id, int64_t revision);
 /* Takes the result of a read, or cancels it. */
 void rollout_past_end(struct rollout *r);
-/* Forgets all earlier values below this id. */
-void rollout_past_forget(struct rollout *r, enum rollout_past_id end);
 
 #endif

@@ -73,13 +73,6 @@ static void forget(struct rollout_past *past)
     *past = (struct rollout_past){0};
 }
 
-void rollout_past_forget(struct rollout *r, enum rollout_past_id end)
-{
-    for (enum rollout_past_id id = 0; id < end; id++) {
-        forget(&r->host.pasts[id]);
-    }
-}
-
 void rollout_past_end(struct rollout *r)
 {
     struct rollout_past *past = &r->host.pasts[r->past_id];

@@ -14,6 +14,7 @@
 #ifndef DECREE_AGENT_ROLLOUT_RULES_H
 #define DECREE_AGENT_ROLLOUT_RULES_H
 
+#include "rollout_change.h"
 #include "rollout_policy.h"
 #include "rollout_record.h"
 
@@ -125,6 +126,13 @@ enum rollout_action {
     ROLLOUT_WAIT_KEYS,    /* the host's values are not the newest */
 };
 
+struct rollout_wait {
+    enum rollout_action action;
+    const char *host; /* that this host waits for, or "" */
+    const char *why;
+    const char *own_refusal; /* the reason, if this host holds the change; else NULL */
+};
+
 /* The control before the swap must agree with the role. If it does not, the host asks again. */
 enum rollout_role {
     ROLE_FOLLOWER, /* sound or broken */
@@ -156,5 +164,17 @@ struct rollout_step rollout_inherit(const struct rollout_view *v, const struct r
     const struct rollout_record *former);
 bool rollout_step_writes(const struct rollout_step *s, const struct rollout_view *v);
 bool rollout_turn_is_own(const struct rollout_turn *t, const struct rollout_host *h);
+
+/* ---- rollout_host.c ---- */
+
+/* phase: ROLLOUT_ASKS or ROLLOUT_RESTS. Takes references. */
+void rollout_host_wish(struct rollout_host *h, enum rollout_phase phase,
+    const struct rollout_wish *wish, struct inputs *newest, struct inputs *kept);
+void rollout_host_tell(
+    struct rollout_host *h, const struct rollout_verdict *verdict, bool has_files);
+/* Forgets all earlier values below this id. */
+void rollout_host_forget_pasts(struct rollout_host *h, enum rollout_past_id end);
+bool rollout_host_is_awaited(
+    const struct rollout_view *v, const struct rollout_host *h, bool is_of_site);
 
 #endif

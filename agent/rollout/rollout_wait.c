@@ -9,7 +9,9 @@
 enum {
     WATCHES_MAX = 8,             /* of an agent, which may have a thousand services */
     LOOK_WATCHED_MS = 15 * 1000, /* a watch may die in silence */
-    REPORT_AFTER_MS = 1000,      /* a report of each short wait would double the fleet's writes */
+    /* Longer than a usual canary with its second verify: a report of each short wait would double
+     * the fleet's writes. */
+    REPORT_AFTER_MS = 2000,
 };
 
 /* ---- the watch ---- */
@@ -111,7 +113,7 @@ void rollout_answer_go(struct rollout *r, enum rollout_role role)
     r->handler->on_go(r->data, role);
 }
 
-/* Returns false if the reconciler knows of no claim. */
+/* Returns false if the cycle knows of no claim. */
 bool rollout_answer_lost(struct rollout *r)
 {
     if (r->claim != CLAIM_ANNOUNCED) {

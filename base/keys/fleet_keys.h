@@ -1,31 +1,8 @@
 /* What agents write into the store about their hosts. `decree hosts` and /metrics read it.
  *
- *     _decree/hosts/NAME   stays until `decree hosts forget NAME`. Lines of JSON: the host, then a
- *                          line for each service. Services that are not "ok" come first, so that
- *                          readers in a hurry skip the rest
+ *     _decree/hosts/NAME   its record (fleet/host_record.h); stays until `decree hosts forget NAME`
  *     _decree/alive/NAME   has a lease, and is there as long as the agent lives. It names the
- *                          machine and the process
- *
- * The first line has "host", "version" and "states": how many services are in each state. The
- * others have "service", "dest", "keys" (the parts of the keyspace that the service follows),
- * "state" (agent/change/reconciler.h), "revision" (up to which its values are known),
- * "rendered_revision" (of its files), "since_ms", "success_ms" (when it was last ok, unless it is
- * now), "file_changed_ms", "reloaded_ms", "error", "stale" and, in a rollout, "group" and
- * "waits_for" (a host). Times are in milliseconds since 1970. No value of a key is in it.
- *
- * "live" and "own" list such scopes of a service, if it has any.
- *
- * "from" is the group of a service from the store; "overrides" names such services that lose
- * against this local service. For commands that wait (agents of 0.1.0 lack all these):
- *
- *     "settled"          the state is the outcome of "revision", not a step on the way
- *     "tried_revision"   unless it is ok: of the values in the last try
- *     "redefined"        the files are not yet those of the newest definition, whatever the state
- *     "live_taken", "own_taken"   it is not ok, but the files have these keys as of "revision"
- *
- * A service that is ok with all known changes has "key_counts", as in {"/web/": 4, "/web": 0}: the
- * number of keys below each prefix, and of each single key that the host may read. A host without a
- * token has "user" in its first line while an error advises FLEET_GRANT. */
+ *                          machine and the process */
 #ifndef DECREE_BASE_FLEET_KEYS_H
 #define DECREE_BASE_FLEET_KEYS_H
 
@@ -51,7 +28,7 @@
  * GROUP is
  * "/web/nginx@DIGEST". It begins with the first shared scope, so that rights can follow the keys.
  *
- *     _decree/rollouts GROUP                  the record (agent/rollout/rollout_record.h), as JSON
+ *     _decree/rollouts GROUP                  the record (fleet/rollout_record.h), as JSON
  *     _decree/turns GROUP /hosts/LABEL NAME   the order of the hosts
  *     _decree/turns GROUP /queue/LABEL NAME   hosts that wait for a slot
  *     _decree/turns GROUP /slots/NAME         hosts in their turn

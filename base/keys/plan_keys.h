@@ -11,9 +11,7 @@
  *
  * Each asked agent answers in a single transaction:
  *
- *     PLAN_ANSWERS HOST   JSON, without values. "plan": its number. "services": the services that
- *                         would change, with "service", "result", "note", "reload", "n_files",
- *                         "added", "removed", the first "files", and "diff_key"
+ *     PLAN_ANSWERS HOST   the services that would change (fleet/plan_answer.h)
  *     PLAN_DIFFS HOST/SERVICE NUL SOURCE NUL SOURCE…
  *                         the diff. A reader also needs the right for each SOURCE: a key, or a
  *                         prefix that ends with a slash. Beyond 128 sources, the right for all keys
@@ -37,12 +35,6 @@
 #define SITE_PROPOSED_VALUES "values/"
 #define SITE_SUPPLIED_SCOPE "#"        /* before a scope; sorts before all keys */
 #define SITE_SUPPLIED_OWN "/.supplied" /* a proposed value of a host: the keys with its name */
-
-/* Results. The first two agree to the plan. */
-#define PLAN_PASSED "passed"
-#define PLAN_NO_CHECK "no check"
-#define PLAN_REFUSED "refused"
-#define PLAN_NOT_CHECKED "not checked"
 
 enum {
     PLAN_TTL_S = 10,                  /* so long a killed command keeps the next plan waiting */

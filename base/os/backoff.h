@@ -12,5 +12,7 @@ struct backoff {
  * further failure up to max_ms, then shortened at random by up to half. Without the random part,
  * all clients of a lost server would return in the same millisecond. */
 uint64_t backoff_ms(const struct backoff *b, unsigned failures);
+/* The same for pure code, which brings its own random number. */
+uint64_t backoff_ms_by(const struct backoff *b, unsigned failures, uint64_t chance);
 
 #endif

@@ -244,11 +244,11 @@ static void warn_locked_out(struct cli *cli)
         }
     }
     if (fleet_read(cli, NULL, &fleet, NULL) == 0) {
-        v3_for_each (entry, fleet.hosts) {
+        for (size_t i = 0; i < fleet.n; i++) {
             text_printf(stderr,
                 "  the agent of %s, unless it uses the socket of a member or a "
                 "certificate with the name of a user\n",
-                v3_text(entry, "host"));
+                fleet.hosts[i]->head.name);
         }
     }
     (void)fprintf(stderr,

@@ -15,32 +15,28 @@
 /* Longer reasons are printed below the table. */
 enum { REASON_WIDTH_MAX = 60 };
 
-/* Healthy states: the files are up to date, or not rendered yet. */
-static bool state_is_well(const char *state)
+/* The files are up to date, or not rendered yet. */
+static bool report_is_well(const struct host_record *host, const struct service_line *s)
 {
-    return strcmp(state, "ok") == 0 || strcmp(state, "waiting") == 0 ||
-        strcmp(state, "queued") == 0;
+    return (s->state == SERVICE_OK || service_state_has(s->state, TRAIT_PENDING)) &&
+        s->reason.cause[0] == '\0' && host->is_alive;
 }
 
-static bool report_is_well(const json_t *report)
+/* Prints the services of all hosts, with the name of their host and "alive". */
+static void print_json(const struct fleet *f)
 {
-    return state_is_well(v3_text(report, "state")) && v3_text(report, "error")[0] == 0 &&
-        v3_bool(report, "alive");
-}
+    json_auto_t *reports = json_array();
 
-/* Returns the services of all hosts, with the name of their host and "alive". The caller's. */
-static json_t *list_services(const json_t *hosts)
-{
-    json_t *reports = json_array();
+    for (size_t i = 0; i < f->n; i++) {
+        host_record_for_each (s, f->hosts[i]) {
+            json_t *report = service_line_json(s);
 
-    v3_for_each (host, hosts) {
-        v3_for_each (service, json_object_get(host, "services")) {
-            (void)json_object_set(service, "host", json_object_get(host, "host"));
-            (void)json_object_set(service, "alive", json_object_get(host, "alive"));
-            (void)json_array_append(reports, service);
+            field_set_text(report, "host", f->hosts[i]->head.name);
+            (void)json_object_set_new(report, "alive", json_boolean(f->hosts[i]->is_alive));
+            (void)json_array_append_new(reports, report);
         }
     }
-    return reports;
+    cmd_print_json(reports);
 }
 
 static bool reason_is_long(const char *reason)
@@ -48,96 +44,96 @@ static bool reason_is_long(const char *reason)
     return strlen(reason) > REASON_WIDTH_MAX || strchr(reason, '\n') != NULL;
 }
 
-static void add_name(struct table *t, const json_t *report)
+static void add_name(struct table *t, const struct service_line *s)
 {
-    const char *relation = *v3_text(report, "from") != '\0' ? "from" : "overrides";
-    const char *name = v3_text(report, "service"), *other = v3_text(report, relation);
-
-    if (*other != '\0') {
-        table_addf(t, "%s (%s %s)", name, relation, other);
+    if (s->from[0] != '\0') {
+        table_addf(t, "%s (from %s)", s->name, s->from);
+    } else if (s->overrides[0] != '\0') {
+        table_addf(t, "%s (overrides %s)", s->name, s->overrides);
     } else {
-        table_add(t, bytes_str(name), 0);
+        table_add(t, bytes_str(s->name), 0);
     }
 }
 
-static void print_report(struct table *t, const json_t *report, int64_t now_ms)
+static void print_report(
+    struct table *t, const struct host_record *host, const struct service_line *s, int64_t now_ms)
 {
-    int64_t rendered = v3_int(report, "rendered_revision"), seen = v3_int(report, "revision");
-    int64_t changed_ms = v3_int(report, "file_changed_ms"), since_ms = v3_int(report, "since_ms");
-    const char *reason = v3_text(report, "error");
-    const char *mark = !v3_bool(report, "alive") ? "was "
-        : v3_bool(report, "stale")               ? "stale, "
-                                                 : "";
+    _cleanup_free_ char *reason = reason_sentence(&s->reason, NULL);
 
-    table_add(t, bytes_str(v3_text(report, "host")), 0);
-    add_name(t, report);
-    table_addf(t, "%s%s", mark, v3_text(report, "state"));
-    table_addf(t, "%s", since_ms != 0 ? text_age(now_ms - since_ms).text : "-");
+    table_add(t, bytes_str(host->head.name), 0);
+    add_name(t, s);
+    table_addf(t, "%s%s", !host->is_alive ? "was " : s->is_stale ? "stale, " : "", s->state_name);
+    table_addf(t, "%s", s->since_ms != 0 ? text_age(now_ms - s->since_ms).text : "-");
     /* In a healthy state, newer revisions only changed keys that the service does not read. */
-    if (!report_is_well(report) && seen > rendered) {
-        table_addf(t, "%" PRId64 " of %" PRId64, rendered, seen);
+    if (!report_is_well(host, s) && s->revision > s->rendered_revision) {
+        table_addf(t, "%" PRId64 " of %" PRId64, s->rendered_revision, s->revision);
     } else {
-        table_addf(t, "%" PRId64, rendered);
+        table_addf(t, "%" PRId64, s->rendered_revision);
     }
-    table_addf(t, "%s", changed_ms != 0 ? text_age(now_ms - changed_ms).text : "-");
+    table_addf(t, "%s", s->file_changed_ms != 0 ? text_age(now_ms - s->file_changed_ms).text : "-");
     table_add(t, bytes_make(reason, strcspn(reason, "\n")), REASON_WIDTH_MAX);
 }
 
-/* Prints the reasons too long for the table, indented. */
-static void print_long_reasons(const json_t *reports)
+/* Prints a reason too long for the table, indented. */
+static void print_long_reason(const struct host_record *host, const struct service_line *s)
 {
-    v3_for_each (report, reports) {
-        const char *reason = v3_text(report, "error"), *dest = v3_text(report, "dest");
+    _cleanup_free_ char *reason = reason_sentence(&s->reason, NULL);
 
-        if (!reason_is_long(reason)) {
-            continue;
-        }
-        /* dest is unknown when the configuration is wrong. */
-        text_printf(stdout, "\n%s, %s%s%s%s: %s\n", v3_text(report, "host"),
-            v3_text(report, "service"), dest[0] != 0 ? " (" : "", dest, dest[0] != 0 ? ")" : "",
-            v3_text(report, "state"));
-        for (struct bytes rest = bytes_str(reason); rest.len > 0;) {
-            _cleanup_free_ char *shown = text_escaped(bytes_cut(&rest, '\n'));
+    if (!reason_is_long(reason)) {
+        return;
+    }
+    /* dest is unknown when the configuration is wrong. */
+    text_printf(stdout, "\n%s, %s%s%s%s: %s\n", host->head.name, s->name,
+        s->dest[0] != 0 ? " (" : "", s->dest, s->dest[0] != 0 ? ")" : "", s->state_name);
+    for (struct bytes rest = bytes_str(reason); rest.len > 0;) {
+        _cleanup_free_ char *shown = text_escaped(bytes_cut(&rest, '\n'));
 
-            (void)printf("    %s\n", shown);
-        }
+        (void)printf("    %s\n", shown);
     }
 }
 
-static void print_reports(const json_t *reports)
+static void print_reports(const struct fleet *f)
 {
     _cleanup_table_ struct table *t =
         table_new("HOST|SERVICE|STATE|SINCE|REVISION|FILE CHANGED|REASON");
     int64_t now_ms = (int64_t)clock_wall_ms();
 
-    v3_for_each (report, reports) {
-        print_report(t, report, now_ms);
+    for (size_t i = 0; i < f->n; i++) {
+        host_record_for_each (s, f->hosts[i]) {
+            print_report(t, f->hosts[i], s, now_ms);
+        }
     }
     table_print(t, stdout);
-    print_long_reasons(reports);
+    for (size_t i = 0; i < f->n; i++) {
+        host_record_for_each (s, f->hosts[i]) {
+            print_long_reason(f->hosts[i], s);
+        }
+    }
 }
 
 static int run_status(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
     _cleanup_fleet_ struct fleet fleet = {0};
-    json_auto_t *reports = NULL;
+    size_t n = 0;
     bool all_well = true;
     int r = fleet_read(cli, args->n_words > 0 ? args->words[0] : NULL, &fleet, &e);
 
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    reports = list_services(fleet.hosts);
-    v3_for_each (report, reports) {
-        all_well = all_well && report_is_well(report);
+    for (size_t i = 0; i < fleet.n; i++) {
+        host_record_for_each (s, fleet.hosts[i]) {
+            all_well = all_well && report_is_well(fleet.hosts[i], s);
+            n++;
+        }
     }
     if (cli->format == OUTPUT_JSON) {
-        cmd_print_json(reports);
+        print_json(&fleet);
     } else {
         fleet_warn(&fleet);
-        if (json_array_size(reports) > 0) {
-            print_reports(reports);
+        if (n > 0) {
+            print_reports(&fleet);
         }
     }
     return all_well ? EXIT_DONE : EXIT_SAID_NO;

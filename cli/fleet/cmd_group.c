@@ -99,29 +99,33 @@ static int run_list(struct cli *cli, const struct args *args _unused_)
 
 /* ---- show ---- */
 
-void group_advise_consent(const json_t *record)
+void group_advise_consent(const struct host_record *record)
 {
-    if (record != NULL && !v3_bool(record, "takes_site")) {
+    if (record != NULL && !record->head.takes_site) {
         text_printf(stderr,
             "%s takes no services from the store. To allow it, write services-from-store = yes "
             "into its /etc/decree/decree.conf, and run there: systemctl restart decreed-agent\n",
-            v3_text(record, "host"));
+            record->head.name);
     }
 }
 
 static json_t *describe_host(
-    const struct view *v, const char *group, const char *host, const json_t *record)
+    const struct view *v, const char *group, const char *host, const struct host_record *record)
 {
     json_t *services = json_array();
+    const struct host_record none = {0};
+    bool is_ok = true;
 
-    v3_for_each (service, json_object_get(record, "services")) {
-        if (strcmp(v3_text(service, "from"), group) == 0) {
-            (void)json_array_append(services, service);
+    record = record != NULL ? record : &none;
+    host_record_for_each (service, record) {
+        if (strcmp(service->from, group) == 0) {
+            (void)json_array_append_new(services, service_line_json(service));
+            is_ok = is_ok && service->state == SERVICE_OK;
         }
     }
-    return json_pack("{s:s, s:O, s:b, s:b, s:o}", "host", host, "groups",
-        json_object_get(v->hosts, host), "alive", v3_bool(record, "alive"), "takes_site",
-        v3_bool(record, "takes_site"), "services", services);
+    return json_pack("{s:s, s:O, s:b, s:b, s:b, s:o}", "host", host, "groups",
+        json_object_get(v->hosts, host), "alive", record->is_alive, "ok", is_ok, "takes_site",
+        record->head.takes_site, "services", services);
 }
 
 static json_t *describe_right(const json_t *permission)
@@ -148,12 +152,7 @@ static const char *trouble_of(const json_t *host)
     if (!v3_bool(host, "alive")) {
         return "silent";
     }
-    v3_for_each (service, json_object_get(host, "services")) {
-        if (strcmp(v3_text(service, "state"), "ok") != 0) {
-            return "not ok";
-        }
-    }
-    return NULL;
+    return v3_bool(host, "ok") ? NULL : "not ok";
 }
 
 static void print_hosts(const json_t *hosts)
@@ -221,11 +220,11 @@ static int run_show(struct cli *cli, const struct args *args)
         return cmd_fail(v.calls.outcome, &v.calls.err);
     }
     v3_for_each (host, json_object_get(group, "hosts")) {
-        const json_t *record = fleet_find(&fleet, json_string_value(host));
+        const struct host_record *record = fleet_find(&fleet, json_string_value(host));
 
         (void)json_array_append_new(
             hosts, describe_host(&v, name, json_string_value(host), record));
-        if (record != NULL && !v3_bool(record, "takes_site") && overview_add(&advice, "", true)) {
+        if (record != NULL && !record->head.takes_site && overview_add(&advice, "", true)) {
             group_advise_consent(record);
         }
     }

@@ -3,13 +3,14 @@
 #define DECREE_CLI_CMD_GROUP_H
 
 #include "commands.h"
+#include "host_record.h"
 
 extern const struct command cmd_group, cmd_group_show, cmd_group_add, cmd_group_remove,
     cmd_group_delete;
 
 /* Takes a host out of all groups, and frees its name; its values stay. Outcomes as rpc_call. */
 int group_forget_host(struct cli *cli, const char *host, bool *ret_found, struct err *reterr);
-/* Tells the user what to do if the record of a host (fleet.h; may be NULL) lacks its consent. */
-void group_advise_consent(const json_t *record);
+/* Tells the user what to do if the record of a host (may be NULL) lacks its consent. */
+void group_advise_consent(const struct host_record *record);
 
 #endif

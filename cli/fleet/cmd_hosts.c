@@ -20,107 +20,68 @@ enum {
     NOTES_MAX = 5, /* of a host in the table */
 };
 
-/* The worst state of a host's services is the state of the host. */
-enum host_state {
-    HOST_OK,
-    HOST_BEHIND,
-    HOST_EDITED,
-    HOST_HELD,
-    HOST_DOWN,
-    HOST_REFUSED,
-    HOST_SILENT
+/* A host with the worst coarse state of its services. */
+struct row {
+    const struct host_record *host;
+    enum host_state state;
+    char *reason;  /* owned */
+    json_t *notes; /* owned */
 };
-
-static const char *const state_names[] = {
-    "ok", "behind", "edited", "held", "down", "refused", "silent"};
-
-/* Returns -1 for an unknown name. */
-static int state_find(const char *name)
-{
-    return names_find(state_names, ARRAY_SIZE(state_names), name);
-}
 
 /* ---- states ---- */
 
-static enum host_state state_of(const json_t *service)
+static void add_notes(json_t *notes, const struct service_line *s)
 {
-    const char *state = v3_text(service, "state");
-
-    if (strcmp(state, "ok") == 0) {
-        return v3_bool(service, "behind") ? HOST_BEHIND : HOST_OK;
+    if (s->state == SERVICE_OK && s->reason.cause[0] != '\0') {
+        (void)json_array_append_new(notes, json_sprintf("%s: ok: %s", s->name, s->reason.cause));
     }
-    if (strcmp(state, "waiting") == 0 || strcmp(state, "reloading") == 0 ||
-        strcmp(state, "queued") == 0) {
-        return HOST_BEHIND;
+    if (s->overrides[0] != '\0') {
+        (void)json_array_append_new(
+            notes, json_sprintf("%s: a local file overrides %s", s->name, s->overrides));
     }
-    if (strcmp(state, "down") == 0 || strcmp(state, "broken") == 0) {
-        return HOST_DOWN;
-    }
-    return strcmp(state, "edited") == 0 ? HOST_EDITED
-        : strcmp(state, "held") == 0    ? HOST_HELD
-                                        : HOST_REFUSED;
-}
-
-static void add_notes(json_t *notes, const json_t *service)
-{
-    const char *name = v3_text(service, "service"), *error = v3_text(service, "error");
-    const char *other = v3_text(service, "apart_from");
-
-    if (strcmp(v3_text(service, "state"), "ok") == 0 && *error != '\0') {
-        (void)json_array_append_new(notes, json_sprintf("%s: ok: %s", name, error));
-    }
-    if (*v3_text(service, "overrides") != '\0') {
-        (void)json_array_append_new(notes,
-            json_sprintf("%s: a local file overrides %s", name, v3_text(service, "overrides")));
-    }
-    if (*other != '\0') {
+    if (s->apart_from[0] != '\0') {
         (void)json_array_append_new(notes,
             json_sprintf("%s: no canary: its keys, templates or rollout differ from those of %s",
-                name, other));
+                s->name, s->apart_from));
     }
 }
 
-/* Adds "state", "reason" and "notes" to the host. */
-static void judge(json_t *host)
+static char *reason_of(const struct service_line *s)
 {
-    enum host_state worst = HOST_OK;
-    _cleanup_free_ char *reason = NULL;
-    json_t *notes = json_array();
+    _cleanup_free_ char *sentence = reason_sentence(&s->reason, NULL);
 
-    v3_for_each (service, json_object_get(host, "services")) {
-        enum host_state state = state_of(service);
-        const char *error = v3_text(service, "error");
+    return service_line_coarse(s) == HOST_BEHIND && (sentence[0] == '\0' || s->is_behind)
+        ? xasprintf("%s: has not applied the newest change", s->name)
+        : xasprintf("%s: %s: %s", s->name, s->state_name, sentence);
+}
 
-        add_notes(notes, service);
-        if (state > worst) {
-            worst = state;
-            free(reason);
-            reason = state == HOST_BEHIND && (*error == '\0' || v3_bool(service, "behind"))
-                ? xasprintf("%s: has not applied the newest change", v3_text(service, "service"))
-                : xasprintf(
-                      "%s: %s: %s", v3_text(service, "service"), v3_text(service, "state"), error);
-        }
+static struct row judge(const struct host_record *host)
+{
+    struct row row = {.host = host, .notes = json_array()};
+    const struct service_line *worst = host_record_worst(host);
+
+    host_record_for_each (s, host) {
+        add_notes(row.notes, s);
     }
-    if (reason == NULL) {
-        const char *first = json_string_value(json_array_get(notes, 0));
+    if (worst != NULL) {
+        row.state = service_line_coarse(worst);
+        row.reason = reason_of(worst);
+    } else {
+        const char *first = json_string_value(json_array_get(row.notes, 0));
 
-        reason = xstrdup(first != NULL ? first : "");
-        (void)json_array_remove(notes, 0);
+        row.reason = xstrdup(first != NULL ? first : "");
+        (void)json_array_remove(row.notes, 0);
     }
-    if (!v3_bool(host, "alive")) {
-        _cleanup_free_ char *remedy = fleet_silence_remedy(v3_text(host, "host"));
-        char *before = reason;
+    if (!host->is_alive) {
+        _cleanup_free_ char *remedy = fleet_silence_remedy(host->head.name), *before = row.reason;
 
-        (void)json_array_clear(notes);
-        (void)json_array_append_new(notes, json_string(remedy));
-        reason = xasprintf(
-            "no agent; was %s%s%s", state_names[worst], *before != '\0' ? ": " : "", before);
-        free(before);
-        worst = HOST_SILENT;
+        (void)json_array_clear(row.notes);
+        (void)json_array_append_new(row.notes, json_string(remedy));
+        row.reason = xasprintf("no agent; was %s%s%s", host_state_names[row.state],
+            *before != '\0' ? ": " : "", before);
+        row.state = HOST_SILENT;
     }
-    (void)json_object_set_new(host, "state", json_string(state_names[worst]));
-    (void)json_object_set_new(host, "reason", json_string(reason));
-    (void)json_object_set_new(host, "notes", notes);
+    return row;
 }
 
 /* ---- output ---- */
@@ -140,12 +101,12 @@ static void append_shortened(struct strbuf *out, const char *text)
         text + tail);
 }
 
-static void add_reason(struct table *t, const json_t *host)
+static void add_reason(struct table *t, const struct row *row)
 {
-    const json_t *notes = json_object_get(host, "notes");
+    const json_t *notes = row->notes;
     _cleanup_strbuf_ struct strbuf cell = {0};
 
-    append_shortened(&cell, v3_text(host, "reason"));
+    append_shortened(&cell, row->reason);
     for (size_t i = 0; i < json_array_size(notes) && i <= NOTES_MAX; i++) {
         strbuf_append_str(&cell, "; ");
         append_shortened(&cell,
@@ -155,52 +116,66 @@ static void add_reason(struct table *t, const json_t *host)
 }
 
 /* Such as "3 of 3 ok, from lb, web". */
-static void add_services(struct table *t, const json_t *host)
+static void add_services(struct table *t, const struct host_record *host)
 {
     _cleanup_strbuf_ struct strbuf groups = {0};
     json_auto_t *seen = json_object();
 
-    v3_for_each (service, json_object_get(host, "services")) {
-        const char *from = v3_text(service, "from");
+    host_record_for_each (service, host) {
+        const char *from = service->from;
 
         if (*from != '\0' && json_object_get(seen, from) == NULL) {
             (void)json_object_set_new(seen, from, json_true());
             strbuf_printf(&groups, ", %s%s", groups.len == 0 ? "from " : "", from);
         }
     }
-    table_addf(t, "%" PRId64 " of %" PRIu64 " ok%s", v3_int(json_object_get(host, "states"), "ok"),
-        fleet_count_services(host), strbuf_cstr(&groups));
+    table_addf(t, "%" PRIu64 " of %" PRIu64 " ok%s", host_count_in(&host->head, SERVICE_OK),
+        host_count_services(&host->head), strbuf_cstr(&groups));
 }
 
-static void print_hosts(const json_t *hosts)
+static void print_hosts(const struct row *rows, size_t n)
 {
     _cleanup_table_ struct table *t = table_new("HOST|STATE|SERVICES|REASON");
-    _cleanup_overview_ struct overview o = overview_make(stdout, json_array_size(hosts));
-    size_t counts[ARRAY_SIZE(state_names)] = {0};
+    _cleanup_overview_ struct overview o = overview_make(stdout, n);
+    size_t counts[HOST_STATES] = {0};
 
-    v3_for_each (host, hosts) {
-        const char *state = v3_text(host, "state");
-
-        counts[state_find(state)]++;
-        if (!overview_add(&o, state, *v3_text(host, "reason") != '\0')) {
+    for (const struct row *row = rows; row < rows + n; row++) {
+        counts[row->state]++;
+        if (!overview_add(&o, host_state_names[row->state], row->reason[0] != '\0')) {
             continue;
         }
-        table_add(t, bytes_str(v3_text(host, "host")), 0);
-        table_add(t, bytes_str(state), 0);
-        add_services(t, host);
-        add_reason(t, host);
+        table_add(t, bytes_str(row->host->head.name), 0);
+        table_add(t, bytes_str(host_state_names[row->state]), 0);
+        add_services(t, row->host);
+        add_reason(t, row);
     }
     overview_print(&o, t);
     if (o.is_brief) {
         return;
     }
-    (void)printf("\n%zu host%s", json_array_size(hosts), json_array_size(hosts) == 1 ? "" : "s");
-    for (size_t i = 0; i < ARRAY_SIZE(state_names); i++) {
+    (void)printf("\n%zu host%s", n, n == 1 ? "" : "s");
+    for (size_t i = 0; i < HOST_STATES; i++) {
         if (counts[i] > 0) {
-            (void)printf(", %zu %s", counts[i], state_names[i]);
+            (void)printf(", %zu %s", counts[i], host_state_names[i]);
         }
     }
     (void)printf("\n");
+}
+
+static void print_json(const struct row *rows, size_t n, bool has_majority)
+{
+    json_t *hosts = json_array();
+    json_auto_t *all = json_pack("{s:b, s:o}", "majority", has_majority, "hosts", hosts);
+
+    for (size_t i = 0; i < n; i++) {
+        json_t *host = host_record_json(rows[i].host);
+
+        (void)json_object_update_new(host,
+            json_pack("{s:s, s:o, s:O}", "state", host_state_names[rows[i].state], "reason",
+                text_json(rows[i].reason), "notes", rows[i].notes));
+        (void)json_array_append_new(hosts, host);
+    }
+    cmd_print_json(all);
 }
 
 /* Reads --state into a set of states; all without it. */
@@ -210,7 +185,7 @@ static int read_states(const struct args *args, unsigned *ret, struct err *reter
 
     *ret = names == NULL ? UINT_MAX : 0;
     v3_for_each (name, names) {
-        int state = state_find(json_string_value(name));
+        int state = names_find(host_state_names, HOST_STATES, json_string_value(name));
 
         if (state < 0) {
             return err_set(reterr, -EINVAL,
@@ -222,51 +197,49 @@ static int read_states(const struct args *args, unsigned *ret, struct err *reter
     return 0;
 }
 
-/* Judges all hosts, and keeps the hosts in these states. Returns whether all of them are ok. */
-static bool select_hosts(json_t *hosts, unsigned states)
+static void row_deinit(struct row *row)
 {
-    bool all_ok = true;
-
-    for (size_t i = json_array_size(hosts); i-- > 0;) {
-        json_t *host = json_array_get(hosts, i);
-        int state;
-
-        judge(host);
-        state = state_find(v3_text(host, "state"));
-        if ((states >> state & 1) == 0) {
-            (void)json_array_remove(hosts, i);
-        } else {
-            all_ok = all_ok && state == HOST_OK;
-        }
-    }
-    return all_ok;
+    free(row->reason);
+    json_decref(row->notes);
 }
 
 static int run_hosts(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
     _cleanup_fleet_ struct fleet fleet = {0};
+    _cleanup_free_ struct row *rows = NULL;
+    size_t n = 0;
     unsigned states;
-    bool all_ok;
+    bool all_ok = true;
     int r = read_states(args, &states, &e);
 
     r = r == 0 ? fleet_read(cli, args->n_words > 0 ? args->words[0] : NULL, &fleet, &e) : r;
-    r = r == 0 ? lag_mark(cli->rpc, fleet.hosts, &e) : r;
+    r = r == 0 ? lag_mark(cli->rpc, &fleet, &e) : r;
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    lone_hosts_mark(fleet.all);
-    all_ok = select_hosts(fleet.hosts, states);
-    if (cli->format == OUTPUT_JSON) {
-        json_auto_t *all =
-            json_pack("{s:b, s:O}", "majority", fleet.has_majority, "hosts", fleet.hosts);
+    lone_hosts_mark(&fleet);
+    for (size_t i = 0; i < fleet.n; i++) {
+        struct row row = judge(fleet.hosts[i]);
 
-        cmd_print_json(all);
+        if ((states >> row.state & 1) != 0) {
+            LIST_ADD(rows, n) = row;
+            all_ok = all_ok && row.state == HOST_OK;
+        } else {
+            row_deinit(&row);
+        }
+    }
+    fleet.n = n; /* for the warning */
+    if (cli->format == OUTPUT_JSON) {
+        print_json(rows, n, fleet.has_majority);
     } else {
         fleet_warn(&fleet);
-        if (json_array_size(fleet.hosts) > 0) {
-            print_hosts(fleet.hosts);
+        if (n > 0) {
+            print_hosts(rows, n);
         }
+    }
+    for (size_t i = 0; i < n; i++) {
+        row_deinit(&rows[i]);
     }
     return all_ok ? EXIT_DONE : EXIT_SAID_NO;
 }
@@ -283,7 +256,7 @@ const struct command cmd_hosts = {
         "  behind   a newer change is not applied yet\n"
         "  edited   somebody has changed a file on the host\n"
         "  held     another host has refused the newest change; see decree rollout\n"
-        "  down     a service does not run, or is broken, whatever its files are\n"
+        "  down     a service does not run, fails its verify, or is broken\n"
         "  refused  a service did not take the newest files, or they could not be made\n"
         "  silent   no agent lives on the host; decree hosts forget NAME removes it\n"
         "\n"

@@ -169,9 +169,9 @@ static int run_forget(struct cli *cli, const struct args *args)
     if (!has_state && fleet_find(&fleet, name) != NULL) {
         return forget_host(cli, name);
     }
-    v3_for_each (host, fleet.hosts) {
-        if (r == EXIT_DONE && !v3_bool(host, "alive")) {
-            r = forget_if_silent(cli, v3_text(host, "host"), &n_forgotten);
+    for (size_t i = 0; i < fleet.n; i++) {
+        if (r == EXIT_DONE && !fleet.hosts[i]->is_alive) {
+            r = forget_if_silent(cli, fleet.hosts[i]->head.name, &n_forgotten);
         }
     }
     if (r == EXIT_DONE && n_forgotten == 0) {

@@ -169,16 +169,15 @@ static int ask(struct plan *p, struct cli *cli, const struct args *args)
         return r;
     }
     q.marks = strbuf_bytes(&marks);
-    p->answers = plan_answers_expect(fleet.hosts, &p->proposal);
+    p->answers = plan_answers_expect(&fleet, &p->proposal);
     if (q.diff_host != NULL && p->proposal.n > 0 &&
-        json_object_get(p->answers.hosts, q.diff_host) == NULL) {
+        plan_answers_find(&p->answers, q.diff_host) == NULL) {
         return err_set(&p->error, -EINVAL,
             "--diff: no host \"%s\" reads these keys; see decree hosts", q.diff_host);
     }
     rpc_catch_interrupts(cli->rpc);
-    return json_object_size(p->answers.awaited) == 0
-        ? 0
-        : plan_ask(cli->rpc, &q, &p->answers, &p->diffs, &p->error);
+    return p->answers.n_awaited == 0 ? 0
+                                     : plan_ask(cli->rpc, &q, &p->answers, &p->diffs, &p->error);
 }
 
 /* ---- --apply ---- */
@@ -224,9 +223,10 @@ static int commit(struct plan *p, struct rpc *rpc)
 /* In ASCII, since JSON leaves the control characters above 0x7f as they are. */
 static void print_json(const struct plan *p, size_t against)
 {
-    json_auto_t *all = json_pack("{s:b, s:O, s:o*, s:o*}", "agreed", against == 0, "hosts",
-        p->answers.hosts, "diff", p->diffs.len > 0 ? v3_from_bytes(strbuf_bytes(&p->diffs)) : NULL,
-        "revision", p->revision != 0 ? v3_from_int(p->revision) : NULL);
+    json_auto_t *all = json_pack("{s:b, s:o, s:o*, s:o*}", "agreed", against == 0, "hosts",
+        plan_answers_json(&p->answers), "diff",
+        p->diffs.len > 0 ? v3_from_bytes(strbuf_bytes(&p->diffs)) : NULL, "revision",
+        p->revision != 0 ? v3_from_int(p->revision) : NULL);
 
     (void)json_dumpf(all, stdout, JSON_COMPACT | JSON_ENSURE_ASCII);
     (void)printf("\n");
@@ -235,7 +235,7 @@ static void print_json(const struct plan *p, size_t against)
 /* The diffs come first, so that their text cannot pose as the result. */
 static void print_text(const struct plan *p, size_t against, bool was_sent)
 {
-    size_t n = json_object_size(p->answers.hosts);
+    size_t n = p->answers.n;
 
     if (p->diffs.len > 0) {
         text_print(strbuf_bytes(&p->diffs), true);

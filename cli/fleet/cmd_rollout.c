@@ -10,232 +10,66 @@
 
 #include "alloc.h"
 #include "commands.h"
-#include "fleet.h"
 #include "fleet_keys.h"
-#include "lock.h"
 #include "reverts.h"
-#include "secret_keys.h"
+#include "rollouts.h"
 #include "shell_word.h"
 #include "table.h"
 
 enum { CELL_WIDTH_MAX = 60, REASON_WIDTH_MAX = 400 };
 
-enum order { ORDER_RESUME, ORDER_RETRY, ORDER_ABORT };
-
-static json_t *turns_of(const json_t *rollout, const char *list)
-{
-    _cleanup_free_ char *prefix = xasprintf(FLEET_TURNS "%s/%s", v3_text(rollout, "group"), list);
-
-    return lock_range(prefix);
-}
-
-static int64_t revision_of(const json_t *rollout, const char *version)
-{
-    return json_integer_value(json_array_get(json_object_get(rollout, version), 0));
-}
-
-static bool has_state(const json_t *rollout, const char *state)
-{
-    return strcmp(v3_text(rollout, "state"), state) == 0;
-}
-
-static bool is_stopped(const json_t *rollout)
-{
-    return has_state(rollout, "held") || has_state(rollout, "aborted");
-}
-
-/* ---- reading ---- */
-
-/* Works without a majority. */
-static int read_range(struct cli *cli, json_t *range_consume, json_t **ret, struct err *reterr)
-{
-    (void)json_object_set_new(range_consume, "serializable", json_true());
-    return rpc_call(cli->rpc, V3_READ, "/kv/range", range_consume, ret, reterr);
-}
-
-/* Adds the names of the hosts in a list to the rollout. */
-static int read_hosts(struct cli *cli, json_t *rollout, const char *list, struct err *reterr)
-{
-    json_auto_t *reply = NULL;
-    json_t *names = json_array();
-    int r = read_range(cli, turns_of(rollout, list), &reply, reterr);
-
-    v3_for_each (kv, json_object_get(reply, "kvs")) {
-        _cleanup_free_ char *name = NULL;
-
-        (void)v3_bytes(kv, "value", &name);
-        (void)json_array_append_new(names, json_string(name));
-    }
-    (void)json_object_set_new(rollout, list, names);
-    return r;
-}
-
-/* Returns the record with "group" and "mod_revision", the caller's; or NULL. */
-static json_t *parse_rollout(const json_t *kv)
-{
-    _cleanup_free_ char *key = NULL, *value = NULL;
-    struct bytes name = v3_bytes(kv, "key", &key), text = v3_bytes(kv, "value", &value);
-    json_auto_t *rollout = json_loadb(value, text.len, 0, NULL);
-
-    if (name.len <= strlen(FLEET_ROLLOUTS) || name.len != strlen(key) ||
-        json_object_set_new(rollout, "group", json_string(key + strlen(FLEET_ROLLOUTS))) < 0) {
-        return NULL;
-    }
-    (void)json_object_set_new(rollout, "mod_revision", json_integer(v3_int(kv, "mod_revision")));
-    return json_incref(rollout);
-}
-
-/* Adds the "keys" of the service to the rollout, from the report of a host. Returns false if the
- * group is deserted: all hosts of the service report other groups, or no host has the service of a
- * site any more. */
-static bool find_keys(const struct fleet *f, json_t *rollout)
-{
-    bool has_moved = false;
-    bool has_left_site = json_array_size(f->hosts) > 0 &&
-        layered_key_parse(bytes_str(v3_text(rollout, "group"))).group.len > 0;
-
-    for (size_t i = 0; i < json_array_size(f->hosts); i++) {
-        const json_t *services = json_object_get(json_array_get(f->hosts, i), "services");
-
-        for (size_t j = 0; j < json_array_size(services); j++) {
-            const json_t *s = json_array_get(services, j);
-
-            if (strcmp(v3_text(s, "group"), v3_text(rollout, "group")) == 0) {
-                (void)json_object_set(rollout, "keys", json_object_get(s, "keys"));
-                (void)json_object_set(rollout, "own", json_object_get(s, "own"));
-                (void)json_object_set(rollout, "live", json_object_get(s, "live"));
-                return true;
-            }
-            has_moved = has_moved ||
-                (v3_text(s, "group")[0] != '\0' &&
-                    strcmp(v3_text(s, "service"), v3_text(rollout, "service")) == 0);
-        }
-    }
-    return !has_moved && !has_left_site;
-}
-
-static bool is_named(const struct args *args, const json_t *rollout)
-{
-    return args->n_words == 0 || strcmp(args->words[0], v3_text(rollout, "service")) == 0 ||
-        strcmp(args->words[0], v3_text(rollout, "group")) == 0;
-}
-
-static json_t *find_group(const json_t *all, const char *group)
-{
-    for (size_t i = 0; i < json_array_size(all); i++) {
-        if (strcmp(v3_text(json_array_get(all, i), "group"), group) == 0) {
-            return json_array_get(all, i);
-        }
-    }
-    return NULL;
-}
-
-/* A shrunk change takes the place of its group's record: the command that a shrunk host prints must
- * not resume a refused change. */
-static void add_shrunk(const json_t *host, const struct args *args, json_t *all)
-{
-    v3_for_each (s, json_object_get(host, "services")) {
-        const char *group = v3_text(s, "group");
-
-        if (has_state(s, "shrunk") && v3_bool(host, "alive") && group[0] == '/' &&
-            is_named(args, s) && find_group(all, group) == NULL) {
-            (void)json_array_append_new(all,
-                json_pack(
-                    "{s:s, s:s, s:s, s:b, s:[Iii], s:[Iii], s:s, s:s, s:O*, s:O*, s:[], s:[]}",
-                    "group", group, "service", v3_text(s, "service"), "state", "held", "shrunk",
-                    true, "change", (json_int_t)v3_int(s, "revision"), 0, 0, "base",
-                    (json_int_t)v3_int(s, "rendered_revision"), 0, 0, "host", v3_text(host, "host"),
-                    "reason", v3_text(s, "error"), "keys", json_object_get(s, "keys"), "live",
-                    json_object_get(s, "live"), "slots", "queue"));
-        }
-    }
-}
-
-/* Appends the rollouts under way; if args has a word, only for this service or group. */
-static int read_rollouts(struct cli *cli, const struct args *args, json_t *all, struct err *reterr)
-{
-    json_auto_t *reply = NULL;
-    _cleanup_fleet_ struct fleet fleet = {0};
-    _cleanup_err_ struct err ignored = {0};
-    const json_t *kvs;
-    int r;
-
-    /* A user who may not read the reports sees deserted groups too. */
-    (void)fleet_read(cli, NULL, &fleet, &ignored);
-    v3_for_each (host, fleet.hosts) {
-        add_shrunk(host, args, all);
-    }
-    r = read_range(cli, lock_range(FLEET_ROLLOUTS), &reply, reterr);
-    kvs = json_object_get(reply, "kvs");
-    for (size_t i = 0; r == 0 && i < json_array_size(kvs); i++) {
-        json_auto_t *rollout = parse_rollout(json_array_get(kvs, i));
-
-        if (rollout == NULL || !is_named(args, rollout) ||
-            find_group(all, v3_text(rollout, "group")) != NULL) {
-            continue;
-        }
-        r = read_hosts(cli, rollout, "slots", reterr);
-        r = r == 0 ? read_hosts(cli, rollout, "queue", reterr) : r;
-        if ((find_keys(&fleet, rollout) && (is_stopped(rollout) || has_state(rollout, "trying"))) ||
-            json_array_size(json_object_get(rollout, "slots")) > 0 ||
-            json_array_size(json_object_get(rollout, "queue")) > 0) {
-            (void)json_array_append(all, rollout);
-        }
-    }
-    return r;
-}
-
 /* ---- showing ---- */
 
-static char *describe(const json_t *rollout)
+static char *describe(const struct open_rollout *r)
 {
-    const json_t *slots = json_object_get(rollout, "slots");
-    size_t n_queued = json_array_size(json_object_get(rollout, "queue"));
+    const struct rollout_record *record = &r->entry.record;
     struct strbuf text = {0};
 
-    if (is_stopped(rollout) && v3_text(rollout, "reason")[0] != '\0') {
-        return xasprintf("%s refused: %s", v3_text(rollout, "host"), v3_text(rollout, "reason"));
+    if (r->shrunk_host != NULL) {
+        return xasprintf("%s refused: %s", r->shrunk_host, r->line->reason.cause);
     }
-    if (n_queued > 0) {
-        strbuf_printf(&text, "%zu queued; ", n_queued);
+    if (rollout_is_stopped(r) && record->reason.text[0] != '\0') {
+        return xasprintf("%s refused: %s", record->host.text, record->reason.text);
     }
-    strbuf_append_str(&text, json_array_size(slots) > 0 ? "in turn:" : "no host is in its turn");
-    v3_for_each (name, slots) {
+    if (json_array_size(r->queue) > 0) {
+        strbuf_printf(&text, "%zu queued; ", json_array_size(r->queue));
+    }
+    strbuf_append_str(&text, json_array_size(r->slots) > 0 ? "in turn:" : "no host is in its turn");
+    v3_for_each (name, r->slots) {
         strbuf_printf(&text, " %s", json_string_value(name));
     }
     return strbuf_take_cstr(&text);
 }
 
-static void print_rollouts(const json_t *all, FILE *out)
+static void print_rollouts(const struct open_rollouts *all, FILE *out)
 {
     _cleanup_table_ struct table *t = table_new("GROUP|STATE|FROM|TO|HOSTS");
 
-    v3_for_each (rollout, all) {
-        _cleanup_free_ char *hosts = describe(rollout);
+    for (const struct open_rollout *r = all->items; r < all->items + all->n; r++) {
+        _cleanup_free_ char *hosts = describe(r);
 
-        table_add(t, bytes_str(v3_text(rollout, "group")), 0);
-        table_add(t, bytes_str(v3_text(rollout, "state")), CELL_WIDTH_MAX);
-        table_addf(t, "%" PRId64, revision_of(rollout, "base"));
-        table_addf(t, "%" PRId64, revision_of(rollout, "change"));
+        table_add(t, bytes_str(r->cohort), 0);
+        table_add(t, bytes_str(rollout_state_names[r->entry.state]), 0);
+        table_addf(t, "%" PRId64, r->entry.record.base.revision);
+        table_addf(t, "%" PRId64, r->entry.record.last.revision);
         /* A reason ends with the remedy. */
-        table_add(t, bytes_str(hosts), is_stopped(rollout) ? REASON_WIDTH_MAX : CELL_WIDTH_MAX);
+        table_add(t, bytes_str(hosts), rollout_is_stopped(r) ? REASON_WIDTH_MAX : CELL_WIDTH_MAX);
     }
     table_print(t, out);
 }
 
-static void print_ways_out(const json_t *rollout)
+static void print_ways_out(const struct open_rollout *r)
 {
-    const json_t *hold = json_object_get(rollout, "hold");
-    _cleanup_free_ char *group = shell_word(v3_text(rollout, "group"));
-    const char *keys = v3_text(hold, "names");
-    bool has_templates = v3_bool(hold, "templates");
+    const struct rollout_turn *hold = &r->entry.record.hold;
+    _cleanup_free_ char *group = shell_word(r->cohort);
+    const char *keys = hold->change.names.text;
+    bool has_templates = hold->change.has_new_templates;
 
-    if (hold == NULL || !has_state(rollout, "held")) {
+    if (!rollout_turn_exists(hold) || r->entry.state != ROLLOUT_IS_HELD) {
         return;
     }
-    text_printf(stdout, "\n%s: correct or revert %s%s%s. Or run one of:\n",
-        v3_text(rollout, "service"), has_templates ? "the templates" : "",
-        has_templates && keys[0] != '\0' ? ", " : "", keys);
+    text_printf(stdout, "\n%s: correct or revert %s%s%s. Or run one of:\n", r->entry.service.text,
+        has_templates ? "the templates" : "", has_templates && keys[0] != '\0' ? ", " : "", keys);
     text_printf(
         stdout, "    decree rollout retry %s    # another host tries the present values\n", group);
     text_printf(
@@ -246,93 +80,85 @@ static void print_ways_out(const json_t *rollout)
 static int run_rollout(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
-    json_auto_t *all = json_array();
-    int r = read_rollouts(cli, args, all, &e);
+    _cleanup_(rollouts_deinit) struct open_rollouts all = {0};
+    json_t *list = json_array();
+    json_auto_t *result = json_pack("{s:o}", "rollouts", list);
+    bool is_stopped = false;
+    int r = rollouts_read(cli, args->n_words > 0 ? args->words[0] : NULL, &all, &e);
 
     if (r != 0) {
         return cmd_fail(r, &e);
     }
+    for (size_t i = 0; i < all.n; i++) {
+        (void)json_array_append_new(list, rollout_json(&all.items[i]));
+        is_stopped = is_stopped || rollout_is_stopped(&all.items[i]);
+    }
     if (cli->format == OUTPUT_JSON) {
-        json_auto_t *result = json_pack("{s:O}", "rollouts", all);
-
         cmd_print_json(result);
-    } else if (json_array_size(all) > 0) {
-        print_rollouts(all, stdout);
-        v3_for_each (rollout, all) {
-            print_ways_out(rollout);
+    } else if (all.n > 0) {
+        print_rollouts(&all, stdout);
+        for (size_t i = 0; i < all.n; i++) {
+            print_ways_out(&all.items[i]);
         }
     } else {
         (void)printf("No rollout is under way.\n");
     }
-    for (size_t i = 0; i < json_array_size(all); i++) {
-        if (is_stopped(json_array_get(all, i))) {
-            return EXIT_SAID_NO;
-        }
-    }
-    return EXIT_DONE;
+    return is_stopped ? EXIT_SAID_NO : EXIT_DONE;
 }
 
 /* ---- orders ---- */
 
-/* The record with the order, the caller's. The agents draw the consequences (rollout_record.c). */
-static char *record_with(const json_t *rollout, enum order order)
+static json_t *decision_txn(const struct open_rollout *r, enum rollout_order order)
 {
-    static const char *const states[] = {"resumed", "withdrawn", "aborted"};
-    static const char *const kept[] = {"service", "change", "base", "host", "reason", "accepted",
-        "stamps", "proven", "trial", "hold"};
-    json_auto_t *record = json_pack("{s:I, s:s, s:b}", "keep",
-        (json_int_t)(order == ORDER_ABORT ? revision_of(rollout, "base") : 0), "state",
-        states[order], "retry", order == ORDER_RETRY);
+    _cleanup_free_ char *key = xasprintf(FLEET_ROLLOUTS "%s", r->cohort), *text = NULL;
+    struct rollout_entry entry = r->entry;
 
-    for (size_t i = 0; i < ARRAY_SIZE(kept); i++) {
-        (void)json_object_set(record, kept[i], json_object_get(rollout, kept[i]));
-    }
-    return json_dumps(record, JSON_COMPACT);
+    rollout_entry_order(&entry, order);
+    text = json_take_text(rollout_entry_json(&entry));
+    return json_pack("{s:[o], s:[o, {s:o}, {s:o}]}", "compare",
+        v3_compare_mod(
+            v3_keys(bytes_str(key), (struct bytes){0}), "EQUAL", entry.record.mod_revision),
+        "success", v3_put_operation(bytes_str(key), bytes_str(text), 0), "request_delete_range",
+        rollout_turns(r, "slots"), "request_delete_range", rollout_turns(r, "queue"));
 }
 
-static json_t *decision_txn(const json_t *rollout, enum order order)
+static void print_decision(struct cli *cli, const struct open_rollout *r, enum rollout_order order)
 {
-    _cleanup_free_ char *key = xasprintf(FLEET_ROLLOUTS "%s", v3_text(rollout, "group"));
-    _cleanup_free_ char *text = record_with(rollout, order);
+    const struct rollout_record *record = &r->entry.record;
+    const struct rollout_turn *turn =
+        rollout_turn_exists(&record->hold) ? &record->hold : &record->trial;
 
-    return json_pack("{s:[{s:s, s:s, s:o, s:o}], s:[{s:{s:o, s:o}}, {s:o}, {s:o}]}", "compare",
-        "target", "MOD", "result", "EQUAL", "key", v3_from_bytes(bytes_str(key)), "mod_revision",
-        v3_from_int(v3_int(rollout, "mod_revision")), "success", "request_put", "key",
-        v3_from_bytes(bytes_str(key)), "value", v3_from_bytes(bytes_str(text)),
-        "request_delete_range", turns_of(rollout, "slots"), "request_delete_range",
-        turns_of(rollout, "queue"));
-}
-
-static void print_decision(struct cli *cli, const json_t *rollout, enum order order)
-{
-    const json_t *turn =
-        json_object_get(rollout, json_object_get(rollout, "hold") != NULL ? "hold" : "trial");
-    bool is_abort = order == ORDER_ABORT;
-
-    if (order == ORDER_RETRY) {
+    if (order == ROLLOUT_RETRIED) {
         (void)printf("The hold has ended. A single host tries the present values.\n");
         return;
     }
-    (void)printf(is_abort
+    (void)printf(order == ROLLOUT_ABORTED
             ? "No further host takes revision %" PRId64 ", or any change made up to now.\n"
               "The next put starts a new rollout with all present values, so revert first.\n"
             : "The other hosts take revision %" PRId64 " now.\n",
-        revision_of(rollout, "change"));
-    if (is_abort && v3_bool(turn, "templates")) {
+        record->last.revision);
+    if (order != ROLLOUT_ABORTED) {
+        return;
+    }
+    if (rollout_site_group(r).len > 0) {
+        (void)printf("If the change came with a version of the site, run:\n"
+                     "    decree site revert\n");
+    } else if (turn->change.has_new_templates) {
         (void)printf(
             "The change has new templates: put the previous templates back on the hosts.\n");
     }
-    if (is_abort && revision_of(rollout, "base") > 0 &&
-        (turn == NULL || v3_text(turn, "names")[0] != '\0' || v3_bool(turn, "more"))) {
-        reverts_print(cli, rollout, revision_of(rollout, "base"));
+    if (record->base.revision > 0 &&
+        (!rollout_turn_exists(turn) || turn->change.names.text[0] != '\0' ||
+            turn->change.has_more)) {
+        reverts_print(cli, r->line, record->base.revision);
     }
 }
 
-static int decide_shrunk(struct cli *cli, const json_t *rollout, enum order order)
+static int decide_shrunk(struct cli *cli, const struct open_rollout *r, enum rollout_order order)
 {
-    _cleanup_free_ char *key = xasprintf(FLEET_TURNS "%s" FLEET_CONSENT, v3_text(rollout, "group"));
+    _cleanup_free_ char *key = xasprintf(FLEET_TURNS "%s" FLEET_CONSENT, r->cohort);
 
-    if (order == ORDER_RESUME) {
+    if (order == ROLLOUT_RESUMED) {
         return cmd_change(cli, "/kv/txn",
             json_pack("{s:[o]}", "success", v3_put_operation(bytes_str(key), BYTES_LITERAL(""), 0)),
             "The hosts take the shorter files now.\n");
@@ -340,58 +166,59 @@ static int decide_shrunk(struct cli *cli, const json_t *rollout, enum order orde
     (void)fprintf(stderr,
         "decree: no host has taken this shrunk change; put the keys back, or accept it with decree "
         "rollout resume\n");
-    if (cli->format != OUTPUT_JSON && revision_of(rollout, "base") > 0) {
-        reverts_print(cli, rollout, revision_of(rollout, "base"));
+    if (cli->format != OUTPUT_JSON && r->line->rendered_revision > 0) {
+        reverts_print(cli, r->line, r->line->rendered_revision);
     }
     return EXIT_SAID_NO;
 }
 
-static int decide(struct cli *cli, const struct args *args, enum order order)
+static int decide(struct cli *cli, const struct args *args, enum rollout_order order)
 {
     _cleanup_err_ struct err e = {0};
-    json_auto_t *all = json_array(), *reply = NULL;
-    int r = read_rollouts(cli, args, all, &e);
+    _cleanup_(rollouts_deinit) struct open_rollouts all = {0};
+    json_auto_t *reply = NULL;
+    int r = rollouts_read(cli, args->n_words > 0 ? args->words[0] : NULL, &all, &e);
 
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    if (json_array_size(all) == 0) {
+    if (all.n == 0) {
         (void)fprintf(stderr, "decree: no such rollout is under way; see decree rollout\n");
         return EXIT_SAID_NO;
     }
-    if (json_array_size(all) > 1) {
+    if (all.n > 1) {
         (void)fprintf(
             stderr, "decree: several rollouts are under way; name a service or a group\n");
-        print_rollouts(all, stderr);
+        print_rollouts(&all, stderr);
         return EXIT_SAID_NO;
     }
-    if (v3_bool(json_array_get(all, 0), "shrunk")) {
-        return decide_shrunk(cli, json_array_get(all, 0), order);
+    if (all.items->shrunk_host != NULL) {
+        return decide_shrunk(cli, all.items, order);
     }
-    r = cmd_call(cli, V3_WRITE, "/kv/txn", decision_txn(json_array_get(all, 0), order), &reply);
+    r = cmd_call(cli, V3_WRITE, "/kv/txn", decision_txn(all.items, order), &reply);
     if (r == 0 && !v3_bool(reply, "succeeded")) {
         (void)fprintf(stderr, "decree: the rollout has just changed; see decree rollout\n");
         return EXIT_SAID_NO;
     }
     if (r == 0 && cli->format != OUTPUT_JSON) {
-        print_decision(cli, json_array_get(all, 0), order);
+        print_decision(cli, all.items, order);
     }
     return r;
 }
 
 static int run_resume(struct cli *cli, const struct args *args)
 {
-    return decide(cli, args, ORDER_RESUME);
+    return decide(cli, args, ROLLOUT_RESUMED);
 }
 
 static int run_retry(struct cli *cli, const struct args *args)
 {
-    return decide(cli, args, ORDER_RETRY);
+    return decide(cli, args, ROLLOUT_RETRIED);
 }
 
 static int run_abort(struct cli *cli, const struct args *args)
 {
-    return decide(cli, args, ORDER_ABORT);
+    return decide(cli, args, ROLLOUT_ABORTED);
 }
 
 const struct command cmd_rollout = {

@@ -1,11 +1,10 @@
-/* why: a row for each failed service, from the records. If a reason points to the output of a
+/* why: a row for each failed service, from the records. If a service has the output of a
  * command, the host is asked for it. Hosts with the same service and the same needed rights share a
  * question, so a missing right for one service does not hide the output of another. */
 #include <errno.h>
 
 #include "commands.h"
 #include "fleet.h"
-#include "host_watch.h"
 #include "table.h"
 #include "why_ask.h"
 #include "why_keys.h"
@@ -19,29 +18,30 @@ struct inquiry {
     size_t n_asked;
 };
 
-static void add_proof(json_t *proofs, char *(*proof_of)(const char *name), const json_t *name)
+static void add_proof(json_t *proofs, char *key_consume)
 {
-    if (json_string_length(name) > 0) {
-        _cleanup_free_ char *key = proof_of(json_string_value(name));
-
-        (void)json_object_set_new(proofs, key, json_true());
-    }
+    (void)json_object_set_new(proofs, key_consume, json_true());
+    free(key_consume);
 }
 
 /* A service without a line is new in a plan, and comes from any group of the host. */
-static json_t *proofs_for(const json_t *host, const json_t *line)
+static json_t *proofs_for(const struct host_record *host, const struct service_line *line)
 {
     json_t *proofs = json_object();
-    bool is_local = line != NULL && *v3_text(line, "from") == '\0';
 
-    add_proof(proofs, why_proof_of_group, json_object_get(line, "from"));
-    v3_for_each (name, is_local ? json_object_get(line, "keys") : json_object_get(host, "groups")) {
-        if (!is_local) {
-            add_proof(proofs, why_proof_of_group, name);
-        } else if (json_is_string(name) &&
-            why_scope_needs_proof(json_string_value(name), json_object_size(proofs))) {
-            add_proof(proofs, why_proof_of_scope, name);
+    if (line != NULL && line->from[0] == '\0') {
+        for (size_t i = 0; i < line->keys.n; i++) {
+            if (why_scope_needs_proof(line->keys.items[i], json_object_size(proofs))) {
+                add_proof(proofs, why_proof_of_scope(line->keys.items[i]));
+            }
         }
+        return proofs;
+    }
+    if (line != NULL) {
+        add_proof(proofs, why_proof_of_group(line->from));
+    }
+    for (size_t i = 0; i < host->head.groups.n; i++) {
+        add_proof(proofs, why_proof_of_group(host->head.groups.items[i]));
     }
     return proofs;
 }
@@ -60,47 +60,44 @@ static void add_question(struct inquiry *x, json_t *row, json_t *proofs_consume)
     x->n_asked++;
 }
 
-static void add_row(struct inquiry *x, const json_t *host, const char *service)
+static void add_row(struct inquiry *x, const struct host_record *host, const char *service)
 {
-    const json_t *line = host_service(host, service);
-    const char *reason = x->is_of_plan ? "" : v3_text(line, "error");
-    const char *state = x->is_of_plan ? "the last plan" : v3_text(line, "state");
-    json_t *row = json_pack("{s:s, s:s, s:s, s:s}", "host", v3_text(host, "host"), "service",
-        service, "state", state, "reason", reason);
+    const struct service_line *line = host_record_service(host, service);
+    json_t *row = json_pack("{s:o, s:o, s:s}", "host", text_json(host->head.name), "service",
+        text_json(service), "state", x->is_of_plan ? "the last plan" : line->state_name);
     const char *note = NULL;
 
+    reason_write(x->is_of_plan ? &(struct reason){0} : &line->reason, row, "reason");
+    (void)json_array_append_new(x->rows, row);
     /* The file of an earlier failure may still be there. A held host quotes another host. */
-    if (json_array_append_new(x->rows, row) < 0 ||
-        (!x->is_of_plan && (strstr(reason, "; see ") == NULL || strcmp(state, "held") == 0))) {
+    if (!x->is_of_plan && (line->reason.output_path[0] == '\0' || line->state == SERVICE_HELD)) {
         return;
     }
-    if (!v3_bool(host, "alive")) {
+    if (!host->is_alive) {
         note = "no agent runs there, so the output is only on the host";
-    } else if (line != NULL && json_object_get(line, "settled") == NULL) {
+    } else if (line != NULL && line->is_of_first_release) {
         note = "the agent is too old to send the output: upgrade it, or look on the host";
     } else if (x->n_asked == ASKED_MAX) {
         note = "too many hosts fail; name this host for its output";
     } else {
         add_question(x, row, proofs_for(host, line));
     }
-    (void)json_object_set_new(row, "note", json_string(note));
+    field_set_text(row, "note", note);
 }
 
-static void add_host(struct inquiry *x, const json_t *host, const struct args *args)
+static void add_host(struct inquiry *x, const struct host_record *host, const struct args *args)
 {
-    static const char *const calm[] = {"ok", "waiting", "queued", "reloading", "held"};
-
     if (args->n_words > 1) {
-        if (x->is_of_plan || host_service(host, args->words[1]) != NULL) {
+        if (x->is_of_plan || host_record_service(host, args->words[1]) != NULL) {
             add_row(x, host, args->words[1]);
         }
         return;
     }
-    v3_for_each (line, json_object_get(host, "services")) {
-        /* A named host also shows its waiting services. */
-        if (names_find(calm, args->n_words > 0 ? 1 : ARRAY_SIZE(calm), v3_text(line, "state")) <
-            0) {
-            add_row(x, host, v3_text(line, "service"));
+    host_record_for_each (s, host) {
+        bool is_waiting = s->state == SERVICE_HELD || service_state_has(s->state, TRAIT_PENDING);
+
+        if (s->state != SERVICE_OK && (!is_waiting || args->n_words > 0)) {
+            add_row(x, host, s->name);
         }
     }
 }
@@ -138,14 +135,13 @@ static void print_rows(const json_t *rows)
     const char *previous = NULL;
 
     v3_for_each (row, rows) {
-        const char *reason = v3_text(row, "reason"), *output = v3_text(row, "output");
-        const char *advice = strstr(reason, *output != '\0' ? "; see " : ", or run decree why");
+        const char *cause = v3_text(row, "cause"), *output = v3_text(row, "output");
+        const char *path = *output == '\0' ? v3_text(row, "output_path") : "";
 
-        text_printf(stdout, "%s%s, %s: %s%s%.*s%s\n", previous != NULL ? "\n" : "",
+        text_printf(stdout, "%s%s, %s: %s%s%s%s%s%s\n", previous != NULL ? "\n" : "",
             v3_text(row, "host"), v3_text(row, "service"), v3_text(row, "state"),
-            *reason != '\0' ? ": " : "",
-            (int)(advice != NULL ? (size_t)(advice - reason) : strlen(reason)), reason,
-            advice != NULL && advice[strlen(advice) - 1] == ')' ? ")" : "");
+            *cause != '\0' ? ": " : "", cause, *path != '\0' ? "; see " : "", path,
+            *path != '\0' ? " on the host" : "");
         for (struct bytes rest =
                  bytes_str(*output != '\0' && previous != NULL && strcmp(previous, output) == 0
                          ? "(the same output)"
@@ -176,10 +172,10 @@ static int run_why(struct cli *cli, const struct args *args)
         ? err_set(&e, -EINVAL, "--plan needs HOST and SERVICE, as the plan has named them")
         : fleet_read(cli, pattern, &fleet, &e);
 
-    v3_for_each (host, fleet.hosts) {
-        add_host(&x, host, args);
+    for (size_t i = 0; i < fleet.n; i++) {
+        add_host(&x, fleet.hosts[i], args);
     }
-    if (r == 0 && pattern != NULL && json_array_size(fleet.hosts) == 0) {
+    if (r == 0 && pattern != NULL && fleet.n == 0) {
         r = err_set(&e, CMD_SAID_NO, "there is no host \"%s\"; see decree hosts", pattern);
     } else if (r == 0 && args->n_words > 1 && json_array_size(rows) == 0) {
         r = err_set(&e, CMD_SAID_NO, "%s has no service \"%s\"; see decree agent status", pattern,

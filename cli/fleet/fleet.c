@@ -53,7 +53,8 @@ static char *name_of(const json_t *kv, const char *prefix)
 static void add_host(
     struct fleet *f, const json_t *kv, const char *name, const json_t *alive, bool is_selected)
 {
-    json_t *host = host_parse(kv);
+    _cleanup_free_ char *memory = NULL;
+    struct host_record *host = host_record_parse(v3_bytes(kv, "value", &memory));
 
     if (host == NULL && is_selected) {
         _cleanup_free_ char *shown = text_escaped(bytes_str(name));
@@ -63,12 +64,11 @@ static void add_host(
     if (host == NULL) {
         return;
     }
-    (void)json_object_set_new(host, "host", json_string(name)); /* no change if it is not UTF-8 */
-    (void)json_object_set_new(host, "alive", json_boolean(json_object_get(alive, name) != NULL));
-    (void)json_array_append_new(f->all, host);
-    (void)json_object_set(f->by_name, name, host);
+    host->head.name = (const char *)arena_copy(&host->memory, bytes_str(name)).data;
+    host->is_alive = json_object_get(alive, name) != NULL;
+    LIST_ADD(f->all, f->n_all) = host;
     if (is_selected) {
-        (void)json_array_append(f->hosts, host);
+        LIST_ADD(f->hosts, f->n) = host;
     }
 }
 
@@ -77,10 +77,7 @@ int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct e
     json_auto_t *records = NULL, *leases = NULL, *alive = json_object();
     int r;
 
-    *ret = (struct fleet){.hosts = json_array(),
-        .all = json_array(),
-        .by_name = json_object(),
-        .has_majority = find_majority(cli)};
+    *ret = (struct fleet){.has_majority = find_majority(cli)};
     r = read_keys(cli, FLEET_HOSTS, FLEET_HOSTS_END, false, &records, reterr);
     r = r == 0 ? read_keys(cli, FLEET_ALIVE, FLEET_ALIVE_END, true, &leases, reterr) : r;
     v3_for_each (kv, json_object_get(leases, "kvs")) {
@@ -98,15 +95,25 @@ int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct e
 
 void fleet_deinit(struct fleet *f)
 {
-    json_decref(f->hosts);
-    json_decref(f->all);
-    json_decref(f->by_name);
-    f->hosts = f->by_name = f->all = NULL;
+    for (size_t i = 0; i < f->n_all; i++) {
+        (void)host_record_free(f->all[i]);
+    }
+    free(f->all);
+    free(f->hosts);
+    *f = (struct fleet){0};
 }
 
-const json_t *fleet_find(const struct fleet *f, const char *name)
+static int compare_name(const void *name, const void *host)
 {
-    return json_object_get(f->by_name, name);
+    return strcmp(name, (*(struct host_record *const *)host)->head.name);
+}
+
+const struct host_record *fleet_find(const struct fleet *f, const char *name)
+{
+    struct host_record **found =
+        f->n_all > 0 ? bsearch(name, f->all, f->n_all, sizeof(*f->all), compare_name) : NULL;
+
+    return found != NULL ? *found : NULL;
 }
 
 char *fleet_silence_remedy(const char *name)
@@ -117,26 +124,13 @@ char *fleet_silence_remedy(const char *name)
         "start its agent, or run decree hosts forget %s%s", name[0] == '-' ? "-- " : "", word);
 }
 
-uint64_t fleet_count_services(const json_t *host)
-{
-    const json_t *count;
-    const char *state;
-    uint64_t n = 0;
-
-    json_object_foreach(json_object_get(host, "states"), state, count)
-    {
-        n += (uint64_t)json_integer_value(count);
-    }
-    return n;
-}
-
 void fleet_warn(const struct fleet *f)
 {
     if (!f->has_majority) {
         (void)fprintf(stderr,
             "decree: the store has no majority. These are the newest data of a single member, and "
             "hosts that fell silent since may be missing.\n");
-    } else if (json_array_size(f->hosts) == 0) {
+    } else if (f->n == 0) {
         (void)fprintf(stderr, "decree: no such host has reported to this store\n");
     }
 }

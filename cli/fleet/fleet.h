@@ -1,18 +1,16 @@
-/* Reads the records of hosts, which their agents write (fleet_keys.h). */
+/* Reads the records of hosts, which their agents write (host_record.h). */
 #ifndef DECREE_CLI_FLEET_H
 #define DECREE_CLI_FLEET_H
 
-#include <jansson.h>
-
 #include "command_line.h"
+#include "host_record.h"
 
+/* Both lists are sorted by name. */
 struct fleet {
-    /* Owned; hosts sorted by name: {"host", "alive", "version", "states": {...}, "services":
-     * [...]}.
-     */
-    json_t *hosts;
-    json_t *all;       /* owned; the same objects, and the hosts that the pattern leaves out */
-    json_t *by_name;   /* owned; an index of all */
+    struct host_record **all; /* owned */
+    size_t n_all;
+    struct host_record **hosts; /* the list is owned; the hosts that match the pattern */
+    size_t n;
     bool has_majority; /* else these are the newest data of a single member */
 };
 
@@ -22,11 +20,9 @@ int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct e
 void fleet_deinit(struct fleet *f);
 #define _cleanup_fleet_ _cleanup_(fleet_deinit)
 /* The host with exactly this name, whatever the pattern was; or NULL. */
-const json_t *fleet_find(const struct fleet *f, const char *name);
+const struct host_record *fleet_find(const struct fleet *f, const char *name);
 /* Returns what to do about a silent host, the caller's. */
 char *fleet_silence_remedy(const char *name);
-/* The number of a host's services, by the sum of its states. */
-uint64_t fleet_count_services(const json_t *host);
 /* Warns the user if hosts may be missing. */
 void fleet_warn(const struct fleet *f);
 

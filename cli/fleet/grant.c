@@ -104,6 +104,7 @@ char *grant_find_user(struct grant *g, struct cli *cli, const char *host, const 
 {
     _cleanup_free_ char *joined = xasprintf(JOIN_HOST_PREFIX "%s", host);
     _cleanup_fleet_ struct fleet fleet = {0};
+    const struct host_record *record;
     char *user;
 
     if (named != NULL) {
@@ -113,7 +114,8 @@ char *grant_find_user(struct grant *g, struct cli *cli, const char *host, const 
     user = user != NULL ? user : try_user(g, host);
     if (user == NULL && g->outcome == 0) {
         g->outcome = fleet_read(cli, NULL, &fleet, &g->err);
-        user = try_user(g, v3_text(fleet_find(&fleet, host), "user"));
+        record = fleet_find(&fleet, host);
+        user = try_user(g, record != NULL ? record->head.user : "");
     }
     return user;
 }

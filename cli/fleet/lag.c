@@ -1,7 +1,7 @@
 /* A put leaves a key with a newer revision. A deletion leaves only fewer keys than the files were
  * made from. That earlier number comes from the host's record, or else from the store's history.
  *
- * A range is written as in "key_counts" (fleet_keys.h). The scope "/web" is two ranges, since a
+ * A range is written as in key_counts (host_record.h). The scope "/web" is two ranges, since a
  * single range would include "/web-secrets". */
 #include "lag.h"
 
@@ -16,27 +16,19 @@ struct lag {
     json_t *past; /* by "REVISION RANGE": the count, or -1 if the store lacks the revision */
 };
 
-static bool is_ok(const json_t *service)
-{
-    return strcmp(v3_text(service, "state"), "ok") == 0;
-}
-
 /* Returns an array, the caller's. */
-static json_t *ranges_of(const json_t *service)
+static json_t *ranges_of(const struct service_line *s)
 {
-    const json_t *counts = json_object_get(service, "key_counts");
     json_t *ranges = json_array();
 
-    v3_for_each (key, is_ok(service) ? json_object_get(service, "keys") : NULL) {
-        const char *scope = json_string_length(key) > 0 ? json_string_value(key) : NULL;
-        _cleanup_free_ char *below = scope != NULL ? scope_below(scope) : NULL;
+    for (size_t i = 0; i < s->keys.n && s->state == SERVICE_OK; i++) {
+        const char *scope = s->keys.items[i];
+        _cleanup_free_ char *below = scope_below(scope);
 
-        if (scope == NULL) {
-            continue;
-        }
         (void)json_array_append_new(ranges, json_string(below));
-        if (strcmp(scope, below) != 0 && (counts == NULL || json_object_get(counts, scope))) {
-            (void)json_array_append(ranges, key);
+        if (strcmp(scope, below) != 0 &&
+            (s->key_counts.items == NULL || tallies_find(s->key_counts, scope) != NULL)) {
+            (void)json_array_append_new(ranges, json_string(scope));
         }
     }
     return ranges;
@@ -81,12 +73,12 @@ static int read_batch(const struct lag *lag, void **iterator, struct err *reterr
     return r;
 }
 
-static int read_present(const struct lag *lag, const json_t *hosts, struct err *reterr)
+static int read_present(const struct lag *lag, const struct fleet *f, struct err *reterr)
 {
     int r = 0;
 
-    v3_for_each (host, hosts) {
-        v3_for_each (service, json_object_get(host, "services")) {
+    for (size_t i = 0; i < f->n; i++) {
+        host_record_for_each (service, f->hosts[i]) {
             json_auto_t *ranges = ranges_of(service);
 
             v3_for_each (range, ranges) {
@@ -125,41 +117,39 @@ static int count_at(
     return r;
 }
 
-static int mark_service(const struct lag *lag, json_t *service, struct err *reterr)
+static int mark_service(const struct lag *lag, struct service_line *service, struct err *reterr)
 {
-    const json_t *counts = json_object_get(service, "key_counts");
-    int64_t rendered = v3_int(service, "rendered_revision");
+    int64_t rendered = service->rendered_revision;
     json_auto_t *ranges = ranges_of(service);
     uint64_t n_before = 0, n_now = 0; /* sums: an agent counts the key "/web/" as "/web" */
-    bool is_behind = is_ok(service) && v3_bool(service, "redefined");
+    bool is_behind = service->state == SERVICE_OK && service->is_redefined;
     int r = 0;
 
     for (size_t i = 0; i < json_array_size(ranges) && r == 0 && !is_behind; i++) {
         const char *range = json_string_value(json_array_get(ranges, i));
         const json_t *now = json_object_get(lag->now, range);
         const json_t *newest = json_array_get(json_object_get(now, "kvs"), 0);
-        int64_t before = v3_int(counts, range);
+        const struct tally *count = tallies_find(service->key_counts, range);
+        int64_t before = count != NULL ? count->n : 0;
 
-        r = counts == NULL ? count_at(lag, range, rendered, &before, reterr) : 0;
+        r = service->key_counts.items == NULL ? count_at(lag, range, rendered, &before, reterr) : 0;
         is_behind = v3_int(newest, "mod_revision") > rendered ||
-            (before < 0 && v3_int(service, "revision") > rendered);
+            (before < 0 && service->revision > rendered);
         n_before += before > 0 ? (uint64_t)before : 0;
         n_now += v3_uint(now, "count");
     }
-    if (is_behind || n_now < n_before) {
-        (void)json_object_set_new(service, "behind", json_true());
-    }
+    service->is_behind = is_behind || n_now < n_before;
     return r;
 }
 
-int lag_mark(struct rpc *rpc, const json_t *hosts, struct err *reterr)
+int lag_mark(struct rpc *rpc, const struct fleet *f, struct err *reterr)
 {
     json_auto_t *now = json_object(), *past = json_object();
     const struct lag lag = {rpc, now, past};
-    int r = read_present(&lag, hosts, reterr);
+    int r = read_present(&lag, f, reterr);
 
-    v3_for_each (host, hosts) {
-        v3_for_each (service, json_object_get(host, "services")) {
+    for (size_t i = 0; i < f->n; i++) {
+        host_record_for_each (service, f->hosts[i]) {
             r = r == 0 ? mark_service(&lag, service, reterr) : r;
         }
     }

@@ -3,9 +3,10 @@
 #ifndef DECREE_CLI_LAG_H
 #define DECREE_CLI_LAG_H
 
+#include "fleet.h"
 #include "rpc.h"
 
-/* Adds the boolean "behind" to each such service of these hosts (fleet.h). Outcomes as rpc_call. */
-int lag_mark(struct rpc *rpc, const json_t *hosts, struct err *reterr);
+/* Sets `is_behind` of each such service of the selected hosts. Outcomes as rpc_call. */
+int lag_mark(struct rpc *rpc, const struct fleet *f, struct err *reterr);
 
 #endif

@@ -1,69 +1,47 @@
-/* One pass counts the hosts of each rollout group, and lists the services by name. Only a service
- * that is alone in its group is then compared with its list. A silent host is no canary, and does
- * not count. */
+/* One pass counts the living hosts of each cohort. Only a service that is alone in its cohort is
+ * then compared with its namesakes. A silent host is no canary, and does not count. */
 #include "lone_hosts.h"
 
 #include "scope.h"
-#include "v3.h"
 
-static bool covers(const json_t *scope, const json_t *key)
+static bool covers_any(struct texts scopes, struct texts keys)
 {
-    return json_string_length(scope) > 0 && json_is_string(key) &&
-        scope_covers(bytes_str(json_string_value(scope)), bytes_str(json_string_value(key)));
-}
-
-static bool share_keys(const json_t *service, const json_t *other)
-{
-    v3_for_each (a, json_object_get(service, "keys")) {
-        v3_for_each (b, json_object_get(other, "keys")) {
-            if (covers(a, b) || covers(b, a)) {
-                return true;
-            }
+    for (size_t i = 0; i < keys.n; i++) {
+        if (scopes_cover(scopes.items, scopes.n, bytes_str(keys.items[i]))) {
+            return true;
         }
     }
     return false;
 }
 
-static json_t *living_services(const json_t *host)
+static const char *find_namesake(const struct fleet *f, const struct service_line *s)
 {
-    return v3_bool(host, "alive") ? json_object_get(host, "services") : NULL;
-}
+    for (size_t i = 0; i < f->n_all; i++) {
+        const struct service_line *other = host_record_service(f->all[i], s->name);
 
-/* namesakes: pairs of a host's name and its service. */
-static void mark_service(json_t *service, const json_t *namesakes)
-{
-    v3_for_each (pair, namesakes) {
-        const json_t *other = json_array_get(pair, 1);
-
-        if (other != service && share_keys(service, other)) {
-            (void)json_object_set(service, "apart_from", json_array_get(pair, 0));
-            return;
+        if (f->all[i]->is_alive && other != NULL && other != s &&
+            (covers_any(s->keys, other->keys) || covers_any(other->keys, s->keys))) {
+            return f->all[i]->head.name;
         }
     }
+    return "";
 }
 
-void lone_hosts_mark(const json_t *hosts)
+void lone_hosts_mark(const struct fleet *f)
 {
-    json_auto_t *sizes = json_object(), *by_name = json_object();
+    json_auto_t *sizes = json_object();
 
-    v3_for_each (host, hosts) {
-        v3_for_each (service, living_services(host)) {
-            const char *name = v3_text(service, "service"), *group = v3_text(service, "group");
-
-            (void)json_object_set_new(sizes, group, json_integer(v3_int(sizes, group) + 1));
-            if (json_object_get(by_name, name) == NULL) {
-                (void)json_object_set_new(by_name, name, json_array());
-            }
-            (void)json_array_append_new(json_object_get(by_name, name),
-                json_pack("[s, O]", v3_text(host, "host"), service));
+    for (size_t i = 0; i < f->n_all; i++) {
+        host_record_for_each (s, f->all[i]) {
+            (void)json_object_set_new(sizes, s->cohort,
+                json_integer(field_count(sizes, s->cohort) + f->all[i]->is_alive));
         }
     }
-    v3_for_each (host, hosts) {
-        v3_for_each (service, living_services(host)) {
-            const char *group = v3_text(service, "group");
-
-            if (group[0] != '\0' && v3_int(sizes, group) == 1) {
-                mark_service(service, json_object_get(by_name, v3_text(service, "service")));
+    for (size_t i = 0; i < f->n; i++) {
+        host_record_for_each (s, f->hosts[i]) {
+            if (f->hosts[i]->is_alive && s->cohort[0] != '\0' &&
+                field_count(sizes, s->cohort) == 1) {
+                s->apart_from = find_namesake(f, s);
             }
         }
     }

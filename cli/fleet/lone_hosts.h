@@ -2,10 +2,10 @@
 #ifndef DECREE_CLI_LONE_HOSTS_H
 #define DECREE_CLI_LONE_HOSTS_H
 
-#include <jansson.h>
+#include "fleet.h"
 
-/* Takes all hosts (fleet.h). Adds "apart_from" to each such service: the name of another host with
- * a service of this name and some of the same keys. */
-void lone_hosts_mark(const json_t *hosts);
+/* Sets `apart_from` of each such service of the selected hosts: the name of another host with a
+ * service of this name and some of the same keys. */
+void lone_hosts_mark(const struct fleet *f);
 
 #endif

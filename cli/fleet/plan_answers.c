@@ -1,32 +1,54 @@
 /* A host may be in wrong hands. Its name comes from its key, never from its answer, and an unknown
- * result counts against the plan. A host without rows would change nothing. */
+ * result counts against the plan. */
 #include "plan_answers.h"
 
-#include "fleet.h"
+#include <inttypes.h>
+
 #include "overview.h"
-#include "plan_keys.h"
-#include "replace.h"
 #include "scope.h"
-#include "shell_word.h"
-#include "v3.h"
 
 enum {
     CELL_WIDTH_MAX = 60, /* a long cell widens all rows */
     NOTE_BYTES_MAX = 1024,
-    ROWS_MAX = 5000, /* of a host; more than an agent's answer has room for */
 };
 
-static void set_result(
-    struct plan_answers *a, const char *host, const char *result, const char *note)
+struct plan_host *plan_answers_find(const struct plan_answers *a, const char *name)
 {
-    json_object_set_new(a->hosts, host, json_pack("[{s:s, s:s}]", "result", result, "note", note));
+    const json_t *position = json_object_get(a->positions, name);
+
+    return position != NULL ? &a->hosts[json_integer_value(position)] : NULL;
+}
+
+static void set_result(
+    struct plan_answers *a, const char *name, enum plan_result result, const char *note)
+{
+    struct plan_host *h = plan_answers_find(a, name);
+
+    if (h == NULL) {
+        (void)json_object_set_new_nocheck(a->positions, name, json_integer((json_int_t)a->n));
+        LIST_ADD(a->hosts, a->n) = (struct plan_host){.name = xstrdup(name)};
+        h = &a->hosts[a->n - 1];
+    }
+    plan_answer_deinit(&h->answer);
+    LIST_ADD(h->answer.lines, h->answer.n_lines) = plan_line_of_host(
+        result, (const char *)arena_copy(&h->answer.memory, bytes_str(note)).data);
+    a->n_awaited -= h->is_awaited;
+    h->is_awaited = result == PLAN_NO_ANSWER;
+    a->n_awaited += h->is_awaited;
+}
+
+static void set_silent(struct plan_answers *a, const char *name)
+{
+    _cleanup_free_ char *remedy = fleet_silence_remedy(name);
+
+    set_result(a, name, PLAN_SILENT, remedy);
 }
 
 /* ---- the hosts that must agree ---- */
 
 static bool covers_any(const char *scope, const struct tree *proposal)
 {
-    for (size_t i = 0; i < proposal->n && scope != NULL && scope[0] == '/'; i++) {
+    for (size_t i = 0; i < proposal->n && scope[0] == '/'; i++) {
         if (scope_covers(bytes_str(scope), proposal->entries[i].key)) {
             return true;
         }
@@ -35,211 +57,193 @@ static bool covers_any(const char *scope, const struct tree *proposal)
 }
 
 /* Returns whether the service reads a proposed key. */
-static bool add_scopes(struct plan_answers *a, const json_t *service, const struct tree *proposal)
+static bool add_scopes(
+    struct plan_answers *a, const struct service_line *s, const struct tree *proposal)
 {
     bool ret = false;
 
-    v3_for_each (key, json_object_get(service, "keys")) {
-        const char *scope = json_string_value(key);
-
-        if (covers_any(scope, proposal)) {
-            json_object_set_new(a->scopes, scope, json_true());
+    for (size_t i = 0; i < s->keys.n; i++) {
+        if (covers_any(s->keys.items[i], proposal)) {
+            json_object_set_new(a->scopes, s->keys.items[i], json_true());
             ret = true;
         }
     }
     return ret;
 }
 
-/* A service whose file could never be loaded may read any key. */
-static bool has_unknown_keys(const json_t *service)
+static void expect_host(
+    struct plan_answers *a, const struct host_record *host, const struct tree *proposal)
 {
-    return strcmp(v3_text(service, "state"), "config-error") == 0 &&
-        json_array_size(json_object_get(service, "keys")) == 0;
-}
+    const struct service_line *unable = NULL;
+    bool is_concerned = host_count_services(&host->head) > host->n_services;
 
-/* Returns whether the host may read a proposed key. *ret_unable: a service that cannot answer. */
-static bool is_concerned(struct plan_answers *a, const json_t *host, const struct tree *proposal,
-    const json_t **ret_unable)
-{
-    const json_t *services = json_object_get(host, "services");
-    /* A record with thousands of services does not list them all. */
-    bool ret = fleet_count_services(host) > json_array_size(services);
-
-    if (ret) {
+    if (is_concerned) { /* the record does not list all services */
         json_decref(TAKE_PTR(a->scopes));
     }
-    v3_for_each (service, services) {
-        if (add_scopes(a, service, proposal)) {
-            ret = true;
-            *ret_unable = strcmp(v3_text(service, "state"), "denied") == 0 ? service : *ret_unable;
-        } else if (has_unknown_keys(service)) {
-            ret = true;
-            *ret_unable = service;
+    host_record_for_each (s, host) {
+        /* A service whose file could never be loaded may read any key. */
+        bool has_unknown_keys = s->state == SERVICE_CONFIG_ERROR && s->keys.n == 0;
+
+        if (add_scopes(a, s, proposal) || has_unknown_keys) {
+            is_concerned = true;
+            unable = s->state == SERVICE_DENIED || has_unknown_keys ? s : unable;
         }
     }
-    return ret;
+    if (is_concerned && !host->is_alive) {
+        set_silent(a, host->head.name);
+    } else if (unable != NULL) { /* an agent without any permission has no watch */
+        set_result(a, host->head.name, PLAN_NOT_CHECKED, unable->reason.cause);
+    } else if (is_concerned) {
+        set_result(
+            a, host->head.name, PLAN_NO_ANSWER, "read the log of its agent, or raise --wait");
+    }
 }
 
-struct plan_answers plan_answers_expect(const json_t *hosts, const struct tree *proposal)
+struct plan_answers plan_answers_expect(const struct fleet *f, const struct tree *proposal)
 {
-    struct plan_answers a = {json_object(), json_object(), json_object()};
+    struct plan_answers a = {.positions = json_object(), .scopes = json_object()};
 
-    for (size_t i = 0; i < json_array_size(hosts) && proposal->n > 0; i++) {
-        const json_t *host = json_array_get(hosts, i), *unable = NULL;
-        const char *name = v3_text(host, "host");
-
-        if (!is_concerned(&a, host, proposal, &unable)) {
-            continue;
-        }
-        if (!v3_bool(host, "alive")) {
-            _cleanup_free_ char *remedy = fleet_silence_remedy(name);
-
-            set_result(&a, name, "silent", remedy);
-        } else if (unable != NULL) { /* an agent without any right has no watch */
-            set_result(&a, name, PLAN_NOT_CHECKED, v3_text(unable, "error"));
-        } else {
-            set_result(&a, name, "no answer", "read the log of its agent, or raise --wait");
-            json_object_set_new(a.awaited, name, json_true());
-        }
+    for (size_t i = 0; i < f->n && proposal->n > 0; i++) {
+        expect_host(&a, f->hosts[i], proposal);
     }
     return a;
 }
 
-void plan_answers_expect_site(struct plan_answers *a, const char *name, const json_t *host)
+void plan_answers_expect_site(
+    struct plan_answers *a, const char *name, const struct host_record *record)
 {
-    _cleanup_free_ char *remedy = fleet_silence_remedy(name);
-
-    if (!v3_bool(host, "alive")) {
-        set_result(a, name, "silent", remedy);
-    } else if (v3_bool(host, "takes_site")) {
-        set_result(a, name, "no answer", "read the log of its agent");
-        json_object_set_new(a->awaited, name, json_true());
-    } else if (json_object_get(a->hosts, name) == NULL) {
+    if (record == NULL || !record->is_alive) {
+        set_silent(a, name);
+    } else if (record->head.takes_site) {
+        set_result(a, name, PLAN_NO_ANSWER, "read the log of its agent");
+    } else if (plan_answers_find(a, name) == NULL) {
         set_result(a, name, PLAN_NOT_CHECKED, "its decree.conf lacks services-from-store = yes");
     }
 }
 
 void plan_answers_deinit(struct plan_answers *a)
 {
-    json_decref(a->hosts);
-    json_decref(a->awaited);
+    for (size_t i = 0; i < a->n; i++) {
+        free(a->hosts[i].name);
+        plan_answer_deinit(&a->hosts[i].answer);
+    }
+    free(a->hosts);
+    json_decref(a->positions);
     json_decref(a->scopes);
 }
 
 /* ---- their answers ---- */
 
-bool plan_answers_take(struct plan_answers *a, const char *host, int64_t number, struct bytes text)
+const struct plan_host *plan_answers_take(
+    struct plan_answers *a, const char *name, int64_t number, struct bytes text)
 {
-    json_auto_t *answer = json_loadb((const char *)text.data, text.len, 0, NULL);
-    json_t *rows = json_object_get(answer, "services");
+    struct plan_host *h = plan_answers_find(a, name);
+    struct plan_answer answer = plan_answer_parse(text);
 
-    if (v3_int(answer, "plan") != number || json_object_del(a->awaited, host) < 0) {
-        return false;
+    if (answer.number != number || h == NULL || !h->is_awaited) {
+        plan_answer_deinit(&answer);
+        return NULL;
     }
-    if (json_is_array(rows) && json_array_size(rows) <= ROWS_MAX) {
-        json_object_set(a->hosts, host, rows);
-    } else {
-        set_result(a, host, PLAN_NOT_CHECKED, "its answer cannot be read");
-    }
-    return true;
+    plan_answer_deinit(&h->answer);
+    h->answer = answer;
+    h->is_awaited = false;
+    a->n_awaited--;
+    return h;
 }
 
-static bool agrees(const json_t *rows)
+/* PLAN_RESULTS for a host without lines. */
+static enum plan_result worst_result(const struct plan_host *h)
 {
-    v3_for_each (row, rows) {
-        const char *result = v3_text(row, "result");
+    enum plan_result worst = PLAN_RESULTS;
 
-        if (strcmp(result, PLAN_PASSED) != 0 && strcmp(result, PLAN_NO_CHECK) != 0) {
-            return false;
-        }
+    for (size_t i = 0; i < h->answer.n_lines; i++) {
+        worst = MIN(worst, h->answer.lines[i].result);
     }
-    return true;
+    return worst;
 }
 
 size_t plan_answers_count_against(const struct plan_answers *a)
 {
-    const json_t *rows;
-    const char *host;
     size_t n = 0;
 
-    json_object_foreach(a->hosts, host, rows)
-    {
-        n += !agrees(rows);
+    for (size_t i = 0; i < a->n; i++) {
+        n += !plan_result_agrees(worst_result(&a->hosts[i]));
     }
     return n;
 }
 
+json_t *plan_answers_json(const struct plan_answers *a)
+{
+    json_t *all = json_object();
+
+    for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
+        json_t *lines = json_array();
+
+        for (size_t i = 0; i < h->answer.n_lines; i++) {
+            (void)json_array_append_new(lines, plan_line_json(&h->answer.lines[i], h->name));
+        }
+        (void)json_object_set_new(all, h->name, lines);
+    }
+    return all;
+}
+
 /* ---- the table ---- */
+
+static const char *result_name(enum plan_result result)
+{
+    return result < PLAN_RESULTS ? plan_result_names[result] : "unchanged";
+}
 
 static void add_cell(struct table *t, const char *text)
 {
-    table_add(t, bytes_str(text != NULL && text[0] != '\0' ? text : "-"), CELL_WIDTH_MAX);
+    table_add(t, bytes_str(text[0] != '\0' ? text : "-"), CELL_WIDTH_MAX);
 }
 
-/* row is NULL for a host without rows. */
-static void add_row(struct table *t, const char *host, const json_t *row)
+static void add_row(struct table *t, const char *host, const struct plan_line *line)
 {
-    const char *file = json_string_value(json_array_get(json_object_get(row, "files"), 0));
-    long long n = v3_int(row, "n_files");
-    _cleanup_free_ char *files = xasprintf("%lld: %s, …", n, file != NULL ? file : "");
-    _cleanup_free_ char *lines = xasprintf(
-        "+%lld -%lld", (long long)v3_int(row, "added"), (long long)v3_int(row, "removed"));
+    const char *file = line->files.n > 0 ? line->files.items[0] : "";
+    _cleanup_free_ char *files = xasprintf("%" PRId64 ": %s, …", line->n_files, file);
+    _cleanup_free_ char *lines =
+        xasprintf("+%" PRId64 " -%" PRId64, line->n_added, line->n_removed);
 
     add_cell(t, host);
-    add_cell(t, v3_text(row, "service"));
-    add_cell(t, row != NULL ? v3_text(row, "result") : "unchanged");
-    add_cell(t, n > 0 ? lines : "");
-    add_cell(t, n > 1 ? files : file);
-    add_cell(t, v3_text(row, "reload"));
+    add_cell(t, line->service);
+    add_cell(t, result_name(line->result));
+    add_cell(t, line->n_files > 0 ? lines : "");
+    add_cell(t, line->n_files > 1 ? files : file);
+    add_cell(t, line->reload);
 }
 
-static void add_note(struct strbuf *out, const char *host, const json_t *row)
+static void add_note(struct strbuf *out, const char *host, const struct plan_line *line)
 {
-    const char *service = v3_text(row, "service"), *note = v3_text(row, "note");
-    _cleanup_free_ char *line = xasprintf("%s%s%.*s: %.*s", host, service[0] != '\0' ? ", " : "",
-        CELL_WIDTH_MAX, service, NOTE_BYTES_MAX, note);
+    _cleanup_free_ char *note = plan_line_note(line, host);
+    _cleanup_free_ char *text = xasprintf("%s%s%.*s: %.*s", host,
+        line->service[0] != '\0' ? ", " : "", CELL_WIDTH_MAX, line->service, NOTE_BYTES_MAX, note);
 
     if (note[0] != '\0') {
-        _cleanup_free_ char *word = shell_word(host), *named = xasprintf("--plan %s ", word);
-        _cleanup_free_ char *filled = text_replace(line, "--plan HOST ", named);
-
-        text_escape(out, bytes_str(filled));
+        text_escape(out, bytes_str(text));
         strbuf_append_char(out, '\n');
     }
 }
 
-/* The worst result of a host. */
-static const char *result_of(const json_t *rows)
-{
-    static const char *const results[] = {PLAN_REFUSED, "broken", "silent", "no answer",
-        PLAN_NOT_CHECKED, PLAN_NO_CHECK, PLAN_PASSED};
-    size_t worst = ARRAY_SIZE(results);
-
-    v3_for_each (row, rows) {
-        int i = names_find(results, ARRAY_SIZE(results), v3_text(row, "result"));
-
-        worst = MIN(worst, i < 0 ? 0 : (size_t)i);
-    }
-    return worst < ARRAY_SIZE(results) ? results[worst] : "unchanged";
-}
-
 void plan_answers_print(const struct plan_answers *a, FILE *out)
 {
+    const struct plan_line unchanged = plan_line_of_host(PLAN_RESULTS, "");
     _cleanup_table_ struct table *t = table_new("HOST|SERVICE|RESULT|LINES|FILES|RELOAD");
     _cleanup_strbuf_ struct strbuf notes = {0};
-    _cleanup_overview_ struct overview o = overview_make(out, json_object_size(a->hosts));
-    const json_t *rows;
-    const char *host;
+    _cleanup_overview_ struct overview o = overview_make(out, a->n);
 
-    json_object_foreach(a->hosts, host, rows)
-    {
+    for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
         /* Some agreeing hosts show what the plan changes. */
-        if (!overview_add(&o, result_of(rows), json_array_size(rows) > 0)) {
+        if (!overview_add(&o, result_name(worst_result(h)), h->answer.n_lines > 0)) {
             continue;
         }
-        for (size_t i = 0; i == 0 || i < json_array_size(rows); i++) {
-            add_row(t, host, json_array_get(rows, i));
-            add_note(&notes, host, json_array_get(rows, i));
+        if (h->answer.n_lines == 0) {
+            add_row(t, h->name, &unchanged);
+        }
+        for (size_t i = 0; i < h->answer.n_lines; i++) {
+            add_row(t, h->name, &h->answer.lines[i]);
+            add_note(&notes, h->name, &h->answer.lines[i]);
         }
     }
     overview_print(&o, t);

@@ -2,27 +2,41 @@
 #ifndef DECREE_CLI_PLAN_ANSWERS_H
 #define DECREE_CLI_PLAN_ANSWERS_H
 
-#include <jansson.h>
-
+#include "fleet.h"
+#include "plan_answer.h"
 #include "table.h"
 #include "tree.h"
 
-/* All owned. */
-struct plan_answers {
-    json_t *hosts;   /* by name: the array of rows of each host that reads a proposed key */
-    json_t *awaited; /* by name: living hosts without an answer */
-    json_t *scopes;  /* for PLAN_OPEN; NULL: all services are asked */
+/* A host that must agree. Until it answers, a line of the command stands for its answer. */
+struct plan_host {
+    char *name;
+    struct plan_answer answer; /* without lines: the host would change nothing */
+    bool is_awaited;
 };
 
-/* Finds the hosts that must agree. hosts: of struct fleet. */
-struct plan_answers plan_answers_expect(const json_t *hosts, const struct tree *proposal);
-/* Adds a host of a group with proposed services. host: its record, or NULL. */
-void plan_answers_expect_site(struct plan_answers *a, const char *name, const json_t *host);
+/* All owned. */
+struct plan_answers {
+    struct plan_host *hosts;
+    size_t n, n_awaited;
+    json_t *positions; /* in `hosts`, by name */
+    json_t *scopes;    /* for PLAN_OPEN; NULL: all services are asked */
+};
+
+/* Finds the hosts that read a proposed key. */
+struct plan_answers plan_answers_expect(const struct fleet *f, const struct tree *proposal);
+/* Adds a host of a group with proposed services. record may be NULL. */
+void plan_answers_expect_site(
+    struct plan_answers *a, const char *name, const struct host_record *record);
 void plan_answers_deinit(struct plan_answers *a);
-/* Takes any text that a host has written. Returns whether it is the host's first answer to the plan
- * with this number. */
-bool plan_answers_take(struct plan_answers *a, const char *host, int64_t number, struct bytes text);
+/* NULL if the plan does not concern the host. */
+struct plan_host *plan_answers_find(const struct plan_answers *a, const char *name);
+/* Takes any text that a host has written. Returns the host if this is its first answer to the plan
+ * with this number, else NULL. */
+const struct plan_host *plan_answers_take(
+    struct plan_answers *a, const char *name, int64_t number, struct bytes text);
 size_t plan_answers_count_against(const struct plan_answers *a);
+/* {HOST: [LINE]}, the caller's. */
+json_t *plan_answers_json(const struct plan_answers *a);
 /* A table that is safe for a terminal. */
 void plan_answers_print(const struct plan_answers *a, FILE *out);
 

@@ -165,16 +165,16 @@ static int open_plan(struct asking *a, struct err *reterr)
 /* ---- the answers ---- */
 
 /* The host names the key, and must not make this user read any other key. */
-static int read_diff(struct asking *a, const json_t *row, struct err *reterr)
+static int read_diff(struct asking *a, const struct plan_line *line, struct err *reterr)
 {
-    _cleanup_free_ char *own = xasprintf(PLAN_DIFFS "%s/", a->q->diff_host), *memory = NULL;
-    struct bytes key = v3_bytes(row, "diff_key", &memory);
+    _cleanup_free_ char *own = xasprintf(PLAN_DIFFS "%s/", a->q->diff_host);
+    struct bytes key = line->diff_key;
     json_auto_t *reply = NULL;
     int r;
 
     if (!bytes_starts_with(key, bytes_str(own))) {
-        if (v3_int(row, "n_files") > 0) {
-            strbuf_printf(a->diffs, "# the host sent no diff of %s\n", v3_text(row, "service"));
+        if (line->n_files > 0) {
+            strbuf_printf(a->diffs, "# the host sent no diff of %s\n", line->service);
         }
         return 0;
     }
@@ -194,16 +194,14 @@ static int take_event(struct asking *a, const json_t *kv, struct err *reterr)
     _cleanup_free_ char *key = NULL, *memory = NULL;
     size_t len = v3_bytes(kv, "key", &key).len;
     const char *host = key + MIN(len, strlen(PLAN_ANSWERS));
+    const struct plan_host *h =
+        plan_answers_take(a->answers, host, a->number, v3_bytes(kv, "value", &memory));
     int r = 0;
 
     a->seen = v3_int(kv, "mod_revision");
-    if (plan_answers_take(a->answers, host, a->number, v3_bytes(kv, "value", &memory)) &&
-        a->q->diff_host != NULL && strcmp(host, a->q->diff_host) == 0) {
-        const json_t *rows = json_object_get(a->answers->hosts, host);
-
-        for (size_t i = 0; i < json_array_size(rows) && r == 0 && a->diffs->len < PLAN_BYTES_MAX;
-             i++) {
-            r = read_diff(a, json_array_get(rows, i), reterr);
+    if (h != NULL && a->q->diff_host != NULL && strcmp(host, a->q->diff_host) == 0) {
+        for (size_t i = 0; i < h->answer.n_lines && r == 0 && a->diffs->len < PLAN_BYTES_MAX; i++) {
+            r = read_diff(a, &h->answer.lines[i], reterr);
         }
     }
     return r;
@@ -214,8 +212,7 @@ static int collect(struct asking *a, struct err *reterr)
     int r = 0;
 
     a->deadline_ms = clock_boot_ms() + a->q->wait_ms;
-    while (
-        r == 0 && json_object_size(a->answers->awaited) > 0 && clock_boot_ms() < a->deadline_ms) {
+    while (r == 0 && a->answers->n_awaited > 0 && clock_boot_ms() < a->deadline_ms) {
         json_auto_t *events = NULL;
 
         r = next_events(a, PLAN_ANSWERS, PLAN_ANSWERS_END, &events, reterr);

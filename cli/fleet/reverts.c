@@ -10,20 +10,14 @@
 #include "table.h"
 #include "tree_store.h"
 
-static bool is_within(const json_t *scopes, const char *key)
+static bool is_within(struct texts scopes, const char *key)
 {
-    v3_for_each (scope, scopes) {
-        if (json_string_length(scope) > 0 &&
-            scope_covers(bytes_str(json_string_value(scope)), bytes_str(key))) {
-            return true;
-        }
-    }
-    return false;
+    return scopes_cover(scopes.items, scopes.n, bytes_str(key));
 }
 
 /* Prints the command for each key that `other` lacks, or has with an older value. */
 static void print_changed(const char *prefix, const struct tree *t, const struct tree *other,
-    const json_t *live, int64_t revision)
+    struct texts live, int64_t revision)
 {
     for (size_t i = 0; i < t->n; i++) {
         const struct tree_entry *e = &t->entries[i], *same = tree_find(other, e->key);
@@ -38,7 +32,7 @@ static void print_changed(const char *prefix, const struct tree *t, const struct
 
 /* Prints the command for a selection that has keys, now or at the revision. The key comes from the
  * report of a host, and the operator pastes it into a shell. */
-static bool print_revert(struct cli *cli, struct selection s, const json_t *live, int64_t revision)
+static bool print_revert(struct cli *cli, struct selection s, struct texts live, int64_t revision)
 {
     static const char plain[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/-_.:@+=";
@@ -50,7 +44,7 @@ static bool print_revert(struct cli *cli, struct selection s, const json_t *live
     }
     (void)tree_store_read(&now, cli->rpc, s, 0, &e);
     (void)tree_store_read(&then, cli->rpc, s, revision, &e);
-    if (live != NULL) { /* a revert of the prefix would bring dead backends back */
+    if (live.n > 0) { /* a revert of the prefix would bring dead backends back */
         print_changed(s.key, &now, &then, live, revision);
         print_changed(s.key, &then, &now, live, revision);
     } else if (now.n + then.n > 0) {
@@ -61,26 +55,25 @@ static bool print_revert(struct cli *cli, struct selection s, const json_t *live
 }
 
 /* A scope is a key and the keys below it: the prefix /app would revert /apple too. */
-void reverts_print(struct cli *cli, const json_t *rollout, int64_t revision)
+void reverts_print(struct cli *cli, const struct service_line *line, int64_t revision)
 {
-    const json_t *scopes = json_object_get(rollout, "keys"),
-                 *live = json_object_get(rollout, "live");
+    const struct service_line s = line != NULL ? *line : (struct service_line){0};
     size_t n_named = 0;
 
     (void)printf("The keys still have the change. To take it back (a host has reported keys and "
                  "revision, so check them):\n");
-    for (size_t i = 0; json_is_string(json_array_get(scopes, i)); i++) {
-        const char *scope = json_string_value(json_array_get(scopes, i));
+    for (size_t i = 0; i < s.keys.n; i++) {
+        const char *scope = s.keys.items[i];
         _cleanup_free_ char *below = scope_below(scope);
 
-        if (is_within(json_object_get(rollout, "own"), scope)) {
+        if (is_within(s.own, scope)) {
             n_named++;
             continue;
         }
-        n_named += print_revert(cli, (struct selection){scope, false}, live, revision) &&
-            print_revert(cli, (struct selection){below, true}, live, revision);
+        n_named += print_revert(cli, (struct selection){scope, false}, s.live, revision) &&
+            print_revert(cli, (struct selection){below, true}, s.live, revision);
     }
-    if (n_named == 0 || n_named < json_array_size(scopes)) {
+    if (n_named == 0 || n_named < s.keys.n) {
         (void)printf("    run decree revert with --rev %" PRId64
                      " for all 'keys' in the file of the service\n",
             revision);

@@ -2,11 +2,10 @@
 #ifndef DECREE_CLI_REVERTS_H
 #define DECREE_CLI_REVERTS_H
 
-#include <jansson.h>
-
 #include "command_line.h"
+#include "host_record.h"
 
-/* `rollout` has "keys", and may have "live" and "own", as a host reports them. */
-void reverts_print(struct cli *cli, const json_t *rollout, int64_t revision);
+/* line: of any host of the service; NULL if none is known. */
+void reverts_print(struct cli *cli, const struct service_line *line, int64_t revision);
 
 #endif

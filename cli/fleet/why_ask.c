@@ -7,6 +7,7 @@
 #include "clock.h"
 #include "commands.h"
 #include "escape.h"
+#include "plan_answer.h"
 #include "seal.h"
 #include "why_keys.h"
 
@@ -43,18 +44,18 @@ static json_t *opening(const struct asking *a)
 }
 
 /* The host names the key, and must not make this user read any other key. */
-static int read_output(const struct asking *a, const char *host, const json_t *answer,
+static int read_output(const struct asking *a, const char *host, const struct plan_answer *answer,
     int64_t revision, struct err *reterr)
 {
-    _cleanup_free_ char *own = xasprintf(PLAN_DIFFS "%s/", host), *memory = NULL;
+    _cleanup_free_ char *own = xasprintf(PLAN_DIFFS "%s/", host);
     _cleanup_strbuf_ struct strbuf sealed = {0}, output = {0}, shown = {0};
-    struct bytes key = v3_bytes(answer, "diff_key", &memory);
+    struct bytes key = answer->output_key;
     json_t *row = json_object_get(a->q->rows, host);
     json_auto_t *reply = NULL;
     int r;
 
     if (!bytes_starts_with(key, bytes_str(own))) {
-        (void)json_object_set_new(row, "note", json_string(v3_text(answer, "note")));
+        (void)json_object_set_new(row, "note", json_string(answer->note));
         return 0;
     }
     r = rpc_call(a->rpc, V3_READ, "/kv/range",
@@ -85,12 +86,11 @@ static int take_answer(const struct asking *a, const json_t *kv, struct err *ret
     _cleanup_free_ char *key = NULL, *memory = NULL;
     size_t len = v3_bytes(kv, "key", &key).len;
     const char *host = len > strlen(PLAN_ANSWERS) ? key + strlen(PLAN_ANSWERS) : "";
-    struct bytes value = v3_bytes(kv, "value", &memory);
-    json_auto_t *answer = json_loadb((const char *)value.data, value.len, 0, NULL);
+    _cleanup_(plan_answer_deinit) struct plan_answer answer =
+        plan_answer_parse(v3_bytes(kv, "value", &memory));
 
-    return v3_int(answer, "plan") == a->number && json_object_get(answer, "diff_key") != NULL &&
-            json_object_del(a->awaited, host) == 0
-        ? read_output(a, host, answer, v3_int(kv, "mod_revision"), reterr)
+    return answer.number == a->number && answer.is_to_why && json_object_del(a->awaited, host) == 0
+        ? read_output(a, host, &answer, v3_int(kv, "mod_revision"), reterr)
         : 0;
 }
 

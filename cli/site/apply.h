@@ -73,7 +73,7 @@ int apply_plan(struct apply *a, size_t *ret_against);
 
 /* ---- apply_commit.c ---- */
 
-/* Writes the version, and sets arrival.revision. */
+/* Writes the version, and sets arrival.change.revision. */
 int apply_commit(struct apply *a);
 
 #endif

@@ -317,9 +317,9 @@ int apply_commit(struct apply *a)
                          a->cli->rpc, transaction(&v, json_copy(deletions)), &reply, &a->error);
     }
     if (r == 0) {
-        a->arrival.revision = v3_revision(reply);
+        a->arrival.change.revision = v3_revision(reply);
         if (a->head != NULL) {
-            write_undo(a, v3_int(record, "version"), a->arrival.revision);
+            write_undo(a, v3_int(record, "version"), a->arrival.change.revision);
         }
     }
     return r;

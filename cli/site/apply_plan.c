@@ -8,10 +8,8 @@
 #include <inttypes.h>
 
 #include "apply.h"
-#include "arrival_rules.h"
 #include "fleet.h"
 #include "groups.h"
-#include "host_watch.h"
 #include "plan_ask.h"
 #include "plan_keys.h"
 #include "replace.h"
@@ -172,41 +170,34 @@ static int expect_members(
 
 /* ---- the answers ---- */
 
-static bool has_result(const json_t *row, const char *result)
-{
-    return strcmp(v3_text(row, "result"), result) == 0;
-}
-
 static size_t count_refusals(
     const struct apply *a, const struct fleet *fleet, struct plan_answers *answers)
 {
     json_auto_t *passed = json_object();
-    const json_t *rows;
-    const char *host;
     size_t n = 0;
 
-    json_object_foreach(answers->hosts, host, rows)
-    {
-        v3_for_each (row, rows) {
-            if (has_result(row, PLAN_PASSED)) {
-                json_object_set_new(passed, v3_text(row, "service"), json_true());
-            }
+    for (size_t h = 0; h < answers->n; h++) {
+        for (size_t i = 0; i < answers->hosts[h].answer.n_lines; i++) {
+            const struct plan_line *line = &answers->hosts[h].answer.lines[i];
+
+            field_set_flag(passed, line->service, line->result == PLAN_PASSED);
         }
     }
-    json_object_foreach(answers->hosts, host, rows)
-    {
-        const json_t *record = fleet_find(fleet, host);
+    for (size_t h = 0; h < answers->n; h++) {
+        const struct host_record *record = fleet_find(fleet, answers->hosts[h].name);
         bool refuses = false;
 
-        v3_for_each (row, rows) {
-            if (v3_bool(row, "broken") && has_result(row, PLAN_REFUSED) &&
-                v3_bool(passed, v3_text(row, "service"))) {
-                json_object_set_new(row, "result", json_string("broken"));
-            } else if (arrival_blames_member(&a->writes,
-                           host_service(record, v3_text(row, "service")), v3_text(row, "note"))) {
-                json_object_set_new(row, "result", json_string(PLAN_REFUSED));
+        for (size_t i = 0; i < answers->hosts[h].answer.n_lines; i++) {
+            struct plan_line *line = &answers->hosts[h].answer.lines[i];
+
+            if (line->control == PLAN_CONTROL_FAILED && line->result == PLAN_REFUSED &&
+                field_flag(passed, line->service)) {
+                line->result = PLAN_BROKEN;
+            } else if (verdict_blames_left_out(
+                           &a->writes, host_record_service(record, line->service), &line->reason)) {
+                line->result = PLAN_REFUSED;
             }
-            refuses = refuses || has_result(row, PLAN_REFUSED);
+            refuses = refuses || line->result == PLAN_REFUSED;
         }
         n += refuses;
     }
@@ -229,13 +220,13 @@ int apply_plan(struct apply *a, size_t *ret_against)
     for (size_t i = 0; i < a->writes.n; i++) {
         tree_add(&proposal, a->writes.entries[i]);
     }
-    answers = plan_answers_expect(fleet.hosts, &proposal);
+    answers = plan_answers_expect(&fleet, &proposal);
     r = r != 0 ? r : expect_members(a, &fleet, &answers, &proposal);
     if (r == 0 && q.diff_host != NULL && fleet_find(&fleet, q.diff_host) == NULL) {
         r = err_set(
             &a->error, -EINVAL, "--diff: there is no host \"%s\"; see decree hosts", q.diff_host);
     }
-    if (r == 0 && json_object_size(answers.awaited) > 0) {
+    if (r == 0 && answers.n_awaited > 0) {
         r = propose_groups(a, &parts);
         r = r != 0 ? r : plan_ask(a->cli->rpc, &q, &answers, &diffs, &a->error);
     }
@@ -247,9 +238,10 @@ int apply_plan(struct apply *a, size_t *ret_against)
         *ret_against = plan_answers_count_against(&answers);
     }
     json_object_set_new(a->report, "plan",
-        json_pack("{s:b, s:O, s:o*}", "agreed", *ret_against == 0, "hosts", answers.hosts, "diff",
+        json_pack("{s:b, s:o, s:o*}", "agreed", *ret_against == 0, "hosts",
+            plan_answers_json(&answers), "diff",
             diffs.len > 0 ? v3_from_bytes(strbuf_bytes(&diffs)) : NULL));
-    if (a->cli->format != OUTPUT_JSON && json_object_size(answers.hosts) > 0) {
+    if (a->cli->format != OUTPUT_JSON && answers.n > 0) {
         text_print(strbuf_bytes(&diffs), true);
         plan_answers_print(&answers, stdout);
     }

@@ -186,7 +186,7 @@ int apply_revoke(struct apply *a)
         json_object_size(a->revocations) > 0 ? versions_read(a->cli->rpc, &records, &a->error) : 0;
 
     /* A later version may need the rights again. */
-    return r != 0 || v3_int(json_array_get(records, 0), "revision") != a->arrival.revision
+    return r != 0 || v3_int(json_array_get(records, 0), "revision") != a->arrival.change.revision
         ? r
         : change_rights(a, a->revocations);
 }

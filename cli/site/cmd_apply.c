@@ -219,26 +219,48 @@ static int confirm(struct apply *a)
         : err_set(&a->error, CMD_SAID_NO, "nothing is written");
 }
 
+static void list_redefined(const struct apply *a, struct tree *ret)
+{
+    for (size_t i = 0; i < a->site.n_groups; i++) {
+        const struct site_group *g = &a->site.groups[i], *last = site_find_group(&a->last, g->name);
+        const char *service;
+        json_t *digest;
+
+        json_object_foreach(g->digests, service, digest)
+        {
+            _cleanup_free_ char *name = xasprintf("%s/%s", g->name, service);
+
+            if (last == NULL || !json_equal(json_object_get(last->digests, service), digest)) {
+                tree_add(ret, (struct tree_entry){.key = bytes_str(name)});
+            }
+        }
+    }
+    (void)tree_sort(ret);
+}
+
 static int follow(struct apply *a, bool is_written)
 {
     json_auto_t *members = list_members(a);
     const int64_t number = v3_int(a->head, "version") + is_written;
     int code;
 
-    a->arrival.revision = is_written ? a->arrival.revision : v3_int(a->head, "revision");
+    a->arrival.change.revision =
+        is_written ? a->arrival.change.revision : v3_int(a->head, "revision");
+    a->arrival.change.needs_all_services = !is_written;
+    list_redefined(a, &a->arrival.change.redefined);
     a->arrival.site_hosts = members;
     json_object_update_new(a->report,
         json_pack("{s:b, s:I, s:I}", "written", is_written, "version", (json_int_t)number,
-            "revision", (json_int_t)a->arrival.revision));
+            "revision", (json_int_t)a->arrival.change.revision));
     say(a, "Version %" PRId64 " is %s.\n", number, is_written ? "written" : "unchanged");
     for (size_t i = 0; i < a->writes.n; i++) {
-        arrival_add_changed(&a->arrival, a->writes.entries[i].key, a->arrival.revision);
+        arrival_add_changed(&a->arrival, a->writes.entries[i].key, a->arrival.change.revision);
     }
     for (size_t i = 0; i < a->now.n && !is_written; i++) {
         arrival_add_unchanged(&a->arrival, a->now.entries[i].key, a->now.entries[i].revision);
     }
     code = arrival_wait(&a->arrival, a->cli, a->report);
-    if (code == EXIT_HOST_REFUSED && number > 1) {
+    if (code == EXIT_HOST_REFUSED && a->arrival.blames_change && number > 1) {
         say(a, "To take this version back: decree site revert %" PRId64 "\n", number - 1);
     } else if (code == EXIT_DONE && apply_revoke(a) != 0) {
         text_printf(stderr, "decree: the unused rights stay until root applies the site: %s\n",

@@ -23,6 +23,7 @@ static void forget_meaning(struct site *s)
         strbuf_deinit(&s->groups[i].bundle);
         json_decref(s->groups[i].current);
         json_decref(s->groups[i].keys);
+        json_decref(s->groups[i].digests);
     }
     free(s->groups);
     tree_deinit(&s->values);
@@ -94,6 +95,7 @@ static void add_service(struct site *s, struct site_group *g, const struct servi
     }
     rc |= json_object_set_new(json_object_get(g->current, "services"), service->name, dests);
     rc |= json_object_set_new(g->keys, service->name, keys);
+    rc |= json_object_set_new(g->digests, service->name, json_integer(service->templates_digest));
     if (rc != 0) {
         strbuf_printf(&s->faults,
             "%s/conf.d/%s.conf: its name, a key or a dest is not UTF-8; save it so\n", g->name,
@@ -150,7 +152,7 @@ static int add_group(struct site *s, const char *name, struct err *reterr)
         }
     }
     LIST_ADD(s->groups, s->n_groups) =
-        (struct site_group){.name = xstrdup(name), .keys = json_object()};
+        (struct site_group){.name = xstrdup(name), .keys = json_object(), .digests = json_object()};
     g = &s->groups[s->n_groups - 1];
     tree_pack(&files, &g->bundle);
     if (g->bundle.len > SITE_PART_BYTES_MAX) {

@@ -25,7 +25,8 @@ struct site_group {
     char *name;
     struct strbuf bundle; /* conf.d and templates, packed */
     json_t *current;      /* the value of SITE_CURRENT */
-    json_t *keys; /* {SERVICE: [KEY, …]}, also with {{.host}}, or below CATALOG_ANNOUNCE */
+    json_t *keys;    /* {SERVICE: [KEY, …]}, also with {{.host}}, or below CATALOG_ANNOUNCE */
+    json_t *digests; /* {SERVICE: a digest of its definition and templates} */
 };
 
 /* All owned. */

@@ -240,7 +240,7 @@ int changes_apply_and_wait(const struct changes *c, const struct tree *now,
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    a->revision = c->n > 0 ? c->list[c->n - 1].written : c->revision;
+    a->change.revision = c->n > 0 ? c->list[c->n - 1].written : c->revision;
     for (size_t i = 0; i < c->n; i++) {
         arrival_add_changed(a, selection_join(c->where, c->list[i].key, &key), c->list[i].written);
     }

@@ -1,4 +1,4 @@
-/* Each host with news is judged anew, and gets a row. The counts of the rows decide the end.
+/* Feeds the records of the hosts to arrivals.h until it has an outcome, and shows the verdicts.
  *
  * A terminal has a single line of progress, on standard error. Elsewhere each host gets a line when
  * it has the change. */
@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "arrival_rules.h"
 #include "clock.h"
 #include "commands.h"
 #include "fleet_keys.h"
@@ -18,25 +17,17 @@
 enum {
     TIMEOUT_DEFAULT_MS = 5 * 60 * 1000,
     TIMEOUT_MAX_MS = 24 * 60 * 60 * 1000,
-    /* Records come in any order: the host that ends a hold may report before the held hosts. */
-    HOLD_CONFIRM_MS = 500,
-    HOLD_CONFIRM_MIXED_MS =
-        7000, /* while other hosts have the change: longer than an agent's pace */
     TICK_MS = 250,
     REMINDER_MS = 10 * 1000, /* between two lines about a long wait */
     BAR_COLUMNS = 20,
     NAMED_MAX = 20, /* hosts in each state; -o json has all */
 };
 
-enum outcome { OUTCOME_ARRIVED, OUTCOME_REFUSED, OUTCOME_HELD, OUTCOME_TIMEOUT, OUTCOME_OPEN };
-
 struct waiting {
     const struct arrival *a;
+    struct arrivals all;
     struct host_watch watch;
-    json_t *rows, *before; /* owned; by host */
-    json_t *cache;         /* owned */
-    size_t counts[ARRIVAL_STATES];
-    uint64_t began_ms, moved_ms, show_at_ms;
+    uint64_t began_ms, show_at_ms;
     bool has_bar, has_lines;
 };
 
@@ -44,8 +35,7 @@ struct waiting {
 
 void arrival_deinit(struct arrival *a)
 {
-    tree_deinit(&a->changed);
-    tree_deinit(&a->unchanged);
+    written_change_deinit(&a->change);
 }
 
 int arrival_prepare(
@@ -83,96 +73,74 @@ int arrival_prepare_if_asked(
 void arrival_add_changed(struct arrival *a, struct bytes key, int64_t revision)
 {
     if (a->is_wanted) {
-        tree_add(&a->changed, (struct tree_entry){.key = key, .revision = revision});
+        tree_add(&a->change.changed, (struct tree_entry){.key = key, .revision = revision});
     }
 }
 
 void arrival_add_unchanged(struct arrival *a, struct bytes key, int64_t revision)
 {
     if (a->is_wanted) {
-        tree_add(&a->unchanged, (struct tree_entry){.key = key, .revision = revision});
+        tree_add(&a->change.unchanged, (struct tree_entry){.key = key, .revision = revision});
     }
 }
 
 /* ---- output ---- */
 
-static int by_host(const void *a, const void *b)
+static const char *or_empty(const char *text)
 {
-    return strcmp(v3_text(*(json_t *const *)a, "host"), v3_text(*(json_t *const *)b, "host"));
+    return text != NULL ? text : "";
 }
 
-/* An array, the caller's. */
-static json_t *sorted_rows(const struct waiting *w)
+static bool is_in(const struct arrival_host *h, enum arrival_state state)
 {
-    _cleanup_free_ void **list = xcalloc(json_object_size(w->rows) + 1, sizeof(*list));
-    json_t *all = json_array();
-    size_t n = 0;
-
-    for (void *it = json_object_iter(w->rows); it != NULL;
-         it = json_object_iter_next(w->rows, it)) {
-        list[n++] = json_object_iter_value(it);
-    }
-    qsort(list, n, sizeof(*list), by_host);
-    for (size_t i = 0; i < n; i++) {
-        (void)json_array_append(all, list[i]);
-    }
-    return all;
+    return h->verdict.is_concerned && h->verdict.state == state;
 }
 
-static const json_t *first_in(const json_t *rows, enum arrival_state state)
+/* The first host by name in this state, without the cost of sorting; or NULL. */
+static const struct arrival_host *first_in(const struct arrivals *all, enum arrival_state state)
 {
-    v3_for_each (row, rows) {
-        if (arrival_state_of(row) == state) {
-            return row;
-        }
-    }
-    return NULL;
-}
+    const struct arrival_host *first = NULL;
 
-/* On a single line; the caller's. */
-static char *row_text(const json_t *row)
-{
-    const char *service = v3_text(row, "service"), *reason = v3_text(row, "reason");
-    _cleanup_free_ char *text = xasprintf("%-7s  %s%s%s%s%s", v3_text(row, "state"),
-        v3_text(row, "host"), *service ? ": " : "", service, *reason ? ": " : "", reason);
+    for (size_t i = 0; i < all->n_hosts && all->counts[state] > 0; i++) {
+        const struct arrival_host *h = all->hosts[i];
 
-    return text_escaped(bytes_str(text));
-}
-
-static void print_row(const json_t *row)
-{
-    _cleanup_free_ char *text = row_text(row);
-
-    (void)printf("%s\n", text);
-}
-
-/* The first host by name in the highest state, without the cost of sorting; or NULL. */
-static const json_t *most_awaited(const struct waiting *w)
-{
-    enum arrival_state state = ARRIVAL_WAITING;
-    json_t *row, *first = NULL;
-    const char *name;
-
-    while (state > ARRIVAL_ARRIVED && w->counts[state] == 0) {
-        state--;
-    }
-    json_object_foreach(state != ARRIVAL_ARRIVED ? w->rows : NULL, name, row)
-    {
-        if (arrival_state_of(row) == state && (first == NULL || by_host(&row, &first) < 0)) {
-            first = row;
+        if (is_in(h, state) && (first == NULL || strcmp(h->name, first->name) < 0)) {
+            first = h;
         }
     }
     return first;
 }
 
+/* On a single line; the caller's. */
+static char *row_text(const struct arrival_host *h)
+{
+    const struct verdict *v = &h->verdict;
+    _cleanup_free_ char *text = xasprintf("%-7s  %s%s%s%s%s", arrival_state_names[v->state],
+        h->name, v->service != NULL ? ": " : "", or_empty(v->service),
+        v->reason != NULL ? ": " : "", or_empty(v->reason));
+
+    return text_escaped(bytes_str(text));
+}
+
+static void print_row(void *data _unused_, const struct arrival_host *h)
+{
+    _cleanup_free_ char *text = row_text(h);
+
+    (void)printf("%s\n", text);
+}
+
 static void show_progress(struct waiting *w, uint64_t now)
 {
-    size_t n = json_object_size(w->rows), done = w->counts[ARRIVAL_ARRIVED];
-    const json_t *row = most_awaited(w);
+    size_t n = w->all.n_concerned, done = w->all.counts[ARRIVAL_ARRIVED];
+    const struct arrival_host *awaited = NULL;
     _cleanup_free_ char *text = NULL;
     char bar[BAR_COLUMNS + 1] = "";
 
-    text = w->watch.stream == NULL ? xstrdup("the store does not answer") : row_text(row);
+    for (enum arrival_state s = ARRIVAL_WAITING; s > ARRIVAL_ARRIVED && awaited == NULL; s--) {
+        awaited = first_in(&w->all, s);
+    }
+    text = w->watch.stream == NULL || awaited == NULL ? xstrdup("the store does not answer")
+                                                      : row_text(awaited);
     for (size_t i = 0; i < BAR_COLUMNS; i++) {
         bar[i] = (i + 1) * n <= done * BAR_COLUMNS && n > 0 ? '#' : '.';
     }
@@ -186,63 +154,96 @@ static void show_progress(struct waiting *w, uint64_t now)
 }
 
 /* The command that explains the outcome, the caller's; or NULL. */
-static char *why_command(const json_t *rows, enum outcome outcome)
+static char *why_command(const struct arrivals *all, enum outcome outcome)
 {
-    const json_t *row = first_in(rows, ARRIVAL_REFUSED);
-    _cleanup_free_ char *host = shell_word(v3_text(row, "host"));
-    _cleanup_free_ char *service = shell_word(v3_text(row, "service"));
+    const struct arrival_host *h = first_in(all, ARRIVAL_REFUSED);
 
-    if (row != NULL) {
+    if (h != NULL) {
+        _cleanup_free_ char *host = shell_word(h->name), *service = shell_word(h->verdict.service);
+
         return xasprintf("decree why %s%s %s",
-            *v3_text(row, "host") == '-' || *v3_text(row, "service") == '-' ? "-- " : "", host,
-            service);
+            h->name[0] == '-' || h->verdict.service[0] == '-' ? "-- " : "", host, service);
     }
     return outcome == OUTCOME_ARRIVED
         ? NULL
-        : xstrdup(outcome == OUTCOME_HELD ? "decree why" : "decree hosts");
+        : xstrdup(outcome == OUTCOME_TIMEOUT ? "decree hosts" : "decree why");
 }
 
-static void print_outcome(const struct waiting *w, const json_t *rows, enum outcome outcome)
+/* A host that has the change is named only with a note, and only if it has had no line yet. */
+static void print_hosts(const struct waiting *w, enum arrival_state state)
+{
+    size_t named = 0;
+
+    for (size_t i = 0; i < w->all.n_hosts; i++) {
+        const struct arrival_host *h = w->all.hosts[i];
+
+        if (is_in(h, state) &&
+            (state != ARRIVAL_ARRIVED || (w->has_bar && h->verdict.reason != NULL)) &&
+            named++ < NAMED_MAX) {
+            print_row(NULL, h);
+        }
+    }
+    if (named > NAMED_MAX) {
+        (void)printf("%-7s  %zu more hosts\n", arrival_state_names[state], named - NAMED_MAX);
+    }
+}
+
+static void print_outcome(const struct waiting *w, enum outcome outcome)
 {
     static const char *const endings[] = {[OUTCOME_ARRIVED] = "",
         [OUTCOME_REFUSED] = " A host has refused it.",
         [OUTCOME_HELD] = " It is held; decree rollout shows the ways out.",
         [OUTCOME_TIMEOUT] = " The wait is over, but the rollout goes on."};
-    size_t n = json_array_size(rows);
+    const struct arrivals *all = &w->all;
 
-    for (enum arrival_state s = ARRIVAL_SILENT; s < ARRIVAL_STATES; s++) {
-        size_t named = 0;
-
-        v3_for_each (row, outcome == OUTCOME_REFUSED && s == ARRIVAL_WAITING ? NULL : rows) {
-            if (arrival_state_of(row) == s && named++ < NAMED_MAX) {
-                print_row(row);
-            }
-        }
-        if (named > NAMED_MAX) {
-            (void)printf("%-7s  %zu more hosts\n", arrival_state_names[s], named - NAMED_MAX);
+    for (enum arrival_state s = 0; s < ARRIVAL_STATES; s++) {
+        if (outcome != OUTCOME_REFUSED || s != ARRIVAL_WAITING) {
+            print_hosts(w, s);
         }
     }
-    if (n == 0) {
+    if (all->n_concerned == 0) {
         (void)printf("The change concerns no host.\n");
+        return;
+    }
+    (void)printf("Revision %" PRId64 " is live on %zu of %zu host%s.", all->change->revision,
+        all->counts[ARRIVAL_ARRIVED], all->n_concerned, all->n_concerned == 1 ? "" : "s");
+    if (all->lost_service != NULL) {
+        text_printf(stdout, " The service %s has it on none of its hosts.\n", all->lost_service);
     } else {
-        (void)printf("Revision %" PRId64 " is live on %zu of %zu host%s.%s\n", w->a->revision,
-            w->counts[ARRIVAL_ARRIVED], n, n == 1 ? "" : "s", endings[outcome]);
+        (void)printf("%s\n", endings[outcome]);
     }
 }
 
-static int conclude(const struct waiting *w, enum outcome outcome, json_t *result)
+static json_t *hosts_json(const struct arrivals *all)
+{
+    json_t *rows = json_array();
+
+    for (size_t i = 0; i < all->n_hosts; i++) {
+        const struct verdict *v = &all->hosts[i]->verdict;
+
+        if (v->is_concerned) {
+            (void)json_array_append_new(rows,
+                json_pack("{s:o, s:s, s:o, s:o}", "host", text_json(all->hosts[i]->name), "state",
+                    arrival_state_names[v->state], "service", text_json(v->service), "reason",
+                    text_json(v->reason)));
+        }
+    }
+    return rows;
+}
+
+static int conclude(struct waiting *w, enum outcome outcome, json_t *result)
 {
     static const char *const names[] = {"arrived", "refused", "held", "timeout"};
     static const int codes[] = {EXIT_DONE, EXIT_HOST_REFUSED, EXIT_HOST_REFUSED, EXIT_WAIT_OVER};
-    json_auto_t *rows = sorted_rows(w);
-    _cleanup_free_ char *why = why_command(rows, outcome);
+    _cleanup_free_ char *why = why_command(&w->all, outcome);
 
+    arrivals_sort(&w->all);
     (void)json_object_set_new(result, "arrival",
-        json_pack("{s:s, s:o, s:I, s:O, s:s*}", "outcome", names[outcome], "revision",
-            v3_from_int(w->a->revision), "took_ms", (json_int_t)(clock_boot_ms() - w->began_ms),
-            "hosts", rows, "why", why));
+        json_pack("{s:s, s:o, s:I, s:o, s:s*}", "outcome", names[outcome], "revision",
+            v3_from_int(w->a->change.revision), "took_ms",
+            (json_int_t)(clock_boot_ms() - w->began_ms), "hosts", hosts_json(&w->all), "why", why));
     if (w->has_bar || w->has_lines) {
-        print_outcome(w, rows, outcome);
+        print_outcome(w, outcome);
         if (why != NULL) {
             text_printf(stdout, "To see why, run: %s\n", why);
         }
@@ -254,119 +255,28 @@ static int conclude(const struct waiting *w, enum outcome outcome, json_t *resul
 
 static void waiting_deinit(struct waiting *w)
 {
-    host_watch_deinit(&w->watch);
-    json_decref(w->rows);
-    json_decref(w->before);
-    json_decref(w->cache);
+    (void)rpc_stream_free(w->watch.stream);
+    arrivals_deinit(&w->all);
 }
 
-static const json_t *record_before(void *data, const char *name)
+static bool read_before(void *data, const char *name, struct strbuf *ret)
 {
-    struct waiting *w = data;
+    const struct waiting *w = data;
     _cleanup_free_ char *key = xasprintf(FLEET_HOSTS "%s", name);
     json_auto_t *reply = NULL;
+    int r = rpc_call(w->watch.rpc, V3_READ, "/kv/range",
+        json_pack("{s:o, s:o}", "key", v3_from_bytes(bytes_str(key)), "revision",
+            v3_from_int(w->a->change.revision)),
+        &reply, NULL);
 
-    if (json_object_get(w->before, name) == NULL &&
-        rpc_call(w->watch.rpc, V3_READ, "/kv/range",
-            json_pack("{s:o, s:o}", "key", v3_from_bytes(bytes_str(key)), "revision",
-                v3_from_int(w->a->revision)),
-            &reply, NULL) == 0) {
-        json_t *record = host_parse(json_array_get(json_object_get(reply, "kvs"), 0));
-
-        (void)json_object_set_new(w->before, name, record != NULL ? record : json_null());
-    }
-    return json_object_get(w->before, name);
-}
-
-static void judge(struct waiting *w, const char *name)
-{
-    const struct arrival_host host = {name, json_object_get(w->watch.hosts, name),
-        json_object_get(w->watch.alive, name) != NULL, record_before, w};
-    const json_t *old = json_object_get(w->rows, name);
-    json_t *row;
-
-    if (old != NULL && arrival_state_of(old) == ARRIVAL_ARRIVED) {
-        return; /* later news are about later changes */
-    }
-    row = arrival_judge(w->a, &host, w->cache);
-    if (strcmp(v3_text(old, "state"), v3_text(row, "state")) != 0) {
-        w->moved_ms = clock_boot_ms();
-    }
-    if (old != NULL) {
-        w->counts[arrival_state_of(old)]--;
-        (void)json_object_del(w->rows, name);
-    }
-    if (row != NULL) {
-        w->counts[arrival_state_of(row)]++;
-        if (w->has_lines && arrival_state_of(row) == ARRIVAL_ARRIVED) {
-            print_row(row);
-        }
-        (void)json_object_set_new(w->rows, name, row);
-    }
-}
-
-static bool is_ok(const json_t *record, const char *service)
-{
-    return strcmp(v3_text(host_service(record, service), "state"), "ok") == 0;
-}
-
-static bool works_somewhere(const struct waiting *w, const char *service)
-{
-    const json_t *unused;
-    const char *name;
-
-    json_object_foreach(w->watch.alive, name, unused)
-    {
-        if (is_ok(json_object_get(w->watch.hosts, name), service)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A service that was in order before the write, and is so on no host now, is no success. */
-static void refuse_lost_services(struct waiting *w)
-{
-    const char *name;
-    json_t *row;
-
-    json_object_foreach(w->rows, name, row)
-    {
-        const char *service = v3_text(row, "service");
-
-        if (arrival_state_of(row) == ARRIVAL_BROKEN && !works_somewhere(w, service) &&
-            is_ok(record_before(w, name), service)) {
-            (void)json_object_set_new(
-                row, "state", json_string(arrival_state_names[ARRIVAL_REFUSED]));
-            w->counts[ARRIVAL_BROKEN]--;
-            w->counts[ARRIVAL_REFUSED]++;
-        }
-    }
-}
-
-static enum outcome outcome_at(const struct waiting *w, uint64_t now)
-{
-    const size_t *n = w->counts;
-    bool is_over = now - w->began_ms >= w->a->timeout_ms;
-    bool is_complete = w->watch.hosts != NULL && n[ARRIVAL_WAITING] == 0;
-    uint64_t confirm_ms = n[ARRIVAL_ARRIVED] > 0 ? HOLD_CONFIRM_MIXED_MS : HOLD_CONFIRM_MS;
-
-    if (n[ARRIVAL_REFUSED] > 0) {
-        return OUTCOME_REFUSED;
-    }
-    if (is_complete && n[ARRIVAL_HELD] > 0) {
-        return is_over || now - w->moved_ms >= confirm_ms ? OUTCOME_HELD : OUTCOME_OPEN;
-    }
-    if (is_complete && (!w->a->is_strict || n[ARRIVAL_SILENT] + n[ARRIVAL_BROKEN] == 0)) {
-        return OUTCOME_ARRIVED;
-    }
-    return is_over ? OUTCOME_TIMEOUT : OUTCOME_OPEN;
+    (void)v3_append_bytes(json_array_get(json_object_get(reply, "kvs"), 0), "value", ret);
+    return r == 0;
 }
 
 static int follow(struct waiting *w, enum outcome *ret, struct err *reterr)
 {
     for (;;) {
-        json_t *news;
+        uint64_t now;
         int r;
 
         (void)fflush(stdout);
@@ -374,23 +284,15 @@ static int follow(struct waiting *w, enum outcome *ret, struct err *reterr)
         r = host_watch_step(&w->watch, TICK_MS, reterr);
         if (r != 0 && r != V3_UNREACHABLE && r != V3_ENDED) {
             *ret = OUTCOME_TIMEOUT;
-            return r == RPC_INTERRUPTED && w->watch.hosts != NULL ? 0 : r;
+            return r == RPC_INTERRUPTED && w->all.is_read ? 0 : r;
         }
-        news = w->watch.news;
-        for (void *it = json_object_iter(news); it != NULL; it = json_object_iter_next(news, it)) {
-            judge(w, json_object_iter_key(it));
-        }
-        if (json_object_size(news) > 0 &&
-            w->counts[ARRIVAL_WAITING] + w->counts[ARRIVAL_HELD] == 0) {
-            refuse_lost_services(w);
-        }
-        (void)json_object_clear(news);
-        *ret = outcome_at(w, clock_boot_ms());
+        now = clock_boot_ms();
+        *ret = arrivals_judge(&w->all, now, now - w->began_ms >= w->a->timeout_ms);
         if (*ret != OUTCOME_OPEN) {
             return *ret == OUTCOME_TIMEOUT ? r : 0;
         }
-        if (clock_boot_ms() >= w->show_at_ms) {
-            show_progress(w, clock_boot_ms());
+        if (now >= w->show_at_ms) {
+            show_progress(w, now);
         }
     }
 }
@@ -399,10 +301,11 @@ int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result)
 {
     _cleanup_err_ struct err e = {0};
     _cleanup_(waiting_deinit) struct waiting w = {.a = a,
-        .watch = {.rpc = cli->rpc},
-        .rows = json_object(),
-        .before = json_object(),
-        .cache = json_object(),
+        .all = {.change = &a->change,
+            .is_strict = a->is_strict,
+            .read_before = read_before,
+            .data = &w},
+        .watch = {cli->rpc, &w.all},
         .began_ms = clock_boot_ms()};
     const char *term = getenv("TERM");
     enum outcome outcome;
@@ -411,12 +314,14 @@ int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result)
     if (!a->is_wanted) {
         return EXIT_DONE;
     }
+    a->change.needs_all_services = a->change.needs_all_services || a->is_strict;
     w.has_bar = cli->format == OUTPUT_AUTO && cli->terminal && isatty(STDERR_FILENO) == 1 &&
         (term == NULL || strcmp(term, "dumb") != 0);
     w.has_lines = !w.has_bar && cli->format != OUTPUT_JSON;
+    w.all.on_arrived = w.has_lines ? print_row : NULL;
     w.show_at_ms = w.began_ms + (w.has_bar ? 0 : REMINDER_MS / 5);
-    v3_for_each (name, a->site_hosts) { /* a host without a record brings no news */
-        judge(&w, json_string_value(name));
+    v3_for_each (name, a->site_hosts) {
+        arrivals_expect(&w.all, json_string_value(name));
     }
     r = follow(&w, &outcome, &e);
     if (w.has_bar) {
@@ -424,8 +329,9 @@ int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result)
     }
     if (r != 0) {
         err_prefix(&e, "revision %" PRId64 " is written, but its way to the hosts is unknown",
-            a->revision);
+            a->change.revision);
         return cmd_fail(r, &e);
     }
+    a->blames_change = w.all.counts[ARRIVAL_REFUSED] + w.all.counts[ARRIVAL_HELD] > 0;
     return conclude(&w, outcome, result);
 }

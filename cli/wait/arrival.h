@@ -3,20 +3,19 @@
 #define DECREE_CLI_ARRIVAL_H
 
 #include "command_line.h"
-#include "tree.h"
+#include "verdict.h"
 
 /* For the flags of a command. A command that always waits takes only the last two. */
 #define ARRIVAL_FLAGS FLAG(WAIT_HOSTS), FLAG(WAIT_TIMEOUT), FLAG(STRICT)
 
 /* Begin with {0}, prepare, write, add the keys, wait. */
 struct arrival {
-    int64_t revision; /* of the write */
-    /* Borrowed, or NULL; an array of names. These hosts must also have read the site at `revision`,
-     * and run all its services. */
+    struct written_change change; /* the caller sets its revision, and its parts for a site */
+    /* Borrowed, or NULL; an array of names. These hosts must also have read the site. */
     const json_t *site_hosts;
+    bool blames_change; /* found: a host has refused the change, or holds it */
 
     /* Private. */
-    struct tree changed, unchanged;
     uint64_t timeout_ms;
     bool is_wanted, is_strict;
 };

@@ -11,7 +11,7 @@ static int read_before(const struct arrival *a, struct rpc *rpc, const json_t *r
 
     return rpc_call(rpc, V3_READ, "/kv/range",
         json_pack("{s:O, s:O*, s:o, s:b}", "key", json_object_get(request, "key"), "range_end", end,
-            "revision", v3_from_int(a->revision - 1), "keys_only", end != NULL),
+            "revision", v3_from_int(a->change.revision - 1), "keys_only", end != NULL),
         ret, reterr);
 }
 
@@ -20,7 +20,7 @@ static void add_key(struct arrival *a, const json_t *pair, bool is_same)
     _cleanup_free_ char *memory = NULL;
 
     (is_same ? arrival_add_unchanged : arrival_add_changed)(
-        a, v3_bytes(pair, "key", &memory), a->revision);
+        a, v3_bytes(pair, "key", &memory), a->change.revision);
 }
 
 /* Without the right to read the key, it counts as changed. */
@@ -79,7 +79,7 @@ static int await(struct arrival *a, const struct cli *cli, enum write_kind kind,
     _cleanup_err_ struct err e = {0};
     int r = 0;
 
-    a->revision = v3_revision(reply);
+    a->change.revision = v3_revision(reply);
     if (kind == WRITE_PUT) {
         add_put(a, cli->rpc, request);
     } else if (kind == WRITE_DELETE) {

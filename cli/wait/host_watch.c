@@ -10,39 +10,6 @@ enum {
     REOPEN_MS = 200,
 };
 
-json_t *host_parse(const json_t *kv)
-{
-    _cleanup_free_ char *memory = NULL;
-    struct bytes text = v3_bytes(kv, "value", &memory);
-    json_auto_t *services = json_array();
-    json_t *host = NULL;
-
-    while (text.len > 0) {
-        struct bytes part = bytes_cut(&text, '\n');
-        json_auto_t *line = json_loadb((const char *)part.data, part.len, 0, NULL);
-
-        if (host == NULL && json_is_object(line) && v3_text(line, "host")[0] != '\0') {
-            host = json_incref(line);
-        } else if (host != NULL && json_is_object(line) && v3_text(line, "state")[0] != '\0') {
-            (void)json_array_append(services, line);
-        }
-    }
-    if (host != NULL) {
-        (void)json_object_set(host, "services", services);
-    }
-    return host;
-}
-
-const json_t *host_service(const json_t *host, const char *name)
-{
-    v3_for_each (line, json_object_get(host, "services")) {
-        if (strcmp(v3_text(line, "service"), name) == 0) {
-            return line;
-        }
-    }
-    return NULL;
-}
-
 int host_pages_read(
     struct rpc *rpc, json_t *first, const char *end, bool is_serializable, struct err *reterr)
 {
@@ -65,14 +32,6 @@ int host_pages_read(
         more = json_array_extend(kvs, json_object_get(page, "kvs")) == 0 && v3_bool(page, "more");
     }
     return r;
-}
-
-void host_watch_deinit(struct host_watch *w)
-{
-    json_decref(w->hosts);
-    json_decref(w->alive);
-    json_decref(w->news);
-    rpc_stream_free(w->stream);
 }
 
 /* Returns [{verb: the records}, {verb: the signs of life}], each with these options. */
@@ -106,13 +65,13 @@ static void take_pair(struct host_watch *w, const json_t *kv, bool exists)
     bool is_record = bytes_starts_with(key, BYTES_LITERAL(FLEET_HOSTS));
     size_t skip = strlen(is_record ? FLEET_HOSTS : FLEET_ALIVE);
     const char *name = key.len > skip ? memory + skip : "";
-    json_t *all = is_record ? w->hosts : w->alive;
+    _cleanup_free_ char *value = NULL;
 
-    (void)json_object_del(all, name);
-    if (exists) {
-        (void)json_object_set_new(all, name, is_record ? host_parse(kv) : json_true());
+    if (is_record) {
+        arrivals_set_record(w->arrivals, name, v3_bytes(kv, "value", &value));
+    } else {
+        arrivals_set_alive(w->arrivals, name, exists);
     }
-    (void)json_object_set_new(w->news, name, json_true());
 }
 
 static int begin(struct host_watch *w, struct err *reterr)
@@ -129,14 +88,7 @@ static int begin(struct host_watch *w, struct err *reterr)
     if (r != 0) {
         return r;
     }
-    if (w->hosts == NULL) {
-        w->hosts = json_object();
-        w->alive = json_object();
-        w->news = json_object();
-    }
-    (void)json_object_update(w->news, w->hosts);
-    (void)json_object_clear(w->hosts);
-    (void)json_object_clear(w->alive);
+    arrivals_begin_read(w->arrivals);
     v3_for_each (response, json_object_get(reply, "responses")) {
         v3_for_each (kv, json_object_get(json_object_get(response, "response_range"), "kvs")) {
             take_pair(w, kv, true);

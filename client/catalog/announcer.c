@@ -5,7 +5,6 @@
 
 #include "catalog_writer.h"
 #include "grpc.h"
-#include "health_probe.h"
 #include "list.h"
 #include "log.h"
 #include "own_address.h"
@@ -98,6 +97,12 @@ static void on_result(void *data, enum catalog_status status, const char *output
     }
 }
 
+struct health_probe *announcer_probe(struct announcer *a, const struct health_probe_spec *spec)
+{
+    a->http = a->http != NULL ? a->http : v3_http_new(a->loop);
+    return health_probe_new(a->loop, a->http, spec);
+}
+
 static void instance_start(struct instance *x)
 {
     struct announcer *a = x->announcer;
@@ -115,8 +120,7 @@ static void instance_start(struct instance *x)
         return;
     }
     x->url = announce_check_url(check, x->address, x->spec.port);
-    a->http = a->http != NULL ? a->http : v3_http_new(a->loop);
-    x->probe = health_probe_new(a->loop, a->http,
+    x->probe = announcer_probe(a,
         &(struct health_probe_spec){.url = x->url,
             .interval_ms = interval_ms,
             .timeout_ms = MAX(interval_ms, (uint64_t)TIMEOUT_MIN_MS),
@@ -135,19 +139,35 @@ static void instance_free(struct instance *x)
     free(x);
 }
 
+static struct instance *find(const struct announcer *a, const struct announce_spec *spec)
+{
+    list_for_each (it, &a->instances) {
+        struct instance *x = list_entry(it, struct instance, link);
+
+        if (announce_spec_equal(&x->spec, spec)) {
+            return x;
+        }
+    }
+    return NULL;
+}
+
+char *announcer_check_url(const struct announcer *a, const struct announce_spec *spec)
+{
+    const struct instance *x = find(a, spec);
+
+    return x != NULL && x->url != NULL ? xstrdup(x->url) : NULL;
+}
+
 void announcer_want(struct announcer *a, const struct announce_spec *spec)
 {
-    struct instance *x;
+    struct instance *x = find(a, spec);
 
     if (spec->texts[ANNOUNCE_SERVICE] == NULL) {
         return;
     }
-    list_for_each (it, &a->instances) {
-        x = list_entry(it, struct instance, link);
-        if (announce_spec_equal(&x->spec, spec)) {
-            x->is_wanted = true;
-            return;
-        }
+    if (x != NULL) {
+        x->is_wanted = true;
+        return;
     }
     x = xmalloc(sizeof(*x));
     *x = (struct instance){

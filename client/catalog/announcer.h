@@ -4,6 +4,7 @@
 #define DECREE_CLIENT_ANNOUNCER_H
 
 #include "announce_spec.h"
+#include "health_probe.h"
 #include "v3.h"
 
 struct announcer;
@@ -22,6 +23,10 @@ void announcer_want(struct announcer *a, const struct announce_spec *spec);
 void announcer_commit(struct announcer *a);
 /* Removes all instances at once. Runs the loop meanwhile, for a few seconds at most. */
 void announcer_leave(struct announcer *a);
+/* The URL of the check of this wanted instance, the caller's; or NULL. */
+char *announcer_check_url(const struct announcer *a, const struct announce_spec *spec);
+/* A further probe, the caller's. It must end before the announcer. */
+struct health_probe *announcer_probe(struct announcer *a, const struct health_probe_spec *spec);
 /* Has the store ever refused its login or its rights? */
 bool announcer_is_refused(const struct announcer *a);
 

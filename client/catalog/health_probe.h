@@ -17,7 +17,7 @@ struct health_probe_spec {
     bool skips_verify;
     bool shows_body; /* the output has the beginning of the answer */
     uint64_t interval_ms, timeout_ms;
-    /* Must not free the probe. */
+    /* May free the probe. */
     void (*on_result)(void *data, enum catalog_status status, const char *output);
     void *data;
 };

@@ -190,6 +190,18 @@ groups:
             the output of commands. If a value is wrong, find its change with "decree log", and
             correct it.
 
+      - alert: DecreeServiceUnhealthy
+        expr: |
+          max without (instance) (decree_services_unhealthy{job=~"decree.*"}
+            and on (job, instance) etcd_server_has_leader == 1) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Services of {{ $labels.job }} that have their files and fail their verify: {{ $value }}.'
+          description: >-
+            "decree hosts" lists them, and "decree why" shows what verify prints. If they have
+            failed since the last apply, "decree site revert" takes it back.
+
       - alert: DecreeHostsSilent
         expr: |
           max without (instance) (decree_hosts_silent{job=~"decree.*"}

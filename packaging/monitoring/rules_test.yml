@@ -202,6 +202,22 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: decree_services_unhealthy{job="decree",instance="a"}
+        values: 0x29 2x30
+      - series: decree_services_unhealthy{job="decree",instance="b"}
+        values: 1x60
+      - series: etcd_server_has_leader{job="decree",instance="a"}
+        values: 1x60
+      - series: etcd_server_has_leader{job="decree",instance="b"}
+        values: 0x60
+    alert_rule_test: [{alertname: DecreeServiceUnhealthy, eval_time: 29m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="DecreeServiceUnhealthy",alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{}', value: 1}]
+
+  - interval: 1m
+    input_series:
       - series: decree_hosts_silent{job="decree",instance="a"}
         values: 0x28 1 0 1x29
       - series: decree_hosts_silent{job="decree",instance="b"}

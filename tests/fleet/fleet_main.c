@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "fleet.h"
+#include "log.h"
 
 enum { FAILURES_MAX = 3, SEEDS_FOR_ALL_EVENTS = 1000 };
 
@@ -16,14 +17,16 @@ int main(int argc, char **argv)
         (void)fputs("usage: fleet_sim SEEDS [FIRST]; with 1 seed it prints each event\n", stderr);
         return 2;
     }
+    log_set_level(LOG_LEVEL_ERROR);
     for (; n < count && n_failed < FAILURES_MAX; n++) {
         n_failed += !world_run(first + n, count == 1);
     }
     (void)printf("%" PRIu64 " seeds, %" PRIu64 " violations; %" PRIu64 " steps, %" PRIu64
                  " changes taken, %" PRIu64 " tries of earlier values, %" PRIu64 " holds, %" PRIu64
-                 " harms (%" PRIu64 " after a vanished canary)\n",
+                 " harms (%" PRIu64 " after a vanished canary), %" PRIu64 " unhealthy services\n",
         n, n_failed, totals.steps, totals.taken, totals.pasts, totals.holds, totals.harmed,
-        totals.second_victims);
+        totals.second_victims, totals.unhealthy);
     return n_failed > 0 ||
-        (n >= SEEDS_FOR_ALL_EVENTS && (totals.pasts == 0 || totals.second_victims == 0));
+        (n >= SEEDS_FOR_ALL_EVENTS &&
+            (totals.pasts == 0 || totals.second_victims == 0 || totals.unhealthy == 0));
 }

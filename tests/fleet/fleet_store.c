@@ -21,8 +21,7 @@ void store_put(struct world *w, unsigned mask, const uint8_t values[KEYS])
     }
     LIST_ADD(w->history, w->n_history) = next;
     for (unsigned i = 0; i < w->n_hosts; i++) {
-        w->hosts[i].is_dirty = true;
-        host_wake(w, &w->hosts[i]);
+        host_tell(w, &w->hosts[i], mask);
     }
 }
 
@@ -60,7 +59,7 @@ struct inputs *store_inputs(const struct world *w, const struct host *h, int64_t
 void store_read(const struct world *w, struct host *h)
 {
     const struct group *g = &w->groups[h->group];
-    struct rollout_view *v = &h->view;
+    struct rollout_view *v = &h->turns.view;
 
     *v = (struct rollout_view){
         .revision = w->revision, .record = g->record, .own = g->keys[h->number]};
@@ -73,20 +72,21 @@ void store_read(const struct world *w, struct host *h)
         v->n_listed_before += keys.is_listed && i < h->number;
         v->n_queued_before += keys.is_queued && i < h->number;
     }
-    h->view_revision = w->revision;
-    h->is_fresh = true;
-    h->rules.has_restarted =
-        h->rules.has_restarted && rollout_turn_is_own(&v->record.trial, &h->rules);
+    h->turns.view_revision = w->revision;
+    h->turns.is_fresh = true;
+    h->turns.rules.has_restarted =
+        h->turns.rules.has_restarted && rollout_turn_is_own(&v->record.trial, &h->turns.rules);
 }
 
 /* As the watches do: only hosts that wait hear of a change. */
 static void announce(struct world *w, unsigned group)
 {
     for (struct host *h = w->hosts; h < w->hosts + w->n_hosts; h++) {
-        h->is_fresh = h->is_fresh && h->group != group;
+        h->turns.is_fresh = h->turns.is_fresh && h->group != group;
         if (h->group == group &&
-            (h->rules.phase == ROLLOUT_ASKS || rollout_record_is_open(&h->view.record))) {
-            host_wake(w, h);
+            (h->turns.rules.phase == ROLLOUT_ASKS ||
+                rollout_record_is_open(&h->turns.view.record))) {
+            turns_wake(w, h);
         }
     }
 }
@@ -112,11 +112,11 @@ static void write_record(struct world *w, struct group *g, const struct rollout_
 bool store_write(struct world *w, struct host *h, const struct rollout_step *s)
 {
     struct group *g = &w->groups[h->group];
-    bool is_unchanged = g->record.mod_revision == h->view.record.mod_revision;
+    bool is_unchanged = g->record.mod_revision == h->turns.view.record.mod_revision;
 
     for (unsigned i = 0; i < w->n_hosts; i++) {
-        is_unchanged =
-            is_unchanged && (!g->keys[i].has_slot || g->slot_revisions[i] <= h->view_revision);
+        is_unchanged = is_unchanged &&
+            (!g->keys[i].has_slot || g->slot_revisions[i] <= h->turns.view_revision);
     }
     if (!is_unchanged && (s->writes_record || s->keys.has_slot)) {
         return false;

@@ -1,5 +1,6 @@
 /* A seed chooses the fleet and the kinds of its troubles, and then a row of events. After a long
- * calm, and at the end, progress is judged. At the end the operator corrects all mistakes. */
+ * calm, and at the end, progress and truth are judged. At the end the operator corrects all
+ * mistakes. */
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -8,22 +9,23 @@
 
 enum { EVENTS = 30, CALM_MS = 15 * 60 * 1000, STEPS_MAX = 2000 * 1000 };
 
-enum event {
-    EVENT_PUT,
-    EVENT_BACKEND,
-    EVENT_MISTAKE,
-    EVENT_PUT_AGAIN,
-    EVENT_CORRECT,
-    EVENT_TEMPLATE,
-    EVENT_START,
-    EVENT_VANISH,
-    EVENT_FREEZE,
-    EVENT_BREAK,
-    EVENT_MEND,
-    EVENT_COMPACT,
-    EVENT_ORDER,
-    EVENT_CALM,
-    EVENT_END
+enum happening {
+    HAPPENS_PUT,
+    HAPPENS_BACKEND,
+    HAPPENS_MISTAKE,
+    HAPPENS_PUT_AGAIN,
+    HAPPENS_CORRECT,
+    HAPPENS_TEMPLATE,
+    HAPPENS_START,
+    HAPPENS_VANISH,
+    HAPPENS_RESTART_AGENT,
+    HAPPENS_FREEZE,
+    HAPPENS_BREAK,
+    HAPPENS_MEND,
+    HAPPENS_COMPACT,
+    HAPPENS_ORDER,
+    HAPPENS_CALM,
+    HAPPENS_END
 };
 
 struct totals totals;
@@ -62,11 +64,19 @@ static unsigned below(struct world *w, unsigned n)
 
 /* ---- time ---- */
 
+static enum alarm next_alarm(const struct host *h)
+{
+    enum alarm first = 0;
+
+    for (enum alarm a = 1; a < ALARMS; a++) {
+        first = h->alarms_ms[a] < h->alarms_ms[first] ? a : first;
+    }
+    return first;
+}
+
 static uint64_t next_ms(const struct host *h)
 {
-    uint64_t step_ms = MAX(h->wake_ms, h->frozen_until_ms);
-
-    return MIN(step_ms, h->lease_end_ms);
+    return MIN(MAX(h->alarms_ms[next_alarm(h)], h->frozen_until_ms), h->lease_end_ms);
 }
 
 static void pass(struct world *w, uint64_t ms)
@@ -75,11 +85,15 @@ static void pass(struct world *w, uint64_t ms)
 
     for (unsigned n = 0; !w->has_failed; n++) {
         struct host *first = w->hosts;
+        uint64_t first_ms = NEVER;
 
         for (struct host *h = w->hosts; h < w->hosts + w->n_hosts; h++) {
-            first = next_ms(h) < next_ms(first) ? h : first;
+            uint64_t ms_of_host = next_ms(h);
+
+            first = ms_of_host < first_ms ? h : first;
+            first_ms = MIN(first_ms, ms_of_host);
         }
-        w->now_ms = MIN(next_ms(first), end_ms);
+        w->now_ms = MAX(w->now_ms, MIN(first_ms, end_ms));
         if (w->now_ms == end_ms) {
             return;
         }
@@ -88,30 +102,60 @@ static void pass(struct world *w, uint64_t ms)
         } else if (first->lease_end_ms == w->now_ms) {
             first->lease_end_ms = NEVER;
             store_drop_keys(w, first);
-            host_wake(w, first);
+            turns_wake(w, first);
         } else {
-            host_step(w, first);
+            host_step(w, first, next_alarm(first));
         }
+    }
+}
+
+static void judge_truth(struct world *w, struct host *h, const struct files *right)
+{
+    struct machine *m = &h->machine;
+    enum service_state state = cycle_finding(&h->cycle)->state;
+    bool serves = machine_serves(w, m);
+
+    totals.unhealthy += state == SERVICE_UNHEALTHY;
+    if (h->cycle.state == CYCLE_ATTEMPTING) {
+        return; /* a retry */
+    }
+    if (state == SERVICE_OK &&
+        (!files_equal(&m->live, right) || (serves && !files_equal(&m->running, right)))) {
+        violate(w, "truth: h%u says ok with other files", h->number);
+    }
+    if (state == SERVICE_OK && !serves && w->service.has_verify) {
+        violate(w, "truth: h%u says ok, and its service fails", h->number);
+    }
+    if (state == SERVICE_UNHEALTHY && serves) {
+        violate(w, "truth: h%u says unhealthy, and its service works", h->number);
+    }
+    if (service_state_has(state, TRAIT_REFUSAL) && m->refused.template != 0 &&
+        files_equal(&m->live, &m->refused)) {
+        violate(w, "truth: h%u still has the files that it has refused", h->number);
     }
 }
 
 static void judge_progress(struct world *w, bool allows_holds)
 {
     pass(w, CALM_MS);
-    for (const struct host *h = w->hosts; h < w->hosts + w->n_hosts; h++) {
+    for (struct host *h = w->hosts; h < w->hosts + w->n_hosts; h++) {
         _cleanup_inputs_ struct inputs *newest = store_inputs(w, h, w->revision);
         struct files right = host_render(h, newest);
+        struct machine *m = &h->machine;
         bool is_held = allows_holds && rollout_turn_exists(&w->groups[h->group].record.hold);
 
-        if (!h->is_running || !h->is_up || h->has_defect) {
+        if (!h->is_running) {
             continue;
         }
-        if (h->rules.kept != NULL &&
-            memcmp(right.values + SHARED_KEYS, h->files.values + SHARED_KEYS, LIVE_KEYS) != 0) {
+        judge_truth(w, h, &right);
+        if (!machine_serves(w, m) || m->has_defect) {
+            continue;
+        }
+        if (h->has_kept_templates &&
+            memcmp(right.values + SHARED_KEYS, m->live.values + SHARED_KEYS, LIVE_KEYS) != 0) {
             violate(w, "progress: h%u lacks a live key", h->number);
         }
-        if (!is_held && mistake_of(w, &right) == MISTAKE_NONE &&
-            memcmp(&right, &h->files, sizeof(right)) != 0) {
+        if (!is_held && mistake_of(w, &right) == MISTAKE_NONE && !files_equal(&right, &m->live)) {
             violate(w, "progress: h%u lacks a good change", h->number);
         }
     }
@@ -119,9 +163,14 @@ static void judge_progress(struct world *w, bool allows_holds)
 
 /* ---- the operator ---- */
 
+/* Only mistakes that the commands of the service can find. */
 static void plant_mistake(struct world *w, unsigned value)
 {
-    w->mistakes[value] = (enum mistake)(1 + below(w, 3));
+    enum mistake least = w->service.has_verify ? (w->seed % 3 == 0 ? MISTAKE_LATE : MISTAKE_WRONG)
+        : w->service.has_instance              ? MISTAKE_WRONG
+                                               : MISTAKE_RELOAD;
+
+    w->mistakes[value] = least + below(w, MISTAKES - least);
     w->n_mistakes++;
 }
 
@@ -172,7 +221,7 @@ static void deploy(struct world *w, unsigned template, unsigned percent)
         if (below(w, 100) < percent) {
             trace(w, "h%u gets the template of group %u", h->number, template);
             h->template = template;
-            host_wake(w, h);
+            host_tell(w, h, 0);
         }
     }
 }
@@ -206,7 +255,7 @@ static void add_host(struct world *w)
 
     h->group = h->former_group = h->template = w->hosts[below(w, w->n_hosts + 1)].template;
     h->number = w->n_hosts++;
-    h->is_up = true;
+    machine_start_service(w, &h->machine);
     h->unread = w->has_own_keys && below(w, 3) == 0 ? some_keys(w) : 0;
     h->overridden = w->has_own_keys && below(w, 3) == 0 ? some_keys(w) : 0;
     trace(w, "h%u is new: unread %x, overridden %x", h->number, h->unread, h->overridden);
@@ -235,50 +284,79 @@ static void freeze(struct world *w, struct host *h)
     }
 }
 
-static void mend(struct world *w, struct host *h)
+/* Without verify, a host takes a service that is down for the victim of the next change. */
+static void spoil(struct world *w, struct machine *m)
 {
-    h->has_defect = false;
-    h->is_up = mistake_of(w, &h->files) == MISTAKE_NONE;
-    h->is_dirty = true; /* the agent tries a failed step again */
-    host_wake(w, h);
+    m->has_defect = below(w, 2) == 0 || !w->service.has_verify;
+    m->is_up = m->is_up && m->has_defect;
 }
 
-static void happen(struct world *w, enum event event)
+static void mend(struct world *w, struct machine *m)
+{
+    m->has_defect = false;
+    if (!machine_serves(w, m)) {
+        machine_start_service(w, m);
+    }
+}
+
+static void happen(struct world *w, enum happening event)
 {
     struct host *h = choose_host(w);
 
     trace(w, "event %d, h%u", event, h->number);
-    if (event == EVENT_PUT || event == EVENT_MISTAKE) {
-        put(w, some_keys(w), event == EVENT_MISTAKE);
-    } else if (event == EVENT_BACKEND) {
+    if (event == HAPPENS_PUT || event == HAPPENS_MISTAKE) {
+        put(w, some_keys(w), event == HAPPENS_MISTAKE);
+    } else if (event == HAPPENS_BACKEND) {
         put(w, 1U << (SHARED_KEYS + below(w, LIVE_KEYS)), false);
-    } else if (event == EVENT_PUT_AGAIN) {
+    } else if (event == HAPPENS_PUT_AGAIN) {
         store_put(w, some_keys(w), store_now(w)->values);
-    } else if (event == EVENT_CORRECT) {
+    } else if (event == HAPPENS_CORRECT) {
         correct(w);
-    } else if (event == EVENT_TEMPLATE) {
+    } else if (event == HAPPENS_TEMPLATE) {
         change_template(w);
-    } else if (event == EVENT_START && !h->is_running) {
+    } else if (event == HAPPENS_START && !h->is_running) {
         host_start(w, h);
-    } else if (event == EVENT_START && w->n_hosts < HOSTS_MAX) {
+    } else if (event == HAPPENS_START && w->n_hosts < HOSTS_MAX) {
         add_host(w);
-    } else if (event == EVENT_VANISH && h->is_running) {
+    } else if (event == HAPPENS_VANISH && h->is_running) {
         host_kill(w, h);
-    } else if (event == EVENT_FREEZE && h->is_running && h->frozen_until_ms < w->now_ms) {
+    } else if (event == HAPPENS_FREEZE && h->is_running && h->frozen_until_ms < w->now_ms) {
         freeze(w, h);
-    } else if (event == EVENT_BREAK && h->work == WORK_NONE) {
-        h->has_defect = below(w, 2) == 0;
-        h->is_up = h->is_up && h->has_defect;
-    } else if (event == EVENT_MEND && h->work == WORK_NONE) {
-        mend(w, h);
-    } else if (event == EVENT_COMPACT) {
+    } else if (event == HAPPENS_RESTART_AGENT && h->is_running) {
+        host_stop(w, h);
+    } else if (event == HAPPENS_BREAK && h->cycle.state != CYCLE_ATTEMPTING) {
+        spoil(w, &h->machine);
+    } else if (event == HAPPENS_MEND && h->cycle.state != CYCLE_ATTEMPTING) {
+        mend(w, &h->machine);
+    } else if (event == HAPPENS_COMPACT) {
         w->compacted = w->revision;
-    } else if (event == EVENT_ORDER || event == EVENT_CALM) {
+    } else if (event == HAPPENS_ORDER || event == HAPPENS_CALM) {
         judge_progress(w, true);
-        if (event == EVENT_ORDER) {
+        if (event == HAPPENS_ORDER) {
             end_holds(w, below(w, 2) == 0 ? ROLLOUT_RETRIED : ROLLOUT_ABORTED);
         }
     }
+}
+
+static struct cycle_facts choose_service(struct world *w)
+{
+    struct cycle_facts f = {.host = "",
+        .service = "app",
+        .cohort = "",
+        .has_check = true,
+        .has_reload = true,
+        .has_live_keys = true,
+        .has_rollout = true,
+        .verify_timeout_ms = 2000,
+        .second_verify_ms = 1000,
+        .recheck_ms = 3 * 60 * 1000};
+
+    f.has_verify = below(w, 4) != 0;
+    f.has_instance = below(w, 3) == 0;
+    f.settle_ms = below(w, 4) == 0 ? 5000 : 0;
+    f.quiet_min_ms = below(w, 4) == 0 ? 300 : 0;
+    f.quiet_max_ms = 4 * f.quiet_min_ms;
+    return f;
 }
 
 bool world_run(uint64_t seed, bool is_traced)
@@ -294,21 +372,23 @@ bool world_run(uint64_t seed, bool is_traced)
     w->chance = chance_of(seed, 0);
     w->is_traced = is_traced;
     w->policy = policies[below(w, ARRAY_SIZE(policies))];
+    w->now_ms = 1; /* 0 is no time */
+    w->service = choose_service(w);
     w->has_own_keys = below(w, 2) == 0;
     w->ends_hosts = seed % 5 == 0;
     w->n_values = GROUPS_MAX;
     w->n_templates = 1;
-    absent = below(w, 1U << EVENT_END) & ~(1U << EVENT_PUT);
-    absent &= below(w, 1U << EVENT_END);
+    absent = below(w, 1U << HAPPENS_END) & ~(1U << HAPPENS_PUT);
+    absent &= below(w, 1U << HAPPENS_END);
     put(w, (1U << KEYS) - 1, false);
     for (unsigned n = 1 + below(w, below(w, 25) == 0 ? HOSTS_MAX : 7); n > 0; n--) {
         add_host(w);
     }
     judge_progress(w, false);
     for (unsigned n = 0; n < EVENTS && !w->has_failed; n++) {
-        enum event event = below(w, EVENT_END);
+        enum happening event = below(w, HAPPENS_END);
 
-        happen(w, (absent >> event & 1) == 0 ? event : EVENT_PUT);
+        happen(w, (absent >> event & 1) == 0 ? event : HAPPENS_PUT);
         pass(w, chance_exp(&w->chance, pauses_ms[below(w, ARRAY_SIZE(pauses_ms))]));
     }
     judge_progress(w, true);
@@ -318,8 +398,10 @@ bool world_run(uint64_t seed, bool is_traced)
     end_holds(w, ROLLOUT_RETRIED);
     judge_progress(w, false);
     for (struct host *h = w->hosts; h < w->hosts + w->n_hosts; h++) {
-        host_kill(w, h);
-        (void)inputs_unref(h->rules.kept);
+        if (h->is_running) {
+            host_kill(w, h);
+        }
+        (void)inputs_unref(h->machine.kept);
     }
     free(w->history);
     return !w->has_failed;

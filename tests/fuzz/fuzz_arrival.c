@@ -1,26 +1,36 @@
-/* Takes any bytes as the record of a host. A host of the site always gets a verdict, under its own
- * name, and never arrives without the site. */
+/* Takes any bytes as the record of a host. A host of the site always gets a verdict, and never
+ * arrives without the site. */
 #include "fuzz.h"
 
-#include "arrival_rules.h"
-#include "host_watch.h"
+#include "arrivals.h"
 
-static const json_t *same_record(void *record, const char *name _unused_)
+static bool same_record(void *text, const char *name _unused_, struct strbuf *ret)
 {
-    return record;
+    strbuf_append_bytes(ret, *(struct bytes *)text);
+    return true;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    json_auto_t *kv = json_pack("{s:o}", "value", v3_from_bytes(bytes_make(data, size)));
-    json_auto_t *record = host_parse(kv), *names = json_pack("[s]", "a"), *cache = json_object();
-    _cleanup_arrival_ struct arrival a = {.revision = 5, .site_hosts = names, .is_wanted = true};
-    json_auto_t *row = NULL;
+    struct bytes text = bytes_make(data, size);
+    _cleanup_(written_change_deinit) struct written_change c = {.revision = 5};
+    _cleanup_(arrivals_deinit) struct arrivals a = {
+        .change = &c, .read_before = same_record, .data = &text};
+    const struct arrival_host *h;
 
-    arrival_add_changed(&a, BYTES_LITERAL("/_group/g/web/a"), 5);
-    arrival_add_unchanged(&a, BYTES_LITERAL("/web/b"), 3);
-    row = arrival_judge(&a, &(struct arrival_host){"a", record, true, same_record, record}, cache);
-    decree_assert(strcmp(v3_text(row, "host"), "a") == 0);
-    decree_assert(arrival_state_of(row) != ARRIVAL_ARRIVED || v3_int(record, "site_revision") >= 5);
+    tree_add(
+        &c.changed, (struct tree_entry){.key = BYTES_LITERAL("/_group/g/web/a"), .revision = 5});
+    tree_add(&c.unchanged, (struct tree_entry){.key = BYTES_LITERAL("/web/b"), .revision = 3});
+    arrivals_expect(&a, "a");
+    arrivals_begin_read(&a);
+    arrivals_set_record(&a, "a", text);
+    arrivals_set_alive(&a, "a", true);
+    decree_assert(arrivals_judge(&a, 1, true) != OUTCOME_OPEN);
+    h = a.hosts[0];
+    decree_assert(h->verdict.is_concerned);
+    decree_assert(h->verdict.state != ARRIVAL_ARRIVED || h->record->head.site_revision >= 5);
+    if (h->record != NULL) {
+        free(json_take_text(host_record_json(h->record)));
+    }
     return 0;
 }

@@ -4,22 +4,33 @@
 
 #include "plan_answers.h"
 
+#define SERVICE "{\"state\":\"ok\",\"keys\":[\"/web\"]}"
+
+static void add_host(struct fleet *f, struct bytes text)
+{
+    struct host_record *r = host_record_parse(text);
+
+    if (r != NULL) {
+        r->is_alive = true;
+        LIST_ADD(f->all, f->n_all) = r;
+        LIST_ADD(f->hosts, f->n) = r;
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    json_auto_t *hosts = json_pack("[o*]", json_loadb((const char *)data, size, 0, NULL));
+    _cleanup_(fleet_deinit) struct fleet fleet = {0};
     _cleanup_(plan_answers_deinit) struct plan_answers a = {0};
     _cleanup_tree_ struct tree proposal = {0};
     _cleanup_free_ char *text = NULL;
     size_t len = 0;
     FILE *out = open_memstream(&text, &len);
 
-    for (int i = 0; i < 2; i++) {
-        json_array_append_new(hosts,
-            json_pack("{s:s, s:b, s:[{s:[s]}]}", "host", i == 0 ? "a" : "b", "alive", 1, "services",
-                "keys", "/web"));
-    }
+    add_host(&fleet, bytes_make(data, size));
+    add_host(&fleet, BYTES_LITERAL("{\"host\":\"a\"}\n" SERVICE));
+    add_host(&fleet, BYTES_LITERAL("{\"host\":\"b\"}\n" SERVICE));
     tree_add(&proposal, (struct tree_entry){.key = BYTES_LITERAL("/web/a")});
-    a = plan_answers_expect(hosts, &proposal);
+    a = plan_answers_expect(&fleet, &proposal);
     (void)plan_answers_take(&a, "a", 1, bytes_make(data, size));
     decree_assert(plan_answers_count_against(&a) > 0);
     plan_answers_print(&a, out);

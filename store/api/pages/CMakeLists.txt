@@ -1,18 +1,22 @@
 decree_library(api_pages
     SOURCES fleet_metrics.c metrics.c pages.c probes.c status_page.c
     LIBS decree_api_v3 decree_api_v2
-    PRIVATE_LIBS PkgConfig::JANSSON)
+    PRIVATE_LIBS decree_fleet)
 
 # The status page is part of the program: a single file with its style and its scripts in this order,
 # and its bytes as a list of numbers.
 set(browser ${CMAKE_CURRENT_SOURCE_DIR}/browser)
 set(scripts text store differences editor changes keys hosts groups rollouts reverts catalog members main)
 list(TRANSFORM scripts REPLACE ".+" "${browser}/\\0.js")
+# The first script is the table of states: {"name": "HOST_COARSE", …}.
+set(states ${CMAKE_SOURCE_DIR}/fleet/service_state.h)
 add_custom_command(OUTPUT status_page.inc
-    COMMAND cat ${scripts}
+    COMMAND sed -nE -e "1i const SERVICE_STATES = {" -e "s/^ +X\\([A-Z_]+, (\"[a-z-]+\"), (HOST_[A-Z]+),.*/\\1: \"\\2\",/p"
+        -e "$a };" ${states}
+        | cat - ${scripts}
         | sed -e "/^<style>/r ${browser}/style.css" -e "/^<script>/r /dev/stdin" ${browser}/page.html
         | od -An -v -tu1 | sed -E "s/[0-9]+/&,/g" > status_page.inc
-    DEPENDS browser/page.html browser/style.css ${scripts}
+    DEPENDS ${states} browser/page.html browser/style.css ${scripts}
     VERBATIM)
 target_sources(decree_api_pages PRIVATE status_page.inc)
 set_source_files_properties(status_page.c PROPERTIES INCLUDE_DIRECTORIES ${CMAKE_CURRENT_BINARY_DIR})

@@ -3,10 +3,10 @@
 #include "fleet_metrics.h"
 
 #include <inttypes.h>
-#include <jansson.h>
 #include <stdio.h>
 
 #include "fleet_keys.h"
+#include "host_record.h"
 #include "json_scan.h"
 
 enum {
@@ -17,6 +17,8 @@ enum {
     SERVICE_VALUES_MAX = 500,
     RECORD_VALUES_MAX = 1600, /* no further line of the record is parsed */
 };
+
+_Static_assert((int)FLEET_STATES_MAX > SERVICE_STATE_COUNT, "each state has a place");
 
 struct range_request fleet_metrics_range(void)
 {
@@ -48,7 +50,7 @@ static void count_state(struct fleet_metrics *m, const char *name, uint64_t n)
 static void add_label(struct strbuf *out, const char *name, const char *value)
 {
     strbuf_printf(out, "%s=\"", name);
-    for (const char *p = value; *p != '\0'; p++) {
+    for (const char *p = strlen(value) <= LABEL_BYTES_MAX ? value : ""; *p != '\0'; p++) {
         if (*p == '\\' || *p == '"' || *p == '\n') {
             strbuf_append_char(out, '\\');
         }
@@ -57,25 +59,11 @@ static void add_label(struct strbuf *out, const char *name, const char *value)
     strbuf_append_char(out, '"');
 }
 
-static const char *text_of(const json_t *object, const char *field)
-{
-    const char *text = json_string_value(json_object_get(object, field));
-
-    return text != NULL && strlen(text) <= LABEL_BYTES_MAX ? text : "";
-}
-
-static uint64_t number_of(const json_t *object, const char *field)
-{
-    json_int_t n = json_integer_value(json_object_get(object, field));
-
-    return n > 0 ? (uint64_t)n : 0;
-}
-
-static void add_trouble(
-    struct fleet_metrics *m, const char *host, const json_t *service, struct strbuf *out)
+static void add_trouble(struct fleet_metrics *m, const char *host,
+    const struct service_line *service, struct strbuf *out)
 {
     static const char name[] = "decree_service_last_success_seconds";
-    uint64_t success_ms = number_of(service, "success_ms");
+    uint64_t success_ms = (uint64_t)service->success_ms;
 
     decree_assert(m->n_troubles < FLEET_TROUBLES_MAX);
     if (m->n_troubles++ == 0) {
@@ -84,16 +72,16 @@ static void add_trouble(
             "# TYPE %s gauge\n",
             name, name);
     }
-    success_ms = success_ms != 0 ? success_ms : number_of(service, "since_ms");
+    success_ms = success_ms != 0 ? success_ms : (uint64_t)service->since_ms;
     strbuf_printf(out, "%s{", name);
     add_label(out, "host", host);
     strbuf_append_char(out, ',');
-    add_label(out, "service", text_of(service, "service"));
+    add_label(out, "service", service->name);
     strbuf_append_char(out, ',');
-    add_label(out, "state", text_of(service, "state"));
-    if (text_of(service, "waits_for")[0] != '\0') {
+    add_label(out, "state", service->state_name);
+    if (service->waits_for[0] != '\0') {
         strbuf_append_char(out, ',');
-        add_label(out, "waits_for", text_of(service, "waits_for"));
+        add_label(out, "waits_for", service->waits_for);
     }
     strbuf_printf(
         out, "} %" PRIu64 "\n", m->now_ms > success_ms ? (m->now_ms - success_ms) / 1000 : 0);
@@ -101,54 +89,45 @@ static void add_trouble(
 
 /* ---- hosts ---- */
 
-/* Cuts the first line off, and adds the values that it parses to *parsed. Returns NULL if it is no
- * JSON object, or has too many values; the caller's. */
-static json_t *next_line(struct bytes *text, unsigned values_max, int *parsed)
+/* Cuts the first line off, and adds its values to *parsed. Returns nothing if it is no JSON, or has
+ * too many values. */
+static struct bytes next_line(struct bytes *text, unsigned values_max, int *parsed)
 {
     struct bytes first = bytes_cut(text, '\n');
     int values = json_check(first, values_max, NULL);
-    json_t *line = values >= 0 ? json_loadb((const char *)first.data, first.len, 0, NULL) : NULL;
 
     *parsed += MAX(values, 0);
-    if (!json_is_object(line)) {
-        json_decref(line);
-        return NULL;
-    }
-    return line;
+    return values >= 0 ? first : BYTES_LITERAL("");
 }
 
 static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf *out)
 {
     struct bytes record = bytes_make(kv->value.data, MIN(kv->value.len, (size_t)RECORD_BYTES_MAX));
+    _cleanup_arena_ struct arena memory = {0};
+    struct host_head host;
+    struct service_line service;
     int values = 0;
-    json_t *host = next_line(&record, HOST_VALUES_MAX, &values), *n;
-    _cleanup_free_ char *named_key = xasprintf(FLEET_HOSTS "%s", text_of(host, "host"));
-    bool is_own = bytes_eq(kv->key, bytes_str(named_key));
-    const char *state;
-    uint64_t n_troubles = 0;
+    uint64_t n_troubles;
+    bool is_own;
 
+    (void)host_head_parse(&memory, next_line(&record, HOST_VALUES_MAX, &values), &host);
+    is_own = bytes_is(bytes_skip(kv->key, strlen(FLEET_HOSTS)), host.name);
+    n_troubles = host_count_services(&host) - host_count_in(&host, SERVICE_OK);
     m->n_hosts++;
-    json_object_foreach(json_object_get(host, "states"), state, n)
-    {
-        bool is_ok = strcmp(state, "ok") == 0;
-        uint64_t services = json_integer_value(n) > 0 ? (uint64_t)json_integer_value(n) : 0;
-
-        count_state(m, state, services);
-        n_troubles += is_ok ? 0 : services;
+    m->n_unhealthy += host_count_in(&host, SERVICE_UNHEALTHY);
+    for (size_t i = 0; i < host.states.n; i++) {
+        count_state(m, host.states.items[i].name, (uint64_t)host.states.items[i].n);
     }
     for (; is_own && values < RECORD_VALUES_MAX && n_troubles > 0 && record.len > 0 &&
          m->n_troubles < FLEET_TROUBLES_MAX && m->n_broken < FLEET_TROUBLES_MAX;
          n_troubles--) {
-        json_t *service = next_line(&record, SERVICE_VALUES_MAX, &values);
-
-        if (service != NULL) {
-            add_trouble(m, text_of(host, "host"), service, out);
+        if (service_line_parse(
+                &memory, next_line(&record, SERVICE_VALUES_MAX, &values), &service)) {
+            add_trouble(m, host.name, &service, out);
         } else {
             m->n_broken++;
         }
-        json_decref(service);
     }
-    json_decref(host);
 }
 
 void fleet_metrics_add(struct fleet_metrics *m, const struct kv *kvs, size_t n, struct strbuf *out)
@@ -171,9 +150,11 @@ void fleet_metrics_write(const struct fleet_metrics *m, struct strbuf *out)
         "decree_hosts %zu\n"
         "# HELP decree_hosts_silent Hosts without a living agent.\n"
         "# TYPE decree_hosts_silent gauge\ndecree_hosts_silent %zu\n"
+        "# HELP decree_services_unhealthy Services that fail their repeated verify.\n"
+        "# TYPE decree_services_unhealthy gauge\ndecree_services_unhealthy %" PRIu64 "\n"
         "# HELP decree_services Services of all hosts, by their state.\n"
         "# TYPE decree_services gauge\n",
-        m->n_hosts, n_silent);
+        m->n_hosts, n_silent, m->n_unhealthy);
     for (size_t i = 0; i < FLEET_STATES_MAX && m->states[i].n > 0; i++) {
         strbuf_append_str(out, "decree_services{");
         add_label(out, "state", m->states[i].name);

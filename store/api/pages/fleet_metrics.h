@@ -9,7 +9,7 @@
 #include "request.h"
 
 enum {
-    FLEET_STATES_MAX = 20, /* the agent has 18, and the last place is for "more" */
+    FLEET_STATES_MAX = 32, /* more than the agent has; the last place is for "more" */
     FLEET_STATE_LEN_MAX = 24,
     FLEET_TROUBLES_MAX = 100, /* series with a host and a service: enough for a person to read */
 };
@@ -22,6 +22,7 @@ struct fleet_metrics {
         char name[FLEET_STATE_LEN_MAX];
         uint64_t n; /* services */
     } states[FLEET_STATES_MAX];
+    uint64_t n_unhealthy; /* services */
     size_t n_troubles;
     size_t n_broken; /* lines of services; after FLEET_TROUBLES_MAX no more are parsed */
 };

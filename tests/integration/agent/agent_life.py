@@ -145,7 +145,7 @@ class Life(unittest.TestCase):
             tries = h.path("tries")
             verify = h.script("verify", f"echo x >>{tries}\n[ $(wc -l <{tries}) -ge 3 ]\n")
             h.begin(reload="true", verify=verify)
-            self.assertEqual(h.read("tries"), "x\nx\nx\n")
+            self.assertEqual(h.read("tries"), "x\n" * 4)  # the second success is the verdict
 
     def test_files_of_a_service_are_checked_in_their_places_and_go_live_together(self):
         with Host() as h:

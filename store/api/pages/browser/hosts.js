@@ -1,8 +1,11 @@
-// ---- hosts: base/keys/fleet_keys.h has the format, cmd_hosts.c and lag.c in cli/fleet the same rules ----
+// ---- hosts: fleet/host_record.h has the format; the build makes SERVICE_STATES from fleet/service_state.h ----
 
 const HOSTS = "_decree/hosts/", ALIVE = "_decree/alive/";
 const TONES = {silent: "warn", refused: "bad", down: "bad", held: "warn", edited: "warn", behind: "warn", ok: "good"};
 const STATES = Object.keys(TONES); // the worst first
+
+const isKnown = name => Object.hasOwn(SERVICE_STATES, name);
+const conditionOf = s => isKnown(textOf(s.detail)) ? s.detail : clip(textOf(s.state));
 
 // A host may write anything into its record, and must not break the list of all hosts.
 function parseServices(record) {
@@ -11,7 +14,7 @@ function parseServices(record) {
   try {
     const [host, ...services] = decoder.decode(toArray(record)).trim().split("\n").map(line => JSON.parse(line));
     if (!host.host) throw new TypeError();
-    return services.map(s => ({name: clip(textOf(s.service)), condition: clip(textOf(s.state)),
+    return services.map(s => ({name: clip(textOf(s.service)), condition: conditionOf(s),
       error: bothEnds(textOf(s.error)), since: integerOf(s.since_ms), isRedefined: s.redefined === true,
       rendered: integerOf(s.rendered_revision), known: integerOf(s.revision), group: textOf(s.group),
       counts: s.key_counts && new Map(Object.entries(s.key_counts).map(([key, n]) => [textOf(key), integerOf(n)])),
@@ -41,7 +44,7 @@ async function newestChanges(allScopes) {
   return newest;
 }
 
-// A deletion leaves no revision, only fewer keys.
+// A deletion leaves no revision, only fewer keys. See cli/fleet/lag.c.
 function isBehind(service, newest) {
   const {counts, known, rendered} = service, parts = partsOf(service).filter(part => newest.has(part));
   return parts.some(part => newest.get(part).revision > rendered) ||
@@ -49,11 +52,8 @@ function isBehind(service, newest) {
 }
 
 function serviceState(service, newest) {
-  const {condition} = service;
-  if (condition === "ok") return service.isRedefined || isBehind(service, newest) ? "behind" : "ok";
-  if (condition === "broken") return "down";
-  if (["waiting", "reloading", "queued"].includes(condition)) return "behind";
-  return ["down", "edited", "held"].includes(condition) ? condition : "refused";
+  const coarse = SERVICE_STATES[isKnown(service.condition) ? service.condition : "unknown"].slice(5).toLowerCase();
+  return coarse === "ok" && (service.isRedefined || isBehind(service, newest)) ? "behind" : coarse;
 }
 
 const mayReadHosts = () => may("read", below(HOSTS)) && may("read", below(ALIVE));

@@ -1,4 +1,4 @@
-// ---- rollouts, as in cli/fleet/cmd_rollout.c. Hosts write these records too ----
+// ---- rollouts, as in cli/fleet/rollouts.c. Hosts write these records too ----
 
 const ROLLOUTS = "_decree/rollouts", TURNS = "_decree/turns";
 
@@ -34,11 +34,11 @@ async function readRollouts(hosts) {
 
 // ---- orders ----
 
+// An order changes only these three fields (rollout_entry_order).
 // JavaScript would round the digests in a record, so long numbers travel as {"$": digits}.
 function recordWith(kv, keep, state) {
   const old = recordOf(kv.value.replace(/"(?:[^"\\]|\\.)*"|-?\d{16,}/g, t => t[0] === '"' ? t : `{"$":"${t}"}`));
-  const kept = ["service", "change", "base", "host", "reason", "accepted", "stamps", "proven", "trial", "hold"];
-  const record = {keep, state, retry: false, ...Object.fromEntries(kept.map(name => [name, old[name]]))};
+  const record = Object.assign({keep}, old, {keep, state, retry: false}); // "keep" must come first
   return utf8(JSON.stringify(record).replace(/\{"\$":"(-?\d+)"\}/g, "$1"));
 }
 

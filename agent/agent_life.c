@@ -1,0 +1,439 @@
+/* The agent's life. It ties the parts together: the source says what the services should be, the
+ * service set runs them, and reporter and planner answer for them in the store.
+ *
+ *     STARTING -> RUNNING -> STOPPING (services end, the reporter takes its leave) -> STOPPED */
+#include "agent.h"
+
+#include <errno.h>
+#include <malloc.h>
+
+#include "host_status.h"
+#include "log.h"
+#include "notify.h"
+#include "planner.h"
+#include "preview.h"
+#include "readiness.h"
+#include "signals.h"
+
+enum agent_state { AGENT_STARTING, AGENT_RUNNING, AGENT_STOPPING, AGENT_STOPPED };
+
+struct agent {
+    const struct agent_options *o;
+    enum agent_state state;
+    uv_loop_t loop;
+    uv_work_t first_job;
+    struct signals signals;
+    uv_timer_t timer;      /* the time limit of a stop, or of --once */
+    uv_timer_t look_timer; /* --once and exec mode: are all at rest? */
+    uv_timer_t interval_timer;
+    struct notifier notifier;
+    struct state_dir dir;
+    struct source *source;
+    struct service_set services; /* the agent owns the parts in its runner_env */
+    struct program *program;     /* of exec mode, or NULL */
+    struct reporter *reporter;   /* NULL with --once, and without a store */
+    struct planner *planner;     /* likewise */
+    int exit_code;
+};
+
+/* ---- stop ---- */
+
+static void stop_if_idle(struct agent *a)
+{
+    if (a->state == AGENT_STOPPING && list_empty(&a->services.entries) && a->reporter == NULL &&
+        (a->program == NULL || program_is_unstarted(a->program) || program_has_ended(a->program))) {
+        a->state = AGENT_STOPPED;
+        uv_stop(&a->loop);
+    }
+}
+
+static void on_reporter_stopped(void *data)
+{
+    struct agent *a = data;
+
+    a->reporter = reporter_free(a->reporter);
+    stop_if_idle(a);
+}
+
+static void on_stop_limit(uv_timer_t *timer)
+{
+    service_set_abandon(&((struct agent *)timer->data)->services);
+}
+
+/* Leaves the program of exec mode running. */
+static void stop(struct agent *a)
+{
+    a->state = AGENT_STOPPING;
+    notifier_stop(&a->notifier);
+    (void)uv_timer_start(&a->timer, on_stop_limit, AGENT_STOP_MS, 0);
+    (void)uv_timer_stop(&a->interval_timer);
+    source_stop(a->source);
+    a->planner = planner_free(a->planner);
+    service_set_stop(&a->services);
+    if (a->reporter != NULL) {
+        reporter_stop(a->reporter, on_reporter_stopped, a);
+    }
+    stop_if_idle(a);
+}
+
+/* ---- --once and exec mode ---- */
+
+static void fail(struct agent *a)
+{
+    a->exit_code = a->o->ct != NULL ? AGENT_CT_FAILED : 1;
+    stop(a);
+}
+
+static void on_look(uv_timer_t *timer)
+{
+    struct agent *a = timer->data;
+
+    if (a->state != AGENT_RUNNING) {
+        return;
+    }
+    if (!a->o->once) {
+        if (program_is_unstarted(a->program) && readiness_of_program(&a->services)) {
+            program_start(a->program);
+        }
+        return;
+    }
+    switch (readiness_of_run(&a->services)) {
+    case RUN_GOES_ON:
+        break;
+    case RUN_FAILED:
+        fail(a);
+        break;
+    case RUN_SUCCEEDED:
+        if (a->program != NULL) {
+            program_start(a->program);
+        }
+        stop(a);
+    }
+}
+
+/* Looks when the loop has nothing else to do, since a service may still be on its way to rest. */
+static void look_later(struct agent *a)
+{
+    if ((a->o->once || a->program != NULL) && a->state == AGENT_RUNNING) {
+        (void)uv_timer_start(&a->look_timer, on_look, 0, 0);
+    }
+}
+
+/* The limit is for the store. A reload may take longer, and so may a read on a slow link. */
+static void on_once_limit(uv_timer_t *timer)
+{
+    struct agent *a = timer->data;
+    const struct sync *sync = source_feeds(a->source)->sync;
+
+    if ((sync == NULL || !sync_is_reading(sync)) && readiness_lacks_store(&a->services)) {
+        log_error(
+            "the store gave no values within %d ms, the files stay as they are", AGENT_ONCE_MS);
+        fail(a);
+    }
+}
+
+static bool is_changing(void *data)
+{
+    return service_set_any(&((struct agent *)data)->services, cycle_can_roll_back);
+}
+
+static void on_program_end(void *data)
+{
+    struct agent *a = data;
+
+    if (a->exit_code == 0) {
+        a->exit_code = program_exit_code(a->program);
+    }
+    if (a->state == AGENT_RUNNING) {
+        stop(a);
+    }
+    stop_if_idle(a);
+}
+
+/* ---- signals ---- */
+
+static void stop_on_signal(struct agent *a, bool is_kill, int number)
+{
+    if (is_kill) {
+        a->exit_code = AGENT_CT_KILLED;
+    } else if (a->o->ct != NULL && a->o->once && a->state == AGENT_RUNNING) {
+        a->exit_code = AGENT_CT_FAILED; /* some file is still missing */
+    }
+    if (a->program != NULL) {
+        program_stop(a->program, is_kill ? 0 : number);
+    }
+    if (a->state == AGENT_RUNNING) {
+        log_info("stopping on signal %d", number);
+        stop(a);
+    } else if (a->program == NULL) {
+        log_info("still stopping: a running command may take up to %d s", AGENT_STOP_MS / 1000);
+    }
+}
+
+static void on_signal(struct signals *signals, enum signal_meaning meaning, int number)
+{
+    struct agent *a = container_of(signals, struct agent, signals);
+
+    if (meaning == SIGNAL_STOP || meaning == SIGNAL_KILL) {
+        stop_on_signal(a, meaning == SIGNAL_KILL, number);
+    } else if (meaning == SIGNAL_PASS && a->program != NULL) {
+        program_pass_signal(a->program, number);
+    } else if (meaning == SIGNAL_RELOAD && a->state == AGENT_RUNNING &&
+        source_reload(a->source, FEED_RETRY)) {
+        if (a->program != NULL) {
+            program_configure(a->program, a->o->program);
+        }
+        log_info("configuration read again wrong=%zu", a->services.n_faults);
+    }
+}
+
+/* ---- news ---- */
+
+static void on_status(void *data, bool is_urgent)
+{
+    struct agent *a = data;
+
+    if (a->reporter != NULL && a->state != AGENT_STOPPING) {
+        reporter_wake(a->reporter, is_urgent);
+    }
+    look_later(a);
+    stop_if_idle(a);
+}
+
+static void on_config(void *data, struct services_config *c_consume)
+{
+    service_set_configure(&((struct agent *)data)->services, c_consume);
+}
+
+static bool is_rare(void *data, int64_t revision, struct bytes key)
+{
+    struct agent *a = data;
+
+    return a->reporter != NULL && reporter_note_change(a->reporter, revision, key);
+}
+
+/* Also without news: a put of the same value has a new revision. */
+static void on_settled(void *data, bool is_urgent)
+{
+    struct agent *a = data;
+
+    on_status(a, service_set_take_outcomes(&a->services) || is_urgent);
+}
+
+static void on_loaded(void *data)
+{
+    struct agent *a = data;
+
+    if (a->o->once) {
+        (void)uv_timer_again(&a->timer); /* the read may have used nearly all the time */
+    }
+}
+
+/* consul-template's -once and -dry follow the store too, but are no host in it. */
+static void on_plan(void *data)
+{
+    struct agent *a = data;
+
+    if (a->planner != NULL) {
+        planner_look(a->planner);
+    }
+}
+
+static void on_interval(uv_timer_t *timer)
+{
+    (void)source_reload(((struct agent *)timer->data)->source, FEED_LOOK);
+}
+
+/* ---- start ---- */
+
+static void do_nothing(uv_work_t *work)
+{
+    (void)work;
+}
+
+/* Jobs wait for the disk, not for the processor, and a disk syncs many files in the time of one:
+ * 16 threads halve the first pass over 1,000 services. libuv reads the variable at the first job.
+ * Commands must not inherit it. */
+static void start_threads(struct agent *a)
+{
+    static const char variable[] = "UV_THREADPOOL_SIZE";
+    bool is_ours = getenv(variable) == NULL;
+
+    (void)mallopt(M_ARENA_MAX, 2); /* not a heap for each thread */
+    (void)setenv(variable, "16", 0);
+    (void)uv_queue_work(&a->loop, &a->first_job, do_nothing, NULL);
+    if (is_ours) {
+        (void)unsetenv(variable);
+    }
+}
+
+static void init_handles(struct agent *a)
+{
+    static const struct program_handler program_handler = {is_changing, on_program_end};
+    static const struct source_handler source_handler = {
+        on_config, is_rare, on_settled, on_loaded, on_plan};
+
+    if (uv_loop_init(&a->loop) < 0) {
+        decree_fatal("no event loop can be made");
+    }
+    start_threads(a);
+    (void)uv_timer_init(&a->loop, &a->timer);
+    (void)uv_timer_init(&a->loop, &a->look_timer);
+    (void)uv_timer_init(&a->loop, &a->interval_timer);
+    a->timer.data = a->look_timer.data = a->interval_timer.data = a;
+    signals_start(&a->signals, &a->loop);
+    if (a->o->program != NULL) {
+        a->program = program_new(&a->loop, a->o->program, &program_handler, a);
+    }
+    a->source = source_new(&a->loop, a->o, &a->dir, &source_handler, a);
+}
+
+static void on_lease(void *data, int64_t lease)
+{
+    rollouts_set_lease(((struct agent *)data)->services.runners.rollouts, lease);
+}
+
+static char *describe_host(void *data, const char *name)
+{
+    return host_status_describe(&((struct agent *)data)->services, name);
+}
+
+static void start_services(struct agent *a)
+{
+    const struct agent_options *o = a->o;
+    struct v3_client *client = source_client(a->source);
+    struct runner_env *env = &a->services.runners;
+
+    a->services = (struct service_set){.o = o,
+        .source = a->source,
+        .runners = {.command = {.loop = &a->loop,
+                        .output_fd = a->dir.output_fd,
+                        .state_dir = o->state_dir,
+                        .is_sandboxed = o->is_sandboxed,
+                        .program = a->program,
+                        .always_signals = o->ct != NULL},
+            .host = o->name,
+            .dir = &a->dir,
+            .feeds = source_feeds(a->source),
+            .marks = agent_uses_store(o) ? marks_new(client, o->state_dir) : NULL,
+            .repairs_drift = o->once || o->interval_ms != 0,
+            .is_once = o->once},
+        .on_status = on_status,
+        .data = a};
+    service_set_init(&a->services);
+    if (!o->once && agent_uses_store(o)) {
+        a->reporter = reporter_new(&a->loop, client, o->name, describe_host, on_lease, a);
+        a->planner = planner_new(&a->services, a->reporter);
+        env->announcer = announcer_new(&a->loop, client, o->name, o->address);
+        env->rollouts = rollouts_new(&(struct rollouts_env){.loop = &a->loop,
+            .client = client,
+            .host = o->name,
+            .groups_fd = a->dir.groups_fd,
+            .reach = source_reach,
+            .data = a->source});
+    }
+}
+
+/* Local files are read before anything is touched. A site is in the state directory. */
+static int start(struct agent *a, struct err *reterr)
+{
+    _cleanup_(services_config_deinit) struct services_config c = {0};
+    int rc = 0;
+
+    if (strchr(a->o->name, '/') != NULL || a->o->name[0] == '\0') {
+        return err_set(
+            reterr, -EINVAL, "the agent's name '%s' is part of a key: no slash in it", a->o->name);
+    }
+    rc = a->o->takes_site ? 0 : source_load_config(a->source, NULL, &c, reterr);
+    rc = rc == 0 && a->o->preview == PREVIEW_NONE ? state_dir_open(&a->dir, reterr) : rc;
+    rc = rc == 0 ? source_connect(a->source, reterr) : rc;
+    rc = rc == 0 && a->o->takes_site ? source_load_config(a->source, NULL, &c, reterr) : rc;
+    if (rc == 0 && a->program != NULL && c.n_faults > 0 && c.faults[0].group == NULL) {
+        rc = err_set(reterr, -EINVAL, "%s", c.faults[0].text); /* the program would lack files */
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    start_services(a);
+    log_info("agent starts name=%s services=%zu wrong=%zu conf_dir=%s endpoint=%s", a->o->name, c.n,
+        c.n_faults, a->o->conf_dir, v3_client_endpoint(source_client(a->source)));
+    notify_ready();
+    service_set_configure(&a->services, &c);
+    return 0;
+}
+
+/* For `systemctl status`. */
+static char *describe(void *data)
+{
+    struct agent *a = data;
+    const struct feeds *feeds = source_feeds(a->source);
+    size_t n = 0, n_ok = 0;
+
+    service_set_for_each (e, &a->services) {
+        n++;
+        n_ok += runner_status(e->runner).state == SERVICE_OK;
+    }
+    return xasprintf("%zu of %zu services ok%s%s", n_ok, n,
+        a->services.n_faults > 0 ? "; conf.d has a mistake" : "",
+        n > 0 && !feeds->is_online && !feeds->is_local ? "; waits for the store" : "");
+}
+
+static void run(struct agent *a)
+{
+    notifier_start(&a->notifier, &a->loop, describe, a);
+    a->state = AGENT_RUNNING;
+    source_start(a->source);
+    if (a->o->once) {
+        (void)uv_timer_start(&a->timer, on_once_limit, AGENT_ONCE_MS, AGENT_ONCE_MS);
+    }
+    look_later(a); /* without any service, all is done */
+    if (a->o->interval_ms != 0) {
+        (void)uv_timer_start(&a->interval_timer, on_interval, a->o->interval_ms, a->o->interval_ms);
+    }
+    (void)uv_run(&a->loop, UV_RUN_DEFAULT);
+}
+
+static void close_handles(struct agent *a)
+{
+    struct runner_env *env = &a->services.runners;
+
+    signals_close(&a->signals);
+    uv_close((uv_handle_t *)&a->timer, NULL);
+    uv_close((uv_handle_t *)&a->look_timer, NULL);
+    uv_close((uv_handle_t *)&a->interval_timer, NULL);
+    service_set_deinit(&a->services);
+    env->announcer = announcer_free(env->announcer);
+    a->program = program_free(a->program);
+    env->rollouts = rollouts_free(env->rollouts);
+    env->marks = marks_free(env->marks);
+    source_close(a->source);
+    (void)uv_run(&a->loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&a->loop);
+}
+
+int agent_run(const struct agent_options *o)
+{
+    struct agent a = {.o = o, .signals = {o, on_signal}};
+    _cleanup_err_ struct err e = {0};
+    int rc;
+
+    state_dir_init(&a.dir, o->state_dir);
+    init_handles(&a);
+    rc = start(&a, &e);
+    if (rc < 0) {
+        log_error("cannot start: %s", e.text);
+        a.exit_code =
+            notify_failure(rc, e.text, o->ct != NULL ? AGENT_CT_FAILED : AGENT_CANNOT_START);
+    } else {
+        run(&a);
+    }
+    close_handles(&a);
+    source_free(a.source);
+    state_dir_close(&a.dir);
+    if (rc == 0) {
+        log_info("stopped");
+    }
+    return o->preview == PREVIEW_NONE || o->ct != NULL ? a.exit_code
+        : a.exit_code != 0                             ? PREVIEW_FAILED
+                                                       : a.services.preview_outcome;
+}

@@ -1,0 +1,123 @@
+/* The sieve may ask for the checks again, with fewer files in the trial. A check that was cut short
+ * says nothing about a file, so it ends the run. */
+#include "check_run.h"
+
+bool service_has_check(const struct service *s)
+{
+    bool ret = s->check.argv != NULL;
+
+    for (size_t i = 0; i < s->n_files; i++) {
+        ret = ret || s->files[i].check.argv != NULL;
+    }
+    return ret;
+}
+
+static void on_check(struct service_command *command);
+
+/* A plan stages no file, so {{.src}} is the destination within its trial. */
+static bool start_next(struct check_run *run)
+{
+    while (run->next <= run->rendered->n) {
+        size_t i = run->next++;
+        const struct change_file *f = i > 0 ? &run->change->files[i - 1] : NULL;
+        const struct command *c =
+            i > 0 ? change_check_of(run->change, run->rendered, i - 1) : &run->change->s->check;
+
+        if (c != NULL && c->argv != NULL &&
+            (run->place == CHECK_IN_TRIAL ||
+                command_names_src(c) == (run->place == CHECK_STAGED))) {
+            const char *dest = f != NULL ? f->dest : NULL;
+
+            service_command_start(&run->command, run->change->s, c,
+                f != NULL && f->stage_path != NULL ? f->stage_path : dest, dest,
+                run->place == CHECK_IN_TRIAL ? &run->trial : NULL, on_check);
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum sieve_step sift(struct check_run *run)
+{
+    const struct service_command *c = &run->command;
+
+    if (run->is_canceled || c->timed_out || c->is_impossible || c->has_no_result) {
+        return SIEVE_FAILED;
+    }
+    if (run->place != CHECK_IN_TRIAL) {
+        return c->ok ? SIEVE_PASSED : SIEVE_FAILED;
+    }
+    return sieve_step(&run->sieve, run->change, run->rendered,
+        c->ok                   ? NULL
+            : run->hides_causes ? "failed"
+                                : c->error);
+}
+
+static void on_check(struct service_command *command)
+{
+    struct check_run *run = container_of(command, struct check_run, command);
+    enum sieve_step step = sift(run);
+
+    if (!command->ok) {
+        struct reason reason = service_command_reason(command);
+
+        finding_set(&run->failure, SERVICE_CHECK_FAILED, &reason);
+    }
+    if (step == SIEVE_AGAIN) {
+        run->trial = run->sieve.trial;
+        run->next = 0;
+    }
+    if (step != SIEVE_FAILED && start_next(run)) {
+        return;
+    }
+    run->has_verdict = !command->is_impossible && !command->has_no_result;
+    run->result = step != SIEVE_FAILED                ? CHECK_PASSED
+        : command->is_impossible && run->sieve.n == 0 ? CHECK_IMPOSSIBLE
+                                                      : CHECK_FAILED;
+    run->done(run);
+}
+
+bool check_run_start(struct check_run *run, enum check_place place)
+{
+    run->place = place;
+    run->next = 0;
+    run->command.stamp = run->rendered->stamp;
+    if (place == CHECK_IN_TRIAL) {
+        run->trial_files = change_trial_files(run->change);
+        run->trial = (struct trial){run->trial_files, run->change->n_changed};
+    }
+    return start_next(run);
+}
+
+static void on_control(struct service_command *command)
+{
+    struct check_run *run = container_of(command, struct check_run, command);
+
+    run->done(run);
+}
+
+void check_run_control(struct check_run *run)
+{
+    const struct service *s = run->change->s;
+    const struct rendered_file *f = run->next > 1 ? &run->rendered->files[run->next - 2] : NULL;
+    const char *dest = f != NULL ? f->dest : NULL;
+
+    run->command.stamp = run->change->record.stamp;
+    service_command_start(
+        &run->command, s, f != NULL ? &f->file->check : &s->check, dest, dest, NULL, on_control);
+}
+
+void check_run_cancel(struct check_run *run)
+{
+    run->is_canceled = run->is_canceled || service_command_is_running(&run->command);
+    service_command_cancel(&run->command);
+}
+
+void check_run_reset(struct check_run *run)
+{
+    sieve_deinit(&run->sieve);
+    free(TAKE_PTR(run->trial_files));
+    finding_clear(&run->failure);
+    service_command_deinit(&run->command);
+    run->is_canceled = false;
+}

@@ -1,0 +1,55 @@
+/* Runs the checks of a change one after the other, for a cycle or for a plan. In a trial, the
+ * failing files of a set with on_error = skip are found and left out (sieve.h). */
+#ifndef DECREE_AGENT_CHECK_RUN_H
+#define DECREE_AGENT_CHECK_RUN_H
+
+#include "finding.h"
+#include "service_command.h"
+#include "sieve.h"
+
+enum check_place {
+    CHECK_IN_TRIAL, /* all checks; they see the new files in their places */
+    CHECK_STAGED,   /* without a trial: the checks that name {{.src}} */
+    CHECK_LIVE,     /* without a trial: the other checks, after the swap */
+};
+
+enum check_result {
+    CHECK_PASSED,
+    CHECK_FAILED,
+    CHECK_IMPOSSIBLE, /* the mounts of the trial have failed */
+};
+
+struct check_run {
+    /* Given, and borrowed. */
+    struct service_command command; /* with its given members */
+    struct change *change;
+    struct rendered *rendered;
+    bool hides_causes; /* from the reason of a left-out file */
+    void (*done)(struct check_run *run);
+
+    /* Found. `command` has the details of the last check. */
+    enum check_result result;
+    bool has_verdict;       /* the last check has run to its end, or to its timeout */
+    struct finding failure; /* of the last check that has failed, also in the sieve */
+
+    /* Private. */
+    enum check_place place;
+    size_t next; /* 0 is the check of the service, and the checks of its files follow */
+    bool is_canceled;
+    struct trial_file *trial_files;
+    struct trial trial;
+    struct sieve sieve;
+};
+
+bool service_has_check(const struct service *s);
+
+/* Returns false if there is no such check. Else `done` follows, later. */
+bool check_run_start(struct check_run *run, enum check_place place);
+/* Runs the failed check again with the present files. `done` follows; command.ok has the result. */
+void check_run_control(struct check_run *run);
+/* `done` follows, with CHECK_FAILED. Does nothing unless a check runs. */
+void check_run_cancel(struct check_run *run);
+/* Frees what belongs to the change. The given members stay. */
+void check_run_reset(struct check_run *run);
+
+#endif

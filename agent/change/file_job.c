@@ -1,0 +1,135 @@
+/* The staging also decides about the files, and does the following steps that need no command. So a
+ * service without commands needs a single job. */
+#include "file_job.h"
+
+#include <errno.h>
+
+#include "check_run.h"
+
+static enum staged_as leave(struct file_job *job, enum service_state why)
+{
+    job->left = why;
+    return STAGED_LEFT;
+}
+
+static enum staged_as judge(struct file_job *job, int outcome)
+{
+    const struct change *c = &job->change;
+    size_t i = 0;
+
+    if (outcome == CHANGE_SAME) {
+        return STAGED_SAME;
+    }
+    if (outcome == CHANGE_KEPT) {
+        (void)err_set(&job->error, -ESTALE,
+            "the store cannot be reached, and the files may be newer than the remembered values");
+        return leave(job, SERVICE_WAITING);
+    }
+    if (c->only_drift && !c->repairs_drift) {
+        while (i < c->n && !c->files[i].is_edited) {
+            i++;
+        }
+        (void)err_set(&job->error, -EEXIST,
+            "%s was changed on this host. The next change of its values replaces it; drift = "
+            "repair "
+            "does so at once",
+            i < c->n ? c->files[i].dest : "a file");
+        return leave(job, SERVICE_EDITED);
+    }
+    job->staged.is_shrunk = job->is_guarded && change_is_shrunk(c, job->rendered, &job->error);
+    if (outcome == CHANGE_WAITS) {
+        return STAGED_COMPARED;
+    }
+    if (job->staged.is_shrunk) {
+        return leave(job, SERVICE_SHRUNK);
+    }
+    return c->is_refused ? STAGED_REFUSED : STAGED_READY;
+}
+
+static struct staged describe(const struct change *c)
+{
+    struct staged s = {.is_first = c->is_first,
+        .is_owed = c->is_owed,
+        .was_taken = c->record.taken_ms != 0,
+        .is_refused = c->is_refused,
+        .has_refusal = c->record.refused != 0,
+        .lacks_stamp = c->stamp.text[0] != '\0' && c->record.stamp.text[0] == '\0',
+        .revision = c->record.revision};
+
+    for (size_t i = 0; i < c->n; i++) {
+        s.needs_repair = s.needs_repair ||
+            (c->files[i].is_edited && (c->repairs_drift || !c->files[i].now.exists));
+    }
+    return s;
+}
+
+static int stage(struct file_job *job)
+{
+    struct change *c = &job->change;
+    int rc = change_stage(c, &job->error);
+
+    job->staged = describe(c);
+    if (rc < 0) {
+        return rc;
+    }
+    job->staged.as = judge(job, rc);
+    if (job->staged.as != STAGED_READY) {
+        change_drop(c);
+    } else if (!service_has_check(c->s) && !c->stays_staged) {
+        rc = change_swap(c, &job->error);
+        job->staged.as = service_has_hooks(c->s) ? STAGED_SWAPPED : STAGED_ACCEPTED;
+        if (rc == 0 && job->staged.as == STAGED_ACCEPTED) {
+            (void)change_accept(c, &job->error); /* a failure is only a warning */
+        }
+    }
+    return rc;
+}
+
+static void run(uv_work_t *request)
+{
+    static int (*const calls[])(struct change * c, struct err * reterr) = {
+        [WORK_SWAP] = change_swap,
+        [WORK_ACCEPT] = change_accept,
+        [WORK_KEEP] = change_keep,
+        [WORK_RESTORE] = change_restore,
+        [WORK_REFUSE] = change_refuse,
+        [WORK_REAPPLY] = change_reapply};
+    struct file_job *job = container_of(request, struct file_job, request);
+
+    job->rc = job->work == WORK_STAGE ? stage(job) : calls[job->work](&job->change, &job->error);
+}
+
+static void on_done(uv_work_t *request, int status)
+{
+    struct file_job *job = container_of(request, struct file_job, request);
+
+    decree_assert(status == 0); /* jobs are never canceled */
+    job->done(job);
+}
+
+void file_job_start(struct file_job *job, enum cycle_work work)
+{
+    int rc;
+
+    err_clear(&job->error);
+    job->work = work;
+    rc = uv_queue_work(job->loop, &job->request, run, on_done);
+    decree_assert(rc == 0);
+}
+
+struct cycle_event file_job_event(const struct file_job *job, struct arena *a)
+{
+    struct cycle_event e = {.kind = EVENT_DONE,
+        .ok = job->rc >= 0,
+        .failure = job->left,
+        .reason = {.cause = job->error.text,
+            .is_host_defect =
+                job->rc == -ENOSPC || job->rc == -EDQUOT || job->rc == -EROFS || job->rc == -EIO},
+        .staged = job->staged};
+
+    if (e.ok && job->work == WORK_STAGE && job->staged.as == STAGED_REFUSED) {
+        e.reason =
+            reason_of_sentence(a, job->change.record.refusal); /* all releases keep this text */
+    }
+    return e;
+}

@@ -1,0 +1,38 @@
+/* The announcer's last result may be seconds old, so a change runs the check itself. A warning is
+ * not a pass. */
+#include "instance_check.h"
+
+static void on_result(void *data, enum catalog_status status, const char *output)
+{
+    struct instance_check *c = data;
+    _cleanup_free_ char *cause =
+        status != CATALOG_PASSING ? xasprintf("the announced check fails: %s", output) : NULL;
+
+    (void)instance_check_cancel(c);
+    c->done(c, cause);
+}
+
+bool instance_check_start(
+    struct instance_check *c, const struct announce_spec *spec, uint64_t timeout_ms)
+{
+    c->url = c->url != NULL ? c->url : announcer_check_url(c->announcer, spec);
+    if (c->url != NULL) {
+        c->probe = announcer_probe(c->announcer,
+            &(struct health_probe_spec){
+                .url = c->url, .timeout_ms = timeout_ms, .on_result = on_result, .data = c});
+    }
+    return c->url != NULL;
+}
+
+bool instance_check_cancel(struct instance_check *c)
+{
+    bool was_running = c->probe != NULL;
+
+    c->probe = health_probe_free(c->probe);
+    return was_running;
+}
+
+void instance_check_reset(struct instance_check *c)
+{
+    free(TAKE_PTR(c->url));
+}

@@ -1,0 +1,18 @@
+/* The values of a service's present files on disk, and the templates that have rendered them. With
+ * both, live keys can change while the rest of a change waits. */
+#ifndef DECREE_AGENT_KEPT_VALUES_H
+#define DECREE_AGENT_KEPT_VALUES_H
+
+#include "inputs.h"
+#include "service.h"
+#include "state_dir.h"
+
+/* NULL if they are unknown. */
+struct inputs *kept_values_load(const struct state_dir *dir, const char *service);
+/* values NULL: removes them. */
+void kept_values_save(
+    const struct state_dir *dir, const char *service, const struct inputs *values);
+/* Whether the templates of `old` can still make their files for s. */
+bool kept_templates_fit(const struct service *old, const struct service *s);
+
+#endif

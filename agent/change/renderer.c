@@ -1,0 +1,265 @@
+/* A render may lack three things. Each is fetched beside the loop, and the render is repeated:
+ *
+ *   host names   the resolver may take seconds (lookups.h)
+ *   keys         a template of consul-template may compute their names. The service grows by their
+ *                scopes, and the store is read anew, so the files still come from a single revision
+ *   marks        a new file with a secret value is private from its first byte */
+#include "renderer.h"
+
+#include <errno.h>
+
+#include "log.h"
+#include "service_inputs.h"
+
+enum {
+    PASSES_MAX = 16, /* names that come from keys whose names come from keys ... */
+    NARROW_AGAIN_MS = 30 * 1000,
+};
+
+/* ---- inputs ---- */
+
+struct pass {
+    const struct service *s;
+    struct lookups *lookups;
+    struct readset *reads;
+    struct rendered *files;
+};
+
+static int render_inputs(const struct pass *p, const struct inputs *inputs, struct err *reterr)
+{
+    struct mirror *m = service_mirror(p->s, inputs);
+    int rc = service_render(p->s, m, p->lookups, p->reads, p->files, reterr);
+
+    (void)mirror_free(m);
+    return rc;
+}
+
+static bool has_read(void *data, struct bytes key)
+{
+    return readset_has(((struct pass *)data)->reads, key);
+}
+
+static bool is_same(void *data, const struct inputs *other)
+{
+    const struct pass *done = data;
+    _cleanup_(rendered_deinit) struct rendered files = {0};
+
+    return render_inputs(&(struct pass){done->s, done->lookups, NULL, &files}, other, NULL) == 0 &&
+        rendered_equal(&files, done->files);
+}
+
+static struct inputs *describe(struct pass *done, const struct inputs *kept,
+    const struct inputs *wanted, struct rollout_change *ret)
+{
+    const struct rollout_render render = {
+        has_read, is_same, done, done->reads->trace, done->reads->is_personal};
+
+    return rollout_change_describe(kept, wanted, &render, ret);
+}
+
+void renderer_describe(struct renderer *r, const struct service *s, const struct inputs *kept,
+    const struct inputs *wanted, struct rollout_change *ret)
+{
+    _cleanup_(rendered_deinit) struct rendered files = {0};
+    _cleanup_(readset_deinit) struct readset reads = {0};
+    struct pass p = {s, r->lookups, &reads, &files};
+
+    /* A render that lacks a lookup has still shown which keys it reads. */
+    if (render_inputs(&p, wanted, NULL) >= 0) {
+        (void)inputs_unref(describe(&p, kept, wanted, ret));
+    }
+}
+
+/* ---- the result ---- */
+
+static struct cycle_event result(struct renderer *r)
+{
+    return (struct cycle_event){.kind = EVENT_DONE,
+        .ok = !finding_is_set(&r->failure),
+        .failure = r->failure.state,
+        .reason = r->failure.reason,
+        .render = {&r->change, r->next, false}};
+}
+
+/* As confd does, a service goes on without its files that have errors. */
+static void drop_errors(struct renderer *r, const struct service *s)
+{
+    struct rendered *all = &r->files;
+    size_t n = 0;
+
+    for (size_t i = 0; i < all->n; i++) {
+        struct rendered_file *f = &all->files[i];
+
+        if (f->error == NULL) {
+            all->files[n++] = *f;
+            continue;
+        }
+        log_warn("cannot render, left the file alone: %s file=%s service=%s", f->error, f->dest,
+            s->name);
+        if (r->leftover.state == SERVICE_OK || !f->awaits_key) {
+            finding_set(&r->leftover, f->awaits_key ? SERVICE_MISSING_KEY : SERVICE_RENDER_ERROR,
+                &(struct reason){.cause = f->error});
+        }
+        rendered_file_deinit(f);
+    }
+    all->n = n;
+}
+
+void renderer_note_left_out(struct renderer *r, const char *output_path)
+{
+    _cleanup_free_ char *cause = rendered_describe_left_out(&r->files);
+
+    if (cause != NULL &&
+        (r->leftover.state == SERVICE_OK || r->leftover.state == SERVICE_PARTIAL)) {
+        finding_set(&r->leftover, SERVICE_PARTIAL,
+            &(struct reason){.cause = cause,
+                .output_path = output_path,
+                .left_out = {r->files.left_out, r->files.n_left_out}});
+    }
+}
+
+/* ---- what a render lacks ---- */
+
+static void on_lookups(void *data)
+{
+    struct renderer *r = data;
+
+    r->on_event(r, &(struct cycle_event){.kind = EVENT_RESOLVED});
+}
+
+static bool grow(struct renderer *r, const struct render_request *q)
+{
+    const struct service_scopes *wanted = &r->reads.wanted;
+
+    if (r->n_passes >= PASSES_MAX || !service_grow(q->s, wanted->scopes, wanted->n)) {
+        finding_setf(&r->failure, SERVICE_RENDER_ERROR, NULL,
+            "the templates name keys in more than %d directories, or find them in more than %d "
+            "passes. Keep these keys below one prefix that the host may read",
+            SERVICE_KEYS_MAX, PASSES_MAX);
+        return false;
+    }
+    if (q->kept_service != NULL && q->kept_service != q->s) {
+        (void)service_grow(q->kept_service, wanted->scopes, wanted->n);
+    }
+    r->n_passes++;
+    feed_ask_plan(r->feed);
+    return true;
+}
+
+bool renderer_narrow(struct renderer *r, struct service *s, uint64_t now_ms, uint64_t *ret_again_ms)
+{
+    *ret_again_ms = 0;
+    if (!finding_is_set(&r->feed->denial) || s->parts.grown.n == 0) {
+        return false;
+    }
+    if (s->parts.is_narrow && now_ms < r->narrow_at_ms) {
+        *ret_again_ms = r->narrow_at_ms - now_ms;
+        return false;
+    }
+    r->n_passes = 0;
+    r->narrow_at_ms = now_ms + NARROW_AGAIN_MS;
+    service_narrow(s);
+    feed_ask_plan(r->feed);
+    return true;
+}
+
+static bool needs_marks(const struct rendered *all, const struct service *s)
+{
+    bool ret = s->reports_output; /* the status then needs a mask */
+
+    for (size_t i = 0; i < all->n && !ret; i++) {
+        ret = all->files[i].file->attrs.mode == (mode_t)-1 && access(all->files[i].dest, F_OK) < 0;
+    }
+    return ret;
+}
+
+static void on_marks(struct marks_waiter *w)
+{
+    struct renderer *r = container_of(w, struct renderer, marks_waiter);
+    struct cycle_event e;
+
+    if (w->has_failed) {
+        finding_setf(
+            &r->failure, SERVICE_WAITING, NULL, "the store does not answer which keys are secret");
+    }
+    e = result(r);
+    if (e.ok && r->marks_hash != bytes_hash(marks_known(r->marks))) {
+        e.kind = EVENT_RESTART;
+    }
+    r->on_event(r, &e);
+}
+
+/* ---- a render ---- */
+
+bool renderer_start(struct renderer *r, const struct render_request *q, struct cycle_event *ret)
+{
+    _cleanup_err_ struct err e = {0};
+    struct pass p = {q->is_local ? q->kept_service : q->s, r->lookups, &r->reads, &r->files};
+    int rc;
+
+    renderer_release(r);
+    r->reads.marks = marks_known(r->marks);
+    rc = q->wanted == q->newest
+        ? service_render(q->s, q->values.mirror, r->lookups, &r->reads, &r->files, &e)
+        : render_inputs(&p, q->wanted, &e);
+    r->n_passes = rc == -EAGAIN ? r->n_passes : 0;
+    if (rc == SERVICE_RENDER_WAITS) {
+        lookups_start(r->lookups);
+        return false;
+    }
+    if (rc == -EAGAIN && grow(r, q)) {
+        return false;
+    }
+    if (rc < 0 && rc != -EAGAIN) {
+        finding_set(&r->failure,
+            rc == -ENODATA      ? SERVICE_TOO_FEW
+                : rc == -ENOKEY ? SERVICE_MISSING_KEY
+                                : SERVICE_RENDER_ERROR,
+            &(struct reason){.cause = e.text});
+    }
+    if (rc == 0 && q->wanted != NULL && !q->is_local) {
+        r->next = describe(&p, q->kept, q->wanted, &r->change);
+    }
+    *ret = result(r);
+    ret->render.is_shown = q->is_shown;
+    if (rc < 0 || q->is_shown) {
+        return true;
+    }
+    drop_errors(r, q->s);
+    renderer_note_left_out(r, NULL);
+    if (r->marks == NULL || q->values.is_stale || !needs_marks(&r->files, q->s)) {
+        return true;
+    }
+    r->marks_hash = bytes_hash(marks_known(r->marks));
+    marks_refresh(r->marks, &r->marks_waiter, on_marks);
+    return false;
+}
+
+/* ---- life ---- */
+
+void renderer_release(struct renderer *r)
+{
+    marks_cancel(&r->marks_waiter);
+    rendered_deinit(&r->files);
+    inputs_replace(&r->next, NULL);
+    finding_clear(&r->failure);
+    finding_set(&r->leftover, SERVICE_OK, NULL);
+}
+
+void renderer_init(struct renderer *r, uv_loop_t *loop)
+{
+    r->lookups = lookups_new(loop, on_lookups, r);
+    renderer_release(r);
+}
+
+void renderer_stop(struct renderer *r)
+{
+    renderer_release(r);
+    r->lookups = lookups_free(r->lookups);
+}
+
+void renderer_deinit(struct renderer *r)
+{
+    readset_deinit(&r->reads);
+    finding_clear(&r->leftover);
+}

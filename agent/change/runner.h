@@ -1,0 +1,66 @@
+/* Runs the cycle of a service (cycle.h) on this host: its renders, file jobs, commands and timer.
+ * Runners do not know each other. */
+#ifndef DECREE_AGENT_RUNNER_H
+#define DECREE_AGENT_RUNNER_H
+
+#include "announcer.h"
+#include "cycle.h"
+#include "feed.h"
+#include "host_record.h"
+#include "marks.h"
+#include "mask.h"
+#include "rollout.h"
+#include "service_command.h"
+#include "service_render.h"
+
+struct runner;
+
+/* Shared by all runners of an agent, and borrowed. `data` is that of runner_new. */
+struct runner_env {
+    struct service_command command; /* its given members, also the loop */
+    const char *host;
+    const struct state_dir *dir;
+    struct feeds *feeds;
+    struct rollouts *rollouts;   /* NULL: no change waits for other hosts */
+    struct marks *marks;         /* NULL: no key is secret */
+    struct announcer *announcer; /* or NULL */
+    bool repairs_drift;          /* of all services */
+    bool is_once;                /* values do not change during this run */
+
+    /* Shows the files, which are not written then. Or NULL. */
+    void (*preview)(void *data, const struct rendered *rendered);
+    /* While it returns true, a reload waits a moment for runner_go_on. Or NULL. */
+    bool (*others_write)(void *data);
+    void (*on_written)(void *data); /* cycle_is_writing has ended; only with others_write */
+    void (*on_status)(void *data);
+    /* runner_stop is complete. The runner is freed when this returns. */
+    void (*on_stopped)(void *data);
+};
+
+/* Nothing happens before its feed has news. */
+struct runner *runner_new(const struct runner_env *env, struct service *s_consume, void *data);
+/* Ends checks and verifications, and waits for a reload. on_stopped follows, later. */
+void runner_stop(struct runner *r);
+/* After runner_stop: leaves a reload running, and counts it as done. */
+void runner_abandon(struct runner *r);
+
+/* A new definition of the same service, for the next cycle. */
+void runner_set_service(struct runner *r, struct service *s_consume);
+/* The newest configuration is wrong, so the previous definition stays in use. NULL: it is right. */
+void runner_set_config_error(struct runner *r, const char *text);
+/* A file in a directory of the service has changed. */
+void runner_look_for_edits(struct runner *r);
+/* Another service has written its files. */
+void runner_go_on(struct runner *r);
+
+/* feed->s is the newest definition. */
+struct feed *runner_feed(struct runner *r);
+const struct cycle *runner_cycle(const struct runner *r);
+/* Fills state, reason, progress and times. Valid until the loop runs. */
+struct service_line runner_status(const struct runner *r);
+/* Its reason advises FLEET_GRANT. */
+bool runner_lacks_rights(const struct runner *r);
+/* Adds the present and the earlier values, which its files or the output of a command may hold. */
+void runner_fill_mask(const struct runner *r, struct mask *mask);
+
+#endif

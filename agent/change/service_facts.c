@@ -1,0 +1,50 @@
+/* The cycle knows no command lines, only whether a command exists and how long it may take. */
+#include "service_facts.h"
+
+#include "check_run.h"
+#include "unit_job.h"
+
+/* Whether the command starts the service anew. `systemctl reload-or-restart` only reloads a service
+ * that runs, and a job follows the real limit of its unit. */
+static bool restarts(const struct command *c)
+{
+    static const char word[] = "restart", either[] = "reload-or-";
+
+    if (c->argv == NULL || unit_job_is_named(c->argv[0])) {
+        return false;
+    }
+    for (size_t i = 0; c->argv[i] != NULL; i++) {
+        for (const char *at = c->argv[i]; (at = strstr(at, word)) != NULL; at += strlen(word)) {
+            size_t before = (size_t)(at - c->argv[i]);
+
+            if (before < strlen(either) ||
+                memcmp(at - strlen(either), either, strlen(either)) != 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+struct cycle_facts service_facts(
+    const struct service *s, const struct service *newest, const struct service *former)
+{
+    return (struct cycle_facts){.service = s->name,
+        .has_check = service_has_check(s),
+        .has_reload = s->reload.argv != NULL,
+        .has_verify = s->verify.argv != NULL,
+        .has_instance = s->announce.texts[ANNOUNCE_SERVICE] != NULL,
+        .has_live_keys = s->live.n > 0,
+        .hides_causes = s->reports_output,
+        .verify_timeout_ms = s->verify.timeout_ms,
+        .settle_ms = s->settle_ms,
+        .second_verify_ms = s->second_verify_ms,
+        .recheck_ms = s->verify_interval_ms,
+        .has_former = former != NULL,
+        .former_verify_timeout_ms =
+            former != NULL && former->verify.argv != NULL ? former->verify.timeout_ms : 0,
+        .is_redefined = newest != s,
+        .restarts = restarts(&newest->reload),
+        .quiet_min_ms = newest->quiet_min_ms,
+        .quiet_max_ms = newest->quiet_max_ms};
+}

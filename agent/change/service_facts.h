@@ -1,0 +1,13 @@
+/* What the definitions of a service mean to its cycle. */
+#ifndef DECREE_AGENT_SERVICE_FACTS_H
+#define DECREE_AGENT_SERVICE_FACTS_H
+
+#include "cycle_io.h"
+#include "service.h"
+
+/* s is in use; newest may be s; former may be NULL. The facts of the host and of the moment are 0.
+ */
+struct cycle_facts service_facts(
+    const struct service *s, const struct service *newest, const struct service *former);
+
+#endif

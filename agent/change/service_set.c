@@ -1,0 +1,336 @@
+/* An entry lives until its runner has stopped, which is always in a later turn of the loop. So the
+ * list never changes under a walk. */
+#include "service_set.h"
+
+#include "argv.h"
+#include "clock.h"
+#include "kept_values.h"
+#include "log.h"
+#include "preview.h"
+#include "service_record.h"
+
+struct service_entry *service_set_find(const struct service_set *set, const char *name)
+{
+    service_set_for_each (e, set) {
+        if (!e->is_leaving && strcmp(e->name, name) == 0) {
+            return e;
+        }
+    }
+    return NULL;
+}
+
+bool service_set_any(const struct service_set *set, bool (*is)(const struct cycle *c))
+{
+    service_set_for_each (e, set) {
+        if (is(runner_cycle(e->runner))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- news of runners ---- */
+
+static bool take_outcome(struct service_entry *e)
+{
+    struct service_line s = runner_status(e->runner);
+    struct feed *f = e->feed;
+    bool is_redefining = s.is_redefined && !s.is_settled && s.state == SERVICE_OK;
+    bool ret = (e->was_redefining && !is_redefining) || s.state != e->state;
+
+    e->was_redefining = is_redefining;
+    e->state = s.state;
+    if (f->awaited != 0 && !f->has_news && !f->is_dirty && !is_redefining &&
+        (s.is_settled || s.rendered_revision >= f->awaited)) {
+        f->awaited = 0;
+        return true;
+    }
+    return ret;
+}
+
+bool service_set_take_outcomes(struct service_set *set)
+{
+    bool ret = false;
+
+    service_set_for_each (e, set) {
+        ret = take_outcome(e) || ret;
+    }
+    return ret;
+}
+
+static void on_status(void *data)
+{
+    struct service_entry *e = data;
+    struct service_set *set = e->set;
+
+    for (size_t i = 0; !e->is_leaving && set->drift != NULL && i < e->feed->s->n_files; i++) {
+        drift_watch(set->drift, e->feed->s->files[i].dest);
+    }
+    set->on_status(set->data, take_outcome(e));
+}
+
+static void on_stopped(void *data)
+{
+    struct service_entry *e = data;
+    struct service_set *set = e->set;
+    const struct state_dir *dir = set->runners.dir;
+
+    list_del(&e->link);
+    if (e->is_leaving) {
+        service_record_remove(dir->services_fd, e->name);
+        (void)unlinkat(dir->output_fd, e->name, 0);
+        kept_values_save(dir, e->name, NULL);
+    }
+    service_line_memo_deinit(&e->memo);
+    free(e->name);
+    free(e);
+    if (!set->is_stopping) { /* all services have waited for this end */
+        feeds_tell(set->runners.feeds, FEED_WAKE);
+    }
+    set->on_status(set->data, true);
+}
+
+static void preview(void *data, const struct rendered *rendered)
+{
+    struct service_set *set = ((struct service_entry *)data)->set;
+    int outcome = set->o->preview == PREVIEW_DRY
+        ? preview_show_dry(rendered)
+        : preview_show(rendered, set->o->preview == PREVIEW_DIFFS);
+
+    set->preview_outcome = MAX(set->preview_outcome, outcome);
+}
+
+static bool others_write(void *data)
+{
+    return service_set_any(((struct service_entry *)data)->set, cycle_is_writing);
+}
+
+static void on_written(void *data)
+{
+    if (!others_write(data)) {
+        service_set_for_each (e, ((struct service_entry *)data)->set) {
+            runner_go_on(e->runner);
+        }
+    }
+}
+
+/* ---- files on this host ---- */
+
+static bool is_same_file(const struct service_file *f, const char *directory, const char *name)
+{
+    const char *dest_name = strrchr(f->dest, '/') + 1;
+    size_t len = (size_t)(dest_name - 1 - f->dest);
+
+    return strlen(directory) == len && memcmp(f->dest, directory, len) == 0 &&
+        (name == NULL || f->each != NULL || strcmp(dest_name, name) == 0);
+}
+
+static void on_file_changed(void *data, const char *directory, const char *name)
+{
+    service_set_for_each (e, (struct service_set *)data) {
+        for (size_t i = 0; i < e->feed->s->n_files && !e->is_touched; i++) {
+            e->is_touched = is_same_file(&e->feed->s->files[i], directory, name);
+        }
+    }
+}
+
+/* A busy service is looked at later. */
+static bool on_files_settled(void *data)
+{
+    bool all = true;
+
+    service_set_for_each (e, (struct service_set *)data) {
+        if (e->is_touched && cycle_is_at_rest(runner_cycle(e->runner))) {
+            e->is_touched = false;
+            runner_look_for_edits(e->runner);
+        }
+        all = all && !e->is_touched;
+    }
+    return all;
+}
+
+/* ---- the configuration ---- */
+
+/* A service with a wrong configuration goes on as before, unless its files belong to another
+ * service.
+ */
+static bool keeps_files(const struct services_config *c, const struct service *s)
+{
+    for (size_t i = 0; i < s->n_files; i++) {
+        const struct claim *claim = claims_find(&c->claims, s->files[i].dest);
+
+        if (claim != NULL && strcmp(claim->service, s->name) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_configured(const struct services_config *c, const struct service *s)
+{
+    for (size_t i = 0; i < c->n; i++) {
+        if (strcmp(c->services[i]->name, s->name) == 0) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < c->n_faults; i++) {
+        if (strcmp(c->faults[i].name, s->name) == 0) {
+            return keeps_files(c, s);
+        }
+    }
+    return false;
+}
+
+static void drop_services(struct service_set *set, const struct services_config *c)
+{
+    service_set_for_each (e, set) {
+        if (!e->is_leaving && !is_configured(c, e->feed->s)) {
+            log_info("no longer configured, the files stay as they are service=%s", e->name);
+            e->is_leaving = true;
+            source_drop(set->source, e->feed);
+            runner_stop(e->runner);
+        }
+    }
+}
+
+static void apply_options(const struct agent_options *o, struct service *s)
+{
+    s->is_previewed = o->preview != PREVIEW_NONE;
+    if (o->sync_only) {
+        s->check.argv = argv_free(s->check.argv);
+        s->reload.argv = argv_free(s->reload.argv);
+        s->verify.argv = argv_free(s->verify.argv);
+        for (size_t i = 0; i < s->n_files; i++) {
+            s->files[i].check.argv = argv_free(s->files[i].check.argv);
+        }
+    }
+    if (o->program != NULL && s->reload.argv == NULL) {
+        (void)argv_split(SERVICE_COMMAND_PROGRAM, &s->reload.argv, NULL);
+    }
+}
+
+static void take_service(struct service_set *set, struct service **s)
+{
+    struct service_entry *e = service_set_find(set, (*s)->name);
+
+    apply_options(set->o, *s);
+    if (e == NULL) {
+        e = xmalloc(sizeof(*e));
+        *e = (struct service_entry){.set = set, .name = xstrdup((*s)->name)};
+        e->runner = runner_new(&set->runners, TAKE_PTR(*s), e);
+        e->feed = runner_feed(e->runner);
+        list_add_tail(&set->entries, &e->link);
+    } else if (service_equal(e->feed->s, *s)) {
+        runner_set_config_error(e->runner, NULL);
+    } else {
+        runner_set_service(e->runner, TAKE_PTR(*s));
+    }
+}
+
+static void take_faults(struct service_set *set, struct services_config *c)
+{
+    service_faults_free(set->faults, set->n_faults);
+    set->faults = TAKE_PTR(c->faults);
+    set->n_faults = c->n_faults;
+    c->n_faults = 0;
+    set->faults_since_ms = clock_wall_ms();
+    for (size_t i = 0; i < set->n_faults; i++) {
+        const struct service_fault *f = &set->faults[i];
+        struct service_entry *e = service_set_find(set, f->name);
+
+        log_error("the configuration of a service is wrong, %s: %s service=%s",
+            e != NULL ? "the previous one stays in use" : "its files stay as they are", f->text,
+            f->name);
+        if (e != NULL) {
+            runner_set_config_error(e->runner, f->text);
+        }
+    }
+}
+
+/* A service with a wrong configuration keeps its record, and so does a service that still ends. */
+static bool has_service(const void *data, const char *name)
+{
+    const struct service_set *set = data;
+
+    service_set_for_each (e, set) {
+        if (strcmp(e->name, name) == 0) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < set->n_faults; i++) {
+        if (strcmp(set->faults[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void announce(const struct service_set *set)
+{
+    service_set_for_each (e, set) {
+        if (!e->is_leaving) {
+            announcer_want(set->runners.announcer, &e->feed->s->announce);
+        }
+    }
+    announcer_commit(set->runners.announcer);
+}
+
+void service_set_configure(struct service_set *set, struct services_config *c_consume)
+{
+    drop_services(set, c_consume);
+    for (size_t i = 0; i < c_consume->n; i++) {
+        take_service(set, &c_consume->services[i]);
+    }
+    take_faults(set, c_consume);
+    services_config_deinit(c_consume);
+    if (set->runners.announcer != NULL) {
+        announce(set);
+    }
+    set->on_status(set->data, true);
+    /* A single run may use another configuration with the same state. */
+    if (!set->o->once && !site_follower_is_unread(set->runners.feeds->site)) {
+        service_record_remove_unused(set->runners.dir->services_fd, has_service, set);
+        service_record_remove_unused(set->runners.dir->groups_fd, has_service, set);
+    }
+}
+
+/* ---- life ---- */
+
+void service_set_init(struct service_set *set)
+{
+    static const struct drift_handler handler = {on_file_changed, on_files_settled};
+    const struct agent_options *o = set->o;
+    struct runner_env *env = &set->runners;
+
+    list_init(&set->entries);
+    env->preview = o->preview != PREVIEW_NONE ? preview : NULL;
+    /* A single program reads the files of all services. */
+    env->others_write = o->ct != NULL || o->program != NULL ? others_write : NULL;
+    env->on_written = on_written;
+    env->on_status = on_status;
+    env->on_stopped = on_stopped;
+    set->drift = !o->once && o->ct == NULL ? drift_new(env->command.loop, &handler, set) : NULL;
+}
+
+void service_set_stop(struct service_set *set)
+{
+    set->is_stopping = true;
+    set->drift = drift_free(set->drift);
+    service_set_for_each (e, set) {
+        runner_stop(e->runner);
+    }
+}
+
+void service_set_abandon(struct service_set *set)
+{
+    service_set_for_each (e, set) {
+        log_warn("stopping: a reload is still running and is left to finish service=%s", e->name);
+        runner_abandon(e->runner);
+    }
+}
+
+void service_set_deinit(struct service_set *set)
+{
+    set->drift = drift_free(set->drift);
+    service_faults_free(set->faults, set->n_faults);
+}

@@ -1,0 +1,64 @@
+/* The services of an agent: makes, changes and ends their runners as the configuration says, and
+ * tells them of edited files. */
+#ifndef DECREE_AGENT_SERVICE_SET_H
+#define DECREE_AGENT_SERVICE_SET_H
+
+#include "drift.h"
+#include "runner.h"
+#include "source.h"
+
+struct service_set;
+
+struct service_entry {
+    struct list link;
+    struct service_set *set;
+    struct runner *runner;
+    struct feed *feed;        /* of the runner */
+    char *name;               /* owned */
+    bool is_leaving;          /* no longer configured: it ends when its cycle does */
+    bool is_touched;          /* a file has changed on this host */
+    bool was_redefining;      /* a new definition had no outcome at the last report */
+    enum service_state state; /* as it was last reported */
+    struct service_line_memo memo;
+};
+
+struct service_set {
+    /* Given. */
+    const struct agent_options *o;
+    struct source *source;
+    struct runner_env runners; /* without its callbacks */
+    /* A status has changed, or a service has ended. is_urgent: a command may wait for it. */
+    void (*on_status)(void *data, bool is_urgent);
+    void *data;
+
+    /* Found. */
+    struct list entries;
+    struct service_fault *faults; /* owned; wrong files of the configuration */
+    size_t n_faults;
+    uint64_t faults_since_ms; /* wall time */
+    int preview_outcome;      /* the worst */
+
+    struct drift *drift;
+    bool is_stopping;
+};
+
+/* After the given members. */
+void service_set_init(struct service_set *set);
+/* Unchanged services do not notice. */
+void service_set_configure(struct service_set *set, struct services_config *c_consume);
+/* The entries end one by one. */
+void service_set_stop(struct service_set *set);
+/* After service_set_stop: waits for no reload any longer. */
+void service_set_abandon(struct service_set *set);
+void service_set_deinit(struct service_set *set);
+
+/* NULL unless the service is configured. */
+struct service_entry *service_set_find(const struct service_set *set, const char *name);
+/* Whether the question is true for any cycle. */
+bool service_set_any(const struct service_set *set, bool (*is)(const struct cycle *c));
+/* Whether a change has got an outcome since the last call, for which a command may wait. */
+bool service_set_take_outcomes(struct service_set *set);
+
+#define service_set_for_each(e, set) list_for_each_entry (e, &(set)->entries, service_entry)
+
+#endif

@@ -1,0 +1,134 @@
+/* An attempt takes staged files to their verdict. Pure, and a part of the cycle (cycle.h).
+ *
+ *     CHECKING -> SAMPLING -> PROBING -> SWAPPING -> RELOADING -> VERIFYING -> ACCEPTING
+ *        |                                               |         |  ^  |
+ *        v                                               |         |  SETTLING
+ *   CONTROLLING                                          v         v
+ *                           REFUSING <-works- RELOADING, VERIFYING <- RESTORING
+ *                         REAPPLYING <-fails-
+ *
+ * The previous files tell a wrong change from a service that is down. The new files are refused if
+ * the service works with the previous files, or if it has worked just before the swap. Otherwise
+ * they stay, since their check has passed, and later cycles repeat only the reload. */
+#ifndef DECREE_AGENT_ATTEMPT_H
+#define DECREE_AGENT_ATTEMPT_H
+
+#include "backoff.h"
+#include "cycle_io.h"
+
+enum attempt_state {
+    ATTEMPT_NEW,
+    ATTEMPT_CHECKING,
+    ATTEMPT_CLAIMING,    /* the checks have ended before the answer to the claim */
+    ATTEMPT_CONTROLLING, /* a failed check runs again, with the present files */
+    ATTEMPT_SAMPLING,    /* does the announced instance pass before the swap? */
+    ATTEMPT_PROBING,     /* does verify pass before the swap? */
+    ATTEMPT_SWAPPING,
+    ATTEMPT_YIELDING,
+    ATTEMPT_RELOADING,
+    ATTEMPT_VERIFYING,
+    ATTEMPT_CONFIRMING, /* the announced instance must pass again */
+    ATTEMPT_PAUSING,    /* between two tries of verify */
+    ATTEMPT_SETTLING,   /* between the first success and the second verify */
+    ATTEMPT_DIAGNOSING, /* the reload fails with all files: does the service still work? */
+    ATTEMPT_ACCEPTING,
+    ATTEMPT_RESTORING,
+    ATTEMPT_REFUSING,
+    ATTEMPT_REAPPLYING,
+    ATTEMPT_DONE,
+};
+
+enum attempt_end {
+    END_TAKEN,   /* the service has the rendered files */
+    END_REFUSED, /* it shall not get them again before something changes */
+    END_FAILED,  /* the failure may pass: try again after a while */
+    END_AGAIN,   /* no verdict: begin a new cycle at once */
+    END_STOPPED,
+};
+
+/* The service before the swap. If it fails with all files afterwards, this decides the verdict. */
+enum health {
+    HEALTH_UNKNOWN, /* nobody has asked, or the service is down by itself */
+    HEALTH_UP,
+    HEALTH_FALLEN, /* down since a change that is still held */
+    HEALTH_DEAF,   /* up before and after, but it takes no files */
+};
+
+/* A canary stages and checks its files while the store decides about its turn. */
+enum turn { TURN_NONE, TURN_CLAIMED, TURN_LOST, TURN_GIVEN };
+
+enum live_files { FILES_PRESENT, FILES_NEW, FILES_BACK };
+
+enum stop { STOP_NONE, STOP_ASKED, STOP_ABANDONS };
+
+/* systemd refuses the sixth start of a unit within 10 s. So a change waits when four restarts have
+ * begun in this time; the fifth is for the rollback. */
+enum { ATTEMPT_RESTARTS_MAX = 4, ATTEMPT_RESTARTS_WINDOW_MS = 10 * 1000 };
+
+/* Outlives the attempts of a service. */
+struct attempt_memory {
+    uint64_t chance; /* the state of a random generator, for the spread of retries */
+    uint64_t check_took_ms;
+    uint64_t reloads_ms[ATTEMPT_RESTARTS_MAX]; /* when the last reloads began; a ring */
+    size_t n_reloads;
+    bool is_broken;         /* the host cannot judge a change */
+    struct finding unsound; /* why, if a control has said so */
+};
+
+/* Begin with {0}. The cycle sets the first block, and only reads the rest. */
+struct attempt {
+    enum turn turn;
+    enum rollout_role role; /* of TURN_GIVEN */
+    enum stop stop;
+    struct staged staged;
+    bool is_unstarted;  /* the service cannot have run yet */
+    bool is_live_only;  /* only live keys change */
+    bool follows_cycle; /* another cycle for the same values has just ended */
+
+    enum attempt_state state;
+    enum attempt_end end;    /* in ATTEMPT_DONE */
+    struct finding failure;  /* why the new files have failed */
+    const char *summary;     /* of END_FAILED, for the log */
+    struct finding progress; /* for the status, while a step takes long */
+    uint64_t deadline_ms;    /* 0: none */
+
+    enum live_files files;
+    enum health health;
+    bool is_told;        /* a reload has begun */
+    bool is_unproven;    /* the unit is stopped, and has not read the live files */
+    bool stays_down;     /* the previous files are back, and fail too */
+    bool asks_former;    /* the new verify cannot judge the previous files */
+    bool needs_instance; /* it has passed before the swap */
+    struct {
+        uint64_t began_ms;
+        bool has_failed, is_obsolete, has_late, is_empty;
+    } check;
+    struct {
+        uint64_t deadline_ms;     /* 0: it has not begun */
+        uint64_t reload_again_ms; /* 0: a failure does not repeat the reload */
+        unsigned n_failed;
+        bool is_second;
+    } verify;
+    bool is_final; /* the record remembers the refusal */
+};
+
+/* The arguments of a step. */
+struct attempt_step {
+    struct attempt *a;
+    struct attempt_memory *memory;
+    const struct cycle_facts *facts;
+    const struct cycle_event *event;
+    struct cycle_action *action;
+    int64_t revision; /* for the log */
+};
+
+void attempt_start(const struct attempt_step *s);
+/* Any event of the cycle, after the cycle has noted turn and stop. */
+void attempt_step(const struct attempt_step *s, bool has_news);
+void attempt_deinit(struct attempt *a);
+
+/* How long a change must wait until its restart may begin. */
+uint64_t attempt_restart_wait_ms(const struct attempt_memory *m, const struct cycle_facts *f);
+uint64_t attempt_backoff_ms(struct attempt_memory *m, const struct backoff *b, unsigned failures);
+
+#endif

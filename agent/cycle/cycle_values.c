@@ -1,0 +1,113 @@
+/* A cycle takes the newest values of all keys, if it can. When this whole change must wait, or
+ * fails, each kind of keys gets a cycle of its own, in which the other kinds keep the values of the
+ * present files. So live keys pass a hold, and a bad live key is not blamed on a shared key. */
+#include "cycle_values.h"
+
+/* Like a kind of keys: only the deletions of live keys. */
+enum { REMOVALS = INPUT_ALL + 1 };
+
+void cycle_values_deinit(struct cycle_values *v)
+{
+    (void)inputs_unref(v->newest);
+    (void)inputs_unref(v->kept);
+    (void)inputs_unref(v->refused);
+    *v = (struct cycle_values){0};
+}
+
+/* No cycle blends such values with the newest values, and the shrink guard counts live keys too. */
+static bool is_of_other_store(const struct cycle_values *v)
+{
+    return v->kept != NULL && v->kept->version.revision == 0;
+}
+
+bool cycle_values_can_blend(const struct cycle_values *v, const struct cycle_facts *f)
+{
+    return f->has_kept_templates && v->kept != NULL && !is_of_other_store(v);
+}
+
+unsigned cycle_values_apart(const struct cycle_values *v, const struct cycle_facts *f)
+{
+    unsigned kinds;
+
+    if (!cycle_values_can_blend(v, f) || v->newest == NULL) {
+        return 0;
+    }
+    kinds = inputs_differ(v->kept, v->newest) & ~(unsigned)INPUT_SHARED;
+    if (rollout_change_is_empty(&v->wish.change)) {
+        return kinds;
+    }
+    return INPUT_SHARED | (inputs_are_tied(v->kept, v->newest) ? kinds & INPUT_LIVE : kinds);
+}
+
+bool cycle_values_split(struct cycle_values *v, const struct cycle_facts *f, unsigned kinds)
+{
+    v->to_try |= cycle_values_can_blend(v, f) ? kinds & ~v->tried : 0;
+    return v->to_try != 0;
+}
+
+void cycle_values_split_removals(
+    struct cycle_values *v, const struct cycle_facts *f, unsigned omits)
+{
+    if ((cycle_values_apart(v, f) & ~omits) == INPUT_LIVE) {
+        _cleanup_inputs_ struct inputs *fewer = inputs_prune(v->kept, v->newest);
+
+        if (fewer->n < v->kept->n && (inputs_differ(fewer, v->newest) & INPUT_LIVE) != 0) {
+            (void)cycle_values_split(v, f, REMOVALS);
+        }
+    }
+}
+
+bool cycle_values_choose(
+    struct cycle_values *v, const struct cycle_facts *f, bool retries_refused, unsigned *omits)
+{
+    static const unsigned order[] = {INPUT_SHARED, INPUT_LIVE, REMOVALS, INPUT_OWN};
+
+    /* A live key is no reason to try refused values again. */
+    if (v->refused != NULL &&
+        (retries_refused || (inputs_differ(v->refused, v->newest) | INPUT_LIVE) != INPUT_LIVE)) {
+        inputs_replace(&v->refused, NULL);
+    }
+    if (v->refused != NULL && *omits == 0 && !cycle_values_split(v, f, INPUT_LIVE)) {
+        return false;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(order) && *omits == 0; i++) {
+        if ((v->to_try & order[i]) != 0) {
+            *omits = INPUT_ALL & ~order[i];
+            v->to_try &= ~order[i];
+            v->tried |= order[i];
+        }
+    }
+    return true;
+}
+
+struct inputs *cycle_values_blend(
+    const struct cycle_values *v, unsigned omits, const struct inputs *past)
+{
+    bool is_tied = v->kept != NULL && !omits_shared(omits) && inputs_are_tied(v->kept, v->newest);
+    _cleanup_inputs_ struct inputs *all = past != NULL
+        ? inputs_blend(past, INPUT_SHARED | (is_tied ? INPUT_OWN : 0), v->newest)
+        : inputs_ref(v->newest);
+
+    omits &= is_tied ? INPUT_LIVE : INPUT_ALL;
+    if (omits == INPUT_ALL) {
+        return inputs_prune(v->kept, v->newest);
+    }
+    return omits != 0 ? inputs_blend(v->kept, omits, all) : TAKE_PTR(all);
+}
+
+bool cycle_values_are_live_only(const struct cycle_values *v, const struct cycle_facts *f,
+    const struct inputs *wanted, const struct rollout_change *change)
+{
+    return f->has_live_keys && !is_of_other_store(v) && rollout_change_is_empty(change) &&
+        (inputs_differ(v->kept, wanted) & INPUT_OWN) == 0;
+}
+
+bool cycle_values_keep(struct cycle_values *v, struct inputs *next)
+{
+    bool is_news = v->kept == NULL || v->kept->stamp != next->stamp ||
+        v->kept->definition != next->definition ||
+        v->kept->version.revision != next->version.revision || inputs_differ(v->kept, next) != 0;
+
+    inputs_replace(&v->kept, inputs_ref(next));
+    return is_news;
+}

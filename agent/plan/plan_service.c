@@ -1,0 +1,313 @@
+/* RENDERING ──> COMPARING ──> CHECKING ──> CONFIRMING ──> (CONTROLLING) ──> done
+ *     ^                                         │ a real change has swapped a file
+ *     └─────────────────────────────────────────┘
+ *
+ * A real change never waits for a plan. But its swap takes the mount of the trial along, and the
+ * check may then read the real file. So such a check does not count. */
+#include "plan_service.h"
+
+#include <errno.h>
+
+#include "check_run.h"
+#include "plan_files.h"
+#include "scope.h"
+
+enum {
+    TRIES_MAX = 3,
+    TEXT_MAX = 1024, /* of a note or a command in the answer */
+};
+
+enum try_state { TRY_RENDERING, TRY_COMPARING, TRY_CHECKING, TRY_CONFIRMING, TRY_CONTROLLING };
+
+struct plan_service {
+    struct plan_service_env env;
+    struct service *s; /* a reference */
+    enum try_state state;
+    bool is_canceled;
+    unsigned tries;
+    uv_timer_t timer; /* the start: the loop has a turn between two services */
+    struct lookups *lookups;
+    uv_work_t work;
+
+    /* Of one try; all owned. */
+    struct rendered rendered;
+    struct change change;
+    struct check_run checks;
+    struct plan_line line;
+    struct arena memory; /* of the line */
+    bool has_line;
+    struct strbuf diff;
+    int job_rc;
+    struct err error;
+};
+
+static void step(struct plan_service *t);
+
+/* ---- the end ---- */
+
+static void end_try(struct plan_service *t)
+{
+    check_run_reset(&t->checks);
+    change_deinit(&t->change);
+    rendered_deinit(&t->rendered);
+    arena_deinit(&t->memory);
+    t->line = (struct plan_line){.service = t->s->name};
+    strbuf_clear(&t->diff);
+    err_clear(&t->error);
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+    struct plan_service *t = timer->data;
+
+    t->env.done(
+        t->env.data, t->has_line && !t->is_canceled ? &t->line : NULL, strbuf_bytes(&t->diff));
+    end_try(t);
+    strbuf_deinit(&t->diff);
+    service_free(t->s);
+    free(t);
+}
+
+char *plan_service_reload(const struct service *s)
+{
+    struct strbuf text = {0};
+
+    for (size_t i = 0; s->reload.argv != NULL && s->reload.argv[i] != NULL; i++) {
+        strbuf_printf(&text, "%s%s", i > 0 ? " " : "", s->reload.argv[i]);
+    }
+    text.len = MIN(text.len, (size_t)TEXT_MAX);
+    return strbuf_take_cstr(&text);
+}
+
+static const char *keep_text(struct plan_service *t, const char *text)
+{
+    return (const char *)arena_copy(&t->memory, bytes_make(text, strnlen(text, TEXT_MAX))).data;
+}
+
+static void finish_silently(struct plan_service *t)
+{
+    t->lookups = lookups_free(t->lookups);
+    uv_close((uv_handle_t *)&t->timer, on_closed);
+}
+
+static void finish(struct plan_service *t, enum plan_result result, const char *note)
+{
+    _cleanup_free_ char *left_out = rendered_describe_left_out(&t->rendered);
+    _cleanup_free_ char *reload = plan_service_reload(t->s);
+
+    if (note[0] == '\0' && left_out != NULL) {
+        note = left_out;
+        t->line.reason.left_out = (struct texts){t->rendered.left_out, t->rendered.n_left_out};
+    }
+    t->has_line = true;
+    t->line.result = result;
+    t->line.reason.cause = keep_text(t, note);
+    t->line.reload = keep_text(t, reload);
+    finish_silently(t);
+}
+
+/* ---- jobs ---- */
+
+static void run_job(uv_work_t *work)
+{
+    struct plan_service *t = container_of(work, struct plan_service, work);
+
+    if (t->state == TRY_CONFIRMING) {
+        t->job_rc = plan_files_have_moved(&t->change) ? -ESTALE : 0;
+        return;
+    }
+    t->job_rc = change_compare(&t->change, &t->error);
+    if (t->job_rc == 0) {
+        t->job_rc = plan_files_describe(
+            &t->change, &t->line, &t->memory, t->env.wants_diff ? &t->diff : NULL, &t->error);
+    }
+}
+
+static void on_job_done(uv_work_t *work, int status)
+{
+    decree_assert(status == 0); /* jobs are never canceled */
+    step(container_of(work, struct plan_service, work));
+}
+
+static void start_job(struct plan_service *t, enum try_state state)
+{
+    t->state = state;
+    (void)uv_queue_work(t->timer.loop, &t->work, run_job, on_job_done);
+}
+
+/* ---- steps ---- */
+
+static void compare(struct plan_service *t)
+{
+    for (size_t i = 0; i < t->rendered.n; i++) {
+        if (t->rendered.files[i].error != NULL) {
+            finish(t, PLAN_REFUSED, t->rendered.files[i].error);
+            return;
+        }
+    }
+    t->change = change_of(t->s, &t->rendered, t->env.dir);
+    start_job(t, TRY_COMPARING);
+}
+
+static void render(struct plan_service *t)
+{
+    _cleanup_(readset_deinit) struct readset reads = {.marks = t->env.marks};
+    bool reads_plan = t->env.is_new;
+    int rc;
+
+    end_try(t);
+    t->state = TRY_RENDERING;
+    rc = service_render(t->s, t->env.values, t->lookups, &reads, &t->rendered, &t->error);
+    for (size_t i = 0; i < t->env.changed->n && !reads_plan; i++) {
+        reads_plan = service_render_reads(&reads, t->env.changed->entries[i].key);
+    }
+    if (rc == SERVICE_RENDER_WAITS) {
+        lookups_start(t->lookups);
+    } else if (rc < 0) {
+        finish(t, rc == -EAGAIN ? PLAN_NOT_CHECKED : PLAN_REFUSED, t->error.text);
+    } else if (reads_plan) {
+        compare(t);
+    } else {
+        finish_silently(t);
+    }
+}
+
+static void on_checks(struct check_run *run)
+{
+    step(container_of(run, struct plan_service, checks));
+}
+
+/* Whether the plan changes only live keys of the service, which shrink_max does not count. */
+static bool is_live(const struct plan_service *t)
+{
+    for (size_t i = 0; i < t->env.changed->n; i++) {
+        struct bytes key = t->env.changed->entries[i].key;
+
+        if (scopes_cover(t->s->parts.values.scopes, t->s->parts.values.n, key) &&
+            !scopes_cover(t->s->live.scopes, t->s->live.n, service_setting_of(t->s, key))) {
+            return false;
+        }
+    }
+    return t->s->live.n > 0 && !t->env.is_new;
+}
+
+static void judge_files(struct plan_service *t)
+{
+    const struct change *c = &t->change;
+
+    if (t->job_rc == 0 && (c->n_changed == 0 || c->only_drift)) {
+        t->rendered.n_left_out > 0 ? finish(t, PLAN_NO_CHECK, "") : finish_silently(t);
+    } else if (t->job_rc < 0) {
+        finish(t, PLAN_REFUSED, t->error.text);
+    } else if (!is_live(t) && change_is_shrunk(c, &t->rendered, &t->error)) {
+        _cleanup_free_ char *note = xasprintf("%s, against shrink_max. If this is meant, write the "
+                                              "keys, then run: decree rollout resume",
+            t->error.text);
+
+        finish(t, PLAN_REFUSED, note);
+    } else if (c->is_refused) {
+        finish(t, PLAN_REFUSED, "the service has refused these files before");
+    } else if (check_run_start(&t->checks, CHECK_IN_TRIAL)) {
+        t->state = TRY_CHECKING;
+    } else {
+        finish(t, PLAN_NO_CHECK, "");
+    }
+}
+
+static void judge_check(struct plan_service *t)
+{
+    const struct check_run *run = &t->checks;
+    _cleanup_free_ char *note = NULL;
+
+    if (run->result == CHECK_PASSED) {
+        finish(t, PLAN_PASSED, "");
+        return;
+    }
+    note = xasprintf("the check %s", run->failure.reason.cause);
+    if (!run->has_verdict) {
+        finish(t, PLAN_NOT_CHECKED, run->failure.reason.cause);
+    } else if (t->s->reports_output) { /* it may quote proposed values */
+        if (t->env.wants_diff) {
+            strbuf_printf(&t->diff, "# %s\n", note);
+        }
+        finish(t, PLAN_REFUSED, "the check failed; --diff HOST shows its output");
+    } else {
+        t->line.reason.output_path = run->failure.reason.output_path;
+        finish(t, PLAN_REFUSED, note);
+    }
+}
+
+static void step(struct plan_service *t)
+{
+    if (t->is_canceled) {
+        finish_silently(t);
+        return;
+    }
+    switch (t->state) {
+    case TRY_RENDERING:
+        render(t);
+        break;
+    case TRY_COMPARING:
+        judge_files(t);
+        break;
+    case TRY_CHECKING:
+        start_job(t, TRY_CONFIRMING);
+        break;
+    case TRY_CONTROLLING:
+        t->line.control = t->checks.command.ok ? PLAN_CONTROL_PASSED : PLAN_CONTROL_FAILED;
+        judge_check(t);
+        break;
+    case TRY_CONFIRMING:
+        if (t->job_rc == 0 && t->env.wants_control && t->checks.result != CHECK_PASSED) {
+            t->state = TRY_CONTROLLING;
+            t->checks.command.output_fd = -1; /* the output of the check stays */
+            check_run_control(&t->checks);
+        } else if (t->job_rc == 0) {
+            judge_check(t);
+        } else if (++t->tries < TRIES_MAX) {
+            render(t);
+        } else {
+            finish(t, PLAN_NOT_CHECKED, "the files on the host changed during each check");
+        }
+        break;
+    }
+}
+
+/* ---- the start ---- */
+
+static void on_timer(uv_timer_t *timer)
+{
+    step(timer->data);
+}
+
+static void step_soon(void *data)
+{
+    (void)uv_timer_start(&((struct plan_service *)data)->timer, on_timer, 0, 0);
+}
+
+struct plan_service *plan_service_start(const struct plan_service_env *env, const struct service *s)
+{
+    struct plan_service *t = xcalloc(1, sizeof(*t));
+    _cleanup_free_ char *output = xasprintf("%s.plan", s->name);
+
+    (void)unlinkat(env->command.output_fd, output, 0); /* it may quote secrets of an earlier plan */
+    *t = (struct plan_service){.env = *env,
+        .s = service_ref(s),
+        .checks = {
+            env->command, &t->change, &t->rendered, .hides_causes = true, .done = on_checks}};
+    t->checks.command.is_plan = true;
+    t->checks.command.program = NULL;
+    t->lookups = lookups_new(env->command.loop, step_soon, t);
+    (void)uv_timer_init(env->command.loop, &t->timer);
+    t->timer.data = t;
+    step_soon(t);
+    return t;
+}
+
+void plan_service_cancel(struct plan_service *t)
+{
+    if (!t->is_canceled) {
+        t->is_canceled = true;
+        check_run_cancel(&t->checks);
+    }
+}

@@ -1,0 +1,37 @@
+/* Tries proposed values on one service: renders, compares and checks. It runs beside the service's
+ * cycle, and writes nothing into the directories of the service. */
+#ifndef DECREE_AGENT_PLAN_SERVICE_H
+#define DECREE_AGENT_PLAN_SERVICE_H
+
+#include "mirror.h"
+#include "plan_answer.h"
+#include "service_command.h"
+#include "state_dir.h"
+#include "tree.h"
+
+struct plan_service;
+
+struct plan_service_env {
+    struct service_command command; /* with its given fields */
+    const struct state_dir *dir;
+    /* Borrowed until done, or until the cancel. */
+    const struct mirror *values; /* with the proposed values */
+    const struct tree *changed;  /* their keys */
+    struct bytes marks;          /* of secret keys */
+    bool wants_diff;
+    bool wants_control; /* see plan_keys.h */
+    bool is_new;        /* the definition is proposed too */
+    /* Called once, later. The line is borrowed; NULL if no file would change. */
+    void (*done)(void *data, const struct plan_line *line, struct bytes diff);
+    void *data;
+};
+
+/* The result frees itself after done. */
+struct plan_service *plan_service_start(
+    const struct plan_service_env *env, const struct service *s);
+/* Ends a running check. done follows with NULL. */
+void plan_service_cancel(struct plan_service *t);
+/* The reload for a line, the caller's. */
+char *plan_service_reload(const struct service *s);
+
+#endif

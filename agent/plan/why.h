@@ -1,0 +1,18 @@
+/* Sends the output of a failed command to `decree why` (why_keys.h). */
+#ifndef DECREE_AGENT_WHY_H
+#define DECREE_AGENT_WHY_H
+
+#include "reporter.h"
+#include "service_set.h"
+
+struct why;
+
+struct why *why_new(const struct service_set *set, const struct reporter *reporter);
+/* Returns NULL. */
+struct why *why_free(struct why *w);
+/* PLAN_OPEN has a new value, or none: answers if it asks this host. */
+void why_ask(struct why *w, int64_t number, struct bytes question);
+/* A plan has tried s: keeps the output of a failed check for `decree why --plan`. */
+void why_note_plan(struct why *w, const struct service *s, struct mask *mask);
+
+#endif

@@ -1,0 +1,172 @@
+/* A runner knows its cycle, and its feed knows news that no cycle has seen yet. A line has both, so
+ * that a waiting command never takes an earlier outcome for the outcome of its change. */
+#include "host_status.h"
+
+#include "cert.h"
+#include "file.h"
+#include "scope.h"
+
+struct key_tally {
+    json_int_t n, newest;
+};
+
+static bool count_key(void *data, const struct mirror_entry *e)
+{
+    struct key_tally *t = data;
+
+    t->n++;
+    t->newest = MAX(t->newest, (json_int_t)e->mod_revision);
+    return true;
+}
+
+/* Counts a prefix or a single key. `known` has the tallies of this record so far, since a thousand
+ * services may follow the same keys. It also owns the name of the result. */
+static struct tally count_range(
+    const struct mirror *m, const char *range, json_t *known, struct service_line *line)
+{
+    _cleanup_strbuf_ struct strbuf end = {0};
+    struct key_tally t = {0};
+
+    if (json_unpack(json_object_get(known, range), "[I, I]", &t.n, &t.newest) < 0) {
+        if (range[strlen(range) - 1] == '/') {
+            scope_end(bytes_str(range), &end);
+        } else {
+            strbuf_append(&end, range, strlen(range) + 1);
+        }
+        mirror_walk(m, bytes_str(range), strbuf_bytes(&end), count_key, &t);
+        (void)json_object_set_new_nocheck(known, range, json_pack("[I, I]", t.n, t.newest));
+    }
+    /* A put of the same value is no change, but readers see its revision. */
+    line->rendered_revision = line->revision = MAX(line->revision, (int64_t)t.newest);
+    return (struct tally){json_object_iter_key(json_object_iter_at(known, range)), t.n};
+}
+
+/* Returns the list of line->key_counts, the caller's. */
+static struct tally *count_keys(
+    const struct service_entry *e, json_t *known, struct service_line *line)
+{
+    const struct service *s = e->feed->s;
+    const struct mirror *m = e->feed->feeds->mirror;
+    struct tally *counts = xcalloc(2 * s->n_scopes + 1, sizeof(*counts));
+    size_t n = 0;
+
+    for (size_t i = 0; i < s->n_scopes; i++) {
+        _cleanup_free_ char *below = scope_below(s->scopes[i]);
+
+        counts[n++] = count_range(m, below, known, line);
+        if (source_reach(e->set->source, s->scopes[i]) > MIRROR_REACH_BELOW) {
+            counts[n++] = count_range(m, s->scopes[i], known, line);
+        }
+    }
+    line->key_counts = (struct tallies){counts, n};
+    return counts;
+}
+
+static void add_progress(const struct service_entry *e, struct service_line *line)
+{
+    const struct feed *f = e->feed;
+    const struct cycle_values *v = &runner_cycle(e->runner)->values;
+    unsigned differ;
+
+    line->revision = f->revision != 0 ? f->revision : feed_revision(f);
+    line->is_settled = line->is_settled && !f->has_news && !f->is_dirty && !feed_is_withheld(f);
+    if (!line->is_settled || f->group == FEED_NO_GROUP) {
+        return;
+    }
+    if (line->state == SERVICE_OK) { /* an unused key may have changed during the cycle */
+        line->rendered_revision = MAX(line->rendered_revision, line->revision);
+        return;
+    }
+    differ = v->kept != NULL && v->newest != NULL ? inputs_differ(v->kept, v->newest) : INPUT_ALL;
+    line->revision = MAX(line->revision, mirror_last_event(f->feeds->mirror, f->group));
+    line->has_live = f->s->live.n > 0 && (differ & INPUT_LIVE) == 0;
+    line->has_own = f->s->own.n > 0 && (differ & INPUT_OWN) == 0;
+}
+
+static void add_service(struct host_record_writer *w, struct service_entry *e, json_t *known)
+{
+    const struct feed *f = e->feed;
+    const struct service *s = f->s;
+    struct service_line line = runner_status(e->runner);
+    _cleanup_mask_ struct mask mask = {.marks = marks_known(e->set->runners.marks)};
+    _cleanup_strbuf_ struct strbuf cause = {0};
+    _cleanup_free_ struct tally *counts = NULL;
+
+    line.name = s->name;
+    line.dest = s->files[0].dest;
+    line.from = s->group;
+    line.overrides = s->overrides;
+    line.keys = (struct texts){s->scopes, s->n_scopes};
+    line.live = (struct texts){s->live.scopes, s->live.n};
+    line.own = (struct texts){s->own.scopes, s->own.n};
+    add_progress(e, &line);
+    if (s->reports_output && line.reason.cause[0] != '\0') {
+        runner_fill_mask(e->runner, &mask);
+        mask_apply(&mask, bytes_str(line.reason.cause), &cause);
+        line.reason.cause = strbuf_cstr(&cause);
+    }
+    /* Only then the mirror has the keys from which the files were made. */
+    if (line.state == SERVICE_OK && !feed_is_withheld(f) && !f->has_news && feed_revision(f) != 0 &&
+        !line.is_redefined && line.rendered_revision >= line.revision) {
+        counts = count_keys(e, known, &line);
+    }
+    if (line.state == SERVICE_OK) { /* a mere look at the files must not cause a write */
+        line.is_settled = counts != NULL;
+    }
+    line.rendered_revision = MIN(line.rendered_revision, line.revision);
+    line.tried_revision = MIN(line.tried_revision, line.revision);
+    host_record_add(w, &line, &e->memo);
+}
+
+/* The user of a host without a token, the caller's; or NULL. */
+static char *user_of(const struct agent_options *o)
+{
+    enum { PEM_BYTES_MAX = 1 << 20 };
+    _cleanup_strbuf_ struct strbuf pem = {0};
+    struct cert_facts facts;
+
+    if (o->user != NULL) {
+        return xstrdup(o->user);
+    }
+    return o->tls.cert != NULL && file_read(o->tls.cert, PEM_BYTES_MAX, &pem, NULL) == 0 &&
+            cert_read(strbuf_cstr(&pem), &facts)
+        ? xstrdup(facts.name)
+        : NULL;
+}
+
+char *host_status_describe(const struct service_set *set, const char *host)
+{
+    const struct host_site *site = site_follower_site(set->runners.feeds->site);
+    struct host_record_writer w = {0};
+    json_auto_t *known = json_object();
+    _cleanup_free_ char *user = NULL;
+    bool lacks_rights = false;
+
+    for (size_t i = 0; i < set->n_faults; i++) {
+        const struct service_fault *f = &set->faults[i];
+
+        if (service_set_find(set, f->name) == NULL) {
+            host_record_add(&w,
+                &(struct service_line){.name = f->name,
+                    .from = f->group,
+                    .state = SERVICE_CONFIG_ERROR,
+                    .reason.cause = f->text,
+                    .since_ms = (int64_t)set->faults_since_ms},
+                NULL);
+        }
+    }
+    service_set_for_each (e, set) {
+        if (!e->is_leaving) {
+            add_service(&w, e, known);
+            lacks_rights = lacks_rights || runner_lacks_rights(e->runner);
+        }
+    }
+    user = lacks_rights ? user_of(set->o) : NULL;
+    return host_record_take(&w,
+        &(struct host_head){.name = host,
+            .version = DECREE_VERSION,
+            .user = user,
+            .takes_site = set->o->takes_site,
+            .groups = {site->groups, site->n},
+            .site_revision = site->read_revision});
+}

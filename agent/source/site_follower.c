@@ -1,0 +1,230 @@
+/* The mirror has the notices of the host and of its groups, in step with the values. A notice that
+ * is newer than the known site starts a read. Services from the store get no values while site and
+ * mirror are of different versions: a template must never meet the values of another version.
+ *
+ * STATEDIR/site has the site for a start without the store. */
+#include "site_follower.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "backoff.h"
+#include "log.h"
+#include "saver.h"
+#include "site_read.h"
+#include "sync.h"
+
+static const char file_name[] = "site";
+
+struct site_follower {
+    struct site_follower_env env;
+    struct host_site site;
+    char *layers[1 + SITE_HOST_GROUPS_MAX]; /* owned; the scopes of the notices */
+    size_t n_layers;
+    struct site_read *read;
+    struct saver *saver; /* may be NULL */
+    uv_timer_t timer;    /* until the next read */
+    unsigned failures;
+    bool is_unconfirmed; /* the mirror may come from another store */
+    bool was_in_step, was_read, is_stopped;
+};
+
+static void set_layers(struct site_follower *s, const char *host)
+{
+    while (s->n_layers > 0) {
+        free(s->layers[--s->n_layers]);
+    }
+    if (host != NULL) {
+        s->layers[s->n_layers++] = xasprintf(SITE_HOST_VALUES "%s/", host);
+    }
+    for (size_t i = 0; i < s->site.n; i++) {
+        s->layers[s->n_layers++] = xasprintf(SITE_GROUP_VALUES "%s/", s->site.groups[i]);
+    }
+}
+
+/* ---- questions ---- */
+
+const struct host_site *site_follower_site(const struct site_follower *s)
+{
+    static const struct host_site none;
+
+    return s != NULL ? &s->site : &none;
+}
+
+bool site_follower_is_unread(const struct site_follower *s)
+{
+    return s != NULL && !s->was_read;
+}
+
+static bool has_newer_notice(const struct site_follower *s)
+{
+    for (size_t i = 0; i < s->n_layers; i++) {
+        _cleanup_free_ char *key = xasprintf("%s%s", s->layers[i], &SITE_NOTICE[1]);
+        const struct mirror_entry *notice = mirror_get(*s->env.mirror, bytes_str(key));
+
+        if (notice != NULL && notice->mod_revision > s->site.read_revision) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool site_follower_fits(const struct site_follower *s, int64_t revision)
+{
+    return s == NULL ||
+        (!s->is_unconfirmed && revision >= s->site.written_revision && !has_newer_notice(s));
+}
+
+size_t site_follower_notices(const struct site_follower *s, char *const **ret)
+{
+    *ret = s != NULL ? s->layers : NULL;
+    return s != NULL ? s->n_layers : 0;
+}
+
+/* ---- reading ---- */
+
+/* The result gets the former site. Returns false, and changes nothing, if services cannot be made.
+ */
+static bool take_site(struct site_follower *s, struct site_result *result,
+    struct services_config *config, struct site_news *ret, struct err *reterr)
+{
+    struct host_site former = s->site;
+    bool is_new = !host_site_equal(&former, &result->site);
+
+    if (is_new && s->env.load(s->env.data, &result->site, config, reterr) < 0) {
+        return false;
+    }
+    *ret = (struct site_news){.config = is_new ? config : NULL,
+        .needs_other_notices = is_new || result->may_watch != (s->n_layers > 0),
+        .is_new_version = is_new || has_newer_notice(s) ||
+            former.written_revision != result->site.written_revision};
+    s->site = result->site;
+    result->site = former;
+    s->is_unconfirmed = false;
+    s->was_read = true;
+    set_layers(s, result->may_watch ? s->env.host : NULL);
+    if (is_new) {
+        log_info("taking services from the store groups=%zu rev=%" PRId64, s->site.n,
+            s->site.written_revision);
+        s->was_in_step = false;
+    }
+    if (ret->is_new_version && s->saver != NULL) {
+        saver_hurry(s->saver);
+    }
+    return true;
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    site_follower_read(timer->data);
+}
+
+static void on_read(void *data, struct site_result *result)
+{
+    static const struct backoff backoff = {SYNC_BACKOFF_MIN_MS, SYNC_BACKOFF_MAX_MS};
+    struct site_follower *s = data;
+    _cleanup_err_ struct err e = {0};
+    struct services_config config = {0};
+    struct site_news news = {0};
+    const char *trouble = result->failure;
+
+    s->read = NULL;
+    if (trouble == NULL) {
+        trouble = take_site(s, result, &config, &news, &e) ? result->lack : e.text;
+    }
+    s->failures = trouble != NULL ? s->failures + 1 : 0;
+    if (s->failures == 2) { /* a single failure is usual at a start, and while permissions change */
+        log_warn(
+            "cannot take all services from the store, their files stay as they are: %s", trouble);
+    }
+    if (trouble != NULL) {
+        (void)uv_timer_start(&s->timer, on_timer, backoff_ms(&backoff, s->failures), 0);
+    }
+    s->env.on_read(s->env.data, &news);
+}
+
+void site_follower_read(struct site_follower *s)
+{
+    if (s != NULL && !s->is_stopped) {
+        (void)uv_timer_stop(&s->timer);
+        (void)site_read_cancel(s->read);
+        s->read = site_read_start(
+            &(struct site_read_env){s->env.client, s->env.host, &s->site, on_read, s});
+    }
+}
+
+void site_follower_doubt(struct site_follower *s)
+{
+    if (s != NULL) {
+        s->is_unconfirmed = true;
+        site_follower_read(s);
+    }
+}
+
+bool site_follower_settle(struct site_follower *s)
+{
+    bool was_in_step;
+
+    if (s == NULL) {
+        return false;
+    }
+    was_in_step = s->was_in_step;
+    s->was_in_step = !s->is_unconfirmed && !has_newer_notice(s);
+    if (!s->was_in_step && s->read == NULL && !uv_is_active((uv_handle_t *)&s->timer)) {
+        site_follower_read(s);
+    }
+    return s->was_in_step && !was_in_step;
+}
+
+/* ---- life ---- */
+
+static void encode(void *data, struct strbuf *out)
+{
+    host_site_encode(data, out);
+}
+
+struct site_follower *site_follower_new(const struct site_follower_env *env)
+{
+    struct site_follower *s = xcalloc(1, sizeof(*s));
+    _cleanup_strbuf_ struct strbuf saved = {0};
+
+    s->env = *env;
+    (void)uv_timer_init(env->loop, &s->timer);
+    s->timer.data = s;
+    if (!env->saves) {
+        return s;
+    }
+    if (file_read_at(env->dir->fd, file_name, SAVER_BYTES_MAX, &saved, NULL) != -ENOENT &&
+        !host_site_decode(strbuf_bytes(&saved), &s->site)) {
+        log_warn("%s/%s is corrupt or unreadable: waiting for the services in the store",
+            env->dir->path, file_name);
+    }
+    set_layers(s, s->site.n > 0 ? env->host : NULL);
+    s->saver = saver_new(env->loop, env->dir->fd, file_name, encode, &s->site);
+    return s;
+}
+
+void site_follower_stop(struct site_follower *s)
+{
+    if (s != NULL) {
+        s->is_stopped = true;
+        s->read = site_read_cancel(s->read);
+        (void)uv_timer_stop(&s->timer);
+    }
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+    free(timer->data);
+}
+
+struct site_follower *site_follower_free(struct site_follower *s)
+{
+    if (s != NULL) {
+        (void)saver_free(s->saver);
+        host_site_deinit(&s->site);
+        set_layers(s, NULL);
+        uv_close((uv_handle_t *)&s->timer, on_closed);
+    }
+    return NULL;
+}

@@ -1,0 +1,55 @@
+/* Follows the services that this host takes from the store (site_keys.h). All functions accept NULL
+ * for a host that takes none. */
+#ifndef DECREE_AGENT_SITE_FOLLOWER_H
+#define DECREE_AGENT_SITE_FOLLOWER_H
+
+#include "host_site.h"
+#include "mirror.h"
+#include "state_dir.h"
+#include "v3.h"
+
+struct site_follower;
+
+/* After each read. */
+struct site_news {
+    struct services_config *config; /* of a new site, for the handler to take; else NULL */
+    bool needs_other_notices;       /* so the mirror must be planned again */
+    bool is_new_version;
+};
+
+struct site_follower_env {
+    uv_loop_t *loop;
+    struct v3_client *client;
+    const char *host;
+    const struct state_dir *dir;
+    bool saves;
+    struct mirror *const *mirror; /* the present mirror, which has the notices */
+    /* A failure keeps the previous site. */
+    int (*load)(
+        void *data, const struct host_site *site, struct services_config *ret, struct err *reterr);
+    void (*on_read)(void *data, const struct site_news *news);
+    void *data;
+};
+
+/* Begins with the saved site. */
+struct site_follower *site_follower_new(const struct site_follower_env *env);
+/* No read or callback follows. */
+void site_follower_stop(struct site_follower *s);
+/* Saves the site, blocking. The loop must run once more. Returns NULL. */
+struct site_follower *site_follower_free(struct site_follower *s);
+
+const struct host_site *site_follower_site(const struct site_follower *s);
+/* This process has not read the site yet. */
+bool site_follower_is_unread(const struct site_follower *s);
+/* Whether the definitions fit the mirror's values of this revision. */
+bool site_follower_fits(const struct site_follower *s, int64_t revision);
+/* The scopes with the notices. Returns their number. */
+size_t site_follower_notices(const struct site_follower *s, char *const **ret);
+
+void site_follower_read(struct site_follower *s);
+/* The mirror was read anew, perhaps from another store. */
+void site_follower_doubt(struct site_follower *s);
+/* The mirror may have news. Returns true once each time that site and mirror have come in step. */
+bool site_follower_settle(struct site_follower *s);
+
+#endif

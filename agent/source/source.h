@@ -1,0 +1,56 @@
+/* What the services of this host should be: their definitions, from local files and from the site,
+ * and their values, from a store, a Consul or a file. Each service gets its values by a feed. */
+#ifndef DECREE_AGENT_SOURCE_H
+#define DECREE_AGENT_SOURCE_H
+
+#include "agent_options.h"
+#include "feed.h"
+
+struct source;
+
+struct source_handler {
+    /* The definitions have changed. The handler adds, changes and drops feeds. */
+    void (*on_config)(void *data, struct services_config *c_consume);
+    /* Returns whether somebody may wait for the outcome of this change (pace.h). */
+    bool (*is_rare)(void *data, int64_t revision, struct bytes key);
+    /* The feeds have had their news. is_urgent: a command may wait for the next report. */
+    void (*on_settled)(void *data, bool is_urgent);
+    /* All keys were read. */
+    void (*on_loaded)(void *data);
+    /* PLAN_OPEN may have changed. */
+    void (*on_plan)(void *data);
+};
+
+/* All arguments must outlive the source. */
+struct source *source_new(uv_loop_t *loop, const struct agent_options *o,
+    const struct state_dir *dir, const struct source_handler *handler, void *data);
+/* Makes the client, and joins if needed. Reads the saved site. */
+int source_connect(struct source *s, struct err *reterr);
+/* After the first on_config, which the caller makes itself: takes the saved keys, and follows. */
+void source_start(struct source *s);
+/* No news follow. */
+void source_stop(struct source *s);
+/* After all feeds and all other users of the client. Saves its state, blocking. The loop must run
+ * once more before source_free. */
+void source_close(struct source *s);
+void source_free(struct source *s);
+
+/* Reads the local services, and adds the services of this site; NULL: of the present site. */
+int source_load_config(const struct source *s, const struct host_site *site,
+    struct services_config *ret, struct err *reterr);
+/* Reads the configuration again, and tells each feed. An unreadable configuration changes nothing,
+ * and gives false. */
+bool source_reload(struct source *s, enum feed_news news);
+/* As feed_leave. */
+void source_drop(struct source *s, struct feed *f);
+
+struct feeds *source_feeds(struct source *s);
+struct v3_client *source_client(const struct source *s);
+/* For mirror.h; `source` is a struct source. */
+enum mirror_reach source_reach(const void *source, const char *scope);
+/* As rights_denial. */
+char *source_denial(const struct source *s, const struct service *service);
+/* The store refuses the login, or a file of values has a mistake: waiting would not help. */
+bool source_is_refused(const struct source *s);
+
+#endif

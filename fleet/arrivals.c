@@ -1,0 +1,257 @@
+/* Each host with news is judged anew, and the counts of the verdicts decide the outcome. A broken
+ * host does not fail a change. But the change fails if a service then works nowhere. */
+#include "arrivals.h"
+
+enum {
+    /* Records come in any order: the host that ends a hold may report before the held hosts. */
+    HOLD_CONFIRM_MS = 500,
+    /* The same while other hosts have the change: longer than the pace of an agent's records. */
+    HOLD_CONFIRM_MIXED_MS = 7000,
+};
+
+/* ---- hosts ---- */
+
+static struct arrival_host *find(struct arrivals *a, const char *name)
+{
+    uint64_t hash = bytes_hash(bytes_str(name));
+    struct arrival_host *h;
+
+    for (struct hmap_node *n = hmap_first(&a->by_name, hash); n != NULL; n = hmap_next_same(n)) {
+        h = container_of(n, struct arrival_host, node);
+        if (strcmp(h->name, name) == 0) {
+            return h;
+        }
+    }
+    h = xcalloc(1, sizeof(*h));
+    h->name = xstrdup(name);
+    hmap_insert(&a->by_name, &h->node, hash);
+    LIST_ADD(a->hosts, a->n_hosts) = h;
+    return h;
+}
+
+static struct arrival_host *with_news(struct arrivals *a, struct arrival_host *h)
+{
+    if (!h->has_news) {
+        h->has_news = true;
+        LIST_ADD(a->news, a->n_news) = h;
+    }
+    return h;
+}
+
+void arrivals_expect(struct arrivals *a, const char *name)
+{
+    with_news(a, find(a, name))->is_in_site = true;
+}
+
+void arrivals_begin_read(struct arrivals *a)
+{
+    for (size_t i = 0; i < a->n_hosts; i++) {
+        struct arrival_host *h = with_news(a, a->hosts[i]);
+
+        h->record = host_record_free(h->record);
+        h->is_alive = false;
+    }
+    a->is_read = true;
+}
+
+void arrivals_set_record(struct arrivals *a, const char *name, struct bytes text)
+{
+    struct arrival_host *h = with_news(a, find(a, name));
+
+    (void)host_record_free(h->record);
+    h->record = host_record_parse(text);
+}
+
+void arrivals_set_alive(struct arrivals *a, const char *name, bool is_alive)
+{
+    with_news(a, find(a, name))->is_alive = is_alive;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(
+        (*(struct arrival_host *const *)a)->name, (*(struct arrival_host *const *)b)->name);
+}
+
+void arrivals_sort(struct arrivals *a)
+{
+    if (a->n_hosts > 0) {
+        qsort(a->hosts, a->n_hosts, sizeof(*a->hosts), by_name);
+    }
+}
+
+void arrivals_deinit(struct arrivals *a)
+{
+    for (size_t i = 0; i < a->n_hosts; i++) {
+        struct arrival_host *h = a->hosts[i];
+
+        hmap_remove(&a->by_name, &h->node);
+        (void)host_record_free(h->record);
+        (void)host_record_free(h->before);
+        verdict_deinit(&h->verdict);
+        free(h->name);
+        free(h);
+    }
+    hmap_deinit(&a->by_name);
+    free(a->hosts);
+    free(a->news);
+    free(a->lost_service);
+}
+
+/* ---- verdicts ---- */
+
+static const struct host_record *record_before(void *data, const char *name)
+{
+    struct arrivals *a = data;
+    struct arrival_host *h = find(a, name);
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    if (h->before == NULL && a->read_before(a->data, name, &text)) {
+        h->before = host_record_parse(strbuf_bytes(&text));
+        h->before = h->before != NULL ? h->before : xcalloc(1, sizeof(*h->before));
+    }
+    return h->before;
+}
+
+static struct verdict_host to_judge(struct arrivals *a, const struct arrival_host *h)
+{
+    return (struct verdict_host){h->name, h->record, h->is_alive, h->is_in_site, record_before, a};
+}
+
+static void set_verdict(struct arrivals *a, struct arrival_host *h, struct verdict verdict)
+{
+    a->counts[h->verdict.state] -= h->verdict.is_concerned;
+    a->n_concerned -= h->verdict.is_concerned;
+    verdict_deinit(&h->verdict);
+    h->verdict = verdict;
+    a->counts[verdict.state] += verdict.is_concerned;
+    a->n_concerned += verdict.is_concerned;
+}
+
+static bool has_arrived(const struct arrival_host *h)
+{
+    return h->verdict.is_concerned && h->verdict.state == ARRIVAL_ARRIVED;
+}
+
+static bool is_unhealthy(const struct arrival_host *h)
+{
+    return h->record != NULL && host_count_in(&h->record->head, SERVICE_UNHEALTHY) > 0;
+}
+
+static void judge(struct arrivals *a, struct arrival_host *h, uint64_t now_ms)
+{
+    const struct verdict_host host = to_judge(a, h);
+    bool had_arrived = has_arrived(h);
+    struct verdict verdict;
+
+    /* Later news are about later changes. But a service may die while other hosts still follow. */
+    if (had_arrived && !is_unhealthy(h)) {
+        return;
+    }
+    verdict = verdict_on_host(a->change, &host);
+    if (verdict.state != h->verdict.state || verdict.is_concerned != h->verdict.is_concerned) {
+        a->moved_ms = now_ms;
+    }
+    set_verdict(a, h, verdict);
+    if (has_arrived(h) && !had_arrived && a->on_arrived != NULL) {
+        a->on_arrived(a->data, h);
+    }
+}
+
+/* ---- services that work nowhere ---- */
+
+/* Groups may each have a service of this name. */
+static char *id_of(const struct service_line *line)
+{
+    return xasprintf("%s/%s", line->from, line->name);
+}
+
+static void add_working(struct arrivals *a, const struct arrival_host *h, json_t *working)
+{
+    const struct verdict_host host = to_judge(a, h);
+
+    for (size_t i = 0; h->is_alive && h->record != NULL && i < h->record->n_services; i++) {
+        const struct service_line *line = &h->record->services[i];
+        struct service_verdict v = verdict_on_service(a->change, &host, line);
+        _cleanup_free_ char *id = id_of(line);
+
+        if (service_state_has(line->state, TRAIT_WORKS) ||
+            (v.concern >= CONCERN_UNCHANGED && (v.state == ARRIVAL_ARRIVED || has_arrived(h)))) {
+            (void)json_object_set_new(working, id, json_true());
+        }
+    }
+}
+
+/* An unchanged service is lost only if it has worked at the write. */
+static const struct service_line *find_lost(
+    struct arrivals *a, const struct arrival_host *h, const json_t *working)
+{
+    const struct verdict_host host = to_judge(a, h);
+
+    for (size_t i = 0; i < h->record->n_services; i++) {
+        const struct service_line *line = &h->record->services[i], *before;
+        struct service_verdict v = verdict_on_service(a->change, &host, line);
+        _cleanup_free_ char *id = id_of(line);
+
+        if (v.state != ARRIVAL_BROKEN || json_object_get(working, id) != NULL) {
+            continue;
+        }
+        before = host_record_service(record_before(a, h->name), line->name);
+        if (v.concern == CONCERN_CHANGED || (before != NULL && before->state == SERVICE_OK)) {
+            return line;
+        }
+    }
+    return NULL;
+}
+
+/* A host with a defect stays broken: a revert would not help it. */
+static void refuse_lost_services(struct arrivals *a)
+{
+    json_auto_t *working = json_object();
+
+    for (size_t i = 0; i < a->n_hosts; i++) {
+        add_working(a, a->hosts[i], working);
+    }
+    for (size_t i = 0; i < a->n_hosts; i++) {
+        struct arrival_host *h = a->hosts[i];
+        const struct service_line *lost =
+            h->verdict.state == ARRIVAL_BROKEN ? find_lost(a, h, working) : NULL;
+
+        if (lost != NULL) {
+            a->lost_service = a->lost_service != NULL ? a->lost_service : xstrdup(lost->name);
+            set_verdict(a, h,
+                verdict_by_service(
+                    lost->reason.is_host_defect ? ARRIVAL_BROKEN : ARRIVAL_REFUSED, lost));
+        }
+    }
+}
+
+/* ---- the outcome ---- */
+
+enum outcome arrivals_judge(struct arrivals *a, uint64_t now_ms, bool is_over)
+{
+    const size_t *n = a->counts;
+    bool is_complete;
+
+    for (size_t i = 0; i < a->n_news; i++) {
+        a->news[i]->has_news = false;
+        judge(a, a->news[i], now_ms);
+    }
+    is_complete = a->is_read && n[ARRIVAL_WAITING] == 0;
+    if (a->n_news > 0 && is_complete && n[ARRIVAL_HELD] == 0 && n[ARRIVAL_BROKEN] > 0) {
+        refuse_lost_services(a);
+    }
+    a->n_news = 0;
+    if (n[ARRIVAL_REFUSED] > 0 || a->lost_service != NULL) {
+        return OUTCOME_REFUSED;
+    }
+    if (is_complete && n[ARRIVAL_HELD] > 0) {
+        uint64_t confirm_ms = n[ARRIVAL_ARRIVED] > 0 ? HOLD_CONFIRM_MIXED_MS : HOLD_CONFIRM_MS;
+
+        return is_over || now_ms - a->moved_ms >= confirm_ms ? OUTCOME_HELD : OUTCOME_OPEN;
+    }
+    if (is_complete && (!a->is_strict || n[ARRIVAL_SILENT] + n[ARRIVAL_BROKEN] == 0)) {
+        return OUTCOME_ARRIVED;
+    }
+    return is_over ? OUTCOME_TIMEOUT : OUTCOME_OPEN;
+}

@@ -1,0 +1,59 @@
+/* The verdicts on all hosts for a written change, and the outcome that follows from them. The exit
+ * codes of `decree apply` and of --wait are this outcome. The caller has the clock. */
+#ifndef DECREE_FLEET_ARRIVALS_H
+#define DECREE_FLEET_ARRIVALS_H
+
+#include "hmap.h"
+#include "verdict.h"
+
+enum outcome { OUTCOME_ARRIVED, OUTCOME_REFUSED, OUTCOME_HELD, OUTCOME_TIMEOUT, OUTCOME_OPEN };
+
+struct arrival_host {
+    struct hmap_node node;
+    char *name;                 /* owned */
+    struct host_record *record; /* owned; or NULL */
+    struct host_record *before; /* owned; NULL until it is needed */
+    bool is_alive, is_in_site, has_news;
+    struct verdict verdict;
+};
+
+struct arrivals {
+    /* Given. */
+    struct written_change *change; /* borrowed */
+    bool is_strict;                /* silent and broken hosts are waited for */
+    /* Appends the text of a host's record at the write, if there was any. False: it is unknown. */
+    bool (*read_before)(void *data, const char *name, struct strbuf *ret);
+    /* A host has got the change. May be NULL. */
+    void (*on_arrived)(void *data, const struct arrival_host *host);
+    void *data;
+
+    /* Found. */
+    struct arrival_host **hosts; /* owned; also the hosts that the change does not concern */
+    size_t n_hosts;
+    size_t n_concerned, counts[ARRIVAL_STATES];
+    bool is_read;
+    char *lost_service; /* owned; works on none of its running hosts; or NULL */
+
+    /* Private. */
+    struct hmap by_name;
+    struct arrival_host **news; /* owned */
+    size_t n_news;
+    uint64_t moved_ms;
+};
+
+void arrivals_deinit(struct arrivals *a);
+
+/* The host belongs to a group of the site. */
+void arrivals_expect(struct arrivals *a, const char *name);
+/* All records and signs of life follow anew. */
+void arrivals_begin_read(struct arrivals *a);
+/* An empty text: the record is gone. */
+void arrivals_set_record(struct arrivals *a, const char *name, struct bytes text);
+void arrivals_set_alive(struct arrivals *a, const char *name, bool is_alive);
+
+/* Judges the hosts with news. is_over: the time to wait has passed. */
+enum outcome arrivals_judge(struct arrivals *a, uint64_t now_ms, bool is_over);
+/* Sorts `hosts` by name. */
+void arrivals_sort(struct arrivals *a);
+
+#endif

@@ -1,0 +1,94 @@
+/* Readers copy each text into an arena, so a record needs no JSON once it is read. */
+#include "fleet_json.h"
+
+static char *copy_text(struct arena *a, const json_t *string)
+{
+    size_t size = json_string_length(string) + 1;
+
+    return memcpy(arena_alloc(a, size), json_string_value(string), size);
+}
+
+const char *field_text(struct arena *a, const json_t *object, const char *name)
+{
+    const json_t *value = json_object_get(object, name);
+
+    return json_string_length(value) > 0 ? copy_text(a, value) : "";
+}
+
+struct texts field_texts(struct arena *a, const json_t *object, const char *name)
+{
+    const json_t *array = json_object_get(object, name);
+    size_t size = json_array_size(array), n = 0;
+    char **items = size > 0 ? arena_calloc(a, size, sizeof(*items)) : NULL;
+
+    for (size_t i = 0; i < size; i++) {
+        if (json_string_length(json_array_get(array, i)) > 0) {
+            items[n++] = copy_text(a, json_array_get(array, i));
+        }
+    }
+    return (struct texts){items, n};
+}
+
+int64_t field_count(const json_t *object, const char *name)
+{
+    json_int_t n = json_integer_value(json_object_get(object, name));
+
+    return n > 0 && n < INT64_MAX ? n : 0;
+}
+
+bool field_flag(const json_t *object, const char *name)
+{
+    return json_is_true(json_object_get(object, name));
+}
+
+json_t *text_json(const char *text)
+{
+    json_t *json = json_string(text != NULL ? text : "");
+
+    if (json == NULL) {
+        _cleanup_free_ char *ascii = xstrdup(text);
+
+        for (char *c = ascii; *c != '\0'; c++) {
+            if ((*c & 0x80) != 0) {
+                *c = '?';
+            }
+        }
+        json = json_string(ascii);
+    }
+    return json;
+}
+
+json_t *texts_json(struct texts texts)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < texts.n; i++) {
+        (void)json_array_append_new(array, text_json(texts.items[i]));
+    }
+    return array;
+}
+
+void field_set_text(json_t *object, const char *name, const char *text)
+{
+    if (text != NULL && text[0] != '\0') {
+        (void)json_object_set_new(object, name, text_json(text));
+    }
+}
+
+void field_set_flag(json_t *object, const char *name, bool flag)
+{
+    if (flag) {
+        (void)json_object_set_new(object, name, json_true());
+    }
+}
+
+char *json_take_text(json_t *json_consume)
+{
+    char *text = json_dumps(json_consume, JSON_COMPACT);
+
+    if (text == NULL) {
+        decree_fatal("a record cannot be written as JSON");
+    }
+    json_decref(json_consume);
+    return text;
+}

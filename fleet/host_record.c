@@ -1,0 +1,190 @@
+/* Reads the record of a host, from an agent of any release. A stolen host may write any bytes.
+ *
+ * "state" has a name that all releases know. "detail" has the exact state, if it differs. The head
+ * counts both in the same way, in "states" and "details". */
+#include "host_record.h"
+
+static json_t *load_object(struct bytes line)
+{
+    json_auto_t *json = json_loadb((const char *)line.data, line.len, 0, NULL);
+
+    return json_is_object(json) ? json_incref(json) : NULL;
+}
+
+/* The list has room for n_more further tallies. */
+static struct tally *read_tallies(struct arena *a, json_t *object, size_t n_more, size_t *ret_n)
+{
+    struct tally *items = arena_calloc(a, json_object_size(object) + n_more + 1, sizeof(*items));
+
+    *ret_n = 0;
+    for (void *it = json_object_iter(object); it != NULL; it = json_object_iter_next(object, it)) {
+        const char *name = json_object_iter_key(it);
+
+        items[(*ret_n)++] = (struct tally){
+            (const char *)arena_copy(a, bytes_str(name)).data, field_count(object, name)};
+    }
+    return items;
+}
+
+/* Moves the services with a known detail from their state to the detail. */
+static struct tallies read_states(struct arena *a, const json_t *head)
+{
+    const json_t *details = json_object_get(head, "details");
+    size_t n, n_kept = 0;
+    struct tally *items =
+        read_tallies(a, json_object_get(head, "states"), json_object_size(details), &n);
+
+    for (enum service_state s = 0; details != NULL && s < SERVICE_UNKNOWN; s++) {
+        const char *shown = service_state_name(service_state_for_earlier_releases(s));
+        struct tally *from = (struct tally *)tallies_find((struct tallies){items, n}, shown);
+        int64_t moved =
+            from != NULL ? MIN(from->n, field_count(details, service_state_name(s))) : 0;
+
+        if (moved > 0) {
+            from->n -= moved;
+            items[n++] = (struct tally){service_state_name(s), moved};
+        }
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (items[i].n > 0) {
+            items[n_kept++] = items[i];
+        }
+    }
+    return (struct tallies){items, n_kept};
+}
+
+bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret)
+{
+    json_auto_t *json = load_object(line);
+
+    *ret = (struct host_head){.name = field_text(a, json, "host"),
+        .version = field_text(a, json, "version"),
+        .user = field_text(a, json, "user"),
+        .states = read_states(a, json),
+        .takes_site = field_flag(json, "takes_site"),
+        .groups = field_texts(a, json, "groups"),
+        .site_revision = field_count(json, "site_revision")};
+    return json != NULL;
+}
+
+bool service_line_parse(struct arena *a, struct bytes line, struct service_line *ret)
+{
+    json_auto_t *json = load_object(line);
+    json_t *counts = json_object_get(json, "key_counts");
+    const char *detail = field_text(a, json, "detail");
+
+    *ret = (struct service_line){.name = field_text(a, json, "service"),
+        .dest = field_text(a, json, "dest"),
+        .from = field_text(a, json, "from"),
+        .overrides = field_text(a, json, "overrides"),
+        .keys = field_texts(a, json, "keys"),
+        .live = field_texts(a, json, "live"),
+        .own = field_texts(a, json, "own"),
+        .state_name =
+            service_state_find(detail) != SERVICE_UNKNOWN ? detail : field_text(a, json, "state"),
+        .reason = reason_read(a, json, "error"),
+        .cohort = field_text(a, json, "group"),
+        .waits_for = field_text(a, json, "waits_for"),
+        .revision = field_count(json, "revision"),
+        .rendered_revision = field_count(json, "rendered_revision"),
+        .tried_revision = field_count(json, "tried_revision"),
+        .is_settled = field_flag(json, "settled"),
+        .is_redefined = field_flag(json, "redefined"),
+        .is_stale = field_flag(json, "stale"),
+        .has_live = field_flag(json, "live_taken"),
+        .has_own = field_flag(json, "own_taken"),
+        .is_of_first_release = json_object_get(json, "settled") == NULL,
+        .since_ms = field_count(json, "since_ms"),
+        .success_ms = field_count(json, "success_ms"),
+        .file_changed_ms = field_count(json, "file_changed_ms"),
+        .reloaded_ms = field_count(json, "reloaded_ms"),
+        .apart_from = ""};
+    ret->state = service_state_find(ret->state_name);
+    if (counts != NULL) {
+        ret->key_counts.items = read_tallies(a, counts, 0, &ret->key_counts.n);
+    }
+    return json != NULL;
+}
+
+struct host_record *host_record_parse(struct bytes text)
+{
+    struct host_record *r = xcalloc(1, sizeof(*r));
+    struct service_line line;
+
+    if (!host_head_parse(&r->memory, bytes_cut(&text, '\n'), &r->head) || r->head.name[0] == '\0') {
+        return host_record_free(r);
+    }
+    while (text.len > 0) {
+        if (service_line_parse(&r->memory, bytes_cut(&text, '\n'), &line) &&
+            line.state_name[0] != '\0') {
+            LIST_ADD(r->services, r->n_services) = line;
+        }
+    }
+    return r;
+}
+
+struct host_record *host_record_free(struct host_record *r)
+{
+    if (r != NULL) {
+        arena_deinit(&r->memory);
+        free(r->services);
+        free(r);
+    }
+    return NULL;
+}
+
+/* ---- questions ---- */
+
+const struct service_line *host_record_service(const struct host_record *r, const char *name)
+{
+    for (size_t i = 0; r != NULL && i < r->n_services; i++) {
+        if (strcmp(r->services[i].name, name) == 0) {
+            return &r->services[i];
+        }
+    }
+    return NULL;
+}
+
+const struct tally *tallies_find(struct tallies all, const char *name)
+{
+    for (size_t i = 0; i < all.n; i++) {
+        if (strcmp(all.items[i].name, name) == 0) {
+            return &all.items[i];
+        }
+    }
+    return NULL;
+}
+
+uint64_t host_count_services(const struct host_head *head)
+{
+    uint64_t n = 0;
+
+    for (size_t i = 0; i < head->states.n; i++) {
+        n += (uint64_t)head->states.items[i].n;
+    }
+    return n;
+}
+
+uint64_t host_count_in(const struct host_head *head, enum service_state state)
+{
+    const struct tally *t = tallies_find(head->states, service_state_name(state));
+
+    return t != NULL ? (uint64_t)t->n : 0;
+}
+
+enum host_state service_line_coarse(const struct service_line *s)
+{
+    return s->is_behind ? HOST_BEHIND : service_state_coarse(s->state);
+}
+
+const struct service_line *host_record_worst(const struct host_record *r)
+{
+    const struct service_line *worst = NULL;
+
+    host_record_for_each (s, r) {
+        if (service_line_coarse(s) > (worst != NULL ? service_line_coarse(worst) : HOST_OK)) {
+            worst = s;
+        }
+    }
+    return worst;
+}

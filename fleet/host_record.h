@@ -1,0 +1,131 @@
+/* The record that an agent keeps of its host below FLEET_HOSTS. It consists of lines of JSON: the
+ * head, then a line for each service. Services that are not ok come first, so a reader in a hurry
+ * can skip the rest. It has no value of any key.
+ *
+ * A reader gets "" for an absent text. A writer may also give NULL. */
+#ifndef DECREE_FLEET_HOST_RECORD_H
+#define DECREE_FLEET_HOST_RECORD_H
+
+#include "buf.h"
+#include "reason.h"
+#include "service_state.h"
+
+/* A number by its name. */
+struct tally {
+    const char *name;
+    int64_t n;
+};
+
+struct tallies {
+    const struct tally *items;
+    size_t n;
+};
+
+struct service_line {
+    const char *name;
+    const char *dest;             /* of its first file; "" if it was never configured correctly */
+    const char *from;             /* the group of a service from the store */
+    const char *overrides;        /* services from the store that lose against this local service */
+    struct texts keys, live, own; /* the scopes that it follows, and two parts of them */
+
+    enum service_state state;
+    const char *state_name; /* from a reader: also of an unknown state */
+    struct reason reason;
+    const char *cohort;    /* of its rollout; see fleet_keys.h */
+    const char *waits_for; /* a host in this rollout */
+
+    int64_t revision;          /* up to which the values are known */
+    int64_t rendered_revision; /* of the values in the files; 0: unknown */
+    int64_t tried_revision;    /* unless it is ok: of the values in the last cycle */
+    bool is_settled;           /* the state is the outcome of `revision`, not a step on the way */
+    bool is_redefined;         /* the files are not yet those of the newest definition */
+    bool is_stale;             /* rendered from saved values, without the store */
+    bool has_live, has_own;    /* it is not ok, but the files have these keys as of `revision` */
+    bool is_of_first_release;  /* such an agent reports none of the five flags and no tried_revision
+                                */
+
+    /* A service that is ok with all known changes counts the keys below each prefix, such as
+     * "/web/", and each single key that it may read. Without counts, `items` is NULL. */
+    struct tallies key_counts;
+
+    /* Milliseconds since 1970; 0: unknown. success_ms: when it was last ok, unless it is now. */
+    int64_t since_ms, success_ms, file_changed_ms, reloaded_ms;
+
+    /* Found by commands, not by the agent. */
+    bool is_behind;         /* it is ok, but the store has newer keys */
+    const char *apart_from; /* a host with this service in another cohort */
+};
+
+struct host_head {
+    const char *name, *version;
+    const char *user;      /* of a host without a token, while it lacks a permission */
+    struct tallies states; /* the services by the names of their states; a writer ignores it */
+    bool takes_site;
+    struct texts groups;
+    int64_t site_revision; /* at which the agent has last read the site */
+};
+
+struct host_record {
+    struct host_head head;
+    struct service_line *services;
+    size_t n_services; /* a record with thousands of services does not list them all */
+    bool is_alive;     /* found by commands: the key below FLEET_ALIVE exists */
+    struct arena memory;
+};
+
+#define host_record_for_each(line, record)                                                         \
+    for (struct service_line *line = (record)->services,                                           \
+                             *line##_end = (line) == NULL ? NULL : (line) + (record)->n_services;  \
+         (line) != line##_end; (line)++)
+
+/* ---- reading ---- */
+
+/* NULL if the text is no record. */
+struct host_record *host_record_parse(struct bytes text);
+/* NULL is accepted; returns NULL. */
+struct host_record *host_record_free(struct host_record *r);
+/* Single lines, for a reader that limits its work. False unless the line is a JSON object. */
+bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret);
+bool service_line_parse(struct arena *a, struct bytes line, struct service_line *ret);
+
+/* r may be NULL. NULL if the record has no such line. */
+const struct service_line *host_record_service(const struct host_record *r, const char *name);
+/* NULL if there is no such tally. */
+const struct tally *tallies_find(struct tallies all, const char *name);
+uint64_t host_count_services(const struct host_head *head);
+uint64_t host_count_in(const struct host_head *head, enum service_state state);
+enum host_state service_line_coarse(const struct service_line *s);
+/* The first service with the worst coarse state, which is the state of a living host. NULL if all
+ * services are ok. */
+const struct service_line *host_record_worst(const struct host_record *r);
+
+/* ---- for -o json ---- */
+
+json_t *service_line_json(const struct service_line *s);
+/* The head with "services" and "alive". */
+json_t *host_record_json(const struct host_record *r);
+
+/* ---- writing ---- */
+
+/* Room for several thousand services, far below the store's limit for a request. */
+enum { HOST_RECORD_BYTES_MAX = 512 * 1024 };
+
+/* Start with {0}, add the services, then take the text. */
+struct host_record_writer {
+    struct strbuf troubled, ok; /* lines */
+    int64_t counts[SERVICE_STATE_COUNT];
+};
+
+/* The last line of a service. Most lines do not change between two records. Start with {0}. */
+struct service_line_memo {
+    struct strbuf facts, line;
+};
+
+/* memo may be NULL. */
+void host_record_add(
+    struct host_record_writer *w, const struct service_line *s, struct service_line_memo *memo);
+/* Returns the record, the caller's, and frees the lines of the writer. */
+char *host_record_take(struct host_record_writer *w, const struct host_head *head);
+void service_line_memo_deinit(struct service_line_memo *memo);
+
+#endif

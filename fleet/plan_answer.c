@@ -1,0 +1,151 @@
+/* An answer is a JSON object with "plan", and either the list "services" or, for `decree why`,
+ * "diff_key" and "note". Keys are in base64. A stolen host may write any bytes. */
+#include "plan_answer.h"
+
+#include "base64.h"
+#include "shell_word.h"
+
+enum {
+    ANSWER_BYTES_MAX = 256 * 1024, /* with its diffs, an answer fits into a request */
+    LINES_MAX = 5000,              /* more than these bytes have room for */
+};
+
+const char *const plan_result_names[PLAN_RESULTS] = {
+    "refused", "broken", "silent", "no answer", "not checked", "no check", "passed"};
+
+/* ---- reading ---- */
+
+static struct bytes read_key(struct arena *a, const json_t *object)
+{
+    _cleanup_strbuf_ struct strbuf key = {0};
+
+    return base64_decode(&key, bytes_str(field_text(a, object, "diff_key"))) >= 0
+        ? arena_copy(a, strbuf_bytes(&key))
+        : (struct bytes){0};
+}
+
+static struct plan_line read_line(struct arena *a, const json_t *json)
+{
+    int result = names_find(plan_result_names, PLAN_RESULTS, field_text(a, json, "result"));
+    const json_t *broken = json_object_get(json, "broken");
+
+    return (struct plan_line){.service = field_text(a, json, "service"),
+        .result = result >= 0 ? (enum plan_result)result : PLAN_NOT_CHECKED,
+        .reason = reason_read(a, json, "note"),
+        .control = broken == NULL  ? PLAN_CONTROL_NONE
+            : json_is_true(broken) ? PLAN_CONTROL_FAILED
+                                   : PLAN_CONTROL_PASSED,
+        .reload = field_text(a, json, "reload"),
+        .is_compared = json_object_get(json, "n_files") != NULL,
+        .files = field_texts(a, json, "files"),
+        .n_files = field_count(json, "n_files"),
+        .n_added = field_count(json, "added"),
+        .n_removed = field_count(json, "removed"),
+        .diff_key = read_key(a, json)};
+}
+
+struct plan_answer plan_answer_parse(struct bytes text)
+{
+    json_auto_t *json = json_loadb((const char *)text.data, text.len, 0, NULL);
+    const json_t *lines = json_object_get(json, "services");
+    struct plan_answer a = {.number = field_count(json, "plan"),
+        .is_to_why = json_object_get(json, "diff_key") != NULL};
+
+    a.output_key = read_key(&a.memory, json);
+    a.note = field_text(&a.memory, json, "note");
+    if (!json_is_array(lines) || json_array_size(lines) > LINES_MAX) {
+        LIST_ADD(a.lines, a.n_lines) =
+            plan_line_of_host(PLAN_NOT_CHECKED, "its answer cannot be read");
+        return a;
+    }
+    for (size_t i = 0; i < json_array_size(lines); i++) {
+        LIST_ADD(a.lines, a.n_lines) = read_line(&a.memory, json_array_get(lines, i));
+    }
+    return a;
+}
+
+void plan_answer_deinit(struct plan_answer *a)
+{
+    free(a->lines);
+    arena_deinit(&a->memory);
+    *a = (struct plan_answer){0};
+}
+
+/* ---- writing ---- */
+
+struct plan_line plan_line_of_host(enum plan_result result, const char *cause)
+{
+    return (struct plan_line){.service = "",
+        .result = result,
+        .reason = {.cause = cause, .output_path = ""},
+        .reload = ""};
+}
+
+char *plan_line_note(const struct plan_line *line, const char *host)
+{
+    _cleanup_free_ char *sentence = reason_sentence(&line->reason, NULL);
+    _cleanup_free_ char *word = shell_word(host);
+
+    return line->reason.output_path != NULL && line->reason.output_path[0] != '\0'
+        ? xasprintf("%s --plan %s %s", sentence, word, line->service)
+        : TAKE_PTR(sentence);
+}
+
+static json_t *key_json(struct bytes key)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    base64_encode(&text, key);
+    return json_string_nocheck(strbuf_cstr(&text));
+}
+
+json_t *plan_line_json(const struct plan_line *line, const char *host)
+{
+    _cleanup_free_ char *note = plan_line_note(line, host);
+    bool has_service = line->service[0] != '\0';
+    json_t *json = json_pack("{s:o*, s:s, s:o*, s:o*, s:o*}", "service",
+        has_service ? text_json(line->service) : NULL, "result", plan_result_names[line->result],
+        "reload", has_service ? text_json(line->reload) : NULL, "broken",
+        line->control != PLAN_CONTROL_NONE ? json_boolean(line->control == PLAN_CONTROL_FAILED)
+                                           : NULL,
+        "diff_key", line->diff_key.len > 0 ? key_json(line->diff_key) : NULL);
+
+    reason_write(&line->reason, json, "note");
+    field_set_text(json, "note", note);
+    if (line->is_compared) {
+        (void)json_object_update_new(json,
+            json_pack("{s:o, s:I, s:I, s:I}", "files", texts_json(line->files), "n_files",
+                (json_int_t)line->n_files, "added", (json_int_t)line->n_added, "removed",
+                (json_int_t)line->n_removed));
+    }
+    return json;
+}
+
+void plan_answer_add(struct plan_answer_writer *w, const struct plan_line *line, const char *host)
+{
+    const struct plan_line last = {.service = line->service,
+        .result = PLAN_NOT_CHECKED,
+        .reason.cause = "the answer is full; further services are left out"};
+    json_auto_t *json = NULL;
+
+    if (w->bytes > ANSWER_BYTES_MAX) {
+        return;
+    }
+    json = plan_line_json(line, host);
+    w->bytes += json_dumpb(json, NULL, 0, JSON_COMPACT);
+    w->lines = w->lines != NULL ? w->lines : json_array();
+    (void)json_array_append_new(
+        w->lines, w->bytes <= ANSWER_BYTES_MAX ? json_incref(json) : plan_line_json(&last, host));
+}
+
+char *plan_answer_format(const struct plan_answer_writer *w, int64_t number)
+{
+    return json_take_text(json_pack("{s:I, s:o}", "plan", (json_int_t)number, "services",
+        w->lines != NULL ? json_incref(w->lines) : json_array()));
+}
+
+char *plan_answer_format_why(int64_t number, struct bytes output_key, const char *note)
+{
+    return json_take_text(json_pack("{s:I, s:s*, s:o}", "plan", (json_int_t)number, "note", note,
+        "diff_key", key_json(output_key)));
+}

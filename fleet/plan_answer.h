@@ -1,0 +1,73 @@
+/* The answer of a host to a plan or to `decree why`, below PLAN_ANSWERS. It has no values. */
+#ifndef DECREE_FLEET_PLAN_ANSWER_H
+#define DECREE_FLEET_PLAN_ANSWER_H
+
+#include "reason.h"
+
+/* The worst comes first. */
+enum plan_result {
+    PLAN_REFUSED,
+    PLAN_BROKEN, /* this result and the next two come from the command, never from a host */
+    PLAN_SILENT,
+    PLAN_NO_ANSWER,
+    PLAN_NOT_CHECKED,
+    PLAN_NO_CHECK,
+    PLAN_PASSED,
+    PLAN_RESULTS
+};
+extern const char *const plan_result_names[PLAN_RESULTS];
+
+static inline bool plan_result_agrees(enum plan_result result)
+{
+    return result >= PLAN_NO_CHECK;
+}
+
+/* The failed check has run again with the present files. */
+enum plan_control { PLAN_CONTROL_NONE, PLAN_CONTROL_PASSED, PLAN_CONTROL_FAILED };
+
+/* A service that would change. All is borrowed; texts are as in struct reason. */
+struct plan_line {
+    const char *service; /* "": the line concerns the whole host */
+    enum plan_result result;
+    struct reason reason;
+    enum plan_control control;
+    const char *reload;
+    bool is_compared;   /* the next four members are known */
+    struct texts files; /* the first of the changed files */
+    int64_t n_files, n_added, n_removed;
+    struct bytes diff_key; /* below PLAN_DIFFS; may be empty */
+};
+
+struct plan_answer {
+    int64_t number; /* of the plan, or of the question */
+    struct plan_line *lines;
+    size_t n_lines;
+    bool is_to_why;
+    struct bytes output_key; /* for `decree why`: below PLAN_DIFFS; or empty, with a note */
+    const char *note;
+    struct arena memory;
+};
+
+/* Takes any text. An unreadable list of services gives a single line that does not agree. */
+struct plan_answer plan_answer_parse(struct bytes text);
+void plan_answer_deinit(struct plan_answer *a);
+
+struct plan_line plan_line_of_host(enum plan_result result, const char *cause);
+/* The reason as a sentence, with the command that fetches the output. The caller's. */
+char *plan_line_note(const struct plan_line *line, const char *host);
+/* Also for -o json. */
+json_t *plan_line_json(const struct plan_line *line, const char *host);
+
+/* Start with {0}. */
+struct plan_answer_writer {
+    json_t *lines; /* owned */
+    size_t bytes;
+};
+
+/* A full answer ends with a line that does not agree. */
+void plan_answer_add(struct plan_answer_writer *w, const struct plan_line *line, const char *host);
+/* Both return the text, the caller's. */
+char *plan_answer_format(const struct plan_answer_writer *w, int64_t number);
+char *plan_answer_format_why(int64_t number, struct bytes output_key, const char *note);
+
+#endif

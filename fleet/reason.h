@@ -1,0 +1,27 @@
+/* Why a service has failed: a sentence for people, and the facts that programs need. */
+#ifndef DECREE_FLEET_REASON_H
+#define DECREE_FLEET_REASON_H
+
+#include "fleet_json.h"
+
+enum { REASON_NAMES_MAX = 256 }; /* a member parses no line with more than 500 values */
+
+/* All texts are borrowed. A reader gets "" for an absent text; a writer may also give NULL. */
+struct reason {
+    const char *cause;
+    const char *output_path; /* on the host: the output of the failed command, for `decree why` */
+    struct texts left_out;   /* the names of a set with on_error = skip that have failed */
+    bool is_cut;             /* further names may be left out */
+    bool is_host_defect;     /* such as a full disk: other files would fail too */
+};
+
+/* The cause, and where the output is. host: NULL for "this host". The caller's. */
+char *reason_sentence(const struct reason *r, const char *host);
+/* Finds the facts in a sentence, for agents that write no fields. The texts lie in the arena. */
+struct reason reason_of_sentence(struct arena *a, const char *sentence);
+
+/* The field `name` has the sentence. */
+struct reason reason_read(struct arena *a, const json_t *line, const char *name);
+void reason_write(const struct reason *r, json_t *line, const char *name);
+
+#endif

@@ -1,0 +1,153 @@
+/* The record of a rollout in the store (fleet_keys.h). Any host of the service may have written
+ * it, so it is hostile input. */
+#ifndef DECREE_FLEET_ROLLOUT_RECORD_H
+#define DECREE_FLEET_ROLLOUT_RECORD_H
+
+#include "fleet_json.h"
+#include "service_state.h"
+
+/* The state of the keys of a cohort, without live keys. Hosts see the same state at different
+ * revisions, so the newest key and the number of keys identify it: a put raises the first, and a
+ * deletion lowers the second. */
+struct rollout_version {
+    int64_t revision; /* at which the store had these values; 0: no version */
+    int64_t newest;   /* the highest mod_revision */
+    int64_t n_keys;
+};
+
+enum {
+    ROLLOUT_TEXT_MAX = 256, /* a full host name fits */
+    ROLLOUT_KEYS_MAX = 64,  /* of a change in a record, which each waiting host reads */
+};
+
+/* Printable ASCII. */
+struct rollout_text {
+    char text[ROLLOUT_TEXT_MAX];
+};
+
+struct rollout_key {
+    int64_t id;           /* rollout_key_id */
+    int64_t mod_revision; /* of a deleted key: minus its last mod_revision */
+    bool is_blind;        /* as in struct input: the host does not prove this key */
+};
+
+/* The shared keys that a host would change. It has no values, and no digests of values. */
+struct rollout_change {
+    struct rollout_version version;
+    int64_t definition; /* as in struct inputs */
+    /* A digest of names and revisions of all shared keys that the render has used, changed or not.
+     * Hosts with equal stamps make the same use of the same values. */
+    int64_t stamp;
+    int64_t extras; /* as in struct inputs if the change has an extra key; else 0 */
+    struct rollout_key keys[ROLLOUT_KEYS_MAX];
+    size_t n_keys;
+    bool has_more;             /* keys than the list takes */
+    bool has_new_templates;    /* or new scopes; or the values of the files are unknown */
+    bool is_personal;          /* as in struct rollout_render */
+    bool is_vague;             /* some keys may have no effect on this host, so it proves nothing */
+    struct rollout_text names; /* of the first keys, for people */
+};
+
+enum { ROLLOUT_RECORD_BYTES_MAX = 32 * 1024 }; /* twice the longest record of an agent */
+
+/* A host with a change. There is none while change.version.revision is 0. */
+struct rollout_turn {
+    struct rollout_text host;
+    struct rollout_change change;
+};
+
+/* Digests. The oldest gives way, which costs a further canary at worst. */
+struct rollout_proofs {
+    int64_t list[ROLLOUT_KEYS_MAX];
+    size_t n;
+};
+
+/* Why a change is held. This decides whether its canary tries it again unasked. */
+enum rollout_cause {
+    ROLLOUT_BY_HARM,   /* never */
+    ROLLOUT_BY_DEATH,  /* never: the service stays down with its previous files */
+    ROLLOUT_BY_RELOAD, /* once: the service works with its previous files */
+    ROLLOUT_BY_CHECK,  /* again and again: nothing was touched */
+    ROLLOUT_CAUSE_END
+};
+
+/* The last word of `decree rollout`. */
+enum rollout_order { ROLLOUT_NO_ORDER, ROLLOUT_RESUMED, ROLLOUT_RETRIED, ROLLOUT_ABORTED };
+
+/* Sums a record up, for people and for the first release. */
+enum rollout_state {
+    ROLLOUT_IS_WITHDRAWN,
+    ROLLOUT_IS_TRYING,
+    ROLLOUT_IS_ACCEPTED,
+    ROLLOUT_IS_HELD,
+    ROLLOUT_IS_RESUMED,
+    ROLLOUT_IS_ABORTED,
+    ROLLOUT_STATES
+};
+extern const char *const rollout_state_names[ROLLOUT_STATES];
+
+struct rollout_record {
+    struct rollout_version last;     /* the newest version that a host has begun with */
+    struct rollout_version accepted; /* the newest version that a canary has proven ... */
+    struct rollout_proofs stamps;    /* ... with the stamps of its canaries */
+    struct rollout_proofs keys;      /* the changed keys of all recent canaries */
+    struct rollout_version base;     /* with which the last canary worked before its turn */
+
+    struct rollout_turn trial; /* the canary at work */
+    struct rollout_turn lost;  /* a canary that has vanished before its verdict */
+    struct rollout_turn hold;  /* the refusal; after an abort, the aborted change */
+    enum rollout_cause cause;
+    int64_t n_refusals;         /* of the same keys */
+    struct rollout_text reason; /* see rollout_reason_make */
+
+    enum rollout_order order;
+    struct rollout_text host; /* that has written last */
+    int64_t mod_revision;     /* of its key */
+};
+
+static inline bool rollout_turn_exists(const struct rollout_turn *t)
+{
+    return t->change.version.revision != 0;
+}
+
+static inline bool rollout_record_is_open(const struct rollout_record *r)
+{
+    return rollout_turn_exists(&r->trial) || rollout_turn_exists(&r->hold);
+}
+
+bool rollout_proofs_have(const struct rollout_proofs *p, int64_t digest);
+void rollout_proofs_add(struct rollout_proofs *p, int64_t digest);
+
+/* A record as the store has it: no agent has obeyed its order yet. */
+struct rollout_entry {
+    struct rollout_record record; /* `order` is ROLLOUT_NO_ORDER */
+    struct rollout_text service;
+    enum rollout_state state;
+    bool is_retried;
+};
+
+/* A text that is no record, or that names revisions after mod_revision, gives {0}. */
+struct rollout_entry rollout_entry_parse(struct bytes text, int64_t mod_revision);
+/* Also for -o json. */
+json_t *rollout_entry_json(const struct rollout_entry *e);
+/* For `decree rollout`, which changes only the state. */
+void rollout_entry_order(struct rollout_entry *e, enum rollout_order order);
+
+/* The effect of an order. */
+void rollout_record_obey(struct rollout_record *r, enum rollout_order order);
+/* For agents: reads an entry, and obeys its order. */
+struct rollout_record rollout_record_parse(struct bytes text, int64_t mod_revision);
+/* The caller's. */
+char *rollout_record_format(const struct rollout_record *r, const char *service);
+
+/* The reason of a refusal is "STATE: sentence". The second function gives SERVICE_UNKNOWN for any
+ * other reason; *ret_sentence lies within it. */
+struct rollout_text rollout_reason_make(enum service_state state, const char *sentence);
+enum service_state rollout_reason_split(const char *reason, const char **ret_sentence);
+
+/* Cuts the text, and replaces all other bytes than printable ASCII. */
+struct rollout_text rollout_text_of(struct bytes b);
+bool rollout_version_same(struct rollout_version a, struct rollout_version b);
+bool rollout_version_is_older(struct rollout_version a, struct rollout_version b);
+
+#endif

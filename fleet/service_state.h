@@ -1,0 +1,69 @@
+/* The states of a service on a host, and the coarse states of hosts. The build copies the table
+ * into the page, so each row must stay on a single line. */
+#ifndef DECREE_FLEET_SERVICE_STATE_H
+#define DECREE_FLEET_SERVICE_STATE_H
+
+#include <stdbool.h>
+
+/* A host has the last of the coarse states of its services. */
+enum host_state {
+    HOST_OK,
+    HOST_BEHIND,
+    HOST_EDITED,
+    HOST_HELD,
+    HOST_DOWN,
+    HOST_REFUSED,
+    HOST_SILENT,
+    HOST_STATES
+};
+extern const char *const host_state_names[HOST_STATES];
+
+enum service_trait {
+    TRAIT_CURRENT = 1, /* the files are as the store wants them: a single run has done its work */
+    TRAIT_WORKS = 2,   /* the service runs, and has refused nothing as a whole */
+    TRAIT_PENDING = 4, /* a step on the way, not an outcome */
+    TRAIT_REFUSAL = 8, /* a command has failed with the new files; the previous files are live */
+};
+
+/* X(id, name, coarse state, traits). docs/OPERATIONS.md explains each state. */
+#define SERVICE_STATES(X)                                                                          \
+    X(WAITING, "waiting", HOST_BEHIND, TRAIT_PENDING)                                              \
+    X(OK, "ok", HOST_OK, TRAIT_CURRENT | TRAIT_WORKS)                                              \
+    X(RELOADING, "reloading", HOST_BEHIND, TRAIT_CURRENT | TRAIT_PENDING)                          \
+    X(DOWN, "down", HOST_DOWN, TRAIT_CURRENT)                                                      \
+    X(UNHEALTHY, "unhealthy", HOST_DOWN, TRAIT_CURRENT)                                            \
+    X(BROKEN, "broken", HOST_DOWN, 0)                                                              \
+    X(QUEUED, "queued", HOST_BEHIND, TRAIT_PENDING)                                                \
+    X(HELD, "held", HOST_HELD, 0)                                                                  \
+    X(EDITED, "edited", HOST_EDITED, TRAIT_WORKS)                                                  \
+    X(SHRUNK, "shrunk", HOST_REFUSED, 0)                                                           \
+    X(TOO_FEW, "too-few", HOST_REFUSED, 0)                                                         \
+    X(CHECK_FAILED, "check-failed", HOST_REFUSED, TRAIT_REFUSAL)                                   \
+    X(RELOAD_FAILED, "reload-failed", HOST_REFUSED, TRAIT_REFUSAL)                                 \
+    X(VERIFY_FAILED, "verify-failed", HOST_REFUSED, TRAIT_REFUSAL)                                 \
+    X(DENIED, "denied", HOST_REFUSED, 0)                                                           \
+    X(NO_KEYS, "no-keys", HOST_REFUSED, 0)                                                         \
+    X(MISSING_KEY, "missing-key", HOST_REFUSED, 0)                                                 \
+    X(PARTIAL, "partial", HOST_REFUSED, TRAIT_WORKS)                                               \
+    X(RENDER_ERROR, "render-error", HOST_REFUSED, 0)                                               \
+    X(WRITE_FAILED, "write-failed", HOST_REFUSED, 0)                                               \
+    X(CONFIG_ERROR, "config-error", HOST_REFUSED, 0)                                               \
+    X(UNKNOWN, "unknown", HOST_REFUSED, 0)
+
+enum service_state {
+#define X(id, name, coarse, traits) SERVICE_##id,
+    SERVICE_STATES(X)
+#undef X
+};
+enum { SERVICE_STATE_COUNT = SERVICE_UNKNOWN + 1 };
+
+const char *service_state_name(enum service_state state);
+/* SERVICE_UNKNOWN for the name of a later release, and for any other text. */
+enum service_state service_state_find(const char *name);
+enum host_state service_state_coarse(enum service_state state);
+bool service_state_has(enum service_state state, enum service_trait trait);
+/* Commands of earlier releases take an unknown state for a refusal, and advise a revert. So a
+ * record shows them the nearest state that they know. */
+enum service_state service_state_for_earlier_releases(enum service_state state);
+
+#endif

@@ -1,0 +1,357 @@
+/* Each service has a goal: the newest revision of the given keys that it follows. A state counts
+ * only if it rests on this revision, since a record shows the previous outcome while the agent
+ * works. The switches name each state, so the compiler asks for a rule for a new state.
+ *
+ * An agent of the first release does not say on which revision a failure rests. Its failure counts
+ * if it has begun after the write. */
+#include "verdict.h"
+
+#include "scope.h"
+#include "secret_keys.h"
+
+const char *const arrival_state_names[ARRIVAL_STATES] = {
+    "arrived", "silent", "broken", "held", "waiting", "refused"};
+
+void written_change_deinit(struct written_change *c)
+{
+    tree_deinit(&c->changed);
+    tree_deinit(&c->unchanged);
+    tree_deinit(&c->redefined);
+    json_decref(c->goals);
+}
+
+/* ---- goals ---- */
+
+enum { KIND_SHARED = 1, KIND_LIVE = 2, KIND_OWN = 4 };
+
+struct goal {
+    json_int_t revision;
+    int kinds; /* of the keys; 0: the change does not concern the service */
+    int is_changed;
+    bool is_of_site;
+};
+
+static bool covers(struct texts scopes, struct bytes key)
+{
+    return scopes_cover(scopes.items, scopes.n, key);
+}
+
+static void add_key(
+    struct goal *g, const struct service_line *s, struct bytes key, int64_t revision)
+{
+    /* A service from the store follows whole layers, but sees only its own settings in them. */
+    struct bytes setting = s->from[0] != '\0' ? layered_key_parse(key).setting : key;
+
+    if (covers(s->keys, key) && covers(s->keys, setting)) {
+        g->revision = MAX(g->revision, (json_int_t)revision);
+        g->kinds |= covers(s->live, setting)                 ? KIND_LIVE
+            : covers(s->own, key) || covers(s->own, setting) ? KIND_OWN
+                                                             : KIND_SHARED;
+    }
+}
+
+/* Many hosts have the same scopes, and a change may have many keys. */
+static struct goal goal_of_keys(struct written_change *c, const struct service_line *s)
+{
+    _cleanup_free_ char *id = json_take_text(json_pack("[o, o, o, b, b]", texts_json(s->keys),
+        texts_json(s->live), texts_json(s->own), s->from[0] != '\0', s->is_of_first_release));
+    struct goal g = {0};
+
+    c->goals = c->goals != NULL ? c->goals : json_object();
+    if (json_unpack(json_object_get(c->goals, id), "[Iii]", &g.revision, &g.kinds, &g.is_changed) ==
+        0) {
+        return g;
+    }
+    for (size_t i = 0; i < c->changed.n; i++) {
+        add_key(&g, s, c->changed.entries[i].key, c->changed.entries[i].revision);
+    }
+    g.is_changed = g.kinds != 0;
+    /* The first release reports no put of the same value. */
+    for (size_t i = 0; i < c->unchanged.n; i++) {
+        add_key(&g, s, c->unchanged.entries[i].key,
+            s->is_of_first_release ? 0 : c->unchanged.entries[i].revision);
+    }
+    (void)json_object_set_new(c->goals, id, json_pack("[Iii]", g.revision, g.kinds, g.is_changed));
+    return g;
+}
+
+/* Each version puts a notice, which all services of the site follow. */
+static struct goal goal_of(
+    struct written_change *c, const struct verdict_host *host, const struct service_line *s)
+{
+    struct goal g = goal_of_keys(c, s);
+
+    if (host->is_in_site && s->from[0] != '\0') {
+        _cleanup_free_ char *name = xasprintf("%s/%s", s->from, s->name);
+
+        g = (struct goal){MAX(g.revision, (json_int_t)c->revision), KIND_SHARED,
+            g.is_changed || tree_find(&c->redefined, bytes_str(name)) != NULL, true};
+    }
+    return g;
+}
+
+/* ---- sets of files ---- */
+
+static bool is_in_keys(const struct tree *keys, const char *name)
+{
+    for (size_t i = 0; i < keys->n; i++) {
+        for (struct bytes rest = keys->entries[i].key; rest.len > 0;) {
+            if (bytes_is(bytes_cut(&rest, '/'), name)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool verdict_blames_left_out(
+    const struct tree *keys, const struct service_line *before, const struct reason *reason)
+{
+    const struct texts earlier = before != NULL ? before->reason.left_out : (struct texts){0};
+
+    for (size_t i = 0; i < reason->left_out.n; i++) {
+        const char *name = reason->left_out.items[i];
+
+        if (names_find((const char *const *)earlier.items, earlier.n, name) < 0 ||
+            is_in_keys(keys, name)) {
+            return true;
+        }
+    }
+    return reason->is_cut;
+}
+
+/* ---- services ---- */
+
+static const struct service_line *line_before(
+    const struct verdict_host *host, const struct service_line *s, bool *ret_is_known)
+{
+    const struct host_record *record = host->record_before(host->data, host->name);
+
+    *ret_is_known = record != NULL;
+    return host_record_service(record, s->name);
+}
+
+static bool has_arrived(const struct service_line *s, struct goal g)
+{
+    int taken = (s->has_live ? KIND_LIVE : 0) | (s->has_own ? KIND_OWN : 0);
+    bool has_some_files = s->state == SERVICE_RENDER_ERROR || s->state == SERVICE_MISSING_KEY;
+
+    /* In these states a service may have new files, and yet not run with all of them. */
+    if (s->state == SERVICE_WAITING || s->state == SERVICE_DOWN || s->state == SERVICE_UNHEALTHY ||
+        s->state == SERVICE_DENIED || s->state == SERVICE_NO_KEYS || s->state == SERVICE_PARTIAL ||
+        (g.is_of_site && s->state != SERVICE_OK)) {
+        return false;
+    }
+    if ((g.kinds & ~taken) == 0 && s->revision >= g.revision) {
+        return true;
+    }
+    return !s->is_redefined && s->rendered_revision >= g.revision &&
+        !(has_some_files && s->rendered_revision == s->revision);
+}
+
+/* No other host can prove a host's own value. */
+static bool has_new_own_value(
+    const struct written_change *c, const struct verdict_host *host, const struct service_line *s)
+{
+    for (size_t i = 0; i < c->changed.n; i++) {
+        struct layered_key key = layered_key_parse(c->changed.entries[i].key);
+
+        if (bytes_is(key.host, host->name) && covers(s->keys, key.setting)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* These failures may be older than the change. */
+static bool has_begun_with_change(
+    const struct written_change *c, const struct verdict_host *host, const struct service_line *s)
+{
+    bool is_known;
+    const struct service_line *before = line_before(host, s, &is_known);
+
+    if (s->state == SERVICE_PARTIAL) { /* a bad name must not fail each later change of the set */
+        return verdict_blames_left_out(&c->changed, before, &s->reason) ||
+            verdict_blames_left_out(&c->unchanged, before, &s->reason);
+    }
+    if (before == NULL) {
+        return is_known;
+    }
+    return before->state == SERVICE_OK &&
+        (s->state == SERVICE_WRITE_FAILED || has_new_own_value(c, host, s));
+}
+
+/* The failure is the outcome of the goal. has_tried: the service has had a cycle for the goal. */
+static enum arrival_state blame(const struct written_change *c, const struct verdict_host *host,
+    const struct service_line *s, bool has_tried)
+{
+    switch (s->state) {
+    case SERVICE_DOWN:
+    case SERVICE_UNHEALTHY:
+    case SERVICE_WRITE_FAILED:
+    case SERVICE_PARTIAL:
+        return !s->reason.is_host_defect && has_begun_with_change(c, host, s) ? ARRIVAL_REFUSED
+                                                                              : ARRIVAL_BROKEN;
+    case SERVICE_BROKEN:
+    case SERVICE_EDITED:
+    case SERVICE_CONFIG_ERROR:
+    case SERVICE_DENIED:
+    case SERVICE_NO_KEYS:
+        return ARRIVAL_BROKEN;
+    case SERVICE_HELD:
+        return ARRIVAL_HELD;
+    case SERVICE_SHRUNK:
+    case SERVICE_TOO_FEW:
+    case SERVICE_CHECK_FAILED:
+    case SERVICE_RELOAD_FAILED:
+    case SERVICE_VERIFY_FAILED:
+    case SERVICE_MISSING_KEY:
+    case SERVICE_RENDER_ERROR:
+    case SERVICE_UNKNOWN:
+        return has_tried ? ARRIVAL_REFUSED : ARRIVAL_HELD;
+    case SERVICE_OK:
+    case SERVICE_WAITING:
+    case SERVICE_QUEUED:
+    case SERVICE_RELOADING:
+        break;
+    }
+    return ARRIVAL_WAITING;
+}
+
+static enum arrival_state blame_in_first_release(const struct written_change *c,
+    const struct verdict_host *host, const struct service_line *s, bool is_unchanged)
+{
+    bool is_known;
+    const struct service_line *before = line_before(host, s, &is_known);
+    bool is_new = is_known && (before == NULL || before->since_ms != s->since_ms);
+    enum arrival_state state = blame(c, host, s, is_new);
+
+    return is_new || is_unchanged || state == ARRIVAL_BROKEN ? state : ARRIVAL_WAITING;
+}
+
+static enum arrival_state judge(const struct written_change *c, const struct verdict_host *host,
+    const struct service_line *s, struct goal g)
+{
+    bool is_unchanged = g.revision == 0, has_tried;
+
+    if (s->is_of_first_release && is_unchanged) {
+        g.revision = s->revision;
+    }
+    if (has_arrived(s, g)) {
+        return ARRIVAL_ARRIVED;
+    }
+    if (g.is_of_site && (s->state == SERVICE_CONFIG_ERROR || s->state == SERVICE_NO_KEYS)) {
+        return ARRIVAL_REFUSED;
+    }
+    /* A site brings its permissions, and the agent soon finds them. */
+    if (s->state == SERVICE_DENIED || s->state == SERVICE_NO_KEYS) {
+        return g.is_of_site ? ARRIVAL_WAITING : ARRIVAL_BROKEN;
+    }
+    if (s->state == SERVICE_OK || service_state_has(s->state, TRAIT_PENDING) ||
+        s->revision < g.revision) {
+        return ARRIVAL_WAITING;
+    }
+    if (s->is_of_first_release) {
+        return blame_in_first_release(c, host, s, is_unchanged);
+    }
+    has_tried = s->tried_revision >= MAX(g.revision, 1);
+    /* After a failure, live and own keys get a cycle of their own. */
+    return s->is_settled || (has_tried && (g.kinds & KIND_SHARED) != 0 && s->state != SERVICE_HELD)
+        ? blame(c, host, s, has_tried)
+        : ARRIVAL_WAITING;
+}
+
+struct service_verdict verdict_on_service(
+    struct written_change *c, const struct verdict_host *host, const struct service_line *line)
+{
+    struct goal g = goal_of(c, host, line);
+
+    if (g.kinds == 0) {
+        return (struct service_verdict){CONCERN_NONE, ARRIVAL_ARRIVED};
+    }
+    if (g.is_changed || !g.is_of_site || c->needs_all_services) {
+        return (struct service_verdict){
+            g.is_changed ? CONCERN_CHANGED : CONCERN_UNCHANGED, judge(c, host, line, g)};
+    }
+    /* These two states catch up at once. Without the wait, `decree hosts` could fail afterwards. */
+    return (struct service_verdict){CONCERN_BYSTANDER,
+        line->state == SERVICE_OK || line->state == SERVICE_DENIED ? judge(c, host, line, g)
+                                                                   : ARRIVAL_ARRIVED};
+}
+
+/* ---- hosts ---- */
+
+void verdict_deinit(struct verdict *v)
+{
+    free(v->service);
+    free(v->reason);
+    *v = (struct verdict){0};
+}
+
+static struct verdict by_host(enum arrival_state state, char *reason_consume)
+{
+    return (struct verdict){.is_concerned = true, .state = state, .reason = reason_consume};
+}
+
+struct verdict verdict_by_service(enum arrival_state state, const struct service_line *line)
+{
+    _cleanup_free_ char *sentence = reason_sentence(&line->reason, NULL);
+    bool is_earlier = state == ARRIVAL_WAITING && line->state != SERVICE_DENIED &&
+        !service_state_has(line->state, TRAIT_PENDING);
+    struct verdict v = {.is_concerned = true, .state = state, .service = xstrdup(line->name)};
+
+    if (line->state != SERVICE_OK) {
+        v.reason = xasprintf("%s%s%s%s",
+            is_earlier                     ? "until now "
+                : state == ARRIVAL_ARRIVED ? "not changed, but "
+                                           : "",
+            line->state_name, sentence[0] != '\0' ? ": " : "", sentence);
+    }
+    return v;
+}
+
+static struct verdict judge_site(const struct written_change *c, const struct host_record *r)
+{
+    if (r == NULL) {
+        return by_host(ARRIVAL_SILENT, xstrdup("its agent has never reported"));
+    }
+    if (!r->head.takes_site) {
+        return by_host(ARRIVAL_SILENT, xstrdup("its agent takes no services from the store"));
+    }
+    if (r->head.site_revision < c->revision) {
+        return by_host(ARRIVAL_WAITING, xstrdup("has not read the site yet"));
+    }
+    host_record_for_each (s, r) {
+        if (s->overrides[0] != '\0') {
+            return by_host(ARRIVAL_SILENT,
+                xasprintf("its local service %s overrides %s", s->name, s->overrides));
+        }
+    }
+    return by_host(ARRIVAL_ARRIVED, NULL);
+}
+
+struct verdict verdict_on_host(struct written_change *c, const struct verdict_host *host)
+{
+    const struct host_record *r = host->record;
+    struct verdict v = host->is_in_site ? judge_site(c, r) : (struct verdict){0};
+    /* Until the host has read the site, its lines describe the previous definitions. */
+    size_t n = r != NULL && v.state != ARRIVAL_WAITING ? r->n_services : 0;
+
+    for (size_t i = 0; i < n; i++) {
+        const struct service_line *line = &r->services[i];
+        struct service_verdict s = verdict_on_service(c, host, line);
+        bool is_noted = s.concern == CONCERN_BYSTANDER && v.state == ARRIVAL_ARRIVED &&
+            v.service == NULL && service_state_coarse(line->state) > HOST_BEHIND;
+
+        v.is_concerned = v.is_concerned || s.concern != CONCERN_NONE;
+        if (s.state > v.state || is_noted) {
+            verdict_deinit(&v);
+            v = verdict_by_service(s.state, line);
+        }
+    }
+    if (v.is_concerned && r != NULL && !host->is_alive) {
+        verdict_deinit(&v);
+        v = by_host(ARRIVAL_SILENT, xstrdup("no agent runs there"));
+    }
+    return v;
+}
