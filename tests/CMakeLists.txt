@@ -39,7 +39,7 @@ list(JOIN python_path ":" python_path)
 function(decree_integration_test name)
     decree_test(integration/${name} ${ARGN} NEEDS ${programs}
         ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin DECREE_RELEASE_BIN=${release_bin} PYTHONPATH=${python_path}
-        COMMAND sh -c "exec \"$@\" \${DECREE_CASE:+-k \"$DECREE_CASE\"}" sh ${python} -m unittest -v ${name})
+        COMMAND ${python} ${here}/integration/lib/run_cases.py ${name} ${CMAKE_BINARY_DIR}/skipped)
     set_tests_properties(integration/${name} PROPERTIES COST 10) # they take longest, so they begin first
 endfunction()
 

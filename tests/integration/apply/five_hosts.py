@@ -31,6 +31,17 @@ class FiveHosts(unittest.TestCase):
             host.run("cd /root\n" + commands("START.md", "echo 'services-from") + commands("START.md", "mkdir -p site"))
             await_greeting(host, "hello from first")
 
+    def nginx_mistakes_stay_on_one_host(self, first, webs, times):
+        """nginx takes the first mistake, ten times, and ignores the second."""
+        for listen in [str(port) for port in range(8090, 8100)] + ["127.0.0.1:8080"]:
+            before = times("/etc/nginx/conf.d/decree.conf")
+            done = first.run(f"sed -i 's/listen 8080/listen {listen}/' /root/site/web/templates/*; {APPLY}", check=False)
+            self.assertEqual(done.returncode, REFUSED, done.stdout)
+            first.run(f"sed -i 's/listen {listen}/listen 8080/' /root/site/web/templates/*; {APPLY}")
+            self.assertEqual(len(set(times("/etc/nginx/conf.d/decree.conf")) - set(before)), 1)
+            for web in webs:
+                self.assertIn(f"from {web.name}", first.run(f"curl -s {web.address}:8080").stdout)
+
     def test_one_apply_brings_up_all_hosts(self):
         with contextlib.ExitStack() as stack:
             first, lb, *webs = self.install(stack, "first", "lb1", "web1", "web2", "web3")
@@ -56,6 +67,7 @@ class FiveHosts(unittest.TestCase):
             def times(path):
                 return [web.run(f"stat -c %z {path}").stdout for web in webs]
 
+            self.nginx_mistakes_stay_on_one_host(first, webs, times)
             before = times("/etc/nginx/conf.d/decree.conf")
             done = first.run(f"sed -i s/listen/lisen/ /root/site/web/templates/nginx*; {APPLY}", check=False)
             self.assertEqual((done.returncode, times("/etc/nginx/conf.d/decree.conf")), (REFUSED, before))

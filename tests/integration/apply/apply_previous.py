@@ -1,0 +1,68 @@
+"""Agents and commands of the first release with sites, beside the present programs."""
+
+import json
+import os
+import pathlib
+import unittest
+from unittest import mock
+
+from cluster import until
+from releases import WITH_SITES, programs_of
+from site_lab import LIMIT_S, REFUSED, SiteLab
+
+
+def released(module):
+    """Within this context, the module runs the released programs."""
+    programs = programs_of(WITH_SITES)
+    return mock.patch(f"{module}.program", lambda name: os.path.join(programs, name))
+
+
+class Previous(unittest.TestCase):
+    def setUp(self):
+        self.lab = self.enterContext(SiteLab())
+
+    def refuse_and_correct(self, word):
+        lab, before = self.lab, self.lab.files()
+        lab.write({"values.yaml": "web/a: bad"})
+        self.assertIn("Nothing is written", lab.apply(code=REFUSED))
+        lab.write({"values.yaml": f"web/a: deadly-{word}"})
+        self.assertIn("reload-failed", lab.apply(code=REFUSED))
+        self.assertIn(f"deadly-{word}", lab.run("why"))
+        self.assertIn("held", lab.run("rollout", code=1))
+        self.assertEqual((lab.files(), sum(f"deadly-{word}" in seen for seen in lab.files("app.seen"))), (before, 1))
+        lab.write({"values.yaml": f"web/a: {word}"})
+        lab.apply("--strict")
+        self.assertEqual(lab.files(), [f"v1 {word}"] * len(before))
+
+    def restart(self, agent):
+        seen = self.lab.files("app.seen")
+        agent.stop()
+        agent.start("--services-from-store")
+        until(LIMIT_S, "all hosts are ok", lambda: self.lab.store.attempt("hosts").returncode == 0, 0.2)
+        self.assertEqual(self.lab.files("app.seen"), seen)
+
+    def test_a_fleet_is_upgraded_host_by_host_and_goes_back(self):
+        with released("secure"):
+            a, b = self.lab.join("a", "b")
+        self.lab.apply()
+        self.refuse_and_correct("old")
+        self.restart(a)
+        self.refuse_and_correct("mixed")
+        self.restart(b)
+        with released("cluster"):
+            self.refuse_and_correct("new")
+        with released("secure"):
+            self.restart(a)
+        self.refuse_and_correct("back")
+
+    def test_a_released_command_sees_an_unhealthy_service_as_down(self):
+        lab = self.lab
+        lab.join("a")
+        lab.write({"web/conf.d/app.conf": lab.service(
+            "app", more=f"verify = test ! -e {lab.folder}/dead\nverify_timeout = 1s\nverify_interval = 1s")})
+        lab.apply()
+        pathlib.Path(lab.folder, "dead").touch()
+        until(LIMIT_S, "it is unhealthy", lambda: "unhealthy" in lab.store.attempt("hosts").stdout, 0.2)
+        with released("cluster"):
+            hosts = json.loads(lab.run("hosts", "a", "-o", "json", code=1))["hosts"]
+        self.assertEqual(hosts[0]["state"], "down")
