@@ -8,8 +8,8 @@ decree_library(trial
 # Reads services and templates. Also for the `decree` command.
 decree_library(services
     SOURCES files/claims.c files/config_trust.c
-        config/confd_tree.c config/config_conflicts.c config/config_templates.c config/host_facts.c
-        config/service.c config/service_ini.c config/service_ini_names.c config/service_ini_site.c
+        config/confd_tree.c config/config_conflicts.c config/config_templates.c config/given_up.c
+        config/host_facts.c config/service.c config/service_ini.c config/service_ini_names.c config/service_ini_site.c
         config/service_scopes.c config/services_config.c config/toml.c
     LIBS decree_announce decree_hooks decree_templates decree_trial)
 # The agent knows the store only through the v3 protocol: nothing of store/ is linked here.
@@ -26,12 +26,13 @@ decree_library(agent
         site/host_site.c site/site_proposal.c site/site_read.c
         source/feed.c source/origins.c source/rights.c source/site_follower.c source/source.c
         source/store_link.c source/witness.c
-        change/change.c change/change_tests.c change/check_run.c change/file_job.c
+        change/change.c change/change_tests.c change/check_run.c change/file_job.c change/file_origin.c
         change/instance_check.c change/kept_values.c change/renderer.c change/runner.c
         change/service_command.c change/service_facts.c change/service_set.c change/shrink_guard.c
         change/sieve.c
         report/host_status.c report/pace.c report/reporter.c
-        plan/plan_files.c plan/plan_service.c plan/planner.c plan/why.c
+        plan/bystanders.c plan/canary.c plan/canary_link.c plan/plan_files.c plan/plan_service.c
+        plan/planner.c plan/proposal.c plan/why.c
         agent_life.c readiness.c signals.c
     LIBS decree_consul_mirror decree_fleet decree_notify decree_services
     PRIVATE_LIBS decree_cert resolv)

@@ -33,6 +33,7 @@ struct agent {
     struct program *program;     /* of exec mode, or NULL */
     struct reporter *reporter;   /* NULL with --once, and without a store */
     struct planner *planner;     /* likewise */
+    struct canary *canary;       /* likewise */
     int exit_code;
 };
 
@@ -41,6 +42,7 @@ struct agent {
 static void stop_if_idle(struct agent *a)
 {
     if (a->state == AGENT_STOPPING && list_empty(&a->services.entries) && a->reporter == NULL &&
+        !canary_is_busy(a->canary) &&
         (a->program == NULL || program_is_unstarted(a->program) || program_has_ended(a->program))) {
         a->state = AGENT_STOPPED;
         uv_stop(&a->loop);
@@ -57,7 +59,10 @@ static void on_reporter_stopped(void *data)
 
 static void on_stop_limit(uv_timer_t *timer)
 {
-    service_set_abandon(&((struct agent *)timer->data)->services);
+    struct agent *a = timer->data;
+
+    canary_abandon(a->canary);
+    service_set_abandon(&a->services);
 }
 
 /* Leaves the program of exec mode running. */
@@ -69,6 +74,7 @@ static void stop(struct agent *a)
     (void)uv_timer_stop(&a->interval_timer);
     source_stop(a->source);
     a->planner = planner_free(a->planner);
+    canary_stop(a->canary);
     service_set_stop(&a->services);
     if (a->reporter != NULL) {
         reporter_stop(a->reporter, on_reporter_stopped, a);
@@ -323,7 +329,6 @@ static void start_services(struct agent *a)
     service_set_init(&a->services);
     if (!o->once && agent_uses_store(o)) {
         a->reporter = reporter_new(&a->loop, client, o->name, describe_host, on_lease, a);
-        a->planner = planner_new(&a->services, a->reporter);
         env->announcer = announcer_new(&a->loop, client, o->name, o->address);
         env->rollouts = rollouts_new(&(struct rollouts_env){.loop = &a->loop,
             .client = client,
@@ -331,6 +336,8 @@ static void start_services(struct agent *a)
             .groups_fd = a->dir.groups_fd,
             .reach = source_reach,
             .data = a->source});
+        a->canary = canary_new(&a->services, a->reporter);
+        a->planner = planner_new(&a->services, a->reporter, a->canary);
     }
 }
 
@@ -359,6 +366,9 @@ static int start(struct agent *a, struct err *reterr)
         c.n_faults, a->o->conf_dir, v3_client_endpoint(source_client(a->source)));
     notify_ready();
     service_set_configure(&a->services, &c);
+    if (a->canary != NULL) {
+        canary_recover(a->canary);
+    }
     return 0;
 }
 
@@ -428,6 +438,7 @@ int agent_run(const struct agent_options *o)
         run(&a);
     }
     close_handles(&a);
+    (void)canary_free(a.canary);
     source_free(a.source);
     state_dir_close(&a.dir);
     if (rc == 0) {

@@ -182,11 +182,12 @@ static void add_working(struct arrivals *a, const struct arrival_host *h, json_t
     }
 }
 
-/* An unchanged service is lost only if it has worked at the write. */
+/* Beside a change, an unchanged service is lost only if it has worked at the write. */
 static const struct service_line *find_lost(
     struct arrivals *a, const struct arrival_host *h, const json_t *working)
 {
     const struct verdict_host host = to_judge(a, h);
+    bool is_repeated = a->change->changed.n == 0 && a->change->redefined.n == 0;
 
     for (size_t i = 0; i < h->record->n_services; i++) {
         const struct service_line *line = &h->record->services[i], *before;
@@ -197,7 +198,8 @@ static const struct service_line *find_lost(
             continue;
         }
         before = host_record_service(record_before(a, h->name), line->name);
-        if (v.concern == CONCERN_CHANGED || (before != NULL && before->state == SERVICE_OK)) {
+        if (v.concern == CONCERN_CHANGED || is_repeated ||
+            (before != NULL && before->state == SERVICE_OK)) {
             return line;
         }
     }

@@ -1,6 +1,7 @@
 /* Readers copy each text into an arena, so a record needs no JSON once it is read. */
 #include "fleet_json.h"
 
+#include "base64.h"
 static char *copy_text(struct arena *a, const json_t *string)
 {
     size_t size = json_string_length(string) + 1;
@@ -91,4 +92,26 @@ char *json_take_text(json_t *json_consume)
     }
     json_decref(json_consume);
     return text;
+}
+
+bool texts_have(struct texts texts, const char *text)
+{
+    return names_find((const char *const *)texts.items, texts.n, text) >= 0;
+}
+
+struct bytes field_bytes(struct arena *a, const json_t *object, const char *name)
+{
+    _cleanup_strbuf_ struct strbuf bytes = {0};
+
+    return base64_decode(&bytes, bytes_str(field_text(a, object, name))) >= 0
+        ? arena_copy(a, strbuf_bytes(&bytes))
+        : (struct bytes){0};
+}
+
+json_t *bytes_json(struct bytes bytes)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    base64_encode(&text, bytes);
+    return json_string_nocheck(strbuf_cstr(&text));
 }

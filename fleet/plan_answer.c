@@ -2,7 +2,6 @@
  * "diff_key" and "note". Keys are in base64. A stolen host may write any bytes. */
 #include "plan_answer.h"
 
-#include "base64.h"
 #include "shell_word.h"
 
 enum {
@@ -15,13 +14,15 @@ const char *const plan_result_names[PLAN_RESULTS] = {
 
 /* ---- reading ---- */
 
-static struct bytes read_key(struct arena *a, const json_t *object)
+static struct plan_canary read_canary(struct arena *a, const json_t *json)
 {
-    _cleanup_strbuf_ struct strbuf key = {0};
-
-    return base64_decode(&key, bytes_str(field_text(a, object, "diff_key"))) >= 0
-        ? arena_copy(a, strbuf_bytes(&key))
-        : (struct bytes){0};
+    return (struct plan_canary){.group = json != NULL ? field_text(a, json, "group") : NULL,
+        .order = field_text(a, json, "order"),
+        .branches = field_count(json, "branches"),
+        .settle_ms = field_count(json, "settle_ms"),
+        .has_own_change = field_flag(json, "own"),
+        .is_exempt = field_flag(json, "exempt"),
+        .is_shrunk = field_flag(json, "shrunk")};
 }
 
 static struct plan_line read_line(struct arena *a, const json_t *json)
@@ -41,7 +42,8 @@ static struct plan_line read_line(struct arena *a, const json_t *json)
         .n_files = field_count(json, "n_files"),
         .n_added = field_count(json, "added"),
         .n_removed = field_count(json, "removed"),
-        .diff_key = read_key(a, json)};
+        .diff_key = field_bytes(a, json, "diff_key"),
+        .canary = read_canary(a, json_object_get(json, "canary"))};
 }
 
 struct plan_answer plan_answer_parse(struct bytes text)
@@ -51,7 +53,7 @@ struct plan_answer plan_answer_parse(struct bytes text)
     struct plan_answer a = {.number = field_count(json, "plan"),
         .is_to_why = json_object_get(json, "diff_key") != NULL};
 
-    a.output_key = read_key(&a.memory, json);
+    a.output_key = field_bytes(&a.memory, json, "diff_key");
     a.note = field_text(&a.memory, json, "note");
     if (!json_is_array(lines) || json_array_size(lines) > LINES_MAX) {
         LIST_ADD(a.lines, a.n_lines) =
@@ -91,12 +93,16 @@ char *plan_line_note(const struct plan_line *line, const char *host)
         : TAKE_PTR(sentence);
 }
 
-static json_t *key_json(struct bytes key)
+static json_t *canary_json(const struct plan_canary *c)
 {
-    _cleanup_strbuf_ struct strbuf text = {0};
+    json_t *json = json_pack("{s:o, s:I, s:I}", "group", text_json(c->group), "branches",
+        (json_int_t)c->branches, "settle_ms", (json_int_t)c->settle_ms);
 
-    base64_encode(&text, key);
-    return json_string_nocheck(strbuf_cstr(&text));
+    field_set_text(json, "order", c->order);
+    field_set_flag(json, "own", c->has_own_change);
+    field_set_flag(json, "exempt", c->is_exempt);
+    field_set_flag(json, "shrunk", c->is_shrunk);
+    return json;
 }
 
 json_t *plan_line_json(const struct plan_line *line, const char *host)
@@ -108,10 +114,13 @@ json_t *plan_line_json(const struct plan_line *line, const char *host)
         "reload", has_service ? text_json(line->reload) : NULL, "broken",
         line->control != PLAN_CONTROL_NONE ? json_boolean(line->control == PLAN_CONTROL_FAILED)
                                            : NULL,
-        "diff_key", line->diff_key.len > 0 ? key_json(line->diff_key) : NULL);
+        "diff_key", line->diff_key.len > 0 ? bytes_json(line->diff_key) : NULL);
 
     reason_write(&line->reason, json, "note");
     field_set_text(json, "note", note);
+    if (line->canary.group != NULL) {
+        (void)json_object_set_new(json, "canary", canary_json(&line->canary));
+    }
     if (line->is_compared) {
         (void)json_object_update_new(json,
             json_pack("{s:o, s:I, s:I, s:I}", "files", texts_json(line->files), "n_files",
@@ -147,5 +156,5 @@ char *plan_answer_format(const struct plan_answer_writer *w, int64_t number)
 char *plan_answer_format_why(int64_t number, struct bytes output_key, const char *note)
 {
     return json_take_text(json_pack("{s:I, s:s*, s:o}", "plan", (json_int_t)number, "note", note,
-        "diff_key", key_json(output_key)));
+        "diff_key", bytes_json(output_key)));
 }

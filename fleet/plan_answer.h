@@ -25,6 +25,17 @@ static inline bool plan_result_agrees(enum plan_result result)
 /* The failed check has run again with the present files. */
 enum plan_control { PLAN_CONTROL_NONE, PLAN_CONTROL_PASSED, PLAN_CONTROL_FAILED };
 
+/* What the choice of canaries needs to know of a service from the store. */
+struct plan_canary {
+    const char *group; /* NULL: the service cannot be a canary, or its agent knows none */
+    const char *order; /* the label */
+    int64_t branches;  /* a digest of the way through its templates, never of values */
+    int64_t settle_ms;
+    bool has_own_change; /* it reads a changed key that no other host has */
+    bool is_exempt;      /* rollout = all */
+    bool is_shrunk;
+};
+
 /* A service that would change. All is borrowed; texts are as in struct reason. */
 struct plan_line {
     const char *service; /* "": the line concerns the whole host */
@@ -36,6 +47,7 @@ struct plan_line {
     struct texts files; /* the first of the changed files */
     int64_t n_files, n_added, n_removed;
     struct bytes diff_key; /* below PLAN_DIFFS; may be empty */
+    struct plan_canary canary;
 };
 
 struct plan_answer {

@@ -112,8 +112,7 @@ bool verdict_blames_left_out(
     for (size_t i = 0; i < reason->left_out.n; i++) {
         const char *name = reason->left_out.items[i];
 
-        if (names_find((const char *const *)earlier.items, earlier.n, name) < 0 ||
-            is_in_keys(keys, name)) {
+        if (!texts_have(earlier, name) || is_in_keys(keys, name)) {
             return true;
         }
     }

@@ -49,6 +49,14 @@ static enum flow walk_action(struct render *r, const struct value *dot, const st
 
 /* ---- branches ---- */
 
+static bool note_branch(const struct render *r, const struct node *n, bool is_taken)
+{
+    if (r->env->branch != NULL) {
+        r->env->branch(r->env->data, n->pos, is_taken);
+    }
+    return is_taken;
+}
+
 /* if and with. The loop follows the chain of `else if` and `else with`. */
 static enum flow walk_branch(struct render *r, const struct value *dot, const struct node *n)
 {
@@ -61,7 +69,7 @@ static enum flow walk_branch(struct render *r, const struct value *dot, const st
 
         if (!eval_pipe(r, dot, b->pipe, &v)) {
             flow = FLOW_FAILED;
-        } else if (value_truth(&v)) {
+        } else if (note_branch(r, n, value_truth(&v))) {
             flow = walk_list(r, n->kind == NODE_WITH ? &v : dot, &b->list);
         } else if (b->else_chained) {
             n = b->else_list.first;
@@ -124,7 +132,7 @@ static enum flow walk_elements(
         (void)render_fail(r, "range takes a list or a map, got %s", value_type_name(v->type));
         return FLOW_FAILED;
     }
-    if (count == 0) {
+    if (!note_branch(r, n, count > 0)) {
         return walk_list(r, dot, &n->u.branch.else_list);
     }
     for (int64_t i = 0; i < count && flow == FLOW_NEXT; i++) {

@@ -82,6 +82,8 @@ struct template_env {
     /* Reports a read, whether the key exists or not: the output depends on this key, or (is_prefix)
      * on all keys with this prefix. May be NULL. */
     void (*read)(void *data, struct bytes key, bool is_prefix);
+    /* Reports the way at an `if`, `with` or `range`, by its offset in the source. May be NULL. */
+    void (*branch)(void *data, size_t pos, bool is_taken);
     /* Whether the template may read the key, for the error of a missing key. NULL: always. */
     bool (*may_read)(void *data, struct bytes key);
     /* An error names a missing key only if the template spells it out: a built name may contain a

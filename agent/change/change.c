@@ -10,8 +10,8 @@
 #include <errno.h>
 #include <fcntl.h>
 
-#include "crc32c.h"
-#include "file.h"
+#include "file_origin.h"
+#include "given_up.h"
 
 /* ---- directories ---- */
 
@@ -99,9 +99,11 @@ static int recover(struct change *c, struct err *reterr)
 
 /* ---- what differs ---- */
 
-static bool is_set(const struct service *s, const char *name)
+static bool is_set(const struct change *c, const char *name)
 {
-    for (size_t i = 0; i < s->n_files; i++) {
+    const struct service *s = c->s;
+
+    for (size_t i = 0; i < s->n_files && !c->is_retired; i++) {
         if (s->files[i].each != NULL && strcmp(s->files[i].name, name) == 0) {
             return true;
         }
@@ -109,7 +111,7 @@ static bool is_set(const struct service *s, const char *name)
     return false;
 }
 
-/* Appends the files without a key in their set. Both lists are sorted. */
+/* Appends the files without a key in their set, and given-up files. Both lists are sorted. */
 static void add_removed(struct change *c)
 {
     size_t n = c->n, at = 0;
@@ -120,10 +122,16 @@ static void add_removed(struct change *c)
         while (at < n && strcmp(c->files[at].dest, f->dest) < 0) {
             at++;
         }
-        if (is_set(c->s, f->set) && (at == n || strcmp(c->files[at].dest, f->dest) != 0)) {
+        if (at < n && strcmp(c->files[at].dest, f->dest) == 0) {
+            continue;
+        }
+        if (is_set(c, f->set) || given_up_has(c->given_up, GIVEN_UP_FILE, f->dest)) {
             c->files = xreallocarray(c->files, c->n + 1, sizeof(*c->files));
-            c->files[c->n++] =
-                (struct change_file){.dest = f->dest, .set = f->set, .is_lost = true};
+            c->files[c->n++] = (struct change_file){.dest = f->dest,
+                .set = f->set,
+                .attrs = {(mode_t)-1, (uid_t)-1, (gid_t)-1},
+                .is_lost = true,
+                .is_given_up = !is_set(c, f->set)};
         }
     }
 }
@@ -140,6 +148,9 @@ static int look(struct change *c, struct change_file *f, struct err *reterr)
         return 0;
     }
     f->dir = (size_t)MAX(dir, 0);
+    if (!f->is_lost) {
+        file_origin_restore_attrs(c, f);
+    }
     rc = dir >= 0 ? place_look(&c->dirs[dir], f->dest, f->attrs.uid, &f->now, &bytes, reterr) : dir;
     if (f->is_secret && f->attrs.mode == (mode_t)-1 && !(f->now.is_file && f->now.is_trusted)) {
         f->attrs.mode = file_attrs_private.mode;
@@ -152,6 +163,10 @@ static int look(struct change *c, struct change_file *f, struct err *reterr)
     }
     f->is_edited = left != NULL && (!f->now.is_file || f->now.digest != left->digest);
     f->lines_before = f->is_edited ? left->lines : f->now.lines;
+    if (f->is_given_up) {
+        file_origin_give_up(c, f, strbuf_bytes(&bytes));
+        return 0;
+    }
     if (f->is_lost) {
         f->kind = f->now.exists ? CHANGE_REMOVE : CHANGE_NONE;
         return 0;
@@ -165,6 +180,9 @@ static int look(struct change *c, struct change_file *f, struct err *reterr)
     f->kind = !f->now.exists                                               ? CHANGE_CREATE
         : f->now.is_trusted && bytes_eq(strbuf_bytes(&bytes), f->contents) ? CHANGE_NONE
                                                                            : CHANGE_REPLACE;
+    f->is_rewritten = c->is_proposed && f->kind == CHANGE_NONE &&
+        (c->has_new_commands || !place_attrs_match(&f->now, &f->attrs));
+    f->kind = f->is_rewritten ? CHANGE_REPLACE : f->kind;
     return 0;
 }
 
@@ -194,9 +212,9 @@ static void sum_up(struct change *c)
         /* A missing file is no edit: /run is empty after a reboot. */
         c->only_drift = c->only_drift &&
             (f->kind == CHANGE_NONE ||
-                (f->kind == CHANGE_REPLACE && left != NULL &&
+                (f->kind == CHANGE_REPLACE && left != NULL && !f->is_lost && !f->is_rewritten &&
                     (c->is_look || left->digest == f->digest)));
-        differs_from_record = differs_from_record || f->is_edited;
+        differs_from_record = differs_from_record || (f->is_edited && !f->is_given_up);
     }
     c->only_drift = c->only_drift && c->n_changed > 0;
     append_command(&all, &c->s->check);
@@ -266,12 +284,16 @@ static int remember(struct change *c, bool is_owed, struct err *reterr)
     for (size_t i = 0; i < c->n; i++) {
         const struct change_file *f = &c->files[i];
         const struct record_file *old = f->is_left_out ? service_record_find(r, f->dest) : NULL;
+        const struct file_past past = file_origin_note(c, f);
 
         if (old != NULL) {
             service_record_add_file(&next, f->dest, f->set, old->digest, old->lines);
         } else if (!f->is_lost && !f->is_left_out) {
             service_record_add_file(&next, f->dest, f->set, f->digest, f->lines);
+        } else {
+            continue;
         }
+        next.files[next.n_files - 1].past = past;
     }
     add_moves(c, &next);
     next.is_decided = true;
@@ -297,8 +319,10 @@ static int finish_same(struct change *c, struct err *reterr)
     for (size_t i = 0; i < c->n && rc == 0; i++) {
         struct change_file *f = &c->files[i];
 
-        is_known = is_known && !f->is_edited && is_remembered(c, f);
-        if (f->now.is_file && !f->is_left_out && !place_attrs_match(&f->now, &f->attrs)) {
+        is_known = is_known && !f->is_edited && !f->is_given_up && is_remembered(c, f) &&
+            file_origin_is_noted(c, f);
+        if (f->now.is_file && !f->is_left_out && !f->is_lost &&
+            !place_attrs_match(&f->now, &f->attrs)) {
             rc = place_rewrite(&c->dirs[f->dir], f->dest, f->contents, &f->attrs, &f->now, reterr);
             is_known = is_known && f->digest == digest_of(f->contents);
             f->digest = digest_of(f->contents);
@@ -449,7 +473,8 @@ int change_swap(struct change *c, struct err *reterr)
     }
     add_moves(c, r);
     if (rc == 0) {
-        rc = service_record_save(c->services_fd, c->s->name, r, c->n_changed > 1, reterr);
+        rc = service_record_save(
+            c->services_fd, c->s->name, r, c->n_changed > 1 || c->is_canary, reterr);
     }
     rc = rc == 0 ? exchange_all(c, false, reterr) : rc;
     service_record_clear_moves(r);
@@ -467,13 +492,11 @@ int change_restore(struct change *c, struct err *reterr)
 
 /* ---- the end ---- */
 
-/* The previous file waits under the hidden name. Keeps a copy, under a name that leaves room for
- * the name of its stage. */
+/* The previous file waits under the hidden name. Keeps a copy. */
 static void keep_replaced(const struct change *c, struct change_file *f)
 {
     _cleanup_strbuf_ struct strbuf bytes = {0};
-    char *name =
-        xasprintf("%08x-%.200s", crc32c(0, f->dest, strlen(f->dest)), strrchr(f->dest, '/') + 1);
+    char *name = file_copy_name(f->dest);
 
     if (place_read_hidden(&c->dirs[f->dir], f->dest, &bytes) == 0 &&
         file_replace_at(c->replaced_fd, name, strbuf_bytes(&bytes), &file_attrs_private, NULL) ==
@@ -551,7 +574,9 @@ void change_deinit(struct change *c)
     for (size_t i = 0; i < c->n; i++) {
         free(c->files[i].stage_path);
         free(c->files[i].kept_as);
+        strbuf_deinit(&c->files[i].first);
     }
+    buf_unref(c->given_up);
     free(c->files);
     for (size_t i = c->n_dirs; i > 0; i--) {
         place_dir_unmake(&c->dirs[i - 1]);

@@ -46,8 +46,14 @@ struct change_file {
     char *kept_as; /* owned; by change_accept: a file of somebody else was replaced, and is kept in
                       STATEDIR/replaced under this name */
 
+    bool is_lost;     /* the service no longer has it: a set has lost its key, or ... */
+    bool is_given_up; /* ... the site gives it up */
+    bool is_kept;     /* it is given up, but edited or of unknown origin, and so stays */
+
     /* Private. */
-    bool is_lost; /* the set has lost the file's key */
+    bool is_rewritten;   /* only because of is_proposed */
+    unsigned set_attrs;  /* by the service */
+    struct strbuf first; /* the contents of a restored file */
     size_t dir;
     uint64_t digest; /* of contents */
     struct stat staged;
@@ -59,6 +65,7 @@ struct change {
     const struct service *s;      /* borrowed: its name, its sets and whether it has commands */
     struct change_file *files;    /* owned, sorted by dest; change_stage appends files to remove */
     size_t n;
+    struct buf *given_up;   /* a reference, or NULL */
     struct digest_id stamp; /* of the files; empty if they have none */
     int64_t revision;     /* of the store, from which the files were rendered */
     bool is_stale;        /* rendered from what is remembered of the store */
@@ -66,6 +73,10 @@ struct change {
     bool repairs_drift;   /* edits by hand are replaced, although no value has changed */
     bool needs_turn;      /* new contents are only compared, not staged */
     bool stays_staged;    /* even without a check, another step precedes the swap */
+    bool is_proposed;     /* by a version: another owner or mode counts as a change ... */
+    bool has_new_commands; /* ... and with this, each file does */
+    bool is_retired;       /* the service has no sets any more */
+    bool is_canary;        /* the swap may have to be undone much later, also after a power cut */
     bool is_look; /* no value has changed: each difference is an edit, or comes from a template that
                      shows the time */
     uint64_t taken_ms; /* wall time at which the service took the files that stay */
@@ -96,7 +107,8 @@ enum {
 
 /* Finishes or undoes a change after a crash, compares each file, and writes new contents beside
  * their destinations, synced. A file of a set that is not listed any more is appended as
- * CHANGE_REMOVE, if the agent has written it and its set is still configured. Returns an enum
+ * CHANGE_REMOVE, if the agent has written it and its set is still configured; given-up files are
+ * appended too. Returns an enum
  * above, or -errno with a text that says what to do; nothing is staged then. */
 int change_stage(struct change *c, struct err *reterr);
 /* Finds the same as change_stage, but writes nothing. So it may run beside a real change. */

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "argv.h"
+
 enum {
     SHRINK_LINES_MIN = 10, /* shorter files lose a large share of their lines in normal use */
     SHRINK_FILES_MIN = 2,  /* a set may lose its only file, but not several at once */
@@ -48,7 +50,7 @@ bool change_is_shrunk(const struct change *c, const struct rendered *r, struct e
         /* The first file of a service often replaces a long example of the distribution. */
         bool is_ours = service_record_find(&c->record, f->dest) != NULL;
 
-        if (f->kind == CHANGE_REPLACE &&
+        if (f->kind == CHANGE_REPLACE && !f->is_given_up &&
             (is_emptied ||
                 (is_ours &&
                     (shrinks(f->lines_before, f->lines, percent) ||
@@ -57,7 +59,7 @@ bool change_is_shrunk(const struct change *c, const struct rendered *r, struct e
 
             return refuse_shrunk(reterr, what, f->lines_before, f->lines);
         }
-        removed += f->kind == CHANGE_REMOVE;
+        removed += f->kind == CHANGE_REMOVE && !f->is_given_up;
     }
     if ((removed >= SHRINK_FILES_MIN && removed == c->n) ||
         shrinks(c->n, c->n - removed, percent)) {
@@ -76,15 +78,6 @@ bool command_names_src(const struct command *c)
     return false;
 }
 
-static bool same_words(char *const *a, char *const *b)
-{
-    while (*a != NULL && *b != NULL && strcmp(*a, *b) == 0) {
-        a++;
-        b++;
-    }
-    return *a == *b;
-}
-
 const struct command *change_check_of(
     const struct change *change, const struct rendered *r, size_t index)
 {
@@ -96,7 +89,7 @@ const struct command *change_check_of(
     }
     for (size_t i = 0; i < index && !command_names_src(c); i++) {
         if (files[i].file->check.argv != NULL && change->files[i].kind != CHANGE_NONE &&
-            same_words(files[i].file->check.argv, c->argv)) {
+            argv_equal(files[i].file->check.argv, c->argv)) {
             return NULL;
         }
     }
@@ -140,10 +133,33 @@ struct change change_of(
         .replaced_fd = dir->replaced_fd,
         .s = s,
         .files = xcalloc(r->n + 1, sizeof(*c.files)),
+        .given_up = s->given_up != NULL ? buf_ref(s->given_up) : NULL,
         .stamp = r->stamp};
 
     for (size_t i = 0; i < r->n; i++) {
         c.files[c.n++] = change_file_of(&r->files[i]);
     }
     return c;
+}
+
+void change_retire(struct change *c, struct buf *given_up)
+{
+    c->is_retired = true;
+    (void)buf_unref(c->given_up);
+    c->given_up = given_up != NULL ? buf_ref(given_up) : NULL;
+}
+
+char *change_describe_kept(const struct change *c)
+{
+    const char *first = NULL;
+    size_t n = 0;
+
+    for (size_t i = 0; i < c->n; i++) {
+        first = first == NULL && c->files[i].is_kept ? c->files[i].dest : first;
+        n += c->files[i].is_kept;
+    }
+    return n == 0 ? NULL
+                  : xasprintf("keeps %s%s: it was edited, or the host does not know what was there "
+                              "before; remove it by hand",
+                        first, n > 1 ? " and more" : "");
 }

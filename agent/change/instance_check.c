@@ -15,7 +15,8 @@ static void on_result(void *data, enum catalog_status status, const char *output
 bool instance_check_start(
     struct instance_check *c, const struct announce_spec *spec, uint64_t timeout_ms)
 {
-    c->url = c->url != NULL ? c->url : announcer_check_url(c->announcer, spec);
+    free(c->url);
+    c->url = announcer_check_url(c->announcer, spec);
     if (c->url != NULL) {
         c->probe = announcer_probe(c->announcer,
             &(struct health_probe_spec){

@@ -10,7 +10,7 @@ struct instance_check {
     struct announcer *announcer;
     void (*done)(struct instance_check *c, const char *cause);
 
-    char *url; /* owned; stays the same during a change */
+    char *url; /* owned */
     struct health_probe *probe;
 };
 

@@ -131,6 +131,10 @@ static bool grow(struct renderer *r, const struct render_request *q)
 {
     const struct service_scopes *wanted = &r->reads.wanted;
 
+    if (r->feed->feeds->given != NULL) {
+        finding_setf(&r->failure, SERVICE_WAITING, NULL, "its templates name further keys");
+        return false;
+    }
     if (r->n_passes >= PASSES_MAX || !service_grow(q->s, wanted->scopes, wanted->n)) {
         finding_setf(&r->failure, SERVICE_RENDER_ERROR, NULL,
             "the templates name keys in more than %d directories, or find them in more than %d "

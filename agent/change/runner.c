@@ -35,6 +35,9 @@ struct runner {
     struct service *kept;   /* has the templates of the kept values; or NULL */
     char *cohort;           /* owned */
     struct rollout *rollout;
+    const struct canary_order *order; /* NULL unless it runs a proposal */
+    bool is_retired, will_retire;
+    struct buf *given_up; /* a reference, for a retirement; or NULL */
 
     struct feed feed;
     struct feed_values values;        /* of the last read */
@@ -44,6 +47,7 @@ struct runner {
     struct file_job job;
     struct check_run checks;
     struct service_command command, recheck;
+    struct cycle_action deferred; /* a verify that waits for the end of the recheck */
     struct instance_check instance;
     struct shrink_guard shrink;
     char *refusal;          /* owned; for the job */
@@ -64,6 +68,7 @@ static void step_by(struct runner *r, enum cycle_event_kind kind)
 static struct cycle_facts facts_of(const struct runner *r)
 {
     const struct runner_env *env = r->env;
+    const struct host_site *site = site_follower_site(env->feeds->site);
     struct cycle_facts f = service_facts(r->s, r->feed.s, r->former);
 
     f.now_ms = clock_boot_ms();
@@ -77,11 +82,27 @@ static struct cycle_facts facts_of(const struct runner *r)
     f.reads_paths = r->renderer.reads.paths.len > 0;
     f.is_once = env->is_once;
     f.leftover = &r->renderer.leftover;
-    if (env->is_once) {
+    f.is_redefined = r->next != NULL;
+    f.is_lent = feed_is_lent(&r->feed);
+    f.proof = host_site_proof(site, r->s, env->host);
+    f.defined_at = r->s->group != NULL ? site->written_revision : 0;
+    if (r->order != NULL) {
+        f.is_canary = f.is_awaited = true;
+        f.insists = r->order->insists;
+    }
+    if (r->order != NULL ? r->order->is_revert : r->cycle.values.wish.is_revert) {
+        f.settle_ms = 0;
+    }
+    if (r->is_retired) {
+        f.is_retired = true;
+        f.has_check = f.has_verify = f.has_instance = f.has_live_keys = false;
+    }
+    if (env->is_once || r->order != NULL) {
         f.recheck_ms = 0;
     }
     /* As in consul-template, first files do not wait. */
-    if (env->is_once || (r->feed.s->is_confd && r->times.file_changed_ms == 0)) {
+    if (env->is_once || r->order != NULL ||
+        (r->feed.s->is_confd && r->times.file_changed_ms == 0)) {
         f.quiet_min_ms = 0;
     }
     return f;
@@ -225,7 +246,7 @@ static void set_reference(struct service **slot, const struct service *s)
 
 static bool keeps_values(const struct runner *r)
 {
-    return r->rollout != NULL || (r->env->rollouts != NULL && r->s->live.n > 0);
+    return r->rollout != NULL || (r->env->rollouts != NULL && r->s->live.n > 0 && !r->is_retired);
 }
 
 static void adopt_values(struct runner *r)
@@ -255,7 +276,8 @@ static void configure(struct runner *r)
     }
     free(r->cohort);
     r->cohort = service_group(r->s);
-    r->rollout = rollout_configure(r->env->rollouts, r->rollout, r->s, &handler, r);
+    r->rollout = r->is_retired ? rollout_leave(r->rollout)
+                               : rollout_configure(r->env->rollouts, r->rollout, r->s, &handler, r);
     shrink_guard_end(&r->shrink);
     if (keeps_values(r)) {
         adopt_values(r);
@@ -271,6 +293,7 @@ static void configure(struct runner *r)
 static void begin(struct runner *r)
 {
     if (r->next != NULL) {
+        r->is_retired = r->will_retire;
         if (r->former == NULL && r->next->group != NULL) {
             r->former = service_ref(r->s);
         }
@@ -289,6 +312,12 @@ static void begin(struct runner *r)
 /* *ret_newest is the caller's. */
 static bool read_values(struct runner *r, struct cycle_event *ret, struct inputs **ret_newest)
 {
+    if (r->is_retired) {
+        r->values.is_stale = false;
+        ret->ok = !feed_is_lent(&r->feed);
+        ret->read.revision = MAX(r->cycle.revision, INT64_C(1));
+        return true;
+    }
     ret->ok = feed_values(&r->feed, &r->values);
     if (!ret->ok) {
         return !renderer_narrow(&r->renderer, r->s, clock_boot_ms(), &ret->read.again_ms);
@@ -305,8 +334,13 @@ static bool render(struct runner *r, const struct cycle_action *a, struct cycle_
     const struct cycle_values *v = &r->cycle.values;
     const struct render_request q = {r->s, r->kept, r->values, a->wanted, v->newest, v->kept,
         a->is_local, r->env->preview != NULL};
-    bool is_done = renderer_start(&r->renderer, &q, ret);
+    bool is_done;
 
+    if (r->is_retired) {
+        renderer_release(&r->renderer);
+        return ret->ok = true;
+    }
+    is_done = renderer_start(&r->renderer, &q, ret);
     if (is_done && ret->ok && q.is_shown) {
         r->env->preview(r->data, &r->renderer.files);
     }
@@ -334,18 +368,29 @@ static bool has_other_files(struct runner *r)
 static void stage(struct runner *r, const struct cycle_action *a)
 {
     const struct rendered *files = &r->renderer.files;
+    const struct cycle_facts facts = facts_of(r);
+    /* Without a rollout, nothing else tells the guard of a revert. */
+    bool is_revert =
+        facts.proof != NULL && facts.proof->is_revert && r->feed.revision <= facts.proof->revision;
     struct change *c = &r->job.change;
 
     change_deinit(c);
     *c = change_of(r->s, files, r->env->dir);
     c->revision = r->cycle.revision;
     c->is_stale = r->values.is_stale;
-    c->retries_refused = a->retries_refused;
+    c->retries_refused = a->retries_refused || facts.is_canary;
+    c->is_canary = facts.is_canary;
+    c->is_proposed = facts.is_canary && (r->former == NULL || !service_equal(r->former, r->s));
+    c->has_new_commands =
+        c->is_proposed && (r->former == NULL || !service_acts_alike(r->former, r->s));
+    if (r->is_retired) {
+        change_retire(c, r->given_up);
+    }
     c->needs_turn = a->needs_turn;
-    c->stays_staged = r->rollout != NULL || facts_of(r).has_instance;
+    c->stays_staged = r->rollout != NULL || facts.has_instance || facts.is_canary || r->is_retired;
     c->is_look = a->is_look;
     c->repairs_drift = r->s->repairs_drift || r->env->repairs_drift;
-    r->job.is_guarded = a->is_guarded && !shrink_guard_allows(&r->shrink, files);
+    r->job.is_guarded = a->is_guarded && !is_revert && !shrink_guard_allows(&r->shrink, files);
     file_job_start(&r->job, WORK_STAGE);
 }
 
@@ -365,7 +410,7 @@ static void after_stage(struct runner *r)
     const struct change *c = &r->job.change;
     const struct inputs *newest = r->cycle.values.newest;
 
-    if (r->times.file_changed_ms == 0) {
+    if (r->times.file_changed_ms == 0 || c->record.taken_ms > r->times.reloaded_ms) {
         for (size_t i = 0; i < c->n; i++) {
             r->times.file_changed_ms =
                 MAX(r->times.file_changed_ms, (uint64_t)c->files[i].now.st.st_mtim.tv_sec * 1000);
@@ -382,7 +427,11 @@ static void after_stage(struct runner *r)
 static void log_files(const struct runner *r, bool has_swapped)
 {
     const struct change *c = &r->job.change;
+    _cleanup_free_ char *kept = r->job.work == WORK_STAGE ? change_describe_kept(c) : NULL;
 
+    if (kept != NULL) {
+        log_warn("%s service=%s", kept, r->s->name);
+    }
     for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
         if (has_swapped && f->kind != CHANGE_NONE) {
             log_info("%s file=%s service=%s rev=%" PRId64,
@@ -503,22 +552,66 @@ static void on_verify(struct service_command *c)
     step(r, e);
 }
 
-static void on_recheck(struct service_command *c)
-{
-    step(container_of(c, struct runner, recheck), event_of(c, EVENT_RECHECKED));
-}
-
 static void on_instance(struct instance_check *c, const char *cause)
 {
     step(container_of(c, struct runner, instance),
         (struct cycle_event){.kind = EVENT_DONE, .ok = cause == NULL, .reason.cause = cause});
 }
 
-static void start_command(struct runner *r, struct service_command *c,
-    const struct command *command, void (*done)(struct service_command *c))
+static void start_command(struct runner *r, const struct cycle_action *a)
 {
-    c->stamp = r->stamp;
-    service_command_start(c, r->s, command, NULL, NULL, NULL, done);
+    const struct service *s = a->is_former ? r->former : r->s;
+
+    r->command.stamp = r->stamp;
+    r->command.request.is_back = a->is_back;
+    if (a->work == WORK_RELOAD) {
+        service_command_start(&r->command, s, &s->reload, NULL, NULL, NULL, on_reload);
+    } else {
+        service_command_start(&r->command, s, &(struct command){s->verify.argv, a->timeout_ms},
+            NULL, NULL, NULL, on_verify);
+    }
+}
+
+/* Many a verify cannot run twice at once. */
+static void start_verify(struct runner *r, const struct cycle_action *a)
+{
+    if (service_command_is_running(&r->recheck)) {
+        r->deferred = *a;
+        service_command_cancel(&r->recheck);
+    } else {
+        start_command(r, a);
+    }
+}
+
+static void on_closed(uv_handle_t *timer);
+
+static void on_recheck(struct service_command *c)
+{
+    struct runner *r = container_of(c, struct runner, recheck);
+    const struct cycle_action deferred = r->deferred;
+    struct cycle_event e = event_of(c, EVENT_RECHECKED);
+
+    if (r->cycle.state == CYCLE_STOPPED) {
+        uv_close((uv_handle_t *)&r->timer, on_closed);
+        return;
+    }
+    r->deferred.work = WORK_NONE;
+    if (deferred.work != WORK_NONE) {
+        start_command(r, &deferred);
+    }
+    step(r, e);
+}
+
+static void start_recheck(struct runner *r)
+{
+    struct program *program = r->env->command.program;
+
+    /* It only runs the command. A program that has not started yet has not failed. */
+    r->recheck.program = program != NULL && program_is_unstarted(program) ? program : NULL;
+    /* In any other state, the file has the output that the status points to. */
+    r->recheck.output_fd =
+        r->cycle.status.whole.state == SERVICE_OK ? r->env->command.output_fd : -1;
+    (void)runner_verify(r, &r->recheck, on_recheck);
 }
 
 /* ---- the loop ---- */
@@ -540,6 +633,7 @@ static void on_closed(uv_handle_t *timer)
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         (void)service_free(all[i]);
     }
+    (void)buf_unref(r->given_up);
     free(r->refusal);
     free(r->cohort);
     free(r);
@@ -547,12 +641,16 @@ static void on_closed(uv_handle_t *timer)
 
 static void end(struct runner *r)
 {
-    service_command_cancel(&r->recheck);
-    service_command_abandon(&r->recheck);
     r->rollout = rollout_leave(r->rollout);
     shrink_guard_end(&r->shrink);
     renderer_stop(&r->renderer);
-    uv_close((uv_handle_t *)&r->timer, on_closed);
+    (void)uv_timer_stop(&r->timer);
+    if (service_command_is_running(&r->recheck)) {
+        service_command_cancel(&r->recheck);
+    } else {
+        service_command_abandon(&r->recheck); /* it may wait for the program */
+        uv_close((uv_handle_t *)&r->timer, on_closed);
+    }
 }
 
 static void release(struct runner *r)
@@ -615,7 +713,7 @@ static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
         release(r);
     }
     if ((notices & NOTICE_RECHECK) != 0) {
-        start_command(r, &r->recheck, &r->s->verify, on_recheck);
+        start_recheck(r);
     }
     if ((notices & NOTICE_BEGIN) != 0) {
         begin(r);
@@ -648,6 +746,7 @@ static bool work(struct runner *r, const struct cycle_action *a, struct cycle_ev
         break;
     case WORK_CHECK:
     case WORK_CHECK_LATE:
+        r->recheck.output_fd = -1;
         if (check_run_start(&r->checks, a->work == WORK_CHECK ? CHECK_IN_TRIAL : CHECK_LIVE)) {
             break;
         }
@@ -657,17 +756,15 @@ static bool work(struct runner *r, const struct cycle_action *a, struct cycle_ev
         check_run_control(&r->checks);
         break;
     case WORK_CHECK_INSTANCE:
-        return !instance_check_start(&r->instance, &r->s->announce, a->timeout_ms);
+        return !instance_check_start(&r->instance,
+            &(a->is_former && r->order != NULL ? r->former : r->s)->announce, a->timeout_ms);
     case WORK_VERIFY:
-        start_command(r, &r->command,
-            &(struct command){(a->is_former ? r->former : r->s)->verify.argv, a->timeout_ms},
-            on_verify);
+        start_verify(r, a);
         break;
     case WORK_YIELD:
         return r->env->others_write == NULL || !r->env->others_write(r->data);
     case WORK_RELOAD:
-        r->command.request.is_back = a->is_back;
-        start_command(r, &r->command, &r->s->reload, on_reload);
+        start_command(r, a);
         break;
     case WORK_SWAP:
     case WORK_ACCEPT:
@@ -728,6 +825,10 @@ static void step(struct runner *r, struct cycle_event e)
     }
     if (was_writing && !cycle_is_writing(&r->cycle) && r->env->others_write != NULL) {
         r->env->on_written(r->data);
+    }
+    if (r->is_retired && r->next == NULL && r->order == NULL && !r->cycle.status.is_redefined &&
+        cycle_is_current(&r->cycle)) {
+        r->env->on_retired(r->data);
     }
 }
 
@@ -845,7 +946,6 @@ struct runner *runner_new(const struct runner_env *env, struct service *s_consum
         .instance = {env->announcer, on_instance},
         .shrink = {env->rollouts, on_consent},
         .times.since_ms = clock_wall_ms()};
-    r->recheck.program = NULL; /* it only runs the command */
     (void)uv_random(NULL, NULL, &seed, sizeof(seed), 0, NULL);
     cycle_init(&r->cycle, seed);
     feed_init(&r->feed, env->feeds, r->s, &handler);
@@ -873,6 +973,7 @@ void runner_set_service(struct runner *r, struct service *s_consume)
     decree_assert(strcmp(s_consume->name, r->s->name) == 0);
     (void)service_free(r->next);
     r->feed.s = r->next = s_consume;
+    r->will_retire = false;
     r->renderer.n_passes = 0;
     /* A refused definition from the store stays refused when it is applied again. */
     cycle_redefine(&r->cycle, s_consume->group == NULL);
@@ -899,6 +1000,78 @@ void runner_go_on(struct runner *r)
     if (r->cycle.attempt.state == ATTEMPT_YIELDING && !r->env->others_write(r->data)) {
         step_by(r, EVENT_DONE);
     }
+}
+
+void runner_retire(struct runner *r, struct buf *given_up)
+{
+    runner_set_service(r, service_ref(r->feed.s));
+    r->will_retire = true;
+    (void)buf_unref(r->given_up);
+    r->given_up = given_up != NULL ? buf_ref(given_up) : NULL;
+    wake(r, EVENT_WAKE);
+}
+
+/* ---- canaries ---- */
+
+void runner_make_canary(
+    struct runner *r, const struct service *present, const struct canary_order *order)
+{
+    r->order = order;
+    set_reference(&r->former, present);
+}
+
+void runner_renew(struct runner *r)
+{
+    step_by(r, EVENT_RENEW);
+}
+
+void runner_conclude(struct runner *r, int64_t revision)
+{
+    if (cycle_is_holding(&r->cycle) && revision != 0) {
+        r->job.change.revision = revision;
+        step_by(r, EVENT_COMMIT);
+    } else if (r->cycle.state == CYCLE_ATTEMPTING && revision == 0) {
+        step_by(r, EVENT_WITHDRAW);
+    } else if (revision == 0 || cycle_is_at_rest(&r->cycle)) {
+        runner_stop(r);
+    }
+}
+
+bool runner_yield(struct runner *r)
+{
+    if (r->cycle.state == CYCLE_ASKING && !r->cycle.news.is_dirty) {
+        wake(r, EVENT_WAKE);
+    }
+    return r->cycle.state <= CYCLE_QUIET && !service_command_is_running(&r->recheck);
+}
+
+bool runner_take_live_news(struct runner *r)
+{
+    bool ret = r->has_live_key;
+
+    r->has_live_key = false;
+    return ret;
+}
+
+void runner_note_taken(struct runner *r)
+{
+    const struct cycle_facts facts = facts_of(r);
+
+    cycle_note_taken(&r->cycle, &facts);
+}
+
+/* ---- questions ---- */
+
+uint64_t runner_verify(
+    const struct runner *r, struct service_command *c, void (*done)(struct service_command *c))
+{
+    if (!facts_of(r).has_verify ||
+        (r->cycle.state == CYCLE_ATTEMPTING && !cycle_is_holding(&r->cycle))) {
+        return 0;
+    }
+    c->stamp = r->stamp;
+    service_command_start(c, r->s, &r->s->verify, NULL, NULL, NULL, done);
+    return r->s->verify.timeout_ms;
 }
 
 struct feed *runner_feed(struct runner *r)

@@ -33,6 +33,7 @@ struct runner_env {
     bool (*others_write)(void *data);
     void (*on_written)(void *data); /* cycle_is_writing has ended; only with others_write */
     void (*on_status)(void *data);
+    void (*on_retired)(void *data); /* runner_retire is complete; not for a canary */
     /* runner_stop is complete. The runner is freed when this returns. */
     void (*on_stopped)(void *data);
 };
@@ -53,6 +54,34 @@ void runner_look_for_edits(struct runner *r);
 /* Another service has written its files. */
 void runner_go_on(struct runner *r);
 
+/* The service is gone from the site: the next cycle removes these files, and reloads. Until the
+ * next runner_set_service. given_up may be NULL. */
+void runner_retire(struct runner *r, struct buf *given_up);
+
+/* ---- the runner of a proposal (agent/plan/canary.c) ---- */
+
+/* Before its first news. present: the definition on the host, or NULL. The order is borrowed. */
+void runner_make_canary(
+    struct runner *r, const struct service *present, const struct canary_order *order);
+/* Its values have newer live keys. */
+void runner_renew(struct runner *r);
+/* Leads to its stop; call it until then. revision: of the written version; 0: it goes back. */
+void runner_conclude(struct runner *r, int64_t revision);
+
+/* ---- a runner whose files are lent ---- */
+
+/* Returns whether it is at rest. If not, it comes there. */
+bool runner_yield(struct runner *r);
+/* Whether live keys have changed since the last call. */
+bool runner_take_live_news(struct runner *r);
+/* The canary's files stay. */
+void runner_note_taken(struct runner *r);
+
+/* ---- questions ---- */
+
+/* Starts its verify in c, and returns the timeout; or 0 if it has none, or is in a change. */
+uint64_t runner_verify(
+    const struct runner *r, struct service_command *c, void (*done)(struct service_command *c));
 /* feed->s is the newest definition. */
 struct feed *runner_feed(struct runner *r);
 const struct cycle *runner_cycle(const struct runner *r);

@@ -43,6 +43,8 @@ struct cycle_facts service_facts(
         .has_former = former != NULL,
         .former_verify_timeout_ms =
             former != NULL && former->verify.argv != NULL ? former->verify.timeout_ms : 0,
+        .former_has_reload = former != NULL && former->reload.argv != NULL,
+        .former_has_instance = former != NULL && former->announce.texts[ANNOUNCE_SERVICE] != NULL,
         .is_redefined = newest != s,
         .restarts = restarts(&newest->reload),
         .quiet_min_ms = newest->quiet_min_ms,

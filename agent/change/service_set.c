@@ -58,6 +58,13 @@ bool service_set_take_outcomes(struct service_set *set)
     return ret;
 }
 
+static void leave(struct service_entry *e)
+{
+    e->is_leaving = true;
+    source_drop(e->set->source, e->feed);
+    runner_stop(e->runner);
+}
+
 static void on_status(void *data)
 {
     struct service_entry *e = data;
@@ -67,6 +74,17 @@ static void on_status(void *data)
         drift_watch(set->drift, e->feed->s->files[i].dest);
     }
     set->on_status(set->data, take_outcome(e));
+}
+
+/* A failed removal is repeated. */
+static void on_retired(void *data)
+{
+    struct service_entry *e = data;
+
+    if (!e->is_leaving) {
+        log_info("no longer configured, and has given its files up service=%s", e->name);
+        leave(e);
+    }
 }
 
 static void on_stopped(void *data)
@@ -166,7 +184,7 @@ static bool keeps_files(const struct services_config *c, const struct service *s
     return true;
 }
 
-static bool is_configured(const struct services_config *c, const struct service *s)
+bool service_set_keeps(const struct services_config *c, const struct service *s)
 {
     for (size_t i = 0; i < c->n; i++) {
         if (strcmp(c->services[i]->name, s->name) == 0) {
@@ -184,11 +202,15 @@ static bool is_configured(const struct services_config *c, const struct service 
 static void drop_services(struct service_set *set, const struct services_config *c)
 {
     service_set_for_each (e, set) {
-        if (!e->is_leaving && !is_configured(c, e->feed->s)) {
+        if (e->is_leaving || e->is_retiring || service_set_keeps(c, e->feed->s)) {
+            continue;
+        }
+        if (e->feed->s->group != NULL && c->given_up != NULL) {
+            e->is_retiring = true;
+            runner_retire(e->runner, c->given_up);
+        } else {
             log_info("no longer configured, the files stay as they are service=%s", e->name);
-            e->is_leaving = true;
-            source_drop(set->source, e->feed);
-            runner_stop(e->runner);
+            leave(e);
         }
     }
 }
@@ -209,20 +231,36 @@ static void apply_options(const struct agent_options *o, struct service *s)
     }
 }
 
+static struct service_entry *add_entry(struct service_set *set, struct service *s_consume)
+{
+    struct service_entry *e = xmalloc(sizeof(*e));
+
+    *e = (struct service_entry){.set = set, .name = xstrdup(s_consume->name)};
+    e->runner = runner_new(&set->runners, s_consume, e);
+    e->feed = runner_feed(e->runner);
+    list_add_tail(&set->entries, &e->link);
+    return e;
+}
+
+void service_set_take_back(struct service_set *set, const struct service *s)
+{
+    struct service_entry *e = add_entry(set, service_ref(s));
+
+    e->is_retiring = true;
+    runner_retire(e->runner, NULL);
+}
+
 static void take_service(struct service_set *set, struct service **s)
 {
     struct service_entry *e = service_set_find(set, (*s)->name);
 
     apply_options(set->o, *s);
     if (e == NULL) {
-        e = xmalloc(sizeof(*e));
-        *e = (struct service_entry){.set = set, .name = xstrdup((*s)->name)};
-        e->runner = runner_new(&set->runners, TAKE_PTR(*s), e);
-        e->feed = runner_feed(e->runner);
-        list_add_tail(&set->entries, &e->link);
-    } else if (service_equal(e->feed->s, *s)) {
+        (void)add_entry(set, TAKE_PTR(*s));
+    } else if (!e->is_retiring && service_equal(e->feed->s, *s)) {
         runner_set_config_error(e->runner, NULL);
     } else {
+        e->is_retiring = false;
         runner_set_service(e->runner, TAKE_PTR(*s));
     }
 }
@@ -262,13 +300,13 @@ static bool has_service(const void *data, const char *name)
             return true;
         }
     }
-    return false;
+    return texts_have(set->runners.feeds->lent, name);
 }
 
 static void announce(const struct service_set *set)
 {
     service_set_for_each (e, set) {
-        if (!e->is_leaving) {
+        if (!e->is_leaving && !e->is_retiring) {
             announcer_want(set->runners.announcer, &e->feed->s->announce);
         }
     }
@@ -309,6 +347,7 @@ void service_set_init(struct service_set *set)
     env->on_written = on_written;
     env->on_status = on_status;
     env->on_stopped = on_stopped;
+    env->on_retired = on_retired;
     set->drift = !o->once && o->ct == NULL ? drift_new(env->command.loop, &handler, set) : NULL;
 }
 

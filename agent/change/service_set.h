@@ -16,6 +16,7 @@ struct service_entry {
     struct feed *feed;        /* of the runner */
     char *name;               /* owned */
     bool is_leaving;          /* no longer configured: it ends when its cycle does */
+    bool is_retiring;         /* no longer configured: it removes its files, and then leaves */
     bool is_touched;          /* a file has changed on this host */
     bool was_redefining;      /* a new definition had no outcome at the last report */
     enum service_state state; /* as it was last reported */
@@ -46,6 +47,8 @@ struct service_set {
 void service_set_init(struct service_set *set);
 /* Unchanged services do not notice. */
 void service_set_configure(struct service_set *set, struct services_config *c_consume);
+/* A canary has crashed with this new service: undoes what is left of its change. */
+void service_set_take_back(struct service_set *set, const struct service *s);
 /* The entries end one by one. */
 void service_set_stop(struct service_set *set);
 /* After service_set_stop: waits for no reload any longer. */
@@ -54,6 +57,8 @@ void service_set_deinit(struct service_set *set);
 
 /* NULL unless the service is configured. */
 struct service_entry *service_set_find(const struct service_set *set, const char *name);
+/* Whether s goes on with this configuration. */
+bool service_set_keeps(const struct services_config *c, const struct service *s);
 /* Whether the question is true for any cycle. */
 bool service_set_any(const struct service_set *set, bool (*is)(const struct cycle *c));
 /* Whether a change has got an outcome since the last call, for which a command may wait. */

@@ -183,7 +183,7 @@ static int check_keys(const char *path, const struct service *s, struct err *ret
 static int check_stamp(const char *path, const struct service *s, struct err *reterr)
 {
     for (char **word = s->verify.argv; !s->has_stamp && word != NULL && *word != NULL; word++) {
-        if (strstr(*word, SERVICE_STAMP) != NULL) {
+        if (strstr(*word, SERVICE_STAMP) != NULL || strstr(*word, "DECREE_STAMP") != NULL) {
             return err_set(reterr, -EINVAL,
                 "%s: verify waits for " SERVICE_STAMP ", but no template of the service prints it; "
                 "let the program answer with " SERVICE_STAMP,

@@ -200,6 +200,7 @@ struct service *service_free(struct service *s)
         service_scopes_clear(&s->parts.values);
         service_scopes_clear(&s->parts.catalog);
         free(s->group);
+        buf_unref(s->given_up);
         free(s->overrides);
         free(s->host);
         free(s->order);
@@ -208,6 +209,14 @@ struct service *service_free(struct service *s)
         free(s);
     }
     return NULL;
+}
+
+bool service_acts_alike(const struct service *a, const struct service *b)
+{
+    return argv_equal(a->check.argv, b->check.argv) && argv_equal(a->reload.argv, b->reload.argv) &&
+        argv_equal(a->verify.argv, b->verify.argv) &&
+        argv_equal(a->files[0].check.argv, b->files[0].check.argv) &&
+        announce_spec_equal(&a->announce, &b->announce);
 }
 
 bool service_equal(const struct service *a, const struct service *b)

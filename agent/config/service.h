@@ -112,6 +112,7 @@ struct service {
     char *overrides; /* owned; services from the store that lose against this local service, as
                         "GROUP/NAME, GROUP/NAME"; or NULL */
     struct host_facts *host;    /* owned; may be NULL */
+    struct buf *given_up;       /* of a service from the store (given_up.h); a reference, or NULL */
     struct service_file *files; /* owned, at least one */
     size_t n_files;
     char **scopes; /* all that the agent follows for it: sorted, none within another; may be none */
@@ -200,6 +201,8 @@ struct service *service_ref(const struct service *s);
 struct service *service_free(struct service *s);
 /* Whether both come from the same configuration and templates, byte for byte. */
 bool service_equal(const struct service *a, const struct service *b);
+/* Whether both have the same commands, and announce the same instance. */
+bool service_acts_alike(const struct service *a, const struct service *b);
 /* A command tells the service of changes, or tests it after them. */
 static inline bool service_has_hooks(const struct service *s)
 {

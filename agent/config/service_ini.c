@@ -300,7 +300,10 @@ static int complete(struct parser *p)
     }
     if (!p->has_rollout && s->reload.argv != NULL) {
         s->rollout.mode = ROLLOUT_CANARY;
+        s->rollout.is_paced = strcmp(s->reload.argv[0], "systemd:restart") == 0 ||
+            strcmp(s->reload.argv[0], "systemd:try-restart") == 0;
     }
+    s->rollout.is_chosen = p->has_rollout;
     if (s->rollout.mode != ROLLOUT_ALL && !service_has_hooks(s)) {
         return fail(p, "a rollout needs reload or verify, by which a host judges a change");
     }

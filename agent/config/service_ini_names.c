@@ -270,7 +270,8 @@ bool rollout_policy_parse(const char *value, struct rollout_policy *ret)
         ret->mode = strcasecmp(value, "all") == 0 ? ROLLOUT_ALL : ROLLOUT_CANARY;
     } else if (isdigit((unsigned char)value[0]) && n > 0 &&
         (is_percent ? n <= 100 : *end == '\0' && n <= INT32_MAX)) {
-        *ret = (struct rollout_policy){is_percent ? ROLLOUT_PERCENT : ROLLOUT_COUNT, (unsigned)n};
+        *ret = (struct rollout_policy){
+            .mode = is_percent ? ROLLOUT_PERCENT : ROLLOUT_COUNT, .width = (unsigned)n};
     } else {
         return false;
     }

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "config_loader.h"
+#include "given_up.h"
 #include "log.h"
 
 static bool ends_with(const char *name, const char *end)
@@ -206,6 +207,11 @@ int services_config_load(
         load_bundle(from, &from->bundles[i], ret);
     }
     config_settle(ret);
+    ret->given_up = from->n_bundles > 0 ? given_up_collect(from, &ret->claims) : NULL;
+    for (size_t i = 0; i < ret->n && ret->given_up != NULL; i++) {
+        ret->services[i]->given_up =
+            ret->services[i]->group != NULL ? buf_ref(ret->given_up) : NULL;
+    }
     if (rc < 0) {
         services_config_deinit(ret);
     }
@@ -230,6 +236,7 @@ void services_config_deinit(struct services_config *c)
     service_faults_free(c->faults, c->n_faults);
     texts_free(c->warnings, c->n_warnings);
     claims_deinit(&c->claims);
+    buf_unref(c->given_up);
     free(c->services);
     *c = (struct services_config){0};
 }

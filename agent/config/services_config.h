@@ -54,6 +54,7 @@ struct services_config {
     size_t n_faults;
     char **warnings; /* owned; logged already, unless is_elsewhere */
     size_t n_warnings;
+    struct buf *given_up; /* as in each service from the store */
     struct claims claims; /* Ask them before a service with a fault goes on in its former form: its
                              files may belong to a different service now. */
 };

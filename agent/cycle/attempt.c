@@ -27,7 +27,8 @@ static const struct backoff verify_pauses = {10, 250};
 
 #define TO(state) (1U << ATTEMPT_##state)
 #define TO_SWAP (TO(SAMPLING) | TO(PROBING) | TO(SWAPPING) | TO(YIELDING))
-#define TO_VERIFY (TO(VERIFYING) | TO(CONFIRMING) | TO(SETTLING) | TO(ACCEPTING) | TO(REFUSING))
+#define TO_SUCCESS (TO(SETTLING) | TO(HOLDING) | TO(ACCEPTING))
+#define TO_VERIFY (TO(VERIFYING) | TO(CONFIRMING) | TO_SUCCESS | TO(REFUSING))
 #define TO_FAILURE (TO(RESTORING) | TO(REFUSING) | TO(REAPPLYING))
 #define TO_RETRY (TO(PAUSING) | TO(RELOADING))
 
@@ -42,14 +43,15 @@ static const struct {
     [ATTEMPT_CONTROLLING] = {"controlling", TO(REFUSING)},
     [ATTEMPT_SAMPLING] = {"sampling", TO(PROBING) | TO(SWAPPING)},
     [ATTEMPT_PROBING] = {"probing", TO(PROBING) | TO(SWAPPING)},
-    [ATTEMPT_SWAPPING] = {"swapping", TO(CHECKING) | TO(YIELDING)},
-    [ATTEMPT_YIELDING] = {"yielding", TO(RELOADING) | TO_VERIFY},
+    [ATTEMPT_SWAPPING] = {"swapping", TO(CHECKING) | TO(YIELDING) | TO(RESTORING)},
+    [ATTEMPT_YIELDING] = {"yielding", TO(RELOADING) | TO_VERIFY | TO(RESTORING)},
     [ATTEMPT_RELOADING] = {"reloading", TO_VERIFY | TO(DIAGNOSING) | TO_FAILURE},
     [ATTEMPT_VERIFYING] = {"verifying", TO_VERIFY | TO_RETRY | TO_FAILURE},
-    [ATTEMPT_CONFIRMING] = {"confirming", TO(SETTLING) | TO(ACCEPTING) | TO_RETRY | TO_FAILURE},
+    [ATTEMPT_CONFIRMING] = {"confirming", TO_SUCCESS | TO_RETRY | TO_FAILURE},
     [ATTEMPT_PAUSING] = {"pausing", TO(VERIFYING) | TO(CONFIRMING) | TO(RESTORING)},
-    [ATTEMPT_SETTLING] = {"settling", TO(VERIFYING) | TO(CONFIRMING) | TO(ACCEPTING)},
+    [ATTEMPT_SETTLING] = {"settling", TO(VERIFYING) | TO(CONFIRMING) | TO_SUCCESS | TO(RESTORING)},
     [ATTEMPT_DIAGNOSING] = {"diagnosing", TO(REFUSING) | TO(REAPPLYING)},
+    [ATTEMPT_HOLDING] = {"holding", TO(ACCEPTING) | TO(RESTORING)},
     [ATTEMPT_ACCEPTING] = {"accepting", 0},
     [ATTEMPT_RESTORING] = {"restoring", TO(YIELDING) | TO(CONTROLLING) | TO(REFUSING)},
     [ATTEMPT_REFUSING] = {"refusing", 0},
@@ -129,7 +131,7 @@ static void refuse(const struct attempt_step *s, bool is_final, bool stays_down)
 {
     move(s, ATTEMPT_REFUSING, WORK_REFUSE);
     s->a->is_final = is_final;
-    s->action->refusal = is_final ? &s->a->failure.reason : NULL;
+    s->action->refusal = is_final && !s->facts->is_canary ? &s->a->failure.reason : NULL;
     s->action->stays_down = s->a->stays_down = stays_down;
 }
 
@@ -137,6 +139,10 @@ static void conclude_working(const struct attempt_step *s)
 {
     if (s->a->files == FILES_BACK) {
         refuse(s, is_proof(s), false);
+    } else if (s->a->files == FILES_NEW && s->facts->is_canary) {
+        move(s, ATTEMPT_HOLDING, WORK_NONE);
+        s->memory->has_held = true;
+        s->action->notices |= NOTICE_STATUS;
     } else {
         move(s, ATTEMPT_ACCEPTING, WORK_ACCEPT);
     }
@@ -148,7 +154,15 @@ static void conclude_down(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
 
-    if (blames_change(a)) {
+    if (s->facts->is_canary) {
+        finding_setf(&a->failure, a->is_withdrawn ? SERVICE_DOWN : a->failure.state,
+            &a->failure.reason, "%s; %s", a->failure.reason.cause,
+            a->health == HEALTH_DEAF ? "the reload with the previous files fails too"
+                : a->health == HEALTH_UP
+                ? "the service is still down with its previous files: start it"
+                : "the service fails with its previous files too");
+        refuse(s, false, true);
+    } else if (blames_change(a)) {
         finding_setf(&a->failure, a->failure.state, &a->failure.reason,
             "the service went down with %s change. Correct or revert the keys, then start it on "
             "that "
@@ -181,13 +195,13 @@ static void conclude_failing(const struct attempt_step *s, bool is_judged)
 {
     const struct attempt *a = s->a;
     /* A service cannot start without its first files, so they stay. */
-    bool has_previous = !a->staged.is_first || a->health == HEALTH_UP;
+    bool has_previous = !a->staged.is_first || blames_change(a);
 
     if (a->files == FILES_PRESENT) {
         fail(s, SERVICE_DOWN, "the service has still not taken its files");
     } else if (a->files == FILES_BACK) {
         conclude_down(s);
-    } else if (has_previous && (is_judged || blames_change(a))) {
+    } else if (s->facts->is_canary || (has_previous && (is_judged || blames_change(a)))) {
         roll_back(s);
     } else {
         move(s, ATTEMPT_REAPPLYING, WORK_KEEP);
@@ -198,7 +212,9 @@ static void after_refuse(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
 
-    if (a->is_final) {
+    if (s->facts->is_canary) {
+        end(s, a->is_renewed && !a->is_withdrawn ? END_AGAIN : END_REFUSED);
+    } else if (a->is_final) {
         log_warn("%s, and the new ones are not tried again before something changes service=%s "
                  "rev=%" PRId64,
             a->stays_down
@@ -267,7 +283,8 @@ static void after_success(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
     bool is_tested = has_verify(s) || a->needs_instance;
-    bool is_long = s->facts->settle_ms != 0 && a->turn == TURN_GIVEN && s->facts->is_awaited;
+    bool is_long = s->facts->settle_ms != 0 && a->turn == TURN_GIVEN && s->facts->is_awaited &&
+        !s->memory->has_held;
     uint64_t ms = is_long               ? s->facts->settle_ms
         : is_tested && !a->is_live_only ? s->facts->second_verify_ms
                                         : 0;
@@ -315,12 +332,26 @@ static void verify(const struct attempt_step *s)
     start_test(s, has_verify(s) ? ATTEMPT_VERIFYING : ATTEMPT_CONFIRMING, time_left_ms(s));
 }
 
+/* The way back of a canary must not depend on a proposed command. */
+static bool reloads_by_former(const struct attempt_step *s)
+{
+    return s->facts->is_canary && s->a->files == FILES_BACK && s->facts->former_has_reload;
+}
+
+/* Without its files, a service may well fail to reload. */
+static bool ignores_reload(const struct attempt_step *s)
+{
+    return s->a->files == FILES_BACK ? s->facts->is_canary && !reloads_by_former(s)
+                                     : s->facts->is_retired;
+}
+
 static void reload(const struct attempt_step *s)
 {
     struct attempt_memory *m = s->memory;
 
     move(s, ATTEMPT_RELOADING, WORK_RELOAD);
     s->action->is_back = s->a->files == FILES_BACK;
+    s->action->is_former = reloads_by_former(s);
     s->a->is_told = true;
     s->a->deadline_ms = s->facts->now_ms + RELOAD_LONG_MS;
     m->reloads_ms[m->n_reloads++ % ATTEMPT_RESTARTS_MAX] = s->facts->now_ms;
@@ -380,7 +411,7 @@ static void after_reload(const struct attempt_step *s)
     a->is_unproven = e->command.found_stopped;
     if (e->ok && a->stop != STOP_NONE && (has_verify(s) || a->needs_instance)) {
         stop_verifying(s);
-    } else if (e->ok) {
+    } else if (e->ok || ignores_reload(s)) {
         verify(s);
     } else if (a->files != FILES_BACK) {
         keep_failure(s, SERVICE_RELOAD_FAILED);
@@ -414,7 +445,7 @@ static void after_yield(const struct attempt_step *s)
 {
     if (stops_before_reload(s)) {
         end(s, END_STOPPED);
-    } else if (s->facts->has_reload) {
+    } else if (s->facts->has_reload || reloads_by_former(s)) {
         reload(s);
     } else {
         verify(s);
@@ -450,11 +481,28 @@ static uint64_t probe_timeout_ms(const struct attempt_step *s)
                                     : MIN(verify_timeout_ms(s), (uint64_t)LOCAL_PROBE_MS);
 }
 
+static void swap_as_canary(const struct attempt_step *s, bool is_up)
+{
+    struct attempt *a = s->a;
+
+    if (is_up || s->facts->insists) {
+        a->health = is_up ? HEALTH_UP : HEALTH_UNKNOWN;
+        move(s, ATTEMPT_SWAPPING, WORK_SWAP);
+    } else {
+        finding_setf(&a->failure, SERVICE_BROKEN, NULL, "the service fails already");
+        give_up(s, END_REFUSED);
+    }
+}
+
 static void swap_with_health(const struct attempt_step *s, bool is_up)
 {
     struct attempt *a = s->a;
 
     s->memory->is_broken = !is_up;
+    if (s->facts->is_canary) {
+        swap_as_canary(s, is_up);
+        return;
+    }
     s->action->notices |= NOTICE_HEALTH;
     if (is_up ? a->role == ROLE_UNJUDGED : a->role == ROLE_CANARY && !a->is_unstarted) {
         give_up(s, END_AGAIN); /* the turn was given to a host with the other health */
@@ -473,17 +521,25 @@ static void swap_with_health(const struct attempt_step *s, bool is_up)
     move(s, ATTEMPT_SWAPPING, WORK_SWAP);
 }
 
+/* A canary has not been seen down. It owes a reload only if a restart has cut its turn, and a test
+ * may then fail because of its own change. */
+static bool is_turn_cut(const struct attempt *a)
+{
+    return a->staged.is_owed && a->role == ROLE_CANARY && a->staged.was_taken;
+}
+
 static void probe(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
 
-    if (!s->facts->has_rollout || (a->is_unstarted && !s->facts->has_verify)) {
+    if (s->facts->is_canary
+            ? !s->facts->has_former || s->memory->has_held
+            : !s->facts->has_rollout || (a->is_unstarted && !s->facts->has_verify)) {
         move(s, ATTEMPT_SWAPPING, WORK_SWAP);
     } else if (has_verify(s)) {
         start_test(s, ATTEMPT_PROBING, probe_timeout_ms(s));
     } else {
-        /* A canary has not been seen down. It owes a reload only if a crash has cut its turn. */
-        swap_with_health(s, !a->staged.is_owed || (a->role == ROLE_CANARY && a->staged.was_taken));
+        swap_with_health(s, !a->staged.is_owed || is_turn_cut(a));
     }
 }
 
@@ -562,9 +618,10 @@ static void before_swap(const struct attempt_step *s)
         tell(s);
     } else if (a->check.is_empty) {
         end(s, END_TAKEN);
-    } else if (s->facts->has_instance) {
+    } else if (s->facts->has_instance && (!s->facts->is_canary || s->facts->former_has_instance)) {
         start_test(s, ATTEMPT_SAMPLING, probe_timeout_ms(s));
     } else {
+        s->a->needs_instance = s->facts->has_instance; /* a proposed instance must pass */
         probe(s);
     }
 }
@@ -616,8 +673,12 @@ static void after_swap(const struct attempt_step *s)
 static void after_restore(const struct attempt_step *s)
 {
     s->a->files = FILES_BACK;
+    s->a->needs_instance = s->a->had_instance;
+    s->a->asks_former = s->a->asks_former || s->a->staged.lacks_stamp;
     if (s->a->check.has_failed) {
         control_check(s);
+    } else if (s->a->is_renewed && !s->a->is_withdrawn) {
+        refuse(s, false, true); /* the service keeps the proposal until the next reload */
     } else {
         tell(s);
     }
@@ -655,7 +716,9 @@ static void after_work(const struct attempt_step *s)
         refuse_by_check(s);
         break;
     case ATTEMPT_SAMPLING:
-        a->needs_instance = e->ok;
+        a->had_instance = e->ok;
+        a->needs_instance =
+            e->ok || is_turn_cut(a) || (a->role == ROLE_REFUSER && a->staged.is_owed);
         probe(s);
         break;
     case ATTEMPT_PROBING:
@@ -706,6 +769,7 @@ static void after_work(const struct attempt_step *s)
     case ATTEMPT_CLAIMING:
     case ATTEMPT_PAUSING:
     case ATTEMPT_SETTLING:
+    case ATTEMPT_HOLDING:
     case ATTEMPT_DONE:
         decree_fatal("an attempt has no work in the state %s", states[a->state].name);
     }
@@ -726,6 +790,9 @@ static void on_stop(const struct attempt_step *s)
         before_swap(s);
     } else if (state == ATTEMPT_YIELDING) {
         after_yield(s);
+    } else if (s->facts->is_canary && (state == ATTEMPT_RELOADING || state == ATTEMPT_HOLDING)) {
+        s->action->notices |= NOTICE_ABANDON;
+        end(s, END_STOPPED); /* the next start takes the undecided change back */
     } else if (state == ATTEMPT_RELOADING && s->a->stop == STOP_ABANDONS) {
         /* A reload that restarts the agent would be repeated for ever otherwise. */
         s->action->notices |= NOTICE_ABANDON;
@@ -746,12 +813,48 @@ static void on_timer(const struct attempt_step *s)
     }
 }
 
+/* ---- the end of a proposal ---- */
+
+static void go_back(const struct attempt_step *s)
+{
+    finding_setf(&s->a->failure, SERVICE_WAITING, NULL, "the proposal is withdrawn");
+    if (s->a->files == FILES_NEW || s->a->state == ATTEMPT_SWAPPING) {
+        move(s, ATTEMPT_RESTORING, WORK_RESTORE);
+    } else {
+        give_up(s, END_REFUSED);
+    }
+}
+
+/* Ends the running command, and goes back after it. A reload gets some time. */
+static void step_withdrawn(const struct attempt_step *s, enum cycle_event_kind kind)
+{
+    const unsigned waits = TO(PAUSING) | TO(SETTLING) | TO(HOLDING);
+    struct attempt *a = s->a;
+
+    if (kind == EVENT_DONE && a->state == ATTEMPT_SWAPPING && !s->event->ok) {
+        after_work(s);
+    } else if (kind == EVENT_DONE || (waits >> a->state & 1) != 0) {
+        go_back(s);
+    } else if (a->state != ATTEMPT_RELOADING || a->deadline_ms == 0) {
+        s->action->notices |= NOTICE_CANCEL;
+    }
+}
+
 void attempt_step(const struct attempt_step *s, bool has_news)
 {
     struct attempt *a = s->a;
     enum cycle_event_kind kind = s->event->kind;
+    bool is_ending = a->files == FILES_BACK || a->state >= ATTEMPT_ACCEPTING;
 
-    if (kind == EVENT_DONE) {
+    a->is_withdrawn = a->is_withdrawn || (kind == EVENT_WITHDRAW && (!is_ending || a->is_renewed));
+    if (a->is_withdrawn && !is_ending && a->stop == STOP_NONE) {
+        step_withdrawn(s, kind);
+    } else if (kind == EVENT_COMMIT && a->state == ATTEMPT_HOLDING) {
+        move(s, ATTEMPT_ACCEPTING, WORK_ACCEPT);
+    } else if (kind == EVENT_RENEW && a->state == ATTEMPT_HOLDING) {
+        a->is_renewed = true;
+        go_back(s);
+    } else if (kind == EVENT_DONE) {
         after_work(s);
     } else if (kind == EVENT_STOP || kind == EVENT_ABANDON) {
         on_stop(s);
@@ -777,6 +880,11 @@ void attempt_start(const struct attempt_step *s)
     struct attempt *a = s->a;
 
     a->check.began_ms = s->facts->now_ms;
+    if (s->facts->is_canary) {
+        a->turn = TURN_GIVEN;
+        a->asks_former = true;
+        a->is_live_only = s->memory->has_held;
+    }
     if (a->staged.as == STAGED_SAME) {
         tell(s);
     } else if (a->staged.as == STAGED_SWAPPED) {

@@ -9,7 +9,9 @@
  *
  * The previous files tell a wrong change from a service that is down. The new files are refused if
  * the service works with the previous files, or if it has worked just before the swap. Otherwise
- * they stay, since their check has passed, and later cycles repeat only the reload. */
+ * they stay, since their check has passed, and later cycles repeat only the reload.
+ *
+ * The canary of a proposal never keeps failing files, and waits in HOLDING before it accepts. */
 #ifndef DECREE_AGENT_ATTEMPT_H
 #define DECREE_AGENT_ATTEMPT_H
 
@@ -31,6 +33,7 @@ enum attempt_state {
     ATTEMPT_PAUSING,    /* between two tries of verify */
     ATTEMPT_SETTLING,   /* between the first success and the second verify */
     ATTEMPT_DIAGNOSING, /* the reload fails with all files: does the service still work? */
+    ATTEMPT_HOLDING,
     ATTEMPT_ACCEPTING,
     ATTEMPT_RESTORING,
     ATTEMPT_REFUSING,
@@ -71,6 +74,7 @@ struct attempt_memory {
     uint64_t check_took_ms;
     uint64_t reloads_ms[ATTEMPT_RESTARTS_MAX]; /* when the last reloads began; a ring */
     size_t n_reloads;
+    bool has_held;          /* the service runs with the files of a proposal */
     bool is_broken;         /* the host cannot judge a change */
     struct finding unsound; /* why, if a control has said so */
 };
@@ -94,11 +98,13 @@ struct attempt {
 
     enum live_files files;
     enum health health;
-    bool is_told;        /* a reload has begun */
-    bool is_unproven;    /* the unit is stopped, and has not read the live files */
-    bool stays_down;     /* the previous files are back, and fail too */
-    bool asks_former;    /* the new verify cannot judge the previous files */
-    bool needs_instance; /* it has passed before the swap */
+    bool is_told;      /* a reload has begun */
+    bool is_unproven;  /* the unit is stopped, and has not read the live files */
+    bool stays_down;   /* the previous files are back, and fail too */
+    bool asks_former;  /* the new verify cannot judge the previous files */
+    bool had_instance; /* it has passed before the swap */
+    bool needs_instance;
+    bool is_withdrawn, is_renewed;
     struct {
         uint64_t began_ms;
         bool has_failed, is_obsolete, has_late, is_empty;

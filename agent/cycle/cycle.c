@@ -347,7 +347,8 @@ static void after_render(struct step *s)
     const struct cycle_event *e = s->event;
 
     /* The guard does not count live keys, and never judges values that the cohort has accepted. */
-    r->is_guarded = r->past == NULL && (!s->facts->has_live_keys || c->values.kept != NULL);
+    r->is_guarded = r->past == NULL && !s->facts->is_canary &&
+        (!s->facts->has_live_keys || c->values.kept != NULL);
     if (r->wanted != NULL) {
         take_change(s);
     }
@@ -435,6 +436,9 @@ static void ask(struct step *s)
     wish->is_first = staged->is_first && !s->facts->has_kept_templates;
     wish->is_owed = staged->is_owed;
     wish->is_shrunk = staged->is_shrunk;
+    wish->is_proven = cycle_values_are_proven(&c->values, s->facts->proof, c->round.wanted);
+    wish->is_revert = wish->is_proven && s->facts->proof->is_revert;
+    wish->defined_at = s->facts->defined_at;
     /* A restart may have brought other commands. */
     wish->insists = c->round.retries_refused ||
         (c->status.whole.state == SERVICE_WAITING && staged->has_refusal && !staged->is_refused);
@@ -735,7 +739,7 @@ static uint64_t own_deadline_ms(const struct cycle *c)
 /* In other states, the cycle has a failure to show, and retries by itself. */
 static uint64_t next_recheck_ms(const struct cycle *c, const struct cycle_facts *f)
 {
-    return c->state != CYCLE_ATTEMPTING && c->stop == STOP_NONE &&
+    return c->state != CYCLE_ATTEMPTING && c->stop == STOP_NONE && !f->is_lent &&
             service_state_has(c->status.whole.state, TRAIT_WORKS)
         ? recheck_deadline_ms(&c->recheck, f)
         : 0;

@@ -104,6 +104,8 @@ void cycle_adopt_values(struct cycle *c, struct inputs *kept_consume, bool forge
 void cycle_drop_values(struct cycle *c);
 /* The files were made from another store. Their revisions mean nothing any more. */
 void cycle_forget_store(struct cycle *c);
+/* A canary has taken new files for this service. */
+void cycle_note_taken(struct cycle *c, const struct cycle_facts *facts);
 /* The store has reached this revision without a change for the service. Needs cycle_is_current. */
 void cycle_touch(struct cycle *c, int64_t revision);
 
@@ -116,6 +118,8 @@ bool cycle_is_current(const struct cycle *c);
 bool cycle_is_settled(const struct cycle *c, const struct cycle_facts *facts);
 /* A cycle has ended, and the next waits for a timer or a change. */
 bool cycle_is_at_rest(const struct cycle *c);
+/* The files of a proposal have passed, and wait for EVENT_COMMIT. */
+bool cycle_is_holding(const struct cycle *c);
 /* New files are on their way to their places. */
 bool cycle_is_writing(const struct cycle *c);
 /* New files are live, and the service has not judged them yet. */

@@ -2,6 +2,7 @@
 #ifndef DECREE_AGENT_CYCLE_IO_H
 #define DECREE_AGENT_CYCLE_IO_H
 
+#include "canary_record.h"
 #include "finding.h"
 #include "rollout_rules.h"
 
@@ -22,6 +23,17 @@ struct cycle_facts {
     /* The previous definition from the store, until the new verify has passed. */
     bool has_former;
     uint64_t former_verify_timeout_ms; /* 0: it has no verify */
+    bool former_has_reload, former_has_instance;
+    bool is_retired; /* it only removes its files, whatever its reload says */
+
+    /* The definition and the values are only proposed. `former` is the present definition. */
+    bool is_canary;
+    bool insists; /* it needs no control */
+    bool is_lent; /* such a cycle has the files of this one */
+
+    /* Of a service from the store. */
+    const struct version_proof *proof; /* or NULL */
+    int64_t defined_at;
 
     /* The newest definition, which the next cycle takes. */
     bool is_redefined; /* it differs from the definition in use */
@@ -54,6 +66,9 @@ enum cycle_event_kind {
     EVENT_LOST,
     EVENT_PAST,
     EVENT_WAIT,
+    EVENT_COMMIT,   /* for a canary that holds its files: they stay */
+    EVENT_RENEW,    /* likewise: it takes the same proposal with newer live keys */
+    EVENT_WITHDRAW, /* for a canary in an attempt: the previous files come back */
     EVENT_STOP,
     EVENT_ABANDON, /* after EVENT_STOP: a running reload counts as done */
 };
@@ -177,7 +192,7 @@ struct cycle_action {
     bool needs_turn, is_guarded, is_look, retries_refused; /* STAGE */
 
     uint64_t timeout_ms; /* VERIFY, CHECK_INSTANCE */
-    bool is_former;      /* VERIFY: of the previous definition */
+    bool is_former;      /* VERIFY, CHECK_INSTANCE, RELOAD: of the previous definition */
     bool is_back;        /* RELOAD: with the previous files */
 
     const struct reason *refusal; /* REFUSE; NULL: the files may be tried again */

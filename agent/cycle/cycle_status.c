@@ -71,6 +71,12 @@ void cycle_forget_store(struct cycle *c)
     c->status.rendered_revision = c->status.tried_revision = 0;
 }
 
+void cycle_note_taken(struct cycle *c, const struct cycle_facts *facts)
+{
+    recheck_reset(&c->recheck, facts);
+    inputs_replace(&c->values.refused, NULL);
+}
+
 void cycle_touch(struct cycle *c, int64_t revision)
 {
     if (!c->status.is_redefined) {
@@ -109,6 +115,11 @@ bool cycle_is_at_rest(const struct cycle *c)
 {
     return (c->state == CYCLE_IDLE && !c->news.is_dirty) || c->state == CYCLE_BACKOFF ||
         c->state == CYCLE_ASKING || c->state == CYCLE_STOPPED;
+}
+
+bool cycle_is_holding(const struct cycle *c)
+{
+    return c->attempt.state == ATTEMPT_HOLDING;
 }
 
 bool cycle_is_writing(const struct cycle *c)

@@ -111,3 +111,20 @@ bool cycle_values_keep(struct cycle_values *v, struct inputs *next)
     inputs_replace(&v->kept, inputs_ref(next));
     return is_news;
 }
+
+bool cycle_values_are_proven(
+    const struct cycle_values *v, const struct version_proof *proof, const struct inputs *wanted)
+{
+    if (proof == NULL || is_of_other_store(v) ||
+        (v->kept != NULL && v->kept->version.revision >= proof->revision)) {
+        return false;
+    }
+    for (struct input_pair p = {0}; inputs_next(v->kept, wanted, &p);) {
+        if (input_of(&p)->kind == INPUT_SHARED && input_differs(p.before, p.after) &&
+            !version_proof_covers(
+                proof, input_of(&p)->key, p.after != NULL ? p.after->mod_revision : 0)) {
+            return false;
+        }
+    }
+    return true;
+}

@@ -113,7 +113,7 @@ unsigned turn_end(struct cycle *c, const struct cycle_facts *f, const struct fin
     if (is_local || (!has_files && state != SERVICE_WAITING && split(c, f, state))) {
         return notices;
     }
-    if (c->attempt.turn == TURN_GIVEN) {
+    if (c->attempt.turn == TURN_GIVEN && f->has_rollout) {
         c->verdict = verdict_of(c, f, outcome);
         notices |= NOTICE_TELL;
     }

@@ -1,6 +1,6 @@
-/* The format: magic with the version, CRC-32C and length of the body, body (codec.h). A stamp may
- * follow, with a CRC-32C that continues that of the body. Earlier releases ignore it, and make it
- * invalid with their next write.
+/* The format: magic with the version, CRC-32C and length of the body, body (codec.h). The stamp
+ * and the past of each file may follow, with a CRC-32C that continues that of the body. Earlier
+ * releases ignore both, and make them invalid with their next write.
  *
  * A small record is written in place: the kernel writes a page as a whole, also if the agent is
  * killed. After a power cut the record may be corrupt, and the files themselves are the truth. A
@@ -36,14 +36,45 @@ static const char *dec_string(struct dec *d, struct strbuf *scratch)
     return strbuf_cstr(scratch);
 }
 
-static void decode_stamp(struct bytes rest, uint32_t crc, struct service_record *r)
+static void decode_trailer(struct bytes rest, uint32_t crc, struct service_record *r)
 {
-    const size_t len = sizeof(r->stamp.text) - 1;
+    struct dec all = dec_make(rest), d;
+    struct bytes trailer = dec_bytes(&all), stamp;
 
-    if (rest.len >= len + 4 && get_u32(rest.data + len) == crc32c(crc, rest.data, len) &&
-        memchr(rest.data, 0, len) == NULL) {
-        memcpy(r->stamp.text, rest.data, len);
+    if (dec_u32(&all) != crc32c(crc, trailer.data, trailer.len) || all.bad) {
+        return;
     }
+    d = dec_make(trailer);
+    stamp = dec_bytes(&d);
+    if (stamp.len == sizeof(r->stamp.text) - 1 && memchr(stamp.data, 0, stamp.len) == NULL) {
+        memcpy(r->stamp.text, stamp.data, stamp.len);
+    }
+    for (struct record_file *f = r->files; f < r->files + r->n_files && dec_left(&d) > 0; f++) {
+        struct file_past past = {.origin = dec_u8(&d)};
+
+        past.set_attrs = dec_u8(&d);
+        past.attrs.mode = (mode_t)dec_varint(&d) & 0777;
+        past.attrs.uid = (uid_t)dec_varint(&d);
+        past.attrs.gid = (gid_t)dec_varint(&d);
+        f->past = d.bad || past.origin > FILE_ADOPTED ? f->past : past;
+    }
+}
+
+static void encode_trailer(const struct service_record *r, struct strbuf *b)
+{
+    _cleanup_strbuf_ struct strbuf trailer = {0};
+    uint32_t crc = get_u32(b->data + sizeof(magic));
+
+    enc_bytes(&trailer, bytes_str(r->stamp.text));
+    for (const struct record_file *f = r->files; f < r->files + r->n_files; f++) {
+        enc_u8(&trailer, (uint8_t)f->past.origin);
+        enc_u8(&trailer, (uint8_t)f->past.set_attrs);
+        enc_varint(&trailer, f->past.attrs.mode);
+        enc_varint(&trailer, f->past.attrs.uid);
+        enc_varint(&trailer, f->past.attrs.gid);
+    }
+    enc_bytes(b, strbuf_bytes(&trailer));
+    enc_u32(b, crc32c(crc, trailer.data, trailer.len));
 }
 
 static int decode(struct bytes b, struct service_record *r)
@@ -61,7 +92,6 @@ static int decode(struct bytes b, struct service_record *r)
     if (len > b.len - HEADER || crc != crc32c(0, b.data + HEADER, len)) {
         return -EBADMSG;
     }
-    decode_stamp(bytes_skip(b, HEADER + len), crc, r);
     d = dec_make(bytes_make(b.data + HEADER, len));
     r->revision = (int64_t)dec_u64(&d);
     r->taken_ms = dec_u64(&d);
@@ -85,6 +115,7 @@ static int decode(struct bytes b, struct service_record *r)
             service_record_add_move(r, strbuf_cstr(&dest), new_ino, dec_u64(&d));
         }
     }
+    decode_trailer(bytes_skip(b, HEADER + len), crc, r);
     return dec_done(&d) && r->n_files == n_files ? 0 : -EBADMSG;
 }
 
@@ -162,9 +193,7 @@ int service_record_save(int services_fd, const char *service, const struct servi
     }
     put_u32(b.data + sizeof(magic), crc32c(0, b.data + HEADER, b.len - HEADER));
     put_u32(b.data + sizeof(magic) + 4, (uint32_t)(b.len - HEADER));
-    strbuf_append(
-        &b, r->stamp.text, sizeof(r->stamp.text) - 1); /* also if empty: it covers an old stamp */
-    enc_u32(&b, crc32c(0, b.data + HEADER, b.len - HEADER));
+    encode_trailer(r, &b);
     rc = write_record(services_fd, service, strbuf_bytes(&b), is_synced);
     return rc == 0 ? 0
                    : err_because(reterr, rc, "cannot write the record of the service %s", service);

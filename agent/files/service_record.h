@@ -10,13 +10,30 @@
 
 #include "buf.h"
 #include "digest.h"
-#include "err.h"
+#include "file.h"
+
+enum file_origin { FILE_UNKNOWN, FILE_CREATED, FILE_ADOPTED };
+enum { ATTR_MODE = 1, ATTR_UID = 2, ATTR_GID = 4 };
+
+static inline unsigned file_attrs_fields(const struct file_attrs *a)
+{
+    return (a->mode != (mode_t)-1 ? ATTR_MODE : 0U) | (a->uid != (uid_t)-1 ? ATTR_UID : 0U) |
+        (a->gid != (gid_t)-1 ? ATTR_GID : 0U);
+}
+
+/* Of a file of the site: what a revert brings back. */
+struct file_past {
+    enum file_origin origin;
+    unsigned set_attrs;      /* those that the service sets ... */
+    struct file_attrs attrs; /* ... as they were before */
+};
 
 struct record_file {
     char *dest;      /* owned */
     char *set;       /* owned; the section of a set of files, or "" */
     uint64_t digest; /* of the bytes that the agent left there */
     size_t lines;    /* of these bytes */
+    struct file_past past;
 };
 
 /* A file of a change under way. 0 stands for no file. */

@@ -11,6 +11,8 @@
 #include "check_run.h"
 #include "plan_files.h"
 #include "scope.h"
+#include "secret_keys.h"
+#include "service_inputs.h"
 
 enum {
     TRIES_MAX = 3,
@@ -93,12 +95,14 @@ static void finish_silently(struct plan_service *t)
 static void finish(struct plan_service *t, enum plan_result result, const char *note)
 {
     _cleanup_free_ char *left_out = rendered_describe_left_out(&t->rendered);
+    _cleanup_free_ char *kept = change_describe_kept(&t->change);
     _cleanup_free_ char *reload = plan_service_reload(t->s);
 
     if (note[0] == '\0' && left_out != NULL) {
         note = left_out;
         t->line.reason.left_out = (struct texts){t->rendered.left_out, t->rendered.n_left_out};
     }
+    note = note[0] == '\0' && kept != NULL ? kept : note;
     t->has_line = true;
     t->line.result = result;
     t->line.reason.cause = keep_text(t, note);
@@ -146,20 +150,46 @@ static void compare(struct plan_service *t)
         }
     }
     t->change = change_of(t->s, &t->rendered, t->env.dir);
+    t->change.is_proposed = t->env.is_new;
+    t->change.has_new_commands = t->env.has_new_commands;
+    if (t->env.is_retired) {
+        change_retire(&t->change, t->env.given_up);
+    }
     start_job(t, TRY_COMPARING);
+}
+
+static struct plan_canary canary_of(const struct service *s, const struct readset *reads)
+{
+    return (struct plan_canary){.group = s->group,
+        .order = s->order,
+        .branches = (int64_t)(reads->branches >> 16),
+        .settle_ms = (int64_t)s->settle_ms,
+        .is_exempt = s->rollout.is_chosen && s->rollout.mode == ROLLOUT_ALL};
 }
 
 static void render(struct plan_service *t)
 {
-    _cleanup_(readset_deinit) struct readset reads = {.marks = t->env.marks};
+    _cleanup_(readset_deinit) struct readset reads = {
+        .wants_branches = true, .marks = t->env.marks};
     bool reads_plan = t->env.is_new;
     int rc;
 
     end_try(t);
     t->state = TRY_RENDERING;
-    rc = service_render(t->s, t->env.values, t->lookups, &reads, &t->rendered, &t->error);
-    for (size_t i = 0; i < t->env.changed->n && !reads_plan; i++) {
-        reads_plan = service_render_reads(&reads, t->env.changed->entries[i].key);
+    rc = t->env.is_retired
+        ? 0
+        : service_render(t->s, t->env.values, t->lookups, &reads, &t->rendered, &t->error);
+    if (rc != -EAGAIN && rc != -ENODATA) { /* a canary would lack keys or instances too */
+        t->line.canary = canary_of(t->s, &reads);
+    }
+    for (size_t i = 0; i < t->env.changed->n; i++) {
+        struct bytes key = t->env.changed->entries[i].key;
+
+        if (service_render_reads(&reads, key)) {
+            reads_plan = true;
+            t->line.canary.has_own_change |=
+                service_kind_of(t->s, key) == INPUT_OWN || layered_key_parse(key).host.len > 0;
+        }
     }
     if (rc == SERVICE_RENDER_WAITS) {
         lookups_start(t->lookups);
@@ -196,18 +226,24 @@ static void judge_files(struct plan_service *t)
     const struct change *c = &t->change;
 
     if (t->job_rc == 0 && (c->n_changed == 0 || c->only_drift)) {
-        t->rendered.n_left_out > 0 ? finish(t, PLAN_NO_CHECK, "") : finish_silently(t);
+        _cleanup_free_ char *kept = change_describe_kept(c);
+
+        t->line.canary.group = NULL;
+        t->rendered.n_left_out > 0 || kept != NULL ? finish(t, PLAN_NO_CHECK, "")
+                                                   : finish_silently(t);
     } else if (t->job_rc < 0) {
         finish(t, PLAN_REFUSED, t->error.text);
-    } else if (!is_live(t) && change_is_shrunk(c, &t->rendered, &t->error)) {
+    } else if (!t->env.is_revert && !is_live(t) && change_is_shrunk(c, &t->rendered, &t->error)) {
         _cleanup_free_ char *note = xasprintf("%s, against shrink_max. If this is meant, write the "
                                               "keys, then run: decree rollout resume",
             t->error.text);
 
+        t->line.canary.is_shrunk = true;
         finish(t, PLAN_REFUSED, note);
-    } else if (c->is_refused) {
+    } else if (c->is_refused && !t->env.is_revert) {
         finish(t, PLAN_REFUSED, "the service has refused these files before");
-    } else if (check_run_start(&t->checks, CHECK_IN_TRIAL)) {
+    } else if (!t->env.is_retired && !t->env.is_unchecked &&
+        check_run_start(&t->checks, CHECK_IN_TRIAL)) {
         t->state = TRY_CHECKING;
     } else {
         finish(t, PLAN_NO_CHECK, "");

@@ -19,8 +19,11 @@ struct plan_service_env {
     const struct tree *changed;  /* their keys */
     struct bytes marks;          /* of secret keys */
     bool wants_diff;
-    bool wants_control; /* see plan_keys.h */
-    bool is_new;        /* the definition is proposed too */
+    bool wants_control, is_revert, is_unchecked; /* see plan_keys.h */
+    bool is_new;                                 /* the definition is proposed too */
+    bool has_new_commands;
+    bool is_retired;      /* it has no files any more, ... */
+    struct buf *given_up; /* ... and these go */
     /* Called once, later. The line is borrowed; NULL if no file would change. */
     void (*done)(void *data, const struct plan_line *line, struct bytes diff);
     void *data;

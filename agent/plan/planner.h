@@ -2,13 +2,13 @@
 #ifndef DECREE_AGENT_PLANNER_H
 #define DECREE_AGENT_PLANNER_H
 
-#include "reporter.h"
-#include "service_set.h"
+#include "canary.h"
 
 struct planner;
 
-/* Both arguments must outlive the planner. */
-struct planner *planner_new(struct service_set *set, const struct reporter *reporter);
+/* All arguments must outlive the planner. */
+struct planner *planner_new(
+    struct service_set *set, const struct reporter *reporter, struct canary *canary);
 /* PLAN_OPEN may have changed. */
 void planner_look(struct planner *p);
 /* The loop must run until a check has ended. NULL is accepted; returns NULL. */

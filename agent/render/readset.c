@@ -14,6 +14,7 @@ void readset_clear(struct readset *s)
     }
     s->n_prefixes = 0;
     s->trace = 0;
+    s->branches = 0;
     service_scopes_clear(&s->wanted);
     strbuf_clear(&s->paths);
     s->paths_state = 0;

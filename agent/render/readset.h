@@ -17,6 +17,8 @@ struct readset {
     struct service_scopes wanted; /* by files with finds_keys, beyond the fixed scopes */
     struct strbuf paths;          /* of the files that templates have read, each with its NUL */
     uint64_t paths_state;
+    bool wants_branches; /* given */
+    uint64_t branches;   /* a digest of the ways that the templates have taken */
     struct bytes marks; /* of secrets; given, and borrowed for the next render */
 };
 

@@ -13,6 +13,7 @@
 #include "scope.h"
 #include "secret_keys.h"
 #include "service_inputs.h"
+#include "splitmix.h"
 
 enum { WANTED_MAX = 100 * 1000 }; /* names of one pass; the next pass asks for the rest */
 
@@ -225,6 +226,17 @@ static const char *view_getenv(void *data, const char *name)
     return getenv(name);
 }
 
+/* Each way counts once, however often a loop takes it. */
+static void view_branch(void *data, size_t pos, bool is_taken)
+{
+    struct view *v = data;
+    const uint64_t way[] = {(uint64_t)(v->f - v->s->files), pos, is_taken};
+
+    if (readset_add_key(v->reads, bytes_make(way, sizeof(way)))) {
+        v->reads->branches += splitmix_mix(way[0] << 40 ^ way[1] << 1 ^ way[2] ^ UINT64_C(1) << 63);
+    }
+}
+
 /* The time is no part of a stamp. */
 static int64_t view_now_ns(void *data)
 {
@@ -277,6 +289,7 @@ struct template_env view_env(struct view *v)
         .get = view_get,
         .walk = view_walk,
         .read = v->reads != NULL ? view_read : NULL,
+        .branch = v->reads != NULL && v->reads->wants_branches ? view_branch : NULL,
         .may_read = view_may_read,
         .knows = v->f->finds_keys ? view_knows : NULL,
         .hides_built_keys = !s->is_previewed,

@@ -100,7 +100,8 @@ static void add_service(struct host_record_writer *w, struct service_entry *e, j
     line.live = (struct texts){s->live.scopes, s->live.n};
     line.own = (struct texts){s->own.scopes, s->own.n};
     add_progress(e, &line);
-    if (s->reports_output && line.reason.cause[0] != '\0') {
+    /* The cause of a long failure may come from an earlier definition. */
+    if ((s->reports_output || line.state == SERVICE_UNHEALTHY) && line.reason.cause[0] != '\0') {
         runner_fill_mask(e->runner, &mask);
         mask_apply(&mask, bytes_str(line.reason.cause), &cause);
         line.reason.cause = strbuf_cstr(&cause);

@@ -33,6 +33,13 @@ void rollout_host_tell(
     h->failed_revision = has_files ? 0 : verdict->change.version.revision;
 }
 
+struct rollout_policy rollout_host_policy(const struct rollout_host *h)
+{
+    return h->wish.is_proven && h->policy.is_paced
+        ? (struct rollout_policy){.mode = ROLLOUT_PERCENT, .width = 25}
+        : h->policy;
+}
+
 bool rollout_host_is_awaited(
     const struct rollout_view *v, const struct rollout_host *h, bool is_of_site)
 {

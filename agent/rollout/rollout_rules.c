@@ -48,18 +48,32 @@ static bool is_covered(const struct rollout_record *r, const struct rollout_chan
         rollout_version_same(c->version, r->accepted);
 }
 
+/* Templates that come back find the record of their earlier cohort. The world may have changed. */
+static bool may_follow(const struct rollout_record *r, const struct rollout_host *h)
+{
+    const struct rollout_wish *w = &h->wish;
+    bool is_stale =
+        w->change.has_new_templates && h->kept != NULL && r->accepted.revision < w->defined_at;
+
+    return (w->is_proven && !rollout_turn_exists(&r->hold)) ||
+        (is_stale ? is_resumed(r, &w->change) : is_covered(r, &w->change));
+}
+
 /* With a width, a follower needs a slot. */
 static void follow(const struct rollout_view *v, const struct rollout_host *h,
     struct rollout_step *s, enum rollout_action go)
 {
+    const struct rollout_policy policy = rollout_host_policy(h);
+
     s->action = go;
-    if (h->policy.mode == ROLLOUT_CANARY || h->wish.is_first) {
+    if (policy.mode == ROLLOUT_CANARY || (h->wish.is_first && !h->wish.is_proven) ||
+        (h->wish.is_revert && (h->is_broken || h->wish.is_owed))) {
         return;
     }
     if (!v->own.has_slot && !rollout_record_is_open(&s->record) && v->n_queued_before > 0) {
         s->action = ROLLOUT_WAIT_QUEUE;
         s->keys.is_queued = true;
-    } else if (!v->own.has_slot && v->n_slots >= width(v, h->policy)) {
+    } else if (!v->own.has_slot && v->n_slots >= width(v, policy)) {
         s->action = rollout_turn_exists(&s->record.hold) ? ROLLOUT_WAIT_HELD : ROLLOUT_WAIT_SLOT;
         s->keys.is_queued = true;
     } else {
@@ -224,7 +238,7 @@ static void answer(
     if (s->action != ROLLOUT_REST || h->phase == ROLLOUT_RESTS) {
         return;
     }
-    if (is_covered(r, &h->wish.change) ||
+    if (may_follow(r, h) ||
         (h->wish.is_first && h->kept == NULL && r->accepted.revision == 0 &&
             !rollout_record_is_open(r))) {
         follow(v, h, s, ROLLOUT_GO);

@@ -8,6 +8,8 @@
  *   4. The second canary that vanishes before its verdict is a refusal.
  *   5. A broken host is no canary. It takes an uncovered change only if no sound host wants it.
  *
+ * A version of the site has had its canaries before the write, and is covered until a host refuses.
+ *
  * A host that refuses keeps its slot while it is sound, and so is the canary of the correction.
  * rollout_verdicts.c changes the record, and rollout_rules.c answers the wish. docs/ROLLOUT.md has
  * the promises, and tests/fleet judges them. */
@@ -67,6 +69,9 @@ struct rollout_wish {
     bool is_first;          /* the service has no files, and no values to make them from */
     bool is_owed;           /* the service has not taken its present files */
     bool is_shrunk;         /* it needs the operator's consent, unless it is covered */
+    bool is_proven;         /* by the canaries of its version */
+    bool is_revert;         /* of a proven version: failing hosts go at once */
+    int64_t defined_at;     /* from the store: an earlier proof of new templates has ended; or 0 */
     bool insists;           /* a refusal of this host shall be tried again */
 };
 
@@ -174,6 +179,8 @@ void rollout_host_tell(
     struct rollout_host *h, const struct rollout_verdict *verdict, bool has_files);
 /* Forgets all earlier values below this id. */
 void rollout_host_forget_pasts(struct rollout_host *h, enum rollout_past_id end);
+/* The policy for the present wish. */
+struct rollout_policy rollout_host_policy(const struct rollout_host *h);
 bool rollout_host_is_awaited(
     const struct rollout_view *v, const struct rollout_host *h, bool is_of_site);
 

@@ -33,7 +33,8 @@ static void take_record(struct rollout *r, const struct v3_event *e)
     struct rollout_view *v = &r->reading.view;
 
     if (!rollout_record_is_open(&record) && record.order == ROLLOUT_NO_ORDER &&
-        r->host.policy.mode == ROLLOUT_CANARY && !v->own.has_slot && v->revision > 0) {
+        rollout_host_policy(&r->host).mode == ROLLOUT_CANARY && !v->own.has_slot &&
+        v->revision > 0) {
         v->record = record;
         v->revision = MAX(v->revision, e->mod_revision);
         v->n_slots = 0;
@@ -90,7 +91,8 @@ static void watch_open(struct rollout *r, enum rollout_action wait)
         ranges[1] =
             (struct v3_range){bytes_str(names->queue.start), bytes_str(names->queue.end), next};
         /* With a width, all hosts pass through the queue. Only the next canary follows it. */
-        n -= r->host.policy.mode != ROLLOUT_CANARY && r->reading.view.n_listed_before > 0;
+        n -= rollout_host_policy(&r->host).mode != ROLLOUT_CANARY &&
+            r->reading.view.n_listed_before > 0;
     }
     r->watch = v3_watch_open(r->all->env.client, ranges, n, &handler, r);
     r->all->n_watches++;

@@ -16,6 +16,7 @@ void host_site_deinit(struct host_site *s)
         free(s->groups[i]);
         buf_unref(s->bundles[i]);
     }
+    arena_deinit(&s->memory);
     *s = (struct host_site){0};
 }
 
@@ -32,6 +33,26 @@ bool host_site_equal(const struct host_site *a, const struct host_site *b)
         ret = strcmp(a->groups[i], b->groups[i]) == 0 && bytes_eq(bundle_of(a, i), bundle_of(b, i));
     }
     return ret;
+}
+
+const struct version_proof *host_site_proof(
+    const struct host_site *s, const struct service *service, const char *host)
+{
+    int i = service->group != NULL
+        ? names_find((const char *const *)s->groups, s->n, service->group)
+        : -1;
+
+    return i >= 0 && version_proof_names(&s->proofs[i], service->name, host) ? &s->proofs[i] : NULL;
+}
+
+int64_t host_site_written_at(const struct host_site *s, int64_t plan)
+{
+    for (size_t i = 0; i < s->n; i++) {
+        if (s->proofs[i].plan == plan) {
+            return s->proofs[i].revision;
+        }
+    }
+    return 0;
 }
 
 void host_site_encode(const struct host_site *s, struct strbuf *out)

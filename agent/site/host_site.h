@@ -3,6 +3,7 @@
 #ifndef DECREE_AGENT_HOST_SITE_H
 #define DECREE_AGENT_HOST_SITE_H
 
+#include "canary_record.h"
 #include "services_config.h"
 #include "site_keys.h"
 
@@ -11,12 +12,19 @@ struct host_site {
     char *groups[SITE_HOST_GROUPS_MAX];        /* owned */
     struct buf *bundles[SITE_HOST_GROUPS_MAX]; /* references; NULL: the group has no services */
     int64_t read_revision;                     /* at which the store had this site; 0: never read */
-    int64_t written_revision; /* of the newest bundle: older values do not fit it */
+    int64_t written_revision; /* of the newest version: older values do not fit it */
+    struct version_proof proofs[SITE_HOST_GROUPS_MAX]; /* not saved */
+    struct arena memory;                               /* of the proofs */
 };
 
 void host_site_deinit(struct host_site *s);
 /* The same groups with the same bundles? */
 bool host_site_equal(const struct host_site *a, const struct host_site *b);
+/* The proof that spares this service a further canary, or NULL. */
+const struct version_proof *host_site_proof(
+    const struct host_site *s, const struct service *service, const char *host);
+/* The revision at which the proposal of this plan was written, or 0. */
+int64_t host_site_written_at(const struct host_site *s, int64_t plan);
 
 void host_site_encode(const struct host_site *s, struct strbuf *out);
 /* Returns false for corrupt bytes, and leaves *ret empty. */

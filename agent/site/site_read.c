@@ -69,9 +69,10 @@ static void ask_keys(struct site_read *r, enum read_state state)
 {
     json_t *reads = json_pack("[o]", site_get_operation(SITE_HOSTS "%s", r->env.host));
 
-    for (size_t i = 0; i < r->result.site.n; i++) {
-        json_array_append_new(
-            reads, site_get_operation(SITE_GROUPS "%s" SITE_CURRENT, r->result.site.groups[i]));
+    for (size_t i = 0; i < 2 * r->result.site.n; i++) {
+        json_array_append_new(reads,
+            site_get_operation(SITE_GROUPS "%s%s", r->result.site.groups[i / 2],
+                i % 2 == 0 ? SITE_CURRENT : SITE_PROOF));
     }
     r->index = 0;
     ask(r, state, "/kv/txn", json_pack("{s:o}", "success", reads));
@@ -109,17 +110,34 @@ static struct buf *known_bundle(const struct host_site *present, const char *id)
     return NULL;
 }
 
+/* Earlier commands and the page write versions without a proof. Nor has a canary seen the groups
+ * that this host has got since. */
+static void take_proof(struct site_read *r, size_t i, int64_t bundle_revision)
+{
+    struct host_site *s = &r->result.site;
+    const json_t *kv = site_get_result(r->current, 2 + 2 * i);
+    _cleanup_free_ char *memory = NULL;
+    struct version_proof *p = &s->proofs[i];
+
+    *p =
+        version_proof_parse(&s->memory, v3_bytes(kv, "value", &memory), v3_int(kv, "mod_revision"));
+    if (bundle_revision > p->revision || r->membership_revision > p->plan) {
+        p->services.n = 0;
+    }
+    s->written_revision = MAX(s->written_revision, MAX(bundle_revision, p->revision));
+}
+
 static void ask_next_bundle(struct site_read *r)
 {
     struct host_site *s = &r->result.site;
 
     while (r->index < s->n) {
         size_t i = r->index++;
-        const json_t *kv = site_get_result(r->current, 1 + i);
+        const json_t *kv = site_get_result(r->current, 1 + 2 * i);
         json_auto_t *current = parse_value(kv);
         const char *id = v3_text(current, "bundle");
 
-        s->written_revision = MAX(s->written_revision, v3_int(kv, "mod_revision"));
+        take_proof(r, i, v3_int(kv, "mod_revision"));
         s->bundles[i] = known_bundle(r->env.present, id);
         if (kv != NULL && s->bundles[i] == NULL) {
             ask(r, READ_BUNDLE, "/kv/txn",

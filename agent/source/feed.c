@@ -39,9 +39,15 @@ int64_t feed_revision(const struct feed *f)
     return f->group != FEED_NO_GROUP ? mirror_revision(f->feeds->mirror, f->group) : 0;
 }
 
+bool feed_is_lent(const struct feed *f)
+{
+    return texts_have(f->feeds->lent, f->s->name);
+}
+
 bool feed_is_withheld(const struct feed *f)
 {
-    return f->s->group != NULL && !site_follower_fits(f->feeds->site, feed_revision(f));
+    return feed_is_lent(f) ||
+        (f->s->group != NULL && !site_follower_fits(f->feeds->site, feed_revision(f)));
 }
 
 const struct finding *feed_trouble(const struct feed *f)
@@ -92,8 +98,12 @@ bool feed_values(const struct feed *f, struct feed_values *ret)
     bool is_current =
         all->consul != NULL ? all->is_online : all->sync != NULL && sync_current(all->sync);
 
+    if (all->given != NULL) {
+        *ret = *all->given;
+        return true;
+    }
     *ret = (struct feed_values){all->mirror, 1, false};
-    if ((all->consul != NULL && !add_consul_facts(f)) || all->n_leaving > 0) {
+    if ((all->consul != NULL && !add_consul_facts(f)) || all->n_leaving > 0 || feed_is_lent(f)) {
         return false;
     }
     if (f->s->n_scopes == 0) {

@@ -8,6 +8,12 @@
 #include "list.h"
 #include "site_follower.h"
 
+struct feed_values {
+    const struct mirror *mirror;
+    int64_t revision;
+    bool is_stale; /* they may be older than the store's */
+};
+
 /* The mirror, and what decides whether a service may use it. source.c owns and writes it. */
 struct feeds {
     struct list all;
@@ -21,7 +27,9 @@ struct feeds {
     bool has_followed; /* the store has answered since the start of this process */
     bool allows_stale; /* the store did not answer: the saved values have to do */
     size_t n_leaving;
-    uv_timer_t plan_timer; /* runs when a service has other scopes */
+    struct texts lent;               /* the services whose files a canary has; borrowed */
+    const struct feed_values *given; /* of a canary: all other members are unused; else NULL */
+    uv_timer_t plan_timer;           /* runs when a service has other scopes */
     uv_timer_cb on_plan_timer;
 };
 
@@ -78,19 +86,14 @@ void feed_deinit(struct feed *f);
 /* Tells each feed that does not leave. */
 void feeds_tell(struct feeds *feeds, enum feed_news news);
 
-struct feed_values {
-    const struct mirror *mirror;
-    int64_t revision;
-    bool is_stale; /* they may be older than the store's */
-};
-
 /* Returns false while there are none. FEED_WAKE follows when there are. */
 bool feed_values(const struct feed *f, struct feed_values *ret);
 /* A lasting reason for a lack of values, or NULL. */
 const struct finding *feed_trouble(const struct feed *f);
 /* Of the mirror; 0 while it has no values for the service. */
 int64_t feed_revision(const struct feed *f);
-/* The definition and the mirror are of different versions of the site. */
+bool feed_is_lent(const struct feed *f);
+/* It is lent, or its definition and the mirror are of different versions of the site. */
 bool feed_is_withheld(const struct feed *f);
 /* The service has other scopes. After a turn of the loop, the mirror is planned once for all. */
 void feed_ask_plan(struct feed *f);

@@ -366,6 +366,17 @@ void source_drop(struct source *s, struct feed *f)
     feed_leave(f);
 }
 
+void source_lend(struct source *s, struct texts names)
+{
+    feeds_for_each (f, &s->feeds) {
+        f->is_dirty = f->is_dirty || feed_is_lent(f);
+    }
+    s->feeds.lent = names;
+    if (s->feeds.sync != NULL) {
+        settle(s);
+    }
+}
+
 /* ---- life ---- */
 
 struct source *source_new(uv_loop_t *loop, const struct agent_options *o,

@@ -43,6 +43,8 @@ int source_load_config(const struct source *s, const struct host_site *site,
 bool source_reload(struct source *s, enum feed_news news);
 /* As feed_leave. */
 void source_drop(struct source *s, struct feed *f);
+/* These services get no values until the next call. The names are borrowed until then. */
+void source_lend(struct source *s, struct texts names);
 
 struct feeds *source_feeds(struct source *s);
 struct v3_client *source_client(const struct source *s);

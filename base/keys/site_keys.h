@@ -11,6 +11,7 @@
  *                                      "token": the groups of its join. "user": unless host:NAME
  *     SITE_GROUPS GROUP SITE_CURRENT   the digest of the group's present bundle
  *     SITE_GROUPS GROUP SITE_BUNDLES DIGEST   a bundle: the service files and templates of a group
+ *     SITE_GROUPS GROUP SITE_PROOF     what the canaries of the last version have proven
  *     SITE_GROUPS GROUP SITE_PROPOSED …       the same for the open plan, with its lease
  *     SITE_VERSIONS …                  the last versions, with the values of all groups and hosts
  *
@@ -31,7 +32,11 @@
 #define SITE_VERSIONS SITE_KEYS "versions/"
 #define SITE_CURRENT "/current"
 #define SITE_BUNDLES "/bundles/"
+#define SITE_PROOF "/proof"
 #define SITE_PROPOSED "/proposed/"
+#define SITE_GIVEN_UP ".given-up" /* a file in a bundle: agent/config/given_up.h */
+#define GIVEN_UP_FILE "file"
+#define GIVEN_UP_ATTRS "attrs"
 
 /* With the name of a group: the role of its hosts. A token lists these roles among its prefixes. */
 #define SITE_GROUP_ROLE "_group:"

@@ -70,7 +70,13 @@ enum exit_code {
     X(YES, "yes", 'y', NULL, "do not ask")                                                         \
     X(PRUNE_SITE, "prune", 0, NULL, "remove the services that have left the directory")            \
     X(OVERWRITE, "overwrite", 0, NULL, "also write keys that have changed since the last apply")   \
-    X(NO_PLAN, "no-plan", 0, NULL, "do not try the version first; the canary still does")          \
+    X(NO_PLAN, "no-plan", 0, NULL, "run no checks in a plan; the canaries still go first")         \
+    X(WRITE_FIRST, "write-first", 0, NULL, "for emergencies: write before any canary has passed")  \
+    X(GATE, "gate", 0, "COMMAND",                                                                  \
+        "runs after each canary; unless it succeeds, nothing is written")                          \
+    X(REVERT_ON_REFUSAL, "revert-on-refusal", 0, NULL, "go back if a later host refuses")          \
+    X(KEEP_FILES, "keep-files", 0, NULL, "leave the files that a revert or a new dest gives up")   \
+    X(REMOVE_FILES, "remove-files", 0, NULL, "remove the files of removed sections and services")  \
     X(SECRETS_FROM, "secrets", 0, "PATH",                                                          \
         "secret values: YAML, a directory, or - for standard input")                               \
     X(MESSAGE, "message", 'm', "TEXT", "a line for decree site log, such as a commit")             \

@@ -130,7 +130,9 @@ void rpc_catch_interrupts(struct rpc *c)
     struct sigaction before;
     sigset_t set;
 
-    decree_assert(c->signal_fd < 0);
+    if (c->signal_fd >= 0) {
+        return;
+    }
     (void)sigemptyset(&set);
     for (size_t i = 0; i < ARRAY_SIZE(signals); i++) {
         /* A blocked signal is queued even if it is ignored. Do not block a signal that nohup

@@ -242,7 +242,7 @@ static void print_text(const struct plan *p, size_t against, bool was_sent)
         (void)printf("\n");
     }
     if (n > 0) {
-        plan_answers_print(&p->answers, stdout);
+        plan_answers_print(&p->answers, false, stdout);
         (void)printf("%zu of %zu hosts agree.", n - against, n);
     } else {
         (void)printf(p->proposal.n > 0 ? "No host reads these keys." : "No value changes.");

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "overview.h"
+#include "progress.h"
 #include "scope.h"
 
 enum {
@@ -121,6 +122,11 @@ void plan_answers_expect_site(
     }
 }
 
+void plan_answers_pass_over(struct plan_answers *a, const char *name, const char *why)
+{
+    set_result(a, name, PLAN_NOT_CHECKED, why);
+}
+
 void plan_answers_deinit(struct plan_answers *a)
 {
     for (size_t i = 0; i < a->n; i++) {
@@ -226,23 +232,57 @@ static void add_note(struct strbuf *out, const char *host, const struct plan_lin
     }
 }
 
-void plan_answers_print(const struct plan_answers *a, FILE *out)
+/* Equal for hosts with equal rows; the caller's. */
+static char *rows_id(const struct plan_host *h)
+{
+    json_t *all = json_array();
+
+    for (size_t i = 0; i < h->answer.n_lines; i++) {
+        struct plan_line line = h->answer.lines[i];
+
+        line.canary.group = NULL;
+        (void)json_array_append_new(all, plan_line_json(&line, ""));
+    }
+    return json_take_text(all);
+}
+
+/* {ID: the names of the hosts with these rows}, the caller's. */
+static json_t *merge_hosts(const struct plan_answers *a)
+{
+    json_t *all = json_object();
+
+    for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
+        _cleanup_free_ char *id = rows_id(h);
+
+        names_add(all, id, h->name);
+    }
+    return all;
+}
+
+void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out)
 {
     const struct plan_line unchanged = plan_line_of_host(PLAN_RESULTS, "");
     _cleanup_table_ struct table *t = table_new("HOST|SERVICE|RESULT|LINES|FILES|RELOAD");
     _cleanup_strbuf_ struct strbuf notes = {0};
     _cleanup_overview_ struct overview o = overview_make(out, a->n);
+    json_auto_t *merged = merges ? merge_hosts(a) : NULL;
 
     for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
+        _cleanup_free_ char *id = merges ? rows_id(h) : NULL;
+        _cleanup_free_ char *names =
+            merges ? names_brief(json_object_get(merged, id)) : xstrdup(h->name);
+
         /* Some agreeing hosts show what the plan changes. */
-        if (!overview_add(&o, result_name(worst_result(h)), h->answer.n_lines > 0)) {
+        if (!overview_add(
+                &o, result_name(worst_result(h)), h->answer.n_lines > 0 && names[0] != '\0') ||
+            (merges && json_object_del(merged, id) < 0)) {
             continue;
         }
         if (h->answer.n_lines == 0) {
-            add_row(t, h->name, &unchanged);
+            add_row(t, names, &unchanged);
         }
         for (size_t i = 0; i < h->answer.n_lines; i++) {
-            add_row(t, h->name, &h->answer.lines[i]);
+            add_row(t, names, &h->answer.lines[i]);
             add_note(&notes, h->name, &h->answer.lines[i]);
         }
     }

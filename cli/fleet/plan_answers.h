@@ -27,6 +27,8 @@ struct plan_answers plan_answers_expect(const struct fleet *f, const struct tree
 /* Adds a host of a group with proposed services. record may be NULL. */
 void plan_answers_expect_site(
     struct plan_answers *a, const char *name, const struct host_record *record);
+/* The host is concerned, but cannot be asked. */
+void plan_answers_pass_over(struct plan_answers *a, const char *name, const char *why);
 void plan_answers_deinit(struct plan_answers *a);
 /* NULL if the plan does not concern the host. */
 struct plan_host *plan_answers_find(const struct plan_answers *a, const char *name);
@@ -37,7 +39,7 @@ const struct plan_host *plan_answers_take(
 size_t plan_answers_count_against(const struct plan_answers *a);
 /* {HOST: [LINE]}, the caller's. */
 json_t *plan_answers_json(const struct plan_answers *a);
-/* A table that is safe for a terminal. */
-void plan_answers_print(const struct plan_answers *a, FILE *out);
+/* A table that is safe for a terminal. merges: hosts with equal rows share them. */
+void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out);
 
 #endif

@@ -3,6 +3,7 @@
 #define DECREE_CLI_PLAN_ASK_H
 
 #include "plan_answers.h"
+#include "progress.h"
 #include "rpc.h"
 
 /* A proposal fits into a single request, with its longer keys and its lease. */
@@ -17,6 +18,9 @@ struct plan_question {
     /* Of `decree apply`, else NULL: keys that are put first, with the number of the lease appended.
      */
     const struct tree *site_parts;
+    bool is_revert, is_unchecked; /* see plan_keys.h */
+    uint64_t straggle_ms;         /* ends the wait so long after the last answer; 0: it does not */
+    const struct progress *progress; /* or NULL */
 };
 
 /* Waits until all awaited hosts have answered or the time is over, and withdraws the proposal.

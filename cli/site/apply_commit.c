@@ -1,7 +1,9 @@
 /* Files and bundles go first, under their digests, where no host looks yet. Then a single txn
  *
- *     if    the head is the version that was compared, and nobody has put a changed key since
- *     then  values, SITE_CURRENT and notices of the groups, the record; deletes unused parts
+ *     if    the head is the version that was compared, nobody has put a changed key since, and
+ *           the canaries still have their plan
+ *     then  values; SITE_CURRENT, proofs and notices of the groups; the record; deletes unused
+ * parts
  *
  * makes the version current. It may delete the parts of a rival apply, whose compare then fails. */
 #include <fnmatch.h>
@@ -12,13 +14,16 @@
 #include "apply.h"
 #include "clock.h"
 #include "escape.h"
+#include "outcomes.h"
+#include "plan_keys.h"
 #include "request_limits.h"
 #include "selection.h"
 
 enum {
     /* Nested lists share TXN_OPS_MAX. */
     NESTED_MAX = 14,
-    GUARDS_MAX = TXN_OPS_MAX - 2 * NESTED_MAX - 1,
+    GUARDS_MAX = TXN_OPS_MAX - 2 * NESTED_MAX - 2,
+    CHANGES_MAX = 20,  /* that a record names */
     GARBAGE_MAX = 300, /* the next version deletes the rest */
     TRIES_MAX = 10,    /* a guard of a range also fails for other keys in the range */
 };
@@ -29,6 +34,7 @@ struct version {
     json_t *record;
     json_t *current_before; /* as groups_read_current */
     int64_t head_revision, values_revision;
+    const struct open_plan *plan; /* of its canaries, or NULL */
 };
 
 /* ---- the txn ---- */
@@ -58,6 +64,9 @@ static void add_group(
 {
     if (!json_equal(json_object_get(v->current_before, name), current)) {
         add_json(list, xasprintf(SITE_GROUPS "%s" SITE_CURRENT, name), current);
+    }
+    if (current == NULL) {
+        add_json(list, xasprintf(SITE_GROUPS "%s" SITE_PROOF, name), NULL);
     }
     add_json(list, xasprintf(SITE_GROUP_VALUES "%s" SITE_NOTICE, name),
         json_object_get(v->record, "version"));
@@ -93,6 +102,9 @@ static json_t *guards(const struct version *v)
         v3_compare_mod(
             v3_keys(BYTES_LITERAL(VERSIONS_HEAD), (struct bytes){0}), "EQUAL", v->head_revision));
 
+    if (v->plan != NULL) {
+        json_array_append_new(list, open_plan_guard(v->plan));
+    }
     for (size_t first = 0, last = 0; first < n; first = ++last) {
         while (last + 1 < MIN(n, first + share) &&
             (json_array_size(list) > GUARDS_MAX / 2 ||
@@ -130,6 +142,8 @@ static json_t *transaction(const struct version *v, json_t *list_consume)
     add_json(list_consume, xstrdup(VERSIONS_HEAD), json_object_get(v->record, "version"));
     add_json(list_consume, xasprintf(VERSIONS_LOG "%010" PRId64, number), v->record);
     add_json(list_consume, xasprintf(VERSIONS_LOG "%010" PRId64, number - VERSIONS_KEPT), NULL);
+    add_json(list_consume, outcome_key(number - VERSIONS_KEPT), NULL);
+    add_json(list_consume, outcome_key(number), NULL); /* the log may have been deleted by hand */
     add_json(list_consume, xstrdup(VERSIONS_UNDO), NULL);
     return json_pack("{s:o, s:o}", "compare", guards(v), "success", nest(nest(list_consume)));
 }
@@ -160,8 +174,9 @@ static int list_keys(struct apply *a, const char *prefix, json_t *ret)
 static int use_part(struct apply *a, json_t *unused, char *key_consume, struct bytes value)
 {
     _cleanup_free_ char *key = key_consume;
+    int r = json_object_del(unused, key) == 0 ? 0 : part_put(a->cli->rpc, key, value, &a->error);
 
-    return json_object_del(unused, key) == 0 ? 0 : part_put(a->cli->rpc, key, value, &a->error);
+    return r != 0 ? r : open_plan_renew(&a->plan, &a->error);
 }
 
 /* The bundles of the last version stay for the undo, and for hosts that are reading them. */
@@ -216,7 +231,19 @@ static int64_t revision_in(const struct tree *t, struct bytes key)
     return e != NULL ? e->revision : 0;
 }
 
-/* The plan and the question take long, so the guards begin only here. */
+int apply_check_plan(struct apply *a)
+{
+    json_auto_t *reply = NULL;
+    int r = rpc_call(a->cli->rpc, V3_READ, "/kv/txn",
+        json_pack("{s:[o]}", "compare", open_plan_guard(&a->plan)), &reply, &a->error);
+
+    return r != 0 || v3_bool(reply, "succeeded")
+        ? r
+        : err_set(&a->error, CMD_SAID_NO,
+              "a revert or another command has ended the canaries, so this version is not written");
+}
+
+/* Plan, question and canaries take long, so the guards begin only here. */
 static int check_unchanged(struct apply *a, struct version *v)
 {
     _cleanup_tree_ struct tree now = {0};
@@ -240,10 +267,36 @@ static int check_unchanged(struct apply *a, struct version *v)
         }
     }
     v->values_revision = now.revision;
-    return r;
+    return r != 0 || v->plan == NULL ? r : apply_check_plan(a);
 }
 
-static json_t *new_record(const struct apply *a)
+int apply_check_unchanged(struct apply *a)
+{
+    return check_unchanged(a, &(struct version){.head_revision = v3_int(a->head, "revision")});
+}
+
+/* Names only, never values. */
+static json_t *list_changes(const struct apply *a)
+{
+    static const char *const lists[][2] = {{"files", "path"}, {"values", "key"}};
+    json_t *ret = json_array();
+    size_t n = 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+        v3_for_each (row, apply_rows(a, lists[i][0])) {
+            if (strcmp(v3_text(row, "action"), "keep") != 0 && n++ < CHANGES_MAX) {
+                json_array_append_new(
+                    ret, json_sprintf("%s %s", v3_text(row, "action"), v3_text(row, lists[i][1])));
+            }
+        }
+    }
+    if (n > CHANGES_MAX) {
+        json_array_append_new(ret, json_sprintf("and %zu more", n - CHANGES_MAX));
+    }
+    return ret;
+}
+
+json_t *apply_record(const struct apply *a)
 {
     const struct passwd *account = getpwuid(getuid());
     const char *user = getenv("SUDO_USER");
@@ -257,10 +310,21 @@ static json_t *new_record(const struct apply *a)
                               : "?",
         machine.nodename);
     author = text_escaped(bytes_str(plain));
-    return json_pack("{s:I, s:I, s:s, s:s, s:s, s:O}", "version",
-        (json_int_t)v3_int(a->head, "version") + 1, "time_ms", (json_int_t)clock_wall_ms(),
-        "author", author, "message", a->message, "digest",
-        site_digest(strbuf_bytes(&a->packed)).text, "secrets", a->secret_revisions);
+    return json_pack("{s:I, s:s, s:s, s:o}", "time_ms", (json_int_t)clock_wall_ms(), "author",
+        author, "message", a->message, "changes", list_changes(a));
+}
+
+/* The page cannot remove files, or take a mode back. */
+static bool has_new_files(const struct apply *a)
+{
+    for (size_t i = 0; i < a->site.n_groups; i++) {
+        const struct site_group *g = &a->site.groups[i], *last = site_find_group(&a->last, g->name);
+
+        if (last == NULL || !json_equal(last->sections, g->sections)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Without this key the page names the command, so a failure needs no message. No secret enters it.
@@ -291,7 +355,7 @@ static void write_undo(struct apply *a, int64_t number, int64_t revision)
     }
     undo = json_pack("{s:I, s:o, s:o}", "version", (json_int_t)number, "revision",
         v3_from_int(revision), "txn",
-        transaction(&(struct version){&a->last, &writes, record, current, revision, revision},
+        transaction(&(struct version){&a->last, &writes, record, current, revision, revision, NULL},
             json_array()));
     text = json_dumps(undo, JSON_COMPACT);
     if (strlen(text) <= JSON_TEXT_BYTES_MAX) {
@@ -301,10 +365,22 @@ static void write_undo(struct apply *a, int64_t number, int64_t revision)
 
 int apply_commit(struct apply *a)
 {
-    json_auto_t *record = new_record(a), *deletions = json_array(), *reply = NULL;
-    struct version v = {&a->site, &a->writes, record, a->current, v3_int(a->head, "revision"), 0};
-    int r = write_parts(a, v3_text(record, "digest"), deletions);
+    json_auto_t *record = apply_record(a), *further = json_array(), *reply = NULL;
+    struct version v = {&a->site, &a->writes, record, a->current, v3_int(a->head, "revision"), 0,
+        a->plan.number != 0 ? &a->plan : NULL};
+    const struct digest_id digest = site_digest(strbuf_bytes(&a->packed));
+    int r = write_parts(a, digest.text, further);
 
+    json_object_update_new(record,
+        json_pack("{s:I, s:s, s:O}", "version", (json_int_t)apply_number(a), "digest", digest.text,
+            "secrets", a->secret_revisions));
+    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
+        _cleanup_free_ char *key = xasprintf(SITE_GROUPS "%s" SITE_PROOF, g->name);
+        _cleanup_free_ char *proof = apply_proof(a, g);
+
+        add_write(further, &(struct tree_entry){.key = bytes_str(key), .value = bytes_str(proof)});
+    }
+    add_json(further, unwritten_key(a->began_ms), NULL);
     for (unsigned tries = 0; r == 0 && !v3_bool(reply, "succeeded"); tries++) {
         json_decref(TAKE_PTR(reply));
         r = tries < TRIES_MAX ? check_unchanged(a, &v)
@@ -312,13 +388,13 @@ int apply_commit(struct apply *a)
                                     "keys beside the values of the site change all the time, so "
                                     "this version is not written; change at most %d values at once",
                                     GUARDS_MAX);
-        r = r != 0 ? r
-                   : rpc_write_large(
-                         a->cli->rpc, transaction(&v, json_copy(deletions)), &reply, &a->error);
+        r = r != 0
+            ? r
+            : rpc_write_large(a->cli->rpc, transaction(&v, json_copy(further)), &reply, &a->error);
     }
     if (r == 0) {
         a->arrival.change.revision = v3_revision(reply);
-        if (a->head != NULL) {
+        if (a->head != NULL && !has_new_files(a)) {
             write_undo(a, v3_int(record, "version"), a->arrival.change.revision);
         }
     }

@@ -1,6 +1,6 @@
 /* The role of a group may read each key that its services name, and the keys below it. Rights are
- * no keys, so they cannot change in the txn of a version: they are granted before it, and revoked
- * after its rollout. Each apply compares them anew, and so mends an interrupted apply. */
+ * no keys, so they cannot change in the txn of a version: they are granted before its plan, and
+ * revoked after its rollout. Each apply compares them anew, and so mends an interrupted apply. */
 #include "apply.h"
 #include "catalog_keys.h"
 #include "groups.h"
@@ -150,7 +150,8 @@ static int change_right(struct apply *a, const char *group, const char *key, boo
     return rpc_call(a->cli->rpc, V3_WRITE, "/auth/role/revoke", range, NULL, &a->error);
 }
 
-static int change_rights(struct apply *a, json_t *all)
+/* has_hosts: only for groups with hosts. */
+static int change_rights(struct apply *a, json_t *all, bool grants, bool has_hosts)
 {
     const char *group, *key;
     json_t *keys, *unused;
@@ -158,12 +159,35 @@ static int change_rights(struct apply *a, json_t *all)
 
     json_object_foreach(all, group, keys)
     {
-        json_object_foreach(keys, key, unused)
+        json_object_foreach(
+            !has_hosts || apply_group_has_hosts(a, group) ? keys : NULL, key, unused)
         {
-            r = r != 0 ? r : change_right(a, group, key, all == a->grants);
+            r = r != 0 ? r : change_right(a, group, key, grants);
         }
     }
     return r;
+}
+
+bool apply_awaits_grant(const struct apply *a, const char *group)
+{
+    return !a->has_granted && json_object_get(a->grants, group) != NULL &&
+        apply_group_has_hosts(a, group);
+}
+
+int apply_grant_early(struct apply *a)
+{
+    a->has_granted = true;
+    return change_rights(a, a->grants, true, true);
+}
+
+int apply_mark_secrets(struct apply *a)
+{
+    int r = 0;
+
+    v3_for_each (mark, a->new_marks) {
+        r = r != 0 ? r : secret_marks_add(a->cli->rpc, json_string_value(mark), &a->error);
+    }
+    return r != 0 ? r : json_array_clear(a->new_marks);
 }
 
 int apply_grant(struct apply *a)
@@ -172,21 +196,28 @@ int apply_grant(struct apply *a)
 
     for (size_t i = 0; i < a->site.n_groups && a->needs_root && r == 0; i++) {
         r = groups_ensure(a->cli->rpc, a->site.groups[i].name, &a->error);
+        r = r != 0 ? r : open_plan_renew(&a->plan, &a->error);
     }
-    v3_for_each (mark, a->new_marks) {
-        r = r != 0 ? r : secret_marks_add(a->cli->rpc, json_string_value(mark), &a->error);
-    }
-    return r != 0 ? r : change_rights(a, a->grants);
+    r = r != 0 ? r : apply_mark_secrets(a);
+    return r != 0 ? r : change_rights(a, a->grants, true, false);
 }
 
-int apply_revoke(struct apply *a)
+int apply_revoke(struct apply *a, bool is_written)
 {
-    json_auto_t *records = NULL;
-    int r =
-        json_object_size(a->revocations) > 0 ? versions_read(a->cli->rpc, &records, &a->error) : 0;
+    json_t *rights = is_written ? a->revocations : a->has_granted ? a->grants : NULL;
+    json_auto_t *request = NULL, *reply = NULL;
+    int r;
 
-    /* A later version may need the rights again. */
-    return r != 0 || v3_int(json_array_get(records, 0), "revision") != a->arrival.change.revision
+    if (json_object_size(rights) == 0) {
+        return 0;
+    }
+    /* As a write, so that it also happens after Ctrl-C. */
+    request = v3_keys(BYTES_LITERAL(VERSIONS_HEAD), (struct bytes){0});
+    r = rpc_call(a->cli->rpc, V3_WRITE, "/kv/range", json_incref(request), &reply, &a->error);
+    /* A later version may need the rights. */
+    return r != 0 ||
+            v3_int(json_array_get(json_object_get(reply, "kvs"), 0), "mod_revision") !=
+                (is_written ? a->arrival.change.revision : v3_int(a->head, "revision"))
         ? r
-        : change_rights(a, a->revocations);
+        : change_rights(a, rights, false, !is_written);
 }

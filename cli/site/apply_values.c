@@ -87,7 +87,7 @@ static int compare_key(struct apply *a, struct bytes key, const struct tree_entr
     const struct tree_entry *wanted = tree_find(&a->site.values, key),
                             *secret = tree_find(&a->secrets, key);
     const bool is_foreign =
-        a->is_revert && wanted == NULL && now != NULL && !is_from_version(a, now);
+        a->target != NULL && wanted == NULL && now != NULL && !is_from_version(a, now);
 
     if (secret != NULL && wanted != NULL) {
         return text_refuse_key(
@@ -98,7 +98,7 @@ static int compare_key(struct apply *a, struct bytes key, const struct tree_entr
         wanted = secret;
     }
     /* An export has no secrets, and nothing else may have a copy. */
-    if (wanted == NULL && now != NULL &&
+    if (wanted == NULL && now != NULL && tree_find(&a->unwanted_secrets, key) == NULL &&
         (last_secret != NULL || secret_is_marked(strbuf_bytes(&a->marks), key)) &&
         !(args_has(a->args, FLAG_SECRETS_FROM) && args_has(a->args, FLAG_PRUNE_SITE))) {
         note_secret(a, key, (last_secret != NULL ? last_secret : now)->revision);

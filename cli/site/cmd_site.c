@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "commands.h"
+#include "outcomes.h"
 #include "secret_marks.h"
 #include "site_diff.h"
 #include "table.h"
@@ -14,28 +15,58 @@ static const char *word_or_null(const struct args *args, int i)
     return i < args->n_words ? args->words[i] : NULL;
 }
 
+static void add_row(struct table *t, const json_t *record)
+{
+    bool is_written = json_object_get(record, "revision") != NULL;
+    const char *outcome = v3_text(record, "outcome");
+
+    if (is_written) {
+        table_addf(t, "%" PRId64, v3_int(record, "version"));
+    } else {
+        table_addf(t, "-");
+    }
+    table_add_time(t, v3_uint(record, "time_ms"));
+    if (is_written) {
+        table_addf(t, "%" PRId64, v3_int(record, "revision"));
+    } else {
+        table_addf(t, "not written");
+    }
+    table_add(t, bytes_str(outcome), 0);
+    table_add(t, bytes_str(v3_text(record, "author")), 0);
+    table_add(t, bytes_str(v3_text(record, "message")), 0);
+}
+
 static int run_log(struct cli *cli, const struct args *args _unused_)
 {
     _cleanup_err_ struct err e = {0};
-    _cleanup_table_ struct table *t = table_new("VERSION|TIME|REVISION|AUTHOR|MESSAGE");
-    json_auto_t *records = NULL;
+    _cleanup_table_ struct table *t = table_new("VERSION|TIME|REVISION|OUTCOME|AUTHOR|MESSAGE");
+    json_auto_t *records = NULL, *unwritten = NULL;
+    size_t next = 0;
     int r = versions_read(cli->rpc, &records, &e);
 
+    r = r != 0 ? r : outcomes_read(cli->rpc, records, &e);
+    r = r != 0 ? r : unwritten_read(cli->rpc, &unwritten, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    v3_for_each (record, records) {
-        (void)json_object_del(record, "secrets");
-        table_addf(t, "%" PRId64, v3_int(record, "version"));
-        table_add_time(t, v3_uint(record, "time_ms"));
-        table_addf(t, "%" PRId64, v3_int(record, "revision"));
-        table_add(t, bytes_str(v3_text(record, "author")), 0);
-        table_add(t, bytes_str(v3_text(record, "message")), 0);
+    for (size_t i = 0; i <= json_array_size(records); i++) {
+        json_t *record = json_array_get(records, i), *u;
+
+        while ((u = json_array_get(unwritten, next)) != NULL &&
+            v3_int(u, "after") >= v3_int(record, "version")) {
+            add_row(t, u);
+            next++;
+        }
+        if (record != NULL) {
+            (void)json_object_del(record, "secrets");
+            add_row(t, record);
+        }
     }
     if (cli->format != OUTPUT_JSON) {
         table_print(t, stdout);
     }
-    return cmd_say(cli, json_pack("{s:O}", "versions", records), "%s", "");
+    return cmd_say(
+        cli, json_pack("{s:O, s:O}", "versions", records, "unwritten", unwritten), "%s", "");
 }
 
 /* word: a version, a directory, or NULL. */
@@ -73,7 +104,7 @@ static int run_diff(struct cli *cli, const struct args *args)
         return cmd_fail(r, &e);
     }
     strbuf_printf(&marks, "\n%s%s", strbuf_cstr(&before.marks), strbuf_cstr(&after.marks));
-    site_diff_files(&before, &after, json_object_get(all, "files"), &text);
+    site_diff_files(&before, &after, false, json_object_get(all, "files"), &text);
     c = changes_between((struct selection){"", true}, &before.values, &after.values, true);
     for (size_t i = 0; i < c.n; i++) {
         site_diff_value(
@@ -131,6 +162,7 @@ static int run_export(struct cli *cli, const struct args *args)
     r = r != 0 ? r : edit_secrets(cli, &s, record, args_has(args, FLAG_WITH_SECRETS), &edits, &e);
     if (r == 0) {
         site_values_edit(&s, &edits);
+        site_drop_own_files(&s);
         r = tree_files_write(&s.files, args->words[0], TREE_FORMAT_DIR, &e);
     }
     return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
@@ -138,7 +170,7 @@ static int run_export(struct cli *cli, const struct args *args)
 
 const struct command cmd_site_log = {
     .name = "site log",
-    .summary = "list the last 20 versions of the site",
+    .summary = "list the last 20 versions of the site, with their outcomes",
     .run = run_log,
 };
 

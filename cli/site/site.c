@@ -3,6 +3,7 @@
 #include "site.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 
 #include "catalog.h"
 #include "cert.h"
@@ -10,6 +11,7 @@
 #include "ini_file.h"
 #include "replace.h"
 #include "secret_marks.h"
+#include "service_record.h"
 #include "services_config.h"
 #include "tree_pack.h"
 
@@ -24,7 +26,9 @@ static void forget_meaning(struct site *s)
         json_decref(s->groups[i].current);
         json_decref(s->groups[i].keys);
         json_decref(s->groups[i].digests);
+        json_decref(s->groups[i].sections);
     }
+    free(s->first);
     free(s->groups);
     tree_deinit(&s->values);
     strbuf_deinit(&s->marks);
@@ -37,6 +41,20 @@ void site_deinit(struct site *s)
 {
     forget_meaning(s);
     tree_deinit(&s->files);
+}
+
+bool site_is_own_file(const char *path)
+{
+    return fnmatch("*/" SITE_GIVEN_UP, path, FNM_PATHNAME) == 0;
+}
+
+void site_drop_own_files(struct site *s)
+{
+    for (size_t i = 0; i < s->files.n; i++) {
+        s->files.entries[i].is_deleted =
+            site_is_own_file((const char *)s->files.entries[i].key.data);
+    }
+    (void)tree_sort(&s->files);
 }
 
 const struct site_group *site_find_group(const struct site *s, const char *name)
@@ -81,7 +99,13 @@ static void add_service(struct site *s, struct site_group *g, const struct servi
     int rc = 0;
 
     for (size_t i = 0; i < service->n_files; i++) {
-        rc |= append_for_any_host(dests, service->files[i].dest);
+        const struct service_file *f = &service->files[i];
+        _cleanup_free_ char *name = xasprintf("%s/%s", service->name, f->name);
+
+        rc |= append_for_any_host(dests, f->dest);
+        (void)json_object_set_new_nocheck(g->sections, name,
+            json_pack("{s:O, s:i}", "dest", json_array_get(dests, i), "attrs",
+                (int)file_attrs_fields(&f->attrs)));
     }
     for (size_t i = 0; i < service->named.n; i++) {
         rc |= append_for_any_host(keys, service->named.scopes[i]);
@@ -151,8 +175,10 @@ static int add_group(struct site *s, const char *name, struct err *reterr)
             tree_add(&files, e);
         }
     }
-    LIST_ADD(s->groups, s->n_groups) =
-        (struct site_group){.name = xstrdup(name), .keys = json_object(), .digests = json_object()};
+    LIST_ADD(s->groups, s->n_groups) = (struct site_group){.name = xstrdup(name),
+        .keys = json_object(),
+        .digests = json_object(),
+        .sections = json_object()};
     g = &s->groups[s->n_groups - 1];
     tree_pack(&files, &g->bundle);
     if (g->bundle.len > SITE_PART_BYTES_MAX) {
@@ -188,17 +214,43 @@ static int add_mark(struct site *s, struct ini *ini, struct err *reterr)
     return 0;
 }
 
+static int set_first(struct site *s, struct ini *ini, struct err *reterr)
+{
+    struct ini_value v;
+
+    if (ini_value(ini, &v, reterr) < 0) {
+        return -EINVAL;
+    }
+    if (s->first != NULL) {
+        return err_set(reterr, -EINVAL,
+            SITE_CONF_FILE
+            ":%d: only one group can be first; order the others with 'order' in their services",
+            ini->line);
+    }
+    s->first = xstrdup(v.text);
+    if (groups_check_name(s->first, reterr) < 0) {
+        err_prefix(reterr, SITE_CONF_FILE ":%d", ini->line);
+        return -EINVAL;
+    }
+    return 0;
+}
+
 static int parse_conf(struct site *s, struct bytes text, struct err *reterr)
 {
     _cleanup_ini_ struct ini ini = {0};
     int rc = ini_init(&ini, SITE_CONF_FILE, text, reterr);
 
     while (rc == 0 && (rc = ini_next(&ini, reterr)) > INI_END) {
-        rc = rc == INI_PAIR && ini_name_is(&ini, "secret")
-            ? add_mark(s, &ini, reterr)
-            : err_set(reterr, -EINVAL,
-                  SITE_CONF_FILE ":%d: this file has only lines such as: secret = /lb/certs/",
-                  ini.line);
+        if (rc == INI_PAIR && ini_name_is(&ini, "secret")) {
+            rc = add_mark(s, &ini, reterr);
+        } else if (rc == INI_PAIR && ini_name_is(&ini, "first")) {
+            rc = set_first(s, &ini, reterr);
+        } else {
+            rc = err_set(reterr, -EINVAL,
+                SITE_CONF_FILE
+                ":%d: this file has only lines such as: secret = /lb/certs/, or: first = staging",
+                ini.line);
+        }
     }
     return rc;
 }

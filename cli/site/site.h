@@ -25,8 +25,9 @@ struct site_group {
     char *name;
     struct strbuf bundle; /* conf.d and templates, packed */
     json_t *current;      /* the value of SITE_CURRENT */
-    json_t *keys;    /* {SERVICE: [KEY, …]}, also with {{.host}}, or below CATALOG_ANNOUNCE */
-    json_t *digests; /* {SERVICE: a digest of its definition and templates} */
+    json_t *keys;     /* {SERVICE: [KEY, …]}, also with {{.host}}, or below CATALOG_ANNOUNCE */
+    json_t *digests;  /* {SERVICE: a digest of its definition and templates} */
+    json_t *sections; /* {"SERVICE/SECTION": {"dest", "attrs": those that it sets, as bits}} */
 };
 
 /* All owned. */
@@ -34,6 +35,7 @@ struct site {
     struct tree files;   /* by their paths in the directory */
     struct tree values;  /* by their keys in the store */
     struct strbuf marks; /* as SECRET_MARKS */
+    char *first;         /* the group of the first canaries, or NULL */
     struct site_group *groups;
     size_t n_groups;
     struct strbuf faults, warnings; /* lines about services and templates */
@@ -44,6 +46,10 @@ void site_deinit(struct site *s);
 
 /* Makes the rest anew from `files`. Faults are no error, so that an old version stays readable. */
 int site_parse(struct site *s, struct err *reterr);
+/* A file that `decree apply` adds to the operator's files. */
+bool site_is_own_file(const char *path);
+/* The meaning of the site stays as it is, until the next site_parse. */
+void site_drop_own_files(struct site *s);
 const struct site_group *site_find_group(const struct site *s, const char *name);
 /* Returns {GROUP: its `current`}, the caller's. */
 json_t *site_currents(const struct site *s);

@@ -1,8 +1,11 @@
-/* Files of values may hold secrets, so values are compared key by key. A new service is shown
- * whole, since its commands will run as root. */
+/* Files of values may hold secrets, so values are compared key by key. The commands of a new
+ * service are always shown, since they will run as root. */
 #include "site_diff.h"
 
+#include <fnmatch.h>
+
 #include "diff.h"
+#include "ini_file.h"
 #include "table.h"
 
 enum { SHORT_VALUE_BYTES = 60 };
@@ -44,8 +47,23 @@ static void add_lines(struct key_change k, struct strbuf *text)
     }
 }
 
-void site_diff_files(
-    const struct site *before, const struct site *after, json_t *rows, struct strbuf *text)
+static void add_commands(struct key_change k, struct strbuf *text)
+{
+    static const char *const names[] = {"check", "reload", "verify", "dest"};
+    _cleanup_ini_ struct ini ini = {0};
+
+    (void)ini_init(&ini, "", k.after->value, NULL);
+    for (int item; (item = ini_next(&ini, NULL)) != INI_END;) {
+        for (size_t i = 0; i < ARRAY_SIZE(names) && item == INI_PAIR; i++) {
+            if (ini_name_is(&ini, names[i])) {
+                strbuf_printf(text, "\n    +%s = %s", names[i], ini_command(&ini));
+            }
+        }
+    }
+}
+
+void site_diff_files(const struct site *before, const struct site *after, bool is_brief,
+    json_t *rows, struct strbuf *text)
 {
     _cleanup_changes_ struct changes c =
         changes_between((struct selection){"", true}, &before->files, &after->files, true);
@@ -54,13 +72,16 @@ void site_diff_files(
         struct key_change k = c.list[i];
         const char *path = (const char *)k.key.data;
 
-        if (!site_is_values_file(path)) {
-            add_row(k, NULL, "path", rows, text);
-            if (k.after != NULL && (k.before != NULL || strstr(path, "/templates/") == NULL)) {
-                add_lines(k, text);
-            }
-            strbuf_append_char(text, '\n');
+        if (site_is_values_file(path) || site_is_own_file(path)) {
+            continue;
         }
+        add_row(k, NULL, "path", rows, text);
+        if (k.before == NULL && is_brief && fnmatch("*/conf.d/*", path, FNM_PATHNAME) == 0) {
+            add_commands(k, text);
+        } else if (k.after != NULL && (k.before != NULL || strstr(path, "/templates/") == NULL)) {
+            add_lines(k, text);
+        }
+        strbuf_append_char(text, '\n');
     }
 }
 

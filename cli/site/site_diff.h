@@ -7,8 +7,9 @@
 #include "site.h"
 
 /* All files but those of values. A row has "path". */
-void site_diff_files(
-    const struct site *before, const struct site *after, json_t *rows, struct strbuf *text);
+/* is_brief: of a new service, only its commands and its files. */
+void site_diff_files(const struct site *before, const struct site *after, bool is_brief,
+    json_t *rows, struct strbuf *text);
 /* A row has "key", escaped as for a terminal. action NULL: add, change or delete. */
 void site_diff_value(
     struct key_change k, const char *action, struct bytes marks, json_t *rows, struct strbuf *text);

@@ -3,11 +3,11 @@
  *     VERSIONS_HEAD              the number of the present version. Each apply compares it
  *     VERSIONS_LOG NUMBER        the record of each kept version
  *     VERSIONS_PARTS DIGEST/N    its packed files (tree_pack.h), written before the version
- *     VERSIONS_UNDO              for the page: JSON with the "txn" that takes the present version
- * back
+ *     VERSIONS_UNDO              for the page: JSON with the "txn" that takes the head back
  *
- * A record is JSON: "version", "time_ms", "author", "message", "digest", and "secrets": "key" and
- * "revision" of each value from --secrets; 0 stands for the revision of the record. */
+ * A record is JSON: "version", "time_ms", "author", "message", "digest", "changes" for people, and
+ * "secrets": "key" and "revision" of each value from --secrets; 0 stands for the revision of the
+ * record. outcomes.h has what becomes known later. */
 #ifndef DECREE_CLI_VERSIONS_H
 #define DECREE_CLI_VERSIONS_H
 

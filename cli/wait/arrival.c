@@ -19,7 +19,7 @@ enum {
     TIMEOUT_MAX_MS = 24 * 60 * 60 * 1000,
     TICK_MS = 250,
     REMINDER_MS = 10 * 1000, /* between two lines about a long wait */
-    BAR_COLUMNS = 20,
+    BAR_COLUMNS = 10,
     NAMED_MAX = 20, /* hosts in each state; -o json has all */
 };
 
@@ -28,6 +28,7 @@ struct waiting {
     struct arrivals all;
     struct host_watch watch;
     uint64_t began_ms, show_at_ms;
+    struct progress progress;
     bool has_bar, has_lines;
 };
 
@@ -144,9 +145,9 @@ static void show_progress(struct waiting *w, uint64_t now)
     for (size_t i = 0; i < BAR_COLUMNS; i++) {
         bar[i] = (i + 1) * n <= done * BAR_COLUMNS && n > 0 ? '#' : '.';
     }
-    if (w->has_bar) { /* without wrapping, so that the next line replaces all of it */
-        (void)fprintf(stderr, "\r\033[K\033[?7l[%s] %zu of %zu hosts, %" PRIu64 " s  %s\033[?7h",
-            bar, done, n, (now - w->began_ms) / 1000, text);
+    if (w->has_bar) {
+        progress_show(&w->progress, "[%s] %zu of %zu hosts, %" PRIu64 " s  %s", bar, done, n,
+            (now - w->began_ms) / 1000, text);
     } else if (w->has_lines) {
         (void)printf("%s (%zu of %zu hosts have the change)\n", text, done, n);
     }
@@ -178,13 +179,30 @@ static void print_hosts(const struct waiting *w, enum arrival_state state)
         const struct arrival_host *h = w->all.hosts[i];
 
         if (is_in(h, state) &&
-            (state != ARRIVAL_ARRIVED || (w->has_bar && h->verdict.reason != NULL)) &&
+            (state != ARRIVAL_ARRIVED ||
+                (w->all.on_arrived == NULL && h->verdict.reason != NULL)) &&
             named++ < NAMED_MAX) {
             print_row(NULL, h);
         }
     }
     if (named > NAMED_MAX) {
         (void)printf("%-7s  %zu more hosts\n", arrival_state_names[state], named - NAMED_MAX);
+    }
+}
+
+static void print_arrived(const struct arrivals *all)
+{
+    json_auto_t *names = json_array();
+    _cleanup_free_ char *text = NULL;
+
+    for (size_t i = 0; i < all->n_hosts; i++) {
+        if (is_in(all->hosts[i], ARRIVAL_ARRIVED) && all->hosts[i]->verdict.reason == NULL) {
+            (void)json_array_append_new(names, text_json(all->hosts[i]->name));
+        }
+    }
+    text = names_brief(names);
+    if (text[0] != '\0') {
+        text_printf(stdout, "arrived  %s\n", text);
     }
 }
 
@@ -196,6 +214,9 @@ static void print_outcome(const struct waiting *w, enum outcome outcome)
         [OUTCOME_TIMEOUT] = " The wait is over, but the rollout goes on."};
     const struct arrivals *all = &w->all;
 
+    if (w->a->version != 0) {
+        print_arrived(all);
+    }
     for (enum arrival_state s = 0; s < ARRIVAL_STATES; s++) {
         if (outcome != OUTCOME_REFUSED || s != ARRIVAL_WAITING) {
             print_hosts(w, s);
@@ -208,7 +229,8 @@ static void print_outcome(const struct waiting *w, enum outcome outcome)
     (void)printf("Revision %" PRId64 " is live on %zu of %zu host%s.", all->change->revision,
         all->counts[ARRIVAL_ARRIVED], all->n_concerned, all->n_concerned == 1 ? "" : "s");
     if (all->lost_service != NULL) {
-        text_printf(stdout, " The service %s has it on none of its hosts.\n", all->lost_service);
+        text_printf(
+            stdout, " The service %s works with it on none of its hosts.\n", all->lost_service);
     } else {
         (void)printf("%s\n", endings[outcome]);
     }
@@ -306,8 +328,8 @@ int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result)
             .read_before = read_before,
             .data = &w},
         .watch = {cli->rpc, &w.all},
+        .progress = progress_of(cli, a->version),
         .began_ms = clock_boot_ms()};
-    const char *term = getenv("TERM");
     enum outcome outcome;
     int r;
 
@@ -315,23 +337,22 @@ int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result)
         return EXIT_DONE;
     }
     a->change.needs_all_services = a->change.needs_all_services || a->is_strict;
-    w.has_bar = cli->format == OUTPUT_AUTO && cli->terminal && isatty(STDERR_FILENO) == 1 &&
-        (term == NULL || strcmp(term, "dumb") != 0);
+    w.has_bar = w.progress.is_shown;
     w.has_lines = !w.has_bar && cli->format != OUTPUT_JSON;
-    w.all.on_arrived = w.has_lines ? print_row : NULL;
+    w.all.on_arrived = w.has_lines && a->version == 0 ? print_row : NULL;
     w.show_at_ms = w.began_ms + (w.has_bar ? 0 : REMINDER_MS / 5);
     v3_for_each (name, a->site_hosts) {
         arrivals_expect(&w.all, json_string_value(name));
     }
     r = follow(&w, &outcome, &e);
-    if (w.has_bar) {
-        (void)fputs("\r\033[K", stderr);
-    }
+    progress_clear(&w.progress);
+    a->outcome = outcome;
     if (r != 0) {
         err_prefix(&e, "revision %" PRId64 " is written, but its way to the hosts is unknown",
             a->change.revision);
         return cmd_fail(r, &e);
     }
+    a->is_lost = w.all.lost_service != NULL;
     a->blames_change = w.all.counts[ARRIVAL_REFUSED] + w.all.counts[ARRIVAL_HELD] > 0;
     return conclude(&w, outcome, result);
 }

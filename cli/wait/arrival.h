@@ -2,8 +2,9 @@
 #ifndef DECREE_CLI_ARRIVAL_H
 #define DECREE_CLI_ARRIVAL_H
 
+#include "arrivals.h"
 #include "command_line.h"
-#include "verdict.h"
+#include "progress.h"
 
 /* For the flags of a command. A command that always waits takes only the last two. */
 #define ARRIVAL_FLAGS FLAG(WAIT_HOSTS), FLAG(WAIT_TIMEOUT), FLAG(STRICT)
@@ -13,7 +14,10 @@ struct arrival {
     struct written_change change; /* the caller sets its revision, and its parts for a site */
     /* Borrowed, or NULL; an array of names. These hosts must also have read the site. */
     const json_t *site_hosts;
-    bool blames_change; /* found: a host has refused the change, or holds it */
+    int64_t version;      /* of the site; its hosts then share a line. 0: none */
+    enum outcome outcome; /* found */
+    bool blames_change;   /* found: a host has refused the change, or holds it */
+    bool is_lost;         /* found: a service works nowhere */
 
     /* Private. */
     uint64_t timeout_ms;

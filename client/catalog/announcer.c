@@ -103,15 +103,22 @@ struct health_probe *announcer_probe(struct announcer *a, const struct health_pr
     return health_probe_new(a->loop, a->http, spec);
 }
 
+static char *address_of(const struct announcer *a, const struct announce_spec *spec)
+{
+    const char *address = spec->texts[ANNOUNCE_ADDRESS];
+
+    address = address != NULL ? address : a->address;
+    return address[0] != '\0' ? xstrdup(address) : own_address(v3_client_endpoint(a->client));
+}
+
 static void instance_start(struct instance *x)
 {
     struct announcer *a = x->announcer;
-    const char *address = x->spec.texts[ANNOUNCE_ADDRESS], *check = x->spec.texts[ANNOUNCE_CHECK];
+    const char *check = x->spec.texts[ANNOUNCE_CHECK];
     uint64_t interval_ms = x->spec.interval_ms != 0 ? x->spec.interval_ms : INTERVAL_DEFAULT_MS;
     _cleanup_strbuf_ struct strbuf record = {0};
 
-    address = address != NULL ? address : a->address;
-    x->address = address[0] != '\0' ? xstrdup(address) : own_address(v3_client_endpoint(a->client));
+    x->address = address_of(a, &x->spec);
     if (encode(x, NULL, &record) < 0) {
         return;
     }
@@ -154,8 +161,13 @@ static struct instance *find(const struct announcer *a, const struct announce_sp
 char *announcer_check_url(const struct announcer *a, const struct announce_spec *spec)
 {
     const struct instance *x = find(a, spec);
+    const char *check = spec->texts[ANNOUNCE_CHECK];
+    _cleanup_free_ char *address =
+        x != NULL && x->address != NULL ? xstrdup(x->address) : address_of(a, spec);
 
-    return x != NULL && x->url != NULL ? xstrdup(x->url) : NULL;
+    return spec->texts[ANNOUNCE_SERVICE] != NULL && check != NULL
+        ? announce_check_url(check, address, spec->port)
+        : NULL;
 }
 
 void announcer_want(struct announcer *a, const struct announce_spec *spec)

@@ -23,7 +23,7 @@ void announcer_want(struct announcer *a, const struct announce_spec *spec);
 void announcer_commit(struct announcer *a);
 /* Removes all instances at once. Runs the loop meanwhile, for a few seconds at most. */
 void announcer_leave(struct announcer *a);
-/* The URL of the check of this wanted instance, the caller's; or NULL. */
+/* The URL of the check of this instance, the caller's; or NULL. */
 char *announcer_check_url(const struct announcer *a, const struct announce_spec *spec);
 /* A further probe, the caller's. It must end before the announcer. */
 struct health_probe *announcer_probe(struct announcer *a, const struct health_probe_spec *spec);

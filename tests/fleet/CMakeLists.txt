@@ -1,5 +1,6 @@
 # The simulator for fleets (fleet.h).
-decree_library(fleet_model SOURCES fleet_agent.c fleet_machine.c fleet_main.c fleet_store.c fleet_turns.c fleet_world.c
+decree_library(fleet_model
+    SOURCES fleet_agent.c fleet_apply.c fleet_machine.c fleet_main.c fleet_store.c fleet_turns.c fleet_world.c
     LIBS decree_agent m)
 target_include_directories(decree_fleet_model PRIVATE ../sim)
 decree_executable(fleet_sim SOURCES $<TARGET_OBJECTS:decree_fleet_model> LIBS decree_agent m)
@@ -30,8 +31,12 @@ planted_bug(override_proves_a_key harm rollout/rollout_change.c "s/if (render->i
 planted_bug(template_needs_no_canary harm rollout/rollout_change.c "s/kept->definition != wanted->definition/false/")
 
 planted_bug(first_success_counts harm cycle/attempt.c "s/if (ms == 0 || a->verify.is_second/if (true/")
-planted_bug(instance_is_not_heeded harm cycle/attempt.c "s/a->needs_instance = e->ok/a->needs_instance = false/")
+planted_bug(instance_is_not_heeded harm cycle/attempt.c "s/a->had_instance = e->ok/a->had_instance = false/")
 planted_bug(lost_claim_goes_on harm cycle/cycle.c "s/c->attempt.turn = TURN_LOST/c->attempt.turn = TURN_GIVEN/")
 planted_bug(refusal_is_not_told harm cycle/turn.c "s/v.outcome = ROLLOUT_REFUSED/v.outcome = ROLLOUT_NO_VERDICT/")
 planted_bug(live_keys_wait_in_a_hold progress cycle/cycle_values.c "s/? kinds & ~v->tried : 0/? kinds \\& ~v->tried \\& INPUT_SHARED : 0/")
 planted_bug(recheck_runs_once truth cycle/recheck.c "s/r->is_running = r->is_void = false/r->is_void = false/")
+
+planted_bug(canary_accepts_at_once undo cycle/attempt.c "s/FILES_NEW && s->facts->is_canary/FILES_NEW \\&\\& false/")
+planted_bug(withdrawn_canary_keeps_files undo cycle/attempt.c "s/FILES_NEW || s->a->state == ATTEMPT_SWAPPING/FILES_NEW/")
+planted_bug(proof_covers_later_puts harm cycle/cycle_values.c "s/INPUT_SHARED && input_differs(p.before, p.after)/INPUT_SHARED \\&\\& false/")

@@ -1,16 +1,18 @@
 /* A simulator for fleets: up to 50 hosts run the real cycle (agent/cycle) and the real rules of
  * rollouts, in virtual time, from a seed. Store, templates, disks and services are models. A reload
- * is a signal, so the old process still answers for a moment. It judges three promises:
+ * is a signal, so the old process still answers for a moment. It judges four promises:
  *
- *   harm      A mistake in a shared key or a template harms one healthy host of each cohort, and
- * one more if a canary vanishes before its verdict. progress  While nothing is held, a good change
- * reaches each healthy host. Live keys reach it always. Nothing is held without a mistake or two
- * vanished canaries. truth     A host that says ok runs the newest files. A host that has refused
- * has its previous files.
+ * - harm: A mistake in a shared key or a template harms one healthy host of each cohort, and one
+ *   more if a canary vanishes before its verdict.
+ * - progress: While nothing is held, a good change reaches each healthy host. Live keys reach it
+ *   always. Nothing is held without a mistake or two vanished canaries.
+ * - truth: A host that says ok runs the newest files. A host that has refused has its previous
+ *   files.
+ * - undo: After an apply that has written nothing, each canary has the files that it had.
  *
  * fleet_agent.c is the shell of a host's cycle, fleet_turns.c its link to the store,
- * fleet_machine.c its disk and its service, fleet_store.c the store, and fleet_world.c all that
- * happens to them. */
+ * fleet_machine.c its disk and its service, fleet_store.c the store, fleet_apply.c the command
+ * apply, and fleet_world.c all that happens to them. */
 #ifndef DECREE_TESTS_FLEET_H
 #define DECREE_TESTS_FLEET_H
 
@@ -118,6 +120,8 @@ struct world {
     int64_t revision, compacted;
     struct keyspace *history; /* owned */
     size_t n_history;
+    struct version_proof proof; /* of the last apply; {0} after a new template */
+    int64_t deleted[KEYS];
     struct group groups[GROUPS_MAX];
     struct host hosts[HOSTS_MAX];
     unsigned n_hosts;
@@ -125,7 +129,7 @@ struct world {
 
 /* Over all seeds: a run without these events has tested nothing. */
 struct totals {
-    uint64_t steps, taken, harmed, second_victims, holds, pasts, unhealthy;
+    uint64_t steps, taken, harmed, second_victims, holds, pasts, unhealthy, versions, unwritten;
 };
 extern struct totals totals;
 
@@ -148,6 +152,7 @@ struct files host_render(const struct host *h, const struct inputs *inputs);
 /* Renders, and describes the step from the kept values. Returns the values to keep. */
 struct inputs *host_describe(const struct world *w, const struct host *h,
     const struct inputs *wanted, struct rollout_change *ret);
+bool files_use_key(const struct host *h, const struct files *f, unsigned k);
 bool files_equal(const struct files *a, const struct files *b);
 enum mistake mistake_of(const struct world *w, const struct files *f);
 /* Brings the service up to the present. Returns whether its visitors get good answers. */
@@ -178,6 +183,11 @@ void host_tell(struct world *w, struct host *h, unsigned mask);
 /* As SIGTERM. */
 void host_stop(struct world *w, struct host *h);
 void host_step(struct world *w, struct host *h, enum alarm alarm);
+
+/* ---- fleet_apply.c ---- */
+
+/* h is the canary: it rests, and its service works. */
+void apply_values(struct world *w, struct host *h, unsigned mask, const uint8_t values[KEYS]);
 
 /* ---- fleet_world.c ---- */
 

@@ -12,6 +12,7 @@ static struct cycle_facts facts_of(const struct world *w, const struct host *h)
     f.is_awaited = rollout_host_is_awaited(&h->turns.view, &h->turns.rules, true);
     f.has_kept_templates = h->has_kept_templates;
     f.leftover = &ok;
+    f.proof = w->proof.revision != 0 ? &w->proof : NULL;
     return f;
 }
 

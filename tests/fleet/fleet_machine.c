@@ -12,6 +12,11 @@ static bool reads_key(const struct host *h, int64_t template, unsigned k)
     return (h->unread >> k & 1) == 0 && (k != 0 || template % 2 == 0);
 }
 
+bool files_use_key(const struct host *h, const struct files *f, unsigned k)
+{
+    return reads_key(h, f->template, k) && (h->overridden >> k & 1) == 0;
+}
+
 struct files host_render(const struct host *h, const struct inputs *inputs)
 {
     struct files f = {.template = (uint8_t)inputs->definition};
@@ -19,7 +24,7 @@ struct files host_render(const struct host *h, const struct inputs *inputs)
     for (size_t i = 0; i < inputs->n; i++) {
         unsigned k = inputs->list[i].key.data[0] - (unsigned)'a';
 
-        if (reads_key(h, f.template, k) && (h->overridden >> k & 1) == 0) {
+        if (files_use_key(h, &f, k)) {
             f.values[k] = inputs->list[i].value.data[0];
         }
     }
@@ -258,6 +263,6 @@ struct cycle_event machine_work(struct world *w, struct host *h)
     default:
         decree_fatal("the machine has no such work");
     }
-    e.ok = e.ok && !h->is_canceled;
+    e.ok = e.ok && (!h->is_canceled || h->work.work == WORK_SWAP); /* no job is canceled */
     return e;
 }

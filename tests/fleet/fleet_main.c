@@ -23,10 +23,12 @@ int main(int argc, char **argv)
     }
     (void)printf("%" PRIu64 " seeds, %" PRIu64 " violations; %" PRIu64 " steps, %" PRIu64
                  " changes taken, %" PRIu64 " tries of earlier values, %" PRIu64 " holds, %" PRIu64
-                 " harms (%" PRIu64 " after a vanished canary), %" PRIu64 " unhealthy services\n",
+                 " harms (%" PRIu64 " after a vanished canary), %" PRIu64
+                 " unhealthy services, %" PRIu64 " versions, %" PRIu64 " unwritten\n",
         n, n_failed, totals.steps, totals.taken, totals.pasts, totals.holds, totals.harmed,
-        totals.second_victims, totals.unhealthy);
+        totals.second_victims, totals.unhealthy, totals.versions, totals.unwritten);
     return n_failed > 0 ||
         (n >= SEEDS_FOR_ALL_EVENTS &&
-            (totals.pasts == 0 || totals.second_victims == 0 || totals.unhealthy == 0));
+            (totals.pasts == 0 || totals.second_victims == 0 || totals.unhealthy == 0 ||
+                totals.versions == 0 || totals.unwritten == 0));
 }

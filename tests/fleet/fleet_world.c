@@ -25,6 +25,7 @@ enum happening {
     HAPPENS_COMPACT,
     HAPPENS_ORDER,
     HAPPENS_CALM,
+    HAPPENS_APPLY,
     HAPPENS_END
 };
 
@@ -175,10 +176,8 @@ static void plant_mistake(struct world *w, unsigned value)
 }
 
 /* A key in four is deleted. */
-static void put(struct world *w, unsigned mask, bool has_mistake)
+static void make_values(struct world *w, unsigned mask, bool has_mistake, uint8_t values[KEYS])
 {
-    uint8_t values[KEYS] = {0};
-
     for (unsigned k = 0; k < KEYS; k++) {
         if ((mask >> k & 1) != 0 && below(w, 4) != 0) {
             decree_assert(w->n_values < VALUES_MAX - 1);
@@ -188,6 +187,13 @@ static void put(struct world *w, unsigned mask, bool has_mistake)
             }
         }
     }
+}
+
+static void put(struct world *w, unsigned mask, bool has_mistake)
+{
+    uint8_t values[KEYS] = {0};
+
+    make_values(w, mask, has_mistake, values);
     store_put(w, mask, values);
 }
 
@@ -221,6 +227,7 @@ static void deploy(struct world *w, unsigned template, unsigned percent)
         if (below(w, 100) < percent) {
             trace(w, "h%u gets the template of group %u", h->number, template);
             h->template = template;
+            w->proof.revision = 0;
             host_tell(w, h, 0);
         }
     }
@@ -299,6 +306,32 @@ static void mend(struct world *w, struct machine *m)
     }
 }
 
+/* A canary stands only for hosts of its kind, so the fleet must be of a single kind. A revert is an
+ * apply of earlier values. */
+static void apply(struct world *w, struct host *h)
+{
+    const unsigned mask = some_keys(w);
+    uint8_t values[KEYS] = {0};
+    bool is_fit;
+
+    judge_progress(w, true);
+    is_fit = !w->has_own_keys && h->is_running && cycle_is_current(&h->cycle) &&
+        machine_serves(w, &h->machine) && mistake_of(w, &h->machine.live) == MISTAKE_NONE;
+    for (const struct host *other = w->hosts; other < w->hosts + w->n_hosts; other++) {
+        is_fit = is_fit && other->template == h->group;
+    }
+    if (!is_fit) {
+        return;
+    }
+    make_values(w, mask, below(w, 2) == 0, values);
+    for (unsigned k = 0; k < SHARED_KEYS && w->n_history > 1 && w->seed % 4 == 1; k++) {
+        uint8_t earlier = store_now(w)[-1].values[k];
+
+        values[k] = w->mistakes[earlier] == MISTAKE_NONE && below(w, 2) == 0 ? earlier : values[k];
+    }
+    apply_values(w, h, mask, values);
+}
+
 static void happen(struct world *w, enum happening event)
 {
     struct host *h = choose_host(w);
@@ -328,6 +361,8 @@ static void happen(struct world *w, enum happening event)
         spoil(w, &h->machine);
     } else if (event == HAPPENS_MEND && h->cycle.state != CYCLE_ATTEMPTING) {
         mend(w, &h->machine);
+    } else if (event == HAPPENS_APPLY) {
+        apply(w, h);
     } else if (event == HAPPENS_COMPACT) {
         w->compacted = w->revision;
     } else if (event == HAPPENS_ORDER || event == HAPPENS_CALM) {
@@ -361,8 +396,9 @@ static struct cycle_facts choose_service(struct world *w)
 
 bool world_run(uint64_t seed, bool is_traced)
 {
-    static const struct rollout_policy policies[] = {
-        {ROLLOUT_CANARY, 0}, {ROLLOUT_CANARY, 0}, {ROLLOUT_COUNT, 1}, {ROLLOUT_PERCENT, 40}};
+    static const struct rollout_policy policies[] = {{.mode = ROLLOUT_CANARY},
+        {.mode = ROLLOUT_CANARY}, {.mode = ROLLOUT_COUNT, .width = 1},
+        {.mode = ROLLOUT_PERCENT, .width = 40}};
     static const uint64_t pauses_ms[] = {20, 500, 3000, 40000};
     static struct world world;
     struct world *w = memset(&world, 0, sizeof(world));

@@ -33,7 +33,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     a = plan_answers_expect(&fleet, &proposal);
     (void)plan_answers_take(&a, "a", 1, bytes_make(data, size));
     decree_assert(plan_answers_count_against(&a) > 0);
-    plan_answers_print(&a, out);
+    plan_answers_print(&a, size % 2 == 0, out);
     (void)fclose(out);
     for (size_t i = 0; i < len; i++) {
         decree_assert(text[i] == '\n' || ((uint8_t)text[i] >= ' ' && text[i] != 0x7f));

@@ -1,5 +1,6 @@
-"""Versions that change commands, and hosts that come while a template is held."""
+"""With --write-first: versions that change commands, and hosts that come while a template is held."""
 
+import functools
 import unittest
 
 from cluster import until
@@ -10,6 +11,7 @@ class Definitions(unittest.TestCase):
     def setUp(self):
         self.lab = self.enterContext(SiteLab())
         self.lab.join("a", "b", "c")
+        self.lab.apply = functools.partial(self.lab.apply, "--write-first")
 
     def verifying(self, word):
         return self.lab.service("app", more=f"verify = grep {word} {self.lab.folder}/{{{{.host}}}}/app\n"

@@ -29,11 +29,11 @@ class Hosts(unittest.TestCase):
 
         lab.write({"web/templates/app": "deadly\n"})
         for _ in range(2):
-            self.assertIn("decree site revert 1", lab.apply(code=REFUSED))
+            self.assertIn("decree site revert 1", lab.apply("--write-first", code=REFUSED))
         lab.run("site", "revert")
         self.assertEqual(lab.files(), ["v1 one"] * 3)
         self.assertEqual(sum("deadly" in seen for seen in lab.files("app.seen")), 1)
-        lab.apply(code=REFUSED)
+        lab.apply("--write-first", code=REFUSED)
         self.assertEqual(sum("deadly" in seen for seen in lab.files("app.seen")), 1)
 
     def test_a_template_meets_only_the_values_of_its_version(self):
@@ -87,7 +87,7 @@ class Hosts(unittest.TestCase):
             self.assertEqual(lab.files(), ["v1 one", text, "v1 one"])
         lab.write({"values.yaml": "web/a: late", "web/templates/app": "v3",
                    "web/conf.d/app.conf": lab.service("app", more="settle = 1h")})
-        lab.run("apply", str(lab.site), "--yes", "--no-plan", "--wait-timeout=1s", code=TIME_IS_OVER)
+        lab.run("apply", str(lab.site), "--yes", "--no-plan", "--write-first", "--wait-timeout=1s", code=TIME_IS_OVER)
 
     def test_a_host_starts_from_its_disk_and_keeps_files_when_it_leaves(self):
         lab = self.lab

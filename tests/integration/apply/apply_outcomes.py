@@ -21,7 +21,7 @@ class Outcomes(unittest.TestCase):
         lab = self.lab
         self.start_mortal_service("a", "b")
         lab.write({"web/templates/app": "deadly\n"})
-        lab.apply(code=REFUSED)
+        lab.apply("--write-first", code=REFUSED)
         self.assertEqual(lab.files(), ["v1 one"] * 2)
         self.assertIn("held", lab.run("rollout", code=1))
         self.assertIn("status 1)\n", lab.run("why"))
@@ -32,7 +32,7 @@ class Outcomes(unittest.TestCase):
     def test_a_value_that_takes_its_host_down_is_a_refusal(self):
         self.start_mortal_service("a", "b")
         self.lab.write({"hosts/b.yaml": "web/a: deadly"})
-        self.assertRegex(self.lab.apply(code=REFUSED), "refused +b")
+        self.assertRegex(self.lab.apply("--write-first", code=REFUSED), "refused +b")
 
     def test_the_plan_stops_only_its_own_bad_members(self):
         lab = self.lab

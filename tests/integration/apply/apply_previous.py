@@ -7,13 +7,13 @@ import unittest
 from unittest import mock
 
 from cluster import until
-from releases import WITH_SITES, programs_of
+from releases import PREVIOUS, programs_of
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
 def released(module):
     """Within this context, the module runs the released programs."""
-    programs = programs_of(WITH_SITES)
+    programs = programs_of(PREVIOUS)
     return mock.patch(f"{module}.program", lambda name: os.path.join(programs, name))
 
 
@@ -21,12 +21,12 @@ class Previous(unittest.TestCase):
     def setUp(self):
         self.lab = self.enterContext(SiteLab())
 
-    def refuse_and_correct(self, word):
+    def refuse_and_correct(self, word, flags=("--write-first",)):
         lab, before = self.lab, self.lab.files()
         lab.write({"values.yaml": "web/a: bad"})
         self.assertIn("Nothing is written", lab.apply(code=REFUSED))
         lab.write({"values.yaml": f"web/a: deadly-{word}"})
-        self.assertIn("reload-failed", lab.apply(code=REFUSED))
+        self.assertIn("reload-failed", lab.apply(*flags, code=REFUSED))
         self.assertIn(f"deadly-{word}", lab.run("why"))
         self.assertIn("held", lab.run("rollout", code=1))
         self.assertEqual((lab.files(), sum(f"deadly-{word}" in seen for seen in lab.files("app.seen"))), (before, 1))
@@ -50,7 +50,7 @@ class Previous(unittest.TestCase):
         self.refuse_and_correct("mixed")
         self.restart(b)
         with released("cluster"):
-            self.refuse_and_correct("new")
+            self.refuse_and_correct("new", ())
         with released("secure"):
             self.restart(a)
         self.refuse_and_correct("back")

@@ -34,7 +34,9 @@ class Verdicts(unittest.TestCase):
         lab = self.lab
         lab.join("a", "b")
         lab.write({"web/conf.d/app.conf": lab.service("app").replace("! grep deadly", "false")})
-        self.assertIn("app", lab.apply(code=REFUSED))
+        self.assertIn("add --write-first", lab.apply(code=REFUSED))
+        self.assertIn("app", lab.apply("--write-first", code=REFUSED))
+        lab.run("put", "/web/a", "one", "--wait", code=REFUSED)
 
     def test_only_the_changed_services_decide(self):
         lab = self.lab

@@ -1,12 +1,9 @@
 """`decree apply` and `decree site` between a directory and the store."""
 
 import json
-import os
-import pty
 import subprocess
 import unittest
 
-from cluster import environment, program
 from secure import Lab
 from site_lab import SiteLab
 
@@ -17,17 +14,6 @@ class Versions(unittest.TestCase):
 
     def revision(self):
         return json.loads(self.lab.root("get", "/web/a", "-o", "json"))["header"]["revision"]
-
-    def asking(self):
-        """Runs an apply up to its question. Returns a function that answers, and gives the outcome."""
-        ours, theirs = pty.openpty()
-        process = self.enterContext(subprocess.Popen(
-            [program("decree"), "apply", self.lab.site], stdin=theirs, stdout=subprocess.DEVNULL,
-            stderr=subprocess.PIPE, env=environment(DECREE_ENDPOINTS=f"unix://{self.lab.store.data_dir}/agent.sock")))
-        os.close(theirs)
-        self.addCleanup(os.close, ours)
-        self.assertIn(b"[y/N]", process.stderr.read1())
-        return lambda answer: os.write(ours, answer) and (process.stderr.read().decode(), process.wait())
 
     def test_mistakes_are_named_before_anything_is_written(self):
         lab = self.lab
@@ -51,8 +37,8 @@ class Versions(unittest.TestCase):
     def test_an_unchanged_site_writes_nothing(self):
         lab = self.lab
         self.assertIn("--yes", lab.run("apply", str(lab.site), code=2))
-        self.assertEqual(self.asking()(b"\n")[1], 1)
-        self.assertEqual(self.asking()(b"y\n")[1], 0)
+        self.assertEqual(lab.asking()(b"\n")[1], 1)
+        self.assertEqual(lab.asking()(b"y\n")[1], 0)
         before = self.revision()
         lab.write({path: "junk" for path in ("README.md", ".git/conf.d/a.conf", "values.yaml~", "values.yaml.bak",
                                              "web/conf.d/.app.conf.swp", "web/templates/.DS_Store")})
@@ -97,12 +83,12 @@ class Versions(unittest.TestCase):
         lab = self.lab
         lab.apply()
         lab.write({"values.yaml": "web: {a: one, slow: 1}"})
-        slow = self.asking()
+        slow = lab.asking()
         lab.write({"values.yaml": "web: {a: quick}"})
         lab.apply()
         self.assertIn("another apply", slow(b"y\n")[0])
         lab.write({"values.yaml": "web: {a: late, slow: 1}"})
-        late = self.asking()
+        late = lab.asking()
         lab.root("put", "/web/a", "by hand")
         self.assertIn("has just changed /web/a", late(b"y\n")[0])
         self.assertEqual((lab.versions(), lab.value("/web/slow")), ([2, 1], None))

@@ -1,10 +1,14 @@
 """A secured member, a site's directory, and agents that have no file of their own."""
 
+import contextlib
 import json
+import os
 import pathlib
+import pty
 import shutil
+import subprocess
 
-from cluster import decree, until
+from cluster import decree, end_process, environment, program, until
 from secure import Agent, Lab, flags, read
 
 LIMIT_S = 60
@@ -14,12 +18,17 @@ REFUSED, TIME_IS_OVER = 6, 7
 class SiteLab(Lab):
     def __enter__(self):
         super().__enter__()
+        self.cleanups = contextlib.ExitStack()
         self.store = self.found()[0]
         self.site = pathlib.Path(self.folder, "site")
         self.root = self.store.root
         self.write({"values.yaml": "web:\n  a: one\n", "web/conf.d/app.conf": self.service("app"),
                     "web/templates/app": 'v1 {{getv "/web/a"}}\n'})
         return self
+
+    def __exit__(self, *failure):
+        self.cleanups.close()
+        super().__exit__(*failure)
 
     def service(self, name, keys="/web", more=""):
         """Its check refuses the word "bad", its reload the word "deadly". NAME.seen lists all reloads."""
@@ -65,6 +74,47 @@ class SiteLab(Lab):
 
     def apply(self, *words, **more):
         return self.run("apply", str(self.site), "--yes", "--wait-timeout=40s", *words, **more)
+
+    def start_apply(self, *words, **more):
+        process = self.cleanups.enter_context(subprocess.Popen(
+            [program("decree"), "apply", self.site, *words], **{
+                "stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL,
+                "env": environment(DECREE_ENDPOINTS=f"unix://{self.store.data_dir}/agent.sock", TERM="xterm"), **more}))
+        self.cleanups.callback(end_process, process)
+        return process
+
+    def asking(self):
+        """Runs an apply up to its question. Returns a function that answers, and gives output and exit code."""
+        ours, theirs = pty.openpty()
+        process, told = self.start_apply(stdin=theirs, stdout=subprocess.PIPE, stderr=subprocess.STDOUT), b""
+        os.close(theirs)
+        self.cleanups.callback(os.close, ours)
+        while b"[y/N]" not in told:
+            told = process.stdout.read1()
+            assert told, "it has not asked"
+        return lambda answer: os.write(ours, answer) and (process.stdout.read().decode(), process.wait())
+
+    def apply_up_to_gate(self):
+        """The first canary has passed, and the command waits for open_gate."""
+        gate = pathlib.Path(self.folder, "gate")
+        self.open_gate()
+        process = self.start_apply(
+            "--yes", "--gate", f"echo $$ >{gate}; while grep -qsx $$ {gate} && kill -0 $PPID; do sleep 0.05; done")
+        until(LIMIT_S, "the gate runs", gate.exists)
+        return process
+
+    def open_gate(self):
+        pathlib.Path(self.folder, "gate").unlink(missing_ok=True)
+
+    def snapshot(self):
+        """Mode, owner and contents of the files that services have made."""
+        ret = {}
+        for agent in self.agents:
+            for path in pathlib.Path(agent.dir).iterdir():
+                with contextlib.suppress(FileNotFoundError):
+                    if path.is_file() and path.name != "log" and path.suffix not in (".seen", ".log", ".pid"):
+                        ret[f"{agent.name}/{path.name}"] = oct(path.stat().st_mode), path.stat().st_uid, path.read_bytes()
+        return ret
 
     def report(self, *words, **more):
         return json.loads(self.apply("-o", "json", *words, **more))

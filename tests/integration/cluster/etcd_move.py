@@ -6,7 +6,7 @@ import json
 import unittest
 
 from cluster import Cluster, EtcdMember, Member, Refused, b64, decree, etcdctl, until
-from releases import PREVIOUS, programs_of
+from releases import SECOND, programs_of
 
 MARGIN = 10**9
 RAISED = ["--max-txn-ops=10000", "--max-request-bytes=10485760"]
@@ -140,7 +140,7 @@ class Limits(unittest.TestCase):
 
 class OldMember(Member):
     def command(self):
-        programs = programs_of(PREVIOUS)
+        programs = programs_of(SECOND)
         return [programs + "/decreed", "--role=store"]
 
 

@@ -7,7 +7,7 @@ import sys
 
 from cluster import TOP
 
-FIRST, PREVIOUS, WITH_SITES = "de43acf", "74807ed4", "dd19cff9"
+FIRST, SECOND, PREVIOUS = "de43acf", "74807ed4", "dd19cff9"
 
 
 def programs_of(release):

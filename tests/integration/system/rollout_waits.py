@@ -5,7 +5,7 @@ import unittest.mock
 
 import unequal_hosts
 from cluster import until
-from releases import PREVIOUS, programs_of
+from releases import SECOND, programs_of
 from rollout import LIMIT_S
 
 
@@ -50,7 +50,7 @@ class Waits(unequal_hosts.Balancers):
 
 class Releases(unequal_hosts.rollout.Fleet):
     def test_old_agents_have_a_canary_of_their_own_and_a_hold_survives_their_upgrade(self):
-        with unittest.mock.patch.dict(os.environ, DECREE_BIN=programs_of(PREVIOUS)):
+        with unittest.mock.patch.dict(os.environ, DECREE_BIN=programs_of(SECOND)):
             self.begin("", "", "")
         self.store.put("/app", "bad")
         self.wait_states("reload-failed", "held", "held")

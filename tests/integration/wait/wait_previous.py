@@ -6,12 +6,12 @@ import subprocess
 from agent_host import Host
 from cluster import environment
 from plan import Case, run
-from releases import PREVIOUS, programs_of
+from releases import SECOND, programs_of
 from waiting import REFUSED, two_hosts, wait
 
 
 def previous(name):
-    return os.path.join(programs_of(os.environ.get("DECREE_PREVIOUS", PREVIOUS)), name)
+    return os.path.join(programs_of(os.environ.get("DECREE_PREVIOUS", SECOND)), name)
 
 
 class Previous(Case):

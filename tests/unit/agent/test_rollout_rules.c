@@ -68,7 +68,7 @@ TEST(rollout, a_share_is_rounded_down_but_not_to_zero)
 {
     begin();
     accept_elsewhere();
-    h.policy = (struct rollout_policy){ROLLOUT_PERCENT, 30};
+    h.policy = (struct rollout_policy){.mode = ROLLOUT_PERCENT, .width = 30};
     v.n_slots = 2;
     assert_int_equal(step().action, ROLLOUT_WAIT_SLOT);
     h.policy.width = 1;

@@ -1,0 +1,18 @@
+/* What the versions of a site have given up: the file SITE_GIVEN_UP in the bundle of a group.
+ * `decree apply` writes it. Each line is a word and a dest, as a service has it:
+ *
+ *     file DEST     no section makes it any more. A host removes the file if it has created it, and
+ *                   restores the file that it has found there
+ *     attrs DEST    a revert has taken its mode, owner or group back */
+#ifndef DECREE_AGENT_GIVEN_UP_H
+#define DECREE_AGENT_GIVEN_UP_H
+
+#include "services_config.h"
+#include "site_keys.h"
+
+/* The lines of all bundles for this host, without the files that a service claims; or NULL. */
+struct buf *given_up_collect(const struct config_sources *from, const struct claims *claims);
+/* list may be NULL. The dest of a set matches all its members. */
+bool given_up_has(const struct buf *list, const char *word, const char *path);
+
+#endif

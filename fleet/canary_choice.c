@@ -1,0 +1,151 @@
+/* The hosts are sorted by stage, kind and name. So a kind is a run of hosts, and so is a stage. */
+#include "canary_choice.h"
+
+/* A host without a label goes last, as in a rollout. */
+static int compare_stages(const struct candidate *a, const struct candidate *b)
+{
+    int order = b->is_first - a->is_first;
+
+    order = order != 0 ? order : (a->order[0] == '\0') - (b->order[0] == '\0');
+    order = order != 0 ? order : strcmp(a->order, b->order);
+    return order != 0 ? order : strcmp(a->groups, b->groups);
+}
+
+static int compare_kinds(const struct candidate *a, const struct candidate *b)
+{
+    int order = compare_stages(a, b);
+
+    return order != 0 ? order : (a->kind > b->kind) - (a->kind < b->kind);
+}
+
+static int by_kind(const void *a, const void *b)
+{
+    const struct candidate *x = a, *y = b;
+    int order = compare_kinds(x, y);
+
+    return order != 0 ? order : strcmp(x->host, y->host);
+}
+
+/* Within a stage, the kind with the most hosts is the most telling. */
+static int by_turn(const void *a, const void *b)
+{
+    const struct host_kind *x = a, *y = b;
+    int order = compare_stages(x->hosts, y->hosts);
+
+    order = order != 0 ? order : (x->n < y->n) - (x->n > y->n);
+    return order != 0 ? order : strcmp(x->hosts->host, y->hosts->host);
+}
+
+void canary_choice_sort(struct canary_choice *c)
+{
+    c->passed = json_object();
+    if (c->n == 0) {
+        return;
+    }
+    qsort(c->hosts, c->n, sizeof(*c->hosts), by_kind);
+    for (size_t i = 0; i < c->n; i++) {
+        if (i == 0 || compare_kinds(&c->hosts[i - 1], &c->hosts[i]) != 0) {
+            LIST_ADD(c->kinds, c->n_kinds) = (struct host_kind){.hosts = &c->hosts[i]};
+        }
+        c->kinds[c->n_kinds - 1].n++;
+    }
+    qsort(c->kinds, c->n_kinds, sizeof(*c->kinds), by_turn);
+    for (size_t k = 0; k < c->n_kinds; k++) {
+        for (size_t i = 0; i < c->kinds[k].n; i++) {
+            c->kinds[k].hosts[i].kind_index = k;
+        }
+    }
+}
+
+void canary_choice_deinit(struct canary_choice *c)
+{
+    free(c->hosts);
+    free(c->kinds);
+    json_decref(c->passed);
+}
+
+static struct candidate *best_of(const struct host_kind *k)
+{
+    struct candidate *best = k->hosts;
+
+    for (struct candidate *h = k->hosts; h < k->hosts + k->n; h++) {
+        best = h->state < best->state ? h : best;
+    }
+    return best;
+}
+
+static bool has_untested_service(const struct canary_choice *c, const struct candidate *h)
+{
+    for (size_t i = 0; i < h->services.n; i++) {
+        if (json_object_get(c->passed, h->services.items[i]) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static size_t width_for(const struct canary_choice *c, const struct candidate *h)
+{
+    size_t n_passed = 0;
+
+    for (const struct host_kind *k = c->kinds; k < c->kinds + c->n_kinds; k++) {
+        n_passed += k->has_passed && compare_stages(k->hosts, h) == 0;
+    }
+    return n_passed < CANARY_ALONE ? 1 : MIN(n_passed - CANARY_ALONE + 2, (size_t)CANARY_BATCH_MAX);
+}
+
+size_t canary_choice_next(struct canary_choice *c, struct candidate *ret[CANARY_BATCH_MAX])
+{
+    size_t n = 0, width = 1;
+
+    for (struct host_kind *k = c->kinds; k < c->kinds + c->n_kinds && n < width; k++) {
+        struct candidate *h = k->has_passed ? NULL : best_of(k);
+
+        decree_assert(!k->is_under_way);
+        if (h != NULL && h->state <= CANDIDATE_HEALTHY &&
+            (n == 0 || compare_stages(ret[0], h) == 0)) {
+            width = n == 0 ? width_for(c, h) : width;
+            ret[n++] = h;
+        }
+    }
+    for (struct host_kind *k = c->kinds; k < c->kinds + c->n_kinds && n == 0; k++) {
+        struct candidate *h = best_of(k);
+
+        if (!k->has_passed && !c->spares_failing && h->state == CANDIDATE_FAILING &&
+            has_untested_service(c, h)) {
+            ret[n++] = h;
+        }
+    }
+    for (size_t i = 0; i < n; i++) {
+        c->kinds[ret[i]->kind_index].is_under_way = true;
+    }
+    return n;
+}
+
+void canary_choice_pass(struct canary_choice *c, const struct candidate *host)
+{
+    c->kinds[host->kind_index].is_under_way = false;
+    c->kinds[host->kind_index].has_passed = true;
+    for (size_t i = 0; i < host->services.n; i++) {
+        (void)json_object_set_new_nocheck(c->passed, host->services.items[i], json_true());
+    }
+}
+
+void canary_choice_skip(struct canary_choice *c, struct candidate *host, enum candidate_state state)
+{
+    decree_assert(state > host->state);
+    c->kinds[host->kind_index].is_under_way = false;
+    host->state = state;
+}
+
+bool canary_choice_is_last(const struct canary_choice *c, const struct candidate *host)
+{
+    const struct host_kind *k = &c->kinds[host->kind_index];
+
+    for (const struct candidate *h = k->hosts; h < k->hosts + k->n; h++) {
+        if (h != host && h->state <= MAX(host->state, CANDIDATE_HEALTHY)) {
+            return false;
+        }
+    }
+    return true;
+}

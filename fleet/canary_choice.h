@@ -1,0 +1,65 @@
+/* Which hosts take a proposed version before it is written, and in which order.
+ *
+ * Hosts of a kind get the same change, so a single healthy host proves it for all of them. Kinds go
+ * one after the other. A kind without a healthy host comes last, and needs a canary only for a
+ * service that has passed nowhere. */
+#ifndef DECREE_FLEET_CANARY_CHOICE_H
+#define DECREE_FLEET_CANARY_CHOICE_H
+
+#include "fleet_json.h"
+
+enum {
+    CANARY_ALONE = 8,     /* so many kinds of a stage pass alone; then 2, 4, 8 ... go at a time */
+    CANARY_BATCH_MAX = 32 /* their orders fit into a txn */
+};
+
+enum candidate_state {
+    CANDIDATE_VICTIM, /* it has refused a put that is held, and which the proposal would repeat */
+    CANDIDATE_HEALTHY,
+    CANDIDATE_FAILING,
+    CANDIDATE_GONE, /* it has not claimed its turn, or cannot take one */
+};
+
+/* All is borrowed. */
+struct candidate {
+    const char *host;
+    bool is_first;         /* in the group that site.conf names as `first` */
+    const char *order;     /* its label, or "" */
+    const char *groups;    /* with `is_first` and `order`, its stage */
+    uint64_t kind;         /* within the stage */
+    struct texts services; /* "GROUP/NAME" */
+    enum candidate_state state;
+    size_t kind_index; /* found */
+};
+
+struct host_kind {
+    struct candidate *hosts;
+    size_t n;
+    bool has_passed, is_under_way;
+};
+
+/* Begin with {0}, add the hosts, then sort. */
+struct canary_choice {
+    struct candidate *hosts; /* owned */
+    size_t n;
+    bool spares_failing; /* for a revert: failing hosts need no canary */
+
+    struct host_kind *kinds; /* owned */
+    size_t n_kinds;
+    json_t *passed; /* owned; the services that have passed on any host */
+};
+
+void canary_choice_sort(struct canary_choice *c);
+void canary_choice_deinit(struct canary_choice *c);
+
+/* The hosts that go next, all at once. Returns their number; 0: no further canary. A failing host
+ * among them shall take the proposal all the same. Each needs one of the next two calls. */
+size_t canary_choice_next(struct canary_choice *c, struct candidate *ret[CANARY_BATCH_MAX]);
+void canary_choice_pass(struct canary_choice *c, const struct candidate *host);
+/* The host has given no verdict. state: CANDIDATE_FAILING or CANDIDATE_GONE. */
+void canary_choice_skip(
+    struct canary_choice *c, struct candidate *host, enum candidate_state state);
+/* No other host of its kind could take its turn. */
+bool canary_choice_is_last(const struct canary_choice *c, const struct candidate *host);
+
+#endif

@@ -1,0 +1,209 @@
+"""Canaries take a version before it is written, and go back by themselves if it is not."""
+
+import json
+import os
+import pathlib
+import pty
+import re
+import signal
+import unittest
+
+from cluster import until
+from site_lab import LIMIT_S, REFUSED, SiteLab
+
+
+class Canaries(unittest.TestCase):
+    def setUp(self):
+        self.lab = self.enterContext(SiteLab())
+
+    def harmed(self, word, name="app"):
+        return [agent.name for agent, seen in zip(self.lab.agents, self.lab.files(f"{name}.seen")) if word in seen]
+
+    def canaries(self, *words, **more):
+        return [(c["host"], c["result"]) for c in self.lab.report(*words, **more)["canaries"]]
+
+    def wait_for_files(self, wanted, name="app"):
+        until(LIMIT_S, f"{name} is {wanted}", lambda: self.lab.files(name) == wanted)
+
+    def test_a_failed_canary_shows_its_masked_output_and_nothing_is_written(self):
+        lab = self.lab
+        lab.join("a", "b")
+        lab.write({"site.conf": "secret = /web/key\n"})
+        lab.apply()
+        before = lab.snapshot()
+        lab.write({"values.yaml": "web: {a: one, key: hunter2-hunter2}", "web/templates/app": 'deadly {{getv "/web/key"}}\n'})
+        told = lab.apply(code=REFUSED)
+        self.assertRegex(told, r"canary +a: refused: app: reload-failed.*\n +deadly \(secret\)\n.*Nothing is written")
+        self.assertNotIn("hunter2", told + lab.root("get", "--prefix", "_decree/plan/answers/"))
+        self.assertEqual((lab.snapshot(), lab.versions(), lab.value("/web/key"), self.harmed("deadly")), (before, [1], None, ["a"]))
+        lab.run("hosts")
+        lab.join("c")
+        self.wait_for_files(["v1 one"] * 3)
+
+    def test_each_kind_has_a_canary_and_all_go_back_together(self):
+        lab = self.lab
+        lab.join("a", "b", "c")
+        lab.join("d", groups="web,eu")
+        lab.apply()
+        before = lab.snapshot()
+        lab.write({"web/templates/app": '{{if eq hostname "c"}}deadly{{end}}v2 {{getv "/web/a"}}\n'})
+        turns = self.canaries(code=REFUSED)
+        self.assertEqual((turns[:3], sorted(turns[3:])), ([("d", "passed"), ("a", "passed"), ("c", "refused")],
+                                                         [("a", "back"), ("d", "back")]))
+        self.assertEqual(lab.snapshot(), before)
+        lab.write({"web/templates/app": 'v2 {{getv "/web/a"}}\n', "hosts/b.yaml": "web/a: own"})
+        self.assertEqual(sorted(self.canaries()), [(host, "passed") for host in "abd"])
+        self.assertEqual(lab.files(), ["v2 one", "v2 own", "v2 one", "v2 one"])
+
+    def test_a_change_of_a_command_or_of_a_mode_has_a_canary(self):
+        lab = self.lab
+        lab.join("a", "b")
+        verify = f"verify = test $(stat -c %a {lab.folder}/{{{{.host}}}}/app) = 644\nverify_timeout = 1s\nsettle = 0"
+        good = lab.service("app", more=verify)
+        lab.write({"web/conf.d/app.conf": good})
+        lab.apply()
+        before = lab.snapshot()
+        for bad in (good + "mode = 0600\n", good.replace("verify = test", "verify = tset"),
+                    good.replace("! grep deadly", "no-such-command")):
+            lab.write({"web/conf.d/app.conf": bad})
+            self.assertEqual(self.canaries(code=REFUSED), [("a", "refused")])
+            self.assertEqual((lab.snapshot(), lab.versions()), (before, [1]))
+        self.assertEqual(lab.files("app.seen")[1], "v1 one")
+        lab.write({"web/conf.d/app.conf": "# a comment\n" + good})
+        self.assertEqual(self.canaries(), [])
+
+    def test_a_new_service_that_harms_another_is_refused(self):
+        lab = self.lab
+        lab.join("a", "b")
+        lab.write({"web/conf.d/app.conf": lab.service(
+            "app", more=f"verify = test ! -e {lab.folder}/{{{{.host}}}}/new\nverify_timeout = 1s\nsettle = 0")})
+        lab.apply()
+        before = lab.snapshot()
+        lab.write({"web/conf.d/new.conf": lab.service("new"), "web/templates/new": "x\n"})
+        self.assertIn("app: verify-failed: it has worked", lab.apply(code=REFUSED))
+        self.assertEqual((lab.snapshot(), self.harmed("x", "new")), (before, ["a"]))
+
+    def test_first_and_gate_let_staging_go_alone(self):
+        lab = self.lab
+        lab.join("a", "b")
+        lab.join("z", groups="web,staging")
+        lab.write({"site.conf": "first = staging\n"})
+        lab.apply()
+        lab.write({"values.yaml": "web/a: two"})
+        gate = f"echo $DECREE_VERSION $DECREE_CANARY $(cat {lab.folder}/?/app) >>{lab.folder}/gates"
+        lab.apply("--gate", gate + "; false", code=REFUSED)
+        self.assertEqual((lab.files(), self.harmed("two")), (["v1 one"] * 3, ["z"]))
+        lab.apply("--gate", gate)
+        self.assertEqual(pathlib.Path(lab.folder, "gates").read_text().splitlines(),
+                         ["2 z v1 one v1 one v1 two"] * 2 + ["2 a v1 two v1 one v1 two"])
+
+    def hold(self):
+        """Runs an apply with a new service up to its gate."""
+        lab = self.lab
+        lab.write({"web/templates/app": "v2\n", "web/conf.d/new.conf": lab.service("new"), "web/templates/new": "x\n"})
+        return lab.apply_up_to_gate()
+
+    def test_the_end_of_the_command_or_of_the_agent_takes_a_canary_back(self):
+        lab = self.lab
+        a, _ = lab.join("a", "b")
+        lab.apply()
+        before = lab.snapshot()
+
+        def restart(stop):
+            stop()
+            a.process.wait()
+            a.start("--services-from-store")
+
+        for end in (lambda p: p.send_signal(signal.SIGINT), lambda p: lab.run("site", "revert"),
+                    lambda p: (restart(a.stop), p.terminate()), lambda p: (restart(a.process.kill), p.terminate()),
+                    lambda p: p.kill()):
+            until(LIMIT_S, "all hosts are ok", lambda: lab.store.attempt("hosts").returncode == 0, 0.1)
+            process = self.hold()
+            self.assertEqual(lab.files() + lab.files("new"), ["v2", "v1 one", "x", ""])
+            end(process)
+            self.assertNotEqual(process.wait(LIMIT_S), 0)
+            until(LIMIT_S, "the canary is back", lambda: lab.snapshot() == before
+                  and lab.files("app.seen")[0].endswith("v1 one"))
+        self.assertEqual((lab.versions(), self.harmed("v2")), ([1], ["a"]))
+        self.assertIn("nothing to take back", lab.run("site", "revert"))
+
+    def test_a_waiting_canary_takes_live_keys_and_is_still_verified(self):
+        lab = self.lab
+        lab.join("a", "b")
+        lab.root("put", "/live/x", "1")
+        lab.write({"web/templates/app": 'v1 {{getv "/live/x"}}\n', "web/conf.d/app.conf": lab.service(
+            "app", "/web, /live", f"live = /live\nverify = test ! -e {lab.folder}/{{{{.host}}}}/dead\nverify_timeout = 1s")})
+        lab.apply()
+        lab.write({"web/templates/app": 'v2 {{getv "/live/x"}}\n'})
+        process = lab.apply_up_to_gate()
+        lab.root("put", "/live/x", "2")
+        self.wait_for_files(["v2 2", "v1 2"])
+        lab.open_gate()
+        self.assertEqual((process.wait(LIMIT_S), lab.files()), (0, ["v2 2"] * 2))
+        self.assertEqual(lab.files("app.seen")[0].split("\n"), ["v1 1", "v2 1", "v2 2"])
+
+        lab.write({"web/templates/app": 'v3 {{getv "/live/x"}}\n'})
+        process = lab.apply_up_to_gate()
+        pathlib.Path(lab.folder, "a/dead").touch()
+        self.assertEqual((process.wait(LIMIT_S), lab.files(), lab.versions()), (REFUSED, ["v2 2"] * 2, [2, 1]))
+
+    def test_a_dead_or_failing_host_stops_nothing(self):
+        lab = self.lab
+        a, _, _ = lab.join("a", "b", "c")
+        lab.write({"web/conf.d/app.conf": lab.service(
+            "app", more=f"verify = test ! -e {lab.folder}/{{{{.host}}}}/dead\nverify_timeout = 1s\nverify_interval = none\nsettle = 0")})
+        lab.apply()
+        pathlib.Path(lab.folder, "b/dead").touch()
+        self.addCleanup(a.process.send_signal, signal.SIGCONT)
+        lab.write({"values.yaml": "web/a: deadly"})
+        answer = lab.asking()
+        a.process.send_signal(signal.SIGSTOP)
+        told, code = answer(b"y\n")
+        a.process.send_signal(signal.SIGCONT)
+        self.assertEqual((re.findall(r"canary +(\w+): (\w+)", told), code),
+                         ([("a", "skipped"), ("b", "skipped"), ("c", "refused")], REFUSED))
+        lab.run("plan", "put", "/web/a", "x")
+        self.assertEqual(self.harmed("deadly"), ["c"])
+
+    def test_what_goes_untested_is_named(self):
+        lab = self.lab
+        self.assertIn("nobody has tested", lab.apply())
+        lab.join("a", "b")
+        lab.write({"web/conf.d/app.conf": lab.service("app", more="rollout = all"), "values.yaml": "web/a: two"})
+        self.assertIn("untested app on a, b: rollout = all", lab.apply())
+        lab.write({"values.yaml": "web/a: three"})
+        self.assertIn("--write-first", lab.report("--write-first")["untested"][0]["reason"])
+
+    def test_a_plan_reads_new_keys_only_with_consent(self):
+        lab = self.lab
+        lab.join("a")
+        lab.apply()
+        lab.root("put", "/db/password", "hunter2")
+        lab.write({"web/conf.d/app.conf": lab.service("app", "/web, /db")})
+        dry = ("apply", str(lab.site), "--dry-run")
+        self.assertRegex(lab.run(*dry), "not tested, since the group web needs new rights: app")
+        lab.run(*dry, "--strict", code=REFUSED)
+        lab.write({"web/templates/app": '{{getv "/db/password"}}'})
+        self.assertRegex(lab.run(*dry, "--yes", "--strict"), "a +app +passed")
+        lab.write({"web/templates/app": "deadly"})
+        lab.apply(code=REFUSED)
+        self.assertNotIn("/db", lab.root("role", "get", "_group:web"))
+        newest = int(json.loads(lab.root("get", "/web/a", "-o", "json"))["header"]["revision"])
+        for revision in range(1, newest, 3):
+            self.assertNotIn("hunter2", lab.root("get", "--prefix", "_decree/", f"--rev={revision}"))
+
+    def test_a_terminal_sees_version_step_and_host(self):
+        lab = self.lab
+        lab.join("a", "b")
+        lab.write({"web/conf.d/app.conf": lab.service("app", more="verify = true")})
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        process = lab.start_apply("--yes", stdout=theirs, stderr=theirs)
+        os.close(theirs)
+        screen = b""
+        while b"is live on" not in screen:
+            screen += os.read(ours, 4096)
+        lines = re.findall(r"\033\[\?7l(.*?)\033", screen.decode())
+        self.assertEqual((process.wait(LIMIT_S), [line for line in lines if len(line) > 79]), (0, []))
+        self.assertIn("version 1: canary 1 of 1: a takes it", "\n".join(lines))
+        self.assertIn(b"arrived  a, b", screen)
