@@ -2,6 +2,7 @@
 
 With DECREE_PICTURES=DIRECTORY it also makes pictures."""
 
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -119,10 +120,10 @@ class Page(unittest.TestCase):
             f"[service]\nshell = yes\nreload = ! grep -q broken {lab.folder}/*.cfg\n"
             f"[file a]\nsrc = a\ndest = {lab.folder}/{{{{.host}}}}.cfg\nkeys = /lb\n")
 
-        def apply(template, port):
+        def apply(template, port, *flags):
             (site / "lb/templates/a").write_text(template + ' {{getv "/lb/port"}}')
             (site / "lb/values.yaml").write_text(f"lb:\n  port: {port}\n")
-            return member.attempt("apply", "--yes", str(site))
+            return member.attempt("apply", "--yes", str(site), *flags)
         for name, group, consent in ("lb1", "lb", "yes"), ("lb2", "lb", "yes"), ("db1", "db", "no"):
             agent = Agent(lab, name)
             pathlib.Path(agent.dir, "conf.d/a.conf").unlink()
@@ -138,7 +139,7 @@ class Page(unittest.TestCase):
         member.root("user", "add", "ci:secret")
         member.root("user", "grant-role", "ci", "_deploy")
         log_in("ci")
-        self.assertNotEqual(apply("broken", 81).returncode, 0)
+        self.assertNotEqual(apply("broken", 81, "--write-first").returncode, 0)
         browser.sees("haproxy held", ".rollout")
         browser.click("Revert", ".rollout")
         browser.sees("previous services and templates: lb /_group/lb/lb/port 81 80", "#question")
@@ -147,6 +148,25 @@ class Page(unittest.TestCase):
         browser.sees("ok 3")
         self.assertEqual([read(lab.folder, f"lb{i}.cfg") for i in (1, 2)], ["listen 80"] * 2)
         self.assertIn("back to version 1", member.root("site", "log"))
+
+        self.assertEqual(apply("broken", 82, "-m", MARKUP).returncode, 6)
+        browser.click("Site", "#nav")
+        browser.sees(f"Not written refused {MARKUP}")
+        browser.sees("change lb/templates/a change /_group/lb/lb/port Version 3 current unknown back to version 1")
+        browser.sees("Version 1 arrived")
+        gate = pathlib.Path(lab.folder, "gate")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            done = pool.submit(apply, "listen", 83, "-m", "a new port", "--gate", f"until [ -e {gate} ]; do sleep 0.1; done")
+            try:
+                browser.sees("Version 4 canaries It is written only if these hosts pass. lb1 passed")
+                self.fits("site")
+            finally:
+                gate.touch()
+        self.assertEqual(done.result().returncode, 0)
+        browser.sees("Version 4 current arrived a new port")
+        browser.click("Changes", "#nav")
+        browser.sees("/_group/lb/lb/port changed")
+        self.assertNotRegex(browser.text("#view .card"), "_decree|notice")
 
     def test_the_catalog_shows_the_health_of_each_instance_as_text(self):
         for key, record in {

@@ -4,16 +4,20 @@
 async function readJournal(range, wanted) {
   const all = [];
   for (const part of readableParts(range)) {
-    let cursor, left = wanted, order = Number.MAX_SAFE_INTEGER;
+    let cursor, left = wanted, order = Number.MAX_SAFE_INTEGER, hidden = 0;
     do {
-      const reply = await call("v3/journal/log", {...packRange(part), limit: left, cursor});
+      const reply = await call("v3/journal/log", {...packRange(part), limit: hidden ? Math.max(left, ROWS) : left, cursor});
       for (const record of reply.records ?? []) {
         order = Number(record.revision ?? order); // a gap stays behind its neighbour
-        all.push({...record, order});
-        left--;
+        if (isHidden(unpack(record.key), range.from)) {
+          hidden++;
+        } else {
+          all.push({...record, order});
+          left--;
+        }
       }
       cursor = reply.cursor;
-    } while (cursor && left > 0);
+    } while (cursor && left > 0 && hidden < CHANGES_MAX);
   }
   const repeatsGap = (r, i) => r.action === "gap" && r.detail === all[i - 1]?.detail; // of another part
   return all.sort((a, b) => b.order - a.order).filter((r, i) => !repeatsGap(r, i)).slice(0, wanted);

@@ -11,7 +11,7 @@ async function listKeys(prefix, start) {
       for (const kv of reply.kvs) {
         if (kv.key < start) continue;
         const directory = kv.key.slice(0, kv.key.indexOf("/", prefix.length || 1) + 1);
-        if (entries.push({...kv, directory}) > ROWS) return entries;
+        if (!isHidden(kv.key, prefix) && entries.push({...kv, directory}) > ROWS) return entries;
         start = (directory ? below(directory) : only(kv.key)).to;
       }
       more = reply.more;
@@ -39,9 +39,11 @@ function listView({prefix = "", start = ""}) {
     const entries = await listKeys(prefix, start);
     let total = 0;
     for (const part of readableParts(below(prefix))) total += (await read(part, {count_only: true})).count;
+    for (const part of prefix ? [] : readableParts(below(OWN_KEYS))) total -= (await read(part, {count_only: true})).count;
     return [h("small", count(total, "key"), !may("read", below(prefix)) && " that you may read"),
       card(entries.slice(0, ROWS).map(row), "Nothing here."),
       h("p.bar", start && link("First page", address("keys", {prefix})),
+        !prefix && may("read", below(OWN_KEYS)) && h("small", link("Decree's own keys", address("keys", {prefix: OWN_KEYS}))),
         entries[ROWS] && h("span.end", link("Next page", address("keys", {prefix, start: entries[ROWS].key}))))];
   });
   const create = () => openEditor("New key", "Save", {key: prefix, value: "", isNew: true});

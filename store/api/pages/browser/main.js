@@ -3,11 +3,12 @@
 function showView() {
   const [name, query] = location.hash.slice(1).split("?");
   const parameters = Object.fromEntries([...new URLSearchParams(query)].map(([k, v]) => [k, unquote(v)]));
-  const view = ["groups", "catalog", "changes", "keys"].includes(name) ? name : "overview";
+  const view = ["site", "groups", "catalog", "changes", "keys"].includes(name) ? name : "overview";
   panels.splice(0).forEach(panel => panel.unwatch());
   for (const tab of $("nav").children) tab.ariaCurrent = String(tab.hash === "#" + view);
   $("view").replaceChildren(...(!cluster ? []
-    : view === "overview" ? [membersSection, hostsPanel(), changesPanel("Latest changes", below(""), 5)]
+    : view === "overview" ? [membersSection, canaryPanel(), hostsPanel(), changesPanel("Latest changes", below(""), 5)]
+    : view === "site" ? siteView()
     : view === "groups" ? groupsView()
     : view === "catalog" ? catalogView(parameters)
     : view === "changes" ? changesView(parameters)
