@@ -1,154 +1,115 @@
-"""Five joined hosts run real nginx, which a signal reloads. A seed chooses good and bad versions.
-Visitors request pages all the time. What they get is the truth, and the exit code of `decree apply`
-and the states in `decree hosts` must agree with it. DECREE_SEED chooses another seed."""
+"""A seed chooses good and bad versions for a fleet of real nginx, and events between them. Visitors
+request pages all the time. What they get is the truth, and the exit code of `decree apply` and the
+states in `decree hosts` must agree with it. DECREE_SEED chooses another seed."""
 
-import http.client
-import json
 import os
-import pathlib
 import random
-import socket
-import subprocess
-import threading
 import unittest
 
-from cluster import end_process, free_ports, until
-from site_lab import LIMIT_S, REFUSED, SiteLab
+from cluster import end_process, until
+from nginx_fleet import NGINX, NginxFleet
+from site_lab import LIMIT_S, REFUSED
 
-NGINX = "/usr/sbin/nginx"
-HOSTS = ("11", "12", "13", "14", "15")  # each name is the last part of the host's address
-TEMPLATE = """\
-pid FOLDER/{{hostname}}/nginx.pid; error_log FOLDER/{{hostname}}/error.log; events {}
-http {
-    access_log off;
-    client_body_temp_path .; proxy_temp_path .; fastcgi_temp_path .; uwsgi_temp_path .; scgi_temp_path .;
-    server {
-        listen 127.0.0.{{hostname}}:{{getv "/web/port"}};
-        STAMP MORE
-        return {{getv "/web/status"}} "{{getv "/web/page"}}";
-    }
-}
-"""
-
-
-class Visitors(threading.Thread):
-    def __init__(self, port):
-        super().__init__(daemon=True)
-        self.port, self.ended, self.lock = port, threading.Event(), threading.Lock()
-        self.seen = {host: set() for host in HOSTS}
-
-    def visit(self, host):
-        """The page, or what has gone wrong."""
-        connection = http.client.HTTPConnection(f"127.0.0.{host}", self.port, timeout=LIMIT_S)
-        try:
-            connection.request("GET", "/")
-            response = connection.getresponse()
-            return response.read().decode() if response.status == 200 else f"status {response.status}"
-        except (OSError, http.client.HTTPException) as e:
-            return type(e).__name__
-        finally:
-            connection.close()
-
-    def pages(self):
-        return {host: self.visit(host) for host in HOSTS}
-
-    def run(self):
-        while not self.ended.wait(0.03):
-            with self.lock:
-                for host, page in self.pages().items():
-                    self.seen[host].add(page)
-
-    def harmed(self, *good_pages):
-        """The hosts that have given anything else since the last call."""
-        with self.lock:
-            seen, self.seen = self.seen, {host: set() for host in HOSTS}
-        return {host: pages - set(good_pages) for host, pages in seen.items() if pages - set(good_pages)}
+HOSTS_MIN, HOSTS_MAX = 5, 8
+# Each with the number of hosts on which visitors may meet it. Only root's workers are another user.
+MISTAKES = {"port": 1, "value": 1, "syntax": 0, "dest": 1, "command": 0, "announce": 1, "own_value": 1,
+            "new_service": 1, **({"mode": 1, "owner": 1} if os.getuid() == 0 else {})}
+EVENTS = ("revert", "kill_apply", "restart_agent", "add_host", "kill_leader")
 
 
 @unittest.skipUnless(os.path.exists(NGINX), "nginx is not installed")
 class Drill(unittest.TestCase):
-    seed, rounds = 1, 1
+    seed, rounds = 1, 0  # 0: each mistake once
 
     def setUp(self):
-        self.lab = self.enterContext(SiteLab())
-        self.lab.join(*HOSTS)
-        self.port, self.wrong_port, self.taken_port = free_ports(3)
-        self.nginx = {}
-        for host in HOSTS:
-            self.enterContext(socket.create_server((f"127.0.0.{host}", self.taken_port)))
-            pathlib.Path(self.lab.folder, host, "nginx.conf").write_text("pid nginx.pid; events {}\n")
-            self.start_nginx(host)
-        self.visitors = Visitors(self.port)
-        self.addCleanup(self.visitors.ended.set)
+        self.lab = self.enterContext(NginxFleet(3))
+        self.visitors = self.lab.visitors
+        self.seed = int(os.environ.get("DECREE_SEED", self.seed))
+        self.chance, self.page = random.Random(self.seed), "first"
 
-    def start_nginx(self, host):
-        folder = f"{self.lab.folder}/{host}"
-        self.nginx[host] = subprocess.Popen(
-            [NGINX, "-p", folder, "-e", "error.log", "-c", f"{folder}/nginx.conf", "-g", "daemon off;"])
-        self.addCleanup(end_process, self.nginx[host])
-        until(LIMIT_S, "nginx runs", lambda: os.path.exists(f"{folder}/nginx.pid"))
+    def expect_success(self, page, *words):
+        self.lab.run(*words, "--wait-timeout=40s")
+        self.assertEqual(set(self.visitors.pages().values()), {page})
+        self.lab.await_health(page)
+        self.assertEqual(self.visitors.harmed(self.page, page), {})
+        self.page = page
 
-    def write(self, page, kind, has_stamp):
-        folder = self.lab.folder + "/{{.host}}"
-        nginx = f"{NGINX} -p {folder} -e error.log -c {folder}/nginx.conf"
-        more = {"syntax": "lisen 80;", "taken port": f"listen 127.0.0.{{{{hostname}}}}:{self.taken_port};",
-                "new template": f"add_header Page {page};"}.get(kind, "")
-        self.lab.write({
-            "values.yaml": json.dumps({"web": {
-                "page": page, "status": 500 if kind == "errors" else 200,
-                "port": self.wrong_port if kind == "wrong port" else self.port}}),
-            "web/templates/app": TEMPLATE.replace("FOLDER", self.lab.folder).replace("MORE", more).replace(
-                "STAMP", "add_header Stamp {{stamp}};" if has_stamp else ""),
-            "web/conf.d/app.conf":
-                f"[service]\nshell = yes\ncheck = {nginx} -t -q\nreload = {nginx} -s reload\nverify_timeout = 3s\n"
-                f"verify = curl -fsSI http://127.0.0.{{{{.host}}}}:{self.port}/"
-                + (" | grep -q {{stamp}}\nverify_interval = 1s\n" if has_stamp else "\n")
-                + f"[file main]\nsrc = app\ndest = {folder}/nginx.conf\nkeys = /web\n"})
+    def apply_good(self, page, kind):
+        self.lab.write_version(page, kind)
+        self.expect_success(page, "apply", str(self.lab.site), "--yes", "--strict")
 
-    def apply(self):
-        return self.lab.store.attempt("apply", str(self.lab.site), "--yes", "--wait-timeout=40s")
-
-    def hosts_called_ok(self):
-        hosts = json.loads(self.lab.store.attempt("hosts", "-o", "json").stdout)["hosts"]
-        return [h["host"] for h in hosts if h["host"] in HOSTS and h["state"] == "ok"]
-
-    def expect_success(self, before, page):
-        done = self.apply()
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.assertEqual(self.visitors.pages(), dict.fromkeys(HOSTS, page))
-        self.assertEqual(self.visitors.harmed(before, page), {})
-        until(LIMIT_S, "all hosts are ok", lambda: self.hosts_called_ok() == list(HOSTS), 0.2)
-
-    def expect_refusal(self, before, victims_max):
-        done = self.apply()
-        self.assertEqual(done.returncode, REFUSED, f"visitors get {self.visitors.pages()}\n{done.stdout}")
-        for host in self.hosts_called_ok():
-            self.assertEqual(self.visitors.visit(host), before, f"{host} is called ok")
-        until(LIMIT_S, "all hosts serve the previous page", lambda: all(
-            set(self.visitors.pages().values()) == {before} for _ in range(20)), 0.2)
-        harmed = self.visitors.harmed(before)
+    def apply_bad(self, page, kind, victims_max):
+        lab = self.lab
+        before = lab.snapshot(), lab.versions()
+        lab.write_version(page, kind)
+        lab.apply(code=REFUSED)
+        self.assertEqual((lab.snapshot(), lab.versions()), before)
+        lab.await_health(self.page)
+        # A canary of another kind may serve the version well before the bad one refuses it.
+        harmed = self.visitors.harmed(self.page, *[page] * (kind in ("own_value", "announce", "new_service")))
         self.assertLessEqual(len(harmed), victims_max, harmed)
 
-    def drill(self, mistakes, has_stamp):
-        seed = int(os.environ.get("DECREE_SEED", self.seed))
-        chance, page = random.Random(seed), "first"
-        self.write(page, "new value", has_stamp)
-        self.lab.apply()
+    def revert(self, page):
+        before = self.page, self.lab.snapshot()
+        self.apply_good(page, "new_file")
+        self.expect_success(before[0], "site", "revert", "--yes")
+        self.assertEqual(self.lab.snapshot(), before[1])
+
+    def kill_apply(self, page):
+        lab = self.lab
+        before = lab.snapshot(), lab.versions()
+        lab.write_version(page, "new_file")
+        lab.apply_up_to_gate().kill()
+        until(LIMIT_S, "the canary is back", lambda: (lab.snapshot(), lab.versions()) == before, 0.2)
+        lab.await_health(self.page)
+        self.assertEqual([pages for pages in self.visitors.harmed(self.page).values()], [{page}])
+
+    def restart_agent(self, _):
+        agent = self.chance.choice(self.lab.agents)
+        self.chance.choice([agent.stop, agent.process.kill])()
+        agent.process.wait()
+        starts = agent.log().count("agent starts")
+        agent.start("--services-from-store")
+        until(LIMIT_S, "the agent runs", lambda: agent.log().count("agent starts") > starts)
+
+    def add_host(self, _):
+        if len(self.lab.agents) < HOSTS_MAX:
+            host = self.lab.add_host()
+            until(LIMIT_S, "the new host serves", lambda: self.visitors.visit(host) == self.page, 0.1)
+            self.visitors.admit(host)
+
+    def kill_leader(self, _):
+        leader = self.lab.wait_leader(LIMIT_S)
+        leader.kill9()
+        leader.up()
+
+    def drill(self, mistakes, events):
+        lab = self.lab
+        hosts = [lab.add_host() for _ in range(HOSTS_MIN)]
+        lab.write_version(self.page, "new_value")
+        lab.apply()
+        for host in hosts:
+            self.visitors.admit(host)
         self.visitors.start()
-        for n, kind in enumerate(chance.sample(list(mistakes) * self.rounds, len(mistakes) * self.rounds)):
-            print(f"seed {seed}: {kind}", flush=True)
-            self.write(f"bad{n}", kind, has_stamp)
-            self.expect_refusal(page, mistakes[kind])
-            before, page = page, f"good{n}"
-            self.write(page, chance.choice(["new value", "new template"]), has_stamp)
-            self.expect_success(before, page)
+        kinds, events = (self.chance.sample(list(some), len(some)) for some in (mistakes, events))
+        for n in range(self.rounds or len(kinds)):
+            kind = self.chance.choice(kinds) if n >= len(kinds) else kinds[n]
+            event = self.chance.choice(events) if n >= len(events) else events[n]
+            print(f"seed {self.seed}, round {n}: {kind}, {event}", flush=True)
+            self.apply_bad(f"bad{n}", kind, mistakes[kind])
+            if self.rounds or n < len(events):
+                self.apply_good(f"good{n}", self.chance.choice(["new_value", "new_template", "new_file"]))
+                getattr(self, event)(f"between{n}")
+                lab.await_health(self.page)
 
     def test_a_plain_verify_keeps_each_mistake_on_one_host(self):
-        self.drill({"wrong port": 1, "errors": 1, "syntax": 0}, has_stamp=False)
+        self.drill(MISTAKES, EVENTS)
 
     def test_the_stamp_also_finds_an_ignored_reload_and_a_later_death(self):
-        self.drill({"wrong port": 1, "taken port": 0}, has_stamp=True)
-        end_process(self.nginx["13"])
-        until(LIMIT_S, "the dead host is not ok", lambda: self.hosts_called_ok() == ["11", "12", "14", "15"], 0.2)
-        self.start_nginx("13")
-        until(LIMIT_S, "it is ok again", lambda: self.hosts_called_ok() == list(HOSTS), 0.2)
+        lab = self.lab
+        lab.has_stamp = True
+        self.drill({**(MISTAKES if self.rounds else {"port": 1}), "taken_port": 0}, EVENTS if self.rounds else ["revert"])
+        end_process(lab.nginx["13"])
+        until(LIMIT_S, "the dead host is not ok", lambda: set(lab.nginx) - set(lab.hosts_called_ok()) == {"13"}, 0.2)
+        lab.start_nginx("13")
+        lab.await_health(self.page)

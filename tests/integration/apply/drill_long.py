@@ -1,4 +1,4 @@
-"""The drill with many versions, and a new seed in each run."""
+"""The drill with 100 good and 100 bad versions in its two tests, and a new seed in each run."""
 
 import random
 
@@ -6,4 +6,4 @@ import drill
 
 
 class LongDrill(drill.Drill):
-    seed, rounds = random.randrange(10**6), 8
+    seed, rounds = random.randrange(10**6), 50

@@ -1,0 +1,144 @@
+"""Joined hosts that run real nginx, which a signal reloads; their site; and their visitors."""
+
+import http.client
+import json
+import os
+import pathlib
+import socket
+import ssl
+import subprocess
+import threading
+
+from cluster import end_process, free_ports, until
+from site_lab import LIMIT_S, SiteLab
+
+NGINX = "/usr/sbin/nginx"
+TEMPLATE = """\
+pid FOLDER/{{hostname}}/nginx.pid; error_log FOLDER/{{hostname}}/error.log; events {}
+http {
+    access_log off;
+    client_body_temp_path .; proxy_temp_path .; fastcgi_temp_path .; uwsgi_temp_path .; scgi_temp_path .;
+    server {
+        listen 127.0.0.{{hostname}}:{{getv "/web/port"}};
+        root FOLDER/{{hostname}};
+        include FOLDER/{{hostname}}/*.included;
+        add_header Page {{getv "/web/page"}};
+        {{if exists "/web/status"}}return {{getv "/web/status"}};{{end}}
+        MORE
+    }
+}
+"""
+
+
+class Visitors(threading.Thread):
+    def __init__(self, port):
+        super().__init__(daemon=True)
+        self.port, self.ended, self.lock = port, threading.Event(), threading.Lock()
+        self.seen = {}
+
+    def visit(self, host):
+        """The name of the page, or what has gone wrong."""
+        connection = http.client.HTTPConnection(f"127.0.0.{host}", self.port, timeout=LIMIT_S)
+        try:
+            connection.request("GET", "/index.html")
+            response = connection.getresponse()
+            return response.getheader("Page") if response.status == 200 else f"status {response.status}"
+        except (OSError, http.client.HTTPException) as e:
+            return type(e).__name__
+        finally:
+            connection.close()
+
+    def pages(self):
+        return {host: self.visit(host) for host in self.seen}
+
+    def admit(self, host):
+        with self.lock:
+            self.seen[host] = set()
+
+    def run(self):
+        while not self.ended.wait(0.03):
+            with self.lock:
+                for host, page in self.pages().items():
+                    self.seen[host].add(page)
+
+    def harmed(self, *good_pages):
+        """The hosts that have given anything else since the last call."""
+        with self.lock:
+            seen, self.seen = self.seen, {host: set() for host in self.seen}
+        return {host: pages - set(good_pages) for host, pages in seen.items() if pages - set(good_pages)}
+
+
+class NginxFleet(SiteLab):
+    """The name of a host is the last part of its address."""
+
+    has_stamp = False
+
+    def __enter__(self):
+        super().__enter__()
+        os.chmod(self.folder, 0o711)  # for the workers of nginx
+        self.port, self.wrong_port, self.taken_port = free_ports(3)
+        self.nginx = {}
+        self.visitors = Visitors(self.port)
+        self.cleanups.callback(self.visitors.ended.set)
+        for member in self.members:
+            member.client_tls = ssl.create_default_context(cafile=member.file("ca.crt"))
+            member.client_tls.load_cert_chain(member.file("own.crt"), member.file("own.key"))
+        return self
+
+    def add_host(self):
+        host = str(11 + len(self.nginx))
+        self.cleanups.enter_context(socket.create_server((f"127.0.0.{host}", self.taken_port)))
+        os.mkdir(f"{self.folder}/{host}")
+        pathlib.Path(self.folder, host, "nginx.conf").write_text("pid nginx.pid; events {}\n")
+        self.start_nginx(host)
+        self.join(host)
+        return host
+
+    def start_nginx(self, host):
+        folder = f"{self.folder}/{host}"
+        self.nginx[host] = subprocess.Popen(
+            [NGINX, "-p", folder, "-e", "error.log", "-c", f"{folder}/nginx.conf", "-g", "daemon off;"])
+        self.cleanups.callback(end_process, self.nginx[host])
+        until(LIMIT_S, "nginx runs", lambda: os.path.exists(f"{folder}/nginx.pid"))
+
+    def write_version(self, page, kind):
+        """The site that serves this page, with one kind of change or mistake."""
+        def pick(usual, **by_kind):
+            return by_kind.get(kind, usual)
+
+        folder, url = self.folder + "/{{.host}}", f"http://127.0.0.{{{{.host}}}}:{self.port}/index.html"
+        nginx = f"{NGINX} -p {folder} -e error.log -c {folder}/nginx.conf"
+        commands = f"[service]\nshell = yes\ncheck = {nginx} -t -q\nreload = {nginx} -s {pick('reload', command='relaod')}\n"
+
+        def section(name, dest):
+            return f"[file {name}]\nsrc = {name}\ndest = {folder}/{dest}\nkeys = /web\n"
+
+        self.write({
+            "values.yaml": json.dumps({"web": {
+                "page": page, "port": pick(self.port, port=self.wrong_port), **pick({}, value={"status": 500})}}),
+            "hosts/14.yaml": pick("web/own: 1", own_value="web/status: 500"),
+            "web/templates/app": TEMPLATE.replace("FOLDER", self.folder).replace("MORE", pick(
+                "", syntax="lisen 80;", taken_port=f"listen 127.0.0.{{{{hostname}}}}:{self.taken_port};",
+                new_template=f"# {page}") + "\nadd_header Stamp {{stamp}};" * self.has_stamp),
+            "web/templates/index": "hello\n",
+            "web/templates/status": "return 500;\n",
+            "web/conf.d/app.conf":
+                f"{commands}verify_timeout = 3s\nverify = curl -fsSI {url}"
+                + " | grep -q {{stamp}}\nverify_interval = 1s" * self.has_stamp
+                + f"\nannounce = app\nannounce_address = 127.0.0.11\nannounce_interval = 500ms\n"
+                f"announce_port = {pick(self.port, announce=self.wrong_port)}\n"
+                + section("app", "nginx.conf") + section("index", pick("index.html", dest="indx.html"))
+                + (f"owner = {pick('nobody', owner='root')}\nmode = {pick('0600', mode='0200')}\n" if os.getuid() == 0 else "")
+                + pick("", new_file=section("index", page).replace("[file index]", "[file added]")),
+            "web/conf.d/new.conf": commands + section("status", "new.included")})
+        if kind != "new_service":
+            self.write({"web/conf.d/new.conf": None})
+
+    def hosts_called_ok(self):
+        hosts = json.loads(self.store.attempt("hosts", "-o", "json").stdout or '{"hosts": []}')["hosts"]
+        return [h["host"] for h in hosts if h["host"] in self.nginx and h["state"] == "ok"]
+
+    def await_health(self, page):
+        until(LIMIT_S, f"all hosts serve {page}", lambda: all(
+            set(self.visitors.pages().values()) == {page} for _ in range(20)), 0.2)
+        until(LIMIT_S, "all hosts are ok", lambda: self.hosts_called_ok() == list(self.nginx), 0.2)
