@@ -251,12 +251,12 @@ class Demo:
         if done.returncode != code:
             raise Failed(f"decree {words[0]} has ended with {done.returncode}")
 
-    def write_site(self, word: str = "events") -> None:
-        """Another word makes a mistake in the template."""
+    def write_site(self, *edit: str) -> None:
+        """edit: a text of the template, and its replacement."""
         files = {
             "web/conf.d/nginx.conf": read_text(os.path.join(HERE, "nginx.service.conf")),
             "web/templates/nginx.conf.tmpl":
-                read_text(os.path.join(HERE, "nginx.conf.tmpl")).replace("events", word),
+                read_text(os.path.join(HERE, "nginx.conf.tmpl")).replace(*edit or ("", "")),
             "web/templates/url.tmpl": 'url = http://127.0.0.1:{{getv "/app/port"}}/\n',
             "values.yaml": "app:\n  motd: hello\n  vhosts:\n    shop.example: web\n    blog.example: web\n",
             **{f"hosts/{h.name}.yaml": f"app:\n  port: {h.nginx_port}\n" for h in self.hosts}}
@@ -330,14 +330,33 @@ class Demo:
             self.say("   " + "   ".join(
                 f"{h.name}: file {renamed[h]:.1f}, nginx {answered[h]:.1f}" for h in self.hosts))
 
-    def step_broken(self):
+    def step_bad_version(self) -> None:
         self.say("\n3. a broken template fails in the plan, and reaches no host")
-        before = {h: (read_text(h.conf), os.stat(h.conf).st_ino) for h in self.hosts}
-        self.write_site("evnets")
+        before = [read_text(h.conf) for h in self.hosts]
+        inodes = [os.stat(h.conf).st_ino for h in self.hosts]
+        self.write_site("events", "evnets")
         self.show("apply", "site", "--yes", code=6)
         self.show("why", "--plan", HOSTS[0], "nginx")
+        self.say("\n   nginx -t accepts the next mistake: the canary finds it and goes back, and nothing is written")
+        self.write_site('return 200 "', 'return 500 "')
+        self.show("apply", "site", "--yes", code=6)
+        if [read_text(h.conf) for h in self.hosts] != before or [os.stat(h.conf).st_ino for h in self.hosts[1:]] != inodes[1:]:
+            raise Failed("a bad version has stayed, or has reached a second host")
+        self.served(self.hosts, "shop.example", "round 2", 5)
+        self.say("\n   a version that works, but is not what we wanted: a revert undoes it")
+        self.write_site('X-Motd "', 'X-Motd "oops ')
+        self.show("apply", "site", "--yes", "-m", "a new greeting")
+        self.served(self.hosts, "shop.example", "oops round 2", 5)
+        self.show("site", "revert")
+        self.served(self.hosts, "shop.example", "round 2", 5)
+        if [read_text(h.conf) for h in self.hosts] != before:
+            raise Failed("the revert has not brought the files back")
+        self.show("site", "log")
         self.write_site()
-        self.say("\n   a broken value comes without a plan: the canary refuses it, and the other hosts never try it")
+
+    def step_broken(self):
+        self.say("\n4. a broken value comes by a put: the canary refuses it, and the other hosts never try it")
+        before = {h: (read_text(h.conf), os.stat(h.conf).st_ino) for h in self.hosts}
         self.put("/app/upstreams/web/1", "127.0.0.1:not-a-port")
 
         def held():
@@ -359,7 +378,7 @@ class Demo:
     def step_leader(self):
         victim = until(10, "a leader", self.leader)
         others = [h for h in self.hosts if h is not victim]
-        self.say(f"\n4. the leader, {victim.name}, is killed with -9")
+        self.say(f"\n5. the leader, {victim.name}, is killed with -9")
         killed = time.monotonic()
         victim.kill9()
         self.put("/app/motd", "without the old leader", others)
@@ -375,7 +394,7 @@ class Demo:
                  f"({time.monotonic() - restarted:.2f} s)")
 
     def step_all_down(self):
-        self.say("\n5. all three are killed with -9 in the middle of writes and started again")
+        self.say("\n6. all three are killed with -9 in the middle of writes and started again")
         stop = threading.Event()
 
         def write_load():
@@ -441,6 +460,7 @@ class Demo:
             self.step_start()
             self.step_first_config()
             self.step_change()
+            self.step_bad_version()
             self.step_broken()
             self.step_leader()
             self.step_all_down()
