@@ -43,7 +43,7 @@ char *canary_order_format(const struct canary_order *o);
 
 /* With any result after CANARY_PASSED, the host has put its previous files back. */
 enum canary_result {
-    CANARY_CLAIMED,
+    CANARY_CLAIMED, /* also after CANARY_PASSED, while a test fails */
     CANARY_PASSED,
     CANARY_REFUSED,
     CANARY_UNFIT, /* it cannot judge the proposal, and has touched no file */

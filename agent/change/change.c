@@ -268,9 +268,7 @@ static void add_moves(const struct change *c, struct service_record *r)
     }
 }
 
-/* Writes the files as they are now into the record. c->record stays, since lost files borrow from
- * it.
- */
+/* Writes the present files into the record. c->record stays, since lost files borrow from it. */
 static int remember(struct change *c, bool is_owed, struct err *reterr)
 {
     struct service_record *r = &c->record;

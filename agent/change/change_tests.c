@@ -158,8 +158,9 @@ char *change_describe_kept(const struct change *c)
         first = first == NULL && c->files[i].is_kept ? c->files[i].dest : first;
         n += c->files[i].is_kept;
     }
-    return n == 0 ? NULL
-                  : xasprintf("keeps %s%s: it was edited, or the host does not know what was there "
-                              "before; remove it by hand",
-                        first, n > 1 ? " and more" : "");
+    return n == 0
+        ? NULL
+        : xasprintf("keeps %s%s: it was edited, or the host does not know what was there "
+                    "before. An earlier file would be in replaced/ of the state directory",
+              first, n > 1 ? " and more" : "");
 }

@@ -1,11 +1,15 @@
 /* An adopted file is kept as STATEDIR/replaced/NAME.first, apart from later edits by hand. The
- * record has its owner and mode. A file from an earlier release has no known origin, and stays. */
+ * record has its owner and mode. A file from an earlier release has no known origin, and stays.
+ *
+ * A file may pass to another service, which has another record. So NAME.past repeats the record's
+ * entry. It counts only while the file is as the agent has left it, and its loss does no harm. */
 #include "file_origin.h"
 
 #include "crc32c.h"
+#include "fleet_json.h"
 #include "given_up.h"
 
-enum { MODE_DEFAULT = 0644 };
+enum { MODE_DEFAULT = 0644, PAST_BYTES_MAX = 200 };
 
 /* Leaves room for the name of its stage. */
 char *file_copy_name(const char *dest)
@@ -67,24 +71,62 @@ void file_origin_give_up(const struct change *c, struct change_file *f, struct b
     }
 }
 
+static char *past_name(const char *dest)
+{
+    _cleanup_free_ char *name = file_copy_name(dest);
+
+    return xasprintf("%s.past", name);
+}
+
+static void save_past(const struct change *c, const struct change_file *f, struct file_past p)
+{
+    _cleanup_free_ char *name = past_name(f->dest);
+    _cleanup_free_ char *text =
+        json_take_text(json_pack("[I, i, i, I, I, I]", (json_int_t)f->digest, p.origin, p.set_attrs,
+            (json_int_t)p.attrs.mode, (json_int_t)p.attrs.uid, (json_int_t)p.attrs.gid));
+
+    (void)file_write_at(c->replaced_fd, name, bytes_str(text));
+}
+
+/* Returns whether the agent has left these contents. */
+static bool load_past(
+    const struct change *c, const struct change_file *f, struct bytes found, struct file_past *ret)
+{
+    _cleanup_free_ char *name = past_name(f->dest);
+    _cleanup_strbuf_ struct strbuf text = {0};
+    json_auto_t *list = NULL;
+    json_int_t digest, mode, uid, gid;
+    int origin, set_attrs;
+
+    (void)file_read_at(c->replaced_fd, name, PAST_BYTES_MAX, &text, NULL);
+    list = json_loads(strbuf_cstr(&text), 0, NULL);
+    if (json_unpack(list, "[IiiIII]", &digest, &origin, &set_attrs, &mode, &uid, &gid) < 0 ||
+        (uint64_t)digest != digest_of(found)) {
+        return false;
+    }
+    *ret = (struct file_past){(enum file_origin)origin, (unsigned)set_attrs,
+        {.mode = (mode_t)mode, .uid = (uid_t)uid, .gid = (gid_t)gid}};
+    return true;
+}
+
 /* A replaced file waits under the hidden name. */
-static enum file_origin adopt(const struct change *c, const struct change_file *f)
+static struct file_past adopt(const struct change *c, const struct change_file *f)
 {
     _cleanup_free_ char *name = first_name(f->dest);
     _cleanup_strbuf_ struct strbuf hidden = {0};
+    struct file_past ret = {.origin = f->now.exists ? FILE_UNKNOWN : FILE_CREATED};
+    struct bytes found;
 
-    if (!f->now.exists) {
-        return FILE_CREATED;
-    }
     if (!f->now.is_file ||
         (f->kind != CHANGE_NONE && place_read_hidden(&c->dirs[f->dir], f->dest, &hidden) < 0)) {
-        return FILE_UNKNOWN;
+        return ret;
     }
-    return file_replace_at(c->replaced_fd, name,
-               f->kind != CHANGE_NONE ? strbuf_bytes(&hidden) : f->contents, &file_attrs_private,
-               NULL) == 0
-        ? FILE_ADOPTED
-        : FILE_UNKNOWN;
+    found = f->kind != CHANGE_NONE ? strbuf_bytes(&hidden) : f->contents;
+    if (!load_past(c, f, found, &ret) &&
+        file_replace_at(c->replaced_fd, name, found, &file_attrs_private, NULL) == 0) {
+        ret.origin = FILE_ADOPTED;
+    }
+    return ret;
 }
 
 struct file_past file_origin_note(const struct change *c, const struct change_file *f)
@@ -97,20 +139,25 @@ struct file_past file_origin_note(const struct change *c, const struct change_fi
         : (struct file_attrs){.mode = f->is_secret ? file_attrs_private.mode : MODE_DEFAULT,
               .uid = geteuid(),
               .gid = getegid()};
+    const bool is_new = service_record_find(&c->record, f->dest) == NULL;
 
-    if (f->is_given_up && !f->is_kept && past.origin == FILE_ADOPTED) {
-        _cleanup_free_ char *name = first_name(f->dest);
+    if (f->is_given_up ? !f->is_kept : f->kind == CHANGE_REMOVE) {
+        _cleanup_free_ char *first = first_name(f->dest), *name = past_name(f->dest);
 
         (void)unlinkat(c->replaced_fd, name, 0);
+        if (f->is_given_up) {
+            (void)unlinkat(c->replaced_fd, first, 0);
+        }
     }
     if (c->s->group == NULL || f->is_lost || f->is_left_out) {
         return past;
     }
-    if (service_record_find(&c->record, f->dest) == NULL) {
-        past.origin = adopt(c, f);
-    }
+    past = is_new ? adopt(c, f) : past;
     take_attrs(&past.attrs, &found, ~past.set_attrs);
     past.set_attrs = f->set_attrs;
+    if (is_new || f->kind != CHANGE_NONE) {
+        save_past(c, f, past);
+    }
     return past;
 }
 

@@ -1020,6 +1020,13 @@ void runner_make_canary(
     set_reference(&r->former, present);
 }
 
+void runner_swap(struct runner *r)
+{
+    if (r->cycle.attempt.state == ATTEMPT_READY) {
+        step_by(r, EVENT_SWAP);
+    }
+}
+
 void runner_renew(struct runner *r)
 {
     step_by(r, EVENT_RENEW);

@@ -63,6 +63,8 @@ void runner_retire(struct runner *r, struct buf *given_up);
 /* Before its first news. present: the definition on the host, or NULL. The order is borrowed. */
 void runner_make_canary(
     struct runner *r, const struct service *present, const struct canary_order *order);
+/* No service of the proposal is still preparing. */
+void runner_swap(struct runner *r);
 /* Its values have newer live keys. */
 void runner_renew(struct runner *r);
 /* Leads to its stop; call it until then. revision: of the written version; 0: it goes back. */

@@ -26,7 +26,8 @@ enum {
 static const struct backoff verify_pauses = {10, 250};
 
 #define TO(state) (1U << ATTEMPT_##state)
-#define TO_SWAP (TO(SAMPLING) | TO(PROBING) | TO(SWAPPING) | TO(YIELDING))
+#define TO_PROBE (TO(PROBING) | TO(READY) | TO(SWAPPING))
+#define TO_SWAP (TO(SAMPLING) | TO_PROBE | TO(YIELDING))
 #define TO_SUCCESS (TO(SETTLING) | TO(HOLDING) | TO(ACCEPTING))
 #define TO_VERIFY (TO(VERIFYING) | TO(CONFIRMING) | TO_SUCCESS | TO(REFUSING))
 #define TO_FAILURE (TO(RESTORING) | TO(REFUSING) | TO(REAPPLYING))
@@ -41,8 +42,9 @@ static const struct {
     [ATTEMPT_CHECKING] = {"checking", TO(CLAIMING) | TO(CONTROLLING) | TO_SWAP | TO(RESTORING)},
     [ATTEMPT_CLAIMING] = {"claiming", TO(CONTROLLING) | TO_SWAP},
     [ATTEMPT_CONTROLLING] = {"controlling", TO(REFUSING)},
-    [ATTEMPT_SAMPLING] = {"sampling", TO(PROBING) | TO(SWAPPING)},
-    [ATTEMPT_PROBING] = {"probing", TO(PROBING) | TO(SWAPPING)},
+    [ATTEMPT_SAMPLING] = {"sampling", TO_PROBE},
+    [ATTEMPT_PROBING] = {"probing", TO_PROBE},
+    [ATTEMPT_READY] = {"ready", TO(SWAPPING)},
     [ATTEMPT_SWAPPING] = {"swapping", TO(CHECKING) | TO(YIELDING) | TO(RESTORING)},
     [ATTEMPT_YIELDING] = {"yielding", TO(RELOADING) | TO_VERIFY | TO(RESTORING)},
     [ATTEMPT_RELOADING] = {"reloading", TO_VERIFY | TO(DIAGNOSING) | TO_FAILURE},
@@ -481,13 +483,23 @@ static uint64_t probe_timeout_ms(const struct attempt_step *s)
                                     : MIN(verify_timeout_ms(s), (uint64_t)LOCAL_PROBE_MS);
 }
 
+static void swap(const struct attempt_step *s)
+{
+    if (s->facts->is_canary && !s->memory->has_held) {
+        move(s, ATTEMPT_READY, WORK_NONE);
+        s->action->notices |= NOTICE_STATUS;
+    } else {
+        move(s, ATTEMPT_SWAPPING, WORK_SWAP);
+    }
+}
+
 static void swap_as_canary(const struct attempt_step *s, bool is_up)
 {
     struct attempt *a = s->a;
 
     if (is_up || s->facts->insists) {
         a->health = is_up ? HEALTH_UP : HEALTH_UNKNOWN;
-        move(s, ATTEMPT_SWAPPING, WORK_SWAP);
+        swap(s);
     } else {
         finding_setf(&a->failure, SERVICE_BROKEN, NULL, "the service fails already");
         give_up(s, END_REFUSED);
@@ -535,7 +547,7 @@ static void probe(const struct attempt_step *s)
     if (s->facts->is_canary
             ? !s->facts->has_former || s->memory->has_held
             : !s->facts->has_rollout || (a->is_unstarted && !s->facts->has_verify)) {
-        move(s, ATTEMPT_SWAPPING, WORK_SWAP);
+        swap(s);
     } else if (has_verify(s)) {
         start_test(s, ATTEMPT_PROBING, probe_timeout_ms(s));
     } else {
@@ -767,6 +779,7 @@ static void after_work(const struct attempt_step *s)
         break;
     case ATTEMPT_NEW:
     case ATTEMPT_CLAIMING:
+    case ATTEMPT_READY:
     case ATTEMPT_PAUSING:
     case ATTEMPT_SETTLING:
     case ATTEMPT_HOLDING:
@@ -786,7 +799,7 @@ static void on_stop(const struct attempt_step *s)
         s->action->notices |= NOTICE_CANCEL;
     } else if (state == ATTEMPT_PAUSING || state == ATTEMPT_SETTLING) {
         stop_verifying(s);
-    } else if (state == ATTEMPT_CLAIMING) {
+    } else if (state == ATTEMPT_CLAIMING || state == ATTEMPT_READY) {
         before_swap(s);
     } else if (state == ATTEMPT_YIELDING) {
         after_yield(s);
@@ -828,7 +841,7 @@ static void go_back(const struct attempt_step *s)
 /* Ends the running command, and goes back after it. A reload gets some time. */
 static void step_withdrawn(const struct attempt_step *s, enum cycle_event_kind kind)
 {
-    const unsigned waits = TO(PAUSING) | TO(SETTLING) | TO(HOLDING);
+    const unsigned waits = TO(READY) | TO(PAUSING) | TO(SETTLING) | TO(HOLDING);
     struct attempt *a = s->a;
 
     if (kind == EVENT_DONE && a->state == ATTEMPT_SWAPPING && !s->event->ok) {
@@ -849,6 +862,8 @@ void attempt_step(const struct attempt_step *s, bool has_news)
     a->is_withdrawn = a->is_withdrawn || (kind == EVENT_WITHDRAW && (!is_ending || a->is_renewed));
     if (a->is_withdrawn && !is_ending && a->stop == STOP_NONE) {
         step_withdrawn(s, kind);
+    } else if (kind == EVENT_SWAP && a->state == ATTEMPT_READY) {
+        move(s, ATTEMPT_SWAPPING, WORK_SWAP);
     } else if (kind == EVENT_COMMIT && a->state == ATTEMPT_HOLDING) {
         move(s, ATTEMPT_ACCEPTING, WORK_ACCEPT);
     } else if (kind == EVENT_RENEW && a->state == ATTEMPT_HOLDING) {

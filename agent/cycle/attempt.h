@@ -25,6 +25,7 @@ enum attempt_state {
     ATTEMPT_CONTROLLING, /* a failed check runs again, with the present files */
     ATTEMPT_SAMPLING,    /* does the announced instance pass before the swap? */
     ATTEMPT_PROBING,     /* does verify pass before the swap? */
+    ATTEMPT_READY,       /* all services of a proposal end these tests before any of them swaps */
     ATTEMPT_SWAPPING,
     ATTEMPT_YIELDING,
     ATTEMPT_RELOADING,

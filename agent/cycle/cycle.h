@@ -118,6 +118,8 @@ bool cycle_is_current(const struct cycle *c);
 bool cycle_is_settled(const struct cycle *c, const struct cycle_facts *facts);
 /* A cycle has ended, and the next waits for a timer or a change. */
 bool cycle_is_at_rest(const struct cycle *c);
+/* It is at work, and has not ended the tests before its swap. */
+bool cycle_is_preparing(const struct cycle *c);
 /* The files of a proposal have passed, and wait for EVENT_COMMIT. */
 bool cycle_is_holding(const struct cycle *c);
 /* New files are on their way to their places. */

@@ -66,6 +66,7 @@ enum cycle_event_kind {
     EVENT_LOST,
     EVENT_PAST,
     EVENT_WAIT,
+    EVENT_SWAP,     /* for a canary that is ready */
     EVENT_COMMIT,   /* for a canary that holds its files: they stay */
     EVENT_RENEW,    /* likewise: it takes the same proposal with newer live keys */
     EVENT_WITHDRAW, /* for a canary in an attempt: the previous files come back */

@@ -117,6 +117,11 @@ bool cycle_is_at_rest(const struct cycle *c)
         c->state == CYCLE_ASKING || c->state == CYCLE_STOPPED;
 }
 
+bool cycle_is_preparing(const struct cycle *c)
+{
+    return !cycle_is_at_rest(c) && c->attempt.state < ATTEMPT_READY;
+}
+
 bool cycle_is_holding(const struct cycle *c)
 {
     return c->attempt.state == ATTEMPT_HOLDING;

@@ -125,6 +125,16 @@ bool bystanders_step(struct bystanders *b, uint64_t now_ms)
     return ret;
 }
 
+bool bystanders_are_failing(const struct bystanders *b)
+{
+    bool ret = false;
+
+    for (size_t i = 0; i < b->n; i++) {
+        ret = ret || (b->all[i]->is_doubted && b->all[i]->failing_since_ms != 0);
+    }
+    return ret;
+}
+
 bool bystanders_clear(struct bystanders *b)
 {
     size_t n_left = 0;

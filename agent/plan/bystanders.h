@@ -28,6 +28,8 @@ void bystanders_add(struct bystanders *b, const char *name, bool is_sound);
 void bystanders_doubt(struct bystanders *b);
 /* Starts the due tests. Returns whether none is in doubt. */
 bool bystanders_step(struct bystanders *b, uint64_t now_ms);
+/* A test that has passed before fails now, and is being repeated. */
+bool bystanders_are_failing(const struct bystanders *b);
 /* Ends the tests, and forgets all. Returns false while a command has not ended; call it again. */
 bool bystanders_clear(struct bystanders *b);
 

@@ -71,6 +71,7 @@ struct canary {
 
     struct arena memory;          /* of the next member */
     struct canary_answer verdict; /* CANARY_CLAIMED: there is none yet */
+    bool has_vouched;             /* the store has the answer CANARY_PASSED */
 };
 
 static void step(uv_timer_t *timer);
@@ -135,6 +136,17 @@ static void give_up(
 {
     judge(c, result, service, &(struct finding){.state = SERVICE_UNKNOWN, .reason.cause = why},
         false);
+}
+
+/* A refusal takes long: verify is repeated, and the host goes back. Nothing may be written
+ * meanwhile. */
+static void vouch(struct canary *c, bool is_well)
+{
+    if (is_well != c->has_vouched) {
+        c->has_vouched = is_well;
+        canary_link_answer(
+            &c->link, (struct canary_answer){.result = is_well ? CANARY_PASSED : CANARY_CLAIMED});
+    }
 }
 
 /* The cycle has ended without holding new files. */
@@ -301,6 +313,19 @@ static bool look_at_triers(struct canary *c)
     return ret;
 }
 
+/* Services may share a program, so a swap of one would spoil the control of another. */
+static void swap_when_ready(struct canary *c)
+{
+    bool is_ready = c->verdict.result == CANARY_CLAIMED;
+
+    for (size_t i = 0; i < c->n_triers; i++) {
+        is_ready = is_ready && !cycle_is_preparing(runner_cycle(c->triers[i].runner));
+    }
+    for (size_t i = 0; i < c->n_triers && is_ready; i++) {
+        runner_swap(c->triers[i].runner);
+    }
+}
+
 /* A dead backend must leave the files, however long the command takes. */
 static void renew(struct canary *c)
 {
@@ -444,7 +469,7 @@ static void pass(struct canary *c, uint64_t now)
         bystanders_add(&c->bystanders, c->triers[i].s->name, true);
     }
     c->verdict.result = CANARY_PASSED;
-    canary_link_answer(&c->link, c->verdict);
+    vouch(c, true);
     c->deadline_ms = now + SWEEP_MS;
     c->state = HOLDING;
 }
@@ -454,6 +479,7 @@ static void advance(struct canary *c, uint64_t now)
     switch (c->state) {
     case IDLE:
         c->verdict = (struct canary_answer){.result = CANARY_CLAIMED};
+        c->has_vouched = false;
         c->closed_ms = 0;
         c->deadline_ms = now + BORROW_MS;
         c->proposal = read_proposal(c);
@@ -477,6 +503,7 @@ static void advance(struct canary *c, uint64_t now)
             bystanders_doubt(&c->bystanders);
             c->state = CONFIRMING;
         }
+        swap_when_ready(c);
         break;
     case CONFIRMING:
         if (are_bystanders_well(c, now)) {
@@ -491,6 +518,7 @@ static void advance(struct canary *c, uint64_t now)
             bystanders_doubt(&c->bystanders);
             c->deadline_ms = now + SWEEP_MS;
         }
+        vouch(c, c->verdict.result == CANARY_PASSED && !bystanders_are_failing(&c->bystanders));
         break;
     case COMMITTING:
     case WITHDRAWING:

@@ -57,6 +57,7 @@ struct apply {
     json_t *unproven;      /* {HOST: true}: no canary stands for it */
     struct open_plan plan; /* of the canaries */
     uint64_t began_ms;     /* wall time; names the entry of an unwritten version */
+    bool is_noted;         /* among the unwritten applies */
     struct arrival arrival;
 };
 

@@ -33,6 +33,7 @@ struct turn {
     struct candidate *host;
     enum turn_state state;
     uint64_t began_ms, deadline_ms;
+    bool has_passed; /* at some time */
 };
 
 struct canaries {
@@ -43,6 +44,7 @@ struct canaries {
     json_t *calls;       /* owned */
     bool is_ending;      /* the hosts were called off */
     const char *refusal; /* why nothing is written, or NULL */
+    bool has_left_first; /* a host outside the group `first` was called */
     bool has_insisted;   /* on a service that may not run yet */
 };
 
@@ -112,7 +114,7 @@ static void report(struct canaries *c, const struct turn *t, const char *result,
         strbuf_printf(&line, " in %s: %s", text_age((int64_t)took_ms).text, services);
     }
     if (answer->result == CANARY_PASSED && n_others > 0) {
-        strbuf_printf(&line, " (%zu more like it)", n_others);
+        strbuf_printf(&line, " (it stands for %zu more)", n_others);
     }
     for (const char *const *part = (const char *const[]){service, state, cause, NULL};
          *part != NULL; part++) {
@@ -206,8 +208,9 @@ static int call(struct canaries *c, struct candidate *const *hosts, size_t n)
     for (size_t i = 0; i < n; i++) {
         uint64_t now = clock_boot_ms();
 
-        LIST_ADD(c->turns, c->n) = (struct turn){hosts[i], TURN_CALLED, now,
-            now +
+        LIST_ADD(c->turns, c->n) = (struct turn){.host = hosts[i],
+            .began_ms = now,
+            .deadline_ms = now +
                 (canary_choice_is_last(&c->a->choice, hosts[i]) && c->a->target == NULL
                         ? LAST_CLAIM_MS
                         : CLAIM_MS)};
@@ -277,13 +280,16 @@ static void take_answer(struct canaries *c, struct turn *t, const struct canary_
 {
     const bool is_open = t->state < TURN_PASSED && !c->is_ending;
 
-    if (answer->result == CANARY_CLAIMED && t->state == TURN_CALLED) {
+    if (answer->result == CANARY_CLAIMED && t->state != TURN_CLAIMED) {
         t->state = TURN_CLAIMED;
         t->deadline_ms = clock_boot_ms() + verdict_ms(c->a, t->host);
     } else if (answer->result == CANARY_PASSED && is_open) {
         t->state = TURN_PASSED;
-        canary_choice_pass(&c->a->choice, t->host);
-        report(c, t, "passed", answer);
+        if (!t->has_passed) {
+            canary_choice_pass(&c->a->choice, t->host);
+            report(c, t, "passed", answer);
+        }
+        t->has_passed = true;
     } else if (answer->result == CANARY_UNFIT && is_open) {
         skip(c, t,
             t->host->state < CANDIDATE_FAILING && answer->state != SERVICE_UNKNOWN
@@ -372,6 +378,37 @@ static int run_gate(struct canaries *c, size_t first)
     return gate < 0 ? CMD_SAID_NO : r;
 }
 
+/* Returns whether the hosts outside the group `first` may begin. */
+static bool may_leave_first(struct canaries *c)
+{
+    struct apply *a = c->a;
+    bool is_concerned = false, has_passed = false;
+
+    for (const struct host_kind *k = a->choice.kinds; k < a->choice.kinds + a->choice.n_kinds;
+         k++) {
+        is_concerned = is_concerned || k->hosts->is_first;
+        has_passed = has_passed || (k->hosts->is_first && k->has_passed);
+    }
+    if (is_concerned && !has_passed && !c->has_left_first) {
+        apply_say(a, "first    no host of the group %s is fit to be a canary\n", a->site.first);
+        c->refusal = args_has(a->args, FLAG_STRICT) ? "--strict needs such a host." : NULL;
+    }
+    c->has_left_first = true;
+    return c->refusal == NULL;
+}
+
+static int await_verdicts(struct canaries *c)
+{
+    int r = 0;
+
+    while (r == 0 && c->refusal == NULL && count_in(c, TURN_CALLED, TURN_CLAIMED) > 0) {
+        show_progress(c);
+        r = take_news(c, TICK_MS);
+    }
+    progress_clear(&c->a->progress);
+    return r;
+}
+
 static int run_turns(struct canaries *c)
 {
     struct candidate *hosts[CANARY_BATCH_MAX];
@@ -381,14 +418,14 @@ static int run_turns(struct canaries *c)
          r == 0 && c->refusal == NULL && (n = canary_choice_next(&c->a->choice, hosts)) > 0;) {
         const size_t first = c->n;
 
-        r = call(c, hosts, n);
-        while (r == 0 && c->refusal == NULL && count_in(c, TURN_CALLED, TURN_CLAIMED) > 0) {
-            show_progress(c);
-            r = take_news(c, TICK_MS);
+        if (!hosts[0]->is_first && !may_leave_first(c)) {
+            break;
         }
-        progress_clear(&c->a->progress);
+        r = call(c, hosts, n);
+        r = r != 0 ? r : await_verdicts(c);
         if (r == 0 && c->refusal == NULL && args_has(c->a->args, FLAG_GATE)) {
             r = run_gate(c, first);
+            r = r != 0 ? r : await_verdicts(c); /* a canary may have begun to fail */
         }
     }
     return r;

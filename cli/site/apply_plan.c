@@ -57,9 +57,9 @@ static char *describe_lack(const struct apply *a, const struct site_group *g)
     json_auto_t *services = apply_redefined(a, g);
     _cleanup_free_ char *names = names_brief(services);
 
-    return xasprintf("not tested, since the group %s needs new rights: %s. With --yes they are "
+    return xasprintf("cannot test %s, since the group %s needs new rights. With --yes they are "
                      "granted for the time of the plan",
-        g->name, names);
+        names, g->name);
 }
 
 static void expect_members(struct apply *a)
@@ -126,6 +126,24 @@ static size_t count_refusals(struct apply *a)
     return n;
 }
 
+/* Even without checks, these hosts cannot become canaries. */
+static size_t count_unrendered(const struct plan_answers *answers)
+{
+    size_t n = 0;
+
+    for (const struct plan_host *h = answers->hosts; h < answers->hosts + answers->n; h++) {
+        bool refuses = false;
+
+        for (const struct plan_line *l = h->answer.lines; l < h->answer.lines + h->answer.n_lines;
+             l++) {
+            refuses = refuses ||
+                (l->result == PLAN_REFUSED && l->canary.group == NULL && !l->is_compared);
+        }
+        n += refuses;
+    }
+    return n;
+}
+
 int apply_plan(struct apply *a, size_t *ret_against)
 {
     const bool is_unchecked = args_has(a->args, FLAG_NO_PLAN),
@@ -152,10 +170,10 @@ int apply_plan(struct apply *a, size_t *ret_against)
         propose_groups(a);
         r = plan_ask(a->cli->rpc, &q, &a->answers, &diffs, &a->error);
     }
-    if (r != 0 || is_unchecked) {
+    if (r != 0 || (is_unchecked && count_unrendered(&a->answers) == 0)) {
         return r;
     }
-    *ret_against = count_refusals(a);
+    *ret_against = is_unchecked ? count_unrendered(&a->answers) : count_refusals(a);
     if (is_strict) {
         *ret_against = plan_answers_count_against(&a->answers);
     }

@@ -84,11 +84,10 @@ static void add_rights(
     }
 }
 
-static int compare_group(struct apply *a, const char *group)
+/* Takes the rights of the role off `missing`. */
+static int read_role(struct apply *a, const char *group, json_t *missing, json_t *surplus)
 {
-    json_auto_t *role = NULL, *missing = needed_by(site_find_group(&a->site, group)),
-                *surplus = json_object();
-    json_auto_t *needed_last = needed_by(site_find_group(&a->last, group));
+    json_auto_t *role = NULL, *needed_last = needed_by(site_find_group(&a->last, group));
 
     if (groups_index(a->groups, group) >= 0) {
         int r = rpc_call(a->cli->rpc, V3_READ, "/auth/role/get",
@@ -102,9 +101,19 @@ static int compare_group(struct apply *a, const char *group)
         take_permission(permission, needed_last, missing, surplus);
     }
     a->needs_root = a->needs_root || role == NULL || json_object_size(missing) > 0;
-    add_rights(a, a->grants, "grant", group, missing);
-    add_rights(a, a->revocations, "revoke", group, surplus);
     return 0;
+}
+
+static int compare_group(struct apply *a, const char *group)
+{
+    json_auto_t *missing = needed_by(site_find_group(&a->site, group)), *surplus = json_object();
+    int r = read_role(a, group, missing, surplus);
+
+    if (r == 0) {
+        add_rights(a, a->grants, "grant", group, missing);
+        add_rights(a, a->revocations, "revoke", group, surplus);
+    }
+    return r;
 }
 
 int apply_compare_rights(struct apply *a)
@@ -192,14 +201,23 @@ int apply_mark_secrets(struct apply *a)
 
 int apply_grant(struct apply *a)
 {
+    json_auto_t *grants = json_object();
     int r = 0;
 
     for (size_t i = 0; i < a->site.n_groups && a->needs_root && r == 0; i++) {
         r = groups_ensure(a->cli->rpc, a->site.groups[i].name, &a->error);
         r = r != 0 ? r : open_plan_renew(&a->plan, &a->error);
     }
+    /* Another apply may have lent a right for its plan, and taken it back since. */
+    for (size_t i = 0; i < a->site.n_groups && r == 0; i++) {
+        json_auto_t *surplus = json_object();
+        json_t *missing = needed_by(&a->site.groups[i]);
+
+        json_object_set_new(grants, a->site.groups[i].name, missing);
+        r = read_role(a, a->site.groups[i].name, missing, surplus);
+    }
     r = r != 0 ? r : apply_mark_secrets(a);
-    return r != 0 ? r : change_rights(a, a->grants, true, false);
+    return r != 0 ? r : change_rights(a, grants, true, false);
 }
 
 int apply_revoke(struct apply *a, bool is_written)

@@ -116,8 +116,9 @@ static void note_unwritten(struct apply *a, const char *outcome)
 {
     json_auto_t *record = apply_record(a);
 
-    unwritten_write(a->cli->rpc, a->began_ms, record,
-        (struct unwritten){v3_int(a->head, "version"), outcome, a->target != NULL});
+    unwritten_write(
+        a->cli->rpc, a->began_ms, record, (struct unwritten){outcome, a->target != NULL});
+    a->is_noted = true;
 }
 
 static int write_version(struct apply *a)
@@ -247,6 +248,9 @@ static int run(struct apply *a, int r)
     is_changed = r == 0 && v3_bool(a->report, "changed");
     rpc_catch_interrupts(a->cli->rpc);
     r = is_changed ? prove_and_write(a, &is_refused) : r;
+    if (r == RPC_INTERRUPTED) {
+        (void)err_set(&a->error, r, "interrupted before the write");
+    }
     if (r != 0) {
         json_object_set_new(a->report, "error", json_string(a->error.text));
         code = cmd_fail(r == RPC_INTERRUPTED ? CMD_SAID_NO : r, &a->error);
@@ -282,6 +286,9 @@ static int revert(struct apply *a, int r, const char *word)
     int code;
 
     r = r != 0 ? r : apply_load_target(a, word);
+    if (r == 0) {
+        apply_say(a, "Going back to version %" PRId64 ".\n", v3_int(a->target, "version"));
+    }
     code = run(a, r != 0 ? r : check_faults(a, ""));
     if (code == EXIT_DONE && a->n_lost_secrets > 0) {
         json_object_set_new(a->report, "error", json_string("some secrets cannot come back"));
@@ -312,7 +319,7 @@ static void go_back(struct apply *a)
             v3_int(good, "version"));
         return;
     }
-    apply_say(a, "\nGoing back to version %" PRId64 ".\n", v3_int(good, "version"));
+    apply_say(a, "\n");
     (void)revert(&back, apply_read_store(&back), NULL);
     json_object_set(a->report, "revert", back.report);
 }
@@ -352,7 +359,11 @@ static int run_apply(struct cli *cli, const struct args *args)
                          ". Services that have left the directory stay, unless you add --prune");
     }
     code = run(&a, r);
-    if (code == EXIT_HOST_REFUSED && a.arrival.blames_change) {
+    if (code != EXIT_DONE && a.arrival.change.revision == 0 && !a.is_noted &&
+        code != EXIT_UNREACHABLE && (has_consent(&a) || !can_ask(&a)) &&
+        !args_has(args, FLAG_DRY_RUN)) {
+        note_unwritten(&a, "failed");
+    } else if (code == EXIT_HOST_REFUSED && a.arrival.blames_change) {
         go_back(&a);
     } else if (code == EXIT_DONE && !v3_bool(a.report, "changed") &&
         !args_has(args, FLAG_DRY_RUN)) {
@@ -416,7 +427,7 @@ const struct command cmd_site_revert = {
     .usage = "[VERSION]",
     .summary = "go back to the last version of the site that worked, or to this version",
     .details = "Works as decree apply --yes --prune, and also takes back added files and changed\n"
-               "secrets. Right after an apply that has written nothing, it changes nothing.\n",
+               "secrets. Right after a failed, unwritten apply, it changes nothing.\n",
     .flags = {APPLY_FLAGS},
     .run = run_revert,
 };

@@ -87,7 +87,7 @@ static json_t *record_of(const json_t *kv)
     _cleanup_free_ char *memory = NULL;
     struct bytes text = v3_bytes(kv, "value", &memory);
 
-    return json_loadb((const char *)text.data, text.len, 0, NULL);
+    return json_loadb((const char *)text.data, text.len, JSON_DECODE_ANY, NULL);
 }
 
 int unwritten_read(struct rpc *rpc, json_t **ret, struct err *reterr)
@@ -105,11 +105,16 @@ int unwritten_read(struct rpc *rpc, json_t **ret, struct err *reterr)
 void unwritten_write(struct rpc *rpc, uint64_t time_ms, json_t *record, struct unwritten u)
 {
     _cleanup_free_ char *key = unwritten_key(time_ms), *text = NULL;
-    json_auto_t *pairs = NULL;
+    json_auto_t *pairs = NULL, *reply = NULL, *head = NULL;
 
+    if (rpc_call(rpc, V3_WRITE, "/kv/range",
+            v3_keys(BYTES_LITERAL(VERSIONS_HEAD), (struct bytes){0}), &reply, NULL) != 0) {
+        return;
+    }
+    head = record_of(json_array_get(json_object_get(reply, "kvs"), 0));
     json_object_update_new(record,
-        json_pack("{s:I, s:s, s:b}", "after", (json_int_t)u.after, "outcome", u.outcome, "spent",
-            u.is_spent));
+        json_pack("{s:I, s:s, s:b}", "after", json_integer_value(head), "outcome", u.outcome,
+            "spent", u.is_spent));
     text = json_take_text(json_incref(record));
     put(rpc, key, text);
     (void)read_pairs(rpc, V3_WRITE, &pairs, NULL);

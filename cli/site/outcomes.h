@@ -25,8 +25,7 @@ void outcome_write(struct rpc *rpc, int64_t version, const char *outcome);
 const json_t *outcomes_last_good(const json_t *records, size_t from);
 
 struct unwritten {
-    int64_t after;
-    const char *outcome; /* "refused" or "interrupted" */
+    const char *outcome; /* "refused", "interrupted" or "failed" */
     bool is_spent;
 };
 

@@ -50,6 +50,8 @@ static void run(struct canary *c, uint64_t n_steps)
             c->w->now_ms = c->done_ms;
             c->done_ms = 0;
             step(c, machine_work(c->w, &c->host));
+        } else if (cycle->attempt.state == ATTEMPT_READY) {
+            step(c, (struct cycle_event){.kind = EVENT_SWAP});
         } else {
             c->w->now_ms = MAX(c->w->now_ms, cycle->attempt.deadline_ms);
             step(c, (struct cycle_event){.kind = EVENT_TIMER});

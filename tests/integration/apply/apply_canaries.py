@@ -83,6 +83,59 @@ class Canaries(unittest.TestCase):
         self.assertIn("app: verify-failed: it has worked", lab.apply(code=REFUSED))
         self.assertEqual((lab.snapshot(), self.harmed("x", "new")), (before, ["a"]))
 
+    def test_two_services_of_a_program_have_their_controls_before_any_swap(self):
+        lab = self.lab
+        lab.join("a", "b")
+        verify = f"verify = ! grep -s poison {lab.folder}/{{{{.host}}}}/app\nverify_timeout = 1s\nsettle = 0"
+        lab.write({"web/conf.d/app.conf": lab.service("app", more=verify), "web/templates/tls": "t1\n",
+                   "web/conf.d/tls.conf": lab.service("tls", more=verify).replace("check = ", "check = sleep 0.5; ")})
+        lab.apply()
+        lab.write({"web/templates/app": "poison\n", "web/templates/tls": "t2\n"})
+        self.assertEqual((self.canaries(code=REFUSED), self.harmed("poison")), ([("a", "refused")], ["a"]))
+
+    def test_nothing_is_written_while_a_passed_canary_goes_back(self):
+        lab = self.lab
+        lab.join("a", "b")
+        dead = f"{lab.folder}/{{{{.host}}}}/dead"
+        lab.write({"web/conf.d/app.conf": lab.service("app", more=f"verify = test ! -e {dead}\nverify_timeout = 1s\nsettle = 0").replace(
+            "reload = ", f"reload = if test -e {dead}; then touch {lab.folder}/back; sleep 2; rm {dead}; fi; ")})
+        lab.apply()
+        lab.write({"web/templates/app": "v2\n"})
+        lab.apply("--gate", f"touch {lab.folder}/a/dead; until test -e {lab.folder}/back; do sleep 0.05; done", code=REFUSED)
+        self.assertEqual((lab.files(), lab.versions()), (["v1 one"] * 2, [1]))
+
+    def test_without_checks_a_file_must_still_render(self):
+        lab = self.lab
+        lab.join("a")
+        lab.apply()
+        lab.write({"web/conf.d/app.conf": lab.service("app") + "owner = nosuchuser\n"})
+        self.assertIn("nosuchuser", lab.apply("--no-plan", code=REFUSED))
+        self.assertEqual(lab.versions(), [1])
+
+    def test_a_right_that_ends_during_the_canaries_is_granted_again(self):
+        lab = self.lab
+        lab.join("a")
+        lab.apply()
+        lab.write({"web/templates/app": 'v2 {{getv "/web/a"}}\n'})
+        process = lab.apply_up_to_gate()
+        lab.root("role", "revoke-permission", "_group:web", "--prefix", "/web/")
+        lab.open_gate()
+        self.assertEqual((process.wait(LIMIT_S), lab.files()), (0, ["v2 one"]))
+        self.assertIn("/web/", lab.root("role", "get", "_group:web"))
+
+    def test_strict_needs_a_canary_of_the_first_group(self):
+        lab = self.lab
+        lab.join("a")
+        lab.join("z", groups="web,staging")
+        lab.write({"site.conf": "first = staging\n", "web/conf.d/app.conf": lab.service(
+            "app", more=f"verify = test ! -e {lab.folder}/{{{{.host}}}}/dead\nverify_timeout = 1s\nsettle = 0")})
+        lab.apply()
+        pathlib.Path(lab.folder, "z/dead").touch()
+        lab.write({"values.yaml": "web/a: two"})
+        self.assertIn("no host of the group staging", lab.apply("--strict", code=REFUSED))
+        self.assertEqual(self.harmed("two"), [])
+        self.assertIn("no host of the group staging", lab.apply())
+
     def test_first_and_gate_let_staging_go_alone(self):
         lab = self.lab
         lab.join("a", "b")
@@ -181,7 +234,7 @@ class Canaries(unittest.TestCase):
         lab.root("put", "/db/password", "hunter2")
         lab.write({"web/conf.d/app.conf": lab.service("app", "/web, /db")})
         dry = ("apply", str(lab.site), "--dry-run")
-        self.assertRegex(lab.run(*dry), "not tested, since the group web needs new rights: app")
+        self.assertRegex(lab.run(*dry), "cannot test app, since the group web needs new rights")
         lab.run(*dry, "--strict", code=REFUSED)
         lab.write({"web/templates/app": '{{getv "/db/password"}}'})
         self.assertRegex(lab.run(*dry, "--yes", "--strict"), "a +app +passed")
@@ -190,7 +243,7 @@ class Canaries(unittest.TestCase):
         self.assertNotIn("/db", lab.root("role", "get", "_group:web"))
         newest = int(json.loads(lab.root("get", "/web/a", "-o", "json"))["header"]["revision"])
         for revision in range(1, newest, 3):
-            self.assertNotIn("hunter2", lab.root("get", "--prefix", "_decree/", f"--rev={revision}"))
+            self.assertNotIn("hunter2", lab.store.attempt("get", "--prefix", "_decree/", f"--rev={revision}").stdout)
 
     def test_a_terminal_sees_version_step_and_host(self):
         lab = self.lab

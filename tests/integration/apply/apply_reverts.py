@@ -41,6 +41,18 @@ class Reverts(unittest.TestCase):
         lab.run("site", "export", f"{lab.folder}/copy")
         self.assertEqual(sorted(os.listdir(f"{lab.folder}/copy/web")), ["conf.d", "templates"])
 
+    def test_a_file_keeps_its_origin_when_its_service_gets_a_new_name(self):
+        lab = self.lab
+        pathlib.Path(self.a.dir, "x").write_text("found here")
+        os.chmod(f"{self.a.dir}/x", 0o640)
+        before = lab.snapshot()
+        lab.write({"web/conf.d/x.conf": lab.service("x") + "mode = 0600\n", "web/templates/x": "one\n"})
+        lab.apply()
+        lab.write({"web/conf.d/x.conf": None, "web/conf.d/y.conf": lab.service("x") + "mode = 0600\n", "web/templates/x": "two\n"})
+        lab.apply("--prune")
+        lab.run("site", "revert", "1")
+        self.assertEqual(lab.snapshot(), before)
+
     def test_an_edited_file_stays_and_is_named(self):
         lab = self.lab
         lab.write({"web/conf.d/app.conf": lab.service("app") + self.section("added")})
@@ -70,7 +82,11 @@ class Reverts(unittest.TestCase):
             lab.apply(code=REFUSED)
             self.assertIn("decree site revert 1", lab.run("site", "revert"))
             self.assertEqual((lab.files(), lab.versions()), (["v1 two"] * 2, [2, 1]))
-        self.assertEqual(lab.root("site", "log").count("not written"), 2)
+        lab.write({"web/templates/app": "{{ if }"})
+        for directory in lab.site, lab.site / "typo":
+            lab.run("apply", str(directory), code=2)
+            self.assertIn("decree site revert 1", lab.run("site", "revert"))
+        self.assertEqual(lab.root("site", "log").count("not written"), 4)
         lab.run("site", "revert")
         self.assertEqual(lab.files(), ["v1 one"] * 2)
 
