@@ -14,16 +14,16 @@ enum {
 };
 
 enum candidate_state {
-    CANDIDATE_VICTIM, /* it has refused a put that is held, and which the proposal would repeat */
+    CANDIDATE_VICTIM, /* it has refused a held put, which the proposal would repeat */
     CANDIDATE_HEALTHY,
     CANDIDATE_FAILING,
-    CANDIDATE_GONE, /* it has not claimed its turn, or cannot take one */
+    CANDIDATE_GONE, /* it has not claimed its turn, or cannot take it */
 };
 
 /* All is borrowed. */
 struct candidate {
     const char *host;
-    bool is_first;         /* in the group that site.conf names as `first` */
+    bool is_first;         /* in the group `first` of site.conf */
     const char *order;     /* its label, or "" */
     const char *groups;    /* with `is_first` and `order`, its stage */
     uint64_t kind;         /* within the stage */
@@ -46,14 +46,14 @@ struct canary_choice {
 
     struct host_kind *kinds; /* owned */
     size_t n_kinds;
-    json_t *passed; /* owned; the services that have passed on any host */
+    json_t *passed; /* owned; each service with a passed canary */
 };
 
 void canary_choice_sort(struct canary_choice *c);
 void canary_choice_deinit(struct canary_choice *c);
 
-/* The hosts that go next, all at once. Returns their number; 0: no further canary. A failing host
- * among them shall take the proposal all the same. Each needs one of the next two calls. */
+/* The next hosts; they go all at once. Returns their number; 0: no further canary. A failing host
+ * among them shall take the proposal all the same. Each needs a pass or a skip. */
 size_t canary_choice_next(struct canary_choice *c, struct candidate *ret[CANARY_BATCH_MAX]);
 void canary_choice_pass(struct canary_choice *c, const struct candidate *host);
 /* The host has given no verdict. state: CANDIDATE_FAILING or CANDIDATE_GONE. */

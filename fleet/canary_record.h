@@ -9,7 +9,7 @@
 /* ---- PLAN_OPEN: any user of plans may write it, so it only points to the orders ---- */
 
 struct canary_call {
-    const char *group; /* that has the order */
+    const char *group; /* where the order is */
     int64_t turn;      /* counts the orders of a plan; 0: the host is not called */
 };
 
@@ -29,14 +29,14 @@ struct canary_order {
     const char *host;
     struct texts services;
     bool has_site;  /* there are proposed bundles */
-    bool insists;   /* also a service that fails already takes the proposal */
+    bool insists;   /* a failing service also takes the proposal */
     bool is_revert; /* no long `settle` */
     const char *marks;
     struct bytes seal_key; /* for the output of a failed command */
 };
 
 struct canary_order canary_order_parse(struct arena *a, struct bytes text);
-/* The caller's, as for all functions below that return a text. */
+/* The caller's, as for all texts below. */
 char *canary_order_format(const struct canary_order *o);
 
 /* ---- the answer ---- */
@@ -70,9 +70,9 @@ struct version_proof {
     int64_t revision; /* of the version; found by the reader */
     int64_t plan;     /* its canaries have seen all keys up to this revision; 0: there were none */
     bool is_revert;
-    struct texts services;  /* that need no further canary ... */
+    struct texts services;  /* they need no further canary ... */
     struct texts except;    /* ... but on these hosts */
-    const int64_t *deleted; /* the keys that the version deletes, by version_proof_id */
+    const int64_t *deleted; /* the deleted keys of the version, by version_proof_id */
     size_t n_deleted;
 };
 

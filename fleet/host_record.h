@@ -74,8 +74,9 @@ struct host_record {
 };
 
 #define host_record_for_each(line, record)                                                         \
-    for (struct service_line *line = (record)->services,                                           \
-                             *line##_end = (line) == NULL ? NULL : (line) + (record)->n_services;  \
+    for (struct service_line * (line) = (record)->services,                                        \
+                               *line##_end = (line) == NULL ? NULL                                 \
+                                                            : (line) + (record)->n_services;       \
          (line) != line##_end; (line)++)
 
 /* ---- reading ---- */

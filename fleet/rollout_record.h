@@ -94,14 +94,14 @@ struct rollout_record {
     struct rollout_version base;     /* with which the last canary worked before its turn */
 
     struct rollout_turn trial; /* the canary at work */
-    struct rollout_turn lost;  /* a canary that has vanished before its verdict */
+    struct rollout_turn lost;  /* this canary has vanished before its verdict */
     struct rollout_turn hold;  /* the refusal; after an abort, the aborted change */
     enum rollout_cause cause;
     int64_t n_refusals;         /* of the same keys */
     struct rollout_text reason; /* see rollout_reason_make */
 
     enum rollout_order order;
-    struct rollout_text host; /* that has written last */
+    struct rollout_text host; /* the last writer */
     int64_t mod_revision;     /* of its key */
 };
 

@@ -30,7 +30,8 @@ static const struct backoff verify_pauses = {10, 250};
 #define TO_SWAP (TO(SAMPLING) | TO_PROBE | TO(YIELDING))
 #define TO_SUCCESS (TO(SETTLING) | TO(HOLDING) | TO(ACCEPTING))
 #define TO_VERIFY (TO(VERIFYING) | TO(CONFIRMING) | TO_SUCCESS | TO(REFUSING))
-#define TO_FAILURE (TO(RESTORING) | TO(REFUSING) | TO(REAPPLYING))
+#define TO_UNDO (TO(RESTORING) | TO(REAPPLYING))
+#define TO_FAILURE (TO_UNDO | TO(REFUSING))
 #define TO_RETRY (TO(PAUSING) | TO(RELOADING))
 
 /* The legal moves. Each state may also end the attempt. */
@@ -47,8 +48,8 @@ static const struct {
     [ATTEMPT_READY] = {"ready", TO(SWAPPING)},
     [ATTEMPT_SWAPPING] = {"swapping", TO(CHECKING) | TO(YIELDING) | TO(RESTORING)},
     [ATTEMPT_YIELDING] = {"yielding", TO(RELOADING) | TO_VERIFY | TO(RESTORING)},
-    [ATTEMPT_RELOADING] = {"reloading", TO_VERIFY | TO(DIAGNOSING) | TO_FAILURE},
-    [ATTEMPT_VERIFYING] = {"verifying", TO_VERIFY | TO_RETRY | TO_FAILURE},
+    [ATTEMPT_RELOADING] = {"reloading", TO_VERIFY | TO(DIAGNOSING) | TO_UNDO},
+    [ATTEMPT_VERIFYING] = {"verifying", TO_VERIFY | TO_RETRY | TO_UNDO},
     [ATTEMPT_CONFIRMING] = {"confirming", TO_SUCCESS | TO_RETRY | TO_FAILURE},
     [ATTEMPT_PAUSING] = {"pausing", TO(VERIFYING) | TO(CONFIRMING) | TO(RESTORING)},
     [ATTEMPT_SETTLING] = {"settling", TO(VERIFYING) | TO(CONFIRMING) | TO_SUCCESS | TO(RESTORING)},
@@ -372,12 +373,11 @@ static void after_failed_verify(const struct attempt_step *s, const struct reaso
     }
     if (a->stop != STOP_NONE) {
         stop_verifying(s);
-    } else if (s->event->command.is_final) {
-        conclude_failing(s, true);
-    } else if (a->verify.reload_again_ms != 0 && now >= a->verify.reload_again_ms) {
+    } else if (!s->event->command.is_final && a->verify.reload_again_ms != 0 &&
+        now >= a->verify.reload_again_ms) {
         a->verify.reload_again_ms = 0;
         reload(s); /* HAProxy misses a signal while it still handles the previous signal */
-    } else if (now < a->verify.deadline_ms) {
+    } else if (!s->event->command.is_final && now < a->verify.deadline_ms) {
         wait_in(s, ATTEMPT_PAUSING,
             attempt_backoff_ms(s->memory, &verify_pauses, ++a->verify.n_failed));
     } else {

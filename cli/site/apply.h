@@ -28,8 +28,8 @@ struct apply {
     struct strbuf marks; /* of the store and of the site */
     char *message;
     const json_t *target;         /* the record to which a revert goes; NULL in an apply */
-    struct tree unwanted_secrets; /* that the reverted versions have added */
-    size_t n_lost_secrets;        /* whose earlier values are gone */
+    struct tree unwanted_secrets; /* added by the reverted versions */
+    size_t n_lost_secrets;        /* their earlier values are gone */
 
     /* in the store */
     json_t *records;
@@ -49,7 +49,7 @@ struct apply {
 
     /* on the hosts */
     struct progress progress;
-    struct tree bundles; /* the proposed ones, by their keys without the lease */
+    struct tree bundles; /* the proposals, by their keys without the lease */
     struct fleet fleet;
     struct plan_answers answers;
     struct canary_choice choice;
@@ -109,14 +109,14 @@ int apply_end_canaries(struct apply *a);
 int apply_compare_rights(struct apply *a);
 /* Refuses a user who could not grant the new rights. */
 int apply_check_user(struct apply *a);
-/* Whether this group has hosts, and lacks a right that the version needs. */
+/* Whether this group has hosts, and lacks a needed right. */
 bool apply_awaits_grant(const struct apply *a, const char *group);
-/* For the plan: the rights of the groups that exist. */
+/* For the plan: the rights of the existing groups. */
 int apply_grant_early(struct apply *a);
 int apply_mark_secrets(struct apply *a);
 /* Makes groups, rights and marks. */
 int apply_grant(struct apply *a);
-/* The rights that are unused now; or those of apply_grant_early, if nothing is written. */
+/* The unused rights; or the rights of apply_grant_early, if nothing is written. */
 int apply_revoke(struct apply *a, bool is_written);
 
 /* ---- apply_plan.c ---- */

@@ -45,7 +45,7 @@ struct canaries {
     bool is_ending;      /* the hosts were called off */
     const char *refusal; /* why nothing is written, or NULL */
     bool has_left_first; /* a host outside the group `first` was called */
-    bool has_insisted;   /* on a service that may not run yet */
+    bool has_insisted;   /* on a service, which may not run yet */
 };
 
 static size_t count_in(const struct canaries *c, enum turn_state from, enum turn_state to)
@@ -153,7 +153,7 @@ static int publish(
 {
     struct apply *a = c->a;
     _cleanup_free_ char *text = json_take_text(canary_question(c->calls, apply_number(a)));
-    /* By its lease, so that the txn may be repeated. */
+    /* By its lease, so the txn may be repeated. */
     json_t *is_open = json_pack("{s:s, s:s, s:o, s:o}", "target", "LEASE", "result", "EQUAL", "key",
         v3_from_bytes(BYTES_LITERAL(PLAN_OPEN)), "lease", v3_from_int(a->plan.lease));
     json_auto_t *reply = NULL;

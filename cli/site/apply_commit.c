@@ -23,7 +23,7 @@ enum {
     /* Nested lists share TXN_OPS_MAX. */
     NESTED_MAX = 14,
     GUARDS_MAX = TXN_OPS_MAX - 2 * NESTED_MAX - 2,
-    CHANGES_MAX = 20,  /* that a record names */
+    CHANGES_MAX = 20,  /* in a record */
     GARBAGE_MAX = 300, /* the next version deletes the rest */
     TRIES_MAX = 10,    /* a guard of a range also fails for other keys in the range */
 };

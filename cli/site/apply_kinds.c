@@ -89,7 +89,7 @@ void apply_find_kinds(struct apply *a)
     canary_choice_sort(&a->choice);
 }
 
-/* ---- what goes untested ---- */
+/* ---- untested hosts and services ---- */
 
 void apply_add_untested(
     struct apply *a, json_t *hosts_consume, json_t *services_consume, const char *why)
@@ -119,7 +119,7 @@ static void name_kind(struct apply *a, const struct host_kind *k)
         a, hosts, texts_json(k->hosts->services), "no healthy host has taken its turn");
 }
 
-/* Why a changed service of the site has no canary; NULL if it has one, or needs none. */
+/* Why a changed service of the site has no canary; NULL if it has a canary, or needs none. */
 static const char *why_untested(
     const struct apply *a, const char *host, const struct plan_line *line)
 {

@@ -1,4 +1,4 @@
-/* The command blocks the signals that interrupt it, and the gate must not inherit that. */
+/* The command blocks SIGINT, SIGTERM and SIGHUP. The gate must not inherit this mask. */
 #include "gate.h"
 
 #include <inttypes.h>

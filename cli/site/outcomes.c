@@ -1,4 +1,4 @@
-/* The clocks of operators differ, so the order of the entries is that of their revisions. */
+/* The clocks of operators differ, so revisions give the order of the entries. */
 #include "outcomes.h"
 
 #include <inttypes.h>

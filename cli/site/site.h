@@ -27,7 +27,7 @@ struct site_group {
     json_t *current;      /* the value of SITE_CURRENT */
     json_t *keys;     /* {SERVICE: [KEY, …]}, also with {{.host}}, or below CATALOG_ANNOUNCE */
     json_t *digests;  /* {SERVICE: a digest of its definition and templates} */
-    json_t *sections; /* {"SERVICE/SECTION": {"dest", "attrs": those that it sets, as bits}} */
+    json_t *sections; /* {"SERVICE/SECTION": {"dest", "attrs": a bit for each given attribute}} */
 };
 
 /* All owned. */

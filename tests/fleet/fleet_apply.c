@@ -99,7 +99,9 @@ static void write_version(struct world *w, unsigned mask, const uint8_t values[K
 {
     w->proof = (struct version_proof){
         .revision = w->revision + 1, .plan = w->revision, .deleted = w->deleted};
-    for (uint8_t k = 0, name = 'a'; k < KEYS; k++, name++) {
+    for (unsigned k = 0; k < KEYS; k++) {
+        const uint8_t name = (uint8_t)('a' + k);
+
         if ((mask >> k & 1) != 0 && values[k] == 0) {
             w->deleted[w->proof.n_deleted++] = version_proof_id(bytes_make(&name, 1));
         }

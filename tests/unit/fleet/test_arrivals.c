@@ -212,7 +212,7 @@ static void append_record(struct strbuf *out, const char *lines)
 {
     strbuf_append_str(out, "{\"host\":\"h\",\"takes_site\":true,\"site_revision\":10}\n");
     for (const char *p = lines; *p != '\0'; p++) {
-        strbuf_append_char(out, *p == '\'' ? '"' : *p);
+        strbuf_append_char(out, (char)(*p == '\'' ? '"' : *p));
     }
 }
 
