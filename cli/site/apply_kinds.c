@@ -119,6 +119,21 @@ static void name_kind(struct apply *a, const struct host_kind *k)
         a, hosts, texts_json(k->hosts->services), "no healthy host has taken its turn");
 }
 
+/* The groups are all we know of the kind of an older agent. */
+static bool has_passed_with_groups_of(const struct apply *a, const char *host, const char *service)
+{
+    _cleanup_free_ char *groups = json_dumps(json_object_get(a->hosts, host), JSON_COMPACT);
+
+    for (const struct host_kind *k = a->choice.kinds; k < a->choice.kinds + a->choice.n_kinds;
+         k++) {
+        if (k->has_passed && groups != NULL && strcmp(k->hosts->groups, groups) == 0 &&
+            texts_have(k->hosts->services, service)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Why a changed service of the site has no canary; NULL if it has a canary, or needs none. */
 static const char *why_untested(
     const struct apply *a, const char *host, const struct plan_line *line)
@@ -132,7 +147,7 @@ static const char *why_untested(
                                       : NULL;
     }
     if (line->service[0] == '\0' || (line->is_compared && line->n_files == 0) ||
-        (s != NULL && (s->from[0] == '\0' || json_object_get(a->choice.passed, name) != NULL))) {
+        (s != NULL && (s->from[0] == '\0' || has_passed_with_groups_of(a, host, name)))) {
         return NULL;
     }
     return line->is_compared ? "the agent is too old for canaries before the write"
