@@ -1,4 +1,4 @@
-foreach(name apply_canaries apply_commands apply_hosts apply_layers apply_outcomes apply_reverts apply_verdicts
+foreach(name apply_canaries apply_commands apply_gates apply_hosts apply_layers apply_outcomes apply_reverts apply_verdicts
         apply_versions failed_unit)
     decree_integration_test(${name})
 endforeach()
