@@ -32,7 +32,7 @@ planted_bug(template_needs_no_canary harm rollout/rollout_change.c "s/kept->defi
 
 planted_bug(first_success_counts harm cycle/attempt.c "s/if (ms == 0 || a->verify.is_second/if (true/")
 planted_bug(instance_is_not_heeded harm cycle/attempt.c "s/a->had_instance = e->ok/a->had_instance = false/")
-planted_bug(lost_claim_goes_on harm cycle/cycle.c "s/c->attempt.turn = TURN_LOST/c->attempt.turn = TURN_GIVEN/")
+planted_bug(lost_claim_goes_on progress cycle/cycle.c "s/c->attempt.turn = TURN_LOST/c->attempt.turn = TURN_GIVEN/")
 planted_bug(refusal_is_not_told harm cycle/turn.c "s/v.outcome = ROLLOUT_REFUSED/v.outcome = ROLLOUT_NO_VERDICT/")
 planted_bug(live_keys_wait_in_a_hold progress cycle/cycle_values.c "s/? kinds & ~v->tried : 0/? kinds \\& ~v->tried \\& INPUT_SHARED : 0/")
 planted_bug(recheck_runs_once truth cycle/recheck.c "s/r->is_running = r->is_void = false/r->is_void = false/")
