@@ -24,14 +24,10 @@ decree_library(cli
         cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c
         cluster/cmd_program.c cluster/program_lines.c trees/revision_raise.c
         cluster/cmd_consul_token.c fleet/cmd_catalog_allow.c trees/tree_consul.c
-        site/apply_commit.c site/apply_plan.c site/apply_rights.c site/apply_values.c site/cmd_apply.c
-        site/apply_canaries.c site/apply_compare.c site/apply_files.c site/apply_kinds.c
-        site/apply_revert.c site/gate.c site/outcomes.c
-        site/cmd_site.c site/site.c site/site_diff.c site/site_directory.c site/site_keep.c
-        site/site_values.c site/versions.c
         command_table.c
     LIBS decree_client decree_fleet
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_zk_format PkgConfig::CRYPTO PkgConfig::YAML)
+add_subdirectory(site)
 decree_executable(decree SOURCES complete.c decree.c LIBS decree_cli)
 
 decree_unit_test(cli LIBS decree_cli)
