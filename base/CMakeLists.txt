@@ -17,7 +17,9 @@ decree_library(tls SOURCES tls/tls.c LIBS decree_cert PRIVATE_LIBS PkgConfig::SS
 decree_library(tree SOURCES text/tree.c text/tree_pack.c text/tree_yaml.c text/yaml_nodes.c text/yaml_number.c
     LIBS decree_base PRIVATE_LIBS PkgConfig::YAML)
 
-decree_library(catalog SOURCES keys/catalog_record.c keys/catalog_rules.c keys/catalog_view.c
+decree_library(catalog
+    SOURCES keys/catalog_instance.c keys/catalog_memory.c keys/catalog_memory_saved.c
+        keys/catalog_record.c keys/catalog_rules.c keys/catalog_view.c
     LIBS decree_base PRIVATE_LIBS PkgConfig::JANSSON)
 
 # The messages, generated from our .proto files. The generated code gets no warnings.
@@ -41,6 +43,7 @@ target_link_libraries(decree_proto PUBLIC PkgConfig::PROTOBUFC)
 decree_unit_test(address LIBS decree_base)
 decree_unit_test(base LIBS decree_base)
 decree_unit_test(bound_socket LIBS decree_base)
+decree_unit_test(catalog_memory LIBS decree_catalog)
 decree_unit_test(catalog_records LIBS decree_catalog)
 decree_unit_test(duration LIBS decree_base)
 decree_unit_test(log LIBS decree_base)

@@ -8,6 +8,8 @@
  *     address                   an IP address or a host name
  *     tag, meta value           UTF-8 without control characters
  *
+ * Records that this process has made of a real Consul's answers are "foreign", and have no rules.
+ *
  * Writers may leave optional texts NULL. Decoded texts are never NULL. */
 #ifndef DECREE_BASE_CATALOG_H
 #define DECREE_BASE_CATALOG_H
@@ -32,12 +34,18 @@ int catalog_status_parse(const char *name);
 
 struct catalog_check {
     const char *id;
-    const char *name, *type, *notes, *output; /* optional; type: "ttl", "http", "tcp" */
+    const char *name, *type, *notes, *output; /* optional; type: "ttl", "http", "tcp", "grpc" */
     enum catalog_status status;
 };
 
 struct catalog_pair {
     const char *key, *value;
+};
+
+/* A further address of an instance: one of Consul's TaggedAddresses. */
+struct catalog_address {
+    const char *tag, *address;
+    uint16_t port;
 };
 
 /* Of the record's key. Only a view sets them. */
@@ -52,6 +60,7 @@ struct catalog_node {
     size_t n_meta;
     const struct catalog_check *checks;
     size_t n_checks;
+    bool is_foreign;
 
     /* ---- set by a view ---- */
     struct catalog_revisions revisions;
@@ -63,8 +72,13 @@ struct catalog_instance {
     const char *address; /* optional unless is_leased: the node's address counts then */
     uint16_t port;
     uint16_t weight_passing, weight_warning; /* both 0 are written as 1 and 1 */
-    bool is_leased;    /* the key has a lease, so the instance lives without CATALOG_ALIVE */
-    bool tag_override; /* Consul's EnableTagOverride */
+    bool is_leased;     /* the key has a lease, so the instance lives without CATALOG_ALIVE */
+    bool tag_override;  /* Consul's EnableTagOverride */
+    bool says_farewell; /* its writer leaves by catalog_farewell, so a plain end is a silence */
+    bool has_left;      /* the record is such a farewell */
+    bool is_foreign;
+    const struct catalog_address *addresses;
+    size_t n_addresses;
     const char *const *tags;
     size_t n_tags;
     const struct catalog_pair *meta;
@@ -91,6 +105,11 @@ int catalog_instance_encode(
     const struct catalog_instance *x, struct strbuf *out, struct err *reterr);
 int catalog_node_encode(const struct catalog_node *x, struct strbuf *out, struct err *reterr);
 
+/* Readers cannot tell a deleted key from an expired key. So a leased instance that leaves on
+ * purpose replaces its record by this text, for CATALOG_FAREWELL_TTL_S. The caller's. */
+char *catalog_farewell(const char *key);
+enum { CATALOG_FAREWELL_TTL_S = 60 };
+
 /* Read untrusted bytes into an arena without a limit. Return 0 or -EINVAL. */
 int catalog_instance_decode(struct bytes key, struct bytes value, struct arena *arena,
     struct catalog_instance *ret, struct err *reterr);
@@ -101,16 +120,27 @@ int catalog_node_decode(struct bytes key, struct bytes value, struct arena *aren
 bool catalog_instance_has_tag(const struct catalog_instance *x, const char *tag);
 /* For an instance of a view: its own address, or else the address of its node. */
 const char *catalog_instance_address(const struct catalog_instance *x);
+/* The same with the port: 10.0.0.1:80, or [2001:db8::1]:80. The caller's. */
+char *catalog_instance_address_port(const struct catalog_instance *x);
+/* Has an operator taken the instance or its node out, by Consul's maintenance mode? */
+bool catalog_instance_is_in_maintenance(const struct catalog_instance *x);
+/* A deep copy of an instance of a view, with its node. */
+struct catalog_instance catalog_instance_copy(
+    const struct catalog_instance *x, struct arena *arena);
 
 /* ---- a view: instances joined with their nodes ----
  *
  * Begin with {0}. Add the keys of the wanted services and of their nodes (CATALOG_NODES and
- * CATALOG_ALIVE) in any order, then finish. The view copies all that it needs. */
+ * CATALOG_ALIVE) in any order, then finish. The view copies all that it needs. Decoded
+ * records may also be added to the three lists directly; the view borrows their texts. */
 struct catalog_view {
+    bool is_foreign; /* set it first, and only if the keys come from consul_source.h */
     struct catalog_instance *instances; /* by service in any case, then node, then id */
     size_t n_instances;
     struct catalog_node *nodes; /* by name; also nodes that only leased instances name */
     size_t n_nodes;
+    struct catalog_instance *departed; /* the farewells, in the order of the instances */
+    size_t n_departed;
 
     const char **alive_;
     size_t n_alive_;

@@ -41,6 +41,30 @@ char *catalog_instance_key(const struct catalog_instance *x)
 
 /* ---- encoding ---- */
 
+/* A reader of an earlier release drops it, or sees a critical instance if the node has a record. */
+char *catalog_farewell(const char *key)
+{
+    const char *service = key + strlen(CATALOG_SERVICES);
+
+    return xasprintf("{\"service\":\"%.*s\",\"left\":true,"
+                     "\"checks\":[{\"id\":\"left\",\"status\":\"critical\"}]}",
+        (int)strcspn(service, "/"), service);
+}
+
+static void set_addresses(json_t *record, const struct catalog_address *addresses, size_t n)
+{
+    json_t *all = n > 0 ? json_array() : NULL;
+
+    for (size_t i = 0; i < n; i++) {
+        json_array_append_new(all,
+            json_pack("{ss ss* si}", "tag", addresses[i].tag, "address", addresses[i].address,
+                "port", addresses[i].port));
+    }
+    if (all != NULL) {
+        json_object_set_new(record, "addresses", all);
+    }
+}
+
 static void set_meta(json_t *record, const struct catalog_pair *meta, size_t n)
 {
     json_t *all = json_object();
@@ -73,11 +97,11 @@ static int too_large(size_t n, struct err *reterr)
         CATALOG_RECORD_BYTES_MAX);
 }
 
-static int dump(const json_t *record, struct strbuf *out, struct err *reterr)
+static int dump(const json_t *record, bool is_foreign, struct strbuf *out, struct err *reterr)
 {
     size_t n = json_dumpb(record, NULL, 0, JSON_COMPACT);
 
-    if (n > CATALOG_RECORD_BYTES_MAX) {
+    if (n > CATALOG_RECORD_BYTES_MAX && !is_foreign) {
         return too_large(n, reterr);
     }
     out->len += json_dumpb(record, (char *)strbuf_reserve(out, n), n, JSON_COMPACT);
@@ -91,7 +115,7 @@ int catalog_instance_encode(
     json_auto_t *record = NULL;
     json_t *tags;
 
-    if (!catalog_instance_is_valid(x, reterr)) {
+    if (!x->is_foreign && !catalog_instance_is_valid(x, reterr)) {
         return -EINVAL;
     }
     tags = json_array();
@@ -102,22 +126,29 @@ int catalog_instance_encode(
         "port", x->port, "tags", tags, "weights", has_weights ? x->weight_passing : 1,
         has_weights ? x->weight_warning : 1, "leased", x->is_leased, "tag_override",
         x->tag_override);
+    if (x->says_farewell) {
+        json_object_set_new(record, "farewell", json_true());
+    }
+    if (x->is_foreign) { /* the name may have a slash */
+        json_object_set_new(record, "node", json_string(x->node));
+    }
+    set_addresses(record, x->addresses, x->n_addresses);
     set_meta(record, x->meta, x->n_meta);
     set_checks(record, x->checks, x->n_checks);
-    return dump(record, out, reterr);
+    return dump(record, x->is_foreign, out, reterr);
 }
 
 int catalog_node_encode(const struct catalog_node *x, struct strbuf *out, struct err *reterr)
 {
     json_auto_t *record = NULL;
 
-    if (!catalog_node_is_valid(x, reterr)) {
+    if (!x->is_foreign && !catalog_node_is_valid(x, reterr)) {
         return -EINVAL;
     }
     record = json_pack("{ss ss*}", "address", x->address, "id", x->id);
     set_meta(record, x->meta, x->n_meta);
     set_checks(record, x->checks, x->n_checks);
-    return dump(record, out, reterr);
+    return dump(record, x->is_foreign, out, reterr);
 }
 
 /* ---- decoding ---- */
@@ -125,7 +156,14 @@ int catalog_node_encode(const struct catalog_node *x, struct strbuf *out, struct
 struct reader {
     struct arena *arena;
     const char *bad; /* the name of a field with a wrong type or range */
+    bool is_foreign;
 };
+
+/* An item too many is enough for the validation. */
+static size_t items_to_read(const struct reader *r, size_t n)
+{
+    return r->is_foreign ? n : MIN(n, (size_t)CATALOG_LIST_MAX + 1);
+}
 
 static const char *copy(struct reader *r, struct bytes text)
 {
@@ -171,7 +209,7 @@ static const char *const *read_tags(struct reader *r, const json_t *record, size
     const json_t *all = field(r, record, "tags", JSON_ARRAY);
     const char **tags;
 
-    *ret_n = MIN(json_array_size(all), (size_t)CATALOG_LIST_MAX + 1);
+    *ret_n = items_to_read(r, json_array_size(all));
     tags = arena_calloc(r->arena, *ret_n + 1, sizeof(*tags));
     for (size_t i = 0; i < *ret_n; i++) {
         tags[i] = text_of(r, json_array_get(all, i), "tags");
@@ -185,7 +223,7 @@ static const struct catalog_pair *read_meta(struct reader *r, const json_t *reco
     struct catalog_pair *meta;
     void *at = json_object_iter(all);
 
-    *ret_n = MIN(json_object_size(all), (size_t)CATALOG_LIST_MAX + 1);
+    *ret_n = items_to_read(r, json_object_size(all));
     meta = arena_calloc(r->arena, *ret_n + 1, sizeof(*meta));
     for (size_t i = 0; i < *ret_n; i++, at = json_object_iter_next(all, at)) {
         meta[i].key = copy(r, bytes_str(json_object_iter_key(at)));
@@ -200,7 +238,7 @@ static const struct catalog_check *read_checks(
     const json_t *all = field(r, record, "checks", JSON_ARRAY);
     struct catalog_check *checks;
 
-    *ret_n = MIN(json_array_size(all), (size_t)CATALOG_LIST_MAX + 1);
+    *ret_n = items_to_read(r, json_array_size(all));
     checks = arena_calloc(r->arena, *ret_n + 1, sizeof(*checks));
     for (size_t i = 0; i < *ret_n; i++) {
         const json_t *c = json_array_get(all, i);
@@ -216,14 +254,31 @@ static const struct catalog_check *read_checks(
     return checks;
 }
 
+static const struct catalog_address *read_addresses(
+    struct reader *r, const json_t *record, size_t *ret_n)
+{
+    const json_t *all = field(r, record, "addresses", JSON_ARRAY);
+    struct catalog_address *addresses;
+
+    *ret_n = items_to_read(r, json_array_size(all));
+    addresses = *ret_n > 0 ? arena_calloc(r->arena, *ret_n, sizeof(*addresses)) : NULL;
+    for (size_t i = 0; i < *ret_n; i++) {
+        const json_t *a = json_array_get(all, i);
+
+        addresses[i] = (struct catalog_address){text_field(r, a, "tag"),
+            text_field(r, a, "address"), number_of(r, json_object_get(a, "port"), "port", 0)};
+    }
+    return addresses;
+}
+
 /* Removes the prefix from *key. */
-static int load(
-    struct bytes *key, const char *prefix, struct bytes value, json_t **ret, struct err *reterr)
+static int load(const struct reader *r, struct bytes *key, const char *prefix, struct bytes value,
+    json_t **ret, struct err *reterr)
 {
     if (!bytes_starts_with(*key, bytes_str(prefix)) || memchr(key->data, 0, key->len) != NULL) {
         return err_set(reterr, -EINVAL, "the key is no name below %s", prefix);
     }
-    if (value.len > CATALOG_RECORD_BYTES_MAX) {
+    if (value.len > CATALOG_RECORD_BYTES_MAX && !r->is_foreign) {
         return too_large(value.len, reterr);
     }
     *key = bytes_skip(*key, strlen(prefix));
@@ -236,21 +291,25 @@ static int bad_field(const struct reader *r, struct err *reterr)
     return err_set(reterr, -EINVAL, "the field \"%s\" has a wrong type or range", r->bad);
 }
 
-int catalog_instance_decode(struct bytes key, struct bytes value, struct arena *arena,
+int catalog_instance_read(struct bytes key, struct bytes value, struct arena *arena,
     struct catalog_instance *ret, struct err *reterr)
 {
-    struct reader r = {.arena = arena};
+    struct reader r = {.arena = arena, .is_foreign = ret->is_foreign};
     _cleanup_free_ char *prefix = NULL;
     json_auto_t *record = NULL;
     struct bytes rest = key;
     const json_t *weights;
 
-    *ret = (struct catalog_instance){0};
-    if (load(&rest, CATALOG_SERVICES, value, &record, reterr) < 0) {
+    if (load(&r, &rest, CATALOG_SERVICES, value, &record, reterr) < 0) {
         return -EINVAL;
     }
     (void)bytes_cut(&rest, '/');
-    ret->node = copy(&r, bytes_cut(&rest, '/'));
+    if (r.is_foreign) {
+        ret->node = text_field(&r, record, "node");
+        rest = bytes_skip(rest, MIN(strlen(ret->node) + 1, rest.len));
+    } else {
+        ret->node = copy(&r, bytes_cut(&rest, '/'));
+    }
     ret->id = copy(&r, rest);
     ret->service = text_field(&r, record, "service");
     ret->address = text_field(&r, record, "address");
@@ -260,6 +319,9 @@ int catalog_instance_decode(struct bytes key, struct bytes value, struct arena *
     ret->weight_warning = number_of(&r, json_array_get(weights, 1), "weights", 1);
     ret->is_leased = json_is_true(json_object_get(record, "leased"));
     ret->tag_override = json_is_true(json_object_get(record, "tag_override"));
+    ret->says_farewell = json_is_true(json_object_get(record, "farewell"));
+    ret->has_left = json_is_true(json_object_get(record, "left"));
+    ret->addresses = read_addresses(&r, record, &ret->n_addresses);
     ret->tags = read_tags(&r, record, &ret->n_tags);
     ret->meta = read_meta(&r, record, &ret->n_meta);
     ret->checks = read_checks(&r, record, &ret->n_checks);
@@ -270,17 +332,16 @@ int catalog_instance_decode(struct bytes key, struct bytes value, struct arena *
     if (!bytes_starts_with(key, bytes_str(prefix))) {
         return err_set(reterr, -EINVAL, "the field \"service\" differs from the name in the key");
     }
-    return catalog_instance_is_valid(ret, reterr) ? 0 : -EINVAL;
+    return r.is_foreign || catalog_instance_is_valid(ret, reterr) ? 0 : -EINVAL;
 }
 
-int catalog_node_decode(struct bytes key, struct bytes value, struct arena *arena,
+int catalog_node_read(struct bytes key, struct bytes value, struct arena *arena,
     struct catalog_node *ret, struct err *reterr)
 {
-    struct reader r = {.arena = arena};
+    struct reader r = {.arena = arena, .is_foreign = ret->is_foreign};
     json_auto_t *record = NULL;
 
-    *ret = (struct catalog_node){0};
-    if (load(&key, CATALOG_NODES, value, &record, reterr) < 0) {
+    if (load(&r, &key, CATALOG_NODES, value, &record, reterr) < 0) {
         return -EINVAL;
     }
     ret->name = copy(&r, key);
@@ -291,5 +352,19 @@ int catalog_node_decode(struct bytes key, struct bytes value, struct arena *aren
     if (r.bad != NULL) {
         return bad_field(&r, reterr);
     }
-    return catalog_node_is_valid(ret, reterr) ? 0 : -EINVAL;
+    return r.is_foreign || catalog_node_is_valid(ret, reterr) ? 0 : -EINVAL;
+}
+
+int catalog_instance_decode(struct bytes key, struct bytes value, struct arena *arena,
+    struct catalog_instance *ret, struct err *reterr)
+{
+    *ret = (struct catalog_instance){0};
+    return catalog_instance_read(key, value, arena, ret, reterr);
+}
+
+int catalog_node_decode(struct bytes key, struct bytes value, struct arena *arena,
+    struct catalog_node *ret, struct err *reterr)
+{
+    *ret = (struct catalog_node){0};
+    return catalog_node_read(key, value, arena, ret, reterr);
 }

@@ -131,8 +131,12 @@ bool catalog_instance_is_valid(const struct catalog_instance *x, struct err *ret
         need(&name_rule, "node name", x->node, reterr) &&
         need(&id_rule, "service id", x->id, reterr) &&
         (x->is_leased ? need : allow)(&address_rule, "address", x->address, reterr) &&
-        fits(x->n_tags, "tags", reterr);
+        fits(x->n_tags, "tags", reterr) && fits(x->n_addresses, "tagged addresses", reterr);
 
+    for (size_t i = 0; i < x->n_addresses && ok; i++) {
+        ok = need(&name_rule, "tag of an address", x->addresses[i].tag, reterr) &&
+            allow(&address_rule, "tagged address", x->addresses[i].address, reterr);
+    }
     for (size_t i = 0; i < x->n_tags && ok; i++) {
         ok = need(&line_rule, "tag", x->tags[i], reterr);
     }

@@ -1,4 +1,4 @@
-/* The validation behind catalog.h. */
+/* What the files behind catalog.h share. */
 #ifndef DECREE_BASE_CATALOG_RULES_H
 #define DECREE_BASE_CATALOG_RULES_H
 
@@ -6,5 +6,11 @@
 
 bool catalog_instance_is_valid(const struct catalog_instance *x, struct err *reterr);
 bool catalog_node_is_valid(const struct catalog_node *x, struct err *reterr);
+
+/* As catalog_instance_decode and catalog_node_decode. The caller has set x->is_foreign. */
+int catalog_instance_read(struct bytes key, struct bytes value, struct arena *arena,
+    struct catalog_instance *x, struct err *reterr);
+int catalog_node_read(struct bytes key, struct bytes value, struct arena *arena,
+    struct catalog_node *x, struct err *reterr);
 
 #endif

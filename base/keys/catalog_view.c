@@ -5,38 +5,25 @@
 #include <stdlib.h>
 #include <strings.h>
 
-bool catalog_instance_has_tag(const struct catalog_instance *x, const char *tag)
-{
-    for (size_t i = 0; i < x->n_tags; i++) {
-        if (strcasecmp(x->tags[i], tag) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-const char *catalog_instance_address(const struct catalog_instance *x)
-{
-    return x->address[0] != '\0' ? x->address : x->host->address;
-}
+#include "catalog_rules.h"
 
 int catalog_view_add(struct catalog_view *v, struct bytes key, struct bytes value,
     struct catalog_revisions revisions, struct err *reterr)
 {
-    struct catalog_instance instance;
-    struct catalog_node node;
+    struct catalog_instance instance = {.is_foreign = v->is_foreign, .revisions = revisions};
+    struct catalog_node node = {.is_foreign = v->is_foreign, .revisions = revisions};
     int err = 0;
 
     if (bytes_starts_with(key, BYTES_LITERAL(CATALOG_SERVICES))) {
-        err = catalog_instance_decode(key, value, &v->arena_, &instance, reterr);
-        if (err == 0) {
-            instance.revisions = revisions;
+        err = catalog_instance_read(key, value, &v->arena_, &instance, reterr);
+        if (err == 0 && instance.has_left) {
+            LIST_ADD(v->departed, v->n_departed) = instance;
+        } else if (err == 0) {
             LIST_ADD(v->instances, v->n_instances) = instance;
         }
     } else if (bytes_starts_with(key, BYTES_LITERAL(CATALOG_NODES))) {
-        err = catalog_node_decode(key, value, &v->arena_, &node, reterr);
+        err = catalog_node_read(key, value, &v->arena_, &node, reterr);
         if (err == 0) {
-            node.revisions = revisions;
             LIST_ADD(v->nodes, v->n_nodes) = node;
         }
     } else if (bytes_starts_with(key, BYTES_LITERAL(CATALOG_ALIVE))) {
@@ -134,6 +121,7 @@ void catalog_view_finish(struct catalog_view *v)
     }
     settle_nodes(v);
     sort(v->instances, v->n_instances, sizeof(*v->instances), by_service);
+    sort(v->departed, v->n_departed, sizeof(*v->departed), by_service);
     for (size_t i = 0; i < v->n_instances; i++) {
         struct catalog_instance *x = &v->instances[i];
 
@@ -149,6 +137,7 @@ void catalog_view_deinit(struct catalog_view *v)
 {
     free(v->instances);
     free(v->nodes);
+    free(v->departed);
     free(v->alive_);
     arena_deinit(&v->arena_);
     *v = (struct catalog_view){0};

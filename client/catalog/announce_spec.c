@@ -56,6 +56,7 @@ int announce_spec_encode(const struct announce_spec *s, const char *node, const 
         .address = given != NULL ? given : address,
         .port = s->port,
         .is_leased = true,
+        .says_farewell = true,
         .tags = tags.items,
         .n_tags = tags.n,
         .checks = check,

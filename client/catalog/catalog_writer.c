@@ -1,10 +1,10 @@
 /* One request at a time: the lease if it is due, else the first changed key. A put compares first,
  * so that a repetition wakes no watcher. All keys are put again from time to time: somebody may
  * have deleted them, or restored a backup. A refused key is put aside until the next renewal, and
- * holds up no other key. */
+ * holds up no other key. A farewell has a lease of its own, which nobody renews. */
 #include "catalog_writer.h"
 
-#include "catalog_keys.h"
+#include "catalog.h"
 #include "list.h"
 
 enum {
@@ -32,6 +32,7 @@ struct catalog_writer {
     struct v3_request *request;
     struct entry *sent; /* in the request; it is in no queue unless it has changed since */
     int64_t lease;
+    int64_t farewell_lease;       /* for the next farewell only; 0: none yet, -1: refused */
     uint64_t renew_ms, repeat_ms; /* by the loop's clock */
     char *failure;                /* owned; of the last request, or NULL */
     bool is_look_due;
@@ -88,6 +89,20 @@ static void on_lease(void *data, const struct v3_reply *reply)
     w->on_reply(w->data, NULL, reply);
 }
 
+static bool is_instance(const struct entry *e)
+{
+    return e->is_leased && bytes_starts_with(bytes_str(e->key), BYTES_LITERAL(CATALOG_SERVICES));
+}
+
+/* If the store refuses the lease, the instance leaves without a farewell. */
+static void on_farewell_lease(void *data, const struct v3_reply *reply)
+{
+    struct catalog_writer *w = data;
+
+    end_request(w, reply->outcome == V3_UNREACHABLE ? reply->error : NULL);
+    w->farewell_lease = reply->outcome == V3_REFUSED ? -1 : v3_int(reply->body, "ID");
+}
+
 static void on_written(void *data, const struct v3_reply *reply)
 {
     struct catalog_writer *w = data;
@@ -96,9 +111,10 @@ static void on_written(void *data, const struct v3_reply *reply)
     struct v3_reply told = *reply;
 
     if (told.outcome == V3_REFUSED && strstr(told.error, err_text(DECREE_ELEASE_NOT_FOUND))) {
-        w->lease = 0;
+        w->lease = e->value != NULL ? 0 : w->lease;
         told.outcome = V3_UNREACHABLE;
     }
+    w->farewell_lease = 0;
     end_request(w, told.outcome == V3_UNREACHABLE ? told.error : NULL);
     free(e->refusal);
     e->refusal = told.outcome == V3_REFUSED ? xasprintf("%s: %s", key, told.reason) : NULL;
@@ -121,7 +137,14 @@ static json_t *txn_of(const struct catalog_writer *w, const struct entry *e)
     json_t *same_lease =
         json_pack("{s:O, s:s, s:o}", "key", key, "target", "LEASE", "lease", v3_from_int(lease));
 
-    if (e->value == NULL) { /* a successor may have put the key on its own lease */
+    /* A successor may have put the key on its own lease. */
+    if (e->value == NULL && is_instance(e) && w->farewell_lease > 0) {
+        _cleanup_free_ char *farewell = catalog_farewell(e->key);
+
+        return json_pack("{s:[o], s:[o]}", "compare", same_lease, "success",
+            v3_put_operation(bytes_str(e->key), bytes_str(farewell), w->farewell_lease));
+    }
+    if (e->value == NULL) {
         return json_pack("{s:[o], s:[{s:{s:O}}]}", "compare", same_lease, "success",
             "request_delete_range", "key", key);
     }
@@ -140,7 +163,8 @@ static void on_looked(void *data, const struct v3_reply *reply)
     }
 }
 
-/* A program that is started twice takes over the key, and deletes it when it ends. */
+/* A program that is started twice takes over the key, and removes it when it ends. A compare of the
+ * value also fails for a missing key. */
 static void look_for_leased_keys(struct catalog_writer *w)
 {
     json_t *compares = json_array();
@@ -149,14 +173,30 @@ static void look_for_leased_keys(struct catalog_writer *w)
         const struct entry *e = list_entry(it, struct entry, link);
 
         if (e->is_leased && e->refusal == NULL && json_array_size(compares) < COMPARES_MAX) {
+            _cleanup_free_ char *gone = is_instance(e) ? catalog_farewell(e->key) : xstrdup("-");
+
             (void)json_array_append_new(compares,
                 json_pack("{s:o, s:s, s:s, s:o}", "key", v3_from_bytes(bytes_str(e->key)), "target",
-                    "VERSION", "result", "GREATER", "version", v3_from_int(0)));
+                    "VALUE", "result", "NOT_EQUAL", "value", v3_from_bytes(bytes_str(gone))));
         }
     }
     w->is_look_due = false;
     w->request = v3_post(
         w->client, V3_READ, "/kv/txn", json_pack("{s:o}", "compare", compares), on_looked, w);
+}
+
+static void write_next(struct catalog_writer *w)
+{
+    struct entry *e = list_entry(w->changed.next, struct entry, queue_link);
+
+    if (e->value == NULL && is_instance(e) && w->farewell_lease == 0) {
+        w->request = v3_post(w->client, V3_READ, "/lease/grant",
+            json_pack("{s:i}", "TTL", CATALOG_FAREWELL_TTL_S), on_farewell_lease, w);
+        return;
+    }
+    w->sent = e;
+    list_del(&e->queue_link);
+    w->request = v3_post(w->client, V3_READ, "/kv/txn", txn_of(w, e), on_written, w);
 }
 
 static void step(uv_timer_t *timer)
@@ -182,9 +222,7 @@ static void step(uv_timer_t *timer)
             enqueue(w, list_entry(it, struct entry, link));
         }
     } else if (!list_empty(&w->changed)) {
-        w->sent = list_entry(w->changed.next, struct entry, queue_link);
-        list_del(&w->sent->queue_link);
-        w->request = v3_post(w->client, V3_READ, "/kv/txn", txn_of(w, w->sent), on_written, w);
+        write_next(w);
     } else if (w->is_look_due) {
         look_for_leased_keys(w);
     } else {

@@ -19,6 +19,7 @@ struct catalog_writer *catalog_writer_free(struct catalog_writer *w);
 /* Keys are written in the order of their changes. */
 void catalog_writer_put(
     struct catalog_writer *w, const char *key, const char *value, bool is_leased);
+/* A leased instance leaves its farewell behind (catalog.h). */
 void catalog_writer_delete(struct catalog_writer *w, const char *key);
 /* Is the key wanted, or on its way out? */
 bool catalog_writer_has(const struct catalog_writer *w, const char *key);

@@ -96,12 +96,43 @@ static void a_random_tag_is_refused_or_comes_back(void **state _unused_)
     }
 }
 
+static void an_address_with_its_port_has_brackets_for_ipv6(void **state _unused_)
+{
+    static const char *const rows[][2] = {
+        {"10.0.0.1", "10.0.0.1:80"}, {"2001:db8::1", "[2001:db8::1]:80"}, {"", "node.example:80"}};
+    const struct catalog_node node = {.address = "node.example"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        _cleanup_free_ char *text = catalog_instance_address_port(
+            &(struct catalog_instance){.address = rows[i][0], .port = 80, .host = &node});
+
+        assert_string_equal(text, rows[i][1]);
+    }
+}
+
+static void only_a_foreign_view_takes_a_record_against_the_rules(void **state _unused_)
+{
+    const struct catalog_instance x = {
+        .service = "web", .node = "a/b c", .id = "#[1]", .is_foreign = true};
+    _cleanup_(catalog_view_deinit) struct catalog_view own = {0}, foreign = {.is_foreign = true};
+    _cleanup_free_ char *key = catalog_instance_key(&x);
+    _cleanup_strbuf_ struct strbuf record = {0};
+
+    assert_int_equal(catalog_instance_encode(&x, &record, NULL), 0);
+    assert_int_equal(add(&own, key, strbuf_cstr(&record), NULL), -EINVAL);
+    assert_int_equal(add(&foreign, key, strbuf_cstr(&record), NULL), 0);
+    assert_string_equal(foreign.instances[0].node, x.node);
+    assert_string_equal(foreign.instances[0].id, x.id);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_bad_record_is_left_out_with_its_cause),
         cmocka_unit_test(health_is_the_worst_of_instance_and_node),
         cmocka_unit_test(a_random_tag_is_refused_or_comes_back),
+        cmocka_unit_test(an_address_with_its_port_has_brackets_for_ipv6),
+        cmocka_unit_test(only_a_foreign_view_takes_a_record_against_the_rules),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
