@@ -11,6 +11,9 @@
 
 enum read_state { READ_GROUPS, READ_AUTH, READ_ROLE, READ_CURRENT, READ_BUNDLE };
 
+/* The reply in CURRENT has the host's key, and then these keys of each group. */
+enum group_key { KEY_CURRENT, KEY_PROOF, KEY_RESTORED, GROUP_KEYS };
+
 struct site_read {
     struct site_read_env env;
     enum read_state state;
@@ -67,12 +70,13 @@ static void ask(struct site_read *r, enum read_state state, const char *path, js
 
 static void ask_keys(struct site_read *r, enum read_state state)
 {
+    static const char *const keys[GROUP_KEYS] = {SITE_CURRENT, SITE_PROOF, SITE_RESTORED};
     json_t *reads = json_pack("[o]", site_get_operation(SITE_HOSTS "%s", r->env.host));
 
-    for (size_t i = 0; i < 2 * r->result.site.n; i++) {
+    for (size_t i = 0; i < GROUP_KEYS * r->result.site.n; i++) {
         json_array_append_new(reads,
-            site_get_operation(SITE_GROUPS "%s%s", r->result.site.groups[i / 2],
-                i % 2 == 0 ? SITE_CURRENT : SITE_PROOF));
+            site_get_operation(
+                SITE_GROUPS "%s%s", r->result.site.groups[i / GROUP_KEYS], keys[i % GROUP_KEYS]));
     }
     r->index = 0;
     ask(r, state, "/kv/txn", json_pack("{s:o}", "success", reads));
@@ -110,12 +114,17 @@ static struct buf *known_bundle(const struct host_site *present, const char *id)
     return NULL;
 }
 
+static const json_t *group_key(const struct site_read *r, size_t i, enum group_key key)
+{
+    return site_get_result(r->current, 1 + GROUP_KEYS * i + key);
+}
+
 /* Earlier commands and the page write versions without a proof. Nor has a canary seen the groups
  * that this host has got since. */
 static void take_proof(struct site_read *r, size_t i, int64_t bundle_revision)
 {
     struct host_site *s = &r->result.site;
-    const json_t *kv = site_get_result(r->current, 2 + 2 * i);
+    const json_t *kv = group_key(r, i, KEY_PROOF);
     _cleanup_free_ char *memory = NULL;
     struct version_proof *p = &s->proofs[i];
 
@@ -125,6 +134,8 @@ static void take_proof(struct site_read *r, size_t i, int64_t bundle_revision)
         p->services.n = 0;
     }
     s->written_revision = MAX(s->written_revision, MAX(bundle_revision, p->revision));
+    r->result.restored_revision =
+        MAX(r->result.restored_revision, v3_int(group_key(r, i, KEY_RESTORED), "mod_revision"));
 }
 
 static void ask_next_bundle(struct site_read *r)
@@ -133,7 +144,7 @@ static void ask_next_bundle(struct site_read *r)
 
     while (r->index < s->n) {
         size_t i = r->index++;
-        const json_t *kv = site_get_result(r->current, 1 + 2 * i);
+        const json_t *kv = group_key(r, i, KEY_CURRENT);
         json_auto_t *current = parse_value(kv);
         const char *id = v3_text(current, "bundle");
 

@@ -8,9 +8,10 @@
 struct site_read;
 
 struct site_result {
-    struct host_site site; /* the callback may take it */
-    const char *failure;   /* not NULL: there is no result */
-    bool may_watch;        /* the host may read its own values, and so gets notices */
+    struct host_site site;     /* the callback may take it */
+    const char *failure;       /* not NULL: there is no result */
+    int64_t restored_revision; /* of the newest SITE_RESTORED of its groups; 0: none */
+    bool may_watch;            /* the host may read its own values, and so gets notices */
     const char *lack; /* not NULL: why groups are left out. No notice tells the end of a lack */
 };
 

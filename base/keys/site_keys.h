@@ -12,7 +12,8 @@
  *     SITE_GROUPS GROUP SITE_CURRENT   the digest of the group's present bundle
  *     SITE_GROUPS GROUP SITE_BUNDLES DIGEST   a bundle: the service files and templates of a group
  *     SITE_GROUPS GROUP SITE_PROOF     what the canaries of the last version have proven
- *     SITE_GROUPS GROUP SITE_PROPOSED …       the same for the open plan, with its lease
+ *     SITE_GROUPS GROUP SITE_RESTORED  empty; a restore puts it, and an operator's consent deletes
+ * it SITE_GROUPS GROUP SITE_PROPOSED …       the same for the open plan, with its lease
  *     SITE_VERSIONS …                  the last versions, with the values of all groups and hosts
  *
  * A transaction that changes SITE_CURRENT, or the groups of a host, also puts SITE_NOTICE among the
@@ -24,6 +25,11 @@
 #define SITE_HOST_VALUES "/_host/"
 #define SITE_GROUP_VALUES "/_group/"
 #define SITE_NOTICE "/.notice"
+/* What an apply derives for the templates. These keys lie among the values of a group or a host, so
+ * they have the same readers, and change in the same transactions. */
+#define SITE_DERIVED "/.site"
+#define SITE_SHAPES SITE_DERIVED "/shapes"  /* of its values, and of shared values (shape.h) */
+#define SITE_ROSTERS SITE_DERIVED "/hosts/" /* and a group: "NAME ADDRESS LABELS" in each line */
 
 #define SITE_KEYS "_decree/site/"
 #define SITE_KEYS_END "_decree/site0"
@@ -33,6 +39,7 @@
 #define SITE_CURRENT "/current"
 #define SITE_BUNDLES "/bundles/"
 #define SITE_PROOF "/proof"
+#define SITE_RESTORED "/restored"
 #define SITE_PROPOSED "/proposed/"
 #define SITE_GIVEN_UP ".given-up" /* a file in a bundle: agent/config/given_up.h */
 #define GIVEN_UP_FILE "file"
