@@ -7,7 +7,10 @@
  *
  * libcurl has a single limit for lookup and connection. So a request to a name has a first pass
  * with a long limit, which ends when libcurl makes a socket. The second pass finds the name in
- * libcurl's cache. */
+ * libcurl's cache.
+ *
+ * The host's CAs lie in a bundle and in a directory. With both, libcurl parses the whole bundle for
+ * each connection. So a pass takes one of them, and a further pass the other, if that is needed. */
 #include "http.h"
 
 #include <curl/curl.h>
@@ -15,12 +18,17 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <openssl/ssl.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 
 #include "list.h"
 
-enum { SHORT_BODY_BYTES = 16 * 1024 };
+enum {
+    SHORT_BODY_BYTES = 16 * 1024,
+    HOST_CAS_KEPT_S = 600,
+    WRITE_IDLE_S = 20, /* of a connection for never_repeats; a member closes it much later */
+};
 
 struct v3_http {
     CURLM *multi;
@@ -34,6 +42,7 @@ struct v3_http {
 };
 
 enum lookup { LOOKUP_NONE, LOOKUP_RUNNING, LOOKUP_FOUND };
+enum host_cas { CAS_OTHER, CAS_BUNDLE, CAS_DIRECTORY };
 
 struct v3_http_request {
     struct v3_http *h;
@@ -46,6 +55,9 @@ struct v3_http_request {
     uv_timer_t *patience;       /* owned; for timeout_ms, once there is a connection */
     curl_off_t progress;        /* bytes in both directions */
     enum lookup lookup;
+    enum host_cas cas_left; /* to try if the server's certificate is not trusted */
+    char *first_error;      /* owned; of the pass with the other CAs, or NULL */
+    bool was_sending;
     struct strbuf in;
     bool done;
     bool too_large;
@@ -70,6 +82,7 @@ static void request_free(struct v3_http_request *r)
     uv_close((uv_handle_t *)r->patience, on_handle_closed);
     r->h->body_bytes -= r->in.len;
     strbuf_deinit(&r->in);
+    free(r->first_error);
     free(r);
 }
 
@@ -87,15 +100,50 @@ static void end(struct v3_http_request *r, CURLcode code)
     set_ready(r);
 }
 
+static void start_patience(struct v3_http_request *r);
+
 static void begin_pass(struct v3_http_request *r, enum lookup lookup)
 {
+    uint64_t connect_ms = r->spec.limits_all
+        ? r->spec.timeout_ms
+        : MIN(r->spec.timeout_ms, (uint64_t)V3_HTTP_CONNECT_MS);
+
     r->lookup = lookup;
     (void)curl_easy_setopt(r->easy, CURLOPT_CONNECTTIMEOUT_MS,
         lookup == LOOKUP_RUNNING ? (long)V3_HTTP_LOOKUP_MS
-                                 : (long)MIN(r->spec.timeout_ms, (uint64_t)V3_HTTP_CONNECT_MS));
+                                 : (long)MIN(connect_ms, (uint64_t)INT_MAX));
+    if (r->spec.limits_all && lookup == LOOKUP_NONE && r->first_error == NULL) {
+        start_patience(r);
+    }
     if (curl_multi_add_handle(r->h->multi, r->easy) != CURLM_OK) {
         decree_fatal("libcurl refuses a request");
     }
+}
+
+/* Returns false, without a change, if libcurl was built without one of the two. */
+static bool trust_host_cas(CURL *e, enum host_cas cas)
+{
+    char *bundle = NULL, *directory = NULL;
+
+    (void)curl_easy_getinfo(e, CURLINFO_CAINFO, &bundle);
+    (void)curl_easy_getinfo(e, CURLINFO_CAPATH, &directory);
+    if (bundle == NULL || directory == NULL) {
+        return false;
+    }
+    (void)curl_easy_setopt(e, CURLOPT_CAINFO, cas == CAS_BUNDLE ? bundle : NULL);
+    (void)curl_easy_setopt(e, CURLOPT_CAPATH, cas == CAS_DIRECTORY ? directory : NULL);
+    (void)curl_easy_setopt(
+        e, CURLOPT_CA_CACHE_TIMEOUT, cas == CAS_BUNDLE ? (long)HOST_CAS_KEPT_S : 0L);
+    return true;
+}
+
+static void try_other_cas(struct v3_http_request *r)
+{
+    (void)curl_multi_remove_handle(r->h->multi, r->easy);
+    (void)trust_host_cas(r->easy, r->cas_left);
+    r->cas_left = CAS_OTHER;
+    r->first_error = xstrdup(r->error);
+    begin_pass(r, LOOKUP_NONE);
 }
 
 static void collect_finished(struct v3_http *h)
@@ -113,7 +161,12 @@ static void collect_finished(struct v3_http *h)
         if (r->lookup == LOOKUP_FOUND) {
             (void)curl_multi_remove_handle(h->multi, r->easy);
             begin_pass(r, LOOKUP_NONE);
+        } else if (msg->data.result == CURLE_PEER_FAILED_VERIFICATION && r->cas_left != CAS_OTHER) {
+            try_other_cas(r);
         } else {
+            if (msg->data.result == CURLE_PEER_FAILED_VERIFICATION && r->first_error != NULL) {
+                (void)snprintf(r->error, sizeof(r->error), "%s", r->first_error);
+            }
             end(r, msg->data.result);
         }
     }
@@ -170,7 +223,7 @@ static const char *error_of(const struct v3_http_request *r, bool sent)
     if (r->code == CURLE_OPERATION_TIMEDOUT) {
         return sent ? V3_HTTP_LATE : "cannot connect in time";
     }
-    if (r->code == CURLE_PARTIAL_FILE) {
+    if (r->code == CURLE_PARTIAL_FILE || r->code == CURLE_ABORTED_BY_CALLBACK) {
         return V3_HTTP_CLOSED;
     }
     return r->error[0] != '\0' ? r->error : curl_easy_strerror(r->code);
@@ -186,7 +239,8 @@ static struct v3_http_result result_of(const struct v3_http_request *r)
     (void)curl_easy_getinfo(r->easy, CURLINFO_REQUEST_SIZE, &bytes_sent);
     result.answered = result.status != 0 || tls_error != NULL;
     /* A client of TLS 1.3 may send the request before the server refuses the certificate. */
-    result.sent = bytes_sent > 0 && tls_error == NULL;
+    result.sent =
+        (bytes_sent > 0 || (r->spec.never_repeats && r->was_sending)) && tls_error == NULL;
     result.error = tls_error != NULL ? tls_error->meaning
         : r->code != CURLE_OK        ? error_of(r, result.sent)
                                      : NULL;
@@ -211,6 +265,7 @@ static void finish(struct v3_http_request *r)
     curl_socket_t fd = CURL_SOCKET_BAD;
 
     if (r->spec.on_connected != NULL && r->code == CURLE_OK) {
+        (void)uv_timer_stop(r->patience);
         (void)curl_easy_getinfo(r->easy, CURLINFO_ACTIVESOCKET, &fd);
         r->spec.on_connected(r->spec.data, fd);
         return;
@@ -361,7 +416,7 @@ static size_t on_body(char *bytes, size_t size, size_t n, void *data)
 static int on_socket_made(void *data, curl_socket_t fd, curlsocktype purpose _unused_)
 {
     struct v3_http_request *r = data;
-    unsigned ms = V3_HTTP_DEAD_PEER_MS;
+    unsigned ms = r->spec.limits_all ? 0 : V3_HTTP_DEAD_PEER_MS;
 
     if (r->lookup != LOOKUP_NONE) {
         r->lookup = LOOKUP_FOUND;
@@ -443,7 +498,14 @@ static void set_options(struct v3_http_request *r)
     /* http_proxy in the environment must not redirect the store. */
     (void)curl_easy_setopt(e, CURLOPT_PROXY, "");
     set_tls(e, spec->tls);
-    if (spec->ca_dir != NULL) {
+    if (spec->ca_dir == NULL && spec->tls->ca == NULL && spec->tls->ca_text == NULL) {
+        /* A bare connection has its own multi handle, which has no bundle in its cache. */
+        bool is_bare = spec->on_connected != NULL;
+
+        if (trust_host_cas(e, is_bare ? CAS_DIRECTORY : CAS_BUNDLE)) {
+            r->cas_left = is_bare ? CAS_BUNDLE : CAS_DIRECTORY;
+        }
+    } else if (spec->ca_dir != NULL) {
         (void)curl_easy_setopt(e, CURLOPT_CAINFO, spec->tls->ca);
         (void)curl_easy_setopt(e, CURLOPT_CAPATH, spec->ca_dir);
     }
@@ -484,7 +546,15 @@ static void start_patience(struct v3_http_request *r)
 static int on_sending(
     void *data, char *ip _unused_, char *own_ip _unused_, int port _unused_, int own_port _unused_)
 {
-    start_patience(data);
+    struct v3_http_request *r = data;
+
+    if (r->spec.never_repeats && r->was_sending) {
+        return CURL_PREREQFUNC_ABORT;
+    }
+    r->was_sending = true;
+    if (!r->spec.limits_all) {
+        start_patience(r);
+    }
     return CURL_PREREQFUNC_OK;
 }
 
@@ -525,6 +595,9 @@ static void set_request(struct v3_http_request *r)
         r->headers = curl_slist_append(r->headers, header);
     }
     (void)curl_easy_setopt(e, CURLOPT_FRESH_CONNECT, spec->once ? 1L : 0L);
+    if (spec->never_repeats) {
+        (void)curl_easy_setopt(e, CURLOPT_MAXAGE_CONN, (long)WRITE_IDLE_S);
+    }
     (void)curl_easy_setopt(e, CURLOPT_FORBID_REUSE, spec->closes ? 1L : 0L);
     (void)curl_easy_setopt(e, CURLOPT_CUSTOMREQUEST, spec->method);
     if (spec->method != NULL && strcmp(spec->method, "HEAD") == 0) {

@@ -53,10 +53,12 @@ struct v3_http_spec {
     bool shares_body_max;        /* with all answers under way; a short answer always fits */
     uint64_t timeout_ms;         /* for the whole answer; with on_data, for its first bytes */
     bool limits_silence;         /* timeout_ms begins anew whenever bytes flow */
+    bool limits_all;             /* timeout_ms is the only limit, from the end of the lookup on */
     bool is_name;                /* the url's host needs a lookup */
     /* Never send the request twice. libcurl repeats a request when a kept connection turns out to
      * be dead, so this option opens a new connection. */
     bool once;
+    bool never_repeats; /* the same on a kept connection: the request fails with the connection */
     bool closes; /* the connection, after the answer */
     /* Gets all unused bytes of the answer so far. Returns how many it has used, or SIZE_MAX when it
      * has aborted this request. NULL keeps all for on_done. */

@@ -7,6 +7,7 @@
 #include <net/if.h>
 #include <netdb.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/un.h>
 #include <sys/utsname.h>
 
@@ -232,4 +233,36 @@ char *address_routed(void)
         freeaddrinfo(to);
     }
     return host;
+}
+
+/* getifaddrs needs a netlink socket, which a sandbox may forbid. This call needs none. */
+static char *first_ipv4(void)
+{
+    struct ifreq all[64];
+    struct ifconf list = {.ifc_len = sizeof(all), .ifc_req = all};
+    _cleanup_close_ int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    size_t n = ioctl(fd, SIOCGIFCONF, &list) == 0 ? (size_t)list.ifc_len / sizeof(all[0]) : 0;
+    char text[NI_MAXHOST];
+
+    for (size_t i = 0; i < n; i++) {
+        if (getnameinfo(&all[i].ifr_addr, sizeof(struct sockaddr_in), text, sizeof(text), NULL, 0,
+                NI_NUMERICHOST) == 0 &&
+            ioctl(fd, SIOCGIFFLAGS, &all[i]) == 0 &&
+            (all[i].ifr_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP) {
+            return xstrdup(text);
+        }
+    }
+    return NULL;
+}
+
+char *address_of_host(void)
+{
+    _cleanup_str_list_ struct str_list six = {0};
+    char *found = address_routed();
+
+    found = found != NULL ? found : first_ipv4();
+    if (found == NULL) {
+        six = address_list_own(AF_INET6, true);
+    }
+    return six.n > 0 ? xstrdup(six.items[0]) : found;
 }

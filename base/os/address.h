@@ -71,5 +71,8 @@ void address_deinit(struct address *a);
 /* The address from which this host reaches hosts outside its own networks, the caller's; NULL
  * without a default route. etcd advertises the same address. */
 char *address_routed(void);
+/* The address of this host when nobody names one: address_routed, else the first address besides
+ * loopback. The caller's; NULL if there is none. */
+char *address_of_host(void);
 
 #endif

@@ -1,15 +1,16 @@
 /* An instance is first written with the first result of its check: so a restart of the announcer
  * does not take a healthy instance from the proxies. Later it is written when its health changes.
- */
+ * A review each REVIEW_MS serves the instances that wait: for their return, or for an address. */
 #include "announcer.h"
 
 #include "catalog_writer.h"
+#include "flap_damper.h"
 #include "grpc.h"
 #include "list.h"
 #include "log.h"
 #include "own_address.h"
 
-enum { INTERVAL_DEFAULT_MS = 2000, TIMEOUT_MIN_MS = 2000, NO_STATUS = -1 };
+enum { INTERVAL_DEFAULT_MS = 2000, TIMEOUT_MIN_MS = 2000, REVIEW_MS = 500, NO_STATUS = -1 };
 
 struct instance {
     struct list link;
@@ -17,12 +18,16 @@ struct instance {
     struct announce_spec spec;
     char *address, *url, *key;  /* owned */
     struct health_probe *probe; /* owned; or NULL */
-    int status;
+    struct flap_damper damper;
+    char *output; /* owned; of the last result, or NULL */
+    int status;   /* as it was written */
+    bool lacks_address;
     bool is_wanted;
 };
 
 struct announcer {
     uv_loop_t *loop;
+    uv_timer_t review;
     struct v3_client *client;
     struct v3_http *http;          /* owned; NULL until it is needed */
     struct catalog_writer *writer; /* owned */
@@ -75,9 +80,22 @@ static int encode(struct instance *x, const struct catalog_check *check, struct 
     return e.code;
 }
 
-static void on_result(void *data, enum catalog_status status, const char *output)
+static void on_review(uv_timer_t *timer);
+
+static void review_later(struct announcer *a)
 {
-    struct instance *x = data;
+    if (!uv_is_active((uv_handle_t *)&a->review)) {
+        (void)uv_timer_start(&a->review, on_review, REVIEW_MS, 0);
+    }
+}
+
+static void publish(struct instance *x)
+{
+    enum catalog_status status = flap_damper_status(&x->damper, uv_now(x->announcer->loop));
+    bool flaps = status != CATALOG_PASSING && flap_damper_wait_ms(&x->damper) > 0;
+    _cleanup_free_ char *text =
+        xasprintf("%s%s", flaps ? "flaps, so its return waits: " : "", x->output);
+    _cleanup_free_ char *output = health_probe_output(bytes_str(text));
     _cleanup_free_ char *id = xasprintf("service:%s", strrchr(x->key, '/') + 1);
     const struct catalog_check check = {.id = id,
         .name = "announced check",
@@ -86,6 +104,9 @@ static void on_result(void *data, enum catalog_status status, const char *output
         .status = status};
     _cleanup_strbuf_ struct strbuf record = {0};
 
+    if (status != x->damper.result) {
+        review_later(x->announcer);
+    }
     if ((int)status == x->status) {
         return;
     }
@@ -97,18 +118,68 @@ static void on_result(void *data, enum catalog_status status, const char *output
     }
 }
 
+static void on_result(void *data, enum catalog_status status, const char *output)
+{
+    struct instance *x = data;
+
+    free(x->output);
+    x->output = xstrdup(output);
+    flap_damper_add(&x->damper, status, uv_now(x->announcer->loop));
+    publish(x);
+}
+
+void announcer_vouch(struct announcer *a, const char *check_url)
+{
+    list_for_each (it, &a->instances) {
+        struct instance *x = list_entry(it, struct instance, link);
+
+        if (x->output != NULL && x->url != NULL && strcmp(x->url, check_url) == 0) {
+            flap_damper_forgive(&x->damper);
+            publish(x);
+        }
+    }
+}
+
 struct health_probe *announcer_probe(struct announcer *a, const struct health_probe_spec *spec)
 {
     a->http = a->http != NULL ? a->http : v3_http_new(a->loop);
     return health_probe_new(a->loop, a->http, spec);
 }
 
+static const char *given_address(const struct announcer *a, const struct announce_spec *spec)
+{
+    return spec->texts[ANNOUNCE_ADDRESS] != NULL ? spec->texts[ANNOUNCE_ADDRESS] : a->address;
+}
+
+/* NULL while the host has none. */
 static char *address_of(const struct announcer *a, const struct announce_spec *spec)
 {
-    const char *address = spec->texts[ANNOUNCE_ADDRESS];
+    const char *given = given_address(a, spec);
 
-    address = address != NULL ? address : a->address;
-    return address[0] != '\0' ? xstrdup(address) : own_address(v3_client_endpoint(a->client));
+    return given[0] != '\0' ? xstrdup(given) : own_address(v3_client_endpoint(a->client));
+}
+
+/* Returns false if the instance must wait. */
+static bool choose_address(struct instance *x)
+{
+    const char *service = x->spec.texts[ANNOUNCE_SERVICE];
+    bool is_given = given_address(x->announcer, &x->spec)[0] != '\0';
+    _cleanup_free_ char *usual = is_given ? NULL : address_of_host();
+
+    x->address = address_of(x->announcer, &x->spec);
+    x->lacks_address =
+        !is_given && (x->address == NULL || strcmp(x->address, OWN_ADDRESS_LOOPBACK) == 0);
+    if (x->lacks_address) {
+        log_warn("this host has no address that other hosts reach, so %s %s until it has one; or "
+                 "name it with --address",
+            service, x->address != NULL ? "is announced at " OWN_ADDRESS_LOOPBACK : "waits");
+        review_later(x->announcer);
+    } else if (usual != NULL && strcmp(usual, x->address) != 0) {
+        log_warn("announces %s at %s, from which this host reaches the store, but hostAddress of "
+                 "templates is %s; choose one address with --address",
+            service, x->address, usual);
+    }
+    return x->address != NULL;
 }
 
 static void instance_start(struct instance *x)
@@ -118,8 +189,7 @@ static void instance_start(struct instance *x)
     uint64_t interval_ms = x->spec.interval_ms != 0 ? x->spec.interval_ms : INTERVAL_DEFAULT_MS;
     _cleanup_strbuf_ struct strbuf record = {0};
 
-    x->address = address_of(a, &x->spec);
-    if (encode(x, NULL, &record) < 0) {
+    if (!choose_address(x) || encode(x, NULL, &record) < 0) {
         return;
     }
     if (check == NULL) {
@@ -135,15 +205,43 @@ static void instance_start(struct instance *x)
             .data = x});
 }
 
+static void instance_stop(struct instance *x)
+{
+    x->probe = health_probe_free(x->probe);
+    free(TAKE_PTR(x->address));
+    free(TAKE_PTR(x->url));
+    free(TAKE_PTR(x->output));
+    x->damper = (struct flap_damper){0};
+    x->status = NO_STATUS;
+}
+
 static void instance_free(struct instance *x)
 {
     list_del(&x->link);
-    health_probe_free(x->probe);
+    instance_stop(x);
     announce_spec_deinit(&x->spec);
-    free(x->address);
-    free(x->url);
     free(x->key);
     free(x);
+}
+
+static void on_review(uv_timer_t *timer)
+{
+    struct announcer *a = container_of(timer, struct announcer, review);
+
+    list_for_each (it, &a->instances) {
+        struct instance *x = list_entry(it, struct instance, link);
+        _cleanup_free_ char *address = x->lacks_address ? address_of(a, &x->spec) : NULL;
+
+        if (address != NULL && (x->address == NULL || strcmp(address, x->address) != 0)) {
+            instance_stop(x);
+            instance_start(x);
+        } else if (x->lacks_address) {
+            review_later(a);
+        }
+        if (x->output != NULL) {
+            publish(x);
+        }
+    }
 }
 
 static struct instance *find(const struct announcer *a, const struct announce_spec *spec)
@@ -166,7 +264,7 @@ char *announcer_check_url(const struct announcer *a, const struct announce_spec 
         x != NULL && x->address != NULL ? xstrdup(x->address) : address_of(a, spec);
 
     return spec->texts[ANNOUNCE_SERVICE] != NULL && check != NULL
-        ? announce_check_url(check, address, spec->port)
+        ? announce_check_url(check, address != NULL ? address : OWN_ADDRESS_LOOPBACK, spec->port)
         : NULL;
 }
 
@@ -194,7 +292,7 @@ static bool hand_over(struct instance *x)
     list_for_each (it, &x->announcer->instances) {
         struct instance *other = list_entry(it, struct instance, link);
 
-        if (other != x && strcmp(other->key, x->key) == 0) {
+        if (other != x && other->key != NULL && strcmp(other->key, x->key) == 0) {
             other->status = NO_STATUS;
             return true;
         }
@@ -211,11 +309,16 @@ void announcer_commit(struct announcer *a)
             x->is_wanted = false;
             continue;
         }
-        if (!hand_over(x) && catalog_writer_has(a->writer, x->key)) {
+        if (x->key != NULL && !hand_over(x) && catalog_writer_has(a->writer, x->key)) {
             catalog_writer_delete(a->writer, x->key);
         }
         instance_free(x);
     }
+}
+
+void announcer_pause(struct announcer *a, bool is_paused)
+{
+    catalog_writer_pause(a->writer, is_paused);
 }
 
 void announcer_leave(struct announcer *a)
@@ -240,7 +343,13 @@ struct announcer *announcer_new(
         .node = xstrdup(node),
         .address = xstrdup(address != NULL ? address : "")};
     list_init(&a->instances);
+    (void)uv_timer_init(loop, &a->review);
     return a;
+}
+
+static void on_closed(uv_handle_t *review)
+{
+    free(container_of((uv_timer_t *)review, struct announcer, review));
 }
 
 struct announcer *announcer_free(struct announcer *a)
@@ -253,7 +362,7 @@ struct announcer *announcer_free(struct announcer *a)
         v3_http_free(a->http);
         free(a->node);
         free(a->address);
-        free(a);
+        uv_close((uv_handle_t *)&a->review, on_closed);
     }
     return NULL;
 }

@@ -1,5 +1,6 @@
 /* Keeps instances of this host in the catalog, with the results of their checks, on a single lease.
- * Logs each change of health, and trouble with the store. */
+ * An instance that flaps returns after a wait (flap_damper.h). Logs each change of health, and
+ * trouble with the store. */
 #ifndef DECREE_CLIENT_ANNOUNCER_H
 #define DECREE_CLIENT_ANNOUNCER_H
 
@@ -21,10 +22,15 @@ struct announcer *announcer_free(struct announcer *a);
  * nothing. A spec without a service is ignored. */
 void announcer_want(struct announcer *a, const struct announce_spec *spec);
 void announcer_commit(struct announcer *a);
+/* A paused announcer writes nothing and renews no lease. Its checks go on. */
+void announcer_pause(struct announcer *a, bool is_paused);
 /* Removes all instances at once. Runs the loop meanwhile, for a few seconds at most. */
 void announcer_leave(struct announcer *a);
 /* The URL of the check of this instance, the caller's; or NULL. */
 char *announcer_check_url(const struct announcer *a, const struct announce_spec *spec);
+/* This check has passed after a change of the service's files. The instance's earlier failures
+ * may have been restarts, so they no longer delay its return. */
+void announcer_vouch(struct announcer *a, const char *check_url);
 /* A further probe, the caller's. It must end before the announcer. */
 struct health_probe *announcer_probe(struct announcer *a, const struct health_probe_spec *spec);
 /* Has the store ever refused its login or its rights? */

@@ -35,7 +35,9 @@ struct catalog_writer {
     int64_t farewell_lease;       /* for the next farewell only; 0: none yet, -1: refused */
     uint64_t renew_ms, repeat_ms; /* by the loop's clock */
     char *failure;                /* owned; of the last request, or NULL */
-    bool is_look_due;
+    bool is_look_due, is_paused;
+    struct catalog_guard guard;
+    bool is_barred; /* by the guard, at the last write */
 };
 
 static void step(uv_timer_t *timer);
@@ -110,12 +112,22 @@ static void on_written(void *data, const struct v3_reply *reply)
     _cleanup_free_ char *key = xstrdup(e->key);
     struct v3_reply told = *reply;
 
+    if (told.outcome == V3_OK) {
+        w->is_barred = w->guard.key != NULL && v3_bool(told.body, "succeeded");
+    }
+    if (told.outcome == V3_OK && w->is_barred) {
+        told = (struct v3_reply){
+            V3_UNREACHABLE, .error = w->guard.trouble, .reason = w->guard.trouble};
+    }
     if (told.outcome == V3_REFUSED && strstr(told.error, err_text(DECREE_ELEASE_NOT_FOUND))) {
         w->lease = e->value != NULL ? 0 : w->lease;
         told.outcome = V3_UNREACHABLE;
     }
     w->farewell_lease = 0;
     end_request(w, told.outcome == V3_UNREACHABLE ? told.error : NULL);
+    if (w->is_barred) {
+        (void)uv_timer_start(&w->timer, step, RENEW_MS / 2, RETRY_MS);
+    }
     free(e->refusal);
     e->refusal = told.outcome == V3_REFUSED ? xasprintf("%s: %s", key, told.reason) : NULL;
     if (list_empty(&e->queue_link)) {
@@ -153,6 +165,21 @@ static json_t *txn_of(const struct catalog_writer *w, const struct entry *e)
         v3_put_operation(bytes_str(e->key), bytes_str(e->value), lease));
 }
 
+/* A compare of the value fails for a missing key. */
+static json_t *differs(const char *key, const char *value)
+{
+    return json_pack("{s:o, s:s, s:s, s:o}", "key", v3_from_bytes(bytes_str(key)), "target",
+        "VALUE", "result", "NOT_EQUAL", "value", v3_from_bytes(bytes_str(value)));
+}
+
+static json_t *guarded(const struct catalog_guard *g, json_t *txn_consume)
+{
+    return g->key == NULL
+        ? txn_consume
+        : json_pack("{s:[o, o], s:[{s:o}]}", "compare", differs(g->key, g->values[0]),
+              differs(g->key, g->values[1]), "failure", "request_txn", txn_consume);
+}
+
 static void on_looked(void *data, const struct v3_reply *reply)
 {
     struct catalog_writer *w = data;
@@ -163,8 +190,7 @@ static void on_looked(void *data, const struct v3_reply *reply)
     }
 }
 
-/* A program that is started twice takes over the key, and removes it when it ends. A compare of the
- * value also fails for a missing key. */
+/* A program that is started twice takes over the key, and removes it when it ends. */
 static void look_for_leased_keys(struct catalog_writer *w)
 {
     json_t *compares = json_array();
@@ -175,9 +201,7 @@ static void look_for_leased_keys(struct catalog_writer *w)
         if (e->is_leased && e->refusal == NULL && json_array_size(compares) < COMPARES_MAX) {
             _cleanup_free_ char *gone = is_instance(e) ? catalog_farewell(e->key) : xstrdup("-");
 
-            (void)json_array_append_new(compares,
-                json_pack("{s:o, s:s, s:s, s:o}", "key", v3_from_bytes(bytes_str(e->key)), "target",
-                    "VALUE", "result", "NOT_EQUAL", "value", v3_from_bytes(bytes_str(gone))));
+            (void)json_array_append_new(compares, differs(e->key, gone));
         }
     }
     w->is_look_due = false;
@@ -196,7 +220,8 @@ static void write_next(struct catalog_writer *w)
     }
     w->sent = e;
     list_del(&e->queue_link);
-    w->request = v3_post(w->client, V3_READ, "/kv/txn", txn_of(w, e), on_written, w);
+    w->request =
+        v3_post(w->client, V3_READ, "/kv/txn", guarded(&w->guard, txn_of(w, e)), on_written, w);
 }
 
 static void step(uv_timer_t *timer)
@@ -207,7 +232,7 @@ static void step(uv_timer_t *timer)
     if (w->request != NULL) {
         return;
     }
-    if (list_empty(&w->entries)) {
+    if (list_empty(&w->entries) || w->is_paused) {
         (void)uv_timer_stop(timer);
     } else if (w->lease == 0 || now_ms >= w->renew_ms) {
         w->renew_ms = now_ms + RENEW_MS;
@@ -255,6 +280,20 @@ static struct entry *find_or_add(struct catalog_writer *w, const char *key, bool
     return e;
 }
 
+void catalog_writer_guard(struct catalog_writer *w, struct catalog_guard guard)
+{
+    w->guard = guard;
+}
+
+void catalog_writer_pause(struct catalog_writer *w, bool is_paused)
+{
+    if (w->is_paused && !is_paused) {
+        w->repeat_ms = 0;
+        (void)uv_timer_start(&w->timer, step, 0, RETRY_MS);
+    }
+    w->is_paused = is_paused;
+}
+
 void catalog_writer_put(
     struct catalog_writer *w, const char *key, const char *value, bool is_leased)
 {
@@ -288,12 +327,17 @@ bool catalog_writer_is_busy(const struct catalog_writer *w)
 
 const char *catalog_writer_trouble(const struct catalog_writer *w)
 {
-    const char *trouble = w->failure;
+    const char *trouble = w->failure == NULL && w->is_barred ? w->guard.trouble : w->failure;
 
     list_for_each (it, &w->entries) {
         trouble = trouble != NULL ? trouble : list_entry(it, struct entry, link)->refusal;
     }
     return trouble;
+}
+
+bool catalog_writer_is_cut_off(const struct catalog_writer *w)
+{
+    return w->failure != NULL || w->lease == 0 || w->is_barred;
 }
 
 void catalog_writer_leave(struct catalog_writer *w)
@@ -303,7 +347,8 @@ void catalog_writer_leave(struct catalog_writer *w)
     list_for_each (it, &w->entries) {
         catalog_writer_delete(w, list_entry(it, struct entry, link)->key);
     }
-    while (w->lease != 0 && !list_empty(&w->entries) && uv_now(w->timer.loop) < end_ms) {
+    while (w->lease != 0 && !w->is_barred && !w->is_paused && !list_empty(&w->entries) &&
+        uv_now(w->timer.loop) < end_ms) {
         (void)uv_run(w->timer.loop, UV_RUN_ONCE); /* the timer repeats, and so wakes the loop */
     }
 }

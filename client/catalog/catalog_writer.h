@@ -16,6 +16,16 @@ struct catalog_writer *catalog_writer_new(
 /* Leaves the keys in the store. The loop must run once more. NULL is accepted; returns NULL. */
 struct catalog_writer *catalog_writer_free(struct catalog_writer *w);
 
+/* From now on nothing is written while this key has a value other than these two. Keeps the
+ * pointers. `trouble` is the text for that state; replies then count as V3_UNREACHABLE. */
+struct catalog_guard {
+    const char *key, *values[2], *trouble;
+};
+void catalog_writer_guard(struct catalog_writer *w, struct catalog_guard guard);
+
+/* A paused writer sends nothing. Afterwards it puts all keys again. */
+void catalog_writer_pause(struct catalog_writer *w, bool is_paused);
+
 /* Keys are written in the order of their changes. */
 void catalog_writer_put(
     struct catalog_writer *w, const char *key, const char *value, bool is_leased);
@@ -27,6 +37,8 @@ bool catalog_writer_has(const struct catalog_writer *w, const char *key);
 bool catalog_writer_is_busy(const struct catalog_writer *w);
 /* Why the store lacks a change, or NULL. */
 const char *catalog_writer_trouble(const struct catalog_writer *w);
+/* Has the last request failed, or has none succeeded yet? A refused key does not count. */
+bool catalog_writer_is_cut_off(const struct catalog_writer *w);
 /* Deletes all keys. Runs the loop meanwhile, for a few seconds at most. */
 void catalog_writer_leave(struct catalog_writer *w);
 

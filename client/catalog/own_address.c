@@ -26,18 +26,10 @@ static char *source_towards(const char *host)
 
 char *own_address(const char *endpoint)
 {
-    static const int families[] = {AF_INET, AF_INET6};
     _cleanup_address_ struct address a = {0};
-    char *found = NULL;
+    bool is_remote = address_parse(endpoint, ADDRESS_ENDPOINT, &a, NULL) == 0 && a.host != NULL &&
+        !address_is_loopback(&a) && !address_is_any(&a);
+    char *found = is_remote && address_is_ip(a.host) ? source_towards(a.host) : address_of_host();
 
-    if (address_parse(endpoint, ADDRESS_ENDPOINT, &a, NULL) == 0 && a.host != NULL &&
-        !address_is_loopback(&a) && !address_is_any(&a)) {
-        found = source_towards(a.host);
-    }
-    for (size_t i = 0; found == NULL && i < ARRAY_SIZE(families); i++) {
-        _cleanup_str_list_ struct str_list own = address_list_own(families[i], true);
-
-        found = own.n > 0 ? xstrdup(own.items[0]) : NULL;
-    }
-    return found != NULL ? found : xstrdup("127.0.0.1");
+    return found != NULL || is_remote ? found : xstrdup(OWN_ADDRESS_LOOPBACK);
 }
