@@ -4,7 +4,8 @@
 #include "consul_endpoints.h"
 #include "consul_view.h"
 
-#define CONSUL_VERSION "1.7.3" /* the release with which tests compare this API */
+/* Nomad asks for at least this release. Tests compare the API with 1.7.3. */
+#define CONSUL_VERSION "1.8.0"
 
 enum { SERF_ALIVE = 1, SERF_FAILED = 4 };
 

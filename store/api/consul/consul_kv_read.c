@@ -28,7 +28,7 @@ static void on_key(struct consul_request *r)
         consul_wait(r, &(struct range_request){.key = e.key}, 1, e.mod != 0 ? r->revision : 0)) {
         return;
     }
-    r->reply.index = e.mod != 0 ? e.mod : r->revision;
+    r->reply.index = e.mod != 0 ? e.mod : consul_wait_reply_index(r);
     if (e.mod != 0 && consul_param(r, "raw") != NULL) {
         r->reply.content_type = "application/octet-stream"; /* a browser must not run it */
         strbuf_append_bytes(&r->out.text, e.value);
@@ -107,7 +107,7 @@ static void on_listed(struct consul_request *r)
 {
     const struct listing *x = r->state;
 
-    r->reply.index = r->revision;
+    r->reply.index = consul_wait_reply_index(r);
     if (x->n_listed != 0 || (x->range.keys_only && r->rest.len == 0)) {
         consul_out_close(&r->out, ']');
         consul_reply(r, 200);

@@ -44,6 +44,19 @@ void consul_write_node(struct consul_request *r, const char *name, const struct 
     consul_out_close(&r->out, '}');
 }
 
+static void write_addresses(
+    struct consul_out *o, const char *name, const struct catalog_instance *x)
+{
+    consul_out_open(o, name, '{');
+    for (size_t i = 0; i < x->n_addresses; i++) {
+        consul_out_open(o, x->addresses[i].tag, '{');
+        consul_out_text(o, "Address", x->addresses[i].address);
+        consul_out_number(o, "Port", x->addresses[i].port);
+        consul_out_close(o, '}');
+    }
+    consul_out_close(o, '}');
+}
+
 static void write_service_fields(
     struct consul_out *o, const struct catalog_instance *x, bool is_flat)
 {
@@ -51,6 +64,9 @@ static void write_service_fields(
     consul_out_text(o, is_flat ? "ServiceName" : "Service", x->service);
     write_tags(o, is_flat ? "ServiceTags" : "Tags", x);
     consul_out_text(o, is_flat ? "ServiceAddress" : "Address", x->address);
+    if (x->n_addresses > 0) {
+        write_addresses(o, is_flat ? "ServiceTaggedAddresses" : "TaggedAddresses", x);
+    }
     write_meta(o, is_flat ? "ServiceMeta" : "Meta", x->meta, x->n_meta);
     consul_out_number(o, is_flat ? "ServicePort" : "Port", x->port);
     consul_out_open(o, is_flat ? "ServiceWeights" : "Weights", '{');

@@ -12,6 +12,14 @@
 #include "job.h"
 #include "store.h"
 
+/* The ranges of a blocking query had no change from the client's index up to this revision. */
+struct consul_quiet {
+    uint64_t hash; /* of the ranges and the index */
+    int64_t revision;
+};
+
+enum { CONSUL_QUIET_MAX = 4096 }; /* a lost entry costs a client one reply without a change */
+
 /* What all requests of a member share. */
 struct consul {
     struct store *store;
@@ -21,6 +29,7 @@ struct consul {
     struct list waiting, woken; /* consul_wait.h */
     size_t n_awake;
     struct job_list yielded;
+    struct consul_quiet quiet[CONSUL_QUIET_MAX];
 };
 
 /* The owner has set the first four members. */

@@ -50,6 +50,8 @@ static const struct {
     {"agent/service", ON_HOSTS},
     {"agent/check", ON_HOSTS},
     {"agent/maintenance", ON_HOSTS},
+    {"agent/health", ON_HOSTS},
+    {"agent/metrics", "metrics: read /metrics of a member, or of decree-consul's --listen-metrics"},
     {"agent/connect", "service mesh"},
     {"agent/", "control of agents: use `decree member` and `decree status`"},
     {"catalog/register", "external services: use `decree announce`"},

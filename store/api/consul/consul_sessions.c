@@ -85,7 +85,7 @@ void consul_session_destroy(struct consul_request *r)
 
 static void show(struct consul_request *r)
 {
-    r->reply.index = r->revision;
+    r->reply.index = consul_wait_reply_index(r);
     reply_with(r, find(r, CONSUL_SESSIONS));
 }
 
@@ -112,7 +112,7 @@ static void list_session(struct consul_request *r, const struct kv *kv)
 static void on_listed(struct consul_request *r)
 {
     consul_out_close(&r->out, ']');
-    r->reply.index = r->revision;
+    r->reply.index = consul_wait_reply_index(r);
     consul_reply(r, 200);
 }
 

@@ -99,7 +99,9 @@ static void finish(struct consul_request *r)
         add_member(r, &v->members[i]);
     }
     catalog_view_finish(&v->catalog);
-    r->reply.index = r->revision;
+    /* No watcher sees a change of the members. */
+    r->reply.index =
+        v->service != NULL && v->n_members > 0 ? r->revision : consul_wait_reply_index(r);
     v->done(r);
 }
 

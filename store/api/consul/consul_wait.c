@@ -4,7 +4,11 @@
  *
  * The watch begins behind the client's index, so it also sees a change from before the request. A
  * request waits once: Consul's clients expect replies without a change. The read checks the rights
- * anew. One put may wake thousands of requests; only a few of them read at a time. */
+ * anew. One put may wake thousands of requests; only a few of them read at a time.
+ *
+ * A wait without an event returns the client's index, as clients take another index for a change.
+ * That index soon lies before the compaction, where no watch can begin. So the member remembers up
+ * to which revision the ranges were quiet, and the client's next watch begins there. */
 #include "consul_wait.h"
 
 #include "duration.h"
@@ -31,6 +35,8 @@ struct consul_wait {
     enum wait_state state;
     int64_t index;
     uint64_t ms;
+    uint64_t hash;    /* for consul.quiet */
+    bool is_quiet;    /* the watchers have seen no change since the index */
     struct list link; /* in consul.waiting or consul.woken */
     struct wait_range ranges[CONSUL_WAIT_RANGES_MAX];
 };
@@ -91,6 +97,33 @@ static void admit_woken(struct consul *c)
     }
 }
 
+static struct consul_quiet *quiet_of(const struct consul_request *r)
+{
+    return &r->consul->quiet[r->wait->hash % CONSUL_QUIET_MAX];
+}
+
+/* A watcher that still reads history proves nothing. */
+static void note_quiet(struct consul_request *r)
+{
+    struct consul_wait *w = r->wait;
+    int64_t revision = INT64_MAX;
+
+    for (size_t i = 0; i < CONSUL_WAIT_RANGES_MAX && w->is_quiet; i++) {
+        if (w->ranges[i].request != NULL) {
+            revision = MIN(revision, store_watch_progress(r->consul->store, &w->ranges[i].watcher));
+        }
+    }
+    w->is_quiet = w->is_quiet && revision != 0;
+    if (w->is_quiet) {
+        *quiet_of(r) = (struct consul_quiet){w->hash, revision};
+    }
+}
+
+int64_t consul_wait_reply_index(const struct consul_request *r)
+{
+    return r->wait != NULL && r->wait->is_quiet ? MIN(r->wait->index, r->revision) : r->revision;
+}
+
 void consul_wake(struct consul_request *r)
 {
     struct consul_wait *w = r->wait;
@@ -101,6 +134,7 @@ void consul_wake(struct consul_request *r)
     if (w == NULL || w->state != WAIT_WAITING) {
         return;
     }
+    note_quiet(r);
     w->state = WAIT_WOKEN;
     list_del(&w->link);
     /* Without a leader a linearizable read takes seconds, and must not hold up stale reads. */
@@ -112,10 +146,16 @@ void consul_wake(struct consul_request *r)
     }
 }
 
+static void wake_for_news(struct consul_request *r)
+{
+    r->wait->is_quiet = false;
+    consul_wake(r);
+}
+
 static bool on_part(
     struct watcher *w, struct watch_event *const *events _unused_, size_t n _unused_)
 {
-    consul_wake(container_of(w, struct wait_range, watcher)->request);
+    wake_for_news(container_of(w, struct wait_range, watcher)->request);
     return false;
 }
 
@@ -127,7 +167,7 @@ static bool on_events(
 
 static void on_compacted(struct watcher *w, enum watch_end why _unused_)
 {
-    consul_wake(TAKE_PTR(container_of(w, struct wait_range, watcher)->request));
+    wake_for_news(TAKE_PTR(container_of(w, struct wait_range, watcher)->request));
 }
 
 /* A client that comes from Consul, or from before a restore, has an index in the future, and must
@@ -137,6 +177,17 @@ static int64_t believed_index(const struct consul_request *r)
     int64_t index = consul_wait_index(r), now = store_header(r->consul->store).revision;
 
     return index > now + (r->is_stale ? LAG_REVISIONS_MAX : 0) ? now : index;
+}
+
+static uint64_t hash_of(int64_t index, const struct range_request *ranges, size_t n)
+{
+    uint64_t parts[1 + 2 * CONSUL_WAIT_RANGES_MAX] = {(uint64_t)index};
+
+    for (size_t i = 0; i < n; i++) {
+        parts[2 * i + 1] = bytes_hash(ranges[i].key);
+        parts[2 * i + 2] = bytes_hash(ranges[i].range_end);
+    }
+    return bytes_hash(bytes_make(parts, sizeof(parts)));
 }
 
 bool consul_wait(
@@ -149,10 +200,16 @@ bool consul_wait(
     uint32_t jitter;
 
     decree_assert(n <= CONSUL_WAIT_RANGES_MAX);
-    if (consul_wait_index(r) == 0 || seen < store_compacted_revision(c->store) ||
-        store_is_learner(c->store)) {
+    if (consul_wait_index(r) == 0 || store_is_learner(c->store)) {
         return false;
     }
+    w->hash = hash_of(w->index, ranges, n);
+    seen = quiet_of(r)->hash == w->hash ? MAX(seen, quiet_of(r)->revision) : seen;
+    if (seen < store_compacted_revision(c->store)) {
+        return false;
+    }
+    /* `known` speaks of the present state alone: the key may have changed before. */
+    w->is_quiet = known == 0 && believed_index(r) == w->index;
     for (size_t i = 0; i < n; i++) {
         w->ranges[i] = (struct wait_range){.request = r,
             .watcher = {.key = arena_copy(&r->arena, ranges[i].key),

@@ -15,6 +15,8 @@ int64_t consul_wait_index(const struct consul_request *r);
  */
 bool consul_wait(
     struct consul_request *r, const struct range_request *ranges, size_t n, int64_t known);
+/* For the reply: the client's index if the wait has ended without a change, else r->revision. */
+int64_t consul_wait_reply_index(const struct consul_request *r);
 void consul_wake(struct consul_request *r);
 /* The request has ended. */
 void consul_wait_end(struct consul_request *r);
