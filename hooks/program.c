@@ -216,7 +216,7 @@ static void deliver(struct program *p)
         enter(p, RESTARTING, p->spec.kill_timeout_ms);
         return;
     }
-    if (!knows) {
+    if (!knows && p->spec.reload_signal != PROGRAM_NO_SIGNAL) {
         send_signal(p, p->spec.reload_signal);
     }
     enter(p, SETTLING, p->spec.settle_ms);

@@ -11,11 +11,13 @@
 
 enum { PROGRAM_KILL_TIMEOUT_MS = 30 * 1000, PROGRAM_SETTLE_MS = 1000 }; /* defaults */
 
+enum { PROGRAM_NO_SIGNAL = -1 }; /* the program watches its files itself */
+
 struct program_spec {
     char **argv;
     char **env;         /* NULL: as this process */
     bool signals_group; /* a shell passes no signal on */
-    int reload_signal;  /* 0: a restart */
+    int reload_signal;  /* 0: a restart; or PROGRAM_NO_SIGNAL */
     int kill_signal;    /* 0: SIGKILL */
     uint64_t kill_timeout_ms;
     uint64_t splay_ms;  /* the longest random wait before it learns of a change */

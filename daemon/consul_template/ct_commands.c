@@ -143,6 +143,8 @@ struct program_spec ct_program(const struct ct_block *top)
     bool has_exec = bytes_starts_with(
         bytes_str(command->text + strspn(command->text, BLANKS)), BYTES_LITERAL("exec "));
     bool keeps_shell = needs_shell(command) && !has_exec && !is_simple(command->text);
+    int reload_signal = (int)ct_number(top, CT_EXEC_RELOAD_SIGNAL, 0);
+    bool is_null = reload_signal == 0 && top->values[CT_EXEC_RELOAD_SIGNAL] != NULL;
     struct words env = {0};
 
     for (char **v = environ; *v != NULL; v++) {
@@ -158,7 +160,7 @@ struct program_spec ct_program(const struct ct_block *top)
                            : "exec "),
         .env = finish(&env),
         .signals_group = keeps_shell,
-        .reload_signal = (int)ct_number(top, CT_EXEC_RELOAD_SIGNAL, 0),
+        .reload_signal = is_null ? PROGRAM_NO_SIGNAL : reload_signal,
         .kill_signal = (int)ct_number(top, CT_EXEC_KILL_SIGNAL, SIGINT),
         .kill_timeout_ms = ct_number(top, CT_EXEC_KILL_TIMEOUT, PROGRAM_KILL_TIMEOUT_MS),
         .splay_ms = ct_number(top, CT_EXEC_SPLAY, 0),

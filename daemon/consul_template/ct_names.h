@@ -28,7 +28,7 @@ enum ct_kind {
     X(EXEC, COMMAND, "exec.command", "exec", "", "a program to start when all files are written") \
     X(EXEC_ENABLED, BOOL, "exec.enabled", "", "", "") \
     X(EXEC_TIMEOUT, DURATION, "exec.timeout", "", "", "") \
-    X(EXEC_RELOAD_SIGNAL, SIGNAL, "exec.reload_signal", "exec-reload-signal", "", "tells the program of a change [restart it]") \
+    X(EXEC_RELOAD_SIGNAL, SIGNAL, "exec.reload_signal", "exec-reload-signal", "", "tells the program of a change; SIGNULL leaves it alone [restart it]") \
     X(EXEC_KILL_SIGNAL, SIGNAL, "exec.kill_signal", "exec-kill-signal", "", "ends the program [SIGINT]") \
     X(EXEC_KILL_TIMEOUT, DURATION, "exec.kill_timeout", "exec-kill-timeout", "", "then SIGKILL follows [30s]") \
     X(EXEC_SPLAY, DURATION, "exec.splay", "exec-splay", "", "longest random wait before a signal or restart") \
