@@ -1,5 +1,6 @@
 /* Consul's answers as entries of a mirror. The checks of a node go into the records of its
- * instances, and each node counts as alive: so a single answer decides the health of a service. */
+ * instances, and each node counts as alive: so a single answer decides the health of a service.
+ * The records are foreign (catalog.h): a template gets what Consul has. */
 #include <errno.h>
 
 #include "base64.h"
@@ -71,22 +72,21 @@ static int add_node(const json_t *node_or_instance, struct mirror_entries *to)
     const json_t *item = json_is_object(inner) ? inner : node_or_instance;
     _cleanup_arena_ struct arena a = {0};
     _cleanup_strbuf_ struct strbuf record = {0};
-    _cleanup_err_ struct err e = {0};
     struct catalog_node x = {.name = text_of(item, "Node"),
         .address = text_of(item, "Address"),
-        .id = text_of(item, "ID")};
+        .id = text_of(item, "ID"),
+        .is_foreign = true};
 
     x.meta = meta_of(item, &a, &x.n_meta);
-    if (catalog_node_encode(&x, &record, &e) < 0) {
-        log_warn("left out a node of Consul, with its instances: %s node=%s", e.text, x.name);
-        return x.name[0] != '\0' ? 0 : -EBADMSG;
+    if (x.name[0] == '\0' || catalog_node_encode(&x, &record, NULL) < 0) {
+        return -EBADMSG;
     }
     put(to, xasprintf(CATALOG_NODES "%s", x.name), strbuf_bytes(&record));
     put(to, xasprintf(CATALOG_ALIVE "%s", x.name), BYTES_LITERAL(""));
     return 0;
 }
 
-/* A long output must not cost the instance. */
+/* A long output would make each record large. */
 static const char *beginning_of(const json_t *check, const char *name, struct arena *a)
 {
     enum { BYTES_MAX = 1024 };
@@ -117,13 +117,27 @@ static struct catalog_check *checks_of(const json_t *list, struct arena *a, size
     return checks;
 }
 
+static struct catalog_address *addresses_of(const json_t *service, struct arena *a, size_t *ret_n)
+{
+    json_t *all = json_object_get(service, "TaggedAddresses"), *one;
+    struct catalog_address *addresses =
+        arena_calloc(a, json_object_size(all) + 1, sizeof(*addresses));
+    const char *tag;
+
+    json_object_foreach(all, tag, one)
+    {
+        addresses[(*ret_n)++] =
+            (struct catalog_address){tag, text_of(one, "Address"), number_of(one, "Port")};
+    }
+    return addresses;
+}
+
 static int add_instance(const struct query *q, const json_t *item, struct mirror_entries *to)
 {
     const json_t *service = json_object_get(item, "Service");
     const json_t *tags = json_object_get(service, "Tags");
     _cleanup_arena_ struct arena a = {0};
     _cleanup_strbuf_ struct strbuf record = {0};
-    _cleanup_err_ struct err e = {0};
     const char **texts = arena_calloc(&a, json_array_size(tags) + 1, sizeof(*texts));
     struct catalog_instance x = {.service = text_of(service, "Service"),
         .node = text_of(json_object_get(item, "Node"), "Node"),
@@ -132,7 +146,8 @@ static int add_instance(const struct query *q, const json_t *item, struct mirror
         .port = number_of(service, "Port"),
         .weight_passing = number_of(json_object_get(service, "Weights"), "Passing"),
         .weight_warning = number_of(json_object_get(service, "Weights"), "Warning"),
-        .tags = texts};
+        .tags = texts,
+        .is_foreign = true};
     _cleanup_free_ char *key = catalog_instance_key(&x);
 
     if (!bytes_starts_with(bytes_str(key), bytes_str(q->prefix))) {
@@ -143,11 +158,11 @@ static int add_instance(const struct query *q, const json_t *item, struct mirror
     }
     x.meta = meta_of(service, &a, &x.n_meta);
     x.checks = checks_of(json_object_get(item, "Checks"), &a, &x.n_checks);
-    if (catalog_instance_encode(&x, &record, &e) < 0) {
-        log_warn("left out an instance of Consul: %s node=%s id=%s", e.text, x.node, x.id);
-    } else {
-        put(to, TAKE_PTR(key), strbuf_bytes(&record));
+    x.addresses = addresses_of(service, &a, &x.n_addresses);
+    if (catalog_instance_encode(&x, &record, NULL) < 0) {
+        return -EBADMSG;
     }
+    put(to, TAKE_PTR(key), strbuf_bytes(&record));
     return 0;
 }
 
@@ -156,11 +171,12 @@ static int add_names(json_t *answer, struct mirror_entries *to)
     for (void *it = json_object_iter(answer); it != NULL; it = json_object_iter_next(answer, it)) {
         const char *name = json_object_iter_key(it);
 
-        if (catalog_name_is_valid(name) && name[0] != '.') {
+        if (name[0] != '\0' && name[0] != '.' && strchr(name, '/') == NULL) {
             put(to, catalog_service_prefix(name), BYTES_LITERAL(""));
         } else {
             log_warn(
-                "left out a service of Consul: names have letters, digits and _.- name=%s", name);
+                "left out a service of Consul: its name has a slash, or begins with a dot name=%s",
+                name);
         }
     }
     return json_is_object(answer) ? 0 : -EBADMSG;

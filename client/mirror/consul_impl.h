@@ -4,9 +4,12 @@
 
 #include "arena.h"
 #include "consul_source.h"
+#include "hmap.h"
 #include "http.h"
 #include "list.h"
 #include "mirror_entries.h"
+
+enum { CONSUL_PAUSE_MS = 100 }; /* between the requests of a busy query, as in consul-template */
 
 enum query_kind {
     QUERY_KEYS,
@@ -36,6 +39,22 @@ struct query {
     uint64_t due_ms, sent_ms; /* time of the loop */
     uint64_t index;           /* of the last answer */
     unsigned failures;
+    uint64_t paced_ms; /* consul_pace_next */
+    bool is_waiting, has_waited;
+};
+
+/* How many requests Consul takes at once. */
+struct consul_room {
+    size_t n_max;
+    uint64_t answered_ms, refused_ms, grown_ms; /* the last times; or 0 */
+};
+
+/* The reads of single keys that the mirror lacks. */
+struct consul_absences {
+    struct hmap by_key; /* owned */
+    struct list open;   /* without a proof */
+    size_t n_running;
+    bool has_news;
 };
 
 /* How requests reach Consul. */
@@ -62,8 +81,11 @@ struct consul {
     struct query **queries; /* owned; ascending by prefix */
     size_t n_queries, n_running;
     struct list idle;
+    struct consul_room room;
+    struct consul_absences absences;
     bool needs_plan;
     struct v3_http_request *txn;
+    uint64_t txn_sent_ms;
     uint64_t txn_due_ms; /* after a failure, else 0 */
     size_t txn_cursor;   /* ties take turns */
 
@@ -80,12 +102,38 @@ struct consul {
 
 /* Ends the request without a callback; the query is idle afterwards. */
 void consul_abort(struct query *q);
+/* Plans, publishes, and starts the requests that are due. Not inside a call of the owner. */
+void consul_step(struct consul *c);
+void consul_step_soon(struct consul *c);
+void consul_tell_failure(struct consul *c, const char *subject, const struct v3_http_result *r);
+void consul_tell_success(struct consul *c);
+
+/* ---- consul_absence.c ---- */
+
+/* Starts the reads that are due. Returns the time of the next, or UINT64_MAX. */
+uint64_t consul_absences_step(struct consul *c, uint64_t now_ms);
+/* This key of the mirror has changed. */
+void consul_absences_note(struct consul *c, struct bytes key);
+bool consul_absences_have_failure(const struct consul *c);
+void consul_absences_clear(struct consul *c);
+
+/* ---- consul_pace.c ---- */
+
+/* When a query that has brought news may be repeated. */
+uint64_t consul_pace_next(struct query *q, uint64_t now_ms);
+/* For how long the next request of the query may wait in Consul; 0: not at all. */
+uint64_t consul_pace_wait_ms(const struct query *q, uint64_t now_ms);
+void consul_pace_answered(struct consul *c, uint64_t now_ms);
+/* Returns whether the failure only means that Consul takes no further connection. */
+bool consul_pace_is_crowded(
+    struct consul *c, const struct v3_http_result *r, uint64_t sent_ms, uint64_t now_ms);
 
 /* ---- consul_link.c ---- */
 
 int consul_link_init(struct consul_link *l, const struct consul_options *o, struct err *reterr);
 /* The caller's. */
 char *consul_link_url(const struct consul_link *l, const struct query *q, uint64_t wait_ms);
+char *consul_link_key_url(const struct consul_link *l, const char *key);
 
 /* ---- consul_plan.c ---- */
 

@@ -142,3 +142,12 @@ char *consul_link_url(const struct consul_link *l, const struct query *q, uint64
         q->kind == QUERY_KEYS ? "recurse&" : "", wait_ms != 0 ? q->index : 0, wait_ms);
     return strbuf_take_cstr(&url);
 }
+
+char *consul_link_key_url(const struct consul_link *l, const char *key)
+{
+    struct strbuf url = {0};
+
+    strbuf_printf(&url, "%s/v1/kv", l->spec.url);
+    append_escaped(&url, key);
+    return strbuf_take_cstr(&url);
+}

@@ -29,6 +29,9 @@ static void push(const struct query *q, const struct mirror_entry *e, bool is_de
     struct consul *c = q->c;
     const struct mirror_region *r = mirror_region_of(c->mirror, mirror_key(e));
 
+    if (q->kind == QUERY_KEYS) {
+        consul_absences_note(c, mirror_key(e));
+    }
     if (q->kind == QUERY_NAMES) {
         c->needs_plan = true;
     } else if (r != NULL && c->groups[r->group].is_loaded) {
@@ -188,7 +191,8 @@ void consul_publish(struct consul *c)
     if (c->has_node_news) {
         join_nodes(c);
     }
-    has_news = settle(c);
+    has_news = settle(c) || c->absences.has_news;
+    c->absences.has_news = false;
     if ((c->needs_load && !c->needs_plan && load(c)) || has_news) {
         c->handler.on_settled(c->data);
     }

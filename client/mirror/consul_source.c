@@ -1,21 +1,17 @@
 /* The requests to Consul. Each query is repeated for ever, with the index of its last answer. An
  * answer has all entries of the query; any failure keeps the previous entries. Callbacks store
- * their result and call `step`, which plans, publishes, and starts the requests that are due. */
+ * their result and call consul_step, which plans, publishes, and starts the requests that are due.
+ */
 #include <inttypes.h>
 
 #include "backoff.h"
 #include "clock.h"
 #include "consul_impl.h"
 #include "log.h"
+#include "mirror_impl.h"
 
-enum {
-    PAUSE_MS =
-        100, /* between answers without news: each write wakes the readers of a missing key */
-    AGAIN_MS = 1000,
-    ERROR_BYTES_MAX = 200,
-};
+enum { AGAIN_MS = 1000, ERROR_BYTES_MAX = 200 };
 
-static void step(struct consul *c);
 static void on_timer(uv_timer_t *timer);
 
 /* ---- contact ---- */
@@ -28,7 +24,7 @@ static void set_contact(struct consul *c, enum sync_contact contact, const char 
     }
 }
 
-static void tell_failure(struct consul *c, const char *subject, const struct v3_http_result *r)
+void consul_tell_failure(struct consul *c, const char *subject, const struct v3_http_result *r)
 {
     struct bytes body = r->body, line = bytes_cut(&body, '\n');
     _cleanup_strbuf_ struct strbuf text = {0};
@@ -48,9 +44,9 @@ static void tell_failure(struct consul *c, const char *subject, const struct v3_
         c, r->status == 401 || r->status == 403 ? SYNC_REFUSED : SYNC_SILENT, strbuf_cstr(&text));
 }
 
-static void tell_success(struct consul *c)
+void consul_tell_success(struct consul *c)
 {
-    bool is_whole = c->txn_due_ms == 0;
+    bool is_whole = c->txn_due_ms == 0 && !consul_absences_have_failure(c);
 
     for (size_t i = 0; i < c->n_queries; i++) {
         is_whole = is_whole && c->queries[i]->failures == 0;
@@ -69,15 +65,16 @@ static void on_facts(void *data, const struct v3_http_result *r)
     c->facts_request = NULL;
     if (r->error != NULL) {
         c->facts_due_ms = uv_now(c->timer.loop) + AGAIN_MS;
-        tell_failure(c, "its name", r);
+        consul_tell_failure(c, "its name", r);
     } else {
+        consul_pace_answered(c, uv_now(c->timer.loop));
         c->facts = json_object();
         (void)json_object_update(c->facts, json_object_get(answer, "Config"));
         if (c->n_queries == 0) {
-            tell_success(c);
+            consul_tell_success(c);
         }
     }
-    step(c);
+    consul_step(c);
 }
 
 static void ask_facts(struct consul *c)
@@ -95,7 +92,7 @@ bool consul_want_facts(struct consul *c)
 {
     if (!c->wants_facts) {
         c->wants_facts = true;
-        (void)uv_timer_start(&c->timer, on_timer, 0, 0);
+        consul_step_soon(c);
     }
     return c->facts != NULL;
 }
@@ -135,13 +132,15 @@ static void take_answer(
     q->is_withheld = entries->n == 0 && (q->is_withheld || is_lost);
     q->index = MAX(index, UINT64_C(1));
     q->failures = 0;
+    q->has_waited = q->has_waited || q->is_waiting;
+    q->due_ms = consul_pace_next(q, uv_now(q->c->timer.loop));
     if (q->kind == QUERY_INSTANCES) {
         (void)consul_set_nodes(q, answer);
     }
     if (q->kind == QUERY_NODES) {
-        q->due_ms = consul_set_nodes(q, answer) ? 0 : q->sent_ms + PAUSE_MS;
+        q->due_ms = consul_set_nodes(q, answer) ? q->due_ms : q->sent_ms + CONSUL_PAUSE_MS;
     } else if (q->is_withheld || (!q->is_in_txn && consul_has_entries(q, entries))) {
-        q->due_ms = q->sent_ms + PAUSE_MS;
+        q->due_ms = q->sent_ms + CONSUL_PAUSE_MS;
     } else if (q->tie == 0 && !q->is_in_txn) {
         consul_set_entries(q, entries);
     } else {
@@ -157,6 +156,7 @@ static void on_answer(void *data, const struct v3_http_result *r)
     static const struct backoff again = {SYNC_BACKOFF_MIN_MS, SYNC_BACKOFF_MAX_MS};
     struct query *q = data;
     struct consul *c = q->c;
+    uint64_t now_ms = uv_now(c->timer.loop);
     const char *index = r->error == NULL ? v3_http_header(r, "X-Consul-Index") : NULL;
     _cleanup_(mirror_entries_clear) struct mirror_entries entries = {0};
     json_auto_t *answer = r->status == 200 ? consul_parse(r->body) : NULL;
@@ -164,23 +164,23 @@ static void on_answer(void *data, const struct v3_http_result *r)
     make_idle(q);
     if (index != NULL &&
         ((r->status == 404 && q->kind == QUERY_KEYS) || consul_decode(q, answer, &entries) == 0)) {
+        consul_pace_answered(c, now_ms);
         take_answer(q, strtoull(index, NULL, 10), answer, &entries);
-        tell_success(c);
+        consul_tell_success(c);
+    } else if (consul_pace_is_crowded(c, r, q->sent_ms, now_ms)) {
+        q->due_ms = now_ms + CONSUL_PAUSE_MS;
     } else {
-        q->due_ms = uv_now(c->timer.loop) + backoff_ms(&again, ++q->failures);
-        tell_failure(c, q->kind == QUERY_KEYS ? q->prefix : "the catalog", r);
+        q->has_waited = false;
+        q->due_ms = now_ms + backoff_ms(&again, ++q->failures);
+        consul_tell_failure(c, q->kind == QUERY_KEYS ? q->prefix : "the catalog", r);
     }
-    step(c);
+    consul_step(c);
 }
 
-/* After a failure another Consul may answer, where the index means nothing: the query does not
- * wait then. */
 static void ask(struct query *q)
 {
     struct consul *c = q->c;
-    uint64_t wait_ms = q->index == 0 || q->failures > 0 || c->is_brief ? 0
-        : c->n_queries > CONSUL_CONNECTIONS_MAX                        ? CONSUL_TURN_MS
-                                                                       : c->link.wait_ms;
+    uint64_t wait_ms = consul_pace_wait_ms(q, uv_now(c->timer.loop));
     _cleanup_free_ char *url = consul_link_url(&c->link, q, wait_ms);
     struct v3_http_spec spec = c->link.spec;
 
@@ -190,6 +190,7 @@ static void ask(struct query *q)
     spec.data = q;
     list_del(&q->link);
     c->n_running++;
+    q->is_waiting = wait_ms != 0;
     q->sent_ms = uv_now(c->timer.loop);
     q->request = v3_http_start(c->http, &spec);
 }
@@ -219,11 +220,11 @@ static void on_txn(void *data, const struct v3_http_result *r)
     }
     c->txn_due_ms = ok ? 0 : uv_now(c->timer.loop) + AGAIN_MS;
     if (ok) {
-        tell_success(c);
-    } else {
-        tell_failure(c, "a transaction that reads keys", r);
+        consul_tell_success(c);
+    } else if (!consul_pace_is_crowded(c, r, c->txn_sent_ms, uv_now(c->timer.loop))) {
+        consul_tell_failure(c, "a transaction that reads keys", r);
     }
-    step(c);
+    consul_step(c);
 }
 
 /* Leaves out a query without an answer of its own: its right may be missing. */
@@ -248,6 +249,7 @@ static void reread(struct consul *c, const struct query *first)
     spec.body = body = json_dumps(operations, JSON_COMPACT);
     spec.on_done = on_txn;
     spec.data = c;
+    c->txn_sent_ms = uv_now(c->timer.loop);
     c->txn = v3_http_start(c->http, &spec);
 }
 
@@ -267,7 +269,12 @@ static bool has_failing_partner(const struct query *q)
 
 static void on_timer(uv_timer_t *timer)
 {
-    step(timer->data);
+    consul_step(timer->data);
+}
+
+void consul_step_soon(struct consul *c)
+{
+    (void)uv_timer_start(&c->timer, on_timer, 0, 0);
 }
 
 static void abort_all(struct consul *c)
@@ -277,7 +284,7 @@ static void abort_all(struct consul *c)
     }
 }
 
-static void step(struct consul *c)
+void consul_step(struct consul *c)
 {
     uint64_t now = uv_now(c->timer.loop), next = c->txn_due_ms > now ? c->txn_due_ms : UINT64_MAX;
 
@@ -306,12 +313,13 @@ static void step(struct consul *c)
             reread(c, q);
         }
     }
+    next = MIN(next, consul_absences_step(c, now));
     list_for_each_safe (it, &c->idle) {
         struct query *q = list_entry(it, struct query, link);
 
         if (q->due_ms > now) {
             next = MIN(next, q->due_ms);
-        } else if (c->n_running < CONSUL_CONNECTIONS_MAX) {
+        } else if (c->n_running < c->room.n_max) {
             ask(q);
         }
     }
@@ -327,8 +335,10 @@ struct consul *consul_new(uv_loop_t *loop, const struct sync_handler *handler, v
     *c = (struct consul){.handler = *handler,
         .data = data,
         .http = v3_http_new(loop),
+        .room.n_max = CONSUL_CONNECTIONS_MAX,
         .revision = (int64_t)clock_wall_ms()};
     list_init(&c->idle);
+    list_init(&c->absences.open);
     (void)uv_timer_init(loop, &c->timer);
     c->timer.data = c;
     return c;
@@ -344,10 +354,11 @@ int consul_configure(struct consul *c, const struct consul_options *o, struct er
     }
     arena_deinit(&c->link.arena);
     c->link = link;
+    consul_absences_clear(c);
     abort_all(c);
     for (size_t i = 0; i < c->n_queries; i++) {
         c->queries[i]->failures = 1; /* another address or token may show other keys */
-        (void)uv_timer_start(&c->timer, on_timer, 0, 0);
+        consul_step_soon(c);
     }
     return 0;
 }
@@ -362,9 +373,16 @@ void consul_follow(struct consul *c, struct mirror *m)
     free(c->groups);
     c->groups = xcalloc(mirror_n_regions(m) + 1, sizeof(*c->groups));
     c->mirror = m;
+    m->consul = c;
+    m->is_foreign = true;
     c->needs_plan = c->needs_load = true;
     c->txn_due_ms = 0;
-    (void)uv_timer_start(&c->timer, on_timer, 0, 0);
+    consul_step_soon(c);
+}
+
+bool consul_fills_mirror(const struct mirror *m)
+{
+    return m != NULL && m->is_foreign;
 }
 
 const char *consul_url(const struct consul *c)
@@ -382,6 +400,10 @@ struct consul *consul_free(struct consul *c)
     if (c != NULL) {
         for (size_t i = 0; i < c->n_queries; i++) {
             consul_free_query(c->queries[i]);
+        }
+        consul_absences_clear(c);
+        if (c->mirror != NULL) {
+            c->mirror->consul = NULL;
         }
         free(c->queries);
         free(c->groups);

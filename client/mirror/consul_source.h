@@ -51,9 +51,19 @@ bool consul_want_facts(struct consul *c);
 /* "NodeName" or "Datacenter" of the asked Consul, known by the first on_loaded. NULL if it does not
  * tell. */
 const char *consul_fact(const struct consul *c, const char *name);
+
+/* These three accept any mirror. Does a Consul fill it? Its catalog is foreign then (catalog.h). */
+bool consul_fills_mirror(const struct mirror *m);
+/* The mirror lacks this key. A list of Consul hides keys that the token may not read, so only a
+ * read of the key itself proves that it is absent. Returns false until then; a denial goes to
+ * on_contact. With the proof, the mirror tells that the key has changed. */
+bool consul_proves_absence(const struct mirror *m, struct bytes key, const char *asker);
+/* Does this asker wait for such a proof? on_settled follows when that ends. */
+bool consul_is_asked_by(const struct mirror *m, const char *asker);
+
 /* For messages. */
 const char *consul_url(const struct consul *c);
-/* The loop must run once more. NULL is accepted; returns NULL. */
+/* Before the end of its mirror. The loop must run once more. NULL is accepted; returns NULL. */
 struct consul *consul_free(struct consul *c);
 
 #endif

@@ -41,6 +41,8 @@ struct mirror {
     size_t n_regions;
     struct mirror_service_plan *plans; /* owned */
     size_t n_plans;
+    struct consul *consul; /* that fills it (consul_source.h); or NULL */
+    bool is_foreign;       /* a Consul has filled it */
 };
 
 /* The number of the first region that ends after key; n_regions if there is none. */

@@ -1,0 +1,208 @@
+/* Consul denies the read of a key with 403, but leaves the same key out of a list in silence. So a
+ * key that a template misses is read once by itself. The proof lasts until the key appears, or
+ * until the token may have changed.
+ *
+ * A read that fails is repeated while somebody waits for it. The name may be computed from another
+ * key, so each change of a key releases the askers; they ask again if they still need it. */
+#include "backoff.h"
+#include "consul_impl.h"
+#include "mirror_impl.h"
+
+enum {
+    RUNNING_MAX = 4,
+    KEYS_MAX = 100 * 1000, /* computed names come and go; then all proofs are dropped */
+    RACES_MAX = 3,         /* a new key may reach its single read before its list */
+};
+
+struct absence {
+    struct hmap_node node;
+    struct list link; /* in `open`, until the proof */
+    struct consul *c;
+    char *key; /* owned */
+    struct str_list askers;
+    struct v3_http_request *request;
+    uint64_t due_ms;
+    unsigned failures;
+    bool is_told; /* as a failure */
+};
+
+static struct absence *find(const struct consul *c, struct bytes key)
+{
+    struct hmap_node *it = hmap_first(&c->absences.by_key, bytes_hash(key));
+
+    while (it != NULL && !bytes_is(key, container_of(it, struct absence, node)->key)) {
+        it = hmap_next_same(it);
+    }
+    return it != NULL ? container_of(it, struct absence, node) : NULL;
+}
+
+static void release_askers(struct absence *a)
+{
+    a->c->absences.has_news |= a->askers.n > 0;
+    str_list_deinit(&a->askers);
+    a->askers = (struct str_list){0};
+}
+
+static void forget(struct absence *a)
+{
+    if (a->request != NULL) {
+        v3_http_abort(a->request);
+        a->c->absences.n_running--;
+    }
+    release_askers(a);
+    hmap_remove(&a->c->absences.by_key, &a->node);
+    list_del(&a->link);
+    free(a->key);
+    free(a);
+}
+
+/* ---- the owner's questions ---- */
+
+bool consul_proves_absence(const struct mirror *m, struct bytes key, const char *asker)
+{
+    struct consul *c = m->consul;
+    const struct mirror_region *region = mirror_region_of(m, key);
+    struct absence *a;
+
+    if (c == NULL) {
+        return !m->is_foreign;
+    }
+    if (region == NULL || !c->groups[region->group].is_loaded) {
+        return true;
+    }
+    a = find(c, key);
+    if (a == NULL) {
+        if (c->absences.by_key.count >= KEYS_MAX && list_empty(&c->absences.open)) {
+            consul_absences_clear(c);
+        }
+        a = xmalloc(sizeof(*a));
+        *a = (struct absence){.c = c, .key = xstrndup((const char *)key.data, key.len)};
+        hmap_insert(&c->absences.by_key, &a->node, bytes_hash(key));
+        list_add_tail(&c->absences.open, &a->link);
+        consul_step_soon(c);
+    }
+    if (!list_empty(&a->link) && names_find(a->askers.items, a->askers.n, asker) < 0) {
+        LIST_ADD(a->askers.items, a->askers.n) = xstrdup(asker);
+    }
+    return list_empty(&a->link);
+}
+
+bool consul_is_asked_by(const struct mirror *m, const char *asker)
+{
+    if (m == NULL || m->consul == NULL) {
+        return false;
+    }
+    list_for_each (it, &m->consul->absences.open) {
+        const struct str_list *askers = &list_entry(it, struct absence, link)->askers;
+
+        if (names_find(askers->items, askers->n, asker) >= 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- the reads ---- */
+
+static void prove(struct absence *a)
+{
+    struct mirror *m = a->c->mirror;
+    const struct mirror_region *region = mirror_region_of(m, bytes_str(a->key));
+
+    list_del(&a->link);
+    release_askers(a);
+    if (region != NULL) {
+        m->changed(m->data, region->group, bytes_str(a->key));
+    }
+    consul_tell_success(a->c);
+}
+
+/* Consul redirects a name such as a//b, which no key has. */
+static void on_answer(void *data, const struct v3_http_result *r)
+{
+    static const struct backoff again = {SYNC_BACKOFF_MIN_MS, SYNC_BACKOFF_MAX_MS};
+    struct absence *a = data;
+    struct consul *c = a->c;
+
+    a->request = NULL;
+    c->absences.n_running--;
+    if (r->error == NULL && (r->status == 404 || r->status == 301 || r->status == 400)) {
+        prove(a);
+    } else {
+        a->due_ms = uv_now(c->timer.loop) + backoff_ms(&again, ++a->failures);
+        a->is_told = a->is_told || r->status == 401 || r->status == 403 || a->failures > RACES_MAX;
+        if (a->is_told) {
+            consul_tell_failure(c, a->key, r);
+        }
+    }
+    consul_step(c);
+}
+
+static void ask(struct absence *a)
+{
+    _cleanup_free_ char *url = consul_link_key_url(&a->c->link, a->key);
+    struct v3_http_spec spec = a->c->link.spec;
+
+    spec.url = url;
+    spec.on_done = on_answer;
+    spec.data = a;
+    a->c->absences.n_running++;
+    a->request = v3_http_start(a->c->http, &spec);
+}
+
+uint64_t consul_absences_step(struct consul *c, uint64_t now_ms)
+{
+    uint64_t next_ms = UINT64_MAX;
+
+    list_for_each_safe (it, &c->absences.open) {
+        struct absence *a = list_entry(it, struct absence, link);
+
+        if (a->request != NULL) {
+            continue;
+        }
+        if (a->due_ms > now_ms) {
+            next_ms = MIN(next_ms, a->due_ms);
+        } else if (a->askers.n == 0) {
+            forget(a);
+            consul_tell_success(c);
+        } else if (c->absences.n_running < RUNNING_MAX) {
+            ask(a);
+        }
+    }
+    return next_ms;
+}
+
+void consul_absences_note(struct consul *c, struct bytes key)
+{
+    struct absence *same = find(c, key);
+
+    if (same != NULL) {
+        forget(same);
+    }
+    list_for_each (it, &c->absences.open) {
+        struct absence *a = list_entry(it, struct absence, link);
+
+        if (a->is_told) {
+            release_askers(a);
+        }
+    }
+}
+
+bool consul_absences_have_failure(const struct consul *c)
+{
+    list_for_each (it, &c->absences.open) {
+        if (list_entry(it, struct absence, link)->is_told) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void consul_absences_clear(struct consul *c)
+{
+    for (struct hmap_node *it; (it = hmap_any(&c->absences.by_key)) != NULL;) {
+        forget(container_of(it, struct absence, node));
+    }
+    hmap_deinit(&c->absences.by_key);
+    c->absences.by_key = (struct hmap){0};
+}
