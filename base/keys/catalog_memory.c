@@ -134,12 +134,17 @@ static bool has_enough(struct catalog_memory *m, struct catalog_minimum minimum)
     return m->n_healthy >= m->n_needed;
 }
 
+bool catalog_memory_is_over(const struct catalog_memory *m, uint64_t now_ms)
+{
+    return m->fall_ms_ != 0 && now_ms > m->fall_ms_ + CATALOG_MEMORY_SILENCE_MS;
+}
+
 static void judge(struct catalog_memory *m, struct catalog_minimum minimum)
 {
     size_t n_silent = 0;
 
     if (m->fall_ms_ != 0 && !has_enough(m, minimum) &&
-        !(minimum.is_for_silence && m->now_ms_ - m->fall_ms_ > CATALOG_MEMORY_SILENCE_MS)) {
+        !(minimum.is_for_silence && catalog_memory_is_over(m, m->now_ms_))) {
         return;
     }
     note_time(m);

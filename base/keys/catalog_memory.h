@@ -55,6 +55,8 @@ struct catalog_memory {
  * the service, and more often if you like. now_ms is the wall time if the memory is saved. */
 void catalog_memory_update(struct catalog_memory *m, const struct catalog_view *service,
     struct catalog_minimum minimum, uint64_t now_ms);
+/* With is_for_silence: does the list need an update, since its time is over? */
+bool catalog_memory_is_over(const struct catalog_memory *m, uint64_t now_ms);
 /* For a render that must leave no trace: update the copy. */
 struct catalog_memory catalog_memory_copy(const struct catalog_memory *m);
 /* Would a new memory do as well? */

@@ -15,7 +15,7 @@
 
 enum { EXIT_CANNOT_START = 2, METRICS_CONNECTIONS_MAX = 32 };
 
-static const int stop_signals[] = {SIGTERM, SIGINT};
+static const int stop_signals[] = {SIGTERM, SIGINT, SIGUSR2};
 
 struct process {
     struct gateway gateway;
@@ -67,6 +67,9 @@ static char *describe(void *data)
 
 static void on_signal(uv_signal_t *handle, int number)
 {
+    struct process *p = container_of(handle->loop, struct process, loop);
+
+    p->gateway.is_restarting = number == SIGUSR2;
     log_info("stopping signal=%d", number);
     uv_stop(handle->loop);
 }

@@ -11,8 +11,9 @@ struct gateway {
     struct v3_client *client;
     const struct gateway_options *options;
     const struct gateway_login *login;
-    int state_fd; /* the state directory; no second process uses it */
-    void *data;   /* of gateway_main */
+    int state_fd;       /* the state directory; no second process uses it */
+    void *data;         /* of gateway_main */
+    bool is_restarting; /* it stops by SIGUSR2, and a successor is about to start */
 };
 
 struct gateway_program {
@@ -30,7 +31,7 @@ struct gateway_program {
     void (*metrics)(struct gateway *g, struct strbuf *out);
 };
 
-/* Runs until SIGTERM or SIGINT. Returns the exit code: 0, or 2 if it cannot start. */
+/* Runs until SIGTERM, SIGINT or SIGUSR2. Returns the exit code: 0, or 2 if it cannot start. */
 int gateway_main(const struct gateway_program *program, void *data, int argc, char **argv);
 
 /* Appends a metric without labels. It is a counter if its name ends with _total, else a gauge. */

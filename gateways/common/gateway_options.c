@@ -59,6 +59,7 @@ static void add_rows(struct gateway_options *o, const struct gateway_option *row
         LIST_ADD(o->settings, o->n) =
             (struct gateway_setting){.option = row, .value = xstrdup(row->fallback)};
     }
+    o->epilogue = row->help != NULL ? row->help : o->epilogue;
 }
 
 void gateway_options_init(
@@ -109,6 +110,9 @@ static void print_help(const struct gateway_options *o)
                  "Each option may also stand in the environment, as %s.\n"
                  "A flag wins over the variable, and the variable over the file.\n",
         variable);
+    if (o->epilogue != NULL) {
+        (void)printf("\n%s\n", o->epilogue);
+    }
 }
 
 static int unknown(const struct gateway_options *o, const char *name, struct err *reterr)
@@ -190,7 +194,7 @@ static int read_pair(struct gateway_options *o, struct ini *ini, int *lines, str
             ini->line, lines[i], ini->name);
     }
     lines[i] = ini->line;
-    if (ini_value(ini, &value, reterr) < 0) {
+    if (ini_value(ini, &value, reterr) < 0 || ini_check_comment(ini, value, '#', reterr) < 0) {
         return -EINVAL;
     }
     if (o->settings[i].origin == NULL) {

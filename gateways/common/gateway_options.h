@@ -7,7 +7,7 @@
 #include "buf.h"
 #include "err.h"
 
-/* A table of options ends with a row without a name. */
+/* A table of options ends with a row without a name. The help of that row, if any, ends --help. */
 struct gateway_option {
     const char *name, *hint, *fallback, *help;
 };
@@ -19,7 +19,7 @@ struct gateway_setting {
 };
 
 struct gateway_options {
-    const char *program;
+    const char *program, *epilogue;
     struct gateway_setting *settings; /* owned */
     size_t n;
 };

@@ -17,9 +17,11 @@ static const struct gateway_option options[] = {
     {"address", "ADDRESS", "", "where other hosts reach its services [an address of this host]"},
     {"catalog-domains", "NAMES", "consul", "domains for DNS: web.service.NAME"},
     {"datacenter", "NAME", "dc1", "as --consul-datacenter of the members"},
+    DNS_CATALOG_KEEP_SILENT_OPTION,
     {"check-any-host", "yes|no", "no",
         "checks may aim at any host; whoever registers can then read pages through this host"},
-    {0},
+    {.help = "SIGTERM takes the services of this host out of the catalog, and ends its sessions.\n"
+             "SIGUSR2 ends it for a restart: both stay if it is back within 8 seconds."},
 };
 
 struct consul_gateway {
@@ -29,18 +31,18 @@ struct consul_gateway {
     struct dns_catalog catalog;
 };
 
-static void on_key(void *data, struct bytes key, const struct mirror_entry *entry, int64_t lease)
+static void on_key(void *data, struct bytes key, const struct mirror_entry *entry)
 {
     struct consul_gateway *c = data;
 
-    if (entry != NULL && lease == 0 && c->catalog.feed.was_read) {
-        local_host_sweep(&c->api.host, key);
+    if (entry != NULL && c->catalog.feed.was_read) {
+        local_host_sweep(&c->api.host, c->catalog.feed.mirror, key);
     }
 }
 
 static int start_dns(struct consul_gateway *c, struct gateway *g, struct err *reterr)
 {
-    c->catalog.feed = (struct dns_feed){.on_key = on_key, .data = c};
+    c->catalog = (struct dns_catalog){.on_key = on_key, .data = c};
     if (dns_catalog_start(&c->catalog, g, c->dns, reterr) < 0) {
         return -EINVAL;
     }
@@ -61,10 +63,10 @@ static int start(struct gateway *g, struct err *reterr)
 
     c->dns = dns_server_new();
     c->api = (struct local_api){.gateway = g,
-        .http = v3_http_new(g->loop),
         .permits = json_object(),
         .writing = LIST_EMPTY_AT(c->api.writing),
-        .allows_any_host = rc == 1};
+        .host.allows_any_host = rc == 1};
+    upstreams_init(&c->api.upstreams, g);
     if (rc >= 0 && strstr(g->login->endpoints, "unix:/") != NULL) {
         (void)err_set(reterr, -EINVAL,
             "all users of this host would reach the unix socket: name http:// or https:// URLs");
@@ -85,10 +87,10 @@ static void stop(struct gateway *g)
 
     gateway_http_free(c->server);
     dns_server_close(c->dns);
-    dns_feed_stop(&c->catalog.feed);
+    dns_catalog_stop(&c->catalog);
     dns_server_free(c->dns);
-    local_host_stop(&c->api.host);
-    v3_http_free(c->api.http);
+    local_host_stop(&c->api.host, g->is_restarting);
+    upstreams_deinit(&c->api.upstreams);
     json_decref(c->api.permits);
 }
 
@@ -110,6 +112,7 @@ static void metrics(struct gateway *g, struct strbuf *out)
         n_critical += container_of(it, struct local_check, node)->status == CATALOG_CRITICAL;
     }
     dns_server_metrics(c->dns, out);
+    dns_catalog_metrics(&c->catalog, out);
     gateway_metric(out, "decree_consul_requests_total", "Requests over HTTP.", c->api.n_requests);
     gateway_metric(
         out, "decree_consul_passed_on_total", "Requests for a member.", c->api.n_passed_on);

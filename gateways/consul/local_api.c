@@ -1,5 +1,7 @@
 /* The part of /v1/agent that is about this host. A handler changes nothing before it has all its
  * permits, since it runs again after each permit. Members answer all other paths. */
+#include <strings.h>
+
 #include "ini_file.h"
 #include "local_call.h"
 #include "registration.h"
@@ -47,7 +49,7 @@ static void put_definition(struct local_call *c)
     const char *replaces = local_call_param(c, "replace-existing-checks");
     const struct registration_rules rules = {.is_own_host = local_host_is_own,
         .data = &c->api->host,
-        .allows_any_host = c->api->allows_any_host,
+        .allows_any_host = c->api->host.allows_any_host,
         .replaces_checks = replaces != NULL && ini_boolean(replaces) != 0};
     _cleanup_registry_ struct registry next = registry_copy(&c->api->host.registry);
     _cleanup_err_ struct err e = {0};
@@ -197,6 +199,61 @@ static void get_checks(struct local_call *c)
     }
 }
 
+/* The checks of the node count too. Raises *worst. */
+static json_t *describe_health(
+    const struct local_host *h, json_t *service, enum catalog_status *worst)
+{
+    enum catalog_status status = CATALOG_PASSING;
+    json_t *checks = json_array(), *definition;
+    const char *id;
+
+    json_object_foreach(h->registry.checks, id, definition)
+    {
+        const char *owner = v3_text(definition, "ServiceID");
+
+        if (owner[0] == '\0' || strcmp(owner, v3_text(service, "ID")) == 0) {
+            const struct local_check *check = local_checks_get(&h->checks, id);
+
+            status = MAX(status, check->status);
+            (void)json_array_append_new(checks, describe_check(h, check));
+        }
+    }
+    *worst = MAX(*worst, status);
+    return json_pack("{s:s, s:O, s:o}", "AggregatedStatus", catalog_status_name(status), "Service",
+        service, "Checks", checks);
+}
+
+/* Load balancers read only the status of the reply. */
+static void get_health(struct local_call *c)
+{
+    static const int statuses[] = {200, 429, 503};
+    bool is_by_id =
+        bytes_starts_with(bytes_str(c->path), BYTES_LITERAL(AGENT "health/service/id/"));
+    const char *format = local_call_param(c, "format"), *id;
+    enum catalog_status worst = CATALOG_PASSING;
+    json_auto_t *all = json_array();
+    json_t *service;
+
+    if (!may_read(c)) {
+        return;
+    }
+    json_object_foreach(c->api->host.registry.services, id, service)
+    {
+        if (is_by_id ? strcmp(id, c->id) == 0
+                     : strcasecmp(v3_text(service, "Service"), c->id) == 0) {
+            (void)json_array_append_new(all, describe_health(&c->api->host, service, &worst));
+        }
+    }
+    if (json_array_size(all) == 0) {
+        local_call_fail(c, 404, "%s %s not found", is_by_id ? "ServiceId" : "ServiceName", c->id);
+    } else if (format != NULL && strcmp(format, "text") == 0) {
+        local_call_fail(c, statuses[worst], "%s", catalog_status_name(worst));
+    } else {
+        local_call_reply_as(
+            c, statuses[worst], json_incref(is_by_id ? json_array_get(all, 0) : all));
+    }
+}
+
 /* The member's answer, with this host in its place. */
 static void on_self(struct upstream *u, const struct v3_http_result *result)
 {
@@ -239,6 +296,8 @@ static const struct route {
     {"GET", AGENT "service/", get_services},
     {"GET", AGENT "services", get_services},
     {"GET", AGENT "checks", get_checks},
+    {"GET", AGENT "health/service/id/", get_health},
+    {"GET", AGENT "health/service/name/", get_health},
     {"GET", AGENT "self", get_self},
 };
 

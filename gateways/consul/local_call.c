@@ -16,6 +16,7 @@ enum {
     PERMITS_MAX = 4 * REGISTRY_SERVICES_MAX,
     PERMIT_TIMEOUT_MS = 2000,
     ANSWER_MS = 15 * 1000, /* a write may wait for an election */
+    WAIT_DEFAULT_MS = 5 * 60 * 1000,
     WAIT_MAX_MS = 10 * 60 * 1000,
 };
 
@@ -99,9 +100,8 @@ void local_api_on_request(void *data, struct gateway_request *r)
     struct local_api *api = data;
     const char *path;
 
-    *c = (struct local_call){.api = api,
-        .request = r,
-        .upstream = {.gateway = api->gateway, .http = api->http, .caller = r}};
+    *c = (struct local_call){
+        .api = api, .request = r, .upstream = {.all = &api->upstreams, .caller = r}};
     list_init(&c->link);
     path = keep(c, bytes_make(r->target, strcspn(r->target, "?")));
     c->path = decode(c, path);
@@ -135,10 +135,15 @@ void local_call_fail(struct local_call *c, int status, const char *fmt, ...)
 
 void local_call_reply(struct local_call *c, json_t *value_consume)
 {
+    local_call_reply_as(c, 200, value_consume);
+}
+
+void local_call_reply_as(struct local_call *c, int status, json_t *value_consume)
+{
     _cleanup_free_ char *text =
         json_dumps(value_consume, raw_param(c, "pretty") != NULL ? JSON_INDENT(4) : JSON_COMPACT);
 
-    gateway_reply(c->request, 200, text != NULL ? "Content-Type: application/json\r\n" : "",
+    gateway_reply(c->request, status, text != NULL ? "Content-Type: application/json\r\n" : "",
         bytes_str(text != NULL ? text : ""));
     json_decref(value_consume);
     local_call_free(c);
@@ -191,7 +196,6 @@ void local_call_relay(struct upstream *u, const struct v3_http_result *result)
     local_call_free(container_of(u, struct local_call, upstream));
 }
 
-/* A member adds up to a sixteenth to the time of a blocking query. */
 static uint64_t wait_ms_of(struct local_call *c)
 {
     static const struct duration_rule rule = {.min_ms = 1, .max_ms = WAIT_MAX_MS};
@@ -199,9 +203,9 @@ static uint64_t wait_ms_of(struct local_call *c)
     uint64_t ms;
 
     if (wait == NULL || duration_parse(wait, &rule, &ms, NULL) < 0) {
-        ms = WAIT_MAX_MS;
+        ms = wait == NULL ? WAIT_DEFAULT_MS : WAIT_MAX_MS;
     }
-    return raw_param(c, "index") != NULL ? ms + ms / 16 : 0;
+    return raw_param(c, "index") != NULL ? ms : 0;
 }
 
 void local_call_pass_on(
@@ -211,7 +215,8 @@ void local_call_pass_on(
     c->upstream.method = c->request->method;
     c->upstream.target = c->request->target;
     c->upstream.body = c->request->body;
-    c->upstream.timeout_ms = ANSWER_MS + wait_ms_of(c);
+    c->upstream.timeout_ms = ANSWER_MS;
+    c->upstream.wait_ms = wait_ms_of(c);
     c->upstream.on_done = on_done;
     upstream_start(&c->upstream);
 }
@@ -223,10 +228,13 @@ static void on_permit(struct upstream *u, const struct v3_http_result *result)
     const json_t *old = json_object_getn(permits, c->permit, sizeof(struct digest));
     bool is_away = (result->error != NULL && !result->too_large) || result->status == 500 ||
         result->status == 503;
-    uint64_t now = uv_now(u->gateway->loop), granted = is_away ? v3_uint(old, "granted") : now;
+    uint64_t now = uv_now(c->api->gateway->loop), granted = is_away ? v3_uint(old, "granted") : now;
     bool may_prolong =
         old != NULL && now < v3_uint(old, "end") + PERMIT_IDLE_MS && now < granted + PERMIT_AGE_MS;
 
+    if (is_away && !may_prolong) {
+        local_host_doubt(&c->api->host);
+    }
     if (is_away ? !may_prolong : result->status != 200) {
         (void)json_object_deln(permits, c->permit, sizeof(struct digest));
         local_call_relay(u, result);

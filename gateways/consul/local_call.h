@@ -10,11 +10,10 @@
 struct local_api {
     const struct gateway *gateway;
     struct local_host host;
-    struct v3_http *http; /* owned */
-    json_t *permits;      /* owned; the times "granted" and "end" of each permit, by its digest */
-    struct list writing;  /* calls that wait for the store */
-    bool allows_any_host;
-    bool had_trouble; /* with the store, as last logged */
+    struct upstreams upstreams;
+    json_t *permits;     /* owned; the times "granted" and "end" of each permit, by its digest */
+    struct list writing; /* calls that wait for the store */
+    bool had_trouble;    /* with the store, as last logged */
     uint64_t n_requests, n_passed_on;
 };
 
@@ -44,6 +43,7 @@ _printf_(2, 3) bool local_call_may(struct local_call *c, const char *fmt, ...);
 
 _printf_(3, 4) void local_call_fail(struct local_call *c, int status, const char *fmt, ...);
 void local_call_reply(struct local_call *c, json_t *value_consume);
+void local_call_reply_as(struct local_call *c, int status, json_t *value_consume);
 /* Replies with 200 when the store has the owner's record, or turns out to be away. At once if owner
  * is NULL. */
 void local_call_reply_written(struct local_call *c, const char *owner);

@@ -35,7 +35,7 @@ static void set_health(struct local_check *c, enum catalog_status status, const 
         c->status = status;
         c->since_ms = uv_now(c->all->loop);
         saver_hurry(c->all->saver);
-        c->all->on_status(c->all->data, v3_text(c->definition, "ServiceID"));
+        c->all->owner.on_status(c->all->owner.data, v3_text(c->definition, "ServiceID"));
     }
 }
 
@@ -67,13 +67,23 @@ static void on_result(void *data, enum catalog_status status, const char *output
 {
     struct local_check *c = data;
     bool has_failed = status == CATALOG_CRITICAL;
+    int64_t warnings = v3_int(c->definition, "warnings");
 
     c->failures = has_failed ? c->failures + 1 : 0;
     c->successes = has_failed ? 0 : c->successes + 1;
-    if (c->failures + c->successes >=
-        v3_int(c->definition, has_failed ? "failures" : "successes")) {
+    if (has_failed ? c->failures >= v3_int(c->definition, "failures")
+                   : c->successes >= v3_int(c->definition, "successes")) {
         local_check_renew(c, status, output);
+    } else if (has_failed && warnings > 0 && c->failures >= warnings) {
+        local_check_renew(c, CATALOG_WARNING, output);
     }
+}
+
+static enum health_aim may_aim(void *data, const char *host)
+{
+    const struct local_check *c = data;
+
+    return c->all->owner.may_aim(c->all->owner.data, v3_text(c->definition, "ServiceID"), host);
 }
 
 /* ---- definitions ---- */
@@ -110,6 +120,9 @@ static void check_start(struct local_check *c, json_t *d, uint64_t valid_ms_max)
             .body = optional(d, "body"),
             .headers = c->headers,
             .server_name = optional(d, "server_name"),
+            .grpc_service = optional(d, "grpc_service"),
+            .grpc_uses_tls = v3_bool(d, "grpc_uses_tls"),
+            .may_aim = v3_bool(d, "follows_no_redirect") ? NULL : may_aim,
             .skips_verify = v3_bool(d, "skips_verify"),
             .shows_body = v3_bool(d, "shows_body"),
             .interval_ms = MAX(v3_uint(d, "interval_ms"), 1U),
@@ -132,6 +145,10 @@ static void check_add(struct local_checks *all, const char *id, json_t *definiti
         .output = xstrdup(status >= 0 ? v3_text(first, "Output") : ""),
         .status = status >= 0 ? (enum catalog_status)status : CATALOG_CRITICAL,
         .since_ms = uv_now(all->loop)};
+    /* As in Consul, the first result of a new check counts at once. */
+    c->successes = first == definition ? v3_int(definition, "successes") : 0;
+    c->failures =
+        first == definition || c->status == CATALOG_CRITICAL ? v3_int(definition, "failures") : 0;
     (void)uv_timer_init(all->loop, &c->ttl);
     c->ttl.data = c;
     hmap_insert(&all->by_id, &c->node, bytes_hash(bytes_str(id)));
@@ -206,8 +223,8 @@ static void encode(void *data, struct strbuf *out)
     strbuf_append_str(out, text);
 }
 
-void local_checks_init(struct local_checks *all, struct gateway *g,
-    void (*on_status)(void *data, const char *owner), void *data)
+void local_checks_init(
+    struct local_checks *all, struct gateway *g, const struct local_checks_owner *owner)
 {
     _cleanup_strbuf_ struct strbuf text = {0};
     json_t *saved;
@@ -218,8 +235,7 @@ void local_checks_init(struct local_checks *all, struct gateway *g,
         .http = v3_http_new(g->loop),
         .saver = saver_new(g->loop, g->state_fd, HEALTH_FILE, encode, all),
         .saved = saved != NULL ? saved : json_object(),
-        .on_status = on_status,
-        .data = data};
+        .owner = *owner};
 }
 
 void local_checks_deinit(struct local_checks *all)

@@ -21,18 +21,24 @@ struct local_check {
     const char **headers;       /* owned; point into the definition */
 };
 
+/* `owner` is as in registry.h. */
+struct local_checks_owner {
+    void (*on_status)(void *data, const char *owner);
+    enum health_aim (*may_aim)(void *data, const char *owner, const char *host);
+    void *data;
+};
+
 struct local_checks {
     uv_loop_t *loop;
     struct v3_http *http; /* owned */
     struct saver *saver;  /* owned */
     json_t *saved;        /* owned; of the last process, until the first definitions */
     struct hmap by_id;    /* owned */
-    void (*on_status)(void *data, const char *owner);
-    void *data;
+    struct local_checks_owner owner;
 };
 
-void local_checks_init(struct local_checks *all, struct gateway *g,
-    void (*on_status)(void *data, const char *owner), void *data);
+void local_checks_init(
+    struct local_checks *all, struct gateway *g, const struct local_checks_owner *owner);
 /* The loop must run once more. */
 void local_checks_deinit(struct local_checks *all);
 /* Starts and stops checks. A check that stays keeps its health. Does not call on_status. */

@@ -58,17 +58,38 @@ static void publish_all(struct local_host *h)
     }
 }
 
-void local_host_sweep(struct local_host *h, struct bytes key)
+static bool sweep_entry(void *data, const struct mirror_entry *e)
 {
-    _cleanup_free_ char *text = xstrndup((const char *)key.data, key.len);
+    struct local_host *h = data;
+    struct bytes key = mirror_key(e);
+    _cleanup_free_ char *text = NULL;
+    _cleanup_arena_ struct arena arena = {0};
+    struct catalog_instance x;
 
-    if (bytes_is(catalog_key_node(key), h->node.name) && strlen(text) == key.len &&
-        !catalog_writer_has(h->writer, text)) {
-        log_warn(
-            "removes an instance that is not registered here; if another host is named %s too, "
-            "give it another --node key=%s",
-            h->node.name, text);
+    if (!bytes_is(catalog_key_node(key), h->node.name)) {
+        return true;
+    }
+    text = xstrndup((const char *)key.data, key.len);
+    if (strlen(text) == key.len && !catalog_writer_has(h->writer, text) &&
+        (catalog_instance_decode(key, mirror_value(e), &arena, &x, NULL) < 0 ||
+            !(x.is_leased || x.has_left))) {
+        log_warn("removes an instance that is not registered here key=%s", text);
         catalog_writer_delete(h->writer, text);
+    }
+    return true;
+}
+
+void local_host_sweep(struct local_host *h, const struct mirror *catalog, struct bytes key)
+{
+    const struct mirror_entry *alive = mirror_get_exact(catalog, bytes_str(h->name.key));
+
+    if (alive == NULL || !bytes_is(mirror_value(alive), h->name.value)) {
+        return;
+    }
+    if (bytes_is(key, h->name.key)) {
+        mirror_walk_exact(catalog, BYTES_LITERAL(CATALOG_SERVICES), sweep_entry, h);
+    } else {
+        (void)sweep_entry(h, mirror_get_exact(catalog, key));
     }
 }
 
@@ -137,6 +158,11 @@ int local_host_change(struct local_host *h, const struct registry *next, struct 
     return 0;
 }
 
+void local_host_doubt(struct local_host *h)
+{
+    h->doubt_ms = uv_now(h->tick.loop);
+}
+
 static void on_tick(uv_timer_t *tick)
 {
     struct local_host *h = container_of(tick, struct local_host, tick);
@@ -145,6 +171,9 @@ static void on_tick(uv_timer_t *tick)
     json_t *definition;
     const char *id;
 
+    if (catalog_writer_is_cut_off(h->writer)) {
+        local_host_doubt(h);
+    }
     json_object_foreach(h->registry.checks, id, definition)
     {
         const struct local_check *c = local_checks_get(&h->checks, id);
@@ -152,7 +181,7 @@ static void on_tick(uv_timer_t *tick)
         uint64_t limit_ms = v3_uint(definition, "deregister_ms");
 
         if (limit_ms != 0 && owner[0] != '\0' && c->status == CATALOG_CRITICAL &&
-            uv_now(tick->loop) - c->since_ms > limit_ms) {
+            uv_now(tick->loop) - MAX(c->since_ms, h->doubt_ms) > limit_ms) {
             log_info("deregisters a service whose check stays critical service=%s", owner);
             registry_remove_service(&next, owner);
         }
@@ -182,6 +211,36 @@ bool local_host_is_own(const void *data, const char *host)
     return (is_short && address.data[0] == IN_LOOPBACKNET) || strcmp(host, "0.0.0.0") == 0 ||
         strcasecmp(host, "localhost") == 0 || strcasecmp(host, address_host_name()) == 0 ||
         strcasecmp(host, h->address) == 0;
+}
+
+static enum health_aim may_aim(void *data, const char *owner, const char *host)
+{
+    const struct local_host *h = data;
+
+    if (h->allows_any_host || local_host_is_own(h, host)) {
+        return HEALTH_AIM_OPEN;
+    }
+    return strcasecmp(host, v3_text(json_object_get(h->registry.services, owner), "Address")) == 0
+        ? HEALTH_AIM_BLIND
+        : HEALTH_AIM_NOT;
+}
+
+static int choose_address(struct local_host *h, const struct gateway *g, struct err *reterr)
+{
+    const char *given = gateway_option(g->options, "address");
+
+    h->address = given[0] != '\0' ? xstrdup(given) : own_address(v3_client_endpoint(g->client));
+    if (h->address == NULL) {
+        return err_set(reterr, -EADDRNOTAVAIL,
+            "this host has no address from which it reaches the store: bring its network up, or "
+            "name an address with --address");
+    }
+    if (given[0] == '\0' && strcmp(h->address, OWN_ADDRESS_LOOPBACK) == 0) {
+        log_warn(
+            "this host has no address that other hosts reach, so its node has " OWN_ADDRESS_LOOPBACK
+            "; restart when it has one, or name it with --address");
+    }
+    return 0;
 }
 
 static int load(struct local_host *h, struct err *reterr)
@@ -220,11 +279,12 @@ int local_host_start(struct local_host *h, struct gateway *g, catalog_writer_cb 
     void *data, struct err *reterr)
 {
     const char *name = gateway_option_node(g->options);
-    const char *address = gateway_option(g->options, "address");
-    _cleanup_free_ char *alive = xasprintf(CATALOG_ALIVE "%s", name);
     _cleanup_strbuf_ struct strbuf record = {0};
+    int rc = choose_address(h, g, reterr);
 
-    h->address = address[0] != '\0' ? xstrdup(address) : own_address(v3_client_endpoint(g->client));
+    if (rc < 0) {
+        return rc;
+    }
     h->id = id_of(name);
     h->node = (struct registry_node){name, h->address, h->id};
     h->state_fd = g->state_fd;
@@ -232,28 +292,32 @@ int local_host_start(struct local_host *h, struct gateway *g, catalog_writer_cb 
         return gateway_option_blame(
             g->options, catalog_name_is_valid(name) ? "address" : "node", reterr);
     }
-    if (load(h, reterr) < 0) {
+    if (load(h, reterr) < 0 || local_name_init(&h->name, &h->node, g->state_fd, reterr) < 0) {
         return gateway_option_blame(g->options, "state-dir", reterr);
     }
     h->writer = catalog_writer_new(g->loop, g->client, on_reply, data);
-    local_checks_init(&h->checks, g, publish, h);
+    catalog_writer_guard(h->writer, local_name_guard(&h->name));
+    local_checks_init(&h->checks, g, &(struct local_checks_owner){publish, may_aim, h});
     local_checks_define(&h->checks, h->registry.checks);
     publish_all(h);
-    catalog_writer_put(h->writer, alive, h->address, true);
+    catalog_writer_put(h->writer, h->name.key, h->name.value, true);
     (void)uv_timer_init(g->loop, &h->tick);
     (void)uv_timer_start(&h->tick, on_tick, TICK_MS, TICK_MS);
     return 0;
 }
 
-void local_host_stop(struct local_host *h)
+void local_host_stop(struct local_host *h, bool is_restarting)
 {
     if (h->writer != NULL) {
         uv_close((uv_handle_t *)&h->tick, NULL);
         local_checks_deinit(&h->checks);
-        catalog_writer_leave(h->writer);
+        if (!is_restarting) {
+            catalog_writer_leave(h->writer);
+        }
         catalog_writer_free(h->writer);
     }
     registry_deinit(&h->registry);
+    local_name_deinit(&h->name);
     free(h->address);
     free(h->id);
 }

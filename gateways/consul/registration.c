@@ -44,7 +44,7 @@ static json_t *read_headers(struct fields f)
     return lines;
 }
 
-/* The fields of an HTTP or TCP check. */
+/* The fields of an HTTP, TCP or gRPC check. */
 static json_t *read_probe(
     struct fields f, const char *url, const json_t *service, const struct registration_rules *rules)
 {
@@ -53,28 +53,50 @@ static json_t *read_probe(
     const char *server_name = fields_text(f, "TLSServerName", NULL);
     json_int_t timeout_ms = fields_duration_ms(f, "Timeout");
     json_int_t interval_ms = fields_duration_ms(f, "Interval");
+    int failures = fields_number(f, "FailuresBeforeCritical");
+    int warnings = fields_number(f, "FailuresBeforeWarning");
     bool is_own = host != NULL && (rules->allows_any_host || rules->is_own_host(rules->data, host));
 
     if (interval_ms == 0) {
-        (void)fields_fail(f, 400, "Invalid check: Interval must be > 0 for HTTP or TCP checks");
+        (void)fields_fail(
+            f, 400, "Invalid check: Interval must be > 0 for HTTP, TCP or gRPC checks");
     } else if (host == NULL) {
-        (void)fields_fail(f, 400, "Invalid check: HTTP needs a URL, and TCP needs HOST:PORT");
+        (void)fields_fail(
+            f, 400, "Invalid check: HTTP needs a URL, and TCP and GRPC need HOST:PORT");
     } else if (!is_token(method) || (server_name != NULL && !is_token(server_name))) {
         (void)fields_fail(f, 400, "Invalid check: Method and TLSServerName must be single words");
+    } else if (warnings > failures) {
+        (void)fields_fail(f, 400,
+            "Invalid check: FailuresBeforeWarning can't be higher than FailuresBeforeCritical");
     } else if (!is_own && strcasecmp(host, v3_text(service, "Address")) != 0) {
         (void)fields_fail(f, 400,
             "Invalid check: %s is neither this host nor the address of the service; start "
             "decree-consul with --check-any-host yes to allow it",
             host);
     }
-    return json_pack("{s:s, s:s, s:s*, s:s*, s:o, s:b, s:b, s:I, s:I, s:i, s:i}", "url", url,
-        "method", method, "body", fields_text(f, "Body", NULL), "server_name", server_name,
+    return json_pack("{s:s, s:s, s:s*, s:s*, s:o, s:b, s:b, s:I, s:I, s:i, s:i, s:i, s:b}", "url",
+        url, "method", method, "body", fields_text(f, "Body", NULL), "server_name", server_name,
         "headers", read_headers(f), "skips_verify",
         fields_get(f, "TLSSkipVerify", JSON_TRUE) != NULL, "shows_body", is_own, "interval_ms",
         MAX(interval_ms, INTERVAL_MIN_MS), "timeout_ms",
         timeout_ms != 0 ? timeout_ms : TIMEOUT_DEFAULT_MS, "successes",
-        fields_number(f, "SuccessBeforePassing"), "failures",
-        fields_number(f, "FailuresBeforeCritical"));
+        fields_number(f, "SuccessBeforePassing"), "failures", failures, "warnings", warnings,
+        "follows_no_redirect", fields_get(f, "DisableRedirects", JSON_TRUE) != NULL);
+}
+
+/* Of "HOST:PORT" or ":PORT", with or without "/SERVICE". */
+static char *tcp_url_of(const char *target)
+{
+    return xasprintf(
+        "tcp://%s%.*s", target[0] == ':' ? "localhost" : "", (int)strcspn(target, "/"), target);
+}
+
+static json_t *read_grpc(struct fields f, const char *target)
+{
+    const char *slash = strchr(target, '/');
+
+    return json_pack("{s:s, s:b}", "grpc_service", slash != NULL ? slash + 1 : "", "grpc_uses_tls",
+        fields_get(f, "GRPCUseTLS", JSON_TRUE) != NULL);
 }
 
 /* id and name are defaults. service is NULL for a check of the node. */
@@ -82,31 +104,33 @@ static void add_check(struct registry *r, struct fields f, const char *id, const
     const json_t *service, const struct registration_rules *rules)
 {
     static const char *const left_out[] = {"Args", "Script", "ScriptArgs", "DockerContainerID",
-        "GRPC", "H2PING", "UDP", "OSService", "AliasNode", "AliasService", "TCPUseTLS",
-        "FailuresBeforeWarning", NULL};
+        "H2PING", "UDP", "OSService", "AliasNode", "AliasService", "TCPUseTLS", NULL};
     const char *http = fields_text(f, "HTTP", NULL), *tcp = fields_text(f, "TCP", NULL);
-    const char *status = fields_text(f, "Status", "critical");
-    const char *type = http != NULL ? "http" : tcp != NULL ? "tcp" : "ttl";
+    const char *grpc = fields_text(f, "GRPC", NULL), *status = fields_text(f, "Status", "critical");
+    const char *type = http != NULL ? "http" : tcp != NULL ? "tcp" : grpc != NULL ? "grpc" : "ttl";
     json_int_t ttl_ms = fields_duration_ms(f, "TTL");
     json_int_t deregister_ms = fields_duration_ms(f, "DeregisterCriticalServiceAfter");
     _cleanup_free_ char *tcp_url =
-        tcp != NULL ? xasprintf("tcp://%s%s", tcp[0] == ':' ? "localhost" : "", tcp) : NULL;
+        tcp != NULL || grpc != NULL ? tcp_url_of(tcp != NULL ? tcp : grpc) : NULL;
     json_t *check = json_pack("{s:s, s:s, s:s, s:s, s:s, s:I, s:I}", "Name",
         fields_text(f, "Name", name), "Notes", fields_text(f, "Notes", ""), "ServiceID",
         v3_text(service, "ID"), "Type", type, "Status", status, "ttl_ms", ttl_ms, "deregister_ms",
         deregister_ms != 0 ? MAX(deregister_ms, DEREGISTER_MIN_MS) : 0);
 
     id = fields_text(f, "CheckID", id);
-    fields_refuse(f, left_out, "use a plain HTTP, TCP or TTL check");
+    fields_refuse(f, left_out, "use a plain HTTP, TCP, gRPC or TTL check");
     if (catalog_status_parse(status) < 0) {
         (void)fields_fail(f, 400, "Status for checks must 'passing', 'warning', 'critical'");
     } else if (strcmp(id, "serfHealth") == 0) {
         (void)fields_fail(f, 400, "Invalid check: the id serfHealth is reserved");
-    } else if ((http != NULL) + (tcp != NULL) + (ttl_ms != 0) != 1) {
-        (void)fields_fail(f, 400, "Invalid check: it needs exactly one of TTL, HTTP and TCP");
+    } else if ((http != NULL) + (tcp != NULL) + (grpc != NULL) + (ttl_ms != 0) != 1) {
+        (void)fields_fail(f, 400, "Invalid check: it needs exactly one of TTL, HTTP, TCP and GRPC");
     } else if (ttl_ms == 0) {
         (void)json_object_update_new(
             check, read_probe(f, http != NULL ? http : tcp_url, service, rules));
+    }
+    if (grpc != NULL) {
+        (void)json_object_update_new(check, read_grpc(f, grpc));
     }
     (void)json_object_set_new(r->checks, id, check);
     if (json_object_size(r->checks) > REGISTRY_CHECKS_MAX) {
@@ -161,6 +185,28 @@ static json_t *read_weights(struct fields service)
         f.object != NULL ? fields_number(f, "Warning") : 1);
 }
 
+static void add_addresses(json_t *service, struct fields f)
+{
+    json_t *given = fields_get(f, "TaggedAddresses", JSON_OBJECT), *value;
+    json_auto_t *all = json_object();
+    const char *tag;
+
+    json_object_foreach(given, tag, value)
+    {
+        const struct fields one = {value, f.error};
+
+        if (!json_is_object(value)) {
+            (void)fields_fail(f, 400, "Invalid TaggedAddresses: each needs Address and Port");
+        }
+        (void)json_object_set_new(all, tag,
+            json_pack("{s:s, s:i}", "Address", fields_text(one, "Address", ""), "Port",
+                fields_number(one, "Port")));
+    }
+    if (json_object_size(all) > 0) {
+        (void)json_object_set(service, "TaggedAddresses", all);
+    }
+}
+
 static void add_service_checks(struct registry *r, struct fields f, const json_t *service,
     const struct registration_rules *rules)
 {
@@ -205,6 +251,7 @@ int registration_add_service(struct registry *r, struct bytes body,
         "Tags", fields_texts(f, "Tags", JSON_ARRAY), "Meta", fields_texts(f, "Meta", JSON_OBJECT),
         "Port", fields_number(f, "Port"), "Address", address, "Weights", read_weights(f),
         "EnableTagOverride", fields_get(f, "EnableTagOverride", JSON_TRUE) != NULL);
+    add_addresses(service, f);
     (void)json_object_set_new(r->services, id, service);
     if (json_object_size(r->services) > REGISTRY_SERVICES_MAX) {
         return fields_fail(

@@ -105,6 +105,7 @@ static int encode_service(
     const json_t *weights = json_object_get(service, "Weights");
     _cleanup_free_ const char **tags = NULL;
     _cleanup_free_ struct catalog_pair *meta = NULL;
+    _cleanup_free_ struct catalog_address *addresses = NULL;
     const char *key;
     json_t *value;
 
@@ -115,6 +116,12 @@ static int encode_service(
     {
         LIST_ADD(meta, x.n_meta) = (struct catalog_pair){key, json_string_value(value)};
     }
+    json_object_foreach(json_object_get(service, "TaggedAddresses"), key, value)
+    {
+        LIST_ADD(addresses, x.n_addresses) = (struct catalog_address){
+            key, v3_text(value, "Address"), (uint16_t)v3_int(value, "Port")};
+    }
+    x.addresses = addresses;
     x.service = v3_text(service, "Service");
     x.address = v3_text(service, "Address");
     x.port = (uint16_t)v3_int(service, "Port");

@@ -8,6 +8,7 @@ static const struct gateway_option options[] = {
     {"listen", "ADDRESSES", "127.0.0.1:8053", "HOST:PORT for UDP and TCP, several with commas"},
     {"catalog-domains", "NAMES", "", "domains for the catalog: web.service.NAME"},
     {"datacenter", "NAME", "dc1", "optional label of such names: web.service.dc1.NAME"},
+    DNS_CATALOG_KEEP_SILENT_OPTION,
     {"domains", "NAMES", "", "domains for the records of SkyDNS below --prefix"},
     {"prefix", "PREFIX", "/skydns", "web.site.internal has the key PREFIX/internal/site/web"},
     {0},
@@ -42,7 +43,7 @@ static void stop(struct gateway *g)
 
     dns_server_close(n->server);
     skydns_stop(&n->skydns);
-    dns_feed_stop(&n->catalog.feed);
+    dns_catalog_stop(&n->catalog);
     dns_server_free(n->server);
 }
 
@@ -59,6 +60,7 @@ static void metrics(struct gateway *g, struct strbuf *out)
     const struct skydns_records *r = &n->skydns.records;
 
     dns_server_metrics(n->server, out);
+    dns_catalog_metrics(&n->catalog, out);
     gateway_metric(out, "decree_dns_records", "Intact records of SkyDNS.", r->n - r->n_broken);
     gateway_metric(out, "decree_dns_broken_records", "Records that are ignored.", r->n_broken);
 }

@@ -1,75 +1,16 @@
-/* A question decodes only the keys that it needs from the mirror; the server keeps the reply. All
- * TTLs are 0, since health changes at any time. */
+/* A question reads decoded records (dns_index.h); the server keeps the reply. All TTLs are 0, since
+ * health changes at any time. */
 #include "dns_catalog.h"
 
-#include <errno.h>
 #include <strings.h>
 
-#include "catalog.h"
-
+#define SERVER_LABEL "ns"
 enum { SRV_PRIORITY = 1 };
 
 struct lookup {
     const struct dns_catalog *catalog;
     struct dns_answer *answer;
-    struct catalog_view view;
-    const char *node; /* that a walk looks for */
 };
-
-static void lookup_deinit(struct lookup *l)
-{
-    catalog_view_deinit(&l->view);
-}
-
-/* ---- reading the mirror ---- */
-
-static bool take(void *data, const struct mirror_entry *e)
-{
-    struct lookup *l = data;
-
-    (void)catalog_view_add(
-        &l->view, mirror_key(e), mirror_value(e), (struct catalog_revisions){0}, NULL);
-    return true;
-}
-
-static void take_key(struct lookup *l, const char *prefix, const char *node)
-{
-    _cleanup_free_ char *key = xasprintf("%s%s", prefix, node);
-    const struct mirror_entry *e = mirror_get_exact(l->catalog->feed.mirror, bytes_str(key));
-
-    if (e != NULL) {
-        (void)take(l, e);
-    }
-}
-
-static void read_service(struct lookup *l, const char *service)
-{
-    _cleanup_free_ char *prefix = catalog_service_prefix(service);
-
-    mirror_walk_exact(l->catalog->feed.mirror, bytes_str(prefix), take, l);
-    for (size_t i = 0; i < l->view.n_instances; i++) {
-        const char *node = l->view.instances[i].node;
-
-        if (i == 0 || strcmp(node, l->view.instances[i - 1].node) != 0) {
-            take_key(l, CATALOG_NODES, node);
-            take_key(l, CATALOG_ALIVE, node);
-        }
-    }
-    catalog_view_finish(&l->view);
-}
-
-/* A host without a record of its own is known by its instances. */
-static bool take_if_of_node(void *data, const struct mirror_entry *e)
-{
-    struct lookup *l = data;
-    struct bytes node = catalog_key_node(mirror_key(e));
-
-    if (node.len == strlen(l->node) &&
-        strncasecmp((const char *)node.data, l->node, node.len) == 0) {
-        (void)take(l, e);
-    }
-    return l->view.n_nodes == 0;
-}
 
 /* ---- records ---- */
 
@@ -141,18 +82,28 @@ static void add_srv(struct lookup *l, const struct catalog_instance *x)
 
 /* ---- the kinds of names; each function returns whether the name exists ---- */
 
+/* Is `name` at or above `longer`? Such a name exists: NXDOMAIN would deny all below (RFC 8020). */
+static bool is_end_of(const char *longer, const char *name)
+{
+    size_t skipped = strlen(longer) - MIN(strlen(name), strlen(longer));
+
+    return strcasecmp(longer + skipped, name) == 0 && (skipped == 0 || longer[skipped - 1] == '.');
+}
+
 static bool find_instances(struct lookup *l, const char *service, const char *tag)
 {
     const struct catalog_instance *first = NULL;
-    bool has_address = false;
+    bool has_address = false, exists = false;
+    size_t n;
+    const struct catalog_instance *all = dns_index_instances(&l->catalog->index, service, &n);
 
-    if (catalog_name_is_valid(service)) {
-        read_service(l, service);
-    }
-    for (size_t i = 0; i < l->view.n_instances; i++) {
-        const struct catalog_instance *x = &l->view.instances[i];
+    for (size_t i = 0; i < n; i++) {
+        const struct catalog_instance *x = &all[i];
 
-        if (x->health != CATALOG_CRITICAL && (tag == NULL || catalog_instance_has_tag(x, tag))) {
+        for (size_t t = 0; tag != NULL && t < x->n_tags; t++) {
+            exists = exists || is_end_of(x->tags[t], tag);
+        }
+        if (tag == NULL || catalog_instance_has_tag(x, tag)) {
             first = first != NULL ? first : x;
             has_address |= add_address(l->answer, catalog_instance_address(x));
             if (l->answer->type == LDNS_RR_TYPE_SRV) {
@@ -163,7 +114,7 @@ static bool find_instances(struct lookup *l, const char *service, const char *ta
     if (first != NULL && !has_address) { /* a CNAME may not stand beside other records */
         add_alias(l->answer, catalog_instance_address(first));
     }
-    return first != NULL;
+    return first != NULL || exists;
 }
 
 static bool find_service(struct lookup *l, char *text)
@@ -180,15 +131,50 @@ static bool find_service(struct lookup *l, char *text)
     return find_instances(l, last, text);
 }
 
+/* A host without a record of its own is known by its first leased instance. */
 static bool find_node(struct lookup *l, const char *name)
 {
-    l->node = name;
-    mirror_walk_exact(l->catalog->feed.mirror, BYTES_LITERAL(CATALOG_KEYS), take_if_of_node, l);
-    catalog_view_finish(&l->view);
-    if (l->view.n_nodes > 0 && !add_address(l->answer, l->view.nodes[0].address)) {
-        add_alias(l->answer, l->view.nodes[0].address);
+    const struct dns_index_record *best = NULL;
+    bool exists = false;
+
+    for (const struct dns_index_record *r = NULL;
+         (r = dns_index_next(&l->catalog->index, r)) != NULL;) {
+        if (r->host != NULL && is_end_of(r->host, name)) {
+            exists = true;
+            if (strlen(r->host) == strlen(name) &&
+                (best == NULL || bytes_cmp(r->key, best->key) < 0)) {
+                best = r; /* the keys of nodes sort before the keys of instances */
+            }
+        }
     }
-    return l->view.n_nodes > 0;
+    if (best != NULL && !add_address(l->answer, best->host_address)) {
+        add_alias(l->answer, best->host_address);
+    }
+    return exists;
+}
+
+static void add_server(struct lookup *l)
+{
+    struct dns_answer *a = l->answer;
+    struct dns_name name;
+    size_t n;
+    const struct dns_address *own = dns_server_addresses(l->catalog->feed.server, &n);
+    bool is_top = bytes_eq(a->name, a->domain);
+
+    if ((is_top && a->type != LDNS_RR_TYPE_NS) ||
+        !dns_name_join(BYTES_LITERAL(SERVER_LABEL), a->domain, &name)) {
+        return;
+    }
+    if (is_top) {
+        dns_answer_add(
+            a, DNS_ANSWER, (struct dns_record){a->name, a->type, .target = dns_name_bytes(&name)});
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (is_top || a->type == dns_address_type(&own[i])) {
+            dns_answer_add(a, is_top ? DNS_ADDITIONAL : DNS_ANSWER,
+                dns_address_record(dns_name_bytes(&name), 0, &own[i]));
+        }
+    }
 }
 
 static bool find_address(struct dns_answer *a, const char *hex)
@@ -207,7 +193,6 @@ static bool find_address(struct dns_answer *a, const char *hex)
     return true;
 }
 
-/* The names above all instances exist too: NXDOMAIN would deny the names below (RFC 8020). */
 static bool find(struct lookup *l)
 {
     struct dns_answer *a = l->answer;
@@ -215,7 +200,11 @@ static bool find(struct lookup *l)
     size_t n = dns_name_labels(bytes_make(a->name.data, a->name.len - a->domain.len + 1), labels);
     _cleanup_strbuf_ struct strbuf first = {0};
 
-    n -= n > 0 && bytes_eq(labels[n - 1], datacenter_of(l->catalog));
+    if (n == 0 || (n == 1 && bytes_is(labels[0], SERVER_LABEL))) {
+        add_server(l);
+        return true;
+    }
+    n -= bytes_eq(labels[n - 1], datacenter_of(l->catalog));
     if (n == 0) {
         return true;
     }
@@ -238,7 +227,7 @@ static bool find(struct lookup *l)
 
 void dns_catalog_answer(void *data, struct dns_answer *a)
 {
-    _cleanup_(lookup_deinit) struct lookup l = {.catalog = data, .answer = a};
+    struct lookup l = {.catalog = data, .answer = a};
     int64_t revision = dns_feed_revision(&l.catalog->feed);
 
     if (revision == 0) {
@@ -246,70 +235,45 @@ void dns_catalog_answer(void *data, struct dns_answer *a)
         return;
     }
     a->rcode = find(&l) ? LDNS_RCODE_NOERROR : LDNS_RCODE_NXDOMAIN;
-    dns_answer_finish(a, &(struct dns_soa){.server = "ns", .serial = (uint32_t)revision});
+    dns_answer_finish(a, &(struct dns_soa){.server = SERVER_LABEL, .serial = (uint32_t)revision});
 }
 
 /* ---- PTR ---- */
 
-static bool is_reverse_of(struct bytes name, const char *text)
+/* The length is 0 unless the name is the usual reverse name of an address. */
+static struct dns_address address_of_reverse(struct bytes name)
 {
-    struct dns_address address = dns_address_parse(text);
-    bool is_short = address.len == sizeof(struct in_addr);
-    _cleanup_strbuf_ struct strbuf labels = {0};
-    struct dns_name reverse;
+    struct bytes labels[DNS_LABELS_MAX];
+    size_t n = dns_name_labels(name, labels);
+    bool is_short = n == 4 + 2 && bytes_is(labels[4], "in-addr");
+    _cleanup_strbuf_ struct strbuf text = {0};
 
-    for (size_t i = address.len; i-- > 0;) {
-        if (is_short) {
-            strbuf_printf(&labels, "%d.", address.data[i]);
-        } else {
-            strbuf_printf(&labels, "%x.%x.", address.data[i] % 16U, address.data[i] / 16U);
-        }
+    if (!(is_short || (n == 32 + 2 && bytes_is(labels[32], "ip6"))) ||
+        !bytes_is(labels[n - 1], "arpa")) {
+        return (struct dns_address){0};
     }
-    strbuf_append_str(&labels, is_short ? "in-addr.arpa" : "ip6.arpa");
-    return address.len > 0 && dns_name_parse(strbuf_bytes(&labels), &reverse) &&
-        bytes_eq(dns_name_bytes(&reverse), name);
+    for (size_t i = n - 2; i-- > 0;) {
+        strbuf_append_bytes(&text, labels[i]);
+        strbuf_append_str(&text, i == 0 ? "" : is_short ? "." : i % 4 == 0 ? ":" : "");
+    }
+    return dns_address_parse(strlen(strbuf_cstr(&text)) == text.len ? strbuf_cstr(&text) : "");
 }
 
-/* Gets all names outside of the server's domains. */
-static void answer_reverse(void *data, struct dns_answer *a)
+void dns_catalog_answer_reverse(void *data, struct dns_answer *a)
 {
-    _cleanup_(lookup_deinit) struct lookup l = {.catalog = data, .answer = a};
+    struct lookup l = {.catalog = data, .answer = a};
+    struct dns_address wanted = address_of_reverse(a->name);
+    const struct dns_index_record *r = NULL;
     struct dns_name target;
 
     a->domain = dns_name_bytes(&l.catalog->first_domain);
-    if (a->type == LDNS_RR_TYPE_PTR) {
-        mirror_walk_exact(l.catalog->feed.mirror, BYTES_LITERAL(CATALOG_NODES), take, &l);
-    }
-    for (size_t i = 0; i < l.view.n_nodes; i++) {
-        if (is_reverse_of(a->name, l.view.nodes[i].address) &&
-            make_name(&l, l.view.nodes[i].name, "node", &target)) {
+    while (a->type == LDNS_RR_TYPE_PTR && wanted.len > 0 &&
+        (r = dns_index_next(&l.catalog->index, r)) != NULL) {
+        if (memcmp(&r->node_address, &wanted, 1U + wanted.len) == 0 &&
+            make_name(&l, r->host, "node", &target)) {
             dns_answer_add(a, DNS_ANSWER,
                 (struct dns_record){a->name, a->type, .target = dns_name_bytes(&target)});
         }
     }
     a->rcode = a->sections[DNS_ANSWER].n > 0 ? LDNS_RCODE_NOERROR : LDNS_RCODE_REFUSED;
-}
-
-int dns_catalog_start(
-    struct dns_catalog *c, struct gateway *g, struct dns_server *server, struct err *reterr)
-{
-    const struct gateway_options *o = g->options;
-    _cleanup_str_list_ struct str_list domains =
-        str_list_split(gateway_option(o, "catalog-domains"));
-    const char *datacenter = gateway_option(o, "datacenter");
-
-    if (strchr(datacenter, '.') != NULL || !dns_name_parse(bytes_str(datacenter), &c->datacenter)) {
-        (void)err_set(reterr, -EINVAL, "\"%s\" is no single word, as dc1", datacenter);
-        return gateway_option_blame(o, "datacenter", reterr);
-    }
-    if (dns_server_add_option(server, o, "catalog-domains", dns_catalog_answer, c, reterr) < 0) {
-        return -EINVAL;
-    }
-    if (domains.n > 0) {
-        (void)dns_name_parse(bytes_str(domains.items[0]), &c->first_domain);
-        dns_server_add(server, DNS_ROOT, answer_reverse, c);
-        c->feed.server = server;
-        dns_feed_start(&c->feed, g, CATALOG_KEYS, "catalog");
-    }
-    return 0;
 }

@@ -66,6 +66,9 @@ static void hand_over(struct dns_feed *f)
     }
     json_decref(f->changed);
     f->changed = json_object();
+    if (f->on_settled != NULL) {
+        f->on_settled(f->data);
+    }
     dns_server_forget(f->server);
 }
 

@@ -6,11 +6,12 @@
 #include "dns_server.h"
 #include "mirror.h"
 
-/* Embedded by the source, which sets the first three members. */
+/* Embedded by the source, which sets the first four members. */
 struct dns_feed {
     struct dns_server *server; /* forgets its replies after each change */
     /* A key may have changed; entry is NULL if it is gone. May be NULL. */
     void (*on_key)(void *data, struct bytes key, const struct mirror_entry *entry, int64_t lease);
+    void (*on_settled)(void *data); /* after the keys of a change; may be NULL */
     void *data;
 
     struct mirror *mirror; /* owned */

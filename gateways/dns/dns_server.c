@@ -3,7 +3,9 @@
 #include "dns_server.h"
 
 #include <errno.h>
+#include <netdb.h>
 
+#include "address.h"
 #include "clock.h"
 #include "dns_udp.h"
 #include "dns_wire.h"
@@ -20,15 +22,10 @@ enum {
 static const char *const rcode_names[] = {"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP",
     "REFUSED", [DNS_RCODE_BADVERS] = "BADVERS"};
 
-struct domain {
-    struct dns_name name;
-    dns_source source;
-    void *data;
-};
-
 struct dns_server {
-    struct domain *domains; /* owned */
-    size_t n_domains;
+    struct dns_domains domains;
+    struct dns_address addresses[GATEWAY_SOCKETS_MAX];
+    size_t n_addresses;
     struct dns_udp *udp[GATEWAY_SOCKETS_MAX]; /* owned */
     size_t n_udp;
     struct gateway_streams *tcp; /* owned */
@@ -40,27 +37,12 @@ struct dns_server {
 
 /* ---- domains ---- */
 
-static const struct domain *domain_of(const struct dns_server *s, struct bytes name)
-{
-    const struct domain *best = NULL;
-
-    for (size_t i = 0; i < s->n_domains; i++) {
-        const struct domain *d = &s->domains[i];
-
-        if (dns_name_is_within(name, dns_name_bytes(&d->name)) &&
-            (best == NULL || d->name.len > best->name.len)) {
-            best = d;
-        }
-    }
-    return best;
-}
-
 void dns_server_add(struct dns_server *s, struct bytes domain, dns_source source, void *data)
 {
-    struct domain d = {.name.len = domain.len, .source = source, .data = data};
+    struct dns_domain d = {.name.len = domain.len, .source = source, .data = data};
 
     memcpy(d.name.data, domain.data, domain.len);
-    LIST_ADD(s->domains, s->n_domains) = d;
+    LIST_ADD(s->domains.at, s->domains.n) = d;
 }
 
 int dns_server_add_option(struct dns_server *s, const struct gateway_options *o, const char *option,
@@ -69,14 +51,14 @@ int dns_server_add_option(struct dns_server *s, const struct gateway_options *o,
     _cleanup_str_list_ struct str_list texts = str_list_split(gateway_option(o, option));
 
     for (size_t i = 0; i < texts.n; i++) {
-        const struct domain *known;
+        const struct dns_domain *known;
         struct dns_name name;
 
         if (!dns_name_parse(bytes_str(texts.items[i]), &name)) {
             (void)err_set(reterr, -EINVAL, "\"%s\" is no domain, as site.internal", texts.items[i]);
             return gateway_option_blame(o, option, reterr);
         }
-        known = domain_of(s, dns_name_bytes(&name));
+        known = dns_domains_find(&s->domains, dns_name_bytes(&name));
         if (known != NULL && known->name.len == name.len) {
             (void)err_set(reterr, -EINVAL, "name the domain %s only once", texts.items[i]);
             return gateway_option_blame(o, option, reterr);
@@ -100,14 +82,12 @@ static struct dns_reply *compute(struct dns_server *s, const struct dns_question
 {
     _cleanup_(dns_answer_deinit) struct dns_answer a = {
         .name = dns_name_bytes(&q->name), .type = q->type};
-    const struct domain *d = domain_of(s, a.name);
 
-    if (d == NULL || q->class != LDNS_RR_CLASS_IN || q->type == LDNS_RR_TYPE_AXFR ||
+    if (q->class != LDNS_RR_CLASS_IN || q->type == LDNS_RR_TYPE_AXFR ||
         q->type == LDNS_RR_TYPE_IXFR) {
         a.rcode = LDNS_RCODE_REFUSED;
     } else {
-        a.domain = dns_name_bytes(&d->name);
-        d->source(d->data, &a);
+        dns_domains_answer(&s->domains, &a);
     }
     s->n_computed++;
     return dns_reply_new(q, &a);
@@ -129,7 +109,7 @@ static const struct dns_reply *reply_to(struct dns_server *s, const struct dns_q
         dns_server_forget(s);
     }
     r = compute(s, q);
-    s->kept_bytes += sizeof(*r) + r->len + r->key_len;
+    s->kept_bytes += sizeof(*r) + r->len + r->key_len + r->n_pool * r->pool_item_bytes;
     hmap_insert(&s->kept, &r->node, hash);
     return r;
 }
@@ -200,6 +180,28 @@ static size_t on_tcp_input(void *data, struct gateway_stream *stream, struct byt
     return TCP_LENGTH_BYTES + len;
 }
 
+static void note_address(struct dns_server *s, int fd)
+{
+    struct sockaddr_storage own;
+    socklen_t len = sizeof(own);
+    char text[NI_MAXHOST] = "";
+    _cleanup_free_ char *usual = NULL;
+
+    if (getsockname(fd, (struct sockaddr *)&own, &len) == 0) {
+        (void)getnameinfo(
+            (struct sockaddr *)&own, len, text, sizeof(text), NULL, 0, NI_NUMERICHOST);
+    }
+    usual = address_is_any(&(struct address){.host = text}) ? address_of_host() : xstrdup(text);
+    s->addresses[s->n_addresses] = dns_address_parse(usual != NULL ? usual : "");
+    s->n_addresses += s->addresses[s->n_addresses].len > 0;
+}
+
+const struct dns_address *dns_server_addresses(const struct dns_server *s, size_t *ret_n)
+{
+    *ret_n = s->n_addresses;
+    return s->addresses;
+}
+
 int dns_server_listen(
     struct dns_server *s, struct gateway *g, const char *option, struct err *reterr)
 {
@@ -216,6 +218,7 @@ int dns_server_listen(
     s->tcp = gateway_streams_new(g->loop, &sockets, &protocol);
     rc = gateway_sockets_open(g->options, option, SOCK_DGRAM, &sockets, reterr);
     for (; s->n_udp < sockets.n; s->n_udp++) {
+        note_address(s, sockets.fds[s->n_udp]);
         s->udp[s->n_udp] = dns_udp_new(g->loop, sockets.fds[s->n_udp], on_datagram, s);
     }
     return rc;
@@ -242,7 +245,7 @@ struct dns_server *dns_server_free(struct dns_server *s)
     if (s != NULL) {
         dns_server_forget(s);
         hmap_deinit(&s->kept);
-        free(s->domains);
+        free(s->domains.at);
         free(s);
     }
     return NULL;

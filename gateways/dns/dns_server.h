@@ -3,13 +3,10 @@
 #ifndef DECREE_DNS_SERVER_H
 #define DECREE_DNS_SERVER_H
 
-#include "dns_answer.h"
+#include "dns_domains.h"
 #include "gateway.h"
 
 struct dns_server;
-
-/* Sets the rcode and the records. They may depend only on the question, until dns_server_forget. */
-typedef void (*dns_source)(void *data, struct dns_answer *a);
 
 struct dns_server *dns_server_new(void);
 /* Closes the sockets, so that the sources may go. The loop must run once more. */
@@ -23,6 +20,9 @@ int dns_server_add_option(struct dns_server *s, const struct gateway_options *o,
     dns_source source, void *data, struct err *reterr);
 int dns_server_listen(
     struct dns_server *s, struct gateway *g, const char *option, struct err *reterr);
+
+/* The addresses at which it listens. A wildcard counts as the address of this host. */
+const struct dns_address *dns_server_addresses(const struct dns_server *s, size_t *ret_n);
 
 /* Appends the reply to an untrusted message, or nothing. */
 void dns_server_reply(struct dns_server *s, struct bytes message, bool is_tcp, struct strbuf *out);

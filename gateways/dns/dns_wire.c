@@ -247,14 +247,27 @@ struct dns_reply *dns_reply_new(const struct dns_question *q, const struct dns_a
 {
     struct bytes key = dns_question_key(q);
     struct dns_reply head = {.rcode = a->rcode, .key_len = key.len}, *r;
+    _cleanup_strbuf_ struct strbuf pool = {0};
     struct writer w = {.buffer = ldns_buffer_new(PLAIN_UDP_BYTES), .reply = &head};
 
     ldns_rbtree_init(&w.names, compare_names);
     write_message(&w, q, a);
     head.len = ldns_buffer_position(w.buffer);
     decree_assert(head.addresses_at + head.n_addresses * head.address_bytes <= head.len);
-    r = xmalloc(sizeof(*r) + head.len + key.len);
+    for (size_t i = 0; head.n_addresses > 1 && i < a->sections[DNS_ANSWER].n; i++) {
+        const struct dns_record *record = &a->sections[DNS_ANSWER].at[i];
+
+        if (record->type == q->type) {
+            strbuf_append_bytes(&pool, record->data);
+            head.pool_item_bytes = record->data.len;
+            head.n_pool++;
+        }
+    }
+    r = xmalloc(sizeof(*r) + head.len + key.len + pool.len);
     *r = head;
+    if (pool.len > 0) {
+        memcpy(r->data + r->len + key.len, pool.data, pool.len);
+    }
     memcpy(r->data, ldns_buffer_begin(w.buffer), r->len);
     memcpy(r->data + r->len, key.data, key.len);
     ldns_traverse_postorder(&w.names, free_name, NULL);
@@ -272,11 +285,9 @@ void dns_reply_append(
     to[2] |= (uint8_t)(query->header[2] & (LDNS_OPCODE_MASK | LDNS_RD_MASK));
     to[3] |= (uint8_t)(query->header[3] & LDNS_CD_MASK);
     memcpy(to + LDNS_HEADER_SIZE, query->spelling, query->question.name.len);
-    if (r->n_addresses > 1) {
-        size_t all = r->n_addresses * r->address_bytes;
-        size_t skipped = chance % r->n_addresses * r->address_bytes;
-
-        memcpy(to + r->addresses_at, r->data + r->addresses_at + skipped, all - skipped);
-        memcpy(to + r->addresses_at + all - skipped, r->data + r->addresses_at, skipped);
+    for (size_t i = 0; r->n_pool > 0 && i < r->n_addresses; i++) { /* an address ends its record */
+        memcpy(to + r->addresses_at + (i + 1) * r->address_bytes - r->pool_item_bytes,
+            r->data + r->len + r->key_len + (chance + i) % r->n_pool * r->pool_item_bytes,
+            r->pool_item_bytes);
     }
 }

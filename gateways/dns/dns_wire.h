@@ -31,9 +31,10 @@ struct dns_reply {
     size_t len;
     /* The addresses of the answer section are records of equal size in a row. */
     size_t addresses_at, address_bytes, n_addresses;
+    size_t n_pool, pool_item_bytes; /* all addresses of the answer, also those that do not fit */
     unsigned rcode;
     size_t key_len;
-    uint8_t data[]; /* the message, then dns_question_key */
+    uint8_t data[]; /* the message, then dns_question_key, then the pool */
 };
 
 static inline struct bytes dns_question_key(const struct dns_question *q)
@@ -46,7 +47,7 @@ bool dns_query_read(struct bytes message, bool is_tcp, struct dns_query *ret);
 /* Has as much of the answer as fits. The caller frees it. */
 struct dns_reply *dns_reply_new(const struct dns_question *q, const struct dns_answer *a);
 /* Appends the reply with the id, the flags and the capitals of the query. `chance` chooses the
- * first address. */
+ * first address, and so the addresses of a truncated reply. */
 void dns_reply_append(
     const struct dns_reply *r, const struct dns_query *query, uint32_t chance, struct strbuf *out);
 

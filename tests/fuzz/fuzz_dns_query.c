@@ -38,8 +38,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     _cleanup_(skydns_records_deinit) struct skydns_records records = {0};
     struct mirror *mirror = mirror_new(on_changed, NULL);
-    struct dns_catalog catalog = {.feed.mirror = mirror};
     struct dns_server *server = dns_server_new();
+    struct dns_catalog catalog = {.feed = {.server = server, .mirror = mirror}};
     struct bytes rest = bytes_make(data, size), line;
     char scope[] = "_decree/catalog", *scopes[] = {scope};
 
@@ -51,17 +51,22 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
         if (bytes_starts_with(key, BYTES_LITERAL(CATALOG_KEYS))) {
             mirror_push(mirror, 0, false, key, line, 1);
+            dns_index_put(&catalog.index, key, &line);
         } else {
             (void)skydns_records_put(&records, key, line, NULL);
         }
     }
     (void)mirror_settle(mirror, 0);
+    (void)dns_index_settle(&catalog.index, 1);
     (void)dns_name_parse(BYTES_LITERAL("dc1"), &catalog.datacenter);
     dns_server_add(server, BYTES_LITERAL("\1s\0"), answer, &records);
     dns_server_add(server, BYTES_LITERAL("\1k\0"), dns_catalog_answer, &catalog);
+    dns_server_add(server, DNS_ROOT, dns_catalog_answer_reverse, &catalog);
+    (void)dns_name_parse(BYTES_LITERAL("k"), &catalog.first_domain);
     ask(server, rest, false);
     ask(server, rest, true);
     dns_server_free(server);
+    dns_index_deinit(&catalog.index);
     mirror_free(mirror);
     return 0;
 }
