@@ -11,7 +11,7 @@
 enum {
     RUNNING_MAX = 4,
     KEYS_MAX = 100 * 1000, /* computed names come and go; then all proofs are dropped */
-    RACES_MAX = 3,         /* a new key may reach its single read before its list */
+    SILENT_FAILURES = 3,   /* Consul may lack a connection for a moment */
 };
 
 struct absence {
@@ -24,6 +24,7 @@ struct absence {
     uint64_t due_ms;
     unsigned failures;
     bool is_told; /* as a failure */
+    bool was_seen;
 };
 
 static struct absence *find(const struct consul *c, struct bytes key)
@@ -38,7 +39,13 @@ static struct absence *find(const struct consul *c, struct bytes key)
 
 static void release_askers(struct absence *a)
 {
-    a->c->absences.has_news |= a->askers.n > 0;
+    struct mirror *m = a->c->mirror;
+    const struct mirror_region *region = m != NULL ? mirror_region_of(m, bytes_str(a->key)) : NULL;
+
+    if (region != NULL && a->askers.n > 0) {
+        m->changed(m->data, region->group, bytes_str(a->key));
+        a->c->absences.has_news = true;
+    }
     str_list_deinit(&a->askers);
     a->askers = (struct str_list){0};
 }
@@ -104,17 +111,17 @@ bool consul_is_asked_by(const struct mirror *m, const char *asker)
 
 /* ---- the reads ---- */
 
-static void prove(struct absence *a)
+/* A new permission wakes no waiting list. A query after a failure does not wait. */
+static void list_again(struct absence *a)
 {
-    struct mirror *m = a->c->mirror;
-    const struct mirror_region *region = mirror_region_of(m, bytes_str(a->key));
+    for (size_t i = 0; i < a->c->n_queries; i++) {
+        struct query *q = a->c->queries[i];
 
-    list_del(&a->link);
-    release_askers(a);
-    if (region != NULL) {
-        m->changed(m->data, region->group, bytes_str(a->key));
+        if (bytes_starts_with(bytes_str(a->key), bytes_str(q->prefix))) {
+            consul_abort(q);
+            q->failures++;
+        }
     }
-    consul_tell_success(a->c);
 }
 
 /* Consul redirects a name such as a//b, which no key has. */
@@ -127,10 +134,17 @@ static void on_answer(void *data, const struct v3_http_result *r)
     a->request = NULL;
     c->absences.n_running--;
     if (r->error == NULL && (r->status == 404 || r->status == 301 || r->status == 400)) {
-        prove(a);
+        list_del(&a->link);
+        release_askers(a);
+        consul_tell_success(c);
+    } else if (r->status == 200 && !a->was_seen) {
+        a->was_seen = true;
+        a->due_ms = uv_now(c->timer.loop) + SYNC_BACKOFF_MAX_MS;
+        list_again(a);
     } else {
         a->due_ms = uv_now(c->timer.loop) + backoff_ms(&again, ++a->failures);
-        a->is_told = a->is_told || r->status == 401 || r->status == 403 || a->failures > RACES_MAX;
+        a->is_told =
+            a->is_told || r->status == 401 || r->status == 403 || a->failures > SILENT_FAILURES;
         if (a->is_told) {
             consul_tell_failure(c, a->key, r);
         }
@@ -153,6 +167,7 @@ static void ask(struct absence *a)
 uint64_t consul_absences_step(struct consul *c, uint64_t now_ms)
 {
     uint64_t next_ms = UINT64_MAX;
+    bool has_forgotten = false;
 
     list_for_each_safe (it, &c->absences.open) {
         struct absence *a = list_entry(it, struct absence, link);
@@ -160,16 +175,20 @@ uint64_t consul_absences_step(struct consul *c, uint64_t now_ms)
         if (a->request != NULL) {
             continue;
         }
-        if (a->due_ms > now_ms) {
-            next_ms = MIN(next_ms, a->due_ms);
-        } else if (a->askers.n == 0) {
+        if (mirror_get_exact(c->mirror, bytes_str(a->key)) != NULL ||
+            (a->due_ms <= now_ms && a->askers.n == 0)) {
             forget(a);
-            consul_tell_success(c);
+            has_forgotten = true;
+        } else if (a->due_ms > now_ms) {
+            next_ms = MIN(next_ms, a->due_ms);
         } else if (c->absences.n_running < RUNNING_MAX) {
             ask(a);
         }
     }
-    return next_ms;
+    if (has_forgotten) {
+        consul_tell_success(c);
+    }
+    return has_forgotten ? now_ms : next_ms; /* the next step tells the askers */
 }
 
 void consul_absences_note(struct consul *c, struct bytes key)

@@ -401,10 +401,10 @@ struct consul *consul_free(struct consul *c)
         for (size_t i = 0; i < c->n_queries; i++) {
             consul_free_query(c->queries[i]);
         }
-        consul_absences_clear(c);
         if (c->mirror != NULL) {
-            c->mirror->consul = NULL;
+            TAKE_PTR(c->mirror)->consul = NULL;
         }
+        consul_absences_clear(c);
         free(c->queries);
         free(c->groups);
         json_decref(c->facts);

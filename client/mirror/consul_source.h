@@ -56,9 +56,10 @@ const char *consul_fact(const struct consul *c, const char *name);
 bool consul_fills_mirror(const struct mirror *m);
 /* The mirror lacks this key. A list of Consul hides keys that the token may not read, so only a
  * read of the key itself proves that it is absent. Returns false until then; a denial goes to
- * on_contact. With the proof, the mirror tells that the key has changed. */
+ * on_contact. */
 bool consul_proves_absence(const struct mirror *m, struct bytes key, const char *asker);
-/* Does this asker wait for such a proof? on_settled follows when that ends. */
+/* Does this asker wait for such a proof? When that ends, the mirror tells that the key has
+ * changed, and on_settled follows. */
 bool consul_is_asked_by(const struct mirror *m, const char *asker);
 
 /* For messages. */
