@@ -40,6 +40,28 @@ class OnMember(unittest.TestCase):
             {"service": service, "checks": [{"id": "c", "status": status}], **fields}))
 
 
+class Indexes(OnMember):
+    def test_an_unchanged_result_keeps_its_index_across_compactions(self):
+        self.api.put("kv/quiet/a", "1")
+        self.announce("quiet", "n")
+        for path in ("kv/quiet/?recurse", "kv/quiet/?keys", "kv/absent?", "health/service/quiet?", "catalog/services?",
+                     "session/list?"):
+            index = self.api.get(path).index
+            for _ in range(3):
+                revision = self.v3.put("/other", "")["header"]["revision"]
+                self.assertEqual(self.api.get(f"{path}&index={index}&wait=100ms").index, index, path)
+                self.v3.call("/v3/kv/compaction", {"revision": revision, "physical": True})
+
+    def test_a_deletion_between_two_quiet_waits_is_news(self):
+        for key in "ab":
+            self.api.put(f"kv/news/{key}", "1")
+        index = self.api.get("kv/news/?recurse").index
+        self.assertEqual(self.api.get(f"kv/news/?recurse&index={index}&wait=10ms").index, index)
+        self.remove("/news/b")
+        reply = self.api.get(f"kv/news/?recurse&index={index}")
+        self.assertEqual((len(reply.json), reply.index > index), (1, True))
+
+
 class Keys(OnMember):
     def test_v3_writes_act_like_plain_writes_of_consul(self):
         session = self.api.session()

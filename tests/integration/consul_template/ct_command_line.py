@@ -53,6 +53,15 @@ class CommandLine(unittest.TestCase):
             h.put(f"/{key}", key)
             self.assertEqual((end_of(h), h.read("out/seen")), (0, key))
 
+    def test_the_null_signal_leaves_the_program_alone(self):
+        h = self.host
+        h.template('{{key "app/v"}}\n')
+        h.start("-exec", h.script("program", PROGRAM), "-exec-reload-signal=SIGNULL", "-exec-kill-signal=SIGTERM")
+        wait_events(h, "start:one")
+        h.wait_applied(h.put("/app/v", "two"), 30)
+        h.agent.send_signal(signal.SIGUSR1)
+        wait_events(h, "start:one usr1")
+
     def test_a_misplaced_token_is_not_shown(self):
         for words in ["-consul-token=", "s3cret"], ["-consul-token s3cret"]:
             code, _, said = self.host.run(*words)

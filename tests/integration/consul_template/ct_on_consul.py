@@ -1,6 +1,8 @@
 """The agent on a real Consul, as consul-template and as confd."""
 
 import glob
+import http.client
+import json
 import os
 import shutil
 import subprocess
@@ -145,6 +147,53 @@ class OnConsul(unittest.TestCase):
         h.hup()
         h.wait_file("12")
         self.assertNotIn(token, h.log())
+
+    def test_a_denied_key_gets_no_default(self):
+        consul, h = self.begin(primary_datacenter="dc1", acl={
+            "enabled": True, "default_policy": "deny", "tokens": {"master": Consul.TOKEN}})
+        put_together(consul, {"app/which": "login", "app/login": "required"})
+        rules = 'key_prefix "app/" { policy = "read" }\n'
+        policy = consul.call("acl/policy", {"Name": "p", "Rules": rules + 'key "app/login" { policy = "deny" }'})
+        h.source += ["-consul-token", consul.call("acl/token", {"Policies": [{"Name": "p"}]})["SecretID"]]
+        h.template('{{keyOrDefault (print "app/" (key "app/which")) "off"}}')
+        h.template('{{keyOrDefault "app/absent" "default"}}', "other")
+        code, _, said = h.run("-once")
+        self.assertEqual((code, "/app/login: status 403" in said, h.read("out/app")), (14, True, None), said)
+        h.start()
+        h.wait_file("default", "other")
+        consul.put("/app/which", "absent")
+        h.wait_file("off")
+        consul.put("/app/which", "login")
+        consul.put("/app/absent", "here")
+        h.wait_file("here", "other")
+        self.assertEqual(h.read("out/app"), "off")
+        consul.call(f"acl/policy/{policy['ID']}", {"Name": "p", "Rules": rules})
+        h.wait_file("required")
+
+    def test_an_instance_with_unusual_texts_is_rendered(self):
+        consul, h = self.begin()
+        consul.call("catalog/register", {
+            "Node": "rack 1/a", "Address": "127.0.0.1",
+            "Service": {"Service": "web", "ID": "web#[1]", "Meta": {"note": "a\nb"}},
+            "Check": {"Name": "two\nlines", "ServiceID": "web#[1]", "Status": "passing"}})
+        h.template('{{range service "web"}}{{.Node}} {{.ID}} {{.ServiceMeta.note}}{{end}}')
+        self.assertEqual((h.run("-once")[0], h.read("out/app")), (0, "rack 1/a web#[1] a\nb"))
+
+    def test_queries_take_turns_on_the_connections_that_consul_allows(self):
+        consul, h = self.begin(limits={"http_max_conns_per_client": 8})
+        for i in range(20):
+            consul.register(f"s{i}", "n", 1)
+        h.template('{{range loop 20}}{{range service (print "s" .)}}{{.Port}}{{end}}{{end}}')
+        own = http.client.HTTPConnection("127.0.0.1", consul.port, 30, ("127.0.0.2", 0))  # has a limit of its own
+        self.addCleanup(own.close)
+        h.start()
+        h.wait_file(20 * "1", limit_s=30)
+        h.wait_log("take turns")
+        for i in range(20):
+            own.request("PUT", "/v1/catalog/register", json.dumps(
+                {"Node": "n", "Address": "127.0.0.1", "Service": {"Service": f"s{i}", "Port": 2}}))
+            self.assertEqual(own.getresponse().read().strip(), b"true")
+        h.wait_file(20 * "2", limit_s=50)
 
     def test_confd_has_the_backend(self):
         consul, h = self.begin()

@@ -1,6 +1,8 @@
 """decree announce, announcements in service files, decree catalog, and their names in DNS."""
 
+import itertools
 import json
+import os
 import pathlib
 import signal
 import subprocess
@@ -58,6 +60,34 @@ class Command(unittest.TestCase):
         self.assertEqual(end_process(process), 0)
         self.assertEqual(instances(self.member.url, "web"), [])
 
+    def test_an_instance_that_flaps_stays_out_and_returns_when_it_is_steady(self):
+        class Flapping(Backend.Handler):
+            def do_GET(self):
+                self.server.status = next(statuses)
+                super().do_GET()
+
+        statuses = itertools.chain(10 * [200], 3 * [500, 200], itertools.repeat(200))
+        backend = self.enterContext(Backend())
+        backend.RequestHandlerClass = Flapping
+        self.announce("flaps", "--port", backend.port, "--check=/health", "--interval=100ms")
+        until(LIMIT_S, "the reason", lambda: any("flaps" in x["reason"] for x in instances(self.member.url, "flaps")), 0.2)
+        self.dns.await_answer("flaps.service.d", ["127.0.0.1"])
+        self.assertLessEqual(int(key_of(self.member, "flaps")["version"]), 5)
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root for a network namespace")
+    def test_a_host_without_an_address_says_so_and_takes_the_address_that_comes(self):
+        def addresses():
+            return [x["address"] for x in instances(self.member.url, "late")]
+
+        with tempfile.NamedTemporaryFile() as log, running(
+                "unshare", "--net", program("decree"), "announce", "late", "--port=1", "--node=n",
+                "--endpoints", f"unix://{self.member.data_dir}/agent.sock", stderr=log) as process:
+            until(LIMIT_S, "loopback", lambda: addresses() == ["127.0.0.1"], 0.1)
+            self.assertIn("no address that other hosts reach", pathlib.Path(log.name).read_text("utf-8"))
+            subprocess.run(["nsenter", f"--target={process.pid}", "--net", "ip", "-batch", "-"], text=True, check=True,
+                           input="link add e0 up type veth peer name e1\naddress add 10.9.9.9/24 dev e0\n")
+            until(LIMIT_S, "the new address", lambda: addresses() == ["10.9.9.9"], 0.1)
+
     def test_an_instance_returns_after_its_lease_was_lost(self):
         self.announce("lost", "--port=1")
         lease = until(LIMIT_S, "the instance", lambda: key_of(self.member, "lost"))["lease"]
@@ -70,7 +100,7 @@ class Command(unittest.TestCase):
         second = self.announce("twice", "--port=1")
         until(LIMIT_S, "the takeover", lambda: key_of(self.member, "twice")["lease"] != lease, 0.1)
         self.assertEqual(end_process(second), 0)
-        until(30, "its return, before all keys are put again", lambda: key_of(self.member, "twice"), 0.2)
+        until(30, "its return, before all keys are put again", lambda: instances(self.member.url, "twice"), 0.2)
 
     def test_a_failing_check_and_an_absent_store_are_told(self):
         port = free_ports(1)[0]

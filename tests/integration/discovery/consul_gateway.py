@@ -5,12 +5,13 @@ import glob
 import http.client
 import os
 import random
+import signal
 import socket
 import threading
 import unittest
 import unittest.mock
 
-from cluster import Cluster, b64, decree, until
+from cluster import Cluster, b64, decree, end_process, until
 from gateway_process import LIMIT_S, Backend, ConsulGateway, listens, request
 
 REGISTER = "agent/service/register"
@@ -88,6 +89,60 @@ class Limits(unittest.TestCase):
             self.assertIn("answers under way", first[1][:200])
             self.assertEqual(next(replies).result()[0], 200)
             self.assertEqual(g.call("GET", "kv/a")[0], 200)
+
+    def test_writes_share_a_connection_and_are_never_sent_twice(self):
+        seen = []
+
+        class Member(Backend.Handler):
+            protocol_version = "HTTP/1.1"
+
+            def do_PUT(self):
+                seen.append((self.path, self.client_address))
+                self.close_connection = self.path.endswith("lost")
+                self.wfile.write(b"" if self.close_connection else b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+
+        with Backend() as member:
+            member.RequestHandlerClass = Member
+            g = ConsulGateway(f"http://127.0.0.1:{member.port},http://localhost:{member.port}")
+            self.addCleanup(g.__exit__)
+            g.start(healthy=False)
+            until(LIMIT_S, "it listens", lambda: listens(g.port))
+            self.assertEqual([g.call("PUT", "kv/" + key)[0] for key in (*"abcdefgh", "lost")], 8 * [200] + [500])
+            self.assertEqual([path for path, _ in seen].count("/v1/kv/lost"), 1)
+            self.assertLess(len({address for _, address in seen}), 6)
+
+
+class Restarts(Lab):
+    def test_a_restart_by_sigusr2_keeps_services_and_sessions(self):
+        g = self.g
+        g.put(REGISTER, {"Name": "kept"})
+        session = g.put("session/create")["ID"]
+        before = g.get("health/service/kept?passing")
+        self.assertEqual(end_process(g.process, signal.SIGUSR2), 0)
+        self.assertEqual(decree("catalog", "kept", endpoints=self.member.url).returncode, 0)
+        g.start()
+        g.put(REGISTER, {"Name": "later"})
+        self.assertEqual((g.get("health/service/kept?passing"), len(g.get(f"session/info/{session}"))), (before, 1))
+
+    def test_a_second_gateway_of_the_same_name_waits(self):
+        def ids():
+            return [x["Service"]["ID"] for x in self.g.get("health/service/twin?passing")]
+
+        first = self.enterContext(ConsulGateway(self.member.url, "--node=twin"))
+        first.put(REGISTER, {"Name": "twin", "ID": "first"})
+        second = ConsulGateway(self.member.url, "--node=twin")
+        self.addCleanup(second.__exit__)
+        for _ in range(2):
+            second.start(healthy=False)
+            until(LIMIT_S, "it waits", lambda: "another decree-consul has the name twin" in second.health(), 0.1)
+            second.put(REGISTER, {"Name": "twin", "ID": "second"})
+            second.stop()
+            self.assertEqual(ids(), ["first"])
+        second.start(healthy=False)
+        first.kill9()
+        with self.member.client() as client:
+            client.call("/v3/lease/revoke", {"ID": client.range("_decree/catalog/alive/twin")["kvs"][0]["lease"]})
+        until(LIMIT_S, "the takeover", lambda: ids() == ["second"] and second.health() == "ok\n", 0.1)
 
 
 class Registration(Lab):

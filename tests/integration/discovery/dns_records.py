@@ -187,6 +187,7 @@ class Answers(unittest.TestCase):
                               ("\ufeff# a\r\nDomains = a..b\r\n", ':2: "a..b" is no domain'),
                               ("domains = a\nlisten = 53", ':2: "53" is not HOST:PORT'),
                               (f"domains = a\nlisten = 127.0.0.1:{self.address[1]}", "in use"),
+                              ("domains = a\nprefix = /dns# ours", ":2: the value of 'prefix' seems to end in a comment"),
                               ("", "name a domain")):
             conf.write_text(text, "utf-8")
             done = subprocess.run(

@@ -15,6 +15,7 @@ from cluster import end_process, environment, free_ports, program, until
 
 sys.path.append("/usr/lib/python3/dist-packages")  # dnspython, also for another Python than Debian's
 import dns.query
+import dns.reversename
 
 LIMIT_S = 60
 DOMAIN = "site.internal"
