@@ -74,8 +74,10 @@ class Example(unittest.TestCase):
             host.run("systemctl start nginx")
             self.await_backends(*backends)
         self.join(app4, "--agent --group app")
-        app3.run("systemctl stop decreed-agent nginx")
+        self.await_backends(*backends, app4)
+        app3.run("systemctl stop nginx")
         self.await_backends(self.member, app2, app4)
+        app3.run("systemctl stop decreed-agent")
         return self.member, app2, app4
 
     def test_no_request_fails(self):
