@@ -44,7 +44,8 @@ class Example(unittest.TestCase):
         for host in self.others[:2]:
             self.join(host, "--agent --group app")
         front.run("decree apply /root/site --yes --strict")
-        self.token = re.search(r"[-0-9a-f]{36}", front.run("decree consul-token add consul").stdout)[0]
+        self.token = re.search(r"[-0-9a-f]{36}", front.run(
+            "decree program add client /root/client --write /locks/,_decree/catalog/; decree consul-token add client").stdout)[0]
         self.consul("PUT", "agent/service/register", """-d '{"Name": "local"}'""")
 
     def join(self, host, words):
