@@ -18,8 +18,8 @@ decree_library(tree SOURCES text/tree.c text/tree_pack.c text/tree_yaml.c text/y
     LIBS decree_base PRIVATE_LIBS PkgConfig::YAML)
 
 decree_library(catalog
-    SOURCES keys/catalog_instance.c keys/catalog_memory.c keys/catalog_memory_saved.c
-        keys/catalog_record.c keys/catalog_rules.c keys/catalog_view.c
+    SOURCES keys/catalog_decode.c keys/catalog_instance.c keys/catalog_memory.c
+        keys/catalog_memory_saved.c keys/catalog_record.c keys/catalog_rules.c keys/catalog_view.c
     LIBS decree_base PRIVATE_LIBS PkgConfig::JANSSON)
 
 # The messages, generated from our .proto files. The generated code gets no warnings.
