@@ -7,35 +7,43 @@ decree_library(trial
     LIBS decree_base)
 # Reads services and templates. Also for the `decree` command.
 decree_library(services
-    SOURCES files/claims.c files/config_trust.c
+    SOURCES files/claims.c files/config_trust.c files/set_names.c
         config/confd_tree.c config/config_conflicts.c config/config_templates.c config/given_up.c
         config/host_facts.c config/service.c config/service_ini.c config/service_ini_names.c config/service_ini_site.c
+        config/config_plain.c config/service_ini_files.c
         config/service_scopes.c config/services_config.c config/toml.c
     LIBS decree_announce decree_hooks decree_templates decree_trial)
+# Renders a service from a mirror. Also for `decree site render`.
+decree_library(render
+    SOURCES rollout/inputs.c rollout/rollout_change.c rollout/service_inputs.c
+        render/lookups.c render/machine_facts.c render/members.c render/minimums.c render/readset.c
+        render/recall.c render/service_render.c render/settings.c render/view.c render/view_layers.c
+    LIBS decree_consul_mirror decree_fleet decree_services
+    PRIVATE_LIBS decree_cert decree_tree resolv)
 # The agent knows the store only through the v3 protocol: nothing of store/ is linked here.
 decree_library(agent
     SOURCES
         files/drift.c files/state_dir.c
-        rollout/consent.c rollout/inputs.c rollout/rollout.c rollout/rollout_change.c
+        rollout/consent.c rollout/rollout.c
         rollout/rollout_host.c rollout/rollout_news.c rollout/rollout_past.c rollout/rollout_rules.c
-        rollout/rollout_txn.c rollout/rollout_verdicts.c rollout/rollout_wait.c rollout/service_inputs.c
+        rollout/rollout_txn.c rollout/rollout_verdicts.c rollout/rollout_wait.c
         cycle/attempt.c cycle/cycle.c cycle/cycle_status.c cycle/cycle_values.c cycle/finding.c
         cycle/recheck.c cycle/turn.c
-        render/local_values.c render/lookups.c render/marks.c render/mask.c render/minimums.c
-        render/preview.c render/readset.c render/service_render.c render/settings.c render/view.c
+        render/local_values.c render/marks.c render/mask.c
+        render/preview.c
         site/host_site.c site/site_proposal.c site/site_read.c
         source/feed.c source/origins.c source/rights.c source/site_follower.c source/source.c
         source/store_link.c source/witness.c
         change/change.c change/change_tests.c change/check_run.c change/file_job.c change/file_origin.c
         change/instance_check.c change/kept_values.c change/renderer.c change/runner.c
         change/service_command.c change/service_facts.c change/service_set.c change/shrink_guard.c
-        change/sieve.c
+        change/instance_sieve.c change/reloads.c change/sieve.c
         report/host_status.c report/pace.c report/reporter.c
         plan/bystanders.c plan/canary.c plan/canary_link.c plan/plan_files.c plan/plan_service.c
         plan/planner.c plan/proposal.c plan/why.c
         agent_life.c readiness.c signals.c
-    LIBS decree_consul_mirror decree_fleet decree_notify decree_services
-    PRIVATE_LIBS decree_cert resolv)
+    LIBS decree_notify decree_render
+    PRIVATE_LIBS decree_cert)
 
 decree_unit_test(agent_mirror LIBS decree_agent)
 decree_unit_test(bundles LIBS decree_agent)

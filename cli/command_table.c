@@ -2,16 +2,17 @@
 #include "cmd_catalog_allow.h"
 #include "cmd_consul_token.h"
 #include "cmd_group.h"
+#include "cmd_site.h"
 #include "commands.h"
 
-const struct command *const commands[] = {&cmd_apply, &cmd_site_log, &cmd_site_diff,
-    &cmd_site_revert, &cmd_site_export, &cmd_put, &cmd_get, &cmd_del, &cmd_watch, &cmd_txn,
-    &cmd_log, &cmd_edit, &cmd_diff, &cmd_revert, &cmd_export, &cmd_import, &cmd_secret_add,
-    &cmd_secret_remove, &cmd_secret_list, &cmd_plan_put, &cmd_plan_del, &cmd_plan_import,
-    &cmd_plan_txn, &cmd_lease_grant, &cmd_lease_revoke, &cmd_lease_keep_alive,
-    &cmd_lease_timetolive, &cmd_lease_list, &cmd_lock, &cmd_locks, &cmd_elect, &cmd_observe,
-    &cmd_once, &cmd_jobs, &cmd_announce, &cmd_catalog_allow, &cmd_catalog, &cmd_member_list,
-    &cmd_member_add, &cmd_member_remove, &cmd_member_update, &cmd_member_promote,
+const struct command *const commands[] = {&cmd_apply, &cmd_site_init, &cmd_site_check,
+    &cmd_site_render, &cmd_site_log, &cmd_site_diff, &cmd_site_revert, &cmd_site_export, &cmd_put,
+    &cmd_get, &cmd_del, &cmd_watch, &cmd_txn, &cmd_log, &cmd_edit, &cmd_diff, &cmd_revert,
+    &cmd_export, &cmd_import, &cmd_secret_add, &cmd_secret_remove, &cmd_secret_list, &cmd_plan_put,
+    &cmd_plan_del, &cmd_plan_import, &cmd_plan_txn, &cmd_lease_grant, &cmd_lease_revoke,
+    &cmd_lease_keep_alive, &cmd_lease_timetolive, &cmd_lease_list, &cmd_lock, &cmd_locks,
+    &cmd_elect, &cmd_observe, &cmd_once, &cmd_jobs, &cmd_announce, &cmd_catalog_allow, &cmd_catalog,
+    &cmd_member_list, &cmd_member_add, &cmd_member_remove, &cmd_member_update, &cmd_member_promote,
     &cmd_member_replace, &cmd_move_leader, &cmd_status, &cmd_alarm_list, &cmd_alarm_disarm,
     &cmd_compact, &cmd_defrag, &cmd_log_level, &cmd_snapshot_save, &cmd_snapshot_status,
     &cmd_snapshot_restore, &cmd_group_show, &cmd_group_add, &cmd_group_remove, &cmd_group_delete,

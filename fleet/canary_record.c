@@ -63,16 +63,17 @@ struct canary_order canary_order_parse(struct arena *a, struct bytes text)
         .has_site = field_flag(json, "site"),
         .insists = field_flag(json, "insists"),
         .is_revert = field_flag(json, "revert"),
+        .repairs = field_flag(json, "repair"),
         .marks = field_text(a, json, "secrets"),
         .seal_key = field_bytes(a, json, "seal_key")};
 }
 
 char *canary_order_format(const struct canary_order *o)
 {
-    return json_take_text(json_pack("{s:I, s:o, s:o, s:b, s:b, s:b, s:o, s:o}", "plan",
+    return json_take_text(json_pack("{s:I, s:o, s:o, s:b, s:b, s:b, s:b, s:o, s:o}", "plan",
         (json_int_t)o->plan, "host", text_json(o->host), "services", texts_json(o->services),
-        "site", o->has_site, "insists", o->insists, "revert", o->is_revert, "secrets",
-        text_json(o->marks), "seal_key", bytes_json(o->seal_key)));
+        "site", o->has_site, "insists", o->insists, "revert", o->is_revert, "repair", o->repairs,
+        "secrets", text_json(o->marks), "seal_key", bytes_json(o->seal_key)));
 }
 
 /* ---- answers ---- */
@@ -122,6 +123,7 @@ struct version_proof version_proof_parse(struct arena *a, struct bytes text, int
     return (struct version_proof){.revision = mod_revision,
         .plan = field_count(json, "plan"),
         .is_revert = field_flag(json, "revert"),
+        .repairs = field_flag(json, "repair"),
         .services = field_texts(a, json, "services"),
         .except = field_texts(a, json, "except"),
         .deleted = deleted,
@@ -135,9 +137,9 @@ char *version_proof_format(const struct version_proof *p)
     for (size_t i = 0; i < p->n_deleted; i++) {
         (void)json_array_append_new(ids, json_integer(p->deleted[i]));
     }
-    return json_take_text(
-        json_pack("{s:I, s:b, s:o, s:o, s:o}", "plan", (json_int_t)p->plan, "revert", p->is_revert,
-            "services", texts_json(p->services), "except", texts_json(p->except), "deleted", ids));
+    return json_take_text(json_pack("{s:I, s:b, s:b, s:o, s:o, s:o}", "plan", (json_int_t)p->plan,
+        "revert", p->is_revert, "repair", p->repairs, "services", texts_json(p->services), "except",
+        texts_json(p->except), "deleted", ids));
 }
 
 bool version_proof_names(const struct version_proof *p, const char *service, const char *host)

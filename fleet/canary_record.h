@@ -31,6 +31,7 @@ struct canary_order {
     bool has_site;  /* there are proposed bundles */
     bool insists;   /* a failing service also takes the proposal */
     bool is_revert; /* no long `settle` */
+    bool repairs;   /* edited files are written again */
     const char *marks;
     struct bytes seal_key; /* for the output of a failed command */
 };
@@ -70,6 +71,7 @@ struct version_proof {
     int64_t revision; /* of the version; found by the reader */
     int64_t plan;     /* its canaries have seen all keys up to this revision; 0: there were none */
     bool is_revert;
+    bool repairs;           /* hosts write the files again that were edited before this version */
     struct texts services;  /* they need no further canary ... */
     struct texts except;    /* ... but on these hosts */
     const int64_t *deleted; /* the deleted keys of the version, by version_proof_id */

@@ -59,6 +59,8 @@ bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret)
 
     *ret = (struct host_head){.name = field_text(a, json, "host"),
         .version = field_text(a, json, "version"),
+        .address = field_text(a, json, "address"),
+        .labels = field_text(a, json, "labels"),
         .user = field_text(a, json, "user"),
         .states = read_states(a, json),
         .takes_site = field_flag(json, "takes_site"),

@@ -58,7 +58,8 @@ struct service_line {
 
 struct host_head {
     const char *name, *version;
-    const char *user;      /* of a host without a token, while it lacks a permission */
+    const char *address, *labels; /* as its templates see them; may be empty */
+    const char *user;             /* of a host without a token, while it lacks a permission */
     struct tallies states; /* the services by the names of their states; a writer ignores it */
     bool takes_site;
     struct texts groups;

@@ -49,6 +49,8 @@ static json_t *head_json(const struct host_head *h, json_t *states_consume)
         h->takes_site ? texts_json(h->groups) : NULL, "site_revision",
         h->takes_site ? json_integer(h->site_revision) : NULL);
 
+    field_set_text(head, "address", h->address);
+    field_set_text(head, "labels", h->labels);
     field_set_text(head, "user", h->user);
     field_set_flag(head, "takes_site", h->takes_site);
     return head;

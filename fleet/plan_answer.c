@@ -43,6 +43,9 @@ static struct plan_line read_line(struct arena *a, const json_t *json)
         .n_added = field_count(json, "added"),
         .n_removed = field_count(json, "removed"),
         .diff_key = field_bytes(a, json, "diff_key"),
+        .is_diff_sealed = field_flag(json, "sealed"),
+        .is_edit = field_flag(json, "edited"),
+        .warnings = field_texts(a, json, "warnings"),
         .canary = read_canary(a, json_object_get(json, "canary"))};
 }
 
@@ -118,6 +121,11 @@ json_t *plan_line_json(const struct plan_line *line, const char *host)
 
     reason_write(&line->reason, json, "note");
     field_set_text(json, "note", note);
+    field_set_flag(json, "sealed", line->is_diff_sealed);
+    field_set_flag(json, "edited", line->is_edit);
+    if (line->warnings.n > 0) {
+        (void)json_object_set_new(json, "warnings", texts_json(line->warnings));
+    }
     if (line->canary.group != NULL) {
         (void)json_object_set_new(json, "canary", canary_json(&line->canary));
     }

@@ -47,6 +47,9 @@ struct plan_line {
     struct texts files; /* the first of the changed files */
     int64_t n_files, n_added, n_removed;
     struct bytes diff_key; /* below PLAN_DIFFS; may be empty */
+    bool is_diff_sealed;   /* see SITE_PROPOSED_READER */
+    bool is_edit;          /* the files differ only because somebody has edited them */
+    struct texts warnings;
     struct plan_canary canary;
 };
 

@@ -4,9 +4,11 @@ decree_library(templates
         lint.c method_time.c parse.c parse_pipeline.c parser.c render.c template.c value.c
         catalog_values.c collection.c consul_keys.c consul_lists.c consul_text.c function_catalog.c
         function_encode.c function_host.c function_regex.c function_text.c query.c template_needs.c
-        function_yaml.c
+        function_yaml.c function_value.c observe.c survey.c
     LIBS decree_base
     PRIVATE_LIBS decree_catalog decree_tree PkgConfig::CRYPTO PkgConfig::JANSSON PkgConfig::PCRE2 PkgConfig::YAML m Threads::Threads)
+
+target_sources(decree_tree PRIVATE ../base/text/shape.c)
 
 # Renders one template with given keys, for tests.
 decree_executable(decree-template

@@ -134,8 +134,10 @@ static struct value checks(struct maker *m, const struct catalog_instance *x)
 
 /* ---- services and nodes ---- */
 
+/* consul-template has no AddressPort, so toJSON does not show it. */
 struct value make_instance(struct maker *m, const struct catalog_instance *x)
 {
+    _cleanup_free_ char *address_port = catalog_instance_address_port(x);
     const struct value_map_entry weights[] = {FIELD("Passing", value_int(x->weight_passing)),
         FIELD("Warning", value_int(x->weight_warning))};
     const struct value_map_entry fields[] = {
@@ -153,9 +155,14 @@ struct value make_instance(struct maker *m, const struct catalog_instance *x)
         FIELD("Status", text(m, instance_status(x))),
         FIELD("Port", value_int(x->port)),
         FIELD("Weights", record(m, ".Weights", weights, ARRAY_SIZE(weights))),
+        FIELD("AddressPort", text(m, address_port)),
     };
+    const struct value v = record(m, "an instance", fields, ARRAY_SIZE(fields));
 
-    return record(m, "an instance", fields, ARRAY_SIZE(fields));
+    if (m->ok) {
+        v.u.map->len -= v.u.map->n_hidden = 1;
+    }
+    return v;
 }
 
 struct value make_service(struct maker *m, const struct catalog_instance *x, size_t n)

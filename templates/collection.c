@@ -1,4 +1,5 @@
 /* Lists and maps that grow. A full array moves to twice the room in the arena. */
+#include "format.h"
 #include "render.h"
 
 enum { MOVES_PER_STEP = 8 };
@@ -11,6 +12,17 @@ static void *copy_array(struct render *r, const void *old, size_t n, size_t cap,
         memcpy(array, old, n * size);
     }
     return array;
+}
+
+bool value_make_text(struct render *r, struct value *v)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    if (!v->is_of_yaml || value_is_nil(v) || value_len(v) >= 0) {
+        return true;
+    }
+    (void)format_values(&text, SIZE_MAX, FORMAT_PRINT, v, 1);
+    return return_copy(r, strbuf_bytes(&text), v);
 }
 
 bool return_record(struct render *r, const char *name, const struct value_map_entry *fields,

@@ -3,6 +3,7 @@
 #include "eval.h"
 
 #include "format.h"
+#include "function.h"
 
 enum flow { FLOW_NEXT, FLOW_BREAK, FLOW_CONTINUE, FLOW_FAILED };
 
@@ -35,10 +36,11 @@ static enum flow walk_action(struct render *r, const struct value *dot, const st
     if (n->u.pipe->u.pipeline.decl.first != NULL) {
         return FLOW_NEXT; /* {{$x := …}} prints nothing */
     }
+    r->at = n;
+    observe_output(r, &v);
     if (v.type == VALUE_STRING || v.type == VALUE_NONE) {
         return walk_text(r, n, v.type == VALUE_NONE ? BYTES_LITERAL("<no value>") : v.u.s);
     }
-    r->at = n;
     if (!format_values(r->out, r->out_bytes_max, FORMAT_PRINT, &v, 1)) {
         (void)render_fail(r, "the output grows beyond %zu bytes, or nests more than %d deep",
             r->limits.output_bytes_max, FORMAT_DEPTH_MAX);

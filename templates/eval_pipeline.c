@@ -82,12 +82,45 @@ static const char *int_hint(char param, enum value_type type)
                                 : "";
 }
 
+/* Nobody quotes the ports in a list, so the functions on texts take them too. */
+static bool make_texts(struct render *r, char param, struct value *v)
+{
+    struct value texts;
+
+    if (param == 's') {
+        return value_make_text(r, v);
+    }
+    if (param != 'S' || v->type != VALUE_ANYS) {
+        return true;
+    }
+    if (!render_steps_left(r, v->u.list->len) ||
+        !return_list(r, VALUE_STRINGS, v->u.list->len, &texts)) {
+        return false;
+    }
+    for (size_t i = 0; i < v->u.list->len; i++) {
+        struct value *item = &texts.u.list->items[i];
+
+        *item = v->u.list->items[i];
+        if (!value_make_text(r, item)) {
+            return false;
+        }
+        if (item->type != VALUE_STRING) {
+            return true;
+        }
+    }
+    *v = texts;
+    return true;
+}
+
 /* Makes v an argument for a parameter, or fails. */
 static bool convert_arg(struct render *r, char param, struct value *v)
 {
     static struct value_list empty;
 
     decree_assert(param != 0 && param != '.');
+    if (v->is_of_yaml && !make_texts(r, param, v)) {
+        return render_fail(r, "%s", strbuf_cstr(&r->call_error));
+    }
     if (param_accepts(param, v->type)) {
         return true;
     }
@@ -195,8 +228,11 @@ static bool eval_call(struct render *r, const struct value *dot, const struct fu
     decree_assert(i + (ops->piped != NULL ? 1 : 0) == call.n);
     call.args = args;
     strbuf_clear(&r->scratch);
-    return (render_steps_left(r, call_steps(&call)) && fn->run(r, &call, ret)) ||
-        render_fail(r, "%s: %s", fn->name, strbuf_cstr(&r->call_error));
+    if (!render_steps_left(r, call_steps(&call)) || !fn->run(r, &call, ret)) {
+        return render_fail(r, "%s: %s", fn->name, strbuf_cstr(&r->call_error));
+    }
+    observe_call(r, fn, &call, ret);
+    return true;
 }
 
 /* ---- fields ---- */
@@ -243,7 +279,7 @@ static bool eval_field(struct render *r, const struct value *dot, const struct v
     if (has_operands(ops)) {
         return render_fail(r, ".%.*s takes no arguments", TEXT_ARG(name));
     }
-    switch (v->type) {
+    switch (v->type == VALUE_NIL && v->is_of_yaml ? VALUE_NONE : v->type) {
     case VALUE_NONE:
         *ret = value_none(); /* as in Go, a path through a missing value is missing */
         return !r->t->syntax.fails_on_missing_field ||

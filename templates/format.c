@@ -272,7 +272,8 @@ static void write_pair(struct formatter *f, const struct value *v, char verb)
     put_str(f, "}");
 }
 
-/* Times, months and weekdays are written as strings. Returns false for other values. */
+/* Times, months and weekdays are written as strings, and so are numbers and bools of YAML. Returns
+ * false for other values. */
 static bool write_named(struct formatter *f, const struct value *v, char verb)
 {
     _cleanup_strbuf_ struct strbuf text = {0};
@@ -284,6 +285,12 @@ static bool write_named(struct formatter *f, const struct value *v, char verb)
         strbuf_append_str(&text, gotime_month_name(v->u.i));
     } else if (v->type == VALUE_WEEKDAY && strchr("vsqx", verb) != NULL) {
         strbuf_append_str(&text, gotime_weekday_name(v->u.i));
+    } else if (v->is_of_yaml && v->type == VALUE_FLOAT && strchr("vsq", verb) != NULL) {
+        strbuf_append_str(&text, v->u.written);
+    } else if (v->is_of_yaml && v->type == VALUE_INT && strchr("sq", verb) != NULL) {
+        strbuf_printf(&text, "%lld", (long long)v->u.i);
+    } else if (v->is_of_yaml && v->type == VALUE_BOOL && strchr("sq", verb) != NULL) {
+        strbuf_append_str(&text, v->u.b ? "true" : "false");
     } else {
         return false;
     }

@@ -71,7 +71,6 @@ const char *function_substitute(enum template_dialect dialect, struct bytes name
     } lacking[] = {
         {false, "call", "the name of the function itself"},
         {false, "js", "printf \"%q\""},
-        {false, "slice", "printf \"%.5s\" for the first 5 characters, or split and index"},
         {true, "secret", vault},
         {true, "secrets", vault},
         {true, "vault", vault},

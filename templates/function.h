@@ -97,6 +97,21 @@ enum { ENCODE_PRETTY = 1, ENCODE_FOR_HTML = 2 };
 bool function_to_json(struct render *r, const struct call *c, struct value *ret);
 bool function_to_yaml(struct render *r, const struct call *c, struct value *ret);
 
+/* function_keys.c */
+/* Fails, unless the environment has a stand-in. */
+bool return_missing_key(struct render *r, struct bytes key, struct value *ret);
+
+/* function_value.c */
+bool function_value(struct render *r, const struct call *c, struct value *ret);
+/* Yields VALUE_NONE for a missing key. */
+bool value_read(struct render *r, struct bytes key, struct value *ret);
+bool value_members(struct render *r, const struct template_set *set);
+
+/* observe.c */
+void observe_output(struct render *r, const struct value *v);
+void observe_call(
+    struct render *r, const struct function *f, const struct call *c, const struct value *result);
+
 /* function_yaml.c */
 bool function_yaml(struct render *r, const struct call *c, struct value *ret);
 

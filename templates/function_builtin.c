@@ -58,7 +58,7 @@ static bool index_value(
     if (!is_map && !is_string && value_kind(v) != KIND_LIST) {
         return call_fail(r, "expected a list or a map, got %s", value_type_name(v->type));
     }
-    if (is_map && v->u.map->has_int_keys && by->type == VALUE_INT) {
+    if (is_map && (v->u.map->has_int_keys || v->is_of_yaml) && by->type == VALUE_INT) {
         struct value digits;
 
         strbuf_clear(&r->scratch);
@@ -97,6 +97,40 @@ static bool function_index(struct render *r, const struct call *c, struct value 
         if (!index_value(r, &outer, &c->args[i], ret)) {
             return false;
         }
+    }
+    return true;
+}
+
+/* slice x 1 2 is x[1:2] in Go. A third index only limits the capacity there. */
+static bool function_slice(struct render *r, const struct call *c, struct value *ret)
+{
+    const struct value *v = &c->args[0];
+    int64_t at[] = {0, value_len(v), value_len(v)};
+
+    if (v->type != VALUE_STRING && value_kind(v) != KIND_LIST) {
+        return call_fail(r, "expected a string or a list, got %s", value_type_name(v->type));
+    }
+    if (c->n > (v->type == VALUE_STRING ? 3 : 4)) {
+        return call_fail(r, "there are too many indexes");
+    }
+    for (size_t i = 1; i < c->n; i++) {
+        at[i - 1] = c->args[i].u.i;
+    }
+    if (at[0] < 0 || at[0] > at[1] || at[1] > at[2] || at[2] > value_len(v)) {
+        return call_fail(r, "the indexes must ascend from 0 to %lld, the length of the %s",
+            (long long)value_len(v), value_type_name(v->type));
+    }
+    if (v->type == VALUE_STRING) {
+        *ret = value_string(
+            bytes_make(bytes_from(v->u.s, (size_t)at[0]).data, (size_t)(at[1] - at[0])));
+        return true;
+    }
+    if (!return_list(r, v->type, 0, ret)) {
+        return false;
+    }
+    ret->is_of_yaml = v->is_of_yaml;
+    if (at[0] < at[1]) {
+        *ret->u.list = (struct value_list){v->u.list->items + at[0], (size_t)(at[1] - at[0])};
     }
     return true;
 }
@@ -167,6 +201,7 @@ const struct function functions_builtin[] = {
     {"printf", "sa.", function_printf, 0},
     {"len", "v", function_len, 0},
     {"index", "vv.", function_index, 0},
+    {"slice", "vi.", function_slice, 0},
     {"html", "a.", function_escape, true},
     {"urlquery", "a.", function_escape, false},
     {0},

@@ -3,10 +3,13 @@
  * render. An invalid record is left out (catalog.h). */
 #include <errno.h>
 
+#include "catalog_memory.h"
 #include "catalog_values.h"
 #include "function.h"
 #include "gotext.h"
 #include "query.h"
+
+enum { STEPS_PER_READ = 30 };
 
 struct reading {
     struct maker m;
@@ -22,6 +25,7 @@ static bool add_key(void *arg, struct bytes key, struct bytes value)
 {
     struct reading *g = arg;
 
+    g->view.is_foreign = g->m.r->env->has_foreign_catalog;
     (void)catalog_view_add(&g->view, key, value, (struct catalog_revisions){0}, NULL);
     g->m.ok = render_steps_left(g->m.r, 1 + value.len);
     return g->m.ok;
@@ -33,6 +37,7 @@ static void read_keys(struct reading *g, const char *prefix, const char *name)
     const struct template_env *env = g->m.r->env;
     _cleanup_free_ char *key = xasprintf("%s%s", prefix, name);
 
+    g->m.ok = g->m.ok && render_steps_left(g->m.r, STEPS_PER_READ);
     if (g->m.ok && env->catalog != NULL) {
         env->catalog(env->data, bytes_str(key), name[0] == 0, add_key, g);
     }
@@ -92,10 +97,14 @@ static unsigned parse_query(struct render *r, const struct call *c, struct query
 }
 
 /* In a loop over all services, a dead service must not stop the file. */
+static bool has_minimum(const struct render *r, const struct query *q)
+{
+    return query_literal(r->at) != NULL && q->tag.len == 0 && q->statuses.len == 0;
+}
+
 static bool check_minimum(struct render *r, const struct query *q, size_t n)
 {
-    if (n >= r->env->instances_min || query_literal(r->at) == NULL || q->tag.len > 0 ||
-        q->statuses.len > 0) {
+    if (n >= r->env->instances_min) {
         return true;
     }
     r->failure = -ENODATA;
@@ -103,6 +112,31 @@ static bool check_minimum(struct render *r, const struct query *q, size_t n)
         "healthy instances of %.*s: %zu, and the service needs %u. Look at decree catalog, or set "
         "min_instances = %zu",
         TEXT_ARG(q->name), n, r->env->instances_min, n);
+}
+
+static void add_instance(struct maker *m, struct value list, const struct catalog_instance *x)
+{
+    const struct template_env *env = m->r->env;
+
+    if (env->admits == NULL || env->admits(env->data, x)) {
+        make_append(m, list, make_instance(m, x));
+    }
+}
+
+/* Returns false if the present instances are enough, or if no earlier ones are known. */
+static bool add_last_good(struct reading *g, const struct query *q, struct value list)
+{
+    const struct template_env *env = g->m.r->env;
+    const struct catalog_memory *memory =
+        env->recall != NULL && g->m.ok ? env->recall(env->data, q->name, &g->view) : NULL;
+
+    if (memory == NULL || memory->outcome == CATALOG_ENOUGH || memory->outcome == CATALOG_TOO_FEW) {
+        return false;
+    }
+    for (size_t i = 0; i < memory->n_list; i++) {
+        add_instance(&g->m, list, &memory->list[i]);
+    }
+    return true;
 }
 
 static bool service(struct render *r, const struct call *c, struct value *ret)
@@ -122,15 +156,18 @@ static bool service(struct render *r, const struct call *c, struct value *ret)
     }
     strbuf_append_bytes(&tag, q.tag);
     read_service(&g, &q);
+    if (has_minimum(r, &q) && add_last_good(&g, &q, *ret)) {
+        return g.m.ok;
+    }
     for (size_t i = 0; i < g.view.n_instances; i++) {
         const struct catalog_instance *x = &g.view.instances[i];
 
         if ((wanted & status_bits(bytes_str(instance_status(x)))) != 0 &&
             (tag.len == 0 || catalog_instance_has_tag(x, strbuf_cstr(&tag)))) {
-            make_append(&g.m, *ret, make_instance(&g.m, x));
+            add_instance(&g.m, *ret, x);
         }
     }
-    return g.m.ok && check_minimum(r, &q, ret->u.list->len);
+    return g.m.ok && (!has_minimum(r, &q) || check_minimum(r, &q, ret->u.list->len));
 }
 
 /* ---- the whole catalog ---- */

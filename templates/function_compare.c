@@ -10,7 +10,28 @@ static bool fail_kinds(struct render *r, const struct value *a, const struct val
     decree_assert(value_kind(a) != value_kind(b));
     return call_fail(r, "cannot compare %s with %s%s", value_type_name(a->type),
         value_type_name(b->type),
-        number ? "; numbers from JSON are float64, so write 80.0 for 80" : "");
+        number ? "; numbers from JSON are float64, so write 80.0 for 80"
+            : (a->is_of_yaml && a->type == VALUE_BOOL) || (b->is_of_yaml && b->type == VALUE_BOOL)
+            ? "; yes, no, on and off without quotes are bools in YAML"
+            : "");
+}
+
+/* The author of a file of values has not chosen between 2, 2.0 and "2" with a template in mind. */
+static bool align(struct render *r, struct value *a, struct value *b)
+{
+    if (a->type == b->type || (!a->is_of_yaml && !b->is_of_yaml)) {
+        return true;
+    }
+    if (a->type == VALUE_INT && b->type == VALUE_FLOAT) {
+        *a = value_float((double)a->u.i);
+    } else if (a->type == VALUE_FLOAT && b->type == VALUE_INT) {
+        *b = value_float((double)b->u.i);
+    } else if (a->type == VALUE_STRING && b->type != VALUE_BOOL) {
+        return value_make_text(r, b);
+    } else if (b->type == VALUE_STRING && a->type != VALUE_BOOL) {
+        return value_make_text(r, a);
+    }
+    return true;
 }
 
 static bool equal(struct render *r, const struct value *a, const struct value *b, bool *ret)
@@ -82,7 +103,9 @@ bool function_eq(struct render *r, const struct call *c, struct value *ret)
         return call_fail(r, "expected two values or more");
     }
     for (size_t i = 1; i < c->n && !is_equal; i++) {
-        if (!equal(r, &c->args[0], &c->args[i], &is_equal)) {
+        struct value a = c->args[0], b = c->args[i];
+
+        if (!align(r, &a, &b) || !equal(r, &a, &b, &is_equal)) {
             return false;
         }
     }
@@ -93,9 +116,13 @@ bool function_eq(struct render *r, const struct call *c, struct value *ret)
 bool function_order(struct render *r, const struct call *c, struct value *ret)
 {
     bool greater = (c->variant & ORDER_GREATER) != 0, strict = (c->variant & ORDER_OR_EQUAL) == 0;
-    const struct value *low = &c->args[greater], *high = &c->args[!greater];
+    struct value sides[] = {c->args[greater], c->args[!greater]}, *low = sides, *high = sides + 1;
 
     decree_assert(c->n == 2);
     *ret = value_bool(false);
+    /* As texts, 10 would be less than 9. */
+    if (low->type != VALUE_STRING && high->type != VALUE_STRING && !align(r, low, high)) {
+        return false;
+    }
     return less(r, low, high, &ret->u.b) && (ret->u.b || strict || equal(r, low, high, &ret->u.b));
 }

@@ -10,7 +10,7 @@
 #include "function.h"
 #include "gotext.h"
 
-enum { STEPS_PER_VALUE = 8 };
+enum { STEPS_PER_VALUE = 8, STEPS_PER_YAML = 400 /* libyaml allocates its buffers */ };
 
 /* Checks the limits, and turns pairs and times into values that both formats have. */
 static bool prepare(struct render *r, struct value *v, int depth)
@@ -57,7 +57,9 @@ static void append_number(struct strbuf *out, double f)
 /* null, a bool or a number. */
 static void append_scalar(struct strbuf *out, struct value v)
 {
-    if (v.type == VALUE_FLOAT) {
+    if (v.type == VALUE_FLOAT && v.is_of_yaml) {
+        strbuf_append_str(out, v.u.written);
+    } else if (v.type == VALUE_FLOAT) {
         append_number(out, v.u.f);
     } else if (value_kind(&v) == KIND_INT) {
         strbuf_printf(out, "%lld", (long long)v.u.i);
@@ -210,8 +212,10 @@ static bool write_scalar(struct writer *w, struct value v)
         append_scalar(&text, v);
     }
     (void)strbuf_cstr(&text);
-    return emit(w,
-        yaml_scalar_event_initialize(&w->event, NULL, NULL, text.data, (int)text.len, 1, 1, style));
+    return render_steps_left(w->r, STEPS_PER_VALUE + text.len) &&
+        emit(w,
+            yaml_scalar_event_initialize(
+                &w->event, NULL, NULL, text.data, (int)text.len, 1, 1, style));
 }
 
 static bool write_value(struct writer *w, struct value v, int depth)
@@ -246,6 +250,9 @@ bool function_to_yaml(struct render *r, const struct call *c, struct value *ret)
     struct writer w = {.r = r};
     bool ok;
 
+    if (!render_steps_left(r, STEPS_PER_YAML)) {
+        return false;
+    }
     if (!yaml_emitter_initialize(&w.emitter)) {
         return call_fail_memory(r);
     }

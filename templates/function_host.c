@@ -29,18 +29,23 @@ static bool host_address(struct render *r, const struct call *c _unused_, struct
         call_fail(r, "this host has no default route; give the agent an --address");
 }
 
-static bool host_labels(struct render *r, const struct call *c _unused_, struct value *ret)
+static bool return_labels(struct render *r, struct bytes text, struct value *ret)
 {
     bool ok = return_map(r, VALUE_STRING, ret);
 
-    for (const char *at = render_host(r).labels; ok && *at != 0; at += strspn(at, ", ")) {
-        struct bytes value = bytes_make(at, strcspn(at, ", ")), name;
+    while (ok && text.len > 0) {
+        for (struct bytes part = bytes_cut(&text, ','); ok && part.len > 0;) {
+            struct bytes value = bytes_cut(&part, ' '), name = bytes_cut(&value, '=');
 
-        at += value.len;
-        name = bytes_cut(&value, '=');
-        ok = map_put(r, ret->u.map, name, value_string(value));
+            ok = name.len == 0 || map_put(r, ret->u.map, name, value_string(value));
+        }
     }
     return ok;
+}
+
+static bool host_labels(struct render *r, const struct call *c _unused_, struct value *ret)
+{
+    return return_labels(r, bytes_str(render_host(r).labels), ret);
 }
 
 static bool host_label(struct render *r, const struct call *c, struct value *ret)
@@ -82,6 +87,60 @@ static bool in_group(struct render *r, const struct call *c, struct value *ret)
     return true;
 }
 
+static bool host_fact(struct render *r, const struct call *c, struct value *ret)
+{
+    /* The numbers come first. */
+    static const char *const names[] = {
+        "cpus", "memory_mb", "arch", "kernel", "os", "os_version", "os_codename"};
+    enum { NUMBERS = 2 };
+    size_t i = 0;
+
+    while (i < ARRAY_SIZE(names) && !bytes_is(c->args[0].u.s, names[i])) {
+        i++;
+    }
+    if (i == ARRAY_SIZE(names)) {
+        return call_fail(
+            r, "the facts are cpus, memory_mb, arch, kernel, os, os_version and os_codename");
+    }
+    if (r->env->fact == NULL || !r->env->fact(r->env->data, names[i], &r->scratch)) {
+        return call_fail(r, "this host does not tell this fact; give it as a value or a label");
+    }
+    if (i >= NUMBERS) {
+        return return_scratch(r, true, ret);
+    }
+    *ret = value_int(strtoll(strbuf_cstr(&r->scratch), NULL, 10));
+    return true;
+}
+
+static bool add_host(struct render *r, struct bytes line, struct value_list *list)
+{
+    const struct bytes name = bytes_cut(&line, ' '), address = bytes_cut(&line, ' ');
+    struct value_map_entry fields[] = {FIELD("Name", value_string(name)),
+        FIELD("Address", value_string(address)), FIELD("Labels", value_none())};
+    struct value host;
+
+    return return_labels(r, line, &fields[2].value) &&
+        return_record(r, "a host", fields, ARRAY_SIZE(fields), &host) && list_append(r, list, host);
+}
+
+static bool group_hosts(struct render *r, const struct call *c, struct value *ret)
+{
+    struct bytes lines;
+    bool ok;
+
+    strbuf_append_bytes(&r->scratch, c->args[0].u.s);
+    if (r->env->roster == NULL || !r->env->roster(r->env->data, strbuf_cstr(&r->scratch), &lines)) {
+        return call_fail(r,
+            "decree apply lists the hosts of a group, and needs its name in quotes in a template "
+            "of the site");
+    }
+    ok = render_steps_left(r, lines.len) && return_list(r, VALUE_ANYS, 0, ret);
+    while (ok && lines.len > 0) {
+        ok = add_host(r, bytes_cut(&lines, '\n'), ret->u.list);
+    }
+    return ok;
+}
+
 static bool stamp(struct render *r, const struct call *c _unused_, struct value *ret)
 {
     *ret = value_string(bytes_str(r->env->stamp != NULL ? r->env->stamp : "{{stamp}}"));
@@ -94,6 +153,8 @@ const struct function functions_host[] = {
     {"hostLabel", "ss.", host_label, 0},
     {"hostLabels", "", host_labels, 0},
     {"hostGroups", "", host_groups, 0},
+    {"hostFact", "s", host_fact, 0},
+    {"groupHosts", "s", group_hosts, 0},
     {"inGroup", "s", in_group, 0},
     {"stamp", "", stamp, 0},
     {"include", "sv.", function_include, true},

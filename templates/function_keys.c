@@ -30,7 +30,7 @@ static bool is_spelled_out(const struct template *t, struct bytes key)
     return bytes_find(t->source, strbuf_bytes(&literal), 0) < t->source.len;
 }
 
-static bool fail_missing(struct render *r, struct bytes key)
+bool return_missing_key(struct render *r, struct bytes key, struct value *ret)
 {
     enum { SHOWN_BYTES_MAX = 1024 };
     const struct template_env *env = r->env;
@@ -39,6 +39,10 @@ static bool fail_missing(struct render *r, struct bytes key)
         : BYTES_LITERAL("decreed-agent --render on the host shows its name");
 
     decree_assert(key.data != NULL || key.len == 0);
+    *ret = value_string(BYTES_LITERAL(""));
+    if (env->stand_in != NULL && env->stand_in(env->data, key, &ret->u.s)) {
+        return true;
+    }
     return call_fail(r, "key does not exist: %.*s%s", (int)MIN(shown.len, (size_t)SHOWN_BYTES_MAX),
         (const char *)shown.data,
         !bytes_starts_with(key, BYTES_LITERAL("/")) ? " (keys begin with a slash)"
@@ -66,7 +70,10 @@ static bool function_get(struct render *r, const struct call *c, struct value *r
     }
     pair->key = c->args[0].u.s;
     if (!lookup(r, pair->key, &pair->value)) {
-        return fail_missing(r, pair->key);
+        if (!return_missing_key(r, pair->key, ret)) {
+            return false;
+        }
+        pair->value = ret->u.s;
     }
     *ret = (struct value){.type = VALUE_PAIR, .u.pair = pair};
     return true;
@@ -86,7 +93,7 @@ static bool function_getv(struct render *r, const struct call *c, struct value *
         *ret = c->args[1];
         return true;
     }
-    return fail_missing(r, c->args[0].u.s);
+    return return_missing_key(r, c->args[0].u.s, ret);
 }
 
 /* ---- gets, getvs ---- */
@@ -326,6 +333,7 @@ static bool function_ls(struct render *r, const struct call *c, struct value *re
 }
 
 const struct function functions_keys[] = {
+    {"value", "sv.", function_value, 0},
     {"exists", "s", function_exists, 0},
     {"get", "s", function_get, 0},
     {"gets", "s", function_gets, 0},

@@ -1,7 +1,9 @@
 /* Regular expressions by PCRE2, with the results of Go's package regexp.
  *
  * PCRE2 backtracks, and its match limit begins anew at each position of the text (pcre2api). So a
- * callout before each item of the pattern also counts the work as steps of the render. */
+ * callout before each item of the pattern also counts the work as steps of the render. Where
+ * backtracking takes long, PCRE2's other algorithm, which does not backtrack, says whether there is
+ * a match at all. */
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <ctype.h>
 #include <pcre2.h>
@@ -11,6 +13,9 @@
 
 enum {
     MATCH_LIMIT = 1000 * 1000, /* some tens of milliseconds */
+    QUICK_MATCH_LIMIT = 20 * 1000,
+    DFA_WORKSPACE = 16 * 1024,
+    STEPS_PER_PATTERN_BYTE = 8,
     HEAP_KIB_MAX = 32 * 1024,
     STEPS_PER_COMPILE = 100,
     STEPS_PER_ITEM = 4,
@@ -23,7 +28,8 @@ struct regex {
     pcre2_code *code; /* all three are owned */
     pcre2_match_data *match;
     pcre2_match_context *context;
-    size_t position; /* at the last callout */
+    bool needs_no_place; /* of the match */
+    size_t position;     /* at the last callout */
 };
 
 static void regex_deinit(struct regex *x)
@@ -43,18 +49,38 @@ static int count_work(pcre2_callout_block *block, void *data)
                                                                               : PCRE2_ERROR_CALLOUT;
 }
 
-/* Go takes the hyphen in [\w-.] as itself, and PCRE2 refuses it. */
+/* The length of the class that begins the text: \w, \pL, \p{L} or [:alnum:]. 0 for anything else.
+ */
+static size_t class_len(struct bytes s)
+{
+    if (bytes_starts_with(s, BYTES_LITERAL("[:"))) {
+        size_t end = 2;
+
+        while (end < s.len && (isalpha(s.data[end]) || s.data[end] == '^')) {
+            end++;
+        }
+        return bytes_starts_with(bytes_from(s, end), BYTES_LITERAL(":]")) ? end + 2 : 0;
+    }
+    if (s.len < 2 || s.data[0] != '\\' || s.data[1] == 0) {
+        return 0;
+    }
+    if (s.len > 2 && tolower(s.data[1]) == 'p') {
+        return s.data[2] == '{' ? MIN(bytes_find(s, BYTES_LITERAL("}"), 0) + 1, s.len) : 3;
+    }
+    return strchr("dDsSwW", s.data[1]) != NULL ? 2 : 0;
+}
+
+/* Go takes a hyphen after a class as itself, as in [\w-.], and PCRE2 refuses it. */
 static void escape_hyphens(struct bytes pattern, struct strbuf *out)
 {
-    bool is_escaped = false, follows_class = false;
+    while (pattern.len > 0) {
+        const size_t class = class_len(pattern);
+        const size_t len = class > 0 ? class : MIN(pattern.data[0] == '\\' ? 2U : 1U, pattern.len);
 
-    for (size_t i = 0; i < pattern.len; i++) {
-        char c = (char)pattern.data[i];
-
-        strbuf_append_str(out, follows_class && c == '-' ? "\\" : "");
-        strbuf_append_char(out, c);
-        follows_class = is_escaped && c != 0 && strchr("dDsSwW", c) != NULL;
-        is_escaped = !is_escaped && c == '\\';
+        strbuf_append(out, pattern.data, len);
+        pattern = bytes_skip(pattern, len);
+        strbuf_append_str(
+            out, class > 0 && bytes_starts_with(pattern, BYTES_LITERAL("-")) ? "\\" : "");
     }
 }
 
@@ -82,17 +108,41 @@ static bool compile(struct regex *x, struct bytes pattern)
     if (x->match == NULL || x->context == NULL) {
         return call_fail_memory(x->r);
     }
-    (void)pcre2_set_match_limit(x->context, MATCH_LIMIT);
     (void)pcre2_set_heap_limit(x->context, HEAP_KIB_MAX);
     (void)pcre2_set_callout(x->context, count_work, x);
-    return render_steps_left(x->r, STEPS_PER_COMPILE + pattern.len + x->text.len / BYTES_PER_STEP);
+    return render_steps_left(x->r,
+        STEPS_PER_COMPILE + STEPS_PER_PATTERN_BYTE * pattern.len + x->text.len / BYTES_PER_STEP);
+}
+
+static int backtrack(struct regex *x, size_t from, uint32_t limit)
+{
+    (void)pcre2_set_match_limit(x->context, limit);
+    return pcre2_match(
+        x->code, x->text.data, x->text.len, from, PCRE2_NO_UTF_CHECK, x->match, x->context);
+}
+
+static int match(struct regex *x, size_t from)
+{
+    _cleanup_free_ int *workspace = NULL;
+    int rc = backtrack(x, from, QUICK_MATCH_LIMIT);
+
+    if (rc != PCRE2_ERROR_MATCHLIMIT) {
+        return rc;
+    }
+    workspace = xcalloc(DFA_WORKSPACE, sizeof(*workspace));
+    (void)pcre2_set_match_limit(x->context, MATCH_LIMIT);
+    rc = pcre2_dfa_match(x->code, x->text.data, x->text.len, from,
+        PCRE2_NO_UTF_CHECK | PCRE2_DFA_SHORTEST, x->match, x->context, workspace, DFA_WORKSPACE);
+    if (rc == PCRE2_ERROR_NOMATCH || rc == PCRE2_ERROR_CALLOUT || (rc > 0 && x->needs_no_place)) {
+        return rc;
+    }
+    return backtrack(x, from, MATCH_LIMIT);
 }
 
 /* Returns 1 for a match, 0 for none, and -1 after call_fail. */
 static int find(struct regex *x, size_t from)
 {
-    int rc = pcre2_match(
-        x->code, x->text.data, x->text.len, from, PCRE2_NO_UTF_CHECK, x->match, x->context);
+    int rc = match(x, from);
     const size_t *found = pcre2_get_ovector_pointer(x->match);
 
     if (rc == PCRE2_ERROR_NOMATCH || (rc > 0 && from <= found[0] && found[0] <= found[1])) {
@@ -119,7 +169,8 @@ static struct bytes group(const struct regex *x, int64_t number)
 /* Variant: VALUE_BOOL, or VALUE_STRING for the first match. */
 bool function_regex_find(struct render *r, const struct call *c, struct value *ret)
 {
-    _cleanup_(regex_deinit) struct regex x = {.r = r, .text = c->args[1].u.s};
+    _cleanup_(regex_deinit) struct regex x = {
+        .r = r, .text = c->args[1].u.s, .needs_no_place = c->variant == VALUE_BOOL};
     int rc = compile(&x, c->args[0].u.s) ? find(&x, 0) : -1;
 
     *ret = c->variant == VALUE_BOOL ? value_bool(rc > 0)

@@ -106,7 +106,7 @@ bool function_yaml(struct render *r, const struct call *c, struct value *ret)
     if (text.len > render_memory_left(r) / NODE_BYTES) {
         return call_fail_memory(r);
     }
-    if (ynode_read(text, "text", false, &nodes, &top, &e) < 0) {
+    if (ynode_read(text, "text", (struct ynode_rules){0}, &nodes, &top, &e) < 0) {
         return call_fail(r, "%s", e.text);
     }
     *ret = (struct value){.type = VALUE_NIL};

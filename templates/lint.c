@@ -7,10 +7,11 @@ struct lint {
     const struct template *t;
     void (*warn)(void *data, const char *text);
     void *data;
+    bool minds_time;
 };
 
 static const char datetime_text[] = "datetime changes with each render, and the file with it: each "
-                                    "start of the agent reloads the service";
+                                    "SIGHUP reloads the service";
 
 static void lint_list(const struct lint *l, const struct node_list *list);
 
@@ -69,7 +70,7 @@ static void lint_command(const struct lint *l, const struct node *cmd, const str
             calls(cmd, "exists") || calls(cmd, "ls") || calls(cmd, "lsdir"))) {
         warn(l, arg, "no key matches: keys begin with a slash");
     }
-    if (calls(cmd, "datetime")) {
+    if (l->minds_time && calls(cmd, "datetime")) {
         warn(l, cmd->u.args.first, "%s", datetime_text);
     }
 }
@@ -87,7 +88,8 @@ static void lint_pipe(const struct lint *l, const struct node *pipe)
                 lint_pipe(l, arg);
             } else if (arg->kind == NODE_CHAIN && arg->u.path.base->kind == NODE_PIPE) {
                 lint_pipe(l, arg->u.path.base);
-            } else if (arg->kind == NODE_CHAIN && is_function(arg->u.path.base, "datetime")) {
+            } else if (l->minds_time && arg->kind == NODE_CHAIN &&
+                is_function(arg->u.path.base, "datetime")) {
                 warn(l, arg, "%s", datetime_text);
             }
         }
@@ -134,10 +136,10 @@ static void lint_list(const struct lint *l, const struct node_list *list)
     }
 }
 
-void template_lint(
-    const struct template *t, void (*warn_cb)(void *data, const char *text), void *data)
+void template_lint(const struct template *t, bool minds_time,
+    void (*warn_cb)(void *data, const char *text), void *data)
 {
-    struct lint l = {.t = t, .warn = warn_cb, .data = data};
+    struct lint l = {.t = t, .warn = warn_cb, .data = data, .minds_time = minds_time};
 
     decree_assert(t->refs > 0 && t->root != NULL);
     for (const struct definition *d = t->first; d != NULL; d = d->next) {

@@ -85,7 +85,11 @@ static struct node *parse_function(struct parser *p, const struct token *t)
     return substitute != NULL
         ? parser_fail(p, t->line, "the function %.*s is not supported; use %s", TEXT_ARG(t->text),
               substitute)
-        : parser_fail(p, t->line, "there is no function %.*s", TEXT_ARG(t->text));
+        : parser_fail(p, t->line, "there is no function %.*s%s", TEXT_ARG(t->text),
+              p->find == function_find_confd && t->pos >= 3 &&
+                      memcmp(p->t->source.data + t->pos - 3, "{{ ", 3) == 0
+                  ? "; for a variable as in Jinja, write {{value \"/path/name\"}}"
+                  : "");
 }
 
 /* An operand that is a single token. The caller consumes the token. */

@@ -68,6 +68,8 @@ bool return_list(struct render *r, enum value_type type, size_t n, struct value 
 
 /* collection.c */
 
+/* Turns a number or a bool from `value` into its text. Leaves other values alone. */
+bool value_make_text(struct render *r, struct value *v);
 /* Yields an empty map. `missing` is as in struct value_map. */
 bool return_map(struct render *r, enum value_type missing, struct value *ret);
 /* Yields a record with a copy of the fields, which FIELD makes. */

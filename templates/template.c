@@ -127,6 +127,31 @@ static struct value make_fields(
     return (struct value){.type = VALUE_MAP, .u.map = value_map_new(arena, entries, n)};
 }
 
+static struct render render_make(
+    const struct template_env *env, const struct template_limits *limits)
+{
+    struct render r = {.env = env, .limits = full_limits(limits), .failure = -EINVAL};
+
+    arena_init(&r.arena, r.limits.memory_bytes_max);
+    return r;
+}
+
+static void render_deinit(struct render *r)
+{
+    arena_deinit(&r->arena);
+    strbuf_deinit(&r->scratch);
+    strbuf_deinit(&r->call_error);
+    free(r->vars);
+}
+
+static bool add_value_field(struct render *r, struct value *dot)
+{
+    struct value v;
+
+    return value_read(r, bytes_str(r->env->value_key), &v) &&
+        (v.type == VALUE_NONE || map_put(r, dot->u.map, BYTES_LITERAL("value"), v));
+}
+
 int template_render(const struct template *t, const struct template_env *env,
     const struct template_limits *limits, struct strbuf *out, struct err *reterr)
 {
@@ -134,23 +159,25 @@ int template_render(const struct template *t, const struct template_env *env,
     struct value dot = env->n_fields > 0
         ? make_fields(&arena, env->n_fields, env->field_names, env->field_values)
         : value_none();
-    struct render r = {.t = t,
-        .env = env,
-        .limits = full_limits(limits),
-        .out = out,
-        .err = reterr,
-        .failure = -EINVAL};
-    bool ok;
+    _cleanup_(render_deinit) struct render r = render_make(env, limits);
 
-    decree_assert(t->root != NULL);
-    arena_init(&r.arena, r.limits.memory_bytes_max);
+    decree_assert(t->root != NULL && (env->value_key == NULL || env->n_fields > 0));
+    r.t = t;
+    r.out = out;
+    r.err = reterr;
     r.out_bytes_max = out->len + MIN(r.limits.output_bytes_max, SIZE_MAX - out->len);
-    ok = eval_template(&r, &dot);
-    arena_deinit(&r.arena);
-    strbuf_deinit(&r.scratch);
-    strbuf_deinit(&r.call_error);
-    free(r.vars);
-    return ok ? 0 : r.failure;
+    if (env->value_key != NULL && !add_value_field(&r, &dot)) {
+        return err_set(reterr, -EINVAL, "%s: .value: %s", t->name, strbuf_cstr(&r.call_error));
+    }
+    return eval_template(&r, &dot) ? 0 : r.failure;
+}
+
+int template_list_members(
+    const struct template_env *env, const struct template_set *set, struct err *reterr)
+{
+    _cleanup_(render_deinit) struct render r = render_make(env, NULL);
+
+    return value_members(&r, set) ? 0 : err_set(reterr, -EINVAL, "%s", strbuf_cstr(&r.call_error));
 }
 
 int template_expand(const char *name, struct bytes source, size_t n, const char *const *names,

@@ -70,6 +70,24 @@ struct template_host {
     size_t n_groups;
 };
 
+struct catalog_instance;
+struct catalog_memory;
+struct catalog_view;
+struct tree;
+
+enum { TEMPLATE_LAYERS_MAX = 20 }; /* a host, its groups, and the keys for all hosts */
+
+/* For `value`: each layer apart, the winning layer first. These keys include the prefix, and are
+ * exactly as the store has them. Callbacks report their reads themselves. */
+struct template_layers {
+    size_t n;
+    const char *prefix;
+    bool (*get)(void *data, size_t layer, struct bytes key, struct bytes *ret_value);
+    void (*walk)(void *data, size_t layer, struct bytes prefix,
+        bool (*visit)(void *arg, struct bytes key, struct bytes value), void *arg);
+    const struct tree *(*shapes)(void *data, size_t layer); /* shape.h; may be NULL */
+};
+
 /* The world of a render. The bytes that callbacks yield must stay valid until template_render
  * returns. */
 struct template_env {
@@ -79,6 +97,7 @@ struct template_env {
     /* Calls visit for each key >= from, ascending by bytes, until visit returns false. */
     void (*walk)(void *data, struct bytes from,
         bool (*visit)(void *arg, struct bytes key, struct bytes value), void *arg);
+    struct template_layers layers;
     /* Reports a read, whether the key exists or not: the output depends on this key, or (is_prefix)
      * on all keys with this prefix. May be NULL. */
     void (*read)(void *data, struct bytes key, bool is_prefix);
@@ -86,6 +105,8 @@ struct template_env {
     void (*branch)(void *data, size_t pos, bool is_taken);
     /* Whether the template may read the key, for the error of a missing key. NULL: always. */
     bool (*may_read)(void *data, struct bytes key);
+    /* Yields a text for a missing key that would end the render. May be NULL. */
+    bool (*stand_in)(void *data, struct bytes key, struct bytes *ret_value);
     /* An error names a missing key only if the template spells it out: a built name may contain a
      * secret value. */
     bool hides_built_keys;
@@ -105,12 +126,22 @@ struct template_env {
     /* NULL: nothing is known of the host. */
     void (*host)(void *data, struct template_host *ret);
     const char *(*address)(void *data); /* "" if the host has none */
+    /* For hostFact. Appends the fact; false if the host does not tell it. May be NULL. */
+    bool (*fact)(void *data, const char *name, struct strbuf *out);
+    /* For groupHosts. Yields "NAME ADDRESS LABELS" in a line for each host. May be NULL. */
+    bool (*roster)(void *data, const char *group, struct bytes *ret);
     /* Calls visit for this key of the catalog, or for each key with this prefix, ascending. NULL:
      * the catalog is empty. */
     void (*catalog)(void *data, struct bytes key, bool is_prefix,
         bool (*visit)(void *arg, struct bytes key, struct bytes value), void *arg);
     /* For `service` with a bare name in quotes: fewer healthy instances fail with -ENODATA. */
     unsigned instances_min;
+    /* For such a call: yields the service's memory, updated by this view. May be NULL. */
+    const struct catalog_memory *(*recall)(
+        void *data, struct bytes name, const struct catalog_view *service);
+    /* Whether `service` may yield this instance. NULL: always. */
+    bool (*admits)(void *data, const struct catalog_instance *x);
+    bool has_foreign_catalog; /* as in catalog.h */
     const char *datacenter; /* NULL: "dc1" */
     const char *stamp;      /* NULL: the call stays as it is written, for a later replacement */
     /* TEMPLATE_CONSUL asks before each read whether get and walk know this key or prefix yet. If
@@ -123,6 +154,11 @@ struct template_env {
     size_t n_fields;
     const char *const *field_names;
     const char *const *field_values;
+    const char *value_key; /* not NULL: a further field, {{.value}}, has the `value` of this key */
+    /* "NAME:LINE: text" for output that nobody can have meant. May be NULL. */
+    void (*warn)(void *data, const char *text);
+    /* A function has made the lines of `output` from those of `input`. May be NULL. */
+    void (*on_derived)(void *data, struct bytes input, struct bytes output);
 };
 
 /* Limits of one render: no value in the store can make the agent take all memory or run for ever. 0
@@ -139,14 +175,28 @@ struct template_limits {
 int template_render(const struct template *t, const struct template_env *env,
     const struct template_limits *limits, struct strbuf *out, struct err *reterr);
 
+/* A set of files over a list or a map. */
+struct template_set {
+    const char *key;
+    /* The field with the name of a member. NULL: the name in the map, or the item of the list. */
+    const char *name_field;
+    /* part: the last part of the member's key. */
+    void (*add)(void *data, struct bytes name, struct bytes part);
+    void *data;
+};
+
+/* Calls `add` for each entry that `value` finds and that is not null. Returns 0, or -EINVAL. */
+int template_list_members(
+    const struct template_env *env, const struct template_set *set, struct err *reterr);
+
 /* Expands a command line such as "nginx -t -c {{.src}}". The fields have the n names and values;
  * the functions reach neither the store nor the host. Returns as template_render does. */
 int template_expand(const char *name, struct bytes source, size_t n, const char *const *names,
     const char *const *values, struct strbuf *out, struct err *reterr);
 
 /* Calls warn with "NAME:LINE: text" for each call whose result surprises people although confd
- * gives the same, such as `ls "/"`. */
-void template_lint(
-    const struct template *t, void (*warn)(void *data, const char *text), void *data);
+ * gives the same, such as `ls "/"`; with minds_time also for `datetime`. */
+void template_lint(const struct template *t, bool minds_time,
+    void (*warn)(void *data, const char *text), void *data);
 
 #endif

@@ -99,8 +99,8 @@ const struct value *value_map_get(const struct value_map *m, struct bytes key)
     const struct value_map_entry *e;
 
     decree_assert(m->entries != NULL);
-    if (m->record != NULL || m->has_int_keys) {
-        for (size_t i = 0; i < m->len; i++) {
+    if (m->record != NULL || m->has_int_keys || m->is_by_number) {
+        for (size_t i = 0; i < m->len + m->n_hidden; i++) {
             if (bytes_eq(m->entries[i].key, key)) {
                 return &m->entries[i].value;
             }

@@ -49,10 +49,14 @@ struct value_pair;
 
 struct value {
     enum value_type type;
+    bool is_of_yaml; /* from `value`: a number or a bool also serves as a text */
     union {
         bool b;
         int64_t i; /* of each kind of integer */
-        double f;
+        struct {
+            double f;
+            const char *written; /* with is_of_yaml: 1.10 keeps its digits */
+        };
         struct bytes s;
         struct value_list *list;
         struct value_map *map;
@@ -81,7 +85,10 @@ struct value_map {
     /* Not NULL: the map stands for a struct of Go, with this name in messages. Its entries have the
      * order of the fields, and any other name is an error. */
     const char *record;
+    size_t n_hidden;   /* further fields of a record, which only their names reach */
     bool has_int_keys; /* keys are digits, and ascend as numbers */
+    bool is_by_number; /* the same, but a template sees them as texts */
+    bool is_list;      /* ... and they are the positions of a list */
 };
 
 struct value_pair {

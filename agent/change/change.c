@@ -57,7 +57,7 @@ static int end_move(struct change *c, const struct record_move *m, struct err *r
 {
     int i = dir_of(c, m->dest, false, reterr);
     const struct place_dir *d = &c->dirs[MAX(i, 0)];
-    bool has_moved;
+    bool has_moved, is_previous;
     int rc = 0;
 
     if (i < 0) {
@@ -65,8 +65,10 @@ static int end_move(struct change *c, const struct record_move *m, struct err *r
     }
     has_moved = m->new_ino != 0 ? place_inode(d, m->dest, false) == m->new_ino
                                 : place_inode(d, m->dest, true) == m->old_ino;
-    if (!c->record.is_decided && has_moved &&
-        (m->old_ino == 0 || place_inode(d, m->dest, true) == m->old_ino)) {
+    /* Without hard links, the hidden file is a copy of the previous file. */
+    is_previous = place_inode(d, m->dest, true) == m->old_ino ||
+        (place_inode(d, m->dest, true) != 0 && !d->is_shared && d->uid == geteuid());
+    if (!c->record.is_decided && has_moved && (m->old_ino == 0 || is_previous)) {
         rc = place_exchange(d, m->dest, m->old_ino != 0, reterr);
     }
     if (rc == 0) {
@@ -99,16 +101,16 @@ static int recover(struct change *c, struct err *reterr)
 
 /* ---- what differs ---- */
 
-static bool is_set(const struct change *c, const char *name)
+/* Returns the set, or the first file of the tree; or NULL. */
+static const struct service_file *find_set(const struct change *c, const char *name)
 {
-    const struct service *s = c->s;
-
-    for (size_t i = 0; i < s->n_files && !c->is_retired; i++) {
-        if (s->files[i].each != NULL && strcmp(s->files[i].name, name) == 0) {
-            return true;
+    for (const struct service_file *f = c->s->files;
+         f < c->s->files + c->s->n_files && !c->is_retired; f++) {
+        if (service_file_set(f) != NULL && strcmp(service_file_set(f), name) == 0) {
+            return f;
         }
     }
-    return false;
+    return NULL;
 }
 
 /* Appends the files without a key in their set, and given-up files. Both lists are sorted. */
@@ -118,6 +120,8 @@ static void add_removed(struct change *c)
 
     for (size_t i = 0; i < c->record.n_files; i++) {
         const struct record_file *f = &c->record.files[i];
+        const struct service_file *set;
+        bool is_given_up;
 
         while (at < n && strcmp(c->files[at].dest, f->dest) < 0) {
             at++;
@@ -125,13 +129,18 @@ static void add_removed(struct change *c)
         if (at < n && strcmp(c->files[at].dest, f->dest) == 0) {
             continue;
         }
-        if (is_set(c, f->set) || given_up_has(c->given_up, GIVEN_UP_FILE, f->dest)) {
+        set = find_set(c, f->set);
+        is_given_up = (set == NULL || set->kind != FILE_TEMPLATE) &&
+            given_up_has(c->given_up, GIVEN_UP_FILE, f->dest);
+        if (is_given_up || (set != NULL && set->kind != FILE_ABSENT)) {
             c->files = xreallocarray(c->files, c->n + 1, sizeof(*c->files));
             c->files[c->n++] = (struct change_file){.dest = f->dest,
                 .set = f->set,
                 .attrs = {(mode_t)-1, (uid_t)-1, (gid_t)-1},
+                .is_plain = set != NULL && set->tree != NULL,
+                .may_skip = set != NULL && set->each != NULL && set_names_directory(set->dest),
                 .is_lost = true,
-                .is_given_up = !is_set(c, f->set)};
+                .is_given_up = is_given_up};
         }
     }
 }
@@ -141,7 +150,7 @@ static int look(struct change *c, struct change_file *f, struct err *reterr)
 {
     const struct record_file *left = service_record_find(&c->record, f->dest);
     _cleanup_strbuf_ struct strbuf bytes = {0};
-    int dir = dir_of(c, f->dest, f->makes_dir, reterr);
+    int dir = dir_of(c, f->dest, f->makes_dir || f->is_absent, reterr);
     int rc;
 
     if (dir == -ENOENT && f->is_lost) {
@@ -161,7 +170,7 @@ static int look(struct change *c, struct change_file *f, struct err *reterr)
     if (f->is_left_out) {
         return 0;
     }
-    f->is_edited = left != NULL && (!f->now.is_file || f->now.digest != left->digest);
+    f->is_edited = left != NULL && f->now.digest != left->digest;
     f->lines_before = f->is_edited ? left->lines : f->now.lines;
     if (f->is_given_up) {
         file_origin_give_up(c, f, strbuf_bytes(&bytes));
@@ -172,14 +181,21 @@ static int look(struct change *c, struct change_file *f, struct err *reterr)
         return 0;
     }
     f->lines = count_lines(f->contents);
-    if (c->is_look && left != NULL && !f->is_edited && f->now.is_trusted) {
+    if (c->is_look && left != NULL && !f->is_edited && (f->now.is_trusted || !f->now.exists)) {
         f->digest = left->digest;
         return 0;
     }
-    f->digest = digest_of(f->contents);
-    f->kind = !f->now.exists                                               ? CHANGE_CREATE
-        : f->now.is_trusted && bytes_eq(strbuf_bytes(&bytes), f->contents) ? CHANGE_NONE
-                                                                           : CHANGE_REPLACE;
+    if (f->is_absent) {
+        f->digest = DIGEST_OF_NO_FILE;
+        f->kind = f->now.exists ? CHANGE_REMOVE : CHANGE_NONE;
+        return 0;
+    }
+    f->digest = S_ISLNK(f->attrs.mode) ? digest_of_link(f->contents) : digest_of(f->contents);
+    f->kind = !f->now.exists ? CHANGE_CREATE
+        : f->now.is_trusted && f->now.digest == f->digest &&
+            bytes_eq(strbuf_bytes(&bytes), f->contents)
+        ? CHANGE_NONE
+        : CHANGE_REPLACE;
     f->is_rewritten = c->is_proposed && f->kind == CHANGE_NONE &&
         (c->has_new_commands || !place_attrs_match(&f->now, &f->attrs));
     f->kind = f->is_rewritten ? CHANGE_REPLACE : f->kind;
@@ -212,7 +228,7 @@ static void sum_up(struct change *c)
         /* A missing file is no edit: /run is empty after a reboot. */
         c->only_drift = c->only_drift &&
             (f->kind == CHANGE_NONE ||
-                (f->kind == CHANGE_REPLACE && left != NULL && !f->is_lost && !f->is_rewritten &&
+                (f->kind != CHANGE_CREATE && left != NULL && !f->is_lost && !f->is_rewritten &&
                     (c->is_look || left->digest == f->digest)));
         differs_from_record = differs_from_record || (f->is_edited && !f->is_given_up);
     }
@@ -222,6 +238,9 @@ static void sum_up(struct change *c)
     append_command(&all, &c->s->verify);
     for (size_t i = 0; i < c->s->n_files; i++) {
         append_command(&all, &c->s->files[i].check);
+        if (c->s->files[i].reload.argv != NULL) {
+            append_command(&all, &c->s->files[i].reload);
+        }
     }
     if (c->s->group != NULL) { /* any new definition may be the correction */
         strbuf_append(&all, &c->s->templates_digest, sizeof(c->s->templates_digest));
@@ -232,11 +251,33 @@ static void sum_up(struct change *c)
         (c->record.is_owed || (c->n_changed == 0 && differs_from_record));
 }
 
+/* A user who puts a link in the place of a directory must not stop the files of other users. */
+static int look_or_skip(struct change *c, struct change_file *f, struct err *reterr)
+{
+    _cleanup_err_ struct err e = {0};
+    int rc = look(c, f, &e);
+
+    if (rc < 0 && (f->may_skip || f->is_left_out) &&
+        (rc == -ELOOP || rc == -ENOTDIR || rc == -ENOENT || rc == -EPERM || rc == -EINVAL ||
+            rc == -ENXIO)) {
+        f->now = (struct place_look){0};
+        f->is_kept = f->is_lost;
+        f->why_left_out = f->is_lost || f->is_left_out ? NULL : TAKE_PTR(e.text);
+        f->is_left_out = !f->is_lost;
+        return 0;
+    }
+    return rc < 0 ? err_set(reterr, rc, "%s", e.text) : 0;
+}
+
 static int compare(struct change *c, struct err *reterr)
 {
+    c->is_look = c->is_look ||
+        (c->timeless != 0 && c->timeless == c->record.timeless && !c->renews_time &&
+            !c->is_proposed);
+    c->repairs_drift = c->repairs_drift || c->repair_revision > c->record.revision;
     add_removed(c);
     for (size_t i = 0; i < c->n; i++) {
-        int rc = look(c, &c->files[i], reterr);
+        int rc = look_or_skip(c, &c->files[i], reterr);
 
         if (rc < 0) {
             return rc;
@@ -251,6 +292,18 @@ int change_compare(struct change *c, struct err *reterr)
     int rc = service_record_load(c->services_fd, c->s->name, &c->record, reterr);
 
     return rc == 0 ? compare(c, reterr) : rc;
+}
+
+int change_check_places(const struct change *c, struct err *reterr)
+{
+    int rc = 0;
+
+    for (const struct change_file *f = c->files; f < c->files + c->n && rc == 0; f++) {
+        if (f->kind != CHANGE_NONE) {
+            rc = place_check_writable(&c->dirs[f->dir], f->dest, &f->attrs, reterr);
+        }
+    }
+    return rc;
 }
 
 /* ---- staging ---- */
@@ -276,6 +329,7 @@ static int remember(struct change *c, bool is_owed, struct err *reterr)
         .taken_ms = r->taken_ms,
         .is_owed = is_owed,
         .stamp = c->stamp,
+        .timeless = c->is_look ? r->timeless : c->timeless,
         .refusal = xstrdup("")};
     int rc;
 
@@ -311,6 +365,7 @@ static bool is_remembered(const struct change *c, const struct change_file *f)
 static int finish_same(struct change *c, struct err *reterr)
 {
     bool is_known = c->record.n_files == c->n && c->record.revision != 0 &&
+        c->record.revision >= c->repair_revision &&
         strcmp(c->record.stamp.text, c->stamp.text) == 0;
     int rc = 0;
 
@@ -340,7 +395,7 @@ static int stage_files(struct change *c, struct err *reterr)
         struct change_file *f = &c->files[i];
 
         if (f->kind == CHANGE_CREATE && c->dirs[f->dir].fd < 0) {
-            rc = place_dir_make(&c->dirs[f->dir], reterr);
+            rc = place_dir_make(&c->dirs[f->dir], &f->dirs, reterr);
         }
         if (rc == 0 && (f->kind == CHANGE_REPLACE || f->kind == CHANGE_CREATE)) {
             rc = place_stage(
@@ -514,6 +569,21 @@ static void clear_hidden(const struct change *c)
     }
 }
 
+/* change_deinit then removes the directories of the tree that have become empty. */
+static void mark_tree_directories(struct change *c, const struct change_file *f)
+{
+    const struct service_file *tree =
+        f->kind == CHANGE_REMOVE && f->is_plain && f->is_lost ? find_set(c, f->set) : NULL;
+    unsigned depth = 0;
+
+    if (tree != NULL && strncmp(tree->dest, f->dest, tree->dirs.from + 1) == 0) {
+        for (const char *at = f->dest + tree->dirs.from + 1; *at != '\0'; at++) {
+            depth += *at == '/';
+        }
+        c->dirs[f->dir].n_made = depth;
+    }
+}
+
 /* The new files stay. */
 static int settle(struct change *c, bool is_owed, struct err *reterr)
 {
@@ -523,9 +593,10 @@ static int settle(struct change *c, bool is_owed, struct err *reterr)
         struct change_file *f = &c->files[i];
         bool is_ours = !f->is_edited && service_record_find(&c->record, f->dest) != NULL;
 
-        if (!is_ours && f->now.is_file && f->kind != CHANGE_NONE) {
+        if (!is_ours && f->now.exists && f->kind != CHANGE_NONE) {
             keep_replaced(c, f);
         }
+        mark_tree_directories(c, f);
     }
     rc = remember(c, is_owed, reterr);
     clear_hidden(c);
@@ -572,6 +643,7 @@ void change_deinit(struct change *c)
     for (size_t i = 0; i < c->n; i++) {
         free(c->files[i].stage_path);
         free(c->files[i].kept_as);
+        free(c->files[i].why_left_out);
         strbuf_deinit(&c->files[i].first);
     }
     buf_unref(c->given_up);

@@ -28,11 +28,15 @@ enum change_kind { CHANGE_NONE, CHANGE_REPLACE, CHANGE_CREATE, CHANGE_REMOVE };
 struct change_file {
     /* The wanted file. Borrowed until change_deinit. */
     const char *dest;
-    const char *set; /* the section of a set of files, else NULL */
+    const char *set; /* the section of a set of files or of a tree, else NULL */
     struct bytes contents;
     bool is_secret; /* a new file is private, unless attrs has a mode */
     struct file_attrs attrs;
+    struct dir_attrs dirs;
     bool makes_dir;
+    bool is_absent;   /* no file shall be there */
+    bool is_plain;    /* no template makes it, so no deleted key can shrink it */
+    bool may_skip;    /* its directory may belong to a user, and a trouble there leaves it out */
     bool is_left_out; /* the file stays as it is, or absent */
     bool keeps_backup;
 
@@ -43,6 +47,7 @@ struct change_file {
     size_t lines;          /* of contents */
     size_t lines_before;   /* as the agent left the file, else of the present file */
     char *stage_path; /* owned; where the new file waits; NULL for CHANGE_NONE, CHANGE_REMOVE */
+    char *why_left_out; /* owned; with may_skip, or NULL */
     char *kept_as; /* owned; by change_accept: a file of somebody else was replaced, and is kept in
                       STATEDIR/replaced under this name */
 
@@ -67,6 +72,9 @@ struct change {
     size_t n;
     struct buf *given_up;   /* a reference, or NULL */
     struct digest_id stamp; /* of the files; empty if they have none */
+    uint64_t timeless;      /* as in struct rendered */
+    bool renews_time;       /* files that differ only by the time are written too */
+    int64_t repair_revision; /* of a version that replaces the edits so far; or 0 */
     int64_t revision;     /* of the store, from which the files were rendered */
     bool is_stale;        /* rendered from what is remembered of the store */
     bool retries_refused; /* an operator asks: is_refused stays false */
@@ -113,6 +121,8 @@ enum {
 int change_stage(struct change *c, struct err *reterr);
 /* Finds the same as change_stage, but writes nothing. So it may run beside a real change. */
 int change_compare(struct change *c, struct err *reterr);
+/* After change_compare: fails with a text if a changed file could not be written. */
+int change_check_places(const struct change *c, struct err *reterr);
 /* Gives the staged files up. Quick enough for the loop. */
 void change_drop(struct change *c);
 /* The same for the files that have become is_left_out since they were compared. */

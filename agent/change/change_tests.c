@@ -50,7 +50,7 @@ bool change_is_shrunk(const struct change *c, const struct rendered *r, struct e
         /* The first file of a service often replaces a long example of the distribution. */
         bool is_ours = service_record_find(&c->record, f->dest) != NULL;
 
-        if (f->kind == CHANGE_REPLACE && !f->is_given_up &&
+        if (f->kind == CHANGE_REPLACE && !f->is_given_up && !f->is_plain &&
             (is_emptied ||
                 (is_ours &&
                     (shrinks(f->lines_before, f->lines, percent) ||
@@ -59,7 +59,7 @@ bool change_is_shrunk(const struct change *c, const struct rendered *r, struct e
 
             return refuse_shrunk(reterr, what, f->lines_before, f->lines);
         }
-        removed += f->kind == CHANGE_REMOVE && !f->is_given_up;
+        removed += f->kind == CHANGE_REMOVE && !f->is_given_up && !f->is_plain;
     }
     if ((removed >= SHRINK_FILES_MIN && removed == c->n) ||
         shrinks(c->n, c->n - removed, percent)) {
@@ -102,7 +102,8 @@ struct trial_file *change_trial_files(const struct change *c)
 
     for (size_t i = 0, n = 0; i < c->n; i++) {
         const struct change_file *f = &c->files[i];
-        bool is_in_memory = f->kind != CHANGE_REMOVE && f->stage_path == NULL;
+        bool is_in_memory =
+            f->kind != CHANGE_REMOVE && (f->stage_path == NULL || S_ISLNK(f->attrs.mode));
 
         if (f->kind != CHANGE_NONE && !f->is_left_out) {
             LIST_ADD(files, n) = (struct trial_file){.dest = f->dest,
@@ -117,10 +118,14 @@ struct trial_file *change_trial_files(const struct change *c)
 static struct change_file change_file_of(const struct rendered_file *f)
 {
     return (struct change_file){.dest = f->dest,
-        .set = f->file->each != NULL ? f->file->name : NULL,
+        .set = service_file_set(f->file),
         .contents = strbuf_bytes(&f->contents),
         .is_secret = f->is_secret,
-        .attrs = f->file->attrs,
+        .attrs = f->attrs,
+        .dirs = f->dirs,
+        .is_absent = f->file->kind == FILE_ABSENT,
+        .is_plain = f->file->kind != FILE_TEMPLATE,
+        .may_skip = f->file->skips_failed && set_names_directory(f->file->dest),
         .keeps_backup = f->file->keeps_backup,
         .makes_dir = f->file->makes_dir,
         .is_left_out = f->is_left_out};
@@ -134,12 +139,23 @@ struct change change_of(
         .s = s,
         .files = xcalloc(r->n + 1, sizeof(*c.files)),
         .given_up = s->given_up != NULL ? buf_ref(s->given_up) : NULL,
-        .stamp = r->stamp};
+        .stamp = r->stamp,
+        .timeless = r->timeless};
 
     for (size_t i = 0; i < r->n; i++) {
         c.files[c.n++] = change_file_of(&r->files[i]);
     }
     return c;
+}
+
+void change_note_left_out(const struct change *c, struct rendered *r)
+{
+    for (size_t i = 0; i < r->n; i++) {
+        if (c->files[i].why_left_out != NULL) {
+            rendered_note_left_out(r, r->files[i].member, c->files[i].why_left_out);
+            r->files[i].is_left_out = true;
+        }
+    }
 }
 
 void change_retire(struct change *c, struct buf *given_up)

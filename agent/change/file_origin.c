@@ -43,7 +43,8 @@ void file_origin_restore_attrs(const struct change *c, struct change_file *f)
 {
     const struct file_past past = past_of(c, f);
 
-    f->set_attrs = file_attrs_fields(&f->attrs);
+    /* A link and an absent file replace all attributes of the file that was there. */
+    f->set_attrs = f->is_absent || S_ISLNK(f->attrs.mode) ? ATTR_ALL : file_attrs_fields(&f->attrs);
     if ((past.set_attrs & ~f->set_attrs) != 0 &&
         given_up_has(c->given_up, GIVEN_UP_ATTRS, f->dest)) {
         take_attrs(&f->attrs, &past.attrs, past.set_attrs & ~f->set_attrs);
@@ -56,14 +57,19 @@ void file_origin_give_up(const struct change *c, struct change_file *f, struct b
     _cleanup_free_ char *name = first_name(f->dest);
 
     if (!f->is_edited && past.origin == FILE_CREATED) {
-        f->kind = CHANGE_REMOVE;
-    } else if (!f->is_edited && past.origin == FILE_ADOPTED &&
+        f->kind = f->now.exists ? CHANGE_REMOVE : CHANGE_NONE;
+    } else if (!f->is_edited && past.origin >= FILE_ADOPTED &&
         file_read_at(c->replaced_fd, name, PLACE_FILE_MAX, &f->first, NULL) == 0) {
+        const bool is_link = past.origin == FILE_ADOPTED_LINK;
+
         f->contents = strbuf_bytes(&f->first);
-        f->digest = digest_of(f->contents);
+        f->digest = is_link ? digest_of_link(f->contents) : digest_of(f->contents);
         f->lines = count_lines(f->contents);
         take_attrs(&f->attrs, &past.attrs, past.set_attrs);
-        f->kind = bytes_eq(present, f->contents) && place_attrs_match(&f->now, &f->attrs)
+        f->attrs.mode = is_link ? PLACE_LINK_MODE : f->attrs.mode;
+        f->kind = !f->now.exists ? CHANGE_CREATE
+            : f->now.digest == f->digest && bytes_eq(present, f->contents) &&
+                place_attrs_match(&f->now, &f->attrs)
             ? CHANGE_NONE
             : CHANGE_REPLACE;
     } else {
@@ -89,8 +95,7 @@ static void save_past(const struct change *c, const struct change_file *f, struc
 }
 
 /* Returns whether the agent has left these contents. */
-static bool load_past(
-    const struct change *c, const struct change_file *f, struct bytes found, struct file_past *ret)
+static bool load_past(const struct change *c, const struct change_file *f, struct file_past *ret)
 {
     _cleanup_free_ char *name = past_name(f->dest);
     _cleanup_strbuf_ struct strbuf text = {0};
@@ -101,7 +106,7 @@ static bool load_past(
     (void)file_read_at(c->replaced_fd, name, PAST_BYTES_MAX, &text, NULL);
     list = json_loads(strbuf_cstr(&text), 0, NULL);
     if (json_unpack(list, "[IiiIII]", &digest, &origin, &set_attrs, &mode, &uid, &gid) < 0 ||
-        (uint64_t)digest != digest_of(found)) {
+        (uint64_t)digest != f->now.digest) {
         return false;
     }
     *ret = (struct file_past){(enum file_origin)origin, (unsigned)set_attrs,
@@ -117,14 +122,13 @@ static struct file_past adopt(const struct change *c, const struct change_file *
     struct file_past ret = {.origin = f->now.exists ? FILE_UNKNOWN : FILE_CREATED};
     struct bytes found;
 
-    if (!f->now.is_file ||
+    if (((f->now.exists || f->is_absent) && load_past(c, f, &ret)) || !f->now.exists ||
         (f->kind != CHANGE_NONE && place_read_hidden(&c->dirs[f->dir], f->dest, &hidden) < 0)) {
         return ret;
     }
     found = f->kind != CHANGE_NONE ? strbuf_bytes(&hidden) : f->contents;
-    if (!load_past(c, f, found, &ret) &&
-        file_replace_at(c->replaced_fd, name, found, &file_attrs_private, NULL) == 0) {
-        ret.origin = FILE_ADOPTED;
+    if (file_replace_at(c->replaced_fd, name, found, &file_attrs_private, NULL) == 0) {
+        ret.origin = f->now.is_file ? FILE_ADOPTED : FILE_ADOPTED_LINK;
     }
     return ret;
 }
@@ -141,7 +145,7 @@ struct file_past file_origin_note(const struct change *c, const struct change_fi
               .gid = getegid()};
     const bool is_new = service_record_find(&c->record, f->dest) == NULL;
 
-    if (f->is_given_up ? !f->is_kept : f->kind == CHANGE_REMOVE) {
+    if (f->is_given_up ? !f->is_kept : f->kind == CHANGE_REMOVE && f->is_lost) {
         _cleanup_free_ char *first = first_name(f->dest), *name = past_name(f->dest);
 
         (void)unlinkat(c->replaced_fd, name, 0);

@@ -9,6 +9,9 @@ static void on_result(void *data, enum catalog_status status, const char *output
         status != CATALOG_PASSING ? xasprintf("the announced check fails: %s", output) : NULL;
 
     (void)instance_check_cancel(c);
+    if (cause == NULL) {
+        announcer_vouch(c->announcer, c->url);
+    }
     c->done(c, cause);
 }
 

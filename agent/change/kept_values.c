@@ -5,33 +5,64 @@
 #include "log.h"
 #include "scope.h"
 
-struct inputs *kept_values_load(const struct state_dir *dir, const char *service)
+/* Without a record, the file is that of an earlier service of this name. */
+static bool load(
+    const struct state_dir *dir, const char *dots, const char *service, struct strbuf *out)
 {
-    _cleanup_free_ char *name = xasprintf(".%s", service);
-    _cleanup_strbuf_ struct strbuf bytes = {0};
+    _cleanup_free_ char *name = xasprintf("%s%s", dots, service);
 
-    /* Without a record, the values are those of an earlier service of this name. */
     return faccessat(dir->services_fd, service, F_OK, 0) == 0 &&
-            file_read_at(dir->groups_fd, name, SIZE_MAX / 2, &bytes, NULL) == 0
-        ? inputs_decode(strbuf_bytes(&bytes))
-        : NULL;
+        file_read_at(dir->groups_fd, name, SIZE_MAX / 2, out, NULL) == 0;
 }
 
-void kept_values_save(const struct state_dir *dir, const char *service, const struct inputs *values)
+static void save(
+    const struct state_dir *dir, const char *dots, const char *service, struct bytes contents)
 {
-    _cleanup_free_ char *name = xasprintf(".%s", service);
-    _cleanup_strbuf_ struct strbuf bytes = {0};
-    int rc = 0;
+    _cleanup_free_ char *name = xasprintf("%s%s", dots, service);
+    int rc;
 
     (void)unlinkat(dir->groups_fd, name, 0); /* ext4 would flush a truncated file at its close */
-    if (values != NULL) {
-        inputs_encode(values, &bytes);
-        rc = file_write_at(dir->groups_fd, name, strbuf_bytes(&bytes));
-    }
+    rc = contents.len > 0 ? file_write_at(dir->groups_fd, name, contents) : 0;
     if (rc < 0) {
         log_warn("cannot keep the values of the files in %s/groups: %s service=%s", dir->path,
             strerror(-rc), service);
     }
+}
+
+struct inputs *kept_values_load(const struct state_dir *dir, const char *service)
+{
+    _cleanup_strbuf_ struct strbuf bytes = {0};
+
+    return load(dir, ".", service, &bytes) ? inputs_decode(strbuf_bytes(&bytes)) : NULL;
+}
+
+void kept_values_save(const struct state_dir *dir, const char *service, const struct inputs *values)
+{
+    _cleanup_strbuf_ struct strbuf bytes = {0};
+
+    if (values != NULL) {
+        inputs_encode(values, &bytes);
+    }
+    save(dir, ".", service, strbuf_bytes(&bytes));
+}
+
+void kept_recall_load(const struct state_dir *dir, const char *service, struct recall *ret)
+{
+    _cleanup_strbuf_ struct strbuf bytes = {0};
+
+    if (load(dir, "..", service, &bytes)) {
+        recall_decode(ret, strbuf_bytes(&bytes));
+    }
+}
+
+void kept_recall_save(const struct state_dir *dir, const char *service, const struct recall *r)
+{
+    _cleanup_strbuf_ struct strbuf bytes = {0};
+
+    if (r != NULL) {
+        recall_encode(r, &bytes);
+    }
+    save(dir, "..", service, strbuf_bytes(&bytes));
 }
 
 bool kept_templates_fit(const struct service *old, const struct service *s)

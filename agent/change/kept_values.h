@@ -4,6 +4,7 @@
 #define DECREE_AGENT_KEPT_VALUES_H
 
 #include "inputs.h"
+#include "recall.h"
 #include "service.h"
 #include "state_dir.h"
 
@@ -12,6 +13,9 @@ struct inputs *kept_values_load(const struct state_dir *dir, const char *service
 /* values NULL: removes them. */
 void kept_values_save(
     const struct state_dir *dir, const char *service, const struct inputs *values);
+/* The same for what the service remembers of the catalog. */
+void kept_recall_load(const struct state_dir *dir, const char *service, struct recall *ret);
+void kept_recall_save(const struct state_dir *dir, const char *service, const struct recall *r);
 /* Whether the templates of `old` can still make their files for s. */
 bool kept_templates_fit(const struct service *old, const struct service *s);
 

@@ -20,15 +20,20 @@ enum {
 
 struct pass {
     const struct service *s;
-    struct lookups *lookups;
+    struct renderer *r;
     struct readset *reads;
     struct rendered *files;
 };
 
+static struct render_source source_of(struct renderer *r, const struct mirror *m)
+{
+    return (struct render_source){m, r->lookups, &r->recall};
+}
+
 static int render_inputs(const struct pass *p, const struct inputs *inputs, struct err *reterr)
 {
     struct mirror *m = service_mirror(p->s, inputs);
-    int rc = service_render(p->s, m, p->lookups, p->reads, p->files, reterr);
+    int rc = service_render(p->s, source_of(p->r, m), p->reads, p->files, reterr);
 
     (void)mirror_free(m);
     return rc;
@@ -44,7 +49,7 @@ static bool is_same(void *data, const struct inputs *other)
     const struct pass *done = data;
     _cleanup_(rendered_deinit) struct rendered files = {0};
 
-    return render_inputs(&(struct pass){done->s, done->lookups, NULL, &files}, other, NULL) == 0 &&
+    return render_inputs(&(struct pass){done->s, done->r, NULL, &files}, other, NULL) == 0 &&
         rendered_equal(&files, done->files);
 }
 
@@ -62,12 +67,27 @@ void renderer_describe(struct renderer *r, const struct service *s, const struct
 {
     _cleanup_(rendered_deinit) struct rendered files = {0};
     _cleanup_(readset_deinit) struct readset reads = {0};
-    struct pass p = {s, r->lookups, &reads, &files};
+    struct pass p = {s, r, &reads, &files};
 
     /* A render that lacks a lookup has still shown which keys it reads. */
     if (render_inputs(&p, wanted, NULL) >= 0) {
         (void)inputs_unref(describe(&p, kept, wanted, ret));
     }
+}
+
+bool renderer_newest(struct renderer *r, const struct service *s, struct rendered *ret)
+{
+    struct feed_values v;
+
+    return feed_values(r->feed, &v) &&
+        service_render(s, source_of(r, v.mirror), NULL, ret, NULL) >= 0;
+}
+
+bool renderer_again(struct renderer *r, struct rendered *ret)
+{
+    return r->inputs != NULL
+        ? render_inputs(&(struct pass){r->s, r, NULL, ret}, r->inputs, NULL) == 0
+        : renderer_newest(r, r->s, ret);
 }
 
 /* ---- the result ---- */
@@ -107,7 +127,9 @@ static void drop_errors(struct renderer *r, const struct service *s)
 
 void renderer_note_left_out(struct renderer *r, const char *output_path)
 {
-    _cleanup_free_ char *cause = rendered_describe_left_out(&r->files);
+    _cleanup_free_ char *members = rendered_describe_left_out(&r->files);
+    _cleanup_free_ char *instances = recall_describe(&r->recall);
+    const char *cause = members != NULL ? members : instances;
 
     if (cause != NULL &&
         (r->leftover.state == SERVICE_OK || r->leftover.state == SERVICE_PARTIAL)) {
@@ -172,7 +194,8 @@ static bool needs_marks(const struct rendered *all, const struct service *s)
     bool ret = s->reports_output; /* the status then needs a mask */
 
     for (size_t i = 0; i < all->n && !ret; i++) {
-        ret = all->files[i].file->attrs.mode == (mode_t)-1 && access(all->files[i].dest, F_OK) < 0;
+        ret = all->files[i].file->kind == FILE_TEMPLATE && all->files[i].attrs.mode == (mode_t)-1 &&
+            access(all->files[i].dest, F_OK) < 0;
     }
     return ret;
 }
@@ -198,15 +221,20 @@ static void on_marks(struct marks_waiter *w)
 bool renderer_start(struct renderer *r, const struct render_request *q, struct cycle_event *ret)
 {
     _cleanup_err_ struct err e = {0};
-    struct pass p = {q->is_local ? q->kept_service : q->s, r->lookups, &r->reads, &r->files};
+    struct pass p = {q->is_local ? q->kept_service : q->s, r, &r->reads, &r->files};
     int rc;
 
     renderer_release(r);
     r->reads.marks = marks_known(r->marks);
+    r->s = p.s;
+    r->inputs = q->wanted != NULL ? inputs_ref((struct inputs *)q->wanted) : NULL;
+    recall_begin(&r->recall);
     rc = q->wanted == q->newest
-        ? service_render(q->s, q->values.mirror, r->lookups, &r->reads, &r->files, &e)
+        ? service_render(q->s, source_of(r, q->values.mirror), &r->reads, &r->files, &e)
         : render_inputs(&p, q->wanted, &e);
-    r->n_passes = rc == -EAGAIN ? r->n_passes : 0;
+    recall_end(&r->recall, rc == 0);
+    r->n_passes =
+        rc == -EAGAIN && !consul_is_asked_by(q->values.mirror, q->s->name) ? r->n_passes : 0;
     if (rc == SERVICE_RENDER_WAITS) {
         lookups_start(r->lookups);
         return false;
@@ -246,6 +274,7 @@ void renderer_release(struct renderer *r)
     marks_cancel(&r->marks_waiter);
     rendered_deinit(&r->files);
     inputs_replace(&r->next, NULL);
+    inputs_replace(&r->inputs, NULL);
     finding_clear(&r->failure);
     finding_set(&r->leftover, SERVICE_OK, NULL);
 }
@@ -265,5 +294,6 @@ void renderer_stop(struct renderer *r)
 void renderer_deinit(struct renderer *r)
 {
     readset_deinit(&r->reads);
+    recall_deinit(&r->recall);
     finding_clear(&r->leftover);
 }

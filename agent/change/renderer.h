@@ -27,10 +27,13 @@ struct renderer {
     struct readset reads;
     struct finding leftover; /* see struct cycle_facts */
     struct lookups *lookups;
+    struct recall recall;
 
     /* Private. */
     struct rollout_change change;
     struct inputs *next;
+    const struct service *s; /* of the last render, with its inputs or NULL */
+    struct inputs *inputs;
     struct finding failure;
     struct marks_waiter marks_waiter;
     uint64_t marks_hash; /* at the render */
@@ -47,6 +50,10 @@ void renderer_deinit(struct renderer *r);
 /* Returns true with the event that ends the work, valid until the next call. Else on_event follows,
  * or FEED_REPLANNED. */
 bool renderer_start(struct renderer *r, const struct render_request *q, struct cycle_event *ret);
+/* Renders s from the newest values, and leaves no trace. Returns whether it has worked. */
+bool renderer_newest(struct renderer *r, const struct service *s, struct rendered *ret);
+/* Likewise, from the service and the values of `files`. */
+bool renderer_again(struct renderer *r, struct rendered *ret);
 /* What `wanted` would change. Leaves *ret alone if it cannot be rendered. */
 void renderer_describe(struct renderer *r, const struct service *s, const struct inputs *kept,
     const struct inputs *wanted, struct rollout_change *ret);

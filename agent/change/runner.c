@@ -9,8 +9,10 @@
 #include "clock.h"
 #include "file_job.h"
 #include "instance_check.h"
+#include "instance_sieve.h"
 #include "kept_values.h"
 #include "log.h"
+#include "reloads.h"
 #include "renderer.h"
 #include "scope.h"
 #include "service_facts.h"
@@ -46,7 +48,9 @@ struct runner {
     struct renderer renderer;
     struct file_job job;
     struct check_run checks;
+    struct instance_sieve sieve;
     struct service_command command, recheck;
+    struct reloads reloads;
     struct cycle_action deferred; /* a verify that waits for the end of the recheck */
     struct instance_check instance;
     struct shrink_guard shrink;
@@ -182,8 +186,11 @@ void runner_fill_mask(const struct runner *r, struct mask *mask)
 
     mask_add_service(mask, r->feed.s, r->env->feeds->mirror);
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
-        for (size_t k = 0; all[i] != NULL && k < all[i]->n; k++) {
-            mask_add(mask, all[i]->list[k].key, all[i]->list[k].value);
+        if (all[i] != NULL && mask->marks.len > 0) {
+            struct mirror *values = service_mirror(r->s, all[i]);
+
+            mask_add_service(mask, r->s, values);
+            (void)mirror_free(values);
         }
     }
 }
@@ -355,11 +362,9 @@ static void on_render_event(struct renderer *renderer, const struct cycle_event 
 static bool has_other_files(struct runner *r)
 {
     _cleanup_(rendered_deinit) struct rendered newest = {0};
-    struct feed_values v;
 
     return r->next != NULL ||
-        (feed_values(&r->feed, &v) &&
-            service_render(r->s, v.mirror, r->renderer.lookups, NULL, &newest, NULL) >= 0 &&
+        (renderer_newest(&r->renderer, r->s, &newest) &&
             !rendered_equal(&newest, &r->renderer.files));
 }
 
@@ -389,7 +394,10 @@ static void stage(struct runner *r, const struct cycle_action *a)
     c->needs_turn = a->needs_turn;
     c->stays_staged = r->rollout != NULL || facts.has_instance || facts.is_canary || r->is_retired;
     c->is_look = a->is_look;
-    c->repairs_drift = r->s->repairs_drift || r->env->repairs_drift;
+    c->renews_time = r->s->is_confd || facts.is_once || (a->retries_refused && !facts.is_canary);
+    c->repairs_drift =
+        r->s->repairs_drift || r->env->repairs_drift || (r->order != NULL && r->order->repairs);
+    c->repair_revision = host_site_repaired_at(site_follower_site(r->env->feeds->site), r->s);
     r->job.is_guarded = a->is_guarded && !is_revert && !shrink_guard_allows(&r->shrink, files);
     file_job_start(&r->job, WORK_STAGE);
 }
@@ -421,6 +429,8 @@ static void after_stage(struct runner *r)
         shrink_guard_hold(&r->shrink, &r->renderer.files, r->cohort,
             newest != NULL ? newest->version.revision : r->cycle.revision, &r->job.error);
     }
+    change_note_left_out(c, &r->renderer.files);
+    renderer_note_left_out(&r->renderer, NULL);
     r->stamp = r->job.staged.as == STAGED_SAME ? c->stamp : c->record.stamp;
 }
 
@@ -445,6 +455,16 @@ static void log_files(const struct runner *r, bool has_swapped)
     }
 }
 
+static void accept_instances(struct runner *r)
+{
+    struct recall *recall = &r->renderer.recall;
+
+    if (recall_accept(recall)) {
+        tree_deinit(&recall->refused);
+        step(r, (struct cycle_event){.kind = EVENT_WAKE, .has_live = true, .is_live = true});
+    }
+}
+
 static void on_job(struct file_job *job)
 {
     struct runner *r = container_of(job, struct runner, job);
@@ -457,6 +477,15 @@ static void on_job(struct file_job *job)
         after_stage(r);
     }
     log_files(r, has_swapped);
+    if ((job->work == WORK_ACCEPT && job->rc >= 0) ||
+        (is_stage && (job->staged.as == STAGED_SAME || job->staged.as == STAGED_ACCEPTED))) {
+        accept_instances(r);
+    }
+    for (size_t i = 0; i < job->change.n && r->env->on_file != NULL; i++) {
+        if (job->change.files[i].set != NULL && !job->change.files[i].is_lost) {
+            r->env->on_file(r->data, job->change.files[i].dest);
+        }
+    }
     if (has_swapped || ((job->work == WORK_RESTORE || job->work == WORK_REAPPLY) && job->rc >= 0)) {
         r->stamp = job->work == WORK_RESTORE ? job->change.record.stamp : job->change.stamp;
         r->times.file_changed_ms = clock_wall_ms();
@@ -510,6 +539,25 @@ static void note_no_trial(struct runner *r)
     }
 }
 
+static void on_sieve(struct instance_sieve *sieve, bool has_found)
+{
+    struct runner *r = container_of(sieve, struct runner, sieve);
+
+    if (has_found) {
+        log_warn("left out new instances with which the check fails service=%s", r->s->name);
+        step_by(r, EVENT_OBSOLETE); /* the next render has other files */
+    }
+    step(r, checks_event(r, false));
+}
+
+static bool starts_sieve(struct runner *r)
+{
+    const struct check_run *run = &r->checks;
+
+    return run->place == CHECK_IN_TRIAL && run->result == CHECK_FAILED && run->has_verdict &&
+        !run->is_canceled && r->order == NULL && instance_sieve_start(&r->sieve, &r->job.change);
+}
+
 static void on_checks(struct check_run *run)
 {
     struct runner *r = container_of(run, struct runner, checks);
@@ -526,14 +574,29 @@ static void on_checks(struct check_run *run)
         if (run->place == CHECK_IN_TRIAL) {
             finding_clear(&r->no_trial);
         }
-        step(r, checks_event(r, run->result == CHECK_PASSED));
+        if (!starts_sieve(r)) {
+            step(r, checks_event(r, run->result == CHECK_PASSED));
+        }
     }
+}
+
+static void on_reload(struct service_command *c);
+
+static void start_next_reload(struct runner *r, const struct service *s)
+{
+    service_command_start(
+        &r->command, s, r->reloads.list[r->reloads.next++].command, NULL, NULL, NULL, on_reload);
 }
 
 static void on_reload(struct service_command *c)
 {
     struct runner *r = container_of(c, struct runner, command);
 
+    if (r->reloads.next < r->reloads.n &&
+        (c->ok || r->reloads.list[r->reloads.next - 1].may_fail)) {
+        start_next_reload(r, r->s);
+        return;
+    }
     if (c->ok) {
         log_info("reloaded%s service=%s rev=%" PRId64 " took_ms=%" PRIu64,
             c->request.is_back ? " with the previous files" : "", r->s->name, r->cycle.revision,
@@ -565,7 +628,8 @@ static void start_command(struct runner *r, const struct cycle_action *a)
     r->command.stamp = r->stamp;
     r->command.request.is_back = a->is_back;
     if (a->work == WORK_RELOAD) {
-        service_command_start(&r->command, s, &s->reload, NULL, NULL, NULL, on_reload);
+        reloads_choose(&r->reloads, &r->job.change, s);
+        start_next_reload(r, s);
     } else {
         service_command_start(&r->command, s, &(struct command){s->verify.argv, a->timeout_ms},
             NULL, NULL, NULL, on_verify);
@@ -627,6 +691,7 @@ static void on_closed(uv_handle_t *timer)
     renderer_deinit(&r->renderer);
     service_command_deinit(&r->command);
     service_command_deinit(&r->recheck);
+    reloads_deinit(&r->reloads);
     err_clear(&r->job.error);
     finding_clear(&r->config_error);
     finding_clear(&r->no_trial);
@@ -655,6 +720,9 @@ static void end(struct runner *r)
 
 static void release(struct runner *r)
 {
+    if (r->order == NULL && r->env->preview == NULL && r->s->parts.catalog.n > 0) {
+        kept_recall_save(r->env->dir, r->s->name, &r->renderer.recall);
+    }
     check_run_reset(&r->checks);
     instance_check_reset(&r->instance);
     change_deinit(&r->job.change);
@@ -688,6 +756,7 @@ static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
 {
     if ((notices & NOTICE_CANCEL) != 0) {
         check_run_cancel(&r->checks);
+        instance_sieve_cancel(&r->sieve);
         service_command_cancel(&r->command);
     }
     if ((notices & NOTICE_ABANDON) != 0) {
@@ -941,6 +1010,7 @@ struct runner *runner_new(const struct runner_env *env, struct service *s_consum
         .renderer = {.feed = &r->feed, .marks = env->marks, .on_event = on_render_event},
         .job = {.loop = loop, .done = on_job, .rendered = &r->renderer.files},
         .checks = {env->command, &r->job.change, &r->renderer.files, .done = on_checks},
+        .sieve = {{env->command}, &r->renderer, env->dir, on_sieve},
         .command = env->command,
         .recheck = env->command,
         .instance = {env->announcer, on_instance},
@@ -950,6 +1020,7 @@ struct runner *runner_new(const struct runner_env *env, struct service *s_consum
     cycle_init(&r->cycle, seed);
     feed_init(&r->feed, env->feeds, r->s, &handler);
     renderer_init(&r->renderer, loop);
+    kept_recall_load(env->dir, r->s->name, &r->renderer.recall);
     (void)uv_timer_init(loop, &r->timer);
     r->timer.data = r;
     configure(r);

@@ -33,6 +33,8 @@ struct runner_env {
     bool (*others_write)(void *data);
     void (*on_written)(void *data); /* cycle_is_writing has ended; only with others_write */
     void (*on_status)(void *data);
+    /* A file of a tree or of a set, whose directory may be new. Or NULL. */
+    void (*on_file)(void *data, const char *dest);
     void (*on_retired)(void *data); /* runner_retire is complete; not for a canary */
     /* runner_stop is complete. The runner is freed when this returns. */
     void (*on_stopped)(void *data);

@@ -26,12 +26,22 @@ static bool restarts(const struct command *c)
     return false;
 }
 
+static bool may_restart(const struct service *s)
+{
+    bool ret = restarts(&s->reload);
+
+    for (size_t i = 0; i < s->n_files && !ret; i++) {
+        ret = restarts(&s->files[i].reload);
+    }
+    return ret;
+}
+
 struct cycle_facts service_facts(
     const struct service *s, const struct service *newest, const struct service *former)
 {
     return (struct cycle_facts){.service = s->name,
         .has_check = service_has_check(s),
-        .has_reload = s->reload.argv != NULL,
+        .has_reload = service_first_reload(s) != NULL,
         .has_verify = s->verify.argv != NULL,
         .has_instance = s->announce.texts[ANNOUNCE_SERVICE] != NULL,
         .has_live_keys = s->live.n > 0,
@@ -43,10 +53,10 @@ struct cycle_facts service_facts(
         .has_former = former != NULL,
         .former_verify_timeout_ms =
             former != NULL && former->verify.argv != NULL ? former->verify.timeout_ms : 0,
-        .former_has_reload = former != NULL && former->reload.argv != NULL,
+        .former_has_reload = former != NULL && service_first_reload(former) != NULL,
         .former_has_instance = former != NULL && former->announce.texts[ANNOUNCE_SERVICE] != NULL,
         .is_redefined = newest != s,
-        .restarts = restarts(&newest->reload),
+        .restarts = may_restart(newest),
         .quiet_min_ms = newest->quiet_min_ms,
         .quiet_max_ms = newest->quiet_max_ms};
 }

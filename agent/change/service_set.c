@@ -29,6 +29,13 @@ bool service_set_any(const struct service_set *set, bool (*is)(const struct cycl
     return false;
 }
 
+void service_set_fill_mask(const struct service_set *set, struct mask *mask)
+{
+    service_set_for_each (e, set) {
+        runner_fill_mask(e->runner, mask);
+    }
+}
+
 /* ---- news of runners ---- */
 
 static bool take_outcome(struct service_entry *e)
@@ -65,13 +72,24 @@ static void leave(struct service_entry *e)
     runner_stop(e->runner);
 }
 
+static void on_file(void *data, const char *dest)
+{
+    const struct service_set *set = ((struct service_entry *)data)->set;
+
+    if (set->drift != NULL && !set_names_directory(dest)) {
+        drift_watch(set->drift, dest);
+    }
+}
+
 static void on_status(void *data)
 {
     struct service_entry *e = data;
     struct service_set *set = e->set;
 
-    for (size_t i = 0; !e->is_leaving && set->drift != NULL && i < e->feed->s->n_files; i++) {
-        drift_watch(set->drift, e->feed->s->files[i].dest);
+    for (size_t i = 0; !e->is_leaving && i < e->feed->s->n_files; i++) {
+        if (e->feed->s->files[i].tree == NULL) {
+            on_file(e, e->feed->s->files[i].dest);
+        }
     }
     set->on_status(set->data, take_outcome(e));
 }
@@ -98,6 +116,7 @@ static void on_stopped(void *data)
         service_record_remove(dir->services_fd, e->name);
         (void)unlinkat(dir->output_fd, e->name, 0);
         kept_values_save(dir, e->name, NULL);
+        kept_recall_save(dir, e->name, NULL);
     }
     service_line_memo_deinit(&e->memo);
     free(e->name);
@@ -139,6 +158,12 @@ static bool is_same_file(const struct service_file *f, const char *directory, co
     const char *dest_name = strrchr(f->dest, '/') + 1;
     size_t len = (size_t)(dest_name - 1 - f->dest);
 
+    if (f->each != NULL && set_names_directory(f->dest)) {
+        _cleanup_free_ char *path = xasprintf("%s/%s", directory, name != NULL ? name : dest_name);
+        _cleanup_free_ char *member = set_name_in(f->dest, path);
+
+        return member != NULL;
+    }
     return strlen(directory) == len && memcmp(f->dest, directory, len) == 0 &&
         (name == NULL || f->each != NULL || strcmp(dest_name, name) == 0);
 }
@@ -224,6 +249,7 @@ static void apply_options(const struct agent_options *o, struct service *s)
         s->verify.argv = argv_free(s->verify.argv);
         for (size_t i = 0; i < s->n_files; i++) {
             s->files[i].check.argv = argv_free(s->files[i].check.argv);
+            s->files[i].reload.argv = argv_free(s->files[i].reload.argv);
         }
     }
     if (o->program != NULL && s->reload.argv == NULL) {
@@ -346,6 +372,7 @@ void service_set_init(struct service_set *set)
     env->others_write = o->ct != NULL || o->program != NULL ? others_write : NULL;
     env->on_written = on_written;
     env->on_status = on_status;
+    env->on_file = on_file;
     env->on_stopped = on_stopped;
     env->on_retired = on_retired;
     set->drift = !o->once && o->ct == NULL ? drift_new(env->command.loop, &handler, set) : NULL;

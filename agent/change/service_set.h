@@ -61,6 +61,9 @@ struct service_entry *service_set_find(const struct service_set *set, const char
 bool service_set_keeps(const struct services_config *c, const struct service *s);
 /* Whether the question is true for any cycle. */
 bool service_set_any(const struct service_set *set, bool (*is)(const struct cycle *c));
+/* Adds the secrets of all services: a check such as `nginx -t` may quote the files of any of them.
+ */
+void service_set_fill_mask(const struct service_set *set, struct mask *mask);
 /* Whether a change has got an outcome since the last call, for which a command may wait. */
 bool service_set_take_outcomes(struct service_set *set);
 

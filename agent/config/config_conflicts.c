@@ -83,8 +83,7 @@ static void find_taken_names(const struct claims *claims, struct service *s)
         struct service_file *f = &s->files[i];
 
         if (f->each != NULL) {
-            f->taken_names =
-                claims_find_names(claims, f->dest, SERVICE_SET_NAME, &f->n_taken_names);
+            f->taken_names = claims_find_names(claims, f->dest, &f->n_taken_names);
         }
         for (size_t k = 0; k < f->n_taken_names; k++) {
             s->digest += bytes_hash(bytes_str(f->taken_names[k])); /* they come in any order */

@@ -9,10 +9,12 @@
 struct loader {
     const struct config_sources *from;
     const struct config_bundle *bundle; /* being read; NULL: the local files */
+    const struct config_text **sorted;  /* owned; its files, by their paths */
     char *conf_dir;                     /* owned; absolute, or the group of the bundle */
     char *template_dir;                 /* owned */
     struct config_trust trust;
     struct hmap templates;
+    struct template *blank; /* owned; of the files that are no templates */
     struct services_config *c;
     struct service **confd; /* owned: services of a single file each, before they are merged */
     size_t n_confd;
@@ -20,12 +22,20 @@ struct loader {
 };
 
 /* config_templates.c */
+/* The position in `sorted` of the first path from this path on. */
+size_t loader_seek(const struct loader *l, const char *path);
 int loader_read(
     struct loader *l, const char *path, size_t size_max, struct strbuf *ret, struct err *reterr);
 void loader_warn(struct loader *l, char *text_consume);
 /* path: of the service's file. */
 int loader_add_templates(struct loader *l, const char *path, struct service *s, struct err *reterr);
 void loader_free_templates(struct loader *l);
+
+/* config_plain.c */
+/* Puts the files of each tree into its place. path: of the service's file. */
+int loader_expand_trees(struct loader *l, const char *path, struct service *s, struct err *reterr);
+int loader_add_plain(
+    struct loader *l, struct service_file *f, uint32_t *ret_digest, struct err *reterr);
 
 /* config_conflicts.c */
 void config_add_fault(

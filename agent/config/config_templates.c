@@ -6,6 +6,7 @@
 #include "crc32c.h"
 #include "log.h"
 #include "path_clean.h"
+#include "survey.h"
 
 enum { INCLUDE_DEPTH_MAX = 16 };
 
@@ -17,19 +18,32 @@ struct loaded_template {
     struct template *template; /* owned, as by the files */
 };
 
-static const struct config_text *find_text(const struct config_bundle *b, const char *path)
+size_t loader_seek(const struct loader *l, const char *path)
 {
-    size_t len = strlen(b->group);
+    size_t low = 0, high = l->bundle->n;
 
-    if (strncmp(path, b->group, len) != 0 || path[len] != '/') {
-        return NULL;
-    }
-    for (size_t i = 0; i < b->n; i++) {
-        if (strcmp(b->files[i].path, path + len + 1) == 0) {
-            return &b->files[i];
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (strcmp(l->sorted[middle]->path, path) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
         }
     }
-    return NULL;
+    return low;
+}
+
+static const struct config_text *find_text(const struct loader *l, const char *path)
+{
+    size_t len = strlen(l->bundle->group), i;
+
+    if (strncmp(path, l->bundle->group, len) != 0 || path[len] != '/') {
+        return NULL;
+    }
+    i = loader_seek(l, path + len + 1);
+    return i < l->bundle->n && strcmp(l->sorted[i]->path, path + len + 1) == 0 ? l->sorted[i]
+                                                                               : NULL;
 }
 
 int loader_read(
@@ -42,10 +56,12 @@ int loader_read(
 
         return rc < 0 ? rc : file_read(path, size_max, ret, reterr);
     }
-    file = find_text(l->bundle, path);
+    file = find_text(l, path);
     if (file == NULL) {
-        return err_set(reterr, -ENOENT, "the group has no file %s; its templates lie below %s",
-            path, l->template_dir);
+        return err_set(reterr, -ENOENT,
+            "the group has no file %s; its templates lie below %s, and its copies below "
+            "%s/" SERVICE_FILES_DIRECTORY,
+            path, l->template_dir, l->conf_dir);
     }
     if (file->text.len > size_max) {
         return err_set(reterr, -EFBIG, "%s is larger than %zu bytes", path, size_max);
@@ -64,7 +80,10 @@ void loader_warn(struct loader *l, char *text_consume)
 
 static void warn_lint(void *data, const char *text)
 {
-    loader_warn(data, xasprintf("template does what may surprise: %s", text));
+    struct loader *l = data;
+
+    loader_warn(l,
+        xasprintf("%s%s", l->from->is_elsewhere ? "" : "template does what may surprise: ", text));
 }
 
 /* A template that is being loaded. An included file has the syntax of the outer file. */
@@ -117,7 +136,7 @@ static int parse(struct loading *x, struct template **ret, struct err *reterr)
         return rc;
     }
     x->digest = crc32c(x->digest, text.data, text.len);
-    template_lint(*ret, warn_lint, x->l);
+    template_lint(*ret, x->l->bundle == NULL, warn_lint, x->l);
     rc = template_load_includes(*ret, load_included, x, reterr);
     *ret = rc == 0 ? *ret : template_free(*ret);
     return rc;
@@ -193,28 +212,57 @@ static int check_stamp(const char *path, const struct service *s, struct err *re
     return 0;
 }
 
+static void note_field(void *data, struct template_place at _unused_, struct bytes name)
+{
+    struct service_file *f = data;
+
+    f->has_value_field = f->has_value_field || bytes_is(name, "value");
+}
+
+static int add_template(
+    struct loader *l, struct service_file *f, uint32_t *ret_digest, struct err *reterr)
+{
+    const struct template_syntax syntax = {.dialect = f->dialect,
+        .left_delimiter = f->left_delimiter,
+        .right_delimiter = f->right_delimiter};
+    struct loading x = {.l = l, .syntax = &syntax, .path = f->src};
+    struct template *t = NULL;
+    int rc = load_template(&x, &t, reterr);
+
+    if (rc < 0) {
+        return rc;
+    }
+    f->template = template_ref(t);
+    if (f->each != NULL) {
+        template_survey(t, &(struct template_survey){.data = f, .on_field = note_field});
+    }
+    f->reads_shapes = f->name_field != NULL || f->has_value_field || template_calls(t, "value");
+    *ret_digest = x.digest;
+    return 0;
+}
+
 int loader_add_templates(struct loader *l, const char *path, struct service *s, struct err *reterr)
 {
+    if (loader_expand_trees(l, path, s, reterr) < 0) {
+        return -EINVAL;
+    }
     for (struct service_file *f = s->files; f < s->files + s->n_files; f++) {
-        const struct template_syntax syntax = {.dialect = f->dialect,
-            .left_delimiter = f->left_delimiter,
-            .right_delimiter = f->right_delimiter};
-        struct loading x = {.l = l, .syntax = &syntax, .path = f->src};
-        struct template *t = NULL;
-        int rc = load_template(&x, &t, reterr);
-        const uint64_t digests[] = {s->digest, x.digest};
+        uint32_t digest = 0;
+        int rc =
+            (f->kind == FILE_TEMPLATE ? add_template : loader_add_plain)(l, f, &digest, reterr);
+        const uint64_t digests[] = {s->digest, digest};
 
         if (rc < 0) {
             err_prefix(reterr, "%s", path);
             return rc;
         }
-        f->template = template_ref(t);
         /* The sections of local files may have any order. */
-        s->templates_digest = s->templates_digest * (s->group != NULL ? 31 : 1) + x.digest;
+        s->templates_digest = s->templates_digest * (s->group != NULL ? 31 : 1) + digest;
         s->digest = bytes_hash(bytes_make(digests, sizeof(digests)));
     }
     service_set_scopes(s);
     s->has_stamp = service_calls(s, "stamp");
+    s->reads_time = service_calls(s, "datetime") || service_calls(s, "timestamp");
     return check_stamp(path, s, reterr) < 0 ? -EINVAL : check_keys(path, s, reterr);
 }
 
@@ -230,4 +278,5 @@ void loader_free_templates(struct loader *l)
         free(t);
     }
     hmap_deinit(&l->templates);
+    template_free(l->blank);
 }

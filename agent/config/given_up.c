@@ -3,6 +3,31 @@
 
 #include "replace.h"
 
+#define CLAIMED "claimed" /* a file of another service, within a given-up set or tree */
+
+static bool matches(const char *dest, const char *path)
+{
+    _cleanup_free_ char *name = set_name_in(dest, path);
+    size_t len = strlen(dest);
+
+    return name != NULL || strncmp(dest, path, len + (len == 0 || dest[len - 1] != '/')) == 0;
+}
+
+static void add_claimed(struct strbuf *out, const char *dest, const struct claims *claims)
+{
+    if (dest[strlen(dest) - 1] != '/' && strstr(dest, SERVICE_SET_NAME) == NULL) {
+        return;
+    }
+    for (struct hmap_node *n = hmap_iter(&claims->all, NULL); n != NULL;
+         n = hmap_iter(&claims->all, n)) {
+        const char *path = container_of(n, struct claim, node)->path;
+
+        if (matches(dest, path)) {
+            strbuf_printf(out, CLAIMED " %s\n", path);
+        }
+    }
+}
+
 static void add_lines(
     struct strbuf *out, struct bytes text, const char *host, const struct claims *claims)
 {
@@ -10,10 +35,13 @@ static void add_lines(
         struct bytes line = bytes_cut(&text, '\n');
         _cleanup_free_ char *written = xstrndup((const char *)line.data, line.len);
         _cleanup_free_ char *own = text_replace(written, SERVICE_HOST_NAME, host);
+        const bool is_file = bytes_starts_with(line, BYTES_LITERAL(GIVEN_UP_FILE " /"));
 
-        if (!bytes_starts_with(line, BYTES_LITERAL(GIVEN_UP_FILE " /")) ||
-            claims_find(claims, own + strlen(GIVEN_UP_FILE " ")) == NULL) {
+        if (!is_file || claims_find(claims, own + strlen(GIVEN_UP_FILE " ")) == NULL) {
             strbuf_printf(out, "%s\n", own);
+        }
+        if (is_file) {
+            add_claimed(out, own + strlen(GIVEN_UP_FILE " "), claims);
         }
     }
 }
@@ -32,27 +60,22 @@ struct buf *given_up_collect(const struct config_sources *from, const struct cla
     return all.len > 0 ? buf_copy(strbuf_bytes(&all)) : NULL;
 }
 
-static bool matches(struct bytes dest, struct bytes path)
-{
-    size_t at = bytes_find(dest, BYTES_LITERAL(SERVICE_SET_NAME), 0);
-    struct bytes end = bytes_skip(dest, MIN(at + strlen(SERVICE_SET_NAME), dest.len));
-
-    if (at >= dest.len) {
-        return bytes_eq(dest, path);
-    }
-    return path.len > at + end.len && bytes_starts_with(path, bytes_make(dest.data, at)) &&
-        bytes_eq(bytes_skip(path, path.len - end.len), end) &&
-        memchr(path.data + at, '/', path.len - at) == NULL;
-}
-
 bool given_up_has(const struct buf *list, const char *word, const char *path)
 {
-    for (struct bytes rest = list != NULL ? buf_bytes(list) : BYTES_LITERAL(""); rest.len > 0;) {
-        struct bytes line = bytes_cut(&rest, '\n');
+    _cleanup_strbuf_ struct strbuf dest = {0};
+    bool ret = false;
 
-        if (bytes_is(bytes_cut(&line, ' '), word) && matches(line, bytes_str(path))) {
-            return true;
+    for (struct bytes rest = list != NULL ? buf_bytes(list) : BYTES_LITERAL(""); rest.len > 0;) {
+        struct bytes line = bytes_cut(&rest, '\n'), first = bytes_cut(&line, ' ');
+
+        if (bytes_is(first, CLAIMED) && bytes_is(line, path) && strcmp(word, GIVEN_UP_FILE) == 0) {
+            return false;
+        }
+        if (!ret && bytes_is(first, word)) {
+            strbuf_clear(&dest);
+            strbuf_append_bytes(&dest, line);
+            ret = matches(strbuf_cstr(&dest), path);
         }
     }
-    return false;
+    return ret;
 }

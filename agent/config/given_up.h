@@ -12,7 +12,8 @@
 
 /* The lines of all bundles for this host, without the files that a service claims; or NULL. */
 struct buf *given_up_collect(const struct config_sources *from, const struct claims *claims);
-/* list may be NULL. The dest of a set matches all its members. */
+/* list may be NULL. The dest of a set matches all its members, and a dest that ends with a slash
+ * all files of a tree. */
 bool given_up_has(const struct buf *list, const char *word, const char *path);
 
 #endif

@@ -27,6 +27,7 @@ struct service_file *service_add_file(struct service *s, const char *name)
     LIST_ADD(s->files, s->n_files) = (struct service_file){
         .name = xstrdup(name),
         .attrs = {.mode = (mode_t)-1, .uid = (uid_t)-1, .gid = (gid_t)-1},
+        .dirs.attrs = {.mode = (mode_t)-1, .uid = (uid_t)-1, .gid = (gid_t)-1},
         .check.timeout_ms = COMMAND_TIMEOUT_MS,
     };
     return &s->files[s->n_files - 1];
@@ -157,6 +158,13 @@ void service_file_deinit(struct service_file *f)
     free(f->src);
     free(f->dest);
     free(f->each);
+    free(f->tree);
+    free(f->name_field);
+    for (size_t i = 0; i < FILE_IDS; i++) {
+        free(f->id_patterns[i]);
+    }
+    buf_unref(f->copy);
+    argv_free(f->reload.argv);
     free(f->left_delimiter);
     free(f->right_delimiter);
     texts_free(f->taken_names, f->n_taken_names);
@@ -211,9 +219,34 @@ struct service *service_free(struct service *s)
     return NULL;
 }
 
+const struct command *service_first_reload(const struct service *s)
+{
+    for (size_t i = 0; i < s->n_files && s->reload.argv == NULL; i++) {
+        if (s->files[i].reload.argv != NULL) {
+            return &s->files[i].reload;
+        }
+    }
+    return s->reload.argv != NULL ? &s->reload : NULL;
+}
+
+static bool has_own_reloads_of(const struct service *s, const struct service *other)
+{
+    bool ret = true;
+
+    for (const struct service_file *f = other->files; ret && f < other->files + other->n_files;
+         f++) {
+        ret = f->reload.argv == NULL;
+        for (size_t i = 0; i < s->n_files && !ret; i++) {
+            ret = argv_equal(s->files[i].reload.argv, f->reload.argv);
+        }
+    }
+    return ret;
+}
+
 bool service_acts_alike(const struct service *a, const struct service *b)
 {
-    return argv_equal(a->check.argv, b->check.argv) && argv_equal(a->reload.argv, b->reload.argv) &&
+    return has_own_reloads_of(a, b) && has_own_reloads_of(b, a) &&
+        argv_equal(a->check.argv, b->check.argv) && argv_equal(a->reload.argv, b->reload.argv) &&
         argv_equal(a->verify.argv, b->verify.argv) &&
         argv_equal(a->files[0].check.argv, b->files[0].check.argv) &&
         announce_spec_equal(&a->announce, &b->announce);

@@ -33,7 +33,10 @@
 #include "err.h"
 #include "file.h"
 #include "host_facts.h"
+#include "place.h"
 #include "rollout_policy.h"
+#include "service_record.h"
+#include "set_names.h"
 #include "template.h"
 
 enum {
@@ -44,8 +47,7 @@ enum {
     SERVICE_FILE_NAME_MAX = 240,
 };
 
-/* Stands for the last part of the key in the dest of a set. */
-#define SERVICE_SET_NAME "{{.name}}"
+#define SERVICE_FILES_DIRECTORY "files" /* beside the templates */
 /* Stands for the name of the host in keys and in dest. */
 #define SERVICE_HOST_NAME "{{.host}}"
 
@@ -54,14 +56,36 @@ enum {
 /* The stamp where its key is unknown, as in a preview by another user. */
 #define SERVICE_STAMP_PLACEHOLDER "0000000000000000"
 
-/* A section [file NAME] or [files NAME], or a file of confd. */
+enum file_kind { FILE_TEMPLATE, FILE_COPY, FILE_LINK, FILE_ABSENT };
+
+enum file_id { ID_OWNER, ID_GROUP, ID_DIR_OWNER, ID_DIR_GROUP, FILE_IDS };
+
+static inline bool file_id_is_group(enum file_id id)
+{
+    return id == ID_GROUP || id == ID_DIR_GROUP;
+}
+
+static inline unsigned *file_id_in(
+    struct file_attrs *file, struct file_attrs *dirs, enum file_id id)
+{
+    struct file_attrs *attrs = id >= ID_DIR_OWNER ? dirs : file;
+
+    return file_id_is_group(id) ? &attrs->gid : &attrs->uid;
+}
+
+/* A section [file NAME] or [files NAME], a file of a [tree NAME], or a file of confd. */
 struct service_file {
     char *name; /* of the section, or the path of confd's file; no two of a service are equal */
-    char *src;  /* path of the template */
+    enum file_kind kind;
+    char *src;        /* path of the template or of the copy; the target of a link */
+    struct buf *copy; /* a reference; unless it is a template */
+    char *tree;       /* the name of its [tree NAME], or NULL */
     char *dest; /* absolute, without empty, "." and ".." components; of a set: with SERVICE_SET_NAME
-                   once, in the last component */
+                 */
     char *each; /* of a set: a full key without a slash at its end; each key directly below it makes
                    a file. NULL for a single file */
+    char *name_field;            /* of a set: the field with the name of a member, or NULL */
+    char *id_patterns[FILE_IDS]; /* of a set: users and groups with SERVICE_SET_NAME, or NULL */
     char **taken_names; /* of a set: last parts of keys that would make a file of another section */
     size_t n_taken_names;
     char *prefix;  /* "" or "/..." without a slash at its end; templates do not see it */
@@ -69,17 +93,27 @@ struct service_file {
     size_t n_scopes;
     struct file_attrs attrs; /* -1 in a field: as the file is, else as place_wanted_attrs says;
                                 mode: at most 0777 */
+    struct dir_attrs dirs;   /* of a tree: `from` is the length of its dest */
+    struct command reload;   /* in the place of the service's reload, for this file */
     struct command check; /* of this file alone: its words are templates with {{.src}}, the staged
                              file, and {{.dest}} */
-    struct template *template;              /* owned; may have other owners */
+    struct template *template; /* owned; may have other owners. Of the other kinds: empty */
     enum template_dialect dialect;          /* the loader parses the template with these three */
     char *left_delimiter, *right_delimiter; /* owned, or NULL */
     int line;                               /* of the section */
     bool makes_dir;                         /* a missing directory of dest is made */
     bool skips_failed;                      /* of a set: a member that fails is left out */
     bool finds_keys;   /* it lists no keys: its template names them, also while it renders */
+    bool reads_shapes; /* it uses `value`, as a function, as a field or for its members */
+    bool has_value_field; /* of a set: its template has {{.value}} */
     bool keeps_backup; /* the previous file stays as DEST.bak */
 };
+
+/* The name under which the record lists a file of a set or of a tree; else NULL. */
+static inline const char *service_file_set(const struct service_file *f)
+{
+    return f->each != NULL ? f->name : f->tree;
+}
 
 /* Full keys. List and strings are owned. */
 struct service_scopes {
@@ -102,8 +136,7 @@ struct service_parts {
     struct service_scopes catalog; /* prefixes of catalog_keys.h, which each joined host may read */
     bool grows;                    /* a file has finds_keys */
     bool is_narrow;   /* the host was denied a grown scope, so it asks for no more than it must */
-    bool has_folders; /* a template takes "a/" for a folder, as Consul does, and not for the key "a"
-                       */
+    bool has_folders; /* a template tells the key "a/" from "a", as Consul and `value` do */
 };
 
 struct service {
@@ -127,6 +160,7 @@ struct service {
     struct service_minimum *minimums; /* owned */
     size_t n_minimums;
     int instances_min; /* min_instances; -1: by the dialect */
+    unsigned instances_percent; /* min_instances as a share; instances_min is 0 then */
     /* The words of these commands are not templates: braces stay as they are. */
     struct command check;  /* of all files together */
     struct command reload; /* timeout_ms is 0 unless configured: a restart may take minutes */
@@ -138,12 +172,14 @@ struct service {
     uint64_t settle_ms; /* a host in its turn verifies again after this time; 0: as other hosts */
     uint64_t second_verify_ms;   /* other hosts verify again after this time; 0: they do not */
     uint64_t verify_interval_ms; /* the longest time between two later runs; 0: there are none */
+    bool reads_time;             /* a template may print it */
     bool has_stamp;              /* a template prints it */
     char *order;        /* owned; the label of this host in the order of a rollout, or NULL */
     unsigned shrink_max_percent; /* refuses a file with a larger loss of lines; 100:
                                     never refused */
     bool repairs_drift;          /* files that somebody changed are written again */
     bool reports_output;         /* the store gets the output of commands, not only their status */
+    bool is_elsewhere;           /* it is rendered for another machine */
     bool is_previewed;           /* errors go to a person on this host, not to the store */
     bool is_confd; /* commands run as with confd: with the agent's environment and directory. A file
                       with an error does not stop the rest */
@@ -203,10 +239,12 @@ struct service *service_free(struct service *s);
 bool service_equal(const struct service *a, const struct service *b);
 /* Whether both have the same commands, and announce the same instance. */
 bool service_acts_alike(const struct service *a, const struct service *b);
+/* The reload of the service, else the first reload of a file; or NULL. */
+const struct command *service_first_reload(const struct service *s);
 /* A command tells the service of changes, or tests it after them. */
 static inline bool service_has_hooks(const struct service *s)
 {
-    return s->reload.argv != NULL || s->verify.argv != NULL;
+    return service_first_reload(s) != NULL || s->verify.argv != NULL;
 }
 
 #endif

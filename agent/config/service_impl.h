@@ -18,6 +18,7 @@ int service_file_set_dest(struct service_file *f, const char *dest);
 /* Takes the keys of a file, without its prefix; frees the list and its strings. */
 void service_file_set_keys(struct service_file *f, char **keys_consume, size_t n);
 
+bool service_parse_id(const char *value, unsigned *ret);
 /* A number, or the name of a user or group of this machine. */
 bool service_find_id(const char *name, bool is_group, unsigned *ret);
 bool rollout_policy_parse(const char *value, struct rollout_policy *ret);

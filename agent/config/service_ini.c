@@ -22,7 +22,11 @@ static int end_file(struct parser *p)
     bool has_keys = p->n_keys > 0 || f->prefix != NULL || f->each != NULL;
     _cleanup_free_ char *header = p->section == IN_TEMPLATE
         ? xstrdup("template")
-        : xasprintf("%s %s", p->section == IN_FILES ? "files" : "file", f->name);
+        : xasprintf("%s %s",
+              p->section == IN_FILES      ? "files"
+                  : p->section == IN_TREE ? "tree"
+                                          : "file",
+              f->name);
 
     p->line = p->section_line;
     if (f->src == NULL || f->dest == NULL || (p->section == IN_FILES && f->each == NULL)) {
@@ -32,6 +36,9 @@ static int end_file(struct parser *p)
                                   : "each");
     }
     f->line = p->line;
+    if (service_ini_complete_file(p) < 0) {
+        return -EINVAL;
+    }
     if (f->prefix == NULL) {
         f->prefix = xstrdup("");
     }
@@ -66,11 +73,13 @@ static int end_section(struct parser *p)
 
 static int fail_section(struct parser *p, const char *header)
 {
-    if (strcmp(header, "file") == 0 || strcmp(header, "files") == 0) {
+    if (strcmp(header, "file") == 0 || strcmp(header, "files") == 0 ||
+        strcmp(header, "tree") == 0) {
         return fail(p, "the section needs a name of its own, as [%s main]", header);
     }
-    return fail(
-        p, "unknown section [%s]; there are [service], [file NAME] and [files NAME]", header);
+    return fail(p,
+        "unknown section [%s]; there are [service], [file NAME], [files NAME] and [tree NAME]",
+        header);
 }
 
 /* Its commands all know {{.dest}}, and have a time limit. It has no
@@ -110,6 +119,7 @@ static int begin_section(struct parser *p, const char *header)
         : name[0] == '\0'                               ? IN_NOTHING
         : len == 4 && memcmp(header, "file", len) == 0  ? IN_FILE
         : len == 5 && memcmp(header, "files", len) == 0 ? IN_FILES
+        : len == 4 && memcmp(header, "tree", len) == 0  ? IN_TREE
                                                         : IN_NOTHING;
     if (p->section == IN_NOTHING) {
         return fail_section(p, header);
@@ -204,7 +214,7 @@ static int split(struct parser *p, const struct command_line *from, struct comma
     if (unit_job_check(to->argv, &e) < 0) {
         return fail(p, "%s", e.text);
     }
-    return to == (unit_job_only_asks(to->argv) ? &p->s.verify : &p->s.reload)
+    return to != &p->s.check && unit_job_only_asks(to->argv) == (to == &p->s.verify)
         ? 0
         : fail(p, "%s belongs to %s", to->argv[0],
               unit_job_only_asks(to->argv) ? "verify" : "reload");
@@ -223,7 +233,8 @@ static int place_check(struct parser *p)
     if (command_try_expansion(&s->check, &e) < 0) {
         return fail(p, "%s", e.text);
     }
-    if (s->n_files > 1 || s->files[0].each != NULL) {
+    if (s->n_files > 1 || s->files[0].each != NULL || s->files[0].tree != NULL ||
+        s->files[0].kind > FILE_COPY) {
         return fail(p,
             "{{.src}} stands for a single file, but this service has several; the check "
             "sees all new files in their places: write the path of dest");
@@ -278,9 +289,22 @@ static int complete_marks(struct parser *p)
     return 0;
 }
 
+static int split_own_reloads(struct parser *p)
+{
+    for (const struct command_line *c = p->own_reloads; c < p->own_reloads + p->n_own_reloads;
+         c++) {
+        p->s.files[c->file].reload.timeout_ms = p->s.reload.timeout_ms;
+        if (split(p, c, &p->s.files[c->file].reload) < 0) {
+            return -EINVAL;
+        }
+    }
+    return 0;
+}
+
 static int complete(struct parser *p)
 {
     struct service *s = &p->s;
+    const struct command *reload;
 
     if (s->n_files == 0) {
         p->line = MAX(p->line, 1);
@@ -292,16 +316,17 @@ static int complete(struct parser *p)
         return fail(p, "quiet_max is shorter than quiet_min");
     }
     if (split(p, &p->check, &s->check) < 0 || split(p, &p->reload, &s->reload) < 0 ||
-        split(p, &p->verify, &s->verify) < 0) {
+        split(p, &p->verify, &s->verify) < 0 || split_own_reloads(p) < 0) {
         return -EINVAL;
     }
-    if (s->verify.argv == NULL && s->reload.argv != NULL && unit_job_is_named(s->reload.argv[0])) {
-        s->verify.argv = unit_job_verification(s->reload.argv);
+    reload = service_first_reload(s);
+    if (s->verify.argv == NULL && reload != NULL && unit_job_is_named(reload->argv[0])) {
+        s->verify.argv = unit_job_verification(reload->argv);
     }
-    if (!p->has_rollout && s->reload.argv != NULL) {
+    if (!p->has_rollout && reload != NULL) {
         s->rollout.mode = ROLLOUT_CANARY;
-        s->rollout.is_paced = strcmp(s->reload.argv[0], "systemd:restart") == 0 ||
-            strcmp(s->reload.argv[0], "systemd:try-restart") == 0;
+        s->rollout.is_paced = strcmp(reload->argv[0], "systemd:restart") == 0 ||
+            strcmp(reload->argv[0], "systemd:try-restart") == 0;
     }
     s->rollout.is_chosen = p->has_rollout;
     if (s->rollout.mode != ROLLOUT_ALL && !service_has_hooks(s)) {
@@ -335,6 +360,10 @@ int service_parse_ini(const char *name, const char *path, struct bytes text,
         rc = complete(&p);
     }
     texts_free(p.keys, p.n_keys);
+    for (size_t i = 0; i < p.n_own_reloads; i++) {
+        free(p.own_reloads[i].text);
+    }
+    free(p.own_reloads);
     free(p.marks);
     free(p.check.text);
     free(p.reload.text);

@@ -6,12 +6,13 @@
 #include "ini_file.h"
 #include "service_impl.h"
 
-enum section { IN_NOTHING, IN_SERVICE, IN_FILE, IN_FILES, IN_TEMPLATE, SECTIONS };
+enum section { IN_NOTHING, IN_SERVICE, IN_FILE, IN_FILES, IN_TREE, IN_TEMPLATE, SECTIONS };
 
 /* Waits until `shell` is known: it decides how to split the text. */
 struct command_line {
     char *text; /* owned */
     int line;
+    size_t file; /* of a file's own reload: the position of the file */
 };
 
 /* A key of live, own or min_keys. */
@@ -46,6 +47,8 @@ struct parser {
     bool has_rollout;
     bool is_shell;
     struct command_line check, reload, verify;
+    struct command_line *own_reloads; /* owned */
+    size_t n_own_reloads;
     struct mark *marks; /* owned */
     size_t n_marks;
 
@@ -60,6 +63,17 @@ struct parser {
 int service_ini_take_pair(struct parser *p, struct ini *ini);
 /* Adds a key to the file of the section. */
 int service_ini_add_key(struct parser *p, char *key_consume);
+
+/* service_ini_files.c: setters of rows, and what follows from them at the end of a section */
+
+int service_ini_set_src(struct parser *p, const char *value);
+int service_ini_set_copy(struct parser *p, const char *value);
+int service_ini_set_link(struct parser *p, const char *value);
+int service_ini_set_absent(struct parser *p, const char *value);
+int service_ini_set_dest(struct parser *p, const char *value);
+int service_ini_set_id(struct parser *p, const char *value);
+int service_ini_set_mode(struct parser *p, const char *value);
+int service_ini_complete_file(struct parser *p);
 
 /* service_ini_site.c */
 

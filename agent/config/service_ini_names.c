@@ -2,8 +2,6 @@
  * function that checks and takes its value. */
 #include <ctype.h>
 #include <errno.h>
-#include <grp.h>
-#include <pwd.h>
 #include <string.h>
 
 #include "duration.h"
@@ -12,49 +10,12 @@
 #include "suggest.h"
 
 static const char *const section_names[] = {
-    "", "[service]", "[file NAME]", "[files NAME]", "[template]"};
+    "", "[service]", "[file NAME]", "[files NAME]", "[tree NAME]", "[template]"};
 _Static_assert(ARRAY_SIZE(section_names) == SECTIONS, "a name for each section");
 
 enum { LABEL_MAX = 64 };
 
 /* ---- values of files ---- */
-
-static int set_src(struct parser *p, const char *value)
-{
-    service_file_set_src(p->file, p->origin->template_dir, value);
-    return 0;
-}
-
-/* In the dest of a set, the last component holds {{.name}} once, and there are no other braces. */
-static int check_braces(struct parser *p, const char *value)
-{
-    const char *braces = strstr(value, "{{"), *name = strrchr(value, '/');
-
-    if (p->section == IN_FILE && braces != NULL) {
-        return fail(p, "a dest with {{...}} stands for many files and belongs below [files NAME]");
-    }
-    if (p->section == IN_FILES &&
-        (braces == NULL || braces < name ||
-            strncmp(braces, SERVICE_SET_NAME, strlen(SERVICE_SET_NAME)) != 0 ||
-            strstr(braces + 1, "{{") != NULL)) {
-        return fail(p,
-            "the dest of a set has " SERVICE_SET_NAME
-            " once in its file name, as /etc/app/" SERVICE_SET_NAME ".conf; this is '%s'",
-            value);
-    }
-    return 0;
-}
-
-static int set_dest(struct parser *p, const char *value)
-{
-    _cleanup_free_ char *dest = xstrdup(value);
-
-    (void)service_ini_fill_host(p, &dest);
-    if (value[0] != '/' || service_file_set_dest(p->file, dest) < 0) {
-        return fail(p, "dest is the absolute path of a file; this is '%s'", value);
-    }
-    return check_braces(p, p->file->dest);
-}
 
 static int set_prefix(struct parser *p, const char *value)
 {
@@ -127,58 +88,12 @@ static int set_each(struct parser *p, const char *value)
     return 0;
 }
 
-/* A whole number below 2^32 - 1, which chown takes for "leave as it is". */
-static bool parse_id(const char *value, unsigned *ret)
+static int set_name(struct parser *p, const char *value)
 {
-    char *end;
-    unsigned long n = strtoul(value, &end, 10);
-
-    *ret = (unsigned)n;
-    return isdigit((unsigned char)value[0]) && *end == '\0' && n < UINT32_MAX;
-}
-
-bool service_find_id(const char *name, bool is_group, unsigned *ret)
-{
-    const struct passwd *pw;
-    const struct group *gr;
-
-    if (parse_id(name, ret)) {
-        return true;
+    if (strstr(value, "{{") != NULL) {
+        return fail(p, "name is a field of the entries, without braces, as in: name = login");
     }
-    pw = is_group ? NULL : getpwnam(name);
-    gr = is_group ? getgrnam(name) : NULL;
-    *ret = gr != NULL ? gr->gr_gid : pw != NULL ? pw->pw_uid : UINT32_MAX;
-    return pw != NULL || gr != NULL;
-}
-
-/* Sets owner or group. */
-static int set_id(struct parser *p, const char *value)
-{
-    bool is_group = strcmp(p->row->name, "group") == 0;
-    unsigned *id = is_group ? &p->file->attrs.gid : &p->file->attrs.uid;
-    const char *what = is_group ? "group" : "user";
-
-    if (p->origin->is_elsewhere && !parse_id(value, id)) {
-        *id = UINT32_MAX;
-    } else if (!service_find_id(value, is_group, id)) {
-        return fail(p, "%s is the name of a %s or a number; there is no %s '%s'", p->row->name,
-            what, what, value);
-    }
-    return 0;
-}
-
-static int set_mode(struct parser *p, const char *value)
-{
-    char *end;
-    unsigned long mode = strtoul(value, &end, 8);
-
-    if (!isdigit((unsigned char)value[0]) || *end != '\0' || mode > 07777) {
-        return fail(p, "mode is octal, 0000 to 0777; this is '%s'", value);
-    }
-    if (mode > 0777) {
-        return fail(p, "mode is octal, 0000 to 0777; a configuration file has no set-id bits");
-    }
-    p->file->attrs.mode = (mode_t)mode;
+    p->file->name_field = xstrdup(value + (value[0] == '.'));
     return 0;
 }
 
@@ -190,11 +105,13 @@ static int set_mode(struct parser *p, const char *value)
 /* Local files have always passed braces in reload and verify on to the program. */
 static int set_command(struct parser *p, const char *value)
 {
-    struct command_line *c = MEMBER(p, struct command_line);
+    const bool is_of_file = p->section != IN_SERVICE && p->section != IN_TEMPLATE;
+    struct command_line *c =
+        is_of_file ? &LIST_ADD(p->own_reloads, p->n_own_reloads) : MEMBER(p, struct command_line);
     _cleanup_free_ char *text = text_replace(value, "{{ stamp }}", SERVICE_STAMP);
 
     value = c == &p->verify ? text : value;
-    c->line = p->line;
+    *c = (struct command_line){.line = p->line, .file = p->s.n_files - 1};
     if (p->s.group == NULL && c != &p->check) {
         c->text = xstrdup(value);
     } else if (service_ini_mark_host(p, value, &c->text) < 0) {
@@ -338,7 +255,7 @@ static int add_minimum(struct parser *p, char *text_consume)
     size_t len = strcspn(text, " \t");
     unsigned n;
 
-    if (!parse_id(text + len + strspn(text + len, " \t"), &n)) {
+    if (!service_parse_id(text + len + strspn(text + len, " \t"), &n)) {
         return fail(p, "min_keys is a key and a number, as in: min_keys = /lb/backends 2");
     }
     key = clean_key(text, len);
@@ -409,12 +326,17 @@ static int set_delimiters(struct parser *p, const char *value)
 
 static int set_instances_min(struct parser *p, const char *value)
 {
+    const size_t len = strcspn(value, " %");
+    const bool is_share = strcmp(value + len + strspn(value + len, " "), "%") == 0;
+    _cleanup_free_ char *digits = is_share ? xstrndup(value, len) : xstrdup(value);
     unsigned n;
 
-    if (!parse_id(value, &n) || n > INT32_MAX) {
-        return fail(p, "min_instances is a number; this is '%s'", value);
+    if (!service_parse_id(digits, &n) || n > (is_share ? 100U : INT32_MAX)) {
+        return fail(
+            p, "min_instances is a number, or a share from 0%% to 100%%; this is '%s'", value);
     }
-    p->s.instances_min = (int)n;
+    p->s.instances_min = is_share ? 0 : (int)n;
+    p->s.instances_percent = is_share ? n : 0;
     return 0;
 }
 
@@ -439,7 +361,9 @@ static int set_announce(struct parser *p, const char *value)
 enum {
     SERVICE = 1 << IN_SERVICE | 1 << IN_TEMPLATE,
     FILES = 1 << IN_FILES,
-    ANY_FILE = 1 << IN_FILE | 1 << IN_TEMPLATE | FILES,
+    PLAIN = 1 << IN_FILE | FILES,
+    ANY_FILE = PLAIN | 1 << IN_TEMPLATE,
+    TREE = 1 << IN_TREE,
 };
 
 #define AT(member) offsetof(struct parser, member)
@@ -471,14 +395,22 @@ static const struct row rows[] = {
     {"announce_tags", SERVICE, set_announce, ANNOUNCE_TAGS},
     {"announce_check", SERVICE, set_announce, ANNOUNCE_CHECK},
     {"announce_interval", SERVICE, set_announce, ANNOUNCE_INTERVAL},
-    {"src", ANY_FILE, set_src, 0},
-    {"dest", ANY_FILE, set_dest, 0},
+    {"src", ANY_FILE | TREE, service_ini_set_src, 0},
+    {"copy", PLAIN, service_ini_set_copy, 0},
+    {"link", PLAIN, service_ini_set_link, 0},
+    {"absent", PLAIN, service_ini_set_absent, 0},
+    {"dest", ANY_FILE | TREE, service_ini_set_dest, 0},
     {"each", FILES, set_each, 0},
+    {"name", FILES, set_name, 0},
     {"keys", ANY_FILE, set_keys, 0},
     {"prefix", ANY_FILE, set_prefix, 0},
-    {"owner", ANY_FILE, set_id, 0},
-    {"group", ANY_FILE, set_id, 0},
-    {"mode", ANY_FILE, set_mode, 0},
+    {"owner", ANY_FILE | TREE, service_ini_set_id, ID_OWNER},
+    {"group", ANY_FILE | TREE, service_ini_set_id, ID_GROUP},
+    {"mode", ANY_FILE | TREE, service_ini_set_mode, false},
+    {"dir_owner", ANY_FILE | TREE, service_ini_set_id, ID_DIR_OWNER},
+    {"dir_group", ANY_FILE | TREE, service_ini_set_id, ID_DIR_GROUP},
+    {"dir_mode", ANY_FILE | TREE, service_ini_set_mode, true},
+    {"reload", PLAIN | TREE, set_command, 0},
     {"mkdir", ANY_FILE, set_mkdir, 0},
     {"dialect", ANY_FILE, set_dialect, 0},
     {"delimiters", ANY_FILE, set_delimiters, 0},
@@ -508,8 +440,10 @@ static int fail_unknown(struct parser *p, const char *name)
 
 static int take_value(struct parser *p, struct ini *ini)
 {
-    bool is_text = p->row->set == set_scopes || p->row->set == set_keys || p->row->set == set_src ||
-        p->row->set == set_dest || p->row->set == set_each || p->row->set == set_prefix;
+    bool is_text = p->row->set == set_scopes || p->row->set == set_keys ||
+        p->row->set == service_ini_set_src || p->row->set == service_ini_set_copy ||
+        p->row->set == service_ini_set_link || p->row->set == service_ini_set_dest ||
+        p->row->set == set_each || p->row->set == set_prefix;
     struct ini_value v = {0};
     _cleanup_free_ char *marked = NULL;
 

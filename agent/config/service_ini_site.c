@@ -74,7 +74,7 @@ static bool reaches_layers(const char *key)
 
     return key[0] == '\0' || bytes_starts_with(bytes_str(below), BYTES_LITERAL(SITE_HOST_VALUES)) ||
         bytes_starts_with(bytes_str(below), BYTES_LITERAL(SITE_GROUP_VALUES)) ||
-        strcmp(key, SITE_NOTICE) == 0;
+        strcmp(key, SITE_NOTICE) == 0 || scope_covers(BYTES_LITERAL(SITE_DERIVED), bytes_str(key));
 }
 
 int service_ini_name_keys(struct parser *p)

@@ -6,6 +6,7 @@
 #include "catalog_keys.h"
 #include "scope.h"
 #include "service_impl.h"
+#include "site_keys.h"
 
 enum { SIBLINGS_MAX = 8 }; /* more grown directories beside each other become their parent */
 
@@ -95,7 +96,7 @@ static void add_file(struct service *s, struct service_file *f)
 
         f->finds_keys = is_consul && f->n_scopes == 0 && s->group == NULL;
         s->parts.grows = s->parts.grows || f->finds_keys;
-        s->parts.has_folders = s->parts.has_folders || is_consul;
+        s->parts.has_folders = s->parts.has_folders || is_consul || f->reads_shapes;
         template_each_need(f->template, add_need, &(struct finder){s, f});
     }
 }
@@ -104,12 +105,17 @@ void service_set_scopes(struct service *s)
 {
     struct service_parts *p = &s->parts;
     struct service_scopes all = {0};
+    bool needs_derived = false;
 
     service_scopes_clear(&p->fixed);
     service_scopes_clear(&p->values);
     service_scopes_clear(&p->catalog);
     for (size_t i = 0; i < s->n_files; i++) {
+        const struct service_file *f = &s->files[i];
+
         add_file(s, &s->files[i]);
+        needs_derived = needs_derived || f->reads_shapes ||
+            (f->template != NULL && template_calls(f->template, "groupHosts"));
     }
     reduce(&p->fixed);
     reduce(&p->catalog);
@@ -119,6 +125,10 @@ void service_set_scopes(struct service *s)
         for (size_t k = 0; k < p->fixed.n; k++) {
             LIST_ADD(p->values.scopes, p->values.n) =
                 xasprintf("%s%s", s->layers.scopes[i], p->fixed.scopes[k] + 1);
+        }
+        if (needs_derived) {
+            LIST_ADD(p->values.scopes, p->values.n) =
+                xasprintf("%s%s", s->layers.scopes[i], &SITE_DERIVED[1]);
         }
     }
     reduce(&p->values);

@@ -58,6 +58,7 @@ static void load_file(struct loader *l, const char *file)
             : service_parse_confd(name, path, strbuf_bytes(&text), l->template_dir, prefix, &s, &e);
     }
     if (rc == 0) {
+        s->is_elsewhere = l->from->is_elsewhere;
         s->host = host_facts_copy(&l->from->host);
         s->digest += host_facts_hash(s->host);
         rc = loader_add_templates(l, path, s, &e);
@@ -138,6 +139,7 @@ static int load_dir(struct loader *l, const char *below, struct err *reterr)
 static void loader_deinit(struct loader *l)
 {
     free(l->confd);
+    free(l->sorted);
     free(l->conf_dir);
     free(l->template_dir);
     loader_free_templates(l);
@@ -173,6 +175,12 @@ static int load_local(
     return rc;
 }
 
+static int by_path(const void *a, const void *b)
+{
+    return strcmp((*(const struct config_text *const *)a)->path,
+        (*(const struct config_text *const *)b)->path);
+}
+
 static void load_bundle(
     const struct config_sources *from, const struct config_bundle *b, struct services_config *c)
 {
@@ -180,11 +188,20 @@ static void load_bundle(
         .bundle = b,
         .conf_dir = xstrdup(b->group),
         .template_dir = xasprintf("%s/templates", b->group),
+        .sorted = xcalloc(b->n + 1, sizeof(*l.sorted)),
         .c = c};
+    _cleanup_free_ char *only = from->only != NULL ? xasprintf("conf.d/%s.conf", from->only) : NULL;
 
+    for (size_t i = 0; i < b->n; i++) {
+        l.sorted[i] = &b->files[i];
+    }
+    qsort(l.sorted, b->n, sizeof(*l.sorted), by_path);
     for (size_t i = 0; i < b->n; i++) {
         const char *path = b->files[i].path;
 
+        if (only != NULL && strcmp(path, only) != 0) {
+            continue;
+        }
         if (fnmatch("conf.d/*.conf", path, FNM_PATHNAME | FNM_PERIOD) == 0) {
             load_file(&l, path + strlen("conf.d/"));
         } else if (fnmatch("conf.d/[!.]*[!~]", path, 0) == 0) {

@@ -11,6 +11,7 @@ enum {
     CONFIG_FILES_MAX = 20000,      /* in conf.d; the largest known hosts have 10,000 */
     CONFIG_SERVICE_NAME_MAX = 200, /* "NAME.decree-stage" must fit in a directory entry */
     CONFIG_TEMPLATE_MAX = 4 << 20,
+    CONFIG_COPY_MAX = 8 << 20,
 };
 
 struct config_text {
@@ -37,6 +38,7 @@ struct config_sources {
     /* The services are for another machine: looks up no users, groups or paths, and logs nothing.
      */
     bool is_elsewhere;
+    const char *only; /* not NULL: of the bundles, only the service with this name */
 };
 
 /* A file of conf.d without effect, because of a mistake. */

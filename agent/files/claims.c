@@ -3,6 +3,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "set_names.h"
+
 static const char *name_of(const char *path)
 {
     return strrchr(path, '/') + 1;
@@ -64,23 +66,20 @@ static bool same_directory(const struct claim *a, const struct claim *b)
                       : strncmp(a->path, b->path, len) == 0 && name_of(b->path) == b->path + len;
 }
 
-char **claims_find_names(
-    const struct claims *claims, const char *dest, const char *mark, size_t *ret_n)
+char **claims_find_names(const struct claims *claims, const char *dest, size_t *ret_n)
 {
     const struct claim set = describe(claims, dest);
-    const char *at = strstr(name_of(dest), mark), *after = at + strlen(mark);
-    size_t before_len = (size_t)(at - name_of(dest)), after_len = strlen(after);
     char **names = NULL;
 
     for (struct hmap_node *n = hmap_iter(&claims->all, NULL); n; n = hmap_iter(&claims->all, n)) {
         const struct claim *c = container_of(n, struct claim, node);
-        const char *name = name_of(c->path);
-        size_t len = strlen(name);
+        char *name = strcmp(c->path, dest) == 0 ? NULL
+            : set_names_directory(dest)         ? set_name_in(dest, c->path)
+            : same_directory(&set, c)           ? set_name_in(name_of(dest), name_of(c->path))
+                                                : NULL;
 
-        if (strcmp(c->path, dest) != 0 && same_directory(&set, c) && len > before_len + after_len &&
-            strncmp(name, name_of(dest), before_len) == 0 &&
-            strcmp(name + len - after_len, after) == 0) {
-            LIST_ADD(names, *ret_n) = xstrndup(name + before_len, len - before_len - after_len);
+        if (name != NULL) {
+            LIST_ADD(names, *ret_n) = name;
         }
     }
     return names;

@@ -25,10 +25,9 @@ struct claims {
 const struct claim *claims_find(const struct claims *c, const char *path);
 /* The service makes the file at path, which has no claim yet. */
 void claims_add(struct claims *c, const char *path, const char *service);
-/* dest of a set: `mark` is the place in its file name where the names of keys go. Returns the names
- * with which the set would make a file that has a claim; the list and its strings are the
- * caller's. */
-char **claims_find_names(const struct claims *c, const char *dest, const char *mark, size_t *ret_n);
+/* Returns the names with which the dest of a set would be a file that has a claim; the list and its
+ * strings are the caller's. */
+char **claims_find_names(const struct claims *c, const char *dest, size_t *ret_n);
 void claims_deinit(struct claims *c);
 
 #endif

@@ -156,6 +156,19 @@ size_t count_lines(struct bytes b)
     return n;
 }
 
+static int read_link(int dir_fd, const char *name, struct strbuf *ret)
+{
+    ssize_t n = readlinkat(dir_fd, name, (char *)strbuf_reserve(ret, PATH_MAX), PATH_MAX);
+
+    ret->len += (size_t)MAX(n, 0);
+    return n >= 0 ? 0 : -errno;
+}
+
+static bool is_owner_trusted(const struct place_dir *d, uid_t found, uid_t configured)
+{
+    return !d->is_shared || is_trusted_user(found) || found == d->uid || found == configured;
+}
+
 int place_look(const struct place_dir *d, const char *dest, uid_t owner, struct place_look *ret,
     struct strbuf *ret_bytes, struct err *reterr)
 {
@@ -165,7 +178,7 @@ int place_look(const struct place_dir *d, const char *dest, uid_t owner, struct 
         : openat(d->fd, name_of(dest), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     int rc;
 
-    *ret = (struct place_look){0};
+    *ret = (struct place_look){.digest = DIGEST_OF_NO_FILE};
     if (d->fd < 0) {
         return 0;
     }
@@ -173,8 +186,13 @@ int place_look(const struct place_dir *d, const char *dest, uid_t owner, struct 
         rc = errno == ENOENT || errno == ELOOP
             ? 0
             : err_because(reterr, -errno, "cannot read %s", dest);
-        ret->ino = place_inode(d, dest, false); /* of a link */
-        ret->exists = ret->ino != 0;
+        ret->exists = fstatat(d->fd, name_of(dest), &ret->st, AT_SYMLINK_NOFOLLOW) == 0;
+        if (ret->exists) {
+            (void)read_link(d->fd, name_of(dest), ret_bytes);
+            ret->ino = ret->st.st_ino;
+            ret->is_trusted = is_owner_trusted(d, ret->st.st_uid, owner);
+            ret->digest = digest_of_link(strbuf_bytes(ret_bytes));
+        }
         return rc;
     }
     if (fstat(fd, &ret->st) < 0) {
@@ -189,8 +207,7 @@ int place_look(const struct place_dir *d, const char *dest, uid_t owner, struct 
     }
     ret->exists = ret->is_file = true;
     ret->ino = ret->st.st_ino;
-    ret->is_trusted = !d->is_shared || is_trusted_user(ret->st.st_uid) ||
-        ret->st.st_uid == d->uid || ret->st.st_uid == owner;
+    ret->is_trusted = is_owner_trusted(d, ret->st.st_uid, owner);
     ret->digest = digest_of(strbuf_bytes(ret_bytes));
     ret->lines = count_lines(strbuf_bytes(ret_bytes));
     return 0;
@@ -215,6 +232,9 @@ bool place_attrs_match(const struct place_look *look, const struct file_attrs *w
 {
     struct file_attrs a = place_wanted_attrs(look, want);
 
+    if (!look->is_file) {
+        return !look->exists || S_ISLNK(want->mode);
+    }
     return look->is_trusted && a.mode == (look->st.st_mode & 07777) && a.uid == look->st.st_uid &&
         a.gid == look->st.st_gid;
 }
@@ -274,7 +294,20 @@ static int fill_stage(const struct place_dir *d, const char *dest, int fd, struc
     return rc == 0 && fdatasync(fd) < 0 ? -errno : rc;
 }
 
-int place_stage(const struct place_dir *d, const char *dest, struct bytes contents,
+static int stage_link(const struct place_dir *d, const char *dest, struct bytes target,
+    struct stat *ret_staged, struct err *reterr)
+{
+    _cleanup_free_ char *hidden = hidden_name(dest);
+    _cleanup_free_ char *text = xstrndup((const char *)target.data, target.len);
+
+    place_clear(d, dest);
+    return symlinkat(text, d->fd, hidden) == 0 &&
+            fstatat(d->fd, hidden, ret_staged, AT_SYMLINK_NOFOLLOW) == 0
+        ? 0
+        : err_because(reterr, -errno, "cannot write %s%s", d->path, hidden);
+}
+
+static int stage_file(const struct place_dir *d, const char *dest, struct bytes contents,
     const struct file_attrs *want, const struct place_look *look, struct stat *ret_staged,
     struct err *reterr)
 {
@@ -300,6 +333,14 @@ int place_stage(const struct place_dir *d, const char *dest, struct bytes conten
     return 0;
 }
 
+int place_stage(const struct place_dir *d, const char *dest, struct bytes contents,
+    const struct file_attrs *want, const struct place_look *look, struct stat *ret_staged,
+    struct err *reterr)
+{
+    return S_ISLNK(want->mode) ? stage_link(d, dest, contents, ret_staged, reterr)
+                               : stage_file(d, dest, contents, want, look, ret_staged, reterr);
+}
+
 uint64_t place_inode(const struct place_dir *d, const char *dest, bool is_hidden)
 {
     _cleanup_free_ char *hidden = hidden_name(dest);
@@ -317,8 +358,9 @@ int place_check_stage(
     struct stat st = {0};
 
     (void)fstatat(d->fd, hidden, &st, AT_SYMLINK_NOFOLLOW);
-    if (S_ISREG(st.st_mode) && st.st_dev == staged->st_dev && st.st_ino == staged->st_ino &&
-        st.st_size == staged->st_size && st.st_mtim.tv_sec == staged->st_mtim.tv_sec &&
+    if ((st.st_mode & S_IFMT) == (staged->st_mode & S_IFMT) && st.st_dev == staged->st_dev &&
+        st.st_ino == staged->st_ino && st.st_size == staged->st_size &&
+        st.st_mtim.tv_sec == staged->st_mtim.tv_sec &&
         st.st_mtim.tv_nsec == staged->st_mtim.tv_nsec) {
         return 0;
     }
@@ -369,17 +411,46 @@ static int exchange_bytes(int dir_fd, const char *hidden, const char *name)
     return rc == 0 ? write_into(dir_fd, hidden, strbuf_bytes(&b), &st_b) : rc;
 }
 
-/* For file systems without an exchange, such as NFS: the live name always has a file. */
-static int exchange_links(int dir_fd, const char *hidden, const char *name)
+/* The copy has the owner, the mode and the attributes of the live file. */
+static int copy_aside(const struct place_dir *d, const char *dest, const char *aside)
+{
+    _cleanup_strbuf_ struct strbuf bytes = {0};
+    const struct file_attrs same = {(mode_t)-1, (uid_t)-1, (gid_t)-1};
+    _cleanup_close_ int fd = -1;
+    struct place_look look;
+    int rc = place_look(d, dest, (uid_t)-1, &look, &bytes, NULL);
+
+    if (rc < 0 || bytes.len > PLACE_FILE_MAX || !look.exists) {
+        return rc < 0 ? rc : look.exists ? -EFBIG : -ENOENT;
+    }
+    if (!look.is_file) {
+        return symlinkat(strbuf_cstr(&bytes), d->fd, aside) == 0 ? 0 : -errno;
+    }
+    fd = openat(d->fd, aside, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+    return fd >= 0 ? fill_stage(d, dest, fd, strbuf_bytes(&bytes), &same, &look) : -errno;
+}
+
+/* For file systems without an exchange, such as NFS: the live name always has a file. Without hard
+ * links, as on vfat and many FUSE file systems, a copy waits in the place of the live file. */
+static int exchange_links(const struct place_dir *d, const char *dest, const char *hidden)
 {
     _cleanup_free_ char *aside = xasprintf("%s-old", hidden);
+    const char *name = name_of(dest);
+    int rc;
 
-    (void)unlinkat(dir_fd, aside, 0);
-    return linkat(dir_fd, name, dir_fd, aside, 0) < 0 ||
-            renameat(dir_fd, hidden, dir_fd, name) < 0 ||
-            renameat(dir_fd, aside, dir_fd, hidden) < 0
-        ? -errno
-        : 0;
+    (void)unlinkat(d->fd, aside, 0);
+    rc = linkat(d->fd, name, d->fd, aside, 0) == 0 ? 0 : -errno;
+    if (rc == -EPERM || rc == -EOPNOTSUPP || rc == -ENOSYS || rc == -EMLINK) {
+        rc = copy_aside(d, dest, aside);
+    }
+    if (rc == 0 &&
+        (renameat(d->fd, hidden, d->fd, name) < 0 || renameat(d->fd, aside, d->fd, hidden) < 0)) {
+        return -errno;
+    }
+    if (rc < 0) {
+        (void)unlinkat(d->fd, aside, 0);
+    }
+    return rc;
 }
 
 /* A rename keeps the mtime, and many programs read a file only if its mtime has grown. systemd
@@ -414,7 +485,7 @@ int place_exchange(
     rc = renameat2(d->fd, hidden, d->fd, name, RENAME_EXCHANGE) == 0 ? 0 : -errno;
     /* Sandboxes answer EPERM to a call that they do not know. */
     if (rc == -EINVAL || rc == -ENOSYS || rc == -EOPNOTSUPP || rc == -EPERM) {
-        rc = place_inode(d, dest, true) != 0 ? exchange_links(d->fd, hidden, name) : -ENOENT;
+        rc = place_inode(d, dest, true) != 0 ? exchange_links(d, dest, hidden) : -ENOENT;
     }
     if (rc == -ENOENT) { /* one of them is missing */
         bool has_hidden = place_inode(d, dest, true) != 0;
@@ -452,8 +523,9 @@ int place_back_up(
 int place_read_hidden(const struct place_dir *d, const char *dest, struct strbuf *ret)
 {
     _cleanup_free_ char *hidden = hidden_name(dest);
+    int rc = read_regular(d->fd, hidden, ret);
 
-    return read_regular(d->fd, hidden, ret);
+    return rc == -ELOOP ? read_link(d->fd, hidden, ret) : rc;
 }
 
 void place_clear(const struct place_dir *d, const char *dest)

@@ -17,6 +17,15 @@
 
 enum { PLACE_FILE_MAX = 64 * 1024 * 1024 }; /* the largest file that is read or rendered */
 
+/* In the place of a mode: the file is a symbolic link, and its contents are the target. */
+#define PLACE_LINK_MODE (S_IFLNK | 0777)
+
+/* Owner and mode of the directories that the agent makes. */
+struct dir_attrs {
+    struct file_attrs attrs; /* -1 in a field: the agent's own, and 0755 */
+    size_t from; /* they hold for each directory whose path has at least so many bytes */
+};
+
 struct place_dir {
     char *path;      /* owned; as configured, with a slash at its end */
     int fd;          /* owned; -1: the directory is missing, and place_look finds nothing */
@@ -34,7 +43,10 @@ int place_dir_open_nearest(const char *dest, struct place_dir *ret, struct err *
  * Returns a descriptor of the last directory, or -errno. */
 int place_make_parents(int directory, const char *path);
 /* Makes and opens the missing directory d->path. */
-int place_dir_make(struct place_dir *d, struct err *reterr);
+int place_dir_make(struct place_dir *d, const struct dir_attrs *want, struct err *reterr);
+/* Fails with a text if the agent could not stage the file. Writes nothing. */
+int place_check_writable(
+    const struct place_dir *d, const char *dest, const struct file_attrs *want, struct err *reterr);
 /* Removes the directories that place_dir_make has made, as far as they are empty. */
 void place_dir_unmake(const struct place_dir *d);
 /* Opens a directory unless there is a symbolic link on the way. Returns -1 with errno. */
@@ -49,14 +61,14 @@ struct place_look {
     bool is_trusted; /* its owner and mode may be kept: no stranger has made it */
     uint64_t ino;    /* inode number; 0: nothing exists */
     struct stat st;
-    uint64_t digest; /* of its bytes (service_record.h) */
+    uint64_t digest; /* of its bytes (service_record.h), also of a link or of no file */
     size_t lines;
 };
 
 size_t count_lines(struct bytes b);
 
 /* Looks at the file. `owner` is no stranger: the file's configured owner, or -1. ret_bytes is
- * empty, and gets its bytes. */
+ * empty, and gets its bytes, or the target of a link. */
 int place_look(const struct place_dir *d, const char *dest, uid_t owner, struct place_look *ret,
     struct strbuf *ret_bytes, struct err *reterr);
 /* Owner and mode that the file shall have: as configured, else (-1) as a trusted file has them,
@@ -90,7 +102,7 @@ int place_exchange(
 /* Keeps the live file as DEST.bak too. */
 int place_back_up(
     const struct place_dir *d, const char *dest, const struct place_look *look, struct err *reterr);
-/* Reads the hidden file, if it is a regular file. */
+/* Reads the hidden file, if it is a regular file, or the target of a link. */
 int place_read_hidden(const struct place_dir *d, const char *dest, struct strbuf *ret);
 /* Removes the hidden file, if there is one. */
 void place_clear(const struct place_dir *d, const char *dest);

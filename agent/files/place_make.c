@@ -4,6 +4,7 @@
 #include <fcntl.h>
 
 #include "place.h"
+#include "service_record.h"
 
 enum { DIRECTORY_MODE = 0755 };
 
@@ -18,12 +19,21 @@ int place_dir_open_nearest(const char *dest, struct place_dir *ret, struct err *
     return rc == 0 ? 0 : place_dir_open(path, ret, reterr);
 }
 
-int place_make_parents(int directory, const char *path)
+static int set_attrs(int fd, const struct file_attrs *a)
+{
+    return fchown(fd, a->uid, a->gid) == 0 && (a->mode == (mode_t)-1 || fchmod(fd, a->mode) == 0)
+        ? 0
+        : -errno;
+}
+
+/* The relative path begins at path[at]. want may be NULL. */
+static int make_parents(int directory, const char *path, size_t at, const struct dir_attrs *want)
 {
     _cleanup_close_ int fd = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    for (const char *slash; fd >= 0 && (slash = strchr(path, '/')) != NULL; path = slash + 1) {
-        _cleanup_free_ char *name = xstrndup(path, (size_t)(slash - path));
+    for (const char *slash; fd >= 0 && (slash = strchr(path + at, '/')) != NULL;
+         at = (size_t)(slash - path) + 1) {
+        _cleanup_free_ char *name = xstrndup(path + at, (size_t)(slash - path) - at);
         _cleanup_close_ int parent = TAKE_FD(fd);
         int rc = mkdirat(parent, name, DIRECTORY_MODE) == 0 ? dir_sync_fd(parent) : -errno;
 
@@ -31,11 +41,44 @@ int place_make_parents(int directory, const char *path)
             return rc;
         }
         fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        if (fd >= 0 && rc == 0 && want != NULL && (size_t)(slash - path) >= want->from &&
+            file_attrs_fields(&want->attrs) != 0 && (rc = set_attrs(fd, &want->attrs)) < 0) {
+            return rc;
+        }
     }
     return fd >= 0 ? TAKE_FD(fd) : -errno;
 }
 
-int place_dir_make(struct place_dir *d, struct err *reterr)
+int place_make_parents(int directory, const char *path)
+{
+    return make_parents(directory, path, 0, NULL);
+}
+
+int place_check_writable(
+    const struct place_dir *d, const char *dest, const struct file_attrs *want, struct err *reterr)
+{
+    _cleanup_(place_dir_close) struct place_dir nearest = {.fd = -1};
+    int rc = d->fd < 0 ? place_dir_open_nearest(dest, &nearest, reterr) : 0;
+
+    d = d->fd < 0 ? &nearest : d;
+    if (rc == 0 && faccessat(d->fd, ".", W_OK, 0) < 0 && (errno == EROFS || errno == EACCES)) {
+        return errno == EACCES
+            ? err_set(reterr, -EACCES, "cannot write %s: the agent's user may not write in %s",
+                  dest, d->path)
+            : err_set(reterr, -EROFS,
+                  "cannot write %s: %s is read-only for the agent. Its unit protects /usr and "
+                  "/boot: "
+                  "choose another dest, or add ReadWritePaths= with systemctl edit decreed-agent",
+                  dest, d->path);
+    }
+    if (rc == 0 && geteuid() != 0 && want->uid != (uid_t)-1 && want->uid != geteuid()) {
+        return err_set(
+            reterr, -EPERM, "cannot give %s its owner: only an agent that runs as root can", dest);
+    }
+    return rc;
+}
+
+int place_dir_make(struct place_dir *d, const struct dir_attrs *want, struct err *reterr)
 {
     _cleanup_(place_dir_close) struct place_dir top = {.fd = -1};
     _cleanup_close_ int fd = -1;
@@ -48,7 +91,7 @@ int place_dir_make(struct place_dir *d, struct err *reterr)
     for (const char *c = d->path + strlen(top.path); *c != '\0'; c++) {
         d->n_made += *c == '/';
     }
-    fd = place_make_parents(top.fd, d->path + strlen(top.path));
+    fd = make_parents(top.fd, d->path, strlen(top.path), want);
     rc = fd >= 0 ? place_dir_open(d->path, &made, reterr)
                  : err_because(reterr, fd, "cannot make the directory %s", d->path);
     if (fd >= 0 && rc == 0) {

@@ -56,8 +56,9 @@ static void decode_trailer(struct bytes rest, uint32_t crc, struct service_recor
         past.attrs.mode = (mode_t)dec_varint(&d) & 0777;
         past.attrs.uid = (uid_t)dec_varint(&d);
         past.attrs.gid = (gid_t)dec_varint(&d);
-        f->past = d.bad || past.origin > FILE_ADOPTED ? f->past : past;
+        f->past = d.bad || past.origin > FILE_ADOPTED_LINK ? f->past : past;
     }
+    r->timeless = dec_left(&d) > 0 ? dec_u64(&d) : 0;
 }
 
 static void encode_trailer(const struct service_record *r, struct strbuf *b)
@@ -73,6 +74,7 @@ static void encode_trailer(const struct service_record *r, struct strbuf *b)
         enc_varint(&trailer, f->past.attrs.uid);
         enc_varint(&trailer, f->past.attrs.gid);
     }
+    enc_u64(&trailer, r->timeless);
     enc_bytes(b, strbuf_bytes(&trailer));
     enc_u32(b, crc32c(crc, trailer.data, trailer.len));
 }

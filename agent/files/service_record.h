@@ -12,8 +12,8 @@
 #include "digest.h"
 #include "file.h"
 
-enum file_origin { FILE_UNKNOWN, FILE_CREATED, FILE_ADOPTED };
-enum { ATTR_MODE = 1, ATTR_UID = 2, ATTR_GID = 4 };
+enum file_origin { FILE_UNKNOWN, FILE_CREATED, FILE_ADOPTED, FILE_ADOPTED_LINK };
+enum { ATTR_MODE = 1, ATTR_UID = 2, ATTR_GID = 4, ATTR_ALL = 7 };
 
 static inline unsigned file_attrs_fields(const struct file_attrs *a)
 {
@@ -47,6 +47,7 @@ struct service_record {
     uint64_t taken_ms;         /* wall time at which the service took the files; 0: unknown */
     bool is_owed;              /* the service has not been told of its files */
     struct digest_id stamp;    /* of the files; empty: none, or unknown */
+    uint64_t timeless;         /* as in struct rendered; 0: none */
     uint64_t refused;          /* digest of the refused set of files; 0: none */
     char *refusal;             /* owned; why; "" if `refused` is 0 */
     struct record_file *files; /* owned; sorted by dest */
@@ -58,6 +59,12 @@ struct service_record {
 };
 
 uint64_t digest_of(struct bytes b);
+/* No file is long enough for these digests. */
+#define DIGEST_OF_NO_FILE UINT64_MAX
+static inline uint64_t digest_of_link(struct bytes target)
+{
+    return digest_of(target) | UINT64_C(1) << 62;
+}
 
 /* Reads the record. A missing or corrupt one gives an empty record, since the files themselves are
  * the truth. Returns -errno when the directory cannot be read, -ENOTSUP for a newer format. */

@@ -227,6 +227,11 @@ static const char *last_name(const struct trial_place *f)
     return strchr(f->name, '/') != NULL ? strrchr(f->name, '/') + 1 : f->name;
 }
 
+static bool is_link(const struct trial_place *f)
+{
+    return f->staged != NULL && f->staged[0] == '\0' && S_ISLNK(f->attrs.mode);
+}
+
 /* In a plan the name may begin with directories that are missing. Only the cover gets them. */
 static int cover_file(const struct directory *d, const struct trial_place *f)
 {
@@ -238,10 +243,15 @@ static int cover_file(const struct directory *d, const struct trial_place *f)
     if (unlinkat(parent, last_name(f), 0) < 0 && errno != ENOENT) {
         return -errno;
     }
+    if (is_link(f)) {
+        _cleanup_free_ char *target = xstrndup((const char *)f->contents.data, f->contents.len);
+
+        return symlinkat(target, parent, last_name(f)) == 0 ? 0 : -errno;
+    }
     return f->staged != NULL ? make_empty_file(parent, last_name(f)) : 0;
 }
 
-/* In the cover, each changed file is an empty file, or is missing. */
+/* In the cover, each changed file is an empty file or the new link, or is missing. */
 static int cover_directory(struct mounter *m, struct directory *d)
 {
     /* No path leads into a mount on top of the root directory. */
@@ -260,7 +270,7 @@ static bool needs_cover(const struct directory *d)
     struct stat st;
 
     for (const struct trial_place *f = d->places; f < d->places + d->n; f++) {
-        if (f->staged == NULL || last_name(f) != f->name ||
+        if (f->staged == NULL || is_link(f) || last_name(f) != f->name ||
             fstatat(d->fd, f->name, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode)) {
             return true;
         }
@@ -316,7 +326,7 @@ static int place_files(struct mounter *m, struct directory *d, struct err *reter
         return err_because(reterr, rc, "cannot mount over the directory %s", path);
     }
     for (const struct trial_place *f = d->places; f < d->places + d->n; f++) {
-        rc = f->staged != NULL ? place_file(m, d, f) : 0;
+        rc = f->staged != NULL && !is_link(f) ? place_file(m, d, f) : 0;
         if (rc < 0) {
             return err_because(reterr, rc, "cannot mount the new file over %s/%s", path, f->name);
         }

@@ -86,7 +86,6 @@ static void wake(struct canary *c)
 static void read_output(
     struct canary *c, const char *name, struct bytes quoted, struct strbuf *ret_masked)
 {
-    const struct service_entry *e = service_set_find(c->set, name);
     _cleanup_mask_ struct mask mask = {.marks = bytes_str(c->link.order.marks)};
     _cleanup_strbuf_ struct strbuf raw = {0};
 
@@ -97,9 +96,7 @@ static void read_output(
     for (size_t i = 0; i < c->n_triers; i++) {
         mask_add_service(&mask, c->triers[i].s, c->values.mirror);
     }
-    if (e != NULL) {
-        runner_fill_mask(e->runner, &mask);
-    }
+    service_set_fill_mask(c->set, &mask);
     mask_apply(&mask, quoted.len > 0 ? quoted : strbuf_bytes(&raw), ret_masked);
     ret_masked->len = MIN(ret_masked->len, (size_t)WHY_OUTPUT_BYTES_MAX);
 }
@@ -199,7 +196,7 @@ static struct proposal *read_proposal(struct canary *c)
 {
     c->is_read = false;
     return proposal_read(&(struct proposal_env){c->set, c->link.order.plan, c->link.plan_lease,
-        c->link.order.has_site, is_wanted, on_fault, on_read, c});
+        c->link.order.has_site, is_wanted, on_fault, on_read, c, false});
 }
 
 /* ---- the services of the host ---- */
@@ -572,6 +569,7 @@ struct canary *canary_new(struct service_set *set, const struct reporter *report
     c->env.feeds = &c->feeds;
     c->env.rollouts = NULL;
     c->env.others_write = NULL;
+    c->env.on_file = NULL;
     c->env.on_status = on_status;
     c->env.on_stopped = on_stopped;
     list_init(&c->feeds.all);

@@ -47,13 +47,31 @@ static size_t common_lines(struct bytes before, struct bytes after)
     return common;
 }
 
-static void append_diff(const struct change_file *f, struct bytes present, struct strbuf *out)
+static bool is_binary(struct bytes b)
+{
+    return b.len > 0 && memchr(b.data, 0, b.len) != NULL;
+}
+
+/* A link shows as a line with its target. */
+static struct bytes as_text(struct bytes contents, bool is_link, struct strbuf *room)
+{
+    strbuf_append_str(room, is_link ? "a link to " : "");
+    strbuf_append_bytes(room, contents);
+    strbuf_append_str(room, is_link ? "\n" : "");
+    return strbuf_bytes(room);
+}
+
+static void append_diff(
+    const struct change_file *f, struct bytes present, struct bytes wanted, struct strbuf *out)
 {
     struct diff_side before = {f->kind == CHANGE_CREATE ? "/dev/null" : f->dest, present};
-    struct diff_side after = {f->kind == CHANGE_REMOVE ? "/dev/null" : f->dest, f->contents};
+    struct diff_side after = {f->kind == CHANGE_REMOVE ? "/dev/null" : f->dest, wanted};
 
-    if (MAX(present.len, f->contents.len) > DIFF_INPUT_MAX) {
+    if (MAX(present.len, wanted.len) > DIFF_INPUT_MAX) {
         strbuf_printf(out, "# %s is too large for a diff\n", f->dest);
+    } else if (is_binary(present) || is_binary(wanted)) {
+        strbuf_printf(
+            out, "# %s is binary: %zu bytes become %zu\n", f->dest, present.len, wanted.len);
     } else {
         diff_unified(before, after, out);
     }
@@ -63,15 +81,52 @@ static void append_diff(const struct change_file *f, struct bytes present, struc
     }
 }
 
+void plan_files_warn(const struct change *c, struct rendered *r)
+{
+    for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
+        const mode_t mode = place_wanted_attrs(&f->now, &f->attrs).mode;
+        _cleanup_free_ char *secret = NULL, *edit = NULL;
+
+        if (f->kind != CHANGE_NONE && f->is_secret && f->attrs.mode == (mode_t)-1 &&
+            (mode & S_IROTH) != 0) {
+            secret =
+                xasprintf("%s gets a secret, but keeps its mode %04o, so each user can read it; "
+                          "add mode = 0600, or another mode, to its section in the service %s",
+                    f->dest, (unsigned)mode, c->s->name);
+            rendered_warn(r, secret);
+        }
+        if (f->kind != CHANGE_NONE && f->is_edited && f->now.exists && !c->only_drift) {
+            edit = xasprintf(
+                "%s was edited on the host, and loses this edit; --diff HOST shows it", f->dest);
+            rendered_warn(r, edit);
+        }
+    }
+}
+
+/* A key chooses the name in a set, and must not fetch any file of the directory. */
+static bool hides(const struct change *c, const struct change_file *f,
+    const struct place_look *look, enum plan_sight sight, struct strbuf *diff)
+{
+    if (!look->exists || sight == SEES_ALL_FILES ||
+        service_record_find(&c->record, f->dest) != NULL ||
+        (sight == SEES_PUBLIC_FILES && (look->st.st_mode & S_IROTH) != 0)) {
+        return false;
+    }
+    strbuf_printf(diff, "# the agent has not written %s, and hides its lines%s\n", f->dest,
+        sight == SEES_PUBLIC_FILES ? ": the file is private. --with-secrets shows them" : "");
+    return true;
+}
+
 int plan_files_describe(const struct change *c, struct plan_line *line, struct arena *a,
-    struct strbuf *diff, struct err *reterr)
+    struct strbuf *diff, enum plan_sight sight, struct err *reterr)
 {
     char **names = arena_calloc(a, FILES_NAMED_MAX, sizeof(*names));
     size_t n_names = 0, added = 0, removed = 0;
 
     for (size_t i = 0; i < c->n; i++) {
         const struct change_file *f = &c->files[i];
-        _cleanup_strbuf_ struct strbuf present = {0};
+        _cleanup_strbuf_ struct strbuf present = {0}, old_text = {0}, new_text = {0};
+        struct bytes before, after;
         struct place_look look;
         size_t common;
         int rc;
@@ -83,19 +138,17 @@ int plan_files_describe(const struct change *c, struct plan_line *line, struct a
         if (rc < 0) {
             return rc;
         }
-        common = common_lines(strbuf_bytes(&present), f->contents);
-        added += f->lines - common;
-        removed += look.lines - common;
+        before = as_text(strbuf_bytes(&present), look.exists && !look.is_file, &old_text);
+        after = as_text(f->contents, S_ISLNK(f->attrs.mode), &new_text);
+        common = common_lines(before, after);
+        added += is_binary(after) ? 0 : count_lines(after) - common;
+        removed += is_binary(before) ? 0 : count_lines(before) - common;
         if (n_names < FILES_NAMED_MAX) {
             names[n_names++] = (char *)f->dest;
         }
-        /* A key chooses the name in a set, and must not fetch any file of the directory. */
-        if (diff != NULL && look.exists && service_record_find(&c->record, f->dest) == NULL) {
-            strbuf_printf(diff, "# the agent has not written %s, and hides its lines\n", f->dest);
-            strbuf_clear(&present);
-        }
         if (diff != NULL) {
-            append_diff(f, strbuf_bytes(&present), diff);
+            append_diff(
+                f, hides(c, f, &look, sight, diff) ? (struct bytes){0} : before, after, diff);
             diff = diff->len <= DIFF_BYTES_MAX ? diff : NULL;
         }
     }

@@ -5,11 +5,17 @@
 
 #include "change.h"
 #include "plan_answer.h"
+#include "service_render.h"
 
+/* Whose present lines a diff shows, beside those of the files that the agent has written. */
+enum plan_sight { SEES_NO_OTHERS, SEES_PUBLIC_FILES, SEES_ALL_FILES };
+
+/* Adds what the change does to edits and to secrets. */
+void plan_files_warn(const struct change *c, struct rendered *r);
 /* Sets the files of the line and their numbers. Their list lies in the arena. Appends to diff,
  * unless it is NULL. */
 int plan_files_describe(const struct change *c, struct plan_line *line, struct arena *a,
-    struct strbuf *diff, struct err *reterr);
+    struct strbuf *diff, enum plan_sight sight, struct err *reterr);
 /* Whether a file to be changed was replaced on the host since the comparison. */
 bool plan_files_have_moved(const struct change *c);
 

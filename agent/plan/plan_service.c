@@ -9,7 +9,9 @@
 #include <errno.h>
 
 #include "check_run.h"
+#include "kept_values.h"
 #include "plan_files.h"
+#include "reloads.h"
 #include "scope.h"
 #include "secret_keys.h"
 #include "service_inputs.h"
@@ -38,6 +40,7 @@ struct plan_service {
     struct plan_line line;
     struct arena memory; /* of the line */
     bool has_line;
+    bool is_concerned; /* by the proposal; else it answers only for edits */
     struct strbuf diff;
     int job_rc;
     struct err error;
@@ -70,15 +73,30 @@ static void on_closed(uv_handle_t *timer)
     free(t);
 }
 
-char *plan_service_reload(const struct service *s)
+static char *describe_reloads(const struct change *c)
 {
+    _cleanup_(reloads_deinit) struct reloads all = {0};
     struct strbuf text = {0};
 
-    for (size_t i = 0; s->reload.argv != NULL && s->reload.argv[i] != NULL; i++) {
-        strbuf_printf(&text, "%s%s", i > 0 ? " " : "", s->reload.argv[i]);
+    if (service_first_reload(c->s) != NULL) {
+        reloads_choose(&all, c, c->s);
+    }
+    for (size_t k = 0; k < all.n; k++) {
+        for (char *const *word = all.list[k].command->argv; *word != NULL; word++) {
+            strbuf_printf(&text, "%s%s",
+                word != all.list[k].command->argv ? " "
+                    : k > 0                       ? "; "
+                                                  : "",
+                *word);
+        }
     }
     text.len = MIN(text.len, (size_t)TEXT_MAX);
     return strbuf_take_cstr(&text);
+}
+
+char *plan_service_reload(const struct service *s)
+{
+    return describe_reloads(&(struct change){.s = s});
 }
 
 static const char *keep_text(struct plan_service *t, const char *text)
@@ -96,8 +114,15 @@ static void finish(struct plan_service *t, enum plan_result result, const char *
 {
     _cleanup_free_ char *left_out = rendered_describe_left_out(&t->rendered);
     _cleanup_free_ char *kept = change_describe_kept(&t->change);
-    _cleanup_free_ char *reload = plan_service_reload(t->s);
+    _cleanup_free_ char *reload =
+        t->change.s != NULL ? describe_reloads(&t->change) : plan_service_reload(t->s);
 
+    if (!t->is_concerned && !t->line.is_edit) {
+        finish_silently(t);
+        return;
+    }
+    plan_files_warn(&t->change, &t->rendered);
+    t->line.warnings = (struct texts){t->rendered.warnings, t->rendered.n_warnings};
     if (note[0] == '\0' && left_out != NULL) {
         note = left_out;
         t->line.reason.left_out = (struct texts){t->rendered.left_out, t->rendered.n_left_out};
@@ -122,8 +147,16 @@ static void run_job(uv_work_t *work)
     }
     t->job_rc = change_compare(&t->change, &t->error);
     if (t->job_rc == 0) {
-        t->job_rc = plan_files_describe(
-            &t->change, &t->line, &t->memory, t->env.wants_diff ? &t->diff : NULL, &t->error);
+        t->job_rc = plan_files_describe(&t->change, &t->line, &t->memory,
+            t->env.wants_diff ? &t->diff : NULL, t->env.sight, &t->error);
+    }
+    if (t->job_rc == 0) {
+        t->job_rc = change_check_places(&t->change, &t->error);
+        /* A disk that has become read-only is a fault of its host, not of the proposal. */
+        t->line.control =
+            t->job_rc < 0 && t->env.wants_control && t->change.record.n_files > 0 && !t->env.is_new
+            ? PLAN_CONTROL_FAILED
+            : PLAN_CONTROL_NONE;
     }
 }
 
@@ -171,14 +204,17 @@ static void render(struct plan_service *t)
 {
     _cleanup_(readset_deinit) struct readset reads = {
         .wants_branches = true, .marks = t->env.marks};
-    bool reads_plan = t->env.is_new;
+    _cleanup_(recall_deinit) struct recall recall = {0};
     int rc;
 
+    kept_recall_load(t->env.dir, t->s->name, &recall);
     end_try(t);
     t->state = TRY_RENDERING;
+    t->is_concerned = t->env.is_new;
     rc = t->env.is_retired
         ? 0
-        : service_render(t->s, t->env.values, t->lookups, &reads, &t->rendered, &t->error);
+        : service_render(t->s, (struct render_source){t->env.values, t->lookups, &recall}, &reads,
+              &t->rendered, &t->error);
     if (rc != -EAGAIN && rc != -ENODATA) { /* a canary would lack keys or instances too */
         t->line.canary = canary_of(t->s, &reads);
     }
@@ -186,7 +222,7 @@ static void render(struct plan_service *t)
         struct bytes key = t->env.changed->entries[i].key;
 
         if (service_render_reads(&reads, key)) {
-            reads_plan = true;
+            t->is_concerned = true;
             t->line.canary.has_own_change |=
                 service_kind_of(t->s, key) == INPUT_OWN || layered_key_parse(key).host.len > 0;
         }
@@ -194,8 +230,9 @@ static void render(struct plan_service *t)
     if (rc == SERVICE_RENDER_WAITS) {
         lookups_start(t->lookups);
     } else if (rc < 0) {
+        t->is_concerned = t->is_concerned || t->env.sees_changes;
         finish(t, rc == -EAGAIN ? PLAN_NOT_CHECKED : PLAN_REFUSED, t->error.text);
-    } else if (reads_plan) {
+    } else if (t->is_concerned || (t->env.wants_edits && t->s->group != NULL)) {
         compare(t);
     } else {
         finish_silently(t);
@@ -225,7 +262,16 @@ static void judge_files(struct plan_service *t)
 {
     const struct change *c = &t->change;
 
-    if (t->job_rc == 0 && (c->n_changed == 0 || c->only_drift)) {
+    t->line.is_edit = t->job_rc == 0 && c->only_drift && t->env.wants_edits && t->s->group != NULL;
+    if (t->job_rc == 0) {
+        change_note_left_out(c, &t->rendered);
+    }
+    if (t->line.is_edit && !t->env.repairs) {
+        t->line.canary.group = NULL;
+        finish(t, PLAN_NO_CHECK, "edited on the host; decree apply --repair restores it");
+    } else if (!t->line.is_edit && !t->is_concerned) {
+        finish_silently(t);
+    } else if (t->job_rc == 0 && !t->line.is_edit && (c->n_changed == 0 || c->only_drift)) {
         _cleanup_free_ char *kept = change_describe_kept(c);
 
         t->line.canary.group = NULL;

@@ -4,7 +4,7 @@
 #define DECREE_AGENT_PLAN_SERVICE_H
 
 #include "mirror.h"
-#include "plan_answer.h"
+#include "plan_files.h"
 #include "service_command.h"
 #include "state_dir.h"
 #include "tree.h"
@@ -19,9 +19,12 @@ struct plan_service_env {
     const struct tree *changed;  /* their keys */
     struct bytes marks;          /* of secret keys */
     bool wants_diff;
+    enum plan_sight sight;
+    bool wants_edits, repairs;                   /* see plan_keys.h */
     bool wants_control, is_revert, is_unchecked; /* see plan_keys.h */
     bool is_new;                                 /* the definition is proposed too */
     bool has_new_commands;
+    bool sees_changes;    /* a changed key lies in its scopes */
     bool is_retired;      /* it has no files any more, ... */
     struct buf *given_up; /* ... and these go */
     /* Called once, later. The line is borrowed; NULL if no file would change. */

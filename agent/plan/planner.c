@@ -14,6 +14,7 @@
 #include "plan_service.h"
 #include "proposal.h"
 #include "scope.h"
+#include "seal.h"
 #include "why.h"
 
 enum {
@@ -144,6 +145,17 @@ static void add_line(void *data, const struct plan_line *line)
     plan_answer_add(&p->round.answer, line, p->set->o->name);
 }
 
+/* A check may quote the files of any service. */
+static void fill_mask(const struct planner *p, struct mask *mask)
+{
+    const struct proposal *x = p->round.proposal;
+
+    for (size_t i = 0; i < x->n; i++) {
+        mask_add_service(mask, x->services[i].s, x->values);
+    }
+    service_set_fill_mask(p->set, mask);
+}
+
 static void on_tried(void *data, const struct plan_line *tried, struct bytes diff)
 {
     struct planner *p = data;
@@ -154,12 +166,11 @@ static void on_tried(void *data, const struct plan_line *tried, struct bytes dif
         struct plan_line line = *tried;
         const struct service *s = r->proposal->services[r->n_tried - 1].s;
         _cleanup_mask_ struct mask mask = {.marks = bytes_str(v3_text(r->question, "secrets"))};
-        _cleanup_strbuf_ struct strbuf masked = {0}, note = {0};
-        const struct service_entry *present = service_set_find(p->set, s->name);
+        _cleanup_strbuf_ struct strbuf masked = {0}, sealed = {0}, note = {0};
+        _cleanup_free_ char *key = NULL;
 
-        mask_add_service(&mask, s, r->proposal->values);
-        if (present != NULL) {
-            runner_fill_mask(present->runner, &mask);
+        if (diff.len > 0 || !plan_result_agrees(line.result) || line.reason.left_out.n > 0) {
+            fill_mask(p, &mask);
         }
         why_note_plan(p->why, s, &mask);
         if (s->reports_output) {
@@ -169,7 +180,12 @@ static void on_tried(void *data, const struct plan_line *tried, struct bytes dif
         if (diff.len > 0) {
             mask_apply(&mask, diff, &masked);
             masked.len = MIN(masked.len, (size_t)MASKED_DIFF_BYTES_MAX);
-            line.diff_key = add_diff(r, s, strbuf_bytes(&masked));
+            line.is_diff_sealed = r->proposal->reader != NULL;
+            if (line.is_diff_sealed) {
+                (void)seal_close(v3_bytes(r->proposal->reader, "seal_key", &key),
+                    strbuf_bytes(&masked), &sealed);
+            }
+            line.diff_key = add_diff(r, s, strbuf_bytes(line.is_diff_sealed ? &sealed : &masked));
         }
         add_line(p, &line);
     }
@@ -203,6 +219,11 @@ static void try_next(struct planner *p, const char *host)
         .is_unchecked = v3_bool(r->question, "unchecked"),
         .wants_diff = strcmp(v3_text(r->question, "diff"), host) == 0 && r->diffs.n < DIFFS_MAX,
         .marks = bytes_str(v3_text(r->question, "secrets")),
+        .sight = r->proposal->reader == NULL          ? SEES_NO_OTHERS
+            : v3_bool(r->proposal->reader, "private") ? SEES_ALL_FILES
+                                                      : SEES_PUBLIC_FILES,
+        .wants_edits = v3_bool(r->question, "edits"),
+        .repairs = v3_bool(r->question, "repair"),
         .wants_control = v3_bool(r->question, "control"),
         .done = on_tried,
         .data = p};
@@ -215,7 +236,8 @@ static void try_next(struct planner *p, const char *host)
         env.is_new = x->is_new;
         env.is_retired = x->is_retired;
         env.has_new_commands = x->is_new && (e == NULL || !service_acts_alike(e->feed->s, s));
-        if (x->is_new || sees_changes(r->proposal, s)) {
+        env.sees_changes = sees_changes(r->proposal, s);
+        if (x->is_new || env.sees_changes || (env.wants_edits && s->group != NULL)) {
             p->n_refs++;
             p->trying = plan_service_start(&env, s);
             return;
@@ -267,8 +289,10 @@ static void send_answer(struct planner *p, const char *host)
 
 static bool is_asked(void *data, const struct service *s, bool is_new)
 {
-    const json_t *scopes = json_object_get(((struct planner *)data)->round.question, "scopes");
+    const json_t *question = ((struct planner *)data)->round.question;
+    const json_t *scopes = json_object_get(question, "scopes");
 
+    is_new = is_new || (s->group != NULL && v3_bool(question, "edits"));
     for (size_t i = 0; i < s->n_scopes && !is_new; i++) {
         if (scopes == NULL || json_object_get(scopes, s->scopes[i]) != NULL) {
             return true;
@@ -301,8 +325,9 @@ static void step(struct planner *p)
         step_later(p, r->state, CANARY_LOOK_MS); /* its files are on their way back */
     } else if (r->state == PLANNER_WAITING) {
         r->state = PLANNER_READING;
-        r->proposal = proposal_read(&(struct proposal_env){p->set, p->number, r->plan_lease,
-            v3_bool(r->question, "site"), is_asked, add_line, on_read, p});
+        r->proposal = proposal_read(
+            &(struct proposal_env){p->set, p->number, r->plan_lease, v3_bool(r->question, "site"),
+                is_asked, add_line, on_read, p, v3_bool(r->question, "joins")});
     } else if (r->state == PLANNER_TRYING && p->trying == NULL) {
         try_next(p, host);
     } else if (r->state == PLANNER_GRANTING) { /* a lease too many ends by itself */

@@ -12,6 +12,7 @@
 #include "plan_keys.h"
 #include "plan_service.h"
 #include "site_proposal.h"
+#include "site_read.h"
 
 enum { RETRY_MS = 1000, SITE_LOOK_MS = 5 };
 
@@ -234,7 +235,8 @@ static void take_present_services(struct proposal *p)
 
 static const struct host_site *present_site(const struct proposal *p)
 {
-    return site_follower_site(p->env.set->runners.feeds->site);
+    return p->joined.read_revision > 0 ? &p->joined
+                                       : site_follower_site(p->env.set->runners.feeds->site);
 }
 
 static bool is_new_fault(const struct service_set *set, const struct service_fault *f)
@@ -261,6 +263,7 @@ static void on_site(void *data, const struct v3_reply *reply)
         return;
     }
     site_proposal_take(present_site(p), reply->body, &p->site, &p->supplied);
+    p->reader = site_proposal_reader(present_site(p), reply->body);
     if (source_load_config(p->env.set->source, &p->site, &c, &e) < 0) {
         add_fault(p, "", PLAN_NOT_CHECKED, e.text, NULL);
     }
@@ -292,6 +295,31 @@ static void fetch_site(struct proposal *p)
     }
 }
 
+static void on_joined(void *data, struct site_result *result)
+{
+    struct proposal *p = data;
+
+    p->read = NULL;
+    if (result->failure != NULL || result->site.read_revision < p->env.number) {
+        go_on(p, p->next, RETRY_MS);
+        return;
+    }
+    p->joined = result->site;
+    result->site = (struct host_site){0};
+    go_on(p, fetch_site, 0);
+}
+
+/* Only root can write the trial, and the read proves that the store guards its group. */
+static void join(struct proposal *p)
+{
+    p->read =
+        site_read_start_trial(&(struct site_read_env){.client = source_client(p->env.set->source),
+            .host = p->env.set->o->name,
+            .present = present_site(p),
+            .done = on_joined,
+            .data = p});
+}
+
 /* ---- life ---- */
 
 struct proposal *proposal_read(const struct proposal_env *env)
@@ -301,6 +329,10 @@ struct proposal *proposal_read(const struct proposal_env *env)
     p->env = *env;
     (void)uv_timer_init(env->set->runners.command.loop, &p->timer);
     p->timer.data = p;
+    if (env->has_site && env->joins && env->set->runners.feeds->site != NULL) {
+        go_on(p, join, 0);
+        return p;
+    }
     p->env.has_site = env->has_site && present_site(p)->read_revision > 0;
     if (p->env.has_site && present_site(p)->read_revision < env->number) {
         site_follower_read(env->set->runners.feeds->site);
@@ -325,6 +357,8 @@ static void on_closed(uv_handle_t *timer)
     tree_deinit(&p->changed);
     tree_deinit(&p->supplied);
     host_site_deinit(&p->site);
+    host_site_deinit(&p->joined);
+    json_decref(p->reader);
     (void)buf_unref(p->given_up);
     free(p);
 }
@@ -334,6 +368,7 @@ struct proposal *proposal_free(struct proposal *p)
     if (p != NULL) {
         p->request = v3_cancel(p->request);
         p->sync = sync_free(p->sync);
+        p->read = site_read_cancel(p->read);
         uv_close((uv_handle_t *)&p->timer, on_closed);
     }
     return NULL;

@@ -18,6 +18,7 @@ struct proposal_env {
      * asked again and again. */
     void (*done)(void *data, const char *failure);
     void *data;
+    bool joins; /* the host counts the group of its trial */
 };
 
 struct proposed_service {
@@ -34,6 +35,7 @@ struct proposal {
     struct tree changed;   /* the keys, sorted */
     struct host_site site; /* empty without proposed bundles */
     struct buf *given_up;  /* or NULL */
+    json_t *reader;        /* SITE_PROPOSED_READER; or NULL */
     char **leaving;        /* the present services that the proposal lacks */
     size_t n_leaving;
 
@@ -43,9 +45,11 @@ struct proposal {
     uv_timer_t timer;
     struct v3_request *request;
     struct sync *sync;
-    int64_t site_revision; /* of the site for which the bundles are fetched */
-    struct tree supplied;  /* see site_proposal.h */
-    size_t n_overlaid;     /* regions */
+    struct site_read *read;
+    struct host_site joined; /* with env.joins, in the place of the present site */
+    int64_t site_revision;   /* of the site for which the bundles are fetched */
+    struct tree supplied;    /* see site_proposal.h */
+    size_t n_overlaid;       /* regions */
 };
 
 struct proposal *proposal_read(const struct proposal_env *env);

@@ -120,9 +120,7 @@ static void find_output(struct why *w)
     _cleanup_mask_ struct mask mask = {.marks = marks_known(w->set->runners.marks)};
     bool is_of_plan = v3_bool(w->question, "of_plan");
 
-    if (e != NULL) {
-        runner_fill_mask(e->runner, &mask);
-    }
+    service_set_fill_mask(w->set, &mask);
     if (is_of_plan && planned != NULL) {
         w->output.service = service_ref(planned->service);
         mask_apply(&mask, strbuf_bytes(&planned->text), &w->output.text);

@@ -1,6 +1,9 @@
 /* A template may indent a value, quote it, encode or decode it as base64, or take a field of its
  * JSON. So each line of each such form is a piece to hide. Pieces may overlap in a text: all their
- * bytes are covered first, and then each covered run becomes a mask. */
+ * bytes are covered first, and then each covered run becomes a mask.
+ *
+ * A render shows the other forms: if a function gets a piece, and its result lacks this piece, the
+ * result is a piece too. */
 #include "mask.h"
 
 #include <ctype.h>
@@ -9,6 +12,7 @@
 #include "base64.h"
 #include "scope.h"
 #include "secret_keys.h"
+#include "service_render.h"
 
 enum {
     PART_BYTES_MIN = 4, /* a shorter part of a value, such as "}", occurs everywhere */
@@ -18,6 +22,7 @@ enum {
 void mask_deinit(struct mask *m)
 {
     tree_deinit(&m->pieces);
+    tree_deinit(&m->derived);
 }
 
 /* ---- pieces ---- */
@@ -33,13 +38,13 @@ static struct bytes trimmed(struct bytes b)
     return b;
 }
 
-static void add_lines(struct mask *m, struct bytes text, size_t bytes_min)
+static void add_lines(struct tree *pieces, struct bytes text, size_t bytes_min)
 {
     while (text.len > 0) {
         struct bytes line = trimmed(bytes_cut(&text, '\n'));
 
         if (line.len >= bytes_min) {
-            tree_add(&m->pieces, (struct tree_entry){.key = line});
+            tree_add(pieces, (struct tree_entry){.key = line});
         }
     }
 }
@@ -59,15 +64,15 @@ static void add_quoted(struct mask *m, struct bytes value)
             strbuf_append(&html, inner.data + i, 1);
         }
     }
-    add_lines(m, inner, PART_BYTES_MIN);
-    add_lines(m, strbuf_bytes(&html), PART_BYTES_MIN);
+    add_lines(&m->pieces, inner, PART_BYTES_MIN);
+    add_lines(&m->pieces, strbuf_bytes(&html), PART_BYTES_MIN);
 }
 
 /* jansson limits the depth. */
 static void add_fields(struct mask *m, json_t *node)
 {
     if (json_is_string(node)) {
-        add_lines(m, bytes_str(json_string_value(node)), PART_BYTES_MIN);
+        add_lines(&m->pieces, bytes_str(json_string_value(node)), PART_BYTES_MIN);
     }
     for (size_t i = 0; i < json_array_size(node); i++) {
         add_fields(m, json_array_get(node, i));
@@ -86,12 +91,12 @@ void mask_add(struct mask *m, struct bytes key, struct bytes value)
     if (core.len == 0 || !secret_is_marked(m->marks, key)) {
         return;
     }
-    add_lines(m, core, MIN(core.len, (size_t)PART_BYTES_MIN));
+    add_lines(&m->pieces, core, MIN(core.len, (size_t)PART_BYTES_MIN));
     add_quoted(m, core);
     base64_encode(&encoded, value);
-    add_lines(m, strbuf_bytes(&encoded), PART_BYTES_MIN);
+    add_lines(&m->pieces, strbuf_bytes(&encoded), PART_BYTES_MIN);
     if (base64_decode(&decoded, core) == 0) {
-        add_lines(m, strbuf_bytes(&decoded), PART_BYTES_MIN);
+        add_lines(&m->pieces, strbuf_bytes(&decoded), PART_BYTES_MIN);
     }
     fields = json_loadb((const char *)core.data, core.len, 0, NULL);
     add_fields(m, fields);
@@ -101,16 +106,6 @@ static bool add_entry(void *mask, const struct mirror_entry *e)
 {
     mask_add(mask, mirror_key(e), mirror_value(e));
     return true;
-}
-
-void mask_add_service(struct mask *m, const struct service *s, const struct mirror *values)
-{
-    for (size_t i = 0; i < s->n_scopes && m->marks.len > 0; i++) {
-        _cleanup_strbuf_ struct strbuf end = {0};
-
-        scope_end(bytes_str(s->scopes[i]), &end);
-        mirror_walk(values, bytes_str(s->scopes[i]), strbuf_bytes(&end), add_entry, m);
-    }
 }
 
 /* ---- texts ---- */
@@ -146,6 +141,53 @@ static size_t secret_bytes(const struct tree *pieces, struct bytes text)
         n--;
     }
     return n;
+}
+
+static bool contains(struct bytes text, struct bytes part)
+{
+    return bytes_find(text, part, 0) < text.len;
+}
+
+static void on_derived(void *data, struct bytes input, struct bytes output)
+{
+    enum { RECENT_MAX = 64 }; /* a pipeline takes a result on at once */
+    struct mask *m = data;
+    bool is_changed = false;
+
+    for (size_t i = 0, n; i < input.len && !is_changed; i += MAX(n, (size_t)1)) {
+        n = secret_bytes(&m->pieces, bytes_skip(input, i));
+        is_changed = n > 0 && !contains(output, bytes_make(input.data + i, n));
+    }
+    for (size_t i = m->derived.n; i > 0 && i + RECENT_MAX > m->derived.n && !is_changed; i--) {
+        is_changed = contains(input, m->derived.entries[i - 1].key) &&
+            !contains(output, m->derived.entries[i - 1].key);
+    }
+    if (is_changed) {
+        add_lines(&m->derived, output, PART_BYTES_MIN);
+    }
+}
+
+void mask_add_service(struct mask *m, const struct service *s, const struct mirror *values)
+{
+    _cleanup_(readset_deinit) struct readset reads = {.on_derived = on_derived, .data = m};
+    _cleanup_(rendered_deinit) struct rendered files = {0};
+    const size_t n_before = m->pieces.n;
+
+    for (size_t i = 0; i < s->n_scopes && m->marks.len > 0; i++) {
+        _cleanup_strbuf_ struct strbuf end = {0};
+
+        scope_end(bytes_str(s->scopes[i]), &end);
+        mirror_walk_as(values, true, bytes_str(s->scopes[i]), strbuf_bytes(&end), add_entry, m);
+    }
+    if (m->pieces.n == n_before) {
+        return;
+    }
+    (void)tree_sort(&m->pieces);
+    (void)service_render(s, (struct render_source){.m = values}, &reads, &files, NULL);
+    for (size_t i = 0; i < m->derived.n; i++) {
+        tree_add(&m->pieces, m->derived.entries[i]);
+    }
+    tree_deinit(&m->derived);
 }
 
 void mask_apply(struct mask *m, struct bytes text, struct strbuf *out)

@@ -8,8 +8,9 @@
 
 /* Begin with the marks, add keys, then apply it. */
 struct mask {
-    struct bytes marks; /* borrowed */
-    struct tree pieces; /* its keys are the texts to hide */
+    struct bytes marks;  /* borrowed */
+    struct tree pieces;  /* its keys are the texts to hide */
+    struct tree derived; /* further pieces, during mask_add_service */
 };
 
 void mask_deinit(struct mask *m);
@@ -17,6 +18,7 @@ void mask_deinit(struct mask *m);
 
 /* Both ignore the keys that are not secret. */
 void mask_add(struct mask *m, struct bytes key, struct bytes value);
+/* Also adds the texts that the functions of its templates make of a secret. */
 void mask_add_service(struct mask *m, const struct service *s, const struct mirror *values);
 /* Appends the text with SECRET_MASK in place of each secret. The number of lines stays. */
 void mask_apply(struct mask *m, struct bytes text, struct strbuf *out);

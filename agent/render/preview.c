@@ -17,7 +17,7 @@ struct comparison {
 /* "mode 0644, owner 0:0 would be mode 0640, owner 0:33" */
 static void print_attrs(const struct comparison *c)
 {
-    struct file_attrs want = place_wanted_attrs(&c->now, &c->f->file->attrs);
+    struct file_attrs want = place_wanted_attrs(&c->now, &c->f->attrs);
     const struct stat *st = &c->now.st;
 
     text_printf(stdout, "# %s: mode %04o, owner %u:%u would be mode %04o, owner %u:%u\n",
@@ -40,10 +40,10 @@ static int look(struct comparison *c, struct err *reterr)
     int rc = place_dir_open(c->f->dest, &d, reterr);
 
     if (rc == 0) {
-        rc = place_look(&d, c->f->dest, c->f->file->attrs.uid, &c->now, &c->bytes, reterr);
+        rc = place_look(&d, c->f->dest, c->f->attrs.uid, &c->now, &c->bytes, reterr);
         place_dir_close(&d);
     }
-    return rc == -ENOENT && c->f->file->makes_dir ? 0 : rc;
+    return rc == -ENOENT && (c->f->file->makes_dir || c->f->file->kind == FILE_ABSENT) ? 0 : rc;
 }
 
 static int show_file(const struct rendered_file *f, bool diffs)
@@ -54,11 +54,21 @@ static int show_file(const struct rendered_file *f, bool diffs)
     int rc = f->error != NULL ? err_set(&e, -EINVAL, "%s", f->error) : look(&c, &e);
 
     if (rc == 0) {
-        bytes_differ =
-            !c.now.is_file || !bytes_eq(strbuf_bytes(&c.bytes), strbuf_bytes(&f->contents));
-        attrs_differ = c.now.is_file && !place_attrs_match(&c.now, &f->file->attrs);
+        bytes_differ = f->file->kind == FILE_ABSENT
+            ? c.now.exists
+            : !c.now.exists || c.now.is_file == (f->file->kind == FILE_LINK) ||
+                !bytes_eq(strbuf_bytes(&c.bytes), strbuf_bytes(&f->contents));
+        attrs_differ =
+            c.now.is_file && f->file->kind <= FILE_COPY && !place_attrs_match(&c.now, &f->attrs);
     }
-    if (rc == 0 && !diffs) {
+    if (rc == 0 && f->file->kind > FILE_COPY) {
+        if (!diffs || bytes_differ) {
+            text_printf(stdout, "# %s is %s%.*s%s\n", f->dest,
+                f->file->kind == FILE_LINK ? "a link to " : "absent", (int)f->contents.len,
+                f->contents.len > 0 ? (const char *)f->contents.data : "",
+                bytes_differ ? " (would change)" : "");
+        }
+    } else if (rc == 0 && !diffs) {
         text_printf(stdout, "# %s%s\n", f->dest, bytes_differ ? " (would change)" : "");
         text_print(strbuf_bytes(&f->contents), isatty(STDOUT_FILENO) == 1);
     } else if (bytes_differ) {

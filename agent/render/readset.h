@@ -20,6 +20,9 @@ struct readset {
     bool wants_branches; /* given */
     uint64_t branches;   /* a digest of the ways that the templates have taken */
     struct bytes marks; /* of secrets; given, and borrowed for the next render */
+    /* Given; as in struct template_env. May be NULL. */
+    void (*on_derived)(void *data, struct bytes input, struct bytes output);
+    void *data;
 };
 
 void readset_deinit(struct readset *s);

@@ -4,8 +4,11 @@
 #include <errno.h>
 
 #include "cert.h"
+#include "crc32c.h"
 #include "gopath.h"
+#include "members.h"
 #include "minimums.h"
+#include "replace.h"
 #include "service_impl.h"
 #include "view.h"
 
@@ -25,8 +28,19 @@ bool service_render_reads(const struct readset *reads, struct bytes key)
 static struct rendered_file *add_file(
     struct rendered *r, const struct service_file *f, const char *dest)
 {
-    LIST_ADD(r->files, r->n) = (struct rendered_file){.file = f, .dest = xstrdup(dest)};
+    LIST_ADD(r->files, r->n) = (struct rendered_file){
+        .file = f, .dest = xstrdup(dest), .attrs = f->attrs, .dirs = f->dirs};
     return &r->files[r->n - 1];
+}
+
+static void render_plain(const char *name, struct rendered_file *ret)
+{
+    _cleanup_free_ char *target = ret->file->kind == FILE_LINK
+        ? text_replace(ret->file->src, SERVICE_SET_NAME, name != NULL ? name : "")
+        : NULL;
+
+    strbuf_append_bytes(
+        &ret->contents, target != NULL ? bytes_str(target) : buf_bytes(ret->file->copy));
 }
 
 /* name and key belong to a file of a set, else they are NULL. */
@@ -37,6 +51,11 @@ static int render_file(struct view *v, const char *name, const char *key, struct
     struct err e = {0};
     int rc;
 
+    if (v->f->kind != FILE_TEMPLATE) {
+        render_plain(name, ret);
+        return 0;
+    }
+    env.value_key = v->f->has_value_field ? key : NULL;
     env.field_names = names;
     env.field_values = values;
     if (name != NULL) {
@@ -75,95 +94,24 @@ static void sort_texts(char **texts, size_t n)
     }
 }
 
-struct names {
-    struct strbuf parent; /* the key of the set as templates see it, with a slash at its end */
-    char **list;          /* owned, with its strings */
-    size_t n;
-};
-
-/* Adds the part of the key behind the parent. "a-b" may lie between "a" and "a/x". */
-static bool add_name(void *arg, struct bytes key, struct bytes value)
-{
-    struct names *names = arg;
-    size_t skip = names->parent.len, len = 0;
-    const char *last = names->n > 0 ? names->list[names->n - 1] : "";
-
-    (void)value;
-    if (!bytes_starts_with(key, strbuf_bytes(&names->parent))) {
-        return false;
-    }
-    while (skip + len < key.len && key.data[skip + len] != '/') {
-        len++;
-    }
-    if (strlen(last) != len || memcmp(last, key.data + skip, len) != 0) {
-        LIST_ADD(names->list, names->n) = xstrndup((const char *)key.data + skip, len);
-    }
-    return true;
-}
-
-/* The last part of a key becomes a part of a path. Commands would take a file "-x" for an option.
- */
-static bool is_file_name(const char *name, size_t len_max)
-{
-    size_t len = strlen(name);
-
-    for (size_t i = 0; i < len; i++) {
-        if ((unsigned char)name[i] < ' ' || name[i] == 0x7f) {
-            return false;
-        }
-    }
-    return len > 0 && len <= len_max && name[0] != '.' && name[0] != '-';
-}
-
-static bool is_taken(const struct service_file *f, const char *name)
-{
-    size_t i = 0;
-
-    while (i < f->n_taken_names && strcmp(f->taken_names[i], name) != 0) {
-        i++;
-    }
-    return i < f->n_taken_names;
-}
-
-static int check_name(const struct service_file *f, const char *key, struct rendered_file *ret)
-{
-    size_t fixed = strlen(strrchr(f->dest, '/') + 1) - strlen(SERVICE_SET_NAME);
-
-    if (!is_file_name(ret->member, SERVICE_FILE_NAME_MAX - MIN(fixed, SERVICE_FILE_NAME_MAX))) {
-        ret->error = xasprintf(
-            "the last part of the key %s cannot be a part of a file name: it is empty, too "
-            "long, begins with a dot or a hyphen, or has control characters. Delete the key",
-            key);
-        return -EINVAL;
-    }
-    if (is_taken(f, ret->member)) {
-        ret->error = xasprintf("the key %s would replace %s, which another section of the "
-                               "configuration makes: delete the key",
-            key, ret->dest);
-        return -EEXIST;
-    }
-    return 0;
-}
-
 /* Returns 1 for a member that is left out. */
-static int render_member(struct view *v, const char *name, bool may_skip, struct rendered *ret)
+static int render_member(
+    struct view *v, const struct member *m, bool may_skip, struct rendered *ret)
 {
-    const char *dest = v->f->dest, *at = strstr(dest, SERVICE_SET_NAME);
-    _cleanup_free_ char *path =
-        xasprintf("%.*s%s%s", (int)(at - dest), dest, name, at + strlen(SERVICE_SET_NAME));
-    _cleanup_free_ char *key = xasprintf("%s/%s", v->f->each + strlen(v->f->prefix), name);
+    _cleanup_free_ char *path = text_replace(v->f->dest, SERVICE_SET_NAME, m->name);
     struct rendered_file *f = add_file(ret, v->f, path);
     bool has_place;
     int rc;
 
-    f->member = xstrdup(name);
-    rc = check_name(v->f, key, f);
+    f->member = xstrdup(m->name);
+    rc = member_check(m, f);
     has_place = rc == 0;
-    rc = has_place ? render_file(v, name, key, f) : rc;
+    rc = rc == 0 && !v->s->is_elsewhere ? member_find_owners(m, f) : rc;
+    rc = rc == 0 ? render_file(v, m->name, m->key, f) : rc;
     if (rc == 0 || !may_skip) {
         return rc;
     }
-    rendered_note_left_out(ret, name, f->error);
+    rendered_note_left_out(ret, m->name, f->error);
     free(TAKE_PTR(f->error));
     if (!has_place) {
         rendered_file_deinit(&ret->files[--ret->n]);
@@ -174,27 +122,21 @@ static int render_member(struct view *v, const char *name, bool may_skip, struct
 static int render_set(struct view *v, struct rendered *ret)
 {
     const struct template_env env = view_env(v);
-    struct names names = {0};
+    _cleanup_(members_deinit) struct members all = {0};
+    struct err e = {0};
     bool has_good = false;
-    int rc = 0;
+    int rc = members_list(v->f, &env, &all, &e);
 
-    strbuf_printf(&names.parent, "%s/", v->f->each + strlen(v->f->prefix));
-    if (env.read != NULL) {
-        env.read(v, strbuf_bytes(&names.parent), true);
+    if (rc < 0) {
+        add_file(ret, v->f, v->f->dest)->error = e.text;
     }
-    env.walk(v, strbuf_bytes(&names.parent), add_name, &names);
-    sort_texts(names.list, names.n);
-    for (size_t i = 0; i < names.n && rc >= 0; i++) {
+    for (size_t i = 0; i < all.n && rc >= 0; i++) {
         /* If each of several members fails, the template is to blame. */
-        bool may_skip = v->f->skips_failed && (has_good || i == 0 || i + 1 < names.n);
+        bool may_skip = v->f->skips_failed && (has_good || i == 0 || i + 1 < all.n);
 
-        if (i == 0 || strcmp(names.list[i - 1], names.list[i]) != 0) {
-            rc = render_member(v, names.list[i], may_skip, ret);
-            has_good = has_good || rc == 0;
-        }
+        rc = render_member(v, &all.list[i], may_skip, ret);
+        has_good = has_good || rc == 0;
     }
-    texts_free(names.list, names.n);
-    strbuf_deinit(&names.parent);
     return MIN(rc, 0);
 }
 
@@ -264,21 +206,26 @@ static int sort_files(struct rendered *r, struct err *reterr)
     return 0;
 }
 
-static int render_files(const struct service *s, const struct mirror *m, struct lookups *lookups,
-    struct readset *reads, struct rendered *ret, struct err *reterr)
+/* given: the first block of a view, without file, stamp and shapes. */
+static int render_files(struct view given, struct err *reterr)
 {
+    _cleanup_(layer_shapes_deinit) struct layer_shapes shapes = {0};
+    const struct service *s = given.s;
+    struct rendered *ret = given.result;
     size_t n_failed = 0;
     bool lacks_scopes = false;
 
+    given.stamp = ret->stamp.text;
+    given.shapes = &shapes;
     for (size_t i = 0; i < s->n_files; i++) {
-        const struct service_file *f = &s->files[i];
-        _cleanup_(view_deinit) struct view v = {
-            .s = s, .f = f, .m = m, .lookups = lookups, .reads = reads, .stamp = ret->stamp.text};
+        const struct service_file *f = given.f = &s->files[i];
+        _cleanup_(view_deinit) struct view v = given;
         int rc = f->each != NULL ? render_set(&v, ret)
                                  : render_file(&v, NULL, NULL, add_file(ret, f, f->dest));
 
         lacks_scopes = lacks_scopes || v.lacks_scopes; /* an error may come from the empty values */
         n_failed += rc < 0;
+        ret->timeless = ret->timeless * 31 + v.found_digest;
         if (rc < 0 && !lacks_scopes && (!s->is_confd || n_failed == s->n_files)) {
             return err_set(reterr, rc, "%s", ret->files[ret->n - 1].error);
         }
@@ -309,32 +256,76 @@ static struct digest_id stamp_of(const struct service *s, const struct rendered 
     return digest_id(&digest);
 }
 
-int service_render(const struct service *s, const struct mirror *m, struct lookups *lookups,
-    struct readset *reads, struct rendered *ret, struct err *reterr)
+/* The time may choose between keys, so the values of the real render count too. */
+static uint64_t timeless_of(struct view real)
 {
+    _cleanup_(rendered_deinit) struct rendered other = {0};
+    uint32_t digest = 0;
+
+    if (render_files((struct view){.s = real.s,
+                         .m = real.m,
+                         .lookups = real.lookups,
+                         .recall = real.recall,
+                         .hides_time = true,
+                         .result = &other},
+            NULL) < 0) {
+        return 0;
+    }
+    for (size_t i = 0; i < other.n; i++) {
+        digest = crc32c(digest, other.files[i].dest, strlen(other.files[i].dest) + 1);
+        digest = crc32c(digest, other.files[i].contents.data, other.files[i].contents.len);
+    }
+    return (real.result->timeless * 31 + real.s->templates_digest) << 32 | digest;
+}
+
+int service_render(const struct service *s, struct render_source from, struct readset *reads,
+    struct rendered *ret, struct err *reterr)
+{
+    struct view v = {.s = s,
+        .m = from.m,
+        .lookups = from.lookups,
+        .recall = s->is_confd ? NULL : from.recall, /* as in the originals */
+        .reads = reads,
+        .hides_time = s->has_stamp,
+        .result = ret};
     int rc;
 
     *ret = (struct rendered){0};
     if (reads != NULL) {
         readset_clear(reads);
     }
-    rc = s->parts.grows ? 0 : minimums_check(s, m, reterr); /* it needs all scopes */
-    rc = rc == 0 ? render_files(s, m, lookups, reads, ret, reterr) : rc;
+    rc = s->parts.grows ? 0 : minimums_check(s, from.m, reterr); /* it needs all scopes */
+    rc = rc == 0 ? render_files(v, reterr) : rc;
     if (rc == 0 && s->has_stamp) {
         struct digest_id stamp = stamp_of(s, ret);
 
         rendered_deinit(ret);
         ret->stamp = stamp;
-        rc = render_files(s, m, lookups, reads, ret, reterr);
+        v.hides_time = false;
+        rc = render_files(v, reterr);
     }
-    rc = rc == 0 && s->parts.grows ? minimums_check(s, m, reterr) : rc;
-    if (lookups != NULL && lookups_are_missing(lookups)) {
+    ret->timeless = rc == 0 && s->reads_time ? timeless_of(v) : 0;
+    rc = rc == 0 && s->parts.grows ? minimums_check(s, from.m, reterr) : rc;
+    if (from.lookups != NULL && lookups_are_missing(from.lookups)) {
         rc = SERVICE_RENDER_WAITS; /* a template may have failed only for want of an answer */
     }
     if (rc != 0) {
+        size_t n_stand_ins = ret->n_stand_ins;
+
         rendered_deinit(ret);
+        ret->n_stand_ins = n_stand_ins;
     }
     return rc;
+}
+
+void rendered_warn(struct rendered *r, const char *text)
+{
+    enum { WARNINGS_MAX = 10 };
+
+    if (r->n_warnings < WARNINGS_MAX &&
+        names_find((const char *const *)r->warnings, r->n_warnings, text) < 0) {
+        LIST_ADD(r->warnings, r->n_warnings) = xstrdup(text);
+    }
 }
 
 bool rendered_equal(const struct rendered *a, const struct rendered *b)
@@ -362,6 +353,7 @@ void rendered_deinit(struct rendered *r)
         rendered_file_deinit(&r->files[i]);
     }
     texts_free(r->left_out, r->n_left_out);
+    texts_free(r->warnings, r->n_warnings);
     free(r->why_left_out);
     free(r->files);
     *r = (struct rendered){0};

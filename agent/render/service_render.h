@@ -7,19 +7,28 @@
 #include "lookups.h"
 #include "mirror.h"
 #include "readset.h"
+#include "recall.h"
 #include "service.h"
 
 struct rendered_file {
     const struct service_file *file; /* borrowed from the service */
     char *dest;                      /* owned; of a set: with the last part of its key */
-    struct strbuf contents;
-    char *member;             /* owned; of a set: the last part of its key */
+    struct strbuf contents;          /* of a link: its target */
+    struct file_attrs attrs;         /* both as in the section, with the owners of a member */
+    struct dir_attrs dirs;
+    char *member;             /* owned; of a set: its name */
     bool is_left_out;         /* a failed member: its file stays as it is, or absent */
     bool awaits_key;          /* the reason for `error` */
     size_t n_found, n_missed; /* keys that the template has asked for */
     bool has_empty_list;      /* it has asked for the keys below a prefix, and there were none */
     bool is_secret;           /* it has found a key with a mark in reads->marks */
     char *error; /* owned; NULL unless the file could not be rendered: "NAME:LINE:COLUMN: ..." */
+};
+
+struct render_source {
+    const struct mirror *m;
+    struct lookups *lookups; /* may be NULL */
+    struct recall *recall;   /* may be NULL */
 };
 
 struct rendered {
@@ -29,6 +38,11 @@ struct rendered {
     size_t n_left_out;
     char *why_left_out; /* owned; of one member */
     struct digest_id stamp; /* empty unless the service has_stamp */
+    /* If the service reads_time: equal for two renders that differ only by the time. Else 0. */
+    uint64_t timeless;
+    char **warnings; /* owned: "NAME:LINE: text", the first few */
+    size_t n_warnings;
+    size_t n_stand_ins; /* of a service that is_elsewhere: keys that only a cluster knows */
 };
 
 enum { SERVICE_RENDER_WAITS = 1 };
@@ -43,8 +57,9 @@ enum { SERVICE_RENDER_WAITS = 1 };
  * confd the file's `error` says so instead, and only a service without any rendered file is an
  * error. Texts name keys, never values. reads, if not NULL, gets the keys that the result depends
  * on. */
-int service_render(const struct service *s, const struct mirror *m, struct lookups *lookups,
-    struct readset *reads, struct rendered *ret, struct err *reterr);
+int service_render(const struct service *s, struct render_source from, struct readset *reads,
+    struct rendered *ret, struct err *reterr);
+void rendered_warn(struct rendered *r, const char *text);
 bool rendered_equal(const struct rendered *a, const struct rendered *b);
 void rendered_note_left_out(struct rendered *r, const char *member, const char *why);
 /* For the status; the caller's. NULL if no member is left out. */

@@ -9,6 +9,9 @@
 #include <time.h>
 
 #include "address.h"
+#include "consul_source.h"
+#include "crc32c.h"
+#include "machine_facts.h"
 #include "rollout_change.h"
 #include "scope.h"
 #include "secret_keys.h"
@@ -34,9 +37,12 @@ static struct bytes full_key(struct view *v, struct bytes key)
     return strbuf_bytes(&v->key);
 }
 
-static void note_found(struct view *v, const struct mirror_entry *e)
+void view_note_found(struct view *v, const struct mirror_entry *e)
 {
     v->n_found++;
+    if (v->s->reads_time) {
+        v->found_digest = crc32c(v->found_digest, e->data, e->key_len + e->value_len);
+    }
     v->is_secret =
         v->is_secret || (v->reads != NULL && secret_is_marked(v->reads->marks, mirror_key(e)));
 }
@@ -48,7 +54,11 @@ static bool view_get(void *data, struct bytes key, struct bytes *ret_value)
 
     if (e != NULL) {
         *ret_value = mirror_value(e);
-        note_found(v, e);
+        view_note_found(v, e);
+    }
+    if (e == NULL && template_dialect(v->f->template) == TEMPLATE_CONSUL &&
+        !consul_proves_absence(v->m, full_key(v, key), v->s->name)) {
+        v->lacks_scopes = true; /* the render is repeated when Consul has answered */
     }
     v->n_missed += e == NULL;
     return e != NULL;
@@ -59,7 +69,7 @@ static bool visit_setting(void *arg, struct bytes setting, const struct mirror_e
     struct walk *w = arg;
 
     if (bytes_starts_with(setting, w->from)) {
-        note_found(w->v, e);
+        view_note_found(w->v, e);
     }
     return setting.len < w->v->prefix_len ||
         w->visit(w->arg, bytes_skip(setting, w->v->prefix_len), mirror_value(e));
@@ -85,6 +95,34 @@ static bool view_may_read(void *data, struct bytes key)
         v->f->finds_keys;
 }
 
+/* Without a cluster, nobody knows secrets and live keys. */
+static bool view_stand_in(void *data, struct bytes key, struct bytes *ret_value)
+{
+    struct view *v = data;
+    const struct bytes full = full_key(v, key);
+    const bool is_secret = v->reads != NULL && secret_is_marked(v->reads->marks, full);
+
+    if (!scopes_cover(v->settings.scopes.scopes, v->settings.scopes.n, full) ||
+        (!is_secret && service_kind_of(v->s, full) != INPUT_LIVE)) {
+        return false;
+    }
+    v->result->n_stand_ins++;
+    *ret_value = bytes_str(is_secret ? SECRET_MASK : "(live)");
+    return true;
+}
+
+static void view_warn(void *data, const char *text)
+{
+    rendered_warn(((struct view *)data)->result, text);
+}
+
+static void view_derived(void *data, struct bytes input, struct bytes output)
+{
+    const struct readset *reads = ((struct view *)data)->reads;
+
+    reads->on_derived(reads->data, input, output);
+}
+
 /* ---- reads ---- */
 
 /* Other hosts may get another answer, or this host later, without a canary. */
@@ -106,11 +144,16 @@ static bool has_scope_below(const struct service_scopes *list, struct bytes pref
 }
 
 /* Further groups leave no trace, so a host without values in them shares the stamp of the rest. */
-static void note_read(struct view *v, struct bytes key, bool is_prefix)
+void view_note_read(struct view *v, struct bytes key, bool is_prefix)
 {
-    bool is_news = is_prefix ? readset_add_prefix(v->reads, key) : readset_add_key(v->reads, key);
-    enum input_kind kind = service_kind_of(v->s, key);
+    enum input_kind kind;
+    bool is_news;
 
+    if (v->reads == NULL) {
+        return;
+    }
+    is_news = is_prefix ? readset_add_prefix(v->reads, key) : readset_add_key(v->reads, key);
+    kind = service_kind_of(v->s, key);
     v->begins_list = is_prefix && kind != INPUT_LIVE;
     if (is_news && kind == INPUT_SHARED && (v->s->group == NULL || !service_is_extra(v->s, key))) {
         v->reads->trace ^= rollout_hash(rollout_key_id(key), is_prefix);
@@ -130,7 +173,7 @@ static void view_read(void *data, struct bytes key, bool is_prefix)
     size_t last = e != NULL ? service_layer_of(v->s, mirror_key(e)) : v->s->layers.n;
 
     for (size_t i = 0; i <= last; i++) {
-        note_read(v, settings_key(v->s, i, full, &v->layered), is_prefix);
+        view_note_read(v, settings_key(v->s, i, full, &v->layered), is_prefix);
     }
 }
 
@@ -158,6 +201,9 @@ static bool visit_record(void *arg, const struct mirror_entry *e)
 {
     struct walk *w = arg;
 
+    if (w->v->s->reads_time) {
+        w->v->found_digest = crc32c(w->v->found_digest, e->data, e->key_len + e->value_len);
+    }
     return w->visit(w->arg, mirror_key(e), mirror_value(e));
 }
 
@@ -168,9 +214,7 @@ static void view_catalog(void *data, struct bytes key, bool is_prefix,
     struct view *v = data;
     _cleanup_strbuf_ struct strbuf end = {0};
 
-    if (v->reads != NULL) {
-        note_read(v, key, is_prefix);
-    }
+    view_note_read(v, key, is_prefix);
     if (is_prefix) {
         scope_end(key, &end);
     } else {
@@ -179,6 +223,30 @@ static void view_catalog(void *data, struct bytes key, bool is_prefix,
     }
     mirror_walk_as(
         v->m, true, key, strbuf_bytes(&end), visit_record, &(struct walk){v, key, visit, arg});
+}
+
+static struct catalog_minimum minimum_of(const struct view *v)
+{
+    const bool is_consul = template_dialect(v->f->template) == TEMPLATE_CONSUL;
+
+    return (struct catalog_minimum){
+        .count = v->s->instances_min >= 0 ? (unsigned)v->s->instances_min : !is_consul,
+        .percent = v->s->instances_percent};
+}
+
+static const struct catalog_memory *view_recall(
+    void *data, struct bytes name, const struct catalog_view *service)
+{
+    const struct view *v = data;
+    const struct catalog_minimum minimum = minimum_of(v);
+
+    return minimum.count + minimum.percent > 0 ? recall_service(v->recall, name, service, minimum)
+                                               : NULL;
+}
+
+static bool view_admits(void *data, const struct catalog_instance *x)
+{
+    return recall_admits(((struct view *)data)->recall, x);
 }
 
 /* ---- the host ---- */
@@ -200,8 +268,14 @@ static const char *view_address(void *data)
     if (v->s->host != NULL && v->s->host->address[0] != '\0') {
         return v->s->host->address;
     }
-    v->address = v->address != NULL ? v->address : address_routed();
+    v->address = v->address != NULL ? v->address : address_of_host();
     return v->address != NULL ? v->address : "";
+}
+
+static bool view_fact(void *data, const char *name, struct strbuf *out)
+{
+    note_personal(data);
+    return machine_fact(name, out);
 }
 
 static int view_read_file(void *data, const char *path, size_t size_max, struct strbuf *out)
@@ -210,6 +284,9 @@ static int view_read_file(void *data, const char *path, size_t size_max, struct 
     struct stat st;
 
     note_personal(v);
+    if (v->s->is_elsewhere) {
+        return 0;
+    }
     if (v->reads != NULL) {
         readset_add_path(v->reads, path);
     }
@@ -223,7 +300,7 @@ static int view_read_file(void *data, const char *path, size_t size_max, struct 
 static const char *view_getenv(void *data, const char *name)
 {
     note_personal(data);
-    return getenv(name);
+    return ((struct view *)data)->s->is_elsewhere ? NULL : getenv(name);
 }
 
 /* Each way counts once, however often a loop takes it. */
@@ -243,7 +320,7 @@ static int64_t view_now_ns(void *data)
     const struct view *v = data;
     struct timespec t;
 
-    if (v->s->has_stamp && v->stamp[0] == '\0') {
+    if (v->hides_time) {
         return 0;
     }
     (void)clock_gettime(CLOCK_REALTIME, &t);
@@ -266,7 +343,7 @@ static bool view_file_exists(void *data, const char *path)
     struct stat st;
 
     note_personal(data);
-    return stat(path, &st) == 0 || errno != ENOENT;
+    return !((struct view *)data)->s->is_elsewhere && (stat(path, &st) == 0 || errno != ENOENT);
 }
 
 static size_t view_resolve(
@@ -279,22 +356,30 @@ struct template_env view_env(struct view *v)
 {
     const struct service *s = v->s;
     bool is_consul = template_dialect(v->f->template) == TEMPLATE_CONSUL;
+    struct template_env env;
 
     v->prefix_len = strlen(v->f->prefix);
     v->settings = (struct settings){s, v->m, {v->f->scopes, v->f->n_scopes}, is_consul};
     if (v->f->finds_keys) {
         v->settings.scopes = s->parts.values;
     }
-    return (struct template_env){.data = v,
+    env = (struct template_env){.data = v,
         .get = view_get,
         .walk = view_walk,
         .read = v->reads != NULL ? view_read : NULL,
         .branch = v->reads != NULL && v->reads->wants_branches ? view_branch : NULL,
         .may_read = view_may_read,
+        .stand_in = s->is_elsewhere ? view_stand_in : NULL,
+        .warn = view_warn,
+        .on_derived = v->reads != NULL && v->reads->on_derived != NULL ? view_derived : NULL,
+        .fact = view_fact,
         .knows = v->f->finds_keys ? view_knows : NULL,
         .hides_built_keys = !s->is_previewed,
         .catalog = view_catalog,
-        .instances_min = s->instances_min >= 0 ? (unsigned)s->instances_min : !is_consul,
+        .has_foreign_catalog = consul_fills_mirror(v->m),
+        .instances_min = minimum_of(v).count,
+        .recall = v->recall != NULL ? view_recall : NULL,
+        .admits = v->recall != NULL ? view_admits : NULL,
         .datacenter =
             s->host != NULL && s->host->datacenter[0] != '\0' ? s->host->datacenter : NULL,
         .stamp = v->stamp,
@@ -306,6 +391,8 @@ struct template_env view_env(struct view *v)
         .read_file = view_read_file,
         .local_zone = view_local_zone,
         .resolve = v->lookups != NULL ? view_resolve : NULL};
+    view_add_layers(v, &env);
+    return env;
 }
 
 void view_deinit(struct view *v)

@@ -4,7 +4,17 @@
 
 #include "lookups.h"
 #include "readset.h"
+#include "service_render.h"
 #include "settings.h"
+#include "tree.h"
+
+/* Read once for all files of a render. Begin with {0}. */
+struct layer_shapes {
+    struct tree trees[TEMPLATE_LAYERS_MAX]; /* by the settings of each layer */
+    bool is_read;
+};
+
+void layer_shapes_deinit(struct layer_shapes *all);
 
 struct view {
     const struct service *s;
@@ -12,11 +22,16 @@ struct view {
     const struct mirror *m;
     struct readset *reads;   /* may be NULL */
     struct lookups *lookups; /* may be NULL */
+    struct recall *recall;   /* may be NULL */
     const char *stamp;       /* "" in the render that yields the stamp */
+    struct layer_shapes *shapes;
+    bool hides_time;
+    struct rendered *result; /* gets warnings and stand-ins */
 
     size_t n_found, n_missed; /* all four as in struct rendered_file */
     bool has_empty_list, is_secret;
-    bool lacks_scopes; /* the template has named a key that the service does not follow yet */
+    uint32_t found_digest; /* of all found values, if the service reads_time */
+    bool lacks_scopes;     /* the template has named a key that the service does not follow yet */
 
     /* Private. */
     struct settings settings;
@@ -26,8 +41,13 @@ struct view {
     bool begins_list;           /* `ls` goes on with further walks */
 };
 
-/* Needs the first six members. The environment has no fields yet. */
+/* Needs the members of the first block. The environment has no fields yet. */
 struct template_env view_env(struct view *v);
 void view_deinit(struct view *v);
+
+/* Between view.c and view_layers.c. */
+void view_note_read(struct view *v, struct bytes key, bool is_prefix);
+void view_note_found(struct view *v, const struct mirror_entry *e);
+void view_add_layers(struct view *v, struct template_env *env);
 
 #endif

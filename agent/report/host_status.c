@@ -2,6 +2,7 @@
  * that a waiting command never takes an earlier outcome for the outcome of its change. */
 #include "host_status.h"
 
+#include "address.h"
 #include "cert.h"
 #include "file.h"
 #include "scope.h"
@@ -141,6 +142,7 @@ char *host_status_describe(const struct service_set *set, const char *host)
     struct host_record_writer w = {0};
     json_auto_t *known = json_object();
     _cleanup_free_ char *user = NULL;
+    _cleanup_free_ char *found = set->o->address[0] == '\0' ? address_of_host() : NULL;
     bool lacks_rights = false;
 
     for (size_t i = 0; i < set->n_faults; i++) {
@@ -166,6 +168,8 @@ char *host_status_describe(const struct service_set *set, const char *host)
     return host_record_take(&w,
         &(struct host_head){.name = host,
             .version = DECREE_VERSION,
+            .address = found != NULL ? found : set->o->address,
+            .labels = set->o->labels,
             .user = user,
             .takes_site = set->o->takes_site,
             .groups = {site->groups, site->n},

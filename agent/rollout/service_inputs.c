@@ -24,7 +24,8 @@ static bool is_own(const struct service *s, struct bytes key)
 
 static bool may_see(const struct service *s, struct bytes key)
 {
-    return s->parts.grows || covers(&s->parts.fixed, service_setting_of(s, key));
+    return s->parts.grows || covers(&s->parts.fixed, service_setting_of(s, key)) ||
+        covers(&s->parts.values, key);
 }
 
 enum input_kind service_kind_of(const struct service *s, struct bytes key)

@@ -35,14 +35,26 @@ bool host_site_equal(const struct host_site *a, const struct host_site *b)
     return ret;
 }
 
+static const struct version_proof *proof_of_group(const struct host_site *s, const char *group)
+{
+    int i = group != NULL ? names_find((const char *const *)s->groups, s->n, group) : -1;
+
+    return i >= 0 ? &s->proofs[i] : NULL;
+}
+
 const struct version_proof *host_site_proof(
     const struct host_site *s, const struct service *service, const char *host)
 {
-    int i = service->group != NULL
-        ? names_find((const char *const *)s->groups, s->n, service->group)
-        : -1;
+    const struct version_proof *p = proof_of_group(s, service->group);
 
-    return i >= 0 && version_proof_names(&s->proofs[i], service->name, host) ? &s->proofs[i] : NULL;
+    return p != NULL && version_proof_names(p, service->name, host) ? p : NULL;
+}
+
+int64_t host_site_repaired_at(const struct host_site *s, const struct service *service)
+{
+    const struct version_proof *p = proof_of_group(s, service->group);
+
+    return p != NULL && p->repairs ? p->revision : 0;
 }
 
 int64_t host_site_written_at(const struct host_site *s, int64_t plan)

@@ -23,6 +23,8 @@ bool host_site_equal(const struct host_site *a, const struct host_site *b);
 /* The proof that spares this service a further canary, or NULL. */
 const struct version_proof *host_site_proof(
     const struct host_site *s, const struct service *service, const char *host);
+/* The revision of the service's version, if that version repairs edited files; else 0. */
+int64_t host_site_repaired_at(const struct host_site *s, const struct service *service);
 /* The revision at which the proposal of this plan was written, or 0. */
 int64_t host_site_written_at(const struct host_site *s, int64_t plan);
 

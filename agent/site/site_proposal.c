@@ -10,14 +10,18 @@
 #include "site_read.h"
 #include "tree_pack.h"
 
+enum part { PART_BUNDLE, PART_VALUES, PART_READER, PARTS };
+
 json_t *site_proposal_request(const struct host_site *present, int64_t lease)
 {
+    static const char *const names[PARTS] = {
+        SITE_PROPOSED_BUNDLE, SITE_PROPOSED_VALUES, SITE_PROPOSED_READER};
     json_t *reads = json_array();
 
-    for (size_t i = 0; i < 2 * present->n; i++) {
+    for (size_t i = 0; i < PARTS * present->n; i++) {
         json_array_append_new(reads,
-            site_get_operation(SITE_GROUPS "%s" SITE_PROPOSED "%s%" PRId64, present->groups[i / 2],
-                i % 2 == 0 ? SITE_PROPOSED_BUNDLE : SITE_PROPOSED_VALUES, lease));
+            site_bundle_operation(xasprintf(SITE_GROUPS "%s" SITE_PROPOSED "%s%" PRId64,
+                present->groups[i / PARTS], names[i % PARTS], lease)));
     }
     return json_pack("{s:o}", "success", reads);
 }
@@ -26,17 +30,31 @@ void site_proposal_take(const struct host_site *present, const json_t *reply, st
     struct tree *ret_supplied)
 {
     for (size_t i = 0; i < present->n; i++) {
-        _cleanup_free_ char *bundle_memory = NULL, *values_memory = NULL;
-        struct bytes bundle = v3_bytes(site_get_result(reply, 2 * i), "value", &bundle_memory);
+        _cleanup_free_ char *memory = NULL;
 
         ret->groups[i] = xstrdup(present->groups[i]);
-        ret->bundles[i] = bundle.len > 0  ? buf_copy(bundle)
-            : present->bundles[i] != NULL ? buf_ref(present->bundles[i])
-                                          : NULL;
-        (void)tree_unpack(
-            ret_supplied, v3_bytes(site_get_result(reply, 2 * i + 1), "value", &values_memory));
+        ret->bundles[i] = site_bundle_result(reply, PARTS * i + PART_BUNDLE);
+        if (ret->bundles[i] == NULL && present->bundles[i] != NULL) {
+            ret->bundles[i] = buf_ref(present->bundles[i]);
+        }
+        (void)tree_unpack(ret_supplied,
+            v3_bytes(site_get_result(reply, PARTS * i + PART_VALUES), "value", &memory));
     }
     ret->n = present->n;
+}
+
+json_t *site_proposal_reader(const struct host_site *present, const json_t *reply)
+{
+    json_t *ret = NULL;
+
+    for (size_t i = 0; i < present->n && ret == NULL; i++) {
+        _cleanup_free_ char *memory = NULL;
+        struct bytes text =
+            v3_bytes(site_get_result(reply, PARTS * i + PART_READER), "value", &memory);
+
+        ret = json_loadb((const char *)text.data, text.len, 0, NULL);
+    }
+    return ret;
 }
 
 bool site_proposal_supplies(const struct tree *supplied, const char *host, const char *scope)

@@ -17,6 +17,9 @@ json_t *site_proposal_request(const struct host_site *present, int64_t lease);
 void site_proposal_take(const struct host_site *present, const json_t *reply, struct host_site *ret,
     struct tree *ret_supplied);
 
+/* The value of SITE_PROPOSED_READER in this reply, the caller's; or NULL. */
+json_t *site_proposal_reader(const struct host_site *present, const json_t *reply);
+
 bool site_proposal_supplies(const struct tree *supplied, const char *host, const char *scope);
 /* Returns a mirror for the services, the caller's. It has the keys of `read`, and all supplied
  * keys. */

@@ -16,6 +16,7 @@ enum group_key { KEY_CURRENT, KEY_PROOF, KEY_RESTORED, GROUP_KEYS };
 
 struct site_read {
     struct site_read_env env;
+    bool takes_trial;
     enum read_state state;
     struct v3_request *request;
     struct site_result result;
@@ -41,6 +42,29 @@ const json_t *site_get_result(const json_t *reply, size_t i)
     const json_t *response = json_array_get(json_object_get(reply, "responses"), i);
 
     return json_array_get(json_object_get(json_object_get(response, "response_range"), "kvs"), 0);
+}
+
+json_t *site_bundle_operation(char *key_consume)
+{
+    _cleanup_free_ char *key = key_consume, *end = xasprintf("%s/", key); /* it follows the dot */
+
+    return json_pack("{s:o}", "request_range", v3_keys(bytes_str(key), bytes_str(end)));
+}
+
+struct buf *site_bundle_result(const json_t *reply, size_t i)
+{
+    const json_t *response = json_array_get(json_object_get(reply, "responses"), i);
+    const json_t *kvs = json_object_get(json_object_get(response, "response_range"), "kvs");
+    struct strbuf bundle;
+
+    if (json_array_size(kvs) == 0) {
+        return NULL;
+    }
+    bundle = strbuf_begin_buf(0);
+    for (size_t k = json_array_size(kvs) > 1 ? 1 : 0; k < json_array_size(kvs); k++) {
+        (void)v3_append_bytes(json_array_get(kvs, k), "value", &bundle);
+    }
+    return strbuf_take_buf(&bundle);
 }
 
 static json_t *parse_value(const json_t *kv)
@@ -153,7 +177,8 @@ static void ask_next_bundle(struct site_read *r)
         if (kv != NULL && s->bundles[i] == NULL) {
             ask(r, READ_BUNDLE, "/kv/txn",
                 json_pack("{s:[o]}", "success",
-                    site_get_operation(SITE_GROUPS "%s" SITE_BUNDLES "%s", s->groups[i], id)));
+                    site_bundle_operation(
+                        xasprintf(SITE_GROUPS "%s" SITE_BUNDLES "%s", s->groups[i], id))));
             return;
         }
     }
@@ -178,6 +203,10 @@ static void take_groups(struct site_read *r, const json_t *body)
     host_site_deinit(&r->result.site);
     json_decref(r->membership);
     r->membership = parse_value(kv);
+    if (r->takes_trial) {
+        (void)json_array_append(
+            json_object_get(r->membership, "groups"), json_object_get(r->membership, "trial"));
+    }
     r->membership_revision = v3_int(kv, "mod_revision");
     r->result = (struct site_result){.site.read_revision = v3_revision(body),
         .may_watch = body != NULL,
@@ -194,7 +223,6 @@ static void on_reply(void *data, const struct v3_reply *reply)
     struct site_read *r = data;
     struct host_site *s = &r->result.site;
     const json_t *kv = site_get_result(reply->body, 0);
-    _cleanup_free_ char *memory = NULL;
 
     r->request = NULL;
     if (!is_answer(r, reply)) {
@@ -221,7 +249,7 @@ static void on_reply(void *data, const struct v3_reply *reply)
     } else if (kv == NULL) {
         finish(r, "the bundle of a group is missing; if this lasts, run decree apply again");
     } else {
-        s->bundles[r->index - 1] = buf_copy(v3_bytes(kv, "value", &memory));
+        s->bundles[r->index - 1] = site_bundle_result(reply->body, 0);
         ask_next_bundle(r);
     }
 }
@@ -234,6 +262,14 @@ struct site_read *site_read_start(const struct site_read_env *env)
 
     r->env = *env;
     ask_keys(r, READ_GROUPS);
+    return r;
+}
+
+struct site_read *site_read_start_trial(const struct site_read_env *env)
+{
+    struct site_read *r = site_read_start(env);
+
+    r->takes_trial = true;
     return r;
 }
 

@@ -25,11 +25,17 @@ struct site_read_env {
 };
 
 struct site_read *site_read_start(const struct site_read_env *env);
+/* For a plan of `decree group add`: the site with the further group of the host's "trial". */
+struct site_read *site_read_start_trial(const struct site_read_env *env);
 /* No callback follows. NULL is accepted; returns NULL. */
 struct site_read *site_read_cancel(struct site_read *r);
 
 /* A read of a single key, for the list of a txn. */
 _printf_(1, 2) json_t *site_get_operation(const char *format, ...);
+/* A read of a bundle with its parts. */
+json_t *site_bundle_operation(char *key_consume);
+/* The bundle that the i-th read has found, or NULL. */
+struct buf *site_bundle_result(const json_t *reply, size_t i);
 /* The pair that the i-th of these reads has found, or NULL. */
 const json_t *site_get_result(const json_t *reply, size_t i);
 

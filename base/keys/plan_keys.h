@@ -7,7 +7,9 @@
  *                         also the lock that allows one plan at a time. "site": there are proposed
  *                         bundles (site_keys.h). "control": a host runs a failed check again with
  *                         its present files, and answers "broken" if it fails too. "revert": no
- *                         guard of a new version applies. "unchecked": no check runs
+ *                         guard of a new version applies. "unchecked": no check runs. "edits": all
+ *                         services of the site also answer for files that were edited by hand.
+ *                         "repair": these are written again. "joins": the host counts its "trial"
  *     PLAN_VALUES KEY     PLAN_PUT and the proposed value, or PLAN_DELETE. It has the rights of KEY
  *
  * Each asked agent answers in a single transaction:
@@ -42,6 +44,9 @@
 /* After SITE_PROPOSED, and before the number of the lease. See agent/site/site_proposal.h. */
 #define SITE_PROPOSED_BUNDLE "bundle/"
 #define SITE_PROPOSED_CANARY "canary/"
+/* JSON. The diff has the lines of hand-made files, and is sealed for "seal_key". With "private",
+ * also of files that not all users may read. */
+#define SITE_PROPOSED_READER "reader/"
 /* Only commands of commit dd19cff9 supply values. */
 #define SITE_PROPOSED_VALUES "values/"
 #define SITE_SUPPLIED_SCOPE "#"        /* before a scope; sorts before all keys */

@@ -32,6 +32,17 @@ struct layered_key layered_key_parse(struct bytes key)
     return k;
 }
 
+/* A slash too few or too many must not leave a secret unmarked: "db/" also marks /db/password, and
+ * "/db/password/" marks it too. */
+static bool has_mark(struct bytes key, struct bytes mark)
+{
+    if (mark.data[0] != '/' && key.len > 0 && key.data[0] == '/') {
+        key = bytes_skip(key, 1);
+    }
+    return bytes_starts_with(key, mark) ||
+        (key.len + 1 == mark.len && mark.data[key.len] == '/' && bytes_starts_with(mark, key));
+}
+
 bool secret_is_marked(struct bytes marks, struct bytes key)
 {
     struct bytes setting = marks.len > 0 ? layered_key_parse(key).setting : key;
@@ -39,7 +50,7 @@ bool secret_is_marked(struct bytes marks, struct bytes key)
     while (marks.len > 0) {
         struct bytes mark = bytes_cut(&marks, '\n');
 
-        if (mark.len > 0 && (bytes_starts_with(key, mark) || bytes_starts_with(setting, mark))) {
+        if (mark.len > 0 && (has_mark(key, mark) || has_mark(setting, mark))) {
             return true;
         }
     }

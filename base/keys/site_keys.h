@@ -8,7 +8,8 @@
  * only the roles `root` and SITE_DEPLOY_ROLE do (store/auth/site_rights.h).
  *
  *     SITE_HOSTS NAME                  JSON: "groups", a list in their order. Only root writes it.
- *                                      "token": the groups of its join. "user": unless host:NAME
+ *                                      "token": the groups of its join. "user": unless host:NAME.
+ *                                      "trial": a further group, only for a plan
  *     SITE_GROUPS GROUP SITE_CURRENT   the digest of the group's present bundle
  *     SITE_GROUPS GROUP SITE_BUNDLES DIGEST   a bundle: the service files and templates of a group
  *     SITE_GROUPS GROUP SITE_PROOF     what the canaries of the last version have proven
@@ -52,6 +53,11 @@
 /* In a group's permission to read, it stands for the name of each host. */
 #define SITE_HOST_WORD "{{.host}}"
 #define SITE_DEPLOY_ROLE "_deploy"
+
+/* A request carries so much of a bundle or a version. The key of a larger bundle has only
+ * SITE_IN_PARTS, and the keys with ".000", ".001" and so on behind it have the parts. */
+enum { SITE_PART_BYTES_MAX = 1 << 20 };
+#define SITE_IN_PARTS "\x02" /* earlier releases take it for an unknown format */
 
 enum { SITE_HOST_GROUPS_MAX = 16 /* each group costs its hosts a watch */ };
 

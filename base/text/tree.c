@@ -63,6 +63,22 @@ const struct tree_entry *tree_find(const struct tree *t, struct bytes key)
     return t->n != 0 ? bsearch(&wanted, t->entries, t->n, sizeof(wanted), by_key) : NULL;
 }
 
+size_t tree_seek(const struct tree *t, struct bytes key)
+{
+    size_t low = 0, high = t->n;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (bytes_cmp(t->entries[middle].key, key) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
 size_t tree_drop_leased(struct tree *t)
 {
     size_t before = t->n;

@@ -14,7 +14,9 @@ struct tree_entry {
     bool is_deleted;  /* cancels earlier entries with this key */
     bool is_skipped;  /* an editor's leftover: its key is neither written nor deleted */
     bool is_absolute; /* its outermost name in a text begins with a slash */
+    bool is_blank;    /* YAML has a name and nothing else: "a:" */
     uint32_t line;    /* in a text; 0: unknown */
+    const char *source; /* borrowed: the name of this text, or NULL */
     size_t order;     /* for tree_sort, since qsort is not stable */
 };
 
@@ -35,6 +37,8 @@ void tree_add(struct tree *t, struct tree_entry e);
 struct bytes tree_sort(struct tree *t);
 /* Searches a sorted tree. NULL if the key is absent. */
 const struct tree_entry *tree_find(const struct tree *t, struct bytes key);
+/* The position of the first key from `key` on, in a sorted tree; t->n if there is none. */
+size_t tree_seek(const struct tree *t, struct bytes key);
 
 /* Removes the entries with a lease. Returns their number. */
 size_t tree_drop_leased(struct tree *t);

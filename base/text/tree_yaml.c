@@ -9,6 +9,7 @@
 #include "base64.h"
 #include "log.h"
 #include "numbering.h"
+#include "shape.h"
 #include "yaml_nodes.h"
 #include "yaml_number.h"
 
@@ -21,6 +22,8 @@ struct reader {
     uint32_t respelled_line; /* of a number that confd writes in another way, or 0 */
     bool is_exact;
     struct tree *tree;
+    const struct tree_shaping *shaping; /* or NULL */
+    size_t n_slashes;                   /* in the name of the next node */
     struct strbuf key; /* a slash before each name */
     uint32_t line;     /* of the last node */
     uint64_t cost, budget;
@@ -85,8 +88,10 @@ static const char *add_value(struct reader *r, const struct ynode *node)
     const char *meaning = is_text(node) ? "" : tree_yaml_meaning((const char *)node->text.data);
     _cleanup_strbuf_ struct strbuf value = {0}, number = {0};
     const char *wrong = append_scalar(r, node, &value);
-    struct tree_entry e = {
-        .value = strbuf_bytes(&value), .line = node->line, .is_absolute = r->is_absolute};
+    struct tree_entry e = {.value = strbuf_bytes(&value),
+        .line = node->line,
+        .is_absolute = r->is_absolute,
+        .is_blank = !is_text(node) && value.len == 0};
 
     if (wrong != NULL || meaning == NULL || has_tag(node, YAML_NULL_TAG) ||
         (!r->is_exact && !is_text(node) && value.len == 0)) {
@@ -116,6 +121,9 @@ static const char *visit(struct reader *r, const struct ynode *node, int depth)
     r->cost += NODE_COST;
     if (depth >= TREE_DEPTH_MAX || r->cost > r->budget) {
         return "maps and lists nest too deeply, or aliases repeat too many values";
+    }
+    if (r->shaping != NULL && tree_shaping_is_full(r->shaping, r->tree)) {
+        return "";
     }
     if (r->is_exact && node->tag[0] == '!' && node->tag[1] != '\0') {
         return "the tag is unknown; put quotes around a value that begins with !";
@@ -148,6 +156,10 @@ static const char *walk_pair(struct reader *r, const struct ynode *const *pair, 
     }
     strbuf_append_char(&r->key, '/');
     wrong = append_scalar(r, pair[0], &r->key);
+    r->n_slashes = 0;
+    for (size_t i = key_len + 1; depth > 0 && i < r->key.len; i++) { /* at the top it is a path */
+        r->n_slashes += r->key.data[i] == '/';
+    }
     wrong = wrong != NULL ? wrong : walk(r, pair[1], depth + 1);
     r->key.len = key_len;
     return wrong;
@@ -198,7 +210,58 @@ static const char *walk_merged(struct reader *r, const struct ynode *node, int d
     return wrong;
 }
 
-static const char *walk(struct reader *r, const struct ynode *node, int depth)
+/* As YAML 1.1 has it: a map's own names win, and then the first map of a list. `taken` has the
+ * names so far. A map may repeat its own name, so that the caller finds the double key. */
+static const char *walk_with_merges(
+    struct reader *r, struct numbering *taken, const struct ynode *node, int depth, int merges)
+{
+    const char *wrong = node->type == YNODE_SCALAR ? "<< needs a map, or a list of maps"
+                                                   : visit(r, node, depth + merges);
+
+    for (size_t i = 0; node->type == YNODE_LIST && i < node->n && wrong == NULL; i++) {
+        wrong = walk_with_merges(r, taken, node->at[i], depth, merges + 1);
+    }
+    for (size_t i = 0; node->type == YNODE_MAP && i < node->n && wrong == NULL; i += 2) {
+        size_t n_before = taken->n;
+
+        r->cost += NODE_COST + node->at[i]->text.len;
+        if (!is_merge(node->at[i]) &&
+            (numbering_get(taken, node->at[i]->text) == n_before || merges == 0)) {
+            wrong = walk_pair(r, &node->at[i], depth);
+        }
+    }
+    for (size_t i = 0; node->type == YNODE_MAP && i < node->n && wrong == NULL; i += 2) {
+        if (is_merge(node->at[i])) {
+            wrong = walk_with_merges(r, taken, node->at[i + 1], depth, merges + 1);
+        }
+    }
+    return wrong;
+}
+
+static bool has_merge(const struct ynode *node)
+{
+    for (size_t i = 0; node->type == YNODE_MAP && i < node->n; i += 2) {
+        if (is_merge(node->at[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum shape_kind kind_of(const struct ynode *node, bool has_keys)
+{
+    if (node->type != YNODE_SCALAR) {
+        return node->type == YNODE_LIST ? (has_keys ? SHAPE_LIST : SHAPE_BARE_LIST)
+                                        : (has_keys ? SHAPE_MAP : SHAPE_BARE_MAP);
+    }
+    return !has_keys                  ? SHAPE_NULL
+        : has_tag(node, YAML_STR_TAG) ? SHAPE_VERBATIM
+        : is_text(node)               ? SHAPE_TEXT
+        : node->text.len == 0         ? SHAPE_BLANK
+                                      : shape_of_word(node->text);
+}
+
+static const char *walk_node(struct reader *r, const struct ynode *node, int depth)
 {
     size_t key_len = r->key.len;
     const char *wrong = visit(r, node, depth);
@@ -209,33 +272,72 @@ static const char *walk(struct reader *r, const struct ynode *node, int depth)
     if (node->type == YNODE_MAP && !r->is_exact) {
         return walk_merged(r, node, depth);
     }
+    if (r->shaping != NULL && has_merge(node)) {
+        _cleanup_numbering_ struct numbering taken = {0};
+
+        return walk_with_merges(r, &taken, node, depth, 0);
+    }
     for (size_t i = 0; node->type == YNODE_MAP && i < node->n && wrong == NULL; i += 2) {
         wrong = walk_pair(r, &node->at[i], depth);
     }
     for (size_t i = 0; node->type == YNODE_LIST && i < node->n && wrong == NULL; i++) {
         r->key.len = key_len;
+        r->n_slashes = 0;
         strbuf_printf(&r->key, "/%zu", i);
         wrong = walk(r, node->at[i], depth + 1);
+    }
+    r->key.len = key_len;
+    return wrong;
+}
+
+static const char *walk(struct reader *r, const struct ynode *node, int depth)
+{
+    const size_t n_before = r->tree->n, n_slashes = r->n_slashes;
+    const char *wrong = walk_node(r, node, depth);
+
+    if (r->shaping != NULL && wrong == NULL && depth > 0) {
+        shapes_add(r->shaping->shapes,
+            (struct tree_entry){.key = bytes_skip(strbuf_bytes(&r->key), 1),
+                .line = node->line,
+                .is_absolute = r->is_absolute},
+            (struct shape){kind_of(node, r->tree->n > n_before), n_slashes});
     }
     return wrong;
 }
 
-int tree_yaml_read(struct tree *t, struct bytes text, const char *name,
-    enum tree_yaml_dialect dialect, struct err *reterr)
+static int read_text(struct reader r, struct bytes text, const char *name, struct err *reterr)
 {
-    struct reader r = {.is_exact = dialect == TREE_YAML_EXACT,
-        .tree = t,
-        .budget = BUDGET_MIN + (uint64_t)text.len * BUDGET_PER_BYTE};
+    const struct ynode_rules rules = {
+        r.is_exact, r.shaping != NULL ? 2 * TREE_NODES_PER_VALUE * (r.shaping->n_max + 1) : 0};
     _cleanup_arena_ struct arena memory = {0};
     const struct ynode *root;
-    int rc = ynode_read(text, name, r.is_exact, &memory, &root, reterr);
-    const char *wrong = rc == 0 && root != NULL ? walk(&r, root, 0) : NULL;
+    int rc = ynode_read(text, name, rules, &memory, &root, reterr);
+    const char *wrong;
 
+    r.budget = BUDGET_MIN + (uint64_t)text.len * BUDGET_PER_BYTE;
+    wrong = rc == 0 && root != NULL ? walk(&r, root, 0) : NULL;
     strbuf_deinit(&r.key);
+    if (r.shaping != NULL && tree_shaping_is_full(r.shaping, r.tree)) {
+        return -E2BIG;
+    }
     if (wrong == NULL && r.respelled_line != 0) {
         log_warn("%s:%u: as in confd, a number loses its spelling (010 is 8, 1.10 is 1.1); put "
                  "quotes around it to keep it",
             name, r.respelled_line);
     }
     return wrong != NULL ? err_set(reterr, -EINVAL, "%s:%u: %s", name, r.line, wrong) : rc;
+}
+
+int tree_yaml_read(struct tree *t, struct bytes text, const char *name,
+    enum tree_yaml_dialect dialect, struct err *reterr)
+{
+    return read_text(
+        (struct reader){.is_exact = dialect == TREE_YAML_EXACT, .tree = t}, text, name, reterr);
+}
+
+int tree_yaml_read_shaped(struct tree *t, struct bytes text, const char *name,
+    const struct tree_shaping *shaping, struct err *reterr)
+{
+    return read_text(
+        (struct reader){.is_exact = true, .tree = t, .shaping = shaping}, text, name, reterr);
 }

@@ -21,6 +21,23 @@ enum tree_yaml_dialect {
 int tree_yaml_read(struct tree *t, struct bytes text, const char *name,
     enum tree_yaml_dialect dialect, struct err *reterr);
 
+/* For the values of a site. */
+struct tree_shaping {
+    struct tree *shapes;     /* gets the shapes (shape.h), unsorted */
+    size_t n_max, bytes_max; /* of the values; also of the shapes */
+};
+
+/* As TREE_YAML_EXACT, but << merges maps as in Ansible. -E2BIG, without a text, beyond a limit. */
+int tree_yaml_read_shaped(struct tree *t, struct bytes text, const char *name,
+    const struct tree_shaping *shaping, struct err *reterr);
+/* Containers and nulls have shapes, but no keys. */
+enum { TREE_NODES_PER_VALUE = 8 };
+static inline bool tree_shaping_is_full(const struct tree_shaping *s, const struct tree *t)
+{
+    return t->n > s->n_max || s->shapes->n > TREE_NODES_PER_VALUE * (s->n_max + 1) ||
+        t->memory.used + s->shapes->memory.used > s->bytes_max;
+}
+
 /* The meaning of a word without quotes in YAML 1.1: "true", "false", NULL for null, or the word. */
 const char *tree_yaml_meaning(const char *word);
 

@@ -21,6 +21,7 @@ struct builder {
     struct numbering anchors;
     const struct ynode **anchored; /* owned; by the number of the anchor */
     size_t n_anchored;
+    size_t nodes_left;
     const char *name;
     struct err *reterr;
 };
@@ -87,8 +88,9 @@ static int build_items(struct builder *b, int depth, struct ynode *node)
 
     while ((rc = advance(b)) == 0 && b->event.type != YAML_SEQUENCE_END_EVENT &&
         b->event.type != YAML_MAPPING_END_EVENT) {
-        if (build(b, depth + 1, &LIST_ADD(items, node->n)) < 0) {
-            return -EINVAL;
+        rc = build(b, depth + 1, &LIST_ADD(items, node->n));
+        if (rc < 0) {
+            return rc;
         }
     }
     if (items != NULL) {
@@ -111,6 +113,9 @@ static int build(struct builder *b, int depth, const struct ynode **ret)
     _Static_assert(TREE_DEPTH_MAX == 64, "the message names the limit");
     if (depth >= TREE_DEPTH_MAX) {
         return refuse(b, "maps and lists nest too deeply: use fewer than 64 levels");
+    }
+    if (b->nodes_left-- == 0) {
+        return -E2BIG;
     }
     if (e->type == YAML_ALIAS_EVENT) {
         *ret = *anchor_of(b, keep(b, e->data.alias.anchor));
@@ -174,11 +179,14 @@ static int check_directives(struct bytes text, const char *name, struct err *ret
     return 0;
 }
 
-int ynode_read(struct bytes saved, const char *name, bool is_single, struct arena *memory,
+int ynode_read(struct bytes saved, const char *name, struct ynode_rules rules, struct arena *memory,
     const struct ynode **ret, struct err *reterr)
 {
     _cleanup_strbuf_ struct strbuf text = {0};
-    struct builder b = {.memory = memory, .name = name, .reterr = reterr};
+    struct builder b = {.memory = memory,
+        .nodes_left = rules.nodes_max != 0 ? rules.nodes_max : SIZE_MAX,
+        .name = name,
+        .reterr = reterr};
     int rc = saved_text_decode(saved, name, &text, reterr);
 
     *ret = NULL;
@@ -190,7 +198,7 @@ int ynode_read(struct bytes saved, const char *name, bool is_single, struct aren
         decree_fatal("out of memory");
     }
     yaml_parser_set_input_string(&b.parser, text.data, text.len);
-    rc = build_document(&b, is_single, ret);
+    rc = build_document(&b, rules.is_single, ret);
     yaml_event_delete(&b.event);
     yaml_parser_delete(&b.parser);
     numbering_deinit(&b.anchors);

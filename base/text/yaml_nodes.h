@@ -18,10 +18,15 @@ struct ynode {
     size_t n;
 };
 
+struct ynode_rules {
+    bool is_single;   /* a second document is refused */
+    size_t nodes_max; /* 0: no limit */
+};
+
 /* Reads the first document of a text as people save it, into `memory`. *ret is NULL without a
- * document. is_single: refuses a second document. -EINVAL with "NAME:LINE: reason", which never
+ * document. -E2BIG beyond nodes_max. Else -EINVAL with "NAME:LINE: reason", which never
  * quotes the text. */
-int ynode_read(struct bytes saved, const char *name, bool is_single, struct arena *memory,
+int ynode_read(struct bytes saved, const char *name, struct ynode_rules rules, struct arena *memory,
     const struct ynode **ret, struct err *reterr);
 
 #endif

@@ -80,6 +80,17 @@ enum exit_code {
     X(SECRETS_FROM, "secrets", 0, "PATH",                                                          \
         "secret values: YAML, a directory, or - for standard input")                               \
     X(MESSAGE, "message", 'm', "TEXT", "a line for decree site log, such as a commit")             \
+    X(REPAIR, "repair", 0, NULL, "also write the files again that somebody has edited on a host")  \
+    X(TRY, "dry-run", 0, NULL, "write nothing; but the hosts run the checks, as root")             \
+    X(SHOW_DIFF, "diff", 0, NULL, "plan first, and show how the files of the hosts would change")  \
+    X(SHOW_SECRETS, "with-secrets", 0, NULL, "--diff also shows hand-made files that are private") \
+    X(NO_WARNINGS, "strict", 0, NULL, "a warning is a mistake too")                                \
+    X(HOST_NAME, "host", 0, "NAME", "the host whose files are rendered")                           \
+    X(ITS_GROUPS, "group", 0, "GROUPS", "its groups, in their order: web,common")                  \
+    X(ITS_ADDRESS, "address", 0, "ADDRESS", "its address, for hostAddress")                        \
+    X(ITS_LABELS, "labels", 0, "LABELS", "its labels, for hostLabel: zone=a,rack=7")               \
+    X(HOSTS_FROM, "hosts", 0, "FILE", "the output of decree hosts -o json, for groupHosts")        \
+    X(OUT, "out", 0, "DIR", "a new or empty directory for the files")                              \
     X(WAIT_HOSTS, "wait", 0, NULL,                                                                 \
         "wait until the hosts have the change; 6: refused, 7: too late")                           \
     X(WAIT_TIMEOUT, "wait-timeout", 0, "DURATION",                                                 \

@@ -7,6 +7,8 @@
 #include "fleet.h"
 #include "grant.h"
 #include "groups.h"
+#include "plan_ask.h"
+#include "secret_marks.h"
 #include "site_keys.h"
 #include "table.h"
 
@@ -35,7 +37,7 @@ static json_t *groups_of(const struct change *c, const char *host)
     return json_object_get(json_object_get(c->memberships, host), "groups");
 }
 
-/* Writes the host's key, unless somebody else has changed it. */
+/* Writes the host's key, unless somebody else has changed it. The notice tells its agent. */
 static void save(struct change *c, const char *host)
 {
     _cleanup_free_ char *key = xasprintf(SITE_HOSTS "%s", host);
@@ -56,6 +58,7 @@ static void save(struct change *c, const char *host)
         c->calls.outcome = err_set(&c->calls.err, CMD_SAID_NO,
             "the groups of %s have changed meanwhile: repeat the command", host);
     }
+    (void)json_object_set_new(membership, "revision", json_integer(v3_revision(reply)));
 }
 
 /* The words after the group, each of them once; the caller's. */
@@ -129,6 +132,8 @@ static void plan_addition(struct change *c, const json_t *hosts, const char *gro
         if (groups_of(c, host) == NULL) {
             (void)json_object_set_new(c->memberships, host, json_pack("{s:[]}", "groups"));
         }
+        (void)json_object_del(
+            json_object_get(c->memberships, host), "trial"); /* of a killed command */
         if (groups_index(groups_of(c, host), group) < 0) {
             (void)json_array_append_new(groups_of(c, host), json_string(group));
         }
@@ -170,6 +175,112 @@ static bool is_guarded(struct grant *g)
         json_array_size(json_object_get(role, "perm")) > 0;
 }
 
+/* ---- a plan before the addition ---- */
+
+static void take_role(struct change *c, const char *host, const char *group);
+
+static int ask_host(struct change *c, const struct args *args, const char *host, json_t *report)
+{
+    _cleanup_fleet_ struct fleet fleet = {0};
+    _cleanup_strbuf_ struct strbuf marks = {0}, diffs = {0}, warnings = {0};
+    _cleanup_(plan_answers_deinit) struct plan_answers answers = {0};
+    const struct tree none = {0};
+    struct plan_question q = {.proposal = &none,
+        .diff_host = args_has(args, FLAG_SHOW_DIFF) ? host : NULL,
+        .wait_ms = PLAN_WAIT_MS,
+        .joins = true,
+        .reader_group = args->words[0],
+        .shows_private = args_has(args, FLAG_SHOW_SECRETS)};
+    struct err *e = &c->calls.err;
+    int r = fleet_read(c->cli, NULL, &fleet, e);
+
+    r = r != 0 ? r : secret_marks_read(c->cli->rpc, &marks, e);
+    q.marks = strbuf_bytes(&marks);
+    answers = plan_answers_expect(&fleet, &none);
+    plan_answers_expect_site(&answers, host, fleet_find(&fleet, host));
+    r = r != 0 || answers.n_awaited == 0 ? r : plan_ask(c->cli->rpc, &q, &answers, &diffs, e);
+    if (r != 0) {
+        return r;
+    }
+    json_object_update_new(json_object_get(report, "hosts"), plan_answers_json(&answers));
+    if (diffs.len > 0) {
+        json_object_set_new(
+            json_object_get(report, "diffs"), host, v3_from_bytes(strbuf_bytes(&diffs)));
+    }
+    if (plan_answers_count_against(&answers) > 0) {
+        json_object_set_new(report, "agreed", json_false());
+    }
+    if (c->cli->format != OUTPUT_JSON) {
+        text_print(strbuf_bytes(&diffs), true);
+        plan_answers_print(&answers, false, stdout);
+        plan_answers_warnings(&answers, &warnings);
+        text_print(strbuf_bytes(&warnings), true);
+    }
+    return 0;
+}
+
+/* The host has the group's role for the time of the plan, but the group only as its "trial". */
+static void try_host(
+    struct change *c, const struct args *args, const char *host, const char *user, json_t *report)
+{
+    const char *group = args->words[0];
+    const bool is_new = groups_of(c, host) == NULL;
+    _cleanup_(change_deinit) struct change undo = {.cli = c->cli, .calls.rpc = c->cli->rpc};
+
+    if (groups_index(groups_of(c, host), group) >= 0) {
+        text_printf(stderr, "%s is in the group %s already.\n", host, group);
+        return;
+    }
+    if (is_new) {
+        (void)json_object_set_new(c->memberships, host, json_pack("{s:[]}", "groups"));
+    }
+    (void)json_object_set_new(json_object_get(c->memberships, host), "trial", json_string(group));
+    if (user != NULL) {
+        give_rights(c, host, user, group);
+    }
+    save(c, host);
+    c->calls.outcome = c->calls.outcome != 0 ? c->calls.outcome : ask_host(c, args, host, report);
+    undo.memberships = json_incref(c->memberships);
+    (void)json_object_del(json_object_get(c->memberships, host), "trial");
+    save(&undo, host);
+    take_role(&undo, host, group);
+    if (undo.calls.outcome != 0) {
+        text_printf(stderr,
+            "decree: %s may still read the values of %s: %s. Run: decree group remove %s %s\n",
+            host, group, undo.calls.err.text, group, host);
+    }
+}
+
+/* Returns whether all hosts agree. */
+static bool try_hosts(
+    struct change *c, const struct args *args, const json_t *users, json_t *report)
+{
+    _cleanup_(change_deinit) struct change now = change_begin(c->cli);
+    json_auto_t *hosts = named_hosts(&now.calls, args), *groups = NULL;
+
+    now.calls.outcome = now.calls.outcome != 0
+        ? now.calls.outcome
+        : groups_read_names(c->cli->rpc, &groups, &now.calls.err);
+    if (now.calls.outcome == 0 && groups_index(groups, args->words[0]) < 0) {
+        now.calls.outcome = err_set(&now.calls.err, CMD_SAID_NO,
+            "there is no group %s yet, so no file would change; see decree group", args->words[0]);
+    }
+    v3_for_each (name, hosts) {
+        if (now.calls.outcome == 0) {
+            try_host(&now, args, json_string_value(name),
+                json_string_value(json_object_get(users, json_string_value(name))), report);
+        }
+    }
+    c->calls.outcome = grant_outcome(&now.calls, &c->calls.err);
+    v3_for_each (name, hosts) { /* the trial has written their keys */
+        (void)json_object_set_new(json_object_get(c->memberships, json_string_value(name)),
+            "revision",
+            json_integer(
+                v3_int(json_object_get(now.memberships, json_string_value(name)), "revision")));
+    }
+    return v3_bool(report, "agreed");
+}
+
 static int run_add(struct cli *cli, const struct args *args)
 {
     const char *group = args->words[0];
@@ -185,6 +296,17 @@ static int run_add(struct cli *cli, const struct args *args)
     }
     users = find_users(&c, hosts, args);
     plan_addition(&c, hosts, group);
+    if (g->outcome == 0 && (args_has(args, FLAG_TRY) || args_has(args, FLAG_SHOW_DIFF))) {
+        json_auto_t *report = json_pack("{s:b, s:{}, s:{}}", "agreed", 1, "hosts", "diffs");
+        const bool agrees = try_hosts(&c, args, users, report);
+
+        if (g->outcome == 0 && (!agrees || args_has(args, FLAG_TRY))) {
+            (void)cmd_say(cli,
+                json_pack("{s:s, s:[], s:O}", "group", group, "hosts", "plan", report),
+                "%s: no host is added.\n", agrees ? "A dry run" : "The plan has failed");
+            return agrees ? EXIT_DONE : EXIT_HOST_REFUSED;
+        }
+    }
     g->outcome = g->outcome != 0 ? g->outcome : groups_ensure(cli->rpc, group, &g->err);
     v3_for_each (name, hosts) {
         const char *host = json_string_value(name);
@@ -289,10 +411,12 @@ const struct command cmd_group_add = {
     .name = "group add",
     .usage = "GROUP HOST...",
     .summary = "put hosts into a group, and make the group if it is new",
-    .details = "The hosts get the group's rights, values and services at once, without a plan.\n"
+    .details = "The hosts get the group's rights, values and services at once, without a canary.\n"
+               "See first what they would change: decree group add web web7 --dry-run --diff\n"
+               "A host may read the group's values during this plan.\n"
                "A host takes services only with services-from-store = yes in its decree.conf.\n"
                "The values of its earlier groups win. Needs root.\n",
-    .flags = {FLAG(HOST_USER)},
+    .flags = {FLAG(HOST_USER), FLAG(TRY), FLAG(SHOW_DIFF), FLAG(SHOW_SECRETS)},
     .run = run_add,
 };
 

@@ -81,6 +81,38 @@ char *open_plan_host_of(const json_t *kv)
 
 /* ---- the proposal ---- */
 
+json_t *txn_nest(json_t *list_consume)
+{
+    json_t *ret = json_array(), *inner = NULL;
+
+    v3_for_each (operation, list_consume) {
+        if (json_array_size(inner) % NESTED_MAX == 0) {
+            inner = json_array();
+            json_array_append_new(ret, json_pack("{s:{s:o}}", "request_txn", "success", inner));
+        }
+        json_array_append(inner, operation);
+    }
+    json_decref(list_consume);
+    return ret;
+}
+
+void bundle_split(const char *key, struct bytes bundle, struct tree *ret)
+{
+    const bool is_large = bundle.len > SITE_PART_BYTES_MAX;
+
+    for (size_t at = 0; is_large && at < bundle.len; at += SITE_PART_BYTES_MAX) {
+        _cleanup_free_ char *part = xasprintf("%s.%03zu", key, at / SITE_PART_BYTES_MAX);
+
+        tree_add(ret,
+            (struct tree_entry){.key = bytes_str(part),
+                .value = bytes_make(
+                    bundle.data + at, MIN(bundle.len - at, (size_t)SITE_PART_BYTES_MAX))});
+    }
+    tree_add(ret,
+        (struct tree_entry){
+            .key = bytes_str(key), .value = is_large ? BYTES_LITERAL(SITE_IN_PARTS) : bundle});
+}
+
 static json_t *propose(const struct tree_entry *e, int64_t lease)
 {
     _cleanup_strbuf_ struct strbuf key = {0}, value = {0};
@@ -102,25 +134,30 @@ static json_t *opening(const struct open_plan *p, struct plan_contents contents)
         const struct tree_entry *e = &contents.proposal->entries[i];
 
         if (bytes_starts_with(e->key, BYTES_LITERAL("/"))) {
-            txn_add_nested(all, propose(e, p->lease));
+            json_array_append_new(all, propose(e, p->lease));
         }
     }
     /* By its lease: a key that somebody has put by hand must not stop plans for ever. */
     return json_pack("{s:[{s:s, s:s, s:o, s:i}], s:o}", "compare", "target", "LEASE", "result",
-        "EQUAL", "key", v3_from_bytes(BYTES_LITERAL(PLAN_OPEN)), "lease", 0, "success", all);
+        "EQUAL", "key", v3_from_bytes(BYTES_LITERAL(PLAN_OPEN)), "lease", 0, "success",
+        txn_nest(txn_nest(all)));
 }
 
 static int put_parts(struct open_plan *p, const struct tree *parts, struct err *reterr)
 {
+    _cleanup_tree_ struct tree all = {0};
     int r = 0;
 
-    for (size_t i = 0; parts != NULL && i < parts->n && r == 0; i++) {
+    for (size_t i = 0; parts != NULL && i < parts->n; i++) {
         _cleanup_free_ char *key =
             xasprintf("%s%" PRId64, (const char *)parts->entries[i].key.data, p->lease);
 
+        bundle_split(key, parts->entries[i].value, &all);
+    }
+    for (size_t i = 0; i < all.n && r == 0; i++) {
         r = rpc_call(p->rpc, V3_READ, "/kv/txn",
             json_pack("{s:[o]}", "success",
-                v3_put_operation(bytes_str(key), parts->entries[i].value, p->lease)),
+                v3_put_operation(all.entries[i].key, all.entries[i].value, p->lease)),
             NULL, reterr);
         r = r != 0 ? r : open_plan_renew(p, reterr);
     }

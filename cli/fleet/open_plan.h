@@ -36,6 +36,11 @@ int open_plan_answers(struct open_plan *p, uint64_t deadline_ms, json_t **ret, s
 char *open_plan_host_of(const json_t *kv);
 /* For a txn: the plan is as this command has left it. */
 json_t *open_plan_guard(const struct open_plan *p);
+/* Puts the operations of a txn into nested txns, each with up to NESTED_MAX of them. */
+enum { NESTED_MAX = 14 }; /* nested lists share TXN_OPS_MAX */
+json_t *txn_nest(json_t *list_consume);
+/* Adds the keys for a bundle: a single key, or its parts and then its own key (site_keys.h). */
+void bundle_split(const char *key, struct bytes bundle, struct tree *ret);
 /* Withdraws the plan, also after Ctrl-C. */
 void open_plan_end(struct open_plan *p);
 

@@ -193,6 +193,31 @@ json_t *plan_answers_json(const struct plan_answers *a)
     return all;
 }
 
+void plan_answers_warnings(const struct plan_answers *a, struct strbuf *out)
+{
+    json_auto_t *all = json_object();
+    const json_t *hosts;
+    const char *text;
+
+    for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
+        for (const struct plan_line *l = h->answer.lines; l < h->answer.lines + h->answer.n_lines;
+             l++) {
+            for (size_t i = 0; i < l->warnings.n; i++) {
+                _cleanup_free_ char *line = text_escaped(bytes_make(
+                    l->warnings.items[i], strnlen(l->warnings.items[i], NOTE_BYTES_MAX)));
+
+                names_add(all, line, h->name);
+            }
+        }
+    }
+    json_object_foreach(all, text, hosts)
+    {
+        _cleanup_free_ char *names = names_brief(hosts);
+
+        strbuf_printf(out, "%s (on %s)\n", text, names);
+    }
+}
+
 /* ---- the table ---- */
 
 static const char *result_name(enum plan_result result)
@@ -214,7 +239,10 @@ static void add_row(struct table *t, const char *host, const struct plan_line *l
 
     add_cell(t, host);
     add_cell(t, line->service);
-    add_cell(t, result_name(line->result));
+    add_cell(t,
+        line->is_edit && line->canary.group == NULL && plan_result_agrees(line->result)
+            ? "edited"
+            : result_name(line->result));
     add_cell(t, line->n_files > 0 ? lines : "");
     add_cell(t, line->n_files > 1 ? files : file);
     add_cell(t, line->reload);
@@ -241,6 +269,8 @@ static char *rows_id(const struct plan_host *h)
         struct plan_line line = h->answer.lines[i];
 
         line.canary.group = NULL;
+        line.diff_key.len = 0;
+        line.is_diff_sealed = false;
         (void)json_array_append_new(all, plan_line_json(&line, ""));
     }
     return json_take_text(all);

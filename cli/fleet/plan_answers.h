@@ -39,6 +39,8 @@ const struct plan_host *plan_answers_take(
 size_t plan_answers_count_against(const struct plan_answers *a);
 /* {HOST: [LINE]}, the caller's. */
 json_t *plan_answers_json(const struct plan_answers *a);
+/* Appends each warning once, as a line with its hosts. */
+void plan_answers_warnings(const struct plan_answers *a, struct strbuf *out);
 /* A table that is safe for a terminal. merges: hosts with equal rows share them. */
 void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out);
 

@@ -5,6 +5,8 @@
 #include "open_plan.h"
 #include "plan_keys.h"
 #include "progress.h"
+#include "seal.h"
+#include "site_keys.h"
 
 enum { TICK_MS = 250 };
 
@@ -13,6 +15,7 @@ struct asking {
     const struct plan_question *q;
     struct plan_answers *answers;
     struct strbuf *diffs;
+    struct seal_keys keys;
     uint64_t deadline_ms;
 };
 
@@ -21,7 +24,9 @@ static int read_diff(struct asking *a, const struct plan_line *line, struct err 
 {
     _cleanup_free_ char *own = xasprintf(PLAN_DIFFS "%s/", a->q->diff_host);
     struct bytes key = line->diff_key;
+    _cleanup_free_ char *memory = NULL;
     json_auto_t *reply = NULL;
+    struct bytes diff;
     int r;
 
     if (!bytes_starts_with(key, bytes_str(own))) {
@@ -37,7 +42,12 @@ static int read_diff(struct asking *a, const struct plan_line *line, struct err 
         err_prefix(
             reterr, "cannot read a diff (it needs the right to read all keys of the service)");
     }
-    (void)v3_append_bytes(json_array_get(json_object_get(reply, "kvs"), 0), "value", a->diffs);
+    diff = v3_bytes(json_array_get(json_object_get(reply, "kvs"), 0), "value", &memory);
+    if (line->is_diff_sealed) {
+        (void)seal_open(&a->keys, diff, a->diffs);
+    } else {
+        strbuf_append_bytes(a->diffs, diff);
+    }
     return r;
 }
 
@@ -82,19 +92,44 @@ static int collect(struct asking *a, struct err *reterr)
     return r;
 }
 
+/* Only a deployer can write this key, and a deployer is root on the hosts anyway. */
+static void add_reader(struct asking *a, struct tree *parts)
+{
+    _cleanup_free_ char *key =
+        xasprintf(SITE_GROUPS "%s" SITE_PROPOSED SITE_PROPOSED_READER, a->q->reader_group);
+    _cleanup_free_ char *text = seal_keys_make(&a->keys)
+        ? json_take_text(json_pack("{s:o, s:b}", "seal_key",
+              bytes_json(bytes_make(a->keys.public_key, SEAL_KEY_BYTES)), "private",
+              a->q->shows_private))
+        : xstrdup("{}");
+
+    tree_add(parts, (struct tree_entry){.key = bytes_str(key), .value = bytes_str(text)});
+}
+
 int plan_ask(struct rpc *rpc, const struct plan_question *q, struct plan_answers *answers,
     struct strbuf *ret_diffs, struct err *reterr)
 {
     struct asking a = {.plan.rpc = rpc, .q = q, .answers = answers, .diffs = ret_diffs};
-    json_auto_t *question = json_pack("{s:O*, s:s*, s:o*, s:b, s:b}", "scopes", answers->scopes,
-        "diff", q->diff_host, "secrets", json_stringn((const char *)q->marks.data, q->marks.len),
-        "control", q->site_parts != NULL, "site", q->site_parts != NULL && q->site_parts->n > 0);
+    json_auto_t *question = json_pack("{s:O*, s:s*, s:o*, s:b}", "scopes", answers->scopes, "diff",
+        q->diff_host, "secrets", json_stringn((const char *)q->marks.data, q->marks.len), "control",
+        q->site_parts != NULL);
+    _cleanup_tree_ struct tree parts = {0};
     int r;
 
+    for (size_t i = 0; q->site_parts != NULL && i < q->site_parts->n; i++) {
+        tree_add(&parts, q->site_parts->entries[i]);
+    }
+    if (q->diff_host != NULL && q->reader_group != NULL) {
+        add_reader(&a, &parts);
+    }
+    field_set_flag(question, "site", parts.n > 0 || q->wants_edits || q->joins);
+    field_set_flag(question, "edits", q->wants_edits);
+    field_set_flag(question, "repair", q->repairs);
+    field_set_flag(question, "joins", q->joins);
     field_set_flag(question, "revert", q->is_revert);
     field_set_flag(question, "unchecked", q->is_unchecked);
     r = open_plan_begin(
-        &a.plan, (struct plan_contents){question, q->proposal, q->site_parts}, q->wait_ms, reterr);
+        &a.plan, (struct plan_contents){question, q->proposal, &parts}, q->wait_ms, reterr);
     r = r != 0 ? r : collect(&a, reterr);
     open_plan_end(&a.plan);
     return r;

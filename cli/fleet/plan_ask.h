@@ -18,7 +18,9 @@ struct plan_question {
     /* Of `decree apply`, else NULL: keys that are put first, with the number of the lease appended.
      */
     const struct tree *site_parts;
-    bool is_revert, is_unchecked; /* see plan_keys.h */
+    bool is_revert, is_unchecked, wants_edits, repairs, joins; /* see plan_keys.h */
+    const char *reader_group; /* not NULL: a group of diff_host, which then shows hand-made files */
+    bool shows_private;
     uint64_t straggle_ms;         /* ends the wait so long after the last answer; 0: it does not */
     const struct progress *progress; /* or NULL */
 };

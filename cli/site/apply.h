@@ -10,8 +10,9 @@
 #include "plan_answers.h"
 #include "versions.h"
 
-/* The changed values of a version fit into one request, and so does their plan. */
-enum { APPLY_VALUES_MAX = 2500, APPLY_BYTES_MAX = 1 << 20 };
+/* The changed values of a version fit into one request, and so does their plan. Each value costs
+ * its bytes, those of its key, and its frame. */
+enum { APPLY_VALUES_MAX = 15000, APPLY_BYTES_MAX = 1280 * 1024, APPLY_FRAME_BYTES = 48 };
 
 /* All owned, but for cli, args and head. */
 struct apply {
@@ -25,8 +26,10 @@ struct apply {
     struct site site;
     struct strbuf packed; /* its files */
     struct tree secrets;
+    struct tree derived; /* site_derived.h */
     struct strbuf marks; /* of the store and of the site */
     char *message;
+    json_t *checkout;             /* checkout.h */
     const json_t *target;         /* the record to which a revert goes; NULL in an apply */
     struct tree unwanted_secrets; /* added by the reverted versions */
     size_t n_lost_secrets;        /* their earlier values are gone */
@@ -80,6 +83,8 @@ static inline int64_t apply_number(const struct apply *a)
 
 /* Prints the collected text, and this text. */
 _printf_(2, 3) void apply_say(struct apply *a, const char *format, ...);
+/* Prints each line as a warning, and adds it to the report. */
+void apply_warn(struct apply *a, struct bytes lines);
 bool apply_group_has_hosts(const struct apply *a, const char *group);
 /* The names of the new, changed and removed services of a group, the caller's. */
 json_t *apply_redefined(const struct apply *a, const struct site_group *g);
@@ -123,6 +128,8 @@ int apply_revoke(struct apply *a, bool is_written);
 
 /* Also finds the hosts that the version changes. *ret_against: the number of hosts that stop it. */
 int apply_plan(struct apply *a, size_t *ret_against);
+/* For an unchanged site: names the edited files. Returns their number of services. */
+size_t apply_find_edits(struct apply *a);
 
 /* ---- apply_kinds.c ---- */
 

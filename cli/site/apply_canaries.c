@@ -189,6 +189,7 @@ static json_t *order_operation(struct canaries *c, const struct candidate *h, in
         .has_site = a->bundles.n > 0,
         .insists = h->state == CANDIDATE_FAILING,
         .is_revert = a->target != NULL,
+        .repairs = args_has(a->args, FLAG_REPAIR),
         .marks = marks,
         .seal_key = bytes_make(c->keys.public_key, SEAL_KEY_BYTES)});
     canary_calls_set(c->calls, h->host, (struct canary_call){group, turn});

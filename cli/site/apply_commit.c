@@ -20,8 +20,6 @@
 #include "selection.h"
 
 enum {
-    /* Nested lists share TXN_OPS_MAX. */
-    NESTED_MAX = 14,
     GUARDS_MAX = TXN_OPS_MAX - 2 * NESTED_MAX - 2,
     CHANGES_MAX = 20,  /* in a record */
     GARBAGE_MAX = 300, /* the next version deletes the rest */
@@ -70,21 +68,6 @@ static void add_group(
     }
     add_json(list, xasprintf(SITE_GROUP_VALUES "%s" SITE_NOTICE, name),
         json_object_get(v->record, "version"));
-}
-
-static json_t *nest(json_t *list_consume)
-{
-    json_t *ret = json_array(), *inner = NULL;
-
-    v3_for_each (operation, list_consume) {
-        if (json_array_size(inner) % NESTED_MAX == 0) {
-            inner = json_array();
-            json_array_append_new(ret, json_pack("{s:{s:o}}", "request_txn", "success", inner));
-        }
-        json_array_append(inner, operation);
-    }
-    json_decref(list_consume);
-    return ret;
 }
 
 static struct bytes top_directory(struct bytes key)
@@ -145,7 +128,8 @@ static json_t *transaction(const struct version *v, json_t *list_consume)
     add_json(list_consume, outcome_key(number - VERSIONS_KEPT), NULL);
     add_json(list_consume, outcome_key(number), NULL); /* the log may have been deleted by hand */
     add_json(list_consume, xstrdup(VERSIONS_UNDO), NULL);
-    return json_pack("{s:o, s:o}", "compare", guards(v), "success", nest(nest(list_consume)));
+    return json_pack(
+        "{s:o, s:o}", "compare", guards(v), "success", txn_nest(txn_nest(list_consume)));
 }
 
 /* ---- parts ---- */
@@ -208,10 +192,15 @@ static int write_parts(struct apply *a, const char *digest, json_t *ret_deletion
     }
     for (size_t i = 0; i < a->site.n_groups && r == 0; i++) {
         const struct site_group *g = &a->site.groups[i];
+        _cleanup_free_ char *head =
+            xasprintf(SITE_GROUPS "%s" SITE_BUNDLES "%s", g->name, v3_text(g->current, "bundle"));
+        _cleanup_tree_ struct tree parts = {0};
 
-        r = use_part(a, unused,
-            xasprintf(SITE_GROUPS "%s" SITE_BUNDLES "%s", g->name, v3_text(g->current, "bundle")),
-            strbuf_bytes(&g->bundle));
+        bundle_split(head, strbuf_bytes(&g->bundle), &parts);
+        for (size_t k = 0; k < parts.n && r == 0; k++) {
+            r = use_part(a, unused, xstrdup((const char *)parts.entries[k].key.data),
+                parts.entries[k].value);
+        }
     }
     json_object_foreach(unused, key, value)
     {
@@ -320,7 +309,8 @@ static bool has_new_files(const struct apply *a)
     for (size_t i = 0; i < a->site.n_groups; i++) {
         const struct site_group *g = &a->site.groups[i], *last = site_find_group(&a->last, g->name);
 
-        if (last == NULL || !json_equal(last->sections, g->sections)) {
+        if (last == NULL || !json_equal(last->sections, g->sections) ||
+            !json_equal(last->dests, g->dests)) {
             return true;
         }
     }
@@ -374,6 +364,7 @@ int apply_commit(struct apply *a)
     json_object_update_new(record,
         json_pack("{s:I, s:s, s:O}", "version", (json_int_t)apply_number(a), "digest", digest.text,
             "secrets", a->secret_revisions));
+    json_object_update(record, a->checkout);
     for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
         _cleanup_free_ char *key = xasprintf(SITE_GROUPS "%s" SITE_PROOF, g->name);
         _cleanup_free_ char *proof = apply_proof(a, g);

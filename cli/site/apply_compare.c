@@ -2,8 +2,10 @@
 #include <inttypes.h>
 
 #include "apply.h"
+#include "checkout.h"
 #include "groups.h"
 #include "secret_marks.h"
+#include "site_derived.h"
 #include "site_diff.h"
 #include "table.h"
 #include "tree_pack.h"
@@ -20,6 +22,17 @@ void apply_say(struct apply *a, const char *format, ...)
         (void)fflush(stdout);
     }
     strbuf_clear(&a->text);
+}
+
+void apply_warn(struct apply *a, struct bytes lines)
+{
+    while (lines.len > 0) {
+        _cleanup_free_ char *line = text_escaped(bytes_cut(&lines, '\n'));
+
+        (void)fflush(stdout);
+        text_printf(stderr, "warning: %s\n", line);
+        json_array_append_new(apply_rows(a, "warnings"), json_string(line));
+    }
 }
 
 bool apply_group_has_hosts(const struct apply *a, const char *group)
@@ -120,6 +133,80 @@ static void name_parts_without_hosts(struct apply *a)
     }
 }
 
+/* A silent host stays in the list: its record outlives its agent. */
+static int derive(struct apply *a)
+{
+    _cleanup_tree_ struct tree roster = {0};
+    _cleanup_fleet_ struct fleet fleet = {0};
+    const json_t *value;
+    bool is_listed = false;
+    const char *name;
+    int r;
+
+    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
+        json_object_foreach(g->listed, name, value)
+        {
+            is_listed = true;
+            if (!apply_group_has_hosts(a, name)) {
+                strbuf_printf(&a->text,
+                    "The group %s has no host, so groupHosts lists none for %s.\n", name, g->name);
+            }
+        }
+    }
+    r = is_listed ? fleet_read(a->cli, NULL, &fleet, &a->error) : 0;
+    json_object_foreach(is_listed ? a->hosts : NULL, name, value)
+    {
+        const struct host_record *record = fleet_find(&fleet, name);
+
+        v3_for_each (group, value) {
+            roster_add(&roster, json_string_value(group),
+                (struct roster_host){name, record != NULL ? record->head.address : "",
+                    record != NULL ? record->head.labels : ""});
+        }
+    }
+    (void)tree_sort(&roster);
+    site_derive(&a->site, &roster, &a->derived);
+    return r;
+}
+
+/* Before the first value is printed. */
+static int read_secrets(struct apply *a)
+{
+    const size_t n_known = a->marks.len;
+    int r = 0;
+
+    add_marks(a);
+    if (args_has(a->args, FLAG_SECRETS_FROM)) {
+        r = site_secrets_read(
+            &a->secrets, a->args->values[FLAG_SECRETS_FROM], strbuf_bytes(&a->marks), &a->error);
+    }
+    if (r != 0 || a->target != NULL) {
+        return r;
+    }
+    r = site_check_marks(&a->site, &a->secrets, bytes_make(a->marks.data, n_known), &a->error);
+    r = r != 0 ? r : site_check_blanks(&a->secrets, strbuf_bytes(&a->marks), &a->error);
+    return r != 0 ? r : site_check_blanks(&a->site.values, strbuf_bytes(&a->marks), &a->error);
+}
+
+static int check_checkout(struct apply *a)
+{
+    _cleanup_free_ char *text = NULL;
+
+    if (a->target != NULL || !checkout_is_older(a->args->words[0], a->checkout, a->head)) {
+        return 0;
+    }
+    text = xasprintf(
+        "%s: its commit %.12s is older than %.12s, from which %s has applied version %" PRId64
+        ", so this apply would undo newer work. Run git pull first",
+        a->args->words[0], v3_text(a->checkout, "commit"), v3_text(a->head, "commit"),
+        v3_text(a->head, "author"), v3_int(a->head, "version"));
+    if ((a->site.refuses_stale || a->last.refuses_stale) && !args_has(a->args, FLAG_OVERWRITE)) {
+        return err_set(&a->error, CMD_SAID_NO, "%s, or add --overwrite. Nothing is written", text);
+    }
+    apply_warn(a, bytes_str(text));
+    return 0;
+}
+
 int apply_compare(struct apply *a)
 {
     _cleanup_strbuf_ struct strbuf given_up = {0};
@@ -130,11 +217,8 @@ int apply_compare(struct apply *a)
     if (r != 0 && json_array_size(apply_rows(a, "kept_services")) > 0) {
         err_prefix(&a->error, "a service that has moved stays in its old group without --prune");
     }
-    add_marks(a);
-    if (r == 0 && args_has(a->args, FLAG_SECRETS_FROM)) {
-        r = site_secrets_read(
-            &a->secrets, a->args->values[FLAG_SECRETS_FROM], strbuf_bytes(&a->marks), &a->error);
-    }
+    r = r != 0 ? r : read_secrets(a);
+    r = r != 0 ? r : derive(a);
     site_diff_files(&a->last, &a->site, true, apply_rows(a, "files"), &a->text);
     strbuf_append_bytes(&a->text, strbuf_bytes(&given_up));
     v3_for_each (name, apply_rows(a, "kept_services")) {
@@ -155,6 +239,10 @@ int apply_compare(struct apply *a)
         json_boolean(a->writes.n > 0 || a->needs_root || json_array_size(a->new_marks) > 0 ||
             !json_equal(current, a->current) ||
             strcmp(site_digest(strbuf_bytes(&a->packed)).text, v3_text(a->head, "digest")) != 0));
+    r = v3_bool(a->report, "changed") ? check_checkout(a) : 0;
+    if (r != 0) {
+        return r;
+    }
     return a->n_conflicts == 0
         ? apply_check_user(a)
         : err_set(&a->error, CMD_SAID_NO,

@@ -11,18 +11,10 @@ struct listing {
     struct strbuf *text;
 };
 
-static const json_t *section_with(const struct site_group *g, const char *dest)
+/* The bits of its attributes; NULL if no section has the dest. */
+static const json_t *attrs_of(const struct site_group *g, const char *dest)
 {
-    const json_t *section;
-    const char *name;
-
-    json_object_foreach(g != NULL ? g->sections : NULL, name, section)
-    {
-        if (strcmp(v3_text(section, "dest"), dest) == 0) {
-            return section;
-        }
-    }
-    return NULL;
+    return g != NULL ? json_object_get(g->dests, dest) : NULL;
 }
 
 static void add_line(struct listing *l, const char *word, const char *dest)
@@ -39,10 +31,10 @@ static void carry_over(struct listing *l, struct bytes text)
         struct bytes rest = bytes_cut(&text, '\n');
         bool is_file = bytes_is(bytes_cut(&rest, ' '), GIVEN_UP_FILE);
         _cleanup_free_ char *dest = xstrndup((const char *)rest.data, rest.len);
-        const json_t *now = section_with(l->wanted, dest), *before = section_with(l->last, dest);
+        const json_t *now = attrs_of(l->wanted, dest), *before = attrs_of(l->last, dest);
 
         if (is_file ? now == NULL
-                    : now != NULL && (v3_int(now, "attrs") & ~v3_int(before, "attrs")) == 0) {
+                    : now != NULL && (json_integer_value(now) & ~json_integer_value(before)) == 0) {
             add_line(l, is_file ? GIVEN_UP_FILE : GIVEN_UP_ATTRS, dest);
         }
     }
@@ -74,12 +66,33 @@ static void compare_sections(struct listing *l)
     json_object_foreach(l->last->sections, name, before)
     {
         const char *dest = v3_text(before, "dest");
-        const json_t *now = section_with(l->wanted, dest);
+        const json_t *now = attrs_of(l->wanted, dest);
 
         if (now == NULL) {
             give_up(l, name, dest);
-        } else if (l->a->target != NULL && (v3_int(before, "attrs") & ~v3_int(now, "attrs")) != 0) {
+        } else if (l->a->target != NULL &&
+            (v3_int(before, "attrs") & ~json_integer_value(now)) != 0) {
             add_line(l, GIVEN_UP_ATTRS, dest);
+        }
+    }
+}
+
+/* A host removes the files that a tree has lost in any case. Only this line brings back the files
+ * that it has found in their places. */
+static void revert_trees(struct listing *l)
+{
+    const json_t *unused;
+    const char *dest;
+
+    json_object_foreach(l->last->dests, dest, unused)
+    {
+        _cleanup_free_ char *tree = attrs_of(l->wanted, dest) == NULL ? xstrdup(dest) : NULL;
+
+        for (char *slash; tree != NULL && (slash = strrchr(tree, '/')) != NULL; *slash = '\0') {
+            slash[1] = '\0';
+            if (attrs_of(l->wanted, tree) != NULL && attrs_of(l->last, tree) != NULL) {
+                add_line(l, GIVEN_UP_FILE, dest);
+            }
         }
     }
 }
@@ -96,6 +109,9 @@ static void add_list(struct apply *a, const struct site_group *last, struct strb
     size_t n_left;
 
     carry_over(&l, earlier != NULL ? earlier->value : BYTES_LITERAL(""));
+    if (a->target != NULL) {
+        revert_trees(&l);
+    }
     compare_sections(&l);
     n_left = json_object_size(lines);
     json_object_foreach(lines, line, unused)

@@ -7,6 +7,7 @@
 #include "apply.h"
 #include "canary_record.h"
 #include "groups.h"
+#include "site_derived.h"
 #include "splitmix.h"
 
 enum { UNPROVEN_MAX = 2000 }; /* each proof lists them; with more, nothing counts as proven */
@@ -30,7 +31,8 @@ static enum candidate_state state_with(const struct service_line *s, const struc
 {
     if (line->result == PLAN_BROKEN ||
         (s != NULL &&
-            (service_state_coarse(s->state) == HOST_DOWN || s->state == SERVICE_EDITED ||
+            (service_state_coarse(s->state) == HOST_DOWN ||
+                (s->state == SERVICE_EDITED && !line->is_edit) ||
                 s->state == SERVICE_WRITE_FAILED))) {
         return CANDIDATE_FAILING;
     }
@@ -238,7 +240,9 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
 {
     _cleanup_free_ char **services = NULL, **except = NULL;
     _cleanup_free_ int64_t *deleted = NULL;
-    struct version_proof p = {.plan = a->plan.number, .is_revert = a->target != NULL};
+    struct version_proof p = {.plan = a->plan.number,
+        .is_revert = a->target != NULL,
+        .repairs = args_has(a->args, FLAG_REPAIR)};
     const json_t *unused;
     const char *name;
 
@@ -256,8 +260,11 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
         }
     }
     for (size_t i = 0; i < a->writes.n && p.services.n > 0; i++) {
-        if (a->writes.entries[i].is_deleted) {
-            LIST_ADD(deleted, p.n_deleted) = version_proof_id(a->writes.entries[i].key);
+        const struct bytes key = a->writes.entries[i].key;
+
+        if (a->writes.entries[i].is_deleted &&
+            (site_is_derived(key) || site_group_reader(g, key) != NULL)) {
+            LIST_ADD(deleted, p.n_deleted) = version_proof_id(key);
         }
     }
     p.services.items = services;

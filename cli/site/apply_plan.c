@@ -62,6 +62,12 @@ static char *describe_lack(const struct apply *a, const struct site_group *g)
         names, g->name);
 }
 
+/* A normal apply needs no answer from the hosts that it leaves alone. */
+static bool wants_edits(const struct apply *a)
+{
+    return args_has(a->args, FLAG_REPAIR) || args_has(a->args, FLAG_DRY_RUN);
+}
+
 static void expect_members(struct apply *a)
 {
     const json_t *groups;
@@ -70,7 +76,10 @@ static void expect_members(struct apply *a)
     json_object_foreach(a->hosts, host, groups)
     {
         _cleanup_free_ char *lack = NULL;
-        bool is_asked = false;
+        const struct host_record *record = fleet_find(&a->fleet, host);
+        bool is_asked = wants_edits(a) && json_array_size(groups) > 0 && record != NULL &&
+            record->is_alive && record->head.takes_site &&
+            plan_answers_find(&a->answers, host) == NULL;
 
         v3_for_each (group, groups) {
             const struct site_group *g = site_find_group(&a->site, json_string_value(group));
@@ -83,7 +92,7 @@ static void expect_members(struct apply *a)
         if (lack != NULL) {
             plan_answers_pass_over(&a->answers, host, lack);
         } else if (is_asked) {
-            plan_answers_expect_site(&a->answers, host, fleet_find(&a->fleet, host));
+            plan_answers_expect_site(&a->answers, host, record);
         }
     }
 }
@@ -101,7 +110,8 @@ static size_t count_refusals(struct apply *a)
         for (size_t i = 0; i < answers->hosts[h].answer.n_lines; i++) {
             const struct plan_line *line = &answers->hosts[h].answer.lines[i];
 
-            field_set_flag(passed, line->service, line->result == PLAN_PASSED);
+            field_set_flag(
+                passed, line->service, plan_result_agrees(line->result) && !line->is_edit);
         }
     }
     for (size_t h = 0; h < answers->n; h++) {
@@ -144,18 +154,24 @@ static size_t count_unrendered(const struct plan_answers *answers)
     return n;
 }
 
-int apply_plan(struct apply *a, size_t *ret_against)
+static int ask(struct apply *a, struct strbuf *ret_diffs)
 {
     const bool is_unchecked = args_has(a->args, FLAG_NO_PLAN),
                is_strict = args_has(a->args, FLAG_STRICT);
-    _cleanup_strbuf_ struct strbuf diffs = {0};
+    const char *diff_host = a->args->values[FLAG_DIFF];
     const struct plan_question q = {.proposal = &a->writes,
-        .diff_host = is_unchecked ? NULL : a->args->values[FLAG_DIFF],
+        .diff_host = is_unchecked ? NULL : diff_host,
         .wait_ms = MIN(a->arrival.timeout_ms, (uint64_t)PLAN_WAIT_MS),
         .site_parts = &a->bundles,
         .marks = strbuf_bytes(&a->marks),
         .is_revert = a->target != NULL,
         .is_unchecked = is_unchecked,
+        .wants_edits = wants_edits(a),
+        .repairs = args_has(a->args, FLAG_REPAIR),
+        .reader_group = diff_host != NULL
+            ? json_string_value(json_array_get(json_object_get(a->hosts, diff_host), 0))
+            : NULL,
+        .shows_private = args_has(a->args, FLAG_SHOW_SECRETS),
         .straggle_ms = is_unchecked || (a->target != NULL && !is_strict) ? STRAGGLE_MS : 0,
         .progress = &a->progress};
     int r = fleet_read(a->cli, NULL, &a->fleet, &a->error);
@@ -168,22 +184,69 @@ int apply_plan(struct apply *a, size_t *ret_against)
     }
     if (r == 0 && a->answers.n_awaited > 0) {
         propose_groups(a);
-        r = plan_ask(a->cli->rpc, &q, &a->answers, &diffs, &a->error);
+        r = plan_ask(a->cli->rpc, &q, &a->answers, ret_diffs, &a->error);
     }
+    return r;
+}
+
+static void show(struct apply *a, const struct strbuf *diffs, bool is_agreed)
+{
+    _cleanup_strbuf_ struct strbuf warnings = {0};
+
+    json_object_set_new(a->report, "plan",
+        json_pack("{s:b, s:o, s:o*}", "agreed", is_agreed, "hosts", plan_answers_json(&a->answers),
+            "diff", diffs->len > 0 ? v3_from_bytes(strbuf_bytes(diffs)) : NULL));
+    if (a->cli->format != OUTPUT_JSON && a->answers.n > 0) {
+        text_print(strbuf_bytes(diffs), true);
+        plan_answers_print(&a->answers, true, stdout);
+    }
+    plan_answers_warnings(&a->answers, &warnings);
+    for (struct bytes rest = bytes_str(strbuf_cstr(&warnings)); rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+
+        if (!site_has_warning_at(&a->site, (const char *)line.data)) {
+            apply_warn(a, line);
+        }
+    }
+}
+
+size_t apply_find_edits(struct apply *a)
+{
+    _cleanup_strbuf_ struct strbuf diffs = {0};
+    size_t n = 0;
+
+    if (ask(a, &diffs) != 0) {
+        err_prefix(&a->error, "cannot ask the hosts for edited files");
+        apply_warn(a, bytes_str(a->error.text));
+    }
+    for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
+        for (size_t i = 0; i < h->answer.n_lines; i++) {
+            n += h->answer.lines[i].is_edit;
+        }
+    }
+    if (n > 0 && !args_has(a->args, FLAG_REPAIR)) {
+        show(a, &diffs, true);
+    }
+    fleet_deinit(&a->fleet);
+    plan_answers_deinit(&a->answers);
+    a->fleet = (struct fleet){0};
+    a->answers = (struct plan_answers){0};
+    return n;
+}
+
+int apply_plan(struct apply *a, size_t *ret_against)
+{
+    const bool is_unchecked = args_has(a->args, FLAG_NO_PLAN);
+    _cleanup_strbuf_ struct strbuf diffs = {0};
+    int r = ask(a, &diffs);
+
     if (r != 0 || (is_unchecked && count_unrendered(&a->answers) == 0)) {
         return r;
     }
     *ret_against = is_unchecked ? count_unrendered(&a->answers) : count_refusals(a);
-    if (is_strict) {
+    if (args_has(a->args, FLAG_STRICT)) {
         *ret_against = plan_answers_count_against(&a->answers);
     }
-    json_object_set_new(a->report, "plan",
-        json_pack("{s:b, s:o, s:o*}", "agreed", *ret_against == 0, "hosts",
-            plan_answers_json(&a->answers), "diff",
-            diffs.len > 0 ? v3_from_bytes(strbuf_bytes(&diffs)) : NULL));
-    if (a->cli->format != OUTPUT_JSON && a->answers.n > 0) {
-        text_print(strbuf_bytes(&diffs), true);
-        plan_answers_print(&a->answers, true, stdout);
-    }
+    show(a, &diffs, *ret_against == 0);
     return 0;
 }

@@ -119,6 +119,10 @@ int apply_load_target(struct apply *a, const char *word)
     }
     r = r != 0 || a->target != NULL ? r : versions_find(a->records, word, 1, &a->target, &a->error);
     r = r != 0 ? r : versions_load(a->cli->rpc, a->target, &a->site, &a->error);
+    if (json_object_get(a->target, "commit") != NULL) {
+        a->checkout = json_pack("{s:s, s:s}", "commit", v3_text(a->target, "commit"), "ancestors",
+            v3_text(a->target, "ancestors"));
+    }
     a->message = xasprintf("back to version %" PRId64, v3_int(a->target, "version"));
     return r != 0 ? r : restore_secrets(a);
 }

@@ -5,10 +5,14 @@
  *     else                                            the store counts
  *
  * With --overwrite the new version always counts. A key of neither version is never touched, and a
- * key with a lease is never deleted. Versions hold no value from --secrets, only its revision. */
+ * key with a lease is never deleted. Versions hold no value from --secrets, only its revision.
+ * Derived keys belong to the command, so the new version always counts for them. */
 #include <errno.h>
 
 #include "apply.h"
+#include "list_diff.h"
+#include "shell_word.h"
+#include "site_derived.h"
 #include "site_diff.h"
 #include "table.h"
 
@@ -35,7 +39,8 @@ static void list_last_secrets(const struct apply *a, struct tree *ret)
     v3_for_each (secret, json_object_get(a->head, "secrets")) {
         _cleanup_free_ char *memory = NULL;
         struct tree_entry e = {.key = v3_bytes(secret, "key", &memory),
-            .revision = v3_int(v3_int(secret, "revision") != 0 ? secret : a->head, "revision")};
+            .revision = v3_int(v3_int(secret, "revision") != 0 ? secret : a->head, "revision"),
+            .is_skipped = v3_bool(secret, "left")};
 
         if (bytes_starts_with(e.key, BYTES_LITERAL("/"))) {
             tree_add(ret, e);
@@ -50,8 +55,9 @@ static void note_secret(struct apply *a, struct bytes key, int64_t revision)
         json_pack("{s:o, s:I}", "key", v3_from_bytes(key), "revision", (json_int_t)revision));
 }
 
-static void decide(struct apply *a, struct states s)
+static void decide(struct apply *a, struct states s, struct list_diff *rows)
 {
+    struct bytes list = site_list_around(s.k.after != NULL ? &a->site : &a->last, s.k.key);
     const char *action = NULL;
 
     if (is_same(s.k.before, s.k.after)) {
@@ -66,7 +72,65 @@ static void decide(struct apply *a, struct states s)
         action = s.has_new_value ? "conflict" : "keep";
         a->n_conflicts += s.has_new_value;
     }
-    site_diff_value(s.k, action, strbuf_bytes(&a->marks), apply_rows(a, "values"), &a->text);
+    list.len = action == NULL && !secret_is_marked(strbuf_bytes(&a->marks), s.k.key) ? list.len : 0;
+    if (!bytes_starts_with(s.k.key, rows->list)) {
+        list_diff_end(rows);
+    }
+    site_diff_value(
+        s.k, action, strbuf_bytes(&a->marks), apply_rows(a, "values"), list_diff_row(rows, list));
+}
+
+/* Other rows mostly explain a new shape. */
+static void compare_derived(struct apply *a, struct bytes key, struct strbuf *shape_rows)
+{
+    const struct tree_entry *now = tree_find(&a->now, key), *wanted = tree_find(&a->derived, key);
+    const struct layered_key k = layered_key_parse(key);
+    const struct bytes name = k.host.len > 0 ? k.host : k.group;
+
+    if (is_same(now, wanted)) {
+        return;
+    }
+    tree_add(
+        &a->writes, wanted != NULL ? *wanted : (struct tree_entry){.key = key, .is_deleted = true});
+    if (bytes_is(k.setting, SITE_SHAPES)) {
+        strbuf_printf(shape_rows,
+            "change   %s %.*s: the types of values, or empty lists and maps\n",
+            k.host.len > 0 ? "host" : "group", (int)name.len, (const char *)name.data);
+    } else if (wanted != NULL) {
+        strbuf_printf(&a->text, "change   group %.*s: the hosts of %s", (int)name.len,
+            (const char *)name.data, (const char *)k.setting.data + strlen(SITE_ROSTERS));
+        site_diff_lines(now != NULL ? now->value : (struct bytes){0}, wanted->value, &a->text);
+        strbuf_append_char(&a->text, '\n');
+    }
+}
+
+/* An export has no secrets, and nothing else may have a copy. */
+static void keep_secret(
+    struct apply *a, const struct tree_entry *now, const struct tree_entry *last_secret)
+{
+    const struct tree_entry *last = tree_find(&a->last.values, now->key);
+    const bool has_secrets = args_has(a->args, FLAG_SECRETS_FROM);
+    const bool has_left = a->target == NULL && (last_secret == NULL || last_secret->is_skipped);
+
+    note_secret(a, now->key, (last_secret != NULL ? last_secret : now)->revision);
+    field_set_flag(json_array_get(a->secret_revisions, json_array_size(a->secret_revisions) - 1),
+        "left", has_left);
+    if (last_secret == NULL || has_secrets) {
+        site_diff_value((struct key_change){.key = now->key, .before = now}, "keep", now->key,
+            apply_rows(a, "values"), &a->text);
+    }
+    if (has_left || has_secrets) {
+        _cleanup_free_ char *word = shell_word((const char *)now->key.data);
+        _cleanup_free_ char *text =
+            xasprintf("%s no longer has the secret %s, but it stays on the hosts. "
+                      "Give it with --secrets, or delete it: decree del %s",
+                last != NULL   ? last->source
+                    : has_left ? "the site"
+                               : "--secrets",
+                word, word);
+
+        apply_warn(a, bytes_str(text));
+    }
 }
 
 /* A version may name a key that was there already, with the same value. Its revert must leave it.
@@ -81,7 +145,8 @@ static bool is_from_version(const struct apply *a, const struct tree_entry *now)
     return false;
 }
 
-static int compare_key(struct apply *a, struct bytes key, const struct tree_entry *last_secret)
+static int compare_key(
+    struct apply *a, struct bytes key, const struct tree_entry *last_secret, struct list_diff *rows)
 {
     const struct tree_entry *last = tree_find(&a->last.values, key), *now = tree_find(&a->now, key);
     const struct tree_entry *wanted = tree_find(&a->site.values, key),
@@ -97,15 +162,10 @@ static int compare_key(struct apply *a, struct bytes key, const struct tree_entr
         note_secret(a, key, is_same(now, secret) ? now->revision : 0);
         wanted = secret;
     }
-    /* An export has no secrets, and nothing else may have a copy. */
     if (wanted == NULL && now != NULL && tree_find(&a->unwanted_secrets, key) == NULL &&
         (last_secret != NULL || secret_is_marked(strbuf_bytes(&a->marks), key)) &&
         !(args_has(a->args, FLAG_SECRETS_FROM) && args_has(a->args, FLAG_PRUNE_SITE))) {
-        note_secret(a, key, (last_secret != NULL ? last_secret : now)->revision);
-        if (last_secret == NULL || args_has(a->args, FLAG_SECRETS_FROM)) {
-            site_diff_value((struct key_change){.key = key, .before = now}, "keep", key,
-                apply_rows(a, "values"), &a->text);
-        }
+        keep_secret(a, now, last_secret);
         return 0;
     }
     decide(a,
@@ -113,17 +173,25 @@ static int compare_key(struct apply *a, struct bytes key, const struct tree_entr
             .is_untouched = last_secret != NULL
                 ? now == NULL || now->revision == last_secret->revision
                 : is_same(now, last) && !is_foreign,
-            .has_new_value = wanted != NULL && (secret != NULL || !is_same(last, wanted))});
+            .has_new_value = wanted != NULL && (secret != NULL || !is_same(last, wanted))},
+        rows);
     return 0;
 }
 
 int apply_compare_values(struct apply *a)
 {
     _cleanup_tree_ struct tree keys = {0}, last_secrets = {0};
+    _cleanup_strbuf_ struct strbuf shape_rows = {0};
+    struct list_diff rows = {.before = &a->now,
+        .after = &a->site.values,
+        .marks = strbuf_bytes(&a->marks),
+        .out = &a->text};
     size_t bytes = 0;
     int r;
 
     list_last_secrets(a, &last_secrets);
+    site_derive(&a->last, &(struct tree){0}, &keys);
+    add_keys(&keys, &a->derived);
     add_keys(&keys, &a->last.values);
     add_keys(&keys, &a->site.values);
     add_keys(&keys, &a->secrets);
@@ -131,15 +199,24 @@ int apply_compare_values(struct apply *a)
     (void)tree_sort(&keys);
     r = values_read(a->cli->rpc, &keys, &a->now, &a->error);
     for (size_t i = 0; i < keys.n && r == 0; i++) {
-        r = compare_key(a, keys.entries[i].key, tree_find(&last_secrets, keys.entries[i].key));
+        const struct bytes key = keys.entries[i].key;
+
+        if (site_is_derived(key)) {
+            compare_derived(a, key, &shape_rows);
+        } else {
+            r = compare_key(a, key, tree_find(&last_secrets, key), &rows);
+        }
     }
+    list_diff_end(&rows);
+    strbuf_append(&a->text, shape_rows.data, a->text.len == 0 ? shape_rows.len : 0);
     for (size_t i = 0; i < a->writes.n; i++) {
-        bytes += a->writes.entries[i].key.len + a->writes.entries[i].value.len;
+        bytes += a->writes.entries[i].key.len + a->writes.entries[i].value.len + APPLY_FRAME_BYTES;
     }
     return r != 0 || (a->writes.n <= APPLY_VALUES_MAX && bytes <= APPLY_BYTES_MAX)
         ? r
         : err_set(&a->error, -EINVAL,
-              "%zu values with %s would change, and a version takes %d with %d MiB; apply the "
+              "%zu values with %s would change, and a version takes %d with %s; apply the "
               "change in smaller steps",
-              a->writes.n, text_size(bytes).text, APPLY_VALUES_MAX, APPLY_BYTES_MAX >> 20);
+              a->writes.n, text_size(bytes).text, APPLY_VALUES_MAX,
+              text_size(APPLY_BYTES_MAX).text);
 }

@@ -9,6 +9,7 @@
 #include <poll.h>
 
 #include "apply.h"
+#include "checkout.h"
 #include "clock.h"
 #include "outcomes.h"
 #include "table.h"
@@ -19,9 +20,9 @@ static struct apply apply_make(struct cli *cli, const struct args *args)
 {
     return (struct apply){.cli = cli,
         .args = args,
-        .report = json_pack("{s:b, s:b, s:[], s:[], s:[], s:[], s:[], s:[], s:[]}", "changed", 0,
-            "written", 0, "files", "values", "rights", "kept_services", "given_up", "canaries",
-            "untested"),
+        .report = json_pack("{s:b, s:b, s:[], s:[], s:[], s:[], s:[], s:[], s:[], s:[]}", "changed",
+            0, "written", 0, "files", "values", "rights", "kept_services", "given_up", "canaries",
+            "untested", "warnings"),
         .secret_revisions = json_array(),
         .grants = json_object(),
         .revocations = json_object(),
@@ -34,7 +35,7 @@ static struct apply apply_make(struct cli *cli, const struct args *args)
 static void apply_deinit(struct apply *a)
 {
     json_t *all[] = {a->report, a->records, a->groups, a->hosts, a->current, a->secret_revisions,
-        a->grants, a->revocations, a->new_marks, a->unproven};
+        a->grants, a->revocations, a->new_marks, a->unproven, a->checkout};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
@@ -46,6 +47,7 @@ static void apply_deinit(struct apply *a)
     site_deinit(&a->site);
     site_deinit(&a->last);
     tree_deinit(&a->secrets);
+    tree_deinit(&a->derived);
     tree_deinit(&a->now);
     tree_deinit(&a->writes);
     tree_deinit(&a->unwanted_secrets);
@@ -195,6 +197,18 @@ static void list_redefined(const struct apply *a, struct tree *ret)
             tree_add(ret, (struct tree_entry){.key = bytes_str(name)});
         }
     }
+    /* Derived keys and repairs change a service too. */
+    for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
+        for (const struct plan_line *l = h->answer.lines; l < h->answer.lines + h->answer.n_lines;
+             l++) {
+            _cleanup_free_ char *name =
+                l->canary.group != NULL ? xasprintf("%s/%s", l->canary.group, l->service) : NULL;
+
+            if (name != NULL) {
+                tree_add(ret, (struct tree_entry){.key = bytes_str(name)});
+            }
+        }
+    }
     (void)tree_sort(ret);
 }
 
@@ -240,13 +254,17 @@ static void revoke_rights(struct apply *a, bool is_written)
 /* r: the outcome so far. Returns the exit code. */
 static int run(struct apply *a, int r)
 {
-    const bool is_dry = args_has(a->args, FLAG_DRY_RUN);
+    const bool is_dry = args_has(a->args, FLAG_DRY_RUN), repairs = args_has(a->args, FLAG_REPAIR);
     bool is_changed, is_refused = false;
     int code = EXIT_DONE;
 
     r = r != 0 ? r : apply_compare(a);
     is_changed = r == 0 && v3_bool(a->report, "changed");
     rpc_catch_interrupts(a->cli->rpc);
+    if (r == 0 && !is_changed && (repairs || (is_dry && !args_has(a->args, FLAG_NO_PLAN)))) {
+        is_changed = apply_find_edits(a) > 0 && repairs;
+        json_object_set_new(a->report, "changed", json_boolean(is_changed));
+    }
     r = is_changed ? prove_and_write(a, &is_refused) : r;
     if (r == RPC_INTERRUPTED) {
         (void)err_set(&a->error, r, "interrupted before the write");
@@ -349,11 +367,19 @@ static int run_apply(struct cli *cli, const struct args *args)
         text_escaped(bytes_str(args_has(args, FLAG_MESSAGE) ? args->values[FLAG_MESSAGE] : ""));
     r = r != 0 ? r : site_read_directory(&a.site, args->words[0], &a.error);
     r = r != 0 ? r : site_parse(&a.site, &a.error);
-    text_printf(stderr, "%s", strbuf_cstr(&a.site.warnings));
+    if (r == 0) {
+        site_lint(&a.site);
+        a.checkout = checkout_read(args->words[0]);
+    }
+    apply_warn(&a, strbuf_bytes(&a.site.warnings));
     r = r != 0 ? r : check_faults(&a, "");
     r = r != 0 ? r : apply_read_store(&a);
     if (r == 0 && !args_has(args, FLAG_PRUNE_SITE)) {
-        r = site_keep_services(&a.site, &a.last, apply_rows(&a, "kept_services"), &a.error);
+        _cleanup_strbuf_ struct strbuf warnings = {0};
+
+        r = site_keep_services(
+            &a.site, &a.last, apply_rows(&a, "kept_services"), &warnings, &a.error);
+        apply_warn(&a, strbuf_bytes(&warnings));
         r = r != 0 ? r
                    : check_faults(&a,
                          ". Services that have left the directory stay, unless you add --prune");
@@ -404,8 +430,8 @@ static int run_revert(struct cli *cli, const struct args *args)
 }
 
 #define APPLY_FLAGS                                                                                \
-    FLAG(YES), FLAG(DRY_RUN), FLAG(OVERWRITE), FLAG(NO_PLAN), FLAG(DIFF), FLAG(STRICT),            \
-        FLAG(WAIT_TIMEOUT), FLAG(WRITE_FIRST), FLAG(GATE), FLAG(KEEP_FILES)
+    FLAG(YES), FLAG(DRY_RUN), FLAG(SHOW_SECRETS), FLAG(OVERWRITE), FLAG(NO_PLAN), FLAG(DIFF),      \
+        FLAG(STRICT), FLAG(WAIT_TIMEOUT), FLAG(WRITE_FIRST), FLAG(GATE), FLAG(KEEP_FILES)
 
 const struct command cmd_apply = {
     .name = "apply",
@@ -413,12 +439,12 @@ const struct command cmd_apply = {
     .summary = "bring the services, templates and values of a directory to the hosts",
     .details =
         "DIRECTORY has values.yaml, hosts/NAME.yaml, and for each group GROUP/conf.d,\n"
-        "GROUP/templates and GROUP/values.yaml. Shows what differs, checks it on all hosts,\n"
-        "and asks. Then canaries take it, one after the other. Only if they pass is the\n"
+        "GROUP/templates, GROUP/files and GROUP/values.yaml. Shows what differs, checks it on\n"
+        "all hosts, and asks. Then canaries take it, in turn. Only if they pass is the\n"
         "version written, and the other hosts follow. Ends with 0 when all hosts have it,\n"
         "with 6 if a host refuses it, and with 7 if the time runs out after the write.\n",
     .flags = {APPLY_FLAGS, FLAG(PRUNE_SITE), FLAG(SECRETS_FROM), FLAG(MESSAGE), FLAG(REMOVE_FILES),
-        FLAG(REVERT_ON_REFUSAL)},
+        FLAG(REVERT_ON_REFUSAL), FLAG(REPAIR)},
     .run = run_apply,
 };
 

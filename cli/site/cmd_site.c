@@ -59,6 +59,7 @@ static int run_log(struct cli *cli, const struct args *args _unused_)
         }
         if (record != NULL) {
             (void)json_object_del(record, "secrets");
+            (void)json_object_del(record, "ancestors");
             add_row(t, record);
         }
     }

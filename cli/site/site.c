@@ -8,15 +8,11 @@
 #include "catalog.h"
 #include "cert.h"
 #include "groups.h"
-#include "ini_file.h"
 #include "replace.h"
-#include "secret_marks.h"
 #include "service_record.h"
 #include "services_config.h"
+#include "survey.h"
 #include "tree_pack.h"
-
-/* The loader needs a valid name. It becomes SITE_HOST_WORD again in the results. */
-#define ANY_HOST "NAME-OF-THE-HOST"
 
 static void forget_meaning(struct site *s)
 {
@@ -27,10 +23,18 @@ static void forget_meaning(struct site *s)
         json_decref(s->groups[i].keys);
         json_decref(s->groups[i].digests);
         json_decref(s->groups[i].sections);
+        json_decref(s->groups[i].dests);
+        json_decref(s->groups[i].shaped);
+        json_decref(s->groups[i].listed);
+        free(s->groups[i].texts);
+        services_config_deinit(s->groups[i].config);
+        free(s->groups[i].config);
     }
     free(s->first);
     free(s->groups);
     tree_deinit(&s->values);
+    tree_deinit(&s->shapes);
+    free(s->mark_lines);
     strbuf_deinit(&s->marks);
     strbuf_deinit(&s->faults);
     strbuf_deinit(&s->warnings);
@@ -84,31 +88,88 @@ struct digest_id site_digest(struct bytes packed)
     return digest_id(&digest);
 }
 
+bool site_has_warning_at(const struct site *s, const char *line)
+{
+    const struct bytes all = strbuf_bytes(&s->warnings), text = bytes_str(line);
+
+    return bytes_find(all,
+               bytes_make(line, MIN(bytes_find(text, BYTES_LITERAL(": "), 0) + 2, text.len)),
+               0) < all.len;
+}
+
+void site_list_sources(const struct tree_entry *conf, json_t *ret)
+{
+    const char *path = (const char *)conf->key.data;
+    _cleanup_free_ char *group = xstrndup(path, strcspn(path, "/"));
+    _cleanup_free_ char *templates = xasprintf("%s/templates", group);
+    const struct service_origin origin = {
+        templates, group, &(struct host_facts){.name = SITE_ANY_HOST}, true};
+    struct service *s = NULL;
+
+    (void)service_parse_ini("", path, conf->value, &origin, &s, NULL);
+    for (size_t i = 0; s != NULL && i < s->n_files; i++) {
+        if (s->files[i].kind == FILE_COPY) {
+            json_array_append_new(ret, json_string_nocheck(s->files[i].src));
+        }
+    }
+    (void)service_free(s);
+}
+
 /* ---- groups ---- */
 
 static int append_for_any_host(json_t *list, const char *text)
 {
-    _cleanup_free_ char *as_written = text_replace(text, ANY_HOST, SITE_HOST_WORD);
+    _cleanup_free_ char *as_written = text_replace(text, SITE_ANY_HOST, SITE_HOST_WORD);
 
     return json_array_append_new(list, json_string(as_written));
+}
+
+static void note_listed(void *group, const struct template_read *read)
+{
+    if (strcmp(read->function, "groupHosts") == 0 && read->pattern != NULL &&
+        groups_check_name(read->pattern, NULL) == 0) {
+        (void)json_object_set_new(((struct site_group *)group)->listed, read->pattern, json_true());
+    }
+}
+
+/* A tree is a single section, whose dest ends with a slash. Returns nonzero unless it is UTF-8. */
+static int add_file(
+    struct site_group *g, const struct service *s, const struct service_file *f, json_t *dests)
+{
+    _cleanup_free_ char *name = xasprintf("%s/%s", s->name, f->tree != NULL ? f->tree : f->name);
+    _cleanup_free_ char *top =
+        xstrndup(f->dest, f->tree != NULL ? f->dirs.from + 1 : strlen(f->dest));
+    _cleanup_free_ char *dest = text_replace(f->dest, SITE_ANY_HOST, SITE_HOST_WORD);
+    const int attrs = f->kind > FILE_COPY ? ATTR_ALL : (int)file_attrs_fields(&f->attrs);
+    int rc = json_object_set_new(g->dests, dest, json_integer(attrs));
+
+    template_survey(f->template, &(struct template_survey){.data = g, .on_read = note_listed});
+    if (json_object_get(g->sections, name) == NULL && append_for_any_host(dests, top) == 0) {
+        json_t *last = json_array_get(dests, json_array_size(dests) - 1);
+
+        rc |= json_object_set_new(g->dests, json_string_value(last), json_integer(attrs));
+        (void)json_object_set_new_nocheck(
+            g->sections, name, json_pack("{s:O, s:i}", "dest", last, "attrs", attrs));
+    }
+    return rc;
 }
 
 static void add_service(struct site *s, struct site_group *g, const struct service *service)
 {
     json_t *dests = json_array(), *keys = json_array();
+    bool reads_shapes = false;
     int rc = 0;
 
     for (size_t i = 0; i < service->n_files; i++) {
-        const struct service_file *f = &service->files[i];
-        _cleanup_free_ char *name = xasprintf("%s/%s", service->name, f->name);
-
-        rc |= append_for_any_host(dests, f->dest);
-        (void)json_object_set_new_nocheck(g->sections, name,
-            json_pack("{s:O, s:i}", "dest", json_array_get(dests, i), "attrs",
-                (int)file_attrs_fields(&f->attrs)));
+        rc |= add_file(g, service, &service->files[i], dests);
+        reads_shapes = reads_shapes || service->files[i].reads_shapes;
     }
     for (size_t i = 0; i < service->named.n; i++) {
         rc |= append_for_any_host(keys, service->named.scopes[i]);
+    }
+    for (size_t i = 0; reads_shapes && i < json_array_size(keys); i++) {
+        (void)json_object_set_new(
+            g->shaped, json_string_value(json_array_get(keys, i)), json_true());
     }
     if (service->announce.texts[ANNOUNCE_SERVICE] != NULL) {
         _cleanup_free_ char *prefix =
@@ -127,37 +188,55 @@ static void add_service(struct site *s, struct site_group *g, const struct servi
     }
 }
 
-static int load_services(
-    struct site *s, struct site_group *g, const struct tree *files, struct err *reterr)
+static int load_services(struct site *s, struct site_group *g, struct err *reterr)
 {
-    _cleanup_free_ struct config_text *texts = xcalloc(files->n + 1, sizeof(*texts));
-    _cleanup_(services_config_deinit) struct services_config c = {0};
-    const struct config_bundle bundle = {g->name, texts, files->n};
+    const struct config_bundle bundle = {g->name, g->texts, g->n_texts};
     const struct config_sources from = {
-        .host.name = ANY_HOST, .bundles = &bundle, .n_bundles = 1, .is_elsewhere = true};
+        .host.name = SITE_ANY_HOST, .bundles = &bundle, .n_bundles = 1, .is_elsewhere = true};
+    const struct services_config *c = g->config;
 
-    for (size_t i = 0; i < files->n; i++) {
-        texts[i] =
-            (struct config_text){(const char *)files->entries[i].key.data, files->entries[i].value};
-    }
-    if (services_config_load(&from, &c, reterr) < 0) {
+    if (services_config_load(&from, g->config, reterr) < 0) {
         return -EINVAL;
     }
-    for (size_t i = 0; i < c.n; i++) {
-        add_service(s, g, c.services[i]);
+    for (size_t i = 0; i < c->n; i++) {
+        add_service(s, g, c->services[i]);
     }
-    for (size_t i = 0; i < c.n_faults; i++) {
-        strbuf_printf(&s->faults, "%s\n", c.faults[i].text);
+    for (size_t i = 0; i < c->n_faults; i++) {
+        strbuf_printf(&s->faults, "%s\n", c->faults[i].text);
     }
-    for (size_t i = 0; i < c.n_warnings; i++) {
-        strbuf_printf(&s->warnings, "%s\n", c.warnings[i]);
+    for (size_t i = 0; i < c->n_warnings; i++) {
+        strbuf_printf(&s->warnings, "%s\n", c->warnings[i]);
     }
     return 0;
 }
 
+/* Returns the bytes of its templates and copies. */
+static size_t collect_files(const struct site *s, struct site_group *g)
+{
+    _cleanup_free_ char *prefix = xasprintf("%s/", g->name);
+    _cleanup_free_ struct tree_entry *entries = NULL;
+    size_t bytes = 0, n = 0;
+
+    for (size_t i = tree_seek(&s->files, bytes_str(prefix));
+         i < s->files.n && bytes_starts_with(s->files.entries[i].key, bytes_str(prefix)); i++) {
+        struct tree_entry e = s->files.entries[i];
+
+        if (!site_is_values_file((const char *)e.key.data)) {
+            e.key = bytes_skip(e.key, strlen(prefix));
+            LIST_ADD(entries, n) = e;
+            LIST_ADD(g->texts, g->n_texts) =
+                (struct config_text){(const char *)e.key.data, e.value};
+            bytes += bytes_starts_with(e.key, BYTES_LITERAL("conf.d/")) || e.key.data[0] == '.'
+                ? 0
+                : e.value.len;
+        }
+    }
+    tree_pack(&(struct tree){.entries = entries, .n = n}, &g->bundle);
+    return bytes;
+}
+
 static int add_group(struct site *s, const char *name, struct err *reterr)
 {
-    _cleanup_tree_ struct tree files = {0};
     struct site_group *g;
 
     if (groups_check_name(name, reterr) < 0) {
@@ -168,91 +247,24 @@ static int add_group(struct site *s, const char *name, struct err *reterr)
         return err_set(reterr, -EINVAL, "%s/: a site has at most %d groups; merge some", name,
             SITE_GROUPS_MAX);
     }
-    for (size_t i = 0; i < s->files.n; i++) {
-        struct tree_entry e = s->files.entries[i];
-
-        if (bytes_is(bytes_cut(&e.key, '/'), name) && !bytes_is(e.key, SITE_VALUES_FILE)) {
-            tree_add(&files, e);
-        }
-    }
     LIST_ADD(s->groups, s->n_groups) = (struct site_group){.name = xstrdup(name),
+        .config = xcalloc(1, sizeof(*g->config)),
         .keys = json_object(),
         .digests = json_object(),
-        .sections = json_object()};
+        .sections = json_object(),
+        .dests = json_object(),
+        .shaped = json_object(),
+        .listed = json_object()};
     g = &s->groups[s->n_groups - 1];
-    tree_pack(&files, &g->bundle);
-    if (g->bundle.len > SITE_PART_BYTES_MAX) {
+    if (collect_files(s, g) > SITE_GROUP_BYTES_MAX) {
         return err_set(reterr, -EINVAL,
-            "%s/: services and templates of a group have at most %d MiB; move some into a further "
+            "%s/: the templates and files of a group have at most %d MiB; move some into a further "
             "group",
-            name, SITE_PART_BYTES_MAX >> 20);
+            name, SITE_GROUP_BYTES_MAX >> 20);
     }
     g->current =
         json_pack("{s:s, s:{}}", "bundle", site_digest(strbuf_bytes(&g->bundle)).text, "services");
-    return load_services(s, g, &files, reterr);
-}
-
-/* ---- site.conf ---- */
-
-static int add_mark(struct site *s, struct ini *ini, struct err *reterr)
-{
-    struct ini_value v;
-
-    if (ini_value(ini, &v, reterr) < 0) {
-        return -EINVAL;
-    }
-    if (!v.is_quoted && strpbrk(v.text, ", \t#;") != NULL) {
-        return err_set(reterr, -EINVAL,
-            SITE_CONF_FILE ":%d: write a line for each prefix, or quotes around this prefix",
-            ini->line);
-    }
-    if (secret_marks_check(v.text, reterr) < 0) {
-        err_prefix(reterr, SITE_CONF_FILE ":%d", ini->line);
-        return -EINVAL;
-    }
-    strbuf_printf(&s->marks, "%s\n", v.text);
-    return 0;
-}
-
-static int set_first(struct site *s, struct ini *ini, struct err *reterr)
-{
-    struct ini_value v;
-
-    if (ini_value(ini, &v, reterr) < 0) {
-        return -EINVAL;
-    }
-    if (s->first != NULL) {
-        return err_set(reterr, -EINVAL,
-            SITE_CONF_FILE
-            ":%d: only one group can be first; order the others with 'order' in their services",
-            ini->line);
-    }
-    s->first = xstrdup(v.text);
-    if (groups_check_name(s->first, reterr) < 0) {
-        err_prefix(reterr, SITE_CONF_FILE ":%d", ini->line);
-        return -EINVAL;
-    }
-    return 0;
-}
-
-static int parse_conf(struct site *s, struct bytes text, struct err *reterr)
-{
-    _cleanup_ini_ struct ini ini = {0};
-    int rc = ini_init(&ini, SITE_CONF_FILE, text, reterr);
-
-    while (rc == 0 && (rc = ini_next(&ini, reterr)) > INI_END) {
-        if (rc == INI_PAIR && ini_name_is(&ini, "secret")) {
-            rc = add_mark(s, &ini, reterr);
-        } else if (rc == INI_PAIR && ini_name_is(&ini, "first")) {
-            rc = set_first(s, &ini, reterr);
-        } else {
-            rc = err_set(reterr, -EINVAL,
-                SITE_CONF_FILE
-                ":%d: this file has only lines such as: secret = /lb/certs/, or: first = staging",
-                ini.line);
-        }
-    }
-    return rc;
+    return load_services(s, g, reterr);
 }
 
 int site_parse(struct site *s, struct err *reterr)
@@ -266,8 +278,9 @@ int site_parse(struct site *s, struct err *reterr)
         _cleanup_free_ char *top = xstrndup(path, strcspn(path, "/"));
 
         if (strcmp(path, SITE_CONF_FILE) == 0) {
-            rc = parse_conf(s, s->files.entries[i].value, reterr);
+            rc = site_conf_parse(s, s->files.entries[i].value, reterr);
         } else if (strcmp(top, path) != 0 && strcmp(top, SITE_HOSTS_DIRECTORY) != 0 &&
+            !(strcmp(top, SITE_VALUES_DIRECTORY) == 0 && site_is_values_file(path)) &&
             site_find_group(s, top) == NULL) {
             rc = add_group(s, top, reterr);
         }

@@ -11,31 +11,46 @@
 #include "tree.h"
 
 #define SITE_VALUES_FILE "values.yaml"
+#define SITE_VALUES_DIRECTORY "values.d"
+#define SITE_FILES_DIRECTORY "files"
 #define SITE_CONF_FILE "site.conf"
 #define SITE_HOSTS_DIRECTORY "hosts"
+/* The loader needs the valid name of a host. */
+#define SITE_ANY_HOST "NAME-OF-THE-HOST"
 
 enum {
-    SITE_BYTES_MAX = 8 << 20,      /* the members keep 20 versions in memory */
-    SITE_PART_BYTES_MAX = 1 << 20, /* of a bundle, and of a part of a version: one request each */
-    SITE_VALUES_MAX = 50000,       /* each apply reads them all */
-    SITE_GROUPS_MAX = 100,         /* a version has some writes for each group in its txn */
+    SITE_BYTES_MAX = 32 << 20,      /* the members keep 20 versions in memory */
+    SITE_TEXT_BYTES_MAX = 8 << 20,  /* of all files of values */
+    SITE_GROUP_BYTES_MAX = 8 << 20, /* of its templates and copies; each of its hosts keeps them */
+    SITE_VALUES_MAX = 50000,        /* each apply reads them all */
+    SITE_GROUPS_MAX = 100,          /* a version has some writes for each group in its txn */
 };
 
 struct site_group {
     char *name;
-    struct strbuf bundle; /* conf.d and templates, packed */
-    json_t *current;      /* the value of SITE_CURRENT */
+    struct strbuf bundle;      /* conf.d, templates and files, packed */
+    struct config_text *texts; /* the same, borrowed from the site's files */
+    size_t n_texts;
+    struct services_config *config; /* for SITE_ANY_HOST */
+    json_t *current;                /* the value of SITE_CURRENT */
     json_t *keys;     /* {SERVICE: [KEY, …]}, also with {{.host}}, or below CATALOG_ANNOUNCE */
     json_t *digests;  /* {SERVICE: a digest of its definition and templates} */
     json_t *sections; /* {"SERVICE/SECTION": {"dest", "attrs": a bit for each given attribute}} */
+    json_t *dests;    /* {DEST: the "attrs" of its section}, also with each file of a tree */
+    json_t *shaped;   /* {KEY: true} for the keys of the services that use `value` */
+    json_t *listed;   /* {GROUP: true} for the calls of groupHosts */
 };
 
 /* All owned. */
 struct site {
     struct tree files;   /* by their paths in the directory */
     struct tree values;  /* by their keys in the store */
+    struct tree shapes;  /* of the values (shape.h) */
     struct strbuf marks; /* as SECRET_MARKS */
-    char *first;         /* the group of the first canaries, or NULL */
+    int *mark_lines;     /* in SITE_CONF_FILE */
+    size_t n_marks;
+    bool refuses_stale; /* an old checkout */
+    char *first;        /* the group of the first canaries, or NULL */
     struct site_group *groups;
     size_t n_groups;
     struct strbuf faults, warnings; /* lines about services and templates */
@@ -56,6 +71,28 @@ json_t *site_currents(const struct site *s);
 /* Names a bundle or a packed site in its keys. */
 struct digest_id site_digest(struct bytes packed);
 
+/* Appends the paths that the copies and trees of a file in conf.d name. */
+void site_list_sources(const struct tree_entry *conf, json_t *ret);
+/* Whether a warning begins with the same "FILE:LINE:". */
+bool site_has_warning_at(const struct site *s, const char *line);
+
+/* ---- site_conf.c ---- */
+
+int site_conf_parse(struct site *s, struct bytes text, struct err *reterr);
+
+/* ---- site_lint.c ---- */
+
+/* Adds to `warnings`. */
+void site_lint(struct site *s);
+
+/* ---- site_secrets.c ---- */
+
+/* Refuses a mark that marks nothing, is not among the known marks, and narrowly misses a value. */
+int site_check_marks(
+    const struct site *s, const struct tree *secrets, struct bytes known, struct err *reterr);
+/* Refuses a secret that is empty without quotes. */
+int site_check_blanks(const struct tree *values, struct bytes marks, struct err *reterr);
+
 /* ---- site_directory.c ---- */
 
 /* Fills `files`. Names the files that it leaves out on standard error. */
@@ -64,11 +101,13 @@ int site_read_directory(struct site *s, const char *path, struct err *reterr);
 /* ---- site_values.c ---- */
 
 bool site_is_values_file(const char *path);
-/* Makes `values`. */
+/* Makes `values` and `shapes`. */
 int site_values_parse(struct site *s, struct err *reterr);
 /* Gives s these values, or takes them away where is_deleted is set. Writes the concerned files
  * anew, without their comments. */
 void site_values_edit(struct site *s, const struct tree *edits);
+/* The key of the outermost list around this key, as a part of it; or nothing. */
+struct bytes site_list_around(const struct site *s, struct bytes key);
 /* Reads a file or directory of values, each of which needs a mark. */
 int site_secrets_read(struct tree *ret, const char *path, struct bytes marks, struct err *reterr);
 
@@ -76,7 +115,9 @@ int site_secrets_read(struct tree *ret, const char *path, struct bytes marks, st
 
 /* Copies the services that only `last` has into s, with the templates and values that they may
  * need. Appends "GROUP/SERVICE" for each to the array. */
-int site_keep_services(
-    struct site *s, const struct site *last, json_t *ret_kept, struct err *reterr);
+int site_keep_services(struct site *s, const struct site *last, json_t *ret_kept,
+    struct strbuf *ret_warnings, struct err *reterr);
+/* The name of a service of the group whose keys cover this key, in any layer; or NULL. */
+const char *site_group_reader(const struct site_group *g, struct bytes key);
 
 #endif

@@ -8,7 +8,7 @@
 #include "ini_file.h"
 #include "table.h"
 
-enum { SHORT_VALUE_BYTES = 60 };
+enum { SHORT_VALUE_BYTES = 60, DIFF_BYTES_MAX = 1 << 20 };
 
 static void add_row(
     struct key_change k, const char *action, const char *field, json_t *rows, struct strbuf *text)
@@ -29,13 +29,12 @@ static struct bytes value_of(const struct tree_entry *e)
 }
 
 /* Indented, so that no line can pose as a row. */
-static void add_lines(struct key_change k, struct strbuf *text)
+void site_diff_lines(struct bytes before, struct bytes after, struct strbuf *text)
 {
     _cleanup_strbuf_ struct strbuf diff = {0};
     struct bytes rest;
 
-    diff_unified((struct diff_side){"", value_of(k.before)},
-        (struct diff_side){"", value_of(k.after)}, &diff);
+    diff_unified((struct diff_side){"", before}, (struct diff_side){"", after}, &diff);
     rest = strbuf_bytes(&diff);
     for (size_t i = 0; rest.len > 0; i++) {
         struct bytes line = bytes_cut(&rest, '\n');
@@ -44,6 +43,19 @@ static void add_lines(struct key_change k, struct strbuf *text)
             strbuf_append_str(text, "\n    ");
             strbuf_append_bytes(text, line);
         }
+    }
+}
+
+static void add_lines(struct key_change k, struct strbuf *text)
+{
+    const struct bytes before = value_of(k.before), after = value_of(k.after);
+
+    if (MAX(before.len, after.len) > DIFF_BYTES_MAX ||
+        bytes_find(before, bytes_make("", 1), 0) < before.len ||
+        bytes_find(after, bytes_make("", 1), 0) < after.len) {
+        strbuf_printf(text, "  (%s -> %s)", text_size(before.len).text, text_size(after.len).text);
+    } else {
+        site_diff_lines(before, after, text);
     }
 }
 
@@ -78,7 +90,10 @@ void site_diff_files(const struct site *before, const struct site *after, bool i
         add_row(k, NULL, "path", rows, text);
         if (k.before == NULL && is_brief && fnmatch("*/conf.d/*", path, FNM_PATHNAME) == 0) {
             add_commands(k, text);
-        } else if (k.after != NULL && (k.before != NULL || strstr(path, "/templates/") == NULL)) {
+        } else if (k.after != NULL &&
+            (k.before != NULL ||
+                (strstr(path, "/templates/") == NULL &&
+                    strstr(path, "/" SITE_FILES_DIRECTORY "/") == NULL))) {
             add_lines(k, text);
         }
         strbuf_append_char(text, '\n');

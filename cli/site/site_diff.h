@@ -14,4 +14,7 @@ void site_diff_files(const struct site *before, const struct site *after, bool i
 void site_diff_value(
     struct key_change k, const char *action, struct bytes marks, json_t *rows, struct strbuf *text);
 
+/* Appends the changed lines, each after a line break and indented. */
+void site_diff_lines(struct bytes before, struct bytes after, struct strbuf *text);
+
 #endif

@@ -1,6 +1,9 @@
 /* A site lives in a repository, beside files that are not Decree's. The table below tells them
  * apart, and refuses names that were probably meant for Decree: a misspelt file of values would
- * delete keys. Strangers may commit to the repository, so no link is followed. */
+ * delete keys. Strangers may commit to the repository, so no link is followed.
+ *
+ * GROUP/files may hold anything, such as a private key. So a second walk reads only those of its
+ * files that a service names. */
 #include <errno.h>
 #include <fnmatch.h>
 #include <fts.h>
@@ -9,6 +12,7 @@
 #include "file.h"
 #include "leftovers.h"
 #include "site.h"
+#include "v3.h"
 
 enum use { USE_IGNORE, USE_MENTION, USE_TAKE, USE_REFUSE };
 
@@ -26,9 +30,14 @@ static const struct rule {
     {"conf.d", USE_REFUSE,
         "services belong to a group: move them to GROUP/conf.d, or name the directory above"},
     {"templates", USE_REFUSE, "templates belong to a group: move them to GROUP/templates"},
+    {SITE_VALUES_DIRECTORY "/*.yaml", USE_TAKE, NULL},
+    {"hosts/*/*", USE_REFUSE, "the values of a host are in hosts/NAME.yaml"},
+    {"*/" SITE_VALUES_DIRECTORY "/.*", USE_IGNORE, NULL},
+    {"*/" SITE_VALUES_DIRECTORY "/*.yaml", USE_TAKE, NULL},
+    {SITE_VALUES_DIRECTORY "/*.[yj]*", USE_REFUSE, "rename it so that it ends in .yaml"},
+    {"*/" SITE_VALUES_DIRECTORY "/*.[yj]*", USE_REFUSE, "rename it so that it ends in .yaml"},
     {SITE_CONF_FILE, USE_TAKE, NULL},
     {SITE_VALUES_FILE, USE_TAKE, NULL},
-    {"hosts/*/*", USE_REFUSE, "the values of a host are in hosts/NAME.yaml"},
     {"hosts/*.yaml", USE_TAKE, NULL},
     {"*/" SITE_VALUES_FILE, USE_TAKE, NULL},
     {"*/conf.d/*/*", USE_REFUSE, "a service lies directly in conf.d: move it there"},
@@ -47,12 +56,12 @@ static const struct rule {
     {"*", USE_IGNORE, NULL},
 };
 
-enum { MENTIONS_MAX = 10 };
+enum { MENTIONS_MAX = 10, WALK_FLAGS = FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR };
 
 struct reading {
     struct site *site;
     size_t top_len; /* of the directory's path, with a slash */
-    uint64_t bytes;
+    uint64_t bytes, text_bytes;
     unsigned mentions;
 };
 
@@ -77,9 +86,40 @@ static bool hides_files(const FTSENT *e)
         e->fts_info != FTS_F && (stat(e->fts_path, &st) < 0 || S_ISDIR(st.st_mode));
 }
 
+static int take_file(struct reading *r, const FTSENT *e, struct err *reterr)
+{
+    const char *path = e->fts_path + r->top_len;
+    _cleanup_strbuf_ struct strbuf text = {0};
+    uint64_t size;
+
+    if (e->fts_info != FTS_F) {
+        return err_set(reterr, -EINVAL, "%s: %s", e->fts_path,
+            e->fts_errno != 0 ? strerror(e->fts_errno)
+                              : "a link or a special file is not read; put a copy there");
+    }
+    size = (uint64_t)e->fts_statp->st_size + strlen(path);
+    r->bytes += size;
+    r->text_bytes += site_is_values_file(path) ? size : 0;
+    if (r->text_bytes > SITE_TEXT_BYTES_MAX) {
+        return err_set(reterr, -EINVAL,
+            "%s: the values of a site have at most %d MiB; store large values with decree import",
+            e->fts_path, SITE_TEXT_BYTES_MAX >> 20);
+    }
+    if (r->bytes > SITE_BYTES_MAX) {
+        return err_set(reterr, -EINVAL,
+            "%s: a site has at most %d MiB, and a group %d MiB; ship large files as packages",
+            e->fts_path, SITE_BYTES_MAX >> 20, SITE_GROUP_BYTES_MAX >> 20);
+    }
+    if (file_read(e->fts_path, SITE_BYTES_MAX, &text, reterr) < 0) {
+        return -EINVAL;
+    }
+    tree_add(
+        &r->site->files, (struct tree_entry){.key = bytes_str(path), .value = strbuf_bytes(&text)});
+    return 0;
+}
+
 static int read_file(struct reading *r, const FTSENT *e, const char *path, struct err *reterr)
 {
-    _cleanup_strbuf_ struct strbuf text = {0};
     const struct rule *rule = rule_of(path);
 
     if (leftover_by_name(path) || leftover_by_ending(path)) {
@@ -94,23 +134,72 @@ static int read_file(struct reading *r, const FTSENT *e, const char *path, struc
         }
         return 0;
     }
-    if (e->fts_info != FTS_F) {
-        return err_set(reterr, -EINVAL, "%s: %s", e->fts_path,
-            e->fts_errno != 0 ? strerror(e->fts_errno)
-                              : "a link or a special file is not read; put a copy there");
+    return take_file(r, e, reterr);
+}
+
+/* ---- GROUP/files ---- */
+
+/* The path itself or a directory above it is named; or with is_directory, a path below it. */
+static bool is_wanted(const struct tree *named, const char *path, bool is_directory)
+{
+    _cleanup_free_ char *below = xasprintf("%s/", path);
+    const size_t i = tree_seek(named, bytes_str(below));
+
+    for (size_t end = 0; below[end] != '\0'; end++) {
+        if (below[end] == '/' && tree_find(named, bytes_make(below, end)) != NULL) {
+            return true;
+        }
     }
-    r->bytes += (uint64_t)e->fts_statp->st_size + strlen(path);
-    if (r->bytes > SITE_BYTES_MAX) {
-        return err_set(reterr, -EINVAL,
-            "%s: a site has at most %d MiB; store large values with decree import", e->fts_path,
-            SITE_BYTES_MAX >> 20);
+    return is_directory && i < named->n &&
+        bytes_starts_with(named->entries[i].key, bytes_str(below));
+}
+
+/* Within a tree. People also choose names such as "db.bak", so these need their original. */
+static bool is_leftover(const FTSENT *e)
+{
+    _cleanup_free_ char *original = leftover_by_ending(e->fts_name)
+        ? xstrndup(e->fts_path, (size_t)(strrchr(e->fts_path, '.') - e->fts_path))
+        : NULL;
+
+    return fnmatch(".git*", e->fts_name, 0) == 0 || leftover_by_name(e->fts_name) ||
+        (original != NULL && access(original, F_OK) == 0);
+}
+
+static int read_named(struct reading *r, char *top, struct err *reterr)
+{
+    _cleanup_tree_ struct tree named = {0};
+    json_auto_t *sources = json_array();
+    FTS *walk;
+    int rc = 0;
+
+    for (size_t i = 0; i < r->site->files.n; i++) {
+        if (fnmatch("*/conf.d/*", (const char *)r->site->files.entries[i].key.data, FNM_PATHNAME) ==
+            0) {
+            site_list_sources(&r->site->files.entries[i], sources);
+        }
     }
-    if (file_read(e->fts_path, SITE_BYTES_MAX, &text, reterr) < 0) {
-        return -EINVAL;
+    v3_for_each (source, sources) {
+        tree_add(&named, (struct tree_entry){.key = bytes_str(json_string_value(source))});
     }
-    tree_add(
-        &r->site->files, (struct tree_entry){.key = bytes_str(path), .value = strbuf_bytes(&text)});
-    return 0;
+    (void)tree_sort(&named);
+    walk = named.n > 0 ? fts_open((char *[]){top, NULL}, WALK_FLAGS, NULL) : NULL;
+    for (FTSENT *e; walk != NULL && rc == 0 && (e = fts_read(walk)) != NULL;) {
+        const char *path = e->fts_level > 0 ? e->fts_path + r->top_len : NULL;
+
+        if (path == NULL || e->fts_info == FTS_DP) {
+            continue;
+        }
+        if (!is_wanted(&named, path, e->fts_info != FTS_F) ||
+            (is_leftover(e) && tree_find(&named, bytes_str(path)) == NULL)) {
+            (void)fts_set(walk, e, FTS_SKIP);
+        } else if (e->fts_info != FTS_D) {
+            rc = take_file(r, e, reterr);
+        }
+    }
+    if (walk != NULL) {
+        (void)fts_close(walk);
+    }
+    return rc;
 }
 
 int site_read_directory(struct site *s, const char *path, struct err *reterr)
@@ -118,9 +207,7 @@ int site_read_directory(struct site *s, const char *path, struct err *reterr)
     _cleanup_free_ char *top =
         xasprintf("%s%s", path, path[0] == '\0' || path[strlen(path) - 1] == '/' ? "" : "/");
     struct reading r = {.site = s, .top_len = strlen(top)};
-    FTS *walk = access(top, R_OK) == 0
-        ? fts_open((char *[]){top, NULL}, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL)
-        : NULL;
+    FTS *walk = access(top, R_OK) == 0 ? fts_open((char *[]){top, NULL}, WALK_FLAGS, NULL) : NULL;
     int rc = 0;
 
     if (walk == NULL) {
@@ -129,15 +216,18 @@ int site_read_directory(struct site *s, const char *path, struct err *reterr)
     for (FTSENT *e; rc == 0 && (e = fts_read(walk)) != NULL;) {
         if (e->fts_info != FTS_D && e->fts_info != FTS_DP) {
             rc = read_file(&r, e, e->fts_path + r.top_len, reterr);
-        } else if (e->fts_level > 0 && e->fts_level <= 2 && e->fts_name[0] == '.') {
+        } else if (e->fts_level > 0 && e->fts_level <= 2 &&
+            (e->fts_name[0] == '.' ||
+                (e->fts_level == 2 && strcmp(e->fts_name, SITE_FILES_DIRECTORY) == 0))) {
             (void)fts_set(walk, e, FTS_SKIP);
         }
     }
     (void)fts_close(walk);
+    rc = rc != 0 ? rc : read_named(&r, top, reterr);
     return rc != 0 || s->files.n > 0
         ? rc
         : err_set(reterr, -EINVAL,
               "%s is no site: it has neither GROUP/conf.d/NAME.conf nor " SITE_VALUES_FILE
-              "; see decree apply --help",
+              "; decree site init DIR writes a small site",
               path);
 }

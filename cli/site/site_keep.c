@@ -3,70 +3,162 @@
 #include <fnmatch.h>
 
 #include "replace.h"
+#include "scope.h"
+#include "shape.h"
 #include "site.h"
 #include "v3.h"
 
-static void keep_templates(
-    struct tree *ret, const struct site *s, const struct site *last, const char *group)
+enum { WARNINGS_MAX = 20 };
+
+struct keeping {
+    const struct site *s, *last;
+    struct tree files, values, shapes;
+};
+
+static void keeping_deinit(struct keeping *k)
 {
-    _cleanup_free_ char *prefix = xasprintf("%s/templates/", group);
-
-    for (size_t i = 0; i < last->files.n; i++) {
-        const struct tree_entry *e = &last->files.entries[i];
-
-        if (bytes_starts_with(e->key, bytes_str(prefix)) && tree_find(&s->files, e->key) == NULL) {
-            tree_add(ret, *e);
-        }
-    }
+    tree_deinit(&k->files);
+    tree_deinit(&k->values);
+    tree_deinit(&k->shapes);
 }
 
-static void keep_values(
-    struct tree *ret, const struct site *s, const struct site *last, const char *scope)
+static bool covers(const char *scope, struct bytes key)
 {
-    _cleanup_free_ char *pattern = text_replace(scope, SITE_HOST_WORD, "*");
+    const struct bytes setting = layered_key_parse(key).setting;
+    _cleanup_free_ char *pattern = NULL;
 
-    for (size_t i = 0; i < last->values.n; i++) {
-        const struct tree_entry *e = &last->values.entries[i];
-
-        if (tree_find(&s->values, e->key) == NULL &&
-            fnmatch(pattern, (const char *)layered_key_parse(e->key).setting.data,
-                FNM_LEADING_DIR | FNM_NOESCAPE) == 0) {
-            tree_add(ret, *e);
-        }
+    if (strstr(scope, SITE_HOST_WORD) == NULL) {
+        return scope_covers(bytes_str(scope), setting);
     }
+    pattern = text_replace(scope, SITE_HOST_WORD, "*");
+    return fnmatch(pattern, (const char *)setting.data, FNM_LEADING_DIR | FNM_NOESCAPE) == 0;
 }
 
-int site_keep_services(
-    struct site *s, const struct site *last, json_t *ret_kept, struct err *reterr)
+const char *site_group_reader(const struct site_group *g, struct bytes key)
 {
-    _cleanup_tree_ struct tree files = {0}, values = {0};
     const char *service;
     const json_t *keys;
 
-    for (size_t i = 0; i < last->n_groups; i++) {
-        const struct site_group *g = &last->groups[i];
-        size_t n_before = files.n;
-
-        json_object_foreach(g->keys, service, keys)
-        {
-            _cleanup_free_ char *path = xasprintf("%s/conf.d/%s.conf", g->name, service);
-            const struct tree_entry *file = tree_find(&last->files, bytes_str(path));
-
-            if (file != NULL && tree_find(&s->files, file->key) == NULL) {
-                json_array_append_new(ret_kept, json_sprintf("%s/%s", g->name, service));
-                tree_add(&files, *file);
-                v3_for_each (key, keys) {
-                    keep_values(&values, s, last, json_string_value(key));
-                }
+    json_object_foreach(g->keys, service, keys)
+    {
+        v3_for_each (scope, keys) {
+            if (covers(json_string_value(scope), key)) {
+                return service;
             }
         }
-        if (files.n > n_before) {
-            keep_templates(&files, s, last, g->name);
+    }
+    return NULL;
+}
+
+/* Keeps the files of a directory that the new site lacks. is_whole: only if it lacks them all. */
+static void keep_files(struct keeping *k, const char *path, bool is_whole)
+{
+    _cleanup_free_ char *below = scope_below(path);
+    const struct tree *now = &k->s->files, *last = &k->last->files;
+    const size_t first = tree_seek(now, bytes_str(below));
+
+    if (is_whole && first < now->n &&
+        bytes_starts_with(now->entries[first].key, bytes_str(below))) {
+        return;
+    }
+    for (size_t i = 0; i < last->n; i++) {
+        if (scope_covers(bytes_str(path), last->entries[i].key) &&
+            tree_find(now, last->entries[i].key) == NULL) {
+            tree_add(&k->files, last->entries[i]);
         }
     }
-    for (size_t i = 0; i < files.n; i++) {
-        tree_add(&s->files, files.entries[i]);
+}
+
+/* A list is a single value: where the new site has it, no old item comes back. */
+static void keep_entries(
+    const struct keeping *k, const struct tree *last, const char *scope, struct tree *ret)
+{
+    for (const struct tree_entry *e = last->entries; e < last->entries + last->n; e++) {
+        if (covers(scope, e->key) && tree_find(&k->s->values, e->key) == NULL &&
+            tree_find(&k->s->shapes, e->key) == NULL && site_list_around(k->s, e->key).len == 0) {
+            tree_add(ret, *e);
+        }
     }
-    site_values_edit(s, &values);
-    return files.n > 0 ? site_parse(s, reterr) : 0;
+}
+
+static void keep_group(struct keeping *k, const struct site_group *g, json_t *ret_kept)
+{
+    _cleanup_free_ char *templates = xasprintf("%s/templates", g->name);
+    const size_t n_before = k->files.n;
+    const char *service;
+    const json_t *keys;
+
+    json_object_foreach(g->keys, service, keys)
+    {
+        _cleanup_free_ char *path = xasprintf("%s/conf.d/%s.conf", g->name, service);
+        const struct tree_entry *file = tree_find(&k->last->files, bytes_str(path));
+        json_auto_t *sources = json_array();
+
+        if (file == NULL || tree_find(&k->s->files, file->key) != NULL) {
+            continue;
+        }
+        json_array_append_new(ret_kept, json_sprintf("%s/%s", g->name, service));
+        tree_add(&k->files, *file);
+        site_list_sources(file, sources);
+        v3_for_each (source, sources) {
+            keep_files(k, json_string_value(source), true);
+        }
+        v3_for_each (key, keys) {
+            keep_entries(k, &k->last->values, json_string_value(key), &k->values);
+            keep_entries(k, &k->last->shapes, json_string_value(key), &k->shapes);
+        }
+    }
+    if (k->files.n > n_before) {
+        keep_files(k, templates, false);
+    }
+}
+
+/* Somebody may have deleted these values to take them off the hosts. */
+static void name_read_values(const struct keeping *k, const json_t *kept, struct strbuf *out)
+{
+    size_t n = 0;
+
+    for (const struct tree_entry *e = k->values.entries;
+         e < k->values.entries + k->values.n && n < WARNINGS_MAX; e++) {
+        for (const struct site_group *g = k->s->groups; g < k->s->groups + k->s->n_groups; g++) {
+            const char *reader = site_group_reader(g, e->key);
+
+            if (reader != NULL) {
+                strbuf_printf(out,
+                    "%s: the deleted value %s stays, and %s/%s still gets it, because services "
+                    "such "
+                    "as %s have only left the directory; add --prune to remove them with their "
+                    "values\n",
+                    e->source, (const char *)e->key.data, g->name, reader,
+                    json_string_value(json_array_get(kept, 0)));
+                n++;
+                break;
+            }
+        }
+    }
+}
+
+int site_keep_services(struct site *s, const struct site *last, json_t *ret_kept,
+    struct strbuf *ret_warnings, struct err *reterr)
+{
+    _cleanup_(keeping_deinit) struct keeping k = {.s = s, .last = last};
+
+    for (size_t i = 0; i < last->n_groups; i++) {
+        keep_group(&k, &last->groups[i], ret_kept);
+    }
+    (void)tree_sort(&k.values);
+    name_read_values(&k, ret_kept, ret_warnings);
+    for (size_t i = 0; i < k.files.n; i++) {
+        tree_add(&s->files, k.files.entries[i]);
+    }
+    for (size_t i = 0; i < k.shapes.n; i++) {
+        tree_add(&s->shapes, k.shapes.entries[i]);
+        if (shape_is_keyless(shape_of(&k.shapes.entries[i]))) { /* its layer is written too */
+            tree_add(
+                &k.values, (struct tree_entry){.key = k.shapes.entries[i].key, .is_deleted = true});
+        }
+    }
+    (void)tree_sort(&s->shapes);
+    site_values_edit(s, &k.values);
+    return k.files.n > 0 ? site_parse(s, reterr) : 0;
 }

@@ -7,7 +7,8 @@
  *
  * A record is JSON: "version", "time_ms", "author", "message", "digest", "changes" for people, and
  * "secrets": "key" and "revision" of each value from --secrets; 0 stands for the revision of the
- * record. outcomes.h has what becomes known later. */
+ * record; "left" says that the site has had the value before. checkout.h has further fields, and
+ * outcomes.h has what becomes known later. */
 #ifndef DECREE_CLI_VERSIONS_H
 #define DECREE_CLI_VERSIONS_H
 

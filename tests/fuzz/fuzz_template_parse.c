@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct template *t;
 
     if (template_parse("fuzz", bytes_make(data, size), &t, &err) == 0) {
-        template_lint(t, ignore_warning, NULL);
+        template_lint(t, true, ignore_warning, NULL);
         template_free(t);
     } else {
         decree_assert(err.text != NULL);

@@ -10,6 +10,7 @@ import subprocess
 
 from cluster import decree, end_process, environment, program, until
 from secure import Agent, Lab, flags, read
+from site_folder import write_files
 
 LIMIT_S = 60
 REFUSED, TIME_IS_OVER = 6, 7
@@ -38,13 +39,7 @@ class SiteLab(Lab):
                 f"[file main]\nsrc = {name}\ndest = {file}\nkeys = {keys}\n")
 
     def write(self, files):
-        for path, text in files.items():
-            file = self.site / path
-            file.parent.mkdir(parents=True, exist_ok=True)
-            if text is None:
-                file.unlink()
-            else:
-                file.write_bytes(text.encode() if isinstance(text, str) else text)
+        write_files(self.site, files)
 
     def join(self, *names, groups="web", allows=("--services-from-store",)):
         printed = self.root("token", "create", "--agent", "--group", groups).split()

@@ -1,9 +1,10 @@
-foreach(name apply_canaries apply_commands apply_gates apply_hosts apply_layers apply_outcomes apply_reverts apply_verdicts
-        apply_versions failed_unit)
+foreach(name apply_adoption apply_canaries apply_commands apply_gates apply_hosts apply_layers apply_outcomes apply_plain
+        apply_reverts apply_values apply_verdicts apply_versions failed_unit site_check site_values)
     decree_integration_test(${name})
 endforeach()
 decree_integration_test(drill TIMEOUT 600)
 decree_integration_test(five_hosts RELEASE programs TIMEOUT 1200)
+decree_integration_test(real_programs RELEASE programs TIMEOUT 1200)
 decree_integration_test(apply_previous LONG TIMEOUT 1800) # builds a release
 decree_integration_test(drill_long LONG TIMEOUT 3600)
 decree_integration_test(paced_restarts LONG)

@@ -192,7 +192,7 @@ static int run(const char *path, struct keys *k, bool lint, struct err *err)
         return rc;
     }
     if (lint) {
-        template_lint(t, print_warning, NULL);
+        template_lint(t, true, print_warning, NULL);
     } else {
         rc = template_render(t, &env, NULL, &out, err);
     }

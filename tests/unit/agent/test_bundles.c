@@ -53,7 +53,7 @@ static char *render(const char *conf, const char *a, const char *part, const cha
     }
     inputs_sort(all);
     m = service_mirror(c.services[0], all);
-    (void)service_render(c.services[0], m, NULL, NULL, &r, &e);
+    (void)service_render(c.services[0], (struct render_source){.m = m}, NULL, &r, &e);
     for (size_t i = 0; i < r.n; i++) {
         strbuf_append_bytes(&out, strbuf_bytes(&r.files[i].contents));
     }

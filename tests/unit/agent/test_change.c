@@ -95,7 +95,7 @@ static const char names[FILES][2] = {"a", "b", "c"};
 static struct change make_change(const struct host *h, wanted texts)
 {
     static char web_name[] = "web", set_name[] = "all", *reload[] = {web_name, NULL};
-    static struct service_file set = {.name = set_name, .each = set_name};
+    static struct service_file set = {.name = set_name, .each = set_name, .dest = set_name};
     static const struct service web = {
         .name = web_name, .files = &set, .n_files = 1, .reload.argv = reload};
     struct change c = {.services_fd = h->services_fd,
@@ -331,6 +331,7 @@ TEST(change, file_from_before_the_agent_is_kept)
 TEST(change, only_a_regular_file_is_kept)
 {
     _cleanup_host_ struct host h = {0};
+    _cleanup_strbuf_ struct strbuf kept = {0};
     _cleanup_free_ char *hidden = NULL;
     struct change c;
 
@@ -344,7 +345,10 @@ TEST(change, only_a_regular_file_is_kept)
         assert_int_equal(unlink(hidden), 0);
         assert_int_equal(i == 0 ? mkfifo(hidden, 0600) : symlink("/etc/passwd", hidden), 0);
         assert_int_equal(change_accept(&c, NULL), 0);
-        assert_null(c.files[0].kept_as);
+        assert_true(i == 0
+                ? c.files[0].kept_as == NULL
+                : file_read_at(h.replaced_fd, c.files[0].kept_as, 4096, &kept, NULL) == 0);
+        assert_string_equal(strbuf_cstr(&kept), i == 0 ? "" : "/etc/passwd"); /* the link itself */
         end_change(&c);
         assert_nothing_hidden(&h);
         write_live(&h, "a", "by hand\n");

@@ -5,8 +5,9 @@
 
 TEST(mask, a_mark_covers_each_layer)
 {
-    const char *const keys[][2] = {{"/db/pw", "/db"}, {"/_group/web/db/pw", "/_group/db/pw"},
-        {"/_host/h1/key2", "/_host/h1"}, {"/key", "/_host/"}, {SITE_VERSIONS "1", SECRET_MARKS}};
+    const char *const keys[][2] = {{"/db/pw", "/dbx"}, {"/db", "/d"},
+        {"/_group/web/db/pw", "/_group/db/pw"}, {"/_host/h1/key2", "/_host/h1"},
+        {"/key", "/_host/"}, {SITE_VERSIONS "1", SECRET_MARKS}};
 
     for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
         assert_true(secret_is_hidden(BYTES_LITERAL("/db/\n\n/key"), bytes_str(keys[i][0])));

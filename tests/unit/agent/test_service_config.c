@@ -218,8 +218,8 @@ TEST(service, errors_name_file_line_and_what_is_allowed)
     assert_refused(
         "[service]\ncheck_cmd = x\n", "a.conf:2: unknown name 'check_cmd', did you mean 'check'");
     assert_refused(
-        FILE_A "uid = 1\n", "a.conf:5: unknown name 'uid'; [file NAME] knows src, dest,");
-    assert_refused(FILE_A "reload = x\n", "a.conf:5: 'reload' belongs below [service]");
+        FILE_A "uid = 1\n", "a.conf:5: unknown name 'uid'; [file NAME] knows src, copy,");
+    assert_refused(FILE_A "verify = x\n", "a.conf:5: 'verify' belongs below [service]");
     assert_refused("[service]\ndest = x\n", "a.conf:2: 'dest' belongs below [file NAME]");
     assert_refused(FILE_A "each = x\n", "a.conf:5: 'each' belongs below [files NAME]");
     assert_refused(FILE_A "dest = /b\n", "a.conf:5: 'dest' is given a second time");
@@ -333,14 +333,8 @@ TEST(service, its_text_has_limits)
 
 TEST(service, the_dest_of_a_set_holds_the_name_of_the_key)
 {
-    static const char *const wrong[] = {"/c/x", "/c/{{.name}}/x", "/c/{{.name}}{{.name}}",
-        "/c/{{ .name }}", "/c/{{.value}}", "/{{.name}}/{{.name}}"};
-
-    for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
-        _cleanup_free_ char *text = xasprintf(SET "dest = %s\n", wrong[i]);
-
-        assert_refused(text, "a.conf:4: the dest of a set has {{.name}} once in its file name");
-    }
+    assert_refused(SET "dest = /c/x\n", "a.conf:4: the dest of a set has {{.name}}, as");
+    assert_refused(SET "dest = /c/{{.value}}\n", "a.conf:4: the dest of a set knows only");
     assert_refused(
         "[file a]\ndest = /c/{{.name}}\n", "a.conf:2: a dest with {{...}} stands for many");
 }
@@ -367,13 +361,14 @@ static bool takes(bool in_set, const char *name, const char *value)
     static const char *const needed_by_set[][2] = {
         {"src", "a"}, {"dest", "/a{{.name}}"}, {"each", "/a"}};
     _cleanup_strbuf_ struct strbuf text = {0};
+    const bool is_kind = strstr("copy link absent", name) != NULL;
     struct service *s = NULL;
 
     strbuf_printf(&text, in_set ? "[files s]\n" : "[file f]\n");
     for (size_t i = 0; i < ARRAY_SIZE(needed); i++) {
         const char *const *pair = in_set ? needed_by_set[i] : needed[i];
 
-        if (strcmp(pair[0], name) != 0) {
+        if (strcmp(pair[0], name) != 0 && !(is_kind && i == 0)) {
             strbuf_printf(&text, "%s = %s\n", pair[0], pair[1]);
         }
     }

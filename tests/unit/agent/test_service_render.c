@@ -55,7 +55,7 @@ static int render(struct lab *l)
 {
     rendered_deinit(&l->out);
     err_clear(&l->err);
-    return service_render(&l->s, l->m, NULL, &l->reads, &l->out, &l->err);
+    return service_render(&l->s, (struct render_source){.m = l->m}, &l->reads, &l->out, &l->err);
 }
 
 static void assert_out(struct lab *l, size_t i, const char *dest, const char *text)

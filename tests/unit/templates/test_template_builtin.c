@@ -47,9 +47,7 @@ static const struct template_case builtins_cases[] = {
         "t:1:3: in {{index \"abc\" 3}}: index: there is no element 3; the string has 3, from 0 on"},
     {"index_float", "{{index (seq 1 2) 1.0}}", "",
         "t:1:3: in {{index (seq 1 2) 1.0}}: index: the index of a list is an int, got float64"},
-    {"slice_is_refused", "{{slice `abcdef` 1 3}}", "",
-        "t:1: the function slice is not supported; use printf \"%.5s\" for the first 5 characters, "
-        "or split and index"},
+    {"slice", "{{slice `abcdef` 1 3}} {{slice (seq 1 4) 2}} {{slice `ab`}}", "bc [3 4] ab", ""},
     {"html", "{{html `<a href=\"x\">'&` }} {{getv \"/html\" | html}} {{html 1 2}} {{html .x}}",
         "&lt;a href=&#34;x&#34;&gt;&#39;&amp; &lt;a href=&#39;x&#39;&gt;&#34;&amp;&lt;/a&gt; 1 2 "
         "&lt;no value&gt;",

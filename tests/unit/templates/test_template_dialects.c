@@ -28,7 +28,7 @@ static const char *const own_cases[][2] = {
         "true false 12"},
     {"{{regexReplaceAll \"a*\" \"baac\" \"-\"}} {{regexReplaceAll \"\" \"é\" \"-\"}}", "-b-c- -é-"},
     {"{{regexReplaceAll \"(a)(?P<n>b)(c)?\" \"ab\" \"${1}x $1x $n$3$9 $$ $\"}}", "ax  b $ $"},
-    {"{{regexMatch \"^(a+)+$\" \"aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab\"}}", "!too much work"},
+    {"{{regexMatch \"^(a+)+$\" \"aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab\"}}", "false"},
     {"{{regexMatch \"(\" \"\"}}", "!malformed"},
     {"{{indent 9999999999 \"a\"}}", "!memory"},
     {"{{define \"d\"}}{{include \"d\"}}{{end}}{{include \"d\"}}", "!deep"},

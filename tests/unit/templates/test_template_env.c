@@ -262,7 +262,7 @@ TEST(template_env, lint_warns_of_surprising_results)
     struct template *t;
 
     assert_int_equal(template_parse("f.tmpl", bytes_str(source), &t, NULL), 0);
-    template_lint(t, collect_warning, &all);
+    template_lint(t, true, collect_warning, &all);
     template_free(t);
     assert_string_equal(strbuf_cstr(&all),
         "f.tmpl:5: getvs sorts by value as text, not by key: 10 comes before 9\n"
@@ -270,8 +270,8 @@ TEST(template_env, lint_warns_of_surprising_results)
         "f.tmpl:2: reverse does not change the result of gets\n"
         "f.tmpl:3: no key matches: keys begin with a slash\n"
         "f.tmpl:4: this file defines no template with this name\n"
-        "f.tmpl:4: datetime changes with each render, and the file with it: each start "
-        "of the agent reloads the service\n");
+        "f.tmpl:4: datetime changes with each render, and the file with it: each SIGHUP "
+        "reloads the service\n");
 }
 
 TEST_MAIN(UNIT(template_env, reads_of_missing_keys_are_reported_too),

@@ -7,7 +7,7 @@ const REVERT_KEYS_MAX = 5000; // in a scope: the page reads them twice, with the
 
 const belowScope = scope => below(scope.endsWith("/") ? scope : scope + "/");
 const covers = (scope, key) => key === scope || key.startsWith(belowScope(scope).from);
-const isValue = key => key.startsWith("/") && settingOf(key) !== "/.notice";
+const isValue = key => key.startsWith("/") && !/^\/\.(notice$|site\/)/.test(settingOf(key));
 const readIfAllowed = (key, options) => may("read", only(key)) ? readKey(key, options) : undefined;
 
 // The scopes of the service, also among the values of its groups.

@@ -3,7 +3,7 @@
 const SITE = "_decree/site/", PLAN_SECRETS = "_decree/plan/secret/";
 const OWN_KEYS = "_decree/";
 // Decree's own keys show only to those who ask for them.
-const isHidden = (key, prefix) => key !== prefix && !prefix.startsWith("_") && (key.startsWith(OWN_KEYS) || /^\/_(host|group)\/[^/]+\/\.notice$/.test(key));
+const isHidden = (key, prefix) => key !== prefix && !prefix.startsWith("_") && (key.startsWith(OWN_KEYS) || /^\/_(host|group)\/[^/]+\/\.(notice$|site\/)/.test(key));
 const END = "\u0100"; // sorts behind all bytes
 const only = key => ({from: key, to: key + "\0"});
 const packRange = range => ({key: btoa(range.from), range_end: btoa(range.to === END ? "\0" : range.to)});

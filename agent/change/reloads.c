@@ -1,0 +1,75 @@
+/* A reload that is still owed does not say for which files, so all commands run then. */
+#include "reloads.h"
+
+#include "argv.h"
+
+static void add(struct reloads *r, const struct command *command, bool may_fail)
+{
+    for (size_t i = 0; i < r->n; i++) {
+        if (argv_equal(r->list[i].command->argv, command->argv)) {
+            r->list[i].may_fail = r->list[i].may_fail && may_fail;
+            return;
+        }
+    }
+    if (command->argv != NULL) {
+        LIST_ADD(r->list, r->n) = (struct reload){command, may_fail};
+    }
+}
+
+static bool is_of(const struct change_file *f, const struct service_file *section)
+{
+    const char *set = service_file_set(section);
+
+    return set != NULL ? f->set != NULL && strcmp(set, f->set) == 0
+                       : strcmp(section->dest, f->dest) == 0;
+}
+
+/* Returns the number of changed files with a reload of their own. */
+static size_t add_own(
+    struct reloads *r, const struct change *c, const struct service *s, bool may_fail)
+{
+    const bool needs_all = c->is_owed || c->n_changed == 0;
+    size_t n = 0;
+
+    for (const struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        const size_t n_before = n;
+
+        if (f->reload.argv == NULL ||
+            (f > s->files && f->tree != NULL && f[-1].tree != NULL &&
+                strcmp(f->tree, f[-1].tree) == 0)) {
+            continue;
+        }
+        for (size_t i = 0; i < c->n; i++) {
+            n += c->files[i].kind != CHANGE_NONE && is_of(&c->files[i], f);
+        }
+        if (needs_all || n > n_before) {
+            add(r, &f->reload, may_fail);
+        }
+    }
+    return needs_all ? 0 : n;
+}
+
+void reloads_choose(struct reloads *r, const struct change *c, const struct service *judge)
+{
+    size_t n_own;
+
+    reloads_deinit(r);
+    /* A restart that has brought a unit's new file into effect must also undo it. But it may be
+     * this very command that has failed. */
+    if (judge != c->s) {
+        (void)add_own(r, c, c->s, true);
+    }
+    n_own = add_own(r, c, judge, false);
+    if (n_own == 0 || n_own < c->n_changed) {
+        add(r, &judge->reload, false);
+    }
+    if (r->n == 0) { /* only other files have reloads */
+        add(r, service_first_reload(judge), false);
+    }
+}
+
+void reloads_deinit(struct reloads *r)
+{
+    free(r->list);
+    *r = (struct reloads){0};
+}

@@ -1,0 +1,173 @@
+/* Loads the files that are no templates. A tree becomes a file of the service for each file below
+ * its directory, so the rest of the agent meets only single files. They share the tree's name, as
+ * the members of a set do: the record of the service then tells which files the tree has lost. */
+#include <errno.h>
+#include <fts.h>
+
+#include "argv.h"
+#include "config_loader.h"
+#include "crc32c.h"
+
+/* A change keeps each directory open, and a unit has 1,024 descriptors. */
+enum { DIRECTORIES_MAX = 500 };
+
+struct paths {
+    char **list; /* owned */
+    size_t n;
+};
+
+static void paths_deinit(struct paths *p)
+{
+    texts_free(p->list, p->n);
+}
+
+static int by_name(const FTSENT **a, const FTSENT **b)
+{
+    return strcmp((*a)->fts_name, (*b)->fts_name);
+}
+
+static int list_local(const char *top, struct paths *ret, struct err *reterr)
+{
+    FTS *walk = fts_open(
+        (char *[]){(char *)top, NULL}, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, by_name);
+    int rc = walk != NULL ? 0 : err_because(reterr, -errno, "cannot read %s", top);
+
+    for (FTSENT *e; rc == 0 && ret->n <= SERVICE_FILES_MAX && (e = fts_read(walk)) != NULL;) {
+        if (e->fts_errno != 0) {
+            rc = err_because(reterr, -e->fts_errno, "cannot read %s", e->fts_path);
+        } else if (strcmp(e->fts_name, ".git") == 0 ||
+            e->fts_name[MAX(e->fts_namelen, 1) - 1] == '~') {
+            (void)fts_set(walk, e, FTS_SKIP);
+        } else if (e->fts_level > 0 && e->fts_info != FTS_D && e->fts_info != FTS_DP) {
+            LIST_ADD(ret->list, ret->n) = xstrdup(e->fts_path);
+        }
+    }
+    if (walk != NULL) {
+        (void)fts_close(walk);
+    }
+    return rc;
+}
+
+static void list_bundled(const struct loader *l, const char *top, struct paths *ret)
+{
+    _cleanup_free_ char *prefix = xasprintf("%s/", top + strlen(l->bundle->group) + 1);
+
+    for (size_t i = loader_seek(l, prefix);
+         i < l->bundle->n && strncmp(l->sorted[i]->path, prefix, strlen(prefix)) == 0; i++) {
+        LIST_ADD(ret->list, ret->n) = xasprintf("%s/%s", l->bundle->group, l->sorted[i]->path);
+    }
+}
+
+static int by_text(const void *a, const void *b)
+{
+    return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+static size_t count_directories(const struct service *s)
+{
+    _cleanup_(paths_deinit) struct paths all = {0};
+    size_t n = 0;
+
+    for (const struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        if (f->tree != NULL) {
+            LIST_ADD(all.list, all.n) =
+                xstrndup(f->dest, (size_t)(strrchr(f->dest, '/') - f->dest));
+        }
+    }
+    if (all.n > 0) {
+        qsort(all.list, all.n, sizeof(*all.list), by_text);
+    }
+    for (size_t i = 0; i < all.n; i++) {
+        n += i == 0 || strcmp(all.list[i - 1], all.list[i]) != 0;
+    }
+    return n;
+}
+
+static int add_tree_file(
+    struct service *s, const struct service_file *tree, const char *path, struct err *reterr)
+{
+    const char *rest = path + strlen(tree->src);
+    _cleanup_free_ char *name = xasprintf("%s%s", tree->name, rest),
+                        *dest = xasprintf("%s%s", tree->dest, rest);
+    struct service_file *f = service_add_file(s, name);
+
+    f->kind = FILE_COPY;
+    f->src = xstrdup(path);
+    f->tree = xstrdup(tree->name);
+    f->prefix = xstrdup("");
+    f->attrs = tree->attrs;
+    f->dirs = tree->dirs;
+    f->makes_dir = true;
+    f->line = tree->line;
+    f->reload = (struct command){argv_copy(tree->reload.argv), tree->reload.timeout_ms};
+    s->templates_digest = crc32c(s->templates_digest, rest, strlen(rest) + 1);
+    s->digest += bytes_hash(bytes_str(name));
+    if (s->n_files > SERVICE_FILES_MAX) {
+        return err_set(
+            reterr, -EINVAL, "a service has at most %d files; split the tree", SERVICE_FILES_MAX);
+    }
+    return strpbrk(rest, "\n\r") == NULL && strstr(rest, "{{") == NULL &&
+            service_file_set_dest(f, dest) == 0
+        ? 0
+        : err_set(reterr, -EINVAL,
+              "%s: the name is too long, or has braces or a line break; rename the file", path);
+}
+
+static int add_tree(
+    struct loader *l, struct service *s, const struct service_file *tree, struct err *reterr)
+{
+    _cleanup_(paths_deinit) struct paths paths = {0};
+    int rc = l->bundle == NULL ? list_local(tree->src, &paths, reterr) : 0;
+
+    if (l->bundle != NULL) {
+        list_bundled(l, tree->src, &paths);
+    }
+    if (rc == 0 && paths.n == 0) {
+        return err_set(reterr, -ENOENT,
+            "%s is no directory with files; correct src, or remove the section", tree->src);
+    }
+    for (size_t i = 0; i < paths.n && rc == 0; i++) {
+        rc = add_tree_file(s, tree, paths.list[i], reterr);
+    }
+    return rc;
+}
+
+int loader_expand_trees(struct loader *l, const char *path, struct service *s, struct err *reterr)
+{
+    _cleanup_free_ struct service_file *sections = TAKE_PTR(s->files);
+    const size_t n = s->n_files;
+    int rc = 0;
+
+    s->n_files = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (sections[i].tree == NULL) {
+            LIST_ADD(s->files, s->n_files) = sections[i];
+            continue;
+        }
+        if (rc == 0 && (rc = add_tree(l, s, &sections[i], reterr)) < 0) {
+            err_prefix(reterr, "%s:%d", path, sections[i].line);
+        }
+        service_file_deinit(&sections[i]);
+    }
+    return rc < 0 || count_directories(s) <= DIRECTORIES_MAX
+        ? rc
+        : err_set(reterr, -EINVAL,
+              "%s: the trees of a service have at most %d directories; split the service", path,
+              DIRECTORIES_MAX);
+}
+
+int loader_add_plain(
+    struct loader *l, struct service_file *f, uint32_t *ret_digest, struct err *reterr)
+{
+    struct strbuf bytes = strbuf_begin_buf(0);
+    int rc = f->kind == FILE_COPY ? loader_read(l, f->src, CONFIG_COPY_MAX, &bytes, reterr) : 0;
+
+    f->copy = strbuf_take_buf(&bytes);
+    *ret_digest = crc32c(0, f->copy->data, f->copy->len);
+    if (l->blank == NULL) {
+        (void)template_parse("", BYTES_LITERAL(""), &l->blank, NULL);
+    }
+    f->template = template_ref(l->blank);
+    f->reads_shapes = f->each != NULL;
+    return rc;
+}

@@ -1,0 +1,28 @@
+/* The members of a set of files: their names, and what a name makes of the set's patterns. */
+#ifndef DECREE_AGENT_MEMBERS_H
+#define DECREE_AGENT_MEMBERS_H
+
+#include "service_render.h"
+
+struct member {
+    char *name;
+    char *key; /* as the template sees it */
+};
+
+/* All owned. Sorted by name. */
+struct members {
+    struct member *list;
+    size_t n;
+};
+
+/* Returns 0, or -EINVAL with a text. */
+int members_list(const struct service_file *f, const struct template_env *env, struct members *ret,
+    struct err *reterr);
+void members_deinit(struct members *m);
+
+/* Sets ret->error and returns -errno if the name cannot be part of the file's path. */
+int member_check(const struct member *m, struct rendered_file *ret);
+/* The same if the host lacks the member's user or group. Else sets them in ret. */
+int member_find_owners(const struct member *m, struct rendered_file *ret);
+
+#endif

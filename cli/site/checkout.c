@@ -1,0 +1,76 @@
+/* A stale checkout has usually not fetched the applied commit, so git cannot compare the two. The
+ * record of a version therefore lists the ancestors of its commit. A checkout with commits of its
+ * own proves nothing: a merge may have squashed or rebased the applied commit. */
+#include "checkout.h"
+
+#include <fcntl.h>
+#include <spawn.h>
+#include <sys/wait.h>
+
+#include "file.h"
+#include "v3.h"
+
+#define ANCESTORS_MAX "100"
+enum { SHORT_DIGITS = 12, OUTPUT_BYTES_MAX = 64 * 1024 };
+
+/* Returns whether git has succeeded. */
+static bool run_git(const char *directory, const char *const words[4], struct strbuf *ret_output)
+{
+    const char *const argv[] = {
+        "git", "-C", directory, words[0], words[1], words[2], words[3], NULL};
+    posix_spawn_file_actions_t files;
+    int ends[2], status = 0, rc;
+    pid_t pid;
+
+    if (pipe2(ends, O_CLOEXEC) < 0) {
+        return false;
+    }
+    (void)posix_spawn_file_actions_init(&files);
+    (void)posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    (void)posix_spawn_file_actions_adddup2(&files, ends[1], STDOUT_FILENO);
+    (void)posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
+    rc = posix_spawnp(&pid, "git", &files, NULL, (char *const *)argv, environ);
+    (void)posix_spawn_file_actions_destroy(&files);
+    (void)close(ends[1]);
+    (void)file_read_fd(ends[0], OUTPUT_BYTES_MAX, ret_output);
+    (void)close(ends[0]);
+    return rc == 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status) &&
+        WEXITSTATUS(status) == 0;
+}
+
+static bool is_commit(const char *text)
+{
+    return strlen(text) >= SHORT_DIGITS && text[strspn(text, "0123456789abcdef")] == '\0';
+}
+
+json_t *checkout_read(const char *directory)
+{
+    _cleanup_strbuf_ struct strbuf output = {0}, ancestors = {0};
+    _cleanup_free_ char *head = NULL;
+    struct bytes rest;
+
+    if (!run_git(directory,
+            (const char *[]){"rev-list", "--max-count=" ANCESTORS_MAX, "HEAD", "--"}, &output)) {
+        return json_object();
+    }
+    head = xstrndup(strbuf_cstr(&output), strcspn(strbuf_cstr(&output), "\n"));
+    rest = strbuf_bytes(&output);
+    for ((void)bytes_cut(&rest, '\n'); rest.len > 0;) {
+        strbuf_printf(&ancestors, " %.*s", SHORT_DIGITS, (const char *)bytes_cut(&rest, '\n').data);
+    }
+    return is_commit(head)
+        ? json_pack("{s:s, s:s}", "commit", head, "ancestors", strbuf_cstr(&ancestors))
+        : json_object();
+}
+
+bool checkout_is_older(const char *directory, const json_t *checkout, const json_t *record)
+{
+    const char *own = v3_text(checkout, "commit"), *applied = v3_text(record, "commit");
+    _cleanup_free_ char *word = xasprintf(" %.*s", SHORT_DIGITS, own);
+    _cleanup_strbuf_ struct strbuf output = {0};
+
+    return is_commit(own) && is_commit(applied) && strcmp(own, applied) != 0 &&
+        (strstr(v3_text(record, "ancestors"), word) != NULL ||
+            run_git(
+                directory, (const char *[]){"merge-base", "--is-ancestor", own, applied}, &output));
+}

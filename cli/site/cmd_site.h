@@ -1,0 +1,9 @@
+/* The commands of a site that need no cluster. */
+#ifndef DECREE_CLI_CMD_SITE_H
+#define DECREE_CLI_CMD_SITE_H
+
+#include "command_line.h"
+
+extern const struct command cmd_site_init, cmd_site_check, cmd_site_render;
+
+#endif

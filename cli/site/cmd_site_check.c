@@ -1,0 +1,170 @@
+/* site check and site render. Neither asks a store or runs a command of a service. */
+#include <errno.h>
+
+#include "arena.h"
+#include "cmd_site.h"
+#include "commands.h"
+#include "escape.h"
+#include "groups.h"
+#include "joining.h"
+#include "progress.h"
+#include "saved_text.h"
+#include "site_check.h"
+#include "site_keys.h"
+
+/* ---- the result ---- */
+
+static json_t *names_of(json_t *object)
+{
+    json_t *ret = json_array(), *unused;
+    const char *name;
+
+    json_object_foreach(object, name, unused)
+    {
+        json_array_append_new(ret, json_string(name));
+    }
+    return ret;
+}
+
+static void print_findings(const struct findings *f)
+{
+    const json_t *value;
+    const char *line;
+
+    json_object_foreach(f->mistakes, line, value)
+    {
+        text_printf(stderr, "mistake: %s\n", line);
+    }
+    json_object_foreach(f->warnings, line, value)
+    {
+        text_printf(stderr, "warning: %s\n", line);
+    }
+    json_object_foreach(f->unknown, line, value)
+    {
+        _cleanup_free_ char *services = names_brief(value);
+
+        text_printf(stdout, "Only a cluster knows %s (%s)\n", line, services);
+    }
+}
+
+static int finish(struct cli *cli, const struct findings *f, bool is_strict, const char *done)
+{
+    const size_t n_mistakes = json_object_size(f->mistakes),
+                 n_warnings = json_object_size(f->warnings);
+
+    if (cli->format != OUTPUT_JSON) {
+        print_findings(f);
+    }
+    (void)cmd_say(cli,
+        json_pack("{s:o, s:o, s:O, s:I}", "mistakes", names_of(f->mistakes), "warnings",
+            names_of(f->warnings), "unknown", f->unknown, "files", (json_int_t)f->n_files),
+        "%zu file%s %s, with %zu mistake%s and %zu warning%s.\n", f->n_files,
+        f->n_files == 1 ? "" : "s", done, n_mistakes, n_mistakes == 1 ? "" : "s", n_warnings,
+        n_warnings == 1 ? "" : "s");
+    return n_mistakes > 0 ? EXIT_USAGE : is_strict && n_warnings > 0 ? EXIT_SAID_NO : EXIT_DONE;
+}
+
+/* ---- the commands ---- */
+
+static int read_hosts(const struct args *args, json_t **ret, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf text = {0}, decoded = {0};
+    const char *path = args->values[FLAG_HOSTS_FROM];
+
+    if (path == NULL) {
+        return 0;
+    }
+    if (cmd_read_input(path, &text, reterr) < 0 ||
+        saved_text_decode(strbuf_bytes(&text), path, &decoded, reterr) < 0) {
+        return -EINVAL;
+    }
+    *ret = json_loads(strbuf_cstr(&decoded), 0, NULL);
+    return json_is_array(json_object_get(*ret, "hosts"))
+        ? 0
+        : err_set(reterr, -EINVAL, "--hosts: %s is not the output of decree hosts -o json", path);
+}
+
+static int run_check(struct cli *cli, const struct args *args)
+{
+    _cleanup_(findings_deinit) struct findings f = {0};
+    _cleanup_err_ struct err e = {0};
+    json_auto_t *hosts = NULL;
+
+    if (read_hosts(args, &hosts, &e) < 0) {
+        return cmd_fail(-EINVAL, &e);
+    }
+    f = site_check(&(struct site_input){args->words[0], args->values[FLAG_SECRETS_FROM], hosts});
+    return finish(cli, &f, args_has(args, FLAG_NO_WARNINGS), "checked");
+}
+
+static int read_groups(
+    const struct args *args, struct arena *memory, struct host_facts *ret, struct err *reterr)
+{
+    const char **groups = arena_calloc(memory, SITE_HOST_GROUPS_MAX, sizeof(*groups));
+
+    ret->groups = groups;
+    if (!args_has(args, FLAG_HOST_NAME) || !args_has(args, FLAG_ITS_GROUPS) ||
+        !args_has(args, FLAG_OUT)) {
+        return err_set(
+            reterr, -EINVAL, "site render needs --host NAME, --group GROUPS and --out DIR");
+    }
+    if (!join_name_is_valid(ret->name)) {
+        return err_set(reterr, -EINVAL, "--host: the name of a host has " JOIN_NAME_RULE);
+    }
+    for (struct bytes rest = bytes_str(args->values[FLAG_ITS_GROUPS]); rest.len > 0;) {
+        const char *group = (const char *)arena_copy(memory, bytes_cut(&rest, ',')).data;
+
+        if (ret->n_groups == SITE_HOST_GROUPS_MAX ||
+            names_find(groups, ret->n_groups, group) >= 0) {
+            return err_set(reterr, -EINVAL, "--group: a host has up to %d different groups",
+                SITE_HOST_GROUPS_MAX);
+        }
+        if (groups_check_name(group, reterr) < 0) {
+            return -EINVAL;
+        }
+        groups[ret->n_groups++] = group;
+    }
+    return 0;
+}
+
+static int run_render(struct cli *cli, const struct args *args)
+{
+    _cleanup_(findings_deinit) struct findings f = {0};
+    _cleanup_arena_ struct arena memory = {0};
+    _cleanup_err_ struct err e = {0};
+    json_auto_t *hosts = NULL;
+    struct host_facts host = {.name = args->values[FLAG_HOST_NAME],
+        .address = args->values[FLAG_ITS_ADDRESS],
+        .labels = args->values[FLAG_ITS_LABELS]};
+
+    if (read_groups(args, &memory, &host, &e) < 0 || read_hosts(args, &hosts, &e) < 0) {
+        return cmd_fail(-EINVAL, &e);
+    }
+    f = site_render(&(struct site_input){args->words[0], args->values[FLAG_SECRETS_FROM], hosts},
+        &host, args->values[FLAG_OUT]);
+    return finish(cli, &f, false, "written");
+}
+
+const struct command cmd_site_check = {
+    .name = "site check",
+    .usage = "DIRECTORY",
+    .summary = "find the mistakes in a site, without a cluster",
+    .details =
+        "Reads the site as decree apply does, and renders each service. Runs no command of a\n"
+        "service, and needs no login. Exits with 2 for a mistake; with --strict, with 1 for a\n"
+        "warning. Example: decree site check site/ --strict\n",
+    .flags = {FLAG(NO_WARNINGS), FLAG(SECRETS_FROM), FLAG(HOSTS_FROM)},
+    .run = run_check,
+};
+
+const struct command cmd_site_render = {
+    .name = "site render",
+    .usage = "DIRECTORY",
+    .summary = "write the files of a host below a directory, without a cluster",
+    .details = "Each file lies below --out, at its dest, and has its mode. Runs no command of a\n"
+               "service, and needs no login. Example:\n"
+               "  decree site render site/ --host web1 --group web,common --out /tmp/web1\n",
+    .flags = {FLAG(HOST_NAME), FLAG(ITS_GROUPS), FLAG(OUT), FLAG(ITS_ADDRESS), FLAG(ITS_LABELS),
+        FLAG(SECRETS_FROM), FLAG(HOSTS_FROM)},
+    .run = run_render,
+};

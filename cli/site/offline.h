@@ -1,0 +1,35 @@
+/* Renders the services of a site without a cluster, with the agent's loader and renderer. */
+#ifndef DECREE_CLI_OFFLINE_H
+#define DECREE_CLI_OFFLINE_H
+
+#include "service_render.h"
+#include "services_config.h"
+#include "site.h"
+#include "site_check.h"
+
+/* Begin with {0}. All owned. */
+struct offline {
+    struct site site;
+    struct tree keys; /* what the store would have */
+    bool has_secrets, has_roster, is_read;
+    json_t *unknown; /* as in struct findings */
+};
+
+/* Reads the site. Returns 0, or -EINVAL. Faults of
+ * services are in site.faults. has_any_host: without --hosts, each group has a made-up host. */
+int offline_read(
+    struct offline *o, const struct site_input *input, bool has_any_host, struct err *reterr);
+void offline_deinit(struct offline *o);
+
+/* The services of this host. only: of a single service; or NULL. */
+void offline_load(const struct offline *o, const struct host_facts *host, const char *only,
+    struct services_config *ret);
+/* As service_render. Adds to o->unknown. *ret_is_guess: the result may rest on something unknown.
+ */
+int offline_render(struct offline *o, struct service *s, struct rendered *ret, bool *ret_is_guess,
+    struct err *reterr);
+
+/* Adds to o->unknown. */
+void offline_note(struct offline *o, const struct service *s, const char *text);
+
+#endif

@@ -1,0 +1,283 @@
+/* A directory does not say which hosts are in which groups. So the check renders each service for a
+ * host that is only in the service's group, and for each host whose file has values for it. */
+#include "site_check.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+
+#include "escape.h"
+#include "offline.h"
+#include "scope.h"
+
+void findings_deinit(struct findings *f)
+{
+    json_decref(f->mistakes);
+    json_decref(f->warnings);
+    json_decref(f->unknown);
+}
+
+static void add_lines(json_t *to, struct bytes text)
+{
+    while (text.len > 0) {
+        _cleanup_free_ char *line = text_escaped(bytes_cut(&text, '\n'));
+
+        (void)json_object_set_new(to, line, json_true());
+    }
+}
+
+static void add_render_warnings(
+    const struct offline *o, const struct rendered *r, struct findings *f)
+{
+    _cleanup_free_ char *left_out = rendered_describe_left_out(r);
+
+    for (size_t i = 0; i < r->n_warnings; i++) {
+        if (!site_has_warning_at(&o->site, r->warnings[i])) {
+            add_lines(f->warnings, bytes_str(r->warnings[i]));
+        }
+    }
+    if (left_out != NULL) {
+        add_lines(f->mistakes, bytes_str(left_out));
+    }
+}
+
+static struct findings read_site(
+    struct offline *o, const struct site_input *input, bool has_any_host)
+{
+    _cleanup_err_ struct err e = {0};
+    struct findings f = {.mistakes = json_object(), .warnings = json_object()};
+
+    if (offline_read(o, input, has_any_host, &e) < 0) {
+        add_lines(f.mistakes, bytes_str(e.text));
+    }
+    f.unknown = json_incref(o->unknown);
+    add_lines(f.mistakes, strbuf_bytes(&o->site.faults));
+    add_lines(f.warnings, strbuf_bytes(&o->site.warnings));
+    return f;
+}
+
+/* ---- check ---- */
+
+/* Returns whether the service renders. A failure without a proof is no mistake. */
+static bool try_service(
+    struct offline *o, struct service *s, struct findings *f, struct err *reterr)
+{
+    _cleanup_(rendered_deinit) struct rendered r = {0};
+    _cleanup_err_ struct err e = {0};
+    bool is_guess;
+    int rc = offline_render(o, s, &r, &is_guess, &e);
+
+    if (rc == 0 && !is_guess) {
+        add_render_warnings(o, &r, f);
+    }
+    if (rc < 0 && is_guess) {
+        _cleanup_free_ char *line = xasprintf("whether this fails there too: %s", e.text);
+        _cleanup_free_ char *text = text_escaped(bytes_str(line));
+
+        offline_note(o, s, text);
+    } else if (rc < 0) {
+        (void)err_set(reterr, rc, "%s", e.text);
+    }
+    f->n_files += strcmp(s->host->name, SITE_ANY_HOST) == 0 && s->host->n_groups == 0 ? r.n : 0;
+    return rc == 0 || is_guess;
+}
+
+static bool try_host(struct offline *o, const struct service *s, const struct host_facts *host,
+    struct findings *f, struct err *reterr)
+{
+    _cleanup_(services_config_deinit) struct services_config c = {0};
+
+    offline_load(o, host, s->name, &c);
+    for (size_t i = 0; i < c.n; i++) {
+        if (strcmp(c.services[i]->group, s->group) == 0) {
+            return try_service(o, c.services[i], f, reterr);
+        }
+    }
+    return true;
+}
+
+/* Whether the layer has a value, or a shape, that the service may read. */
+static bool has_values_for(
+    const struct site *site, const char *top, const char *name, const struct service *s)
+{
+    const struct tree *const trees[] = {&site->values, &site->shapes};
+
+    for (size_t k = 0; k < ARRAY_SIZE(trees) * s->named.n; k++) {
+        const struct tree *t = trees[k % ARRAY_SIZE(trees)];
+        _cleanup_free_ char *scope =
+            xasprintf("%s%s%s", top, name, s->named.scopes[k / ARRAY_SIZE(trees)]);
+        _cleanup_free_ char *below = scope_below(scope);
+        const size_t i = tree_seek(t, bytes_str(below));
+
+        if (tree_find(t, bytes_str(scope)) != NULL ||
+            (i < t->n && bytes_starts_with(t->entries[i].key, bytes_str(below)))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether the service renders for some host or with some further group. */
+static bool try_layers(
+    struct offline *o, const struct service *s, bool has_passed, struct findings *f)
+{
+    const struct site *site = &o->site;
+    const char *groups[] = {s->group, NULL};
+    bool ret = false;
+
+    for (size_t i = tree_seek(&site->files, BYTES_LITERAL(SITE_HOSTS_DIRECTORY "/"));
+         i < site->files.n &&
+         bytes_starts_with(site->files.entries[i].key, BYTES_LITERAL(SITE_HOSTS_DIRECTORY "/"));
+         i++) {
+        const char *path = (const char *)site->files.entries[i].key.data,
+                   *file = strchr(path, '/') + 1;
+        _cleanup_free_ char *name = xstrndup(file, strlen(file) - strlen(".yaml"));
+        _cleanup_err_ struct err e = {0};
+
+        if (!has_values_for(site, SITE_HOST_VALUES, name, s)) {
+            continue;
+        }
+        if (try_host(
+                o, s, &(struct host_facts){.name = name, .groups = groups, .n_groups = 1}, f, &e)) {
+            ret = true;
+        } else if (has_passed) {
+            err_prefix(&e, "with %s", path);
+            add_lines(f->mistakes, bytes_str(e.text));
+        }
+    }
+    for (size_t i = 0; i < site->n_groups && !has_passed && !ret; i++) {
+        groups[1] = site->groups[i].name;
+        ret = strcmp(groups[1], s->group) != 0 &&
+            has_values_for(site, SITE_GROUP_VALUES, groups[1], s) &&
+            try_host(o, s,
+                &(struct host_facts){.name = SITE_ANY_HOST, .groups = groups, .n_groups = 2}, f,
+                NULL);
+    }
+    return ret;
+}
+
+static void check_service(struct offline *o, struct service *s, struct findings *f)
+{
+    _cleanup_err_ struct err e = {0};
+    const bool has_passed = try_service(o, s, f, &e),
+               passes_elsewhere = try_layers(o, s, has_passed, f);
+
+    if (!has_passed && (passes_elsewhere || strstr(e.text, SITE_ANY_HOST) != NULL)) {
+        offline_note(o, s, "whether each host has the values of its own that the service needs");
+    } else if (!has_passed) {
+        add_lines(f->mistakes, bytes_str(e.text));
+    }
+}
+
+struct findings site_check(const struct site_input *input)
+{
+    _cleanup_(offline_deinit) struct offline o = {0};
+    struct findings f = read_site(&o, input, true);
+
+    for (size_t g = 0; g < o.site.n_groups && o.is_read; g++) {
+        for (size_t i = 0; i < o.site.groups[g].config->n; i++) {
+            check_service(&o, o.site.groups[g].config->services[i], &f);
+        }
+    }
+    return f;
+}
+
+/* ---- render ---- */
+
+static int open_out(const char *path, struct err *reterr)
+{
+    _cleanup_free_ struct dirent **entries = NULL;
+    int n = dir_make(path, reterr) == 0 ? scandir(path, &entries, NULL, NULL) : -1;
+    int fd = n >= 0 ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+
+    for (int i = 0; i < n; i++) {
+        free(entries[i]);
+    }
+    if (fd >= 0 && n <= 2) {
+        return fd;
+    }
+    cleanup_close_(&fd);
+    return err_set(reterr, -EINVAL,
+        "--out: %s is no new or empty directory; remove it, or name another", path);
+}
+
+int site_write_file(int directory, const char *path, struct bytes contents, mode_t mode)
+{
+    const char *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
+    _cleanup_close_ int parent = place_make_parents(directory, path), fd = -1;
+
+    if (parent < 0) {
+        return parent;
+    }
+    if (S_ISLNK(mode)) {
+        _cleanup_free_ char *target = xstrndup((const char *)contents.data, contents.len);
+
+        return symlinkat(target, parent, name) == 0 ? 0 : -errno;
+    }
+    fd = openat(parent, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+    return fd >= 0 && fchmod(fd, mode) == 0 ? file_write_all(fd, contents) : -errno;
+}
+
+static void write_files(const struct rendered *r, int out, struct findings *f)
+{
+    enum { MODE_USUAL = 0644 };
+
+    for (const struct rendered_file *x = r->files; x < r->files + r->n; x++) {
+        const mode_t mode = x->attrs.mode != (mode_t)-1 ? x->attrs.mode
+            : x->is_secret                              ? file_attrs_private.mode
+                                                        : MODE_USUAL;
+        const bool is_there = !x->is_left_out && x->file->kind != FILE_ABSENT;
+        const int rc =
+            is_there ? site_write_file(out, x->dest + 1, strbuf_bytes(&x->contents), mode) : 0;
+        _cleanup_free_ char *line =
+            rc < 0 ? xasprintf("cannot write %s below --out: %s", x->dest, strerror(-rc)) : NULL;
+
+        add_lines(f->mistakes, bytes_str(line != NULL ? line : ""));
+        f->n_files += is_there && rc == 0;
+    }
+}
+
+static void render_host(
+    struct offline *o, const struct host_facts *host, int out, struct findings *f)
+{
+    _cleanup_(services_config_deinit) struct services_config c = {0};
+
+    offline_load(o, host, NULL, &c);
+    for (size_t i = 0; i < c.n_faults; i++) {
+        add_lines(f->mistakes, bytes_str(c.faults[i].text));
+    }
+    for (size_t i = 0; i < c.n; i++) {
+        _cleanup_(rendered_deinit) struct rendered r = {0};
+        _cleanup_err_ struct err e = {0};
+        bool is_guess;
+
+        if (offline_render(o, c.services[i], &r, &is_guess, &e) < 0) {
+            add_lines(f->mistakes, bytes_str(e.text));
+        } else if (!is_guess) {
+            add_render_warnings(o, &r, f);
+        }
+        write_files(&r, out, f);
+    }
+}
+
+struct findings site_render(
+    const struct site_input *input, const struct host_facts *host, const char *out)
+{
+    _cleanup_(offline_deinit) struct offline o = {0};
+    struct findings f = read_site(&o, input, false);
+    _cleanup_err_ struct err e = {0};
+    _cleanup_close_ int fd = json_object_size(f.mistakes) == 0 ? open_out(out, &e) : -1;
+
+    add_lines(f.mistakes, bytes_str(e.text != NULL ? e.text : ""));
+    for (size_t i = 0; i < host->n_groups && o.is_read; i++) {
+        _cleanup_free_ char *line = xasprintf(
+            "--group: the site has no directory %s; is its name misspelt?", host->groups[i]);
+
+        add_lines(
+            f.warnings, bytes_str(site_find_group(&o.site, host->groups[i]) == NULL ? line : ""));
+    }
+    if (fd >= 0) {
+        render_host(&o, host, fd, &f);
+    }
+    return f;
+}

@@ -1,0 +1,33 @@
+/* Checks and renders a site without a cluster. This header keeps the agent's types away from the
+ * commands, since both have a struct command. */
+#ifndef DECREE_CLI_SITE_CHECK_H
+#define DECREE_CLI_SITE_CHECK_H
+
+#include <jansson.h>
+
+#include "host_facts.h"
+
+struct site_input {
+    const char *directory;
+    const char *secrets; /* the path of --secrets, or NULL */
+    const json_t *hosts; /* the output of `decree hosts -o json`, or NULL */
+};
+
+/* All owned. Objects, for the order of their lines without repetitions. */
+struct findings {
+    json_t *mistakes, *warnings;
+    json_t *unknown; /* {what only a cluster knows: [SERVICE, …]} */
+    size_t n_files;
+};
+
+void findings_deinit(struct findings *f);
+
+struct findings site_check(const struct site_input *input);
+/* out: a new or empty directory. */
+struct findings site_render(
+    const struct site_input *input, const struct host_facts *host, const char *out);
+
+/* Writes a new file or link below an open directory, and follows no link. Returns 0 or -errno. */
+int site_write_file(int directory, const char *path, struct bytes contents, mode_t mode);
+
+#endif

@@ -1,0 +1,82 @@
+/* site.conf has the settings of the whole site: marks of secrets, the first group, and what happens
+ * to an old checkout. */
+#include <errno.h>
+
+#include "groups.h"
+#include "ini_file.h"
+#include "secret_marks.h"
+#include "site.h"
+
+static int add_mark(struct site *s, struct ini_value v, int line, struct err *reterr)
+{
+    if (!v.is_quoted && strpbrk(v.text, ", \t#;") != NULL) {
+        return err_set(
+            reterr, -EINVAL, "write a line for each prefix, or quotes around this prefix");
+    }
+    if (secret_marks_check(v.text, reterr) < 0) {
+        return -EINVAL;
+    }
+    /* Each key of a site begins with a slash, as `keys = db` means /db. */
+    strbuf_printf(&s->marks, "%s%s\n", v.text[0] == '/' ? "" : "/", v.text);
+    LIST_ADD(s->mark_lines, s->n_marks) = line;
+    return s->marks.len <= SECRET_MARKS_BYTES_MAX
+        ? 0
+        : err_set(reterr, -EINVAL, "the marks have more than %d KiB; mark a common prefix instead",
+              SECRET_MARKS_BYTES_MAX >> 10);
+}
+
+static int set_first(struct site *s, struct ini_value v, int line _unused_, struct err *reterr)
+{
+    if (s->first != NULL) {
+        return err_set(reterr, -EINVAL,
+            "only one group can be first; order the others with 'order' in their services");
+    }
+    s->first = xstrdup(v.text);
+    return groups_check_name(s->first, reterr) < 0 ? -EINVAL : 0;
+}
+
+static int set_stale(struct site *s, struct ini_value v, int line _unused_, struct err *reterr)
+{
+    s->refuses_stale = strcasecmp(v.text, "error") == 0;
+    return s->refuses_stale || strcasecmp(v.text, "warning") == 0
+        ? 0
+        : err_set(reterr, -EINVAL, "stale_checkout is warning or error");
+}
+
+static int take_pair(struct site *s, struct ini *ini, bool is_pair, struct err *reterr)
+{
+    static const struct {
+        const char *name;
+        int (*set)(struct site *s, struct ini_value v, int line, struct err *reterr);
+    } rows[] = {{"secret", add_mark}, {"first", set_first}, {"stale_checkout", set_stale}};
+    struct ini_value v;
+    size_t i = 0;
+    int rc;
+
+    while (i < ARRAY_SIZE(rows) && !(is_pair && ini_name_is(ini, rows[i].name))) {
+        i++;
+    }
+    if (i < ARRAY_SIZE(rows) && ini_value(ini, &v, reterr) < 0) {
+        return -EINVAL;
+    }
+    rc = i < ARRAY_SIZE(rows)
+        ? rows[i].set(s, v, ini->line, reterr)
+        : err_set(reterr, -EINVAL,
+              "this file has only lines such as: secret = /lb/certs/, first = "
+              "staging, or stale_checkout = error");
+    if (rc < 0) {
+        err_prefix(reterr, SITE_CONF_FILE ":%d", ini->line);
+    }
+    return rc;
+}
+
+int site_conf_parse(struct site *s, struct bytes text, struct err *reterr)
+{
+    _cleanup_ini_ struct ini ini = {0};
+    int rc = ini_init(&ini, SITE_CONF_FILE, text, reterr);
+
+    while (rc == 0 && (rc = ini_next(&ini, reterr)) > INI_END) {
+        rc = take_pair(s, &ini, rc == INI_PAIR, reterr);
+    }
+    return rc;
+}

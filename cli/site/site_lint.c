@@ -1,0 +1,354 @@
+/* Warnings about a site that renders, but probably not as its author thinks.
+ *
+ * The functions of confd see only keys. So the values are searched first for the shapes that these
+ * functions get wrong: the traps. Each read in a template is then compared with the traps. */
+#include <ctype.h>
+#include <fnmatch.h>
+
+#include "replace.h"
+#include "scope.h"
+#include "services_config.h"
+#include "shape.h"
+#include "site.h"
+#include "survey.h"
+
+enum { ORDERED_ITEMS_MAX = 10, VALUE_WARNINGS_MAX = 20 };
+
+enum trap { TRAP_LONG_LIST, TRAP_MIXED_LIST, TRAP_SLASH, TRAP_EMPTY_MAP, TRAP_FALSE };
+
+static const char *const trap_texts[] = {
+    [TRAP_LONG_LIST] = "gives the items of the list %s in the order 0, 1, 10, 2",
+    [TRAP_MIXED_LIST] = "mixes the list %s with the items and fields of the list that it replaces",
+    [TRAP_SLASH] = "cuts a name in %s at its slash",
+    [TRAP_EMPTY_MAP] = "misses an empty entry of %s",
+    [TRAP_FALSE] = "gives %s as a text, so its false counts as true",
+};
+
+struct lint {
+    const struct site *site;
+    struct tree traps; /* by setting, NUL and enum trap; with the place of the value */
+    json_t *lines;     /* an object, for their order without repetitions */
+    const struct service *s;
+    const struct service_file *f;
+    const char *conf; /* the path of the service's file */
+};
+
+_printf_(3, 4) static void warn(struct lint *l, struct template_place at, const char *format, ...)
+{
+    _cleanup_strbuf_ struct strbuf line = {0};
+    va_list ap;
+
+    strbuf_printf(&line, "%s%s%.0u: ", at.file, at.line != 0 ? ":" : "", at.line);
+    va_start(ap, format);
+    strbuf_vprintf(&line, format, ap);
+    va_end(ap);
+    (void)json_object_set_new_nocheck(l->lines, strbuf_cstr(&line), json_true());
+}
+
+/* ---- traps ---- */
+
+static void add_trap(
+    struct lint *l, struct bytes setting, enum trap trap, const struct tree_entry *e)
+{
+    _cleanup_strbuf_ struct strbuf key = {0};
+
+    strbuf_append_bytes(&key, setting);
+    strbuf_append(&key, (const uint8_t[]){0, (uint8_t)trap}, 2);
+    tree_add(&l->traps,
+        (struct tree_entry){.key = strbuf_bytes(&key), .source = e->source, .line = e->line});
+}
+
+static bool has_key_below(const struct tree *values, struct bytes key, const char *rest)
+{
+    _cleanup_free_ char *whole = xasprintf("%s%s", (const char *)key.data, rest),
+                        *below = scope_below(whole);
+    size_t i = tree_seek(values, bytes_str(below));
+
+    return tree_find(values, bytes_str(whole)) != NULL ||
+        (i < values->n && bytes_starts_with(values->entries[i].key, bytes_str(below)));
+}
+
+/* Whether a key of the lower layer shows through the list. */
+static bool shows_through(const struct tree *values, struct bytes list, const char *layer)
+{
+    _cleanup_free_ char *lower =
+        xasprintf("%s%s/", layer, (const char *)layered_key_parse(list).setting.data);
+
+    for (size_t i = tree_seek(values, bytes_str(lower));
+         i < values->n && bytes_starts_with(values->entries[i].key, bytes_str(lower)); i++) {
+        if (!has_key_below(
+                values, list, (const char *)values->entries[i].key.data + strlen(lower) - 1)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_mixed(const struct site *s, struct bytes list)
+{
+    const struct layered_key k = layered_key_parse(list);
+    bool ret = k.setting.len < list.len && shows_through(&s->values, list, "");
+
+    for (size_t i = 0; i < s->n_groups && k.host.len > 0 && !ret; i++) {
+        _cleanup_free_ char *layer = xasprintf(SITE_GROUP_VALUES "%s", s->groups[i].name);
+
+        ret = shows_through(&s->values, list, layer);
+    }
+    return ret;
+}
+
+static struct bytes parent_of(struct bytes key, struct shape shape)
+{
+    for (size_t n = shape.n_slashes + 1; n > 0 && key.len > 0;) {
+        n -= key.data[--key.len] == '/';
+    }
+    return key;
+}
+
+static void find_traps(struct lint *l)
+{
+    _Static_assert(ORDERED_ITEMS_MAX == 10, "the position below");
+    const struct site *s = l->site;
+
+    for (const struct tree_entry *e = s->shapes.entries; e < s->shapes.entries + s->shapes.n; e++) {
+        const struct bytes setting = layered_key_parse(e->key).setting;
+        const struct tree_entry *value = tree_find(&s->values, e->key);
+        const struct shape shape = shape_of(e);
+
+        if (shape_is_list(shape) && has_key_below(&s->values, e->key, "/10")) {
+            add_trap(l, setting, TRAP_LONG_LIST, e);
+        }
+        if (shape_is_list(shape) && is_mixed(s, e->key)) {
+            add_trap(l, setting, TRAP_MIXED_LIST, e);
+        }
+        if (shape.n_slashes > 0 || shape.kind == SHAPE_BARE_MAP) {
+            add_trap(
+                l, parent_of(setting, shape), shape.n_slashes > 0 ? TRAP_SLASH : TRAP_EMPTY_MAP, e);
+        }
+        if (shape.kind == SHAPE_BOOL && value != NULL && !shape_is_true(value->value)) {
+            add_trap(l, setting, TRAP_FALSE, e);
+        }
+    }
+    (void)tree_sort(&l->traps);
+}
+
+/* ---- reads ---- */
+
+/* Returns the rest of the pattern after the parts that match the setting; or NULL. */
+static const char *after_match(const char *pattern, const char *setting)
+{
+    _cleanup_free_ char *start = NULL;
+    size_t len = 0;
+
+    for (const char *slash = setting; (slash = strchr(slash, '/')) != NULL && pattern[len] != '\0';
+         slash++) {
+        len += 1 + strcspn(pattern + len + 1, "/");
+    }
+    start = xstrndup(pattern, len);
+    return fnmatch(start, setting, FNM_PATHNAME) == 0 ? pattern + len : NULL;
+}
+
+static bool falls_into(const struct template_read *read, const char *rest, enum trap trap)
+{
+    const bool is_at = rest[strspn(rest, "/")] == '\0';
+    const bool lists = strncmp(read->function, "ls", 2) == 0 || strcmp(read->function, "each") == 0;
+    const bool globs =
+        (strcmp(read->function, "gets") == 0 || strcmp(read->function, "getvs") == 0) &&
+        strncmp(rest, "/*", 2) == 0;
+
+    switch (trap) {
+    case TRAP_LONG_LIST:
+        return (lists && is_at) || globs;
+    case TRAP_SLASH:
+        return (lists && is_at) || (globs && strcmp(rest, "/*") == 0);
+    case TRAP_MIXED_LIST:
+        return lists || !is_at;
+    case TRAP_EMPTY_MAP:
+        return lists && is_at;
+    case TRAP_FALSE:
+        break;
+    }
+    return read->is_condition && is_at &&
+        (strcmp(read->function, "getv") == 0 || strcmp(read->function, "setting") == 0);
+}
+
+static void try_traps(
+    struct lint *l, const struct template_read *read, const char *pattern, struct bytes start)
+{
+    for (size_t i = tree_seek(&l->traps, start);
+         i < l->traps.n && bytes_starts_with(l->traps.entries[i].key, start); i++) {
+        const struct tree_entry *e = &l->traps.entries[i];
+        const char *setting = (const char *)e->key.data, *rest = after_match(pattern, setting);
+        const enum trap trap = e->key.data[e->key.len - 1];
+
+        if (rest != NULL && falls_into(read, rest, trap)) {
+            _cleanup_free_ char *value =
+                xasprintf("%s (%s%s%.0u)", setting, e->source, e->line != 0 ? ":" : "", e->line);
+            _cleanup_free_ char *text = text_replace(trap_texts[trap], "%s", value);
+
+            if (strcmp(read->function, "each") == 0) {
+                warn(l, read->at, "each %s; let the template use {{.value}}, or add name = FIELD",
+                    text);
+            } else {
+                warn(l, read->at, "%s %s; write value \"%s\" instead", read->function, text,
+                    setting + MIN(strlen(l->f->prefix), strlen(setting)));
+            }
+            return;
+        }
+    }
+}
+
+static void check_traps(struct lint *l, const struct template_read *read, const char *pattern)
+{
+    const size_t len = strcspn(pattern, "*?[");
+    _cleanup_free_ char *above = xstrdup(pattern);
+
+    for (size_t end = 1; end < len; end++) {
+        if (pattern[end] == '/') {
+            above[end] = '\0';
+            try_traps(l, read, pattern, bytes_make(above, end + 1));
+            above[end] = '/';
+        }
+    }
+    try_traps(l, read, pattern, bytes_make(pattern, len + (pattern[len] == '\0')));
+}
+
+/* A read above the keys is usual: it finds the keys that the file may see. */
+static bool is_outside(const struct service_file *f, const char *pattern)
+{
+    const struct bytes start = bytes_make(pattern, strcspn(pattern, "*?["));
+
+    for (size_t i = 0; i < f->n_scopes; i++) {
+        const char *word = strstr(f->scopes[i], SITE_ANY_HOST);
+        const struct bytes scope = bytes_make(
+            f->scopes[i], word != NULL ? (size_t)(word - f->scopes[i]) : strlen(f->scopes[i]));
+
+        if (scope_covers(scope, start) || scope_covers(start, scope) ||
+            (pattern[start.len] != '\0' && bytes_starts_with(scope, start)) ||
+            (word != NULL && bytes_starts_with(start, scope))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void on_read(void *data, const struct template_read *read)
+{
+    struct lint *l = data;
+    _cleanup_free_ char *pattern = read->pattern != NULL && read->pattern[0] == '/'
+        ? xasprintf("%s%s", l->f->prefix, read->pattern)
+        : NULL;
+
+    if (pattern != NULL && is_outside(l->f, pattern)) {
+        warn(l, read->at,
+            "%s lies outside the keys of this file, so it counts as absent; add it to 'keys' in "
+            "%s:%d",
+            pattern, l->conf, l->f->line);
+    } else if (pattern != NULL && strcmp(read->function, "value") != 0) {
+        check_traps(l, read, pattern);
+    }
+}
+
+static void on_field(void *data, struct template_place at, struct bytes name)
+{
+    struct lint *l = data;
+    const bool is_of_set =
+        bytes_is(name, "name") || bytes_is(name, "key") || bytes_is(name, "value");
+
+    if (!bytes_is(name, "host") && !(is_of_set && l->f->each != NULL)) {
+        warn(l, at,
+            "this template has no .%.*s, so it gives <no value>. For a value write value "
+            "\"/path\"; for "
+            "braces that belong to the file, set delimiters = [[ ]] or use copy = NAME",
+            (int)name.len, (const char *)name.data);
+    }
+}
+
+static void on_habit(void *data, struct template_place at, const char *text)
+{
+    warn(data, at, "%s", text);
+}
+
+static void lint_file(struct lint *l, const struct service_file *f)
+{
+    _cleanup_free_ char *member =
+        f->each != NULL ? xasprintf("%s/*", f->each + strlen(f->prefix)) : NULL;
+
+    l->f = f;
+    template_survey(f->template, &(struct template_survey){l, member, on_read, on_field, on_habit});
+    if (f->each != NULL && !f->reads_shapes) {
+        check_traps(l,
+            &(struct template_read){{l->conf, (unsigned)f->line}, "each", f->each, false}, f->each);
+    }
+}
+
+/* ---- values ---- */
+
+/* "{{ name }}", "{{ a.b }}" and "{{ name | filter }}". Go's and Prometheus's forms begin otherwise.
+ */
+static bool has_jinja(struct bytes text)
+{
+    static const char *const go_words[] = {"end", "else", "break", "continue"};
+
+    for (size_t at = 0; (at = bytes_find(text, BYTES_LITERAL("{{ "), at)) < text.len; at += 2) {
+        const char *name = (const char *)text.data + at + strlen("{{ "), *end = name;
+        _cleanup_free_ char *word = NULL;
+
+        while (isalnum((unsigned char)*end) || *end == '_') {
+            end++;
+        }
+        word = xstrndup(name, (size_t)(end - name));
+        if (end > name && names_find(go_words, ARRAY_SIZE(go_words), word) < 0 && *end != '\0' &&
+            (strchr(".[(|}", *end) != NULL ||
+                (*end == ' ' && end[1] != '\0' && strchr("|}", end[1]) != NULL))) {
+            return true;
+        }
+    }
+    return bytes_find(text, BYTES_LITERAL("{% "), 0) < text.len;
+}
+
+static void lint_values(struct lint *l)
+{
+    const struct site *s = l->site;
+    size_t n = 0;
+
+    for (const struct tree_entry *e = s->values.entries;
+         e < s->values.entries + s->values.n && n < VALUE_WARNINGS_MAX; e++) {
+        if (has_jinja(e->value) && shapes_find(&s->shapes, e->key).kind != SHAPE_VERBATIM) {
+            warn(l, (struct template_place){e->source, e->line},
+                "%s has Jinja's braces, but no value is rendered. Join the parts in the template; "
+                "or "
+                "write !!str before a value that shall keep its braces",
+                (const char *)layered_key_parse(e->key).setting.data);
+            n++;
+        }
+    }
+}
+
+void site_lint(struct site *s)
+{
+    json_auto_t *lines = json_object();
+    struct lint l = {.site = s, .lines = lines};
+    const json_t *unused;
+    const char *line;
+
+    find_traps(&l);
+    for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
+        for (size_t i = 0; i < g->config->n; i++) {
+            _cleanup_free_ char *conf =
+                xasprintf("%s/conf.d/%s.conf", g->name, g->config->services[i]->name);
+
+            l.s = g->config->services[i];
+            l.conf = conf;
+            for (size_t k = 0; k < l.s->n_files; k++) {
+                lint_file(&l, &l.s->files[k]);
+            }
+        }
+    }
+    lint_values(&l);
+    json_object_foreach(lines, line, unused)
+    {
+        strbuf_printf(&s->warnings, "%s\n", line);
+    }
+    tree_deinit(&l.traps);
+}

@@ -1,0 +1,88 @@
+"""The function `value`, from the files of a site to a rendered file."""
+
+import json
+import random
+import unittest
+
+from site_folder import MISTAKE, SiteFolder
+
+SCALARS = [("yes", True), ("no", False), ("true", True), ("Off", False), ('"no"', "no"), ("7", 7), ("-1.5", -1.5),
+           ('"7"', "7"), ("0644", "0644"), ("word", "word"), ('""', ""), ('"a: b\\n"', "a: b\n"), ("grün", "grün")]
+NAMES = ["a", "b", "c", "0", "1", "10", "2", "a.b", "a b", "é"]
+LAYERS = ["hosts/h1.yaml", "web/values.yaml", "more/values.yaml", "values.yaml"]
+
+
+def random_value(rng, depth):
+    """Returns the text in YAML's flow style, and its meaning."""
+    kind = rng.choice("sslmmm" if depth > 0 else "s")
+    if kind == "l":
+        items = [random_value(rng, rng.randrange(depth)) for _ in range(rng.choice([0, 1, 2, 3, 12]))]
+        return f"[{', '.join(text for text, _ in items)}]", [meaning for _, meaning in items]
+    if kind == "m":
+        names = rng.sample(NAMES + ["10.0.0.0/8"], rng.randrange(5))
+        items = {name: random_value(rng, depth - 1) for name in names}
+        return ("{" + ", ".join(f'"{name}": {text}' for name, (text, _) in items.items()) + "}",
+                {name: meaning for name, (_, meaning) in items.items()})
+    return rng.choice(SCALARS)
+
+
+def merged(layers):
+    """The model. Maps merge; anything else ends the search."""
+    if not isinstance(layers[0], dict):
+        return layers[0]
+    maps = layers[:next((i for i, layer in enumerate(layers) if not isinstance(layer, dict)), len(layers))]
+    return {name: merged([m[name] for m in maps if name in m]) for m in maps for name in m}
+
+
+class Values(unittest.TestCase):
+    def test_random_layers_give_the_value_of_the_model(self):
+        for seed in range(12):
+            rng = random.Random(seed)
+            layers = [{f"v{i}": random_value(rng, 3) for i in range(40) if rng.random() < 0.7} for _ in LAYERS]
+            site = SiteFolder(self, '{{value "/top" | toJson}}').write({
+                path: "top:\n" + "".join(f"  {name}: {text}\n" for name, (text, _) in layer.items())
+                for path, layer in zip(LAYERS, layers)})
+            wanted = merged([{name: meaning for name, (_, meaning) in layer.items()} for layer in layers])
+            got = json.loads(site.text(groups="web,more"))
+            for name, meaning in wanted.items():  # as JSON, since Python takes True for 1
+                self.assertEqual(json.dumps(got.get(name), sort_keys=True), json.dumps(meaning, sort_keys=True),
+                                 f"seed {seed}: {[layer.get(name, [None])[0] for layer in layers]}")
+
+    def test_files_as_people_save_them_give_the_same_file(self):
+        clean = "# ports\nweb:\n  on: no\n  ports:\n    - 80\n    - 443\n  text: |\n    é\n    b\n"
+        site = SiteFolder(self, '{{value "/web" | toJson}}', clean)
+        wanted = site.text()
+        self.assertEqual(json.loads(wanted), {"on": False, "ports": [80, 443], "text": "é\nb\n"})
+        for saved in (clean.replace("\n", "\r\n"), "\ufeff" + clean, clean.encode("utf-16"), f"---\n{clean}...\n",
+                      clean.replace("80\n", "80  \n"), "\n\n" + clean + "\n\n"):
+            self.assertEqual(site.write({"values.yaml": saved}).text(), wanted, saved)
+        for saved in (clean.replace("  on", "\ton"), clean + "  on: yes\n", clean.encode("latin-1")):
+            self.assertRegex(site.write({"values.yaml": saved}).run("check", code=MISTAKE), r"values.yaml:\d")
+
+    def test_values_work_in_the_language(self):
+        values = ("web:\n  tls: no\n  port: 80\n  mode: 0644\n  version: 1.10\n  none: ~\n  empty: []\n"
+                  "  base: &base {a: 1, b: 2}\n  more: {b: 3, <<: *base}\n  nets: {10.0.0.0/8: allow}\n"
+                  f"  list: {list(range(12))}\n")
+        rows = {'{{if value "/web/tls"}}on{{else}}off{{end}}': "off",
+                '{{eq (value "/web/port") 80}} {{add (value "/web/port") 1}}': "true 81",
+                '{{value "/web/mode"}} {{value "/web/version"}}': "0644 1.10",
+                '{{value "/web/none" "x"}} {{value "/web/absent" 5}} {{len (value "/web/empty" "x")}}': "x 5 0",
+                '{{(value "/web/more").a}} {{value "/web/more/b"}}': "1 3",
+                '{{range $net, $what := value "/web/nets"}}{{$net}} {{$what}}{{end}}': "10.0.0.0/8 allow",
+                '{{join (slice (value "/web/list") 9) ","}}': "9,10,11",
+                '{{value "/web/base" | toYaml}}': "a: 1\nb: 2",
+                '{{getv "/web/tls"}} {{value "/extra/a"}}': "no 1"}
+        site = SiteFolder(self, "|".join(rows), values).write({"values.d/more.yaml": "extra: {a: 1}\n"})
+        self.assertEqual(site.text().split("|"), list(rows.values()))
+
+    def test_two_files_of_one_layer_may_not_set_one_value(self):
+        site = SiteFolder(self, "", "a: 1\n").write({"values.d/b.yaml": "\na: 2\n"})
+        self.assertRegex(site.run("check", code=MISTAKE), r"values.d/b.yaml:2.*values.yaml|values.yaml.*values.d/b.yaml")
+
+    def test_a_set_goes_over_a_list(self):
+        site = SiteFolder(self, "{{.name}} {{.value.port}}", "sites:\n- {host: b, port: 1}\n- {host: a, port: 2}\n")
+        site.write({"web/conf.d/app.conf": "[files s]\neach = /sites\nname = host\nsrc = t\ndest = /s/{{.name}}/c\n"})
+        site.render()
+        self.assertEqual([(site.out / "s" / name / "c").read_text() for name in "ab"], ["a 2", "b 1"])
+        for bad in ("[{host: a}, {host: a}]", "[{host: ../a}]", "[{port: 1}]"):
+            site.write({"values.yaml": f"sites: {bad}\n"}).run("check", code=MISTAKE)
