@@ -12,6 +12,7 @@
 #include "codec.h"
 #include "crc32c.h"
 #include "mirror.h"
+#include "recall.h"
 #include "service_record.h"
 
 enum { MAGIC = 8, HEADER = MAGIC + 4 };
@@ -88,6 +89,17 @@ static void try_mirror(struct bytes b)
     (void)mirror_free(n);
 }
 
+static void try_recall(struct bytes b)
+{
+    _cleanup_(recall_deinit) struct recall r = {0}, again = {0};
+    _cleanup_strbuf_ struct strbuf saved = {0};
+
+    recall_decode(&r, b);
+    recall_encode(&r, &saved);
+    recall_decode(&again, strbuf_bytes(&saved));
+    decree_assert(again.n == r.n && again.refused.n == r.refused.n);
+}
+
 size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t size_max, unsigned seed)
 {
     bool is_mirror = size > 0 && (data[0] & 1) != 0;
@@ -108,6 +120,7 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t size_max, unsi
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    try_recall(bytes_make(data, size));
     if (size > 0 && (data[0] & 1) != 0) {
         try_mirror(bytes_make(data + 1, size - 1));
     } else if (size > 0) {

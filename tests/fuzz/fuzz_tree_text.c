@@ -4,6 +4,7 @@
 
 #include "changes.h"
 #include "log.h"
+#include "shape.h"
 #include "tree_text.h"
 #include "tree_yaml.h"
 
@@ -28,6 +29,25 @@ static void check_round_trip(const struct tree *t)
     }
 }
 
+/* The shapes of a site's values survive the store. */
+static void check_shapes(struct bytes text)
+{
+    enum { VALUES_MAX = 1000, BYTES_MAX = 1 << 20 };
+    _cleanup_tree_ struct tree values = {0}, shapes = {0}, back = {0};
+    _cleanup_strbuf_ struct strbuf packed = {0}, yaml = {0};
+
+    (void)shapes_unpack(&back, text);
+    tree_deinit(&back);
+    if (tree_text_read_shaped(&values, text, "input",
+            &(struct tree_shaping){&shapes, VALUES_MAX, BYTES_MAX}, NULL) < 0) {
+        return;
+    }
+    (void)tree_sort(&shapes);
+    shapes_pack(&shapes, &packed);
+    decree_assert(shapes_unpack(&back, strbuf_bytes(&packed)) && back.n == shapes.n);
+    tree_text_yaml_shaped(&values, &shapes, &yaml);
+}
+
 static struct bytes next_field(struct bytes *rest)
 {
     const uint8_t *end = memchr(rest->data, 1, rest->len);
@@ -46,6 +66,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     log_set_level(LOG_LEVEL_ERROR);
     (void)tree_yaml_read(&values, rest, "input", TREE_YAML_CONFD, NULL);
+    check_shapes(rest);
     if (tree_text_read(&parsed, rest, "input", NULL) == 0) {
         check_round_trip(&parsed);
     }

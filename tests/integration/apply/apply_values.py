@@ -77,7 +77,7 @@ class Warnings(unittest.TestCase):
             lab.write({"site.conf": "secret = /web/pw/\n"})
             lab.apply("--secrets", "-", stdin=None, input="web: {pw: {old: hunter2, new: hunter3}}\n")
             told = lab.apply("--secrets", "-", stdin=None, input="web: {pw: {new: hunter3}}\n")
-            self.assertRegex(told, "/web/pw/old.*--prune")
+            self.assertRegex(told, "stays on the hosts.*decree del /web/pw/old")
             self.assertNotIn("hunter", told)
 
     def test_an_older_checkout_is_named_or_refused(self):
