@@ -245,6 +245,13 @@ static void on_plan(void *data)
     }
 }
 
+static const struct inputs *kept_values(void *data, const struct service *s)
+{
+    const struct service_entry *e = service_set_find(&((struct agent *)data)->services, s->name);
+
+    return e != NULL ? runner_cycle(e->runner)->values.kept : NULL;
+}
+
 static void on_interval(uv_timer_t *timer)
 {
     (void)source_reload(((struct agent *)timer->data)->source, FEED_LOOK);
@@ -277,7 +284,7 @@ static void init_handles(struct agent *a)
 {
     static const struct program_handler program_handler = {is_changing, on_program_end};
     static const struct source_handler source_handler = {
-        on_config, is_rare, on_settled, on_loaded, on_plan};
+        on_config, is_rare, on_settled, on_loaded, on_plan, kept_values};
 
     if (uv_loop_init(&a->loop) < 0) {
         decree_fatal("no event loop can be made");
@@ -294,9 +301,25 @@ static void init_handles(struct agent *a)
     a->source = source_new(&a->loop, a->o, &a->dir, &source_handler, a);
 }
 
-static void on_lease(void *data, int64_t lease)
+/* Instances bear the first name. A lost lease of the host does not concern them. */
+static void on_standing(void *data, struct standing standing)
 {
-    rollouts_set_lease(((struct agent *)data)->services.runners.rollouts, lease);
+    const struct runner_env *env = &((struct agent *)data)->services.runners;
+
+    rollouts_set_host(env->rollouts, standing.name, standing.lease, standing.is_displaced);
+    if (standing.name != NULL || standing.is_displaced) {
+        announcer_pause(env->announcer, standing.is_displaced);
+    }
+}
+
+static void on_refused(void *data)
+{
+    source_doubt_login(((struct agent *)data)->source);
+}
+
+static bool is_ahead(const void *source, const struct service *s)
+{
+    return s->group != NULL && source_is_ahead(source);
 }
 
 static char *describe_host(void *data, const char *name)
@@ -306,6 +329,7 @@ static char *describe_host(void *data, const char *name)
 
 static void start_services(struct agent *a)
 {
+    static const struct reporter_handler reporter_handler = {describe_host, on_standing, on_refused};
     const struct agent_options *o = a->o;
     struct v3_client *client = source_client(a->source);
     struct runner_env *env = &a->services.runners;
@@ -328,13 +352,15 @@ static void start_services(struct agent *a)
         .data = a};
     service_set_init(&a->services);
     if (!o->once && agent_uses_store(o)) {
-        a->reporter = reporter_new(&a->loop, client, o->name, describe_host, on_lease, a);
+        a->reporter = reporter_new(&a->loop, client, o->name, &reporter_handler, a);
         env->announcer = announcer_new(&a->loop, client, o->name, o->address);
+        announcer_pause(env->announcer, true);
         env->rollouts = rollouts_new(&(struct rollouts_env){.loop = &a->loop,
             .client = client,
             .host = o->name,
             .groups_fd = a->dir.groups_fd,
             .reach = source_reach,
+.is_apart = is_ahead,
             .data = a->source});
         a->canary = canary_new(&a->services, a->reporter);
         a->planner = planner_new(&a->services, a->reporter, a->canary);

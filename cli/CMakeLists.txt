@@ -12,18 +12,20 @@ decree_library(cli
         trees/bbolt.c trees/changes.c trees/changes_commit.c trees/cmd_edit.c trees/cmd_tree.c
         trees/tree_etcd.c trees/tree_files.c trees/tree_store.c trees/tree_text.c
         trees/import_zookeeper.c trees/leftovers.c trees/tree_secrets.c
-        locks/cmd_lock.c locks/cmd_locks.c
+        locks/cmd_jobs.c locks/cmd_lock.c locks/cmd_locks.c
         locks/cmd_once.c locks/guard.c locks/lock.c locks/session.c locks/slot.c
         catalog/cmd_announce.c catalog/cmd_catalog.c
         fleet/cmd_agent.c fleet/cmd_hosts.c fleet/cmd_plan.c fleet/cmd_rollout.c fleet/fleet.c
         fleet/cmd_hosts_forget.c fleet/cmd_hosts_grant.c fleet/lag.c fleet/lone_hosts.c
         fleet/open_plan.c fleet/plan_answers.c fleet/plan_ask.c fleet/reverts.c fleet/rollouts.c
-        fleet/cmd_why.c fleet/why_ask.c
+        fleet/cmd_why.c fleet/why_ask.c fleet/wide_grant.c
         fleet/cmd_group.c fleet/cmd_group_hosts.c fleet/grant.c fleet/groups.c fleet/overview.c
         cluster/cmd_auth.c cluster/cmd_maintenance.c cluster/cmd_member.c cluster/cmd_replace.c
         cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c
         cluster/cmd_program.c cluster/program_lines.c trees/revision_raise.c
         cluster/cmd_consul_token.c fleet/cmd_catalog_allow.c trees/tree_consul.c
+        cluster/backup_file.c cluster/backup_dir.c cluster/backup_report.c cluster/cmd_backup.c
+        cluster/cmd_backup_restore.c cluster/child.c
         command_table.c
     LIBS decree_client decree_fleet
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_zk_format PkgConfig::CRYPTO PkgConfig::YAML)
@@ -32,6 +34,7 @@ decree_executable(decree SOURCES complete.c decree.c LIBS decree_cli)
 
 decree_unit_test(cli LIBS decree_cli)
 decree_unit_test(slot LIBS decree_cli)
+decree_fuzzer(backup_file LIBS decree_cli)
 decree_fuzzer(cli_txn LIBS decree_cli)
 decree_fuzzer(consul_export LIBS decree_cli)
 decree_fuzzer(etcd_snapshot LIBS decree_cli)

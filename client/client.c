@@ -313,6 +313,36 @@ static void end_stream(struct v3_request *r, const char *reason)
         (struct v3_reply){.outcome = V3_ENDED, .error = error, .reason = reason, .answered = true});
 }
 
+void v3_client_leave(struct v3_client *c, const char *reason)
+{
+    struct endpoint *left = c->endpoints.list[c->endpoints.current];
+    struct list leaving = LIST_EMPTY_AT(leaving);
+
+    if (c->endpoints.n == 1) {
+        return;
+    }
+    /* A callback may cancel any of these requests, and start further requests. */
+    list_for_each_safe (it, &c->requests) {
+        if (list_entry(it, struct v3_request, link)->endpoint == left) {
+            list_del(it);
+            list_add_tail(&leaving, it);
+        }
+    }
+    leave_endpoint(c, left);
+    while (!list_empty(&leaving)) {
+        struct v3_request *r = list_entry(leaving.next, struct v3_request, link);
+
+        list_del(&r->link);
+        list_add_tail(&c->requests, &r->link);
+        abort_transfer(r);
+        if (r->begun) {
+            end_stream(r, reason);
+        } else {
+            pass_on(r, UNSURE, reason);
+        }
+    }
+}
+
 /* ---- what an answer means ---- */
 
 /* Reads both forms of an error: {"error":TEXT,"message":TEXT,"code":N} of a call, and
@@ -396,6 +426,11 @@ static void show_json(const struct v3_request *r, const char *before, const json
 
 /* The address of a lost member may have gone to another cluster. */
 static const char foreign[] = "it is a member of another cluster now";
+
+static bool is_at_foreign_member(const struct v3_request *r, const json_t *answer)
+{
+    return !r->client->options.has_own_ca && endpoint_is_foreign(r->endpoint, answer);
+}
 
 /* May a v3 server have done the request, although this is no v3 answer? A proxy passed it on and
  * got no answer in time, or lost part of the answer. */
@@ -489,7 +524,7 @@ static void take_end(struct v3_request *r, const struct v3_http_result *result, 
             verdict = UNSURE; /* a proxy's error, not the cluster's */
         }
         take_error(r, verdict, code, reason);
-    } else if (endpoint_is_foreign(r->endpoint, answer)) {
+    } else if (is_at_foreign_member(r, answer)) {
         pass_on(r, NOTHING_DONE, foreign);
     } else if (r->login == LOGIN_ASKING) {
         end_login(r, v3_text(answer, "token"));
@@ -533,7 +568,7 @@ static bool on_message(void *data, json_t *answer)
     json_t *result = json_object_get(answer, "result");
     const char *reason = "it sends what is not v3 JSON";
     enum verdict verdict = UNSURE;
-    bool is_foreign = !r->begun && endpoint_is_foreign(r->endpoint, result);
+    bool is_foreign = !r->begun && is_at_foreign_member(r, result);
     bool stays = json_is_object(result) && !is_foreign;
     int code = 0;
 

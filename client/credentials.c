@@ -19,12 +19,17 @@
 #define ENDPOINTS_FILE "endpoints" /* its time of change is the time of the last question */
 #define RELAYS_FILE "relays"
 #define TOKEN_FILE "token-digest"
+#define SECRET_FILE "token-secret" /* only of a token with --forget-after */
+#define MACHINE_FILE "machine"     /* a digest of the machine id */
+#define NEXT_KEY_FILE "next.key"   /* until the cluster has accepted another name for this host */
 
 /* A removed member can pose as a member until the host has learnt the next CA. */
 enum { ASK_EVERY_S = 5 * 60 };
 enum { PATIENCE_MS = 10 * 1000 /* of a joining host: longer than an election */ };
+enum { BUSY_PATIENCE_MS = 120 * 1000 /* while its requests time out, as in a crowd of hosts */ };
 
 static const struct backoff again = {.min_ms = 100, .max_ms = 2000};
+static const struct backoff hurried = {.min_ms = 3000, .max_ms = 3000}; /* spreads a fleet */
 static const struct backoff after_failure = {.min_ms = 1000, .max_ms = ASK_EVERY_S * 1000};
 
 struct credentials_renewer {
@@ -32,19 +37,31 @@ struct credentials_renewer {
     const struct credentials_request *request; /* NULL: a renewal */
     const struct credentials_relay *relay;     /* NULL unless a relay renews */
     bool repeats;
+    bool is_returning; /* the cluster has denied the renewal */
     uv_timer_t timer;
     struct v3_client *client; /* owned; of the last request */
     char *ca;                 /* owned; the token's CA, NULL until a server has shown it */
     char *key;                /* owned */
-    uint64_t give_up_ms;
+    uint64_t began_ms, asked_ms, give_up_ms;
     unsigned failures;
     struct err error; /* of the last request */
 };
 
 /* ---- files ---- */
 
+static char *load_members(const char *parent)
+{
+    _cleanup_free_ char *text = file_load(parent, CREDENTIALS_MEMBERS);
+    const char *line = text != NULL ? strchr(text, '\n') : NULL;
+    const char *end = line != NULL ? strchr(++line, '\n') : NULL;
+
+    return end != NULL && end > line ? xstrndup(line, (size_t)(end - line)) : NULL;
+}
+
 bool credentials_init(struct credentials *c, const char *parent)
 {
+    _cleanup_free_ char *secret = xasprintf("%s/" CREDENTIALS_DIR "/" SECRET_FILE, parent);
+
     c->dir = xasprintf("%s/" CREDENTIALS_DIR, parent);
     c->ca = xasprintf("%s/" CREDENTIALS_CA, c->dir);
     c->cert = xasprintf("%s/" CREDENTIALS_CERT, c->dir);
@@ -54,6 +71,8 @@ bool credentials_init(struct credentials *c, const char *parent)
         c->endpoints[strcspn(c->endpoints, "\n")] = '\0';
     }
     c->relays = file_load(c->dir, RELAYS_FILE);
+    c->members = load_members(parent);
+    (void)file_read(secret, JOIN_SECRET_BYTES, &c->secret, NULL);
     return access(c->ca, R_OK) == 0;
 }
 
@@ -65,7 +84,36 @@ void credentials_deinit(struct credentials *c)
     free(c->key);
     free(c->endpoints);
     free(c->relays);
+    free(c->members);
+    strbuf_wipe(&c->secret);
+    strbuf_deinit(&c->secret);
     *c = (struct credentials){0};
+}
+
+char *credentials_endpoints(const struct credentials *c)
+{
+    _cleanup_free_ char *both = xasprintf(
+        "%s,%s", c->members != NULL ? c->members : "", c->endpoints != NULL ? c->endpoints : "");
+    _cleanup_str_list_ struct str_list all = str_list_split(both);
+    struct strbuf text = {0};
+
+    for (size_t i = 0, n = 0; i < all.n && n < V3_ENDPOINTS_MAX; i++) {
+        if (all.items[i][0] != '\0' && names_find(all.items, i, all.items[i]) < 0) {
+            strbuf_printf(&text, "%s%s", n++ > 0 ? "," : "", all.items[i]);
+        }
+    }
+    return text.len > 0 ? strbuf_take_cstr(&text) : NULL;
+}
+
+char *credentials_host(const struct credentials *c)
+{
+    _cleanup_free_ char *cert = file_load(c->dir, CREDENTIALS_CERT);
+    const size_t prefix = strlen(JOIN_HOST_PREFIX);
+    struct cert_facts facts;
+
+    return cert_read(cert, &facts) && strncmp(facts.name, JOIN_HOST_PREFIX, prefix) == 0
+        ? xstrdup(facts.name + prefix)
+        : NULL;
 }
 
 struct tls_files credentials_files(const struct credentials *c)
@@ -81,6 +129,35 @@ bool credentials_are_from(const struct credentials *c, const struct join_token *
 
     return file_read(path, DIGEST_BYTES, &used, NULL) == 0 &&
         bytes_eq(strbuf_bytes(&used), digest_bytes(&digest));
+}
+
+void credentials_offer_token(struct credentials *c, const struct join_token *token)
+{
+    strbuf_clear(&c->secret);
+    strbuf_append(&c->secret, token->secret, token->kind == JOIN_AGENT ? sizeof(token->secret) : 0);
+}
+
+bool credentials_are_copied(const struct credentials *c)
+{
+    _cleanup_free_ char *id = file_load("/etc", "machine-id");
+    _cleanup_free_ char *noted = file_load(c->dir, MACHINE_FILE);
+    struct digest digest = cert_digest(bytes_str(id != NULL ? id : ""));
+    const struct digest_id machine = digest_id(&digest);
+
+    if (id == NULL || id[0] == '\0') { /* as in most containers */
+        return false;
+    }
+    if (noted == NULL) {
+        (void)file_save(c->dir, MACHINE_FILE, bytes_str(machine.text), NULL);
+    }
+    return noted != NULL && strcmp(noted, machine.text) != 0;
+}
+
+static void remove_file(const struct credentials *c, const char *name)
+{
+    _cleanup_free_ char *path = xasprintf("%s/%s", c->dir, name);
+
+    (void)unlink(path);
 }
 
 /* Seconds until the certificate should be renewed. */
@@ -144,6 +221,29 @@ static int save_relays(struct credentials_renewer *r)
     return file_save(r->c->dir, RELAYS_FILE, bytes_str(r->c->relays), &r->error);
 }
 
+/* The files of an earlier join end here. The token's digest comes last: it says that all is done.
+ */
+static void save_join(struct credentials_renewer *r, bool may_return)
+{
+    const struct join_token *token = r->request->token;
+    struct digest digest = cert_token_digest(token);
+    struct credentials *c = r->c;
+
+    remove_file(c, "../" CREDENTIALS_MEMBERS);
+    free(TAKE_PTR(c->members));
+    remove_file(c, NEXT_KEY_FILE);
+    remove_file(c, SECRET_FILE);
+    remove_file(c, MACHINE_FILE);
+    if (token->kind == JOIN_AGENT) {
+        (void)credentials_are_copied(c);
+    }
+    credentials_offer_token(c, token);
+    if (save_relays(r) == 0 &&
+        (!may_return || file_save(c->dir, SECRET_FILE, strbuf_bytes(&c->secret), &r->error) == 0)) {
+        (void)file_save(c->dir, TOKEN_FILE, digest_bytes(&digest), &r->error);
+    }
+}
+
 /* ---- the errand ---- */
 
 static void ask(uv_timer_t *timer);
@@ -175,10 +275,21 @@ static void plan_next(struct credentials_renewer *r, bool may_pass)
 static void fail(struct credentials_renewer *r, const struct v3_reply *reply)
 {
     bool is_busy = strstr(reply->error, err_text(DECREE_ETOO_MANY_REQUESTS)) != NULL;
+    uint64_t now = uv_now(r->timer.loop);
 
+    if (r->repeats && !r->is_returning && r->c->secret.len > 0 &&
+        strstr(reply->error, err_text(DECREE_ECERT_REVOKED)) != NULL) {
+        r->is_returning = true;
+        (void)uv_timer_start(&r->timer, ask, 0, 0);
+        return;
+    }
     (void)err_set(&r->error, (int)reply->outcome, "%s", reply->error);
     if (is_busy && r->request != NULL) {
-        r->give_up_ms = uv_now(r->timer.loop) + PATIENCE_MS; /* many hosts join at once */
+        r->give_up_ms = now + PATIENCE_MS; /* many hosts join at once */
+    } else if (r->request != NULL && reply->outcome == V3_UNREACHABLE &&
+        now - r->asked_ms >= V3_TIMEOUT_MS * 9 / 10 && now - r->began_ms < BUSY_PATIENCE_MS) {
+        log_warn("the join has timed out, and tries again: %s", reply->error);
+        r->give_up_ms = now + PATIENCE_MS;
     }
     plan_next(r, reply->outcome == V3_UNREACHABLE || is_busy);
 }
@@ -211,10 +322,9 @@ static void on_certificate(void *data, const struct v3_reply *reply)
         fail(r, reply);
         return;
     }
-    if (save(r, reply->body) == 0 && r->request != NULL && save_relays(r) == 0) {
-        struct digest digest = cert_token_digest(r->request->token);
-
-        (void)file_save(r->c->dir, TOKEN_FILE, digest_bytes(&digest), &r->error);
+    r->is_returning = false;
+    if (save(r, reply->body) == 0 && r->request != NULL) {
+        save_join(r, v3_bool(reply->body, "may_return"));
     }
     plan_next(r, false);
 }
@@ -243,6 +353,10 @@ static json_t *certify_request(const struct credentials_renewer *r)
             fresh_s(r->c, &facts) > 0 ? file_load(r->c->dir, CREDENTIALS_CA) : NULL;
 
         (void)json_object_set_new(body, "name", json_string(facts.name));
+        if (r->is_returning) {
+            (void)json_object_set_new(
+                body, "return_secret", v3_from_bytes(strbuf_bytes(&r->c->secret)));
+        }
         if (r->relay != NULL) {
             (void)json_object_set_new(body, "proof", json_string(r->relay->proof));
             (void)json_object_set_new(body, "hosts", array_of(r->relay->hosts, r->relay->n_hosts));
@@ -261,8 +375,10 @@ static json_t *certify_request(const struct credentials_renewer *r)
 static void ask(uv_timer_t *timer)
 {
     struct credentials_renewer *r = timer->data;
-    struct v3_options options = {.endpoints = r->c->endpoints, .tls.ca = r->c->ca, .closes = true};
+    _cleanup_free_ char *endpoints = credentials_endpoints(r->c);
+    struct v3_options options = {.endpoints = endpoints, .tls.ca = r->c->ca, .closes = true};
 
+    r->asked_ms = uv_now(timer->loop);
     if (r->request != NULL) {
         options = (struct v3_options){
             .endpoints = r->request->token->endpoints, .tls.ca_text = r->ca != NULL ? r->ca : ""};
@@ -295,6 +411,14 @@ struct credentials_renewer *credentials_renewer_new(uv_loop_t *loop, struct cred
     return r;
 }
 
+void credentials_renewer_hurry(struct credentials_renewer *r)
+{
+    if (r != NULL && r->failures == 0 && uv_is_active((uv_handle_t *)&r->timer) &&
+        uv_timer_get_due_in(&r->timer) > hurried.max_ms) {
+        (void)uv_timer_start(&r->timer, ask, backoff_ms(&hurried, 1), 0);
+    }
+}
+
 static void on_closed(uv_handle_t *timer)
 {
     free(timer->data);
@@ -312,6 +436,14 @@ struct credentials_renewer *credentials_renewer_free(struct credentials_renewer 
     return NULL;
 }
 
+/* The present key may belong to the host from whose disk this host was copied. */
+static const char *key_file_for(const struct credentials *c, const struct credentials_request *q)
+{
+    _cleanup_free_ char *host = q != NULL ? credentials_host(c) : NULL;
+
+    return host != NULL && strcmp(host, q->name) != 0 ? NEXT_KEY_FILE : CREDENTIALS_KEY;
+}
+
 static int run_once(struct credentials *c, const struct credentials_request *request,
     const struct credentials_relay *relay, struct err *reterr)
 {
@@ -326,12 +458,13 @@ static int run_once(struct credentials *c, const struct credentials_request *req
     r->repeats = false;
     r->request = request;
     r->relay = relay;
-    r->give_up_ms = uv_now(&loop) + (request != NULL ? PATIENCE_MS : 0);
+    r->began_ms = uv_now(&loop);
+    r->give_up_ms = r->began_ms + (request != NULL ? PATIENCE_MS : 0);
     /* A person's new key ends the copies of the previous key. */
-    if (request != NULL && request->token->kind == JOIN_USER) {
-        free(r->key);
-        r->key = cert_key_new();
-    }
+    free(r->key);
+    r->key = request != NULL && request->token->kind == JOIN_USER
+        ? cert_key_new()
+        : file_load(c->dir, key_file_for(c, request));
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     rc = r->error.text != NULL ? err_set(reterr, r->error.code, "%s", r->error.text) : 0;
     credentials_renewer_free(r);
@@ -348,7 +481,7 @@ int credentials_join(
      */
     int rc = dir_make(c->dir, reterr);
 
-    rc = rc == 0 ? cert_key_keep(c->dir, CREDENTIALS_KEY, NULL, reterr) : rc;
+    rc = rc == 0 ? cert_key_keep(c->dir, key_file_for(c, request), NULL, reterr) : rc;
     return rc == 0 ? run_once(c, request, NULL, reterr) : rc;
 }
 

@@ -7,16 +7,25 @@
 #include "joining.h"
 #include "v3.h"
 
+/* Beside the directory of the credentials: see store_login.c. */
+#define CREDENTIALS_MEMBERS "members"
+
 struct credentials {
     char *dir, *ca, *cert, *key; /* owned paths */
     char *endpoints;             /* owned; NULL: not known */
     char *relays;                /* owned; those of the host's token, or NULL */
+    char *members;               /* owned; as the host's daemon has last seen them, or NULL */
+    struct strbuf secret;        /* of a token with which the host may return; or empty */
 };
 
 /* Looks into PARENT/credentials, and sets all paths. Returns whether the host has joined. */
 bool credentials_init(struct credentials *c, const char *parent);
 void credentials_deinit(struct credentials *c);
 #define _cleanup_credentials_ _cleanup_(credentials_deinit)
+/* All known ways to the store, the newest first. The caller's; NULL if there is none. */
+char *credentials_endpoints(const struct credentials *c);
+/* The name of the host in the certificate, the caller's; NULL for any other certificate. */
+char *credentials_host(const struct credentials *c);
 /* For v3_options. The strings are c's. */
 struct tls_files credentials_files(const struct credentials *c);
 
@@ -27,13 +36,18 @@ struct credentials_request {
     size_t n_peer_urls;
 };
 
-/* Joins, and blocks: it tries for some seconds while no member can serve it. The secret goes only
+/* Joins, and blocks: it tries for some seconds while no member can serve it, and for two minutes
+ * while requests time out. A host that takes another name gets a new key. The secret goes only
  * to a server with the token's CA. May be repeated after a failure or a crash. Returns 0; or
  * V3_UNREACHABLE, V3_REFUSED or -errno with a text. */
 int credentials_join(
     struct credentials *c, const struct credentials_request *request, struct err *reterr);
 /* Has this host joined with this token? */
 bool credentials_are_from(const struct credentials *c, const struct join_token *token);
+/* The host has joined with this token, and may try to return with it. */
+void credentials_offer_token(struct credentials *c, const struct join_token *token);
+/* Do the files come from a machine with another machine id? Files without this note get it now. */
+bool credentials_are_copied(const struct credentials *c);
 
 /* For commands: asks for a new certificate, CA or list of endpoints if it is time, and blocks.
  * Results as credentials_join. */
@@ -52,6 +66,8 @@ int credentials_renew_relay(
  * Clients with credentials_files use the new files for their next connection. */
 struct credentials_renewer;
 struct credentials_renewer *credentials_renewer_new(uv_loop_t *loop, struct credentials *c);
+/* Asks within a few seconds, unless the last question has failed. NULL is accepted. */
+void credentials_renewer_hurry(struct credentials_renewer *r);
 /* The loop must run once more. NULL is accepted; returns NULL. */
 struct credentials_renewer *credentials_renewer_free(struct credentials_renewer *r);
 

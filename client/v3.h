@@ -67,6 +67,9 @@ struct v3_options {
     /* For daemons: all requests and watches share a connection. Commands prefer JSON, since members
      * add advice only to errors in JSON. */
     bool prefers_grpc;
+    /* Only the cluster's own CA is trusted. So a member of a cluster with another id is a member of
+     * the restored cluster. */
+    bool has_own_ca;
     bool closes; /* keeps no connection for the next request: each costs the member memory */
     /* Instead of a token: the client logs in before its first request, before each stream, and when
      * its login has ended. The client keeps the pointers. */
@@ -98,6 +101,11 @@ void v3_client_set_token(struct v3_client *c, const char *token);
 const char *v3_client_endpoint(const struct v3_client *c);
 /* Makes the next request begin at this endpoint, counted from 0 in the order of the options. */
 void v3_client_start_at(struct v3_client *c, size_t endpoint);
+
+/* For a caller with a short deadline: treats the current endpoint as failed. Its requests go on as
+ * after a timeout, and its streams end. Their callbacks may run inside this call, so no callback
+ * of the client may make it. Does nothing with a single endpoint. */
+void v3_client_leave(struct v3_client *c, const char *reason);
 
 /* ---- requests ---- */
 

@@ -9,9 +9,9 @@ decree_fuzzer(options LIBS decree_options)
 # The supervisor, the store process, and the offline work on backups and logs.
 decree_executable(decreed
     SOURCES addresses.c backup_main.c decreed.c heap.c host_names.c installed_join.c log_main.c offline.c
-        kept_sockets.c privileges.c secure.c store_main.c store_tls.c supervisor.c
+        kept_sockets.c privileges.c restore_edits.c secure.c store_main.c store_tls.c supervisor.c
     LIBS decree_options decree_node decree_peer decree_replica decree_api decree_before_sleep decree_tls
-        decree_notify PkgConfig::SSL)
+        decree_fleet decree_notify PkgConfig::SSL)
 if(CMAKE_BUILD_TYPE STREQUAL "Release") # sanitizers bring their own malloc
     target_compile_definitions(decreed PRIVATE DECREE_JEMALLOC)
     target_link_libraries(decreed PRIVATE PkgConfig::JEMALLOC)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "bytes.h"
 #include "kept_sockets.h"
 #include "listen_urls.h"
 #include "log.h"
@@ -120,11 +121,29 @@ static int read_advertised(const struct options *o, enum option_id advertised,
     return rc;
 }
 
+/* The name comes last: commands ask each member at its first URL. */
+static void add_dns_name(const char *name, struct str_list *urls)
+{
+    for (size_t i = 0; i < urls->n && name[0] != '\0'; i++) {
+        _cleanup_address_ struct address a = {0};
+
+        if (address_parse(urls->items[i], ADDRESS_CLIENT_URL, &a, NULL) == 0 && a.path == NULL) {
+            _cleanup_free_ char *url =
+                xasprintf("%s://%s:%u", a.is_tls ? "https" : "http", name, a.port);
+
+            if (urls->n < OPTION_ITEMS_MAX && names_find(urls->items, urls->n, url) < 0) {
+                LIST_ADD(urls->items, urls->n) = TAKE_PTR(url);
+            }
+        }
+    }
+}
+
 int addresses_advertise(const struct options *o, struct addresses *a, struct err *reterr)
 {
     int rc = read_advertised(
         o, OPT_ADVERTISE_CLIENT_URLS, OPT_LISTEN_CLIENT_URLS, &a->client_urls, NULL, reterr);
 
+    add_dns_name(option_string(o, OPT_DNS_NAME), &a->client_urls);
     return rc < 0 ? rc
                   : read_advertised(o, OPT_INITIAL_ADVERTISE_PEER_URLS, OPT_LISTEN_PEER_URLS,
                         &a->peer_urls, &a->routed_peer_url, reterr);

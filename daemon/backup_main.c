@@ -7,6 +7,7 @@
 #include "json_proto.h"
 #include "offline.h"
 #include "options.h"
+#include "restore_edits.h"
 
 /* ---- status ---- */
 
@@ -68,7 +69,9 @@ static int restore(const struct options *o, const char *file, struct err *reterr
         .n_peer_urls = option_list(o, id)->n,
         .initial_cluster = o->values[OPT_INITIAL_CLUSTER],
         .token = o->values[OPT_INITIAL_CLUSTER_TOKEN],
-        .bump = (int64_t)option_number(o, OPT_BUMP_REVISION)};
+        .bump = (int64_t)option_number(o, OPT_BUMP_REVISION),
+        .edit_before = restore_drop_stale_keys,
+        .edit_after = restore_mark_groups};
 
     return backup_restore(&r, reterr);
 }

@@ -10,7 +10,6 @@
 
 #include "agent.h"
 #include "alloc.h"
-#include "cert.h"
 #include "confd_main.h"
 #include "config_trust.h"
 #include "consul_template_main.h"
@@ -32,24 +31,40 @@ enum { LOG_LINES = 10000 /* in a minute: a thousand files change at once */ };
  * sets the modes of its own files explicitly. */
 enum { UMASK = 022 };
 
+/* A machine from the disk image of a host has the host's credentials, and often the same token. It
+ * joins under its own name. After a failure it stays a copy, which `decree hosts` shows. */
+static void leave_original(struct credentials *c, const struct credentials_request *request)
+{
+    _cleanup_free_ char *original = credentials_host(c);
+    _cleanup_err_ struct err e = {0};
+
+    if (credentials_are_copied(c) && request->token != NULL && original != NULL &&
+        strcmp(original, request->name) != 0 && credentials_join(c, request, &e) != 0) {
+        log_warn("this machine is a copy of %s, and cannot join as %s: %s", original, request->name,
+            e.text);
+    }
+}
+
 /* A host that has joined may report only under the name in its certificate, also after a change of
  * the host name. token may be NULL. The result is the caller's. */
 static char *agent_name(
-    const struct options *o, const char *state_dir, const struct join_token *token)
+    const struct options *o, const char *state_dir, const struct join_token *token, bool is_preview)
 {
     _cleanup_credentials_ struct credentials c = {0};
     bool has_joined =
         credentials_init(&c, state_dir) && (token == NULL || credentials_are_from(&c, token));
-    _cleanup_free_ char *cert = has_joined ? file_load(c.dir, CREDENTIALS_CERT) : NULL;
-    size_t prefix = strlen(JOIN_HOST_PREFIX);
-    struct cert_facts facts;
-    const char *name = address_host_name();
+    const char *name = address_host_name()[0] != '\0' && !option_is_set(o, OPT_NAME)
+        ? address_host_name()
+        : option_string(o, OPT_NAME);
+    char *joined = NULL;
 
-    if (cert_read(cert, &facts) && strncmp(facts.name, JOIN_HOST_PREFIX, prefix) == 0) {
-        name = facts.name + prefix;
+    if (has_joined && !is_preview) {
+        leave_original(&c, &(struct credentials_request){.token = token, .name = name});
     }
-    return xstrdup(
-        name[0] != '\0' && !option_is_set(o, OPT_NAME) ? name : option_string(o, OPT_NAME));
+    if (has_joined && !option_is_set(o, OPT_NAME)) {
+        joined = credentials_host(&c);
+    }
+    return joined != NULL ? joined : xstrdup(name);
 }
 
 /* A file, since all users see the command line, and the commands of services get the environment.
@@ -108,7 +123,7 @@ static int run_agent(
     _cleanup_join_token_ struct join_token token = {0};
     bool joins =
         join_token_parse(option_string(o, OPT_JOIN), &token, NULL) == 0 && token.kind == JOIN_AGENT;
-    _cleanup_free_ char *name = agent_name(o, state_dir, joins ? &token : NULL);
+    _cleanup_free_ char *name = agent_name(o, state_dir, joins ? &token : NULL, is_preview);
     const struct agent_options a = {
         .name = name,
         .endpoints = endpoints,

@@ -53,6 +53,7 @@ struct str_list host_names_of(const struct options *o)
 
     add_name(&ret, "localhost");
     add_name(&ret, address_host_name());
+    add_name(&ret, option_string(o, OPT_DNS_NAME));
     add_option(&ret, o, OPT_ADVERTISE_CLIENT_URLS);
     add_option(&ret, o, OPT_HOST_WHITELIST);
     add_option(&ret, o, OPT_LISTEN_CLIENT_URLS);

@@ -210,14 +210,12 @@ static int examine_store(const struct host *h, struct err *reterr)
 }
 
 /* The name of the replaced store does not count: all clones of a disk image have it. */
-static int enrol(
-    const struct host *h, const char *dir, const struct str_list *peer_urls, struct err *reterr)
+static const char *name_of(const struct host *h)
 {
     bool is_named =
         option_is_set(h->o, OPT_NAME) && strcmp(option_origin(h->o, OPT_NAME), KEPT_NAME_FILE) != 0;
 
-    return secure_enrol(h->o, dir, is_named ? option_string(h->o, OPT_NAME) : address_host_name(),
-        peer_urls, reterr);
+    return is_named ? option_string(h->o, OPT_NAME) : address_host_name();
 }
 
 static int enrol_member(const struct host *h, struct err *reterr)
@@ -226,7 +224,7 @@ static int enrol_member(const struct host *h, struct err *reterr)
     struct addresses a = {.agent.fd = -1};
     int rc = addresses_advertise(h->o, &a, reterr);
 
-    rc = rc == 0 ? enrol(h, next, &a.peer_urls, reterr) : rc;
+    rc = rc == 0 ? secure_enrol(h->o, next, name_of(h), &a.peer_urls, reterr) : rc;
     addresses_close(&a);
     return rc;
 }
@@ -310,13 +308,18 @@ static int enrol_agent(const struct host *h, struct err *reterr)
     _cleanup_free_ char *next = xasprintf("%s/" NEXT, h->state_dir);
     _cleanup_free_ char *credentials = xasprintf("%s/" CREDENTIALS_DIR, next);
     _cleanup_free_ char *key = file_load(h->state_dir, CREDENTIALS_DIR "/" CREDENTIALS_KEY);
+    _cleanup_free_ char *cert = file_load(h->state_dir, CREDENTIALS_DIR "/" CREDENTIALS_CERT);
+    _cleanup_free_ char *user = xasprintf(JOIN_HOST_PREFIX "%s", name_of(h));
+    struct cert_facts facts;
+    bool is_own_key = key != NULL && (!cert_read(cert, &facts) || strcmp(facts.name, user) == 0);
     int rc = dir_make(h->state_dir, reterr);
 
     rc = rc == 0 ? dir_make(credentials, reterr) : rc;
-    /* If the host has joined this cluster before, its name belongs to this key. */
-    rc = rc == 0 && key != NULL ? file_save(credentials, CREDENTIALS_KEY, bytes_str(key), reterr)
+    /* If the host has joined this cluster before, its name belongs to this key. The key of another
+     * name may come from a disk image. */
+    rc = rc == 0 && is_own_key ? file_save(credentials, CREDENTIALS_KEY, bytes_str(key), reterr)
                                 : rc;
-    return rc < 0 ? rc : enrol(h, next, &(struct str_list){0}, reterr);
+    return rc < 0 ? rc : secure_enrol(h->o, next, name_of(h), &(struct str_list){0}, reterr);
 }
 
 static int change_cluster(const struct host *h, struct err *reterr)

@@ -63,6 +63,8 @@ enum option_program {
         0, "more URLs to listen on for clients; they are not advertised")                          \
     X(ADVERTISE_CLIENT_URLS, "advertise-client-urls", FOR_STORE, CLIENT_URLS, "", "URLS", 0, 0,    \
         "client URLs that the cluster announces [the URLs listened on]")                           \
+    X(DNS_NAME, "dns-name", FOR_STORE, STRING, "", "NAME", 0, 0,                                   \
+        "a name of all members; hosts try it too, and so find a restored cluster")                 \
     X(LISTEN_METRICS_URLS, "listen-metrics-urls", FOR_STORE, CLIENT_URLS, "", "URLS", 0, 0,        \
         "more URLs to listen on, for /metrics and /health only")                                   \
     X(ENABLE_V2, "enable-v2", FOR_STORE, FLAG, "no", "yes|no", 0, 0,                               \
@@ -155,6 +157,16 @@ enum option_program {
         "work to hash a new password, and to check it: one more doubles the time")                 \
     X(PASSWORD_MIN_LENGTH, "password-min-length", FOR_STORE, NUMBER, "1", "BYTES", 1, 72,          \
         "shortest new password that this member accepts")                                          \
+    X(BACKUP_DIR, "backup-dir", FOR_STORE, STRING, "/var/backups/decree", "DIR", 0, 0,             \
+        "where decree backup save writes; it reads the backup options from the file only")         \
+    X(BACKUP_KEEP, "backup-keep", FOR_STORE, NUMBER, "7", "N", 0, 100000,                          \
+        "how many backups stay there; 0 for no daily backups")                                     \
+    X(BACKUP_RECIPIENT, "backup-recipient", FOR_STORE, STRING, "", "KEYS", 0, 0,                   \
+        "public keys for which age encrypts each backup: age1…, or ssh-ed25519 …")                 \
+    X(BACKUP_HOOK, "backup-hook", FOR_STORE, STRING, "", "PROGRAM", 0, 0,                          \
+        "runs with the path of each new backup, to copy it elsewhere; needs a recipient")          \
+    X(BACKUP_UNENCRYPTED, "backup-unencrypted", FOR_STORE, FLAG, "no", "yes|no", 0, 0,             \
+        "the hook may get a backup without encryption, with the key of the CA")                    \
     X(USER, "user", FOR_STORE, STRING, "", "NAME", 0, 0,                                           \
         "user that the store becomes after a start as root; the agent stays root")                 \
     X(AGENT_SOCKET, "agent-socket", FOR_BOTH, STRING, "DATA-DIR/agent.sock", "PATH", 0, 0,         \

@@ -425,6 +425,21 @@ static int check_host_facts(const struct options *o, struct err *reterr)
     return 0;
 }
 
+static int check_dns_name(const struct options *o, struct err *reterr)
+{
+    const char *name = option_string(o, OPT_DNS_NAME);
+
+    while (isalnum((unsigned char)*name) || *name == '-' ||
+        (*name == '.' && isalnum((unsigned char)name[1]))) {
+        name++;
+    }
+    return *name == '\0' ? 0
+                         : err_set(reterr, -EINVAL,
+                               "%s: expected a name such as decree.example.org, without a scheme, "
+                               "a port or a last dot",
+                               option_origin(o, OPT_DNS_NAME));
+}
+
 /* ---- all options ---- */
 
 int options_read(
@@ -448,6 +463,7 @@ int options_read(
         (void)option_set(o, OPT_STATE_DIR, DATA_DIR_DEFAULT "-agent", UNIT_VARIABLE, NULL);
     }
     rc = rc == 0 ? check_host_facts(o, reterr) : rc;
+    rc = rc == 0 ? check_dns_name(o, reterr) : rc;
     if (rc == 0 && option_is_set(o, OPT_JOIN) && program != FOR_RESTORE) {
         rc = check_token(o, reterr);
     }

@@ -26,8 +26,6 @@
 #include "replica.h"
 #include "wal_disk.h"
 
-#define AUTHORITY_FILE "authority" /* the encoded CA, with its key */
-
 enum {
     STARTING_MS = 10,
     LOOK_MS = 200,
@@ -116,8 +114,9 @@ static int ask_for_certificate(struct secure *s, const struct str_list *hosts, s
     if (rc > 0) {
         s->written.due_s = uptime_s() + ASK_AGAIN_S;
         return err_set(reterr, -EHOSTUNREACH,
-            "%s/" AUTHORITY_FILE " is the file of a relay, so a voter must sign the certificate: "
-                                 "start a voter, and open its client port to this host",
+            "%s/" CREDENTIALS_AUTHORITY
+            " is the file of a relay, so a voter must sign the certificate: "
+            "start a voter, and open its client port to this host",
             s->dir);
     }
     return rc;
@@ -153,7 +152,7 @@ static int own_certificate(struct secure *s, char **ret, struct err *reterr)
     *ret = authority_issue(&ca, &spec);
     return *ret != NULL ? 0
                         : err_set(reterr, DECREE_ECORRUPT,
-                              "the CA cannot sign a certificate: remove %s/" AUTHORITY_FILE
+                              "the CA cannot sign a certificate: remove %s/" CREDENTIALS_AUTHORITY
                               ", and the member takes the CA from its log",
                               s->dir);
 }
@@ -170,7 +169,8 @@ static int write_files(struct secure *s, struct err *reterr)
 
     *w = (struct written){.due_s = uptime_s() + FILES_S};
     rc = own_certificate(s, &cert, reterr);
-    rc = rc == 0 ? file_save(s->dir, AUTHORITY_FILE, strbuf_bytes(&s->authority), reterr) : rc;
+    rc = rc == 0 ? file_save(s->dir, CREDENTIALS_AUTHORITY, strbuf_bytes(&s->authority), reterr)
+                 : rc;
     rc = rc == 0
         ? file_save(s->dir, KEPT_NAME_FILE, bytes_str(option_string(s->o, OPT_NAME)), reterr)
         : rc;
@@ -545,7 +545,7 @@ int secure_new(const struct options *o, const struct addresses *a, struct store_
     s->dir = xasprintf("%s/" CREDENTIALS_DIR, data_dir);
     tls->peers.has_key = has_key;
     tls->peers.data = s;
-    path = xasprintf("%s/" AUTHORITY_FILE, s->dir);
+    path = xasprintf("%s/" CREDENTIALS_AUTHORITY, s->dir);
     (void)file_read(path, AUTHORITY_BYTES_MAX, &s->authority, NULL);
     rc = option_is_set(o, OPT_JOIN) ? join(s, data_dir, reterr) : 0;
     s->initial_cluster = file_load(s->dir, CREDENTIALS_CLUSTER);
@@ -577,7 +577,7 @@ static int found(struct secure *s, struct err *reterr)
     (void)auth_records(store_auth(s->store), AUTH_KEYS, &n_keys);
     if (n_keys > 0) {
         log_warn("makes a new CA for a restored cluster, so each agent and user needs a new token. "
-                 "To avoid this, restore again, and copy the old %s/" AUTHORITY_FILE
+                 "To avoid this, restore again, and copy the old %s/" CREDENTIALS_AUTHORITY
                  " before the start",
             s->dir);
     }
@@ -589,6 +589,25 @@ static int found(struct secure *s, struct err *reterr)
     join_token_init(&s->invitation, JOIN_MEMBER);
     s->invitation.endpoints = strbuf_take_cstr(&endpoints);
     return 0;
+}
+
+/* Hosts accept only the CA of the backup's time, and its successors. */
+static void check_restored_ca(const struct secure *s)
+{
+    struct bytes saved = auth_record(store_auth(s->store), AUTH_TOKENS, TRUST_SAVED_CA);
+    _cleanup_free_ char *roots =
+        xasprintf("%.*s", (int)saved.len, saved.len > 0 ? (const char *)saved.data : "");
+    _cleanup_free_ char *found = NULL;
+    struct cert_facts ca;
+
+    if (own_ca(s).generation != 0 && cert_read(roots, &ca) &&
+        (found = cert_find(own_ca(s).roots, &ca.key)) == NULL) {
+        log_error("%s/" CREDENTIALS_AUTHORITY
+                  " does not fit the restored snapshot: it has an older CA, or "
+                  "the CA of another cluster. Hosts will refuse this member. Restore again with a "
+                  "newer copy of the file, or give each host a new token",
+            s->dir);
+    }
 }
 
 static int load_key(struct secure *s, struct err *reterr)
@@ -606,7 +625,8 @@ static int load_key(struct secure *s, struct err *reterr)
     return rc;
 }
 
-/* A relay with a valid certificate starts without the voters. The timer renews it if it is due. */
+/* A relay starts without the voters, and waits for them if its certificate has expired. The timer
+ * renews it. */
 static int write_first_files(struct secure *s, struct err *reterr)
 {
     const struct trust_ca ca = own_ca(s);
@@ -615,8 +635,8 @@ static int write_first_files(struct secure *s, struct err *reterr)
     int rc;
 
     if (trust_ca_key_is_hidden(&ca) && cert_read(cert, &facts) &&
-        strcmp(facts.name, s->name.text) == 0 && clock_wall_s() < facts.end_s) {
-        s->has_files = true;
+        strcmp(facts.name, s->name.text) == 0) {
+        s->has_files = clock_wall_s() < facts.end_s;
         return 0;
     }
     rc = write_files(s, reterr);
@@ -637,6 +657,7 @@ int secure_start(struct secure *s, uv_loop_t *loop, struct store *store, void (*
     s->hint_s = clock_wall_s() + HINT_S;
     if (s->initial_cluster == NULL) {
         take_newer_ca(s);
+        check_restored_ca(s);
         rc = own_ca(s).generation == 0 && s->ca.end_s == 0 ? found(s, reterr) : 0;
     }
     rc = rc == 0 ? load_key(s, reterr) : rc;

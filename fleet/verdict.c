@@ -8,6 +8,7 @@
 
 #include "scope.h"
 #include "secret_keys.h"
+#include "site_keys.h"
 
 const char *const arrival_state_names[ARRIVAL_STATES] = {
     "arrived", "silent", "broken", "held", "waiting", "refused"};
@@ -16,6 +17,7 @@ void written_change_deinit(struct written_change *c)
 {
     tree_deinit(&c->changed);
     tree_deinit(&c->unchanged);
+    tree_deinit(&c->layers);
     tree_deinit(&c->redefined);
     json_decref(c->goals);
 }
@@ -36,13 +38,50 @@ static bool covers(struct texts scopes, struct bytes key)
     return scopes_cover(scopes.items, scopes.n, key);
 }
 
-static void add_key(
-    struct goal *g, const struct service_line *s, struct bytes key, int64_t revision)
+/* A service from the store follows whole layers, but sees only its own settings in them. */
+static struct bytes setting_of(const struct service_line *s, struct bytes key)
 {
-    /* A service from the store follows whole layers, but sees only its own settings in them. */
-    struct bytes setting = s->from[0] != '\0' ? layered_key_parse(key).setting : key;
+    return s->from[0] != '\0' ? layered_key_parse(key).setting : key;
+}
 
-    if (covers(s->keys, key) && covers(s->keys, setting)) {
+static bool follows(const struct service_line *s, struct bytes key)
+{
+    return covers(s->keys, key) && covers(s->keys, setting_of(s, key));
+}
+
+/* A record does not tell the order of the groups, so no group hides the key of another group. */
+static struct bytes hider_of(
+    const struct written_change *c, const struct service_line *s, struct bytes key)
+{
+    struct layered_key written = layered_key_parse(key);
+
+    for (size_t i = 0; i < s->keys.n && c->layers.n > 0 && s->from[0] != '\0'; i++) {
+        _cleanup_free_ char *below = xasprintf("%s/", s->keys.items[i]);
+        struct layered_key layer = layered_key_parse(bytes_str(below));
+        bool is_host = layer.host.len > 0;
+        _cleanup_strbuf_ struct strbuf other = {0};
+        const struct tree_entry *found;
+
+        if (written.host.len > 0 || (!is_host && (layer.group.len == 0 || written.group.len > 0))) {
+            continue;
+        }
+        strbuf_append_str(&other, is_host ? SITE_HOST_VALUES : SITE_GROUP_VALUES);
+        strbuf_append_bytes(&other, is_host ? layer.host : layer.group);
+        strbuf_append_bytes(&other, written.setting);
+        found = tree_find(&c->layers, strbuf_bytes(&other));
+        if (found != NULL) {
+            return found->key;
+        }
+    }
+    return (struct bytes){0};
+}
+
+static void add_key(const struct written_change *c, struct goal *g, const struct service_line *s,
+    struct bytes key, int64_t revision)
+{
+    struct bytes setting = setting_of(s, key);
+
+    if (follows(s, key) && hider_of(c, s, key).len == 0) {
         g->revision = MAX(g->revision, (json_int_t)revision);
         g->kinds |= covers(s->live, setting)                 ? KIND_LIVE
             : covers(s->own, key) || covers(s->own, setting) ? KIND_OWN
@@ -63,12 +102,12 @@ static struct goal goal_of_keys(struct written_change *c, const struct service_l
         return g;
     }
     for (size_t i = 0; i < c->changed.n; i++) {
-        add_key(&g, s, c->changed.entries[i].key, c->changed.entries[i].revision);
+        add_key(c, &g, s, c->changed.entries[i].key, c->changed.entries[i].revision);
     }
     g.is_changed = g.kinds != 0;
     /* The first release reports no put of the same value. */
     for (size_t i = 0; i < c->unchanged.n; i++) {
-        add_key(&g, s, c->unchanged.entries[i].key,
+        add_key(c, &g, s, c->unchanged.entries[i].key,
             s->is_of_first_release ? 0 : c->unchanged.entries[i].revision);
     }
     (void)json_object_set_new(c->goals, id, json_pack("[Iii]", g.revision, g.kinds, g.is_changed));
@@ -307,6 +346,22 @@ struct verdict verdict_by_service(enum arrival_state state, const struct service
             line->state_name, sentence[0] != '\0' ? ": " : "", sentence);
     }
     return v;
+}
+
+struct bytes verdict_hiding_key(const struct written_change *c, const struct host_record *record)
+{
+    size_t n_keys = c->layers.n > 0 ? c->changed.n + c->unchanged.n : 0;
+    struct bytes found = {0};
+
+    host_record_for_each (s, record) {
+        for (size_t i = 0; i < n_keys && found.len == 0; i++) {
+            struct bytes key = i < c->changed.n ? c->changed.entries[i].key
+                                                : c->unchanged.entries[i - c->changed.n].key;
+
+            found = follows(s, key) ? hider_of(c, s, key) : found;
+        }
+    }
+    return found;
 }
 
 static struct verdict judge_site(const struct written_change *c, const struct host_record *r)

@@ -13,6 +13,8 @@ struct written_change {
     /* Keys that had the wanted value already, each with its mod_revision. A repeated command must
      * not succeed while the hosts still refuse the value. */
     struct tree unchanged;
+    /* The keys of hosts and groups, without values: they may hide the keys above. Sorted. */
+    struct tree layers;
     /* Of a site: "GROUP/SERVICE" of each service with a new definition or template. Sorted. */
     struct tree redefined;
     /* Of a site: all services decide, not only the changed services. */
@@ -66,6 +68,9 @@ struct verdict {
 struct service_verdict verdict_on_service(
     struct written_change *c, const struct verdict_host *host, const struct service_line *line);
 struct verdict verdict_on_host(struct written_change *c, const struct verdict_host *host);
+/* Returns a key of the host or its group which its services read in place of a written key; or
+ * empty bytes. Borrowed from c. */
+struct bytes verdict_hiding_key(const struct written_change *c, const struct host_record *record);
 /* A verdict with the state and the reason of this service. */
 struct verdict verdict_by_service(enum arrival_state state, const struct service_line *line);
 void verdict_deinit(struct verdict *v);

@@ -84,6 +84,19 @@ static void add_progress(const struct service_entry *e, struct service_line *lin
     line->has_own = f->s->own.n > 0 && (differ & INPUT_OWN) == 0;
 }
 
+/* Such a service is well, but its files have only the live keys of the store. */
+static void mark_ahead(const struct feed *f, struct service_line *line)
+{
+    bool is_withheld = feed_is_withheld(f);
+
+    line->has_live = line->state == SERVICE_OK && line->is_settled && f->blend != NULL;
+    line->state = SERVICE_HELD;
+    line->reason = (struct reason){.cause = SITE_AHEAD_REASON};
+    line->revision = MAX(line->revision, feed_revision(f));
+    line->rendered_revision = site_follower_site(f->feeds->site)->written_revision;
+    line->is_settled = line->is_settled || is_withheld;
+}
+
 static void add_service(struct host_record_writer *w, struct service_entry *e, json_t *known)
 {
     const struct feed *f = e->feed;
@@ -101,6 +114,9 @@ static void add_service(struct host_record_writer *w, struct service_entry *e, j
     line.live = (struct texts){s->live.scopes, s->live.n};
     line.own = (struct texts){s->own.scopes, s->own.n};
     add_progress(e, &line);
+    if (feed_is_ahead(f) && (line.state == SERVICE_OK || line.state == SERVICE_WAITING)) {
+        mark_ahead(f, &line);
+    }
     /* The cause of a long failure may come from an earlier definition. */
     if ((s->reports_output || line.state == SERVICE_UNHEALTHY) && line.reason.cause[0] != '\0') {
         runner_fill_mask(e->runner, &mask);

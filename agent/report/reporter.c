@@ -30,8 +30,7 @@ enum name_state {
 
 struct reporter {
     struct v3_client *client;
-    char *(*describe)(void *data, const char *name);
-    void (*on_lease)(void *data, int64_t lease);
+    const struct reporter_handler *handler;
     void *data;
     char *name;       /* owned */
     char machine[9];  /* a digest: the id itself is nobody's business */
@@ -45,6 +44,7 @@ struct reporter {
 
     enum name_state name_state;
     int64_t name_revision;    /* of the key, as it was last seen; 0: it is not there */
+    bool may_write;           /* other keys under the name */
     bool has_had_name;        /* since the start */
     bool is_second_name;      /* the configured name was in use */
     uint64_t in_use_since_ms; /* when it was first seen in use; 0: it is not */
@@ -84,15 +84,13 @@ static void read_machine(char ret[9])
 }
 
 struct reporter *reporter_new(uv_loop_t *loop, struct v3_client *client, const char *name,
-    char *(*describe)(void *data, const char *name), void (*on_lease)(void *data, int64_t lease),
-    void *data)
+    const struct reporter_handler *handler, void *data)
 {
     struct reporter *r = xcalloc(1, sizeof(*r));
     uint64_t id = 0;
 
     r->client = client;
-    r->describe = describe;
-    r->on_lease = on_lease;
+    r->handler = handler;
     r->data = data;
     r->name = xstrdup(name);
     r->write_at_ms = UINT64_MAX;
@@ -123,10 +121,42 @@ struct reporter *reporter_free(struct reporter *r)
 
 /* ---- requests ---- */
 
+static void set_may_write(struct reporter *r, bool may_write)
+{
+    r->may_write = may_write;
+    r->handler->on_standing(r->data,
+        (struct standing){may_write ? r->name : NULL, may_write ? r->lease : 0,
+            r->is_second_name || r->in_use_since_ms != 0});
+}
+
+/* The members have noted the attempt, and list this machine as a copy. */
+static void lose_second_name(struct reporter *r)
+{
+    log_error("this machine is a copy of a living host, and may not report as %s. It only follows "
+              "changes that other hosts have proven. Let it join with a token: decree token create "
+              "--agent",
+        r->name);
+    *strrchr(r->name, '~') = '\0';
+    r->is_second_name = false;
+    r->in_use_since_ms = clock_boot_ms();
+}
+
+/* Without the right to its name, or in a full store, nobody can tell whether an agent holds it. */
+static void take_refusal(struct reporter *r, int grpc_code)
+{
+    if (grpc_code == GRPC_UNAUTHENTICATED) {
+        r->handler->on_refused(r->data);
+    } else if (grpc_code == GRPC_PERMISSION_DENIED && r->is_second_name) {
+        lose_second_name(r);
+    } else if (grpc_code != GRPC_NOT_FOUND && r->in_use_since_ms == 0 && !r->may_write) {
+        set_may_write(r, true);
+    }
+}
+
 static void lose_lease(struct reporter *r)
 {
     r->lease = 0;
-    r->on_lease(r->data, 0);
+    set_may_write(r, false);
     r->name_state = NAME_UNKNOWN;
     r->write_at_ms = clock_boot_ms();
 }
@@ -143,6 +173,9 @@ static void on_reply(void *data, const struct v3_reply *reply)
         log_debug("cannot report to the store: %s", reply->error);
         if (reply->grpc_code == GRPC_NOT_FOUND) {
             lose_lease(r);
+        }
+        if (reply->outcome == V3_REFUSED) {
+            take_refusal(r, reply->grpc_code);
         }
         r->write_at_ms = clock_boot_ms() + backoff_ms(&retry, ++r->failures);
         r->renew_at_ms = MAX(r->renew_at_ms, r->write_at_ms);
@@ -176,7 +209,7 @@ static uint64_t next_renewal_ms(void)
 static void on_granted(struct reporter *r, const json_t *body)
 {
     r->lease = v3_int(body, "ID");
-    r->on_lease(r->data, r->lease);
+    set_may_write(r, false);
     r->renew_at_ms = next_renewal_ms();
 }
 
@@ -223,6 +256,7 @@ static void name_is_in_use(struct reporter *r, bool is_same_machine)
         r->in_use_since_ms = 0;
     }
     r->write_at_ms = now + REPORTER_LOOK_AGAIN_MS;
+    set_may_write(r, false);
 }
 
 static void on_name(struct reporter *r, const json_t *body)
@@ -264,6 +298,7 @@ static void on_written(struct reporter *r, const json_t *body)
         r->name_state = NAME_OURS;
         r->name_revision = v3_int(json_object_get(body, "header"), "revision");
         r->has_had_name = true;
+        set_may_write(r, true);
     }
 }
 
@@ -271,7 +306,7 @@ static void write_record(struct reporter *r)
 {
     _cleanup_free_ char *alive = xasprintf(FLEET_ALIVE "%s", r->name);
     _cleanup_free_ char *host = xasprintf(FLEET_HOSTS "%s", r->name);
-    _cleanup_free_ char *text = r->describe(r->data, r->name);
+    _cleanup_free_ char *text = r->handler->describe(r->data, r->name);
     uint64_t hash = bytes_hash(bytes_str(text));
     json_t *condition, *puts;
 

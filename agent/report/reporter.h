@@ -1,7 +1,8 @@
 /* Keeps the record of this host in the store (fleet_keys.h), and its name. A name belongs to the
  * agent whose key `_decree/alive/NAME` it is. If an agent of another machine lives under the name,
  * this agent says so on the log, and reports as NAME~MACHINE as soon as it is certain that the
- * other one lives. Nothing ever waits for the reporter.
+ * other one lives. A host that has joined may not use this second name. Members list it as a copy
+ * then, and it goes on waiting for the first name.
  *
  * With 1,000 hosts, the store gets 46 renewals in a second, which are no writes. It gets a write
  * for each host whose services have changed, and none while nothing changes. */
@@ -20,11 +21,24 @@ enum {
 
 struct reporter;
 
-/* describe returns the record for a host with this name; the reporter frees it. client must outlive
- * the reporter. on_lease gets each new lease of the host, and 0 when a lease is lost. */
+/* Whether the agent may write other keys under its name. */
+struct standing {
+    const char *name;  /* the first or the second name; NULL: it may not */
+    int64_t lease;     /* for such keys; 0: there is none at present */
+    bool is_displaced; /* another agent holds the first name */
+};
+
+struct reporter_handler {
+    /* Returns the record for a host with this name; the reporter frees it. */
+    char *(*describe)(void *data, const char *name);
+    void (*on_standing)(void *data, struct standing standing);
+    /* The store does not know the login. */
+    void (*on_refused)(void *data);
+};
+
+/* client and handler must outlive the reporter. */
 struct reporter *reporter_new(uv_loop_t *loop, struct v3_client *client, const char *name,
-    char *(*describe)(void *data, const char *name), void (*on_lease)(void *data, int64_t lease),
-    void *data);
+    const struct reporter_handler *handler, void *data);
 /* The record may have changed. is_urgent: the write does not wait for its pace (pace.h). */
 void reporter_wake(struct reporter *r, bool is_urgent);
 /* As pace_note_change. */

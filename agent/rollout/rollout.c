@@ -38,7 +38,7 @@ static bool needs_no_turn(const struct rollout *r)
     return r->host.phase == ROLLOUT_ASKS && !r->host.wish.is_shrunk &&
         !rollout_turn_exists(&v->record.hold) &&
         (r->host.wish.is_first ||
-            (clock_boot_ms() < r->fresh_until_ms && v->n_listed == 0 && v->n_slots == 0));
+            (!r->all->is_nameless && clock_boot_ms() < r->fresh_until_ms && v->n_listed == 0 && v->n_slots == 0));
 }
 
 /* ---- the former group ---- */
@@ -85,11 +85,13 @@ static void take_denial(struct rollout *r)
     if (r->denial == NULL) {
         _cleanup_free_ char *host = shell_word(r->all->env.host),
                             *scope = shell_word(r->names.scope);
+        _cleanup_free_ char *remedy = fleet_grant_is_wide(r->names.scope)
+            ? xasprintf(" of %s. " FLEET_GRANT_TOO_WIDE, r->names.scope)
+            : xasprintf("; run: " FLEET_GRANT " %s %s", host, scope);
 
         set_denial(r,
-            xasprintf("takes changes without a canary, since it lacks the rights for rollouts; "
-                      "run: " FLEET_GRANT " %s %s",
-                host, scope));
+            xasprintf("takes changes without a canary, since it lacks the rights for rollouts%s",
+                remedy));
         log_warn("this host %s service=%s", r->denial, r->names.service);
     }
     r->host.verdict.outcome = ROLLOUT_NO_VERDICT;
@@ -108,7 +110,10 @@ static void take_failure(struct rollout *r, const struct v3_reply *reply)
     free(r->failure);
     r->failure = xstrdup(reply->error);
     r->retry_at_ms = clock_boot_ms() + backoff_ms(&retry, ++r->failures);
-    if (needs_no_turn(r)) {
+    /* After a restore or a long outage, all hosts have lost their leases, and no host is listed. */
+    if (needs_no_turn(r) &&
+        (r->host.wish.is_first ||
+            strstr(reply->error, err_text(DECREE_ELEASE_NOT_FOUND)) == NULL)) {
         rollout_answer_go(r, ROLE_FOLLOWER);
     }
 }
@@ -170,7 +175,8 @@ static void post(struct rollout *r, const struct rollout_step *s)
         .counts_hosts = s != NULL || r->reading.view.n_slots == 0};
 
     if (s != NULL && all->lease == 0) {
-        if (needs_no_turn(r) && clock_boot_ms() - r->waits_since_ms > V3_TIMEOUT_MS) {
+        if (needs_no_turn(r) &&
+            clock_boot_ms() - MAX(r->waits_since_ms, all->leased_ms) > V3_TIMEOUT_MS) {
             rollout_answer_go(r, ROLE_FOLLOWER);
         } else {
             rollout_wait_for_store(r, "this host has no lease", LOOK_UNWATCHED_MS);
@@ -273,12 +279,68 @@ static void act(struct rollout *r, const struct rollout_step *s, uint64_t now)
     }
 }
 
+static void on_swept(void *data, const struct v3_reply *reply _unused_)
+{
+    struct rollout *r = data;
+
+    r->request = NULL;
+    rollout_wake(r);
+}
+
+/* A proof ends when all hosts have gone on to other templates. A hold stays for late hosts. */
+static void sweep_or_close(struct rollout *r)
+{
+    const struct rollout_view *v = &r->reading.view;
+
+    if (r->has_moved && v->n_listed == 0 && r->reading.record_revision != 0 &&
+        !rollout_record_is_open(&v->record)) {
+        r->has_moved = false;
+        r->request = v3_post(r->all->env.client, V3_READ, "/kv/txn",
+            rollout_txn_sweep(&r->names, &r->reading), on_swept, r);
+    } else {
+        rollout_close(r);
+    }
+}
+
+/* The keys and turns under the host's name are those of another machine. Without a slot of its own,
+ * the host waits until the other hosts need none. */
+static void follow_without_name(struct rollout *r, uint64_t now)
+{
+    struct rollout_view v = r->reading.view;
+    struct rollout_host h = r->host;
+    bool is_paced = rollout_host_policy(&h).mode != ROLLOUT_CANARY;
+    struct rollout_step s;
+
+    h.verdict.outcome = r->host.verdict.outcome = ROLLOUT_NO_VERDICT;
+    if (h.phase != ROLLOUT_ASKS) {
+        return;
+    }
+    if (now >= r->fresh_until_ms) {
+        post(r, NULL);
+        return;
+    }
+    v.n_slots += v.own.has_slot;
+    v.n_queued += v.own.is_queued;
+    v.own = (struct rollout_keys){0};
+    h.name = (struct rollout_text){"~"};
+    h.policy = (struct rollout_policy){.mode = ROLLOUT_CANARY};
+    s = rollout_decide(&v, &h);
+    if (s.action == ROLLOUT_READ ||
+        ((s.action == ROLLOUT_GO || s.action == ROLLOUT_GO_PAST) && s.role == ROLE_FOLLOWER &&
+            (!is_paced || v.n_slots + v.n_queued == 0))) {
+        act(r, &s, now);
+    } else {
+        rollout_wait_for_store(r, "another machine holds its name", LOOK_UNWATCHED_MS);
+    }
+}
+
 static void follow_rules(struct rollout *r, uint64_t now)
 {
     struct rollout_step s = next_step(r, now);
     bool has_lease = r->all->lease != 0;
-    bool writes =
-        rollout_step_writes(&s, &r->reading.view) || (has_lease && r->keys_lease != r->all->lease);
+    /* Without a lease, a slot under the host's name may be that of another machine. */
+    bool writes = rollout_step_writes(&s, &r->reading.view) ||
+        (has_lease ? r->keys_lease != r->all->lease : s.action == ROLLOUT_GO && s.keys.has_slot);
     bool follows = s.action == ROLLOUT_GO && s.role == ROLE_FOLLOWER && r->has_acceptance &&
         now < r->watched_until_ms;
     bool needs_read = now >= r->fresh_until_ms && is_attentive(r) && !follows;
@@ -291,7 +353,7 @@ static void follow_rules(struct rollout *r, uint64_t now)
         rollout_verdict_told(&r->host);
         rollout_wake(r);
     } else if (r->s == NULL) {
-        rollout_close(r);
+        sweep_or_close(r);
     } else {
         act(r, &s, now);
     }
@@ -308,8 +370,10 @@ static void rollout_step(uv_timer_t *timer)
     list_del(&r->stalled_link);
     list_init(&r->stalled_link);
     rollout_past_end(r);
-    if (r->denial != NULL && r->s == NULL) {
+    if (r->s == NULL && (r->denial != NULL || r->all->is_nameless)) {
         rollout_close(r);
+    } else if (r->s != NULL && r->all->env.is_apart(r->all->env.data, r->s)) {
+        rollout_step_after(r, LOOK_UNWATCHED_MS);
     } else if (now < r->retry_at_ms) {
         rollout_wait_for_store(r, r->failure, r->retry_at_ms - now);
     } else if (r->denial != NULL && now < r->denied_until_ms &&
@@ -317,6 +381,8 @@ static void rollout_step(uv_timer_t *timer)
         rollout_step_after(r, r->denied_until_ms - now);
     } else if (r->reading.view.revision <= 0) {
         post(r, NULL);
+    } else if (r->all->is_nameless) {
+        follow_without_name(r, now);
     } else {
         follow_rules(r, now);
     }
@@ -346,14 +412,17 @@ struct rollout *rollout_configure(struct rollouts *all, struct rollout *old,
     if (all == NULL || s->rollout.mode == ROLLOUT_ALL || !service_has_hooks(s)) {
         return rollout_leave(old);
     }
-    rollout_names_init(&names, s, all->env.host);
+    rollout_names_init(&names, s, all->name);
     if (old != NULL && strcmp(old->names.hosts.own, names.hosts.own) == 0) {
         rollout_names_deinit(&names);
     } else {
+        if (old != NULL) {
+            old->has_moved = strcmp(old->names.record, names.record) != 0;
+        }
         (void)rollout_leave(old);
         r = xcalloc(1, sizeof(*r));
         *r = (struct rollout){.all = all, .handler = handler, .data = data, .names = names};
-        r->host.name = rollout_text_of(bytes_str(all->env.host));
+        r->host.name = rollout_text_of(bytes_str(all->name));
         list_add_tail(&all->all, &r->link);
         list_init(&r->stalled_link);
         (void)uv_timer_init(all->env.loop, &r->timer);
@@ -373,6 +442,7 @@ struct rollouts *rollouts_new(const struct rollouts_env *env)
     struct rollouts *all = xcalloc(1, sizeof(*all));
 
     all->env = *env;
+    all->name = xstrdup(env->host);
     list_init(&all->all);
     list_init(&all->stalled);
     return all;
@@ -383,11 +453,35 @@ const struct rollouts_env *rollouts_env_of(const struct rollouts *all)
     return &all->env;
 }
 
-void rollouts_set_lease(struct rollouts *all, int64_t lease)
+/* The host has written nothing under its first name, so no key stays behind. */
+static void rename_host(struct rollout *r)
 {
+    r->all->n_requests -= r->request != NULL;
+    r->request = v3_cancel(r->request);
+    rollout_names_deinit(&r->names);
+    rollout_names_init(&r->names, r->s, r->all->name);
+    r->host.name = rollout_text_of(bytes_str(r->all->name));
+    r->reading.view.revision = 0;
+}
+
+void rollouts_set_host(struct rollouts *all, const char *name, int64_t lease, bool is_displaced)
+{
+    bool is_renamed = name != NULL && strcmp(name, all->name) != 0;
+
+    if (is_renamed) {
+        free(all->name);
+        all->name = xstrdup(name);
+    }
+    all->leased_ms = all->lease != 0 ? clock_boot_ms() : all->leased_ms;
     all->lease = lease;
+    all->is_nameless = name == NULL && is_displaced;
     list_for_each (it, &all->all) {
-        rollout_wake(list_entry(it, struct rollout, link));
+        struct rollout *r = list_entry(it, struct rollout, link);
+
+        if (is_renamed && r->s != NULL) {
+            rename_host(r);
+        }
+        rollout_wake(r);
     }
 }
 
@@ -397,6 +491,7 @@ struct rollouts *rollouts_free(struct rollouts *all)
         list_for_each_safe (it, &all->all) {
             rollout_close(list_entry(it, struct rollout, link));
         }
+        free(all->name);
         free(all);
     }
     return NULL;

@@ -20,13 +20,16 @@ struct rollouts_env {
     int groups_fd; /* STATEDIR/groups. NAME has the last group of a service, .NAME its kept inputs
                     */
     mirror_reach_cb reach;
+    /* The files of this service are not the store's, so the host has no part in its rollouts. */
+    bool (*is_apart)(const void *data, const struct service *s);
     void *data;
 };
 
 struct rollouts *rollouts_new(const struct rollouts_env *env);
 const struct rollouts_env *rollouts_env_of(const struct rollouts *all);
-/* The lease for the keys of this host; 0: there is none at present. */
-void rollouts_set_lease(struct rollouts *all, int64_t lease);
+/* The name for the keys of this host, and their lease; 0: there is none at present. A displaced host
+ * without a name writes nothing. It is no canary, and follows only what other hosts have proven. */
+void rollouts_set_host(struct rollouts *all, const char *name, int64_t lease, bool is_displaced);
 /* After all services have left. The loop must run once more. NULL is accepted; returns NULL. */
 struct rollouts *rollouts_free(struct rollouts *all);
 

@@ -14,7 +14,10 @@ struct rollouts {
     struct list all;
     struct list stalled; /* by REQUESTS_MAX, the oldest first */
     size_t n_requests, n_watches;
+    char *name; /* owned; in the keys of this host */
     int64_t lease;
+    uint64_t leased_ms; /* when the host last had a lease, or 0 */
+    bool is_nameless;   /* another agent holds the name */
 };
 
 enum past_state { PAST_NONE, PAST_READING, PAST_READ, PAST_FAILED };
@@ -34,6 +37,7 @@ struct rollout {
     void *data;
     uv_timer_t timer;
     struct rollout_names names;
+    bool has_moved; /* to another cohort, and has yet to delete a deserted record */
 
     enum move_state move;
     struct strbuf former_key; /* of the record of the former group */

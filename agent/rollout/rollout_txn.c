@@ -137,6 +137,16 @@ json_t *rollout_txn_make(const struct rollout_names *n, const struct rollout_rea
         writes, "failure", reads);
 }
 
+json_t *rollout_txn_sweep(const struct rollout_names *n, const struct rollout_reading *last)
+{
+    json_t *record = v3_keys(bytes_str(n->record), (struct bytes){0});
+
+    return json_pack("{s:[o, o, o], s:[{s:{s:o}}]}", "compare",
+        v3_compare_mod(record, "EQUAL", last->record_revision),
+        none_created(n->hosts.start, n->hosts.end, 0), none_created(n->slots.start, n->slots.end, 0),
+        "success", "request_delete_range", "key", key_json(n->record));
+}
+
 json_t *rollout_txn_ask_record(const char *key)
 {
     return json_pack("{s:[{s:{s:o}}]}", "success", "request_range", "key", key_json(key));

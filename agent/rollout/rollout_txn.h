@@ -43,4 +43,7 @@ void rollout_txn_read(const json_t *reply, struct rollout_reading *reading);
 json_t *rollout_txn_ask_record(const char *key);
 struct rollout_record rollout_txn_read_record(const json_t *reply);
 
+/* Deletes the record of the last reading, unless the cohort has a host by now. */
+json_t *rollout_txn_sweep(const struct rollout_names *n, const struct rollout_reading *last);
+
 #endif

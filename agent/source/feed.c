@@ -22,6 +22,7 @@ void feed_deinit(struct feed *f)
     list_del(&f->link);
     finding_clear(&f->denial);
     finding_clear(&f->no_keys);
+    (void)mirror_free(f->blend);
 }
 
 void feeds_tell(struct feeds *feeds, enum feed_news news)
@@ -44,9 +45,14 @@ bool feed_is_lent(const struct feed *f)
     return texts_have(f->feeds->lent, f->s->name);
 }
 
+bool feed_is_ahead(const struct feed *f)
+{
+    return f->s->group != NULL && site_follower_is_ahead(f->feeds->site);
+}
+
 bool feed_is_withheld(const struct feed *f)
 {
-    return feed_is_lent(f) ||
+    return feed_is_lent(f) || (feed_is_ahead(f) && f->blend == NULL) ||
         (f->s->group != NULL && !site_follower_fits(f->feeds->site, feed_revision(f)));
 }
 
@@ -102,8 +108,9 @@ bool feed_values(const struct feed *f, struct feed_values *ret)
         *ret = *all->given;
         return true;
     }
-    *ret = (struct feed_values){all->mirror, 1, false};
-    if ((all->consul != NULL && !add_consul_facts(f)) || all->n_leaving > 0 || feed_is_lent(f)) {
+    *ret = (struct feed_values){f->blend != NULL ? f->blend : all->mirror, 1, false};
+    if ((all->consul != NULL && !add_consul_facts(f)) || all->n_leaving > 0 || feed_is_lent(f) ||
+        consul_is_asked_by(all->mirror, f->s->name)) {
         return false;
     }
     if (f->s->n_scopes == 0) {

@@ -73,6 +73,7 @@ struct feed {
     int64_t revision; /* of the last such change */
     int64_t awaited;  /* of a rare change (pace.h) without a reported outcome; 0: none */
     struct finding denial, no_keys;
+    struct mirror *blend; /* owned; while it is ahead: the values of its files with new live keys */
 };
 
 #define feeds_for_each(f, feeds) list_for_each_entry (f, &(feeds)->all, feed)
@@ -93,6 +94,8 @@ const struct finding *feed_trouble(const struct feed *f);
 /* Of the mirror; 0 while it has no values for the service. */
 int64_t feed_revision(const struct feed *f);
 bool feed_is_lent(const struct feed *f);
+/* The host keeps this service as it is, since a restored store has an older version of the site. */
+bool feed_is_ahead(const struct feed *f);
 /* It is lent, or its definition and the mirror are of different versions of the site. */
 bool feed_is_withheld(const struct feed *f);
 /* The service has other scopes. After a turn of the loop, the mirror is planned once for all. */

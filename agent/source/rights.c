@@ -87,6 +87,9 @@ char *rights_denial(const struct rights *r, const struct service *s)
             _cleanup_free_ char *prefix = scope_below(s->scopes[i]);
             _cleanup_free_ char *host = shell_word(r->env.host), *word = shell_word(prefix);
 
+            if (fleet_grant_is_wide(prefix)) {
+                return xasprintf("this host may not read %s. " FLEET_GRANT_TOO_WIDE, prefix);
+            }
             strbuf_printf(&prefixes, "%s%s", prefixes.len > 0 ? ", " : "", prefix);
             strbuf_printf(
                 &remedy, "%s" FLEET_GRANT " %s %s", remedy.len > 0 ? " && " : "", host, word);

@@ -2,6 +2,9 @@
  * is newer than the known site starts a read. Services from the store get no values while site and
  * mirror are of different versions: a template must never meet the values of another version.
  *
+ * A restore marks all groups, and puts their notices. A host with a newer version than the backup
+ * is then *ahead*: it keeps its bundles, until a version is written or the marks are deleted.
+ *
  * STATEDIR/site has the site for a start without the store. */
 #include "site_follower.h"
 
@@ -25,6 +28,7 @@ struct site_follower {
     struct saver *saver; /* may be NULL */
     uv_timer_t timer;    /* until the next read */
     unsigned failures;
+    bool is_ahead;
     bool is_unconfirmed; /* the mirror may come from another store */
     bool was_in_step, was_read, is_stopped;
 };
@@ -56,6 +60,11 @@ bool site_follower_is_unread(const struct site_follower *s)
     return s != NULL && !s->was_read;
 }
 
+bool site_follower_is_ahead(const struct site_follower *s)
+{
+    return s != NULL && s->is_ahead;
+}
+
 static bool has_newer_notice(const struct site_follower *s)
 {
     for (size_t i = 0; i < s->n_layers; i++) {
@@ -83,14 +92,54 @@ size_t site_follower_notices(const struct site_follower *s, char *const **ret)
 
 /* ---- reading ---- */
 
+static int index_of(const struct host_site *site, const char *group)
+{
+    return names_find((const char *const *)site->groups, site->n, group);
+}
+
+/* A host that leaves a group after the restore may get an older version too, and rightly so. */
+static bool is_ahead_of(const struct site_follower *s, const struct site_result *result)
+{
+    const struct host_site *own = &s->site, *read = &result->site;
+    bool has_same_groups = own->n == read->n;
+
+    for (size_t i = 0; i < read->n; i++) {
+        has_same_groups = has_same_groups && index_of(own, read->groups[i]) >= 0;
+    }
+    return read->written_revision < MIN(own->written_revision, result->restored_revision) &&
+        (s->is_ahead || has_same_groups || own->read_revision < result->restored_revision);
+}
+
+/* The groups are always those of the store, since it guards only their keys. */
+static void keep_bundles(const struct host_site *own, struct host_site *read)
+{
+    for (size_t i = 0; i < read->n; i++) {
+        int at = index_of(own, read->groups[i]);
+
+        if (at >= 0 && own->bundles[at] != NULL) {
+            (void)buf_unref(read->bundles[i]);
+            read->bundles[i] = buf_ref(own->bundles[at]);
+        }
+    }
+    read->written_revision = own->written_revision;
+}
+
 /* The result gets the former site. Returns false, and changes nothing, if services cannot be made.
  */
 static bool take_site(struct site_follower *s, struct site_result *result,
     struct services_config *config, struct site_news *ret, struct err *reterr)
 {
     struct host_site former = s->site;
-    bool is_new = !host_site_equal(&former, &result->site);
+    bool is_ahead = is_ahead_of(s, result), is_new;
 
+    if (is_ahead) {
+        keep_bundles(&former, &result->site);
+    }
+    is_new = !host_site_equal(&former, &result->site);
+    /* A canary that was ahead may have tried its own bundle in place of the store's. */
+    for (size_t i = 0; i < result->site.n && (is_ahead || (s->is_ahead && is_new)); i++) {
+        result->site.proofs[i].services.n = 0;
+    }
     if (is_new && s->env.load(s->env.data, &result->site, config, reterr) < 0) {
         return false;
     }
@@ -98,6 +147,11 @@ static bool take_site(struct site_follower *s, struct site_result *result,
         .needs_other_notices = is_new || result->may_watch != (s->n_layers > 0),
         .is_new_version = is_new || has_newer_notice(s) ||
             former.written_revision != result->site.written_revision};
+    if (is_ahead && !s->is_ahead) {
+        log_warn(SITE_AHEAD_REASON);
+    }
+    s->was_in_step = s->was_in_step && is_ahead == s->is_ahead;
+    s->is_ahead = is_ahead;
     s->site = result->site;
     result->site = former;
     s->is_unconfirmed = false;
@@ -180,7 +234,12 @@ bool site_follower_settle(struct site_follower *s)
 
 static void encode(void *data, struct strbuf *out)
 {
-    host_site_encode(data, out);
+    const struct site_follower *s = data;
+    struct host_site site = s->site;
+
+    /* So the notice of the restore withholds the saved values at a start without the store. */
+    site.read_revision = s->is_ahead ? site.written_revision : site.read_revision;
+    host_site_encode(&site, out);
 }
 
 struct site_follower *site_follower_new(const struct site_follower_env *env)
@@ -200,7 +259,7 @@ struct site_follower *site_follower_new(const struct site_follower_env *env)
             env->dir->path, file_name);
     }
     set_layers(s, s->site.n > 0 ? env->host : NULL);
-    s->saver = saver_new(env->loop, env->dir->fd, file_name, encode, &s->site);
+    s->saver = saver_new(env->loop, env->dir->fd, file_name, encode, s);
     return s;
 }
 

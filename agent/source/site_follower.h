@@ -8,6 +8,10 @@
 #include "state_dir.h"
 #include "v3.h"
 
+#define SITE_AHEAD_REASON \
+    "the store was restored with an older version of the site, so the files stay. Apply the " \
+    "newest version again, or let the hosts go back: decree backup accept"
+
 struct site_follower;
 
 /* After each read. */
@@ -41,6 +45,8 @@ struct site_follower *site_follower_free(struct site_follower *s);
 const struct host_site *site_follower_site(const struct site_follower *s);
 /* This process has not read the site yet. */
 bool site_follower_is_unread(const struct site_follower *s);
+/* The store was restored with an older version, and the host keeps its own version. */
+bool site_follower_is_ahead(const struct site_follower *s);
 /* Whether the definitions fit the mirror's values of this revision. */
 bool site_follower_fits(const struct site_follower *s, int64_t revision);
 /* The scopes with the notices. Returns their number. */

@@ -11,6 +11,7 @@
 #include "rights.h"
 #include "saver.h"
 #include "secret_keys.h"
+#include "service_inputs.h"
 #include "store_link.h"
 
 struct source {
@@ -19,7 +20,7 @@ struct source {
     const struct state_dir *dir;
     const struct source_handler *handler;
     void *data;
-    struct store_link link;
+    struct store_login link;
     struct feeds feeds;
     struct rights *rights;
     struct origins *origins; /* NULL unless a store gives the values, and files are written */
@@ -63,6 +64,24 @@ static void on_loaded(void *data)
     s->handler->on_loaded(s->data);
 }
 
+/* A host that is ahead of a restored store takes only live keys from it. */
+static void blend_values(const struct source *s, struct feed *f)
+{
+    bool is_ahead = feed_is_ahead(f) && f->s->live.n > 0 && feed_revision(f) != 0;
+    const struct inputs *kept = is_ahead ? s->handler->kept_values(s->data, f->s) : NULL;
+
+    if (kept == NULL || kept->definition != service_definition(f->s)) {
+        f->blend = mirror_free(f->blend);
+    } else if (f->blend == NULL || f->has_news) {
+        _cleanup_inputs_ struct inputs *now =
+            service_inputs(f->s, s->feeds.mirror, feed_revision(f));
+        _cleanup_inputs_ struct inputs *both = inputs_blend(now, INPUT_LIVE, kept);
+
+        (void)mirror_free(f->blend);
+        f->blend = service_mirror(f->s, both);
+    }
+}
+
 static void settle(void *data)
 {
     struct source *s = data;
@@ -73,6 +92,7 @@ static void settle(void *data)
     feeds_for_each (f, &s->feeds) {
         bool is_dirty = f->is_dirty || (has_site_come && f->s->group != NULL);
 
+        blend_values(s, f);
         f->is_dirty = is_dirty && feed_is_withheld(f);
         if (feed_is_withheld(f)) {
             continue;
@@ -105,7 +125,8 @@ static void log_contact(const struct source *s, enum sync_contact contact, const
         /* The store on this host starts together with the agent. */
         log_info("waiting for the store on this host, %s until it answers: %s", files, error);
     } else {
-        log_warn("the store does not answer, %s until it does: %s", files, error);
+        log_warn("the store does not answer, %s until it does: %s%s", files, error,
+            s->link.has_joined ? ". If all members have moved, join again with a new token" : "");
     }
 }
 
@@ -119,6 +140,9 @@ static void on_contact(void *data, enum sync_contact contact, const char *error)
 
     log_contact(s, contact, error);
     s->is_refused = contact == SYNC_REFUSED;
+    if (s->is_refused) {
+        store_login_doubt(&s->link);
+    }
     feeds->is_online = is_online;
     feeds->has_followed = feeds->has_followed || is_online;
     feeds->allows_stale = feeds->allows_stale || !is_online;
@@ -419,7 +443,7 @@ int source_connect(struct source *s, struct err *reterr)
 {
     const struct agent_options *o = s->o;
     int rc = o->consul != NULL ? connect_consul(s, reterr)
-                               : store_link_open(&s->link, s->loop, o, s->dir, reterr);
+                               : store_link_open(&s->link, s->loop, o, reterr);
 
     if (rc < 0) {
         return rc;
@@ -478,12 +502,11 @@ void source_close(struct source *s)
     s->feeds.consul = consul_free(s->feeds.consul);
     s->rights = rights_free(s->rights);
     uv_close((uv_handle_t *)&s->feeds.plan_timer, NULL);
-    store_link_close(&s->link);
+    store_login_close(&s->link);
 }
 
 void source_free(struct source *s)
 {
-    store_link_deinit(&s->link);
     (void)mirror_free(s->feeds.mirror);
     free(s);
 }
@@ -508,6 +531,16 @@ enum mirror_reach source_reach(const void *source, const char *scope)
 char *source_denial(const struct source *s, const struct service *service)
 {
     return rights_denial(s->rights, service);
+}
+
+bool source_is_ahead(const struct source *s)
+{
+    return site_follower_is_ahead(s->feeds.site);
+}
+
+void source_doubt_login(struct source *s)
+{
+    store_login_doubt(&s->link);
 }
 
 bool source_is_refused(const struct source *s)

@@ -5,6 +5,7 @@
 
 #include "agent_options.h"
 #include "feed.h"
+#include "inputs.h"
 
 struct source;
 
@@ -19,6 +20,8 @@ struct source_handler {
     void (*on_loaded)(void *data);
     /* PLAN_OPEN may have changed. */
     void (*on_plan)(void *data);
+    /* The values of this service's files, borrowed; NULL if they are unknown. */
+    const struct inputs *(*kept_values)(void *data, const struct service *s);
 };
 
 /* All arguments must outlive the source. */
@@ -52,6 +55,10 @@ struct v3_client *source_client(const struct source *s);
 enum mirror_reach source_reach(const void *source, const char *scope);
 /* As rights_denial. */
 char *source_denial(const struct source *s, const struct service *service);
+/* As site_follower_is_ahead. */
+bool source_is_ahead(const struct source *s);
+/* As store_login_doubt. */
+void source_doubt_login(struct source *s);
 /* The store refuses the login, or a file of values has a mistake: waiting would not help. */
 bool source_is_refused(const struct source *s);
 

@@ -6,6 +6,11 @@
 #ifndef DECREE_BASE_FLEET_KEYS_H
 #define DECREE_BASE_FLEET_KEYS_H
 
+#include <stdbool.h>
+#include <string.h>
+
+#include "site_keys.h"
+
 /* All keys that Decree itself writes are in [OWN_KEYS, OWN_KEYS_END). */
 #define OWN_KEYS "_decree/"
 #define OWN_KEYS_END "_decree0"
@@ -21,8 +26,33 @@
  * the token, and where the host cannot change it. */
 #define FLEET_FORGET_AFTER "_decree/forget-after/"
 
+/* With a name: `decree hosts forget` has shut this host out, so it does not return by itself. The
+ * next host that joins under the name deletes the key. */
+#define FLEET_FORGOTTEN "_decree/forgotten/"
+
+/* With a name: the address of a host that members keep denying. A name with a tilde is a copy of a
+ * living host. Members write these keys, with leases, and each member at most so many. */
+#define FLEET_DENIED "_decree/denied/"
+#define FLEET_DENIED_END "_decree/denied0"
+enum { FLEET_DENIED_MAX = 100 };
+
+/* With the name of a member: its last backup (fleet/backup_record.h). */
+#define FLEET_BACKUPS "_decree/backups/"
+#define FLEET_BACKUPS_END "_decree/backups0"
+
 /* With a host and a prefix: the remedy for missing rights. */
 #define FLEET_GRANT "decree hosts grant"
+/* In its place, for a prefix that no host should get. */
+#define FLEET_GRANT_TOO_WIDE \
+    "This prefix has the values of all other hosts, so name only the prefixes that the service " \
+    "uses in its keys"
+
+/* Does the prefix cover the values of all hosts, or of all groups? */
+static inline bool fleet_grant_is_wide(const char *prefix)
+{
+    return strncmp(SITE_HOST_VALUES, prefix, strlen(prefix)) == 0 ||
+        strncmp(SITE_GROUP_VALUES, prefix, strlen(prefix)) == 0;
+}
 
 /* The hosts with the same name, templates and shared keys for a service share its rollouts. Their
  * GROUP is

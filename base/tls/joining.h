@@ -66,6 +66,7 @@ bool join_name_is_valid(const char *name);
 #define CREDENTIALS_CERT "own.crt"        /* with its chain */
 #define CREDENTIALS_CA "ca.crt"           /* the present CA. Written last: the host has joined */
 #define CREDENTIALS_ALL_CAS "all-cas.crt" /* of a member: earlier CAs too */
+#define CREDENTIALS_AUTHORITY "authority" /* of a member: the encoded CA, with its key */
 #define CREDENTIALS_CLUSTER "joining"     /* of a new member: its --initial-cluster */
 
 #endif

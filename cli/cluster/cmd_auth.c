@@ -7,6 +7,7 @@
 #include "fleet.h"
 #include "login.h"
 #include "table.h"
+#include "wide_grant.h"
 
 static void print_list(const json_t *reply, const char *field, const char *separator)
 {
@@ -123,18 +124,33 @@ static int run_grant_permission(struct cli *cli, const struct args *args)
     static const char *const rights[] = {"read", "write", "readwrite"};
     _cleanup_err_ struct err e = {0};
     int right = names_find(rights, ARRAY_SIZE(rights), args->words[1]);
-    json_t *permission = json_pack("{s:i}", "permType", right);
+    json_auto_t *permission = json_pack("{s:i}", "permType", right);
     int r = right >= 0
         ? range_of(args, 2, permission, &e)
         : err_set(&e, -EINVAL, "%s: choose read, write or readwrite", args->words[1]);
 
     if (r < 0) {
-        json_decref(permission);
         return cmd_fail(r, &e);
     }
-    return cmd_change(cli, "/auth/role/grant",
-        json_pack("{s:s, s:o}", "name", args->words[0], "perm", permission), "Role %s updated\n",
+    r = cmd_change(cli, "/auth/role/grant",
+        json_pack("{s:s, s:O}", "name", args->words[0], "perm", permission), "Role %s updated\n",
         args->words[0]);
+    if (r == EXIT_DONE) {
+        wide_grant_check_permission(args->words[0], permission);
+    }
+    return r;
+}
+
+static int run_grant_role(struct cli *cli, const struct args *args)
+{
+    const char *user = args->words[0], *role = args->words[1];
+    int r = cmd_change(cli, "/auth/user/grant", json_pack("{s:s, s:s}", "user", user, "role", role),
+        "Role %s is granted to user %s\n", role, user);
+
+    if (r == EXIT_DONE) {
+        wide_grant_check_membership(cli->rpc, user, role);
+    }
+    return r;
 }
 
 static int run_revoke_permission(struct cli *cli, const struct args *args)
@@ -319,8 +335,6 @@ CALL(cmd_user_get, "user get", "NAME", "show the roles of a user", V3_READ, "/au
     {"name"}, .says = "User: $1\nRoles: ", .print = print_user);
 CALL(cmd_user_list, "user list", NULL, "list the users", V3_READ, "/auth/user/list",
     .print = print_users);
-CALL(cmd_user_grant_role, "user grant-role", "NAME ROLE", "give a user the rights of a role",
-    V3_WRITE, "/auth/user/grant", {"user", "role"}, .says = "Role $2 is granted to user $1\n");
 CALL(cmd_user_revoke_role, "user revoke-role", "NAME ROLE", "take a role from a user", V3_WRITE,
     "/auth/user/revoke", {"name", "role"}, .says = "Role $2 is revoked from user $1\n");
 CALL(cmd_role_add, "role add", "NAME", "make a role without rights", V3_WRITE, "/auth/role/add",
@@ -331,6 +345,13 @@ CALL(cmd_role_get, "role get", "NAME", "show the rights of a role", V3_READ, "/a
     {"role"}, .says = "Role $1\n", .print = print_role);
 CALL(cmd_role_list, "role list", NULL, "list the roles", V3_READ, "/auth/role/list",
     .print = print_roles);
+
+const struct command cmd_user_grant_role = {
+    .name = "user grant-role",
+    .usage = "NAME ROLE",
+    .summary = "give a user the rights of a role",
+    .run = run_grant_role,
+};
 
 const struct command cmd_user_passwd = {
     .name = "user passwd",

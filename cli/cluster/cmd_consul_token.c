@@ -11,6 +11,7 @@
 #include "grant.h"
 #include "saved_text.h"
 #include "table.h"
+#include "wide_grant.h"
 
 enum {
     HASH_DIGITS = 2 * DIGEST_BYTES,
@@ -133,6 +134,7 @@ static int run_add(struct cli *cli, const struct args *args)
     if (g.outcome != 0) {
         return cmd_fail(g.outcome, &g.err);
     }
+    wide_grant_check_token(cli->rpc, args->words[0]);
     result = json_pack("{s:s, s:s, s:s*}", "id", digest_id(&digest).text, "user", args->words[0],
         "token", is_new ? strbuf_cstr(&secret) : NULL);
     return is_new

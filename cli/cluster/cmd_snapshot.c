@@ -6,6 +6,8 @@
  *
  * status and restore need the store's file format, which this program does not contain: decreed
  * does them. */
+#include "cmd_snapshot.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -17,7 +19,6 @@
 
 #include "alloc.h"
 #include "clock.h"
-#include "commands.h"
 #include "file.h"
 #include "table.h"
 
@@ -114,8 +115,7 @@ static int receive(struct save *s, struct err *reterr)
     return r == V3_ENDED ? check_whole(s, why, reterr) : r;
 }
 
-/* Gives the file its name, durably. After a failure no file has this name. */
-static int publish(int fd, const char *part, const char *path, struct err *reterr)
+int snapshot_publish(int fd, const char *part, const char *path, struct err *reterr)
 {
     int r;
 
@@ -146,6 +146,20 @@ static int save_to(struct cli *cli, struct save *s, struct err *reterr)
         (void)fputs("\r\x1b[K", stderr);
     }
     return r;
+}
+
+static void save_deinit(struct save *s)
+{
+    EVP_MD_CTX_free(s->sha);
+    strbuf_deinit(&s->held);
+    rpc_stream_free(s->stream);
+}
+
+int snapshot_receive(struct cli *cli, int fd, const char *name, struct err *reterr)
+{
+    _cleanup_(save_deinit) struct save s = {.part = name, .fd = fd};
+
+    return save_to(cli, &s, reterr);
 }
 
 static void save_say(const struct cli *cli, const struct save *s, const char *path)
@@ -188,7 +202,7 @@ static int run_save(struct cli *cli, const struct args *args)
     }
     r = save_to(cli, &s, &e);
     if (r == 0) {
-        r = publish(s.fd, part, path, &e);
+        r = snapshot_publish(s.fd, part, path, &e);
     }
     if (r == 0) {
         save_say(cli, &s, path);
@@ -199,17 +213,13 @@ static int run_save(struct cli *cli, const struct args *args)
         err_set(&e, r, "interrupted, nothing was saved");
     }
     (void)close(s.fd);
-    EVP_MD_CTX_free(s.sha);
-    strbuf_deinit(&s.held);
-    rpc_stream_free(s.stream);
+    save_deinit(&s);
     return r == 0 ? EXIT_DONE : cmd_fail(r, &e);
 }
 
 /* ---- what decreed does ---- */
 
-/* Runs `decreed snapshot status FILE` and reads its output, the caller's. Returns NULL after
- * decreed has printed an error; *ret_code is its exit code. */
-static json_t *ask_decreed(char *const *file, int *ret_code)
+json_t *snapshot_examine(char *path, int *ret_code)
 {
     int pipe_fds[2], status;
     json_t *reply;
@@ -221,7 +231,7 @@ static json_t *ask_decreed(char *const *file, int *ret_code)
     pid = fork();
     if (pid == 0) {
         (void)dup2(pipe_fds[1], STDOUT_FILENO);
-        cmd_become("decreed", "snapshot", "status", file, 1);
+        cmd_become("decreed", "snapshot", "status", &path, 1);
     }
     (void)close(pipe_fds[1]);
     reply = json_loadfd(pipe_fds[0], 0, NULL);
@@ -264,7 +274,7 @@ static void print_status(const struct cli *cli, const json_t *info)
 static int run_status(struct cli *cli, const struct args *args)
 {
     int code;
-    json_auto_t *info = ask_decreed(args->words, &code);
+    json_auto_t *info = snapshot_examine(args->words[0], &code);
 
     if (code == EXIT_DONE && json_is_object(info)) {
         if (cli->format == OUTPUT_JSON) {
@@ -287,7 +297,7 @@ const struct command cmd_snapshot_save = {
     .summary = "save all keys and leases of one member to a file",
     .details = "Saves the data of one member at one revision, while it goes on serving, and\n"
                "checks it with the member's SHA-256. After a failure there is no FILE. An\n"
-               "existing FILE is never overwritten.\n",
+               "existing FILE is never overwritten. decree backup save adds the key of the CA.\n",
     .run = run_save,
 };
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup_report.h"
 #include "buf.h"
 #include "member.h"
 #include "table.h"
@@ -13,6 +14,7 @@
 struct survey {
     json_t *rows;    /* as from rpc_statuses */
     json_t *members; /* the list from the first endpoint with an answer, or NULL */
+    json_t *backups; /* as from backup_report_read */
 };
 
 /* The id of the member behind this row, 0 when it is unknown. */
@@ -181,7 +183,11 @@ static int print_survey(const struct cli *cli, const struct survey *s)
         table_new("ENDPOINT|NAME|ID|VERSION|SIZE|LEADER|TERM|INDEX|STATE");
     bool all_well = true, any_up = false;
 
-    v3_for_each (row, s->rows) {
+    for (size_t i = 0; i < json_array_size(s->rows); i++) {
+        json_t *row = json_array_get(s->rows, i);
+
+        (void)json_object_set(
+            row, "backup", json_object_get(s->backups, v3_text(row_member(s, row), "name")));
         all_well = print_row(s, t, row) && all_well;
         any_up = any_up || json_object_get(row, "status") != NULL;
     }
@@ -189,6 +195,11 @@ static int print_survey(const struct cli *cli, const struct survey *s)
         cmd_print_json(s->rows);
     } else {
         table_print(t, stdout);
+        /* Scripts may count the lines of a cluster that makes no such backups. */
+        if (s->backups != NULL && (cli->terminal || json_object_size(s->backups) > 0)) {
+            (void)putchar('\n');
+            backup_report_print(s->backups);
+        }
     }
     if (!any_up) {
         (void)fflush(stdout);
@@ -204,12 +215,13 @@ static int print_survey(const struct cli *cli, const struct survey *s)
 
 static int run_status(struct cli *cli, const struct args *args _unused_)
 {
-    json_auto_t *endpoints = cmd_split(cli->endpoints), *list = NULL;
+    json_auto_t *endpoints = cmd_split(cli->endpoints), *list = NULL, *backups = NULL;
     json_auto_t *rows = rpc_statuses(cli->rpc, endpoints, cli->timeout_ms);
     struct survey s = {.rows = rows};
 
     (void)rpc_call(cli->rpc, V3_READ, "/cluster/member/list", json_object(), &list, NULL);
     s.members = json_object_get(list, "members");
+    s.backups = backups = list != NULL ? backup_report_read(cli->rpc) : NULL;
     survey_ask_others(&s, cli);
     survey_mark_relays(&s);
     return print_survey(cli, &s);
@@ -219,6 +231,7 @@ const struct command cmd_status = {
     .name = "status",
     .summary = "show the state of each member, and why a member is down",
     .details = "Asks the endpoints and all members of their cluster. Ends with 1 when a member\n"
-               "is down or has a problem, and with 3 when no member answers.\n",
+               "is down or has a problem, and with 3 when no member answers. The age of the last\n"
+               "backup follows, and does not change the exit code.\n",
     .run = run_status,
 };

@@ -13,8 +13,11 @@
 #include "groups.h"
 #include "joining.h"
 #include "member.h"
+#include "shell_word.h"
 #include "site_keys.h"
 #include "table.h"
+#include "this_host.h"
+#include "wide_grant.h"
 
 /* ---- tokens ---- */
 
@@ -171,14 +174,32 @@ static int find_relays(struct rpc *rpc, const char *list, char **ret, struct err
     return r;
 }
 
-/* The token stays the last word. */
-static char *command_of(const struct join_token *t, bool has_groups)
+static void pass_on(const struct this_host *host, enum host_setting id, struct strbuf *flags)
+{
+    const char *value = this_host_setting(host, id);
+    _cleanup_free_ char *word = value != NULL ? shell_word(value) : NULL;
+
+    if (word != NULL) {
+        strbuf_printf(flags, "--%s %s ", this_host_keys[id], word);
+    }
+}
+
+/* A new member gets the name of the cluster, and the keys for its backups. The token stays the last
+ * word. */
+static char *command_of(const struct cli *cli, const struct join_token *t, bool has_groups)
 {
     _cleanup_free_ char *plain = join_token_command(t);
+    _cleanup_strbuf_ struct strbuf flags = {0};
     const char *join = strstr(plain, "--join");
 
-    return has_groups ? xasprintf("%.*s--services-from-store %s", (int)(join - plain), plain, join)
-                      : TAKE_PTR(plain);
+    strbuf_append_str(&flags, has_groups ? "--services-from-store " : "");
+    if (t->kind == JOIN_MEMBER && cli->standing == CLI_OF_MEMBER) {
+        pass_on(cli->host, HOST_DNS_NAME, &flags);
+        pass_on(cli->host, HOST_BACKUP_RECIPIENT, &flags);
+    }
+    return flags.len > 0
+        ? xasprintf("%.*s%s%s", (int)(join - plain), plain, strbuf_cstr(&flags), join)
+        : TAKE_PTR(plain);
 }
 
 /* Only the command goes to standard output, so that a script can run it. */
@@ -191,7 +212,7 @@ static void print_token(
         "The user runs this once. It ends the user's previous certificate.",
         ("Run this on each new relay. Keep it secret: a relay may do everything. No member can go "
          "back to version 0.1.0 now.")};
-    _cleanup_free_ char *text = join_token_format(t), *command = command_of(t, has_groups);
+    _cleanup_free_ char *text = join_token_format(t), *command = command_of(cli, t, has_groups);
     json_auto_t *object = json_pack("{s:s, s:s}", "token", text, "command", command);
 
     if (cli->format == OUTPUT_JSON) {
@@ -249,6 +270,9 @@ static int run_create(struct cli *cli, const struct args *args)
         (void)fprintf(stderr,
             "Without --read PREFIX a host may read no keys, until you run: decree hosts grant HOST "
             "PREFIX\n");
+    }
+    v3_for_each (prefix, prefixes) {
+        wide_grant_check_prefix(json_string_value(prefix), "run: decree token revoke TOKEN");
     }
     token.relays = TAKE_PTR(relays);
     print_token(cli, &token, ttl_ms, has_groups);
@@ -339,8 +363,9 @@ static int run_revoke(struct cli *cli, const struct args *args)
 /* ---- the CA ---- */
 
 #define AFTER_ROTATION                                                                             \
-    "All tokens for joining end with the old CA. For a restore, keep a new copy "                  \
-    "of\nDATA-DIR/" CREDENTIALS_DIR "/authority.\n"
+    "All tokens for joining end with the old CA, and hosts accept no restore with the old\n"       \
+    "DATA-DIR/" CREDENTIALS_DIR                                                                    \
+    "/authority. The packages make a new backup; else run: decree backup save\n"
 
 static void print_ca(const struct cli *cli _unused_, const json_t *reply)
 {

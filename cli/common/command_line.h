@@ -121,6 +121,13 @@ enum exit_code {
     X(GROUP, "group", 0, "NAME", "a lock of this host, which outlives decree and a reboot")        \
     X(RELEASE, "release", 0, NULL, "give the lock of the group back, if the command succeeds")     \
     X(EVERY, "every", 0, "DURATION", "the length of a slot, like 5m or 24h")                       \
+    X(AGAIN, "again", 0, NULL, "run also if this slot has had its run")                            \
+    X(MAX_MISSED, "max-missed", 0, "N",                                                            \
+        "slots without a result until decree jobs fails; 0: never [5]")                            \
+    X(IDENTITY, "identity", 'i', "FILE", "the private key of age or SSH for an encrypted backup")  \
+    X(DATA_DIR, "data-dir", 0, "DIR", "the data directory of the member [as in decree.conf]")      \
+    X(REPLACE_STORE, "yes", 'y', NULL,                                                             \
+        "set the data of this host's store aside, also if it is in use")                           \
     X(PORT, "port", 0, "PORT", "the port of the instance")                                         \
     X(ADDRESS, "address", 0, "ADDRESS", "where other hosts reach it [an address of this host]")    \
     X(TAGS, "tags", 0, "TAGS", "words for choosing among instances: primary,eu")                   \

@@ -181,7 +181,7 @@ void cmd_become(const char *name, const char *first, const char *second, char *c
     _exit(EXIT_INTERNAL);
 }
 
-void cmd_exec(char *const *argv)
+int cmd_try_exec(char *const *argv)
 {
     sigset_t none;
     int error;
@@ -192,7 +192,12 @@ void cmd_exec(char *const *argv)
     (void)execvp(argv[0], argv);
     error = errno;
     (void)fprintf(stderr, "decree: cannot run %s: %s\n", argv[0], strerror(error));
-    _exit(error == ENOENT ? EXIT_NOT_FOUND : EXIT_CANNOT_RUN);
+    return error == ENOENT ? EXIT_NOT_FOUND : EXIT_CANNOT_RUN;
+}
+
+void cmd_exec(char *const *argv)
+{
+    _exit(cmd_try_exec(argv));
 }
 
 json_t *cmd_split(const char *list)

@@ -21,6 +21,8 @@ extern const struct command cmd_member_add, cmd_member_remove, cmd_member_update
 extern const struct command cmd_alarm_list, cmd_alarm_disarm, cmd_compact, cmd_defrag,
     cmd_log_level;
 extern const struct command cmd_snapshot_save, cmd_snapshot_status, cmd_snapshot_restore;
+extern const struct command cmd_backup_save, cmd_backup_status, cmd_backup_restore,
+    cmd_backup_accept;
 extern const struct command cmd_rollout, cmd_rollout_resume, cmd_rollout_retry, cmd_rollout_abort;
 extern const struct command cmd_hosts, cmd_hosts_forget, cmd_hosts_grant;
 extern const struct command cmd_agent_status, cmd_agent_render;
@@ -70,6 +72,8 @@ _noreturn_ void cmd_become(
  * codes are a shell's. */
 enum { EXIT_CANNOT_RUN = 126, EXIT_NOT_FOUND = 127 };
 _noreturn_ void cmd_exec(char *const *argv);
+/* The same, but returns the exit code if the command cannot start. */
+int cmd_try_exec(char *const *argv);
 /* Is a table wanted, by -o table or since a person reads the output? */
 static inline bool cmd_wants_table(const struct cli *cli)
 {

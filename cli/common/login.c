@@ -145,8 +145,17 @@ static int keep(const struct cli *cli, struct err *reterr)
 
 static bool find_in(struct cli *cli, const char *parent)
 {
-    credentials_deinit(&cli->credentials);
-    return parent != NULL && credentials_init(&cli->credentials, parent);
+    struct credentials *c = &cli->credentials;
+    _cleanup_free_ char *saved = NULL;
+
+    credentials_deinit(c);
+    if (parent == NULL || !credentials_init(c, parent)) {
+        return false;
+    }
+    saved = credentials_endpoints(c);
+    free(c->endpoints);
+    c->endpoints = TAKE_PTR(saved);
+    return true;
 }
 
 /* The kept certificate is for its own cluster only. */

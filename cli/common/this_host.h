@@ -3,13 +3,46 @@
 #define DECREE_CLI_THIS_HOST_H
 
 #include "address.h"
+#include "buf.h"
 
 struct this_host;
+
+enum host_setting {
+    HOST_DATA_DIR,
+    HOST_STATE_DIR,
+    HOST_SOCKET,
+    HOST_CLIENT_URLS,
+    HOST_ENDPOINTS,
+    HOST_CA,
+    HOST_CERT,
+    HOST_KEY,
+    HOST_NAME,
+    HOST_ROLE,
+    HOST_DNS_NAME,
+    HOST_BACKUP_DIR,
+    HOST_BACKUP_KEEP,
+    HOST_BACKUP_RECIPIENT,
+    HOST_BACKUP_HOOK,
+    HOST_BACKUP_UNENCRYPTED,
+    HOST_SETTINGS
+};
+extern const char *const this_host_keys[HOST_SETTINGS];
+
+/* The path of the file, which may be missing. */
+const char *this_host_file(void);
 
 /* DECREE_CONFIG_FILE names another file. Never fails: the daemon reports mistakes in the file. */
 struct this_host *this_host_new(void);
 /* NULL is accepted; returns NULL. All strings of the functions below end here. */
 struct this_host *this_host_free(struct this_host *h);
+
+/* NULL if the file does not set it. The first three settings have defaults. */
+const char *this_host_setting(const struct this_host *h, enum host_setting id);
+/* The first mistake in the file, or NULL. Settings may be missing because of it. */
+const char *this_host_mistake(const struct this_host *h);
+/* Appends a file among the credentials of the member behind `endpoints`, if root may trust it. */
+bool this_host_read_credential(
+    const struct this_host *h, const char *endpoints, const char *name, struct strbuf *out);
 
 /* The way to the store without a certificate of the cluster's own CA: the agent's `endpoints`, the
  * member's socket, or the member's client URLs. *ret_tls gets the files of the agent's `endpoints`.

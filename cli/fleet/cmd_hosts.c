@@ -84,6 +84,58 @@ static struct row judge(const struct host_record *host)
     return row;
 }
 
+/* ---- hosts that knock in vain ---- */
+
+static char *denial_of(const char *name, const json_t *address)
+{
+    int original = (int)strcspn(name, "~");
+
+    return name[original] != '\0' ? xasprintf("a copy of %.*s at %s, which reports nothing: let it "
+                                              "join with a token, under its own name",
+                                        original, name, json_string_value(address))
+                                  : xasprintf("it knocks from %s, but the cluster does not know "
+                                              "its key: let it join with a new token",
+                                        json_string_value(address));
+}
+
+/* Adds an empty record for each denied host without a record. */
+static void add_denied(struct fleet *fleet, json_t *denied)
+{
+    _cleanup_free_ struct host_record **added = NULL;
+    const json_t *address;
+    const char *name;
+    size_t n = 0;
+
+    json_object_foreach(denied, name, address)
+    {
+        if (fleet_find(fleet, name) == NULL) {
+            struct host_record *host = xcalloc(1, sizeof(*host));
+
+            (void)host_head_parse(&host->memory, BYTES_LITERAL("{}"), &host->head);
+            host->head.name = (const char *)arena_copy(&host->memory, bytes_str(name)).data;
+            LIST_ADD(added, n) = host;
+        }
+    }
+    for (size_t i = 0; i < n; i++) {
+        LIST_ADD(fleet->all, fleet->n_all) = added[i];
+        LIST_ADD(fleet->hosts, fleet->n) = added[i];
+    }
+}
+
+/* If the host of this name lives, another machine knocks, such as its stolen predecessor. */
+static void judge_denial(struct row *row, const json_t *address)
+{
+    if (row->host->is_alive) {
+        (void)json_array_append_new(row->notes,
+            json_sprintf("a machine at %s is denied under this name", json_string_value(address)));
+        return;
+    }
+    (void)json_array_clear(row->notes);
+    free(row->reason);
+    row->reason = denial_of(row->host->head.name, address);
+    row->state = HOST_REFUSED;
+}
+
 /* ---- output ---- */
 
 /* Leaves out the middle of a long text, and all lines between its first and its last. */
@@ -208,20 +260,28 @@ static int run_hosts(struct cli *cli, const struct args *args)
     _cleanup_err_ struct err e = {0};
     _cleanup_fleet_ struct fleet fleet = {0};
     _cleanup_free_ struct row *rows = NULL;
+    const char *pattern = args->n_words > 0 ? args->words[0] : NULL;
+    json_auto_t *denied = NULL;
     size_t n = 0;
     unsigned states;
     bool all_ok = true;
     int r = read_states(args, &states, &e);
 
-    r = r == 0 ? fleet_read(cli, args->n_words > 0 ? args->words[0] : NULL, &fleet, &e) : r;
+    r = r == 0 ? fleet_read(cli, pattern, &fleet, &e) : r;
     r = r == 0 ? lag_mark(cli->rpc, &fleet, &e) : r;
     if (r != 0) {
         return cmd_fail(r, &e);
     }
     lone_hosts_mark(&fleet);
+    denied = fleet_read_denied(cli, pattern);
+    add_denied(&fleet, denied);
     for (size_t i = 0; i < fleet.n; i++) {
         struct row row = judge(fleet.hosts[i]);
+        const json_t *address = json_object_get(denied, row.host->head.name);
 
+        if (address != NULL) {
+            judge_denial(&row, address);
+        }
         if ((states >> row.state & 1) != 0) {
             LIST_ADD(rows, n) = row;
             all_ok = all_ok && row.state == HOST_OK;
@@ -255,9 +315,11 @@ const struct command cmd_hosts = {
         "  ok       all services use the files that the store wants\n"
         "  behind   a newer change is not applied yet\n"
         "  edited   somebody has changed a file on the host\n"
-        "  held     another host has refused the newest change; see decree rollout\n"
+        "  held     another host has refused the newest change; see decree rollout.\n"
+        "           Or the host is newer than a restored backup\n"
         "  down     a service does not run, fails its verify, or is broken\n"
-        "  refused  a service did not take the newest files, or they could not be made\n"
+        "  refused  a service did not take the newest files, or they could not be made;\n"
+        "           or the cluster does not know the host, or it is a copy of another host\n"
         "  silent   no agent lives on the host; decree hosts forget NAME removes it\n"
         "\n"
         "decree agent status has the details, and decree why the output of failed commands.\n"

@@ -46,9 +46,10 @@ static json_t *delete_op(const char *key)
     return json_pack("{s:{s:o}}", "request_delete_range", "key", v3_from_bytes(bytes_str(key)));
 }
 
-/* Deletes the host's keys in the catalog, unless its decree-consul lives. Keys with a lease end by
- * themselves. A user without a right for the catalog may still forget hosts. */
-static int forget_instances(struct cli *cli, const char *name, bool *ret_found, struct err *reterr)
+/* Deletes the host's keys in the catalog, unless its decree-consul lives and can still write.
+ * A user without a right for the catalog may still forget hosts. */
+static int forget_instances(
+    struct cli *cli, const char *name, bool is_revoked, bool *ret_found, struct err *reterr)
 {
     json_t *range = v3_keys(BYTES_LITERAL(CATALOG_KEYS), BYTES_LITERAL(CATALOG_KEYS_END));
     json_auto_t *reply = NULL;
@@ -64,10 +65,11 @@ static int forget_instances(struct cli *cli, const char *name, bool *ret_found, 
         if (r != 0 || name[0] == '\0' || !bytes_is(catalog_key_node(key), name)) {
             continue;
         }
-        if (bytes_starts_with(key, BYTES_LITERAL(CATALOG_ALIVE))) { /* it sorts first */
+        if (bytes_starts_with(key, BYTES_LITERAL(CATALOG_ALIVE)) &&
+            !is_revoked) { /* it sorts first */
             return 0;
         }
-        if (v3_int(kv, "lease") == 0) {
+        if (v3_int(kv, "lease") == 0 || is_revoked) {
             *ret_found = true;
             r = rpc_call(cli->rpc, V3_WRITE, "/kv/deleterange", v3_keys(key, BYTES_LITERAL("")),
                 NULL, reterr);
@@ -76,11 +78,33 @@ static int forget_instances(struct cli *cli, const char *name, bool *ret_found, 
     return r;
 }
 
+/* Also a host that was forgotten by age must not return with its token now. A user without the
+ * right for these keys cannot have revoked the host either. Returns whether the host has knocked.
+ */
+static bool shut_out(struct cli *cli, const char *name)
+{
+    _cleanup_free_ char *forgotten = xasprintf(FLEET_FORGOTTEN "%s", name);
+    _cleanup_free_ char *denied = xasprintf(FLEET_DENIED "%s", name);
+    json_auto_t *reply = NULL;
+    const json_t *first;
+
+    if (rpc_call(cli->rpc, V3_READ, "/auth/ca", json_object(), NULL, NULL) != 0) {
+        return false;
+    }
+    (void)rpc_call(cli->rpc, V3_READ, "/kv/txn",
+        json_pack("{s:[o, o]}", "success", delete_op(denied),
+            v3_put_operation(bytes_str(forgotten), BYTES_LITERAL(""), 0)),
+        &reply, NULL);
+    first = json_array_get(json_object_get(reply, "responses"), 0);
+    return v3_int(json_object_get(first, "response_delete_range"), "deleted") > 0;
+}
+
 static int forget_host(struct cli *cli, const char *name)
 {
     _cleanup_free_ char *alive = xasprintf(FLEET_ALIVE "%s", name);
     _cleanup_free_ char *host = xasprintf(FLEET_HOSTS "%s", name);
     _cleanup_err_ struct err e = {0};
+    bool has_knocked = shut_out(cli, name);
     bool is_revoked = revoke_host(cli, name, &e); /* then even a living agent reports no more */
     json_auto_t *is_dead =
         json_pack("[o]", v3_compare_mod(v3_keys(bytes_str(alive), BYTES_LITERAL("")), "EQUAL", 0));
@@ -105,7 +129,8 @@ static int forget_host(struct cli *cli, const char *name)
         err_prefix(&e, "%s stays in its groups", name);
         return cmd_fail(r, &e);
     }
-    r = v3_bool(reply, "succeeded") ? forget_instances(cli, name, &had_instances, &e) : 0;
+    r = v3_bool(reply, "succeeded") ? forget_instances(cli, name, is_revoked, &had_instances, &e)
+                                    : 0;
     if (r != 0) {
         err_prefix(&e, "%s stays in the catalog", name);
         return cmd_fail(r, &e);
@@ -117,7 +142,8 @@ static int forget_host(struct cli *cli, const char *name)
             "decree: the agent of %s lives and would report again; stop it first. If it has just "
             "died, wait a minute\n",
             name);
-    } else if (v3_int(deleted, "deleted") == 0 && !is_revoked && !had_groups && !had_instances) {
+    } else if (v3_int(deleted, "deleted") == 0 && !is_revoked && !has_knocked && !had_groups &&
+        !had_instances) {
         text_printf(stderr, "decree: there is no host %s; see decree hosts\n", name);
     } else {
         return EXIT_DONE;

@@ -7,6 +7,7 @@
 #include "grant.h"
 #include "shell_word.h"
 #include "table.h"
+#include "wide_grant.h"
 
 /* A service with `keys = /motd` asks for "/motd/", but may mean this very key. The right for an
  * absent key would only cost the agent a second watch. */
@@ -38,7 +39,7 @@ static int run_grant(struct cli *cli, const struct args *args)
     const char *host = args->words[0], *prefix = args->words[1];
     _cleanup_grant_ struct grant g = {.rpc = cli->rpc};
     _cleanup_free_ char *host_word = shell_word(host), *prefix_word = shell_word(prefix);
-    _cleanup_free_ char *found = NULL, *user = NULL;
+    _cleanup_free_ char *found = NULL, *user = NULL, *role_word = NULL, *remedy = NULL;
     json_auto_t *utf8 = json_string(prefix);
 
     if (host[0] == '\0' || strchr(host, '/') != NULL || prefix[0] != '/' || utf8 == NULL) {
@@ -60,6 +61,9 @@ static int run_grant(struct cli *cli, const struct args *args)
     if (g.outcome != 0) {
         return cmd_fail(g.outcome, &g.err);
     }
+    role_word = shell_word(g.role);
+    remedy = xasprintf("run: decree role revoke-permission %s --prefix %s", role_word, prefix_word);
+    wide_grant_check_prefix(prefix, remedy);
     user = text_escaped(bytes_str(found));
     return cmd_say(cli, json_pack("{s:s, s:s, s:O}", "user", found, "role", g.role, "prefix", utf8),
         "The user %s may read %s and take part in its rollouts, by the role %s.\n", user, prefix,

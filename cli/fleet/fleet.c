@@ -93,6 +93,23 @@ int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct e
     return r;
 }
 
+json_t *fleet_read_denied(struct cli *cli, const char *pattern)
+{
+    json_auto_t *reply = NULL;
+    json_t *hosts = json_object();
+
+    (void)read_keys(cli, FLEET_DENIED, FLEET_DENIED_END, false, &reply, NULL);
+    v3_for_each (kv, json_object_get(reply, "kvs")) {
+        _cleanup_free_ char *name = name_of(kv, FLEET_DENIED), *address = NULL;
+
+        (void)v3_bytes(kv, "value", &address);
+        if (pattern == NULL || fnmatch(pattern, name, 0) == 0) {
+            (void)json_object_set_new(hosts, name, text_json(address));
+        }
+    }
+    return hosts;
+}
+
 void fleet_deinit(struct fleet *f)
 {
     for (size_t i = 0; i < f->n_all; i++) {

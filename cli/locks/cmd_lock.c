@@ -20,11 +20,12 @@ struct wishes {
 static int read_flags(
     const struct args *args, struct lock *l, struct wishes *ret, struct err *reterr)
 {
+    static const char *const zeros[] = {"0", "0ms", "0s", "0m", "0h"};
     uint64_t wait_ms = 0;
 
     *ret = (struct wishes){.limit = 1, .until_ms = UINT64_MAX};
     if (args_has(args, FLAG_LOCK_WAIT)) {
-        if (strcmp(args->values[FLAG_LOCK_WAIT], "0") != 0 &&
+        if (names_find(zeros, ARRAY_SIZE(zeros), args->values[FLAG_LOCK_WAIT]) < 0 &&
             args_duration(args, FLAG_LOCK_WAIT, &wait_ms, reterr) < 0) {
             return -EINVAL;
         }
@@ -78,7 +79,7 @@ static int run_contender(struct cli *cli, const struct args *args)
                              : hold_until_signal(&l, proposal, &e);
     }
     lock_deinit(&l);
-    return lock_exit_code(r, &result, &e);
+    return lock_exit_code(lock_advise(cli, r, "readwrite", l.name, &e), &result, &e);
 }
 
 /* ---- a lock of this host ---- */
@@ -158,7 +159,7 @@ static int run_group(struct cli *cli, const struct args *args)
         r = r != 0 || args->n_rest == 0 ? r : lock_run(&l, args->rest, &result, &e);
     }
     lock_deinit(&l);
-    return lock_exit_code(r, &result, &e);
+    return lock_exit_code(lock_advise(cli, r, "readwrite", l.name, &e), &result, &e);
 }
 
 static int run_lock(struct cli *cli, const struct args *args)
@@ -218,7 +219,8 @@ static int run_observe(struct cli *cli, const struct args *args)
             r = rpc_idle(cli->rpc, SESSION_RETRY_MS);
         }
     }
-    return r == 0 || r == RPC_INTERRUPTED ? EXIT_DONE : cmd_fail(r, &e);
+    return r == 0 || r == RPC_INTERRUPTED ? EXIT_DONE
+                                          : cmd_fail(lock_advise(cli, r, "read", name, &e), &e);
 }
 
 const struct command cmd_lock = {

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/eventfd.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -32,6 +33,7 @@ struct order {
 
 struct guard {
     int socket_fd, timer_fd, signal_fd;
+    int failure_fd; /* an eventfd, raised if the command cannot start */
     uint64_t deadline_ms, grace_ms;
     pid_t command;
     int exit_code; /* STOPPED until the command has ended */
@@ -110,12 +112,15 @@ static void kill_descendants(struct guard *g)
 
 /* ---- in the guard ---- */
 
-static _noreturn_ void become_command(char *const *argv, pid_t guard)
+static _noreturn_ void become_command(char *const *argv, pid_t guard, int failure_fd)
 {
-    if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != guard) {
-        _exit(EXIT_CANNOT_RUN);
+    int code = EXIT_CANNOT_RUN;
+
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == guard) {
+        code = cmd_try_exec(argv);
     }
-    cmd_exec(argv);
+    (void)eventfd_write(failure_fd, 1);
+    _exit(code);
 }
 
 /* Waits for a signal, the time, or fd. Unlike the limit of poll(), the timer counts a suspend. */
@@ -199,7 +204,7 @@ static _noreturn_ void become_guard(struct guard *g, char *const *argv)
             _exit(EXIT_INTERNAL);
         }
         if (g->command == 0) {
-            become_command(words, self);
+            become_command(words, self, g->failure_fd);
         }
         (void)setsid(); /* a signal to the process group must miss the guard too */
         follow_orders(g);
@@ -258,7 +263,9 @@ int guard_run(struct rpc *rpc, const struct session *session, char *const *argv,
 {
     _cleanup_close_ int signal_fd = guard_catch_signals(), fd = -1;
     _cleanup_close_ int timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
+    _cleanup_close_ int failure_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     struct guard g = {.timer_fd = timer_fd,
+        .failure_fd = failure_fd,
         .signal_fd = signal_fd,
         .deadline_ms = session_deadline_ms(session),
         .grace_ms = session_grace_ms(session),
@@ -270,7 +277,7 @@ int guard_run(struct rpc *rpc, const struct session *session, char *const *argv,
     if (parent_of(getpid()) != getppid()) {
         return err_set(reterr, -ENOENT, "cannot guard %s: mount /proc", argv[0]);
     }
-    if (signal_fd < 0 || timer_fd < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0 ||
+    if (signal_fd < 0 || timer_fd < 0 || failure_fd < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0 ||
         socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0) {
         return err_because(reterr, -errno, "cannot guard %s", argv[0]);
     }
@@ -299,6 +306,7 @@ int guard_run(struct rpc *rpc, const struct session *session, char *const *argv,
         kill_descendants(&g);
         return err_set(reterr, SESSION_LOST, "stopped %s: its guard process has died", argv[0]);
     }
+    ret->cannot_start = eventfd_read(failure_fd, &(eventfd_t){0}) == 0;
     if (ret->exit_code == STOPPED) {
         return err_set(reterr, SESSION_LOST, "stopped %s, since the lock is lost: %s", argv[0],
             session_trouble(session));

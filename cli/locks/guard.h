@@ -14,6 +14,7 @@
 
 struct guard_result {
     int exit_code;         /* as a shell reports it */
+    bool cannot_start;     /* the exit code is not the command's own */
     bool was_asked_to_end; /* decree got SIGHUP, SIGINT, SIGQUIT or SIGTERM meanwhile */
 };
 

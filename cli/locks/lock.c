@@ -5,10 +5,15 @@
 #include <inttypes.h>
 #include <signal.h>
 
+#include "cert.h"
 #include "clock.h"
+#include "file.h"
+#include "shell_word.h"
+#include "site_keys.h"
 #include "table.h"
 
 enum {
+    CERT_BYTES_MAX = 1 << 20,
     WATCH_MS_MAX = 10 * 1000, /* a watch at a member that is cut off stays silent */
     NAMED_MAX = 3,            /* holders in a message */
 };
@@ -37,15 +42,41 @@ json_t *lock_range(const char *name)
     return v3_keys(bytes_str(start), bytes_str(end));
 }
 
-int lock_advise(int outcome, const char *name, struct err *reterr)
+/* The role that an operator would extend: the first group of this host, or else its own role. */
+static char *role_of(const struct cli *cli)
+{
+    _cleanup_strbuf_ struct strbuf cert = {0};
+    _cleanup_free_ char *key = NULL;
+    json_auto_t *reply = NULL, *membership = NULL;
+    const char *group;
+    struct cert_facts facts;
+
+    if (cli->standing != CLI_OF_AGENT || cli->tls.cert == NULL ||
+        file_read(cli->tls.cert, CERT_BYTES_MAX, &cert, NULL) < 0 ||
+        !cert_read(strbuf_cstr(&cert), &facts) ||
+        !bytes_starts_with(bytes_str(facts.name), BYTES_LITERAL(JOIN_HOST_PREFIX))) {
+        return xstrdup("ROLE");
+    }
+    key = xasprintf(SITE_HOSTS "%s", facts.name + strlen(JOIN_HOST_PREFIX));
+    (void)rpc_call(
+        cli->rpc, V3_READ, "/kv/range", v3_keys(bytes_str(key), BYTES_LITERAL("")), &reply, NULL);
+    membership = lock_value(json_array_get(json_object_get(reply, "kvs"), 0));
+    group = json_string_value(json_array_get(json_object_get(membership, "groups"), 0));
+    return group != NULL ? xasprintf(SITE_GROUP_ROLE "%s", group) : xstrdup(facts.name);
+}
+
+int lock_advise(
+    const struct cli *cli, int outcome, const char *rights, const char *name, struct err *reterr)
 {
     const char *denied = err_text(DECREE_EPERMISSION_DENIED);
 
     if (outcome == V3_REFUSED && strncmp(reterr->text, denied, strlen(denied)) == 0) {
+        _cleanup_free_ char *role = role_of(cli), *role_word = shell_word(role);
+        _cleanup_free_ char *prefix = xasprintf("%s/", name), *word = shell_word(prefix);
+
         err_set(reterr, outcome,
-            "%s. Root can allow it: decree role grant-permission ROLE readwrite --prefix %s/ (the "
-            "role of an agent is host:NAME)",
-            denied, name);
+            "%s. Root can allow it, on a member: decree role grant-permission %s %s --prefix %s%s",
+            denied, role_word, rights, prefix[0] == '-' ? "-- " : "", word);
     }
     return outcome;
 }
@@ -56,7 +87,7 @@ int lock_read_queue(struct rpc *rpc, const char *name, json_t **ret, struct err 
 
     json_object_set_new(request, "sort_target", json_string("CREATE"));
     json_object_set_new(request, "sort_order", json_string("ASCEND"));
-    return lock_advise(rpc_call(rpc, V3_READ, "/kv/range", request, ret, reterr), name, reterr);
+    return rpc_call(rpc, V3_READ, "/kv/range", request, ret, reterr);
 }
 
 int lock_await_change(
@@ -168,7 +199,7 @@ int lock_join(struct lock *l, int64_t lease, const char *value, struct err *rete
             v3_from_bytes(bytes_str(value)), "lease", v3_from_int(lease), "prev_kv", 1),
         &reply, reterr);
     if (r != 0) {
-        return lock_advise(r, l->name, reterr);
+        return r;
     }
     l->token = v3_int(json_object_get(reply, "prev_kv"), "create_revision");
     l->token = l->token != 0 ? l->token : v3_revision(reply);

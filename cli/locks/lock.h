@@ -10,10 +10,11 @@
 #define DECREE_CLI_LOCK_H
 
 #include "guard.h"
+#include "job_record.h"
 
 /* A single permission covers both. */
 #define LOCK_GROUPS "_decree/locks/groups/"
-#define LOCK_JOBS "_decree/locks/jobs/"
+#define LOCK_JOBS JOB_KEYS
 
 /* The caller sets the first fields, and zeroes the rest. */
 struct lock {
@@ -46,7 +47,8 @@ void lock_deinit(struct lock *l);
 int lock_exit_code(int outcome, const struct guard_result *result, const struct err *e);
 
 /* Adds the command that grants NAME/ to a refusal for lack of rights. Returns the outcome. */
-int lock_advise(int outcome, const char *name, struct err *reterr);
+int lock_advise(
+    const struct cli *cli, int outcome, const char *rights, const char *name, struct err *reterr);
 /* A request for all keys below NAME/, the caller's. */
 json_t *lock_range(const char *name);
 /* Reads the queue in its order. *ret is a RangeResponse, the caller's. */

@@ -19,6 +19,7 @@ enum {
     TIMEOUT_MAX_MS = 24 * 60 * 60 * 1000,
     TICK_MS = 250,
     REMINDER_MS = 10 * 1000, /* between two lines about a long wait */
+    LAYER_KEYS_MAX = 50000,  /* of all groups, and of all hosts; later keys hide nothing */
     BAR_COLUMNS = 10,
     NAMED_MAX = 20, /* hosts in each state; -o json has all */
 };
@@ -206,6 +207,44 @@ static void print_arrived(const struct arrivals *all)
     }
 }
 
+/* Returns {KEY: [HOST, …]}: on these hosts the key takes the place of a written key. */
+static json_t *hidden_json(const struct arrivals *all)
+{
+    json_t *keys = json_object();
+
+    for (size_t i = 0; i < all->n_hosts; i++) {
+        const struct arrival_host *h = all->hosts[i];
+        _cleanup_free_ char *key =
+            h->record != NULL ? text_escaped(verdict_hiding_key(all->change, h->record)) : NULL;
+
+        if (key != NULL && key[0] != '\0') {
+            if (json_object_get(keys, key) == NULL) {
+                (void)json_object_set_new(keys, key, json_array());
+            }
+            (void)json_array_append_new(json_object_get(keys, key), text_json(h->name));
+        }
+    }
+    return keys;
+}
+
+static void print_hidden(json_t *hidden)
+{
+    const json_t *hosts;
+    const char *key;
+    size_t named = 0;
+
+    json_object_foreach(hidden, key, hosts)
+    {
+        _cleanup_free_ char *names = names_brief(hosts);
+
+        if (named++ < NAMED_MAX) {
+            text_printf(stdout,
+                "hidden   %s: %s comes first; to change the value there, write this key\n", names,
+                key);
+        }
+    }
+}
+
 static void print_outcome(const struct waiting *w, enum outcome outcome)
 {
     static const char *const endings[] = {[OUTCOME_ARRIVED] = "",
@@ -258,13 +297,17 @@ static int conclude(struct waiting *w, enum outcome outcome, json_t *result)
     static const char *const names[] = {"arrived", "refused", "held", "timeout"};
     static const int codes[] = {EXIT_DONE, EXIT_HOST_REFUSED, EXIT_HOST_REFUSED, EXIT_WAIT_OVER};
     _cleanup_free_ char *why = why_command(&w->all, outcome);
+    json_auto_t *hidden = NULL;
 
     arrivals_sort(&w->all);
+    hidden = hidden_json(&w->all);
     (void)json_object_set_new(result, "arrival",
-        json_pack("{s:s, s:o, s:I, s:o, s:s*}", "outcome", names[outcome], "revision",
+        json_pack("{s:s, s:o, s:I, s:o, s:s*, s:O*}", "outcome", names[outcome], "revision",
             v3_from_int(w->a->change.revision), "took_ms",
-            (json_int_t)(clock_boot_ms() - w->began_ms), "hosts", hosts_json(&w->all), "why", why));
+            (json_int_t)(clock_boot_ms() - w->began_ms), "hosts", hosts_json(&w->all), "why", why,
+            "hidden", json_object_size(hidden) > 0 ? hidden : NULL));
     if (w->has_bar || w->has_lines) {
+        print_hidden(hidden);
         print_outcome(w, outcome);
         if (why != NULL) {
             text_printf(stdout, "To see why, run: %s\n", why);
@@ -293,6 +336,27 @@ static bool read_before(void *data, const char *name, struct strbuf *ret)
 
     (void)v3_append_bytes(json_array_get(json_object_get(reply, "kvs"), 0), "value", ret);
     return r == 0;
+}
+
+/* Without the right to read them, the wait goes on as if there were none. */
+static void read_layers(struct rpc *rpc, struct written_change *c)
+{
+    static const char *const ranges[][2] = {
+        {SITE_GROUP_VALUES, "/_group0"}, {SITE_HOST_VALUES, "/_host0"}};
+
+    for (size_t i = 0; i < ARRAY_SIZE(ranges); i++) {
+        json_t *range = v3_keys(bytes_str(ranges[i][0]), bytes_str(ranges[i][1]));
+        json_auto_t *reply = NULL;
+
+        (void)json_object_update_new(
+            range, json_pack("{s:b, s:i}", "keys_only", 1, "limit", LAYER_KEYS_MAX));
+        (void)rpc_call(rpc, V3_READ, "/kv/range", range, &reply, NULL);
+        v3_for_each (kv, json_object_get(reply, "kvs")) {
+            _cleanup_free_ char *memory = NULL;
+
+            tree_add(&c->layers, (struct tree_entry){.key = v3_bytes(kv, "key", &memory)});
+        }
+    }
 }
 
 static int follow(struct waiting *w, enum outcome *ret, struct err *reterr)
@@ -337,6 +401,9 @@ int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result)
         return EXIT_DONE;
     }
     a->change.needs_all_services = a->change.needs_all_services || a->is_strict;
+    if (a->site_hosts == NULL) {
+        read_layers(cli->rpc, &a->change);
+    }
     w.has_bar = w.progress.is_shown;
     w.has_lines = !w.has_bar && cli->format != OUTPUT_JSON;
     w.all.on_arrived = w.has_lines && a->version == 0 ? print_row : NULL;

@@ -11,14 +11,12 @@
 #define DECREE_CLIENT_ZK_MARKER_H
 
 #include "v3.h"
+#include "zk_keys.h"
 #include "zk_wire.h"
 
 /* Not "/": the port has no login, and hosts render their files from the other keys. */
 #define ZK_DEFAULT_PREFIX "/zk/"
 
-#define ZK_MARKERS "_decree/zk/"
-/* With the id in 16 hex digits: a hash of the session's password, on the session's lease. */
-#define ZK_SESSIONS ZK_MARKERS "session/"
 /* A path at which a gateway keeps losing races. The other gateways pause their writes there. */
 #define ZK_YIELD ZK_MARKERS "yield"
 

@@ -2,23 +2,15 @@
 #ifndef DECREE_GATEWAY_LOGIN_H
 #define DECREE_GATEWAY_LOGIN_H
 
-#include "credentials.h"
 #include "gateway_options.h"
+#include "store_login.h"
 
-struct gateway_login {
-    struct v3_client *client; /* owned */
-    /* For further clients of the same store. `members` is always the newest list, or NULL. */
-    struct v3_options options;
-    const char *state_dir;
-    struct credentials credentials;
-    struct credentials_renewer *renewer;  /* owned; or NULL */
-    char *endpoints, *members, *password; /* owned; for options */
-};
+#define gateway_login store_login
+#define gateway_login_deinit store_login_close
 
-/* Blocks if it has to join. gateway_login_deinit is needed also after a failure. */
+/* Blocks if it has to join. store_login_close is needed also after a failure. */
 int gateway_login_init(
-    struct gateway_login *l, uv_loop_t *loop, const struct gateway_options *o, struct err *reterr);
+    struct store_login *l, uv_loop_t *loop, const struct gateway_options *o, struct err *reterr);
 /* The loop must run once more. A zeroed login is accepted. */
-void gateway_login_deinit(struct gateway_login *l);
 
 #endif

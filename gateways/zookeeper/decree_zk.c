@@ -14,6 +14,7 @@ struct program {
     struct zk_server server;
     struct zk_sweep sweep;
     uv_timer_t tick;
+    uint64_t may_leave_ms; /* of the loop's clock */
 };
 
 static const struct gateway_option options[] = {
@@ -46,10 +47,24 @@ static void on_gap(void *data)
     zk_conns_close_all(&((struct program *)data)->server.conns);
 }
 
+/* The client's own timeout is longer than a short session. All members are slow during an election
+ * or under load, and each move ends the writes under way. So moves are rare. */
+static void leave_slow_member(struct program *p)
+{
+    uint64_t now = uv_now(p->tick.loop);
+
+    if (p->server.is_member_slow && now >= p->may_leave_ms) {
+        p->may_leave_ms = now + V3_TIMEOUT_MS;
+        v3_client_leave(p->server.client, "it does not renew a session in time");
+    }
+    p->server.is_member_slow = false;
+}
+
 static void on_tick(uv_timer_t *timer)
 {
     struct program *p = container_of(timer, struct program, tick);
 
+    leave_slow_member(p);
     zk_feed_tick(p->server.feed);
     zk_sweep_tick(&p->sweep, &p->server.tree, p->server.client);
     zk_conns_wake_all(&p->server.conns);

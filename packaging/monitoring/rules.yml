@@ -174,6 +174,27 @@ groups:
             Run "decree status", and read the log of this member. The dashboard shows the codes; for
             DeadlineExceeded, compare the time limits of clients with the duration of requests.
 
+      - alert: DecreeBackupOld
+        expr: |
+          time() - max without (instance) (decree_backup_last_timestamp_seconds{job=~"decree.*"}) > 86400
+        for: 26h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }} has no backup of the last two days.'
+          description: >-
+            Run "decree backup save" on a member, and check "systemctl status decree-backup.timer".
+
+      - alert: DecreeBackupFailed
+        expr: |
+          max without (instance) (decree_backups_failed{job=~"decree.*"}
+            and on (job, instance) etcd_server_has_leader == 1) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Members of {{ $labels.job }} with a backup that has failed or was skipped: {{ $value }}.'
+          description: >-
+            "decree status" shows the reason. Mend it, and run "decree backup save" on the member.
+
   # Agents report through the store. A member without a leader may have old reports.
   - name: decree-agents
     rules:
@@ -213,3 +234,27 @@ groups:
           description: >-
             These hosts get no changes. "decree hosts --state silent" lists them. Start
             decreed-agent there, or run "decree hosts forget --state silent" if they are gone.
+
+      - alert: DecreeHostsDenied
+        expr: |
+          max without (instance) (decree_hosts_denied{job=~"decree.*"}
+            and on (job, instance) etcd_server_has_leader == 1) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Machines that knock at {{ $labels.job }} in vain: {{ $value }}.'
+          description: >-
+            "decree hosts" lists them with their addresses. They are unknown since a restore,
+            forgotten, or copies of a host. Let them join with a new token, or stop their agents.
+
+      - alert: DecreeJobNotOk
+        expr: |
+          max without (instance) (decree_job_state{job=~"decree.*", state!~"ok|running"}
+            and on (job, instance) etcd_server_has_leader == 1)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The job {{ $labels.name }} has the state {{ $labels.state }}.'
+          description: >-
+            "decree jobs" shows its runs and their hosts. Check the timer and the output there.
+            "decree once" with --again repeats a run.

@@ -231,3 +231,51 @@ tests:
       - expr: count(ALERTS{alertname="DecreeHostsSilent",alertstate="firing"})
         eval_time: 60m
         exp_samples: [{labels: '{}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - series: decree_backups_failed{job="decree",instance="a"}
+        values: 0x29 1x30
+      - series: etcd_server_has_leader{job="decree",instance="a"}
+        values: 1x60
+    alert_rule_test: [{alertname: DecreeBackupFailed, eval_time: 29m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="DecreeBackupFailed",alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - series: decree_hosts_denied{job="decree",instance="a"}
+        values: 0x29 1x30
+      - series: etcd_server_has_leader{job="decree",instance="a"}
+        values: 1x60
+    alert_rule_test: [{alertname: DecreeHostsDenied, eval_time: 29m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="DecreeHostsDenied",alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - series: decree_job_state{job="decree",instance="a",name="report",state="running"}
+        values: 1x29 stale
+      - series: decree_job_state{job="decree",instance="a",name="report",state="missed"}
+        values: _x30 1x30
+      - series: etcd_server_has_leader{job="decree",instance="a"}
+        values: 1x60
+    alert_rule_test: [{alertname: DecreeJobNotOk, eval_time: 29m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="DecreeJobNotOk",alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{}', value: 1}]
+
+  - interval: 4m
+    input_series:
+      - series: decree_backup_last_timestamp_seconds{job="decree",instance="a"}
+        values: 0x800
+    alert_rule_test: [{alertname: DecreeBackupOld, eval_time: 48h, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="DecreeBackupOld",alertstate="firing"})
+        eval_time: 51h
+        exp_samples: [{labels: '{}', value: 1}]

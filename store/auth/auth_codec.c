@@ -141,10 +141,17 @@ static void omit_table(struct auth *copy, enum auth_table table)
 void auth_save_backup(const struct auth *a, struct strbuf *out)
 {
     struct auth harmless = *a; /* a view, which owns nothing */
+    struct auth_record roots = {
+        .name = (char[]){TRUST_SAVED_CA}, .value = bytes_str(trust_ca(a).roots)};
 
     auth_forget_secret(&harmless);
     omit_table(&harmless, AUTH_TOKENS);
     omit_table(&harmless, AUTH_CA);
+    if (roots.value.len > 0) {
+        harmless.tables[AUTH_TOKENS].records = &roots;
+        harmless.tables[AUTH_TOKENS].n = 1;
+        harmless.items_bytes += auth_record_bytes(&roots);
+    }
     decree_assert(harmless.items_bytes <= a->items_bytes);
     auth_save(&harmless, out);
 }

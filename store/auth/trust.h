@@ -38,6 +38,10 @@ struct trust_ca {
     const char *chain; /* each CA again, signed by its predecessor; the newest first */
 };
 
+/* In the table AUTH_TOKENS of a backup: the `roots` of its CA. It is no token, but ends like all
+ * tokens when the restored cluster gets a CA. */
+#define TRUST_SAVED_CA "ca"
+
 void trust_ca_encode(const struct trust_ca *ca, struct strbuf *out);
 /* Reads untrusted bytes. The generation is 0 if they are no CA. */
 struct trust_ca trust_ca_decode(struct bytes b);

@@ -151,6 +151,7 @@ struct raft_peer {
     uint64_t commit_sent;    /* highest commit index sent to it in an append */
     uint64_t heard_at;       /* tick of its last answer in this leadership; 0 = never */
     uint64_t refused_at;     /* tick at which a snapshot stream to it last failed; 0 = never */
+    unsigned n_refusals;     /* of a learner: such failures in a row, up to a limit */
     uint64_t read_ack;       /* newest read round confirmed by it */
     uint64_t repair;         /* leader: the session of its repair; 0 = not under repair */
     uint64_t goal;           /* the goal of its repair: the log's end when the leader heard of it */

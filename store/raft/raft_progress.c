@@ -223,9 +223,12 @@ void raft_on_unreachable(struct raft *r, uint64_t peer)
     }
 }
 
+enum { REFUSALS_MAX = 6 /* for a pause of 32 election timeouts */ };
+
 /* match stays until the member answers the next probe. After a failed stream the leader waits for
  * an election timeout before it offers another: a member with a full disk refuses each of them, and
- * heartbeat replies would otherwise restart the stream at once. */
+ * heartbeat replies would otherwise restart the stream at once. No majority needs a learner, so its
+ * pauses double. */
 void raft_on_snapshot_status(struct raft *r, uint64_t peer, uint64_t index, bool ok)
 {
     struct raft_peer *p = raft_peer_find(r, peer);
@@ -235,6 +238,7 @@ void raft_on_snapshot_status(struct raft *r, uint64_t peer, uint64_t index, bool
         enter(p, RAFT_PROBE, ok ? MIN(index, raft_log_last(&r->log)) + 1 : 0);
         p->probe_sent = !ok;
         p->refused_at = ok ? p->refused_at : r->ticks;
+        p->n_refusals = ok || !p->learner ? 0 : MIN(p->n_refusals + 1, (unsigned)REFUSALS_MAX);
     }
 }
 
@@ -292,8 +296,10 @@ static void flush_peer(struct raft *r, struct raft_peer *p, struct raft_update *
         return;
     }
     if (p->next < raft_log_first(&r->log)) {
+        uint64_t pause = (uint64_t)r->options.election_ticks << (MAX(p->n_refusals, 1U) - 1);
+
         /* Reading a snapshot is expensive, so the member must be there to take it. */
-        if (raft_peer_is_recent(r, p) && r->ticks - p->refused_at >= r->options.election_ticks) {
+        if (raft_peer_is_recent(r, p) && r->ticks - p->refused_at >= pause) {
             MARK("follower_needs_snapshot");
             decree_assert(ret->n_send_snapshot < RAFT_MEMBERS_MAX);
             enter(p, RAFT_SNAPSHOT, p->next);

@@ -108,3 +108,8 @@ bool zk_lease_is_fresh(const struct zk_lease *l, uint64_t now_ms)
 {
     return l->renewed_ms != 0 && now_ms - l->renewed_ms <= l->timeout_ms / 3;
 }
+
+bool zk_lease_is_overdue(const struct zk_lease *l, uint64_t now_ms)
+{
+    return l->renewal != NULL && now_ms - l->asked_ms > l->timeout_ms / 6;
+}

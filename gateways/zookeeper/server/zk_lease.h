@@ -33,5 +33,7 @@ int64_t zk_lease_of_key(struct bytes key);
 void zk_lease_tend(struct zk_lease *l, struct v3_client *client, uint64_t now_ms);
 /* Whether the client may hear from the gateway. */
 bool zk_lease_is_fresh(const struct zk_lease *l, uint64_t now_ms);
+/* Has a renewal waited so long that another member must be asked now? */
+bool zk_lease_is_overdue(const struct zk_lease *l, uint64_t now_ms);
 
 #endif

@@ -22,6 +22,7 @@ struct zk_server {
     struct hmap sessions; /* by id. While a session moves, it has two connections */
     struct list awaiting; /* sessions that wait for a revision of the tree */
     int32_t timeout_min_ms, timeout_max_ms;
+    bool is_member_slow; /* a renewal is overdue */
     struct zk_counts counts;
 };
 

@@ -135,6 +135,7 @@ static void on_step(struct zk_conn *c)
     is_leased = s->lease.claimed != 0 && !s->lease.has_expired;
     if (is_leased && !c->is_closed) {
         zk_lease_tend(&s->lease, s->server->client, now);
+        s->server->is_member_slow |= zk_lease_is_overdue(&s->lease, now);
     }
     if (!is_leased || zk_lease_is_fresh(&s->lease, now)) {
         zk_conn_flush(c);

@@ -1,12 +1,12 @@
 decree_library(api_pages
-    SOURCES fleet_metrics.c metrics.c pages.c probes.c status_page.c
+    SOURCES fleet_metrics.c job_metrics.c metrics.c pages.c probes.c status_page.c
     LIBS decree_api_v3 decree_api_v2
     PRIVATE_LIBS decree_fleet)
 
 # The status page is part of the program: a single file with its style and its scripts in this order,
 # and its bytes as a list of numbers.
 set(browser ${CMAKE_CURRENT_SOURCE_DIR}/browser)
-set(scripts text store differences editor changes keys hosts groups rollouts reverts site catalog members main)
+set(scripts text store differences editor changes keys hosts groups rollouts reverts site catalog jobs members main)
 list(TRANSFORM scripts REPLACE ".+" "${browser}/\\0.js")
 # The first script is the table of states: {"name": "HOST_COARSE", …}.
 set(states ${CMAKE_SOURCE_DIR}/fleet/service_state.h)

@@ -5,8 +5,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "backup_record.h"
 #include "fleet_keys.h"
 #include "host_record.h"
+#include "job_record.h"
 #include "json_scan.h"
 
 enum {
@@ -22,9 +24,8 @@ _Static_assert((int)FLEET_STATES_MAX > SERVICE_STATE_COUNT, "each state has a pl
 
 struct range_request fleet_metrics_range(void)
 {
-    _Static_assert(sizeof(FLEET_ALIVE) == sizeof(FLEET_HOSTS), "alive comes before hosts");
     return (struct range_request){.key = BYTES_LITERAL(FLEET_ALIVE),
-        .range_end = BYTES_LITERAL(FLEET_HOSTS_END),
+        .range_end = BYTES_LITERAL(JOB_KEYS_END),
         .serializable = true};
 }
 
@@ -130,12 +131,26 @@ static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf
     }
 }
 
+static void add_backup(struct fleet_metrics *m, struct bytes text)
+{
+    _cleanup_arena_ struct arena memory = {0};
+    struct backup_record r = backup_record_parse(&memory, text);
+
+    m->backup_ms = MAX(m->backup_ms, r.saved_ms);
+    m->n_failed_backups += backup_record_has_failed(&r, (int64_t)m->now_ms);
+}
+
 void fleet_metrics_add(struct fleet_metrics *m, const struct kv *kvs, size_t n, struct strbuf *out)
 {
     for (size_t i = 0; i < n; i++) {
         if (bytes_starts_with(kvs[i].key, BYTES_LITERAL(FLEET_HOSTS))) {
             add_host(m, &kvs[i], out);
+        } else if (bytes_starts_with(kvs[i].key, BYTES_LITERAL(JOB_KEYS))) {
+            job_metrics_add(&m->jobs, &kvs[i], (int64_t)m->now_ms);
+        } else if (bytes_starts_with(kvs[i].key, BYTES_LITERAL(FLEET_BACKUPS))) {
+            add_backup(m, kvs[i].value);
         } else {
+            m->n_denied += bytes_starts_with(kvs[i].key, BYTES_LITERAL(FLEET_DENIED));
             m->n_alive += bytes_starts_with(kvs[i].key, BYTES_LITERAL(FLEET_ALIVE));
         }
     }
@@ -145,6 +160,16 @@ void fleet_metrics_write(const struct fleet_metrics *m, struct strbuf *out)
 {
     size_t n_silent = m->n_hosts > m->n_alive ? m->n_hosts - m->n_alive : 0;
 
+    job_metrics_write(&m->jobs, out);
+    strbuf_printf(out,
+        "# HELP decree_backup_last_timestamp_seconds The newest backup of any member, or 0.\n"
+        "# TYPE decree_backup_last_timestamp_seconds gauge\n"
+        "decree_backup_last_timestamp_seconds %" PRId64 "\n"
+        "# HELP decree_backups_failed Members with a backup that has failed or was skipped.\n"
+        "# TYPE decree_backups_failed gauge\ndecree_backups_failed %zu\n"
+        "# HELP decree_hosts_denied Hosts that the cluster does not know, and copies of hosts.\n"
+        "# TYPE decree_hosts_denied gauge\ndecree_hosts_denied %zu\n",
+        m->backup_ms / 1000, m->n_failed_backups, m->n_denied);
     strbuf_printf(out,
         "# HELP decree_hosts Hosts with a record.\n# TYPE decree_hosts gauge\n"
         "decree_hosts %zu\n"

@@ -1,4 +1,4 @@
-/* Figures about the hosts of the fleet for /metrics, from their records (fleet_keys.h). */
+/* Figures about hosts, backups and jobs for /metrics, from their records (fleet_keys.h). */
 #ifndef DECREE_STORE_API_FLEET_METRICS_H
 #define DECREE_STORE_API_FLEET_METRICS_H
 
@@ -6,7 +6,7 @@
 #include <stddef.h>
 
 #include "buf.h"
-#include "request.h"
+#include "job_metrics.h"
 
 enum {
     FLEET_STATES_MAX = 32, /* more than the agent has; the last place is for "more" */
@@ -17,7 +17,7 @@ enum {
 /* Start with {.now_ms = wall time}. */
 struct fleet_metrics {
     uint64_t now_ms;
-    size_t n_hosts, n_alive;
+    size_t n_hosts, n_alive, n_denied;
     struct {
         char name[FLEET_STATE_LEN_MAX];
         uint64_t n; /* services */
@@ -25,6 +25,9 @@ struct fleet_metrics {
     uint64_t n_unhealthy; /* services */
     size_t n_troubles;
     size_t n_broken; /* lines of services; after FLEET_TROUBLES_MAX no more are parsed */
+    int64_t backup_ms; /* the newest backup of any member */
+    size_t n_failed_backups;
+    struct job_metrics jobs;
 };
 
 /* The range with all keys that fleet_metrics_add wants. */

@@ -47,11 +47,22 @@ char *authority_issue(const struct trust_ca *ca, const struct cert_spec *spec)
     return cert != NULL ? xasprintf("%s%s", cert, spec->use == CERT_SERVER ? ca->chain : "") : NULL;
 }
 
+/* Members share the cluster's DNS name. */
+static bool is_of_earlier_voter(
+    const struct store_member *members, const struct store_member *m, const char *url)
+{
+    while (members < m &&
+        (members->relay || names_find(members->client_urls, members->n_client_urls, url) < 0)) {
+        members++;
+    }
+    return members < m;
+}
+
 void authority_endpoints(const struct store_member *members, size_t n, struct strbuf *out)
 {
     for (const struct store_member *m = members; m < members + n; m++) {
         for (size_t i = 0; i < m->n_client_urls && !m->relay; i++) {
-            if (address_is_tls(m->client_urls[i])) {
+            if (address_is_tls(m->client_urls[i]) && !is_of_earlier_voter(members, m, m->client_urls[i])) {
                 strbuf_printf(out, "%s%s", out->len > 0 ? "," : "", m->client_urls[i]);
             }
         }

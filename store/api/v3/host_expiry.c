@@ -1,5 +1,7 @@
 /* Each member adds up the silence of these hosts in its memory, and the leader acts on it. Time
- * without a leader does not count, since no host can report then. A restart begins at zero. So a
+ * without a leader does not count, since no host can report then. Nor does time in which the
+ * cluster hears none of several hosts: its own network has probably failed, unless the last
+ * host has said goodbye, as when an autoscaler removes all hosts. A restart begins at zero. So a
  * host may go late, but not early, whatever the wall clocks say.
  *
  *     pause --a host is due--> confirm its silence --> delete its user --> its keys --> its role
@@ -36,10 +38,14 @@ struct host_expiry {
     uint64_t pause_ms;
     struct silence *silences; /* owned; sorted by role */
     size_t n_silences;
+    struct watcher departures; /* only once a host has an age */
+    bool has_goodbye;          /* the last sign of life was deleted, and has not expired */
 
     enum step step;
     struct silence *due; /* in silences; the steps work on this host */
-    struct arena arena;  /* for keys */
+    struct digest key;   /* of this host, unless an earlier try has deleted its user */
+    bool has_key;
+    struct arena arena; /* for keys */
     struct txn_op deletes[3];
     struct txn_request leave_groups;
     struct store_call call;
@@ -75,6 +81,7 @@ static void submit(struct host_expiry *x, enum step step, const struct store_cal
 static void next_step(struct host_expiry *x)
 {
     const char *role = x->due->role;
+    struct bytes key = auth_record(store_auth(x->store), AUTH_KEYS, role);
 
     switch (x->step) {
     case STEP_PAUSE:
@@ -83,13 +90,17 @@ static void next_step(struct host_expiry *x)
                 .range = {.key = key_of(x, FLEET_ALIVE, role), .count_only = true}});
         break;
     case STEP_CONFIRM:
+        x->has_key = key.len == DIGEST_BYTES;
+        if (x->has_key) {
+            memcpy(x->key.data, key.data, key.len);
+        }
         submit(x, STEP_USER,
             &(struct store_call){
                 .kind = STORE_AUTH, .auth = {.action = AUTH_USER_DELETE, .name = role}});
         break;
     case STEP_USER:
-        if (host_groups_expire(
-                x->store, role + strlen(JOIN_HOST_PREFIX), &x->arena, &x->leave_groups) < 0) {
+        if (host_groups_expire(x->store, role + strlen(JOIN_HOST_PREFIX),
+                x->has_key ? &x->key : NULL, &x->arena, &x->leave_groups) < 0) {
             pause_for(x, PAUSE_MS);
             break;
         }
@@ -171,6 +182,49 @@ static int64_t revision_of(struct host_expiry *x, const char *top, const char *r
     return kv != NULL ? kv->mod_revision : 0;
 }
 
+static bool on_departures(
+    struct watcher *w, struct watch_event *const *events, size_t n, int64_t revision _unused_)
+{
+    if (n > 0) {
+        container_of(w, struct host_expiry, departures)->has_goodbye = !events[n - 1]->is_expiry;
+    }
+    return true;
+}
+
+static void on_departures_end(struct watcher *w, enum watch_end why _unused_)
+{
+    w->ops = NULL;
+}
+
+static void watch_departures(struct host_expiry *x)
+{
+    static const struct watch_ops ops = {.events = on_departures, .end = on_departures_end};
+
+    if (x->departures.ops == NULL) {
+        x->departures = (struct watcher){.key = BYTES_LITERAL(FLEET_ALIVE),
+            .range_end = BYTES_LITERAL(FLEET_ALIVE_END),
+            .ops = &ops,
+            .no_put = true};
+        store_watch_add(x->store, &x->departures);
+    }
+}
+
+/* A single silent host proves nothing about the cluster. */
+static bool hears_no_host(struct host_expiry *x, const struct auth_role *roles, size_t n_roles)
+{
+    size_t n_silent = 0;
+
+    for (const struct auth_role *r = roles; r < roles + n_roles; r++) {
+        if (bytes_starts_with(bytes_str(r->name), BYTES_LITERAL(JOIN_HOST_PREFIX))) {
+            if (revision_of(x, FLEET_ALIVE, r->name) > 0) {
+                return false;
+            }
+            n_silent++;
+        }
+    }
+    return n_silent > 1;
+}
+
 static int compare_role(const void *role, const void *silence)
 {
     return strcmp(role, ((const struct silence *)silence)->role);
@@ -212,8 +266,16 @@ static void on_pause_over(struct deadline *pause)
         pause_for(x, PAUSE_MS);
         return;
     }
+    if (x->n_silences > 0 && !x->has_goodbye && hears_no_host(x, roles, n_roles)) {
+        pause_for(x, PAUSE_MS + n_roles);
+        return;
+    }
     for (size_t i = 0; i < n_roles; i++) {
-        if (age_ms_of(x, &roles[i]) != 0 && revision_of(x, FLEET_ALIVE, roles[i].name) == 0) {
+        if (age_ms_of(x, &roles[i]) == 0) {
+            continue;
+        }
+        watch_departures(x);
+        if (revision_of(x, FLEET_ALIVE, roles[i].name) == 0) {
             LIST_ADD(silences, n) = measure(x, &roles[i]);
         }
     }
@@ -250,6 +312,9 @@ struct host_expiry *host_expiry_free(struct host_expiry *x)
     }
     if (x->step != STEP_PAUSE) {
         store_cancel(x->store, &x->call);
+    }
+    if (x->departures.ops != NULL) {
+        store_watch_remove(x->store, &x->departures);
     }
     deadline_drop(&x->pause);
     free_silences(x);

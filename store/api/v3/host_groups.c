@@ -3,11 +3,13 @@
  * in between asks again.
  *
  * The key also keeps the name taken: a new machine chooses its own name, and must not get the
- * values or groups of another machine by it. */
+ * values or groups of another machine by it. After an expiry, "key" names the host's key, and "former"
+ * its groups. A certificate is of use only with the private key, so only this host gets them back. */
 #include "host_groups.h"
 
 #include <jansson.h>
 
+#include "base64.h"
 #include "fleet_keys.h"
 #include "site_keys.h"
 #include "site_rights.h"
@@ -57,28 +59,80 @@ static struct compare is_unchanged(const struct membership *m)
         .result = COMPARE_EQUAL, .target = COMPARE_MOD, .key = m->key, .number = m->revision};
 }
 
+static struct bytes text_of(const json_t *object, struct arena *arena)
+{
+    _cleanup_free_ char *text = json_dumps(object, JSON_COMPACT);
+
+    return arena_copy(arena, bytes_str(text));
+}
+
+static json_t *key_json(const struct digest *key)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    base64_encode(&text, digest_bytes(key));
+    return json_string(strbuf_cstr(&text));
+}
+
+static bool has_name(const json_t *names, const json_t *name)
+{
+    size_t i = json_array_size(names);
+
+    while (i > 0 && !json_equal(json_array_get(names, i - 1), name)) {
+        i--;
+    }
+    return i > 0;
+}
+
 /* ---- joining ---- */
 
-static int write_groups(
-    const struct membership *m, json_t *groups, struct arena *arena, struct txn_request *ret)
+static int write_groups(const struct membership *m, json_t *groups, json_t *of_token,
+    struct arena *arena, struct store_call *ret)
 {
-    json_auto_t *object = json_pack("{s:O, s:O}", "groups", groups, "token", groups);
-    size_t size = json_dumpb(object, NULL, 0, JSON_COMPACT);
-    char *text = arena_alloc(arena, size);
+    json_auto_t *object = json_pack("{s:O, s:O}", "groups", groups, "token", of_token);
+    struct bytes value = text_of(object, arena);
     struct compare *compare = arena_alloc(arena, sizeof(*compare));
     struct txn_op *puts = arena_calloc(arena, 2, sizeof(*puts));
-    struct bytes value;
 
-    if (text == NULL || compare == NULL || puts == NULL) {
+    if (value.data == NULL || compare == NULL || puts == NULL) {
         return DECREE_ETOO_LARGE;
     }
-    value = bytes_make(text, json_dumpb(object, text, size, JSON_COMPACT));
     *compare = is_unchanged(m);
     puts[0] = (struct txn_op){.kind = OP_PUT, .put = {.key = m->key, .value = value}};
     puts[1] = (struct txn_op){.kind = OP_PUT, .put = {.key = m->notice, .value = value}};
-    *ret =
-        (struct txn_request){.compares = compare, .n_compares = 1, .success = puts, .n_success = 2};
+    *ret = (struct store_call){.kind = STORE_TXN,
+        .txn = {.compares = compare, .n_compares = 1, .success = puts, .n_success = 2}};
     return HOST_GROUPS_WRITE;
+}
+
+/* A host that returns gets the roles of its former groups one by one, and then their list. */
+static int write_former_groups(const struct auth *a, const char *user, const struct membership *m,
+    json_t *of_token, struct arena *arena, struct store_call *ret)
+{
+    json_auto_t *all = json_array(), *groups = json_array();
+
+    (void)json_array_extend(all, json_object_get(m->value, "former"));
+    (void)json_array_extend(all, of_token);
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        json_t *group = json_array_get(all, i);
+        const char *name = json_is_string(group) ? json_string_value(group) : "";
+        const char *role = (const char *)key_of(arena, SITE_GROUP_ROLE, name, "").data;
+
+        if (role == NULL || name[0] == '\0' || auth_find_role(a, role) == NULL) {
+            continue;
+        }
+        if (!auth_has_role(a, user, role)) {
+            *ret = (struct store_call){.kind = STORE_AUTH,
+                .auth = {.action = AUTH_USER_GRANT,
+                    .name = (const char *)arena_copy(arena, bytes_str(user)).data,
+                    .role = role}};
+            return ret->auth.name != NULL ? HOST_GROUPS_WRITE : DECREE_ETOO_LARGE;
+        }
+        if (!has_name(groups, group)) {
+            (void)json_array_append(groups, group);
+        }
+    }
+    return write_groups(m, groups, of_token, arena, ret);
 }
 
 /* A public key is no secret, so a token adds no group to a registered agent. */
@@ -129,13 +183,16 @@ static int refuse_reported_name(
     return record != NULL ? refuse_name(host, reterr) : 0;
 }
 
-int host_groups_join(struct store *store, const struct trust_token *t, const char *host,
-    bool is_registered, struct arena *arena, struct txn_request *ret, struct err *reterr)
+int host_groups_join(struct store *store, const struct joining_host *h, struct arena *arena,
+    struct store_call *ret, struct err *reterr)
 {
     const struct auth *a = store_auth(store);
+    const struct trust_token *t = h->token;
+    const char *host = h->name;
+    bool is_registered = h->is_registered, returns;
     _cleanup_free_ char *agent = xasprintf(JOIN_HOST_PREFIX "%s", host);
     _cleanup_(membership_deinit) struct membership m = {0};
-    json_auto_t *groups = json_array();
+    json_auto_t *groups = json_array(), *key = key_json(h->key);
     int err;
 
     if (!site_is_guarded(a)) {
@@ -146,7 +203,8 @@ int host_groups_join(struct store *store, const struct trust_token *t, const cha
     if (err != 0) {
         return err;
     }
-    if (t->kind == JOIN_AGENT && !is_registered && m.revision != 0) {
+    returns = json_equal(json_object_get(m.value, "key"), key);
+    if (t->kind == JOIN_AGENT && !is_registered && m.revision != 0 && !returns) {
         return refuse_name(host, reterr);
     }
     if (json_array_size(groups) == 0) {
@@ -154,7 +212,8 @@ int host_groups_join(struct store *store, const struct trust_token *t, const cha
     }
     if (t->kind == JOIN_AGENT) {
         return !is_registered ? refuse_reported_name(store, host, arena, reterr)
-            : m.revision == 0 ? write_groups(&m, groups, arena, ret)
+            : returns ? write_former_groups(a, agent, &m, groups, arena, ret)
+            : m.revision == 0 ? write_groups(&m, groups, groups, arena, ret)
                               : 0;
     }
     /* A member is root, and may take the name of an earlier member. */
@@ -162,7 +221,7 @@ int host_groups_join(struct store *store, const struct trust_token *t, const cha
         return refuse_name(host, reterr);
     }
     return is_registered && !json_equal(json_object_get(m.value, "groups"), groups)
-        ? write_groups(&m, groups, arena, ret)
+        ? write_groups(&m, groups, groups, arena, ret)
         : 0;
 }
 
@@ -176,9 +235,7 @@ static bool has_further_groups(const struct membership *m)
     size_t n_known = 0;
 
     for (size_t i = 0; i < json_array_size(groups); i++) {
-        for (size_t k = 0; k < json_array_size(of_token); k++) {
-            n_known += json_equal(json_array_get(groups, i), json_array_get(of_token, k)) != 0;
-        }
+        n_known += has_name(of_token, json_array_get(groups, i));
     }
     return m->revision != 0 && (of_token == NULL || n_known < json_array_size(groups));
 }
@@ -189,8 +246,20 @@ static struct compare has_no_keys(struct bytes from, struct bytes end)
         .result = COMPARE_EQUAL, .target = COMPARE_MOD, .key = from, .range_end = end};
 }
 
+/* A repeated expiry finds neither the key nor the groups any more. */
+static struct bytes reservation(
+    const struct membership *m, const struct digest *key, struct arena *arena)
+{
+    json_auto_t *value = key == NULL && json_object_get(m->value, "key") != NULL
+        ? json_incref(m->value)
+        : json_pack("{s:[], s:o*, s:O*}", "groups", "key", key != NULL ? key_json(key) : NULL,
+              "former", json_object_get(m->value, "groups"));
+
+    return text_of(value, arena);
+}
+
 int host_groups_expire(
-    struct store *store, const char *host, struct arena *arena, struct txn_request *ret)
+    struct store *store, const char *host, const struct digest *key, struct arena *arena, struct txn_request *ret)
 {
     _cleanup_(membership_deinit) struct membership m = {0};
     struct compare *compares = arena_calloc(arena, 3, sizeof(*compares));
@@ -210,7 +279,7 @@ int host_groups_expire(
     ops[0] = (struct txn_op){.kind = OP_DELETE, .del.key = m.key};
     ops[1] = (struct txn_op){.kind = OP_DELETE, .del.key = m.notice};
     ops[2] = (struct txn_op){
-        .kind = OP_PUT, .put = {.key = m.key, .value = BYTES_LITERAL("{\"groups\":[]}")}};
+        .kind = OP_PUT, .put = {.key = m.key, .value = reservation(&m, key, arena)}};
     *ret = (struct txn_request){.compares = compares,
         .n_compares = 3,
         .success = has_further_groups(&m) ? ops + 1 : ops,

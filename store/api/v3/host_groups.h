@@ -8,19 +8,27 @@
 
 enum { HOST_GROUPS_WRITE = 1, HOST_GROUPS_REFUSED };
 
-/* Decides on a host with the token of an agent or a member, after a linearizable read. Returns
+struct joining_host {
+    const struct trust_token *token; /* of an agent or a member */
+    const char *name;
+    const struct digest *key;
+    bool is_registered;
+};
+
+/* Decides on a host, after a linearizable read. Returns
  *
  *     0                    the join goes on
- *     HOST_GROUPS_WRITE    only if is_registered: submit *ret, which is in the arena, and ask again
+ *     HOST_GROUPS_WRITE    only if it is registered: submit *ret, with its data in the arena, and
+ *                          ask again
  *     HOST_GROUPS_REFUSED  with a text for the host
  *
  * or a negative code. */
-int host_groups_join(struct store *store, const struct trust_token *t, const char *host,
-    bool is_registered, struct arena *arena, struct txn_request *ret, struct err *reterr);
+int host_groups_join(struct store *store, const struct joining_host *h, struct arena *arena,
+    struct store_call *ret, struct err *reterr);
 
 /* Makes the txn that takes a silent host out of its groups; it may be empty. The name of a host
- * with values or further groups stays taken. Returns 0, or a negative code: ask again later. */
+ * with values or further groups stays reserved for its key. Returns 0, or a negative code: ask again later. */
 int host_groups_expire(
-    struct store *store, const char *host, struct arena *arena, struct txn_request *ret);
+    struct store *store, const char *host, const struct digest *key, struct arena *arena, struct txn_request *ret);
 
 #endif

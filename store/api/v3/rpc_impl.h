@@ -17,6 +17,7 @@ struct v3 {
     struct api_env *env;
     struct locks *locks;        /* owned */
     struct host_expiry *expiry; /* owned; NULL without an own CA */
+    struct denied_hosts *denied; /* likewise */
     struct watch_streams watches;
     struct list leader_streams; /* exchange.intake.link: streams with `hasleader` */
     struct deadline leader_check;

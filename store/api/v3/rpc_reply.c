@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "audit.h"
+#include "denied_hosts.h"
 #include "grpc_text.h"
 #include "intake.h"
 #include "journal.h"
@@ -129,6 +130,7 @@ void rpc_fail(struct exchange *ex, int code)
     char advice[96] = "";
 
     audit_failed_call(ex, &rpc_of(ex)->call, code);
+    denied_hosts_note(v3_of(ex)->denied, ex, &rpc_of(ex)->call, code);
     if (code == DECREE_ECOMPACTED) {
         (void)snprintf(advice, sizeof(advice), "; the oldest revision left is %" PRId64,
             store_compacted_revision(api_store(ex)));

@@ -22,6 +22,7 @@
 #include "authority.h"
 #include "clock.h"
 #include "decode.h"
+#include "fleet_keys.h"
 #include "host_groups.h"
 #include "login.h"
 #include "rpc_impl.h"
@@ -297,6 +298,26 @@ static void sign(const struct view *v, const Decreepb__CertifyRequest *r, const 
     }
 }
 
+/* Finds a valid token by its secret. */
+static bool find_token(const struct view *v, ProtobufCBinaryData secret, struct trust_token *ret)
+{
+    struct digest digest = cert_digest(decode_bytes(secret));
+
+    return trust_token_find(v->auth, &digest, ret) && v->now_s < ret->end_s;
+}
+
+/* Is it a valid token of hosts that are forgotten by age? */
+static bool allows_return(const struct view *v, ProtobufCBinaryData secret)
+{
+    struct trust_token t;
+    size_t n = find_token(v, secret, &t) && t.kind == JOIN_AGENT ? t.n_prefixes : 0;
+
+    while (n > 0 && !bytes_starts_with(bytes_str(t.prefixes[n - 1]), BYTES_LITERAL(FLEET_FORGET_AFTER))) {
+        n--;
+    }
+    return n > 0;
+}
+
 static void send_certificate(
     const struct view *v, const Decreepb__CertifyRequest *r, const char *common_name)
 {
@@ -314,6 +335,7 @@ static void send_certificate(
     }
     log_info("signs a certificate name=%s peer=%s", common_name, v->ex->conn->peer);
     pbw_init(&w, 0);
+    pbw_u64(&w, 8, allows_return(v, r->secret));
     if (id != 0 && r->secret.len > 0) {
         write_initial_cluster(v, id, r->name, &w);
     }
@@ -360,13 +382,13 @@ static void register_key(const struct view *v, const struct trust_token *t, cons
 }
 
 /* Returns false if the call has ended, or goes around with a write. */
-static bool settle_groups(
-    const struct view *v, const struct trust_token *t, const char *host, bool is_registered)
+static bool settle_groups(const struct view *v, const struct trust_token *t, const char *host,
+    const struct digest *key, bool is_registered)
 {
-    struct store_call write = {.kind = STORE_TXN};
+    struct store_call write;
     _cleanup_err_ struct err e = {0};
-    int rc =
-        host_groups_join(api_store(v->ex), t, host, is_registered, &v->ex->arena, &write.txn, &e);
+    int rc = host_groups_join(api_store(v->ex), &(struct joining_host){t, host, key, is_registered},
+        &v->ex->arena, &write, &e);
 
     if (rc == HOST_GROUPS_WRITE) {
         submit(v, &write);
@@ -437,7 +459,7 @@ static void admit_member(const struct view *v, const Decreepb__CertifyRequest *r
     enum trust_standing standing = trust_standing(v->auth, name.text, key);
 
     if (m == NULL) {
-        if (settle_groups(v, t, r->name, false)) {
+        if (settle_groups(v, t, r->name, key, false)) {
             add_member(v, r, t->kind == JOIN_RELAY);
         }
     } else if (m->name[0] != '\0' || standing == TRUST_OTHER_KEY) {
@@ -452,18 +474,43 @@ static void admit_member(const struct view *v, const Decreepb__CertifyRequest *r
             m->relay ? "relay" : "member", r->peer_urls[0], join_kind_names[t->kind], m->id);
     } else if (standing == TRUST_UNKNOWN) {
         register_key(v, t, name.text, key);
-    } else if (settle_groups(v, t, r->name, true)) {
+    } else if (settle_groups(v, t, r->name, key, true)) {
         send_certificate(v, r, name.text);
     }
+}
+
+/* Returns the key FLEET_FORGOTTEN of this host in *ret, if it exists. False: the call has ended. */
+static bool find_forgotten(const struct view *v, const char *host, struct bytes *ret)
+{
+    _cleanup_free_ char *key = xasprintf(FLEET_FORGOTTEN "%s", host);
+    const struct kv *kv;
+
+    if (!store_peek(api_store(v->ex), bytes_str(key), &v->ex->arena, &kv)) {
+        rpc_fail(v->ex, DECREE_ETOO_MANY_REQUESTS);
+        return false;
+    }
+    *ret = kv != NULL ? arena_copy(&v->ex->arena, bytes_str(key)) : (struct bytes){0};
+    if (kv != NULL && ret->data == NULL) {
+        rpc_fail(v->ex, DECREE_ETOO_LARGE);
+    }
+    return kv == NULL || ret->data != NULL;
 }
 
 static void admit_agent(const struct view *v, const Decreepb__CertifyRequest *r,
     const struct trust_token *t, const struct digest *key)
 {
     _cleanup_free_ char *name = xasprintf(JOIN_HOST_PREFIX "%s", r->name);
+    struct bytes forgotten;
 
-    if (trust_standing(v->auth, name, key) == TRUST_REGISTERED) {
-        if (settle_groups(v, t, r->name, true)) {
+    if (!find_forgotten(v, r->name, &forgotten)) {
+        return;
+    }
+    if (r->return_secret.len > 0 && forgotten.len > 0) {
+        rpc_fail(v->ex, DECREE_ECERT_REVOKED);
+    } else if (trust_standing(v->auth, name, key) == TRUST_REGISTERED) {
+        if (forgotten.len > 0) {
+            submit(v, &(struct store_call){.kind = STORE_DELETE, .del.key = forgotten});
+        } else if (settle_groups(v, t, r->name, key, true)) {
             send_certificate(v, r, name);
         }
     } else if (is_member_name(v, r->name)) {
@@ -473,7 +520,7 @@ static void admit_agent(const struct view *v, const Decreepb__CertifyRequest *r,
             "another host has joined as %s: choose another --name, or remove the other host first "
             "(decree hosts forget %s)",
             r->name, r->name);
-    } else if (settle_groups(v, t, r->name, false)) {
+    } else if (settle_groups(v, t, r->name, key, false)) {
         register_key(v, t, name, key);
     }
 }
@@ -495,9 +542,8 @@ static const char *user_with_key(const struct view *v, const struct digest *key)
 static void certify(const struct view *v, const Decreepb__CertifyRequest *r)
 {
     struct digest key = cert_digest(decode_bytes(r->public_key));
-    struct digest secret = cert_digest(decode_bytes(r->secret));
     struct trust_token t;
-    bool has_token = trust_token_find(v->auth, &secret, &t) && v->now_s < t.end_s;
+    bool has_token = find_token(v, r->secret, &t);
     const struct trust_work *work = rpc_of(v->ex)->work;
     const char *user;
 
@@ -524,6 +570,19 @@ static void certify(const struct view *v, const Decreepb__CertifyRequest *r)
     } else {
         admit_member(v, r, &t, &key);
     }
+}
+
+/* The renewal of a host that may return is a join under its name. */
+static void certify_or_readmit(const struct view *v, const Decreepb__CertifyRequest *r)
+{
+    Decreepb__CertifyRequest again = *r;
+
+    if (r->secret.len == 0 && allows_return(v, r->return_secret) &&
+        strncmp(r->name, JOIN_HOST_PREFIX, strlen(JOIN_HOST_PREFIX)) == 0) {
+        again.secret = r->return_secret;
+        again.name += strlen(JOIN_HOST_PREFIX);
+    }
+    certify(v, &again);
 }
 
 /* ---- root's calls ---- */
@@ -647,7 +706,7 @@ static void decide(const struct view *v)
         if (removed != NULL) {
             rpc_fail(v->ex, DECREE_ETOO_MANY_REQUESTS);
         } else {
-            certify(v, request);
+            certify_or_readmit(v, request);
         }
         break;
     case TRUST_CALL_TOKEN_LIST:

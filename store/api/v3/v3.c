@@ -1,6 +1,7 @@
 /* The state of the API as a whole. rpc.c serves its requests. */
 #include "v3.h"
 
+#include "denied_hosts.h"
 #include "host_expiry.h"
 #include "rpc_impl.h"
 
@@ -79,6 +80,7 @@ struct v3 *v3_new(struct api_env *env)
     v3->env = env;
     v3->locks = locks_new(env->store);
     v3->expiry = env->options.has_own_ca ? host_expiry_new(env->store, &env->http.deadlines) : NULL;
+    v3->denied = env->options.has_own_ca ? denied_hosts_new(env->store, &env->http.deadlines) : NULL;
     watch_streams_init(&v3->watches, &env->http.jobs);
     list_init(&v3->leader_streams);
     job_list_init(&v3->leaderless, &env->http.jobs, end_leaderless);
@@ -93,6 +95,7 @@ struct v3 *v3_free(struct v3 *v3)
     job_cancel(&v3->leaderless.job);
     locks_free(v3->locks);
     host_expiry_free(v3->expiry);
+    denied_hosts_free(v3->denied);
     free(v3);
     return NULL;
 }

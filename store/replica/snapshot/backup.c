@@ -345,6 +345,24 @@ static int check_free(const char *data_dir, struct err *reterr)
     return errno == ENOENT ? 0 : err_set(reterr, -errno, "%s: %s", data_dir, err_text(-errno));
 }
 
+static int raise_revision(const struct backup_restore *r, struct mvcc *m, struct err *reterr)
+{
+    int64_t saved = mvcc_revision(m);
+
+    if (r->edit_before != NULL) {
+        r->edit_before(m);
+    }
+    decree_assert(mvcc_revision(m) >= saved);
+    if (mvcc_advance(m, MAX(r->bump - (mvcc_revision(m) - saved), INT64_C(1))) < 0) {
+        return err_set(reterr, DECREE_EINVALID_CONFIG,
+            "revision %" PRId64 " of %s cannot be moved on by %" PRId64, saved, r->path, r->bump);
+    }
+    if (r->edit_after != NULL) {
+        r->edit_after(m);
+    }
+    return 0;
+}
+
 int backup_restore(const struct backup_restore *r, struct err *reterr)
 {
     _cleanup_free_ char *data_dir = xstrdup(r->data_dir);
@@ -360,11 +378,7 @@ int backup_restore(const struct backup_restore *r, struct err *reterr)
     err = check_free(data_dir, reterr);
     err = err < 0 ? err : load(wal_disk_plain(), r->path, &info, &before, &m, reterr);
     err = err < 0 ? err : new_members(r, &info, &before.members, &h.members, reterr);
-    if (err == 0 && mvcc_advance(m, r->bump) < 0) {
-        err = err_set(reterr, DECREE_EINVALID_CONFIG,
-            "revision %" PRId64 " of %s cannot be moved on by %" PRId64, info.revision, r->path,
-            r->bump);
-    }
+    err = err < 0 ? err : raise_revision(r, m, reterr);
     if (err == 0) {
         h.cluster_id = members_cluster_id(&h.members);
         h.revision = mvcc_revision(m);

@@ -14,6 +14,7 @@
 #include "members.h"
 #include "store.h"
 
+struct mvcc;
 struct wal_disk;
 
 enum { BACKUP_BLOCK = 512 };
@@ -47,6 +48,8 @@ struct backup_restore {
      * saw after the backup, so that they notice and read again. The default of --bump-revision is
      * more than a store writes in a day at 10,000 writes a second. */
     int64_t bump;
+    /* May be NULL. They change keys, before and after the revision is raised. */
+    void (*edit_before)(struct mvcc *m), (*edit_after)(struct mvcc *m);
 };
 
 /* Makes the data directory of one member of a new cluster. It has new ids and the same keys and

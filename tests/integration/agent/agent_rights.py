@@ -106,7 +106,7 @@ class Rights(unittest.TestCase):
         with Lab() as lab:
             h = Host(lab, both="/web, /db", wide="/").join()
             h.follows(h.member, "one")
-            h.logs(remedy("/") + " service=wide")
+            h.logs("uses in its keys service=wide")
             until(LIMIT_S, "the remedy", lambda: remedy("/db/") in h.status())
             self.assertRegex(h.status(), "both +denied")
             self.assertFalse(os.path.exists(f"{h.dir}/both"))

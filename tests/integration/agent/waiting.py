@@ -199,7 +199,7 @@ class Rights(Case):
             lab.apply()
             self.assertIn("1 of 1 ok, from web", lab.run("hosts"))
             self.assertIn("app (from web)", lab.run("agent", "status"))
-            for key, text in (("/_host/b/web/a", "1 of 1"), ("/_group/web/web/a", "2 of 2"),
+            for key, text in (("/_host/b/web/a", "1 of 1"), ("/_group/web/web/a", "hidden   b"),
                               ("/_group/web/other", "no host"), ("/_group/db/web/a", "no host")):
                 self.assertIn(text, lab.run("put", key, key, "--wait"))
             self.assertEqual(lab.files(), ["v1 /_group/web/web/a", "v1 /_host/b/web/a"])

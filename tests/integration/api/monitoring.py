@@ -85,6 +85,7 @@ class Monitoring(unittest.TestCase):
                 token = member.token("--agent", "--read", "/web/")
                 Agent(lab, "web1").start("--join", token).follows(member, "x")
                 member.root("del", "/web/a")  # some series exist only for a service in trouble
+                member.attempt("once", "a", "--every", "24h", "--", "false")
                 prometheus.wait_for("sum(up) == 3")
                 prometheus.wait_for('decree_service_last_success_seconds{host="web1",service="a"}')
                 rules = [rule for group in prometheus.ask("rules")["groups"] for rule in group["rules"]]

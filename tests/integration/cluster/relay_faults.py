@@ -73,9 +73,9 @@ class RelayFaults(unittest.TestCase):
                 ["openssl", "x509", "-checkend", "0", "-in", r1.file("own.crt")],
                 capture_output=True, check=False).returncode != 0, 0.5)
             m1.stop()
-            self.assertIn("start a voter", r1.refusal())
+            r1.start()
+            until(LIMIT_S, "it waits", lambda: "start a voter" in r1.log(), 0.2)
             m1.up()
-            r1.up()
             wait_serves(r1, m1)
 
 

@@ -63,6 +63,16 @@ class Page(unittest.TestCase):
             if "DECREE_PICTURES" in os.environ:
                 browser.picture(f"{os.environ['DECREE_PICTURES']}/{name}{suffix}.png")
 
+    def test_failed_and_missed_jobs_are_listed(self):
+        self.addCleanup(member.root, "del", "--prefix", "_decree/locks/jobs/")
+        member.attempt("once", MARKUP, "--every", "24h", "--", "false")
+        member.root("put", "_decree/locks/jobs/gone/runs", '[{"every_ms": 1000, "slot_ms": 1, "exit_code": 0}]')
+        member.root("put", "_decree/locks/jobs/broken/runs", "[null]")
+        log_in("bob")
+        for text in MARKUP, "exit code 1", "missed", "no run in the last":
+            browser.sees(text)
+        self.fits("jobs")
+
     def test_the_buttons_abort_revert_and_resume_a_held_rollout(self):
         member.root("put", "/web/a", "good")
         token = member.token("--agent", "--read", "/web/")

@@ -19,7 +19,7 @@ class Installed(unittest.TestCase):
 
     def test_the_units_name_the_installed_programs(self):
         units = list(self.prefix.glob("lib/systemd/system/*.service"))
-        self.assertEqual(len(units), 4 + len(list(self.prefix.glob("sbin/decree-*"))))
+        self.assertEqual(len(units), 5 + len(list(self.prefix.glob("sbin/decree-*"))))
         for unit in units:
             self.assertRegex(unit.read_text(), "ExecStart=" + re.escape(str(self.prefix.parent)))
         subprocess.run(["systemd-analyze", "verify", "--man=no", *units], check=True)

@@ -8,6 +8,7 @@ import unittest
 
 import zk_raw as z
 from agent_host import Proxy
+from backups import run, save
 from cluster import Cluster, b64, until
 from zk_servers import Gateway
 
@@ -46,6 +47,32 @@ class Faults(unittest.TestCase):
                 self.assertLess(sent - lost, 2.01)
                 time.sleep(0.05)
         until(60, "the words tell it", lambda: self.gateway.word("isro") == "null", 0.2)
+
+    def test_a_short_session_outlives_a_follower_that_hangs(self):
+        self.start(3)
+        follower = next(m for m in self.cluster.members if m is not self.leader)
+        gateway = self.enterContext(Gateway(self.cluster, "near", endpoints=f"{follower.url},{self.leader.url}"))
+        session, clock = self.enterContext(z.Raw(gateway, 4000)), self.session(1)
+        session.create("/lock", mode=1)
+        clock.create("/clock", mode=1)  # ends after a whole timeout
+        follower.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(follower.process.send_signal, signal.SIGCONT)
+        while "kvs" in self.leader.call("/v3/kv/range", {"key": b64("/clock")}):
+            session.call(z.PING)
+            time.sleep(0.2)
+        session.create("/later", mode=1)
+        self.assertIn("kvs", self.leader.call("/v3/kv/range", {"key": b64("/lock")}))
+
+    def test_a_restore_ends_all_sessions(self):
+        self.start(1)
+        session = self.session()
+        session.create("/lock", mode=1)
+        file = save(self.leader)
+        self.leader.stop()
+        run(self.leader, "backup", "restore", str(file), "--yes")
+        self.cluster.start()
+        self.assertNotIn("kvs", self.leader.call("/v3/kv/range", {"key": b64("/lock")}))
+        self.assertEqual(self.leader.call("/v3/lease/leases", {}).get("leases", []), [])
 
     def test_a_paused_gateway_answers_nothing_for_an_expired_session(self):
         self.start(1)

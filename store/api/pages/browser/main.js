@@ -7,7 +7,8 @@ function showView() {
   panels.splice(0).forEach(panel => panel.unwatch());
   for (const tab of $("nav").children) tab.ariaCurrent = String(tab.hash === "#" + view);
   $("view").replaceChildren(...(!cluster ? []
-    : view === "overview" ? [membersSection, canaryPanel(), hostsPanel(), changesPanel("Latest changes", below(""), 5)]
+    : view === "overview" ? [membersSection, canaryPanel(), hostsPanel(), jobsPanel(),
+      changesPanel("Latest changes", below(""), 5)]
     : view === "site" ? siteView()
     : view === "groups" ? groupsView()
     : view === "catalog" ? catalogView(parameters)

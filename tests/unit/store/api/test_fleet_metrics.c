@@ -103,7 +103,28 @@ TEST(fleet_metrics, a_line_with_too_many_values_hides_no_other_service)
     assert_int_equal(m.n_troubles, 1);
 }
 
-TEST_MAIN(UNIT(fleet_metrics, a_line_with_too_many_values_hides_no_other_service),
+TEST(fleet_metrics, a_failed_job_gets_a_place_among_many_jobs)
+{
+    struct fleet_metrics m = {.now_ms = 100000};
+    _cleanup_strbuf_ struct strbuf out = {0};
+    const struct kv last[] = {pair("_decree/locks/jobs/y\"/runs", "[{\"exit_code\":1}]"),
+        pair("_decree/locks/jobs/z/runs", "[{\"exit_code\":1,\"success_ms\":7000}]")};
+
+    for (int i = 0; i < 2 * JOB_METRICS_MAX; i++) {
+        _cleanup_free_ char *key = xasprintf("_decree/locks/jobs/%d/runs", i);
+        const struct kv kv = pair(key, "[{\"exit_code\":0}]");
+
+        fleet_metrics_add(&m, &kv, 1, &out);
+    }
+    fleet_metrics_add(&m, last, ARRAY_SIZE(last), &out);
+    fleet_metrics_write(&m, &out);
+    expect(&out, "\ndecree_job_state{name=\"z\",state=\"failed\"} 1\n");
+    expect(&out, "\ndecree_job_last_success_timestamp_seconds{name=\"z\"} 7\n");
+    assert_null(strstr(strbuf_cstr(&out), "name=\"y"));
+}
+
+TEST_MAIN(UNIT(fleet_metrics, a_failed_job_gets_a_place_among_many_jobs),
+UNIT(fleet_metrics, a_line_with_too_many_values_hides_no_other_service),
     UNIT(fleet_metrics, hosts_and_services_are_counted),
     UNIT(fleet_metrics, a_host_cannot_spoil_the_page),
     UNIT(fleet_metrics, broken_records_do_no_harm))

@@ -1,0 +1,24 @@
+/* The directory of a member's backups. A file is named decree-TIME-CLUSTER.backup, with .age if it
+ * is encrypted. */
+#ifndef DECREE_CLI_BACKUP_DIR_H
+#define DECREE_CLI_BACKUP_DIR_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "err.h"
+
+/* Makes the directory, and waits until no other backup uses it. Returns a descriptor that holds the
+ * lock, the caller's; or a negative code. */
+int backup_dir_lock(const char *dir, struct err *reterr);
+/* Returns a free path for the present time, the caller's. */
+char *backup_dir_next(const char *dir, const char *cluster, bool is_encrypted);
+/* Removes the oldest backups of this cluster, but never `newest`, until n are left. The backups of
+ * other clusters stay: an empty cluster on a repaired host must not push them out. */
+void backup_dir_prune(const char *dir, const char *cluster, const char *newest, int64_t n);
+/* Returns -ENOSPC unless a copy of so many bytes fits into both dir and scratch_dir, and leaves the
+ * store in data_dir room for its snapshots and its log. */
+int backup_dir_check_room(const char *dir, const char *scratch_dir, const char *data_dir,
+    uint64_t bytes, struct err *reterr);
+
+#endif

@@ -1,0 +1,78 @@
+/* Each member writes only its own record, so no compare is needed. */
+#include "backup_report.h"
+
+#include "backup_record.h"
+#include "clock.h"
+#include "fleet_keys.h"
+#include "table.h"
+
+json_t *backup_report_read(struct rpc *rpc)
+{
+    json_t *range = v3_keys(BYTES_LITERAL(FLEET_BACKUPS), BYTES_LITERAL(FLEET_BACKUPS_END));
+    _cleanup_arena_ struct arena memory = {0};
+    json_auto_t *reply = NULL;
+    json_t *records;
+
+    (void)json_object_set_new(range, "serializable", json_true());
+    if (rpc_call(rpc, V3_READ, "/kv/range", range, &reply, NULL) != 0) {
+        return NULL;
+    }
+    records = json_object();
+    v3_for_each (kv, json_object_get(reply, "kvs")) {
+        _cleanup_free_ char *key = NULL, *value = NULL;
+        struct backup_record record = backup_record_parse(&memory, v3_bytes(kv, "value", &value));
+
+        if (v3_bytes(kv, "key", &key).len > strlen(FLEET_BACKUPS)) {
+            (void)json_object_set_new(
+                records, key + strlen(FLEET_BACKUPS), backup_record_json(&record));
+        }
+    }
+    return records;
+}
+
+void backup_report_write(struct rpc *rpc, const char *member, int64_t saved_ms, const char *error)
+{
+    json_auto_t *before = saved_ms == 0 ? backup_report_read(rpc) : NULL;
+    const struct backup_record record = {
+        .saved_ms = MAX(saved_ms, field_count(json_object_get(before, member), "saved_ms")),
+        .tried_ms = (int64_t)clock_wall_ms(),
+        .error = error != NULL ? error : ""};
+    _cleanup_free_ char *key = xasprintf(FLEET_BACKUPS "%s", member);
+    _cleanup_free_ char *value = json_take_text(backup_record_json(&record));
+    _cleanup_err_ struct err e = {0};
+
+    if (rpc_call(rpc, V3_WRITE, "/kv/put",
+            json_pack("{s:o, s:o}", "key", v3_from_bytes(bytes_str(key)), "value",
+                v3_from_bytes(bytes_str(value))),
+            NULL, &e) != 0) {
+        text_printf(stderr, "decree: the cluster has not recorded this backup: %s\n", e.text);
+    }
+}
+
+void backup_report_print(json_t *records)
+{
+    int64_t now_ms = (int64_t)clock_wall_ms(), newest_ms = 0;
+    const char *member, *newest = NULL;
+    const json_t *json;
+
+    json_object_foreach(records, member, json)
+    {
+        const struct backup_record r = {
+            v3_int(json, "saved_ms"), v3_int(json, "tried_ms"), v3_text(json, "error")};
+
+        if (r.saved_ms > newest_ms) {
+            newest_ms = r.saved_ms;
+            newest = member;
+        }
+        if (backup_record_has_failed(&r, now_ms)) {
+            text_printf(stdout, "The backup on %s has failed %s ago: %s\n", member,
+                text_age(now_ms - r.tried_ms).text, r.error);
+        }
+    }
+    if (newest != NULL) {
+        text_printf(stdout, "Last backup: %s ago, on %s.\n",
+            text_age(MAX(now_ms - newest_ms, INT64_C(0))).text, newest);
+    } else {
+        (void)puts("No backup yet. On a member, run: decree backup save");
+    }
+}

@@ -1,0 +1,382 @@
+/* backup save, status and accept.
+ *
+ *     ask the member --> check the room --> snapshot --> read the CA's key --> check by decreed
+ *       --> FILE.part --> FILE --> remove old files --> the hook --> record the outcome
+ *
+ * The key is read after the snapshot, since a newer CA fits an older snapshot. */
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+
+#include "backup_dir.h"
+#include "backup_file.h"
+#include "backup_report.h"
+#include "cert.h"
+#include "child.h"
+#include "clock.h"
+#include "cmd_snapshot.h"
+#include "file.h"
+#include "groups.h"
+#include "member.h"
+#include "site_keys.h"
+#include "table.h"
+#include "this_host.h"
+
+enum {
+    KEEP_DEFAULT = 7,
+    PATIENCE_MS = 60 * 1000, /* the units also run while a member starts */
+    AGAIN_MS = 500,
+    KEY_WAIT_MS = 5000, /* for a member to write a new CA into its file */
+    ROUNDS_MAX = 3,
+};
+
+struct saving {
+    struct cli *cli;
+    const char *dir; /* NULL: the user has named the file */
+    int64_t keep;
+    json_t *members; /* owned */
+    const json_t *self;
+    uint64_t bytes;
+    char *path; /* owned */
+    int64_t saved_ms;
+    struct backup backup;
+};
+
+static void saving_deinit(struct saving *s)
+{
+    json_decref(s->members);
+    free(s->path);
+    backup_deinit(&s->backup);
+}
+
+static const char *setting(const struct saving *s, enum host_setting id)
+{
+    return this_host_setting(s->cli->host, id);
+}
+
+/* ---- the parts of a backup ---- */
+
+static int ask_member(struct saving *s, struct err *reterr)
+{
+    json_auto_t *status = NULL;
+    int r = rpc_call(s->cli->rpc, V3_READ, "/maintenance/status", json_object(), &status, reterr);
+
+    json_decref(TAKE_PTR(s->members));
+    r = r != 0 ? r : member_list(s->cli->rpc, &s->members, reterr);
+    s->self = member_by_id(s->members, v3_uint(json_object_get(status, "header"), "member_id"));
+    s->bytes = v3_uint(status, "dbSize");
+    return r == 0 && s->self == NULL
+        ? err_set(reterr, V3_REFUSED, "this host is no member any more")
+        : r;
+}
+
+static int await_member(struct saving *s, struct err *reterr)
+{
+    uint64_t until_ms = clock_boot_ms() + (s->dir != NULL && !s->cli->terminal ? PATIENCE_MS : 0);
+    int r;
+
+    while ((r = ask_member(s, reterr)) == V3_UNREACHABLE && clock_boot_ms() < until_ms &&
+        rpc_pause(s->cli->rpc, AGAIN_MS) == 0) {}
+    return r;
+}
+
+/* *ret is the file in base64, the caller's; or NULL if the cluster has no CA. */
+static int read_authority(const struct saving *s, json_t **ret, struct err *reterr)
+{
+    uint64_t until_ms = clock_boot_ms() + KEY_WAIT_MS;
+
+    do {
+        _cleanup_strbuf_ struct strbuf file = {0};
+        _cleanup_free_ char *ca = NULL;
+        json_auto_t *reply = NULL;
+        int r = rpc_call(s->cli->rpc, V3_READ, "/auth/ca", json_object(), &reply, reterr);
+
+        if (r != 0) {
+            return r == V3_REFUSED && strstr(reterr->text, err_text(DECREE_ENO_CA)) != NULL ? 0 : r;
+        }
+        if (!this_host_read_credential(
+                s->cli->host, s->cli->endpoints, CREDENTIALS_AUTHORITY, &file)) {
+            break;
+        }
+        ca = cert_first(v3_text(reply, "cas"), 1);
+        if (memmem(strbuf_cstr(&file), file.len, ca, strlen(ca)) != NULL &&
+            memmem(file.data, file.len, "PRIVATE KEY", strlen("PRIVATE KEY")) != NULL) {
+            *ret = v3_from_bytes(strbuf_bytes(&file));
+            return 0;
+        }
+    } while (clock_boot_ms() < until_ms && rpc_pause(s->cli->rpc, AGAIN_MS) == 0);
+    return err_set(reterr, -EINVAL,
+        "this host or user has no key of the cluster's CA: run this as root on a member with a "
+        "vote");
+}
+
+static json_t *endpoints_of(const json_t *members)
+{
+    json_t *urls = json_array();
+
+    v3_for_each (member, members) {
+        v3_for_each (url, json_object_get(member, "clientURLs")) {
+            if (json_is_string(url) && groups_index(urls, json_string_value(url)) < 0) {
+                (void)json_array_append(urls, url);
+            }
+        }
+    }
+    return urls;
+}
+
+static int collect(struct saving *s, struct err *reterr)
+{
+    static const enum host_setting kept[] = {
+        HOST_DNS_NAME, HOST_BACKUP_RECIPIENT, HOST_BACKUP_HOOK};
+    struct backup *b = &s->backup;
+    json_t *options = json_object(), *authority = NULL;
+    int r = backup_begin(b, reterr);
+
+    for (size_t i = 0; i < ARRAY_SIZE(kept); i++) {
+        (void)json_object_set_new(
+            options, this_host_keys[kept[i]], json_string(setting(s, kept[i])));
+    }
+    b->head = json_pack("{s:I, s:s, s:o, s:o}", "saved_ms", (json_int_t)clock_wall_ms(), "member",
+        v3_text(s->self, "name"), "endpoints", endpoints_of(s->members), "options", options);
+    r = r != 0 ? r : snapshot_receive(s->cli, b->fd, b->path, reterr);
+    r = r != 0 ? r : read_authority(s, &authority, reterr);
+    (void)json_object_set_new(b->head, "authority", authority);
+    return r != 0 ? r : backup_examine(b, reterr);
+}
+
+/* ---- save ---- */
+
+static int write_file(struct saving *s, struct err *reterr)
+{
+    _cleanup_free_ char *part =
+        s->dir != NULL ? xasprintf("%s/.part", s->dir) : xasprintf("%s.part", s->path);
+    _cleanup_close_ int fd = -1;
+    int r;
+
+    if (s->dir != NULL) {
+        (void)unlink(part); /* of a backup that was killed */
+    }
+    fd = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return err_set(reterr, -EINVAL, "cannot create %s: %s", part, strerror(errno));
+    }
+    r = backup_write(&s->backup, setting(s, HOST_BACKUP_RECIPIENT), fd, reterr);
+    r = r != 0 ? r : snapshot_publish(fd, part, s->path, reterr);
+    if (r != 0) {
+        (void)unlink(part);
+    }
+    return r;
+}
+
+static int save(struct saving *s, struct err *reterr)
+{
+    _cleanup_free_ char *place = xstrdup(s->dir != NULL ? s->dir : s->path);
+    const char *cluster;
+    int r = backup_dir_check_room(s->dir != NULL ? place : dirname(place), backup_scratch_dir(),
+        setting(s, HOST_DATA_DIR), s->bytes, reterr);
+
+    backup_deinit(&s->backup);
+    r = r != 0 ? r : collect(s, reterr);
+    if (r != 0) {
+        return r;
+    }
+    cluster = v3_text(s->backup.head, "cluster");
+    if (s->dir != NULL) {
+        free(s->path);
+        s->path = backup_dir_next(s->dir, cluster, setting(s, HOST_BACKUP_RECIPIENT) != NULL);
+    }
+    r = write_file(s, reterr);
+    s->saved_ms = r == 0 ? v3_int(s->backup.head, "saved_ms") : s->saved_ms;
+    if (r == 0 && s->dir != NULL) {
+        backup_dir_prune(s->dir, cluster, s->path, s->keep);
+    }
+    return r;
+}
+
+static int run_hook(const struct saving *s, struct err *reterr)
+{
+    static const char *const yes[] = {"yes", "true", "True", "TRUE", "t", "T", "1"};
+    const char *hook = setting(s, HOST_BACKUP_HOOK), *waiver = setting(s, HOST_BACKUP_UNENCRYPTED);
+    int r;
+
+    if (hook == NULL) {
+        return 0;
+    }
+    r = s->backup.is_encrypted || (waiver != NULL && names_find(yes, ARRAY_SIZE(yes), waiver) >= 0)
+        ? CHILD_RUN(reterr, hook, s->path)
+        : err_set(reterr, -EINVAL,
+              "the file has all secrets and the key of the CA. Set backup-recipient in %s, or "
+              "backup-unencrypted = yes",
+              this_host_file());
+    if (r != 0) {
+        err_prefix(reterr, "%s is saved, but backup-hook has not copied it", s->path);
+    }
+    return r;
+}
+
+static bool has_newer_ca(const struct saving *s)
+{
+    _cleanup_err_ struct err e = {0};
+    json_auto_t *authority = NULL;
+
+    return read_authority(s, &authority, &e) == 0 && authority != NULL &&
+        !json_equal(authority, json_object_get(s->backup.head, "authority"));
+}
+
+/* systemd misses a new CA while the unit runs. */
+static int save_in_dir(struct saving *s, struct err *reterr)
+{
+    _cleanup_close_ int lock = backup_dir_lock(s->dir, reterr);
+    int r = MIN(lock, 0);
+
+    for (int n = 0; n < ROUNDS_MAX && (n == 0 ? r == 0 : s->saved_ms != 0 && has_newer_ca(s));
+         n++) {
+        r = save(s, reterr);
+        r = r != 0 ? r : run_hook(s, reterr);
+    }
+    return r;
+}
+
+static int read_settings(struct saving *s, const struct args *args, struct err *reterr)
+{
+    const char *keep = setting(s, HOST_BACKUP_KEEP), *dir = setting(s, HOST_BACKUP_DIR);
+
+    if (args->n_words > 0) {
+        s->path = xstrdup(args->words[0]);
+        return access(s->path, F_OK) < 0
+            ? 0
+            : err_set(reterr, -EINVAL,
+                  "%s exists already. Without a FILE, each backup gets a new name", s->path);
+    }
+    s->dir = dir != NULL ? dir : "/var/backups/decree";
+    if (keep != NULL && (number_parse(keep, 10, &s->keep) < 0 || s->keep < 0)) {
+        return err_set(
+            reterr, -EINVAL, "%s: backup-keep takes a number of files", this_host_file());
+    }
+    return 0;
+}
+
+static int run_save(struct cli *cli, const struct args *args)
+{
+    _cleanup_(saving_deinit) struct saving s = {.cli = cli, .keep = KEEP_DEFAULT};
+    _cleanup_err_ struct err e = {0};
+    json_t *facts;
+    int r = read_settings(&s, args, &e);
+
+    rpc_catch_interrupts(cli->rpc);
+    r = r != 0 || s.keep == 0 ? r : await_member(&s, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    if (s.dir != NULL && (s.keep == 0 || member_is_relay(s.self))) {
+        return cmd_say(cli, json_object(), "No backup is made: %s.\n",
+            s.keep == 0 ? "backup-keep is 0" : "this host is a relay");
+    }
+    if (this_host_mistake(cli->host) != NULL) { /* it may hide the recipient */
+        r = err_set(&e, -EINVAL, "%s", this_host_mistake(cli->host));
+    } else {
+        r = s.dir != NULL ? save_in_dir(&s, &e) : save(&s, &e);
+    }
+    if (r == RPC_INTERRUPTED) {
+        err_set(&e, r, "interrupted");
+    }
+    if (r == 0 || s.dir != NULL) {
+        backup_report_write(cli->rpc, v3_text(s.self, "name"), s.saved_ms, r != 0 ? e.text : NULL);
+    }
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    facts = backup_facts(&s.backup);
+    (void)json_object_set_new(facts, "file", json_string(s.path));
+    return cmd_say(cli, facts, "%s is saved and checked. It is %s.\n", s.path,
+        s.backup.is_encrypted ? "encrypted" : "not encrypted, so keep it secret");
+}
+
+/* ---- status ---- */
+
+static int run_status(struct cli *cli, const struct args *args)
+{
+    _cleanup_backup_ struct backup b = {0};
+    _cleanup_err_ struct err e = {0};
+    int r;
+
+    rpc_catch_interrupts(cli->rpc); /* for the temporary file */
+    r = backup_read(args->words[0], args->values[FLAG_IDENTITY], &b, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    if (cli->format != OUTPUT_JSON) {
+        backup_describe(&b);
+    }
+    return cmd_say(cli, backup_facts(&b), "The file is intact.\n");
+}
+
+/* ---- accept ---- */
+
+/* The notice lets the hosts read their site again. It keeps its value. */
+static int accept_group(
+    struct rpc *rpc, const char *group, bool *ret_was_marked, struct err *reterr)
+{
+    _cleanup_free_ char *mark = xasprintf(SITE_GROUPS "%s" SITE_RESTORED, group);
+    _cleanup_free_ char *notice = xasprintf(SITE_GROUP_VALUES "%s" SITE_NOTICE, group);
+    json_auto_t *keys = v3_keys(bytes_str(mark), BYTES_LITERAL("")), *reply = NULL;
+    int r = rpc_call(rpc, V3_WRITE, "/kv/txn",
+        json_pack("{s:[o], s:[{s:O}, {s:{s:o, s:b}}]}", "compare",
+            v3_compare_mod(json_copy(keys), "GREATER", 0), "success", "request_delete_range", keys,
+            "request_put", "key", v3_from_bytes(bytes_str(notice)), "ignore_value", 1),
+        &reply, reterr);
+
+    *ret_was_marked = v3_bool(reply, "succeeded");
+    return r;
+}
+
+static int run_accept(struct cli *cli, const struct args *args _unused_)
+{
+    json_auto_t *groups = NULL, *accepted = json_array();
+    _cleanup_err_ struct err e = {0};
+    int r = groups_read_names(cli->rpc, &groups, &e);
+
+    v3_for_each (group, groups) {
+        bool was_marked = false;
+
+        r = r != 0 ? r : accept_group(cli->rpc, json_string_value(group), &was_marked, &e);
+        if (was_marked) {
+            (void)json_array_append(accepted, group);
+        }
+    }
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    return cmd_say(cli, json_pack("{s:O}", "groups", accepted), "%s\n",
+        json_array_size(accepted) > 0
+            ? "Hosts with a newer site go back to the site in the store, canaries first. See: "
+              "decree hosts"
+            : "No host waits for this: no site was restored, or it is accepted already.");
+}
+
+const struct command cmd_backup_save = {
+    .name = "backup save",
+    .usage = "[FILE]",
+    .summary = "save all that a new cluster needs into one file, and check it",
+    .details = "Run it as root on a member. The file has all keys and users, and the key of the\n"
+               "CA. With backup-recipient in decree.conf, age encrypts it.\n"
+               "Without a FILE it goes into /var/backups/decree, the last seven stay, and\n"
+               "backup-hook runs. The packages do this daily, and after each new CA.\n",
+    .run = run_save,
+};
+
+const struct command cmd_backup_status = {
+    .name = "backup status",
+    .usage = "FILE",
+    .summary = "check a backup, and show its date and its addresses",
+    .details = "Ends with 1 if the file is damaged, or if the identity is not its key.\n",
+    .flags = {FLAG(IDENTITY)},
+    .run = run_status,
+};
+
+const struct command cmd_backup_accept = {
+    .name = "backup accept",
+    .summary = "after a restore, let hosts with a newer site go back to the backup's",
+    .details = "Until this command or the next decree apply, such hosts keep their files.\n",
+    .run = run_accept,
+};

@@ -1,0 +1,20 @@
+/* The last backup of a member, as `decree backup save` reports it below FLEET_BACKUPS. */
+#ifndef DECREE_FLEET_BACKUP_RECORD_H
+#define DECREE_FLEET_BACKUP_RECORD_H
+
+#include "fleet_json.h"
+
+/* Times are in milliseconds since 1970. */
+struct backup_record {
+    int64_t saved_ms;  /* the last success; 0: none */
+    int64_t tried_ms;  /* the last attempt */
+    const char *error; /* of this attempt, or "" */
+};
+
+/* Any text gives a record, with its texts in the arena. */
+struct backup_record backup_record_parse(struct arena *a, struct bytes text);
+json_t *backup_record_json(const struct backup_record *r);
+/* An old failure does not count: its member may be gone, or may make no backups any more. */
+bool backup_record_has_failed(const struct backup_record *r, int64_t now_ms);
+
+#endif

@@ -1,0 +1,61 @@
+/* No run reports a missed slot. It follows from the time since the newest run. Any host of a job
+ * may write any numbers, so nothing here can overflow. */
+#include "job_record.h"
+
+const char *const job_state_names[JOB_STATES] = {
+    "ok", "running", "overlong", "failed", "lost", "missed"};
+
+static bool has(const json_t *run, const char *field)
+{
+    return json_object_get(run, field) != NULL;
+}
+
+struct job_status job_status_of(const json_t *run, int64_t holder, int64_t now_ms)
+{
+    int64_t every_ms = field_count(run, "every_ms");
+    int64_t passed_ms = now_ms - field_count(run, "slot_ms");
+    int64_t limit = has(run, "max_missed") ? field_count(run, "max_missed") : JOB_MISSED_MAX;
+    struct job_status s = {
+        .exit_code = MAX(field_count(run, "exit_code"), field_count(run, "start_error")),
+        .n_missed = every_ms > 0 && passed_ms > every_ms ? passed_ms / every_ms - 1 : 0};
+    bool is_overdue = limit > 0 && s.n_missed >= limit;
+
+    if (s.exit_code != 0) {
+        s.state = JOB_FAILED;
+    } else if (has(run, "exit_code")) {
+        s.state = is_overdue ? JOB_MISSED : JOB_OK;
+    } else if (holder == 0 || holder != field_count(run, "token")) {
+        s.state = JOB_LOST;
+    } else {
+        s.state = now_ms - field_count(run, "started_ms") > every_ms ? JOB_OVERLONG : JOB_RUNNING;
+    }
+    s.is_well = s.state <= JOB_OVERLONG && !is_overdue;
+    return s;
+}
+
+int64_t job_success_ms(const json_t *runs)
+{
+    int64_t newest = 0;
+
+    for (size_t i = 0; i < json_array_size(runs); i++) {
+        const json_t *run = json_array_get(runs, i);
+        int64_t started_ms = field_count(run, "started_ms");
+
+        newest = MAX(newest, field_count(run, "success_ms"));
+        if (job_status_of(run, 0, 0).state == JOB_OK) {
+            int64_t took_ms = MIN(field_count(run, "took_ms"), INT64_MAX - started_ms);
+
+            newest = MAX(newest, started_ms + took_ms);
+        }
+    }
+    return newest;
+}
+
+struct bytes job_key_split(struct bytes key, struct bytes *ret_rest)
+{
+    struct bytes whole = bytes_skip(key, MIN(key.len, strlen(JOB_KEYS))), rest = whole;
+    struct bytes name = bytes_cut(&rest, '/');
+
+    *ret_rest = bytes_skip(whole, name.len);
+    return name;
+}

@@ -1,0 +1,83 @@
+/* Prometheus wants all series of a metric together, so the figures are collected first. The queue
+ * of a job sorts before its runs. */
+#include "job_metrics.h"
+
+#include <inttypes.h>
+
+#include "crc32c.h"
+#include "escape.h"
+#include "job_record.h"
+#include "json_scan.h"
+
+enum { RUNS_BYTES_MAX = 32 * 1024, RUNS_VALUES_MAX = 30 * JOB_RUNS_MAX };
+
+/* NULL if the job gets no series. */
+static struct job_series *place_for(struct job_metrics *m, enum job_state state)
+{
+    if (m->n < JOB_METRICS_MAX) {
+        return &m->jobs[m->n++];
+    }
+    for (size_t i = 0; i < m->n && state > JOB_RUNNING; i++) {
+        if (m->jobs[i].state <= JOB_RUNNING) {
+            return &m->jobs[i];
+        }
+    }
+    return NULL;
+}
+
+static void add_runs(struct job_metrics *m, struct bytes name, struct bytes text, int64_t now_ms)
+{
+    bool is_small = text.len <= RUNS_BYTES_MAX && json_check(text, RUNS_VALUES_MAX, NULL) >= 0;
+    json_auto_t *runs = is_small ? json_loadb((const char *)text.data, text.len, 0, NULL) : NULL;
+    const json_t *run = json_array_get(runs, 0);
+    struct job_status s = job_status_of(run, m->holder, now_ms);
+    _cleanup_free_ char *shown = text_escaped(name);
+    /* Escaped names could be equal, and Prometheus refuses a page with a series twice. */
+    bool is_plain =
+        name.len <= JOB_METRICS_NAME_MAX && bytes_is(name, shown) && strpbrk(shown, "\"\\") == NULL;
+    struct job_series *series = run != NULL && is_plain ? place_for(m, s.state) : NULL;
+
+    if (series != NULL) {
+        *series = (struct job_series){.state = (int)s.state,
+            .figures = {
+                1, field_count(run, "every_ms") / 1000, job_success_ms(runs) / 1000, s.n_missed}};
+        memcpy(series->name, shown, name.len);
+    }
+}
+
+void job_metrics_add(struct job_metrics *m, const struct kv *kv, int64_t now_ms)
+{
+    struct bytes rest, name = job_key_split(kv->key, &rest);
+    uint32_t queue = crc32c(0, name.data, name.len);
+
+    m->holder = queue == m->queue ? m->holder : 0;
+    m->queue = queue;
+    if (bytes_starts_with(rest, BYTES_LITERAL(JOB_QUEUE "/"))) {
+        m->holder = m->holder == 0 ? kv->create_revision : MIN(m->holder, kv->create_revision);
+    } else if (bytes_is(rest, JOB_RUNS)) {
+        add_runs(m, name, kv->value, now_ms);
+    }
+}
+
+void job_metrics_write(const struct job_metrics *m, struct strbuf *out)
+{
+    static const struct {
+        const char *name, *help;
+    } metrics[JOB_FIGURES] = {{"decree_job_state", "1, with the state of a job's latest run."},
+        {"decree_job_period_seconds", "The length of a job's slots."},
+        {"decree_job_last_success_timestamp_seconds", "The end of its last successful run, or 0."},
+        {"decree_job_missed_slots", "Whole slots since the slot of its latest run."}};
+
+    for (size_t k = 0; k < JOB_FIGURES && m->n > 0; k++) {
+        const char *name = metrics[k].name;
+
+        strbuf_printf(out, "# HELP %s %s\n# TYPE %s gauge\n", name, metrics[k].help, name);
+        for (const struct job_series *job = m->jobs; job < m->jobs + m->n; job++) {
+            strbuf_printf(out, "%s{name=\"%s\"", name, job->name);
+            if (k == JOB_IN_STATE) {
+                strbuf_printf(out, ",state=\"%s\"", job_state_names[job->state]);
+            }
+            strbuf_printf(out, "} %" PRId64 "\n", job->figures[k]);
+        }
+    }
+}

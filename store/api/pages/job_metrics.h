@@ -1,0 +1,32 @@
+/* Figures about the jobs of `decree once` for /metrics, from their keys (fleet/job_record.h). */
+#ifndef DECREE_STORE_API_JOB_METRICS_H
+#define DECREE_STORE_API_JOB_METRICS_H
+
+#include "request.h"
+
+enum {
+    JOB_METRICS_MAX = 100, /* jobs with series; troubled jobs come first */
+    JOB_METRICS_NAME_MAX = 100,
+};
+
+enum job_figure { JOB_IN_STATE, JOB_PERIOD, JOB_LAST_SUCCESS, JOB_MISSED_SLOTS, JOB_FIGURES };
+
+struct job_series {
+    char name[JOB_METRICS_NAME_MAX + 1];
+    int state; /* enum job_state */
+    int64_t figures[JOB_FIGURES];
+};
+
+/* Begin with {0}. */
+struct job_metrics {
+    struct job_series jobs[JOB_METRICS_MAX];
+    size_t n;
+    uint32_t queue; /* the checksum of the name of the last job with a queue ... */
+    int64_t holder; /* ... and the lowest create revision in it */
+};
+
+/* Takes the keys below JOB_KEYS, in their order. */
+void job_metrics_add(struct job_metrics *m, const struct kv *kv, int64_t now_ms);
+void job_metrics_write(const struct job_metrics *m, struct strbuf *out);
+
+#endif

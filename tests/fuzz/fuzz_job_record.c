@@ -1,0 +1,19 @@
+/* Takes any bytes as the runs of a job, and as the record of a backup. */
+#include "fuzz.h"
+
+#include "backup_record.h"
+#include "job_record.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const int64_t now_ms = INT64_C(1800000000000);
+    _cleanup_arena_ struct arena memory = {0};
+    json_auto_t *runs = json_loadb((const char *)data, size, 0, NULL);
+    struct job_status status = job_status_of(json_array_get(runs, 0), 1, now_ms);
+    struct backup_record backup = backup_record_parse(&memory, bytes_make(data, size));
+
+    decree_assert(status.n_missed >= 0 && job_success_ms(runs) >= 0);
+    decree_assert(!status.is_well || status.state <= JOB_OVERLONG);
+    decree_assert(!backup_record_has_failed(&backup, now_ms) || backup.error[0] != '\0');
+    return 0;
+}

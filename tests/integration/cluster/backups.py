@@ -1,0 +1,191 @@
+"""decree backup: the file, its directory, the hook, and the restore of a single member."""
+
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import unittest
+
+from cluster import Cluster, decree, environment, program, until
+from relay_faults import metrics
+from relays import add_relay, ca_key, rotate
+from secure import LIMIT_S, Agent, Lab, read
+
+
+def run(member, *words, code=0, prefix=(), **options):
+    """Runs decree on the member's host, with these lines in its decree.conf."""
+    folder = member.cluster.folder
+    conf = pathlib.Path(folder, "decree.conf")
+    lines = {"name": member.name, "data_dir": member.data_dir, "backup_dir": f"{folder}/backups", **options}
+    conf.write_text("".join(f"{key.replace('_', '-')} = {value}\n" for key, value in lines.items()))
+    env = environment(DECREE_CONFIG_FILE=str(conf), TMPDIR=folder)
+    done = subprocess.run([*prefix, program("decree"), *words], env=env, stdin=subprocess.DEVNULL,
+                          capture_output=True, text=True, timeout=120, check=False)
+    assert done.returncode == code, f"{words}: {done.returncode}\n{done.stdout}{done.stderr}"
+    assert not list(pathlib.Path(folder).glob("decree-snapshot-*")), "a temporary file is left"
+    return done.stdout + done.stderr
+
+
+def save(member, **options):
+    return pathlib.Path(json.loads(run(member, "backup", "save", "-o", "json", **options))["file"])
+
+
+def restore(member, file, *words):
+    """The member loses its disk, and comes back from the file."""
+    member.kill9()
+    shutil.rmtree(member.data_dir)
+    said = run(member, "backup", "restore", str(file), *words)
+    member.up("--secure")
+    return said
+
+
+class Backups(unittest.TestCase):
+    def setUp(self):
+        self.lab = self.enterContext(Lab())
+        self.m1, = self.lab.found()
+        self.folder = pathlib.Path(self.lab.folder)
+        self.m1.root("put", "/web/a", "saved")
+
+    def files(self):
+        return sorted((self.folder / "backups").iterdir())
+
+    def keygen(self, name):
+        if shutil.which("age") is None:
+            self.skipTest("needs age")
+        key = self.folder / name
+        subprocess.run(["age-keygen", "-o", key], check=True, capture_output=True)
+        return str(key), key.read_text().split("public key: ")[1].split()[0]
+
+    def test_one_file_brings_back_keys_and_hosts_after_a_new_ca(self):
+        web1 = Agent(self.lab, "web1").start("--join", self.m1.token("--agent", "--read", "/web/"))
+        web1.follows(self.m1, "saved")
+        rotate(self.m1)
+        file = save(self.m1)
+        self.assertEqual((file.stat().st_mode & 0o777, file.parent.stat().st_mode & 0o777), (0o600, 0o700))
+        self.assertRegex(self.m1.root("status"), r"Last backup: [\d.]+ s ago, on m1")
+        self.assertAlmostEqual(metrics(self.m1)["decree_backup_last_timestamp_seconds"], file.stat().st_mtime, delta=60)
+        web1.follows(self.m1, "lost")
+        said = restore(self.m1, file)
+        self.assertRegex(said, r"The backup is of \d{4}-\d\d-\d\d [\d:]+ UTC")
+        self.assertIn(f"Hosts look for the cluster at: {self.m1.url}", said)
+        self.assertEqual(self.m1.root("get", "/web/a", "--raw"), "saved")
+        web1.follows(self.m1, "again")
+        self.assertNotIn("does not fit", self.m1.log())
+
+    def test_a_restore_replaces_no_store_unasked_and_deletes_nothing(self):
+        file = str(save(self.m1))
+        self.assertIn("--yes", run(self.m1, "backup", "restore", file, code=1))
+        self.assertIn("stop it first", run(self.m1, "backup", "restore", file, "--yes", code=2))
+        self.m1.root("put", "/web/a", "later")
+        self.m1.stop()
+        self.assertIn("replaced-", run(self.m1, "backup", "restore", file, "--yes"))
+        self.m1.up("--secure")
+        self.assertEqual(self.m1.root("get", "/web/a", "--raw"), "saved")
+        self.m1.stop()
+        self.m1.data_dir, = map(str, pathlib.Path(self.m1.data_dir).glob("replaced-*"))
+        self.m1.up()
+        self.assertEqual(self.m1.root("get", "/web/a", "--raw"), "later")
+
+    def test_the_newest_stay_and_so_do_the_backups_of_an_earlier_cluster(self):
+        earlier = save(self.m1)
+        restore(self.m1, earlier)
+        foreign = self.folder / "backups/decree-notes.backup"
+        foreign.write_text("mine")
+        made = [save(self.m1, backup_keep=2) for _ in range(2)]
+        self.assertEqual(self.files(), sorted([earlier, foreign, *made]))
+        made.append(save(self.m1, backup_keep=2))
+        self.assertEqual(self.files(), sorted([earlier, foreign, *made[1:]]))
+        self.assertIn("No backup is made", run(self.m1, "backup", "save", backup_keep=0))
+        self.assertIn("exists already", run(self.m1, "backup", "save", str(foreign), code=2))
+        self.assertEqual(foreign.read_text(), "mine")
+
+    def test_only_the_recipients_can_read_an_encrypted_backup(self):
+        (ann, ann_public), (bob, bob_public), (eve, _) = map(self.keygen, ("ann", "bob", "eve"))
+        file = save(self.m1, backup_recipient=f"{ann_public}, {bob_public}")
+        self.assertNotIn(b"decree backup", file.read_bytes())
+        self.assertIn("--identity", run(self.m1, "backup", "status", str(file), code=2))
+        self.assertIn("is not its key", run(self.m1, "backup", "status", str(file), "-i", eve, code=1))
+        facts = run(self.m1, "backup", "status", str(file), "-i", ann, "-o", "json")
+        self.assertEqual([json.loads(facts).get(name) for name in ("has_ca", "authority")], [True, None])
+        self.assertIn("cannot encrypt", run(self.m1, "backup", "save", backup_recipient="age1typo", code=5))
+        self.assertIn("decree.conf:5", run(self.m1, "backup", "save", backup_keep="1\nbackup-recipient age1", code=2))
+        self.assertEqual(self.files(), [file])
+        restore(self.m1, file, "--identity", bob)
+        self.assertEqual(self.m1.root("get", "/web/a", "--raw"), "saved")
+
+    def test_the_hook_needs_a_recipient_or_a_waiver_and_its_failure_is_shown(self):
+        hook, copy = self.folder / "hook", self.folder / "copy"
+        hook.write_text(f'#!/bin/sh\ncp "$1" {copy}\n')
+        hook.chmod(0o755)
+        self.assertIn("backup-unencrypted", run(self.m1, "backup", "save", backup_hook=hook, code=2))
+        self.assertEqual((len(self.files()), copy.exists()), (1, False))
+        file = save(self.m1, backup_hook=hook, backup_unencrypted="yes")
+        self.assertEqual((copy.read_bytes(), metrics(self.m1)["decree_backups_failed"]), (file.read_bytes(), 0))
+        run(self.m1, "backup", "save", backup_hook="false", backup_recipient=self.keygen("key")[1], code=5)
+        self.assertRegex(self.m1.root("status"), "has failed .* false has ended with 1")
+        self.assertEqual(metrics(self.m1)["decree_backups_failed"], 1)
+
+    def test_a_damaged_file_is_refused_before_anything_changes(self):
+        good, bad = save(self.m1).read_bytes(), self.folder / "bad"
+        flipped = [good[:at] + bytes([good[at] ^ 1]) + good[at + 1:] for at in (30, 200, len(good) - 600)]
+        for text, code, cause in (
+                *((text, 1, "damaged") for text in (*flipped, good[:-1], good + b"\n", good.replace(b"\n", b"\r\n"))),
+                (b"", 2, "is no file of"), (good.split(b"\n", 2)[2], 2, "snapshot"),
+                (good.replace(b"backup 1", b"backup 2", 1), 2, "newer version")):
+            bad.write_bytes(text)
+            said = run(self.m1, "backup", "restore", str(bad), "--data-dir", f"{self.folder}/new", code=code)
+            self.assertIn(cause, said)
+        self.assertFalse((self.folder / "new").exists())
+
+    def test_a_backup_without_room_is_skipped_and_costs_no_older_backup(self):
+        if os.geteuid() != 0 or subprocess.run(["unshare", "-m", "true"], check=False).returncode != 0:
+            self.skipTest("needs a mount namespace")
+        old, small = save(self.m1), self.folder / "small"
+        small.mkdir()
+        # The disk has room for the file, but it is the disk of the store too.
+        script = (f"mount -t tmpfs -o size=100M none {small}; cp -a {self.m1.data_dir}/credentials {old} {small}; "
+                  f'"$@" || ls {small}')
+        said = run(self.m1, "backup", "save", prefix=["unshare", "-m", "sh", "-ec", script, "sh"], data_dir=small,
+                   agent_socket=f"{self.m1.data_dir}/agent.sock", backup_dir=small, backup_keep=1)
+        self.assertIn("the backup is skipped", said)
+        self.assertEqual([word for word in said.split() if word.endswith(".backup")], [old.name])
+        self.assertRegex(self.m1.root("status"), "is skipped.*\nLast backup")
+        self.assertEqual(metrics(self.m1)["decree_backups_failed"], 1)
+
+    def test_a_relay_has_no_key_and_makes_no_backup(self):
+        relay = add_relay(self.lab, "r1")
+        self.assertIn("is a relay", run(relay, "backup", "save"))
+        self.assertNotEqual(relay.attempt("backup", "save", f"{self.folder}/file").returncode, 0)
+        self.assertEqual(list(self.folder.glob("file*")), [])
+
+    def test_a_snapshot_says_when_the_key_of_the_ca_is_too_old(self):
+        snapshot, old = self.folder / "snapshot", pathlib.Path(self.m1.file("authority")).read_bytes()
+        rotate(self.m1)
+        self.m1.root("snapshot", "save", str(snapshot))
+        self.assertNotIn(ca_key(self.m1), snapshot.read_bytes())
+        for key, fits in (pathlib.Path(self.m1.file("authority")).read_bytes(), True), (old, False):
+            self.m1.stop()
+            shutil.rmtree(self.m1.data_dir)
+            self.m1.root("snapshot", "restore", str(snapshot), "--name", "m1", "--data-dir", self.m1.data_dir)
+            os.mkdir(self.m1.file(""))
+            pathlib.Path(self.m1.file("authority")).write_bytes(key)
+            self.m1.up("--secure")
+            self.assertEqual("does not fit" not in read(self.m1.log_path), fits)
+            self.assertEqual(len(self.m1.root("token", "list").splitlines()), 1)
+
+
+class WithoutCa(unittest.TestCase):
+    def test_a_cluster_without_a_ca_comes_back_too(self):
+        with Cluster() as cluster:
+            m1 = cluster.start()
+            decree("put", "/a", "1", endpoints=m1.url)
+            file = save(m1)
+            m1.stop()
+            self.assertIn("no CA", run(m1, "backup", "restore", str(file), "--yes"))
+            m1.start()
+            until(LIMIT_S, "the key", lambda: decree("get", "/a", "--raw", endpoints=m1.url).stdout == "1")
+
+
+if __name__ == "__main__":
+    unittest.main()

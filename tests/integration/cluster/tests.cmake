@@ -1,0 +1,5 @@
+decree_integration_test(backups)
+foreach(name comings_and_goings restored_sites watched_jobs wide_grants)
+    decree_integration_test(${name} LONG)
+endforeach()
+decree_integration_test(worst_day RELEASE programs TIMEOUT 900)
