@@ -17,7 +17,7 @@ async function readInstances(prefix) {
     byName("nodes/"), byName("alive/", {keys_only: true})]);
   return {more, instances: kvs.flatMap(kv => {
     const [, service, node, ...id] = kv.key.slice(CATALOG.length).split("/"), r = recordOf(kv.value);
-    if (!id.length || textOf(r.service).toLowerCase() !== service || r.leased !== true && !nodes.has(node)) return [];
+    if (!id.length || r.left === true || textOf(r.service).toLowerCase() !== service || r.leased !== true && !nodes.has(node)) return [];
     const checks = [...failingChecks(nodes.get(node)), ...failingChecks(r)];
     if (r.leased !== true && !alive.has(node)) checks.unshift({health: "critical", text: "The host is silent."});
     const host = textOf(r.address) || textOf(nodes.get(node)?.address);
