@@ -27,6 +27,7 @@
 enum { ASK_EVERY_S = 5 * 60 };
 enum { PATIENCE_MS = 10 * 1000 /* of a joining host: longer than an election */ };
 enum { BUSY_PATIENCE_MS = 120 * 1000 /* while its requests time out, as in a crowd of hosts */ };
+enum { TIMED_OUT_MS = 1500 /* a closed port fails sooner */ };
 
 static const struct backoff again = {.min_ms = 100, .max_ms = 2000};
 static const struct backoff hurried = {.min_ms = 3000, .max_ms = 3000}; /* spreads a fleet */
@@ -287,7 +288,7 @@ static void fail(struct credentials_renewer *r, const struct v3_reply *reply)
     if (is_busy && r->request != NULL) {
         r->give_up_ms = now + PATIENCE_MS; /* many hosts join at once */
     } else if (r->request != NULL && reply->outcome == V3_UNREACHABLE &&
-        now - r->asked_ms >= V3_TIMEOUT_MS * 9 / 10 && now - r->began_ms < BUSY_PATIENCE_MS) {
+        now - r->asked_ms >= TIMED_OUT_MS && now - r->began_ms < BUSY_PATIENCE_MS) {
         log_warn("the join has timed out, and tries again: %s", reply->error);
         r->give_up_ms = now + PATIENCE_MS;
     }

@@ -54,7 +54,7 @@ class Returns(unittest.TestCase):
             lose()
             m1.root("hosts", "forget", "web1")
             web1.start("--join", token)
-            await_states(m1, web1="refused")
+            until(2 * LIMIT_S, "its return is refused", lambda: "cannot renew" in web1.log(), 0.2)
             self.assertFalse(has_user(m1, "web1"))
 
     def test_a_revoked_token_brings_no_host_back(self):
@@ -113,6 +113,8 @@ class Returns(unittest.TestCase):
             conf.write_text(f"state-dir = {web1.dir}/state\ndata-dir = {web1.dir}/none\n")
             done = decree("get", "/web/a", "--raw", env=environment(DECREE_CONFIG_FILE=str(conf)))
             self.assertEqual(done.stdout, "moved", done.stderr)
+            web1.stop()
+            web1.start()  # instead of five minutes
             until(2 * LIMIT_S, "the new CA", lambda: read(web1.credentials, "ca.crt") == read(m2.file("ca.crt")), 0.2)
 
 

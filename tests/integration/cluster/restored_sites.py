@@ -22,7 +22,7 @@ def await_states(member, **states):
 class RestoredSites(unittest.TestCase):
     def setUp(self):
         self.lab = lab = self.enterContext(SiteLab())
-        lab.write({"web/conf.d/app.conf": lab.service("app", more="live = /web/live"),
+        lab.write({"web/conf.d/app.conf": lab.service("app", more="live = /web/live\nmin_keys = /web/live 0"),
                    "web/templates/app": 'v1 {{getv "/web/a"}} {{getv "/web/live" "-"}}\n'})
         lab.join("web1", "web2", "web3")
         lab.apply()
