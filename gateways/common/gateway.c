@@ -22,7 +22,7 @@ struct process {
     const struct gateway_program *program;
     uv_loop_t loop;
     uv_signal_t signals[ARRAY_SIZE(stop_signals)];
-    struct gateway_login login;
+    struct store_login login;
     struct notifier notifier;
 };
 
@@ -137,7 +137,7 @@ static int run(struct process *p, const struct gateway_options *o, struct err *r
         }
         p->program->stop(&p->gateway);
     }
-    gateway_login_deinit(&p->login);
+    store_login_close(&p->login);
     (void)uv_run(&p->loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&p->loop);
     return rc;

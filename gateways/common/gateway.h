@@ -10,7 +10,7 @@ struct gateway {
     uv_loop_t *loop;
     struct v3_client *client;
     const struct gateway_options *options;
-    const struct gateway_login *login;
+    const struct store_login *login;
     int state_fd;       /* the state directory; no second process uses it */
     void *data;         /* of gateway_main */
     bool is_restarting; /* it stops by SIGUSR2, and a successor is about to start */
