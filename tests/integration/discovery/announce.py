@@ -1,6 +1,5 @@
 """decree announce, announcements in service files, decree catalog, and their names in DNS."""
 
-import itertools
 import json
 import os
 import pathlib
@@ -22,6 +21,19 @@ def key_of(member, service):
     prefix = f"_decree/catalog/services/{service}"
     with member.client() as client:
         return client.range(prefix + "/", prefix + "0").get("kvs", [{}])[0]
+
+
+def flapping_backend(n):
+    """Passes ten times, flaps n times, and is steady then."""
+    class Flapping(Backend.Handler):
+        def do_GET(self):
+            self.server.is_steady = not statuses
+            self.server.status = statuses.pop(0) if statuses else 200
+            super().do_GET()
+
+    statuses, backend = 10 * [200] + n * [500, 200], Backend()
+    backend.RequestHandlerClass, backend.is_steady = Flapping, False
+    return backend
 
 
 class Command(unittest.TestCase):
@@ -61,14 +73,7 @@ class Command(unittest.TestCase):
         self.assertEqual(instances(self.member.url, "web"), [])
 
     def test_an_instance_that_flaps_stays_out_and_returns_when_it_is_steady(self):
-        class Flapping(Backend.Handler):
-            def do_GET(self):
-                self.server.status = next(statuses)
-                super().do_GET()
-
-        statuses = itertools.chain(10 * [200], 3 * [500, 200], itertools.repeat(200))
-        backend = self.enterContext(Backend())
-        backend.RequestHandlerClass = Flapping
+        backend = self.enterContext(flapping_backend(3))
         self.announce("flaps", "--port", backend.port, "--check=/health", "--interval=100ms")
         until(LIMIT_S, "the reason", lambda: any("flaps" in x["reason"] for x in instances(self.member.url, "flaps")), 0.2)
         self.dns.await_answer("flaps.service.d", ["127.0.0.1"])
@@ -164,3 +169,15 @@ class ServiceFile(unittest.TestCase):
             h.service()
             h.hup()
             await_instances()
+
+    def test_a_change_is_judged_by_the_check_itself_and_ends_the_wait_after_flaps(self):
+        def health():
+            return [x["health"] for x in instances(h.endpoints, "app")]
+
+        with Host() as h, flapping_backend(7) as backend:
+            h.begin(announce="app", announce_port=backend.port, announce_address="127.0.0.1",
+                    announce_check="/health", announce_interval="100ms", reload="true")
+            until(LIMIT_S, "the flaps are over", lambda: backend.is_steady)
+            self.assertEqual(health(), ["critical"])
+            h.wait_applied(h.put("/app/v", "next"), 20)
+            until(20, "its return, before the minute is over", lambda: health() == ["passing"], 0.1)

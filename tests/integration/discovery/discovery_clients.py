@@ -106,6 +106,13 @@ class Clients(unittest.TestCase):
         g.await_answer("app.service.consul", ["127.0.0.1"])
         self.assertNotIn(token, g.log())
 
+    def test_a_forgotten_gateway_takes_its_instances_along_while_it_runs(self):
+        g, token = self.consul_gateway()
+        g.put("agent/service/register", {"Name": "app"}, token)
+        self.assertIn("n1", self.root.root("catalog"))
+        self.root.root("hosts", "forget", "n1")
+        self.assertEqual(json.loads(self.root.root("catalog", "-o", "json")), {"instances": []})
+
     @unittest.skipUnless(shutil.which("consul"), "consul is not on PATH")
     def test_the_consul_command(self):
         def consul(words):
