@@ -14,7 +14,7 @@ decree_library(notify SOURCES os/notify.c LIBS decree_base PkgConfig::UV PkgConf
 # TLS apart from the rest of base: most programs do without OpenSSL.
 decree_library(cert SOURCES tls/cert.c tls/seal.c LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO)
 decree_library(tls SOURCES tls/tls.c LIBS decree_cert PRIVATE_LIBS PkgConfig::SSL PkgConfig::CRYPTO)
-decree_library(tree SOURCES text/tree.c text/tree_pack.c text/tree_yaml.c text/yaml_nodes.c text/yaml_number.c
+decree_library(tree SOURCES text/shape.c text/tree.c text/tree_pack.c text/tree_yaml.c text/yaml_nodes.c text/yaml_number.c
     LIBS decree_base PRIVATE_LIBS PkgConfig::YAML)
 
 decree_library(catalog

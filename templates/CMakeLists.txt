@@ -8,7 +8,6 @@ decree_library(templates
     LIBS decree_base
     PRIVATE_LIBS decree_catalog decree_tree PkgConfig::CRYPTO PkgConfig::JANSSON PkgConfig::PCRE2 PkgConfig::YAML m Threads::Threads)
 
-target_sources(decree_tree PRIVATE ../base/text/shape.c)
 
 # Renders one template with given keys, for tests.
 decree_executable(decree-template

@@ -102,16 +102,16 @@ static bool has_minimum(const struct render *r, const struct query *q)
     return query_literal(r->at) != NULL && q->tag.len == 0 && q->statuses.len == 0;
 }
 
-static bool check_minimum(struct render *r, const struct query *q, size_t n)
+static bool check_minimum(struct render *r, const struct query *q, size_t n, size_t n_needed)
 {
-    if (n >= r->env->instances_min) {
+    if (n >= n_needed) {
         return true;
     }
     r->failure = -ENODATA;
     return call_fail(r,
-        "healthy instances of %.*s: %zu, and the service needs %u. Look at decree catalog, or set "
+        "healthy instances of %.*s: %zu, and the service needs %zu. Look at decree catalog, or set "
         "min_instances = %zu",
-        TEXT_ARG(q->name), n, r->env->instances_min, n);
+        TEXT_ARG(q->name), n, n_needed, n);
 }
 
 static void add_instance(struct maker *m, struct value list, const struct catalog_instance *x)
@@ -123,27 +123,24 @@ static void add_instance(struct maker *m, struct value list, const struct catalo
     }
 }
 
-/* Returns false if the present instances are enough, or if no earlier ones are known. */
-static bool add_last_good(struct reading *g, const struct query *q, struct value list)
+/* NULL if the present instances are all that is known. */
+static const struct catalog_memory *memory_of(struct reading *g, const struct query *q)
 {
     const struct template_env *env = g->m.r->env;
-    const struct catalog_memory *memory =
-        env->recall != NULL && g->m.ok ? env->recall(env->data, q->name, &g->view) : NULL;
+    const struct catalog_memory *memory = env->recall != NULL && g->m.ok && has_minimum(g->m.r, q)
+        ? env->recall(env->data, q->name, &g->view)
+        : NULL;
 
-    if (memory == NULL || memory->outcome == CATALOG_ENOUGH || memory->outcome == CATALOG_TOO_FEW) {
-        return false;
-    }
-    for (size_t i = 0; i < memory->n_list; i++) {
-        add_instance(&g->m, list, &memory->list[i]);
-    }
-    return true;
+    return memory != NULL && memory->outcome != CATALOG_TOO_FEW ? memory : NULL;
 }
 
 static bool service(struct render *r, const struct call *c, struct value *ret)
 {
     _cleanup_(reading_deinit) struct reading g = {.m = {r, true}};
     _cleanup_strbuf_ struct strbuf tag = {0};
+    const struct catalog_memory *memory;
     struct query q;
+    size_t n_needed;
     unsigned wanted;
 
     *ret = make_list(&g.m, VALUE_ANYS);
@@ -156,8 +153,13 @@ static bool service(struct render *r, const struct call *c, struct value *ret)
     }
     strbuf_append_bytes(&tag, q.tag);
     read_service(&g, &q);
-    if (has_minimum(r, &q) && add_last_good(&g, &q, *ret)) {
-        return g.m.ok;
+    memory = memory_of(&g, &q);
+    n_needed = memory != NULL ? memory->n_needed : has_minimum(r, &q) ? r->env->instances_min : 0;
+    if (memory != NULL && memory->outcome != CATALOG_ENOUGH) {
+        for (size_t i = 0; i < memory->n_list; i++) {
+            add_instance(&g.m, *ret, &memory->list[i]);
+        }
+        return g.m.ok && check_minimum(r, &q, ret->u.list->len, MIN(n_needed, memory->n_list));
     }
     for (size_t i = 0; i < g.view.n_instances; i++) {
         const struct catalog_instance *x = &g.view.instances[i];
@@ -167,7 +169,7 @@ static bool service(struct render *r, const struct call *c, struct value *ret)
             add_instance(&g.m, *ret, x);
         }
     }
-    return g.m.ok && (!has_minimum(r, &q) || check_minimum(r, &q, ret->u.list->len));
+    return g.m.ok && check_minimum(r, &q, ret->u.list->len, n_needed);
 }
 
 /* ---- the whole catalog ---- */

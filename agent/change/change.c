@@ -9,11 +9,24 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/resource.h>
 
 #include "file_origin.h"
 #include "given_up.h"
 
 /* ---- directories ---- */
+
+/* A set may have a directory for each user. Commands inherit the limit, and some of them are slow
+ * with a high one, so it rises only on need. */
+static void make_room_for_directories(size_t n)
+{
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < 4 * n) {
+        limit.rlim_cur = MIN(limit.rlim_max, (rlim_t)(8 * n));
+        (void)setrlimit(RLIMIT_NOFILE, &limit);
+    }
+}
 
 /* Returns the number of the opened directory of dest, or -errno. Files are sorted, so the last
  * directory is tried first. */
@@ -30,6 +43,7 @@ static int dir_of(struct change *c, const char *dest, bool may_lack, struct err 
             return (int)(i - 1);
         }
     }
+    make_room_for_directories(c->n_dirs);
     rc = place_dir_open(dest, &d, &e);
     if (rc == -ENOENT && may_lack) {
         d = (struct place_dir){.path = xstrndup(dest, len), .fd = -1};
@@ -113,6 +127,11 @@ static const struct service_file *find_set(const struct change *c, const char *n
     return NULL;
 }
 
+static bool is_in_tree(const struct service_file *tree, const char *dest)
+{
+    return strncmp(tree->dest, dest, tree->dirs.from + 1) == 0;
+}
+
 /* Appends the files without a key in their set, and given-up files. Both lists are sorted. */
 static void add_removed(struct change *c)
 {
@@ -130,6 +149,7 @@ static void add_removed(struct change *c)
             continue;
         }
         set = find_set(c, f->set);
+        set = set != NULL && set->tree != NULL && !is_in_tree(set, f->dest) ? NULL : set;
         is_given_up = (set == NULL || set->kind != FILE_TEMPLATE) &&
             given_up_has(c->given_up, GIVEN_UP_FILE, f->dest);
         if (is_given_up || (set != NULL && set->kind != FILE_ABSENT)) {
@@ -257,16 +277,24 @@ static int look_or_skip(struct change *c, struct change_file *f, struct err *ret
     _cleanup_err_ struct err e = {0};
     int rc = look(c, f, &e);
 
+    rc = rc == 0 && f->may_skip && f->kind != CHANGE_NONE
+        ? place_check_hidden(&c->dirs[f->dir], f->dest, &e)
+        : rc;
     if (rc < 0 && (f->may_skip || f->is_left_out) &&
         (rc == -ELOOP || rc == -ENOTDIR || rc == -ENOENT || rc == -EPERM || rc == -EINVAL ||
             rc == -ENXIO)) {
         f->now = (struct place_look){0};
-        f->is_kept = f->is_lost;
-        f->why_left_out = f->is_lost || f->is_left_out ? NULL : TAKE_PTR(e.text);
-        f->is_left_out = !f->is_lost;
+        f->kind = CHANGE_NONE;
+        f->why_left_out = f->is_left_out ? NULL : TAKE_PTR(e.text);
+        f->is_left_out = true; /* the record keeps it, so a later change removes a lost file */
         return 0;
     }
-    return rc < 0 ? err_set(reterr, rc, "%s", e.text) : 0;
+    return rc == 0
+        ? 0
+        : err_set(reterr, rc, "%s%s", e.text,
+              rc == -ENOTDIR && f->is_plain && f->set != NULL
+                  ? ". If a file of the tree becomes a directory, remove it in an apply of its own"
+                  : "");
 }
 
 static int compare(struct change *c, struct err *reterr)
@@ -387,17 +415,48 @@ static int finish_same(struct change *c, struct err *reterr)
     return rc < 0 ? rc : CHANGE_SAME;
 }
 
+/* Those with attributes come first, and among them a parent before its children. */
+static int by_directory(const void *a, const void *b)
+{
+    const struct change_file *x = a, *y = b;
+    const int order =
+        (file_attrs_fields(&y->dirs.attrs) != 0) - (file_attrs_fields(&x->dirs.attrs) != 0);
+
+    return order != 0
+        ? order
+        : (int)((strrchr(x->dest, '/') - x->dest) - (strrchr(y->dest, '/') - y->dest));
+}
+
+static int make_directories(struct change *c, struct err *reterr)
+{
+    _cleanup_free_ struct change_file *files = NULL;
+    size_t n = 0;
+    int rc = 0;
+
+    for (size_t i = 0; i < c->n; i++) {
+        if (c->files[i].kind == CHANGE_CREATE && c->dirs[c->files[i].dir].fd < 0) {
+            LIST_ADD(files, n) = c->files[i];
+        }
+    }
+    if (n > 0) {
+        qsort(files, n, sizeof(*files), by_directory);
+    }
+    for (size_t i = 0; i < n && rc == 0; i++) {
+        struct place_dir *d = &c->dirs[files[i].dir];
+
+        rc = d->fd < 0 ? place_dir_make(d, &files[i].dirs, reterr) : 0;
+    }
+    return rc;
+}
+
 static int stage_files(struct change *c, struct err *reterr)
 {
-    int rc = 0;
+    int rc = make_directories(c, reterr);
 
     for (size_t i = 0; i < c->n && rc == 0; i++) {
         struct change_file *f = &c->files[i];
 
-        if (f->kind == CHANGE_CREATE && c->dirs[f->dir].fd < 0) {
-            rc = place_dir_make(&c->dirs[f->dir], &f->dirs, reterr);
-        }
-        if (rc == 0 && (f->kind == CHANGE_REPLACE || f->kind == CHANGE_CREATE)) {
+        if (f->kind == CHANGE_REPLACE || f->kind == CHANGE_CREATE) {
             rc = place_stage(
                 &c->dirs[f->dir], f->dest, f->contents, &f->attrs, &f->now, &f->staged, reterr);
             f->stage_path = place_stage_path(f->dest);
@@ -576,7 +635,7 @@ static void mark_tree_directories(struct change *c, const struct change_file *f)
         f->kind == CHANGE_REMOVE && f->is_plain && f->is_lost ? find_set(c, f->set) : NULL;
     unsigned depth = 0;
 
-    if (tree != NULL && strncmp(tree->dest, f->dest, tree->dirs.from + 1) == 0) {
+    if (tree != NULL && is_in_tree(tree, f->dest)) {
         for (const char *at = f->dest + tree->dirs.from + 1; *at != '\0'; at++) {
             depth += *at == '/';
         }
@@ -648,9 +707,14 @@ void change_deinit(struct change *c)
     }
     buf_unref(c->given_up);
     free(c->files);
-    for (size_t i = c->n_dirs; i > 0; i--) {
-        place_dir_unmake(&c->dirs[i - 1]);
-        place_dir_close(&c->dirs[i - 1]);
+    for (bool goes_on = true; goes_on;) { /* a directory may wait for those in it */
+        goes_on = false;
+        for (size_t i = c->n_dirs; i > 0; i--) {
+            goes_on = place_dir_unmake(&c->dirs[i - 1]) || goes_on;
+        }
+    }
+    for (size_t i = 0; i < c->n_dirs; i++) {
+        place_dir_close(&c->dirs[i]);
     }
     free(c->dirs);
     service_record_deinit(&c->record);

@@ -156,6 +156,11 @@ void change_note_left_out(const struct change *c, struct rendered *r)
             r->files[i].is_left_out = true;
         }
     }
+    for (size_t i = r->n; i < c->n; i++) { /* lost files, which cannot be removed */
+        if (c->files[i].why_left_out != NULL) {
+            rendered_note_left_out(r, c->files[i].dest, c->files[i].why_left_out);
+        }
+    }
 }
 
 void change_retire(struct change *c, struct buf *given_up)

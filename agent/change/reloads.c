@@ -63,9 +63,6 @@ void reloads_choose(struct reloads *r, const struct change *c, const struct serv
     if (n_own == 0 || n_own < c->n_changed) {
         add(r, &judge->reload, false);
     }
-    if (r->n == 0) { /* only other files have reloads */
-        add(r, service_first_reload(judge), false);
-    }
 }
 
 void reloads_deinit(struct reloads *r)

@@ -10,7 +10,8 @@ struct reload {
     bool may_fail;
 };
 
-/* Begin with {0}. Each command stands once, and the service's reload comes last. */
+/* Begin with {0}. Each command stands once, and the service's reload comes last. The list
+ * is empty if only other files have reloads. */
 struct reloads {
     struct reload *list; /* owned */
     size_t n, next;

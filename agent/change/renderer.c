@@ -228,6 +228,10 @@ bool renderer_start(struct renderer *r, const struct render_request *q, struct c
     r->reads.marks = marks_known(r->marks);
     r->s = p.s;
     r->inputs = q->wanted != NULL ? inputs_ref((struct inputs *)q->wanted) : NULL;
+    if (r->forgives) {
+        tree_deinit(&r->recall.refused);
+        r->forgives = false;
+    }
     recall_begin(&r->recall);
     rc = q->wanted == q->newest
         ? service_render(q->s, source_of(r, q->values.mirror), &r->reads, &r->files, &e)

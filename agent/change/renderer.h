@@ -21,6 +21,7 @@ struct renderer {
     struct feed *feed;
     struct marks *marks; /* may be NULL */
     void (*on_event)(struct renderer *r, const struct cycle_event *e);
+    bool forgives; /* the next render has the refused instances again; it resets this */
 
     /* Found. */
     struct rendered files;

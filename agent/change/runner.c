@@ -180,16 +180,16 @@ bool runner_lacks_rights(const struct runner *r)
     return shown_finding(r)->state == SERVICE_DENIED || rollout_denial_of(r) != NULL;
 }
 
-void runner_fill_mask(const struct runner *r, struct mask *mask)
+void runner_fill_mask(struct runner *r, struct mask *mask)
 {
     const struct inputs *all[] = {r->cycle.values.kept, r->cycle.values.refused};
 
-    mask_add_service(mask, r->feed.s, r->env->feeds->mirror);
+    mask_add_service(mask, r->feed.s, r->env->feeds->mirror, &r->renderer.recall);
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         if (all[i] != NULL && mask->marks.len > 0) {
             struct mirror *values = service_mirror(r->s, all[i]);
 
-            mask_add_service(mask, r->s, values);
+            mask_add_service(mask, r->s, values, &r->renderer.recall);
             (void)mirror_free(values);
         }
     }
@@ -307,6 +307,7 @@ static void begin(struct runner *r)
         (void)service_free(r->s);
         r->s = TAKE_PTR(r->next);
         configure(r);
+        r->renderer.forgives = true;
     }
     if (r->rollout != NULL) {
         rollout_begin(r->rollout);
@@ -348,6 +349,11 @@ static bool render(struct runner *r, const struct cycle_action *a, struct cycle_
         return ret->ok = true;
     }
     is_done = renderer_start(&r->renderer, &q, ret);
+    /* A proposal may be the correction with which the refused instances pass. */
+    if (is_done && r->order != NULL && !ret->ok && ret->failure == SERVICE_TOO_FEW) {
+        r->renderer.forgives = true;
+        is_done = renderer_start(&r->renderer, &q, ret);
+    }
     if (is_done && ret->ok && q.is_shown) {
         r->env->preview(r->data, &r->renderer.files);
     }
@@ -457,10 +463,8 @@ static void log_files(const struct runner *r, bool has_swapped)
 
 static void accept_instances(struct runner *r)
 {
-    struct recall *recall = &r->renderer.recall;
-
-    if (recall_accept(recall)) {
-        tree_deinit(&recall->refused);
+    if (recall_accept(&r->renderer.recall)) {
+        r->renderer.forgives = true;
         step(r, (struct cycle_event){.kind = EVENT_WAKE, .has_live = true, .is_live = true});
     }
 }
@@ -621,19 +625,23 @@ static void on_instance(struct instance_check *c, const char *cause)
         (struct cycle_event){.kind = EVENT_DONE, .ok = cause == NULL, .reason.cause = cause});
 }
 
-static void start_command(struct runner *r, const struct cycle_action *a)
+/* Returns false if the changed files need no reload. */
+static bool start_command(struct runner *r, const struct cycle_action *a)
 {
     const struct service *s = a->is_former ? r->former : r->s;
 
     r->command.stamp = r->stamp;
     r->command.request.is_back = a->is_back;
-    if (a->work == WORK_RELOAD) {
-        reloads_choose(&r->reloads, &r->job.change, s);
-        start_next_reload(r, s);
-    } else {
+    if (a->work != WORK_RELOAD) {
         service_command_start(&r->command, s, &(struct command){s->verify.argv, a->timeout_ms},
             NULL, NULL, NULL, on_verify);
+        return true;
     }
+    reloads_choose(&r->reloads, &r->job.change, s);
+    if (r->reloads.n > 0) {
+        start_next_reload(r, s);
+    }
+    return r->reloads.n > 0;
 }
 
 /* Many a verify cannot run twice at once. */
@@ -643,7 +651,7 @@ static void start_verify(struct runner *r, const struct cycle_action *a)
         r->deferred = *a;
         service_command_cancel(&r->recheck);
     } else {
-        start_command(r, a);
+        (void)start_command(r, a);
     }
 }
 
@@ -661,7 +669,7 @@ static void on_recheck(struct service_command *c)
     }
     r->deferred.work = WORK_NONE;
     if (deferred.work != WORK_NONE) {
-        start_command(r, &deferred);
+        (void)start_command(r, &deferred);
     }
     step(r, e);
 }
@@ -833,8 +841,7 @@ static bool work(struct runner *r, const struct cycle_action *a, struct cycle_ev
     case WORK_YIELD:
         return r->env->others_write == NULL || !r->env->others_write(r->data);
     case WORK_RELOAD:
-        start_command(r, a);
-        break;
+        return ret->ok = !start_command(r, a);
     case WORK_SWAP:
     case WORK_ACCEPT:
     case WORK_KEEP:
@@ -932,6 +939,7 @@ static void wake(struct runner *r, enum cycle_event_kind kind)
     struct cycle_event e = {
         .kind = kind, .has_live = r->has_live_key, .is_live = r->has_live_key && !r->has_other_key};
 
+    r->renderer.forgives = r->renderer.forgives || r->has_other_key;
     r->has_live_key = r->has_other_key = false;
     step(r, e);
 }

@@ -94,6 +94,6 @@ struct service_line runner_status(const struct runner *r);
 /* Its reason advises FLEET_GRANT. */
 bool runner_lacks_rights(const struct runner *r);
 /* Adds the present and the earlier values, which its files or the output of a command may hold. */
-void runner_fill_mask(const struct runner *r, struct mask *mask);
+void runner_fill_mask(struct runner *r, struct mask *mask);
 
 #endif

@@ -36,6 +36,15 @@ void service_set_fill_mask(const struct service_set *set, struct mask *mask)
     }
 }
 
+void service_set_mask_proposed(const struct service_set *set, const struct service *s,
+    const struct mirror *values, struct mask *mask)
+{
+    _cleanup_(recall_deinit) struct recall recall = {0};
+
+    kept_recall_load(set->runners.dir, s->name, &recall);
+    mask_add_service(mask, s, values, &recall);
+}
+
 /* ---- news of runners ---- */
 
 static bool take_outcome(struct service_entry *e)

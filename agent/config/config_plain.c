@@ -8,7 +8,7 @@
 #include "config_loader.h"
 #include "crc32c.h"
 
-/* A change keeps each directory open, and a unit has 1,024 descriptors. */
+/* A change keeps each directory open, and a trial has mounts for each. */
 enum { DIRECTORIES_MAX = 500 };
 
 struct paths {

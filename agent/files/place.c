@@ -481,6 +481,11 @@ int place_exchange(
     const char *name = name_of(dest);
     int rc;
 
+    if (!leaves_file) { /* a stranger's file may have the hidden name */
+        return renameat(d->fd, name, d->fd, hidden) == 0
+            ? 0
+            : err_because(reterr, -errno, "cannot remove %s", dest);
+    }
     renew_mtime(d->fd, hidden, name);
     rc = renameat2(d->fd, hidden, d->fd, name, RENAME_EXCHANGE) == 0 ? 0 : -errno;
     /* Sandboxes answer EPERM to a call that they do not know. */
@@ -488,15 +493,11 @@ int place_exchange(
         rc = place_inode(d, dest, true) != 0 ? exchange_links(d, dest, hidden) : -ENOENT;
     }
     if (rc == -ENOENT) { /* one of them is missing */
-        bool has_hidden = place_inode(d, dest, true) != 0;
-
-        if (!has_hidden && leaves_file) {
+        if (place_inode(d, dest, true) == 0) {
             return err_set(reterr, -ENOENT, "somebody has removed %s%s, so %s stays as it is",
                 d->path, hidden, dest);
         }
-        rc = renameat(d->fd, has_hidden ? hidden : name, d->fd, has_hidden ? name : hidden) == 0
-            ? 0
-            : -errno;
+        rc = renameat(d->fd, hidden, d->fd, name) == 0 ? 0 : -errno;
     } else if (rc == -EBUSY || rc == -EXDEV) {
         rc = exchange_bytes(d->fd, hidden, name);
     }
@@ -526,6 +527,17 @@ int place_read_hidden(const struct place_dir *d, const char *dest, struct strbuf
     int rc = read_regular(d->fd, hidden, ret);
 
     return rc == -ELOOP ? read_link(d->fd, hidden, ret) : rc;
+}
+
+int place_check_hidden(const struct place_dir *d, const char *dest, struct err *reterr)
+{
+    _cleanup_free_ char *hidden = hidden_name(dest);
+    struct stat st;
+
+    return d->fd >= 0 && fstatat(d->fd, hidden, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+            S_ISDIR(st.st_mode)
+        ? err_set(reterr, -EINVAL, "the directory %s%s is in the way; remove it", d->path, hidden)
+        : 0;
 }
 
 void place_clear(const struct place_dir *d, const char *dest)

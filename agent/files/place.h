@@ -47,8 +47,9 @@ int place_dir_make(struct place_dir *d, const struct dir_attrs *want, struct err
 /* Fails with a text if the agent could not stage the file. Writes nothing. */
 int place_check_writable(
     const struct place_dir *d, const char *dest, const struct file_attrs *want, struct err *reterr);
-/* Removes the directories that place_dir_make has made, as far as they are empty. */
-void place_dir_unmake(const struct place_dir *d);
+/* Removes the directories that place_dir_make has made, as far as they are empty. Returns
+ * whether it has removed one. */
+bool place_dir_unmake(const struct place_dir *d);
 /* Opens a directory unless there is a symbolic link on the way. Returns -1 with errno. */
 int place_open_plain(const char *path);
 /* Copies access list and extended attributes of an open file. Fails only for the access list. */
@@ -92,9 +93,12 @@ uint64_t place_inode(const struct place_dir *d, const char *dest, bool is_hidden
 int place_check_stage(
     const struct place_dir *d, const char *dest, const struct stat *staged, struct err *reterr);
 
-/* The live file and the hidden file change places, in one step. If one of the files is missing, the
- * other moves to its name; but with leaves_file the live file never goes without another in its
- * place: somebody may have removed the hidden file. A mount point cannot be renamed, so its bytes
+/* Fails if a directory has the hidden name. */
+int place_check_hidden(const struct place_dir *d, const char *dest, struct err *reterr);
+
+/* The live file and the hidden file change places, in one step; the live file may be missing.
+ * Without leaves_file, the live file just takes the hidden name.
+ * A mount point cannot be renamed, so its bytes
  * are written in place. The file that goes live gets a new mtime. The caller syncs the directory.
  */
 int place_exchange(

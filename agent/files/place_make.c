@@ -102,17 +102,19 @@ int place_dir_make(struct place_dir *d, const struct dir_attrs *want, struct err
     return rc;
 }
 
-void place_dir_unmake(const struct place_dir *d)
+bool place_dir_unmake(const struct place_dir *d)
 {
     _cleanup_free_ char *path = xstrdup(d->path);
+    bool ret = false;
 
     for (unsigned i = 0; i < d->n_made; i++) {
         struct place_dir parent;
 
         *strrchr(path, '/') = '\0';
         if (place_dir_open(path, &parent, NULL) == 0) {
-            (void)unlinkat(parent.fd, strrchr(path, '/') + 1, AT_REMOVEDIR);
+            ret = unlinkat(parent.fd, strrchr(path, '/') + 1, AT_REMOVEDIR) == 0 || ret;
             place_dir_close(&parent);
         }
     }
+    return ret;
 }

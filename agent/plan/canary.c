@@ -94,7 +94,7 @@ static void read_output(
         (void)unlinkat(c->env.dir->output_fd, name, 0); /* it may quote proposed secrets */
     }
     for (size_t i = 0; i < c->n_triers; i++) {
-        mask_add_service(&mask, c->triers[i].s, c->values.mirror);
+        service_set_mask_proposed(c->set, c->triers[i].s, c->values.mirror, &mask);
     }
     service_set_fill_mask(c->set, &mask);
     mask_apply(&mask, quoted.len > 0 ? quoted : strbuf_bytes(&raw), ret_masked);

@@ -78,9 +78,7 @@ static char *describe_reloads(const struct change *c)
     _cleanup_(reloads_deinit) struct reloads all = {0};
     struct strbuf text = {0};
 
-    if (service_first_reload(c->s) != NULL) {
-        reloads_choose(&all, c, c->s);
-    }
+    reloads_choose(&all, c, c->s);
     for (size_t k = 0; k < all.n; k++) {
         for (char *const *word = all.list[k].command->argv; *word != NULL; word++) {
             strbuf_printf(&text, "%s%s",

@@ -151,7 +151,7 @@ static void fill_mask(const struct planner *p, struct mask *mask)
     const struct proposal *x = p->round.proposal;
 
     for (size_t i = 0; i < x->n; i++) {
-        mask_add_service(mask, x->services[i].s, x->values);
+        service_set_mask_proposed(p->set, x->services[i].s, x->values, mask);
     }
     service_set_fill_mask(p->set, mask);
 }

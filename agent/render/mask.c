@@ -167,7 +167,8 @@ static void on_derived(void *data, struct bytes input, struct bytes output)
     }
 }
 
-void mask_add_service(struct mask *m, const struct service *s, const struct mirror *values)
+void mask_add_service(
+    struct mask *m, const struct service *s, const struct mirror *values, struct recall *recall)
 {
     _cleanup_(readset_deinit) struct readset reads = {.on_derived = on_derived, .data = m};
     _cleanup_(rendered_deinit) struct rendered files = {0};
@@ -183,7 +184,8 @@ void mask_add_service(struct mask *m, const struct service *s, const struct mirr
         return;
     }
     (void)tree_sort(&m->pieces);
-    (void)service_render(s, (struct render_source){.m = values}, &reads, &files, NULL);
+    (void)service_render(
+        s, (struct render_source){.m = values, .recall = recall}, &reads, &files, NULL);
     for (size_t i = 0; i < m->derived.n; i++) {
         tree_add(&m->pieces, m->derived.entries[i]);
     }

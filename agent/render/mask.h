@@ -3,6 +3,7 @@
 #define DECREE_AGENT_MASK_H
 
 #include "mirror.h"
+#include "recall.h"
 #include "service.h"
 #include "tree.h"
 
@@ -19,7 +20,8 @@ void mask_deinit(struct mask *m);
 /* Both ignore the keys that are not secret. */
 void mask_add(struct mask *m, struct bytes key, struct bytes value);
 /* Also adds the texts that the functions of its templates make of a secret. */
-void mask_add_service(struct mask *m, const struct service *s, const struct mirror *values);
+void mask_add_service(
+    struct mask *m, const struct service *s, const struct mirror *values, struct recall *recall);
 /* Appends the text with SECRET_MASK in place of each secret. The number of lines stays. */
 void mask_apply(struct mask *m, struct bytes text, struct strbuf *out);
 

@@ -89,6 +89,7 @@ const struct catalog_memory *recall_service(struct recall *r, struct bytes name,
         m = &r->copy;
     }
     catalog_memory_update(m, view, minimum, clock_wall_ms());
+    m->n_needed = r->is_noting ? m->n_needed : 0; /* a search begins without new instances */
     return m;
 }
 

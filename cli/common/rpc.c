@@ -19,6 +19,7 @@ struct rpc {
     struct v3_options options; /* of all clients, without endpoints */
     char *endpoints;           /* owned */
     int signal_fd;             /* owned; -1 = signals end the process */
+    bool defers_interrupts;
     struct v3_client *client;
     bool is_foreign;
 };
@@ -148,6 +149,11 @@ void rpc_catch_interrupts(struct rpc *c)
     }
 }
 
+void rpc_defer_interrupts(struct rpc *c, bool defers)
+{
+    c->defers_interrupts = defers;
+}
+
 /* Nobody reads the signal, so all later waits end too. */
 int rpc_pause(const struct rpc *c, int wait_ms)
 {
@@ -247,7 +253,8 @@ static int call_once(struct rpc *c, enum v3_kind kind, const char *path, json_t 
     }
     request = v3_post(c->client, kind, path, request_consume, on_reply, &a);
     while (!a.done) {
-        if (wait_loop(c, kind == V3_READ ? c->signal_fd : -1, -1) != 0 && !a.done) {
+        if (wait_loop(c, kind == V3_READ && !c->defers_interrupts ? c->signal_fd : -1, -1) != 0 &&
+            !a.done) {
             v3_cancel(request);
             return err_set(reterr, RPC_INTERRUPTED, "interrupted");
         }

@@ -26,6 +26,8 @@ void rpc_set_foreign(struct rpc *c);
  * functions below, except for writes, since the user has to know whether a write was done. Signals
  * ignored at the start (by nohup) stay ignored. */
 void rpc_catch_interrupts(struct rpc *c);
+/* While they are deferred, rpc_call runs to its end: a command undoes its work so. */
+void rpc_defer_interrupts(struct rpc *c, bool defers);
 /* Waits. Returns 0, or RPC_INTERRUPTED after a signal, also an earlier one. */
 int rpc_pause(const struct rpc *c, int wait_ms);
 

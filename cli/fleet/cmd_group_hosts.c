@@ -120,6 +120,20 @@ static json_t *find_users(struct change *c, const json_t *hosts, const struct ar
     return users;
 }
 
+static void take_role(struct change *c, const char *host, const char *group);
+
+/* A killed command may have left one. */
+static void end_trial(struct change *c, const char *host)
+{
+    json_t *membership = json_object_get(c->memberships, host);
+    _cleanup_free_ char *group = xstrdup(v3_text(membership, "trial"));
+
+    if (group[0] != '\0' && groups_index(groups_of(c, host), group) < 0) {
+        take_role(c, host, group);
+    }
+    (void)json_object_del(membership, "trial");
+}
+
 /* Changes c->memberships alone, so that a refusal leaves all hosts as they are. */
 static void plan_addition(struct change *c, const json_t *hosts, const char *group)
 {
@@ -132,8 +146,7 @@ static void plan_addition(struct change *c, const json_t *hosts, const char *gro
         if (groups_of(c, host) == NULL) {
             (void)json_object_set_new(c->memberships, host, json_pack("{s:[]}", "groups"));
         }
-        (void)json_object_del(
-            json_object_get(c->memberships, host), "trial"); /* of a killed command */
+        end_trial(c, host);
         if (groups_index(groups_of(c, host), group) < 0) {
             (void)json_array_append_new(groups_of(c, host), json_string(group));
         }
@@ -176,8 +189,6 @@ static bool is_guarded(struct grant *g)
 }
 
 /* ---- a plan before the addition ---- */
-
-static void take_role(struct change *c, const char *host, const char *group);
 
 static int ask_host(struct change *c, const struct args *args, const char *host, json_t *report)
 {
@@ -235,15 +246,18 @@ static void try_host(
         (void)json_object_set_new(c->memberships, host, json_pack("{s:[]}", "groups"));
     }
     (void)json_object_set_new(json_object_get(c->memberships, host), "trial", json_string(group));
+    rpc_defer_interrupts(c->cli->rpc, true);
     if (user != NULL) {
         give_rights(c, host, user, group);
     }
     save(c, host);
+    rpc_defer_interrupts(c->cli->rpc, false);
     c->calls.outcome = c->calls.outcome != 0 ? c->calls.outcome : ask_host(c, args, host, report);
     undo.memberships = json_incref(c->memberships);
-    (void)json_object_del(json_object_get(c->memberships, host), "trial");
+    rpc_defer_interrupts(c->cli->rpc, true);
+    end_trial(&undo, host);
     save(&undo, host);
-    take_role(&undo, host, group);
+    rpc_defer_interrupts(c->cli->rpc, false);
     if (undo.calls.outcome != 0) {
         text_printf(stderr,
             "decree: %s may still read the values of %s: %s. Run: decree group remove %s %s\n",
@@ -258,6 +272,7 @@ static bool try_hosts(
     _cleanup_(change_deinit) struct change now = change_begin(c->cli);
     json_auto_t *hosts = named_hosts(&now.calls, args), *groups = NULL;
 
+    rpc_catch_interrupts(c->cli->rpc);
     now.calls.outcome = now.calls.outcome != 0
         ? now.calls.outcome
         : groups_read_names(c->cli->rpc, &groups, &now.calls.err);

@@ -1,9 +1,12 @@
 """Hosts with files that somebody has made or edited by hand."""
 
 import pathlib
+import signal
+import subprocess
 import unittest
 
-from site_lab import REFUSED, SiteLab
+from cluster import environment, program, until
+from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
 class Adoption(unittest.TestCase):
@@ -18,6 +21,12 @@ class Adoption(unittest.TestCase):
             self.assertRegex(told, r"-by hand\n\+v1 one")
             pathlib.Path(f"{file}.broken").touch()
             lab.run("group", "add", "web", "old", "--dry-run", code=REFUSED)
+            lab.agents[1].process.send_signal(signal.SIGSTOP)
+            with subprocess.Popen([program("decree"), "group", "add", "web", "old", "--dry-run"], stderr=subprocess.DEVNULL,
+                                  env=environment(DECREE_ENDPOINTS=f"unix://{lab.store.data_dir}/agent.sock")) as waiting:
+                until(LIMIT_S, "the plan is open", lambda: lab.store.attempt("get", "_decree/plan/open").returncode == 0)
+                waiting.terminate()
+            lab.agents[1].process.send_signal(signal.SIGCONT)
             self.assertEqual((lab.root("role", "list"), lab.root("user", "get", "host:old")), before)
             self.assertEqual(file.read_text(), "by hand\n")
 

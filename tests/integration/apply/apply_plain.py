@@ -4,6 +4,7 @@ import os
 import pathlib
 import pwd
 import random
+import resource
 import subprocess
 import unittest
 
@@ -72,6 +73,59 @@ class Plain(unittest.TestCase):
                          "[file b]\ncopy = b\ndest = TOP/b\nreload = echo own >>TOP.seen\n", files)
             self.lab.apply("--strict")
             self.assertEqual(self.lab.files("etc.seen")[0].split(), seen.split())
+
+    def test_a_file_without_a_reload_runs_no_other(self):
+        top, = self.join("a")
+        self.lab.write({"web/conf.d/app.conf": f"[file a]\ncopy = a\ndest = {self.top}/a\n"
+                        f"[file b]\ncopy = b\ndest = {self.top}/b\nreload = mktemp {self.top}/reload.XXX\n", "web/files/b": ""})
+        for text in "12":
+            self.lab.write({"web/files/a": text})
+            self.lab.apply("--strict")
+        self.assertEqual(((top / "a").read_text(), len(list(top.glob("reload*")))), ("2", 1))
+
+    def test_a_tree_moves_with_or_without_its_files(self):
+        top, = self.join("a")
+        for name, words, wanted in (("x", (), "x"), ("y", ("--keep-files",), "xy"), ("z", (), "xz")):
+            self.service(f"[tree t]\nsrc = t\ndest = TOP/{name}\n", {"t/f": ""})
+            self.lab.apply("--strict", *words)
+            self.assertEqual(sorted(contents(top)), [f"{n}/f" for n in wanted])
+
+    def test_a_directory_gets_its_mode_whichever_file_comes_first(self):
+        top, = self.join("a")
+        sections = "[file a]\ncopy = c\ndest = TOP/d/conf/a\nmkdir = yes\n[file k]\ncopy = c\ndest = TOP/d/key\ndir_mode = 0700\n"
+        self.service(sections, {"c": "deadly"})
+        self.lab.apply(code=REFUSED)
+        self.assertEqual(list(top.iterdir()), [])
+        self.service(sections, {"c": "good"})
+        self.lab.apply("--strict")
+        self.assertEqual([(top / path).stat().st_mode & 0o777 for path in ("d", "d/conf")], [0o700, 0o755])
+
+    def test_no_user_keeps_a_removed_key_or_stops_the_others(self):
+        def apply(users, *words):
+            lab.write({"values.yaml": f"web: {{users: {{{users}}}}}\n"})
+            lab.store.attempt("apply", str(lab.site), "--yes", "--no-plan", "--write-first", "--wait-timeout=40s", *words)
+
+        lab, (top,) = self.lab, self.join("a")
+        self.service("[files keys]\neach = /web/users\nsrc = key\ndest = TOP/{{.name}}/keys\nmkdir = yes\non_error = skip\n")
+        lab.write({"web/templates/key": "{{.value}}"})
+        apply("a: 1, b: 1, c: 1, d: 1")
+        (top / "a/.keys.decree-stage").write_text("planted")
+        (top / "b/.keys.decree-stage").mkdir()
+        (top / "c/.keys.decree-stage").mkdir()
+        apply("c: 2, d: 2")
+        self.assertEqual(contents(top), {"b/keys": b"1", "c/keys": b"1", "d/keys": b"2"})
+        self.assertIn("partial", lab.store.attempt("agent", "status").stdout)
+        (top / "b/.keys.decree-stage").rmdir()
+        apply("d: 3")
+        self.assertEqual(contents(top), {"c/keys": b"1", "d/keys": b"3"})
+
+    def test_a_set_has_more_directories_than_the_agent_had_descriptors(self):
+        top, = self.join("a")
+        resource.prlimit(self.lab.agents[0].process.pid, resource.RLIMIT_NOFILE, (128, 4096))
+        self.lab.write({"web/conf.d/app.conf": f"[files s]\neach = /web/s\nsrc = app\ndest = {self.top}/{{{{.name}}}}/f\nmkdir = yes\n",
+                        "web/templates/app": "", "values.yaml": f"web: {{s: {list(range(150))}}}\n"})
+        self.lab.apply("--strict")
+        self.assertEqual(len(contents(top)), 150)
 
     def test_a_large_group_arrives_and_comes_back(self):
         top, = self.join("a")

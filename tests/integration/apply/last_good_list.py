@@ -68,3 +68,23 @@ class LastGoodList(unittest.TestCase):
         self.silence("app", "bad1", "e-bad2")
         self.wait_for("b c d | s", "ok")
         self.assertNotIn("bad", self.lab.files("app.seen")[0])
+
+    def test_refused_instances_empty_no_list_and_come_back_with_a_correction(self):
+        self.announce("app", "a")
+        self.announce("shop", "s")
+        self.apply()
+        self.announce("app", "bad")
+        self.wait_for("a | s", "partial")
+        self.lab.root("put", f"{KEYS}app/n/a", json.dumps({"service": "app", "address": "bad2", "port": 80, "leased": True}))
+        self.wait_for("a | s", "too-few")
+        self.apply(template=TEMPLATE.replace(".AddressPort", "toUpper .AddressPort", 1))
+        self.wait_for("BAD2 BAD | s", "ok")
+
+    def test_a_secret_stays_masked_behind_a_remembered_list(self):
+        self.announce("app", "a")
+        self.lab.write({"site.conf": "secret = /web/a\n", "values.yaml": "web: {a: hunter2}\n"})
+        self.apply(template='{{range service "app"}}{{value "/web/a" | toUpper}}{{end}}')
+        self.silence("app", "a")
+        self.wait_for("HUNTER2", "partial")
+        self.lab.write({"values.yaml": "web: {a: hunter3}\n"})
+        self.assertRegex(self.lab.apply("--dry-run", "--diff", "proxy"), r"(?s)-\(secret\).*\+\(secret\)")
