@@ -329,7 +329,8 @@ static char *describe_host(void *data, const char *name)
 
 static void start_services(struct agent *a)
 {
-    static const struct reporter_handler reporter_handler = {describe_host, on_standing, on_refused};
+    static const struct reporter_handler reporter_handler = {
+        describe_host, on_standing, on_refused};
     const struct agent_options *o = a->o;
     struct v3_client *client = source_client(a->source);
     struct runner_env *env = &a->services.runners;
@@ -360,7 +361,7 @@ static void start_services(struct agent *a)
             .host = o->name,
             .groups_fd = a->dir.groups_fd,
             .reach = source_reach,
-.is_apart = is_ahead,
+            .is_apart = is_ahead,
             .data = a->source});
         a->canary = canary_new(&a->services, a->reporter);
         a->planner = planner_new(&a->services, a->reporter, a->canary);

@@ -103,7 +103,8 @@ int store_login_open(
     bool has_own_endpoints;
     int rc;
 
-    *l = (struct store_login){.options = spec->options, .state_dir = spec->state_dir, .is_read_only = spec->is_read_only};
+    *l = (struct store_login){
+        .options = spec->options, .state_dir = spec->state_dir, .is_read_only = spec->is_read_only};
     rc = o->tls.ca == NULL && o->tls.cert == NULL ? join(l, spec, reterr) : 0;
     if (rc < 0) {
         return rc;

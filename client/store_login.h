@@ -31,8 +31,8 @@ struct store_login {
 
 /* Joins first if the token is new, and blocks meanwhile. A failed join is an error only without
  * earlier credentials: -EHOSTUNREACH or -EACCES. Other errors are those of v3_client_new. */
-int store_login_open(
-    struct store_login *l, uv_loop_t *loop, const struct store_login_spec *spec, struct err *reterr);
+int store_login_open(struct store_login *l, uv_loop_t *loop, const struct store_login_spec *spec,
+    struct err *reterr);
 /* The store refuses the login. A host that was forgotten by age may return. */
 void store_login_doubt(struct store_login *l);
 /* Also after a failure, and for a zeroed login. The loop must run once more. */

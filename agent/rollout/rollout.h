@@ -27,8 +27,9 @@ struct rollouts_env {
 
 struct rollouts *rollouts_new(const struct rollouts_env *env);
 const struct rollouts_env *rollouts_env_of(const struct rollouts *all);
-/* The name for the keys of this host, and their lease; 0: there is none at present. A displaced host
- * without a name writes nothing. It is no canary, and follows only what other hosts have proven. */
+/* The name for the keys of this host, and their lease; 0: there is none at present. A displaced
+ * host without a name writes nothing. It is no canary, and follows only what other hosts have
+ * proven. */
 void rollouts_set_host(struct rollouts *all, const char *name, int64_t lease, bool is_displaced);
 /* After all services have left. The loop must run once more. NULL is accepted; returns NULL. */
 struct rollouts *rollouts_free(struct rollouts *all);

@@ -8,8 +8,8 @@
 #include "state_dir.h"
 #include "v3.h"
 
-#define SITE_AHEAD_REASON \
-    "the store was restored with an older version of the site, so the files stay. Apply the " \
+#define SITE_AHEAD_REASON                                                                          \
+    "the store was restored with an older version of the site, so the files stay. Apply the "      \
     "newest version again, or let the hosts go back: decree backup accept"
 
 struct site_follower;

@@ -43,8 +43,8 @@ enum { FLEET_DENIED_MAX = 100 };
 /* With a host and a prefix: the remedy for missing rights. */
 #define FLEET_GRANT "decree hosts grant"
 /* In its place, for a prefix that no host should get. */
-#define FLEET_GRANT_TOO_WIDE \
-    "This prefix has the values of all other hosts, so name only the prefixes that the service " \
+#define FLEET_GRANT_TOO_WIDE                                                                       \
+    "This prefix has the values of all other hosts, so name only the prefixes that the service "   \
     "uses in its keys"
 
 /* Does the prefix cover the values of all hosts, or of all groups? */

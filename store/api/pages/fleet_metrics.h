@@ -24,7 +24,7 @@ struct fleet_metrics {
     } states[FLEET_STATES_MAX];
     uint64_t n_unhealthy; /* services */
     size_t n_troubles;
-    size_t n_broken; /* lines of services; after FLEET_TROUBLES_MAX no more are parsed */
+    size_t n_broken;   /* lines of services; after FLEET_TROUBLES_MAX no more are parsed */
     int64_t backup_ms; /* the newest backup of any member */
     size_t n_failed_backups;
     struct job_metrics jobs;

@@ -3,8 +3,9 @@
  * in between asks again.
  *
  * The key also keeps the name taken: a new machine chooses its own name, and must not get the
- * values or groups of another machine by it. After an expiry, "key" names the host's key, and "former"
- * its groups. A certificate is of use only with the private key, so only this host gets them back. */
+ * values or groups of another machine by it. After an expiry, "key" names the host's key, and
+ * "former" its groups. A certificate is of use only with the private key, so only this host gets
+ * them back. */
 #include "host_groups.h"
 
 #include <jansson.h>
@@ -212,7 +213,7 @@ int host_groups_join(struct store *store, const struct joining_host *h, struct a
     }
     if (t->kind == JOIN_AGENT) {
         return !is_registered ? refuse_reported_name(store, host, arena, reterr)
-            : returns ? write_former_groups(a, agent, &m, groups, arena, ret)
+            : returns         ? write_former_groups(a, agent, &m, groups, arena, ret)
             : m.revision == 0 ? write_groups(&m, groups, groups, arena, ret)
                               : 0;
     }
@@ -258,8 +259,8 @@ static struct bytes reservation(
     return text_of(value, arena);
 }
 
-int host_groups_expire(
-    struct store *store, const char *host, const struct digest *key, struct arena *arena, struct txn_request *ret)
+int host_groups_expire(struct store *store, const char *host, const struct digest *key,
+    struct arena *arena, struct txn_request *ret)
 {
     _cleanup_(membership_deinit) struct membership m = {0};
     struct compare *compares = arena_calloc(arena, 3, sizeof(*compares));

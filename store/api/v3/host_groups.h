@@ -27,8 +27,9 @@ int host_groups_join(struct store *store, const struct joining_host *h, struct a
     struct store_call *ret, struct err *reterr);
 
 /* Makes the txn that takes a silent host out of its groups; it may be empty. The name of a host
- * with values or further groups stays reserved for its key. Returns 0, or a negative code: ask again later. */
-int host_groups_expire(
-    struct store *store, const char *host, const struct digest *key, struct arena *arena, struct txn_request *ret);
+ * with values or further groups stays reserved for its key. Returns 0, or a negative code: ask
+ * again later. */
+int host_groups_expire(struct store *store, const char *host, const struct digest *key,
+    struct arena *arena, struct txn_request *ret);
 
 #endif

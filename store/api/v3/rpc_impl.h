@@ -15,8 +15,8 @@
 struct v3 {
     struct service service;
     struct api_env *env;
-    struct locks *locks;        /* owned */
-    struct host_expiry *expiry; /* owned; NULL without an own CA */
+    struct locks *locks;         /* owned */
+    struct host_expiry *expiry;  /* owned; NULL without an own CA */
     struct denied_hosts *denied; /* likewise */
     struct watch_streams watches;
     struct list leader_streams; /* exchange.intake.link: streams with `hasleader` */

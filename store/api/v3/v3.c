@@ -80,7 +80,8 @@ struct v3 *v3_new(struct api_env *env)
     v3->env = env;
     v3->locks = locks_new(env->store);
     v3->expiry = env->options.has_own_ca ? host_expiry_new(env->store, &env->http.deadlines) : NULL;
-    v3->denied = env->options.has_own_ca ? denied_hosts_new(env->store, &env->http.deadlines) : NULL;
+    v3->denied =
+        env->options.has_own_ca ? denied_hosts_new(env->store, &env->http.deadlines) : NULL;
     watch_streams_init(&v3->watches, &env->http.jobs);
     list_init(&v3->leader_streams);
     job_list_init(&v3->leaderless, &env->http.jobs, end_leaderless);

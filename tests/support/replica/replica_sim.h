@@ -48,6 +48,7 @@ struct sim {
     size_t on_way[SIM_MEMBERS_MAX][SIM_MEMBERS_MAX]; /* bytes in the stream */
     bool full[SIM_MEMBERS_MAX][SIM_MEMBERS_MAX];
     bool replay;               /* every frame arrives again, after all other frames */
+    size_t n_streams; /* opened so far */
     uint64_t stream_cut_after; /* bytes after which the stream breaks, once; 0: never */
     /* options of all members; set them before sim_start */
     uint64_t snapshot_count, snapshot_keep, quota_bytes;

@@ -141,6 +141,7 @@ static void env_stream_open(void *data, uint64_t to)
     struct sim_member *m = data;
     size_t t = sim_index_of(m->sim, to);
 
+    m->sim->n_streams++;
     if (t < m->sim->n) {
         push(m->sim, reaches(m->sim, m->i, t) ? SIM_READY : SIM_DOWN, t, m->i, NULL);
     }

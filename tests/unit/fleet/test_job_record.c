@@ -5,8 +5,8 @@
 
 static struct job_status status(const char *fields, int64_t holder, int64_t now_ms)
 {
-    _cleanup_free_ char *text = xasprintf(
-        "{\"token\":7,\"every_ms\":100,\"slot_ms\":1000,\"started_ms\":1010%s}", fields);
+    _cleanup_free_ char *text =
+        xasprintf("{\"token\":7,\"every_ms\":100,\"slot_ms\":1000,\"started_ms\":1010%s}", fields);
     json_auto_t *run = json_loads(text, 0, NULL);
 
     assert_non_null(run);
@@ -53,7 +53,8 @@ TEST(job_record, no_numbers_overflow_and_no_job_recovers_by_waiting)
             }
         }
         assert_true(job_success_ms(runs) >= 0);
-        assert_true(job_status_of(run, 1, now_ms).is_well >= job_status_of(run, 1, now_ms + 500).is_well);
+        assert_true(
+            job_status_of(run, 1, now_ms).is_well >= job_status_of(run, 1, now_ms + 500).is_well);
     }
 }
 
@@ -61,7 +62,8 @@ TEST(backup_record, a_long_error_is_cut_and_an_old_failure_ends)
 {
     _cleanup_arena_ struct arena memory = {0};
     _cleanup_free_ char *error = xasprintf("\xff%9000s", "x");
-    _cleanup_free_ char *text = json_take_text(backup_record_json(&(struct backup_record){5, 9, error}));
+    _cleanup_free_ char *text =
+        json_take_text(backup_record_json(&(struct backup_record){5, 9, error}));
     struct backup_record read = backup_record_parse(&memory, bytes_str(text));
 
     assert_int_equal(read.saved_ms, 5);

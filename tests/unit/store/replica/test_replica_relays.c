@@ -79,6 +79,32 @@ TEST(relays, a_silent_relay_delays_nothing_and_pins_no_log)
     sim_deinit(&s);
 }
 
+TEST(relays, a_relay_with_a_full_disk_gets_few_snapshots)
+{
+    struct sim s;
+    size_t leader, relay;
+    struct sim_call got = {0};
+
+    sim_init(&s, 1);
+    s.snapshot_count = s.snapshot_keep = 20;
+    sim_start(&s, 0);
+    leader = sim_elect(&s);
+    relay = add_relay(&s, leader);
+    s.members[relay].cut = true;
+    scene_put_many(&s, leader, 200, 1000);
+    assert_int_equal(sim_put(&s, leader, "/a", "1"), 0);
+    wal_mem_set_capacity(s.members[relay].mem, 0);
+    s.members[relay].cut = false;
+    s.n_streams = 0;
+    sim_run(&s, 180000);
+    assert_in_range(s.n_streams, 2, 12);
+    wal_mem_set_capacity(s.members[relay].mem, UINT64_MAX);
+    sim_run(&s, 40000);
+    assert_int_equal(sim_get(&s, relay, "/a", &got), 0);
+    assert_string_equal(got.value, "1");
+    sim_deinit(&s);
+}
+
 TEST(relays, the_comparison_ignores_the_key_and_relays_outvote_no_voter)
 {
     _cleanup_strbuf_ struct strbuf ca = {0};
@@ -171,7 +197,8 @@ TEST(relays, many_users_get_time_on_a_slow_line)
     sim_deinit(&s);
 }
 
-TEST_MAIN(UNIT(relays, an_old_member_stops_the_first_relay),
+TEST_MAIN(UNIT(relays, a_relay_with_a_full_disk_gets_few_snapshots),
+    UNIT(relays, an_old_member_stops_the_first_relay),
     UNIT(relays, a_slow_snapshot_does_not_fill_the_quota_of_the_leader),
     UNIT(relays, many_users_get_time_on_a_slow_line),
     UNIT(relays, a_silent_relay_delays_nothing_and_pins_no_log),
