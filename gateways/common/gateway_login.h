@@ -5,12 +5,8 @@
 #include "gateway_options.h"
 #include "store_login.h"
 
-#define gateway_login store_login
-#define gateway_login_deinit store_login_close
-
 /* Blocks if it has to join. store_login_close is needed also after a failure. */
 int gateway_login_init(
     struct store_login *l, uv_loop_t *loop, const struct gateway_options *o, struct err *reterr);
-/* The loop must run once more. A zeroed login is accepted. */
 
 #endif
