@@ -123,7 +123,7 @@ static void add_instance(struct maker *m, struct value list, const struct catalo
     }
 }
 
-/* NULL if the present instances are all that is known. */
+/* NULL if only the present instances are known. */
 static const struct catalog_memory *memory_of(struct reading *g, const struct query *q)
 {
     const struct template_env *env = g->m.r->env;

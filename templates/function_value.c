@@ -12,7 +12,7 @@
 
 enum { DEPTH_MAX = 2 * TREE_DEPTH_MAX, STEPS_PER_LEAF = 16 };
 
-/* What a layer has at a key. */
+/* The form of a key in a layer. */
 enum form { FORM_ABSENT, FORM_SCALAR, FORM_LIST, FORM_MAP, FORM_KEYS /* without a shape */ };
 
 struct leaf {
@@ -30,7 +30,7 @@ struct join {
     struct render *r;
     const struct template_layers *all;
     struct span leaves[TEMPLATE_LAYERS_MAX]; /* owned */
-    size_t layer;                            /* that is being read */
+    size_t layer;                            /* in work */
     struct bytes top;                        /* the asked key */
     struct arena paths;
     bool ok;
@@ -183,7 +183,7 @@ static void read_layer(struct join *j, struct bytes below)
 
 /* ---- the value ---- */
 
-/* len: of the key that the leaves of the span have in common. */
+/* len: of the common key of the span's leaves. */
 static enum form form_of(const struct join *j, size_t layer, struct span s, size_t len)
 {
     struct shape shape;
@@ -302,7 +302,7 @@ static bool turn_into_list(struct render *r, struct value *v)
 
 struct place {
     struct span spans[TEMPLATE_LAYERS_MAX];
-    size_t n;   /* of the layers that count */
+    size_t n;   /* of the visible layers */
     size_t len; /* of the key */
     unsigned depth;
     bool keeps_names; /* a list stays a map of its positions */
@@ -433,6 +433,11 @@ bool value_members(struct render *r, const struct template_set *set)
     struct value all, name;
     bool ok = read_value(r, bytes_str(set->key), true, &all);
 
+    if (ok && all.type != VALUE_MAP &&
+        set->name_field != NULL) { /* a typo would remove all files */
+        return call_fail(
+            r, "%s is no list or map; correct its name, or write [] for none", set->key);
+    }
     for (size_t i = 0; ok && all.type == VALUE_MAP && i < all.u.map->len; i++) {
         const struct value_map_entry *e = &all.u.map->entries[i];
 

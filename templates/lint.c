@@ -67,7 +67,8 @@ static void lint_command(const struct lint *l, const struct node *cmd, const str
     }
     if (literal && text.len > 0 && text.data[0] != '/' &&
         (calls(cmd, "get") || calls(cmd, "gets") || calls(cmd, "getv") || calls(cmd, "getvs") ||
-            calls(cmd, "exists") || calls(cmd, "ls") || calls(cmd, "lsdir"))) {
+            calls(cmd, "exists") || calls(cmd, "value") || calls(cmd, "ls") ||
+            calls(cmd, "lsdir"))) {
         warn(l, arg, "no key matches: keys begin with a slash");
     }
     if (l->minds_time && calls(cmd, "datetime")) {

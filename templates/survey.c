@@ -172,6 +172,28 @@ static void walk_include(const struct scope *s, const struct node *command, bool
     }
 }
 
+/* A pipe fills the last argument. In Helm and in Jinja, it is the text. */
+static void check_pipe_into(const struct scope *s, const struct node *command)
+{
+    static const struct {
+        const char *name, *form;
+        size_t n_words;
+    } rows[] = {{"trimPrefix", "TEXT \"part\"", 2}, {"trimSuffix", "TEXT \"part\"", 2},
+        {"hasPrefix", "TEXT \"part\"", 2}, {"hasSuffix", "TEXT \"part\"", 2},
+        {"regexReplaceAll", "\"pattern\" TEXT \"new\"", 3}};
+
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        if (calls(command, rows[i].name) && command->u.args.n == rows[i].n_words &&
+            command->u.args.last->kind == NODE_STRING) {
+            _cleanup_free_ char *text =
+                xasprintf("the text is not the last argument here: write %s %s without a pipe",
+                    rows[i].name, rows[i].form);
+
+            report_habit(s, place_of(s, command->u.args.first), text);
+        }
+    }
+}
+
 static void walk_command(
     struct scope *s, const struct node *command, bool is_piped, bool is_condition)
 {
@@ -182,13 +204,8 @@ static void walk_command(
         report_read(s, command, first, is_condition);
     } else if (calls(command, "include")) {
         walk_include(s, command, is_piped);
-    } else if (is_piped && s->t->syntax.dialect == TEMPLATE_DECREE && command->u.args.n == 2 &&
-        first->next->kind == NODE_STRING &&
-        (calls(command, "trimPrefix") || calls(command, "trimSuffix") ||
-            calls(command, "hasPrefix") || calls(command, "hasSuffix"))) {
-        report_habit(s, place_of(s, first),
-            "unlike in Helm, this function takes the text first: write trimPrefix TEXT \"part\" "
-            "without a pipe");
+    } else if (is_piped && s->t->syntax.dialect == TEMPLATE_DECREE) {
+        check_pipe_into(s, command);
     }
     for (const struct node *arg = first; arg != NULL; arg = arg->next) {
         walk_operand(s, arg,

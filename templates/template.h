@@ -157,7 +157,7 @@ struct template_env {
     const char *value_key; /* not NULL: a further field, {{.value}}, has the `value` of this key */
     /* "NAME:LINE: text" for output that nobody can have meant. May be NULL. */
     void (*warn)(void *data, const char *text);
-    /* A function has made the lines of `output` from those of `input`. May be NULL. */
+    /* A function has made the lines of `output` from the lines of `input`. May be NULL. */
     void (*on_derived)(void *data, struct bytes input, struct bytes output);
 };
 
@@ -185,7 +185,7 @@ struct template_set {
     void *data;
 };
 
-/* Calls `add` for each entry that `value` finds and that is not null. Returns 0, or -EINVAL. */
+/* Calls `add` for each entry of the `value`, except for nulls. Returns 0, or -EINVAL. */
 int template_list_members(
     const struct template_env *env, const struct template_set *set, struct err *reterr);
 

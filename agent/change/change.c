@@ -415,7 +415,7 @@ static int finish_same(struct change *c, struct err *reterr)
     return rc < 0 ? rc : CHANGE_SAME;
 }
 
-/* Those with attributes come first, and among them a parent before its children. */
+/* Files with attributes come first, and among them a parent before its children. */
 static int by_directory(const void *a, const void *b)
 {
     const struct change_file *x = a, *y = b;
@@ -628,7 +628,7 @@ static void clear_hidden(const struct change *c)
     }
 }
 
-/* change_deinit then removes the directories of the tree that have become empty. */
+/* change_deinit then removes the tree's empty directories. */
 static void mark_tree_directories(struct change *c, const struct change_file *f)
 {
     const struct service_file *tree =
@@ -707,7 +707,7 @@ void change_deinit(struct change *c)
     }
     buf_unref(c->given_up);
     free(c->files);
-    for (bool goes_on = true; goes_on;) { /* a directory may wait for those in it */
+    for (bool goes_on = true; goes_on;) { /* a directory may wait for its children */
         goes_on = false;
         for (size_t i = c->n_dirs; i > 0; i--) {
             goes_on = place_dir_unmake(&c->dirs[i - 1]) || goes_on;

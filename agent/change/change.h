@@ -73,7 +73,7 @@ struct change {
     struct buf *given_up;   /* a reference, or NULL */
     struct digest_id stamp; /* of the files; empty if they have none */
     uint64_t timeless;      /* as in struct rendered */
-    bool renews_time;       /* files that differ only by the time are written too */
+    bool renews_time;       /* a difference in the time alone counts too */
     int64_t repair_revision; /* of a version that replaces the edits so far; or 0 */
     int64_t revision;     /* of the store, from which the files were rendered */
     bool is_stale;        /* rendered from what is remembered of the store */

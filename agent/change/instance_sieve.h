@@ -15,7 +15,7 @@ struct instance_sieve {
     /* Private. */
     const struct change *failed;
     struct tree suspects, refused_before;
-    size_t next, width; /* the suspects that the present check adds */
+    size_t next, width; /* the new suspects of the present check */
     size_t n_bad;
     unsigned n_checks;
     struct rendered files;

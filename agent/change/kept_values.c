@@ -5,7 +5,7 @@
 #include "log.h"
 #include "scope.h"
 
-/* Without a record, the file is that of an earlier service of this name. */
+/* Without a record, the file belongs to an earlier service of this name. */
 static bool load(
     const struct state_dir *dir, const char *dots, const char *service, struct strbuf *out)
 {

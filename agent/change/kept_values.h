@@ -13,7 +13,7 @@ struct inputs *kept_values_load(const struct state_dir *dir, const char *service
 /* values NULL: removes them. */
 void kept_values_save(
     const struct state_dir *dir, const char *service, const struct inputs *values);
-/* The same for what the service remembers of the catalog. */
+/* The same for the service's memory of the catalog. */
 void kept_recall_load(const struct state_dir *dir, const char *service, struct recall *ret);
 void kept_recall_save(const struct state_dir *dir, const char *service, const struct recall *r);
 /* Whether the templates of `old` can still make their files for s. */

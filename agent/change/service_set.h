@@ -64,7 +64,7 @@ bool service_set_any(const struct service_set *set, bool (*is)(const struct cycl
 /* Adds the secrets of all services: a check such as `nginx -t` may quote the files of any of them.
  */
 void service_set_fill_mask(const struct service_set *set, struct mask *mask);
-/* The same for a definition or values that only a plan has. */
+/* The same for the definition and the values of a plan. */
 void service_set_mask_proposed(const struct service_set *set, const struct service *s,
     const struct mirror *values, struct mask *mask);
 /* Whether a change has got an outcome since the last call, for which a command may wait. */

@@ -14,7 +14,7 @@ struct loader {
     char *template_dir;                 /* owned */
     struct config_trust trust;
     struct hmap templates;
-    struct template *blank; /* owned; of the files that are no templates */
+    struct template *blank; /* owned; of the plain files */
     struct services_config *c;
     struct service **confd; /* owned: services of a single file each, before they are merged */
     size_t n_confd;

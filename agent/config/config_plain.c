@@ -1,4 +1,4 @@
-/* Loads the files that are no templates. A tree becomes a file of the service for each file below
+/* Loads the plain files. A tree becomes a file of the service for each file below
  * its directory, so the rest of the agent meets only single files. They share the tree's name, as
  * the members of a set do: the record of the service then tells which files the tree has lost. */
 #include <errno.h>

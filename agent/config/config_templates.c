@@ -60,7 +60,7 @@ int loader_read(
     if (file == NULL) {
         return err_set(reterr, -ENOENT,
             "the group has no file %s; its templates lie below %s, and its copies below "
-            "%s/" SERVICE_FILES_DIRECTORY,
+            "%s/" SERVICE_FILES_DIRECTORY ". A directory needs a [tree]",
             path, l->template_dir, l->conf_dir);
     }
     if (file->text.len > size_max) {

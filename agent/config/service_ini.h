@@ -64,7 +64,7 @@ int service_ini_take_pair(struct parser *p, struct ini *ini);
 /* Adds a key to the file of the section. */
 int service_ini_add_key(struct parser *p, char *key_consume);
 
-/* service_ini_files.c: setters of rows, and what follows from them at the end of a section */
+/* service_ini_files.c: setters of rows, and their completion at the end of a section */
 
 int service_ini_set_src(struct parser *p, const char *value);
 int service_ini_set_copy(struct parser *p, const char *value);

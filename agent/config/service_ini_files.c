@@ -1,5 +1,5 @@
-/* The names below [file NAME], [files NAME] and [tree NAME] that say what a file is, where it lies,
- * and to whom it belongs. service_ini_names.c has their rows. */
+/* The names below [file NAME], [files NAME] and [tree NAME] for a file's kind, its place
+ * and its owner. service_ini_names.c has their rows. */
 #include <ctype.h>
 #include <errno.h>
 #include <grp.h>
@@ -12,7 +12,7 @@
 static const char *const kind_names[] = {
     [FILE_TEMPLATE] = "src", [FILE_COPY] = "copy", [FILE_LINK] = "link", [FILE_ABSENT] = "absent"};
 
-/* ---- what the file is ---- */
+/* ---- the kind ---- */
 
 static int set_kind(struct parser *p, enum file_kind kind)
 {
@@ -96,7 +96,7 @@ int service_ini_set_absent(struct parser *p, const char *value)
     return 0;
 }
 
-/* ---- where it lies ---- */
+/* ---- the place ---- */
 
 int service_ini_set_dest(struct parser *p, const char *value)
 {

@@ -20,7 +20,7 @@ enum { PLACE_FILE_MAX = 64 * 1024 * 1024 }; /* the largest file that is read or 
 /* In the place of a mode: the file is a symbolic link, and its contents are the target. */
 #define PLACE_LINK_MODE (S_IFLNK | 0777)
 
-/* Owner and mode of the directories that the agent makes. */
+/* Owner and mode of new directories. */
 struct dir_attrs {
     struct file_attrs attrs; /* -1 in a field: the agent's own, and 0755 */
     size_t from; /* they hold for each directory whose path has at least so many bytes */
@@ -48,7 +48,7 @@ int place_dir_make(struct place_dir *d, const struct dir_attrs *want, struct err
 int place_check_writable(
     const struct place_dir *d, const char *dest, const struct file_attrs *want, struct err *reterr);
 /* Removes the directories that place_dir_make has made, as far as they are empty. Returns
- * whether it has removed one. */
+ * whether it has removed any. */
 bool place_dir_unmake(const struct place_dir *d);
 /* Opens a directory unless there is a symbolic link on the way. Returns -1 with errno. */
 int place_open_plain(const char *path);

@@ -61,6 +61,20 @@ static struct bytes as_text(struct bytes contents, bool is_link, struct strbuf *
     return strbuf_bytes(room);
 }
 
+static void append_attrs(
+    const struct change_file *f, const struct place_look *look, struct strbuf *out)
+{
+    const struct file_attrs a = place_wanted_attrs(look, &f->attrs);
+
+    if (look->is_file && f->kind != CHANGE_REMOVE && !S_ISLNK(a.mode) &&
+        !place_attrs_match(look, &f->attrs)) {
+        strbuf_printf(out, "# %s: mode %04o and owner %u:%u become %04o and %u:%u\n", f->dest,
+            (unsigned)(look->st.st_mode & ALLPERMS), look->st.st_uid, look->st.st_gid,
+            (unsigned)a.mode, a.uid != (uid_t)-1 ? a.uid : geteuid(),
+            a.gid != (gid_t)-1 ? a.gid : getegid());
+    }
+}
+
 static void append_diff(
     const struct change_file *f, struct bytes present, struct bytes wanted, struct strbuf *out)
 {
@@ -147,6 +161,7 @@ int plan_files_describe(const struct change *c, struct plan_line *line, struct a
             names[n_names++] = (char *)f->dest;
         }
         if (diff != NULL) {
+            append_attrs(f, &look, diff);
             append_diff(
                 f, hides(c, f, &look, sight, diff) ? (struct bytes){0} : before, after, diff);
             diff = diff->len <= DIFF_BYTES_MAX ? diff : NULL;

@@ -7,10 +7,10 @@
 #include "plan_answer.h"
 #include "service_render.h"
 
-/* Whose present lines a diff shows, beside those of the files that the agent has written. */
+/* The hand-made files in a diff. It always shows the agent's own files. */
 enum plan_sight { SEES_NO_OTHERS, SEES_PUBLIC_FILES, SEES_ALL_FILES };
 
-/* Adds what the change does to edits and to secrets. */
+/* Warns of lost edits, and of readable secrets. */
 void plan_files_warn(const struct change *c, struct rendered *r);
 /* Sets the files of the line and their numbers. Their list lies in the arena. Appends to diff,
  * unless it is NULL. */

@@ -278,8 +278,9 @@ static void judge_files(struct plan_service *t)
     } else if (t->job_rc < 0) {
         finish(t, PLAN_REFUSED, t->error.text);
     } else if (!t->env.is_revert && !is_live(t) && change_is_shrunk(c, &t->rendered, &t->error)) {
-        _cleanup_free_ char *note = xasprintf("%s, against shrink_max. If this is meant, write the "
-                                              "keys, then run: decree rollout resume",
+        _cleanup_free_ char *note = xasprintf(
+            "%s, against shrink_max. If this is meant, set shrink_max = 100%% for "
+            "the service; or write the change without a plan, then run: decree rollout resume",
             t->error.text);
 
         t->line.canary.is_shrunk = true;

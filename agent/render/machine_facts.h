@@ -1,4 +1,4 @@
-/* What hostFact tells of this machine. */
+/* The facts of this machine, for hostFact. */
 #ifndef DECREE_AGENT_MACHINE_FACTS_H
 #define DECREE_AGENT_MACHINE_FACTS_H
 

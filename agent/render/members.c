@@ -154,9 +154,9 @@ int member_find_owners(const struct member *m, struct rendered_file *ret)
         if (name != NULL &&
             !service_find_id(
                 name, file_id_is_group(i), file_id_in(&ret->attrs, &ret->dirs.attrs, i))) {
-            ret->error = xasprintf(
-                "this host has no %s '%s' for %s: add the %s first, or set on_error = skip", what,
-                name, ret->dest, what);
+            ret->error = xasprintf("this host has no %s '%s' for %s: add the %s first%s", what,
+                name, ret->dest, what,
+                ret->file->skips_failed ? ", or apply with --no-plan" : ", or set on_error = skip");
             return -EINVAL;
         }
     }

@@ -1,4 +1,4 @@
-/* The members of a set of files: their names, and what a name makes of the set's patterns. */
+/* The members of a set of files: their names, places and owners. */
 #ifndef DECREE_AGENT_MEMBERS_H
 #define DECREE_AGENT_MEMBERS_H
 

@@ -1,4 +1,4 @@
-/* What a service remembers of the catalog: the last good list of each catalog service that it reads
+/* A service's memory of the catalog: the last good list of each catalog service in its templates
  * (catalog_memory.h), and which instances its check has accepted or refused. Begin with {0}. */
 #ifndef DECREE_AGENT_RECALL_H
 #define DECREE_AGENT_RECALL_H
@@ -17,7 +17,7 @@ struct recall {
     struct recalled_service *services; /* owned */
     size_t n;
     struct tree seen;     /* by the last noted render, also the refused instances */
-    struct tree accepted; /* in files that have passed the check */
+    struct tree accepted; /* by a check */
     struct tree refused;  /* no template gets them */
     bool is_noting;
     struct catalog_memory copy; /* for other renders, which leave no trace */
@@ -42,7 +42,7 @@ bool recall_accept(struct recall *r);
 char *recall_describe(const struct recall *r);
 
 void recall_encode(const struct recall *r, struct strbuf *out);
-/* Takes any bytes, and leaves out what is corrupt. */
+/* Takes any bytes, and leaves out corrupt parts. */
 void recall_decode(struct recall *r, struct bytes saved);
 
 #endif

@@ -42,7 +42,7 @@ struct rendered {
     uint64_t timeless;
     char **warnings; /* owned: "NAME:LINE: text", the first few */
     size_t n_warnings;
-    size_t n_stand_ins; /* of a service that is_elsewhere: keys that only a cluster knows */
+    size_t n_stand_ins; /* of a service that is_elsewhere: secrets and live keys */
 };
 
 enum { SERVICE_RENDER_WAITS = 1 };

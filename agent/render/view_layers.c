@@ -1,4 +1,4 @@
-/* The layers of a service one by one, for `value`, and the keys that an apply derives for it
+/* The single layers of a service, for `value`, and the keys that an apply derives for it
  * (SITE_DERIVED). Names such as "/" and "a//b" are usual in YAML, so no key is cleaned here. */
 #include "scope.h"
 #include "shape.h"
@@ -83,7 +83,7 @@ static void read_shapes(struct view *v)
         const struct mirror_entry *e = read_key(v, i, BYTES_LITERAL(SITE_SHAPES));
 
         if (e != NULL) {
-            (void)shapes_unpack(&all, mirror_value(e));
+            (void)shapes_unpack(&all, mirror_value(e), s->parts.values.scopes, s->parts.values.n);
         }
     }
     for (size_t i = 0; i < all.n; i++) {

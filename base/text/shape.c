@@ -56,20 +56,47 @@ void shapes_pack(const struct tree *shapes, struct strbuf *out)
     }
 }
 
-bool shapes_unpack(struct tree *shapes, struct bytes packed)
+/* Returns how many bytes of the key rule it out; SIZE_MAX if it is wanted. */
+static size_t ruled_out_by(struct bytes key, char *const *starts, size_t n)
+{
+    size_t ret = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        size_t same = 0;
+
+        while (same < key.len && starts[i][same] != '\0' &&
+            (uint8_t)starts[i][same] == key.data[same]) {
+            same++;
+        }
+        if (same == key.len || starts[i][same] == '\0') {
+            return SIZE_MAX;
+        }
+        ret = MAX(ret, same + 1);
+    }
+    return ret;
+}
+
+bool shapes_unpack(struct tree *shapes, struct bytes packed, char *const *starts, size_t n)
 {
     _cleanup_strbuf_ struct strbuf key = {0};
     struct dec d = dec_make(packed);
+    size_t ruled_out = SIZE_MAX;
 
     d.bad = dec_u8(&d) != FORMAT;
     while (!d.bad && dec_left(&d) > 0) {
         const uint64_t shared = dec_varint(&d);
         const struct bytes rest = dec_bytes(&d), value = dec_bytes(&d);
 
-        d.bad = d.bad || shared > key.len || shapes->memory.used > UNPACKED_BYTES_MAX;
-        if (!d.bad) {
-            key.len = (size_t)shared;
-            strbuf_append_bytes(&key, rest);
+        if (ruled_out != SIZE_MAX && shared >= ruled_out) { /* most belong to other services */
+            continue;
+        }
+        if (d.bad || shared > key.len || shapes->memory.used > UNPACKED_BYTES_MAX) {
+            return false;
+        }
+        key.len = (size_t)shared;
+        strbuf_append_bytes(&key, rest);
+        ruled_out = ruled_out_by(strbuf_bytes(&key), starts, n);
+        if (ruled_out == SIZE_MAX) {
             tree_add(shapes, (struct tree_entry){.key = strbuf_bytes(&key), .value = value});
         }
     }

@@ -49,8 +49,9 @@ struct shape shape_of(const struct tree_entry *e);
 struct shape shapes_find(const struct tree *shapes, struct bytes key);
 
 void shapes_pack(const struct tree *shapes, struct strbuf *out);
-/* Adds the entries of untrusted bytes, unsorted. Returns false if they are corrupt. */
-bool shapes_unpack(struct tree *shapes, struct bytes packed);
+/* Adds the entries of untrusted bytes, unsorted: those whose keys begin with one of the n texts, or
+ * are a beginning of it. Returns false if the bytes are corrupt. */
+bool shapes_unpack(struct tree *shapes, struct bytes packed, char *const *starts, size_t n);
 
 /* The kind of a word without quotes: SHAPE_BOOL, SHAPE_NUMBER or SHAPE_TEXT. The booleans are those
  * of Ansible. The numbers are those of JSON, so 0644 is a text. */

@@ -125,6 +125,9 @@ static const char *visit(struct reader *r, const struct ynode *node, int depth)
     if (r->shaping != NULL && tree_shaping_is_full(r->shaping, r->tree)) {
         return "";
     }
+    if (r->is_exact && strcmp(node->tag, "!vault") == 0) {
+        return "Decree decrypts nothing; give this value to decree apply with --secrets";
+    }
     if (r->is_exact && node->tag[0] == '!' && node->tag[1] != '\0') {
         return "the tag is unknown; put quotes around a value that begins with !";
     }

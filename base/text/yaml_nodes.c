@@ -46,7 +46,9 @@ static const char *advice(const struct builder *b)
     }
     return bytes_find(line, BYTES_LITERAL("\t"), 0) < line.len ? "; indent with blanks, not tabs"
         : has_no_break ? "; a no-break space in or above this line is no blank"
-                       : "";
+        : bytes_find(line, BYTES_LITERAL(": {{"), 0) < line.len
+        ? "; braces need quotes, and no value is rendered"
+        : "";
 }
 
 static int advance(struct builder *b)

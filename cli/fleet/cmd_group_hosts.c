@@ -122,7 +122,7 @@ static json_t *find_users(struct change *c, const json_t *hosts, const struct ar
 
 static void take_role(struct change *c, const char *host, const char *group);
 
-/* A killed command may have left one. */
+/* A killed command may have left a trial. */
 static void end_trial(struct change *c, const char *host)
 {
     json_t *membership = json_object_get(c->memberships, host);

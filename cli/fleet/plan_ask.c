@@ -31,7 +31,10 @@ static int read_diff(struct asking *a, const struct plan_line *line, struct err 
 
     if (!bytes_starts_with(key, bytes_str(own))) {
         if (line->n_files > 0) {
-            strbuf_printf(a->diffs, "# the host sent no diff of %s\n", line->service);
+            strbuf_printf(a->diffs,
+                line->n_added + line->n_removed > 0 ? "# the host sent no diff of %s\n"
+                                                    : "# no line of %s changes\n",
+                line->service);
         }
         return 0;
     }

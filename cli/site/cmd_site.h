@@ -1,4 +1,4 @@
-/* The commands of a site that need no cluster. */
+/* The commands for a site without a cluster. */
 #ifndef DECREE_CLI_CMD_SITE_H
 #define DECREE_CLI_CMD_SITE_H
 

@@ -5,7 +5,7 @@
 #include "buf.h"
 #include "tree.h"
 
-/* Collects the rows of one list. Begin with the first four members. */
+/* Collects the rows of a list. Begin with the first four members. */
 struct list_diff {
     const struct tree *before, *after;
     struct bytes marks;
@@ -18,7 +18,7 @@ struct list_diff {
 
 /* Returns where the row of a key belongs. list: around this key; empty if there is none. */
 struct strbuf *list_diff_row(struct list_diff *d, struct bytes list);
-/* Appends what is still collected. */
+/* Appends the last rows. */
 void list_diff_end(struct list_diff *d);
 
 #endif

@@ -129,7 +129,7 @@ void offline_load(const struct offline *o, const struct host_facts *host, const 
     (void)services_config_load(&from, ret, NULL); /* only local files can fail as a whole */
 }
 
-/* ---- what only a cluster knows ---- */
+/* ---- unknowns ---- */
 
 void offline_note(struct offline *o, const struct service *s, const char *text)
 {
@@ -168,7 +168,7 @@ static void add_label(void *labels, const struct template_read *read)
     }
 }
 
-/* Gives the host an address, and with is_needy the labels that the templates ask for. */
+/* Gives the host an address, and with is_needy the labels of the templates. */
 static void complete_host(struct service *s, bool is_needy)
 {
     _cleanup_strbuf_ struct strbuf labels = {0};

@@ -10,7 +10,7 @@
 /* Begin with {0}. All owned. */
 struct offline {
     struct site site;
-    struct tree keys; /* what the store would have */
+    struct tree keys; /* as in the store */
     bool has_secrets, has_roster, is_read;
     json_t *unknown; /* as in struct findings */
 };

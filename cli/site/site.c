@@ -38,13 +38,14 @@ static void forget_meaning(struct site *s)
     strbuf_deinit(&s->marks);
     strbuf_deinit(&s->faults);
     strbuf_deinit(&s->warnings);
-    *s = (struct site){.files = s->files};
+    *s = (struct site){.files = s->files, .strays = s->strays};
 }
 
 void site_deinit(struct site *s)
 {
     forget_meaning(s);
     tree_deinit(&s->files);
+    strbuf_deinit(&s->strays);
 }
 
 bool site_is_own_file(const char *path)

@@ -37,7 +37,7 @@ struct site_group {
     json_t *digests;  /* {SERVICE: a digest of its definition and templates} */
     json_t *sections; /* {"SERVICE/SECTION": {"dest", "attrs": a bit for each given attribute}} */
     json_t *dests;    /* {DEST: the "attrs" of its section}, also with each file of a tree */
-    json_t *shaped;   /* {KEY: true} for the keys of the services that use `value` */
+    json_t *shaped;   /* {KEY: true} for the keys of the services with `value` */
     json_t *listed;   /* {GROUP: true} for the calls of groupHosts */
 };
 
@@ -53,6 +53,7 @@ struct site {
     char *first;        /* the group of the first canaries, or NULL */
     struct site_group *groups;
     size_t n_groups;
+    struct strbuf strays; /* warnings about files of the directory; site_parse keeps them */
     struct strbuf faults, warnings; /* lines about services and templates */
 };
 
@@ -90,7 +91,7 @@ void site_lint(struct site *s);
 /* Refuses a mark that marks nothing, is not among the known marks, and narrowly misses a value. */
 int site_check_marks(
     const struct site *s, const struct tree *secrets, struct bytes known, struct err *reterr);
-/* Refuses a secret that is empty without quotes. */
+/* Refuses an empty secret without quotes. */
 int site_check_blanks(const struct tree *values, struct bytes marks, struct err *reterr);
 
 /* ---- site_directory.c ---- */

@@ -96,7 +96,7 @@ static bool try_host(struct offline *o, const struct service *s, const struct ho
     return true;
 }
 
-/* Whether the layer has a value, or a shape, that the service may read. */
+/* Whether the layer has a value, or a shape, below the service's keys. */
 static bool has_values_for(
     const struct site *site, const char *top, const char *name, const struct service *s)
 {
@@ -122,7 +122,7 @@ static bool try_layers(
     struct offline *o, const struct service *s, bool has_passed, struct findings *f)
 {
     const struct site *site = &o->site;
-    const char *groups[] = {s->group, NULL};
+    const char *groups[] = {s->group};
     bool ret = false;
 
     for (size_t i = tree_seek(&site->files, BYTES_LITERAL(SITE_HOSTS_DIRECTORY "/"));
@@ -145,13 +145,23 @@ static bool try_layers(
             add_lines(f->mistakes, bytes_str(e.text));
         }
     }
-    for (size_t i = 0; i < site->n_groups && !has_passed && !ret; i++) {
-        groups[1] = site->groups[i].name;
-        ret = strcmp(groups[1], s->group) != 0 &&
-            has_values_for(site, SITE_GROUP_VALUES, groups[1], s) &&
-            try_host(o, s,
-                &(struct host_facts){.name = SITE_ANY_HOST, .groups = groups, .n_groups = 2}, f,
-                NULL);
+    for (const struct site_group *g = site->groups; g < site->groups + site->n_groups; g++) {
+        const char *both[] = {g->name, s->group};
+        _cleanup_err_ struct err e = {0};
+
+        /* A group without services, such as staging, exists for the services of other groups. */
+        if (strcmp(g->name, s->group) == 0 || (has_passed ? g->config->n > 0 : ret) ||
+            !has_values_for(site, SITE_GROUP_VALUES, g->name, s)) {
+            continue;
+        }
+        if (try_host(o, s,
+                &(struct host_facts){.name = SITE_ANY_HOST, .groups = both, .n_groups = 2}, f,
+                &e)) {
+            ret = true;
+        } else if (has_passed) {
+            err_prefix(&e, "with %s/" SITE_VALUES_FILE, g->name);
+            add_lines(f->warnings, bytes_str(e.text));
+        }
     }
     return ret;
 }

@@ -1,4 +1,4 @@
-/* The keys below SITE_DERIVED. A site that uses neither `value` nor groupHosts has none.
+/* The keys below SITE_DERIVED. A site without `value` and groupHosts has none.
  *
  * A shape has the readers of its key. So the shapes of a group's or a host's values lie among these
  * values. Shapes of shared values go to each group whose services name them, or with
@@ -15,7 +15,7 @@
 
 /* ---- shapes ---- */
 
-/* The keys of `all` are the key that will hold the shape, a NUL, and the shape's own key. */
+/* The keys of `all` are the key of the shape's holder, a NUL, and the shape's own key. */
 static void add_shape(
     struct tree *all, const char *top, struct bytes name, const struct tree_entry *shape)
 {

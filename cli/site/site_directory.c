@@ -14,7 +14,7 @@
 #include "site.h"
 #include "v3.h"
 
-enum use { USE_IGNORE, USE_MENTION, USE_TAKE, USE_REFUSE };
+enum use { USE_IGNORE, USE_MENTION, USE_WARN, USE_TAKE, USE_REFUSE };
 
 /* The first match counts. A pattern also matches all paths below it. */
 static const struct rule {
@@ -51,6 +51,9 @@ static const struct rule {
     {"*/values.[yj]*", USE_REFUSE, "rename it to " SITE_VALUES_FILE},
     {"hosts/*.[yj]*", USE_REFUSE, "rename it to hosts/NAME.yaml"},
     {"*/*.md", USE_IGNORE, NULL},
+    {"host_vars", USE_WARN, "the values of a host are in hosts/NAME.yaml"},
+    {"group_vars", USE_WARN, "the values of a group are in GROUP/values.yaml"},
+    {"*/conf.d/*.y*ml", USE_WARN, "a service is an INI file, NAME.conf"},
     {"*/*", USE_MENTION, NULL},
     {"*.y*ml", USE_MENTION, NULL},
     {"*", USE_IGNORE, NULL},
@@ -131,6 +134,9 @@ static int read_file(struct reading *r, const FTSENT *e, const char *path, struc
     if (rule->use != USE_TAKE && !hides_files(e)) {
         if (rule->use == USE_MENTION && r->mentions++ < MENTIONS_MAX) {
             text_printf(stderr, "decree: %s is no part of the site\n", e->fts_path);
+        } else if (rule->use == USE_WARN && r->mentions++ < MENTIONS_MAX) {
+            strbuf_printf(
+                &r->site->strays, "%s: this is no part of the site; %s\n", path, rule->remedy);
         }
         return 0;
     }

@@ -7,6 +7,7 @@
 
 #include "replace.h"
 #include "scope.h"
+#include "secret_keys.h"
 #include "services_config.h"
 #include "shape.h"
 #include "site.h"
@@ -14,7 +15,7 @@
 
 enum { ORDERED_ITEMS_MAX = 10, VALUE_WARNINGS_MAX = 20 };
 
-enum trap { TRAP_LONG_LIST, TRAP_MIXED_LIST, TRAP_SLASH, TRAP_EMPTY_MAP, TRAP_FALSE };
+enum trap { TRAP_LONG_LIST, TRAP_MIXED_LIST, TRAP_SLASH, TRAP_EMPTY_MAP, TRAP_FALSE, TRAP_QUOTED };
 
 static const char *const trap_texts[] = {
     [TRAP_LONG_LIST] = "gives the items of the list %s in the order 0, 1, 10, 2",
@@ -22,12 +23,15 @@ static const char *const trap_texts[] = {
     [TRAP_SLASH] = "cuts a name in %s at its slash",
     [TRAP_EMPTY_MAP] = "misses an empty entry of %s",
     [TRAP_FALSE] = "gives %s as a text, so its false counts as true",
+    [TRAP_QUOTED] = "gives %s as a text, which counts as true; remove its quotes",
 };
 
 struct lint {
     const struct site *site;
-    struct tree traps; /* by setting, NUL and enum trap; with the place of the value */
-    json_t *lines;     /* an object, for their order without repetitions */
+    struct tree traps;    /* by setting, NUL and enum trap; with the place of the value */
+    struct tree settings; /* the keys of values and shapes, without their layers */
+    struct tree scopes;   /* of all services, up to the name of a host */
+    json_t *lines;        /* an object, for their order without repetitions */
     const struct service *s;
     const struct service_file *f;
     const char *conf; /* the path of the service's file */
@@ -129,6 +133,12 @@ static void find_traps(struct lint *l)
             add_trap(l, setting, TRAP_FALSE, e);
         }
     }
+    for (const struct tree_entry *e = s->values.entries; e < s->values.entries + s->values.n; e++) {
+        if (shape_of_word(e->value) == SHAPE_BOOL && !shape_is_true(e->value) &&
+            shapes_find(&s->shapes, e->key).kind == SHAPE_TEXT) {
+            add_trap(l, layered_key_parse(e->key).setting, TRAP_QUOTED, e);
+        }
+    }
     (void)tree_sort(&l->traps);
 }
 
@@ -166,10 +176,12 @@ static bool falls_into(const struct template_read *read, const char *rest, enum 
     case TRAP_EMPTY_MAP:
         return lists && is_at;
     case TRAP_FALSE:
+    case TRAP_QUOTED:
         break;
     }
     return read->is_condition && is_at &&
-        (strcmp(read->function, "getv") == 0 || strcmp(read->function, "setting") == 0);
+        (trap == TRAP_QUOTED || strcmp(read->function, "getv") == 0 ||
+            strcmp(read->function, "setting") == 0);
 }
 
 static void try_traps(
@@ -180,13 +192,16 @@ static void try_traps(
         const struct tree_entry *e = &l->traps.entries[i];
         const char *setting = (const char *)e->key.data, *rest = after_match(pattern, setting);
         const enum trap trap = e->key.data[e->key.len - 1];
+        const bool is_typed = strcmp(read->function, "value") == 0;
 
-        if (rest != NULL && falls_into(read, rest, trap)) {
+        if (rest != NULL && is_typed == (trap == TRAP_QUOTED) && falls_into(read, rest, trap)) {
             _cleanup_free_ char *value =
                 xasprintf("%s (%s%s%.0u)", setting, e->source, e->line != 0 ? ":" : "", e->line);
             _cleanup_free_ char *text = text_replace(trap_texts[trap], "%s", value);
 
-            if (strcmp(read->function, "each") == 0) {
+            if (is_typed) {
+                warn(l, read->at, "value %s", text);
+            } else if (strcmp(read->function, "each") == 0) {
                 warn(l, read->at, "each %s; let the template use {{.value}}, or add name = FIELD",
                     text);
             } else {
@@ -244,7 +259,7 @@ static void on_read(void *data, const struct template_read *read)
             "%s lies outside the keys of this file, so it counts as absent; add it to 'keys' in "
             "%s:%d",
             pattern, l->conf, l->f->line);
-    } else if (pattern != NULL && strcmp(read->function, "value") != 0) {
+    } else if (pattern != NULL) {
         check_traps(l, read, pattern);
     }
 }
@@ -269,6 +284,24 @@ static void on_habit(void *data, struct template_place at, const char *text)
     warn(data, at, "%s", text);
 }
 
+/* Its files would be removed. A set without a neighbour in the site gets its keys by puts. */
+static void check_each(struct lint *l, const struct service_file *f)
+{
+    _cleanup_free_ char *parent = xstrndup(f->each, (size_t)(strrchr(f->each, '/') - f->each));
+    _cleanup_free_ char *below = scope_below(f->each);
+
+    if (has_key_below(&l->settings, bytes_str(parent), "") && parent[0] != '\0' &&
+        !has_key_below(&l->settings, bytes_str(f->each), "") &&
+        strstr(f->each, SITE_ANY_HOST) == NULL &&
+        !secret_is_marked(strbuf_bytes(&l->site->marks), bytes_str(below)) &&
+        !scopes_cover(l->s->live.scopes, l->s->live.n, bytes_str(f->each))) {
+        warn(l, (struct template_place){l->conf, (unsigned)f->line},
+            "the site has no value %s, so this set has no files. Correct the name; or write it as "
+            "{} if its keys come by decree put",
+            f->each);
+    }
+}
+
 static void lint_file(struct lint *l, const struct service_file *f)
 {
     _cleanup_free_ char *member =
@@ -276,6 +309,9 @@ static void lint_file(struct lint *l, const struct service_file *f)
 
     l->f = f;
     template_survey(f->template, &(struct template_survey){l, member, on_read, on_field, on_habit});
+    if (f->each != NULL && strchr(f->each, '/') != NULL) {
+        check_each(l, f);
+    }
     if (f->each != NULL && !f->reads_shapes) {
         check_traps(l,
             &(struct template_read){{l->conf, (unsigned)f->line}, "each", f->each, false}, f->each);
@@ -307,6 +343,42 @@ static bool has_jinja(struct bytes text)
     return bytes_find(text, BYTES_LITERAL("{% "), 0) < text.len;
 }
 
+static void find_settings(struct lint *l, const struct tree *all)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        tree_add(&l->settings,
+            (struct tree_entry){.key = layered_key_parse(all->entries[i].key).setting});
+    }
+    (void)tree_sort(&l->settings);
+}
+
+static void note_scopes(struct lint *l)
+{
+    for (size_t i = 0; i < l->s->named.n; i++) {
+        const char *scope = l->s->named.scopes[i], *end = strstr(scope, SITE_ANY_HOST);
+
+        while (end != NULL && end > scope && *end != '/') {
+            end--;
+        }
+        tree_add(&l->scopes,
+            (struct tree_entry){
+                .key = bytes_make(scope, end != NULL ? (size_t)(end - scope) : strlen(scope))});
+    }
+}
+
+/* Only the services of a site read the values of a host. */
+static bool is_unread(const struct lint *l, struct bytes key)
+{
+    const struct layered_key k = layered_key_parse(key);
+    bool ret = k.host.len > 0 && l->scopes.n > 0;
+
+    for (size_t len = 0; len <= k.setting.len && ret; len++) {
+        ret = (len < k.setting.len && k.setting.data[len] != '/') ||
+            tree_find(&l->scopes, bytes_make(k.setting.data, len)) == NULL;
+    }
+    return ret;
+}
+
 static void lint_values(struct lint *l)
 {
     const struct site *s = l->site;
@@ -321,6 +393,11 @@ static void lint_values(struct lint *l)
                 "write !!str before a value that shall keep its braces",
                 (const char *)layered_key_parse(e->key).setting.data);
             n++;
+        } else if (is_unread(l, e->key)) {
+            warn(l, (struct template_place){e->source, e->line},
+                "no service reads %s; nest it as in values.yaml, or add it to 'keys'",
+                (const char *)layered_key_parse(e->key).setting.data);
+            n++;
         }
     }
 }
@@ -332,7 +409,10 @@ void site_lint(struct site *s)
     const json_t *unused;
     const char *line;
 
+    strbuf_append_bytes(&s->warnings, strbuf_bytes(&s->strays));
     find_traps(&l);
+    find_settings(&l, &s->values);
+    find_settings(&l, &s->shapes);
     for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
         for (size_t i = 0; i < g->config->n; i++) {
             _cleanup_free_ char *conf =
@@ -340,15 +420,19 @@ void site_lint(struct site *s)
 
             l.s = g->config->services[i];
             l.conf = conf;
+            note_scopes(&l);
             for (size_t k = 0; k < l.s->n_files; k++) {
                 lint_file(&l, &l.s->files[k]);
             }
         }
     }
+    (void)tree_sort(&l.scopes);
     lint_values(&l);
     json_object_foreach(lines, line, unused)
     {
         strbuf_printf(&s->warnings, "%s\n", line);
     }
     tree_deinit(&l.traps);
+    tree_deinit(&l.settings);
+    tree_deinit(&l.scopes);
 }

@@ -1,4 +1,4 @@
-/* Finds the mistakes with secrets that a mask would hide, or that would print a secret. */
+/* Finds empty secrets, which a mask would hide, and mistyped marks, which would print a secret. */
 #include <errno.h>
 
 #include "site.h"

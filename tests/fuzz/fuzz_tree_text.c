@@ -36,7 +36,7 @@ static void check_shapes(struct bytes text)
     _cleanup_tree_ struct tree values = {0}, shapes = {0}, back = {0};
     _cleanup_strbuf_ struct strbuf packed = {0}, yaml = {0};
 
-    (void)shapes_unpack(&back, text);
+    (void)shapes_unpack(&back, text, (char *[]){"/a"}, 1);
     tree_deinit(&back);
     if (tree_text_read_shaped(&values, text, "input",
             &(struct tree_shaping){&shapes, VALUES_MAX, BYTES_MAX}, NULL) < 0) {
@@ -44,7 +44,7 @@ static void check_shapes(struct bytes text)
     }
     (void)tree_sort(&shapes);
     shapes_pack(&shapes, &packed);
-    decree_assert(shapes_unpack(&back, strbuf_bytes(&packed)) && back.n == shapes.n);
+    decree_assert(shapes_unpack(&back, strbuf_bytes(&packed), (char *[]){""}, 1) && back.n == shapes.n);
     tree_text_yaml_shaped(&values, &shapes, &yaml);
 }
 

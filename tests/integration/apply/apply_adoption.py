@@ -42,6 +42,8 @@ class Adoption(unittest.TestCase):
             file.chmod(0o600)
             self.assertNotIn("-by hand", lab.apply(*words))
             self.assertIn("-by hand", lab.apply(*words, "--with-secrets"))
+            lab.write({"web/conf.d/app.conf": lab.service("app") + "mode = 0666\n"})
+            self.assertRegex(lab.apply(*words), r"mode 0600 and owner \S+ become 0666")
 
     def test_edits_are_named_and_repaired(self):
         with SiteLab() as lab:

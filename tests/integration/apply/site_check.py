@@ -16,6 +16,8 @@ class Warnings(unittest.TestCase):
         rows = [('\n{{range getvs "/l/*"}}{{.}}{{end}}', ELEVEN, r't:2: .*0, 1, 10, 2; write value "/l"'),
                 ('{{if getv "/a"}}on{{end}}', "\na: no\n", r't:1: .*values.yaml:2.*value "/a"'),
                 ('{{range ls "/n"}}{{.}}{{end}}', "n: {10.0.0.0/8: a}\n", r"t:1: .*at its slash"),
+                ('{{if value "/a"}}on{{end}}', 'a: "no"\n', r"t:1: .*values.yaml:1.*remove its quotes"),
+                ('{{value "/a" | regexReplaceAll "a" "b"}}', "a: a\n", r"t:1: .*without a pipe"),
                 ("{{.port}}", "", r"t:1: .*<no value>"),
                 ('{{(value "/m").typo}}', "m: {a: 1}\n", r"t:1: .*<no value>"),
                 ("{% if a %}b{% endif %}", "", r"t:1: .*Jinja"),
@@ -31,6 +33,16 @@ class Warnings(unittest.TestCase):
         self.assertRegex(site.warnings()[0], "t:1: /db/port lies outside .* web/conf.d/app.conf:1")
         site = SiteFolder(self, '{{gets "/l/*"}}', "l: [a, b]\n").write({"hosts/h1.yaml": "l: [c]\n"})
         self.assertRegex(site.warnings()[0], "t:1: gets mixes the list /l")
+
+    def test_what_a_move_from_ansible_leaves_behind(self):
+        rows = [({"hosts/h.yaml": "web_port: 1\n"}, "hosts/h.yaml:1: no service reads /web_port"),
+                ({"host_vars/h.yml": "a: 1\n"}, "host_vars/h.yml: .*hosts/NAME.yaml"),
+                ({"staging/values.yaml": "web: {port: eighty}\n"}, "with staging/values.yaml: .*t:1"),
+                ({"web/conf.d/s.conf": "[files s]\neach = /web/user\nlink = /a\ndest = /s/{{.name}}\n"}, "s.conf:1: .*/web/user")]
+        for files, wanted in rows:
+            with self.subTest(wanted):
+                site = SiteFolder(self, '{{value "/web/port" | atoi}}', "web: {port: 80, users: [a]}\n").write(files)
+                self.assertRegex("\n".join(site.warnings()), wanted)
 
     def test_clean_sites_get_none(self):
         site = SiteFolder(self, '{{range value "/l"}}{{.}}{{end}}{{gets "/s/*"}}{{datetime}}{{if eq (getv "/a") "no"}}{{end}}',

@@ -84,5 +84,6 @@ class Values(unittest.TestCase):
         site.write({"web/conf.d/app.conf": "[files s]\neach = /sites\nname = host\nsrc = t\ndest = /s/{{.name}}/c\n"})
         site.render()
         self.assertEqual([(site.out / "s" / name / "c").read_text() for name in "ab"], ["a 2", "b 1"])
-        for bad in ("[{host: a}, {host: a}]", "[{host: ../a}]", "[{port: 1}]"):
+        for bad in ("[{host: a}, {host: a}]", "[{host: ../a}]", "[{port: 1}]", "~"):
             site.write({"values.yaml": f"sites: {bad}\n"}).run("check", code=MISTAKE)
+        self.assertIn("0 files", site.write({"values.yaml": "sites: []\n"}).render())
