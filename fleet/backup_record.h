@@ -4,6 +4,10 @@
 
 #include "fleet_json.h"
 
+/* The time of the cluster's first backup. A cluster that is founded again at the same address has
+ * the same id, so the names of the files have both. */
+#define BACKUP_SERIES "_decree/backup-series"
+
 /* Times are in milliseconds since 1970. */
 struct backup_record {
     int64_t saved_ms;  /* the last success; 0: none */

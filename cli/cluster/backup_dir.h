@@ -1,5 +1,5 @@
 /* The directory of a member's backups. A file is named decree-TIME-CLUSTER.backup, with .age if it
- * is encrypted. */
+ * is encrypted. CLUSTER is the cluster's id and its BACKUP_SERIES. */
 #ifndef DECREE_CLI_BACKUP_DIR_H
 #define DECREE_CLI_BACKUP_DIR_H
 

@@ -1,8 +1,11 @@
 /* Each member writes only its own record, so no compare is needed. */
 #include "backup_report.h"
 
+#include <inttypes.h>
+
 #include "backup_record.h"
 #include "clock.h"
+#include "command_line.h"
 #include "fleet_keys.h"
 #include "table.h"
 
@@ -47,6 +50,33 @@ void backup_report_write(struct rpc *rpc, const char *member, int64_t saved_ms, 
             NULL, &e) != 0) {
         text_printf(stderr, "decree: the cluster has not recorded this backup: %s\n", e.text);
     }
+}
+
+static int64_t read_series(struct rpc *rpc)
+{
+    json_auto_t *reply = NULL;
+    _cleanup_free_ char *text = NULL;
+    int64_t series;
+
+    (void)rpc_call(rpc, V3_READ, "/kv/range",
+        v3_keys(BYTES_LITERAL(BACKUP_SERIES), BYTES_LITERAL("")), &reply, NULL);
+    return v3_bytes(json_array_get(json_object_get(reply, "kvs"), 0), "value", &text).len > 0 &&
+            number_parse(text, 10, &series) >= 0
+        ? series
+        : 0;
+}
+
+int64_t backup_report_series(struct rpc *rpc)
+{
+    _cleanup_free_ char *now = xasprintf("%" PRIu64, (uint64_t)clock_wall_ms());
+    const struct bytes key = BYTES_LITERAL(BACKUP_SERIES);
+
+    (void)rpc_call(rpc, V3_WRITE, "/kv/txn",
+        json_pack("{s:[o], s:[o]}", "compare",
+            v3_compare_mod(v3_keys(key, BYTES_LITERAL("")), "EQUAL", 0), "success",
+            v3_put_operation(key, bytes_str(now), 0)),
+        NULL, NULL);
+    return read_series(rpc);
 }
 
 void backup_report_print(json_t *records)

@@ -6,6 +6,7 @@
  * The key is read after the snapshot, since a newer CA fits an older snapshot. */
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <libgen.h>
 
 #include "backup_dir.h"
@@ -148,8 +149,10 @@ static int collect(struct saving *s, struct err *reterr)
 
 static int write_file(struct saving *s, struct err *reterr)
 {
-    _cleanup_free_ char *part =
-        s->dir != NULL ? xasprintf("%s/.part", s->dir) : xasprintf("%s.part", s->path);
+    /* Members may share the directory over NFS, without a lock. */
+    _cleanup_free_ char *part = s->dir != NULL
+        ? xasprintf("%s/.part-%" PRIx64, s->dir, v3_uint(s->self, "ID"))
+        : xasprintf("%s.part", s->path);
     _cleanup_close_ int fd = -1;
     int r;
 
@@ -171,7 +174,7 @@ static int write_file(struct saving *s, struct err *reterr)
 static int save(struct saving *s, struct err *reterr)
 {
     _cleanup_free_ char *place = xstrdup(s->dir != NULL ? s->dir : s->path);
-    const char *cluster;
+    _cleanup_free_ char *cluster = NULL;
     int r = backup_dir_check_room(s->dir != NULL ? place : dirname(place), backup_scratch_dir(),
         setting(s, HOST_DATA_DIR), s->bytes, reterr);
 
@@ -180,8 +183,9 @@ static int save(struct saving *s, struct err *reterr)
     if (r != 0) {
         return r;
     }
-    cluster = v3_text(s->backup.head, "cluster");
     if (s->dir != NULL) {
+        cluster = xasprintf("%s-%" PRIx64, v3_text(s->backup.head, "cluster"),
+            (uint64_t)backup_report_series(s->cli->rpc));
         free(s->path);
         s->path = backup_dir_next(s->dir, cluster, setting(s, HOST_BACKUP_RECIPIENT) != NULL);
     }

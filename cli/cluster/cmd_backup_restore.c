@@ -49,6 +49,29 @@ static bool is_unused(const struct restoring *x)
     return is_empty;
 }
 
+/* The agent's state stays, since it tells the agent whether its files are newer. */
+static int is_of_store(const struct dirent *entry)
+{
+    static const char *const others[] = {".", "..", "LOCK", "agent", "lost+found"};
+    struct bytes name = bytes_str(entry->d_name);
+
+    return names_find(others, ARRAY_SIZE(others), entry->d_name) < 0 &&
+        !bytes_starts_with(name, BYTES_LITERAL("next-")) &&
+        !bytes_starts_with(name, BYTES_LITERAL("replaced-"));
+}
+
+/* No store has ever run in such a directory, so its files must not be set aside. */
+static bool has_foreign_files(const char *dir)
+{
+    _cleanup_free_ struct dirent **entries = NULL;
+    int n = scandir(dir, &entries, is_of_store, NULL);
+
+    for (int i = 0; i < n; i++) {
+        free(entries[i]);
+    }
+    return n > 0 && !file_exists(dir, "LOCK") && !file_exists(dir, "wal");
+}
+
 static int check_host(const struct restoring *x, const struct args *args, struct err *reterr)
 {
     const char *role = this_host_setting(x->cli->host, HOST_ROLE);
@@ -60,6 +83,11 @@ static int check_host(const struct restoring *x, const struct args *args, struct
     if (x->has_units && role != NULL && strcmp(role, "agent") == 0) {
         return err_set(
             reterr, -EINVAL, "this host runs no store: remove the role from %s", this_host_file());
+    }
+    if (!x->has_units && has_foreign_files(x->dir)) {
+        return err_set(reterr, -EINVAL,
+            "%s has files, but no store, and nothing was changed: give --data-dir a new directory",
+            x->dir);
     }
     if (file_exists(x->dir, "wal") && !args_has(args, FLAG_REPLACE_STORE) && !is_unused(x)) {
         return err_set(reterr, CMD_SAID_NO,
@@ -104,17 +132,6 @@ static int make_subdir(const char *dir, const char *kind, char **ret, struct err
 {
     *ret = xasprintf("%s/%s-XXXXXX", dir, kind);
     return mkdtemp(*ret) != NULL ? 0 : err_because(reterr, -errno, "cannot create %s", *ret);
-}
-
-/* The agent's state stays, since it tells the agent whether its files are newer. */
-static int is_of_store(const struct dirent *entry)
-{
-    static const char *const others[] = {".", "..", "LOCK", "agent", "lost+found"};
-    struct bytes name = bytes_str(entry->d_name);
-
-    return names_find(others, ARRAY_SIZE(others), entry->d_name) < 0 &&
-        !bytes_starts_with(name, BYTES_LITERAL("next-")) &&
-        !bytes_starts_with(name, BYTES_LITERAL("replaced-"));
 }
 
 /* "wal" sorts last. After a crash, no store finds a log without the other files. */

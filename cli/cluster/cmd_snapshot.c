@@ -115,11 +115,26 @@ static int receive(struct save *s, struct err *reterr)
     return r == V3_ENDED ? check_whole(s, why, reterr) : r;
 }
 
+/* As rename(), but replaces no file. NFS does not know the flag for this. */
+static int rename_to_new(const char *from, const char *to)
+{
+    int r = renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE);
+
+    if (r == 0 || errno != EINVAL) {
+        return r;
+    }
+    if (access(to, F_OK) == 0) {
+        errno = EEXIST;
+        return -1;
+    }
+    return rename(from, to);
+}
+
 int snapshot_publish(int fd, const char *part, const char *path, struct err *reterr)
 {
     int r;
 
-    if (fsync(fd) < 0 || renameat2(AT_FDCWD, part, AT_FDCWD, path, RENAME_NOREPLACE) < 0) {
+    if (fsync(fd) < 0 || rename_to_new(part, path) < 0) {
         return err_set(reterr, -EIO, "%s: %s", path, strerror(errno));
     }
     r = dir_sync_parent(path);

@@ -100,6 +100,37 @@ class Backups(unittest.TestCase):
         self.assertIn("exists already", run(self.m1, "backup", "save", str(foreign), code=2))
         self.assertEqual(foreign.read_text(), "mine")
 
+    def test_an_empty_cluster_with_the_same_id_pushes_out_no_backup(self):
+        good = save(self.m1)
+        self.m1.kill9()
+        shutil.rmtree(self.m1.data_dir)
+        self.m1.up("--secure")
+        made = [save(self.m1, backup_keep=1) for _ in range(2)]
+        ids = {json.loads(run(self.m1, "backup", "status", str(file), "-o", "json"))["cluster"]
+               for file in self.files()}
+        self.assertEqual((self.files(), len(ids)), (sorted([good, made[1]]), 1))
+
+    def test_a_restore_leaves_a_directory_with_other_files_alone(self):
+        file, home = str(save(self.m1)), self.folder / "home"
+        home.mkdir()
+        home.chmod(0o755)
+        (home / "notes").write_text("mine")
+        for consent in (), ("--yes",):
+            self.assertIn("but no store", run(self.m1, "backup", "restore", file, "--data-dir", home, *consent, code=2))
+        self.assertEqual((os.listdir(home), home.stat().st_mode & 0o777), (["notes"], 0o755))
+
+    def test_members_share_a_directory_that_renames_as_nfs_does(self):
+        if shutil.which("strace") is None or subprocess.run(["strace", "-o", os.devnull, "true"], check=False).returncode:
+            self.skipTest("needs strace")
+        m2, log = self.lab.newcomer("m2"), self.folder / "strace"
+        m2.up("--join", self.m1.token())
+        parts = set()
+        for member in self.m1, m2:
+            save(member, prefix=["strace", "-o", log, "-E", "ASAN_OPTIONS=detect_leaks=0", "-e", "trace=renameat2",
+                                 "-e", "inject=renameat2:error=EINVAL:when=1"])
+            parts.add(log.read_text().split('"')[1])
+        self.assertEqual((len(parts), len(self.files())), (2, 2))
+
     def test_only_the_recipients_can_read_an_encrypted_backup(self):
         (ann, ann_public), (bob, bob_public), (eve, _) = map(self.keygen, ("ann", "bob", "eve"))
         file = save(self.m1, backup_recipient=f"{ann_public}, {bob_public}")
