@@ -86,15 +86,22 @@ static bool shut_out(struct cli *cli, const char *name)
     _cleanup_free_ char *forgotten = xasprintf(FLEET_FORGOTTEN "%s", name);
     _cleanup_free_ char *denied = xasprintf(FLEET_DENIED "%s", name);
     json_auto_t *reply = NULL;
+    _cleanup_err_ struct err e = {0};
     const json_t *first;
 
-    if (rpc_call(cli->rpc, V3_READ, "/auth/ca", json_object(), NULL, NULL) != 0) {
+    if (rpc_call(cli->rpc, V3_READ, "/auth/ca", json_object(), NULL, NULL) == V3_REFUSED) {
         return false;
     }
-    (void)rpc_call(cli->rpc, V3_READ, "/kv/txn",
-        json_pack("{s:[o, o]}", "success", delete_op(denied),
-            v3_put_operation(bytes_str(forgotten), BYTES_LITERAL(""), 0)),
-        &reply, NULL);
+    if (rpc_call(cli->rpc, V3_READ, "/kv/txn",
+            json_pack("{s:[o, o]}", "success", delete_op(denied),
+                v3_put_operation(bytes_str(forgotten), BYTES_LITERAL(""), 0)),
+            &reply, &e) != 0 &&
+        strstr(e.text, err_text(DECREE_EPERMISSION_DENIED)) == NULL) {
+        text_printf(stderr,
+            "decree: warning: a token with --forget-after can bring %s back. Revoke the token, or "
+            "repeat this command later: %s\n",
+            name, e.text);
+    }
     first = json_array_get(json_object_get(reply, "responses"), 0);
     return v3_int(json_object_get(first, "response_delete_range"), "deleted") > 0;
 }

@@ -208,7 +208,7 @@ int host_groups_join(struct store *store, const struct joining_host *h, struct a
     if (t->kind == JOIN_AGENT && !is_registered && m.revision != 0 && !returns) {
         return refuse_name(host, reterr);
     }
-    if (json_array_size(groups) == 0) {
+    if (json_array_size(groups) == 0 && !(returns && t->kind == JOIN_AGENT)) {
         return 0;
     }
     if (t->kind == JOIN_AGENT) {

@@ -57,6 +57,31 @@ class Returns(unittest.TestCase):
             until(2 * LIMIT_S, "its return is refused", lambda: "cannot renew" in web1.log(), 0.2)
             self.assertFalse(has_user(m1, "web1"))
 
+    def test_a_host_regains_groups_that_its_token_lacks(self):
+        with SiteLab() as lab:
+            m1 = lab.store
+            web1 = Agent(lab, "web1").start("--join", m1.token("--agent", "--read", "/web/", "--forget-after", "2s"))
+            web1.follows(m1, "first")
+            m1.root("group", "add", "web", "web1")
+            web1.stop()
+            until(LIMIT_S, "web1 is forgotten", lambda: not has_user(m1, "web1"), 0.2)
+            web1.start().follows(m1, "back")
+            until(LIMIT_S, "its group", lambda: "web1" in m1.root("group", "show", "web"), 0.2)
+            self.assertIn("_group:web", m1.root("user", "get", "host:web1"))
+
+    def test_a_full_store_says_that_a_forgotten_host_may_return(self):
+        with Lab() as lab:
+            m1, = lab.found()
+            web1 = Agent(lab, "web1").start("--join", m1.token("--agent", "--read", "/web/", "--forget-after", "1h"))
+            web1.follows(m1, "first")
+            web1.stop()
+            m1.stop()
+            m1.up("--quota-backend-bytes", "1048576")
+            until(LIMIT_S, "the store is full", lambda: "space" in m1.attempt(
+                "put", f"/fill/{os.urandom(8).hex()}", "x" * 100000).stderr)
+            self.assertIn("can bring web1 back", m1.attempt("hosts", "forget", "web1").stderr)
+            self.assertFalse(has_user(m1, "web1"))
+
     def test_a_revoked_token_brings_no_host_back(self):
         with Lab() as lab:
             m1, = lab.found()
