@@ -30,6 +30,8 @@ struct consul {
     size_t n_awake;
     struct job_list yielded;
     struct consul_quiet quiet[CONSUL_QUIET_MAX];
+    uint64_t members_hash; /* as the last view had them; 0 before the first */
+    int64_t members_since; /* the first index that surely stands for these members */
 };
 
 /* The owner has set the first four members. */

@@ -91,6 +91,29 @@ static void add_member(struct consul_request *r, const struct consul_member *m)
     }
 }
 
+/* No watcher sees a change of the members, and it takes no revision. So an index of the revision at
+ * which a view first meets the change may stand for the members before it. */
+static int64_t index_of(struct consul_request *r, const struct consul_view *v)
+{
+    struct consul *c = r->consul;
+    int64_t index = consul_wait_reply_index(r);
+    _cleanup_strbuf_ struct strbuf text = {0};
+    uint64_t hash;
+
+    if (v->n_members == 0) {
+        return index;
+    }
+    for (const struct consul_member *m = v->members; m < v->members + v->n_members; m++) {
+        strbuf_printf(&text, "%s %s %u %d\n", m->name, m->host, m->port, m->is_reachable);
+    }
+    hash = bytes_hash(strbuf_bytes(&text));
+    if (hash != c->members_hash) {
+        c->members_since = store_header(c->store).revision + (c->members_hash != 0);
+        c->members_hash = hash;
+    }
+    return index >= c->members_since ? index : r->revision;
+}
+
 static void finish(struct consul_request *r)
 {
     struct consul_view *v = r->state;
@@ -99,9 +122,7 @@ static void finish(struct consul_request *r)
         add_member(r, &v->members[i]);
     }
     catalog_view_finish(&v->catalog);
-    /* No watcher sees a change of the members. */
-    r->reply.index =
-        v->service != NULL && v->n_members > 0 ? r->revision : consul_wait_reply_index(r);
+    r->reply.index = index_of(r, v);
     v->done(r);
 }
 

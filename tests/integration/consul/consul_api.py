@@ -52,6 +52,18 @@ class Indexes(OnMember):
                 self.assertEqual(self.api.get(f"{path}&index={index}&wait=100ms").index, index, path)
                 self.v3.call("/v3/kv/compaction", {"revision": revision, "physical": True})
 
+    def test_a_change_of_the_members_is_news(self):
+        index = self.api.get("catalog/nodes").index
+        self.v3.call("/v3/cluster/member/update", {
+            "ID": self.v3.put("/other", "")["header"]["member_id"], "peerURLs": [f"http://localhost:{self.member.peer_port}"]})
+        reply = self.api.get(f"catalog/nodes?index={index}&wait=10ms")
+        self.assertIn("localhost", [node["Address"] for node in reply.json])
+        self.assertGreater(reply.index, index)
+        self.v3.put("/other", "")
+        index = self.api.get("catalog/nodes").index
+        self.v3.put("/other", "")
+        self.assertEqual(self.api.get(f"catalog/nodes?index={index}&wait=10ms").index, index)
+
     def test_a_deletion_between_two_quiet_waits_is_news(self):
         for key in "ab":
             self.api.put(f"kv/news/{key}", "1")
