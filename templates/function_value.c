@@ -122,7 +122,7 @@ static void add_leaf(struct join *j, struct leaf leaf)
 {
     const struct tree *shapes = shapes_of(j, j->layer);
     struct span *all = &j->leaves[j->layer];
-    uint8_t *path = (uint8_t *)(uintptr_t)arena_copy(&j->paths, leaf.key).data;
+    uint8_t *path = (uint8_t *)arena_copy(&j->paths, leaf.key).data;
 
     for (size_t end = j->top.len; end <= leaf.key.len && j->ok; end++) {
         size_t n_slashes;

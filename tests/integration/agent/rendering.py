@@ -103,7 +103,7 @@ class Catalog(unittest.TestCase):
             h.wait_file("good b.test:80")
             decree(h, "del", "_decree/catalog/alive/b")
             h.put("/app/v", "good")
-            says(h, "too-few", "min_instances = 0")
+            says(h, "partial", "last good list")
             self.assertEqual(h.read("out/app"), "good b.test:80")
 
 
