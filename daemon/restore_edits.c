@@ -1,10 +1,12 @@
-/* Three kinds of keys would lie after a restore:
+/* Four kinds of keys would lie after a restore:
  *
  *     signs of life        a host would be ok before it has connected
  *     ZooKeeper's sessions a client would go on without its later ephemerals, such as a lock
- *     proofs of rollouts   old values would reach all hosts without a canary; holds stay */
+ *     proofs of rollouts   old values would reach all hosts without a canary; holds stay
+ *     records of backups   they are older than the backup, and of the lost members */
 #include "restore_edits.h"
 
+#include "backup_record.h"
 #include "fleet_keys.h"
 #include "rollout_record.h"
 #include "zk_keys.h"
@@ -50,6 +52,11 @@ void restore_drop_stale_keys(struct mvcc *m)
             }
         }
     }
+    found = read_prefix(m, FLEET_BACKUPS, &memory);
+    for (size_t i = 0; i < found.n_kvs; i++) {
+        delete_key(m, found.kvs[i].key, &memory);
+    }
+    delete_key(m, BYTES_LITERAL(BACKUP_SERIES), &memory);
     found = read_prefix(m, FLEET_ROLLOUTS "/", &memory);
     for (size_t i = 0; i < found.n_kvs; i++) {
         const struct kv *kv = &found.kvs[i];

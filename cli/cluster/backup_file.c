@@ -148,6 +148,11 @@ int backup_write(struct backup *b, const char *recipients, int fd, struct err *r
     if (!b->is_encrypted) {
         return write_plain(b, fd, reterr);
     }
+    if (strcasestr(recipients, "AGE-SECRET-KEY-") != NULL) { /* age would print it */
+        return err_set(reterr, -EINVAL,
+            "backup-recipient has a private key. Keep it elsewhere, and set the public key, which "
+            "age-keygen -y prints");
+    }
     argv[0] = "age";
     argv[1] = "--encrypt";
     for (size_t i = 0; i < keys.n; i++) {

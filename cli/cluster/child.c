@@ -31,7 +31,9 @@ pid_t child_start(const char *const *argv, int in, int out, struct err *reterr)
     (void)posix_spawnattr_destroy(&attributes);
     return rc == 0 ? pid
                    : err_set(reterr, -ECHILD, "cannot run %s: %s%s", argv[0], strerror(rc),
-                         rc == ENOENT ? "; is it installed on this host?" : "");
+                         rc != ENOENT                       ? ""
+                             : strchr(argv[0], ' ') != NULL ? "; name a program without arguments"
+                                                            : "; is it installed on this host?");
 }
 
 int child_wait(pid_t pid, const char *name, struct err *reterr)

@@ -247,10 +247,11 @@ static int read_settings(struct saving *s, const struct args *args, struct err *
 
     if (args->n_words > 0) {
         s->path = xstrdup(args->words[0]);
-        return access(s->path, F_OK) < 0
-            ? 0
-            : err_set(reterr, -EINVAL,
-                  "%s exists already. Without a FILE, each backup gets a new name", s->path);
+        return access(s->path, F_OK) < 0 ? 0
+                                         : err_set(reterr, -EINVAL,
+                                               "%s exists already: name a new file. Without a "
+                                               "FILE, each backup gets a new name in backup-dir",
+                                               s->path);
     }
     s->dir = dir != NULL ? dir : "/var/backups/decree";
     if (keep != NULL && (number_parse(keep, 10, &s->keep) < 0 || s->keep < 0)) {
@@ -353,8 +354,8 @@ static int run_accept(struct cli *cli, const struct args *args _unused_)
     }
     return cmd_say(cli, json_pack("{s:O}", "groups", accepted), "%s\n",
         json_array_size(accepted) > 0
-            ? "Hosts with a newer site go back to the site in the store, canaries first. See: "
-              "decree hosts"
+            ? "Hosts with a newer site, if any, go back to the site in the store, canaries first. "
+              "See: decree hosts"
             : "No host waits for this: no site was restored, or it is accepted already.");
 }
 

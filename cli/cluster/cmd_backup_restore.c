@@ -15,6 +15,7 @@
 #include "fleet_keys.h"
 #include "ini_file.h"
 #include "member.h"
+#include "shell_word.h"
 #include "table.h"
 #include "this_host.h"
 
@@ -231,6 +232,8 @@ static void print_next_steps(const struct restoring *x)
 {
     const char *name =
         v3_text(json_object_get(x->backup.head, "options"), this_host_keys[HOST_DNS_NAME]);
+    _cleanup_free_ char *word = shell_word(this_host_file()), *file = xasprintf("%s ", word);
+    bool has_file = access(this_host_file(), F_OK) == 0;
 
     if (x->aside != NULL) {
         text_printf(stdout, "The former data of this host is in %s.\n", x->aside);
@@ -239,7 +242,8 @@ static void print_next_steps(const struct restoring *x)
         (void)puts("\nThis host is the only member now, and serves. Next:");
     } else {
         text_printf(stdout,
-            "\nThe data is restored. Next:\n- Start the store: decreed %s--data-dir %s\n",
+            "\nThe data is restored. Next:\n- Start the store: decreed %s%s%s--data-dir %s\n",
+            has_file ? "--config-file " : "", has_file ? file : "",
             v3_text(x->backup.head, "authority")[0] != '\0' ? "--secure " : "", x->dir);
     }
     if (name[0] != '\0') {

@@ -48,6 +48,22 @@ static struct err *first_mistake(struct this_host *h)
     return h->mistake.text == NULL ? &h->mistake : NULL;
 }
 
+/* decreed notices other unknown keys at its start. A backup would be without encryption until then.
+ */
+static void check_backup_key(struct this_host *h, const struct ini *ini)
+{
+    for (enum host_setting id = 0; id < HOST_SETTINGS; id++) {
+        if (ini_name_is(ini, this_host_keys[id])) {
+            return;
+        }
+    }
+    if (strcasestr(ini->name, "backup") != NULL || strcasestr(ini->name, "recipient") != NULL) {
+        (void)err_set(first_mistake(h), -EINVAL,
+            "%s:%d: unknown key \"%s\" (decreed --help lists all)", ini->path, ini->line,
+            ini->name);
+    }
+}
+
 /* Mistakes must not keep an operator from a store that still runs. */
 static void read_settings(struct this_host *h, const char *path)
 {
@@ -59,6 +75,9 @@ static void read_settings(struct this_host *h, const char *path)
         (void)ini_init(&ini, path, strbuf_bytes(&saved), &h->mistake);
     }
     for (int item; (item = ini_next(&ini, first_mistake(h))) != INI_END;) {
+        if (item == INI_PAIR) {
+            check_backup_key(h, &ini);
+        }
         for (enum host_setting id = 0; item == INI_PAIR && id < HOST_SETTINGS; id++) {
             if (ini_name_is(&ini, this_host_keys[id]) &&
                 ini_value(&ini, &v, first_mistake(h)) == 0 && v.text[0] != '\0') {

@@ -141,8 +141,11 @@ class Backups(unittest.TestCase):
         self.assertEqual([json.loads(facts).get(name) for name in ("has_ca", "authority")], [True, None])
         self.assertIn("cannot encrypt", run(self.m1, "backup", "save", backup_recipient="age1typo", code=5))
         self.assertIn("decree.conf:5", run(self.m1, "backup", "save", backup_keep="1\nbackup-recipient age1", code=2))
+        self.assertIn("unknown key", run(self.m1, "backup", "save", backup_recipients=ann_public, code=2))
+        private = read(ann).split()[-1]
+        self.assertNotIn(private, run(self.m1, "backup", "save", backup_recipient=private, code=2))
         self.assertEqual(self.files(), [file])
-        restore(self.m1, file, "--identity", bob)
+        self.assertIn(f"decreed --config-file {self.folder}/decree.conf --secure", restore(self.m1, file, "-i", bob))
         self.assertEqual(self.m1.root("get", "/web/a", "--raw"), "saved")
 
     def test_the_hook_needs_a_recipient_or_a_waiver_and_its_failure_is_shown(self):
@@ -156,6 +159,10 @@ class Backups(unittest.TestCase):
         run(self.m1, "backup", "save", backup_hook="false", backup_recipient=self.keygen("key")[1], code=5)
         self.assertRegex(self.m1.root("status"), "has failed .* false has ended with 1")
         self.assertEqual(metrics(self.m1)["decree_backups_failed"], 1)
+        self.assertIn("without arguments", run(self.m1, "backup", "save", backup_hook=f"{hook} --fast",
+                                               backup_unencrypted="yes", code=5))
+        restore(self.m1, save(self.m1))
+        self.assertNotIn("has failed", self.m1.root("status"))
 
     def test_a_damaged_file_is_refused_before_anything_changes(self):
         good, bad = save(self.m1).read_bytes(), self.folder / "bad"
