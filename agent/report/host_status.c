@@ -158,7 +158,8 @@ char *host_status_describe(const struct service_set *set, const char *host)
     struct host_record_writer w = {0};
     json_auto_t *known = json_object();
     _cleanup_free_ char *user = NULL;
-    _cleanup_free_ char *found = set->o->address[0] == '\0' ? address_of_host() : NULL;
+    _cleanup_free_ char *found =
+        set->o->address == NULL || set->o->address[0] == '\0' ? address_of_host() : NULL;
     bool lacks_rights = false;
 
     for (size_t i = 0; i < set->n_faults; i++) {

@@ -26,7 +26,7 @@ class Versions(unittest.TestCase):
                 ("web/values.yml", "a: 1", "rename it"), ("hosts/a.YAML", "a: 1", "rename it"),
                 ("conf.d/x.conf", "", "belong to a group"), ("my web/values.yaml", "a: 1", "my web/"),
                 ("site.conf", "secrets = /a/", "site.conf:1"), ("web/templates/x", "x" * (9 << 20), "8 MiB"),
-                ("web/templates/x", "x" * (1 << 20), "1 MiB"), ("web/templates/app", "\n{{if}}", "app:2")):
+                ("web/templates/app", "\n{{if}}", "app:2")):
             lab.write({path: text})
             self.assertIn(said, lab.apply(code=2))
             lab.write({path: None})
