@@ -376,10 +376,13 @@ static int run_remove(struct cli *cli, const struct args *args)
 
     v3_for_each (name, hosts) {
         const char *host = json_string_value(name);
-        int i = groups_index(groups_of(&c, host), group);
+        /* A host forgotten by age would regain its former groups. */
+        json_t *former = json_object_get(json_object_get(c.memberships, host), "former");
+        json_t *groups = groups_index(former, group) >= 0 ? former : groups_of(&c, host);
+        int i = groups_index(groups, group);
 
         if (i >= 0) {
-            (void)json_array_remove(groups_of(&c, host), (size_t)i);
+            (void)json_array_remove(groups, (size_t)i);
             (void)json_array_append(left, name);
             save(&c, host);
         } else if (c.calls.outcome == 0) {

@@ -57,17 +57,20 @@ class Returns(unittest.TestCase):
             until(2 * LIMIT_S, "its return is refused", lambda: "cannot renew" in web1.log(), 0.2)
             self.assertFalse(has_user(m1, "web1"))
 
-    def test_a_host_regains_groups_that_its_token_lacks(self):
+    def test_a_host_regains_its_groups_unless_it_was_removed_meanwhile(self):
         with SiteLab() as lab:
             m1 = lab.store
             web1 = Agent(lab, "web1").start("--join", m1.token("--agent", "--read", "/web/", "--forget-after", "2s"))
             web1.follows(m1, "first")
-            m1.root("group", "add", "web", "web1")
+            for group in "web", "db":
+                m1.root("group", "add", group, "web1")
             web1.stop()
             until(LIMIT_S, "web1 is forgotten", lambda: not has_user(m1, "web1"), 0.2)
+            m1.root("group", "remove", "db", "web1")
             web1.start().follows(m1, "back")
             until(LIMIT_S, "its group", lambda: "web1" in m1.root("group", "show", "web"), 0.2)
-            self.assertIn("_group:web", m1.root("user", "get", "host:web1"))
+            roles = m1.root("user", "get", "host:web1")
+            self.assertEqual(("_group:web" in roles, "_group:db" in roles), (True, False))
 
     def test_a_full_store_says_that_a_forgotten_host_may_return(self):
         with Lab() as lab:
