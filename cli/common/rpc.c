@@ -289,7 +289,8 @@ int rpc_write_large(struct rpc *c, json_t *txn_consume, json_t **ret, struct err
     struct v3_client *usual = c->client;
     int r;
 
-    if (json_dumpb(txn_consume, NULL, 0, JSON_COMPACT) <= JSON_TEXT_BYTES_MAX) {
+    /* Many short keys would exceed the number of values in a JSON request first. */
+    if (json_dumpb(txn_consume, NULL, 0, JSON_COMPACT) <= JSON_TEXT_BYTES_MAX / 2) {
         return rpc_call(c, V3_WRITE, "/kv/txn", txn_consume, ret, reterr);
     }
     c->options.prefers_grpc = true;

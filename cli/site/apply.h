@@ -11,8 +11,9 @@
 #include "versions.h"
 
 /* The changed values of a version fit into one request, and so does their plan. Each value costs
- * its bytes, those of its key, and its frame. */
-enum { APPLY_VALUES_MAX = 15000, APPLY_BYTES_MAX = 1280 * 1024, APPLY_FRAME_BYTES = 48 };
+ * its bytes, those of its key, and its frame. In a plan it has five of the 16,384 fields of a
+ * request. */
+enum { APPLY_VALUES_MAX = 3100, APPLY_BYTES_MAX = 1280 * 1024, APPLY_FRAME_BYTES = 48 };
 
 /* All owned, but for cli, args and head. */
 struct apply {

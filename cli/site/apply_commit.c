@@ -37,11 +37,13 @@ struct version {
 
 /* ---- the txn ---- */
 
+/* A put has no field for a lease, since the fields of a request are limited. */
 static void add_write(json_t *list, const struct tree_entry *e)
 {
     json_array_append_new(list,
         e->is_deleted ? json_pack("{s:{s:o}}", "request_delete_range", "key", v3_from_bytes(e->key))
-                      : v3_put_operation(e->key, e->value, 0));
+                      : json_pack("{s:{s:o, s:o}}", "request_put", "key", v3_from_bytes(e->key),
+                            "value", v3_from_bytes(e->value)));
 }
 
 /* value NULL: a deletion. */

@@ -156,9 +156,9 @@ class Hosts(unittest.TestCase):
     def test_the_largest_change_is_planned_and_written_at_once(self):
         lab = self.lab
         lab.join("a")
-        values = "".join(f"{'web' if n % 9 else f'top{n}'}/{n}: {'x' * 25}\n" for n in range(15000))
+        values = "".join(f"{'web' if n % 9 else f'top{n}'}/{n}: {'x' * 360}\n" for n in range(3100))
         lab.write({"values.yaml": values + "one: more", "web/templates/app": '{{len (ls "/web")}}'})
         self.assertIn("smaller steps", lab.apply(code=2))
         lab.write({"values.yaml": values})
         lab.apply("--strict")
-        self.assertEqual(lab.files("app.seen"), ["13333"])
+        self.assertEqual(lab.files("app.seen"), ["2755"])

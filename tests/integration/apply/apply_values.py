@@ -11,7 +11,7 @@ from site_lab import LIMIT_S, SiteLab
 class Values(unittest.TestCase):
     def test_a_long_list_changes_as_a_whole(self):
         def rules(first):
-            return [{"user": f"u{i}", "from": f"10.0.{i}.0/24", "on": i % 2 == 0} for i in range(first, 500)]
+            return [{"on": i % 2 == 0, **{name: f"{name}{i}" for name in "abcde"}} for i in range(first, 500)]
 
         def files():
             return [json.loads(text) for text in lab.files()]
@@ -29,6 +29,13 @@ class Values(unittest.TestCase):
             self.assertEqual(files(), [rules(0), []])
             lab.root("put", "/web/rules/0/on", "no")
             until(LIMIT_S, "a put reaches the list", lambda: files()[0][0]["on"] is False)
+
+    def test_many_short_values_fit_into_an_apply(self):
+        with SiteLab() as lab:
+            for n in (1300, 2000):
+                lab.write({"values.yaml": f"web: {[n % 7] * n}\n", "web/templates/app": ""})
+                lab.apply()
+                self.assertEqual(lab.value(f"/web/{n - 1}"), str(n % 7))
 
     def test_a_change_of_the_type_alone_arrives(self):
         with SiteLab() as lab:
