@@ -65,9 +65,12 @@ def leave(stack, args):
             super().do_GET()
 
     def in_haproxy():
-        with socket.create_connection(("127.0.0.1", admin)) as s, s.makefile() as f:
-            s.sendall(b"show servers state app\n")
-            return "127.0.0.1" in f.read()
+        try:
+            with socket.create_connection(("127.0.0.1", admin)) as s, s.makefile() as f:
+                s.sendall(b"show servers state app\n")
+                return "127.0.0.1" in f.read()
+        except ConnectionResetError:  # by the old process of a reload
+            return in_haproxy()
 
     def in_dns():
         return bool(query(dns.dns_port, "one.app.service.d").answer)
