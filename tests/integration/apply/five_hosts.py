@@ -31,6 +31,14 @@ class FiveHosts(unittest.TestCase):
             host.run("cd /root\n" + commands("START.md", "echo 'services-from") + commands("START.md", "mkdir -p site"))
             await_greeting(host, "hello from first")
 
+    def test_three_commands_lead_from_site_init_to_a_running_nginx(self):
+        with contextlib.ExitStack() as stack:
+            first, web = self.install(stack, "first", "web1")
+            first.run("decree site init /root/site")
+            web.run(join_command(first, "--agent --group web"))
+            first.run("decree apply /root/site --yes")
+            await_greeting(web, "hello from web1")
+
     def nginx_mistakes_stay_on_one_host(self, first, webs, times):
         """nginx takes the first mistake, ten times, and ignores the second."""
         for listen in [str(port) for port in range(8090, 8100)] + ["127.0.0.1:8080"]:
