@@ -84,11 +84,7 @@ static bool has_check(const struct catalog_check *all, size_t n, const char *id_
 
 const char *instance_status(const struct catalog_instance *x)
 {
-    return has_check(x->checks, x->n_checks, "_service_maintenance:") ||
-            has_check(x->checks, x->n_checks, "_node_maintenance") ||
-            has_check(x->host->checks, x->host->n_checks, "_node_maintenance")
-        ? "maintenance"
-        : catalog_status_name(x->health);
+    return catalog_instance_is_in_maintenance(x) ? "maintenance" : catalog_status_name(x->health);
 }
 
 static struct value check(struct maker *m, const struct catalog_instance *x,

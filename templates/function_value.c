@@ -275,7 +275,7 @@ static int by_order(const void *a, const void *b)
     return (x->order > y->order) - (x->order < y->order);
 }
 
-/* Names that are all numbers come in their order: 9 before 10. */
+/* If all names are numbers, 9 comes before 10. */
 static void order_by_number(struct value_map *m)
 {
     m->is_by_number = true;

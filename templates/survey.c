@@ -278,7 +278,7 @@ static void walk_branch(struct scope s, const struct node *n)
 static void walk_list(struct scope s, const struct node_list *list)
 {
     for (const struct node *n = list->first; n != NULL; n = n->next) {
-        /* Other delimiters say that the braces belong to the file. */
+        /* With other delimiters, the braces belong to the file. */
         if (n->kind == NODE_TEXT && strcmp(s.t->syntax.left_delimiter, "{{") == 0) {
             walk_text(&s, n);
         } else if (n->kind == NODE_ACTION) {

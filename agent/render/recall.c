@@ -157,7 +157,10 @@ char *recall_describe(const struct recall *r)
             (const char *)r->refused.entries[i].key.data);
     }
     strbuf_append_str(&text, r->refused.n > NAMES_MAX ? " and more" : "");
-    strbuf_append_str(&text, text.len > 0 ? ". Look at decree catalog" : "");
+    strbuf_append_str(&text,
+        r->refused.n > 0   ? ". Correct or end them"
+            : text.len > 0 ? ". Bring the instances back, or lower min_instances"
+                           : "");
     return text.len > 0 ? strbuf_take_cstr(&text) : NULL;
 }
 

@@ -18,7 +18,7 @@ struct dns_domains {
     size_t n;
 };
 
-/* The longest domain that has the name; or NULL. */
+/* The longest domain of the name; or NULL. */
 const struct dns_domain *dns_domains_find(const struct dns_domains *all, struct bytes name);
 /* Asks the source of the name. An alias or a target in any of the domains gets its addresses. */
 void dns_domains_answer(const struct dns_domains *all, struct dns_answer *a);

@@ -17,7 +17,7 @@ enum {
     COPIES_MAX = FLEET_DENIED_MAX / 2, /* a stolen host can invent any number of copies */
     MACHINE_DIGITS = 8,
     PAUSE_MS = 500,
-    FIRST_WRITE_MS = 2000, /* a host that was forgotten by age returns meanwhile */
+    FIRST_WRITE_MS = 2000, /* meanwhile a host returns after --forget-after */
     WRITE_AGAIN_MS = 50 * 1000,
     TTL_S = 180, /* a copy asks once in a minute */
 };

@@ -97,7 +97,9 @@ class Render(unittest.TestCase):
     def test_it_runs_no_command_and_needs_no_root(self):
         site = SiteFolder(self, '{{hostname}} {{hostAddress}} {{hostLabel "zone"}} {{getenv "PATH"}}.',
                           section="owner = somebody-elsewhere\nmode = 0640\n[service]\ncheck = false\nreload = false")
-        site.folder.chmod(0o777)
+        site.program = shutil.copy(site.program, site.folder)  # the checkout may be private
+        for path in (site.folder, *site.folder.rglob("*")):
+            path.chmod(0o777)
         more = {"user": "nobody"} if os.getuid() == 0 else {}
         self.assertEqual(site.text("--address", "10.0.0.1", "--labels", "zone=a", **more), "h1 10.0.0.1 a .")
         self.assertEqual((site.out / "etc/app").stat().st_mode & 0o777, 0o640)

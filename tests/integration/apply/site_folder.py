@@ -28,6 +28,7 @@ class SiteFolder:
 
     def __init__(self, case, template="", values="", section=None):
         self.folder = pathlib.Path(case.enterContext(tempfile.TemporaryDirectory()))
+        self.program = program("decree")
         self.site, self.out = self.folder / "site", self.folder / "out"
         section = section or "keys = " + ", ".join(sorted({"/db", *re.findall(r'"(/\w+)', template)}))
         self.write({"values.yaml": values, "web/templates/t": template,
@@ -38,7 +39,7 @@ class SiteFolder:
         return self
 
     def run(self, verb, *words, code=0, **more):
-        done = subprocess.run([program("decree"), "site", verb, self.site, *words], capture_output=True, text=True,
+        done = subprocess.run([self.program, "site", verb, self.site, *words], capture_output=True, text=True,
                               env=environment(DECREE_ENDPOINTS="unix:///nowhere"), check=False, **more)
         assert done.returncode == code, f"{verb} {words}: {done.returncode}\n{done.stdout}{done.stderr}"
         return done.stdout + ("" if "json" in words else done.stderr)
