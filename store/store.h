@@ -21,7 +21,7 @@ struct store;
 
 /* ---- kinds of calls ----
  *
- * docs/CONTRIBUTING.md ("Add a request") lists all places that a new kind needs. */
+ * CONTRIBUTING.md ("Add a request") lists all places that a new kind needs. */
 
 /* What a caller needs while authentication is on. */
 enum store_right {

@@ -1,6 +1,6 @@
 /* A watcher gets the changes of a set of keys, in order and without gaps. The API server owns
  * watchers and adds them with store_watch_add; the keyspace (store/mvcc/watch_hub.c) calls them.
- * docs/PROMISES.md lists what a watch promises. */
+ * docs/reference/guarantees.md lists what a watch promises. */
 #ifndef DECREE_STORE_WATCH_H
 #define DECREE_STORE_WATCH_H
 

@@ -21,7 +21,7 @@
  *     mode = 0600
  *
  * or from the TOML files of confd below CONFDIR/conf.d (confd_tree.c). Its files with the same
- * reload command are one service. docs/SERVICES.md describes all keys. */
+ * reload command are one service. docs/reference/services.md describes all keys. */
 #ifndef DECREE_AGENT_SERVICE_H
 #define DECREE_AGENT_SERVICE_H
 

@@ -1,4 +1,4 @@
-/* The marks of secret keys (docs/SECRETS.md).
+/* The marks of secret keys (docs/guides/secrets.md).
  *
  *     SECRET_MARKS    a prefix on each line. Each user may read this key. It lies below SITE_KEYS,
  *                     so only root and SITE_DEPLOY_ROLE may write it

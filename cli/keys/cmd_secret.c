@@ -1,4 +1,4 @@
-/* secret add, secret remove and secret list: the marks of secret keys (docs/SECRETS.md). */
+/* secret add, secret remove and secret list: the marks of secret keys (docs/guides/secrets.md). */
 #include "commands.h"
 #include "secret_marks.h"
 #include "table.h"

@@ -1,4 +1,4 @@
-/* Consul's HTTP API, as a view on the keyspace of v3. docs/CONSUL.md describes the model. Only
+/* Consul's HTTP API, as a view on the keyspace of v3. docs/migrate/consul.md describes the model. Only
  * consul_api.c knows HTTP; the other files work on store.h:
  *
  *     consul_route     paths and parameters       consul_request   attempts, calls, errors

@@ -1,4 +1,4 @@
-/* The status page for browsers (docs/PAGE.md). Both functions answer at once. */
+/* The status page for browsers (docs/operations/status-page.md). Both functions answer at once. */
 #ifndef DECREE_STORE_API_STATUS_PAGE_H
 #define DECREE_STORE_API_STATUS_PAGE_H
 

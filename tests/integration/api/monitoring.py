@@ -1,5 +1,5 @@
 """packaging/monitoring under promtool, and in a real Prometheus that scrapes a secured cluster with
-the configuration of docs/MONITORING.md."""
+the configuration of docs/operations/monitoring.md."""
 
 import contextlib
 import json
@@ -24,7 +24,7 @@ FILES = f"{TOP}/packaging/monitoring"
 class Prometheus(contextlib.AbstractContextManager):
     def __init__(self, lab):
         directory = pathlib.Path(lab.folder)
-        config = re.search(r"(^    .*\n)+", read(TOP, "docs/MONITORING.md"), re.M).group()
+        config = re.search(r"(^    .*\n)+", read(TOP, "docs/operations/monitoring.md"), re.M).group()
         for i, member in enumerate(lab.members, 1):
             config = config.replace(f"10.0.0.{i}:2379", f"{member.host}:{member.client_port}")
         (directory / "prometheus.yml").write_text(textwrap.dedent(config).replace("15s", "2s"))

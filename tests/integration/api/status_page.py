@@ -1,6 +1,6 @@
 """The status page in Chromium, with real members and agents.
 
-With DECREE_PICTURES=DIRECTORY it also makes the pictures of docs/PAGE.md."""
+With DECREE_PICTURES=DIRECTORY it also makes the pictures of docs/operations/status-page.md."""
 
 import json
 import os

@@ -28,7 +28,7 @@ class FiveHosts(unittest.TestCase):
     def test_the_first_site_of_the_documents(self):
         with contextlib.ExitStack() as stack:
             host, = self.install(stack, "first")
-            host.run("cd /root\n" + commands("START.md", "echo 'services-from") + commands("START.md", "mkdir -p site"))
+            host.run("cd /root\n" + commands("tutorial.md", "echo 'services-from") + commands("tutorial.md", "mkdir -p site"))
             await_greeting(host, "hello from first")
 
     def test_three_commands_lead_from_site_init_to_a_running_nginx(self):

@@ -44,7 +44,7 @@ class Pages(unittest.TestCase):
                 ("decree.1", "(-., )?--{}", r'X\(\w+, "([\w-]+)"', "cli/common/command_line.h"),
                 ("decreed.8", "--{}", options, "daemon/options.h"),
                 ("decree.conf.5", "{} =", '(?!X.CONFIG_FILE)' + options, "daemon/options.h"),
-                # The meanings of these names come from the tables of docs/SERVICES.md.
+                # The meanings of these names come from the tables of docs/reference/services.md.
                 ("decree-service.5", "{}", r'{"(\w+)", \w+, set_', "agent/config/service_ini_names.c")):
             missing = [name for name in in_sources(pattern, files)
                        if not re.search(rf"[\nA-Z]\n +{form.format(name)}\s", pages[page])]

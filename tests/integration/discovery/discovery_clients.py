@@ -29,7 +29,7 @@ class Clients(unittest.TestCase):
     def start_proxies(self, gateway, backend_port):
         """With the lines of the documents. Returns their ports."""
         def lines(first):
-            return commands("DISCOVERY.md", first).replace("8053", str(gateway.dns_port))
+            return commands("guides/discovery.md", first).replace("8053", str(gateway.dns_port))
 
         ports, path = free_ports(3), gateway.path
         haproxy = lines("resolvers decree").replace(":8001", f"127.0.0.1:{ports[0]}")

@@ -31,7 +31,7 @@ class Example(unittest.TestCase):
     def bring_up(self):
         """The front has the first member and the gateways."""
         front = self.front
-        front.run(f"dpkg -i {GATEWAYS}\n" + commands("START.md", "echo 'services-from") +
+        front.run(f"dpkg -i {GATEWAYS}\n" + commands("tutorial.md", "echo 'services-from") +
                   "echo 'enable-consul = yes' >>/etc/decree/decree.conf; systemctl restart decreed\n"
                   "mkdir /root/site; cp -r /usr/share/decree/examples/app /usr/share/decree/examples/front /root/site\n"
                   "decree group add front front")

@@ -36,8 +36,8 @@ def bring(host, debs):
 
 
 def nginx_commands():
-    """The service of docs/START.md, as files of the host."""
-    files = commands("START.md", "mkdir -p site").split("echo ")[0].replace("site/web/", "/etc/decree/")
+    """The service of docs/tutorial.md, as files of the host."""
+    files = commands("tutorial.md", "mkdir -p site").split("echo ")[0].replace("site/web/", "/etc/decree/")
     return ("umask 022\n" + files.replace(" from {{hostname}}", "") +
             "decree put /web/greeting hello; systemctl reload decreed-agent\n")
 
@@ -101,8 +101,8 @@ class Packages(unittest.TestCase):
             self.refuses_to_start_without_data(host)
             host.run("mv -T /var/lib/decree.old /var/lib/decree")
             self.refused(host, "decree status", "systemctl status decreed")
-            host.run("systemctl start decreed\n" + commands("OPERATIONS.md", "decree snapshot save /root") +
-                     "decree put /a later\n" + commands("OPERATIONS.md", "systemctl stop decreed &&") +
+            host.run("systemctl start decreed\n" + commands("operations/troubleshooting.md", "decree snapshot save /root") +
+                     "decree put /a later\n" + commands("operations/troubleshooting.md", "systemctl stop decreed &&") +
                      "decree get /a | grep kept; rm -r /var/lib/decree.old")
 
             pids = host.show(UNITS, "MainPID").split()

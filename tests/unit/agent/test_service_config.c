@@ -350,9 +350,9 @@ TEST(scope, covers_itself_and_what_is_below)
     assert_false(scope_covers(BYTES_LITERAL("/"), BYTES_LITERAL("_decree/x")));
 }
 
-/* ---- docs/SERVICES.md ---- */
+/* ---- docs/reference/services.md ---- */
 
-#define MANUAL "../../../docs/SERVICES.md"
+#define MANUAL "../../../docs/reference/services.md"
 
 /* Adds the pair to a complete service. Returns whether it may stand there. */
 static bool takes(bool in_set, const char *name, const char *value)
