@@ -2,7 +2,7 @@
 # clang); Sim (the simulator, fast); Coverage (gcov, see tests/coverage). Test, Sim and Coverage define
 # DECREE_SIM, see base/os/buggify.h.
 cmake_minimum_required(VERSION 3.25)
-project(decree VERSION 0.1.0 LANGUAGES C)
+project(decree VERSION 0.2.0 LANGUAGES C)
 
 set(build_types Release Test Tsan Fuzz Sim Coverage)
 if(NOT CMAKE_BUILD_TYPE)
@@ -31,7 +31,7 @@ endif()
 enable_testing()
 
 # Codecs read and write bytes with memcpy alone. -fno-strict-aliasing protects against a slip.
-add_compile_definitions(_GNU_SOURCE _FILE_OFFSET_BITS=64 DECREE_VERSION="${PROJECT_VERSION}")
+add_compile_definitions(_GNU_SOURCE _FILE_OFFSET_BITS=64)
 add_compile_options(-fno-strict-aliasing -fno-delete-null-pointer-checks -fno-strict-overflow -fPIE)
 add_link_options(-pie -Wl,-z,relro,-z,now,-z,noexecstack)
 # Not -ftrivial-auto-var-init=zero: gcc 12 clears the padding of a struct that holds two arrays of

@@ -2,7 +2,7 @@ set(layers . text os tls keys)
 
 decree_library(base
     SOURCES
-        alloc.c arena.c buf.c bytes.c err.c grpc.c hmap.c log.c log_journal.c
+        alloc.c arena.c buf.c bytes.c err.c grpc.c hmap.c log.c log_journal.c release.c
         text/base64.c text/codec.c text/crc32c.c text/duration.c text/str_list.c text/suggest.c
         text/escape.c text/ini_file.c text/long_numbers.c text/numbering.c text/saved_text.c
         os/address.c os/backoff.c os/bound_socket.c os/buggify.c os/diff.c os/file.c
@@ -10,6 +10,15 @@ decree_library(base
         tls/joining.c
         keys/path_clean.c keys/scope.c keys/secret_keys.c
     PRIVATE_LIBS Threads::Threads PkgConfig::INIH)
+set_source_files_properties(release.c PROPERTIES COMPILE_DEFINITIONS DECREE_VERSION="${PROJECT_VERSION}")
+
+set(DECREE_COMMIT "" CACHE STRING "The commit that --version names; if empty, git is asked at each build")
+add_custom_target(commit_name BYPRODUCTS commit_name.inc VERBATIM
+    COMMAND ${CMAKE_COMMAND} -DCOMMIT=${DECREE_COMMIT} -DOUTPUT=${CMAKE_CURRENT_BINARY_DIR}/commit_name.inc
+        -P ${CMAKE_CURRENT_SOURCE_DIR}/commit.cmake)
+decree_library(commit SOURCES commit.c commit_name.inc)
+target_include_directories(decree_commit PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+
 decree_library(notify SOURCES os/notify.c LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
 # TLS apart from the rest of base: most programs do without OpenSSL.
 decree_library(cert SOURCES tls/cert.c tls/seal.c LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO)

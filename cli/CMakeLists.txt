@@ -28,7 +28,8 @@ decree_library(cli
         cluster/cmd_backup_restore.c cluster/child.c
         command_table.c
     LIBS decree_client decree_fleet
-    PRIVATE_LIBS decree_services decree_announce decree_cert decree_zk_format PkgConfig::CRYPTO PkgConfig::YAML)
+    PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format
+        PkgConfig::CRYPTO PkgConfig::YAML)
 add_subdirectory(site)
 decree_executable(decree SOURCES complete.c decree.c LIBS decree_cli)
 

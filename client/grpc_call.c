@@ -10,6 +10,7 @@
 
 #include "grpc.h"
 #include "grpc_message.h"
+#include "release.h"
 #include "v3.h"
 
 /* HTTP/2's default of 64 KiB would allow only 640 KiB/s at a round trip of 100 ms. */
@@ -109,7 +110,7 @@ void grpc_call_submit(struct grpc_call *call, const char *url)
         header(":path", call->spec.method->path),
         header("content-type", "application/grpc"),
         header("te", "trailers"),
-        header("user-agent", "decree/" DECREE_VERSION),
+        header("user-agent", release_user_agent),
         header("token", call->token != NULL ? call->token : ""),
     };
 

@@ -23,6 +23,7 @@
 #include <sys/socket.h>
 
 #include "list.h"
+#include "release.h"
 
 enum {
     SHORT_BODY_BYTES = 16 * 1024,
@@ -605,7 +606,7 @@ static void set_request(struct v3_http_request *r)
     }
     (void)curl_easy_setopt(e, CURLOPT_PATH_AS_IS, 1L);
     (void)curl_easy_setopt(e, CURLOPT_HTTPHEADER, r->headers);
-    (void)curl_easy_setopt(e, CURLOPT_USERAGENT, "decree/" DECREE_VERSION);
+    (void)curl_easy_setopt(e, CURLOPT_USERAGENT, release_user_agent);
     (void)curl_easy_setopt(e, CURLOPT_WRITEFUNCTION, on_body);
     (void)curl_easy_setopt(e, CURLOPT_WRITEDATA, r);
     (void)curl_easy_setopt(e, CURLOPT_PREREQFUNCTION, on_sending);

@@ -1,6 +1,6 @@
 # The options of both daemons.
 decree_library(options SOURCES etcd_file.c etcd_options.c listen_urls.c options.c options_read.c
-    LIBS decree_base PRIVATE_LIBS decree_tree)
+    LIBS decree_base decree_commit PRIVATE_LIBS decree_tree)
 decree_unit_test(etcd_file LIBS decree_options)
 decree_fuzzer(etcd_file LIBS decree_options)
 decree_unit_test(options LIBS decree_options)
@@ -16,7 +16,7 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release") # sanitizers bring their own malloc
     target_compile_definitions(decreed PRIVATE DECREE_JEMALLOC)
     target_link_libraries(decreed PRIVATE PkgConfig::JEMALLOC)
 endif()
-if(CMAKE_BUILD_TYPE STREQUAL "Test")
+if(DECREE_TESTS AND CMAKE_BUILD_TYPE STREQUAL "Test")
     # Without sanitizers, so without base: the linker drops the code that logs.
     decree_unit_test(heap LIBS PkgConfig::JEMALLOC)
     target_sources(test_heap PRIVATE heap.c)
@@ -29,5 +29,5 @@ add_subdirectory(consul_template)
 decree_executable(decreed-agent
     SOURCES confd_main.c consul_template_main.c stand_in.c decreed_agent.c first_process.c store_unused.c
     LIBS decree_agent decree_consul_template decree_options)
-decree_executable(decreed-trial SOURCES decreed_trial.c LIBS decree_trial)
+decree_executable(decreed-trial SOURCES decreed_trial.c LIBS decree_commit decree_trial)
 add_dependencies(decreed-agent decreed-trial)

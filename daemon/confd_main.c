@@ -11,12 +11,14 @@
 
 #include "agent.h"
 #include "buf.h"
+#include "commit.h"
 #include "config_trust.h"
 #include "file.h"
 #include "ini_file.h"
 #include "log.h"
 #include "options.h"
 #include "preview.h"
+#include "release.h"
 #include "stand_in.h"
 #include "toml.h"
 
@@ -349,7 +351,7 @@ static int run(const struct confd *c, const char *values)
 
 static void print_help(void)
 {
-    (void)puts("Usage of confd (Decree " DECREE_VERSION "):");
+    (void)printf("Usage of confd (Decree %s):\n", release_version);
     for (size_t i = 0; i < FLAG_END; i++) {
         if (flags[i].help[0] != '\0') {
             (void)printf("  -%-12s %s\n", flags[i].name, flags[i].help);
@@ -373,7 +375,8 @@ int confd_main(int argc, char **argv)
         (void)fprintf(stderr, "confd: %s\n", e.text);
         code = EXIT_USAGE;
     } else if (is_on(&c, FLAG_VERSION)) {
-        (void)puts("confd 0.16.0 (Decree " DECREE_VERSION ")");
+        (void)printf("confd 0.16.0 (Decree %s)\n", release_version);
+        commit_print();
         code = 0;
     } else {
         set_log_level(&c);

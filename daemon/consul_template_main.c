@@ -8,10 +8,12 @@
 
 #include "agent.h"
 #include "argv.h"
+#include "commit.h"
 #include "ct_commands.h"
 #include "ct_services.h"
 #include "escape.h"
 #include "log.h"
+#include "release.h"
 #include "stand_in.h"
 
 #define NAME "consul-template"
@@ -191,10 +193,11 @@ int consul_template_main(char **argv)
     if (ct_read_flags(&r.flags, argv, &e) < 0) {
         code = EXIT_FLAGS;
     } else if (is_on(&r.flags, CT_HELP)) {
-        (void)puts("Usage of " NAME " (Decree " DECREE_VERSION "):");
+        (void)printf("Usage of " NAME " (Decree %s):\n", release_version);
         ct_print_flags();
     } else if (is_on(&r.flags, CT_VERSION)) {
-        (void)puts(NAME " v0.42.1 (Decree " DECREE_VERSION ")");
+        (void)printf(NAME " v0.42.1 (Decree %s)\n", release_version);
+        commit_print();
     } else {
         code = run(&r, &e);
     }

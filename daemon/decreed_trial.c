@@ -1,8 +1,21 @@
-/* decreed-trial: begins the checks of the agent (trial.h). The agent can do so itself, but loading
- * its libraries takes three times as long as the whole rest. */
+#include <stdio.h>
+#include <string.h>
+
+#include "commit.h"
+#include "release.h"
 #include "trial.h"
 
-int main(int argc _unused_, char **argv)
+int main(int argc, char **argv)
 {
-    return trial_main(argv);
+    if (argc > 1 && strcmp(argv[1], TRIAL_WORD) == 0) {
+        return trial_main(argv);
+    }
+    if (argc == 2 && strcmp(argv[1], "--version") == 0) {
+        (void)printf("decreed-trial %s\n", release_version);
+        commit_print();
+        return 0;
+    }
+    (void)fputs(
+        "decreed-trial: only decreed-agent runs this program; see man decreed-trial\n", stderr);
+    return 2;
 }

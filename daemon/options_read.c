@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 
 #include "buf.h"
+#include "commit.h"
 #include "etcd_file.h"
 #include "etcd_options.h"
 #include "file.h"
@@ -16,6 +17,7 @@
 #include "joining.h"
 #include "log.h"
 #include "options_impl.h"
+#include "release.h"
 #include "suggest.h"
 
 /* The beginnings of variables. */
@@ -535,7 +537,8 @@ int options_begin(
         return 0;
     }
     if (rc == OPTIONS_VERSION) {
-        (void)printf("%s " DECREE_VERSION "\n", name);
+        (void)printf("%s %s\n", name, release_version);
+        commit_print();
         return 0;
     }
     if (rc < 0) {

@@ -5,6 +5,7 @@
 #include "address.h"
 #include "cert.h"
 #include "file.h"
+#include "release.h"
 #include "scope.h"
 
 struct key_tally {
@@ -184,7 +185,7 @@ char *host_status_describe(const struct service_set *set, const char *host)
     user = lacks_rights ? user_of(set->o) : NULL;
     return host_record_take(&w,
         &(struct host_head){.name = host,
-            .version = DECREE_VERSION,
+            .version = release_version,
             .address = found != NULL ? found : set->o->address,
             .labels = set->o->labels,
             .user = user,

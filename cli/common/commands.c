@@ -7,7 +7,9 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "commit.h"
 #include "file.h"
+#include "release.h"
 #include "table.h"
 
 /* What to do when the store asks for a user. */
@@ -229,8 +231,13 @@ void cmd_print_json(const json_t *value)
 
 static int run_version(struct cli *cli, const struct args *args _unused_)
 {
-    return cmd_say(
-        cli, json_pack("{s:s}", "version", DECREE_VERSION), "decree %s\n", DECREE_VERSION);
+    int r = cmd_say(cli, json_pack("{s:s,s:s}", "version", release_version, "commit", commit_name),
+        "decree %s\n", release_version);
+
+    if (cli->format != OUTPUT_JSON) {
+        commit_print();
+    }
+    return r;
 }
 
 static int run_help(struct cli *cli _unused_, const struct args *args)
@@ -255,7 +262,7 @@ static int run_help(struct cli *cli _unused_, const struct args *args)
 
 const struct command cmd_version = {
     .name = "version",
-    .summary = "show the version of this program",
+    .summary = "show the version and the commit of this program",
     .run = run_version,
 };
 

@@ -12,6 +12,7 @@
 #include "gateway_http.h"
 #include "log.h"
 #include "notify.h"
+#include "release.h"
 
 enum { EXIT_CANNOT_START = 2, METRICS_CONNECTIONS_MAX = 32 };
 
@@ -86,7 +87,7 @@ static void serve(struct process *p, const struct gateway_sockets *metrics_socke
     }
     notifier_start(&p->notifier, &p->loop, describe, p);
     notify_ready();
-    log_info("%s is ready version=" DECREE_VERSION, p->program->name);
+    log_info("%s is ready version=%s", p->program->name, release_version);
     (void)uv_run(&p->loop, UV_RUN_DEFAULT);
     notifier_stop(&p->notifier);
     for (size_t i = 0; i < ARRAY_SIZE(stop_signals); i++) {

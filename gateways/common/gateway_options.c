@@ -7,8 +7,10 @@
 #include <stdio.h>
 
 #include "address.h"
+#include "commit.h"
 #include "file.h"
 #include "ini_file.h"
+#include "release.h"
 #include "suggest.h"
 
 static const struct gateway_option common[] = {
@@ -139,7 +141,8 @@ static int read_flags(struct gateway_options *o, int argc, char **argv, struct e
             return GATEWAY_OPTIONS_PRINTED;
         }
         if (strcmp(name, "version") == 0) {
-            (void)printf("%s " DECREE_VERSION "\n", o->program);
+            (void)printf("%s %s\n", o->program, release_version);
+            commit_print();
             return GATEWAY_OPTIONS_PRINTED;
         }
         if (word == argv[i]) {

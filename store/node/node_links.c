@@ -12,6 +12,7 @@
 #include "log.h"
 #include "node_format.h"
 #include "node_impl.h"
+#include "release.h"
 
 static_assert(AUTH_LARGE_BYTES_MAX + (2 << 20) <= PEER_FRAME_BYTES_MAX,
     "a snapshot's header fits into a frame, with the members and the CA");
@@ -404,7 +405,7 @@ int node_links_open(
     struct peers_options options = {.id = replica_id(n->replica),
         .cluster_id = replica_cluster_id(n->replica),
         .incarnation = incarnation,
-        .version = DECREE_VERSION,
+        .version = release_version,
         .tls = o->peer_tls,
         .hello_ms = MAX(2 * o->election_ms, HELLO_MS_MIN)};
 

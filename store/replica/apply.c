@@ -21,6 +21,7 @@
 #include "membership.h"
 #include "proposals.h"
 #include "read_rounds.h"
+#include "release.h"
 #include "txn_cost.h"
 #include "watches.h"
 
@@ -297,14 +298,14 @@ int apply_refuse(
         return err_set(reterr, DECREE_ECORRUPT,
             "log entry %" PRIu64 " has type %u, which this version (%s) does not know: upgrade "
             "this member, then start it again. If no newer version ran here, replace this member",
-            re->id.index, re->payload->data[0], DECREE_VERSION);
+            re->id.index, re->payload->data[0], release_version);
     }
     return err_set(reterr, DECREE_ECORRUPT,
         "log entry %" PRIu64 " of term %" PRIu64
         " cannot be read although its checksums are right. If this version (%s) is new "
         "here, go back to the version before. Otherwise remove the entry with \"decreed log "
         "cut %s\" and start this member again. Please report this",
-        re->id.index, re->id.term, DECREE_VERSION, s->o.data_dir);
+        re->id.index, re->id.term, release_version, s->o.data_dir);
 }
 
 static _noreturn_ void stop_at(const struct store *s, const struct raft_entry *re, int read_err)

@@ -5,9 +5,10 @@
 #include <inttypes.h>
 
 #include "gateway.h"
+#include "release.h"
 
 /* Clients choose their features by this number. */
-#define VERSION "3.8.0-decree-" DECREE_VERSION
+#define VERSION_FORMAT "3.8.0-decree-%s"
 
 static uint64_t znodes(const struct zk_server *z)
 {
@@ -23,7 +24,7 @@ static void put_server(const struct zk_server *z, bool lists_clients, struct str
 {
     const struct zk_counts *n = &z->counts;
 
-    strbuf_append_str(out, "Zookeeper version: " VERSION "\n");
+    strbuf_printf(out, "Zookeeper version: " VERSION_FORMAT "\n", release_version);
     if (lists_clients) {
         strbuf_append_str(out, "Clients:\n");
         list_for_each (it, &z->conns.open) {
@@ -61,7 +62,8 @@ static void put_monitor(const struct zk_server *z, struct strbuf *out)
         {"ephemerals_count", z->tree.n_ephemerals},
     };
 
-    strbuf_append_str(out, "zk_version\t" VERSION "\nzk_server_state\tstandalone\n");
+    strbuf_printf(
+        out, "zk_version\t" VERSION_FORMAT "\nzk_server_state\tstandalone\n", release_version);
     strbuf_printf(out, "zk_avg_latency\t%.1f\n", mean_latency_ms(&z->counts));
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         strbuf_printf(out, "zk_%s\t%" PRIu64 "\n", rows[i].name, rows[i].value);
@@ -82,7 +84,7 @@ bool zk_report_word(const struct zk_server *z, struct bytes word, struct strbuf 
     } else if (bytes_is(word, "isro")) {
         strbuf_append_str(out, serves ? "rw" : "null");
     } else if (bytes_is(word, "envi")) {
-        strbuf_append_str(out, "Environment:\nzookeeper.version=" VERSION "\n");
+        strbuf_printf(out, "Environment:\nzookeeper.version=" VERSION_FORMAT "\n", release_version);
     } else if (!serves) {
         strbuf_append_str(out, "This ZooKeeper instance is not currently serving requests\n");
     } else if (bytes_is(word, "srvr") || bytes_is(word, "stat")) {

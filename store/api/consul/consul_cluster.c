@@ -3,6 +3,7 @@
 
 #include "consul_endpoints.h"
 #include "consul_view.h"
+#include "release.h"
 
 /* Nomad asks for at least this release. Tests compare the API with 1.7.3. */
 #define CONSUL_VERSION "1.8.0"
@@ -99,7 +100,7 @@ static void write_config(struct consul_request *r, const struct consul_member *s
     consul_out_text(&r->out, "Datacenter", r->consul->datacenter);
     consul_out_text(&r->out, "NodeName", self->name);
     consul_out_text(&r->out, "NodeID", id);
-    consul_out_text(&r->out, "Revision", "decree " DECREE_VERSION);
+    consul_out_text(&r->out, "Revision", release_title);
     consul_out_literal(&r->out, "Server", "true");
     consul_out_text(&r->out, "Version", CONSUL_VERSION);
     consul_out_close(&r->out, '}');

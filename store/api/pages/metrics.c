@@ -9,6 +9,8 @@
 
 #include <sys/resource.h>
 
+#include "release.h"
+
 enum { FSYNC_BUCKETS = 16 };
 
 static void head(struct strbuf *out, const char *name, const char *type, const char *help)
@@ -400,7 +402,7 @@ static void versions(struct metrics *x, struct strbuf *out)
     strbuf_printf(out, "etcd_cluster_version{cluster_version=\"%.*s\"} 1\n",
         (int)(strrchr(STORE_ETCD_VERSION, '.') - STORE_ETCD_VERSION), STORE_ETCD_VERSION);
     head(out, "decree_version", "gauge", "The version of Decree.");
-    strbuf_printf(out, "decree_version{version=\"%s\"} 1\n", DECREE_VERSION);
+    strbuf_printf(out, "decree_version{version=\"%s\"} 1\n", release_version);
     head(out, "etcd_server_id", "gauge", "This member's id.");
     strbuf_printf(out, "etcd_server_id{server_id=\"%" PRIx64 "\"} 1\n",
         store_header(x->env->store).member_id);

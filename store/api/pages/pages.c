@@ -11,6 +11,7 @@
 #include "login.h"
 #include "metrics.h"
 #include "probes.h"
+#include "release.h"
 #include "status_page.h"
 #include "v2.h"
 
@@ -99,7 +100,7 @@ static void version(struct exchange *ex)
 
     (void)snprintf(body, sizeof(body),
         "{\"etcdserver\":\"%s\",\"etcdcluster\":\"%.*s.0\",\"decree\":\"%s\"}", v, minor, v,
-        DECREE_VERSION);
+        release_version);
     page(ex, 200, json_type, body);
 }
 

@@ -10,6 +10,7 @@
 #include "leadership.h"
 #include "log_writes.h"
 #include "relays.h"
+#include "release.h"
 
 static void encode_for_relay(const struct raft_msg *m, struct frame_parts *ret)
 {
@@ -76,11 +77,12 @@ static bool entries_are_sane(struct store *s, const struct raft_msg *m)
         }
         if ((proposed && entry->type != RAFT_ENTRY_NORMAL) ||
             entry_check(entry, &arena, &id) != 0) {
-            log_error("refused a message from a member: this version (" DECREE_VERSION
-                      ") cannot read one of its entries. Nothing was written. If that member runs "
+            log_error("refused a message from a member: this version (%s) cannot read one "
+                      "of its entries. Nothing was written. If that member runs "
                       "a newer version, upgrade this one member=%016" PRIx64 " index=%" PRIu64
                       " type=%u",
-                m->from, entry->id.index, entry->payload->len != 0 ? entry->payload->data[0] : 0);
+                release_version, m->from, entry->id.index,
+                entry->payload->len != 0 ? entry->payload->data[0] : 0);
             return false;
         }
         if (proposed && replica_leads(s) && m->term == s->status.term &&

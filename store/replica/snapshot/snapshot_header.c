@@ -5,6 +5,7 @@
 #include "snapshot_header.h"
 
 #include "codec.h"
+#include "release.h"
 
 enum { SNAP_HEADER_VERSION = 3 };
 
@@ -71,7 +72,7 @@ int snapshot_header_read(struct bytes b, struct snap_header *ret, struct err *re
         return err_set(reterr, DECREE_ECORRUPT,
             "the snapshot has version %u, which this Decree (%s) does not know: a newer version of "
             "Decree wrote it; use that version",
-            version, DECREE_VERSION);
+            version, release_version);
     }
     ret->cluster_id = dec_u64(&d);
     ret->revision = (int64_t)dec_varint(&d);

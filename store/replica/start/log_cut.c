@@ -12,6 +12,7 @@
 #include <errno.h>
 
 #include "entry_codec.h"
+#include "release.h"
 #include "snapshot_header.h"
 
 size_t log_cut_find_unreadable(const struct wal_recovery *rec, uint64_t after, int *ret_err)
@@ -46,10 +47,10 @@ static int check(const char *dir, const struct wal_recovery *rec, const struct w
     decree_assert(read_err != 0 && (read_err != ENTRY_UNKNOWN_TYPE || e->payload->len > 0));
     if (read_err == ENTRY_UNKNOWN_TYPE) {
         return err_set(reterr, DECREE_EINVALID_CONFIG,
-            "%s: entry %" PRIu64 " has type %u, which this version (" DECREE_VERSION
-            ") does not know. A newer version wrote it and may have applied it: start that "
+            "%s: entry %" PRIu64 " has type %u, which this version (%s) does not know. "
+            "A newer version wrote it and may have applied it: start that "
             "version. Nothing was changed",
-            dir, e->index, e->payload->data[0]);
+            dir, e->index, e->payload->data[0], release_version);
     }
     if (e->index <= applied) {
         return err_set(reterr, DECREE_EINVALID_CONFIG,

@@ -1,0 +1,13 @@
+/* The commit that this program was built from. It is a library of its own: after a new commit, only
+ * the users of this header are linked again. */
+#ifndef DECREE_COMMIT_H
+#define DECREE_COMMIT_H
+
+/* Twelve hex digits, with "-modified" after changes to tracked files; or "unknown". */
+extern const char commit_name[];
+
+/* Ends the answer to --version. The commit goes to standard error, because scripts parse the single
+ * line on standard output. */
+void commit_print(void);
+
+#endif
