@@ -36,9 +36,7 @@ install(FILES ${completions}/_decree DESTINATION share/zsh/vendor-completions)
 install(FILES ${completions}/decree.fish DESTINATION share/fish/vendor_completions.d)
 
 # A gateway has its units and its configuration file in gateways/.
-file(GLOB gateway_units CONFIGURE_DEPENDS gateways/*.service)
-foreach(unit IN LISTS gateway_units)
-    cmake_path(GET unit STEM gateway)
+foreach(gateway IN LISTS gateways)
     set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME ${gateway})
     add_dependencies(manuals ${gateway})
     install(TARGETS ${gateway} DESTINATION sbin)

@@ -8,6 +8,9 @@ decree_library(templates
     LIBS decree_base
     PRIVATE_LIBS decree_catalog decree_tree PkgConfig::CRYPTO PkgConfig::JANSSON PkgConfig::PCRE2 PkgConfig::YAML m Threads::Threads)
 
+if(NOT DECREE_TESTS)
+    return()
+endif()
 
 # Renders one template with given keys, for tests.
 decree_executable(decree-template

@@ -66,6 +66,7 @@ endforeach()
 foreach(name as_in_etcd program_logins relay_faults)
     decree_integration_test(${name} LONG)
 endforeach()
+decree_integration_test(builds NEEDS ${gateways})
 decree_integration_test(etcd_move LONG TIMEOUT 1800) # builds the previous release
 decree_test(integration/kube_apiserver LONG NEEDS ${programs} TIMEOUT 900
     ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin PYTHONPATH=${python_path}

@@ -5,6 +5,10 @@ endforeach()
 
 decree_library(api SOURCES api.c LIBS decree_api_v3 decree_api_v2 decree_api_consul decree_api_pages)
 
+if(NOT DECREE_TESTS)
+    return()
+endif()
+
 # A store in memory, to test the API server alone, and a server with it.
 add_library(decree_fake_store STATIC
     ${CMAKE_SOURCE_DIR}/tests/support/api/fake_store.c ${CMAKE_SOURCE_DIR}/tests/support/api/fake_parts.c)

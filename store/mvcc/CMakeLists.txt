@@ -4,6 +4,10 @@ decree_library(mvcc
         watch_index.c watch_queue.c watch_replay.c work.c write.c
     LIBS decree_base decree_request)
 
+if(NOT DECREE_TESTS)
+    return()
+endif()
+
 # The naive model and its driver serve a unit test and a fuzzer.
 add_library(mvcc_model STATIC EXCLUDE_FROM_ALL)
 foreach(part mvcc_driver mvcc_driver_choice mvcc_driver_request mvcc_driver_state mvcc_driver_watch

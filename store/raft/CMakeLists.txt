@@ -3,6 +3,10 @@ decree_library(raft
         raft_progress.c raft_read.c raft_repair.c raft_stable.c
     LIBS decree_base)
 
+if(NOT DECREE_TESTS)
+    return()
+endif()
+
 # Cores in one thread, with a network and disks that the test drives.
 add_library(decree_raft_sim STATIC EXCLUDE_FROM_ALL)
 foreach(part raft_sim raft_sim_check raft_sim_disk raft_sim_trace raft_sim_update)

@@ -23,6 +23,10 @@ decree_library(replica
     LIBS decree_request decree_alarms decree_auth decree_raft decree_wal decree_mvcc
     PRIVATE_LIBS PkgConfig::CRYPTO)
 
+if(NOT DECREE_TESTS)
+    return()
+endif()
+
 # Members in one thread, with virtual time and disks in memory.
 add_library(decree_replica_sim STATIC)
 foreach(part replica_scene replica_sim replica_sim_call replica_sim_net)

@@ -3,6 +3,11 @@ decree_library(wal
         wal_record.c wal_recover.c wal_repair.c wal_scan.c wal_segment.c wal_thread.c wal_write.c
     LIBS decree_base
     PRIVATE_LIBS Threads::Threads)
+
+if(NOT DECREE_TESTS)
+    return()
+endif()
+
 # A disk in memory that loses power, for tests and the simulator.
 decree_library(wal_mem SOURCES ${CMAKE_SOURCE_DIR}/tests/support/wal/wal_disk_mem.c LIBS decree_wal)
 target_include_directories(decree_wal_mem PUBLIC ${test_support})
