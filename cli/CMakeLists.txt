@@ -26,12 +26,12 @@ decree_library(cli
         cluster/cmd_consul_token.c fleet/cmd_catalog_allow.c trees/tree_consul.c
         cluster/backup_file.c cluster/backup_dir.c cluster/backup_report.c cluster/cmd_backup.c
         cluster/cmd_backup_restore.c cluster/child.c
-        command_table.c
+        command_table.c dispatch.c
     LIBS decree_client decree_fleet
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format
         PkgConfig::CRYPTO PkgConfig::YAML)
 add_subdirectory(site)
-decree_executable(decree SOURCES complete.c decree.c LIBS decree_cli)
+decree_executable(decree SOURCES complete.c decree.c help.c LIBS decree_cli)
 
 decree_unit_test(cli LIBS decree_cli)
 decree_unit_test(slot LIBS decree_cli)
@@ -42,3 +42,6 @@ decree_fuzzer(etcd_snapshot LIBS decree_cli)
 decree_fuzzer(plan_answer LIBS decree_cli)
 decree_fuzzer(site LIBS decree_cli decree_agent)
 decree_fuzzer(tree_text LIBS decree_cli)
+decree_test(cli_circles NEEDS decree_cli COMMAND ${CMAKE_SOURCE_DIR}/tests/circles
+    $<TARGET_FILE:decree_cli> ${CMAKE_CURRENT_SOURCE_DIR}
+    --allow apply_compare.c,apply_files.c,apply_rights.c,apply_values.c --allow cmd_trust.c,member.c)

@@ -1,28 +1,195 @@
-/* All commands, in the order of `decree help`. */
+/* The table of commands, and the search in it. The main job comes first, and each of its commands
+ * has examples. A unit test parses the examples, so they cannot name an unknown flag. */
+#include "command_table.h"
+
+#include <string.h>
+
 #include "cmd_catalog_allow.h"
 #include "cmd_consul_token.h"
 #include "cmd_group.h"
 #include "cmd_site.h"
 #include "commands.h"
 
-const struct command *const commands[] = {&cmd_apply, &cmd_site_init, &cmd_site_check,
-    &cmd_site_render, &cmd_site_log, &cmd_site_diff, &cmd_site_revert, &cmd_site_export, &cmd_put,
-    &cmd_get, &cmd_del, &cmd_watch, &cmd_txn, &cmd_log, &cmd_edit, &cmd_diff, &cmd_revert,
-    &cmd_export, &cmd_import, &cmd_secret_add, &cmd_secret_remove, &cmd_secret_list, &cmd_plan_put,
-    &cmd_plan_del, &cmd_plan_import, &cmd_plan_txn, &cmd_lease_grant, &cmd_lease_revoke,
-    &cmd_lease_keep_alive, &cmd_lease_timetolive, &cmd_lease_list, &cmd_lock, &cmd_locks,
-    &cmd_elect, &cmd_observe, &cmd_once, &cmd_jobs, &cmd_announce, &cmd_catalog_allow, &cmd_catalog,
-    &cmd_member_list, &cmd_member_add, &cmd_member_remove, &cmd_member_update, &cmd_member_promote,
-    &cmd_member_replace, &cmd_move_leader, &cmd_status, &cmd_alarm_list, &cmd_alarm_disarm,
-    &cmd_compact, &cmd_defrag, &cmd_log_level, &cmd_backup_save, &cmd_backup_status,
-    &cmd_backup_restore, &cmd_backup_accept, &cmd_snapshot_save, &cmd_snapshot_status,
-    &cmd_snapshot_restore, &cmd_group_show, &cmd_group_add, &cmd_group_remove, &cmd_group_delete,
-    &cmd_group, &cmd_hosts_forget, &cmd_hosts_grant, &cmd_hosts, &cmd_why, &cmd_rollout_resume,
-    &cmd_rollout_retry, &cmd_rollout_abort, &cmd_rollout, &cmd_agent_status, &cmd_agent_render,
-    &cmd_token_create, &cmd_token_list, &cmd_token_revoke, &cmd_ca_show, &cmd_ca_rotate,
-    &cmd_program_add, &cmd_consul_token_add, &cmd_consul_token_list, &cmd_consul_token_revoke,
-    &cmd_login, &cmd_auth_enable, &cmd_auth_disable, &cmd_auth_status, &cmd_auth_explain,
-    &cmd_user_add, &cmd_user_delete, &cmd_user_get, &cmd_user_list, &cmd_user_passwd,
-    &cmd_user_grant_role, &cmd_user_revoke_role, &cmd_role_add, &cmd_role_delete, &cmd_role_get,
-    &cmd_role_list, &cmd_role_grant_permission, &cmd_role_revoke_permission, &cmd_version,
-    &cmd_help, NULL};
+const struct command cmd_help = {
+    .name = "help",
+    .usage = "[GROUP] [COMMAND]",
+    .summary = "list the commands, or explain a command",
+};
+
+const struct command_row commands[] = {
+    {.heading = "Deploy a site",
+        .command = &cmd_apply,
+        .examples = "decree apply site/\n"
+                    "decree apply site/ --dry-run --diff web1\n"
+                    "decree apply site/ --yes -m 'raise the timeouts'\n"},
+    {.command = &cmd_site_init, .examples = "decree site init site/\n"},
+    {.command = &cmd_site_check, .examples = "decree site check site/ --strict\n"},
+    {.command = &cmd_site_render,
+        .examples = "decree site render site/ --host web1 --group web,common --out /tmp/web1\n"},
+    {.command = &cmd_site_log, .examples = "decree site log\n"},
+    {.command = &cmd_site_diff, .examples = "decree site diff site/\ndecree site diff 7 9\n"},
+    {.command = &cmd_site_revert, .examples = "decree site revert\ndecree site revert 7\n"},
+    {.command = &cmd_site_export, .examples = "decree site export copy/ 7\n"},
+
+    {.heading = "See what the hosts do",
+        .command = &cmd_hosts,
+        .examples = "decree hosts\ndecree hosts 'web*' --state refused,down\n"},
+    {.command = &cmd_why, .examples = "decree why\ndecree why --plan web1 nginx\n"},
+    {.command = &cmd_agent_status, .examples = "decree agent status 'web*'\n"},
+    {.command = &cmd_agent_render, .examples = "decree agent render --diff\n"},
+    {.command = &cmd_rollout, .examples = "decree rollout nginx\n"},
+    {.command = &cmd_rollout_resume, .examples = "decree rollout resume nginx\n"},
+    {.command = &cmd_rollout_retry, .examples = "decree rollout retry nginx\n"},
+    {.command = &cmd_rollout_abort, .examples = "decree rollout abort nginx\n"},
+
+    {.heading = "Add and remove hosts",
+        .command = &cmd_token_create,
+        .examples = "decree token create --agent --group web\ndecree token create --for ann\n"},
+    {.command = &cmd_token_list, .examples = "decree token list\n"},
+    {.command = &cmd_token_revoke, .examples = "decree token revoke 5f0c21ab\n"},
+    {.command = &cmd_group, .examples = "decree group\n"},
+    {.command = &cmd_group_show, .examples = "decree group show web\n"},
+    {.command = &cmd_group_add,
+        .examples = "decree group add web web7 --dry-run --diff\ndecree group add web web7\n"},
+    {.command = &cmd_group_remove, .examples = "decree group remove web web7\n"},
+    {.command = &cmd_group_delete, .examples = "decree group delete web\n"},
+    {.command = &cmd_hosts_grant, .examples = "decree hosts grant web1 /db/\n"},
+    {.command = &cmd_hosts_forget,
+        .examples = "decree hosts forget web7\ndecree hosts forget --state silent\n"},
+
+    {.heading = "Read and write keys",
+        .command = &cmd_put,
+        .examples = "decree put /web/port 8080 --wait\ndecree put /web/tls/key --file key.pem\n"},
+    {.command = &cmd_get, .examples = "decree get --prefix /web/\n"},
+    {.command = &cmd_del, .examples = "decree del /web/backends/app7 --wait\n"},
+    {.command = &cmd_watch},
+    {.command = &cmd_txn},
+    {.command = &cmd_log},
+    {.command = &cmd_edit},
+    {.command = &cmd_diff},
+    {.command = &cmd_revert},
+    {.command = &cmd_export},
+    {.command = &cmd_import},
+    {.command = &cmd_secret_add},
+    {.command = &cmd_secret_remove},
+    {.command = &cmd_secret_list},
+    {.command = &cmd_plan_put},
+    {.command = &cmd_plan_del},
+    {.command = &cmd_plan_import},
+    {.command = &cmd_plan_txn},
+    {.command = &cmd_lease_grant},
+    {.command = &cmd_lease_revoke},
+    {.command = &cmd_lease_keep_alive},
+    {.command = &cmd_lease_timetolive},
+    {.command = &cmd_lease_list},
+
+    {.heading = "Coordinate programs", .command = &cmd_announce},
+    {.command = &cmd_catalog},
+    {.command = &cmd_catalog_allow},
+    {.command = &cmd_lock},
+    {.command = &cmd_locks},
+    {.command = &cmd_elect},
+    {.command = &cmd_observe},
+    {.command = &cmd_once},
+    {.command = &cmd_jobs},
+
+    {.heading = "Run the cluster", .command = &cmd_status},
+    {.command = &cmd_backup_save},
+    {.command = &cmd_backup_status},
+    {.command = &cmd_backup_restore},
+    {.command = &cmd_backup_accept},
+    {.command = &cmd_snapshot_save},
+    {.command = &cmd_snapshot_status},
+    {.command = &cmd_snapshot_restore},
+    {.command = &cmd_member_list},
+    {.command = &cmd_member_add},
+    {.command = &cmd_member_remove},
+    {.command = &cmd_member_update},
+    {.command = &cmd_member_promote},
+    {.command = &cmd_member_replace},
+    {.command = &cmd_move_leader},
+    {.command = &cmd_alarm_list},
+    {.command = &cmd_alarm_disarm},
+    {.command = &cmd_compact},
+    {.command = &cmd_defrag},
+    {.command = &cmd_log_level},
+
+    {.heading = "Users and permissions", .command = &cmd_login},
+    {.command = &cmd_program_add},
+    {.command = &cmd_user_add},
+    {.command = &cmd_user_delete},
+    {.command = &cmd_user_get},
+    {.command = &cmd_user_list},
+    {.command = &cmd_user_passwd},
+    {.command = &cmd_user_grant_role},
+    {.command = &cmd_user_revoke_role},
+    {.command = &cmd_role_add},
+    {.command = &cmd_role_delete},
+    {.command = &cmd_role_get},
+    {.command = &cmd_role_list},
+    {.command = &cmd_role_grant_permission},
+    {.command = &cmd_role_revoke_permission},
+    {.command = &cmd_auth_enable},
+    {.command = &cmd_auth_disable},
+    {.command = &cmd_auth_status},
+    {.command = &cmd_auth_explain},
+    {.command = &cmd_ca_show},
+    {.command = &cmd_ca_rotate},
+    {.command = &cmd_consul_token_add},
+    {.command = &cmd_consul_token_list},
+    {.command = &cmd_consul_token_revoke},
+
+    {.heading = "This program", .command = &cmd_version},
+    {.command = &cmd_help},
+    {.command = NULL},
+};
+
+/* Do the words begin with this name, whose words have single blanks between them? Returns the
+ * number of words in the name, or 0. */
+static int name_match(const char *name, int n, char *const *words)
+{
+    int used = 0;
+
+    for (struct bytes rest = bytes_str(name); rest.len > 0; used++) {
+        if (used == n || !bytes_is(bytes_cut(&rest, ' '), words[used])) {
+            return 0;
+        }
+    }
+    return used;
+}
+
+const struct command_row *command_find(int n, char *const *words, int *ret_n_name)
+{
+    const struct command_row *best = NULL;
+
+    *ret_n_name = 0;
+    for (const struct command_row *row = commands; row->command != NULL; row++) {
+        int used = name_match(row->command->name, n, words);
+
+        if (used == 0 && row->command->alias != NULL) {
+            used = name_match(row->command->alias, n, words);
+        }
+        if (used > *ret_n_name) {
+            *ret_n_name = used;
+            best = row;
+        }
+    }
+    return best;
+}
+
+bool command_is_in_group(const struct command *command, const char *group)
+{
+    size_t len = strlen(group);
+
+    return strncmp(command->name, group, len) == 0 && command->name[len] == ' ';
+}
+
+bool command_group_exists(const char *group)
+{
+    for (const struct command_row *row = commands; row->command != NULL; row++) {
+        if (command_is_in_group(row->command, group)) {
+            return true;
+        }
+    }
+    return false;
+}

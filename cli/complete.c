@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "command_table.h"
 #include "commands.h"
 #include "selection.h"
 #include "table.h"
@@ -185,32 +186,41 @@ static flag_set flags_of(const struct command *command)
                                                : command_flags(command);
 }
 
-static void offer_flags(struct typed t, flag_set flags)
+static void offer_flags(struct typed t, const struct command *command)
 {
+    const flag_set flags = flags_of(command);
+
     for (int i = 0; i < FLAG_END_; i++) {
         _cleanup_free_ char *flag = xasprintf("--%s", flag_defs[i].name);
 
         if (flags.has[i]) {
-            offer(t, flag, flag_defs[i].help);
+            offer(t, flag, command_flag_help(command, i));
         }
     }
+}
+
+static const struct command *command_of(int n, char *const *words, int *ret_n_name)
+{
+    const struct command_row *row = command_find(n, words, ret_n_name);
+
+    return row != NULL ? row->command : NULL;
 }
 
 /* Offers the next word of all names that begin with the n words. Shells drop repeated offers. */
 static void offer_commands(struct typed t, int n, char *const *words)
 {
-    for (int i = 0; commands[i] != NULL; i++) {
-        _cleanup_free_ char *name = xstrdup(commands[i]->name);
+    for (int i = 0; commands[i].command != NULL; i++) {
+        _cleanup_free_ char *name = xstrdup(commands[i].command->name);
         char *second = name;
         const char *first = strsep(&second, " ");
         int used;
 
         if (n == 0 && second == NULL) {
-            offer(t, first, commands[i]->summary);
-        } else if (n == 0 && command_find(1, &name, &used) == NULL) {
+            offer(t, first, commands[i].command->summary);
+        } else if (n == 0 && command_of(1, &name, &used) == NULL) {
             offer(t, first, "");
         } else if (n == 1 && second != NULL && strcmp(first, words[0]) == 0) {
-            offer(t, second, commands[i]->summary);
+            offer(t, second, commands[i].command->summary);
         }
     }
 }
@@ -240,7 +250,7 @@ static int sift(int n, char **words, struct args *args)
 {
     *args = (struct args){.words = words};
     for (int i = 0, used; i < n; i++) {
-        const struct command *command = command_find(args->n_words, words, &used);
+        const struct command *command = command_of(args->n_words, words, &used);
         const struct args before = *args;
 
         if (words[i][0] == '-' && words[i][1] != '\0') {
@@ -261,7 +271,7 @@ int complete(int n, char **words, const struct command **ret_command, struct arg
 {
     struct typed t = {words[n - 1], words[n - 1]};
     int flag = sift(n, words, ret), used = 0;
-    const struct command *command = command_find(ret->n_words, words, &used);
+    const struct command *command = command_of(ret->n_words, words, &used);
     _cleanup_free_ char *names = NULL;
     const char *name;
 
@@ -270,7 +280,7 @@ int complete(int n, char **words, const struct command **ret_command, struct arg
         t.value = ret->values[flag];
         names = flag != FLAG_ENDPOINTS ? value_name(&flag_defs[flag]) : NULL;
     } else if (t.word[0] == '-') {
-        offer_flags(t, flags_of(command));
+        offer_flags(t, command);
     } else if (command == &cmd_help) {
         offer_commands(t, ret->n_words - 1, words + 1);
     } else {

@@ -5,8 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "command_table.h"
 #include "commands.h"
 #include "complete.h"
+#include "dispatch.h"
+#include "help.h"
 #include "log.h"
 #include "login.h"
 #include "this_host.h"
@@ -67,7 +70,7 @@ int main(int argc, char **argv)
     (void)setlocale(LC_CTYPE, "");
     log_set_level(LOG_LEVEL_ERROR); /* a person reads the messages of the commands, not the log */
     if (argc < 2) {
-        command_help(NULL);
+        help_print(NULL);
         return EXIT_USAGE;
     }
     if (argc > 2 && strcmp(argv[1], COMPLETE_WORD) == 0) {
@@ -79,8 +82,11 @@ int main(int argc, char **argv)
         return cmd_fail(-EINVAL, &e);
     }
     if (command == NULL || args_has(&args, FLAG_HELP)) {
-        command_help(command);
+        help_print(command);
         return EXIT_DONE;
+    }
+    if (command == &cmd_help) {
+        return help_explain(args.n_words, args.words);
     }
     exit_code = cli_prepare(&cli, &args, &e) < 0 ? -EINVAL : login_begin(&cli, &args, &e);
     exit_code = exit_code != 0 ? cmd_fail(exit_code, &e) : cmd_run(command, &cli, &args);

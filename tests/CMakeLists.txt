@@ -47,7 +47,7 @@ endfunction()
 # tests judges a time.
 file(GLOB main_job CONFIGURE_DEPENDS integration/agent/*.py)
 list(TRANSFORM main_job REPLACE ".*/(.*)[.]py" "\\1")
-foreach(name ${main_job} cli_errors cli_kv cli_status cli_this_host cli_trees cli_watch decreed_refuses
+foreach(name ${main_job} cli_errors cli_help cli_kv cli_status cli_this_host cli_trees cli_watch decreed_refuses
         journal kill9_cluster linters newer_formats relays saved_files secure)
     decree_integration_test(${name})
 endforeach()

@@ -1,17 +1,14 @@
 /* Reads the command line by the table of flags. One pass over argv moves the words without a dash
- * to the front, so that flags and words may be mixed. Then the words of the command's name are cut
- * off. */
+ * to the front, so that flags and words may be mixed. */
 #include "command_line.h"
 
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "alloc.h"
 #include "buf.h"
-#include "commands.h"
 #include "duration.h"
 #include "suggest.h"
 
@@ -42,6 +39,17 @@ flag_set command_flags(const struct command *command)
         flags.has[i] |= global_flags.has[i];
     }
     return flags;
+}
+
+const char *command_flag_help(const struct command *command, enum flag_id id)
+{
+    for (const struct flag_text *t = command != NULL ? command->flag_texts : NULL;
+         t != NULL && t->help != NULL; t++) {
+        if (t->id == id) {
+            return t->help;
+        }
+    }
+    return flag_defs[id].help;
 }
 
 static int flag_find(flag_set allowed, const char *name, size_t len)
@@ -236,138 +244,6 @@ int command_args_parse(
     return r < 0 ? r : words_check(command, ret, reterr);
 }
 
-/* Do the words begin with this name, whose words have single blanks between them? Returns the
- * number of words in the name, or 0. */
-static int name_match(const char *name, int n, char *const *words)
-{
-    int used = 0;
-
-    for (struct bytes rest = bytes_str(name); rest.len > 0; used++) {
-        if (used == n || !bytes_is(bytes_cut(&rest, ' '), words[used])) {
-            return 0;
-        }
-    }
-    return used;
-}
-
-const struct command *command_find(int n, char *const *words, int *ret_n_name)
-{
-    for (int i = 0; commands[i] != NULL; i++) {
-        int used = name_match(commands[i]->name, n, words);
-
-        if (used == 0 && commands[i]->alias != NULL) {
-            used = name_match(commands[i]->alias, n, words);
-        }
-        if (used != 0) {
-            *ret_n_name = used;
-            return commands[i];
-        }
-    }
-    return NULL;
-}
-
-/* Does the command belong to the group? "agent status" belongs to "agent". */
-static bool name_in_group(const char *name, const char *group)
-{
-    size_t len = strlen(group);
-
-    return strncmp(name, group, len) == 0 && name[len] == ' ';
-}
-
-static bool group_exists(const char *group)
-{
-    for (int i = 0; commands[i] != NULL; i++) {
-        if (name_in_group(commands[i]->name, group)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool group_help_wanted(int n, char *const *words, const struct args *a)
-{
-    bool flag_follows = n == 2 && (strcmp(words[1], "--help") == 0 || strcmp(words[1], "-h") == 0);
-
-    return group_exists(words[0]) && (flag_follows || (n == 1 && args_has(a, FLAG_HELP)));
-}
-
-/* The names that other tools have for a command. */
-static const char *other_name(const char *word)
-{
-    static const char *const names[][2] = {{"set", "put"}, {"rm", "del"}, {"remove", "del"},
-        {"ls", "get --prefix"}, {"list", "get --prefix"}, {"health", "status"},
-        {"endpoint", "status"}, {"backup", "snapshot save"}, {"restore", "snapshot restore"}};
-
-    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-        if (strcmp(word, names[i][0]) == 0) {
-            return names[i][1];
-        }
-    }
-    return NULL;
-}
-
-static int command_unknown(int n, char *const *words, struct err *reterr)
-{
-    struct suggestion s = {0};
-    _cleanup_strbuf_ struct strbuf group = {0};
-    _cleanup_free_ char *two = n > 1 ? xasprintf("%s %s", words[0], words[1]) : xstrdup(words[0]);
-
-    for (int i = 0; commands[i] != NULL; i++) {
-        suggestion_offer(&s, words[0], commands[i]->name);
-        suggestion_offer(&s, two, commands[i]->name);
-        if (name_in_group(commands[i]->name, words[0])) {
-            strbuf_printf(&group, "%s%s", group.len != 0 ? ", " : "", commands[i]->name);
-        }
-    }
-    if (group.len != 0) {
-        return err_set(
-            reterr, -EINVAL, "\"%s\" is not a command; there is: %s", two, strbuf_cstr(&group));
-    }
-    if (other_name(words[0]) != NULL) {
-        s.best = other_name(words[0]);
-    }
-    if (s.best != NULL) {
-        return err_set(
-            reterr, -EINVAL, "\"%s\" is not a command; did you mean \"%s\"?", words[0], s.best);
-    }
-    return err_set(reterr, -EINVAL, "\"%s\" is not a command; see decree help", words[0]);
-}
-
-int command_line_parse(
-    int argc, char **argv, const struct command **ret_command, struct args *ret, struct err *reterr)
-{
-    int i = 1, used, r;
-
-    *ret = (struct args){0};
-    *ret_command = NULL;
-    if (argc == 2 && strcmp(argv[1], "--version") == 0) {
-        *ret_command = &cmd_version;
-        return 0;
-    }
-    for (; i < argc && argv[i][0] == '-'; i++) {
-        r = flag_take(NULL, global_flags, argc, argv, &i, ret, reterr);
-        if (r < 0) {
-            return r;
-        }
-    }
-    if (i == argc) {
-        return args_has(ret, FLAG_HELP)
-            ? 0
-            : err_set(reterr, -EINVAL, "no command given; see decree help");
-    }
-    *ret_command = command_find(argc - i, argv + i, &used);
-    if (*ret_command == NULL && group_help_wanted(argc - i, argv + i, ret)) {
-        /* "agent --help", "--help agent": the same as "help agent" */
-        *ret_command = &cmd_help;
-        *ret = (struct args){.words = argv + i, .n_words = 1};
-        return 0;
-    }
-    if (*ret_command == NULL) {
-        return command_unknown(argc - i, argv + i, reterr);
-    }
-    return command_args_parse(*ret_command, argc - i - used, argv + i + used, ret, reterr);
-}
-
 int number_parse(const char *text, int base, int64_t *ret)
 {
     char *end;
@@ -426,82 +302,4 @@ int args_duration(const struct args *a, enum flag_id id, uint64_t *ret_ms, struc
     static const struct duration_rule rule = {.min_ms = 1, .max_ms = 24 * 60 * 60 * 1000};
 
     return args_duration_within(a, id, &rule, ret_ms, reterr);
-}
-
-static void flags_help(flag_set flags)
-{
-    for (int i = 0; i < FLAG_END_; i++) {
-        const struct flag_def *def = &flag_defs[i];
-
-        if (flags.has[i]) {
-            _cleanup_free_ char *left = xasprintf("%s%c%s--%s%s%s", def->letter != 0 ? "-" : " ",
-                def->letter != 0 ? def->letter : ' ', def->letter != 0 ? ", " : "  ", def->name,
-                def->value != NULL ? " " : "", def->value != NULL ? def->value : "");
-
-            (void)printf("  %-25s  %s\n", left, def->help);
-        }
-    }
-}
-
-bool command_group_help(const char *group)
-{
-    if (!group_exists(group)) {
-        return false;
-    }
-    (void)printf("decree %s: a group of commands\n\nUsage: decree %s COMMAND [flags] "
-                 "[arguments]\n\nCommands:\n",
-        group, group);
-    for (int i = 0; commands[i] != NULL; i++) {
-        if (name_in_group(commands[i]->name, group)) {
-            (void)printf("  %-22s  %s\n", commands[i]->name, commands[i]->summary);
-        }
-    }
-    (void)printf("\n\"decree help %s COMMAND\" explains a command.\n", group);
-    return true;
-}
-
-static void program_help(void)
-{
-    (void)printf("decree: keys, watches and status of a Decree or etcd cluster\n\n"
-                 "Usage: decree COMMAND [flags] [arguments]\n\nCommands:\n");
-    for (int i = 0; commands[i] != NULL; i++) {
-        (void)printf("  %-22s  %s\n", commands[i]->name, commands[i]->summary);
-    }
-    (void)printf("\nFlags of every command:\n");
-    flags_help(global_flags);
-    (void)printf(
-        "\n"
-        "Exit codes:\n"
-        "  0  done\n"
-        "  1  no such key, a compare of a txn does not hold, or a status shows a problem\n"
-        "  2  the command line or its input is wrong\n"
-        "  3  no endpoint could serve the request: unreachable, timed out or without a leader\n"
-        "  4  refused by the server\n"
-        "  5  a failure on this host\n"
-        "  6  a host has refused the written change or the plan of an apply, or it is held\n"
-        "  7  the change is written, but has not reached all hosts in time\n"
-        "\n"
-        "\"decree help COMMAND\" explains a command.\n");
-}
-
-void command_help(const struct command *command)
-{
-    if (command == NULL) {
-        program_help();
-        return;
-    }
-    (void)printf("decree %s: %s\n\nUsage: decree %s%s%s\n", command->name, command->summary,
-        command->name, command->usage != NULL ? " " : "",
-        command->usage != NULL ? command->usage : "");
-    if (command->details != NULL) {
-        (void)printf("\n%s", command->details);
-    }
-    if (memchr(command->flags.has, true, FLAG_END_) != NULL) {
-        (void)printf("\nFlags:\n");
-        flags_help(command->flags);
-    }
-    if ((command->traits & COMMAND_RAW) == 0) {
-        (void)printf("\nFlags of every command:\n");
-        flags_help(global_flags);
-    }
 }

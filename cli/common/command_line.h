@@ -20,7 +20,7 @@ enum exit_code {
         3,             /* no endpoint could serve the request: unreachable, timed out, no leader */
     EXIT_REFUSED = 4,  /* the server understood and refused */
     EXIT_INTERNAL = 5, /* something on this host: no memory, no such program */
-    EXIT_HOST_REFUSED = 6, /* the change is written, but a host has refused it, or it is held */
+    EXIT_HOST_REFUSED = 6, /* a host has refused the change, or the change is held */
     EXIT_WAIT_OVER = 7,    /* the change is written, but has not reached all hosts in time */
 };
 
@@ -67,24 +67,30 @@ enum exit_code {
     X(APPLY, "apply", 0, NULL, "write the change if all hosts agree")                              \
     X(DIFF, "diff", 0, "HOST", "show the changed lines of this host's files")                      \
     X(PLAN_WAIT, "wait", 0, "DURATION", "how long to wait for the hosts, up to 5m [40s]")          \
-    X(YES, "yes", 'y', NULL, "do not ask")                                                         \
-    X(PRUNE_SITE, "prune", 0, NULL, "remove the services that have left the directory")            \
-    X(OVERWRITE, "overwrite", 0, NULL, "also write keys that have changed since the last apply")   \
-    X(NO_PLAN, "no-plan", 0, NULL, "run no checks in a plan; the canaries still go first")         \
+    X(YES, "yes", 'y', NULL, "do not ask, also not before new permissions are granted")            \
+    X(PRUNE_SITE, "prune", 0, NULL,                                                                \
+        "delete the services that the directory lacks, and the secrets that --secrets lacks")      \
+    X(OVERWRITE, "overwrite", 0, NULL,                                                             \
+        "replace values that were put or deleted since the last apply")                            \
+    X(NO_PLAN, "no-plan", 0, NULL, "skip the checks on all hosts; the canaries still go first")    \
     X(WRITE_FIRST, "write-first", 0, NULL, "for emergencies: write before any canary has passed")  \
     X(GATE, "gate", 0, "COMMAND",                                                                  \
-        "runs after each canary; unless it succeeds, nothing is written")                          \
-    X(REVERT_ON_REFUSAL, "revert-on-refusal", 0, NULL, "go back if a later host refuses")          \
-    X(KEEP_FILES, "keep-files", 0, NULL, "leave the files that a revert or a new dest gives up")   \
-    X(REMOVE_FILES, "remove-files", 0, NULL, "remove the files of removed sections and services")  \
+        "run this shell command here after each canary; if it fails, write nothing")               \
+    X(REVERT_ON_REFUSAL, "revert-on-refusal", 0, NULL,                                             \
+        "roll back if a host refuses the version after the write")                                 \
+    X(KEEP_FILES, "keep-files", 0, NULL,                                                           \
+        "do not delete the files that a revert or a new dest leaves behind")                       \
+    X(REMOVE_FILES, "remove-files", 0, NULL,                                                       \
+        "delete the files of removed sections and services from the hosts")                        \
     X(SECRETS_FROM, "secrets", 0, "PATH",                                                          \
         "secret values: YAML, a directory, or - for standard input")                               \
     X(MESSAGE, "message", 'm', "TEXT", "a line for decree site log, such as a commit")             \
-    X(REPAIR, "repair", 0, NULL, "also write the files again that somebody has edited on a host")  \
-    X(TRY, "dry-run", 0, NULL, "write nothing; but the hosts run the checks, as root")             \
-    X(SHOW_DIFF, "diff", 0, NULL, "plan first, and show how the files of the hosts would change")  \
-    X(SHOW_SECRETS, "with-secrets", 0, NULL, "--diff also shows hand-made files that are private") \
-    X(NO_WARNINGS, "strict", 0, NULL, "a warning is a mistake too")                                \
+    X(REPAIR, "repair", 0, NULL, "overwrite the files that were edited by hand on a host")         \
+    X(SHOW_DIFF, "diff", 0, NULL,                                                                  \
+        "first run the checks on the hosts, as root, and show the changed lines")                  \
+    X(SHOW_SECRETS, "with-secrets", 0, NULL,                                                       \
+        "let --diff show hand-made files that are not world-readable")                             \
+    X(NO_WARNINGS, "strict", 0, NULL, "exit with 1 if there is a warning")                         \
     X(HOST_NAME, "host", 0, "NAME", "the host whose files are rendered")                           \
     X(ITS_GROUPS, "group", 0, "GROUPS", "its groups, in their order: web,common")                  \
     X(ITS_ADDRESS, "address", 0, "ADDRESS", "its address, for hostAddress")                        \
@@ -92,12 +98,12 @@ enum exit_code {
     X(HOSTS_FROM, "hosts", 0, "FILE", "the output of decree hosts -o json, for groupHosts")        \
     X(OUT, "out", 0, "DIR", "a new or empty directory for the files")                              \
     X(WAIT_HOSTS, "wait", 0, NULL,                                                                 \
-        "wait until the hosts have the change; 6: refused, 7: too late")                           \
+        "wait until the hosts have the change; exit with 6 if refused, 7 on timeout")              \
     X(WAIT_TIMEOUT, "wait-timeout", 0, "DURATION",                                                 \
-        "how long the change may take to all hosts [5m]")                                          \
+        "how long to wait for the hosts after the write [5m]")                                     \
     X(STRICT, "strict", 0, NULL, "wait for silent and broken hosts too")                           \
-    X(WITH_SECRETS, "with-secrets", 0, NULL, "treat secret keys like all other keys")              \
-    X(OF_PLAN, "plan", 0, NULL, "the failed check of the last plan")                               \
+    X(WITH_SECRETS, "with-secrets", 0, NULL, "include secret keys, with their values unmasked")    \
+    X(OF_PLAN, "plan", 0, NULL, "show the failed check of the last plan")                          \
     X(IN_PARTS, "in-parts", 0, NULL,                                                               \
         "allow several transactions if the changes do not fit into one")                           \
     X(FROM_ETCD, "from-etcd", 0, "URL|FILE", "read a running etcd, or a snapshot of etcd")         \
@@ -143,7 +149,7 @@ enum exit_code {
     X(HOST_USER, "for", 0, "USER", "the user of the host's agent, if decree cannot find it")       \
     X(NO_PASSWORD, "no-password", 0, NULL, "the user logs in by certificate only")                 \
     X(AGENT, "agent", 0, NULL, "for hosts that run only the agent [for members]")                  \
-    X(RELAY, "relay", 0, NULL, "a relay: it serves the hosts of a site, and never votes")          \
+    X(RELAY, "relay", 0, NULL, "a relay: it serves the hosts of a location, and never votes")      \
     X(VIA, "via", 0, "RELAYS", "the agents prefer these relays: fra1,fra2")                        \
     X(HOST_GROUPS, "group", 0, "GROUPS", "the hosts join these groups, in this order: web,lb")     \
     X(READ, "read", 0, "PREFIXES", "the agents or the program may read these keys: /web,/lb")      \
@@ -238,6 +244,14 @@ struct command_call {
     void (*print)(const struct cli *cli, const json_t *reply); /* after `says`; may be NULL */
 };
 
+/* Replaces the help of a flag that does more in a command than its row says. */
+struct flag_text {
+    enum flag_id id;
+    const char *help;
+};
+#define FLAG_TEXTS(...) ((const struct flag_text[]){__VA_ARGS__, {.help = NULL}})
+#define DRY_RUN_ON_HOSTS {FLAG_DRY_RUN, "change no file; the hosts still run the checks, as root"}
+
 struct command {
     const char *name;  /* "lease grant" */
     const char *alias; /* "member-list", or NULL */
@@ -247,22 +261,17 @@ struct command {
     const char *summary; /* one line, for the list of commands */
     const char *details; /* more for its own help, each line ended by a newline; or NULL */
     flag_set flags;
+    const struct flag_text *flag_texts; /* FLAG_TEXTS(…), or NULL */
     int traits; /* COMMAND_… */
     /* Returns the exit code, after it has printed all output and errors. */
     int (*run)(struct cli *cli, const struct args *args);
     struct command_call call; /* if run is NULL */
 };
 
-/* The table of commands. The last row has the name NULL. */
-extern const struct command *const commands[];
-
 /* The flags of a command, with the global flags. */
 flag_set command_flags(const struct command *command);
-/* Reads argv[1..argc), and moves its words to the front. Returns 0 with the command and its
- * arguments; *ret_command is NULL for --help alone. Returns -EINVAL with a text that names the
- * wrong word and a similar word, if there is one. */
-int command_line_parse(int argc, char **argv, const struct command **ret_command, struct args *ret,
-    struct err *reterr);
+/* Says what the flag does in this command, which may be NULL. */
+const char *command_flag_help(const struct command *command, enum flag_id id);
 /* Reads words as flags and arguments of a command: for the lines of a txn. */
 int command_args_parse(
     const struct command *command, int n, char **words, struct args *ret, struct err *reterr);
@@ -281,13 +290,5 @@ int args_duration_within(const struct args *a, enum flag_id id, const struct dur
 /* A lease id as people write it: hexadecimal, not 0. */
 int lease_id_parse(const char *text, int64_t *ret, struct err *reterr);
 int revision_parse(const char *text, int64_t *ret, struct err *reterr);
-
-/* Prints the help for a command, or for the program (NULL). */
-void command_help(const struct command *command);
-/* Prints the help for a group of commands ("lease"). Returns false when there is no such group. */
-bool command_group_help(const char *group);
-/* Finds the command of these words ("lease", "grant"), and the number of words in its name. NULL if
- * there is none. */
-const struct command *command_find(int n, char *const *words, int *ret_n_name);
 
 #endif

@@ -240,35 +240,8 @@ static int run_version(struct cli *cli, const struct args *args _unused_)
     return r;
 }
 
-static int run_help(struct cli *cli _unused_, const struct args *args)
-{
-    const struct command *command = NULL;
-    int used;
-
-    if (args->n_words > 0) {
-        command = command_find(args->n_words, args->words, &used);
-        if (command == NULL && args->n_words == 1 && command_group_help(args->words[0])) {
-            return EXIT_DONE;
-        }
-        if (command == NULL) {
-            (void)fprintf(
-                stderr, "decree: there is no command \"%s\"; see decree help\n", args->words[0]);
-            return EXIT_USAGE;
-        }
-    }
-    command_help(command);
-    return EXIT_DONE;
-}
-
 const struct command cmd_version = {
     .name = "version",
     .summary = "show the version and the commit of this program",
     .run = run_version,
-};
-
-const struct command cmd_help = {
-    .name = "help",
-    .usage = "[GROUP] [COMMAND]",
-    .summary = "list the commands, or explain a command",
-    .run = run_help,
 };

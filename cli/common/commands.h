@@ -34,7 +34,7 @@ extern const struct command cmd_role_add, cmd_role_delete, cmd_role_get, cmd_rol
     cmd_role_grant_permission, cmd_role_revoke_permission;
 extern const struct command cmd_apply, cmd_site_log, cmd_site_diff, cmd_site_revert,
     cmd_site_export;
-extern const struct command cmd_version, cmd_help;
+extern const struct command cmd_version;
 
 /* Beside the outcomes of rpc_call: keys are missing, or somebody else has changed them. */
 enum { CMD_SAID_NO = RPC_INTERRUPTED + 1 };

@@ -311,11 +311,11 @@ static int run_add(struct cli *cli, const struct args *args)
     }
     users = find_users(&c, hosts, args);
     plan_addition(&c, hosts, group);
-    if (g->outcome == 0 && (args_has(args, FLAG_TRY) || args_has(args, FLAG_SHOW_DIFF))) {
+    if (g->outcome == 0 && (args_has(args, FLAG_DRY_RUN) || args_has(args, FLAG_SHOW_DIFF))) {
         json_auto_t *report = json_pack("{s:b, s:{}, s:{}}", "agreed", 1, "hosts", "diffs");
         const bool agrees = try_hosts(&c, args, users, report);
 
-        if (g->outcome == 0 && (!agrees || args_has(args, FLAG_TRY))) {
+        if (g->outcome == 0 && (!agrees || args_has(args, FLAG_DRY_RUN))) {
             (void)cmd_say(cli,
                 json_pack("{s:s, s:[], s:O}", "group", group, "hosts", "plan", report),
                 "%s: no host is added.\n", agrees ? "A dry run" : "The plan has failed");
@@ -429,12 +429,12 @@ const struct command cmd_group_add = {
     .name = "group add",
     .usage = "GROUP HOST...",
     .summary = "put hosts into a group, and make the group if it is new",
-    .details = "The hosts get the group's rights, values and services at once, without a canary.\n"
-               "See first what they would change: decree group add web web7 --dry-run --diff\n"
-               "A host may read the group's values during this plan.\n"
+    .details = "The hosts get the group's permissions, values and services at once, without\n"
+               "a canary. During --dry-run and --diff, a host may read the group's values.\n"
                "A host takes services only with services-from-store = yes in its decree.conf.\n"
                "The values of its earlier groups win. Needs root.\n",
-    .flags = {FLAG(HOST_USER), FLAG(TRY), FLAG(SHOW_DIFF), FLAG(SHOW_SECRETS)},
+    .flags = {FLAG(HOST_USER), FLAG(DRY_RUN), FLAG(SHOW_DIFF), FLAG(SHOW_SECRETS)},
+    .flag_texts = FLAG_TEXTS(DRY_RUN_ON_HOSTS),
     .run = run_add,
 };
 

@@ -350,7 +350,7 @@ static int run_import(struct cli *cli, const struct args *args)
 
 #define PLAN_FLAGS FLAG(APPLY), FLAG(DIFF), FLAG(PLAN_WAIT)
 #define PLAN_DETAILS                                                                               \
-    "Each host that reads the keys renders its files and runs its checks, in a trial.\n"           \
+    "Each host that reads the keys renders its files and runs its checks, as root.\n"           \
     "Nothing is written without --apply. Ends with 1 unless all hosts agree.\n"
 
 const struct command cmd_plan_put = {
@@ -377,6 +377,7 @@ const struct command cmd_plan_import = {
     .summary = "try the import of a tree on all hosts",
     .details = PLAN_DETAILS,
     .flags = {PLAN_FLAGS, FLAG(PRUNE), FLAG(WITH_SECRETS)},
+    .flag_texts = FLAG_TEXTS({FLAG_WITH_SECRETS, "let --prune delete secret keys too"}),
     .run = run_import,
 };
 

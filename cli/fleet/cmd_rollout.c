@@ -71,7 +71,7 @@ static void print_ways_out(const struct open_rollout *r)
     text_printf(stdout, "\n%s: correct or revert %s%s%s. Or run one of:\n", r->entry.service.text,
         has_templates ? "the templates" : "", has_templates && keys[0] != '\0' ? ", " : "", keys);
     text_printf(
-        stdout, "    decree rollout retry %s    # another host tries the present values\n", group);
+        stdout, "    decree rollout retry %s    # another host tries the current values\n", group);
     text_printf(
         stdout, "    decree rollout resume %s   # the change is good: the others take it\n", group);
     text_printf(stdout, "    decree rollout abort %s    # prints how to revert it\n", group);
@@ -129,7 +129,7 @@ static void print_decision(struct cli *cli, const struct open_rollout *r, enum r
         rollout_turn_exists(&record->hold) ? &record->hold : &record->trial;
 
     if (order == ROLLOUT_RETRIED) {
-        (void)printf("The hold has ended. A single host tries the present values.\n");
+        (void)printf("The hold has ended. A single host tries the current values.\n");
         return;
     }
     (void)printf(order == ROLLOUT_ABORTED
@@ -246,7 +246,7 @@ const struct command cmd_rollout_resume = {
 const struct command cmd_rollout_retry = {
     .name = "rollout retry",
     .usage = "[SERVICE]",
-    .summary = "end a hold, so that another canary tries the present values",
+    .summary = "end a hold, so that another canary tries the current values",
     .run = run_retry,
 };
 

@@ -123,7 +123,7 @@ static int ask_all(const struct inquiry *x, struct rpc *rpc, struct err *reterr)
                 r != V3_REFUSED ? ""
                     : is_of_site
                     ? " (it needs the role root or " SITE_DEPLOY_ROLE ")"
-                    : " (it needs the right to read and write its keys and _decree/plan/)",
+                    : " (it needs permission to read and write its keys and _decree/plan/)",
                 e.text != NULL ? e.text : "interrupted");
         }
     }
@@ -200,7 +200,7 @@ const struct command cmd_why = {
     .summary = "show why hosts refuse a change, with the output of the failed command",
     .details = "Without HOST it shows all failed services. HOST may be a pattern, as in 'web*'.\n"
                "The output of a service from the store needs the role root or _deploy. That of a\n"
-               "local service needs the right to read and write its keys. Secrets are masked.\n",
+               "local service needs permission to read and write its keys. Secrets are masked.\n",
     .flags = {FLAG(OF_PLAN)},
     .run = run_why,
 };

@@ -79,7 +79,7 @@ static void ensure_guard(struct grant *g)
             v3_bool(reply, "succeeded")) {
             grant_allow(g, "READ", GRANT_KEY, SITE_KEYS, "");
             (void)fputs(
-                "With its first group the cluster cannot go back to version 0.1.0.\n", stderr);
+                "This is the first group. From now on you cannot downgrade to 0.1.0.\n", stderr);
         }
     }
 }

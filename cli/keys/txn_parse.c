@@ -240,12 +240,26 @@ static int request_build(
     return r;
 }
 
+static const struct command *request_command(const char *word)
+{
+    static const struct command *const requests[] = {&cmd_put, &cmd_get, &cmd_del};
+
+    for (size_t i = 0; i < ARRAY_SIZE(requests); i++) {
+        const char *alias = requests[i]->alias;
+
+        if (strcmp(word, requests[i]->name) == 0 || (alias != NULL && strcmp(word, alias) == 0)) {
+            return requests[i];
+        }
+    }
+    return NULL;
+}
+
 static int parse_request(const char *line, json_t **ret, struct err *reterr)
 {
     const struct command *command;
     struct args args = {0};
     char **words;
-    int n, used, r;
+    int n, r;
 
     r = txn_split(line, &words, &n, reterr);
     if (r < 0) {
@@ -254,14 +268,14 @@ static int parse_request(const char *line, json_t **ret, struct err *reterr)
     for (char *c = words[0]; c != NULL && *c != 0; c++) {
         *c = (char)tolower((unsigned char)*c);
     }
-    command = n > 0 ? command_find(n, words, &used) : NULL;
-    if (command != &cmd_put && command != &cmd_get && command != &cmd_del) {
+    command = n > 0 ? request_command(words[0]) : NULL;
+    if (command == NULL) {
         r = err_set(reterr, -EINVAL, "a request is a put, a get or a del");
     } else {
         /* The parser reorders the words and drops flags, so it gets a copy of the list. */
-        char **copy = xmemdup(words + used, (size_t)(n - used + 1) * sizeof(*words));
+        char **copy = xmemdup(words + 1, (size_t)n * sizeof(*words));
 
-        r = command_args_parse(command, n - used, copy, &args, reterr);
+        r = command_args_parse(command, n - 1, copy, &args, reterr);
         r = r != 0 ? r : request_build(command, &args, ret, reterr);
         free(copy);
     }

@@ -433,27 +433,36 @@ static int run_revert(struct cli *cli, const struct args *args)
     FLAG(YES), FLAG(DRY_RUN), FLAG(SHOW_SECRETS), FLAG(OVERWRITE), FLAG(NO_PLAN), FLAG(DIFF),      \
         FLAG(STRICT), FLAG(WAIT_TIMEOUT), FLAG(WRITE_FIRST), FLAG(GATE), FLAG(KEEP_FILES)
 
+static const struct flag_text apply_flag_texts[] = {DRY_RUN_ON_HOSTS,
+    {FLAG_STRICT, "fail if any host is silent or broken, or if any other service fails"},
+    {.help = NULL}};
+
 const struct command cmd_apply = {
     .name = "apply",
     .usage = "DIRECTORY",
     .summary = "bring the services, templates and values of a directory to the hosts",
-    .details =
-        "DIRECTORY has values.yaml, hosts/NAME.yaml, and for each group GROUP/conf.d,\n"
-        "GROUP/templates, GROUP/files and GROUP/values.yaml. Shows what differs, checks it on\n"
-        "all hosts, and asks. Then canaries take it, in turn. Only if they pass is the\n"
-        "version written, and the other hosts follow. Ends with 0 when all hosts have it,\n"
-        "with 6 if a host refuses it, and with 7 if the time runs out after the write.\n",
+    .details = "Shows what differs from the last version, runs the checks on all hosts, and asks.\n"
+               "Then canaries install the version and verify it. If they pass, the version is\n"
+               "written and the other hosts follow. If a canary fails, it rolls back.\n"
+               "\n"
+               "DIRECTORY has values.yaml, hosts/NAME.yaml, and for each group GROUP/conf.d,\n"
+               "GROUP/templates, GROUP/files and GROUP/values.yaml. Exits with 0 when the version\n"
+               "is live, with 6 if a host refuses it, and with 7 on a timeout after the write.\n",
     .flags = {APPLY_FLAGS, FLAG(PRUNE_SITE), FLAG(SECRETS_FROM), FLAG(MESSAGE), FLAG(REMOVE_FILES),
         FLAG(REVERT_ON_REFUSAL), FLAG(REPAIR)},
+    .flag_texts = apply_flag_texts,
     .run = run_apply,
 };
 
 const struct command cmd_site_revert = {
     .name = "site revert",
     .usage = "[VERSION]",
-    .summary = "go back to the last version of the site that worked, or to this version",
-    .details = "Works as decree apply --yes --prune, and also takes back added files and changed\n"
-               "secrets. Right after a failed, unwritten apply, it changes nothing.\n",
+    .summary = "roll back to the last version that worked, or to VERSION",
+    .details = "Does not ask. Applies the old version as a new version, with plan and canaries.\n"
+               "Deletes the services, values and files that later versions have added, and\n"
+               "restores replaced files and secrets. Right after a failed apply that has written\n"
+               "nothing, it changes nothing unless you name a VERSION.\n",
     .flags = {APPLY_FLAGS},
+    .flag_texts = apply_flag_texts,
     .run = run_revert,
 };

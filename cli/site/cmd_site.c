@@ -180,8 +180,8 @@ const struct command cmd_site_diff = {
     .usage = "[OLD] [NEW]",
     .summary = "compare versions of the site, or a version and a directory",
     .details =
-        "Each side is the number of a version, or a directory. A missing side is the present\n"
-        "version. Without both it shows the last apply. Ends with 1 if the sides differ.\n",
+        "Each side is the number of a version, or a directory. A missing side is the current\n"
+        "version. Without both it shows the last apply. Exits with 1 if the sides differ.\n",
     .run = run_diff,
 };
 

@@ -152,7 +152,7 @@ const struct command cmd_site_check = {
     .details =
         "Reads the site as decree apply does, and renders each service. Runs no command of a\n"
         "service, and needs no login. Exits with 2 for a mistake; with --strict, with 1 for a\n"
-        "warning. Example: decree site check site/ --strict\n",
+        "warning.\n",
     .flags = {FLAG(NO_WARNINGS), FLAG(SECRETS_FROM), FLAG(HOSTS_FROM)},
     .run = run_check,
 };
@@ -162,8 +162,7 @@ const struct command cmd_site_render = {
     .usage = "DIRECTORY",
     .summary = "write the files of a host below a directory, without a cluster",
     .details = "Each file lies below --out, at its dest, and has its mode. Runs no command of a\n"
-               "service, and needs no login. Example:\n"
-               "  decree site render site/ --host web1 --group web,common --out /tmp/web1\n",
+               "service, and needs no login.\n",
     .flags = {FLAG(HOST_NAME), FLAG(ITS_GROUPS), FLAG(OUT), FLAG(ITS_ADDRESS), FLAG(ITS_LABELS),
         FLAG(SECRETS_FROM), FLAG(HOSTS_FROM)},
     .run = run_render,

@@ -88,7 +88,6 @@ const struct command cmd_site_init = {
     .name = "site init",
     .usage = "DIRECTORY",
     .summary = "write a small site that works, as a start for your own",
-    .details =
-        "It has a value, a template and a service for nginx. Example: decree site init site/\n",
+    .details = "It has a value, a template and a service for nginx.\n",
     .run = run_init,
 };

@@ -283,7 +283,7 @@ const struct command cmd_import = {
                "Only differences are written, in one transaction. Ends with 1 if somebody else\n"
                "writes below PREFIX at the same time.\n"
                "--from-etcd first raises the revision above that of etcd, so that watchers read\n"
-               "again. This compacts history, and ends the way back to version 0.1.0.\n"
+               "again. This compacts history, and prevents a downgrade to 0.1.0.\n"
                "For keys of the v2 API, give --from-etcd a file with etcd's reply to\n"
                "/v2/keys/?recursive=true.\n"
                "--from-consul makes /app/a of Consul's key app/a, and keeps its flags. It uses\n"
@@ -293,6 +293,7 @@ const struct command cmd_import = {
     .flags = {FLAG(PRUNE), FLAG(DRY_RUN), FLAG(IN_PARTS), FLAG(LEASED), FLAG(FROM_ETCD),
         FLAG(KEEP_REVISION), FLAG(WITH_SECRETS), ETCD_LOGIN_FLAGS, ARRIVAL_FLAGS, FLAG(FROM_CONSUL),
         ZOOKEEPER_FLAGS},
+    .flag_texts = FLAG_TEXTS({FLAG_WITH_SECRETS, "let --prune delete secret keys too"}),
     .run = run_import,
 };
 

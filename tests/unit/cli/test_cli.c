@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "command_table.h"
 #include "commands.h"
+#include "dispatch.h"
 #include "table.h"
 #include "txn_parse.h"
 #include "v3.h"
@@ -283,7 +285,25 @@ TEST(table, sizes_and_ages_are_short)
     }
 }
 
-TEST_MAIN(UNIT(command, flags_may_stand_anywhere_behind_the_command),
+TEST(command, each_example_is_a_valid_line_of_its_command)
+{
+    for (const struct command_row *row = commands; row->command != NULL; row++) {
+        for (struct bytes rest = bytes_str(row->examples ? row->examples : ""); rest.len > 0;) {
+            const struct bytes example = bytes_cut(&rest, '\n');
+            _cleanup_free_ char *text = xstrndup((const char *)example.data, example.len);
+            struct line l;
+
+            line_read(&l, text);
+            if (l.r != 0 || l.command != row->command) {
+                fail_msg("%s: %s", text, l.r != 0 ? l.e.text : "is another command");
+            }
+            line_free(&l);
+        }
+    }
+}
+
+TEST_MAIN(UNIT(command, each_example_is_a_valid_line_of_its_command),
+    UNIT(command, flags_may_stand_anywhere_behind_the_command),
     UNIT(command, two_dashes_end_the_flags_or_begin_a_command),
     UNIT(command, the_usage_says_how_many_arguments_it_takes),
     UNIT(command, names_of_two_words_and_their_alias), UNIT(command, a_switch_can_be_turned_off),

@@ -1,0 +1,100 @@
+/* Finds the command of a command line. Flags of every command may stand before its name, and the
+ * words behind the name go to the command's own parser. For an unknown name, the error suggests a
+ * similar name, or the name that Decree has for a command of etcdctl or the shell. */
+#include "dispatch.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "buf.h"
+#include "command_table.h"
+#include "commands.h"
+#include "suggest.h"
+
+static bool group_help_wanted(int n, char *const *words, const struct args *a)
+{
+    bool flag_follows = n == 2 && (strcmp(words[1], "--help") == 0 || strcmp(words[1], "-h") == 0);
+
+    return command_group_exists(words[0]) && (flag_follows || (n == 1 && args_has(a, FLAG_HELP)));
+}
+
+/* The names that other tools have for a command. */
+static const char *other_name(const char *word)
+{
+    static const char *const names[][2] = {{"set", "put"}, {"rm", "del"}, {"remove", "del"},
+        {"ls", "get --prefix"}, {"list", "get --prefix"}, {"health", "status"},
+        {"endpoint", "status"}, {"restore", "backup restore"}, {"rollback", "site revert"},
+        {"deploy", "apply"}};
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        if (strcmp(word, names[i][0]) == 0) {
+            return names[i][1];
+        }
+    }
+    return NULL;
+}
+
+static int command_unknown(int n, char *const *words, struct err *reterr)
+{
+    struct suggestion s = {0};
+    _cleanup_strbuf_ struct strbuf group = {0};
+    _cleanup_free_ char *two = n > 1 ? xasprintf("%s %s", words[0], words[1]) : xstrdup(words[0]);
+
+    for (const struct command_row *row = commands; row->command != NULL; row++) {
+        suggestion_offer(&s, words[0], row->command->name);
+        suggestion_offer(&s, two, row->command->name);
+        if (command_is_in_group(row->command, words[0])) {
+            strbuf_printf(&group, "%s%s", group.len != 0 ? ", " : "", row->command->name);
+        }
+    }
+    if (group.len != 0) {
+        return err_set(
+            reterr, -EINVAL, "\"%s\" is not a command; there is: %s", two, strbuf_cstr(&group));
+    }
+    if (other_name(words[0]) != NULL) {
+        s.best = other_name(words[0]);
+    }
+    if (s.best != NULL) {
+        return err_set(
+            reterr, -EINVAL, "\"%s\" is not a command; did you mean \"%s\"?", words[0], s.best);
+    }
+    return err_set(reterr, -EINVAL, "\"%s\" is not a command; see decree help", words[0]);
+}
+
+int command_line_parse(
+    int argc, char **argv, const struct command **ret_command, struct args *ret, struct err *reterr)
+{
+    const struct command_row *row;
+    int i = 1, used, r;
+
+    *ret = (struct args){0};
+    *ret_command = NULL;
+    if (argc == 2 && strcmp(argv[1], "--version") == 0) {
+        *ret_command = &cmd_version;
+        return 0;
+    }
+    for (; i < argc && argv[i][0] == '-'; i++) {
+        r = flag_take(NULL, global_flags, argc, argv, &i, ret, reterr);
+        if (r < 0) {
+            return r;
+        }
+    }
+    if (i == argc) {
+        return args_has(ret, FLAG_HELP)
+            ? 0
+            : err_set(reterr, -EINVAL, "no command given; see decree help");
+    }
+    row = command_find(argc - i, argv + i, &used);
+    if (row == NULL && group_help_wanted(argc - i, argv + i, ret)) {
+        /* "agent --help", "--help agent": the same as "help agent" */
+        *ret_command = &cmd_help;
+        *ret = (struct args){.words = argv + i, .n_words = 1};
+        return 0;
+    }
+    if (row == NULL) {
+        return command_unknown(argc - i, argv + i, reterr);
+    }
+    *ret_command = row->command;
+    return command_args_parse(*ret_command, argc - i - used, argv + i + used, ret, reterr);
+}

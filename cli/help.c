@@ -1,0 +1,123 @@
+/* Prints the help from the tables of commands and flags. A list is a title that ends in a colon,
+ * and rows of two columns: packaging/man/generate reads this form. */
+#include "help.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "alloc.h"
+#include "command_table.h"
+
+static void print_flags(const char *title, const struct command *command, flag_set flags)
+{
+    (void)printf("\n%s:\n", title);
+    for (enum flag_id id = 0; id < FLAG_END_; id++) {
+        const struct flag_def *def = &flag_defs[id];
+
+        if (flags.has[id]) {
+            _cleanup_free_ char *left = xasprintf("%s%c%s--%s%s%s", def->letter != 0 ? "-" : " ",
+                def->letter != 0 ? def->letter : ' ', def->letter != 0 ? ", " : "  ", def->name,
+                def->value != NULL ? " " : "", def->value != NULL ? def->value : "");
+
+            (void)printf("  %-27s  %s\n", left, command_flag_help(command, id));
+        }
+    }
+}
+
+static void print_summary(const struct command *command)
+{
+    (void)printf("  %-22s  %s\n", command->name, command->summary);
+}
+
+static void print_program(void)
+{
+    (void)printf("decree: deploy configuration files to many hosts, with checks, canaries and "
+                 "rollback\n\nUsage: decree COMMAND [flags] [arguments]\n");
+    for (const struct command_row *row = commands; row->command != NULL; row++) {
+        if (row->heading != NULL) {
+            (void)printf("\n%s:\n", row->heading);
+        }
+        print_summary(row->command);
+    }
+    print_flags("Flags of every command", NULL, global_flags);
+    (void)printf(
+        "\n"
+        "Exit codes:\n"
+        "  0  done\n"
+        "  1  no such key, a compare of a txn does not hold, or a status shows a problem\n"
+        "  2  the command line or its input is wrong\n"
+        "  3  no endpoint could serve the request: unreachable, timed out or without a leader\n"
+        "  4  the store has rejected the request, as for a missing permission\n"
+        "  5  a failure on this host\n"
+        "  6  a host has refused the change, before or after the write; or the change is held\n"
+        "  7  the change is written, but has not reached all hosts in time\n"
+        "\n"
+        "\"decree help COMMAND\" explains a command. Begin with: decree site init site/\n");
+}
+
+static void print_group(const char *group)
+{
+    (void)printf("decree %s: a group of commands\n\nUsage: decree %s COMMAND [flags] "
+                 "[arguments]\n\nCommands:\n",
+        group, group);
+    for (const struct command_row *row = commands; row->command != NULL; row++) {
+        if (command_is_in_group(row->command, group)) {
+            print_summary(row->command);
+        }
+    }
+    (void)printf("\n\"decree help %s COMMAND\" explains a command.\n", group);
+}
+
+static void print_examples(const struct command *command)
+{
+    const struct command_row *row = commands;
+
+    while (row->command != NULL && row->command != command) {
+        row++;
+    }
+    if (row->examples != NULL) {
+        (void)printf("\nExamples:\n");
+        for (struct bytes rest = bytes_str(row->examples); rest.len > 0;) {
+            const struct bytes line = bytes_cut(&rest, '\n');
+
+            (void)printf("  %.*s\n", (int)line.len, (const char *)line.data);
+        }
+    }
+}
+
+void help_print(const struct command *command)
+{
+    if (command == NULL) {
+        print_program();
+        return;
+    }
+    (void)printf("decree %s: %s\n\nUsage: decree %s%s%s\n", command->name, command->summary,
+        command->name, command->usage != NULL ? " " : "",
+        command->usage != NULL ? command->usage : "");
+    if (command->details != NULL) {
+        (void)printf("\n%s", command->details);
+    }
+    print_examples(command);
+    if (memchr(command->flags.has, true, FLAG_END_) != NULL) {
+        print_flags("Flags", command, command->flags);
+    }
+    if ((command->traits & COMMAND_RAW) == 0) {
+        print_flags("Flags of every command", NULL, global_flags);
+    }
+}
+
+int help_explain(int n, char *const *words)
+{
+    int used;
+    const struct command_row *row = command_find(n, words, &used);
+
+    if (row != NULL || n == 0) {
+        help_print(row != NULL ? row->command : NULL);
+    } else if (n == 1 && command_group_exists(words[0])) {
+        print_group(words[0]);
+    } else {
+        (void)fprintf(stderr, "decree: there is no command \"%s\"; see decree help\n", words[0]);
+        return EXIT_USAGE;
+    }
+    return EXIT_DONE;
+}

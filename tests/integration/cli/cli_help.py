@@ -1,0 +1,52 @@
+"""The help of decree, and the command lines that the manual shows."""
+
+import pathlib
+import re
+import unittest
+
+from cluster import TOP, decree
+
+MAIN_JOB = ["Deploy a site", "See what the hosts do", "Add and remove hosts"]
+
+
+def sections():
+    """The names of the commands below each heading."""
+    text = decree("help").stdout.partition("Flags of every command:")[0]
+    return {heading: re.findall(r"^  (.+?)  ", rows, re.M)
+            for heading, rows in re.findall(r"^(\S.*):\n((?:  .*\n)+)", text, re.M)}
+
+
+def flag_help(command, flag):
+    return re.search(rf"^ +{flag} .*", decree("help", *command.split()).stdout, re.M)[0]
+
+
+class Help(unittest.TestCase):
+    def test_the_main_job_comes_first_and_has_examples(self):
+        found = sections()
+        self.assertEqual(list(found)[:3], MAIN_JOB)
+        self.assertEqual(found[MAIN_JOB[0]][0], "apply")
+        for name in (name for heading in MAIN_JOB for name in found[heading]):
+            self.assertIn(f"\nExamples:\n  decree {name}", decree("help", *name.split()).stdout)
+
+    def test_a_dry_run_that_runs_checks_says_so(self):
+        for command in "apply", "site revert", "group add":
+            self.assertIn("run the checks, as root", flag_help(command, "--dry-run"))
+            self.assertIn("run the checks, as root", decree("--complete", *command.split(), "--dry").stdout)
+        self.assertNotIn("root", flag_help("import", "--dry-run"))
+
+    def test_a_word_of_the_field_leads_to_its_command(self):
+        self.assertIn('did you mean "site revert"?', decree("rollback").stderr)
+
+    def test_the_manual_shows_only_commands_and_flags_that_exist(self):
+        names = sorted((name for names in sections().values() for name in names), key=len, reverse=True)
+        helps, n_lines = {}, 0
+        for page in [pathlib.Path(TOP, "README.md"), *pathlib.Path(TOP, "docs").rglob("*.md")]:
+            for line in re.findall(r"(?:^    +|\$ |`|\| )decree ([a-z][^`|#&;$\n]*)", page.read_text("utf-8"), re.M):
+                name = next((name for name in names if f"{line} ".startswith(f"{name} ")), line.strip())
+                if name not in helps:
+                    helps[name] = decree("help", *name.split()[:2])
+                self.assertEqual(helps[name].returncode, 0, f"{page}: decree {line}")
+                for flag in re.findall(r"(?<= )--?[a-z][\w-]*", re.sub(r"'[^']*'?| -- .*", "", line)):
+                    self.assertRegex(helps[name].stdout, rf"[ \[]{flag}\b", f"{page}: decree {line}")
+                n_lines += 1
+        self.assertGreater(n_lines, 100)
