@@ -371,6 +371,11 @@ struct store_appends { /* raft's append messages, and the bytes of their entries
     uint64_t n, bytes;
 };
 
+struct store_log_metrics { /* since the log was opened */
+    uint64_t bytes, fsyncs, fsync_ns;
+    uint64_t fsync_bucket[16]; /* syncs of up to 0.001 * 2^i seconds, cumulative */
+};
+
 struct store_metrics {
     bool has_leader, is_leader, is_learner, is_relay, repairing, disk_full;
     uint64_t leader_changes, proposals_committed, proposals_applied, proposals_pending,
@@ -381,9 +386,7 @@ struct store_metrics {
     int64_t revision, compacted_revision;
     uint64_t alarms[STORE_ALARM_TYPE_END];  /* active alarms of each type */
     uint64_t hash_checks, hash_differences; /* comparisons between members, led by this member */
-    uint64_t wal_fsyncs, wal_fsync_ns;
-    uint64_t wal_fsync_bucket[16]; /* syncs of up to 0.001 * 2^i seconds, cumulative */
-    uint64_t wal_bytes;
+    struct store_log_metrics wal;
     uint64_t heartbeats_late;               /* more than two intervals after the last */
     struct store_histogram heartbeat_gaps;  /* between two messages from the leader */
     struct store_histogram loop_iterations; /* without sleep; bounds_us is NULL without a loop */

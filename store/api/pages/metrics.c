@@ -93,11 +93,11 @@ static void fsyncs(
 
     head(out, name, "histogram", help);
     for (int i = 0; i < FSYNC_BUCKETS; i++, le *= 2) {
-        strbuf_printf(out, "%s_bucket{le=\"%g\"} %" PRIu64 "\n", name, le, m->wal_fsync_bucket[i]);
+        strbuf_printf(out, "%s_bucket{le=\"%g\"} %" PRIu64 "\n", name, le, m->wal.fsync_bucket[i]);
     }
-    strbuf_printf(out, "%s_bucket{le=\"+Inf\"} %" PRIu64 "\n", name, m->wal_fsyncs);
-    strbuf_printf(out, "%s_sum %.9f\n", name, (double)m->wal_fsync_ns / 1e9);
-    strbuf_printf(out, "%s_count %" PRIu64 "\n", name, m->wal_fsyncs);
+    strbuf_printf(out, "%s_bucket{le=\"+Inf\"} %" PRIu64 "\n", name, m->wal.fsyncs);
+    strbuf_printf(out, "%s_sum %.9f\n", name, (double)m->wal.fsync_ns / 1e9);
+    strbuf_printf(out, "%s_count %" PRIu64 "\n", name, m->wal.fsyncs);
 }
 
 static void disk(const struct store_metrics *m, struct strbuf *out)
@@ -106,7 +106,7 @@ static void disk(const struct store_metrics *m, struct strbuf *out)
         m, out, "etcd_disk_wal_fsync_duration_seconds", "How long the log took to become durable.");
     fsyncs(m, out, "etcd_disk_backend_commit_duration_seconds",
         "The same: the log is what makes the keyspace durable.");
-    counter(out, "etcd_disk_wal_write_bytes_total", m->wal_bytes, "Bytes written to the log.");
+    counter(out, "etcd_disk_wal_write_bytes_total", m->wal.bytes, "Bytes written to the log.");
     gauge(out, "decree_disk_full", m->disk_full, "Whether the disk has no room for the log.");
 }
 

@@ -218,12 +218,12 @@ static void metrics(const struct store *s, struct store_metrics *ret)
 
     wal_stats(s->wal, &wal);
     decree_assert(wal.fsync_bucket[ARRAY_SIZE(wal.fsync_bucket) - 1] <= wal.fsyncs);
-    ret->wal_fsyncs = wal.fsyncs;
-    ret->wal_fsync_ns = wal.fsync_ns_total;
-    ret->wal_bytes = wal.bytes;
+    ret->wal.fsyncs = wal.fsyncs;
+    ret->wal.fsync_ns = wal.fsync_ns_total;
+    ret->wal.bytes = wal.bytes;
     ret->disk_full = log_writes_are_refused(s);
-    _Static_assert(sizeof(ret->wal_fsync_bucket) == sizeof(wal.fsync_bucket), "same buckets");
-    memcpy(ret->wal_fsync_bucket, wal.fsync_bucket, sizeof(wal.fsync_bucket));
+    _Static_assert(sizeof(ret->wal.fsync_bucket) == sizeof(wal.fsync_bucket), "same buckets");
+    memcpy(ret->wal.fsync_bucket, wal.fsync_bucket, sizeof(wal.fsync_bucket));
 }
 
 static void deinit(struct store *s)

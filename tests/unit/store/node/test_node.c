@@ -400,7 +400,7 @@ TEST(node, metrics_show_links_and_loop_iterations)
         assert_true(metrics.peers[i].active && metrics.peers[i].id != 0);
         assert_true(metrics.peers[i].sent_bytes > 0 || metrics.peers[i].received_bytes > 0);
     }
-    assert_true(metrics.has_leader && metrics.wal_fsyncs > 0);
+    assert_true(metrics.has_leader && metrics.wal.fsyncs > 0);
     assert_true(metrics.loop_iterations.n > 0 && metrics.loop_iterations.sum_us > 0);
     assert_true(metrics.loop_iterations.sum_us < clock_boot_ns() / 1000 - begun_us);
     world_deinit(&w);

@@ -114,7 +114,7 @@ TEST(replica, calls_of_one_turn_share_one_write)
         assert_int_equal(calls[i].header.revision, 2 + i);
     }
     store_metrics(s.members[0].replica, &after);
-    assert_int_equal(after.wal_fsyncs - before.wal_fsyncs, 1);
+    assert_int_equal(after.wal.fsyncs - before.wal.fsyncs, 1);
     sim_deinit(&s);
 }
 

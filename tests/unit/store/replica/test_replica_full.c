@@ -145,7 +145,7 @@ TEST(full, a_snapshot_without_room_is_tried_again_later)
     sim_start(&s, 0);
     scene_put_many(&s, 0, 50, 5000);
     store_metrics(s.members[0].replica, &metrics);
-    wal_mem_set_capacity(s.members[0].mem, metrics.wal_bytes + 100000);
+    wal_mem_set_capacity(s.members[0].mem, metrics.wal.bytes + 100000);
     scene_put_many(&s, 0, 20, 100);
     assert_int_equal(replica_snapshot_index(s.members[0].replica), 0);
     wal_mem_set_capacity(s.members[0].mem, UINT64_MAX);

@@ -165,7 +165,7 @@ static size_t start_three_without_room(struct sim *s)
     memset(value, 'v', sizeof(value) - 1);
     assert_int_equal(sim_put(s, l, "/large", value), 0);
     store_metrics(s->members[l].replica, &metrics);
-    wal_mem_set_capacity(s->members[l].mem, metrics.wal_bytes + 100000);
+    wal_mem_set_capacity(s->members[l].mem, metrics.wal.bytes + 100000);
     for (int i = 0; i < 70; i++) {
         assert_int_equal(sim_put(s, l, "/a", "1"), 0);
     }
