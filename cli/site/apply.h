@@ -15,6 +15,13 @@
  * request. */
 enum { APPLY_VALUES_MAX = 3100, APPLY_BYTES_MAX = 1280 * 1024, APPLY_FRAME_BYTES = 48 };
 
+/* The changes to the roles of groups. apply_rights.c finds them and makes them. */
+struct apply_rights {
+    json_t *grants, *revocations; /* {GROUP: {KEY: true}}; a prefix ends with a slash */
+    bool needs_root;
+    bool has_granted; /* before the version is written */
+};
+
 /* All owned, but for cli, args and head. */
 struct apply {
     struct cli *cli;
@@ -46,10 +53,8 @@ struct apply {
     struct tree writes;       /* values in order; is_deleted: a deletion */
     json_t *secret_revisions; /* for the new record */
     size_t n_conflicts;
-    json_t *grants, *revocations; /* {GROUP: {KEY: true}}; a prefix ends with a slash */
     json_t *new_marks;
-    bool needs_root;
-    bool has_granted; /* before the version is written */
+    struct apply_rights rights;
 
     /* on the hosts */
     struct progress progress;

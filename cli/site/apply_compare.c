@@ -236,7 +236,7 @@ int apply_compare(struct apply *a)
     name_parts_without_hosts(a);
     tree_pack(&a->site.files, &a->packed);
     json_object_set_new(a->report, "changed",
-        json_boolean(a->writes.n > 0 || a->needs_root || json_array_size(a->new_marks) > 0 ||
+        json_boolean(a->writes.n > 0 || a->rights.needs_root || json_array_size(a->new_marks) > 0 ||
             !json_equal(current, a->current) ||
             strcmp(site_digest(strbuf_bytes(&a->packed)).text, v3_text(a->head, "digest")) != 0));
     r = v3_bool(a->report, "changed") ? check_checkout(a) : 0;

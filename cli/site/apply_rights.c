@@ -100,7 +100,7 @@ static int read_role(struct apply *a, const char *group, json_t *missing, json_t
     v3_for_each (permission, json_object_get(role, "perm")) {
         take_permission(permission, needed_last, missing, surplus);
     }
-    a->needs_root = a->needs_root || role == NULL || json_object_size(missing) > 0;
+    a->rights.needs_root = a->rights.needs_root || role == NULL || json_object_size(missing) > 0;
     return 0;
 }
 
@@ -110,8 +110,8 @@ static int compare_group(struct apply *a, const char *group)
     int r = read_role(a, group, missing, surplus);
 
     if (r == 0) {
-        add_rights(a, a->grants, "grant", group, missing);
-        add_rights(a, a->revocations, "revoke", group, surplus);
+        add_rights(a, a->rights.grants, "grant", group, missing);
+        add_rights(a, a->rights.revocations, "revoke", group, surplus);
     }
     return r;
 }
@@ -134,9 +134,9 @@ int apply_compare_rights(struct apply *a)
 /* Only root may look at another user. */
 int apply_check_user(struct apply *a)
 {
-    int r = a->needs_root ? rpc_call(a->cli->rpc, V3_READ, "/auth/user/get",
-                                json_pack("{s:s}", "name", "root"), NULL, &a->error)
-                          : 0;
+    int r = a->rights.needs_root ? rpc_call(a->cli->rpc, V3_READ, "/auth/user/get",
+                                       json_pack("{s:s}", "name", "root"), NULL, &a->error)
+                                 : 0;
 
     return r != V3_REFUSED ? r
                            : err_set(&a->error, r,
@@ -179,14 +179,14 @@ static int change_rights(struct apply *a, json_t *all, bool grants, bool has_hos
 
 bool apply_awaits_grant(const struct apply *a, const char *group)
 {
-    return !a->has_granted && json_object_get(a->grants, group) != NULL &&
+    return !a->rights.has_granted && json_object_get(a->rights.grants, group) != NULL &&
         apply_group_has_hosts(a, group);
 }
 
 int apply_grant_early(struct apply *a)
 {
-    a->has_granted = true;
-    return change_rights(a, a->grants, true, true);
+    a->rights.has_granted = true;
+    return change_rights(a, a->rights.grants, true, true);
 }
 
 int apply_mark_secrets(struct apply *a)
@@ -204,7 +204,7 @@ int apply_grant(struct apply *a)
     json_auto_t *grants = json_object();
     int r = 0;
 
-    for (size_t i = 0; i < a->site.n_groups && a->needs_root && r == 0; i++) {
+    for (size_t i = 0; i < a->site.n_groups && a->rights.needs_root && r == 0; i++) {
         r = groups_ensure(a->cli->rpc, a->site.groups[i].name, &a->error);
         r = r != 0 ? r : open_plan_renew(&a->plan, &a->error);
     }
@@ -222,7 +222,9 @@ int apply_grant(struct apply *a)
 
 int apply_revoke(struct apply *a, bool is_written)
 {
-    json_t *rights = is_written ? a->revocations : a->has_granted ? a->grants : NULL;
+    json_t *rights = is_written ? a->rights.revocations
+        : a->rights.has_granted ? a->rights.grants
+                                : NULL;
     json_auto_t *request = NULL, *reply = NULL;
     int r;
 

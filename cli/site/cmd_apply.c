@@ -24,8 +24,7 @@ static struct apply apply_make(struct cli *cli, const struct args *args)
             0, "written", 0, "files", "values", "rights", "kept_services", "given_up", "canaries",
             "untested", "warnings"),
         .secret_revisions = json_array(),
-        .grants = json_object(),
-        .revocations = json_object(),
+        .rights = {.grants = json_object(), .revocations = json_object()},
         .new_marks = json_array(),
         .unproven = json_object(),
         .plan.rpc = cli->rpc,
@@ -35,7 +34,7 @@ static struct apply apply_make(struct cli *cli, const struct args *args)
 static void apply_deinit(struct apply *a)
 {
     json_t *all[] = {a->report, a->records, a->groups, a->hosts, a->current, a->secret_revisions,
-        a->grants, a->revocations, a->new_marks, a->unproven, a->checkout};
+        a->rights.grants, a->rights.revocations, a->new_marks, a->unproven, a->checkout};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
