@@ -42,8 +42,8 @@ class Pages(unittest.TestCase):
         for page, form, pattern, files in (
                 ("decree.1", "{}", r'struct command cmd_\w+ = {\s*\.name = "(.+?)"', "cli/*/*.c"),
                 ("decree.1", "(-., )?--{}", r'X\(\w+, "([\w-]+)"', "cli/common/command_line.h"),
-                ("decreed.8", "--{}", options, "daemon/options.h"),
-                ("decree.conf.5", "{} =", '(?!X.CONFIG_FILE)' + options, "daemon/options.h"),
+                ("decreed.8", "--{}", options, "daemon/options/options.h"),
+                ("decree.conf.5", "{} =", '(?!X.CONFIG_FILE)' + options, "daemon/options/options.h"),
                 # The meanings of these names come from the tables of docs/reference/services.md.
                 ("decree-service.5", "{}", r'{"(\w+)", \w+, set_', "agent/config/service_ini_names.c")):
             missing = [name for name in in_sources(pattern, files)
