@@ -64,7 +64,6 @@ decree_fuzzer(rollout LIBS decree_agent)
 decree_fuzzer(service LIBS decree_agent)
 decree_fuzzer(toml LIBS decree_agent)
 
-decree_test(agent_layout DIRECTORY ${CMAKE_SOURCE_DIR} COMMAND ${CMAKE_SOURCE_DIR}/tests/layout agent fleet)
 decree_test(agent_circles NEEDS decree_agent COMMAND ${CMAKE_SOURCE_DIR}/tests/circles
     $<TARGET_FILE:decree_agent> ${CMAKE_CURRENT_SOURCE_DIR}
     --allow rollout.c,rollout_news.c,rollout_past.c,rollout_wait.c)

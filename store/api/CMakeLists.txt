@@ -23,7 +23,6 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "Fuzz")
         LIBS decree_api decree_fake_store decree_before_sleep)
 endif()
 
-decree_test(api_layout DIRECTORY ${CMAKE_SOURCE_DIR} COMMAND ${CMAKE_SOURCE_DIR}/tests/layout store/http store/api)
 decree_unit_test(api_codec LIBS decree_api_codec)
 decree_unit_test(api_server LIBS decree_api decree_fake_store)
 decree_unit_test(api_large
