@@ -1,0 +1,36 @@
+# Runs .ci/run on a fresh Debian 12.
+name: ci
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  tests:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container:
+      image: debian:12
+      # The tests make mount and network namespaces, and need a first process that reaps orphans.
+      options: --privileged --init
+    steps:
+      - name: Install git, without which the checkout has no history
+        run: |
+          apt-get -qq update
+          apt-get -qq -y --no-install-recommends install ca-certificates git
+          git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v4
+        with:
+          # The linters compare their exemptions with an earlier release, and upgrade tests build it.
+          fetch-depth: 0
+          persist-credentials: false
+      - run: .ci/run
