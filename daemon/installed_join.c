@@ -94,14 +94,12 @@ static bool is_given(const struct options *o, char *const *argv, enum option_id 
 
 bool installed_join_is_meant(const struct options *o, char *const *argv)
 {
-    _cleanup_free_ char *self = realpath("/proc/self/exe", NULL);
     const char *unit_pid = getenv("SYSTEMD_EXEC_PID");
 
     return is_given(o, argv, OPT_JOIN) && !is_given(o, argv, OPT_DATA_DIR) &&
         !is_given(o, argv, OPT_STATE_DIR) && !is_given(o, argv, OPT_CONFIG_FILE) &&
-        (unit_pid == NULL || strtol(unit_pid, NULL, 10) != getpid()) && self != NULL &&
-        strcmp(self, "/usr/sbin/decreed") == 0 && file_exists("/run/systemd", "system") &&
-        file_exists("/lib/systemd/system", STORE_UNIT);
+        (unit_pid == NULL || strtol(unit_pid, NULL, 10) != getpid()) &&
+        program_is_installed("sbin/decreed");
 }
 
 static bool is_overruled(const struct host *h, const char *line)

@@ -243,3 +243,22 @@ char *program_path(const char *name)
     }
     return xstrdup(name);
 }
+
+bool program_is_installed(const char *path)
+{
+    /* The second mark is the installer's list of files: `cmake --install` sets up no units. */
+    static const char *const prefixes[] = {"/usr", "/usr/local"};
+    static const char *const marks[] = {
+        "/lib/systemd/system/decreed.service", "/usr/local/lib/decree/installed"};
+    _cleanup_free_ char *self = realpath("/proc/self/exe", NULL);
+
+    for (size_t i = 0; i < ARRAY_SIZE(prefixes) && self != NULL; i++) {
+        _cleanup_free_ char *full = xasprintf("%s/%s", prefixes[i], path);
+        _cleanup_free_ char *real = realpath(full, NULL); /* /usr/local may be a link */
+
+        if (real != NULL && strcmp(self, real) == 0 && access(marks[i], F_OK) == 0) {
+            return file_exists("/run/systemd", "system");
+        }
+    }
+    return false;
+}

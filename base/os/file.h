@@ -56,4 +56,8 @@ int dir_make(const char *path, struct err *reterr);
  * its bare name, which execvp looks up in PATH. The caller's. */
 char *program_path(const char *name);
 
+/* Does systemd run here, and is this the program of a package or of the tarball's installer, with
+ * their units? `path` is below the prefix, as in "bin/decree". */
+bool program_is_installed(const char *path);
+
 #endif

@@ -290,13 +290,10 @@ static int run_restore(struct cli *cli, const struct args *args)
     const char *usual = this_host_setting(cli->host, HOST_DATA_DIR);
     struct restoring x = {
         .cli = cli, .dir = args_has(args, FLAG_DATA_DIR) ? args->values[FLAG_DATA_DIR] : usual};
-    _cleanup_free_ char *self = realpath("/proc/self/exe", NULL);
     _cleanup_err_ struct err e = {0};
     int r;
 
-    x.has_units = strcmp(x.dir, usual) == 0 && self != NULL &&
-        strcmp(self, "/usr/bin/decree") == 0 && file_exists("/run/systemd", "system") &&
-        file_exists("/lib/systemd/system", STORE_UNIT);
+    x.has_units = strcmp(x.dir, usual) == 0 && program_is_installed("bin/decree");
     rpc_catch_interrupts(cli->rpc); /* for the temporary file */
     r = backup_read(args->words[0], args->values[FLAG_IDENTITY], &x.backup, &e);
     if (r == 0 && cli->format != OUTPUT_JSON) {
