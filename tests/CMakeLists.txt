@@ -79,6 +79,9 @@ decree_integration_test(log_cut LONG NEEDS unreadable_entry)
 decree_integration_test(v2_history LONG NEEDS history_check)
 decree_integration_test(installed RELEASE programs)
 decree_integration_test(packages RELEASE programs)
+decree_integration_test(tarball RELEASE programs TIMEOUT 1800)
+decree_integration_test(whole_release LONG TIMEOUT 2400)
+set_tests_properties(integration/whole_release PROPERTIES PROCESSORS 2 RESOURCE_LOCK compiler)
 decree_integration_test(api_fair ALONE NEEDS decree-bench)
 decree_integration_test(disk_faults ALONE NEEDS disk_shim)
 decree_integration_test(watch_memory ALONE)
@@ -98,7 +101,7 @@ decree_test(integration/upgrade LONG NEEDS ${programs} TIMEOUT 1800
 
 # ---- other compilers and systems ----
 
-foreach(kind tsan sim clang debian13 armhf)
+foreach(kind tsan sim clang debian13 armhf arm64)
     decree_test(build/${kind} LONG TIMEOUT 2400 COMMAND ${here}/other-build ${kind})
     set_tests_properties(build/${kind} PROPERTIES PROCESSORS 2 RESOURCE_LOCK compiler)
 endforeach()

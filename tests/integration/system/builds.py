@@ -3,21 +3,11 @@
 import os
 import pathlib
 import shutil
-import subprocess
 import tempfile
 import unittest
 
 from cluster import TOP
-
-
-def run(*words, **options):
-    return subprocess.run(words, capture_output=True, text=True, check=False, **options)
-
-
-def must(*words, **options):
-    done = run(*words, **options)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout.strip()
+from outputs import must, run
 
 
 class Builds(unittest.TestCase):

@@ -14,6 +14,7 @@ import unittest
 
 import packages
 from cluster import TOP, program, until
+from outputs import must, run
 
 # An address and a default route, as a runtime gives them. The route leads nowhere.
 NETWORK = """ip link add eth0 type veth peer end
@@ -27,16 +28,6 @@ for name in null urandom; do mount --bind /dev/$name "$0/dev/$name"; done
 mount -t proc proc "$0/proc"
 exec chroot "$0" "$@"
 """
-
-
-def run(*words, **more):
-    return subprocess.run(words, capture_output=True, text=True, check=False, **more)
-
-
-def must(*words, **more):
-    done = run(*words, **more)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
 
 
 class Image(unittest.TestCase):

@@ -1,0 +1,160 @@
+"""The tarball of packaging/build-tarball, from the release build (DECREE_RELEASE_BIN): in bare roots of two
+releases of Debian, and on hosts with systemd.
+
+The roots come from the mirror DEBIAN_MIRROR, and stay in the build directory for the next run.
+"""
+
+import os
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+import packages
+from booted import ENVIRONMENT, Host, connect
+from cluster import TOP, program, until
+from image import ENTER, NETWORK
+from outputs import must, run
+
+PATH = "PATH=/usr/local/sbin:/usr/local/bin:$PATH\n"
+INSTALL = "cd /tmp; tar -xf decree-*.tar.gz; ./decree-*/install"
+REMOVE = "/usr/local/lib/decree/install --remove"
+SITE = """mkdir -p /site/web/conf.d /site/web/templates
+cat >/site/web/conf.d/app.conf <<'END'
+[service]
+shell  = yes
+check  = grep -qv bad /etc/app
+reload = env >/reloaded
+
+[file app]
+src   = app
+dest  = /etc/app
+owner = nobody
+keys  = /web/
+END
+echo '{{getv "/web/greeting"}}' >/site/web/templates/app
+"""
+APPLY = "echo 'web: {greeting: %s}' >/site/values.yaml; decree apply /site --yes"
+
+
+def bare_root(suite):
+    """The archive of the smallest Debian, with its CAs and its configuration of OpenSSL."""
+    archive = pathlib.Path(program(f"../root-{suite}.tar"))
+    if not archive.exists():
+        must("unshare", "--mount", "mmdebstrap", "--variant=minbase", "--include=ca-certificates", "--format=tar",
+             suite, f"{archive}.new", *os.environ.get("DEBIAN_MIRROR", "").split())
+        os.rename(f"{archive}.new", archive)
+    return archive
+
+
+class Tarball(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        if run("unshare", "--mount", "--net", "true").returncode != 0:
+            raise unittest.SkipTest("needs root")
+        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.debs = os.environ.get("DECREE_PACKAGES") or packages.build(cls.folder)[0].parent
+        cls.tarball = pathlib.Path(must(f"{TOP}/packaging/build-tarball", cls.debs, cls.folder).split("\n")[-1])
+
+    def enter(self, suite):
+        """Returns a function that runs shell commands in a new root with the tarball in /tmp."""
+        root = self.folder / suite
+        must("tar", "-xf", bare_root(suite), "--numeric-owner", f"--one-top-level={root}")
+        must("cp", self.tarball, root / "tmp")
+        outer = subprocess.Popen(["unshare", "--net", "sh", "-ec", NETWORK, "sh", "unshare", "--mount", "--pid",
+                                  "--kill-child", "sh", "-ec", ENTER, root, "sh", "-c", "echo; exec sleep infinity"],
+                                 env=ENVIRONMENT, stdout=subprocess.PIPE)
+        self.enterContext(outer)
+        self.addCleanup(outer.kill)
+        self.assertTrue(outer.stdout.readline())
+        pid = must("pgrep", "-P", str(outer.pid))
+        return lambda script, how=must: how("nsenter", "-t", pid, "-m", "-n", "-p", "-r", "-w", "sh", "-ec",
+                                            "cd /\n" + PATH + script, env=ENVIRONMENT)
+
+    def check_bare_root(self, suite):
+        sh = self.enter(suite)
+        self.assertIn("was not started", sh(INSTALL))
+        sh("rm -r /tmp/decree-*; printf 'name = web1\\nservices-from-store = yes\\n' >>/etc/decree/decree.conf")
+        of_host = sh("ldd /usr/local/bin/* /usr/local/sbin/* | grep '=>' | grep -v /usr/local/ | cut -d. -f1").split()
+        self.assertLessEqual(set(of_host), {"libc", "libm", "libresolv"})
+
+        sh("decreed >/log 2>&1 &")
+        until(60, "the store serves", lambda: sh("decree status", run).returncode == 0, 0.1)
+        sh("decree group add web web1\n" + SITE)
+        until(60, "the agent reports", lambda: "web1" in sh("decree hosts", run).stdout, 0.1)
+        sh(APPLY % "hello")
+        self.assertEqual(sh("cat /etc/app; stat -c %U /etc/app").split(), ["hello", "nobody"])
+        self.assertNotRegex(sh("cat /reloaded"), "LD_|lib/decree")
+        self.assertEqual(sh(APPLY % "bad", run).returncode, 6)
+        self.assertEqual(sh("cat /etc/app; decree get /web/greeting").split(), ["hello", "hello"])
+
+        # The bundled libraries trust the CAs of the host.
+        stranger = "runuser -u nobody -- decree --endpoints https://10.88.0.2:2379 auth status"
+        self.assertIn("certificate", sh(stranger, run).stderr)
+        sh("decree ca show >/usr/local/share/ca-certificates/decree.crt; update-ca-certificates")
+        self.assertIn("true", sh(stranger))
+
+        sh("ln -s /usr/local/sbin/decreed-agent /tmp/confd; /tmp/confd -version")
+        sh(REMOVE)
+        self.assertEqual(sh("find /usr/local -iname '*decree*' -o -type f"),
+                         "/usr/local/share/ca-certificates/decree.crt")
+
+    def test_an_apply_in_a_bare_debian_12(self):
+        self.check_bare_root("bookworm")
+
+    def test_an_apply_in_a_bare_debian_13(self):
+        self.check_bare_root("trixie")
+
+    def test_each_library_has_its_licence_and_its_source(self):
+        must("tar", "-xf", self.tarball, "--strip-components=1", f"--one-top-level={self.folder}/unpacked")
+        top = self.folder / "unpacked"
+        rows = [line.split() for line in (top / "share/doc/decreed/libraries").read_text().splitlines()]
+        self.assertCountEqual([row[0] for row in rows], os.listdir(top / "lib/decree"))
+        for _, package, source in rows:
+            self.assertIn("copyright", (top / "share/doc/decreed/licences" / package).read_text("utf-8").lower())
+            self.assertRegex(source, r".=\d")
+
+    def test_the_same_packages_give_the_same_tarball(self):
+        must(f"{TOP}/packaging/build-tarball", self.debs, self.folder / "again")
+        must("cmp", self.tarball, self.folder / "again" / self.tarball.name)
+
+    def test_hosts_with_systemd_join_upgrade_and_remove(self):
+        with Host("a") as a, Host("b") as b:
+            connect(a, b)
+            for host in a, b:
+                host.copy(self.tarball, "/tmp/")
+                host.run(INSTALL + " decree-dns")
+            a.run(PATH + "grep '^initial-cluster-state = existing' /etc/decree/decree.conf; decree group add web a")
+            join = a.run(PATH + "decree token create --agent --group web | grep -o 'decreed .*--join .*'").stdout
+            self.assertIn("also after a reboot", b.run(PATH + join).stdout)
+            until(60, "the agent reports", lambda: "web" in a.run(PATH + "decree hosts b", check=False).stdout, 0.1)
+            a.run(PATH + "decree group remove web a\n" + SITE + APPLY % "hello")
+            b.run("grep hello /etc/app")
+            self.assertEqual(a.run("stat -c %G:%a /etc/decree/decree-dns.conf").stdout, "decree-dns:640\n")
+
+            # An upgrade removes the files that the new release no longer has.
+            pid = a.show("decreed", "MainPID")
+            a.run("cd /usr/local; touch lib/decree/old; echo lib/decree/old >>lib/decree/installed")
+            for host in a, b:
+                host.run(INSTALL + "; test ! -e /usr/local/lib/decree/old; systemctl is-active decreed-agent")
+            self.assertNotIn(a.show("decreed", "MainPID"), (pid, "0"))
+            self.assertEqual(b.show("decreed", "ActiveState"), "inactive")
+
+            a.run(REMOVE)
+            self.assertEqual(a.run("systemctl list-units --no-legend --state=active 'decree*';"
+                                   "find /etc/systemd -name 'decree*'").stdout, "")
+            a.run(PATH + INSTALL + "; decree get /web/greeting | grep hello")
+
+    def test_the_installer_changes_nothing_where_it_cannot_work(self):
+        with Host() as host:
+            host.copy(self.tarball, "/tmp/")
+            host.run("cd /tmp; tar -xf decree-*.tar.gz")
+            for command, remedy in (("./install --prefix /opt", "--help"),
+                                    ("runuser -u nobody ./install", "sudo"),
+                                    ("./install --remove", "installed nothing"),
+                                    ("echo junk >lib/decree/libuv.so.1; ./install", "glibc 2."),
+                                    ("touch /usr/sbin/decreed; ./install", "Upgrade the package")):
+                done = host.run("cd /tmp/decree-*/; " + command, check=False)
+                self.assertNotEqual(done.returncode, 0, command)
+                self.assertIn(remedy, done.stderr)
+            host.run("test ! -e /usr/local/lib/decree; test ! -e /etc/decree")
