@@ -5,7 +5,7 @@ set(layers common wait keys trees locks catalog fleet site cluster .)
 decree_library(cli
     SOURCES
         common/command_line.c common/commands.c common/login.c common/rpc.c common/selection.c
-        common/progress.c common/table.c common/this_host.c common/secret_marks.c
+        common/progress.c common/table.c common/this_host.c common/secret_marks.c common/key_pages.c
         wait/arrival.c wait/awaited_write.c wait/host_watch.c
         keys/cmd_kv.c keys/cmd_lease.c keys/cmd_log.c keys/cmd_txn.c keys/cmd_watch.c
         keys/cmd_secret.c keys/txn_parse.c keys/txn_text.c
@@ -18,7 +18,7 @@ decree_library(cli
         fleet/cmd_agent.c fleet/cmd_hosts.c fleet/cmd_plan.c fleet/cmd_rollout.c fleet/fleet.c
         fleet/cmd_hosts_forget.c fleet/cmd_hosts_grant.c fleet/lag.c fleet/lone_hosts.c
         fleet/open_plan.c fleet/plan_answers.c fleet/plan_ask.c fleet/reverts.c fleet/rollouts.c
-        fleet/cmd_why.c fleet/why_ask.c fleet/wide_grant.c
+        fleet/cmd_why.c fleet/why_ask.c fleet/wide_grant.c fleet/fleet_pages.c fleet/host_rows.c
         fleet/cmd_group.c fleet/cmd_group_hosts.c fleet/grant.c fleet/groups.c fleet/overview.c
         cluster/cmd_auth.c cluster/cmd_maintenance.c cluster/cmd_member.c cluster/cmd_replace.c
         cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c

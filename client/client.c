@@ -126,7 +126,7 @@ static void leave_endpoint(struct v3_client *c, struct endpoint *endpoint)
     if (endpoint->is_relay && endpoint == c->endpoints.list[c->endpoints.current]) {
         pause_requests(c);
     }
-    endpoint->needs_other_protocol = false;
+    endpoint->lacks_json = endpoint->lacks_grpc = false;
     endpoints_leave(&c->endpoints, endpoint);
     c->members_changed_ms = clock_boot_ms();
     if (c->members_timer != NULL && uv_is_active((uv_handle_t *)c->members_timer) &&
@@ -475,7 +475,8 @@ static bool switch_protocol(
         return false;
     }
     r->has_switched = true;
-    r->endpoint->needs_other_protocol = r->is_grpc == r->client->options.prefers_grpc;
+    r->endpoint->lacks_grpc = r->is_grpc;
+    r->endpoint->lacks_json = !r->is_grpc;
     ask(r);
     return true;
 }
@@ -629,6 +630,11 @@ void v3_client_set_token(struct v3_client *c, const char *token)
     c->options.token = token;
 }
 
+void v3_client_prefer_grpc(struct v3_client *c, bool prefers)
+{
+    c->options.prefers_grpc = prefers;
+}
+
 /* Writes one message, or each message of an array on a line of its own. */
 static char *write_body(const json_t *body)
 {
@@ -679,7 +685,7 @@ static void ask(struct v3_request *r)
     if (r->is_paused) {
         return;
     }
-    r->is_grpc = method != NULL && c->options.prefers_grpc != e->needs_other_protocol;
+    r->is_grpc = method != NULL && (e->lacks_json || (c->options.prefers_grpc && !e->lacks_grpc));
     if (c->options.debug) {
         (void)fprintf(stderr, "> POST %s%s%s (%s)\n", e->url, r->is_grpc ? "" : "/v3",
             r->is_grpc ? method->path : path, e->text);

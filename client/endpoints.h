@@ -17,7 +17,7 @@ struct endpoint {
     bool is_loopback;
     bool is_tls;
     bool is_relay;
-    bool needs_other_protocol; /* than the client prefers; until the endpoint fails */
+    bool lacks_json, lacks_grpc; /* at most one; until the endpoint fails */
     uint64_t cluster;          /* the id of the cluster whose member this is; 0: not known */
 };
 

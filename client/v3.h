@@ -97,6 +97,8 @@ int v3_client_new(
 struct v3_client *v3_client_free(struct v3_client *c);
 /* Replaces the option `token`. */
 void v3_client_set_token(struct v3_client *c, const char *token);
+/* Replaces the option `prefers_grpc`. */
+void v3_client_prefer_grpc(struct v3_client *c, bool prefers);
 /* The endpoint for the next request, as the options gave it. The string belongs to the client. */
 const char *v3_client_endpoint(const struct v3_client *c);
 /* Makes the next request begin at this endpoint, counted from 0 in the order of the options. */

@@ -46,11 +46,20 @@ void arrivals_expect(struct arrivals *a, const char *name)
 void arrivals_begin_read(struct arrivals *a)
 {
     for (size_t i = 0; i < a->n_hosts; i++) {
+        a->hosts[i]->has_old_record = a->hosts[i]->has_old_sign = true;
+    }
+    a->is_reading = true;
+}
+
+void arrivals_end_read(struct arrivals *a)
+{
+    for (size_t i = 0; i < a->n_hosts; i++) {
         struct arrival_host *h = with_news(a, a->hosts[i]);
 
-        h->record = host_record_free(h->record);
-        h->is_alive = false;
+        h->record = h->has_old_record ? host_record_free(h->record) : h->record;
+        h->is_alive = h->is_alive && !h->has_old_sign;
     }
+    a->is_reading = false;
     a->is_read = true;
 }
 
@@ -60,11 +69,15 @@ void arrivals_set_record(struct arrivals *a, const char *name, struct bytes text
 
     (void)host_record_free(h->record);
     h->record = host_record_parse(text);
+    h->has_old_record = false;
 }
 
 void arrivals_set_alive(struct arrivals *a, const char *name, bool is_alive)
 {
-    with_news(a, find(a, name))->is_alive = is_alive;
+    struct arrival_host *h = with_news(a, find(a, name));
+
+    h->is_alive = is_alive;
+    h->has_old_sign = false;
 }
 
 static int by_name(const void *a, const void *b)
@@ -235,6 +248,9 @@ enum outcome arrivals_judge(struct arrivals *a, uint64_t now_ms, bool is_over)
     const size_t *n = a->counts;
     bool is_complete;
 
+    if (a->is_reading) { /* a host whose sign of life is still unread would count as silent */
+        return is_over ? OUTCOME_TIMEOUT : OUTCOME_OPEN;
+    }
     for (size_t i = 0; i < a->n_news; i++) {
         a->news[i]->has_news = false;
         judge(a, a->news[i], now_ms);

@@ -14,6 +14,7 @@ struct arrival_host {
     struct host_record *record; /* owned; or NULL */
     struct host_record *before; /* owned; NULL until it is needed */
     bool is_alive, is_in_site, has_news;
+    bool has_old_record, has_old_sign; /* the present read has not brought them yet */
     struct verdict verdict;
 };
 
@@ -39,14 +40,17 @@ struct arrivals {
     struct arrival_host **news; /* owned */
     size_t n_news;
     uint64_t moved_ms;
+    bool is_reading;
 };
 
 void arrivals_deinit(struct arrivals *a);
 
 /* The host belongs to a group of the site. */
 void arrivals_expect(struct arrivals *a, const char *name);
-/* All records and signs of life follow anew. */
+/* All records and signs of life follow anew. The verdicts stay as they are until the read ends; a
+ * read that breaks off must begin again. */
 void arrivals_begin_read(struct arrivals *a);
+void arrivals_end_read(struct arrivals *a);
 /* An empty text: the record is gone. */
 void arrivals_set_record(struct arrivals *a, const char *name, struct bytes text);
 void arrivals_set_alive(struct arrivals *a, const char *name, bool is_alive);

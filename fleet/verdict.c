@@ -89,6 +89,20 @@ static void add_key(const struct written_change *c, struct goal *g, const struct
     }
 }
 
+/* Visits only the keys that begin like a scope: a site may have values for each of its hosts. */
+static void add_keys(const struct written_change *c, struct goal *g, const struct service_line *s,
+    const struct tree *keys, bool has_revisions)
+{
+    for (size_t k = 0; k < s->keys.n; k++) {
+        const struct bytes scope = bytes_str(s->keys.items[k]);
+
+        for (size_t i = tree_seek(keys, scope);
+             i < keys->n && bytes_starts_with(keys->entries[i].key, scope); i++) {
+            add_key(c, g, s, keys->entries[i].key, has_revisions ? keys->entries[i].revision : 0);
+        }
+    }
+}
+
 /* Many hosts have the same scopes, and a change may have many keys. */
 static struct goal goal_of_keys(struct written_change *c, const struct service_line *s)
 {
@@ -96,20 +110,19 @@ static struct goal goal_of_keys(struct written_change *c, const struct service_l
         texts_json(s->live), texts_json(s->own), s->from[0] != '\0', s->is_of_first_release));
     struct goal g = {0};
 
-    c->goals = c->goals != NULL ? c->goals : json_object();
+    if (c->goals == NULL) {
+        c->goals = json_object();
+        (void)tree_sort(&c->changed);
+        (void)tree_sort(&c->unchanged);
+    }
     if (json_unpack(json_object_get(c->goals, id), "[Iii]", &g.revision, &g.kinds, &g.is_changed) ==
         0) {
         return g;
     }
-    for (size_t i = 0; i < c->changed.n; i++) {
-        add_key(c, &g, s, c->changed.entries[i].key, c->changed.entries[i].revision);
-    }
+    add_keys(c, &g, s, &c->changed, true);
     g.is_changed = g.kinds != 0;
     /* The first release reports no put of the same value. */
-    for (size_t i = 0; i < c->unchanged.n; i++) {
-        add_key(c, &g, s, c->unchanged.entries[i].key,
-            s->is_of_first_release ? 0 : c->unchanged.entries[i].revision);
-    }
+    add_keys(c, &g, s, &c->unchanged, !s->is_of_first_release);
     (void)json_object_set_new(c->goals, id, json_pack("[Iii]", g.revision, g.kinds, g.is_changed));
     return g;
 }

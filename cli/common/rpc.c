@@ -284,21 +284,19 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
     }
 }
 
+void rpc_prefer_grpc(struct rpc *c, bool is_on)
+{
+    v3_client_prefer_grpc(c->client, is_on);
+}
+
 int rpc_write_large(struct rpc *c, json_t *txn_consume, json_t **ret, struct err *reterr)
 {
-    struct v3_client *usual = c->client;
     int r;
 
     /* Many short keys would exceed the number of values in a JSON request first. */
-    if (json_dumpb(txn_consume, NULL, 0, JSON_COMPACT) <= JSON_TEXT_BYTES_MAX / 2) {
-        return rpc_call(c, V3_WRITE, "/kv/txn", txn_consume, ret, reterr);
-    }
-    c->options.prefers_grpc = true;
-    c->client = rpc_new_client(c, c->options.timeout_ms);
-    c->options.prefers_grpc = false;
+    rpc_prefer_grpc(c, json_dumpb(txn_consume, NULL, 0, JSON_COMPACT) > JSON_TEXT_BYTES_MAX / 2);
     r = rpc_call(c, V3_WRITE, "/kv/txn", txn_consume, ret, reterr);
-    v3_client_free(c->client);
-    c->client = usual;
+    rpc_prefer_grpc(c, false);
     return r;
 }
 

@@ -48,6 +48,10 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
 /* The same for a txn that writes. It travels as gRPC if its JSON may exceed JSON_TEXT_BYTES_MAX. */
 int rpc_write_large(struct rpc *c, json_t *txn_consume, json_t **ret, struct err *reterr);
 
+/* While it is on, calls and new streams travel as gRPC, if the endpoint serves it. Long replies are
+ * much cheaper so, but errors lack the member's advice. */
+void rpc_prefer_grpc(struct rpc *c, bool is_on);
+
 /* The endpoint that has answered the last call. */
 const char *rpc_endpoint(const struct rpc *c);
 /* Makes the next call begin at this endpoint, counted from 0. */

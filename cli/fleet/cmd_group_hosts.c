@@ -203,7 +203,7 @@ static int ask_host(struct change *c, const struct args *args, const char *host,
         .reader_group = args->words[0],
         .shows_private = args_has(args, FLAG_SHOW_SECRETS)};
     struct err *e = &c->calls.err;
-    int r = fleet_read(c->cli, NULL, &fleet, e);
+    int r = fleet_read(c->cli, host, &fleet, e);
 
     r = r != 0 ? r : secret_marks_read(c->cli->rpc, &marks, e);
     q.marks = strbuf_bytes(&marks);

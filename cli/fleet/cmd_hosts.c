@@ -1,15 +1,12 @@
-/* hosts: each host of the fleet with the worst state of its services, the reason for this state,
- * and the notes of its services. A note changes neither the state nor the exit code. */
+/* hosts: prints the rows of host_rows.h. */
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "alloc.h"
 #include "commands.h"
 #include "fleet.h"
-#include "lag.h"
-#include "lone_hosts.h"
+#include "host_rows.h"
 #include "overview.h"
 #include "table.h"
 
@@ -19,124 +16,6 @@ enum {
     REASON_TAIL_BYTES = 1000,
     NOTES_MAX = 5, /* of a host in the table */
 };
-
-/* A host with the worst coarse state of its services. */
-struct row {
-    const struct host_record *host;
-    enum host_state state;
-    char *reason;  /* owned */
-    json_t *notes; /* owned */
-};
-
-/* ---- states ---- */
-
-static void add_notes(json_t *notes, const struct service_line *s)
-{
-    if (s->state == SERVICE_OK && s->reason.cause[0] != '\0') {
-        (void)json_array_append_new(notes, json_sprintf("%s: ok: %s", s->name, s->reason.cause));
-    }
-    if (s->overrides[0] != '\0') {
-        (void)json_array_append_new(
-            notes, json_sprintf("%s: a local file overrides %s", s->name, s->overrides));
-    }
-    if (s->apart_from[0] != '\0') {
-        (void)json_array_append_new(notes,
-            json_sprintf("%s: no canary: its keys, templates or rollout differ from those of %s",
-                s->name, s->apart_from));
-    }
-}
-
-static char *reason_of(const struct service_line *s)
-{
-    _cleanup_free_ char *sentence = reason_sentence(&s->reason, NULL);
-
-    return service_line_coarse(s) == HOST_BEHIND && (sentence[0] == '\0' || s->is_behind)
-        ? xasprintf("%s: has not applied the newest change", s->name)
-        : xasprintf("%s: %s: %s", s->name, s->state_name, sentence);
-}
-
-static struct row judge(const struct host_record *host)
-{
-    struct row row = {.host = host, .notes = json_array()};
-    const struct service_line *worst = host_record_worst(host);
-
-    host_record_for_each (s, host) {
-        add_notes(row.notes, s);
-    }
-    if (worst != NULL) {
-        row.state = service_line_coarse(worst);
-        row.reason = reason_of(worst);
-    } else {
-        const char *first = json_string_value(json_array_get(row.notes, 0));
-
-        row.reason = xstrdup(first != NULL ? first : "");
-        (void)json_array_remove(row.notes, 0);
-    }
-    if (!host->is_alive) {
-        _cleanup_free_ char *remedy = fleet_silence_remedy(host->head.name), *before = row.reason;
-
-        (void)json_array_clear(row.notes);
-        (void)json_array_append_new(row.notes, json_string(remedy));
-        row.reason = xasprintf("no agent; was %s%s%s", host_state_names[row.state],
-            *before != '\0' ? ": " : "", before);
-        row.state = HOST_SILENT;
-    }
-    return row;
-}
-
-/* ---- hosts that knock in vain ---- */
-
-static char *denial_of(const char *name, const json_t *address)
-{
-    int original = (int)strcspn(name, "~");
-
-    return name[original] != '\0' ? xasprintf("a copy of %.*s at %s, which reports nothing: let it "
-                                              "join with a token, under its own name",
-                                        original, name, json_string_value(address))
-                                  : xasprintf("it knocks from %s, but the cluster does not know "
-                                              "its key: let it join with a new token",
-                                        json_string_value(address));
-}
-
-/* Adds an empty record for each denied host without a record. */
-static void add_denied(struct fleet *fleet, json_t *denied)
-{
-    _cleanup_free_ struct host_record **added = NULL;
-    const json_t *address;
-    const char *name;
-    size_t n = 0;
-
-    json_object_foreach(denied, name, address)
-    {
-        if (fleet_find(fleet, name) == NULL) {
-            struct host_record *host = xcalloc(1, sizeof(*host));
-
-            (void)host_head_parse(&host->memory, BYTES_LITERAL("{}"), &host->head);
-            host->head.name = (const char *)arena_copy(&host->memory, bytes_str(name)).data;
-            LIST_ADD(added, n) = host;
-        }
-    }
-    for (size_t i = 0; i < n; i++) {
-        LIST_ADD(fleet->all, fleet->n_all) = added[i];
-        LIST_ADD(fleet->hosts, fleet->n) = added[i];
-    }
-}
-
-/* If the host of this name lives, another machine knocks, such as its stolen predecessor. */
-static void judge_denial(struct row *row, const json_t *address)
-{
-    if (row->host->is_alive) {
-        (void)json_array_append_new(row->notes,
-            json_sprintf("a machine at %s is denied under this name", json_string_value(address)));
-        return;
-    }
-    (void)json_array_clear(row->notes);
-    free(row->reason);
-    row->reason = denial_of(row->host->head.name, address);
-    row->state = HOST_REFUSED;
-}
-
-/* ---- output ---- */
 
 /* Leaves out the middle of a long text, and all lines between its first and its last. */
 static void append_shortened(struct strbuf *out, const char *text)
@@ -153,7 +32,7 @@ static void append_shortened(struct strbuf *out, const char *text)
         text + tail);
 }
 
-static void add_reason(struct table *t, const struct row *row)
+static void add_reason(struct table *t, const struct host_row *row)
 {
     const json_t *notes = row->notes;
     _cleanup_strbuf_ struct strbuf cell = {0};
@@ -167,38 +46,20 @@ static void add_reason(struct table *t, const struct row *row)
     table_add(t, strbuf_bytes(&cell), 0);
 }
 
-/* Such as "3 of 3 ok, from lb, web". */
-static void add_services(struct table *t, const struct host_record *host)
-{
-    _cleanup_strbuf_ struct strbuf groups = {0};
-    json_auto_t *seen = json_object();
-
-    host_record_for_each (service, host) {
-        const char *from = service->from;
-
-        if (*from != '\0' && json_object_get(seen, from) == NULL) {
-            (void)json_object_set_new(seen, from, json_true());
-            strbuf_printf(&groups, ", %s%s", groups.len == 0 ? "from " : "", from);
-        }
-    }
-    table_addf(t, "%" PRIu64 " of %" PRIu64 " ok%s", host_count_in(&host->head, SERVICE_OK),
-        host_count_services(&host->head), strbuf_cstr(&groups));
-}
-
-static void print_hosts(const struct row *rows, size_t n)
+static void print_hosts(const struct host_row *rows, size_t n)
 {
     _cleanup_table_ struct table *t = table_new("HOST|STATE|SERVICES|REASON");
     _cleanup_overview_ struct overview o = overview_make(stdout, n);
     size_t counts[HOST_STATES] = {0};
 
-    for (const struct row *row = rows; row < rows + n; row++) {
+    for (const struct host_row *row = rows; row < rows + n; row++) {
         counts[row->state]++;
         if (!overview_add(&o, host_state_names[row->state], row->reason[0] != '\0')) {
             continue;
         }
-        table_add(t, bytes_str(row->host->head.name), 0);
+        table_add(t, bytes_str(row->name), 0);
         table_add(t, bytes_str(host_state_names[row->state]), 0);
-        add_services(t, row->host);
+        table_add(t, bytes_str(row->services), 0);
         add_reason(t, row);
     }
     overview_print(&o, t);
@@ -214,20 +75,13 @@ static void print_hosts(const struct row *rows, size_t n)
     (void)printf("\n");
 }
 
-static void print_json(const struct row *rows, size_t n, bool has_majority)
+static void print_json(const struct host_rows *all)
 {
-    json_t *hosts = json_array();
-    json_auto_t *all = json_pack("{s:b, s:o}", "majority", has_majority, "hosts", hosts);
-
-    for (size_t i = 0; i < n; i++) {
-        json_t *host = host_record_json(rows[i].host);
-
-        (void)json_object_update_new(host,
-            json_pack("{s:s, s:o, s:O}", "state", host_state_names[rows[i].state], "reason",
-                text_json(rows[i].reason), "notes", rows[i].notes));
-        (void)json_array_append_new(hosts, host);
+    (void)printf("{\"majority\":%s,\"hosts\":[", all->has_majority ? "true" : "false");
+    for (size_t i = 0; i < all->n; i++) {
+        (void)printf("%s%s", i > 0 ? "," : "", all->rows[i].json);
     }
-    cmd_print_json(all);
+    (void)printf("]}\n");
 }
 
 /* Reads --state into a set of states; all without it. */
@@ -249,57 +103,28 @@ static int read_states(const struct args *args, unsigned *ret, struct err *reter
     return 0;
 }
 
-static void row_deinit(struct row *row)
-{
-    free(row->reason);
-    json_decref(row->notes);
-}
-
 static int run_hosts(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
-    _cleanup_fleet_ struct fleet fleet = {0};
-    _cleanup_free_ struct row *rows = NULL;
-    const char *pattern = args->n_words > 0 ? args->words[0] : NULL;
-    json_auto_t *denied = NULL;
-    size_t n = 0;
-    unsigned states;
+    _cleanup_(host_rows_deinit) struct host_rows all = {
+        .pattern = args->n_words > 0 ? args->words[0] : NULL};
     bool all_ok = true;
-    int r = read_states(args, &states, &e);
+    int r = read_states(args, &all.states, &e);
 
-    r = r == 0 ? fleet_read(cli, pattern, &fleet, &e) : r;
-    r = r == 0 ? lag_mark(cli->rpc, &fleet, &e) : r;
+    r = r == 0 ? host_rows_read(&all, cli, &e) : r;
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    lone_hosts_mark(&fleet);
-    denied = fleet_read_denied(cli, pattern);
-    add_denied(&fleet, denied);
-    for (size_t i = 0; i < fleet.n; i++) {
-        struct row row = judge(fleet.hosts[i]);
-        const json_t *address = json_object_get(denied, row.host->head.name);
-
-        if (address != NULL) {
-            judge_denial(&row, address);
-        }
-        if ((states >> row.state & 1) != 0) {
-            LIST_ADD(rows, n) = row;
-            all_ok = all_ok && row.state == HOST_OK;
-        } else {
-            row_deinit(&row);
-        }
-    }
-    fleet.n = n; /* for the warning */
     if (cli->format == OUTPUT_JSON) {
-        print_json(rows, n, fleet.has_majority);
+        print_json(&all);
     } else {
-        fleet_warn(&fleet);
-        if (n > 0) {
-            print_hosts(rows, n);
+        fleet_warn(&(struct fleet){.n = all.n, .has_majority = all.has_majority});
+        if (all.n > 0) {
+            print_hosts(all.rows, all.n);
         }
     }
-    for (size_t i = 0; i < n; i++) {
-        row_deinit(&rows[i]);
+    for (size_t i = 0; i < all.n; i++) {
+        all_ok = all_ok && all.rows[i].state == HOST_OK;
     }
     return all_ok ? EXIT_DONE : EXIT_SAID_NO;
 }

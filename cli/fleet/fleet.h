@@ -5,24 +5,21 @@
 #include "command_line.h"
 #include "host_record.h"
 
-/* Both lists are sorted by name. */
 struct fleet {
-    struct host_record **all; /* owned */
-    size_t n_all;
-    struct host_record **hosts; /* the list is owned; the hosts that match the pattern */
+    struct host_record **hosts; /* owned; sorted by name */
     size_t n;
     bool has_majority; /* else these are the newest data of a single member */
 };
 
 /* Reads the hosts with a name that matches the pattern (NULL: all). Works without a majority.
- * Outcomes as rpc_call; *ret is the caller's in each case. */
+ * Outcomes as rpc_call; *ret is the caller's in each case. fleet_pages.h needs less memory. */
 int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct err *reterr);
 /* Returns {NAME: ADDRESS} of the hosts below FLEET_DENIED that match the pattern, the caller's. It
  * is empty without the right to read them. */
 json_t *fleet_read_denied(struct cli *cli, const char *pattern);
 void fleet_deinit(struct fleet *f);
 #define _cleanup_fleet_ _cleanup_(fleet_deinit)
-/* The host with exactly this name, whatever the pattern was; or NULL. */
+/* The host with exactly this name, or NULL. */
 const struct host_record *fleet_find(const struct fleet *f, const char *name);
 /* Returns what to do about a silent host, the caller's. */
 char *fleet_silence_remedy(const char *name);

@@ -113,7 +113,7 @@ char *grant_find_user(struct grant *g, struct cli *cli, const char *host, const 
     user = try_user(g, joined);
     user = user != NULL ? user : try_user(g, host);
     if (user == NULL && g->outcome == 0) {
-        g->outcome = fleet_read(cli, NULL, &fleet, &g->err);
+        g->outcome = fleet_read(cli, host, &fleet, &g->err);
         record = fleet_find(&fleet, host);
         user = try_user(g, record != NULL ? record->head.user : "");
     }

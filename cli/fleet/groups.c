@@ -12,6 +12,7 @@
 #include "commands.h"
 #include "fleet_keys.h"
 #include "grant.h"
+#include "key_pages.h"
 #include "lock.h"
 #include "secret_keys.h"
 #include "site_keys.h"
@@ -155,13 +156,6 @@ static json_t *value_of(const json_t *kv)
     return json_loadb((const char *)value.data, value.len, 0, NULL);
 }
 
-static char *name_of(const json_t *kv, const char *prefix)
-{
-    _cleanup_free_ char *key = NULL;
-
-    return xstrdup(v3_bytes(kv, "key", &key).len > strlen(prefix) ? key + strlen(prefix) : "");
-}
-
 int groups_read_memberships(struct rpc *rpc, json_t **ret, struct err *reterr)
 {
     json_auto_t *reply = NULL;
@@ -170,7 +164,7 @@ int groups_read_memberships(struct rpc *rpc, json_t **ret, struct err *reterr)
 
     *ret = json_object();
     v3_for_each (kv, json_object_get(reply, "kvs")) {
-        _cleanup_free_ char *host = name_of(kv, SITE_HOSTS);
+        _cleanup_free_ char *host = key_behind(kv, SITE_HOSTS);
         json_auto_t *value = value_of(kv), *groups = json_array();
         json_t *membership = json_is_object(value) ? json_incref(value) : json_object();
 
@@ -212,7 +206,7 @@ int groups_read_current(struct rpc *rpc, json_t **ret, struct err *reterr)
     (void)json_object_set_new(request, "keys_only", json_true());
     (void)grant_call(&g, "/kv/range", request, 0, &keys);
     v3_for_each (kv, json_object_get(keys, "kvs")) {
-        _cleanup_free_ char *name = name_of(kv, SITE_GROUPS);
+        _cleanup_free_ char *name = key_behind(kv, SITE_GROUPS);
         char *slash = strchrnul(name, '/');
         json_auto_t *reply = NULL;
 

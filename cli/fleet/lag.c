@@ -86,9 +86,11 @@ static int read_present(const struct lag *lag, const struct fleet *f, struct err
             }
         }
     }
+    rpc_prefer_grpc(lag->rpc, json_object_size(lag->now) > TXN_OPS_MAX);
     for (void *iterator = json_object_iter(lag->now); iterator != NULL && r == 0;) {
         r = read_batch(lag, &iterator, reterr);
     }
+    rpc_prefer_grpc(lag->rpc, false);
     return r;
 }
 

@@ -6,61 +6,89 @@
 
 enum { NAMESAKES_MAX = 100 }; /* bounds the work that a single record can cause */
 
-static bool covers_any(struct texts scopes, struct texts keys)
+static bool shares_keys(const struct service_line *s, const json_t *keys)
 {
-    for (size_t i = 0; i < keys.n; i++) {
-        if (scopes_cover(scopes.items, scopes.n, bytes_str(keys.items[i]))) {
+    v3_for_each (key, keys) {
+        const struct bytes other = bytes_str(json_string_value(key));
+
+        for (size_t i = 0; i < s->keys.n; i++) {
+            const struct bytes own = bytes_str(s->keys.items[i]);
+
+            if (scope_covers(own, other) || scope_covers(other, own)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static const char *find_namesake(
+    const struct lone_hosts *l, const char *host, const struct service_line *s)
+{
+    v3_for_each (pair, json_object_get(l->namesakes, s->name)) {
+        const char *other = json_string_value(json_array_get(pair, 0));
+
+        if (strcmp(other, host) != 0 && shares_keys(s, json_array_get(pair, 1))) {
+            return other;
+        }
+    }
+    return "";
+}
+
+static void add_namesake(struct lone_hosts *l, const char *host, const struct service_line *s)
+{
+    json_t *namesakes = json_object_get(l->namesakes, s->name);
+
+    if (namesakes == NULL) {
+        namesakes = json_array();
+        (void)json_object_set_new(l->namesakes, s->name, namesakes);
+    }
+    if (json_array_size(namesakes) < NAMESAKES_MAX) {
+        (void)json_array_append_new(
+            namesakes, json_pack("[o, o]", json_string_nocheck(host), texts_json(s->keys)));
+    }
+}
+
+void lone_hosts_count(struct lone_hosts *l, const struct host_record *host)
+{
+    if (l->sizes == NULL) {
+        *l = (struct lone_hosts){json_object(), json_object()};
+    }
+    for (size_t i = 0; i < host->n_services && host->is_alive; i++) {
+        const struct service_line *s = &host->services[i];
+
+        (void)json_object_set_new(
+            l->sizes, s->cohort, json_integer(field_count(l->sizes, s->cohort) + 1));
+        add_namesake(l, host->head.name, s);
+    }
+}
+
+static bool is_alone(const struct lone_hosts *l, const struct service_line *s)
+{
+    return s->cohort[0] != '\0' && field_count(l->sizes, s->cohort) == 1;
+}
+
+bool lone_hosts_is_alone(const struct lone_hosts *l, const struct host_record *host)
+{
+    host_record_for_each (s, host) {
+        if (host->is_alive && is_alone(l, s)) {
             return true;
         }
     }
     return false;
 }
 
-/* namesakes: pairs of the positions of a host and of its line. */
-static const char *find_namesake(
-    const struct fleet *f, const json_t *namesakes, const struct service_line *s)
+void lone_hosts_mark(const struct lone_hosts *l, const struct host_record *host)
 {
-    for (size_t i = 0; i < MIN(json_array_size(namesakes), (size_t)NAMESAKES_MAX); i++) {
-        const json_t *pair = json_array_get(namesakes, i);
-        const struct host_record *host = f->all[json_integer_value(json_array_get(pair, 0))];
-        const struct service_line *other =
-            &host->services[json_integer_value(json_array_get(pair, 1))];
-
-        if (other != s && (covers_any(s->keys, other->keys) || covers_any(other->keys, s->keys))) {
-            return host->head.name;
+    host_record_for_each (s, host) {
+        if (host->is_alive && is_alone(l, s)) {
+            s->apart_from = find_namesake(l, host->head.name, s);
         }
     }
-    return "";
 }
 
-static void add_namesake(json_t *names, const char *name, size_t host, size_t line)
+void lone_hosts_deinit(struct lone_hosts *l)
 {
-    if (json_object_get(names, name) == NULL) {
-        (void)json_object_set_new(names, name, json_array());
-    }
-    (void)json_array_append_new(
-        json_object_get(names, name), json_pack("[I, I]", (json_int_t)host, (json_int_t)line));
-}
-
-void lone_hosts_mark(const struct fleet *f)
-{
-    json_auto_t *sizes = json_object(), *names = json_object();
-
-    for (size_t i = 0; i < f->n_all; i++) {
-        host_record_for_each (s, f->all[i]) {
-            (void)json_object_set_new(sizes, s->cohort,
-                json_integer(field_count(sizes, s->cohort) + f->all[i]->is_alive));
-            if (f->all[i]->is_alive) {
-                add_namesake(names, s->name, i, (size_t)(s - f->all[i]->services));
-            }
-        }
-    }
-    for (size_t i = 0; i < f->n; i++) {
-        host_record_for_each (s, f->hosts[i]) {
-            if (f->hosts[i]->is_alive && s->cohort[0] != '\0' &&
-                field_count(sizes, s->cohort) == 1) {
-                s->apart_from = find_namesake(f, json_object_get(names, s->name), s);
-            }
-        }
-    }
+    json_decref(l->sizes);
+    json_decref(l->namesakes);
 }

@@ -6,6 +6,7 @@
 
 #include "clock.h"
 #include "commands.h"
+#include "key_pages.h"
 #include "plan_keys.h"
 #include "site_keys.h"
 
@@ -73,10 +74,7 @@ int open_plan_answers(struct open_plan *p, uint64_t deadline_ms, json_t **ret, s
 
 char *open_plan_host_of(const json_t *kv)
 {
-    _cleanup_free_ char *key = NULL;
-    size_t len = v3_bytes(kv, "key", &key).len;
-
-    return xstrdup(len > strlen(PLAN_ANSWERS) ? key + strlen(PLAN_ANSWERS) : "");
+    return key_behind(kv, PLAN_ANSWERS);
 }
 
 /* ---- the proposal ---- */

@@ -233,6 +233,7 @@ static int follow(struct apply *a, bool is_written)
     for (size_t i = 0; i < a->now.n && !is_written; i++) {
         arrival_add_unchanged(&a->arrival, a->now.entries[i].key, a->now.entries[i].revision);
     }
+    fleet_deinit(&a->fleet); /* the wait reads the records anew */
     code = arrival_wait(&a->arrival, a->cli, a->report);
     if (is_written ? apply_rows(a, "arrival") != NULL : code == EXIT_DONE) {
         outcome_write(a->cli->rpc, number, v3_text(apply_rows(a, "arrival"), "outcome"));

@@ -4,35 +4,12 @@
 
 #include "clock.h"
 #include "fleet_keys.h"
+#include "key_pages.h"
 
 enum {
     SILENCE_MS = 15 * 1000, /* a member that is cut off from the leader keeps its watches open */
     REOPEN_MS = 200,
 };
-
-int host_pages_read(
-    struct rpc *rpc, json_t *first, const char *end, bool is_serializable, struct err *reterr)
-{
-    json_t *kvs = json_object_get(first, "kvs");
-    int r = 0;
-
-    for (bool more = v3_bool(first, "more"); more && r == 0;) {
-        _cleanup_free_ char *memory = NULL;
-        _cleanup_strbuf_ struct strbuf next = {0};
-        json_auto_t *page = NULL;
-
-        strbuf_append_bytes(
-            &next, v3_bytes(json_array_get(kvs, json_array_size(kvs) - 1), "key", &memory));
-        strbuf_append_char(&next, '\0');
-        r = rpc_call(rpc, V3_READ, "/kv/range",
-            json_pack("{s:o, s:o, s:i, s:b}", "key", v3_from_bytes(strbuf_bytes(&next)),
-                "range_end", v3_from_bytes(bytes_str(end)), "limit", HOST_PAGE_KEYS, "serializable",
-                is_serializable),
-            &page, reterr);
-        more = json_array_extend(kvs, json_object_get(page, "kvs")) == 0 && v3_bool(page, "more");
-    }
-    return r;
-}
 
 /* Returns [{verb: the records}, {verb: the signs of life}], each with these options. */
 static json_t *for_both_ranges(const char *verb, json_t *options_consume)
@@ -45,17 +22,11 @@ static json_t *for_both_ranges(const char *verb, json_t *options_consume)
     return json_pack("[{s:o}, {s:o}]", verb, hosts, verb, alive);
 }
 
-static int read_ranges(struct rpc *rpc, json_t **ret, struct err *reterr)
-{
-    json_t *reads = for_both_ranges("request_range",
-        json_pack("{s:b, s:i}", "count_only", ret == NULL, "limit", HOST_PAGE_KEYS));
-
-    return rpc_call(rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "success", reads), ret, reterr);
-}
-
 int host_watch_try(struct rpc *rpc, struct err *reterr)
 {
-    return read_ranges(rpc, NULL, reterr);
+    json_t *reads = for_both_ranges("request_range", json_pack("{s:b}", "count_only", 1));
+
+    return rpc_call(rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "success", reads), NULL, reterr);
 }
 
 static void take_pair(struct host_watch *w, const json_t *kv, bool exists)
@@ -74,31 +45,44 @@ static void take_pair(struct host_watch *w, const json_t *kv, bool exists)
     }
 }
 
-static int begin(struct host_watch *w, struct err *reterr)
+static int take_pages(struct host_watch *w, struct key_pages *pages, struct err *reterr)
 {
-    json_auto_t *reply = NULL;
-    int r = read_ranges(w->rpc, &reply, reterr);
+    int r = 0;
 
-    for (size_t i = 0; i < 2 && r == 0; i++) {
-        const json_t *response = json_array_get(json_object_get(reply, "responses"), i);
+    while (r == 0 && !pages->is_done) {
+        json_auto_t *kvs = NULL;
 
-        r = host_pages_read(w->rpc, json_object_get(response, "response_range"),
-            i == 0 ? FLEET_HOSTS_END : FLEET_ALIVE_END, false, reterr);
-    }
-    if (r != 0) {
-        return r;
-    }
-    arrivals_begin_read(w->arrivals);
-    v3_for_each (response, json_object_get(reply, "responses")) {
-        v3_for_each (kv, json_object_get(json_object_get(response, "response_range"), "kvs")) {
+        r = key_pages_next(pages, &kvs, reterr);
+        v3_for_each (kv, kvs) {
             take_pair(w, kv, true);
         }
     }
+    return r;
+}
+
+/* Later pages may be newer than the first. The watch repeats their changes, in order. */
+static int begin(struct host_watch *w, struct err *reterr)
+{
+    _cleanup_key_pages_ struct key_pages records = {w->rpc, FLEET_HOSTS, .end = FLEET_HOSTS_END};
+    _cleanup_key_pages_ struct key_pages signs = {
+        w->rpc, FLEET_ALIVE, FLEET_ALIVE_END, .keys_only = true};
+    int r;
+
+    arrivals_begin_read(w->arrivals);
+    r = take_pages(w, &records, reterr);
+    r = r != 0 ? r : take_pages(w, &signs, reterr);
+    if (r != 0) {
+        return r;
+    }
+    arrivals_end_read(w->arrivals);
     w->heard_ms = clock_boot_ms();
-    return rpc_stream_open(w->rpc, "/watch",
+    rpc_prefer_grpc(w->rpc, records.n_pages > 1);
+    r = rpc_stream_open(w->rpc, "/watch",
         for_both_ranges("create_request",
-            json_pack("{s:o}", "start_revision", v3_from_int(v3_revision(reply) + 1))),
+            json_pack("{s:o}", "start_revision", v3_from_int(records.revision + 1))),
         &w->stream, reterr);
+    rpc_prefer_grpc(w->rpc, false);
+    return r;
 }
 
 int host_watch_step(struct host_watch *w, int wait_ms, struct err *reterr)

@@ -19,11 +19,4 @@ int host_watch_step(struct host_watch *w, int wait_ms, struct err *reterr);
 /* May this user read the records? Outcomes as rpc_call. */
 int host_watch_try(struct rpc *rpc, struct err *reterr);
 
-/* The limit of a read. The records of a large fleet would not arrive within a single timeout. */
-enum { HOST_PAGE_KEYS = 2000 };
-/* Appends the further pages, up to the key `end`, to the reply of such a read. They may be newer
- * than the first page. Outcomes as rpc_call. */
-int host_pages_read(
-    struct rpc *rpc, json_t *first, const char *end, bool is_serializable, struct err *reterr);
-
 #endif

@@ -25,6 +25,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     arrivals_begin_read(&a);
     arrivals_set_record(&a, "a", text);
     arrivals_set_alive(&a, "a", true);
+    arrivals_end_read(&a);
     decree_assert(arrivals_judge(&a, 1, true) != OUTCOME_OPEN);
     h = a.hosts[0];
     decree_assert(h->verdict.is_concerned);

@@ -251,6 +251,7 @@ static void play(struct row row)
     if (row.b != NULL) {
         add_host(&a, "b", row.b, true);
     }
+    arrivals_end_read(&a);
     outcome = arrivals_judge(&a, 1, true);
     if (outcome != row.outcome || a.hosts[0]->verdict.state != row.verdict) {
         fail_msg("%s: outcome %d, host a is %s", row.name, outcome,

@@ -1,0 +1,102 @@
+/* After each page of records, a second read finds the signs of life between its first and its last
+ * name. Only selected records are parsed. */
+#include "fleet_pages.h"
+
+#include <fnmatch.h>
+
+#include "commands.h"
+#include "fleet_keys.h"
+#include "table.h"
+
+/* Prefers a member with a leader. Returns false if no member has a leader. */
+static bool find_majority(struct cli *cli)
+{
+    json_auto_t *urls = cmd_split(cli->endpoints);
+    json_auto_t *rows = rpc_statuses(cli->rpc, urls, cli->timeout_ms);
+    bool ret = false;
+
+    for (size_t i = json_array_size(rows); i-- > 0;) {
+        const json_t *status = json_object_get(json_array_get(rows, i), "status");
+
+        if (status != NULL && (v3_uint(status, "leader") != 0 || !ret)) {
+            ret = v3_uint(status, "leader") != 0;
+            rpc_start_at(cli->rpc, i);
+        }
+    }
+    return ret;
+}
+
+bool fleet_selects(const char *pattern, const char *name)
+{
+    return pattern == NULL || fnmatch(pattern, name, 0) == 0 || strcmp(pattern, name) == 0;
+}
+
+struct fleet_pages fleet_pages_begin(struct cli *cli, const char *pattern)
+{
+    return (struct fleet_pages){.pattern = pattern,
+        .has_majority = find_majority(cli),
+        .records = {cli->rpc, FLEET_HOSTS, FLEET_HOSTS_END, .is_serializable = true}};
+}
+
+void fleet_pages_deinit(struct fleet_pages *p)
+{
+    key_pages_deinit(&p->records);
+}
+
+static void add_host(const struct fleet_pages *p, const json_t *kv, struct fleet *to)
+{
+    _cleanup_free_ char *name = key_behind(kv, FLEET_HOSTS), *memory = NULL;
+    const bool is_selected = fleet_selects(p->pattern, name);
+    struct host_record *host =
+        is_selected || p->keeps_others ? host_record_parse(v3_bytes(kv, "value", &memory)) : NULL;
+
+    if (host == NULL && is_selected) {
+        _cleanup_free_ char *shown = text_escaped(bytes_str(name));
+
+        (void)fprintf(stderr, "decree: " FLEET_HOSTS "%s is not the record of a host\n", shown);
+    }
+    if (host == NULL) {
+        return;
+    }
+    host->head.name = (const char *)arena_copy(&host->memory, bytes_str(name)).data;
+    LIST_ADD(to->hosts, to->n) = host;
+}
+
+static int mark_living(const struct fleet_pages *p, const struct fleet *page, struct err *reterr)
+{
+    _cleanup_free_ char *start = xasprintf(FLEET_ALIVE "%s", page->hosts[0]->head.name);
+    _cleanup_free_ char *end = xasprintf(FLEET_ALIVE "%s\1", page->hosts[page->n - 1]->head.name);
+    _cleanup_key_pages_ struct key_pages signs = {
+        p->records.rpc, start, end, .is_serializable = true, .keys_only = true};
+    int r = 0;
+
+    while (r == 0 && !signs.is_done) {
+        json_auto_t *kvs = NULL;
+
+        r = key_pages_next(&signs, &kvs, reterr);
+        v3_for_each (kv, kvs) {
+            _cleanup_free_ char *name = key_behind(kv, FLEET_ALIVE);
+            struct host_record *host = (struct host_record *)fleet_find(page, name);
+
+            if (host != NULL) {
+                host->is_alive = true;
+            }
+        }
+    }
+    return r;
+}
+
+int fleet_pages_next(struct fleet_pages *p, struct fleet *to, struct err *reterr)
+{
+    const size_t first = to->n;
+    json_auto_t *kvs = NULL;
+    int r = key_pages_next(&p->records, &kvs, reterr);
+
+    to->has_majority = p->has_majority;
+    v3_for_each (kv, kvs) {
+        add_host(p, kv, to);
+    }
+    return r != 0 || to->n == first
+        ? r
+        : mark_living(p, &(struct fleet){.hosts = to->hosts + first, .n = to->n - first}, reterr);
+}

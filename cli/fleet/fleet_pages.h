@@ -1,0 +1,25 @@
+/* Reads the hosts page by page, in the order of their names. Works without a majority. */
+#ifndef DECREE_CLI_FLEET_PAGES_H
+#define DECREE_CLI_FLEET_PAGES_H
+
+#include "fleet.h"
+#include "key_pages.h"
+
+struct fleet_pages {
+    const char *pattern; /* borrowed */
+    bool keeps_others;   /* the caller may set it: the pages also have the unselected hosts */
+    bool has_majority;
+    struct key_pages records; /* records.is_done: the last page has been read */
+};
+
+/* Selects the hosts with a name that matches the pattern, or equals it; all for NULL. */
+struct fleet_pages fleet_pages_begin(struct cli *cli, const char *pattern);
+/* Appends the selected hosts of the next page to `to`. Outcomes as rpc_call. */
+int fleet_pages_next(struct fleet_pages *p, struct fleet *to, struct err *reterr);
+void fleet_pages_deinit(struct fleet_pages *p);
+#define _cleanup_fleet_pages_ _cleanup_(fleet_pages_deinit)
+
+/* Whether the pattern selects this name. */
+bool fleet_selects(const char *pattern, const char *name);
+
+#endif

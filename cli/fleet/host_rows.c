@@ -1,0 +1,236 @@
+/* Each page of records becomes rows, and is freed. Only a host that may be alone in a cohort has to
+ * wait for the last page (lone_hosts.h). */
+#include "host_rows.h"
+
+#include <inttypes.h>
+
+#include "fleet_pages.h"
+#include "lag.h"
+#include "lone_hosts.h"
+
+struct reading {
+    struct host_rows *all;
+    bool wants_json;
+    json_t *denied; /* owned; see fleet_read_denied. A host leaves it when it has its row */
+    struct lone_hosts lone;
+    struct fleet waiting; /* for the last page */
+};
+
+/* ---- states ---- */
+
+static void add_notes(json_t *notes, const struct service_line *s)
+{
+    if (s->state == SERVICE_OK && s->reason.cause[0] != '\0') {
+        (void)json_array_append_new(notes, json_sprintf("%s: ok: %s", s->name, s->reason.cause));
+    }
+    if (s->overrides[0] != '\0') {
+        (void)json_array_append_new(
+            notes, json_sprintf("%s: a local file overrides %s", s->name, s->overrides));
+    }
+    if (s->apart_from[0] != '\0') {
+        (void)json_array_append_new(notes,
+            json_sprintf("%s: no canary: its keys, templates or rollout differ from those of %s",
+                s->name, s->apart_from));
+    }
+}
+
+static char *reason_of(const struct service_line *s)
+{
+    _cleanup_free_ char *sentence = reason_sentence(&s->reason, NULL);
+
+    return service_line_coarse(s) == HOST_BEHIND && (sentence[0] == '\0' || s->is_behind)
+        ? xasprintf("%s: has not applied the newest change", s->name)
+        : xasprintf("%s: %s: %s", s->name, s->state_name, sentence);
+}
+
+static struct host_row judge(const struct host_record *host)
+{
+    struct host_row row = {.name = xstrdup(host->head.name), .notes = json_array()};
+    const struct service_line *worst = host_record_worst(host);
+
+    host_record_for_each (s, host) {
+        add_notes(row.notes, s);
+    }
+    if (worst != NULL) {
+        row.state = service_line_coarse(worst);
+        row.reason = reason_of(worst);
+    } else {
+        const char *first = json_string_value(json_array_get(row.notes, 0));
+
+        row.reason = xstrdup(first != NULL ? first : "");
+        (void)json_array_remove(row.notes, 0);
+    }
+    if (!host->is_alive) {
+        _cleanup_free_ char *remedy = fleet_silence_remedy(host->head.name), *before = row.reason;
+
+        (void)json_array_clear(row.notes);
+        (void)json_array_append_new(row.notes, json_string(remedy));
+        row.reason = xasprintf("no agent; was %s%s%s", host_state_names[row.state],
+            *before != '\0' ? ": " : "", before);
+        row.state = HOST_SILENT;
+    }
+    return row;
+}
+
+/* ---- hosts that knock in vain ---- */
+
+static char *denial_of(const char *name, const json_t *address)
+{
+    int original = (int)strcspn(name, "~");
+
+    return name[original] != '\0' ? xasprintf("a copy of %.*s at %s, which reports nothing: let it "
+                                              "join with a token, under its own name",
+                                        original, name, json_string_value(address))
+                                  : xasprintf("it knocks from %s, but the cluster does not know "
+                                              "its key: let it join with a new token",
+                                        json_string_value(address));
+}
+
+/* If the host of this name lives, another machine knocks, such as its stolen predecessor. */
+static void judge_denial(struct host_row *row, bool is_alive, const json_t *address)
+{
+    if (is_alive) {
+        (void)json_array_append_new(row->notes,
+            json_sprintf("a machine at %s is denied under this name", json_string_value(address)));
+        return;
+    }
+    (void)json_array_clear(row->notes);
+    free(row->reason);
+    row->reason = denial_of(row->name, address);
+    row->state = HOST_REFUSED;
+}
+
+/* ---- rows ---- */
+
+static char *services_of(const struct host_record *host)
+{
+    _cleanup_strbuf_ struct strbuf groups = {0};
+    json_auto_t *seen = json_object();
+
+    host_record_for_each (service, host) {
+        const char *from = service->from;
+
+        if (*from != '\0' && json_object_get(seen, from) == NULL) {
+            (void)json_object_set_new(seen, from, json_true());
+            strbuf_printf(&groups, ", %s%s", groups.len == 0 ? "from " : "", from);
+        }
+    }
+    return xasprintf("%" PRIu64 " of %" PRIu64 " ok%s", host_count_in(&host->head, SERVICE_OK),
+        host_count_services(&host->head), strbuf_cstr(&groups));
+}
+
+static char *json_of(const struct host_row *row, const struct host_record *host)
+{
+    json_t *json = host_record_json(host);
+
+    (void)json_object_update_new(json,
+        json_pack("{s:s, s:o, s:O}", "state", host_state_names[row->state], "reason",
+            text_json(row->reason), "notes", row->notes));
+    return json_take_text(json);
+}
+
+static void row_deinit(struct host_row *row)
+{
+    free(row->name);
+    free(row->services);
+    free(row->reason);
+    json_decref(row->notes);
+    free(row->json);
+}
+
+static void add_row(struct reading *r, const struct host_record *host)
+{
+    struct host_row row = judge(host);
+    const json_t *address = json_object_get(r->denied, row.name);
+
+    if (address != NULL) {
+        judge_denial(&row, host->is_alive, address);
+        (void)json_object_del(r->denied, row.name);
+    }
+    if ((r->all->states >> row.state & 1) == 0) {
+        row_deinit(&row);
+        return;
+    }
+    row.services = services_of(host);
+    row.json = r->wants_json ? json_of(&row, host) : NULL;
+    if (json_array_size(row.notes) == 0) {
+        json_decref(TAKE_PTR(row.notes));
+    }
+    LIST_ADD(r->all->rows, r->all->n) = row;
+}
+
+static void add_row_without_record(struct reading *r, const char *name)
+{
+    struct host_record host = {0};
+
+    (void)host_head_parse(&host.memory, BYTES_LITERAL("{}"), &host.head);
+    host.head.name = (const char *)arena_copy(&host.memory, bytes_str(name)).data;
+    add_row(r, &host);
+    arena_deinit(&host.memory);
+}
+
+/* ---- reading ---- */
+
+static int read_page(struct reading *r, struct fleet_pages *pages, struct err *reterr)
+{
+    _cleanup_fleet_ struct fleet page = {0}, selected = {0};
+    int outcome = fleet_pages_next(pages, &page, reterr);
+
+    for (size_t i = 0; i < page.n; i++) {
+        lone_hosts_count(&r->lone, page.hosts[i]);
+        if (fleet_selects(r->all->pattern, page.hosts[i]->head.name)) {
+            LIST_ADD(selected.hosts, selected.n) = TAKE_PTR(page.hosts[i]);
+        }
+    }
+    outcome = outcome != 0 ? outcome : lag_mark(pages->records.rpc, &selected, reterr);
+    for (size_t i = 0; i < selected.n; i++) {
+        if (lone_hosts_is_alone(&r->lone, selected.hosts[i])) {
+            LIST_ADD(r->waiting.hosts, r->waiting.n) = TAKE_PTR(selected.hosts[i]);
+        } else {
+            add_row(r, selected.hosts[i]);
+        }
+    }
+    return outcome;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(((const struct host_row *)a)->name, ((const struct host_row *)b)->name);
+}
+
+int host_rows_read(struct host_rows *all, struct cli *cli, struct err *reterr)
+{
+    _cleanup_fleet_pages_ struct fleet_pages pages = fleet_pages_begin(cli, all->pattern);
+    struct reading r = {.all = all,
+        .wants_json = cli->format == OUTPUT_JSON,
+        .denied = fleet_read_denied(cli, all->pattern)};
+    int outcome = 0;
+
+    pages.keeps_others = true; /* they count for the cohorts */
+    all->has_majority = pages.has_majority;
+    while (outcome == 0 && !pages.records.is_done) {
+        outcome = read_page(&r, &pages, reterr);
+    }
+    for (size_t i = 0; i < r.waiting.n; i++) {
+        lone_hosts_mark(&r.lone, r.waiting.hosts[i]);
+        add_row(&r, r.waiting.hosts[i]);
+    }
+    if (all->n > 0) {
+        qsort(all->rows, all->n, sizeof(*all->rows), by_name);
+    }
+    while (json_object_size(r.denied) > 0) {
+        add_row_without_record(&r, json_object_iter_key(json_object_iter(r.denied)));
+    }
+    json_decref(r.denied);
+    lone_hosts_deinit(&r.lone);
+    fleet_deinit(&r.waiting);
+    return outcome;
+}
+
+void host_rows_deinit(struct host_rows *all)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        row_deinit(&all->rows[i]);
+    }
+    free(all->rows);
+}

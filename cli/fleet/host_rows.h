@@ -1,0 +1,33 @@
+/* The rows of `decree hosts`: each host with the worst state of its services, the reason for this
+ * state, and the notes of its services. A note changes neither the state nor the exit code. */
+#ifndef DECREE_CLI_HOST_ROWS_H
+#define DECREE_CLI_HOST_ROWS_H
+
+#include "command_line.h"
+#include "service_state.h"
+
+/* All owned. A row keeps no record, so a large fleet fits into little memory. */
+struct host_row {
+    char *name;
+    enum host_state state;
+    char *services; /* such as "3 of 3 ok, from lb, web" */
+    char *reason;
+    json_t *notes; /* NULL if there are none */
+    char *json;    /* with -o json: the whole host */
+};
+
+/* Begin with the first block. */
+struct host_rows {
+    const char *pattern; /* of names; NULL: all */
+    unsigned states;     /* a bit for each wanted state */
+
+    struct host_row *rows; /* owned; by name, and then the denied hosts without a record */
+    size_t n;
+    bool has_majority;
+};
+
+/* Outcomes as rpc_call. */
+int host_rows_read(struct host_rows *all, struct cli *cli, struct err *reterr);
+void host_rows_deinit(struct host_rows *all);
+
+#endif
