@@ -108,7 +108,7 @@ static int grant_for_plan(struct apply *a, bool is_dry)
         return 0;
     }
     if (!has_consent(a)) {
-        r = confirm(a, "Grant the new rights, so that the hosts can test this version?");
+        r = confirm(a, "Grant the new permissions, so that the hosts can test this version?");
     }
     return r != 0 ? r : apply_grant_early(a);
 }
