@@ -572,7 +572,7 @@ static int found(struct secure *s, struct err *reterr)
         return err_set(reterr, DECREE_EINVALID_CONFIG,
             "--secure: this cluster has several members and no CA. A single member makes the CA, "
             "and the other hosts join it: see \"Securing an existing cluster\" in "
-            "docs/operations/tls.md");
+            "docs/operations/security.md");
     }
     (void)auth_records(store_auth(s->store), AUTH_KEYS, &n_keys);
     if (n_keys > 0) {

@@ -25,7 +25,7 @@ enum service_trait {
     TRAIT_REFUSAL = 8, /* a command has failed with the new files; the previous files are live */
 };
 
-/* X(id, name, coarse state, traits). docs/operations/troubleshooting.md explains each state. */
+/* X(id, name, coarse state, traits). docs/reference/states.md explains each state. */
 #define SERVICE_STATES(X)                                                                          \
     X(WAITING, "waiting", HOST_BEHIND, TRAIT_PENDING)                                              \
     X(OK, "ok", HOST_OK, TRAIT_CURRENT | TRAIT_WORKS)                                              \

@@ -11,8 +11,8 @@
  * A version of the site has had its canaries before the write, and is covered until a host refuses.
  *
  * A host that refuses keeps its slot while it is sound, and so is the canary of the correction.
- * rollout_verdicts.c changes the record, and rollout_rules.c answers the wish. docs/guides/rollouts.md has
- * the promises, and tests/fleet judges them. */
+ * rollout_verdicts.c changes the record, and rollout_rules.c answers the wish.
+ * docs/reference/rollouts.md has the promises, and tests/fleet judges them. */
 #ifndef DECREE_AGENT_ROLLOUT_RULES_H
 #define DECREE_AGENT_ROLLOUT_RULES_H
 

@@ -1,5 +1,5 @@
-/* The state of Consul's API beside the keys themselves (docs/migrate/consul.md). KEY is a key of v3, with
- * its leading slash. A side key is written in the same txn as its KEY.
+/* The state of Consul's API beside the keys themselves (docs/migrate/consul.md). KEY is a key of
+ * v3, with its leading slash. A side key is written in the same txn as its KEY.
  *
  *     CONSUL_META KEY       "FLAGS LOCKINDEX". Counts only while it has the mod_revision of KEY, so
  *                           a plain put of any API resets both numbers, as in Consul

@@ -1,4 +1,4 @@
-/* The keys and roles of groups and of `decree apply` (docs/guides/deploying.md).
+/* The keys and roles of groups and of `decree apply` (docs/reference/site.md).
  *
  * Values are ordinary keys. A service from the store that reads /web/port gets the first of
  *

@@ -1,5 +1,5 @@
-/* Groups of hosts (docs/guides/groups.md). A group exists while its role exists; site_keys.h has the keys.
- * Functions that call the store have the outcomes of rpc_call. */
+/* Groups of hosts (docs/guides/hosts.md). A group exists while its role exists; site_keys.h has the
+ * keys. Functions that call the store have the outcomes of rpc_call. */
 #ifndef DECREE_CLI_GROUPS_H
 #define DECREE_CLI_GROUPS_H
 

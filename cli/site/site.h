@@ -1,5 +1,5 @@
-/* A site (docs/guides/deploying.md): the files of an operator's directory, and their meaning. Begin with {0},
- * fill `files`, then parse. Errors are -EINVAL with a text that names the file. */
+/* A site (docs/reference/site.md): the files of an operator's directory, and their meaning. Begin
+ * with {0}, fill `files`, then parse. Errors are -EINVAL with a text that names the file. */
 #ifndef DECREE_CLI_SITE_H
 #define DECREE_CLI_SITE_H
 

@@ -42,8 +42,8 @@ void arrival_add_changed(struct arrival *a, struct bytes key, int64_t revision);
 void arrival_add_unchanged(struct arrival *a, struct bytes key, int64_t revision);
 
 /* Waits, and prints progress and outcome, unless the format is JSON. Sets result["arrival"]
- * (docs/reference/states.md) for the caller to print; result may be NULL. Returns EXIT_DONE, EXIT_HOST_REFUSED
- * or EXIT_WAIT_OVER; or another exit code after it has printed an error. */
+ * (docs/reference/states.md) for the caller to print; result may be NULL. Returns EXIT_DONE,
+ * EXIT_HOST_REFUSED or EXIT_WAIT_OVER; or another exit code after it has printed an error. */
 int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result);
 
 #endif

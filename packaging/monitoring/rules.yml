@@ -1,4 +1,5 @@
-# Alerts for Prometheus. Each cluster is a job whose name begins with "decree": see docs/operations/monitoring.md.
+# Alerts for Prometheus. Each cluster is a job whose name begins with "decree":
+# see docs/operations/monitoring.md.
 groups:
   - name: decree-store
     rules:
@@ -30,7 +31,8 @@ groups:
           summary: 'Member {{ $labels.instance }} has no leader, and cannot write.'
           description: >-
             Its log names the members that it cannot reach. Start them, or repair the network
-            between the peer ports. If they are lost, see "The majority is lost" in docs/operations/troubleshooting.md.
+            between the peer ports. If they are lost, see "The majority is lost" in
+            docs/operations/cluster.md.
 
       - alert: DecreeLinkDown
         expr: |
@@ -85,7 +87,7 @@ groups:
         annotations:
           summary: 'The members of {{ $labels.job }} have different data. Writes are refused.'
           description: >-
-            "decree alarm list" names the member. Follow "Members differ" in docs/operations/troubleshooting.md.
+            "decree alarm list" names the member. Follow "Members differ" in docs/operations/cluster.md.
 
       - alert: DecreeRepairStuck
         expr: decree_repairing{job=~"decree.*"} == 1
@@ -147,7 +149,7 @@ groups:
           summary: 'The leader {{ $labels.instance }} sends its heartbeats late.'
           description: >-
             Check its host for swapping and for a lack of processor time. See "Is it overloaded?" in
-            docs/operations/troubleshooting.md.
+            docs/operations/monitoring.md.
 
       - alert: DecreeClientsRefused
         expr: |

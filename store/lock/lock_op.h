@@ -1,4 +1,5 @@
-/* Locks and elections, made of calls and watches of the store. docs/reference/guarantees.md has the promises.
+/* Locks and elections, made of calls and watches of the store. docs/reference/guarantees.md has the
+ * promises.
  *
  * The queue of NAME consists of the keys NAME/LEASE, in the order of their create revisions. The
  * first key holds the lock, or leads the election. etcd's clients use the same keys. The keys are

@@ -1,5 +1,5 @@
-/* Consul's HTTP API, as a view on the keyspace of v3. docs/migrate/consul.md describes the model. Only
- * consul_api.c knows HTTP; the other files work on store.h:
+/* Consul's HTTP API, as a view on the keyspace of v3. docs/migrate/consul.md describes the model.
+ * Only consul_api.c knows HTTP; the other files work on store.h:
  *
  *     consul_route     paths and parameters       consul_request   attempts, calls, errors
  *     consul_rights    tokens and rights          consul_wait      blocking queries

@@ -168,7 +168,7 @@ static void accuse(struct store *s, const struct check_answer *best, size_t memb
 
         if (!majority) {
             log_error("members have different data, and no majority agrees: see \"Members differ\" "
-                      "in docs/operations/troubleshooting.md member=%016" PRIx64 " index=%" PRIu64
+                      "in docs/operations/cluster.md member=%016" PRIx64 " index=%" PRIu64
                       " hash=%016" PRIx64,
                 a->member, k->round, a->hash);
         } else if (a->is_relay && differs(k, a, best->hash)) {

@@ -100,10 +100,10 @@ class Secured(PageTest):
         browser.sees("invalid port in upstream", ".host")
         browser.sees("/web/canary changed by ann")
         self.assertEqual(browser.text("del"), "server 10.0.1.12:8080;")
-        browser.wait("all members report", lambda: len(re.findall(
-            r"Lag none Data \S+ \S+ of 2 GiB Disk \S+ \S+ free", browser.text(".member"))) == 3)
+        browser.wait("all members report the same data", lambda: re.search(
+            r"(Lag none Data \S+ \S+ of 2 GiB Disk) \S+ \S+ free(.*\1){2}", browser.text(".member")))
 
-        for name, width, height, scheme in ("page-phone", 390, 844, "dark"), ("page", 1100, 757, "light"):
+        for name, width, height, scheme in ("page-phone", 390, 844, "dark"), ("page", 1100, 800, "light"):
             browser.screen(width, height, scheme)
             self.assertEqual(browser.run("return document.documentElement.scrollWidth"), width)
             if "DECREE_PICTURES" in os.environ:

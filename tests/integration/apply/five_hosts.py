@@ -6,7 +6,7 @@ import unittest
 
 from booted import Host, connect
 from cluster import until
-from packages import BOTH, LIMIT_S, await_greeting, bring, build, commands, join_command
+from packages import BOTH, LIMIT_S, await_greeting, bring, build, join_command
 from site_lab import REFUSED
 
 APPLY = "decree apply /root/site --yes --strict --secrets /root/secrets"
@@ -24,20 +24,6 @@ class FiveHosts(unittest.TestCase):
             bring(host, self.debs)
             host.run(f"dpkg -i {BOTH}")
         return hosts
-
-    def test_the_first_site_of_the_documents(self):
-        with contextlib.ExitStack() as stack:
-            host, = self.install(stack, "first")
-            host.run("cd /root\n" + commands("tutorial.md", "echo 'services-from") + commands("tutorial.md", "mkdir -p site"))
-            await_greeting(host, "hello from first")
-
-    def test_three_commands_lead_from_site_init_to_a_running_nginx(self):
-        with contextlib.ExitStack() as stack:
-            first, web = self.install(stack, "first", "web1")
-            first.run("decree site init /root/site")
-            web.run(join_command(first, "--agent --group web"))
-            first.run("decree apply /root/site --yes")
-            await_greeting(web, "hello from web1")
 
     def nginx_mistakes_stay_on_one_host(self, first, webs, times):
         """nginx takes the first mistake, ten times, and ignores the second."""

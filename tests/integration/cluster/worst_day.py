@@ -32,8 +32,8 @@ class WorstDay(unittest.TestCase):
             host.run(f"grep -v {NAME} /etc/hosts >/tmp/hosts; cat /tmp/hosts - >/etc/hosts", input=lines)
 
     def apply(self, member, greeting):
-        member.run("cd /root\n" + commands("tutorial.md", "mkdir -p site").replace("greeting: hello", f"greeting: {greeting}")
-                   .replace("--yes", "--yes --strict"))
+        member.run(f"cd /root; rm -rf site; decree site init site; sed -i s/hello/{greeting}/ site/values.yaml;"
+                   "decree apply site --yes --strict")
 
     def states(self, member):
         listed = json.loads(member.run("decree hosts 'web*' -o json", check=False).stdout)["hosts"]
@@ -47,8 +47,8 @@ class WorstDay(unittest.TestCase):
         recipient = re.search(r"age1\w+", self.office.run("age-keygen -o /root/backup.key").stderr)[0]
         m1.write("/usr/local/sbin/copy-backup", '#!/bin/sh\ncp "$1" /srv/decree.backup.age\n')
         m1.run("chmod +x /usr/local/sbin/copy-backup; cat >>/etc/decree/decree.conf",
-               input=commands("operations/troubleshooting.md", "backup-recipient").replace("age1…", recipient))
-        m1.run(commands("tutorial.md", "echo 'dns-name"))
+               input=commands("operations/backup.md", "backup-recipient").replace("age1…", recipient))
+        m1.run(commands("operations/cluster.md", "echo 'dns-name"))
         for member in m2, m3:
             member.run(join_command(m1))
         return members
@@ -91,7 +91,7 @@ class WorstDay(unittest.TestCase):
         n1.run("cat >/root/decree.backup.age", input=file, text=False)
         n1.write("/root/backup.key", office.run("cat /root/backup.key").stdout)
         began = time.monotonic()
-        said = n1.run(commands("operations/troubleshooting.md", "decree backup restore")).stdout
+        said = n1.run(commands("operations/backup.md", "decree backup restore")).stdout
         n1.run("decree get /web/greeting | grep saved")
         serves = time.monotonic()
         self.assertIn(f"https://{NAME}:2379", said)

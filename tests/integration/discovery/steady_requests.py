@@ -11,7 +11,7 @@ import unittest
 from booted import Host, connect
 from cluster import until
 from gateway_units import follow_manual
-from packages import BOTH, LIMIT_S, bring, build, commands, join_command
+from packages import BOTH, LIMIT_S, bring, build, join_command
 from under_systemd import wait
 
 GATEWAYS = "/tmp/decree-dns_*.deb /tmp/decree-consul_*.deb"
@@ -31,7 +31,8 @@ class Example(unittest.TestCase):
     def bring_up(self):
         """The front has the first member and the gateways."""
         front = self.front
-        front.run(f"dpkg -i {GATEWAYS}\n" + commands("tutorial.md", "echo 'services-from") +
+        front.run(f"dpkg -i {GATEWAYS}\n"
+                  "echo 'services-from-store = yes' >>/etc/decree/decree.conf; systemctl restart decreed-agent\n"
                   "echo 'enable-consul = yes' >>/etc/decree/decree.conf; systemctl restart decreed\n"
                   "mkdir /root/site; cp -r /usr/share/decree/examples/app /usr/share/decree/examples/front /root/site\n"
                   "decree group add front front")

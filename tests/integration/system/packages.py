@@ -36,10 +36,24 @@ def bring(host, debs):
 
 
 def nginx_commands():
-    """The service of docs/tutorial.md, as files of the host."""
-    files = commands("tutorial.md", "mkdir -p site").split("echo ")[0].replace("site/web/", "/etc/decree/")
-    return ("umask 022\n" + files.replace(" from {{hostname}}", "") +
-            "decree put /web/greeting hello; systemctl reload decreed-agent\n")
+    """A local service whose nginx says the value of a single key."""
+    return """umask 022
+cat >/etc/decree/conf.d/nginx.conf <<'END'
+[service]
+shell  = yes
+check  = nginx -t -q
+reload = systemd:reload-or-restart nginx.service
+verify = curl -fsSI http://127.0.0.1:8080/ | grep -q {{stamp}}
+[file hello]
+src  = hello.tmpl
+dest = /etc/nginx/conf.d/hello.conf
+keys = /web/
+END
+cat >/etc/decree/templates/hello.tmpl <<'END'
+server { listen 8080; add_header Stamp {{stamp}}; return 200 "{{value "/web/greeting"}}\\n"; }
+END
+decree put /web/greeting hello; systemctl reload decreed-agent
+"""
 
 
 def commands(page, first_words):
@@ -101,8 +115,8 @@ class Packages(unittest.TestCase):
             self.refuses_to_start_without_data(host)
             host.run("mv -T /var/lib/decree.old /var/lib/decree")
             self.refused(host, "decree status", "systemctl status decreed")
-            host.run("systemctl start decreed\n" + commands("operations/troubleshooting.md", "decree snapshot save /root") +
-                     "decree put /a later\n" + commands("operations/troubleshooting.md", "systemctl stop decreed &&") +
+            host.run("systemctl start decreed\n" + commands("operations/backup.md", "decree snapshot save /root") +
+                     "decree put /a later\n" + commands("operations/backup.md", "systemctl stop decreed &&") +
                      "decree get /a | grep kept; rm -r /var/lib/decree.old")
 
             pids = host.show(UNITS, "MainPID").split()
