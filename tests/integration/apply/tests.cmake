@@ -4,6 +4,7 @@ foreach(name apply_adoption apply_canaries apply_commands apply_gates apply_host
 endforeach()
 decree_integration_test(drill TIMEOUT 600)
 decree_integration_test(five_hosts RELEASE programs TIMEOUT 1200)
+decree_integration_test(tutorial RELEASE programs TIMEOUT 600)
 decree_integration_test(real_programs RELEASE programs TIMEOUT 1200)
 decree_integration_test(apply_previous LONG TIMEOUT 1800) # builds a release
 decree_integration_test(drill_long LONG TIMEOUT 3600)

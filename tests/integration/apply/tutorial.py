@@ -1,0 +1,101 @@
+"""Types the commands of docs/tutorial.md into terminals of three hosts with systemd, and compares
+what the terminals show with the page. In the page, … stands for any text in a line, and for any
+lines if it stands alone."""
+
+import os
+import pathlib
+import pty
+import re
+import select
+import subprocess
+import tempfile
+import textwrap
+import unittest
+
+from booted import ENVIRONMENT, Host, connect
+from cluster import TOP, until
+from packages import LIMIT_S, build
+
+QUESTION = b"[y/N] "
+DURATION = r"(?<=passed in )[\d.]+"
+
+
+def transcript(page, prompt):
+    """(prompt, command, output) of each command in the indented blocks of a page."""
+    for block in re.findall(r"^    .*\n(?:\n*    .*\n)*", pathlib.Path(TOP, page).read_text("utf-8"), re.M):
+        parts = re.split(rf"^({prompt}) (.*)\n", textwrap.dedent(block), flags=re.M)
+        yield from zip(parts[1::3], parts[2::3], parts[3::3])
+
+
+def comparable(text):
+    return "".join(re.sub(DURATION, "N", line).rstrip() + "\n" for line in text.strip("\n").splitlines())
+
+
+def matches(expected, shown):
+    pattern = "".join("(?:.*\n)*" if line == "…\n" else ".*".join(map(re.escape, line.split("…")))
+                      for line in comparable(expected).splitlines(keepends=True))
+    return re.fullmatch(pattern, comparable(shown)) is not None
+
+
+def type_in(host, command, last_code):
+    """Answers each question with y. Returns the text that stays on the screen, and the exit code."""
+    terminal, inner = pty.openpty()
+    script = f"stty cols 120 rows 50; cd; (exit {last_code}); {command}"
+    with subprocess.Popen([*host.prefix, "sh", "-c", script], stdin=inner, stdout=inner, stderr=inner,
+                          env={**ENVIRONMENT, "TERM": "xterm", "DEBIAN_FRONTEND": "noninteractive"}) as shell, \
+            open(terminal, "r+b", buffering=0) as screen:
+        os.close(inner)
+        shown = b""
+        try:
+            while select.select([screen], [], [], 2 * LIMIT_S)[0]:
+                shown += screen.read(65536)
+                if shown.endswith(QUESTION):
+                    screen.write(b"y\n")
+            shell.kill()
+        except OSError:  # the command has closed the terminal
+            pass
+        code = shell.wait()
+    return re.sub(r".*\r|\x1b\[K", "", shown.decode().replace("\r\n", "\n")), code
+
+
+class Tutorial(unittest.TestCase):
+    def boot(self):
+        """The hosts get what the page expects of a machine, and the two packages."""
+        debs = build(self.enterContext(tempfile.TemporaryDirectory()))
+        hosts = {name: self.enterContext(Host(name)) for name in ("web1", "web2", "web3")}
+        connect(*hosts.values())
+        for host in hosts.values():
+            host.run("cat >>/etc/hosts", input="".join(f"{h.address} {h.name}\n" for h in hosts.values() if h != host))
+            # nginx and curl are installed already, and apt must not look for newer packages.
+            host.run("rm -rf /etc/apt/sources.list* /var/lib/man-db/auto-update; systemctl start nginx;"
+                     "systemd-run -q /usr/bin/python3 -m http.server -d /var/empty 22")
+            for deb in debs:
+                if deb.name.startswith(("decree_", "decreed_")):
+                    host.copy(deb, "/root/")
+        return hosts
+
+    def test_each_command_prints_what_the_page_shows(self):
+        hosts, screen, code = self.boot(), "", 0
+        steps = list(transcript("docs/tutorial.md", r"(?:all|web\d)#"))
+        self.assertGreater(len(steps), 25)
+        for prompt, command, expected in steps:
+            if "…" in command:  # the reader pastes a line that an earlier command has printed
+                command = re.search(re.escape(command).replace("…", r"\S+"), screen)[0]
+            # A person types slowly enough for the agents to report.
+            if command.startswith("decree group add"):
+                until(LIMIT_S, "all agents report", lambda: hosts["web1"].run(
+                    "decree get --prefix _decree/hosts/").stdout.count('"takes_site"') == len(hosts), 0.1)
+            if command == "decree hosts":
+                until(LIMIT_S, "all hosts are ok", lambda: hosts["web1"].run("decree hosts", check=False).returncode == 0, 0.2)
+            for host in hosts.values() if prompt == "all#" else [hosts[prompt[:-1]]]:
+                shown, code = type_in(host, command, code)
+                screen += shown
+                self.assertTrue(matches(expected, shown), f"{host.name}# {command}\n{shown}--- the page has\n{expected}")
+                self.assertEqual(code, 6 if "Nothing is written" in expected else 0, f"{command}\n{shown}")
+
+    def test_the_readme_shows_output_of_the_tutorial(self):
+        applies = {output.strip() for _, command, output in transcript("docs/tutorial.md", r"web\d#")
+                   if command.startswith("decree apply")}
+        shown = [output.strip() for _, _, output in transcript("README.md", r"\$")]
+        self.assertEqual(len(shown), 2)
+        self.assertLessEqual(set(shown), applies)
