@@ -9,6 +9,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -18,6 +19,15 @@
     {                                                                                              \
 #module ": " #claim, module##__##claim, NULL, NULL, NULL                                   \
     }
+
+/* For a claim that qemu cannot show. tests/other-build sets the variable. */
+#define SKIP_IF_EMULATED(reason)                                                                   \
+    do {                                                                                           \
+        if (getenv("DECREE_EMULATED") != NULL) {                                                   \
+            print_message("skipped: %s\n", reason);                                                \
+            skip();                                                                                \
+        }                                                                                          \
+    } while (0)
 
 #define TEST_MAIN(...)                                                                             \
     int main(void)                                                                                 \

@@ -589,11 +589,13 @@ static void crash_everywhere(bool is_accepted)
 
 TEST(change, crash_at_any_system_call_of_an_accepted_change_leaves_no_mixture)
 {
+    SKIP_IF_EMULATED("qemu has no ptrace");
     crash_everywhere(true);
 }
 
 TEST(change, crash_at_any_system_call_of_a_refused_change_leaves_no_mixture)
 {
+    SKIP_IF_EMULATED("qemu has no ptrace");
     crash_everywhere(false);
 }
 

@@ -156,6 +156,7 @@ TEST(log, a_repeated_line_is_left_out_and_counted_in_the_next_minute)
 
 TEST(log, last_line_of_a_process_arrives)
 {
+    SKIP_IF_EMULATED("qemu adds a line of its own to an abort");
     _cleanup_strbuf_ struct strbuf text = {0};
     struct pipe_end p = redirect();
     pid_t pid = fork();

@@ -156,6 +156,7 @@ TEST(hook, exit_status_and_signal_are_told_apart)
 
 TEST(hook, what_cannot_start_is_reported_later_with_its_path)
 {
+    SKIP_IF_EMULATED("qemu turns vfork into fork, so posix_spawn learns of no failed exec");
     const char *missing[] = {"/nonexistent/program", NULL};
     const char *unknown[] = {"no-such-program-anywhere", NULL};
     struct hook_spec spec = {.argv = missing};
