@@ -28,6 +28,8 @@ for name in null urandom; do mount --bind /dev/$name "$0/dev/$name"; done
 mount -t proc proc "$0/proc"
 exec chroot "$0" "$@"
 """
+# A part of the capabilities that Podman and Docker give each container.
+CAPABILITIES = ["CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "CAP_KILL", "CAP_SETGID", "CAP_SETUID"]
 
 
 class Image(unittest.TestCase):
@@ -80,11 +82,23 @@ class Image(unittest.TestCase):
             said = must("unshare", "--mount", "sh", "-ec", ENTER, self.root, name, "-version", env=self.env)
             self.assertRegex(said, f"^{name} .*Decree")
 
-    def test_a_runtime_takes_it(self):
-        process = {**self.config["process"], "terminal": False, "args": ["decreed", "--version"]}
-        self.config_path.write_text(json.dumps({**self.config, "process": process}))
-        done = run("crun", "--root", self.folder / "crun", "--cgroup-manager=disabled", "run", "decree",
-                   cwd=self.root.parent)
-        if done.returncode != 0 and "cgroup" in done.stderr:
-            self.skipTest(f"crun does not run here: {done.stderr.strip()}")
-        self.assertRegex(done.stdout, "^decreed ", done.stderr)
+    def test_a_runtime_runs_its_store(self):
+        """runc, because crun rejects a machine with both versions of cgroups."""
+        must("umoci", "unpack", "--image", "image:decree", "run", cwd=self.folder)
+        path = self.folder / "run/config.json"
+        config = json.loads(path.read_text())
+        config["process"].update(terminal=False, capabilities=dict.fromkeys(
+            ("bounding", "effective", "permitted"), CAPABILITIES))
+        config["linux"]["namespaces"].remove({"type": "network"})
+        path.write_text(json.dumps(config))
+        runc, name = ("runc", "--root", self.folder / "runc"), f"decree-{os.getpid()}"
+        container = self.enterContext(subprocess.Popen(
+            ["unshare", "--net", "sh", "-ec", NETWORK, "sh", *runc, "run", name], cwd=path.parent,
+            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL))
+        self.addCleanup(run, *runc, "delete", "--force", name)
+
+        until(60, "the store serves", lambda: run(*runc, "exec", name, "decree", "put", "/a", "b").returncode == 0, 0.2)
+        self.assertEqual(must(*runc, "exec", name, "decree", "get", "/a").split(), ["/a", "b"])
+        self.assertRegex(must(*runc, "exec", name, "cat", "/proc/1/status"), r"Uid:\s+2379")
+        must(*runc, "kill", name, "TERM")
+        self.assertEqual(container.wait(60), 0)

@@ -59,7 +59,8 @@ class Tarball(unittest.TestCase):
     def enter(self, suite):
         """Returns a function that runs shell commands in a new root with the tarball in /tmp."""
         root = self.folder / suite
-        must("tar", "-xf", bare_root(suite), "--numeric-owner", f"--one-top-level={root}")
+        root.mkdir()
+        must("tar", "-xf", bare_root(suite), "--numeric-owner", "-C", root)
         must("cp", self.tarball, root / "tmp")
         outer = subprocess.Popen(["unshare", "--net", "sh", "-ec", NETWORK, "sh", "unshare", "--mount", "--pid",
                                   "--kill-child", "sh", "-ec", ENTER, root, "sh", "-c", "echo; exec sleep infinity"],
@@ -86,7 +87,7 @@ class Tarball(unittest.TestCase):
         self.assertEqual(sh("cat /etc/app; stat -c %U /etc/app").split(), ["hello", "nobody"])
         self.assertNotRegex(sh("cat /reloaded"), "LD_|lib/decree")
         self.assertEqual(sh(APPLY % "bad", run).returncode, 6)
-        self.assertEqual(sh("cat /etc/app; decree get /web/greeting").split(), ["hello", "hello"])
+        self.assertEqual(sh("cat /etc/app; decree get /web/greeting").split(), ["hello", "/web/greeting", "hello"])
 
         # The bundled libraries trust the CAs of the host.
         stranger = "runuser -u nobody -- decree --endpoints https://10.88.0.2:2379 auth status"
@@ -124,11 +125,11 @@ class Tarball(unittest.TestCase):
             for host in a, b:
                 host.copy(self.tarball, "/tmp/")
                 host.run(INSTALL + " decree-dns")
-            a.run(PATH + "grep '^initial-cluster-state = existing' /etc/decree/decree.conf; decree group add web a")
+            a.run("grep '^initial-cluster-state = existing' /etc/decree/decree.conf")
             join = a.run(PATH + "decree token create --agent --group web | grep -o 'decreed .*--join .*'").stdout
             self.assertIn("also after a reboot", b.run(PATH + join).stdout)
-            until(60, "the agent reports", lambda: "web" in a.run(PATH + "decree hosts b", check=False).stdout, 0.1)
-            a.run(PATH + "decree group remove web a\n" + SITE + APPLY % "hello")
+            until(60, "the agent reports", lambda: "ok" in a.run(PATH + "decree hosts b", check=False).stdout, 0.1)
+            a.run(PATH + SITE + APPLY % "hello")
             b.run("grep hello /etc/app")
             self.assertEqual(a.run("stat -c %G:%a /etc/decree/decree-dns.conf").stdout, "decree-dns:640\n")
 
