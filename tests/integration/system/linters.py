@@ -13,6 +13,7 @@ MISTAKES = {
     "clang-format": ("a.c", "int  a;\n"),
     "clang-tidy": ("a.c", "int f(int a)\n{\n    return a == a;\n}\n"),
     "shellcheck": ("script", "#!/bin/sh\nrm $1\n"),
+    "tests/lint/javascript": ("a.js", "alert(misspelled);\n"),
     "pyflakes3": ("tests/a.py", "import os\n"),
     "mypy": ("script", "#!/usr/bin/env python3\ndef f(a):\n    return a\n"),
 }
@@ -23,7 +24,7 @@ def lint(path, text, released=None, exempt=""):
     with tempfile.TemporaryDirectory() as name:
         top = pathlib.Path(name)
         shutil.copytree(f"{TOP}/tests/lint", top / "tests/lint")
-        for settings in ".clang-format", ".clang-tidy":
+        for settings in ".clang-format", ".clang-tidy", ".eslintrc.json":
             shutil.copy(f"{TOP}/{settings}", top)
         (top / "tests/lint/exempt").write_text(exempt)
         (top / "compile_commands.json").write_text(
