@@ -84,6 +84,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         consul_sweep_tick(sweep, 0);
     }
     consul_sweep_free(sweep);
+    consul_deinit(&c);
     decree_assert(c.n_awake == 0 && fake_store_watchers(c.store) == 0);
     fake_store_free(c.store);
     (void)uv_run(&loop, UV_RUN_DEFAULT);

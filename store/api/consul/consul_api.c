@@ -342,7 +342,7 @@ struct consul_api *consul_api_free(struct consul_api *api)
     if (api != NULL) {
         deadline_drop(&api->tick);
         consul_sweep_free(api->sweep);
-        job_cancel(&api->consul.yielded.job);
+        consul_deinit(&api->consul);
         free(api);
     }
     return NULL;

@@ -1,7 +1,5 @@
 /* The reads of /v1/catalog and /v1/health. Each reads a view (consul_view.h), and then writes its
  * nodes or instances in slices. */
-#include <strings.h>
-
 #include "consul_endpoints.h"
 #include "consul_objects.h"
 #include "consul_view.h"
@@ -45,40 +43,6 @@ static bool has_wanted_tags(const struct consul_request *r, const struct catalog
         }
     }
     return true;
-}
-
-/* ---- catalog/services: each name with the tags of all its instances ---- */
-
-static void write_new_tags(struct consul_request *r, size_t i)
-{
-    struct consul_view *v = r->state;
-    const struct catalog_instance *x = &v->catalog.instances[i];
-
-    if (v->tags == NULL) {
-        v->tags = json_object();
-        consul_out_open(&r->out, x->service, '[');
-    }
-    for (size_t t = 0; t < x->n_tags; t++) {
-        if (json_object_get(v->tags, x->tags[t]) == NULL) {
-            json_object_set_new(v->tags, x->tags[t], json_null());
-            consul_out_text(&r->out, NULL, x->tags[t]);
-        }
-    }
-    if (i + 1 == v->catalog.n_instances || strcasecmp(x->service, x[1].service) != 0) {
-        json_decref(TAKE_PTR(v->tags));
-        consul_out_close(&r->out, ']');
-    }
-}
-
-static void list_services(struct consul_request *r)
-{
-    consul_out_open(&r->out, NULL, '{');
-    consul_loop(r, catalog_of(r)->n_instances, write_new_tags, end_maps);
-}
-
-void consul_catalog_services(struct consul_request *r)
-{
-    consul_view_read(r, &(struct consul_view){.done = list_services});
 }
 
 /* ---- catalog/service/NAME ---- */

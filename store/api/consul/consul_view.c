@@ -91,22 +91,29 @@ static void add_member(struct consul_request *r, const struct consul_member *m)
     }
 }
 
+uint64_t consul_members_hash(const struct consul_view *v)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    for (const struct consul_member *m = v->members; m < v->members + v->n_members; m++) {
+        strbuf_printf(&text, "%s %s %u %d\n", m->name, m->host, m->port, m->is_reachable);
+    }
+    return bytes_hash(strbuf_bytes(&text));
+}
+
 /* No watcher sees a change of the members, and it takes no revision. So an index of the revision at
  * which a view first meets the change may stand for the members before it. */
-static int64_t index_of(struct consul_request *r, const struct consul_view *v)
+int64_t consul_view_index(struct consul_request *r)
 {
+    const struct consul_view *v = r->state;
     struct consul *c = r->consul;
     int64_t index = consul_wait_reply_index(r);
-    _cleanup_strbuf_ struct strbuf text = {0};
     uint64_t hash;
 
     if (v->n_members == 0) {
         return index;
     }
-    for (const struct consul_member *m = v->members; m < v->members + v->n_members; m++) {
-        strbuf_printf(&text, "%s %s %u %d\n", m->name, m->host, m->port, m->is_reachable);
-    }
-    hash = bytes_hash(strbuf_bytes(&text));
+    hash = consul_members_hash(v);
     if (hash != c->members_hash) {
         c->members_since = store_header(c->store).revision + (c->members_hash != 0);
         c->members_hash = hash;
@@ -122,7 +129,7 @@ static void finish(struct consul_request *r)
         add_member(r, &v->members[i]);
     }
     catalog_view_finish(&v->catalog);
-    r->reply.index = index_of(r, v);
+    r->reply.index = consul_view_index(r);
     v->done(r);
 }
 
@@ -153,7 +160,7 @@ static struct range_request services_of(struct consul_request *r, const struct c
     return consul_below(r, prefix, (struct bytes){0});
 }
 
-static void scan(struct consul_request *r)
+void consul_view_scan(struct consul_request *r)
 {
     const struct consul_view *v = r->state;
 
@@ -167,7 +174,7 @@ static void on_members(struct consul_request *r)
     struct consul_view *v = r->state;
 
     v->members = consul_members(r, &v->n_members);
-    scan(r);
+    (v->before_scan != NULL ? v->before_scan : consul_view_scan)(r);
 }
 
 static void view_deinit(void *state)
@@ -175,7 +182,9 @@ static void view_deinit(void *state)
     struct consul_view *v = state;
 
     catalog_view_deinit(&v->catalog);
-    json_decref(v->tags);
+    if (v->state_deinit != NULL) {
+        v->state_deinit(v);
+    }
 }
 
 void consul_view_read(struct consul_request *r, const struct consul_view *wanted)
@@ -183,7 +192,7 @@ void consul_view_read(struct consul_request *r, const struct consul_view *wanted
     const struct range_request ranges[] = {services_of(r, wanted),
         {.key = BYTES_LITERAL(CATALOG_ALIVE), .range_end = BYTES_LITERAL(CATALOG_NODES_END)}};
 
-    *(struct consul_view *)consul_state_new(r, sizeof(*wanted)) = *wanted;
+    *(struct consul_view *)consul_state_new(r, MAX(sizeof(*wanted), wanted->state_size)) = *wanted;
     r->state_deinit = view_deinit;
     if (!consul_may_some(&r->caller, AUTH_READ, ranges[0])) {
         consul_deny(r, DECREE_EPERMISSION_DENIED);
@@ -192,6 +201,6 @@ void consul_view_read(struct consul_request *r, const struct consul_view *wanted
     } else if (wanted->service == NULL || strcasecmp(wanted->service, CONSUL_OWN_SERVICE) == 0) {
         consul_call(r, &(struct store_call){.kind = STORE_MEMBER_LIST}, on_members);
     } else {
-        scan(r);
+        consul_view_scan(r);
     }
 }

@@ -4,6 +4,7 @@ keys of v3 beneath it, waits, the end of sessions, the catalog, rights and the i
 import concurrent.futures
 import json
 import pathlib
+import random
 import unittest
 
 from cluster import Cluster, b64, decree, until
@@ -38,6 +39,33 @@ class OnMember(unittest.TestCase):
         cls.v3.put(f"{CATALOG}alive/{node}", "")
         cls.v3.put(f"{CATALOG}services/{service}/{node}/i", json.dumps(
             {"service": service, "checks": [{"id": "c", "status": status}], **fields}))
+
+
+class KeptList(OnMember):
+    def read_thrice(self):
+        replies = [self.api.get("catalog/services" + query) for query in ("?pretty", "", "")]
+        return len({reply.index for reply in replies}) == 1 and replies
+
+    def test_the_list_of_services_follows_each_change(self):
+        """A member writes each pretty reply anew, and may keep the others."""
+        pick, lists = random.Random(1).choice, set()
+        for _ in range(400):
+            service, node = pick(["a", "b"]), pick(["n1", "n2"])
+            instance = f"{CATALOG}services/{service}/{node}/i"
+            for _ in range(pick([1, 1, 2])):
+                pick([
+                    lambda: self.v3.put(instance, json.dumps({
+                        "service": pick([service, service, service.upper(), "invalid"]), "address": "10.0.0.2",
+                        "tags": pick([[], ["x"], ["x"], ["x", "y"]]), "leased": pick([True, False]),
+                        "left": pick([False] * 5 + [True]), "checks": [{"id": "c", "status": pick(["passing", "critical"])}]})),
+                    lambda: self.announce(service, node, pick(["passing", "critical"])),
+                    lambda: self.v3.put(f"{CATALOG}nodes/{node}", pick(['{"address":"10.0.0.3"}', "invalid"])),
+                    lambda: self.remove(pick([instance, f"{CATALOG}nodes/{node}", f"{CATALOG}alive/{node}"]))])()
+                service = pick(["a", "b"])
+            replies = until(LIMIT_S, "no other write comes between", self.read_thrice)
+            self.assertEqual([reply.json for reply in replies], 3 * [replies[0].json])
+            lists.add(replies[-1].body)
+        self.assertGreater(len(lists), 10)
 
 
 class Indexes(OnMember):
@@ -218,7 +246,9 @@ class Rights(OnMember):
     def test_lists_are_filtered_and_foreign_keys_refused(self):
         self.assertEqual(self.app.get("kv/?keys&separator=/").json, ["app/"])
         self.assertEqual(len(self.app.txn({"Verb": "get-tree"}).json["Results"]), 1)
-        self.assertEqual(list(self.app.get("catalog/services").json), ["web"])
+        for _ in range(2):  # neither gets the list that the member has kept for the other
+            self.assertIn("consul", self.root.get("catalog/services").json)
+            self.assertEqual(list(self.app.get("catalog/services").json), ["web"])
         self.assertTrue(self.app.get("decree/may-register/web").json)
         for request in (("GET", "kv/secret/?recurse"), ("GET", "kv/secret/a"), ("PUT", "kv/secret/a"),
                         ("DELETE", "kv/?recurse"), ("GET", "health/service/db"), ("GET", "decree/may-register/db"),
