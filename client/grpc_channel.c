@@ -26,6 +26,7 @@ struct channel {
     struct v3_http *http;
     struct v3_http_request *connection;
     uv_poll_t poll; /* has `data` once it is in use */
+    int events;     /* that it waits for */
     uv_timer_t timer;
     struct grpc_session session;
     struct strbuf out;
@@ -44,6 +45,15 @@ static void on_timer(uv_timer_t *timer)
 static void on_poll(uv_poll_t *poll, int status _unused_, int events _unused_)
 {
     channel_step(poll->data);
+}
+
+/* Each uv_poll_start costs two system calls. libuv itself stops the handle after an error. */
+static void poll_for(struct channel *c, int events)
+{
+    if (events != c->events || !uv_is_active((uv_handle_t *)&c->poll)) {
+        c->events = events;
+        (void)uv_poll_start(&c->poll, events, on_poll);
+    }
 }
 
 static void wake(struct channel *c)
@@ -246,7 +256,7 @@ static void channel_step(struct channel *c)
     if (c->state == CHANNEL_FAILED || (c->is_left && list_empty(&c->session.calls))) {
         channel_close(c);
     } else if (is_connected(c)) {
-        (void)uv_poll_start(&c->poll, UV_READABLE | (c->out.len > 0 ? UV_WRITABLE : 0), on_poll);
+        poll_for(c, UV_READABLE | (c->out.len > 0 ? UV_WRITABLE : 0));
         /* poll does not show the bytes that OpenSSL has read ahead. */
         (void)uv_timer_start(&c->timer, on_timer, chunks == CHUNKS_PER_STEP ? 1 : wait_ms, 0);
     }

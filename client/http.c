@@ -448,6 +448,11 @@ struct v3_http *v3_http_new(uv_loop_t *loop)
     return h;
 }
 
+void v3_http_keep_connections(struct v3_http *h, unsigned n)
+{
+    (void)curl_multi_setopt(h->multi, CURLMOPT_MAXCONNECTS, (long)n);
+}
+
 struct v3_http *v3_http_free(struct v3_http *h)
 {
     if (h == NULL) {

@@ -72,6 +72,9 @@ struct v3_http_spec {
 };
 
 struct v3_http *v3_http_new(uv_loop_t *loop);
+/* Keeps so many connections, busy or idle. Else libcurl keeps four for each request under way, and
+ * closes most of them in each pause between two bursts. */
+void v3_http_keep_connections(struct v3_http *h, unsigned n);
 /* Ends all requests without their callbacks; the memory goes when the loop has closed its handles.
  * NULL is accepted; returns NULL. */
 struct v3_http *v3_http_free(struct v3_http *h);

@@ -1,10 +1,13 @@
 /* The gateway's forms of numbers and bytes. */
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base64.h"
 #include "v3.h"
+
+enum { NUMBER_BYTES = 24 }; /* of 64 bits in decimal digits */
 
 int64_t v3_int(const json_t *object, const char *field)
 {
@@ -68,12 +71,16 @@ json_t *v3_from_bytes(struct bytes b)
 
 json_t *v3_from_int(int64_t v)
 {
-    return json_sprintf("%" PRId64, v);
+    char text[NUMBER_BYTES];
+
+    return json_stringn_nocheck(text, (size_t)snprintf(text, sizeof(text), "%" PRId64, v));
 }
 
 json_t *v3_from_uint(uint64_t v)
 {
-    return json_sprintf("%" PRIu64, v);
+    char text[NUMBER_BYTES];
+
+    return json_stringn_nocheck(text, (size_t)snprintf(text, sizeof(text), "%" PRIu64, v));
 }
 
 json_t *v3_keys(struct bytes start, struct bytes end)

@@ -146,6 +146,8 @@ static bool serve(struct gateway_stream *s)
 
 static void on_ready(uv_poll_t *poll, int status, int events);
 
+/* Each change costs two system calls. So a held connection keeps waiting for input until some
+ * comes, and a late reply is sent at once. */
 static void wait_for(struct gateway_stream *s, int events)
 {
     if (events != s->events) {
@@ -157,11 +159,12 @@ static void wait_for(struct gateway_stream *s, int events)
 static void on_ready(uv_poll_t *poll, int status, int events)
 {
     struct gateway_stream *s = poll->data;
+    const bool was_held = s->is_held;
     bool has_more;
 
     /* Input is read only when all requests are answered, so its end loses no reply. */
     if (status < 0 || (events & UV_DISCONNECT) != 0 ||
-        ((events & UV_READABLE) != 0 && !receive(s))) {
+        ((events & UV_READABLE) != 0 && !was_held && !receive(s))) {
         stream_close(s);
         return;
     }
@@ -174,7 +177,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
     if (has_more || s->output.len > 0) {
         wait_for(s, UV_WRITABLE);
     } else {
-        wait_for(s, s->is_held ? UV_DISCONNECT : UV_READABLE);
+        wait_for(s, was_held ? UV_DISCONNECT : UV_READABLE);
     }
 }
 
@@ -197,7 +200,7 @@ void gateway_stream_resume(struct gateway_stream *s)
 {
     s->is_held = false;
     touch(s);
-    wait_for(s, UV_WRITABLE);
+    wait_for(s, s->input.len == 0 && transmit(s) && s->output.len == 0 ? UV_READABLE : UV_WRITABLE);
 }
 
 void gateway_stream_end(struct gateway_stream *s)

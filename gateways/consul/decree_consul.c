@@ -5,10 +5,7 @@
 #include "dns_catalog.h"
 #include "local_call.h"
 
-enum {
-    CONNECTIONS_MAX = 2048,   /* each blocking query holds a connection */
-    BODY_BYTES_MAX = 4 << 20, /* the store's largest request, in base64 */
-};
+enum { BODY_BYTES_MAX = 4 << 20 }; /* the store's largest request, in base64 */
 
 static const struct gateway_option options[] = {
     {"listen", "ADDRESSES", "127.0.0.1:8500", "HOST:PORT for HTTP, several with commas"},
@@ -57,7 +54,7 @@ static int start(struct gateway *g, struct err *reterr)
 {
     struct consul_gateway *c = g->data;
     const struct gateway_http_spec spec = {
-        local_api_on_request, &c->api, CONNECTIONS_MAX, BODY_BYTES_MAX};
+        local_api_on_request, &c->api, CALLERS_MAX, BODY_BYTES_MAX};
     int rc = gateway_option_boolean(g->options, "check-any-host", reterr);
     struct gateway_sockets sockets;
 

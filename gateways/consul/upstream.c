@@ -188,6 +188,8 @@ void upstreams_init(struct upstreams *all, const struct gateway *g)
     *all = (struct upstreams){.gateway = g,
         .http = v3_http_new(g->loop),
         .endpoint = xstrdup(v3_client_endpoint(g->client))};
+    /* A new connection with TLS costs as much as a hundred requests. */
+    v3_http_keep_connections(all->http, CALLERS_MAX);
     list_init(&all->reads);
     (void)uv_timer_init(g->loop, &all->timer);
     (void)uv_timer_start(&all->timer, on_look, LOOK_MS, LOOK_MS);

@@ -8,6 +8,8 @@
 #include "http.h"
 #include "list.h"
 
+enum { CALLERS_MAX = 2048 }; /* connections of clients; each blocking query holds one */
+
 /* What all requests of a gateway share. */
 struct upstreams {
     const struct gateway *gateway;

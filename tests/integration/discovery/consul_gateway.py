@@ -111,6 +111,28 @@ class Limits(unittest.TestCase):
             self.assertEqual([path for path, _ in seen].count("/v1/kv/lost"), 1)
             self.assertLess(len({address for _, address in seen}), 6)
 
+    def test_connections_outlast_the_pause_between_two_bursts(self):
+        burst, addresses = threading.Barrier(20, timeout=LIMIT_S), set()
+
+        class Member(Backend.Handler):
+            protocol_version = "HTTP/1.1"
+
+            def do_GET(self):
+                addresses.add(self.client_address)
+                burst.wait()
+                self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+
+        with Backend() as member, concurrent.futures.ThreadPoolExecutor(burst.parties) as pool:
+            member.RequestHandlerClass = Member
+            member.socket.listen(100)
+            g = ConsulGateway(f"http://127.0.0.1:{member.port}")
+            self.addCleanup(g.__exit__)
+            g.start(healthy=False)
+            until(LIMIT_S, "it listens", lambda: listens(g.port))
+            for _ in range(3):
+                self.assertEqual(set(pool.map(lambda _: g.call("GET", "kv/a")[0], range(burst.parties))), {200})
+            self.assertEqual(len(addresses), burst.parties)
+
 
 class Restarts(Lab):
     def test_a_restart_by_sigusr2_keeps_services_and_sessions(self):
