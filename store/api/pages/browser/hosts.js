@@ -58,17 +58,25 @@ function serviceState(service, newest) {
 
 const mayReadHosts = () => may("read", below(HOSTS)) && may("read", below(ALIVE));
 
-async function readHosts() {
-  const [records, leases] = await Promise.all([readAll(below(HOSTS)), readAll(below(ALIVE), {keys_only: true})]);
-  const alive = new Set(leases.kvs.map(kv => kv.key.slice(ALIVE.length)));
-  const hosts = records.kvs.map(kv => ({name: kv.key.slice(HOSTS.length), services: parseServices(kv.value),
+// The hosts of a page of records, without what only the verdict needs.
+async function judgeHosts(records) {
+  const hosts = records.map(kv => ({name: kv.key.slice(HOSTS.length), services: parseServices(kv.value),
     takesSite: recordOf(kv.value.split("\n", 1)[0]).takes_site === true}));
-  const newest = await newestChanges(hosts.flatMap(host => host.services.flatMap(partsOf)));
+  const [leases, newest] = await Promise.all([
+    readAll({from: ALIVE + hosts[0].name, to: ALIVE + hosts.at(-1).name + "\0"}, {keys_only: true}),
+    newestChanges(hosts.flatMap(host => host.services.flatMap(partsOf)))]);
+  const alive = new Set(leases.kvs.map(kv => kv.key.slice(ALIVE.length)));
   for (const host of hosts) {
-    for (const service of host.services) service.state = serviceState(service, newest);
+    for (const service of host.services) set(service, {state: serviceState(service, newest), counts: null, host});
     const worst = STATES.find(state => host.services.some(s => s.state === state)) ?? "ok";
     host.state = alive.has(host.name) ? worst : "silent";
   }
+  return hosts;
+}
+
+async function readHosts() {
+  const hosts = [];
+  for await (const records of pagesOf(below(HOSTS))) hosts.push(...await judgeHosts(records));
   return STATES.flatMap(state => hosts.filter(host => host.state === state));
 }
 

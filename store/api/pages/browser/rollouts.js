@@ -12,7 +12,7 @@ function parseRollout(kv) {
 // The rollouts under way. Each has "parts": its service on each of its hosts.
 async function readRollouts(hosts) {
   if (!may("read", below(ROLLOUTS + "/"))) return [];
-  const services = hosts.flatMap(host => host.services.map(s => ({...s, host})));
+  const services = hosts.flatMap(host => host.services);
   const records = (await read(below(ROLLOUTS + "/"), {limit: SCOPES_MAX})).kvs.map(parseRollout);
   const byGroup = new Map(records.map(r => [r.group, r]));
   for (const s of services) { // a shrunk change has no record

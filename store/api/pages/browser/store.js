@@ -48,6 +48,7 @@ const readableParts = ({from, to}) => rights.read
 
 // With these codes the store has certainly written nothing.
 const GRPC = {INVALID_ARGUMENT: 3, PERMISSION_DENIED: 7, OUT_OF_RANGE: 11, UNAUTHENTICATED: 16};
+const PAGE_KEYS = 500;
 let revision = 0; // of the last reply
 
 // Throws an Error, with gRPC's code if the store has answered.
@@ -79,14 +80,18 @@ async function read(range, options) {
 }
 
 // In pages, since a single reply with all hosts of a large fleet takes longer than a call may.
-async function readAll({from, to}, options) {
-  const kvs = [];
+async function* pagesOf({from, to}, options) {
   for (let more = true; more;) {
-    const page = await read({from, to}, {limit: 2000, ...options});
-    kvs.push(...page.kvs);
+    const page = await read({from, to}, {limit: PAGE_KEYS, ...options});
     more = page.more;
-    from = kvs.at(-1)?.key + "\0";
+    from = page.kvs.at(-1)?.key + "\0";
+    if (page.kvs.length) yield page.kvs;
   }
+}
+
+async function readAll(range, options) {
+  const kvs = [];
+  for await (const page of pagesOf(range, options)) kvs.push(...page);
   return {kvs};
 }
 
@@ -117,7 +122,7 @@ const mask = () => h("p.quiet", "(secret)");
 
 // ---- panels and their watches ----
 
-let panels = [];
+const panels = [];
 let socket = null;
 let lastWatchId = 0;
 const isLive = () => socket?.readyState === WebSocket.OPEN;
