@@ -224,7 +224,10 @@ class Swarm(threading.Thread):
         self.failures, self.must_restart, self.must_end = collections.Counter(), False, False
 
     def resume(self, link, task, message):
-        wish = task.send(message)
+        try:
+            wish = task.send(message)
+        except StopIteration:
+            return
         if isinstance(wish, Stream):
             wish.task = task
             link.deliver(wish)

@@ -1,0 +1,206 @@
+#!/usr/bin/env python3
+"""The main job, by Decree and by Ansible: a new template reaches the nginx of each host.
+
+Both render it, run `nginx -t`, reload, and ask nginx until it serves the new file. Both try one host
+first, and put that host back if it fails. After each run, a visitor asks each nginx.
+
+Ansible gets its best usual settings: SSH with pipelining and kept connections, no facts, and a fork for
+each host. Each host has its own sshd, or its own agent. The processor time is that of the whole machine,
+so nothing else may run. Needs root, and: apt-get install ansible-core openssh-server nginx curl"""
+
+import argparse
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import signal
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+
+import sides  # finds the modules below
+from cluster import free_ports, until
+from gateway_process import listens, running
+from site_lab import LIMIT_S, REFUSED, SiteLab
+
+AFTERMATH_S = 1.5  # old workers of nginx end, and agents report
+NGINX = """pid nginx.pid; error_log error.log; events {}
+http { access_log off; server { listen 127.0.0.1:%(port)s;
+    location /stamp { return 200 "%(stamp)s"; }
+    location / { return %(status)s "%(text)s"; } } }
+"""
+SERVICE = """[service]
+shell  = yes
+check  = nginx -t -q -p %(top)s/{{.host}} -c nginx.conf
+reload = nginx -s reload -p %(top)s/{{.host}} -c nginx.conf
+verify = read url <%(top)s/{{.host}}/url && curl -fsS $url/ $url/stamp | grep -q 'version .*{{stamp}}'
+verify_timeout = 2s
+[file main]
+src  = nginx.conf
+dest = %(top)s/{{.host}}/nginx.conf
+keys = /web
+"""
+PLAYBOOK = """
+- hosts: all
+  gather_facts: false
+  serial: [1, 100%]
+  any_errors_fatal: true
+  tasks:
+    - template: {src: nginx.conf.j2, dest: "{{ dir }}/nginx.conf", backup: true,
+                 validate: "nginx -t -q -p {{ dir }} -c %s"}
+      register: file
+    - when: file is changed
+      block:
+        - command: nginx -s reload -p {{ dir }} -c nginx.conf
+        - uri: {url: "http://127.0.0.1:{{ nginx_port }}/", return_content: true}
+          register: page
+          until: page.status == 200 and page.content == text
+          retries: 2
+          delay: 1
+      rescue:
+        - copy: {src: "{{ file.backup_file }}", dest: "{{ dir }}/nginx.conf", remote_src: true}
+        - command: nginx -s reload -p {{ dir }} -c nginx.conf
+        - fail: {msg: rolled back}
+"""
+ANSIBLE_CFG = """[defaults]
+inventory = inventory.json
+forks = %(forks)d
+gathering = explicit
+interpreter_python = /usr/bin/python3
+remote_tmp = %(top)s/remote
+local_tmp = %(top)s/local
+private_key_file = key
+[ssh_connection]
+pipelining = true
+control_path_dir = %(top)s/control
+ssh_args = -F none -o ControlMaster=auto -o ControlPersist=10m -o UserKnownHostsFile=%(top)s/known_hosts
+"""
+
+
+def busy_s():
+    user, nice, system, _, _, irq, softirq = map(int, pathlib.Path("/proc/stat").read_text("ascii").split()[1:8])
+    return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK")
+
+
+def visit(port):
+    with contextlib.suppress(OSError), urllib.request.urlopen(f"http://127.0.0.1:{port}/", timeout=5) as page:
+        return page.read().decode()
+    return None
+
+
+def start_nginx(stack, directory, port):
+    directory.mkdir(parents=True)
+    (directory / "url").write_text(f"http://127.0.0.1:{port}\n")
+    (directory / "nginx.conf").write_text(NGINX % {"port": port, "stamp": "", "status": 200, "text": "by hand"})
+    subprocess.run(["nginx", "-p", directory, "-c", "nginx.conf"], check=True)
+    pid_file = directory / "nginx.pid"
+    stack.callback(os.kill, int(until(LIMIT_S, "nginx runs", lambda: pid_file.exists() and pid_file.read_text())),
+                   signal.SIGTERM)
+
+
+class Decree:
+    def __init__(self, stack, top, ports):
+        self.lab = stack.enter_context(SiteLab())
+        shutil.rmtree(self.lab.site)
+        self.lab.write({"web/conf.d/nginx.conf": SERVICE % {"top": top},
+                        **{f"hosts/{name}.yaml": f"web/port: {port}\n" for name, port in ports.items()}})
+        self.lab.join(*ports)
+
+    def change(self, text, status=200):
+        self.lab.write({"web/templates/nginx.conf": NGINX % {
+            "port": '{{getv "/web/port"}}', "stamp": "{{stamp}}", "status": status, "text": text}})
+        self.lab.apply("--strict", code=0 if status == 200 else REFUSED)
+
+    def roll_back(self, _text):
+        self.lab.run("site", "revert", "--strict")
+
+
+class Ansible:
+    def __init__(self, stack, top, ports):
+        self.top, hosts = top, {}
+        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", top / "key"], check=True)
+        os.makedirs("/run/sshd", exist_ok=True)
+        for (name, port), ssh_port in zip(ports.items(), free_ports(len(ports))):
+            stack.enter_context(running(
+                shutil.which("sshd"), "-D", "-f", "/dev/null", "-h", top / "key", f"-oListenAddress=127.0.0.1:{ssh_port}",
+                f"-oAuthorizedKeysFile={top}/key.pub", "-oStrictModes=no", "-oPidFile=none",
+                "-oSubsystem=sftp internal-sftp", f"-oSetEnv=HOME={top}"))
+            until(LIMIT_S, "sshd listens", lambda p=ssh_port: listens(p))
+            hosts[name] = {"ansible_host": "127.0.0.1", "ansible_port": ssh_port, "nginx_port": port,
+                           "dir": str(top / name)}
+        stack.callback(self.close_connections)
+        (top / "known_hosts").write_text("* " + (top / "key.pub").read_text())
+        (top / "inventory.json").write_text(json.dumps({"all": {"hosts": hosts}}))
+        (top / "ansible.cfg").write_text(ANSIBLE_CFG % {"top": top, "forks": len(hosts)})
+        (top / "playbook.yml").write_text(PLAYBOOK)
+
+    def close_connections(self):
+        for control in self.top.glob("control/*"):
+            subprocess.run(["ssh", "-q", "-F", "none", "-S", control, "-O", "exit", "host"], check=False)
+
+    def change(self, text, status=200):
+        (self.top / "nginx.conf.j2").write_text(NGINX % {
+            "port": "{{ nginx_port }}", "stamp": "", "status": status, "text": text})
+        done = subprocess.run(["ansible-playbook", "playbook.yml", "-e", json.dumps({"text": text})], cwd=self.top,
+                              env={"PATH": "/usr/sbin:/usr/bin", "HOME": self.top, "LC_ALL": "C.UTF-8"},
+                              input="", capture_output=True, text=True, check=False)
+        assert done.returncode == 0 if status == 200 else "rolled back" in done.stdout, done.stdout + done.stderr
+
+    roll_back = change
+
+
+def measure(tool, n_hosts, rounds):
+    """Maps each job to its median seconds, and its median seconds of processor time."""
+    with contextlib.ExitStack() as stack:
+        top = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir="/var/tmp")))
+        ports, figures = {f"h{i}": port for i, port in enumerate(free_ports(n_hosts))}, {}
+
+        def timed(job, served, run, *words):
+            began, busy = time.monotonic(), busy_s()
+            run(*words)
+            took = time.monotonic() - began
+            time.sleep(AFTERMATH_S)
+            figures.setdefault(job, []).append((took, busy_s() - busy))
+            assert {visit(port) for port in ports.values()} == {served}, f"{job}: a visitor gets another page"
+
+        for name, port in ports.items():
+            start_nginx(stack, top / name, port)
+        side = tool(stack, top, ports)
+        side.change("version 0")  # opens the connections
+        for n in range(1, rounds + 1):
+            timed("a good change", f"version {n}", side.change, f"version {n}")
+            timed("no change", f"version {n}", side.change, f"version {n}")
+            timed("a rollback to the version before", "version 0", side.roll_back, "version 0")
+            timed("a bad change, rolled back on its first host", "version 0", side.change, "bad", 500)
+            if tool is Decree:  # else the next revert would take the failed apply for the one to undo
+                side.change("version 0")
+        return {job: [statistics.median(column) for column in zip(*rows)] for job, rows in figures.items()}
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--hosts", type=int, nargs="+", default=[5, 50])
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--alone", action="store_true", help="leave out Ansible")
+    given = parser.parse_args()
+    os.environ["PATH"] += ":/usr/sbin"
+    if missing := [name for name in ["nginx", "curl", *["ansible-playbook", "sshd"] * (not given.alone)]
+                   if not shutil.which(name)]:
+        sys.exit(f"not on the PATH: {', '.join(missing)}; see --help")
+    print("| hosts | job | Ansible | its CPU | Decree | its CPU | ratio | of CPU |\n" + 8 * "|---" + "|")
+    for n in given.hosts:
+        sides.say(f"measuring {n} hosts")
+        ours = measure(Decree, n, given.rounds)
+        theirs = {} if given.alone else measure(Ansible, n, given.rounds)
+        for job, (took, cpu) in ours.items():
+            their_took, their_cpu = theirs.get(job, 2 * [float("nan")])
+            print(f"| {n} | {job} | {their_took:.1f} s | {their_cpu:.1f} s | {took:.2f} s | {cpu:.2f} s "
+                  f"| {took / their_took:.3f} | {cpu / their_cpu:.3f} |", flush=True)
+
+
+if __name__ == "__main__":
+    main()
