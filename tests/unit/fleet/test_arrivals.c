@@ -266,4 +266,32 @@ TEST(arrivals, the_outcome_follows_from_the_records)
     }
 }
 
-TEST_MAIN(UNIT(arrivals, the_outcome_follows_from_the_records))
+TEST(arrivals, a_read_that_breaks_off_makes_no_host_silent)
+{
+    struct row row = {.kind = PUT};
+    _cleanup_(written_change_deinit) struct written_change change = {.revision = 10};
+    _cleanup_(arrivals_deinit) struct arrivals a = {.change = &change, .data = &row};
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    tree_add(&change.changed, (struct tree_entry){.key = BYTES_LITERAL("/web/a"), .revision = 10});
+    append_record(&text, WAS_OK);
+    arrivals_begin_read(&a);
+    arrivals_set_record(&a, "a", strbuf_bytes(&text));
+    assert_int_equal(arrivals_judge(&a, 1, false), OUTCOME_OPEN);
+
+    arrivals_begin_read(&a);
+    add_host(&a, "a", WAS_OK, true);
+    add_host(&a, "b", OK, true);
+    arrivals_end_read(&a);
+    assert_int_equal(arrivals_judge(&a, 2, false), OUTCOME_OPEN);
+
+    arrivals_begin_read(&a); /* a has lost its sign of life */
+    arrivals_set_record(&a, "a", strbuf_bytes(&text));
+    add_host(&a, "b", OK, true);
+    arrivals_end_read(&a);
+    assert_int_equal(arrivals_judge(&a, 3, false), OUTCOME_ARRIVED);
+    assert_int_equal(a.counts[ARRIVAL_SILENT], 1);
+}
+
+TEST_MAIN(UNIT(arrivals, the_outcome_follows_from_the_records),
+    UNIT(arrivals, a_read_that_breaks_off_makes_no_host_silent))

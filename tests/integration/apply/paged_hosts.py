@@ -1,0 +1,78 @@
+"""Commands in a fleet that fills several pages (cli/common/key_pages.h)."""
+
+import json
+import subprocess
+import unittest
+
+from cluster import Cluster, EtcdMember, Member, b64, decree, environment, program, until
+from gateway_process import running
+
+N, LIMIT_S = 1200, 60
+NAMES = [f"h{i:04}" for i in range(N)]
+
+
+def record(name, revision, cohort="/web@1", **fields):
+    line = {"service": "web", "keys": ["/web", f"/own/{name}/"], "state": "ok", "revision": revision,
+            "rendered_revision": revision, "settled": True, "group": cohort,
+            "key_counts": {"/web/": 1, f"/own/{name}/": 0}, **fields}
+    return json.dumps({"host": name, "states": {line["state"]: 1}}) + "\n" + json.dumps(line) + "\n"
+
+
+class OnDecree(unittest.TestCase):
+    member_type = Member
+
+    def setUp(self):
+        self.member = self.enterContext(Cluster(1, member=self.member_type)).start()
+        self.revision = self.put({"/web/a": "1"})
+        self.put({f"_decree/hosts/{name}": record(name, self.revision) for name in NAMES})
+        self.put({f"_decree/alive/{name}": "x" for name in NAMES})
+
+    def put(self, values):
+        puts = [{"request_put": {"key": b64(key), "value": b64(value)}} for key, value in values.items()]
+        for first in range(0, len(puts), 100):
+            reply = self.member.call("/v3/kv/txn", {"success": puts[first:first + 100]})
+        return int(reply["header"]["revision"])
+
+    def hosts(self, *words):
+        return json.loads(decree("hosts", "-o", "json", *words, endpoints=self.member.url).stdout)["hosts"]
+
+    def test_each_host_is_judged_at_any_place_in_its_page(self):
+        for name in "h0499", "h0500", "h1199":
+            decree("del", f"_decree/alive/{name}", endpoints=self.member.url)
+        self.put({"/own/h0777/x": "new", "_decree/denied/a-stranger": "10.0.0.1", "_decree/alive/no-record": "x",
+                  "_decree/hosts/h1000": record("h1000", self.revision, state="check-failed")})
+        hosts = self.hosts()
+        self.assertEqual([h["host"] for h in hosts], [*NAMES, "a-stranger"])
+        self.assertEqual({h["host"]: h["state"] for h in hosts if h["state"] != "ok"}, {
+            "h0499": "silent", "h0500": "silent", "h0777": "behind", "h1000": "refused", "h1199": "silent",
+            "a-stranger": "refused"})
+        self.assertEqual([h["host"] for h in self.hosts("h1*", "--state=silent")], ["h1199"])
+        done = decree("hosts", endpoints=self.member.url)
+        self.assertEqual((done.returncode, done.stdout.splitlines()[-1]),
+                         (1, "1201 hosts, 1195 ok, 1 behind, 2 refused, 3 silent"))
+
+    def test_a_host_is_alone_only_if_no_page_has_its_cohort(self):
+        self.put({f"_decree/hosts/{name}": record(name, self.revision, cohort)
+                  for name, cohort in (("h0001", "/web@2"), ("h1100", "/web@2"), ("h0002", "/web@3"))})
+        for words in [], ["h000*"]:
+            self.assertEqual({h["host"]: h["services"][0]["apart_from"] for h in self.hosts(*words) if h["reason"]},
+                             {"h0002": "h0000"})
+
+    def test_a_wait_ends_with_the_last_host_of_the_last_page(self):
+        with running(program("decree"), "put", "/web/a", "2", "--wait", stdout=subprocess.PIPE, text=True,
+                     env=environment(DECREE_ENDPOINTS=self.member.url)) as waiting, waiting.stdout:
+            until(LIMIT_S, "it is written", lambda: decree("get", "--raw", "/web/a", endpoints=self.member.url).stdout == "2")
+            revision = self.put({"/other": ""})
+            self.put({f"_decree/hosts/{name}": record(name, revision) for name in NAMES[:-1]})
+            self.assertIn(NAMES[-1], next(line for line in waiting.stdout if f"({N - 1} of {N} hosts" in line))
+            self.put({f"_decree/hosts/{NAMES[-1]}": record(NAMES[-1], revision)})
+            self.assertIn(f"is live on {N} of {N} hosts", waiting.stdout.read())
+            self.assertEqual(waiting.wait(), 0)
+
+
+class OnEtcd(OnDecree):
+    member_type = EtcdMember
+
+
+if __name__ == "__main__":
+    unittest.main()
