@@ -71,9 +71,8 @@ enum mirror_reach rights_reach(const struct rights *r, const char *scope)
     if (right != NULL) {
         return right->reach;
     }
-    /* `decree apply` grants no more than this. */
-    return site_follower_site(r->env.feeds->site)->n > 0 && scope[0] == '/' &&
-            scope[strlen(scope) - 1] != '/'
+    /* `decree apply` grants no more than this. A host without a group may be trying a group. */
+    return r->env.feeds->site != NULL && scope[0] == '/' && scope[strlen(scope) - 1] != '/'
         ? MIRROR_REACH_KEY_AND_BELOW
         : MIRROR_REACH_RANGE;
 }

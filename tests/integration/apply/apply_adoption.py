@@ -30,6 +30,13 @@ class Adoption(unittest.TestCase):
             self.assertEqual((lab.root("role", "list"), lab.root("user", "get", "host:old")), before)
             self.assertEqual(file.read_text(), "by hand\n")
 
+    def test_a_host_without_any_group_is_tried_too(self):
+        with SiteLab() as lab:
+            lab.join("a")
+            lab.apply("--strict")
+            pathlib.Path(lab.join("old", groups=None)[0].dir, "app").write_text("by hand\n")
+            self.assertRegex(lab.run("group", "add", "web", "old", "--dry-run", "--diff"), r"-by hand\n\+v1 one")
+
     def test_a_hand_made_file_is_shown_and_a_private_one_on_request(self):
         with SiteLab() as lab:
             file = pathlib.Path(lab.join("a")[0].dir, "app")

@@ -42,7 +42,7 @@ class SiteLab(Lab):
         write_files(self.site, files)
 
     def join(self, *names, groups="web", allows=("--services-from-store",)):
-        printed = self.root("token", "create", "--agent", "--group", groups).split()
+        printed = self.root("token", "create", "--agent", *(("--group", groups) if groups else ())).split()
         agents = [Agent(self, name) for name in names]
         for agent in agents:
             shutil.rmtree(f"{agent.dir}/conf.d")
