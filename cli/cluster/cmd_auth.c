@@ -337,11 +337,11 @@ CALL(cmd_user_list, "user list", NULL, "list the users", V3_READ, "/auth/user/li
     .print = print_users);
 CALL(cmd_user_revoke_role, "user revoke-role", "NAME ROLE", "take a role from a user", V3_WRITE,
     "/auth/user/revoke", {"name", "role"}, .says = "Role $2 is revoked from user $1\n");
-CALL(cmd_role_add, "role add", "NAME", "make a role without rights", V3_WRITE, "/auth/role/add",
-    {"name"}, .says = "Role $1 created\n");
+CALL(cmd_role_add, "role add", "NAME", "make a role without permissions", V3_WRITE,
+    "/auth/role/add", {"name"}, .says = "Role $1 created\n");
 CALL(cmd_role_delete, "role delete", "NAME", "remove a role", V3_WRITE, "/auth/role/delete",
     {"role"}, .says = "Role $1 deleted\n");
-CALL(cmd_role_get, "role get", "NAME", "show the rights of a role", V3_READ, "/auth/role/get",
+CALL(cmd_role_get, "role get", "NAME", "show the permissions of a role", V3_READ, "/auth/role/get",
     {"role"}, .says = "Role $1\n", .print = print_role);
 CALL(cmd_role_list, "role list", NULL, "list the roles", V3_READ, "/auth/role/list",
     .print = print_roles);
@@ -349,7 +349,7 @@ CALL(cmd_role_list, "role list", NULL, "list the roles", V3_READ, "/auth/role/li
 const struct command cmd_user_grant_role = {
     .name = "user grant-role",
     .usage = "NAME ROLE",
-    .summary = "give a user the rights of a role",
+    .summary = "give a user the permissions of a role",
     .run = run_grant_role,
 };
 
@@ -362,7 +362,7 @@ const struct command cmd_user_passwd = {
 
 const struct command cmd_auth_enable = {
     .name = "auth enable",
-    .summary = "let in only users, each with the rights of its roles",
+    .summary = "let in only users, each with the permissions of its roles",
     .details = "Says who will be locked out. Then it asks for a password of the user root, who\n"
                "may do everything, and makes this user if necessary: so somebody can log in\n"
                "afterwards. If you give no password, root must have a password already.\n",
@@ -388,7 +388,7 @@ const struct command cmd_role_grant_permission = {
 const struct command cmd_role_revoke_permission = {
     .name = "role revoke-permission",
     .usage = "ROLE KEY [RANGE_END]",
-    .summary = "take back a permission, named as it was given",
+    .summary = "revoke a permission, named as it was given",
     .flags = {FLAG(PREFIX), FLAG(FROM_KEY)},
     .run = run_revoke_permission,
 };
@@ -396,6 +396,6 @@ const struct command cmd_role_revoke_permission = {
 const struct command cmd_auth_explain = {
     .name = "auth explain",
     .usage = "USER KEY",
-    .summary = "show which roles let a user read or write a key; ends with 1 when none does",
+    .summary = "show which roles let a user read or write a key; exits with 1 when none does",
     .run = run_explain,
 };

@@ -374,7 +374,7 @@ const struct command cmd_backup_status = {
     .name = "backup status",
     .usage = "FILE",
     .summary = "check a backup, and show its date and its addresses",
-    .details = "Ends with 1 if the file is damaged, or if the identity is not its key.\n",
+    .details = "Exits with 1 if the file is damaged, or if the identity is not its key.\n",
     .flags = {FLAG(IDENTITY)},
     .run = run_status,
 };

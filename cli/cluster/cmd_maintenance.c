@@ -148,7 +148,7 @@ static int run_log_level(struct cli *cli, const struct args *args)
 
 const struct command cmd_alarm_list = {
     .name = "alarm list",
-    .summary = "list the active alarms; ends with 1 when there are any",
+    .summary = "list the active alarms; exits with 1 when there are any",
     .details = "NOSPACE: a member has reached its quota. Writes are refused until there is room:\n"
                "delete keys with decree del. Then the alarm ends by itself. CORRUPT: the data of\n"
                "a member differs from the majority. Writes are refused until this member is\n"
@@ -165,9 +165,9 @@ const struct command cmd_alarm_disarm = {
 const struct command cmd_compact = {
     .name = "compact",
     .usage = "[REVISION]",
-    .summary = "forget the history before a revision [the present revision]",
+    .summary = "forget the history before a revision [the current revision]",
     .details =
-        "Frees the memory of overwritten values and deleted keys. The present values\n"
+        "Frees the memory of overwritten values and deleted keys. The current values\n"
         "stay. Reads and watches from before REVISION are then refused as compacted.\n"
         "The store also compacts by itself. If it has come further, nothing is left to do.\n",
     .run = run_compact,

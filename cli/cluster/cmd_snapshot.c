@@ -321,7 +321,7 @@ const struct command cmd_snapshot_status = {
     .usage = "FILE",
     .summary = "check a saved file and show what is in it",
     .details =
-        "Checks all checksums. Ends with 1 when the file is corrupt or cut short. HASH is\n"
+        "Checks all checksums. Exits with 1 when the file is corrupt or cut short. HASH is\n"
         "the answer of HashKV at REVISION. A pipe gets hash, revision, keys and size, as from\n"
         "etcdctl; -o table and -o json add their names.\n",
     .run = run_status,

@@ -230,7 +230,7 @@ static int run_status(struct cli *cli, const struct args *args _unused_)
 const struct command cmd_status = {
     .name = "status",
     .summary = "show the state of each member, and why a member is down",
-    .details = "Asks the endpoints and all members of their cluster. Ends with 1 when a member\n"
+    .details = "Asks the endpoints and all members of their cluster. Exits with 1 when a member\n"
                "is down or has a problem, and with 3 when no member answers. The age of the last\n"
                "backup follows, and does not change the exit code.\n",
     .run = run_status,

@@ -164,7 +164,7 @@ const struct command cmd_agent_status = {
     .name = "agent status",
     .usage = "[PATTERN]",
     .summary = "show the state of the services on each host, with the reasons of refusals",
-    .details = "Ends with 1 when a host has refused a change, failed or is silent. PATTERN\n"
+    .details = "Exits with 1 when a host has refused a change, failed or is silent. PATTERN\n"
                "selects hosts, as in 'web*'. REVISION is the revision of the files in place;\n"
                "\"8 of 12\" means that changes up to revision 12 are not in them. \"was ok\" is\n"
                "the last word of a host that is silent now.\n",

@@ -290,7 +290,7 @@ static int run_delete(struct cli *cli, const struct args *args)
 const struct command cmd_group = {
     .name = "group",
     .summary = "list the groups of hosts, with their services",
-    .details = "The hosts of a group share rights, services and values. A new host gets its\n"
+    .details = "The hosts of a group share permissions, services and values. A new host gets its\n"
                "groups from its token: decree token create --agent --group web\n",
     .run = run_list,
 };
@@ -298,7 +298,7 @@ const struct command cmd_group = {
 const struct command cmd_group_show = {
     .name = "group show",
     .usage = "GROUP",
-    .summary = "show the hosts of a group, the state of its services there, and its rights",
+    .summary = "show the hosts of a group, their states, and its permissions",
     .run = run_show,
 };
 

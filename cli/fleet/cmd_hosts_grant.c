@@ -74,9 +74,9 @@ const struct command cmd_hosts_grant = {
     .name = "hosts grant",
     .usage = "HOST PREFIX",
     .summary = "let a host read a prefix, and take part in its rollouts",
-    .details = "The rights go into the role host:HOST. /lb/ includes the key /lb if it exists.\n"
+    .details = "Permissions go into the role host:HOST. /lb/ includes the key /lb if it exists.\n"
                "If the host has not joined with a token, as on etcd, the user of its agent gets\n"
-               "this role. Hosts that share a user share its rights.\n",
+               "this role. Hosts that share a user share its permissions.\n",
     .flags = {FLAG(HOST_USER)},
     .run = run_grant,
 };

@@ -351,7 +351,7 @@ static int run_import(struct cli *cli, const struct args *args)
 #define PLAN_FLAGS FLAG(APPLY), FLAG(DIFF), FLAG(PLAN_WAIT)
 #define PLAN_DETAILS                                                                               \
     "Each host that reads the keys renders its files and runs its checks, as root.\n"           \
-    "Nothing is written without --apply. Ends with 1 unless all hosts agree.\n"
+    "Nothing is written without --apply. Exits with 1 unless all hosts agree.\n"
 
 const struct command cmd_plan_put = {
     .name = "plan put",

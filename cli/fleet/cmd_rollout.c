@@ -225,7 +225,7 @@ const struct command cmd_rollout = {
     .name = "rollout",
     .usage = "[SERVICE]",
     .summary = "show the changes that are on their way to the hosts",
-    .details = "Ends with 1 if a change is held or aborted. FROM is the last accepted revision,\n"
+    .details = "Exits with 1 if a change is held or aborted. FROM is the last accepted revision,\n"
                "and TO is the change. A GROUP of the table may stand for SERVICE.\n"
                "\n"
                "  trying    a single host tries the change\n"

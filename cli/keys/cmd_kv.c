@@ -316,7 +316,7 @@ const struct command cmd_get = {
     .name = "get",
     .usage = "KEY [RANGE_END]",
     .summary = "show a key, or all in a range",
-    .details = "RANGE_END is the first key not shown. Ends with 1 when there is no such key.\n"
+    .details = "RANGE_END is the first key not shown. Exits with 1 when there is no such key.\n"
                "-o json prints the reply as the v3 gateway sends it: keys and values in base64.\n",
     .flags = {FLAG(PREFIX), FLAG(FROM_KEY), FLAG(LIMIT), FLAG(REV), FLAG(SORT_BY), FLAG(ORDER),
         FLAG(KEYS_ONLY), FLAG(COUNT_ONLY), FLAG(PRINT_VALUE_ONLY), FLAG(SERIALIZABLE), FLAG(RAW)},

@@ -176,7 +176,7 @@ const struct command cmd_lease_keep_alive = {
     .name = "lease keep-alive",
     .usage = "ID",
     .summary = "renew a lease, on and on",
-    .details = "Renews at a third of the lease's life until Ctrl-C (exit code 0); ends with 1\n"
+    .details = "Renews at a third of the lease's life until Ctrl-C (exit code 0); exits with 1\n"
                "when the lease is gone.\n",
     .flags = {FLAG(ONCE)},
     .run = run_keep_alive,
@@ -185,7 +185,7 @@ const struct command cmd_lease_keep_alive = {
 const struct command cmd_lease_timetolive = {
     .name = "lease timetolive",
     .usage = "ID",
-    .summary = "show how long a lease has left; ends with 1 when it is gone",
+    .summary = "show how long a lease has left; exits with 1 when it is gone",
     .flags = {FLAG(KEYS)},
     .run = run_timetolive,
 };

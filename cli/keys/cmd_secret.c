@@ -51,7 +51,7 @@ const struct command cmd_secret_add = {
     .summary = "mark the keys with a prefix as secret",
     .details = "Mark first, then put the values. They stay out of the journal and of exports, and\n"
                "are masked in log, diff, plan and why. New files with them get the mode 0600.\n"
-               "A mark encrypts nothing, and changes no right: decree get shows the values.\n",
+               "A mark encrypts nothing, and changes no permission: decree get shows values.\n",
     .run = run_add,
 };
 

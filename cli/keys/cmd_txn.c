@@ -132,7 +132,7 @@ const struct command cmd_txn = {
                "  get /app/lock\n"
                "\n"
                "Compares: create, mod, version, value, lease of a key with =, !=, < or >. Prints\n"
-               "SUCCESS or FAILURE and the replies. Ends with 1 when a compare does not hold.\n"
+               "SUCCESS or FAILURE and the replies. Exits with 1 when a compare does not hold.\n"
                "Without compares, begin with an empty line. # begins a comment.\n",
     .flags = {ARRIVAL_FLAGS},
     .run = run_txn,

@@ -127,7 +127,7 @@ const struct command cmd_jobs = {
     .name = "jobs",
     .usage = "[NAME]",
     .summary = "show the latest run of each job, or 20 runs of a job",
-    .details = "Ends with 1 if the latest run of a job has failed or is lost, or if five slots\n"
+    .details = "Exits with 1 if the latest run of a job has failed or is lost, or if five slots\n"
                "in a row have no result. decree once --max-missed sets another number.\n",
     .run = run_jobs,
 };

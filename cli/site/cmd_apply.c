@@ -305,7 +305,7 @@ static int revert(struct apply *a, int r, const char *word)
 
     r = r != 0 ? r : apply_load_target(a, word);
     if (r == 0) {
-        apply_say(a, "Going back to version %" PRId64 ".\n", v3_int(a->target, "version"));
+        apply_say(a, "Rolling back to version %" PRId64 ".\n", v3_int(a->target, "version"));
     }
     code = run(a, r != 0 ? r : check_faults(a, ""));
     if (code == EXIT_DONE && a->n_lost_secrets > 0) {
@@ -333,7 +333,7 @@ static void go_back(struct apply *a)
         return;
     }
     if (!args_has(a->args, FLAG_REVERT_ON_REFUSAL) || !is_written) {
-        apply_say(a, "To take this version back: decree site revert %" PRId64 "\n",
+        apply_say(a, "To roll back: decree site revert %" PRId64 "\n",
             v3_int(good, "version"));
         return;
     }
@@ -406,9 +406,9 @@ static int stay(struct apply *a)
         : NULL;
 
     json_object_set_new(a->report, "version", json_integer(v3_int(a->head, "version")));
-    apply_say(a, "The last apply has written nothing, so there is nothing to take back.\n");
+    apply_say(a, "The last apply has written nothing, so there is nothing to roll back.\n");
     if (good != NULL) {
-        apply_say(a, "To go back from version %" PRId64 ": decree site revert %" PRId64 "\n",
+        apply_say(a, "To roll back from version %" PRId64 ": decree site revert %" PRId64 "\n",
             v3_int(a->head, "version"), v3_int(good, "version"));
     }
     return EXIT_DONE;

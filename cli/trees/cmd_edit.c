@@ -214,7 +214,7 @@ const struct command cmd_edit = {
     .usage = "KEY",
     .summary = "change a value, or a tree as YAML, in your editor",
     .details =
-        "Runs VISUAL, EDITOR or vi, and writes the changes in one transaction. Ends with 1 if\n"
+        "Runs VISUAL, EDITOR or vi, and writes the changes in one transaction. Exits with 1 if\n"
         "somebody else has changed the keys meanwhile. After any failure your text stays in\n"
         "a file below TMPDIR or /var/tmp.\n",
     .flags = {FLAG(PREFIX), FLAG(IN_PARTS), FLAG(WITH_SECRETS)},

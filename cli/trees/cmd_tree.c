@@ -280,7 +280,7 @@ const struct command cmd_import = {
     .summary = "set a tree of keys from a file, a directory, etcd, Consul or ZooKeeper",
     .details = "Puts the tree in PATH below PREFIX. PATH is YAML, JSON, a directory, or - for\n"
                "standard input. With --from-etcd it copies all keys, or the keys with PREFIX.\n"
-               "Only differences are written, in one transaction. Ends with 1 if somebody else\n"
+               "Only differences are written, in one transaction. Exits with 1 if somebody else\n"
                "writes below PREFIX at the same time.\n"
                "--from-etcd first raises the revision above that of etcd, so that watchers read\n"
                "again. This compacts history, and prevents a downgrade to 0.1.0.\n"
@@ -303,7 +303,7 @@ const struct command cmd_diff = {
     .summary = "compare two revisions, two keys or trees, or the store and a file",
     .details =
         "The old side is KEY, now or at --rev. The new side is OTHER or again KEY, now or at\n"
-        "--to-rev; or it is --file. Ends with 1 if the sides differ.\n",
+        "--to-rev; or it is --file. Exits with 1 if the sides differ.\n",
     .flags = {FLAG(PREFIX), FLAG(REV), FLAG(TO_REV), FLAG(TO_FILE), FLAG(KEYS_ONLY),
         FLAG(WITH_SECRETS)},
     .run = run_diff,

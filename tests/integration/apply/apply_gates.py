@@ -86,7 +86,7 @@ class Gates(CanaryCase):
             until(LIMIT_S, "the canary is back", lambda: lab.snapshot() == before
                   and lab.files("app.seen")[0].endswith("v1 one"))
         self.assertEqual((lab.versions(), self.harmed("v2")), ([1], ["a"]))
-        self.assertIn("nothing to take back", lab.run("site", "revert"))
+        self.assertIn("nothing to roll back", lab.run("site", "revert"))
 
     def test_a_waiting_canary_takes_live_keys_and_is_still_verified(self):
         lab = self.lab
