@@ -243,23 +243,30 @@ static void refuse_lost_services(struct arrivals *a)
 
 /* ---- the outcome ---- */
 
+static void judge_news(struct arrivals *a, uint64_t now_ms)
+{
+    const size_t *n = a->counts;
+
+    for (size_t i = 0; i < a->n_news; i++) {
+        a->news[i]->has_news = false;
+        judge(a, a->news[i], now_ms);
+    }
+    if (a->n_news > 0 && a->is_read && n[ARRIVAL_WAITING] + n[ARRIVAL_HELD] == 0 &&
+        n[ARRIVAL_BROKEN] > 0) {
+        refuse_lost_services(a);
+    }
+    a->n_news = 0;
+}
+
 enum outcome arrivals_judge(struct arrivals *a, uint64_t now_ms, bool is_over)
 {
     const size_t *n = a->counts;
     bool is_complete;
 
-    if (a->is_reading) { /* a host whose sign of life is still unread would count as silent */
-        return is_over ? OUTCOME_TIMEOUT : OUTCOME_OPEN;
-    }
-    for (size_t i = 0; i < a->n_news; i++) {
-        a->news[i]->has_news = false;
-        judge(a, a->news[i], now_ms);
+    if (!a->is_reading) { /* else a host whose sign of life is still unread would count as silent */
+        judge_news(a, now_ms);
     }
     is_complete = a->is_read && n[ARRIVAL_WAITING] == 0;
-    if (a->n_news > 0 && is_complete && n[ARRIVAL_HELD] == 0 && n[ARRIVAL_BROKEN] > 0) {
-        refuse_lost_services(a);
-    }
-    a->n_news = 0;
     if (n[ARRIVAL_REFUSED] > 0 || a->lost_service != NULL) {
         return OUTCOME_REFUSED;
     }

@@ -10,6 +10,7 @@
 
 struct reading {
     struct host_rows *all;
+    struct cli *cli;
     bool wants_json;
     json_t *denied; /* owned; see fleet_read_denied. A host leaves it when it has its row */
     struct lone_hosts lone;
@@ -176,6 +177,9 @@ static int read_page(struct reading *r, struct fleet_pages *pages, struct err *r
     _cleanup_fleet_ struct fleet page = {0}, selected = {0};
     int outcome = fleet_pages_next(pages, &page, reterr);
 
+    if (outcome == 0 && r->denied == NULL) { /* a store that hangs costs no second timeout */
+        r->denied = fleet_read_denied(r->cli, r->all->pattern);
+    }
     for (size_t i = 0; i < page.n; i++) {
         lone_hosts_count(&r->lone, page.hosts[i]);
         if (fleet_selects(r->all->pattern, page.hosts[i]->head.name)) {
@@ -201,9 +205,7 @@ static int by_name(const void *a, const void *b)
 int host_rows_read(struct host_rows *all, struct cli *cli, struct err *reterr)
 {
     _cleanup_fleet_pages_ struct fleet_pages pages = fleet_pages_begin(cli, all->pattern);
-    struct reading r = {.all = all,
-        .wants_json = cli->format == OUTPUT_JSON,
-        .denied = fleet_read_denied(cli, all->pattern)};
+    struct reading r = {.all = all, .cli = cli, .wants_json = cli->format == OUTPUT_JSON};
     int outcome = 0;
 
     pages.keeps_others = true; /* they count for the cohorts */

@@ -5,8 +5,9 @@ Both render it, run `nginx -t`, reload, and ask nginx until it serves the new fi
 first, and put that host back if it fails. After each run, a visitor asks each nginx.
 
 Ansible gets its best usual settings: SSH with pipelining and kept connections, no facts, and a fork for
-each host. Each host has its own sshd, or its own agent. The processor time is that of the whole machine,
-so nothing else may run. Needs root, and: apt-get install ansible-core openssh-server nginx curl"""
+each host. Each host has its own sshd, or its own agent; Decree's store is a single member with TLS. All
+share this machine, and the processor time is that of the whole machine, so nothing else may run.
+Needs root, and: apt-get install ansible-core openssh-server nginx curl"""
 
 import argparse
 import contextlib
@@ -28,6 +29,7 @@ from gateway_process import listens, running
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 AFTERMATH_S = 1.5  # old workers of nginx end, and agents report
+GOOD, WITHOUT_PAUSE = "a good change", "a good change, with settle = 0"
 NGINX = """pid nginx.pid; error_log error.log; events {}
 http { access_log off; server { listen 127.0.0.1:%(port)s;
     location /stamp { return 200 "%(stamp)s"; }
@@ -106,7 +108,8 @@ class Decree:
     def __init__(self, stack, top, ports):
         self.lab = stack.enter_context(SiteLab())
         shutil.rmtree(self.lab.site)
-        self.lab.write({"web/conf.d/nginx.conf": SERVICE % {"top": top},
+        self.service = SERVICE % {"top": top}
+        self.lab.write({"web/conf.d/nginx.conf": self.service,
                         **{f"hosts/{name}.yaml": f"web/port: {port}\n" for name, port in ports.items()}})
         self.lab.join(*ports)
 
@@ -114,6 +117,11 @@ class Decree:
         self.lab.write({"web/templates/nginx.conf": NGINX % {
             "port": '{{getv "/web/port"}}', "stamp": "{{stamp}}", "status": status, "text": text}})
         self.lab.apply("--strict", code=0 if status == 200 else REFUSED)
+
+    def drop_pause(self):
+        """The stamp proves the reload, so the second verify may go."""
+        self.lab.write({"web/conf.d/nginx.conf": self.service.replace("[file", "settle = 0\n[file")})
+        self.lab.apply("--strict")
 
     def roll_back(self, _text):
         self.lab.run("site", "revert", "--strict")
@@ -156,7 +164,7 @@ class Ansible:
 def measure(tool, n_hosts, rounds):
     """Maps each job to its median seconds, and its median seconds of processor time."""
     with contextlib.ExitStack() as stack:
-        top = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir="/var/tmp")))
+        top = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
         ports, figures = {f"h{i}": port for i, port in enumerate(free_ports(n_hosts))}, {}
 
         def timed(job, served, run, *words):
@@ -172,12 +180,16 @@ def measure(tool, n_hosts, rounds):
         side = tool(stack, top, ports)
         side.change("version 0")  # opens the connections
         for n in range(1, rounds + 1):
-            timed("a good change", f"version {n}", side.change, f"version {n}")
+            timed(GOOD, f"version {n}", side.change, f"version {n}")
             timed("no change", f"version {n}", side.change, f"version {n}")
             timed("a rollback to the version before", "version 0", side.roll_back, "version 0")
             timed("a bad change, rolled back on its first host", "version 0", side.change, "bad", 500)
             if tool is Decree:  # else the next revert would take the failed apply for the one to undo
                 side.change("version 0")
+        if tool is Decree:
+            side.drop_pause()
+            for n in range(1, rounds + 1):
+                timed(WITHOUT_PAUSE, f"version {n}", side.change, f"version {n}")
         return {job: [statistics.median(column) for column in zip(*rows)] for job, rows in figures.items()}
 
 
@@ -187,6 +199,7 @@ def main():
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--alone", action="store_true", help="leave out Ansible")
     given = parser.parse_args()
+    tempfile.tempdir = "/var/tmp"  # /tmp may be in memory
     os.environ["PATH"] += ":/usr/sbin"
     if missing := [name for name in ["nginx", "curl", *["ansible-playbook", "sshd"] * (not given.alone)]
                    if not shutil.which(name)]:
@@ -197,7 +210,7 @@ def main():
         ours = measure(Decree, n, given.rounds)
         theirs = {} if given.alone else measure(Ansible, n, given.rounds)
         for job, (took, cpu) in ours.items():
-            their_took, their_cpu = theirs.get(job, 2 * [float("nan")])
+            their_took, their_cpu = theirs.get(GOOD if job == WITHOUT_PAUSE else job, 2 * [float("nan")])
             print(f"| {n} | {job} | {their_took:.1f} s | {their_cpu:.1f} s | {took:.2f} s | {cpu:.2f} s "
                   f"| {took / their_took:.3f} | {cpu / their_cpu:.3f} |", flush=True)
 

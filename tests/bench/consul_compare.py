@@ -50,11 +50,19 @@ def consul_ways(stack):
 
 
 def registrar(member):
+    """Writes the keys that the decree-consul of each node would write."""
+    nodes = set()
+
+    def put(key, value):
+        member.call("/v3/kv/put", {"key": b64("_decree/catalog/" + key), "value": b64(json.dumps(value))})
+
     def register(i, tag, status):
-        name = f"s{i % SERVICES}"
-        member.call("/v3/kv/put", {"key": b64(f"_decree/catalog/services/{name}/n{i}/app"), "value": b64(json.dumps({
-            "service": name, "address": "127.0.0.1", "port": 80, "leased": True, "tags": ["http", tag],
-            "checks": [{"id": "c", "status": status}]}))})
+        if i not in nodes:
+            nodes.add(i)
+            put(f"alive/n{i}", {})
+            put(f"nodes/n{i}", {"address": "127.0.0.1"})
+        put(f"services/s{i % SERVICES}/n{i}/app", {"service": f"s{i % SERVICES}", "port": 80, "tags": ["http", tag],
+                                                   "checks": [{"id": "c", "status": status}]})
     return register
 
 

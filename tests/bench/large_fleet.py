@@ -3,7 +3,9 @@
 
     hosts   `decree hosts`, for copies of a real agent's record on a single member
     apply   a new template, with plan and canary, on three members with TLS. Real agents are the canaries.
-            The other hosts are simulated in a single thread (site_swarm.py)"""
+            The other hosts are simulated in a single thread (site_swarm.py)
+
+Needs: apt-get install time"""
 
 import argparse
 import contextlib
@@ -15,6 +17,7 @@ import shutil
 import ssl
 import statistics
 import subprocess
+import tempfile
 import time
 
 import sides  # finds the modules below
@@ -160,6 +163,7 @@ def main():
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--beside", nargs="+", default=[], metavar="PROGRAM", help="for hosts: other builds of decree")
     given = parser.parse_args()
+    tempfile.tempdir = "/var/tmp"  # /tmp may be in memory
     {"hosts": measure_hosts, "apply": measure_apply}[given.part](given)
 
 

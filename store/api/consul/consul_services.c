@@ -126,14 +126,14 @@ static bool has_known_facts(const struct consul_listing *kept, const struct kv *
     return bsearch(&facts, kept->facts, kept->n_facts, sizeof(facts), compare_facts) != NULL;
 }
 
-/* The facts name the key. So with the same number of keys, none has come or gone. */
+/* If no key is new and their number is the same, none has gone. */
 static void compare_key(struct consul_request *r, const struct kv *kv)
 {
     struct listing *l = r->state;
 
     l->made.n_keys++;
-    l->has_changed =
-        l->has_changed || (kv->mod_revision > l->base && !has_known_facts(&r->consul->listing, kv));
+    l->has_changed = l->has_changed || kv->create_revision > l->base ||
+        (kv->mod_revision > l->base && !has_known_facts(&r->consul->listing, kv));
 }
 
 static void on_compared(struct consul_request *r)

@@ -23,7 +23,7 @@ class OnDecree(unittest.TestCase):
 
     def setUp(self):
         self.member = self.enterContext(Cluster(1, member=self.member_type)).start()
-        self.revision = self.put({"/web/a": "1"})
+        self.revision = self.put({"/web/a": "1", "/own/h0777/a": "old"})
         self.put({f"_decree/hosts/{name}": record(name, self.revision) for name in NAMES})
         self.put({f"_decree/alive/{name}": "x" for name in NAMES})
 
@@ -63,10 +63,11 @@ class OnDecree(unittest.TestCase):
                      env=environment(DECREE_ENDPOINTS=self.member.url)) as waiting, waiting.stdout:
             until(LIMIT_S, "it is written", lambda: decree("get", "--raw", "/web/a", endpoints=self.member.url).stdout == "2")
             revision = self.put({"/other": ""})
-            self.put({f"_decree/hosts/{name}": record(name, revision) for name in NAMES[:-1]})
-            self.assertIn(NAMES[-1], next(line for line in waiting.stdout if f"({N - 1} of {N} hosts" in line))
-            self.put({f"_decree/hosts/{NAMES[-1]}": record(NAMES[-1], revision)})
-            self.assertIn(f"is live on {N} of {N} hosts", waiting.stdout.read())
+            self.put({f"_decree/hosts/{name}": record(name, revision) for name in NAMES[:-2]})
+            self.assertIn(NAMES[-2], next(line for line in waiting.stdout if f"({N - 2} of {N} hosts" in line))
+            self.put({f"_decree/hosts/{NAMES[-2]}": record(NAMES[-2], revision)})
+            decree("del", f"_decree/alive/{NAMES[-1]}", endpoints=self.member.url)
+            self.assertRegex(waiting.stdout.read(), f"(?s)silent +{NAMES[-1]}.* is live on {N - 1} of {N} hosts")
             self.assertEqual(waiting.wait(), 0)
 
 

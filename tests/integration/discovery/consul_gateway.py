@@ -266,6 +266,25 @@ class Registration(Lab):
                 s.sendall(f"{text}\r\nHost: page.example\r\n\r\n".encode())
                 self.assertEqual(s.recv(12).decode(), f"HTTP/1.1 {status}", text[:80])
 
+    def test_a_waiting_request_keeps_later_ones_back_and_ends_with_its_client(self):
+        def watchers():
+            return self.member.metrics()["etcd_debugging_mvcc_watcher_total"]
+
+        def wait_on(connection):
+            index, before = request(self.g.port, "GET", "/v1/kv/held")[2]["X-Consul-Index"], watchers()
+            connection.sendall(f"GET /v1/kv/held?raw&index={index} HTTP/1.1\r\nHost: a\r\n\r\n".encode())
+            until(LIMIT_S, "the request waits", lambda: watchers() > before)
+
+        with socket.create_connection(("127.0.0.1", self.g.port), LIMIT_S) as s, s.makefile("rb") as replies:
+            wait_on(s)
+            s.sendall(b"GET /v1/kv/absent HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
+            self.g.put("kv/held", "new")
+            self.assertRegex(replies.read(), rb"(?s)^HTTP/1.1 200.*newHTTP/1.1 404")
+        with socket.create_connection(("127.0.0.1", self.g.port), LIMIT_S) as s:
+            wait_on(s)
+            s.shutdown(socket.SHUT_WR)
+            self.assertEqual(s.recv(1), b"")
+
     def test_requests_in_random_pieces_are_answered_in_order(self):
         rng = random.Random(1)
         stream = b"".join(b"PUT /v1/kv/p HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n%d\r\n0\r\n\r\n"
