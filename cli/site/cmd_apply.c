@@ -333,8 +333,7 @@ static void go_back(struct apply *a)
         return;
     }
     if (!args_has(a->args, FLAG_REVERT_ON_REFUSAL) || !is_written) {
-        apply_say(a, "To roll back: decree site revert %" PRId64 "\n",
-            v3_int(good, "version"));
+        apply_say(a, "To roll back: decree site revert %" PRId64 "\n", v3_int(good, "version"));
         return;
     }
     apply_say(a, "\n");
