@@ -75,6 +75,7 @@ class Clients(unittest.TestCase):
         add("127.0.0.12")
         proxies = self.start_proxies(gateway, port)
         await_backends("127.0.0.11", "127.0.0.12")
+        until(LIMIT_S, "the gateway knows the other members", lambda: "the store has members" in gateway.log())
         self.kill_leader()
         self.assertEqual(end_process(first), 0)
         self.root.root("del", key_of("b1._http._tcp.shop"))
