@@ -21,7 +21,8 @@ class Clients(unittest.TestCase):
         self.lab = self.enterContext(Lab(3, ["--enable-consul"]))
         self.leader, self.root, self.third = self.lab.found()
 
-    def kill_leader(self):
+    def kill_leader(self, gateway):
+        until(LIMIT_S, "the gateway knows the other members", lambda: "the store has members" in gateway.log())
         self.assertRegex(self.root.root("status", "-o", "table"), r" m1 .* self ")
         self.leader.kill9()
         until(LIMIT_S, "a new leader", lambda: self.root.attempt("put", "/a", "1").returncode == 0, 0.2)
@@ -75,8 +76,7 @@ class Clients(unittest.TestCase):
         add("127.0.0.12")
         proxies = self.start_proxies(gateway, port)
         await_backends("127.0.0.11", "127.0.0.12")
-        until(LIMIT_S, "the gateway knows the other members", lambda: "the store has members" in gateway.log())
-        self.kill_leader()
+        self.kill_leader(gateway)
         self.assertEqual(end_process(first), 0)
         self.root.root("del", key_of("b1._http._tcp.shop"))
         add("127.0.0.13")
@@ -123,7 +123,7 @@ class Clients(unittest.TestCase):
         g, token = self.consul_gateway()
         for has_leader_died in False, True:
             if has_leader_died:
-                self.kill_leader()
+                self.kill_leader(g)
             consul("services register -name=app -port=80 -tag=eu")
             g.await_answer("eu.app.service.consul", ["127.0.0.1"])
             self.assertRegex(consul("catalog services -tags"), r"app +eu")
