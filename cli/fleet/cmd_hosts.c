@@ -134,7 +134,7 @@ const struct command cmd_hosts = {
     .usage = "[PATTERN]",
     .summary = "show which hosts are ok, behind, edited, held, down, refused or silent",
     .details =
-        "Ends with 1 unless all hosts in the list are ok. PATTERN selects names, as in\n"
+        "Exits with 1 unless all hosts in the list are ok. PATTERN selects names, as in\n"
         "'web*'. Of more than 50 hosts, a terminal shows the sums and some troubled hosts.\n"
         "\n"
         "  ok       all services use the files that the store wants\n"

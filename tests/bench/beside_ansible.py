@@ -7,7 +7,7 @@ first, and put that host back if it fails. After each run, a visitor asks each n
 Ansible gets its best usual settings: SSH with pipelining and kept connections, no facts, and a fork for
 each host. Each host has its own sshd, or its own agent; Decree's store is a single member with TLS. All
 share this machine, and the processor time is that of the whole machine, so nothing else may run.
-Needs root, and: apt-get install ansible-core openssh-server nginx curl"""
+Needs root, and: packaging/install-dependencies test long bench"""
 
 import argparse
 import contextlib

@@ -5,7 +5,7 @@
     apply   a new template, with plan and canary, on three members with TLS. Real agents are the canaries.
             The other hosts are simulated in a single thread (site_swarm.py)
 
-Needs: apt-get install time"""
+Needs: packaging/install-dependencies test bench"""
 
 import argparse
 import contextlib
