@@ -195,8 +195,8 @@ def measure(tool, n_hosts, rounds):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--hosts", type=int, nargs="+", default=[5, 50])
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--hosts", type=int, nargs="+", default=[5, 50], help="[5 50]")
+    parser.add_argument("--rounds", type=int, default=3, help="[3]")
     parser.add_argument("--alone", action="store_true", help="leave out Ansible")
     given = parser.parse_args()
     tempfile.tempdir = "/var/tmp"  # /tmp may be in memory

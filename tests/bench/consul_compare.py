@@ -2,13 +2,14 @@
 """Processor time of requests to Consul's API, summed over all programs on their way: a server with its
 log on disk, and perhaps the program on the client's host. 64 connections, values of 256 bytes. Each put
 changes its key. Needs `consul` on the PATH, and h2load (nghttp2-client). The ways take turns, so that
-other load on the machine hits all alike."""
+other load on the machine hits all alike. Each cell also has its ratio to the first column."""
 
 import argparse
 import collections
 import contextlib
 import json
 import pathlib
+import shutil
 import ssl
 import subprocess
 import tempfile
@@ -114,6 +115,8 @@ def main():
     p.add_argument("--keys", type=int, default=300, help="of each connection [300]")
     p.add_argument("--instances", type=int, default=2000, help="for catalog/services [2000]")
     args = p.parse_args()
+    if missing := [name for name in ("consul", "h2load") if not shutil.which(name)]:
+        p.error(f"not on the PATH: {', '.join(missing)}")
     with contextlib.ExitStack() as stack:
         ways = consul_ways(stack) | decree_ways(stack)
         value = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()), "value")

@@ -159,10 +159,12 @@ def measure_apply(given):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("part", choices=["hosts", "apply"])
-    parser.add_argument("--hosts", type=int, nargs="+", help="sizes, the smallest first")
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--hosts", type=int, nargs="+", help="sizes, the smallest first [10000 50000; for apply 1000 10000]")
+    parser.add_argument("--rounds", type=int, default=3, help="[3]")
     parser.add_argument("--beside", nargs="+", default=[], metavar="PROGRAM", help="for hosts: other builds of decree")
     given = parser.parse_args()
+    if given.rounds < 1 or min(given.hosts or [CANARIES + 1]) <= CANARIES:
+        parser.error(f"it needs a round, and more hosts than its {CANARIES} real agents")
     tempfile.tempdir = "/var/tmp"  # /tmp may be in memory
     {"hosts": measure_hosts, "apply": measure_apply}[given.part](given)
 
