@@ -12,7 +12,6 @@ static void add_host(struct fleet *f, struct bytes text)
 
     if (r != NULL) {
         r->is_alive = true;
-        LIST_ADD(f->all, f->n_all) = r;
         LIST_ADD(f->hosts, f->n) = r;
     }
 }
