@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "commands.h"
-#include "fleet.h"
+#include "fleet_pages.h"
 #include "login.h"
 #include "table.h"
 #include "wide_grant.h"

@@ -8,7 +8,7 @@
 #include "buf.h"
 #include "clock.h"
 #include "commands.h"
-#include "fleet.h"
+#include "fleet_pages.h"
 #include "table.h"
 #include "this_host.h"
 

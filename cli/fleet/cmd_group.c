@@ -2,8 +2,8 @@
  * records of the hosts say what they run. */
 #include "cmd_group.h"
 
-#include "fleet.h"
 #include "fleet_keys.h"
+#include "fleet_pages.h"
 #include "grant.h"
 #include "groups.h"
 #include "overview.h"

@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "cmd_group.h"
-#include "fleet.h"
+#include "fleet_pages.h"
 #include "grant.h"
 #include "groups.h"
 #include "plan_ask.h"

@@ -5,8 +5,8 @@
 
 #include "catalog_keys.h"
 #include "cmd_group.h"
-#include "fleet.h"
 #include "fleet_keys.h"
+#include "fleet_pages.h"
 #include "table.h"
 
 /* Deletes the user and the role of a host that has joined with a token; its certificate ends with

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 
 #include "changes.h"
-#include "fleet.h"
+#include "fleet_pages.h"
 #include "plan_ask.h"
 #include "plan_keys.h"
 #include "request_limits.h"

@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "commands.h"
-#include "fleet.h"
+#include "fleet_pages.h"
 #include "table.h"
 #include "why_ask.h"
 #include "why_keys.h"

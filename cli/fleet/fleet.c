@@ -4,43 +4,7 @@
 #include <string.h>
 
 #include "alloc.h"
-#include "fleet_keys.h"
-#include "fleet_pages.h"
 #include "shell_word.h"
-
-int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct err *reterr)
-{
-    _cleanup_fleet_pages_ struct fleet_pages pages = fleet_pages_begin(cli, pattern);
-    int r = 0;
-
-    *ret = (struct fleet){0};
-    while (r == 0 && !pages.records.is_done) {
-        r = fleet_pages_next(&pages, ret, reterr);
-    }
-    return r;
-}
-
-json_t *fleet_read_denied(struct cli *cli, const char *pattern)
-{
-    _cleanup_key_pages_ struct key_pages pages = {
-        cli->rpc, FLEET_DENIED, FLEET_DENIED_END, .is_serializable = true};
-    json_t *hosts = json_object();
-
-    while (!pages.is_done) {
-        json_auto_t *kvs = NULL;
-
-        (void)key_pages_next(&pages, &kvs, NULL);
-        v3_for_each (kv, kvs) {
-            _cleanup_free_ char *name = key_behind(kv, FLEET_DENIED), *address = NULL;
-
-            (void)v3_bytes(kv, "value", &address);
-            if (fleet_selects(pattern, name)) {
-                (void)json_object_set_new(hosts, name, text_json(address));
-            }
-        }
-    }
-    return hosts;
-}
 
 void fleet_deinit(struct fleet *f)
 {

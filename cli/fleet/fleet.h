@@ -1,4 +1,4 @@
-/* Reads the records of hosts, which their agents write (host_record.h). */
+/* The records of hosts, which their agents write (host_record.h). */
 #ifndef DECREE_CLI_FLEET_H
 #define DECREE_CLI_FLEET_H
 
@@ -11,12 +11,6 @@ struct fleet {
     bool has_majority; /* else these are the newest data of a single member */
 };
 
-/* Reads the hosts with a name that matches the pattern (NULL: all). Works without a majority.
- * Outcomes as rpc_call; *ret is the caller's in each case. fleet_pages.h needs less memory. */
-int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct err *reterr);
-/* Returns {NAME: ADDRESS} of the hosts below FLEET_DENIED that match the pattern, the caller's. It
- * is empty without the right to read them. */
-json_t *fleet_read_denied(struct cli *cli, const char *pattern);
 void fleet_deinit(struct fleet *f);
 #define _cleanup_fleet_ _cleanup_(fleet_deinit)
 /* The host with exactly this name, or NULL. */

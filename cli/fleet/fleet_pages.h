@@ -19,6 +19,12 @@ int fleet_pages_next(struct fleet_pages *p, struct fleet *to, struct err *reterr
 void fleet_pages_deinit(struct fleet_pages *p);
 #define _cleanup_fleet_pages_ _cleanup_(fleet_pages_deinit)
 
+/* Reads all pages. Outcomes as rpc_call; *ret is the caller's in each case. */
+int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct err *reterr);
+/* Returns {NAME: ADDRESS} of the hosts below FLEET_DENIED that match the pattern, the caller's. It
+ * is empty without the right to read them. */
+json_t *fleet_read_denied(struct cli *cli, const char *pattern);
+
 /* Whether the pattern selects this name. */
 bool fleet_selects(const char *pattern, const char *name);
 

@@ -2,8 +2,8 @@
  * anew. So a role is read first, and gets only the rights that it lacks. */
 #include "grant.h"
 
-#include "fleet.h"
 #include "fleet_keys.h"
+#include "fleet_pages.h"
 #include "plan_keys.h"
 
 void grant_deinit(struct grant *g)

@@ -3,6 +3,7 @@
 #include "rollouts.h"
 
 #include "fleet_keys.h"
+#include "fleet_pages.h"
 #include "lock.h"
 #include "secret_keys.h"
 

@@ -3,6 +3,7 @@
 
 #include "apply.h"
 #include "checkout.h"
+#include "fleet_pages.h"
 #include "groups.h"
 #include "secret_marks.h"
 #include "site_derived.h"

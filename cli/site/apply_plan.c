@@ -9,7 +9,7 @@
 #include <errno.h>
 
 #include "apply.h"
-#include "fleet.h"
+#include "fleet_pages.h"
 #include "groups.h"
 #include "plan_ask.h"
 #include "plan_keys.h"
