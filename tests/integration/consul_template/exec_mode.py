@@ -94,7 +94,8 @@ class Exec(unittest.TestCase):
     def test_nothing_outlives_the_agent(self):
         h = self.host
         h.put("/app/v", "one")
-        worker = h.script("worker", f"exec >{h.path('events')}; trap 'echo term; kill $!; exit' TERM\n"
+        # When an agent is killed, the kernel may repeat the signal for each of its threads.
+        worker = h.script("worker", f"exec >{h.path('events')}; trap 'trap \"\" TERM; echo term; kill $!; exit' TERM\n"
                                     "sleep 60 & echo up; wait")
         for line, number in ((f"exec {worker}", signal.SIGKILL), (f"{worker} & wait", signal.SIGTERM),
                              (f"{worker} & wait", signal.SIGUSR1)):
