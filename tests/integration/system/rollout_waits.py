@@ -49,8 +49,12 @@ class Waits(unequal_hosts.Balancers):
 
 
 class Releases(unequal_hosts.rollout.Fleet):
+    @classmethod
+    def setUpClass(cls):
+        cls.programs = programs_of(SECOND)  # a first build outlasts the test's idle connection
+
     def test_old_agents_have_a_canary_of_their_own_and_a_hold_survives_their_upgrade(self):
-        with unittest.mock.patch.dict(os.environ, DECREE_BIN=programs_of(SECOND)):
+        with unittest.mock.patch.dict(os.environ, DECREE_BIN=self.programs):
             self.begin("", "", "")
         self.store.put("/app", "bad")
         self.wait_states("reload-failed", "held", "held")
