@@ -326,7 +326,7 @@ static int run(const struct confd *c, const char *values)
         .user = is_on(c, FLAG_BASIC_AUTH) ? value(c, FLAG_USERNAME, "") : NULL,
         .password = value(c, FLAG_PASSWORD, ""),
         .login_advice = reads_consul(c)
-            ? "Give a token with these rights in CONSUL_HTTP_TOKEN"
+            ? "Give a token with these permissions in CONSUL_HTTP_TOKEN"
             : "Log in with -basic-auth -username NAME -password PASSWORD, or with "
               "-client-cert and -client-key",
         .consul = reads_consul(c) ? &consul : NULL,

@@ -138,7 +138,7 @@ static int run_agent(struct run *r)
         .password = ct_text(top, CT_STORE_PASSWORD, ""),
         .login_advice = endpoints != NULL
             ? "Set cert and key, or username and password, in the block decree"
-            : "Give a token with these rights by -consul-token-file or CONSUL_HTTP_TOKEN",
+            : "Give a token with these permissions by -consul-token-file or CONSUL_HTTP_TOKEN",
         .consul = endpoints == NULL ? &r->consul : NULL,
         .program = ct_has_program(top) && !is_dry ? &r->program : NULL,
         .ct = &ct,

@@ -217,7 +217,7 @@ static void on_proof(void *data, const struct v3_reply *reply)
     const json_t *kv = json_array_get(json_object_get(reply->body, "kvs"), 0);
 
     if (!take_reply(w, reply) || v3_int(kv, "mod_revision") != w->number) {
-        answer(w, "the question does not prove the right to write this service");
+        answer(w, "the question does not prove permission to write this service");
     } else if (s->group == NULL && ++w->n_proven < s->n_scopes &&
         why_scope_needs_proof(s->scopes[w->n_proven], w->n_proven)) {
         read_proof(w);

@@ -90,7 +90,7 @@ static void take_denial(struct rollout *r)
             : xasprintf("; run: " FLEET_GRANT " %s %s", host, scope);
 
         set_denial(r,
-            xasprintf("takes changes without a canary, since it lacks the rights for rollouts%s",
+            xasprintf("takes changes without a canary, since it lacks permissions for rollouts%s",
                 remedy));
         log_warn("this host %s service=%s", r->denial, r->names.service);
     }

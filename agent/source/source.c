@@ -432,7 +432,7 @@ static int connect_consul(struct source *s, struct err *reterr)
         consul_be_brief(consul);
     }
     log_at(s->o->once ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
-        "reading Consul's API: check, verify and the way back to previous files work; rollouts, "
+        "reading Consul's API: check, verify and rolling back files work; rollouts, "
         "decree plan and decree hosts need Decree's store");
     /* This client sends nothing. It lends its address to messages. */
     return v3_client_new(

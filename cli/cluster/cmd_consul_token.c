@@ -187,7 +187,7 @@ const struct command cmd_consul_token_add = {
     .summary = "give a user a token for Consul's API",
     .details =
         "Prints a new token, once. With FILE, or - for standard input, it takes an existing\n"
-        "token of Consul instead, so that clients keep theirs. A token has the rights of\n"
+        "token of Consul instead, so that clients keep theirs. A token has the permissions of\n"
         "its user, and lasts until it is revoked or the user is deleted.\n",
     .run = run_add,
 };

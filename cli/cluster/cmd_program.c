@@ -173,8 +173,8 @@ static int run_add(struct cli *cli, const struct args *args)
     }
     if (rpc_call(cli->rpc, V3_READ, "/auth/status", json_object(), &status, NULL) == 0 &&
         !v3_bool(status, "enabled")) {
-        (void)fprintf(
-            stderr, "Authentication is off, so its rights limit nothing: see decree auth enable\n");
+        (void)fprintf(stderr,
+            "Authentication is off, so its permissions limit nothing: see decree auth enable\n");
     }
     (void)fprintf(stderr, "The login works until: decree user delete %s\n", p.name);
     if (cli->format == OUTPUT_JSON) {

@@ -209,7 +209,7 @@ void login_advise(const struct cli *cli, int exit_code)
             stderr);
     } else if (cli->standing == CLI_OF_AGENT && exit_code == EXIT_REFUSED) {
         (void)fputs(
-            "decree: this host has only the rights of its agent; root on a member has all rights\n",
+            "decree: this host has only its agent's permissions; root on a member has them all\n",
             stderr);
     }
 }

@@ -181,7 +181,7 @@ static void print_hosts(const json_t *hosts)
 
 static void print_group(const json_t *group)
 {
-    _cleanup_table_ struct table *table = table_new("RIGHT|KEYS");
+    _cleanup_table_ struct table *table = table_new("PERMISSION|KEYS");
     _cleanup_free_ char *services = cmd_join(json_object_get(group, "services"), ", ");
 
     text_printf(

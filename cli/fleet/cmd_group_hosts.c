@@ -173,7 +173,7 @@ static void give_rights(struct change *c, const char *host, const char *user, co
     if (strcmp(user, c->calls.role) != 0) {
         (void)json_object_set_new(json_object_get(c->memberships, host), "user", json_string(user));
         if (c->calls.outcome == 0) {
-            text_printf(stderr, "The user %s has the rights of %s.\n", user, host);
+            text_printf(stderr, "The user %s has the permissions of %s.\n", user, host);
         }
     }
 }

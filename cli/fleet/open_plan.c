@@ -175,7 +175,7 @@ static int take_turn(
 
         if (r != 0) {
             err_prefix(reterr,
-                "cannot propose the change (it needs the right to write its keys and " PLAN_OPEN
+                "cannot propose the change (it needs permission to write its keys and " PLAN_OPEN
                 ")");
             return r;
         }

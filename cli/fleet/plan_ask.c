@@ -43,7 +43,7 @@ static int read_diff(struct asking *a, const struct plan_line *line, struct err 
         &reply, reterr);
     if (r != 0) {
         err_prefix(
-            reterr, "cannot read a diff (it needs the right to read all keys of the service)");
+            reterr, "cannot read a diff (it needs permission to read all keys of the service)");
     }
     diff = v3_bytes(json_array_get(json_object_get(reply, "kvs"), 0), "value", &memory);
     if (line->is_diff_sealed) {

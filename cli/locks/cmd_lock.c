@@ -227,7 +227,7 @@ const struct command cmd_lock = {
     .name = "lock",
     .usage = "[NAME] [-- COMMAND...]",
     .summary = "run a command on one host at a time, or on N",
-    .details = "Waits for its turn, runs the command, and ends with its exit code: or with 75\n"
+    .details = "Waits for its turn, runs the command, and exits with its code, or with 75\n"
                "after --wait, or with 76 if the lock is lost. The command and its children are\n"
                "stopped before the lease can end. DECREE_LOCK_TOKEN is the fencing token.\n"
                "Without a command it holds the lock until Ctrl-C.\n"

@@ -41,7 +41,7 @@ static int find_names(struct rpc *rpc, const char *prefix, struct tree *ret, str
         json_object_set_new(request, "key", v3_from_bytes(strbuf_bytes(&key)));
     }
     if (r == V3_REFUSED) {
-        err_prefix(reterr, "decree locks PREFIX needs the right to read all keys with PREFIX");
+        err_prefix(reterr, "decree locks PREFIX needs permission to read all keys with PREFIX");
     }
     (void)tree_sort(ret);
     return r;

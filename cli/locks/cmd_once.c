@@ -282,8 +282,8 @@ const struct command cmd_once = {
     .usage = "NAME --every DURATION -- COMMAND...",
     .summary = "run a command on one host in each slot of time",
     .details = "Put the same line into the crontab of all hosts. One host runs the command and\n"
-               "ends with its exit code. The other hosts wait, take over if that host dies or\n"
-               "lacks the program, and otherwise end with 0. Slots are counted from 1970, in UTC.\n"
+               "exits with its code. The other hosts wait, take over if that host dies or\n"
+               "lacks the program, and otherwise exit with 0. Slots count from 1970, in UTC.\n"
                "A lost store is awaited for half a slot, and at most for ten minutes.\n",
     .flags = {FLAG(EVERY), FLAG(LOCK_TTL), FLAG(AGAIN), FLAG(MAX_MISSED)},
     .traits = COMMAND_TAKES_REST,

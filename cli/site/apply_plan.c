@@ -57,8 +57,9 @@ static char *describe_lack(const struct apply *a, const struct site_group *g)
     json_auto_t *services = apply_redefined(a, g);
     _cleanup_free_ char *names = names_brief(services);
 
-    return xasprintf("cannot test %s, since the group %s needs new rights. With --yes they are "
-                     "granted for the time of the plan",
+    return xasprintf(
+        "cannot test %s, since the group %s needs new permissions. With --yes they are "
+        "granted for the time of the plan",
         names, g->name);
 }
 

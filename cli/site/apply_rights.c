@@ -138,10 +138,11 @@ int apply_check_user(struct apply *a)
                                        json_pack("{s:s}", "name", "root"), NULL, &a->error)
                                  : 0;
 
-    return r != V3_REFUSED ? r
-                           : err_set(&a->error, r,
-                                 "this version has new groups or rights, and only root may grant "
-                                 "them. Nothing is written: let root apply it");
+    return r != V3_REFUSED
+        ? r
+        : err_set(&a->error, r,
+              "this version has new groups or permissions, and only root may grant "
+              "them. Nothing is written: let root apply it");
 }
 
 /* ---- changing ---- */

@@ -246,7 +246,7 @@ static int follow(struct apply *a, bool is_written)
 static void revoke_rights(struct apply *a, bool is_written)
 {
     if (apply_revoke(a, is_written) != 0) {
-        text_printf(stderr, "decree: the unused rights stay until root applies the site: %s\n",
+        text_printf(stderr, "decree: the unused permissions stay until root applies the site: %s\n",
             a->error.text);
     }
 }

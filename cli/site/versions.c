@@ -124,7 +124,7 @@ int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, stru
         }
         if (r != 0) {
             err_prefix(reterr,
-                "cannot read the values of the site (it needs the right to read and write their "
+                "cannot read the values of the site (it needs permission to read and write their "
                 "keys; see decree role grant-permission)");
             return r;
         }

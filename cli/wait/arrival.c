@@ -53,7 +53,7 @@ int arrival_prepare(
     r = r != 0 ? r : host_watch_try(cli->rpc, reterr);
     if (r == V3_REFUSED) {
         err_prefix(reterr,
-            "nothing is written (waiting needs the right to read " FLEET_HOSTS " and " FLEET_ALIVE
+            "nothing is written (waiting needs permission to read " FLEET_HOSTS " and " FLEET_ALIVE
             ")");
     }
     return r;

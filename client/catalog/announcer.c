@@ -41,7 +41,7 @@ static void log_denial(const struct announcer *a, const char *key)
 {
     const char *service = key + strlen(CATALOG_SERVICES);
 
-    log_error("may not announce %s. A user needs the right for this key. For a host, run: decree "
+    log_error("may not announce %s. A user needs permission for this key. For a host, run: decree "
               "catalog allow %.*s %s",
         key, (int)strcspn(service, "/"), service, a->node);
 }

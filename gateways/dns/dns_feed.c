@@ -106,7 +106,7 @@ static void on_denied(void *data)
     struct bytes prefix = mirror_region_start(f->mirror, 0);
 
     set_trouble(f,
-        xasprintf("a right is missing: decree role grant-permission ROLE read %.*s --prefix",
+        xasprintf("a permission is missing: decree role grant-permission ROLE read %.*s --prefix",
             (int)prefix.len, prefix.data));
 }
 

@@ -279,7 +279,7 @@ static void make(struct exchange *ex)
         refusal(ex);
     } else if (p != NULL && login_check(ex, p->right) < 0) {
         audit_refusal(ex, DECREE_EPERMISSION_DENIED, ex->path, (struct bytes){0});
-        page(ex, 403, text_type, "This page needs a login with more rights.\n");
+        page(ex, 403, text_type, "This page needs a login with more permissions.\n");
     } else if (p != NULL && (p->any_verb || ex->verb == VERB_GET || ex->verb == VERB_HEAD)) {
         p->make(ex);
     } else if (p != NULL || method_by_json_path(method_json_path(ex->path)) != NULL) {

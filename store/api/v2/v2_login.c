@@ -87,7 +87,7 @@ void v2_check_guests(struct v2 *v2)
     }
     v2->has_guests = !v2->has_guests;
     if (v2->has_guests) {
-        log_warn("v2 clients without a login have the rights of the role guest, as in etcd: see "
+        log_warn("v2 clients without a login act as the role guest, as in etcd: see "
                  "them with `decree role get guest`, end them with `decree role delete guest`");
     } else if (auth_is_enabled(a)) {
         log_info("the role guest is gone: v2 clients need a login");

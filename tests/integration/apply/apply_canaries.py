@@ -137,7 +137,7 @@ class Canaries(CanaryCase):
         lab.root("put", "/db/password", "hunter2")
         lab.write({"web/conf.d/app.conf": lab.service("app", "/web, /db")})
         dry = ("apply", str(lab.site), "--dry-run")
-        self.assertRegex(lab.run(*dry), "cannot test app, since the group web needs new rights")
+        self.assertRegex(lab.run(*dry), "cannot test app, since the group web needs new permissions")
         lab.run(*dry, "--strict", code=REFUSED)
         lab.write({"web/templates/app": '{{getv "/db/password"}}'})
         self.assertRegex(lab.run(*dry, "--yes", "--strict"), "a +app +passed")
