@@ -138,13 +138,19 @@ static bool trust_host_cas(CURL *e, enum host_cas cas)
     return true;
 }
 
-static void try_other_cas(struct v3_http_request *r)
+static void try_other_cas(struct v3_http_request *r, CURLcode result)
 {
     (void)curl_multi_remove_handle(r->h->multi, r->easy);
     (void)trust_host_cas(r->easy, r->cas_left);
     r->cas_left = CAS_OTHER;
-    r->first_error = xstrdup(r->error);
+    r->first_error = result == CURLE_PEER_FAILED_VERIFICATION ? xstrdup(r->error) : NULL;
     begin_pass(r, LOOKUP_NONE);
+}
+
+/* A host may lack the bundle. */
+static bool is_untrusted(CURLcode result)
+{
+    return result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE;
 }
 
 static void collect_finished(struct v3_http *h)
@@ -162,12 +168,12 @@ static void collect_finished(struct v3_http *h)
         if (r->lookup == LOOKUP_FOUND) {
             (void)curl_multi_remove_handle(h->multi, r->easy);
             begin_pass(r, LOOKUP_NONE);
-        } else if (msg->data.result == CURLE_PEER_FAILED_VERIFICATION && r->cas_left != CAS_OTHER) {
-            try_other_cas(r);
+        } else if (is_untrusted(msg->data.result) && r->cas_left != CAS_OTHER) {
+            try_other_cas(r, msg->data.result);
+        } else if (is_untrusted(msg->data.result) && r->first_error != NULL) {
+            (void)snprintf(r->error, sizeof(r->error), "%s", r->first_error);
+            end(r, CURLE_PEER_FAILED_VERIFICATION);
         } else {
-            if (msg->data.result == CURLE_PEER_FAILED_VERIFICATION && r->first_error != NULL) {
-                (void)snprintf(r->error, sizeof(r->error), "%s", r->first_error);
-            }
             end(r, msg->data.result);
         }
     }
