@@ -143,6 +143,7 @@ class Packages(unittest.TestCase):
                      "consul-template -once -template /etc/b.tpl:/etc/b; grep /root /etc/b")
             said = host.run(f"unshare -m sh -ec 'mount -t tmpfs none /run; dpkg -i {BOTH}'")
             self.assertIn("was not started", said.stdout + said.stderr)
+            self.assertIn("initial-cluster-state = existing", said.stdout)
             host.run("systemd-run --socket-property=ListenStream=0.0.0.0:2379 true")
             self.assertIn("not ready", host.run(f"dpkg -i {BOTH}").stderr)
             host.run("echo listen-client-urls = https://0.0.0.0:3379 >>/etc/decree/decree.conf;"

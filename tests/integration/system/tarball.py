@@ -74,7 +74,8 @@ class Tarball(unittest.TestCase):
 
     def check_bare_root(self, suite):
         sh = self.enter(suite)
-        self.assertIn("was not started", sh(INSTALL))
+        self.assertRegex(sh(INSTALL), "was not started.*\n.*initial-cluster-state = existing")
+        self.assertEqual(sh("grep -r /usr/share/ /usr/local/share/man", run).returncode, 1)
         sh("rm -r /tmp/decree-*; printf 'name = web1\\nservices-from-store = yes\\n' >>/etc/decree/decree.conf")
         of_host = sh("ldd /usr/local/bin/* /usr/local/sbin/* | grep '=>' | grep -v /usr/local/ | cut -d. -f1").split()
         self.assertLessEqual(set(of_host), {"libc", "libm", "libresolv"})
@@ -94,11 +95,14 @@ class Tarball(unittest.TestCase):
         self.assertIn("certificate", sh(stranger, run).stderr)
         sh("decree ca show >/usr/local/share/ca-certificates/decree.crt; update-ca-certificates")
         self.assertIn("true", sh(stranger))
+        sh("rm /etc/ssl/certs/ca-certificates.crt")  # without the bundle, the directory counts
+        self.assertIn("true", sh(stranger))
+        sh("rm /usr/local/share/ca-certificates/decree.crt /etc/ssl/certs/decree.pem")
+        self.assertIn("known CA", sh(stranger, run).stderr)
 
         sh("ln -s /usr/local/sbin/decreed-agent /tmp/confd; /tmp/confd -version")
         sh(REMOVE)
-        self.assertEqual(sh("find /usr/local -iname '*decree*' -o -type f"),
-                         "/usr/local/share/ca-certificates/decree.crt")
+        self.assertEqual(sh("find /usr/local -iname '*decree*' -o -type f"), "")
 
     def test_an_apply_in_a_bare_debian_12(self):
         self.check_bare_root("bookworm")
@@ -145,6 +149,28 @@ class Tarball(unittest.TestCase):
             self.assertEqual(a.run("systemctl list-units --no-legend --state=active 'decree*';"
                                    "find /etc/systemd -name 'decree*'").stdout, "")
             a.run(PATH + INSTALL + "; decree get /web/greeting | grep hello")
+
+    def test_an_interrupted_installation_is_completed_or_removed(self):
+        with Host() as host:
+            host.copy(self.tarball, "/tmp/")
+            interrupt = "rm -rf /etc/decree; touch /etc/decree; " + INSTALL + " || rm /etc/decree"
+            host.run(interrupt + "; rm /usr/local/lib/systemd/system/decreed.service; ./decree-*/install --remove")
+            host.run("test ! -e /usr/local/lib/decree; systemctl mask decree-backup.timer")
+            host.run(interrupt + "; ./decree-*/install; systemctl is-active decreed; systemctl is-enabled decreed-agent")
+            host.run("grep '^initial-cluster-state = existing' /etc/decree/decree.conf")
+
+    def test_a_host_changes_to_the_packages_and_back(self):
+        install = f"{packages.APT} install {packages.BOTH}"
+        serves = PATH + "decree get /a | grep kept; systemctl is-enabled decreed decreed-agent"
+        with Host() as host:
+            packages.bring(host, pathlib.Path(self.debs).glob("*.deb"))
+            host.copy(self.tarball, "/tmp/")
+            host.run(PATH + INSTALL + "; decree put /a kept")
+            self.assertIn(REMOVE, host.run(f"! {install} 2>&1").stdout)
+            host.run(f"{REMOVE}; {install}\n{serves}; {packages.APT} remove decreed")
+            self.assertIn("apt purge", host.run(INSTALL, check=False).stderr)
+            host.run(f"cp /etc/decree/decree.conf /root; {packages.APT} purge decreed decree;"
+                     f"install -D -m 644 /root/decree.conf /etc/decree/decree.conf; {INSTALL}\n{serves}")
 
     def test_the_installer_changes_nothing_where_it_cannot_work(self):
         with Host() as host:
