@@ -44,7 +44,7 @@ enum {
 };
 
 /* The outcomes of a step of the store's user, and the exit codes of its process. */
-enum { STEP_DONE, STEP_FAILED, STORE_OF_TOKEN, STORE_OF_OTHER_CLUSTER };
+enum { STEP_DONE, STEP_FAILED, STORE_OF_TOKEN, STORE_OF_OTHER_CLUSTER, STORE_OF_UNKNOWN_CLUSTER };
 
 struct host {
     const struct options *o;
@@ -205,6 +205,20 @@ static int examine_store(const struct host *h, struct err *reterr)
         : found != NULL                               ? STORE_OF_TOKEN
         : rc == WAL_DISK_HAS_LOG                      ? STORE_OF_OTHER_CLUSTER
                                                       : STEP_DONE;
+}
+
+/* The same CA does not prove the same cluster: a restored cluster keeps the CA. */
+static int ask_cluster(const struct host *h, struct err *reterr)
+{
+    _cleanup_free_ char *program = program_path("decreed-agent");
+    int rc = offline_run(
+        (const char *const[]){program, STORE_LISTED_WORD, h->token.endpoints, h->data_dir, NULL},
+        reterr);
+
+    return rc < 0                ? rc
+        : rc == STORE_LISTED     ? STORE_OF_TOKEN
+        : rc == STORE_NOT_LISTED ? STORE_OF_OTHER_CLUSTER
+                                 : STORE_OF_UNKNOWN_CLUSTER;
 }
 
 /* The name of the replaced store does not count: all clones of a disk image have it. */
@@ -378,9 +392,11 @@ static int finish(const struct host *h, struct err *reterr)
     return rc;
 }
 
-/* The same CA does not prove the same cluster: a restored cluster keeps the CA. */
+/* After a restore, the old members must not start: they would form a second cluster. */
 static int join_again(const struct host *h, struct err *reterr)
 {
+    int rc;
+
     if (!h->is_member) {
         return err_set(reterr, -EEXIST,
             "this host is a member of the token's cluster, and has an agent already");
@@ -388,10 +404,22 @@ static int join_again(const struct host *h, struct err *reterr)
     if (file_exists(h->data_dir, CREDENTIALS_DIR "/" CREDENTIALS_CLUSTER)) {
         return finish(h, reterr);
     }
-    (void)printf("This host has joined before, and keeps its data. See: decree status\n"
-                 "If the cluster was restored from a backup since then, run this and join again:\n"
-                 "    " STORE_GIVE_UP "\n",
-        h->data_dir, h->data_dir);
+    rc = as_store_user(h, ask_cluster, reterr);
+    if (rc < 0) {
+        return rc;
+    }
+    if (rc == STORE_OF_OTHER_CLUSTER) {
+        return err_set(reterr, -EEXIST,
+            "this host has the data of a former member, as after a restore, and nothing was "
+            "changed. Set the data aside, and repeat this command:\n    " STORE_GIVE_UP,
+            h->data_dir, h->data_dir);
+    }
+    if (rc != STORE_OF_TOKEN && SYSTEMCTL(NULL, "is-active", STORE_UNIT) != 0) {
+        return err_set(reterr, -EHOSTUNREACH,
+            "this host has joined before, and its store stays stopped. Unless the cluster was "
+            "restored from a backup since then, run: systemctl start decreed");
+    }
+    (void)puts("This host has joined before, and keeps its data. See: decree status");
     return SYSTEMCTL(reterr, "enable", "--now", STORE_UNIT, AGENT_UNIT);
 }
 

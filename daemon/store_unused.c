@@ -1,16 +1,19 @@
-/* Two questions, each on a private loop: the list of members, then a txn which counts all keys and
- * Decree's own keys. A store without an answer counts as used. */
+/* Each question runs on a private loop. A store is unused if its list of members and its count of
+ * keys say so; a store without an answer counts as used. */
 #include "store_unused.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "credentials.h"
 #include "fleet_keys.h"
 #include "v3.h"
 
 struct question {
     uv_loop_t loop;
-    json_t *reply; /* owned; NULL: none */
+    const char *failure; /* to print before the reason */
+    enum v3_outcome outcome;
+    json_t *reply; /* the caller's; NULL: none */
 };
 
 static void on_reply(void *data, const struct v3_reply *reply)
@@ -18,30 +21,35 @@ static void on_reply(void *data, const struct v3_reply *reply)
     struct question *q = data;
 
     if (reply->outcome != V3_OK) {
-        (void)fprintf(stderr,
-            "decreed: cannot ask the store of this host for its keys, and "
-            "nothing was changed: %s\n",
-            reply->error);
+        (void)fprintf(stderr, "decreed: %s: %s\n", q->failure, reply->error);
     }
+    q->outcome = reply->outcome;
     q->reply = json_incref(reply->body);
     uv_stop(&q->loop);
+}
+
+static void post(
+    struct question *q, const struct v3_options *o, const char *path, json_t *request_consume)
+{
+    struct v3_client *client;
+
+    if (uv_loop_init(&q->loop) < 0 || v3_client_new(&q->loop, o, &client, NULL) < 0) {
+        decree_fatal("cannot make a client for %s", o->endpoints);
+    }
+    (void)v3_post(client, V3_READ, path, request_consume, on_reply, q);
+    (void)uv_run(&q->loop, UV_RUN_DEFAULT);
+    v3_client_free(client);
+    (void)uv_run(&q->loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&q->loop);
 }
 
 static json_t *ask(const char *socket_path, const char *path, json_t *request_consume)
 {
     _cleanup_free_ char *url = xasprintf("unix://%s", socket_path);
-    struct question q = {0};
-    struct v3_client *client;
+    struct question q = {
+        .failure = "cannot ask the store of this host for its keys, and nothing was changed"};
 
-    if (uv_loop_init(&q.loop) < 0 ||
-        v3_client_new(&q.loop, &(struct v3_options){.endpoints = url}, &client, NULL) < 0) {
-        decree_fatal("cannot make a client for %s", url);
-    }
-    (void)v3_post(client, V3_READ, path, request_consume, on_reply, &q);
-    (void)uv_run(&q.loop, UV_RUN_DEFAULT);
-    v3_client_free(client);
-    (void)uv_run(&q.loop, UV_RUN_DEFAULT);
-    (void)uv_loop_close(&q.loop);
+    post(&q, &(struct v3_options){.endpoints = url}, path, request_consume);
     return q.reply;
 }
 
@@ -93,4 +101,19 @@ int store_unused_main(const char *socket_path, const char *data_dir)
             n, v3_uint(json_object_get(reply, "header"), "member_id"), data_dir, data_dir);
     }
     return n == 1 && has_no_keys(socket_path, data_dir) ? 0 : 1;
+}
+
+/* A cluster accepts the certificate of a member only while it lists the member. */
+int store_listed_main(const char *endpoints, const char *data_dir)
+{
+    _cleanup_credentials_ struct credentials c = {0};
+    struct question q = {.failure = "asked the token's cluster about this host"};
+
+    (void)credentials_init(&c, data_dir);
+    post(&q, &(struct v3_options){.endpoints = endpoints, .tls = credentials_files(&c)},
+        "/maintenance/status", json_object());
+    json_decref(q.reply);
+    return q.outcome == V3_OK     ? STORE_LISTED
+        : q.outcome == V3_REFUSED ? STORE_NOT_LISTED
+                                  : STORE_LISTING_UNKNOWN;
 }

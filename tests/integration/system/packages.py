@@ -149,6 +149,26 @@ class Packages(unittest.TestCase):
             host.run("echo listen-client-urls = https://0.0.0.0:3379 >>/etc/decree/decree.conf;"
                      "systemctl restart decreed; decree status")
 
+    def test_a_join_starts_no_member_of_the_time_before_a_restore(self):
+        with Host("a") as a, Host("b") as b:
+            connect(a, b)
+            for host in (a, b):
+                bring(host, self.debs)
+                host.run(f"dpkg -i {BOTH}")
+            b.run(join_command(a))
+            a.run("decree put /a saved; decree backup save /root/backup")
+            b.run("systemctl stop decreed")
+            a.run("decree backup restore /root/backup --yes")
+            member = join_command(a)
+            a.run("systemctl stop decreed")
+            self.refused(b, member, "stays stopped")
+            a.run("systemctl start decreed")
+            remedy, = re.findall(r"^    (.*)", self.refused(b, member, "former member"), re.M)
+            self.assertEqual(self.states(b)[0], "inactive")
+            b.run("systemctl start --no-block decreed")
+            self.refused(b, member, "former member")
+            b.run(f"{remedy}; {member}; decree get /a | grep saved")
+
     def test_one_command_makes_a_member_or_an_agent(self):
         with Host("a") as a, Host("b") as b, Host("c") as c:
             connect(a, b, c)
@@ -170,7 +190,8 @@ class Packages(unittest.TestCase):
             self.check_join_hides_root(b, member)
             self.assertEqual(b.show("decreed", "MainPID"), pid)
             b.run(f"sed -i /^initial-cluster-state/d /etc/decree/decree.conf; {member} --name second")
-            self.assertIn("restored from a backup", b.run(member).stdout)
+            self.assertIn("has joined before", b.run(f"systemctl stop decreed; {member}").stdout)
+            until(LIMIT_S, "both are ok", lambda: a.run("decree status", check=False).returncode == 0, 0.1)
             self.assertIn("second", a.run("decree status").stdout)
             self.refused(b, join_command(c), "members of another cluster")
             self.refused(a, agent, "has an agent already")
