@@ -11,6 +11,7 @@
 #include "services_config.h"
 #include "shape.h"
 #include "site.h"
+#include "suggest.h"
 #include "survey.h"
 
 enum { ORDERED_ITEMS_MAX = 10, VALUE_WARNINGS_MAX = 20 };
@@ -31,6 +32,7 @@ struct lint {
     struct tree traps;    /* by setting, NUL and enum trap; with the place of the value */
     struct tree settings; /* the keys of values and shapes, without their layers */
     struct tree scopes;   /* of all services, up to the name of a host */
+    struct tree reads;    /* the patterns of all templates; "*" for an unknown key */
     json_t *lines;        /* an object, for their order without repetitions */
     const struct service *s;
     const struct service_file *f;
@@ -254,6 +256,7 @@ static void on_read(void *data, const struct template_read *read)
         ? xasprintf("%s%s", l->f->prefix, read->pattern)
         : NULL;
 
+    tree_add(&l->reads, (struct tree_entry){.key = bytes_str(pattern != NULL ? pattern : "*")});
     if (pattern != NULL && is_outside(l->f, pattern)) {
         warn(l, read->at,
             "%s lies outside the keys of this file, so it counts as absent; add it to 'keys' in "
@@ -310,6 +313,7 @@ static void lint_file(struct lint *l, const struct service_file *f)
     l->f = f;
     template_survey(f->template, &(struct template_survey){l, member, on_read, on_field, on_habit});
     if (f->each != NULL && strchr(f->each, '/') != NULL) {
+        tree_add(&l->reads, (struct tree_entry){.key = bytes_str(f->each)});
         check_each(l, f);
     }
     if (f->each != NULL && !f->reads_shapes) {
@@ -379,6 +383,29 @@ static bool is_unread(const struct lint *l, struct bytes key)
     return ret;
 }
 
+/* If a value of a host misses a key of a template by a typo, returns that last name; or NULL. */
+static const char *find_meant(const struct lint *l, struct bytes key)
+{
+    const struct layered_key k = layered_key_parse(key);
+    const char *setting = (const char *)k.setting.data, *slash = strrchr(setting, '/');
+    const size_t n = slash != NULL ? (size_t)(slash + 1 - setting) : 0;
+    struct suggestion s = {0};
+
+    for (size_t i = 0; i < l->reads.n && k.host.len > 0; i++) {
+        const char *pattern = (const char *)l->reads.entries[i].key.data;
+        const struct bytes start = bytes_make(pattern, strcspn(pattern, "*?["));
+
+        if (pattern[start.len] != '\0' ? bytes_starts_with(k.setting, start)
+                                       : scope_covers(start, k.setting)) {
+            return NULL;
+        }
+        if (strncmp(pattern, setting, n) == 0 && strpbrk(pattern + n, "/*?[") == NULL) {
+            suggestion_offer(&s, setting + n, pattern + n);
+        }
+    }
+    return s.best;
+}
+
 static void lint_values(struct lint *l)
 {
     const struct site *s = l->site;
@@ -386,12 +413,19 @@ static void lint_values(struct lint *l)
 
     for (const struct tree_entry *e = s->values.entries;
          e < s->values.entries + s->values.n && n < VALUE_WARNINGS_MAX; e++) {
+        const char *meant = find_meant(l, e->key);
+
         if (has_jinja(e->value) && shapes_find(&s->shapes, e->key).kind != SHAPE_VERBATIM) {
             warn(l, (struct template_place){e->source, e->line},
                 "%s has Jinja's braces, but no value is rendered. Join the parts in the template; "
                 "or "
                 "write !!str before a value that shall keep its braces",
                 (const char *)layered_key_parse(e->key).setting.data);
+            n++;
+        } else if (meant != NULL) {
+            warn(l, (struct template_place){e->source, e->line},
+                "no template reads %s; did you mean %s?",
+                (const char *)layered_key_parse(e->key).setting.data, meant);
             n++;
         } else if (is_unread(l, e->key)) {
             warn(l, (struct template_place){e->source, e->line},
@@ -427,6 +461,7 @@ void site_lint(struct site *s)
         }
     }
     (void)tree_sort(&l.scopes);
+    (void)tree_sort(&l.reads);
     lint_values(&l);
     json_object_foreach(lines, line, unused)
     {
@@ -435,4 +470,5 @@ void site_lint(struct site *s)
     tree_deinit(&l.traps);
     tree_deinit(&l.settings);
     tree_deinit(&l.scopes);
+    tree_deinit(&l.reads);
 }

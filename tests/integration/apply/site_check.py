@@ -34,6 +34,15 @@ class Warnings(unittest.TestCase):
         site = SiteFolder(self, '{{gets "/l/*"}}', "l: [a, b]\n").write({"hosts/h1.yaml": "l: [c]\n"})
         self.assertRegex(site.warnings()[0], "t:1: gets mixes the list /l")
 
+    def test_a_typo_in_the_values_of_a_host(self):
+        def warnings(template, values):
+            return SiteFolder(self, template, "web: {tier: a}\n").write({"hosts/h.yaml": values}).warnings()
+
+        self.assertRegex(warnings('{{value "/web/tier"}}', "web: {teir: b}\n")[0], "h.yaml:1: .*/web/teir.* mean tier")
+        for template in '{{value "/web/tier"}}{{value "/web" | toJson}}', '{{getv "/web/tier"}}{{gets "/web/t*"}}':
+            self.assertEqual(warnings(template, "web: {teir: b}\n"), [])
+        self.assertEqual(warnings('{{value "/web/tier"}}', "web: {tier: b, comment: c}\n"), [])
+
     def test_what_a_move_from_ansible_leaves_behind(self):
         rows = [({"hosts/h.yaml": "web_port: 1\n"}, "hosts/h.yaml:1: no service reads /web_port"),
                 ({"host_vars/h.yml": "a: 1\n"}, "host_vars/h.yml: .*hosts/NAME.yaml"),
