@@ -123,6 +123,10 @@ static void report(struct canaries *c, const struct turn *t, const char *result,
     text_escape(&c->a->text, strbuf_bytes(&line));
     strbuf_append_char(&c->a->text, '\n');
     add_output(c, answer->output, row);
+    if (answer->state == SERVICE_VERIFY_FAILED && v3_text(row, "output")[0] == '\0') {
+        strbuf_append_str(&c->a->text,
+            "    (verify has printed nothing; read the program's own log on that host)\n");
+    }
     json_array_append_new(apply_rows(c->a, "canaries"), row);
     progress_clear(&c->a->progress);
     apply_say(c->a, "%s", "");
@@ -136,9 +140,9 @@ static void show_progress(const struct canaries *c)
 
             progress_show(&c->a->progress, "canary %zu of %zu: %s %s, %" PRIu64 " s: %s",
                 t->host->kind_index + 1, c->a->choice.n_kinds, t->host->host,
-                c->is_ending                  ? "goes back"
-                    : t->state == TURN_CALLED ? "is called"
-                                              : "takes it",
+                c->is_ending                  ? "rolls back"
+                    : t->state == TURN_CALLED ? "is asked"
+                                              : "tests it",
                 (clock_boot_ms() - t->began_ms) / 1000, services);
             return;
         }
@@ -322,7 +326,7 @@ static void take_event(struct canaries *c, const json_t *event)
         } else if (t->state != TURN_CALLED && strcmp(v3_text(event, "type"), "DELETE") == 0) {
             refuse(c, t, "lost",
                 &(struct canary_answer){.reason.cause = "its agent has ended, or is cut off from "
-                                                        "the store; it goes back by itself"});
+                                                        "the store; it rolls back by itself"});
         }
     }
 }

@@ -85,7 +85,9 @@ static void expect_members(struct apply *a)
         v3_for_each (group, groups) {
             const struct site_group *g = site_find_group(&a->site, json_string_value(group));
 
-            is_asked = is_asked || is_proposed(a, g);
+            /* Such a host reports no service that reads the values, but will get them later. */
+            is_asked = is_asked || is_proposed(a, g) ||
+                (g != NULL && record != NULL && !record->head.takes_site && a->writes.n > 0);
             if (lack == NULL && g != NULL && apply_awaits_grant(a, g->name)) {
                 lack = describe_lack(a, g);
             }

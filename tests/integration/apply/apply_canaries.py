@@ -130,6 +130,14 @@ class Canaries(CanaryCase):
         lab.write({"values.yaml": "web/a: three"})
         self.assertIn("--write-first", lab.report("--write-first")["untested"][0]["reason"])
 
+    def test_values_for_hosts_that_take_no_site_are_untested(self):
+        lab = self.lab
+        lab.join("a", allows=())
+        lab.apply()
+        lab.write({"values.yaml": "web/a: deadly"})
+        self.assertFalse(lab.report("--strict", code=REFUSED)["written"])
+        self.assertRegex(lab.apply(), "(?s)lacks services-from-store.*untested a: .*nobody has tested")
+
     def test_a_plan_reads_new_keys_only_with_consent(self):
         lab = self.lab
         lab.join("a")
@@ -161,5 +169,5 @@ class Canaries(CanaryCase):
             screen += os.read(ours, 4096)
         lines = re.findall(r"\033\[\?7l(.*?)\033", screen.decode())
         self.assertEqual((process.wait(LIMIT_S), [line for line in lines if len(line) > 79]), (0, []))
-        self.assertIn("version 1: canary 1 of 1: a takes it", "\n".join(lines))
+        self.assertIn("version 1: canary 1 of 1: a tests it", "\n".join(lines))
         self.assertIn(b"arrived  a, b", screen)
