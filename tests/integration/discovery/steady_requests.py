@@ -105,6 +105,8 @@ class Example(unittest.TestCase):
             host.run(rules.format("add"))
         end = time.monotonic() + OUTAGE_S
         wait(self.front, "decree catalog app 2>&1 | grep 'no instance'")
+        # The instances expire one by one, and the agent may still be writing a list of two.
+        wait(self.front, "journalctl -u decreed-agent | grep 'instances of app: 0.*last good list'")
         self.await_backends(*backends)
         self.front.run("systemctl restart decree-dns")
         while time.monotonic() < end:
