@@ -108,7 +108,9 @@ int place_dir_open(const char *dest, struct place_dir *ret, struct err *reterr)
         if (rc == -ENOENT) {
             word = shell_word(path);
             return err_set(reterr, rc,
-                "the directory %s does not exist. On its host, run: mkdir -p %s", path, word);
+                "the directory %s does not exist. Fix dest, set mkdir = yes, or run on its host: "
+                "mkdir -p %s",
+                path, word);
         }
         if (rc < 0) {
             err_prefix(reterr, "cannot open the directory %s", path);

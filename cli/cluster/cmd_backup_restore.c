@@ -252,7 +252,8 @@ static void print_next_steps(const struct restoring *x)
         (void)puts("- Give this host one of these addresses, or each host needs a new token.");
     }
     (void)puts("- Add members: decree token create\n"
-               "- See decree hosts. Hosts with a newer site keep their files until decree apply.\n"
+               "- In a minute, see decree hosts. Hosts with a newer site keep their files until\n"
+               "  decree apply.\n"
                "- Repeat each decree hosts forget, and each change of users, since the backup.");
     if (missing_option(x, HOST_BACKUP_HOOK)[0] != '\0') {
         text_printf(
