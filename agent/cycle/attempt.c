@@ -729,8 +729,9 @@ static void after_work(const struct attempt_step *s)
         break;
     case ATTEMPT_SAMPLING:
         a->had_instance = e->ok;
-        a->needs_instance =
-            e->ok || is_turn_cut(a) || (a->role == ROLE_REFUSER && a->staged.is_owed);
+        a->needs_instance = e->ok || is_turn_cut(a) ||
+            (a->role == ROLE_CANARY && s->memory->was_turn_cut) ||
+            (a->role == ROLE_REFUSER && a->staged.is_owed);
         probe(s);
         break;
     case ATTEMPT_PROBING:
@@ -882,7 +883,8 @@ void attempt_step(const struct attempt_step *s, bool has_news)
         a->deadline_ms = 0;
         s->action->notices |= NOTICE_CANCEL;
     } else if (kind == EVENT_WAKE && s->event->has_live && a->state == ATTEMPT_SETTLING &&
-        a->turn == TURN_GIVEN && a->role == ROLE_FOLLOWER && !finding_is_set(&a->progress)) {
+        a->turn == TURN_GIVEN && a->role == ROLE_FOLLOWER && !a->is_newcomer &&
+        !finding_is_set(&a->progress)) {
         verify(s); /* a canary has proven these files, and a dead backend must leave them */
     }
     if (a->state == ATTEMPT_CHECKING && has_news && !a->check.is_obsolete) {

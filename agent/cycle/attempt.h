@@ -76,6 +76,7 @@ struct attempt_memory {
     uint64_t reloads_ms[ATTEMPT_RESTARTS_MAX]; /* when the last reloads began; a ring */
     size_t n_reloads;
     bool has_held;          /* the service runs with the files of a proposal */
+    bool was_turn_cut;      /* the owed reload has run, but the old process may still answer */
     bool is_broken;         /* the host cannot judge a change */
     struct finding unsound; /* why, if a control has said so */
 };
@@ -87,6 +88,7 @@ struct attempt {
     enum stop stop;
     struct staged staged;
     bool is_unstarted;  /* the service cannot have run yet */
+    bool is_newcomer;   /* also as a follower, it may get values that no canary has proven */
     bool is_live_only;  /* only live keys change */
     bool follows_cycle; /* another cycle for the same values has just ended */
 

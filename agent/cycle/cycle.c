@@ -416,6 +416,7 @@ static void start_attempt(struct step *s)
     /* New templates may bring new paths to a service that runs. */
     a->is_unstarted =
         a->staged.is_first && (c->values.kept == NULL || !c->round.change.has_new_templates);
+    a->is_newcomer = a->staged.is_first || c->values.kept == NULL;
     a->is_live_only = c->round.is_live_only;
     a->follows_cycle = c->values.tried != 0;
     move(s, CYCLE_ATTEMPTING, WORK_NONE);
@@ -470,6 +471,7 @@ static void on_go(struct step *s)
      */
     if (!is_staged && s->event->role == (s->facts->has_verify ? ROLE_CANARY : ROLE_UNJUDGED) &&
         a->staged.is_owed && cycle_values_split(&c->values, s->facts, INPUT_LIVE)) {
+        c->memory.was_turn_cut = s->event->role == ROLE_CANARY && a->staged.was_taken;
         begin_again(s);
         return;
     }

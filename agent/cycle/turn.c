@@ -122,6 +122,7 @@ unsigned turn_end(struct cycle *c, const struct cycle_facts *f, const struct fin
         v->wish.change.has_new_templates = false;
         notices |= r->omits == 0 ? NOTICE_CURRENT : 0;
     }
+    c->memory.was_turn_cut = false;
     c->has_files = has_files;
     c->has_values = state != SERVICE_WAITING;
     return notices | (f->has_rollout ? NOTICE_REST : 0);

@@ -12,12 +12,13 @@ else()
 endif()
 
 # A copy of a file of the agent with a bug: `edit` is a script of sed. The simulator must find it.
+# A further argument is the first seed.
 function(planted_bug name promise file edit)
     set(source ${CMAKE_SOURCE_DIR}/agent/${file})
     add_custom_command(OUTPUT ${name}.c COMMAND sed -e "${edit}" ${source} > ${name}.c DEPENDS ${source} VERBATIM)
     add_executable(fleet_${name} EXCLUDE_FROM_ALL ${name}.c $<TARGET_OBJECTS:decree_fleet_model>)
     target_link_libraries(fleet_${name} decree_agent m)
-    decree_test(fleet/${name} LONG NEEDS fleet_${name} COMMAND fleet_${name} 5000)
+    decree_test(fleet/${name} LONG NEEDS fleet_${name} COMMAND fleet_${name} 5000 ${ARGN})
     set_tests_properties(fleet/${name} PROPERTIES PASS_REGULAR_EXPRESSION "FAILED: ${promise}")
 endfunction()
 
@@ -32,6 +33,8 @@ planted_bug(template_needs_no_canary harm rollout/rollout_change.c "s/kept->defi
 
 planted_bug(first_success_counts harm cycle/attempt.c "s/if (ms == 0 || a->verify.is_second/if (true/")
 planted_bug(instance_is_not_heeded harm cycle/attempt.c "s/a->had_instance = e->ok/a->had_instance = false/")
+planted_bug(cut_turn_is_forgotten harm cycle/attempt.c "s/s->memory->was_turn_cut/false/" 8000)
+planted_bug(newcomer_verifies_early harm cycle/attempt.c "s/!a->is_newcomer/true/" 6000)
 planted_bug(lost_claim_goes_on progress cycle/cycle.c "s/c->attempt.turn = TURN_LOST/c->attempt.turn = TURN_GIVEN/")
 planted_bug(refusal_is_not_told harm cycle/turn.c "s/v.outcome = ROLLOUT_REFUSED/v.outcome = ROLLOUT_NO_VERDICT/")
 planted_bug(live_keys_wait_in_a_hold progress cycle/cycle_values.c "s/? kinds & ~v->tried : 0/? kinds \\& ~v->tried \\& INPUT_SHARED : 0/")
