@@ -450,7 +450,7 @@ static void close_handles(struct agent *a)
 
 int agent_run(const struct agent_options *o)
 {
-    struct agent a = {.o = o, .signals = {o, on_signal}};
+    struct agent a = {.o = o, .signals = {.o = o, .on_signal = on_signal}};
     _cleanup_err_ struct err e = {0};
     int rc;
 

@@ -194,7 +194,7 @@ static void offer_flags(struct typed t, const struct command *command)
         _cleanup_free_ char *flag = xasprintf("--%s", flag_defs[i].name);
 
         if (flags.has[i]) {
-            offer(t, flag, command_flag_help(command, i));
+            offer(t, flag, command_flag_help(command, (enum flag_id)i));
         }
     }
 }

@@ -1018,11 +1018,14 @@ struct runner *runner_new(const struct runner_env *env, struct service *s_consum
         .renderer = {.feed = &r->feed, .marks = env->marks, .on_event = on_render_event},
         .job = {.loop = loop, .done = on_job, .rendered = &r->renderer.files},
         .checks = {env->command, &r->job.change, &r->renderer.files, .done = on_checks},
-        .sieve = {{env->command}, &r->renderer, env->dir, on_sieve},
+        .sieve = {.checks.command = env->command,
+            .renderer = &r->renderer,
+            .dir = env->dir,
+            .done = on_sieve},
         .command = env->command,
         .recheck = env->command,
-        .instance = {env->announcer, on_instance},
-        .shrink = {env->rollouts, on_consent},
+        .instance = {.announcer = env->announcer, .done = on_instance},
+        .shrink = {.rollouts = env->rollouts, .on_consent = on_consent},
         .times.since_ms = clock_wall_ms()};
     (void)uv_random(NULL, NULL, &seed, sizeof(seed), 0, NULL);
     cycle_init(&r->cycle, seed);

@@ -562,8 +562,8 @@ struct canary *canary_new(struct service_set *set, const struct reporter *report
     struct canary *c = xmalloc(sizeof(*c));
 
     *c = (struct canary){.set = set,
-        .link = {set, reporter, on_link},
-        .bystanders = {set, find_runner, on_bystanders},
+        .link = {.set = set, .reporter = reporter, .on_news = on_link},
+        .bystanders = {.set = set, .find = find_runner, .on_news = on_bystanders},
         .env = set->runners,
         .feeds.given = &c->values};
     c->env.feeds = &c->feeds;

@@ -393,7 +393,7 @@ int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result)
             .is_strict = a->is_strict,
             .read_before = read_before,
             .data = &w},
-        .watch = {cli->rpc, &w.all},
+        .watch = {.rpc = cli->rpc, .arrivals = &w.all},
         .progress = progress_of(cli, a->version),
         .began_ms = clock_boot_ms()};
     enum outcome outcome;
