@@ -20,6 +20,7 @@
 #include "this_host.h"
 
 #define STORE_UNIT "decreed.service"
+#define BACKUP_UNIT "decree-backup.service"
 
 struct restoring {
     struct cli *cli;
@@ -263,10 +264,16 @@ static void print_next_steps(const struct restoring *x)
 
 static int restore(struct restoring *x, struct err *reterr)
 {
+    const bool has_backups = x->has_units &&
+        CHILD_RUN(NULL, "systemctl", "--quiet", "is-active", "decree-backup.path") == 0;
     int r = x->has_units
         ? CHILD_RUN(reterr, "systemctl", "--quiet", "stop", "decreed.socket", STORE_UNIT)
         : 0;
 
+    /* A running backup has the former options, and systemd would miss the new CA meanwhile. */
+    if (r == 0 && has_backups) {
+        (void)CHILD_RUN(NULL, "systemctl", "--quiet", "stop", BACKUP_UNIT);
+    }
     r = r != 0 ? r : replace_data(x, reterr);
     if (r != 0) {
         err_prefix(
@@ -282,6 +289,9 @@ static int restore(struct restoring *x, struct err *reterr)
         return err_set(reterr, -ECHILD,
             "the data is restored, but a unit does not start: journalctl -u decreed -u "
             "decreed-agent says why");
+    }
+    if (has_backups) {
+        (void)CHILD_RUN(NULL, "systemctl", "--quiet", "--no-block", "restart", BACKUP_UNIT);
     }
     return 0;
 }

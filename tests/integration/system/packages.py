@@ -143,7 +143,7 @@ class Packages(unittest.TestCase):
                      "consul-template -once -template /etc/b.tpl:/etc/b; grep /root /etc/b")
             said = host.run(f"unshare -m sh -ec 'mount -t tmpfs none /run; dpkg -i {BOTH}'")
             self.assertIn("was not started", said.stdout + said.stderr)
-            self.assertIn("initial-cluster-state = existing", said.stdout)
+            self.assertIn("initial-cluster-state = existing", said.stdout + said.stderr)
             host.run("systemd-run --socket-property=ListenStream=0.0.0.0:2379 true")
             self.assertIn("not ready", host.run(f"dpkg -i {BOTH}").stderr)
             host.run("echo listen-client-urls = https://0.0.0.0:3379 >>/etc/decree/decree.conf;"
@@ -158,7 +158,13 @@ class Packages(unittest.TestCase):
             b.run(join_command(a))
             a.run("decree put /a saved; decree backup save /root/backup")
             b.run("systemctl stop decreed")
-            a.run("decree backup restore /root/backup --yes")
+            # A backup that is still running must not take the place of the backup with the new CA.
+            a.write("/etc/systemd/system/decree-backup.service.d/slow.conf",
+                    "[Service]\nExecStartPre=/bin/sh -c 'if mkdir /run/slow; then sleep 600; fi'\n")
+            a.run("systemctl daemon-reload; systemctl restart --no-block decree-backup")
+            until(LIMIT_S, "a backup runs", lambda: a.run("test -d /run/slow", check=False).returncode == 0, 0.1)
+            a.run("rm -rf /var/backups/decree; decree backup restore /root/backup --yes")
+            until(LIMIT_S, "a new backup", lambda: a.run("ls /var/backups/decree", check=False).stdout, 0.1)
             member = join_command(a)
             a.run("systemctl stop decreed")
             self.refused(b, member, "stays stopped")
