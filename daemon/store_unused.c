@@ -7,13 +7,14 @@
 
 #include "credentials.h"
 #include "fleet_keys.h"
+#include "grpc.h"
 #include "v3.h"
 
 struct question {
     uv_loop_t loop;
     const char *failure; /* to print before the reason */
-    enum v3_outcome outcome;
-    json_t *reply; /* the caller's; NULL: none */
+    int grpc_code;       /* of a refusal */
+    json_t *reply;       /* the caller's; NULL: none */
 };
 
 static void on_reply(void *data, const struct v3_reply *reply)
@@ -23,7 +24,7 @@ static void on_reply(void *data, const struct v3_reply *reply)
     if (reply->outcome != V3_OK) {
         (void)fprintf(stderr, "decreed: %s: %s\n", q->failure, reply->error);
     }
-    q->outcome = reply->outcome;
+    q->grpc_code = reply->grpc_code;
     q->reply = json_incref(reply->body);
     uv_stop(&q->loop);
 }
@@ -103,17 +104,19 @@ int store_unused_main(const char *socket_path, const char *data_dir)
     return n == 1 && has_no_keys(socket_path, data_dir) ? 0 : 1;
 }
 
-/* A cluster accepts the certificate of a member only while it lists the member. */
+/* A cluster accepts the certificate of a member only while it lists the member. Any other failure
+ * proves nothing. */
 int store_listed_main(const char *endpoints, const char *data_dir)
 {
     _cleanup_credentials_ struct credentials c = {0};
-    struct question q = {.failure = "asked the token's cluster about this host"};
+    struct question q = {.failure = "the token's cluster does not confirm this member"};
+    json_auto_t *reply = NULL;
 
     (void)credentials_init(&c, data_dir);
     post(&q, &(struct v3_options){.endpoints = endpoints, .tls = credentials_files(&c)},
         "/maintenance/status", json_object());
-    json_decref(q.reply);
-    return q.outcome == V3_OK     ? STORE_LISTED
-        : q.outcome == V3_REFUSED ? STORE_NOT_LISTED
-                                  : STORE_LISTING_UNKNOWN;
+    reply = q.reply;
+    return reply != NULL                      ? STORE_LISTED
+        : q.grpc_code == GRPC_UNAUTHENTICATED ? STORE_NOT_LISTED
+                                              : STORE_LISTING_UNKNOWN;
 }

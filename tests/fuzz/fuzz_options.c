@@ -32,18 +32,21 @@ static void write_file(const uint8_t *data, size_t size)
     decree_assert(ftruncate(fd, 0) == 0 && pwrite(fd, data, size, 0) == (ssize_t)size);
 }
 
-/* Parses the options again, as the supervisor hands them to the agent. The agent reads the file
- * too, so it sees the store's options as they are written there, with a port 0, and uses none. */
-static void check_handed_on(const struct options *o)
+/* Parses the options of one program again, from flags. It reads the file too, so it sees the other
+ * options as they are written there, and uses none of them. */
+static void check_handed_on(const struct options *o, enum option_program program)
 {
     const char *argv[OPT_END * 2 + 2] = {"decreed"}, *argv_again[OPT_END * 2 + 2] = {"decreed"};
     struct options again = {0};
-    int n = options_to_argv(o, FOR_AGENT, argv, 1);
+    int n = options_to_argv(o, program, argv, 1);
     _cleanup_err_ struct err e = {0};
-    int rc = options_read(&again, FOR_AGENT, n, (char *const *)argv, &e);
+    int rc = options_read(&again, program, n, (char *const *)argv, &e);
 
     decree_assert(rc == 0);
-    decree_assert(options_to_argv(&again, FOR_AGENT, argv_again, 1) == n);
+    if (!option_is_set(o, OPT_LISTEN_CLIENT_HTTP_URLS)) { /* it is merged into another option */
+        free(TAKE_PTR(again.values[OPT_LISTEN_CLIENT_HTTP_URLS]));
+    }
+    decree_assert(options_to_argv(&again, program, argv_again, 1) == n);
     for (int i = 0; i < n; i++) {
         decree_assert(strcmp(argv[i], argv_again[i]) == 0);
     }
@@ -66,7 +69,8 @@ static void check(const struct options *o)
     for (enum option_id id = 0; id < OPT_END; id++) {
         decree_assert(!option_is_set(o, id) || option_origin(o, id)[0] != '\0');
     }
-    check_handed_on(o);
+    check_handed_on(o, FOR_STORE);
+    check_handed_on(o, FOR_AGENT);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
