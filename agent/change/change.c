@@ -297,6 +297,27 @@ static int look_or_skip(struct change *c, struct change_file *f, struct err *ret
                   : "");
 }
 
+static bool has_wrong_attrs(const struct change_file *f)
+{
+    if (f->is_left_out || f->is_lost) {
+        return false;
+    }
+    return f->now.is_file && !place_attrs_match(&f->now, &f->attrs);
+}
+
+/* The record notes the attributes of all files when a change is accepted. So a file that differs
+ * only in its attributes must be a part of the change, and is checked and rolled back with it. */
+static void add_wrong_attrs(struct change *c)
+{
+    for (struct change_file *f = c->files; f < c->files + c->n; f++) {
+        if (f->kind == CHANGE_NONE && has_wrong_attrs(f)) {
+            f->kind = CHANGE_REPLACE;
+            f->digest = digest_of(f->contents);
+            c->n_changed++;
+        }
+    }
+}
+
 static int compare(struct change *c, struct err *reterr)
 {
     c->is_look = c->is_look ||
@@ -312,6 +333,9 @@ static int compare(struct change *c, struct err *reterr)
         }
     }
     sum_up(c);
+    if (c->n_changed > 0 && !c->only_drift) {
+        add_wrong_attrs(c);
+    }
     return 0;
 }
 
@@ -402,8 +426,7 @@ static int finish_same(struct change *c, struct err *reterr)
 
         is_known = is_known && !f->is_edited && !f->is_given_up && is_remembered(c, f) &&
             file_origin_is_noted(c, f);
-        if (f->now.is_file && !f->is_left_out && !f->is_lost &&
-            !place_attrs_match(&f->now, &f->attrs)) {
+        if (has_wrong_attrs(f)) {
             rc = place_rewrite(&c->dirs[f->dir], f->dest, f->contents, &f->attrs, &f->now, reterr);
             is_known = is_known && f->digest == digest_of(f->contents);
             f->digest = digest_of(f->contents);

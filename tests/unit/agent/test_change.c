@@ -168,6 +168,33 @@ TEST(change, accepted_files_are_the_new_ones_and_need_no_reload)
     assert_nothing_hidden(&h);
 }
 
+static mode_t live_mode(const struct host *h, const char *name)
+{
+    _cleanup_free_ char *path = path_of(h, name);
+    struct stat st;
+
+    assert_int_equal(stat(path, &st), 0);
+    return st.st_mode & 0777;
+}
+
+TEST(change, new_mode_comes_and_goes_with_the_other_files_of_its_change)
+{
+    _cleanup_host_ struct host h = {0};
+    struct change c;
+
+    set_up(&h);
+    accept_texts(&h, (wanted){"1\n", "2\n", NULL});
+    c = make_change(&h, (wanted){"1\n", "new\n", NULL});
+    c.files[0].attrs.mode = 0600;
+    assert_int_equal(change_stage(&c, NULL), CHANGE_DIFFERS);
+    assert_int_equal(change_swap(&c, NULL), 0);
+    assert_int_equal(live_mode(&h, "a"), 0600);
+    assert_int_equal(change_restore(&c, NULL), 0);
+    assert_int_equal(live_mode(&h, "a"), 0644);
+    assert_live(&h, "a", "1\n");
+    end_change(&c);
+}
+
 TEST(change, files_that_are_right_at_the_first_look_need_no_reload)
 {
     _cleanup_host_ struct host h = {0};
@@ -600,6 +627,7 @@ TEST(change, crash_at_any_system_call_of_a_refused_change_leaves_no_mixture)
 }
 
 TEST_MAIN(UNIT(change, accepted_files_are_the_new_ones_and_need_no_reload),
+    UNIT(change, new_mode_comes_and_goes_with_the_other_files_of_its_change),
     UNIT(change, files_that_are_right_at_the_first_look_need_no_reload),
     UNIT(change, restored_files_are_those_before_edits_by_hand_included),
     UNIT(change, without_its_previous_file_a_new_file_stays),
