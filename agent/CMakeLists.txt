@@ -31,7 +31,7 @@ decree_library(agent
         cycle/recheck.c cycle/turn.c
         render/local_values.c render/marks.c render/mask.c
         render/preview.c
-        site/host_site.c site/site_proposal.c site/site_read.c
+        site/host_site.c site/site_read.c
         source/feed.c source/origins.c source/rights.c source/site_follower.c source/source.c
         source/store_link.c source/witness.c
         change/change.c change/change_tests.c change/check_run.c change/file_job.c change/file_origin.c
@@ -39,8 +39,9 @@ decree_library(agent
         change/service_command.c change/service_facts.c change/service_set.c change/shrink_guard.c
         change/instance_sieve.c change/reloads.c change/sieve.c
         report/host_status.c report/pace.c report/reporter.c
-        plan/bystanders.c plan/canary.c plan/canary_link.c plan/plan_files.c plan/plan_service.c
-        plan/planner.c plan/proposal.c plan/why.c
+        plan/answer_key.c plan/call_link.c plan/host_tests.c plan/plan_desk.c plan/plan_files.c
+        plan/plan_service.c plan/plan_watch.c plan/planner.c plan/proposal.c plan/proposed_cycle.c plan/proposed_runners.c
+        plan/turn_shell.c plan/why.c
         agent_life.c readiness.c signals.c
     LIBS decree_notify decree_render
     PRIVATE_LIBS decree_cert)

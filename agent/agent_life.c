@@ -1,5 +1,5 @@
 /* The agent's life. It ties the parts together: the source says what the services should be, the
- * service set runs them, and reporter and planner answer for them in the store.
+ * service set runs them, and the reporter and the desk of plans answer for them in the store.
  *
  *     STARTING -> RUNNING -> STOPPING (services end, the reporter takes its leave) -> STOPPED */
 #include "agent.h"
@@ -10,7 +10,7 @@
 #include "host_status.h"
 #include "log.h"
 #include "notify.h"
-#include "planner.h"
+#include "plan_desk.h"
 #include "preview.h"
 #include "readiness.h"
 #include "signals.h"
@@ -32,8 +32,7 @@ struct agent {
     struct service_set services; /* the agent owns the parts in its runner_env */
     struct program *program;     /* of exec mode, or NULL */
     struct reporter *reporter;   /* NULL with --once, and without a store */
-    struct planner *planner;     /* likewise */
-    struct canary *canary;       /* likewise */
+    struct plan_desk *plans;     /* likewise */
     int exit_code;
 };
 
@@ -42,7 +41,7 @@ struct agent {
 static void stop_if_idle(struct agent *a)
 {
     if (a->state == AGENT_STOPPING && list_empty(&a->services.entries) && a->reporter == NULL &&
-        !canary_is_busy(a->canary) &&
+        !plan_desk_is_busy(a->plans) &&
         (a->program == NULL || program_is_unstarted(a->program) || program_has_ended(a->program))) {
         a->state = AGENT_STOPPED;
         uv_stop(&a->loop);
@@ -61,7 +60,7 @@ static void on_stop_limit(uv_timer_t *timer)
 {
     struct agent *a = timer->data;
 
-    canary_abandon(a->canary);
+    plan_desk_abandon(a->plans);
     service_set_abandon(&a->services);
 }
 
@@ -73,8 +72,7 @@ static void stop(struct agent *a)
     (void)uv_timer_start(&a->timer, on_stop_limit, AGENT_STOP_MS, 0);
     (void)uv_timer_stop(&a->interval_timer);
     source_stop(a->source);
-    a->planner = planner_free(a->planner);
-    canary_stop(a->canary);
+    plan_desk_stop(a->plans);
     service_set_stop(&a->services);
     if (a->reporter != NULL) {
         reporter_stop(a->reporter, on_reporter_stopped, a);
@@ -223,6 +221,7 @@ static void on_settled(void *data, bool is_urgent)
 {
     struct agent *a = data;
 
+    plan_desk_wake(a->plans);
     on_status(a, service_set_take_outcomes(&a->services) || is_urgent);
 }
 
@@ -236,13 +235,9 @@ static void on_loaded(void *data)
 }
 
 /* consul-template's -once and -dry follow the store too, but are no host in it. */
-static void on_plan(void *data)
+static void on_plan(void *data, const struct v3_event *event)
 {
-    struct agent *a = data;
-
-    if (a->planner != NULL) {
-        planner_look(a->planner);
-    }
+    plan_desk_take_event(((struct agent *)data)->plans, event);
 }
 
 static const struct inputs *kept_values(void *data, const struct service *s)
@@ -363,8 +358,7 @@ static void start_services(struct agent *a)
             .reach = source_reach,
             .is_apart = is_ahead,
             .data = a->source});
-        a->canary = canary_new(&a->services, a->reporter);
-        a->planner = planner_new(&a->services, a->reporter, a->canary);
+        a->plans = plan_desk_new(&a->services, a->reporter);
     }
 }
 
@@ -393,9 +387,7 @@ static int start(struct agent *a, struct err *reterr)
         c.n_faults, a->o->conf_dir, v3_client_endpoint(source_client(a->source)));
     notify_ready();
     service_set_configure(&a->services, &c);
-    if (a->canary != NULL) {
-        canary_recover(a->canary);
-    }
+    plan_desk_recover(a->plans);
     return 0;
 }
 
@@ -438,6 +430,7 @@ static void close_handles(struct agent *a)
     uv_close((uv_handle_t *)&a->timer, NULL);
     uv_close((uv_handle_t *)&a->look_timer, NULL);
     uv_close((uv_handle_t *)&a->interval_timer, NULL);
+    plan_desk_close(a->plans);
     service_set_deinit(&a->services);
     env->announcer = announcer_free(env->announcer);
     a->program = program_free(a->program);
@@ -465,7 +458,7 @@ int agent_run(const struct agent_options *o)
         run(&a);
     }
     close_handles(&a);
-    (void)canary_free(a.canary);
+    plan_desk_free(a.plans);
     source_free(a.source);
     state_dir_close(&a.dir);
     if (rc == 0) {

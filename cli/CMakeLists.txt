@@ -1,4 +1,4 @@
-set(layers common wait keys trees locks catalog fleet site cluster .)
+set(layers common wait keys trees locks catalog fleet site apply cluster .)
 
 # The command line: the client, and of the agent only its reader of services. The commands are a
 # library of their own so that unit tests can reach the parsers.
@@ -31,6 +31,7 @@ decree_library(cli
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format
         PkgConfig::CRYPTO PkgConfig::YAML)
 add_subdirectory(site)
+add_subdirectory(apply)
 decree_executable(decree SOURCES complete.c decree.c help.c LIBS decree_cli)
 
 decree_unit_test(cli LIBS decree_cli)
@@ -43,5 +44,4 @@ decree_fuzzer(plan_answer LIBS decree_cli)
 decree_fuzzer(site LIBS decree_cli decree_agent)
 decree_fuzzer(tree_text LIBS decree_cli)
 decree_test(cli_circles NEEDS decree_cli COMMAND ${CMAKE_SOURCE_DIR}/tests/circles
-    $<TARGET_FILE:decree_cli> ${CMAKE_CURRENT_SOURCE_DIR}
-    --allow apply_compare.c,apply_files.c,apply_rights.c,apply_values.c --allow cmd_trust.c,member.c)
+    $<TARGET_FILE:decree_cli> ${CMAKE_CURRENT_SOURCE_DIR} --allow cmd_trust.c,member.c)

@@ -96,6 +96,12 @@ json_t *v3_compare_mod(json_t *keys_consume, const char *result, int64_t revisio
     return keys_consume;
 }
 
+json_t *v3_compare_lease(struct bytes key, int64_t lease)
+{
+    return json_pack("{s:s, s:s, s:o, s:o}", "target", "LEASE", "result", "EQUAL", "key",
+        v3_from_bytes(key), "lease", v3_from_int(lease));
+}
+
 json_t *v3_put_operation(struct bytes key, struct bytes value, int64_t lease)
 {
     return json_pack("{s:{s:o, s:o, s:o}}", "request_put", "key", v3_from_bytes(key), "value",

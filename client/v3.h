@@ -223,6 +223,8 @@ json_t *v3_from_uint(uint64_t v);
 json_t *v3_keys(struct bytes start, struct bytes end);
 /* A compare of the last change of these keys. result: "EQUAL", "LESS" or "GREATER". */
 json_t *v3_compare_mod(json_t *keys_consume, const char *result, int64_t revision);
+/* A compare of the lease of a key; 0 stands for no lease, and for no key. */
+json_t *v3_compare_lease(struct bytes key, int64_t lease);
 /* A put for a list of a transaction. */
 json_t *v3_put_operation(struct bytes key, struct bytes value, int64_t lease);
 

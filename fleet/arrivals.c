@@ -38,9 +38,29 @@ static struct arrival_host *with_news(struct arrivals *a, struct arrival_host *h
     return h;
 }
 
-void arrivals_expect(struct arrivals *a, const char *name)
+static void set_verdict(struct arrivals *a, struct arrival_host *h, struct verdict verdict)
 {
-    with_news(a, find(a, name))->is_in_site = true;
+    a->counts[h->verdict.state] -= h->verdict.is_concerned;
+    a->n_concerned -= h->verdict.is_concerned;
+    verdict_deinit(&h->verdict);
+    h->verdict = verdict;
+    a->counts[verdict.state] += verdict.is_concerned;
+    a->n_concerned += verdict.is_concerned;
+}
+
+void arrivals_expect(struct arrivals *a, const struct site_host *host)
+{
+    struct arrival_host *h = with_news(a, find(a, host->name));
+
+    h->site_revision = MAX(host->revision, INT64_C(1));
+    h->is_excused = host->is_excused;
+    h->has_failed = host->failure != NULL;
+    if (h->has_failed) {
+        a->n_failed++;
+        set_verdict(a, h,
+            (struct verdict){true, ARRIVAL_REFUSED,
+                host->service[0] != '\0' ? xstrdup(host->service) : NULL, xstrdup(host->failure)});
+    }
 }
 
 void arrivals_begin_read(struct arrivals *a)
@@ -128,17 +148,8 @@ static const struct host_record *record_before(void *data, const char *name)
 
 static struct verdict_host to_judge(struct arrivals *a, const struct arrival_host *h)
 {
-    return (struct verdict_host){h->name, h->record, h->is_alive, h->is_in_site, record_before, a};
-}
-
-static void set_verdict(struct arrivals *a, struct arrival_host *h, struct verdict verdict)
-{
-    a->counts[h->verdict.state] -= h->verdict.is_concerned;
-    a->n_concerned -= h->verdict.is_concerned;
-    verdict_deinit(&h->verdict);
-    h->verdict = verdict;
-    a->counts[verdict.state] += verdict.is_concerned;
-    a->n_concerned += verdict.is_concerned;
+    return (struct verdict_host){
+        h->name, h->record, h->is_alive, h->site_revision, record_before, a};
 }
 
 static bool has_arrived(const struct arrival_host *h)
@@ -158,10 +169,13 @@ static void judge(struct arrivals *a, struct arrival_host *h, uint64_t now_ms)
     struct verdict verdict;
 
     /* Later news are about later changes. But a service may die while other hosts still follow. */
-    if (had_arrived && !is_unhealthy(h)) {
+    if (h->has_failed || (had_arrived && !is_unhealthy(h))) {
         return;
     }
     verdict = verdict_on_host(a->change, &host);
+    if (h->is_excused && verdict.state == ARRIVAL_WAITING) {
+        verdict.state = ARRIVAL_SILENT;
+    }
     if (verdict.state != h->verdict.state || verdict.is_concerned != h->verdict.is_concerned) {
         a->moved_ms = now_ms;
     }
@@ -267,8 +281,11 @@ enum outcome arrivals_judge(struct arrivals *a, uint64_t now_ms, bool is_over)
         judge_news(a, now_ms);
     }
     is_complete = a->is_read && n[ARRIVAL_WAITING] == 0;
-    if (n[ARRIVAL_REFUSED] > 0 || a->lost_service != NULL) {
+    if (n[ARRIVAL_REFUSED] > a->n_failed || a->lost_service != NULL) {
         return OUTCOME_REFUSED;
+    }
+    if (a->n_failed > 0) {
+        return is_complete || is_over ? OUTCOME_REFUSED : OUTCOME_OPEN;
     }
     if (is_complete && n[ARRIVAL_HELD] > 0) {
         uint64_t confirm_ms = n[ARRIVAL_ARRIVED] > 0 ? HOLD_CONFIRM_MIXED_MS : HOLD_CONFIRM_MS;

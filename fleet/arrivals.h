@@ -8,12 +8,22 @@
 
 enum outcome { OUTCOME_ARRIVED, OUTCOME_REFUSED, OUTCOME_HELD, OUTCOME_TIMEOUT, OUTCOME_OPEN };
 
+/* A host in a group of the site. */
+struct site_host {
+    const char *name;
+    int64_t revision; /* of the last version for any of its groups */
+    bool is_excused;  /* nobody waits for it: it was mute, or the version leaves it alone */
+    /* Not NULL: it has failed before the write, in this service, and keeps its previous files. */
+    const char *failure, *service;
+};
+
 struct arrival_host {
     struct hmap_node node;
     char *name;                 /* owned */
     struct host_record *record; /* owned; or NULL */
     struct host_record *before; /* owned; NULL until it is needed */
-    bool is_alive, is_in_site, has_news;
+    int64_t site_revision;      /* as in struct verdict_host */
+    bool is_alive, is_excused, has_failed, has_news;
     bool has_old_record, has_old_sign; /* the present read has not brought them yet */
     struct verdict verdict;
 };
@@ -32,6 +42,7 @@ struct arrivals {
     struct arrival_host **hosts; /* owned; also the hosts that the change does not concern */
     size_t n_hosts;
     size_t n_concerned, counts[ARRIVAL_STATES];
+    size_t n_failed; /* refused hosts with a failure before the write */
     bool is_read;
     char *lost_service; /* owned; works on none of its running hosts; or NULL */
 
@@ -45,8 +56,7 @@ struct arrivals {
 
 void arrivals_deinit(struct arrivals *a);
 
-/* The host belongs to a group of the site. */
-void arrivals_expect(struct arrivals *a, const char *name);
+void arrivals_expect(struct arrivals *a, const struct site_host *host);
 /* All records and signs of life follow anew. The verdicts stay as they are until the read ends; a
  * read that breaks off must begin again. */
 void arrivals_begin_read(struct arrivals *a);

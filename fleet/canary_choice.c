@@ -2,12 +2,21 @@
 #include "canary_choice.h"
 
 /* A host without a label goes last, as in a rollout. */
+int candidate_compare_order(const struct candidate *a, const struct candidate *b)
+{
+    if (a->is_first != b->is_first) {
+        return a->is_first ? -1 : 1;
+    }
+    if (a->order[0] == '\0' || b->order[0] == '\0') {
+        return (a->order[0] == '\0') - (b->order[0] == '\0');
+    }
+    return strcmp(a->order, b->order);
+}
+
 static int compare_stages(const struct candidate *a, const struct candidate *b)
 {
-    int order = b->is_first - a->is_first;
+    int order = candidate_compare_order(a, b);
 
-    order = order != 0 ? order : (a->order[0] == '\0') - (b->order[0] == '\0');
-    order = order != 0 ? order : strcmp(a->order, b->order);
     return order != 0 ? order : strcmp(a->groups, b->groups);
 }
 
@@ -20,7 +29,7 @@ static int compare_kinds(const struct candidate *a, const struct candidate *b)
 
 static int by_kind(const void *a, const void *b)
 {
-    const struct candidate *x = a, *y = b;
+    const struct candidate *x = *(struct candidate *const *)a, *y = *(struct candidate *const *)b;
     int order = compare_kinds(x, y);
 
     return order != 0 ? order : strcmp(x->host, y->host);
@@ -30,10 +39,10 @@ static int by_kind(const void *a, const void *b)
 static int by_turn(const void *a, const void *b)
 {
     const struct host_kind *x = a, *y = b;
-    int order = compare_stages(x->hosts, y->hosts);
+    int order = compare_stages(x->hosts[0], y->hosts[0]);
 
     order = order != 0 ? order : (x->n < y->n) - (x->n > y->n);
-    return order != 0 ? order : strcmp(x->hosts->host, y->hosts->host);
+    return order != 0 ? order : strcmp(x->hosts[0]->host, y->hosts[0]->host);
 }
 
 void canary_choice_sort(struct canary_choice *c)
@@ -44,7 +53,7 @@ void canary_choice_sort(struct canary_choice *c)
     }
     qsort(c->hosts, c->n, sizeof(*c->hosts), by_kind);
     for (size_t i = 0; i < c->n; i++) {
-        if (i == 0 || compare_kinds(&c->hosts[i - 1], &c->hosts[i]) != 0) {
+        if (i == 0 || compare_kinds(c->hosts[i - 1], c->hosts[i]) != 0) {
             LIST_ADD(c->kinds, c->n_kinds) = (struct host_kind){.hosts = &c->hosts[i]};
         }
         c->kinds[c->n_kinds - 1].n++;
@@ -52,7 +61,7 @@ void canary_choice_sort(struct canary_choice *c)
     qsort(c->kinds, c->n_kinds, sizeof(*c->kinds), by_turn);
     for (size_t k = 0; k < c->n_kinds; k++) {
         for (size_t i = 0; i < c->kinds[k].n; i++) {
-            c->kinds[k].hosts[i].kind_index = k;
+            c->kinds[k].hosts[i]->kind_index = k;
         }
     }
 }
@@ -64,12 +73,17 @@ void canary_choice_deinit(struct canary_choice *c)
     json_decref(c->passed);
 }
 
+static bool is_better(const struct candidate *a, const struct candidate *b)
+{
+    return a->state != b->state ? a->state < b->state : a->drawback < b->drawback;
+}
+
 static struct candidate *best_of(const struct host_kind *k)
 {
-    struct candidate *best = k->hosts;
+    struct candidate *best = k->hosts[0];
 
-    for (struct candidate *h = k->hosts; h < k->hosts + k->n; h++) {
-        best = h->state < best->state ? h : best;
+    for (size_t i = 1; i < k->n; i++) {
+        best = is_better(k->hosts[i], best) ? k->hosts[i] : best;
     }
     return best;
 }
@@ -89,7 +103,7 @@ static size_t width_for(const struct canary_choice *c, const struct candidate *h
     size_t n_passed = 0;
 
     for (const struct host_kind *k = c->kinds; k < c->kinds + c->n_kinds; k++) {
-        n_passed += k->has_passed && compare_stages(k->hosts, h) == 0;
+        n_passed += k->has_passed && compare_stages(k->hosts[0], h) == 0;
     }
     return n_passed < CANARY_ALONE ? 1 : MIN(n_passed - CANARY_ALONE + 2, (size_t)CANARY_BATCH_MAX);
 }
@@ -142,8 +156,8 @@ bool canary_choice_is_last(const struct canary_choice *c, const struct candidate
 {
     const struct host_kind *k = &c->kinds[host->kind_index];
 
-    for (const struct candidate *h = k->hosts; h < k->hosts + k->n; h++) {
-        if (h != host && h->state <= MAX(host->state, CANDIDATE_HEALTHY)) {
+    for (size_t i = 0; i < k->n; i++) {
+        if (k->hosts[i] != host && k->hosts[i]->state <= MAX(host->state, CANDIDATE_HEALTHY)) {
             return false;
         }
     }

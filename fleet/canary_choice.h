@@ -9,8 +9,8 @@
 #include "fleet_json.h"
 
 enum {
-    CANARY_ALONE = 8,     /* so many kinds of a stage pass alone; then 2, 4, 8 ... go at a time */
-    CANARY_BATCH_MAX = 32 /* their orders fit into a txn */
+    CANARY_ALONE = 8, /* so many kinds of a stage pass alone; then 2, 4, 8 ... go at a time */
+    CANARY_BATCH_MAX = 32
 };
 
 enum candidate_state {
@@ -29,18 +29,19 @@ struct candidate {
     uint64_t kind;         /* within the stage */
     struct texts services; /* "GROUP/NAME" */
     enum candidate_state state;
+    unsigned drawback; /* among hosts in the same state, the lowest number is the canary */
     size_t kind_index; /* found */
 };
 
 struct host_kind {
-    struct candidate *hosts;
+    struct candidate **hosts;
     size_t n;
     bool has_passed, is_under_way;
 };
 
 /* Begin with {0}, add the hosts, then sort. */
 struct canary_choice {
-    struct candidate *hosts; /* owned */
+    struct candidate **hosts; /* the list is owned, the hosts are borrowed */
     size_t n;
     bool spares_failing; /* for a revert: failing hosts need no canary */
 
@@ -48,6 +49,9 @@ struct canary_choice {
     size_t n_kinds;
     json_t *passed; /* owned; each service with a passed canary */
 };
+
+/* Negative if `first` and `order` put host a before host b; 0 if they do not tell them apart. */
+int candidate_compare_order(const struct candidate *a, const struct candidate *b);
 
 void canary_choice_sort(struct canary_choice *c);
 void canary_choice_deinit(struct canary_choice *c);

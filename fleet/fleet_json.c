@@ -2,6 +2,7 @@
 #include "fleet_json.h"
 
 #include "base64.h"
+
 static char *copy_text(struct arena *a, const json_t *string)
 {
     size_t size = json_string_length(string) + 1;
@@ -76,6 +77,20 @@ void field_set_text(json_t *object, const char *name, const char *text)
     }
 }
 
+void field_set_texts(json_t *object, const char *name, struct texts texts)
+{
+    if (texts.n > 0) {
+        (void)json_object_set_new(object, name, texts_json(texts));
+    }
+}
+
+void field_set_count(json_t *object, const char *name, int64_t count)
+{
+    if (count != 0) {
+        (void)json_object_set_new(object, name, json_integer(count));
+    }
+}
+
 void field_set_flag(json_t *object, const char *name, bool flag)
 {
     if (flag) {
@@ -97,6 +112,31 @@ char *json_take_text(json_t *json_consume)
 bool texts_have(struct texts texts, const char *text)
 {
     return names_find((const char *const *)texts.items, texts.n, text) >= 0;
+}
+
+const char *text_keep(struct arena *a, const char *text)
+{
+    return (const char *)arena_copy(a, bytes_str(text)).data;
+}
+
+/* The list is full whenever its length is a power of two. */
+void texts_add(struct arena *a, struct texts *texts, const char *text)
+{
+    char **items = (char **)texts->items;
+
+    if ((texts->n & (texts->n - 1)) == 0) {
+        items = arena_calloc(a, 2 * texts->n + 1, sizeof(*items));
+        for (size_t i = 0; i < texts->n; i++) {
+            items[i] = texts->items[i];
+        }
+    }
+    items[texts->n] = (char *)text_keep(a, text);
+    *texts = (struct texts){items, texts->n + 1};
+}
+
+json_t *json_of_text(struct bytes text)
+{
+    return json_loadb((const char *)text.data, text.len, 0, NULL);
 }
 
 struct bytes field_bytes(struct arena *a, const json_t *object, const char *name)

@@ -13,6 +13,13 @@ struct texts {
 };
 
 bool texts_have(struct texts texts, const char *text);
+/* Appends a copy of the text. The list must have begun as {0}, and grown only by this function. */
+void texts_add(struct arena *a, struct texts *texts, const char *text);
+/* A copy in the arena. */
+const char *text_keep(struct arena *a, const char *text);
+
+/* NULL unless the text is a JSON object or array. The caller's. */
+json_t *json_of_text(struct bytes text);
 
 /* The texts lie in the arena. An absent text is "". */
 const char *field_text(struct arena *a, const json_t *object, const char *name);
@@ -27,7 +34,9 @@ bool field_flag(const json_t *object, const char *name);
 json_t *text_json(const char *text);
 json_t *texts_json(struct texts texts);
 json_t *bytes_json(struct bytes bytes);
-/* Both leave out an empty or false field. */
+/* These leave out a field that is empty, 0 or false. */
+void field_set_texts(json_t *object, const char *name, struct texts texts);
+void field_set_count(json_t *object, const char *name, int64_t count);
 void field_set_text(json_t *object, const char *name, const char *text);
 void field_set_flag(json_t *object, const char *name, bool flag);
 /* The compact text, the caller's. */

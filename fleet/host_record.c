@@ -64,6 +64,7 @@ bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret)
         .user = field_text(a, json, "user"),
         .states = read_states(a, json),
         .takes_site = field_flag(json, "takes_site"),
+        .is_beside_member = field_flag(json, "beside_member"),
         .groups = field_texts(a, json, "groups"),
         .site_revision = field_count(json, "site_revision")};
     return json != NULL;
@@ -155,6 +156,11 @@ const struct tally *tallies_find(struct tallies all, const char *name)
         }
     }
     return NULL;
+}
+
+bool host_head_is_old(const struct host_head *head)
+{
+    return strverscmp(head->version, "0.3.0") < 0;
 }
 
 uint64_t host_count_services(const struct host_head *head)

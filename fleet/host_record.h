@@ -62,6 +62,7 @@ struct host_head {
     const char *user;             /* of a host without a token, while it lacks a permission */
     struct tallies states; /* the services by the names of their states; a writer ignores it */
     bool takes_site;
+    bool is_beside_member; /* it reaches the store without the network */
     struct texts groups;
     int64_t site_revision; /* at which the agent has last read the site */
 };
@@ -94,6 +95,8 @@ bool service_line_parse(struct arena *a, struct bytes line, struct service_line 
 const struct service_line *host_record_service(const struct host_record *r, const char *name);
 /* NULL if there is no such tally. */
 const struct tally *tallies_find(struct tallies all, const char *name);
+/* The agent is older than release 0.3.0: it can be a canary, but joins no wave of an apply. */
+bool host_head_is_old(const struct host_head *head);
 uint64_t host_count_services(const struct host_head *head);
 uint64_t host_count_in(const struct host_head *head, enum service_state state);
 enum host_state service_line_coarse(const struct service_line *s);

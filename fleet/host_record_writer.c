@@ -53,6 +53,7 @@ static json_t *head_json(const struct host_head *h, json_t *states_consume)
     field_set_text(head, "labels", h->labels);
     field_set_text(head, "user", h->user);
     field_set_flag(head, "takes_site", h->takes_site);
+    field_set_flag(head, "beside_member", h->is_beside_member);
     return head;
 }
 

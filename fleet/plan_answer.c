@@ -20,6 +20,10 @@ static struct plan_canary read_canary(struct arena *a, const json_t *json)
         .order = field_text(a, json, "order"),
         .branches = field_count(json, "branches"),
         .settle_ms = field_count(json, "settle_ms"),
+        .pace = {(unsigned)MIN(field_count(json, "pace"), (int64_t)AMOUNT_MAX),
+            field_flag(json, "pace_is_share")},
+        .restarts = field_flag(json, "restarts"),
+        .is_unstarted = field_flag(json, "unstarted"),
         .has_own_change = field_flag(json, "own"),
         .is_exempt = field_flag(json, "exempt"),
         .is_shrunk = field_flag(json, "shrunk")};
@@ -49,14 +53,22 @@ static struct plan_line read_line(struct arena *a, const json_t *json)
         .canary = read_canary(a, json_object_get(json, "canary"))};
 }
 
+struct host_health host_health_read(struct arena *a, const json_t *record)
+{
+    return (struct host_health){
+        field_texts(a, record, "failing"), field_flag(record, "cannot_connect")};
+}
+
 struct plan_answer plan_answer_parse(struct bytes text)
 {
-    json_auto_t *json = json_loadb((const char *)text.data, text.len, 0, NULL);
+    json_auto_t *json = json_of_text(text);
     const json_t *lines = json_object_get(json, "services");
     struct plan_answer a = {.number = field_count(json, "plan"),
+        .is_working = field_flag(json, "working"),
         .is_to_why = json_object_get(json, "diff_key") != NULL};
 
     a.output_key = field_bytes(&a.memory, json, "diff_key");
+    a.health = host_health_read(&a.memory, json);
     a.note = field_text(&a.memory, json, "note");
     if (!json_is_array(lines) || json_array_size(lines) > LINES_MAX) {
         LIST_ADD(a.lines, a.n_lines) =
@@ -102,6 +114,10 @@ static json_t *canary_json(const struct plan_canary *c)
         (json_int_t)c->branches, "settle_ms", (json_int_t)c->settle_ms);
 
     field_set_text(json, "order", c->order);
+    field_set_count(json, "pace", c->pace.n);
+    field_set_flag(json, "pace_is_share", c->pace.is_share);
+    field_set_flag(json, "restarts", c->restarts);
+    field_set_flag(json, "unstarted", c->is_unstarted);
     field_set_flag(json, "own", c->has_own_change);
     field_set_flag(json, "exempt", c->is_exempt);
     field_set_flag(json, "shrunk", c->is_shrunk);
@@ -155,10 +171,24 @@ void plan_answer_add(struct plan_answer_writer *w, const struct plan_line *line,
         w->lines, w->bytes <= ANSWER_BYTES_MAX ? json_incref(json) : plan_line_json(&last, host));
 }
 
+void host_health_write(const struct host_health *health, json_t *record)
+{
+    field_set_texts(record, "failing", health->failing);
+    field_set_flag(record, "cannot_connect", health->cannot_connect);
+}
+
 char *plan_answer_format(const struct plan_answer_writer *w, int64_t number)
 {
-    return json_take_text(json_pack("{s:I, s:o}", "plan", (json_int_t)number, "services",
-        w->lines != NULL ? json_incref(w->lines) : json_array()));
+    json_t *json = json_pack("{s:I, s:o}", "plan", (json_int_t)number, "services",
+        w->lines != NULL ? json_incref(w->lines) : json_array());
+
+    host_health_write(&w->health, json);
+    return json_take_text(json);
+}
+
+char *plan_answer_format_working(int64_t number)
+{
+    return json_take_text(json_pack("{s:I, s:b}", "plan", (json_int_t)number, "working", 1));
 }
 
 char *plan_answer_format_why(int64_t number, struct bytes output_key, const char *note)

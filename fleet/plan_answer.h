@@ -2,6 +2,7 @@
 #ifndef DECREE_FLEET_PLAN_ANSWER_H
 #define DECREE_FLEET_PLAN_ANSWER_H
 
+#include "amount.h"
 #include "reason.h"
 
 /* The worst comes first. */
@@ -25,12 +26,15 @@ static inline bool plan_result_agrees(enum plan_result result)
 /* The failed check has run again with the present files. */
 enum plan_control { PLAN_CONTROL_NONE, PLAN_CONTROL_PASSED, PLAN_CONTROL_FAILED };
 
-/* What the choice of canaries needs to know of a service from the store. */
+/* What an apply needs to know of a service from the store. */
 struct plan_canary {
     const char *group; /* NULL: the service cannot be a canary, or its agent knows none */
     const char *order; /* the label */
     int64_t branches;  /* a digest of the way through its templates, never of values */
     int64_t settle_ms;
+    struct amount pace;  /* so many hosts take it at a time; 0: all */
+    bool restarts;       /* its reload restarts the program */
+    bool is_unstarted;   /* the host has the service, but has never had working files */
     bool has_own_change; /* it reads a changed key that no other host has */
     bool is_exempt;      /* rollout = all */
     bool is_shrunk;
@@ -53,10 +57,21 @@ struct plan_line {
     struct plan_canary canary;
 };
 
+/* The health of a host when an apply begins. */
+struct host_health {
+    struct texts failing; /* the services that fail with their current files */
+    bool cannot_connect;  /* no new connection reaches the store */
+};
+
+struct host_health host_health_read(struct arena *a, const json_t *record);
+void host_health_write(const struct host_health *health, json_t *record);
+
 struct plan_answer {
     int64_t number; /* of the plan, or of the question */
     struct plan_line *lines;
     size_t n_lines;
+    bool is_working; /* its checks still run, and the real answer follows */
+    struct host_health health;
     bool is_to_why;
     struct bytes output_key; /* for `decree why`: below PLAN_DIFFS; or empty, with a note */
     const char *note;
@@ -77,11 +92,13 @@ json_t *plan_line_json(const struct plan_line *line, const char *host);
 struct plan_answer_writer {
     json_t *lines; /* owned */
     size_t bytes;
+    struct host_health health;
 };
 
 /* A full answer ends with a line that does not agree. */
 void plan_answer_add(struct plan_answer_writer *w, const struct plan_line *line, const char *host);
-/* Both return the text, the caller's. */
+/* These return the text, the caller's. */
+char *plan_answer_format_working(int64_t number);
 char *plan_answer_format(const struct plan_answer_writer *w, int64_t number);
 char *plan_answer_format_why(int64_t number, struct bytes output_key, const char *note);
 

@@ -127,16 +127,16 @@ static struct goal goal_of_keys(struct written_change *c, const struct service_l
     return g;
 }
 
-/* Each version puts a notice, which all services of the site follow. */
+/* A version puts a notice into each group that it touches, and all services of a host follow it. */
 static struct goal goal_of(
     struct written_change *c, const struct verdict_host *host, const struct service_line *s)
 {
     struct goal g = goal_of_keys(c, s);
 
-    if (host->is_in_site && s->from[0] != '\0') {
+    if (host->site_revision != 0 && s->from[0] != '\0') {
         _cleanup_free_ char *name = xasprintf("%s/%s", s->from, s->name);
 
-        g = (struct goal){MAX(g.revision, (json_int_t)c->revision), KIND_SHARED,
+        g = (struct goal){MAX(g.revision, (json_int_t)host->site_revision), KIND_SHARED,
             g.is_changed || tree_find(&c->redefined, bytes_str(name)) != NULL, true};
     }
     return g;
@@ -228,8 +228,14 @@ static bool has_begun_with_change(
     if (before == NULL) {
         return is_known;
     }
-    return before->state == SERVICE_OK &&
-        (s->state == SERVICE_WRITE_FAILED || has_new_own_value(c, host, s));
+    if (before->state != SERVICE_OK) {
+        return false;
+    }
+    /* It has passed verify with new files, and has died since. */
+    if (s->state == SERVICE_UNHEALTHY && s->file_changed_ms > before->file_changed_ms) {
+        return true;
+    }
+    return s->state == SERVICE_WRITE_FAILED || has_new_own_value(c, host, s);
 }
 
 /* The failure is the outcome of the goal. has_tried: the service has had a cycle for the goal. */
@@ -377,7 +383,7 @@ struct bytes verdict_hiding_key(const struct written_change *c, const struct hos
     return found;
 }
 
-static struct verdict judge_site(const struct written_change *c, const struct host_record *r)
+static struct verdict judge_site(const struct host_record *r, int64_t revision)
 {
     if (r == NULL) {
         return by_host(ARRIVAL_SILENT, xstrdup("its agent has never reported"));
@@ -385,7 +391,7 @@ static struct verdict judge_site(const struct written_change *c, const struct ho
     if (!r->head.takes_site) {
         return by_host(ARRIVAL_SILENT, xstrdup("its agent takes no services from the store"));
     }
-    if (r->head.site_revision < c->revision) {
+    if (r->head.site_revision < revision) {
         return by_host(ARRIVAL_WAITING, xstrdup("has not read the site yet"));
     }
     host_record_for_each (s, r) {
@@ -400,7 +406,8 @@ static struct verdict judge_site(const struct written_change *c, const struct ho
 struct verdict verdict_on_host(struct written_change *c, const struct verdict_host *host)
 {
     const struct host_record *r = host->record;
-    struct verdict v = host->is_in_site ? judge_site(c, r) : (struct verdict){0};
+    struct verdict v =
+        host->site_revision != 0 ? judge_site(r, host->site_revision) : (struct verdict){0};
     /* Until the host has read the site, its lines describe the previous definitions. */
     size_t n = r != NULL && v.state != ARRIVAL_WAITING ? r->n_services : 0;
 

@@ -40,7 +40,8 @@ struct verdict_host {
     const char *name;
     const struct host_record *record; /* NULL: there is none */
     bool is_alive;
-    bool is_in_site; /* it must read the site at the change's revision */
+    /* Of a host in the site: it must have read the site at this revision. Else 0. */
+    int64_t site_revision;
     /* Returns the record as it was at the write, borrowed: without services if there was none, NULL
      * if it is unknown. Only failures need it. */
     const struct host_record *(*record_before)(void *data, const char *name);

@@ -609,7 +609,7 @@ int change_swap(struct change *c, struct err *reterr)
     add_moves(c, r);
     if (rc == 0) {
         rc = service_record_save(
-            c->services_fd, c->s->name, r, c->n_changed > 1 || c->is_canary, reterr);
+            c->services_fd, c->s->name, r, c->n_changed > 1 || c->is_tentative, reterr);
     }
     rc = rc == 0 ? exchange_all(c, false, reterr) : rc;
     service_record_clear_moves(r);

@@ -84,7 +84,7 @@ struct change {
     bool is_proposed;     /* by a version: another owner or mode counts as a change ... */
     bool has_new_commands; /* ... and with this, each file does */
     bool is_retired;       /* the service has no sets any more */
-    bool is_canary;        /* the swap may have to be undone much later, also after a power cut */
+    bool is_tentative;     /* the swap may have to be undone much later, also after a power cut */
     bool is_look; /* no value has changed: each difference is an edit, or comes from a template that
                      shows the time */
     uint64_t taken_ms; /* wall time at which the service took the files that stay */

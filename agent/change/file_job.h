@@ -13,7 +13,8 @@ struct file_job {
     void (*done)(struct file_job *job);
     struct change change;
     const struct rendered *rendered; /* borrowed */
-    bool is_guarded;                 /* against shrinking */
+    bool keeps_previous; /* the host has failed the version from which the new files come */
+    bool is_guarded;     /* against shrinking */
 
     /* Found. */
     enum cycle_work work;

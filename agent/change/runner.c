@@ -37,13 +37,14 @@ struct runner {
     struct service *kept;   /* has the templates of the kept values; or NULL */
     char *cohort;           /* owned */
     struct rollout *rollout;
-    const struct canary_order *order; /* NULL unless it runs a proposal */
+    struct runner_terms terms; /* {0} unless it runs a proposal */
     bool is_retired, will_retire;
     struct buf *given_up; /* a reference, for a retirement; or NULL */
 
     struct feed feed;
     struct feed_values values;        /* of the last read */
     bool has_live_key, has_other_key; /* among the changes since the last wake */
+    int64_t put_revision;
 
     struct renderer renderer;
     struct file_job job;
@@ -69,6 +70,23 @@ static void step_by(struct runner *r, enum cycle_event_kind kind)
     step(r, (struct cycle_event){.kind = kind});
 }
 
+static bool is_tentative(const struct runner *r)
+{
+    return r->terms.policy.is_tentative;
+}
+
+/* The second verify guards against an answer of the old process, which the stamp excludes. */
+static void add_terms(const struct runner *r, struct cycle_facts *f)
+{
+    f->policy = r->terms.policy;
+    f->is_awaited = true;
+    f->recheck_ms = f->quiet_min_ms = 0;
+    if (r->terms.trusts_stamp && f->settle_ms == 0 && service_verifies_stamp(r->s)) {
+        f->second_verify_ms = 0;
+    }
+    f->settle_ms = r->terms.settles ? f->settle_ms : 0;
+}
+
 static struct cycle_facts facts_of(const struct runner *r)
 {
     const struct runner_env *env = r->env;
@@ -90,23 +108,20 @@ static struct cycle_facts facts_of(const struct runner *r)
     f.is_lent = feed_is_lent(&r->feed);
     f.proof = host_site_proof(site, r->s, env->host);
     f.defined_at = r->s->group != NULL ? site->written_revision : 0;
-    if (r->order != NULL) {
-        f.is_canary = f.is_awaited = true;
-        f.insists = r->order->insists;
-    }
-    if (r->order != NULL ? r->order->is_revert : r->cycle.values.wish.is_revert) {
+    if (is_tentative(r)) {
+        add_terms(r, &f);
+    } else if (r->cycle.values.wish.is_revert) {
         f.settle_ms = 0;
     }
     if (r->is_retired) {
         f.is_retired = true;
         f.has_check = f.has_verify = f.has_instance = f.has_live_keys = false;
     }
-    if (env->is_once || r->order != NULL) {
+    if (env->is_once) {
         f.recheck_ms = 0;
     }
     /* As in consul-template, first files do not wait. */
-    if (env->is_once || r->order != NULL ||
-        (r->feed.s->is_confd && r->times.file_changed_ms == 0)) {
+    if (env->is_once || (r->feed.s->is_confd && r->times.file_changed_ms == 0)) {
         f.quiet_min_ms = 0;
     }
     return f;
@@ -350,7 +365,7 @@ static bool render(struct runner *r, const struct cycle_action *a, struct cycle_
     }
     is_done = renderer_start(&r->renderer, &q, ret);
     /* A proposal may be the correction with which the refused instances pass. */
-    if (is_done && r->order != NULL && !ret->ok && ret->failure == SERVICE_TOO_FEW) {
+    if (is_done && is_tentative(r) && !ret->ok && ret->failure == SERVICE_TOO_FEW) {
         r->renderer.forgives = true;
         is_done = renderer_start(&r->renderer, &q, ret);
     }
@@ -376,34 +391,48 @@ static bool has_other_files(struct runner *r)
 
 /* ---- files ---- */
 
+/* max_failures has let the version pass without this host. A newer value ends that, and live keys
+ * still come. */
+static bool keeps_previous_files(const struct runner *r, const struct cycle_action *a)
+{
+    const struct host_site *site = site_follower_site(r->env->feeds->site);
+    const int64_t failed_at = host_site_failed_at(site, r->s, r->env->host);
+    const struct inputs *newest = r->cycle.values.newest;
+
+    if (failed_at == 0 || a->retries_refused || omits_shared(r->cycle.round.omits)) {
+        return false;
+    }
+    return r->put_revision <= failed_at && (newest == NULL || newest->version.newest <= failed_at);
+}
+
 static void stage(struct runner *r, const struct cycle_action *a)
 {
     const struct rendered *files = &r->renderer.files;
     const struct cycle_facts facts = facts_of(r);
-    /* Without a rollout, nothing else tells the guard of a revert. */
-    bool is_revert =
-        facts.proof != NULL && facts.proof->is_revert && r->feed.revision <= facts.proof->revision;
+    const struct host_site *site = site_follower_site(r->env->feeds->site);
+    const int64_t reverted_at = host_site_reverted_at(site, r->s);
+    const bool is_revert = reverted_at != 0 && r->feed.revision <= reverted_at;
     struct change *c = &r->job.change;
 
     change_deinit(c);
     *c = change_of(r->s, files, r->env->dir);
     c->revision = r->cycle.revision;
     c->is_stale = r->values.is_stale;
-    c->retries_refused = a->retries_refused || facts.is_canary;
-    c->is_canary = facts.is_canary;
-    c->is_proposed = facts.is_canary && (r->former == NULL || !service_equal(r->former, r->s));
+    c->retries_refused = a->retries_refused || is_tentative(r);
+    c->is_tentative = is_tentative(r);
+    c->is_proposed = is_tentative(r) && (r->former == NULL || !service_equal(r->former, r->s));
     c->has_new_commands =
         c->is_proposed && (r->former == NULL || !service_acts_alike(r->former, r->s));
     if (r->is_retired) {
         change_retire(c, r->given_up);
     }
     c->needs_turn = a->needs_turn;
-    c->stays_staged = r->rollout != NULL || facts.has_instance || facts.is_canary || r->is_retired;
+    c->stays_staged = r->rollout != NULL || facts.has_instance || is_tentative(r) || r->is_retired;
     c->is_look = a->is_look;
-    c->renews_time = r->s->is_confd || facts.is_once || (a->retries_refused && !facts.is_canary);
-    c->repairs_drift =
-        r->s->repairs_drift || r->env->repairs_drift || (r->order != NULL && r->order->repairs);
-    c->repair_revision = host_site_repaired_at(site_follower_site(r->env->feeds->site), r->s);
+    c->renews_time = r->s->is_confd || facts.is_once || (a->retries_refused && !is_tentative(r));
+    c->repairs_drift = r->s->repairs_drift || r->env->repairs_drift || r->terms.repairs;
+    c->repair_revision = host_site_repaired_at(site, r->s);
+    r->job.keeps_previous = keeps_previous_files(r, a);
     r->job.is_guarded = a->is_guarded && !is_revert && !shrink_guard_allows(&r->shrink, files);
     file_job_start(&r->job, WORK_STAGE);
 }
@@ -559,7 +588,7 @@ static bool starts_sieve(struct runner *r)
     const struct check_run *run = &r->checks;
 
     return run->place == CHECK_IN_TRIAL && run->result == CHECK_FAILED && run->has_verdict &&
-        !run->is_canceled && r->order == NULL && instance_sieve_start(&r->sieve, &r->job.change);
+        !run->is_canceled && !is_tentative(r) && instance_sieve_start(&r->sieve, &r->job.change);
 }
 
 static void on_checks(struct check_run *run)
@@ -728,7 +757,7 @@ static void end(struct runner *r)
 
 static void release(struct runner *r)
 {
-    if (r->order == NULL && r->env->preview == NULL && r->s->parts.catalog.n > 0) {
+    if (!is_tentative(r) && r->env->preview == NULL && r->s->parts.catalog.n > 0) {
         kept_recall_save(r->env->dir, r->s->name, &r->renderer.recall);
     }
     check_run_reset(&r->checks);
@@ -834,7 +863,7 @@ static bool work(struct runner *r, const struct cycle_action *a, struct cycle_ev
         break;
     case WORK_CHECK_INSTANCE:
         return !instance_check_start(&r->instance,
-            &(a->is_former && r->order != NULL ? r->former : r->s)->announce, a->timeout_ms);
+            &(a->is_former && is_tentative(r) ? r->former : r->s)->announce, a->timeout_ms);
     case WORK_VERIFY:
         start_verify(r, a);
         break;
@@ -902,7 +931,7 @@ static void step(struct runner *r, struct cycle_event e)
     if (was_writing && !cycle_is_writing(&r->cycle) && r->env->others_write != NULL) {
         r->env->on_written(r->data);
     }
-    if (r->is_retired && r->next == NULL && r->order == NULL && !r->cycle.status.is_redefined &&
+    if (r->is_retired && r->next == NULL && !is_tentative(r) && !r->cycle.status.is_redefined &&
         cycle_is_current(&r->cycle)) {
         r->env->on_retired(r->data);
     }
@@ -920,6 +949,9 @@ static bool on_key(struct feed *feed, struct bytes key)
         (c->values.newest != NULL &&
             (c->values.tried != 0 || !rollout_change_is_empty(&c->values.wish.change)));
 
+    if (service_kind_of(r->s, key) == INPUT_SHARED) {
+        r->put_revision = feed_revision(feed);
+    }
     if (!service_render_reads(&r->renderer.reads, key) &&
         !(is_apart &&
             (scopes_cover(parts->values.scopes, parts->values.n, key) ||
@@ -985,7 +1017,7 @@ static void on_news(struct feed *feed, enum feed_news news)
             kept_values_save(r->env->dir, r->s->name, r->cycle.values.kept);
         }
         shrink_guard_end(&r->shrink);
-        r->shrink.used_revision = 0;
+        r->shrink.used_revision = r->put_revision = 0;
         forget_history(r);
         break;
     case FEED_REREAD:
@@ -1093,18 +1125,17 @@ void runner_retire(struct runner *r, struct buf *given_up)
     wake(r, EVENT_WAKE);
 }
 
-/* ---- canaries ---- */
+/* ---- proposals ---- */
 
-void runner_make_canary(
-    struct runner *r, const struct service *present, const struct canary_order *order)
+void runner_set_terms(struct runner *r, const struct service *present, struct runner_terms terms)
 {
-    r->order = order;
+    r->terms = terms;
     set_reference(&r->former, present);
 }
 
 void runner_swap(struct runner *r)
 {
-    if (r->cycle.attempt.state == ATTEMPT_READY) {
+    if (cycle_is_ready(&r->cycle)) {
         step_by(r, EVENT_SWAP);
     }
 }
@@ -1142,6 +1173,16 @@ bool runner_take_live_news(struct runner *r)
     return ret;
 }
 
+int64_t runner_put_revision(const struct runner *r)
+{
+    return r->put_revision;
+}
+
+bool runner_has_waiting_put(const struct runner *r)
+{
+    return r->has_other_key;
+}
+
 void runner_note_taken(struct runner *r)
 {
     const struct cycle_facts facts = facts_of(r);
@@ -1150,6 +1191,11 @@ void runner_note_taken(struct runner *r)
 }
 
 /* ---- questions ---- */
+
+bool runner_is_rechecking(const struct runner *r)
+{
+    return service_command_is_running(&r->recheck);
+}
 
 uint64_t runner_verify(
     const struct runner *r, struct service_command *c, void (*done)(struct service_command *c))

@@ -35,7 +35,7 @@ struct runner_env {
     void (*on_status)(void *data);
     /* A file of a tree or of a set, whose directory may be new. Or NULL. */
     void (*on_file)(void *data, const char *dest);
-    void (*on_retired)(void *data); /* runner_retire is complete; not for a canary */
+    void (*on_retired)(void *data); /* runner_retire is complete; not for a proposal */
     /* runner_stop is complete. The runner is freed when this returns. */
     void (*on_stopped)(void *data);
 };
@@ -60,11 +60,17 @@ void runner_go_on(struct runner *r);
  * next runner_set_service. given_up may be NULL. */
 void runner_retire(struct runner *r, struct buf *given_up);
 
-/* ---- the runner of a proposal (agent/plan/canary.c) ---- */
+/* ---- the runner of a proposal (agent/plan/proposed_runners.c) ---- */
 
-/* Before its first news. present: the definition on the host, or NULL. The order is borrowed. */
-void runner_make_canary(
-    struct runner *r, const struct service *present, const struct canary_order *order);
+struct runner_terms {
+    struct attempt_policy policy;
+    bool settles;      /* it waits for `settle` before its second verify */
+    bool trusts_stamp; /* a verify with the stamp needs no second run, unless `settle` is set */
+    bool repairs;      /* edited files are written again */
+};
+
+/* Before its first news. present: the definition on the host, or NULL. */
+void runner_set_terms(struct runner *r, const struct service *present, struct runner_terms terms);
 /* No service of the proposal is still preparing. */
 void runner_swap(struct runner *r);
 /* Its values have newer live keys. */
@@ -78,11 +84,17 @@ void runner_conclude(struct runner *r, int64_t revision);
 bool runner_yield(struct runner *r);
 /* Whether live keys have changed since the last call. */
 bool runner_take_live_news(struct runner *r);
-/* The canary's files stay. */
+/* The revision of the last change of a shared key in its scopes; 0: none since its start. */
+int64_t runner_put_revision(const struct runner *r);
+/* Whether keys other than live keys have changed since it had values. */
+bool runner_has_waiting_put(const struct runner *r);
+/* The files of the proposal stay. */
 void runner_note_taken(struct runner *r);
 
 /* ---- questions ---- */
 
+/* Its periodic verify runs. */
+bool runner_is_rechecking(const struct runner *r);
 /* Starts its verify in c, and returns the timeout; or 0 if it has none, or is in a change. */
 uint64_t runner_verify(
     const struct runner *r, struct service_command *c, void (*done)(struct service_command *c));

@@ -36,6 +36,30 @@ static bool may_restart(const struct service *s)
     return ret;
 }
 
+static bool is_restart_job(const struct command *c)
+{
+    if (c == NULL || c->argv == NULL) {
+        return false;
+    }
+    return strcmp(c->argv[0], "systemd:restart") == 0 ||
+        strcmp(c->argv[0], "systemd:try-restart") == 0;
+}
+
+bool service_restarts(const struct service *s)
+{
+    return may_restart(s) || is_restart_job(service_first_reload(s));
+}
+
+bool service_verifies_stamp(const struct service *s)
+{
+    for (char **word = s->verify.argv; s->has_stamp && word != NULL && *word != NULL; word++) {
+        if (strstr(*word, SERVICE_STAMP) != NULL || strstr(*word, "DECREE_STAMP") != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct cycle_facts service_facts(
     const struct service *s, const struct service *newest, const struct service *former)
 {

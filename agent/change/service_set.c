@@ -338,14 +338,38 @@ static bool has_service(const void *data, const char *name)
     return texts_have(set->runners.feeds->lent, name);
 }
 
+static bool is_held(const struct service_set *set, const char *name)
+{
+    for (size_t i = 0; i < set->n_held; i++) {
+        if (strcmp(set->held[i]->name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void announce(const struct service_set *set)
 {
     service_set_for_each (e, set) {
-        if (!e->is_leaving && !e->is_retiring) {
+        if (!e->is_leaving && !e->is_retiring && !is_held(set, e->name)) {
             announcer_want(set->runners.announcer, &e->feed->s->announce);
         }
     }
+    for (size_t i = 0; i < set->n_held; i++) {
+        announcer_want(set->runners.announcer, &set->held[i]->announce);
+    }
     announcer_commit(set->runners.announcer);
+}
+
+void service_set_hold(struct service_set *set, const struct service *const *held, size_t n)
+{
+    const bool is_news = set->n_held + n > 0;
+
+    set->held = held;
+    set->n_held = n;
+    if (is_news && !set->is_stopping) {
+        announce(set);
+    }
 }
 
 void service_set_configure(struct service_set *set, struct services_config *c_consume)

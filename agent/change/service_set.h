@@ -39,6 +39,8 @@ struct service_set {
     uint64_t faults_since_ms; /* wall time */
     int preview_outcome;      /* the worst */
 
+    const struct service *const *held; /* see service_set_hold */
+    size_t n_held;
     struct drift *drift;
     bool is_stopping;
 };
@@ -47,7 +49,10 @@ struct service_set {
 void service_set_init(struct service_set *set);
 /* Unchanged services do not notice. */
 void service_set_configure(struct service_set *set, struct services_config *c_consume);
-/* A canary has crashed with this new service: undoes what is left of its change. */
+/* The host runs these proposed services, so it announces them in place of its own services of the
+ * same names. The list is borrowed until the next call. */
+void service_set_hold(struct service_set *set, const struct service *const *held, size_t n);
+/* The agent has crashed while it held this new service: undoes what is left of its change. */
 void service_set_take_back(struct service_set *set, const struct service *s);
 /* The entries end one by one. */
 void service_set_stop(struct service_set *set);

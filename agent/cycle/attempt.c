@@ -1,6 +1,6 @@
-/* A refusal needs a control, since a host that has failed before the change cannot judge it. So a
- * failed check runs again with the present files, and verify runs before the swap. Only a service
- * with a rollout runs these controls.
+/* A host that has failed before a change cannot judge the change. So it first runs a control:
+ * verify before the swap, and a failed check again with the present files. The policy says whether
+ * a control runs, and what follows from it.
  *
  * A reload often returns while the old process still answers, so the first success of verify proves
  * nothing. The previous files stay at hand until a second success. */
@@ -99,6 +99,11 @@ static void give_up(const struct attempt_step *s, enum attempt_end how)
     end(s, how);
 }
 
+static bool is_tentative(const struct attempt_step *s)
+{
+    return s->facts->policy.is_tentative;
+}
+
 static void keep_failure(const struct attempt_step *s, enum service_state state)
 {
     finding_set(&s->a->failure, state, &s->event->reason);
@@ -134,7 +139,7 @@ static void refuse(const struct attempt_step *s, bool is_final, bool stays_down)
 {
     move(s, ATTEMPT_REFUSING, WORK_REFUSE);
     s->a->is_final = is_final;
-    s->action->refusal = is_final && !s->facts->is_canary ? &s->a->failure.reason : NULL;
+    s->action->refusal = is_final && !is_tentative(s) ? &s->a->failure.reason : NULL;
     s->action->stays_down = s->a->stays_down = stays_down;
 }
 
@@ -142,7 +147,7 @@ static void conclude_working(const struct attempt_step *s)
 {
     if (s->a->files == FILES_BACK) {
         refuse(s, is_proof(s), false);
-    } else if (s->a->files == FILES_NEW && s->facts->is_canary) {
+    } else if (s->a->files == FILES_NEW && is_tentative(s)) {
         move(s, ATTEMPT_HOLDING, WORK_NONE);
         s->memory->has_held = true;
         s->action->notices |= NOTICE_STATUS;
@@ -157,7 +162,7 @@ static void conclude_down(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
 
-    if (s->facts->is_canary) {
+    if (is_tentative(s)) {
         finding_setf(&a->failure, a->is_withdrawn ? SERVICE_DOWN : a->failure.state,
             &a->failure.reason, "%s; %s", a->failure.reason.cause,
             a->health == HEALTH_DEAF ? "the reload with the previous files fails too"
@@ -204,7 +209,7 @@ static void conclude_failing(const struct attempt_step *s, bool is_judged)
         fail(s, SERVICE_DOWN, "the service has still not taken its files");
     } else if (a->files == FILES_BACK) {
         conclude_down(s);
-    } else if (s->facts->is_canary || (has_previous && (is_judged || blames_change(a)))) {
+    } else if (is_tentative(s) || (has_previous && (is_judged || blames_change(a)))) {
         roll_back(s);
     } else {
         move(s, ATTEMPT_REAPPLYING, WORK_KEEP);
@@ -215,7 +220,7 @@ static void after_refuse(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
 
-    if (s->facts->is_canary) {
+    if (is_tentative(s)) {
         end(s, a->is_renewed && !a->is_withdrawn ? END_AGAIN : END_REFUSED);
     } else if (a->is_final) {
         log_warn("%s, and the new ones are not tried again before something changes service=%s "
@@ -335,16 +340,16 @@ static void verify(const struct attempt_step *s)
     start_test(s, has_verify(s) ? ATTEMPT_VERIFYING : ATTEMPT_CONFIRMING, time_left_ms(s));
 }
 
-/* The way back of a canary must not depend on a proposed command. */
+/* The way back must not depend on a command that is only proposed. */
 static bool reloads_by_former(const struct attempt_step *s)
 {
-    return s->facts->is_canary && s->a->files == FILES_BACK && s->facts->former_has_reload;
+    return is_tentative(s) && s->a->files == FILES_BACK && s->facts->former_has_reload;
 }
 
 /* Without its files, a service may well fail to reload. */
 static bool ignores_reload(const struct attempt_step *s)
 {
-    return s->a->files == FILES_BACK ? s->facts->is_canary && !reloads_by_former(s)
+    return s->a->files == FILES_BACK ? is_tentative(s) && !reloads_by_former(s)
                                      : s->facts->is_retired;
 }
 
@@ -485,7 +490,7 @@ static uint64_t probe_timeout_ms(const struct attempt_step *s)
 
 static void swap(const struct attempt_step *s)
 {
-    if (s->facts->is_canary && !s->memory->has_held) {
+    if (s->facts->policy.waits_before_swap && !s->memory->has_held) {
         move(s, ATTEMPT_READY, WORK_NONE);
         s->action->notices |= NOTICE_STATUS;
     } else {
@@ -493,11 +498,11 @@ static void swap(const struct attempt_step *s)
     }
 }
 
-static void swap_as_canary(const struct attempt_step *s, bool is_up)
+static void swap_by_policy(const struct attempt_step *s, bool is_up)
 {
     struct attempt *a = s->a;
 
-    if (is_up || s->facts->insists) {
+    if (is_up || s->facts->policy.control != CONTROL_DECIDES) {
         a->health = is_up ? HEALTH_UP : HEALTH_UNKNOWN;
         swap(s);
     } else {
@@ -511,8 +516,8 @@ static void swap_with_health(const struct attempt_step *s, bool is_up)
     struct attempt *a = s->a;
 
     s->memory->is_broken = !is_up;
-    if (s->facts->is_canary) {
-        swap_as_canary(s, is_up);
+    if (s->facts->policy.control != CONTROL_BY_ROLLOUT) {
+        swap_by_policy(s, is_up);
         return;
     }
     s->action->notices |= NOTICE_HEALTH;
@@ -540,14 +545,25 @@ static bool is_turn_cut(const struct attempt *a)
     return a->staged.is_owed && a->role == ROLE_CANARY && a->staged.was_taken;
 }
 
+static bool needs_control(const struct attempt_step *s)
+{
+    const struct cycle_facts *f = s->facts;
+
+    if (f->policy.control == CONTROL_BY_ROLLOUT) {
+        return f->has_rollout && (!s->a->is_unstarted || f->has_verify);
+    }
+    return f->has_former && !s->memory->has_held;
+}
+
 static void probe(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
+    const enum control control = s->facts->policy.control;
 
-    if (s->facts->is_canary
-            ? !s->facts->has_former || s->memory->has_held
-            : !s->facts->has_rollout || (a->is_unstarted && !s->facts->has_verify)) {
+    if (!needs_control(s)) {
         swap(s);
+    } else if (control == CONTROL_HAS_PASSED || control == CONTROL_HAS_FAILED) {
+        swap_by_policy(s, control == CONTROL_HAS_PASSED);
     } else if (has_verify(s)) {
         start_test(s, ATTEMPT_PROBING, probe_timeout_ms(s));
     } else {
@@ -630,7 +646,7 @@ static void before_swap(const struct attempt_step *s)
         tell(s);
     } else if (a->check.is_empty) {
         end(s, END_TAKEN);
-    } else if (s->facts->has_instance && (!s->facts->is_canary || s->facts->former_has_instance)) {
+    } else if (s->facts->has_instance && (!is_tentative(s) || s->facts->former_has_instance)) {
         start_test(s, ATTEMPT_SAMPLING, probe_timeout_ms(s));
     } else {
         s->a->needs_instance = s->facts->has_instance; /* a proposed instance must pass */
@@ -804,7 +820,7 @@ static void on_stop(const struct attempt_step *s)
         before_swap(s);
     } else if (state == ATTEMPT_YIELDING) {
         after_yield(s);
-    } else if (s->facts->is_canary && (state == ATTEMPT_RELOADING || state == ATTEMPT_HOLDING)) {
+    } else if (is_tentative(s) && (state == ATTEMPT_RELOADING || state == ATTEMPT_HOLDING)) {
         s->action->notices |= NOTICE_ABANDON;
         end(s, END_STOPPED); /* the next start takes the undecided change back */
     } else if (state == ATTEMPT_RELOADING && s->a->stop == STOP_ABANDONS) {
@@ -897,7 +913,7 @@ void attempt_start(const struct attempt_step *s)
     struct attempt *a = s->a;
 
     a->check.began_ms = s->facts->now_ms;
-    if (s->facts->is_canary) {
+    if (is_tentative(s)) {
         a->turn = TURN_GIVEN;
         a->asks_former = true;
         a->is_live_only = s->memory->has_held;

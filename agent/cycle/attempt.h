@@ -11,7 +11,8 @@
  * the service works with the previous files, or if it has worked just before the swap. Otherwise
  * they stay, since their check has passed, and later cycles repeat only the reload.
  *
- * The canary of a proposal never keeps failing files, and waits in HOLDING before it accepts. */
+ * struct attempt_policy changes some steps: a tentative attempt never keeps failing files, and
+ * waits in HOLDING before it accepts. */
 #ifndef DECREE_AGENT_ATTEMPT_H
 #define DECREE_AGENT_ATTEMPT_H
 

@@ -347,7 +347,7 @@ static void after_render(struct step *s)
     const struct cycle_event *e = s->event;
 
     /* The guard does not count live keys, and never judges values that the cohort has accepted. */
-    r->is_guarded = r->past == NULL && !s->facts->is_canary &&
+    r->is_guarded = r->past == NULL && !s->facts->policy.is_tentative &&
         (!s->facts->has_live_keys || c->values.kept != NULL);
     if (r->wanted != NULL) {
         take_change(s);

@@ -104,7 +104,7 @@ void cycle_adopt_values(struct cycle *c, struct inputs *kept_consume, bool forge
 void cycle_drop_values(struct cycle *c);
 /* The files were made from another store. Their revisions mean nothing any more. */
 void cycle_forget_store(struct cycle *c);
-/* A canary has taken new files for this service. */
+/* Another cycle has taken new files for this service. */
 void cycle_note_taken(struct cycle *c, const struct cycle_facts *facts);
 /* The store has reached this revision without a change for the service. Needs cycle_is_current. */
 void cycle_touch(struct cycle *c, int64_t revision);
@@ -122,7 +122,11 @@ bool cycle_is_at_rest(const struct cycle *c);
 bool cycle_is_preparing(const struct cycle *c);
 /* The files of a proposal have passed, and wait for EVENT_COMMIT. */
 bool cycle_is_holding(const struct cycle *c);
-/* New files are on their way to their places. */
+/* It has its files staged and checked, and waits for EVENT_SWAP. */
+bool cycle_is_ready(const struct cycle *c);
+/* The new files have failed, and the previous files are on their way back. */
+bool cycle_is_failing(const struct cycle *c);
+/* Files are on their way to their places. */
 bool cycle_is_writing(const struct cycle *c);
 /* New files are live, and the service has not judged them yet. */
 bool cycle_can_roll_back(const struct cycle *c);

@@ -2,11 +2,29 @@
 #ifndef DECREE_AGENT_CYCLE_IO_H
 #define DECREE_AGENT_CYCLE_IO_H
 
-#include "canary_record.h"
 #include "finding.h"
 #include "rollout_rules.h"
+#include "version_proof.h"
 
 /* ---- in ---- */
+
+/* Whether the service works before the swap. */
+enum control {
+    CONTROL_BY_ROLLOUT, /* a service with a rollout finds out, and tells its cohort */
+    CONTROL_DECIDES,    /* the attempt finds out, and swaps only if the service works */
+    CONTROL_INFORMS,    /* the attempt finds out, and swaps in any case */
+    CONTROL_HAS_PASSED, /* it is known: the service works */
+    CONTROL_HAS_FAILED,
+};
+
+/* How an attempt treats new files. {0} is for values and definitions that are stored. */
+struct attempt_policy {
+    enum control control;
+    bool waits_before_swap; /* for EVENT_SWAP */
+    /* The files wait for EVENT_COMMIT, and until then nothing of them lasts: failing files never
+     * stay, no refusal is remembered, and the way back uses the commands of `former`. */
+    bool is_tentative;
+};
 
 /* The world at the moment of an event. The machine keeps no copy. */
 struct cycle_facts {
@@ -26,10 +44,8 @@ struct cycle_facts {
     bool former_has_reload, former_has_instance;
     bool is_retired; /* it only removes its files, whatever its reload says */
 
-    /* The definition and the values are only proposed. `former` is the present definition. */
-    bool is_canary;
-    bool insists; /* it needs no control */
-    bool is_lent; /* such a cycle has the files of this one */
+    struct attempt_policy policy;
+    bool is_lent; /* another cycle has the files of this service */
 
     /* Of a service from the store. */
     const struct version_proof *proof; /* or NULL */
@@ -66,10 +82,10 @@ enum cycle_event_kind {
     EVENT_LOST,
     EVENT_PAST,
     EVENT_WAIT,
-    EVENT_SWAP,     /* for a canary that is ready */
-    EVENT_COMMIT,   /* for a canary that holds its files: they stay */
-    EVENT_RENEW,    /* likewise: it takes the same proposal with newer live keys */
-    EVENT_WITHDRAW, /* for a canary in an attempt: the previous files come back */
+    EVENT_SWAP,     /* for an attempt that waits before its swap */
+    EVENT_COMMIT,   /* for a tentative attempt that holds its files: they stay */
+    EVENT_RENEW,    /* likewise: it takes the same change with newer live keys */
+    EVENT_WITHDRAW, /* for a tentative attempt: the previous files come back */
     EVENT_STOP,
     EVENT_ABANDON, /* after EVENT_STOP: a running reload counts as done */
 };

@@ -127,12 +127,29 @@ bool cycle_is_holding(const struct cycle *c)
     return c->attempt.state == ATTEMPT_HOLDING;
 }
 
+bool cycle_is_ready(const struct cycle *c)
+{
+    return c->attempt.state == ATTEMPT_READY;
+}
+
+bool cycle_is_failing(const struct cycle *c)
+{
+    const struct attempt *a = &c->attempt;
+
+    if (a->is_withdrawn || a->is_renewed) {
+        return false;
+    }
+    return a->state == ATTEMPT_RESTORING || a->files == FILES_BACK;
+}
+
 bool cycle_is_writing(const struct cycle *c)
 {
     enum attempt_state state = c->attempt.state;
 
-    return c->state == CYCLE_RENDERING || c->state == CYCLE_STAGING || state == ATTEMPT_CHECKING ||
-        state == ATTEMPT_SWAPPING;
+    if (c->state == CYCLE_RENDERING || c->state == CYCLE_STAGING) {
+        return true;
+    }
+    return state == ATTEMPT_CHECKING || state == ATTEMPT_SWAPPING || state == ATTEMPT_RESTORING;
 }
 
 bool cycle_can_roll_back(const struct cycle *c)

@@ -119,8 +119,9 @@ bool cycle_values_are_proven(
         (v->kept != NULL && v->kept->version.revision >= proof->revision)) {
         return false;
     }
+    /* A put that the files have already was not tested together with the version either. */
     for (struct input_pair p = {0}; inputs_next(v->kept, wanted, &p);) {
-        if (input_of(&p)->kind == INPUT_SHARED && input_differs(p.before, p.after) &&
+        if (input_of(&p)->kind == INPUT_SHARED &&
             !version_proof_covers(
                 proof, input_of(&p)->key, p.after != NULL ? p.after->mod_revision : 0)) {
             return false;

@@ -48,7 +48,7 @@ bool cycle_values_are_live_only(const struct cycle_values *v, const struct cycle
 /* The files now have these values. Returns whether this is news for the disk. */
 bool cycle_values_keep(struct cycle_values *v, struct inputs *next);
 
-/* Whether the canaries of a version have seen each shared key that differs from the kept values.
+/* Whether the canaries of a version have seen each shared key as it is now.
  * The proof ends when the host has taken the version. proof may be NULL. */
 bool cycle_values_are_proven(
     const struct cycle_values *v, const struct version_proof *proof, const struct inputs *wanted);

@@ -14,6 +14,7 @@
 #include "reloads.h"
 #include "scope.h"
 #include "secret_keys.h"
+#include "service_facts.h"
 #include "service_inputs.h"
 
 enum {
@@ -25,7 +26,9 @@ enum try_state { TRY_RENDERING, TRY_COMPARING, TRY_CHECKING, TRY_CONFIRMING, TRY
 
 struct plan_service {
     struct plan_service_env env;
-    struct service *s; /* a reference */
+    struct service *s;             /* a reference */
+    struct service *present;       /* a reference, or NULL */
+    struct plan_question question; /* only its flags: a job may outlive the plan */
     enum try_state state;
     bool is_canceled;
     unsigned tries;
@@ -70,6 +73,7 @@ static void on_closed(uv_handle_t *timer)
     end_try(t);
     strbuf_deinit(&t->diff);
     service_free(t->s);
+    service_free(t->present);
     free(t);
 }
 
@@ -150,11 +154,9 @@ static void run_job(uv_work_t *work)
     }
     if (t->job_rc == 0) {
         t->job_rc = change_check_places(&t->change, &t->error);
-        /* A disk that has become read-only is a fault of its host, not of the proposal. */
+        /* If another host can place the file, the fault lies with this host. */
         t->line.control =
-            t->job_rc < 0 && t->env.wants_control && t->change.record.n_files > 0 && !t->env.is_new
-            ? PLAN_CONTROL_FAILED
-            : PLAN_CONTROL_NONE;
+            t->job_rc < 0 && t->question.wants_control ? PLAN_CONTROL_FAILED : PLAN_CONTROL_NONE;
     }
 }
 
@@ -182,39 +184,62 @@ static void compare(struct plan_service *t)
     }
     t->change = change_of(t->s, &t->rendered, t->env.dir);
     t->change.is_proposed = t->env.is_new;
-    t->change.has_new_commands = t->env.has_new_commands;
+    t->change.has_new_commands =
+        t->env.is_new && (t->present == NULL || !service_acts_alike(t->present, t->s));
     if (t->env.is_retired) {
         change_retire(&t->change, t->env.given_up);
     }
     start_job(t, TRY_COMPARING);
 }
 
-static struct plan_canary canary_of(const struct service *s, const struct readset *reads)
+static struct amount pace_of(const struct rollout_policy *policy)
 {
+    enum { RESTART_PERCENT = 25 };
+
+    if (policy->mode == ROLLOUT_COUNT || policy->mode == ROLLOUT_PERCENT) {
+        return (struct amount){policy->width, policy->mode == ROLLOUT_PERCENT};
+    }
+    return policy->is_paced ? (struct amount){RESTART_PERCENT, true} : (struct amount){0};
+}
+
+/* The version that a revert leaves may have brought the order that its own undoing needs too. */
+static const char *order_of(const struct plan_service *t)
+{
+    const bool has_present_order = t->present != NULL && t->present->order != NULL;
+
+    return t->question.is_revert && has_present_order ? t->present->order : t->s->order;
+}
+
+static struct plan_canary canary_of(const struct plan_service *t, const struct readset *reads)
+{
+    const struct service *s = t->s;
+
     return (struct plan_canary){.group = s->group,
-        .order = s->order,
+        .order = order_of(t),
         .branches = (int64_t)(reads->branches >> 16),
         .settle_ms = (int64_t)s->settle_ms,
+        .pace = pace_of(&s->rollout),
+        .restarts = service_restarts(s),
         .is_exempt = s->rollout.is_chosen && s->rollout.mode == ROLLOUT_ALL};
 }
 
 static void render(struct plan_service *t)
 {
     _cleanup_(readset_deinit) struct readset reads = {
-        .wants_branches = true, .marks = t->env.marks};
+        .wants_branches = true, .marks = bytes_str(t->env.question->marks)};
     _cleanup_(recall_deinit) struct recall recall = {0};
     int rc;
 
     kept_recall_load(t->env.dir, t->s->name, &recall);
     end_try(t);
     t->state = TRY_RENDERING;
-    t->is_concerned = t->env.is_new;
+    t->is_concerned = t->env.is_new || t->env.is_retried;
     rc = t->env.is_retired
         ? 0
         : service_render(t->s, (struct render_source){t->env.values, t->lookups, &recall}, &reads,
               &t->rendered, &t->error);
     if (rc != -EAGAIN && rc != -ENODATA) { /* a canary would lack keys or instances too */
-        t->line.canary = canary_of(t->s, &reads);
+        t->line.canary = canary_of(t, &reads);
     }
     for (size_t i = 0; i < t->env.changed->n; i++) {
         struct bytes key = t->env.changed->entries[i].key;
@@ -230,7 +255,7 @@ static void render(struct plan_service *t)
     } else if (rc < 0) {
         t->is_concerned = t->is_concerned || t->env.sees_changes;
         finish(t, rc == -EAGAIN ? PLAN_NOT_CHECKED : PLAN_REFUSED, t->error.text);
-    } else if (t->is_concerned || (t->env.wants_edits && t->s->group != NULL)) {
+    } else if (t->is_concerned || (t->question.wants_edits && t->s->group != NULL)) {
         compare(t);
     } else {
         finish_silently(t);
@@ -260,11 +285,13 @@ static void judge_files(struct plan_service *t)
 {
     const struct change *c = &t->change;
 
-    t->line.is_edit = t->job_rc == 0 && c->only_drift && t->env.wants_edits && t->s->group != NULL;
+    t->line.is_edit =
+        t->job_rc == 0 && c->only_drift && t->question.wants_edits && t->s->group != NULL;
     if (t->job_rc == 0) {
         change_note_left_out(c, &t->rendered);
+        t->line.canary.is_unstarted = t->present != NULL && c->record.revision == 0;
     }
-    if (t->line.is_edit && !t->env.repairs) {
+    if (t->line.is_edit && !t->question.repairs) {
         t->line.canary.group = NULL;
         finish(t, PLAN_NO_CHECK, "edited on the host; decree apply --repair restores it");
     } else if (!t->line.is_edit && !t->is_concerned) {
@@ -277,7 +304,8 @@ static void judge_files(struct plan_service *t)
                                                    : finish_silently(t);
     } else if (t->job_rc < 0) {
         finish(t, PLAN_REFUSED, t->error.text);
-    } else if (!t->env.is_revert && !is_live(t) && change_is_shrunk(c, &t->rendered, &t->error)) {
+    } else if (!t->question.is_revert && !is_live(t) &&
+        change_is_shrunk(c, &t->rendered, &t->error)) {
         _cleanup_free_ char *note = xasprintf(
             "%s, against shrink_max. If this is meant, set shrink_max = 100%% for "
             "the service; or write the change without a plan, then run: decree rollout resume",
@@ -285,9 +313,9 @@ static void judge_files(struct plan_service *t)
 
         t->line.canary.is_shrunk = true;
         finish(t, PLAN_REFUSED, note);
-    } else if (c->is_refused && !t->env.is_revert) {
+    } else if (c->is_refused && !t->question.is_revert && !t->question.tries_refused) {
         finish(t, PLAN_REFUSED, "the service has refused these files before");
-    } else if (!t->env.is_retired && !t->env.is_unchecked &&
+    } else if (!t->env.is_retired && !t->question.is_unchecked &&
         check_run_start(&t->checks, CHECK_IN_TRIAL)) {
         t->state = TRY_CHECKING;
     } else {
@@ -335,11 +363,14 @@ static void step(struct plan_service *t)
         start_job(t, TRY_CONFIRMING);
         break;
     case TRY_CONTROLLING:
-        t->line.control = t->checks.command.ok ? PLAN_CONTROL_PASSED : PLAN_CONTROL_FAILED;
+        /* A check that passes without any file of the service says nothing about the host. */
+        t->line.control = t->checks.command.ok && !t->line.canary.is_unstarted
+            ? PLAN_CONTROL_PASSED
+            : PLAN_CONTROL_FAILED;
         judge_check(t);
         break;
     case TRY_CONFIRMING:
-        if (t->job_rc == 0 && t->env.wants_control && t->checks.result != CHECK_PASSED) {
+        if (t->job_rc == 0 && t->question.wants_control && t->checks.result != CHECK_PASSED) {
             t->state = TRY_CONTROLLING;
             t->checks.command.output_fd = -1; /* the output of the check stays */
             check_run_control(&t->checks);
@@ -374,6 +405,8 @@ struct plan_service *plan_service_start(const struct plan_service_env *env, cons
     (void)unlinkat(env->command.output_fd, output, 0); /* it may quote secrets of an earlier plan */
     *t = (struct plan_service){.env = *env,
         .s = service_ref(s),
+        .present = env->present != NULL ? service_ref(env->present) : NULL,
+        .question = *env->question,
         .checks = {
             env->command, &t->change, &t->rendered, .hides_causes = true, .done = on_checks}};
     t->checks.command.is_plan = true;

@@ -5,6 +5,7 @@
 
 #include "mirror.h"
 #include "plan_files.h"
+#include "plan_question.h"
 #include "service_command.h"
 #include "state_dir.h"
 #include "tree.h"
@@ -17,13 +18,12 @@ struct plan_service_env {
     /* Borrowed until done, or until the cancel. */
     const struct mirror *values; /* with the proposed values */
     const struct tree *changed;  /* their keys */
-    struct bytes marks;          /* of secret keys */
+    const struct plan_question *question;
+    const struct service *present; /* the host's definition, or NULL; only for the start */
     bool wants_diff;
     enum plan_sight sight;
-    bool wants_edits, repairs;                   /* see plan_keys.h */
-    bool wants_control, is_revert, is_unchecked; /* see plan_keys.h */
-    bool is_new;                                 /* the definition is proposed too */
-    bool has_new_commands;
+    bool is_new;          /* the definition is proposed too */
+    bool is_retried;      /* the host has failed the current version of it */
     bool sees_changes;    /* a changed key lies in its scopes */
     bool is_retired;      /* it has no files any more, ... */
     struct buf *given_up; /* ... and these go */

@@ -1,25 +1,25 @@
 /* Answers the open plan (plan_keys.h):
  *
- *   IDLE ──> WAITING ──> READING ──> TRYING ──> GRANTING ──> ANSWERING ──> IDLE
- *            for a       the         service    a lease
- *            canary      proposal    by service
+ *   IDLE ──> WAITING ──> READING ──> TRYING ──> ANSWERING ──> IDLE
+ *            for a       the         service
+ *            rollback    proposal    by service
  *
- * The end of the plan, or of its time, ends each state. A failed request is repeated until then. */
+ * The plan of an apply also tests the health of the host meanwhile, and its proposal stays for the
+ * call. The end of the plan ends each state. A failed request is repeated until then. */
 #include "planner.h"
 
 #include <inttypes.h>
 
+#include "host_tests.h"
 #include "log.h"
 #include "plan_keys.h"
 #include "plan_service.h"
-#include "proposal.h"
 #include "scope.h"
 #include "seal.h"
-#include "why.h"
 
 enum {
     RETRY_MS = 1000,
-    CANARY_LOOK_MS = 20,
+    TURN_LOOK_MS = 20,
     /* With these, an answer fits into a request. */
     DIFFS_MAX = 10,
     MASKED_DIFF_BYTES_MAX = 96 * 1024,
@@ -30,34 +30,30 @@ enum planner_state {
     PLANNER_WAITING,
     PLANNER_READING,
     PLANNER_TRYING,
-    PLANNER_GRANTING,
     PLANNER_ANSWERING
 };
 
 /* All owned. */
 struct round {
     enum planner_state state;
-    json_t *question; /* the value of PLAN_OPEN */
+    struct plan_question question;
+    struct arena memory; /* of the question and of the answer */
     int64_t plan_lease;
     struct proposal *proposal;
+    struct host_tests *tests;
     size_t n_tried;
     struct plan_answer_writer answer;
     struct tree diffs;
-    int64_t lease;
-    struct v3_request *request;
 };
 
 struct planner {
-    struct service_set *set;
-    const struct reporter *reporter;
-    struct v3_client *client;
-    struct why *why;
-    struct canary *canary;
+    struct planner_env env;
     int64_t number; /* of the open plan; 0: there is none */
     struct round round;
+    struct proposal *kept;       /* of the open plan, after its answer; or NULL */
     struct plan_service *trying; /* may be of an earlier round: one check runs at a time */
-    struct v3_request *look;
-    uv_timer_t look_timer, step_timer, limit_timer;
+    struct answer_sender sender;
+    uv_timer_t step_timer, progress_timer, limit_timer;
     unsigned n_refs; /* timers and `trying` */
 };
 
@@ -89,29 +85,15 @@ static void end_round(struct planner *p)
         plan_service_cancel(p->trying);
     }
     (void)uv_timer_stop(&p->step_timer);
+    (void)uv_timer_stop(&p->progress_timer);
     (void)uv_timer_stop(&p->limit_timer);
-    v3_cancel(r->request);
+    answer_cancel(&p->sender);
     (void)proposal_free(r->proposal);
-    json_decref(r->question);
+    (void)host_tests_free(r->tests);
     json_decref(r->answer.lines);
     tree_deinit(&r->diffs);
+    arena_deinit(&r->memory);
     *r = (struct round){0};
-}
-
-/* Returns whether the request has succeeded. If not, the round goes on in the state `again`. */
-static bool take_reply(struct planner *p, const struct v3_reply *reply, enum planner_state again)
-{
-    p->round.request = NULL;
-    if (reply->outcome == V3_OK) {
-        return true;
-    }
-    log_warn("cannot answer a plan: %s plan=%" PRId64, reply->error, p->number);
-    if (sync_is_denial(reply->error)) {
-        end_round(p);
-    } else {
-        step_later(p, again, RETRY_MS);
-    }
-    return false;
 }
 
 /* ---- services ---- */
@@ -121,7 +103,7 @@ static struct bytes add_diff(struct round *r, const struct service *s, struct by
 {
     _cleanup_strbuf_ struct strbuf key = {0};
 
-    strbuf_printf(&key, PLAN_DIFFS "%s/%s", v3_text(r->question, "diff"), s->name);
+    strbuf_printf(&key, PLAN_DIFFS "%s/%s", r->question.diff_host, s->name);
     for (size_t i = 0; i < s->n_scopes; i++) {
         _cleanup_free_ char *below = scope_below(s->scopes[i]);
         struct bytes top = bytes_str(s->scopes[i]);
@@ -142,7 +124,7 @@ static void add_line(void *data, const struct plan_line *line)
 {
     struct planner *p = data;
 
-    plan_answer_add(&p->round.answer, line, p->set->o->name);
+    plan_answer_add(&p->round.answer, line, p->env.set->o->name);
 }
 
 /* A check may quote the files of any service. */
@@ -151,45 +133,49 @@ static void fill_mask(const struct planner *p, struct mask *mask)
     const struct proposal *x = p->round.proposal;
 
     for (size_t i = 0; i < x->n; i++) {
-        service_set_mask_proposed(p->set, x->services[i].s, x->values, mask);
+        service_set_mask_proposed(p->env.set, x->services[i].s, x->values, mask);
     }
-    service_set_fill_mask(p->set, mask);
+    service_set_fill_mask(p->env.set, mask);
 }
 
-static void on_tried(void *data, const struct plan_line *tried, struct bytes diff)
+static void take_line(struct planner *p, struct plan_line line, struct bytes diff)
+{
+    struct round *r = &p->round;
+    const struct service *s = r->proposal->services[r->n_tried - 1].s;
+    _cleanup_mask_ struct mask mask = {.marks = bytes_str(r->question.marks)};
+    _cleanup_strbuf_ struct strbuf masked = {0}, sealed = {0}, note = {0};
+    _cleanup_free_ char *key = NULL;
+
+    if (diff.len > 0 || !plan_result_agrees(line.result) || line.reason.left_out.n > 0) {
+        fill_mask(p, &mask);
+    }
+    why_note_plan(p->env.why, s, &mask);
+    if (s->reports_output) {
+        mask_apply(&mask, bytes_str(line.reason.cause), &note);
+        line.reason.cause = strbuf_cstr(&note);
+    }
+    if (diff.len > 0) {
+        mask_apply(&mask, diff, &masked);
+        masked.len = MIN(masked.len, (size_t)MASKED_DIFF_BYTES_MAX);
+        line.is_diff_sealed = r->proposal->reader != NULL;
+        if (line.is_diff_sealed) {
+            (void)seal_close(
+                v3_bytes(r->proposal->reader, "seal_key", &key), strbuf_bytes(&masked), &sealed);
+        }
+        line.diff_key = add_diff(r, s, strbuf_bytes(line.is_diff_sealed ? &sealed : &masked));
+    }
+    add_line(p, &line);
+}
+
+static void on_tried(void *data, const struct plan_line *line, struct bytes diff)
 {
     struct planner *p = data;
-    struct round *r = &p->round;
 
     p->trying = NULL;
-    if (tried != NULL) {
-        struct plan_line line = *tried;
-        const struct service *s = r->proposal->services[r->n_tried - 1].s;
-        _cleanup_mask_ struct mask mask = {.marks = bytes_str(v3_text(r->question, "secrets"))};
-        _cleanup_strbuf_ struct strbuf masked = {0}, sealed = {0}, note = {0};
-        _cleanup_free_ char *key = NULL;
-
-        if (diff.len > 0 || !plan_result_agrees(line.result) || line.reason.left_out.n > 0) {
-            fill_mask(p, &mask);
-        }
-        why_note_plan(p->why, s, &mask);
-        if (s->reports_output) {
-            mask_apply(&mask, bytes_str(line.reason.cause), &note);
-            line.reason.cause = strbuf_cstr(&note);
-        }
-        if (diff.len > 0) {
-            mask_apply(&mask, diff, &masked);
-            masked.len = MIN(masked.len, (size_t)MASKED_DIFF_BYTES_MAX);
-            line.is_diff_sealed = r->proposal->reader != NULL;
-            if (line.is_diff_sealed) {
-                (void)seal_close(v3_bytes(r->proposal->reader, "seal_key", &key),
-                    strbuf_bytes(&masked), &sealed);
-            }
-            line.diff_key = add_diff(r, s, strbuf_bytes(line.is_diff_sealed ? &sealed : &masked));
-        }
-        add_line(p, &line);
+    if (line != NULL) {
+        take_line(p, *line, diff);
     }
-    if (r->state == PLANNER_TRYING) {
+    if (p->round.state == PLANNER_TRYING) {
         step_later(p, PLANNER_TRYING, 0);
     }
     unref(p);
@@ -207,132 +193,218 @@ static bool sees_changes(const struct proposal *r, const struct service *s)
     return false;
 }
 
-static void try_next(struct planner *p, const char *host)
+static bool is_retried(const struct planner *p, const struct service *s)
+{
+    const struct service_set *set = p->env.set;
+
+    return p->round.question.retries &&
+        host_site_failed_at(site_follower_site(set->runners.feeds->site), s, set->o->name) != 0;
+}
+
+static enum plan_sight sight_of(const struct proposal *proposal)
+{
+    if (proposal->reader == NULL) {
+        return SEES_NO_OTHERS;
+    }
+    return v3_bool(proposal->reader, "private") ? SEES_ALL_FILES : SEES_PUBLIC_FILES;
+}
+
+/* Returns false if no service is left. */
+static bool try_next(struct planner *p, const char *host)
 {
     struct round *r = &p->round;
-    struct plan_service_env env = {.command = p->set->runners.command,
-        .dir = p->set->runners.dir,
+    const struct plan_question *q = &r->question;
+    struct plan_service_env env = {.command = p->env.set->runners.command,
+        .dir = p->env.set->runners.dir,
         .values = r->proposal->values,
         .changed = &r->proposal->changed,
         .given_up = r->proposal->given_up,
-        .is_revert = v3_bool(r->question, "revert"),
-        .is_unchecked = v3_bool(r->question, "unchecked"),
-        .wants_diff = strcmp(v3_text(r->question, "diff"), host) == 0 && r->diffs.n < DIFFS_MAX,
-        .marks = bytes_str(v3_text(r->question, "secrets")),
-        .sight = r->proposal->reader == NULL          ? SEES_NO_OTHERS
-            : v3_bool(r->proposal->reader, "private") ? SEES_ALL_FILES
-                                                      : SEES_PUBLIC_FILES,
-        .wants_edits = v3_bool(r->question, "edits"),
-        .repairs = v3_bool(r->question, "repair"),
-        .wants_control = v3_bool(r->question, "control"),
+        .question = q,
+        .wants_diff = strcmp(q->diff_host, host) == 0 && r->diffs.n < DIFFS_MAX,
+        .sight = sight_of(r->proposal),
         .done = on_tried,
         .data = p};
 
     while (r->n_tried < r->proposal->n) {
         const struct proposed_service *x = &r->proposal->services[r->n_tried++];
-        const struct service *s = x->s;
-        const struct service_entry *e = service_set_find(p->set, s->name);
+        const struct service_entry *e = service_set_find(p->env.set, x->s->name);
+        const bool may_be_edited = q->wants_edits && x->s->group != NULL;
 
+        env.present = e != NULL ? e->feed->s : NULL;
         env.is_new = x->is_new;
         env.is_retired = x->is_retired;
-        env.has_new_commands = x->is_new && (e == NULL || !service_acts_alike(e->feed->s, s));
-        env.sees_changes = sees_changes(r->proposal, s);
-        if (x->is_new || env.sees_changes || (env.wants_edits && s->group != NULL)) {
+        env.is_retried = is_retried(p, x->s);
+        env.sees_changes = sees_changes(r->proposal, x->s);
+        if ((x->is_new || env.is_retried) || (env.sees_changes || may_be_edited)) {
             p->n_refs++;
-            p->trying = plan_service_start(&env, s);
-            return;
+            p->trying = plan_service_start(&env, x->s);
+            return true;
         }
     }
-    step_later(p, PLANNER_GRANTING, 0);
+    return false;
 }
 
 /* ---- the answer ---- */
 
-static void on_granted(void *data, const struct v3_reply *reply)
+static void on_sent(struct answer_sender *sender, const struct v3_reply *reply)
 {
-    struct planner *p = data;
+    struct planner *p = container_of(sender, struct planner, sender);
+    struct round *r = &p->round;
 
-    if (take_reply(p, reply, PLANNER_GRANTING)) {
-        p->round.lease = v3_int(reply->body, "ID");
-        step_later(p, PLANNER_ANSWERING, 0);
+    if (r->state != PLANNER_ANSWERING) { /* it has said that it is working */
+        return;
     }
-}
-
-static void on_answered(void *data, const struct v3_reply *reply)
-{
-    struct planner *p = data;
-
-    if (take_reply(p, reply, PLANNER_GRANTING)) {
+    if (reply->outcome == V3_OK) {
         log_info("answered a plan plan=%" PRId64 " services=%zu diffs=%zu", p->number,
-            json_array_size(p->round.answer.lines), p->round.diffs.n);
+            json_array_size(r->answer.lines), r->diffs.n);
         end_round(p);
+        return;
+    }
+    log_warn("cannot answer a plan: %s plan=%" PRId64, reply->error, p->number);
+    if (sync_is_denial(reply->error)) {
+        end_round(p);
+    } else {
+        step_later(p, PLANNER_ANSWERING, RETRY_MS);
     }
 }
 
-/* Nobody renews the lease: the command watches, so it has the answer at once. */
 static void send_answer(struct planner *p, const char *host)
 {
     struct round *r = &p->round;
     _cleanup_free_ char *text = plan_answer_format(&r->answer, p->number);
-    _cleanup_free_ char *key = xasprintf(PLAN_ANSWERS "%s", host);
-    json_t *puts = json_pack("[o]", v3_put_operation(bytes_str(key), bytes_str(text), r->lease));
 
-    for (size_t i = 0; i < r->diffs.n; i++) {
-        (void)json_array_append_new(
-            puts, v3_put_operation(r->diffs.entries[i].key, r->diffs.entries[i].value, r->lease));
+    r->state = PLANNER_ANSWERING;
+    answer_send(&p->sender, (struct answer){.host = host, .text = text, .further = &r->diffs});
+}
+
+/* The call may overtake the reply to the answer, so the proposal is put aside first. */
+static void conclude(struct planner *p, const char *host)
+{
+    struct round *r = &p->round;
+
+    if (r->tests != NULL) {
+        r->answer.health = host_tests_baseline(r->tests, &r->memory);
+        p->kept = TAKE_PTR(r->proposal);
     }
-    r->request =
-        v3_post(p->client, V3_READ, "/kv/txn", json_pack("{s:o}", "success", puts), on_answered, p);
+    send_answer(p, host);
+}
+
+static void on_progress_timer(uv_timer_t *timer)
+{
+    struct planner *p = timer->data;
+    const char *host = reporter_held_name(p->env.reporter);
+    _cleanup_free_ char *text = plan_answer_format_working(p->number);
+
+    if (host != NULL && p->round.state != PLANNER_ANSWERING && !answer_is_under_way(&p->sender)) {
+        answer_send(&p->sender, (struct answer){.host = host, .text = text});
+    }
 }
 
 /* ---- steps ---- */
 
-static bool is_asked(void *data, const struct service *s, bool is_new)
+static bool has_asked_scope(const struct plan_question *q, const struct service *s)
 {
-    const json_t *question = ((struct planner *)data)->round.question;
-    const json_t *scopes = json_object_get(question, "scopes");
-
-    is_new = is_new || (s->group != NULL && v3_bool(question, "edits"));
-    for (size_t i = 0; i < s->n_scopes && !is_new; i++) {
-        if (scopes == NULL || json_object_get(scopes, s->scopes[i]) != NULL) {
+    for (size_t i = 0; i < s->n_scopes; i++) {
+        if (q->asks_all || texts_have(q->scopes, s->scopes[i])) {
             return true;
         }
     }
-    return is_new;
+    return false;
+}
+
+static bool is_asked(void *data, const struct service *s, bool is_new)
+{
+    const struct planner *p = data;
+
+    if (is_new || is_retried(p, s)) {
+        return true;
+    }
+    return (s->group != NULL && p->round.question.wants_edits) ||
+        has_asked_scope(&p->round.question, s);
+}
+
+static void on_tests(void *data)
+{
+    struct planner *p = data;
+
+    if (p->round.state == PLANNER_TRYING) {
+        step_later(p, PLANNER_TRYING, 0);
+    }
 }
 
 static void on_read(void *data, const char *failure)
 {
     struct planner *p = data;
-    const struct round *r = &p->round;
+    struct round *r = &p->round;
+    const bool is_concerned =
+        r->proposal->n > 0 || r->answer.bytes > 0 || r->proposal->env.has_site;
 
-    if (failure == NULL &&
-        (r->proposal->n > 0 || r->answer.bytes > 0 || r->proposal->env.has_site)) {
-        step_later(p, PLANNER_TRYING, 0);
-    } else {
+    if (failure != NULL || !is_concerned) {
         end_round(p);
+        return;
+    }
+    if (r->question.has_calls) {
+        r->tests = host_tests_new(
+            &(struct host_tests_env){.set = p->env.set, .on_news = on_tests, .data = p}, NULL);
+    }
+    step_later(p, PLANNER_TRYING, 0);
+}
+
+static bool has_proposed_group(const struct planner *p, const struct plan_question *q)
+{
+    const struct site_follower *follower = p->env.set->runners.feeds->site;
+    const struct host_site *site = site_follower_site(follower);
+    /* A host that has just joined may not know its groups yet. */
+    bool ret = !q->names_groups || (follower != NULL && site->groups_revision == 0);
+
+    for (size_t i = 0; i < site->n; i++) {
+        ret = ret || texts_have(q->groups, site->groups[i]);
+    }
+    return q->has_site && ret;
+}
+
+static void read_proposal(struct planner *p)
+{
+    struct round *r = &p->round;
+
+    r->state = PLANNER_READING;
+    r->proposal = proposal_read(&(struct proposal_env){.set = p->env.set,
+        .number = p->number,
+        .lease = r->plan_lease,
+        .has_site = has_proposed_group(p, &r->question),
+        .lacks_values = r->question.lacks_values,
+        .joins = r->question.joins,
+        .handler = {is_asked, add_line, on_read, p}});
+}
+
+static void step_trying(struct planner *p, const char *host)
+{
+    if (p->trying != NULL || try_next(p, host)) {
+        return;
+    }
+    if (host_tests_state(p->round.tests) != HEALTH_WELL) {
+        return;
+    }
+    if (answer_is_under_way(&p->sender)) { /* "working" must not overtake the answer */
+        step_later(p, PLANNER_TRYING, TURN_LOOK_MS);
+    } else {
+        conclude(p, host);
     }
 }
 
 static void step(struct planner *p)
 {
-    const char *host = reporter_held_name(p->reporter);
+    const char *host = reporter_held_name(p->env.reporter);
     struct round *r = &p->round;
 
     if (host == NULL) {
         step_later(p, r->state, RETRY_MS);
-    } else if (r->state == PLANNER_WAITING && canary_is_busy(p->canary)) {
-        step_later(p, r->state, CANARY_LOOK_MS); /* its files are on their way back */
+    } else if (r->state == PLANNER_WAITING && turn_shell_is_busy(p->env.turn)) {
+        step_later(p, r->state, TURN_LOOK_MS); /* its files are on their way back */
     } else if (r->state == PLANNER_WAITING) {
-        r->state = PLANNER_READING;
-        r->proposal = proposal_read(
-            &(struct proposal_env){p->set, p->number, r->plan_lease, v3_bool(r->question, "site"),
-                is_asked, add_line, on_read, p, v3_bool(r->question, "joins")});
-    } else if (r->state == PLANNER_TRYING && p->trying == NULL) {
-        try_next(p, host);
-    } else if (r->state == PLANNER_GRANTING) { /* a lease too many ends by itself */
-        r->request = v3_post(p->client, V3_READ, "/lease/grant",
-            json_pack("{s:i}", "TTL", PLAN_TTL_S), on_granted, p);
+        read_proposal(p);
+    } else if (r->state == PLANNER_TRYING) {
+        step_trying(p, host);
     } else if (r->state == PLANNER_ANSWERING) {
         send_answer(p, host);
     }
@@ -345,72 +417,66 @@ static void on_limit(uv_timer_t *timer)
     end_round(timer->data);
 }
 
-static void begin_round(struct planner *p, struct bytes question)
+static void begin_round(struct planner *p)
 {
-    p->round.question = json_loadb((const char *)question.data, question.len, 0, NULL);
-    (void)uv_timer_start(&p->limit_timer, on_limit, PLAN_TIME_MAX_MS, 0);
+    const struct watched_key *open = &p->env.watch->open;
+    struct round *r = &p->round;
+
+    r->question = plan_question_parse(&r->memory, strbuf_bytes(&open->value), open->mod_revision);
+    r->plan_lease = open->lease;
+    if (r->question.wants_progress) {
+        (void)uv_timer_start(
+            &p->progress_timer, on_progress_timer, PLAN_PROGRESS_MS, PLAN_PROGRESS_MS);
+    } else {
+        (void)uv_timer_start(&p->limit_timer, on_limit, PLAN_TIME_MAX_MS, 0);
+    }
     step_later(p, PLANNER_WAITING, 0);
 }
 
-static void on_look_timer(uv_timer_t *timer)
+void planner_see(struct planner *p)
 {
-    planner_look(timer->data);
+    const struct plan_question *q = &p->env.watch->question;
+    const bool is_new = q->number != p->number, has_ended_checks = q->running.version != 0;
+
+    if (is_new || has_ended_checks) {
+        end_round(p);
+    }
+    if (!is_new) {
+        return;
+    }
+    p->kept = proposal_free(p->kept);
+    p->number = q->number;
+    if (p->number != 0 && !has_ended_checks) {
+        begin_round(p);
+    }
 }
 
-static void on_look(void *data, const struct v3_reply *reply)
+struct proposal *planner_take_proposal(struct planner *p, int64_t plan)
 {
-    struct planner *p = data;
-    const json_t *kv = json_array_get(json_object_get(reply->body, "kvs"), 0);
-    _cleanup_free_ char *memory = NULL;
-    struct bytes question = v3_bytes(kv, "value", &memory);
-
-    p->look = NULL;
-    if (reply->outcome == V3_OK) {
-        canary_see(p->canary, reply->body);
+    if (p->kept == NULL || plan != p->number || !proposal_is_current(p->kept)) {
+        return NULL;
     }
-    if (reply->outcome != V3_OK && !sync_is_denial(reply->error)) {
-        (void)uv_timer_start(&p->look_timer, on_look_timer, SYNC_BACKOFF_MAX_MS, 0);
-    } else if (v3_int(kv, "mod_revision") != p->number) {
-        end_round(p);
-        p->number = v3_int(kv, "mod_revision");
-        why_ask(p->why, p->number, question);
-        if (p->number != 0) {
-            p->round.plan_lease = v3_int(kv, "lease");
-            begin_round(p, question);
-        }
-    }
+    return TAKE_PTR(p->kept);
 }
 
 /* ---- life ---- */
 
 static void init_timer(struct planner *p, uv_timer_t *timer)
 {
-    (void)uv_timer_init(p->set->runners.command.loop, timer);
+    (void)uv_timer_init(p->env.set->runners.command.loop, timer);
     timer->data = p;
     p->n_refs++;
 }
 
-struct planner *planner_new(
-    struct service_set *set, const struct reporter *reporter, struct canary *canary)
+struct planner *planner_new(const struct planner_env *env)
 {
     struct planner *p = xmalloc(sizeof(*p));
 
-    *p = (struct planner){.set = set,
-        .reporter = reporter,
-        .canary = canary,
-        .client = source_client(set->source),
-        .why = why_new(set, reporter)};
-    init_timer(p, &p->look_timer);
+    *p = (struct planner){.env = *env, .sender = {.lease = env->lease, .done = on_sent}};
     init_timer(p, &p->step_timer);
+    init_timer(p, &p->progress_timer);
     init_timer(p, &p->limit_timer);
     return p;
-}
-
-void planner_look(struct planner *p)
-{
-    v3_cancel(p->look);
-    p->look = v3_post(p->client, V3_READ, "/kv/range",
-        json_pack("{s:o}", "key", v3_from_bytes(BYTES_LITERAL(PLAN_OPEN))), on_look, p);
 }
 
 static void on_closed(uv_handle_t *timer)
@@ -422,10 +488,9 @@ struct planner *planner_free(struct planner *p)
 {
     if (p != NULL) {
         end_round(p);
-        p->why = why_free(p->why);
-        v3_cancel(p->look);
-        uv_close((uv_handle_t *)&p->look_timer, on_closed);
+        p->kept = proposal_free(p->kept);
         uv_close((uv_handle_t *)&p->step_timer, on_closed);
+        uv_close((uv_handle_t *)&p->progress_timer, on_closed);
         uv_close((uv_handle_t *)&p->limit_timer, on_closed);
     }
     return NULL;

@@ -1,16 +1,27 @@
-/* Answers `decree plan`, the plan of `decree apply`, and `decree why` (plan_keys.h, why_keys.h). */
+/* Answers `decree plan`, and the plan of `decree apply` (plan_keys.h). */
 #ifndef DECREE_AGENT_PLANNER_H
 #define DECREE_AGENT_PLANNER_H
 
-#include "canary.h"
+#include "turn_shell.h"
+#include "why.h"
 
 struct planner;
 
-/* All arguments must outlive the planner. */
-struct planner *planner_new(
-    struct service_set *set, const struct reporter *reporter, struct canary *canary);
-/* PLAN_OPEN may have changed. */
-void planner_look(struct planner *p);
+/* All must outlive the planner. */
+struct planner_env {
+    struct service_set *set;
+    const struct reporter *reporter;
+    const struct plan_watch *watch;
+    struct answer_lease *lease;
+    const struct turn_shell *turn;
+    struct why *why;
+};
+
+struct planner *planner_new(const struct planner_env *env);
+/* The watch has a new question, or none. */
+void planner_see(struct planner *p);
+/* The proposal that it has read for this plan, the caller's; or NULL. */
+struct proposal *planner_take_proposal(struct planner *p, int64_t plan);
 /* The loop must run until a check has ended. NULL is accepted; returns NULL. */
 struct planner *planner_free(struct planner *p);
 

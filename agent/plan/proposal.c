@@ -1,4 +1,4 @@
-/*   fetch_site ──> read_values ──> read_proposed, region by region ──> finish
+/*   read_site ──> read_values ──> fetch_proposed ──> finish
  *
  * A proposal has a mirror of its own, read anew: the agent's mirror may lag behind the plan, and
  * must never hold a proposed value. */
@@ -11,10 +11,13 @@
 #include "log.h"
 #include "plan_keys.h"
 #include "plan_service.h"
-#include "site_proposal.h"
 #include "site_read.h"
 
-enum { RETRY_MS = 1000, SITE_LOOK_MS = 5 };
+enum {
+    RETRY_MS = 1000,
+    SITE_RETRY_MS = 100,
+    REGIONS_MAX = 16, /* in a txn; an etcd may allow few operations */
+};
 
 static void on_timer(uv_timer_t *timer)
 {
@@ -29,73 +32,80 @@ static void go_on(struct proposal *p, void (*next)(struct proposal *p), uint64_t
     (void)uv_timer_start(&p->timer, on_timer, ms, 0);
 }
 
-static void post(struct proposal *p, const char *path, json_t *body_consume, v3_reply_cb on_reply)
+static const struct host_site *present_site(const struct proposal *p)
 {
-    p->request =
-        v3_post(source_client(p->env.set->source), V3_READ, path, body_consume, on_reply, p);
-}
-
-/* Returns whether the request has succeeded. If not, the last step is repeated, or `done` is
- * called. */
-static bool take_reply(struct proposal *p, const struct v3_reply *reply)
-{
-    p->request = NULL;
-    if (reply->outcome == V3_OK) {
-        return true;
-    }
-    log_warn("cannot answer a plan: %s plan=%" PRId64, reply->error, p->env.number);
-    if (sync_is_denial(reply->error) || reply->grpc_code == GRPC_OUT_OF_RANGE) {
-        p->env.done(p->env.data, reply->error);
-    } else {
-        go_on(p, p->next, RETRY_MS);
-    }
-    return false;
+    return site_follower_site(p->env.set->runners.feeds->site);
 }
 
 /* ---- values ---- */
 
-static void finish(struct proposal *p)
+/* To the mirror, the proposed values are the events of the next revision. */
+static void overlay(struct proposal *p, size_t region)
 {
-    _cleanup_free_ struct service **all = xcalloc(p->n + 1, sizeof(*all));
-    struct mirror *read = p->values;
+    struct mirror *m = p->values;
+    const struct tree *all = &p->proposed;
 
-    for (size_t i = 0; i < p->n; i++) {
-        all[i] = p->services[i].s;
+    for (size_t i = tree_seek(all, mirror_region_start(m, region));
+         i < all->n && bytes_cmp(all->entries[i].key, mirror_region_end(m, region)) < 0; i++) {
+        const struct tree_entry *e = &all->entries[i];
+
+        mirror_push(m, region, bytes_is(e->value, PLAN_DELETE), e->key, bytes_skip(e->value, 1),
+            p->revision + 1);
     }
-    if (p->supplied.n > 0 && read != NULL) {
-        p->values = site_proposal_merge(&p->supplied, read, p->env.set->o->name, all, p->n);
-        (void)mirror_free(read);
-    }
-    (void)tree_sort(&p->changed);
-    p->env.done(p->env.data, NULL);
+    mirror_confirm(m, region, p->revision + 1);
+    (void)mirror_settle(m, mirror_region_group(m, region));
 }
 
-static void read_proposed(struct proposal *p);
+static void finish(struct proposal *p)
+{
+    const size_t n_regions = mirror_n_regions(p->values);
 
-/* To the mirror, the proposed values are the events of the next revision. */
+    p->revision = n_regions > 0 ? mirror_received(p->values, 0) : p->env.number;
+    (void)tree_sort(&p->proposed);
+    for (size_t i = 0; i < n_regions; i++) {
+        overlay(p, i);
+    }
+    (void)tree_sort(&p->changed);
+    p->env.handler.done(p->env.handler.data, NULL);
+}
+
+static void fetch_proposed(struct proposal *p);
+
+static void take_proposed(struct proposal *p, const json_t *range)
+{
+    const size_t skip = strlen(PLAN_VALUES);
+
+    v3_for_each (kv, json_object_get(range, "kvs")) {
+        _cleanup_free_ char *key_memory = NULL, *value_memory = NULL;
+        const struct bytes key = v3_bytes(kv, "key", &key_memory);
+        const struct bytes value = v3_bytes(kv, "value", &value_memory);
+
+        if (key.len > skip && value.len > 0) {
+            tree_add(
+                &p->proposed, (struct tree_entry){.key = bytes_skip(key, skip), .value = value});
+        }
+    }
+}
+
 static void on_proposed(void *data, const struct v3_reply *reply)
 {
     struct proposal *p = data;
-    struct mirror *m = p->values;
-    const size_t region = p->n_overlaid, skip = strlen(PLAN_VALUES);
-    int64_t next = mirror_received(m, region) + 1;
 
-    if (!take_reply(p, reply)) {
+    p->request = NULL;
+    if (reply->outcome == V3_OK) {
+        v3_for_each (response, json_object_get(reply->body, "responses")) {
+            take_proposed(p, json_object_get(response, "response_range"));
+        }
+        p->n_fetched += REGIONS_MAX;
+        fetch_proposed(p);
         return;
     }
-    v3_for_each (kv, json_object_get(reply->body, "kvs")) {
-        _cleanup_free_ char *key_memory = NULL, *value_memory = NULL;
-        struct bytes key = v3_bytes(kv, "key", &key_memory);
-        struct bytes value = v3_bytes(kv, "value", &value_memory);
-
-        if (key.len > skip && value.len > 0) {
-            mirror_push(m, region, bytes_is(value, PLAN_DELETE), bytes_skip(key, skip),
-                bytes_skip(value, 1), next);
-        }
+    log_warn("cannot answer a plan: %s plan=%" PRId64, reply->error, p->env.number);
+    if (sync_is_denial(reply->error) || reply->grpc_code == GRPC_OUT_OF_RANGE) {
+        p->env.handler.done(p->env.handler.data, reply->error);
+    } else {
+        go_on(p, fetch_proposed, RETRY_MS);
     }
-    mirror_confirm(m, region, next);
-    (void)mirror_settle(m, mirror_region_group(m, region));
-    go_on(p, ++p->n_overlaid < mirror_n_regions(m) ? read_proposed : finish, 0);
 }
 
 static json_t *proposed_key(struct bytes key)
@@ -108,21 +118,33 @@ static json_t *proposed_key(struct bytes key)
 }
 
 /* Only the transaction of the plan counts, so no other user can add to it or alter it. */
-static void read_proposed(struct proposal *p)
+static json_t *proposed_range(const struct proposal *p, size_t region)
 {
-    struct bytes start = mirror_region_start(p->values, p->n_overlaid);
+    return json_pack("{s:{s:o, s:o, s:o, s:o}}", "request_range", "key",
+        proposed_key(mirror_region_start(p->values, region)), "range_end",
+        proposed_key(mirror_region_end(p->values, region)), "revision", v3_from_int(p->env.number),
+        "min_mod_revision", v3_from_int(p->env.number));
+}
+
+static void fetch_proposed(struct proposal *p)
+{
+    const size_t n_regions = mirror_n_regions(p->values);
+    json_t *reads;
 
     p->sync = sync_free(p->sync);
-    /* A plan proposes no instances, and a host may not read their place in it. */
-    if (bytes_starts_with(start, BYTES_LITERAL(CATALOG_KEYS))) {
-        on_proposed(p, &(struct v3_reply){.outcome = V3_OK});
+    if (p->n_fetched >= n_regions || p->env.lacks_values) {
+        finish(p);
         return;
     }
-    post(p, "/kv/range",
-        json_pack("{s:o, s:o, s:o, s:o}", "key", proposed_key(start), "range_end",
-            proposed_key(mirror_region_end(p->values, p->n_overlaid)), "revision",
-            v3_from_int(p->env.number), "min_mod_revision", v3_from_int(p->env.number)),
-        on_proposed);
+    reads = json_array();
+    for (size_t i = p->n_fetched; i < MIN(n_regions, p->n_fetched + REGIONS_MAX); i++) {
+        /* A plan proposes no instances, and a host may not read their place in it. */
+        if (!bytes_starts_with(mirror_region_start(p->values, i), BYTES_LITERAL(CATALOG_KEYS))) {
+            (void)json_array_append_new(reads, proposed_range(p, i));
+        }
+    }
+    p->request = v3_post(source_client(p->env.set->source), V3_READ, "/kv/txn",
+        json_pack("{s:o}", "success", reads), on_proposed, p);
 }
 
 static void on_changed(void *data, size_t group _unused_, struct bytes key)
@@ -137,7 +159,7 @@ static enum mirror_reach reach(const void *data, const char *scope)
 
 static void on_read(void *data)
 {
-    go_on(data, read_proposed, 0);
+    go_on(data, fetch_proposed, 0);
 }
 
 /* The agent's own sync deals with troubles. */
@@ -153,20 +175,15 @@ static void read_values(struct proposal *p)
         .on_loaded = ignore,
         .on_contact = ignore_contact,
         .on_denied = ignore};
-    struct service_set *set = p->env.set;
     _cleanup_free_ char **scopes = NULL;
     size_t n = 0;
 
-    for (size_t i = 0; i < p->n; i++) {
-        const struct service *s = p->services[i].s;
-
-        for (size_t j = 0; j < s->n_scopes && !p->services[i].is_retired; j++) {
-            if (s->group == NULL ||
-                !site_proposal_supplies(&p->supplied, set->o->name, s->scopes[j])) {
-                LIST_ADD(scopes, n) = s->scopes[j];
-            }
+    for (const struct proposed_service *x = p->services; x < p->services + p->n; x++) {
+        for (size_t i = 0; i < x->s->n_scopes && !x->is_retired; i++) {
+            LIST_ADD(scopes, n) = x->s->scopes[i];
         }
     }
+    (void)mirror_free(p->values);
     p->values = mirror_new(on_changed, p);
     if (n == 0) {
         finish(p);
@@ -175,7 +192,7 @@ static void read_values(struct proposal *p)
     mirror_set_reach(p->values, reach);
     (void)mirror_add_service(p->values, n, scopes);
     mirror_build(p->values);
-    p->sync = sync_new(p->timer.loop, source_client(set->source), p->values, &handler, p);
+    p->sync = sync_new(p->timer.loop, source_client(p->env.set->source), p->values, &handler, p);
     sync_start(p->sync, false);
 }
 
@@ -186,9 +203,14 @@ static void add_fault(struct proposal *p, const char *name, enum plan_result res
 {
     _cleanup_free_ char *reload = s != NULL ? plan_service_reload(s) : NULL;
 
-    p->env.on_fault(p->env.data,
+    p->env.handler.on_fault(p->env.handler.data,
         &(struct plan_line){
             .service = name, .result = result, .reason.cause = text, .reload = reload});
+}
+
+static bool is_wanted(const struct proposal *p, const struct service *s, bool is_new)
+{
+    return p->env.handler.is_wanted(p->env.handler.data, s, is_new);
 }
 
 static void add_service(struct proposal *p, const struct service *s)
@@ -197,7 +219,7 @@ static void add_service(struct proposal *p, const struct service *s)
     bool is_new = s->group != NULL && (e == NULL || !service_equal(e->feed->s, s));
     _cleanup_free_ char *denial = source_denial(p->env.set->source, s);
 
-    if (!p->env.is_wanted(p->env.data, s, is_new)) {
+    if (!is_wanted(p, s, is_new)) {
         return;
     }
     if (denial != NULL) {
@@ -220,7 +242,7 @@ static void add_present_services(struct proposal *p, const struct services_confi
             add_service(p, s);
         } else if (!service_set_keeps(c, s)) {
             LIST_ADD(p->leaving, p->n_leaving) = xstrdup(s->name);
-            if (p->given_up != NULL && p->env.is_wanted(p->env.data, s, true)) {
+            if (p->given_up != NULL && is_wanted(p, s, true)) {
                 LIST_ADD(p->services, p->n) = (struct proposed_service){service_ref(s), true, true};
             }
         }
@@ -233,12 +255,6 @@ static void take_present_services(struct proposal *p)
     add_present_services(p, NULL);
 }
 
-static const struct host_site *present_site(const struct proposal *p)
-{
-    return p->joined.read_revision > 0 ? &p->joined
-                                       : site_follower_site(p->env.set->runners.feeds->site);
-}
-
 static bool is_new_fault(const struct service_set *set, const struct service_fault *f)
 {
     for (size_t i = 0; i < set->n_faults; i++) {
@@ -249,21 +265,11 @@ static bool is_new_fault(const struct service_set *set, const struct service_fau
     return f->group != NULL;
 }
 
-static void on_site(void *data, const struct v3_reply *reply)
+static void load_site(struct proposal *p)
 {
-    struct proposal *p = data;
     _cleanup_(services_config_deinit) struct services_config c = {0};
     _cleanup_err_ struct err e = {0};
 
-    if (!take_reply(p, reply)) {
-        return;
-    }
-    if (p->site_revision != present_site(p)->read_revision) {
-        go_on(p, p->next, 0);
-        return;
-    }
-    site_proposal_take(present_site(p), reply->body, &p->site, &p->supplied);
-    p->reader = site_proposal_reader(present_site(p), reply->body);
     if (source_load_config(p->env.set->source, &p->site, &c, &e) < 0) {
         add_fault(p, "", PLAN_NOT_CHECKED, e.text, NULL);
     }
@@ -281,43 +287,38 @@ static void on_site(void *data, const struct v3_reply *reply)
     add_present_services(p, &c);
 }
 
-/* A proposed command runs as root. So the site is read again first, which proves that the store
- * still guards the keys of these groups. */
-static void fetch_site(struct proposal *p)
-{
-    const struct host_site *site = present_site(p);
+static void read_site(struct proposal *p);
 
-    p->site_revision = site->read_revision;
-    if (site->read_revision < p->env.number) {
-        go_on(p, fetch_site, SITE_LOOK_MS);
-    } else {
-        post(p, "/kv/txn", site_proposal_request(site, p->env.lease), on_site);
-    }
-}
-
-static void on_joined(void *data, struct site_result *result)
+static void on_site(void *data, struct site_result *result)
 {
     struct proposal *p = data;
 
     p->read = NULL;
     if (result->failure != NULL || result->site.read_revision < p->env.number) {
-        go_on(p, p->next, RETRY_MS);
+        go_on(p, read_site, p->has_failed ? RETRY_MS : SITE_RETRY_MS);
+        p->has_failed = true;
         return;
     }
-    p->joined = result->site;
+    p->site = result->site;
     result->site = (struct host_site){0};
-    go_on(p, fetch_site, 0);
+    p->reader = TAKE_PTR(result->reader);
+    load_site(p);
 }
 
-/* Only root can write the trial, and the read proves that the store guards its group. */
-static void join(struct proposal *p)
+/* A proposed command runs as root. The read proves that the store still guards the keys of the
+ * host's groups. */
+static void read_site(struct proposal *p)
 {
-    p->read =
-        site_read_start_trial(&(struct site_read_env){.client = source_client(p->env.set->source),
-            .host = p->env.set->o->name,
-            .present = present_site(p),
-            .done = on_joined,
-            .data = p});
+    const struct service_set *set = p->env.set;
+
+    p->read = site_read_start(&(struct site_read_env){.client = source_client(set->source),
+        .host = set->o->name,
+        .present = present_site(p),
+        .trusts_groups = !p->has_failed && site_follower_is_sure(set->runners.feeds->site),
+        .plan_lease = p->env.lease,
+        .takes_trial = p->env.joins,
+        .done = on_site,
+        .data = p});
 }
 
 /* ---- life ---- */
@@ -327,18 +328,24 @@ struct proposal *proposal_read(const struct proposal_env *env)
     struct proposal *p = xcalloc(1, sizeof(*p));
 
     p->env = *env;
+    p->env.has_site = env->has_site && env->lease != 0 && env->set->runners.feeds->site != NULL;
+    p->groups_revision = present_site(p)->groups_revision;
     (void)uv_timer_init(env->set->runners.command.loop, &p->timer);
     p->timer.data = p;
-    if (env->has_site && env->joins && env->set->runners.feeds->site != NULL) {
-        go_on(p, join, 0);
-        return p;
-    }
-    p->env.has_site = env->has_site && present_site(p)->read_revision > 0;
-    if (p->env.has_site && present_site(p)->read_revision < env->number) {
-        site_follower_read(env->set->runners.feeds->site);
-    }
-    go_on(p, p->env.has_site ? fetch_site : take_present_services, 0);
+    go_on(p, p->env.has_site ? read_site : take_present_services, 0);
     return p;
+}
+
+bool proposal_is_current(const struct proposal *p)
+{
+    return p->groups_revision == present_site(p)->groups_revision;
+}
+
+void proposal_read_again(struct proposal *p, struct proposal_handler handler)
+{
+    p->env.handler = handler;
+    p->env.lacks_values = true; /* `proposed` has them all */
+    go_on(p, read_values, 0);
 }
 
 static void on_closed(uv_handle_t *timer)
@@ -355,9 +362,8 @@ static void on_closed(uv_handle_t *timer)
     free(p->leaving);
     (void)mirror_free(p->values);
     tree_deinit(&p->changed);
-    tree_deinit(&p->supplied);
+    tree_deinit(&p->proposed);
     host_site_deinit(&p->site);
-    host_site_deinit(&p->joined);
     json_decref(p->reader);
     (void)buf_unref(p->given_up);
     free(p);

@@ -6,19 +6,24 @@
 #include "plan_answer.h"
 #include "service_set.h"
 
-/* All pointers must outlive the proposal. */
+/* Its functions are called later. */
+struct proposal_handler {
+    bool (*is_wanted)(void *data, const struct service *s, bool is_new);
+    /* A wrong or denied service. */
+    void (*on_fault)(void *data, const struct plan_line *line);
+    /* Once for each read. failure: why the proposal cannot be read; else NULL. A silent store is
+     * asked again and again. */
+    void (*done)(void *data, const char *failure);
+    void *data;
+};
+
 struct proposal_env {
     struct service_set *set;
     int64_t number, lease; /* of the plan */
     bool has_site;         /* there are proposed bundles */
-    bool (*is_wanted)(void *data, const struct service *s, bool is_new);
-    /* A wrong or denied service. */
-    void (*on_fault)(void *data, const struct plan_line *line);
-    /* Called once, later. failure: why the proposal cannot be read; else NULL. A silent store is
-     * asked again and again. */
-    void (*done)(void *data, const char *failure);
-    void *data;
-    bool joins; /* the host counts the group of its trial */
+    bool lacks_values;     /* no values are proposed */
+    bool joins;            /* the host counts the group of its trial */
+    struct proposal_handler handler;
 };
 
 struct proposed_service {
@@ -31,7 +36,8 @@ struct proposal {
     /* Found. All owned. */
     struct proposed_service *services;
     size_t n;
-    struct mirror *values;
+    struct mirror *values; /* the caller may take it */
+    int64_t revision;      /* of the stored values in it; the proposed values have the next */
     struct tree changed;   /* the keys, sorted */
     struct host_site site; /* empty without proposed bundles */
     struct buf *given_up;  /* or NULL */
@@ -41,18 +47,22 @@ struct proposal {
 
     /* Private. */
     struct proposal_env env;
+    int64_t groups_revision; /* as in struct host_site, when the read began */
     void (*next)(struct proposal *p);
     uv_timer_t timer;
     struct v3_request *request;
     struct sync *sync;
     struct site_read *read;
-    struct host_site joined; /* with env.joins, in the place of the present site */
-    int64_t site_revision;   /* of the site for which the bundles are fetched */
-    struct tree supplied;    /* see site_proposal.h */
-    size_t n_overlaid;       /* regions */
+    bool has_failed;      /* a read of the site */
+    struct tree proposed; /* the values in the first n_fetched regions of the mirror */
+    size_t n_fetched;
 };
 
 struct proposal *proposal_read(const struct proposal_env *env);
+/* After `done`: whether the host still has the groups for which it was read. */
+bool proposal_is_current(const struct proposal *p);
+/* After `done`: reads the stored values anew, and keeps the services and the proposed values. */
+void proposal_read_again(struct proposal *p, struct proposal_handler handler);
 /* No callback follows. Also allowed in `done`. NULL is accepted; returns NULL. */
 struct proposal *proposal_free(struct proposal *p);
 

@@ -1,8 +1,8 @@
-/* Answers `decree why` (why_keys.h), one request after the other:
+/* Answers `decree why` (why_keys.h):
  *
- *     the marks ──> each proof ──> a lease ──> the answer
+ *     the marks ──> each proof ──> the answer
  *
- * The next value of PLAN_OPEN ends the work. So does a failed request: the user asks again.
+ * Several users may ask at once. A failed request ends a question: the user asks again.
  *
  * The output of a plan's check may quote proposed secrets, which end with the plan. So it is masked
  * at once, and kept in memory. */
@@ -13,34 +13,41 @@
 #include "seal.h"
 #include "why_keys.h"
 
-enum { PLAN_OUTPUTS_MAX = 16 /* services; the oldest gives way */ };
+enum { PLAN_OUTPUTS_MAX = 16, QUESTIONS_MAX = 8 }; /* the oldest gives way */
 
 struct output {
     struct service *service; /* a reference, or NULL */
     struct strbuf text;      /* masked */
 };
 
+struct question {
+    struct why *owner;
+    int64_t revision;
+    struct why_request request;
+    struct arena memory; /* of the request */
+    struct marks_waiter marks_waiter;
+    struct v3_request *proof;
+    size_t n_proven;
+    struct output output;
+    struct answer_sender sender;
+    bool has_output; /* the answer; else it has a note */
+};
+
 struct why {
     const struct service_set *set;
     const struct reporter *reporter;
-    struct v3_client *client;
+    struct answer_lease *lease;
     struct output plans[PLAN_OUTPUTS_MAX];
-    size_t n_plans; /* in all */
-
-    int64_t number;
-    json_t *question; /* owned */
-    struct marks_waiter marks_waiter;
-    struct v3_request *request;
-    struct output output;
-    size_t n_proven;
-    const char *note; /* why the answer has no output, or NULL */
+    struct question questions[QUESTIONS_MAX];
+    size_t n_plans, n_questions; /* in all */
 };
 
-struct why *why_new(const struct service_set *set, const struct reporter *reporter)
+struct why *why_new(
+    const struct service_set *set, const struct reporter *reporter, struct answer_lease *lease)
 {
     struct why *w = xmalloc(sizeof(*w));
 
-    *w = (struct why){.set = set, .reporter = reporter, .client = source_client(set->source)};
+    *w = (struct why){.set = set, .reporter = reporter, .lease = lease};
     return w;
 }
 
@@ -51,20 +58,22 @@ static void output_clear(struct output *o)
     *o = (struct output){0};
 }
 
-static void end_question(struct why *w)
+static void end_question(struct question *q)
 {
-    marks_cancel(&w->marks_waiter);
-    w->request = v3_cancel(w->request);
-    json_decref(TAKE_PTR(w->question));
-    output_clear(&w->output);
-    w->n_proven = 0;
-    w->note = NULL;
+    marks_cancel(&q->marks_waiter);
+    (void)v3_cancel(q->proof);
+    answer_cancel(&q->sender);
+    output_clear(&q->output);
+    arena_deinit(&q->memory);
+    *q = (struct question){0};
 }
 
 struct why *why_free(struct why *w)
 {
     if (w != NULL) {
-        end_question(w);
+        for (size_t i = 0; i < QUESTIONS_MAX; i++) {
+            end_question(&w->questions[i]);
+        }
         for (size_t i = 0; i < PLAN_OUTPUTS_MAX; i++) {
             output_clear(&w->plans[i]);
         }
@@ -112,49 +121,48 @@ void why_note_plan(struct why *w, const struct service *s, struct mask *mask)
     }
 }
 
-static void find_output(struct why *w)
+static void find_output(struct question *q)
 {
-    const char *name = v3_text(w->question, "service");
+    struct why *w = q->owner;
+    const char *name = q->request.service;
     const struct service_entry *e = service_set_find(w->set, name);
     const struct output *planned = plan_output(w, name);
     _cleanup_mask_ struct mask mask = {.marks = marks_known(w->set->runners.marks)};
-    bool is_of_plan = v3_bool(w->question, "of_plan");
 
     service_set_fill_mask(w->set, &mask);
-    if (is_of_plan && planned != NULL) {
-        w->output.service = service_ref(planned->service);
-        mask_apply(&mask, strbuf_bytes(&planned->text), &w->output.text);
-    } else if (!is_of_plan && e != NULL) {
-        w->output.service = service_ref(e->feed->s);
-        read_masked(w, name, &mask, &w->output.text);
+    if (q->request.is_of_plan && planned != NULL) {
+        q->output.service = service_ref(planned->service);
+        mask_apply(&mask, strbuf_bytes(&planned->text), &q->output.text);
+    } else if (!q->request.is_of_plan && e != NULL) {
+        q->output.service = service_ref(e->feed->s);
+        read_masked(w, name, &mask, &q->output.text);
     }
 }
 
 /* ---- the answer ---- */
 
-static bool take_reply(struct why *w, const struct v3_reply *reply)
+static bool is_ok(const struct v3_reply *reply)
 {
-    w->request = NULL;
     if (reply->outcome != V3_OK) {
         log_warn("cannot answer decree why: %s", reply->error);
     }
     return reply->outcome == V3_OK;
 }
 
-static void on_answered(void *data, const struct v3_reply *reply)
+static void on_answered(struct answer_sender *sender, const struct v3_reply *reply)
 {
-    struct why *w = data;
+    struct question *q = container_of(sender, struct question, sender);
 
-    if (take_reply(w, reply) && w->note == NULL) {
-        log_info("sent the output of a command to decree why service=%s", w->output.service->name);
+    if (is_ok(reply) && q->has_output) {
+        log_info("sent the output of a command to decree why service=%s", q->output.service->name);
     }
-    end_question(w);
+    end_question(q);
 }
 
 /* The store lets only readers of these sources read the key. */
-static void guarded_key(const struct why *w, const char *host, struct strbuf *ret)
+static void guarded_key(const struct question *q, const char *host, struct strbuf *ret)
 {
-    const struct service *s = w->output.service;
+    const struct service *s = q->output.service;
 
     strbuf_printf(ret, PLAN_DIFFS "%s/%s", host, s->name);
     for (size_t i = 0; i < s->n_scopes && s->group == NULL; i++) {
@@ -162,105 +170,102 @@ static void guarded_key(const struct why *w, const char *host, struct strbuf *re
 
         strbuf_append_char(ret, '\0');
         strbuf_append_str(ret, below);
-        if (mirror_get(w->set->runners.feeds->mirror, bytes_str(s->scopes[i])) != NULL) {
+        if (mirror_get(q->owner->set->runners.feeds->mirror, bytes_str(s->scopes[i])) != NULL) {
             strbuf_append_char(ret, '\0');
             strbuf_append_str(ret, s->scopes[i]);
         }
     }
 }
 
-static void on_granted(void *data, const struct v3_reply *reply)
+/* note: why the answer has no output, or NULL. */
+static void answer(struct question *q, const char *note)
 {
-    struct why *w = data;
-    const char *host = reporter_held_name(w->reporter);
-    int64_t lease = v3_int(reply->body, "ID");
+    const char *host = reporter_held_name(q->owner->reporter);
     _cleanup_strbuf_ struct strbuf key = {0}, sealed = {0};
-    _cleanup_free_ char *memory = NULL, *text = NULL, *answer_key = NULL;
-    json_auto_t *puts = json_array();
+    _cleanup_tree_ struct tree output = {0};
+    _cleanup_free_ char *text = NULL;
 
-    if (!take_reply(w, reply) || host == NULL) {
+    if (host == NULL) {
+        end_question(q);
         return;
     }
-    if (w->note == NULL &&
-        !seal_close(
-            v3_bytes(w->question, "seal_key", &memory), strbuf_bytes(&w->output.text), &sealed)) {
-        w->note = "the agent cannot encrypt the output";
+    if (note == NULL && !seal_close(q->request.seal_key, strbuf_bytes(&q->output.text), &sealed)) {
+        note = "the agent cannot encrypt the output";
     }
-    if (w->note == NULL) {
-        guarded_key(w, host, &key);
-        (void)json_array_append_new(
-            puts, v3_put_operation(strbuf_bytes(&key), strbuf_bytes(&sealed), lease));
+    q->has_output = note == NULL;
+    if (q->has_output) {
+        guarded_key(q, host, &key);
+        tree_add(&output,
+            (struct tree_entry){.key = strbuf_bytes(&key), .value = strbuf_bytes(&sealed)});
     }
-    text = plan_answer_format_why(w->number, strbuf_bytes(&key), w->note);
-    answer_key = xasprintf(PLAN_ANSWERS "%s", host);
-    (void)json_array_append_new(
-        puts, v3_put_operation(bytes_str(answer_key), bytes_str(text), lease));
-    w->request =
-        v3_post(w->client, V3_READ, "/kv/txn", json_pack("{s:O}", "success", puts), on_answered, w);
-}
-
-static void answer(struct why *w, const char *note)
-{
-    w->note = note;
-    w->request = v3_post(
-        w->client, V3_READ, "/lease/grant", json_pack("{s:i}", "TTL", PLAN_TTL_S), on_granted, w);
+    text = plan_answer_format_why(q->revision, strbuf_bytes(&key), note);
+    answer_send(&q->sender, (struct answer){.host = host, .text = text, .further = &output});
 }
 
 /* ---- the question ---- */
 
-static void read_proof(struct why *w);
+static void read_proof(struct question *q);
 
 static void on_proof(void *data, const struct v3_reply *reply)
 {
-    struct why *w = data;
-    const struct service *s = w->output.service;
+    struct question *q = data;
+    const struct service *s = q->output.service;
     const json_t *kv = json_array_get(json_object_get(reply->body, "kvs"), 0);
 
-    if (!take_reply(w, reply) || v3_int(kv, "mod_revision") != w->number) {
-        answer(w, "the question does not prove permission to write this service");
-    } else if (s->group == NULL && ++w->n_proven < s->n_scopes &&
-        why_scope_needs_proof(s->scopes[w->n_proven], w->n_proven)) {
-        read_proof(w);
+    q->proof = NULL;
+    if (!is_ok(reply) || v3_int(kv, "mod_revision") != q->revision) {
+        answer(q, "the question does not prove permission to write this service");
+    } else if (s->group == NULL && ++q->n_proven < s->n_scopes &&
+        why_scope_needs_proof(s->scopes[q->n_proven], q->n_proven)) {
+        read_proof(q);
     } else {
-        answer(w, NULL);
+        answer(q, NULL);
     }
 }
 
-static void read_proof(struct why *w)
+/* At the revision of the question, since the next question may have put the same proof again. */
+static void read_proof(struct question *q)
 {
-    const struct service *s = w->output.service;
+    const struct service *s = q->output.service;
     _cleanup_free_ char *key = s->group != NULL
         ? why_proof_of_group(s->group)
-        : why_proof_of_scope(s->n_scopes > 0 ? s->scopes[w->n_proven] : "/");
+        : why_proof_of_scope(s->n_scopes > 0 ? s->scopes[q->n_proven] : "/");
 
-    w->request = v3_post(
-        w->client, V3_READ, "/kv/range", v3_keys(bytes_str(key), (struct bytes){0}), on_proof, w);
+    q->proof = v3_post(q->owner->lease->client, V3_READ, "/kv/range",
+        json_pack("{s:o, s:o}", "key", v3_from_bytes(bytes_str(key)), "revision",
+            v3_from_int(q->revision)),
+        on_proof, q);
 }
 
 static void on_marks(struct marks_waiter *waiter)
 {
-    struct why *w = container_of(waiter, struct why, marks_waiter);
+    struct question *q = container_of(waiter, struct question, marks_waiter);
 
-    find_output(w);
+    find_output(q);
     if (waiter->has_failed) {
-        answer(w, "the agent cannot read which keys are secret; ask again");
-    } else if (w->output.text.len == 0) {
-        answer(w, "the host has no output of a failed command of this service");
+        answer(q, "the agent cannot read which keys are secret; ask again");
+    } else if (q->output.text.len == 0) {
+        answer(q, "the host has no output of a failed command of this service");
     } else {
-        read_proof(w);
+        read_proof(q);
     }
 }
 
-void why_ask(struct why *w, int64_t number, struct bytes question)
+void why_ask(struct why *w, int64_t revision, const struct why_request *request)
 {
-    json_auto_t *all = json_loadb((const char *)question.data, question.len, 0, NULL);
-    json_t *asked = json_object_get(all, "why");
     const char *host = reporter_held_name(w->reporter);
+    struct question *q = &w->questions[w->n_questions % QUESTIONS_MAX];
 
-    end_question(w);
-    if (host != NULL && json_object_get(json_object_get(asked, "hosts"), host) != NULL) {
-        w->number = number;
-        w->question = json_incref(asked);
-        marks_refresh(w->set->runners.marks, &w->marks_waiter, on_marks);
+    if (host == NULL || !texts_have(request->hosts, host)) {
+        return;
     }
+    w->n_questions++;
+    end_question(q);
+    q->owner = w;
+    q->revision = revision;
+    q->request = (struct why_request){.service = text_keep(&q->memory, request->service),
+        .is_of_plan = request->is_of_plan,
+        .seal_key = arena_copy(&q->memory, request->seal_key)};
+    q->sender = (struct answer_sender){.lease = w->lease, .done = on_answered};
+    marks_refresh(w->set->runners.marks, &q->marks_waiter, on_marks);
 }

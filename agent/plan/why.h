@@ -2,16 +2,20 @@
 #ifndef DECREE_AGENT_WHY_H
 #define DECREE_AGENT_WHY_H
 
+#include "answer_key.h"
+#include "plan_question.h"
 #include "reporter.h"
 #include "service_set.h"
 
 struct why;
 
-struct why *why_new(const struct service_set *set, const struct reporter *reporter);
+/* All arguments must outlive it. */
+struct why *why_new(
+    const struct service_set *set, const struct reporter *reporter, struct answer_lease *lease);
 /* Returns NULL. */
 struct why *why_free(struct why *w);
-/* PLAN_OPEN has a new value, or none: answers if it asks this host. */
-void why_ask(struct why *w, int64_t number, struct bytes question);
+/* PLAN_OPEN has a new value with this revision: answers if the request names this host. */
+void why_ask(struct why *w, int64_t revision, const struct why_request *request);
 /* A plan has tried s: keeps the output of a failed check for `decree why --plan`. */
 void why_note_plan(struct why *w, const struct service *s, struct mask *mask);
 

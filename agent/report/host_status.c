@@ -2,6 +2,8 @@
  * that a waiting command never takes an earlier outcome for the outcome of its change. */
 #include "host_status.h"
 
+#include <sys/socket.h>
+
 #include "address.h"
 #include "cert.h"
 #include "file.h"
@@ -115,6 +117,12 @@ static void add_service(struct host_record_writer *w, struct service_entry *e, j
     line.live = (struct texts){s->live.scopes, s->live.n};
     line.own = (struct texts){s->own.scopes, s->own.n};
     add_progress(e, &line);
+    if (feed_is_lent(f) && line.state == SERVICE_OK && runner_has_waiting_put(e->runner)) {
+        line.state = SERVICE_QUEUED;
+        line.reason = (struct reason){
+            .cause =
+                "this host holds the version of a running apply, and takes the change after it"};
+    }
     if (feed_is_ahead(f) && (line.state == SERVICE_OK || line.state == SERVICE_WAITING)) {
         mark_ahead(f, &line);
     }
@@ -151,6 +159,27 @@ static char *user_of(const struct agent_options *o)
             cert_read(strbuf_cstr(&pem), &facts)
         ? xstrdup(facts.name)
         : NULL;
+}
+
+static bool is_own_address(int family, const char *address)
+{
+    _cleanup_str_list_ struct str_list own = address_list_own(family, false);
+
+    return names_find(own.items, own.n, address) >= 0;
+}
+
+static bool is_beside_member(const struct service_set *set)
+{
+    const char *endpoint = v3_client_endpoint(source_client(set->source));
+    _cleanup_address_ struct address a = {0};
+
+    if (address_parse(endpoint, ADDRESS_ENDPOINT, &a, NULL) < 0 || a.host == NULL) {
+        return true;
+    }
+    if (address_is_loopback(&a) || strcmp(a.host, address_host_name()) == 0) {
+        return true;
+    }
+    return is_own_address(AF_INET, a.host) || is_own_address(AF_INET6, a.host);
 }
 
 char *host_status_describe(const struct service_set *set, const char *host)
@@ -190,6 +219,7 @@ char *host_status_describe(const struct service_set *set, const char *host)
             .labels = set->o->labels,
             .user = user,
             .takes_site = set->o->takes_site,
+            .is_beside_member = set->o->takes_site && is_beside_member(set),
             .groups = {site->groups, site->n},
             .site_revision = site->read_revision});
 }

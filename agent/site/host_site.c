@@ -20,6 +20,15 @@ void host_site_deinit(struct host_site *s)
     *s = (struct host_site){0};
 }
 
+void host_site_share(struct host_site *to, const struct host_site *from)
+{
+    decree_assert(to->n == 0);
+    for (; to->n < from->n; to->n++) {
+        to->groups[to->n] = xstrdup(from->groups[to->n]);
+        to->bundles[to->n] = from->bundles[to->n] != NULL ? buf_ref(from->bundles[to->n]) : NULL;
+    }
+}
+
 static struct bytes bundle_of(const struct host_site *s, size_t i)
 {
     return s->bundles[i] != NULL ? buf_bytes(s->bundles[i]) : (struct bytes){0};
@@ -55,6 +64,21 @@ int64_t host_site_repaired_at(const struct host_site *s, const struct service *s
     const struct version_proof *p = proof_of_group(s, service->group);
 
     return p != NULL && p->repairs ? p->revision : 0;
+}
+
+int64_t host_site_reverted_at(const struct host_site *s, const struct service *service)
+{
+    const struct version_proof *p = proof_of_group(s, service->group);
+
+    return p != NULL && p->is_revert ? p->revision : 0;
+}
+
+int64_t host_site_failed_at(
+    const struct host_site *s, const struct service *service, const char *host)
+{
+    const struct version_proof *p = host_site_proof(s, service, host);
+
+    return p != NULL && texts_have(p->failed, host) ? p->revision : 0;
 }
 
 int64_t host_site_written_at(const struct host_site *s, int64_t plan)

@@ -3,9 +3,9 @@
 #ifndef DECREE_AGENT_HOST_SITE_H
 #define DECREE_AGENT_HOST_SITE_H
 
-#include "canary_record.h"
 #include "services_config.h"
 #include "site_keys.h"
+#include "version_proof.h"
 
 struct host_site {
     size_t n;
@@ -13,11 +13,16 @@ struct host_site {
     struct buf *bundles[SITE_HOST_GROUPS_MAX]; /* references; NULL: the group has no services */
     int64_t read_revision;                     /* at which the store had this site; 0: never read */
     int64_t written_revision; /* of the newest version: older values do not fit it */
+    /* Of the host's key below SITE_HOSTS, if the store guards all groups in it; else 0. Not saved.
+     */
+    int64_t groups_revision;
     struct version_proof proofs[SITE_HOST_GROUPS_MAX]; /* not saved */
     struct arena memory;                               /* of the proofs */
 };
 
 void host_site_deinit(struct host_site *s);
+/* Gives an empty site the groups and bundles of another site. */
+void host_site_share(struct host_site *to, const struct host_site *from);
 /* The same groups with the same bundles? */
 bool host_site_equal(const struct host_site *a, const struct host_site *b);
 /* The proof that spares this service a further canary, or NULL. */
@@ -25,6 +30,11 @@ const struct version_proof *host_site_proof(
     const struct host_site *s, const struct service *service, const char *host);
 /* The revision of the service's version, if that version repairs edited files; else 0. */
 int64_t host_site_repaired_at(const struct host_site *s, const struct service *service);
+/* The same if that version is a revert. */
+int64_t host_site_reverted_at(const struct host_site *s, const struct service *service);
+/* The same if that version changes the service, and this host has failed it before the write. */
+int64_t host_site_failed_at(
+    const struct host_site *s, const struct service *service, const char *host);
 /* The revision at which the proposal of this plan was written, or 0. */
 int64_t host_site_written_at(const struct host_site *s, int64_t plan);
 

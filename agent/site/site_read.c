@@ -3,20 +3,26 @@
  *      └─────────────────────────────┘
  *
  * A bundle runs commands as root. The store guards it only with authentication, and only since the
- * role of its group exists. So both are asked first, and CURRENT reads the groups again. */
+ * role of its group exists. So both are asked first, and CURRENT reads the groups again.
+ *
+ * The guard of a group stays. So a read that trusts the known groups asks for no role, and for the
+ * authentication only before it takes a bundle that it does not know. */
 #include "site_read.h"
 
+#include <inttypes.h>
+
 #include "cert.h"
+#include "plan_keys.h"
 #include "sync.h"
 
 enum read_state { READ_GROUPS, READ_AUTH, READ_ROLE, READ_CURRENT, READ_BUNDLE };
 
 /* The reply in CURRENT has the host's key, and then these keys of each group. */
-enum group_key { KEY_CURRENT, KEY_PROOF, KEY_RESTORED, GROUP_KEYS };
+enum group_key { KEY_CURRENT, KEY_PROOF, KEY_RESTORED, KEY_PROPOSED, KEY_READER, GROUP_KEYS };
 
 struct site_read {
     struct site_read_env env;
-    bool takes_trial;
+    bool has_auth; /* the store has said so during this read */
     enum read_state state;
     struct v3_request *request;
     struct site_result result;
@@ -44,14 +50,16 @@ const json_t *site_get_result(const json_t *reply, size_t i)
     return json_array_get(json_object_get(json_object_get(response, "response_range"), "kvs"), 0);
 }
 
-json_t *site_bundle_operation(char *key_consume)
+/* A read of a bundle with its parts. */
+static json_t *site_bundle_operation(char *key_consume)
 {
     _cleanup_free_ char *key = key_consume, *end = xasprintf("%s/", key); /* it follows the dot */
 
     return json_pack("{s:o}", "request_range", v3_keys(bytes_str(key), bytes_str(end)));
 }
 
-struct buf *site_bundle_result(const json_t *reply, size_t i)
+/* The bundle that the i-th read has found, or NULL. */
+static struct buf *site_bundle_result(const json_t *reply, size_t i)
 {
     const json_t *response = json_array_get(json_object_get(reply, "responses"), i);
     const json_t *kvs = json_object_get(json_object_get(response, "response_range"), "kvs");
@@ -72,7 +80,7 @@ static json_t *parse_value(const json_t *kv)
     _cleanup_free_ char *memory = NULL;
     struct bytes text = v3_bytes(kv, "value", &memory);
 
-    return json_loadb((const char *)text.data, text.len, 0, NULL);
+    return json_of_text(text);
 }
 
 static void finish(struct site_read *r, const char *failure)
@@ -92,18 +100,39 @@ static void ask(struct site_read *r, enum read_state state, const char *path, js
     r->request = v3_post(r->env.client, V3_READ, path, body_consume, on_reply, r);
 }
 
+static size_t keys_per_group(const struct site_read *r)
+{
+    return r->env.plan_lease != 0 ? GROUP_KEYS : KEY_PROPOSED;
+}
+
+static void add_group_reads(const struct site_read *r, const char *group, json_t *reads)
+{
+    static const char *const keys[KEY_PROPOSED] = {SITE_CURRENT, SITE_PROOF, SITE_RESTORED};
+    static const char *const parts[] = {SITE_PROPOSED_BUNDLE, SITE_PROPOSED_READER};
+
+    for (size_t i = 0; i < keys_per_group(r); i++) {
+        json_array_append_new(reads,
+            i < KEY_PROPOSED
+                ? site_get_operation(SITE_GROUPS "%s%s", group, keys[i])
+                : site_bundle_operation(xasprintf(SITE_GROUPS "%s" SITE_PROPOSED "%s%" PRId64,
+                      group, parts[i - KEY_PROPOSED], r->env.plan_lease)));
+    }
+}
+
 static void ask_keys(struct site_read *r, enum read_state state)
 {
-    static const char *const keys[GROUP_KEYS] = {SITE_CURRENT, SITE_PROOF, SITE_RESTORED};
     json_t *reads = json_pack("[o]", site_get_operation(SITE_HOSTS "%s", r->env.host));
 
-    for (size_t i = 0; i < GROUP_KEYS * r->result.site.n; i++) {
-        json_array_append_new(reads,
-            site_get_operation(
-                SITE_GROUPS "%s%s", r->result.site.groups[i / GROUP_KEYS], keys[i % GROUP_KEYS]));
+    for (size_t i = 0; i < r->result.site.n; i++) {
+        add_group_reads(r, r->result.site.groups[i], reads);
     }
     r->index = 0;
     ask(r, state, "/kv/txn", json_pack("{s:o}", "success", reads));
+}
+
+static void ask_auth(struct site_read *r)
+{
+    ask(r, READ_AUTH, "/auth/status", json_object());
 }
 
 static const char *listed_group(const struct site_read *r, size_t i)
@@ -124,23 +153,44 @@ static void ask_next_role(struct site_read *r)
     }
 }
 
-static struct buf *known_bundle(const struct host_site *present, const char *id)
+/* site may be NULL. */
+static struct buf *known_bundle(const struct host_site *site, const char *group, const char *id)
 {
-    for (size_t i = 0; i < present->n; i++) {
-        if (present->bundles[i] != NULL) {
-            struct digest digest = cert_digest(buf_bytes(present->bundles[i]));
+    const int i = site != NULL ? names_find((const char *const *)site->groups, site->n, group) : -1;
+    struct digest digest;
 
-            if (strcmp(digest_id(&digest).text, id) == 0) {
-                return buf_ref(present->bundles[i]);
-            }
-        }
+    if (i < 0 || site->bundles[i] == NULL) {
+        return NULL;
     }
-    return NULL;
+    digest = cert_digest(buf_bytes(site->bundles[i]));
+    return strcmp(digest_id(&digest).text, id) == 0 ? buf_ref(site->bundles[i]) : NULL;
+}
+
+static size_t position_of(const struct site_read *r, size_t i, enum group_key key)
+{
+    decree_assert(key < keys_per_group(r));
+    return 1 + keys_per_group(r) * i + key;
 }
 
 static const json_t *group_key(const struct site_read *r, size_t i, enum group_key key)
 {
-    return site_get_result(r->current, 1 + GROUP_KEYS * i + key);
+    return site_get_result(r->current, position_of(r, i, key));
+}
+
+/* The bundle of a group, if it needs no further request; else NULL. */
+static struct buf *find_bundle(struct site_read *r, size_t i, const char *id)
+{
+    const char *group = r->result.site.groups[i];
+    struct buf *bundle = NULL;
+
+    if (r->env.plan_lease != 0) {
+        bundle = site_bundle_result(r->current, position_of(r, i, KEY_PROPOSED));
+        if (r->result.reader == NULL) {
+            r->result.reader = parse_value(group_key(r, i, KEY_READER));
+        }
+    }
+    bundle = bundle != NULL ? bundle : known_bundle(r->env.present, group, id);
+    return bundle != NULL ? bundle : known_bundle(r->env.offered, group, id);
 }
 
 /* Earlier commands and the page write versions without a proof. Nor has a canary seen the groups
@@ -171,9 +221,15 @@ static void ask_next_bundle(struct site_read *r)
         const json_t *kv = group_key(r, i, KEY_CURRENT);
         json_auto_t *current = parse_value(kv);
         const char *id = v3_text(current, "bundle");
+        const bool had_bundle = s->bundles[i] != NULL;
 
         take_proof(r, i, v3_int(kv, "mod_revision"));
-        s->bundles[i] = known_bundle(r->env.present, id);
+        (void)buf_unref(s->bundles[i]);
+        s->bundles[i] = find_bundle(r, i, id);
+        if (s->bundles[i] == NULL && !r->has_auth && (kv != NULL || had_bundle)) {
+            ask_auth(r);
+            return;
+        }
         if (kv != NULL && s->bundles[i] == NULL) {
             ask(r, READ_BUNDLE, "/kv/txn",
                 json_pack("{s:[o]}", "success",
@@ -182,6 +238,7 @@ static void ask_next_bundle(struct site_read *r)
             return;
         }
     }
+    s->groups_revision = r->result.lack == NULL ? r->membership_revision : 0;
     finish(r, NULL);
 }
 
@@ -203,16 +260,18 @@ static void take_groups(struct site_read *r, const json_t *body)
     host_site_deinit(&r->result.site);
     json_decref(r->membership);
     r->membership = parse_value(kv);
-    if (r->takes_trial) {
+    if (r->env.takes_trial) {
         (void)json_array_append(
             json_object_get(r->membership, "groups"), json_object_get(r->membership, "trial"));
     }
     r->membership_revision = v3_int(kv, "mod_revision");
+    json_decref(r->result.reader);
     r->result = (struct site_result){.site.read_revision = v3_revision(body),
         .may_watch = body != NULL,
         .lack = body == NULL ? "this host is in no group; see decree group add" : NULL};
     if (listed_group(r, 0) != NULL) {
-        ask(r, READ_AUTH, "/auth/status", json_object());
+        r->index = 0;
+        ask_auth(r);
     } else {
         finish(r, NULL);
     }
@@ -231,9 +290,14 @@ static void on_reply(void *data, const struct v3_reply *reply)
         (r->state == READ_CURRENT && v3_int(kv, "mod_revision") != r->membership_revision)) {
         take_groups(r, reply->body);
     } else if (r->state == READ_AUTH && !v3_bool(reply->body, "enabled")) {
+        const int64_t revision = MAX(s->read_revision, v3_revision(reply->body));
+
+        host_site_deinit(s);
+        s->read_revision = revision;
         r->result.lack = "the store has no authentication; see decree auth enable";
         finish(r, NULL);
     } else if (r->state == READ_AUTH) {
+        r->has_auth = true;
         ask_next_role(r);
     } else if (r->state == READ_ROLE) {
         if (reply->outcome == V3_OK) {
@@ -243,6 +307,7 @@ static void on_reply(void *data, const struct v3_reply *reply)
         }
         ask_next_role(r);
     } else if (r->state == READ_CURRENT) {
+        json_decref(r->current);
         r->current = json_incref(reply->body);
         s->read_revision = v3_revision(reply->body);
         ask_next_bundle(r);
@@ -261,15 +326,18 @@ struct site_read *site_read_start(const struct site_read_env *env)
     struct site_read *r = xcalloc(1, sizeof(*r));
 
     r->env = *env;
-    ask_keys(r, READ_GROUPS);
-    return r;
-}
-
-struct site_read *site_read_start_trial(const struct site_read_env *env)
-{
-    struct site_read *r = site_read_start(env);
-
-    r->takes_trial = true;
+    if (!env->trusts_groups || env->present->groups_revision == 0 || env->takes_trial) {
+        ask_keys(r, READ_GROUPS);
+        return r;
+    }
+    host_site_share(&r->result.site, env->present);
+    r->membership_revision = env->present->groups_revision;
+    r->result.may_watch = true;
+    if (env->plan_lease != 0) {
+        ask_auth(r);
+    } else {
+        ask_keys(r, READ_CURRENT);
+    }
     return r;
 }
 
@@ -278,6 +346,7 @@ struct site_read *site_read_cancel(struct site_read *r)
     if (r != NULL) {
         v3_cancel(r->request);
         host_site_deinit(&r->result.site);
+        json_decref(r->result.reader);
         json_decref(r->membership);
         json_decref(r->current);
         free(r);

@@ -9,6 +9,7 @@ struct site_read;
 
 struct site_result {
     struct host_site site;     /* the callback may take it */
+    json_t *reader;            /* likewise; SITE_PROPOSED_READER of the plan, or NULL */
     const char *failure;       /* not NULL: there is no result */
     int64_t restored_revision; /* of the newest SITE_RESTORED of its groups; 0: none */
     bool may_watch;            /* the host may read its own values, and so gets notices */
@@ -19,23 +20,23 @@ struct site_read_env {
     struct v3_client *client;
     const char *host;
     const struct host_site *present; /* its bundles are not fetched again */
+    const struct host_site *offered; /* nor are these; may be NULL */
+    bool trusts_groups;              /* of `present`, unless the host's key has changed */
+    /* Not 0: the bundles that this plan proposes take the place of the current bundles. Any writer
+     * of keys may open a plan, so they lie among the guarded keys of their groups. */
+    int64_t plan_lease;
+    bool takes_trial; /* for a plan of `decree group add`: with the group of the host's "trial" */
     /* Called once, later. The read is freed afterwards. */
     void (*done)(void *data, struct site_result *result);
     void *data;
 };
 
 struct site_read *site_read_start(const struct site_read_env *env);
-/* For a plan of `decree group add`: the site with the further group of the host's "trial". */
-struct site_read *site_read_start_trial(const struct site_read_env *env);
 /* No callback follows. NULL is accepted; returns NULL. */
 struct site_read *site_read_cancel(struct site_read *r);
 
 /* A read of a single key, for the list of a txn. */
 _printf_(1, 2) json_t *site_get_operation(const char *format, ...);
-/* A read of a bundle with its parts. */
-json_t *site_bundle_operation(char *key_consume);
-/* The bundle that the i-th read has found, or NULL. */
-struct buf *site_bundle_result(const json_t *reply, size_t i);
 /* The pair that the i-th of these reads has found, or NULL. */
 const json_t *site_get_result(const json_t *reply, size_t i);
 

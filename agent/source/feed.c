@@ -106,6 +106,7 @@ bool feed_values(const struct feed *f, struct feed_values *ret)
 
     if (all->given != NULL) {
         *ret = *all->given;
+        ret->mirror = f->blend != NULL ? f->blend : ret->mirror;
         return true;
     }
     *ret = (struct feed_values){f->blend != NULL ? f->blend : all->mirror, 1, false};

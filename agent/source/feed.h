@@ -27,8 +27,8 @@ struct feeds {
     bool has_followed; /* the store has answered since the start of this process */
     bool allows_stale; /* the store did not answer: the saved values have to do */
     size_t n_leaving;
-    struct texts lent;               /* the services whose files a canary has; borrowed */
-    const struct feed_values *given; /* of a canary: all other members are unused; else NULL */
+    struct texts lent;               /* the services whose files a proposal has; borrowed */
+    const struct feed_values *given; /* of a proposal: all other members are unused; or NULL */
     uv_timer_t plan_timer;           /* runs when a service has other scopes */
     uv_timer_cb on_plan_timer;
 };
@@ -73,7 +73,8 @@ struct feed {
     int64_t revision; /* of the last such change */
     int64_t awaited;  /* of a rare change (pace.h) without a reported outcome; 0: none */
     struct finding denial, no_keys;
-    struct mirror *blend; /* owned; while it is ahead: the values of its files with new live keys */
+    /* Owned; while it is ahead, or holds a proposal: the values of its files with new live keys. */
+    struct mirror *blend;
 };
 
 #define feeds_for_each(f, feeds) list_for_each_entry (f, &(feeds)->all, feed)

@@ -22,6 +22,7 @@ static const char file_name[] = "site";
 struct site_follower {
     struct site_follower_env env;
     struct host_site site;
+    struct host_site offered;
     char *layers[1 + SITE_HOST_GROUPS_MAX]; /* owned; the scopes of the notices */
     size_t n_layers;
     struct site_read *read;
@@ -63,6 +64,11 @@ bool site_follower_is_unread(const struct site_follower *s)
 bool site_follower_is_ahead(const struct site_follower *s)
 {
     return s != NULL && s->is_ahead;
+}
+
+bool site_follower_is_sure(const struct site_follower *s)
+{
+    return s != NULL && s->failures == 0 && !s->is_unconfirmed;
 }
 
 static bool has_newer_notice(const struct site_follower *s)
@@ -202,9 +208,20 @@ void site_follower_read(struct site_follower *s)
     if (s != NULL && !s->is_stopped) {
         (void)uv_timer_stop(&s->timer);
         (void)site_read_cancel(s->read);
-        s->read = site_read_start(
-            &(struct site_read_env){s->env.client, s->env.host, &s->site, on_read, s});
+        s->read = site_read_start(&(struct site_read_env){.client = s->env.client,
+            .host = s->env.host,
+            .present = &s->site,
+            .offered = &s->offered,
+            .trusts_groups = site_follower_is_sure(s),
+            .done = on_read,
+            .data = s});
     }
+}
+
+void site_follower_offer(struct site_follower *s, const struct host_site *proposed)
+{
+    host_site_deinit(&s->offered);
+    host_site_share(&s->offered, proposed);
 }
 
 void site_follower_doubt(struct site_follower *s)
@@ -282,6 +299,7 @@ struct site_follower *site_follower_free(struct site_follower *s)
     if (s != NULL) {
         (void)saver_free(s->saver);
         host_site_deinit(&s->site);
+        host_site_deinit(&s->offered);
         set_layers(s, NULL);
         uv_close((uv_handle_t *)&s->timer, on_closed);
     }

@@ -45,6 +45,8 @@ struct site_follower *site_follower_free(struct site_follower *s);
 const struct host_site *site_follower_site(const struct site_follower *s);
 /* This process has not read the site yet. */
 bool site_follower_is_unread(const struct site_follower *s);
+/* The site comes from the present store, and the last read had no trouble. */
+bool site_follower_is_sure(const struct site_follower *s);
 /* The store was restored with an older version, and the host keeps its own version. */
 bool site_follower_is_ahead(const struct site_follower *s);
 /* Whether the definitions fit the mirror's values of this revision. */
@@ -53,6 +55,8 @@ bool site_follower_fits(const struct site_follower *s, int64_t revision);
 size_t site_follower_notices(const struct site_follower *s, char *const **ret);
 
 void site_follower_read(struct site_follower *s);
+/* The next version may have these bundles, so they need not be fetched again. s is not NULL. */
+void site_follower_offer(struct site_follower *s, const struct host_site *proposed);
 /* The mirror was read anew, perhaps from another store. */
 void site_follower_doubt(struct site_follower *s);
 /* The mirror may have news. Returns true once each time that site and mirror have come in step. */

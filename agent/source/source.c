@@ -5,6 +5,7 @@
 
 #include <errno.h>
 
+#include "host_call.h"
 #include "local_values.h"
 #include "log.h"
 #include "origins.h"
@@ -25,6 +26,7 @@ struct source {
     struct rights *rights;
     struct origins *origins; /* NULL unless a store gives the values, and files are written */
     struct saver *saver;     /* of the mirror; or NULL */
+    char *call_key;          /* owned; that the sync watches, or NULL */
     bool has_saved_keys;     /* the mirror began with the keys of an earlier run */
     bool is_refused;
     int64_t local_revision; /* counts the reads of local values */
@@ -164,11 +166,11 @@ static void on_denied(void *data)
     }
 }
 
-static void on_plan(void *data)
+static void on_plan(void *data, const struct v3_event *event)
 {
     struct source *s = data;
 
-    s->handler->on_plan(s->data);
+    s->handler->on_plan(s->data, event);
 }
 
 static const struct sync_handler sync_handler = {.on_settled = settle,
@@ -219,6 +221,20 @@ static void load_local(struct source *s)
     }
 }
 
+/* Returns whether the key is another one now. */
+static bool update_call_key(struct source *s)
+{
+    const struct host_site *site = site_follower_site(s->feeds.site);
+    _cleanup_free_ char *before = s->call_key;
+
+    s->call_key =
+        site->n > 0 ? host_call_key((struct texts){site->groups, site->n}, s->o->name) : NULL;
+    if (before == NULL || s->call_key == NULL) {
+        return before != s->call_key;
+    }
+    return strcmp(before, s->call_key) != 0;
+}
+
 static void follow(struct source *s)
 {
     struct feeds *feeds = &s->feeds;
@@ -237,6 +253,7 @@ static void follow(struct source *s)
         consul_follow(feeds->consul, feeds->mirror);
     } else {
         feeds->sync = sync_new(s->loop, s->link.client, feeds->mirror, &sync_handler, s);
+        sync_watch_calls(feeds->sync, s->call_key);
         sync_start(feeds->sync, !s->o->once || s->o->ct != NULL);
     }
 }
@@ -270,7 +287,7 @@ static bool plan_again(struct source *s)
 
     origins_note(s->origins); /* while the feeds have their groups in the present mirror */
     m = plan(s);
-    has_news = feeds->is_local || !mirror_same_plan(feeds->mirror, m);
+    has_news = update_call_key(s) || feeds->is_local || !mirror_same_plan(feeds->mirror, m);
     if (has_news) {
         origins_reset(s->origins);
         feeds->sync = sync_free(feeds->sync);
@@ -479,6 +496,7 @@ void source_start(struct source *s)
         s->origins = origins_new(
             &(struct origins_env){s->loop, s->link.client, s->dir, &s->feeds, settle, s});
     }
+    (void)update_call_key(s);
     follow(s);
     site_follower_read(s->feeds.site);
 }
@@ -508,6 +526,7 @@ void source_close(struct source *s)
 void source_free(struct source *s)
 {
     (void)mirror_free(s->feeds.mirror);
+    free(s->call_key);
     free(s);
 }
 
@@ -521,6 +540,11 @@ struct feeds *source_feeds(struct source *s)
 struct v3_client *source_client(const struct source *s)
 {
     return s->link.client;
+}
+
+const char *source_call_key(const struct source *s)
+{
+    return s->call_key;
 }
 
 enum mirror_reach source_reach(const void *source, const char *scope)

@@ -18,8 +18,8 @@ struct source_handler {
     void (*on_settled)(void *data, bool is_urgent);
     /* All keys were read. */
     void (*on_loaded)(void *data);
-    /* PLAN_OPEN may have changed. */
-    void (*on_plan)(void *data);
+    /* As in struct sync_handler. */
+    void (*on_plan)(void *data, const struct v3_event *event);
     /* The values of this service's files, borrowed; NULL if they are unknown. */
     const struct inputs *(*kept_values)(void *data, const struct service *s);
 };
@@ -51,6 +51,8 @@ void source_lend(struct source *s, struct texts names);
 
 struct feeds *source_feeds(struct source *s);
 struct v3_client *source_client(const struct source *s);
+/* The key with the calls of an apply for this host, borrowed; NULL if it has no group. */
+const char *source_call_key(const struct source *s);
 /* For mirror.h; `source` is a struct source. */
 enum mirror_reach source_reach(const void *source, const char *scope);
 /* As rights_denial. */

@@ -1,18 +1,18 @@
 /* `decree why` asks through the keys of plans (plan_keys.h), for which hosts have rights already.
  *
- * The command writes in a single transaction, with a lease:
+ * The command writes in a single transaction:
  *
- *     PLAN_OPEN   JSON. "scopes" is empty, so no host plans. "why" has "hosts" (an object),
- *                 "service", "of_plan", and "seal_key" (seal.h)
+ *     PLAN_OPEN   a question with "why" (fleet/plan_question.h). If a plan is open, the command
+ *                 adds "why" to its question, and the key keeps the lease of that plan
  *     proofs      keys that only a user may write who may write the service:
  *                     SITE_GROUPS GROUP SITE_PROPOSED WHY_PROOF   for a service from the store
  *                     PLAN_VALUES SCOPE/ WHY_PROOF                for each scope of a local service
  *
  * A host sends output only if each proof has the revision of the question:
  *
- *     PLAN_ANSWERS HOST   JSON. "plan": that revision; "note" if there is no output, else
- * "diff_key" diff_key            below PLAN_DIFFS, with the scopes of a local service as its
- * sources. The output is sealed, since users who only read could watch this key */
+ *     PLAN_ANSWERS HOST   JSON with that revision, and with a note or the key of the output
+ *     this key            below PLAN_DIFFS, with the scopes of a local service as its sources. The
+ *                         output is sealed, since users who only read could watch this key */
 #ifndef DECREE_BASE_WHY_KEYS_H
 #define DECREE_BASE_WHY_KEYS_H
 

@@ -72,10 +72,12 @@ enum exit_code {
         "delete the services that the directory lacks, and the secrets that --secrets lacks")      \
     X(OVERWRITE, "overwrite", 0, NULL,                                                             \
         "replace values that were put or deleted since the last apply")                            \
-    X(NO_PLAN, "no-plan", 0, NULL, "skip the checks on all hosts; the canaries still go first")    \
-    X(WRITE_FIRST, "write-first", 0, NULL, "for emergencies: write before any canary has passed")  \
+    X(NO_PLAN, "no-plan", 0, NULL, "skip the plan's checks; the canaries still go first")          \
+    X(WRITE_FIRST, "write-first", 0, NULL, "for emergencies: write before any host has passed")    \
     X(GATE, "gate", 0, "COMMAND",                                                                  \
         "run this shell command here after each canary; if it fails, write nothing")               \
+    X(MAX_FAILURES, "max-failures", 0, "N",                                                        \
+        "write the version even if N hosts, or N%, fail after the canaries [0]")                   \
     X(REVERT_ON_REFUSAL, "revert-on-refusal", 0, NULL,                                             \
         "roll back if a host refuses the version after the write")                                 \
     X(KEEP_FILES, "keep-files", 0, NULL,                                                           \

@@ -196,18 +196,19 @@ static int ask_host(struct change *c, const struct args *args, const char *host,
     _cleanup_strbuf_ struct strbuf marks = {0}, diffs = {0}, warnings = {0};
     _cleanup_(plan_answers_deinit) struct plan_answers answers = {0};
     const struct tree none = {0};
-    struct plan_question q = {.proposal = &none,
-        .diff_host = args_has(args, FLAG_SHOW_DIFF) ? host : NULL,
+    struct plan_request q = {.question = {.has_site = true,
+                                 .joins = true,
+                                 .diff_host = args_has(args, FLAG_SHOW_DIFF) ? host : NULL},
+        .proposal = &none,
         .wait_ms = PLAN_WAIT_MS,
-        .joins = true,
         .reader_group = args->words[0],
         .shows_private = args_has(args, FLAG_SHOW_SECRETS)};
     struct err *e = &c->calls.err;
     int r = fleet_read(c->cli, host, &fleet, e);
 
     r = r != 0 ? r : secret_marks_read(c->cli->rpc, &marks, e);
-    q.marks = strbuf_bytes(&marks);
-    answers = plan_answers_expect(&fleet, &none);
+    q.question.marks = strbuf_cstr(&marks);
+    answers = plan_answers_expect(&fleet, &none, NULL);
     plan_answers_expect_site(&answers, host, fleet_find(&fleet, host));
     r = r != 0 || answers.n_awaited == 0 ? r : plan_ask(c->cli->rpc, &q, &answers, &diffs, e);
     if (r != 0) {

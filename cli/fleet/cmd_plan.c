@@ -148,8 +148,9 @@ static int check_proposal(struct plan *p)
 
 static int ask(struct plan *p, struct cli *cli, const struct args *args)
 {
-    struct plan_question q = {
-        .proposal = &p->proposal, .diff_host = args->values[FLAG_DIFF], .wait_ms = PLAN_WAIT_MS};
+    struct plan_request q = {.proposal = &p->proposal,
+        .question.diff_host = args->values[FLAG_DIFF],
+        .wait_ms = PLAN_WAIT_MS};
     _cleanup_strbuf_ struct strbuf marks = {0};
     _cleanup_fleet_ struct fleet fleet = {0};
     int r = args_duration(args, FLAG_PLAN_WAIT, &q.wait_ms, &p->error);
@@ -168,12 +169,13 @@ static int ask(struct plan *p, struct cli *cli, const struct args *args)
     if (r != 0) {
         return r;
     }
-    q.marks = strbuf_bytes(&marks);
-    p->answers = plan_answers_expect(&fleet, &p->proposal);
-    if (q.diff_host != NULL && p->proposal.n > 0 &&
-        plan_answers_find(&p->answers, q.diff_host) == NULL) {
+    q.question.marks = strbuf_cstr(&marks);
+    p->answers =
+        plan_answers_expect(&fleet, &p->proposal, "read the log of its agent, or raise --wait");
+    if (q.question.diff_host != NULL && p->proposal.n > 0 &&
+        plan_answers_find(&p->answers, q.question.diff_host) == NULL) {
         return err_set(&p->error, -EINVAL,
-            "--diff: no host \"%s\" reads these keys; see decree hosts", q.diff_host);
+            "--diff: no host \"%s\" reads these keys; see decree hosts", q.question.diff_host);
     }
     rpc_catch_interrupts(cli->rpc);
     return p->answers.n_awaited == 0 ? 0
@@ -350,7 +352,7 @@ static int run_import(struct cli *cli, const struct args *args)
 
 #define PLAN_FLAGS FLAG(APPLY), FLAG(DIFF), FLAG(PLAN_WAIT)
 #define PLAN_DETAILS                                                                               \
-    "Each host that reads the keys renders its files and runs its checks, as root.\n"           \
+    "Each host that reads the keys renders its files and runs its checks, as root.\n"              \
     "Nothing is written without --apply. Exits with 1 unless all hosts agree.\n"
 
 const struct command cmd_plan_put = {

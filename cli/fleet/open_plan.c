@@ -9,10 +9,13 @@
 #include "key_pages.h"
 #include "plan_keys.h"
 #include "site_keys.h"
+#include "table.h"
 
 enum {
     RENEW_MS = PLAN_TTL_S * 1000 / 4,
     REOPEN_MS = 200,
+    NAME_BYTES_MAX = 100,
+    LOOK_MS = 5000, /* at another plan, in case its watch is stuck */
 };
 
 /* ---- waiting ---- */
@@ -33,25 +36,46 @@ int open_plan_renew(struct open_plan *p, struct err *reterr)
         : r;
 }
 
-static int open_watch(struct open_plan *p, const char *key, const char *end, struct err *reterr)
+static json_t *watch_request(const struct open_plan *p, const char *key, const char *end)
 {
     json_t *range = v3_keys(bytes_str(key), bytes_str(end));
 
     (void)json_object_set_new(range, "start_revision", v3_from_int(p->seen + 1));
-    return rpc_stream_open(
-        p->rpc, "/watch", json_pack("{s:o}", "create_request", range), &p->stream, reterr);
+    return json_pack("{s:o}", "create_request", range);
 }
 
-static int next_events(struct open_plan *p, const char *key, const char *end, uint64_t deadline_ms,
-    json_t **ret, struct err *reterr)
+static int open_watch(struct open_plan *p, struct err *reterr)
 {
-    for (uint64_t now; *ret == NULL && (now = clock_boot_ms()) < deadline_ms;) {
+    json_t *requests = json_array();
+
+    if (p->number != 0) {
+        json_array_append_new(requests, watch_request(p, PLAN_ANSWERS, PLAN_ANSWERS_END));
+    }
+    if (p->number == 0 || p->manner != PLAN_WAITS_BRIEFLY) {
+        json_array_append_new(requests, watch_request(p, PLAN_OPEN, ""));
+    }
+    return rpc_stream_open(p->rpc, "/watch", requests, &p->stream, reterr);
+}
+
+static int next_result(struct open_plan *p, uint64_t deadline_ms, json_t **ret, struct err *reterr)
+{
+    const uint64_t now = clock_boot_ms();
+    const uint64_t until_ms = p->lease != 0 ? MIN(p->renew_at_ms, deadline_ms) : deadline_ms;
+
+    if (p->lease != 0 && now >= p->renew_at_ms) {
+        return open_plan_renew(p, reterr);
+    }
+    if (p->stream == NULL) {
+        return open_watch(p, reterr);
+    }
+    return rpc_stream_next(p->stream, (int)(until_ms - MIN(until_ms, now)), ret, reterr);
+}
+
+static int next_events(struct open_plan *p, uint64_t deadline_ms, json_t **ret, struct err *reterr)
+{
+    while (*ret == NULL && clock_boot_ms() < deadline_ms) {
         json_auto_t *result = NULL;
-        int r = now >= p->renew_at_ms ? open_plan_renew(p, reterr)
-            : p->stream == NULL
-            ? open_watch(p, key, end, reterr)
-            : rpc_stream_next(
-                  p->stream, (int)(MIN(p->renew_at_ms, deadline_ms) - now), &result, reterr);
+        int r = next_result(p, deadline_ms, &result, reterr);
 
         if (r == V3_ENDED || (r == V3_UNREACHABLE && p->stream == NULL)) {
             p->stream = rpc_stream_free(p->stream);
@@ -59,17 +83,34 @@ static int next_events(struct open_plan *p, const char *key, const char *end, ui
         } else if (r != 0 && r != V3_UNREACHABLE) {
             return r;
         } else if (v3_bool(result, "canceled")) {
-            return err_set(
-                reterr, V3_REFUSED, "cannot watch %s: %s", key, v3_text(result, "cancel_reason"));
+            return err_set(reterr, V3_REFUSED, "cannot watch %s: %s",
+                p->number != 0 ? PLAN_ANSWERS : PLAN_OPEN, v3_text(result, "cancel_reason"));
         }
         *ret = json_incref(json_object_get(result, "events"));
     }
     return 0;
 }
 
+int open_plan_say_ended(struct err *reterr)
+{
+    return err_set(reterr, CMD_SAID_NO,
+        "a revert or another command has ended this apply, so this version is not written");
+}
+
+/* A result of a watch has the events of a single range. */
 int open_plan_answers(struct open_plan *p, uint64_t deadline_ms, json_t **ret, struct err *reterr)
 {
-    return next_events(p, PLAN_ANSWERS, PLAN_ANSWERS_END, deadline_ms, ret, reterr);
+    const int r = next_events(p, deadline_ms, ret, reterr);
+    const json_t *last = json_object_get(json_array_get(*ret, json_array_size(*ret) - 1), "kv");
+    _cleanup_free_ char *memory = NULL;
+    bool is_open;
+
+    if (r != 0 || !bytes_is(v3_bytes(last, "key", &memory), PLAN_OPEN)) {
+        return r;
+    }
+    is_open = v3_int(last, "lease") == p->lease;
+    json_decref(TAKE_PTR(*ret));
+    return is_open ? 0 : open_plan_say_ended(reterr);
 }
 
 char *open_plan_host_of(const json_t *kv)
@@ -124,7 +165,7 @@ static json_t *propose(const struct tree_entry *e, int64_t lease)
 
 static json_t *opening(const struct open_plan *p, struct plan_contents contents)
 {
-    _cleanup_free_ char *text = json_dumps(contents.question, JSON_COMPACT);
+    _cleanup_free_ char *text = plan_question_format(contents.question);
     json_t *all =
         json_pack("[o]", v3_put_operation(BYTES_LITERAL(PLAN_OPEN), bytes_str(text), p->lease));
 
@@ -136,9 +177,8 @@ static json_t *opening(const struct open_plan *p, struct plan_contents contents)
         }
     }
     /* By its lease: a key that somebody has put by hand must not stop plans for ever. */
-    return json_pack("{s:[{s:s, s:s, s:o, s:i}], s:o}", "compare", "target", "LEASE", "result",
-        "EQUAL", "key", v3_from_bytes(BYTES_LITERAL(PLAN_OPEN)), "lease", 0, "success",
-        txn_nest(txn_nest(all)));
+    return json_pack("{s:[o], s:o}", "compare", v3_compare_lease(BYTES_LITERAL(PLAN_OPEN), 0),
+        "success", txn_nest(txn_nest(all)));
 }
 
 static int put_parts(struct open_plan *p, const struct tree *parts, struct err *reterr)
@@ -166,35 +206,129 @@ static int put_parts(struct open_plan *p, const struct tree *parts, struct err *
     return r;
 }
 
+/* ---- other plans ---- */
+
+struct other_plan {
+    struct plan_question question;
+    int64_t lease; /* 0: none is open */
+    struct arena memory;
+};
+
+static void other_plan_deinit(struct other_plan *other)
+{
+    arena_deinit(&other->memory);
+}
+
+static int read_other(struct open_plan *p, struct other_plan *ret, struct err *reterr)
+{
+    json_auto_t *reply = NULL;
+    _cleanup_free_ char *text = NULL;
+    const int r = rpc_call(p->rpc, V3_READ, "/kv/range",
+        v3_keys(BYTES_LITERAL(PLAN_OPEN), (struct bytes){0}), &reply, reterr);
+    const json_t *kv = json_array_get(json_object_get(reply, "kvs"), 0);
+
+    ret->question =
+        plan_question_parse(&ret->memory, v3_bytes(kv, "value", &text), v3_int(kv, "mod_revision"));
+    ret->lease = v3_int(kv, "lease");
+    p->seen = v3_revision(reply);
+    return r;
+}
+
+static bool is_apply(const struct other_plan *other)
+{
+    return other->lease != 0 && (other->question.has_calls || other->question.running.version != 0);
+}
+
+static void name_other(const struct other_plan *other, const char *what)
+{
+    const char *author = other->question.running.author;
+    _cleanup_free_ char *name = text_escaped(bytes_make(author, strnlen(author, NAME_BYTES_MAX)));
+
+    (void)fflush(stdout);
+    if (!is_apply(other)) {
+        (void)fputs("decree: waiting for another plan to end\n", stderr);
+    } else {
+        text_printf(
+            stderr, "decree: %s the apply of %s\n", what, name[0] != '\0' ? name : "another user");
+    }
+}
+
+static int end_other(struct open_plan *p, const struct other_plan *other, struct err *reterr)
+{
+    name_other(other, "ending and rolling back");
+    return rpc_call(p->rpc, V3_READ, "/kv/txn",
+        json_pack("{s:[o], s:[{s:o}]}", "compare",
+            v3_compare_lease(BYTES_LITERAL(PLAN_OPEN), other->lease), "success",
+            "request_delete_range", v3_keys(BYTES_LITERAL(PLAN_OPEN), (struct bytes){0})),
+        NULL, reterr);
+}
+
+/* Returns when no plan is open. deadline_ms 0: when no apply is running. */
+static int await_others(struct open_plan *p, uint64_t deadline_ms, struct err *reterr)
+{
+    for (int64_t named = 0;;) {
+        _cleanup_(other_plan_deinit) struct other_plan other = {0};
+        json_auto_t *events = NULL;
+        int r = read_other(p, &other, reterr);
+        const bool is_patient = is_apply(&other) && p->manner != PLAN_WAITS_BRIEFLY;
+        const uint64_t look_ms = clock_boot_ms() + LOOK_MS;
+
+        if (r != 0 || other.lease == 0) {
+            return r;
+        }
+        if (p->manner == PLAN_ENDS_APPLY && other.question.running.version != 0) {
+            return end_other(p, &other, reterr);
+        }
+        if (!is_patient && deadline_ms == 0) {
+            return 0;
+        }
+        if (!is_patient && clock_boot_ms() >= deadline_ms) {
+            return err_set(reterr, CMD_SAID_NO,
+                "the other plan is still open; decree log " PLAN_OPEN " shows its user");
+        }
+        if (named != other.lease) {
+            name_other(&other, "waiting for");
+            named = other.lease;
+        }
+        r = next_events(p, is_patient ? look_ms : MIN(look_ms, deadline_ms), &events, reterr);
+        p->stream = rpc_stream_free(p->stream);
+        if (r != 0) {
+            return r;
+        }
+    }
+}
+
+int open_plan_make_way(struct open_plan *p, struct err *reterr)
+{
+    const int r = await_others(p, 0, reterr);
+
+    return r == V3_REFUSED ? 0 : r; /* a later step says which permission is missing */
+}
+
 static int take_turn(
     struct open_plan *p, struct plan_contents contents, uint64_t deadline_ms, struct err *reterr)
 {
-    for (;;) {
-        json_auto_t *reply = NULL, *events = NULL;
-        int r = rpc_write_large(p->rpc, opening(p, contents), &reply, reterr);
+    int r = 0;
 
+    while (r == 0) {
+        json_auto_t *reply = NULL;
+
+        r = rpc_write_large(p->rpc, opening(p, contents), &reply, reterr);
         if (r != 0) {
             err_prefix(reterr,
                 "cannot propose the change (it needs permission to write its keys and " PLAN_OPEN
                 ")");
-            return r;
-        }
-        p->seen = v3_revision(reply);
-        if (v3_bool(reply, "succeeded")) {
-            p->number = p->revision = p->seen;
+        } else if (v3_bool(reply, "succeeded")) {
+            p->number = p->seen = v3_revision(reply);
             return 0;
-        }
-        (void)fprintf(stderr, "decree: waiting for another plan to end\n");
-        r = next_events(p, PLAN_OPEN, "", deadline_ms, &events, reterr);
-        p->stream = rpc_stream_free(p->stream);
-        if (events == NULL) {
-            return r != 0
-                ? r
-                : err_set(reterr, CMD_SAID_NO,
-                      "the other plan is still open; decree log " PLAN_OPEN " shows its user");
+        } else {
+            r = await_others(p, deadline_ms, reterr);
         }
     }
+    return r;
 }
+
+/* ---- life ---- */
 
 int open_plan_begin(
     struct open_plan *p, struct plan_contents contents, uint64_t wait_ms, struct err *reterr)
@@ -212,8 +346,13 @@ int open_plan_begin(
 
 json_t *open_plan_guard(const struct open_plan *p)
 {
+    return v3_compare_lease(BYTES_LITERAL(PLAN_OPEN), p->lease);
+}
+
+json_t *open_plan_guard_answers(const struct open_plan *p)
+{
     return v3_compare_mod(
-        v3_keys(BYTES_LITERAL(PLAN_OPEN), (struct bytes){0}), "EQUAL", p->revision);
+        v3_keys(BYTES_LITERAL(PLAN_ANSWERS), BYTES_LITERAL(PLAN_ANSWERS_END)), "LESS", p->seen + 1);
 }
 
 void open_plan_end(struct open_plan *p)
@@ -223,5 +362,5 @@ void open_plan_end(struct open_plan *p)
         (void)rpc_call(p->rpc, V3_WRITE, "/lease/revoke",
             json_pack("{s:o}", "ID", v3_from_int(p->lease)), NULL, NULL);
     }
-    *p = (struct open_plan){.rpc = p->rpc};
+    *p = (struct open_plan){.rpc = p->rpc, .manner = p->manner};
 }

@@ -3,16 +3,24 @@
 #ifndef DECREE_CLI_OPEN_PLAN_H
 #define DECREE_CLI_OPEN_PLAN_H
 
+#include "plan_question.h"
 #include "rpc.h"
 #include "tree.h"
 
-/* Begin with the first member. */
+/* What a plan does while another plan is open. */
+enum plan_manner {
+    PLAN_WAITS_BRIEFLY,
+    PLAN_WAITS_FOR_APPLY, /* for as long as an apply runs. It also notices if a revert ends it */
+    PLAN_ENDS_APPLY,      /* likewise, but it ends an apply that has called hosts */
+};
+
+/* Begin with the first two members. */
 struct open_plan {
     struct rpc *rpc;
+    enum plan_manner manner;
     int64_t lease;
-    int64_t number;   /* 0: it is not open */
-    int64_t revision; /* of the last write of PLAN_OPEN */
-    int64_t seen;     /* the watch goes on after this revision; the caller moves it on */
+    int64_t number; /* 0: it is not open */
+    int64_t seen;   /* the watch goes on after this revision; the caller moves it on */
 
     /* Private. */
     uint64_t renew_at_ms;
@@ -20,11 +28,13 @@ struct open_plan {
 };
 
 struct plan_contents {
-    const json_t *question;
+    const struct plan_question *question;
     const struct tree *proposal; /* complete keys, not sorted; is_deleted proposes a deletion */
     const struct tree *parts;    /* put first, with the number of the lease appended; or NULL */
 };
 
+/* Before a comparison with the store: waits for a running apply, or ends it, as the manner says. */
+int open_plan_make_way(struct open_plan *p, struct err *reterr);
 /* Waits up to wait_ms for an earlier plan to end. Call open_plan_end in each case. */
 int open_plan_begin(
     struct open_plan *p, struct plan_contents contents, uint64_t wait_ms, struct err *reterr);
@@ -34,8 +44,12 @@ int open_plan_renew(struct open_plan *p, struct err *reterr);
 int open_plan_answers(struct open_plan *p, uint64_t deadline_ms, json_t **ret, struct err *reterr);
 /* The host whose answer this is; the caller's. */
 char *open_plan_host_of(const json_t *kv);
-/* For a txn: the plan is as this command has left it. */
+/* For a txn: the plan is still open. */
 json_t *open_plan_guard(const struct open_plan *p);
+/* For a txn: no host has answered since `seen`. */
+json_t *open_plan_guard_answers(const struct open_plan *p);
+/* Returns CMD_SAID_NO, with the text for a plan that another command has ended. */
+int open_plan_say_ended(struct err *reterr);
 /* Puts the operations of a txn into nested txns, each with up to NESTED_MAX of them. */
 enum { NESTED_MAX = 14 }; /* nested lists share TXN_OPS_MAX */
 json_t *txn_nest(json_t *list_consume);

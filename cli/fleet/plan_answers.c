@@ -20,6 +20,15 @@ struct plan_host *plan_answers_find(const struct plan_answers *a, const char *na
     return position != NULL ? &a->hosts[json_integer_value(position)] : NULL;
 }
 
+static void set_awaited(struct plan_answers *a, struct plan_host *h, bool is_awaited, bool is_old)
+{
+    a->n_awaited += (size_t)is_awaited - (size_t)h->is_awaited;
+    a->n_old += (size_t)is_old - (size_t)h->is_old;
+    h->is_awaited = is_awaited;
+    h->is_old = is_old;
+    h->is_working = false;
+}
+
 static void set_result(
     struct plan_answers *a, const char *name, enum plan_result result, const char *note)
 {
@@ -33,9 +42,14 @@ static void set_result(
     plan_answer_deinit(&h->answer);
     LIST_ADD(h->answer.lines, h->answer.n_lines) = plan_line_of_host(
         result, (const char *)arena_copy(&h->answer.memory, bytes_str(note)).data);
-    a->n_awaited -= h->is_awaited;
-    h->is_awaited = result == PLAN_NO_ANSWER;
-    a->n_awaited += h->is_awaited;
+    set_awaited(a, h, false, false);
+}
+
+static void await_host(struct plan_answers *a, const struct host_record *host, const char *advice)
+{
+    set_result(
+        a, host->head.name, PLAN_NO_ANSWER, advice != NULL ? advice : "read the log of its agent");
+    set_awaited(a, plan_answers_find(a, host->head.name), true, host_head_is_old(&host->head));
 }
 
 static void set_silent(struct plan_answers *a, const char *name)
@@ -72,8 +86,8 @@ static bool add_scopes(
     return ret;
 }
 
-static void expect_host(
-    struct plan_answers *a, const struct host_record *host, const struct tree *proposal)
+static void expect_host(struct plan_answers *a, const struct host_record *host,
+    const struct tree *proposal, const char *advice)
 {
     const struct service_line *unable = NULL;
     bool is_concerned = host_count_services(&host->head) > host->n_services;
@@ -95,17 +109,17 @@ static void expect_host(
     } else if (unable != NULL) { /* an agent without any permission has no watch */
         set_result(a, host->head.name, PLAN_NOT_CHECKED, unable->reason.cause);
     } else if (is_concerned) {
-        set_result(
-            a, host->head.name, PLAN_NO_ANSWER, "read the log of its agent, or raise --wait");
+        await_host(a, host, advice);
     }
 }
 
-struct plan_answers plan_answers_expect(const struct fleet *f, const struct tree *proposal)
+struct plan_answers plan_answers_expect(
+    const struct fleet *f, const struct tree *proposal, const char *advice)
 {
     struct plan_answers a = {.positions = json_object(), .scopes = json_object()};
 
     for (size_t i = 0; i < f->n && proposal->n > 0; i++) {
-        expect_host(&a, f->hosts[i], proposal);
+        expect_host(&a, f->hosts[i], proposal, advice);
     }
     return a;
 }
@@ -116,7 +130,7 @@ void plan_answers_expect_site(
     if (record == NULL || !record->is_alive) {
         set_silent(a, name);
     } else if (record->head.takes_site) {
-        set_result(a, name, PLAN_NO_ANSWER, "read the log of its agent");
+        await_host(a, record, NULL);
     } else if (plan_answers_find(a, name) == NULL) {
         set_result(a, name, PLAN_NOT_CHECKED, "its decree.conf lacks services-from-store = yes");
     }
@@ -150,11 +164,24 @@ const struct plan_host *plan_answers_take(
         plan_answer_deinit(&answer);
         return NULL;
     }
+    if (answer.is_working) {
+        plan_answer_deinit(&answer);
+        h->is_working = true;
+        return h;
+    }
     plan_answer_deinit(&h->answer);
     h->answer = answer;
-    h->is_awaited = false;
-    a->n_awaited--;
+    set_awaited(a, h, false, false);
     return h;
+}
+
+void plan_answers_refuse_working(struct plan_answers *a)
+{
+    for (size_t i = 0; i < a->n; i++) {
+        if (a->hosts[i].is_working) {
+            set_result(a, a->hosts[i].name, PLAN_REFUSED, "timed out waiting for its checks");
+        }
+    }
 }
 
 /* PLAN_RESULTS for a host without lines. */

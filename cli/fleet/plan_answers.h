@@ -12,18 +12,21 @@ struct plan_host {
     char *name;
     struct plan_answer answer; /* without lines: the host would change nothing */
     bool is_awaited;
+    bool is_working; /* it is awaited, and has said that its checks run */
+    bool is_old;     /* it is awaited, and has an old agent */
 };
 
 /* All owned. */
 struct plan_answers {
     struct plan_host *hosts;
-    size_t n, n_awaited;
+    size_t n, n_awaited, n_old;
     json_t *positions; /* in `hosts`, by name */
     json_t *scopes;    /* for PLAN_OPEN; NULL: all services are asked */
 };
 
-/* Finds the hosts that read a proposed key. */
-struct plan_answers plan_answers_expect(const struct fleet *f, const struct tree *proposal);
+/* Finds the hosts that read a proposed key. advice: for a host that does not answer; or NULL. */
+struct plan_answers plan_answers_expect(
+    const struct fleet *f, const struct tree *proposal, const char *advice);
 /* Adds a host of a group with proposed services. record may be NULL. */
 void plan_answers_expect_site(
     struct plan_answers *a, const char *name, const struct host_record *record);
@@ -33,9 +36,11 @@ void plan_answers_deinit(struct plan_answers *a);
 /* NULL if the plan does not concern the host. */
 struct plan_host *plan_answers_find(const struct plan_answers *a, const char *name);
 /* Takes any text that a host has written. Returns the host if this is its first answer to the plan
- * with this number, else NULL. */
+ * with this number, or says that it is working; else NULL. */
 const struct plan_host *plan_answers_take(
     struct plan_answers *a, const char *name, int64_t number, struct bytes text);
+/* The hosts that are still working count as refusing. */
+void plan_answers_refuse_working(struct plan_answers *a);
 size_t plan_answers_count_against(const struct plan_answers *a);
 /* {HOST: [LINE]}, the caller's. */
 json_t *plan_answers_json(const struct plan_answers *a);

@@ -2,27 +2,32 @@
 #include "plan_ask.h"
 
 #include "clock.h"
-#include "open_plan.h"
 #include "plan_keys.h"
 #include "progress.h"
 #include "seal.h"
 #include "site_keys.h"
 
-enum { TICK_MS = 250 };
+enum {
+    TICK_MS = 250,
+    MUTE_MS = 3 * PLAN_PROGRESS_MS,
+    ALL_MUTE_MS = 15 * 1000, /* the agents may be on their way to another member */
+    URGENT_MS = 10 * 1000,
+    WORKING_MS = 60 * 60 * 1000, /* a stolen host could say for ever that it is working */
+};
 
 struct asking {
-    struct open_plan plan;
-    const struct plan_question *q;
+    struct open_plan *plan;
+    const struct plan_request *q;
     struct plan_answers *answers;
     struct strbuf *diffs;
     struct seal_keys keys;
-    uint64_t deadline_ms;
+    uint64_t began_ms, heard_ms; /* of the last news; 0: none */
 };
 
 /* The host names the key, and must not make this user read any other key. */
 static int read_diff(struct asking *a, const struct plan_line *line, struct err *reterr)
 {
-    _cleanup_free_ char *own = xasprintf(PLAN_DIFFS "%s/", a->q->diff_host);
+    _cleanup_free_ char *own = xasprintf(PLAN_DIFFS "%s/", a->q->question.diff_host);
     struct bytes key = line->diff_key;
     _cleanup_free_ char *memory = NULL;
     json_auto_t *reply = NULL;
@@ -38,8 +43,8 @@ static int read_diff(struct asking *a, const struct plan_line *line, struct err 
         }
         return 0;
     }
-    r = rpc_call(a->plan.rpc, V3_READ, "/kv/range",
-        json_pack("{s:o, s:o}", "key", v3_from_bytes(key), "revision", v3_from_int(a->plan.seen)),
+    r = rpc_call(a->plan->rpc, V3_READ, "/kv/range",
+        json_pack("{s:o, s:o}", "key", v3_from_bytes(key), "revision", v3_from_int(a->plan->seen)),
         &reply, reterr);
     if (r != 0) {
         err_prefix(
@@ -58,14 +63,16 @@ static int take_event(struct asking *a, const json_t *kv, struct err *reterr)
 {
     _cleanup_free_ char *host = open_plan_host_of(kv), *memory = NULL;
     const struct plan_host *h =
-        plan_answers_take(a->answers, host, a->plan.number, v3_bytes(kv, "value", &memory));
+        plan_answers_take(a->answers, host, a->plan->number, v3_bytes(kv, "value", &memory));
     int r = 0;
 
-    a->plan.seen = v3_int(kv, "mod_revision");
-    if (h != NULL && a->q->straggle_ms != 0) {
-        a->deadline_ms = clock_boot_ms() + a->q->straggle_ms;
+    a->plan->seen = v3_int(kv, "mod_revision");
+    if (h == NULL) {
+        return 0;
     }
-    if (h != NULL && a->q->diff_host != NULL && strcmp(host, a->q->diff_host) == 0) {
+    a->heard_ms = clock_boot_ms();
+    if (!h->is_awaited && a->q->question.diff_host != NULL &&
+        strcmp(host, a->q->question.diff_host) == 0) {
         for (size_t i = 0; i < h->answer.n_lines && r == 0 && a->diffs->len < PLAN_BYTES_MAX; i++) {
             r = read_diff(a, &h->answer.lines[i], reterr);
         }
@@ -73,23 +80,41 @@ static int take_event(struct asking *a, const json_t *kv, struct err *reterr)
     return r;
 }
 
+/* An old agent reports no progress. */
+static uint64_t deadline_ms(const struct asking *a)
+{
+    const struct plan_request *q = a->q;
+    const uint64_t mute_ms = a->heard_ms != 0 ? a->heard_ms + MUTE_MS : a->began_ms + ALL_MUTE_MS;
+
+    if (!q->question.wants_progress) {
+        return a->began_ms + q->wait_ms;
+    }
+    if (q->is_urgent) {
+        return MIN(mute_ms, a->began_ms + URGENT_MS);
+    }
+    return MIN(MAX(mute_ms, a->answers->n_old > 0 ? a->began_ms + q->wait_ms : 0),
+        a->began_ms + WORKING_MS);
+}
+
 static int collect(struct asking *a, struct err *reterr)
 {
     const size_t n = a->answers->n_awaited;
     int r = 0;
 
-    a->deadline_ms = clock_boot_ms() +
-        (a->q->straggle_ms != 0 ? MIN(a->q->wait_ms, 5 * a->q->straggle_ms) : a->q->wait_ms);
-    while (r == 0 && a->answers->n_awaited > 0 && clock_boot_ms() < a->deadline_ms) {
+    a->began_ms = clock_boot_ms();
+    while (r == 0 && a->answers->n_awaited > 0 && clock_boot_ms() < deadline_ms(a)) {
         json_auto_t *events = NULL;
 
         progress_show(
             a->q->progress, "plan: %zu of %zu hosts have answered", n - a->answers->n_awaited, n);
         r = open_plan_answers(
-            &a->plan, MIN(a->deadline_ms, clock_boot_ms() + TICK_MS), &events, reterr);
+            a->plan, MIN(deadline_ms(a), clock_boot_ms() + TICK_MS), &events, reterr);
         for (size_t i = 0; i < json_array_size(events) && r == 0; i++) {
             r = take_event(a, json_object_get(json_array_get(events, i), "kv"), reterr);
         }
+    }
+    if (clock_boot_ms() - a->began_ms >= WORKING_MS) {
+        plan_answers_refuse_working(a->answers);
     }
     progress_clear(a->q->progress);
     return r;
@@ -109,31 +134,43 @@ static void add_reader(struct asking *a, struct tree *parts)
     tree_add(parts, (struct tree_entry){.key = bytes_str(key), .value = bytes_str(text)});
 }
 
-int plan_ask(struct rpc *rpc, const struct plan_question *q, struct plan_answers *answers,
+int plan_ask_in(struct open_plan *plan, const struct plan_request *q, struct plan_answers *answers,
     struct strbuf *ret_diffs, struct err *reterr)
 {
-    struct asking a = {.plan.rpc = rpc, .q = q, .answers = answers, .diffs = ret_diffs};
-    json_auto_t *question = json_pack("{s:O*, s:s*, s:o*, s:b}", "scopes", answers->scopes, "diff",
-        q->diff_host, "secrets", json_stringn((const char *)q->marks.data, q->marks.len), "control",
-        q->site_parts != NULL);
+    struct asking a = {.plan = plan, .q = q, .answers = answers, .diffs = ret_diffs};
+    struct plan_question question = q->question;
+    _cleanup_arena_ struct arena memory = {0};
     _cleanup_tree_ struct tree parts = {0};
+    const json_t *unused;
+    const char *scope;
     int r;
 
-    for (size_t i = 0; q->site_parts != NULL && i < q->site_parts->n; i++) {
-        tree_add(&parts, q->site_parts->entries[i]);
+    for (size_t i = 0; q->bundles != NULL && i < q->bundles->n; i++) {
+        tree_add(&parts, q->bundles->entries[i]);
     }
-    if (q->diff_host != NULL && q->reader_group != NULL) {
+    if (question.diff_host != NULL && q->reader_group != NULL) {
         add_reader(&a, &parts);
+        question.names_groups = false;
     }
-    field_set_flag(question, "site", parts.n > 0 || q->wants_edits || q->joins);
-    field_set_flag(question, "edits", q->wants_edits);
-    field_set_flag(question, "repair", q->repairs);
-    field_set_flag(question, "joins", q->joins);
-    field_set_flag(question, "revert", q->is_revert);
-    field_set_flag(question, "unchecked", q->is_unchecked);
+    json_object_foreach(answers->scopes, scope, unused)
+    {
+        texts_add(&memory, &question.scopes, scope);
+    }
+    question.asks_all = answers->scopes == NULL;
+    question.has_site = question.has_site || parts.n > 0;
+    question.lacks_values = q->proposal->n == 0;
+    question.takes_why = answers->n_old == 0;
     r = open_plan_begin(
-        &a.plan, (struct plan_contents){question, q->proposal, &parts}, q->wait_ms, reterr);
-    r = r != 0 ? r : collect(&a, reterr);
-    open_plan_end(&a.plan);
+        plan, (struct plan_contents){&question, q->proposal, &parts}, q->wait_ms, reterr);
+    return r != 0 ? r : collect(&a, reterr);
+}
+
+int plan_ask(struct rpc *rpc, const struct plan_request *q, struct plan_answers *answers,
+    struct strbuf *ret_diffs, struct err *reterr)
+{
+    struct open_plan plan = {.rpc = rpc};
+    const int r = plan_ask_in(&plan, q, answers, ret_diffs, reterr);
+
+    open_plan_end(&plan);
     return r;
 }

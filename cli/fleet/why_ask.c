@@ -1,5 +1,8 @@
 /* A question lives on a lease that nobody renews: hosts only read a file, so they answer at once or
- * not at all. */
+ * not at all.
+ *
+ * While a plan is open, the question joins the value of that plan. Only a plan with programs of
+ * 0.2.0 cannot take it, and makes the question wait. */
 #include "why_ask.h"
 
 #include <errno.h>
@@ -8,6 +11,7 @@
 #include "commands.h"
 #include "escape.h"
 #include "plan_answer.h"
+#include "plan_question.h"
 #include "seal.h"
 #include "why_keys.h"
 
@@ -15,6 +19,7 @@ enum {
     ANSWER_MS = PLAN_TTL_S * 1000,
     TURN_MS = 60 * 1000, /* longer than a plan with the default wait */
     TURN_AGAIN_MS = 500,
+    RACES_MAX = 20, /* with other writers of the open plan */
 };
 
 struct asking {
@@ -25,22 +30,61 @@ struct asking {
     int64_t lease, number;
 };
 
-static json_t *opening(const struct asking *a)
+static struct why_request request_of(const struct asking *a, struct arena *memory)
 {
-    json_t *proofs = a->q->proofs;
-    json_auto_t *question = json_pack("{s:{}, s:{s:O, s:s, s:b, s:o}}", "scopes", "why", "hosts",
-        a->awaited, "service", a->q->service, "of_plan", a->q->is_of_plan, "seal_key",
-        v3_from_bytes(bytes_make(a->keys.public_key, SEAL_KEY_BYTES)));
-    _cleanup_free_ char *text = json_dumps(question, JSON_COMPACT);
-    json_t *all =
-        json_pack("[o]", v3_put_operation(BYTES_LITERAL(PLAN_OPEN), bytes_str(text), a->lease));
+    struct why_request request = {.service = a->q->service,
+        .is_of_plan = a->q->is_of_plan,
+        .seal_key = bytes_make(a->keys.public_key, SEAL_KEY_BYTES)};
+    const json_t *unused;
+    const char *host;
+
+    json_object_foreach(a->awaited, host, unused)
+    {
+        texts_add(memory, &request.hosts, host);
+    }
+    return request;
+}
+
+static json_t *with_proofs(const struct asking *a, json_t *guard_consume, json_t *put_consume)
+{
+    json_t *proofs = a->q->proofs, *all = json_pack("[o]", put_consume);
 
     for (void *it = json_object_iter(proofs); it != NULL; it = json_object_iter_next(proofs, it)) {
         txn_add_nested(all,
             v3_put_operation(bytes_str(json_object_iter_key(it)), BYTES_LITERAL(""), a->lease));
     }
-    return json_pack("{s:[{s:s, s:s, s:o, s:i}], s:o}", "compare", "target", "LEASE", "result",
-        "EQUAL", "key", v3_from_bytes(BYTES_LITERAL(PLAN_OPEN)), "lease", 0, "success", all);
+    return json_pack("{s:[o], s:o}", "compare", guard_consume, "success", all);
+}
+
+static json_t *opening(const struct asking *a)
+{
+    _cleanup_arena_ struct arena memory = {0};
+    _cleanup_free_ char *text = plan_question_format(
+        &(struct plan_question){.takes_why = true, .why = request_of(a, &memory)});
+
+    return with_proofs(a, v3_compare_lease(BYTES_LITERAL(PLAN_OPEN), 0),
+        v3_put_operation(BYTES_LITERAL(PLAN_OPEN), bytes_str(text), a->lease));
+}
+
+/* NULL if the open plan cannot take the question. */
+static json_t *joining(const struct asking *a, const json_t *open)
+{
+    _cleanup_arena_ struct arena memory = {0};
+    _cleanup_free_ char *value_memory = NULL, *text = NULL;
+    const struct bytes value = v3_bytes(open, "value", &value_memory);
+    const int64_t revision = v3_int(open, "mod_revision");
+    const struct plan_question question = plan_question_parse(&memory, value, revision);
+    const struct why_request request = request_of(a, &memory);
+
+    if (!question.takes_why) {
+        return NULL;
+    }
+    text = plan_question_add_why(value, question.number, &request);
+    return with_proofs(a,
+        v3_compare_mod(v3_keys(BYTES_LITERAL(PLAN_OPEN), (struct bytes){0}), "EQUAL", revision),
+        json_pack("{s:{s:o, s:o, s:b}}", "request_put", "key",
+            v3_from_bytes(BYTES_LITERAL(PLAN_OPEN)), "value", v3_from_bytes(bytes_str(text)),
+            "ignore_lease", 1));
 }
 
 /* The host names the key, and must not make this user read any other key. */
@@ -121,10 +165,43 @@ static int collect(const struct asking *a, struct err *reterr)
         : r;
 }
 
-/* Leaves a->number at 0 if a plan is open. */
+static int put_question(struct asking *a, json_t *txn_consume, struct err *reterr)
+{
+    json_auto_t *reply = NULL;
+    const int r = rpc_call(a->rpc, V3_WRITE, "/kv/txn", txn_consume, &reply, reterr);
+
+    a->number = v3_bool(reply, "succeeded") ? v3_revision(reply) : 0;
+    return r;
+}
+
+/* Leaves a->number at 0 if the open plan cannot take the question. */
+static int place_question(struct asking *a, struct err *reterr)
+{
+    int r = put_question(a, opening(a), reterr);
+
+    for (int tries = 0; r == 0 && a->number == 0 && tries < RACES_MAX; tries++) {
+        json_auto_t *reply = NULL;
+        const json_t *open;
+        json_t *txn;
+
+        r = rpc_call(a->rpc, V3_READ, "/kv/range",
+            v3_keys(BYTES_LITERAL(PLAN_OPEN), (struct bytes){0}), &reply, reterr);
+        if (r != 0) {
+            return r;
+        }
+        open = json_array_get(json_object_get(reply, "kvs"), 0);
+        txn = open != NULL ? joining(a, open) : opening(a);
+        if (txn == NULL) {
+            return 0;
+        }
+        r = put_question(a, txn, reterr);
+    }
+    return r;
+}
+
 static int try_asking(struct asking *a, struct err *reterr)
 {
-    json_auto_t *lease = NULL, *reply = NULL;
+    json_auto_t *lease = NULL;
     int r = rpc_call(
         a->rpc, V3_READ, "/lease/grant", json_pack("{s:i}", "TTL", PLAN_TTL_S), &lease, reterr);
 
@@ -132,9 +209,8 @@ static int try_asking(struct asking *a, struct err *reterr)
         return r;
     }
     a->lease = v3_int(lease, "ID");
-    r = rpc_call(a->rpc, V3_WRITE, "/kv/txn", opening(a), &reply, reterr);
-    if (v3_bool(reply, "succeeded")) {
-        a->number = v3_revision(reply);
+    r = place_question(a, reterr);
+    if (a->number != 0) {
         r = collect(a, reterr);
     }
     (void)rpc_call(a->rpc, V3_WRITE, "/lease/revoke",

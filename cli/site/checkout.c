@@ -8,7 +8,6 @@
 #include <sys/wait.h>
 
 #include "file.h"
-#include "v3.h"
 
 #define ANCESTORS_MAX "100"
 enum { SHORT_DIGITS = 12, OUTPUT_BYTES_MAX = 64 * 1024 };
@@ -43,15 +42,16 @@ static bool is_commit(const char *text)
     return strlen(text) >= SHORT_DIGITS && text[strspn(text, "0123456789abcdef")] == '\0';
 }
 
-json_t *checkout_read(const char *directory)
+struct checkout checkout_read(struct arena *a, const char *directory)
 {
+    const struct checkout none = {"", ""};
     _cleanup_strbuf_ struct strbuf output = {0}, ancestors = {0};
     _cleanup_free_ char *head = NULL;
     struct bytes rest;
 
     if (!run_git(directory,
             (const char *[]){"rev-list", "--max-count=" ANCESTORS_MAX, "HEAD", "--"}, &output)) {
-        return json_object();
+        return none;
     }
     head = xstrndup(strbuf_cstr(&output), strcspn(strbuf_cstr(&output), "\n"));
     rest = strbuf_bytes(&output);
@@ -59,18 +59,20 @@ json_t *checkout_read(const char *directory)
         strbuf_printf(&ancestors, " %.*s", SHORT_DIGITS, (const char *)bytes_cut(&rest, '\n').data);
     }
     return is_commit(head)
-        ? json_pack("{s:s, s:s}", "commit", head, "ancestors", strbuf_cstr(&ancestors))
-        : json_object();
+        ? (struct checkout){text_keep(a, head), text_keep(a, strbuf_cstr(&ancestors))}
+        : none;
 }
 
-bool checkout_is_older(const char *directory, const json_t *checkout, const json_t *record)
+bool checkout_is_older(const char *directory, struct checkout own, struct checkout applied)
 {
-    const char *own = v3_text(checkout, "commit"), *applied = v3_text(record, "commit");
-    _cleanup_free_ char *word = xasprintf(" %.*s", SHORT_DIGITS, own);
+    _cleanup_free_ char *word = xasprintf(" %.*s", SHORT_DIGITS, own.commit);
     _cleanup_strbuf_ struct strbuf output = {0};
 
-    return is_commit(own) && is_commit(applied) && strcmp(own, applied) != 0 &&
-        (strstr(v3_text(record, "ancestors"), word) != NULL ||
-            run_git(
-                directory, (const char *[]){"merge-base", "--is-ancestor", own, applied}, &output));
+    if (!is_commit(own.commit) || !is_commit(applied.commit) ||
+        strcmp(own.commit, applied.commit) == 0) {
+        return false;
+    }
+    return strstr(applied.ancestors, word) != NULL ||
+        run_git(directory,
+            (const char *[]){"merge-base", "--is-ancestor", own.commit, applied.commit}, &output);
 }

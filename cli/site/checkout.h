@@ -2,12 +2,11 @@
 #ifndef DECREE_CLI_CHECKOUT_H
 #define DECREE_CLI_CHECKOUT_H
 
-#include <jansson.h>
-#include <stdbool.h>
+#include "version_record.h"
 
-/* Returns the fields "commit" and "ancestors" for the record of a version, or an empty object. */
-json_t *checkout_read(const char *directory);
-/* Whether the checkout is provably older than the commit of the record. */
-bool checkout_is_older(const char *directory, const json_t *checkout, const json_t *record);
+/* Its texts are "" without git, and else lie in the arena. */
+struct checkout checkout_read(struct arena *a, const char *directory);
+/* Whether the checkout is provably older than the applied checkout. */
+bool checkout_is_older(const char *directory, struct checkout own, struct checkout applied);
 
 #endif

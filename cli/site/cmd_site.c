@@ -15,75 +15,69 @@ static const char *word_or_null(const struct args *args, int i)
     return i < args->n_words ? args->words[i] : NULL;
 }
 
-static void add_row(struct table *t, const json_t *record)
+static void add_row(struct table *t, const struct version_record *v, json_t *rows)
 {
-    bool is_written = json_object_get(record, "revision") != NULL;
-    const char *outcome = v3_text(record, "outcome");
-
-    if (is_written) {
-        table_addf(t, "%" PRId64, v3_int(record, "version"));
+    if (v->number != 0) {
+        table_addf(t, "%" PRId64, v->number);
     } else {
         table_addf(t, "-");
     }
-    table_add_time(t, v3_uint(record, "time_ms"));
-    if (is_written) {
-        table_addf(t, "%" PRId64, v3_int(record, "revision"));
+    table_add_time(t, (uint64_t)v->time_ms);
+    if (v->number != 0) {
+        table_addf(t, "%" PRId64, v->revision);
     } else {
         table_addf(t, "not written");
     }
-    table_add(t, bytes_str(outcome), 0);
-    table_add(t, bytes_str(v3_text(record, "author")), 0);
-    table_add(t, bytes_str(v3_text(record, "message")), 0);
+    table_add(t, bytes_str(version_outcome_names[v->outcome]), 0);
+    table_add(t, bytes_str(v->author), 0);
+    table_add(t, bytes_str(v->message), 0);
+    json_array_append_new(rows, version_record_json(v));
 }
 
 static int run_log(struct cli *cli, const struct args *args _unused_)
 {
     _cleanup_err_ struct err e = {0};
     _cleanup_table_ struct table *t = table_new("VERSION|TIME|REVISION|OUTCOME|AUTHOR|MESSAGE");
-    json_auto_t *records = NULL, *unwritten = NULL;
+    _cleanup_versions_ struct versions written = {0}, unwritten = {0};
+    json_auto_t *written_rows = json_array(), *unwritten_rows = json_array();
     size_t next = 0;
-    int r = versions_read(cli->rpc, &records, &e);
+    int r = versions_read(cli->rpc, &written, &e);
 
-    r = r != 0 ? r : outcomes_read(cli->rpc, records, &e);
+    r = r != 0 ? r : outcomes_read(cli->rpc, &written, &e);
     r = r != 0 ? r : unwritten_read(cli->rpc, &unwritten, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    for (size_t i = 0; i <= json_array_size(records); i++) {
-        json_t *record = json_array_get(records, i), *u;
+    for (size_t i = 0; i <= written.n; i++) {
+        const int64_t number = i < written.n ? written.all[i].number : 0;
 
-        while ((u = json_array_get(unwritten, next)) != NULL &&
-            v3_int(u, "after") >= v3_int(record, "version")) {
-            add_row(t, u);
-            next++;
+        while (next < unwritten.n && unwritten.all[next].after >= number) {
+            add_row(t, &unwritten.all[next++], unwritten_rows);
         }
-        if (record != NULL) {
-            (void)json_object_del(record, "secrets");
-            (void)json_object_del(record, "ancestors");
-            add_row(t, record);
+        if (i < written.n) {
+            add_row(t, &written.all[i], written_rows);
         }
     }
     if (cli->format != OUTPUT_JSON) {
         table_print(t, stdout);
     }
-    return cmd_say(
-        cli, json_pack("{s:O, s:O}", "versions", records, "unwritten", unwritten), "%s", "");
+    return cmd_say(cli,
+        json_pack("{s:O, s:O}", "versions", written_rows, "unwritten", unwritten_rows), "%s", "");
 }
 
 /* word: a version, a directory, or NULL. */
-static int read_side(struct cli *cli, const json_t *records, const char *word, size_t back,
+static int read_side(struct cli *cli, const struct versions *records, const char *word, size_t back,
     struct site *ret, struct err *reterr)
 {
-    const json_t *record = NULL;
+    const struct version_record *record = NULL;
     int r;
 
     if (word != NULL && number_parse(word, 10, &(int64_t){0}) < 0) {
         r = site_read_directory(ret, word, reterr);
         return r != 0 ? r : site_parse(ret, reterr);
     }
-    r = word == NULL && back == json_array_size(records)
-        ? 0
-        : versions_find(records, word, back, &record, reterr);
+    r = word == NULL && back == records->n ? 0
+                                           : versions_find(records, word, back, &record, reterr);
     return r != 0 ? r : versions_load(cli->rpc, record, ret, reterr);
 }
 
@@ -93,14 +87,15 @@ static int run_diff(struct cli *cli, const struct args *args)
     _cleanup_site_ struct site before = {0}, after = {0};
     _cleanup_strbuf_ struct strbuf marks = {0}, text = {0};
     _cleanup_changes_ struct changes c = {0};
-    json_auto_t *records = NULL, *all = json_pack("{s:[], s:[]}", "files", "values");
+    _cleanup_versions_ struct versions records = {0};
+    json_auto_t *all = json_pack("{s:[], s:[]}", "files", "values");
     /* A lone directory is the new side. */
     const bool is_lone = args->n_words == 1 && number_parse(args->words[0], 10, &(int64_t){0}) < 0;
     int r = versions_read(cli->rpc, &records, &e);
 
     r = r != 0 ? r : secret_marks_read(cli->rpc, &marks, &e);
-    r = r != 0 ? r : read_side(cli, records, word_or_null(args, is_lone), !is_lone, &before, &e);
-    r = r != 0 ? r : read_side(cli, records, word_or_null(args, !is_lone), 0, &after, &e);
+    r = r != 0 ? r : read_side(cli, &records, word_or_null(args, is_lone), !is_lone, &before, &e);
+    r = r != 0 ? r : read_side(cli, &records, word_or_null(args, !is_lone), 0, &after, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }
@@ -120,18 +115,14 @@ static int run_diff(struct cli *cli, const struct args *args)
 }
 
 /* Finds the edits to take all secrets out of the files, or to add the values of --secrets. */
-static int edit_secrets(struct cli *cli, const struct site *s, const json_t *record,
+static int edit_secrets(struct cli *cli, const struct site *s, const struct version_record *record,
     bool are_wanted, struct tree *ret, struct err *reterr)
 {
     _cleanup_strbuf_ struct strbuf marks = {0};
     _cleanup_tree_ struct tree outside = {0};
     int r;
 
-    v3_for_each (secret, json_object_get(record, "secrets")) {
-        _cleanup_free_ char *key = NULL;
-
-        tree_add(&outside, (struct tree_entry){.key = v3_bytes(secret, "key", &key)});
-    }
+    version_list_secrets(record, &outside);
     if (are_wanted) {
         return values_read(cli->rpc, &outside, ret, reterr);
     }
@@ -154,11 +145,11 @@ static int run_export(struct cli *cli, const struct args *args)
     _cleanup_err_ struct err e = {0};
     _cleanup_site_ struct site s = {0};
     _cleanup_tree_ struct tree edits = {0};
-    json_auto_t *records = NULL;
-    const json_t *record = NULL;
+    _cleanup_versions_ struct versions records = {0};
+    const struct version_record *record = NULL;
     int r = versions_read(cli->rpc, &records, &e);
 
-    r = r != 0 ? r : versions_find(records, word_or_null(args, 1), 0, &record, &e);
+    r = r != 0 ? r : versions_find(&records, word_or_null(args, 1), 0, &record, &e);
     r = r != 0 ? r : versions_load(cli->rpc, record, &s, &e);
     r = r != 0 ? r : edit_secrets(cli, &s, record, args_has(args, FLAG_WITH_SECRETS), &edits, &e);
     if (r == 0) {

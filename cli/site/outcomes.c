@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 
-#include "fleet_json.h"
 #include "tree_store.h"
 
 static void put(struct rpc *rpc, const char *key, const char *text)
@@ -20,53 +19,43 @@ char *outcome_key(int64_t version)
     return xasprintf(VERSIONS_OUTCOMES "%010" PRId64, version);
 }
 
-int outcomes_read(struct rpc *rpc, json_t *records, struct err *reterr)
+int outcomes_read(struct rpc *rpc, struct versions *v, struct err *reterr)
 {
     _cleanup_tree_ struct tree all = {0};
     int r = tree_store_read(&all, rpc, (struct selection){VERSIONS_OUTCOMES, true}, 0, reterr);
 
-    v3_for_each (record, records) {
-        _cleanup_free_ char *key = outcome_key(v3_int(record, "version"));
+    for (size_t i = 0; i < v->n; i++) {
+        struct version_record *record = &v->all[i];
+        _cleanup_free_ char *key = outcome_key(record->number);
         const struct tree_entry *e = tree_find(&all, bytes_str(key + strlen(VERSIONS_OUTCOMES)));
-        bool is_known = e != NULL && e->revision > v3_int(record, "revision");
 
-        json_object_set_new(
-            record, "outcome", text_json(is_known ? (const char *)e->value.data : "unknown"));
+        if (e != NULL && e->revision > record->revision) {
+            record->outcome = version_outcome_find((const char *)e->value.data);
+        }
     }
     return r;
 }
 
-void outcome_write(struct rpc *rpc, int64_t version, const char *outcome)
+void outcome_write(struct rpc *rpc, int64_t version, enum version_outcome outcome)
 {
+    const char *name = version_outcome_names[outcome];
     _cleanup_free_ char *key = outcome_key(version);
     json_t *unchanged = v3_keys(bytes_str(key), (struct bytes){0});
 
     json_object_update_new(unchanged,
         json_pack("{s:s, s:s, s:o}", "target", "VALUE", "result", "EQUAL", "value",
-            v3_from_bytes(bytes_str(outcome))));
+            v3_from_bytes(bytes_str(name))));
     (void)rpc_call(rpc, V3_WRITE, "/kv/txn",
         json_pack("{s:[o], s:[o]}", "compare", unchanged, "failure",
-            v3_put_operation(bytes_str(key), bytes_str(outcome), 0)),
+            v3_put_operation(bytes_str(key), bytes_str(name), 0)),
         NULL, NULL);
-}
-
-const json_t *outcomes_last_good(const json_t *records, size_t from)
-{
-    for (size_t i = from; i < json_array_size(records); i++) {
-        const char *outcome = v3_text(json_array_get(records, i), "outcome");
-
-        if (strcmp(outcome, "refused") != 0 && strcmp(outcome, "held") != 0) {
-            return json_array_get(records, i);
-        }
-    }
-    return NULL;
 }
 
 /* ---- unwritten versions ---- */
 
-char *unwritten_key(uint64_t time_ms)
+char *unwritten_key(int64_t time_ms)
 {
-    return xasprintf(VERSIONS_UNWRITTEN "%013" PRIu64, time_ms);
+    return xasprintf(VERSIONS_UNWRITTEN "%013" PRId64, time_ms);
 }
 
 static int read_pairs(struct rpc *rpc, enum v3_kind kind, json_t **ret, struct err *reterr)
@@ -82,40 +71,37 @@ static int read_pairs(struct rpc *rpc, enum v3_kind kind, json_t **ret, struct e
     return r;
 }
 
-static json_t *record_of(const json_t *kv)
+static struct version_record record_of(struct arena *a, const json_t *kv)
 {
     _cleanup_free_ char *memory = NULL;
-    struct bytes text = v3_bytes(kv, "value", &memory);
 
-    return json_loadb((const char *)text.data, text.len, JSON_DECODE_ANY, NULL);
+    return version_record_parse(a, v3_bytes(kv, "value", &memory));
 }
 
-int unwritten_read(struct rpc *rpc, json_t **ret, struct err *reterr)
+int unwritten_read(struct rpc *rpc, struct versions *ret, struct err *reterr)
 {
     json_auto_t *pairs = NULL;
     int r = read_pairs(rpc, V3_READ, &pairs, reterr);
 
-    *ret = json_array();
     v3_for_each (kv, pairs) {
-        json_array_append_new(*ret, record_of(kv));
+        LIST_ADD(ret->all, ret->n) = record_of(&ret->memory, kv);
     }
     return r;
 }
 
-void unwritten_write(struct rpc *rpc, uint64_t time_ms, json_t *record, struct unwritten u)
+void unwritten_write(struct rpc *rpc, int64_t time_ms, struct version_record record)
 {
-    _cleanup_free_ char *key = unwritten_key(time_ms), *text = NULL;
-    json_auto_t *pairs = NULL, *reply = NULL, *head = NULL;
+    _cleanup_free_ char *key = unwritten_key(time_ms), *head = NULL, *text = NULL;
+    json_auto_t *pairs = NULL, *reply = NULL;
 
     if (rpc_call(rpc, V3_WRITE, "/kv/range",
             v3_keys(BYTES_LITERAL(VERSIONS_HEAD), (struct bytes){0}), &reply, NULL) != 0) {
         return;
     }
-    head = record_of(json_array_get(json_object_get(reply, "kvs"), 0));
-    json_object_update_new(record,
-        json_pack("{s:I, s:s, s:b}", "after", json_integer_value(head), "outcome", u.outcome,
-            "spent", u.is_spent));
-    text = json_take_text(json_incref(record));
+    if (v3_bytes(json_array_get(json_object_get(reply, "kvs"), 0), "value", &head).len > 0) {
+        record.after = strtoll(head, NULL, 10);
+    }
+    text = version_record_format(&record);
     put(rpc, key, text);
     (void)read_pairs(rpc, V3_WRITE, &pairs, NULL);
     for (size_t i = VERSIONS_KEPT; i < json_array_size(pairs); i++) {
@@ -127,18 +113,20 @@ void unwritten_write(struct rpc *rpc, uint64_t time_ms, json_t *record, struct u
 
 bool unwritten_take(struct rpc *rpc, int64_t version, bool spends)
 {
-    json_auto_t *pairs = NULL, *newest = NULL;
+    _cleanup_arena_ struct arena memory = {0};
     _cleanup_free_ char *key = NULL, *text = NULL;
+    json_auto_t *pairs = NULL;
+    struct version_record newest;
 
     (void)read_pairs(rpc, V3_READ, &pairs, NULL);
-    newest = record_of(json_array_get(pairs, 0));
-    if (newest == NULL || v3_int(newest, "after") != version || v3_bool(newest, "spent")) {
+    newest = record_of(&memory, json_array_get(pairs, 0));
+    if (json_array_size(pairs) == 0 || newest.after != version || newest.is_spent) {
         return false;
     }
     if (spends) {
         (void)v3_bytes(json_array_get(pairs, 0), "key", &key);
-        json_object_set_new(newest, "spent", json_true());
-        text = json_take_text(json_incref(newest));
+        newest.is_spent = true;
+        text = version_record_format(&newest);
         put(rpc, key, text);
     }
     return true;

@@ -72,6 +72,16 @@ const struct site_group *site_find_group(const struct site *s, const char *name)
     return NULL;
 }
 
+bool site_group_verifies(const struct site_group *g)
+{
+    for (size_t i = 0; g->config != NULL && i < g->config->n; i++) {
+        if (g->config->services[i]->verify.argv != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 json_t *site_currents(const struct site *s)
 {
     json_t *ret = json_object();

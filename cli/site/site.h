@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 
+#include "amount.h"
 #include "digest.h"
 #include "err.h"
 #include "secret_keys.h"
@@ -51,6 +52,7 @@ struct site {
     size_t n_marks;
     bool refuses_stale; /* an old checkout */
     char *first;        /* the group of the first canaries, or NULL */
+    struct amount max_failures;
     struct site_group *groups;
     size_t n_groups;
     struct strbuf strays; /* warnings about files of the directory; site_parse keeps them */
@@ -67,6 +69,8 @@ bool site_is_own_file(const char *path);
 /* The meaning of the site stays as it is, until the next site_parse. */
 void site_drop_own_files(struct site *s);
 const struct site_group *site_find_group(const struct site *s, const char *name);
+/* Whether any service of the group has a verify command. */
+bool site_group_verifies(const struct site_group *g);
 /* Returns {GROUP: its `current`}, the caller's. */
 json_t *site_currents(const struct site *s);
 /* Names a bundle or a packed site in its keys. */

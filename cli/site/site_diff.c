@@ -23,6 +23,27 @@ static void add_row(
     strbuf_printf(text, "%-8s %s", action, name);
 }
 
+size_t site_diff_summarize(const json_t *rows, size_t n_max, struct arena *a, struct texts *list)
+{
+    size_t n = 0;
+
+    v3_for_each (row, rows) {
+        const char *action = v3_text(row, "action");
+
+        if (strcmp(action, "keep") == 0) {
+            continue;
+        }
+        if (list->n < n_max) {
+            _cleanup_free_ char *text =
+                xasprintf("%s %s%s", action, v3_text(row, "path"), v3_text(row, "key"));
+
+            texts_add(a, list, text);
+        }
+        n++;
+    }
+    return n;
+}
+
 static struct bytes value_of(const struct tree_entry *e)
 {
     return e != NULL ? e->value : (struct bytes){0};

@@ -4,6 +4,7 @@
 #define DECREE_CLI_SITE_DIFF_H
 
 #include "changes.h"
+#include "fleet_json.h"
 #include "site.h"
 
 /* All files but those of values. A row has "path". */
@@ -13,6 +14,10 @@ void site_diff_files(const struct site *before, const struct site *after, bool i
 /* A row has "key", escaped as for a terminal. action NULL: add, change or delete. */
 void site_diff_value(
     struct key_change k, const char *action, struct bytes marks, json_t *rows, struct strbuf *text);
+
+/* Adds "ACTION NAME" for each row that changes something, until the list has n_max texts. Returns
+ * the number of such rows. */
+size_t site_diff_summarize(const json_t *rows, size_t n_max, struct arena *a, struct texts *list);
 
 /* Appends the changed lines, each after a line break and indented. */
 void site_diff_lines(struct bytes before, struct bytes after, struct strbuf *text);

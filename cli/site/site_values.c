@@ -57,8 +57,7 @@ bool site_is_values_file(const char *path)
 
 static bool is_reserved(struct bytes setting)
 {
-    return bytes_is(setting, SITE_NOTICE) || bytes_is(setting, SITE_SUPPLIED_OWN) ||
-        scope_covers(BYTES_LITERAL(SITE_DERIVED), setting) ||
+    return bytes_is(setting, SITE_NOTICE) || scope_covers(BYTES_LITERAL(SITE_DERIVED), setting) ||
         bytes_starts_with(setting, BYTES_LITERAL(SITE_HOST_VALUES)) ||
         bytes_starts_with(setting, BYTES_LITERAL(SITE_GROUP_VALUES));
 }

@@ -9,49 +9,57 @@
 #include "tree_pack.h"
 #include "tree_store.h"
 
-int versions_read(struct rpc *rpc, json_t **ret, struct err *reterr)
+int versions_read(struct rpc *rpc, struct versions *ret, struct err *reterr)
 {
     _cleanup_tree_ struct tree t = {0};
     int r = tree_store_read(&t, rpc, (struct selection){VERSIONS_LOG, true}, 0, reterr);
 
-    *ret = json_array();
     if (r == V3_REFUSED) {
         err_prefix(reterr, "cannot read the site (it needs the role root or " SITE_DEPLOY_ROLE ")");
     }
     for (size_t i = t.n; r == 0 && i-- > 0;) {
-        json_t *record = json_loads((const char *)t.entries[i].value.data, 0, NULL);
-
-        json_object_set_new(record, "revision", json_integer(t.entries[i].revision));
-        json_array_append_new(*ret, record);
+        LIST_ADD(ret->all, ret->n) = version_record_parse(&ret->memory, t.entries[i].value);
+        ret->all[ret->n - 1].revision = t.entries[i].revision;
     }
     return r;
 }
 
-int versions_find(
-    const json_t *records, const char *word, size_t back, const json_t **ret, struct err *reterr)
+int versions_find(const struct versions *v, const char *word, size_t back,
+    const struct version_record **ret, struct err *reterr)
 {
-    int64_t number = v3_int(json_array_get(records, 0), "version") - (int64_t)back;
+    int64_t number = v->n > 0 ? v->all[0].number - (int64_t)back : 0;
 
     if (word != NULL && number_parse(word, 10, &number) < 0) {
         return err_set(
             reterr, -EINVAL, "\"%s\" is no number of a version; see decree site log", word);
     }
-    v3_for_each (record, records) {
-        if (v3_int(record, "version") == number) {
-            *ret = record;
-            return 0;
-        }
+    *ret = versions_get(v, number);
+    if (*ret != NULL) {
+        return 0;
     }
-    return json_array_size(records) == 0
-        ? err_set(reterr, CMD_SAID_NO, "the store has no site; decree apply DIR writes it")
-        : err_set(reterr, CMD_SAID_NO,
-              "the store has no version %" PRId64 "; decree site log shows the last %d", number,
-              VERSIONS_KEPT);
+    if (v->n == 0) {
+        return err_set(reterr, CMD_SAID_NO, "the store has no site; decree apply DIR writes it");
+    }
+    if (word == NULL && number == 0) {
+        return err_set(reterr, CMD_SAID_NO, "the site has no version before version 1");
+    }
+    return err_set(reterr, CMD_SAID_NO,
+        "the store has no version %" PRId64 "; decree site log shows the last %d", number,
+        VERSIONS_KEPT);
 }
 
-int versions_load(struct rpc *rpc, const json_t *record, struct site *ret, struct err *reterr)
+void version_list_secrets(const struct version_record *record, struct tree *ret)
 {
-    _cleanup_free_ char *prefix = xasprintf(VERSIONS_PARTS "%s/", v3_text(record, "digest"));
+    for (size_t i = 0; record != NULL && i < record->n_secrets; i++) {
+        tree_add(ret, (struct tree_entry){.key = record->secrets[i].key});
+    }
+    (void)tree_sort(ret);
+}
+
+int versions_load(
+    struct rpc *rpc, const struct version_record *record, struct site *ret, struct err *reterr)
+{
+    _cleanup_free_ char *prefix = NULL;
     _cleanup_tree_ struct tree parts = {0};
     _cleanup_strbuf_ struct strbuf packed = {0};
     int r;
@@ -59,12 +67,13 @@ int versions_load(struct rpc *rpc, const json_t *record, struct site *ret, struc
     if (record == NULL) {
         return 0;
     }
+    prefix = xasprintf(VERSIONS_PARTS "%s/", record->digest);
     r = tree_store_read(&parts, rpc, (struct selection){prefix, true}, 0, reterr);
     for (size_t i = 0; i < parts.n; i++) {
         strbuf_append_bytes(&packed, parts.entries[i].value);
     }
     if (r == 0 &&
-        (strcmp(site_digest(strbuf_bytes(&packed)).text, v3_text(record, "digest")) != 0 ||
+        (strcmp(site_digest(strbuf_bytes(&packed)).text, record->digest) != 0 ||
             !tree_unpack(&ret->files, strbuf_bytes(&packed)))) {
         r = err_set(reterr, CMD_SAID_NO,
             "a part is missing, or a later release has written it. Upgrade decree, or forget all "
@@ -72,7 +81,7 @@ int versions_load(struct rpc *rpc, const json_t *record, struct site *ret, struc
     }
     r = r != 0 ? r : site_parse(ret, reterr);
     if (r != 0) {
-        err_prefix(reterr, "version %" PRId64, v3_int(record, "version"));
+        err_prefix(reterr, "version %" PRId64, record->number);
     }
     return r;
 }

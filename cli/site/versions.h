@@ -5,15 +5,13 @@
  *     VERSIONS_PARTS DIGEST/N    its packed files (tree_pack.h), written before the version
  *     VERSIONS_UNDO              for the page: JSON with the "txn" that takes the head back
  *
- * A record is JSON: "version", "time_ms", "author", "message", "digest", "changes" for people, and
- * "secrets": "key" and "revision" of each value from --secrets; 0 stands for the revision of the
- * record; "left" says that the site has had the value before. checkout.h has further fields, and
- * outcomes.h has what becomes known later. */
+ * fleet/version_record.h has the records, and outcomes.h what becomes known later. */
 #ifndef DECREE_CLI_VERSIONS_H
 #define DECREE_CLI_VERSIONS_H
 
 #include "rpc.h"
 #include "site.h"
+#include "version_record.h"
 
 #define VERSIONS_HEAD SITE_VERSIONS "head"
 #define VERSIONS_LOG SITE_VERSIONS "log/"
@@ -22,14 +20,17 @@
 
 enum { VERSIONS_KEPT = 20 };
 
-/* Reads the records into an array, the caller's, the newest first. Adds "revision" to each. */
-int versions_read(struct rpc *rpc, json_t **ret, struct err *reterr);
+/* Reads the records without their outcomes. *ret is the caller's in each case. */
+int versions_read(struct rpc *rpc, struct versions *ret, struct err *reterr);
 /* Finds the version that a user has named. word NULL: so many versions before the present version.
  * Returns 0, -EINVAL or CMD_SAID_NO. */
-int versions_find(
-    const json_t *records, const char *word, size_t back, const json_t **ret, struct err *reterr);
+int versions_find(const struct versions *v, const char *word, size_t back,
+    const struct version_record **ret, struct err *reterr);
 /* Reads and parses the files of a version. record NULL: leaves the site empty. */
-int versions_load(struct rpc *rpc, const json_t *record, struct site *ret, struct err *reterr);
+int versions_load(
+    struct rpc *rpc, const struct version_record *record, struct site *ret, struct err *reterr);
+/* Adds the keys of its secrets to the tree, and sorts it. record may be NULL. */
+void version_list_secrets(const struct version_record *record, struct tree *ret);
 
 /* Reads the keys of the entries, as far as they exist. No value is older than ret->revision. */
 int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, struct err *reterr);

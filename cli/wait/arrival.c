@@ -40,17 +40,18 @@ void arrival_deinit(struct arrival *a)
     written_change_deinit(&a->change);
 }
 
-int arrival_prepare(
-    struct arrival *a, const struct cli *cli, const struct args *args, struct err *reterr)
+int arrival_read_timeout(const struct args *args, uint64_t *ret_ms, struct err *reterr)
 {
     static const struct duration_rule rule = {1, TIMEOUT_MAX_MS, 0};
-    int r;
 
-    a->is_wanted = true;
-    a->is_strict = args_has(args, FLAG_STRICT);
-    a->timeout_ms = TIMEOUT_DEFAULT_MS;
-    r = args_duration_within(args, FLAG_WAIT_TIMEOUT, &rule, &a->timeout_ms, reterr);
-    r = r != 0 ? r : host_watch_try(cli->rpc, reterr);
+    *ret_ms = TIMEOUT_DEFAULT_MS;
+    return args_duration_within(args, FLAG_WAIT_TIMEOUT, &rule, ret_ms, reterr);
+}
+
+int arrival_try(const struct cli *cli, struct err *reterr)
+{
+    int r = host_watch_try(cli->rpc, reterr);
+
     if (r == V3_REFUSED) {
         err_prefix(reterr,
             "nothing is written (waiting needs permission to read " FLEET_HOSTS " and " FLEET_ALIVE
@@ -62,14 +63,20 @@ int arrival_prepare(
 int arrival_prepare_if_asked(
     struct arrival *a, const struct cli *cli, const struct args *args, struct err *reterr)
 {
+    int r;
+
     if (!args_has(args, FLAG_WAIT_HOSTS)) {
         return args_has_any(args, (flag_set){ARRIVAL_FLAGS})
             ? err_set(reterr, -EINVAL, "--wait-timeout and --strict need --wait")
             : 0;
     }
-    return args_has(args, FLAG_DRY_RUN)
-        ? err_set(reterr, -EINVAL, "--dry-run writes nothing to wait for; see decree plan")
-        : arrival_prepare(a, cli, args, reterr);
+    if (args_has(args, FLAG_DRY_RUN)) {
+        return err_set(reterr, -EINVAL, "--dry-run writes nothing to wait for; see decree plan");
+    }
+    a->is_wanted = true;
+    a->is_strict = args_has(args, FLAG_STRICT);
+    r = arrival_read_timeout(args, &a->timeout_ms, reterr);
+    return r != 0 ? r : arrival_try(cli, reterr);
 }
 
 void arrival_add_changed(struct arrival *a, struct bytes key, int64_t revision)
@@ -106,7 +113,10 @@ static const struct arrival_host *first_in(const struct arrivals *all, enum arri
     for (size_t i = 0; i < all->n_hosts && all->counts[state] > 0; i++) {
         const struct arrival_host *h = all->hosts[i];
 
-        if (is_in(h, state) && (first == NULL || strcmp(h->name, first->name) < 0)) {
+        if (!is_in(h, state) || h->has_failed) {
+            continue;
+        }
+        if (first == NULL || strcmp(h->name, first->name) < 0) {
             first = h;
         }
     }
@@ -166,9 +176,10 @@ static char *why_command(const struct arrivals *all, enum outcome outcome)
         return xasprintf("decree why %s%s %s",
             h->name[0] == '-' || h->verdict.service[0] == '-' ? "-- " : "", host, service);
     }
-    return outcome == OUTCOME_ARRIVED
-        ? NULL
-        : xstrdup(outcome == OUTCOME_TIMEOUT ? "decree hosts" : "decree why");
+    if (outcome == OUTCOME_ARRIVED || all->n_failed > 0) {
+        return NULL;
+    }
+    return xstrdup(outcome == OUTCOME_TIMEOUT ? "decree hosts" : "decree why");
 }
 
 /* A host that has the change is named only with a note, and only if it has had no line yet. */
@@ -385,6 +396,21 @@ static int follow(struct waiting *w, enum outcome *ret, struct err *reterr)
     }
 }
 
+static bool is_unused(const struct arrivals *all)
+{
+    bool is_concerned = false;
+
+    for (size_t i = 0; i < all->n_hosts; i++) {
+        const struct arrival_host *h = all->hosts[i];
+
+        if (h->site_revision >= all->change->revision && is_in(h, ARRIVAL_ARRIVED)) {
+            return false;
+        }
+        is_concerned = is_concerned || h->site_revision >= all->change->revision;
+    }
+    return is_concerned;
+}
+
 int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result)
 {
     _cleanup_err_ struct err e = {0};
@@ -403,15 +429,15 @@ int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result)
         return EXIT_DONE;
     }
     a->change.needs_all_services = a->change.needs_all_services || a->is_strict;
-    if (a->site_hosts == NULL) {
+    if (a->version == 0) {
         read_layers(cli->rpc, &a->change);
     }
     w.has_bar = w.progress.is_shown;
     w.has_lines = !w.has_bar && cli->format != OUTPUT_JSON;
     w.all.on_arrived = w.has_lines && a->version == 0 ? print_row : NULL;
     w.show_at_ms = w.began_ms + (w.has_bar ? 0 : REMINDER_MS / 5);
-    v3_for_each (name, a->site_hosts) {
-        arrivals_expect(&w.all, json_string_value(name));
+    for (size_t i = 0; i < a->n_site_hosts; i++) {
+        arrivals_expect(&w.all, &a->site_hosts[i]);
     }
     r = follow(&w, &outcome, &e);
     progress_clear(&w.progress);
@@ -422,6 +448,7 @@ int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result)
         return cmd_fail(r, &e);
     }
     a->is_lost = w.all.lost_service != NULL;
-    a->blames_change = w.all.counts[ARRIVAL_REFUSED] + w.all.counts[ARRIVAL_HELD] > 0;
+    a->blames_change = w.all.counts[ARRIVAL_REFUSED] + w.all.counts[ARRIVAL_HELD] > w.all.n_failed;
+    a->is_unused = is_unused(&w.all);
     return conclude(&w, outcome, result);
 }

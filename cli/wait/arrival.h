@@ -11,27 +11,29 @@
 
 /* Begin with {0}, prepare, write, add the keys, wait. */
 struct arrival {
-    struct written_change change; /* the caller sets its revision, and its parts for a site */
-    /* Borrowed, or NULL; an array of names. These hosts must also have read the site. */
-    const json_t *site_hosts;
-    int64_t version;      /* of the site; its hosts then share a line. 0: none */
-    enum outcome outcome; /* found */
-    bool blames_change;   /* found: a host has refused the change, or holds it */
-    bool is_lost;         /* found: a service works nowhere */
-
-    /* Private. */
-    uint64_t timeout_ms;
+    struct written_change change;       /* the caller sets its revision, and its parts for a site */
+    const struct site_host *site_hosts; /* borrowed; they must also have read the site */
+    size_t n_site_hosts;
+    int64_t version;     /* of the site; its hosts then share a line. 0: none */
+    uint64_t timeout_ms; /* 0: the hosts are judged as they are */
     bool is_wanted, is_strict;
+
+    /* Found. */
+    enum outcome outcome;
+    bool blames_change; /* a host has refused the written change, or holds it */
+    bool is_lost;       /* a service works nowhere */
+    bool is_unused;     /* the change concerns some hosts, and none of them has it */
 };
 
 void arrival_deinit(struct arrival *a);
 #define _cleanup_arrival_ _cleanup_(arrival_deinit)
 
-/* Before the write: reads --wait-timeout and --strict, and tries the right to read the records.
- * Outcomes as rpc_call. */
-int arrival_prepare(
-    struct arrival *a, const struct cli *cli, const struct args *args, struct err *reterr);
-/* The same for a command with --wait. Without this flag, the functions below do nothing. */
+/* Reads --wait-timeout, or gives its default. Returns 0 or -EINVAL. */
+int arrival_read_timeout(const struct args *args, uint64_t *ret_ms, struct err *reterr);
+/* Before the write: tries the right to read the records. Outcomes as rpc_call. */
+int arrival_try(const struct cli *cli, struct err *reterr);
+/* For a command with --wait: both of these, and --strict. Without the flag, the functions below do
+ * nothing. */
 int arrival_prepare_if_asked(
     struct arrival *a, const struct cli *cli, const struct args *args, struct err *reterr);
 

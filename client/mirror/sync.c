@@ -53,7 +53,7 @@ static void on_created(void *data)
     (void)uv_timer_stop(&s->timer);
     set_contact(s, SYNC_ONLINE, NULL);
     if (watches_plans(s)) {
-        s->handler.on_plan(s->data);
+        s->handler.on_plan(s->data, NULL);
     } else if (s->skips_plans) {
         log_info("this host answers no plans, since it may not read " PLAN_OPEN);
     }
@@ -75,8 +75,10 @@ static void on_events(void *data, size_t region, const struct v3_event *events, 
     struct sync *s = data;
     struct mirror *m = s->mirror;
 
-    if (region == mirror_n_regions(m)) {
-        s->handler.on_plan(s->data);
+    if (region >= mirror_n_regions(m)) {
+        for (size_t i = 0; i < n; i++) {
+            s->handler.on_plan(s->data, &events[i]);
+        }
         return;
     }
     for (size_t i = 0; i < n; i++) {
@@ -145,7 +147,7 @@ static void open_watch(struct sync *s)
     };
     const struct mirror *m = s->mirror;
     size_t n = mirror_n_regions(m);
-    _cleanup_free_ struct v3_range *ranges = xcalloc(n + 1, sizeof(*ranges));
+    _cleanup_free_ struct v3_range *ranges = xcalloc(n + 2, sizeof(*ranges));
 
     for (size_t i = 0; i < n; i++) {
         ranges[i] = (struct v3_range){.start = mirror_region_start(m, i),
@@ -154,6 +156,9 @@ static void open_watch(struct sync *s)
     }
     if (watches_plans(s)) {
         ranges[n++] = (struct v3_range){.start = BYTES_LITERAL(PLAN_OPEN)};
+    }
+    if (watches_plans(s) && s->call_key != NULL) {
+        ranges[n++] = (struct v3_range){.start = bytes_str(s->call_key)};
     }
     s->state = SYNC_OPENING;
     s->watch = v3_watch_open(s->client, ranges, n, &handler, s);
@@ -289,6 +294,11 @@ struct sync *sync_new(uv_loop_t *loop, struct v3_client *client, struct mirror *
     return s;
 }
 
+void sync_watch_calls(struct sync *s, const char *key)
+{
+    s->call_key = key != NULL ? xstrdup(key) : NULL;
+}
+
 void sync_start(struct sync *s, bool follows)
 {
     uint16_t r = 0;
@@ -315,6 +325,7 @@ static void on_closed(uv_handle_t *handle)
 
     if (--s->open_handles == 0) {
         strbuf_deinit(&s->next_key);
+        free(s->call_key);
         free(s->regions);
         free(s);
     }

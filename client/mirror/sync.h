@@ -59,9 +59,10 @@ struct sync_handler {
     void (*on_contact)(void *data, enum sync_contact contact, const char *error);
     /* Some region may not be read. Do not free the sync in this call. */
     void (*on_denied)(void *data);
-    /* PLAN_OPEN may have changed. It shares the watch, since each connection costs the member
-     * memory. May be NULL. */
-    void (*on_plan)(void *data);
+    /* PLAN_OPEN or the key of sync_watch_calls has changed. event NULL: events may have been
+     * missed. Both keys share the watch, since each connection costs the member memory. May be
+     * NULL. */
+    void (*on_plan)(void *data, const struct v3_event *event);
     /* Tells the lease of each key that arrives, or 0: the mirror has no leases. May be NULL. */
     void (*on_lease)(void *data, struct bytes key, int64_t lease);
 };
@@ -69,6 +70,8 @@ struct sync_handler {
 /* client and mirror must outlive it; the mirror has been built. */
 struct sync *sync_new(uv_loop_t *loop, struct v3_client *client, struct mirror *mirror,
     const struct sync_handler *handler, void *data);
+/* Before the start: on_plan also gets the events of this key, which is copied. NULL: none. */
+void sync_watch_calls(struct sync *s, const char *key);
 /* follows: watches the store after the first read. */
 void sync_start(struct sync *s, bool follows);
 /* Instead of sync_start: only reads, at this revision. on_contact tells if it is compacted. */

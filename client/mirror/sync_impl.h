@@ -43,7 +43,8 @@ struct sync {
     size_t ranges_max;             /* in a transaction of this store */
 
     struct v3_watch *watch;
-    bool skips_plans; /* the watch with PLAN_OPEN as its last range was denied */
+    char *call_key;   /* owned; or NULL */
+    bool skips_plans; /* the watch with PLAN_OPEN and this key as its last ranges was denied */
 
     struct sync_region *regions; /* owned */
     struct v3_request *probe;

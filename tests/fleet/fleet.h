@@ -1,6 +1,7 @@
-/* A simulator for fleets: up to 50 hosts run the real cycle (agent/cycle) and the real rules of
- * rollouts, in virtual time, from a seed. Store, templates, disks and services are models. A reload
- * is a signal, so the old process still answers for a moment. It judges four promises:
+/* A simulator for puts (apply_sim.h has the one for applies): up to 50 hosts run the real cycle
+ * (agent/cycle) and the real rules of rollouts, in virtual time, from a seed. Store, templates,
+ * disks and services are models. A reload is a signal, so the old process still answers for a
+ * moment. It judges three promises:
  *
  * - harm: A mistake in a shared key or a template harms one healthy host of each cohort, and one
  *   more if a canary vanishes before its verdict.
@@ -8,11 +9,10 @@
  *   always. Nothing is held without a mistake or two vanished canaries.
  * - truth: A host that says ok runs the newest files. A host that has refused has its previous
  *   files.
- * - undo: After an apply that has written nothing, each canary has the files that it had.
  *
  * fleet_agent.c is the shell of a host's cycle, fleet_turns.c its link to the store,
- * fleet_machine.c its disk and its service, fleet_store.c the store, fleet_apply.c the command
- * apply, and fleet_world.c all that happens to them. */
+ * fleet_machine.c its disk and its service, fleet_store.c the store, and
+ * fleet_world.c all that happens to them. */
 #ifndef DECREE_TESTS_FLEET_H
 #define DECREE_TESTS_FLEET_H
 
@@ -129,7 +129,7 @@ struct world {
 
 /* Over all seeds: a run without these events has tested nothing. */
 struct totals {
-    uint64_t steps, taken, harmed, second_victims, holds, pasts, unhealthy, versions, unwritten;
+    uint64_t steps, taken, harmed, second_victims, holds, pasts, unhealthy, versions;
 };
 extern struct totals totals;
 
@@ -138,6 +138,8 @@ extern struct totals totals;
 const struct keyspace *store_now(const struct world *w);
 /* One transaction: gives each key of the mask its value. */
 void store_put(struct world *w, unsigned mask, const uint8_t values[KEYS]);
+/* The same with a proof of all keys. */
+void store_put_version(struct world *w, unsigned mask, const uint8_t values[KEYS]);
 /* NULL if the revision is compacted. */
 struct inputs *store_inputs(const struct world *w, const struct host *h, int64_t revision);
 void store_read(const struct world *w, struct host *h);
@@ -183,11 +185,6 @@ void host_tell(struct world *w, struct host *h, unsigned mask);
 /* As SIGTERM. */
 void host_stop(struct world *w, struct host *h);
 void host_step(struct world *w, struct host *h, enum alarm alarm);
-
-/* ---- fleet_apply.c ---- */
-
-/* h is the canary: it rests, and its service works. */
-void apply_values(struct world *w, struct host *h, unsigned mask, const uint8_t values[KEYS]);
 
 /* ---- fleet_world.c ---- */
 

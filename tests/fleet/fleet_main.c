@@ -1,17 +1,48 @@
-/* fleet_sim SEEDS [FIRST]: runs so many seeds. A single seed prints each event. */
+/* fleet_sim SEEDS [FIRST]: runs so many seeds. Each seed makes a fleet that gets puts (fleet.h),
+ * and a fleet that gets an apply (apply_sim.h). A single seed prints each event. */
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "apply_sim.h"
 #include "fleet.h"
 #include "log.h"
 
 enum { FAILURES_MAX = 3, SEEDS_FOR_ALL_EVENTS = 1000 };
+
+static void print_totals(const struct apply_totals *t)
+{
+    (void)printf("puts: %" PRIu64 " steps, %" PRIu64 " changes taken, %" PRIu64
+                 " tries of earlier values, %" PRIu64 " holds, %" PRIu64 " harms (%" PRIu64
+                 " after a vanished canary), %" PRIu64 " unhealthy services, %" PRIu64
+                 " versions\n",
+        totals.steps, totals.taken, totals.pasts, totals.holds, totals.harmed,
+        totals.second_victims, totals.unhealthy, totals.versions);
+    (void)printf("applies: %u written (%u with failures), %u stopped by a canary, %u by a later "
+                 "host, %u by a witness, %u killed; %u hosts outdated by a put, %u lost\n",
+        t->written, t->partial, t->stopped_by_canary, t->stopped_by_follower, t->stopped_by_witness,
+        t->killed, t->outdated, t->lost);
+}
+
+static bool has_all_events(const struct apply_totals *t)
+{
+    const uint64_t counts[] = {totals.pasts, totals.second_victims, totals.unhealthy,
+        totals.versions, t->written, t->partial, t->stopped_by_canary, t->stopped_by_follower,
+        t->stopped_by_witness, t->killed, t->outdated, t->lost};
+
+    for (size_t i = 0; i < ARRAY_SIZE(counts); i++) {
+        if (counts[i] == 0) {
+            return false;
+        }
+    }
+    return true;
+}
 
 int main(int argc, char **argv)
 {
     uint64_t count = argc > 1 ? strtoull(argv[1], NULL, 10) : 0;
     uint64_t first = argc > 2 ? strtoull(argv[2], NULL, 10) : 1;
     uint64_t n = 0, n_failed = 0;
+    struct apply_totals applies = {0};
 
     if (count == 0) {
         (void)fputs("usage: fleet_sim SEEDS [FIRST]; with 1 seed it prints each event\n", stderr);
@@ -20,15 +51,9 @@ int main(int argc, char **argv)
     log_set_level(LOG_LEVEL_ERROR);
     for (; n < count && n_failed < FAILURES_MAX; n++) {
         n_failed += !world_run(first + n, count == 1);
+        n_failed += !apply_sim_run(first + n, count == 1, &applies);
     }
-    (void)printf("%" PRIu64 " seeds, %" PRIu64 " violations; %" PRIu64 " steps, %" PRIu64
-                 " changes taken, %" PRIu64 " tries of earlier values, %" PRIu64 " holds, %" PRIu64
-                 " harms (%" PRIu64 " after a vanished canary), %" PRIu64
-                 " unhealthy services, %" PRIu64 " versions, %" PRIu64 " unwritten\n",
-        n, n_failed, totals.steps, totals.taken, totals.pasts, totals.holds, totals.harmed,
-        totals.second_victims, totals.unhealthy, totals.versions, totals.unwritten);
-    return n_failed > 0 ||
-        (n >= SEEDS_FOR_ALL_EVENTS &&
-            (totals.pasts == 0 || totals.second_victims == 0 || totals.unhealthy == 0 ||
-                totals.versions == 0 || totals.unwritten == 0));
+    (void)printf("%" PRIu64 " seeds, %" PRIu64 " violations\n", n, n_failed);
+    print_totals(&applies);
+    return n_failed > 0 || (n >= SEEDS_FOR_ALL_EVENTS && !has_all_events(&applies));
 }

@@ -156,3 +156,18 @@ void store_order(struct world *w, unsigned group, enum rollout_order order)
     memset(g->harmed, 0, sizeof(g->harmed)); /* the operator has taken the risk */
     announce(w, group);
 }
+
+void store_put_version(struct world *w, unsigned mask, const uint8_t values[KEYS])
+{
+    w->proof = (struct version_proof){
+        .revision = w->revision + 1, .plan = w->revision, .deleted = w->deleted};
+    for (unsigned k = 0; k < KEYS; k++) {
+        const uint8_t name = (uint8_t)('a' + k);
+
+        if ((mask >> k & 1) != 0 && values[k] == 0) {
+            w->deleted[w->proof.n_deleted++] = version_proof_id(bytes_make(&name, 1));
+        }
+    }
+    store_put(w, mask, values);
+    totals.versions++;
+}

@@ -306,8 +306,9 @@ static void mend(struct world *w, struct machine *m)
     }
 }
 
-/* A canary stands only for hosts of its kind, so the fleet must be of a single kind. A revert is an
- * apply of earlier values. */
+/* A version that host h has proven, and that all hosts get after its write, as if they had been
+ * away. A canary stands only for hosts of its kind, so the fleet must be of a single kind. A revert
+ * is an apply of earlier values. */
 static void apply(struct world *w, struct host *h)
 {
     const unsigned mask = some_keys(w);
@@ -323,13 +324,13 @@ static void apply(struct world *w, struct host *h)
     if (!is_fit) {
         return;
     }
-    make_values(w, mask, below(w, 2) == 0, values);
+    make_values(w, mask, false, values);
     for (unsigned k = 0; k < SHARED_KEYS && w->n_history > 1 && w->seed % 4 == 1; k++) {
         uint8_t earlier = store_now(w)[-1].values[k];
 
         values[k] = w->mistakes[earlier] == MISTAKE_NONE && below(w, 2) == 0 ? earlier : values[k];
     }
-    apply_values(w, h, mask, values);
+    store_put_version(w, mask, values);
 }
 
 static void happen(struct world *w, enum happening event)

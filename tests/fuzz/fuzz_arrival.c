@@ -21,7 +21,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     tree_add(
         &c.changed, (struct tree_entry){.key = BYTES_LITERAL("/_group/g/web/a"), .revision = 5});
     tree_add(&c.unchanged, (struct tree_entry){.key = BYTES_LITERAL("/web/b"), .revision = 3});
-    arrivals_expect(&a, "a");
+    arrivals_expect(&a, &(struct site_host){.name = "a", .revision = 5});
     arrivals_begin_read(&a);
     arrivals_set_record(&a, "a", text);
     arrivals_set_alive(&a, "a", true);

@@ -29,7 +29,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     add_host(&fleet, BYTES_LITERAL("{\"host\":\"a\"}\n" SERVICE));
     add_host(&fleet, BYTES_LITERAL("{\"host\":\"b\"}\n" SERVICE));
     tree_add(&proposal, (struct tree_entry){.key = BYTES_LITERAL("/web/a")});
-    a = plan_answers_expect(&fleet, &proposal);
+    a = plan_answers_expect(&fleet, &proposal, NULL);
     (void)plan_answers_take(&a, "a", 1, bytes_make(data, size));
     decree_assert(plan_answers_count_against(&a) > 0);
     plan_answers_print(&a, size % 2 == 0, out);

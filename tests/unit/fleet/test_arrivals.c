@@ -228,7 +228,7 @@ static void add_host(struct arrivals *a, const char *name, const char *lines, bo
 
     append_record(&text, lines);
     if (((const struct row *)a->data)->kind != PUT) {
-        arrivals_expect(a, name);
+        arrivals_expect(a, &(struct site_host){.name = name, .revision = a->change->revision});
     }
     arrivals_set_record(a, name, strbuf_bytes(&text));
     arrivals_set_alive(a, name, is_alive);

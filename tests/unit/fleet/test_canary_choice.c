@@ -2,19 +2,24 @@
 
 #include "buf.h"
 #include "canary_choice.h"
-#include "canary_record.h"
+#include "version_proof.h"
 
 static char app[] = "web/app", mail[] = "web/mail";
 static char *const services[] = {app, mail};
 
 static void add(struct canary_choice *c, const char *host, uint64_t kind, struct candidate more)
 {
+    static struct candidate pool[32];
+    struct candidate *host_of_pool;
+
     more.host = host;
     more.kind = kind;
     more.order = more.order != NULL ? more.order : "";
     more.groups = "";
     more.services = (struct texts){services, MAX(more.services.n, (size_t)1)};
-    LIST_ADD(c->hosts, c->n) = more;
+    pool[c->n] = more;
+    host_of_pool = &pool[c->n];
+    LIST_ADD(c->hosts, c->n) = host_of_pool;
 }
 
 #define HEALTHY(...) ((struct candidate){.state = CANDIDATE_HEALTHY, __VA_ARGS__})

@@ -1,0 +1,87 @@
+/* A lease that nobody holds is not renewed. It serves further answers while it is young, so the
+ * claim that follows a plan needs no second grant. */
+#include "answer_key.h"
+
+#include "clock.h"
+#include "grpc.h"
+#include "participant.h"
+#include "plan_keys.h"
+
+static bool is_usable(const struct answer_lease *lease)
+{
+    return lease->id != 0 &&
+        (lease->is_held || clock_boot_ms() - lease->renewed_ms < TURN_RENEW_MS);
+}
+
+static void on_put(void *data, const struct v3_reply *reply)
+{
+    struct answer_sender *s = data;
+
+    s->request = NULL;
+    if (reply->grpc_code == GRPC_NOT_FOUND && s->lease->id == s->used_lease) {
+        s->lease->id = 0;
+    }
+    answer_cancel(s);
+    s->done(s, reply);
+}
+
+static void put(struct answer_sender *s)
+{
+    json_t *puts = json_array();
+
+    s->used_lease = s->lease->id;
+    for (const struct tree_entry *e = s->keys.entries; e < s->keys.entries + s->keys.n; e++) {
+        (void)json_array_append_new(puts, v3_put_operation(e->key, e->value, s->used_lease));
+    }
+    s->request = v3_post(s->lease->client, V3_READ, "/kv/txn",
+        json_pack("{s:O*, s:o}", "compare", s->guards, "success", puts), on_put, s);
+}
+
+static void on_granted(void *data, const struct v3_reply *reply)
+{
+    struct answer_sender *s = data;
+
+    s->request = NULL;
+    if (reply->outcome != V3_OK) {
+        answer_cancel(s);
+        s->done(s, reply);
+        return;
+    }
+    if (!is_usable(s->lease)) { /* else this lease ends unused */
+        s->lease->id = v3_int(reply->body, "ID");
+        s->lease->renewed_ms = s->sent_ms;
+    }
+    put(s);
+}
+
+void answer_send(struct answer_sender *s, struct answer answer)
+{
+    _cleanup_free_ char *key = xasprintf(PLAN_ANSWERS "%s", answer.host);
+
+    answer_cancel(s);
+    s->guards = answer.guards_consume;
+    tree_add(&s->keys, (struct tree_entry){.key = bytes_str(key), .value = bytes_str(answer.text)});
+    for (size_t i = 0; answer.further != NULL && i < answer.further->n; i++) {
+        tree_add(&s->keys, answer.further->entries[i]);
+    }
+    if (is_usable(s->lease)) {
+        put(s);
+        return;
+    }
+    s->sent_ms = clock_boot_ms();
+    s->request = v3_post(s->lease->client, V3_READ, "/lease/grant",
+        json_pack("{s:i}", "TTL", TURN_LEASE_S), on_granted, s);
+}
+
+bool answer_is_under_way(const struct answer_sender *s)
+{
+    return s->request != NULL;
+}
+
+void answer_cancel(struct answer_sender *s)
+{
+    s->request = v3_cancel(s->request);
+    json_decref(TAKE_PTR(s->guards));
+    tree_deinit(&s->keys);
+    s->keys = (struct tree){0};
+}

@@ -1,0 +1,160 @@
+/* The life of the state, and the reads before the comparison. */
+#include "apply.h"
+
+#include <pwd.h>
+#include <sys/utsname.h>
+
+#include "arrival.h"
+#include "clock.h"
+#include "fleet_pages.h"
+#include "groups.h"
+#include "outcomes.h"
+#include "release.h"
+#include "secret_marks.h"
+
+static const struct version_record no_version = {.digest = "", .author = "", .checkout = {"", ""}};
+
+static const char *keep_escaped(struct apply *a, const char *text)
+{
+    _cleanup_free_ char *escaped = text_escaped(bytes_str(text != NULL ? text : ""));
+
+    return text_keep(&a->memory, escaped);
+}
+
+static const char *author_of(struct apply *a)
+{
+    const struct passwd *account = getpwuid(getuid());
+    const char *user = getenv("SUDO_USER");
+    struct utsname machine = {0};
+    _cleanup_free_ char *author = NULL;
+
+    if (user == NULL) {
+        user = account != NULL ? account->pw_name : "?";
+    }
+    (void)uname(&machine);
+    author = xasprintf("%s@%s", user, machine.nodename);
+    return keep_escaped(a, author);
+}
+
+static enum plan_manner manner_of(const struct apply_options *o)
+{
+    if (o->is_dry_run) {
+        return PLAN_WAITS_BRIEFLY;
+    }
+    return o->is_revert && o->own_version == 0 ? PLAN_ENDS_APPLY : PLAN_WAITS_FOR_APPLY;
+}
+
+void apply_init(struct apply *a, struct cli *cli, const struct apply_options *options)
+{
+    *a = (struct apply){.cli = cli,
+        .options = *options,
+        .result = apply_result_make(cli->format == OUTPUT_JSON),
+        .head = &no_version,
+        .reach = {.changed_at = json_object(), .touched = json_object()},
+        .record = {.time_ms = (int64_t)clock_wall_ms(), .release = release_version},
+        .new_marks = json_array(),
+        .rights = {.grants = json_object(), .revocations = json_object()},
+        .plan = {cli->rpc, manner_of(options)},
+        .unproven = json_object()};
+    a->record.author = author_of(a);
+    a->record.message = keep_escaped(a, options->message);
+}
+
+void apply_deinit(struct apply *a)
+{
+    json_t *all[] = {a->groups, a->hosts, a->current, a->reach.changed_at, a->reach.touched,
+        a->rights.grants, a->rights.revocations, a->new_marks, a->unproven};
+    struct tree *trees[] = {
+        &a->secrets, &a->derived, &a->revert.unwanted_secrets, &a->now, &a->writes, &a->bundles};
+
+    for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
+        json_decref(all[i]);
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(trees); i++) {
+        tree_deinit(trees[i]);
+    }
+    open_plan_end(&a->plan);
+    coordinator_deinit(&a->turns);
+    free(a->turns.all.hosts);
+    free(a->record.secrets);
+    apply_result_deinit(&a->result);
+    err_clear(&a->error);
+    strbuf_deinit(&a->packed);
+    strbuf_deinit(&a->marks);
+    site_deinit(&a->site);
+    site_deinit(&a->last);
+    versions_deinit(&a->versions);
+    fleet_deinit(&a->fleet);
+    plan_answers_deinit(&a->answers);
+    arena_deinit(&a->memory);
+}
+
+bool apply_group_has_hosts(const struct apply *a, const char *group)
+{
+    const json_t *groups;
+    const char *host;
+
+    json_object_foreach(a->hosts, host, groups)
+    {
+        if (groups_index(groups, group) >= 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+json_t *apply_redefined(const struct apply *a, const struct site_group *g)
+{
+    const struct site_group *last = site_find_group(&a->last, g->name);
+    json_t *ret = json_array(), *before = last != NULL ? last->digests : NULL, *digest;
+    const char *service;
+
+    json_object_foreach(g->digests, service, digest)
+    {
+        if (!json_equal(json_object_get(before, service), digest)) {
+            json_array_append_new(ret, json_string(service));
+        }
+    }
+    json_object_foreach(before, service, digest)
+    {
+        if (json_object_get(g->digests, service) == NULL) {
+            json_array_append_new(ret, json_string(service));
+        }
+    }
+    return ret;
+}
+
+static int check_authentication(struct apply *a)
+{
+    json_auto_t *auth = NULL;
+    int r = rpc_call(a->cli->rpc, V3_READ, "/auth/status", json_object(), &auth, &a->error);
+
+    if (r == 0 && !v3_bool(auth, "enabled")) {
+        return err_set(&a->error, V3_REFUSED,
+            "services run commands as root, so a site needs a store with authentication: start it "
+            "with --secure, or see decree auth enable");
+    }
+    return r;
+}
+
+/* The head comes first: its guard then covers all later reads. */
+int apply_read_store(struct apply *a)
+{
+    struct rpc *rpc = a->cli->rpc;
+    const struct version_record *head;
+    int r = check_authentication(a);
+
+    r = r != 0 ? r : open_plan_make_way(&a->plan, &a->error);
+    r = r != 0 ? r : versions_read(rpc, &a->versions, &a->error);
+    head = a->versions.n > 0 ? &a->versions.all[0] : NULL;
+    a->head = head != NULL ? head : &no_version;
+    a->progress = progress_of(a->cli, apply_number(a));
+    r = r != 0 ? r : outcomes_read(rpc, &a->versions, &a->error);
+    r = r != 0 ? r : versions_load(rpc, head, &a->last, &a->error);
+    r = r != 0 ? r : groups_read_names(rpc, &a->groups, &a->error);
+    r = r != 0 ? r : groups_read_hosts(rpc, &a->hosts, &a->error);
+    r = r != 0 ? r : groups_read_current(rpc, &a->current, &a->error);
+    r = r != 0 ? r : secret_marks_read(rpc, &a->marks, &a->error);
+    r = r != 0 ? r : arrival_try(a->cli, &a->error);
+    return r != 0 ? r : fleet_read(a->cli, NULL, &a->fleet, &a->error);
+}

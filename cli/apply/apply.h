@@ -1,0 +1,216 @@
+/* The state of `decree apply` and `decree site revert`. apply_steps.c has the order of the steps,
+ * and each file below uses only the files before it. Each step returns 0, -EINVAL, CMD_SAID_NO or
+ * an outcome of rpc_call, with a text in `error`. */
+#ifndef DECREE_CLI_APPLY_H
+#define DECREE_CLI_APPLY_H
+
+#include "apply_options.h"
+#include "apply_result.h"
+#include "commands.h"
+#include "open_plan.h"
+#include "plan_answers.h"
+#include "progress.h"
+#include "versions.h"
+
+/* The changed values of a version fit into one request, and so does their plan. Each value costs
+ * its bytes, those of its key, and its frame. In a plan it has five of the 16,384 fields of a
+ * request. */
+enum { APPLY_VALUES_MAX = 3100, APPLY_BYTES_MAX = 1280 * 1024, APPLY_FRAME_BYTES = 48 };
+
+/* The changes to the roles of groups. apply_rights.c finds them and makes them. */
+struct apply_rights {
+    json_t *grants, *revocations; /* {GROUP: {KEY: true}}; a prefix ends with a slash */
+    bool needs_root;
+    bool has_granted; /* before the version is written */
+};
+
+/* apply_revert.c fills it. */
+struct apply_revert {
+    const struct version_record *target; /* borrowed; NULL in an apply */
+    struct tree unwanted_secrets;        /* added by the reverted versions */
+    size_t n_lost_secrets;               /* their earlier values are gone */
+};
+
+/* apply_groups.c fills it. */
+struct apply_groups {
+    json_t *changed_at;  /* {GROUP: the revision of its last version} */
+    json_t *touched;     /* {GROUP: true}: its hosts must read this version */
+    struct texts failed; /* these hosts still have the files of an earlier version */
+};
+
+/* All owned, but for cli and head. */
+struct apply {
+    struct cli *cli;
+    struct apply_options options;
+    struct apply_result result;
+    struct err error;
+    struct progress progress;
+    struct arena memory;
+
+    /* wanted */
+    struct site site;
+    struct strbuf packed; /* its files */
+    struct tree secrets;
+    struct tree derived; /* site_derived.h */
+    struct strbuf marks; /* of the store and of the site */
+    struct apply_revert revert;
+
+    /* in the store */
+    struct versions versions;
+    const struct version_record *head; /* before the first version, it is all zero */
+    struct site last;
+    json_t *groups, *hosts, *current; /* see groups.h */
+    struct fleet fleet;
+    struct tree now; /* the keys of both sites, and the secrets */
+    struct apply_groups reach;
+
+    /* to do */
+    struct version_record record; /* of this apply; its time names it until it is written */
+    struct tree writes;           /* values in order; is_deleted: a deletion */
+    size_t n_conflicts;
+    json_t *new_marks;
+    struct apply_rights rights;
+    bool retries; /* the site is unchanged, and its failed hosts try again */
+
+    /* on the hosts */
+    struct open_plan plan;
+    struct tree bundles; /* the proposals, by their keys without the lease */
+    struct plan_answers answers;
+    struct coordinator turns;
+    json_t *unproven; /* {HOST: true}: no canary stands for it */
+    unsigned n_write_tries;
+    bool is_noted; /* among the unwritten applies */
+};
+
+#define apply_say(a, ...) apply_result_say(&(a)->result, __VA_ARGS__)
+#define apply_warn(a, lines) apply_result_warn(&(a)->result, lines)
+
+static inline bool apply_changes_group(const struct apply *a, const struct site_group *g)
+{
+    return !json_equal(json_object_get(a->current, g->name), g->current);
+}
+
+static inline int64_t apply_number(const struct apply *a)
+{
+    return a->head->number + 1;
+}
+
+/* ---- apply.c ---- */
+
+void apply_init(struct apply *a, struct cli *cli, const struct apply_options *options);
+void apply_deinit(struct apply *a);
+#define _cleanup_apply_ _cleanup_(apply_deinit)
+bool apply_group_has_hosts(const struct apply *a, const char *group);
+/* The names of the new, changed and removed services of a group, the caller's. */
+json_t *apply_redefined(const struct apply *a, const struct site_group *g);
+/* Fills the part "in the store", but for `now` and `reach`. */
+int apply_read_store(struct apply *a);
+
+/* ---- apply_groups.c ---- */
+
+/* Also settles the outcome of the current version. */
+int apply_read_groups(struct apply *a);
+/* After the plan. */
+void apply_find_touched(struct apply *a);
+bool apply_touches(const struct apply *a, const char *group);
+/* The revision of the last version for any of these groups; 0: none. */
+int64_t apply_changed_at(const struct apply *a, const json_t *groups);
+/* Whether a failed host of an earlier version still waits for another try. */
+bool apply_has_failed_hosts(const struct apply *a);
+
+/* ---- apply_values.c ---- */
+
+int apply_compare_values(struct apply *a);
+
+/* ---- apply_files.c ---- */
+
+/* Adds the lists of given-up files to the site (agent/config/given_up.h), and appends the news. */
+int apply_give_up_files(struct apply *a, struct strbuf *text);
+
+/* ---- apply_rights.c ---- */
+
+int apply_compare_rights(struct apply *a);
+/* Refuses a user who could not grant the new rights. */
+int apply_check_user(struct apply *a);
+/* Whether this group has hosts, and lacks a needed right. */
+bool apply_awaits_grant(const struct apply *a, const char *group);
+/* For the plan: the rights of the existing groups. */
+int apply_grant_early(struct apply *a);
+int apply_mark_secrets(struct apply *a);
+/* Makes groups, rights and marks. */
+int apply_grant(struct apply *a);
+/* The unused rights; or the rights of apply_grant_early, if nothing is written. */
+int apply_revoke(struct apply *a, bool is_written);
+
+/* ---- apply_compare.c ---- */
+
+/* Fills the part "to do", and shows it. */
+int apply_compare(struct apply *a);
+
+/* ---- apply_revert.c ---- */
+
+/* Chooses the target, and loads its site and its secrets. */
+int apply_load_target(struct apply *a);
+/* Warns if this version brings the reverted version back. Returns whether it has. */
+bool apply_warn_of_return(struct apply *a);
+
+/* ---- apply_plan.c ---- */
+
+/* Asks the hosts, and leaves the plan open. Appends the diffs. */
+int apply_plan(struct apply *a, struct strbuf *ret_diffs);
+/* Shows the answers. Returns the number of hosts that stop the version. */
+size_t apply_judge_plan(struct apply *a, const struct strbuf *diffs);
+/* For an unchanged site: names the edited files. Returns their number of services. */
+size_t apply_find_edits(struct apply *a);
+
+/* ---- apply_hosts.c ---- */
+
+/* Makes turns.all from the answers to the plan and the records. */
+void apply_find_hosts(struct apply *a);
+
+/* ---- apply_proof.c ---- */
+
+/* Before the write: names the untested hosts and services. */
+void apply_name_untested(struct apply *a);
+/* The value of SITE_PROOF, the caller's. */
+char *apply_proof(const struct apply *a, const struct site_group *g);
+
+/* ---- apply_commit.c ---- */
+
+/* Whether another apply has written a version since the comparison. */
+int apply_is_overtaken(struct apply *a, bool *ret);
+/* Fails if another apply or a put has come since the comparison. */
+int apply_check_unchanged(struct apply *a);
+/* Tries once to write the version; see result.is_written. It is not written if a host has answered
+ * since plan.seen. */
+int apply_commit(struct apply *a);
+
+/* ---- apply_turns.c ---- */
+
+/* Lets the hosts take the version, and writes it. Unless it is written, they roll back, and
+ * turns.stop says why. */
+int apply_take_turns(struct apply *a);
+
+/* ---- apply_stop.c ---- */
+
+/* Says why turns.stop has stopped the version, and what to do. */
+void apply_explain_stop(struct apply *a);
+
+/* ---- apply_follow.c ---- */
+
+struct followed {
+    int code;          /* for the exit */
+    bool wants_revert; /* a host has refused the current version after its write */
+};
+
+/* Waits until the hosts have the current version, and notes its outcome. */
+struct followed apply_follow(struct apply *a);
+
+/* ---- apply_steps.c ---- */
+
+/* Runs an apply or a revert. Returns the exit code. ret_json NULL: prints the result. */
+int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret_json);
+/* Ends a command with wrong flags like any other failed apply. Returns the exit code. */
+int apply_refuse_options(struct cli *cli, const struct apply_options *options, const char *error);
+
+#endif

@@ -1,0 +1,169 @@
+/* Each call has a key of its own, so no host reads anything that grows with the fleet. Only an
+ * agent of 0.2.0 is also listed in PLAN_OPEN, and is called off by leaving that list. */
+#include "apply_calls.h"
+
+#include "plan_ask.h"
+#include "plan_keys.h"
+
+enum { TXN_HOSTS_MAX = 100, TXN_BYTES_MAX = 512 * 1024 };
+
+struct calls_txn {
+    json_t *guards, *operations;
+    size_t bytes;
+};
+
+static bool has_old_agents(const struct apply *a)
+{
+    for (size_t i = 0; i < a->fleet.n; i++) {
+        if (a->fleet.hosts[i]->is_alive && host_head_is_old(&a->fleet.hosts[i]->head)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_listed(struct host_list list, const struct apply_host *h)
+{
+    for (size_t i = 0; i < list.n; i++) {
+        if (list.hosts[i] == h) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct old_call old_call_of(const struct apply_host *h)
+{
+    return (struct old_call){h->candidate.host, h->groups.items[0], h->turn.call.turn};
+}
+
+static struct plan_question running_question(const struct apply *a)
+{
+    return (struct plan_question){.number = a->plan.number,
+        .running = {.version = apply_number(a), .author = a->record.author},
+        .takes_why = !has_old_agents(a)};
+}
+
+/* ---- operations ---- */
+
+static void add_put(struct apply_calls *c, struct calls_txn *txn, const char *key, const char *text)
+{
+    json_array_append_new(
+        txn->operations, v3_put_operation(bytes_str(key), bytes_str(text), c->a->plan.lease));
+    txn->bytes += strlen(text);
+}
+
+static void add_question(struct apply_calls *c, struct calls_txn *txn, struct host_list withdrawn)
+{
+    struct plan_question question = running_question(c->a);
+    _cleanup_free_ struct old_call *calls = NULL;
+    _cleanup_free_ char *text = NULL;
+
+    host_table_for_each (h, c->a->turns.all) {
+        const bool is_called = apply_host_is_active(h) && !h->turn.call.is_called_off;
+
+        if (h->is_old && is_called && !is_listed(withdrawn, h)) {
+            LIST_ADD(calls, question.running.n_old_calls) = old_call_of(h);
+        }
+    }
+    question.running.old_calls = calls;
+    text = plan_question_format(&question);
+    add_put(c, txn, PLAN_OPEN, text);
+}
+
+static char *key_of(const struct apply_calls *c, const struct apply_host *h)
+{
+    const struct old_call old = old_call_of(h);
+
+    return h->is_old ? old_call_key(&old, c->a->plan.lease)
+                     : host_call_key(h->groups, h->candidate.host);
+}
+
+static void add_call(struct apply_calls *c, struct calls_txn *txn, const struct apply_host *h)
+{
+    struct apply *a = c->a;
+    struct host_call call = h->turn.call;
+    _cleanup_free_ char *key = key_of(c, h), *text = NULL;
+
+    call.plan = a->plan.number;
+    call.has_site = a->bundles.n > 0;
+    call.is_revert = a->options.is_revert;
+    call.repairs = a->options.repairs;
+    call.marks = strbuf_cstr(&a->marks);
+    call.seal_key = bytes_make(c->keys.public_key, SEAL_KEY_BYTES);
+    text = host_call_format(&call);
+    add_put(c, txn, key, text);
+}
+
+static void add_withdrawal(struct apply_calls *c, struct calls_txn *txn, const struct apply_host *h)
+{
+    _cleanup_free_ char *answer = xasprintf(PLAN_ANSWERS "%s", h->candidate.host);
+    _cleanup_free_ char *key = key_of(c, h);
+
+    json_array_append_new(txn->guards,
+        v3_compare_mod(v3_keys(bytes_str(answer), (struct bytes){0}), "LESS", c->a->plan.seen + 1));
+    json_array_append_new(txn->operations,
+        json_pack("{s:o}", "request_delete_range", v3_keys(bytes_str(key), (struct bytes){0})));
+}
+
+/* ---- transactions ---- */
+
+static int send_all(
+    struct apply_calls *c, struct host_list hosts, bool withdraws, bool *ret_is_done)
+{
+    struct apply *a = c->a;
+    int r = 0;
+
+    *ret_is_done = true;
+    for (size_t i = 0; i < hosts.n && r == 0 && *ret_is_done;) {
+        struct calls_txn txn = {json_pack("[o]", open_plan_guard(&a->plan)), json_array(), 0};
+        const size_t end = MIN(hosts.n, i + TXN_HOSTS_MAX);
+        bool needs_question = !c->is_running;
+        json_auto_t *reply = NULL;
+
+        for (; i < end && txn.bytes < TXN_BYTES_MAX; i++) {
+            (withdraws ? add_withdrawal : add_call)(c, &txn, hosts.hosts[i]);
+            needs_question = needs_question || hosts.hosts[i]->is_old;
+        }
+        if (needs_question) {
+            add_question(c, &txn, (struct host_list){hosts.hosts, withdraws ? i : 0});
+        }
+        r = rpc_call(a->cli->rpc, V3_READ, "/kv/txn",
+            json_pack("{s:o, s:o}", "compare", txn.guards, "success", txn.operations), &reply,
+            &a->error);
+        *ret_is_done = v3_bool(reply, "succeeded");
+        c->is_running = c->is_running || *ret_is_done;
+    }
+    return r;
+}
+
+int apply_calls_write(struct apply_calls *c, struct host_list hosts)
+{
+    bool is_done;
+    const int r = send_all(c, hosts, false, &is_done);
+
+    return r != 0 || is_done ? r : open_plan_say_ended(&c->a->error);
+}
+
+int apply_calls_withdraw(struct apply_calls *c, struct host_list hosts, bool *ret_is_done)
+{
+    return send_all(c, hosts, true, ret_is_done);
+}
+
+int apply_calls_begin(struct apply_calls *c)
+{
+    struct apply *a = c->a;
+    const struct plan_question question = running_question(a);
+    int r;
+
+    if (!seal_keys_make(&c->keys)) {
+        return err_set(&a->error, CMD_SAID_NO, "cannot make a key for the output of the hosts");
+    }
+    if (a->plan.number != 0) {
+        return 0;
+    }
+    c->is_running = true;
+    r = open_plan_begin(&a->plan, (struct plan_contents){&question, &a->writes, &a->bundles},
+        PLAN_WAIT_MS, &a->error);
+    return r != 0 ? r : apply_check_unchanged(a);
+}

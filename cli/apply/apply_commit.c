@@ -1,0 +1,410 @@
+/* Files and bundles go first, under their digests, where no host looks yet. Then a single txn
+ *
+ *     if    the head is the version that was compared, nobody has put a changed key since, the
+ *           plan is still open, and the command has seen all answers of the hosts
+ *     then  values; SITE_CURRENT, proofs and notices of the touched groups; the record; the outcome
+ *           of the version before; deletes unused parts
+ *
+ * makes the version current. It may delete the parts of a rival apply, whose compare then fails. */
+#include <fnmatch.h>
+#include <inttypes.h>
+
+#include "apply.h"
+#include "outcomes.h"
+#include "request_limits.h"
+#include "selection.h"
+
+enum {
+    GUARDS_MAX = TXN_OPS_MAX - 2 * NESTED_MAX - 3,
+    GARBAGE_MAX = 300,     /* the next version deletes the rest */
+    TRIES_MAX = 20,        /* a guard of a range also fails for other keys in the range */
+    ANSWER_TRIES_MAX = 10, /* a stolen host must not stop each apply by endless answers */
+};
+
+struct version {
+    const struct site *site;
+    const struct tree *writes;
+    const struct version_record *record;
+    json_t *current_before; /* as groups_read_current */
+    const json_t *touched;  /* {GROUP: true}; NULL: all groups */
+    int64_t head_revision, values_revision;
+    const json_t *further_guards; /* or NULL */
+};
+
+/* ---- the txn ---- */
+
+/* A put has no field for a lease, since the fields of a request are limited. */
+static void add_write(json_t *list, const struct tree_entry *e)
+{
+    json_array_append_new(list,
+        e->is_deleted ? json_pack("{s:{s:o}}", "request_delete_range", "key", v3_from_bytes(e->key))
+                      : json_pack("{s:{s:o, s:o}}", "request_put", "key", v3_from_bytes(e->key),
+                            "value", v3_from_bytes(e->value)));
+}
+
+/* text NULL: a deletion. */
+static void add_text(json_t *list, char *key_consume, const char *text)
+{
+    _cleanup_free_ char *key = key_consume;
+
+    add_write(list,
+        &(struct tree_entry){.key = bytes_str(key),
+            .value = bytes_str(text != NULL ? text : ""),
+            .is_deleted = text == NULL});
+}
+
+/* The notice makes each host of the group read the site, and say whether it has this version. */
+static void add_group(
+    json_t *list, const struct version *v, const char *name, const json_t *current)
+{
+    _cleanup_free_ char *text = json_dumps(current, JSON_COMPACT);
+    _cleanup_free_ char *number = xasprintf("%" PRId64, v->record->number);
+
+    if (!json_equal(json_object_get(v->current_before, name), current)) {
+        add_text(list, xasprintf(SITE_GROUPS "%s" SITE_CURRENT, name), text);
+    }
+    if (current == NULL) {
+        add_text(list, xasprintf(SITE_GROUPS "%s" SITE_PROOF, name), NULL);
+    }
+    if (v->touched == NULL || json_object_get(v->touched, name) != NULL) {
+        add_text(list, xasprintf(SITE_GROUP_VALUES "%s" SITE_NOTICE, name), number);
+    }
+}
+
+static struct bytes top_directory(struct bytes key)
+{
+    return bytes_make(key.data, bytes_find(key, BYTES_LITERAL("/"), 1));
+}
+
+/* A guard for each key. With more keys, for ranges that stay within a top directory where possible:
+ * a guard needs the right to read its range. */
+static json_t *guards(const struct version *v)
+{
+    const struct tree_entry *e = v->writes->entries;
+    const size_t n = v->writes->n, share = n <= GUARDS_MAX ? 1 : n / (GUARDS_MAX / 2) + 1;
+    json_t *list = json_pack("[o]",
+        v3_compare_mod(
+            v3_keys(BYTES_LITERAL(VERSIONS_HEAD), (struct bytes){0}), "EQUAL", v->head_revision));
+
+    v3_for_each (guard, v->further_guards) {
+        json_array_append(list, guard);
+    }
+    for (size_t first = 0, last = 0; first < n; first = ++last) {
+        while (last + 1 < MIN(n, first + share) &&
+            (json_array_size(list) > GUARDS_MAX / 2 ||
+                bytes_eq(top_directory(e[first].key), top_directory(e[last + 1].key)))) {
+            last++;
+        }
+        /* In a tree, a NUL follows each key. */
+        json_array_append_new(list,
+            v3_compare_mod(
+                v3_keys(e[first].key,
+                    bytes_make(e[last].key.data, last > first ? e[last].key.len + 1 : 0)),
+                "LESS", v->values_revision + 1));
+    }
+    return list;
+}
+
+static json_t *transaction(const struct version *v, json_t *list_consume)
+{
+    const int64_t number = v->record->number;
+    _cleanup_free_ char *head = xasprintf("%" PRId64, number);
+    _cleanup_free_ char *record = version_record_format(v->record);
+    const json_t *unused;
+    const char *name;
+
+    for (size_t i = 0; i < v->writes->n; i++) {
+        add_write(list_consume, &v->writes->entries[i]);
+    }
+    for (size_t i = 0; i < v->site->n_groups; i++) {
+        add_group(list_consume, v, v->site->groups[i].name, v->site->groups[i].current);
+    }
+    json_object_foreach(v->current_before, name, unused)
+    {
+        if (site_find_group(v->site, name) == NULL) {
+            add_group(list_consume, v, name, NULL);
+        }
+    }
+    add_text(list_consume, xstrdup(VERSIONS_HEAD), head);
+    add_text(list_consume, xasprintf(VERSIONS_LOG "%010" PRId64, number), record);
+    add_text(list_consume, xasprintf(VERSIONS_LOG "%010" PRId64, number - VERSIONS_KEPT), NULL);
+    add_text(list_consume, outcome_key(number - VERSIONS_KEPT), NULL);
+    add_text(list_consume, outcome_key(number), NULL); /* the log may have been deleted by hand */
+    add_text(list_consume, xstrdup(VERSIONS_UNDO), NULL);
+    return json_pack(
+        "{s:o, s:o}", "compare", guards(v), "success", txn_nest(txn_nest(list_consume)));
+}
+
+/* ---- parts ---- */
+
+static int list_keys(struct apply *a, const char *prefix, json_t *ret)
+{
+    json_t *request = selection_keys((struct selection){prefix, true});
+    json_auto_t *reply = NULL;
+    int r;
+
+    json_object_set_new(request, "keys_only", json_true());
+    r = rpc_call(a->cli->rpc, V3_READ, "/kv/range", request, &reply, &a->error);
+    v3_for_each (kv, json_object_get(reply, "kvs")) {
+        _cleanup_free_ char *key = NULL;
+
+        if (v3_bytes(kv, "key", &key).len > 0 &&
+            (strcmp(prefix, SITE_GROUPS) != 0 ||
+                fnmatch(SITE_GROUPS "*" SITE_BUNDLES "*", key, FNM_PATHNAME) == 0)) {
+            json_object_set_new(ret, key, json_true());
+        }
+    }
+    return r;
+}
+
+/* Takes the key off the list of unused parts, or writes it. */
+static int use_part(struct apply *a, json_t *unused, char *key_consume, struct bytes value)
+{
+    _cleanup_free_ char *key = key_consume;
+    int r = json_object_del(unused, key) == 0 ? 0 : part_put(a->cli->rpc, key, value, &a->error);
+
+    return r != 0 ? r : open_plan_renew(&a->plan, &a->error);
+}
+
+/* The bundles of the last version stay for the undo, and for hosts that are reading them. */
+static bool is_kept(const struct apply *a, const char *key)
+{
+    bool ret = false;
+
+    for (size_t i = 0; i < MIN(a->versions.n, (size_t)VERSIONS_KEPT - 1); i++) {
+        ret = ret || strstr(key, a->versions.all[i].digest) != NULL;
+    }
+    for (size_t i = 0; i < a->last.n_groups; i++) {
+        ret = ret || strstr(key, v3_text(a->last.groups[i].current, "bundle")) != NULL;
+    }
+    return ret;
+}
+
+static int write_parts(struct apply *a, const char *digest, json_t *ret_deletions)
+{
+    json_auto_t *unused = json_object();
+    const json_t *value;
+    const char *key;
+    int r = list_keys(a, SITE_GROUPS, unused);
+
+    r = r != 0 ? r : list_keys(a, VERSIONS_PARTS, unused);
+    for (size_t at = 0; at < a->packed.len && r == 0; at += SITE_PART_BYTES_MAX) {
+        r = use_part(a, unused,
+            xasprintf(VERSIONS_PARTS "%s/%03zu", digest, at / SITE_PART_BYTES_MAX),
+            bytes_make(a->packed.data + at, MIN(a->packed.len - at, (size_t)SITE_PART_BYTES_MAX)));
+    }
+    for (size_t i = 0; i < a->site.n_groups && r == 0; i++) {
+        const struct site_group *g = &a->site.groups[i];
+        _cleanup_free_ char *head =
+            xasprintf(SITE_GROUPS "%s" SITE_BUNDLES "%s", g->name, v3_text(g->current, "bundle"));
+        _cleanup_tree_ struct tree parts = {0};
+
+        bundle_split(head, strbuf_bytes(&g->bundle), &parts);
+        for (size_t k = 0; k < parts.n && r == 0; k++) {
+            r = use_part(a, unused, xstrdup((const char *)parts.entries[k].key.data),
+                parts.entries[k].value);
+        }
+    }
+    json_object_foreach(unused, key, value)
+    {
+        if (json_array_size(ret_deletions) < GARBAGE_MAX && !is_kept(a, key)) {
+            add_text(ret_deletions, xstrdup(key), NULL);
+        }
+    }
+    return r;
+}
+
+/* ---- the commit ---- */
+
+static int64_t revision_in(const struct tree *t, struct bytes key)
+{
+    const struct tree_entry *e = tree_find(t, key);
+
+    return e != NULL ? e->revision : 0;
+}
+
+static int check_plan(struct apply *a)
+{
+    json_auto_t *reply = NULL;
+    int r = rpc_call(a->cli->rpc, V3_READ, "/kv/txn",
+        json_pack("{s:[o]}", "compare", open_plan_guard(&a->plan)), &reply, &a->error);
+
+    return r != 0 || v3_bool(reply, "succeeded") ? r : open_plan_say_ended(&a->error);
+}
+
+static void set_written(struct apply *a, int64_t revision)
+{
+    a->result.is_written = true;
+    a->result.version = apply_number(a);
+    a->result.revision = revision;
+}
+
+/* Also finds the own version, if the reply to its write was lost. */
+int apply_is_overtaken(struct apply *a, bool *ret)
+{
+    _cleanup_versions_ struct versions now = {0};
+    const int r = versions_read(a->cli->rpc, &now, &a->error);
+    const struct version_record *next = versions_get(&now, apply_number(a));
+    const bool is_own = next != NULL && next->time_ms == a->record.time_ms &&
+        strcmp(next->author, a->record.author) == 0;
+
+    if (is_own && a->n_write_tries > 0) {
+        set_written(a, next->revision);
+    }
+    *ret = r == 0 && (now.n > 0 ? now.all[0].revision : 0) != a->head->revision;
+    return r;
+}
+
+/* The hosts take long, so the guards begin only here, at *ret_revision. */
+static int check_unchanged(struct apply *a, int64_t *ret_revision)
+{
+    _cleanup_tree_ struct tree now = {0};
+    bool is_overtaken = false;
+    int r = values_read(a->cli->rpc, &a->writes, &now, &a->error);
+
+    r = r != 0 ? r : apply_is_overtaken(a, &is_overtaken);
+    if (r != 0 || a->result.is_written) {
+        return r;
+    }
+    if (is_overtaken) {
+        return err_set(&a->error, CMD_SAID_NO,
+            "another apply came first, so this version is not written; see decree site log, and "
+            "run the command again");
+    }
+    for (size_t i = 0; i < a->writes.n; i++) {
+        struct bytes key = a->writes.entries[i].key;
+
+        if (revision_in(&now, key) != revision_in(&a->now, key)) {
+            return err_set(&a->error, CMD_SAID_NO,
+                "somebody has just changed %s, so this version is not written; run the command "
+                "again",
+                (const char *)key.data);
+        }
+    }
+    *ret_revision = now.revision;
+    return a->plan.number != 0 && a->n_write_tries > 0 ? check_plan(a) : 0;
+}
+
+int apply_check_unchanged(struct apply *a)
+{
+    int64_t unused;
+
+    return check_unchanged(a, &unused);
+}
+
+/* The page cannot remove files, or take a mode back. */
+static bool has_new_files(const struct apply *a)
+{
+    for (size_t i = 0; i < a->site.n_groups; i++) {
+        const struct site_group *g = &a->site.groups[i], *last = site_find_group(&a->last, g->name);
+
+        if (last == NULL || !json_equal(last->sections, g->sections) ||
+            !json_equal(last->dests, g->dests)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Without this key the page names the command, so a failure needs no message. No secret enters it.
+ */
+static void write_undo(struct apply *a)
+{
+    const int64_t number = a->result.version, revision = a->result.revision;
+    _cleanup_tree_ struct tree writes = {0};
+    json_auto_t *current = site_currents(&a->site), *undo = NULL;
+    _cleanup_free_ char *message = xasprintf("back to version %" PRId64, number - 1), *text = NULL;
+    const struct version_record record = {.author = "the page",
+        .message = message,
+        .release = a->record.release,
+        .number = number + 1,
+        .digest = a->head->digest,
+        .secrets = a->record.secrets,
+        .n_secrets = a->record.n_secrets,
+        .left = number};
+    const struct version v = {&a->last, &writes, &record, current, NULL, revision, revision, NULL};
+
+    for (size_t i = 0; i < record.n_secrets; i++) {
+        record.secrets[i].revision =
+            record.secrets[i].revision != 0 ? record.secrets[i].revision : revision;
+    }
+    for (size_t i = 0; i < a->writes.n; i++) {
+        struct bytes key = a->writes.entries[i].key;
+        const struct tree_entry *before = tree_find(&a->now, key);
+
+        if (secret_is_marked(strbuf_bytes(&a->marks), key)) {
+            return;
+        }
+        tree_add(&writes,
+            before != NULL ? *before : (struct tree_entry){.key = key, .is_deleted = true});
+    }
+    undo = json_pack("{s:I, s:o, s:o}", "version", (json_int_t)number, "revision",
+        v3_from_int(revision), "txn", transaction(&v, json_array()));
+    text = json_dumps(undo, JSON_COMPACT);
+    if (strlen(text) <= JSON_TEXT_BYTES_MAX) {
+        (void)part_put(a->cli->rpc, VERSIONS_UNDO, bytes_str(text), NULL);
+    }
+}
+
+/* The txn of the page's undo lacks these writes. */
+static void add_findings(const struct apply *a, json_t *list)
+{
+    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
+        _cleanup_free_ char *proof = apply_touches(a, g->name) ? apply_proof(a, g) : NULL;
+
+        if (proof != NULL) {
+            add_text(list, xasprintf(SITE_GROUPS "%s" SITE_PROOF, g->name), proof);
+        }
+    }
+    if (a->head->number != 0) {
+        add_text(list, outcome_key(a->head->number), version_outcome_names[a->head->outcome]);
+    }
+    add_text(list, unwritten_key(a->record.time_ms), NULL);
+}
+
+static json_t *plan_guards(const struct apply *a)
+{
+    json_t *guards = json_array();
+
+    if (a->plan.number != 0) {
+        json_array_append_new(guards, open_plan_guard(&a->plan));
+    }
+    if (a->turns.choice.n > 0 && a->n_write_tries < ANSWER_TRIES_MAX) {
+        json_array_append_new(guards, open_plan_guard_answers(&a->plan));
+    }
+    return guards;
+}
+
+int apply_commit(struct apply *a)
+{
+    const struct digest_id digest = site_digest(strbuf_bytes(&a->packed));
+    json_auto_t *further = json_array(), *guards = plan_guards(a), *reply = NULL;
+    struct version_record record = a->record;
+    struct version v = {
+        &a->site, &a->writes, &record, a->current, a->reach.touched, a->head->revision, 0, guards};
+    int r;
+
+    if (a->n_write_tries == TRIES_MAX) {
+        return err_set(&a->error, CMD_SAID_NO,
+            "keys beside the values of the site change all the time, so this version is not "
+            "written; change at most %d values at once",
+            GUARDS_MAX);
+    }
+    record.number = apply_number(a);
+    record.digest = digest.text;
+    add_findings(a, further);
+    r = apply_grant(a);
+    r = r != 0 ? r : write_parts(a, digest.text, further);
+    r = r != 0 ? r : check_unchanged(a, &v.values_revision);
+    if (r == 0 && !a->result.is_written) {
+        a->n_write_tries++;
+        r = rpc_write_large(a->cli->rpc, transaction(&v, json_copy(further)), &reply, &a->error);
+    }
+    if (v3_bool(reply, "succeeded")) {
+        set_written(a, v3_revision(reply));
+    }
+    if (a->result.is_written && a->head->number != 0 && !has_new_files(a)) {
+        write_undo(a);
+    }
+    return r;
+}

@@ -1,0 +1,187 @@
+/* Finds what the wanted site would change in the store, and shows it. */
+#include <inttypes.h>
+
+#include "apply.h"
+#include "checkout.h"
+#include "groups.h"
+#include "secret_marks.h"
+#include "site_derived.h"
+#include "site_diff.h"
+#include "tree_pack.h"
+
+static void add_marks(struct apply *a)
+{
+    for (struct bytes rest = strbuf_bytes(&a->site.marks); rest.len > 0;) {
+        struct bytes mark = bytes_cut(&rest, '\n');
+
+        if (!secret_is_marked(strbuf_bytes(&a->marks), mark)) {
+            json_array_append_new(
+                a->new_marks, json_stringn_nocheck((const char *)mark.data, mark.len));
+            strbuf_printf(&a->marks, "\n%.*s\n", (int)mark.len, mark.data);
+        }
+    }
+}
+
+/* Their names may be misspelt, so this comes before the question. */
+static void name_parts_without_hosts(struct apply *a)
+{
+    struct bytes previous = {0};
+
+    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
+        if (!apply_group_has_hosts(a, g->name)) {
+            apply_say(a, "The group %s has no host yet: decree token create --agent --group %s\n",
+                g->name, g->name);
+        }
+    }
+    if (a->site.first != NULL && !apply_group_has_hosts(a, a->site.first)) {
+        apply_say(a, "The group %s has no host, so 'first' in " SITE_CONF_FILE " has no effect.\n",
+            a->site.first);
+    }
+    for (size_t i = 0; i < a->site.values.n; i++) {
+        struct bytes host = layered_key_parse(a->site.values.entries[i].key).host;
+
+        if (host.len > 0 && !bytes_eq(host, previous) &&
+            json_array_size(json_object_getn(a->hosts, (const char *)host.data, host.len)) == 0) {
+            apply_say(a, "No group has a host %.*s yet, so its values are unused.\n", (int)host.len,
+                host.data);
+        }
+        previous = host;
+    }
+}
+
+/* A silent host stays in the list: its record outlives its agent. */
+static void derive(struct apply *a)
+{
+    _cleanup_tree_ struct tree roster = {0};
+    const json_t *value;
+    bool is_listed = false;
+    const char *name;
+
+    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
+        json_object_foreach(g->listed, name, value)
+        {
+            is_listed = true;
+            if (!apply_group_has_hosts(a, name)) {
+                strbuf_printf(&a->result.text,
+                    "The group %s has no host, so groupHosts lists none for %s.\n", name, g->name);
+            }
+        }
+    }
+    json_object_foreach(is_listed ? a->hosts : NULL, name, value)
+    {
+        const struct host_record *record = fleet_find(&a->fleet, name);
+        const struct roster_host host = record != NULL
+            ? (struct roster_host){name, record->head.address, record->head.labels}
+            : (struct roster_host){name, "", ""};
+
+        v3_for_each (group, value) {
+            roster_add(&roster, json_string_value(group), host);
+        }
+    }
+    (void)tree_sort(&roster);
+    site_derive(&a->site, &roster, &a->derived);
+}
+
+/* Before the first value is printed. */
+static int read_secrets(struct apply *a)
+{
+    const size_t n_known = a->marks.len;
+    int r = 0;
+
+    add_marks(a);
+    if (a->options.secrets_path != NULL) {
+        r = site_secrets_read(
+            &a->secrets, a->options.secrets_path, strbuf_bytes(&a->marks), &a->error);
+    }
+    if (r != 0 || a->options.is_revert) {
+        return r;
+    }
+    r = site_check_marks(&a->site, &a->secrets, bytes_make(a->marks.data, n_known), &a->error);
+    r = r != 0 ? r : site_check_blanks(&a->secrets, strbuf_bytes(&a->marks), &a->error);
+    return r != 0 ? r : site_check_blanks(&a->site.values, strbuf_bytes(&a->marks), &a->error);
+}
+
+static int check_checkout(struct apply *a)
+{
+    _cleanup_free_ char *text = NULL;
+
+    if (a->options.is_revert ||
+        !checkout_is_older(a->options.directory, a->record.checkout, a->head->checkout)) {
+        return 0;
+    }
+    text = xasprintf(
+        "%s: its commit %.12s is older than %.12s, from which %s has applied version %" PRId64
+        ", so this apply would undo newer work. Run git pull first",
+        a->options.directory, a->record.checkout.commit, a->head->checkout.commit, a->head->author,
+        a->head->number);
+    if ((a->site.refuses_stale || a->last.refuses_stale) && !a->options.overwrites) {
+        return err_set(&a->error, CMD_SAID_NO, "%s, or add --overwrite. Nothing is written", text);
+    }
+    apply_warn(a, bytes_str(text));
+    return 0;
+}
+
+static bool has_changes(const struct apply *a, const json_t *current)
+{
+    if (a->writes.n > 0 || a->rights.needs_root || json_array_size(a->new_marks) > 0) {
+        return true;
+    }
+    return !json_equal(current, a->current) ||
+        strcmp(site_digest(strbuf_bytes(&a->packed)).text, a->head->digest) != 0;
+}
+
+/* For the log: names only, never values. */
+static void list_changes(struct apply *a)
+{
+    enum { CHANGES_MAX = 20 };
+    struct texts *list = &a->record.changes;
+    size_t n = site_diff_summarize(a->result.files, CHANGES_MAX, &a->memory, list);
+
+    n += site_diff_summarize(a->result.values, CHANGES_MAX, &a->memory, list);
+    if (n > CHANGES_MAX) {
+        _cleanup_free_ char *rest = xasprintf("and %zu more", n - CHANGES_MAX);
+
+        texts_add(&a->memory, list, rest);
+    }
+}
+
+int apply_compare(struct apply *a)
+{
+    _cleanup_strbuf_ struct strbuf given_up = {0};
+    int r = apply_give_up_files(a, &given_up);
+    json_auto_t *current = site_currents(&a->site);
+
+    r = r != 0 ? r : groups_check_overlap(a->hosts, current, &a->error);
+    if (r != 0 && json_array_size(a->result.kept_services) > 0) {
+        err_prefix(&a->error, "a service that has moved stays in its old group without --prune");
+    }
+    r = r != 0 ? r : read_secrets(a);
+    derive(a);
+    site_diff_files(&a->last, &a->site, true, a->result.files, &a->result.text);
+    strbuf_append_bytes(&a->result.text, strbuf_bytes(&given_up));
+    v3_for_each (name, a->result.kept_services) {
+        strbuf_printf(&a->result.text,
+            "keep     service %s, with its values: it has left the directory, and --prune removes "
+            "it\n",
+            json_string_value(name));
+    }
+    r = r != 0 ? r : apply_compare_values(a);
+    r = r != 0 ? r : apply_compare_rights(a);
+    if (r != 0) {
+        return r;
+    }
+    apply_say(a, "%s", a->result.text.len > 0 ? "\n" : "");
+    name_parts_without_hosts(a);
+    tree_pack(&a->site.files, &a->packed);
+    a->result.is_changed = has_changes(a, current);
+    list_changes(a);
+    r = a->result.is_changed ? check_checkout(a) : 0;
+    if (r != 0) {
+        return r;
+    }
+    return a->n_conflicts == 0
+        ? apply_check_user(a)
+        : err_set(&a->error, CMD_SAID_NO,
+              "both the site and somebody else have changed the keys in conflict. Nothing is "
+              "written: take the values of the store into the site, or add --overwrite");
+}

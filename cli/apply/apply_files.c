@@ -1,0 +1,144 @@
+/* Finds the dests that a version gives up. The list of a group goes on in later versions, since a
+ * host may be away for long. It is a file of the site, so it reaches the hosts with the bundle. */
+#include "apply.h"
+
+enum { LINES_MAX = 1000 }; /* the oldest lines give way */
+
+struct listing {
+    struct apply *a;
+    const struct site_group *last, *wanted; /* `wanted` may be NULL */
+    json_t *lines;                          /* an object, for their order without repetitions */
+    struct strbuf *text;
+};
+
+/* The bits of its attributes; NULL if no section has the dest. */
+static const json_t *attrs_of(const struct site_group *g, const char *dest)
+{
+    return g != NULL ? json_object_get(g->dests, dest) : NULL;
+}
+
+static void add_line(struct listing *l, const char *word, const char *dest)
+{
+    _cleanup_free_ char *line = xasprintf("%s %s", word, dest);
+
+    (void)json_object_set_new(l->lines, line, json_true());
+}
+
+/* A line ends when a section claims the dest again, or sets further attributes. */
+static void carry_over(struct listing *l, struct bytes text)
+{
+    while (text.len > 0) {
+        struct bytes rest = bytes_cut(&text, '\n');
+        bool is_file = bytes_is(bytes_cut(&rest, ' '), GIVEN_UP_FILE);
+        _cleanup_free_ char *dest = xstrndup((const char *)rest.data, rest.len);
+        const json_t *now = attrs_of(l->wanted, dest), *before = attrs_of(l->last, dest);
+
+        if (is_file ? now == NULL
+                    : now != NULL && (json_integer_value(now) & ~json_integer_value(before)) == 0) {
+            add_line(l, is_file ? GIVEN_UP_FILE : GIVEN_UP_ATTRS, dest);
+        }
+    }
+}
+
+static void give_up(struct listing *l, const char *section, const char *dest)
+{
+    const struct apply *a = l->a;
+    bool is_moved = l->wanted != NULL && json_object_get(l->wanted->sections, section) != NULL;
+    bool is_removed =
+        !a->options.keeps_files && (a->options.is_revert || is_moved || a->options.removes_files);
+
+    json_array_append_new(a->result.given_up,
+        json_pack("{s:s, s:s, s:s}", "action", is_removed ? "remove" : "keep", "group",
+            l->last->name, "dest", dest));
+    strbuf_printf(l->text, "%-8s group %s: %s%s\n", is_removed ? "remove" : "keep", l->last->name,
+        dest, is_removed || a->options.keeps_files ? "" : ", unless you add --remove-files");
+    if (is_removed) {
+        add_line(l, GIVEN_UP_FILE, dest);
+    }
+}
+
+static void compare_sections(struct listing *l)
+{
+    const json_t *before;
+    const char *name;
+
+    json_object_foreach(l->last->sections, name, before)
+    {
+        const char *dest = v3_text(before, "dest");
+        const json_t *now = attrs_of(l->wanted, dest);
+
+        if (now == NULL) {
+            give_up(l, name, dest);
+        } else if (l->a->options.is_revert &&
+            (v3_int(before, "attrs") & ~json_integer_value(now)) != 0) {
+            add_line(l, GIVEN_UP_ATTRS, dest);
+        }
+    }
+}
+
+/* A host removes the files that a tree has lost in any case. Only this line brings back the files
+ * that it has found in their places. */
+static void revert_trees(struct listing *l)
+{
+    const json_t *unused;
+    const char *dest;
+
+    json_object_foreach(l->last->dests, dest, unused)
+    {
+        _cleanup_free_ char *tree = attrs_of(l->wanted, dest) == NULL ? xstrdup(dest) : NULL;
+
+        for (char *slash; tree != NULL && (slash = strrchr(tree, '/')) != NULL; *slash = '\0') {
+            slash[1] = '\0';
+            if (attrs_of(l->wanted, tree) != NULL && attrs_of(l->last, tree) != NULL) {
+                add_line(l, GIVEN_UP_FILE, dest);
+            }
+        }
+    }
+}
+
+static void add_list(struct apply *a, const struct site_group *last, struct strbuf *text)
+{
+    _cleanup_free_ char *path = xasprintf("%s/" SITE_GIVEN_UP, last->name);
+    const struct tree_entry *earlier = tree_find(&a->last.files, bytes_str(path));
+    json_auto_t *lines = json_object();
+    struct listing l = {a, last, site_find_group(&a->site, last->name), lines, text};
+    _cleanup_strbuf_ struct strbuf file = {0};
+    const json_t *unused;
+    const char *line;
+    size_t n_left;
+
+    carry_over(&l, earlier != NULL ? earlier->value : BYTES_LITERAL(""));
+    if (a->options.is_revert) {
+        revert_trees(&l);
+    }
+    compare_sections(&l);
+    n_left = json_object_size(lines);
+    json_object_foreach(lines, line, unused)
+    {
+        if (n_left-- <= LINES_MAX) {
+            strbuf_printf(&file, "%s\n", line);
+        }
+    }
+    if (file.len > 0) {
+        tree_add(&a->site.files,
+            (struct tree_entry){.key = bytes_str(path), .value = strbuf_bytes(&file)});
+    }
+}
+
+int apply_give_up_files(struct apply *a, struct strbuf *text)
+{
+    const size_t n_files = a->site.files.n;
+    bool has_lists;
+
+    site_drop_own_files(&a->site);
+    has_lists = a->site.files.n != n_files;
+    for (size_t i = 0; i < a->last.n_groups; i++) {
+        const struct site_group *g = &a->last.groups[i];
+
+        /* A list must not keep an empty group alive. */
+        if (site_find_group(&a->site, g->name) != NULL || apply_group_has_hosts(a, g->name)) {
+            add_list(a, g, text);
+        }
+    }
+    return has_lists || a->site.files.n != n_files ? site_parse(&a->site, &a->error) : 0;
+}

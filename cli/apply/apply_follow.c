@@ -1,0 +1,192 @@
+/* After the write, the records of the hosts tell whether the version is live (cli/wait/arrival.h).
+ * Most hosts have it already, and only need to say so. The wait is for the untested hosts. */
+#include <inttypes.h>
+
+#include "apply.h"
+#include "arrival.h"
+#include "clock.h"
+#include "outcomes.h"
+
+enum { REPORT_MS = 5000 }; /* after --wait-timeout, for the records of the hosts that have passed */
+
+/* ---- the hosts ---- */
+
+static bool is_in_site(const struct apply *a, const json_t *groups)
+{
+    v3_for_each (group, groups) {
+        const char *name = json_string_value(group);
+
+        if (site_find_group(&a->site, name) != NULL || json_object_get(a->current, name) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_touched(const struct apply *a, const json_t *groups)
+{
+    v3_for_each (group, groups) {
+        if (a->result.is_written && apply_touches(a, json_string_value(group))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* {HOST: true}, the caller's. They have had their time. */
+static json_t *list_mute_hosts(const struct apply *a)
+{
+    json_t *ret = json_object();
+
+    for (size_t i = 0; i < a->answers.n; i++) {
+        const struct plan_host *h = &a->answers.hosts[i];
+
+        field_set_flag(ret, h->name, h->is_awaited && !h->is_working && !h->is_old);
+    }
+    host_table_for_each (h, a->turns.all) {
+        field_set_flag(
+            ret, h->candidate.host, h->turn.state == TURN_SKIPPED && !h->turn.has_claimed);
+    }
+    return ret;
+}
+
+static struct site_host site_host_of(struct apply *a, const char *name, const json_t *groups)
+{
+    const struct turn_row *failure = turn_rows_failure(&a->result.turns, name);
+    const bool is_concerned = is_touched(a, groups);
+    struct site_host host = {.name = name,
+        .revision = is_concerned ? a->result.revision : apply_changed_at(a, groups),
+        .is_excused = a->result.is_written && !is_concerned};
+
+    if (failure != NULL) {
+        host.service = failure->service;
+        host.failure = failure->role != CALL_WITNESS ? "it has failed, and keeps its previous files"
+                                                     : "it has failed as a witness";
+    }
+    return host;
+}
+
+static struct site_host *list_hosts(struct apply *a, size_t *ret_n)
+{
+    json_auto_t *mute = list_mute_hosts(a);
+    struct site_host *hosts = NULL;
+    const json_t *groups;
+    const char *name;
+
+    json_object_foreach(a->hosts, name, groups)
+    {
+        struct site_host host = site_host_of(a, name, groups);
+
+        host.is_excused = !a->options.is_strict && (host.is_excused || field_flag(mute, name));
+        if (is_in_site(a, groups)) {
+            LIST_ADD(hosts, *ret_n) = host;
+        }
+    }
+    return hosts;
+}
+
+/* ---- the change ---- */
+
+static void add_service(struct tree *services, const char *group, const char *service)
+{
+    _cleanup_free_ char *name = xasprintf("%s/%s", group, service);
+
+    tree_add(services, (struct tree_entry){.key = bytes_str(name)});
+}
+
+static void list_redefined(const struct apply *a, struct tree *ret)
+{
+    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
+        json_auto_t *services = apply_redefined(a, g);
+
+        v3_for_each (service, services) {
+            add_service(ret, g->name, json_string_value(service));
+        }
+    }
+    /* Derived keys and repairs change a service too. */
+    for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
+        for (size_t i = 0; i < h->answer.n_lines; i++) {
+            if (h->answer.lines[i].canary.group != NULL) {
+                add_service(ret, h->answer.lines[i].canary.group, h->answer.lines[i].service);
+            }
+        }
+    }
+    (void)tree_sort(ret);
+}
+
+static void describe_change(const struct apply *a, struct arrival *arrival)
+{
+    const bool is_written = a->result.is_written;
+
+    arrival->change.revision = a->result.revision;
+    arrival->change.needs_all_services = !is_written;
+    list_redefined(a, &arrival->change.redefined);
+    for (size_t i = 0; i < a->writes.n; i++) {
+        arrival_add_changed(arrival, a->writes.entries[i].key, a->result.revision);
+    }
+    for (size_t i = 0; i < a->now.n && !is_written; i++) {
+        arrival_add_unchanged(arrival, a->now.entries[i].key, a->now.entries[i].revision);
+    }
+}
+
+/* ---- the wait ---- */
+
+/* A given --wait-timeout counts from the end of the canaries. */
+static uint64_t time_left_ms(const struct apply *a)
+{
+    const uint64_t timeout_ms = a->options.timeout_ms;
+    uint64_t used_ms;
+
+    if (!a->options.has_timeout || a->turns.n_waves == 0) {
+        return timeout_ms;
+    }
+    if (a->turns.is_out_of_time) {
+        return 0;
+    }
+    used_ms = MIN(clock_boot_ms() - a->turns.waves_began_ms, timeout_ms);
+    return MAX(timeout_ms - used_ms, (uint64_t)REPORT_MS);
+}
+
+static enum version_outcome outcome_of(const struct arrival *arrival)
+{
+    switch (arrival->outcome) {
+    case OUTCOME_ARRIVED:
+        return arrival->is_unused ? VERSION_UNUSED : VERSION_ARRIVED;
+    case OUTCOME_REFUSED:
+        return arrival->blames_change || arrival->is_lost ? VERSION_REFUSED : VERSION_PARTIAL;
+    case OUTCOME_HELD:
+        return VERSION_HELD;
+    default:
+        return VERSION_TIMEOUT;
+    }
+}
+
+struct followed apply_follow(struct apply *a)
+{
+    struct apply_result *result = &a->result;
+    _cleanup_arrival_ struct arrival arrival = {
+        .timeout_ms = time_left_ms(a), .is_wanted = true, .is_strict = a->options.is_strict};
+    _cleanup_free_ struct site_host *hosts = NULL;
+    json_auto_t *json = json_object();
+    int code;
+
+    if (!result->is_written) {
+        result->version = a->head->number;
+        result->revision = a->head->revision;
+    }
+    apply_say(a, "Version %" PRId64 " is %s.\n", result->version,
+        result->is_written ? "written" : "unchanged");
+    hosts = list_hosts(a, &arrival.n_site_hosts);
+    arrival.site_hosts = hosts;
+    arrival.version = result->version;
+    describe_change(a, &arrival);
+    code = arrival_wait(&arrival, a->cli, json);
+    result->arrival = json_incref(json_object_get(json, "arrival"));
+    if (result->is_written ? result->arrival != NULL : code == EXIT_DONE) {
+        outcome_write(a->cli->rpc, result->version, outcome_of(&arrival));
+    }
+    /* A service that works nowhere with an unchanged site needs a repair, not a revert. */
+    return (struct followed){code,
+        code == EXIT_HOST_REFUSED && arrival.blames_change &&
+            (result->is_written || !arrival.is_lost)};
+}

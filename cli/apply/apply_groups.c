@@ -1,0 +1,209 @@
+/* A version touches a group if anything changes for its hosts. Only such a group gets a notice and
+ * a new proof, so the hosts of all other groups have no work. Thus each group has its own last
+ * version, and a host is judged by the last version of its groups. */
+#include "apply.h"
+#include "groups.h"
+#include "version_proof.h"
+
+/* ---- the earlier versions ---- */
+
+static const struct tree_entry *find_key(const struct tree *t, const char *group, const char *name)
+{
+    _cleanup_free_ char *key = xasprintf(SITE_GROUPS "%s%s", group, name);
+
+    return tree_find(t, bytes_str(key));
+}
+
+static int64_t revision_of(const struct tree_entry *e)
+{
+    return e != NULL ? e->revision : 0;
+}
+
+static void touch(struct apply *a, const char *group)
+{
+    json_object_set_new(a->reach.touched, group, json_true());
+}
+
+static void take_group(struct apply *a, const struct tree *stored, const char *group)
+{
+    const struct tree_entry *proof = find_key(stored, group, SITE_PROOF);
+    const int64_t changed_at =
+        MAX(revision_of(proof), revision_of(find_key(stored, group, SITE_CURRENT)));
+    const struct texts failed = proof != NULL && proof->revision == changed_at
+        ? version_proof_parse(&a->memory, proof->value, proof->revision).failed
+        : (struct texts){0};
+
+    json_object_set_new(a->reach.changed_at, group, json_integer(changed_at));
+    for (size_t i = 0; i < failed.n; i++) {
+        texts_add(&a->memory, &a->reach.failed, failed.items[i]);
+    }
+    /* After a restore, its hosts wait for the next version. */
+    if (revision_of(find_key(stored, group, SITE_RESTORED)) >= changed_at) {
+        touch(a, group);
+    }
+}
+
+int64_t apply_changed_at(const struct apply *a, const json_t *groups)
+{
+    int64_t ret = 0;
+
+    v3_for_each (group, groups) {
+        const json_t *revision = json_object_get(a->reach.changed_at, json_string_value(group));
+
+        ret = MAX(ret, (int64_t)json_integer_value(revision));
+    }
+    return ret;
+}
+
+static void settle_head(struct apply *a)
+{
+    struct version_record *all = a->versions.all;
+    struct outcome_tally tally = {.revision = all[0].revision};
+    const enum version_outcome noted[2] = {
+        all[0].outcome, a->versions.n > 1 ? all[1].outcome : VERSION_UNKNOWN};
+    const json_t *groups;
+    const char *host;
+
+    json_object_foreach(a->hosts, host, groups)
+    {
+        const int64_t changed_at = apply_changed_at(a, groups);
+
+        if (changed_at != 0) {
+            outcome_tally_add(&tally, fleet_find(&a->fleet, host), changed_at);
+        }
+    }
+    all[0].outcome = outcome_settle(&tally, noted);
+}
+
+int apply_read_groups(struct apply *a)
+{
+    static const char *const names[] = {SITE_CURRENT, SITE_PROOF, SITE_RESTORED};
+    _cleanup_tree_ struct tree keys = {0}, stored = {0};
+    const json_t *unused;
+    const char *group;
+    int r;
+
+    json_object_foreach(a->current, group, unused)
+    {
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+            _cleanup_free_ char *key = xasprintf(SITE_GROUPS "%s%s", group, names[i]);
+
+            tree_add(&keys, (struct tree_entry){.key = bytes_str(key)});
+        }
+    }
+    (void)tree_sort(&keys);
+    r = values_read(a->cli->rpc, &keys, &stored, &a->error);
+    if (r != 0) {
+        return r;
+    }
+    json_object_foreach(a->current, group, unused)
+    {
+        take_group(a, &stored, group);
+    }
+    if (a->versions.n > 0) {
+        settle_head(a);
+    }
+    return 0;
+}
+
+static bool keeps_previous_files(const struct host_record *record)
+{
+    host_record_for_each (s, record) {
+        if (s->from[0] != '\0' && service_state_has(s->state, TRAIT_REFUSAL)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool apply_has_failed_hosts(const struct apply *a)
+{
+    for (size_t i = 0; i < a->reach.failed.n; i++) {
+        const struct host_record *record = fleet_find(&a->fleet, a->reach.failed.items[i]);
+
+        if (record != NULL && record->is_alive && keeps_previous_files(record)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- this version ---- */
+
+/* A command of 0.2.0 waits until each host has read the newest version. */
+static bool has_old_programs(const struct apply *a)
+{
+    for (size_t i = 0; i < a->versions.n; i++) {
+        if (a->versions.all[i].release[0] == '\0') {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < a->fleet.n; i++) {
+        if (host_head_is_old(&a->fleet.hosts[i]->head)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool sees_key(const struct apply *a, const struct site_group *g, struct bytes key)
+{
+    const struct layered_key k = layered_key_parse(key);
+
+    if (k.host.len > 0) {
+        const json_t *groups = json_object_getn(a->hosts, (const char *)k.host.data, k.host.len);
+
+        return groups_index(groups, g->name) >= 0;
+    }
+    return k.group.len > 0 ? bytes_is(k.group, g->name) : site_group_reader(g, key) != NULL;
+}
+
+static bool is_changed(const struct apply *a, const struct site_group *g)
+{
+    if (apply_changes_group(a, g) || json_object_get(a->rights.grants, g->name) != NULL) {
+        return true;
+    }
+    for (size_t i = 0; i < a->writes.n; i++) {
+        if (sees_key(a, g, a->writes.entries[i].key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void touch_groups_of_lines(struct apply *a, const struct plan_answer *answer)
+{
+    for (size_t i = 0; i < answer->n_lines; i++) {
+        if (answer->lines[i].canary.group != NULL) {
+            touch(a, answer->lines[i].canary.group);
+        }
+    }
+}
+
+void apply_find_touched(struct apply *a)
+{
+    const bool has_new_marks = json_array_size(a->new_marks) > 0;
+    const bool touches_all = a->options.repairs || has_new_marks || has_old_programs(a);
+    const json_t *unused;
+    const char *group;
+
+    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
+        if (touches_all || is_changed(a, g)) {
+            touch(a, g->name);
+        }
+    }
+    json_object_foreach(a->current, group, unused)
+    {
+        if (site_find_group(&a->site, group) == NULL) {
+            touch(a, group);
+        }
+    }
+    for (size_t i = 0; i < a->answers.n; i++) {
+        touch_groups_of_lines(a, &a->answers.hosts[i].answer);
+    }
+}
+
+bool apply_touches(const struct apply *a, const char *group)
+{
+    return json_object_get(a->reach.touched, group) != NULL;
+}

@@ -1,0 +1,185 @@
+/* Makes the table of hosts for the coordinator. A host is changed if its answer to the plan has a
+ * service of the site that would change. Each other running host may become a witness.
+ *
+ * Hosts are of a kind if they have the same groups, and if the version changes the same services on
+ * the same ways through their templates. A host with a changed value of its own is a kind by
+ * itself. */
+#include "apply.h"
+#include "groups.h"
+#include "outcomes.h"
+#include "splitmix.h"
+
+enum { SETTLE_MS_MAX = 24 * 3600 * 1000 };
+
+static bool is_tested(const struct apply_host *h, const struct plan_line *line)
+{
+    const struct plan_canary *c = &line->canary;
+
+    if (c->group == NULL || c->is_exempt || c->is_shrunk) {
+        return false;
+    }
+    return texts_have(h->groups, c->group);
+}
+
+/* No canary can stand for a host whose files are unknown, or wait for an operator. */
+static bool is_unproven(const struct plan_line *line)
+{
+    return line->canary.is_shrunk ||
+        (!plan_result_agrees(line->result) && line->canary.group == NULL);
+}
+
+/* ---- health ---- */
+
+static bool is_failing(const struct service_line *s, const struct plan_line *line)
+{
+    if (line->result == PLAN_BROKEN || line->canary.is_unstarted) {
+        return true;
+    }
+    return s != NULL && service_state_coarse(s->state) == HOST_DOWN;
+}
+
+/* The service works, but the host may be unable to take the new files. */
+static bool is_stuck(const struct service_line *s, const struct plan_line *line)
+{
+    if (s == NULL) {
+        return false;
+    }
+    return s->state == SERVICE_WRITE_FAILED || (s->state == SERVICE_EDITED && !line->is_edit);
+}
+
+static void add_health(struct apply *a, struct apply_host *h, const struct plan_line *line)
+{
+    const struct host_record *record = fleet_find(&a->fleet, h->candidate.host);
+    const struct service_line *s = host_record_service(record, line->service);
+    const bool has_refused = s != NULL && service_state_has(s->state, TRAIT_REFUSAL);
+
+    if (is_failing(s, line) && !texts_have(h->health.failing, line->service)) {
+        texts_add(&a->memory, &h->health.failing, line->service);
+    }
+    if (texts_have(h->health.failing, line->service) || is_stuck(s, line)) {
+        h->candidate.state = CANDIDATE_FAILING;
+    } else if (has_refused && h->candidate.state != CANDIDATE_FAILING) {
+        h->candidate.state = CANDIDATE_VICTIM;
+    }
+}
+
+static bool has_service_down(const struct host_record *record)
+{
+    host_record_for_each (s, record) {
+        if (service_state_coarse(s->state) == HOST_DOWN) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- hosts ---- */
+
+static void add_service(struct apply *a, struct apply_host *h, const struct plan_line *line)
+{
+    const struct plan_canary *facts = &line->canary;
+    _cleanup_free_ char *name = xasprintf("%s/%s", facts->group, line->service);
+    struct candidate *c = &h->candidate;
+    const bool is_earlier = c->order[0] == '\0' || strcmp(facts->order, c->order) < 0;
+
+    texts_add(&a->memory, &c->services, name);
+    texts_add(&a->memory, &h->services, line->service);
+    c->kind += splitmix_mix(bytes_hash(bytes_str(name)) + (uint64_t)facts->branches);
+    c->kind += facts->has_own_change ? bytes_hash(bytes_str(c->host)) : 0;
+    if (facts->order[0] != '\0' && is_earlier) {
+        c->order = facts->order;
+    }
+    h->restarts = h->restarts || facts->restarts;
+    h->settle_ms = MAX(h->settle_ms, (uint64_t)MIN(facts->settle_ms, (int64_t)SETTLE_MS_MAX));
+}
+
+static void add_answer(struct apply *a, struct apply_host *h, const struct plan_answer *answer)
+{
+    struct amount *paces = arena_calloc(&a->memory, answer->n_lines + 1, sizeof(*paces));
+
+    h->paces = paces;
+    h->health.cannot_connect = answer->health.cannot_connect;
+    for (size_t i = 0; i < answer->health.failing.n; i++) {
+        texts_add(&a->memory, &h->health.failing, answer->health.failing.items[i]);
+    }
+    for (size_t i = 0; i < answer->n_lines; i++) {
+        const struct plan_line *line = &answer->lines[i];
+
+        if (is_tested(h, line)) {
+            paces[h->services.n] = line->canary.pace;
+            add_service(a, h, line);
+            add_health(a, h, line);
+        } else if (is_unproven(line)) {
+            json_object_set_new(a->unproven, h->candidate.host, json_true());
+        }
+    }
+    /* One working service is enough for a pace. */
+    h->is_down = apply_host_changes(h);
+    for (size_t i = 0; i < h->services.n; i++) {
+        h->is_down = h->is_down && texts_have(h->health.failing, h->services.items[i]);
+    }
+}
+
+static bool can_be_witness(const struct host_record *record, const struct plan_host *asked)
+{
+    if (!record->is_alive || !record->head.takes_site) {
+        return false;
+    }
+    return asked == NULL || !asked->is_awaited;
+}
+
+static void add_host(struct apply *a, const char *name, json_t *groups, struct texts failed)
+{
+    const struct host_record *record = fleet_find(&a->fleet, name);
+    const struct plan_host *asked = plan_answers_find(&a->answers, name);
+    _cleanup_free_ char *groups_text = json_dumps(groups, JSON_COMPACT);
+    struct apply_host h = {
+        .candidate = {.host = name,
+            .is_first = a->site.first != NULL && groups_index(groups, a->site.first) >= 0,
+            .order = "",
+            .groups = text_keep(&a->memory, groups_text),
+            .state = CANDIDATE_HEALTHY},
+        .has_failed_before = texts_have(failed, name) || texts_have(a->reach.failed, name)};
+
+    v3_for_each (group, groups) {
+        texts_add(&a->memory, &h.groups, json_string_value(group));
+    }
+    if (asked != NULL) {
+        add_answer(a, &h, &asked->answer);
+    }
+    if (record == NULL || h.groups.n == 0) {
+        return;
+    }
+    h.is_old = host_head_is_old(&record->head);
+    h.is_beside_member = record->head.is_beside_member;
+    if (!apply_host_changes(&h) && has_service_down(record)) {
+        h.candidate.state = CANDIDATE_FAILING;
+    }
+    if (apply_host_changes(&h) || can_be_witness(record, asked)) {
+        LIST_ADD(a->turns.all.hosts, a->turns.all.n) = h;
+    }
+}
+
+/* Of the newest apply since the current version in which any host has failed. */
+static struct texts failed_hosts(const struct apply *a, const struct versions *unwritten)
+{
+    for (size_t i = 0; i < unwritten->n && unwritten->all[i].after == a->head->number; i++) {
+        if (unwritten->all[i].failed.n > 0) {
+            return unwritten->all[i].failed;
+        }
+    }
+    return a->head->failed;
+}
+
+void apply_find_hosts(struct apply *a)
+{
+    _cleanup_versions_ struct versions unwritten = {0};
+    const char *name;
+    json_t *groups;
+
+    (void)unwritten_read(a->cli->rpc, &unwritten, NULL); /* it only orders the hosts */
+    json_object_foreach(a->hosts, name, groups)
+    {
+        add_host(a, name, groups, failed_hosts(a, &unwritten));
+    }
+}

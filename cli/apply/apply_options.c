@@ -1,0 +1,81 @@
+/* Only this file reads the command line. The automatic revert gets its options from its apply, so a
+ * new option needs a decision in apply_options_for_revert. */
+#include "apply_options.h"
+
+#include <errno.h>
+
+#include "arrival.h"
+
+enum { MESSAGE_BYTES_MAX = 200 };
+
+static int check(const struct apply_options *o, struct err *reterr)
+{
+    if (o->keeps_files && o->removes_files) {
+        return err_set(reterr, -EINVAL, "give either --keep-files or --remove-files");
+    }
+    if (o->gate != NULL && o->writes_first) {
+        return err_set(reterr, -EINVAL, "--gate runs after canaries, and --write-first has none");
+    }
+    if (o->has_max_failures && o->writes_first) {
+        return err_set(reterr, -EINVAL,
+            "--max-failures counts failures before the write, and --write-first tests nothing");
+    }
+    if (o->message != NULL && strlen(o->message) > MESSAGE_BYTES_MAX) {
+        return err_set(reterr, -EINVAL, "--message has at most %d bytes", MESSAGE_BYTES_MAX);
+    }
+    return 0;
+}
+
+int apply_options_read(
+    const struct args *args, bool is_revert, struct apply_options *ret, struct err *reterr)
+{
+    const char *word = args->n_words > 0 ? args->words[0] : NULL;
+    const char *max_failures = args->values[FLAG_MAX_FAILURES];
+    int r;
+
+    *ret = (struct apply_options){.is_revert = is_revert,
+        .message = args->values[FLAG_MESSAGE],
+        .secrets_path = args->values[FLAG_SECRETS_FROM],
+        .overwrites = args_has(args, FLAG_OVERWRITE),
+        .prunes = args_has(args, FLAG_PRUNE_SITE),
+        .repairs = args_has(args, FLAG_REPAIR),
+        .keeps_files = args_has(args, FLAG_KEEP_FILES),
+        .removes_files = args_has(args, FLAG_REMOVE_FILES),
+        .has_consent = args_has(args, FLAG_YES),
+        .is_dry_run = args_has(args, FLAG_DRY_RUN),
+        .is_strict = args_has(args, FLAG_STRICT),
+        .skips_checks = args_has(args, FLAG_NO_PLAN),
+        .writes_first = args_has(args, FLAG_WRITE_FIRST),
+        .gate = args->values[FLAG_GATE],
+        .has_max_failures = max_failures != NULL,
+        .has_timeout = args_has(args, FLAG_WAIT_TIMEOUT),
+        .reverts_on_refusal = args_has(args, FLAG_REVERT_ON_REFUSAL),
+        .diff_host = args->values[FLAG_DIFF],
+        .shows_secrets = args_has(args, FLAG_SHOW_SECRETS)};
+    if (is_revert) {
+        ret->target = word;
+        ret->skips_checks = ret->skips_checks || (ret->writes_first && !ret->is_dry_run);
+    } else {
+        ret->directory = word;
+    }
+    if (max_failures != NULL && !amount_parse(max_failures, &ret->max_failures)) {
+        return err_set(
+            reterr, -EINVAL, "--max-failures takes a number of hosts, or a share such as 5%%");
+    }
+    r = check(ret, reterr);
+    return r != 0 ? r : arrival_read_timeout(args, &ret->timeout_ms, reterr);
+}
+
+/* A gate or a silent host must not keep a refused version in the store. */
+struct apply_options apply_options_for_revert(const struct apply_options *apply, int64_t version)
+{
+    return (struct apply_options){.is_revert = true,
+        .own_version = version,
+        .overwrites = apply->overwrites,
+        .keeps_files = apply->keeps_files,
+        .has_consent = true,
+        .skips_checks = apply->skips_checks,
+        .writes_first = apply->writes_first,
+        .has_timeout = apply->has_timeout,
+        .timeout_ms = apply->timeout_ms};
+}

@@ -1,0 +1,320 @@
+/* The plan of an apply is a plan of values (plan_ask.h), with a proposed bundle for each changed
+ * group. The hosts read all keys themselves, so a group that lacks a right is left out.
+ *
+ * Only a refusal stops the apply. A host that would also fail without the change is broken, and is
+ * passed over if the same service has passed on another host.
+ *
+ * With --no-plan the hosts run no checks. They still answer, since the command must know what
+ * changes on each of them. */
+#include <errno.h>
+
+#include "apply.h"
+#include "groups.h"
+#include "plan_ask.h"
+#include "plan_keys.h"
+#include "tree_pack.h"
+#include "verdict.h"
+
+static bool is_proposed(const struct apply *a, const struct site_group *g)
+{
+    return g != NULL && groups_index(a->groups, g->name) >= 0 && apply_changes_group(a, g);
+}
+
+/* ---- the question ---- */
+
+static void propose_group(
+    struct apply *a, const char *name, struct bytes bundle, struct texts *names)
+{
+    _cleanup_free_ char *key = xasprintf(SITE_GROUPS "%s" SITE_PROPOSED SITE_PROPOSED_BUNDLE, name);
+
+    tree_add(&a->bundles, (struct tree_entry){.key = bytes_str(key), .value = bundle});
+    texts_add(&a->memory, names, name);
+}
+
+/* Returns their names. */
+static struct texts propose_groups(struct apply *a)
+{
+    struct texts names = {0};
+    _cleanup_strbuf_ struct strbuf empty = {0};
+    const json_t *unused;
+    const char *name;
+
+    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
+        if (is_proposed(a, g) && !apply_awaits_grant(a, g->name)) {
+            propose_group(a, g->name, strbuf_bytes(&g->bundle), &names);
+        }
+    }
+    tree_pack(&(struct tree){0}, &empty);
+    json_object_foreach(a->current, name, unused)
+    {
+        if (site_find_group(&a->site, name) == NULL) {
+            propose_group(a, name, strbuf_bytes(&empty), &names);
+        }
+    }
+    return names;
+}
+
+/* Names the changed services of the group. The caller's. */
+static char *describe_lack(const struct apply *a, const struct site_group *g)
+{
+    json_auto_t *services = apply_redefined(a, g);
+    _cleanup_free_ char *names = names_brief(services);
+
+    return xasprintf(
+        "cannot test %s, since the group %s needs new permissions. With --yes they are "
+        "granted for the time of the plan",
+        names, g->name);
+}
+
+/* A normal apply needs no answer from the hosts that it leaves alone. */
+static bool wants_edits(const struct apply *a)
+{
+    return a->options.repairs || a->options.is_dry_run;
+}
+
+static bool is_running(const struct host_record *record)
+{
+    return record != NULL && record->is_alive && record->head.takes_site;
+}
+
+/* Apart from the hosts that read a changed key. */
+static bool is_asked(const struct apply *a, const char *host, const json_t *groups)
+{
+    const struct host_record *record = fleet_find(&a->fleet, host);
+    const bool is_new = plan_answers_find(&a->answers, host) == NULL && json_array_size(groups) > 0;
+    /* Such a host reports no service that reads the values, but will get them later. */
+    const bool ignores_values = record != NULL && !record->head.takes_site && a->writes.n > 0;
+
+    if (is_new && is_running(record)) {
+        if (wants_edits(a) || (a->retries && texts_have(a->reach.failed, host))) {
+            return true;
+        }
+    }
+    v3_for_each (group, groups) {
+        const struct site_group *g = site_find_group(&a->site, json_string_value(group));
+
+        if (is_proposed(a, g) || (g != NULL && ignores_values)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* NULL if no group of these awaits a permission. */
+static const struct site_group *lacking_group(const struct apply *a, const json_t *groups)
+{
+    v3_for_each (group, groups) {
+        const struct site_group *g = site_find_group(&a->site, json_string_value(group));
+
+        if (g != NULL && apply_awaits_grant(a, g->name)) {
+            return g;
+        }
+    }
+    return NULL;
+}
+
+static void expect_members(struct apply *a)
+{
+    const json_t *groups;
+    const char *host;
+
+    json_object_foreach(a->hosts, host, groups)
+    {
+        const struct site_group *lacking = lacking_group(a, groups);
+
+        if (lacking != NULL) {
+            _cleanup_free_ char *lack = describe_lack(a, lacking);
+
+            plan_answers_pass_over(&a->answers, host, lack);
+        } else if (is_asked(a, host, groups)) {
+            plan_answers_expect_site(&a->answers, host, fleet_find(&a->fleet, host));
+        }
+    }
+}
+
+static struct plan_question question_of(struct apply *a)
+{
+    const struct apply_options *o = &a->options;
+
+    return (struct plan_question){.names_groups = !wants_edits(a),
+        .groups = propose_groups(a),
+        .wants_edits = wants_edits(a),
+        .retries = a->retries,
+        .diff_host = o->skips_checks ? NULL : o->diff_host,
+        .marks = strbuf_cstr(&a->marks),
+        .wants_control = true,
+        .wants_progress = true,
+        .has_calls = a->result.is_changed && !o->is_dry_run && !o->writes_first,
+        .tries_refused = !o->writes_first,
+        .is_revert = o->is_revert,
+        .is_unchecked = o->skips_checks,
+        .repairs = o->repairs,
+        .running.author = a->record.author};
+}
+
+int apply_plan(struct apply *a, struct strbuf *ret_diffs)
+{
+    const struct apply_options *o = &a->options;
+    struct plan_request request = {.proposal = &a->writes,
+        .bundles = &a->bundles,
+        .wait_ms = MIN(o->timeout_ms, (uint64_t)PLAN_WAIT_MS),
+        .is_urgent = o->is_revert && !o->is_strict,
+        .shows_private = o->shows_secrets,
+        .progress = &a->progress};
+
+    a->answers = plan_answers_expect(&a->fleet, &a->writes, NULL);
+    expect_members(a);
+    if (o->diff_host != NULL && !o->skips_checks) {
+        if (fleet_find(&a->fleet, o->diff_host) == NULL) {
+            return err_set(&a->error, -EINVAL, "--diff: there is no host \"%s\"; see decree hosts",
+                o->diff_host);
+        }
+        request.reader_group =
+            json_string_value(json_array_get(json_object_get(a->hosts, o->diff_host), 0));
+    }
+    if (a->answers.n_awaited == 0) {
+        return 0;
+    }
+    request.question = question_of(a);
+    return plan_ask_in(&a->plan, &request, &a->answers, ret_diffs, &a->error);
+}
+
+/* ---- the answers ---- */
+
+/* {SERVICE: true}, the caller's. */
+static json_t *list_passed(const struct plan_answers *answers)
+{
+    json_t *passed = json_object();
+
+    for (size_t h = 0; h < answers->n; h++) {
+        for (size_t i = 0; i < answers->hosts[h].answer.n_lines; i++) {
+            const struct plan_line *line = &answers->hosts[h].answer.lines[i];
+
+            field_set_flag(
+                passed, line->service, plan_result_agrees(line->result) && !line->is_edit);
+        }
+    }
+    return passed;
+}
+
+/* before: the service in the record of the host, or NULL. */
+static bool fails_anyway(
+    const struct apply *a, const struct plan_line *line, const struct service_line *before)
+{
+    if (line->control == PLAN_CONTROL_FAILED) {
+        return true;
+    }
+    if (before == NULL || service_state_coarse(before->state) != HOST_REFUSED) {
+        return false;
+    }
+    if (a->options.is_revert) {
+        return true;
+    }
+    return before->rendered_revision == 0 && !before->is_of_first_release;
+}
+
+/* Each host knows only itself. Only the command can tell a broken host from a bad version. */
+static void correct_results(struct apply *a)
+{
+    json_auto_t *passed = list_passed(&a->answers);
+
+    for (struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
+        const struct host_record *record = fleet_find(&a->fleet, h->name);
+
+        for (size_t i = 0; i < h->answer.n_lines; i++) {
+            struct plan_line *line = &h->answer.lines[i];
+            const struct service_line *before = host_record_service(record, line->service);
+            const bool is_excused = a->options.is_revert || field_flag(passed, line->service);
+            const bool checks_names = !a->options.is_revert && !a->options.skips_checks;
+
+            if (line->result == PLAN_REFUSED && is_excused && fails_anyway(a, line, before)) {
+                line->result = PLAN_BROKEN;
+            } else if (checks_names && verdict_blames_left_out(&a->writes, before, &line->reason)) {
+                line->result = PLAN_REFUSED;
+            }
+        }
+    }
+}
+
+/* --no-plan passes over each refusal but that of a host without files, which cannot be tested. */
+static bool stops_version(const struct apply *a, const struct plan_line *line)
+{
+    const bool has_files = line->canary.group != NULL || line->is_compared;
+
+    if (a->options.skips_checks && has_files) {
+        return false;
+    }
+    return a->options.is_strict ? !plan_result_agrees(line->result) : line->result == PLAN_REFUSED;
+}
+
+static size_t count_against(const struct apply *a)
+{
+    size_t n = 0;
+
+    for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
+        bool stops = false;
+
+        for (size_t i = 0; i < h->answer.n_lines; i++) {
+            stops = stops || stops_version(a, &h->answer.lines[i]);
+        }
+        n += stops;
+    }
+    return n;
+}
+
+static void show(struct apply *a, const struct strbuf *diffs, bool is_agreed)
+{
+    _cleanup_strbuf_ struct strbuf warnings = {0};
+
+    json_decref(a->result.plan);
+    a->result.plan =
+        json_pack("{s:b, s:o, s:o*}", "agreed", is_agreed, "hosts", plan_answers_json(&a->answers),
+            "diff", diffs->len > 0 ? v3_from_bytes(strbuf_bytes(diffs)) : NULL);
+    if (!a->result.is_json && a->answers.n > 0) {
+        text_print(strbuf_bytes(diffs), true);
+        plan_answers_print(&a->answers, true, stdout);
+    }
+    plan_answers_warnings(&a->answers, &warnings);
+    for (struct bytes rest = bytes_str(strbuf_cstr(&warnings)); rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+
+        if (!site_has_warning_at(&a->site, (const char *)line.data)) {
+            apply_warn(a, line);
+        }
+    }
+}
+
+size_t apply_find_edits(struct apply *a)
+{
+    _cleanup_strbuf_ struct strbuf diffs = {0};
+    size_t n = 0;
+
+    if (apply_plan(a, &diffs) != 0) {
+        err_prefix(&a->error, "cannot ask the hosts for edited files");
+        apply_warn(a, bytes_str(a->error.text));
+    }
+    for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
+        for (size_t i = 0; i < h->answer.n_lines; i++) {
+            n += h->answer.lines[i].is_edit;
+        }
+    }
+    if (n > 0 && !a->options.repairs) {
+        show(a, &diffs, true);
+    }
+    open_plan_end(&a->plan);
+    plan_answers_deinit(&a->answers);
+    a->answers = (struct plan_answers){0};
+    return n;
+}
+
+size_t apply_judge_plan(struct apply *a, const struct strbuf *diffs)
+{
+    size_t n_against;
+
+    correct_results(a);
+    n_against = count_against(a);
+    if (n_against > 0 || !a->options.skips_checks) {
+        show(a, diffs, n_against == 0);
+    }
+    return n_against;
+}

@@ -1,0 +1,236 @@
+/* Names the untested parts of a version, and writes the proof of the tested parts.
+ *
+ * A host for which no canary stands is unproven. After the write it keeps the rules for puts
+ * (agent/rollout), and so do the hosts that have not answered. */
+#include "apply.h"
+#include "groups.h"
+#include "site_derived.h"
+#include "version_proof.h"
+
+enum { UNPROVEN_MAX = 2000 }; /* each proof lists them; with more, nothing counts as proven */
+
+/* ---- untested hosts and services ---- */
+
+static void name_kind(struct apply *a, const struct host_kind *k)
+{
+    json_t *hosts = json_array();
+
+    for (size_t i = 0; i < k->n; i++) {
+        const struct candidate *c = k->hosts[i];
+
+        if (container_of(c, struct apply_host, candidate)->turn.state != TURN_HOLDING) {
+            json_array_append_new(hosts, text_json(c->host));
+        }
+    }
+    if (json_array_size(hosts) == 0) {
+        json_decref(hosts);
+        return;
+    }
+    apply_result_add_untested(
+        &a->result, hosts, texts_json(k->hosts[0]->services), "no healthy host has taken its turn");
+}
+
+/* The groups are all we know of the kind of an older agent. */
+static bool has_passed_with_groups_of(const struct apply *a, const char *host, const char *service)
+{
+    _cleanup_free_ char *groups = json_dumps(json_object_get(a->hosts, host), JSON_COMPACT);
+
+    for (size_t i = 0; i < a->turns.choice.n_kinds && groups != NULL; i++) {
+        const struct host_kind *k = &a->turns.choice.kinds[i];
+        const bool is_alike =
+            strcmp(k->hosts[0]->groups, groups) == 0 && texts_have(k->hosts[0]->services, service);
+
+        if (k->has_passed && is_alike) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Why a changed service of the site has no canary; NULL if it has a canary, or needs none. */
+static const char *why_untested(
+    const struct apply *a, const char *host, const struct plan_line *line)
+{
+    const struct service_line *s = host_record_service(fleet_find(&a->fleet, host), line->service);
+    _cleanup_free_ char *name = xasprintf("%s/%s", s != NULL ? s->from : "", line->service);
+
+    if (line->canary.group != NULL && line->canary.is_exempt) {
+        return "rollout = all";
+    }
+    if (line->canary.group != NULL) {
+        return line->canary.is_shrunk ? "a file shrinks, and waits for decree rollout resume"
+                                      : NULL;
+    }
+    if (line->service[0] == '\0' || (line->is_compared && line->n_files == 0)) {
+        return NULL;
+    }
+    if (s != NULL && (s->from[0] == '\0' || has_passed_with_groups_of(a, host, name))) {
+        return NULL;
+    }
+    return line->is_compared ? "the agent is too old for canaries before the write"
+                             : "the plan could not render its files";
+}
+
+/* Hosts with the same reason for the same service share a line. */
+static void name_services(struct apply *a)
+{
+    json_auto_t *lists = json_object();
+    json_t *hosts;
+    const char *id;
+
+    for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
+        for (size_t i = 0; i < h->answer.n_lines; i++) {
+            const char *why = why_untested(a, h->name, &h->answer.lines[i]);
+            _cleanup_free_ char *both =
+                why != NULL ? xasprintf("%s\n%s", why, h->answer.lines[i].service) : NULL;
+
+            if (why != NULL) {
+                names_add(lists, both, h->name);
+            }
+        }
+    }
+    json_object_foreach(lists, id, hosts)
+    {
+        _cleanup_free_ char *why = xstrndup(id, strcspn(id, "\n"));
+
+        apply_result_add_untested(
+            &a->result, json_incref(hosts), json_pack("[o]", text_json(id + strlen(why) + 1)), why);
+    }
+}
+
+/* They may be of any kind. */
+static void name_silent_hosts(struct apply *a)
+{
+    json_auto_t *hosts = json_array();
+
+    for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
+        if (h->answer.n_lines > 0 && h->answer.lines->service[0] == '\0') {
+            json_array_append_new(hosts, text_json(h->name));
+        }
+    }
+    if (json_array_size(hosts) > 0) {
+        apply_result_add_untested(&a->result, json_incref(hosts), json_array(),
+            json_array_size(hosts) == a->answers.n
+                ? "no agent has answered, so nobody has tested this version"
+                : "no agent has answered");
+    }
+}
+
+static void name_uncalled_hosts(struct apply *a, bool is_old, const char *why)
+{
+    json_auto_t *hosts = json_array();
+
+    host_table_for_each (h, a->turns.all) {
+        const bool is_uncalled = apply_host_changes(h) && h->turn.state == TURN_WAITING;
+
+        if (is_uncalled && h->is_old == is_old) {
+            json_array_append_new(hosts, text_json(h->candidate.host));
+        }
+    }
+    if (json_array_size(hosts) > 0) {
+        apply_result_add_untested(&a->result, json_incref(hosts), json_array(), why);
+    }
+}
+
+void apply_name_untested(struct apply *a)
+{
+    for (size_t i = 0; i < a->turns.choice.n_kinds; i++) {
+        if (!a->turns.choice.kinds[i].has_passed) {
+            name_kind(a, &a->turns.choice.kinds[i]);
+        }
+    }
+    name_uncalled_hosts(a, true, "the agent is older than 0.3.0, and follows after the write");
+    name_uncalled_hosts(a, false, "--wait-timeout has passed, so they follow after the write");
+    name_services(a);
+    name_silent_hosts(a);
+    if (a->answers.n == 0 && a->site.n_groups > 0 && json_object_size(a->hosts) == 0) {
+        apply_result_add_untested(&a->result, json_array(), json_array(),
+            "all: no host runs, so nobody has tested this version");
+    }
+}
+
+/* ---- the proof ---- */
+
+static bool is_changed_anywhere(const struct apply *a, const char *group, const char *service)
+{
+    for (size_t h = 0; h < a->answers.n; h++) {
+        const struct plan_answer *answer = &a->answers.hosts[h].answer;
+
+        for (size_t i = 0; i < answer->n_lines; i++) {
+            const struct plan_line *line = &answer->lines[i];
+            const bool is_of_group =
+                line->canary.group != NULL && strcmp(line->canary.group, group) == 0;
+
+            if (is_of_group && strcmp(line->service, service) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* A revert also goes on where a service fails on all hosts of a kind, or has no rollout. */
+static bool is_proven(const struct apply *a, const char *group, const char *service)
+{
+    _cleanup_free_ char *name = xasprintf("%s/%s", group, service);
+
+    if (a->options.is_revert && is_changed_anywhere(a, group, service)) {
+        return true;
+    }
+    return json_object_get(a->turns.choice.passed, name) != NULL;
+}
+
+static void list_hosts(
+    const struct apply *a, const char *group, struct arena *memory, struct version_proof *p)
+{
+    const json_t *unused;
+    const char *name;
+
+    json_object_foreach(a->unproven, name, unused)
+    {
+        if (groups_index(json_object_get(a->hosts, name), group) >= 0) {
+            texts_add(memory, &p->except, name);
+        }
+    }
+    host_table_for_each (h, a->turns.all) {
+        if (!apply_host_changes(h) || !texts_have(h->groups, group)) {
+            continue;
+        }
+        if (h->turn.state == TURN_FAILED) {
+            texts_add(memory, &p->failed, h->candidate.host);
+        }
+        if (!coordinator_has_proven(&a->turns, h)) {
+            texts_add(memory, &p->except, h->candidate.host);
+        }
+    }
+}
+
+char *apply_proof(const struct apply *a, const struct site_group *g)
+{
+    _cleanup_arena_ struct arena memory = {0};
+    _cleanup_free_ int64_t *deleted = NULL;
+    struct version_proof p = {.plan = a->options.writes_first ? 0 : a->plan.number,
+        .is_revert = a->options.is_revert,
+        .repairs = a->options.repairs};
+    const json_t *unused;
+    const char *service;
+
+    list_hosts(a, g->name, &memory, &p);
+    json_object_foreach(g->keys, service, unused)
+    {
+        if (p.plan != 0 && p.except.n <= UNPROVEN_MAX && is_proven(a, g->name, service)) {
+            texts_add(&memory, &p.services, service);
+        }
+    }
+    for (size_t i = 0; i < a->writes.n && p.services.n > 0; i++) {
+        const struct bytes key = a->writes.entries[i].key;
+        const bool is_deleted = a->writes.entries[i].is_deleted;
+
+        if (is_deleted && (site_is_derived(key) || site_group_reader(g, key) != NULL)) {
+            LIST_ADD(deleted, p.n_deleted) = version_proof_id(key);
+        }
+    }
+    p.except.n = p.services.n > 0 ? p.except.n : 0;
+    p.deleted = deleted;
+    return version_proof_format(&p);
+}

@@ -1,0 +1,105 @@
+/* The fields of the JSON only grow: scripts of earlier releases read them. */
+#include "apply_result.h"
+
+#include "progress.h"
+#include "table.h"
+
+struct apply_result apply_result_make(bool is_json)
+{
+    return (struct apply_result){.is_json = is_json,
+        .files = json_array(),
+        .values = json_array(),
+        .rights = json_array(),
+        .kept_services = json_array(),
+        .given_up = json_array(),
+        .untested = json_array(),
+        .warnings = json_array()};
+}
+
+void apply_result_deinit(struct apply_result *r)
+{
+    json_t *all[] = {r->files, r->values, r->rights, r->kept_services, r->given_up, r->untested,
+        r->warnings, r->plan, r->arrival, r->revert};
+
+    for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
+        json_decref(all[i]);
+    }
+    strbuf_deinit(&r->text);
+    turn_rows_deinit(&r->turns);
+    free(r->error);
+}
+
+void apply_result_say(struct apply_result *r, const char *format, ...)
+{
+    va_list ap;
+
+    va_start(ap, format);
+    strbuf_vprintf(&r->text, format, ap);
+    va_end(ap);
+    if (!r->is_json) {
+        text_print(strbuf_bytes(&r->text), true);
+        (void)fflush(stdout);
+    }
+    strbuf_clear(&r->text);
+}
+
+void apply_result_warn(struct apply_result *r, struct bytes lines)
+{
+    while (lines.len > 0) {
+        _cleanup_free_ char *line = text_escaped(bytes_cut(&lines, '\n'));
+
+        (void)fflush(stdout);
+        text_printf(stderr, "warning: %s\n", line);
+        json_array_append_new(r->warnings, json_string(line));
+    }
+}
+
+void apply_result_add_untested(
+    struct apply_result *r, json_t *hosts_consume, json_t *services_consume, const char *why)
+{
+    _cleanup_free_ char *hosts = names_brief(hosts_consume);
+    _cleanup_free_ char *services = names_brief(services_consume);
+    const bool has_hosts = hosts[0] != '\0', has_services = services[0] != '\0';
+
+    json_array_append_new(r->untested,
+        json_pack("{s:o, s:o, s:s}", "hosts", hosts_consume, "services", services_consume, "reason",
+            why));
+    strbuf_printf(
+        &r->text, "untested %s%s%s", services, has_services && has_hosts ? " on " : "", hosts);
+    apply_result_say(r, "%s%s\n", has_services || has_hosts ? ": " : "", why);
+}
+
+void apply_result_set_error(struct apply_result *r, const char *text)
+{
+    free(r->error);
+    r->error = xstrdup(text);
+}
+
+json_t *apply_result_json(const struct apply_result *r)
+{
+    json_t *json = json_pack("{s:b, s:b, s:O, s:O, s:O, s:O, s:O}", "changed", r->is_changed,
+        "written", r->is_written, "files", r->files, "values", r->values, "rights", r->rights,
+        "kept_services", r->kept_services, "given_up", r->given_up);
+
+    json_object_update_new(json,
+        json_pack("{s:o, s:o, s:o, s:O, s:O, s:O*, s:O*, s:O*}", "canaries",
+            turn_rows_json(&r->turns, CALL_CANARY), "followers",
+            turn_rows_json(&r->turns, CALL_FOLLOWER), "witnesses",
+            turn_rows_json(&r->turns, CALL_WITNESS), "untested", r->untested, "warnings",
+            r->warnings, "plan", r->plan, "arrival", r->arrival, "revert", r->revert));
+    field_set_count(json, "gate", r->gate_status);
+    field_set_count(json, "version", r->version);
+    field_set_count(json, "revision", r->revision);
+    field_set_text(json, "error", r->error);
+    return json;
+}
+
+void apply_result_finish(const struct apply_result *r)
+{
+    json_auto_t *json = r->is_json ? apply_result_json(r) : NULL;
+
+    if (json != NULL) {
+        (void)json_dumpf(json, stdout, JSON_COMPACT | JSON_ENSURE_ASCII);
+        (void)printf("\n");
+    }
+}

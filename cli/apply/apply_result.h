@@ -1,0 +1,41 @@
+/* The result of an apply. People get its text step by step, and `-o json` gets all of it
+ * at the end (docs/reference/site.md). */
+#ifndef DECREE_CLI_APPLY_RESULT_H
+#define DECREE_CLI_APPLY_RESULT_H
+
+#include "turn_rows.h"
+
+/* All owned. */
+struct apply_result {
+    bool is_json;
+    struct strbuf text; /* until it is printed */
+
+    bool is_changed, is_written;
+    int64_t version, revision; /* of the current version after the apply; 0: not known */
+    struct turn_rows turns;
+    int gate_status;
+    char *error;
+
+    /* Only for the output; nothing decides by them. */
+    json_t *files, *values, *rights, *kept_services, *given_up, *untested, *warnings; /* arrays */
+    json_t *plan, *arrival, *revert;                                                  /* or NULL */
+};
+
+struct apply_result apply_result_make(bool is_json);
+void apply_result_deinit(struct apply_result *r);
+
+/* Prints the collected text, and this text. */
+_printf_(2, 3) void apply_result_say(struct apply_result *r, const char *format, ...);
+/* Prints each line as a warning, and keeps it. */
+void apply_result_warn(struct apply_result *r, struct bytes lines);
+/* Both lists are arrays of names, and may be empty. */
+void apply_result_add_untested(
+    struct apply_result *r, json_t *hosts_consume, json_t *services_consume, const char *why);
+void apply_result_set_error(struct apply_result *r, const char *text);
+
+/* The caller's. */
+json_t *apply_result_json(const struct apply_result *r);
+/* Prints the JSON, if that is the format. */
+void apply_result_finish(const struct apply_result *r);
+
+#endif

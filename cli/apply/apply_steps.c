@@ -1,0 +1,434 @@
+/* An apply and a revert differ only in the source of the wanted site:
+ *
+ *     compare -> plan -> ask -> canaries -> waves -> witnesses -> write -> follow
+ *
+ * An unchanged site skips the middle, but still asks the hosts: a repeated command must not succeed
+ * while they refuse the version. */
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+
+#include "apply.h"
+#include "checkout.h"
+#include "outcomes.h"
+
+enum { PROMPT_LOOK_MS = 100 };
+
+/* How a run has ended before the write, apart from errors. */
+enum verdict_before_write { GOES_ON, IS_REFUSED, IS_OVERTAKEN };
+
+struct run {
+    struct apply a;
+    enum verdict_before_write verdict;
+    bool returns_to_reverted;
+    bool wants_revert;
+};
+
+/* ---- questions ---- */
+
+static bool can_ask(const struct apply *a)
+{
+    return isatty(STDIN_FILENO) == 1 && !a->result.is_json;
+}
+
+static bool has_consent(const struct apply *a)
+{
+    return a->options.is_revert || a->options.has_consent;
+}
+
+static int confirm(struct apply *a, const char *question)
+{
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+    char answer[64] = "";
+
+    if (!can_ask(a)) {
+        return err_set(&a->error, -EINVAL,
+            "nobody can be asked, so nothing is written: add --yes or --dry-run");
+    }
+    (void)fprintf(stderr, "%s [y/N] ", question);
+    while (poll(&input, 1, PROMPT_LOOK_MS) == 0 && rpc_pause(a->cli->rpc, 0) == 0) {}
+    if (input.revents != 0 && fgets(answer, sizeof(answer), stdin) == NULL) {
+        answer[0] = '\0';
+    }
+    if (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0) {
+        return 0;
+    }
+    return err_set(&a->error, CMD_SAID_NO, "nothing is written");
+}
+
+/* A person may take long, so no plan is open meanwhile. */
+static int ask_for_consent(struct run *run)
+{
+    struct apply *a = &run->a;
+    const bool doubts_revert = run->returns_to_reverted && can_ask(a) && !a->options.has_consent;
+
+    if (has_consent(a) && !doubts_revert) {
+        return 0;
+    }
+    open_plan_end(&a->plan);
+    return confirm(a, a->options.is_revert ? "Go back to that version?" : "Apply this version?");
+}
+
+/* The hosts read the keys of the plan themselves. Without consent they go untested. */
+static int grant_for_plan(struct apply *a)
+{
+    const bool may_grant =
+        a->options.is_dry_run ? a->options.has_consent : has_consent(a) || can_ask(a);
+    bool is_needed = false;
+    int r = 0;
+
+    for (size_t i = 0; i < a->site.n_groups; i++) {
+        is_needed = is_needed || apply_awaits_grant(a, a->site.groups[i].name);
+    }
+    if (!is_needed || !may_grant) {
+        return 0;
+    }
+    if (!has_consent(a)) {
+        r = confirm(a, "Grant the new permissions, so that the hosts can test this version?");
+    }
+    return r != 0 ? r : apply_grant_early(a);
+}
+
+/* ---- before the write ---- */
+
+static void note_unwritten(struct apply *a, enum version_outcome outcome)
+{
+    struct version_record record = a->record;
+
+    record.outcome = outcome;
+    record.is_spent = a->options.is_revert;
+    unwritten_write(a->cli->rpc, record.time_ms, record);
+    a->is_noted = true;
+}
+
+static int plan(struct run *run)
+{
+    struct apply *a = &run->a;
+    _cleanup_strbuf_ struct strbuf diffs = {0};
+    bool is_overtaken = false;
+    size_t n_against;
+    int r = grant_for_plan(a);
+
+    r = r != 0 ? r : apply_plan(a, &diffs);
+    if (r == 0 && has_consent(a) && !a->options.is_dry_run) {
+        r = apply_is_overtaken(a, &is_overtaken);
+    }
+    if (r != 0 || is_overtaken) {
+        run->verdict = is_overtaken ? IS_OVERTAKEN : GOES_ON;
+        return r;
+    }
+    n_against = apply_judge_plan(a, &diffs);
+    if (n_against > 0) {
+        run->verdict = IS_REFUSED;
+        apply_say(a, "The plan has failed on %zu host%s. Nothing is written.\n", n_against,
+            n_against == 1 ? "" : "s");
+    }
+    return 0;
+}
+
+static int write_first(struct apply *a)
+{
+    int r = 0;
+
+    open_plan_end(&a->plan);
+    apply_result_add_untested(
+        &a->result, json_array(), json_array(), "all, because of --write-first");
+    while (r == 0 && !a->result.is_written) {
+        r = apply_commit(a);
+    }
+    return r;
+}
+
+static int test_and_write(struct run *run)
+{
+    struct apply *a = &run->a;
+    const struct apply_options *o = &a->options;
+    const bool has_turns = !o->is_dry_run && !o->writes_first;
+    int r = has_turns || !o->skips_checks ? plan(run) : 0;
+
+    if (r != 0 || run->verdict != GOES_ON) {
+        return r;
+    }
+    run->returns_to_reverted = apply_warn_of_return(a);
+    r = o->is_dry_run ? 0 : ask_for_consent(run);
+    if (r != 0 || o->is_dry_run) {
+        return r;
+    }
+    apply_find_touched(a);
+    if (o->writes_first) {
+        return write_first(a);
+    }
+    note_unwritten(a, VERSION_INTERRUPTED); /* until the write, since this command may be killed */
+    r = apply_mark_secrets(a);
+    r = r != 0 ? r : apply_take_turns(a);
+    if (r == 0 && a->result.is_written) {
+        apply_name_untested(a);
+    } else if (r == 0) {
+        apply_explain_stop(a);
+        run->verdict = IS_REFUSED;
+    }
+    return r;
+}
+
+/* An unchanged site is applied again for edited files, and for hosts that have failed it. */
+static void find_work_on_hosts(struct apply *a)
+{
+    const struct apply_options *o = &a->options;
+
+    if (o->repairs || (o->is_dry_run && !o->skips_checks)) {
+        a->result.is_changed = apply_find_edits(a) > 0 && o->repairs;
+    }
+    a->retries = !o->writes_first && apply_has_failed_hosts(a);
+    if (a->retries) {
+        a->result.is_changed = true;
+        apply_say(a, "The site is unchanged. The hosts that have failed it try again.\n");
+    }
+}
+
+/* ---- both commands ---- */
+
+static void revoke_rights(struct apply *a, bool is_current)
+{
+    if (apply_revoke(a, is_current) != 0) {
+        text_printf(stderr, "decree: the unused permissions stay until root applies the site: %s\n",
+            a->error.text);
+    }
+}
+
+static int fail(struct apply *a, int r)
+{
+    if (r == RPC_INTERRUPTED) {
+        r = err_set(&a->error, CMD_SAID_NO, "interrupted before the write");
+    }
+    apply_result_set_error(&a->result, a->error.text);
+    return cmd_fail(r, &a->error);
+}
+
+static int follow(struct run *run)
+{
+    const struct followed followed = apply_follow(&run->a);
+
+    run->wants_revert = followed.wants_revert;
+    if (followed.code == EXIT_DONE) {
+        revoke_rights(&run->a, true);
+    }
+    return followed.code;
+}
+
+/* r: the outcome of reading the wanted site. Returns the exit code. */
+static int run_steps(struct run *run, int r)
+{
+    struct apply *a = &run->a;
+    const bool is_dry = a->options.is_dry_run;
+    int code = EXIT_DONE;
+
+    r = r != 0 ? r : apply_compare(a);
+    rpc_catch_interrupts(a->cli->rpc);
+    if (r == 0 && !a->result.is_changed) {
+        find_work_on_hosts(a);
+    }
+    if (r == 0 && a->result.is_changed) {
+        r = test_and_write(run);
+    }
+    open_plan_end(&a->plan);
+    if (r != 0) {
+        code = fail(a, r);
+    } else if (run->verdict != GOES_ON) {
+        code = EXIT_HOST_REFUSED;
+    } else if (is_dry) {
+        apply_say(a, "%s\n",
+            a->result.is_changed ? "A dry run: nothing is written." : "Nothing would change.");
+    } else {
+        return follow(run);
+    }
+    if (run->verdict == IS_REFUSED && !is_dry) {
+        note_unwritten(a, VERSION_REFUSED);
+    }
+    revoke_rights(a, false);
+    return code;
+}
+
+static int check_faults(struct apply *a, const char *remedy)
+{
+    if (a->site.faults.len == 0) {
+        return 0;
+    }
+    return err_set(
+        &a->error, -EINVAL, "%sNothing is written%s.", strbuf_cstr(&a->site.faults), remedy);
+}
+
+static int read_store(struct apply *a)
+{
+    const int r = apply_read_store(a);
+
+    return r != 0 ? r : apply_read_groups(a);
+}
+
+/* ---- site revert ---- */
+
+/* For `apply || site revert`: the failed apply has written nothing, so nothing is to be undone. */
+static int stay(struct apply *a)
+{
+    const struct version_record *good = versions_last_good(&a->versions, 1);
+
+    a->result.version = a->head->number;
+    apply_say(a, "The last apply has written nothing, so there is nothing to roll back.\n");
+    if (good != NULL) {
+        apply_say(a, "To roll back from version %" PRId64 ": decree site revert %" PRId64 "\n",
+            a->head->number, good->number);
+    }
+    return EXIT_DONE;
+}
+
+static int run_revert(struct run *run)
+{
+    struct apply *a = &run->a;
+    const struct apply_options *o = &a->options;
+    int code, r = read_store(a);
+
+    if (r == 0 && o->own_version != 0 && o->own_version != a->head->number) {
+        r = err_set(&a->error, CMD_SAID_NO,
+            "%s has written version %" PRId64 " meanwhile, so nothing is rolled back; see decree "
+            "site log",
+            a->head->author, a->head->number);
+    }
+    if (r == 0 && o->own_version == 0) {
+        const bool follows_failure = unwritten_take(a->cli->rpc, a->head->number, !o->is_dry_run);
+
+        if (follows_failure && o->target == NULL) {
+            return stay(a);
+        }
+    }
+    r = r != 0 ? r : apply_load_target(a);
+    if (r == 0) {
+        apply_say(a, "Rolling back to version %" PRId64 ".\n", a->revert.target->number);
+    }
+    code = run_steps(run, r != 0 ? r : check_faults(a, ""));
+    if (code != EXIT_DONE || a->revert.n_lost_secrets == 0) {
+        return code;
+    }
+    apply_result_set_error(&a->result, "some secrets cannot come back");
+    text_printf(stderr,
+        "decree: the history no longer has the secrets that are marked 'lost'. "
+        "Apply their earlier values with --secrets\n");
+    return EXIT_SAID_NO;
+}
+
+/* ---- apply ---- */
+
+static int read_directory(struct apply *a)
+{
+    int r = site_read_directory(&a->site, a->options.directory, &a->error);
+
+    r = r != 0 ? r : site_parse(&a->site, &a->error);
+    if (r == 0) {
+        site_lint(&a->site);
+        a->record.checkout = checkout_read(&a->memory, a->options.directory);
+    }
+    apply_warn(a, strbuf_bytes(&a->site.warnings));
+    return r != 0 ? r : check_faults(a, "");
+}
+
+static int keep_services(struct apply *a)
+{
+    _cleanup_strbuf_ struct strbuf warnings = {0};
+    const int r =
+        site_keep_services(&a->site, &a->last, a->result.kept_services, &warnings, &a->error);
+
+    apply_warn(a, strbuf_bytes(&warnings));
+    return r != 0
+        ? r
+        : check_faults(a, ". Services that have left the directory stay, unless you add --prune");
+}
+
+/* A host has refused the current version after its write. */
+static void go_back(struct apply *a)
+{
+    const bool is_written = a->result.is_written;
+    const struct version_record *good = versions_last_good(&a->versions, is_written ? 0 : 1);
+    const struct apply_options options = apply_options_for_revert(&a->options, a->result.version);
+
+    if (good == NULL) {
+        return;
+    }
+    if (!a->options.reverts_on_refusal || !is_written) {
+        apply_say(a, "To roll back: decree site revert %" PRId64 "\n", good->number);
+        return;
+    }
+    apply_say(a, "\n");
+    (void)apply_run(a->cli, &options, &a->result.revert);
+}
+
+/* After a failure, a script may go on with `site revert`, which then must know of it. A person's no
+ * is not a failure. */
+static bool has_unnoted_failure(const struct apply *a, int code)
+{
+    if (code == EXIT_DONE || code == EXIT_UNREACHABLE || a->is_noted) {
+        return false;
+    }
+    if (a->options.is_dry_run || a->result.version != 0) {
+        return false;
+    }
+    return has_consent(a) || !can_ask(a);
+}
+
+static int run_apply(struct run *run)
+{
+    struct apply *a = &run->a;
+    int code, r = read_directory(a);
+
+    r = r != 0 ? r : read_store(a);
+    r = r != 0 || a->options.prunes ? r : keep_services(a);
+    code = run_steps(run, r);
+    if (run->verdict == IS_OVERTAKEN) {
+        return code;
+    }
+    if (has_unnoted_failure(a, code)) {
+        note_unwritten(a, VERSION_FAILED);
+    } else if (run->wants_revert) {
+        go_back(a);
+    } else if (code == EXIT_DONE && !a->result.is_changed && !a->options.is_dry_run) {
+        (void)unwritten_take(a->cli->rpc, a->head->number, true);
+    }
+    return code;
+}
+
+/* Two commands may begin at the same moment. The later command then begins again, as if it had
+ * waited from the start. */
+int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret_json)
+{
+    for (;;) {
+        struct run run = {0};
+        int code;
+
+        apply_init(&run.a, cli, options);
+        code = options->is_revert ? run_revert(&run) : run_apply(&run);
+        if (run.verdict == IS_OVERTAKEN) {
+            apply_say(&run.a, "Another apply came first, so this one begins again.\n\n");
+            apply_deinit(&run.a);
+            continue;
+        }
+        if (ret_json != NULL) {
+            *ret_json = apply_result_json(&run.a.result);
+        } else {
+            apply_result_finish(&run.a.result);
+        }
+        apply_deinit(&run.a);
+        return code;
+    }
+}
+
+int apply_refuse_options(struct cli *cli, const struct apply_options *options, const char *error)
+{
+    _cleanup_apply_ struct apply a;
+    int code;
+
+    apply_init(&a, cli, options);
+    code = fail(&a, err_set(&a.error, -EINVAL, "%s", error));
+    if (!options->is_revert && has_unnoted_failure(&a, code)) {
+        a.record.message = "";
+        note_unwritten(&a, VERSION_FAILED);
+    }
+    apply_result_finish(&a.result);
+    return code;
+}

@@ -1,0 +1,85 @@
+/* Tells the operator why the hosts have stopped a version, and what to do next. */
+#include "apply.h"
+
+static const struct apply_host *failed_canary(const struct apply *a)
+{
+    host_table_for_each (h, a->turns.all) {
+        if (h->turn.state == TURN_FAILED && h->turn.call.role == CALL_CANARY) {
+            return h;
+        }
+    }
+    return NULL;
+}
+
+/* A reload cannot start a program that has never had its files. */
+static bool may_need_files_first(
+    const struct apply *a, const struct apply_host *h, const struct turn_row *failure)
+{
+    const struct host_record *record = fleet_find(&a->fleet, h->candidate.host);
+    const bool is_new = host_record_service(record, failure->service) == NULL;
+
+    return apply_host_is_broken(h) || (is_new && failure->state == SERVICE_RELOAD_FAILED);
+}
+
+static bool has_waiting_neighbours(const struct apply *a, const struct apply_host *canary)
+{
+    host_table_for_each (h, a->turns.all) {
+        const bool is_waiting = apply_host_changes(h) && h->turn.state == TURN_WAITING;
+
+        if (is_waiting && strcmp(h->candidate.groups, canary->candidate.groups) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void explain_canary(struct apply *a)
+{
+    const struct apply_host *h = failed_canary(a);
+    const struct turn_row *failure = turn_rows_failure(&a->result.turns, h->candidate.host);
+
+    apply_say(a, "A canary has failed. Nothing is written.\n");
+    if (a->options.is_revert) {
+        apply_say(a, "To roll back without any test, add --write-first.\n");
+    } else if (may_need_files_first(a, h, failure)) {
+        apply_say(a, "If the service needs these files to start, add --write-first.\n");
+    } else if (failure->state == SERVICE_VERIFY_FAILED && has_waiting_neighbours(a, h)) {
+        apply_say(a,
+            "If %s needs other hosts to change first, give their services an earlier 'order'.\n",
+            h->candidate.host);
+    }
+}
+
+static void explain_hosts(struct apply *a)
+{
+    json_auto_t *names = texts_json(a->record.failed);
+    _cleanup_free_ char *hosts = names_brief(names);
+    const size_t n = a->record.failed.n;
+
+    apply_say(a, "The version has failed on %s. Nothing is written.\n", hosts);
+    apply_say(a,
+        "Fix the version or the host%s, and apply again. To go on without %s, add --max-failures "
+        "%zu.\n",
+        n == 1 ? "" : "s", n == 1 ? "this host" : "them", n);
+}
+
+void apply_explain_stop(struct apply *a)
+{
+    switch (a->turns.stop) {
+    case APPLY_CANARY_FAILED:
+        explain_canary(a);
+        break;
+    case APPLY_HOSTS_FAILED:
+        explain_hosts(a);
+        break;
+    case APPLY_GATE_FAILED:
+        apply_say(a, "The gate has said no. Nothing is written.\n");
+        break;
+    case APPLY_LACKS_FIRST:
+        apply_say(a, "--strict needs such a host. Nothing is written.\n");
+        break;
+    default:
+        decree_assert(a->turns.stop == APPLY_HOST_SKIPPED);
+        apply_say(a, "With --strict, each host must pass. Nothing is written.\n");
+    }
+}

@@ -1,0 +1,385 @@
+/* The shell around fleet/coordinator.h: it does the machine's work in the store, hands it the
+ * answers of the hosts, and shows what happens. It decides nothing about hosts. */
+#include <inttypes.h>
+
+#include "apply_calls.h"
+#include "clock.h"
+#include "gate.h"
+
+enum {
+    RESULT_MS = 5 * 60 * 1000, /* at least, after `settle` */
+    STORE_MS = 20 * 1000,      /* after this time without the store, the hosts have rolled back */
+    TICK_MS = 250,
+    GATE_TICK_MS = 20,
+    SHOW_MS = 3000, /* so long a result waits for equal results of other hosts */
+};
+
+struct shell {
+    struct apply *a;
+    struct apply_calls calls;
+    json_t *positions; /* owned; of the hosts in the table, by name */
+    pid_t gate;        /* 0: none runs */
+    struct err cause;  /* of the first failure of the command */
+    int rc;
+    uint64_t store_ms; /* when the store has last answered */
+    uint64_t show_ms;  /* of the waiting rows; 0: none waits */
+    bool has_named_first;
+};
+
+/* ---- output ---- */
+
+static char *open_output(struct shell *s, struct bytes sealed)
+{
+    _cleanup_strbuf_ struct strbuf output = {0};
+    struct strbuf shown = {0};
+
+    (void)seal_open(&s->calls.keys, sealed, &output);
+    for (struct bytes rest = strbuf_bytes(&output); rest.len > 0;) {
+        text_escape(&shown, bytes_cut(&rest, '\n'));
+        strbuf_append_char(&shown, '\n');
+    }
+    return strbuf_take_cstr(&shown);
+}
+
+static void on_result(void *data, const struct apply_host *h, enum turn_result result,
+    const struct call_answer *answer)
+{
+    struct shell *s = data;
+    struct apply *a = s->a;
+    const uint64_t now_ms = clock_boot_ms();
+    _cleanup_free_ char *output = open_output(s, answer->output);
+    struct turn_row row = {.host = h->candidate.host,
+        .services = h->candidate.services,
+        .role = h->turn.call.role,
+        .result = result,
+        .took_ms = now_ms - (h->turn.claimed_ms != 0 ? h->turn.claimed_ms : h->turn.called_ms),
+        .service = answer->service,
+        .reason = answer->reason.cause,
+        .state = answer->state,
+        .output = output};
+
+    if (row.role == CALL_CANARY) {
+        row.n_others = a->turns.choice.kinds[h->candidate.kind_index].n - 1;
+    }
+    if (row.role == CALL_FOLLOWER) {
+        row.wave = h->turn.wave_number;
+    }
+    if (h->turn.state == TURN_FAILED) {
+        texts_add(&a->memory, &a->record.failed, h->candidate.host);
+    }
+    turn_rows_add(&a->result.turns, row);
+    s->show_ms = s->show_ms != 0 ? s->show_ms : now_ms + SHOW_MS;
+}
+
+static void show_rows(struct shell *s)
+{
+    struct apply *a = s->a;
+
+    if (s->show_ms != 0) {
+        s->show_ms = 0;
+        progress_clear(&a->progress);
+        turn_rows_show(&a->result.turns, &a->result.text);
+        apply_say(a, "%s", "");
+    }
+}
+
+static bool is_awaited(const struct apply_host *h)
+{
+    return apply_host_is_active(h) && (h->turn.state != TURN_HOLDING || h->turn.is_confirming);
+}
+
+static void show_progress(const struct apply *a)
+{
+    const struct coordinator *c = &a->turns;
+    const struct apply_host *awaited = NULL;
+    size_t n_done = 0;
+    uint64_t seconds;
+
+    host_table_for_each (h, c->all) {
+        awaited = awaited == NULL && is_awaited(h) ? h : awaited;
+    }
+    if (awaited == NULL) {
+        progress_clear(&a->progress);
+        return;
+    }
+    for (size_t i = 0; i < c->batch.n; i++) {
+        n_done += !is_awaited(c->batch.hosts[i]);
+    }
+    seconds = (clock_boot_ms() - awaited->turn.called_ms) / 1000;
+    if (c->phase == PHASE_ROLLING_BACK) {
+        progress_show(&a->progress, "rolling back: %zu hosts to go, %" PRIu64 " s: %s",
+            c->counts[TURN_RETURNING] + c->counts[TURN_HOLDING], seconds, awaited->candidate.host);
+    } else if (c->phase == PHASE_WAVES) {
+        progress_show(&a->progress, "wave %u: %zu of %zu hosts are done, %" PRIu64 " s: %s",
+            c->n_waves, n_done, c->batch.n, seconds, awaited->candidate.host);
+    } else if (awaited->turn.call.role == CALL_CANARY && !awaited->turn.is_confirming) {
+        progress_show(&a->progress, "canary %zu of %zu: %s %s, %" PRIu64 " s",
+            awaited->candidate.kind_index + 1, c->choice.n_kinds, awaited->candidate.host,
+            awaited->turn.state == TURN_CALLED ? "is asked" : "tests it", seconds);
+    } else {
+        progress_show(&a->progress, "witnesses: %zu of %zu hosts have verified, %" PRIu64 " s: %s",
+            n_done, c->batch.n, seconds, awaited->candidate.host);
+    }
+}
+
+static void show_news(struct shell *s)
+{
+    const size_t *counts = s->a->turns.counts;
+    const size_t n_busy = counts[TURN_CALLED] + counts[TURN_WORKING] + counts[TURN_RETURNING];
+
+    if (n_busy + s->a->turns.n_confirming == 0 || clock_boot_ms() >= s->show_ms) {
+        show_rows(s);
+    }
+}
+
+static void name_lack_of_first(struct shell *s)
+{
+    struct apply *a = s->a;
+
+    if (a->turns.lacks_first && !s->has_named_first) {
+        s->has_named_first = true;
+        progress_clear(&a->progress);
+        apply_say(a, "first    no host of the group %s is fit to be a canary\n", a->site.first);
+    }
+}
+
+/* ---- input ---- */
+
+static void take_event(struct shell *s, const json_t *event)
+{
+    struct apply *a = s->a;
+    const json_t *kv = json_object_get(event, "kv");
+    _cleanup_free_ char *host = open_plan_host_of(kv), *memory = NULL;
+    const json_t *position = json_object_get(s->positions, host);
+    _cleanup_arena_ struct arena texts = {0};
+    const struct call_answer answer = call_answer_parse(&texts, v3_bytes(kv, "value", &memory));
+    struct apply_host *h;
+
+    a->plan.seen = v3_int(kv, "mod_revision");
+    if (position == NULL) {
+        return;
+    }
+    h = &a->turns.all.hosts[json_integer_value(position)];
+    if (strcmp(v3_text(event, "type"), "DELETE") == 0) {
+        coordinator_take_loss(&a->turns, h, clock_boot_ms());
+    } else if (answer.plan == a->plan.number) {
+        coordinator_take_answer(&a->turns, h, &answer, clock_boot_ms());
+    }
+}
+
+static void look_at_gate(struct shell *s)
+{
+    struct apply *a = s->a;
+    const int status = gate_look(s->gate);
+
+    if (status < 0) {
+        return;
+    }
+    s->gate = 0;
+    a->result.gate_status = status;
+    if (status != 0) {
+        apply_say(a, "gate     exited with status %d\n", status);
+    }
+    coordinator_gate_ended(&a->turns, status == 0);
+}
+
+static int take_news(struct shell *s)
+{
+    struct apply *a = s->a;
+    const uint64_t deadline_ms = clock_boot_ms() + (s->gate != 0 ? GATE_TICK_MS : TICK_MS);
+    json_auto_t *events = NULL;
+    int r;
+
+    if (s->gate == 0) { /* the gate has the terminal */
+        show_progress(a);
+    }
+    r = open_plan_answers(&a->plan, deadline_ms, &events, &a->error);
+    v3_for_each (event, events) {
+        take_event(s, event);
+    }
+    if (s->gate != 0) {
+        look_at_gate(s);
+    }
+    show_news(s);
+    return r;
+}
+
+/* ---- work ---- */
+
+static int start_gate(struct shell *s, struct host_list canaries)
+{
+    struct apply *a = s->a;
+    _cleanup_strbuf_ struct strbuf names = {0};
+
+    for (size_t i = 0; i < canaries.n; i++) {
+        strbuf_printf(&names, "%s%s", i > 0 ? " " : "", canaries.hosts[i]->candidate.host);
+    }
+    show_rows(s);
+    s->gate = gate_start(a->options.gate, strbuf_cstr(&names), apply_number(a), &a->error);
+    if (s->gate < 0) {
+        s->gate = 0;
+        return CMD_SAID_NO;
+    }
+    return 0;
+}
+
+static void end_gate(struct shell *s)
+{
+    if (s->gate != 0) {
+        gate_end(s->gate);
+        s->gate = 0;
+    }
+}
+
+static int call(struct shell *s, struct host_list hosts)
+{
+    const int r = apply_calls_write(&s->calls, hosts);
+
+    if (r == 0) {
+        coordinator_called(&s->a->turns, clock_boot_ms());
+    }
+    return r;
+}
+
+static int withdraw(struct shell *s, struct host_list hosts)
+{
+    bool is_done;
+    const int r = apply_calls_withdraw(&s->calls, hosts, &is_done);
+
+    if (r != 0 || !is_done) {
+        return r != 0 ? r : take_news(s);
+    }
+    coordinator_withdrawn(&s->a->turns);
+    show_news(s);
+    return 0;
+}
+
+static int write_version(struct shell *s)
+{
+    struct apply *a = s->a;
+    int r;
+
+    show_rows(s);
+    r = apply_commit(a);
+    if (r != 0 || !a->result.is_written) {
+        return r != 0 || a->plan.number == 0 ? r : take_news(s);
+    }
+    coordinator_written(&a->turns);
+    return 0;
+}
+
+static int work(struct shell *s, struct coordinator_action action)
+{
+    switch (action.work) {
+    case COORDINATOR_CALL:
+        return call(s, action.hosts);
+    case COORDINATOR_WITHDRAW:
+        return withdraw(s, action.hosts);
+    case COORDINATOR_GATE:
+        return start_gate(s, action.hosts);
+    case COORDINATOR_WRITE:
+        return write_version(s);
+    default:
+        return take_news(s);
+    }
+}
+
+/* The first failure calls the hosts off. If that fails too, only the end of the plan is left. */
+static void take_failure(struct shell *s, int r)
+{
+    struct apply *a = s->a;
+    const bool is_first = s->rc == 0;
+
+    if (r == V3_UNREACHABLE && clock_boot_ms() - s->store_ms < STORE_MS) {
+        (void)rpc_pause(a->cli->rpc, TICK_MS);
+        (void)open_plan_renew(&a->plan, NULL);
+        return;
+    }
+    if (is_first) {
+        s->rc = r;
+        s->cause = a->error;
+        a->error = (struct err){0};
+    }
+    if (is_first && r != V3_UNREACHABLE) {
+        coordinator_fail(&a->turns);
+    } else {
+        coordinator_abandon(&a->turns);
+    }
+}
+
+static void run(struct shell *s)
+{
+    struct coordinator *c = &s->a->turns;
+    struct coordinator_action action;
+
+    s->store_ms = clock_boot_ms();
+    while ((action = coordinator_next(c, clock_boot_ms())).work != COORDINATOR_END) {
+        int r;
+
+        name_lack_of_first(s);
+        if (c->stop != APPLY_GOES_ON) {
+            end_gate(s);
+        }
+        r = work(s, action);
+        if (r != 0) {
+            take_failure(s, r);
+        } else {
+            s->store_ms = clock_boot_ms();
+        }
+    }
+    end_gate(s);
+    show_rows(s);
+    name_lack_of_first(s);
+    progress_clear(&s->a->progress);
+}
+
+/* ---- the start ---- */
+
+static struct coordinator_rules rules_of(struct apply *a)
+{
+    const struct apply_options *o = &a->options;
+    struct coordinator_rules rules = {.is_revert = o->is_revert,
+        .is_strict = o->is_strict,
+        .has_gate = o->gate != NULL,
+        .max_failures = o->has_max_failures ? o->max_failures : a->site.max_failures,
+        .result_ms = MAX(o->timeout_ms, (uint64_t)RESULT_MS),
+        .waves_ms = o->has_timeout ? o->timeout_ms : 0};
+
+    for (size_t i = 0; i < a->site.n_groups; i++) {
+        if (site_group_verifies(&a->site.groups[i])) {
+            texts_add(&a->memory, &rules.verified_groups, a->site.groups[i].name);
+        }
+    }
+    return rules;
+}
+
+int apply_take_turns(struct apply *a)
+{
+    json_auto_t *positions = json_object();
+    struct shell s = {.a = a, .calls.a = a, .positions = positions};
+    struct coordinator *c = &a->turns;
+
+    apply_find_hosts(a);
+    for (size_t i = 0; i < c->all.n; i++) {
+        json_object_set_new(positions, c->all.hosts[i].candidate.host, json_integer((json_int_t)i));
+    }
+    c->rules = rules_of(a);
+    c->on_result = on_result;
+    c->data = &s;
+    coordinator_init(c);
+    /* The proof of a revert needs a plan, even if no host can take it now. */
+    if (c->choice.n > 0 || (a->options.is_revert && a->answers.n > 0)) {
+        const int r = apply_calls_begin(&s.calls);
+
+        if (r != 0) {
+            return r;
+        }
+    }
+    run(&s);
+    c->data = NULL;
+    if (s.rc != 0) {
+        err_clear(&a->error);
+        a->error = s.cause;
+    }
+    return s.rc;
+}

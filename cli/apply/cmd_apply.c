@@ -1,0 +1,66 @@
+/* The commands `apply` and `site revert`. apply_steps.c runs both. */
+#include "apply.h"
+
+static int run(struct cli *cli, const struct args *args, bool is_revert)
+{
+    _cleanup_err_ struct err e = {0};
+    struct apply_options options;
+
+    if (apply_options_read(args, is_revert, &options, &e) != 0) {
+        return apply_refuse_options(cli, &options, e.text);
+    }
+    return apply_run(cli, &options, NULL);
+}
+
+static int run_apply(struct cli *cli, const struct args *args)
+{
+    return run(cli, args, false);
+}
+
+static int run_revert(struct cli *cli, const struct args *args)
+{
+    return run(cli, args, true);
+}
+
+#define APPLY_FLAGS                                                                                \
+    FLAG(YES), FLAG(DRY_RUN), FLAG(SHOW_SECRETS), FLAG(OVERWRITE), FLAG(NO_PLAN), FLAG(DIFF),      \
+        FLAG(STRICT), FLAG(WAIT_TIMEOUT), FLAG(WRITE_FIRST), FLAG(GATE), FLAG(KEEP_FILES)
+
+static const struct flag_text apply_flag_texts[] = {DRY_RUN_ON_HOSTS,
+    {FLAG_STRICT, "fail if any host is silent or broken, or if any other service fails"},
+    {.help = NULL}};
+
+static const struct flag_text revert_flag_texts[] = {DRY_RUN_ON_HOSTS,
+    {FLAG_STRICT, "fail if any host is silent or broken, or if any other service fails"},
+    {FLAG_WRITE_FIRST, "for an emergency: write the old version at once, without plan or canaries"},
+    {.help = NULL}};
+
+const struct command cmd_apply = {
+    .name = "apply",
+    .usage = "DIRECTORY",
+    .summary = "bring the services, templates and values of a directory to the hosts",
+    .details = "Shows what differs from the last version, runs the checks on all hosts, and asks.\n"
+               "Then canaries install the version and verify it, and the other hosts follow in\n"
+               "waves. Only then is the version written. If a host fails, all hosts roll back.\n"
+               "\n"
+               "DIRECTORY has values.yaml, hosts/NAME.yaml, and for each group GROUP/conf.d,\n"
+               "GROUP/templates, GROUP/files and GROUP/values.yaml. Exits with 0 when the version\n"
+               "is live, with 6 if a host fails it, and with 7 on a timeout after the write.\n",
+    .flags = {APPLY_FLAGS, FLAG(PRUNE_SITE), FLAG(SECRETS_FROM), FLAG(MESSAGE), FLAG(REMOVE_FILES),
+        FLAG(REVERT_ON_REFUSAL), FLAG(REPAIR), FLAG(MAX_FAILURES)},
+    .flag_texts = apply_flag_texts,
+    .run = run_apply,
+};
+
+const struct command cmd_site_revert = {
+    .name = "site revert",
+    .usage = "[VERSION]",
+    .summary = "roll back to the last version that worked, or to VERSION",
+    .details = "Does not ask. Applies the old version as a new version, with plan and canaries.\n"
+               "Deletes the services, values and files that later versions have added, and\n"
+               "restores replaced files and secrets. Right after a failed apply that has written\n"
+               "nothing, it changes nothing unless you name a VERSION.\n",
+    .flags = {APPLY_FLAGS},
+    .flag_texts = revert_flag_texts,
+    .run = run_revert,
+};

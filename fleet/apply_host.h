@@ -1,0 +1,83 @@
+/* A host in an apply, as the command sees it (coordinator.h). All texts are borrowed. */
+#ifndef DECREE_FLEET_APPLY_HOST_H
+#define DECREE_FLEET_APPLY_HOST_H
+
+#include "canary_choice.h"
+#include "host_call.h"
+
+enum turn_state {
+    TURN_WAITING, /* it is not called */
+    TURN_CALLED,
+    TURN_WORKING, /* it has claimed the call, or has taken its pass back */
+    TURN_HOLDING,
+    TURN_RETURNING, /* it is called off */
+    TURN_BACK,
+    TURN_FAILED,
+    TURN_SKIPPED, /* it is mute or broken, and takes the version after the write */
+    TURN_STATES
+};
+
+struct host_turn {
+    enum turn_state state;
+    struct host_call call; /* without the members common to all hosts */
+    unsigned wave;         /* counts the batches of canaries too */
+    unsigned wave_number;  /* of a follower, as people count */
+    bool needs_call;       /* `call` has changed since it was sent */
+    bool has_claimed, has_passed;
+    bool is_confirming; /* its answer to the newest round is missing */
+    uint64_t called_ms, claimed_ms;
+    uint64_t patience_ms; /* from called_ms; for the claim, or for the next result */
+    uint64_t took_ms;     /* from the claim to the first pass */
+};
+
+struct apply_host {
+    /* Given. A host without changed services can only be a witness. */
+    struct candidate candidate;
+    struct texts groups;
+    struct texts services;      /* the names of the changed services, as in `candidate` */
+    const struct amount *paces; /* of each; 0: it has none */
+    bool restarts;              /* a changed service */
+    uint64_t settle_ms;
+    struct host_health health; /* when the apply began */
+    bool is_down;              /* no changed service works, so no pace protects anybody */
+    bool is_old;               /* see host_head_is_old */
+    bool is_beside_member;     /* its connection to the store proves nothing about the network */
+    bool has_failed_before;    /* in the last apply */
+
+    /* Found. */
+    struct host_turn turn;
+};
+
+static inline bool apply_host_changes(const struct apply_host *h)
+{
+    return h->services.n > 0;
+}
+
+/* It has a call, and may have the files of the version. */
+static inline bool apply_host_is_active(const struct apply_host *h)
+{
+    return h->turn.state >= TURN_CALLED && h->turn.state <= TURN_RETURNING;
+}
+
+static inline bool apply_host_is_broken(const struct apply_host *h)
+{
+    return h->candidate.state == CANDIDATE_FAILING;
+}
+
+/* A batch of hosts. */
+struct host_list {
+    struct apply_host **hosts; /* the list is owned, the hosts are borrowed */
+    size_t n;
+};
+
+/* All hosts of an apply. */
+struct host_table {
+    struct apply_host *hosts;
+    size_t n;
+};
+
+#define host_table_for_each(h, table)                                                              \
+    for (struct apply_host * (h) = (table).hosts; (h) != NULL && (h) < (table).hosts + (table).n;  \
+         (h)++)
+
+#endif

@@ -1,0 +1,373 @@
+/* The phases. Whenever no host is at work, go_on takes the first open step. So a second call of a
+ * host leads back to an earlier phase without a rule of its own. */
+#include "coordinator_hosts.h"
+#include "waves.h"
+#include "witnesses.h"
+
+enum { WITNESS_BATCHES_MAX = 3 }; /* each mute witness costs seconds */
+
+const char *const apply_phase_names[APPLY_PHASES] = {"baseline", "canaries", "gate", "waves",
+    "confirming", "writing", "written", "rolling back", "stopped"};
+
+#define TO(phase) (1U << PHASE_##phase)
+#define TO_ANY_STEP (TO(CANARIES) | TO(WAVES) | TO(CONFIRMING) | TO(WRITING) | TO(ROLLING_BACK))
+
+static const unsigned moves[APPLY_PHASES] = {
+    [PHASE_BASELINE] = TO(BASELINE) | TO_ANY_STEP,
+    [PHASE_CANARIES] = TO(GATE) | TO_ANY_STEP,
+    [PHASE_GATE] = TO(CANARIES) | TO(ROLLING_BACK),
+    [PHASE_WAVES] = TO_ANY_STEP,
+    [PHASE_CONFIRMING] = TO_ANY_STEP,
+    [PHASE_WRITING] = TO(WRITTEN) | TO_ANY_STEP,
+    [PHASE_ROLLING_BACK] = TO(STOPPED),
+};
+
+static void move(struct coordinator *c, enum apply_phase to)
+{
+    decree_assert((moves[c->phase] >> to & 1) != 0);
+    decree_assert((to >= PHASE_ROLLING_BACK) == (c->stop != APPLY_GOES_ON));
+    c->phase = to;
+}
+
+static bool is_quiet(const struct coordinator *c)
+{
+    return c->counts[TURN_CALLED] + c->counts[TURN_WORKING] + c->n_confirming == 0;
+}
+
+/* ---- batches ---- */
+
+/* Returns false if the batch is empty. */
+static bool call_batch(struct coordinator *c, enum apply_phase phase, enum call_role role)
+{
+    bool is_paced = false;
+
+    if (c->batch.n == 0) {
+        return false;
+    }
+    for (size_t i = 0; i < c->batch.n; i++) {
+        is_paced = is_paced || wave_is_paced(c->batch.hosts[i]);
+    }
+    c->back.wave += is_paced;
+    c->n_batches++;
+    for (size_t i = 0; i < c->batch.n; i++) {
+        turn_call(c, c->batch.hosts[i], role);
+    }
+    c->is_batch_open = true;
+    c->is_confirmed = false;
+    move(c, phase);
+    return true;
+}
+
+/* Returns whether the gate must judge the canaries in c->due. */
+static bool end_batch(struct coordinator *c)
+{
+    uint64_t restart_ms = 0;
+
+    c->is_batch_open = false;
+    for (size_t i = 0; i < c->batch.n; i++) {
+        struct apply_host *h = c->batch.hosts[i];
+
+        if (wave_is_paced(h) && h->turn.has_passed) {
+            restart_ms = MAX(restart_ms, turn_restart_ms(h));
+        }
+        if (h->turn.call.role == CALL_CANARY && h->turn.state == TURN_HOLDING) {
+            LIST_ADD(c->due.hosts, c->due.n) = h;
+        }
+    }
+    c->back.ms += (int64_t)restart_ms;
+    return c->rules.has_gate && c->due.n > 0;
+}
+
+static bool call_witnesses(struct coordinator *c)
+{
+    if (c->phase != PHASE_BASELINE || c->rules.is_revert || c->choice.n == 0) {
+        return false;
+    }
+    if (c->n_witness_batches++ == WITNESS_BATCHES_MAX) {
+        return false;
+    }
+    witnesses_choose(c->all, c->rules.verified_groups, &c->batch);
+    return call_batch(c, PHASE_BASELINE, CALL_WITNESS);
+}
+
+static bool lacks_first_canary(const struct coordinator *c)
+{
+    bool is_concerned = false;
+
+    for (size_t i = 0; i < c->choice.n_kinds; i++) {
+        const struct host_kind *k = &c->choice.kinds[i];
+
+        if (k->hosts[0]->is_first && k->has_passed) {
+            return false;
+        }
+        is_concerned = is_concerned || k->hosts[0]->is_first;
+    }
+    return is_concerned;
+}
+
+static bool call_canaries(struct coordinator *c)
+{
+    struct candidate *next[CANARY_BATCH_MAX];
+    const size_t n = canary_choice_next(&c->choice, next);
+
+    if (n > 0 && !next[0]->is_first && lacks_first_canary(c)) {
+        c->lacks_first = true;
+        if (c->rules.is_strict) {
+            c->stop = APPLY_LACKS_FIRST;
+            return true;
+        }
+    }
+    for (size_t i = 0; i < n; i++) {
+        LIST_ADD(c->batch.hosts, c->batch.n) = container_of(next[i], struct apply_host, candidate);
+    }
+    return call_batch(c, PHASE_CANARIES, CALL_CANARY);
+}
+
+/* A healthy host of the next wave, if its kind has an untested put. */
+static struct apply_host *canary_for_put(const struct coordinator *c)
+{
+    for (size_t i = 0; i < c->batch.n; i++) {
+        struct apply_host *h = c->batch.hosts[i];
+
+        if (c->kinds[h->candidate.kind_index].needs_canary && !apply_host_is_broken(h)) {
+            return h;
+        }
+    }
+    return NULL;
+}
+
+/* Broken hosts have nothing to lose by an untested put. */
+static void excuse_kinds(struct coordinator *c)
+{
+    for (size_t i = 0; i < c->batch.n; i++) {
+        struct kind_state *kind = &c->kinds[c->batch.hosts[i]->candidate.kind_index];
+
+        if (kind->needs_canary) {
+            c->batch.hosts[i]->turn.call.tested_revision = 0;
+        }
+    }
+}
+
+static bool call_wave(struct coordinator *c, uint64_t now_ms)
+{
+    struct apply_host *canary;
+
+    c->waves_began_ms = c->waves_began_ms != 0 ? c->waves_began_ms : now_ms;
+    wave_choose(c->all, &c->batch);
+    if (c->rules.waves_ms != 0 && now_ms - c->waves_began_ms >= c->rules.waves_ms) {
+        c->is_out_of_time = c->batch.n > 0;
+        c->batch.n = 0;
+    }
+    canary = canary_for_put(c);
+    if (canary != NULL) {
+        c->batch.hosts[0] = canary;
+        c->batch.n = 1;
+        return call_batch(c, PHASE_CANARIES, CALL_CANARY);
+    }
+    if (!call_batch(c, PHASE_WAVES, CALL_FOLLOWER)) {
+        return false;
+    }
+    excuse_kinds(c);
+    c->n_waves++;
+    return true;
+}
+
+static bool confirm(struct coordinator *c)
+{
+    if (c->is_confirmed || c->rules.is_revert) {
+        return false;
+    }
+    c->is_confirmed = true;
+    c->round++;
+    witnesses_choose_last(c->all, &c->batch);
+    for (size_t i = 0; i < c->batch.n; i++) {
+        turn_confirm(c, c->batch.hosts[i]);
+    }
+    move(c, PHASE_CONFIRMING);
+    return true;
+}
+
+/* Returns COORDINATOR_CALL if it has made any step; there may then be more to do. */
+static enum coordinator_work go_on(struct coordinator *c, uint64_t now_ms)
+{
+    if (c->phase == PHASE_GATE || !is_quiet(c)) {
+        return COORDINATOR_WAIT;
+    }
+    if (c->is_batch_open && end_batch(c)) {
+        move(c, PHASE_GATE);
+        return COORDINATOR_GATE;
+    }
+    c->batch.n = 0;
+    if (call_witnesses(c) || call_canaries(c)) {
+        return COORDINATOR_CALL;
+    }
+    if (call_wave(c, now_ms) || confirm(c)) {
+        return COORDINATOR_CALL;
+    }
+    move(c, PHASE_WRITING);
+    return COORDINATOR_WRITE;
+}
+
+/* As go_on. */
+static enum coordinator_work go_back(struct coordinator *c, uint64_t now_ms)
+{
+    if (c->phase != PHASE_ROLLING_BACK) {
+        move(c, PHASE_ROLLING_BACK);
+    }
+    if (c->counts[TURN_RETURNING] > 0) {
+        return COORDINATOR_WAIT;
+    }
+    if (now_ms < c->restart_ms && is_quiet(c) && c->counts[TURN_HOLDING] > 0) {
+        return COORDINATOR_WAIT;
+    }
+    c->batch.n = 0;
+    wave_choose_back(c->all, &c->batch);
+    for (size_t i = 0; i < c->batch.n; i++) {
+        turn_call_off(c, c->batch.hosts[i]);
+    }
+    if (c->batch.n > 0) {
+        return COORDINATOR_CALL;
+    }
+    decree_assert(c->counts[TURN_HOLDING] == 0 && is_quiet(c));
+    move(c, PHASE_STOPPED);
+    return COORDINATOR_END;
+}
+
+/* ---- actions ---- */
+
+static enum coordinator_work find_due_hosts(struct coordinator *c, uint64_t now_ms)
+{
+    c->due.n = 0;
+    host_table_for_each (h, c->all) {
+        turn_heed_deadline(c, h, now_ms);
+        if (h->turn.needs_call) {
+            LIST_ADD(c->due.hosts, c->due.n) = h;
+        }
+    }
+    if (c->due.n > 0) {
+        return COORDINATOR_CALL;
+    }
+    host_table_for_each (h, c->all) {
+        if (c->stop == APPLY_GOES_ON && turn_is_mute(c, h, now_ms)) {
+            LIST_ADD(c->due.hosts, c->due.n) = h;
+        }
+    }
+    return c->due.n > 0 ? COORDINATOR_WITHDRAW : COORDINATOR_WAIT;
+}
+
+struct coordinator_action coordinator_next(struct coordinator *c, uint64_t now_ms)
+{
+    enum coordinator_work work = COORDINATOR_CALL;
+
+    if (c->phase == PHASE_WRITTEN || c->phase == PHASE_STOPPED) {
+        return (struct coordinator_action){.work = COORDINATOR_END};
+    }
+    while (work == COORDINATOR_CALL) {
+        work = find_due_hosts(c, now_ms);
+        if (work != COORDINATOR_WAIT) {
+            break;
+        }
+        work = c->stop == APPLY_GOES_ON ? go_on(c, now_ms) : go_back(c, now_ms);
+    }
+    return (struct coordinator_action){work, c->due};
+}
+
+void coordinator_called(struct coordinator *c, uint64_t now_ms)
+{
+    for (size_t i = 0; i < c->due.n; i++) {
+        c->due.hosts[i]->turn.needs_call = false;
+        c->due.hosts[i]->turn.called_ms = now_ms;
+    }
+}
+
+void coordinator_withdrawn(struct coordinator *c)
+{
+    for (size_t i = 0; i < c->due.n; i++) {
+        turn_skip_mute(c, c->due.hosts[i]);
+    }
+}
+
+void coordinator_gate_ended(struct coordinator *c, bool ok)
+{
+    if (c->stop != APPLY_GOES_ON) {
+        return;
+    }
+    if (ok) {
+        move(c, PHASE_CANARIES);
+    } else {
+        c->stop = APPLY_GATE_FAILED;
+    }
+}
+
+void coordinator_written(struct coordinator *c)
+{
+    decree_assert(is_quiet(c));
+    move(c, PHASE_WRITTEN);
+}
+
+void coordinator_fail(struct coordinator *c)
+{
+    c->stop = c->stop == APPLY_GOES_ON ? APPLY_COMMAND_FAILED : c->stop;
+}
+
+void coordinator_abandon(struct coordinator *c)
+{
+    coordinator_fail(c);
+    host_table_for_each (h, c->all) {
+        if (apply_host_is_active(h) && h->turn.state != TURN_RETURNING) {
+            turn_call_off(c, h);
+        }
+        if (h->turn.state == TURN_RETURNING) {
+            turn_leave(c, h);
+        }
+    }
+    if (c->phase != PHASE_ROLLING_BACK) {
+        move(c, PHASE_ROLLING_BACK);
+    }
+    move(c, PHASE_STOPPED);
+}
+
+bool coordinator_has_proven(const struct coordinator *c, const struct apply_host *h)
+{
+    if (h->turn.state == TURN_HOLDING || c->choice.kinds[h->candidate.kind_index].has_passed) {
+        return true;
+    }
+    /* A revert also goes on where a service fails on all hosts of a kind. */
+    return c->rules.is_revert && h->candidate.state != CANDIDATE_GONE;
+}
+
+/* ---- life ---- */
+
+/* After a failure in the last apply, the host itself may be at fault, and must not keep a veto. An
+ * old agent cannot verify again, and the host of a member tests no network. */
+static unsigned drawback_of(const struct apply_host *h)
+{
+    return 4U * h->has_failed_before + 2U * h->is_old + h->is_beside_member;
+}
+
+void coordinator_init(struct coordinator *c)
+{
+    c->counts[TURN_WAITING] = c->all.n;
+    c->choice.spares_failing = c->rules.is_revert;
+    host_table_for_each (h, c->all) {
+        decree_assert(h->turn.state == TURN_WAITING && h->services.n == h->candidate.services.n);
+        if (h->has_failed_before && h->candidate.state == CANDIDATE_VICTIM) {
+            h->candidate.state = CANDIDATE_HEALTHY;
+        }
+        h->candidate.drawback = drawback_of(h);
+        if (apply_host_changes(h)) {
+            LIST_ADD(c->choice.hosts, c->choice.n) = &h->candidate;
+        }
+    }
+    canary_choice_sort(&c->choice);
+    c->kinds = xcalloc(c->choice.n_kinds + 1, sizeof(*c->kinds));
+}
+
+void coordinator_deinit(struct coordinator *c)
+{
+    canary_choice_deinit(&c->choice);
+    free(c->batch.hosts);
+    free(c->due.hosts);
+    free(c->kinds);
+    arena_deinit(&c->memory);
+}

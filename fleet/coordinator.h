@@ -1,0 +1,151 @@
+/* The decisions of `decree apply` between the plan and the write. Pure: answers and times go in,
+ * and work comes out. cli/apply/apply_turns.c does the work, and tests/fleet does it in a
+ * simulation. participant.h is the other side.
+ *
+ *     BASELINE -> CANARIES -> WAVES -> CONFIRMING -> WRITING -> WRITTEN
+ *                  |    ^
+ *                  v    |             each phase -> ROLLING_BACK -> STOPPED
+ *                   GATE
+ *
+ * The witnesses note their working services. A canary of each kind takes the version, then the
+ * other hosts in waves. All of them keep their previous files. The witnesses verify again, and the
+ * version is written. Each step begins only when no host is at work or in doubt.
+ *
+ * A host fails if it refuses the version, vanishes, or gives no result in time. The failure of a
+ * canary stops the apply, and so do more other failures than max_failures allows. Then all hosts
+ * roll back, wave by wave. A host is skipped if it is mute before its claim, or was broken before.
+ *
+ * After a put, the hosts of a wave answer CALL_OUTDATED. Then a single host goes first. */
+#ifndef DECREE_FLEET_COORDINATOR_H
+#define DECREE_FLEET_COORDINATOR_H
+
+#include "apply_host.h"
+
+enum apply_phase {
+    PHASE_BASELINE,
+    PHASE_CANARIES,
+    PHASE_GATE,
+    PHASE_WAVES,
+    PHASE_CONFIRMING,
+    PHASE_WRITING,
+    PHASE_WRITTEN,
+    PHASE_ROLLING_BACK,
+    PHASE_STOPPED,
+    APPLY_PHASES
+};
+extern const char *const apply_phase_names[APPLY_PHASES];
+
+enum apply_stop {
+    APPLY_GOES_ON,
+    APPLY_CANARY_FAILED,
+    APPLY_HOSTS_FAILED,
+    APPLY_GATE_FAILED,
+    APPLY_LACKS_FIRST, /* this reason and the next only with --strict */
+    APPLY_HOST_SKIPPED,
+    APPLY_COMMAND_FAILED,
+};
+
+/* The result of a host, for the operator. */
+enum turn_result {
+    RESULT_PASSED,
+    RESULT_SKIPPED,
+    RESULT_BROKEN,
+    RESULT_REFUSED,
+    RESULT_LOST,
+    RESULT_BACK,
+    RESULT_GOING_BACK, /* the command waits no longer */
+    TURN_RESULTS
+};
+extern const char *const turn_result_names[TURN_RESULTS];
+
+struct coordinator_rules {
+    bool is_revert; /* it has no witnesses, and only its canaries can stop it */
+    bool is_strict;
+    bool has_gate;
+    struct amount max_failures;   /* of the changed hosts */
+    uint64_t result_ms;           /* for the result of a host, after its `settle` */
+    uint64_t waves_ms;            /* no wave begins later than this after the canaries; 0: none */
+    struct texts verified_groups; /* their services have verify commands */
+};
+
+struct kind_state {
+    int64_t tested_revision; /* see struct host_call */
+    bool needs_canary;       /* for a put */
+};
+
+struct coordinator {
+    /* Given. */
+    struct coordinator_rules rules;
+    struct host_table all;
+    /* The answer is borrowed. */
+    void (*on_result)(void *data, const struct apply_host *h, enum turn_result result,
+        const struct call_answer *answer);
+    void *data;
+
+    /* Found. */
+    enum apply_phase phase;
+    enum apply_stop stop;
+    struct canary_choice choice;
+    struct host_list batch; /* the hosts of the last call or call-off */
+    size_t counts[TURN_STATES];
+    size_t n_confirming;
+    unsigned n_waves;        /* after the canaries */
+    uint64_t waves_began_ms; /* 0: the canaries have not ended */
+    bool lacks_first;        /* no host of the group `first` has been a canary */
+    bool is_out_of_time;     /* waves_ms has left hosts uncalled */
+
+    /* Private. */
+    struct host_list due; /* of the last work */
+    struct kind_state *kinds;
+    struct back_delay back;
+    int64_t n_turns, round;
+    unsigned n_batches, n_witness_batches;
+    uint64_t claimed_ms; /* of the last claim of any host */
+    uint64_t restart_ms; /* until then a lost host may be restarting */
+    bool is_batch_open;  /* end_batch has not seen it */
+    bool is_confirmed;   /* no host has changed a file since the last round */
+    struct arena memory;
+};
+
+enum coordinator_work {
+    COORDINATOR_WAIT,     /* for answers, the gate or the deadline */
+    COORDINATOR_CALL,     /* write turn.call of these hosts; then coordinator_called */
+    COORDINATOR_WITHDRAW, /* delete their calls; then coordinator_withdrawn */
+    COORDINATOR_GATE,     /* start it for these hosts; later coordinator_gate_ended */
+    COORDINATOR_WRITE,    /* then coordinator_written */
+    COORDINATOR_END,
+};
+
+/* WITHDRAW and WRITE must hold only if the machine has seen all answers in the store. If
+ * they do not hold, the shell hands in the new answers and asks again. */
+struct coordinator_action {
+    enum coordinator_work work;
+    struct host_list hosts; /* borrowed until the next action */
+};
+
+/* After the given members. The hosts must stay where they are. */
+void coordinator_init(struct coordinator *c);
+void coordinator_deinit(struct coordinator *c);
+
+struct coordinator_action coordinator_next(struct coordinator *c, uint64_t now_ms);
+void coordinator_called(struct coordinator *c, uint64_t now_ms);
+void coordinator_withdrawn(struct coordinator *c);
+void coordinator_gate_ended(struct coordinator *c, bool ok);
+void coordinator_written(struct coordinator *c);
+/* The command cannot go on. */
+void coordinator_fail(struct coordinator *c);
+/* It cannot even call the hosts off. They roll back by themselves when the plan ends. */
+void coordinator_abandon(struct coordinator *c);
+
+/* Whether a changed host needs no further canary after the write. */
+bool coordinator_has_proven(const struct coordinator *c, const struct apply_host *h);
+
+/* ---- coordinator_hosts.c ---- */
+
+/* Takes any answer of this plan. */
+void coordinator_take_answer(
+    struct coordinator *c, struct apply_host *h, const struct call_answer *answer, uint64_t now_ms);
+/* The answer of the host is gone with its lease. */
+void coordinator_take_loss(struct coordinator *c, struct apply_host *h, uint64_t now_ms);
+
+#endif

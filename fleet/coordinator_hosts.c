@@ -1,0 +1,400 @@
+/*     WAITING -> CALLED -> WORKING <-> HOLDING -> RETURNING -> BACK
+ *
+ * A host may also end as FAILED or SKIPPED. It waits again if it has touched no file and can still
+ * go in a wave. It counts as called again when its agent stops, since the next agent may claim the
+ * same call. */
+#include "coordinator_hosts.h"
+
+#include "waves.h"
+
+enum {
+    CLAIM_MS = 2000,           /* another host can stand in for a canary or a witness */
+    LAST_CLAIM_MS = 10 * 1000, /* this host would go untested */
+    RESTART_CLAIM_MS = 5000,
+    LATE_CLAIM_MS = 500,   /* a claim may be on its way while the host is called off */
+    BROKEN_MS = 30 * 1000, /* the result of a broken host decides nothing */
+    BACK_MS = 30 * 1000,
+    RESTART_MARGIN_MS = 1000,
+};
+
+const char *const turn_result_names[TURN_RESULTS] = {
+    "passed", "skipped", "broken", "refused", "lost", "back", "going back"};
+
+#define TO(state) (1U << TURN_##state)
+#define TO_END (TO(WAITING) | TO(CALLED) | TO(RETURNING) | TO(FAILED) | TO(SKIPPED))
+
+static const unsigned moves[TURN_STATES] = {
+    [TURN_WAITING] = TO(CALLED),
+    [TURN_CALLED] = TO(WORKING) | TO(RETURNING) | TO(SKIPPED),
+    [TURN_WORKING] = TO(HOLDING) | TO_END,
+    [TURN_HOLDING] = TO(WORKING) | TO_END,
+    [TURN_RETURNING] = TO(BACK) | TO(FAILED) | TO(SKIPPED),
+};
+
+static void set_confirming(struct coordinator *c, struct apply_host *h, bool is_confirming)
+{
+    c->n_confirming += (size_t)is_confirming - (size_t)h->turn.is_confirming;
+    h->turn.is_confirming = is_confirming;
+}
+
+static void move(struct coordinator *c, struct apply_host *h, enum turn_state to)
+{
+    decree_assert((moves[h->turn.state] >> to & 1) != 0);
+    decree_assert(c->counts[h->turn.state] > 0);
+    c->counts[h->turn.state]--;
+    c->counts[to]++;
+    h->turn.state = to;
+    set_confirming(c, h, false);
+}
+
+static struct call_answer because(const char *cause)
+{
+    return (struct call_answer){.service = "", .state = SERVICE_UNKNOWN, .reason.cause = cause};
+}
+
+static void report(struct coordinator *c, const struct apply_host *h, enum turn_result result,
+    struct call_answer answer)
+{
+    c->on_result(c->data, h, result, &answer);
+}
+
+static void stop(struct coordinator *c, enum apply_stop why)
+{
+    c->stop = c->stop == APPLY_GOES_ON ? why : c->stop;
+}
+
+static uint64_t result_ms(const struct coordinator *c, const struct apply_host *h)
+{
+    const bool is_minor = h->turn.call.role == CALL_FOLLOWER && apply_host_is_broken(h);
+
+    return h->settle_ms + (is_minor ? BROKEN_MS : c->rules.result_ms);
+}
+
+uint64_t turn_restart_ms(const struct apply_host *h)
+{
+    return h->turn.took_ms - MIN(h->turn.took_ms, h->settle_ms) + RESTART_MARGIN_MS;
+}
+
+/* ---- calls ---- */
+
+static uint64_t claim_ms(const struct coordinator *c, const struct apply_host *h)
+{
+    if (h->turn.call.role == CALL_FOLLOWER) {
+        return LAST_CLAIM_MS;
+    }
+    if (h->turn.call.role == CALL_WITNESS || c->rules.is_revert) {
+        return CLAIM_MS;
+    }
+    return canary_choice_is_last(&c->choice, &h->candidate) ? LAST_CLAIM_MS : CLAIM_MS;
+}
+
+/* Once a host holds the version, a service may fail only because its neighbours have moved. So the
+ * health at the beginning counts. */
+static bool needs_baseline(const struct coordinator *c, enum call_role role)
+{
+    return role == CALL_FOLLOWER || (role == CALL_CANARY && json_object_size(c->choice.passed) > 0);
+}
+
+void turn_call(struct coordinator *c, struct apply_host *h, enum call_role role)
+{
+    decree_assert((role == CALL_WITNESS) != apply_host_changes(h));
+    decree_assert(role == CALL_CANARY || !h->is_old);
+    move(c, h, TURN_CALLED);
+    h->turn = (struct host_turn){.state = TURN_CALLED, .wave = c->n_batches, .needs_call = true};
+    h->turn.call = (struct host_call){.host = h->candidate.host,
+        .role = role,
+        .turn = ++c->n_turns,
+        .services = h->services,
+        .insists = apply_host_is_broken(h),
+        .has_baseline = needs_baseline(c, role),
+        .baseline = h->health,
+        .back = wave_is_paced(h) ? c->back : (struct back_delay){0}};
+    if (role == CALL_FOLLOWER) {
+        h->turn.wave_number = c->n_waves + 1;
+        h->turn.call.tested_revision = c->kinds[h->candidate.kind_index].tested_revision;
+    }
+    h->turn.patience_ms = claim_ms(c, h);
+}
+
+void turn_confirm(struct coordinator *c, struct apply_host *h)
+{
+    decree_assert(h->turn.state == TURN_HOLDING && c->round > h->turn.call.round);
+    h->turn.call.round = c->round;
+    h->turn.needs_call = true;
+    h->turn.patience_ms = result_ms(c, h);
+    set_confirming(c, h, true);
+}
+
+static void cancel_call(struct apply_host *h)
+{
+    h->turn.call.is_called_off = true;
+    h->turn.needs_call = true;
+}
+
+void turn_call_off(struct coordinator *c, struct apply_host *h)
+{
+    h->turn.has_claimed = h->turn.state != TURN_CALLED;
+    h->turn.patience_ms = h->turn.has_claimed ? BACK_MS + turn_restart_ms(h) : LATE_CLAIM_MS;
+    move(c, h, TURN_RETURNING);
+    cancel_call(h);
+}
+
+/* ---- ends ---- */
+
+static bool is_awaited_canary(const struct coordinator *c, const struct apply_host *h)
+{
+    return h->turn.call.role == CALL_CANARY && !h->turn.has_passed &&
+        c->choice.kinds[h->candidate.kind_index].is_under_way;
+}
+
+static void skip(
+    struct coordinator *c, struct apply_host *h, enum turn_result result, struct call_answer answer)
+{
+    if (is_awaited_canary(c, h)) {
+        canary_choice_skip(&c->choice, &h->candidate, CANDIDATE_GONE);
+    }
+    move(c, h, TURN_SKIPPED);
+    report(c, h, result, answer);
+    if (c->rules.is_strict && !c->rules.is_revert && apply_host_changes(h)) {
+        stop(c, APPLY_HOST_SKIPPED);
+    }
+}
+
+void turn_skip_mute(struct coordinator *c, struct apply_host *h)
+{
+    skip(c, h, RESULT_SKIPPED,
+        because(h->turn.has_claimed ? "its agent has stopped" : "it has not claimed its turn"));
+}
+
+void turn_leave(struct coordinator *c, struct apply_host *h)
+{
+    decree_assert(h->turn.state == TURN_RETURNING);
+    move(c, h, TURN_BACK);
+    if (h->turn.has_claimed && apply_host_changes(h)) {
+        report(c, h, RESULT_GOING_BACK, because(""));
+    }
+}
+
+static bool may_pass_failures(const struct coordinator *c)
+{
+    return c->rules.is_revert ||
+        c->counts[TURN_FAILED] <= amount_of(c->rules.max_failures, c->choice.n);
+}
+
+static void fail(
+    struct coordinator *c, struct apply_host *h, enum turn_result result, struct call_answer answer)
+{
+    move(c, h, TURN_FAILED);
+    report(c, h, result, answer);
+    if (h->turn.call.role == CALL_CANARY) {
+        stop(c, APPLY_CANARY_FAILED);
+    } else if (!may_pass_failures(c)) {
+        stop(c, APPLY_HOSTS_FAILED);
+    }
+}
+
+/* A broken canary is the only test of its service, so it must pass. */
+static bool was_broken(const struct apply_host *h, const struct call_answer *answer)
+{
+    return h->turn.call.role == CALL_FOLLOWER && texts_have(h->health.failing, answer->service);
+}
+
+static void take_refusal(
+    struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
+{
+    if (was_broken(h, answer)) {
+        skip(c, h, RESULT_BROKEN, *answer);
+    } else {
+        fail(c, h, RESULT_REFUSED, *answer);
+    }
+}
+
+/* If a canary finds itself broken, it still takes the version later, since it may be the fix. */
+static void take_unfit(
+    struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
+{
+    const bool has_failing_service = answer->state != SERVICE_UNKNOWN;
+    struct texts failing = {0};
+
+    if (!is_awaited_canary(c, h) || !has_failing_service || apply_host_is_broken(h)) {
+        const bool is_broken = has_failing_service && h->turn.call.role == CALL_FOLLOWER;
+
+        skip(c, h, is_broken ? RESULT_BROKEN : RESULT_SKIPPED, *answer);
+        return;
+    }
+    for (size_t i = 0; i < h->health.failing.n; i++) {
+        texts_add(&c->memory, &failing, h->health.failing.items[i]);
+    }
+    texts_add(&c->memory, &failing, answer->service);
+    h->health.failing = failing;
+    canary_choice_skip(&c->choice, &h->candidate, CANDIDATE_FAILING);
+    move(c, h, TURN_WAITING);
+    report(c, h, RESULT_SKIPPED, *answer);
+}
+
+/* ---- answers ---- */
+
+static void take_claim(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
+{
+    if (h->turn.state == TURN_WORKING) {
+        return;
+    }
+    move(c, h, TURN_WORKING);
+    if (!h->turn.has_claimed) {
+        h->turn.claimed_ms = c->claimed_ms = now_ms;
+    }
+    h->turn.has_claimed = true;
+    h->turn.called_ms = now_ms;
+    h->turn.patience_ms = result_ms(c, h);
+}
+
+static void take_first_pass(
+    struct coordinator *c, struct apply_host *h, const struct call_answer *answer, uint64_t now_ms)
+{
+    h->turn.took_ms = now_ms - h->turn.claimed_ms;
+    if (h->turn.call.role == CALL_CANARY) {
+        struct kind_state *kind = &c->kinds[h->candidate.kind_index];
+
+        canary_choice_pass(&c->choice, &h->candidate);
+        /* An old agent does not say which values it has seen. */
+        kind->tested_revision = MAX(answer->revision, answer->plan);
+        kind->needs_canary = false;
+    }
+    h->turn.has_passed = true;
+    report(c, h, RESULT_PASSED, *answer);
+}
+
+static void take_pass(
+    struct coordinator *c, struct apply_host *h, const struct call_answer *answer, uint64_t now_ms)
+{
+    /* The first answer of a witness is only its baseline. */
+    const bool is_result = apply_host_changes(h) || answer->round > 0;
+
+    if (h->turn.state == TURN_WORKING) {
+        move(c, h, TURN_HOLDING);
+    }
+    set_confirming(c, h, answer->round < h->turn.call.round);
+    if (is_result && !h->turn.has_passed) {
+        take_first_pass(c, h, answer, now_ms);
+    }
+}
+
+static void take_stop(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
+{
+    move(c, h, TURN_CALLED);
+    h->turn.called_ms = now_ms;
+    h->turn.patience_ms = RESTART_CLAIM_MS;
+}
+
+static void take_outdated(
+    struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
+{
+    if (h->turn.call.tested_revision == 0) { /* no honest agent says this */
+        fail(c, h, RESULT_REFUSED, *answer);
+        return;
+    }
+    c->kinds[h->candidate.kind_index].needs_canary = true;
+    move(c, h, TURN_WAITING);
+}
+
+static void take_while_returning(
+    struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
+{
+    if (answer->result <= CALL_PASSED) {
+        h->turn.has_claimed = true;
+        h->turn.patience_ms = BACK_MS + turn_restart_ms(h);
+    } else if (answer->result == CALL_REFUSED) {
+        take_refusal(c, h, answer);
+    } else {
+        move(c, h, TURN_BACK);
+        if (apply_host_changes(h)) {
+            report(c, h, RESULT_BACK, *answer);
+        }
+    }
+}
+
+void coordinator_take_answer(
+    struct coordinator *c, struct apply_host *h, const struct call_answer *answer, uint64_t now_ms)
+{
+    if (!apply_host_is_active(h) || answer->turn != h->turn.call.turn) {
+        return;
+    }
+    if (h->turn.state == TURN_RETURNING) {
+        take_while_returning(c, h, answer);
+        return;
+    }
+    if (answer->result == CALL_CLAIMED || h->turn.state == TURN_CALLED) {
+        take_claim(c, h, now_ms);
+    }
+    switch (answer->result) {
+    case CALL_PASSED:
+        take_pass(c, h, answer, now_ms);
+        break;
+    case CALL_REFUSED:
+        take_refusal(c, h, answer);
+        break;
+    case CALL_UNFIT:
+        take_unfit(c, h, answer);
+        break;
+    case CALL_BACK:
+        take_stop(c, h, now_ms);
+        break;
+    case CALL_OUTDATED:
+        take_outdated(c, h, answer);
+        break;
+    default:
+        break;
+    }
+}
+
+void coordinator_take_loss(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
+{
+    const bool has_lease = h->turn.has_claimed && h->turn.state != TURN_CALLED;
+
+    if (!apply_host_is_active(h) || !has_lease) {
+        return;
+    }
+    if (!apply_host_changes(h)) {
+        skip(c, h, RESULT_SKIPPED, because("its agent has ended, or has lost the store"));
+        return;
+    }
+    if (wave_is_paced(h)) {
+        c->restart_ms = MAX(c->restart_ms, now_ms + turn_restart_ms(h));
+    }
+    cancel_call(h);
+    fail(c, h, RESULT_LOST,
+        because("its agent has ended, or is cut off from the store; it rolls back by itself"));
+}
+
+/* ---- deadlines ---- */
+
+static bool is_overdue(const struct apply_host *h, uint64_t now_ms)
+{
+    return !h->turn.needs_call && now_ms >= h->turn.called_ms + h->turn.patience_ms;
+}
+
+/* The claims of a large wave take their time. */
+bool turn_is_mute(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms)
+{
+    return h->turn.state == TURN_CALLED && is_overdue(h, now_ms) &&
+        now_ms >= c->claimed_ms + CLAIM_MS;
+}
+
+void turn_heed_deadline(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
+{
+    const struct call_answer late = because("timed out waiting for its result; a command may hang");
+    const bool is_awaited = h->turn.state == TURN_WORKING || h->turn.is_confirming;
+
+    if (!is_overdue(h, now_ms)) {
+        return;
+    }
+    if (h->turn.state == TURN_RETURNING) {
+        turn_leave(c, h);
+    } else if (is_awaited && h->turn.call.role == CALL_FOLLOWER && apply_host_is_broken(h)) {
+        cancel_call(h);
+        skip(c, h, RESULT_BROKEN, late);
+    } else if (is_awaited) {
+        cancel_call(h);
+        fail(c, h, RESULT_REFUSED, late);
+    }
+}

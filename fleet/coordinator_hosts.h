@@ -1,0 +1,23 @@
+/* The turn of each single host. For coordinator.c, which chooses the hosts. */
+#ifndef DECREE_FLEET_COORDINATOR_HOSTS_H
+#define DECREE_FLEET_COORDINATOR_HOSTS_H
+
+#include "coordinator.h"
+
+void turn_call(struct coordinator *c, struct apply_host *h, enum call_role role);
+/* Asks a host in TURN_HOLDING to verify again. */
+void turn_confirm(struct coordinator *c, struct apply_host *h);
+void turn_call_off(struct coordinator *c, struct apply_host *h);
+/* Its call is deleted. */
+void turn_skip_mute(struct coordinator *c, struct apply_host *h);
+/* The command waits no longer for its rollback. */
+void turn_leave(struct coordinator *c, struct apply_host *h);
+
+/* It has not claimed its call in time. */
+bool turn_is_mute(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms);
+/* Ends the turn of a host if its result or rollback is overdue. */
+void turn_heed_deadline(struct coordinator *c, struct apply_host *h, uint64_t now_ms);
+/* An estimate of the longest time for its restart. */
+uint64_t turn_restart_ms(const struct apply_host *h);
+
+#endif

@@ -1,0 +1,111 @@
+/* Both records are JSON objects. A stolen host may write any bytes as its answer. Release 0.2.0
+ * knows fewer fields, and an absent field stands for the behaviour of 0.2.0. */
+#include "host_call.h"
+
+#include "plan_keys.h"
+#include "site_keys.h"
+
+const char *const call_result_names[CALL_RESULTS] = {
+    "claimed", "passed", "refused", "unfit", "back", "outdated"};
+
+static const char *const role_names[CALL_ROLES] = {"canary", "follower", "witness"};
+
+/* ---- calls ---- */
+
+char *host_call_key(struct texts groups, const char *host)
+{
+    const char *first;
+
+    decree_assert(groups.n > 0);
+    first = groups.items[0];
+    for (size_t i = 1; i < groups.n; i++) {
+        first = strcmp(groups.items[i], first) < 0 ? groups.items[i] : first;
+    }
+    return xasprintf(SITE_GROUPS "%s" SITE_PROPOSED SITE_PROPOSED_CALL "%s", first, host);
+}
+
+struct host_call host_call_parse(struct arena *a, struct bytes text)
+{
+    json_auto_t *json = json_of_text(text);
+    const json_t *baseline = json_object_get(json, "baseline");
+    const int role = names_find(role_names, CALL_ROLES, field_text(a, json, "role"));
+
+    return (struct host_call){.plan = field_count(json, "plan"),
+        .host = field_text(a, json, "host"),
+        .has_site = field_flag(json, "site"),
+        .is_revert = field_flag(json, "revert"),
+        .repairs = field_flag(json, "repair"),
+        .marks = field_text(a, json, "secrets"),
+        .seal_key = field_bytes(a, json, "seal_key"),
+        .role = role >= 0 ? (enum call_role)role : CALL_CANARY,
+        .turn = field_count(json, "turn"),
+        .services = field_texts(a, json, "services"),
+        .insists = field_flag(json, "insists"),
+        .has_baseline = baseline != NULL,
+        .baseline = host_health_read(a, baseline),
+        .tested_revision = field_count(json, "tested"),
+        .back = {field_count(json, "back_wave"), field_count(json, "back_ms")},
+        .round = field_count(json, "round"),
+        .is_called_off = field_flag(json, "called_off")};
+}
+
+char *host_call_format(const struct host_call *call)
+{
+    json_t *json = json_pack("{s:I, s:o, s:s, s:o}", "plan", (json_int_t)call->plan, "host",
+        text_json(call->host), "role", role_names[call->role], "seal_key",
+        bytes_json(call->seal_key));
+
+    field_set_flag(json, "site", call->has_site);
+    field_set_flag(json, "revert", call->is_revert);
+    field_set_flag(json, "repair", call->repairs);
+    field_set_text(json, "secrets", call->marks);
+    field_set_count(json, "turn", call->turn);
+    field_set_texts(json, "services", call->services);
+    field_set_flag(json, "insists", call->insists);
+    if (call->has_baseline) {
+        json_t *baseline = json_object();
+
+        host_health_write(&call->baseline, baseline);
+        (void)json_object_set_new(json, "baseline", baseline);
+    }
+    field_set_count(json, "tested", call->tested_revision);
+    field_set_count(json, "back_wave", call->back.wave);
+    field_set_count(json, "back_ms", call->back.ms);
+    field_set_count(json, "round", call->round);
+    field_set_flag(json, "called_off", call->is_called_off);
+    return json_take_text(json);
+}
+
+/* ---- answers ---- */
+
+struct call_answer call_answer_parse(struct arena *a, struct bytes text)
+{
+    json_auto_t *json = json_of_text(text);
+    const int result = names_find(call_result_names, CALL_RESULTS, field_text(a, json, "result"));
+
+    return (struct call_answer){.plan = field_count(json, "plan"),
+        .turn = field_count(json, "turn"),
+        .round = field_count(json, "round"),
+        .result = result >= 0 ? (enum call_result)result : CALL_REFUSED,
+        .revision = field_count(json, "revision"),
+        .service = field_text(a, json, "service"),
+        .state = service_state_find(field_text(a, json, "state")),
+        .reason = reason_read(a, json, "note"),
+        .output = field_bytes(a, json, "output")};
+}
+
+char *call_answer_format(const struct call_answer *answer)
+{
+    json_t *json = json_pack("{s:I, s:I, s:s}", "plan", (json_int_t)answer->plan, "turn",
+        (json_int_t)answer->turn, "result", call_result_names[answer->result]);
+
+    field_set_count(json, "round", answer->round);
+    field_set_count(json, "revision", answer->revision);
+    if (answer->result > CALL_PASSED) {
+        field_set_text(json, "service", answer->service);
+        field_set_text(json, "state", service_state_name(answer->state));
+        (void)json_object_set_new(json, "output", bytes_json(answer->output));
+        reason_write(&answer->reason, json, "note");
+    }
+    return json_take_text(json);
+}

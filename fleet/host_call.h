@@ -1,0 +1,75 @@
+/* The messages between `decree apply` and a host while the host takes a proposed version: the call
+ * and its answers. plan_keys.h has their keys. The texts of a reader lie in its arena. */
+#ifndef DECREE_FLEET_HOST_CALL_H
+#define DECREE_FLEET_HOST_CALL_H
+
+#include "plan_answer.h"
+#include "service_state.h"
+
+enum call_role {
+    CALL_CANARY,
+    CALL_FOLLOWER, /* a host of a wave */
+    CALL_WITNESS,  /* it changes nothing, and only runs its verify commands */
+    CALL_ROLES
+};
+
+/* When a host rolls back without the command, it first lets the earlier waves restart. */
+struct back_delay {
+    int64_t wave; /* counts the waves with a pace, from 1; 0: the host need not wait */
+    int64_t ms;   /* the duration of all earlier such waves */
+};
+
+struct host_call {
+    int64_t plan; /* its number */
+    const char *host;
+    bool has_site;  /* there are proposed bundles */
+    bool is_revert; /* no long `settle` */
+    bool repairs;   /* edited files are written again */
+    const char *marks;
+    struct bytes seal_key; /* for the output of a failed command */
+
+    enum call_role role;
+    int64_t turn; /* counts the calls of a plan */
+    struct texts services;
+    bool insists;      /* a failing service also takes the version */
+    bool has_baseline; /* false: the host tests its health itself, before it changes a file */
+    struct host_health baseline;
+    int64_t tested_revision; /* a canary has seen all puts up to here; 0: this is not needed */
+    struct back_delay back;
+
+    /* The command changes these while the host holds the version. */
+    int64_t round; /* a new number asks the host to verify everything again */
+    bool is_called_off;
+};
+
+/* Keys and texts are the caller's, here and below. */
+char *host_call_key(struct texts groups, const char *host);
+struct host_call host_call_parse(struct arena *a, struct bytes text);
+char *host_call_format(const struct host_call *call);
+
+/* With any result after CALL_PASSED, the host has its previous files. */
+enum call_result {
+    CALL_CLAIMED, /* also after CALL_PASSED, while a test fails and is repeated */
+    CALL_PASSED,
+    CALL_REFUSED,
+    CALL_UNFIT,    /* it cannot judge the version, and has touched no file */
+    CALL_BACK,     /* it was called off, or its agent stops */
+    CALL_OUTDATED, /* it has a put, and no canary has seen this put with the version */
+    CALL_RESULTS
+};
+extern const char *const call_result_names[CALL_RESULTS];
+
+struct call_answer {
+    int64_t plan, turn, round;
+    enum call_result result; /* an unknown result is a refusal */
+    int64_t revision;        /* of the values in its new files */
+    const char *service;     /* "": the next three members say nothing, or concern the host */
+    enum service_state state;
+    struct reason reason;
+    struct bytes output; /* sealed; may be empty */
+};
+
+struct call_answer call_answer_parse(struct arena *a, struct bytes text);
+char *call_answer_format(const struct call_answer *answer);
+
+#endif

@@ -1,0 +1,275 @@
+/* Each step first asks whether the turn must end, and only then whether it can go on. */
+#include "participant.h"
+
+enum {
+    BORROW_MS = 30 * 1000, /* for a running change on this host */
+    /* Most late failures come soon, so the pauses between two sweeps begin short, and double. */
+    SWEEP_FIRST_MS = 1000,
+    SWEEP_MAX_MS = 5000,
+    BACK_DELAY_MAX_MS = 24 * 3600 * 1000,
+};
+
+const char *const participant_state_names[PARTICIPANT_STATES] = {"idle", "reading", "borrowing",
+    "preparing", "installing", "testing", "holding", "committing", "returning"};
+
+#define TO(state) (1U << PARTICIPANT_##state)
+
+static const unsigned moves[PARTICIPANT_STATES] = {
+    [PARTICIPANT_IDLE] = TO(READING),
+    [PARTICIPANT_READING] = TO(BORROWING) | TO(RETURNING),
+    [PARTICIPANT_BORROWING] = TO(PREPARING) | TO(HOLDING) | TO(RETURNING),
+    [PARTICIPANT_PREPARING] = TO(INSTALLING) | TO(RETURNING),
+    [PARTICIPANT_INSTALLING] = TO(TESTING) | TO(RETURNING),
+    [PARTICIPANT_TESTING] = TO(HOLDING) | TO(COMMITTING) | TO(RETURNING),
+    [PARTICIPANT_HOLDING] = TO(TESTING) | TO(COMMITTING) | TO(RETURNING),
+    [PARTICIPANT_COMMITTING] = TO(IDLE),
+    [PARTICIPANT_RETURNING] = TO(IDLE),
+};
+
+static enum participant_work move(
+    struct participant *p, enum participant_state to, enum participant_work work)
+{
+    decree_assert((moves[p->state] >> to & 1) != 0);
+    p->state = to;
+    return work;
+}
+
+static bool has_swapped(const struct participant *p)
+{
+    return p->state >= PARTICIPANT_INSTALLING;
+}
+
+/* ---- the end of a turn ---- */
+
+static bool give_up(struct participant *p, enum call_result result, const char *cause)
+{
+    decree_assert(result > CALL_PASSED);
+    p->result = result;
+    p->cause = cause;
+    return true;
+}
+
+/* The host's own time for a restart stands for a wave in progress. */
+static uint64_t back_delay_ms(const struct participant *p, const struct participant_facts *f)
+{
+    const struct back_delay back = f->call->back;
+    const uint64_t wave = (uint64_t)MIN(back.wave, (int64_t)AMOUNT_MAX);
+    const uint64_t spread_ms = f->fate == FATE_UNKNOWN ? wave * TURN_RENEW_MS : 0;
+    const uint64_t own_ms =
+        p->state == PARTICIPANT_INSTALLING ? f->now_ms - p->began_ms : p->install_ms;
+
+    if (wave == 0 || !has_swapped(p)) {
+        return 0;
+    }
+    return MIN((uint64_t)back.ms + own_ms + spread_ms, (uint64_t)BACK_DELAY_MAX_MS);
+}
+
+static bool is_left_alone(struct participant *p, const struct participant_facts *f)
+{
+    if (f->fate != FATE_ABANDONED && f->fate != FATE_UNKNOWN) {
+        p->back_at_ms = 0;
+        return false;
+    }
+    if (p->back_at_ms == 0) {
+        p->back_at_ms = f->now_ms + back_delay_ms(p, f);
+    }
+    return f->now_ms >= p->back_at_ms;
+}
+
+static bool has_untested_put(const struct participant_facts *f)
+{
+    return f->is_read && f->call->tested_revision != 0 &&
+        f->put_revision > f->call->tested_revision;
+}
+
+/* Sets the result if the turn ends without the version. */
+static bool must_return(struct participant *p, const struct participant_facts *f)
+{
+    if (f->changes == CHANGES_FAILED || f->health == HEALTH_FAILED) {
+        return give_up(p, CALL_REFUSED, NULL);
+    }
+    if (f->changes == CHANGES_UNFIT) {
+        return give_up(p, CALL_UNFIT, NULL);
+    }
+    if (f->call->is_called_off) {
+        return give_up(p, CALL_BACK, "it was called off");
+    }
+    if (f->is_stopping && (f->fate != FATE_WRITTEN || p->state < PARTICIPANT_TESTING)) {
+        return give_up(p, CALL_BACK, "its agent stops");
+    }
+    if (is_left_alone(p, f)) {
+        /* The version may have cut the host off. */
+        return f->fate == FATE_UNKNOWN
+            ? give_up(p, CALL_REFUSED, "it has lost the store while it held the version")
+            : give_up(p, CALL_BACK, "the apply has ended");
+    }
+    if (has_swapped(p)) {
+        return false;
+    }
+    if (f->fate == FATE_WRITTEN) {
+        return give_up(p, CALL_BACK, "the version was written without this host");
+    }
+    if (has_untested_put(f)) {
+        return give_up(p, CALL_OUTDATED, "a put has come since the canary");
+    }
+    if (p->state <= PARTICIPANT_BORROWING && f->now_ms - p->began_ms >= BORROW_MS) {
+        return give_up(p, CALL_UNFIT, "it is busy with another change");
+    }
+    return false;
+}
+
+static enum participant_work finish(struct participant *p)
+{
+    (void)move(p, PARTICIPANT_IDLE, PARTICIPANT_FINISH);
+    *p = (struct participant){0};
+    return PARTICIPANT_FINISH;
+}
+
+/* After this answer, the command rolls the next wave back. But a stopping agent may lose
+ * the network before its services are back, so it answers first. */
+static enum participant_work step_returning(
+    struct participant *p, const struct participant_facts *f)
+{
+    const bool is_back = f->changes == CHANGES_NONE;
+    const bool is_heard = f->fate == FATE_OPEN || f->fate == FATE_UNKNOWN;
+
+    if (!p->is_answered && (is_back || f->is_stopping)) {
+        p->is_answered = true;
+        if (is_heard) {
+            return PARTICIPANT_ANSWER;
+        }
+    }
+    return is_back ? finish(p) : PARTICIPANT_WAIT;
+}
+
+/* ---- the way forward ---- */
+
+static enum participant_work hold(struct participant *p, const struct participant_facts *f)
+{
+    p->result = CALL_PASSED;
+    p->sweep_interval_ms = MAX(p->sweep_interval_ms, (uint64_t)SWEEP_FIRST_MS);
+    p->sweep_at_ms = f->call->role != CALL_WITNESS ? f->now_ms + p->sweep_interval_ms : 0;
+    return move(p, PARTICIPANT_HOLDING, PARTICIPANT_ANSWER);
+}
+
+static enum participant_work test(struct participant *p, const struct participant_facts *f)
+{
+    p->round = f->call->round;
+    p->sweep_at_ms = 0;
+    return move(p, PARTICIPANT_TESTING, PARTICIPANT_TEST);
+}
+
+/* A failure takes a whole timeout and a rollback. Nothing may be written meanwhile, so the host
+ * takes its pass back at the first doubt. */
+static enum participant_work step_holding(struct participant *p, const struct participant_facts *f)
+{
+    const enum call_result result = f->health == HEALTH_FAILING ? CALL_CLAIMED : CALL_PASSED;
+
+    if (result != p->result) {
+        p->result = result;
+        return PARTICIPANT_ANSWER;
+    }
+    if (f->call->round != p->round) {
+        return test(p, f);
+    }
+    if (p->sweep_at_ms == 0 || f->now_ms < p->sweep_at_ms) {
+        return PARTICIPANT_WAIT;
+    }
+    p->sweep_interval_ms = MIN(2 * p->sweep_interval_ms, (uint64_t)SWEEP_MAX_MS);
+    p->sweep_at_ms = f->now_ms + p->sweep_interval_ms;
+    return PARTICIPANT_SWEEP;
+}
+
+static enum participant_work step_borrowing(
+    struct participant *p, const struct participant_facts *f)
+{
+    if (!f->is_at_rest || f->health != HEALTH_WELL) {
+        return PARTICIPANT_WAIT;
+    }
+    return f->call->role == CALL_WITNESS ? hold(p, f)
+                                         : move(p, PARTICIPANT_PREPARING, PARTICIPANT_PREPARE);
+}
+
+static enum participant_work go_on(struct participant *p, const struct participant_facts *f)
+{
+    switch (p->state) {
+    case PARTICIPANT_READING:
+        return f->is_read ? move(p, PARTICIPANT_BORROWING, PARTICIPANT_BORROW) : PARTICIPANT_WAIT;
+    case PARTICIPANT_BORROWING:
+        return step_borrowing(p, f);
+    case PARTICIPANT_PREPARING:
+        /* Services may share a program, so the swap of a service would spoil the control of the
+         * next. */
+        if (f->changes == CHANGES_PREPARING) {
+            return PARTICIPANT_WAIT;
+        }
+        p->began_ms = f->now_ms;
+        return move(p, PARTICIPANT_INSTALLING, PARTICIPANT_SWAP);
+    case PARTICIPANT_INSTALLING:
+        if (f->changes > CHANGES_HOLDING) {
+            return PARTICIPANT_WAIT;
+        }
+        p->install_ms = f->now_ms - p->began_ms;
+        return test(p, f);
+    case PARTICIPANT_TESTING:
+        return f->health == HEALTH_WELL ? hold(p, f) : PARTICIPANT_WAIT;
+    case PARTICIPANT_HOLDING:
+        return step_holding(p, f);
+    default:
+        decree_fatal("a turn cannot go on in the state %s", participant_state_names[p->state]);
+    }
+}
+
+enum participant_work participant_step(struct participant *p, const struct participant_facts *f)
+{
+    if (p->state == PARTICIPANT_IDLE) {
+        p->began_ms = f->now_ms;
+        return f->call != NULL ? move(p, PARTICIPANT_READING, PARTICIPANT_READ) : PARTICIPANT_WAIT;
+    }
+    decree_assert(f->call != NULL && f->now_ms >= p->began_ms);
+    if (p->state == PARTICIPANT_RETURNING) {
+        return step_returning(p, f);
+    }
+    if (p->state == PARTICIPANT_COMMITTING) {
+        /* Without the new site, the services would render the previous version again. */
+        const bool may_take_over = f->has_version || f->is_stopping;
+
+        return f->changes == CHANGES_NONE && may_take_over ? finish(p) : PARTICIPANT_WAIT;
+    }
+    if (must_return(p, f)) {
+        return move(p, PARTICIPANT_RETURNING, PARTICIPANT_ROLL_BACK);
+    }
+    if (f->fate == FATE_WRITTEN && p->state >= PARTICIPANT_TESTING) {
+        return move(p, PARTICIPANT_COMMITTING, PARTICIPANT_COMMIT);
+    }
+    return go_on(p, f);
+}
+
+uint64_t participant_deadline_ms(const struct participant *p)
+{
+    if (p->state == PARTICIPANT_IDLE || p->state >= PARTICIPANT_COMMITTING) {
+        return 0;
+    }
+    if (p->state <= PARTICIPANT_BORROWING) {
+        return p->began_ms + BORROW_MS;
+    }
+    if (p->back_at_ms == 0 || p->sweep_at_ms == 0) {
+        return p->back_at_ms + p->sweep_at_ms;
+    }
+    return MIN(p->back_at_ms, p->sweep_at_ms);
+}
+
+enum changes_state participant_judge(
+    const struct host_call *call, enum service_state state, const struct reason *reason)
+{
+    if (state == SERVICE_OK || state == SERVICE_PARTIAL) {
+        return CHANGES_HOLDING;
+    }
+    if (state == SERVICE_EDITED || state == SERVICE_WAITING || reason->is_host_defect) {
+        return CHANGES_UNFIT;
+    }
+    if (state == SERVICE_BROKEN || state == SERVICE_DOWN) {
+        return call->insists ? CHANGES_FAILED : CHANGES_UNFIT;
+    }
+    return CHANGES_FAILED;
+}

@@ -1,0 +1,112 @@
+/* A host's part in an apply. Pure: facts go in, and work comes out. agent/plan/turn_shell.c does
+ * the work on a host, and tests/fleet in a simulation. coordinator.h is the other side.
+ *
+ *     IDLE -> READING -> BORROWING -> PREPARING -> INSTALLING -> TESTING <-> HOLDING -> COMMITTING
+ *                |           |            |             |           |           |
+ *                +-----------+------------+-------------+-----------+-----------+-----> RETURNING
+ *
+ * The host has claimed its call. It reads the proposal, and takes the changed services away from
+ * their own cycles. All of them stage and check their files, and only then all swap, reload and
+ * verify. Then the host tests its other services and a new connection to the store, and answers
+ * CALL_PASSED. It holds the version, and keeps testing, until the version is written.
+ *
+ * In each other case all services get their previous files back. They do so at once after a
+ * failure, a call-off or a stop of the agent. Without the command or the store, a host with a pace
+ * first waits for the earlier waves.
+ *
+ * Canaries and the hosts of waves differ only in their calls. A witness has no changed service. */
+#ifndef DECREE_FLEET_PARTICIPANT_H
+#define DECREE_FLEET_PARTICIPANT_H
+
+#include "health_test.h"
+#include "host_call.h"
+
+enum {
+    TURN_LEASE_S = 20,    /* without the store for so long, a host gives the version up */
+    TURN_RENEW_MS = 4000, /* so hosts notice a loss of the store up to this time apart */
+};
+
+enum participant_state {
+    PARTICIPANT_IDLE,
+    PARTICIPANT_READING,
+    PARTICIPANT_BORROWING,
+    PARTICIPANT_PREPARING,
+    PARTICIPANT_INSTALLING,
+    PARTICIPANT_TESTING,
+    PARTICIPANT_HOLDING,
+    PARTICIPANT_COMMITTING,
+    PARTICIPANT_RETURNING,
+    PARTICIPANT_STATES
+};
+extern const char *const participant_state_names[PARTICIPANT_STATES];
+
+/* The state of the apply, as far as the host knows. */
+enum apply_fate {
+    FATE_OPEN,
+    FATE_WRITTEN,
+    FATE_ABANDONED, /* the plan has ended without a write */
+    FATE_UNKNOWN,   /* the host has lost the store */
+};
+
+/* The changed services as a whole: the highest of their states. */
+enum changes_state {
+    CHANGES_NONE,       /* they have not begun, or have ended */
+    CHANGES_HOLDING,    /* the new files have passed, or the service has needed none */
+    CHANGES_INSTALLING, /* swap, reload and verify */
+    CHANGES_READY,      /* staged and checked */
+    CHANGES_PREPARING,
+    CHANGES_UNFIT, /* a service cannot judge the version */
+    CHANGES_FAILED,
+};
+
+/* The host at the moment of a step. */
+struct participant_facts {
+    uint64_t now_ms;
+    const struct host_call *call; /* as it is now; NULL until the host has claimed a call */
+    enum apply_fate fate;
+    bool is_stopping;
+    bool is_read;         /* the proposal */
+    int64_t put_revision; /* of the newest change of a shared key of the changed services */
+    bool is_at_rest;      /* the borrowed services have no work of their own */
+    enum changes_state changes;
+    enum health_state health;
+    bool has_version; /* the agent has read the written version, so its services can take over */
+};
+
+enum participant_work {
+    PARTICIPANT_WAIT,
+    PARTICIPANT_READ,
+    PARTICIPANT_BORROW, /* and take a baseline, unless the call brings it */
+    PARTICIPANT_PREPARE,
+    PARTICIPANT_SWAP,
+    PARTICIPANT_TEST,   /* all services and the connection */
+    PARTICIPANT_SWEEP,  /* all services */
+    PARTICIPANT_ANSWER, /* with `result` and `round` */
+    PARTICIPANT_COMMIT, /* this work and the next lead to CHANGES_NONE */
+    PARTICIPANT_ROLL_BACK,
+    PARTICIPANT_FINISH, /* give the services back, and forget the call */
+};
+
+/* Begin with {0}. The shell reads the members. */
+struct participant {
+    enum participant_state state;
+    enum call_result result; /* of the last answer, or of the next */
+    int64_t round;
+    const char *cause; /* static; NULL: the shell knows the failed service */
+    bool is_answered;  /* after a result beyond CALL_PASSED */
+
+    uint64_t began_ms;   /* of the turn; from the swap on, of the swap */
+    uint64_t install_ms; /* from the swap until the changed services had passed */
+    uint64_t sweep_at_ms, sweep_interval_ms;
+    uint64_t back_at_ms; /* 0: no rollback is planned */
+};
+
+/* Call it after all news and at the deadline, and each time until it returns PARTICIPANT_WAIT. */
+enum participant_work participant_step(struct participant *p, const struct participant_facts *f);
+/* 0: none. */
+uint64_t participant_deadline_ms(const struct participant *p);
+/* Judges a changed service after its cycle has ended in this state, without new files. */
+enum changes_state participant_judge(
+    const struct host_call *call, enum service_state state, const struct reason *reason);
+
+#endif

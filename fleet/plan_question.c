@@ -1,0 +1,176 @@
+/* A question is a JSON object. Its sets of names are objects too. "canaries" tells release
+ * 0.2.0 of a running apply, so it is there even if it is empty. */
+#include "plan_question.h"
+
+#include <inttypes.h>
+
+#include "plan_keys.h"
+#include "site_keys.h"
+
+static struct texts read_set(struct arena *a, json_t *set)
+{
+    struct texts names = {0};
+    const json_t *unused;
+    const char *name;
+
+    json_object_foreach(set, name, unused)
+    {
+        texts_add(a, &names, name);
+    }
+    return names;
+}
+
+static json_t *set_json(struct texts names)
+{
+    json_t *set = json_object();
+
+    for (size_t i = 0; i < names.n; i++) {
+        (void)json_object_set_new(set, names.items[i], json_true());
+    }
+    return set;
+}
+
+/* ---- reading ---- */
+
+static struct running_apply read_running(struct arena *a, const json_t *json)
+{
+    json_t *calls = json_object_get(json, "canaries");
+    struct running_apply ret = {.author = field_text(a, json, "author")};
+    const json_t *call;
+    const char *host;
+
+    if (calls == NULL) {
+        return ret;
+    }
+    ret.version = MAX(field_count(json, "version"), INT64_C(1));
+    ret.old_calls = arena_calloc(a, json_object_size(calls) + 1, sizeof(*ret.old_calls));
+    json_object_foreach(calls, host, call)
+    {
+        ret.old_calls[ret.n_old_calls++] = (struct old_call){
+            text_keep(a, host), field_text(a, call, "group"), field_count(call, "turn")};
+    }
+    return ret;
+}
+
+static struct why_request read_why(struct arena *a, const json_t *json)
+{
+    return (struct why_request){.hosts = read_set(a, json_object_get(json, "hosts")),
+        .service = field_text(a, json, "service"),
+        .is_of_plan = field_flag(json, "of_plan"),
+        .seal_key = field_bytes(a, json, "seal_key")};
+}
+
+struct plan_question plan_question_parse(struct arena *a, struct bytes text, int64_t mod_revision)
+{
+    json_auto_t *json = json_of_text(text);
+    const int64_t number = field_count(json, "plan");
+
+    return (struct plan_question){.number = number != 0 ? number : mod_revision,
+        .asks_all = json_object_get(json, "scopes") == NULL,
+        .scopes = read_set(a, json_object_get(json, "scopes")),
+        .lacks_values = field_flag(json, "no_values"),
+        .has_site = field_flag(json, "site"),
+        .names_groups = json_object_get(json, "groups") != NULL,
+        .groups = field_texts(a, json, "groups"),
+        .joins = field_flag(json, "joins"),
+        .wants_edits = field_flag(json, "edits"),
+        .retries = field_flag(json, "retry"),
+        .diff_host = field_text(a, json, "diff"),
+        .marks = field_text(a, json, "secrets"),
+        .wants_control = field_flag(json, "control"),
+        .wants_progress = field_flag(json, "progress"),
+        .has_calls = field_flag(json, "calls"),
+        .tries_refused = field_flag(json, "tries_refused"),
+        .is_revert = field_flag(json, "revert"),
+        .is_unchecked = field_flag(json, "unchecked"),
+        .repairs = field_flag(json, "repair"),
+        .running = read_running(a, json),
+        .takes_why = field_flag(json, "takes_why"),
+        .why = read_why(a, json_object_get(json, "why"))};
+}
+
+/* ---- writing ---- */
+
+static void write_running(const struct running_apply *running, json_t *json)
+{
+    json_t *calls = json_object();
+
+    for (size_t i = 0; i < running->n_old_calls; i++) {
+        const struct old_call *call = &running->old_calls[i];
+
+        (void)json_object_set_new(calls, call->host,
+            json_pack(
+                "{s:o, s:I}", "group", text_json(call->group), "turn", (json_int_t)call->turn));
+    }
+    (void)json_object_set_new(json, "canaries", calls);
+    field_set_count(json, "version", running->version);
+}
+
+static void write_why(const struct why_request *why, json_t *json)
+{
+    (void)json_object_set_new(json, "why",
+        json_pack("{s:o, s:o, s:b, s:o}", "hosts", set_json(why->hosts), "service",
+            text_json(why->service), "of_plan", why->is_of_plan, "seal_key",
+            bytes_json(why->seal_key)));
+}
+
+char *plan_question_format(const struct plan_question *q)
+{
+    json_t *json = json_pack("{s:o*, s:o*}", "scopes", q->asks_all ? NULL : set_json(q->scopes),
+        "groups", q->names_groups ? texts_json(q->groups) : NULL);
+
+    field_set_count(json, "plan", q->number);
+    field_set_flag(json, "no_values", q->lacks_values);
+    field_set_flag(json, "site", q->has_site);
+    field_set_flag(json, "joins", q->joins);
+    field_set_flag(json, "edits", q->wants_edits);
+    field_set_flag(json, "retry", q->retries);
+    field_set_text(json, "diff", q->diff_host);
+    field_set_text(json, "secrets", q->marks);
+    field_set_flag(json, "control", q->wants_control);
+    field_set_flag(json, "progress", q->wants_progress);
+    field_set_flag(json, "calls", q->has_calls);
+    field_set_flag(json, "tries_refused", q->tries_refused);
+    field_set_flag(json, "revert", q->is_revert);
+    field_set_flag(json, "unchecked", q->is_unchecked);
+    field_set_flag(json, "repair", q->repairs);
+    field_set_flag(json, "takes_why", q->takes_why);
+    field_set_text(json, "author", q->running.author);
+    if (q->running.version != 0) {
+        write_running(&q->running, json);
+    }
+    if (q->why.hosts.n > 0) {
+        write_why(&q->why, json);
+    }
+    return json_take_text(json);
+}
+
+char *plan_question_add_why(struct bytes text, int64_t number, const struct why_request *why)
+{
+    json_t *json = json_of_text(text);
+
+    decree_assert(json_is_object(json)); /* it has said takes_why */
+    field_set_count(json, "plan", number);
+    write_why(why, json);
+    return json_take_text(json);
+}
+
+/* ---- the calls of release 0.2.0 ---- */
+
+const struct old_call *plan_question_old_call(const struct plan_question *q, const char *host)
+{
+    for (size_t i = 0; i < q->running.n_old_calls; i++) {
+        const struct old_call *call = &q->running.old_calls[i];
+
+        if (call->turn != 0 && strcmp(call->host, host) == 0) {
+            return call;
+        }
+    }
+    return NULL;
+}
+
+char *old_call_key(const struct old_call *call, int64_t lease)
+{
+    return xasprintf(SITE_GROUPS "%s" SITE_PROPOSED SITE_PROPOSED_CANARY "%" PRId64 "/%" PRId64,
+        call->group, lease, call->turn);
+}

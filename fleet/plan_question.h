@@ -1,0 +1,72 @@
+/* The value of PLAN_OPEN (plan_keys.h): the question of a plan to the hosts. Each user with the
+ * permission for plans can write it, so nothing in it makes a host run a new command or install a
+ * file. The texts of a reader lie in its arena. */
+#ifndef DECREE_FLEET_PLAN_QUESTION_H
+#define DECREE_FLEET_PLAN_QUESTION_H
+
+#include "fleet_json.h"
+
+/* The question of `decree why` (why_keys.h). */
+struct why_request {
+    struct texts hosts; /* none: there is no such question */
+    const char *service;
+    bool is_of_plan;
+    struct bytes seal_key;
+};
+
+/* Release 0.2.0 calls its canaries through PLAN_OPEN. The call itself lies in a guarded key. */
+struct old_call {
+    const char *host, *group;
+    int64_t turn;
+};
+
+/* An apply after its checks. Hosts may hold its version. */
+struct running_apply {
+    int64_t version; /* 0: the plan is no such apply */
+    const char *author;
+    struct old_call *old_calls;
+    size_t n_old_calls;
+};
+
+struct plan_question {
+    int64_t number; /* of the plan. The first value of the key has 0, for its own revision */
+
+    /* The asked services. */
+    bool asks_all; /* all services; else the services with any of these scopes */
+    struct texts scopes;
+    bool lacks_values; /* none is proposed */
+    bool has_site;     /* there are proposed bundles ... */
+    bool names_groups; /* ... and only for these groups */
+    struct texts groups;
+    bool joins;       /* the host counts the group of its "trial" */
+    bool wants_edits; /* all services of the site also answer for files edited by hand */
+    bool retries;     /* the failed hosts of the current version answer too */
+
+    /* Their work. */
+    const char *diff_host; /* this host sends diffs; may be NULL or "" */
+    const char *marks;     /* of secret keys */
+    bool wants_control;    /* a failed check runs again with the current files */
+    bool wants_progress;   /* a host with slow checks reports its progress */
+    bool has_calls;        /* calls follow, so a host tests its health and keeps the proposal */
+    bool tries_refused;    /* an earlier refusal of the same files does not fail the plan */
+    bool is_revert;        /* no guard of a new version applies */
+    bool is_unchecked;     /* no check runs */
+    bool repairs;          /* edited files are written again */
+
+    struct running_apply running;
+    bool takes_why; /* `decree why` may add its question, since no old agent needs the key */
+    struct why_request why;
+};
+
+/* Takes any text. mod_revision: of the key. */
+struct plan_question plan_question_parse(struct arena *a, struct bytes text, int64_t mod_revision);
+/* The caller's, as are the texts and keys below. */
+char *plan_question_format(const struct plan_question *q);
+/* Keeps all else of the text, also the fields of a later release. */
+char *plan_question_add_why(struct bytes text, int64_t number, const struct why_request *why);
+
+/* NULL if the host is not called. */
+const struct old_call *plan_question_old_call(const struct plan_question *q, const char *host);
+char *old_call_key(const struct old_call *call, int64_t lease);
+
+#endif

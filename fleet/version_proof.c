@@ -1,0 +1,65 @@
+/* A proof is a JSON object. All hosts of a group read it, but may not read all keys, so it names
+ * the deleted keys by their checksums. */
+#include "version_proof.h"
+
+#include "crc32c.h"
+
+int64_t version_proof_id(struct bytes key)
+{
+    return crc32c(0, key.data, key.len);
+}
+
+struct version_proof version_proof_parse(struct arena *a, struct bytes text, int64_t mod_revision)
+{
+    json_auto_t *json = json_of_text(text);
+    const json_t *ids = json_object_get(json, "deleted");
+    int64_t *deleted = arena_calloc(a, json_array_size(ids) + 1, sizeof(*deleted));
+
+    for (size_t i = 0; i < json_array_size(ids); i++) {
+        deleted[i] = json_integer_value(json_array_get(ids, i));
+    }
+    return (struct version_proof){.revision = mod_revision,
+        .plan = field_count(json, "plan"),
+        .is_revert = field_flag(json, "revert"),
+        .repairs = field_flag(json, "repair"),
+        .services = field_texts(a, json, "services"),
+        .except = field_texts(a, json, "except"),
+        .failed = field_texts(a, json, "failed"),
+        .deleted = deleted,
+        .n_deleted = json_array_size(ids)};
+}
+
+char *version_proof_format(const struct version_proof *p)
+{
+    json_t *ids = json_array();
+    json_t *json = json_pack("{s:I, s:b, s:b, s:o, s:o, s:o}", "plan", (json_int_t)p->plan,
+        "revert", p->is_revert, "repair", p->repairs, "services", texts_json(p->services), "except",
+        texts_json(p->except), "deleted", ids);
+
+    for (size_t i = 0; i < p->n_deleted; i++) {
+        (void)json_array_append_new(ids, json_integer(p->deleted[i]));
+    }
+    field_set_texts(json, "failed", p->failed);
+    return json_take_text(json);
+}
+
+bool version_proof_names(const struct version_proof *p, const char *service, const char *host)
+{
+    return texts_have(p->services, service) && !texts_have(p->except, host);
+}
+
+bool version_proof_covers(const struct version_proof *p, struct bytes key, int64_t mod_revision)
+{
+    int64_t id;
+
+    if (mod_revision != 0) {
+        return mod_revision <= p->plan || mod_revision == p->revision;
+    }
+    id = version_proof_id(key);
+    for (size_t i = 0; i < p->n_deleted; i++) {
+        if (p->deleted[i] == id) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,119 @@
+/* All releases with sites read these records, so fields only come, and keep their meaning. */
+#include "version_record.h"
+
+static void read_secrets(struct arena *a, const json_t *list, struct version_record *v)
+{
+    v->n_secrets = json_array_size(list);
+    v->secrets = arena_calloc(a, v->n_secrets + 1, sizeof(*v->secrets));
+    for (size_t i = 0; i < v->n_secrets; i++) {
+        const json_t *secret = json_array_get(list, i);
+
+        v->secrets[i] = (struct version_secret){field_bytes(a, secret, "key"),
+            field_count(secret, "revision"), field_flag(secret, "left")};
+    }
+}
+
+struct version_record version_record_parse(struct arena *a, struct bytes text)
+{
+    json_auto_t *json = json_of_text(text);
+    struct version_record v = {.time_ms = field_count(json, "time_ms"),
+        .author = field_text(a, json, "author"),
+        .message = field_text(a, json, "message"),
+        .release = field_text(a, json, "release"),
+        .changes = field_texts(a, json, "changes"),
+        .failed = field_texts(a, json, "failed"),
+        .outcome = version_outcome_find(field_text(a, json, "outcome")),
+        .number = field_count(json, "version"),
+        .digest = field_text(a, json, "digest"),
+        .checkout = {field_text(a, json, "commit"), field_text(a, json, "ancestors")},
+        .left = field_count(json, "left"),
+        .after = field_count(json, "after"),
+        .is_spent = field_flag(json, "spent")};
+
+    read_secrets(a, json_object_get(json, "secrets"), &v);
+    return v;
+}
+
+static json_t *secrets_json(const struct version_record *v)
+{
+    json_t *list = json_array();
+
+    for (const struct version_secret *s = v->secrets; s < v->secrets + v->n_secrets; s++) {
+        json_t *secret =
+            json_pack("{s:o, s:I}", "key", bytes_json(s->key), "revision", (json_int_t)s->revision);
+
+        field_set_flag(secret, "left", s->has_left);
+        (void)json_array_append_new(list, secret);
+    }
+    return list;
+}
+
+/* These fields are both stored and shown. */
+static json_t *common_json(const struct version_record *v)
+{
+    json_t *json = json_pack("{s:I, s:o, s:o, s:o}", "time_ms", (json_int_t)v->time_ms, "author",
+        text_json(v->author), "message", text_json(v->message), "changes", texts_json(v->changes));
+
+    field_set_text(json, "release", v->release);
+    field_set_texts(json, "failed", v->failed);
+    if (v->number == 0) {
+        (void)json_object_update_new(json,
+            json_pack("{s:I, s:s, s:b}", "after", (json_int_t)v->after, "outcome",
+                version_outcome_names[v->outcome], "spent", v->is_spent));
+        return json;
+    }
+    field_set_count(json, "version", v->number);
+    field_set_text(json, "digest", v->digest);
+    field_set_text(json, "commit", v->checkout.commit);
+    field_set_count(json, "left", v->left);
+    return json;
+}
+
+char *version_record_format(const struct version_record *v)
+{
+    json_t *json = common_json(v);
+
+    if (v->number != 0) {
+        (void)json_object_set_new(json, "secrets", secrets_json(v));
+        field_set_text(json, "ancestors", v->checkout.ancestors);
+    }
+    return json_take_text(json);
+}
+
+json_t *version_record_json(const struct version_record *v)
+{
+    json_t *json = common_json(v);
+
+    field_set_count(json, "revision", v->number != 0 ? v->revision : 0);
+    field_set_text(json, "outcome", version_outcome_names[v->outcome]);
+    return json;
+}
+
+/* ---- the list ---- */
+
+void versions_deinit(struct versions *v)
+{
+    free(v->all);
+    arena_deinit(&v->memory);
+    *v = (struct versions){0};
+}
+
+const struct version_record *versions_get(const struct versions *v, int64_t number)
+{
+    for (size_t i = 0; i < v->n; i++) {
+        if (v->all[i].number == number) {
+            return &v->all[i];
+        }
+    }
+    return NULL;
+}
+
+const struct version_record *versions_last_good(const struct versions *v, size_t from)
+{
+    for (size_t i = from; i < v->n; i++) {
+        if (version_outcome_has_worked(v->all[i].outcome)) {
+            return &v->all[i];
+        }
+    }
+    return NULL;
+}

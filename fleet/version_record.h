@@ -1,0 +1,66 @@
+/* The record of an apply: of a written version, or of an apply without a write. It is a
+ * JSON object without any value of the site. cli/site/versions.h has the keys. The texts of a
+ * reader lie in its arena, and an absent text is "". A writer may also give NULL. */
+#ifndef DECREE_FLEET_VERSION_RECORD_H
+#define DECREE_FLEET_VERSION_RECORD_H
+
+#include "version_outcome.h"
+
+/* A value from --secrets. Only the history of the store has its text. */
+struct version_secret {
+    struct bytes key;
+    int64_t revision; /* 0: the revision of the version */
+    bool has_left;    /* the site has had the value before, and no longer gives it */
+};
+
+/* The commit of git from which a site is applied. */
+struct checkout {
+    const char *commit;
+    const char *ancestors; /* their first digits, each after a blank */
+};
+
+struct version_record {
+    int64_t time_ms;
+    const char *author, *message;
+    const char *release;  /* of the command; "" before 0.3.0 */
+    struct texts changes; /* for people */
+    struct texts failed;  /* these hosts have failed it before the write */
+    enum version_outcome outcome;
+
+    /* Of a written version. */
+    int64_t number;
+    int64_t revision; /* found by the reader */
+    const char *digest;
+    struct version_secret *secrets;
+    size_t n_secrets;
+    struct checkout checkout;
+    int64_t left; /* of a revert: the reverted version; else 0 */
+
+    /* Of an apply without a write. */
+    int64_t after; /* the current version at this time */
+    bool is_spent; /* a revert has heeded this failure */
+};
+
+/* Takes any text. */
+struct version_record version_record_parse(struct arena *a, struct bytes text);
+/* As it is stored. A written version has a number, and its outcome has a key of its own. The
+ * caller's. */
+char *version_record_format(const struct version_record *v);
+/* For `decree site log`. */
+json_t *version_record_json(const struct version_record *v);
+
+/* The kept versions, the newest first. */
+struct versions {
+    struct version_record *all; /* owned */
+    size_t n;
+    struct arena memory;
+};
+
+void versions_deinit(struct versions *v);
+#define _cleanup_versions_ _cleanup_(versions_deinit)
+/* NULL if there is no such version. */
+const struct version_record *versions_get(const struct versions *v, int64_t number);
+/* The newest good version from this position on; or NULL. */
+const struct version_record *versions_last_good(const struct versions *v, size_t from);
+
+#endif

@@ -1,0 +1,163 @@
+/* The shell of the coordinator, as cli/apply/apply_turns.c is in the real command. The answers of
+ * the hosts reach it in their order, but late. */
+#include "apply_sim.h"
+
+enum { NEWS_PERMILLE = 600, GATE_MS_MAX = 8000 };
+
+static const char *const group_names[SIM_GROUPS] = {"first", "second", "third"};
+
+/* ---- the table ---- */
+
+static struct apply_host describe(struct sim *sim, const struct sim_host *h)
+{
+    struct arena *memory = &sim->command.memory;
+    struct amount *paces = arena_calloc(memory, SIM_SERVICES, sizeof(*paces));
+    struct apply_host ret = {.candidate = {.host = h->name,
+                                 .order = "",
+                                 .groups = group_names[h->group],
+                                 .kind = h->kind,
+                                 .state = CANDIDATE_HEALTHY},
+        .paces = paces,
+        .restarts = sim->scene.restarts && sim_changes(h),
+        .settle_ms = sim->scene.settle_ms,
+        .is_down = h->services[0].was_down && h->n_services == 1};
+
+    texts_add(memory, &ret.groups, group_names[h->group]);
+    for (unsigned i = 0; i < h->n_services; i++) {
+        _cleanup_free_ char *name = xasprintf("%s/%s", group_names[h->group], sim_service_names[i]);
+
+        if (h->services[i].is_changed) {
+            paces[ret.services.n] = sim->scene.pace;
+            texts_add(memory, &ret.services, sim_service_names[i]);
+            texts_add(memory, &ret.candidate.services, name);
+        }
+        if (h->services[i].was_down) {
+            texts_add(memory, &ret.health.failing, sim_service_names[i]);
+            ret.candidate.state = CANDIDATE_FAILING;
+        }
+    }
+    return ret;
+}
+
+static void on_result(void *data, const struct apply_host *h, enum turn_result result,
+    const struct call_answer *answer)
+{
+    struct sim *sim = data;
+    const char *cause = answer->reason.cause;
+
+    sim_trace(sim, "command: %s is %s %s", h->candidate.host, turn_result_names[result],
+        cause != NULL ? cause : "");
+    sim->totals->lost += result == RESULT_LOST;
+}
+
+void sim_command_start(struct sim *sim)
+{
+    struct sim_command *c = &sim->command;
+
+    for (unsigned i = 0; i < sim->n_hosts; i++) {
+        c->table[i] = describe(sim, &sim->hosts[i]);
+    }
+    c->machine = (struct coordinator){.rules = sim->scene.rules,
+        .all = {c->table, sim->n_hosts},
+        .on_result = on_result,
+        .data = sim};
+    for (unsigned i = 0; i < SIM_GROUPS; i++) {
+        texts_add(&c->memory, &c->machine.rules.verified_groups, group_names[i]);
+    }
+    coordinator_init(&c->machine);
+}
+
+void sim_command_end(struct sim *sim)
+{
+    coordinator_deinit(&sim->command.machine);
+    arena_deinit(&sim->command.memory);
+}
+
+/* ---- steps ---- */
+
+static void take_news(struct sim *sim)
+{
+    struct sim_command *c = &sim->command;
+
+    while (c->n_seen < c->n_events && chance_permille(&sim->chance, NEWS_PERMILLE)) {
+        const struct sim_event *e = &c->events[c->n_seen++];
+
+        if (e->is_loss) {
+            coordinator_take_loss(&c->machine, &c->table[e->host], sim->now_ms);
+        } else {
+            coordinator_take_answer(&c->machine, &c->table[e->host], &e->answer, sim->now_ms);
+        }
+    }
+    if (c->gate_ends_ms != 0 && sim->now_ms >= c->gate_ends_ms) {
+        c->gate_ends_ms = 0;
+        coordinator_gate_ended(&c->machine, !sim->scene.gate_says_no);
+    }
+}
+
+/* As the guard of a txn, which cannot see a deleted key. */
+static bool has_seen_all_answers(const struct sim_command *c)
+{
+    for (size_t i = c->n_seen; i < c->n_events; i++) {
+        if (!c->events[i].is_loss) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void set_calls(struct sim *sim, struct host_list list, bool has_call)
+{
+    for (size_t i = 0; i < list.n; i++) {
+        const struct host_call *call = &list.hosts[i]->turn.call;
+        struct sim_host *h = &sim->hosts[list.hosts[i] - sim->command.table];
+
+        sim_trace(sim, "command: %s %s, role %d, round %d%s", has_call ? "calls" : "withdraws",
+            h->name, call->role, (int)call->round, call->is_called_off ? ", off" : "");
+        h->keys.has_call = has_call;
+        h->keys.call = *call;
+    }
+}
+
+/* Returns whether there may be more work at once. */
+static bool work(struct sim *sim, struct coordinator_action action)
+{
+    struct sim_command *c = &sim->command;
+    const bool is_guarded = action.work == COORDINATOR_WITHDRAW || action.work == COORDINATOR_WRITE;
+
+    if (action.work == COORDINATOR_WAIT || (is_guarded && !has_seen_all_answers(c))) {
+        return false;
+    }
+    switch (action.work) {
+    case COORDINATOR_CALL:
+        set_calls(sim, action.hosts, true);
+        coordinator_called(&c->machine, sim->now_ms);
+        break;
+    case COORDINATOR_WITHDRAW:
+        set_calls(sim, action.hosts, false);
+        coordinator_withdrawn(&c->machine);
+        break;
+    case COORDINATOR_GATE:
+        c->gate_ends_ms = sim->now_ms + 1 + chance_below(&sim->chance, GATE_MS_MAX);
+        break;
+    case COORDINATOR_WRITE:
+        sim_trace(sim, "command: writes");
+        sim_judge_write(sim);
+        sim->is_written = true;
+        coordinator_written(&c->machine);
+        break;
+    default:
+        c->has_ended = true;
+        sim->plan_ends_ms = sim->now_ms;
+    }
+    return !c->has_ended;
+}
+
+void sim_command_tick(struct sim *sim)
+{
+    struct sim_command *c = &sim->command;
+
+    if (!c->has_ended) {
+        take_news(sim);
+        while (work(sim, coordinator_next(&c->machine, sim->now_ms))) {}
+    }
+}

@@ -1,0 +1,255 @@
+/* The promises of an apply. The judge looks at files and visitors, and at the command only for what
+ * the command claims.
+ *
+ * - whole: In the end each host has the previous files, unless the version is written.
+ * - write: At the write, each host that the command counts has the version, and no more hosts have
+ *   failed than max_failures allows. No fault is overlooked that a test could have shown.
+ * - harm: A fault that each host would meet harms one host of a kind, also if a put brings it.
+ * - veto: A good version reaches all healthy hosts, whatever was broken before.
+ * - pace: Restarts never take a whole group down, also when the command is killed.
+ * - proof: No host counts as proven unless a host of its kind has served the version.
+ * - progress: The apply ends, and all hosts come to rest. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "apply_sim.h"
+
+enum { NOTICE_MS = 7000 }; /* a sweep has shown a dead service by then */
+
+void sim_trace(const struct sim *sim, const char *format, ...)
+{
+    va_list ap;
+
+    if (sim->is_traced) {
+        va_start(ap, format);
+        (void)printf("%8" PRIu64 " ms: ", sim->now_ms);
+        (void)vprintf(format, ap);
+        (void)putchar('\n');
+        va_end(ap);
+    }
+}
+
+void sim_violate(struct sim *sim, const char *format, ...)
+{
+    va_list ap;
+
+    if (!sim->has_failed) {
+        va_start(ap, format);
+        (void)printf(
+            "seed %" PRIu64 " with %u hosts in an apply FAILED: ", sim->seed, sim->n_hosts);
+        (void)vprintf(format, ap);
+        (void)putchar('\n');
+        va_end(ap);
+    }
+    sim->has_failed = true;
+}
+
+static const struct apply_host *entry_of(const struct sim *sim, const struct sim_host *h)
+{
+    return &sim->command.table[h - sim->hosts];
+}
+
+static bool was_healthy(const struct sim_host *h)
+{
+    return !h->services[0].was_down && !h->services[1].was_down;
+}
+
+static bool has_trouble(struct sim *sim)
+{
+    sim_for_each_host (h, sim) {
+        if (h->has_trouble) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether all its changed services have and run the new files, or all the previous files. */
+static bool has_all_files(const struct sim_host *h, bool is_new)
+{
+    for (unsigned i = 0; i < h->n_services; i++) {
+        const struct sim_service *s = &h->services[i];
+
+        if (s->is_changed && (s->has_new_files != is_new || s->runs_new_files != is_new)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* ---- at each moment ---- */
+
+static void judge_pace(struct sim *sim, unsigned group)
+{
+    unsigned n = 0, n_restarting = 0;
+
+    sim_for_each_host (h, sim) {
+        if (h->group == group && was_healthy(h)) {
+            n++;
+            n_restarting += sim->now_ms < h->services[0].starts_at_ms;
+        }
+    }
+    if (n >= 3 && n_restarting == n && !sim->scene.has_fault && !has_trouble(sim)) {
+        sim_violate(sim, "pace: all %u hosts of group %u restart", n, group);
+    }
+}
+
+static void note_harm(struct sim *sim, struct sim_host *victim)
+{
+    victim->is_harmed = true;
+    sim_for_each_host (h, sim) {
+        if (h != victim && h->kind == victim->kind && h->is_harmed && !has_trouble(sim)) {
+            sim_violate(sim, "harm: both %s and %s have got the fault", h->name, victim->name);
+        }
+    }
+}
+
+void sim_judge_tick(struct sim *sim)
+{
+    sim_for_each_host (h, sim) {
+        const bool is_wrong =
+            sim->scene.is_wrong_for_all || (h->has_put && sim->scene.has_harmful_put);
+
+        if (!h->services[0].runs_new_files) {
+            continue;
+        }
+        h->has_served_new_files = h->has_served_new_files || sim_serves(sim, h, 0);
+        if (is_wrong && !h->is_harmed && was_healthy(h)) {
+            note_harm(sim, h);
+        }
+    }
+    for (unsigned group = 0; group < SIM_GROUPS && sim->scene.restarts; group++) {
+        judge_pace(sim, group);
+    }
+}
+
+/* ---- at the write ---- */
+
+static bool is_long_dead(const struct sim *sim, const struct sim_host *h)
+{
+    for (unsigned i = 0; i < h->n_services; i++) {
+        const struct sim_service *s = &h->services[i];
+        const bool is_recent = s->fault == FAULT_LATE && sim->now_ms < s->dies_at_ms + NOTICE_MS;
+
+        if (s->is_changed && !sim_serves(sim, h, i) && !is_recent) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void judge_holder(struct sim *sim, const struct sim_host *h)
+{
+    if (h->has_trouble) { /* the command cannot know of that yet */
+        return;
+    }
+    if (h->agent.machine.state == PARTICIPANT_RETURNING || !has_all_files(h, true)) {
+        sim_violate(sim, "write: %s does not hold the version", h->name);
+    } else if (is_long_dead(sim, h) || (sim->scene.has_firewall && sim_changes(h))) {
+        sim_violate(sim, "write: %s has failed unnoticed", h->name);
+    }
+}
+
+static void judge_witnesses(struct sim *sim)
+{
+    const struct coordinator *c = &sim->command.machine;
+
+    sim_for_each_host (h, sim) {
+        const bool is_harmed = h->group == SIM_GROUPS - 1 && !sim_serves(sim, h, 0);
+
+        if (is_harmed && was_healthy(h) && c->counts[TURN_FAILED] == 0 && !has_trouble(sim)) {
+            sim_violate(sim, "write: nobody has asked a witness such as %s", h->name);
+        }
+    }
+}
+
+static void judge_proof(struct sim *sim, const struct sim_host *proven)
+{
+    sim_for_each_host (h, sim) {
+        if (h->kind == proven->kind && h->has_served_new_files) {
+            return;
+        }
+    }
+    sim_violate(sim, "proof: no host of the kind of %s has served the version", proven->name);
+}
+
+void sim_judge_write(struct sim *sim)
+{
+    const struct coordinator *c = &sim->command.machine;
+
+    sim_for_each_host (h, sim) {
+        const struct apply_host *entry = entry_of(sim, h);
+
+        if (entry->turn.state == TURN_HOLDING) {
+            judge_holder(sim, h);
+        } else if (sim_changes(h) && entry->turn.state == TURN_WAITING) {
+            sim_violate(sim, "write: %s was never called", h->name);
+        }
+        if (sim_changes(h) && !c->rules.is_revert && coordinator_has_proven(c, entry)) {
+            judge_proof(sim, h);
+        }
+    }
+    if (c->rules.is_revert) {
+        return;
+    }
+    judge_witnesses(sim);
+    if (c->counts[TURN_FAILED] > c->rules.max_failures.n) {
+        sim_violate(sim, "write: %zu hosts have failed", c->counts[TURN_FAILED]);
+    }
+}
+
+/* ---- at the end ---- */
+
+static bool must_succeed(struct sim *sim)
+{
+    if (sim->scene.has_fault || sim->scene.gate_says_no || sim->command.is_killed) {
+        return false;
+    }
+    sim_for_each_host (h, sim) {
+        if (sim->scene.rules.is_strict && !was_healthy(h)) {
+            return false;
+        }
+    }
+    return !has_trouble(sim);
+}
+
+static void count_ending(struct sim *sim)
+{
+    const struct coordinator *c = &sim->command.machine;
+    struct apply_totals *t = sim->totals;
+
+    t->written += sim->is_written;
+    t->partial += sim->is_written && c->counts[TURN_FAILED] > 0;
+    t->killed += sim->command.is_killed;
+    t->stopped_by_canary += c->stop == APPLY_CANARY_FAILED;
+    host_table_for_each (h, c->all) {
+        if (c->stop == APPLY_HOSTS_FAILED && h->turn.state == TURN_FAILED) {
+            (apply_host_changes(h) ? &t->stopped_by_follower : &t->stopped_by_witness)[0]++;
+            return;
+        }
+    }
+}
+
+void sim_judge_end(struct sim *sim)
+{
+    const bool is_due = must_succeed(sim);
+
+    count_ending(sim);
+    if (is_due && !sim->is_written) {
+        sim_violate(sim, "veto: a good version is not written");
+    }
+    sim_for_each_host (h, sim) {
+        const bool is_new = sim->is_written && has_all_files(h, true);
+
+        if (!is_new && !has_all_files(h, false)) {
+            sim_violate(sim, "whole: %s has new files that it should not have", h->name);
+        }
+        if (h->services[0].is_swapped || h->services[1].is_swapped) {
+            sim_violate(sim, "whole: %s has not decided its change", h->name);
+        }
+        if (is_due && was_healthy(h) && !is_new) {
+            sim_violate(sim, "veto: %s has not got a good version", h->name);
+        }
+    }
+}

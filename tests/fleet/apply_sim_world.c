@@ -1,0 +1,214 @@
+/* A seed chooses the hosts, at most one fault of the version, and the troubles that have nothing to
+ * do with the version. Then time passes in ticks, until everything rests. */
+#include <stdio.h>
+
+#include "apply_sim.h"
+#include "plan_keys.h"
+
+enum {
+    START_MS = 1000 * 1000,
+    BUSY_MS = 12 * 1000, /* most applies take this long, so troubles come within this time */
+    RESULT_MS = 60 * 1000,
+    END_MS = START_MS + 20 * 60 * 1000,
+};
+
+static unsigned below(struct sim *sim, unsigned n)
+{
+    return (unsigned)chance_below(&sim->chance, n);
+}
+
+static bool one_in(struct sim *sim, unsigned n)
+{
+    return below(sim, n) == 0;
+}
+
+static uint64_t some_time_ms(struct sim *sim)
+{
+    return sim->now_ms + below(sim, one_in(sim, 2) ? BUSY_MS : BUSY_MS / 4);
+}
+
+static struct sim_host *some_host(struct sim *sim)
+{
+    return &sim->hosts[below(sim, sim->n_hosts)];
+}
+
+/* ---- the scene ---- */
+
+static void make_hosts(struct sim *sim)
+{
+    const bool changes_second_group = one_in(sim, 2), changes_both = one_in(sim, 2);
+    const unsigned n_services = 1 + below(sim, SIM_SERVICES), n_branches = 1 + below(sim, 2);
+    const bool shares_program = n_services == 2 && changes_both && one_in(sim, 2);
+
+    sim->n_hosts = 1 + below(sim, SIM_HOSTS_MAX);
+    sim_for_each_host (h, sim) {
+        (void)snprintf(h->name, sizeof(h->name), "h%u", (unsigned)(h - sim->hosts) % 100);
+        h->group = h == sim->hosts || one_in(sim, 2) ? 0 : below(sim, SIM_GROUPS);
+        h->kind = h->group * n_branches + below(sim, n_branches);
+        h->n_services = n_services;
+        h->services[0].is_changed = h->group == 0 || (h->group == 1 && changes_second_group);
+        h->services[1].is_changed = sim_changes(h) && n_services == 2 && changes_both;
+        h->shares_program = shares_program && sim_changes(h);
+        h->services[0].was_down = one_in(sim, 12);
+        /* The version is the fix for only some broken hosts. The first host can be the canary. */
+        h->services[0].was_down = h->services[0].was_down && h != sim->hosts;
+        if (h->services[0].was_down && h->group == 0 && one_in(sim, 2)) {
+            h->services[0].fault = FAULT_WRONG;
+        }
+    }
+}
+
+static void make_fault(struct sim *sim)
+{
+    struct sim_scene *scene = &sim->scene;
+    const enum sim_fault fault = (enum sim_fault)(1 + below(sim, SIM_FAULTS - 1));
+    struct sim_host *odd = some_host(sim);
+
+    scene->has_fault = true;
+    switch (below(sim, 12)) {
+    case 0:
+        scene->is_wrong_for_all = fault != FAULT_LATE;
+        sim_for_each_host (h, sim) {
+            h->services[0].fault = fault;
+        }
+        break;
+    case 1:
+    case 2:
+        odd->services[odd->services[1].is_changed ? below(sim, 2) : 0].fault = fault;
+        break;
+    case 3:
+        odd->services[0].fault = FAULT_LATE;
+        break;
+    case 4:
+        scene->harms_witnesses = true;
+        break;
+    case 5:
+        scene->has_firewall = scene->is_wrong_for_all = true;
+        break;
+    case 6:
+        scene->has_harmful_put = true;
+        scene->put_at_ms = some_time_ms(sim);
+        break;
+    default:
+        scene->has_fault = false;
+    }
+}
+
+static void make_scene(struct sim *sim)
+{
+    struct sim_scene *scene = &sim->scene;
+
+    scene->restarts = one_in(sim, 3);
+    if (scene->restarts) {
+        scene->pace = (struct amount){25, true};
+    } else if (one_in(sim, 2)) {
+        scene->pace = (struct amount){1 + below(sim, 3), false};
+    }
+    scene->settle_ms = one_in(sim, 3) ? 1000 : 0;
+    scene->rules = (struct coordinator_rules){.is_revert = one_in(sim, 10),
+        .is_strict = one_in(sim, 10),
+        .has_gate = one_in(sim, 5),
+        .max_failures.n = one_in(sim, 4),
+        .result_ms = RESULT_MS};
+    scene->gate_says_no = scene->rules.has_gate && one_in(sim, 4);
+    scene->put_at_ms = one_in(sim, 4) ? some_time_ms(sim) : SIM_NEVER;
+    scene->kill_at_ms = one_in(sim, 4) ? some_time_ms(sim) : SIM_NEVER;
+    scene->n_troubles = one_in(sim, 3) ? 1 + below(sim, 3) : 0;
+    scene->trouble_at_ms = one_in(sim, 4) ? sim->now_ms : some_time_ms(sim);
+    make_hosts(sim);
+    make_fault(sim);
+}
+
+/* ---- events ---- */
+
+static void make_trouble(struct sim *sim)
+{
+    struct sim_host *h = some_host(sim);
+    const uint64_t ms = 1 + below(sim, one_in(sim, 2) ? 3000 : 3 * TURN_LEASE_S * 1000);
+
+    h->has_trouble = true;
+    switch (below(sim, 4)) {
+    case 0:
+        sim_host_crash(sim, h, ms);
+        break;
+    case 1:
+        sim_trace(sim, "%s: its agent stops", h->name);
+        h->agent.is_stopping = true;
+        break;
+    case 2:
+        sim_trace(sim, "%s loses its link", h->name);
+        h->cut_until_ms = sim->now_ms + ms;
+        break;
+    default:
+        sim_trace(sim, "all hosts lose the store");
+        sim_for_each_host (each, sim) {
+            each->has_trouble = true;
+            each->cut_until_ms = sim->now_ms + ms;
+        }
+    }
+}
+
+static void happen(struct sim *sim)
+{
+    struct sim_scene *scene = &sim->scene;
+
+    if (sim->now_ms >= scene->put_at_ms && sim->revision == SIM_PLAN) {
+        sim_trace(sim, "somebody puts a key");
+        sim->revision++;
+    }
+    if (sim->command.has_ended) {
+        return;
+    }
+    if (sim->now_ms >= scene->kill_at_ms) {
+        sim_trace(sim, "the command is killed");
+        sim->command.is_killed = sim->command.has_ended = true;
+        sim->plan_ends_ms = sim->now_ms + below(sim, PLAN_TTL_S * 1000);
+    }
+    if (scene->n_troubles > 0 && sim->now_ms >= scene->trouble_at_ms) {
+        scene->n_troubles--;
+        scene->trouble_at_ms = some_time_ms(sim);
+        make_trouble(sim);
+    }
+}
+
+static bool is_at_rest(struct sim *sim)
+{
+    sim_for_each_host (h, sim) {
+        if (h->agent.has_call || h->away_until_ms != 0) {
+            return false;
+        }
+    }
+    return sim->now_ms >= sim->plan_ends_ms;
+}
+
+bool apply_sim_run(uint64_t seed, bool is_traced, struct apply_totals *counts)
+{
+    _cleanup_free_ struct sim *sim = xcalloc(1, sizeof(*sim));
+
+    sim->seed = seed;
+    sim->now_ms = START_MS;
+    sim->chance = chance_of(seed, 1);
+    sim->is_traced = is_traced;
+    sim->totals = counts;
+    sim->plan_ends_ms = SIM_NEVER;
+    sim->revision = SIM_PLAN;
+    make_scene(sim);
+    sim_command_start(sim);
+    for (; !is_at_rest(sim) && !sim->has_failed; sim->now_ms += SIM_TICK_MS) {
+        happen(sim);
+        sim_command_tick(sim);
+        sim_for_each_host (h, sim) {
+            sim_host_tick(sim, h);
+        }
+        sim_judge_tick(sim);
+        if (sim->now_ms >= END_MS) {
+            sim_violate(sim, "progress: the apply does not end");
+        }
+    }
+    sim_judge_end(sim);
+    sim_for_each_host (h, sim) {
+        sim_host_crash(sim, h, 0);
+    }
+    sim_command_end(sim);
+    return !sim->has_failed;
+}

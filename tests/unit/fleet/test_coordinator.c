@@ -1,0 +1,243 @@
+/* Each scenario plays an apply with hosts that answer at once, and compares its trace. In a trace,
+ * "canary:a", "wave:bc" and "witness:x" are calls, "again:a" asks for a last verify, "off:a" is a
+ * call-off, and "a=lost" is a result other than a pass or a finished rollback. */
+#include "unit.h"
+
+#include "buf.h"
+#include "coordinator.h"
+
+enum { HOSTS_MAX = 8, RESULT_MS = 60 * 1000 };
+
+enum habit { PASSES, REFUSES, IS_MUTE, HANGS, VANISHES, REFUSES_AT_LAST, MEETS_PUT };
+
+struct scenario {
+    struct coordinator c;
+    struct apply_host hosts[HOSTS_MAX];
+    enum habit habits[HOSTS_MAX];
+    struct amount pace;
+    struct strbuf trace;
+    uint64_t now_ms;
+    struct arena memory;
+};
+
+/* Hosts from "x" on are in the group "lb", which the version leaves alone. */
+static void begin(struct scenario *s, const char *names)
+{
+    *s = (struct scenario){.c = {.rules.result_ms = RESULT_MS, .all.hosts = s->hosts}, .now_ms = 1};
+    for (const char *name = names; *name != '\0'; name++) {
+        const char *group = *name >= 'x' ? "lb" : "web";
+        struct apply_host *h = &s->hosts[s->c.all.n++];
+
+        h->candidate = (struct candidate){.host = text_keep(&s->memory, (char[]){*name, '\0'}),
+            .order = "",
+            .groups = group,
+            .state = CANDIDATE_HEALTHY};
+        h->paces = &s->pace;
+        texts_add(&s->memory, &h->groups, group);
+        if (*name < 'x') {
+            texts_add(&s->memory, &h->services, "app");
+            texts_add(&s->memory, &h->candidate.services, "web/app");
+        }
+    }
+    texts_add(&s->memory, &s->c.rules.verified_groups, "lb");
+}
+
+static void on_result(void *data, const struct apply_host *h, enum turn_result result,
+    const struct call_answer *answer _unused_)
+{
+    struct scenario *s = data;
+
+    if (result != RESULT_PASSED && result != RESULT_BACK) {
+        strbuf_printf(&s->trace, "%s=%s ", h->candidate.host, turn_result_names[result]);
+    }
+}
+
+static void say(struct scenario *s, struct apply_host *h, enum call_result result)
+{
+    const struct call_answer answer = {.turn = h->turn.call.turn,
+        .round = h->turn.call.round,
+        .result = result,
+        .revision = 1,
+        .service = "app"};
+
+    coordinator_take_answer(&s->c, h, &answer, s->now_ms);
+}
+
+static void answer(struct scenario *s, struct apply_host *h)
+{
+    const struct host_call *call = &h->turn.call;
+    enum habit *habit = &s->habits[h - s->hosts];
+
+    if (*habit == IS_MUTE) {
+        return;
+    }
+    if (call->is_called_off) {
+        say(s, h, CALL_BACK);
+    } else if (*habit == REFUSES || (*habit == REFUSES_AT_LAST && call->round > 0)) {
+        say(s, h, CALL_REFUSED);
+    } else if (*habit == MEETS_PUT) {
+        *habit = PASSES;
+        say(s, h, CALL_OUTDATED);
+    } else {
+        say(s, h, *habit == HANGS ? CALL_CLAIMED : CALL_PASSED);
+    }
+    if (*habit == VANISHES) {
+        coordinator_take_loss(&s->c, h, s->now_ms);
+    }
+}
+
+static void trace_call(struct scenario *s, struct host_list list)
+{
+    static const char *const roles[] = {"canary", "wave", "witness"};
+    const struct host_call *call = &list.hosts[0]->turn.call;
+    const char *word = call->round > 0 ? "again" : roles[call->role];
+
+    strbuf_printf(&s->trace, "%s:", call->is_called_off ? "off" : word);
+    for (size_t i = 0; i < list.n; i++) {
+        strbuf_append_str(&s->trace, list.hosts[i]->candidate.host);
+    }
+    strbuf_append_char(&s->trace, ' ');
+}
+
+static void work(struct scenario *s, struct coordinator_action action)
+{
+    if (action.work == COORDINATOR_CALL) {
+        trace_call(s, action.hosts);
+        coordinator_called(&s->c, s->now_ms);
+        for (size_t i = 0; i < action.hosts.n; i++) {
+            answer(s, action.hosts.hosts[i]);
+        }
+    } else if (action.work == COORDINATOR_WITHDRAW) {
+        coordinator_withdrawn(&s->c);
+    } else if (action.work == COORDINATOR_WRITE) {
+        coordinator_written(&s->c);
+    }
+    s->now_ms += 100;
+}
+
+static void expect(struct scenario *s, const char *wanted)
+{
+    s->c.on_result = on_result;
+    s->c.data = s;
+    coordinator_init(&s->c);
+    while (s->c.phase != PHASE_WRITTEN && s->c.phase != PHASE_STOPPED) {
+        work(s, coordinator_next(&s->c, s->now_ms));
+    }
+    strbuf_append_str(&s->trace, apply_phase_names[s->c.phase]);
+    assert_string_equal(strbuf_cstr(&s->trace), wanted);
+    coordinator_deinit(&s->c);
+    strbuf_deinit(&s->trace);
+    arena_deinit(&s->memory);
+}
+
+TEST(apply, a_good_version_passes_canary_wave_and_witness)
+{
+    struct scenario s;
+
+    begin(&s, "abcxy");
+    expect(&s, "witness:x canary:a wave:bc again:ax written");
+}
+
+TEST(apply, a_failed_canary_spares_the_other_hosts)
+{
+    struct scenario s;
+
+    begin(&s, "abc");
+    s.habits[0] = REFUSES;
+    s.c.rules.max_failures.n = 3;
+    expect(&s, "canary:a a=refused stopped");
+}
+
+TEST(apply, hosts_roll_back_at_the_pace_of_their_waves)
+{
+    struct scenario s;
+
+    begin(&s, "abcdef");
+    s.pace.n = 2;
+    s.habits[4] = REFUSES;
+    expect(&s, "canary:a wave:bc wave:de e=refused off:a off:bc off:d stopped");
+}
+
+TEST(apply, max_failures_counts_refusals_losses_and_timeouts)
+{
+    for (unsigned n = 2; n <= 3; n++) {
+        struct scenario s;
+
+        begin(&s, "abcd");
+        s.habits[1] = REFUSES;
+        s.habits[2] = VANISHES;
+        s.habits[3] = HANGS;
+        s.c.rules.max_failures.n = n;
+        expect(&s,
+            n == 2 ? "canary:a wave:bcd b=refused c=lost off:c d=refused off:d off:a stopped"
+                   : "canary:a wave:bcd b=refused c=lost off:c d=refused off:d again:a written");
+    }
+}
+
+TEST(apply, a_witness_can_stop_it_but_not_a_revert)
+{
+    struct scenario s;
+
+    begin(&s, "abx");
+    s.habits[2] = REFUSES_AT_LAST;
+    expect(&s, "witness:x canary:a wave:b again:ax x=refused off:ab stopped");
+    begin(&s, "abx");
+    s.habits[1] = s.habits[2] = REFUSES;
+    s.c.rules.is_revert = true;
+    expect(&s, "canary:a wave:b b=refused written");
+}
+
+TEST(apply, mute_and_broken_hosts_have_a_veto_only_if_it_is_strict)
+{
+    for (int is_strict = 0; is_strict <= 1; is_strict++) {
+        struct scenario s;
+
+        begin(&s, "abc");
+        s.habits[0] = IS_MUTE;
+        s.habits[2] = REFUSES;
+        s.hosts[2].candidate.state = CANDIDATE_FAILING;
+        texts_add(&s.memory, &s.hosts[2].health.failing, "app");
+        s.c.rules.is_strict = is_strict;
+        expect(&s,
+            is_strict ? "canary:a a=skipped stopped"
+                      : "canary:a a=skipped canary:b wave:c c=broken again:b written");
+    }
+}
+
+TEST(apply, a_host_that_failed_before_is_no_canary_and_leads_the_waves)
+{
+    struct scenario s;
+
+    begin(&s, "abcd");
+    s.hosts[0].has_failed_before = true;
+    expect(&s, "canary:b wave:a wave:cd again:a written");
+}
+
+TEST(apply, after_a_put_one_host_goes_alone)
+{
+    struct scenario s;
+
+    begin(&s, "abcd");
+    s.habits[1] = s.habits[2] = s.habits[3] = MEETS_PUT;
+    expect(&s, "canary:a wave:bcd canary:b wave:cd again:a written");
+}
+
+TEST(apply, the_host_of_a_member_needs_a_witness_for_the_network)
+{
+    struct scenario s;
+
+    begin(&s, "ax");
+    s.c.rules.verified_groups.n = 0;
+    s.hosts[0].is_beside_member = true;
+    expect(&s, "witness:x canary:a again:ax written");
+}
+
+TEST_MAIN(UNIT(apply, a_good_version_passes_canary_wave_and_witness),
+    UNIT(apply, a_failed_canary_spares_the_other_hosts),
+    UNIT(apply, hosts_roll_back_at_the_pace_of_their_waves),
+    UNIT(apply, max_failures_counts_refusals_losses_and_timeouts),
+    UNIT(apply, a_witness_can_stop_it_but_not_a_revert),
+    UNIT(apply, mute_and_broken_hosts_have_a_veto_only_if_it_is_strict),
+    UNIT(apply, a_host_that_failed_before_is_no_canary_and_leads_the_waves),
+    UNIT(apply, after_a_put_one_host_goes_alone),
+    UNIT(apply, the_host_of_a_member_needs_a_witness_for_the_network))

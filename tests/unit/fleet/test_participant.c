@@ -1,0 +1,103 @@
+/* Each scenario changes the facts of a host, and names the work that must follow. */
+#include "unit.h"
+
+#include "buf.h"
+#include "participant.h"
+
+struct scenario {
+    struct participant p;
+    struct host_call call;
+    struct participant_facts f;
+};
+
+static void expect(struct scenario *s, const char *wanted)
+{
+    static const char *const names[] = {"", "read", "borrow", "prepare", "swap", "test", "sweep",
+        "answer", "commit", "roll-back", "finish"};
+    _cleanup_strbuf_ struct strbuf got = {0};
+
+    for (enum participant_work w; (w = participant_step(&s->p, &s->f)) != PARTICIPANT_WAIT;) {
+        strbuf_printf(&got, "%s%s", got.len > 0 ? " " : "",
+            w == PARTICIPANT_ANSWER ? call_result_names[s->p.result] : names[w]);
+        s->f.changes = w == PARTICIPANT_PREPARE ? CHANGES_PREPARING : s->f.changes;
+        s->f.call = w == PARTICIPANT_FINISH ? NULL : s->f.call;
+    }
+    assert_string_equal(strbuf_cstr(&got), wanted);
+}
+
+static void begin(struct scenario *s)
+{
+    *s = (struct scenario){.call.role = CALL_FOLLOWER,
+        .f = {.now_ms = 1000, .call = &s->call, .is_read = true, .is_at_rest = true}};
+}
+
+/* Its restart takes half a second. */
+static void hold(struct scenario *s)
+{
+    begin(s);
+    expect(s, "read borrow prepare");
+    s->f.changes = CHANGES_READY;
+    expect(s, "swap");
+    s->f.now_ms += 500;
+    s->f.changes = CHANGES_HOLDING;
+    expect(s, "test passed");
+}
+
+TEST(host, holds_the_version_until_it_is_written_and_read)
+{
+    struct scenario s;
+
+    hold(&s);
+    s.call.round = 1;
+    expect(&s, "test passed");
+    s.f.fate = FATE_WRITTEN;
+    expect(&s, "commit");
+    s.f.changes = CHANGES_NONE;
+    expect(&s, "");
+    s.f.has_version = true;
+    expect(&s, "finish");
+}
+
+TEST(host, takes_its_pass_back_at_the_first_doubt)
+{
+    struct scenario s;
+
+    hold(&s);
+    s.f.now_ms += 1000;
+    expect(&s, "sweep");
+    s.f.health = HEALTH_FAILING;
+    expect(&s, "claimed");
+    s.f.health = HEALTH_FAILED;
+    expect(&s, "roll-back");
+    s.f.changes = CHANGES_NONE;
+    expect(&s, "refused finish");
+}
+
+TEST(host, without_the_command_waits_for_the_earlier_waves)
+{
+    struct scenario s;
+
+    hold(&s);
+    s.call.back = (struct back_delay){.wave = 2, .ms = 300};
+    s.f.fate = FATE_ABANDONED;
+    expect(&s, "");
+    s.f.now_ms += 799;
+    expect(&s, "");
+    s.f.now_ms++;
+    expect(&s, "roll-back");
+}
+
+TEST(host, touches_no_file_after_an_untested_put)
+{
+    struct scenario s;
+
+    begin(&s);
+    s.call.tested_revision = 7;
+    s.f.put_revision = 8;
+    expect(&s, "read roll-back outdated finish");
+}
+
+TEST_MAIN(UNIT(host, holds_the_version_until_it_is_written_and_read),
+    UNIT(host, takes_its_pass_back_at_the_first_doubt),
+    UNIT(host, without_the_command_waits_for_the_earlier_waves),
+    UNIT(host, touches_no_file_after_an_untested_put))
