@@ -330,6 +330,18 @@ class Demo:
             self.say("   " + "   ".join(
                 f"{h.name}: file {renamed[h]:.1f}, nginx {answered[h]:.1f}" for h in self.hosts))
 
+    def step_odd_host(self, before: list[str]) -> None:
+        odd = self.hosts[-1]
+        self.say(f"\n   the next version needs a file that only {odd.name} lacks: the canary passes, "
+                 f"{odd.name} stops it, and all hosts roll back")
+        for host in self.hosts[:-1]:
+            write_text(os.path.join(os.path.dirname(host.conf), "ready"), "")
+        self.write_site('return 200 "', 'if (!-f {{$dir}}/ready) { return 500; }\n        return 200 "')
+        self.show("apply", "site", "--yes", code=6)
+        if [read_text(h.conf) for h in self.hosts] != before:
+            raise Failed("a host has kept a version that another host has failed")
+        self.served(self.hosts, "shop.example", "round 2", 5)
+
     def step_bad_version(self) -> None:
         self.say("\n3. a broken template fails in the plan, and reaches no host")
         before = [read_text(h.conf) for h in self.hosts]
@@ -343,6 +355,7 @@ class Demo:
         if [read_text(h.conf) for h in self.hosts] != before or [os.stat(h.conf).st_ino for h in self.hosts[1:]] != inodes[1:]:
             raise Failed("a bad version has stayed, or has reached a second host")
         self.served(self.hosts, "shop.example", "round 2", 5)
+        self.step_odd_host(before)
         self.say("\n   a version that works, but is not what we wanted: a revert undoes it")
         self.write_site('X-Motd "', 'X-Motd "oops ')
         self.show("apply", "site", "--yes", "-m", "a new greeting")

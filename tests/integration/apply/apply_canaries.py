@@ -65,12 +65,12 @@ class Canaries(CanaryCase):
         lab.write({"web/conf.d/app.conf": good})
         lab.apply()
         before = lab.snapshot()
-        for bad in (good + "mode = 0600\n", good.replace("verify = test", "verify = tset"),
-                    good.replace("! grep deadly", "no-such-command")):
+        # A host that has failed the last apply leaves the next canary to another host.
+        for host, bad in zip("aba", (good + "mode = 0600\n", good.replace("verify = test", "verify = tset"),
+                                     good.replace("! grep deadly", "no-such-command"))):
             lab.write({"web/conf.d/app.conf": bad})
-            self.assertEqual(self.canaries(code=REFUSED), [("a", "refused")])
+            self.assertEqual(self.canaries(code=REFUSED), [(host, "refused")])
             self.assertEqual((lab.snapshot(), lab.versions()), (before, [1]))
-        self.assertEqual(lab.files("app.seen")[1], "v1 one")
         lab.write({"web/conf.d/app.conf": "# a comment\n" + good})
         self.assertEqual(self.canaries(), [])
 
@@ -117,7 +117,7 @@ class Canaries(CanaryCase):
         told, code = answer(b"y\n")
         a.process.send_signal(signal.SIGCONT)
         self.assertEqual((re.findall(r"canary +(\w+): (\w+)", told), code),
-                         ([("a", "skipped"), ("b", "skipped"), ("c", "refused")], REFUSED))
+                         ([("a", "skipped"), ("c", "refused")], REFUSED))
         lab.run("plan", "put", "/web/a", "x")
         self.assertEqual(self.harmed("deadly"), ["c"])
 

@@ -1,4 +1,4 @@
-"""Agents and commands of the first release with sites, beside the present programs."""
+"""Agents and commands of the previous release, beside the present programs."""
 
 import json
 import os
@@ -7,13 +7,13 @@ import unittest
 from unittest import mock
 
 from cluster import until
-from releases import PREVIOUS, programs_of
+from releases import PREVIOUS, THIRD, programs_of
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
-def released(module):
+def released(module, release=PREVIOUS):
     """Within this context, the module runs the released programs."""
-    programs = programs_of(PREVIOUS)
+    programs = programs_of(release)
     return mock.patch(f"{module}.program", lambda name: os.path.join(programs, name))
 
 
@@ -21,15 +21,19 @@ class Previous(unittest.TestCase):
     def setUp(self):
         self.lab = self.enterContext(SiteLab())
 
-    def refuse_and_correct(self, word, flags=("--write-first",)):
+    def refuse_and_correct(self, word):
         lab, before = self.lab, self.lab.files()
         lab.write({"values.yaml": "web/a: bad"})
         self.assertIn("Nothing is written", lab.apply(code=REFUSED))
         lab.write({"values.yaml": f"web/a: deadly-{word}"})
-        self.assertIn("reload-failed", lab.apply(*flags, code=REFUSED))
+        versions = lab.versions()
+        self.assertIn("A canary has failed", lab.apply(code=REFUSED))
+        self.assertEqual((lab.files(), lab.versions()), (before, versions))
+        lab.write({"values.yaml": f"web/a: deadly-{word}-written"})
+        self.assertIn("reload-failed", lab.apply("--write-first", code=REFUSED))
         self.assertIn(f"deadly-{word}", lab.run("why"))
         self.assertIn("held", lab.run("rollout", code=1))
-        self.assertEqual((lab.files(), sum(f"deadly-{word}" in seen for seen in lab.files("app.seen"))), (before, 1))
+        self.assertEqual((lab.files(), sum(f"deadly-{word}-written" in seen for seen in lab.files("app.seen"))), (before, 1))
         lab.write({"values.yaml": f"web/a: {word}"})
         lab.apply("--strict")
         self.assertEqual(lab.files(), [f"v1 {word}"] * len(before))
@@ -48,9 +52,13 @@ class Previous(unittest.TestCase):
         self.refuse_and_correct("old")
         self.restart(a)
         self.refuse_and_correct("mixed")
+        self.lab.write({"values.yaml": "web/a: named"})
+        self.assertIn("untested b: the agent is older", self.lab.apply())
+        with released("cluster"):
+            self.refuse_and_correct("mixed-by-old")
         self.restart(b)
         with released("cluster"):
-            self.refuse_and_correct("new", ())
+            self.refuse_and_correct("new")
         with released("secure"):
             self.restart(a)
         self.refuse_and_correct("back")
@@ -63,6 +71,6 @@ class Previous(unittest.TestCase):
         lab.apply()
         pathlib.Path(lab.folder, "dead").touch()
         until(LIMIT_S, "it is unhealthy", lambda: "unhealthy" in lab.store.attempt("hosts").stdout, 0.2)
-        with released("cluster"):
+        with released("cluster", THIRD):
             hosts = json.loads(lab.run("hosts", "a", "-o", "json", code=1))["hosts"]
         self.assertEqual(hosts[0]["state"], "down")

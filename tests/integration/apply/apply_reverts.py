@@ -101,7 +101,7 @@ class Reverts(unittest.TestCase):
     def test_a_later_refusal_can_revert_by_itself(self):
         lab = self.lab
         lab.write({"values.yaml": "web/a: b", "web/conf.d/app.conf": lab.service("app").replace("deadly", "-w {{.host}}")})
-        report = lab.report("--revert-on-refusal", code=REFUSED)
+        report = lab.report("--write-first", "--revert-on-refusal", code=REFUSED)
         self.assertEqual((report["written"], report["revert"]["arrival"]["outcome"]), (True, "arrived"))
         lab.run("site", "revert")
         self.assertEqual((lab.files(), self.outcomes()), (["v1 one"] * 2, ["arrived", "refused", "arrived"]))

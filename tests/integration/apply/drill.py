@@ -4,6 +4,7 @@ states in `decree hosts` must agree with it. DECREE_SEED chooses another seed.""
 
 import os
 import random
+import signal
 import unittest
 
 from cluster import end_process, until
@@ -13,8 +14,11 @@ from site_lab import LIMIT_S, REFUSED
 HOSTS_MIN, HOSTS_MAX = 5, 8
 # Each with the number of hosts on which visitors may meet it. Only root's workers are another user.
 MISTAKES = {"port": 1, "value": 1, "syntax": 0, "dest": 1, "command": 0, "announce": 1, "own_value": 1,
-            "new_service": 1, **({"mode": 1, "owner": 1} if os.getuid() == 0 else {})}
-EVENTS = ("revert", "kill_apply", "restart_agent", "add_host", "kill_leader")
+            "new_service": 1, "odd_host": 1, "late": 1, "firewall": 0,
+            **({"mode": 1, "owner": 1} if os.getuid() == 0 else {})}
+# With these, other hosts may serve the version well until the bad one fails.
+PARTLY_GOOD = ("own_value", "announce", "new_service", "odd_host", "late", "firewall")
+EVENTS = ("revert", "kill_apply", "kill_in_wave", "restart_agent", "add_host", "kill_leader")
 
 
 @unittest.skipUnless(os.path.exists(NGINX), "nginx is not installed")
@@ -38,15 +42,31 @@ class Drill(unittest.TestCase):
         self.lab.write_version(page, kind)
         self.expect_success(page, "apply", str(self.lab.site), "--yes", "--strict")
 
+    def hosts_with(self, page):
+        return [host for host, seen in self.visitors.pages().items() if seen == page]
+
+    def fail_after_a_pass(self, page):
+        """The canary fails while the other hosts follow, one after the other."""
+        process = self.lab.apply_up_to_gate()
+        self.lab.needed_file(self.hosts_with(page)[0]).unlink()
+        self.lab.open_gate()
+        self.assertEqual(process.wait(LIMIT_S), REFUSED)
+
     def apply_bad(self, page, kind, victims_max):
         lab = self.lab
         before = lab.snapshot(), lab.versions()
         lab.write_version(page, kind)
-        lab.apply(code=REFUSED)
+        if kind == "odd_host":
+            lab.needed_file(self.chance.choice(list(lab.nginx))).unlink()
+        if kind == "late":
+            self.fail_after_a_pass(page)
+        else:
+            lab.apply(code=REFUSED)
         self.assertEqual((lab.snapshot(), lab.versions()), before)
         lab.await_health(self.page)
-        # A canary of another kind may serve the version well before the bad one refuses it.
-        harmed = self.visitors.harmed(self.page, *[page] * (kind in ("own_value", "announce", "new_service")))
+        for host in lab.nginx:
+            lab.needed_file(host).touch()
+        harmed = self.visitors.harmed(self.page, *[page] * (kind in PARTLY_GOOD))
         self.assertLessEqual(len(harmed), victims_max, harmed)
 
     def revert(self, page):
@@ -63,6 +83,25 @@ class Drill(unittest.TestCase):
         until(LIMIT_S, "the canary is back", lambda: (lab.snapshot(), lab.versions()) == before, 0.2)
         lab.await_health(self.page)
         self.assertEqual([pages for pages in self.visitors.harmed(self.page).values()], [{page}])
+
+    def kill_in_wave(self, page):
+        """A frozen host keeps the wave open."""
+        lab = self.lab
+        before = lab.snapshot(), lab.versions()
+        lab.write_version(page, "new_file")
+        process = lab.apply_up_to_gate()
+        frozen = self.chance.choice([agent for agent in lab.agents if agent.name not in self.hosts_with(page)])
+        frozen.process.send_signal(signal.SIGSTOP)
+        try:
+            lab.open_gate()
+            until(LIMIT_S, "the wave serves it", lambda: len(self.hosts_with(page)) == len(lab.agents) - 1, 0.05)
+            process.kill()
+        finally:
+            frozen.process.send_signal(signal.SIGCONT)
+        until(LIMIT_S, "the apply has ended", lambda: lab.value("_decree/plan/open") is None, 0.2)
+        until(LIMIT_S, "all hosts are back", lambda: (lab.snapshot(), lab.versions()) == before, 0.2)
+        lab.await_health(self.page)
+        self.assertEqual(self.visitors.harmed(self.page, page), {})
 
     def restart_agent(self, _):
         agent = self.chance.choice(self.lab.agents)
@@ -91,6 +130,7 @@ class Drill(unittest.TestCase):
         for host in hosts:
             self.visitors.admit(host)
         self.visitors.start()
+        mistakes = {kind: n for kind, n in mistakes.items() if kind != "firewall" or lab.has_firewall}
         kinds, events = (self.chance.sample(list(some), len(some)) for some in (mistakes, events))
         for n in range(self.rounds or len(kinds)):
             kind = self.chance.choice(kinds) if n >= len(kinds) else kinds[n]
@@ -102,7 +142,7 @@ class Drill(unittest.TestCase):
                 getattr(self, event)(f"between{n}")
                 lab.await_health(self.page)
 
-    def test_a_plain_verify_keeps_each_mistake_on_one_host(self):
+    def test_a_plain_verify_lets_visitors_meet_each_mistake_on_one_host_at_most(self):
         self.drill(MISTAKES, EVENTS)
 
     def test_the_stamp_also_finds_an_ignored_reload_and_a_later_death(self):

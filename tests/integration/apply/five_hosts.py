@@ -1,10 +1,12 @@
 """packaging/examples on five hosts under systemd. Each host runs its installation and its join."""
 
 import contextlib
+import subprocess
 import tempfile
+import time
 import unittest
 
-from booted import Host, connect
+from booted import ENVIRONMENT, Host, connect
 from cluster import until
 from packages import BOTH, LIMIT_S, await_greeting, bring, build, join_command
 from site_lab import REFUSED
@@ -76,3 +78,55 @@ class FiveHosts(unittest.TestCase):
             self.assertEqual(len(set(times("/etc/systemd/system/heartbeat.service")) - set(before)), 1)
             for web in webs:
                 web.run("systemctl is-active heartbeat")
+
+    def serve_from_five_hosts(self, stack, reload):
+        """Returns the hosts. The first one also has the store, and the site."""
+        hosts = self.install(stack, *(f"web{n}" for n in range(1, 6)))
+        first = hosts[0]
+        for host in hosts[1:]:
+            host.run(join_command(first, "--agent --group web"))
+        first.run("echo 'services-from-store = yes' >>/etc/decree/decree.conf; systemctl restart decreed")
+        until(LIMIT_S, "all hosts report", lambda: first.run(
+            "decree get --prefix _decree/hosts/", check=False).stdout.count('"takes_site"') == len(hosts), 0.1)
+        first.run("cd /root; decree group add web web1; decree site init site;"
+                  f"sed -i 's/systemd:reload-or-restart/{reload}/' site/web/conf.d/*; decree apply site --yes --strict")
+        return hosts
+
+    def pages(self, first, hosts):
+        return first.run("; ".join(f"curl -s -m 1 {h.address}:8080 || echo down" for h in hosts)).stdout.splitlines()
+
+    def test_a_version_that_only_the_fourth_host_fails_changes_no_host(self):
+        with contextlib.ExitStack() as stack:
+            hosts = first, _, _, fourth, _ = self.serve_from_five_hosts(stack, "systemd:reload-or-restart")
+
+            def state():
+                return self.pages(first, hosts), [h.run("cat /etc/nginx/conf.d/hello.conf").stdout for h in hosts]
+
+            before = state()
+            fourth.run("systemd-run -q /usr/bin/python3 -m http.server -d /var/empty 8081")
+            until(LIMIT_S, "the port is taken", lambda: fourth.run("curl -s localhost:8081", check=False).returncode == 0, 0.1)
+            done = first.run("cd /root; sed -i s/8080/8081/ site/values.yaml; decree apply site --yes", check=False)
+            self.assertEqual(done.returncode, REFUSED, done.stdout)
+            self.assertRegex(done.stdout, r"(?s)failed +web4: nginx: verify-failed.*Nothing is written")
+            self.assertEqual(state(), before)
+            self.assertEqual(first.run("decree get --raw _decree/site/versions/head").stdout, "1")
+
+    def test_some_host_serves_while_a_killed_apply_restarts_all(self):
+        with contextlib.ExitStack() as stack:
+            hosts = self.serve_from_five_hosts(stack, "systemd:restart")
+            first, before = hosts[0], self.pages(hosts[0], hosts)
+            for host in hosts:
+                host.write("/etc/systemd/system/nginx.service.d/slow.conf", "[Service]\nExecStartPre=/bin/sleep 2\n")
+                host.run("systemctl daemon-reload")
+            first.run("cd /root; sed -i s/hello/new/ site/values.yaml")
+            stack.enter_context(subprocess.Popen(
+                [*first.prefix, "sh", "-c", "echo $$ >/run/apply.pid; exec decree apply /root/site --yes"],
+                env=ENVIRONMENT, stdout=subprocess.DEVNULL))
+            deadline, is_killed, pages = time.monotonic() + 3 * LIMIT_S, False, []
+            while not is_killed or pages != before:
+                pages = self.pages(first, hosts)
+                self.assertLess(pages.count("down"), len(hosts) - 1, pages)
+                self.assertLess(time.monotonic(), deadline, pages)
+                if not is_killed and sum(page.startswith("new") for page in pages) == 4:
+                    is_killed = first.run("kill -9 $(cat /run/apply.pid)").returncode == 0
+            self.assertEqual(first.run("decree get --raw _decree/site/versions/head").stdout, "1")

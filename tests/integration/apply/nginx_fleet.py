@@ -1,5 +1,6 @@
 """Joined hosts that run real nginx, which a signal reloads; their site; and their visitors."""
 
+import ctypes
 import http.client
 import json
 import os
@@ -13,6 +14,8 @@ from cluster import end_process, free_ports, until
 from site_lab import LIMIT_S, SiteLab
 
 NGINX = "/usr/sbin/nginx"
+NFT = "/usr/sbin/nft"
+CLONE_NEWNET = 0x40000000
 TEMPLATE = """\
 pid FOLDER/{{hostname}}/nginx.pid; error_log FOLDER/{{hostname}}/error.log; events {}
 http {
@@ -28,6 +31,15 @@ http {
     }
 }
 """
+
+
+def leave_network():
+    """Moves this thread and its later children into a network of their own, where a firewall can harm
+    nothing else. Returns whether that is possible here."""
+    if not os.path.exists(NFT) or ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
+        return False
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    return True
 
 
 class Visitors(threading.Thread):
@@ -74,6 +86,7 @@ class NginxFleet(SiteLab):
     has_stamp = False
 
     def __enter__(self):
+        self.has_firewall = leave_network()
         super().__enter__()
         os.chmod(self.folder, 0o711)  # for the workers of nginx
         self.port, self.wrong_port, self.taken_port = free_ports(3)
@@ -90,9 +103,14 @@ class NginxFleet(SiteLab):
         self.cleanups.enter_context(socket.create_server((f"127.0.0.{host}", self.taken_port)))
         os.mkdir(f"{self.folder}/{host}")
         pathlib.Path(self.folder, host, "nginx.conf").write_text("pid nginx.pid; events {}\n")
+        self.needed_file(host).touch()
         self.start_nginx(host)
         self.join(host)
         return host
+
+    def needed_file(self, host):
+        """Some versions fail on a host without it."""
+        return pathlib.Path(self.folder, host, "needed.log")
 
     def start_nginx(self, host):
         folder = f"{self.folder}/{host}"
@@ -110,6 +128,8 @@ class NginxFleet(SiteLab):
         nginx = f"{NGINX} -p {folder} -e error.log -c {folder}/nginx.conf"
         commands = f"[service]\nshell = yes\ncheck = {nginx} -t -q\nreload = {nginx} -s {pick('reload', command='relaod')}\n"
 
+        needs_file = f"if (!-f {self.needed_file('{{hostname}}')}) {{ return 500; }}"
+
         def section(name, dest):
             return f"[file {name}]\nsrc = {name}\ndest = {folder}/{dest}\nkeys = /web\n"
 
@@ -119,11 +139,12 @@ class NginxFleet(SiteLab):
             "hosts/14.yaml": pick("web/own: 1", own_value="web/status: 500"),
             "web/templates/app": TEMPLATE.replace("FOLDER", self.folder).replace("MORE", pick(
                 "", syntax="lisen 80;", taken_port=f"listen 127.0.0.{{{{hostname}}}}:{self.taken_port};",
+                odd_host=needs_file, late=needs_file,
                 new_template=f"# {page}") + "\nadd_header Stamp {{stamp}};" * self.has_stamp),
             "web/templates/index": "hello\n",
             "web/templates/status": "return 500;\n",
             "web/conf.d/app.conf":
-                f"{commands}verify_timeout = 3s\nverify = curl -fsSI {url}"
+                commands + pick("", late="rollout = 1\nsettle = 1500ms\n") + f"verify_timeout = 3s\nverify = curl -fsSI {url}"
                 + " | grep -q {{stamp}}\nverify_interval = 1s" * self.has_stamp
                 + f"\nannounce = app\nannounce_address = 127.0.0.11\nannounce_interval = 500ms\n"
                 f"announce_port = {pick(self.port, announce=self.wrong_port)}\n"
@@ -133,6 +154,13 @@ class NginxFleet(SiteLab):
             "web/conf.d/new.conf": commands + section("status", "new.included")})
         if kind != "new_service":
             self.write({"web/conf.d/new.conf": None})
+        if self.has_firewall:
+            ports = ", ".join(str(member.client_port) for member in self.members)
+            rule = pick("", firewall=f"tcp dport {{ {ports} }} tcp flags syn drop")
+            self.write({
+                "web/conf.d/wall.conf": f"[service]\nreload = {NFT} -f {folder}/wall\n" + section("wall", "wall"),
+                "web/templates/wall": "flush ruleset\ntable inet wall {\nchain input {\n"
+                                      f"type filter hook input priority 0\n{rule}\n}}\n}}\n"})
 
     def hosts_called_ok(self):
         hosts = json.loads(self.store.attempt("hosts", "-o", "json").stdout or '{"hosts": []}')["hosts"]

@@ -90,11 +90,12 @@ class SiteLab(Lab):
         return lambda answer: os.write(ours, answer) and (process.stdout.read().decode(), process.wait())
 
     def apply_up_to_gate(self):
-        """The first canary has passed, and the command waits for open_gate."""
+        """The first canary has passed, and the command waits for open_gate. Later gates are open."""
         gate = pathlib.Path(self.folder, "gate")
         self.open_gate()
         process = self.start_apply(
-            "--yes", "--gate", f"echo $$ >{gate}; while grep -qsx $$ {gate} && kill -0 $PPID; do sleep 0.05; done")
+            "--yes", "--gate", f"grep -qsx $PPID {gate}.passed && exit; echo $PPID >{gate}.passed; echo $$ >{gate}; "
+                               f"while grep -qsx $$ {gate} && kill -0 $PPID; do sleep 0.05; done")
         until(LIMIT_S, "the gate runs", gate.exists)
         return process
 

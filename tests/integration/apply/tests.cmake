@@ -1,9 +1,9 @@
 foreach(name apply_adoption apply_canaries apply_commands apply_gates apply_hosts apply_layers apply_outcomes apply_plain
-        apply_reverts apply_values apply_verdicts apply_versions failed_unit last_good_list paged_hosts
+        apply_reverts apply_values apply_verdicts apply_versions apply_waves failed_unit last_good_list paged_hosts
         site_check site_values)
     decree_integration_test(${name})
 endforeach()
-decree_integration_test(drill TIMEOUT 600)
+decree_integration_test(drill TIMEOUT 900)
 decree_integration_test(five_hosts RELEASE programs TIMEOUT 1200)
 decree_integration_test(tutorial RELEASE programs TIMEOUT 600)
 decree_integration_test(real_programs RELEASE programs TIMEOUT 1200)

@@ -17,7 +17,7 @@ from cluster import TOP, until
 from packages import LIMIT_S, build
 
 QUESTION = b"[y/N] "
-DURATION = r"(?<=passed in )[\d.]+"
+DURATION = r"(?<=passed in )[\d.]+ m?s"
 
 
 def transcript(page, prompt):
@@ -67,8 +67,7 @@ class Tutorial(unittest.TestCase):
         for host in hosts.values():
             host.run("cat >>/etc/hosts", input="".join(f"{h.address} {h.name}\n" for h in hosts.values() if h != host))
             # nginx and curl are installed already, and apt must not look for newer packages.
-            host.run("rm -rf /etc/apt/sources.list* /var/lib/man-db/auto-update; systemctl start nginx;"
-                     "systemd-run -q /usr/bin/python3 -m http.server -d /var/empty 22")
+            host.run("rm -rf /etc/apt/sources.list* /var/lib/man-db/auto-update; systemctl start nginx")
             for deb in debs:
                 if deb.name.startswith(("decree_", "decreed_")):
                     host.copy(deb, "/root/")

@@ -7,7 +7,7 @@ import sys
 
 from cluster import TOP
 
-FIRST, SECOND, PREVIOUS = "de43acf", "74807ed4", "dd19cff9"
+FIRST, SECOND, THIRD, PREVIOUS = "de43acf", "74807ed4", "dd19cff9", "4748dcbf"
 
 
 def programs_of(release):

@@ -1,21 +1,19 @@
-// ---- the site: cli/site/versions.h and outcomes.h have its keys, plan_keys.h those of canaries ----
+// ---- the site: cli/site/versions.h and outcomes.h have its keys, plan_keys.h those of a running apply ----
 
 const VERSIONS = SITE + "versions/", PLAN_OPEN = "_decree/plan/open", PLAN_ANSWERS = "_decree/plan/answers/";
-const OUTCOME_TONES = {arrived: "good", refused: "bad", held: "bad", timeout: "warn", interrupted: "warn"};
+const OUTCOME_TONES = {arrived: "good", refused: "bad", held: "bad", partial: "warn", timeout: "warn", interrupted: "warn"};
 const CANARY_STATES = {claimed: ["warn", "takes it"], passed: ["good", "passed"], refused: ["bad", "refused"]};
 
-// The canaries of a running apply, or nothing.
+// The hosts that have claimed their turns in a running apply, or nothing.
 async function canaryCard() {
   const plan = may("read", only(PLAN_OPEN)) && await readKey(PLAN_OPEN), question = recordOf(plan?.value);
-  const calls = Object.entries(question.canaries ?? {}).slice(0, ROWS), chips = [];
-  for (const [name, call] of calls) {
-    const key = PLAN_ANSWERS + utf8(name), answer = recordOf((await readIfAllowed(key))?.value);
-    const isOwn = answer.turn === call?.turn && String(answer.plan) === String(plan.create_revision);
-    const [tone, state] = isOwn && Object.hasOwn(CANARY_STATES, answer.result) ? CANARY_STATES[answer.result] : ["warn", "called"];
-    chips.push(chip(utf8(name), tone, state));
-  }
-  return chips.length && h("div.card.canaries", h("div.host", h("b", `Version ${integerOf(question.version)}`),
-    h("span.state.warn", "canaries"), h("div.stack", h("p", "It is written only if these hosts pass."), h("div.bar", chips))));
+  if (!integerOf(question.version)) return null;
+  const answers = may("read", below(PLAN_ANSWERS)) ? (await readAll(below(PLAN_ANSWERS))).kvs : [];
+  const turns = answers.map(kv => ({...recordOf(kv.value), host: kv.key.slice(PLAN_ANSWERS.length)}))
+    .filter(a => String(a.plan) === String(plan.create_revision) && Object.hasOwn(CANARY_STATES, a.result));
+  const chips = turns.slice(0, ROWS).map(a => chip(a.host, ...CANARY_STATES[a.result]));
+  return h("div.card.canaries", h("div.host", h("b", `Version ${integerOf(question.version)}`),
+    h("span.state.warn", "under test"), h("div.stack", h("p", "It is written only if its hosts pass."), h("div.bar", chips))));
 }
 
 const canaryPanel = () => new Panel(below("_decree/plan/"), canaryCard).element;
