@@ -154,9 +154,10 @@ static void run_job(uv_work_t *work)
     }
     if (t->job_rc == 0) {
         t->job_rc = change_check_places(&t->change, &t->error);
-        /* If another host can place the file, the fault lies with this host. */
-        t->line.control =
-            t->job_rc < 0 && t->question.wants_control ? PLAN_CONTROL_FAILED : PLAN_CONTROL_NONE;
+    }
+    /* If another host can place the file, the fault lies with this host. */
+    if (t->job_rc < 0 && t->question.wants_control) {
+        t->line.control = PLAN_CONTROL_FAILED;
     }
 }
 

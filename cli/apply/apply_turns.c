@@ -58,6 +58,9 @@ static void on_result(void *data, const struct apply_host *h, enum turn_result r
         .state = answer->state,
         .output = output};
 
+    if (result == RESULT_BACK && row.service[0] == '\0') { /* the command knows why */
+        row.reason = "";
+    }
     if (row.role == CALL_CANARY) {
         row.n_others = a->turns.choice.kinds[h->candidate.kind_index].n - 1;
     }
