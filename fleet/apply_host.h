@@ -23,7 +23,7 @@ struct host_turn {
     unsigned wave;         /* counts the batches of canaries too */
     unsigned wave_number;  /* of a follower, as people count */
     bool needs_call;       /* `call` has changed since it was sent */
-    bool has_claimed, has_passed;
+    bool has_claimed, has_passed, has_stopped;
     bool is_confirming; /* its answer to the newest round is missing */
     uint64_t called_ms, claimed_ms;
     uint64_t patience_ms; /* from called_ms; for the claim, or for the next result */

@@ -54,6 +54,7 @@ void arrivals_expect(struct arrivals *a, const struct site_host *host)
 
     h->site_revision = MAX(host->revision, INT64_C(1));
     h->is_excused = host->is_excused;
+    h->broken = host->broken;
     h->has_failed = host->failure != NULL;
     if (h->has_failed) {
         a->n_failed++;
@@ -175,6 +176,10 @@ static void judge(struct arrivals *a, struct arrival_host *h, uint64_t now_ms)
     verdict = verdict_on_host(a->change, &host);
     if (h->is_excused && verdict.state == ARRIVAL_WAITING) {
         verdict.state = ARRIVAL_SILENT;
+    }
+    if (verdict.state == ARRIVAL_REFUSED && verdict.service != NULL &&
+        texts_have(h->broken, verdict.service)) {
+        verdict.state = ARRIVAL_BROKEN;
     }
     if (verdict.state != h->verdict.state || verdict.is_concerned != h->verdict.is_concerned) {
         a->moved_ms = now_ms;

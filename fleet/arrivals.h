@@ -15,6 +15,7 @@ struct site_host {
     bool is_excused;  /* nobody waits for it: it was mute, or the version leaves it alone */
     /* Not NULL: it has failed before the write, in this service, and keeps its previous files. */
     const char *failure, *service;
+    struct texts broken; /* borrowed; these services have failed without the version too */
 };
 
 struct arrival_host {
@@ -23,6 +24,7 @@ struct arrival_host {
     struct host_record *record; /* owned; or NULL */
     struct host_record *before; /* owned; NULL until it is needed */
     int64_t site_revision;      /* as in struct verdict_host */
+    struct texts broken;
     bool is_alive, is_excused, has_failed, has_news;
     bool has_old_record, has_old_sign; /* the present read has not brought them yet */
     struct verdict verdict;

@@ -70,6 +70,7 @@ struct coordinator_rules {
 
 struct kind_state {
     int64_t tested_revision; /* see struct host_call */
+    bool has_stopped;        /* the agent of a canary, before its result */
     bool needs_canary;       /* for a put */
 };
 

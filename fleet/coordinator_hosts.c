@@ -39,11 +39,17 @@ static void set_confirming(struct coordinator *c, struct apply_host *h, bool is_
 
 static void move(struct coordinator *c, struct apply_host *h, enum turn_state to)
 {
+    const bool is_wanted = to >= TURN_CALLED && to <= TURN_HOLDING;
+
     decree_assert((moves[h->turn.state] >> to & 1) != 0);
     decree_assert(c->counts[h->turn.state] > 0);
     c->counts[h->turn.state]--;
     c->counts[to]++;
     h->turn.state = to;
+    /* Else the agent could claim the call again after a restart. */
+    if (!is_wanted && !h->turn.call.is_called_off) {
+        h->turn.call.is_called_off = h->turn.needs_call = true;
+    }
     set_confirming(c, h, false);
 }
 
@@ -125,18 +131,11 @@ void turn_confirm(struct coordinator *c, struct apply_host *h)
     set_confirming(c, h, true);
 }
 
-static void cancel_call(struct apply_host *h)
-{
-    h->turn.call.is_called_off = true;
-    h->turn.needs_call = true;
-}
-
 void turn_call_off(struct coordinator *c, struct apply_host *h)
 {
     h->turn.has_claimed = h->turn.state != TURN_CALLED;
     h->turn.patience_ms = h->turn.has_claimed ? BACK_MS + turn_restart_ms(h) : LATE_CLAIM_MS;
     move(c, h, TURN_RETURNING);
-    cancel_call(h);
 }
 
 /* ---- ends ---- */
@@ -162,6 +161,7 @@ static void skip(
 
 void turn_skip_mute(struct coordinator *c, struct apply_host *h)
 {
+    h->turn.call.is_called_off = true;
     skip(c, h, RESULT_SKIPPED,
         because(h->turn.has_claimed ? "its agent has stopped" : "it has not claimed its turn"));
 }
@@ -279,8 +279,20 @@ static void take_pass(
     }
 }
 
+/* An agent may stop for any reason. But a second stop points to the version, whose reload may stop
+ * or restart the agent. */
 static void take_stop(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
 {
+    bool *has_stopped = is_awaited_canary(c, h) ? &c->kinds[h->candidate.kind_index].has_stopped
+                                                : &h->turn.has_stopped;
+
+    if (*has_stopped && apply_host_changes(h)) {
+        fail(c, h, RESULT_REFUSED,
+            because(
+                "an agent has stopped twice with this version; a reload must not stop the agent"));
+        return;
+    }
+    *has_stopped = true;
     move(c, h, TURN_CALLED);
     h->turn.called_ms = now_ms;
     h->turn.patience_ms = RESTART_CLAIM_MS;
@@ -361,7 +373,6 @@ void coordinator_take_loss(struct coordinator *c, struct apply_host *h, uint64_t
     if (wave_is_paced(h)) {
         c->restart_ms = MAX(c->restart_ms, now_ms + turn_restart_ms(h));
     }
-    cancel_call(h);
     fail(c, h, RESULT_LOST,
         because("its agent has ended, or is cut off from the store; it rolls back by itself"));
 }
@@ -391,10 +402,8 @@ void turn_heed_deadline(struct coordinator *c, struct apply_host *h, uint64_t no
     if (h->turn.state == TURN_RETURNING) {
         turn_leave(c, h);
     } else if (is_awaited && h->turn.call.role == CALL_FOLLOWER && apply_host_is_broken(h)) {
-        cancel_call(h);
         skip(c, h, RESULT_BROKEN, late);
     } else if (is_awaited) {
-        cancel_call(h);
         fail(c, h, RESULT_REFUSED, late);
     }
 }

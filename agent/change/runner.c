@@ -1197,11 +1197,15 @@ bool runner_is_rechecking(const struct runner *r)
     return service_command_is_running(&r->recheck);
 }
 
+bool runner_is_changing(const struct runner *r)
+{
+    return r->cycle.state == CYCLE_ATTEMPTING && !cycle_is_holding(&r->cycle);
+}
+
 uint64_t runner_verify(
     const struct runner *r, struct service_command *c, void (*done)(struct service_command *c))
 {
-    if (!facts_of(r).has_verify ||
-        (r->cycle.state == CYCLE_ATTEMPTING && !cycle_is_holding(&r->cycle))) {
+    if (!facts_of(r).has_verify || runner_is_changing(r)) {
         return 0;
     }
     c->stamp = r->stamp;

@@ -95,6 +95,8 @@ void runner_note_taken(struct runner *r);
 
 /* Its periodic verify runs. */
 bool runner_is_rechecking(const struct runner *r);
+/* Its files may be between two states, so no other verify can judge it. */
+bool runner_is_changing(const struct runner *r);
 /* Starts its verify in c, and returns the timeout; or 0 if it has none, or is in a change. */
 uint64_t runner_verify(
     const struct runner *r, struct service_command *c, void (*done)(struct service_command *c));

@@ -545,6 +545,15 @@ static bool is_turn_cut(const struct attempt *a)
     return a->staged.is_owed && a->role == ROLE_CANARY && a->staged.was_taken;
 }
 
+/* A failed instance then says nothing about the present files. */
+static bool runs_untested_files(const struct attempt_step *s)
+{
+    if (s->a->role == ROLE_REFUSER) {
+        return s->a->staged.is_owed;
+    }
+    return is_turn_cut(s->a) || (s->a->role == ROLE_CANARY && s->memory->was_turn_cut);
+}
+
 static bool needs_control(const struct attempt_step *s)
 {
     const struct cycle_facts *f = s->facts;
@@ -744,10 +753,8 @@ static void after_work(const struct attempt_step *s)
         refuse_by_check(s);
         break;
     case ATTEMPT_SAMPLING:
-        a->had_instance = e->ok;
-        a->needs_instance = e->ok || is_turn_cut(a) ||
-            (a->role == ROLE_CANARY && s->memory->was_turn_cut) ||
-            (a->role == ROLE_REFUSER && a->staged.is_owed);
+        a->had_instance = e->ok || runs_untested_files(s);
+        a->needs_instance = a->had_instance;
         probe(s);
         break;
     case ATTEMPT_PROBING:

@@ -106,7 +106,7 @@ struct attempt {
     bool is_unproven;  /* the unit is stopped, and has not read the live files */
     bool stays_down;   /* the previous files are back, and fail too */
     bool asks_former;  /* the new verify cannot judge the previous files */
-    bool had_instance; /* it has passed before the swap */
+    bool had_instance; /* it has passed before the swap, or before a cut turn */
     bool needs_instance;
     bool is_withdrawn, is_renewed;
     struct {

@@ -1,5 +1,5 @@
-/* Each callback stores its result and starts the timer, which begins the due tests. A service in a
- * change of its own is left to this change. */
+/* Each callback stores its result and starts the timer, which begins the due tests. The test of a
+ * service waits for a change of this service, such as new live keys. */
 #include "host_tests.h"
 
 #include "clock.h"
@@ -152,13 +152,25 @@ static const struct runner *runner_of(const struct host_test *x)
     return proposed != NULL || e == NULL ? proposed : e->runner;
 }
 
+/* A baseline does not wait for a change, since a reload that hangs already must not hold the plan.
+ */
+static bool must_wait(const struct host_test *x, const struct runner *r)
+{
+    if (r == NULL) {
+        return false;
+    }
+    if (runner_is_rechecking(r)) { /* many a verify cannot run twice at once */
+        return true;
+    }
+    return runner_is_changing(r) && x->test.baseline == BASELINE_PASSES;
+}
+
 static void start_if_due(struct host_test *x, uint64_t now_ms)
 {
     const struct runner *r = runner_of(x);
     bool is_started;
 
-    /* Many a verify cannot run twice at once. */
-    if ((r != NULL && runner_is_rechecking(r)) || !health_test_begin(&x->test, now_ms)) {
+    if (must_wait(x, r) || !health_test_begin(&x->test, now_ms)) {
         return;
     }
     if (is_connection(x)) {

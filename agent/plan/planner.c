@@ -446,7 +446,8 @@ void planner_see(struct planner *p)
     }
     p->kept = proposal_free(p->kept);
     p->number = q->number;
-    if (p->number != 0 && !has_ended_checks) {
+    /* Other users may add to the question of `why`, so only the first value of the key counts. */
+    if (p->number != 0 && p->number == p->env.watch->open.mod_revision && !has_ended_checks) {
         begin_round(p);
     }
 }

@@ -55,6 +55,7 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
         .new_marks = json_array(),
         .rights = {.grants = json_object(), .revocations = json_object()},
         .plan = {cli->rpc, manner_of(options)},
+        .positions = json_object(),
         .unproven = json_object()};
     a->record.author = author_of(a);
     a->record.message = keep_escaped(a, options->message);
@@ -63,7 +64,7 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
 void apply_deinit(struct apply *a)
 {
     json_t *all[] = {a->groups, a->hosts, a->current, a->reach.changed_at, a->reach.touched,
-        a->rights.grants, a->rights.revocations, a->new_marks, a->unproven};
+        a->rights.grants, a->rights.revocations, a->new_marks, a->positions, a->unproven};
     struct tree *trees[] = {
         &a->secrets, &a->derived, &a->revert.unwanted_secrets, &a->now, &a->writes, &a->bundles};
 

@@ -77,9 +77,11 @@ struct apply {
     struct tree bundles; /* the proposals, by their keys without the lease */
     struct plan_answers answers;
     struct coordinator turns;
-    json_t *unproven; /* {HOST: true}: no canary stands for it */
+    json_t *positions; /* in turns.all, by the names of the hosts */
+    json_t *unproven;  /* {HOST: true}: no canary stands for it */
     unsigned n_write_tries;
-    bool is_noted; /* among the unwritten applies */
+    bool is_write_unsure; /* its reply is lost */
+    bool is_noted;        /* among the unwritten applies */
 };
 
 #define apply_say(a, ...) apply_result_say(&(a)->result, __VA_ARGS__)
@@ -167,6 +169,8 @@ size_t apply_find_edits(struct apply *a);
 
 /* Makes turns.all from the answers to the plan and the records. */
 void apply_find_hosts(struct apply *a);
+/* NULL if turns.all has no such host. */
+struct apply_host *apply_host_named(const struct apply *a, const char *name);
 
 /* ---- apply_proof.c ---- */
 

@@ -248,7 +248,7 @@ int apply_is_overtaken(struct apply *a, bool *ret)
     const bool is_own = next != NULL && next->time_ms == a->record.time_ms &&
         strcmp(next->author, a->record.author) == 0;
 
-    if (is_own && a->n_write_tries > 0) {
+    if (is_own && a->is_write_unsure) {
         set_written(a, next->revision);
     }
     *ret = r == 0 && (now.n > 0 ? now.all[0].revision : 0) != a->head->revision;
@@ -393,12 +393,17 @@ int apply_commit(struct apply *a)
     record.number = apply_number(a);
     record.digest = digest.text;
     add_findings(a, further);
+    r = a->is_write_unsure ? apply_check_unchanged(a) : 0;
+    if (r != 0 || a->result.is_written) {
+        return r;
+    }
     r = apply_grant(a);
     r = r != 0 ? r : write_parts(a, digest.text, further);
     r = r != 0 ? r : check_unchanged(a, &v.values_revision);
     if (r == 0 && !a->result.is_written) {
         a->n_write_tries++;
         r = rpc_write_large(a->cli->rpc, transaction(&v, json_copy(further)), &reply, &a->error);
+        a->is_write_unsure = a->is_write_unsure || r == V3_UNREACHABLE;
     }
     if (v3_bool(reply, "succeeded")) {
         set_written(a, v3_revision(reply));

@@ -33,31 +33,33 @@ static bool is_touched(const struct apply *a, const json_t *groups)
     return false;
 }
 
-/* {HOST: true}, the caller's. They have had their time. */
-static json_t *list_mute_hosts(const struct apply *a)
+/* It has had its time. */
+static bool is_mute(const struct apply *a, const char *name, const struct apply_host *called)
 {
-    json_t *ret = json_object();
+    const struct plan_host *asked = plan_answers_find(&a->answers, name);
 
-    for (size_t i = 0; i < a->answers.n; i++) {
-        const struct plan_host *h = &a->answers.hosts[i];
-
-        field_set_flag(ret, h->name, h->is_awaited && !h->is_working && !h->is_old);
+    if (called != NULL) {
+        return called->turn.state == TURN_SKIPPED && !called->turn.has_claimed;
     }
-    host_table_for_each (h, a->turns.all) {
-        field_set_flag(
-            ret, h->candidate.host, h->turn.state == TURN_SKIPPED && !h->turn.has_claimed);
+    if (asked == NULL || !asked->is_awaited) {
+        return false;
     }
-    return ret;
+    return !asked->is_working && !asked->is_old;
 }
 
 static struct site_host site_host_of(struct apply *a, const char *name, const json_t *groups)
 {
     const struct turn_row *failure = turn_rows_failure(&a->result.turns, name);
+    const struct apply_host *called = apply_host_named(a, name);
     const bool is_concerned = is_touched(a, groups);
+    const bool is_left_alone = a->result.is_written && !is_concerned;
     struct site_host host = {.name = name,
         .revision = is_concerned ? a->result.revision : apply_changed_at(a, groups),
-        .is_excused = a->result.is_written && !is_concerned};
+        .is_excused = !a->options.is_strict && (is_left_alone || is_mute(a, name, called))};
 
+    if (called != NULL && called->turn.state != TURN_HOLDING) {
+        host.broken = called->health.failing;
+    }
     if (failure != NULL) {
         host.service = failure->service;
         host.failure = failure->role != CALL_WITNESS ? "it has failed, and keeps its previous files"
@@ -68,18 +70,14 @@ static struct site_host site_host_of(struct apply *a, const char *name, const js
 
 static struct site_host *list_hosts(struct apply *a, size_t *ret_n)
 {
-    json_auto_t *mute = list_mute_hosts(a);
     struct site_host *hosts = NULL;
     const json_t *groups;
     const char *name;
 
     json_object_foreach(a->hosts, name, groups)
     {
-        struct site_host host = site_host_of(a, name, groups);
-
-        host.is_excused = !a->options.is_strict && (host.is_excused || field_flag(mute, name));
         if (is_in_site(a, groups)) {
-            LIST_ADD(hosts, *ret_n) = host;
+            LIST_ADD(hosts, *ret_n) = site_host_of(a, name, groups);
         }
     }
     return hosts;
@@ -186,7 +184,8 @@ struct followed apply_follow(struct apply *a)
         outcome_write(a->cli->rpc, result->version, outcome_of(&arrival));
     }
     /* A service that works nowhere with an unchanged site needs a repair, not a revert. */
-    return (struct followed){code,
-        code == EXIT_HOST_REFUSED && arrival.blames_change &&
-            (result->is_written || !arrival.is_lost)};
+    if (!result->is_written && arrival.is_lost) {
+        return (struct followed){code, false};
+    }
+    return (struct followed){code, code == EXIT_HOST_REFUSED && arrival.blames_change};
 }

@@ -32,10 +32,7 @@ static bool is_unproven(const struct plan_line *line)
 
 static bool is_failing(const struct service_line *s, const struct plan_line *line)
 {
-    if (line->result == PLAN_BROKEN || line->canary.is_unstarted) {
-        return true;
-    }
-    return s != NULL && service_state_coarse(s->state) == HOST_DOWN;
+    return line->canary.is_unstarted || (s != NULL && service_state_coarse(s->state) == HOST_DOWN);
 }
 
 /* The service works, but the host may be unable to take the new files. */
@@ -105,6 +102,9 @@ static void add_answer(struct apply *a, struct apply_host *h, const struct plan_
     for (size_t i = 0; i < answer->n_lines; i++) {
         const struct plan_line *line = &answer->lines[i];
 
+        if (line->result == PLAN_BROKEN && !texts_have(h->health.failing, line->service)) {
+            texts_add(&a->memory, &h->health.failing, line->service);
+        }
         if (is_tested(h, line)) {
             paces[h->services.n] = line->canary.pace;
             add_service(a, h, line);
@@ -156,6 +156,7 @@ static void add_host(struct apply *a, const char *name, json_t *groups, struct t
         h.candidate.state = CANDIDATE_FAILING;
     }
     if (apply_host_changes(&h) || can_be_witness(record, asked)) {
+        json_object_set_new(a->positions, name, json_integer((json_int_t)a->turns.all.n));
         LIST_ADD(a->turns.all.hosts, a->turns.all.n) = h;
     }
 }
@@ -182,4 +183,11 @@ void apply_find_hosts(struct apply *a)
     {
         add_host(a, name, groups, failed_hosts(a, &unwritten));
     }
+}
+
+struct apply_host *apply_host_named(const struct apply *a, const char *name)
+{
+    const json_t *position = json_object_get(a->positions, name);
+
+    return position != NULL ? &a->turns.all.hosts[json_integer_value(position)] : NULL;
 }

@@ -197,7 +197,13 @@ static void revoke_rights(struct apply *a, bool is_current)
 
 static int fail(struct apply *a, int r)
 {
-    if (r == RPC_INTERRUPTED) {
+    if (a->is_write_unsure && (r == RPC_INTERRUPTED || r == V3_UNREACHABLE)) {
+        r = err_set(&a->error, V3_UNREACHABLE,
+            "the store has not answered the write, so version %" PRId64
+            " may be written or not; see "
+            "decree site log",
+            apply_number(a));
+    } else if (r == RPC_INTERRUPTED) {
         r = err_set(&a->error, CMD_SAID_NO, "interrupted before the write");
     }
     apply_result_set_error(&a->result, a->error.text);
@@ -280,12 +286,23 @@ static int stay(struct apply *a)
     return EXIT_DONE;
 }
 
+/* A mistyped number must not end a running apply. */
+static int check_target(struct apply *a)
+{
+    _cleanup_versions_ struct versions all = {0};
+    const struct version_record *unused;
+    const int r = versions_read(a->cli->rpc, &all, &a->error);
+
+    return r != 0 ? r : versions_find(&all, a->options.target, 1, &unused, &a->error);
+}
+
 static int run_revert(struct run *run)
 {
     struct apply *a = &run->a;
     const struct apply_options *o = &a->options;
-    int code, r = read_store(a);
+    int code, r = o->target != NULL ? check_target(a) : 0;
 
+    r = r != 0 ? r : read_store(a);
     if (r == 0 && o->own_version != 0 && o->own_version != a->head->number) {
         r = err_set(&a->error, CMD_SAID_NO,
             "%s has written version %" PRId64 " meanwhile, so nothing is rolled back; see decree "
@@ -295,7 +312,7 @@ static int run_revert(struct run *run)
     if (r == 0 && o->own_version == 0) {
         const bool follows_failure = unwritten_take(a->cli->rpc, a->head->number, !o->is_dry_run);
 
-        if (follows_failure && o->target == NULL) {
+        if ((follows_failure || a->plan.has_ended_checks) && o->target == NULL) {
             return stay(a);
         }
     }

@@ -17,9 +17,8 @@ enum {
 struct shell {
     struct apply *a;
     struct apply_calls calls;
-    json_t *positions; /* owned; of the hosts in the table, by name */
-    pid_t gate;        /* 0: none runs */
-    struct err cause;  /* of the first failure of the command */
+    pid_t gate;       /* 0: none runs */
+    struct err cause; /* of the first failure of the command */
     int rc;
     uint64_t store_ms; /* when the store has last answered */
     uint64_t show_ms;  /* of the waiting rows; 0: none waits */
@@ -153,16 +152,14 @@ static void take_event(struct shell *s, const json_t *event)
     struct apply *a = s->a;
     const json_t *kv = json_object_get(event, "kv");
     _cleanup_free_ char *host = open_plan_host_of(kv), *memory = NULL;
-    const json_t *position = json_object_get(s->positions, host);
     _cleanup_arena_ struct arena texts = {0};
     const struct call_answer answer = call_answer_parse(&texts, v3_bytes(kv, "value", &memory));
-    struct apply_host *h;
+    struct apply_host *h = apply_host_named(a, host);
 
     a->plan.seen = v3_int(kv, "mod_revision");
-    if (position == NULL) {
+    if (h == NULL) {
         return;
     }
-    h = &a->turns.all.hosts[json_integer_value(position)];
     if (strcmp(v3_text(event, "type"), "DELETE") == 0) {
         coordinator_take_loss(&a->turns, h, clock_boot_ms());
     } else if (answer.plan == a->plan.number) {
@@ -204,6 +201,19 @@ static int take_news(struct shell *s)
         look_at_gate(s);
     }
     show_news(s);
+    return r;
+}
+
+/* After a failed guard. */
+static int catch_up(struct shell *s)
+{
+    struct apply *a = s->a;
+    int64_t newest;
+    int r = open_plan_find_newest(&a->plan, &newest, &a->error);
+
+    do {
+        r = r != 0 ? r : take_news(s);
+    } while (r == 0 && a->plan.seen < newest);
     return r;
 }
 
@@ -250,7 +260,7 @@ static int withdraw(struct shell *s, struct host_list hosts)
     const int r = apply_calls_withdraw(&s->calls, hosts, &is_done);
 
     if (r != 0 || !is_done) {
-        return r != 0 ? r : take_news(s);
+        return r != 0 ? r : catch_up(s);
     }
     coordinator_withdrawn(&s->a->turns);
     show_news(s);
@@ -265,7 +275,7 @@ static int write_version(struct shell *s)
     show_rows(s);
     r = apply_commit(a);
     if (r != 0 || !a->result.is_written) {
-        return r != 0 || a->plan.number == 0 ? r : take_news(s);
+        return r != 0 || a->plan.number == 0 ? r : catch_up(s);
     }
     coordinator_written(&a->turns);
     return 0;
@@ -292,8 +302,10 @@ static void take_failure(struct shell *s, int r)
 {
     struct apply *a = s->a;
     const bool is_first = s->rc == 0;
+    const bool may_return =
+        clock_boot_ms() - s->store_ms < STORE_MS && !open_plan_is_lost(&a->plan);
 
-    if (r == V3_UNREACHABLE && clock_boot_ms() - s->store_ms < STORE_MS) {
+    if (r == V3_UNREACHABLE && may_return) {
         (void)rpc_pause(a->cli->rpc, TICK_MS);
         (void)open_plan_renew(&a->plan, NULL);
         return;
@@ -358,14 +370,10 @@ static struct coordinator_rules rules_of(struct apply *a)
 
 int apply_take_turns(struct apply *a)
 {
-    json_auto_t *positions = json_object();
-    struct shell s = {.a = a, .calls.a = a, .positions = positions};
+    struct shell s = {.a = a, .calls.a = a};
     struct coordinator *c = &a->turns;
 
     apply_find_hosts(a);
-    for (size_t i = 0; i < c->all.n; i++) {
-        json_object_set_new(positions, c->all.hosts[i].candidate.host, json_integer((json_int_t)i));
-    }
     c->rules = rules_of(a);
     c->on_result = on_result;
     c->data = &s;

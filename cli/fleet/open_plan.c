@@ -14,6 +14,7 @@
 enum {
     RENEW_MS = PLAN_TTL_S * 1000 / 4,
     REOPEN_MS = 200,
+    LOST_MS = 2 * PLAN_TTL_S * 1000, /* without a renewal for so long, the lease has surely ended */
     NAME_BYTES_MAX = 100,
     LOOK_MS = 5000, /* at another plan, in case its watch is stuck */
 };
@@ -31,9 +32,19 @@ int open_plan_renew(struct open_plan *p, struct err *reterr)
     r = rpc_call(p->rpc, V3_READ, "/lease/keepalive",
         json_pack("{s:o}", "ID", v3_from_int(p->lease)), &reply, reterr);
     p->renew_at_ms = clock_boot_ms() + (r == 0 ? RENEW_MS : REOPEN_MS);
+    p->renewed_ms = r == 0 ? clock_boot_ms() : p->renewed_ms;
+    /* The calls have left that member, so its watch may be stuck. */
+    if (p->stream != NULL && strcmp(rpc_endpoint(p->rpc), rpc_stream_endpoint(p->stream)) != 0) {
+        p->stream = rpc_stream_free(p->stream);
+    }
     return r == 0 && v3_int(json_object_get(reply, "result"), "TTL") <= 0
         ? err_set(reterr, CMD_SAID_NO, "the lease of the plan has ended; run the command again")
         : r;
+}
+
+bool open_plan_is_lost(const struct open_plan *p)
+{
+    return p->lease != 0 && clock_boot_ms() - p->renewed_ms >= LOST_MS;
 }
 
 static json_t *watch_request(const struct open_plan *p, const char *key, const char *end)
@@ -77,6 +88,9 @@ static int next_events(struct open_plan *p, uint64_t deadline_ms, json_t **ret, 
         json_auto_t *result = NULL;
         int r = next_result(p, deadline_ms, &result, reterr);
 
+        if (r == V3_UNREACHABLE && open_plan_is_lost(p)) {
+            return r;
+        }
         if (r == V3_ENDED || (r == V3_UNREACHABLE && p->stream == NULL)) {
             p->stream = rpc_stream_free(p->stream);
             (void)rpc_pause(p->rpc, REOPEN_MS);
@@ -111,6 +125,23 @@ int open_plan_answers(struct open_plan *p, uint64_t deadline_ms, json_t **ret, s
     is_open = v3_int(last, "lease") == p->lease;
     json_decref(TAKE_PTR(*ret));
     return is_open ? 0 : open_plan_say_ended(reterr);
+}
+
+int open_plan_find_newest(struct open_plan *p, int64_t *ret_revision, struct err *reterr)
+{
+    json_t *request = v3_keys(BYTES_LITERAL(PLAN_ANSWERS), BYTES_LITERAL(PLAN_ANSWERS_END));
+    json_auto_t *reply = NULL;
+    int r;
+
+    json_object_update_new(request,
+        json_pack("{s:b, s:o}", "keys_only", 1, "min_mod_revision", v3_from_int(p->seen + 1)));
+    r = rpc_call(p->rpc, V3_READ, "/kv/range", request, &reply, reterr);
+    *ret_revision = p->seen;
+    v3_for_each (kv, json_object_get(reply, "kvs")) {
+        *ret_revision = MAX(*ret_revision, v3_int(kv, "mod_revision"));
+    }
+    p->stream = rpc_stream_free(p->stream); /* it may be stuck */
+    return r;
 }
 
 char *open_plan_host_of(const json_t *kv)
@@ -255,6 +286,7 @@ static void name_other(const struct other_plan *other, const char *what)
 
 static int end_other(struct open_plan *p, const struct other_plan *other, struct err *reterr)
 {
+    p->has_ended_checks = other->question.has_calls && !other->question.is_revert;
     name_other(other, "ending and rolling back");
     return rpc_call(p->rpc, V3_READ, "/kv/txn",
         json_pack("{s:[o], s:[{s:o}]}", "compare",
@@ -276,7 +308,7 @@ static int await_others(struct open_plan *p, uint64_t deadline_ms, struct err *r
         if (r != 0 || other.lease == 0) {
             return r;
         }
-        if (p->manner == PLAN_ENDS_APPLY && other.question.running.version != 0) {
+        if (p->manner == PLAN_ENDS_APPLY && is_apply(&other)) {
             return end_other(p, &other, reterr);
         }
         if (!is_patient && deadline_ms == 0) {
@@ -336,7 +368,8 @@ int open_plan_begin(
     json_auto_t *lease = NULL;
     int r;
 
-    p->renew_at_ms = clock_boot_ms() + RENEW_MS;
+    p->renewed_ms = clock_boot_ms();
+    p->renew_at_ms = p->renewed_ms + RENEW_MS;
     r = rpc_call(
         p->rpc, V3_READ, "/lease/grant", json_pack("{s:i}", "TTL", PLAN_TTL_S), &lease, reterr);
     p->lease = v3_int(lease, "ID");

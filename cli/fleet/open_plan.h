@@ -11,7 +11,7 @@
 enum plan_manner {
     PLAN_WAITS_BRIEFLY,
     PLAN_WAITS_FOR_APPLY, /* for as long as an apply runs. It also notices if a revert ends it */
-    PLAN_ENDS_APPLY,      /* likewise, but it ends an apply that has called hosts */
+    PLAN_ENDS_APPLY,      /* likewise, but it ends the other apply */
 };
 
 /* Begin with the first two members. */
@@ -19,11 +19,12 @@ struct open_plan {
     struct rpc *rpc;
     enum plan_manner manner;
     int64_t lease;
-    int64_t number; /* 0: it is not open */
-    int64_t seen;   /* the watch goes on after this revision; the caller moves it on */
+    int64_t number;        /* 0: it is not open */
+    int64_t seen;          /* the watch goes on after this revision; the caller moves it on */
+    bool has_ended_checks; /* of another apply, which had called no host yet */
 
     /* Private. */
-    uint64_t renew_at_ms;
+    uint64_t renewed_ms, renew_at_ms;
     struct rpc_stream *stream;
 };
 
@@ -40,8 +41,12 @@ int open_plan_begin(
     struct open_plan *p, struct plan_contents contents, uint64_t wait_ms, struct err *reterr);
 /* Renews the lease if this is due. */
 int open_plan_renew(struct open_plan *p, struct err *reterr);
+/* The store has not renewed the lease for longer than its life. */
+bool open_plan_is_lost(const struct open_plan *p);
 /* Returns 0 with the next events below PLAN_ANSWERS, the caller's; or with NULL at the deadline. */
 int open_plan_answers(struct open_plan *p, uint64_t deadline_ms, json_t **ret, struct err *reterr);
+/* After a failed guard: the revision of the newest answer, up to which the caller must read. */
+int open_plan_find_newest(struct open_plan *p, int64_t *ret_revision, struct err *reterr);
 /* The host whose answer this is; the caller's. */
 char *open_plan_host_of(const json_t *kv);
 /* For a txn: the plan is still open. */

@@ -1,6 +1,7 @@
-"""Simulated hosts of the group web. In an apply, each sends the thirty requests of a real agent that is
-not the canary. It renders nothing: its answer to the plan and its record are those of a real agent."""
+"""Simulated hosts of the group web. In an apply, each sends the requests of a real agent in a
+wave. It renders nothing: its answer to the plan and its record are those of a real agent."""
 
+import json
 import random
 import re
 
@@ -9,6 +10,7 @@ from simulated_agents import PLAN, SERVICES, field, put
 
 GROUP = "_decree/site/groups/web/"
 LIMIT_1 = field(3, 1)
+TURN_LEASE_S, TURN_RENEW_S = 20, 4
 PLAN_NUMBER = re.compile(rb"plan/open\x10(%s)" % VARINT)
 
 
@@ -16,8 +18,8 @@ def below(prefix):
     return field(1, prefix) + field(2, prefix[:-1] + "0")
 
 
-def txn(reads=(), puts=(), deletes=()):
-    return b"".join(field(2, field(kind, op)) for kind, ops in ((2, puts), (3, deletes), (1, reads)) for op in ops)
+def txn(reads=(), puts=()):
+    return b"".join(field(2, field(kind, op)) for kind, ops in ((2, puts), (1, reads)) for op in ops)
 
 
 def record_of(sample, name, revision):
@@ -31,7 +33,8 @@ class SiteHost(SwarmHost):
         super().__init__(*arguments)
         self.layers = [below("/_group/web/"), below(f"/_host/{self.name}/")]
         self.scopes = [keys for s in SERVICES for keys in (field(1, f"/{s}"), below(f"/{s}/"))]
-        self.version = 0
+        self.call_key = GROUP + f"proposed/host/{self.name}"
+        self.holds = False
 
     def report(self, link, revision, lease):
         puts = [put(f"_decree/hosts/{self.name}", record_of(self.swarm.record, self.name, revision)),
@@ -43,7 +46,7 @@ class SiteHost(SwarmHost):
         link.open(self.port)
         revision = revision_of((yield link.post("KV/Txn", txn(self.layers + self.scopes))))
         watch = link.post("Watch/Watch", *(field(1, keys + field(3, revision + 1))
-                                           for keys in [*self.layers, *self.scopes, PLAN]))
+                                           for keys in [*self.layers, *self.scopes, PLAN, field(1, self.call_key)]))
         if not self.lease:
             lease = random.getrandbits(62)
             yield link.post("Lease/LeaseGrant", field(1, 60) + field(2, lease))
@@ -53,54 +56,50 @@ class SiteHost(SwarmHost):
         self.swarm.connected[self] = 0
         while True:
             news = yield watch
-            if b"plan/open" in news:
-                self.swarm.ready.append((link, self.look_at_plan(link, news), None))
+            if b"plan/open" in news and b'"calls"' in news:
+                self.swarm.ready.append((link, self.answer_plan(link, news), None))
+            elif b"proposed/host/" in news and b'"turn"' in news:
+                self.swarm.ready.append((link, self.take_turn(link, news), None))
             elif b".notice" in news:
                 self.swarm.ready.append((link, self.take_version(link), None))
 
-    def read_site(self, link):
+    def read_site(self, link, *more):
         own = field(1, f"_decree/site/hosts/{self.name}")
-        yield link.post("KV/Txn", txn([own]))
-        yield link.post("Auth/AuthStatus", b"")
-        yield link.post("Auth/RoleGet", field(1, "_group:web"))
-        return (yield link.post("KV/Txn", txn([own, *(field(1, GROUP + k) for k in ("current", "proof", "restored"))])))
+        return link.post("KV/Txn", txn([own, *(field(1, GROUP + k) for k in ("current", "proof", "restored")), *more]))
 
-    def look_at_plan(self, link, news):
-        yield link.post("KV/Range", PLAN)
-        if b'"control"' not in news:
-            return
-        number = sum((byte & 127) << 7 * i for i, byte in enumerate(PLAN_NUMBER.search(news)[1]))
+    def read_values(self, link):
+        return link.post("KV/Txn", txn(self.layers + self.scopes[:2]))
+
+    def answer(self, link, text, lease):
+        return link.post("KV/Txn", txn(puts=[put(f"_decree/plan/answers/{self.name}", text, lease)]))
+
+    def grant(self, link):
         lease = random.getrandbits(62)
-        yield from self.read_site(link)
-        yield link.post("KV/Txn", txn([below(GROUP + f"proposed/{part}/") for part in ("bundle", "values", "reader")]))
-        yield link.post("KV/Txn", txn(self.layers + self.scopes[:2]))
-        for scope in "/_group/web/", f"/_host/{self.name}/", "/s0/", "/s0/":
-            yield link.post("KV/Range", below("_decree/plan/secret/values" + scope))
-        yield link.post("Lease/LeaseGrant", field(1, 10) + field(2, lease))
-        answer = re.sub(r'(?<="plan":)\d+', str(number), self.swarm.answer).replace("@HOST", self.name)
-        yield link.post("KV/Txn", txn(puts=[put(f"_decree/plan/answers/{self.name}", answer, lease)]))
+        yield link.post("Lease/LeaseGrant", field(1, TURN_LEASE_S) + field(2, lease))
+        return lease
 
-    def take_turn(self, link, version, is_listed):
-        """As agent/rollout/rollout_txn.c. Each new template makes a new cohort."""
-        cohort = f"/_group/web/s0@{version:08x}"
-        top = f"_decree/turns{cohort}/"
-        own = [f"{top}{name}/~ {self.name}" for name in ("hosts", "queue", "slots")]
-        reads = [field(1, f"_decree/rollouts{cohort}"), *(field(1, key) for key in own),
-                 *(below(f"{top}{name}/") for name in ("hosts", "queue", "slots")),
-                 field(1, top + "hosts/") + field(2, own[0]), field(1, top + "queue/") + field(2, own[1])]
-        return link.post("KV/Txn", txn(
-            [keys + LIMIT_1 for keys in reads], [put(own[0], self.name, self.lease)] if is_listed else [],
-            [] if is_listed is None else [field(1, key) for key in own[is_listed:]]))
+    def answer_plan(self, link, news):
+        number = sum((byte & 127) << 7 * i for i, byte in enumerate(PLAN_NUMBER.search(news)[1]))
+        yield self.read_site(link, below(GROUP + "proposed/bundle/"), below(GROUP + "proposed/reader/"))
+        yield self.read_values(link)
+        lease = yield from self.grant(link)
+        yield self.answer(link, re.sub(r'(?<="plan":)\d+', str(number), self.swarm.answer).replace("@HOST", self.name), lease)
+
+    def take_turn(self, link, news):
+        call = {name: int(re.search(rb'"%s":(\d+)' % name.encode(), news)[1]) for name in ("plan", "turn")}
+        self.holds = True
+        lease = yield from self.grant(link)
+        yield self.answer(link, json.dumps({**call, "result": "claimed"}), lease)
+        yield self.read_values(link)
+        yield self.answer(link, json.dumps({**call, "result": "passed"}), lease)
+        yield TURN_RENEW_S
+        while self.holds:
+            link.post("Lease/LeaseKeepAlive", field(1, lease))
+            link.post("KV/Txn", txn([PLAN, field(1, self.call_key)]))
+            yield TURN_RENEW_S
 
     def take_version(self, link):
-        self.version += 1
+        self.holds = False
         yield link.post("KV/Txn", txn([keys + LIMIT_1 + field(8, 1) for keys in self.layers + self.scopes]))
-        site = yield from self.read_site(link)
-        bundle = GROUP + "bundles/" + re.search(rb'"bundle":"(\w+)', site)[1].decode()
-        yield link.post("KV/Txn", txn([field(1, bundle) + field(2, bundle + "/")]))
-        yield self.take_turn(link, self.version - 1, False)
-        yield link.post("KV/Txn", txn([field(1, "_decree/rollouts/_group/web/s0@old")]))
-        yield self.take_turn(link, self.version, None)
-        yield self.take_turn(link, self.version, True)
-        yield self.report(link, 0, 0)  # the reload runs
+        site = yield self.read_site(link)
         yield self.report(link, revision_of(site), 0)

@@ -89,6 +89,31 @@ class Failures(WaveCase):
         self.assertEqual(lab.value("_decree/hosts/y"), record)
         self.assertFalse(lab.report("--strict")["changed"])
 
+    def test_a_witness_in_a_change_of_its_own_still_verifies(self):
+        lab = self.lab
+        lab.join("a")
+        lab.join("x", groups="lb")
+        lab.root("put", "/live/x", "1")
+        lab.write({"lb/templates/proxy": '{{getv "/live/x"}}\n', "lb/conf.d/proxy.conf": lab.service(
+            "proxy", "/live", f"live = /live\nverify = ! grep moved {lab.folder}/a/app\nverify_timeout = 3s\nsettle = 0")})
+        lab.apply()
+        lab.write({"web/templates/app": "moved\n"})
+        process = lab.apply_up_to_gate()
+        lab.root("put", "/live/x", "2")
+        self.wait_for_files(["", "2"], "proxy")
+        lab.open_gate()
+        self.assertEqual((process.wait(LIMIT_S), lab.versions()), (REFUSED, [1]))
+
+    def test_the_command_and_the_hosts_give_up_without_the_store(self):
+        lab = self.lab
+        self.start("a")
+        process = lab.apply_up_to_gate()
+        self.assertIn("no version 99", lab.run("site", "revert", "99", code=1))
+        self.assertEqual((process.poll(), lab.files()), (None, ["v2 one"]))
+        lab.store.kill9()
+        self.assertEqual(process.wait(LIMIT_S), 3)
+        self.wait_for_files(["v1 one"])
+
     def test_a_host_that_stops_cleanly_is_no_failure(self):
         lab = self.lab
         a, _ = self.start("a", "b")

@@ -8,7 +8,7 @@
 
 enum { HOSTS_MAX = 8, RESULT_MS = 60 * 1000 };
 
-enum habit { PASSES, REFUSES, IS_MUTE, HANGS, VANISHES, REFUSES_AT_LAST, MEETS_PUT };
+enum habit { PASSES, REFUSES, IS_MUTE, HANGS, VANISHES, REFUSES_AT_LAST, MEETS_PUT, STOPS };
 
 struct scenario {
     struct coordinator c;
@@ -75,6 +75,8 @@ static void answer(struct scenario *s, struct apply_host *h)
         say(s, h, CALL_BACK);
     } else if (*habit == REFUSES || (*habit == REFUSES_AT_LAST && call->round > 0)) {
         say(s, h, CALL_REFUSED);
+    } else if (*habit == STOPS) {
+        say(s, h, CALL_BACK);
     } else if (*habit == MEETS_PUT) {
         *habit = PASSES;
         say(s, h, CALL_OUTDATED);
@@ -92,6 +94,9 @@ static void trace_call(struct scenario *s, struct host_list list)
     const struct host_call *call = &list.hosts[0]->turn.call;
     const char *word = call->round > 0 ? "again" : roles[call->role];
 
+    if (!apply_host_is_active(list.hosts[0])) { /* only the end of a finished call */
+        return;
+    }
     strbuf_printf(&s->trace, "%s:", call->is_called_off ? "off" : word);
     for (size_t i = 0; i < list.n; i++) {
         strbuf_append_str(&s->trace, list.hosts[i]->candidate.host);
@@ -169,8 +174,8 @@ TEST(apply, max_failures_counts_refusals_losses_and_timeouts)
         s.habits[3] = HANGS;
         s.c.rules.max_failures.n = n;
         expect(&s,
-            n == 2 ? "canary:a wave:bcd b=refused c=lost off:c d=refused off:d off:a stopped"
-                   : "canary:a wave:bcd b=refused c=lost off:c d=refused off:d again:a written");
+            n == 2 ? "canary:a wave:bcd b=refused c=lost d=refused off:a stopped"
+                   : "canary:a wave:bcd b=refused c=lost d=refused again:a written");
     }
 }
 
@@ -213,6 +218,15 @@ TEST(apply, a_host_that_failed_before_is_no_canary_and_leads_the_waves)
     expect(&s, "canary:b wave:a wave:cd again:a written");
 }
 
+TEST(apply, a_version_that_stops_each_agent_fails)
+{
+    struct scenario s;
+
+    begin(&s, "abc");
+    s.habits[0] = s.habits[1] = s.habits[2] = STOPS;
+    expect(&s, "canary:a a=skipped canary:b b=refused stopped");
+}
+
 TEST(apply, after_a_put_one_host_goes_alone)
 {
     struct scenario s;
@@ -239,5 +253,6 @@ TEST_MAIN(UNIT(apply, a_good_version_passes_canary_wave_and_witness),
     UNIT(apply, a_witness_can_stop_it_but_not_a_revert),
     UNIT(apply, mute_and_broken_hosts_have_a_veto_only_if_it_is_strict),
     UNIT(apply, a_host_that_failed_before_is_no_canary_and_leads_the_waves),
+    UNIT(apply, a_version_that_stops_each_agent_fails),
     UNIT(apply, after_a_put_one_host_goes_alone),
     UNIT(apply, the_host_of_a_member_needs_a_witness_for_the_network))
