@@ -163,6 +163,14 @@ static bool is_unhealthy(const struct arrival_host *h)
     return h->record != NULL && host_count_in(&h->record->head, SERVICE_UNHEALTHY) > 0;
 }
 
+/* A verdict on an arrived host names a service only if this service fails. */
+static bool was_broken(const struct arrival_host *h, const struct verdict *v)
+{
+    const bool is_final = v->state == ARRIVAL_REFUSED || v->state == ARRIVAL_ARRIVED;
+
+    return is_final && v->service != NULL && texts_have(h->broken, v->service);
+}
+
 static void judge(struct arrivals *a, struct arrival_host *h, uint64_t now_ms)
 {
     const struct verdict_host host = to_judge(a, h);
@@ -177,8 +185,7 @@ static void judge(struct arrivals *a, struct arrival_host *h, uint64_t now_ms)
     if (h->is_excused && verdict.state == ARRIVAL_WAITING) {
         verdict.state = ARRIVAL_SILENT;
     }
-    if (verdict.state == ARRIVAL_REFUSED && verdict.service != NULL &&
-        texts_have(h->broken, verdict.service)) {
+    if (was_broken(h, &verdict)) {
         verdict.state = ARRIVAL_BROKEN;
     }
     if (verdict.state != h->verdict.state || verdict.is_concerned != h->verdict.is_concerned) {

@@ -117,3 +117,20 @@ const struct version_record *versions_last_good(const struct versions *v, size_t
     }
     return NULL;
 }
+
+/* A version without changes is a repair, or a second try for the failed hosts. */
+static bool repeats_earlier(const struct versions *v, size_t i)
+{
+    return i + 1 < v->n && v->all[i].changes.n == 0 &&
+        strcmp(v->all[i].digest, v->all[i + 1].digest) == 0;
+}
+
+const struct version_record *versions_revert_target(const struct versions *v)
+{
+    size_t first = 0;
+
+    while (repeats_earlier(v, first)) {
+        first++;
+    }
+    return versions_last_good(v, first + 1);
+}

@@ -62,5 +62,7 @@ void versions_deinit(struct versions *v);
 const struct version_record *versions_get(const struct versions *v, int64_t number);
 /* The newest good version from this position on; or NULL. */
 const struct version_record *versions_last_good(const struct versions *v, size_t from);
+/* The newest good version before the current contents; or NULL. */
+const struct version_record *versions_revert_target(const struct versions *v);
 
 #endif

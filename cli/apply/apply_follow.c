@@ -7,7 +7,9 @@
 #include "clock.h"
 #include "outcomes.h"
 
-enum { REPORT_MS = 5000 }; /* after --wait-timeout, for the records of the hosts that have passed */
+/* After --wait-timeout, the hosts with the version still need a moment for their records. The wait
+ * is short if it cannot succeed. */
+enum { REPORT_MS = 5000, BRIEF_REPORT_MS = 500 };
 
 /* ---- the hosts ---- */
 
@@ -47,6 +49,19 @@ static bool is_mute(const struct apply *a, const char *name, const struct apply_
     return !asked->is_working && !asked->is_old;
 }
 
+/* record may be NULL. */
+static struct texts refused_services(struct apply *a, const struct host_record *record)
+{
+    struct texts names = {0};
+
+    for (size_t i = 0; record != NULL && i < record->n_services; i++) {
+        if (service_state_has(record->services[i].state, TRAIT_REFUSAL)) {
+            texts_add(&a->memory, &names, record->services[i].name);
+        }
+    }
+    return names;
+}
+
 static struct site_host site_host_of(struct apply *a, const char *name, const json_t *groups)
 {
     const struct turn_row *failure = turn_rows_failure(&a->result.turns, name);
@@ -59,6 +74,9 @@ static struct site_host site_host_of(struct apply *a, const char *name, const js
 
     if (called != NULL && called->turn.state != TURN_HOLDING) {
         host.broken = called->health.failing;
+    }
+    if (is_left_alone && texts_have(a->reach.failed, name)) {
+        host.broken = refused_services(a, fleet_find(&a->fleet, name));
     }
     if (failure != NULL) {
         host.service = failure->service;
@@ -139,7 +157,7 @@ static uint64_t time_left_ms(const struct apply *a)
         return timeout_ms;
     }
     if (a->turns.is_out_of_time) {
-        return 0;
+        return BRIEF_REPORT_MS;
     }
     used_ms = MIN(clock_boot_ms() - a->turns.waves_began_ms, timeout_ms);
     return MAX(timeout_ms - used_ms, (uint64_t)REPORT_MS);

@@ -79,7 +79,7 @@ static int find_target(struct apply *a, const struct version_record **ret)
     if (a->options.target != NULL || a->versions.n <= 1) {
         return versions_find(&a->versions, a->options.target, 1, ret, &a->error);
     }
-    *ret = versions_last_good(&a->versions, 1);
+    *ret = versions_revert_target(&a->versions);
     if (*ret == NULL) {
         return err_set(&a->error, CMD_SAID_NO,
             "no earlier version has worked on the hosts; name one from decree site log");

@@ -275,9 +275,14 @@ static int read_store(struct apply *a)
 /* For `apply || site revert`: the failed apply has written nothing, so nothing is to be undone. */
 static int stay(struct apply *a)
 {
-    const struct version_record *good = versions_last_good(&a->versions, 1);
+    const struct version_record *good = versions_revert_target(&a->versions);
 
     a->result.version = a->head->number;
+    if (a->plan.has_ended_apply) {
+        apply_say(a, "Its hosts now return to version %" PRId64 "; decree hosts shows them.\n",
+            a->head->number);
+        return EXIT_DONE;
+    }
     apply_say(a, "The last apply has written nothing, so there is nothing to roll back.\n");
     if (good != NULL) {
         apply_say(a, "To roll back from version %" PRId64 ": decree site revert %" PRId64 "\n",
@@ -362,7 +367,8 @@ static int keep_services(struct apply *a)
 static void go_back(struct apply *a)
 {
     const bool is_written = a->result.is_written;
-    const struct version_record *good = versions_last_good(&a->versions, is_written ? 0 : 1);
+    const struct version_record *good =
+        is_written ? versions_last_good(&a->versions, 0) : versions_revert_target(&a->versions);
     const struct apply_options options = apply_options_for_revert(&a->options, a->result.version);
 
     if (good == NULL) {

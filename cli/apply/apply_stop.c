@@ -25,8 +25,9 @@ static bool has_waiting_neighbours(const struct apply *a, const struct apply_hos
 {
     host_table_for_each (h, a->turns.all) {
         const bool is_waiting = apply_host_changes(h) && h->turn.state == TURN_WAITING;
+        const bool is_other = strcmp(h->candidate.groups, canary->candidate.groups) != 0;
 
-        if (is_waiting && strcmp(h->candidate.groups, canary->candidate.groups) != 0) {
+        if (is_waiting && is_other && !a->turns.choice.kinds[h->candidate.kind_index].has_passed) {
             return true;
         }
     }
@@ -50,6 +51,16 @@ static void explain_canary(struct apply *a)
     }
 }
 
+static bool has_failed_witness(const struct apply *a)
+{
+    host_table_for_each (h, a->turns.all) {
+        if (h->turn.state == TURN_FAILED && h->turn.call.role == CALL_WITNESS) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void explain_hosts(struct apply *a)
 {
     json_auto_t *names = texts_json(a->record.failed);
@@ -57,6 +68,12 @@ static void explain_hosts(struct apply *a)
     const size_t n = a->record.failed.n;
 
     apply_say(a, "The version has failed on %s. Nothing is written.\n", hosts);
+    if (has_failed_witness(a)) {
+        apply_say(a,
+            "A witness has no earlier files to keep, so with --max-failures it would go on "
+            "failing. Fix the version, and apply again.\n");
+        return;
+    }
     apply_say(a,
         "Fix the version or the host%s, and apply again. To go on without %s, add --max-failures "
         "%zu.\n",

@@ -26,12 +26,20 @@ static int run_revert(struct cli *cli, const struct args *args)
     FLAG(YES), FLAG(DRY_RUN), FLAG(SHOW_SECRETS), FLAG(OVERWRITE), FLAG(NO_PLAN), FLAG(DIFF),      \
         FLAG(STRICT), FLAG(WAIT_TIMEOUT), FLAG(WRITE_FIRST), FLAG(GATE), FLAG(KEEP_FILES)
 
-static const struct flag_text apply_flag_texts[] = {DRY_RUN_ON_HOSTS,
-    {FLAG_STRICT, "fail if any host is silent or broken, or if any other service fails"},
-    {.help = NULL}};
+#define STRICT_ON_HOSTS                                                                            \
+    {                                                                                              \
+        FLAG_STRICT, "fail if any host is silent or broken, or if any other service fails"         \
+    }
+#define TIMEOUT_OF_WAVES                                                                           \
+    {                                                                                              \
+        FLAG_WAIT_TIMEOUT, "this long after the canaries, write the version and exit with 7"       \
+    }
 
-static const struct flag_text revert_flag_texts[] = {DRY_RUN_ON_HOSTS,
-    {FLAG_STRICT, "fail if any host is silent or broken, or if any other service fails"},
+static const struct flag_text apply_flag_texts[] = {
+    DRY_RUN_ON_HOSTS, STRICT_ON_HOSTS, TIMEOUT_OF_WAVES, {.help = NULL}};
+
+static const struct flag_text revert_flag_texts[] = {DRY_RUN_ON_HOSTS, STRICT_ON_HOSTS,
+    TIMEOUT_OF_WAVES,
     {FLAG_WRITE_FIRST, "for an emergency: write the old version at once, without plan or canaries"},
     {.help = NULL}};
 

@@ -286,6 +286,7 @@ static void name_other(const struct other_plan *other, const char *what)
 
 static int end_other(struct open_plan *p, const struct other_plan *other, struct err *reterr)
 {
+    p->has_ended_apply = true;
     p->has_ended_checks = other->question.has_calls && !other->question.is_revert;
     name_other(other, "ending and rolling back");
     return rpc_call(p->rpc, V3_READ, "/kv/txn",

@@ -21,7 +21,8 @@ struct open_plan {
     int64_t lease;
     int64_t number;        /* 0: it is not open */
     int64_t seen;          /* the watch goes on after this revision; the caller moves it on */
-    bool has_ended_checks; /* of another apply, which had called no host yet */
+    bool has_ended_apply;  /* of another command ... */
+    bool has_ended_checks; /* ... which was no revert, and had called no host yet */
 
     /* Private. */
     uint64_t renewed_ms, renew_at_ms;

@@ -1,5 +1,6 @@
 """Every running host takes a version before it is written. A failure anywhere rolls all hosts back."""
 
+import concurrent.futures
 import json
 import pathlib
 import signal
@@ -61,11 +62,14 @@ class Failures(WaveCase):
         self.assertEqual((lab.files(), self.outcomes()), (["v2 one"] * 2 + ["v1 one"] * 2, ["partial", "arrived"]))
         until(LIMIT_S, "both hosts say so", lambda: lab.run("hosts", code=1).count("verify-failed") == 2, 0.1)
 
+        lab.write({"values.yaml": "{web/a: one, unread: 1}"})
+        self.assertRegex(lab.apply(), r"(?s)broken +c.*live on 2 of 4")
         for host in "cd":
             self.marker(host).unlink()
         lab.apply()
         self.assertEqual(lab.files(), ["v2 one"] * 4)
         self.assertFalse(lab.report()["changed"])
+        self.assertIn("Rolling back to version 2.", lab.run("site", "revert"))
 
     def test_wrong_limits_are_refused(self):
         for word in "-1", "101%", "some":
@@ -132,7 +136,7 @@ class Failures(WaveCase):
         lab.write({"web/conf.d/app.conf": lab.service("app").replace("/app\nkeys", "/new/app\nkeys")})
         self.assertRegex(lab.apply("--strict", code=REFUSED), r"a +app +broken")
         self.assertRegex(lab.apply(), r"broken +a")
-        self.assertEqual(lab.files("new/app")[1], "v2 one")
+        self.assertEqual(self.marker("b", "new/app").read_text(), "v2 one\n")
 
 
 class Patience(WaveCase):
@@ -183,6 +187,23 @@ class Patience(WaveCase):
         lab.root("put", "/web/b", "deadly")
         lab.open_gate()
         self.assertEqual((process.wait(LIMIT_S), self.harmed("deadly"), lab.files()), (REFUSED, ["b"], ["v1 one"] * 4))
+
+    def test_a_put_is_no_success_if_a_host_dies_of_it_during_the_wait(self):
+        lab = self.lab
+        lab.join("a", "b")
+        folder = lab.folder + "/{{.host}}"
+        lab.write({"web/conf.d/app.conf": lab.service(
+            "app", more=f"verify = test ! -e {folder}/dead\nverify_timeout = 1s\nverify_interval = 1s").replace(
+            "reload = ", f"reload = while test -e {folder}/wait; do sleep 0.05; done; ")})
+        lab.apply()
+        self.marker("b", "wait").touch()
+        self.addCleanup(self.marker("b", "wait").unlink)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            put = pool.submit(lab.run, "put", "/web/a", "two", "--wait", code=REFUSED)
+            self.wait_for_files(["v1 two"] * 2)
+            until(LIMIT_S, "the canary is ok", lambda: lab.store.attempt("hosts", "a").returncode == 0, 0.1)
+            self.marker("a", "dead").touch()
+        self.assertRegex(put.result(), r"refused +a: app: unhealthy")
 
     def test_a_killed_command_leaves_no_host_of_a_wave_with_the_version(self):
         lab = self.lab
